@@ -2,6 +2,8 @@
 
 #include <libdeflate.h>
 #include <nettle/md5.h>
+#define XXH_INLINE_ALL
+#include <xxhash.h>
 
 static uint64_t rotl(uint64_t x, int r)
 {
@@ -69,6 +71,13 @@ void hash_md5(bytes b, uint8_t ret[16])
     md5_init(&x);
     md5_update(&x, b.n, b.p);
     md5_digest(&x, MD5_DIGEST_SIZE, ret);
+}
+
+void hash_xxh128(bytes b, uint8_t ret[16])
+{
+    XXH128_canonical_t sum;
+    XXH128_canonicalFromHash(&sum, XXH3_128bits(b.p, b.n));
+    memcpy(ret, sum.digest, sizeof sum.digest);
 }
 
 uint32_t hash_crc32(uint32_t crc, bytes b)

@@ -20,7 +20,7 @@
 
 static bool needs_rows(verb v)
 {
-    return v == VERB_READ || v == VERB_READ_DIGEST || v == VERB_RANGE_READ ||
+    return v == VERB_READ || v == VERB_READ_DIGEST || v == VERB_READ_HASH || v == VERB_RANGE_READ ||
            v == VERB_COUNTER_MUTATION || v == VERB_STREAM_READ || v == VERB_STREAM_ENTRIES ||
            v == VERB_REPAIR_DIGEST || v == VERB_PAXOS_PREPARE || v == VERB_PAXOS_PROPOSE;
 }
@@ -54,13 +54,13 @@ void coordinator_serve(coordinator *c, messaging *m)
     } handlers[] = {
         {VERB_MUTATION, replica_take_mutations}, {VERB_READ_REPAIR, replica_take_mutations},
         {VERB_READ, replica_take_read},          {VERB_RANGE_READ, replica_take_read},
-        {VERB_READ_DIGEST, replica_take_digest}, {VERB_TRUNCATE, truncate_take},
-        {VERB_COUNTER_MUTATION, counter_take},   {VERB_SCHEMA_PUSH, schema_take_push},
-        {VERB_SCHEMA_PULL, schema_give_all},     {VERB_PLACE_CHECK, place_check},
-        {VERB_HINTS_TAKE, hints_take},           {VERB_REPAIR_DIGEST, repair_digest},
-        {VERB_REPAIRED, repaired_take},          {VERB_STREAM_READ, stream_give_rows},
-        {VERB_STREAM_ENTRIES, stream_give},      {VERB_PAXOS_PREPARE, paxos_take},
-        {VERB_PAXOS_PROPOSE, paxos_take},
+        {VERB_READ_DIGEST, replica_take_digest}, {VERB_READ_HASH, replica_take_digest},
+        {VERB_TRUNCATE, truncate_take},          {VERB_COUNTER_MUTATION, counter_take},
+        {VERB_SCHEMA_PUSH, schema_take_push},    {VERB_SCHEMA_PULL, schema_give_all},
+        {VERB_PLACE_CHECK, place_check},         {VERB_HINTS_TAKE, hints_take},
+        {VERB_REPAIR_DIGEST, repair_digest},     {VERB_REPAIRED, repaired_take},
+        {VERB_STREAM_READ, stream_give_rows},    {VERB_STREAM_ENTRIES, stream_give},
+        {VERB_PAXOS_PREPARE, paxos_take},        {VERB_PAXOS_PROPOSE, paxos_take},
     };
     c->messaging = m;
     messaging_guard(m, check_coordinator, c);

@@ -214,7 +214,7 @@ static void task_put(lane *l, task *t)
     }
     arena_reset(&t->arena);
     t->reply.n = 0;
-    list_push(&l->idle_tasks, &t->link);
+    list_push(l->idle_tasks.next, &t->link); /* first: its memory is warm */
     l->n_idle_tasks++;
 }
 

@@ -24,8 +24,9 @@ typedef struct reading {
     const replicated_read *q;
     bytes question; /* the command, in the gather's memory */
     gather *replies;
-    uint16_t order[RING_NODES_MAX]; /* whom to ask, best first */
-    unsigned n_order, next;         /* next: the first not asked yet */
+    verb for_digest;
+    uint16_t *order;        /* whom to ask, best first */
+    unsigned n_order, next; /* next: the first not asked yet */
     read_answer *answers;
     unsigned n_answers;
     int64_t slowest_us; /* of these */
@@ -36,14 +37,27 @@ typedef struct reading {
 
 static void reading_ask(reading *x, unsigned i, bool data)
 {
-    verb v = !x->q->command->key.p ? VERB_RANGE_READ : data ? VERB_READ : VERB_READ_DIGEST;
+    verb v = !x->q->command->key.p ? VERB_RANGE_READ : data ? VERB_READ : x->for_digest;
     gather_ask(x->replies, x->order[i], v, x->question);
+}
+
+/* Digests must be of one kind: the best that all know who are asked for one. */
+static verb digest_verb(const reading *x)
+{
+    const ring *r = x->replies->ring;
+    for (unsigned i = 1; i < x->next; i++)
+        if (x->order[i] != r->local &&
+            !messaging_speaks(x->c->messaging, x->rq->env, r->endpoints[x->order[i]].address,
+                              INTERNODE_VERSION_READ_HASH))
+            return VERB_READ_DIGEST;
+    return VERB_READ_HASH;
 }
 
 /* The closest, which gives the data, comes last: if it is this node, the others work meanwhile. */
 static void ask_first(reading *x, unsigned n)
 {
     x->next = n < x->n_order ? n : x->n_order;
+    x->for_digest = digest_verb(x);
     for (unsigned i = x->next; i-- > 0;)
         reading_ask(x, i, i == 0);
 }
@@ -105,12 +119,9 @@ static int take_data(reading *x, gather_reply *r, read_result **ret)
 static int take_answer(reading *x, gather_reply *r, read_answer *ret)
 {
     *ret = (read_answer){.endpoint = r->endpoint};
-    if (r->verb == VERB_READ_DIGEST && !r->data)
+    if (r->verb == x->for_digest && !r->data)
         return digest_body_decode(r->body, ret->digest, x->rq->err);
-    int code = take_data(x, r, &ret->data);
-    if (code == 0)
-        read_result_digest(x->q->command, ret->data, ret->digest);
-    return code;
+    return take_data(x, r, &ret->data);
 }
 
 static void note_time(reading *x, const gather_reply *r)
@@ -196,6 +207,10 @@ static int co_fn reading_collect(reading *x, int64_t hurry)
 
 static bool all_agree(const reading *x)
 {
+    for (read_answer *a = x->answers; a < x->answers + x->n_answers; a++)
+        if (a->data)
+            read_result_digest(x->q->command, a->data, replica_digest_kind(x->for_digest),
+                               a->digest);
     for (unsigned i = 1; i < x->n_answers; i++)
         if (memcmp(x->answers[i].digest, x->answers[0].digest, 16))
             return false;
@@ -308,11 +323,12 @@ static int co_fn read_and_compare(reading *x, read_result **ret)
     int r = read_from_replicas(x);
     if (r < 0)
         return r;
+    *ret = first_data(x);
+    if (x->n_answers == 1)
+        return 0;
     if (!all_agree(x))
         return reading_reconcile(x, ret);
-    *ret = first_data(x);
-    if (x->n_answers > 1)
-        read_result_agreed(x->q->command, *ret);
+    read_result_agreed(x->q->command, *ret);
     return 0;
 }
 
@@ -321,6 +337,7 @@ int co_fn read_replicated(coordinator *c, request *rq, const replicated_read *q,
     reading *x = arena_alloc(rq->arena, sizeof *x);
     *x = (reading){.c = c, .rq = rq, .q = q};
     int64_t timeout = q->command->key.p ? c->read_timeout_us : c->range_timeout_us;
+    x->order = arena_array(rq->arena, uint16_t, q->plan.n);
     x->n_order = plan_read_order(&q->plan, x->order);
     proximity_sort(&c->workers[rq->env->worker].proximity, q->plan.ring, env_mono_us(rq->env),
                    x->order, x->n_order);

@@ -211,7 +211,7 @@ int co_fn replica_take_digest(void *arg, request *rq, const message *q, buf *rep
     uint8_t digest[16];
     int r = read_asked(arg, rq, q, &cmd, &result);
     if (r == 0) {
-        read_result_digest(&cmd, result, digest);
+        read_result_digest(&cmd, result, replica_digest_kind(q->verb), digest);
         digest_body_encode(digest, reply);
     }
     return r;

@@ -30,4 +30,8 @@ int co_fn replica_answer(coordinator *c, request *rq, const message *q, read_res
 /* Handlers of verbs. */
 int co_fn replica_take_mutations(void *arg, request *rq, const message *q, buf *reply);
 int co_fn replica_take_read(void *arg, request *rq, const message *q, buf *reply);
+static inline digest_kind replica_digest_kind(verb v)
+{
+    return v == VERB_READ_DIGEST ? DIGEST_MD5 : DIGEST_XXH128;
+}
 int co_fn replica_take_digest(void *arg, request *rq, const message *q, buf *reply);

@@ -22,14 +22,15 @@
 
 enum {
     INTERNODE_VERSION_MIN = 1,
-    INTERNODE_VERSION_MAX = 5,        /* from 2 on, frames have a context */
+    INTERNODE_VERSION_MAX = 6,        /* from 2 on, frames have a context */
     INTERNODE_VERSION_FORWARD = 3,    /* the first with this verb */
     INTERNODE_VERSION_COMPOSITES = 4, /* the first whose nodes order such names in tables */
-    INTERNODE_VERSION_VIEWS = 5,   /* the first whose nodes have materialized views and functions */
-    INTERNODE_HEADER = 28,         /* of a frame */
-    INTERNODE_GREETING = 16,       /* fixed part of hello and answer */
-    INTERNODE_GREETING_MAX = 4096, /* their body */
-    INTERNODE_BODY_MAX = 256 << 20, /* with its context */
+    INTERNODE_VERSION_VIEWS = 5, /* the first whose nodes have materialized views and functions */
+    INTERNODE_VERSION_READ_HASH = 6, /* the first with this verb */
+    INTERNODE_HEADER = 28,           /* of a frame */
+    INTERNODE_GREETING = 16,         /* fixed part of hello and answer */
+    INTERNODE_GREETING_MAX = 4096,   /* their body */
+    INTERNODE_BODY_MAX = 256 << 20,  /* with its context */
     INTERNODE_CONTEXT_MAX = UINT8_MAX,
     INTERNODE_ADDRESS_MAX = 45, /* a textual IP */
 };
@@ -56,6 +57,7 @@ enum {
     X(VERB_STREAM_READ, 65, "STREAM_READ")                                                         \
     X(VERB_FORWARD, 66, "FORWARD")                                                                 \
     X(VERB_STREAM_ENTRIES, 67, "STREAM_ENTRIES")                                                   \
+    X(VERB_READ_HASH, 68, "READ_HASH")                                                             \
     X(VERB_CHANGE_VOTE, 72, "CHANGE_VOTE")                                                         \
     X(VERB_CHANGE_TELL, 73, "CHANGE_TELL")                                                         \
     X(VERB_CHANGE_TAKE, 74, "CHANGE_TAKE")                                                         \
@@ -150,9 +152,9 @@ void internode_put_frame(buf *out, const internode_frame *f);
 int internode_read_frame(bytes in, internode_frame *ret, size_t *ret_size, err_info *e);
 
 /* ---- bodies ----
- * READ, RANGE_READ, READ_DIGEST, STREAM_READ: a read command (model/read/read.h); replies: a read
- * result, or a digest. ECHO, GOSSIP_SHUTDOWN: empty. MUTATION, READ_REPAIR: mutations; replies are
- * empty. */
+ * READ, RANGE_READ, READ_DIGEST, READ_HASH, STREAM_READ: a read command (model/read/read.h);
+ * replies: a read result, or a digest. ECHO, GOSSIP_SHUTDOWN: empty. MUTATION, READ_REPAIR:
+ * mutations; replies are empty. */
 
 /* SYN: digests. ACK: digests of what is wanted and nodes. ACK2: nodes. A SYN without digests asks
  * for everything (shadow round). */
@@ -275,7 +277,7 @@ typedef struct paxos_answer {
 void paxos_answer_encode(const paxos_answer *a, buf *out);
 int paxos_answer_decode(bytes in, paxos_answer *ret, err_info *e);
 
-/* Reply of READ_DIGEST. */
+/* Reply of READ_DIGEST (MD5) and READ_HASH (XXH128). */
 void digest_body_encode(const uint8_t digest[16], buf *out);
 int digest_body_decode(bytes in, uint8_t ret[16], err_info *e);
 

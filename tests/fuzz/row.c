@@ -61,7 +61,7 @@ static void try_result(bytes input, arena *a)
         read_command c = {.limit = 3, .partition_limit = 2, .now_s = 1000, .with_static = true};
         const read_result *both[2] = {&r, &again};
         read_result_merge(&c, both, 2, a);
-        read_result_digest(&c, &r, md5);
+        read_result_digest(&c, &r, DIGEST_MD5, md5);
     }
     buf_done(&out);
 }

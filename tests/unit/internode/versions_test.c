@@ -170,7 +170,7 @@ static void put_digest_of_result(buf *out)
     uint8_t digest[16];
     read_command c = one_partition();
     read_result r = two_partitions();
-    read_result_digest(&c, &r, digest);
+    read_result_digest(&c, &r, DIGEST_MD5, digest);
     buf_put(out, digest, 16);
 }
 
@@ -476,10 +476,21 @@ static void verbs_keep_their_numbers(void **state)
         {VERB_STREAM_READ, 65},    {VERB_FORWARD, 66},       {VERB_STREAM_ENTRIES, 67},
         {VERB_CHANGE_VOTE, 72},    {VERB_CHANGE_TELL, 73},   {VERB_CHANGE_TAKE, 74},
         {VERB_HINTS_TAKE, 75},     {VERB_REPAIR_DIGEST, 80}, {VERB_REPAIRED, 81},
-        {VERB_PAXOS_PREPARE, 90},  {VERB_PAXOS_PROPOSE, 91},
+        {VERB_PAXOS_PREPARE, 90},  {VERB_PAXOS_PROPOSE, 91}, {VERB_READ_HASH, 68},
     };
     for (size_t i = 0; i < ARRAY_LEN(all); i++)
         assert_int_equal(all[i].verb, all[i].number);
+}
+
+/* Of an answer without content: what xxHash publishes for no bytes. */
+static void hashes_of_results_stay(void **state)
+{
+    (void)state;
+    uint8_t digest[16];
+    read_command c = one_partition();
+    read_result_digest(&c, &(read_result){0}, DIGEST_XXH128, digest);
+    assert_int_equal(get_be64(digest), 0x99aa06d3014798d8);
+    assert_int_equal(get_be64(digest + 8), 0x6001c324468d497f);
 }
 
 int main(void)
@@ -489,6 +500,7 @@ int main(void)
         cmocka_unit_test(what_is_sent_is_understood),
         cmocka_unit_test(who_knows_only_an_old_version_is_spoken_to),
         cmocka_unit_test(verbs_keep_their_numbers),
+        cmocka_unit_test(hashes_of_results_stay),
     };
     arena_init(&memory, 4096);
     int failed = cmocka_run_group_tests(tests, NULL, NULL);
