@@ -48,20 +48,22 @@ void arena_done(arena *a)
 void arena_reset(arena *a)
 {
     arena_chunk *c = a->chunks; /* the newest is the largest */
-    while (c && c->next && c->size > KEPT_MAX * a->first_size) {
+    if (!c)
+        return;
+    while (c->next && c->size > KEPT_MAX * a->first_size) {
         arena_chunk *next = c->next;
         chunk_free(c);
         c = next;
     }
-    while (c && c->next) {
+    while (c->next) {
         arena_chunk *next = c->next->next;
         chunk_free(c->next);
         c->next = next;
     }
     a->chunks = c;
-    a->used = c ? c->size : 0;
-    a->at = c ? c->data : NULL;
-    a->end = c ? c->data + c->size : NULL;
+    a->used = c->size;
+    a->at = c->data;
+    a->end = c->data + c->size;
 }
 
 /* Behind the newest chunk, which goes on being filled. */
@@ -115,10 +117,16 @@ bytes arena_copy(arena *a, bytes b)
 {
     if (!b.p)
         return b;
-    uint8_t *p = arena_alloc(a, b.n ? b.n : 1);
-    if (b.n)
-        memcpy(p, b.p, b.n);
+    uint8_t *p = arena_alloc(a, b.n);
+    put_bytes(p, b);
     return bytes_of(p, b.n);
+}
+
+bytes arena_join(arena *a, bytes first, bytes second)
+{
+    uint8_t *p = arena_alloc(a, first.n + second.n);
+    put_bytes(put_bytes(p, first), second);
+    return bytes_of(p, first.n + second.n);
 }
 
 char *arena_str(arena *a, bytes b)

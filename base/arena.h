@@ -64,6 +64,7 @@ static inline void *arena_grow(arena *a, void *p, uint32_t n, size_t size)
 
 /* Copies; null stays null. */
 bytes arena_copy(arena *a, bytes b);
+bytes arena_join(arena *a, bytes first, bytes second);
 /* NUL-terminated copies. */
 char *arena_str(arena *a, bytes b);
 char *arena_strdup(arena *a, const char *s);

@@ -16,7 +16,7 @@ void buf_done(buf *b)
 
 void buf_grow(buf *b, size_t more)
 {
-    size_t cap = b->cap ? b->cap * 2 : 64;
+    size_t cap = b->cap ? b->cap * 2 : 256;
     if (cap < b->n + more)
         cap = b->n + more;
     b->p = xrealloc(b->p, cap);

@@ -33,7 +33,10 @@ static inline void buf_put(buf *b, const void *p, size_t n)
 
 static inline void buf_bytes(buf *b, bytes s)
 {
-    buf_put(b, s.p, s.n);
+    if (s.n) {
+        put_bytes(buf_reserve(b, s.n), s);
+        b->n += s.n;
+    }
 }
 
 static inline void buf_str(buf *b, const char *s)
@@ -234,7 +237,10 @@ static inline uint64_t rd_vint(reader *r)
 {
     if (__builtin_expect(r->p < r->end && !(*r->p & 0x80) && !r->bad, 1))
         return *r->p++;
-    return rd_vint_long(r);
+    reader own = *r; /* so that the caller's may stay in registers */
+    uint64_t v = rd_vint_long(&own);
+    *r = own;
+    return v;
 }
 
 static inline bytes rd_vbytes(reader *r)

@@ -33,6 +33,12 @@ static inline bytes bytes_str(const char *s)
     return (bytes){(const uint8_t *)s, strlen(s)};
 }
 
+/* Without its first n bytes, which it has. */
+static inline bytes bytes_from(bytes b, size_t n)
+{
+    return (bytes){b.p + n, b.n - n};
+}
+
 static inline bool bytes_is_null(bytes b)
 {
     return b.p == NULL;
@@ -66,4 +72,32 @@ static inline int bytes_cmp(bytes a, bytes b)
 static inline bool bytes_eq_str(bytes a, const char *s)
 {
     return bytes_eq(a, bytes_str(s));
+}
+
+/* Two moves of `each` bytes, which may overlap, cover up to twice as many. */
+static inline void put_ends(uint8_t *p, bytes b, size_t each)
+{
+    memcpy(p, b.p, each);
+    memcpy(p + b.n - each, b.p + b.n - each, each);
+}
+
+/* Writes at p; returns what is behind. For keys and cells, most of which take less time to copy
+ * than memcpy does to be called. */
+static inline uint8_t *put_bytes(uint8_t *p, bytes b)
+{
+    if (b.n > 64)
+        memcpy(p, b.p, b.n);
+    else if (b.n > 32)
+        put_ends(p, b, 32);
+    else if (b.n > 16)
+        put_ends(p, b, 16);
+    else if (b.n > 8)
+        put_ends(p, b, 8);
+    else if (b.n >= 4)
+        put_ends(p, b, 4);
+    else if (b.n >= 2)
+        put_ends(p, b, 2);
+    else if (b.n)
+        *p = *b.p;
+    return p + b.n;
 }

@@ -141,7 +141,7 @@ static size_t entry_bytes(const mutation *m)
 {
     entry_list l = {0};
     entry_list_fill(&l, PARTITIONER_MURMUR3, m);
-    size_t n = l.entries.p[0].key.n + l.entries.p[0].value.n;
+    size_t n = l.prefix.n + l.entries.p[0].key.n + l.entries.p[0].value.n;
     entry_list_done(&l);
     return n;
 }

@@ -24,7 +24,7 @@ bytes key_partition_prefix(partitioner p, bytes partition_key, arena *a)
 static size_t escaped_length(bytes b)
 {
     const uint8_t *at = b.p, *end = b.p + b.n, *zero;
-    while (at < end && (zero = memchr(at, 0, (size_t)(end - at))) && zero + 1 < end) {
+    while (at < end && (zero = key_find_escape(at, end, 0)) && zero + 1 < end) {
         if (zero[1] == 1)
             return (size_t)(zero + 2 - b.p);
         if (zero[1] != 0xff)

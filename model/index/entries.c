@@ -13,14 +13,6 @@ static void add_value(index_values *all, arena *a, index_value v)
     all->p[all->n++] = v;
 }
 
-static bytes join(bytes x, bytes y, arena *a)
-{
-    uint8_t *p = arena_alloc(a, x.n + y.n);
-    memcpy(p, x.p, x.n);
-    memcpy(p + x.n, y.p, y.n);
-    return bytes_of(p, x.n + y.n);
-}
-
 static bool was_dropped(const table *t, const cell *c)
 {
     for (unsigned i = 0; i < t->n_dropped; i++)
@@ -41,7 +33,7 @@ static index_value value_of_cell(const index_def *ix, const cell *c, arena *a)
     else if (ix->target == INDEX_KEYS || t->kind == TYPE_SET)
         v.form = c->path;
     else if (ix->target == INDEX_ENTRIES)
-        v.form = join(c->path, type_key_form(t->args[1], c->value, a), a);
+        v.form = arena_join(a, c->path, type_key_form(t->args[1], c->value, a));
     else {
         v.form = type_key_form(t->args[t->kind == TYPE_MAP], c->value, a);
         v.path = c->path;
@@ -208,7 +200,8 @@ bytes index_form(const index_def *ix, bytes key, bytes value, arena *a)
     case INDEX_KEYS:
         return type_key_form(t->args[0], value, a);
     case INDEX_ENTRIES:
-        return join(type_key_form(t->args[0], key, a), type_key_form(t->args[1], value, a), a);
+        return arena_join(a, type_key_form(t->args[0], key, a),
+                          type_key_form(t->args[1], value, a));
     default:
         return type_key_form(t->args[t->kind == TYPE_MAP], value, a);
     }
@@ -238,11 +231,10 @@ static bytes position_of(const index_def *ix, bytes prefix, const row *r, const 
     bytes clustering = whole || fixed ? BYTES_EMPTY : r->clustering;
     size_t n = prefix.n;
     uint8_t *p = arena_alloc(a, n + 1 + clustering.n + PATH_SIZE);
-    memcpy(p, prefix.p, n);
+    put_bytes(p, prefix);
     if (!whole)
         p[n++] = fixed ? PART_STATIC : PART_ROW;
-    if (clustering.n)
-        memcpy(p + n, clustering.p, clustering.n);
+    put_bytes(p + n, clustering);
     n += clustering.n;
     if (v->path.p) {
         uint64_t hash[2];
@@ -303,7 +295,7 @@ typedef struct deriving {
 static void order_entry(mutation *m, const index_value *v, arena *a)
 {
     m->key = INDEX_ORDERED_KEY;
-    m->rows->clustering = join(v->form, m->rows->clustering, a);
+    m->rows->clustering = arena_join(a, v->form, m->rows->clustering);
 }
 
 static void add_entry(const deriving *d, const row *r, const index_value *v)

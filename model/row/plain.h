@@ -6,7 +6,8 @@
 #include "model/row/row.h"
 
 enum { PLAIN_CELLS = 16 };
-/* All of it has one timestamp, does not expire and deletes nothing; a few cells, no collections. */
+/* It is not empty; all of it has one timestamp, does not expire and deletes nothing; a few cells,
+ * no collections. */
 typedef struct plain_row {
     int64_t timestamp;
     bool marker;

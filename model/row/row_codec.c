@@ -114,8 +114,7 @@ static uint8_t *write_delta(uint8_t *p, int64_t timestamp, int64_t base)
 
 static uint8_t *write_vbytes(uint8_t *p, bytes b)
 {
-    p = put_vint(p, b.n);
-    return b.n ? mempcpy(p, b.p, b.n) : p;
+    return put_bytes(put_vint(p, b.n), b);
 }
 
 static uint8_t *write_cell(uint8_t *p, const cell *c, uint8_t h, const liveness *base)
@@ -227,8 +226,7 @@ static bool head_is_valid(uint8_t h, const cell *before)
 static void take_cell(reader *r, const row_head *row, const cell *before, cell *c)
 {
     uint8_t h = rd_u8(r);
-    bool uniform = row->flags & ROW_UNIFORM;
-    if (!head_is_valid(h, before) || (uniform && (h & ~HEAD_EMPTY) != row_uniform_head(row))) {
+    if (!head_is_valid(h, before)) {
         r->bad = true;
         return;
     }
@@ -256,6 +254,24 @@ static void take_cell(reader *r, const row_head *row, const cell *before, cell *
     r->bad |= (h & CELL_COUNTER) && !r->bad && !counter_is_valid(c->value);
 }
 
+/* Most rows: all cells are alike but for column and value. */
+static void take_uniform_cells(reader *from, const row_head *h, cell *c, uint32_t n)
+{
+    const uint8_t flags = row_uniform_head(h);
+    const liveness base = h->base;
+    reader r = *from; /* in registers */
+    for (int64_t before = -1; n > 0 && !r.bad; n--, before = c++->column) {
+        c->value = row_take_uniform_cell(&r, flags, &c->column);
+        c->path = BYTES_NULL;
+        c->flags = flags;
+        c->ttl_s = base.ttl_s;
+        c->local_s = base.expiry_s;
+        c->timestamp = base.timestamp;
+        r.bad |= c->column <= before;
+    }
+    *from = r;
+}
+
 static void take_cells(reader *r, const row_head *h, arena *a, row *ret)
 {
     uint64_t n = rd_vint(r);
@@ -265,6 +281,10 @@ static void take_cells(reader *r, const row_head *h, arena *a, row *ret)
     }
     ret->cells = arena_alloc(a, sizeof(cell) * n);
     ret->n_cells = (uint32_t)n;
+    if (h->flags & ROW_UNIFORM) {
+        take_uniform_cells(r, h, ret->cells, ret->n_cells);
+        return;
+    }
     const cell *before = NULL;
     for (uint32_t i = 0; i < n && !r->bad; i++) {
         cell *c = &ret->cells[i];

@@ -38,5 +38,14 @@ static inline uint8_t row_uniform_head(const row_head *h)
     return h->flags & ROW_EXPIRING ? CELL_EXPIRING : 0;
 }
 
+/* The value of the next cell of a uniform row, whose head that is. */
+static inline bytes row_take_uniform_cell(reader *r, uint8_t head, column_id *ret_column)
+{
+    bytes fixed = rd_take(r, 5);
+    r->bad = r->bad || (fixed.p[0] & ~HEAD_EMPTY) != head;
+    *ret_column = r->bad ? 0 : get_be32(fixed.p + 1);
+    return r->bad || fixed.p[0] & HEAD_EMPTY ? BYTES_EMPTY : rd_vbytes(r);
+}
+
 int cell_order(const cell *a, const cell *b); /* by column, then path */
 bool counter_is_valid(bytes shards);

@@ -197,12 +197,7 @@ static bool uniform_next(uniform_row *u)
         return false;
     }
     u->left--;
-    uint8_t head = rd_u8(&u->r);
-    if ((head & ~HEAD_EMPTY) != row_uniform_head(&u->head))
-        return false;
-    u->column = rd_be32(&u->r);
-    if (!(head & HEAD_EMPTY))
-        rd_take(&u->r, rd_vint(&u->r));
+    row_take_uniform_cell(&u->r, row_uniform_head(&u->head), &u->column);
     return !u->r.bad;
 }
 

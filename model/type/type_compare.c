@@ -78,7 +78,7 @@ void fixed_to_key(enum type_order order, const uint8_t *value, size_t n, uint8_t
         put_be64(ret + 8, uuid_low_flip(order, get_be64(value + 8)));
         return;
     default:
-        memcpy(ret, value, n);
+        put_bytes(ret, bytes_of(value, n));
         if (order == ORDER_SIGNED)
             ret[0] ^= 0x80;
     }
@@ -96,7 +96,7 @@ void fixed_from_key(enum type_order order, const uint8_t *key, size_t n, uint8_t
         put_be64(ret + 8, uuid_low_flip(order, get_be64(key + 8)));
         return;
     default:
-        memcpy(ret, key, n);
+        put_bytes(ret, bytes_of(key, n));
         if (order == ORDER_SIGNED)
             ret[0] ^= 0x80;
     }

@@ -72,6 +72,14 @@ void fixed_from_key(enum type_order order, const uint8_t *key, size_t n, uint8_t
 
 /* Byte strings in keys: 00 -> 00 FF, ended by 00 01. */
 void key_put_escaped(bytes v, buf *out);
+/* The next byte that is `zero`, or NULL. In numbers it is mostly near. */
+static inline const uint8_t *key_find_escape(const uint8_t *at, const uint8_t *end, uint8_t zero)
+{
+    for (int i = 0; i < 4 && at < end; i++, at++)
+        if (*at == zero)
+            return at;
+    return memchr(at, zero, (size_t)(end - at));
+}
 bytes key_get_escaped(reader *r, uint8_t flip, arena *a); /* flip FF: complemented */
 
 /* -1: no hexadecimal digit */

@@ -31,10 +31,10 @@ enum { DECIMAL_ZEROS_MAX = 160000 };
 
 static bool all_zero(const uint8_t *p, size_t n)
 {
-    uint8_t any = 0;
     for (size_t i = 0; i < n; i++)
-        any |= p[i];
-    return any == 0;
+        if (p[i])
+            return false;
+    return true;
 }
 
 static void put_fixed(const type *t, bytes v, buf *out)
@@ -276,7 +276,7 @@ static uint8_t *get_copy(source *s, size_t n, uint8_t flip)
 static bytes get_fixed(const type *t, source *s)
 {
     size_t n = type_infos[t->kind].size;
-    uint8_t *key = get_copy(s, n, s->flip);
+    const uint8_t *key = s->flip ? get_copy(s, n, s->flip) : rd_take(s->r, n).p;
     if (!key)
         return BYTES_NULL;
     if (all_zero(key, n)) {
@@ -286,10 +286,9 @@ static bytes get_fixed(const type *t, source *s)
         if (after == 0)
             return BYTES_EMPTY;
     }
-    uint8_t value[16];
+    uint8_t *value = arena_alloc(s->a, n);
     fixed_from_key(type_orders[t->kind], key, n, value);
-    memcpy(key, value, n);
-    return bytes_of(key, n);
+    return bytes_of(value, n);
 }
 
 bytes key_get_escaped(reader *r, uint8_t flip, arena *a)
@@ -297,7 +296,7 @@ bytes key_get_escaped(reader *r, uint8_t flip, arena *a)
     const uint8_t *at = r->p, *zero;
     size_t escapes = 0;
     for (;;) {
-        zero = r->bad || at == r->end ? NULL : memchr(at, flip, (size_t)(r->end - at));
+        zero = r->bad || at == r->end ? NULL : key_find_escape(at, r->end, flip);
         if (!zero || zero + 1 == r->end || ((zero[1] ^ flip) != 0xff && (zero[1] ^ flip) != 1)) {
             r->bad = true;
             return BYTES_NULL;

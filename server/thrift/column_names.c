@@ -105,8 +105,7 @@ bytes column_keep(const column_view *v)
 {
     const buf *scratch = v->scratch;
     uint8_t *p = arena_alloc(v->arena, scratch->n + 1);
-    memcpy(p, scratch->p, scratch->n);
-    p[scratch->n] = 0;
+    *put_bytes(p, buf_view(scratch)) = 0;
     return bytes_of(p, scratch->n);
 }
 

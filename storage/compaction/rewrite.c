@@ -2,6 +2,7 @@
 #include "storage/compaction/rewrite.h"
 
 #include "base/must.h"
+#include "base/tally.h"
 #include "storage/compaction/backlog.h"
 
 /* ---- life ---- */
@@ -231,31 +232,34 @@ static void note_sources(rewrite *w, uint64_t *budget)
         *seen = w->partitions;
         bytes += w->scan.key.n + w->scan.value.n;
     }
-    atomic_fetch_add_explicit(&w->done_bytes, bytes, memory_order_relaxed);
+    tally_add(&w->done_bytes, (int64_t)bytes);
     *budget -= bytes < *budget ? bytes : *budget;
+}
+
+/* To that of the key. */
+static int rewrite_next_partition(rewrite *w, bytes key, err_info *err)
+{
+    bytes prefix, rest;
+    if (!entry_part(w->storage->o.partitioner, key, &prefix, &rest))
+        return err_set(err, ERR_CORRUPT, "a stored key is malformed");
+    int r = w->open && w->kept ? write_prelude(w, err) : 0;
+    rewrite_end_partition(w);
+    return r < 0 ? r : rewrite_begin_partition(w, prefix, err);
 }
 
 static int rewrite_take_entry(rewrite *w, uint64_t *budget, err_info *err)
 {
-    bytes key = w->scan.key, value = w->scan.value, prefix, rest;
-    uint8_t part = entry_part(w->storage->o.partitioner, key, &prefix, &rest);
-    if (!part)
-        return err_set(err, ERR_CORRUPT, "a stored key is malformed");
-    int r = 0;
-    if (!w->open || !bytes_eq(prefix, buf_view(&w->prefix))) {
-        if (w->open && w->kept)
-            r = write_prelude(w, err);
-        rewrite_end_partition(w);
-        if (r == 0)
-            r = rewrite_begin_partition(w, prefix, err);
-    }
+    bytes key = w->scan.key, value = w->scan.value;
+    bool same = w->open && entry_part_in(buf_view(&w->prefix), key);
+    int r = same ? 0 : rewrite_next_partition(w, key, err);
     note_sources(w, budget);
     if (r < 0 || !w->kept)
         return r;
+    uint8_t part = key.p[w->prefix.n];
     if (part == PART_DELETION)
         return rewrite_take_deletion(w, value, err);
     if (part == PART_RANGE)
-        return rewrite_take_range(w, rest, value, err);
+        return rewrite_take_range(w, bytes_from(key, w->prefix.n + 1), value, err);
     r = write_prelude(w, err);
     return r < 0 ? r : rewrite_take_row(w, key, value, err);
 }

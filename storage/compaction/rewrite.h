@@ -62,7 +62,7 @@ typedef struct rewrite {
     vec(sstable *) outputs;
     sstable *failed;
     /* figures; read by other threads */
-    atomic_uint_fast64_t done_bytes; /* of the inputs' keys and values */
+    tally done_bytes; /* of the inputs' keys and values */
     uint64_t total_bytes, partitions;
     uint64_t *merged; /* [n]: partitions that n inputs held; n_inputs + 1 of them */
 } rewrite;

@@ -13,28 +13,18 @@ static void note_progress(const flush_write *x, sstable_writer *w, double share)
     sstable_writer_hurry(w, pressure_is_felt(x->storage));
 }
 
-/* Most entries are of the partition of the one before. */
-static size_t partition_size(partitioner p, bytes key, bytes before)
-{
-    bool same = before.n && key.n > before.n && memcmp(key.p, before.p, before.n) == 0;
-    return same ? before.n : key_partition_length(p, key);
-}
-
 static int flush_entries(const flush_write *x, sstable_writer *w, err_info *err)
 {
-    partitioner p = x->storage->o.partitioner;
     size_t rows = 0, all = memtable_rows(x->memtable), since = 0;
     int r = 0;
-    bytes partition = BYTES_EMPTY;
-    arena room;
+    arena walk, room;
+    arena_init(&walk, 4096);
     arena_init(&room, 4096);
-    memtable_iter it;
-    memtable_iter_seek(&it, x->memtable, BYTES_NULL, false);
-    for (; r == 0 && memtable_iter_valid(&it); memtable_iter_next(&it)) {
-        sstable_entry e = {.key = memtable_iter_key(&it)};
-        e.partition_size = partition_size(p, e.key, partition);
-        partition = bytes_of(e.key.p, e.partition_size);
-        r = memtable_iter_value(&it, &room, &e.value, err);
+    memtable_iter *it = memtable_iter_new(x->memtable, &walk);
+    memtable_iter_seek(it, BYTES_NULL, false);
+    for (; r == 0 && memtable_iter_valid(it); memtable_iter_next(it)) {
+        sstable_entry e = {memtable_iter_key(it), memtable_iter_partition_size(it)};
+        r = memtable_iter_value(it, &room, &e.value, err);
         if (r == 0)
             r = sstable_writer_add(w, &e, err);
         arena_reset(&room);
@@ -46,6 +36,7 @@ static int flush_entries(const flush_write *x, sstable_writer *w, err_info *err)
         note_progress(x, w, (double)rows / (double)all);
     }
     arena_done(&room);
+    arena_done(&walk);
     return r;
 }
 

@@ -112,16 +112,15 @@ static void reserve(entry_list *l, const mutation *m, size_t encoded)
 {
     enum { DELETION_MAX = 10 + 12 };
     size_t n = 2 + (size_t)m->n_ranges + m->n_rows;
-    buf_reserve(&l->keys, n * (l->partition_size + 1) + encoded);
+    buf_reserve(&l->keys, n + encoded);
     buf_reserve(&l->deletions, (1 + (size_t)m->n_ranges) * DELETION_MAX);
     vec_reserve(&l->entries, n);
 }
 
 static void add(entry_list *l, uint8_t part, bytes rest, bytes value)
 {
-    uint8_t *key = l->keys.p + l->keys.n, *p = mempcpy(key, l->keys.p, l->partition_size);
-    *p++ = part;
-    p = mempcpy(p, rest.p, rest.n);
+    uint8_t *key = l->keys.p + l->keys.n, *p = put_bytes(key + 1, rest);
+    *key = part;
     l->keys.n += (size_t)(p - key);
     l->entries.p[l->entries.n++] = (entry){bytes_of(key, (size_t)(p - key)), value, part};
 }
@@ -139,8 +138,10 @@ static void add_deletions(entry_list *l, const mutation *m)
     }
     for (uint32_t i = 0; i < m->n_ranges; i++) {
         size_t key = l->keys.n, value = l->deletions.n;
-        buf_put(&l->keys, l->keys.p, l->partition_size);
-        entry_encode_range(&m->ranges[i], &l->keys, &l->deletions);
+        const range_tombstone *t = &m->ranges[i];
+        if (bytes_cmp(t->start, t->end) >= 0 || deletion_is_none(t->deletion))
+            continue;
+        entry_encode_range(t, &l->keys, &l->deletions);
         l->entries.p[l->entries.n++] =
             (entry){behind(&l->keys, key), behind(&l->deletions, value), PART_RANGE};
     }
@@ -152,9 +153,9 @@ void entry_list_fill_encoded(entry_list *l, partitioner p, const mutation *m, by
     encoded_rows_open(&rows, encoded);
     l->keys.n = l->deletions.n = l->entries.n = 0;
     key_encode_partition(p, m->key, &l->keys);
-    l->partition_size = l->keys.n;
     l->min_timestamp = mutation_timestamps(m).min;
     reserve(l, m, encoded.n);
+    l->prefix = buf_view(&l->keys);
     add_deletions(l, m);
     if (m->static_row)
         add(l, PART_STATIC, BYTES_EMPTY, rows.static_row);

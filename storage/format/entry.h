@@ -17,6 +17,11 @@
 
 /* The part of a storage key, 0 when malformed; *ret_rest is what follows it. */
 uint8_t entry_part(partitioner p, bytes key, bytes *ret_partition, bytes *ret_rest);
+/* The same of a key in the partition of that prefix; 0: it is not in there. */
+static inline uint8_t entry_part_in(bytes prefix, bytes key)
+{
+    return key.n > prefix.n && memcmp(key.p, prefix.p, prefix.n) == 0 ? key.p[prefix.n] : 0;
+}
 
 /* Merges values a and b of a part. The result lies in r->out (which is emptied first). */
 typedef struct merge_room {
@@ -36,9 +41,11 @@ bytes entry_range_key(arena *a, bytes partition_prefix, bytes at);
  * whose start has the position's bytes and more. */
 bytes entry_range_key_behind(arena *a, bytes partition_prefix, bytes at);
 
-/* A mutation taken apart. Reused: entry_list_fill forgets what was in it. */
+/* A mutation taken apart, less ranges that delete nothing. Reused: entry_list_fill forgets what was
+ * in it. */
 typedef struct entry {
-    bytes key, value;
+    bytes key; /* behind the partition's prefix: the part, and what follows it */
+    bytes value;
     uint8_t part;
 } entry;
 
@@ -46,7 +53,7 @@ typedef struct entry_list {
     buf keys, deletions; /* the values of those of the partition and of ranges */
     buf encoded;         /* the mutation, where nobody else has it */
     vec(entry) entries;
-    size_t partition_size; /* of the partition prefix, which all keys begin with */
+    bytes prefix;          /* of the partition */
     int64_t min_timestamp; /* of the mutation */
 } entry_list;
 

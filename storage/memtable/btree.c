@@ -1,442 +1,366 @@
 /* btree.c: see btree.h.
  *
- * Node i of an inner node holds the keys >= separator i (the least key of that subtree when it was
- * split off; separator 0 is taken as lower than all) and < separator i + 1. Separators are entries,
- * which never move, so splitting copies pointers only. A full leaf into which keys come in order is
- * not halved but ends behind them: the next ones move no others, and fill their nodes.
- * Removing only takes the entry out of its leaf, which may become empty and stays in its place.
- *
- * The rows of a mutation come mostly in order, into one place: a key that belongs right behind the
- * one put last, or elsewhere into its leaf, finds its place without the way from the root.
+ * A node below an inner one holds the keys from its `least` on, which was its first entry when it
+ * was split off; the first node of each level holds all that is lower, too. So the key of an inner
+ * node's first slot is never looked at. Removing only takes the entry out of its leaf, which may
+ * become empty and stays in its place.
  */
 #include "storage/memtable/btree.h"
 
 #include "base/buf.h"
-#include "base/must.h"
 
-enum { FANOUT = 64, MAX_HEIGHT = 12, SHARED_MAX = 61 };
-enum { RUN_MIN = 8 }; /* so many keys in order make more of them likely */
+enum { FIRST_SLOTS = 4, FANOUT = 36, SHARED_MAX = 36 };
 
-struct btree_node {
-    uint16_t n;
-    uint8_t shared;             /* bytes that all keys (inner: from 1 on) begin with */
+typedef struct btree_slot {
+    uint64_t prefix; /* the key's 8 bytes behind the shared ones; zeros where it has ended */
+    union {
+        btree_entry *entry;
+        struct btree_node *child;
+    };
+} btree_slot;
+
+typedef struct btree_node {
+    struct btree_node *next, *prev; /* of its level */
+    btree_entry *least;
+    uint8_t height;             /* 0: a leaf */
+    uint8_t n, room;            /* slots */
+    uint8_t shared;             /* bytes that all its keys begin with */
     uint8_t common[SHARED_MAX]; /* these */
-    uint64_t prefix[FANOUT];    /* the 8 after them, as an integer */
-    btree_entry *entry[FANOUT]; /* inner nodes: separators */
-};
+    btree_slot slots[];
+} btree_node;
 
-struct btree_leaf {
-    btree_node node;
-    btree_leaf *next, *prev;
-};
-
-typedef struct btree_inner {
-    btree_node node;
-    btree_node *child[FANOUT];
-} btree_inner;
-
-void btree_init(btree *t, arena *a)
+static btree_entry *only_entry(const btree *t)
 {
-    *t = (btree){.arena = a};
+    return (uintptr_t)t->root & 1 ? (btree_entry *)((char *)t->root - 1) : NULL;
 }
 
-static uint64_t prefix_of(bytes key, unsigned from)
+/* ---- searching a node ---- */
+
+/* The first slot whose key counts. */
+static unsigned first_keyed(const btree_node *x)
 {
-    if (__builtin_expect(key.n >= from + 8, 1))
+    return x->height > 0;
+}
+
+static btree_entry *entry_of(const btree_node *x, btree_slot s)
+{
+    return x->height ? s.child->least : s.entry;
+}
+
+static bytes key_at(const btree_node *x, unsigned i)
+{
+    return btree_key(entry_of(x, x->slots[i]));
+}
+
+static inline uint64_t prefix_of(bytes key, size_t from)
+{
+    if (key.n >= from + 8)
         return get_be64(key.p + from);
-    uint8_t room[8] = {0};
-    if (key.n > from)
-        memcpy(room, key.p + from, key.n - from);
-    return get_be64(room);
+    uint64_t prefix = 0;
+    for (size_t i = from; i < key.n; i++)
+        prefix |= (uint64_t)key.p[i] << (56 - 8 * (i - from));
+    return prefix;
 }
 
-/* < 0, > 0: the key is below, above all that begin as the node's do. */
-static int compare_common(const btree_node *x, bytes key)
+static inline size_t shared_with(const btree_node *x, bytes key)
 {
-    size_t n = key.n < x->shared ? key.n : x->shared;
-    int c = n ? memcmp(key.p, x->common, n) : 0;
-    return c ? c : key.n < x->shared ? -1 : 0;
+    return bytes_common(bytes_of(x->common, x->shared), key);
 }
 
-/* The keys from index `lo` on begin with `shared` bytes of the first. */
-static void share(btree_node *x, unsigned lo, unsigned shared)
+/* The first slot whose prefix is not less. Which half that is in cannot be foretold, so nothing
+ * branches on it. */
+static inline unsigned search_prefix(const btree_node *x, uint64_t prefix)
 {
-    memcpy(x->common, x->entry[lo]->key, shared);
-    x->shared = (uint8_t)shared;
-    for (unsigned i = lo; i < x->n; i++)
-        x->prefix[i] = prefix_of(btree_key(x->entry[i]), shared);
-}
-
-static unsigned common_bytes(bytes a, bytes b)
-{
-    size_t n = bytes_common(a, b);
-    return n < SHARED_MAX ? (unsigned)n : SHARED_MAX;
-}
-
-/* Prefixes that tell no key from another one are moved on. */
-static void share_more(btree_node *x, unsigned lo)
-{
-    if (x->n > lo + 1 && x->prefix[lo] == x->prefix[x->n - 1])
-        share(x, lo, common_bytes(btree_key(x->entry[lo]), btree_key(x->entry[x->n - 1])));
-}
-
-/* How many of the node's prefixes from index `lo` on, and before it, are < prefix. Which half it is
- * cannot be foretold, so nothing branches on it. */
-static unsigned count_prefixes_below(const btree_node *x, unsigned lo, uint64_t prefix)
-{
-    const uint64_t *at = x->prefix + lo;
-    size_t n = x->n - lo;
+    const btree_slot *at = x->slots + first_keyed(x);
+    size_t n = x->n - first_keyed(x);
     if (n == 0)
-        return lo;
+        return x->n;
     for (size_t half; n > 1; n -= half) {
         half = n / 2;
-        at += half & -(size_t)(at[half - 1] < prefix);
+        at += half & -(size_t)(at[half - 1].prefix < prefix);
     }
-    return (unsigned)(at - x->prefix) + (*at < prefix);
+    return (unsigned)(at - x->slots) + (at->prefix < prefix);
 }
 
-/* How many of the node's keys from index `lo` on, and before it, are < key (`equal`: <= key). */
-static unsigned count_below(const btree_node *x, unsigned lo, bytes key, bool equal)
+typedef struct btree_place {
+    unsigned at; /* the first slot whose key is not less */
+    bool found;  /* it is equal */
+} btree_place;
+
+/* Among the slots from `lo` on that have its prefix. */
+static btree_place search_keys(const btree_node *x, unsigned lo, bytes key)
 {
-    for (unsigned i = 0; i < FANOUT; i += 8) /* one wait for memory instead of one per probe */
-        __builtin_prefetch(x->prefix + i);
-    int c = compare_common(x, key);
-    if (c)
-        return c < 0 ? lo : x->n;
-    uint64_t prefix = prefix_of(key, x->shared);
-    lo = count_prefixes_below(x, lo, prefix);
-    if (lo == x->n || x->prefix[lo] != prefix)
-        return lo;
-    unsigned hi = lo;
-    for (; hi < x->n && x->prefix[hi] == prefix; hi++)
-        __builtin_prefetch(x->entry[hi]->key); /* again: all in one wait */
+    unsigned hi = lo + 1;
+    btree_prefetch(entry_of(x, x->slots[lo]));
+    for (; hi < x->n && x->slots[hi].prefix == x->slots[lo].prefix; hi++)
+        __builtin_prefetch(entry_of(x, x->slots[hi])->key);
     while (lo < hi) {
         unsigned mid = (lo + hi) / 2;
-        __builtin_prefetch(x->entry[mid]->key + 64); /* where the value mostly begins, or goes on */
-        c = bytes_cmp(btree_key(x->entry[mid]), key);
-        if (c < 0 || (equal && c == 0))
+        int c = bytes_cmp(key_at(x, mid), key);
+        if (c == 0)
+            return (btree_place){mid, true};
+        if (c < 0)
             lo = mid + 1;
         else
             hi = mid;
     }
-    return lo;
+    return (btree_place){lo, false};
 }
 
-/* Is it the entry at index i? */
-static bool is_at(const btree_node *x, unsigned i, bytes key)
+static inline btree_place search_node(const btree_node *x, bytes key)
 {
-    return i < x->n && x->prefix[i] == prefix_of(key, x->shared) &&
-           bytes_eq(btree_key(x->entry[i]), key);
-}
-
-static unsigned child_index(const btree_node *x, bytes key)
-{
-    return count_below(x, 1, key, true) - 1;
-}
-
-static btree_leaf *find_leaf(const btree *t, bytes key)
-{
-    btree_node *x = t->root;
-    for (unsigned h = t->height; h > 0; h--)
-        x = ((btree_inner *)x)->child[child_index(x, key)];
-    return (btree_leaf *)x;
-}
-
-btree_entry *btree_find(const btree *t, bytes key)
-{
-    if (!t->root)
-        return NULL;
-    btree_leaf *l = find_leaf(t, key);
-    unsigned i = count_below(&l->node, 0, key, false);
-    if (is_at(&l->node, i, key))
-        return l->node.entry[i];
-    return NULL;
-}
-
-static btree_entry *entry_new(btree *t, bytes key)
-{
-    btree_entry *e = arena_alloc(t->arena, sizeof *e + key.n);
-    *e = (btree_entry){.key_size = (uint32_t)key.n};
-    if (key.n)
-        memcpy(e->key, key.p, key.n);
-    t->n++;
-    return e;
-}
-
-/* The key begins as the others do. */
-static void node_put_alike(btree_node *x, unsigned at, btree_entry *e)
-{
-    memmove(x->prefix + at + 1, x->prefix + at, (x->n - at) * sizeof *x->prefix);
-    memmove(x->entry + at + 1, x->entry + at, (x->n - at) * sizeof *x->entry);
-    x->prefix[at] = prefix_of(btree_key(e), x->shared);
-    x->entry[at] = e;
-    x->n++;
-}
-
-static void node_put(btree_node *x, unsigned lo, unsigned at, btree_entry *e)
-{
-    bytes key = btree_key(e);
-    if (x->n <= lo)
-        x->shared = 0;
-    else if (compare_common(x, key))
-        share(x, lo, common_bytes(key, btree_key(x->entry[lo])));
-    node_put_alike(x, at, e);
-}
-
-static void inner_put(btree_inner *x, unsigned at, btree_node *child, btree_node *child_head)
-{
-    memmove(x->child + at + 1, x->child + at, (x->node.n - at) * sizeof *x->child);
-    x->child[at] = child;
-    node_put(&x->node, 1, at, child_head->entry[0]);
-}
-
-/* Moves the upper part of x, from `keep` on, to y. */
-static void node_split(btree_node *x, btree_node *y, unsigned lo, unsigned keep)
-{
-    y->n = x->n - keep;
-    y->shared = x->shared;
-    memcpy(y->common, x->common, x->shared);
-    memcpy(y->prefix, x->prefix + keep, y->n * sizeof *x->prefix);
-    memcpy(y->entry, x->entry + keep, y->n * sizeof *x->entry);
-    x->n = keep;
-    share_more(x, lo);
-    share_more(y, lo);
-}
-
-static btree_leaf *leaf_split(btree *t, btree_leaf *l, unsigned keep)
-{
-    btree_leaf *right = arena_alloc(t->arena, sizeof *right);
-    node_split(&l->node, &right->node, 0, keep);
-    right->next = l->next;
-    right->prev = l;
-    if (l->next)
-        l->next->prev = right;
-    l->next = right;
-    return right;
-}
-
-static btree_inner *inner_split(btree *t, btree_inner *x, unsigned keep)
-{
-    btree_inner *right = arena_alloc(t->arena, sizeof *right);
-    node_split(&x->node, &right->node, 1, keep);
-    memcpy(right->child, x->child + keep, right->node.n * sizeof *x->child);
-    return right;
-}
-
-static void grow_root(btree *t, btree_node *left, btree_node *right)
-{
-    btree_inner *root = arena_alloc(t->arena, sizeof *root);
-    root->node.n = 0;
-    root->node.shared = 0;
-    inner_put(root, 0, left, left);
-    inner_put(root, 1, right, right);
-    t->root = &root->node;
-    must(++t->height < MAX_HEIGHT);
-}
-
-/* Hangs `fresh`, split off to the right of the leaf under path[depth - 1], into the inner nodes. */
-static void hang(btree *t, btree_inner **path, const unsigned *at, unsigned depth,
-                 btree_node *fresh)
-{
-    btree_node *left = t->root;
-    for (unsigned d = depth; d-- > 0;) {
-        btree_inner *x = path[d];
-        unsigned i = at[d] + 1;
-        if (x->node.n < FANOUT) {
-            inner_put(x, i, fresh, fresh);
-            return;
-        }
-        unsigned keep = i == FANOUT ? FANOUT - 1 : FANOUT / 2;
-        btree_inner *right = inner_split(t, x, keep);
-        if (i <= keep && i != FANOUT)
-            inner_put(x, i, fresh, fresh);
-        else
-            inner_put(right, i - keep, fresh, fresh);
-        left = &x->node;
-        fresh = &right->node;
+    size_t alike = shared_with(x, key);
+    if (alike < x->shared) {
+        bool below = alike == key.n || key.p[alike] < x->common[alike];
+        return (btree_place){below ? first_keyed(x) : x->n, false};
     }
-    grow_root(t, left, fresh);
-}
-
-static bool entry_is_below(const btree_node *x, unsigned i, uint64_t prefix, bytes key)
-{
-    return x->prefix[i] < prefix ||
-           (x->prefix[i] == prefix && bytes_cmp(btree_key(x->entry[i]), key) < 0);
-}
-
-static bool entry_is_above(const btree_node *x, unsigned i, uint64_t prefix, bytes key)
-{
-    return x->prefix[i] > prefix ||
-           (x->prefix[i] == prefix && bytes_cmp(btree_key(x->entry[i]), key) > 0);
-}
-
-static bool is_below_end(const btree *t, bytes key)
-{
-    return !t->last_end || bytes_cmp(key, btree_key(t->last_end)) < 0;
-}
-
-/* Where the key belongs, or is, in the leaf of the one put last, which has room; -1: who knows. */
-static int place_beside_last(const btree *t, bytes key)
-{
-    const btree_node *x = t->last ? &t->last->node : NULL;
-    unsigned next = t->last_at + 1;
-    if (!x || next > x->n || x->n == FANOUT || compare_common(x, key))
-        return -1;
     uint64_t prefix = prefix_of(key, x->shared);
-    bool behind = entry_is_below(x, next - 1, prefix, key);
-    if (behind && (next < x->n ? entry_is_above(x, next, prefix, key) : is_below_end(t, key)))
-        return (int)next;
-    bool within = entry_is_below(x, 0, prefix, key) && entry_is_above(x, x->n - 1, prefix, key);
-    return within ? (int)count_below(x, 0, key, false) : -1;
+    unsigned at = search_prefix(x, prefix);
+    return at < x->n && x->slots[at].prefix == prefix ? search_keys(x, at, key)
+                                                      : (btree_place){at, false};
 }
 
-static btree_entry *put_beside_last(btree *t, unsigned at, bytes key)
+/* All of it in one wait for memory, instead of one for each probe. */
+static inline btree_node *child_for(const btree_node *x, bytes key)
 {
-    btree_node *x = &t->last->node;
-    if (is_at(x, at, key))
-        return x->entry[at];
-    btree_entry *e = entry_new(t, key);
-    node_put_alike(x, at, e);
-    t->run = at == t->last_at + 1 ? t->run + 1 : 0;
-    t->last_at = at;
-    return e;
+    btree_place p = search_node(x, key);
+    btree_node *child = x->slots[p.at + p.found - 1].child;
+    for (size_t at = 0; at < sizeof *x + FANOUT * sizeof *x->slots; at += 64)
+        __builtin_prefetch((char *)child + at);
+    return child;
 }
 
-/* Into a leaf that ends before `end`. */
-static btree_entry *put_new(btree *t, btree_leaf *l, unsigned at, bytes key, const btree_entry *end)
+/* Of a tree that has nodes. */
+static inline btree_node *node_for(const btree *t, bytes key, unsigned height)
 {
-    btree_entry *e = entry_new(t, key);
-    node_put(&l->node, 0, at, e);
-    t->last = l;
-    t->last_at = at;
-    t->last_end = end;
-    t->run = 0;
-    return e;
-}
-
-/* The middle, or the nearest place where another partition begins, so that leaves hold one alone.
- */
-static unsigned place_to_halve(const btree_node *x)
-{
-    for (unsigned off = 0; off < FANOUT / 4; off++) {
-        if (x->prefix[FANOUT / 2 - off - 1] != x->prefix[FANOUT / 2 - off])
-            return FANOUT / 2 - off;
-        if (x->prefix[FANOUT / 2 + off - 1] != x->prefix[FANOUT / 2 + off])
-            return FANOUT / 2 + off;
-    }
-    return FANOUT / 2;
-}
-
-/* A full leaf becomes two, and the key goes into one of them. */
-static btree_entry *put_and_split(btree *t, btree_leaf *l, unsigned at, bytes key,
-                                  const btree_entry *end)
-{
-    unsigned run = t->last == l && t->last_at + 1 == at ? t->run + 1 : 0;
-    bool in_order = run >= RUN_MIN || (at == FANOUT && !l->next);
-    unsigned keep = in_order ? at : place_to_halve(&l->node);
-    btree_leaf *right = leaf_split(t, l, keep);
-    bool to_right = at > keep || keep == FANOUT;
-    btree_entry *e = to_right ? put_new(t, right, at - keep, key, end)
-                              : put_new(t, l, at, key, right->node.entry[0]);
-    t->run = run;
-    return e;
-}
-
-static btree_leaf *root_leaf(btree *t)
-{
-    btree_leaf *l = arena_alloc(t->arena, sizeof *l);
-    l->node.n = 0;
-    l->node.shared = 0;
-    l->next = l->prev = NULL;
-    return l;
-}
-
-btree_entry *btree_insert(btree *t, bytes key)
-{
-    int beside = place_beside_last(t, key);
-    if (beside >= 0)
-        return put_beside_last(t, (unsigned)beside, key);
-    if (!t->root)
-        t->root = &root_leaf(t)->node;
-    btree_inner *path[MAX_HEIGHT];
-    unsigned at[MAX_HEIGHT];
     btree_node *x = t->root;
-    const btree_entry *end = NULL;
-    for (unsigned d = 0; d < t->height; d++) {
-        path[d] = (btree_inner *)x;
-        at[d] = child_index(x, key);
-        end = at[d] + 1 < x->n ? x->entry[at[d] + 1] : end;
-        x = path[d]->child[at[d]];
+    while (x->height > height)
+        x = child_for(x, key);
+    return x;
+}
+
+/* ---- changing a node ---- */
+
+static btree_node *node_new(arena *a, unsigned height, unsigned room)
+{
+    btree_node *x = arena_alloc(a, sizeof *x + room * sizeof *x->slots);
+    *x = (btree_node){.height = (uint8_t)height, .room = (uint8_t)room};
+    return x;
+}
+
+/* All that its first and its last key have in common. */
+static void share_most(btree_node *x)
+{
+    bytes first = key_at(x, first_keyed(x));
+    size_t n = bytes_common(first, key_at(x, x->n - 1));
+    x->shared = n < SHARED_MAX ? (uint8_t)n : SHARED_MAX;
+    memcpy(x->common, first.p, x->shared);
+    for (unsigned i = first_keyed(x); i < x->n; i++)
+        x->slots[i].prefix = prefix_of(key_at(x, i), x->shared);
+}
+
+/* What is not shared any more goes into the prefixes; no entry is touched. */
+static void share_less(btree_node *x, size_t shared)
+{
+    uint64_t head = prefix_of(bytes_of(x->common, x->shared), shared);
+    size_t bits = 8 * (x->shared - shared);
+    for (unsigned i = first_keyed(x); i < x->n; i++)
+        x->slots[i].prefix = head | (bits < 64 ? x->slots[i].prefix >> bits : 0);
+    x->shared = (uint8_t)shared;
+}
+
+/* Only where prefixes fail to tell keys apart is it worth a look at all entries. */
+static void share_anew(btree_node *x)
+{
+    bool ties = false;
+    for (unsigned i = first_keyed(x) + 1; i < x->n; i++)
+        ties |= x->slots[i - 1].prefix == x->slots[i].prefix;
+    if (ties)
+        share_most(x);
+}
+
+/* It has room. */
+static inline void node_put(btree_node *x, unsigned at, btree_slot s, bytes key)
+{
+    size_t alike = shared_with(x, key);
+    if (alike < x->shared)
+        share_less(x, alike);
+    if (at < x->n)
+        memmove(x->slots + at + 1, x->slots + at, (x->n - at) * sizeof s);
+    s.prefix = prefix_of(key, x->shared);
+    x->slots[at] = s;
+    if (x->n++ == first_keyed(x))
+        share_most(x);
+}
+
+/* A node like it, with its slots from `from` on. */
+static btree_node *node_copy(const btree_node *x, arena *a, unsigned from, unsigned room)
+{
+    btree_node *y = arena_alloc(a, sizeof *y + room * sizeof *y->slots);
+    *y = *x;
+    y->n = (uint8_t)(x->n - from);
+    y->room = (uint8_t)room;
+    memcpy(y->slots, x->slots + from, y->n * sizeof *y->slots);
+    return y;
+}
+
+/* How many slots a full node keeps. Keys that come in order, ascending or descending, leave full
+ * nodes behind them. */
+static unsigned slots_kept(const btree_node *x, unsigned at)
+{
+    if (!x->next && at == FANOUT)
+        return FANOUT - 1;
+    return !x->prev && at == first_keyed(x) ? 1 : FANOUT / 2;
+}
+
+/* Returns its new neighbour. */
+static btree_node *node_split(btree_node *x, arena *a, unsigned keep)
+{
+    btree_node *right = node_copy(x, a, keep, FANOUT);
+    right->least = entry_of(right, right->slots[0]);
+    right->prev = x;
+    if (x->next)
+        x->next->prev = right;
+    x->next = right;
+    x->n = (uint8_t)keep;
+    share_anew(x);
+    share_anew(right);
+    return right;
+}
+
+/* ---- changing the tree ---- */
+
+static void grow_root(btree *t, arena *a)
+{
+    btree_node *old = t->root, *root = node_new(a, old->height + 1u, FIRST_SLOTS);
+    root->slots[root->n++] = (btree_slot){.child = old};
+    t->root = root;
+}
+
+/* A full node in which the key belongs at slot `at` grows, which only a root does, or is split. */
+static void make_room(btree *t, arena *a, btree_node *x, unsigned at);
+
+/* Into the node where the key belongs, at that height; it is not there yet. */
+static void tree_put(btree *t, arena *a, unsigned height, btree_slot s, bytes key)
+{
+    btree_node *x = node_for(t, key, height);
+    if (x->n == x->room) {
+        make_room(t, a, x, search_node(x, key).at);
+        x = node_for(t, key, height);
     }
-    btree_leaf *l = (btree_leaf *)x;
-    unsigned i = count_below(x, 0, key, false);
-    if (is_at(x, i, key))
-        return x->entry[i];
-    if (x->n < FANOUT)
-        return put_new(t, l, i, key, end);
-    btree_entry *e = put_and_split(t, l, i, key, end);
-    hang(t, path, at, t->height, &l->next->node);
+    node_put(x, search_node(x, key).at, s, key);
+}
+
+static void make_room(btree *t, arena *a, btree_node *x, unsigned at)
+{
+    if (x->room < FANOUT) {
+        t->root = node_copy(x, a, 0, 3u * x->room);
+        return;
+    }
+    if (x == t->root)
+        grow_root(t, a);
+    btree_node *right = node_split(x, a, slots_kept(x, at));
+    tree_put(t, a, x->height + 1u, (btree_slot){.child = right}, btree_key(right->least));
+}
+_Static_assert(FANOUT == 3 * 3 * FIRST_SLOTS, "a root grows to the size of other nodes");
+
+static btree_entry *entry_new(arena *a, bytes key)
+{
+    btree_entry *e = arena_alloc(a, offsetof(btree_entry, key) + key.n);
+    *e = (btree_entry){.key_size = (uint32_t)key.n};
+    put_bytes(e->key, key);
     return e;
+}
+
+static btree_entry *insert_into_leaf(btree *t, arena *a, bytes key)
+{
+    btree_node *x = node_for(t, key, 0);
+    btree_place p = search_node(x, key);
+    if (p.found)
+        return x->slots[p.at].entry;
+    if (x->n == x->room) { /* first: an entry is allocated right before its value */
+        make_room(t, a, x, p.at);
+        return insert_into_leaf(t, a, key);
+    }
+    btree_entry *e = entry_new(a, key);
+    node_put(x, p.at, (btree_slot){.entry = e}, key);
+    return e;
+}
+
+btree_entry *btree_insert(btree *t, arena *a, bytes key)
+{
+    btree_entry *only = only_entry(t);
+    if (!t->root) {
+        only = entry_new(a, key);
+        t->root = (char *)only + 1;
+        return only;
+    }
+    if (only && bytes_eq(btree_key(only), key))
+        return only;
+    if (only) {
+        t->root = node_new(a, 0, FIRST_SLOTS);
+        node_put(t->root, 0, (btree_slot){.entry = only}, btree_key(only));
+    }
+    return insert_into_leaf(t, a, key);
 }
 
 void btree_remove(btree *t, bytes key)
 {
-    if (!t->root)
+    if (!btree_find(t, key))
         return;
-    btree_node *x = &find_leaf(t, key)->node;
-    unsigned i = count_below(x, 0, key, false);
-    if (!is_at(x, i, key))
+    if (only_entry(t)) {
+        t->root = NULL;
         return;
-    x->n--;
-    memmove(x->prefix + i, x->prefix + i + 1, (x->n - i) * sizeof *x->prefix);
-    memmove(x->entry + i, x->entry + i + 1, (x->n - i) * sizeof *x->entry);
-    t->n--;
+    }
+    btree_node *x = node_for(t, key, 0);
+    unsigned at = search_node(x, key).at;
+    memmove(x->slots + at, x->slots + at + 1, (--x->n - at) * sizeof *x->slots);
+}
+
+/* ---- reading ---- */
+
+btree_entry *btree_find(const btree *t, bytes key)
+{
+    btree_entry *only = only_entry(t);
+    if (only || !t->root)
+        return only && bytes_eq(btree_key(only), key) ? only : NULL;
+    const btree_node *x = node_for(t, key, 0);
+    btree_place p = search_node(x, key);
+    return p.found ? x->slots[p.at].entry : NULL;
 }
 
 size_t btree_forward(const btree *t, bytes from, bool after, btree_entry **ret, size_t max)
 {
-    if (!t->root)
-        return 0;
-    btree_leaf *l = find_leaf(t, from);
-    unsigned i = count_below(&l->node, 0, from, after);
+    *ret = only_entry(t);
+    if (*ret || !t->root)
+        return *ret && bytes_cmp(btree_key(*ret), from) >= (int)after;
+    const btree_node *x = node_for(t, from, 0);
+    btree_place p = search_node(x, from);
     size_t n = 0;
-    while (n < max) {
-        if (i < l->node.n) {
-            ret[n++] = l->node.entry[i++];
-            continue;
-        }
-        l = l->next;
-        i = 0;
-        if (!l)
-            break;
-    }
+    for (unsigned i = p.at + (p.found && after); x && n < max; x = x->next, i = 0)
+        while (i < x->n && n < max)
+            ret[n++] = x->slots[i++].entry;
     return n;
 }
 
-static btree_leaf *last_leaf(const btree *t)
+static const btree_node *last_leaf(const btree *t)
 {
-    btree_node *x = t->root;
-    for (unsigned h = t->height; h > 0; h--)
-        x = ((btree_inner *)x)->child[x->n - 1];
-    return (btree_leaf *)x;
+    const btree_node *x = t->root;
+    while (x->height)
+        x = x->slots[x->n - 1].child;
+    return x;
 }
 
 size_t btree_backward(const btree *t, bytes before, btree_entry **ret, size_t max)
 {
-    if (!t->root)
-        return 0;
-    btree_leaf *l = before.p ? find_leaf(t, before) : last_leaf(t);
-    unsigned i = before.p ? count_below(&l->node, 0, before, false) : l->node.n;
+    *ret = only_entry(t);
+    if (*ret || !t->root)
+        return *ret && (!before.p || bytes_cmp(btree_key(*ret), before) < 0);
+    const btree_node *x = before.p ? node_for(t, before, 0) : last_leaf(t);
+    unsigned passed = before.p ? x->n - search_node(x, before).at : 0;
     size_t n = 0;
-    while (n < max) {
-        if (i > 0) {
-            ret[n++] = l->node.entry[--i];
-            continue;
-        }
-        l = l->prev;
-        if (!l)
-            break;
-        i = l->node.n;
-    }
+    for (; x && n < max; x = x->prev, passed = 0)
+        for (unsigned i = x->n - passed; i > 0 && n < max;)
+            ret[n++] = x->slots[--i].entry;
     return n;
 }

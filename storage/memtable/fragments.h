@@ -20,17 +20,22 @@ int fragments_put(btree_entry *t, const entry *n, arena *memory, const merge_roo
 
 /* What an entry held at one moment. */
 typedef struct fragments {
-    bytes newest;
+    const uint8_t *newest; /* NULL: nothing */
+    uint32_t size;
     bool more; /* there are parts behind it */
 } fragments;
 static inline fragments fragments_of(const btree_entry *t)
 {
-    return (fragments){btree_value(t), t->in_parts};
+    return (fragments){t->value, t->value_size, t->in_parts};
+}
+static inline bytes fragments_newest(fragments f)
+{
+    return bytes_of(f.newest, f.size);
 }
 int fragments_merge_all(fragments f, arena *room, bytes *ret, err_info *err);
 /* The whole value; of several parts it is in the arena. */
 static inline int fragments_merge(fragments f, arena *room, bytes *ret, err_info *err)
 {
-    *ret = f.newest;
+    *ret = fragments_newest(f);
     return f.more ? fragments_merge_all(f, room, ret, err) : 0;
 }

@@ -4,7 +4,8 @@
 #include "base/must.h"
 #include "base/slabs.h"
 
-enum { MAGIC = 0x4d454d54, FIRST_CHUNK = 2048 }; /* a leaf of the tree, and its first rows */
+enum { MAGIC = 0x4d454d54, FIRST_CHUNK = 2048 };
+enum { AHEAD_BYTES = 256 }; /* of free memory are asked for before they are written */
 
 memtable *memtable_new(unsigned n_stripes, unsigned n_streams, memtable_budget *budget)
 {
@@ -15,14 +16,12 @@ memtable *memtable_new(unsigned n_stripes, unsigned n_streams, memtable_budget *
     m->min_timestamp = INT64_MAX;
     m->n_stripes = n_stripes;
     m->n_streams = n_streams;
-    m->first_segment = xzalloc(n_streams * sizeof *m->first_segment);
-    m->ends = xzalloc(n_streams * sizeof *m->ends);
+    m->logged = xzalloc_apart(n_streams * sizeof *m->logged);
     for (unsigned i = 0; i < n_stripes; i++) {
         memtable_stripe *s = &m->stripes[i];
         short_mutex_init(&s->lock);
         arena_init_chunks(&s->arena, FIRST_CHUNK, SLAB_BLOCK);
         s->arena.slabs = budget->slabs;
-        btree_init(&s->tree, &s->arena);
     }
     return m;
 }
@@ -46,8 +45,7 @@ memtable *memtable_unref(memtable *m)
     if (m->sealed)
         atomic_fetch_sub(&m->budget->sealed, m->bytes);
     atomic_fetch_sub(&m->budget->used, m->bytes);
-    free(m->first_segment);
-    free(m->ends);
+    free(m->logged);
     free(m->positions);
     m->magic = 0;
     free(m);
@@ -64,7 +62,7 @@ size_t memtable_rows(memtable *m)
     size_t n = 0;
     for (unsigned i = 0; i < m->n_stripes; i++) {
         pthread_mutex_lock(&m->stripes[i].lock);
-        n += m->stripes[i].tree.n;
+        n += m->stripes[i].entries;
         pthread_mutex_unlock(&m->stripes[i].lock);
     }
     return n;
@@ -80,16 +78,6 @@ static void memtable_note_timestamp(memtable *m, int64_t timestamp)
     int64_t known = atomic_load_explicit(&m->min_timestamp, memory_order_relaxed);
     while (timestamp < known && !atomic_compare_exchange_weak(&m->min_timestamp, &known, timestamp))
         ;
-}
-
-static int stripe_index(const memtable *m, bytes key)
-{
-    return key.n ? (int)((unsigned)key.p[0] * m->n_stripes >> 8) : 0;
-}
-
-memtable_stripe *memtable_stripe_of(memtable *m, bytes key)
-{
-    return &m->stripes[stripe_index(m, key)];
 }
 
 /* By both ends of the prefix: the token, if there is one, and the end of the key. */
@@ -118,27 +106,39 @@ static uint8_t part_flag(uint8_t part)
                                  : 0;
 }
 
+static int put_entry(memtable_stripe *s, btree_entry *partition, const entry *n,
+                     const merge_room *room)
+{
+    if (n->part != PART_ROW)
+        partition->holds |= part_flag(n->part);
+    if (n->part == PART_RANGE)
+        return memtable_put_range(s, &partition->below, n, room->arena, room->err);
+    __builtin_prefetch(s->arena.at + AHEAD_BYTES, 1);
+    btree_entry *e = btree_insert(&partition->below, &s->arena, n->key);
+    s->entries += !e->value;
+    return fragments_put(e, n, &s->arena, room);
+}
+
 int memtable_put(memtable *m, const entry_list *l, arena *room, buf *merged, err_info *e)
 {
     must(!m->sealed);
     if (l->entries.n == 0)
         return 0;
-    bytes key = l->entries.p[0].key;
-    memtable_stripe *s = memtable_stripe_of(m, key);
+    memtable_stripe *s = memtable_stripe_of(m, l->prefix);
+    _Atomic uint32_t *puts = counter_of(m, l->prefix);
     int r = 0;
+    __builtin_prefetch(puts, 1);
     memtable_note_timestamp(m, l->min_timestamp);
     pthread_mutex_lock(&s->lock);
-    atomic_fetch_add_explicit(counter_of(m, bytes_of(key.p, l->partition_size)), 1,
-                              memory_order_relaxed);
+    for (size_t at = 0; at < AHEAD_BYTES; at += 64) /* comes while the tree is searched */
+        __builtin_prefetch(s->arena.at + at, 1);
+    atomic_store_explicit(puts, atomic_load_explicit(puts, memory_order_relaxed) + 1,
+                          memory_order_relaxed);
     size_t before = s->arena.used;
     const merge_room merging = {room, merged, e};
-    for (size_t i = 0; i < l->entries.n && r == 0; i++) {
-        const entry *n = &l->entries.p[i];
-        s->parts |= part_flag(n->part);
-        r = n->part == PART_RANGE
-                ? memtable_put_range(s, l, n, room, e)
-                : fragments_put(btree_insert(&s->tree, n->key), n, &s->arena, &merging);
-    }
+    btree_entry *partition = btree_insert(&s->partitions, &s->arena, l->prefix);
+    for (size_t i = 0; i < l->entries.n && r == 0; i++)
+        r = put_entry(s, partition, &l->entries.p[i], &merging);
     size_t grown = s->arena.used - before;
     if (grown) { /* within the lock: whoever puts into what this one allocated finds it counted */
         atomic_fetch_add_explicit(&m->bytes, grown, memory_order_release);
@@ -183,14 +183,15 @@ void memtable_set_written(memtable *m, size_t bytes)
     m->written = bytes;
 }
 
-int memtable_get(memtable *m, bytes key, const memtable_answer *ret, err_info *err)
+int memtable_get(memtable *m, bytes prefix, bytes rest, const memtable_answer *ret, err_info *err)
 {
-    memtable_stripe *s = memtable_stripe_of(m, key);
+    memtable_stripe *s = memtable_stripe_of(m, prefix);
     pthread_mutex_lock(&s->lock);
-    const btree_entry *t = btree_find(&s->tree, key);
-    fragments f = t ? fragments_of(t) : (fragments){BYTES_NULL, false};
+    const btree_entry *partition = btree_find(&s->partitions, prefix);
+    const btree_entry *t = partition ? btree_find(&partition->below, rest) : NULL;
+    fragments f = t ? fragments_of(t) : (fragments){0};
     if (ret->parts)
-        *ret->parts = s->parts;
+        *ret->parts = partition ? partition->holds : 0;
     pthread_mutex_unlock(&s->lock);
     return fragments_merge(f, ret->arena, ret->value, err);
 }
@@ -198,28 +199,25 @@ int memtable_get(memtable *m, bytes key, const memtable_answer *ret, err_info *e
 bool memtable_has_partition(memtable *m, bytes prefix)
 {
     memtable_stripe *s = memtable_stripe_of(m, prefix);
-    btree_entry *e;
     pthread_mutex_lock(&s->lock);
-    bool found = btree_forward(&s->tree, prefix, false, &e, 1) && e->key_size >= prefix.n &&
-                 memcmp(e->key, prefix.p, prefix.n) == 0;
+    bool found = btree_find(&s->partitions, prefix);
     pthread_mutex_unlock(&s->lock);
     return found;
 }
 
-static bool copy_entries(memtable_stripe *from, memtable_stripe *to, bytes prefix, size_t max)
+static bool copy_entries(const btree_entry *from, memtable_stripe *to, size_t max)
 {
     btree_entry *found[MEMTABLE_BATCH];
-    bytes at = prefix;
-    size_t n = MEMTABLE_BATCH;
-    for (bool after = false; n == MEMTABLE_BATCH; after = true) {
-        n = btree_forward(&from->tree, at, after, found, MEMTABLE_BATCH);
+    btree_entry *partition = btree_insert(&to->partitions, &to->arena, btree_key(from));
+    bytes at = BYTES_EMPTY;
+    partition->holds = from->holds;
+    for (size_t n; (n = btree_forward(&from->below, at, true, found, MEMTABLE_BATCH));) {
+        to->entries += n;
+        if (to->entries > max)
+            return false;
         for (size_t i = 0; i < n; i++) {
             at = btree_key(found[i]);
-            if (at.n < prefix.n || memcmp(at.p, prefix.p, prefix.n) != 0)
-                return true;
-            if (to->tree.n == max)
-                return false;
-            btree_entry *copy = btree_insert(&to->tree, at);
+            btree_entry *copy = btree_insert(&partition->below, &to->arena, at);
             copy->value = found[i]->value;
             copy->value_size = found[i]->value_size;
             copy->in_parts = found[i]->in_parts;
@@ -234,64 +232,10 @@ memtable *memtable_copy_partition(memtable *m, bytes prefix, size_t max)
     memtable *copy = memtable_new(1, 0, &nobodys);
     memtable_stripe *from = memtable_stripe_of(m, prefix), *to = &copy->stripes[0];
     pthread_mutex_lock(&from->lock);
-    bool all = copy_entries(from, to, prefix, max);
-    to->parts = from->parts;
+    const btree_entry *partition = btree_find(&from->partitions, prefix);
+    bool all = !partition || copy_entries(partition, to, max);
     pthread_mutex_unlock(&from->lock);
     copy->bytes = to->arena.used;
     atomic_fetch_add(&nobodys.used, copy->bytes);
     return all ? copy : memtable_unref(copy);
-}
-
-/* Fills the batch from the stripe; key null: from its beginning or end. */
-static void take_batch(memtable_iter *it, bytes key, bool after)
-{
-    memtable_stripe *s = &it->m->stripes[it->stripe];
-    btree_entry *found[MEMTABLE_BATCH];
-    it->at = it->in_parts = 0;
-    pthread_mutex_lock(&s->lock);
-    if (it->backward)
-        it->n = (unsigned)btree_backward(&s->tree, key, found, it->batch);
-    else
-        it->n =
-            (unsigned)btree_forward(&s->tree, key.p ? key : BYTES_EMPTY, after, found, it->batch);
-    for (unsigned i = 0; i < it->n; i++) {
-        it->keys[i] = btree_key(found[i]);
-        it->values[i] = btree_value(found[i]);
-        it->in_parts |= (uint32_t)found[i]->in_parts << i;
-    }
-    pthread_mutex_unlock(&s->lock);
-    it->batch = MEMTABLE_BATCH;
-}
-
-static void skip_empty_stripes(memtable_iter *it)
-{
-    while (it->n == 0) {
-        it->stripe += it->backward ? -1 : 1;
-        if (it->stripe < 0 || it->stripe >= (int)it->m->n_stripes)
-            return;
-        take_batch(it, BYTES_NULL, false);
-    }
-}
-
-void memtable_iter_seek(memtable_iter *it, memtable *m, bytes key, bool backward)
-{
-    it->m = m;
-    it->backward = backward;
-    it->batch = 4; /* most seeks want few */
-    it->stripe = key.p ? stripe_index(m, key) : backward ? (int)m->n_stripes - 1 : 0;
-    take_batch(it, key, false);
-    skip_empty_stripes(it);
-}
-
-bool memtable_iter_valid(const memtable_iter *it)
-{
-    return it->at < it->n;
-}
-
-void memtable_iter_next(memtable_iter *it)
-{
-    if (++it->at < it->n)
-        return;
-    take_batch(it, it->keys[it->n - 1], true);
-    skip_empty_stripes(it);
 }

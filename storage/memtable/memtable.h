@@ -4,9 +4,12 @@
  * an arena and one short mutex, so that workers seldom meet. The slices are in key order: a scan
  * goes from stripe to stripe. Stripes cost nothing until something is put into them.
  *
+ * A stripe's tree has the partitions, by their prefixes; each has a tree of its entries, by the
+ * rest of their keys. So a prefix is kept and compared once, however many rows follow it.
+ *
  * Owner:   refcounted; the last memtable_unref frees.
  * Thread:  any; mutexes are never held across a suspension.
- * Memory:  bytes handed out live as long as the memtable: values are replaced, not overwritten.
+ * Memory:  values handed out live as long as the memtable: they are replaced, not overwritten.
  * Errors:  ERR_CORRUPT when an encoded row cannot be merged.
  */
 #pragma once
@@ -30,13 +33,20 @@ enum { MEMTABLE_COUNTERS = 64 };
 
 typedef struct memtable_stripe {
     pthread_mutex_t lock;
+    size_t entries; /* with the lock and the arena's free space: what a write changes is one line */
     arena arena;
-    btree tree;
-    uint8_t parts; /* MEMTABLE_HAS_*: what was ever put here */
-    _Atomic uint32_t puts[MEMTABLE_COUNTERS];
+    btree partitions;
+    _Alignas(64) _Atomic uint32_t puts[MEMTABLE_COUNTERS];
 } __attribute__((aligned(64))) memtable_stripe;
 
+/* What was ever put into a partition, besides rows. */
 enum { MEMTABLE_HAS_DELETIONS = 1, MEMTABLE_HAS_RANGES = 2, MEMTABLE_HAS_STATICS = 4 };
+
+/* What a memtable holds of one stream of the commit log, whose worker writes here all the time. */
+typedef struct memtable_logged {
+    _Atomic uint64_t first_segment; /* 0: nothing */
+    _Atomic uint64_t end;           /* the position behind the last */
+} __attribute__((aligned(64))) memtable_logged;
 
 typedef struct memtable {
     unsigned magic;
@@ -48,9 +58,7 @@ typedef struct memtable {
     bool sealed;
     size_t written;
     unsigned n_stripes, n_streams;
-    /* By commit log stream: the first segment that holds something of this memtable; 0 = none. */
-    _Atomic uint64_t *first_segment;
-    _Atomic uint64_t *ends; /* and the position behind what it holds last */
+    memtable_logged *logged; /* [stream] */
     /* Switched out: all up to these positions is in here or older, and nothing behind them. NULL:
      * it takes writes, or holds replayed ones only. */
     uint64_t *positions;
@@ -106,9 +114,9 @@ void memtable_set_written(memtable *m, size_t bytes);
 static inline void memtable_note_logged(memtable *m, unsigned stream, uint64_t segment,
                                         uint64_t end)
 {
-    if (!atomic_load_explicit(&m->first_segment[stream], memory_order_relaxed))
-        atomic_store_explicit(&m->first_segment[stream], segment, memory_order_release);
-    atomic_store_explicit(&m->ends[stream], end, memory_order_relaxed);
+    if (!atomic_load_explicit(&m->logged[stream].first_segment, memory_order_relaxed))
+        atomic_store_explicit(&m->logged[stream].first_segment, segment, memory_order_release);
+    atomic_store_explicit(&m->logged[stream].end, end, memory_order_relaxed);
 }
 /* Likewise, in no order and from any thread. */
 void memtable_note_replayed(memtable *m, unsigned stream, uint64_t segment);
@@ -127,13 +135,13 @@ uint32_t memtable_moment(memtable *m, bytes partition_prefix);
  * the partition has more than so many entries. */
 memtable *memtable_copy_partition(memtable *m, bytes partition_prefix, size_t entries_max);
 
-/* Looks one key up. */
+/* Looks one key up: a partition's prefix, and the rest. */
 typedef struct memtable_answer {
     arena *arena;   /* a value that is merged for this goes there */
     bytes *value;   /* null: there is none */
-    uint8_t *parts; /* of its stripe, MEMTABLE_HAS_*; or NULL */
+    uint8_t *parts; /* of its partition, MEMTABLE_HAS_*; or NULL */
 } memtable_answer;
-int memtable_get(memtable *m, bytes key, const memtable_answer *ret, err_info *err);
+int memtable_get(memtable *m, bytes prefix, bytes rest, const memtable_answer *ret, err_info *err);
 
 /* Range tombstones of a partition; in a memtable they never overlap. Up to max of them from a
  * position (a clustering or a bound) on, in order: those that end behind it; backward, in
@@ -145,34 +153,54 @@ typedef struct ranges_from {
 } ranges_from;
 unsigned memtable_ranges(memtable *m, const ranges_from *from, range_tombstone *ret, unsigned max);
 
-/* Walks either way from a key; takes entries in batches, holding no lock in between. */
+/* ---- walks either way from a key: memtable_iter.c ----
+ * Takes entries in batches, holding no lock in between. */
 enum { MEMTABLE_BATCH = 32 };
+typedef struct memtable_taken {
+    const btree_entry *partition, *entry;
+    fragments value;
+} memtable_taken;
 typedef struct memtable_iter {
     memtable *m; /* borrowed */
+    arena *arena;
+    memtable_stripe *stripe;
     bool backward;
-    int stripe;
-    unsigned at, n, batch;
-    uint32_t in_parts; /* a bit for each value: fragments.h */
-    bytes keys[MEMTABLE_BATCH], values[MEMTABLE_BATCH];
+    unsigned at, n;               /* of `taken` */
+    unsigned batch, partitions;   /* the most that a batch has of entries, and of partitions */
+    const btree_entry *partition; /* whose prefix `key` begins with */
+    uint8_t *key;
+    size_t key_size, key_room;
+    memtable_taken taken[MEMTABLE_BATCH];
 } memtable_iter;
+memtable_iter *memtable_iter_new(memtable *m, arena *a);
 /* Forward: at the first key >= `key`. Backward: at the last key < `key`; null: at the end. */
-void memtable_iter_seek(memtable_iter *it, memtable *m, bytes key, bool backward);
-bool memtable_iter_valid(const memtable_iter *it);
+void memtable_iter_seek(memtable_iter *it, bytes key, bool backward);
 void memtable_iter_next(memtable_iter *it);
+static inline bool memtable_iter_valid(const memtable_iter *it)
+{
+    return it->at < it->n;
+}
+/* Until it moves. */
 static inline bytes memtable_iter_key(const memtable_iter *it)
 {
-    return it->keys[it->at];
+    return bytes_of(it->key, it->key_size);
+}
+static inline size_t memtable_iter_partition_size(const memtable_iter *it)
+{
+    return it->partition->key_size;
 }
 /* One that is merged for this goes into the arena. */
 static inline int memtable_iter_value(const memtable_iter *it, arena *a, bytes *ret, err_info *err)
 {
-    return fragments_merge((fragments){it->values[it->at], it->in_parts >> it->at & 1}, a, ret,
-                           err);
+    return fragments_merge(it->taken[it->at].value, a, ret, err);
 }
 
-/* ---- for memtable_ranges.c ---- */
-memtable_stripe *memtable_stripe_of(memtable *m, bytes key);
+/* ---- for the files of this folder ---- */
+static inline memtable_stripe *memtable_stripe_of(memtable *m, bytes key)
+{
+    return &m->stripes[key.n ? (unsigned)key.p[0] * m->n_stripes >> 8 : 0];
+}
 /* Puts one more among those that are there, so that they still do not overlap: where they meet, the
  * newest deletion stays. Under the stripe's lock. */
-int memtable_put_range(memtable_stripe *s, const entry_list *l, const entry *n, arena *room,
+int memtable_put_range(memtable_stripe *s, btree *partition, const entry *n, arena *room,
                        err_info *err);

@@ -4,7 +4,7 @@
 
 typedef struct range_put {
     memtable_stripe *stripe;
-    bytes prefix;
+    btree *tree; /* of the partition */
     arena *room;
     btree_entry **gone; /* those that the new one overlaps */
     range_tombstone *fresh;
@@ -13,38 +13,34 @@ typedef struct range_put {
 
 /* ---- finding ---- */
 
-/* False: it is no range tombstone of the partition. */
-static bool to_range(const btree_entry *e, bytes prefix, range_tombstone *ret)
+/* False: it is no range tombstone. */
+static bool to_range(const btree_entry *e, range_tombstone *ret)
 {
     bytes k = btree_key(e);
-    return k.n > prefix.n && k.p[prefix.n] == PART_RANGE && memcmp(k.p, prefix.p, prefix.n) == 0 &&
-           entry_decode_range(bytes_of(k.p + prefix.n + 1, k.n - prefix.n - 1), btree_value(e),
-                              ret) == 0;
+    return k.p[0] == PART_RANGE && entry_decode_range(bytes_from(k, 1), btree_value(e), ret) == 0;
 }
 
 /* The one before the key, and where it lies. */
-static btree_entry *range_before(const btree *t, bytes prefix, bytes key, range_tombstone *ret)
+static btree_entry *range_before(const btree *t, bytes key, range_tombstone *ret)
 {
     btree_entry *e;
-    return btree_backward(t, key, &e, 1) && to_range(e, prefix, ret) ? e : NULL;
+    return btree_backward(t, key, &e, 1) && to_range(e, ret) ? e : NULL;
 }
 
-static btree_entry *range_behind(const btree *t, bytes prefix, bytes key, bool after,
-                                 range_tombstone *ret)
+static btree_entry *range_behind(const btree *t, bytes key, bool after, range_tombstone *ret)
 {
     btree_entry *e;
-    return btree_forward(t, key, after, &e, 1) && to_range(e, prefix, ret) ? e : NULL;
+    return btree_forward(t, key, after, &e, 1) && to_range(e, ret) ? e : NULL;
 }
 
 /* The first that ends behind the position. */
-static btree_entry *first_behind(const btree *t, bytes prefix, bytes at, arena *room,
-                                 range_tombstone *ret)
+static btree_entry *first_behind(const btree *t, bytes at, arena *room, range_tombstone *ret)
 {
-    bytes key = entry_range_key(room, prefix, at);
-    btree_entry *e = range_before(t, prefix, key, ret);
+    bytes key = entry_range_key(room, BYTES_EMPTY, at);
+    btree_entry *e = range_before(t, key, ret);
     if (e && bytes_cmp(ret->end, at) > 0)
         return e;
-    return range_behind(t, prefix, key, false, ret);
+    return range_behind(t, key, false, ret);
 }
 
 /* ---- putting ---- */
@@ -80,10 +76,9 @@ static bytes range_earlier(bytes a, bytes b)
 /* What becomes of t and those that it overlaps. */
 static void cut_ranges(range_put *x, const range_tombstone *t)
 {
-    btree *tree = &x->stripe->tree;
     range_tombstone old;
     bytes at = t->start;
-    btree_entry *e = first_behind(tree, x->prefix, at, x->room, &old);
+    btree_entry *e = first_behind(x->tree, at, x->room, &old);
     while (e && bytes_cmp(old.start, t->end) < 0) {
         x->gone = arena_grow(x->room, x->gone, x->n_gone, sizeof *x->gone);
         x->gone[x->n_gone++] = e;
@@ -93,7 +88,7 @@ static void cut_ranges(range_put *x, const range_tombstone *t)
                   deletion_max(old.deletion, t->deletion));
         add_piece(x, t->end, old.end, old.deletion);
         at = old.end;
-        e = range_behind(tree, x->prefix, btree_key(e), true, &old);
+        e = range_behind(x->tree, btree_key(e), true, &old);
     }
     add_piece(x, at, t->end, t->deletion);
 }
@@ -102,9 +97,8 @@ static void insert(range_put *x, const range_tombstone *t)
 {
     memtable_stripe *s = x->stripe;
     buf key = {0}, value = {0};
-    buf_bytes(&key, x->prefix);
     entry_encode_range(t, &key, &value);
-    btree_entry *e = btree_insert(&s->tree, buf_view(&key));
+    btree_entry *e = btree_insert(x->tree, &s->arena, buf_view(&key));
     e->value = arena_copy(&s->arena, buf_view(&value)).p;
     e->value_size = (uint32_t)value.n;
     buf_done(&key);
@@ -115,42 +109,38 @@ static void insert(range_put *x, const range_tombstone *t)
 static bool changes_nothing(const range_put *x)
 {
     range_tombstone old;
-    if (x->n_gone != 1 || x->n_fresh != 1 || !to_range(x->gone[0], x->prefix, &old))
+    if (x->n_gone != 1 || x->n_fresh != 1 || !to_range(x->gone[0], &old))
         return false;
     return bytes_eq(old.start, x->fresh->start) && bytes_eq(old.end, x->fresh->end) &&
            is_same(old.deletion, x->fresh->deletion);
 }
 
-int memtable_put_range(memtable_stripe *s, const entry_list *l, const entry *n, arena *room,
+int memtable_put_range(memtable_stripe *s, btree *partition, const entry *n, arena *room,
                        err_info *err)
 {
     range_tombstone t;
-    bytes key = n->key;
-    range_put x = {.stripe = s, .prefix = bytes_of(key.p, l->partition_size), .room = room};
-    bytes rest = bytes_of(key.p + x.prefix.n + 1, key.n - x.prefix.n - 1);
-    if (entry_decode_range(rest, n->value, &t) < 0)
+    range_put x = {.stripe = s, .tree = partition, .room = room};
+    if (entry_decode_range(bytes_from(n->key, 1), n->value, &t) < 0)
         return err_set(err, ERR_CORRUPT, "a range tombstone is malformed");
-    if (bytes_cmp(t.start, t.end) >= 0 || deletion_is_none(t.deletion))
-        return 0;
     cut_ranges(&x, &t);
     if (changes_nothing(&x))
         return 0;
     for (uint32_t i = 0; i < x.n_gone; i++)
-        btree_remove(&s->tree, btree_key(x.gone[i]));
+        btree_remove(partition, btree_key(x.gone[i]));
     for (uint32_t i = 0; i < x.n_fresh; i++)
         insert(&x, &x.fresh[i]);
+    s->entries = s->entries - x.n_gone + x.n_fresh;
     return 0;
 }
 
 /* ---- asking ---- */
 
 /* The last that starts before the position (null: of all). */
-static btree_entry *last_before(const btree *t, bytes prefix, bytes at, arena *room,
-                                range_tombstone *ret)
+static btree_entry *last_before(const btree *t, bytes at, arena *room, range_tombstone *ret)
 {
-    btree_entry *e = range_before(t, prefix, entry_range_key_behind(room, prefix, at), ret);
+    btree_entry *e = range_before(t, entry_range_key_behind(room, BYTES_EMPTY, at), ret);
     while (e && at.p && bytes_cmp(ret->start, at) >= 0)
-        e = range_before(t, prefix, btree_key(e), ret);
+        e = range_before(t, btree_key(e), ret);
     return e;
 }
 
@@ -166,14 +156,15 @@ unsigned memtable_ranges(memtable *m, const ranges_from *from, range_tombstone *
     must(max > 0 && max <= MEMTABLE_BATCH);
     pthread_mutex_lock(&s->lock);
     const btree_entry *e = NULL;
-    if (s->parts & MEMTABLE_HAS_RANGES)
-        e = (from->backward ? last_before : first_behind)(&s->tree, prefix, from->at, &room, ret);
-    if (e && from->backward)
-        more = btree_backward(&s->tree, btree_key(e), found, max - 1);
-    else if (e)
-        more = btree_forward(&s->tree, btree_key(e), true, found, max - 1);
+    const btree_entry *partition = btree_find(&s->partitions, prefix);
+    if (partition && partition->holds & MEMTABLE_HAS_RANGES)
+        e = (from->backward ? last_before : first_behind)(&partition->below, from->at, &room, ret);
+    if (e && max > 1 && from->backward)
+        more = btree_backward(&partition->below, btree_key(e), found, max - 1);
+    else if (e && max > 1)
+        more = btree_forward(&partition->below, btree_key(e), true, found, max - 1);
     n = e ? 1 : 0;
-    for (size_t i = 0; i < more && to_range(found[i], prefix, &ret[n]); i++)
+    for (size_t i = 0; i < more && to_range(found[i], &ret[n]); i++)
         n++;
     pthread_mutex_unlock(&s->lock);
     arena_done(&room);

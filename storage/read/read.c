@@ -29,10 +29,8 @@ enum { TRIES_MAX = 4, COPIED_MAX = 8192 };
 bytes read_key(reading *r, bytes prefix, int part, bytes rest)
 {
     uint8_t *p = arena_alloc(r->arena, prefix.n + 1 + rest.n);
-    memcpy(p, prefix.p, prefix.n);
-    p[prefix.n] = (uint8_t)part;
-    if (rest.n)
-        memcpy(p + prefix.n + 1, rest.p, rest.n);
+    *put_bytes(p, prefix) = (uint8_t)part;
+    put_bytes(p + prefix.n + 1, rest);
     return bytes_of(p, prefix.n + 1 + rest.n);
 }
 

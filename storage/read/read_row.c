@@ -71,7 +71,7 @@ static int ask_for_deletion(single *x, memtable *m)
 {
     reading *r = x->reading;
     bytes v;
-    int result = memtable_get(m, read_key(r, x->prefix, PART_DELETION, BYTES_EMPTY),
+    int result = memtable_get(m, x->prefix, bytes_of(&(uint8_t){PART_DELETION}, 1),
                               &(memtable_answer){r->arena, &v}, r->err);
     return result == 0 && v.p ? read_take_deletion(r, &x->p, v) : result;
 }
@@ -80,7 +80,7 @@ static int ask_for_static(single *x, memtable *m)
 {
     reading *r = x->reading;
     bytes v;
-    int result = memtable_get(m, read_key(r, x->prefix, PART_STATIC, BYTES_EMPTY),
+    int result = memtable_get(m, x->prefix, bytes_of(&(uint8_t){PART_STATIC}, 1),
                               &(memtable_answer){r->arena, &v}, r->err);
     return result == 0 && v.p ? take_static(x, v) : result;
 }
@@ -92,7 +92,8 @@ static int ask_memtable(single *x, memtable *m)
     uint8_t parts;
     range_tombstone t;
     bytes v;
-    int result = memtable_get(m, x->key, &(memtable_answer){r->arena, &v, &parts}, r->err);
+    int result = memtable_get(m, x->prefix, bytes_from(x->key, x->prefix.n),
+                              &(memtable_answer){r->arena, &v, &parts}, r->err);
     if (result == 0 && v.p)
         result = merge_into(x, PART_ROW, &x->value, v);
     parts &= wanted_parts(r);
@@ -112,11 +113,7 @@ static int ask_memtable(single *x, memtable *m)
 /* The part of the entry that the iterator stands on; 0: none of the partition. */
 static uint8_t part_at(const single *x, const sstable_iter *it)
 {
-    if (!sstable_iter_valid(it))
-        return 0;
-    bytes key = sstable_iter_key(it);
-    bool inside = key.n > x->prefix.n && memcmp(key.p, x->prefix.p, x->prefix.n) == 0;
-    return inside ? key.p[x->prefix.n] : 0;
+    return sstable_iter_valid(it) ? entry_part_in(x->prefix, sstable_iter_key(it)) : 0;
 }
 
 /* Deletion and static row. */

@@ -40,8 +40,7 @@ void scan_add_memtable(scan *s, memtable *m)
 {
     if (memtable_is_empty(m))
         return;
-    memtable_iter *it = arena_alloc(s->arena, sizeof *it);
-    scan_add(s, (scan_source){.mem = it, .memtable = m});
+    scan_add(s, (scan_source){.mem = memtable_iter_new(m, s->arena), .memtable = m});
 }
 
 void scan_add_sstable(scan *s, sstable *t)
@@ -86,7 +85,7 @@ static size_t read_ahead_of(const scan *s)
 static int source_seek(const scan *s, scan_source *x, bytes key, err_info *err)
 {
     if (x->mem) {
-        memtable_iter_seek(x->mem, x->memtable, key, s->backward);
+        memtable_iter_seek(x->mem, key, s->backward);
         return 0;
     }
     if (x->head)

@@ -222,10 +222,8 @@ static void note_plain_row(stats_builder *b, const plain_row *r, bool is_static)
     s->rows++;
     s->cells += r->n;
     b->cells += r->n;
-    if (r->n || r->marker) {
-        note_timestamps(s, r->timestamp, r->n + r->marker);
-        note_local(s, NO_DELETION_TIME);
-    }
+    note_timestamps(s, r->timestamp, r->n + r->marker);
+    note_local(s, NO_DELETION_TIME);
     if (is_static)
         return;
     s->parts |= r->marker ? SSTABLE_HAS_MARKERS : 0;

@@ -38,9 +38,7 @@ static size_t block_add(table_block *x, bytes last, bytes key, bytes value)
     p = put_vint(p, written);
     p = put_vint(p, key.n - written);
     p = put_vint(p, value.n);
-    p = mempcpy(p, key.p + written, key.n - written);
-    if (value.n)
-        p = mempcpy(p, value.p, value.n);
+    p = put_bytes(put_bytes(p, bytes_from(key, written)), value);
     x->bytes.n += (size_t)(p - start);
     return shared;
 }
@@ -129,7 +127,7 @@ int table_builder_add(table_builder *b, bytes key, bytes value)
     end_index_entry(b, key);
     size_t shared = block_add(&b->data, buf_view(&b->last), key, value);
     b->last.n = shared;
-    buf_put(&b->last, key.p + shared, key.n - shared);
+    buf_bytes(&b->last, bytes_from(key, shared));
     return block_size(&b->data) >= b->out.block_bytes ? table_builder_flush(b) : b->failed;
 }
 

@@ -1,6 +1,8 @@
 /* table_cursor.c: see table_cursor.h. */
 #include "storage/sstable/table_cursor.h"
 
+enum { PASSED_MAX = 64 << 10, PREFETCH_MAX = 2 << 10 };
+
 void table_cursor_init(table_cursor *c, const table_reader *t, bool keep)
 {
     *c = (table_cursor){.table = t, .keep = keep, .number = table_blocks(t)};
@@ -10,6 +12,7 @@ void table_cursor_done(table_cursor *c)
 {
     block_unref(c->block);
     buf_done(&c->key);
+    buf_done(&c->passed);
 }
 
 /* ---- inside a block ---- */
@@ -48,16 +51,65 @@ static int step_to_whole(table_cursor *c, uint32_t i, err_info *err)
     return step(c, err);
 }
 
-/* To the last entry before the offset `end`, which is not the first. */
+/* In `passed`, behind its key. */
+typedef struct passed_entry {
+    bytes value;
+    size_t key_size;
+    uint32_t at, next;
+} passed_entry;
+
+static int pass_entry(table_cursor *c, err_info *err)
+{
+    passed_entry e = {c->value, c->key.n, c->at, c->next};
+    if (c->passed.n > PASSED_MAX)
+        c->passed.n = 0;
+    buf_bytes(&c->passed, buf_view(&c->key));
+    buf_put(&c->passed, &e, sizeof e);
+    return step(c, err);
+}
+
+/* False: the entry passed last does not end there. */
+static bool return_to_passed(table_cursor *c, uint32_t end)
+{
+    passed_entry e;
+    if (c->passed.n == 0)
+        return false;
+    memcpy(&e, c->passed.p + c->passed.n - sizeof e, sizeof e);
+    if (e.next != end)
+        return false;
+    c->passed.n -= sizeof e + e.key_size;
+    c->key.n = 0;
+    buf_put(&c->key, c->passed.p + c->passed.n, e.key_size);
+    c->value = e.value;
+    c->at = e.at;
+    c->next = e.next;
+    c->valid = true;
+    return true;
+}
+
+/* To the last entry before the offset `end`, which is not the first. Keys can only be read forward,
+ * from a whole one on. */
 static int step_before(table_cursor *c, uint32_t end, err_info *err)
 {
+    if (return_to_passed(c, end))
+        return 0;
+    c->passed.n = 0;
     uint32_t i = c->block->wholes - 1;
     while (i > 0 && block_whole(c->block, i) >= end)
         i--;
     int r = step_to_whole(c, i, err);
     while (r == 0 && c->next < end)
-        r = step(c, err);
+        r = pass_entry(c, err);
     return r;
+}
+
+/* From the i-th whole key to the next: each entry tells where the next begins, which would be one
+ * wait for memory after the other. */
+static void prefetch_run(const block *b, uint32_t i)
+{
+    size_t from = block_whole(b, i), to = i + 1 < b->wholes ? block_whole(b, i + 1) : b->end;
+    for (size_t at = from; at < to && at < b->end && at < from + PREFETCH_MAX; at += 64)
+        __builtin_prefetch(b->entries + at);
 }
 
 /* To the first entry >= the key; not valid: all are less. */
@@ -73,6 +125,7 @@ static int seek_inside(table_cursor *c, bytes key, err_info *err)
         else
             hi = mid;
     }
+    prefetch_run(c->block, lo);
     if (r == 0)
         r = step_to_whole(c, lo, err);
     while (r == 0 && bytes_cmp(buf_view(&c->key), key) < 0) {
@@ -91,6 +144,7 @@ static void leave(table_cursor *c, uint32_t number)
 {
     block_unref(c->block);
     c->block = NULL;
+    c->passed.n = 0;
     c->number = number;
     c->valid = false;
 }

@@ -17,6 +17,7 @@ typedef struct table_cursor {
     uint32_t number;   /* of the block; as many as there are: behind the last */
     block *block;      /* or NULL */
     uint32_t at, next; /* of the entry, and the one behind it, in there */
+    buf passed;        /* entries of the block that a step back has passed, for the next ones */
 } table_cursor;
 
 void table_cursor_init(table_cursor *c, const table_reader *t, bool keep);

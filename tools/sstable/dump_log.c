@@ -61,7 +61,7 @@ static pair *sorted_entries(log_dump *l, partitioner p, const mutation *m, size_
     pair *pairs = arena_array(&l->room, pair, n + 1);
     for (size_t i = 0; i < n; i++) {
         const entry *e = &l->entries.entries.p[i];
-        pairs[i] = (pair){e->key, e->value};
+        pairs[i] = (pair){arena_join(&l->room, l->entries.prefix, e->key), e->value};
     }
     qsort(pairs, n, sizeof *pairs, by_key);
     *ret_n = n;

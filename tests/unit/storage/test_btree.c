@@ -15,10 +15,10 @@ static uint64_t chance(uint64_t n)
 
 /* Kinds: 0 eight random bytes; 1 a long common prefix; 2 short keys with zeros; 3 ascending; 4 rows
  * of random partitions, mostly in order; 5 some wide partitions, some narrow ones, whose keys begin
- * alike for other lengths. */
+ * alike for other lengths; 6 descending; 7 alike for longer than a node can share. */
 static bytes some_key(arena *a, int kind, unsigned i)
 {
-    uint8_t k[24] = "common prefix..";
+    uint8_t k[64] = "common prefix..";
     size_t n = 20;
     switch (kind) {
     case 0:
@@ -42,6 +42,13 @@ static bytes some_key(arena *a, int kind, unsigned i)
         for (size_t b = 0; b < n; b++)
             k[b] = (uint8_t)chance(3);
         break;
+    case 6:
+        put_be32(k + 16, N + 1 - i);
+        break;
+    case 7:
+        n = 30 + chance(35);
+        put_be16(k + n - 2, (uint16_t)chance(1000));
+        break;
     default:
         put_be32(k + 16, i);
     }
@@ -51,6 +58,12 @@ static bytes some_key(arena *a, int kind, unsigned i)
 static int compare(const void *a, const void *b)
 {
     return bytes_cmp(*(const bytes *)a, *(const bytes *)b);
+}
+
+static size_t count(const btree *t)
+{
+    static btree_entry *all[N + 1];
+    return btree_forward(t, BYTES_EMPTY, false, all, N + 1);
 }
 
 static void check_walks(const btree *t, const bytes *sorted, size_t n, bytes from)
@@ -74,7 +87,7 @@ static void check_walks(const btree *t, const bytes *sorted, size_t n, bytes fro
 }
 
 /* Whole stretches and single ones; then they come back. */
-static void check_removal(btree *t, const bytes *sorted, size_t n)
+static void check_removal(btree *t, arena *a, const bytes *sorted, size_t n)
 {
     bytes *left = xmalloc(n * sizeof *left);
     size_t kept = 0;
@@ -84,51 +97,58 @@ static void check_removal(btree *t, const bytes *sorted, size_t n)
             btree_remove(t, sorted[i]);
         else
             left[kept++] = sorted[i];
-    check(t->n == kept);
+    check(count(t) == kept);
     for (int i = 0; i < 200; i++)
         check_walks(t, left, kept, sorted[chance(n)]);
     for (size_t i = 0; i < n; i++)
-        btree_insert(t, sorted[i])->value = (const uint8_t *)"";
-    check(t->n == n);
+        btree_insert(t, a, sorted[i])->value = (const uint8_t *)"";
+    check(count(t) == n);
     for (int i = 0; i < 200; i++)
         check_walks(t, sorted, n, sorted[chance(n)]);
     free(left);
 }
 
+static void check_tree(int kind, unsigned size)
+{
+    arena a;
+    btree t = {0};
+    arena_init(&a, 4096);
+    bytes *keys = xmalloc(size * sizeof *keys);
+    seed = (uint64_t)kind;
+    for (unsigned i = 0; i < size; i++) {
+        keys[i] = some_key(&a, kind, i);
+        btree_entry *e = btree_insert(&t, &a, keys[i]);
+        check(bytes_eq(btree_key(e), keys[i]));
+        e->value = (const uint8_t *)"";
+    }
+    qsort(keys, size, sizeof *keys, compare);
+    size_t n = 0;
+    for (size_t i = 0; i < size; i++)
+        if (!n || !bytes_eq(keys[n - 1], keys[i]))
+            keys[n++] = keys[i];
+    check(count(&t) == n);
+    for (size_t i = 0; i < n; i++) {
+        const btree_entry *e = btree_find(&t, keys[i]);
+        check(e && e->value && bytes_eq(btree_key(e), keys[i]));
+    }
+    for (int i = 0; i < 300; i++)
+        check_walks(&t, keys, n, i % 2 ? keys[chance(n)] : some_key(&a, kind, N + 1));
+    btree_entry *last;
+    check(btree_backward(&t, BYTES_NULL, &last, 1) == 1);
+    check(bytes_eq(btree_key(last), keys[n - 1]));
+    check_removal(&t, &a, keys, n);
+    free(keys);
+    arena_done(&a);
+}
+
+/* Small ones have no node, or one that grows. */
 static void against_array(void **state)
 {
     (void)state;
-    for (int kind = 0; kind < 6; kind++) {
-        arena a;
-        btree t;
-        arena_init(&a, 4096);
-        btree_init(&t, &a);
-        bytes *keys = xmalloc(N * sizeof *keys);
-        seed = (uint64_t)kind;
-        for (unsigned i = 0; i < N; i++) {
-            keys[i] = some_key(&a, kind, i);
-            btree_entry *e = btree_insert(&t, keys[i]);
-            check(bytes_eq(btree_key(e), keys[i]));
-            e->value = (const uint8_t *)"";
-        }
-        qsort(keys, N, sizeof *keys, compare);
-        size_t n = 0;
-        for (size_t i = 0; i < N; i++)
-            if (!n || !bytes_eq(keys[n - 1], keys[i]))
-                keys[n++] = keys[i];
-        check(t.n == n);
-        for (size_t i = 0; i < n; i++) {
-            const btree_entry *e = btree_find(&t, keys[i]);
-            check(e && e->value && bytes_eq(btree_key(e), keys[i]));
-        }
-        for (int i = 0; i < 300; i++)
-            check_walks(&t, keys, n, i % 2 ? keys[chance(n)] : some_key(&a, kind, N + 1));
-        btree_entry *last;
-        check(btree_backward(&t, BYTES_NULL, &last, 1) == 1);
-        check(bytes_eq(btree_key(last), keys[n - 1]));
-        check_removal(&t, keys, n);
-        free(keys);
-        arena_done(&a);
+    for (int kind = 0; kind < 8; kind++) {
+        for (unsigned size = 1; size < 80; size++)
+            check_tree(kind, size);
+        check_tree(kind, N);
     }
 }
 
@@ -159,26 +179,25 @@ static void runs(void **state)
 {
     static bool present[PARTITIONS][ROWS];
     arena a;
-    btree t;
+    btree t = {0};
     uint8_t room[12];
     size_t n = 0;
     (void)state;
     seed = 7;
     arena_init(&a, 4096);
-    btree_init(&t, &a);
     for (unsigned i = 0; i < 4000; i++) {
         unsigned p = (unsigned)chance(PARTITIONS), from = (unsigned)chance(ROWS);
         unsigned to = from + (unsigned)chance(ROWS - from + 1), step = 1 + (unsigned)chance(3);
         bool put = chance(5) > 1;
         for (unsigned k = from; k < to; k += step) {
             if (put)
-                btree_insert(&t, row_key(room, p, k))->value = room;
+                btree_insert(&t, &a, row_key(room, p, k))->value = room;
             else
                 btree_remove(&t, row_key(room, p, k));
             n += put - present[p][k];
             present[p][k] = put;
         }
-        check(t.n == n);
+        check(count(&t) == n);
         if (i % 8 == 0)
             check_rows(&t, present[p], p);
     }

@@ -1,4 +1,5 @@
 /* What a memtable tells of its contents without being read. */
+#include "runtime/random.h"
 #include "storage/memtable/memtable.h"
 #include "tests/unit/runtime/suite.h"
 
@@ -105,6 +106,68 @@ static void partitions(void **state)
     }
 }
 
+/* ---- walks ---- */
+
+static int by_bytes(const void *a, const void *b)
+{
+    return bytes_cmp(*(const bytes *)a, *(const bytes *)b);
+}
+
+/* Returns its storage key. */
+static bytes put_numbered_row(table *t, uint32_t key, uint32_t number, arena *a)
+{
+    uint8_t rest[300] = {PART_ROW};
+    put_be32(rest + 1, number);
+    bytes own = bytes_of(rest, number % 50 ? 5 : sizeof rest);
+    row r = {bytes_from(own, 1), {1, NO_TTL, NO_DELETION_TIME}, DELETION_NONE};
+    mutation m = of_key(&key);
+    m.n_rows = 1;
+    m.rows = &r;
+    put(t, &m);
+    return arena_join(a, key_partition_prefix(PARTITIONER_MURMUR3, m.key, a), own);
+}
+
+static void check_walk(memtable_iter *it, const bytes *sorted, size_t n, bytes from, bool backward)
+{
+    size_t at = from.p || !backward ? 0 : n;
+    while (from.p && at < n && bytes_cmp(sorted[at], from) < 0)
+        at++;
+    for (memtable_iter_seek(it, from, backward); at != (backward ? 0 : n); memtable_iter_next(it))
+        check(memtable_iter_valid(it) &&
+              bytes_eq(memtable_iter_key(it), sorted[backward ? --at : at++]));
+    check(!memtable_iter_valid(it));
+}
+
+/* Over narrow and wide partitions, from keys, parts of keys, and what lies behind these. */
+static void walks_from_anywhere(void **state)
+{
+    enum { ROWS = 1500 };
+    static bytes keys[ROWS];
+    (void)state;
+    for (unsigned stripes = 1; stripes <= 16; stripes += 5) {
+        table t;
+        arena a;
+        random_state r;
+        random_seed(&r, stripes);
+        arena_init(&a, 4096);
+        table_init(&t, stripes);
+        for (uint32_t i = 0; i < ROWS; i++)
+            keys[i] = put_numbered_row(&t, (uint32_t)(random_next(&r) % (i % 2 ? 5 : 600)), i, &a);
+        qsort(keys, ROWS, sizeof *keys, by_bytes);
+        check(memtable_rows(t.m) == ROWS);
+        memtable_iter *it = memtable_iter_new(t.m, &a);
+        for (int i = 0; i < 600; i++) {
+            bytes from = keys[random_next(&r) % ROWS];
+            from.n = random_next(&r) % (from.n + 1);
+            if (i % 3 == 0)
+                from = arena_join(&a, from, BYTES_LIT("\xff"));
+            check_walk(it, keys, ROWS, i < 2 ? BYTES_NULL : from, i % 2);
+        }
+        table_done(&t);
+        arena_done(&a);
+    }
+}
+
 /* ---- range tombstones ---- */
 
 enum { POSITIONS = 40 };
@@ -186,6 +249,20 @@ static void ranges_stay_disjoint(void **state)
     }
 }
 
+static void empty_ranges_leave_nothing(void **state)
+{
+    (void)state;
+    table t;
+    uint32_t key = 1;
+    mutation m = of_key(&key);
+    m.n_ranges = 1;
+    m.ranges = &(range_tombstone){bytes_str("\x60"), bytes_str("\x20"), {1, 1}};
+    table_init(&t, 1);
+    put(&t, &m);
+    check(memtable_is_empty(t.m));
+    table_done(&t);
+}
+
 /* A queue that forgets its head again and again: one tombstone, whatever the number of deletes. */
 static void newer_ranges_take_the_place_of_older(void **state)
 {
@@ -237,12 +314,14 @@ static void check_value(table *t, bytes key, bytes want)
     err_info e = {0};
     arena a;
     bytes found;
-    memtable_iter it;
+    bytes prefix = bytes_of(key.p, key_partition_length(PARTITIONER_MURMUR3, key));
     arena_init(&a, 1024);
-    ok(memtable_get(t->m, key, &(memtable_answer){&a, &found, NULL}, &e));
+    ok(memtable_get(t->m, prefix, bytes_from(key, prefix.n), &(memtable_answer){&a, &found, NULL},
+                    &e));
     check(bytes_eq(found, want));
-    memtable_iter_seek(&it, t->m, key, false);
-    ok(memtable_iter_value(&it, &a, &found, &e));
+    memtable_iter *it = memtable_iter_new(t->m, &a);
+    memtable_iter_seek(it, key, false);
+    ok(memtable_iter_value(it, &a, &found, &e));
     check(bytes_eq(found, want));
     arena_done(&a);
 }
@@ -306,6 +385,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(least_timestamp),
         cmocka_unit_test(partitions),
+        cmocka_unit_test(walks_from_anywhere),
+        cmocka_unit_test(empty_ranges_leave_nothing),
         cmocka_unit_test(ranges_stay_disjoint),
         cmocka_unit_test(newer_ranges_take_the_place_of_older),
         cmocka_unit_test(large_rows_grow_in_parts),
