@@ -16,6 +16,8 @@ add_project_arguments(cc.get_supported_arguments('-Wno-error=maybe-uninitialized
 add_project_arguments(cc.get_supported_arguments(
   '-mmemset-strategy=vector_loop:256:noalign,libcall:-1:noalign',
   '-mmemcpy-strategy=libcall:-1:noalign'), language: 'c')
+# Memory that is about to be written is asked for as such: else another core gives it up in two steps.
+add_project_arguments(cc.get_supported_arguments('-mprfchw'), language: 'c')
 
 # Release builds are laid out by a profile of what nodes do most (scripts/profile). Functions that it does
 # not know, as they are, are built without.

@@ -2,7 +2,6 @@
 #include "storage/compaction/rewrite.h"
 
 #include "base/must.h"
-#include "base/tally.h"
 #include "storage/compaction/backlog.h"
 
 /* ---- life ---- */

@@ -14,6 +14,7 @@
  *         could not be read.
  */
 #pragma once
+#include "base/tally.h"
 #include "storage/compaction/control.h"
 #include "storage/compaction/overlap.h"
 #include "storage/compaction/shadow.h"

@@ -28,6 +28,7 @@ typedef struct btree_node {
     uint8_t common[SHARED_MAX]; /* these */
     btree_slot slots[];
 } btree_node;
+enum { NODE_BYTES = sizeof(btree_node) + FANOUT * sizeof(btree_slot) };
 
 static btree_entry *only_entry(const btree *t)
 {
@@ -120,22 +121,33 @@ static inline btree_place search_node(const btree_node *x, bytes key)
                                                       : (btree_place){at, false};
 }
 
-/* All of it in one wait for memory, instead of one for each probe. */
 static inline btree_node *child_for(const btree_node *x, bytes key)
 {
     btree_place p = search_node(x, key);
-    btree_node *child = x->slots[p.at + p.found - 1].child;
-    for (size_t at = 0; at < sizeof *x + FANOUT * sizeof *x->slots; at += 64)
-        __builtin_prefetch((char *)child + at);
-    return child;
+    return x->slots[p.at + p.found - 1].child;
 }
 
-/* Of a tree that has nodes. */
+/* Of a tree that has nodes. Each comes in one wait for memory, instead of one for each probe. */
 static inline btree_node *node_for(const btree *t, bytes key, unsigned height)
 {
     btree_node *x = t->root;
-    while (x->height > height)
+    while (x->height > height) {
         x = child_for(x, key);
+        for (size_t at = 0; at < NODE_BYTES; at += 64)
+            __builtin_prefetch((char *)x + at);
+    }
+    return x;
+}
+
+/* The same for who will change it. */
+static inline btree_node *leaf_to_change(const btree *t, bytes key)
+{
+    btree_node *x = node_for(t, key, 1);
+    if (x->height == 0)
+        return x;
+    x = child_for(x, key);
+    for (size_t at = 0; at < NODE_BYTES; at += 64)
+        __builtin_prefetch((char *)x + at, 1);
     return x;
 }
 
@@ -274,7 +286,7 @@ static btree_entry *entry_new(arena *a, bytes key)
 
 static btree_entry *insert_into_leaf(btree *t, arena *a, bytes key)
 {
-    btree_node *x = node_for(t, key, 0);
+    btree_node *x = leaf_to_change(t, key);
     btree_place p = search_node(x, key);
     if (p.found)
         return x->slots[p.at].entry;

@@ -127,6 +127,7 @@ int memtable_put(memtable *m, const entry_list *l, arena *room, buf *merged, err
     memtable_stripe *s = memtable_stripe_of(m, l->prefix);
     _Atomic uint32_t *puts = counter_of(m, l->prefix);
     int r = 0;
+    __builtin_prefetch(&s->lock, 1);
     __builtin_prefetch(puts, 1);
     memtable_note_timestamp(m, l->min_timestamp);
     pthread_mutex_lock(&s->lock);

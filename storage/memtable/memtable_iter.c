@@ -28,6 +28,8 @@ static void take_entries(memtable_iter *it, const btree_entry *partition, batch_
 {
     btree_entry *found[MEMTABLE_BATCH];
     unsigned n = walk_tree(it, &partition->below, from, found, it->batch - it->n);
+    for (unsigned i = 0; i < n; i++)
+        __builtin_prefetch(found[i]);
     for (unsigned i = 0; i < n; i++) {
         __builtin_prefetch(found[i]->value);
         __builtin_prefetch(found[i]->value + found[i]->value_size);
