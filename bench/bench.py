@@ -10,11 +10,12 @@ import cores
 import growth
 import node
 import report
+import shapes
 import thrift_calls
 from parts import Part, Plan
 
 PARTS = {"node": node.PART, "cores": cores.PART, "growth": growth.PART, "cassandra": beside_cassandra.PART,
-         "thrift": thrift_calls.PART, "rocksdb": beside_rocksdb.PART}
+         "thrift": thrift_calls.PART, "rocksdb": beside_rocksdb.PART, "shapes": shapes.PART}
 
 
 def arguments() -> argparse.Namespace:

@@ -49,4 +49,4 @@ def method(plan: Plan) -> str:
             f"{plan.turns} turns, each with new files.")
 
 
-PART = Part("Storage beside RocksDB", tuple(NAMES), 3, 1, method, measure)
+PART = Part("Storage beside RocksDB", tuple(NAMES), 5, 1, method, measure)

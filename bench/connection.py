@@ -83,7 +83,8 @@ class Recording:
         self.file.flush()
 
     def play(self, node: Ilion, seconds: float = 0, in_flight: int = 512, command: Sequence[str] = ()) -> Figures:
-        """For so long, or once: answers, seconds, client_cpu_s; and the processor time of the node."""
+        """For so long, or once, with so many in flight on each connection: answers, seconds, client_cpu_s; and the
+        processor time of the node."""
         before = node.cpu_s()
         what = (self.file.name, node.address, node.native, CONNECTIONS, in_flight, seconds)
         said = subprocess.run([*command, REPLAY, *map(str, what)], check=True, stdout=subprocess.PIPE, text=True).stdout

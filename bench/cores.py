@@ -9,12 +9,12 @@ import statistics
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 
-from connection import Connection, Recording, bind, number
+from connection import CONNECTIONS, Connection, Recording, bind, number
 from parts import Part, Plan, Row, row, tell
 from servers import DAEMON, KEYS, Ilion, Process, in_turns
 
 GOAL = 1.9
-IN_FLIGHT = 512  # for each core
+IN_FLIGHT = 512  # on each connection, for each core
 RECORDED = 200_000
 VALUE = b"x" * 100
 STATEMENTS: dict[str, tuple[str, Callable[[], bytes]]] = {
@@ -79,10 +79,7 @@ def compare(name: str, plan: Plan) -> Row:
     for server in two + one:
         tell(f"{server.cores} worker(s): {statistics.median(server.costs_us):.2f} µs of processor time for each request")
         server.node.close()
-    if what == NODE:
-        return row(name, found, GOAL)
-    name, ours, theirs, ratio, _, _ = row(name, found, 0)
-    return name, ours, theirs, ratio, "", True
+    return row(name, found, GOAL if what == NODE else 0)
 
 
 def measure(plan: Plan) -> Iterator[Row]:
@@ -93,8 +90,8 @@ def measure(plan: Plan) -> Iterator[Row]:
 def method(plan: Plan) -> str:
     return (f". {plan.turns} turns of {plan.seconds:g} s for each of the two; medians. A node has a worker for each of its cores, "
             "and the clients are on these as well: what they take of them is left out. Two nodes with a core each share "
-            f"nothing but the machine: one node can gain no more. {IN_FLIGHT} requests in flight for each core, {KEYS:,} "
-            "keys, 100-byte values.")
+            f"nothing but the machine: one node can gain no more. {CONNECTIONS} connections with {IN_FLIGHT} requests in "
+            f"flight on each for each core, {KEYS:,} keys, 100-byte values.")
 
 
 PART = Part("Two cores", ROWS, 10, 1, method, measure)

@@ -9,7 +9,7 @@ from collections.abc import Callable, Iterator
 from typing import NamedTuple
 
 from connection import Connection, Recording, bind, number
-from parts import Part, Plan, Row, tell
+from parts import Part, Plan, Row, ratio_of, tell
 from servers import ROOT, Ilion, free_port, in_turns
 
 GOAL = 1.2
@@ -64,12 +64,12 @@ def record(connection: Connection, statement: str, values: Iterator[tuple[bytes,
 class Filled:
     """A node with tables of both sizes."""
 
-    def __init__(self) -> None:
+    def __init__(self, sizes: tuple[int, ...] = (1, 10)) -> None:
         self.admin = free_port()
         self.node = Ilion(more={**SETTINGS, "admin_port": self.admin}).wait()
         self.connection = Connection(self.node.address, self.node.native)
         self.connection.ask("CREATE KEYSPACE growth WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 1}")
-        for times in (1, 10):
+        for times in sizes:
             self.fill(f"many{times} (k int PRIMARY KEY, v text)", "k, v", MANY * times, lambda row: (number(row), value()))
             self.fill(f"wide{times} (k int, c int, v text, PRIMARY KEY (k, c))", "k, c, v", WIDE * times,
                       lambda row: (number(0), number(row), value()))
@@ -94,13 +94,17 @@ class Filled:
         return measure
 
 
+def compare_costs(name: str, cost: Callable[[], float], beside: Callable[[], float], plan: Plan, goal: float = 0) -> Row:
+    found = in_turns(([], cost), ([], beside), plan.turns)
+    costs = [statistics.median(turn[k] for turn in found) for k in (0, 1)]
+    ratio, text = ratio_of(found)
+    tell(f"{name}: {text}")
+    return name, f"{costs[0]:.2f} µs", f"{costs[1]:.2f} µs", text, f"{goal} x" if goal else "", not goal or ratio <= goal
+
+
 def compare(filled: Filled, name: str, where: str, plan: Plan) -> Row:
     ten, one = (filled.cost_us(works(times)[name], plan.seconds) for times in (10, 1))
-    found = in_turns(([], ten), ([], one), plan.turns)
-    costs = [statistics.median(turn[k] for turn in found) for k in (0, 1)]
-    ratio = statistics.median(a / b for a, b in found)
-    tell(f"{name}, {where}: {ratio:.2f} x")
-    return f"{name}, {where}", f"{costs[0]:.2f} µs", f"{costs[1]:.2f} µs", f"{ratio:.2f} x", f"{GOAL} x", ratio <= GOAL
+    return compare_costs(f"{name}, {where}", ten, one, plan, GOAL)
 
 
 def measure(plan: Plan) -> Iterator[Row]:

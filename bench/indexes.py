@@ -9,6 +9,7 @@ import pathlib
 import random
 import statistics
 import struct
+import subprocess
 import sys
 import tempfile
 import time
@@ -17,16 +18,18 @@ from collections.abc import Iterator
 import real_cassandra
 import report
 from connection import CONNECTIONS, Connection, Recording
-from parts import tell
-from servers import Ilion, Process, stopped
+from growth import NODETOOL
+from parts import ratio_of, tell
+from servers import Ilion, Process, free_port, stopped
 
 EACH = 100  # rows of one value
-COMPARED = 200_000  # rows that go into a table without indexes, too; once for each depth
 WARM_UP = 2000  # queries until what runs on the JVM is compiled
-TURN = 20_000  # rows: a table's share before the other one goes on
+TURNS, ROUNDS = 20, 5  # of writes: each round has new nodes
 QUERIES = 20  # one server's before the other one goes on
-DEPTHS = {"1 in flight": CONNECTIONS, "32 in flight": 32 * CONNECTIONS}  # on each connection
+# Requests in flight on each connection, and the rows of a round.
+DEPTHS = {1: 20_000, 32: 1_000_000, 512: 1_000_000}
 TABLE_ID = "0b1d6e70-9c1f-4c7e-8a52-6f3c2a90de11"  # names a table's directory
+SECOND_INDEX = "CREATE INDEX ON bench_indexes.indexed (w)"
 SOURCE = pathlib.Path(__file__).with_name("IndexedRows.java")
 
 
@@ -75,22 +78,45 @@ class Server:
                 time.sleep(1)
 
 
-def cost_of_indexes(server: Server, node: Ilion, keys: range, in_flight: int) -> float:
-    """Processor time of writes to a table with two indexes, over that of the same to a bare one."""
-    taken = {"bare": 0.0, "indexed": 0.0}
-    for first in keys[::TURN]:
-        for table in taken:
-            inserts = Recording(server.inserts(table, range(first, first + TURN)))
-            taken[table] += inserts.play(node, in_flight=in_flight)["cpu_s"]
-    return taken["indexed"] / taken["bare"]
+class Written:
+    """A node of its own for one of the two tables: its flushes and compactions are that table's."""
+
+    def __init__(self, table: str, values: int) -> None:
+        self.admin = free_port()
+        self.node = Ilion(pinned=False, more={"worker_threads": os.cpu_count(), "admin_port": self.admin}).wait()
+        self.table, self.server = table, Server("Ilion", "127.0.0.1", self.node.native, values)
+        self.server.make_table("bare")
+        self.server.make(SECOND_INDEX)
+        self.begun_s = self.node.cpu_s()
+
+    def write(self, keys: range, in_flight: int) -> None:
+        Recording(self.server.inserts(self.table, keys)).play(self.node, in_flight=in_flight)
+
+    def close(self) -> float:
+        """The processor time that it took until all was in files, and it came to rest."""
+        subprocess.run([NODETOOL, "-p", str(self.admin), "flush", "bench_indexes"], check=True)
+        taken = 0.0
+        while self.node.cpu_s() > taken + 0.002:
+            taken = self.node.cpu_s()
+            time.sleep(0.2)
+        self.node.close()
+        return taken - self.begun_s
 
 
-def costs_of_indexes(server: Server, node: Ilion) -> dict[str, float]:
-    """For each depth."""
-    server.make_table("bare")
-    server.make("CREATE INDEX ON bench_indexes.indexed (w)")
-    return {depth: cost_of_indexes(server, node, range(k * COMPARED, (k + 1) * COMPARED), in_flight)
-            for k, (depth, in_flight) in enumerate(DEPTHS.items())}
+def write_both(values: int, in_flight: int) -> tuple[float, float]:
+    indexed, bare = Written("indexed", values), Written("bare", values)
+    each = DEPTHS[in_flight] // TURNS
+    for turn in range(TURNS):
+        for table in indexed, bare:
+            table.write(range(turn * each, (turn + 1) * each), in_flight)
+    return indexed.close(), bare.close()
+
+
+def cost_of_indexes(values: int, in_flight: int) -> tuple[str, str, str, bool]:
+    name = f"processor time of a write with two indexes, over a bare one, {in_flight} in flight"
+    ratio, text = ratio_of([write_both(values, in_flight) for _ in range(ROUNDS)])
+    tell(f"{name}: {text}")
+    return name, text, "2 x", ratio <= 2
 
 
 @contextlib.contextmanager
@@ -128,13 +154,14 @@ def main() -> int:
     p.add_argument("--beside", metavar="ADDRESS", help="of a Cassandra that runs already, port 9042")
     p.add_argument("--write", metavar="FILE", help="also put the result into this file")
     args = p.parse_args()
+    tell("writes with indexes and without")
+    writes = [cost_of_indexes(args.rows // EACH, in_flight) for in_flight in DEPTHS]
     node = Ilion(pinned=False, more={"worker_threads": os.cpu_count()}).wait()
     try:
         own = Server("Ilion", "127.0.0.1", node.native, args.rows // EACH, node.process)
-        tell("writes with indexes and without")
-        factors = costs_of_indexes(own, node)
+        own.make(SECOND_INDEX)
         tell(f"{args.rows:,} rows")
-        own.write("indexed", range(len(DEPTHS) * COMPARED, args.rows))
+        own.write("indexed", range(args.rows))
         tell("the same rows in Cassandra, and its index")
         with cassandra(args.beside, args.rows) as other:
             tell(f"{WARM_UP:,} queries that do not count")
@@ -146,11 +173,12 @@ def main() -> int:
     finally:
         node.close()
     rows = [(f"a query for {EACH} rows, over Cassandra's", f"{theirs / ours:.1f} x faster", "5 x", theirs / ours >= 5),
-            *((f"processor time of a write with two indexes, over a bare one, {depth}", f"{factor:.2f}", "2", factor <= 2)
-              for depth, factor in factors.items())]
+            *writes]
     text = (f"Made by `bench/run indexes` {about}; Apache Cassandra {real_cassandra.VERSION}. {args.rows:,} "
             f"rows, {EACH} of each value; a query takes {ours * 1000:.2f} ms, Cassandra's {theirs * 1000:.2f} (medians "
-            f"of {args.queries}, one at a time, in turns of {QUERIES}).\n\n" + report.table(("what", "measured", "goal"), rows))
+            f"of {args.queries}, one at a time, in turns of {QUERIES}). Writes: {CONNECTIONS} connections, a node for "
+            f"each table, flushes and compactions included; medians of {ROUNDS} rounds of {TURNS} turns.\n\n"
+            + report.table(("what", "measured", "goal"), rows))
     print(text)
     if args.write:
         report.write_section(args.write, "Secondary indexes", text)

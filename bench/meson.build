@@ -4,3 +4,4 @@ executable('cache_bench', 'cache_bench.c', dependencies: [jemalloc, storage, run
 executable('ring_bench', 'ring_bench.c', '../server/membership/allocation.c',
   include_directories: inc, dependencies: [gossip])
 executable('replay', 'replay.c', dependencies: [base])
+executable('answerer', 'answerer.c', dependencies: [base])

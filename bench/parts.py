@@ -39,12 +39,18 @@ def tell(text: str) -> None:
     print(f"{time.monotonic() - BEGUN:5.0f} s  {text}", file=sys.stderr, flush=True)
 
 
-def row(name: str, found: Sequence[tuple[float, float]], goal: float, digits: int = 2) -> Row:
+def ratio_of(found: Sequence[tuple[float, float]], digits: int = 2) -> tuple[float, str]:
+    """The median of the turns' ratios; and as text, with the span of their middle half."""
+    low, ratio, high = statistics.quantiles((a / b for a, b in found), n=4)
+    return ratio, f"{ratio:.{digits}f} x ({low:.{digits}f} to {high:.{digits}f})"
+
+
+def row(name: str, found: Sequence[tuple[float, float]], goal: float = 0, digits: int = 2) -> Row:
     """Of the rates of both, turn by turn: at least so many times what the other one does."""
     ours, theirs = (statistics.median(turn[k] for turn in found) for k in (0, 1))
-    low, ratio, high = statistics.quantiles((a / b for a, b in found), n=4)
-    tell(f"{name}: {ratio:.{digits}f} x (half of the turns: {low:.{digits}f} to {high:.{digits}f})")
-    return name, f"{ours:,.0f}/s", f"{theirs:,.0f}/s", f"{ratio:.{digits}f} x", f"{goal:g} x", ratio >= goal
+    ratio, text = ratio_of(found, digits)
+    tell(f"{name}: {text}")
+    return name, f"{ours:,.0f}/s", f"{theirs:,.0f}/s", text, f"{goal:g} x" if goal else "", ratio >= goal
 
 
 def at_most(name: str, value: float, unit: str, goal: float, digits: int = 0) -> Row:

@@ -9,9 +9,9 @@ import time
 
 
 def table(head, rows):
-    """Rows end with whether the goal was met."""
+    """Rows end with their goal, if they have one, and whether it was met."""
     lines = [f"| {' | '.join(head)} | |", "|" + "---|" * (len(head) + 1)]
-    return "\n".join(lines + [f"| {' | '.join(r[:-1])} | {'met' if r[-1] else '**missed**'} |" for r in rows])
+    return "\n".join(lines + [f"| {' | '.join(r[:-1])} | {r[-2] and ('met' if r[-1] else '**missed**')} |" for r in rows])
 
 
 def cpu_ticks(pid):

@@ -5,10 +5,11 @@ takes, so it does not matter how many cores it has."""
 import contextlib
 import os
 import shutil
+import subprocess
 from collections.abc import Iterator
 
 from parts import Part, Plan, Row, tell
-from servers import Ilion
+from servers import BUILD, Ilion, free_port
 from side import KEYS, Call, Side, cassandra, compare_all
 
 VERSION, PORT = "2.0.8", 9160
@@ -18,6 +19,7 @@ CALLS: dict[str, Call] = {
     "Thrift get (beside: Cassandra)": ("read",),
     "Thrift batch_mutate of 100 columns (beside: Cassandra)": BATCH,
 }
+LIMIT: dict[str, Call] = {"not Ilion: a server that does nothing but answer (beside: Cassandra's get)": ("read",)}
 
 
 class Running:
@@ -40,17 +42,28 @@ def other(plan: Plan) -> Iterator[Side]:
         yield side._replace(port=PORT, wire="thrift")
 
 
+@contextlib.contextmanager
+def answerer() -> Iterator[Side]:
+    port = free_port()
+    with subprocess.Popen([os.path.join(BUILD, "bench/answerer"), str(port)]) as process:
+        try:
+            yield Side("the answerer", [process], "127.0.0.1", port, "redis")
+        finally:
+            process.kill()
+
+
 def measure(plan: Plan) -> Iterator[Row]:
     if not plan.beside and (not shutil.which("java") or not shutil.which("mvn")):
         tell("skipped: Thrift's calls beside Cassandra, which needs java and mvn")
         return
     node = Ilion(pinned=False).wait()
     try:
-        with other(plan) as theirs:
+        with answerer() as idle, other(plan) as theirs:
             sides = Side("Ilion", [node.process], "127.0.0.1", node.thrift, "thrift"), theirs
             for side in sides:
                 side.load()
             theirs.warm_up(("mixed",), BATCH)
+            yield from compare_all((idle, theirs), plan, LIMIT, "by_core", 0)
             yield from compare_all(sides, plan, CALLS, "by_core", 10)
     finally:
         node.close()
@@ -61,4 +74,4 @@ def method(plan: Plan) -> str:
             f"connections, {KEYS:,} keys. Rates are for each second of processor time that the server takes.")
 
 
-PART = Part("Thrift beside Cassandra", tuple(CALLS), 5, 4, method, measure)
+PART = Part("Thrift beside Cassandra", (*LIMIT, *CALLS), 5, 4, method, measure)

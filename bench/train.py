@@ -12,6 +12,7 @@ import growth
 import indexes
 import moving
 import repair
+import shapes
 import storage
 from connection import Recording
 from parts import tell
@@ -38,9 +39,12 @@ def usual_requests() -> None:
 def many_rows() -> None:
     """In a table, in a partition, in a result; in memory and in files."""
     filled = growth.Filled()
+    shapes.fill(filled)
     for _ in range(2):
         for work in growth.works(1).values():
             filled.cost_us(work, SECONDS)()
+        for work in shapes.SHAPES.values():
+            filled.cost_us(work, SECONDS / 4)()
         filled.to_files()
     filled.node.close()
 
@@ -48,7 +52,7 @@ def many_rows() -> None:
 def indexed_rows() -> None:
     node = Ilion(more=SMALL_MEMTABLES).wait()
     server = indexes.Server("", node.address, node.native, ROWS // indexes.EACH)
-    server.make("CREATE INDEX ON bench_indexes.indexed (w)")
+    server.make(indexes.SECOND_INDEX)
     Recording(server.inserts("indexed", range(ROWS))).play(node)
     for _ in range(10):
         for value in range(ROWS // indexes.EACH):
