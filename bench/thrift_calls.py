@@ -17,9 +17,10 @@ BATCH = ("write", "-b", 100, "-v", 20)
 CALLS: dict[str, Call] = {
     "Thrift insert (beside: Cassandra)": ("write",),
     "Thrift get (beside: Cassandra)": ("read",),
-    "Thrift batch_mutate of 100 columns (beside: Cassandra)": BATCH,
 }
 LIMIT: dict[str, Call] = {"not Ilion: a server that does nothing but answer (beside: Cassandra's get)": ("read",)}
+# Last: after them Cassandra compacts, and its gets take many times as long.
+BATCHES: dict[str, Call] = {"Thrift batch_mutate of 100 columns (beside: Cassandra)": BATCH}
 
 
 class Running:
@@ -62,9 +63,11 @@ def measure(plan: Plan) -> Iterator[Row]:
             sides = Side("Ilion", [node.process], "127.0.0.1", node.thrift, "thrift"), theirs
             for side in sides:
                 side.load()
-            theirs.warm_up(("mixed",), BATCH)
-            yield from compare_all((idle, theirs), plan, LIMIT, "by_core", 0)
+            theirs.warm_up(("mixed",))
             yield from compare_all(sides, plan, CALLS, "by_core", 10)
+            yield from compare_all((idle, theirs), plan, LIMIT, "by_core", 0)
+            theirs.warm_up(BATCH)
+            yield from compare_all(sides, plan, BATCHES, "by_core", 10)
     finally:
         node.close()
 
@@ -74,4 +77,4 @@ def method(plan: Plan) -> str:
             f"connections, {KEYS:,} keys. Rates are for each second of processor time that the server takes.")
 
 
-PART = Part("Thrift beside Cassandra", (*LIMIT, *CALLS), 5, 4, method, measure)
+PART = Part("Thrift beside Cassandra", (*CALLS, *LIMIT, *BATCHES), 5, 4, method, measure)
