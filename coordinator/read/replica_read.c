@@ -323,12 +323,11 @@ static int co_fn read_and_compare(reading *x, read_result **ret)
     int r = read_from_replicas(x);
     if (r < 0)
         return r;
-    *ret = first_data(x);
-    if (x->n_answers == 1)
-        return 0;
-    if (!all_agree(x))
+    if (x->n_answers > 1 && !all_agree(x))
         return reading_reconcile(x, ret);
-    read_result_agreed(x->q->command, *ret);
+    *ret = first_data(x);
+    if (x->n_answers > 1)
+        read_result_agreed(x->q->command, *ret);
     return 0;
 }
 

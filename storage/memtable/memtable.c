@@ -131,7 +131,7 @@ int memtable_put(memtable *m, const entry_list *l, arena *room, buf *merged, err
     __builtin_prefetch(puts, 1);
     memtable_note_timestamp(m, l->min_timestamp);
     pthread_mutex_lock(&s->lock);
-    for (size_t at = 0; at < AHEAD_BYTES; at += 64) /* comes while the tree is searched */
+    for (size_t at = 0; s->arena.at && at < AHEAD_BYTES; at += 64) /* while the tree is searched */
         __builtin_prefetch(s->arena.at + at, 1);
     atomic_store_explicit(puts, atomic_load_explicit(puts, memory_order_relaxed) + 1,
                           memory_order_relaxed);
