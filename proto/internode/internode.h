@@ -36,7 +36,7 @@ enum {
 };
 
 /* ---- verbs ----
- * X(name, number on the wire, what logs and metrics call it). Numbers are never reused; 64 and up
+ * X(name, number on the wire, what logs and traces call it). Numbers are never reused; 64 and up
  * came after the first release: nodes of that do not know them. */
 #define INTERNODE_VERBS(X)                                                                         \
     X(VERB_GOSSIP_SYN, 1, "GOSSIP_DIGEST_SYN")                                                     \
@@ -57,7 +57,7 @@ enum {
     X(VERB_STREAM_READ, 65, "STREAM_READ")                                                         \
     X(VERB_FORWARD, 66, "FORWARD")                                                                 \
     X(VERB_STREAM_ENTRIES, 67, "STREAM_ENTRIES")                                                   \
-    X(VERB_READ_HASH, 68, "READ_HASH")                                                             \
+    X(VERB_READ_HASH, 68, "READ_DIGEST")                                                           \
     X(VERB_CHANGE_VOTE, 72, "CHANGE_VOTE")                                                         \
     X(VERB_CHANGE_TELL, 73, "CHANGE_TELL")                                                         \
     X(VERB_CHANGE_TAKE, 74, "CHANGE_TAKE")                                                         \

@@ -157,6 +157,7 @@ def check_ring(ring):
     session = cluster.connect()
     make_table(session)
     read = SimpleStatement('SELECT v FROM ks.t WHERE k = 1', consistency_level=ConsistencyLevel.ALL)
+    session.execute(read)  # from now on the nodes know each other's versions
     found = session.execute(read, trace=True).get_query_trace()
     told_by = soon(lambda: sources(session, found.trace_id, at_least=3))
     for host in ('127.0.0.2', '127.0.0.3'):
