@@ -12,6 +12,7 @@ import com.datastax.oss.driver.api.core.cql.Row;
 import com.datastax.oss.driver.api.core.cql.SimpleStatement;
 import com.datastax.oss.driver.api.core.cql.Statement;
 import com.datastax.oss.driver.api.core.servererrors.UnavailableException;
+import java.io.OutputStream;
 import java.io.PrintStream;
 import java.net.InetSocketAddress;
 import java.nio.charset.StandardCharsets;
@@ -90,6 +91,8 @@ public class Customers {
             if (args[2].equals("write"))
                 write(session);
             read(session);
+            // The driver closes its control connection twice, and warns when the first time was quick.
+            System.setErr(new PrintStream(OutputStream.nullOutputStream()));
         }
         new PrintStream(System.out, true, StandardCharsets.UTF_8).println(answer);
     }
