@@ -126,7 +126,7 @@ int read_ranges_open(range_walk *w)
         scan_source *x = &s->sources[i];
         if (x->mem) {
             range_source *in_memory = add_source(w);
-            in_memory->m = x->memtable;
+            in_memory->m = x->mem->m;
             in_memory->list = arena_alloc(w->r->arena, MEMTABLE_BATCH * sizeof *in_memory->list);
         } else if (x->head) {
             r = take_head_ranges(w, x, &few);

@@ -3,6 +3,7 @@
 #include "storage/read/scan.h"
 
 #include "base/must.h"
+#include "model/key.h"
 
 enum { READ_AHEAD_IN_ALL = 16 << 20 };
 
@@ -40,7 +41,7 @@ void scan_add_memtable(scan *s, memtable *m)
 {
     if (memtable_is_empty(m))
         return;
-    scan_add(s, (scan_source){.mem = memtable_iter_new(m, s->arena), .memtable = m});
+    scan_add(s, (scan_source){.mem = memtable_iter_new(m, s->arena)});
 }
 
 void scan_add_sstable(scan *s, sstable *t)
@@ -59,11 +60,13 @@ static bool source_settle(scan_source *x)
     bool valid = x->mem    ? memtable_iter_valid(x->mem)
                  : x->head ? x->head_at < x->head->n
                            : sstable_iter_valid(x->it);
-    if (valid)
-        x->key = x->mem    ? memtable_iter_key(x->mem)
-                 : x->head ? head_key(x->head, x->head_at)
-                           : sstable_iter_key(x->it);
-    return valid;
+    if (!valid)
+        return false;
+    x->key = x->mem    ? memtable_iter_key(x->mem)
+             : x->head ? head_key(x->head, x->head_at)
+                       : sstable_iter_key(x->it);
+    x->key_head = key_head(x->key, 0);
+    return true;
 }
 
 /* Until the scan moves. */
@@ -110,6 +113,8 @@ static int source_next(const scan *s, scan_source *x, err_info *err)
 
 static bool scan_before(const scan *s, const scan_source *a, const scan_source *b)
 {
+    if (a->key_head != b->key_head)
+        return (a->key_head < b->key_head) != s->backward;
     int c = bytes_cmp(a->key, b->key);
     return s->backward ? c > 0 : c < 0;
 }
@@ -170,7 +175,8 @@ static int take_current(scan *s, err_info *err)
     scan_source *x = s->current[s->n_current++] = scan_heap_pop(s);
     s->key = x->key;
     int r = source_value(s, x, &s->value, err);
-    while (s->heap_size > 0 && bytes_eq(s->heap[0]->key, s->key))
+    while (s->heap_size > 0 && s->heap[0]->key_head == x->key_head &&
+           bytes_eq(s->heap[0]->key, s->key))
         s->current[s->n_current++] = scan_heap_pop(s);
     return r == 0 && s->n_current > 1 ? merge_values(s, err) : r;
 }

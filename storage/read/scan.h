@@ -20,9 +20,9 @@ typedef struct scan_source {
     sstable_iter *it; /* or */
     const head *head;
     uint32_t head_at;
-    memtable *memtable;
     bool left_out;
     bytes key;
+    uint64_t key_head; /* tells most keys apart */
 } scan_source;
 
 typedef struct scan {
