@@ -48,13 +48,15 @@ static inline bool co_fn read_may_contain(sstable *t, bytes prefix)
 /* ---- read_files.c ---- (of the view's SSTable i) */
 bool co_fn read_file_has_partition(const reading *r, unsigned i, bytes prefix);
 bool read_file_has_range(const reading *r, unsigned i, bytes from, bytes to); /* to may be null */
+/* Before all files are asked one by one. */
+void read_prefetch_filters(const reading *r, bytes prefix);
 /* Whatever is asked for of the partition. */
 bool co_fn read_file_may_hold(const reading *r, unsigned i, bytes prefix);
 
 /* ---- read_places.c ---- */
 /* The caches know a partition by this. */
 bytes read_cache_key(const reading *r, bytes prefix);
-/* Sets places, if that pays. */
+/* Sets places, if that pays; else sends for what the filters will be asked. */
 void co_fn read_places(reading *r, bytes prefix);
 /* Only puts them into the cache; false: they are of no use there. */
 bool co_fn read_warm_places(const reading *r, bytes prefix);

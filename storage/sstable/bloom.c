@@ -1,7 +1,7 @@
 /* bloom.c: see bloom.h. */
 #include "storage/sstable/bloom.h"
 
-enum { BITS_MIN = 64, PROBES_MAX = 30 };
+enum { BITS_MIN = 64, PROBES_MAX = 30, FIRST_PROBES = 3 };
 
 uint32_t bloom_hash(bytes key)
 {
@@ -43,16 +43,26 @@ void bloom_build(const uint32_t *hashes, size_t n, unsigned bits_per_key, buf *o
     out->n += size + 1;
 }
 
-bool bloom_may_have(bytes filter, uint32_t hash)
+bloom bloom_of(bytes filter)
 {
-    unsigned probes = filter.n < 2 ? 0 : filter.p[filter.n - 1];
-    uint32_t bits = (uint32_t)(filter.n - 1) * 8, step = probe_step(hash);
-    if (probes == 0 || probes > PROBES_MAX)
-        return true;
-    for (unsigned k = 0; k < probes; k++, hash += step) {
-        uint32_t bit = hash % bits;
-        if (!(filter.p[bit / 8] & 1 << bit % 8))
-            return false;
+    uint32_t probes = filter.n < 2 || filter.n > UINT32_MAX / 8 ? 0 : filter.p[filter.n - 1];
+    return (bloom){filter.p, (uint32_t)(filter.n - 1) * 8, probes > PROBES_MAX ? 0 : probes};
+}
+
+void bloom_prefetch(const bloom *b, uint32_t hash)
+{
+    uint32_t step = probe_step(hash);
+    for (unsigned k = 0; k < FIRST_PROBES && k < b->probes; k++, hash += step)
+        __builtin_prefetch(b->bits + hash % b->n_bits / 8);
+}
+
+/* Whether a bit is set cannot be foretold: one branch after the first ones, none after the rest. */
+bool bloom_may_have(const bloom *b, uint32_t hash)
+{
+    uint32_t step = probe_step(hash), all = 1;
+    for (unsigned k = 0; k < b->probes && (k != FIRST_PROBES || all); k++, hash += step) {
+        uint32_t bit = hash % b->n_bits;
+        all &= b->bits[bit / 8] >> bit % 8;
     }
-    return true;
+    return all;
 }

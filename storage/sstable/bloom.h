@@ -10,5 +10,14 @@
 uint32_t bloom_hash(bytes key);
 /* Appends the filter of n keys, given by their hashes. */
 void bloom_build(const uint32_t *hashes, size_t n, unsigned bits_per_key, buf *out);
+
+/* One to be asked: its last byte would be one more wait for memory. */
+typedef struct bloom {
+    const uint8_t *bits; /* borrowed */
+    uint32_t n_bits, probes;
+} bloom;
 /* A filter that makes no sense has every key. */
-bool bloom_may_have(bytes filter, uint32_t hash);
+bloom bloom_of(bytes filter);
+/* Sends for the bits that tell of most keys that they are not there. */
+void bloom_prefetch(const bloom *b, uint32_t hash);
+bool bloom_may_have(const bloom *b, uint32_t hash);

@@ -18,6 +18,7 @@
 
 #include "base/alloc.h"
 #include "base/hash.h"
+#include "base/huge_heap.h"
 #include "base/must.h"
 #include "storage/sstable/number_index.h"
 
@@ -200,8 +201,8 @@ static chunk_file *chunk_file_new(const footer *f, bytes index, err_info *err)
     chunk_file *c = xmalloc(sizeof *c);
     *c = (chunk_file){.kind = (compression_kind)f->kind,
                       .n = f->n,
-                      .at = xmalloc(places),
-                      .stored_at = xmalloc(places)};
+                      .at = huge_heap_alloc(places),
+                      .stored_at = huge_heap_alloc(places)};
     int r = chunk_file_read_index(c, f, index, err);
     number_index_init(&c->index, c->at, r == 0 ? f->n + 1 : 0);
     return r == 0 ? c : chunk_file_free(c);
@@ -335,12 +336,27 @@ static int read_part(const chunk_file *c, uint32_t i, uint64_t offset, bytes_out
     return r;
 }
 
-int chunk_file_read(const chunk_file *c, uint64_t offset, void *p, size_t n, err_info *err)
+void chunk_file_prefetch(const chunk_file *c, uint32_t likely)
 {
+    if (likely >= c->n)
+        return;
+    __builtin_prefetch(c->at + likely);
+    __builtin_prefetch(c->stored_at + likely);
+}
+
+static uint32_t first_chunk(const chunk_file *c, chunk_span at)
+{
+    return at.likely < c->n && c->at[at.likely] == at.offset ? at.likely : chunk_at(c, at.offset);
+}
+
+int chunk_file_read(const chunk_file *c, chunk_span at, void *p, err_info *err)
+{
+    uint64_t offset = at.offset;
+    size_t n = at.n;
     uint8_t *to = p;
     if (offset > chunk_file_size(c) || n > chunk_file_size(c) - offset)
         return err_set(err, ERR_CORRUPT, "what is asked for lies behind the last chunk");
-    for (uint32_t i = n ? chunk_at(c, offset) : 0; n > 0; i++) {
+    for (uint32_t i = n ? first_chunk(c, at) : 0; n > 0; i++) {
         uint64_t left = c->at[i + 1] - offset;
         size_t part = left < n ? left : n;
         int r = part == c->at[i + 1] - c->at[i]

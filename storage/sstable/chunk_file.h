@@ -48,5 +48,14 @@ compression_kind chunk_file_kind(const chunk_file *c);
 uint64_t chunk_file_index_bytes(const chunk_file *c); /* in memory */
 /* Where in the file the chunk with this offset of the content lies. */
 uint64_t chunk_file_locate(const chunk_file *c, uint64_t offset);
-/* n bytes of the content. What lies inside a chunk costs all of it. */
-int co_fn chunk_file_read(const chunk_file *c, uint64_t offset, void *p, size_t n, err_info *err);
+
+/* Bytes of the content. */
+typedef struct chunk_span {
+    uint64_t offset;
+    size_t n;
+    uint32_t likely; /* the number of the chunk that they begin; a wrong one costs a search */
+} chunk_span;
+/* What lies inside a chunk costs all of it. */
+int co_fn chunk_file_read(const chunk_file *c, chunk_span at, void *p, err_info *err);
+/* Sends for where that one lies. */
+void chunk_file_prefetch(const chunk_file *c, uint32_t likely);

@@ -4,8 +4,10 @@
 #include <stdlib.h>
 
 #include "base/alloc.h"
+#include "base/huge_heap.h"
 
 enum { GROUP = 8 }; /* so many lie in one line of the processor's cache */
+enum { PREFETCH_MAX = 6 * GROUP };
 
 static uint64_t group_of(const number_index *x, uint64_t number)
 {
@@ -27,7 +29,7 @@ void number_index_init(number_index *x, uint64_t *numbers, uint32_t n)
     while (group_of(x, x->last) > n / GROUP + 1)
         x->shift++;
     uint32_t groups = count_groups(x), group = 0;
-    x->groups = xmalloc((groups + 1) * sizeof *x->groups);
+    x->groups = huge_heap_alloc((groups + 1) * sizeof *x->groups);
     for (uint32_t i = 0; i < n; i++)
         while (group <= group_of(x, numbers[i]))
             x->groups[group++] = i;
@@ -48,6 +50,8 @@ uint32_t number_index_below(const number_index *x, uint64_t number)
         return x->n;
     const uint32_t *group = &x->groups[group_of(x, number)];
     uint32_t lo = group[0], n = group[1] - lo;
+    for (uint32_t i = 0; i < n && n <= PREFETCH_MAX; i += GROUP)
+        __builtin_prefetch(x->numbers + lo + i);
     while (n > 0) {
         uint32_t half = n / 2;
         bool below = x->numbers[lo + half] < number;

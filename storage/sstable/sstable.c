@@ -5,9 +5,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/huge_heap.h"
 #include "base/must.h"
 #include "model/key.h"
-#include "storage/sstable/bloom.h"
 
 enum { MAGIC = 0x53535442, LOOK_AGAIN_US = 1000 };
 
@@ -79,12 +79,6 @@ static int read_source(void *arg, uint64_t offset, void *p, size_t n, err_info *
     return c->source(c->arg, offset, p, n, err);
 }
 
-static int read_chunks(void *arg, uint64_t offset, void *p, size_t n, err_info *err)
-{
-    const sstable_content *c = arg;
-    return chunk_file_read(c->chunks, offset, p, n, err);
-}
-
 int sstable_content_open(sstable_content *c, sstable *t, lru_cache *cache, err_info *err)
 {
     err_info why;
@@ -93,9 +87,10 @@ int sstable_content_open(sstable_content *c, sstable *t, lru_cache *cache, err_i
         return err_set(err, r, "%s: %s", t->path, why.text);
     if (r < 0)
         return sstable_failure(t, c->opening_at, &why, err);
-    table_input in = {.read = c->chunks ? read_chunks : read_source,
+    table_input in = {.read = read_source,
                       .arg = c,
                       .size = c->chunks ? chunk_file_size(c->chunks) : t->size,
+                      .chunks = c->chunks,
                       .checked = c->chunks,
                       .cache = cache,
                       .id = t->generation};
@@ -157,7 +152,8 @@ static int read_filter(const sstable *t, sstable_index *x, bytes value, err_info
     bytes first = rd_vbytes(&r);
     if (r.bad || (x->filters.n && bytes_cmp(x->filters.p[x->filters.n - 1].first, first) >= 0))
         return bad_meta(t, x, "bloom filter", err);
-    bytes filter = arena_copy(&x->arena, bytes_of(r.p, rd_left(&r)));
+    size_t n = rd_left(&r);
+    bloom filter = bloom_of(bytes_of(memcpy(huge_heap_alloc(n), r.p, n), n));
     vec_push(&x->filters, (filter_part){arena_copy(&x->arena, first), filter});
     return 0;
 }
@@ -214,6 +210,8 @@ static sstable_index *index_free(sstable_index *x)
         return NULL;
     sstable_content_done(&x->content);
     number_index_done(&x->firsts);
+    for (size_t i = 0; i < x->filters.n; i++)
+        free((void *)x->filters.p[i].filter.bits);
     vec_done(&x->filters);
     arena_done(&x->arena);
     free(x);
@@ -324,7 +322,7 @@ static int open_table(sstable *t, err_info *err)
         return r;
     t->index = x;
     for (size_t i = 0; i < x->filters.n; i++)
-        t->bloom_bytes += x->filters.p[i].filter.n;
+        t->bloom_bytes += x->filters.p[i].filter.n_bits / 8 + 1;
     return 0;
 }
 
@@ -483,5 +481,12 @@ bool sstable_may_contain(sstable *t, bytes partition_prefix)
     sstable_index *x;
     if (sstable_get_index(t, &x, NULL) < 0 || x->filters.n == 0)
         return true;
-    return bloom_may_have(filter_of(x, partition_prefix)->filter, bloom_hash(partition_prefix));
+    return bloom_may_have(&filter_of(x, partition_prefix)->filter, bloom_hash(partition_prefix));
+}
+
+void sstable_prefetch_filter(const sstable *t, bytes partition_prefix)
+{
+    const sstable_index *x = atomic_load_explicit(&t->index, memory_order_acquire);
+    if (x && x->filters.n)
+        bloom_prefetch(&filter_of(x, partition_prefix)->filter, bloom_hash(partition_prefix));
 }

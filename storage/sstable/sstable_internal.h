@@ -4,6 +4,7 @@
 #include <stdatomic.h>
 
 #include "base/vec.h"
+#include "storage/sstable/bloom.h"
 #include "storage/sstable/chunk_file.h"
 #include "storage/sstable/number_index.h"
 #include "storage/sstable/sstable.h"
@@ -12,7 +13,8 @@
 
 /* Of the bloom filter: that of up to so many partitions, from `first` on. */
 typedef struct filter_part {
-    bytes first, filter;
+    bytes first;
+    bloom filter; /* its bits are its own */
 } filter_part;
 
 /* The table in the file, whose bytes come from a source, out of chunks or not. */
@@ -29,7 +31,7 @@ typedef struct sstable_content {
  * partitions. */
 typedef struct sstable_index {
     sstable_content content;
-    arena arena; /* filters */
+    arena arena; /* first partitions of the filters */
     vec(filter_part) filters;
     number_index firsts; /* of the filters */
 } sstable_index;

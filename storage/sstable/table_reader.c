@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "base/alloc.h"
+#include "base/huge_heap.h"
 #include "base/must.h"
 #include "model/key.h"
 #include "storage/sstable/number_index.h"
@@ -28,9 +29,9 @@ static int bad_block(uint64_t offset, const char *why, err_info *err)
                    (unsigned long long)offset, why);
 }
 
-static block *block_new(size_t room)
+static block *block_new(size_t room, bool kept)
 {
-    block *b = xmalloc(sizeof *b + room);
+    block *b = kept ? huge_heap_alloc(sizeof *b + room) : xmalloc(sizeof *b + room);
     b->cached = (cached){.refs = 1, .size = sizeof *b + room};
     return b;
 }
@@ -48,14 +49,14 @@ static bool block_settle(block *b, size_t n)
 }
 
 /* Takes the one with what was stored. */
-static block *block_decompress(block *stored, size_t n)
+static block *block_decompress(block *stored, size_t n, bool kept)
 {
     const char *from = (const char *)stored->entries;
     size_t length;
     block *b = NULL;
     if (snappy_uncompressed_length(from, n, &length) == SNAPPY_OK &&
         length / SNAPPY_RATIO_MAX <= n) {
-        b = block_new(length);
+        b = block_new(length, kept);
         if (snappy_uncompress(from, n, (char *)b->entries, &length) != SNAPPY_OK ||
             !block_settle(b, length)) {
             block_unref(b);
@@ -66,26 +67,33 @@ static block *block_decompress(block *stored, size_t n)
     return b;
 }
 
-/* The block of n stored bytes; behind them lie its kind and a checksum. */
-static int read_block(const table_input *in, uint64_t offset, size_t n, block **ret, err_info *err)
+static int read_input(const table_input *in, chunk_span at, void *p, err_info *err)
 {
-    block *b = block_new(n + TABLE_TRAILER);
-    int r = in->read(in->arg, offset, b->entries, n + TABLE_TRAILER, err);
+    return in->chunks ? chunk_file_read(in->chunks, at, p, err)
+                      : in->read(in->arg, at.offset, p, at.n, err);
+}
+
+/* Its stored bytes, its kind and a checksum lie there. kept: it is for the cache. */
+static int read_block(const table_input *in, chunk_span at, bool kept, block **ret, err_info *err)
+{
+    size_t n = at.n - TABLE_TRAILER;
+    block *b = block_new(at.n, kept);
+    int r = read_input(in, at, b->entries, err);
     const uint8_t *kind = b->entries + n;
     if (r == 0 && !in->checked && get_le32(kind + 1) != table_check(bytes_of(b->entries, n + 1)))
-        r = bad_block(offset, "fails its check", err);
+        r = bad_block(at.offset, "fails its check", err);
     if (r < 0) {
         block_unref(b);
         return r;
     }
     if (*kind == TABLE_SNAPPY) {
-        b = block_decompress(b, n);
+        b = block_decompress(b, n, kept);
     } else if (*kind != TABLE_RAW || !block_settle(b, n)) {
         block_unref(b);
         b = NULL;
     }
     *ret = b;
-    return b ? 0 : bad_block(offset, "makes no sense", err);
+    return b ? 0 : bad_block(at.offset, "makes no sense", err);
 }
 
 /* ---- the index ---- */
@@ -112,8 +120,9 @@ static int take_index(table_reader *t, const block *b, uint64_t offset, err_info
 {
     reader r = reader_of(bytes_of(b->entries, b->end));
     uint32_t n = b->end ? b->wholes : 0;
-    uint64_t *heads = xmalloc((n + 1) * sizeof *heads);
-    t->offsets = xzalloc((n + 1) * sizeof *t->offsets);
+    uint64_t *heads = huge_heap_alloc((n + 1) * sizeof *heads);
+    t->offsets = huge_heap_alloc((n + 1) * sizeof *t->offsets);
+    t->offsets[0] = 0;
     t->tails_at = xzalloc((n + 1) * sizeof *t->tails_at);
     bool good = true;
     for (uint32_t i = 0; i < n && good; i++)
@@ -131,7 +140,7 @@ static int read_index(table_reader *t, err_info *err)
     if (in->size < TABLE_FOOTER)
         return err_set(err, ERR_CORRUPT, "it is too short for a table");
     uint64_t at = in->size - TABLE_FOOTER;
-    int r = in->read(in->arg, at, footer, TABLE_FOOTER, err);
+    int r = read_input(in, (chunk_span){at, TABLE_FOOTER}, footer, err);
     if (r < 0)
         return r;
     reader f = reader_of(bytes_of(footer, TABLE_FOOTER - TABLE_MAGIC.n));
@@ -144,7 +153,7 @@ static int read_index(table_reader *t, err_info *err)
     if (offset > at || n > at - offset || at - offset - n < TABLE_TRAILER)
         return err_set(err, ERR_CORRUPT, "the table's index lies outside the file");
     block *b;
-    r = read_block(in, offset, n, &b, err);
+    r = read_block(in, (chunk_span){offset, n + TABLE_TRAILER}, false, &b, err);
     if (r < 0)
         return r;
     r = take_index(t, b, offset, err);
@@ -216,15 +225,19 @@ uint64_t table_block_offset(const table_reader *t, uint32_t i)
 int table_get_block(const table_reader *t, uint32_t i, bool keep, block **ret, err_info *err)
 {
     const table_input *in = &t->in;
-    uint64_t id[2] = {in->id, i}, at = t->offsets[i];
+    uint64_t id[2] = {in->id, i};
+    __builtin_prefetch(t->offsets + i);
+    if (in->chunks)
+        chunk_file_prefetch(in->chunks, i);
     if (in->cache) {
         cached *found = lru_cache_get(in->cache, bytes_of(id, sizeof id));
         *ret = found ? container_of(found, block, cached) : NULL;
         if (found)
             return 0;
     }
+    uint64_t at = t->offsets[i];
     block *b;
-    int r = read_block(in, at, t->offsets[i + 1] - at - TABLE_TRAILER, &b, err);
+    int r = read_block(in, (chunk_span){at, t->offsets[i + 1] - at, i}, keep, &b, err);
     if (r == 0 && b->end == 0) {
         block_unref(b);
         r = bad_block(at, "is empty", err);

@@ -16,8 +16,9 @@
 typedef struct table_input {
     chunk_source read;
     void *arg;
+    const chunk_file *chunks; /* in place of these, or NULL */
     uint64_t size;
-    bool checked;     /* read gives nothing that was not checked: checksums need not be */
+    bool checked;     /* nothing is read that was not checked: checksums need not be */
     lru_cache *cache; /* of blocks, or NULL */
     uint64_t id;      /* of the file there */
 } table_input;

@@ -37,7 +37,7 @@ static bool read_chunks(bytes b)
     uint8_t *p = malloc(n + 1);
     bool whole = true;
     for (size_t at = 0; at < n; at = 2 * at + 1) {
-        bool read = chunk_file_read(c, at, p, n - at, &e) == 0;
+        bool read = chunk_file_read(c, (chunk_span){at, n - at}, p, &e) == 0;
         must(!read || chunk_file_locate(c, at) < b.n);
         whole &= read;
     }

@@ -1,3 +1,3 @@
-foreach name : ['estimated_histogram', 'slabs', 'top_counts']
-  test(name, executable('test_' + name, 'test_' + name + '.c', dependencies: [base, cmocka]), suite: 'unit')
+foreach name : ['estimated_histogram', 'huge_heap', 'slabs', 'top_counts']
+  test(name, executable('test_' + name, 'test_' + name + '.c', dependencies: [jemalloc, base, cmocka]), suite: 'unit')
 endforeach

@@ -56,11 +56,11 @@ static void check_reads(const chunk_file *c, bytes content, uint64_t *seed)
     for (int i = 0; i < 200; i++) {
         err_info e = {0};
         size_t at = next(seed, content.n + 1), n = next(seed, content.n - at + 1);
-        ok(chunk_file_read(c, at, p, n, &e));
+        ok(chunk_file_read(c, (chunk_span){at, n, (uint32_t)next(seed, 20)}, p, &e));
         check(memcmp(p, content.p + at, n) == 0);
     }
     err_info e;
-    check(chunk_file_read(c, content.n, p, 1, &e) == ERR_CORRUPT);
+    check(chunk_file_read(c, (chunk_span){content.n, 1}, p, &e) == ERR_CORRUPT);
     free(p);
 }
 
@@ -111,9 +111,11 @@ static void a_block_is_one_chunk(void **state)
     chunk_writer_done(&w);
     check(f.b.n < 2000);
     ok(chunk_file_open(read_memory, &f, f.b.n, &c, &e));
-    f.reads = 0;
-    ok(chunk_file_read(c, 7 * sizeof block, got, sizeof got, &e));
-    check(f.reads == 1 && got[0] == 7 && got[sizeof got - 1] == 7);
+    for (uint32_t likely = 0; likely < 12; likely++) {
+        f.reads = 0;
+        ok(chunk_file_read(c, (chunk_span){7 * sizeof block, sizeof got, likely}, got, &e));
+        check(f.reads == 1 && got[0] == 7 && got[sizeof got - 1] == 7);
+    }
     check(chunk_file_locate(c, 0) == 0 && chunk_file_locate(c, 5000) > 0);
     chunk_file_free(c);
     buf_done(&f.b);
@@ -137,7 +139,7 @@ static void every_flip_is_found(void **state)
             f.b.p[bit / 8] ^= (uint8_t)(1 << bit % 8);
             int r = chunk_file_open(read_memory, &f, f.b.n, &c, &e);
             if (r == 0 && c)
-                r = chunk_file_read(c, 0, got, content.n, &e);
+                r = chunk_file_read(c, (chunk_span){0, content.n}, got, &e);
             else if (r == 0)
                 check(bit / 8 >= f.b.n - 8); /* the magic: not a chunked file at all */
             check(r == ERR_CORRUPT || !c);

@@ -115,18 +115,21 @@ static void filters_are_leveldb_s(void **state)
         buf ours = {0};
         bloom_build(hashes, n, bits, &ours);
         check(bytes_eq(buf_view(&ours), bytes_of(theirs, size)));
+        bloom filter = bloom_of(buf_view(&ours));
         size_t wrong = 0;
         for (size_t i = 0; i < n; i++)
-            check(bloom_may_have(buf_view(&ours), hashes[i]));
+            check(bloom_may_have(&filter, hashes[i]));
         for (uint32_t i = 0; i < 1000; i++)
-            wrong += bloom_may_have(buf_view(&ours), bloom_hash(bytes_of(&i, sizeof i)));
+            wrong += bloom_may_have(&filter, bloom_hash(bytes_of(&i, sizeof i)));
         check(bits < 10 || wrong < 50);
         free(theirs);
         buf_done(&ours);
         arena_done(&a);
         seed = round;
     }
-    check(bloom_may_have(BYTES_EMPTY, 1) && bloom_may_have(BYTES_LIT("\0\0\xff"), 1));
+    bloom empty = bloom_of(BYTES_EMPTY), senseless = bloom_of(BYTES_LIT("\0\0\xff"));
+    bloom_prefetch(&empty, 1);
+    check(bloom_may_have(&empty, 1) && bloom_may_have(&senseless, 1));
 }
 
 static void as_leveldb(void **state)
