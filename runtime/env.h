@@ -180,8 +180,8 @@ int file_fill(file *f, uint64_t size, err_info *err);
 /* As if it were filled, with what it holds in place of zeros: appending begins at its start, and
  * what was there stays behind it. */
 int file_reuse(file *f, err_info *err);
-/* On a coroutine: tries without waiting (pages in memory), else reads on POOL_IO while suspended.
- * On a plain stack: file_pread. */
+/* On a coroutine: takes pages that are in memory, or come within a moment; else reads on POOL_IO
+ * while suspended. On a plain stack: file_pread. */
 int co_fn file_pread_co(file *f, void *p, size_t n, uint64_t offset, err_info *err);
 /* Coroutines of the env that opened the file share syncs. An error is kept: every later call on
  * this file gets it too, for what a failed fdatasync dropped is not written by the next one. */

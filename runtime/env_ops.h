@@ -80,7 +80,7 @@ struct env_ops {
     void (*file_close)(file *f);
     int (*file_append)(file *f, const void *p, size_t n, err_info *err);
     int (*file_pread)(file *f, void *p, size_t n, uint64_t offset, err_info *err);
-    /* 1: not without waiting. */
+    /* On a coroutine, which it may suspend for a moment. 1: not without a thread that waits. */
     int (*file_pread_nowait)(file *f, void *p, size_t n, uint64_t offset, err_info *err);
     int (*file_sync)(file *f, err_info *err);
     int (*file_size)(file *f, uint64_t *ret_size, err_info *err);

@@ -13,6 +13,7 @@
 #include "runtime/uv/worker.h"
 
 enum { PAGE_BYTES = 4096 };
+enum { POLL_NS = 200000, POLL_BYTES_MAX = 32 << 10, LATE_READS_MAX = 16, POLL_ONE_IN = 64 };
 
 typedef struct posix_file {
     file base; /* first */
@@ -103,14 +104,46 @@ int posix_pread(file *f, void *p, size_t n, uint64_t offset, err_info *err)
     return 0;
 }
 
-int posix_pread_nowait(file *f, void *p, size_t n, uint64_t offset, err_info *err)
+typedef enum pages { PAGES_READ, PAGES_COMING, PAGES_UNKNOWN } pages;
+
+/* The kernel sends for those that it does not have. Unknown: something is wrong, or the file system
+ * cannot tell (EOPNOTSUPP). */
+static pages read_from_memory(file *f, const struct iovec *v, uint64_t offset)
+{
+    ssize_t k = preadv2(fd_of(f), v, 1, (off_t)offset, RWF_NOWAIT);
+    if (k == (ssize_t)v->iov_len)
+        return PAGES_READ;
+    return k > 0 || (k < 0 && errno == EAGAIN) ? PAGES_COMING : PAGES_UNKNOWN;
+}
+
+/* A fast disk has a block sooner than a thread is woken to wait for it, and the worker after it:
+ * so it is looked for at each turn of the loop. Of a disk that is mostly late, only now and then.
+ */
+static pages co_fn poll_disk(worker *w, file *f, const struct iovec *v, uint64_t offset)
+{
+    pages found = PAGES_COMING;
+    if (w->late_reads == LATE_READS_MAX && env_random(&w->env) % POLL_ONE_IN)
+        return found;
+    int64_t until = env_tick_ns(&w->env) + POLL_NS;
+    do {
+        env_yield(&w->env);
+        found = read_from_memory(f, v, offset);
+    } while (found == PAGES_COMING && env_tick_ns(&w->env) < until);
+    if (found == PAGES_READ)
+        w->late_reads -= w->late_reads > 0;
+    else
+        w->late_reads += w->late_reads < LATE_READS_MAX;
+    return found;
+}
+
+int co_fn posix_pread_nowait(file *f, void *p, size_t n, uint64_t offset, err_info *err)
 {
     struct iovec v = {p, n};
     (void)err;
-    ssize_t k = preadv2(fd_of(f), &v, 1, (off_t)offset, RWF_NOWAIT);
-    /* The part that is not in memory, or whatever is wrong, is for the blocking read; so is all of
-     * a file system that cannot tell (EOPNOTSUPP). */
-    return k == (ssize_t)n ? 0 : 1;
+    pages found = read_from_memory(f, &v, offset);
+    if (found == PAGES_COMING && n <= POLL_BYTES_MAX)
+        found = poll_disk(worker_of(env_here()), f, &v, offset);
+    return found != PAGES_READ;
 }
 
 /* Who appends meanwhile waits for the last page as long as it is on its way out, with all that goes

@@ -50,6 +50,7 @@ typedef struct worker {
     _Atomic(remote *) remotes; /* newest first */
     atomic_int called_on;      /* the core of the worker that posted last, and 1 */
     int64_t moved_us;          /* when this one last left such a core */
+    unsigned late_reads;       /* lately, less those that polling the disk got */
     random_state random;
     list dirty;   /* sockets with something to send */
     list sockets; /* all */
@@ -147,7 +148,7 @@ int posix_open(env *e, const char *path, int flags, file **ret_file, err_info *e
 void posix_close(file *f);
 int posix_append(file *f, const void *p, size_t n, err_info *err);
 int posix_pread(file *f, void *p, size_t n, uint64_t offset, err_info *err);
-int posix_pread_nowait(file *f, void *p, size_t n, uint64_t offset, err_info *err);
+int co_fn posix_pread_nowait(file *f, void *p, size_t n, uint64_t offset, err_info *err);
 int posix_sync(file *f, err_info *err);
 int posix_size(file *f, uint64_t *ret_size, err_info *err);
 int posix_truncate(file *f, uint64_t size, err_info *err);

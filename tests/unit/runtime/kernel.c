@@ -9,6 +9,8 @@
 
 /* errno of the next call, on whatever thread; 0: ask the kernel */
 static atomic_int accept_says, read_says;
+static atomic_bool disk_is_slow; /* no page is ever in memory */
+static atomic_int reads_tried;
 
 int __real_accept4(int fd, struct sockaddr *a, socklen_t *n, int flags);
 int __wrap_accept4(int fd, struct sockaddr *a, socklen_t *n, int flags);
@@ -30,6 +32,9 @@ int __wrap_accept4(int fd, struct sockaddr *a, socklen_t *n, int flags)
 
 ssize_t __wrap_preadv64v2(int fd, const struct iovec *v, int n, off_t offset, int flags)
 {
+    reads_tried++;
+    if (disk_is_slow)
+        read_says = EAGAIN;
     return refuse(&read_says) ? -1 : __real_preadv64v2(fd, v, n, offset, flags);
 }
 
@@ -68,25 +73,60 @@ static void read_main(void *arg)
     r->done = true;
 }
 
-/* Where the file system cannot tell whether a read would wait, the worker does not wait, either. */
-static void read_of_unknown_length(env *e0, const char *dir)
+static file *file_to_read(env *e0, const char *dir)
 {
     char *path autofree = xprintf("%s/file", dir);
     err_info e = {0};
-    reading r = {0};
-    ok(env_open(e0, path, FILE_READ | FILE_WRITE | FILE_CREATE, &r.f, &e));
-    ok(file_append(r.f, "abcd", 4, &e));
-    read_says = EOPNOTSUPP;
-    env_spawn(e0, read_main, &r);
+    file *f;
+    ok(env_open(e0, path, FILE_READ | FILE_WRITE | FILE_CREATE, &f, &e));
+    ok(file_append(f, "abcd", 4, &e));
+    return f;
+}
+
+/* The worker goes on meanwhile. Returns how often the kernel was asked not to wait. */
+static int read_after(env *e, file *f, int first_answer)
+{
+    reading r = {f};
+    reads_tried = 0;
+    read_says = first_answer;
+    env_spawn(e, read_main, &r);
     check(!r.done && !read_says);
     while (!r.done)
-        env_yield(e0);
+        env_yield(e);
     check(memcmp(r.got, "abcd", 4) == 0);
-    file_close(r.f);
+    return reads_tried;
+}
+
+/* Where the file system cannot tell whether a read would wait, the worker does not wait, either. */
+static void read_of_unknown_length(env *e, const char *dir)
+{
+    file *f = file_to_read(e, dir);
+    check(read_after(e, f, EOPNOTSUPP) == 1);
+    file_close(f);
+}
+
+static int count_polled(env *e, file *f, int reads)
+{
+    int polled = 0;
+    for (int i = 0; i < reads; i++)
+        polled += read_after(e, f, EAGAIN) > 1;
+    return polled;
+}
+
+static void only_a_fast_disk_is_polled(env *e, const char *dir)
+{
+    file *f = file_to_read(e, dir);
+    check(count_polled(e, f, 10) == 10);
+    disk_is_slow = true;
+    check(count_polled(e, f, 200) < 50);
+    disk_is_slow = false;
+    check(count_polled(e, f, 2000) > 0); /* it gets another chance */
+    file_close(f);
 }
 
 const suite_case kernel_cases[] = {
     {"accept_goes_on", accept_goes_on},
     {"read_of_unknown_length", read_of_unknown_length},
+    {"only_a_fast_disk_is_polled", only_a_fast_disk_is_polled},
 };
 const size_t n_kernel_cases = ARRAY_LEN(kernel_cases);
