@@ -124,6 +124,17 @@ static int open_sstable(storage *s, const manifest_table *mt, manifest_file f, s
                                         path);
 }
 
+/* To read the indexes of large files again would take longer than the first read may. */
+static void rest_unless_large(const storage *s, sstable *x)
+{
+    enum { LARGE_MIB = 1024 };
+    unsigned long long mib = sstable_size(x) >> 20;
+    if (mib < LARGE_MIB)
+        sstable_rest(x);
+    else
+        log_info(s->env->log, "Opened %s (%llu MiB)", sstable_path(x), mib);
+}
+
 int open_sstables(storage *s, const manifest_table *mt, err_info *err)
 {
     err_info why = {0};
@@ -140,7 +151,7 @@ int open_sstables(storage *s, const manifest_table *mt, err_info *err)
         sstable *x;
         manifest_file f = mt->files.p[i];
         if (open_sstable(s, mt, f, &x, &why) == 0) {
-            sstable_rest(x);
+            rest_unless_large(s, x);
             sstable_set_level(x, f.level);
             vec_push(&open, x);
         } else {
