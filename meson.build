@@ -13,9 +13,11 @@ add_project_arguments(cc.get_supported_arguments('-Wno-error=maybe-uninitialized
   language: 'c')
 # GCC's generic tuning zeroes and copies structs by rep stos and rep movs, which take tens of cycles to
 # begin; a request has a dozen of them.
-add_project_arguments(cc.get_supported_arguments(
-  '-mmemset-strategy=vector_loop:256:noalign,libcall:-1:noalign',
-  '-mmemcpy-strategy=libcall:-1:noalign'), language: 'c')
+copying = cc.get_supported_arguments('-mmemset-strategy=vector_loop:256:noalign,libcall:-1:noalign',
+  '-mmemcpy-strategy=libcall:-1:noalign')
+add_project_arguments(copying, language: 'c')
+# A frame that is larger than the page below a coroutine's stack meets it all the same.
+add_project_arguments(cc.get_supported_arguments('-fstack-clash-protection'), language: 'c')
 # Memory that is about to be written is asked for as such: else another core gives it up in two steps.
 add_project_arguments(cc.get_supported_arguments('-mprfchw'), language: 'c')
 
@@ -23,6 +25,7 @@ add_project_arguments(cc.get_supported_arguments('-mprfchw'), language: 'c')
 # not know, as they are, are built without.
 profile = 'bench/profile-gcc@0@.tar.xz'.format(cc.version().split('.')[0])
 fs = import('fs')
+whole_program = declare_dependency()
 if get_option('b_pgo') == 'generate'
   add_project_arguments('-fprofile-update=atomic', language: 'c')
 elif get_option('buildtype') == 'release' and cc.get_id() == 'gcc' and fs.is_file(profile)
@@ -32,6 +35,12 @@ elif get_option('buildtype') == 'release' and cc.get_id() == 'gcc' and fs.is_fil
               meson.current_build_dir()])
   add_project_arguments('-fprofile-use', '-fprofile-correction', '-Wno-missing-profile',
     '-Wno-coverage-mismatch', '-Wno-maybe-uninitialized', '-DPROFILE=' + fs.hash(profile, 'md5'), language: 'c')
+  # What depends on whole_program is optimized across files, too: half a minute, too long for every test.
+  # Only a plain -flto takes -fno-lto back. Guesses about sizes have been told file by file.
+  add_project_arguments('-flto', '-ffat-lto-objects', language: 'c')
+  add_project_link_arguments('-fno-lto', language: ['c', 'cpp'])
+  whole_program = declare_dependency(link_args: ['-flto', '-flto=auto', '-Wno-stringop-overflow',
+    '--param=hot-bb-count-ws-permille=999', copying])
 endif
 
 inc = include_directories('.')

@@ -50,13 +50,14 @@ def many_rows() -> None:
 
 
 def indexed_rows() -> None:
-    node = Ilion(more=SMALL_MEMTABLES).wait()
-    server = indexes.Server("", node.address, node.native, ROWS // indexes.EACH)
+    """In several files, which do not fit into the cache; read by two workers."""
+    rows = 10 * ROWS
+    node = Ilion(pinned=False, more={"worker_threads": 2, "file_cache_size": "64MiB"}).wait()
+    server = indexes.Server("", node.address, node.native, rows // indexes.EACH)
     server.make(indexes.SECOND_INDEX)
-    Recording(server.inserts("indexed", range(ROWS))).play(node)
-    for _ in range(10):
-        for value in range(ROWS // indexes.EACH):
-            server.find(value)
+    Recording(server.inserts("indexed", range(rows))).play(node)
+    for value in range(server.values):
+        server.find(value)
     node.close()
 
 

@@ -18,7 +18,8 @@
 
 #include "base/list.h"
 
-enum { CO_STACK_BYTES = 64 * 1024, CO_POOL_KEEP = 16, CO_POOL_MAX = 4096 };
+/* Only pages that were used take memory. What CQL may nest takes more than half of it. */
+enum { CO_STACK_BYTES = 128 * 1024, CO_POOL_KEEP = 16, CO_POOL_MAX = 4096 };
 
 struct env;
 typedef struct co co;

@@ -228,7 +228,7 @@ typedef struct runtime_options {
     unsigned io_threads;    /* POOL_IO, process-wide */
     unsigned flush_threads; /* POOL_FLUSH; 0 = 1 */
     unsigned long_threads;  /* POOL_LONG */
-    size_t stack_bytes;     /* per coroutine; 0 = 64 KiB */
+    size_t stack_bytes;     /* per coroutine; 0 = 128 KiB */
     logger *log;
 } runtime_options;
 runtime *runtime_new_uv(const runtime_options *o);

@@ -23,5 +23,5 @@ server = declare_dependency(link_with: server_lib, include_directories: inc,
   dependencies: [base, config, native, server_thrift, proto_detect, cql])
 
 iliond_exe = executable('iliond', 'main.c', include_directories: inc,
-  dependencies: [jemalloc, admin, server, process, runtime_uv], install: true, install_dir: program_dir,
+  dependencies: [whole_program, jemalloc, admin, server, process, runtime_uv], install: true, install_dir: program_dir,
   build_rpath: '$ORIGIN/../runtime/tls', install_rpath: '$ORIGIN')

@@ -4,6 +4,7 @@ A witness works through each test: its answers stay right and come in time; the 
 its memory stays bounded.
 """
 import contextlib
+import itertools
 import pathlib
 import random
 import resource
@@ -260,6 +261,41 @@ def test_lengths_inside_a_body(target):
             assert c.answer()[0] == wire.ERROR
             c.send(query('SELECT ' + '(' * 50_000))
             assert c.answer()[0] == wire.ERROR
+
+
+def nested(before, inside, behind):
+    return lambda depth: before * depth + inside + behind * depth
+
+
+def java(body):
+    return lambda depth: ('CREATE OR REPLACE FUNCTION bad.f (a int) CALLED ON NULL INPUT RETURNS int LANGUAGE java '
+                          f'AS $$ {body(depth)} $$')
+
+
+def test_what_is_nested_most_fits_a_stack(make_node):
+    """Each level takes more of it in a build that is optimized across files."""
+    node = make_node(config='user_defined_functions_enabled: true\n')
+    terms = [nested('blobAsInt(intAsBlob(', 'bad.f(1)', '))'), nested('bad.f(', '1', ')'), nested('-(', 'bad.f(1)', ')'),
+             nested('1 + ', 'bad.f(1)', '')]
+    uses = ['INSERT INTO bad.t (k, v) VALUES (1, {})', 'UPDATE bad.t SET v = 1 WHERE k = 1 IF v = {}',
+            'SELECT {} FROM bad.t', 'SELECT v FROM bad.t WHERE k = {}']
+    bodies = [lambda n: f'return {nested("Math.abs(", "a", ")")(n)};', lambda n: f'return {nested("1 + ", "a", "")(n)};',
+              lambda n: nested('if (a != null) ', 'return a;', '')(n) + 'return 0;']
+
+    def deepest(statement):
+        for depth in range(100, 0, -1):
+            c.send(query(statement(depth)))
+            if c.answer()[0] == wire.RESULT:
+                return depth
+        return 0
+
+    with Connection(node) as c:
+        c.ask("CREATE KEYSPACE bad WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 1}")
+        c.ask('CREATE TABLE bad.t (k int PRIMARY KEY, v int)')
+        for body in bodies:
+            assert deepest(java(body)) >= 8
+            for term, use in itertools.product(terms, uses):
+                assert deepest(lambda depth: use.format(term(depth))) >= 15, use.format(term(1))
 
 
 def test_thrift_lengths(target):
