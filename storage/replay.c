@@ -109,7 +109,7 @@ int replay_log(storage *s, commitlog_replay_result *ret, err_info *err)
     p->storage = s;
     unsigned lanes = s->env->workers < LANES_MAX ? s->env->workers : LANES_MAX;
     for (unsigned i = 0; i < lanes; i++)
-        memtable_scratch_init(&p->lanes[i]);
+        memtable_scratch_init(&p->lanes[i], i); /* the workers do not write yet */
     const manifest_table *t;
     for (size_t i = 0; (t = manifest_next(manifest_now(s->manifest), &i));)
         map_put(&p->saved, uuid_bytes(&t->id), (void *)t);

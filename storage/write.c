@@ -26,7 +26,7 @@ struct writers *writers_new(const env *e)
     struct writers *w = xzalloc_apart(sizeof *w + e->workers * sizeof *w->of);
     w->n = e->workers;
     for (unsigned i = 0; i < w->n; i++)
-        memtable_scratch_init(&w->of[i].scratch);
+        memtable_scratch_init(&w->of[i].scratch, i);
     return w;
 }
 
@@ -129,7 +129,7 @@ static int put_one(storage *s, const target *to, const mutation *m, memtable_scr
     if (!to->encoded.p)
         return memtable_apply(to->memtable, s->o.partitioner, m, x, err);
     entry_list_fill_encoded(&x->entries, s->o.partitioner, m, to->encoded);
-    return memtable_put(to->memtable, &x->entries, &x->arena, &x->merged, err);
+    return memtable_put(to->memtable, x, err);
 }
 
 static int put_all(storage *s, const request *rq, const mutation *const *ms, size_t n,

@@ -16,12 +16,12 @@ memtable *memtable_new(unsigned n_stripes, unsigned n_streams, memtable_budget *
     m->min_timestamp = INT64_MAX;
     m->n_stripes = n_stripes;
     m->n_streams = n_streams;
-    m->logged = xzalloc_apart(n_streams * sizeof *m->logged);
-    for (unsigned i = 0; i < n_stripes; i++) {
-        memtable_stripe *s = &m->stripes[i];
-        short_mutex_init(&s->lock);
-        arena_init_chunks(&s->arena, FIRST_CHUNK, SLAB_BLOCK);
-        s->arena.slabs = budget->slabs;
+    m->streams = xzalloc_apart(n_streams * sizeof *m->streams);
+    for (unsigned i = 0; i < n_stripes; i++)
+        short_mutex_init(&m->stripes[i].lock);
+    for (unsigned i = 0; i < n_streams; i++) {
+        arena_init_chunks(&m->streams[i].arena, FIRST_CHUNK, SLAB_BLOCK);
+        m->streams[i].arena.slabs = budget->slabs;
     }
     return m;
 }
@@ -37,15 +37,15 @@ memtable *memtable_unref(memtable *m)
     if (!m || atomic_fetch_sub_explicit(&m->refs, 1, memory_order_acq_rel) != 1)
         return NULL;
     must_be(m, MAGIC);
-    for (unsigned i = 0; i < m->n_stripes; i++) {
-        arena_done(&m->stripes[i].arena);
+    for (unsigned i = 0; i < m->n_stripes; i++)
         pthread_mutex_destroy(&m->stripes[i].lock);
-    }
+    for (unsigned i = 0; i < m->n_streams; i++)
+        arena_done(&m->streams[i].arena);
     memtable_set_written(m, 0);
     if (m->sealed)
         atomic_fetch_sub(&m->budget->sealed, m->bytes);
     atomic_fetch_sub(&m->budget->used, m->bytes);
-    free(m->logged);
+    free(m->streams);
     free(m->positions);
     m->magic = 0;
     free(m);
@@ -106,42 +106,62 @@ static uint8_t part_flag(uint8_t part)
                                  : 0;
 }
 
-static int put_entry(memtable_stripe *s, btree_entry *partition, const entry *n,
-                     const merge_room *room)
+static int put_entry(const memtable_place *to, const entry *n, const merge_room *room)
 {
-    if (n->part != PART_ROW)
-        partition->holds |= part_flag(n->part);
     if (n->part == PART_RANGE)
-        return memtable_put_range(s, &partition->below, n, room->arena, room->err);
-    __builtin_prefetch(s->arena.at + AHEAD_BYTES, 1);
-    btree_entry *e = btree_insert(&partition->below, &s->arena, n->key);
-    s->entries += !e->value;
-    return fragments_put(e, n, &s->arena, room);
+        return memtable_put_range(to, n, room->arena, room->err);
+    __builtin_prefetch(to->memory->at + AHEAD_BYTES, 1);
+    btree_entry *e = btree_insert(to->partition, to->memory, n->key);
+    to->stripe->entries += !e->value;
+    return fragments_put(e, n, to->memory, room);
 }
 
-int memtable_put(memtable *m, const entry_list *l, arena *room, buf *merged, err_info *e)
+/* An insertion takes its leaf away from other cores: not while partitions are there already. */
+static btree_entry *partition_to_write(memtable_stripe *s, arena *memory, bytes prefix)
 {
-    must(!m->sealed);
+    btree_entry *p = s->was_there ? btree_find(&s->partitions, prefix) : NULL;
+    if (!p)
+        p = btree_insert(&s->partitions, memory, prefix);
+    s->was_there = p->below.root;
+    return p;
+}
+
+static int put_entries(memtable_stripe *s, arena *memory, memtable_scratch *x, err_info *err)
+{
+    const entry_list *l = &x->entries;
+    btree_entry *partition = partition_to_write(s, memory, l->prefix);
+    const memtable_place to = {s, &partition->below, memory};
+    const merge_room merging = {&x->arena, &x->merged, err};
+    int r = 0;
+    for (const entry *n = l->entries.p; n < l->entries.p + l->entries.n && r == 0; n++) {
+        if (n->part != PART_ROW)
+            partition->holds |= part_flag(n->part);
+        r = put_entry(&to, n, &merging);
+    }
+    return r;
+}
+
+int memtable_put(memtable *m, memtable_scratch *x, err_info *err)
+{
+    const entry_list *l = &x->entries;
+    must(!m->sealed && x->stream < m->n_streams);
     if (l->entries.n == 0)
         return 0;
     memtable_stripe *s = memtable_stripe_of(m, l->prefix);
     _Atomic uint32_t *puts = counter_of(m, l->prefix);
-    int r = 0;
+    arena *memory = &m->streams[x->stream].arena;
     __builtin_prefetch(&s->lock, 1);
     __builtin_prefetch(puts, 1);
+    for (size_t at = 0; memory->at && at < AHEAD_BYTES; at += 64) /* while the tree is searched */
+        __builtin_prefetch(memory->at + at, 1);
     memtable_note_timestamp(m, l->min_timestamp);
+    size_t before = memory->used;
     pthread_mutex_lock(&s->lock);
-    for (size_t at = 0; s->arena.at && at < AHEAD_BYTES; at += 64) /* while the tree is searched */
-        __builtin_prefetch(s->arena.at + at, 1);
     atomic_store_explicit(puts, atomic_load_explicit(puts, memory_order_relaxed) + 1,
                           memory_order_relaxed);
-    size_t before = s->arena.used;
-    const merge_room merging = {room, merged, e};
-    btree_entry *partition = btree_insert(&s->partitions, &s->arena, l->prefix);
-    for (size_t i = 0; i < l->entries.n && r == 0; i++)
-        r = put_entry(s, partition, &l->entries.p[i], &merging);
-    size_t grown = s->arena.used - before;
-    if (grown) { /* within the lock: whoever puts into what this one allocated finds it counted */
+    int r = put_entries(s, memory, x, err);
+    size_t grown = memory->used - before;
+    if (grown) { /* within the lock: whoever finds this there finds it counted */
         atomic_fetch_add_explicit(&m->bytes, grown, memory_order_release);
         atomic_fetch_add_explicit(&m->budget->used, grown, memory_order_relaxed);
     }
@@ -149,9 +169,9 @@ int memtable_put(memtable *m, const entry_list *l, arena *room, buf *merged, err
     return r;
 }
 
-void memtable_scratch_init(memtable_scratch *x)
+void memtable_scratch_init(memtable_scratch *x, unsigned stream)
 {
-    *x = (memtable_scratch){0};
+    *x = (memtable_scratch){.stream = stream};
     arena_init(&x->arena, 4096);
 }
 
@@ -166,7 +186,7 @@ int memtable_apply(memtable *m, partitioner p, const mutation *x, memtable_scrat
                    err_info *err)
 {
     entry_list_fill(&scratch->entries, p, x);
-    return memtable_put(m, &scratch->entries, &scratch->arena, &scratch->merged, err);
+    return memtable_put(m, scratch, err);
 }
 
 void memtable_seal(memtable *m)
@@ -206,10 +226,12 @@ bool memtable_has_partition(memtable *m, bytes prefix)
     return found;
 }
 
-static bool copy_entries(const btree_entry *from, memtable_stripe *to, size_t max)
+static bool copy_entries(const btree_entry *from, memtable *into, size_t max)
 {
+    memtable_stripe *to = &into->stripes[0];
+    arena *memory = &into->streams[0].arena;
     btree_entry *found[MEMTABLE_BATCH];
-    btree_entry *partition = btree_insert(&to->partitions, &to->arena, btree_key(from));
+    btree_entry *partition = btree_insert(&to->partitions, memory, btree_key(from));
     bytes at = BYTES_EMPTY;
     partition->holds = from->holds;
     for (size_t n; (n = btree_forward(&from->below, at, true, found, MEMTABLE_BATCH));) {
@@ -218,7 +240,7 @@ static bool copy_entries(const btree_entry *from, memtable_stripe *to, size_t ma
             return false;
         for (size_t i = 0; i < n; i++) {
             at = btree_key(found[i]);
-            btree_entry *copy = btree_insert(&partition->below, &to->arena, at);
+            btree_entry *copy = btree_insert(&partition->below, memory, at);
             copy->value = found[i]->value;
             copy->value_size = found[i]->value_size;
             copy->in_parts = found[i]->in_parts;
@@ -230,13 +252,13 @@ static bool copy_entries(const btree_entry *from, memtable_stripe *to, size_t ma
 memtable *memtable_copy_partition(memtable *m, bytes prefix, size_t max)
 {
     static memtable_budget nobodys;
-    memtable *copy = memtable_new(1, 0, &nobodys);
-    memtable_stripe *from = memtable_stripe_of(m, prefix), *to = &copy->stripes[0];
+    memtable *copy = memtable_new(1, 1, &nobodys);
+    memtable_stripe *from = memtable_stripe_of(m, prefix);
     pthread_mutex_lock(&from->lock);
     const btree_entry *partition = btree_find(&from->partitions, prefix);
-    bool all = !partition || copy_entries(partition, to, max);
+    bool all = !partition || copy_entries(partition, copy, max);
     pthread_mutex_unlock(&from->lock);
-    copy->bytes = to->arena.used;
+    copy->bytes = copy->streams[0].arena.used;
     atomic_fetch_add(&nobodys.used, copy->bytes);
     return all ? copy : memtable_unref(copy);
 }

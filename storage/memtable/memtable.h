@@ -1,8 +1,9 @@
 /* memtable.h: the rows of one table that are not in an SSTable yet.
  *
- * Sliced by the key's first byte (the token's, where there is one) into stripes, each with a tree,
- * an arena and one short mutex, so that workers seldom meet. The slices are in key order: a scan
- * goes from stripe to stripe. Stripes cost nothing until something is put into them.
+ * Sliced by the key's first byte (the token's, where there is one) into stripes, each with a tree
+ * and one short mutex, so that workers seldom meet. The slices are in key order: a scan goes from
+ * stripe to stripe. Memory is of an arena of the writer's own, whose free end stays in its core's
+ * cache; it costs nothing until that one puts something.
  *
  * A stripe's tree has the partitions, by their prefixes; each has a tree of its entries, by the
  * rest of their keys. So a prefix is kept and compared once, however many rows follow it.
@@ -33,9 +34,9 @@ enum { MEMTABLE_COUNTERS = 64 };
 
 typedef struct memtable_stripe {
     pthread_mutex_t lock;
-    size_t entries; /* with the lock and the arena's free space: what a write changes is one line */
-    arena arena;
+    size_t entries;
     btree partitions;
+    bool was_there; /* the partition that was written last */
     _Alignas(64) _Atomic uint32_t puts[MEMTABLE_COUNTERS];
 } __attribute__((aligned(64))) memtable_stripe;
 
@@ -43,10 +44,11 @@ typedef struct memtable_stripe {
 enum { MEMTABLE_HAS_DELETIONS = 1, MEMTABLE_HAS_RANGES = 2, MEMTABLE_HAS_STATICS = 4 };
 
 /* What a memtable holds of one stream of the commit log, whose worker writes here all the time. */
-typedef struct memtable_logged {
+typedef struct memtable_stream {
     _Atomic uint64_t first_segment; /* 0: nothing */
     _Atomic uint64_t end;           /* the position behind the last */
-} __attribute__((aligned(64))) memtable_logged;
+    arena arena;                    /* of all that this worker puts */
+} __attribute__((aligned(64))) memtable_stream;
 
 typedef struct memtable {
     unsigned magic;
@@ -58,7 +60,7 @@ typedef struct memtable {
     bool sealed;
     size_t written;
     unsigned n_stripes, n_streams;
-    memtable_logged *logged; /* [stream] */
+    memtable_stream *streams;
     /* Switched out: all up to these positions is in here or older, and nothing behind them. NULL:
      * it takes writes, or holds replayed ones only. */
     uint64_t *positions;
@@ -76,18 +78,19 @@ int64_t memtable_min_timestamp(const memtable *m);
 /* Is there anything of the partition? The prefix is key_encode_partition's. */
 bool memtable_has_partition(memtable *m, bytes partition_prefix);
 
-/* Puts the entries of one mutation, all under one lock. room and merged are scratch. */
-int memtable_put(memtable *m, const entry_list *l, arena *room, buf *merged, err_info *e);
-
 /* What putting a mutation needs besides: one per thread, used again and again. */
 typedef struct memtable_scratch {
+    unsigned stream; /* no two threads put with the same at one time */
     entry_list entries;
     arena arena;
     buf merged;
 } memtable_scratch;
-void memtable_scratch_init(memtable_scratch *x);
+void memtable_scratch_init(memtable_scratch *x, unsigned stream);
 void memtable_scratch_done(memtable_scratch *x);
-/* Takes a mutation apart and puts it. The scratch's arena is the caller's to reset. */
+/* Puts its entries, which are those of one mutation, all under one lock. Its arena is the caller's
+ * to reset. */
+int memtable_put(memtable *m, memtable_scratch *x, err_info *err);
+/* Takes a mutation apart and puts it. */
 int memtable_apply(memtable *m, partitioner p, const mutation *x, memtable_scratch *scratch,
                    err_info *err);
 
@@ -114,9 +117,9 @@ void memtable_set_written(memtable *m, size_t bytes);
 static inline void memtable_note_logged(memtable *m, unsigned stream, uint64_t segment,
                                         uint64_t end)
 {
-    if (!atomic_load_explicit(&m->logged[stream].first_segment, memory_order_relaxed))
-        atomic_store_explicit(&m->logged[stream].first_segment, segment, memory_order_release);
-    atomic_store_explicit(&m->logged[stream].end, end, memory_order_relaxed);
+    if (!atomic_load_explicit(&m->streams[stream].first_segment, memory_order_relaxed))
+        atomic_store_explicit(&m->streams[stream].first_segment, segment, memory_order_release);
+    atomic_store_explicit(&m->streams[stream].end, end, memory_order_relaxed);
 }
 /* Likewise, in no order and from any thread. */
 void memtable_note_replayed(memtable *m, unsigned stream, uint64_t segment);
@@ -200,7 +203,11 @@ static inline memtable_stripe *memtable_stripe_of(memtable *m, bytes key)
 {
     return &m->stripes[key.n ? (unsigned)key.p[0] * m->n_stripes >> 8 : 0];
 }
+typedef struct memtable_place {
+    memtable_stripe *stripe;
+    btree *partition;
+    arena *memory; /* the writer's */
+} memtable_place;
 /* Puts one more among those that are there, so that they still do not overlap: where they meet, the
  * newest deletion stays. Under the stripe's lock. */
-int memtable_put_range(memtable_stripe *s, btree *partition, const entry *n, arena *room,
-                       err_info *err);
+int memtable_put_range(const memtable_place *to, const entry *n, arena *room, err_info *err);

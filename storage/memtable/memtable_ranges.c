@@ -3,7 +3,6 @@
 #include "storage/memtable/memtable.h"
 
 typedef struct range_put {
-    memtable_stripe *stripe;
     btree *tree; /* of the partition */
     arena *room;
     btree_entry **gone; /* those that the new one overlaps */
@@ -93,13 +92,12 @@ static void cut_ranges(range_put *x, const range_tombstone *t)
     add_piece(x, at, t->end, t->deletion);
 }
 
-static void insert(range_put *x, const range_tombstone *t)
+static void insert(const memtable_place *to, const range_tombstone *t)
 {
-    memtable_stripe *s = x->stripe;
     buf key = {0}, value = {0};
     entry_encode_range(t, &key, &value);
-    btree_entry *e = btree_insert(x->tree, &s->arena, buf_view(&key));
-    e->value = arena_copy(&s->arena, buf_view(&value)).p;
+    btree_entry *e = btree_insert(to->partition, to->memory, buf_view(&key));
+    e->value = arena_copy(to->memory, buf_view(&value)).p;
     e->value_size = (uint32_t)value.n;
     buf_done(&key);
     buf_done(&value);
@@ -115,21 +113,20 @@ static bool changes_nothing(const range_put *x)
            is_same(old.deletion, x->fresh->deletion);
 }
 
-int memtable_put_range(memtable_stripe *s, btree *partition, const entry *n, arena *room,
-                       err_info *err)
+int memtable_put_range(const memtable_place *to, const entry *n, arena *room, err_info *err)
 {
     range_tombstone t;
-    range_put x = {.stripe = s, .tree = partition, .room = room};
+    range_put x = {.tree = to->partition, .room = room};
     if (entry_decode_range(bytes_from(n->key, 1), n->value, &t) < 0)
         return err_set(err, ERR_CORRUPT, "a range tombstone is malformed");
     cut_ranges(&x, &t);
     if (changes_nothing(&x))
         return 0;
     for (uint32_t i = 0; i < x.n_gone; i++)
-        btree_remove(partition, btree_key(x.gone[i]));
+        btree_remove(to->partition, btree_key(x.gone[i]));
     for (uint32_t i = 0; i < x.n_fresh; i++)
-        insert(&x, &x.fresh[i]);
-    s->entries = s->entries - x.n_gone + x.n_fresh;
+        insert(to, &x.fresh[i]);
+    to->stripe->entries = to->stripe->entries - x.n_gone + x.n_fresh;
     return 0;
 }
 

@@ -99,7 +99,7 @@ static int take_log(storage *s, const peek_options *o, err_info *err)
 {
     err_info ignored;
     logged l = {.storage = s, .options = o, .err = err ? err : &ignored};
-    memtable_scratch_init(&l.scratch);
+    memtable_scratch_init(&l.scratch, 0);
     int r = env_list(s->env, o->commitlog_dir, peek_take_segment, &l, err);
     memtable_scratch_done(&l.scratch);
     return r < 0 ? r : l.result;

@@ -72,8 +72,8 @@ storage_table_options storage_table_defaults(void)
     };
 }
 
-/* Four for each worker: then they seldom want the same one at a time. Each takes 2 KiB once it has
- * a row, which thousands of small tables feel. */
+/* Four for each worker: then they seldom want the same one at a time. Each takes 320 bytes, which
+ * thousands of small tables feel. */
 static memtable *new_memtable(storage *s)
 {
     unsigned workers = s->env->workers, stripes = workers > 1 ? 4 * workers : 1;

@@ -6,32 +6,27 @@
 typedef struct table {
     memtable_budget budget;
     memtable *m;
-    entry_list l;
-    arena room;
-    buf merged;
+    memtable_scratch scratch;
 } table;
 
 static void table_init(table *t, unsigned stripes)
 {
     memset(t, 0, sizeof *t);
     t->m = memtable_new(stripes, 1, &t->budget);
-    arena_init(&t->room, 1024);
+    memtable_scratch_init(&t->scratch, 0);
 }
 
 static void table_done(table *t)
 {
     memtable_unref(t->m);
     check(t->budget.used == 0);
-    entry_list_done(&t->l);
-    arena_done(&t->room);
-    buf_done(&t->merged);
+    memtable_scratch_done(&t->scratch);
 }
 
 static void put(table *t, const mutation *m)
 {
     err_info e;
-    entry_list_fill(&t->l, PARTITIONER_MURMUR3, m);
-    check(memtable_put(t->m, &t->l, &t->room, &t->merged, &e) == 0);
+    check(memtable_apply(t->m, PARTITIONER_MURMUR3, m, &t->scratch, &e) == 0);
 }
 
 static mutation of_key(uint32_t *key)
@@ -367,7 +362,7 @@ static void large_rows_grow_in_parts(void **state)
         in = !in;
         buf_done(&one);
         arena_reset(&room);
-        arena_reset(&t.room);
+        arena_reset(&t.scratch.arena);
         if (i % 97 == 0)
             check_value(&t, buf_view(&key), buf_view(&all[in]));
     }
