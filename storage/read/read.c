@@ -502,8 +502,10 @@ int read_table(storage *s, storage_table *t, const request *rq, const read_comma
     r.command = c;
     r.arena = rq->arena;
     r.err = rq->err;
-    if (c->key.p)
+    if (c->key.p) {
         r.prefix = key_partition_prefix(c->partitioner, c->key, r.arena);
+        read_expect_files(&r);
+    }
     TRACE(rq, "Merging data from memtables and %u sstables", r.view->n_sstables);
     result = read_unchanged(&r);
     for (unsigned i = 0;

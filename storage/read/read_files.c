@@ -31,13 +31,13 @@ static bool spans(const reading *r, unsigned i, bytes prefix)
            read_in_span(r->view->sstables[i], prefix);
 }
 
-void read_prefetch_filters(const reading *r, bytes prefix)
+void read_prefetch_files(const reading *r, bytes prefix)
 {
     const table_view *v = r->view;
     uint64_t head = key_head(prefix, 0);
-    for (unsigned i = 0; v->n_sstables > 1 && i < v->n_sstables; i++)
+    for (unsigned i = 0; i < v->n_sstables; i++)
         if (head >= v->spans[i].first && head <= v->spans[i].last)
-            sstable_prefetch_filter(v->sstables[i], prefix);
+            sstable_prefetch(v->sstables[i], prefix);
 }
 
 bool read_file_may_hold(const reading *r, unsigned i, bytes prefix)

@@ -49,14 +49,16 @@ static inline bool co_fn read_may_contain(sstable *t, bytes prefix)
 bool co_fn read_file_has_partition(const reading *r, unsigned i, bytes prefix);
 bool read_file_has_range(const reading *r, unsigned i, bytes from, bytes to); /* to may be null */
 /* Before all files are asked one by one. */
-void read_prefetch_filters(const reading *r, bytes prefix);
+void read_prefetch_files(const reading *r, bytes prefix);
 /* Whatever is asked for of the partition. */
 bool co_fn read_file_may_hold(const reading *r, unsigned i, bytes prefix);
 
 /* ---- read_places.c ---- */
 /* The caches know a partition by this. */
 bytes read_cache_key(const reading *r, bytes prefix);
-/* Sets places, if that pays; else sends for what the filters will be asked. */
+/* Where places do not pay, all files will be asked: their memory comes while memtables are. */
+void read_expect_files(const reading *r);
+/* Sets places, if that pays. */
 void co_fn read_places(reading *r, bytes prefix);
 /* Only puts them into the cache; false: they are of no use there. */
 bool co_fn read_warm_places(const reading *r, bytes prefix);

@@ -23,7 +23,7 @@ static places *co_fn places_make(const reading *r, bytes key, bytes prefix)
 {
     const table_view *v = r->view;
     places *p = places_new(key, v->files, v->n_sstables);
-    read_prefetch_filters(r, prefix);
+    read_prefetch_files(r, prefix);
     for (unsigned i = 0; i < v->n_sstables; i++)
         if (read_file_may_hold(r, i, prefix))
             places_add(p, i);
@@ -39,12 +39,16 @@ bool read_warm_places(const reading *r, bytes prefix)
     return true;
 }
 
+void read_expect_files(const reading *r)
+{
+    if (!pays(r))
+        read_prefetch_files(r, r->prefix);
+}
+
 void read_places(reading *r, bytes prefix)
 {
-    if (!pays(r)) {
-        read_prefetch_filters(r, prefix);
+    if (!pays(r))
         return;
-    }
     lru_cache *c = r->storage->caches[CACHE_KEYS];
     bytes key = read_cache_key(r, prefix);
     r->places = (places *)lru_cache_get(c, key);

@@ -42,6 +42,12 @@ void number_index_done(number_index *x)
     free(x->groups);
 }
 
+void number_index_prefetch(const number_index *x, uint64_t number)
+{
+    if (x->n && number > x->first && number <= x->last)
+        __builtin_prefetch(x->groups + group_of(x, number));
+}
+
 uint32_t number_index_below(const number_index *x, uint64_t number)
 {
     if (x->n == 0 || number <= x->first)

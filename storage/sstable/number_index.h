@@ -22,6 +22,8 @@ typedef struct number_index {
 /* Takes the numbers, which come from malloc. */
 void number_index_init(number_index *x, uint64_t *numbers, uint32_t n);
 void number_index_done(number_index *x);
+/* Sends for the first of what a search for it looks at. */
+void number_index_prefetch(const number_index *x, uint64_t number);
 /* How many are less. */
 uint32_t number_index_below(const number_index *x, uint64_t number);
 /* The same, and as many of those equal to it as fn says lie before; they are the first. */

@@ -484,9 +484,13 @@ bool sstable_may_contain(sstable *t, bytes partition_prefix)
     return bloom_may_have(&filter_of(x, partition_prefix)->filter, bloom_hash(partition_prefix));
 }
 
-void sstable_prefetch_filter(const sstable *t, bytes partition_prefix)
+void sstable_prefetch(const sstable *t, bytes partition_prefix)
 {
     const sstable_index *x = atomic_load_explicit(&t->index, memory_order_acquire);
-    if (x && x->filters.n)
+    if (!x)
+        return;
+    if (x->filters.n)
         bloom_prefetch(&filter_of(x, partition_prefix)->filter, bloom_hash(partition_prefix));
+    table_prefetch_find(x->content.table,
+                        (uint64_t)SSTABLE_DATA << 56 | key_head(partition_prefix, 0) >> 8);
 }

@@ -96,8 +96,8 @@ double sstable_compression_ratio(const sstable *t);
 /* May the partition (its prefix of storage keys) be in there? True when its filter cannot be read.
  */
 bool co_fn sstable_may_contain(sstable *t, bytes partition_prefix);
-/* Who will ask that of several files waits for the memory of all at one time. */
-void sstable_prefetch_filter(const sstable *t, bytes partition_prefix);
+/* Who will ask that, and then seek, of several files waits for the memory of all at one time. */
+void sstable_prefetch(const sstable *t, bytes partition_prefix);
 
 typedef struct sstable_iter sstable_iter;
 sstable_iter *sstable_iter_new(sstable *t);

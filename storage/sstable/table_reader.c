@@ -212,6 +212,11 @@ uint32_t table_find_block(const table_reader *t, bytes key)
     return number_index_find(&t->index, key_head(key, 0), ends_before, &(wanted_key){t, key});
 }
 
+void table_prefetch_find(const table_reader *t, uint64_t head)
+{
+    number_index_prefetch(&t->index, head);
+}
+
 uint32_t table_blocks(const table_reader *t)
 {
     return t->index.n;

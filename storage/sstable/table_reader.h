@@ -49,6 +49,8 @@ uint64_t table_reader_bytes(const table_reader *t); /* in memory */
 uint32_t table_blocks(const table_reader *t);
 /* The first >= `key` is in this one or begins the next; table_blocks: there is none. */
 uint32_t table_find_block(const table_reader *t, bytes key);
+/* Before that, of a key with this key_head. */
+void table_prefetch_find(const table_reader *t, uint64_t head);
 /* Where it begins; of the number table_blocks, where the last ends. */
 uint64_t table_block_offset(const table_reader *t, uint32_t i);
 /* keep: stays in the cache. */
