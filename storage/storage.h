@@ -42,6 +42,8 @@ typedef enum write_way {
  * an acknowledgement. ERR_TOO_LARGE, ERR_NO_SPACE, ERR_IO. */
 int co_fn storage_apply(storage *s, request *rq, const mutation *const *ms, size_t n,
                         write_way way);
+/* How many of them this worker holds up, for flushes or compactions are behind. */
+unsigned storage_held_writes(const storage *s, const env *e);
 /* Answers a read from local data. The result lives in the request's arena. */
 int co_fn storage_read(storage *s, request *rq, const read_command *c, read_result **ret);
 

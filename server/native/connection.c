@@ -5,6 +5,7 @@
 #include "base/must.h"
 
 enum { REQUESTS_IN_FLIGHT_MAX = 1024, UNSENT_MAX = 1 << 20, PAUSE_US = 2000, OLD_HEADER = 8 };
+enum { HELD_WRITES_MAX = 256, REQUESTS_IN_FLIGHT_MIN = 16 };
 
 void native_finish(native_connection *c, size_t at)
 {
@@ -114,6 +115,16 @@ static bool is_overload(const native_connection *c, uint32_t bytes, err_info *e)
     return true;
 }
 
+/* Where storage holds up many writes already, more would only take a stack each to wait on: they
+ * wait in the socket. Connections that ask little go on. */
+static bool has_room(const native_connection *c)
+{
+    const worker *w = c->worker;
+    return c->in_flight < REQUESTS_IN_FLIGHT_MIN ||
+           (c->in_flight < REQUESTS_IN_FLIGHT_MAX &&
+            storage_held_writes(w->node->storage, w->env) < HELD_WRITES_MAX);
+}
+
 static void co_fn run_request(void *arg)
 {
     task *t = arg;
@@ -127,8 +138,8 @@ static void co_fn run_request(void *arg)
     task_free(t);
     count_bytes(c, -(int64_t)bytes);
     must(c->in_flight);
-    if (--c->in_flight == 0 || c->in_flight == REQUESTS_IN_FLIGHT_MAX - 1)
-        co_signal(c->worker->env, &c->settled);
+    c->in_flight--;
+    co_signal(c->worker->env, &c->settled);
 }
 
 static void start_request(native_connection *c, const native_header *h, bytes body)
@@ -180,7 +191,7 @@ static int64_t judge_message(native_connection *c, bytes in, native_header *ret)
  * connection. */
 static int64_t native_take_messages(native_connection *c)
 {
-    while (!c->base.closing && c->in_flight < REQUESTS_IN_FLIGHT_MAX) {
+    while (!c->base.closing && has_room(c)) {
         native_header h;
         bytes in = native_input(c);
         int64_t need = judge_message(c, in, &h);
@@ -194,12 +205,6 @@ static int64_t native_take_messages(native_connection *c)
             return need;
     }
     return 0;
-}
-
-static void co_fn native_wait_in_flight(native_connection *c, unsigned below)
-{
-    while (c->in_flight >= below)
-        co_wait(c->worker->env, &c->settled, NO_DEADLINE);
 }
 
 static int64_t idle_deadline(const native_connection *c)
@@ -218,7 +223,8 @@ static void co_fn native_run(native_connection *c)
         }
         if (need < 0 || c->base.closing)
             return;
-        native_wait_in_flight(c, REQUESTS_IN_FLIGHT_MAX);
+        while (!has_room(c))
+            co_wait(c->worker->env, &c->settled, NO_DEADLINE);
         if (stream_unsent(c->stream) > UNSENT_MAX &&
             stream_drain(c->stream, UNSENT_MAX / 2, NO_DEADLINE) < 0)
             return;
@@ -240,7 +246,8 @@ void co_fn native_serve(worker *w, stream *s, client_door d)
     worker_add(w, &c.base, s, d);
     native_run(&c);
     list_remove(&c.listening);
-    native_wait_in_flight(&c, 1);
+    while (c.in_flight)
+        co_wait(w->env, &c.settled, NO_DEADLINE);
     worker_remove(w, &c.base);
     buf_done(&c.unwrapped);
     buf_done(&c.startup);

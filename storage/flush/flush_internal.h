@@ -20,6 +20,7 @@ typedef struct write_gate {
     co_mutex gate;
     co_event space;      /* memory was freed */
     atomic_bool waiting; /* the one at the gate is */
+    unsigned held;       /* writers that pause or wait */
 } write_gate;
 
 /* flusher.c; worker 0 but for `requested`. */

@@ -1,6 +1,7 @@
 /* gate.c: writers are held up when memory is short, or when compactions cannot keep up. See
  * pressure.h. */
 #include "storage/flush/flush_internal.h"
+#include "storage/storage.h"
 
 #define SLOW_FROM 0.25 /* of the way: a pause costs a request more than its time */
 
@@ -73,11 +74,16 @@ static int co_fn admit_slowly(storage *s, const request *rq, const mutation *con
     double level = pressure_level(&s->flushing->pressure);
     if (level < 1 && pause_at(level) > pause)
         pause = pause_at(level);
+    write_gate *g = &s->flushing->gates[rq->env->worker];
+    if (pause == 0 && level < 1 && !g->gate.held)
+        return 0;
+    g->held++;
     if (pause > 0)
         env_sleep_us(rq->env, pause);
-    return pressure_is_full(s) || s->flushing->gates[rq->env->worker].gate.held
-               ? wait_for_memory(s, rq, ms, n)
-               : 0;
+    if (pressure_is_full(s) || g->gate.held)
+        r = wait_for_memory(s, rq, ms, n);
+    g->held--;
+    return r;
 }
 
 int gate_admit(storage *s, const request *rq, const mutation *const *ms, size_t n)
@@ -86,6 +92,11 @@ int gate_admit(storage *s, const request *rq, const mutation *const *ms, size_t 
     bool open = pressure_used(&f->pressure) <= f->pressure.flush_at &&
                 atomic_load_explicit(&f->pause_us, memory_order_relaxed) == 0;
     return __builtin_expect(open, 1) ? 0 : admit_slowly(s, rq, ms, n);
+}
+
+unsigned storage_held_writes(const storage *s, const env *e)
+{
+    return s->flushing->gates[e->worker].held;
 }
 
 int gate_wait(storage *s, err_info *err)

@@ -3,6 +3,7 @@
 A witness works through each test: its answers stay right and come in time; the daemon lives and
 its memory stays bounded.
 """
+import concurrent.futures
 import contextlib
 import itertools
 import pathlib
@@ -476,3 +477,25 @@ def test_bytes_in_flight_are_bounded(make_node):
         assert struct.unpack_from('>I', refused)[0] == 0x1001 and b'breached limit on bytes in flight' in refused
         proud.send(read)
         assert proud.answer()[0] == wire.RESULT
+
+
+def test_writes_that_outrun_flushes_wait_in_their_sockets(make_node):
+    """All are written in the end, and few at a time take memory to wait in."""
+    node = make_node(config='memtable_heap_space: 2MiB\n')
+    with Connection(node) as c:
+        c.ask("CREATE KEYSPACE bad WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 1}")
+        c.ask('CREATE TABLE bad.t (k int PRIMARY KEY, v blob)')
+        c.ask('INSERT INTO bad.t (k, v) VALUES (1, 0xCAFE)')
+
+    def flood(number, each=3000):
+        writes = (f'INSERT INTO bad.t (k, v) VALUES ({-number * each - i}, 0x{"ab" * 200})' for i in range(each))
+        with Connection(node) as c:
+            sent = pool.submit(c.send, b''.join(query(text, i) for i, text in enumerate(writes)))
+            assert sorted(c.answer()[:2] for _ in range(each)) == [(wire.RESULT, i) for i in range(each)]
+            sent.result()
+
+    with others_go_on(node), concurrent.futures.ThreadPoolExecutor(64) as pool:
+        before, _ = clients.rss_kib(node.process.pid)
+        list(pool.map(flood, range(32)))
+        _, peak = clients.rss_kib(node.process.pid)
+    bounded(node, peak - before < 96 * MEBI, f'{before} KiB, peak {peak}')
