@@ -8,6 +8,7 @@ import beside_cassandra
 import beside_rocksdb
 import cores
 import growth
+import large
 import node
 import report
 import shapes
@@ -15,7 +16,8 @@ import thrift_calls
 from parts import Part, Plan
 
 PARTS = {"node": node.PART, "cores": cores.PART, "growth": growth.PART, "cassandra": beside_cassandra.PART,
-         "thrift": thrift_calls.PART, "rocksdb": beside_rocksdb.PART, "shapes": shapes.PART}
+         "thrift": thrift_calls.PART, "rocksdb": beside_rocksdb.PART, "disk": beside_rocksdb.DISK, "shapes": shapes.PART,
+         "large": large.PART}
 
 
 def arguments() -> argparse.Namespace:

@@ -53,8 +53,9 @@ def late(sides: Sides, plan: Plan) -> Row:
     found = compare(sides, plan, "mixed", "-r", SHARE * most)
     ours, theirs = (statistics.median(turn[k]["p99.9"] / 1000 for turn in found) for k in (0, 1))
     tell(f"{LATE}, {SHARE * most:,.0f}/s: {ours:.2f} ms and {theirs:.2f} ms")
-    return (f"{LATE}, {SHARE * most:,.0f}/s", f"{ours:.2f} ms", f"{theirs:.2f} ms", f"1/{theirs / ours:.0f}", "1/20",
-            theirs / ours >= 20)
+    low, ratio, high = statistics.quantiles(b["p99.9"] / a["p99.9"] for a, b in found)
+    return (f"{LATE}, {SHARE * most:,.0f}/s", f"{ours:.2f} ms", f"{theirs:.2f} ms",
+            f"1/{ratio:.0f} (1/{high:.0f} to 1/{low:.0f})", "1/20", ratio >= 20)
 
 
 def memory(sides: Sides) -> Row:

@@ -1,52 +1,76 @@
-"""The storage engine alone beside RocksDB's db_bench, with the same cache and the same compression."""
+"""The storage engine alone beside RocksDB's db_bench, with the same cache and the same compression: with files that are
+in the page cache, and with too little memory for that."""
 
+import math
 import pathlib
 import shutil
 import tempfile
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 
+import memory
 from parts import Part, Plan, Row, row, tell
-from storage import ours, rocksdb
+from storage import Setup, ours, rocksdb
 
-CACHE_MIB = 64
 ENTRY_BYTES = 116
+DISTINCT = 1 - 1 / math.e  # of as many random writes as there are keys
 FIGURES = {"fill": "random writes", "read": "random reads", "scan": "scan"}
-SIZES = {f"storage alone, data of {times} x the cache": times for times in (1, 10)}
-NAMES = {f"{size}, {what} (beside: RocksDB)": (size, figure) for size in SIZES for figure, what in FIGURES.items()}
+TIMES = 1, 10
+CACHED = Setup(cache_mib=64)
+MEMORY_MIB = 96
+SCARCE = Setup(cache_mib=8, memtables_mib=16, reads=100_000)
 
 Speeds = dict[str, float]
 
 
-def turn(entries: int) -> tuple[Speeds, Speeds]:
+def names(of: str, times: int) -> dict[str, str]:
+    return {f"storage alone, data of {times} x the {of}, {what} (beside: RocksDB)": figure for figure, what in FIGURES.items()}
+
+
+def turn(entries: int, setup: Setup) -> tuple[Speeds, Speeds]:
     """Operations a second of both, into and out of new files."""
-    operations = list(FIGURES)
+    found: tuple[Speeds, Speeds] = {}, {}
     with tempfile.TemporaryDirectory(prefix="ilion-bench-") as base:
-        a, b = (pathlib.Path(base, name) for name in ("ilion", "rocksdb"))
-        a.mkdir()
-        b.mkdir()
-        found: tuple[Speeds, Speeds] = (ours("ilion", entries, 1, str(a), operations, cache=CACHE_MIB)[0],
-                                        rocksdb(entries, 1, str(b), operations, "lz4", CACHE_MIB))
-    tell("  ".join(f"{f}: {found[0][f]:,.0f}/s and {found[1][f]:,.0f}/s" for f in operations))
+        engines: list[Callable[[str], Speeds]] = [
+            lambda figure: ours("ilion", entries, 1, f"{base}/ilion", [figure], "lz4", setup)[0],
+            lambda figure: rocksdb(entries, 1, f"{base}/rocksdb", [figure], "lz4", setup)]
+        for figure in FIGURES:
+            for speeds, engine in zip(found, engines):
+                if setup.command:
+                    memory.forget(pathlib.Path(base))
+                speeds.update(engine(figure))
+    tell("  ".join(f"{f}: {found[0][f]:,.0f}/s and {found[1][f]:,.0f}/s" for f in FIGURES))
     return found
 
 
-def measure(plan: Plan) -> Iterator[Row]:
+def compare(plan: Plan, of: str, written_mib: float, setup: Setup) -> Iterator[Row]:
     if not shutil.which("db_bench"):
         tell("skipped: the storage beside RocksDB, whose db_bench is not there")
         return
-    for size, times in SIZES.items():
-        names = [n for n in plan.of(NAMES) if NAMES[n][0] == size]
-        if names:
-            found = [turn((CACHE_MIB << 20) * times // ENTRY_BYTES) for _ in range(plan.turns)]
-        for name in names:
-            figure = NAMES[name][1]
-            yield row(name, [(a[figure], b[figure]) for a, b in found], 1.0)
+    for times in TIMES:
+        figures = names(of, times)
+        entries = int(written_mib * times * 2**20 / ENTRY_BYTES)
+        found = [turn(entries, setup) for _ in range(plan.turns) if plan.of(figures)]
+        for name in plan.of(figures):
+            yield row(name, [(a[figures[name]], b[figures[name]]) for a, b in found], 1.0)
 
 
-def method(plan: Plan) -> str:
-    return (f". One thread, 16-byte keys, 100-byte values that compress to half, a block cache of {CACHE_MIB} MiB, 64 MiB of "
-            "memtables, LZ4, bloom filters of 10 bits, the log on and not synced; files are in the page cache. Medians of "
-            f"{plan.turns} turns, each with new files.")
+def compare_scarce(plan: Plan) -> Iterator[Row]:
+    with memory.limited(MEMORY_MIB) as command:
+        if command:
+            yield from compare(plan, "memory", MEMORY_MIB / DISTINCT, SCARCE._replace(command=command))
+        else:
+            tell("skipped: more data than memory, for no control group can be made here")
 
 
-PART = Part("Storage beside RocksDB", tuple(NAMES), 5, 1, method, measure)
+def method(setup: Setup, files: str) -> Callable[[Plan], str]:
+    return lambda plan: (
+        f". One thread, 16-byte keys, 100-byte values that compress to half, a block cache of {setup.cache_mib} MiB, "
+        f"{setup.memtables_mib} MiB of memtables, LZ4, bloom filters of 10 bits, the log on and not synced; {files}. "
+        f"Medians of {plan.turns} turns, each with new files.")
+
+
+PART = Part("Storage beside RocksDB", [n for times in TIMES for n in names("cache", times)], 5, 1,
+            method(CACHED, "files are in the page cache"), lambda plan: compare(plan, "cache", CACHED.cache_mib, CACHED))
+DISK = Part("Storage beside RocksDB, from the disk", [n for times in TIMES for n in names("memory", times)], 5, 1,
+            method(SCARCE, f"a control group leaves {MEMORY_MIB} MiB for all, the page cache included, which is empty at "
+                   f"first. Data counts the distinct entries before compression; {SCARCE.reads:,} reads"), compare_scarce)

@@ -24,7 +24,7 @@ from servers import Ilion, Process, free_port, stopped
 
 EACH = 100  # rows of one value
 WARM_UP = 2000  # queries until what runs on the JVM is compiled
-TURNS, ROUNDS = 20, 5  # of writes: each round has new nodes
+TURNS, ROUNDS = 20, 5  # each round of writes has new nodes
 QUERIES = 20  # one server's before the other one goes on
 # Requests in flight on each connection, and the rows of a round.
 DEPTHS = {1: 20_000, 32: 1_000_000, 512: 1_000_000}
@@ -150,7 +150,7 @@ def compare(servers: list[Server], queries: int) -> list[float]:
 def main() -> int:
     p = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     p.add_argument("--rows", type=int, default=10_000_000)
-    p.add_argument("--queries", type=int, default=300)
+    p.add_argument("--queries", type=int, default=1000)
     p.add_argument("--beside", metavar="ADDRESS", help="of a Cassandra that runs already, port 9042")
     p.add_argument("--write", metavar="FILE", help="also put the result into this file")
     args = p.parse_args()
@@ -166,17 +166,18 @@ def main() -> int:
         with cassandra(args.beside, args.rows) as other:
             tell(f"{WARM_UP:,} queries that do not count")
             compare([own, other], WARM_UP)
-            tell(f"{args.queries} that do")
-            conditions = report.Conditions()
-            ours, theirs = compare([own, other], args.queries)
+            tell(f"{ROUNDS} times {args.queries:,} that do")
+            conditions = report.Conditions([s.process for s in (own, other) if s.process])
+            found = [compare([own, other], args.queries) for _ in range(ROUNDS)]
             about = conditions.text()
     finally:
         node.close()
-    rows = [(f"a query for {EACH} rows, over Cassandra's", f"{theirs / ours:.1f} x faster", "5 x", theirs / ours >= 5),
-            *writes]
+    ours, theirs = map(statistics.median, zip(*found))
+    ratio, faster = ratio_of([(b, a) for a, b in found], 1)
+    rows = [(f"a query for {EACH} rows, times as fast as Cassandra's", faster, "5 x", ratio >= 5), *writes]
     text = (f"Made by `bench/run indexes` {about}; Apache Cassandra {real_cassandra.VERSION}. {args.rows:,} "
             f"rows, {EACH} of each value; a query takes {ours * 1000:.2f} ms, Cassandra's {theirs * 1000:.2f} (medians "
-            f"of {args.queries}, one at a time, in turns of {QUERIES}). Writes: {CONNECTIONS} connections, a node for "
+            f"of {ROUNDS} rounds of {args.queries:,}, one at a time, in turns of {QUERIES}). Writes: {CONNECTIONS} connections, a node for "
             f"each table, flushes and compactions included; medians of {ROUNDS} rounds of {TURNS} turns.\n\n"
             + report.table(("what", "measured", "goal"), rows))
     print(text)

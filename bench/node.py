@@ -11,7 +11,7 @@ from collections.abc import Iterator
 from typing import NamedTuple
 
 from parts import Part, Plan, Row, at_most, row, tell
-from servers import KEYS, Ilion, Redis, in_turns, new_ring
+from servers import KEYS, Ilion, Redis, answerer, in_turns, new_ring, stress
 
 STARTS = 5
 
@@ -36,6 +36,10 @@ BESIDE_REDIS = {
 RINGS = {
     "ring of three, QUORUM INSERT (beside: one node, ONE)": "write",
     "ring of three, QUORUM SELECT (beside: one node, ONE)": "read",
+}
+LIMITS = {
+    "not Ilion: three servers that only pass writes on and answer (beside: one)": "write",
+    "not Ilion: two servers that only pass reads on and answer (beside: one)": "read",
 }
 RING_GOAL = 0.7
 START, IDLE = "fork to first acknowledged write", "idle resident memory"
@@ -66,6 +70,16 @@ def compare_ring(kind: str, plan: Plan) -> list[tuple[float, float]]:
     for node in (one, *nodes):
         node.close()
     return found
+
+
+def compare_answerers(kind: str, plan: Plan) -> list[tuple[float, float]]:
+    """The same of servers that neither read nor write: a read asks one peer, a write two."""
+    def rate(port: int) -> float:
+        return stress(kind, port, ["-P", "redis", "-k", KEYS, "-d", plan.seconds], pinned=False)["ops_per_second"]
+
+    with answerer() as (_, one), answerer() as (_, second), answerer() as (_, third):
+        with answerer(*((second, third) if kind == "write" else (second,))) as (_, first):
+            return in_turns(([], lambda: rate(first)), ([], lambda: rate(one)), plan.turns)
 
 
 def idle_ring(seconds: float = 20) -> Iterator[Row]:
@@ -155,6 +169,8 @@ def measure(plan: Plan) -> Iterator[Row]:
         yield row(name, compare(BESIDE_REDIS[name], plan), BESIDE_REDIS[name].goal)
     for name in plan.of(RINGS):
         yield row(name, compare_ring(RINGS[name], plan), RING_GOAL)
+    for name in plan.of(LIMITS):
+        yield row(name, compare_answerers(LIMITS[name], plan))
     if plan.of((START, IDLE)):
         yield from start_and_idle()
     if plan.of((IDLE_RING,)):
@@ -174,4 +190,4 @@ def method(plan: Plan) -> str:
             "Absolute figures do not travel between machines; ratios do, roughly.")
 
 
-PART = Part("Speed and size of a node", (*BESIDE_REDIS, *RINGS, START, IDLE, IDLE_RING), 30, 0.4, method, measure)
+PART = Part("Speed and size of a node", (*BESIDE_REDIS, *RINGS, *LIMITS, START, IDLE, IDLE_RING), 30, 0.4, method, measure)

@@ -55,14 +55,19 @@ def file_system():
 class Conditions:
     """What a run was made on, and how much of the machine others had meanwhile: figures of a busy one are poorer."""
 
-    def __init__(self):
-        self.since, self.others, self.withheld = time.monotonic(), busy_s() - own_s(), withheld_s()
+    def __init__(self, servers=()):
+        """servers: processes of the benchmark's that run all the while."""
+        self.servers = servers
+        self.since, self.others, self.withheld = time.monotonic(), self.others_s(), withheld_s()
+
+    def others_s(self):
+        return busy_s() - own_s() - sum(cpu_ticks(p.pid) for p in self.servers) / os.sysconf("SC_CLK_TCK")
 
     def share(self, seconds):
         return seconds / (time.monotonic() - self.since) / os.cpu_count()
 
     def text(self):
-        others, withheld = self.share(busy_s() - own_s() - self.others), self.share(withheld_s() - self.withheld)
+        others, withheld = self.share(self.others_s() - self.others), self.share(withheld_s() - self.withheld)
         return (f"on {time.strftime('%Y-%m-%d')}: Linux {platform.release()}, {file_system()}, {os.cpu_count()} cores, "
                 f"of which other programs took {100 * max(others, 0):.0f} % meanwhile and its host withheld "
                 f"{100 * withheld:.0f} %")

@@ -39,6 +39,14 @@ def free_port() -> int:
             return int(s.getsockname()[1])
 
 
+def wait_for_port(address: str, port: int) -> None:
+    for _ in range(12_000):
+        with contextlib.suppress(OSError):
+            return socket.create_connection((address, port)).close()
+        time.sleep(0.01)
+    sys.exit(f"bench: nobody has opened port {port}")
+
+
 def stress(kind: str, port: object, more: Iterable[object], pinned: bool = True, lenient: bool = False) -> Figures:
     """What ilion-stress says: ops_per_second; p99, max and the like in microseconds. A request that fails ends the
     benchmark; where it is lenient, only servers do that who do not let it begin three times."""
@@ -107,13 +115,8 @@ class Ilion:
         return self
 
     def wait(self) -> Self:
-        for _ in range(3000):
-            try:
-                socket.create_connection((self.address, self.native)).close()
-                return self
-            except OSError:
-                time.sleep(0.01)
-        sys.exit("bench: the node did not start")
+        wait_for_port(self.address, self.native)
+        return self
 
     def stop(self) -> None:
         self.process.terminate()
@@ -158,6 +161,18 @@ class Redis:
         self.process.terminate()
         self.process.wait()
         shutil.rmtree(self.dir)
+
+
+@contextlib.contextmanager
+def answerer(*peers: int) -> Iterator[tuple[Process, int]]:
+    """A server that does nothing but answer, after one of those at these ports has; and its own port."""
+    port = free_port()
+    with subprocess.Popen([os.path.join(BUILD, "bench/answerer"), *map(str, (port, *peers))]) as process:
+        try:
+            wait_for_port("127.0.0.1", port)
+            yield process, port
+        finally:
+            process.kill()
 
 
 def new_ring() -> list[Ilion]:

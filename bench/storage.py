@@ -12,39 +12,54 @@ import statistics
 import subprocess
 import sys
 import tempfile
+from collections.abc import Sequence
+from typing import NamedTuple
+
 import report
 from servers import BUILD
 
 BENCH = os.path.join(BUILD, "bench/storage_bench")
 OPERATIONS = {"fill": "fillrandom", "read": "readrandom", "scan": "readseq"}
 GOALS = {"fill": 1.0, "read": 0.8, "scan": 1.0}
-CACHE_MIB = 8
 READS = 1_000_000  # at most: more tell nothing new
 TURNS = 3  # reads and scans take turns on what was filled: a slow minute of the machine meets all engines
 
 
-def ours(engine, entries, threads, directory, operations, compression="lz4", cache=CACHE_MIB):
+class Setup(NamedTuple):
+    """What all engines get alike."""
+
+    cache_mib: int = 8
+    memtables_mib: int = 64
+    reads: int = READS
+    command: Sequence[str] = ()  # that they run under
+
+
+USUAL = Setup()
+
+
+def ours(engine, entries, threads, directory, operations, compression="lz4", setup=USUAL):
     """Operations per second and operations by name, and what the files held at the end."""
-    out = subprocess.run([BENCH, "-c", compression, "-r", str(min(entries, READS)), "-m", str(cache), engine, str(entries),
+    out = subprocess.run([*setup.command, BENCH, "-c", compression, "-r", str(min(entries, setup.reads)),
+                          "-m", str(setup.cache_mib), "-w", str(setup.memtables_mib), engine, str(entries),
                           str(threads), directory, *operations], check=True, capture_output=True, text=True).stdout
     found = re.findall(r"(\w+) ops_per_second (\d+) ops (\d+)", out)
     files = re.findall(r"files (\d+) bytes (\d+) compacted_bytes (\d+) entry_bytes (\d+)", out)
     return {m[0]: float(m[1]) for m in found}, {m[0]: int(m[2]) for m in found}, [int(x) for x in files[-1]] if files else None
 
 
-def rocksdb(entries, threads, directory, operations, compression="snappy", cache=CACHE_MIB):
+def rocksdb(entries, threads, directory, operations, compression="snappy", setup=USUAL):
     """db_bench with a block cache and a memtable as large as ours; readseq with one thread, as our scan."""
     speeds = {}
     for name in operations:
         benchmark = OPERATIONS[name]
         n = 1 if name == "scan" else threads
-        each = (min(entries, READS) if name == "read" else entries) // n
+        each = (min(entries, setup.reads) if name == "read" else entries) // n
         out = subprocess.run(
-            ["db_bench", f"--benchmarks={benchmark}{',flush,waitforcompaction' if name == 'fill' else ''}",
+            [*setup.command, "db_bench", f"--benchmarks={benchmark}{',flush,waitforcompaction' if name == 'fill' else ''}",
              f"--num={entries}", f"--reads={each}", f"--writes={each}", f"--threads={n}", f"--db={directory}",
              f"--use_existing_db={int(name != 'fill')}", "--compression_ratio=0.5", "--bloom_bits=10",
-             f"--compression_type={compression}", "--write_buffer_size=67108864", f"--cache_size={cache << 20}",
-             "--value_size=100", "--key_size=16"],
+             f"--compression_type={compression}", f"--write_buffer_size={setup.memtables_mib << 20}",
+             f"--cache_size={setup.cache_mib << 20}", "--value_size=100", "--key_size=16"],
             check=True, capture_output=True, text=True)
         speeds[name] = float(re.search(rf"{benchmark}\s+:.*?(\d+) ops/sec", out.stdout)[1])
     return speeds

@@ -1,8 +1,8 @@
 /* storage_bench.c: the storage engine alone, and LevelDB's C API beside it, on the entries of
  * RocksDB's db_bench: 16-byte keys, 100-byte values that compress to half.
  *
- *     storage_bench [-c none|snappy|lz4|deflate] [-r READS] [-m CACHE_MIB] ilion|leveldb ENTRIES
- *                   THREADS DIRECTORY [fill|read|scan|delete|compact ...]
+ *     storage_bench [-c none|snappy|lz4|deflate] [-r READS] [-m CACHE_MIB] [-w MEMTABLES_MIB]
+ *                   ilion|leveldb ENTRIES THREADS DIRECTORY [fill|read|scan|delete|compact ...]
  *
  * fill: ENTRIES random writes with the log on, into an empty store, then (not timed) a flush and
  * the compactions that follow. read: READS random point reads (as many as ENTRIES). scan: all
@@ -35,12 +35,12 @@ enum {
     OPS_PER_TURN = 16,
     PAGE_ROWS = 4000
 };
-enum { MEMTABLE_BYTES = 64 << 20, CACHE_MIB = 8 };
+enum { MEMTABLES_MIB = 64, CACHE_MIB = 8 };
 
 typedef struct bench {
     const char *engine, *dir;
     uint64_t entries, reads;
-    size_t cache_bytes;
+    size_t cache_bytes, memtable_bytes;
     unsigned threads;
     char **operations;
     int n_operations;
@@ -71,6 +71,12 @@ static uint64_t next_random(uint64_t *state)
     z = (z ^ (z >> 30)) * 0xbf58476d1ce4e5b9;
     z = (z ^ (z >> 27)) * 0x94d049bb133111eb;
     return z ^ (z >> 31);
+}
+
+/* Reads draw other keys than writes did. */
+static uint64_t seed_of(const bench *b, unsigned thread)
+{
+    return thread + 1000 * (uint64_t)b->operation[0];
 }
 
 static void make_pool(bench *b)
@@ -257,7 +263,7 @@ static uint64_t run_operation(bench *b, env *e)
                             .e = e->peers[i],
                             .number = i,
                             .ops = scan ? 0 : ops / b->threads,
-                            .random = i + 1000 * (uint64_t)strlen(b->operation)};
+                            .random = seed_of(b, i)};
     }
     for (unsigned i = 0, n = b->left; i < n; i++)
         env_post(shares[i].e, run_share, &shares[i]);
@@ -322,7 +328,7 @@ static void ilion_main(void *arg)
                          .sync_period_ms = 10000,
                          .segment_bytes = 32 << 20,
                          .commitlog_total_bytes = 256 << 20,
-                         .memtable_bytes = MEMTABLE_BYTES,
+                         .memtable_bytes = b->memtable_bytes,
                          .block_cache_bytes = b->cache_bytes};
     err_info err;
     if (storage_open(e, &o, &b->storage, &err) < 0)
@@ -412,10 +418,7 @@ static uint64_t leveldb_operation(bench *b, leveldb_t *db)
     share *shares = xzalloc(b->threads * sizeof *shares);
     pthread_t *threads = xzalloc(b->threads * sizeof *threads);
     for (unsigned i = 0; i < b->threads; i++) {
-        shares[i] = (share){.b = b,
-                            .db = db,
-                            .ops = ops / b->threads,
-                            .random = i + 1000 * (uint64_t)strlen(b->operation)};
+        shares[i] = (share){.b = b, .db = db, .ops = ops / b->threads, .random = seed_of(b, i)};
         must(pthread_create(&threads[i], NULL, leveldb_share, &shares[i]) == 0);
     }
     for (unsigned i = 0; i < b->threads; i++)
@@ -432,7 +435,7 @@ static int run_leveldb(bench *b)
     leveldb_options_set_compression(o, b->compression == COMPRESSION_NONE
                                            ? leveldb_no_compression
                                            : leveldb_snappy_compression);
-    leveldb_options_set_write_buffer_size(o, MEMTABLE_BYTES);
+    leveldb_options_set_write_buffer_size(o, b->memtable_bytes);
     leveldb_options_set_cache(o, leveldb_cache_create_lru(b->cache_bytes));
     leveldb_options_set_filter_policy(o, leveldb_filterpolicy_create_bloom(10));
     char *error = NULL;
@@ -452,7 +455,8 @@ static int run_leveldb(bench *b)
 static int usage(void)
 {
     fprintf(stderr,
-            "usage: storage_bench [-c none|snappy|lz4|deflate] [-r READS] [-m CACHE_MIB] "
+            "usage: storage_bench [-c none|snappy|lz4|deflate] [-r READS] [-m CACHE_MIB] [-w "
+            "MEMTABLES_MIB] "
             "ilion|leveldb ENTRIES THREADS DIRECTORY [fill|read|scan|delete|compact ...]\n");
     return 2;
 }
@@ -473,12 +477,15 @@ int main(int argc, char **argv)
     bench *b = xzalloc(sizeof *b);
     b->compression = COMPRESSION_LZ4;
     b->cache_bytes = CACHE_MIB << 20;
+    b->memtable_bytes = MEMTABLES_MIB << 20;
     int c;
-    while ((c = getopt(argc, argv, "c:r:m:")) >= 0)
+    while ((c = getopt(argc, argv, "c:r:m:w:")) >= 0)
         if (c == 'r')
             b->reads = strtoull(optarg, NULL, 10);
         else if (c == 'm')
             b->cache_bytes = strtoul(optarg, NULL, 10) << 20;
+        else if (c == 'w')
+            b->memtable_bytes = strtoul(optarg, NULL, 10) << 20;
         else if (c != 'c' || parse_compression(optarg, &b->compression) < 0)
             return usage();
     argv += optind;

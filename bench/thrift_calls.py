@@ -5,11 +5,10 @@ takes, so it does not matter how many cores it has."""
 import contextlib
 import os
 import shutil
-import subprocess
 from collections.abc import Iterator
 
 from parts import Part, Plan, Row, tell
-from servers import BUILD, Ilion, free_port
+from servers import Ilion, answerer
 from side import KEYS, Call, Side, cassandra, compare_all
 
 VERSION, PORT = "2.0.8", 9160
@@ -43,23 +42,14 @@ def other(plan: Plan) -> Iterator[Side]:
         yield side._replace(port=PORT, wire="thrift")
 
 
-@contextlib.contextmanager
-def answerer() -> Iterator[Side]:
-    port = free_port()
-    with subprocess.Popen([os.path.join(BUILD, "bench/answerer"), str(port)]) as process:
-        try:
-            yield Side("the answerer", [process], "127.0.0.1", port, "redis")
-        finally:
-            process.kill()
-
-
 def measure(plan: Plan) -> Iterator[Row]:
     if not plan.beside and (not shutil.which("java") or not shutil.which("mvn")):
         tell("skipped: Thrift's calls beside Cassandra, which needs java and mvn")
         return
     node = Ilion(pinned=False).wait()
     try:
-        with answerer() as idle, other(plan) as theirs:
+        with answerer() as (process, port), other(plan) as theirs:
+            idle = Side("the answerer", [process], "127.0.0.1", port, "redis")
             sides = Side("Ilion", [node.process], "127.0.0.1", node.thrift, "thrift"), theirs
             for side in sides:
                 side.load()

@@ -1,0 +1,116 @@
+"""A node with many connections, with many tables, with much data."""
+
+import os
+import pathlib
+import random
+import resource
+import statistics
+import subprocess
+import time
+from collections.abc import Callable, Iterator
+
+from connection import Connection, Recording, bind, number
+from growth import AT_ONCE, MANY, NODETOOL, Filled, compare_costs, value
+from parts import Part, Plan, Row, tell
+from servers import KEYS, Ilion, stress
+
+FEW = 50
+CONNECTIONS = {f"a SELECT, {n:,} connections (beside: {FEW})": n for n in (1000, 10_000)}
+TABLES = 1000
+MANY_TABLES = f"a SELECT, {TABLES:,} tables (beside: their rows in one)"
+DATA_BYTES, FILE_ROWS = 100 * 10**9, 10_000_000
+START = "a start with 100 GB"
+
+
+def with_connections(node: Ilion, n: int, seconds: float) -> Callable[[], float]:
+    def cost_us() -> float:
+        before = node.cpu_s()
+        found = stress("read", node.native, ["-x", "-k", KEYS, "-c", n, "-d", seconds])
+        return 1e6 * (node.cpu_s() - before) / found["operations"]
+
+    return cost_us
+
+
+def many_connections(name: str, plan: Plan) -> Row:
+    most = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
+    resource.setrlimit(resource.RLIMIT_NOFILE, (most, most))
+    node = Ilion().wait()
+    node.stress("write", 1, 1, load=True)
+    many, few = (with_connections(node, n, plan.seconds) for n in (CONNECTIONS[name], FEW))
+    found = compare_costs(name, many, few, plan)
+    node.close()
+    return found
+
+
+def with_tables(filled: Filled, n: int, seconds: float) -> Callable[[], float]:
+    tables = [f"t{i}_of_{n}" for i in range(n)]
+    for table in tables:
+        filled.fill(f"{table} (k int PRIMARY KEY, v text)", "k, v", MANY // n, lambda row: (number(row), value()))
+    selects = [filled.connection.prepare(f"SELECT v FROM growth.{table} WHERE k = ?") for table in tables]
+    recording = Recording(random.choice(selects) + bind(number(random.randrange(MANY // n))) for _ in range(AT_ONCE))
+
+    def cost_us() -> float:
+        found = recording.play(filled.node, seconds)
+        return 1e6 * found["cpu_s"] / found["answers"]
+
+    return cost_us
+
+
+def many_tables(plan: Plan) -> Row:
+    filled = Filled(sizes=())
+    many, one = (with_tables(filled, n, plan.seconds) for n in (TABLES, 1))
+    found = compare_costs(MANY_TABLES, many, one, plan)
+    filled.node.close()
+    return found
+
+
+def with_much_data() -> Ilion:
+    """One file under many names, which a start takes for files of the table."""
+    filled = Filled(sizes=())
+    filled.fill("much (k int PRIMARY KEY, v text) WITH compaction = {'class': 'SizeTieredCompactionStrategy', 'enabled': false}",
+                "k, v", FILE_ROWS, lambda row: (number(row), value()))
+    filled.to_files()
+    subprocess.run([NODETOOL, "-p", str(filled.admin), "compact", "growth"], check=True, stdout=subprocess.DEVNULL)
+    filled.node.stop()
+    file, = pathlib.Path(filled.node.dir).rglob("growth/much-*/*-Data.ldb")
+    for i in range(DATA_BYTES // file.stat().st_size):
+        os.link(file, file.with_name(f"{10_000 + i}-Data.ldb"))
+    return filled.node.start().wait()
+
+
+def start(node: Ilion) -> tuple[float, float, float]:
+    """Seconds to the open port, milliseconds of the first read, MiB after it."""
+    node.stop()
+    begun = time.monotonic()
+    node.start().wait()
+    opened = time.monotonic()
+    Connection(node.address, node.native).ask("SELECT v FROM growth.much WHERE k = 1")
+    return opened - begun, 1000 * (time.monotonic() - opened), node.rss_kib() / 1024
+
+
+def starts(plan: Plan) -> Iterator[Row]:
+    tell(f"{FILE_ROWS:,} rows")
+    node = with_much_data()
+    found = [start(node) for _ in range(plan.turns)]
+    node.close()
+    for (what, unit), values in zip((("to the open port", "s"), ("the first read", "ms"), ("resident memory", "MiB")), zip(*found)):
+        low, median, high = statistics.quantiles(values)
+        yield f"{START}, {what}", f"{median:,.1f} {unit} ({low:,.1f} to {high:,.1f})", "", "", "", True
+
+
+def measure(plan: Plan) -> Iterator[Row]:
+    for name in plan.of(CONNECTIONS):
+        yield many_connections(name, plan)
+    if MANY_TABLES in plan.names:
+        yield many_tables(plan)
+    if START in plan.names:
+        yield from starts(plan)
+
+
+def method(plan: Plan) -> str:
+    return (f". One core; medians of {plan.turns} turns. Processor time of the node in turns of {plan.seconds:g} s, connecting "
+            f"included. The 100 GB are one file of {FILE_ROWS:,} rows of 100 bytes under many names: they come out of the page "
+            "cache, and a disk adds its time for about as many bytes as stay resident.")
+
+
+PART = Part("Many connections, many tables, much data", (*CONNECTIONS, MANY_TABLES, START), 5, 3, method, measure)
