@@ -30,14 +30,15 @@ def turn(entries: int, setup: Setup) -> tuple[Speeds, Speeds]:
     """Operations a second of both, into and out of new files."""
     found: tuple[Speeds, Speeds] = {}, {}
     with tempfile.TemporaryDirectory(prefix="ilion-bench-") as base:
-        engines: list[Callable[[str], Speeds]] = [
-            lambda figure: ours("ilion", entries, 1, f"{base}/ilion", [figure], "lz4", setup)[0],
-            lambda figure: rocksdb(entries, 1, f"{base}/rocksdb", [figure], "lz4", setup)]
+        def directory(name: str) -> str:
+            """Where memory is scarce, nothing of it is there at first."""
+            if setup.command:
+                memory.forget(pathlib.Path(base))
+            return f"{base}/{name}"
+
         for figure in FIGURES:
-            for speeds, engine in zip(found, engines):
-                if setup.command:
-                    memory.forget(pathlib.Path(base))
-                speeds.update(engine(figure))
+            found[0].update(ours("ilion", entries, 1, directory("ilion"), [figure], "lz4", setup)[0])
+            found[1].update(rocksdb(entries, 1, directory("rocksdb"), [figure], "lz4", setup))
     tell("  ".join(f"{f}: {found[0][f]:,.0f}/s and {found[1][f]:,.0f}/s" for f in FIGURES))
     return found
 

@@ -172,13 +172,14 @@ def main() -> int:
             about = conditions.text()
     finally:
         node.close()
-    ours, theirs = map(statistics.median, zip(*found))
+    ours, theirs = (statistics.median(times[k] for times in found) for k in (0, 1))
     ratio, faster = ratio_of([(b, a) for a, b in found], 1)
     rows = [(f"a query for {EACH} rows, times as fast as Cassandra's", faster, "5 x", ratio >= 5), *writes]
     text = (f"Made by `bench/run indexes` {about}; Apache Cassandra {real_cassandra.VERSION}. {args.rows:,} "
             f"rows, {EACH} of each value; a query takes {ours * 1000:.2f} ms, Cassandra's {theirs * 1000:.2f} (medians "
-            f"of {ROUNDS} rounds of {args.queries:,}, one at a time, in turns of {QUERIES}). Writes: {CONNECTIONS} connections, a node for "
-            f"each table, flushes and compactions included; medians of {ROUNDS} rounds of {TURNS} turns.\n\n"
+            f"of {ROUNDS} rounds of {args.queries:,}, one at a time, in turns of {QUERIES}). Writes: {CONNECTIONS} "
+            f"connections, a node for each table, flushes and compactions included; medians of {ROUNDS} rounds of {TURNS} "
+            "turns.\n\n"
             + report.table(("what", "measured", "goal"), rows))
     print(text)
     if args.write:

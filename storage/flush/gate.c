@@ -1,7 +1,6 @@
 /* gate.c: writers are held up when memory is short, or when compactions cannot keep up. See
  * pressure.h. */
 #include "storage/flush/flush_internal.h"
-#include "storage/storage.h"
 
 #define SLOW_FROM 0.25 /* of the way: a pause costs a request more than its time */
 
@@ -94,7 +93,7 @@ int gate_admit(storage *s, const request *rq, const mutation *const *ms, size_t 
     return __builtin_expect(open, 1) ? 0 : admit_slowly(s, rq, ms, n);
 }
 
-unsigned storage_held_writes(const storage *s, const env *e)
+unsigned gate_held(const storage *s, const env *e)
 {
     return s->flushing->gates[e->worker].held;
 }

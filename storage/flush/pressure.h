@@ -30,6 +30,8 @@ uint64_t pressure_used_bytes(const storage *s);
 /* ---- the writers: gate.c ---- */
 /* Before a write: lets it pass, later or not at all when memory is short. */
 int co_fn gate_admit(storage *s, const request *rq, const mutation *const *ms, size_t n);
+/* How many of this worker's it holds up. */
+unsigned gate_held(const storage *s, const env *e);
 /* Worker 0: waits for a flush while memory is short. The error of one that failed. */
 int co_fn gate_wait(storage *s, err_info *err);
 /* Some more of a memtable is in its file: those that wait look again. Any thread. */
