@@ -116,6 +116,16 @@ __attribute__((cold)) static void tell_memtables(storage *s, const request *rq,
             TRACE(rq, "Adding to %s memtable", name);
 }
 
+/* A row and its entries wait for memory at one time, while the log is written. */
+static void expect_all(storage *s, const request *rq, const mutation *const *ms, size_t n,
+                       const target *to)
+{
+    for (size_t i = 0; n > 1 && n <= FEW && i < n; i++)
+        if (to[i].memtable)
+            memtable_expect(to[i].memtable,
+                            key_partition_prefix(s->o.partitioner, ms[i]->key, rq->arena));
+}
+
 static void take_encoded(target *to, size_t n, const logged_write *w)
 {
     encoded_mutations logged = commitlog_encoded(w);
@@ -157,6 +167,7 @@ static int co_fn apply_logged(storage *s, const request *rq, const mutation *con
     int64_t start_ns = env_tick_ns(rq->env);
     target few[FEW], *to = begin_writes(s, rq, ms, n, few);
     storage_table *first = to[0].table;
+    expect_all(s, rq, ms, n, to);
     TRACE(rq, "Appending to commitlog");
     r = commitlog_append(&w, rq->err);
     if (r == 0) {
@@ -196,4 +207,9 @@ int co_fn storage_apply(storage *s, request *rq, const mutation *const *ms, size
         return r;
     return way == WRITE_VOLATILE ? apply_volatile(s, rq, ms, n)
                                  : apply_logged(s, rq, ms, n, way == WRITE_URGENT);
+}
+
+unsigned storage_held_writes(const storage *s, const env *e)
+{
+    return gate_held(s, e);
 }

@@ -10,6 +10,7 @@ enum {
     WRITE_EARLY = 1 << 20,
     RETRY_US = 1000000,
     MAX_BATCH = 1 << 30,
+    AHEAD_BYTES = 384,      /* of the buffer are sent for while a record is made */
     BESIDE_VALUE = 64 << 10 /* so that a value of half a segment fits a mutation */
 };
 
@@ -315,6 +316,8 @@ int log_stream_append(log_stream *s, logged_write *w, err_info *err)
     must(w->n > 0 && !s->stopping);
     s->scratch.n = 0;
     s->made = w;
+    for (size_t at = s->pending.n; at < s->pending.cap && at < s->pending.n + AHEAD_BYTES; at += 64)
+        __builtin_prefetch(s->pending.p + at, 1);
     int r = encode_record(s, w, err);
     if (r == 0)
         r = make_room(s, s->scratch.n, w->urgent, err);

@@ -52,6 +52,8 @@ static inline void btree_prefetch(const btree_entry *e)
 btree_entry *btree_find(const btree *t, bytes key); /* NULL: not there */
 /* Finds or makes; a fresh entry has zeros but for its key. */
 btree_entry *btree_insert(btree *t, arena *a, bytes key);
+/* Sends for the leaf that it will change. */
+void btree_expect(const btree *t, bytes key);
 void btree_remove(btree *t, bytes key); /* not there: fine */
 /* Up to max (> 0) entries in order, from the first with a key >= from (> from when `after`). */
 size_t btree_forward(const btree *t, bytes from, bool after, btree_entry **ret, size_t max);

@@ -169,6 +169,17 @@ int memtable_put(memtable *m, memtable_scratch *x, err_info *err)
     return r;
 }
 
+void memtable_expect(memtable *m, bytes prefix)
+{
+    memtable_stripe *s = memtable_stripe_of(m, prefix);
+    __builtin_prefetch(counter_of(m, prefix), 1);
+    if (pthread_mutex_trylock(&s->lock) != 0)
+        return;
+    if (!s->was_there)
+        btree_expect(&s->partitions, prefix);
+    pthread_mutex_unlock(&s->lock);
+}
+
 void memtable_scratch_init(memtable_scratch *x, unsigned stream)
 {
     *x = (memtable_scratch){.stream = stream};

@@ -44,6 +44,8 @@ static void take_partitions(memtable_iter *it, const memtable_stripe *s, batch_s
     unsigned n = walk_tree(it, &s->partitions, from, found, it->partitions), i;
     for (i = 0; i < n; i++)
         btree_prefetch(found[i]);
+    for (i = 0; i < n; i++)
+        __builtin_prefetch(found[i]->below.root);
     for (i = 0; i < n && it->n < it->batch; i++)
         take_entries(it, found[i], (batch_start){BYTES_NULL});
     it->partitions = 2 * i < MEMTABLE_BATCH ? 2 * i + 1 : MEMTABLE_BATCH;
