@@ -120,10 +120,10 @@ __attribute__((cold)) static void tell_memtables(storage *s, const request *rq,
 static void expect_all(storage *s, const request *rq, const mutation *const *ms, size_t n,
                        const target *to)
 {
+    memtable_scratch *x = &s->writers->of[rq->env->worker].scratch;
     for (size_t i = 0; n > 1 && n <= FEW && i < n; i++)
         if (to[i].memtable)
-            memtable_expect(to[i].memtable,
-                            key_partition_prefix(s->o.partitioner, ms[i]->key, rq->arena));
+            memtable_expect(to[i].memtable, s->o.partitioner, ms[i], x);
 }
 
 static void take_encoded(target *to, size_t n, const logged_write *w)

@@ -169,8 +169,11 @@ int memtable_put(memtable *m, memtable_scratch *x, err_info *err)
     return r;
 }
 
-void memtable_expect(memtable *m, bytes prefix)
+void memtable_expect(memtable *m, partitioner p, const mutation *x, memtable_scratch *scratch)
 {
+    scratch->merged.n = 0;
+    key_encode_partition(p, x->key, &scratch->merged);
+    bytes prefix = buf_view(&scratch->merged);
     memtable_stripe *s = memtable_stripe_of(m, prefix);
     __builtin_prefetch(counter_of(m, prefix), 1);
     if (pthread_mutex_trylock(&s->lock) != 0)

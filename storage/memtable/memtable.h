@@ -90,8 +90,8 @@ void memtable_scratch_done(memtable_scratch *x);
 /* Puts its entries, which are those of one mutation, all under one lock. Its arena is the caller's
  * to reset. */
 int memtable_put(memtable *m, memtable_scratch *x, err_info *err);
-/* Something will be put into the partition: sends for the memory that this will wait for. */
-void memtable_expect(memtable *m, bytes partition_prefix);
+/* It will be put soon: sends for the memory that this would wait for. */
+void memtable_expect(memtable *m, partitioner p, const mutation *x, memtable_scratch *scratch);
 /* Takes a mutation apart and puts it. */
 int memtable_apply(memtable *m, partitioner p, const mutation *x, memtable_scratch *scratch,
                    err_info *err);
