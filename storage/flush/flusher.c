@@ -8,7 +8,7 @@
 #include "storage/flush/flush_internal.h"
 #include "storage/log/commitlog.h"
 
-enum { RETRY_MAX_S = 60 };
+enum { RETRY_MAX_S = 60, LOOK_AGAIN_US = 10000 };
 
 /* Not being flushed, and not resting after a failure. */
 static bool is_free(storage *s, const storage_table *t)
@@ -132,16 +132,20 @@ static int64_t next_by_clock(storage *s)
 }
 
 /* Until something is asked for, or a table may be tried again. While more is due than can be begun
- * (something is done with its files), nobody need ask: flusher_wake comes when that ends. */
+ * (something is done with its files) the request stands, so that not every write asks. It may as
+ * well have become due just now, and then nobody will wake us: so we look again soon. */
 static void co_fn rest(storage *s)
 {
     struct flushing *f = s->flushing;
-    if (!pressure_is_due(&f->pressure)) {
+    int64_t until = next_by_clock(s), soon = env_mono_us(s->env) + LOOK_AGAIN_US;
+    if (pressure_is_due(&f->pressure)) {
+        until = soon < until ? soon : until;
+    } else {
         atomic_store(&f->flusher.requested, false);
         if (pressure_is_due(&f->pressure)) /* and whoever made it so found the request standing */
             return;
     }
-    co_wait(s->env, &f->flusher.wanted, next_by_clock(s));
+    co_wait(s->env, &f->flusher.wanted, until);
 }
 
 static void co_fn run_flusher(void *arg)

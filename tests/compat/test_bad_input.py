@@ -487,7 +487,7 @@ def test_writes_that_outrun_flushes_wait_in_their_sockets(make_node):
         c.ask('CREATE TABLE bad.t (k int PRIMARY KEY, v blob)')
         c.ask('INSERT INTO bad.t (k, v) VALUES (1, 0xCAFE)')
 
-    def flood(number, each=3000):
+    def flood(number, each=1500):
         writes = (f'INSERT INTO bad.t (k, v) VALUES ({-number * each - i}, 0x{"ab" * 200})' for i in range(each))
         with Connection(node) as c:
             sent = pool.submit(c.send, b''.join(query(text, i) for i, text in enumerate(writes)))

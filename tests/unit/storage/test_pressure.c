@@ -2,6 +2,7 @@
  * disk, on virtual time. */
 #include "model/key.h"
 #include "runtime/sim/sim.h"
+#include "storage/flush/flush.h"
 #include "storage/maintenance/maintenance.h"
 #include "storage/storage.h"
 #include "tests/unit/runtime/suite.h"
@@ -329,6 +330,31 @@ static void flush_period(void **state)
     run(wait_for_period, 1);
 }
 
+/* ---- a request that stands ---- */
+
+/* As when another worker makes a flush due right after the flusher has found none to begin: it goes
+ * to rest, writers find that it was asked already, and nobody wakes it. */
+static void due_while_it_rests(void *arg)
+{
+    node *n = arg;
+    node_open(n);
+    storage_table *t = table_get(n->s, &TABLE);
+    flush_lock(n->s, t);
+    for (uint32_t i = 0; in_memory(n) < 2 * MIB; i++)
+        check(write_key(n, &TABLE, i, KIB) == 0);
+    env_sleep_us(n->e, 1000000);
+    flush_unlock(n->s, t);
+    for (uint32_t i = 0; i < 8 * KIB; i++)
+        check(write_key(n, &TABLE, i, KIB) == 0);
+    n->s = storage_close(n->s);
+}
+
+static void standing_request(void **state)
+{
+    (void)state;
+    run(due_while_it_rests, 1);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -340,6 +366,7 @@ int main(void)
         cmocka_unit_test(one_failing_table),
         cmocka_unit_test(busy_failing_table),
         cmocka_unit_test(flush_period),
+        cmocka_unit_test(standing_request),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
