@@ -39,6 +39,10 @@ CREATE TABLE kept.zstd (k int, c int, v text, PRIMARY KEY (k, c)) WITH compressi
 CREATE TABLE kept.found (k int PRIMARY KEY, v int, w text);
 CREATE INDEX ON kept.found (v);
 CREATE CUSTOM INDEX ON kept.found (w) USING 'org.apache.cassandra.index.sasi.SASIIndex';
+CREATE MATERIALIZED VIEW kept.found_by_v AS SELECT * FROM kept.found WHERE v IS NOT NULL AND k IS NOT NULL
+    PRIMARY KEY (v, k);
+CREATE FUNCTION kept.plus (a int, b int) RETURNS NULL ON NULL INPUT RETURNS int LANGUAGE java AS 'return a + b;';
+CREATE AGGREGATE kept.total (int) SFUNC plus STYPE int INITCOND 100;
 CREATE TABLE kept.decided (k int PRIMARY KEY, v int);
 
 -- first files
@@ -163,6 +167,8 @@ SELECT * FROM kept.plain;
 SELECT * FROM kept.found WHERE v = 1;
 SELECT * FROM kept.found WHERE v = 2;
 SELECT * FROM kept.found WHERE w LIKE 't%';
+SELECT * FROM kept.found_by_v;
+SELECT kept.total(kept.plus(k, v)) AS total FROM kept.found;
 SELECT * FROM kept.snappy;
 SELECT * FROM kept.lz4;
 SELECT * FROM kept.deflate;
