@@ -16,8 +16,8 @@ import thrift_calls
 from parts import Part, Plan
 
 PARTS = {"node": node.PART, "cores": cores.PART, "growth": growth.PART, "cassandra": beside_cassandra.PART,
-         "thrift": thrift_calls.PART, "rocksdb": beside_rocksdb.PART, "disk": beside_rocksdb.DISK, "shapes": shapes.PART,
-         "large": large.PART}
+         "thrift": thrift_calls.PART, "rocksdb": beside_rocksdb.PART, "shapes": shapes.PART, "large": large.PART,
+         "disk": beside_rocksdb.DISK}
 
 
 def arguments() -> argparse.Namespace:
