@@ -58,7 +58,10 @@ crypt = cc.find_library('crypt')
 gmp = dependency('gmp')
 # Blocks of SSTables are allocated by one worker and freed by another, which glibc's arenas make them
 # wait for each other over. Sanitizers bring their own allocator.
-jemalloc = get_option('b_sanitize') == 'none' ? dependency('jemalloc') : declare_dependency()
+jemalloc = declare_dependency()
+if get_option('b_sanitize') == 'none'
+  jemalloc = declare_dependency(sources: files('base/allocator.c'), dependencies: dependency('jemalloc'))
+endif
 
 # One static library per folder, linked only to what it may use (ARCHITECTURE.md): a call upwards
 # does not link.

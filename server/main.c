@@ -13,14 +13,6 @@
 #include "server/options.h"
 #include "server/version.h"
 
-/* For jemalloc, which reads it before main. What is freed goes back to the system within a second,
- * not ten, and at once if it is larger than what requests use: a result of thousands of rows takes
- * blocks of a MiB, and to map them anew for each would cost as much as the rows. And not every
- * thread keeps a share of its own. */
-extern const char *malloc_conf;
-const char *malloc_conf = "dirty_decay_ms:1000,muzzy_decay_ms:0,narenas:4,"
-                          "oversize_threshold:4194304";
-
 typedef struct daemon_process {
     launch_options options;
     config *config;

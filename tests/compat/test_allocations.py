@@ -6,7 +6,7 @@ import subprocess
 
 import pytest
 
-from conftest import ROOT
+from conftest import ROOT, require_program
 
 OPERATIONS = 20000
 STRESS = ROOT / 'build' / 'tools' / 'ilion-stress'
@@ -44,3 +44,12 @@ def test_prepared_paths_allocate_nothing(counted, wire):
             used.append(counted.allocations() - before)
         # The second run has as many connections and twice the operations.
         assert used[1] - used[0] < OPERATIONS / 100, (kind, used)
+
+
+def test_the_daemon_has_its_allocator():
+    """Nothing else would tell: without it all works, with other memory and speed."""
+    said = subprocess.run([require_program(), '--version'], env={'MALLOC_CONF': 'confirm_conf:true', 'ASAN_OPTIONS': 'help=1',
+                                                                 'TSAN_OPTIONS': 'help=1'}, capture_output=True, text=True).stderr
+    if 'Sanitizer' in said:
+        pytest.skip('sanitizers bring their own')
+    assert 'Set conf value: dirty_decay_ms' in said
