@@ -13,6 +13,7 @@ enum { FEW = 4 }; /* mutations at one time: a row and its entries in indexes */
 
 typedef struct writer {
     memtable_scratch scratch;
+    entry_list entries[FEW];
 } __attribute__((aligned(64))) writer;
 
 struct writers {
@@ -32,8 +33,11 @@ struct writers *writers_new(const env *e)
 
 struct writers *writers_free(struct writers *w)
 {
-    for (unsigned i = 0; i < w->n; i++)
+    for (unsigned i = 0; i < w->n; i++) {
         memtable_scratch_done(&w->of[i].scratch);
+        for (unsigned k = 0; k < FEW; k++)
+            entry_list_done(&w->of[i].entries[k]);
+    }
     free(w);
     return NULL;
 }
@@ -116,16 +120,6 @@ __attribute__((cold)) static void tell_memtables(storage *s, const request *rq,
             TRACE(rq, "Adding to %s memtable", name);
 }
 
-/* A row and its entries wait for memory at one time, while the log is written. */
-static void expect_all(storage *s, const request *rq, const mutation *const *ms, size_t n,
-                       const target *to)
-{
-    memtable_scratch *x = &s->writers->of[rq->env->worker].scratch;
-    for (size_t i = 0; n > 1 && n <= FEW && i < n; i++)
-        if (to[i].memtable)
-            memtable_expect(to[i].memtable, s->o.partitioner, ms[i], x);
-}
-
 static void take_encoded(target *to, size_t n, const logged_write *w)
 {
     encoded_mutations logged = commitlog_encoded(w);
@@ -133,27 +127,40 @@ static void take_encoded(target *to, size_t n, const logged_write *w)
         to[i].encoded = commitlog_next_encoded(&logged);
 }
 
-static int put_one(storage *s, const target *to, const mutation *m, memtable_scratch *x,
-                   err_info *err)
+static void take_apart(entry_list *l, partitioner p, const mutation *m, const target *to)
 {
-    if (!to->encoded.p)
-        return memtable_apply(to->memtable, s->o.partitioner, m, x, err);
-    entry_list_fill_encoded(&x->entries, s->o.partitioner, m, to->encoded);
-    return memtable_put(to->memtable, x, err);
+    if (to->encoded.p)
+        entry_list_fill_encoded(l, p, m, to->encoded);
+    else
+        entry_list_fill(l, p, m);
+    memtable_expect(to->memtable, l->prefix);
+}
+
+/* All are taken apart first, so that they wait for memory at one time. */
+static int put_few(storage *s, const request *rq, const mutation *const *ms, size_t n,
+                   const target *to)
+{
+    writer *w = &s->writers->of[rq->env->worker];
+    int r = 0;
+    for (size_t i = 0; i < n; i++)
+        if (to[i].memtable)
+            take_apart(&w->entries[i], s->o.partitioner, ms[i], &to[i]);
+    for (size_t i = 0; i < n && r == 0; i++) {
+        if (!to[i].memtable)
+            continue;
+        r = memtable_put(to[i].memtable, &w->entries[i], &w->scratch, rq->err);
+        arena_reset(&w->scratch.arena);
+        tally_add(&table_counters_of(to[i].table, rq->env->worker)->writes.n, 1);
+    }
+    return r;
 }
 
 static int put_all(storage *s, const request *rq, const mutation *const *ms, size_t n,
                    const target *to)
 {
-    memtable_scratch *x = &s->writers->of[rq->env->worker].scratch;
     int r = 0;
-    for (size_t i = 0; i < n && r == 0; i++) {
-        if (!to[i].memtable)
-            continue;
-        r = put_one(s, &to[i], ms[i], x, rq->err);
-        arena_reset(&x->arena);
-        tally_add(&table_counters_of(to[i].table, rq->env->worker)->writes.n, 1);
-    }
+    for (size_t i = 0; i < n && r == 0; i += FEW)
+        r = put_few(s, rq, ms + i, n - i < FEW ? n - i : FEW, to + i);
     return r;
 }
 
@@ -167,7 +174,6 @@ static int co_fn apply_logged(storage *s, const request *rq, const mutation *con
     int64_t start_ns = env_tick_ns(rq->env);
     target few[FEW], *to = begin_writes(s, rq, ms, n, few);
     storage_table *first = to[0].table;
-    expect_all(s, rq, ms, n, to);
     TRACE(rq, "Appending to commitlog");
     r = commitlog_append(&w, rq->err);
     if (r == 0) {

@@ -4,6 +4,7 @@
  * segment is made ahead on an I/O thread.
  */
 #include "base/must.h"
+#include "base/prefetch.h"
 #include "storage/log/commitlog_internal.h"
 
 enum {
@@ -316,8 +317,8 @@ int log_stream_append(log_stream *s, logged_write *w, err_info *err)
     must(w->n > 0 && !s->stopping);
     s->scratch.n = 0;
     s->made = w;
-    for (size_t at = s->pending.n; at < s->pending.cap && at < s->pending.n + AHEAD_BYTES; at += 64)
-        __builtin_prefetch(s->pending.p + at, 1);
+    if (s->pending.p)
+        prefetch_to_write(s->pending.p + s->pending.n, AHEAD_BYTES);
     int r = encode_record(s, w, err);
     if (r == 0)
         r = make_room(s, s->scratch.n, w->urgent, err);

@@ -127,20 +127,13 @@ static inline btree_node *child_for(const btree_node *x, bytes key)
     return x->slots[p.at + p.found - 1].child;
 }
 
-/* It comes in one wait for memory, instead of one for each probe. */
-static inline void prefetch_node(const btree_node *x)
-{
-    for (size_t at = 0; at < NODE_BYTES; at += 64)
-        __builtin_prefetch((const char *)x + at);
-}
-
-/* Of a tree that has nodes. */
+/* Of a tree that has nodes. Each comes in one wait for memory, instead of one for each probe. */
 static inline btree_node *node_for(const btree *t, bytes key, unsigned height)
 {
     btree_node *x = t->root;
     while (x->height > height) {
         x = child_for(x, key);
-        prefetch_node(x);
+        prefetch_to_read(x, NODE_BYTES);
     }
     return x;
 }
@@ -152,8 +145,7 @@ static inline btree_node *leaf_to_change(const btree *t, bytes key)
     if (x->height == 0)
         return x;
     x = child_for(x, key);
-    for (size_t at = 0; at < NODE_BYTES; at += 64)
-        __builtin_prefetch((char *)x + at, 1);
+    prefetch_to_write(x, NODE_BYTES);
     return x;
 }
 
@@ -347,12 +339,6 @@ btree_entry *btree_find(const btree *t, bytes key)
     return p.found ? x->slots[p.at].entry : NULL;
 }
 
-void btree_expect(const btree *t, bytes key)
-{
-    if (t->root && !only_entry(t))
-        leaf_to_change(t, key);
-}
-
 size_t btree_forward(const btree *t, bytes from, bool after, btree_entry **ret, size_t max)
 {
     *ret = only_entry(t);
@@ -365,7 +351,7 @@ size_t btree_forward(const btree *t, bytes from, bool after, btree_entry **ret, 
         while (i < x->n && n < max)
             ret[n++] = x->slots[i++].entry;
     if (x && n > FANOUT / 2) /* a long walk, which goes on there */
-        prefetch_node(x);
+        prefetch_to_read(x, NODE_BYTES);
     return n;
 }
 

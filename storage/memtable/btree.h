@@ -12,6 +12,7 @@
  */
 #pragma once
 #include "base/arena.h"
+#include "base/prefetch.h"
 
 typedef struct btree {
     void *root; /* a node; an odd address: the second byte of the only entry */
@@ -45,15 +46,12 @@ static inline bytes btree_value(const btree_entry *e)
  * takes one wait. */
 static inline void btree_prefetch(const btree_entry *e)
 {
-    for (size_t at = 0; at < 256; at += 64)
-        __builtin_prefetch((const char *)e + at);
+    prefetch_to_read(e, 4 * CACHE_LINE);
 }
 
 btree_entry *btree_find(const btree *t, bytes key); /* NULL: not there */
 /* Finds or makes; a fresh entry has zeros but for its key. */
 btree_entry *btree_insert(btree *t, arena *a, bytes key);
-/* Sends for the leaf that it will change. */
-void btree_expect(const btree *t, bytes key);
 void btree_remove(btree *t, bytes key); /* not there: fine */
 /* Up to max (> 0) entries in order, from the first with a key >= from (> from when `after`). */
 size_t btree_forward(const btree *t, bytes from, bool after, btree_entry **ret, size_t max);

@@ -126,40 +126,36 @@ static btree_entry *partition_to_write(memtable_stripe *s, arena *memory, bytes 
     return p;
 }
 
-static int put_entries(memtable_stripe *s, arena *memory, memtable_scratch *x, err_info *err)
+static int put_entries(memtable_stripe *s, arena *memory, const entry_list *l,
+                       const merge_room *merging)
 {
-    const entry_list *l = &x->entries;
     btree_entry *partition = partition_to_write(s, memory, l->prefix);
     const memtable_place to = {s, &partition->below, memory};
-    const merge_room merging = {&x->arena, &x->merged, err};
     int r = 0;
     for (const entry *n = l->entries.p; n < l->entries.p + l->entries.n && r == 0; n++) {
         if (n->part != PART_ROW)
             partition->holds |= part_flag(n->part);
-        r = put_entry(&to, n, &merging);
+        r = put_entry(&to, n, merging);
     }
     return r;
 }
 
-int memtable_put(memtable *m, memtable_scratch *x, err_info *err)
+int memtable_put(memtable *m, const entry_list *l, memtable_scratch *x, err_info *err)
 {
-    const entry_list *l = &x->entries;
     must(!m->sealed && x->stream < m->n_streams);
     if (l->entries.n == 0)
         return 0;
     memtable_stripe *s = memtable_stripe_of(m, l->prefix);
     _Atomic uint32_t *puts = counter_of(m, l->prefix);
     arena *memory = &m->streams[x->stream].arena;
-    __builtin_prefetch(&s->lock, 1);
-    __builtin_prefetch(puts, 1);
-    for (size_t at = 0; memory->at && at < AHEAD_BYTES; at += 64) /* while the tree is searched */
-        __builtin_prefetch(memory->at + at, 1);
+    if (memory->at)
+        prefetch_to_write(memory->at, AHEAD_BYTES); /* while the tree is searched */
     memtable_note_timestamp(m, l->min_timestamp);
     size_t before = memory->used;
     pthread_mutex_lock(&s->lock);
     atomic_store_explicit(puts, atomic_load_explicit(puts, memory_order_relaxed) + 1,
                           memory_order_relaxed);
-    int r = put_entries(s, memory, x, err);
+    int r = put_entries(s, memory, l, &(merge_room){&x->arena, &x->merged, err});
     size_t grown = memory->used - before;
     if (grown) { /* within the lock: whoever finds this there finds it counted */
         atomic_fetch_add_explicit(&m->bytes, grown, memory_order_release);
@@ -169,18 +165,10 @@ int memtable_put(memtable *m, memtable_scratch *x, err_info *err)
     return r;
 }
 
-void memtable_expect(memtable *m, partitioner p, const mutation *x, memtable_scratch *scratch)
+void memtable_expect(memtable *m, bytes prefix)
 {
-    scratch->merged.n = 0;
-    key_encode_partition(p, x->key, &scratch->merged);
-    bytes prefix = buf_view(&scratch->merged);
-    memtable_stripe *s = memtable_stripe_of(m, prefix);
+    __builtin_prefetch(&memtable_stripe_of(m, prefix)->lock, 1);
     __builtin_prefetch(counter_of(m, prefix), 1);
-    if (pthread_mutex_trylock(&s->lock) != 0)
-        return;
-    if (!s->was_there)
-        btree_expect(&s->partitions, prefix);
-    pthread_mutex_unlock(&s->lock);
 }
 
 void memtable_scratch_init(memtable_scratch *x, unsigned stream)
@@ -200,7 +188,7 @@ int memtable_apply(memtable *m, partitioner p, const mutation *x, memtable_scrat
                    err_info *err)
 {
     entry_list_fill(&scratch->entries, p, x);
-    return memtable_put(m, scratch, err);
+    return memtable_put(m, &scratch->entries, scratch, err);
 }
 
 void memtable_seal(memtable *m)

@@ -87,11 +87,11 @@ typedef struct memtable_scratch {
 } memtable_scratch;
 void memtable_scratch_init(memtable_scratch *x, unsigned stream);
 void memtable_scratch_done(memtable_scratch *x);
-/* Puts its entries, which are those of one mutation, all under one lock. Its arena is the caller's
- * to reset. */
-int memtable_put(memtable *m, memtable_scratch *x, err_info *err);
-/* It will be put soon: sends for the memory that this would wait for. */
-void memtable_expect(memtable *m, partitioner p, const mutation *x, memtable_scratch *scratch);
+/* Puts the entries of one mutation, all under one lock. The scratch's arena is the caller's to
+ * reset. */
+int memtable_put(memtable *m, const entry_list *l, memtable_scratch *x, err_info *err);
+/* Something will be put into the partition soon: sends for what other writers had last. */
+void memtable_expect(memtable *m, bytes partition_prefix);
 /* Takes a mutation apart and puts it. */
 int memtable_apply(memtable *m, partitioner p, const mutation *x, memtable_scratch *scratch,
                    err_info *err);

@@ -28,12 +28,19 @@ static void take_entries(memtable_iter *it, const btree_entry *partition, batch_
 {
     btree_entry *found[MEMTABLE_BATCH];
     unsigned n = walk_tree(it, &partition->below, from, found, it->batch - it->n);
-    for (unsigned i = 0; i < n; i++)
-        __builtin_prefetch(found[i]);
     for (unsigned i = 0; i < n; i++) {
-        __builtin_prefetch(found[i]->value);
-        __builtin_prefetch(found[i]->value + found[i]->value_size);
-        it->taken[it->n++] = (memtable_taken){partition, found[i], fragments_of(found[i])};
+        __builtin_prefetch(found[i]);
+        it->taken[it->n++] = (memtable_taken){partition, found[i]};
+    }
+}
+
+/* Last, so that the entries of all partitions take one wait for memory. */
+static void take_values(memtable_iter *it)
+{
+    for (memtable_taken *t = it->taken; t < it->taken + it->n; t++) {
+        t->value = fragments_of(t->entry);
+        __builtin_prefetch(t->value.newest);
+        __builtin_prefetch(t->value.newest + t->value.size);
     }
 }
 
@@ -45,7 +52,7 @@ static void take_partitions(memtable_iter *it, const memtable_stripe *s, batch_s
     for (i = 0; i < n; i++)
         btree_prefetch(found[i]);
     for (i = 0; i < n; i++)
-        __builtin_prefetch(found[i]->below.root);
+        prefetch_to_read(found[i]->below.root, 2 * CACHE_LINE);
     for (i = 0; i < n && it->n < it->batch; i++)
         take_entries(it, found[i], (batch_start){BYTES_NULL});
     it->partitions = 2 * i < MEMTABLE_BATCH ? 2 * i + 1 : MEMTABLE_BATCH;
@@ -79,6 +86,7 @@ static void enter_stripe(memtable_iter *it, memtable_stripe *s, bytes key)
     it->stripe = s;
     pthread_mutex_lock(&s->lock);
     take_from_key(it, s, key);
+    take_values(it);
     pthread_mutex_unlock(&s->lock);
 }
 
@@ -96,6 +104,7 @@ static void take_next_batch(memtable_iter *it)
     it->batch = 4 * it->batch < MEMTABLE_BATCH ? 4 * it->batch : MEMTABLE_BATCH;
     pthread_mutex_lock(&it->stripe->lock);
     take_beyond(it, it->stripe, last.partition, (batch_start){btree_key(last.entry), true});
+    take_values(it);
     pthread_mutex_unlock(&it->stripe->lock);
     skip_empty_stripes(it);
 }

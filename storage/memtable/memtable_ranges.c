@@ -3,7 +3,6 @@
 #include "storage/memtable/memtable.h"
 
 typedef struct range_put {
-    btree *tree; /* of the partition */
     arena *room;
     btree_entry **gone; /* those that the new one overlaps */
     range_tombstone *fresh;
@@ -73,11 +72,11 @@ static bytes range_earlier(bytes a, bytes b)
 }
 
 /* What becomes of t and those that it overlaps. */
-static void cut_ranges(range_put *x, const range_tombstone *t)
+static void cut_ranges(range_put *x, const btree *partition, const range_tombstone *t)
 {
     range_tombstone old;
     bytes at = t->start;
-    btree_entry *e = first_behind(x->tree, at, x->room, &old);
+    btree_entry *e = first_behind(partition, at, x->room, &old);
     while (e && bytes_cmp(old.start, t->end) < 0) {
         x->gone = arena_grow(x->room, x->gone, x->n_gone, sizeof *x->gone);
         x->gone[x->n_gone++] = e;
@@ -87,7 +86,7 @@ static void cut_ranges(range_put *x, const range_tombstone *t)
                   deletion_max(old.deletion, t->deletion));
         add_piece(x, t->end, old.end, old.deletion);
         at = old.end;
-        e = range_behind(x->tree, btree_key(e), true, &old);
+        e = range_behind(partition, btree_key(e), true, &old);
     }
     add_piece(x, at, t->end, t->deletion);
 }
@@ -116,10 +115,10 @@ static bool changes_nothing(const range_put *x)
 int memtable_put_range(const memtable_place *to, const entry *n, arena *room, err_info *err)
 {
     range_tombstone t;
-    range_put x = {.tree = to->partition, .room = room};
+    range_put x = {.room = room};
     if (entry_decode_range(bytes_from(n->key, 1), n->value, &t) < 0)
         return err_set(err, ERR_CORRUPT, "a range tombstone is malformed");
-    cut_ranges(&x, &t);
+    cut_ranges(&x, to->partition, &t);
     if (changes_nothing(&x))
         return 0;
     for (uint32_t i = 0; i < x.n_gone; i++)

@@ -5,8 +5,9 @@
 
 #include "base/alloc.h"
 #include "base/huge_heap.h"
+#include "base/prefetch.h"
 
-enum { GROUP = 8 }; /* so many lie in one line of the processor's cache */
+enum { GROUP = CACHE_LINE / sizeof(uint64_t) };
 enum { PREFETCH_MAX = 6 * GROUP };
 
 static uint64_t group_of(const number_index *x, uint64_t number)
@@ -56,8 +57,8 @@ uint32_t number_index_below(const number_index *x, uint64_t number)
         return x->n;
     const uint32_t *group = &x->groups[group_of(x, number)];
     uint32_t lo = group[0], n = group[1] - lo;
-    for (uint32_t i = 0; i < n && n <= PREFETCH_MAX; i += GROUP)
-        __builtin_prefetch(x->numbers + lo + i);
+    if (n <= PREFETCH_MAX)
+        prefetch_to_read(x->numbers + lo, n * sizeof *x->numbers);
     while (n > 0) {
         uint32_t half = n / 2;
         bool below = x->numbers[lo + half] < number;

@@ -1,6 +1,8 @@
 /* table_cursor.c: see table_cursor.h. */
 #include "storage/sstable/table_cursor.h"
 
+#include "base/prefetch.h"
+
 enum { PASSED_MAX = 64 << 10, PREFETCH_MAX = 2 << 10 };
 
 void table_cursor_init(table_cursor *c, const table_reader *t, bool keep)
@@ -108,8 +110,8 @@ static int step_before(table_cursor *c, uint32_t end, err_info *err)
 static void prefetch_run(const block *b, uint32_t i)
 {
     size_t from = block_whole(b, i), to = i + 1 < b->wholes ? block_whole(b, i + 1) : b->end;
-    for (size_t at = from; at < to && at < b->end && at < from + PREFETCH_MAX; at += 64)
-        __builtin_prefetch(b->entries + at);
+    if (from < to && to <= b->end)
+        prefetch_to_read(b->entries + from, to - from < PREFETCH_MAX ? to - from : PREFETCH_MAX);
 }
 
 /* To the first entry >= the key; not valid: all are less. */
