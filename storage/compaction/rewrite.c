@@ -267,6 +267,7 @@ static int rewrite_end(rewrite *w, err_info *err)
 {
     int r = w->open && w->kept ? write_prelude(w, err) : 0;
     rewrite_end_partition(w);
+    scan_done(&w->scan); /* the inputs' indexes make room for the output's */
     return r == 0 && w->out.writer ? rewrite_finish_output(w, err) : r;
 }
 

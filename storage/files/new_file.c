@@ -71,6 +71,7 @@ int new_file_finish(new_file *f, unsigned level, sstable **ret, err_info *err)
         new_file_abandon(f);
         return r;
     }
+    f->writer = sstable_writer_free(f->writer); /* has index and filter, which are read now */
     r = sync_directories(f, err);
     if (r == 0)
         r = files_open(s, f->path, f->generation, ret, err);

@@ -24,7 +24,7 @@ void scan_init(scan *s, partitioner p, arena *a)
 void scan_done(scan *s)
 {
     for (unsigned i = 0; i < s->n; i++)
-        sstable_iter_free(s->sources[i].it);
+        s->sources[i].it = sstable_iter_free(s->sources[i].it);
     buf_done(&s->merged[0]);
     buf_done(&s->merged[1]);
     arena_done(&s->room);

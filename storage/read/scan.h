@@ -42,7 +42,7 @@ typedef struct scan {
 } scan;
 
 void scan_init(scan *s, partitioner p, arena *a);
-void scan_done(scan *s);
+void scan_done(scan *s); /* twice is fine */
 /* Before the first seek. */
 void scan_add_memtable(scan *s, memtable *m);
 void scan_add_sstable(scan *s, sstable *t);
