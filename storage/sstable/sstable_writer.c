@@ -104,6 +104,8 @@ static void begin_table(sstable_writer *w, const compression_params *wanted)
         o.end_block = end_block;
         o.block_bytes = p.chunk_bytes;
     }
+    /* With its last entry it mostly fits that much memory; a byte more takes a quarter more. */
+    o.block_bytes -= o.block_bytes / 16;
     table_builder_init(&w->table, &o);
 }
 
