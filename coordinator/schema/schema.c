@@ -78,11 +78,13 @@ static storage_table_options storage_options_of(const table_options *t)
     return o;
 }
 
-/* Their tombstones tell no other node anything. */
+/* Their tombstones tell no other node anything. Most of an entry is a token and a timestamp: only
+ * long keys make it worth compressing. */
 static void set_indexes(coordinator *c, const table *t)
 {
     storage_table_options o = storage_table_defaults();
     o.gc_grace_s = 0;
+    o.compression.min_ratio = 1.5;
     for (unsigned i = 0; i < t->n_indexes; i++)
         storage_set_table(c->storage, &t->indexes[i].id, &o);
 }

@@ -23,7 +23,7 @@
 #include "storage/sstable/number_index.h"
 
 enum { FORMAT = 1, FOOTER = 40, CHECK = 4, CHUNK_MAX = 64 << 20, LENGTH_MAX = 2 * CHUNK_MAX };
-enum { DEFLATE_LEVEL = 6 };
+enum { DEFLATE_LEVEL = 6, UNTRIED_MAX = 15 };
 #define MAGIC "ILCHUNKS"
 
 struct chunk_file {
@@ -88,13 +88,31 @@ static bool is_worth_it(const compression_params *p, size_t raw, size_t stored)
     return stored > 0 && stored < raw && (double)stored * p->min_ratio <= (double)raw;
 }
 
+/* Puts the compressed form behind the end of `out`; 0: the chunk is to be stored as it is. The
+ * longer that has been so, the more seldom is it tried. */
+static size_t try_to_compress(chunk_writer *w, bytes raw, buf *out)
+{
+    if (w->untried) {
+        w->untried--;
+        return 0;
+    }
+    size_t n = compress_to(w, raw, out);
+    if (is_worth_it(&w->params, raw.n, n)) {
+        w->in_vain = 0;
+        return n;
+    }
+    w->untried = w->in_vain;
+    w->in_vain += w->in_vain < UNTRIED_MAX;
+    return 0;
+}
+
 void chunk_writer_end_chunk(chunk_writer *w, buf *out)
 {
     bytes raw = buf_view(&w->raw);
     if (raw.n == 0)
         return;
-    size_t n = compress_to(w, raw, out), from = out->n;
-    if (is_worth_it(&w->params, raw.n, n)) {
+    size_t n = try_to_compress(w, raw, out), from = out->n;
+    if (n) {
         out->n += n;
     } else {
         n = raw.n;

@@ -23,6 +23,8 @@ typedef struct chunk_writer {
     uint32_t n;                            /* how many those are */
     uint64_t at;                           /* where raw begins in the content */
     uint64_t end;                          /* of the file so far */
+    unsigned in_vain;                      /* tries in a row that were not worth it */
+    unsigned untried;                      /* so many more are stored without one */
 } chunk_writer;
 
 /* Everything goes to the end of `out`, which the caller takes from as it likes. */

@@ -121,6 +121,42 @@ static void a_block_is_one_chunk(void **state)
     buf_done(&f.b);
 }
 
+/* Of text behind so many chunks that do not shrink. */
+static unsigned chunks_not_tried(unsigned noise)
+{
+    enum { SIZE = 1024, TEXTS = 30 };
+    uint8_t block[SIZE];
+    uint64_t seed = 1;
+    unsigned whole = 0;
+    chunk_writer w;
+    buf out = {0};
+    chunk_writer_init(&w, &(compression_params){.kind = COMPRESSION_LZ4, .chunk_bytes = SIZE});
+    for (unsigned i = 0; i < noise + TEXTS; i++) {
+        for (unsigned k = 0; k < SIZE; k++)
+            block[k] = i < noise ? (uint8_t)next(&seed, 256) : 'a';
+        out.n = 0;
+        chunk_writer_put(&w, block, SIZE, &out);
+        chunk_writer_end_chunk(&w, &out);
+        whole += i >= noise && out.n > SIZE;
+    }
+    chunk_writer_done(&w);
+    buf_done(&out);
+    return whole;
+}
+
+static void what_did_not_shrink_is_tried_seldom_but_again(void **state)
+{
+    (void)state;
+    unsigned most = 0;
+    check(chunks_not_tried(0) == 0 && chunks_not_tried(1) == 0);
+    for (unsigned noise = 2; noise < 200; noise++) {
+        unsigned n = chunks_not_tried(noise);
+        check(n < noise);
+        most = n > most ? n : most;
+    }
+    check(most == 15);
+}
+
 /* A reader that does not notice a flip gives the very bytes that were written. */
 static void every_flip_is_found(void **state)
 {
@@ -173,6 +209,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(what_goes_in_comes_out),
         cmocka_unit_test(a_block_is_one_chunk),
+        cmocka_unit_test(what_did_not_shrink_is_tried_seldom_but_again),
         cmocka_unit_test(every_flip_is_found),
         cmocka_unit_test(other_files_have_no_chunks),
     };
