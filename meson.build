@@ -60,7 +60,9 @@ gmp = dependency('gmp')
 # wait for each other over. Sanitizers bring their own allocator.
 jemalloc = declare_dependency()
 if get_option('b_sanitize') == 'none'
-  jemalloc = declare_dependency(sources: files('base/allocator.c'), dependencies: dependency('jemalloc'))
+  # A linker that optimizes across files sees no call of malloc in time, and would leave it out.
+  jemalloc = declare_dependency(dependencies: dependency('jemalloc'),
+    link_args: '-Wl,--push-state,--no-as-needed,-ljemalloc,--pop-state')
 endif
 
 # One static library per folder, linked only to what it may use (ARCHITECTURE.md): a call upwards

@@ -22,6 +22,7 @@
 #include <unistd.h>
 
 #include "base/alloc.h"
+#include "base/allocator.h"
 #include "base/must.h"
 #include "model/key.h"
 #include "storage/format/entry.h"
@@ -501,6 +502,7 @@ int main(int argc, char **argv)
         return usage();
     if (!b->reads)
         b->reads = b->entries;
+    allocator_start();
     make_pool(b);
     int status = strcmp(b->engine, "leveldb") == 0 ? run_leveldb(b) : run_ilion(b);
     free(b);

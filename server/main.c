@@ -5,6 +5,7 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
+#include "base/allocator.h"
 #include "base/must.h"
 #include "server/admin/admin.h"
 #include "server/config/config.h"
@@ -105,6 +106,7 @@ static int run(daemon_process *d, err_info *err)
     for (size_t i = 0; i < c->warnings.n; i++)
         log_warn(log, "%s", c->warnings.p[i]);
     check_file_limit(log);
+    allocator_start();
     runtime_options o = {
         .workers = (unsigned)c->worker_threads,
         .io_threads = (unsigned)c->concurrent_reads < 8 ? (unsigned)c->concurrent_reads : 8,

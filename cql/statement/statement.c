@@ -26,6 +26,7 @@ statement *statement_unref(statement *s)
 
 int64_t cql_next_timestamp(cql *q, env *e, unsigned n)
 {
+    __builtin_prefetch(&q->last_timestamp_us, 1); /* another worker had it last */
     int64_t now = env_now_us(e), last = atomic_load(&q->last_timestamp_us), first;
     do {
         first = now > last ? now : last + 1;

@@ -1,12 +1,14 @@
-"""The prepared paths take no memory from the heap: everything lives in pooled arenas."""
+"""The prepared paths take no memory from the heap: everything lives in pooled arenas. What others took goes back."""
 import pathlib
 import shutil
+import socket
 import struct
 import subprocess
+import time
 
 import pytest
 
-from conftest import ROOT, require_program
+from conftest import ROOT
 
 OPERATIONS = 20000
 STRESS = ROOT / 'build' / 'tools' / 'ilion-stress'
@@ -46,10 +48,28 @@ def test_prepared_paths_allocate_nothing(counted, wire):
         assert used[1] - used[0] < OPERATIONS / 100, (kind, used)
 
 
-def test_the_daemon_has_its_allocator():
-    """Nothing else would tell: without it all works, with other memory and speed."""
-    said = subprocess.run([require_program(), '--version'], env={'MALLOC_CONF': 'confirm_conf:true', 'ASAN_OPTIONS': 'help=1',
-                                                                 'TSAN_OPTIONS': 'help=1'}, capture_output=True, text=True).stderr
-    if 'Sanitizer' in said:
-        pytest.skip('sanitizers bring their own')
-    assert 'Set conf value: dirty_decay_ms' in said
+def resident_mib(node):
+    return int(pathlib.Path(f'/proc/{node.process.pid}/statm').read_text().split()[1]) >> 8
+
+
+def comes_true(condition):
+    for _ in range(600):
+        if condition():
+            return True
+        time.sleep(0.05)
+    return False
+
+
+def test_an_idle_node_gives_memory_back(make_node):
+    node = make_node()
+    if b'__sanitizer_' in node.path.read_bytes():
+        pytest.skip('sanitizers bring their own allocator')
+    assert 'libjemalloc' in pathlib.Path(f'/proc/{node.process.pid}/maps').read_text()
+    before = resident_mib(node)
+    clients = [socket.create_connection((node.host, node.native_port)) for _ in range(40)]
+    for client in clients:  # most of a large message
+        client.sendall(struct.pack('>BBhBi', 4, 0, 0, 1, 1 << 20) + bytes(1000000))
+    assert comes_true(lambda: resident_mib(node) > before + 30)
+    for client in clients:
+        client.close()
+    assert comes_true(lambda: resident_mib(node) < before + 8)
