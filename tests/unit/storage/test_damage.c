@@ -171,8 +171,8 @@ static void corrupt_block(world *w)
     check(read_rows(w, &all) == ERR_CORRUPT);
     check(stats_of(w).corrupt_blocks == 1 && w->told == 1);
     check(w->failures == 0 || w->policy == POLICY_STOP_PARANOID || w->policy == POLICY_DIE);
-    put(w, first);
-    check(read_one(w, first, true) == ERR_CORRUPT); /* what lies below is not known */
+    put(w, (first + last) / 2);
+    check(read_one(w, (first + last) / 2, true) == ERR_CORRUPT); /* what lies below is unknown */
     buf_done(&a);
     buf_done(&b);
 }
