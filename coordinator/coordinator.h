@@ -190,7 +190,8 @@ int co_fn coordinate_cas(coordinator *c, request *rq, const cas_request *q, bool
  * published to all workers before this returns. */
 typedef struct schema_moment {
     const schema *schema;
-    int64_t timestamp_us;
+    int64_t timestamp_us; /* of the change: newer than all before it, even if the clock is not */
+    int64_t now_us;
     int32_t now_s;
 } schema_moment;
 typedef struct schema_change {

@@ -89,9 +89,9 @@ struct coordinator {
     _Atomic int64_t ballot_us;     /* of the newest that this node has made */
     _Atomic int64_t counter_clock; /* the newest given to a shard */
     _Atomic uint64_t blocking_repairs;
-    co_mutex changing;  /* schema changes, on worker 0 */
-    bool schema_behind; /* rows were written that the newest schema may not have; `changing` */
-    int64_t last_change_us;
+    co_mutex changing;      /* schema changes, on worker 0 */
+    bool schema_behind;     /* rows were written that the newest schema may not have; `changing` */
+    int64_t last_change_us; /* the newest timestamp in the schema; `changing` */
     batchlog_rounds batchlog;
     struct streams *streams; /* stream_internal.h */
     struct samples *samples;

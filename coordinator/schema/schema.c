@@ -30,6 +30,20 @@ static void log_aside(void *arg, const char *why)
     log_warn(((coordinator *)arg)->home->log, "Part of the schema is set aside: %s", why);
 }
 
+/* Deletions count: what is made again must be newer. */
+static void note_changes(coordinator *c, const read_result *rows)
+{
+    timestamp_span all = {INT64_MAX, c->last_change_us};
+    for (const partition *p = rows->partitions; p < rows->partitions + rows->n_partitions; p++) {
+        timestamp_span_add(&all, p->deletion.timestamp);
+        for (uint32_t i = 0; i < p->n_ranges; i++)
+            timestamp_span_add(&all, p->ranges[i].deletion.timestamp);
+        for (uint32_t i = 0; i < p->n_rows; i++)
+            timestamp_span_add_row(&all, p->rows[i]);
+    }
+    c->last_change_us = all.max;
+}
+
 /* Of one table (part), or all of it. */
 static int co_fn schema_load(coordinator *c, request *rq, const schema *from,
                              const schema_part *part, schema **ret)
@@ -48,6 +62,8 @@ static int co_fn schema_load(coordinator *c, request *rq, const schema *from,
         must(rows.tables[i].table);
         r = schema_read_table(c, &own, rows.tables[i].table, part, &result);
         rows.tables[i].result = result;
+        if (r == 0)
+            note_changes(c, result);
     }
     if (r == 0)
         r = part ? schema_build_part(from, part, &rows, ret, rq->err)
@@ -154,13 +170,23 @@ typedef struct change_call {
     int result;
 } change_call;
 
+/* Behind every change that is known here, by whichever clock; two nodes that have to go beyond
+ * theirs seldom take the same. */
+static int64_t next_timestamp(coordinator *c, int64_t now_us)
+{
+    enum { APART_US = 1000 };
+    if (now_us > c->last_change_us)
+        return now_us;
+    return c->last_change_us + 1 + (int64_t)(env_random(c->home) % APART_US);
+}
+
 static int co_fn change_locked(change_call *x, mutations *ms, const mutation *const **ret)
 {
     coordinator *c = x->c;
     schema *old = coordinator_schema(c, c->home);
     int64_t now = env_now_us(c->home);
-    c->last_change_us = now > c->last_change_us ? now : c->last_change_us + 1;
-    schema_moment m = {old, c->last_change_us, (int32_t)(now / 1000000)};
+    c->last_change_us = next_timestamp(c, now);
+    schema_moment m = {old, c->last_change_us, now, (int32_t)(now / 1000000)};
     int r = x->change->decide(x->change->arg, &x->rq, &m, ms);
     *ret = mutations_list(ms, x->rq.arena);
     if (r == 0 && ms->n)

@@ -357,7 +357,7 @@ static void remember_dropped(ddl_step *s, table_draft *d, const column_draft *c,
 static int alter_drop(ddl_step *s, const ast_alter *ast, const table *t, table_draft *d)
 {
     /* The schema keeps milliseconds: rounded up, so that nothing older comes back. */
-    int64_t when = (s->now->timestamp_us + 999) / 1000 * 1000;
+    int64_t when = (s->now->now_us + 999) / 1000 * 1000;
     if (t->flags & (TABLE_DENSE | TABLE_SUPER))
         return err_set(s->rq->err, ERR_INVALID, "Cannot drop columns from a non-CQL3 table");
     if (ast->timestamp) {

@@ -463,10 +463,46 @@ static void in_clocks_apart(test_node *n, void *arg)
     arena_done(&a);
 }
 
+static int drop_ahead(void *keyspace, request *rq, const schema_moment *now, mutations *ret)
+{
+    int64_t ahead_us = now->timestamp_us + 30000000;
+    if (keyspace)
+        schema_drop_keyspace(now->schema, "ks", ahead_us, now->now_s, rq->arena, ret);
+    else
+        schema_drop_table(now->schema, schema_table(now->schema, "ks", "t"), ahead_us, now->now_s,
+                          rq->arena, ret);
+    return 0;
+}
+
+/* Such a one has dropped what is made again. Rows go on having the time of day. */
+static void in_dropped_ahead(test_node *n, void *keyspace)
+{
+    arena a;
+    cql_result r;
+    err_info err = {0};
+    arena_init(&a, 4096);
+    make_table(n, &a);
+    schema_change ch = {drop_ahead, keyspace};
+    assert_int_equal(coordinate_schema_change(n->c, REQUEST(n->e, &a, &err), &ch), 0);
+    node_ok(n, &a,
+            "CREATE KEYSPACE IF NOT EXISTS ks WITH replication = {'class': 'SimpleStrategy', "
+            "'replication_factor': 1}",
+            &r);
+    node_ok(n, &a, "CREATE TABLE ks.t (k int PRIMARY KEY, b int)", &r);
+    node_ok(n, &a, "ALTER TABLE ks.t DROP b", &r);
+    node_ok(n, &a, "ALTER TABLE ks.t ADD b int", &r);
+    env_sleep_us(n->e, 2000);
+    node_ok(n, &a, "UPDATE ks.t SET b = 1 WHERE k = 1", &r);
+    node_ok(n, &a, "SELECT b FROM ks.t WHERE k = 1", &r);
+    assert_true(r.n_rows == 1 && r.values[0].p);
+    arena_done(&a);
+}
+
 static void test_clocks_apart(void **state)
 {
-    (void)state;
     node_run(8, in_clocks_apart, NULL);
+    node_run(9, in_dropped_ahead, NULL);
+    node_run(10, in_dropped_ahead, state);
 }
 
 int main(void)
