@@ -190,6 +190,16 @@ void hearing_inherit(membership *m)
             m->absent[m->n_absent++] = t->absent[i];
 }
 
+bool hearing_take_accepted(membership *m)
+{
+    const transition *next = &m->book.value;
+    if (!m->book.accepted.round || next->began != m->book.known.began)
+        return false;
+    m->n_absent = next->n_absent;
+    memcpy(m->absent, next->absent, next->n_absent * sizeof *m->absent);
+    return true;
+}
+
 static transition_absent *add_absent(membership *m, const uuid *host)
 {
     transition_absent *a = find_absent(m, host);

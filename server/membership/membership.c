@@ -51,14 +51,20 @@ static int co_fn take_step(membership *m, uint64_t began, transition_step step, 
     }
 }
 
-/* Until everybody knows the newest step. 1: there is a newer one by now. */
+/* Until everybody knows the newest step. 1: there is a newer one by now.
+ *
+ * The next one may be true already, and known only to a leader who has left the ring by it: that
+ * one would be waited for in vain. */
 static int co_fn hold(membership *m, err_info *err)
 {
     const uint64_t epoch = m->book.known.epoch;
-    int r;
-    while ((r = hearing_hold(m, epoch, err)) == ERR_UNAVAILABLE && !membership_stops(m))
+    while (!hearing_take_accepted(m)) {
+        int r = hearing_hold(m, epoch, err);
+        if (r != ERR_UNAVAILABLE || membership_stops(m))
+            return r;
         env_sleep_us(m->node->home, ASK_AGAIN_US);
-    return r;
+    }
+    return 0;
 }
 
 /* For everybody to see while it spreads. */

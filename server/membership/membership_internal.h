@@ -50,6 +50,9 @@ int co_fn agreement_vote(void *arg, request *rq, const message *q, buf *reply);
 /* ---- hearing.c: does everybody know it? ---- */
 /* Of those that the newest record went without, who has not heard of it since. */
 void hearing_inherit(membership *m);
+/* Has this node accepted the next step of the change? Then who proposed it had heard everybody, and
+ * those whom it names are the absent. */
+bool hearing_take_accepted(membership *m);
 /* This host is dead for good: nobody waits for it. */
 void hearing_bury(membership *m, const uuid *host);
 /* This host gains ranges that it cannot take over now. */
