@@ -131,7 +131,16 @@ static bool is_possible(const contest *x, const gather *g, const round *out)
     return plan_enough(&x->plan, who, n, &ignored);
 }
 
-/* 1: a majority agrees; 0: it cannot any more, for some have promised more to others. */
+/* A majority is there, and some of it refuse: another round is better than to wait long for the
+ * rest, who may be dead. */
+static int64_t wait_until(const contest *x, const gather *g, const round *out)
+{
+    int64_t soon = env_mono_us(g->env) + PAUSE_US;
+    bool refused = out->refused && out->n + out->refused >= x->plan.need;
+    return refused && soon < g->deadline ? soon : g->deadline;
+}
+
+/* 1: a majority agrees; 0: it does not, for some have promised more to others. */
 static int co_fn collect(contest *x, gather *g, uuid ballot, round *out)
 {
     bool *taken = arena_array(x->rq->arena, bool, g->n);
@@ -144,7 +153,7 @@ static int co_fn collect(contest *x, gather *g, uuid ballot, round *out)
         }
         if (plan_enough(&x->plan, out->who, out->n, &ignored))
             return 1;
-        if (!is_possible(x, g, out) || gather_wait(g, g->deadline) < 0)
+        if (!is_possible(x, g, out) || gather_wait(g, wait_until(x, g, out)) < 0)
             return out->refused ? 0 : too_few(x, g, out);
     }
 }
