@@ -37,6 +37,17 @@ static void co_fn await_change(story *x, transition_kind kind)
         report_failure(x->report, "the ring does not change");
 }
 
+/* For the first node. */
+static unsigned count_down(const story *x)
+{
+    ring *r = gossiper_ring(x->c->members[0].node->gossiper);
+    unsigned n = 0;
+    for (unsigned i = 0; i < r->n_endpoints; i++)
+        n += !r->endpoints[i].alive;
+    ring_unref(r);
+    return n;
+}
+
 /* All know that it joins, and it waits for the writes that are under way. */
 static void co_fn one_stands_still(story *x)
 {
@@ -45,7 +56,8 @@ static void co_fn one_stands_still(story *x)
     wait_s(x, 1);
     sim_node_pause(x->c->members[JOINS].host, true);
     sim_member_crash(&x->c->members[DIES], SIM_KILL);
-    wait_s(x, 30);
+    for (int s = 0; s < PATIENCE_S && count_down(x) < 2; s++)
+        wait_s(x, 1);
 }
 
 typedef struct removal {
