@@ -6,25 +6,12 @@
 /* Clocks of clients and nodes may be so far apart. What is further ahead is meant to stay. */
 #define CLOCKS_APART_US 60000000
 
-static void add_partition(timestamp_span *s, const partition *p)
-{
-    timestamp_span_add(s, p->deletion.timestamp);
-    for (uint32_t i = 0; i < p->n_ranges; i++)
-        timestamp_span_add(s, p->ranges[i].deletion.timestamp);
-    if (p->static_row)
-        timestamp_span_add_row(s, p->static_row);
-    for (uint32_t i = 0; i < p->n_rows; i++)
-        timestamp_span_add_row(s, p->rows[i]);
-}
-
 /* What is decided on what is there must be newer than that, whoever wrote it: else it would be
  * applied, and not be seen. */
 static int64_t timestamp_after(const read_result *present, int64_t us)
 {
-    timestamp_span s = {INT64_MAX, NO_TIMESTAMP};
-    for (uint32_t i = 0; present && i < present->n_partitions; i++)
-        add_partition(&s, &present->partitions[i]);
-    return s.max >= us && s.max < us + CLOCKS_APART_US ? s.max + 1 : us;
+    int64_t newest = present ? read_result_newest(present) : NO_TIMESTAMP;
+    return newest >= us && newest < us + CLOCKS_APART_US ? newest + 1 : us;
 }
 
 static bool is_alone(const coordinator *c, const request *rq)

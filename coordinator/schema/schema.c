@@ -33,15 +33,9 @@ static void log_aside(void *arg, const char *why)
 /* Deletions count: what is made again must be newer. */
 static void note_changes(coordinator *c, const read_result *rows)
 {
-    timestamp_span all = {INT64_MAX, c->last_change_us};
-    for (const partition *p = rows->partitions; p < rows->partitions + rows->n_partitions; p++) {
-        timestamp_span_add(&all, p->deletion.timestamp);
-        for (uint32_t i = 0; i < p->n_ranges; i++)
-            timestamp_span_add(&all, p->ranges[i].deletion.timestamp);
-        for (uint32_t i = 0; i < p->n_rows; i++)
-            timestamp_span_add_row(&all, p->rows[i]);
-    }
-    c->last_change_us = all.max;
+    int64_t newest = read_result_newest(rows);
+    if (newest > c->last_change_us)
+        c->last_change_us = newest;
 }
 
 /* Of one table (part), or all of it. */

@@ -201,3 +201,19 @@ int read_result_decode(bytes encoded, arena *a, read_result *ret, err_info *e)
     *ret = x;
     return 0;
 }
+
+int64_t read_result_newest(const read_result *r)
+{
+    timestamp_span s = {INT64_MAX, NO_TIMESTAMP};
+    for (uint32_t k = 0; k < r->n_partitions; k++) {
+        const partition *p = &r->partitions[k];
+        timestamp_span_add(&s, p->deletion.timestamp);
+        for (uint32_t i = 0; i < p->n_ranges; i++)
+            timestamp_span_add(&s, p->ranges[i].deletion.timestamp);
+        if (p->static_row)
+            timestamp_span_add_row(&s, p->static_row);
+        for (uint32_t i = 0; i < p->n_rows; i++)
+            timestamp_span_add_row(&s, p->rows[i]);
+    }
+    return s.max;
+}

@@ -100,6 +100,9 @@ static inline void read_command_went_on(read_command *c, const read_result *r)
         c->live_before = c->tombstones_before = 0;
 }
 
+/* The greatest timestamp in it, deletions included; NO_TIMESTAMP: it is empty. */
+int64_t read_result_newest(const read_result *r);
+
 /* Serialized for peers. ERR_CORRUPT. */
 void read_command_encode(const read_command *c, buf *out);
 int read_command_decode(bytes encoded, arena *a, read_command *ret, err_info *e);
