@@ -181,28 +181,15 @@ static void take_present(cas *c, read_result *res)
     if (!res->n_partitions)
         return;
     const partition *p = c->present = &res->partitions[0];
-    for (uint32_t i = 0; i < p->n_rows; i++)
-        row_forget_dropped(c->table, p->rows[i]);
-    row_forget_dropped(c->table, p->static_row);
+    partition_forget_dropped(c->table, p);
     if (c->with_statics && p->static_row && row_is_live(p->static_row, c->x->now_s))
         c->statics = p->static_row;
 }
 
 static const row *cas_find_row(const cas *c, bytes clustering)
 {
-    uint32_t lo = 0, hi = c->present ? c->present->n_rows : 0;
-    while (lo < hi) {
-        uint32_t mid = lo + (hi - lo) / 2;
-        const row *r = c->present->rows[mid];
-        int order = bytes_cmp(r->clustering, clustering);
-        if (order == 0)
-            return row_is_live(r, c->x->now_s) ? r : NULL;
-        if (order < 0)
-            lo = mid + 1;
-        else
-            hi = mid;
-    }
-    return NULL;
+    const row *r = partition_find_row(c->present, clustering);
+    return r && row_is_live(r, c->x->now_s) ? r : NULL;
 }
 
 static int entry_holds(cas *c, unsigned i, bool *ret)
@@ -362,6 +349,7 @@ static int co_fn decide(void *arg, read_result *present, int64_t timestamp_us, c
     mutation *m = arena_new(c->x->rq.arena, mutation);
     *m = (mutation){.table = c->table->id, .key = c->key, .deletion = DELETION_NONE};
     c->x->timestamp_us = timestamp_us;
+    c->x->serial_read = present;
     *ret = m;
     return batch_merge(c->x, c->entries, c->n, m);
 }

@@ -165,26 +165,30 @@ static int shape_rows(const modify_plan *p, const write_params *w, shape *s)
     exec *x = w->x;
     const bytes *clusterings = &CLUSTERING_EMPTY, *values = NULL;
     unsigned n = 1, width = p->where.prefix_columns;
-    row filled;
-    row_begin(p, w, &filled);
-    int r = p->n_regular_ops ? row_fill(p, w, false, &filled) : 0;
-    if (r == 0 && width)
-        r = restrictions_rows(&p->where, x, &n, &clusterings, &values);
+    int r = width ? restrictions_rows(&p->where, x, &n, &clusterings, &values) : 0;
     if (r < 0)
         return r;
+    row filled;
     s->rows = arena_array(x->rq.arena, row, n + 1);
-    bool empty = !p->marker && !p->delete_rows && !filled.n_cells && !filled.n_column_deletions;
-    for (unsigned i = 0; i < n && !empty; i++) {
-        s->rows[i] = filled;
-        s->rows[i].clustering = clusterings[i];
+    for (unsigned i = 0; i < n; i++) {
+        if (i == 0 || p->reads) { /* or all get the same */
+            row_begin(p, w, &filled);
+            filled.clustering = clusterings[i];
+            if (p->n_regular_ops && (r = row_fill(p, w, false, &filled)) < 0)
+                return r;
+        }
+        if (!p->marker && !p->delete_rows && !filled.n_cells && !filled.n_column_deletions)
+            continue;
+        row *one = &s->rows[s->n_rows++];
+        *one = filled;
+        one->clustering = clusterings[i];
         if (!width)
             continue;
         const bytes *its = values + (size_t)i * width;
         if ((r = check_clustering(p, x, its, clusterings[i])) < 0)
             return r;
-        keep_values(p, w, its, &s->rows[i]);
+        keep_values(p, w, its, one);
     }
-    s->n_rows = empty ? 0 : n;
     return 0;
 }
 
@@ -203,47 +207,45 @@ static int shape_ranges(const modify_plan *p, const write_params *w, shape *s)
     return 0;
 }
 
-/* The row as it is, for list operations that name elements by place or value. */
-static int co_fn modify_read_present(const modify_plan *p, write_params *w)
+/* Beside conditions no less than they have read at. */
+static consistency level_to_read_at(const exec *x)
 {
-    exec *x = w->x;
-    const table *t = p->table;
-    read_result *res;
-    clustering_slice *slice = arena_new(x->rq.arena, clustering_slice);
-    unsigned n = 1;
-    const bytes *rows = &CLUSTERING_EMPTY, *values;
-    read_command cmd = {.table = t->id,
+    if (x->serial_read)
+        return x->query->serial_cl == CL_LOCAL_SERIAL ? CL_LOCAL_QUORUM : CL_QUORUM;
+    return x->query->cl == CL_ANY || x->query->cl == CL_EACH_QUORUM ? CL_QUORUM : x->query->cl;
+}
+
+/* The rows as they are, for list operations that name elements by place or value. */
+static int co_fn read_present(const modify_plan *p, exec *x, bytes key, read_result **ret)
+{
+    bool all = false;
+    read_command cmd = {.table = p->table->id,
                         .partitioner = coordinator_info(x->q->c)->partitioner,
+                        .key = key,
                         .with_static = p->n_static_ops != 0,
-                        .static_only = p->target == TARGET_STATIC,
                         .limit = UINT32_MAX,
                         .partition_limit = UINT32_MAX,
                         .now_s = x->now_s};
-    if (!p->where.key_single)
-        return err_set(x->rq.err, ERR_NOT_SUPPORTED,
-                       "List operations by index or value on several partitions are not supported "
-                       "yet");
-    int r = restrictions_key(&p->where, x, &cmd.key);
-    if (r == 0 && t->n_clustering && p->target == TARGET_ROWS)
-        r = restrictions_rows(&p->where, x, &n, &rows, &values);
-    if (r == 0 && n != 1)
-        r = err_set(x->rq.err, ERR_NOT_SUPPORTED,
-                    "List operations by index or value on several rows are not supported yet");
+    int r = 0;
+    if (p->target == TARGET_ROWS)
+        r = restrictions_slices(&p->where, x, &all, &cmd.n_slices, &cmd.slices);
     if (r < 0)
         return r;
-    if (p->target == TARGET_ROWS) {
-        *slice = slice_of_row(rows[0], x->rq.arena);
-        cmd.slices = slice;
-        cmd.n_slices = 1;
-    }
-    consistency cl =
-        x->query->cl == CL_ANY || x->query->cl == CL_EACH_QUORUM ? CL_QUORUM : x->query->cl;
-    r = coordinate_read(x->q->c, &x->rq, &(read_request){p->keyspace, &cmd, cl}, &res);
-    if (r < 0 || !res->n_partitions)
-        return r;
-    w->present = res->partitions[0].n_rows ? res->partitions[0].rows[0] : NULL;
-    w->present_static = res->partitions[0].static_row;
-    return 0;
+    cmd.static_only = !all && !cmd.n_slices;
+    return coordinate_read(x->q->c, &x->rq, &(read_request){p->keyspace, &cmd, level_to_read_at(x)},
+                           ret);
+}
+
+/* A statement with conditions changes what they have seen. */
+static int co_fn find_present(const modify_plan *p, write_params *w, bytes key)
+{
+    read_result *own = NULL;
+    int r = p->reads && p->condition == IF_NONE ? read_present(p, w->x, key, &own) : 0;
+    const read_result *seen = p->condition == IF_NONE ? own : w->x->serial_read;
+    w->present = r == 0 && seen && seen->n_partitions ? seen->partitions : NULL;
+    if (own && w->present)
+        partition_forget_dropped(p->table, own->partitions);
+    return r;
 }
 
 static int shape_of(const modify_plan *p, const write_params *w, shape *s)
@@ -268,21 +270,22 @@ static int shape_of(const modify_plan *p, const write_params *w, shape *s)
     }
 }
 
-static int modify_run_general(const modify_plan *p, exec *x, const write_params *w, mutations *out)
+static int co_fn modify_run_general(const modify_plan *p, exec *x, write_params *w, mutations *out)
 {
     shape s;
     unsigned n = 0;
     const bytes *keys;
-    int r = shape_of(p, w, &s);
-    if (r == 0)
-        r = restrictions_keys(&p->where, x, &n, &keys);
-    if (r == 0)
-        r = check_product(x, (uint64_t)n * (s.n_rows + s.n_ranges));
+    int r = restrictions_keys(&p->where, x, &n, &keys);
     for (unsigned i = 0; i < n && r == 0; i++)
         r = guard_disks(x, p->keyspace, keys[i]);
     if (r < 0)
         return r;
     for (unsigned i = 0; i < n; i++) {
+        if (i == 0 || p->reads) { /* or all get the same */
+            if ((r = find_present(p, w, keys[i])) < 0 || (r = shape_of(p, w, &s)) < 0 ||
+                (r = check_product(x, (uint64_t)n * (s.n_rows + s.n_ranges))) < 0)
+                return r;
+        }
         mutation *m = mutations_add(out, x->rq.arena);
         *m = (mutation){.table = p->table->id,
                         .key = keys[i],
@@ -306,8 +309,7 @@ int co_fn modify_run(const modify_plan *p, exec *x, mutations *out)
     int r = write_params_of(p, x, &w);
     if (r < 0)
         return r;
-    if (p->reads &&
-        ((r = guard_use(x, GUARD_READ_LISTS)) < 0 || (r = modify_read_present(p, &w)) < 0))
+    if (p->reads && (r = guard_use(x, GUARD_READ_LISTS)) < 0)
         return r;
     if (!p->plain)
         return modify_run_general(p, x, &w, out);

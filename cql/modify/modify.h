@@ -35,6 +35,8 @@ typedef enum op_kind {
     OP_LIST_DISCARD, /* elements of these values */
     OP_COUNT_UP,     /* counter + value */
     OP_COUNT_DOWN,   /* counter - value */
+    OP_PLUS,         /* number or text + value, of what the conditions have seen */
+    OP_MINUS,        /* number - value */
     OP_SET_EMPTY,    /* hidden value column of a table that is all key */
 } op_kind;
 
@@ -91,7 +93,7 @@ struct modify_plan {
 /* ---- operations.c ---- */
 /* The plan has room for it. */
 operation *modify_add_operation(modify_plan *p, op_kind kind, const column *col);
-int compile_assignment(compiler *c, const ast_assignment *as, modify_plan *p);
+int compile_assignment(compiler *c, const ast_assignment *as, bool conditional, modify_plan *p);
 int compile_deletion(compiler *c, const ast_deletion *d, modify_plan *p);
 
 /* ---- filling rows (write_row.c) ---- */
@@ -99,7 +101,8 @@ typedef struct write_params {
     exec *x;
     int64_t timestamp;
     int32_t ttl_s, expiry_s;
-    const row *present, *present_static; /* when the plan reads; NULL: nothing there */
+    const partition *present; /* when the plan reads or has conditions; NULL: nothing there */
 } write_params;
-/* Runs the operations on static columns, or the others, into one row (cells only). */
+/* Runs the operations on static columns, or the others, into the cells of a row that has its
+ * clustering. */
 int row_fill(const modify_plan *p, const write_params *w, bool statics, row *ret);

@@ -245,8 +245,9 @@ static int compile_update(compiler *c, const ast_update *ast, const modify_plan 
     modify_plan *p = plan_new(c, AST_UPDATE, ast->set.n);
     if ((r = compile_using(c, &ast->using, p)) < 0 || (r = check_counter_using(c, p)) < 0)
         return r;
+    bool conditional = ast->if_exists || ast->conditions.n;
     for (uint32_t i = 0; i < ast->set.n; i++)
-        if ((r = compile_assignment(c, &ast->set.at[i], p)) < 0)
+        if ((r = compile_assignment(c, &ast->set.at[i], conditional, p)) < 0)
             return r;
     if ((r = compile_where(c, &ast->where, WHERE_UPDATE, false, &p->where)) < 0 ||
         (r = compile_conditions(c, &ast->conditions, ast->if_exists, p)) < 0 ||

@@ -1,5 +1,6 @@
 /* What UPDATE sets and DELETE names, as operations on columns. */
 #include "cql/modify/modify.h"
+#include "cql/terms/numbers.h"
 
 operation *modify_add_operation(modify_plan *p, op_kind kind, const column *col)
 {
@@ -39,9 +40,25 @@ static int compile_count(compiler *c, const ast_assignment *as, const column *co
                         &modify_add_operation(p, kind, col)->value);
 }
 
+/* Of a number or a text. Only a statement with conditions knows the value that it changes. */
+static int compile_increment(compiler *c, const ast_assignment *as, const column *col,
+                             modify_plan *p)
+{
+    type_kind k = col->type->kind;
+    bool is_text = k == TYPE_TEXT || k == TYPE_ASCII, adds = as->kind != AST_SET_SUBTRACT;
+    if (as->kind == AST_SET_PREPEND || (!number_is(k) && !adds))
+        return no_multicell(c, as, col);
+    if (!number_is(k) && !is_text)
+        return err_set(c->rq.err, ERR_INVALID,
+                       "Invalid operation (%s = %s + %s) for non-numeric and non-text type %s",
+                       col->name, col->name, ast_term_text(as->value, c->rq.arena), col->name);
+    return compile_term(c, as->value, col->type, col->name,
+                        &modify_add_operation(p, adds ? OP_PLUS : OP_MINUS, col)->value);
+}
+
 /* column = column + value and its relatives. */
 static int compile_arithmetic(compiler *c, const ast_assignment *as, const column *col,
-                              modify_plan *p)
+                              bool conditional, modify_plan *p)
 {
     const type *t = col->type;
     if (!bytes_eq(as->other.name, as->column.name))
@@ -50,6 +67,8 @@ static int compile_arithmetic(compiler *c, const ast_assignment *as, const colum
                        as->kind == AST_SET_SUBTRACT ? "-" : "+");
     if (t->kind == TYPE_COUNTER)
         return compile_count(c, as, col, p);
+    if (!type_is_collection(t) && conditional)
+        return compile_increment(c, as, col, p);
     if (!type_is_collection(t) || !type_is_multicell(t))
         return no_multicell(c, as, col);
     if (as->kind == AST_SET_PREPEND && t->kind != TYPE_LIST)
@@ -102,7 +121,7 @@ static int compile_key(compiler *c, const ast_term *key, const column *col, cons
                         arena_printf(c->rq.arena, "%s(%s)", name, col->name), ret);
 }
 
-int compile_assignment(compiler *c, const ast_assignment *as, modify_plan *p)
+int compile_assignment(compiler *c, const ast_assignment *as, bool conditional, modify_plan *p)
 {
     const column *col;
     unsigned field;
@@ -138,7 +157,7 @@ int compile_assignment(compiler *c, const ast_assignment *as, modify_plan *p)
                             arena_printf(c->rq.arena, "%s.%s", col->name, col->type->fields[field]),
                             &op->value);
     default:
-        return compile_arithmetic(c, as, col, p);
+        return compile_arithmetic(c, as, col, conditional, p);
     }
 }
 

@@ -2,6 +2,8 @@
 #include "base/alloc.h"
 #include "cql/modify/modify.h"
 #include "cql/statement/guards.h"
+#include "cql/terms/numbers.h"
+#include "model/row/spelling.h"
 
 /* Prepended list elements count down from here (2010-01-01), as Cassandra's do, so that they sort
  * before everything that was appended. */
@@ -89,30 +91,34 @@ static void fill_list(filler *f, const column *col, elements *it, bool prepend)
         fill_cell(f, col, list_path(f, ticks + i), item);
 }
 
-/* What a set's element has that its path has not: all of it, or nothing. */
-static bytes lost_by_path(filler *f, const type *t, bytes path, bytes item)
-{
-    if (type_key_is_exact(t))
-        return BYTES_EMPTY;
-    reader r = reader_of(path);
-    return bytes_eq(type_key_decode(t, &r, false, f->w->x->rq.arena), item) ? BYTES_EMPTY : item;
-}
-
 static void fill_set(filler *f, const column *col, elements *it)
 {
     const type *t = col->type->args[0];
     bytes item;
     while (elements_next(it, &item)) {
         bytes path = key_path(f, t, item);
-        fill_cell(f, col, path, lost_by_path(f, t, path, item));
+        bool kept = path_loses_bytes(t, path, item, f->w->x->rq.arena);
+        fill_cell(f, col, path, kept ? item : BYTES_EMPTY);
     }
+}
+
+/* Of a map; with a null its tombstone. */
+static void fill_entry(filler *f, const column *col, bytes key, bytes value)
+{
+    arena *a = f->w->x->rq.arena;
+    bytes path = key_path(f, col->type->args[0], key);
+    fill_cell(f, col, path, value);
+    if (!value.p || !path_loses_bytes(col->type->args[0], path, key, a))
+        return;
+    cell spelling = spelling_of(&f->row->cells[f->row->n_cells - 1], key, a);
+    *add_cell(f, col) = spelling;
 }
 
 static void fill_map(filler *f, const column *col, elements *it)
 {
     bytes k, v;
     while (elements_next(it, &k) && elements_next(it, &v))
-        fill_cell(f, col, key_path(f, col->type->args[0], k), v);
+        fill_entry(f, col, k, v);
 }
 
 static void fill_fields(filler *f, const column *col, elements *it)
@@ -159,27 +165,30 @@ static int remove_elements(filler *f, const column *col, bytes value)
     return r;
 }
 
-static int element_key(filler *f, const operation *op, bytes *ret)
+static int put_entry(filler *f, const operation *op, bytes value)
 {
-    int r = term_value(op->key, f->w->x, ret);
+    bytes key;
+    int r = term_value(op->key, f->w->x, &key);
     if (r < 0)
         return r;
-    if (!ret->p || bytes_is_unset(*ret))
+    if (!key.p || bytes_is_unset(key))
         return err_set(f->w->x->rq.err, ERR_INVALID, "Invalid %s map key",
-                       ret->p ? "unset" : "null");
-    *ret = key_path(f, op->column->type->args[0], *ret);
+                       key.p ? "unset" : "null");
+    fill_entry(f, op->column, key, value);
     f->unsorted = true;
     return 0;
 }
 
-/* ---- lists as they are ---- */
+/* ---- values as they are ---- */
 
 /* What the operations before have made of them. */
 static const cell *present_cells(filler *f, const column *col, unsigned *ret_n)
 {
     arena *a = f->w->x->rq.arena;
     bool is_static = col->kind == COLUMN_STATIC;
-    const row *have = is_static ? f->w->present_static : f->w->present;
+    const partition *present = f->w->present;
+    const row *have = is_static && present ? present->static_row
+                                           : partition_find_row(present, f->row->clustering);
     if (f->row->n_cells || f->row->n_column_deletions) {
         row *changed = row_copy(f->row, a);
         row_sort(changed, a);
@@ -240,6 +249,32 @@ static int list_discard(filler *f, const operation *op, bytes values)
     return 0;
 }
 
+/* Nothing becomes of a null. */
+static int increment(filler *f, const operation *op, bytes by)
+{
+    exec *x = f->w->x;
+    type_kind k = op->column->type->kind;
+    unsigned n;
+    if (!by.p || (number_is(k) && !by.n))
+        return err_set(x->rq.err, ERR_INVALID, "Invalid null value to add to column %s",
+                       op->column->name);
+    const cell *present = present_cells(f, op->column, &n);
+    if (!n || !cell_is_live(present, x->now_s) || (number_is(k) && !present->value.n))
+        return 0;
+    bytes both[] = {present->value, by}, sum;
+    number_operation o = {op->kind == OP_PLUS ? '+' : '-', {k, k}, k, both};
+    const char *why = NULL;
+    if (number_is(k))
+        why = number_operate(&o, x->rq.arena, &sum);
+    else
+        sum = arena_join(x->rq.arena, both[0], both[1]);
+    if (why)
+        return err_set(x->rq.err, ERR_INVALID, "%s", why);
+    f->unsorted = true;
+    fill_cell(f, op->column, BYTES_NULL, sum);
+    return guard_cell(x, op->column, sum);
+}
+
 static int count(filler *f, const operation *op, bytes v)
 {
     exec *x = f->w->x;
@@ -261,8 +296,6 @@ static int count(filler *f, const operation *op, bytes v)
 static int run_value_op(filler *f, const operation *op, bytes v)
 {
     const column *col = op->column;
-    bytes key;
-    int r;
     switch (op->kind) {
     case OP_ASSIGN:
         delete_column(f, col, f->w->timestamp - 1);
@@ -279,11 +312,11 @@ static int run_value_op(filler *f, const operation *op, bytes v)
     case OP_COUNT_UP:
     case OP_COUNT_DOWN:
         return count(f, op, v);
+    case OP_PLUS:
+    case OP_MINUS:
+        return increment(f, op, v);
     case OP_PUT:
-        r = element_key(f, op, &key);
-        if (r == 0)
-            fill_cell(f, col, key, v);
-        return r;
+        return put_entry(f, op, v);
     default:
         must(op->kind == OP_SET_FIELD);
         f->unsorted = true;
@@ -327,10 +360,7 @@ static int run_op(filler *f, const operation *op)
     case OP_LIST_DELETE:
         return list_at(f, op, BYTES_NULL);
     case OP_DELETE_KEY:
-        r = element_key(f, op, &v);
-        if (r == 0)
-            fill_cell(f, col, v, BYTES_NULL);
-        return r;
+        return put_entry(f, op, BYTES_NULL);
     case OP_DELETE_FIELD:
         f->unsorted = true;
         fill_cell(f, col, field_path(f, op->field), BYTES_NULL);

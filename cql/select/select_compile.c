@@ -43,6 +43,7 @@ static int select_some(compiler *c, const ast_select *ast, select_plan *p)
         if (r < 0)
             return r;
         specs[i] = spec_of(c, cols[i], shown_name(c, sel, t));
+        cols[i] = selected_with_firsts(c, cols[i]);
     }
     c->selecting = false;
     p->n_columns = n;

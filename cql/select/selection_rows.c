@@ -156,15 +156,16 @@ static bool same_group(const selection *s, const bytes *group)
     return same;
 }
 
-/* The columns with aggregates, of all rows since their states were empty. */
-static int aggregate_values(selection *s, bytes *out)
+/* The columns with aggregates, of all rows since their states were empty. Without any row the
+ * others too, of nulls. */
+static int aggregate_values(selection *s, bool no_row, bytes *out)
 {
     const select_plan *p = s->p;
     arena *a = s->x->rq.arena;
     bytes *parts = arena_array(a, bytes, p->table->n_partition);
     row_view v = {.table = p->table, .key_parts = parts, .now_s = s->x->now_s, .a = a};
     for (unsigned i = 0; i < p->n_columns; i++) {
-        if (!p->columns[i]->has_aggregate)
+        if (!p->columns[i]->has_aggregate && !no_row)
             continue;
         int r = selection_value(s, p->columns[i], &v, s->states, &out[i]);
         if (r < 0)
@@ -180,7 +181,7 @@ static int close_group(selection *s)
         return 0;
     bytes *out = selection_add(s);
     memcpy(out, s->firsts, s->p->n_columns * sizeof *out);
-    int r = aggregate_values(s, out);
+    int r = aggregate_values(s, false, out);
     if (r < 0)
         return r;
     if (s->p->sort_rows)
@@ -320,13 +321,6 @@ static int split_key(const selection *s, bytes key, bytes *parts)
     return 0;
 }
 
-static void forget_dropped(const table *t, const partition *part)
-{
-    for (uint32_t i = 0; i < part->n_rows; i++)
-        row_forget_dropped(t, part->rows[i]);
-    row_forget_dropped(t, part->static_row);
-}
-
 /* Rows, or one row for the partition. ended: if there are none here, none follow. */
 static int take_partition_rows(selection *s, const partition *part, row_view *v, bool ended,
                                bool *ret_more)
@@ -370,7 +364,7 @@ int selection_take(selection *s, const partition *part, bool unfinished, arena *
     if (r < 0)
         return r;
     if (t->n_dropped)
-        forget_dropped(t, part);
+        partition_forget_dropped(t, part);
     row_view v = {.table = t, .key = part->key, .key_parts = parts, .now_s = s->x->now_s, .a = a};
     return take_partition_rows(s, part, &v, !unfinished, ret_more);
 }
@@ -380,7 +374,7 @@ int selection_take(selection *s, const partition *part, bool unfinished, arena *
 static int close_aggregate(selection *s)
 {
     bytes *rows = s->firsts;
-    int r = aggregate_values(s, rows);
+    int r = aggregate_values(s, s->n_rows == 0, rows);
     s->values = rows;
     s->n_rows = 1;
     return r;

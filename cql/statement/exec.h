@@ -17,6 +17,7 @@ typedef struct exec {
     int64_t now_us;
     int32_t now_s;
     int64_t timestamp_us; /* default write timestamp; NO_TIMESTAMP until asked for */
+    const struct read_result *serial_read; /* with conditions: what they were found to hold in */
     /* What a SELECT clause is evaluated for: a row, and at the end the states of all aggregates. */
     const struct row_view *row;
     const struct aggregate_state *states;

@@ -71,7 +71,9 @@ static int feed(const term *t, exec *x, aggregate_state *st, arena *a)
 {
     bytes v = BYTES_NULL;
     int r = t->n_items ? term_value(t->items[0], x, &v) : 0;
-    if (r < 0 || (t->n_items && !v.p))
+    if (r == 0 && t->aggregate == AGG_FIRST && st->count++ == 0 && v.p)
+        aggregate_keep(st, v, a);
+    if (r < 0 || t->aggregate == AGG_FIRST || (t->n_items && !v.p))
         return r;
     if (t->aggregate == AGG_SUM || t->aggregate == AGG_AVG)
         return add_number(t, x, st, v, a);

@@ -39,6 +39,7 @@ typedef enum aggregate_kind {
     AGG_MAX,
     AGG_SUM,
     AGG_AVG,
-    AGG_USER /* user_functions.h */
+    AGG_FIRST, /* of what stands beside an aggregate in one term */
+    AGG_USER   /* user_functions.h */
 } aggregate_kind;
 aggregate_kind aggregate_find(bytes name);

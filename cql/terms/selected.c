@@ -350,3 +350,37 @@ const type *term_type(compiler *c, const ast_term *t)
     c->rq.err = err;
     return type;
 }
+
+static bool is_of_a_row(const term *t)
+{
+    bool found = t->column != NULL;
+    for (unsigned i = 0; i < t->n_items && !found; i++)
+        found = t->items[i] && is_of_a_row(t->items[i]);
+    return found;
+}
+
+static const term *first_of(compiler *c, const term *t)
+{
+    term *out = term_new(c, TERM_AGGREGATE, t->type, t->name);
+    term_items(c, out, 1)[0] = t;
+    out->aggregate = AGG_FIRST;
+    out->slot = c->n_aggregates++;
+    out->has_aggregate = true;
+    return out;
+}
+
+const term *selected_with_firsts(compiler *c, const term *t)
+{
+    if (!t->has_aggregate || t->kind == TERM_AGGREGATE)
+        return t;
+    term *out = arena_new(c->rq.arena, term);
+    *out = *t;
+    const term **items = term_items(c, out, t->n_items);
+    for (unsigned i = 0; i < t->n_items; i++) {
+        const term *item = t->items[i];
+        if (item)
+            items[i] = !item->has_aggregate && is_of_a_row(item) ? first_of(c, item)
+                                                                 : selected_with_firsts(c, item);
+    }
+    return out;
+}

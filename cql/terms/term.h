@@ -75,6 +75,8 @@ const term **term_items(compiler *c, term *t, unsigned n);
 int compile_selected(compiler *c, const ast_term *t, const type *wanted, const term **ret);
 /* Without the CASTs to a type that a term has already: they do nothing, and no name shows them. */
 const ast_term *selected_without_casts(compiler *c, const ast_term *t);
+/* In `v + sum(w)` v is that of the first row, as it is when it stands alone. */
+const term *selected_with_firsts(compiler *c, const term *t);
 /* Columns, their parts, and functions over rows. */
 int compile_selected_part(compiler *c, const ast_term *t, const term **ret);
 const term *term_of_column(compiler *c, const column *col);

@@ -1,4 +1,6 @@
 /* Terms at execution: bound values, calls, collections. */
+#include <stdlib.h>
+
 #include "cql/terms/json.h"
 #include "cql/terms/term.h"
 #include "cql/terms/types.h"
@@ -12,39 +14,49 @@ bool type_has_order(const type *t)
     return type_mentions(t, TYPE_SET) || type_mentions(t, TYPE_MAP);
 }
 
-/* Sets and maps are kept in order; of equal ones the first stays, with the last value. step: 1 or 2
- * items. */
-static unsigned sort_items(const type *element, bytes *items, unsigned n, unsigned step)
+typedef struct entry {
+    bytes key, value;
+    unsigned place;
+} entry;
+
+static int by_key_and_place(const void *a, const void *b, void *key_type)
 {
-    unsigned kept = 0;
-    for (unsigned i = 0; i < n; i += step) {
-        bytes item[2] = {items[i], step == 2 ? items[i + 1] : BYTES_NULL};
-        unsigned lo = 0, hi = kept;
-        while (lo < hi) {
-            unsigned mid = (lo + hi) / 2;
-            if (type_compare(element, items[mid * step], item[0]) < 0)
-                lo = mid + 1;
-            else
-                hi = mid;
+    const entry *x = a, *y = b;
+    int c = type_compare(key_type, x->key, y->key);
+    return c ? c : (x->place > y->place) - (x->place < y->place);
+}
+
+static bool items_ascend(const type *t, const bytes *items, unsigned n)
+{
+    for (unsigned i = t->n_args; i < n; i += t->n_args)
+        if (type_compare(t->args[0], items[i - t->n_args], items[i]) >= 0)
+            return false;
+    return true;
+}
+
+/* Sets and maps are kept in order; of equal keys the first stays, with the last value. */
+static unsigned sort_items(arena *a, const type *t, bytes *items, unsigned n)
+{
+    unsigned step = t->n_args, kept = 0;
+    entry *all = arena_array(a, entry, n / step);
+    for (unsigned i = 0; i < n; i += step)
+        all[i / step] = (entry){items[i], items[i + step - 1], i};
+    qsort_r(all, n / step, sizeof *all, by_key_and_place, (void *)t->args[0]);
+    for (unsigned i = 0; i < n / step; i++) {
+        if (!kept || type_compare(t->args[0], items[kept - step], all[i].key) != 0) {
+            items[kept] = all[i].key;
+            kept += step;
         }
-        bool same = lo < kept && type_compare(element, items[lo * step], item[0]) == 0;
-        if (same) {
-            items[(lo + 1) * step - 1] = step == 2 ? item[1] : items[lo];
-            continue;
-        }
-        memmove(items + (lo + 1) * step, items + lo * step, (kept - lo) * step * sizeof *items);
-        memcpy(items + lo * step, item, step * sizeof *items);
-        kept++;
+        if (t->kind == TYPE_MAP)
+            items[kept - 1] = all[i].value;
     }
-    return kept * step;
+    return kept;
 }
 
 bytes term_collection(arena *a, const type *t, bytes *items, unsigned n)
 {
-    if (t->kind == TYPE_SET)
-        n = sort_items(t->args[0], items, n, 1);
-    else if (t->kind == TYPE_MAP)
-        n = sort_items(t->args[0], items, n, 2);
+    if ((t->kind == TYPE_SET || t->kind == TYPE_MAP) && !items_ascend(t, items, n))
+        n = sort_items(a, t, items, n);
     return elements_build(a, t, items, n);
 }
 
@@ -54,7 +66,7 @@ bytes term_collection(arena *a, const type *t, bytes *items, unsigned n)
 static bytes sorted_value(arena *a, const type *t, bytes value)
 {
     elements it;
-    if (!value.p || !type_has_order(t) || elements_open(t, value, &it, NULL) < 0)
+    if (!value.n || !type_has_order(t) || elements_open(t, value, &it, NULL) < 0)
         return value;
     unsigned n = 0, most = (unsigned)it.left;
     bytes *items = arena_array(a, bytes, most + 1);

@@ -245,7 +245,8 @@ static int one_relation(where *w, const ast_relation *rel, restrictions *ret)
 {
     compiler *c = w->c;
     if (rel->kind == AST_REL_CUSTOM_INDEX)
-        return err_set(c->rq.err, ERR_NOT_SUPPORTED, "Indexes are not supported yet");
+        return err_set(c->rq.err, ERR_NOT_SUPPORTED,
+                       "No index takes expr(): name the column in a relation");
     if (rel->op == AST_NE || rel->op == AST_IS_NOT)
         return err_set(c->rq.err, ERR_INVALID, "Unsupported \"%s\" relation: %s",
                        ast_operator_text(rel->op), ast_relation_text(rel, c->rq.arena));
@@ -491,12 +492,22 @@ static int check_index(where *w, const restrictions *ret, unsigned n_left)
 
 /* ---- what is left is filtered ---- */
 
+/* Cassandra would answer by that index, and lets one more restriction pass then. */
+static bool key_has_index(const where *w, const restrictions *ret)
+{
+    bool found = false;
+    for (unsigned i = 0; ret->key_single && i < w->n; i++)
+        found |= w->all[i].columns[0]->kind == COLUMN_PARTITION && find_index(w->t, &w->all[i]);
+    return found;
+}
+
 static int place_filters(where *w, restrictions *ret)
 {
     const restriction **filters = arena_array(w->c->rq.arena, const restriction *, w->n + 1);
     unsigned n_left = place_index(w, ret);
     if (ret->index && check_index(w, ret, n_left) < 0)
         return ERR_INVALID;
+    w->allow_filtering |= w->n == w->t->n_partition + 1 && key_has_index(w, ret);
     ret->filters = filters;
     ret->filters_statics_only = !ret->index || ret->index->column->kind != COLUMN_REGULAR;
     for (unsigned i = 0; i < w->n; i++) {

@@ -1,5 +1,6 @@
 /* Rows as selectors and filters see them: wire values by column, and filters over them. */
 #include "cql/where/view.h"
+#include "model/row/spelling.h"
 
 const cell *row_view_cells(const row_view *v, const column *col, unsigned *ret_n)
 {
@@ -17,23 +18,16 @@ const cell *row_view_cells(const row_view *v, const column *col, unsigned *ret_n
     return first;
 }
 
-static bytes set_element(const type *t, const cell *c, arena *a)
-{
-    if (c->value.n) /* the path lost bytes of it (write_row.c) */
-        return c->value;
-    reader r = reader_of(c->path);
-    return type_key_decode(t, &r, false, a);
-}
-
-static unsigned take_items(const type *t, const cell *c, arena *a, bytes *items, unsigned n)
+static unsigned take_items(const type *t, const cell *c, const cell *end, arena *a, bytes *items,
+                           unsigned n)
 {
     reader r = reader_of(c->path);
     switch (t->kind) {
     case TYPE_SET:
-        items[n] = set_element(t->args[0], c, a);
+        items[n] = element_key(t, c, end, a);
         return n + 1;
     case TYPE_MAP:
-        items[n] = type_key_decode(t->args[0], &r, false, a);
+        items[n] = element_key(t, c, end, a);
         items[n + 1] = c->value;
         return n + 2;
     case TYPE_UDT: {
@@ -57,7 +51,7 @@ bytes multicell_value(const type *t, const cell *cells, unsigned n, int64_t now_
         if (!cell_is_live(&cells[i], now_s))
             continue;
         live++;
-        n_items = take_items(t, &cells[i], a, items, n_items);
+        n_items = take_items(t, &cells[i], cells + n, a, items, n_items);
     }
     return live ? elements_build(a, t, items, n_items) : BYTES_NULL;
 }

@@ -4,6 +4,8 @@
  */
 #include "model/read/read.h"
 
+#include <stdlib.h>
+
 #include "model/codec.h"
 
 #define READ_VERSION 1
@@ -216,4 +218,17 @@ int64_t read_result_newest(const read_result *r)
             timestamp_span_add_row(&s, p->rows[i]);
     }
     return s.max;
+}
+
+static int cmp_clustering(const void *clustering, const void *r)
+{
+    return bytes_cmp(*(const bytes *)clustering, (*(row *const *)r)->clustering);
+}
+
+const row *partition_find_row(const partition *p, bytes clustering)
+{
+    row *const *found =
+        p && p->n_rows ? bsearch(&clustering, p->rows, p->n_rows, sizeof(row *), cmp_clustering)
+                       : NULL;
+    return found ? *found : NULL;
 }

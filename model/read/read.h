@@ -73,6 +73,8 @@ typedef struct partition {
     range_tombstone
         *ranges; /* those that touch the slices, up to where the answer ends; any order */
 } partition;
+/* Of a partition whose rows ascend; NULL: it has none such, or is NULL itself. */
+const row *partition_find_row(const partition *p, bytes clustering);
 
 typedef struct read_result {
     uint32_t n_partitions;

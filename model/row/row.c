@@ -1,6 +1,7 @@
 /* row.c: what cells, markers and deletions mean: live, covered, purgeable. */
 #include "base/hash.h"
 #include "model/row/row_format.h"
+#include "model/row/spelling.h"
 
 column_id column_id_of(bytes name)
 {
@@ -142,10 +143,17 @@ static void expire(cell *c)
 static void purge_cells(row *r, const purger *p)
 {
     uint32_t kept = 0;
+    cell element = {0};
     for (uint32_t i = 0; i < r->n_cells; i++) {
         cell *c = &r->cells[i];
+        if (cell_spells(c, &element)) {
+            if (c->timestamp == element.timestamp && !(element.flags & CELL_TOMBSTONE))
+                r->cells[kept++] = *c;
+            continue;
+        }
         if ((c->flags & CELL_EXPIRING) && !cell_is_live(c, p->now_s))
             expire(c);
+        element = *c;
         if (!(c->flags & CELL_TOMBSTONE) || !purgeable(p, c->timestamp, c->local_s))
             r->cells[kept++] = *c;
     }

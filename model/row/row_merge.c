@@ -14,6 +14,8 @@
  * merged counter has one timestamp, so whether an old shard survives a deletion between two updates
  * depends on the order of merging. Cassandra has the same gap; deleting counters is final there.
  */
+#include <stdlib.h>
+
 #include "base/must.h"
 #include "model/row/row_format.h"
 
@@ -132,15 +134,15 @@ row *row_merge(const row *a, const row *b, arena *room)
 }
 
 /* ---- sorting what was built in any order ---- */
+static int by_column_and_path(const void *a, const void *b)
+{
+    return cell_order(a, b);
+}
+
 void row_sort(row *r, arena *room)
 {
-    for (uint32_t i = 1; i < r->n_cells; i++) { /* few, and mostly in order */
-        cell c = r->cells[i];
-        uint32_t j = i;
-        for (; j && cell_order(&c, &r->cells[j - 1]) < 0; j--)
-            r->cells[j] = r->cells[j - 1];
-        r->cells[j] = c;
-    }
+    if (r->n_cells > 1)
+        qsort(r->cells, r->n_cells, sizeof *r->cells, by_column_and_path);
     uint32_t n = 0;
     for (uint32_t i = 0; i < r->n_cells; i++) {
         if (n && cell_order(&r->cells[n - 1], &r->cells[i]) == 0)

@@ -21,6 +21,18 @@ static bool take_field(const type *t, const cell *c, cell_view *ret)
     return true;
 }
 
+/* Behind the form of a map's key may stand its spelling (row/spelling.h). */
+static bool take_map_key(const type *t, const cell *c, arena *a, cell_view *ret)
+{
+    reader r = reader_of(c->path);
+    ret->path_type = t;
+    ret->path = type_key_decode(t, &r, false, a);
+    ret->is_spelling = !r.bad && rd_left(&r) && (c->flags & CELL_TOMBSTONE);
+    if (ret->is_spelling)
+        ret->path = rd_take(&r, rd_left(&r));
+    return !r.bad && r.p == r.end;
+}
+
 static bool take_element(const type *t, const cell *c, arena *a, cell_view *ret)
 {
     switch (t->kind) {
@@ -34,7 +46,7 @@ static bool take_element(const type *t, const cell *c, arena *a, cell_view *ret)
         return true;
     case TYPE_MAP:
         ret->type = t->args[1];
-        return take_path(t->args[0], c, a, ret);
+        return take_map_key(t->args[0], c, a, ret);
     case TYPE_UDT:
         return take_field(t, c, ret);
     default:
@@ -146,4 +158,11 @@ void row_forget_dropped(const table *t, row *r)
             r->cells[kept++] = r->cells[i];
     if (r && t->n_dropped)
         r->n_cells = kept;
+}
+
+void partition_forget_dropped(const table *t, const partition *p)
+{
+    for (uint32_t i = 0; t->n_dropped && i < p->n_rows; i++)
+        row_forget_dropped(t, p->rows[i]);
+    row_forget_dropped(t, p->static_row);
 }

@@ -6,12 +6,14 @@
  * Thread: pure functions; what they give lives in the arena or shares the input's memory.
  */
 #pragma once
+#include "model/read/read.h"
 #include "model/schema/schema.h"
 
 /* One cell as wire values. */
 typedef struct cell_view {
     const type *path_type; /* of a collection's element; NULL else */
     bytes path;
+    bool is_spelling; /* no element, but the key of one as it was written */
     int field;        /* of a user type; -1 else */
     const type *type; /* of the value; NULL: there is none (a set's element, a tombstone) */
     bytes value;
@@ -27,3 +29,4 @@ int table_check_entry(const table *t, bool values, uint8_t part, bytes partition
 
 /* Cells of dropped columns do not come back, not even when the column does. r may be NULL. */
 void row_forget_dropped(const table *t, row *r);
+void partition_forget_dropped(const table *t, const partition *p);

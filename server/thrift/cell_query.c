@@ -1,4 +1,5 @@
 #include "model/row/raw_clustering.h"
+#include "model/row/spelling.h"
 #include "server/thrift/cells.h"
 
 /* A row, or the static one, whose cells become columns. */
@@ -36,15 +37,14 @@ static bool is_asked(const cell_walk *w, bytes column, bytes path)
 
 /* ---- names ---- */
 
-static bytes element_of(const type *t, const cell *value, arena *a)
+static bytes element_of(const cell_walk *w, const type *t, const cell *value)
 {
     reader r = reader_of(value->path);
     if (t->kind == TYPE_UDT)
         return value->path;
-    if (t->kind == TYPE_SET && value->value.n) /* the path lost bytes of it (docs/formats.md) */
-        return value->value;
-    return type_key_decode(t->kind == TYPE_LIST ? type_native(TYPE_TIMEUUID) : t->args[0], &r,
-                           false, a);
+    if (t->kind == TYPE_LIST)
+        return type_key_decode(type_native(TYPE_TIMEUUID), &r, false, w->c->arena);
+    return element_key(t, value, w->row->cells + w->row->n_cells, w->c->arena);
 }
 
 /* Nobody looks at names that are only counted. */
@@ -54,7 +54,7 @@ static bytes name_of(const cell_walk *w, bytes column, const type *t, const cell
     if (w->c->counting)
         return BYTES_NULL;
     if (value->path.p)
-        element = element_of(t, value, w->c->arena);
+        element = element_of(w, t, value);
     unsigned n = w->c->query->view->table->n_clustering;
     w->parts[n] = column;
     w->parts[n + 1] = element;

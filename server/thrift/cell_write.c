@@ -1,4 +1,5 @@
 #include "model/row/raw_clustering.h"
+#include "model/row/spelling.h"
 #include "server/thrift/cells.h"
 #include "server/thrift/writer.h"
 
@@ -39,6 +40,15 @@ static bytes value_of(const cell_name *n, bytes value)
     return kept ? n->element : value;
 }
 
+/* And a map in a cell beside the element's. */
+static void keep_key(column_writer *w, const cell_name *n, row *r, const cell *element)
+{
+    const type *t = n->column->type;
+    if (n->element.p && t->kind == TYPE_MAP &&
+        path_loses_bytes(t->args[0], element->path, n->element, w->view->arena))
+        writer_put(w, r, spelling_of(element, n->element, w->view->arena));
+}
+
 void cell_write(column_writer *w, const thrift_column *c)
 {
     cell_name n;
@@ -50,6 +60,7 @@ void cell_write(column_writer *w, const thrift_column *c)
         one.path = path_of(w->view, &n);
         one.value = value_of(&n, c->value);
         writer_put(w, r, one);
+        keep_key(w, &n, r, &one);
     } else if (!n.is_static) { /* static rows have no marker */
         r->live = written;
     }

@@ -16,6 +16,7 @@
  *
  * A single row by its full key asks the memtables and SSTables one by one, without a scan.
  */
+#include "model/row/spelling.h"
 #include "runtime/trace.h"
 #include "storage/files/unopened.h"
 #include "storage/read/read_ranges.h"
@@ -101,7 +102,8 @@ static uint32_t tombstones_of(const row *x, int64_t now_s)
 {
     uint32_t n = !deletion_is_none(x->deletion) + x->n_column_deletions;
     for (uint32_t i = 0; i < x->n_cells; i++)
-        n += !cell_is_live(&x->cells[i], now_s);
+        n += !cell_is_live(&x->cells[i], now_s) &&
+             !(i && cell_spells(&x->cells[i], &x->cells[i - 1]));
     return n;
 }
 

@@ -1,8 +1,10 @@
 """Conditional statements on a ring: one winner, whichever node was asked, and whoever is away."""
+import contextlib
+
 import pytest
 
 import thrift_client
-from test_ring import SOON_SURE, Ring
+from test_ring import SOON_SURE, Ring, a_ring
 
 cassandra = pytest.importorskip('cassandra', reason='python3-cassandra is not installed')
 from cassandra import ConsistencyLevel as CL  # noqa: E402
@@ -45,6 +47,35 @@ def test_one_of_many_wins(ring):
     assert {row.owner for row in answers if not row.applied} == {winner}
     for node in ring.nodes:
         assert ask(ring, node, "SELECT owner FROM cas.locks WHERE name = 'door'", CL.SERIAL).owner == winner
+
+
+def test_no_increment_is_lost(ring):
+    ask(ring, ring.nodes[0], "INSERT INTO cas.locks (name, n) VALUES ('sum', 0) IF NOT EXISTS")
+    add = SimpleStatement("UPDATE cas.locks SET n = n + 1 WHERE name = 'sum' IF EXISTS", consistency_level=CL.ONE)
+    with ring.cluster() as c:
+        session = c.connect()
+        futures = [session.execute_async(add) for _ in range(30)]
+        applied = 0
+        for future in futures:
+            with contextlib.suppress(cassandra.WriteTimeout):  # then nobody knows
+                applied += future.result().was_applied
+    assert 0 < applied <= ask(ring, ring.nodes[0], "SELECT n FROM cas.locks WHERE name = 'sum'", CL.SERIAL).n <= 30
+
+
+def test_a_list_is_changed_as_the_conditions_saw_it():
+    """Not as the nearest replica has it."""
+    with a_ring(SOON_SURE + 'hinted_handoff_enabled: false\n') as ring:
+        first, _, stale = ring.nodes
+        ask(ring, first, "CREATE KEYSPACE cas WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 3}")
+        ask(ring, first, "CREATE TABLE cas.queues (k int, c int, l list<int>, PRIMARY KEY (k, c)) WITH read_repair = 'NONE'")
+        stale.stop()
+        for c in 1, 2:
+            ask(ring, first, f'INSERT INTO cas.queues (k, c, l) VALUES (1, {c}, [1, 2])')
+        stale.start()
+        ring.wait_states({'UN': 3})
+        assert ask(ring, stale, 'BEGIN BATCH UPDATE cas.queues SET l = l - [1] WHERE k = 1 AND c = 1 IF EXISTS; '
+                   'UPDATE cas.queues SET l = l - [2] WHERE k = 1 AND c = 2 APPLY BATCH', CL.ONE).applied
+        assert [ask(ring, first, f'SELECT l FROM cas.queues WHERE k = 1 AND c = {c}', CL.SERIAL).l for c in (1, 2)] == [[2], [1]]
 
 
 def test_goes_on_without_one(ring):

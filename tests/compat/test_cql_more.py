@@ -385,3 +385,26 @@ def test_copies_left_open_are_the_default(make_node):
         want = {'class': f'org.apache.cassandra.locator.{name}', factor: '3'}
         assert kept[f'by_cql_{name.lower()}'] == want
     assert kept['by_thrift'] == want
+
+
+def test_conditional_statements_add_to_numbers_and_texts(session):
+    session.execute('CREATE TABLE sums (k int, c int, s int STATIC, i int, d decimal, t text, b blob, PRIMARY KEY (k, c))')
+    session.execute("INSERT INTO sums (k, c, s, i, d, t) VALUES (1, 1, 7, 1, 1.50, 'a')")
+    session.execute('INSERT INTO sums (k, c) VALUES (1, 2)')
+    add = session.prepare("UPDATE sums SET s += 1, i = i + ?, d = d - 0.125, t = t + 'b' WHERE k = 1 AND c = ? IF EXISTS")
+    assert [session.execute(add, (10, c)).was_applied for c in (1, 2, 3)] == [True, True, False]
+    assert rows(session.execute('SELECT s, i, cast(d AS text), t FROM sums')) == [(9, 11, '1.375', 'ab'), (9, None, None, None)]
+    for change, why in (('i = i + 1 WHERE k = 1 AND c = 1', 'for non counter column i'),
+                        ('i = i + null WHERE k = 1 AND c = 1 IF EXISTS', 'Invalid null value'),
+                        ('b = b + 0x00 WHERE k = 1 AND c = 1 IF EXISTS', 'non-numeric and non-text type b')):
+        with pytest.raises(InvalidRequest, match=why):
+            session.execute(f'UPDATE sums SET {change}')
+
+
+def test_a_column_beside_an_aggregate_is_that_of_the_first_row(session):
+    session.execute('CREATE TABLE shares (k int, c int, v int, PRIMARY KEY (k, c))')
+    for row in ((1, 1, 10), (1, 2, 20), (2, 1, None), (2, 2, 5)):
+        session.execute('INSERT INTO shares (k, c, v) VALUES (%s, %s, %s)', row)
+    ask = 'SELECT sum(v) / v, (c, max(v)), (k, c) FROM shares WHERE k IN '
+    assert rows(session.execute(ask + '(1, 2) GROUP BY k')) == [(3, (1, 20), (1, 1)), (None, (1, 5), (2, 1))]
+    assert rows(session.execute(ask + '(3)')) == [(None, (None, None), (None, None))]

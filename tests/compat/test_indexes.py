@@ -282,3 +282,15 @@ def test_thrift(node):
 
 if __name__ == '__main__':
     pytest.main([__file__, '-x'])
+
+
+def test_one_filter_beside_a_key_with_an_index(node):
+    with connected(node) as session:
+        keyspace_of(session, 'indexed')
+        session.execute('CREATE TABLE t (a int, b int, v int, w int, PRIMARY KEY ((a, b)))')
+        session.execute('INSERT INTO t (a, b, v, w) VALUES (1, 2, 3, 4)')
+        session.execute('CREATE INDEX ON t (b)')
+        ask = 'SELECT w FROM t WHERE a = 1 AND b = 2 AND v = '
+        assert [[r.w for r in session.execute(f'{ask}{v}')] for v in (3, 4)] == [[4], []]
+        with pytest.raises(Exception, match='ALLOW FILTERING'):
+            session.execute(f'{ask}3 AND w = 4')

@@ -1,6 +1,7 @@
 /* dump_row.c: rows, cells and times as JSON. */
 #include <stdlib.h>
 
+#include "model/row/spelling.h"
 #include "model/schema/table_entry.h"
 #include "model/type/calendar.h"
 #include "model/type/json_write.h"
@@ -151,12 +152,17 @@ static void put_content(dump *d, const cell *c, const cell_view *v)
         put_value(d, v->type, v->value);
 }
 
-static void put_cell(dump *d, const item *i, liveness live)
+static void put_cell(dump *d, const item *i, const row *r)
 {
     const cell *c = i->cell;
+    liveness live = r->live;
     cell_view v = {.field = -1, .value = c->value};
     if (i->column && !cell_view_of(i->column, c, &d->room, &v))
         v = (cell_view){.field = -1, .value = c->value};
+    if (v.is_spelling)
+        return;
+    if (v.path_type && i->column->type->kind == TYPE_MAP)
+        v.path = element_key(i->column->type, c, r->cells + r->n_cells, &d->room);
     json_begin(&d->j, '{', true);
     put_column_name(d, i);
     if (c->path.p)
@@ -194,7 +200,7 @@ static void put_cells(dump *d, const row *r)
     json_begin(&d->j, '[', false);
     for (uint32_t i = 0; i < n; i++) {
         if (items[i].cell)
-            put_cell(d, &items[i], r->live);
+            put_cell(d, &items[i], r);
         else
             put_column_deletion(d, &items[i]);
     }

@@ -5,7 +5,7 @@ test('row', executable('test_row', 'test_row.c', link_with: model_gen,
 
 types_gen = static_library('types_gen', 'types_gen.c', include_directories: inc,
   dependencies: [model])
-foreach name : ['raw_clustering', 'token', 'type', 'type_key', 'type_text']
+foreach name : ['raw_clustering', 'spelling', 'token', 'type', 'type_key', 'type_text']
   test(name, executable('test_' + name, 'test_' + name + '.c', link_with: types_gen,
     dependencies: [model, cmocka]), suite: 'unit')
 endforeach
