@@ -59,19 +59,6 @@ static int co_fn shard_read_rows(coordinator *c, request *rq, const mutation *m,
     return r;
 }
 
-static int cmp_clustering(const void *clustering, const void *r)
-{
-    return bytes_cmp(*(const bytes *)clustering, (*(row *const *)r)->clustering);
-}
-
-static const row *shard_find_row(const partition *p, bytes clustering)
-{
-    row *const *found =
-        p && p->n_rows ? bsearch(&clustering, p->rows, p->n_rows, sizeof(row *), cmp_clustering)
-                       : NULL;
-    return found ? *found : NULL;
-}
-
 /* ---- adding ---- */
 
 typedef struct adder {
@@ -142,7 +129,7 @@ static int co_fn shard_increment(coordinator *c, request *rq, const mutation *m,
     ret->rows = arena_array(rq->arena, row, m->n_rows + 1);
     for (uint32_t i = 0; i < m->n_rows; i++) {
         ret->rows[i] = m->rows[i];
-        shard_add_row(&x, shard_find_row(present, m->rows[i].clustering), &ret->rows[i]);
+        shard_add_row(&x, partition_find_row(present, m->rows[i].clustering), &ret->rows[i]);
     }
     if (m->static_row) {
         ret->static_row = arena_new(rq->arena, row);

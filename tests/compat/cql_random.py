@@ -42,6 +42,7 @@ class Table:
     def __init__(self, name, keys, clustering, regular, static):
         self.name, self.keys, self.clustering = name, keys, clustering
         self.regular, self.static = regular, static
+        self.indexes = {}  # by name: the column, and what of it
         self.counter = 'counter' in {**regular, **static}.values()
 
     @property
@@ -52,11 +53,13 @@ class Table:
 class Statements:
     """A source of statements; `text()` is the next."""
 
-    def __init__(self, seed, keyspace='fz'):
+    def __init__(self, seed, keyspace='fz', in_order=False):
         self.r = random.Random(seed)
         self.keyspace = keyspace
+        self.in_order = in_order  # bound sets and maps within tuples and user types, which Cassandra does not sort
         self.tables, self.types, self.past = [], {}, []
         self.markers = []  # types of the markers in the last statement, as far as known
+        self.by_index = False  # the last statement asks for what has an index
         self.made = 0
         self.sound = cql_sound.Sound(self, nested)
 
@@ -76,11 +79,11 @@ class Statements:
             inner = lambda: self.type(depth - 1, key=True)
             kind = self.any('list', 'set', 'map', 'tuple', 'udt', 'frozen')
             if kind == 'udt' and self.types:
-                return f'frozen<{self.r.choice(sorted(self.types))}>'
+                name = self.r.choice(sorted(self.types))
+                return f'frozen<{name}>' if key or self.one_in(2) else name
             if kind == 'tuple':
                 return f"tuple<{', '.join(self.some(1, 3, inner))}>"
-            of = inner().replace('decimal', 'varint')  # as a key it loses its scale
-            made = f'map<{of}, {inner()}>' if kind == 'map' else \
+            made = f'map<{inner()}, {inner()}>' if kind == 'map' else \
                 f"{'set' if kind == 'set' else 'list'}<{inner()}>"
             return f'frozen<{made}>' if key or kind == 'frozen' else made
         return self.r.choice([t for t in SIMPLE if not key or t not in NO_KEY])
@@ -106,14 +109,20 @@ class Statements:
             left, right = '[]' if head == 'list' else '{}'
             return left + ', '.join(self.some(0, 3, lambda: deeper(args[0]))) + right
         if head == 'map':
-            pairs = dict(self.some(0, 3, lambda: (deeper(args[0]), deeper(args[1]))))  # of two for a key Cassandra takes any
-            return '{' + ', '.join(f'{k}: {v}' for k, v in pairs.items()) + '}'
+            return self.map_literal(args, r.randint(0, 3), deeper)
         if head == 'tuple':
             return '(' + ', '.join(deeper(a) for a in args[:r.randint(1, len(args))]) + ')'
         if name in self.types:
             fields = [f'{f}: {deeper(t)}' for f, t in self.types[name].items() if r.randrange(3)]
             return '{' + ', '.join(fields) + '}'
         return self.plain(head)
+
+    def map_literal(self, kinds, n, make):
+        """Keys that may be equal have one value: of two for a key Cassandra takes any."""
+        same = make(kinds[1])
+        may_be_equal = kinds[0] not in ('int', 'smallint', 'bigint', 'tinyint', 'boolean', 'uuid')
+        pairs = {make(kinds[0]): same if may_be_equal else make(kinds[1]) for _ in range(n)}
+        return '{' + ', '.join(f'{k}: {v}' for k, v in pairs.items()) + '}'
 
     def plain(self, name):
         r = self.r
@@ -402,6 +411,7 @@ class Statements:
 
     def text(self):
         self.markers.clear()
+        self.by_index = False
         if len(self.tables) < 4:
             made = self.create_type() if self.one_in(3) else self.create_table()
         elif self.r.randrange(4):  # three of four are right
@@ -417,7 +427,9 @@ class Statements:
 
     def refused(self, text, why):
         """Forgets what turned out not to be there."""
-        if text.startswith('CREATE') or 'exist' in why:
+        for t in self.tables if text.startswith('CREATE INDEX ') else ():
+            t.indexes.pop(text.split()[2], None)
+        if text.startswith('CREATE TABLE') or 'exist' in why and 'INDEX' not in text:
             names = {t.name for t in self.tables if text.startswith(f'CREATE TABLE {t.name} ') or
                      re.search(rf'\b{t.name}\b', why)}
             self.tables = [t for t in self.tables if t.name not in names]
@@ -433,23 +445,25 @@ class Statements:
             lambda: struct.pack('>iii', 1, 1, 7) + b'abcdefg', lambda: None, lambda: -2)()
         return made
 
-    def typed_value(self, name):
+    def typed_value(self, name, most=2):
         """Bytes that are a value of the type, mostly."""
         if self.one_in(12):
             return self.wire_value()
         head, args = nested(name)
         sized = lambda v: struct.pack('>i', len(v)) + v
-        item = lambda kind: sized(v) if isinstance(v := self.typed_value(kind), bytes) else struct.pack('>i', -1)
+        most = 1 if self.in_order and head in ('tuple', 'udt') else most
+        item = lambda kind: sized(v) if isinstance(v := self.typed_value(kind, most), bytes) else struct.pack('>i', -1)
         if head in SIZES:
             made = bytes(SIZES[head] - 1) + bytes([self.r.randrange(2 if head == 'boolean' else 3)])
             if head == 'date':  # near 1970
                 made = b'\x80' + made[1:]
             return made[:6] + b'\x10' + made[7:] if head == 'timeuuid' else made
         if head in ('list', 'set', 'map'):
-            n = self.r.randrange(3)
+            n = self.r.randint(0, most)
             return struct.pack('>i', n) + b''.join(item(a) for _ in range(n) for a in args)
         if head in ('tuple', 'udt'):
             return b''.join(item(a) for a in args)
         return {'decimal': b'\0\0\0\2' + self.any(b'\1', b'\xff'), 'varint': self.any(b'\1', b'\xff', b'\7'),
                 'inet': self.any(b'\x7f\0\0\1', bytes(15) + b'\1'), 'duration': b'\2\4\6',
+                'custom': b'\2\4\6',
                 }.get(head, self.any(b'', b'a', b'b', 'ö'.encode() if head not in ('ascii',) else b'z'))

@@ -38,7 +38,7 @@ class Sound:
             inner = ', '.join(s.some(0 if depth < 3 else 1, 3, lambda: one(args[0])))
             return f'[{inner}]' if head == 'list' else f'{{{inner}}}'
         if head == 'map':
-            return '{' + ', '.join(f'{k}: {v}' for k, v in dict(s.some(1, 2, lambda: (one(args[0]), one(args[1])))).items()) + '}'
+            return s.map_literal(args, s.r.randint(1, 2), one)
         if head == 'tuple':
             return f"({', '.join(one(a) for a in args)})"
         if kind in s.types:
@@ -59,13 +59,16 @@ class Sound:
         return self.s.marker(kind) if self.s.one_in(5) and kind in VALUES else self.value(kind)
 
     # ---- WHERE ----
-    def row(self, t):
+    def row(self, t, several=False):
         """The whole primary key."""
-        return ' WHERE ' + ' AND '.join(f'{n} = {self.bound(k)}' for n, k in {**t.keys, **t.clustering}.items())
+        return ' WHERE ' + ' AND '.join(self.equal(n, k, several) for n, k in {**t.keys, **t.clustering}.items())
+
+    def equal(self, name, kind, several):
+        return f'{name} IN ({self.value(kind)}, {self.value(kind)})' if several and self.s.one_in(6) else \
+            f'{name} = {self.bound(kind)}'
 
     def keys(self, t, several=True):
-        return [f'{n} IN ({self.value(k)}, {self.value(k)})' if several and self.s.one_in(6) else f'{n} = {self.bound(k)}'
-                for n, k in t.keys.items()]
+        return [self.equal(n, k, several) for n, k in t.keys.items()]
 
     def prefix(self, t, slices=True):
         """Some clustering columns from the first on, the last maybe by a range."""
@@ -102,16 +105,21 @@ class Sound:
         return f"INSERT INTO {t.name} ({', '.join(named)}) VALUES ({values})" + \
             f"{self.s.any('', '', '', ' IF NOT EXISTS')}{self.using()}"
 
-    def assignment(self, name, kind):
+    def assignment(self, name, kind, conditional):
         s, (head, args) = self.s, self.nested(kind)
         if kind == 'counter':
             return f"{name} = {name} {s.any('+', '-')} {self.value('counter', 1)}"
+        if conditional and kind in (*NUMBERS, 'text', 'ascii') and s.one_in(2):
+            return f'{name} = {name} + {self.value(kind, 1)}'
+        if kind in s.types and s.one_in(2):
+            field, of = s.r.choice(sorted(s.types[kind].items()))
+            return f'{name}.{field} = {self.value(of)}'
         if s.one_in(2) or head not in ('list', 'set', 'map'):
             return f'{name} = {self.bound(kind)}'
         if head == 'map':
             return s.any(f'{name} = {name} + {self.value(kind)}', f'{name}[{self.value(args[0])}] = {self.value(args[1])}',
                          f'{name} = {name} - {self.value(f"set<{args[0]}>")}')
-        more = (f'{name} = {self.value(kind)} + {name}',) if head == 'list' else ()
+        more = (f'{name} = {self.value(kind)} + {name}', f'{name}[0] = {self.value(args[0])}') if head == 'list' else ()
         return s.any(f'{name} = {name} + {self.value(kind)}', f'{name} = {name} - {self.value(kind)}', *more)
 
     def conditions(self, t):
@@ -130,8 +138,9 @@ class Sound:
         rest = sorted(t.regular.items())
         if not rest:
             return self.insert(t) if not t.counter else self.delete(t)
-        sets = [self.assignment(*c) for c in self.s.r.sample(rest, self.s.r.randint(1, min(3, len(rest))))]
-        return f"UPDATE {t.name}{self.using(not t.counter)} SET {', '.join(sets)}{self.row(t)}{self.conditions(t)}"
+        conditions = self.conditions(t)
+        sets = [self.assignment(*c, conditions) for c in self.s.r.sample(rest, self.s.r.randint(1, min(3, len(rest))))]
+        return f"UPDATE {t.name}{self.using(not t.counter)} SET {', '.join(sets)}{self.row(t, not conditions)}{conditions}"
 
     def delete(self, t):
         rest = sorted(t.regular)
@@ -169,7 +178,8 @@ class Sound:
 
     def aggregate(self, t):
         name, kind = self.s.r.choice(sorted(t.columns.items()))
-        return f"{self.s.any('min', 'max', 'count', *(('sum', 'avg') * 2 if kind in NUMBERS else ()))}({name})"
+        call = f"{self.s.any('min', 'max', 'count', *(('sum', 'avg') * 2 if kind in NUMBERS else ()))}({name})"
+        return f'({call}, {self.s.r.choice(sorted(t.keys))})' if self.s.one_in(10) else call
 
     def grouped(self, t):
         names = [*t.keys, *t.clustering]
@@ -179,6 +189,8 @@ class Sound:
     def select(self, t):
         s, what = self.s, self.s.r.randrange(10)
         columns = s.any('*', '*', 'JSON *', ', '.join(s.some(1, 4, lambda: self.selector(t))))
+        if self.indexed(t) and s.one_in(2):
+            return self.select_by_index(t, s.any(columns, columns, columns, self.aggregate(t)))
         if what == 0:
             return self.grouped(t)
         if what == 1:
@@ -196,8 +208,47 @@ class Sound:
         order = f" ORDER BY {next(iter(t.clustering))} {s.any('ASC', 'DESC')}" if t.clustering and len(t.clustering) == 1 else ''
         return f"SELECT {columns} FROM {t.name} WHERE {where}{s.any('', order)}{s.any('', ' LIMIT 2')}"
 
+    # ---- indexes ----
+    def index(self, t):
+        """One more, or one fewer."""
+        if t.indexes and self.s.one_in(5):
+            name = self.s.r.choice(sorted(t.indexes))
+            del t.indexes[name]
+            return f'DROP INDEX {name}'
+        column, kind = self.s.r.choice(sorted(t.columns.items()))
+        head, args = self.nested(kind)
+        part = self.s.any('KEYS', 'VALUES', 'ENTRIES') if head == 'map' else \
+            'FULL' if head == 'frozen' and args[0] not in self.s.types else ''
+        name = self.s.fresh('i')
+        t.indexes[name] = column, part
+        return f"CREATE INDEX {name} ON {t.name} ({f'{part}({column})' if part else column})"
+
+    def indexed(self, t):
+        return sorted((column, part) for column, part in t.indexes.values() if column in t.columns)
+
+    def index_relation(self, t, column, part):
+        head, args = self.nested(t.columns[column])
+        if head not in ('list', 'set', 'map'):
+            return f'{column} = {self.bound(t.columns[column])}'
+        if part == 'ENTRIES':
+            return f'{column}[{self.value(args[0])}] = {self.value(args[-1])}'
+        return f'{column} CONTAINS KEY {self.value(args[0])}' if part == 'KEYS' else f'{column} CONTAINS {self.value(args[-1])}'
+
+    def select_by_index(self, t, columns):
+        """Alone, with another, with a filter, or within a partition or a range of them."""
+        s = self.s
+        s.by_index = True
+        first, second = s.r.choice(self.indexed(t)), s.r.choice(self.indexed(t))
+        where = [self.index_relation(t, *first)]
+        more, filtering = s.any((list, ''), (list, ''), (lambda: [self.filter(t)], ' ALLOW FILTERING'),
+                                (lambda: [self.index_relation(t, *second)], ' ALLOW FILTERING'),
+                                (lambda: self.keys(t, several=False) + self.prefix(t), s.any('', ' ALLOW FILTERING')),
+                                (lambda: [f"token({', '.join(t.keys)}) {s.any('>', '<=')} 0"], ''))
+        limit = s.any('', '', '', ' LIMIT 2', ' PER PARTITION LIMIT 1')
+        return f"SELECT {columns} FROM {t.name} WHERE {' AND '.join(where + more())}{limit}{filtering}"
+
     def statement(self):
         """Any of them, about any table."""
         t = self.s.r.choice(self.s.tables)
         writes = (self.update, self.update, self.update) if t.counter else (self.insert, self.insert, self.update)
-        return self.s.r.choices((*writes, self.delete, self.select, self.batch), (14, 14, 14, 6, 40, 5))[0](t)
+        return self.s.r.choices((*writes, self.delete, self.select, self.batch, self.index), (14, 14, 14, 6, 40, 5, 1))[0](t)

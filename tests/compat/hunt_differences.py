@@ -5,77 +5,38 @@
 
 By hand, not in scripts/test: the real one comes from its Maven artifact (mvn and Java 17 are needed) and
 takes a minute to start; REAL=ADDRESS uses one that runs already. ILIOND names our program.
-What is known to differ, and why, is in differences.txt. A table about which they disagree is dropped, so
-that one difference is told once.
+What is known to differ, and why, is in differences.txt; what cannot be compared in not_asked.txt. A table
+about which they disagree is dropped, so that one difference is told once, with all that has changed the table.
+The exit status is 1 if there was any that is not known.
 """
 import collections
 import concurrent.futures
+import itertools
 import os
 import pathlib
 import re
 import struct
 import sys
+import time
 import types
 
 import conftest
 import cql_random
 import real_cassandra
 import wire
+from hunt_answers import Answer, shortened
 from test_random_statements import Reader
 
-TIMEOUT_S = 300
-# Chance, the clock, what the two call differently on purpose, and tombstones that go away while it runs; and decimals
-# with exponents in JSON, which Cassandra takes for doubles: their digits, and so a key's place, are others.
-SKIPPED = re.compile(r'now\(|uuid\(\)|current|ttl\s*\(|writetime|DESC(RIBE)? |system|CREATE (INDEX|MATERIALIZED|ROLE)'
-                     r'|GRANT|LIST|USE |DROP INDEX|default_time_to_live = 100|TTL (1|5)\b|TTL \?|gc_grace|JSON .*\de\d', re.I)
+TIMEOUT_S, PAGES_MAX = 300, 2000
 VALUES, PAGE_SIZE, PAGING_STATE, TIMESTAMP = 1, 4, 8, 32
 ROOT = pathlib.Path(__file__).resolve().parent
 
 
-def known_differences():
-    """[(pattern, reason)] of differences.txt."""
-    lines = ROOT.joinpath('differences.txt').read_text().splitlines()
+def patterns_in(name):
+    """[(pattern, reason)] of a file."""
+    lines = ROOT.joinpath(name).read_text().splitlines()
     pairs = [line.split(' -- ') for line in lines if line and not line.startswith('#')]
-    return [(re.compile(pattern, re.S | re.I), reason) for pattern, reason in pairs]
-
-
-def plain_key(value, kind):
-    """A number without zeros at its end; a user type without nulls there, which a field is that it got later."""
-    if kind != 'decimal' or len(value) < 5:
-        return re.sub(rb'(\xff{4})+$', b'', value) if re.search('udt|blob', kind) else value
-    scale, digits = int.from_bytes(value[:4], 'big', signed=True), int.from_bytes(value[4:], 'big', signed=True)
-    while digits and digits % 10 == 0:
-        digits, scale = digits // 10, scale - 1
-    return digits, scale if digits else 0
-
-
-class Answer:
-    """What a server says to a statement: all pages of it."""
-
-    def __init__(self, kind, columns=None, rows=None, text=''):
-        self.kind, self.columns, self.rows, self.text = kind, columns, rows, text
-
-    def same(self, other):
-        """A type that the other calls custom is any."""
-        def like(a, b):
-            return a == b or a[0] == b[0] and 'custom' in a[1] + b[1]
-        return (self.kind, self.rows, len(self.columns or ())) == (other.kind, other.rows, len(other.columns or ())) and \
-            all(map(like, self.columns or (), other.columns or ()))
-
-    def with_plain_keys(self):
-        """Keys that are equal are alike: what nobody can say is which of several spellings comes back."""
-        rows = [[plain_key(v, kind) if v and re.search(r'\b[ck]\d', name) else v
-                 for v, (name, kind) in zip(row, self.columns)] for row in self.rows or ()]
-        return Answer(self.kind, self.columns, rows)
-
-    def __str__(self):
-        return f'{self.kind}: {self.text or ""}{(self.columns, self.rows) if self.rows is not None else ""}'
-
-
-def around_difference(ours, real):
-    """Both texts, without what they have in common."""
-    at = len(os.path.commonprefix([ours, real]))
-    return [f'{t[:60]} ... {t[at - 100:at + 300]}' if at > 200 else t[:500] for t in (ours, real)]
+    return [(re.compile(pattern, re.S | re.I | re.M), reason) for pattern, reason in pairs]
 
 
 class NamedReader(Reader):
@@ -141,25 +102,49 @@ class Server:
     def answer(self, question):
         """After send(): the first page, and those that follow."""
         whole, state = self.receive()
-        while state and whole.kind == 'rows' and len(whole.rows) < 10000:
+        while state and whole.kind == 'rows':
+            if whole.pages > PAGES_MAX:
+                return Answer('endless')
             self.send(*question, state=state)
             page, state = self.receive()
             if page.kind != 'rows':
                 return page
             whole.rows += page.rows
+            whole.pages += 1
         return whole
 
     def ask(self, *question):
         self.send(*question)
         return self.answer(question)
 
+    def markers_of(self, text):
+        """Their types; none if the statement is wrong."""
+        if '?' not in text and ':n' not in text:
+            return []
+        raw = text.encode('utf-8', 'surrogatepass')
+        self.connection.send(wire.frame(wire.PREPARE, struct.pack('>I', len(raw)) + raw))
+        opcode, _, body = self.connection.answer()
+        if opcode == wire.ERROR:
+            return []
+        r = Reader(body)
+        r.number('i'), r.take(r.number('H'))
+        return r.metadata(prepared=True)[0]
+
+    def wait_for_index(self, name):
+        """Cassandra answers by none before it is built, and says that it is a moment earlier."""
+        built = f"SELECT * FROM system.\"IndexInfo\" WHERE table_name = '{self.keyspace}' AND index_name = '{name.lower()}'"
+        deadline = time.monotonic() + 10
+        while not self.ask(built, [], 0, 0).rows and time.monotonic() < deadline:
+            time.sleep(0.01)
+
 
 class Hunt:
     def __init__(self, ours, real, seed):
-        self.source = cql_random.Statements(seed, f'fz{seed}')
+        self.source = cql_random.Statements(seed, f'fz{seed}', in_order=True)
         self.servers = [Server(address, f'fz{seed}') for address in (ours, real)]
-        self.counts, self.known = collections.Counter(), known_differences()
-        self.past = collections.deque(maxlen=1000)
+        self.counts = collections.Counter()
+        self.known, self.unasked = patterns_in('differences.txt'), patterns_in('not_asked.txt')
+        self.past = []
 
     def about(self, text):
         """The tables that it names."""
@@ -172,44 +157,85 @@ class Hunt:
             for s in self.servers:
                 s.ask(f'DROP TABLE IF EXISTS {t.name}', [], 0, 0)
 
-    def judge(self, i, text, values, ours, real):
-        both = f'{text}\nours {ours}\nreal {real}'
-        reason = next((reason for pattern, reason in self.known if pattern.search(both)), None)
-        if ours.kind == 'rows' and ours.with_plain_keys().same(real.with_plain_keys()):
-            reason = 'of a key that was written as 1.0 and as 1.00, either comes back; a field that its type got later is null'
-        self.counts['known: ' + reason if reason else f'DIFFER {ours.kind} / {real.kind}'] += 1
-        if not reason:
-            shown = [v.hex() if isinstance(v, bytes) else v for v in values]
-            names = {t.name for t in self.about(text)}
-            before = [p for p in self.past if names & set(re.findall(r'\w+', p[1])) and not p[1].startswith('SELECT')]
-            one, other = around_difference(str(ours), str(real))
-            print(f'{i}: {text[:900]!r} {shown}\n  ours {one}\n  real {other}', *(f'    after {p}' for p in before),
-                  sep='\n', flush=True)
+    def reason_for(self, text, difference):
+        return next((reason for pattern, reason in self.known if pattern.search(f'{text}\n{difference}')), None)
+
+    def history(self, names):
+        """What has made these tables and their types, and has changed them."""
+        found, used = [], set()
+        for p in reversed(self.past):
+            words = re.findall(r'\w+', p[1])
+            if used.intersection(words[2:3]) if words[1:2] == ['TYPE'] else names.intersection(words):
+                found.append(p)
+                used |= self.source.types.keys() & words
+        return reversed(found)
+
+    def tell(self, i, question, differences):
+        text, values, page, _ = question
+        shown = [v.hex() if isinstance(v, bytes) else v for v in values]
+        before = self.history({t.name for t in self.about(text)})
+        print(f'{i}: {text!r} {shown} in pages of {page}', *(f'  {shortened(d)}' for d in differences[:3]),
+              *(f'    after {p}' for p in before), sep='\n', flush=True)
+
+    def agrees_without_indexes(self, question, ours):
+        """Cassandra's miss rows that it finds by filtering."""
+        text, real = question[0], self.servers[1]
+        names = [name for t in self.about(text) for name in t.indexes]
+        if not names or not text.startswith('SELECT'):
+            return False
+        for name in names:
+            real.ask(f'DROP INDEX {name}', [], 0, 0)
+        filtered = real.ask(text.removesuffix(' ALLOW FILTERING') + ' ALLOW FILTERING', *question[1:])
+        return filtered.kind == 'rows' and all(self.reason_for(text, d) for d in ours.differences(filtered))
+
+    def judge(self, i, question, ours, real):
+        """Each difference needs a reason of its own, so that a known one hides no other."""
+        text = question[0]
+        reasons = {d: self.reason_for(text, d) for d in ours.differences(real)}
+        tainted = None in reasons.values()
+        if tainted and ours.kind == real.kind == 'rows' and self.agrees_without_indexes(question, ours):
+            reasons = {text: 'an index of Cassandra is wrong: without it the answer is ours'}
+        unknown = [d for d, reason in reasons.items() if not reason]
+        self.counts.update({f'known: {r}' if r else f'DIFFER {ours.kind} / {real.kind}' for r in reasons.values()})
+        if unknown:
+            self.tell(i, question, unknown)
+        if tainted or reasons and not text.upper().lstrip().startswith('SELECT'):
+            self.forget(text)
+
+    def count(self, text, ours, real):
+        succeed = 'error' not in ours.kind + real.kind
+        self.counts['statements'] += 1
+        self.counts['both succeed'] += succeed
+        for what, holds in (('by an index', self.source.by_index), ('batches', 'BATCH' in text),
+                            ('with conditions', ours.columns and ours.columns[0][0] == '[applied]'),
+                            ('in several pages', ours.pages > 1)):
+            self.counts[f'both succeed, {what}'] += bool(succeed and holds)
 
     def step(self, i):
         text = self.source.text()
-        if SKIPPED.search(text) or 'DELETE' in text and any(t.counter for t in self.about(text)):
+        if any(pattern.search(text) for pattern, _ in self.unasked):
+            return
+        if 'DELETE' in text and any(t.counter for t in self.about(text)):
             return  # what a counter is after it was deleted is nowhere said
-        values = [self.source.typed_value(t) for t in self.source.markers]
+        values = [self.source.typed_value(t) for t in self.servers[0].markers_of(text)]
         question = text, values, self.source.any(0, 0, 1, 2, 5), 1700000000000000 + i
         for s in self.servers:
             s.send(*question)
         ours, real = [s.answer(question) for s in self.servers]
-        self.counts['statements'] += 1
-        self.counts['both succeed'] += not (ours.kind + real.kind).count('error')
+        self.count(text, ours, real)
         if ours.kind.startswith('error'):
             self.source.refused(text, ours.text)
-        self.past.append((i, text, values))
-        if ours.same(real):
-            return
-        self.judge(i, text, values, ours, real)
-        if not text.upper().lstrip().startswith('SELECT'):
-            self.forget(text)
+        if 'error' not in ours.kind and not text.startswith('SELECT'):
+            self.past.append((i, text, values))
+        if (index := re.match(r'CREATE INDEX (\w+) ON', text)) and ours.kind == real.kind == 'done':
+            for s in self.servers:
+                s.wait_for_index(index[1])
+        self.judge(i, question, ours, real)
 
 
 def hunt(ours, real, seed, n):
     h = Hunt(ours, real, seed)
-    for i in range(n):
+    for i in itertools.takewhile(lambda _: h.counts['statements'] < n, itertools.count()):
         h.step(i)
     return h.counts
 
@@ -221,10 +247,12 @@ def main():
         with real_cassandra.running(os.environ.get('REAL')) as real, concurrent.futures.ProcessPoolExecutor(workers) as pool:
             ours = node.host, node.native_port
             parts = pool.map(hunt, [ours] * workers, [real] * workers, range(seed, seed + workers), [n // workers] * workers)
-            print(*sorted(sum(parts, collections.Counter()).items()), sep='\n')
+            counts = sum(parts, collections.Counter())
     finally:
         node.remove()
+    print(*(f'{n:8} {what}' for what, n in sorted(counts.items())), sep='\n')
+    return any(what.startswith('DIFFER') for what in counts)
 
 
 if __name__ == '__main__':
-    main()
+    sys.exit(main())

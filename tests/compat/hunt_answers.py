@@ -1,0 +1,84 @@
+"""Answers of two servers to one statement, and what differs between them. For hunt_differences.py."""
+import math
+import os
+import re
+import struct
+
+from cql_random import SIZES, nested
+from test_random_statements import Reader
+
+JSON_TOKEN = re.compile(r'"(?:\\.|[^"\\])*"|[^\s,:\[\]{}"]+|\S')
+
+
+def items(value, kind):
+    """[(type, value)] of a collection, tuple or user type, as a driver reads it: fields that are not there are null."""
+    head, args = nested(kind)
+    r = Reader(value)
+    if head in ('tuple', 'udt'):
+        return [(a, r.bytes() if r.at < len(value) else None) for a in args]
+    return [(a, r.bytes()) for _ in range(r.number('i')) for a in args]
+
+
+def leaves(value, kind):
+    """[(type, text)]: the smallest parts of a value; those of a text are its words, if it is JSON."""
+    if value is None:
+        return [(kind, 'null')]
+    if '<' in kind and value:
+        try:
+            parts = items(value, kind)
+        except AssertionError:
+            return [(kind, value.hex())]
+        return [(kind, f'{len(parts)} items')] + [leaf for of, item in parts for leaf in leaves(item, of)]
+    if kind == 'json':
+        return [(kind, word) for word in JSON_TOKEN.findall(value.decode(errors='replace'))]
+    if len(value) == SIZES.get(kind) and kind in ('float', 'double') and math.isnan(*struct.unpack(f'>{kind[0]}', value)):
+        return [(kind, 'NaN')]
+    if kind == 'decimal' and len(value) > 4:
+        return [(kind, f"{int.from_bytes(value[4:], 'big', signed=True)}E{-int.from_bytes(value[:4], 'big', signed=True)}")]
+    return [(kind, repr(value.decode(errors='replace')) if kind in ('text', 'ascii') else '0x' + value.hex())]
+
+
+def value_differences(name, kind, ours, real):
+    kind = 'json' if re.match(r'\[json\]|system\.tojson\(', name) else kind
+    one, other = leaves(ours, kind), leaves(real, kind)
+    if len(one) != len(other):
+        return [f'value of {name}: ours {ours!r} real {real!r}']
+    return [f'{a[0]} in {name}: ours {a[1]} real {b[1]}' for a, b in zip(one, other) if a != b]
+
+
+class Answer:
+    """What a server says to a statement: all pages of it."""
+
+    def __init__(self, kind, columns=(), rows=(), text=''):
+        self.kind, self.columns, self.rows, self.text = kind, columns, rows, text
+        self.pages = 1
+
+    def shape(self):
+        return self.kind, len(self.columns), len(self.rows)
+
+    def differences(self, real):
+        """One text for each. A type that either calls custom is any."""
+        if self.shape() != real.shape():
+            return [f'ours {self}\nreal {real}']
+        found = []
+        for i, ((name, kind), (real_name, real_kind)) in enumerate(zip(self.columns, real.columns)):
+            if name != real_name:
+                found.append(f'name: ours {name} real {real_name}')
+            if kind != real_kind and 'custom' not in kind + real_kind:
+                found.append(f'type of {name}: ours {kind} real {real_kind}')
+            for one, other in zip(self.rows, real.rows):
+                found += value_differences(name, kind, one[i], other[i]) if one[i] != other[i] else []
+        return found
+
+    def __str__(self):
+        return f"{self.kind}: {self.text}{(self.columns, self.rows) if self.kind == 'rows' else ''}"
+
+
+def shortened(difference):
+    """Of two whole answers, what is around the place where they part."""
+    both = difference.removeprefix('ours ').split('\nreal ', 1)
+    if len(both) == 1:
+        return difference[:900]
+    at = len(os.path.commonprefix(both))
+    ours, real = [f'{t[:60]} ... {t[at - 100:at + 300]}' if at > 200 else t[:500] for t in both]
+    return f'ours {ours}\n  real {real}'
