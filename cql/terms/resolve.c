@@ -339,6 +339,8 @@ static kinds kinds_of_type(const type *t)
     for (unsigned i = 0; i <= TYPE_DURATION; i++)
         if (type_is_value_compatible(t, type_native((type_kind)i)))
             k.weak |= T(i);
+    if (t->kind == TYPE_COUNTER) /* not its shards, but what a statement sees of them */
+        k.weak |= T(TYPE_BLOB);
     return k;
 }
 
@@ -380,6 +382,20 @@ static kinds kinds_of(compiler *c, const ast_term *t)
     if (type)
         return kinds_of_type(type);
     return term_is_call(t) ? (kinds){ALL, 0} : (kinds){0, 0};
+}
+
+const ast_term *term_as_map(compiler *c, const ast_term *t)
+{
+    ast_term *map = arena_new(c->rq.arena, ast_term);
+    const ast_term **items = arena_array(c->rq.arena, const ast_term *, 2 * (size_t)t->items.n);
+    *map = (ast_term){.kind = AST_MAP, .raw = t->raw, .items = {.at = items}};
+    for (uint32_t i = 0; i < t->items.n; i++) {
+        ast_term *key = arena_new(c->rq.arena, ast_term);
+        *key = (ast_term){.kind = AST_COLUMN, .value = t->names[i].name, .raw = t->names[i].raw};
+        items[map->items.n++] = key;
+        items[map->items.n++] = t->items.at[i];
+    }
+    return map;
 }
 
 static fit items_fit(compiler *c, const ast_term *t, const type *to)
@@ -424,6 +440,8 @@ fit term_fits(compiler *c, const ast_term *t, const type *to)
             return t->items.n <= to->n_args && items_fit(c, t, to) ? FIT_WEAK : FIT_NO;
         return t->items.n == 1 ? term_fits(c, t->items.at[0], to) : FIT_NO;
     case AST_UDT:
+        if (to->kind == TYPE_MAP && c->selecting)
+            return items_fit(c, term_as_map(c, t), to);
         return to->kind == TYPE_UDT ? FIT_WEAK : FIT_NO;
     default:
         if (term_is_literal(t)) /* of a type that is but bytes to us */

@@ -88,6 +88,8 @@ const type *term_type(compiler *c, const ast_term *t);
 /* Could a term be a value of the type? FIT_EXACT: it is one by itself. */
 typedef enum fit { FIT_NO, FIT_WEAK, FIT_EXACT } fit;
 fit term_fits(compiler *c, const ast_term *t, const type *to);
+/* In a SELECT clause {a: b} looks like a user type, and may be a map whose key is a column. */
+const ast_term *term_as_map(compiler *c, const ast_term *t);
 /* A single value, not a collection; and what messages call it. */
 bool term_is_literal(const ast_term *t);
 const char *term_literal_name(const ast_term *t);

@@ -394,6 +394,8 @@ int compile_term(compiler *c, const ast_term *ast, const type *type, const char 
     case AST_TUPLE:
         return compile_tuple(c, ast, type, name, ret);
     case AST_UDT:
+        if (type->kind == TYPE_MAP && c->selecting)
+            return compile_items(c, term_as_map(c, ast), type, name, ret);
         return compile_udt(c, ast, type, name, ret);
     case AST_FUNCTION:
     case AST_OPERATION:

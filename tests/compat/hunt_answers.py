@@ -1,4 +1,5 @@
 """Answers of two servers to one statement, and what differs between them. For hunt_differences.py."""
+import ctypes
 import math
 import os
 import re
@@ -38,12 +39,22 @@ def leaves(value, kind):
     return [(kind, repr(value.decode(errors='replace')) if kind in ('text', 'ascii') else '0x' + value.hex())]
 
 
+def is_one_number(a, b):
+    """Two texts of a double, or of a float, of which one has a digit more than it needs."""
+    a, b = a.strip('"\''), b.strip('"\'')
+    if not all(re.fullmatch(r'-?\d\.\d+E-?\d+', t) for t in (a, b)):
+        return False
+    may_be_float = len(a) != len(b) and max(a.index('E'), b.index('E')) <= 11
+    return float(a) == float(b) or may_be_float and ctypes.c_float(float(a)).value == ctypes.c_float(float(b)).value
+
+
 def value_differences(name, kind, ours, real):
     kind = 'json' if re.match(r'\[json\]|system\.tojson\(', name) else kind
     one, other = leaves(ours, kind), leaves(real, kind)
     if len(one) != len(other):
         return [f'value of {name}: ours {ours!r} real {real!r}']
-    return [f'{a[0]} in {name}: ours {a[1]} real {b[1]}' for a, b in zip(one, other) if a != b]
+    return [f"{'digits' if is_one_number(a, b) else of} in {name}: ours {a} real {b}"
+            for (of, a), (_, b) in zip(one, other) if a != b]
 
 
 class Answer:

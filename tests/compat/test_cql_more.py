@@ -408,3 +408,9 @@ def test_a_column_beside_an_aggregate_is_that_of_the_first_row(session):
     ask = 'SELECT sum(v) / v, (c, max(v)), (k, c) FROM shares WHERE k IN '
     assert rows(session.execute(ask + '(1, 2) GROUP BY k')) == [(3, (1, 20), (1, 1)), (None, (1, 5), (2, 1))]
     assert rows(session.execute(ask + '(3)')) == [(None, (None, None), (None, None))]
+
+
+def test_selected_maps_of_columns_and_counters_as_blobs(session):
+    session.execute('CREATE TABLE tallies (k text PRIMARY KEY, n counter)')
+    session.execute("UPDATE tallies SET n = n + 65 WHERE k = 'a'")
+    assert rows(session.execute('SELECT (map<text, bigint>) {k: blobAsBigint(n)} FROM tallies')) == [({'a': 65},)]
