@@ -68,8 +68,11 @@ int cql_may_use(cql *q, request *rq, const table *t, table_use use);
 
 /* What a connection remembers between statements. */
 typedef struct cql_client {
-    char keyspace[64]; /* "" = none; USE sets it */
+    char keyspace[64];       /* "" = none; USE sets it */
+    uint64_t unprepared[16]; /* the first bytes of the last ids that it was told are unknown */
 } cql_client;
+/* It will prepare that statement again, and expect the same id. */
+void cql_client_note_unprepared(cql_client *cl, bytes id);
 
 typedef struct statement_info {
     uint8_t id[16];              /* MD5 of keyspace and text, as drivers see it */

@@ -37,9 +37,8 @@ cql *cql_free(cql *q)
 /* ---- statements ---- */
 
 /* As drivers and Cassandra count it: MD5 of keyspace and text, Java's hashCode of both. */
-static void make_ids(statement *s)
+static void make_ids(statement *s, const char *ks)
 {
-    const char *ks = s->keyspace;
     buf b = {0};
     buf_str(&b, ks);
     buf_str(&b, s->info.text);
@@ -180,13 +179,58 @@ static void keep_statement(cql *q, statement *s)
     prepared_cache_put(q->by_thrift_id, thrift_id_of(s), s);
 }
 
+static bool was_unprepared(const cql_client *cl, const uint8_t *id)
+{
+    bool found = false;
+    for (size_t i = 0; i < ARRAY_LEN(cl->unprepared); i++)
+        found |= cl->unprepared[i] == get_be64(id);
+    return found;
+}
+
+void cql_client_note_unprepared(cql_client *cl, bytes id)
+{
+    if (id.n < 8 || was_unprepared(cl, id.p))
+        return;
+    memmove(cl->unprepared + 1, cl->unprepared, sizeof cl->unprepared - sizeof *cl->unprepared);
+    cl->unprepared[0] = get_be64(id.p);
+}
+
+/* Is it about rows, and means the same in every keyspace? */
+static bool names_its_keyspaces(cql *q, const request *rq, const statement *s)
+{
+    statement *alone;
+    request quiet = *rq;
+    quiet.err = &(err_info){0};
+    bool of_rows = s->info.is_select || s->info.is_batchable || s->ast->kind == AST_BATCH;
+    if (!of_rows || statement_new(q, &quiet, "", bytes_str(s->info.text), &alone) < 0)
+        return false;
+    statement_unref(alone);
+    return true;
+}
+
+/* A client that prepares a statement again after a USE gets the id that it knows it by. Cassandra
+ * leaves the keyspace out of the id of such a one; here that would change the ids that clients hold
+ * while nodes are upgraded. */
+static void choose_ids(cql *q, const request *rq, const cql_client *cl, statement *s)
+{
+    make_ids(s, s->keyspace);
+    if (!cl->unprepared[0] || was_unprepared(cl, s->info.id) || !names_its_keyspaces(q, rq, s))
+        return;
+    for (unsigned i = 0; i <= s->schema->n_keyspaces; i++) {
+        make_ids(s, i ? s->schema->keyspaces[i - 1]->name : "");
+        if (was_unprepared(cl, s->info.id))
+            return;
+    }
+    make_ids(s, s->keyspace);
+}
+
 int cql_prepare(cql *q, request *rq, const cql_client *cl, bytes text, statement **ret)
 {
     statement *s;
     int r = statement_new(q, rq, cl->keyspace, text, &s);
     if (r < 0)
         return r;
-    make_ids(s);
+    choose_ids(q, rq, cl, s);
     keep_statement(q, s);
     *ret = s;
     return 0;
@@ -251,7 +295,7 @@ static bool same_columns(const table *a, const table *b)
     return same;
 }
 
-static const table *table_of(const statement *s)
+const table *statement_table(const statement *s)
 {
     return s->info.is_select      ? s->select->table
            : s->info.is_batchable ? modify_table(s->modify)
@@ -265,7 +309,7 @@ static bool same_for_clients(const statement *a, const statement *b)
     const statement_info *x = &a->info, *y = &b->info;
     return same_specs(x->n_markers, x->markers, y->n_markers, y->markers) &&
            same_specs(x->n_columns, x->columns, y->n_columns, y->columns) &&
-           (!table_of(a) || same_columns(table_of(a), table_of(b)));
+           (!statement_table(a) || same_columns(statement_table(a), statement_table(b)));
 }
 
 /* The schema has changed since. Takes the reference. */

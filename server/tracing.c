@@ -103,7 +103,10 @@ static void put_session(record *x, const table *t, mutation *m)
     row_builder_set_text(&b, "request", x->what.request);
     row_builder_set_int(&b, "started_at", x->events.began_us / 1000);
     put_parameter(&b, "consistency_level", x->what.consistency);
+    if (x->what.page_size > 0)
+        put_parameter(&b, "page_size", arena_printf(a, "%d", x->what.page_size));
     put_parameter(&b, "query", x->what.query);
+    put_parameter(&b, "serial_consistency_level", x->what.serial_consistency);
 }
 
 /* ---- writing ---- */
@@ -192,7 +195,8 @@ void tracing_end(node *n, request *rq, const traced_request *what)
     arena *a = &x->events.memory;
     x->coordinated = true;
     x->client = ip_of(a, rq->client);
-    x->what = (traced_request){what->request, keep_query(a, what->query), what->consistency};
+    x->what = *what;
+    x->what.query = keep_query(a, what->query);
     start_writing(n, x);
 }
 

@@ -30,9 +30,10 @@ static inline bool tracing_chance(tracing *t, env *e)
 
 /* What system_traces.sessions says of it; kept by the caller until tracing_end. */
 typedef struct traced_request {
-    const char *request;     /* "Execute CQL3 query" */
-    const char *query;       /* its text, or NULL */
-    const char *consistency; /* or NULL */
+    const char *request;                          /* "Execute CQL3 query" */
+    const char *query;                            /* its text, or NULL */
+    const char *consistency, *serial_consistency; /* or NULL */
+    int32_t page_size;                            /* if it is positive */
 } traced_request;
 
 /* From now on the request tells what it does. NULL: a session of its own. */

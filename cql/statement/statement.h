@@ -63,6 +63,8 @@ struct statement {
     };
 };
 
+/* Of a SELECT, INSERT, UPDATE or DELETE; else NULL. */
+const table *statement_table(const statement *s);
 /* "ks.t" for messages. */
 const char *table_text(const table *t, arena *a);
 

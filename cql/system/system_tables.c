@@ -201,6 +201,9 @@ static void provide_peers_v2(virtual_rows *v)
 static void put_prepared(void *arg, const statement *s)
 {
     virtual_rows *v = arg;
+    const table *t = statement_table(s);
+    if (t && !(t->flags & TABLE_VIRTUAL) && !schema_table_by_id(v->schema, &t->id))
+        return; /* it goes when it is next asked for */
     bytes key = arena_copy(v->a, bytes_of(s->info.id, sizeof s->info.id));
     virtual_row(v, &key, NULL);
     virtual_text(v, "logged_keyspace", *s->info.keyspace ? s->info.keyspace : NULL);

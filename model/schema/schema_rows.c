@@ -113,7 +113,8 @@ static void set_table_options(row_builder *b, const table_options *o, bool repla
     set_optional(b, "additional_write_policy", o->additional_write_policy, replaces);
     set_double(b, "bloom_filter_fp_chance", o->bloom_filter_fp_chance);
     set_options(b, "caching", o->caching);
-    row_builder_set_int(b, "cdc", o->cdc);
+    if (o->cdc || replaces) /* null for false, as in Cassandra: drivers show it otherwise */
+        row_builder_set(b, "cdc", o->cdc ? BYTES_LIT("\1") : BYTES_NULL);
     set_optional(b, "comment", o->comment, replaces);
     set_options(b, "compaction", o->compaction);
     set_options(b, "compression", o->compression);

@@ -394,7 +394,11 @@ __attribute__((cold)) static void answer_error(native_call *r)
 {
     buf *out = stream_output(r->c->stream);
     size_t at = native_answer(r, OP_ERROR, 0);
-    native_put_error(out, r->c->version, r->rq->err);
+    const err_info *err = r->rq->err;
+    if (err->code == ERR_UNPREPARED)
+        cql_client_note_unprepared(&r->c->client,
+                                   bytes_of(err->statement_id, err->statement_id_bytes));
+    native_put_error(out, r->c->version, err);
     native_finish(r->c, at);
     tally_add(&r->c->worker->stats.errors, 1);
 }
@@ -407,6 +411,8 @@ __attribute__((cold)) static void end_trace(native_call *r)
         .request = h->traced,
         .query = r->q.text.p ? arena_str(r->rq->arena, r->q.text) : r->prepared,
         .consistency = has_level ? consistency_name(r->q.params.cl) : NULL,
+        .serial_consistency = has_level ? consistency_name(r->q.params.serial_cl) : NULL,
+        .page_size = has_level ? r->q.params.page_size : 0,
     };
     tracing_end(r->c->worker->node, r->rq, &what);
 }

@@ -414,3 +414,33 @@ def test_selected_maps_of_columns_and_counters_as_blobs(session):
     session.execute('CREATE TABLE tallies (k text PRIMARY KEY, n counter)')
     session.execute("UPDATE tallies SET n = n + 65 WHERE k = 'a'")
     assert rows(session.execute('SELECT (map<text, bigint>) {k: blobAsBigint(n)} FROM tallies')) == [({'a': 65},)]
+
+
+def test_a_statement_is_prepared_again_under_its_id_after_use(session):
+    def listed():
+        return [bytes(r[0]) for r in session.execute('SELECT prepared_id FROM system.prepared_statements')]
+
+    session.execute('CREATE TABLE twice (k int PRIMARY KEY)')
+    qualified = session.prepare('SELECT * FROM more.twice WHERE k = ?')
+    bare = session.prepare('SELECT * FROM twice WHERE k = ?')
+    session.execute('DROP TABLE twice')
+    session.execute('CREATE TABLE twice (k int PRIMARY KEY)')
+    session.execute('INSERT INTO twice (k) VALUES (1)')
+    assert qualified.query_id not in listed()
+    session.execute("CREATE KEYSPACE elsewhere WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 1}")
+    session.execute('CREATE TABLE elsewhere.twice (k int PRIMARY KEY)')
+    session.set_keyspace('elsewhere')
+    assert rows(session.execute(qualified, [1])) == [(1,)]
+    assert qualified.query_id in listed()
+    with pytest.raises(Exception, match='ID mismatch|keyspace'):  # it would mean another table
+        session.execute(bare, [1])
+    assert bare.query_id not in listed()
+
+
+def test_cdc_is_null_unless_it_is_on(session):
+    session.execute('CREATE TABLE captured (k int PRIMARY KEY)')
+    seen = []
+    for option in ("comment = ''", 'cdc = true', 'cdc = false'):
+        session.execute(f'ALTER TABLE captured WITH {option}')
+        seen += session.execute("SELECT cdc FROM system_schema.tables WHERE keyspace_name = 'more' AND table_name = 'captured'")
+    assert seen == [(None,), (True,), (None,)]

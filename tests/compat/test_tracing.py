@@ -46,7 +46,8 @@ def test_write_and_read(session):
     text = "INSERT INTO t (k, v) VALUES (1, 'één')"
     trace = session.execute(text, trace=True).get_query_trace()
     assert trace.request_type == 'Execute CQL3 query'
-    assert trace.parameters == {'query': text, 'consistency_level': 'ONE'}
+    assert trace.parameters == {'query': text, 'consistency_level': 'ONE', 'serial_consistency_level': 'SERIAL',
+                                'page_size': '5000'}
     assert str(trace.coordinator) == str(trace.client) == '127.0.0.1'
     assert told(trace) == [f'Parsing {text}', 'Preparing statement', 'Determining replicas for mutation',
                            'Appending to commitlog', 'Adding to t memtable']
