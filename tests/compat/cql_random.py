@@ -53,10 +53,11 @@ class Table:
 class Statements:
     """A source of statements; `text()` is the next."""
 
-    def __init__(self, seed, keyspace='fz', in_order=False):
+    def __init__(self, seed, keyspace='fz', tidy=False):
         self.r = random.Random(seed)
         self.keyspace = keyspace
-        self.in_order = in_order  # bound sets and maps within tuples and user types, which Cassandra does not sort
+        # Parts of bound values are as drivers write them: Cassandra sorts no set within a tuple, and trims a padded number.
+        self.tidy = tidy
         self.tables, self.types, self.past = [], {}, []
         self.markers = []  # types of the markers in the last statement, as far as known
         self.by_index = False  # the last statement asks for what has an index
@@ -445,14 +446,14 @@ class Statements:
             lambda: struct.pack('>iii', 1, 1, 7) + b'abcdefg', lambda: None, lambda: -2)()
         return made
 
-    def typed_value(self, name, most=2):
+    def typed_value(self, name, most=2, within=False):
         """Bytes that are a value of the type, mostly."""
-        if self.one_in(12):
+        if self.one_in(12) and not (self.tidy and within and name in ('varint', 'decimal')):
             return self.wire_value()
         head, args = nested(name)
         sized = lambda v: struct.pack('>i', len(v)) + v
-        most = 1 if self.in_order and head in ('tuple', 'udt') else most
-        item = lambda kind: sized(v) if isinstance(v := self.typed_value(kind, most), bytes) else struct.pack('>i', -1)
+        most = 1 if self.tidy and head in ('tuple', 'udt') else most
+        item = lambda kind: sized(v) if isinstance(v := self.typed_value(kind, most, True), bytes) else struct.pack('>i', -1)
         if head in SIZES:
             made = bytes(SIZES[head] - 1) + bytes([self.r.randrange(2 if head == 'boolean' else 3)])
             if head == 'date':  # near 1970

@@ -130,6 +130,11 @@ class Server:
         r.number('i'), r.take(r.number('H'))
         return r.metadata(prepared=True)[0]
 
+    def indexes_of(self, table):
+        found = self.ask('SELECT index_name FROM system_schema.indexes '
+                         f"WHERE keyspace_name = '{self.keyspace}' AND table_name = '{table}'", [], 0, 0)
+        return [name.decode() for name, in found.rows]
+
     def wait_for_index(self, name):
         """Cassandra answers by none before it is built, and says that it is a moment earlier."""
         built = f"SELECT * FROM system.\"IndexInfo\" WHERE table_name = '{self.keyspace}' AND index_name = '{name.lower()}'"
@@ -140,7 +145,7 @@ class Server:
 
 class Hunt:
     def __init__(self, ours, real, seed):
-        self.source = cql_random.Statements(seed, f'fz{seed}', in_order=True)
+        self.source = cql_random.Statements(seed, f'fz{seed}', tidy=True)
         self.servers = [Server(address, f'fz{seed}') for address in (ours, real)]
         self.counts = collections.Counter()
         self.known, self.unasked = patterns_in('differences.txt'), patterns_in('not_asked.txt')
@@ -180,7 +185,7 @@ class Hunt:
     def agrees_without_indexes(self, question, ours):
         """Cassandra's miss rows that it finds by filtering."""
         text, real = question[0], self.servers[1]
-        names = [name for t in self.about(text) for name in t.indexes]
+        names = [name for t in self.about(text) for name in real.indexes_of(t.name)]
         if not names or not text.startswith('SELECT'):
             return False
         for name in names:
