@@ -288,6 +288,9 @@ sel_hinted_by_name(A) ::= ident(N).                   { A = parser_column(p, N);
 sel_hinted_by_name(A) ::= ident(F) LP opt_sels(T) RP(E). {
     A = parser_call(p, parser_name(NO_IDENT, F), T, span(F.raw, E));
 }
+sel_hinted_by_name(A) ::= TOKEN(F) LP opt_sels(T) RP(E). {
+    A = parser_call(p, parser_name(NO_IDENT, parser_ident(p, F)), T, span(F, E));
+}
 
 %type sel_entries {ast_terms}
 sel_entries(A) ::= sel(K) COLON sel(V). { A = (ast_terms){0}; push(p, &A, K); push(p, &A, V); }

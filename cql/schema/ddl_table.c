@@ -175,9 +175,21 @@ static int declare_key(ddl_step *s, const ast_idents *names, column_kind kind, t
     return 0;
 }
 
+/* 'ReversedType(...)' */
+static bool is_reversed(ddl_step *s, const ast_type *t)
+{
+    const type *inner;
+    bool reversed = false;
+    return t->custom && type_parse_class(s->rq->arena, t->name, &inner, &reversed, NULL) == 0 &&
+           reversed;
+}
+
 static int declare_order(ddl_step *s, const ast_create_table *ast, table_draft *t)
 {
     const ast_orders *o = &ast->clustering_order;
+    for (uint32_t i = 0; i < ast->columns.n; i++)
+        t->columns[i].desc =
+            t->columns[i].kind == COLUMN_CLUSTERING && is_reversed(s, ast->columns.at[i].type);
     for (uint32_t i = 0; i < o->n; i++) {
         column_draft *c = ddl_column(t, o->at[i].column.name);
         if (!c || c->kind != COLUMN_CLUSTERING)
@@ -188,7 +200,7 @@ static int declare_order(ddl_step *s, const ast_create_table *ast, table_draft *
             return err_set(s->rq->err, ERR_INVALID,
                            "The order of columns in the CLUSTERING ORDER directive must match that "
                            "of the clustering columns");
-        c->desc = o->at[i].desc;
+        c->desc |= o->at[i].desc;
     }
     return 0; /* those that are not named ascend */
 }

@@ -14,6 +14,7 @@ int machine_throw(machine *m, const char *what, const char *message)
     err_info *e = m->err;
     if (e) {
         e->argument_type = "";
+        snprintf(e->keyspace, sizeof e->keyspace, "%s", f->keyspace);
         snprintf(e->table, sizeof e->table, "%s", f->as.name);
     }
     return err_set(e, ERR_FUNCTION_FAILURE, "%s%s%s", what, *message ? ": " : "", message);

@@ -229,6 +229,7 @@ char *signature_text(const signature *s, arena *a);      /* "plus(int, int)" */
 
 /* CREATE FUNCTION */
 typedef struct function_def {
+    const char *keyspace;
     signature as;
     const char *const *arg_names;
     const type *returns;

@@ -153,6 +153,7 @@ int build_read_function(void *arg, schema_row *r, err_info *e)
     if (!k)
         return 0;
     rows_sum_add(&b->d->rows, r);
+    f->keyspace = k->ks->name;
     int err = read_signature(b, r, &f->as, e);
     if (err == 0)
         err = read_type(b, r, row_get(r, "return_type"), &f->returns, e);

@@ -56,7 +56,7 @@ class Statements:
     def __init__(self, seed, keyspace='fz', tidy=False):
         self.r = random.Random(seed)
         self.keyspace = keyspace
-        # Parts of bound values are as drivers write them: Cassandra sorts no set within a tuple, and trims a padded number.
+        # Bound values are as drivers write them: Cassandra sorts no set within a tuple, and mistakes a padded number.
         self.tidy = tidy
         self.tables, self.types, self.past = [], {}, []
         self.markers = []  # types of the markers in the last statement, as far as known
@@ -446,14 +446,14 @@ class Statements:
             lambda: struct.pack('>iii', 1, 1, 7) + b'abcdefg', lambda: None, lambda: -2)()
         return made
 
-    def typed_value(self, name, most=2, within=False):
+    def typed_value(self, name, most=2):
         """Bytes that are a value of the type, mostly."""
-        if self.one_in(12) and not (self.tidy and within and name in ('varint', 'decimal')):
+        if self.one_in(12) and not (self.tidy and name in ('varint', 'decimal')):
             return self.wire_value()
         head, args = nested(name)
         sized = lambda v: struct.pack('>i', len(v)) + v
         most = 1 if self.tidy and head in ('tuple', 'udt') else most
-        item = lambda kind: sized(v) if isinstance(v := self.typed_value(kind, most, True), bytes) else struct.pack('>i', -1)
+        item = lambda kind: sized(v) if isinstance(v := self.typed_value(kind, most), bytes) else struct.pack('>i', -1)
         if head in SIZES:
             made = bytes(SIZES[head] - 1) + bytes([self.r.randrange(2 if head == 'boolean' else 3)])
             if head == 'date':  # near 1970

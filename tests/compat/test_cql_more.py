@@ -444,3 +444,10 @@ def test_cdc_is_null_unless_it_is_on(session):
         session.execute(f'ALTER TABLE captured WITH {option}')
         seen += session.execute("SELECT cdc FROM system_schema.tables WHERE keyspace_name = 'more' AND table_name = 'captured'")
     assert seen == [(None,), (True,), (None,)]
+
+
+def test_a_reversed_class_descends(session):
+    session.execute("CREATE TABLE down (k int, c 'ReversedType(Int32Type)', PRIMARY KEY (k, c))")
+    for c in 1, 2:
+        session.execute(f'INSERT INTO down (k, c) VALUES (1, {c})')
+    assert rows(session.execute('SELECT c, (varint) token(k) FROM down')) == [(c, -4069959284402364209) for c in (2, 1)]

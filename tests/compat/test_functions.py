@@ -58,8 +58,9 @@ def test_prepared_and_paged(node):
                         "'return a * b + 1;'")
         assert session.execute(select, (3,)).one().t == 6 * sum(range(200)) + 200
         session.execute("CREATE FUNCTION bad(a int) CALLED ON NULL INPUT RETURNS int LANGUAGE java AS 'return a / 0;'")
-        with pytest.raises(FunctionFailure, match='/ by zero'):
+        with pytest.raises(FunctionFailure, match='/ by zero') as failure:
             session.execute('SELECT bad(c) FROM t')
+        assert (failure.value.keyspace, failure.value.function) == (session.keyspace, 'bad')
 
 
 def test_a_state_that_grows(node):

@@ -36,7 +36,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
         if (type_parse_cql(&a, bytes_str(arguments[i].type), NULL, &types[i], &err) < 0)
             abort();
     }
-    const function_def f = {.as = {"f", ARGUMENTS, types},
+    const function_def f = {.keyspace = "ks",
+                            .as = {"f", ARGUMENTS, types},
                             .arg_names = names,
                             .returns = types[n % ARGUMENTS],
                             .called_on_null = true,
