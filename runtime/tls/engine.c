@@ -131,6 +131,8 @@ static int context_new(const tls_options *o, tls_context **ret, err_info *err)
                             SSL_MODE_RELEASE_BUFFERS);
     SSL_CTX_set_options(c, SSL_OP_NO_RENEGOTIATION | SSL_OP_IGNORE_UNEXPECTED_EOF);
     SSL_CTX_set_session_cache_mode(c, SSL_SESS_CACHE_OFF); /* clients keep theirs */
+    /* Without a name, one with a certificate that resumes its session fails. */
+    SSL_CTX_set_session_id_context(c, (const uint8_t *)"ilion", 5);
     int r = set_protocols(c, o, err);
     if (r == 0)
         r = set_ciphers(c, o, err);

@@ -119,6 +119,22 @@ def test_clients_that_have_to_show_a_certificate(make_node, keys):
     assert 'A client could not connect by TLS' in node.log()
 
 
+@pytest.mark.parametrize('protocol', ('TLSv1.2', 'TLSv1.3'))
+def test_a_client_with_a_certificate_resumes_its_session(make_node, keys, protocol):
+    """As Java does with each connection but the first."""
+    node = make_node(config=for_clients(keys, require_client_auth='true', truststore=keys / 'trusted.p12',
+                                        truststore_password=PASSWORD, accepted_protocols=f'[{protocol}]'))
+    context, session, resumed = trusting(keys, client='client'), None, []
+    for _ in range(2):
+        plain = socket.create_connection((node.host, node.native_port))
+        with context.wrap_socket(plain, server_hostname=node.host, session=session) as s:
+            s.sendall(wire.frame(wire.OPTIONS, b''))
+            assert s.recv(9)[4] == wire.SUPPORTED
+            session = s.session
+            resumed.append(s.session_reused)
+    assert resumed == [False, True]
+
+
 def test_optional(make_node, keys):
     node = make_node(config=for_clients(keys, optional='true'))
     assert one_row(node) == one_row(node, ssl_context=trusting(keys)) == 'local'
