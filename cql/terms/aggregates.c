@@ -67,13 +67,21 @@ static int add_number(const term *t, exec *x, aggregate_state *st, bytes v, aren
     return 0;
 }
 
+/* Also when it is null. */
+static int feed_first(const term *t, exec *x, aggregate_state *st, arena *a)
+{
+    bytes v = BYTES_NULL;
+    int r = st->count++ ? 0 : term_value(t->items[0], x, &v);
+    if (r == 0 && v.p)
+        aggregate_keep(st, v, a);
+    return r;
+}
+
 static int feed(const term *t, exec *x, aggregate_state *st, arena *a)
 {
     bytes v = BYTES_NULL;
     int r = t->n_items ? term_value(t->items[0], x, &v) : 0;
-    if (r == 0 && t->aggregate == AGG_FIRST && st->count++ == 0 && v.p)
-        aggregate_keep(st, v, a);
-    if (r < 0 || t->aggregate == AGG_FIRST || (t->n_items && !v.p))
+    if (r < 0 || (t->n_items && !v.p))
         return r;
     if (t->aggregate == AGG_SUM || t->aggregate == AGG_AVG)
         return add_number(t, x, st, v, a);
@@ -89,6 +97,8 @@ static int feed(const term *t, exec *x, aggregate_state *st, arena *a)
 int aggregates_feed(const term *t, exec *x, aggregate_state *states, arena *a)
 {
     int r = 0;
+    if (t->kind == TERM_AGGREGATE && t->aggregate == AGG_FIRST)
+        return feed_first(t, x, &states[t->slot], a);
     if (t->kind == TERM_AGGREGATE)
         return (t->aggregate == AGG_USER ? feed_user_aggregate : feed)(t, x, &states[t->slot], a);
     for (unsigned i = 0; i < t->n_items && t->has_aggregate && r == 0; i++)

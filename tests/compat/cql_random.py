@@ -448,7 +448,7 @@ class Statements:
 
     def typed_value(self, name, most=2):
         """Bytes that are a value of the type, mostly."""
-        if self.one_in(12) and not (self.tidy and name in ('varint', 'decimal')):
+        if self.one_in(12) and not (self.tidy and re.search('varint|decimal', name)):
             return self.wire_value()
         head, args = nested(name)
         sized = lambda v: struct.pack('>i', len(v)) + v
