@@ -18,16 +18,15 @@ const cell *row_view_cells(const row_view *v, const column *col, unsigned *ret_n
     return first;
 }
 
-static unsigned take_items(const type *t, const cell *c, const cell *end, arena *a, bytes *items,
-                           unsigned n)
+static unsigned take_items(const type *t, const cell *c, bytes key, bytes *items, unsigned n)
 {
     reader r = reader_of(c->path);
     switch (t->kind) {
     case TYPE_SET:
-        items[n] = element_key(t, c, end, a);
+        items[n] = key;
         return n + 1;
     case TYPE_MAP:
-        items[n] = element_key(t, c, end, a);
+        items[n] = key;
         items[n + 1] = c->value;
         return n + 2;
     case TYPE_UDT: {
@@ -51,7 +50,9 @@ bytes multicell_value(const type *t, const cell *cells, unsigned n, int64_t now_
         if (!cell_is_live(&cells[i], now_s))
             continue;
         live++;
-        n_items = take_items(t, &cells[i], cells + n, a, items, n_items);
+        bool has_keys = t->kind == TYPE_SET || t->kind == TYPE_MAP;
+        bytes key = has_keys ? element_key(t, &cells[i], cells + n, a) : BYTES_NULL;
+        n_items = take_items(t, &cells[i], key, items, n_items);
     }
     return live ? elements_build(a, t, items, n_items) : BYTES_NULL;
 }
