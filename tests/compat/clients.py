@@ -117,7 +117,7 @@ def _go_source(text, package):
 
 @functools.lru_cache(maxsize=None)
 def _go_build(name, driver):
-    home = CACHE / 'go' / driver.replace('/', '_')
+    home = CACHE / 'go' / f"{name}-{driver.replace('/', '_')}"  # several are built at once, each from a main.go
     source = PROGRAMS / f'{name}.go'
     binary = home / name
     if binary.is_file() and binary.stat().st_mtime > source.stat().st_mtime:
