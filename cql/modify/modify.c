@@ -168,6 +168,8 @@ static int shape_rows(const modify_plan *p, const write_params *w, shape *s)
     int r = width ? restrictions_rows(&p->where, x, &n, &clusterings, &values) : 0;
     if (r < 0)
         return r;
+    if (!n) /* IN () names no row, and so writes no static column either */
+        s->statics = NULL;
     row filled;
     s->rows = arena_array(x->rq.arena, row, n + 1);
     for (unsigned i = 0; i < n; i++) {

@@ -245,27 +245,30 @@ sel_base(A) ::= sel_parens(L) LB sub(S) RB(E). {
 sel_base(A) ::= ident(N) LB sub(S) RB(E). {
     A = parser_element(p, parser_column(p, N), S, E);
 }
-sel_base(A) ::= ident(F) LP opt_sels(T) RP(E). {
-    A = parser_call(p, parser_name(NO_IDENT, F), T, span(F.raw, E));
-}
 sel_base(A) ::= ident(K) DOT ident(F) LP opt_sels(T) RP(E). {
     A = parser_call(p, parser_name(K, F), T, span(K.raw, E));
 }
-sel_base(A) ::= TOKEN(F) LP opt_sels(T) RP(E). {
+sel_base(A) ::= sel_call(A).
+
+%type sel_call {const ast_term *}
+sel_call(A) ::= ident(F) LP opt_sels(T) RP(E). {
+    A = parser_call(p, parser_name(NO_IDENT, F), T, span(F.raw, E));
+}
+sel_call(A) ::= TOKEN(F) LP opt_sels(T) RP(E). {
     A = parser_call(p, parser_name(NO_IDENT, parser_ident(p, F)), T, span(F, E));
 }
-sel_base(A) ::= COUNT(B) LP STAR RP(E). {
+sel_call(A) ::= COUNT(B) LP STAR RP(E). {
     A = parser_items(p, AST_COUNT_ROWS, (ast_terms){0}, span(B, E));
 }
-sel_base(A) ::= COUNT(F) LP sels(T) RP(E). { A = parser_count(p, F, T, span(F, E)); }
-sel_base(A) ::= WRITETIME(B) LP sel(T) RP(E). {
+sel_call(A) ::= COUNT(F) LP sels(T) RP(E). { A = parser_count(p, F, T, span(F, E)); }
+sel_call(A) ::= WRITETIME(B) LP sel(T) RP(E). {
     A = parser_unary(p, AST_WRITETIME, T, span(B, E));
 }
-sel_base(A) ::= MAXWRITETIME(B) LP sel(T) RP(E). {
+sel_call(A) ::= MAXWRITETIME(B) LP sel(T) RP(E). {
     A = parser_unary(p, AST_MAXWRITETIME, T, span(B, E));
 }
-sel_base(A) ::= TTL_FN(B) LP sel(T) RP(E).       { A = parser_unary(p, AST_TTL, T, span(B, E)); }
-sel_base(A) ::= CAST(B) LP sel(T) AS named_type(Y) RP(E). {
+sel_call(A) ::= TTL_FN(B) LP sel(T) RP(E).       { A = parser_unary(p, AST_TTL, T, span(B, E)); }
+sel_call(A) ::= CAST(B) LP sel(T) AS named_type(Y) RP(E). {
     A = parser_typed(p, AST_CAST, Y, T, span(B, E));
 }
 
@@ -285,12 +288,7 @@ sel_hinted_by_name(A) ::= LC(B) sels(T) RC(E). {
 }
 sel_hinted_by_name(A) ::= LC(B) sel_entries(T) RC(E). { A = parser_select_map(p, T, span(B, E)); }
 sel_hinted_by_name(A) ::= ident(N).                   { A = parser_column(p, N); }
-sel_hinted_by_name(A) ::= ident(F) LP opt_sels(T) RP(E). {
-    A = parser_call(p, parser_name(NO_IDENT, F), T, span(F.raw, E));
-}
-sel_hinted_by_name(A) ::= TOKEN(F) LP opt_sels(T) RP(E). {
-    A = parser_call(p, parser_name(NO_IDENT, parser_ident(p, F)), T, span(F, E));
-}
+sel_hinted_by_name(A) ::= sel_call(A).
 
 %type sel_entries {ast_terms}
 sel_entries(A) ::= sel(K) COLON sel(V). { A = (ast_terms){0}; push(p, &A, K); push(p, &A, V); }

@@ -492,13 +492,22 @@ static int check_index(where *w, const restrictions *ret, unsigned n_left)
 
 /* ---- what is left is filtered ---- */
 
-/* Cassandra would answer by that index, and lets one more restriction pass then. */
-static bool key_has_index(const where *w, const restrictions *ret)
+/* Where a column of the key has an index Cassandra answers by that, and filters by one more. */
+static bool key_index_allows_filter(const where *w, const restrictions *ret)
 {
-    bool found = false;
-    for (unsigned i = 0; ret->key_single && i < w->n; i++)
-        found |= w->all[i].columns[0]->kind == COLUMN_PARTITION && find_index(w->t, &w->all[i]);
-    return found;
+    const column *filtered = NULL;
+    bool indexed = false;
+    for (unsigned i = 0; i < w->n; i++) {
+        const column *col = w->all[i].columns[0];
+        if (w->used[i])
+            indexed |= find_index(w->t, &w->all[i]) != NULL;
+        else if (col->kind == COLUMN_CLUSTERING ||
+                 (filtered && (col != filtered || contains_op(&w->all[i]))))
+            return false;
+        else
+            filtered = col;
+    }
+    return indexed && ret->key_single;
 }
 
 static int place_filters(where *w, restrictions *ret)
@@ -507,7 +516,7 @@ static int place_filters(where *w, restrictions *ret)
     unsigned n_left = place_index(w, ret);
     if (ret->index && check_index(w, ret, n_left) < 0)
         return ERR_INVALID;
-    w->allow_filtering |= w->n == w->t->n_partition + 1 && key_has_index(w, ret);
+    w->allow_filtering |= key_index_allows_filter(w, ret);
     ret->filters = filters;
     ret->filters_statics_only = !ret->index || ret->index->column->kind != COLUMN_REGULAR;
     for (unsigned i = 0; i < w->n; i++) {

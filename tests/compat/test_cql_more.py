@@ -451,3 +451,18 @@ def test_a_reversed_class_descends(session):
     for c in 1, 2:
         session.execute(f'INSERT INTO down (k, c) VALUES (1, {c})')
     assert rows(session.execute('SELECT c, (varint) token(k) FROM down')) == [(c, -4069959284402364209) for c in (2, 1)]
+
+
+def test_an_empty_in_writes_no_static_column(session):
+    session.execute('CREATE TABLE no_rows (k int, c int, s int STATIC, v int, PRIMARY KEY (k, c))')
+    session.execute('INSERT INTO no_rows (k, c, s, v) VALUES (1, 1, 1, 1)')
+    session.execute('UPDATE no_rows SET s = 2, v = 2 WHERE k IN (1, 2) AND c IN ()')
+    session.execute(session.prepare('DELETE s, v FROM no_rows WHERE k = 1 AND c IN ?'), [[]])
+    assert rows(session.execute('SELECT * FROM no_rows')) == [(1, 1, 1, 1)]
+
+
+def test_a_type_stands_before_any_call(session):
+    session.execute('CREATE TABLE hinted (k int PRIMARY KEY, v int)')
+    session.execute('INSERT INTO hinted (k, v) VALUES (1, 2) USING TIMESTAMP 5')
+    ask = 'SELECT (blob) count(*), (bigint) writetime(v), (text) cast(v AS text) FROM hinted'
+    assert rows(session.execute(ask)) == [(bytes(7) + b'\1', 5, '2')]

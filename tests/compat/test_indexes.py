@@ -294,3 +294,10 @@ def test_one_filter_beside_a_key_with_an_index(node):
         assert [[r.w for r in session.execute(f'{ask}{v}')] for v in (3, 4)] == [[4], []]
         with pytest.raises(Exception, match='ALLOW FILTERING'):
             session.execute(f'{ask}3 AND w = 4')
+        session.execute('CREATE TABLE u (k int, c int, v int, PRIMARY KEY (k, c))')
+        session.execute('INSERT INTO u (k, c, v) VALUES (1, 2, 3)')
+        ask = 'SELECT v FROM u WHERE k = 1 AND c = 2 AND v > 0 AND v < '
+        with pytest.raises(Exception, match='ALLOW FILTERING'):
+            session.execute(f'{ask}4')
+        session.execute('CREATE INDEX ON u (c)')
+        assert [[r.v for r in session.execute(f'{ask}{v}')] for v in (3, 4)] == [[], [3]]
