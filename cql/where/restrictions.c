@@ -36,7 +36,8 @@ static bool is_exact(ast_operator op)
 static int set_values(compiler *c, const ast_relation *rel, const type *type, const char *name,
                       restriction *r)
 {
-    r->op = rel->op;
+    bool in_one = rel->op == AST_IN && !rel->value && rel->values.n == 1;
+    r->op = in_one ? AST_EQ : rel->op;
     if (rel->op == AST_IN && rel->value)
         return compile_term(c, rel->value, type_list(c->rq.arena, type, true),
                             arena_printf(c->rq.arena, *name == '(' ? "in%s" : "in(%s)", name),
@@ -401,11 +402,6 @@ static int clustering_gap(where *w, const restrictions *r, const column *col)
 
 /* ---- an index for one of those that are left ---- */
 
-static bool is_equality(const restriction *r)
-{
-    return r->op == AST_EQ || (r->op == AST_IN && !r->list && r->n_values == 1);
-}
-
 static bool is_text(const column *c)
 {
     return c->type->kind == TYPE_TEXT || c->type->kind == TYPE_ASCII;
@@ -429,7 +425,7 @@ static bool index_serves(const index_def *ix, const restriction *r)
         return false;
     switch (ix->target) {
     case INDEX_VALUE:
-        return is_equality(r) && !r->map_key;
+        return r->op == AST_EQ && !r->map_key;
     case INDEX_VALUES:
         return r->op == AST_CONTAINS;
     case INDEX_KEYS:

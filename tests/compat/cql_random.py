@@ -56,7 +56,8 @@ class Statements:
     def __init__(self, seed, keyspace='fz', tidy=False):
         self.r = random.Random(seed)
         self.keyspace = keyspace
-        # Bound values are as drivers write them: Cassandra sorts no set within a tuple, and mistakes a padded number.
+        # Bound values are as drivers write them: Cassandra sorts no set within a tuple or a column of descending
+        # order, and mistakes a padded number, an odd truth and an odd NaN.
         self.tidy = tidy
         self.tables, self.types, self.past = [], {}, []
         self.markers = []  # types of the markers in the last statement, as far as known
@@ -448,12 +449,14 @@ class Statements:
 
     def typed_value(self, name, most=2):
         """Bytes that are a value of the type, mostly."""
-        if self.one_in(12) and not (self.tidy and re.search('varint|decimal', name)):
+        if self.one_in(12) and not (self.tidy and re.search('varint|decimal|boolean|float|double', name)):
             return self.wire_value()
         head, args = nested(name)
         sized = lambda v: struct.pack('>i', len(v)) + v
-        most = 1 if self.tidy and head in ('tuple', 'udt') else most
+        most = 1 if self.tidy and head in ('tuple', 'udt', 'set', 'map') else most
         item = lambda kind: sized(v) if isinstance(v := self.typed_value(kind, most), bytes) else struct.pack('>i', -1)
+        if self.tidy and head in ('float', 'double'):
+            return struct.pack(f'>{head[0]}', self.any(0.0, 1.0, -2.5))
         if head in SIZES:
             made = bytes(SIZES[head] - 1) + bytes([self.r.randrange(2 if head == 'boolean' else 3)])
             if head == 'date':  # near 1970

@@ -63,9 +63,13 @@ class Sound:
         """The whole primary key."""
         return ' WHERE ' + ' AND '.join(self.equal(n, k, several) for n, k in {**t.keys, **t.clustering}.items())
 
+    def among(self, name, kind):
+        return f'{name} IN ({self.value(kind)}, {self.value(kind)})'
+
     def equal(self, name, kind, several):
-        return f'{name} IN ({self.value(kind)}, {self.value(kind)})' if several and self.s.one_in(6) else \
-            f'{name} = {self.bound(kind)}'
+        if several and self.s.one_in(6):
+            return self.among(name, kind)
+        return f'{name} IN ({self.bound(kind)})' if self.s.one_in(30) else f'{name} = {self.bound(kind)}'
 
     def keys(self, t, several=True):
         return [self.equal(n, k, several) for n, k in t.keys.items()]
@@ -78,7 +82,7 @@ class Sound:
             if i == len(names) - 1 and slices and self.s.one_in(2):
                 parts.append(f"{name} {self.s.any('>', '>=', '<', '<=')} {self.bound(kind)}")
             elif slices and self.s.one_in(8):
-                parts.append(f'{name} IN ({self.value(kind)}, {self.value(kind)})')
+                parts.append(self.among(name, kind))
             else:
                 parts.append(f'{name} = {self.bound(kind)}')
         return parts

@@ -11,6 +11,7 @@ The exit status is 1 if there was any that is not known.
 """
 import collections
 import concurrent.futures
+import functools
 import itertools
 import os
 import pathlib
@@ -28,6 +29,7 @@ from hunt_answers import Answer, shortened
 from test_random_statements import Reader
 
 TIMEOUT_S, PAGES_MAX = 300, 2000
+ROUND = 10000  # statements for each seed and keyspace: Cassandra gets slower with each table and type
 VALUES, PAGE_SIZE, PAGING_STATE, TIMESTAMP = 1, 4, 8, 32
 ROOT = pathlib.Path(__file__).resolve().parent
 
@@ -179,7 +181,7 @@ class Hunt:
         text, values, page, _ = question
         shown = [v.hex() if isinstance(v, bytes) else v for v in values]
         before = self.history({t.name for t in self.about(text)})
-        print(f'{i}: {text!r} {shown} in pages of {page}', *(f'  {shortened(d)}' for d in differences[:3]),
+        print(f'{i}: {text!r} {shown} in pages of {page}', f'  in {self.source.keyspace}', *(f'  {shortened(d)}' for d in differences[:3]),
               *(f'    after {p}' for p in before), sep='\n', flush=True)
 
     def agrees_without_indexes(self, question, ours):
@@ -242,6 +244,8 @@ def hunt(ours, real, seed, n):
     h = Hunt(ours, real, seed)
     for i in itertools.takewhile(lambda _: h.counts['statements'] < n, itertools.count()):
         h.step(i)
+    for s in h.servers:
+        s.ask(f'DROP KEYSPACE {s.keyspace}', [], 0, 0)
     return h.counts
 
 
@@ -251,7 +255,8 @@ def main():
     try:
         with real_cassandra.running(os.environ.get('REAL')) as real, concurrent.futures.ProcessPoolExecutor(workers) as pool:
             ours = node.host, node.native_port
-            parts = pool.map(hunt, [ours] * workers, [real] * workers, range(seed, seed + workers), [n // workers] * workers)
+            rounds = [min(ROUND, n - done) for done in range(0, n, ROUND)]
+            parts = pool.map(functools.partial(hunt, ours, real), itertools.count(seed), rounds)
             counts = sum(parts, collections.Counter())
     finally:
         node.remove()

@@ -466,3 +466,14 @@ def test_a_type_stands_before_any_call(session):
     session.execute('INSERT INTO hinted (k, v) VALUES (1, 2) USING TIMESTAMP 5')
     ask = 'SELECT (blob) count(*), (bigint) writetime(v), (text) cast(v AS text) FROM hinted'
     assert rows(session.execute(ask)) == [(bytes(7) + b'\1', 5, '2')]
+
+
+def test_in_with_one_value_is_an_equality(session):
+    session.execute('CREATE TABLE in_one (k int, c int, d int, v int, PRIMARY KEY (k, c, d))')
+    for c in range(3):
+        assert not session.execute(f'UPDATE in_one SET v = 1 WHERE k IN (1) AND c IN ({c}) AND d = 0 IF v = 1').was_applied
+        session.execute(f'INSERT INTO in_one (k, c, d) VALUES (1, {c}, 0)')
+    assert session.execute('DELETE FROM in_one WHERE k IN (1) AND (c, d) IN ((1, 0)) IF EXISTS').was_applied
+    ordered = session.prepare('SELECT c FROM in_one WHERE k IN (?) ORDER BY c DESC')
+    ordered.fetch_size = 1
+    assert rows(session.execute(ordered, [1])) == [(2,), (0,)]
