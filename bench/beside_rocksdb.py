@@ -15,6 +15,7 @@ ENTRY_BYTES = 116
 DISTINCT = 1 - 1 / math.e  # of as many random writes as there are keys
 FIGURES = {"fill": "random writes", "read": "random reads", "scan": "scan"}
 TIMES = 1, 10
+CACHE, MEMORY, LEVELED = "the cache", "the memory", "the memory, leveled"
 CACHED = Setup(cache_mib=64)
 MEMORY_MIB = 96
 SCARCE = Setup(cache_mib=8, memtables_mib=16, reads=100_000)
@@ -23,7 +24,7 @@ Speeds = dict[str, float]
 
 
 def names(of: str, times: int) -> dict[str, str]:
-    return {f"storage alone, data of {times} x the {of}, {what} (beside: RocksDB)": figure for figure, what in FIGURES.items()}
+    return {f"storage alone, data of {times} x {of}, {what} (beside: RocksDB)": figure for figure, what in FIGURES.items()}
 
 
 def turn(entries: int, setup: Setup) -> tuple[Speeds, Speeds]:
@@ -58,7 +59,8 @@ def compare(plan: Plan, of: str, written_mib: float, setup: Setup) -> Iterator[R
 def compare_scarce(plan: Plan) -> Iterator[Row]:
     with memory.limited(MEMORY_MIB) as command:
         if command:
-            yield from compare(plan, "memory", MEMORY_MIB / DISTINCT, SCARCE._replace(command=command))
+            yield from compare(plan, MEMORY, MEMORY_MIB / DISTINCT, SCARCE._replace(command=command))
+            yield from compare(plan, LEVELED, MEMORY_MIB / DISTINCT, SCARCE._replace(command=command, leveled=True))
         else:
             tell("skipped: more data than memory, for no control group can be made here")
 
@@ -70,8 +72,10 @@ def method(setup: Setup, files: str) -> Callable[[Plan], str]:
         f"Medians of {plan.turns} turns, each with new files.")
 
 
-PART = Part("Storage beside RocksDB", [n for times in TIMES for n in names("cache", times)], 5, 1,
-            method(CACHED, "files are in the page cache"), lambda plan: compare(plan, "cache", CACHED.cache_mib, CACHED))
-DISK = Part("Storage beside RocksDB, from the disk", [n for times in TIMES for n in names("memory", times)], 5, 1,
+PART = Part("Storage beside RocksDB", [n for times in TIMES for n in names(CACHE, times)], 5, 1,
+            method(CACHED, "files are in the page cache"), lambda plan: compare(plan, CACHE, CACHED.cache_mib, CACHED))
+DISK = Part("Storage beside RocksDB, from the disk",
+            [n for of in (MEMORY, LEVELED) for times in TIMES for n in names(of, times)], 5, 1,
             method(SCARCE, f"a control group leaves {MEMORY_MIB} MiB for all, the page cache included, which is empty at "
-                   f"first. Data counts the distinct entries before compression; {SCARCE.reads:,} reads"), compare_scarce)
+                   f"first. Data counts the distinct entries before compression; {SCARCE.reads:,} reads. RocksDB compacts by "
+                   "levels; we by size tiers, the default, or where it says so by levels, too"), compare_scarce)

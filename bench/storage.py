@@ -32,6 +32,7 @@ class Setup(NamedTuple):
     memtables_mib: int = 64
     reads: int = READS
     command: Sequence[str] = ()  # that they run under
+    leveled: bool = False  # ours compacts as RocksDB does
 
 
 USUAL = Setup()
@@ -40,8 +41,8 @@ USUAL = Setup()
 def ours(engine, entries, threads, directory, operations, compression="lz4", setup=USUAL):
     """Operations per second and operations by name, and what the files held at the end."""
     out = subprocess.run([*setup.command, BENCH, "-c", compression, "-r", str(min(entries, setup.reads)),
-                          "-m", str(setup.cache_mib), "-w", str(setup.memtables_mib), engine, str(entries),
-                          str(threads), directory, *operations], check=True, capture_output=True, text=True).stdout
+                          "-m", str(setup.cache_mib), "-w", str(setup.memtables_mib), *["-l"] * setup.leveled, engine,
+                          str(entries), str(threads), directory, *operations], check=True, capture_output=True, text=True).stdout
     found = re.findall(r"(\w+) ops_per_second (\d+) ops (\d+)", out)
     files = re.findall(r"files (\d+) bytes (\d+) compacted_bytes (\d+) entry_bytes (\d+)", out)
     return {m[0]: float(m[1]) for m in found}, {m[0]: int(m[2]) for m in found}, [int(x) for x in files[-1]] if files else None

@@ -1,9 +1,10 @@
 /* storage_bench.c: the storage engine alone, and LevelDB's C API beside it, on the entries of
  * RocksDB's db_bench: 16-byte keys, 100-byte values that compress to half.
  *
- *     storage_bench [-c none|snappy|lz4|deflate] [-r READS] [-m CACHE_MIB] [-w MEMTABLES_MIB]
+ *     storage_bench [-c none|snappy|lz4|deflate] [-r READS] [-m CACHE_MIB] [-w MEMTABLES_MIB] [-l]
  *                   ilion|leveldb ENTRIES THREADS DIRECTORY [fill|read|scan|delete|compact ...]
  *
+ * -l: leveled compaction, as RocksDB's, instead of size-tiered.
  * fill: ENTRIES random writes with the log on, into an empty store, then (not timed) a flush and
  * the compactions that follow. read: READS random point reads (as many as ENTRIES). scan: all
  * entries in order. delete (ilion): half as many random deletions. compact: a major compaction.
@@ -46,6 +47,7 @@ typedef struct bench {
     char **operations;
     int n_operations;
     compression_kind compression;
+    bool leveled;
     uint8_t pool[POOL_BYTES + VALUE_BYTES];
     /* ilion */
     runtime *runtime;
@@ -336,6 +338,8 @@ static void ilion_main(void *arg)
         fail(&err);
     storage_table_options t = storage_table_defaults();
     t.compression.kind = b->compression;
+    if (b->leveled)
+        t.compaction.strategy = STRATEGY_LEVELED;
     t.gc_grace_s = 0; /* so that a compaction drops deletions, too */
     storage_set_table(b->storage, &TABLE, &t);
     storage_limit_compactions(b->storage, 1, 0);
@@ -457,7 +461,7 @@ static int usage(void)
 {
     fprintf(stderr,
             "usage: storage_bench [-c none|snappy|lz4|deflate] [-r READS] [-m CACHE_MIB] [-w "
-            "MEMTABLES_MIB] "
+            "MEMTABLES_MIB] [-l] "
             "ilion|leveldb ENTRIES THREADS DIRECTORY [fill|read|scan|delete|compact ...]\n");
     return 2;
 }
@@ -480,13 +484,15 @@ int main(int argc, char **argv)
     b->cache_bytes = CACHE_MIB << 20;
     b->memtable_bytes = MEMTABLES_MIB << 20;
     int c;
-    while ((c = getopt(argc, argv, "c:r:m:w:")) >= 0)
+    while ((c = getopt(argc, argv, "c:r:m:w:l")) >= 0)
         if (c == 'r')
             b->reads = strtoull(optarg, NULL, 10);
         else if (c == 'm')
             b->cache_bytes = strtoul(optarg, NULL, 10) << 20;
         else if (c == 'w')
             b->memtable_bytes = strtoul(optarg, NULL, 10) << 20;
+        else if (c == 'l')
+            b->leveled = true;
         else if (c != 'c' || parse_compression(optarg, &b->compression) < 0)
             return usage();
     argv += optind;
