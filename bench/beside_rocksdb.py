@@ -5,7 +5,7 @@ import math
 import pathlib
 import shutil
 import tempfile
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 
 import memory
 from parts import Part, Plan, Row, row, tell
@@ -44,11 +44,11 @@ def turn(entries: int, setup: Setup) -> tuple[Speeds, Speeds]:
     return found
 
 
-def compare(plan: Plan, of: str, written_mib: float, setup: Setup) -> Iterator[Row]:
+def compare(plan: Plan, of: str, written_mib: float, setup: Setup, sizes: Sequence[int] = TIMES) -> Iterator[Row]:
     if not shutil.which("db_bench"):
         tell("skipped: the storage beside RocksDB, whose db_bench is not there")
         return
-    for times in TIMES:
+    for times in sizes:
         figures = names(of, times)
         entries = int(written_mib * times * 2**20 / ENTRY_BYTES)
         found = [turn(entries, setup) for _ in range(plan.turns) if plan.of(figures)]
@@ -60,7 +60,7 @@ def compare_scarce(plan: Plan) -> Iterator[Row]:
     with memory.limited(MEMORY_MIB) as command:
         if command:
             yield from compare(plan, MEMORY, MEMORY_MIB / DISTINCT, SCARCE._replace(command=command))
-            yield from compare(plan, LEVELED, MEMORY_MIB / DISTINCT, SCARCE._replace(command=command, leveled=True))
+            yield from compare(plan, LEVELED, MEMORY_MIB / DISTINCT, SCARCE._replace(command=command, leveled=True), [1])
         else:
             tell("skipped: more data than memory, for no control group can be made here")
 
@@ -75,7 +75,7 @@ def method(setup: Setup, files: str) -> Callable[[Plan], str]:
 PART = Part("Storage beside RocksDB", [n for times in TIMES for n in names(CACHE, times)], 5, 1,
             method(CACHED, "files are in the page cache"), lambda plan: compare(plan, CACHE, CACHED.cache_mib, CACHED))
 DISK = Part("Storage beside RocksDB, from the disk",
-            [n for of in (MEMORY, LEVELED) for times in TIMES for n in names(of, times)], 5, 1,
+            [*(n for times in TIMES for n in names(MEMORY, times)), *names(LEVELED, 1)], 5, 1,
             method(SCARCE, f"a control group leaves {MEMORY_MIB} MiB for all, the page cache included, which is empty at "
                    f"first. Data counts the distinct entries before compression; {SCARCE.reads:,} reads. RocksDB compacts by "
                    "levels; we by size tiers, the default, or where it says so by levels, too"), compare_scarce)

@@ -63,6 +63,7 @@ class Answer:
     def __init__(self, kind, columns=(), rows=(), text=''):
         self.kind, self.columns, self.rows, self.text = kind, columns, rows, text
         self.pages = 1
+        self.read_as = {}  # types of columns, by their places, where the answer tells less
 
     def shape(self):
         return self.kind, len(self.columns), len(self.rows)
@@ -77,6 +78,7 @@ class Answer:
                 found.append(f'name: ours {name} real {real_name}')
             if kind != real_kind and 'custom' not in kind + real_kind:
                 found.append(f'type of {name}: ours {kind} real {real_kind}')
+            kind = self.read_as.get(i, kind)
             for one, other in zip(self.rows, real.rows):
                 found += value_differences(name, kind, one[i], other[i]) if one[i] != other[i] else []
         return found

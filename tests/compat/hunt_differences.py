@@ -195,6 +195,14 @@ class Hunt:
         filtered = real.ask(text.removesuffix(' ALLOW FILTERING') + ' ALLOW FILTERING', *question[1:])
         return filtered.kind == 'rows' and all(self.reason_for(text, d) for d in ours.differences(filtered))
 
+    def type_extremes(self, text, ours):
+        """min and max of a collection, tuple or user type come as blobs; they are compared as what they are."""
+        for i, (name, kind) in enumerate(ours.columns):
+            if kind == 'blob' and (of := re.fullmatch(r'system\.m(in|ax)\((\w+)\)', name)):
+                for t in self.about(text):
+                    found = self.servers[0].ask(f'SELECT {of[2]} FROM {t.name} LIMIT 1', [], 0, 0)
+                    ours.read_as[i] = found.columns[0][1] if found.columns else kind
+
     def judge(self, i, question, ours, real):
         """Each difference needs a reason of its own, so that a known one hides no other."""
         text = question[0]
@@ -230,6 +238,7 @@ class Hunt:
             s.send(*question)
         ours, real = [s.answer(question) for s in self.servers]
         self.count(text, ours, real)
+        self.type_extremes(text, ours)
         if ours.kind.startswith('error'):
             self.source.refused(text, ours.text)
         if 'error' not in ours.kind and not text.startswith('SELECT'):
