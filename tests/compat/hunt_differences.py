@@ -5,6 +5,7 @@
 
 By hand, not in scripts/test: the real one comes from its Maven artifact (mvn and Java 17 are needed) and
 takes a minute to start; REAL=ADDRESS uses one that runs already. ILIOND names our program.
+Each 10,000 statements have the next seed, which their keyspace is named by, and can be run again alone.
 What is known to differ, and why, is in differences.txt; what cannot be compared in not_asked.txt. A table
 about which they disagree is dropped, so that one difference is told once, with all that has changed the table.
 The exit status is 1 if there was any that is not known.
@@ -181,8 +182,8 @@ class Hunt:
         text, values, page, _ = question
         shown = [v.hex() if isinstance(v, bytes) else v for v in values]
         before = self.history({t.name for t in self.about(text)})
-        print(f'{i}: {text!r} {shown} in pages of {page}', f'  in {self.source.keyspace}', *(f'  {shortened(d)}' for d in differences[:3]),
-              *(f'    after {p}' for p in before), sep='\n', flush=True)
+        print(f'{i}: {text!r} {shown} in pages of {page}', f'  in {self.source.keyspace}',
+              *(f'  {shortened(d)}' for d in differences[:3]), *(f'    after {p}' for p in before), sep='\n', flush=True)
 
     def agrees_without_indexes(self, question, ours):
         """Cassandra's miss rows that it finds by filtering."""
