@@ -255,17 +255,33 @@ void date_print(buf *out, int64_t days)
     buf_printf(out, "%s%04lld-%02u-%02u", sign, (long long)(y < 0 ? -y : y), m, d);
 }
 
-void timestamp_print(buf *out, int64_t ms)
+/* Before the year 1: the number itself. */
+static void put_moment(buf *out, int64_t ms, const char *zone)
 {
     int64_t days = floor_div(ms, 86400000);
-    if (days < days_of_date(1, 1, 1) || days >= days_of_date(10000, 1, 1)) {
+    if (days < days_of_date(1, 1, 1)) {
         buf_printf(out, "%lld", (long long)ms);
         return;
     }
     int of_day = (int)(ms - days * 86400000);
     date_print(out, days);
-    buf_printf(out, " %02d:%02d:%02d.%03d000+0000", of_day / 3600000, of_day / 60000 % 60,
-               of_day / 1000 % 60, of_day % 1000);
+    buf_printf(out, " %02d:%02d:%02d.%03d%s", of_day / 3600000, of_day / 60000 % 60,
+               of_day / 1000 % 60, of_day % 1000, zone);
+}
+
+void timestamp_print(buf *out, int64_t ms)
+{
+    if (ms >= days_of_date(10000, 1, 1) * 86400000)
+        buf_printf(out, "%lld", (long long)ms);
+    else
+        put_moment(out, ms, "000+0000");
+}
+
+void timestamp_print_json(buf *out, int64_t ms)
+{
+    buf_u8(out, '"');
+    put_moment(out, ms, "Z");
+    buf_u8(out, '"');
 }
 
 void instant_print(buf *out, int64_t us)

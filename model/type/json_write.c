@@ -3,6 +3,7 @@
 #include <ctype.h>
 
 #include "base/must.h"
+#include "model/type/calendar.h"
 
 void json_write_string(buf *out, bytes s)
 {
@@ -100,10 +101,11 @@ void json_write(buf *out, const type *t, bytes value, arena *a)
         json_write_string(out, value);
         return;
     }
+    if (t->kind == TYPE_TIMESTAMP && value.n == 8) {
+        timestamp_print_json(out, (int64_t)get_be64(value.p));
+        return;
+    }
     char *text = type_to_text(a, t, value, false);
-    char *zone = t->kind == TYPE_TIMESTAMP ? strchr(text, '+') : NULL;
-    if (zone && zone - text > 3) /* milliseconds, and Z: "2011-02-03 04:05:06.000Z" */
-        memcpy(zone - 3, "Z", 2);
     if (is_number(t->kind) && *text)
         buf_str(out, is_finite(text) ? text : "null");
     else

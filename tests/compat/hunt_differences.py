@@ -169,14 +169,9 @@ class Hunt:
         return next((reason for pattern, reason in self.known if pattern.search(f'{text}\n{difference}')), None)
 
     def history(self, names):
-        """What has made these tables and their types, and has changed them."""
-        found, used = [], set()
-        for p in reversed(self.past):
-            words = re.findall(r'\w+', p[1])
-            if used.intersection(words[2:3]) if words[1:2] == ['TYPE'] else names.intersection(words):
-                found.append(p)
-                used |= self.source.types.keys() & words
-        return reversed(found)
+        """What has made and changed these tables, and all types."""
+        past = [(p, re.findall(r'\w+', p[1])) for p in self.past]
+        return [p for p, words in past if words[1:2] == ['TYPE'] or names.intersection(words)]
 
     def tell(self, i, question, differences):
         text, values, page, _ = question

@@ -477,3 +477,13 @@ def test_in_with_one_value_is_an_equality(session):
     ordered = session.prepare('SELECT c FROM in_one WHERE k IN (?) ORDER BY c DESC')
     ordered.fetch_size = 1
     assert rows(session.execute(ordered, [1])) == [(2,), (0,)]
+
+
+def test_far_times_in_json_read_back(session):
+    session.execute('CREATE TABLE far (k int PRIMARY KEY, t timestamp)')
+    for ms, text in ((1700000000000000, '+55840-11-08 22:13:20.000Z'), (2**63 - 1, '+292278994-08-17 07:12:55.807Z'),
+                     (-2**63, str(-2**63))):
+        session.execute(f'INSERT INTO far (k, t) VALUES (1, {ms})')
+        assert rows(session.execute('SELECT toJson(t) FROM far WHERE k = 1')) == [(f'"{text}"',)]
+        session.execute(f"""INSERT INTO far (k, t) VALUES (2, fromJson('"{text}"'))""")
+        assert rows(session.execute('SELECT toUnixTimestamp(t) FROM far WHERE k = 2')) == [(ms,)]
