@@ -4,6 +4,7 @@
 #include <strings.h>
 
 #include "cql/terms/numbers.h"
+#include "model/type/calendar.h"
 
 /* ---- blobs ---- */
 
@@ -212,14 +213,14 @@ static int run_convert(const function *f, exec *x, const bytes *args, bytes *ret
 /* A timestamp becomes text in the form of ISO 8601, with milliseconds. */
 static int run_print(const function *f, exec *x, const bytes *args, bytes *ret)
 {
-    char *text = type_to_text(x->rq.arena, type_native(f->args[0]), args[0], false);
-    char *gap = f->args[0] == TYPE_TIMESTAMP ? strchr(text, ' ') : NULL;
-    char *zone = gap ? strchr(gap, '+') : NULL;
-    if (zone && zone - gap > 3) {
-        *gap = 'T';
-        memcpy(zone - 3, "Z", 2);
+    if (f->args[0] != TYPE_TIMESTAMP || args[0].n != 8) {
+        *ret = bytes_str(type_to_text(x->rq.arena, type_native(f->args[0]), args[0], false));
+        return 0;
     }
-    *ret = bytes_str(text);
+    buf text = {0};
+    timestamp_print_iso(&text, (int64_t)get_be64(args[0].p), 'T');
+    *ret = arena_copy(x->rq.arena, buf_view(&text));
+    buf_done(&text);
     return 0;
 }
 

@@ -256,7 +256,7 @@ void date_print(buf *out, int64_t days)
 }
 
 /* Before the year 1: the number itself. */
-static void put_moment(buf *out, int64_t ms, const char *zone)
+static void put_moment(buf *out, int64_t ms, char gap, const char *zone)
 {
     int64_t days = floor_div(ms, 86400000);
     if (days < days_of_date(1, 1, 1)) {
@@ -265,7 +265,7 @@ static void put_moment(buf *out, int64_t ms, const char *zone)
     }
     int of_day = (int)(ms - days * 86400000);
     date_print(out, days);
-    buf_printf(out, " %02d:%02d:%02d.%03d%s", of_day / 3600000, of_day / 60000 % 60,
+    buf_printf(out, "%c%02d:%02d:%02d.%03d%s", gap, of_day / 3600000, of_day / 60000 % 60,
                of_day / 1000 % 60, of_day % 1000, zone);
 }
 
@@ -274,14 +274,12 @@ void timestamp_print(buf *out, int64_t ms)
     if (ms >= days_of_date(10000, 1, 1) * 86400000)
         buf_printf(out, "%lld", (long long)ms);
     else
-        put_moment(out, ms, "000+0000");
+        put_moment(out, ms, ' ', "000+0000");
 }
 
-void timestamp_print_json(buf *out, int64_t ms)
+void timestamp_print_iso(buf *out, int64_t ms, char gap)
 {
-    buf_u8(out, '"');
-    put_moment(out, ms, "Z");
-    buf_u8(out, '"');
+    put_moment(out, ms, gap, "Z");
 }
 
 void instant_print(buf *out, int64_t us)

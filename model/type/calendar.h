@@ -18,8 +18,9 @@ bool timestamp_parse(bytes text, int64_t *ret_ms); /* date, date and time, with 
 bool date_parse(bytes text, int64_t *ret_days);    /* [+-]yyyy-mm-dd */
 bool time_parse(bytes text, int64_t *ret_ns);      /* hh:mm:ss[.fffffffff] */
 
-void timestamp_print(buf *out, int64_t ms);      /* the number itself outside of years 1 to 9999 */
-void timestamp_print_json(buf *out, int64_t ms); /* "2011-02-03 04:05:06.000Z", with its quotes */
+void timestamp_print(buf *out, int64_t ms); /* the number itself outside of years 1 to 9999 */
+/* 2011-02-03T04:05:06.000Z, with this in place of the T; the number itself before the year 1. */
+void timestamp_print_iso(buf *out, int64_t ms, char gap);
 /* ISO 8601 as Java writes an Instant: 2011-02-03T04:05:06.123456Z, 3 digits or none when that does.
  */
 void instant_print(buf *out, int64_t us);

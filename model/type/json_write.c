@@ -102,7 +102,9 @@ void json_write(buf *out, const type *t, bytes value, arena *a)
         return;
     }
     if (t->kind == TYPE_TIMESTAMP && value.n == 8) {
-        timestamp_print_json(out, (int64_t)get_be64(value.p));
+        buf_u8(out, '"');
+        timestamp_print_iso(out, (int64_t)get_be64(value.p), ' ');
+        buf_u8(out, '"');
         return;
     }
     char *text = type_to_text(a, t, value, false);

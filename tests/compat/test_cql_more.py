@@ -484,6 +484,7 @@ def test_far_times_in_json_read_back(session):
     for ms, text in ((1700000000000000, '+55840-11-08 22:13:20.000Z'), (2**63 - 1, '+292278994-08-17 07:12:55.807Z'),
                      (-2**63, str(-2**63))):
         session.execute(f'INSERT INTO far (k, t) VALUES (1, {ms})')
-        assert rows(session.execute('SELECT toJson(t) FROM far WHERE k = 1')) == [(f'"{text}"',)]
+        assert rows(session.execute('SELECT toJson(t), cast(t AS text) FROM far WHERE k = 1')) == [
+            (f'"{text}"', text.replace(' ', 'T'))]
         session.execute(f"""INSERT INTO far (k, t) VALUES (2, fromJson('"{text}"'))""")
         assert rows(session.execute('SELECT toUnixTimestamp(t) FROM far WHERE k = 2')) == [(ms,)]
