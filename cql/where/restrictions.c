@@ -497,7 +497,7 @@ static bool key_index_allows_filter(const where *w, const restrictions *ret)
         const column *col = w->all[i].columns[0];
         if (w->used[i])
             indexed |= find_index(w->t, &w->all[i]) != NULL;
-        else if (col->kind == COLUMN_CLUSTERING ||
+        else if ((col->kind == COLUMN_CLUSTERING && ret->has_clustering) ||
                  (filtered && (col != filtered || contains_op(&w->all[i]))))
             return false;
         else

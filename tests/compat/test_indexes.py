@@ -301,3 +301,15 @@ def test_one_filter_beside_a_key_with_an_index(node):
             session.execute(f'{ask}4')
         session.execute('CREATE INDEX ON u (c)')
         assert [[r.v for r in session.execute(f'{ask}{v}')] for v in (3, 4)] == [[], [3]]
+
+
+def test_the_one_filter_may_be_on_a_clustering_column(node):
+    with connected(node) as session:
+        keyspace_of(session, 'indexed')
+        session.execute('CREATE TABLE w (a int, b int, c int, d int, e int, PRIMARY KEY ((a, b), c, d, e))')
+        session.execute('INSERT INTO w (a, b, c, d, e) VALUES (1, 2, 3, 4, 5)')
+        session.execute('CREATE INDEX ON w (b)')
+        ask = 'SELECT c FROM w WHERE a = 1 AND b = 2 AND e = '
+        assert [[r.c for r in session.execute(f'{ask}{e}')] for e in (5, 6)] == [[3], []]
+        with pytest.raises(Exception, match='cannot be restricted'):
+            session.execute(f'{ask}5 AND c = 3')
