@@ -12,6 +12,7 @@
 #pragma once
 #include <pthread.h>
 
+#include "cql/auth/login.h"
 #include "cql/auth/resource.h"
 #include "cql/statement/exec.h"
 

@@ -41,3 +41,13 @@ int co_fn cql_first_role(cql *q, request *rq)
         log_info(rq->env->log, "Created default superuser role '" FIRST_ROLE "'");
     return r;
 }
+
+int co_fn cql_default_password_is_valid(cql *q, request *rq, bool *ret)
+{
+    role first;
+    int r = role_read(q, rq, FIRST_ROLE, &first);
+    if (r == 0)
+        *ret = first.name && first.login && first.hash &&
+               password_matches(q->auth, rq, first.hash, bytes_str(FIRST_ROLE));
+    return r;
+}

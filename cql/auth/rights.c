@@ -23,6 +23,7 @@ typedef struct known_rights {
 
 struct user {
     char *name;
+    _Atomic unsigned refs;
     unsigned workers;
     known_rights at[];
 };
@@ -42,8 +43,16 @@ user *auth_user(auth *a, const env *e, const char *name)
         u->workers = e->workers;
         map_put(&a->users, bytes_str(u->name), u);
     }
+    u->refs++;
     pthread_mutex_unlock(&a->lock);
     return u;
+}
+
+user *user_unref(user *u)
+{
+    if (u)
+        u->refs--;
+    return NULL;
 }
 
 static rights *rights_free(rights *r)

@@ -1,4 +1,5 @@
 /* AUTHENTICATE, AUTH_RESPONSE, AUTH_SUCCESS: a connection that has said hello tells who it is. */
+#include "cql/auth/login.h"
 #include "server/native/call.h"
 
 void native_ask_login(native_call *r)

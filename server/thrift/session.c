@@ -1,6 +1,7 @@
 /* Calls that set the state of a connection. */
 #include <stdio.h>
 
+#include "cql/auth/login.h"
 #include "server/thrift/calls.h"
 
 static bytes credential(const thrift_login_args *args, const char *name)
