@@ -47,6 +47,9 @@ void cql_set_views(cql *q, virtual_fn *(*find)(const char *table), void *around)
 /* ---- who may do what (cql/auth) ---- */
 typedef struct user user; /* lives as long as the cql; requests name theirs */
 typedef struct auth_params {
+    bool login;                        /* clients must log in */
+    bool all_keyspaces_include_system; /* grants on ALL KEYSPACES cover system keyspaces */
+    bool traces_readable_by_all;       /* every role may read every trace */
     bool permissions;                  /* users may do what was granted to them, and nothing else */
     int64_t rights_us, credentials_us; /* for how long a worker relies on what it has read */
     consistency read, write;           /* of system_auth */
