@@ -6,7 +6,7 @@ admin_guard = declare_dependency(link_with: admin_guard_lib, include_directories
 
 admin_lib = static_library('admin',
   'clients.c',
-  'leaving.c',
+  'health.c', 'leaving.c', 'params.c',
   'actions.c', 'admin.c', 'caches.c', 'choice.c', 'cluster.c', 'compactions.c', 'endpoints.c', 'view_builds.c', 'hints.c', 'http.c',
   'metrics.c', 'overview.c', 'repair.c', 'ring.c', 'samples.c', 'settings.c', 'snapshots.c', 'storage_ops.c',
   'streams.c', 'tables.c',

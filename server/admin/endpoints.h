@@ -1,0 +1,44 @@
+/* endpoints.h: the table of endpoints (endpoints.def) and the permissions that they declare.
+ *
+ * Thread: the table is constant; handlers run on worker 0.
+ */
+#pragma once
+#include <stdbool.h>
+
+#include "runtime/env.h"
+
+/* What a role needs; access.c checks it and docs/admin.md explains it. */
+typedef enum admin_permission {
+    ADMIN_UNDECLARED, /* always refused */
+    ADMIN_MONITOR,    /* nothing */
+    ADMIN_READ,       /* SELECT on ALL MBEANS */
+    ADMIN_READ_DATA,  /* the same, and SELECT on the table, or on ALL KEYSPACES if none is named */
+    ADMIN_MODIFY,     /* MODIFY on ALL MBEANS: changes a setting */
+    ADMIN_EXECUTE,    /* EXECUTE on ALL MBEANS: runs an operation */
+    ADMIN_LOAD_DATA,  /* the same, and MODIFY on the table */
+} admin_permission;
+
+typedef struct admin_request admin_request;
+
+enum { ENDPOINT_PARAMS_MAX = 15 };
+
+typedef struct endpoint_param {
+    const char *name, *description;
+} endpoint_param;
+
+typedef struct admin_endpoint {
+    const char *method, *path;
+    /* Negative: q->err says why. Otherwise q->json or q->text is the answer. */
+    int co_fn (*handler)(admin_request *q);
+    admin_permission permission;
+    const char *permission_name, *description;
+    endpoint_param params[ENDPOINT_PARAMS_MAX]; /* others are refused */
+} admin_endpoint;
+
+#define ENDPOINT(method, path, handler, ...) int co_fn handler(admin_request *q);
+#include "server/admin/endpoints.def"
+#undef ENDPOINT
+
+/* NULL: *ret_allow is a method that the path accepts, or NULL if there is no such path. */
+const admin_endpoint *endpoint_find(const char *method, const char *path, const char **ret_allow);
+bool endpoint_knows(const admin_endpoint *e, const char *param);
