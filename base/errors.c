@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "base/must.h"
+#include "base/unicode.h"
 
 static const struct {
     const char *name, *text;
@@ -52,12 +53,24 @@ enum thrift_exception err_thrift(int code)
     return table[known(code)].thrift;
 }
 
+/* `text` has room for a whole character beyond e->text, so no character is cut in two. */
+static void set_text(err_info *e, const char *reason, const char *fmt, va_list ap)
+{
+    char text[sizeof e->text + 4];
+    int n = vsnprintf(text, sizeof text, fmt, ap);
+    if (n < 0)
+        text[n = 0] = 0;
+    if (reason && (size_t)n < sizeof text)
+        snprintf(text + n, sizeof text - (size_t)n, ": %s", reason);
+    e->text[unicode_fit(e->text, sizeof e->text - 1, bytes_str(text))] = 0;
+}
+
 int err_set(err_info *e, int code, const char *fmt, ...)
 {
     if (e) {
         va_list ap;
         va_start(ap, fmt);
-        vsnprintf(e->text, sizeof e->text, fmt, ap);
+        set_text(e, NULL, fmt, ap);
         va_end(ap);
         e->code = code;
     }
@@ -76,10 +89,8 @@ int err_set_errno(err_info *e, int err_no, const char *fmt, ...)
     if (e) {
         va_list ap;
         va_start(ap, fmt);
-        int n = vsnprintf(e->text, sizeof e->text, fmt, ap);
+        set_text(e, strerror(err_no), fmt, ap);
         va_end(ap);
-        if (n >= 0 && (size_t)n < sizeof e->text)
-            snprintf(e->text + n, sizeof e->text - (size_t)n, ": %s", strerror(err_no));
         e->code = code;
     }
     return code;

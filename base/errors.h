@@ -52,7 +52,7 @@ typedef struct err_info {
 } err_info;
 
 /* Writes code and sentence (cut to fit) and returns code: `return err_set(e, ERR_INVALID, ...)`.
- * e may be NULL. */
+ * The text is always valid UTF-8. e may be NULL. */
 int err_set(err_info *e, int code, const char *fmt, ...)
     __attribute__((cold, format(printf, 3, 4)));
 /* The sentence "<what>: <strerror(err_no)>"; what there is too little of just now (space

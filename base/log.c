@@ -4,6 +4,8 @@
 #include <stdio.h>
 #include <time.h>
 
+#include "base/unicode.h"
+
 void log_write(logger *l, log_level level, const char *file, int line, const char *fmt, ...)
 {
     char text[2048];
@@ -23,9 +25,18 @@ int log_format(char *out, int cap, log_level level, const char *thread, int64_t 
     char date[32];
     localtime_r(&s, &tm);
     strftime(date, sizeof date, "%Y-%m-%d %H:%M:%S", &tm);
-    int n = snprintf(out, (size_t)cap, "%5s [%s] %s,%03d %s (line %d) %s\n", names[level], thread,
-                     date, (int)(now_us / 1000 % 1000), file, line, text);
-    return n < cap ? n : cap - 1;
+    buf b = {0};
+    buf_printf(&b, "%5s [%s] %s,%03d %s (line %d) ", names[level], thread, date,
+               (int)(now_us / 1000 % 1000), file, line);
+    unicode_put_printable(&b, bytes_str(text), "\t\r\n");
+    for (size_t i = 0; i < b.n; i++)
+        if (b.p[i] == '\r' || b.p[i] == '\n')
+            b.p[i] = ' ';
+    size_t n = unicode_fit(out, (size_t)cap - 2, buf_view(&b));
+    out[n++] = '\n';
+    out[n] = 0;
+    buf_done(&b);
+    return (int)n;
 }
 
 static void write_stderr(logger *l, log_level level, const char *file, int line, const char *text)

@@ -19,7 +19,9 @@ typedef struct logger {
 
 void log_write(logger *l, log_level level, const char *file, int line, const char *fmt, ...)
     __attribute__((cold, format(printf, 5, 6)));
-/* The classic line with newline into out (cut to cap); returns its length. */
+/* The classic line with newline into out (cut to cap); returns its length. Whatever `text`
+ * holds, the result is one line of valid UTF-8: line breaks become spaces, and other control
+ * characters become escapes. */
 int log_format(char *out, int cap, log_level level, const char *thread, int64_t now_us,
                const char *file, int line, const char *text);
 

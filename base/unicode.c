@@ -17,28 +17,70 @@ void unicode_put(buf *out, uint32_t c)
         buf_u8(out, (uint8_t)(0x80 | (c >> (6 * more) & 0x3f)));
 }
 
-/* Length of the character at p; 0: none begins there. */
-static size_t utf8_length(const uint8_t *p, size_t left)
+size_t unicode_next(bytes s, uint32_t *ret)
 {
     static const uint32_t least[] = {0, 0x80, 0x800, 0x10000};
-    size_t more = p[0] < 0x80 ? 0 : p[0] < 0xc0 ? 4 : p[0] < 0xe0 ? 1 : p[0] < 0xf0 ? 2 : 3;
-    if (more >= left || more == 4)
-        return more ? 0 : 1;
+    const uint8_t *p = s.p;
+    size_t more = p[0] < 0x80 ? 0 : p[0] < 0xe0 ? 1 : p[0] < 0xf0 ? 2 : 3;
+    if (more >= s.n || (more && (p[0] < 0xc0 || p[0] >= 0xf8)))
+        return 0;
     uint32_t c = more ? p[0] & (0x3fu >> more) : p[0];
     for (size_t i = 1; i <= more; i++) {
         if ((p[i] & 0xc0) != 0x80)
             return 0;
         c = c << 6 | (p[i] & 0x3f);
     }
-    return c < least[more] || c > 0x10ffff || (c >= 0xd800 && c < 0xe000) ? 0 : more + 1;
+    if (c < least[more] || c > 0x10ffff || (c >= 0xd800 && c < 0xe000))
+        return 0;
+    *ret = c;
+    return more + 1;
 }
 
-static bool is_utf8(bytes s)
+bool unicode_is_valid(bytes s)
 {
+    uint32_t c;
     for (size_t i = 0, n; i < s.n; i += n)
-        if ((n = utf8_length(s.p + i, s.n - i)) == 0)
+        if ((n = unicode_next(bytes_from(s, i), &c)) == 0)
             return false;
     return true;
+}
+
+bool unicode_is_control(uint32_t c)
+{
+    return c < 0x20 || (c >= 0x7f && c < 0xa0) || (c >= 0x2028 && c <= 0x202e) ||
+           (c >= 0x2066 && c <= 0x2069);
+}
+
+size_t unicode_fit(void *out, size_t max, bytes text)
+{
+    uint8_t *to = out;
+    size_t used = 0;
+    for (size_t i = 0; i < text.n;) {
+        uint32_t c;
+        size_t n = unicode_next(bytes_from(text, i), &c);
+        bytes character = n ? bytes_of(text.p + i, n) : BYTES_LIT("\xef\xbf\xbd");
+        if (character.n > max - used)
+            break;
+        put_bytes(to + used, character);
+        used += character.n;
+        i += n ? n : 1;
+    }
+    return used;
+}
+
+void unicode_put_printable(buf *out, bytes text, const char *allowed)
+{
+    for (size_t i = 0; i < text.n;) {
+        uint32_t c = text.p[i];
+        size_t n = unicode_next(bytes_from(text, i), &c);
+        if (n && (!unicode_is_control(c) || (c && c < 0x20 && strchr(allowed, (int)c))))
+            buf_put(out, text.p + i, n);
+        else if (c == '\n' || c == '\r' || c == '\t')
+            buf_str(out, c == '\n' ? "\\n" : c == '\r' ? "\\r" : "\\t");
+        else
+            buf_printf(out, c > 0xff ? "\\u%04x" : "\\x%02x", c);
+        i += n ? n : 1;
+    }
 }
 
 static void from_utf16(bytes s, bool little, buf *out)
@@ -86,7 +128,7 @@ bytes unicode_of_file(bytes text, arena *a, bool *ret_guessed)
     bool big = text.n >= 2 && text.p[0] == 0xfe && text.p[1] == 0xff;
     if (text.n >= 3 && memcmp(text.p, "\xef\xbb\xbf", 3) == 0)
         text = bytes_of(text.p + 3, text.n - 3);
-    bool guessed = !little && !big && !is_utf8(text);
+    bool guessed = !little && !big && !unicode_is_valid(text);
     if (ret_guessed)
         *ret_guessed = guessed;
     if (!little && !big && !guessed && !memmem(text.p, text.n, no_break_space, 2))

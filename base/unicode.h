@@ -1,8 +1,22 @@
-/* unicode.h: the text of a file that somebody saved, whatever their editor thinks text is. */
+/* unicode.h: UTF-8: validation, safe output of untrusted text, and decoding of text files. */
 #pragma once
 #include "base/buf.h"
 
 struct arena;
+
+/* Decodes the first character of s, which is not empty. Returns its length, or 0 if it is invalid.
+ */
+size_t unicode_next(bytes s, uint32_t *ret);
+bool unicode_is_valid(bytes s);
+/* Characters that act on a terminal: C0, DEL, C1, line separators and bidirectional overrides. */
+bool unicode_is_control(uint32_t character);
+
+/* Copies the whole characters that fit into `max` bytes, with U+FFFD for each invalid byte. Returns
+ * the bytes written; adds no NUL. */
+size_t unicode_fit(void *out, size_t max, bytes text);
+/* Appends text for a terminal or a log. Invalid bytes and control characters, except the ASCII ones
+ * in `allowed`, become escapes such as \n, \x1b and \u202e. */
+void unicode_put_printable(buf *out, bytes text, const char *allowed);
 
 /* Appends a character in UTF-8; what is none (a lone surrogate) as U+FFFD. */
 void unicode_put(buf *out, uint32_t character);

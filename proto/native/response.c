@@ -2,13 +2,29 @@
 #include <arpa/inet.h>
 
 #include "base/must.h"
+#include "base/unicode.h"
 #include "proto/native/native.h"
 
+static bool is_ascii(bytes s)
+{
+    uint8_t all = 0;
+    for (size_t i = 0; i < s.n; i++)
+        all |= s.p[i];
+    return all < 0x80;
+}
+
+/* Drivers close the connection when a [string] is not UTF-8. */
 void native_put_string(buf *out, bytes s)
 {
-    size_t n = s.n > UINT16_MAX ? UINT16_MAX : s.n;
-    buf_be16(out, (uint16_t)n);
-    buf_put(out, s.p, n);
+    if (is_ascii(s)) {
+        native_put_short_bytes(out, s);
+        return;
+    }
+    size_t max = s.n < UINT16_MAX / 3 ? 3 * s.n : UINT16_MAX;
+    uint8_t *at = buf_reserve(out, 2 + max);
+    size_t n = unicode_fit(at + 2, max, s);
+    put_be16(at, (uint16_t)n);
+    out->n += 2 + n;
 }
 
 static void native_put_text(buf *out, const char *s)
@@ -30,11 +46,14 @@ void native_put_bytes(buf *out, bytes v)
 
 void native_put_short_bytes(buf *out, bytes v)
 {
-    native_put_string(out, v);
+    size_t n = v.n > UINT16_MAX ? UINT16_MAX : v.n;
+    buf_be16(out, (uint16_t)n);
+    buf_put(out, v.p, n);
 }
 
 void native_put_string_list(buf *out, unsigned n, const char *const *list)
 {
+    n = n > UINT16_MAX ? UINT16_MAX : n;
     buf_be16(out, (uint16_t)n);
     for (unsigned i = 0; i < n; i++)
         native_put_text(out, list[i]);

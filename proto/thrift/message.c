@@ -3,6 +3,7 @@
 
 #include "base/must.h"
 #include "proto/thrift/scan.h"
+#include "base/unicode.h"
 #include "proto/thrift/table.h"
 #include "proto/thrift/thrift.h"
 
@@ -103,9 +104,9 @@ void thrift_encode_exception(buf *out, bytes name, int32_t seqid, enum thrift_ap
 
 void thrift_encode_unknown_method(buf *out, const thrift_call *call)
 {
-    int n = call->name.n < 200 ? (int)call->name.n : 200;
-    char text[240];
-    snprintf(text, sizeof text, "Invalid method name: '%.*s'", n, (const char *)call->name.p);
+    char name[200], text[240];
+    int n = (int)unicode_fit(name, sizeof name, call->name);
+    snprintf(text, sizeof text, "Invalid method name: '%.*s'", n, name);
     thrift_encode_exception(out, call->name, call->seqid, THRIFT_APP_UNKNOWN_METHOD, text);
 }
 
