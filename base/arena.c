@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "base/alloc.h"
+#include "base/memory_budget.h"
 #include "base/slabs.h"
 
 enum { KEPT_MAX = 16 };
@@ -35,14 +36,15 @@ static void chunk_free(arena_chunk *c)
 
 void arena_done(arena *a)
 {
-    struct slabs *slabs = a->slabs;
     while (a->chunks) {
         arena_chunk *c = a->chunks;
         a->chunks = c->next;
         chunk_free(c);
     }
-    arena_init_chunks(a, a->first_size, a->chunk_max);
-    a->slabs = slabs;
+    if (a->account)
+        account_release(a->account, a->used);
+    a->at = a->end = NULL;
+    a->used = 0;
 }
 
 void arena_reset(arena *a)
@@ -61,9 +63,18 @@ void arena_reset(arena *a)
         c->next = next;
     }
     a->chunks = c;
+    if (a->used != c->size)
+        account_release(a->account, a->used - c->size);
     a->used = c->size;
     a->at = c->data;
     a->end = c->data + c->size;
+}
+
+void arena_charge_to(arena *a, memory_account *account)
+{
+    account_release(a->account, a->used);
+    a->account = account;
+    account_charge(account, a->used);
 }
 
 /* Behind the newest chunk, which goes on being filled. */
@@ -83,6 +94,7 @@ void arena_adopt(arena *a, arena *from)
         a->end = from->end;
     }
     a->used += from->used;
+    account_charge(a->account, from->used);
     from->chunks = NULL;
     arena_done(from);
 }
@@ -108,6 +120,8 @@ void *arena_alloc_slow(arena *a, size_t n)
     c->next = a->chunks;
     a->chunks = c;
     a->used += c->size;
+    if (a->account)
+        account_charge(a->account, c->size);
     a->at = c->data + n;
     a->end = c->data + c->size;
     return c->data;

@@ -12,6 +12,7 @@
 #include "base/bytes.h"
 
 typedef struct arena_chunk arena_chunk;
+struct memory_account;
 struct slabs;
 
 typedef struct arena {
@@ -21,6 +22,7 @@ typedef struct arena {
     size_t chunk_max;    /* chunks double up to it */
     size_t used;         /* bytes of all chunks */
     struct slabs *slabs; /* where chunks of SLAB_BLOCK come from; NULL: all are the heap's */
+    struct memory_account *account; /* is charged for the chunks; NULL: none */
 } arena;
 
 void arena_init(arena *a, size_t first_size);
@@ -30,6 +32,9 @@ void arena_done(arena *a);
 void arena_reset(arena *a);
 /* What was allocated in `from` lives as long as `a` from now on; `from` is empty. */
 void arena_adopt(arena *a, arena *from);
+/* Moves the charge for all chunks, present and future, to another account or to none (NULL). An
+ * arena that outlives its request, or goes to another thread, must leave the account first. */
+void arena_charge_to(arena *a, struct memory_account *account);
 
 void *arena_alloc_slow(arena *a, size_t n);
 

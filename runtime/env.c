@@ -63,6 +63,15 @@ void env_yield(env *e)
     co_suspend();
 }
 
+void env_yield_if_due(env *e)
+{
+    co *self = co_self();
+    if (!self || !e->ops->tick_ns || !sched_slice_is_over(e->sched, env_tick_ns(e)))
+        return;
+    list_push(&e->sched->long_work, &self->link);
+    co_suspend();
+}
+
 void co_event_init(co_event *v)
 {
     list_init(&v->waiters);

@@ -63,6 +63,10 @@ void co_fn env_sleep_until(env *e, int64_t deadline);
 void co_fn env_sleep_us(env *e, int64_t us);
 /* Lets the other runnable coroutines and the I/O go first. */
 void co_fn env_yield(env *e);
+/* For long computations: returns at once unless this loop iteration has lasted 2 ms. Those that
+ * yield here take turns, and get 2 ms of each iteration together, so their number does not lengthen
+ * it. On a plain stack, and on simulated time, it does nothing. */
+void co_fn env_yield_if_due(env *e);
 
 /* An event: what coroutines of one env wait on. Embeds; co_event_init first. */
 typedef struct co_event {

@@ -8,21 +8,40 @@
  * Thread: that of its env.
  */
 #pragma once
+#include "base/memory_budget.h"
 #include "runtime/env.h"
 
 struct trace;
 struct user;
 
 typedef struct request {
-    env *env;            /* the worker that it runs on */
-    arena *arena;        /* what dies with it */
-    err_info *err;       /* why it failed; never NULL */
-    int64_t deadline;    /* NO_DEADLINE: each step takes its own timeout */
-    const char *client;  /* "ip:port" of who asks; NULL: this node itself */
-    struct trace *trace; /* hears what is done (trace.h); NULL: nobody wants to know */
-    struct user *user;   /* that the client has logged in as (cql/auth); NULL: nobody */
+    env *env;                /* the worker that it runs on */
+    arena *arena;            /* what dies with it */
+    err_info *err;           /* why it failed; never NULL */
+    int64_t deadline;        /* NO_DEADLINE: each step takes its own timeout */
+    const char *client;      /* "ip:port" of who asks; NULL: this node itself */
+    struct trace *trace;     /* hears what is done (trace.h); NULL: nobody wants to know */
+    struct user *user;       /* that the client has logged in as (cql/auth); NULL: nobody */
+    memory_account *account; /* what its memory is charged to; NULL: it has no limit */
 } request;
 
 /* One of the node's own, in place: storage_read(s, REQUEST(e, &a, &err), ...). */
 #define REQUEST(e, a, why)                                                                         \
     (&(request){.env = (e), .arena = (a), .err = (why), .deadline = NO_DEADLINE})
+
+/* ---- memory and time ----
+ * These fail with ERR_TOO_LARGE when the request would pass its own limit. While other requests
+ * hold the node's budget they wait, and fail with ERR_OVERLOADED at the deadline or after a minute.
+ */
+
+/* A further arena that is charged to the request; it must be done before the request ends. */
+void request_arena_init(const request *rq, arena *a, size_t first_size);
+/* Call right before allocating n bytes, where input decides n. Allocates nothing itself. */
+int co_fn request_reserve(const request *rq, size_t n);
+/* Call in loops whose length input decides: checks the memory held so far, and yields if that is
+ * due (env_yield_if_due). It reads the clock, so loops with tiny steps call it on every 256th. */
+int co_fn request_checkpoint(const request *rq);
+/* arena_copy for a value of any size: reserves, and yields between pieces. Null stays null. */
+int co_fn request_copy(const request *rq, bytes from, bytes *ret);
+/* Only checks n against the request's limit: for an answer that is sent in pieces. */
+int request_check_size(const request *rq, size_t n);

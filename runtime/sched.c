@@ -3,7 +3,7 @@
 #include "base/must.h"
 
 /* A turn ends after so many resumed coroutines, so that I/O is never starved. */
-enum { MAX_RESUMES = 4096, MAX_ROUNDS = 4, TRIM_US = 1000000 };
+enum { MAX_RESUMES = 4096, MAX_ROUNDS = 4, TRIM_US = 1000000, SLICE_NS = 2000000 };
 
 static void on_trim(sched_timer *t)
 {
@@ -15,6 +15,7 @@ void sched_init(sched *s, size_t stack_bytes, bool trims)
     *s = (sched){.trims = trims};
     list_init(&s->ready);
     list_init(&s->later);
+    list_init(&s->long_work);
     list_init(&s->hooks);
     co_pool_init(&s->pool, stack_bytes);
     s->trim = (sched_timer){.fn = on_trim, .arg = s};
@@ -32,6 +33,7 @@ void sched_stop(sched *s)
     s->next_hook = &s->hooks;
     list_init(&s->ready);
     list_init(&s->later);
+    list_init(&s->long_work);
     list_init(&s->hooks);
 }
 
@@ -137,7 +139,23 @@ void sched_begin(sched *s)
 
 bool sched_busy(const sched *s)
 {
-    return !list_empty(&s->ready) || !list_empty(&s->later);
+    return !list_empty(&s->ready) || !list_empty(&s->later) || !list_empty(&s->long_work);
+}
+
+bool sched_slice_is_over(const sched *s, int64_t now_ns)
+{
+    return now_ns >= s->now_us * 1000 + SLICE_NS && now_ns >= s->slice_end_ns;
+}
+
+void sched_run_long_work(sched *s, env *e)
+{
+    if (list_empty(&s->long_work))
+        return;
+    s->slice_end_ns = env_tick_ns(e) + SLICE_NS;
+    s->ran = true;
+    do
+        co_resume(container_of(list_pop(&s->long_work), co, link));
+    while (!list_empty(&s->long_work) && env_tick_ns(e) < s->slice_end_ns);
 }
 
 static void run_hooks(sched *s)

@@ -28,6 +28,8 @@ typedef struct sched {
     bool stopped;              /* by sched_stop */
     list ready;                /* of co.link */
     list later;                /* yielded: ready when the next turn begins */
+    list long_work;            /* yielded in a long computation: take turns */
+    int64_t slice_end_ns;      /* of the one that was resumed last */
     vec(sched_timer *) timers; /* 4-ary heap */
     uint64_t age;
     list hooks;
@@ -56,6 +58,10 @@ void sched_begin(sched *s);
 void sched_fire(sched *s);
 /* Runs ready coroutines and then the hooks, until nothing is ready or enough was done. */
 void sched_run(sched *s);
+/* Resumes long computations for one slice of time. Once in a loop iteration, after the others. */
+void sched_run_long_work(sched *s, env *e);
+/* Whether a long computation has to yield now. */
+bool sched_slice_is_over(const sched *s, int64_t now_ns);
 /* Somebody could run at once. */
 bool sched_busy(const sched *s);
 

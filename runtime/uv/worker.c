@@ -241,6 +241,7 @@ static void on_prepare(uv_prepare_t *p)
 {
     worker *w = p->data;
     worker_enter(w);
+    sched_run_long_work(&w->sched, &w->env);
     turn(w);
     set_timer(w);
     w->fresh = false;

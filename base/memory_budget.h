@@ -1,0 +1,73 @@
+/* memory_budget.h: how much memory requests may hold, each and together.
+ *
+ * Every request has an account. Arenas charge their chunks to it, and other buffers are charged by
+ * hand. Charging never fails: code asks with account_try before it allocates an amount that input
+ * decides, and at intervals in long loops (runtime/request.h has the forms that wait).
+ *
+ * A budget has two parts:
+ *   shared   A connection may hold as much of it as stays free. One connection gets half at most,
+ *            and some always remains for smaller requests.
+ *   reserve  Room for one request of the largest size. It goes to a request that the shared part
+ *            cannot serve, so one can always finish and requests never wait for each other in a
+ *            circle.
+ * The first ACCOUNT_ALLOWANCE bytes of an account are always granted and touch no shared counter.
+ *
+ * Owner:  a budget embeds and outlives its accounts; accounts are reference counted.
+ * Thread: any, because a request may hand its arena to another thread while it waits.
+ */
+#pragma once
+#include <stdatomic.h>
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+enum { ACCOUNT_ALLOWANCE = 32 << 10 };
+
+typedef struct memory_budget {
+    size_t shared_max, request_max; /* the reserve is request_max */
+    _Atomic int64_t shared_used;
+    _Atomic size_t reserve_used;
+    atomic_bool reserve_taken;
+    _Atomic unsigned waiting;        /* requests that wait for memory now */
+    _Atomic uint64_t waits, refused; /* requests that had to wait; that passed request_max */
+} memory_budget;
+
+typedef struct memory_account {
+    memory_budget *budget;
+    struct memory_account *connection; /* of a request; itself where it has none */
+    _Atomic size_t held;
+    _Atomic size_t shared;     /* the part of it that the shared budget counts */
+    _Atomic size_t shared_all; /* of a connection: with that of its requests */
+    _Atomic unsigned waiting;  /* of a connection: its requests that wait for memory */
+    size_t wanted;             /* more bytes that account_try refused last */
+    unsigned refusals;
+    _Atomic unsigned refs;
+    bool has_reserve;
+} memory_account;
+
+memory_account *account_new(memory_budget *b);
+/* NULL is fine for both. The last reference returns all that is held. unref returns NULL. */
+memory_account *account_ref(memory_account *a);
+memory_account *account_unref(memory_account *a);
+/* The request has ended: it leaves its connection and gives the reserve back. */
+void account_leave(memory_account *a);
+
+/* NULL is fine for both. */
+void account_charge(memory_account *a, size_t n);
+void account_release(memory_account *a, size_t n);
+/* For a buffer outside any arena: changes its charge from *charged to n. */
+void account_resize(memory_account *a, size_t *charged, size_t n);
+
+/* Whether the shared part has room for n more bytes. Changes nothing. */
+bool account_fits(const memory_account *a, size_t n);
+static inline bool account_exceeds(const memory_account *a, size_t n)
+{
+    return n > a->budget->request_max || a->held > a->budget->request_max - n;
+}
+bool account_try_large(memory_account *a, size_t n);
+/* Whether n more bytes may be allocated now. Takes the reserve if that is necessary and it is free.
+ * Without an account everything may. */
+static inline bool account_try(memory_account *a, size_t n)
+{
+    return !a || a->held + n <= ACCOUNT_ALLOWANCE || account_try_large(a, n);
+}
