@@ -196,6 +196,11 @@ int env_listen(env *e, const char *address, uint16_t port, void (*on_accept)(voi
     return e->ops->listen(e, address, port, on_accept, arg, ret_listener, err);
 }
 
+void listener_use_reserve(listener *l)
+{
+    l->uses_reserve = true;
+}
+
 uint16_t listener_port(listener *l)
 {
     return l->port;
@@ -271,4 +276,10 @@ void stream_shut(stream *s)
 void stream_close(stream *s)
 {
     s->env->ops->stream_close(s);
+}
+
+void stream_abort(stream *s)
+{
+    s->aborted = true;
+    stream_close(s);
 }

@@ -132,6 +132,9 @@ void env_unhook(env *e, env_hook *h);
 int env_listen(env *e, const char *address, uint16_t port, void (*on_accept)(void *arg, stream *s),
                void *arg, listener **ret_listener, err_info *err);
 uint16_t listener_port(listener *l);
+/* Keeps accepting when other listeners pause for lack of descriptors. The caller bounds the number
+ * of its connections. */
+void listener_use_reserve(listener *l);
 /* Stops accepting; open connections stay. NULL is fine. Returns NULL. */
 listener *listener_close(listener *l);
 
@@ -159,6 +162,8 @@ void stream_shut(stream *s);
 /* Sends what is queued as far as it goes within five seconds, then frees; does not suspend.
  * Owner only; nobody may wait on it. */
 void stream_close(stream *s);
+/* The same, but releases the descriptor at once and drops unsent output. */
+void stream_abort(stream *s);
 
 /* ---- files ---- plain blocking calls, any thread; the sync forms below suspend instead.
  * Paths are absolute or relative to the process. Errors carry the path in err->text. */

@@ -17,12 +17,14 @@ struct stream {
     bytes in; /* arrived and not consumed; the implementation says where it lies */
     buf out;  /* appended and not sent, from out_at on */
     size_t out_at;
+    bool aborted; /* stream_close must not linger */
     char peer[64], peer_ip[48];
 };
 
 struct listener {
     env *env;
     uint16_t port;
+    bool uses_reserve;
 };
 
 struct tls {

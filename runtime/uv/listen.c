@@ -82,7 +82,7 @@ static void on_readable(uv_poll_t *h, int status, int events)
             continue;
         if (fd < 0 && errno == EAGAIN)
             return;
-        if (fd < 0 || fd >= w->runtime->fds_for_streams) {
+        if (fd < 0 || (fd >= w->runtime->fds_for_streams && !l->base.uses_reserve)) {
             pause_accepting(l, fd < 0 ? errno : EMFILE);
             if (fd >= 0)
                 close(fd);

@@ -425,7 +425,7 @@ void uv_stream_close(stream *base)
     must(!s->closing && list_empty(&s->readable.waiters) && list_empty(&s->writable.waiters));
     s->closing = true;
     base->in = BYTES_EMPTY;
-    if (s->error || (s->eof && stream_unsent(base) == 0)) {
+    if (base->aborted || s->error || (s->eof && stream_unsent(base) == 0)) {
         sock_destroy(s);
         return;
     }
