@@ -113,6 +113,8 @@ struct node {
     struct node_encryption { /* encryption.h */
         tls_options of_clients, of_incoming, of_outgoing;
         tls *clients, *incoming, *outgoing; /* NULL: in the clear */
+        tls_options of_admin;
+        tls *admin;                         /* the management port; NULL: in the clear */
         _Atomic uint64_t failed;            /* clients that came in no further */
     } encryption;
     tracing tracing;
