@@ -2,6 +2,7 @@ subdir('parse')
 
 cql_lib = static_library('cql',
   'execute.c', 'prepare.c', 'result.c',
+  'auth/access.c', 'auth/access_statements.c',
   'auth/authorize.c', 'auth/grant_statements.c', 'auth/grants.c', 'auth/login.c', 'auth/password.c',
   'auth/resource.c', 'auth/rights.c', 'auth/role_statements.c', 'auth/roles.c',
   'modify/batch.c', 'modify/cas.c', 'modify/conditions.c', 'modify/modify.c',

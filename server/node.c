@@ -183,6 +183,7 @@ static void open_cql(node *n)
         .guards = guardrails_configured(c, &n->guardrails),
     };
     const auth_params auth = {
+        .login = node_asks_login(n),
         .permissions = strcmp(c->authorizer, "AllowAllAuthorizer") != 0,
         .rights_us =
             1000 * (c->permissions_validity_ms < c->roles_validity_ms ? c->permissions_validity_ms
