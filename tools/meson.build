@@ -6,14 +6,15 @@ stress_exe = executable('ilion-stress', 'stress/main.c', include_directories: in
   install: true, install_dir: program_dir)
 
 # No subdir: its build folder would stand where the program goes.
+curl = dependency('libcurl')
 jansson = dependency('jansson')
 nodetool_lib = static_library('nodetool', 'nodetool/commands.c', 'nodetool/commands_clients.c', 'nodetool/commands_compaction.c',
   'nodetool/commands_membership.c',
   'nodetool/commands_files.c', 'nodetool/commands_guardrails.c', 'nodetool/commands_repair.c', 'nodetool/commands_samples.c', 'nodetool/commands_settings.c', 'nodetool/commands_snapshot.c', 'nodetool/commands_tables.c', 'nodetool/commands_views.c', 'nodetool/format.c', 'nodetool/format_compactions.c', 'nodetool/format_samples.c',
   'nodetool/format_cluster.c', 'nodetool/format_hints.c', 'nodetool/format_node.c', 'nodetool/format_tables.c', 'nodetool/format_tablestats.c',
-  'nodetool/http.c', 'nodetool/missing.c', 'nodetool/options.c', 'nodetool/port.c',
-  include_directories: inc, dependencies: [base, jansson])
-nodetool = declare_dependency(link_with: nodetool_lib, dependencies: [base, jansson],
+  'nodetool/client.c', 'nodetool/missing.c', 'nodetool/options.c', 'nodetool/password.c', 'nodetool/port.c',
+  include_directories: inc, dependencies: [base, curl, jansson])
+nodetool = declare_dependency(link_with: nodetool_lib, dependencies: [base, curl, jansson],
   include_directories: inc)
 nodetool_exe = executable('nodetool', 'nodetool/main.c', include_directories: inc, dependencies: [nodetool],
   install: true, install_dir: program_dir)

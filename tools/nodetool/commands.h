@@ -2,7 +2,7 @@
 #pragma once
 #include "base/buf.h"
 #include "base/nearest.h"
-#include "tools/nodetool/http.h"
+#include "tools/nodetool/client.h"
 #include "tools/nodetool/options.h"
 
 typedef struct session {

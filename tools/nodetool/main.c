@@ -5,6 +5,7 @@
 
 #include "base/alloc.h"
 #include "tools/nodetool/commands.h"
+#include "tools/nodetool/password.h"
 #include "tools/nodetool/port.h"
 
 static int complain(const char *sentence)
@@ -73,13 +74,27 @@ static int status_of(const char *command, int code, const err_info *err)
     }
 }
 
+static node_address address_of(const nodetool_options *o)
+{
+    const char *ca_file = o->ssl_ca ? o->ssl_ca : getenv("SSL_CERTFILE");
+    return (node_address){.host = o->host ? o->host : "127.0.0.1",
+                          .port = o->port ? port_of_text(o->port) : port_default(),
+                          .user = o->username,
+                          .tls = o->ssl || o->ssl_ca || o->ssl_no_verify,
+                          .skip_verification = o->ssl_no_verify != NULL,
+                          .ca_file = ca_file && *ca_file ? ca_file : NULL};
+}
+
 static int run(const command *c, const nodetool_options *o)
 {
     err_info err = {0};
-    session s = {o, {o->host ? o->host : "127.0.0.1", 0}, {0}};
-    s.at.port = o->port ? port_of_text(o->port) : port_default();
+    session s = {o, address_of(o), {0}};
+    char *password autofree = NULL;
     if (!s.at.port)
         return complain("Port must be a number from 1 to 65535");
+    if (c != command_find("help") && password_get(o, &password, &err) < 0)
+        return complain(err.text);
+    s.at.password = password;
     int r = command_run(c, &s, &err);
     fwrite(buf_view(&s.out).p, 1, s.out.n, stdout);
     buf_done(&s.out);

@@ -17,9 +17,14 @@
 #define NODETOOL_OPTIONS(X)                                                                        \
     X(host, "h", "host", true, "", "host name or IP address of the node (127.0.0.1)")              \
     X(port, "p", "port", true, "", "management port of the node (7199)")                           \
-    X(username, "u", "username", true, "", "user name (not needed)")                               \
-    X(password, "pw", "password", true, "", "password (not needed)")                               \
-    X(password_file, "pwf", "password-file", true, "", "file with the password (not needed)")      \
+    X(username, "u", "username", true, "", "role to log in as")                                    \
+    X(password, "pw", "password", true, "", "its password (default: ask for it)")                  \
+    X(password_file, "pwf", "password-file", true, "", "file with lines of: role password")        \
+    X(ssl, "ssl", "ssl", false, "", "connect with TLS")                                            \
+    X(ssl_ca, "ssl-ca", "ssl-ca", true, "",                                                        \
+      "PEM certificates to trust ($SSL_CERTFILE); implies --ssl")                                  \
+    X(ssl_no_verify, "ssl-no-verify", "ssl-no-verify", false, "",                                  \
+      "accept any certificate; implies --ssl")                                                     \
     X(print_port, "pp", "print-port", false, "", "show the ports of nodes, too")                   \
     X(tokens, "T", "tokens", false, "info", "show all tokens")                                     \
     X(ignore, "i", "ignore", false, "tablestats", "all but the tables given")                      \

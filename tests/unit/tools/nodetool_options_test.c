@@ -172,32 +172,13 @@ static void queries(void **state)
     buf_done(&b);
 }
 
-static void answers(void **state)
-{
-    static const char *const bad[] = {"",
-                                      "HTTP/1.1 200 OK\r\n",
-                                      "SSH-2.0-x\r\n\r\n",
-                                      "HTTP/1.1 2x0 O\r\n\r\n",
-                                      "HTTP/1.1 20",
-                                      "\xac\xed\x01\x05zzzzzzzzzzzzzzzzzz\r\n\r\n"};
-    int status;
-    bytes body;
-    (void)state;
-    assert_int_equal(
-        http_parse(BYTES_LIT("HTTP/1.1 404 Not Found\r\nA: b\r\n\r\n{}"), &status, &body), 0);
-    assert_int_equal(status, 404);
-    assert_true(bytes_eq_str(body, "{}"));
-    for (size_t i = 0; i < sizeof bad / sizeof *bad; i++)
-        assert_int_equal(http_parse(bytes_str(bad[i]), &status, &body), ERR_PROTOCOL);
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(all_forms),      cmocka_unit_test(pasted_dashes),
         cmocka_unit_test(flags_and_ends), cmocka_unit_test(wrong),
         cmocka_unit_test(commands),       cmocka_unit_test(ports),
-        cmocka_unit_test(queries),        cmocka_unit_test(answers),
+        cmocka_unit_test(queries),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,0 +1,31 @@
+/* client.h: asks a node's management port, through libcurl.
+ *
+ * Blocking: one request, one connection. Only connecting has a timeout, because an operation may
+ * take hours. Proxies and redirects are never used.
+ *
+ * Errors: ERR_REFUSED with "Failed to connect to 'h:p': why", which includes a failed login; the
+ *         codes of answer_code with the node's own sentence.
+ */
+#pragma once
+#include <jansson.h>
+#include <stdbool.h>
+
+#include "base/buf.h"
+#include "base/errors.h"
+
+typedef struct node_address {
+    const char *host;
+    int port;
+    const char *user, *password; /* no login without a password */
+    bool tls, skip_verification;
+    const char *ca_file; /* NULL: the system's certificates */
+} node_address;
+
+/* path: with its query, encoded. The caller owns *ret. */
+int http_ask(const node_address *at, const char *method, const char *path, json_t **ret,
+             err_info *err);
+/* Whether the port accepts connections. */
+bool http_reachable(const node_address *at);
+
+/* Appends "name=value", percent-encoded, after '?' or '&'. */
+void query_add(buf *path, const char *name, const char *value);

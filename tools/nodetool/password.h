@@ -1,0 +1,13 @@
+/* password.h: the password of the role that nodetool logs in as.
+ *
+ * A password file has the format of Cassandra's jmxremote.password: each line holds a role name,
+ * white space and a password. The rest of the line, and lines that begin with '#', are ignored.
+ *
+ * Errors: ERR_INVALID.
+ */
+#pragma once
+#include "tools/nodetool/options.h"
+
+/* From -pwf, -pw or a prompt. *ret is NULL without -u or if the prompt gets no answer; the caller
+ * frees it. */
+int password_get(const nodetool_options *o, char **ret, err_info *err);
