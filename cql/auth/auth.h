@@ -73,6 +73,8 @@ int co_fn auth_learn(cql *q, request *rq);
 bool user_is_superuser(const request *rq);
 /* Itself, or a role that it has. */
 bool user_has_role(const request *rq, const char *role);
+/* The permissions that its roles hold on exactly this stored resource name. */
+unsigned user_granted(const request *rq, bytes resource_name);
 bool user_may(const cql *q, const request *rq, permission p, const resource *on);
 /* The same, with Cassandra's sentence. */
 int user_check(const cql *q, const request *rq, permission p, const resource *on);

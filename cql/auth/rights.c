@@ -189,6 +189,12 @@ bool user_has_role(const request *rq, const char *role)
     return roles_have(&known(rq)->now->roles, role);
 }
 
+unsigned user_granted(const request *rq, bytes resource_name)
+{
+    const grant *g = map_get(&known(rq)->now->granted, resource_name);
+    return g ? g->mask : 0;
+}
+
 bool user_may(const cql *q, const request *rq, permission p, const resource *on)
 {
     if (!q->auth->params.permissions || !rq->client || user_is_superuser(rq))

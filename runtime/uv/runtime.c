@@ -32,7 +32,7 @@ runtime *runtime_new_uv(const runtime_options *o)
     r->pools[POOL_IO] = pool_new("ilion-io", o->io_threads, 0);
     r->pools[POOL_FLUSH] = pool_new("ilion-flush", o->flush_threads, FLUSH_NICE);
     r->pools[POOL_LONG] = pool_new("ilion-long", o->long_threads, LONG_NICE);
-    r->pools[POOL_LOGINS] = pool_new("ilion-logins", 1, FLUSH_NICE);
+    r->pools[POOL_LOGINS] = pool_new("ilion-logins", o->workers, FLUSH_NICE);
     r->pools[POOL_COMMANDS] = pool_new("ilion-commands", 1, 0);
     r->workers = xzalloc(o->workers * sizeof *r->workers);
     r->envs = xzalloc(o->workers * sizeof *r->envs);

@@ -1,0 +1,1 @@
+#include "cql/auth/auth.h"
