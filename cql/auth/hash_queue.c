@@ -1,5 +1,7 @@
 #include "cql/auth/hash_queue.h"
 
+#include "base/must.h"
+
 /* On the stack of the waiting coroutine. */
 typedef struct waiter {
     list link;
