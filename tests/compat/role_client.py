@@ -1,0 +1,56 @@
+"""A logged-in connection without a driver, which would refresh its schema after every change."""
+import struct
+
+import wire
+
+AUTHENTICATE, AUTH_RESPONSE, AUTH_SUCCESS = 3, 15, 16
+UNAUTHORIZED = 0x2100
+ROWS, TRACING = 2, 0x02
+
+
+class Refused(Exception):
+    def __init__(self, code: int, text: str) -> None:
+        super().__init__(f'{code:#06x} {text}')
+        self.code, self.text = code, text
+
+
+class RoleClient(wire.Connection):
+    def __init__(self, node: object, role: str, password: str) -> None:
+        super().__init__(node, startup=False)
+        self.send(wire.frame(wire.STARTUP, wire.HELLO))
+        assert self.answer()[0] == AUTHENTICATE
+        token = f'\0{role}\0{password}'.encode()
+        self.request(AUTH_RESPONSE, struct.pack('>I', len(token)) + token)
+
+    def request(self, opcode: int, body: bytes) -> bytes:
+        self.send(wire.frame(opcode, body))
+        answered, _, reply = self.answer()
+        if answered == wire.ERROR:
+            code, n = struct.unpack_from('>IH', reply)
+            raise Refused(code, reply[6:6 + n].decode())
+        return bytes(reply)
+
+    def execute(self, text: str) -> bytes:
+        return self.request(wire.QUERY, wire.query(text)[wire.HEADER.size:])
+
+    def prepare(self, text: str) -> bytes:
+        """The statement's id, with its length before it."""
+        reply = self.request(wire.PREPARE, struct.pack('>I', len(text.encode())) + text.encode())
+        return reply[4:6 + struct.unpack_from('>H', reply, 4)[0]]
+
+    def execute_prepared(self, text: str) -> bytes:
+        return self.request(wire.EXECUTE, self.prepare(text) + struct.pack('>HB', 1, 0))
+
+    def execute_in_batch(self, text: str) -> bytes:
+        return self.request(wire.BATCH, struct.pack('>BHB', 0, 1, 1) + self.prepare(text) +
+                            struct.pack('>HHB', 0, 1, 0))
+
+    def refusal(self, text: str) -> str:
+        """The message if the statement is unauthorized, '' if it succeeds."""
+        try:
+            self.execute(text)
+        except Refused as why:
+            if why.code != UNAUTHORIZED:
+                raise
+            return why.text
+        return ''
