@@ -48,11 +48,17 @@ void cql_set_views(cql *q, virtual_fn *(*find)(const char *table), void *around)
 typedef struct user user; /* lives as long as the cql; requests name theirs */
 typedef struct auth_params {
     bool login;                        /* clients must log in */
-    bool all_keyspaces_include_system; /* grants on ALL KEYSPACES cover system keyspaces */
-    bool traces_readable_by_all;       /* every role may read every trace */
+    bool open_system_keyspaces;        /* they are granted like other keyspaces */
+    bool open_traces;                  /* every role may read every trace */
     bool permissions;                  /* users may do what was granted to them, and nothing else */
+    bool datacenters;                  /* roles may be limited to some data centers */
     int64_t rights_us, credentials_us; /* for how long a worker relies on what it has read */
-    consistency read, write;           /* of system_auth */
+    int64_t rights_refresh_us;         /* age at which rights are read again in the background */
+    unsigned cached_logins;            /* roles without a connection that stay cached */
+    unsigned bcrypt_cost, max_bcrypt_cost; /* of new hashes, of any hash; 0: the default */
+    unsigned hash_threads, pending_hashes; /* limits of the bcrypt queue; 0: the default */
+    const char *initial_password;          /* of the default role; NULL: "cassandra" */
+    consistency read, write;               /* of system_auth */
 } auth_params;
 /* Before the first request. */
 void cql_set_auth(cql *q, const auth_params *p);
@@ -63,10 +69,8 @@ const char *user_name(const user *u); /* NULL: "anonymous" */
 int co_fn cql_first_role(cql *q, request *rq);
 /* What workers know of roles and passwords is read again. Any thread. */
 void cql_forget_rights(cql *q);
-/* For what does not come as a statement: first the one, which may suspend, then for each table the
- * other. ERR_UNAUTHORIZED. */
-int co_fn cql_learn_rights(cql *q, request *rq);
 typedef enum table_use { TABLE_READ, TABLE_WRITE, TABLE_ALTER } table_use;
+int co_fn cql_learn_rights(cql *q, request *rq);
 int cql_may_use(cql *q, request *rq, const table *t, table_use use);
 
 /* What a connection remembers between statements. */
@@ -170,7 +174,8 @@ typedef struct cql_figures {
 } cql_figures;
 void cql_get_figures(const cql *q, cql_figures *ret);
 
-/* DDL pieces that Thrift's system_* calls share: validates a draft as CREATE would and makes it. */
+/* DDL pieces that Thrift's system_* calls share: validates a draft as CREATE would and makes it.
+ * The caller has checked permissions. */
 int co_fn cql_create_keyspace(cql *q, request *rq, const keyspace_draft *ks,
                               const table_draft *tables, unsigned n);
 int co_fn cql_alter_keyspace(cql *q, request *rq, const keyspace_draft *ks);

@@ -1,4 +1,5 @@
 /* Statements run: values bound, the plan walked, a result made that outlives the statement. */
+#include "cql/auth/access_statements.h"
 #include "cql/auth/auth.h"
 #include "cql/modify/batch.h"
 #include "cql/prepare.h"
@@ -117,6 +118,12 @@ static exec exec_of(cql *q, const request *rq, cql_client *cl, const query *o)
                   .timestamp_us = NO_TIMESTAMP};
 }
 
+/* Every statement passes here before it runs, also each entry of a batch of the binary protocol. */
+static inline int co_fn check_access(exec *x, const statement *s)
+{
+    return x->q->auth->params.login ? access_check_statement(x, s) : 0;
+}
+
 static void count_execution(cql *q, const env *e, bool prepared)
 {
     executions *of = &q->ran[e->worker % EXECUTION_COUNTERS];
@@ -138,7 +145,7 @@ int co_fn cql_execute(cql *q, request *rq, cql_client *cl, const query *o, cql_r
     *ret = (cql_result){.kind = RESULT_VOID};
     r = bind_values(&x);
     if (r == 0)
-        r = authorize_statement(&x, x.s);
+        r = check_access(&x, x.s);
     if (r == 0)
         r = guard_statement(&x, x.s);
     if (r == 0)
@@ -203,7 +210,7 @@ static int bind_entry(exec *x, const batch_entry *b, batch_content *content, sta
                        "bound variables",
                        s->info.n_markers, b->n_values);
     *ret = (bound_modify){s->modify, s, b->values, b->n_values};
-    r = authorize_statement(x, s);
+    r = check_access(x, s);
     if (r == 0)
         r = guard_statement(x, s);
     return r < 0 ? r : batch_content_add(content, s->modify, x->rq.err);
@@ -221,7 +228,7 @@ int co_fn cql_batch(cql *q, request *rq, cql_client *cl, const batch *b, cql_res
     /* Released after the write: mutations point into them. */
     statement **held = arena_array(rq->arena, statement *, n + 1);
     bound_modify *bound = arena_array(rq->arena, bound_modify, n + 1);
-    int r = 0;
+    int r = n ? 0 : access_check(q, &x.rq, &(need){.kind = NEED_LOGIN}, 1);
     for (size_t i = 0; i < n && r == 0; i++)
         r = bind_entry(&x, &b->entries[i], &content, &held[i], &bound[i]);
     bound_batch entries = {b->type, content.conditional != 0, (unsigned)n, bound};

@@ -1,24 +1,151 @@
 #include "cql/auth/access.h"
 
+#include "base/hash.h"
 #include "cql/auth/auth.h"
+#include "cql/auth/login.h"
 
-static int co_fn check_need(cql *q, request *rq, const need *n)
+/* ---- declarations ---- */
+
+void needs_add(needs *all, need one)
 {
-    const auth_params *p = &q->auth->params;
-    if (n->kind == NEED_UNDECLARED)
-        return err_set(rq->err, ERR_UNAUTHORIZED, "This operation declares no permissions");
-    if (n->kind == NEED_NOTHING || !(p->login || p->permissions))
-        return 0;
+    all->at = arena_grow(all->arena, all->at, all->n, sizeof *all->at);
+    all->at[all->n++] = one;
+}
+
+void needs_add_login(needs *all)
+{
+    needs_add(all, (need){.kind = NEED_LOGIN});
+}
+
+void needs_add_permissions(needs *all, unsigned mask, resource on)
+{
+    for (; mask; mask &= mask - 1)
+        needs_add(all, (need){NEED_PERMISSION, mask & -mask, on, NULL});
+}
+
+/* ---- system keyspaces ---- */
+
+/* Drivers and tools cannot work without these. */
+static bool is_readable_by_all(const auth_params *params, const resource *on)
+{
+    static const char *const tables[] = {"local",           "peers",
+                                         "peers_v2",        "size_estimates",
+                                         "table_estimates", "schema_keyspaces",
+                                         "schema_columns",  "schema_columnfamilies",
+                                         "schema_usertypes"};
+    if (!on->name)
+        return false;
+    for (unsigned i = 0; i < ARRAY_LEN(tables) && strcmp(on->keyspace, "system") == 0; i++)
+        if (strcmp(on->name, tables[i]) == 0)
+            return true;
+    return strcmp(on->keyspace, "system_schema") == 0 ||
+           strcmp(on->keyspace, "system_virtual_schema") == 0 ||
+           (params->open_traces && strcmp(on->keyspace, "system_traces") == 0);
+}
+
+static bool is_system_data(const resource *on)
+{
+    return on->root == ON_DATA && on->keyspace && *on->keyspace == 's' &&
+           keyspace_is_system(on->keyspace);
+}
+
+/* ---- the check ---- */
+
+bool access_is_checked(const cql *q)
+{
+    return q->auth->params.login;
+}
+
+bool access_is_restricted(const cql *q, const request *rq)
+{
+    return q->auth->params.permissions && rq->client && !user_is_superuser(rq);
+}
+
+bool access_has(const cql *q, const request *rq, permission p, const resource *on)
+{
+    const auth_params *params = &q->auth->params;
+    if (!access_is_restricted(q, rq))
+        return true;
     if (!rq->user)
-        return err_set(rq->err, ERR_UNAUTHORIZED, "You have not logged in");
-    int r = auth_learn(q, rq);
-    return r < 0 || n->kind == NEED_LOGIN ? r : user_check(q, rq, n->permission, &n->on);
+        return false;
+    bool system = is_system_data(on);
+    if (system && p == MAY_SELECT && is_readable_by_all(params, on))
+        return true;
+    resource_chain chain = resource_chain_of(on, rq->arena);
+    if (system && !params->open_system_keyspaces)
+        chain.n--; /* without ALL KEYSPACES */
+    for (unsigned i = 0; i < chain.n; i++)
+        if (user_granted(rq, chain.names[i]) & p)
+            return true;
+    return false;
+}
+
+static bool is_met(const cql *q, const request *rq, const need *n)
+{
+    if (n->kind == NEED_PERMISSION)
+        return access_has(q, rq, n->permission, &n->on);
+    return n->kind != NEED_SUPERUSER || user_is_superuser(rq);
+}
+
+static int refuse(const request *rq, const need *n)
+{
+    if (n->refusal)
+        return err_set(rq->err, ERR_UNAUTHORIZED, "%s", n->refusal);
+    if (n->kind == NEED_SUPERUSER)
+        return err_set(rq->err, ERR_UNAUTHORIZED,
+                       "Only superusers are allowed to perform this operation");
+    return err_set(rq->err, ERR_UNAUTHORIZED,
+                   "User %s has no %s permission on %s or any of its parents", user_name(rq->user),
+                   permission_name(n->permission), resource_text(&n->on, rq->arena));
 }
 
 int co_fn access_check(cql *q, request *rq, const need *all, unsigned n)
 {
-    int r = n ? 0 : check_need(q, rq, &(need){0});
-    for (unsigned i = 0; i < n && r == 0 && rq->client; i++)
-        r = check_need(q, rq, &all[i]);
+    bool declared = n > 0, needs_login = false;
+    for (unsigned i = 0; i < n; i++) {
+        declared &= all[i].kind != NEED_UNDECLARED;
+        needs_login |= all[i].kind != NEED_NOTHING;
+    }
+    if (!declared)
+        return err_set(rq->err, ERR_UNAUTHORIZED, "This operation declares no permissions");
+    if (!needs_login || !rq->client || !access_is_checked(q))
+        return 0;
+    if (!rq->user)
+        return err_set(rq->err, ERR_UNAUTHORIZED, "You have not logged in");
+    int r = auth_learn(q, rq);
+    for (unsigned i = 0; i < n && r == 0; i++)
+        r = is_met(q, rq, &all[i]) ? 0 : refuse(rq, &all[i]);
     return r;
+}
+
+/* ---- traces ---- */
+
+enum { TRACE_OWNER_AT = 10, TRACE_OWNER_BYTES = 6 };
+
+/* The hash also covers the time and the random clock sequence that precede the node field. */
+static uuid with_owner(uuid id, const user *owner)
+{
+    uint8_t digest[16];
+    buf text = {0};
+    buf_bytes(&text, bytes_of(id.b, TRACE_OWNER_AT));
+    buf_str(&text, user_name(owner));
+    hash_md5(buf_view(&text), digest);
+    buf_done(&text);
+    memcpy(id.b + TRACE_OWNER_AT, digest, TRACE_OWNER_BYTES);
+    return id;
+}
+
+uuid access_new_trace_id(const request *rq)
+{
+    uuid id = uuid_time(env_now_us(rq->env), 0, env_random(rq->env));
+    return rq->user ? with_owner(id, rq->user) : id;
+}
+
+bool access_owns_trace(const request *rq, bytes id)
+{
+    uuid given;
+    if (!rq->user || id.n != sizeof given.b)
+        return false;
+    memcpy(given.b, id.p, id.n);
+    return uuid_eq(given, with_owner(given, rq->user));
 }

@@ -17,6 +17,7 @@ typedef enum need_kind {
     NEED_NOTHING,    /* no login */
     NEED_LOGIN,      /* any logged-in role */
     NEED_PERMISSION,
+    NEED_SUPERUSER, /* also without an authorizer */
 } need_kind;
 
 typedef struct need {
@@ -27,6 +28,29 @@ typedef struct need {
 } need;
 
 /* Succeeds if rq->user meets all n needs. Without an authenticator every declared need is met, and
- * without an authorizer a login meets every need. A request without rq->client is the node's own
- * and passes. */
+ * without an authorizer a login meets every NEED_PERMISSION. A request without rq->client is the
+ * node's own and passes. */
 int co_fn access_check(cql *q, request *rq, const need *all, unsigned n);
+/* False without an authenticator: a dispatcher may then skip the declaration and the check. */
+bool access_is_checked(const cql *q);
+/* Whether permissions limit the request. Valid only after access_check has passed it. */
+bool access_is_restricted(const cql *q, const request *rq);
+/* Whether the user has a permission, for an operation that shows more if it has. Valid only after
+ * access_check has passed the request. */
+bool access_has(const cql *q, const request *rq, permission p, const resource *on);
+
+/* The needs of an operation whose resources depend on its arguments. */
+typedef struct needs {
+    arena *arena;
+    unsigned n;
+    need *at;
+} needs;
+void needs_add(needs *all, need one);
+void needs_add_login(needs *all);
+/* One need for each permission in the mask. The names must outlive the list. */
+void needs_add_permissions(needs *all, unsigned mask, resource on);
+
+/* A new id for a trace of this request. It is a time UUID whose node field is a hash of the role's
+ * name, so every node can tell without a read which role the trace belongs to. */
+uuid access_new_trace_id(const request *rq);
+bool access_owns_trace(const request *rq, bytes id);

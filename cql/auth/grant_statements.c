@@ -1,6 +1,7 @@
 /* GRANT and REVOKE of permissions, LIST PERMISSIONS. */
 #include <stdlib.h>
 
+#include "cql/auth/access_statements.h"
 #include "cql/auth/auth.h"
 #include "cql/terms/types.h"
 
@@ -17,8 +18,9 @@ static int function_of(exec *x, const ast_grant *g, const char *ks, resource *re
     return r;
 }
 
-static int resource_of(exec *x, const ast_grant *g, resource *ret)
+int grant_resource(exec *x, resource *ret)
 {
+    const ast_grant *g = x->s->ast->grant;
     arena *a = x->rq.arena;
     const char *ks = ast_keyspace_of(&g->name, x->s->keyspace, a);
     const char *name = g->name.name.p ? arena_str(a, g->name.name) : NULL;
@@ -99,14 +101,34 @@ static int check_supported(exec *x)
 
 /* ---- GRANT, REVOKE ---- */
 
-/* Nobody gives away what he does not have. */
-static int check_own(exec *x, const resource *on, unsigned mask)
+int grant_permissions(exec *x, const resource *on, unsigned *ret)
 {
-    int r = user_check(x->q, &x->rq, MAY_AUTHORIZE, on);
-    for (unsigned i = 0; i < PERMISSION_COUNT && r == 0; i++)
-        if (mask & 1u << i)
-            r = user_check(x->q, &x->rq, 1u << i, on);
-    return r;
+    static const char *const kinds[] = {[ON_DATA] = "DataResource",
+                                        [ON_FUNCTIONS] = "FunctionResource",
+                                        [ON_MBEANS] = "JMXResource",
+                                        [ON_ROLES] = "RoleResource"};
+    *ret = mask_of(x->s->ast->grant) & resource_permissions(on);
+    return *ret ? 0
+                : err_set(x->rq.err, ERR_SYNTAX,
+                          "Resource type %s does not support any of the requested permissions",
+                          kinds[on->root]);
+}
+
+/* A role that could write to a system keyspace could make itself a superuser. */
+static int check_grantable(exec *x, const resource *on, unsigned mask)
+{
+    if (!on->keyspace || !keyspace_is_system(on->keyspace) ||
+        x->q->auth->params.open_system_keyspaces)
+        return 0;
+    if (on->root == ON_FUNCTIONS && strcmp(on->keyspace, "system") == 0)
+        return err_set(x->rq.err, ERR_INVALID,
+                       "Altering permissions on builtin functions is not supported");
+    const keyspace *ks = schema_keyspace(x->s->schema, on->keyspace);
+    if (on->root != ON_DATA || (ks && ks->virtual_) || !(mask & ~(MAY_SELECT | MAY_ALTER)))
+        return 0;
+    return err_set(x->rq.err, ERR_UNAUTHORIZED,
+                   "Granting permissions on system keyspaces is strictly limited, this operation "
+                   "is not permitted");
 }
 
 static int co_fn check_role(exec *x, const char *name)
@@ -126,22 +148,16 @@ static void tell_unchanged(exec *x, const grant *g, const resource *on, bool gra
 
 static int co_fn change_grant(exec *x, const ast_grant *ast, bool grants_it)
 {
-    static const char *const kinds[] = {[ON_DATA] = "DataResource",
-                                        [ON_FUNCTIONS] = "FunctionResource",
-                                        [ON_MBEANS] = "JMXResource",
-                                        [ON_ROLES] = "RoleResource"};
     resource on;
-    int r = resource_of(x, ast, &on);
+    int r = grant_resource(x, &on);
     if (r < 0)
         return r;
-    grant g = {arena_str(x->rq.arena, ast->role), resource_name(&on, x->rq.arena),
-               mask_of(ast) & resource_permissions(&on)};
-    unsigned had;
-    if (!g.mask)
-        return err_set(x->rq.err, ERR_SYNTAX,
-                       "Resource type %s does not support any of the requested permissions",
-                       kinds[on.root]);
-    r = check_own(x, &on, g.mask);
+    grant g = {.role = arena_str(x->rq.arena, ast->role),
+               .resource = resource_name(&on, x->rq.arena)};
+    unsigned had = 0;
+    r = grant_permissions(x, &on, &g.mask);
+    if (r == 0 && grants_it)
+        r = check_grantable(x, &on, g.mask);
     if (r == 0)
         r = check_role(x, g.role);
     if (r == 0)
@@ -158,27 +174,22 @@ static int co_fn change_grant(exec *x, const ast_grant *ast, bool grants_it)
 
 typedef struct wanted {
     unsigned mask;
-    unsigned n; /* 0: all resources */
-    const char *names[5];
+    resource_chain on; /* empty: all resources */
 } wanted;
 
-static wanted wanted_of(exec *x, const ast_grant *ast, resource on)
+static wanted wanted_of(exec *x, const ast_grant *ast, const resource *on)
 {
     wanted w = {.mask = mask_of(ast)};
-    if (ast->resource == AST_RES_NONE)
-        return w;
-    do
-        w.names[w.n++] = resource_name(&on, x->rq.arena);
-    while (!ast->no_recursive && w.n < ARRAY_LEN(w.names) && resource_widen(&on));
+    if (ast->resource != AST_RES_NONE)
+        w.on = resource_chain_of(on, x->rq.arena);
+    if (ast->no_recursive && w.on.n)
+        w.on.n = 1;
     return w;
 }
 
 static bool is_wanted(const wanted *w, const grant *g)
 {
-    bool named = w->n == 0;
-    for (unsigned i = 0; i < w->n; i++)
-        named |= strcmp(w->names[i], g->resource) == 0;
-    return named && g->mask & w->mask;
+    return (!w->on.n || resource_chain_has(&w->on, g->resource)) && g->mask & w->mask;
 }
 
 static int by_role(const void *a, const void *b)
@@ -239,19 +250,16 @@ static int co_fn list_permissions(exec *x, const ast_grant *ast, cql_result *ret
     const char *of = ast->role.p ? arena_str(x->rq.arena, ast->role) : NULL;
     resource on = {0};
     grants all;
-    int r = ast->resource == AST_RES_NONE ? 0 : resource_of(x, ast, &on);
+    int r = ast->resource == AST_RES_NONE ? 0 : grant_resource(x, &on);
     if (r == 0 && ast->resource != AST_RES_NONE)
         r = check_exists(x, &on, "");
     if (r == 0 && of)
         r = check_exists(x, &(resource){.root = ON_ROLES, .name = of}, "");
-    if (r == 0 && !user_is_superuser(&x->rq) && (!of || !user_has_role(&x->rq, of)))
-        return err_set(x->rq.err, ERR_UNAUTHORIZED,
-                       "You are not authorized to view %s's permissions", of ? of : "everyone");
     if (r == 0)
         r = grants_of(x, of, &all);
     if (r < 0)
         return r;
-    const wanted w = wanted_of(x, ast, on);
+    const wanted w = wanted_of(x, ast, &on);
     qsort(all.at, all.n, sizeof *all.at, by_role);
     show_grants(x, &w, &all, ret);
     return 0;

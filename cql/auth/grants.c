@@ -1,5 +1,6 @@
 /* Permissions, as system_auth has them: by role, and an index by resource. */
 #include "cql/auth/auth.h"
+#include "cql/auth/login.h"
 
 static bytes set_of(unsigned mask, arena *a)
 {
@@ -116,10 +117,13 @@ int co_fn grants_drop_role(cql *q, const request *rq, const char *role)
     return r;
 }
 
-static bool lies_in(const char *name, const char *around)
+static bool lies_in(const char *name, const char *around, arena *a)
 {
-    size_t n = strlen(around);
-    return strncmp(name, around, n) == 0 && (name[n] == 0 || name[n] == '/');
+    resource inner;
+    if (strncmp(name, around, strlen(around)) != 0 || !resource_parse(name, a, &inner))
+        return false;
+    const resource_chain chain = resource_chain_of(&inner, a);
+    return resource_chain_has(&chain, around);
 }
 
 int co_fn grants_drop_resource(cql *q, const request *rq, const resource *on)
@@ -132,7 +136,7 @@ int co_fn grants_drop_resource(cql *q, const request *rq, const resource *on)
     for (size_t i = 0; r == 0 && i < all.n_rows; i++) {
         const grant g = {arena_str(rq->arena, all.values[2 * i + 1]),
                          arena_str(rq->arena, all.values[2 * i]), 0};
-        if (lies_in(g.resource, name))
+        if (lies_in(g.resource, name, rq->arena))
             r = drop_grant(q, rq, &g);
     }
     return r;

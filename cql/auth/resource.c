@@ -71,12 +71,53 @@ bool resource_widen(resource *r)
     return true;
 }
 
+static bool same_name(const char *a, const char *b)
+{
+    return a && b ? strcmp(a, b) == 0 : a == b;
+}
+
+bool resource_equal(const resource *a, const resource *b)
+{
+    return a->root == b->root && same_name(a->keyspace, b->keyspace) && same_name(a->name, b->name);
+}
+
+/* "parent/part", with a zero byte after it. */
+static bytes child_name(bytes parent, const char *part, arena *a)
+{
+    size_t n = strlen(part);
+    char *name = arena_alloc(a, parent.n + n + 2);
+    memcpy(name, parent.p, parent.n);
+    name[parent.n] = '/';
+    memcpy(name + parent.n + 1, part, n + 1);
+    return bytes_of(name, parent.n + n + 1);
+}
+
+resource_chain resource_chain_of(const resource *r, arena *a)
+{
+    resource_chain chain = {0};
+    bytes root = bytes_str(roots[r->root]);
+    bytes parent = r->keyspace ? child_name(root, r->keyspace, a) : root;
+    if (r->name)
+        chain.names[chain.n++] = child_name(parent, r->name, a);
+    if (r->root == ON_DATA && is_table(r))
+        chain.names[chain.n++] = child_name(parent, ALL_TABLES, a);
+    if (r->keyspace)
+        chain.names[chain.n++] = parent;
+    chain.names[chain.n++] = root;
+    return chain;
+}
+
+bool resource_chain_has(const resource_chain *chain, const char *name)
+{
+    for (unsigned i = 0; i < chain->n; i++)
+        if (bytes_eq_str(chain->names[i], name))
+            return true;
+    return false;
+}
+
 const char *resource_name(const resource *r, arena *a)
 {
-    const char *name = roots[r->root];
-    if (r->keyspace)
-        name = arena_printf(a, "%s/%s", name, r->keyspace);
-    return r->name ? arena_printf(a, "%s/%s", name, r->name) : name;
+    return (const char *)resource_chain_of(r, a).names[0].p;
 }
 
 static const char *data_text(const resource *r, arena *a)

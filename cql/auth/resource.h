@@ -1,7 +1,8 @@
 /* resource.h: what permissions are about, and which there are; pure.
  *
  * Resources are stored by name ("data/ks/t", "roles/anna"), and lie in each other: what is allowed
- * on a keyspace is allowed on its tables.
+ * on a keyspace is allowed on its tables. The last part of a name can contain '/', so a common
+ * prefix does not show that one resource is inside another: resource_chain_of does.
  */
 #pragma once
 #include <stdbool.h>
@@ -45,6 +46,16 @@ typedef struct resource {
 unsigned resource_permissions(const resource *r);
 /* The resource around it takes its place; false: there is none. */
 bool resource_widen(resource *r);
+bool resource_equal(const resource *a, const resource *b);
+
+/* The stored names of a resource and its parents: its own first, the root's last. */
+typedef struct resource_chain {
+    unsigned n;
+    bytes names[4];
+} resource_chain;
+resource_chain resource_chain_of(const resource *r, arena *a);
+bool resource_chain_has(const resource_chain *chain, const char *name);
+
 const char *resource_name(const resource *r, arena *a); /* as it is stored: "data/ks/t" */
 const char *resource_text(const resource *r, arena *a); /* as people see it: "<table ks.t>" */
 /* Of a stored name. False: it is none. */

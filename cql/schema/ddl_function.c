@@ -37,6 +37,39 @@ static int check_directives(ddl_step *s, bool or_replace, bool if_not_exists)
                : 0;
 }
 
+static const signature *nth_signature(const keyspace *ks, bool aggregate, unsigned i)
+{
+    return aggregate ? &ks->aggregates[i]->as : &ks->functions[i]->as;
+}
+
+/* Whether one of that kind, with any signature but `except`, has this signature text. */
+static bool is_taken(ddl_step *s, const keyspace *ks, bool aggregate, const char *text,
+                     const signature *except)
+{
+    for (unsigned i = 0; i < (aggregate ? ks->n_aggregates : ks->n_functions); i++) {
+        const signature *other = nth_signature(ks, aggregate, i);
+        if (strncmp(text, other->name, strlen(other->name)) == 0 &&
+            !(except && signature_equal(other, except)) &&
+            strcmp(text, signature_text(other, s->rq->arena)) == 0)
+            return true;
+    }
+    return false;
+}
+
+/* The signature text names the resource. If two objects shared it, the creator of the second would
+ * get all permissions on the first. */
+static int check_unique(ddl_step *s, const keyspace *ks, bool aggregate, const signature *as)
+{
+    const char *text = signature_text(as, s->rq->arena);
+    const char *what = aggregate ? "Aggregate" : "Function";
+    if (is_taken(s, ks, !aggregate, text, NULL))
+        return err_set(s->rq->err, ERR_INVALID, "%s '%s' cannot replace %s", what, as->name,
+                       aggregate ? "a function" : "an aggregate");
+    return is_taken(s, ks, aggregate, text, as)
+               ? err_set(s->rq->err, ERR_INVALID, "%s '%s' already exists", what, text)
+               : 0;
+}
+
 /* ---- CREATE FUNCTION ---- */
 
 static int check_function(ddl_step *s, const ast_create_function *ast)
@@ -102,6 +135,8 @@ int ddl_create_function(ddl_step *s)
         r = ddl_keyspace_of(s, &ast->name, &ks);
     if (r == 0)
         r = read_arguments(s, ast, ks->name, &f);
+    if (r == 0)
+        r = check_unique(s, ks, false, &f.as);
     if (r == 0)
         r = ddl_type(s, ks->name, ast->returns, &f.returns);
     if (r == 0)
@@ -183,6 +218,8 @@ int ddl_create_aggregate(ddl_step *s)
     if (r == 0)
         r = signature_of(s, ks->name, ast->name.name, &ast->arguments, &g.as);
     if (r == 0)
+        r = check_unique(s, ks, true, &g.as);
+    if (r == 0)
         r = ddl_type(s, ks->name, ast->state_type, &g.state);
     if (r == 0)
         r = read_parts(s, ast, ks, &g);
@@ -203,11 +240,6 @@ int ddl_create_aggregate(ddl_step *s)
 }
 
 /* ---- DROP ---- */
-
-static const signature *nth_signature(const keyspace *ks, bool aggregate, unsigned i)
-{
-    return aggregate ? &ks->aggregates[i]->as : &ks->functions[i]->as;
-}
 
 static int missing(ddl_step *s, const ast_drop *ast, bool aggregate, const char *ks,
                    const char *text)

@@ -1,5 +1,7 @@
 #include "server/thrift/stored.h"
 
+#include "cql/auth/access.h"
+
 enum { STORED_PAGE_ROWS = 2048, KEYS_AT_ONCE = 256, AT_ONCE = 32 };
 
 /* A column that is declared on one side only. */
@@ -110,6 +112,9 @@ static int check_value(const stored_walk *w, const type *t, bytes value, bytes k
     err_info why = {0};
     if (!value.p || type_validate(t, value, &why) == 0)
         return 0;
+    const resource on = {ON_DATA, w->change->after->keyspace, w->change->after->name};
+    if (!access_has(w->x->node->cql, &w->x->rq, MAY_SELECT, &on))
+        return err_set(w->x->rq.err, ERR_CONFIG, "A stored value does not fit the new definition");
     return err_set(w->x->rq.err, ERR_CONFIG,
                    "A value in the row of key 0x%s does not fit the new definition: %s",
                    type_to_text(w->rq.arena, type_native(TYPE_BLOB), key, false) + 2, why.text);
