@@ -25,6 +25,19 @@ typedef struct daemon_process {
     bool failed, stopping;
 } daemon_process;
 
+static void co_fn stop(void *arg)
+{
+    daemon_process *d = arg;
+    if (d->stopping)
+        return;
+    d->stopping = true;
+    node_end_maintenance(d->node); /* a compaction that somebody waits for may take hours */
+    admin_quiesce(d->admin);
+    node_stop(d->node);
+    d->admin = admin_free(d->admin);
+    runtime_stop(d->runtime);
+}
+
 static void co_fn start(void *arg)
 {
     daemon_process *d = arg;
@@ -32,18 +45,19 @@ static void co_fn start(void *arg)
     env *home = runtime_env(d->runtime, 0);
     int r = node_start(d->node, &err);
     if (r == 0)
-        r = admin_start(d->node, &d->admin, &err);
+        r = admin_start(d->node, stop, d, &d->admin, &err);
     if (r == 0 && d->config->join_ring)
         r = node_join(d->node, &err);
     else if (r == 0)
         log_info(home->log, "Not joining ring as requested. Use nodetool join to initiate ring "
                             "joining");
-    if (d->stopping) /* before the node had joined: on_stop_signal does the rest */
+    if (d->stopping) /* before the node had joined: stop() does the rest */
         return;
     if (r < 0) {
         log_error(home->log, "%s", err.text);
         daemon_failed(&d->link, err.text);
         d->failed = true;
+        d->admin = admin_free(d->admin);
         node_stop(d->node);
         runtime_stop(d->runtime);
         return;
@@ -53,16 +67,8 @@ static void co_fn start(void *arg)
 
 static void co_fn on_stop_signal(void *arg, int signo)
 {
-    daemon_process *d = arg;
     (void)signo;
-    if (d->stopping)
-        return;
-    d->stopping = true;
-    node_end_maintenance(d->node); /* a compaction that somebody waits for may take hours */
-    admin_quiesce(d->admin);
-    node_stop(d->node);
-    d->admin = admin_free(d->admin);
-    runtime_stop(d->runtime);
+    stop(arg);
 }
 
 static void on_reopen_signal(void *arg, int signo)

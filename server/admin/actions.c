@@ -117,7 +117,7 @@ int co_fn admin_trace_probability(admin_request *q)
     return 0;
 }
 
-/* The answer leaves first (http_completed). */
+/* The answer leaves first (connections.c). */
 int co_fn admin_stop_daemon(admin_request *q)
 {
     q->stop_process = true;

@@ -1,8 +1,7 @@
 /* admin.h: the management port: HTTP and JSON for nodetool, dashboards and scrapers.
  *
  * Listens on admin_port (7199; cassandra-env.sh's JMX_PORT) at the listen address and loopback.
- * An HTTP thread of libmicrohttpd's takes requests; what touches the node runs on worker 0 while
- * that thread waits. Paths and answers: docs/admin.md.
+ * Access and limits: docs/admin.md. Endpoints: endpoints.def.
  *
  * Errors: a port in use is ERR_ADDRESS_IN_USE; at loopback, when that is not the listen address, it
  *         is a warning only (nodes on several loopback addresses of one machine).
@@ -13,8 +12,9 @@
 
 typedef struct admin admin;
 
-/* *ret is NULL when admin_port is 0: no management. */
-int co_fn admin_start(node *n, admin **ret, err_info *err);
+/* stop(arg) runs on a coroutine of its own when a caller asks the daemon to stop. *ret is NULL when
+ * admin_port is 0: no management. */
+int co_fn admin_start(node *n, void (*stop)(void *arg), void *arg, admin **ret, err_info *err);
 /* Before the node stops: finishes the requests it has; later ones hear that the node is stopping.
  * NULL is fine, here and below. */
 void co_fn admin_quiesce(admin *a);

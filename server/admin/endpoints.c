@@ -12,6 +12,13 @@ static const admin_endpoint endpoints[] = {
 #undef PARAM
 };
 
+/* A final '*' in the pattern matches any rest. */
+static bool path_matches(const char *pattern, const char *path)
+{
+    size_t n = strcspn(pattern, "*");
+    return strncmp(pattern, path, n) == 0 && (pattern[n] || !path[n]);
+}
+
 const admin_endpoint *endpoint_find(const char *method, const char *path, const char **ret_allow)
 {
     if (strcmp(method, "HEAD") == 0)
@@ -19,7 +26,7 @@ const admin_endpoint *endpoint_find(const char *method, const char *path, const 
     *ret_allow = NULL;
     for (size_t i = 0; i < sizeof endpoints / sizeof *endpoints; i++) {
         const admin_endpoint *e = &endpoints[i];
-        if (strcmp(path, e->path) != 0)
+        if (!path_matches(e->path, path))
             continue;
         if (strcmp(method, e->method) == 0)
             return e;

@@ -41,13 +41,14 @@ bool guard_host_allowed(const char *host, const char *own_name)
 
 static bool is_own_origin(const guard_headers *h)
 {
-    return h->host && strncmp(h->origin, "http://", 7) == 0 &&
-           strcasecmp(h->origin + 7, h->host) == 0;
+    const char *scheme = h->secure ? "https://" : "http://";
+    return h->host && strncmp(h->origin, scheme, strlen(scheme)) == 0 &&
+           strcasecmp(h->origin + strlen(scheme), h->host) == 0;
 }
 
 const char *guard_check(const guard_headers *h, const char *own_name)
 {
-    if (!guard_host_allowed(h->host, own_name))
+    if (!h->any_host && !guard_host_allowed(h->host, own_name))
         return "The Host header must be an IP address, localhost or this machine's name";
     if (h->origin && !is_own_origin(h))
         return "Requests from pages of another site are refused";

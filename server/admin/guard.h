@@ -12,6 +12,8 @@
 /* The headers of a request; NULL: absent. */
 typedef struct guard_headers {
     const char *host, *origin, *fetch_site;
+    bool secure;   /* they came over TLS */
+    bool any_host; /* Host is not checked */
 } guard_headers;
 
 /* An IP, localhost or own_name (may be NULL), with or without a port. Requests without a Host come

@@ -25,8 +25,10 @@ static const char *why_not_serving(const node *n)
 int co_fn admin_health(admin_request *q)
 {
     const char *why = why_not_serving(q->node);
-    if (why)
+    if (why) {
+        q->status = HTTP_STATUS_SERVICE_UNAVAILABLE;
         return err_set(&q->err, ERR_UNAVAILABLE, "%s", why);
+    }
     q->json = json_pack("{s:s}", "status", "ok");
     return 0;
 }

@@ -1,211 +1,224 @@
-/* http.c: one request's way between libmicrohttpd and worker 0. */
-#include <signal.h>
+#include "server/admin/http.h"
+
+#include <ctype.h>
+#include <nettle/base64.h>
 #include <stdlib.h>
-#include <unistd.h>
+#include <strings.h>
+#include <time.h>
 
-#include "base/alloc.h"
-#include "server/admin/guard.h"
-#include "server/admin/internal.h"
+/* ---- the parser's callbacks: nonzero is an error ---- */
 
-/* ---- answers ---- */
-
-static enum MHD_Result send_answer(admin_request *q, int status, const char *type, void *p,
-                                   size_t n, const char *allow)
+static int append_to_head(http_parser *p, unsigned part, const char *at, size_t n)
 {
-    struct MHD_Response *r = MHD_create_response_from_buffer(n, p, MHD_RESPMEM_MUST_FREE);
-    if (!r) {
-        free(p);
-        return MHD_NO;
+    http_request *r = p->data;
+    if (r->part == HTTP_IN_BODY) /* trailers are ignored */
+        return 0;
+    if (r->part != part)
+        buf_u8(&r->head, 0);
+    r->part = part;
+    buf_put(&r->head, at, n);
+    return memchr(at, 0, n) != NULL;
+}
+
+static int on_target(http_parser *p, const char *at, size_t n)
+{
+    return append_to_head(p, HTTP_IN_TARGET, at, n);
+}
+
+static int on_name(http_parser *p, const char *at, size_t n)
+{
+    return append_to_head(p, HTTP_IN_NAME, at, n);
+}
+
+static int on_value(http_parser *p, const char *at, size_t n)
+{
+    return append_to_head(p, HTTP_IN_VALUE, at, n);
+}
+
+static int on_head_complete(http_parser *p)
+{
+    http_request *r = p->data;
+    buf_u8(&r->head, 0);
+    r->method = http_method_str(p->method);
+    r->target = (const char *)r->head.p;
+    r->part = HTTP_IN_BODY;
+    if (http_has_body(r))
+        http_parser_pause(p, 1);
+    return 0;
+}
+
+static int on_body(http_parser *p, const char *at, size_t n)
+{
+    http_request *r = p->data;
+    buf_put(&r->body, at, n);
+    return 0;
+}
+
+static int on_complete(http_parser *p)
+{
+    http_request *r = p->data;
+    r->part = HTTP_COMPLETE;
+    http_parser_pause(p, 1);
+    return 0;
+}
+
+/* ---- requests ---- */
+
+/* Parses input until the parser pauses. ERR_TOO_LARGE: that takes more than `most` bytes. */
+static int co_fn parse(http_request *r, size_t most, int64_t deadline, err_info *err)
+{
+    static const http_parser_settings callbacks = {.on_url = on_target,
+                                                   .on_header_field = on_name,
+                                                   .on_header_value = on_value,
+                                                   .on_headers_complete = on_head_complete,
+                                                   .on_body = on_body,
+                                                   .on_message_complete = on_complete};
+    http_parser_pause(&r->parser, 0);
+    while (HTTP_PARSER_ERRNO(&r->parser) == HPE_OK) {
+        int e = most ? stream_wait(r->stream, 1, deadline) : ERR_TOO_LARGE;
+        if (e < 0)
+            return e;
+        bytes in = stream_input(r->stream);
+        size_t n = http_parser_execute(&r->parser, &callbacks, (const char *)in.p,
+                                       in.n < most ? in.n : most);
+        stream_consume(r->stream, n);
+        most -= n;
     }
-    MHD_add_response_header(r, MHD_HTTP_HEADER_CONTENT_TYPE, type);
-    MHD_add_response_header(r, MHD_HTTP_HEADER_CACHE_CONTROL, "no-store");
-    MHD_add_response_header(r, "X-Content-Type-Options", "nosniff");
-    if (allow)
-        MHD_add_response_header(r, MHD_HTTP_HEADER_ALLOW, allow);
-    enum MHD_Result queued = MHD_queue_response(q->connection, (unsigned)status, r);
-    MHD_destroy_response(r);
-    return queued;
+    enum http_errno why = HTTP_PARSER_ERRNO(&r->parser);
+    return why == HPE_PAUSED ? 0
+                             : err_set(err, ERR_PROTOCOL, "The request is not valid HTTP: %s",
+                                       http_errno_description(why));
 }
 
-static enum MHD_Result send_json(admin_request *q, int status, const json_t *json,
-                                 const char *allow)
+int co_fn http_read_head(http_request *r, stream *s, int64_t deadline, err_info *err)
 {
-    char *text = json_dumps(json, JSON_INDENT(2) | JSON_PRESERVE_ORDER);
-    char *line = xprintf("%s\n", text ? text : "{\"error\": \"the answer is no JSON\"}");
-    free(text);
-    return send_answer(q, status, "application/json", line, strlen(line), allow);
+    *r = (http_request){.stream = s};
+    http_parser_init(&r->parser, HTTP_REQUEST);
+    r->parser.data = r;
+    int e = parse(r, HTTP_HEAD_MAX, deadline, err);
+    if (e == ERR_TOO_LARGE)
+        err_set(err, e, "The request line and the headers exceed %d bytes", HTTP_HEAD_MAX);
+    return e;
 }
 
-static enum MHD_Result send_error(admin_request *q, int status, const char *text, const char *allow)
+const char *http_header(const http_request *r, const char *name)
 {
-    json_t *json = json_object();
-    json_t *sentence = json_string(text);
-    json_object_set_new(json, "error", sentence ? sentence : json_string("invalid request"));
-    enum MHD_Result r = send_json(q, status, json, allow);
-    json_decref(json);
-    return r;
-}
-
-static int status_of(int code)
-{
-    static const struct {
-        int code, status;
-    } map[] = {
-        {ERR_INVALID, MHD_HTTP_BAD_REQUEST},
-        {ERR_NOT_FOUND, MHD_HTTP_NOT_FOUND},
-        {ERR_NOT_SUPPORTED, MHD_HTTP_NOT_IMPLEMENTED},
-        {ERR_TIMEOUT, MHD_HTTP_GATEWAY_TIMEOUT},
-        {ERR_OVERLOADED, MHD_HTTP_SERVICE_UNAVAILABLE},
-        {ERR_UNAVAILABLE, MHD_HTTP_SERVICE_UNAVAILABLE},
-        {ERR_ADDRESS_IN_USE, MHD_HTTP_CONFLICT},
-        {ERR_EXISTS, MHD_HTTP_CONFLICT},
-        {ERR_NO_SPACE, MHD_HTTP_INSUFFICIENT_STORAGE},
-    };
-    for (size_t i = 0; i < sizeof map / sizeof *map; i++)
-        if (map[i].code == code)
-            return map[i].status;
-    return MHD_HTTP_INTERNAL_SERVER_ERROR;
-}
-
-static enum MHD_Result answer(admin_request *q)
-{
-    if (q->status != MHD_HTTP_OK)
-        return send_error(q, q->status, q->err.text, NULL);
-    if (q->json)
-        return send_json(q, q->status, q->json, NULL);
-    char *text = xmalloc(q->text.n + 1);
-    memcpy(text, buf_view(&q->text).p, q->text.n);
-    return send_answer(q, q->status, "text/plain; version=0.0.4; charset=utf-8", text, q->text.n,
-                       NULL);
-}
-
-/* ---- on worker 0 ---- */
-
-static void co_fn serve(void *arg)
-{
-    admin_request *q = arg;
-    admin *a = q->admin;
-    int r = q->endpoint->handler(q);
-    q->status = r < 0 ? status_of(r) : MHD_HTTP_OK;
-    if (r < 0 && !q->err.text[0])
-        err_set(&q->err, r, "%s", err_text(r));
-    if (r == 0 && !q->json && !q->text.n)
-        q->json = json_object();
-    q->served = true;
-    MHD_resume_connection(q->connection); /* q is the HTTP thread's again */
-    if (atomic_fetch_sub(&a->pending, 1) == 1)
-        co_signal(a->home, &a->idle);
-}
-
-/* ---- on an HTTP thread ---- */
-
-static enum MHD_Result take_param(void *cls, enum MHD_ValueKind kind, const char *name,
-                                  size_t name_n, const char *value, size_t value_n)
-{
-    admin_request *q = cls;
-    (void)kind;
-    if (!value)
-        value = "", value_n = 0;
-    json_t *valid = json_stringn(value, value_n);
-    json_decref(valid);
-    if (q->n_params == ADMIN_PARAMS_MAX)
-        err_set(&q->err, ERR_INVALID, "more than %d parameters", ADMIN_PARAMS_MAX);
-    else if (memchr(name, 0, name_n) || !endpoint_knows(q->endpoint, name))
-        err_set(&q->err, ERR_INVALID, "unknown parameter \"%s\"", name);
-    else if (!valid || memchr(value, 0, value_n))
-        err_set(&q->err, ERR_INVALID, "parameter \"%s\" is no text", name);
-    else
-        q->params[q->n_params++] = (admin_param){name, value};
-    return q->err.code ? MHD_NO : MHD_YES;
-}
-
-static const char *header(admin_request *q, const char *name)
-{
-    return MHD_lookup_connection_value(q->connection, MHD_HEADER_KIND, name);
-}
-
-static bool has_body(admin_request *q)
-{
-    const char *length = header(q, MHD_HTTP_HEADER_CONTENT_LENGTH);
-    return header(q, MHD_HTTP_HEADER_TRANSFER_ENCODING) ||
-           (length && strspn(length, "0") != strlen(length));
-}
-
-/* What is wrong with it, told at once; MHD_YES without an answer queued: nothing. */
-static enum MHD_Result check(admin_request *q, const char *url, const char *method)
-{
-    guard_headers h = {header(q, MHD_HTTP_HEADER_HOST), header(q, MHD_HTTP_HEADER_ORIGIN),
-                       header(q, "Sec-Fetch-Site")};
-    const char *allow, *foreign = guard_check(&h, q->admin->host_name);
-    if (foreign)
-        return send_error(q, MHD_HTTP_FORBIDDEN, foreign, NULL);
-    const admin_endpoint *e = endpoint_find(method, url, &allow);
-    if (!e && allow)
-        return send_error(q, MHD_HTTP_METHOD_NOT_ALLOWED, "method not allowed", allow);
-    if (!e)
-        return send_error(q, MHD_HTTP_NOT_FOUND, "no such path", NULL);
-    if (has_body(q))
-        return send_error(q, MHD_HTTP_CONTENT_TOO_LARGE,
-                          "parameters stand in the query; a body is not taken", NULL);
-    q->endpoint = e;
-    MHD_get_connection_values_n(q->connection, MHD_GET_ARGUMENT_KIND, take_param, q);
-    if (q->err.code) {
-        q->endpoint = NULL;
-        return send_error(q, MHD_HTTP_BAD_REQUEST, q->err.text, NULL);
+    const char *end = r->target + r->head.n, *at = strchr(r->target, 0) + 1;
+    for (const char *value; at < end && (value = strchr(at, 0) + 1) < end;) {
+        if (strcasecmp(at, name) == 0)
+            return value;
+        at = strchr(value, 0) + 1;
     }
-    return MHD_YES;
+    return NULL;
 }
 
-/* The count comes before the look at `stopping`: admin_quiesce looks in the other order. */
-static enum MHD_Result hand_over(admin_request *q)
+static uint64_t declared_length(const http_request *r)
 {
-    admin *a = q->admin;
-    atomic_fetch_add(&a->pending, 1);
-    if (atomic_load(&a->stopping)) {
-        atomic_fetch_sub(&a->pending, 1);
-        return send_error(q, MHD_HTTP_SERVICE_UNAVAILABLE, "the node is stopping", NULL);
-    }
-    MHD_suspend_connection(q->connection);
-    env_post(a->home, serve, q);
-    return MHD_YES;
+    return r->parser.flags & F_CONTENTLENGTH ? r->parser.content_length : 0;
 }
 
-enum MHD_Result http_request(void *cls, struct MHD_Connection *c, const char *url,
-                             const char *method, const char *version, const char *upload,
-                             size_t *upload_size, void **slot)
+bool http_has_body(const http_request *r)
 {
-    admin_request *q = *slot;
-    (void)version, (void)upload;
-    if (!q) { /* the headers are here */
-        *slot = q = xzalloc(sizeof *q);
-        q->admin = cls;
-        q->node = q->admin->node;
-        q->connection = c;
-        arena_init(&q->arena, 4096);
-        return check(q, url, method);
-    }
-    if (*upload_size) { /* the rest of a body that was refused */
-        *upload_size = 0;
-        return MHD_YES;
-    }
-    if (q->served)
-        return answer(q);
-    return q->endpoint ? hand_over(q) : MHD_YES;
+    return r->part == HTTP_IN_BODY && (r->parser.uses_transfer_encoding || declared_length(r));
 }
 
-void http_completed(void *cls, struct MHD_Connection *c, void **slot,
-                    enum MHD_RequestTerminationCode why)
+int co_fn http_read_body(http_request *r, int64_t deadline, err_info *err)
 {
-    admin_request *q = *slot;
-    (void)cls, (void)c, (void)why;
-    if (!q)
-        return;
-    bool stop = q->stop_process;
-    json_decref(q->json);
-    buf_done(&q->text);
-    arena_done(&q->arena);
-    free(q);
-    *slot = NULL;
-    if (stop) /* as if an operator had: main stops the node in order */
-        kill(getpid(), SIGTERM);
+    const char *expect = http_header(r, "Expect");
+    int e = declared_length(r) > HTTP_BODY_MAX ? ERR_TOO_LARGE : 0;
+    if (e == 0 && expect && strcasecmp(expect, "100-continue") == 0) {
+        buf_str(stream_output(r->stream), "HTTP/1.1 100 Continue\r\n\r\n");
+        stream_kick(r->stream);
+    }
+    if (e == 0) /* the parser paused before the last byte of the head */
+        e = parse(r, 1 + HTTP_BODY_MAX, deadline, err);
+    if (e == ERR_TOO_LARGE)
+        err_set(err, e, "The request body exceeds %d bytes", HTTP_BODY_MAX);
+    return e;
+}
+
+void http_request_done(http_request *r)
+{
+    if (r->head.p) /* it may hold a password */
+        explicit_bzero(r->head.p, r->head.n);
+    buf_done(&r->head);
+    buf_done(&r->body);
+}
+
+/* ---- responses ---- */
+
+static void put_date(buf *out, int64_t now_us)
+{
+    time_t seconds = now_us / 1000000;
+    struct tm utc;
+    char line[64];
+    gmtime_r(&seconds, &utc);
+    buf_put(out, line, strftime(line, sizeof line, "Date: %a, %d %b %Y %T GMT\r\n", &utc));
+}
+
+bool http_respond(http_request *r, const http_response *response, int64_t now_us)
+{
+    static const char policy[] =
+        "Cache-Control: no-store\r\n"
+        "Content-Security-Policy: default-src 'self'; base-uri 'none'; form-action 'none'; "
+        "frame-ancestors 'none'; object-src 'none'\r\n"
+        "Cross-Origin-Opener-Policy: same-origin\r\n"
+        "Cross-Origin-Resource-Policy: same-origin\r\n"
+        "Referrer-Policy: same-origin\r\n"
+        "X-Content-Type-Options: nosniff\r\n"
+        "X-Frame-Options: DENY\r\n";
+    bool keep = r->part == HTTP_COMPLETE && http_should_keep_alive(&r->parser);
+    buf *out = stream_output(r->stream);
+    buf_printf(out, "HTTP/1.1 %d %s\r\n", response->status, http_status_str(response->status));
+    put_date(out, now_us);
+    buf_printf(out, "Content-Type: %s\r\nContent-Length: %zu\r\nConnection: %s\r\n%s",
+               response->type, response->body.n, keep ? "keep-alive" : "close", policy);
+    if (response->allow)
+        buf_printf(out, "Allow: %s\r\n", response->allow);
+    if (response->status == HTTP_STATUS_UNAUTHORIZED)
+        buf_str(out, "WWW-Authenticate: Basic realm=\"Ilion\", charset=\"UTF-8\"\r\n");
+    buf_str(out, "\r\n");
+    if (!r->method || strcmp(r->method, "HEAD") != 0)
+        buf_bytes(out, response->body);
+    stream_kick(r->stream);
+    return keep;
+}
+
+/* ---- encodings ---- */
+
+bytes http_unescape(arena *a, bytes text, bool query)
+{
+    uint8_t *out = arena_zalloc(a, text.n + 1);
+    size_t n = 0;
+    for (size_t i = 0; i < text.n; i++) {
+        const uint8_t *p = text.p + i;
+        if (*p == '%' && i + 2 < text.n && isxdigit(p[1]) && isxdigit(p[2])) {
+            out[n++] = (uint8_t)strtoul((const char[]){(char)p[1], (char)p[2], 0}, NULL, 16);
+            i += 2;
+        } else {
+            out[n++] = query && *p == '+' ? ' ' : *p;
+        }
+    }
+    return bytes_of(out, n);
+}
+
+bool http_basic_credentials(arena *a, const char *header, bytes *ret_name, bytes *ret_password)
+{
+    static const char scheme[] = "Basic ";
+    if (strncasecmp(header, scheme, strlen(scheme)) != 0)
+        return false;
+    const char *encoded = header + strlen(scheme);
+    size_t n = 0;
+    uint8_t *plain = arena_alloc(a, BASE64_DECODE_LENGTH(strlen(encoded)) + 1);
+    struct base64_decode_ctx decoder;
+    base64_decode_init(&decoder);
+    if (!base64_decode_update(&decoder, &n, plain, strlen(encoded), encoded) ||
+        !base64_decode_final(&decoder))
+        return false;
+    const uint8_t *colon = memchr(plain, ':', n);
+    if (!colon || memchr(plain, 0, n))
+        return false;
+    *ret_name = bytes_of(plain, (size_t)(colon - plain));
+    *ret_password = bytes_from(bytes_of(plain, n), ret_name->n + 1);
+    return true;
 }

@@ -1,36 +1,48 @@
 /* internal.h: the parts of the management port.
  *
- * http.c takes a request on an HTTP thread, checks it, suspends its connection and posts it to
- * worker 0, where serve() runs the endpoint's handler on a coroutine. The handler leaves a JSON
- * tree or a text; the connection is resumed and the HTTP thread writes the answer out. So a flush
- * of minutes keeps nobody else waiting.
- *
- * Owner:  a request belongs to the HTTP thread, except while its connection is suspended: then to
- *         worker 0.
+ * Each connection is a coroutine on worker 0 (connections.c). It reads a request (http.h), passes
+ * it to admin_dispatch, and sends the JSON tree or the text that the endpoint's handler leaves. A
+ * handler that waits, such as a long flush, delays no other connection.
  */
 #pragma once
 #include <jansson.h>
-#include <microhttpd.h>
-#include <stdatomic.h>
 
 #include "coordinator/coordinator.h"
 #include "server/admin/admin.h"
 #include "server/admin/endpoints.h"
+#include "server/admin/http.h"
 #include "server/pools.h"
 
 enum { ADMIN_PARAMS_MAX = 64, ADMIN_LISTENERS = 2 };
+/* The values of admin_login. */
+enum { ADMIN_LOGIN_NEVER, ADMIN_LOGIN_REMOTE, ADMIN_LOGIN_EXCEPT_MONITORING, ADMIN_LOGIN_ALWAYS };
 
 struct admin {
     node *node;
     env *home;
-    struct MHD_Daemon *daemons[ADMIN_LISTENERS];
-    unsigned n_daemons;
+    void (*stop)(void *arg);
+    void *stop_arg;
+    listener *listeners[ADMIN_LISTENERS];
     char host_name[256];
-    atomic_bool stopping;
-    atomic_uint pending; /* requests that worker 0 has or will have */
-    co_event idle;       /* pending fell to 0 */
-    co_mutex switching;  /* one change of the node's listeners at a time */
+    bool stopping;
+    list connections; /* the least recently active first */
+    co_event changed; /* a request or a connection ended */
+    struct {
+        int64_t until_us;
+        unsigned n;
+    } lingering;        /* graceful closes in the current period */
+    co_mutex switching; /* one change of the node's listeners at a time */
 };
+
+typedef struct admin_connection {
+    admin *admin;
+    stream *stream;
+    list link;
+    uint8_t address_hash;
+    bool secure, evicted;
+    bool busy;              /* the node is at work for it; otherwise it waits for the peer */
+    admin_request *request; /* being dispatched, or NULL */
+} admin_connection;
 
 typedef struct admin_param {
     const char *name, *value;
@@ -39,31 +51,64 @@ typedef struct admin_param {
 struct admin_request {
     admin *admin;
     node *node;
-    struct MHD_Connection *connection;
-    const admin_endpoint *endpoint; /* NULL: refused already */
-    bool served, stop_process;
+    admin_connection *connection;
+    http_request http;
+    const char *path;               /* decoded */
+    const admin_endpoint *endpoint; /* NULL: there is none */
+    request rq;                     /* the caller's address and role */
+    const char *login_name;         /* as the caller gave it; NULL: no login was attempted */
+    bool running;                   /* its handler was called */
     unsigned n_params;
-    admin_param params[ADMIN_PARAMS_MAX]; /* memory of the connection */
+    admin_param params[ADMIN_PARAMS_MAX];
     arena arena;
-    int status; /* of HTTP; 0: not decided yet */
-    json_t *json;
-    buf text;
     err_info err;
+    /* The answer. */
+    int status;        /* of an error; 0: derived from its code */
+    const char *allow; /* with status 405 */
+    json_t *json;
+    buf text; /* in place of json */
+    const char *text_type;
+    bool stop_process;
 };
 
+/* connections.c */
+void co_fn connection_serve(void *arg, stream *s);
+/* Marks the connection as waiting for its peer, from which point it can be evicted. Returns the
+ * deadline of that wait. */
+int64_t connection_await_peer(admin_connection *c);
+/* Handlers that are running for a role; NULL: for anonymous callers. */
+unsigned connections_count_requests(const admin *a, const user *u);
+/* Returns when no request is being dispatched. */
+void co_fn connections_finish_requests(admin *a);
+void co_fn connections_close(admin *a);
+
+/* dispatch.c: takes a request whose head has been read through all checks and its handler. */
+int co_fn admin_dispatch(admin_request *q);
+
+/* access.c */
+bool access_has_logins(const node *n);
+/* Logs the caller in, or finds that this caller needs no login for q->endpoint. */
+int co_fn access_authenticate(admin_request *q);
+/* The permission on the node; checked before the body is read. */
+int co_fn access_check_node(admin_request *q);
+/* The permissions on the tables that the parameters name. */
+int co_fn access_check_tables(admin_request *q);
+/* For handlers that show data of all tables: ALL KEYSPACES does not cover the system keyspaces. */
+bool access_may_read(const admin_request *q, const char *keyspace, const char *table);
+
+/* machine.c: whether an IP address is a loopback address; or any of this machine's. */
+bool address_is_loopback(const char *ip);
+bool address_is_own(const char *ip);
+
 /* params.c */
+/* Add to q->params, and refuse what the endpoint does not declare. */
+int request_parse_query(admin_request *q, const char *query);
+int request_parse_json(admin_request *q, bytes body);
 const char *request_param(const admin_request *q, const char *name); /* the first; NULL: absent */
 bool request_flag(const admin_request *q, const char *name);         /* is it "true"? */
 
 /* A parameter that is a number in bounds; *ret stays as it is when it is not given. */
 int request_number(admin_request *q, const char *name, long least, long most, long *ret);
-
-/* http.c: callbacks of libmicrohttpd. */
-enum MHD_Result http_request(void *cls, struct MHD_Connection *c, const char *url,
-                             const char *method, const char *version, const char *upload,
-                             size_t *upload_size, void **slot);
-void http_completed(void *cls, struct MHD_Connection *c, void **slot,
-                    enum MHD_RequestTerminationCode why);
 
 /* The sentence for a keyspace or table that is not there. */
 int no_keyspace(admin_request *q, const char *name);

@@ -127,6 +127,7 @@ static void put_process(buf *out, node *n)
 
 int co_fn admin_metrics(admin_request *q)
 {
+    q->text_type = "text/plain; version=0.0.4; charset=utf-8";
     node *n = q->node;
     worker_stats sum = {0};
     for (unsigned i = 0; i < n->n_workers; i++) {

@@ -3,6 +3,119 @@
 
 #include "server/admin/internal.h"
 
+/* ---- parsing ---- */
+
+static bool is_text(bytes b)
+{
+    json_t *valid = json_stringn((const char *)b.p, b.n);
+    bool utf8 = valid != NULL;
+    json_decref(valid);
+    return utf8 && !memchr(b.p, 0, b.n);
+}
+
+static int check_name(admin_request *q, bytes name)
+{
+    const char *text = arena_str(&q->arena, is_text(name) ? name : BYTES_LIT("?"));
+    return endpoint_knows(q->endpoint, text)
+               ? 0
+               : err_set(&q->err, ERR_INVALID, "unknown parameter \"%s\"", text);
+}
+
+static int add(admin_request *q, const char *name, bytes value)
+{
+    if (q->n_params == ADMIN_PARAMS_MAX)
+        return err_set(&q->err, ERR_INVALID, "more than %d parameters", ADMIN_PARAMS_MAX);
+    if (!is_text(value))
+        return err_set(&q->err, ERR_INVALID, "parameter \"%s\" is no text", name);
+    q->params[q->n_params++] =
+        (admin_param){arena_strdup(&q->arena, name), arena_str(&q->arena, value)};
+    return 0;
+}
+
+static int add_pair(admin_request *q, const char *pair, size_t n)
+{
+    size_t name_n = strcspn(pair, "=&");
+    bytes name = http_unescape(&q->arena, bytes_of(pair, name_n), true);
+    bytes value = name_n < n ? bytes_of(pair + name_n + 1, n - name_n - 1) : BYTES_EMPTY;
+    int r = check_name(q, name);
+    return r < 0 ? r : add(q, (const char *)name.p, http_unescape(&q->arena, value, true));
+}
+
+int request_parse_query(admin_request *q, const char *query)
+{
+    int r = 0;
+    while (*query && r == 0) {
+        size_t n = strcspn(query, "&");
+        r = add_pair(q, query, n);
+        query += n + (query[n] == '&');
+    }
+    return r;
+}
+
+static int not_flat(admin_request *q)
+{
+    return err_set(&q->err, ERR_INVALID,
+                   "The body must be a JSON object of strings, numbers, booleans or lists of them");
+}
+
+static int add_scalar(admin_request *q, const char *name, const json_t *value)
+{
+    char text[32];
+    if (json_is_string(value))
+        return add(q, name, bytes_of(json_string_value(value), json_string_length(value)));
+    if (!json_is_number(value) && !json_is_boolean(value))
+        return not_flat(q);
+    return add(q, name, bytes_of(text, json_dumpb(value, text, sizeof text, JSON_ENCODE_ANY)));
+}
+
+/* An empty list is refused: an absent `table` means all tables. */
+static int add_member(admin_request *q, const char *name, const json_t *value)
+{
+    int r = check_name(q, bytes_str(name));
+    if (r == 0 && json_is_array(value) && json_array_size(value) == 0)
+        return err_set(&q->err, ERR_INVALID, "parameter \"%s\" is an empty list", name);
+    if (r == 0 && !json_is_array(value))
+        return add_scalar(q, name, value);
+    for (size_t i = 0; i < json_array_size(value) && r == 0; i++)
+        r = add_scalar(q, name, json_array_get(value, i));
+    return r;
+}
+
+/* Jansson recurses up to 2,048 levels, which a coroutine's stack does not hold. */
+static bool is_shallow(bytes json)
+{
+    enum { DEPTH_MAX = 2 };
+    int depth = 0;
+    bool quoted = false;
+    for (size_t i = 0; i < json.n && depth <= DEPTH_MAX; i++) {
+        uint8_t c = json.p[i];
+        if (c == '"')
+            quoted = !quoted;
+        else if (quoted)
+            i += c == '\\';
+        else
+            depth += (c == '[' || c == '{') - (c == ']' || c == '}');
+    }
+    return depth <= DEPTH_MAX;
+}
+
+int request_parse_json(admin_request *q, bytes body)
+{
+    json_error_t why;
+    if (!is_shallow(body))
+        return not_flat(q);
+    json_t *object = json_loadb((const char *)body.p, body.n, JSON_REJECT_DUPLICATES, &why);
+    if (!object)
+        return err_set(&q->err, ERR_INVALID, "The body is not valid JSON: %s", why.text);
+    int r = json_is_object(object) ? 0 : not_flat(q);
+    for (void *i = json_object_iter(object); i && r == 0; i = json_object_iter_next(object, i))
+        r = add_member(q, json_object_iter_key(i), json_object_iter_value(i));
+    json_decref(object);
+    return r;
+}
+
+/* ---- for handlers ---- */
+
 const char *request_param(const admin_request *q, const char *name)
 {
     for (unsigned i = 0; i < q->n_params; i++)

@@ -120,7 +120,7 @@ int co_fn admin_repair_progress(admin_request *q)
     if (r == 0)
         r = repair_find(q->node->coordinator, (unsigned)number, &s, &q->err);
     while (r == 0 && s.state == REPAIR_RUNNING && s.n_lines <= (unsigned)from &&
-           env_mono_us(home) < until && !atomic_load(&q->admin->stopping)) {
+           env_mono_us(home) < until && !q->admin->stopping) {
         env_sleep_us(home, LOOK_US);
         r = repair_find(q->node->coordinator, (unsigned)number, &s, &q->err);
     }

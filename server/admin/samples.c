@@ -86,7 +86,7 @@ static json_t *kind_json(admin_request *q, const schema *s, const top_counts *al
         uuid id = sample_table(c);
         const table *t = schema_table_by_id(s, &id);
         bytes key = sample_partition(c);
-        if (!t) /* dropped meanwhile */
+        if (!t /* dropped meanwhile */ || !access_may_read(q, t->keyspace, t->name))
             continue;
         const char *what =
             kind == SAMPLE_READ_TIME ? query_text(&q->arena, t, key) : key_text(&q->arena, t, key);
@@ -110,7 +110,7 @@ int co_fn admin_samples(admin_request *q)
     if (r < 0)
         return r;
     int64_t end = env_mono_us(e) + w.duration_ms * 1000;
-    for (int64_t now; (now = env_mono_us(e)) < end && !atomic_load(&q->admin->stopping);)
+    for (int64_t now; (now = env_mono_us(e)) < end && !q->admin->stopping;)
         env_sleep_us(e, end - now < PAUSE_US ? end - now : PAUSE_US);
     samples_end(c, all);
     schema *s = coordinator_schema(c, e);

@@ -1,0 +1,132 @@
+/* access.c: who must log in to the management port, and what a role may do there.
+ *
+ * A caller that gives credentials acts as that role, even where no login is required.
+ */
+#include "cql/auth/access.h"
+
+#include "cql/auth/login.h"
+#include "server/admin/internal.h"
+
+/* ---- logging in ---- */
+
+bool access_has_logins(const node *n)
+{
+    return node_asks_login(n) && n->config->admin_login != ADMIN_LOGIN_NEVER;
+}
+
+static bool requires_login(const admin_request *q)
+{
+    int setting = q->node->config->admin_login;
+    if (setting == ADMIN_LOGIN_ALWAYS)
+        return true;
+    if (q->endpoint && q->endpoint->permission == ADMIN_MONITOR)
+        return false;
+    return setting == ADMIN_LOGIN_EXCEPT_MONITORING ||
+           !address_is_own(stream_peer_ip(q->connection->stream));
+}
+
+int co_fn access_authenticate(admin_request *q)
+{
+    const char *header = http_header(&q->http, "Authorization");
+    bytes name, password;
+    if (!access_has_logins(q->node) || (!header && !requires_login(q)))
+        return 0;
+    if (!header)
+        return err_set(&q->err, ERR_BAD_CREDENTIALS,
+                       "The management port requires a role name and a password");
+    if (!http_basic_credentials(&q->arena, header, &name, &password))
+        return err_set(&q->err, ERR_BAD_CREDENTIALS,
+                       "The Authorization header does not hold HTTP Basic credentials");
+    q->login_name = arena_str(&q->arena, name);
+    return cql_login(q->node->cql, &q->rq, name, password, &q->rq.user);
+}
+
+/* ---- permissions ---- */
+
+/* An anonymous caller gets this far only if it needs no login, and then has every permission. */
+static int co_fn check(admin_request *q, need n)
+{
+    if (!q->rq.user && n.kind != NEED_UNDECLARED)
+        n.kind = NEED_NOTHING;
+    int r = access_check(q->node->cql, &q->rq, &n, 1);
+    if (r < 0 && r != ERR_UNAUTHORIZED) /* system_auth cannot be read */
+        q->status = HTTP_STATUS_SERVICE_UNAVAILABLE;
+    return r;
+}
+
+static need on_mbeans(permission p)
+{
+    return (need){.kind = NEED_PERMISSION, .permission = p, .on = {ON_MBEANS}};
+}
+
+static need on_table(permission p, const char *keyspace, const char *table)
+{
+    return (need){.kind = NEED_PERMISSION, .permission = p, .on = {ON_DATA, keyspace, table}};
+}
+
+static need superuser(const char *refusal)
+{
+    return (need){.kind = NEED_SUPERUSER, .refusal = refusal};
+}
+
+/* Without an authorizer nothing can be granted, yet an application's role must not stop nodes. */
+static need to_act(const admin_request *q, permission p)
+{
+    if (strcmp(q->node->config->authorizer, "AllowAllAuthorizer") != 0)
+        return on_mbeans(p);
+    return superuser("With AllowAllAuthorizer, only superusers can change a node through the "
+                     "management port");
+}
+
+int co_fn access_check_node(admin_request *q)
+{
+    switch (q->endpoint->permission) {
+    case ADMIN_MONITOR:
+        return check(q, (need){.kind = NEED_NOTHING});
+    case ADMIN_READ:
+    case ADMIN_READ_DATA:
+        return check(q, on_mbeans(MAY_SELECT));
+    case ADMIN_MODIFY:
+        return check(q, to_act(q, MAY_MODIFY));
+    case ADMIN_EXECUTE:
+    case ADMIN_LOAD_DATA:
+        return check(q, to_act(q, MAY_EXECUTE));
+    case ADMIN_UNDECLARED:
+        break;
+    }
+    return check(q, (need){.kind = NEED_UNDECLARED});
+}
+
+static int co_fn check_reading(admin_request *q)
+{
+    const char *keyspace = request_param(q, "keyspace"), *table = request_param(q, "table");
+    return check(q, on_table(MAY_SELECT, keyspace, keyspace ? table : NULL));
+}
+
+bool access_may_read(const admin_request *q, const char *keyspace, const char *table)
+{
+    return !q->rq.user ||
+           access_has(q->node->cql, &q->rq, MAY_SELECT, &(resource){ON_DATA, keyspace, table});
+}
+
+/* A directory may hold the files of any table, such as the password hashes. */
+static int co_fn check_loading(admin_request *q)
+{
+    const chosen_table *tables;
+    unsigned n;
+    if (request_param(q, "directory"))
+        return check(q, superuser("Only superusers can load SSTables from a directory other than "
+                                  "the table's upload directory"));
+    int r = request_tables(q, &tables, &n);
+    for (unsigned i = 0; i < n && r == 0; i++)
+        r = check(q, keyspace_is_system(tables[i].keyspace)
+                         ? superuser("Only superusers can load SSTables into a system keyspace")
+                         : on_table(MAY_MODIFY, tables[i].keyspace, tables[i].name));
+    return r;
+}
+
+int co_fn access_check_tables(admin_request *q)
+{
+    admin_permission p = q->endpoint->permission;
+    return p == ADMIN_READ_DATA ? check_reading(q) : p == ADMIN_LOAD_DATA ? check_loading(q) : 0;
+}

@@ -1,0 +1,121 @@
+/* dispatch.c: the checks that every request passes on its way to a handler, in order. */
+#include <strings.h>
+
+#include "base/must.h"
+#include "cql/auth/login.h"
+#include "server/admin/guard.h"
+#include "server/admin/internal.h"
+
+enum { RUNNING_MAX = 128 }; /* for each role */
+
+static int refuse(admin_request *q, int status, int code, const char *why)
+{
+    q->status = status;
+    return err_set(&q->err, code, "%s", why);
+}
+
+/* Sets q->endpoint, or q->allow if only the method is wrong. */
+static void route(admin_request *q)
+{
+    const char *target = q->http.target, *allow = NULL;
+    bytes path = http_unescape(&q->arena, bytes_of(target, strcspn(target, "?")), false);
+    q->path = (const char *)path.p;
+    if (strlen(q->path) == path.n)
+        q->endpoint = endpoint_find(q->http.method, q->path, &allow);
+    q->allow = q->endpoint ? NULL : allow;
+}
+
+static int check_open(admin_request *q)
+{
+    const config *c = q->node->config;
+    if (q->admin->stopping)
+        return err_set(&q->err, ERR_OVERLOADED, "the node is stopping");
+    if (c->admin_encryption && !c->admin_encryption_optional && !q->connection->secure)
+        return err_set(&q->err, ERR_INVALID,
+                       "The management port requires TLS: use https:// or nodetool --ssl");
+    return 0;
+}
+
+static int check_browser(admin_request *q, bool any_host)
+{
+    guard_headers h = {http_header(&q->http, "Host"), http_header(&q->http, "Origin"),
+                       http_header(&q->http, "Sec-Fetch-Site"), q->connection->secure, any_host};
+    const char *why = guard_check(&h, q->admin->host_name);
+    return why ? err_set(&q->err, ERR_UNAUTHORIZED, "%s", why) : 0;
+}
+
+/* Another site's page cannot even attempt a login. A page that rebinds its own DNS name to this
+ * address has neither a password nor a certificate for that name, so either permits any Host. */
+static int co_fn check_caller(admin_request *q)
+{
+    int r = check_browser(q, true);
+    if (r == 0)
+        r = access_authenticate(q);
+    return r < 0 ? r : check_browser(q, q->rq.user || q->connection->secure);
+}
+
+static int check_route(admin_request *q)
+{
+    if (q->allow)
+        return refuse(q, HTTP_STATUS_METHOD_NOT_ALLOWED, ERR_INVALID, "method not allowed");
+    return q->endpoint ? 0 : err_set(&q->err, ERR_NOT_FOUND, "no such path");
+}
+
+static bool is_json(const char *type)
+{
+    static const char json[] = "application/json";
+    return type && strcspn(type, "; ") == strlen(json) && !strncasecmp(type, json, strlen(json));
+}
+
+static int co_fn read_body(admin_request *q)
+{
+    if (strcmp(q->endpoint->method, "GET") == 0)
+        return refuse(q, HTTP_STATUS_PAYLOAD_TOO_LARGE, ERR_INVALID, "A GET request takes no body");
+    int r = http_read_body(&q->http, connection_await_peer(q->connection), &q->err);
+    q->connection->busy = true;
+    if (r < 0) {
+        q->status = r == ERR_TOO_LARGE ? HTTP_STATUS_PAYLOAD_TOO_LARGE
+                    : r == ERR_TIMEOUT ? HTTP_STATUS_REQUEST_TIMEOUT
+                                       : HTTP_STATUS_BAD_REQUEST;
+        return r;
+    }
+    if (q->http.body.n == 0)
+        return 0;
+    if (!is_json(http_header(&q->http, "Content-Type")))
+        return refuse(q, HTTP_STATUS_UNSUPPORTED_MEDIA_TYPE, ERR_INVALID,
+                      "A request body must have Content-Type: application/json");
+    return request_parse_json(q, buf_view(&q->http.body));
+}
+
+static int co_fn read_params(admin_request *q)
+{
+    const char *query = strchr(q->http.target, '?');
+    int r = query ? request_parse_query(q, query + 1) : 0;
+    if (r == 0) /* a stop does not wait for a body */
+        r = check_open(q);
+    return r == 0 && http_has_body(&q->http) ? read_body(q) : r;
+}
+
+static int co_fn run_handler(admin_request *q)
+{
+    if (q->endpoint->permission != ADMIN_MONITOR &&
+        connections_count_requests(q->admin, q->rq.user) >= RUNNING_MAX)
+        return err_set(&q->err, ERR_OVERLOADED,
+                       "%d management requests of %s are already running; retry later", RUNNING_MAX,
+                       user_name(q->rq.user));
+    q->running = true;
+    return q->endpoint->handler(q);
+}
+
+int co_fn admin_dispatch(admin_request *q)
+{
+    static int co_fn (*const steps[])(admin_request * q) = {
+        check_open,  check_caller,        check_route, access_check_node,
+        read_params, access_check_tables, run_handler};
+    int r = 0;
+    route(q);
+    for (size_t i = 0; i < ARRAY_LEN(steps) && r == 0; i++)
+        r = steps[i](q);
+    q->rq.user = user_unref(q->rq.user);
+    return r;
+}

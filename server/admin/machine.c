@@ -1,0 +1,38 @@
+/* machine.c: which addresses belong to this machine.
+ *
+ * Another machine cannot complete a TCP handshake from one of them, because the replies stay here.
+ */
+#include <arpa/inet.h>
+#include <ifaddrs.h>
+#include <netinet/in.h>
+
+#include "server/admin/internal.h"
+
+bool address_is_loopback(const char *ip)
+{
+    return strncmp(ip, "127.", 4) == 0 || strcmp(ip, "::1") == 0;
+}
+
+/* A link-local address does not count: a machine on another link may have the same one. */
+static bool address_equals(const struct sockaddr *own, const char *ip)
+{
+    struct in_addr v4;
+    struct in6_addr v6;
+    if (own->sa_family == AF_INET && inet_pton(AF_INET, ip, &v4) == 1)
+        return ((const struct sockaddr_in *)own)->sin_addr.s_addr == v4.s_addr;
+    return own->sa_family == AF_INET6 && inet_pton(AF_INET6, ip, &v6) == 1 &&
+           !IN6_IS_ADDR_LINKLOCAL(&v6) &&
+           memcmp(&((const struct sockaddr_in6 *)own)->sin6_addr, &v6, sizeof v6) == 0;
+}
+
+bool address_is_own(const char *ip)
+{
+    struct ifaddrs *all;
+    bool own = address_is_loopback(ip);
+    if (own || getifaddrs(&all) != 0)
+        return own;
+    for (const struct ifaddrs *i = all; i && !own; i = i->ifa_next)
+        own = i->ifa_addr && address_equals(i->ifa_addr, ip);
+    freeifaddrs(all);
+    return own;
+}

@@ -1,0 +1,27 @@
+"""The permission on ALL MBEANS that each endpoint of the management port must require.
+
+test_admin_access.py fails for an endpoint that has no row here.
+"""
+ANYONE = {'GET /health', 'GET /metrics'}
+
+
+def api(method, names):
+    return {f'{method} /api/v1/{name}' for name in names.split()}
+
+
+ROWS = {
+    'SELECT': {'GET /', 'GET /web/*'} | api('GET', '''
+        clients cluster compactionhistory compactionstats datapaths describering endpoints failuredetector
+        gossipinfo hints histograms info latencies netstats rangekeysample reference removenode repair repairs
+        ring samples settings snapshots sstables status tables timeout tpstats version viewbuilds'''),
+    'MODIFY': api('POST', '''
+        backup/disable backup/enable binary/old/disable binary/old/enable cache/capacity cache/save
+        compaction/disable compaction/enable compaction/limit compaction/threshold hints/disable hints/enable
+        hints/limit hints/pause hints/resume logging streams/limit timeout/set tracing'''),
+    'EXECUTE': api('POST', '''
+        assassinate auth/forget binary/disable binary/enable bootstrap/resume cleanup compact compact/files
+        compaction/stop decommission drain flush garbagecollect gossip/disable gossip/enable hints/truncate join
+        keycache/clear load move rebuild rebuild_index recompress removenode removenode/force repair
+        repair/cancel rowcache/clear scrub snapshot snapshot/clear ssl/reload stop thrift/disable thrift/enable
+        upgradesstables verify'''),
+}
