@@ -1,6 +1,7 @@
 /* Thresholds of the configuration: what clients and the log are warned of, and what is refused. */
 #include <inttypes.h>
 
+#include "cql/parse/passwords.h"
 #include "cql/statement/exec.h"
 
 const cql_limits cql_limits_default = {.batch_warn_bytes = 5 << 10,
@@ -99,16 +100,22 @@ int check_batch(exec *x, bool unlogged, const mutation *const *ms, size_t n)
     return check_size(x, ms, n);
 }
 
+static const char *tombstones_text(exec *x, uint32_t live, uint32_t met, const char *query)
+{
+    return arena_printf(x->rq.arena,
+                        "Read %u live rows and %u tombstone cells for query %.512s "
+                        "(see tombstone_warn_threshold)",
+                        live, met, query);
+}
+
 void warn_of_tombstones(exec *x, const read_command *c, const read_result *res)
 {
-    uint32_t met = c->tombstones_before + res->tombstones;
+    uint32_t met = c->tombstones_before + res->tombstones, live = c->live_before + res->live_rows;
     if (met <= x->q->limits.tombstones_warn || x->warned_tombstones)
         return;
-    const char *text = arena_printf(x->rq.arena,
-                                    "Read %u live rows and %u tombstone cells for query %.512s "
-                                    "(see tombstone_warn_threshold)",
-                                    c->live_before + res->live_rows, met, x->s->info.text);
-    log_warn(x->rq.env->log, "%s", text);
-    exec_warn(x, text);
+    const char *query = x->s->info.text;
+    log_warn(x->rq.env->log, "%s",
+             tombstones_text(x, live, met, without_literals(query, x->rq.arena)));
+    exec_warn(x, tombstones_text(x, live, met, query));
     x->warned_tombstones = true;
 }

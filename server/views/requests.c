@@ -1,4 +1,5 @@
 /* What clients ask: statements in flight, and figures of all so far. */
+#include "cql/parse/passwords.h"
 #include "proto/native/native.h"
 #include "server/rounds.h"
 #include "server/tasks.h"
@@ -66,10 +67,11 @@ static const char *query_text(const task *t, arena *a)
         return "Thrift call";
     if (native_read_request(&h, t->message, a, &q, NULL) < 0)
         return NULL;
-    return q.text.p                 ? arena_printf(a, "QUERY %.*s", (int)q.text.n, q.text.p)
-           : h.opcode == OP_EXECUTE ? "EXECUTE of a prepared statement"
-           : h.opcode == OP_BATCH   ? "BATCH"
-                                    : NULL;
+    if (q.text.p)
+        return arena_printf(a, "QUERY %s", without_passwords(arena_str(a, q.text), a));
+    return h.opcode == OP_EXECUTE ? "EXECUTE of a prepared statement"
+           : h.opcode == OP_BATCH ? "BATCH"
+                                  : NULL;
 }
 
 static void list_tasks(visit *v)
