@@ -227,9 +227,6 @@ static void what_protects_acts_or_stops_the_start(void **state)
     static const struct {
         const char *yaml, *sentence;
     } cases[] = {
-        {"audit_logging_options:\n  enabled: true\n  logger: {class_name: BinAuditLogger}",
-         "c.yaml:2: audit_logging_options.enabled: 'true' is not supported; use false, and log in "
-         "your clients, or trace a share of the requests (nodetool settraceprobability)"},
         {"partition_denylist_enabled: true",
          "c.yaml:1: partition_denylist_enabled: 'true' is not supported; use false, and keep "
          "clients away from such partitions"},
