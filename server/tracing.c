@@ -5,6 +5,7 @@
 
 #include "base/alloc.h"
 #include "base/must.h"
+#include "cql/auth/access.h"
 #include "cql/parse/passwords.h"
 #include "server/node.h"
 
@@ -175,7 +176,7 @@ static void record_events(tracer *t, trace_events *events)
 
 void tracing_begin(node *n, request *rq, const uuid *session)
 {
-    uuid own = session ? *session : uuid_time(env_now_us(rq->env), 0, env_random(rq->env));
+    uuid own = session ? *session : access_new_trace_id(rq);
     rq->trace = trace_new(&n->tracing.tracer, rq->env, own);
 }
 
