@@ -56,7 +56,7 @@ static void co_fn start(void *arg)
     if (r < 0) {
         log_error(home->log, "%s", err.text);
         daemon_failed(&d->link, err.text);
-        d->failed = true;
+        d->failed = d->stopping = true;
         d->admin = admin_free(d->admin);
         node_stop(d->node);
         runtime_stop(d->runtime);

@@ -187,13 +187,13 @@ static bool co_fn serve_request(admin_connection *c)
     q.rq = *REQUEST(a->home, &q.arena, &q.err);
     q.rq.client = stream_peer(c->stream);
     int r = http_read_head(&q.http, c->stream, connection_await_peer(c), &q.err);
-    if (r == 0)
+    if (r == 0 && !c->evicted) /* or its answer would be lost */
         r = dispatch(c, &q);
     else if (r == ERR_PROTOCOL)
         q.status = HTTP_STATUS_BAD_REQUEST;
     else if (r == ERR_TOO_LARGE)
         q.status = HTTP_STATUS_REQUEST_HEADER_FIELDS_TOO_LARGE;
-    bool keep = (q.http.method || q.status) && respond(&q, r);
+    bool keep = !c->evicted && (q.http.method || q.status) && respond(&q, r);
     json_decref(q.json);
     buf_done(&q.text);
     http_request_done(&q.http);

@@ -1,6 +1,7 @@
 """The management port as an HTTP server: bodies, static files, connections, TLS."""
 import contextlib
 import http.server
+import itertools
 import json
 import pathlib
 import re
@@ -89,6 +90,21 @@ def test_only_json_bodies_of_posts(node):
     (b'JRMI\0\2K', [400])], ids=lambda value: repr(value)[:40])
 def test_framing(node, data, expected):
     assert statuses(node, data) == expected
+
+
+def test_odd_values_of_every_parameter(make_node):
+    node = make_node()
+    usual = {'keyspace': 'system_auth', 'table': 'roles', 'key': 'k', 'duration_ms': '1', 'type': 'truncate', 'ms': '9999',
+             'start_token': '1', 'end_token': '2', 'number': '1', 'view': 'v', 'tag': 't', 'all': 'false'}
+    odd = ['', '0', '-1', '1', 'true', 'nan', '9' * 30, str(-2 ** 63), '.', 'a.b.c', ',,', '%25s%25n', '%C3%A9' * 600,
+           'a' * 5000, '127.0.0.1', 'system', 'system_views', 'system_views.clients', '0' * 8 + '-0000' * 3 + '-' + '0' * 12]
+    for e in ask(node, 'GET /api/v1/reference').json['endpoints']:
+        names = [p['name'] for p in e['parameters']]
+        for name, value in itertools.product(names, odd):
+            query = '&'.join(f'{k}={v}' for k, v in {**usual, name: value}.items() if k in names)
+            answer = ask(node, f"{e['method']} {e['path']}?{query}")
+            assert answer.status in (200, 400, 404, 409, 500), (e['path'], query[:200], answer)
+    assert ask(node, 'GET /health').status == 200 and node.stop() == 0
 
 
 def test_names_do_not_become_paths(make_node):

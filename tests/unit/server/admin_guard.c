@@ -57,6 +57,10 @@ static void origins(void **state)
         {{"127.0.0.1:7199", NULL, "cross-site"}, false},
         {{NULL, "http://evil.example", NULL}, false},
         {{"evil.example", "http://evil.example", "same-origin"}, false},
+        {{"127.0.0.1:7199", "https://127.0.0.1:7199", .secure = true}, true},
+        {{"127.0.0.1:7199", "http://127.0.0.1:7199", .secure = true}, false},
+        {{"db1.example", "http://db1.example", .any_host = true}, true},
+        {{"db1.example", "http://evil.example", .any_host = true}, false},
     };
     (void)state;
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++)
