@@ -9,7 +9,7 @@ fuzz_targets = {
   'cli': [cli],
   'json': [cql],
   'script': [cql],
-  'http': [nodetool, admin_guard],
+  'http': [admin, server, runtime_sim, declare_dependency(sources: files('../sim/cluster.c'))],
   'yaml': [config],
   'thrift': [proto_thrift, proto_detect],
   'cql': [cql_parse],
