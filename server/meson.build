@@ -1,6 +1,7 @@
 subdir('config')
 subdir('thrift')
 subdir('admin')
+subdir('audit')
 
 # The process: command line, daemon, log. main.c of the daemon starts with these.
 process_lib = static_library('process', 'daemon.c', 'log_file.c', 'options.c',
@@ -17,7 +18,7 @@ server_lib = static_library('server',
   'tasks.c', 'topology_file.c', 'tracing.c',
   'native/clients.c', 'native/connection.c', 'native/events.c', 'native/input.c', 'native/login.c', 'native/request.c',
   'views/estimates.c', 'views/requests.c', 'views/settings.c', 'views/tables.c', 'views/upkeep.c',
-  'views/views.c',
+  'views/views.c', audit_sources,
   include_directories: inc, dependencies: [base, config, native, server_thrift, proto_detect, cql, gossip])
 server = declare_dependency(link_with: server_lib, include_directories: inc,
   dependencies: [base, config, native, server_thrift, proto_detect, cql])

@@ -309,6 +309,8 @@ int co_fn node_start(node *n, err_info *err)
     if (r == 0)
         r = encryption_open(n, err);
     if (r == 0)
+        r = audit_start(&n->audit, err);
+    if (r == 0)
         r = open_storage(n, err);
     if (r == 0)
         r = make_ring(n, err);
@@ -395,6 +397,7 @@ int co_fn node_drain(node *n, err_info *err)
     n->mode = NODE_DRAINING;
     log_info(n->home->log, "DRAINING: starting drain process");
     node_close_doors(n, DOORS_ALL);
+    audit_flush(&n->audit);
     tracing_finish(n);
     cluster_leave(n);
     cluster_silence(n);
@@ -421,6 +424,7 @@ void co_fn node_stop(node *n)
     n->mode = NODE_STOPPING;
     node_end_maintenance(n);
     bool ended = node_close_doors(n, DOORS_ALL);
+    audit_disable(&n->audit);
     tracing_finish(n);
     cluster_leave(n);
     cluster_silence(n);
@@ -449,6 +453,7 @@ node *node_new(const config *c, env *home, err_info *err)
     n->n_workers = home->workers;
     admission_init(&n->admission, c, n->n_workers);
     tracing_init(n);
+    audit_init(&n->audit, c, home);
     n->workers = xzalloc_apart(n->n_workers * sizeof *n->workers);
     for (unsigned i = 0; i < n->n_workers; i++) {
         worker *w = &n->workers[i];
@@ -487,6 +492,7 @@ node *node_free(node *n)
             statement_unref(n->workers[i].recent[k].statement);
     }
     admission_done(&n->admission);
+    audit_done(&n->audit);
     encryption_close(n);
     schema_unref(n->fixed);
     free((char *)n->info.snitch_class);

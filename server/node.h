@@ -17,6 +17,7 @@
 #include "runtime/env.h"
 #include "runtime/tls.h"
 #include "server/admission.h"
+#include "server/audit/audit.h"
 #include "server/config/config.h"
 #include "server/tracing.h"
 
@@ -118,6 +119,7 @@ struct node {
         _Atomic uint64_t failed;            /* clients that came in no further */
     } encryption;
     tracing tracing;
+    audit_log audit;
     struct {
         bool running, again;
         char from[64]; /* whose schema */

@@ -7,7 +7,7 @@ typedef struct native_call {
     const native_header *h;
     request *rq;
     native_request q;
-    const char *prepared;  /* of a traced EXECUTE: the statement */
+    struct audit_request *audit; /* NULL: neither audited nor traced */
     bytes new_metadata_id; /* of an EXECUTE: the client knows other result columns; null: it does
                               not */
 } native_call;

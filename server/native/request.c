@@ -3,6 +3,7 @@
 #include <strings.h>
 
 #include "base/must.h"
+#include "server/audit/native.h"
 #include "server/native/call.h"
 
 enum { STARTUP_KEPT_MAX = 4 << 10 };
@@ -273,6 +274,8 @@ static int hold_statement(native_call *r, bytes id, statement_hold *ret)
         replace_recent(at, s);
     at->users++;
     *ret = (statement_hold){s, at, at->before};
+    if (__builtin_expect(r->audit != NULL, 0))
+        audit_native_found(r, s);
     return 0;
 }
 
@@ -295,8 +298,6 @@ static int co_fn handle_execute(native_call *r)
         return e;
     o.statement = held.statement;
     judge_metadata(r, statement_get_info(o.statement));
-    if (__builtin_expect(r->rq->trace != NULL, 0))
-        r->prepared = arena_strdup(r->rq->arena, statement_get_info(o.statement)->text);
     e = cql_execute(r->c->worker->node->cql, r->rq, &r->c->client, &o, &result);
     if (e == 0)
         answer_result(r, &result);
@@ -385,8 +386,11 @@ static int co_fn dispatch(native_call *r, bytes body)
     int e = native_read_request(r->h, body, r->rq->arena, &r->q, r->rq->err);
     if (e < 0)
         return e;
-    if (wants_trace(r) && handlers[op].traced)
+    bool traced = wants_trace(r) && handlers[op].traced;
+    if (traced)
         tracing_begin(c->worker->node, r->rq, NULL);
+    if (traced || audit_is_enabled(&c->worker->node->audit))
+        audit_native_begin(r);
     return handlers[op].run(r);
 }
 
@@ -409,7 +413,7 @@ __attribute__((cold)) static void end_trace(native_call *r)
     bool has_level = r->h->opcode != OP_PREPARE;
     traced_request what = {
         .request = h->traced,
-        .query = r->q.text.p ? arena_str(r->rq->arena, r->q.text) : r->prepared,
+        .query = audit_request_statement(r->audit),
         .consistency = has_level ? consistency_name(r->q.params.cl) : NULL,
         .serial_consistency = has_level ? consistency_name(r->q.params.serial_cl) : NULL,
         .page_size = has_level ? r->q.params.page_size : 0,
@@ -424,7 +428,7 @@ void co_fn native_handle(native_connection *c, const native_header *h, bytes bod
     r.c = c;
     r.h = h;
     r.rq = rq;
-    r.prepared = NULL;
+    r.audit = NULL;
     r.new_metadata_id = BYTES_NULL;
     rq->user = c->base.user;
     int e = dispatch(&r, body);
@@ -432,9 +436,12 @@ void co_fn native_handle(native_connection *c, const native_header *h, bytes bod
         rq->err->code = e;
         if (!rq->err->text[0])
             err_set(rq->err, e, "%s", err_text(e));
-        TRACE(rq, "%s", rq->err->text);
+        TRACE(rq, "%s", audit_request_error(r.audit, e));
         answer_error(&r);
     }
-    if (__builtin_expect(rq->trace != NULL, 0))
+    if (__builtin_expect(!r.audit && e == 0, 1))
+        return;
+    if (rq->trace)
         end_trace(&r);
+    audit_native_end(&r, h->opcode < ARRAY_LEN(handlers) ? handlers[h->opcode].name : NULL, e);
 }
