@@ -268,6 +268,11 @@ const char *stream_peer_ip(stream *s)
     return s->peer_ip;
 }
 
+bool stream_has_ended(stream *s)
+{
+    return s->env->ops->stream_has_ended(s);
+}
+
 void stream_shut(stream *s)
 {
     s->env->ops->stream_shut(s);

@@ -157,6 +157,8 @@ size_t stream_unsent(stream *s);
 int co_fn stream_drain(stream *s, size_t below, int64_t deadline);
 const char *stream_peer(stream *s); /* "ip:port" */
 const char *stream_peer_ip(stream *s);
+/* Whether no more input will arrive: the peer closed, the stream broke, or it was shut. */
+bool stream_has_ended(stream *s);
 /* Wakes whoever waits on it with ERR_CLOSED; for another coroutine than the owner. */
 void stream_shut(stream *s);
 /* Sends what is queued as far as it goes within five seconds, then frees; does not suspend.

@@ -68,6 +68,7 @@ struct env_ops {
     void (*stream_take_output)(stream *s); /* out.p is NULL: provide memory, or leave it */
     void (*stream_kick)(stream *s);
     int (*stream_drain)(stream *s, size_t below, int64_t deadline);
+    bool (*stream_has_ended)(stream *s);
     void (*stream_shut)(stream *s);
     void (*stream_close)(stream *s);
 

@@ -38,6 +38,7 @@ void worker_add(worker *w, connection *c, stream *s, client_door d)
 void worker_remove(worker *w, connection *c)
 {
     list_remove(&c->link);
+    c->user = user_unref(c->user);
     tally_add(&w->stats.connections, -1);
 }
 

@@ -12,6 +12,7 @@
 
 #include "base/list.h"
 #include "base/tally.h"
+#include "cql/auth/login.h"
 #include "cql/cql.h"
 #include "gossip/gossiper.h"
 #include "runtime/env.h"
@@ -36,10 +37,12 @@ typedef enum client_door { DOOR_THRIFT = 1, DOOR_NATIVE = 2, DOORS_ALL = 3 } cli
 typedef struct connection {
     stream *stream;
     client_door door;
-    list link;    /* worker->connections */
-    bool closing; /* no more requests are taken */
-    bool native;  /* the head of a native_connection */
-    user *user;   /* that it has logged in as; NULL: nobody */
+    list link;              /* worker->connections */
+    bool closing;           /* no more requests are taken */
+    bool native;            /* the head of a native_connection */
+    user *user;             /* that it has logged in as; NULL: nobody */
+    unsigned failed_logins; /* since the last successful one */
+    bool logging_in;
 } connection;
 
 enum { RECENT_STATEMENTS = 16, RECENT_USES = 64 };
@@ -115,8 +118,8 @@ struct node {
         tls_options of_clients, of_incoming, of_outgoing;
         tls *clients, *incoming, *outgoing; /* NULL: in the clear */
         tls_options of_admin;
-        tls *admin;                         /* the management port; NULL: in the clear */
-        _Atomic uint64_t failed;            /* clients that came in no further */
+        tls *admin;              /* the management port; NULL: in the clear */
+        _Atomic uint64_t failed; /* clients that came in no further */
     } encryption;
     tracing tracing;
     audit_log audit;

@@ -120,6 +120,7 @@ const struct env_ops sim_ops = {
     .stream_take_output = net_stream_take_output,
     .stream_kick = net_stream_kick,
     .stream_drain = net_stream_drain,
+    .stream_has_ended = net_stream_has_ended,
     .stream_shut = net_stream_shut,
     .stream_close = net_stream_close,
     .open = disk_open,

@@ -249,6 +249,12 @@ int net_stream_wait(stream *base, size_t n, int64_t deadline)
 
 /* ---- closing ---- */
 
+bool net_stream_has_ended(stream *base)
+{
+    const sock *s = (sock *)base;
+    return s->shut || s->error || s->eof;
+}
+
 void net_stream_shut(stream *base)
 {
     sock *s = (sock *)base;

@@ -121,6 +121,7 @@ int net_stream_wait(stream *s, size_t n, int64_t deadline);
 void net_stream_take_output(stream *s);
 void net_stream_kick(stream *s);
 int net_stream_drain(stream *s, size_t below, int64_t deadline);
+bool net_stream_has_ended(stream *s);
 void net_stream_shut(stream *s);
 void net_stream_close(stream *s);
 /* Coroutines for accepted connections. */

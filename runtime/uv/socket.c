@@ -409,6 +409,12 @@ static void on_event(uv_poll_t *h, int status, int events)
 
 /* ---- closing ---- */
 
+bool uv_stream_has_ended(stream *base)
+{
+    const sock *s = (sock *)base;
+    return s->shut || s->error || s->eof;
+}
+
 void uv_stream_shut(stream *base)
 {
     sock *s = (sock *)base;

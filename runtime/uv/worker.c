@@ -291,6 +291,7 @@ const struct env_ops uv_ops = {
     .stream_take_output = uv_stream_take_output,
     .stream_kick = uv_stream_kick,
     .stream_drain = uv_stream_drain,
+    .stream_has_ended = uv_stream_has_ended,
     .stream_shut = uv_stream_shut,
     .stream_close = uv_stream_close,
     .tls_new = uv_tls_new,

@@ -111,6 +111,7 @@ int uv_stream_wait(stream *s, size_t n, int64_t deadline);
 void uv_stream_take_output(stream *s);
 void uv_stream_kick(stream *s);
 int uv_stream_drain(stream *s, size_t below, int64_t deadline);
+bool uv_stream_has_ended(stream *s);
 void uv_stream_shut(stream *s);
 void uv_stream_close(stream *s);
 /* tls.c */
