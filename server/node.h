@@ -118,8 +118,9 @@ struct node {
         tls_options of_clients, of_incoming, of_outgoing;
         tls *clients, *incoming, *outgoing; /* NULL: in the clear */
         tls_options of_admin;
-        tls *admin;              /* the management port; NULL: in the clear */
-        _Atomic uint64_t failed; /* clients that came in no further */
+        tls *admin;                /* the management port; NULL: in the clear */
+        _Atomic uint64_t failed;   /* clients that came in no further */
+        struct store_watch *watch; /* reloads changed stores; NULL: no TLS */
     } encryption;
     tracing tracing;
     audit_log audit;
