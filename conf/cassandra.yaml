@@ -86,6 +86,15 @@ rpc_port: 9160
 
 # nodetool and metrics (HTTP). JMX_PORT in cassandra-env.sh overrules it.
 # admin_port: 7199
+# With an authenticator, the callers that must log in to that port (docs/admin.md): never, remote
+# (other machines, except for /metrics and /health), except_monitoring (this machine too) or always.
+# admin_login: remote
+# TLS on that port. The keystore defaults to that of client_encryption_options.
+# admin_encryption_options:
+#   enabled: false
+#   optional: false
+#   keystore: conf/.keystore
+#   keystore_password: cassandra
 # The IP address that it is served at. Blank: listen_address and, if the port is free there, 127.0.0.1.
 # admin_address:
 
