@@ -40,8 +40,8 @@ typedef struct err_info {
     int required, alive;     /* unavailable */
     int received, block_for; /* timeouts and failures */
     int failures;            /* failures */
-    unsigned n_failed;       /* failures: who, as far as it is known; of the request's arena */
-    const err_replica *failed;
+    unsigned n_failed;       /* failures: the first replicas that are known to have failed */
+    err_replica failed[8];
     uint16_t contentions;          /* timeout of a conditional write: how often others were first */
     bool data_present;             /* read timeout and failure */
     const char *write_type;        /* static string: "SIMPLE", "BATCH", ... */

@@ -64,9 +64,7 @@ int coordinator_failure(err_info *err, int code, const answer_count *n)
 int coordinator_failure_here(coordinator *c, request *rq, int code, const answer_count *n)
 {
     const ring *r = c->workers[rq->env->worker].ring;
-    err_replica *here = arena_new(rq->arena, err_replica);
-    *here = err_replica_of(r->endpoints[r->local].address, code);
-    rq->err->failed = here;
+    rq->err->failed[0] = err_replica_of(r->endpoints[r->local].address, code);
     rq->err->n_failed = 1;
     return coordinator_failure(rq->err,
                                code == ERR_WRITE_FAILURE ? ERR_WRITE_FAILURE : ERR_READ_FAILURE, n);

@@ -111,14 +111,13 @@ static void on_reply(message_wait *w, int result, bytes body, const err_info *er
 
 void gather_tell_failed(const gather *g, request *rq)
 {
-    err_replica *who = arena_array(rq->arena, err_replica, g->n + 1);
+    err_replica *who = rq->err->failed;
     unsigned n = 0;
-    for (unsigned i = 0; i < g->n; i++) {
+    for (unsigned i = 0; i < g->n && n < ARRAY_LEN(rq->err->failed); i++) {
         const gather_reply *r = g->replies[i];
         if (r->state == REPLY_FAILED)
             who[n++] = err_replica_of(g->ring->endpoints[r->endpoint].address, r->code);
     }
-    rq->err->failed = who;
     rq->err->n_failed = n;
 }
 

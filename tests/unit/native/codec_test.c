@@ -258,7 +258,7 @@ static void failures(void **state)
                   .block_for = 2,
                   .failures = 1,
                   .n_failed = 1,
-                  .failed = &who};
+                  .failed = {who}};
     buf out = {0};
     native_put_error(&out, 3, &e);
     assert_int_equal(get_be32(out.p), 0x1200);
