@@ -2,6 +2,7 @@
 
 #include <libdeflate.h>
 #include <nettle/md5.h>
+#include <nettle/sha2.h>
 #define XXH_INLINE_ALL
 #include <xxhash.h>
 
@@ -71,6 +72,14 @@ void hash_md5(bytes b, uint8_t ret[16])
     md5_init(&x);
     md5_update(&x, b.n, b.p);
     md5_digest(&x, MD5_DIGEST_SIZE, ret);
+}
+
+void hash_sha256(bytes b, uint8_t ret[32])
+{
+    struct sha256_ctx x;
+    sha256_init(&x);
+    sha256_update(&x, b.n, b.p);
+    sha256_digest(&x, SHA256_DIGEST_SIZE, ret);
 }
 
 void hash_xxh128(bytes b, uint8_t ret[16])

@@ -8,6 +8,7 @@
 
 void hash_murmur3(bytes b, uint64_t ret[2]);
 void hash_md5(bytes b, uint8_t ret[16]);
+void hash_sha256(bytes b, uint8_t ret[32]);
 void hash_xxh128(bytes b, uint8_t ret[16]); /* XXH3, big-endian */
 /* CRC-32 (zlib's polynomial), continued from `crc` (start with 0). */
 uint32_t hash_crc32(uint32_t crc, bytes b);

@@ -2,11 +2,13 @@
 #include "cql/prepare.h"
 #include "base/alloc.h"
 #include "base/hash.h"
+#include "base/unicode.h"
 #include "cql/auth/auth.h"
 #include "cql/modify/batch.h"
 #include "cql/parse/passwords.h"
 #include "cql/schema/schema.h"
 #include "cql/select/select.h"
+#include "cql/thrift_ids.h"
 #include "runtime/trace.h"
 
 /* 65535 markers: the binary protocol counts them in 16 bits. */
@@ -36,20 +38,6 @@ cql *cql_free(cql *q)
 
 /* ---- statements ---- */
 
-/* As drivers and Cassandra count it: MD5 of keyspace and text, Java's hashCode of both. */
-static void make_ids(statement *s, const char *ks)
-{
-    buf b = {0};
-    buf_str(&b, ks);
-    buf_str(&b, s->info.text);
-    hash_md5(buf_view(&b), s->info.id);
-    uint32_t h = 0;
-    for (size_t i = 0; i < b.n; i++)
-        h = 31 * h + b.p[i];
-    s->info.thrift_id = (int32_t)h;
-    buf_done(&b);
-}
-
 static void make_columns_id(statement *s)
 {
     buf b = {0};
@@ -72,6 +60,18 @@ static int compile_truncate(compiler *c, const ast_name *name, statement *s)
                        "Cannot TRUNCATE materialized view directly; must truncate base table "
                        "instead");
     return r < 0 ? r : compile_writable_table(c, name, &s->truncate);
+}
+
+/* The schema holds constants, and its names and texts end at a NUL. */
+static int check_ddl(const compiler *c, const ast_statement *ast)
+{
+    if (ast->marker_count)
+        return err_set(c->rq.err, ERR_INVALID, "Bind variables are not allowed in %s statements",
+                       ast_statement_name(ast));
+    if (memchr(ast->text.p, 0, ast->text.n))
+        return err_set(c->rq.err, ERR_INVALID, "NUL characters are not allowed in %s statements",
+                       ast_statement_name(ast));
+    return 0;
 }
 
 static int analyse(compiler *c, statement *s)
@@ -99,13 +99,8 @@ static int analyse(compiler *c, statement *s)
         return compile_truncate(c, ast->truncate, s);
     case AST_DESCRIBE:
         return compile_describe(c, ast->describe, s);
-    case AST_CREATE_VIEW:
-        return ast->marker_count ? err_set(c->rq.err, ERR_INVALID,
-                                           "Bind variables are not allowed in CREATE MATERIALIZED "
-                                           "VIEW statements")
-                                 : 0;
     default:
-        return 0;
+        return ast_statement_is_ddl(ast) ? check_ddl(c, ast) : 0;
     }
 }
 
@@ -167,16 +162,44 @@ static bytes prepared_id(const statement *s)
     return bytes_of(s->info.id, sizeof s->info.id);
 }
 
-static bytes thrift_id_of(const statement *s)
+/* SHA-256 of a keyspace and a text that cannot run into each other. */
+static void digest_text(const char *keyspace, bytes text, uint8_t ret[32])
 {
-    return bytes_of(&s->info.thrift_id, sizeof s->info.thrift_id);
+    buf b = {0};
+    buf_vbytes(&b, bytes_str(keyspace));
+    buf_bytes(&b, text);
+    hash_sha256(buf_view(&b), ret);
+    buf_done(&b);
 }
 
-static void keep_statement(cql *q, statement *s)
+static void make_strong_id(statement *s, const char *keyspace)
+{
+    uint8_t digest[32];
+    digest_text(keyspace, s->ast->text, digest);
+    memcpy(s->info.id, digest, sizeof s->info.id);
+}
+
+/* The MD5 of keyspace and text, as in Cassandra: drivers expect one id from nodes of all releases.
+ * A request may name any string as its keyspace, even the beginning of another client's statement,
+ * so only a real keyspace name counts that way. */
+static void make_id(statement *s, const char *keyspace)
+{
+    if (*keyspace && !schema_keyspace(s->schema, keyspace)) {
+        make_strong_id(s, keyspace);
+        return;
+    }
+    buf b = {0};
+    buf_str(&b, keyspace);
+    buf_bytes(&b, s->ast->text);
+    hash_md5(buf_view(&b), s->info.id);
+    buf_done(&b);
+}
+
+/* False: its id belongs to another text. */
+static bool keep_statement(cql *q, statement *s)
 {
     make_columns_id(s);
-    prepared_cache_put(q->by_id, prepared_id(s), s);
-    prepared_cache_put(q->by_thrift_id, thrift_id_of(s), s);
+    return prepared_cache_put(q->by_id, prepared_id(s), s);
 }
 
 static bool was_unprepared(const cql_client *cl, const uint8_t *id)
@@ -202,7 +225,7 @@ static bool names_its_keyspaces(cql *q, const request *rq, const statement *s)
     request quiet = *rq;
     quiet.err = &(err_info){0};
     bool of_rows = s->info.is_select || s->info.is_batchable || s->ast->kind == AST_BATCH;
-    if (!of_rows || statement_new(q, &quiet, "", bytes_str(s->info.text), &alone) < 0)
+    if (!of_rows || statement_new(q, &quiet, "", s->ast->text, &alone) < 0)
         return false;
     statement_unref(alone);
     return true;
@@ -211,27 +234,32 @@ static bool names_its_keyspaces(cql *q, const request *rq, const statement *s)
 /* A client that prepares a statement again after a USE gets the id that it knows it by. Cassandra
  * leaves the keyspace out of the id of such a one; here that would change the ids that clients hold
  * while nodes are upgraded. */
-static void choose_ids(cql *q, const request *rq, const cql_client *cl, statement *s)
+static void choose_id(cql *q, const request *rq, const cql_client *cl, statement *s)
 {
-    make_ids(s, s->keyspace);
+    make_id(s, s->keyspace);
     if (!cl->unprepared[0] || was_unprepared(cl, s->info.id) || !names_its_keyspaces(q, rq, s))
         return;
     for (unsigned i = 0; i <= s->schema->n_keyspaces; i++) {
-        make_ids(s, i ? s->schema->keyspaces[i - 1]->name : "");
+        make_id(s, i ? s->schema->keyspaces[i - 1]->name : "");
         if (was_unprepared(cl, s->info.id))
             return;
     }
-    make_ids(s, s->keyspace);
+    make_id(s, s->keyspace);
 }
 
 int cql_prepare(cql *q, request *rq, const cql_client *cl, bytes text, statement **ret)
 {
     statement *s;
+    if (!unicode_is_valid(text))
+        return err_set(rq->err, ERR_INVALID, "Unknown query string encoding.");
     int r = statement_new(q, rq, cl->keyspace, text, &s);
     if (r < 0)
         return r;
-    choose_ids(q, rq, cl, s);
-    keep_statement(q, s);
+    choose_id(q, rq, cl, s);
+    if (!keep_statement(q, s)) { /* an MD5 collision */
+        make_strong_id(s, s->keyspace);
+        keep_statement(q, s);
+    }
     *ret = s;
     return 0;
 }
@@ -248,10 +276,9 @@ int statement_refresh(cql *q, const request *rq, statement *s, statement **ret)
     if (fresh)
         return 0;
     statement *anew;
-    int r = statement_new(q, rq, s->keyspace, bytes_str(s->info.text), &anew);
+    int r = statement_new(q, rq, s->keyspace, s->ast->text, &anew);
     if (r == 0) {
         memcpy(anew->info.id, s->info.id, sizeof anew->info.id);
-        anew->info.thrift_id = s->info.thrift_id;
         static const uint8_t unkept[16];
         if (memcmp(s->info.id, unkept, sizeof unkept))
             keep_statement(q, anew);
@@ -336,11 +363,75 @@ int cql_find(cql *q, request *rq, bytes id, statement **ret)
     return 0;
 }
 
+/* ---- Thrift's ids ----
+ * A client can find a text for any 32-bit id. So each role has its own ids, and no role can give a
+ * meaning to those of another, whatever was evicted or restarted. Superusers share theirs with all
+ * roles. Within a role, an id is a hash of keyspace and text, and so the same on every node, unless
+ * another text has reserved it. */
+
+typedef struct thrift_key {
+    uint8_t b[16];
+} thrift_key;
+
+static const char SHARED[] = "";
+
+static const char *owner_of(const request *rq)
+{
+    return !rq->user || user_is_superuser(rq) ? SHARED : user_name(rq->user);
+}
+
+static thrift_key thrift_key_of(const char *owner, int32_t id)
+{
+    thrift_key key;
+    uint8_t digest[32];
+    digest_text(owner, bytes_of(&id, sizeof id), digest);
+    memcpy(key.b, digest, sizeof key.b);
+    return key;
+}
+
+int32_t cql_thrift_id(cql *q, const request *rq, const char *keyspace, bytes text)
+{
+    uint8_t digest[32];
+    digest_text(keyspace, text, digest);
+    uint32_t id = get_be32(digest), fingerprint = get_be32(digest + 4);
+    uint32_t step = get_be32(digest + 8) | 1;
+    uint32_t owner = get_be32(thrift_key_of(owner_of(rq), 0).b);
+    while (!prepared_cache_reserve(q->by_thrift_id, id ^ owner, fingerprint))
+        id += step;
+    return (int32_t)id;
+}
+
+int cql_keep_for_thrift(cql *q, request *rq, statement *s, int32_t *ret_id)
+{
+    int32_t id = cql_thrift_id(q, rq, s->keyspace, s->ast->text);
+    thrift_key key = thrift_key_of(owner_of(rq), id);
+    if (!prepared_cache_put(q->by_thrift_id, bytes_of(&key, sizeof key), s))
+        return err_set(rq->err, ERR_INVALID,
+                       "Another prepared query has the ID %d; change the text of this one",
+                       (int)id);
+    *ret_id = id;
+    return 0;
+}
+
 int cql_find_thrift(cql *q, request *rq, int32_t id, statement **ret)
 {
-    statement *s = prepared_cache_get(q->by_thrift_id, bytes_of(&id, sizeof id));
-    if (s)
-        return statement_refresh(q, rq, s, ret);
+    thrift_key key = thrift_key_of(owner_of(rq), id);
+    bytes at = bytes_of(&key, sizeof key);
+    statement *s = prepared_cache_get(q->by_thrift_id, at);
+    if (!s) {
+        key = thrift_key_of(SHARED, id);
+        s = prepared_cache_get(q->by_thrift_id, at);
+    }
+    if (s && statement_is_fresh(q, rq, s)) {
+        *ret = s;
+        return 0;
+    }
+    if (s) {
+        int r = statement_refresh(q, rq, s, ret);
+        if (r == 0)
+            prepared_cache_put(q->by_thrift_id, at, *ret);
+        return r;
+    }
     return err_set(rq->err, ERR_INVALID,
                    "Prepared query with ID %d not found (either the query was not prepared on this "
                    "host (maybe the host has been restarted?) or you have prepared more than the "

@@ -5,10 +5,18 @@
 
 #define SHARDS 16
 
+/* A shard's reservations start over when they fill half of these slots: 512 KiB. */
+enum { RESERVATION_SLOTS = 1 << 16 };
+
+typedef struct reservation {
+    uint32_t id, fingerprint; /* fingerprint 0: a free slot */
+} reservation;
+
 typedef struct entry {
     list link; /* least recently used first */
     statement *s;
-    bytes id;
+    bytes id; /* in id_bytes */
+    uint8_t id_bytes[16];
     size_t size;
 } entry;
 
@@ -18,6 +26,8 @@ typedef struct shard {
     list lru;
     size_t used;
     uint64_t evicted;
+    reservation *reservations; /* open addressing; NULL until the first */
+    unsigned n_reservations;
 } shard;
 
 struct prepared_cache {
@@ -54,6 +64,7 @@ prepared_cache *prepared_cache_free(prepared_cache *c)
         while (!list_empty(&sh->lru))
             entry_drop(sh, container_of(sh->lru.next, entry, link));
         map_done(&sh->by_id);
+        free(sh->reservations);
         pthread_mutex_destroy(&sh->lock);
     }
     free(c);
@@ -82,24 +93,62 @@ statement *prepared_cache_get(prepared_cache *c, bytes id)
     return s;
 }
 
-void prepared_cache_put(prepared_cache *c, bytes id, statement *s)
+static void entry_add(prepared_cache *c, shard *sh, bytes id, statement *s)
 {
-    must(id.p >= (const uint8_t *)s && id.p < (const uint8_t *)(s + 1));
-    shard *sh = cache_shard(c, id);
-    pthread_mutex_lock(&sh->lock);
-    entry *old = map_get(&sh->by_id, id);
-    if (old)
-        entry_drop(sh, old);
     entry *en = xzalloc(sizeof *en);
+    must(id.n <= sizeof en->id_bytes);
     en->s = statement_ref(s);
-    en->id = id;
+    en->id = bytes_of(memcpy(en->id_bytes, id.p, id.n), id.n);
     en->size = s->arena.used + sizeof *en;
     map_put(&sh->by_id, en->id, en);
     list_push(&sh->lru, &en->link);
     sh->used += en->size;
     for (; sh->used > c->shard_max && sh->lru.next != &en->link; sh->evicted++)
         entry_drop(sh, container_of(sh->lru.next, entry, link));
+}
+
+bool prepared_cache_put(prepared_cache *c, bytes id, statement *s)
+{
+    shard *sh = cache_shard(c, id);
+    pthread_mutex_lock(&sh->lock);
+    entry *old = map_get(&sh->by_id, id);
+    bool available = !old || bytes_eq(old->s->ast->text, s->ast->text);
+    if (old && available)
+        entry_drop(sh, old);
+    if (available)
+        entry_add(c, sh, id, s);
     pthread_mutex_unlock(&sh->lock);
+    return available;
+}
+
+/* The slot that has the id, or a free one. */
+static reservation *find_reservation(shard *sh, uint32_t id)
+{
+    if (!sh->reservations || sh->n_reservations == RESERVATION_SLOTS / 2) {
+        free(sh->reservations);
+        sh->reservations = xzalloc(RESERVATION_SLOTS * sizeof *sh->reservations);
+        sh->n_reservations = 0;
+    }
+    for (uint32_t i = id / SHARDS;; i++) {
+        reservation *at = &sh->reservations[i % RESERVATION_SLOTS];
+        if (!at->fingerprint || at->id == id)
+            return at;
+    }
+}
+
+bool prepared_cache_reserve(prepared_cache *c, uint32_t id, uint32_t fingerprint)
+{
+    shard *sh = &c->shards[id % SHARDS];
+    fingerprint |= 1;
+    pthread_mutex_lock(&sh->lock);
+    reservation *at = find_reservation(sh, id);
+    if (!at->fingerprint) {
+        *at = (reservation){id, fingerprint};
+        sh->n_reservations++;
+    }
+    bool ours = at->fingerprint == fingerprint;
+    pthread_mutex_unlock(&sh->lock);
+    return ours;
 }
 
 void prepared_cache_drop(prepared_cache *c, bytes id)

@@ -73,8 +73,12 @@ prepared_cache *prepared_cache_new(size_t bytes_max);
 prepared_cache *prepared_cache_free(prepared_cache *c);
 /* A reference, or NULL. */
 statement *prepared_cache_get(prepared_cache *c, bytes id);
-/* Takes its own reference; replaces what had this id. The id must live in the statement. */
-void prepared_cache_put(prepared_cache *c, bytes id, statement *s);
+/* Takes its own reference, and replaces a statement of the same text. False: another text has this
+ * id, which is at most 16 bytes long. */
+bool prepared_cache_put(prepared_cache *c, bytes id, statement *s);
+/* Reserves a 32-bit id for the text with this fingerprint, also beyond the eviction of its
+ * statement. False: another text has reserved it. */
+bool prepared_cache_reserve(prepared_cache *c, uint32_t id, uint32_t fingerprint);
 void prepared_cache_drop(prepared_cache *c, bytes id);
 /* How many are in it, and how many it had to give up. */
 void prepared_cache_count(prepared_cache *c, uint64_t *ret_n, uint64_t *ret_evicted);

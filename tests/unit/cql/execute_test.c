@@ -1,4 +1,5 @@
 /* Prepared statements, batches of the protocol, names, paging states that are garbage. */
+#include "cql/thrift_ids.h"
 #include "tests/unit/cql/node.h"
 
 static void make_table(test_node *n, arena *a)
@@ -56,7 +57,9 @@ static void in_prepare(test_node *n, void *arg)
     assert_int_equal(cql_find(n->q, REQUEST(n->e, &a, &err), id, &found), 0);
     assert_ptr_equal(found, s);
     statement_unref(found);
-    assert_int_equal(cql_find_thrift(n->q, REQUEST(n->e, &a, &err), info->thrift_id, &found), 0);
+    int32_t thrift_id;
+    assert_int_equal(cql_keep_for_thrift(n->q, REQUEST(n->e, &a, &err), s, &thrift_id), 0);
+    assert_int_equal(cql_find_thrift(n->q, REQUEST(n->e, &a, &err), thrift_id, &found), 0);
     statement_unref(found);
     static const uint8_t other[17] = {1, 2, 3};
     for (unsigned size = 0; size <= sizeof other; size++) { /* ids that are none of ours */
