@@ -143,7 +143,7 @@ int open_sstables(storage *s, const manifest_table *mt, err_info *err)
         table_set_dropped(t);
     if (mt->dropped)
         return 0;
-    if (mt->directory)
+    if (mt->directory && (mt->files.n || publish_directory_is_safe(mt->directory)))
         table_set_directory(t, xstrdup(mt->directory), true);
     vec(sstable *) open = {0};
     int r = 0;

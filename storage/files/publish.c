@@ -1,6 +1,8 @@
 /* publish.c: see publish.h. */
 #include "storage/files/publish.h"
 
+#include <ctype.h>
+#include <limits.h>
 #include <stdio.h>
 
 #include "storage/files/files.h"
@@ -43,6 +45,33 @@ int publish_edits(storage *s, const buf *edits, err_info *err)
 
 /* ---- directories ---- */
 
+/* With "-" and the table's id, or a snapshot's prefix, it fits a file name of 255 bytes. */
+enum { NAME_BYTES_MAX = 222 };
+
+/* Any name as one component of a path. The table's id keeps directories apart. */
+static const char *path_component(const char *name, arena *a)
+{
+    char *out = arena_printf(a, "%.*s", NAME_BYTES_MAX, *name ? name : "_");
+    for (char *c = out; *c; c++)
+        if (!isalnum((unsigned char)*c) && (*c != '.' || c == out))
+            *c = '_';
+    return out;
+}
+
+/* Files that lie beside the keyspaces' directories. */
+static bool is_own_file(const char *name)
+{
+    return !strcmp(name, "MANIFEST") || !strcmp(name, "LOCK") || !strcmp(name, "SPARE");
+}
+
+bool publish_directory_is_safe(const char *directory)
+{
+    const char *slash = strchr(directory, '/');
+    autofree char *keyspace = xprintf("%.*s", slash ? (int)(slash - directory) : 0, directory);
+    return slash && !strchr(slash + 1, '/') && strlen(slash + 1) <= NAME_MAX &&
+           !is_own_file(keyspace);
+}
+
 /* NULL: what it is called is not known. */
 static char *named_directory(storage *s, const storage_table *t, const char *id)
 {
@@ -51,7 +80,8 @@ static char *named_directory(storage *s, const storage_table *t, const char *id)
     arena a;
     arena_init(&a, 256);
     if (s->o.name_of && s->o.name_of(s->o.name_arg, &t->id, &a, &keyspace, &name))
-        path = xprintf("%s/%s-%s", keyspace, name, id);
+        path = xprintf("%s%s/%s-%s", path_component(keyspace, &a), is_own_file(keyspace) ? "-" : "",
+                       path_component(name, &a), id);
     arena_done(&a);
     return path;
 }

@@ -28,5 +28,7 @@ void publish_edit_flushed(storage *s, const storage_table *t, const memtable *m,
 /* Says in the manifest which directories the tables have whose names became known. What cannot be
  * written now is with the first file. */
 void co_fn publish_directories(storage *s);
+/* False for some directories that earlier releases chose: they cannot be made, or lie elsewhere. */
+bool publish_directory_is_safe(const char *directory);
 /* Gives the table its directory, if it has none yet; saved with its first file. */
 void publish_name_directory(storage *s, storage_table *t);
