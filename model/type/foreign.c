@@ -7,7 +7,7 @@
 static const char lexical[] = MARSHAL "LexicalUUIDType";
 static const char dynamic[] = MARSHAL "DynamicCompositeType";
 static const char composite[] = MARSHAL "CompositeType(";
-enum { UUID_BYTES = 16, ALIAS_MARK = 0x8000 };
+enum { UUID_BYTES = 16, ALIAS_MARK = 0x8000, DYNAMIC_DEPTH_MAX = 3 };
 
 static bool is_lexical(const type *t)
 {
@@ -109,11 +109,31 @@ typedef struct component {
     uint8_t end;
 } component;
 
+static unsigned count_dynamic(bytes class)
+{
+    static const char word[] = "DynamicCompositeType";
+    unsigned n = 0;
+    for (const uint8_t *at; (at = memmem(class.p, class.n, word, sizeof word - 1)); n++)
+        class = bytes_from(class, (size_t)(at - class.p) + 1);
+    return n;
+}
+
+/* A value may name the classes of its components, and so nest without end. Each level doubles the
+ * size of its key. */
+static bool nests_too_deep(const type *t, bytes class)
+{
+    unsigned inner = count_dynamic(class);
+    return inner >= DYNAMIC_DEPTH_MAX ||
+           (inner && is_dynamic(t) && inner >= count_dynamic(bytes_str(t->name)));
+}
+
 static int next_component(const type *t, reader *r, arena *a, component *ret, err_info *e)
 {
     bytes class = next_class(t, ret->n++, r);
     if (r->bad || !class.n)
         return err_set(e, ERR_INVALID, "A component of a composite has no known type");
+    if (nests_too_deep(t, class))
+        return err_set(e, ERR_INVALID, "DynamicCompositeType is nested too deep");
     int err = type_parse_class(a, class, &ret->type, &ret->reversed, e);
     if (err < 0)
         return err;

@@ -123,6 +123,8 @@ static void remove_column(const cell_cut *s, row *r, const column *c)
         writer_put(s->w, r, writer_tombstone(s->w, c->id, s->timestamp));
         return;
     }
+    if (s->timestamp == NO_TIMESTAMP) /* deletes nothing, and cannot be stored */
+        return;
     r->column_deletions =
         arena_grow(a, r->column_deletions, r->n_column_deletions, sizeof *r->column_deletions);
     r->column_deletions[r->n_column_deletions++] =
