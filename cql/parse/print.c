@@ -1,7 +1,7 @@
-/* print.c: terms, types and relations as error messages quote them.
+/* print.c: terms, types and relations as text that parses back to them.
  *
- * Strings stand between quotes as they are, markers are `?` whatever their name: this is for
- * people, not to be parsed again.
+ * The schema stores such text, and error messages quote it. Markers are `?` whatever their name.
+ * Only the names of result columns (ast_selected_text) leave quotes out, as in Cassandra.
  */
 #include "base/buf.h"
 #include "cql/parse/parser.h"
@@ -9,11 +9,23 @@
 typedef struct printer {
     buf b;
     arena *a;
-    bool selected; /* as the name of a column of a result */
+    bool label;    /* the text names a column of a result */
+    bool selected; /* and this part of it is a selector */
 } printer;
 
 static void print_term(printer *p, const ast_term *t);
 static void print_type(printer *p, const ast_type *t);
+
+static void print_string(printer *p, bytes text)
+{
+    buf_u8(&p->b, '\'');
+    for (size_t i = 0; i < text.n; i++) {
+        if (text.p[i] == '\'' && !p->label)
+            buf_u8(&p->b, '\'');
+        buf_u8(&p->b, text.p[i]);
+    }
+    buf_u8(&p->b, '\'');
+}
 
 static void print_items(printer *p, const char *open, const ast_terms *items, const char *close)
 {
@@ -60,7 +72,9 @@ static void print_function(printer *p, const ast_term *t)
     }
     if (p->selected && !t->function->keyspace.p)
         buf_str(&p->b, "system.");
-    buf_bytes(&p->b, t->function->name);
+    bytes name = t->function->name;
+    bool plain = p->label || bytes_eq_str(name, "token");
+    buf_str(&p->b, plain ? arena_str(p->a, name) : ast_ident_text(name, p->a));
     print_items(p, "(", &t->items, ")");
 }
 
@@ -81,6 +95,14 @@ static void print_slice(printer *p, const ast_term *t)
     p->selected = selected;
 }
 
+/* Two minus signs in a row begin a comment. */
+static void print_negation(printer *p, const ast_term *t)
+{
+    const ast_term *of = t->items.at[0];
+    bool negative = of->kind != AST_STRING && of->value.n && of->value.p[0] == '-';
+    print_items(p, negative && !p->label ? "- " : "-", &t->items, "");
+}
+
 static void print_term(printer *p, const ast_term *t)
 {
     switch ((ast_term_kind)t->kind) {
@@ -88,9 +110,7 @@ static void print_term(printer *p, const ast_term *t)
         buf_str(&p->b, "NULL");
         break;
     case AST_STRING:
-        buf_str(&p->b, "'");
-        buf_bytes(&p->b, t->value);
-        buf_str(&p->b, "'");
+        print_string(p, t->value);
         break;
     case AST_BLOB:
         buf_str(&p->b, "0x");
@@ -136,7 +156,7 @@ static void print_term(printer *p, const ast_term *t)
         print_term(p, t->items.at[1]);
         break;
     case AST_NEGATE:
-        print_items(p, "-", &t->items, "");
+        print_negation(p, t);
         break;
     case AST_CAST:
         print_items(p, "cast(", &t->items, " as ");
@@ -172,9 +192,7 @@ static void print_term(printer *p, const ast_term *t)
 static void print_type(printer *p, const ast_type *t)
 {
     if (t->custom) {
-        buf_str(&p->b, "'");
-        buf_bytes(&p->b, t->name);
-        buf_str(&p->b, "'");
+        print_string(p, t->name);
         return;
     }
     if (t->frozen)
@@ -183,8 +201,14 @@ static void print_type(printer *p, const ast_type *t)
         buf_str(&p->b, ast_ident_text(t->keyspace, p->a));
         buf_str(&p->b, ".");
     }
-    /* "set" is reserved and yet a type. */
-    buf_str(&p->b, t->args.n ? arena_str(p->a, t->name) : ast_ident_text(t->name, p->a));
+    /* "set" is reserved and yet a type; "int" in quotes is a user's type. */
+    bool quoted = t->raw.n && t->raw.p[0] == '"' && !p->label;
+    if (t->args.n)
+        buf_bytes(&p->b, t->name);
+    else if (quoted)
+        buf_bytes(&p->b, t->raw);
+    else
+        buf_str(&p->b, ast_ident_text(t->name, p->a));
     for (uint32_t i = 0; i < t->args.n; i++) {
         buf_str(&p->b, i ? ", " : "<");
         print_type(p, t->args.at[i]);
@@ -211,7 +235,7 @@ const char *ast_term_text(const ast_term *t, arena *a)
 
 const char *ast_selected_text(const ast_term *t, arena *a)
 {
-    printer p = {.a = a, .selected = true};
+    printer p = {.a = a, .label = true, .selected = true};
     print_term(&p, t);
     return print_end(&p);
 }

@@ -1,8 +1,8 @@
 /* CREATE and DROP INDEX. */
-#include <ctype.h>
 #include <strings.h>
 
 #include "cql/schema/ddl.h"
+#include "cql/schema/schema_text.h"
 
 typedef struct wanted_index {
     const table *table;
@@ -121,16 +121,11 @@ static const table *table_of_index(const ddl_step *s, const char *ks, const char
     return NULL;
 }
 
-/* table_column_idx, without what is no word, and with a number when that is taken. */
+/* With a number when the default name is taken. */
 static const char *make_name(const ddl_step *s, const wanted_index *w)
 {
     arena *a = s->rq->arena;
-    char *base = arena_printf(a, "%s_%s_idx", w->table->name, w->column->name), *to = base;
-    for (const char *c = base; *c; c++)
-        if (isalnum((unsigned char)*c) || *c == '_')
-            *to++ = *c;
-    *to = 0;
-    const char *name = base;
+    const char *base = index_default_name(w->table->name, w->column->name, a), *name = base;
     for (unsigned i = 1; table_of_index(s, w->table->keyspace, name); i++)
         name = arena_printf(a, "%s_%u", base, i);
     return name;
@@ -150,13 +145,8 @@ static const index_def *find_equal(const wanted_index *w)
 
 static const char *target_text(arena *a, const wanted_index *w)
 {
-    static const char *const words[] = {[INDEX_VALUE] = "full",
-                                        [INDEX_VALUES] = "values",
-                                        [INDEX_KEYS] = "keys",
-                                        [INDEX_ENTRIES] = "entries"};
     const char *name = ast_ident_text(bytes_str(w->column->name), a);
-    return type_is_collection(w->column->type) ? arena_printf(a, "%s(%s)", words[w->target], name)
-                                               : name;
+    return type_is_collection(w->column->type) ? index_target_text(w->target, name, a) : name;
 }
 
 static void put_index(ddl_step *s, const wanted_index *w)
@@ -192,6 +182,9 @@ static int read_options(ddl_step *s, const ast_create_index *ast, const char *cl
         if (r < 0)
             return r;
     }
+    if (options_get(given, "target") || options_get(given, "class_name"))
+        return err_set(s->rq->err, ERR_INVALID, "Cannot specify %s as a CUSTOM option",
+                       options_get(given, "target") ? "target" : "class_name");
     option *all = arena_array(s->rq->arena, option, given.n + 1);
     for (unsigned i = 0; i < given.n; i++)
         all[i] = given.p[i];
@@ -241,6 +234,8 @@ int ddl_create_index(ddl_step *s)
         return r;
     if (!w.name)
         w.name = make_name(s, &w);
+    if ((r = index_check_name(w.name, s->rq->err)) < 0)
+        return r;
     const index_def *equal = find_equal(&w);
     if (equal)
         return ast->if_not_exists

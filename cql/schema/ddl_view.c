@@ -1,5 +1,6 @@
 /* CREATE, ALTER and DROP MATERIALIZED VIEW, and what ALTER TABLE changes in views. */
 #include "cql/schema/ddl.h"
+#include "cql/schema/schema_text.h"
 #include "cql/terms/term.h"
 #include "cql/where/restrictions.h"
 
@@ -245,14 +246,6 @@ static int condition_of(wanted_view *w, const restriction *r, view_condition *re
     return 0;
 }
 
-static const char *where_text(const ast_relations *all, arena *a)
-{
-    const char *text = "";
-    for (uint32_t i = 0; i < all->n; i++)
-        text = arena_printf(a, "%s%s%s", text, i ? " AND " : "", ast_relation_text(&all->at[i], a));
-    return text;
-}
-
 /* What is left when no column of a key is null. */
 static int compile_conditions_of(wanted_view *w, const ast_relations *left)
 {
@@ -287,7 +280,7 @@ static int read_where(wanted_view *w)
         r = compile_conditions_of(w, &left);
     if (r == 0)
         r = check_restricted(w);
-    w->def.where = where_text(&w->ast->where, a);
+    w->def.where = relations_text(&w->ast->where, a);
     return r;
 }
 
@@ -476,23 +469,24 @@ static int rename_where(ddl_step *s, const ast_alter *ast, view_def *v)
     arena *a = s->rq->arena;
     const ast_statement *read;
     const char *text = arena_printf(a, "SELECT * FROM t WHERE %s", v->where);
-    int r = *v->where ? cql_parse(bytes_str(text), a, &read, s->rq->err) : 0;
-    if (r < 0 || !*v->where)
+    int r = cql_parse(bytes_str(text), a, &read, s->rq->err);
+    if (r < 0)
         return r;
     const ast_relations *all = &read->select->where;
     for (uint32_t i = 0; i < all->n; i++)
         for (uint32_t k = 0; k < all->at[i].columns.n; k++)
             all->at[i].columns.at[k].name = renamed(ast, all->at[i].columns.at[k].name);
-    v->where = where_text(all, a);
+    v->where = relations_text(all, a);
     return 0;
 }
 
-static int rename_columns(ddl_step *s, const ast_alter *ast, table_draft *d)
+static int rename_columns(ddl_step *s, const ast_alter *ast, const table *view, table_draft *d)
 {
     arena *a = s->rq->arena;
     view_def *v = arena_new(a, view_def);
     view_condition *conditions = arena_array(a, view_condition, d->view->n_conditions + 1);
     *v = *d->view;
+    v->where = view_where_text(view, a);
     for (unsigned i = 0; i < d->n_columns; i++)
         d->columns[i].name = arena_copy(a, renamed(ast, d->columns[i].name));
     for (unsigned i = 0; i < v->n_conditions; i++) {
@@ -525,7 +519,7 @@ int ddl_alter_views(ddl_step *s, const ast_alter *ast, const table *t, const tab
         table_draft d;
         table_draft_of(views.p[i], s->rq->arena, &d);
         if (ast->what == AST_ALTER_RENAME)
-            r = rename_columns(s, ast, &d);
+            r = rename_columns(s, ast, views.p[i], &d);
         else if (ast->what == AST_ALTER_ADD && d.view->all_columns)
             add_columns(s, t, changed, &d);
         else

@@ -2,7 +2,9 @@
 #include "cql/schema/schema_text.h"
 
 #include "base/alloc.h"
+#include "base/unicode.h"
 #include "cql/schema/ddl.h"
+#include "model/schema/names.h"
 
 static const char *text_quoted(arena *a, const char *s)
 {
@@ -12,6 +14,15 @@ static const char *text_quoted(arena *a, const char *s)
 static const char *schema_text_ident(arena *a, const char *name)
 {
     return ast_ident_text(bytes_str(name), a);
+}
+
+/* A column whose name has control characters goes by a hexadecimal name in results. */
+static const char *column_ident(arena *a, const column *c)
+{
+    bytes name = c->name_bytes;
+    bool writable = unicode_is_valid(name) && !memchr(name.p, 0, name.n);
+    bool exact = writable && !strcmp(c->name, column_text(a, name));
+    return ast_ident_text(exact ? name : bytes_str(c->name), a);
 }
 
 static void text_map(buf *b, arena *a, options o)
@@ -41,6 +52,8 @@ static void put_replication(buf *b, arena *a, options o)
 static const char *double_text(arena *a, double d)
 {
     char *s = arena_printf(a, "%.15g", d);
+    if (strtod(s, NULL) != d)
+        s = arena_printf(a, "%.17g", d);
     return strpbrk(s, ".en") ? s : arena_printf(a, "%s.0", s);
 }
 
@@ -74,7 +87,7 @@ static void put_options(buf *b, arena *a, const table *t)
 static void text_names(buf *b, arena *a, const column *cols, unsigned n)
 {
     for (unsigned i = 0; i < n; i++)
-        buf_printf(b, "%s%s", i ? ", " : "", schema_text_ident(a, cols[i].name));
+        buf_printf(b, "%s%s", i ? ", " : "", column_ident(a, &cols[i]));
 }
 
 static unsigned shown_clustering(const table *t)
@@ -91,7 +104,7 @@ static void text_key(buf *b, arena *a, const table *t)
     if (t->n_partition > 1)
         buf_str(b, ")");
     for (unsigned i = 0; i < shown_clustering(t); i++)
-        buf_printf(b, ", %s", schema_text_ident(a, t->clustering_columns[i].name));
+        buf_printf(b, ", %s", column_ident(a, &t->clustering_columns[i]));
     buf_str(b, ")\n");
 }
 
@@ -132,7 +145,7 @@ static void text_columns(buf *b, arena *a, const table *t, bool dropped)
         if (dropped && column_was_dropped(t, c))
             continue;
         bool is_static = c->kind == COLUMN_STATIC && !table_is_static_compact(t);
-        buf_printf(b, "%s    %s %s%s%s", i ? ",\n" : "", schema_text_ident(a, c->name),
+        buf_printf(b, "%s    %s %s%s%s", i ? ",\n" : "", column_ident(a, c),
                    type_cql_name(a, c->type), is_static ? " static" : "",
                    simple_key && c->kind == COLUMN_PARTITION ? " PRIMARY KEY" : "");
     }
@@ -152,7 +165,7 @@ static void put_order(buf *b, arena *a, const table *t)
 {
     buf_str(b, "CLUSTERING ORDER BY (");
     for (unsigned i = 0; i < t->n_clustering; i++)
-        buf_printf(b, "%s%s %s", i ? ", " : "", schema_text_ident(a, t->clustering_columns[i].name),
+        buf_printf(b, "%s%s %s", i ? ", " : "", column_ident(a, &t->clustering_columns[i]),
                    t->clustering_columns[i].desc ? "DESC" : "ASC");
     buf_str(b, ")\n    AND ");
 }
@@ -197,6 +210,71 @@ static void text_id(buf *b, const table *t)
     buf_printf(b, "ID = %s\n    AND ", uuid_format(t->id, id));
 }
 
+/* ---- stored CQL ----
+ * Earlier releases stored WHERE clauses and initial conditions without escaping their strings. So
+ * stored text is parsed and printed again, never copied into a statement. */
+
+const char *relations_text(const ast_relations *all, arena *a)
+{
+    buf b = {0};
+    for (uint32_t i = 0; i < all->n; i++)
+        buf_printf(&b, "%s%s", i ? " AND " : "", ast_relation_text(&all->at[i], a));
+    return schema_text_end(&b, a);
+}
+
+/* NULL: it is not just a WHERE clause, as we print one. */
+static const ast_relations *parse_where(const char *text, arena *a)
+{
+    const ast_statement *s;
+    const char *select = arena_printf(a, "SELECT * FROM t WHERE %s", text);
+    bool exact = cql_parse(bytes_str(select), a, &s, NULL) == 0 &&
+                 !strcmp(relations_text(&s->select->where, a), text);
+    return exact ? &s->select->where : NULL;
+}
+
+static void put_condition(buf *b, arena *a, const column *c, const view_condition *on)
+{
+    const view_range *r = on->ranges;
+    bool bound = on->n == 1 && (!r->from.p || !r->to.p);
+    const char *op = !bound ? "IN (" : r->after ? "> " : r->before ? "< " : r->to.p ? "<= " : ">= ";
+    buf_printf(b, " AND %s %s", column_ident(a, c), op);
+    for (unsigned i = 0; i < on->n; i++)
+        buf_printf(b, "%s%s", i ? ", " : "",
+                   type_to_text(a, c->type, r[i].from.p ? r[i].from : r[i].to, true));
+    buf_str(b, bound ? "" : ")");
+}
+
+const char *view_where_text(const table *t, arena *a)
+{
+    buf b = {0};
+    if (parse_where(t->view->where, a))
+        return t->view->where;
+    for (unsigned i = 0; i < t->n_partition + t->n_clustering; i++)
+        buf_printf(&b, "%s%s IS NOT NULL", i ? " AND " : "", column_ident(a, &t->columns[i]));
+    for (unsigned i = 0; i < t->view->n_conditions; i++) {
+        const view_condition *on = &t->view->conditions[i];
+        const column *c = table_column_of_bytes(t, on->column);
+        if (c)
+            put_condition(&b, a, c, on);
+    }
+    return schema_text_end(&b, a);
+}
+
+/* What is not just a term is taken for one string. */
+static const char *initial_text(const char *stored, arena *a)
+{
+    const ast_statement *s;
+    const char *insert = arena_printf(a, "INSERT INTO t (c) VALUES (%s)", stored);
+    if (cql_parse(bytes_str(insert), a, &s, NULL) == 0 &&
+        !strcmp(ast_term_text(s->insert->values.at[0], a), stored))
+        return stored;
+    size_t n = strlen(stored);
+    bool string = n >= 2 && stored[0] == '\'' && stored[n - 1] == '\'';
+    return text_quoted(a, string ? arena_str(a, bytes_of(stored + 1, n - 2)) : stored);
+}
+
+/* ---- definitions ---- */
+
 char *view_definition(const table *t, unsigned how, arena *a)
 {
     buf b = {0};
@@ -206,9 +284,9 @@ char *view_definition(const table *t, unsigned how, arena *a)
     if (t->view->all_columns)
         buf_str(&b, "*");
     for (unsigned i = 0; i < t->n_select && !t->view->all_columns; i++)
-        buf_printf(&b, "%s%s", i ? ", " : "", schema_text_ident(a, t->select_order[i]->name));
+        buf_printf(&b, "%s%s", i ? ", " : "", column_ident(a, t->select_order[i]));
     buf_printf(&b, "\n    FROM %s.%s\n    WHERE %s\n", schema_text_ident(a, t->keyspace),
-               schema_text_ident(a, t->view->base_name), t->view->where);
+               schema_text_ident(a, t->view->base_name), view_where_text(t, a));
     text_key(&b, a, t);
     buf_str(&b, " WITH ");
     if (how & DEFINITION_ID)
@@ -263,15 +341,34 @@ static void put_index_options(buf *b, arena *a, options o)
     text_map(b, a, (options){n, kept});
 }
 
+static const char *target_text(const index_def *ix, arena *a)
+{
+    const char *stored = options_get(ix->options, "target"), *name;
+    if (!stored)
+        return "";
+    index_target target = index_target_parse(a, stored, &name);
+    name = ix->column ? column_ident(a, ix->column) : schema_text_ident(a, name);
+    bool full = !strncmp(stored, "full(", strlen("full("));
+    return target == INDEX_VALUE && !full ? name : index_target_text(target, name, a);
+}
+
+const char *index_target_text(index_target target, const char *column, arena *a)
+{
+    static const char *const words[] = {[INDEX_VALUE] = "full",
+                                        [INDEX_VALUES] = "values",
+                                        [INDEX_KEYS] = "keys",
+                                        [INDEX_ENTRIES] = "entries"};
+    return arena_printf(a, "%s(%s)", words[target], column);
+}
+
 char *index_definition(const table *t, const index_def *ix, unsigned how, arena *a)
 {
     buf b = {0};
-    const char *target = options_get(ix->options, "target");
     const char *class = options_get(ix->options, "class_name");
     buf_printf(&b, "CREATE %sINDEX %s%s ON %s.%s (%s)", class ? "CUSTOM " : "",
                how & DEFINITION_IF_NOT_EXISTS ? "IF NOT EXISTS " : "",
                schema_text_ident(a, ix->name), schema_text_ident(a, t->keyspace),
-               schema_text_ident(a, t->name), target ? target : "");
+               schema_text_ident(a, t->name), target_text(ix, a));
     if (class) {
         buf_printf(&b, " USING %s", text_quoted(a, class));
         put_index_options(&b, a, ix->options);
@@ -292,37 +389,57 @@ char *type_definition(const type *t, unsigned how, arena *a)
     return schema_text_end(&b, a);
 }
 
-static void put_arguments(buf *b, const function_def *f, arena *a)
+/* Tuples are frozen without saying so. */
+static const char *argument_type(arena *a, const type *t)
 {
-    for (unsigned i = 0; i < f->as.n_args; i++)
-        buf_printf(b, "%s%s %s", i ? ", " : "", schema_text_ident(a, f->arg_names[i]),
-                   function_type_name(a, f->as.args[i]));
+    bytes name = bytes_str(type_cql_name(a, t));
+    size_t frozen = t->kind == TYPE_TUPLE ? strlen("frozen<") : 0;
+    return arena_str(a, bytes_of(name.p + frozen, name.n - frozen - !!frozen));
+}
+
+/* names NULL: the types alone. */
+static void put_signature(buf *b, arena *a, const char *keyspace, const signature *as,
+                          const char *const *names)
+{
+    buf_printf(b, "%s.%s(", schema_text_ident(a, keyspace), schema_text_ident(a, as->name));
+    for (unsigned i = 0; i < as->n_args; i++) {
+        buf_str(b, i ? ", " : "");
+        if (names)
+            buf_printf(b, "%s ", schema_text_ident(a, names[i]));
+        buf_str(b, argument_type(a, as->args[i]));
+    }
+    buf_str(b, ")");
+}
+
+/* Between $$ where nothing in it can end that early. */
+static const char *body_text(const char *body, arena *a)
+{
+    bool fits = !strstr(body, "$$") && (!*body || body[strlen(body) - 1] != '$');
+    return fits ? arena_printf(a, "$$%s$$", body) : text_quoted(a, body);
 }
 
 char *function_definition(const char *keyspace, const function_def *f, arena *a)
 {
     buf b = {0};
-    buf_printf(&b, "CREATE FUNCTION %s.%s(", schema_text_ident(a, keyspace),
-               schema_text_ident(a, f->as.name));
-    put_arguments(&b, f, a);
-    buf_printf(&b, ")\n    %s ON NULL INPUT\n    RETURNS %s\n    LANGUAGE %s\n    AS $$%s$$;",
-               f->called_on_null ? "CALLED" : "RETURNS NULL", function_type_name(a, f->returns),
-               f->language, f->body);
+    buf_str(&b, "CREATE FUNCTION ");
+    put_signature(&b, a, keyspace, &f->as, f->arg_names);
+    buf_printf(&b, "\n    %s ON NULL INPUT\n    RETURNS %s\n    LANGUAGE %s\n    AS %s;",
+               f->called_on_null ? "CALLED" : "RETURNS NULL", argument_type(a, f->returns),
+               schema_text_ident(a, f->language), body_text(f->body, a));
     return schema_text_end(&b, a);
 }
 
 char *aggregate_definition(const char *keyspace, const aggregate_def *g, arena *a)
 {
     buf b = {0};
-    const char *all = signature_text(&g->as, a);
-    buf_printf(&b, "CREATE AGGREGATE %s.%s%s\n    SFUNC %s\n    STYPE %s",
-               schema_text_ident(a, keyspace), schema_text_ident(a, g->as.name),
-               all + strlen(g->as.name), schema_text_ident(a, g->state_function),
-               function_type_name(a, g->state));
+    buf_str(&b, "CREATE AGGREGATE ");
+    put_signature(&b, a, keyspace, &g->as, NULL);
+    buf_printf(&b, "\n    SFUNC %s\n    STYPE %s", schema_text_ident(a, g->state_function),
+               argument_type(a, g->state));
     if (g->final_function)
         buf_printf(&b, "\n    FINALFUNC %s", schema_text_ident(a, g->final_function));
     if (g->initial)
-        buf_printf(&b, "\n    INITCOND %s", g->initial);
+        buf_printf(&b, "\n    INITCOND %s", initial_text(g->initial, a));
     buf_str(&b, ";");
     return schema_text_end(&b, a);
 }

@@ -3,6 +3,7 @@
  * Thread: pure; texts live in the arena.
  */
 #pragma once
+#include "cql/parse/ast.h"
 #include "model/schema/schema.h"
 
 /* With dropped columns the table is made with them, and they are dropped again: what they held
@@ -16,5 +17,10 @@ char *index_definition(const table *t, const index_def *ix, unsigned how, arena 
 char *type_definition(const type *t, unsigned how, arena *a);
 char *function_definition(const char *keyspace, const function_def *f, arena *a);
 char *aggregate_definition(const char *keyspace, const aggregate_def *g, arena *a);
+/* "a = 1 AND b IS NOT NULL" */
+const char *relations_text(const ast_relations *all, arena *a);
+const char *view_where_text(const table *view, arena *a);
+/* "keys(column)"; the column is quoted already. */
+const char *index_target_text(index_target target, const char *column, arena *a);
 /* User types, each before those that use it; returns how many. */
 unsigned types_in_order(const keyspace *ks, arena *a, const type ***ret);

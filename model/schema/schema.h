@@ -83,6 +83,10 @@ typedef struct index_def {
 } index_def;
 /* SASI or SAI, by full or short names. */
 bool index_class_is_known(const char *name);
+/* table_column_idx, without the characters that a name may not have. */
+const char *index_default_name(const char *table, const char *column, arena *a);
+/* Of a new index: letters, digits and _. ERR_CONFIG. */
+int index_check_name(const char *name, err_info *e);
 /* Reads 'target' as Cassandra writes it: v, "V", keys(m), values(m), entries(m), full(m). */
 index_target index_target_parse(arena *a, const char *text, const char **ret_column);
 

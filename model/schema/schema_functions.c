@@ -16,7 +16,7 @@ bool signature_equal(const signature *a, const signature *b)
 /* Tuples are frozen whatever one says, so nobody says it. */
 const char *function_type_name(arena *a, const type *t)
 {
-    const char *name = type_cql_name(a, t);
+    const char *name = type_signature_name(a, t);
     size_t n = strlen(name), frozen = strlen("frozen<");
     return t->kind == TYPE_TUPLE && strncmp(name, "frozen<", frozen) == 0
                ? arena_str(a, bytes_of(name + frozen, n - frozen - 1))

@@ -1,4 +1,5 @@
 /* schema_indexes.c: definitions of secondary indexes, understood. */
+#include <ctype.h>
 #include <strings.h>
 
 #include "base/must.h"
@@ -36,6 +37,29 @@ index_target index_target_parse(arena *a, const char *text, const char **ret_col
     }
     *ret_column = unquoted(a, text, n);
     return INDEX_VALUE;
+}
+
+static bool is_word_character(char c)
+{
+    return isalnum((unsigned char)c) || c == '_';
+}
+
+const char *index_default_name(const char *table, const char *column, arena *a)
+{
+    char *name = arena_printf(a, "%s_%s_idx", table, column), *to = name;
+    for (const char *c = name; *c; c++)
+        if (is_word_character(*c))
+            *to++ = *c;
+    *to = 0;
+    return name;
+}
+
+int index_check_name(const char *name, err_info *e)
+{
+    bool word = *name;
+    for (const char *c = name; *c; c++)
+        word &= is_word_character(*c);
+    return word ? 0 : err_set(e, ERR_CONFIG, "Illegal index name %s", name);
 }
 
 static uuid id_of(const table *t, const index_def *d, int64_t created_us, const char *target)

@@ -7,6 +7,7 @@
 #include "base/alloc.h"
 #include "base/must.h"
 #include "model/schema/schema_build.h"
+#include "model/schema/table_entry.h"
 
 /* ---- what a change is about ---- */
 static bool is_of_tables(const table *t)
@@ -113,8 +114,45 @@ static const read_result *rows_written(const table *t, const mutation *const *ms
     return r;
 }
 
+/* Drivers decode these rows, and the protocols give a name 16 bits of length. Deletions pass, so
+ * that anything stored can be dropped. */
+static int check_written(const table *t, const mutation *m, arena *a, err_info *e)
+{
+    buf value = {0};
+    err_info why = {0};
+    int r = 0;
+    for (uint32_t i = 0; i < m->n_rows && r == 0; i++) {
+        const row *x = &m->rows[i];
+        if (!x->n_cells)
+            continue;
+        value.n = 0;
+        row_encode(x, &value);
+        r = x->clustering.n > UINT16_MAX
+                ? err_set(&why, ERR_INVALID, "a name is longer than 64 KiB")
+                : table_check_entry(t, true, PART_ROW, m->key, x->clustering, buf_view(&value), a,
+                                    &why);
+    }
+    buf_done(&value);
+    return r < 0 ? err_set(e, ERR_INVALID, "Cannot store the definition in %s.%s: %s", t->keyspace,
+                           t->name, why.text)
+                 : 0;
+}
+
+static int check_values(const schema *s, const mutation *const *ms, size_t n, err_info *e)
+{
+    arena a;
+    int r = 0;
+    arena_init(&a, 4 << 10);
+    for (size_t i = 0; i < n && r == 0; i++)
+        r = check_written(schema_table_by_id(s, &ms[i]->table), ms[i], &a, e);
+    arena_done(&a);
+    return r;
+}
+
 int schema_check_change(const schema *s, const mutation *const *ms, size_t n, err_info *e)
 {
+    if (check_values(s, ms, n, e) < 0)
+        return ERR_INVALID;
     schema_memory *d = xzalloc(sizeof *d);
     atomic_init(&d->refs, 1);
     arena_init(&d->arena, 4 << 10);

@@ -95,7 +95,10 @@ unsigned type_depth(const type *t);
 /* Class names, short or full: "org.apache.cassandra.db.marshal.ReversedType(Int32Type)".
  * ret_reversed may be NULL (then ReversedType is unwrapped silently). ERR_CONFIG. */
 int type_parse_class(arena *a, bytes text, const type **ret, bool *ret_reversed, err_info *e);
-const char *type_cql_name(arena *a, const type *t);   /* as DESCRIBE and system_schema show it */
+const char *type_cql_name(arena *a, const type *t); /* as DESCRIBE and system_schema show it */
+/* The same without quotes around reserved words. Stored functions and their grants are keyed by it.
+ */
+const char *type_signature_name(arena *a, const type *t);
 const char *type_class_name(arena *a, const type *t); /* full org.apache... form; frozen shown */
 
 bool type_equal(const type *a, const type *b);

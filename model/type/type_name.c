@@ -10,11 +10,34 @@ static const char *keep(arena *a, buf *b)
     return s;
 }
 
-/* Identifiers that are not plain lower case are quoted. */
-static void put_identifier(buf *b, const char *s)
+/* Words that mean another type without quotes. */
+static const char TYPE_WORDS[] =
+    " ascii bigint blob boolean counter date decimal double duration empty float inet int list map"
+    " set smallint text time timestamp timeuuid tinyint tuple uuid varchar varint ";
+
+/* Words that are no name of a type in a statement without quotes. */
+static const char RESERVED_WORDS[] =
+    " add allow alter and apply asc authorize batch begin bitstring by byte columnfamily complex"
+    " create delete desc describe drop entries enum execute false from frozen full grant if in "
+    "index"
+    " infinity insert interval into is keyspace limit macaddr materialized modify nan norecursive"
+    " not null of on or order primary rename revoke schema select table to token true truncate"
+    " unlogged update use using view where with ";
+
+static bool is_among(const char *word, const char *words)
+{
+    size_t n = strlen(word);
+    for (const char *at = words; (at = strstr(at, word)); at++)
+        if (at[-1] == ' ' && at[n] == ' ')
+            return true;
+    return false;
+}
+
+static void put_identifier(buf *b, const char *s, bool quote_reserved)
 {
     size_t plain = strspn(s, "abcdefghijklmnopqrstuvwxyz0123456789_");
-    if (*s && !s[plain] && *s >= 'a') {
+    if (*s >= 'a' && !s[plain] && !is_among(s, TYPE_WORDS) &&
+        !(quote_reserved && is_among(s, RESERVED_WORDS))) {
         buf_str(b, s);
         return;
     }
@@ -29,7 +52,7 @@ static void put_identifier(buf *b, const char *s)
 
 static void put_class(buf *b, const type *t, bool in_frozen);
 
-static void put_cql(buf *b, const type *t)
+static void put_cql(buf *b, const type *t, bool quote_reserved)
 {
     if (t->kind == TYPE_CUSTOM || t->kind == TYPE_COMPOSITE) {
         buf_u8(b, '\'');
@@ -41,13 +64,13 @@ static void put_cql(buf *b, const type *t)
     if (frozen)
         buf_str(b, "frozen<");
     if (t->kind == TYPE_UDT)
-        put_identifier(b, t->name);
+        put_identifier(b, t->name, quote_reserved);
     else
         buf_str(b, type_infos[t->kind].cql);
     if (t->kind != TYPE_UDT && t->n_args) {
         for (unsigned i = 0; i < t->n_args; i++) {
             buf_str(b, i ? ", " : "<");
-            put_cql(b, t->args[i]);
+            put_cql(b, t->args[i], quote_reserved);
         }
         buf_u8(b, '>');
     }
@@ -96,7 +119,14 @@ const char *type_cql_name(arena *a, const type *t)
     if (type_is_native(t->kind))
         return type_infos[t->kind].cql;
     buf b = {0};
-    put_cql(&b, t);
+    put_cql(&b, t, true);
+    return keep(a, &b);
+}
+
+const char *type_signature_name(arena *a, const type *t)
+{
+    buf b = {0};
+    put_cql(&b, t, false);
     return keep(a, &b);
 }
 

@@ -144,17 +144,41 @@ static const char *index_target_of(const char *column, arena *a)
     return text;
 }
 
-static int add_index(const thrift_cf_def *d, const thrift_column_def *c, arena *a, table_draft *ret,
-                     err_info *e)
+static bool has_index(const index_def *all, unsigned n, const char *name)
+{
+    for (unsigned i = 0; i < n; i++)
+        if (!strcmp(all[i].name, name))
+            return true;
+    return false;
+}
+
+static const char *unused_index_name(const table_draft *d, const char *column, arena *a)
+{
+    const char *stem = index_default_name(d->name, column, a), *name = stem;
+    for (unsigned i = 1; has_index(d->indexes, d->n_indexes, name); i++)
+        name = arena_printf(a, "%s_%u", stem, i);
+    return name;
+}
+
+/* Indexes that exist keep their names, whatever these are. */
+static int check_new_indexes(const table_draft *d, const table *before, err_info *e)
+{
+    int r = 0;
+    for (unsigned i = 0; i < d->n_indexes && r == 0; i++)
+        if (!before || !has_index(before->indexes, before->n_indexes, d->indexes[i].name))
+            r = index_check_name(d->indexes[i].name, e);
+    return r;
+}
+
+static int add_index(const thrift_column_def *c, arena *a, table_draft *ret, err_info *e)
 {
     option *o = arena_new(a, option);
     const char *column = column_text(a, c->name);
     if (c->index_type == THRIFT_INDEX_TYPE_CUSTOM)
         return err_set(e, ERR_NOT_SUPPORTED, "CUSTOM indexes are not supported over Thrift yet");
     *o = (option){"target", index_target_of(column, a)};
-    const char *name = is_given(c->index_name) ? arena_str(a, c->index_name)
-                                               : arena_printf(a, "%.*s_%s_idx", (int)d->name.n,
-                                                              (const char *)d->name.p, column);
+    const char *name =
+        is_given(c->index_name) ? arena_str(a, c->index_name) : unused_index_name(ret, column, a);
     ret->indexes = arena_grow(a, ret->indexes, ret->n_indexes, sizeof *ret->indexes);
     ret->indexes[ret->n_indexes++] = (index_def){.name = name, .kind = "KEYS", .options = {1, o}};
     return 0;
@@ -175,7 +199,7 @@ static int add_declared(const thrift_cf_def *d, const parts *comparator, arena *
         if (r < 0)
             return r;
         add_draft(ret, (column_draft){c->name, t, COLUMN_STATIC, -1, false});
-        if (c->has_index_type && (r = add_index(d, c, a, ret, e)) < 0)
+        if (c->has_index_type && (r = add_index(c, a, ret, e)) < 0)
             return r;
     }
     return 0;
@@ -389,6 +413,8 @@ int cf_def_to_draft(const thrift_cf_def *d, const table *before, arena *a, table
         r = err_set(e, ERR_NOT_SUPPORTED, "Triggers are not supported yet");
     if (r == 0)
         r = build_columns(d, before, a, ret, e);
+    if (r == 0)
+        r = check_new_indexes(ret, before, e);
     ret->options = table_options_default;
     ret->options.read_repair_chance = 0.1; /* Thrift's own defaults */
     ret->options.speculative_retry = "NEVER";
