@@ -3,6 +3,7 @@
 
 #include <ctype.h>
 
+#include "cql/auth/access_statements.h"
 #include "cql/auth/auth.h"
 #include "cql/terms/types.h"
 
@@ -140,7 +141,9 @@ typedef struct running {
 static int ddl_decide(void *arg, request *rq, const schema_moment *now, mutations *ret)
 {
     running *r = arg;
-    return r->fn(&(ddl_step){r->d, rq, now, ret});
+    const statement *checked = r->d->checked;
+    int e = checked ? access_recheck_statement(r->d->q, rq, checked, now->schema) : 0;
+    return e < 0 ? e : r->fn(&(ddl_step){r->d, rq, now, ret});
 }
 
 int co_fn ddl_run(cql *q, request *rq, ddl *d, ddl_fn *fn)
@@ -174,6 +177,7 @@ int co_fn execute_ddl(exec *x, cql_result *ret)
     ddl *d = arena_new(x->rq.arena, ddl);
     d->ast = ast;
     d->keyspace = x->s->keyspace;
+    d->checked = access_is_restricted(x->q, &x->rq) ? x->s : NULL;
     if (!changes[ast->kind])
         return err_set(x->rq.err, ERR_NOT_SUPPORTED, "%s is not supported yet",
                        ast_statement_name(ast));

@@ -11,6 +11,8 @@ typedef struct ddl {
     ring *ring;      /* names the data centres */
     const ast_statement *ast;
     const char *keyspace; /* of the session; "" none */
+    /* Its permissions are checked again against the newest schema; NULL: none restrict it. */
+    const statement *checked;
     /* What was done, for the answer; change NULL: nothing. */
     const char *change, *target;
     char change_keyspace[64], change_name[SIGNATURE_MAX];
