@@ -902,7 +902,10 @@ statement ::= DROP AGGREGATE if_exists(E) name(N) opt_signature(S). {
     s->has_arguments = S.given;
     s->arguments = S.types;
 }
-statement ::= DROP role_word if_exists(E) role_name(N). {
+statement ::= DROP ROLE if_exists(E) role_name(N). {
+    parser_drop(p, AST_DROP_ROLE, (ast_name){.name = N}, E);
+}
+statement ::= DROP USER if_exists(E) user_name(N). {
     parser_drop(p, AST_DROP_ROLE, (ast_name){.name = N}, E);
 }
 %type opt_signature {parser_arguments}
@@ -911,9 +914,11 @@ opt_signature(A) ::= LP opt_types(T) RP.  { A = (parser_arguments){true, T}; }
 
 /* ---- roles and permissions ---- */
 
-%type role_word {bool}
-role_word(A) ::= ROLE. { A = false; }
-role_word(A) ::= USER. { A = true; }
+/* The USER statements keep the case of an unquoted name. */
+%type user_name {bytes}
+user_name(A) ::= IDENT(T).  { A = arena_copy(p->arena, T); }
+user_name(A) ::= QUOTED(T). { A = parser_quoted(p, T).name; }
+user_name(A) ::= STRING(S). { A = parser_string(p, S); }
 %type role_name {bytes}
 role_name(A) ::= ident(N).  { A = N.name; }
 role_name(A) ::= STRING(S). { A = parser_string(p, S); }
@@ -934,7 +939,7 @@ create_role(A) ::= ROLE if_not_exists(E) role_name(N). {
     A = parser_role(p, N, false);
     A->if_not_exists = E;
 }
-create_user(A) ::= USER if_not_exists(E) role_name(N). {
+create_user(A) ::= USER if_not_exists(E) user_name(N). {
     A = parser_role(p, N, true);
     A->if_not_exists = E;
 }
@@ -942,7 +947,7 @@ altered_role(A) ::= ROLE if_exists(E) role_name(N). {
     A = parser_role(p, N, false);
     A->if_exists = E;
 }
-altered_user(A) ::= USER if_exists(E) role_name(N). {
+altered_user(A) ::= USER if_exists(E) user_name(N). {
     A = parser_role(p, N, true);
     A->if_exists = E;
 }
@@ -978,7 +983,10 @@ role_option ::= LOGIN EQ boolean(B). {
     p->role->login = B;
 }
 role_option ::= ACCESS TO ALL DATACENTERS.  { p->role->access_all = true; }
-role_option ::= ACCESS TO DATACENTERS LC strings(S) RC. { p->role->access = S; }
+role_option ::= ACCESS TO DATACENTERS LC strings(S) RC. {
+    for (uint32_t i = 0; i < S.n; i++)
+        push(p, &p->role->access, S.at[i]);
+}
 %type boolean {bool}
 boolean(A) ::= TRUE.  { A = true; }
 boolean(A) ::= FALSE. { A = false; }
