@@ -28,11 +28,20 @@ void needs_add_permissions(needs *all, unsigned mask, resource on)
 /* Drivers and tools cannot work without these. */
 static bool is_readable_by_all(const auth_params *params, const resource *on)
 {
-    static const char *const tables[] = {"local",           "peers",
-                                         "peers_v2",        "size_estimates",
-                                         "table_estimates", "schema_keyspaces",
-                                         "schema_columns",  "schema_columnfamilies",
-                                         "schema_usertypes"};
+    static const char *const tables[] = {
+        "local",
+        "peers",
+        "peers_v2",
+        "size_estimates",
+        "table_estimates",
+        "schema_aggregates",
+        "schema_columnfamilies",
+        "schema_columns",
+        "schema_functions",
+        "schema_keyspaces",
+        "schema_triggers",
+        "schema_usertypes",
+    };
     if (!on->name)
         return false;
     for (unsigned i = 0; i < ARRAY_LEN(tables) && strcmp(on->keyspace, "system") == 0; i++)

@@ -3,9 +3,10 @@ import struct
 
 import wire
 
-AUTHENTICATE, AUTH_RESPONSE, AUTH_SUCCESS = 3, 15, 16
+CONFIG = 'authenticator: PasswordAuthenticator\nauthorizer: CassandraAuthorizer\n'
+PASSWORD, CHEAP_HASH = 'a', '$2a$04$abcdefghijklmnopqrstuuMFdJu9yVgmagVAIC24fOZkaFqd3s9JC'
+AUTHENTICATE, AUTH_RESPONSE = 3, 15
 UNAUTHORIZED = 0x2100
-ROWS, TRACING = 2, 0x02
 
 
 class Refused(Exception):
@@ -15,7 +16,7 @@ class Refused(Exception):
 
 
 class RoleClient(wire.Connection):
-    def __init__(self, node: object, role: str, password: str) -> None:
+    def __init__(self, node: object, role: str, password: str = PASSWORD) -> None:
         super().__init__(node, startup=False)
         self.send(wire.frame(wire.STARTUP, wire.HELLO))
         assert self.answer()[0] == AUTHENTICATE
@@ -54,3 +55,7 @@ class RoleClient(wire.Connection):
                 raise
             return why.text
         return ''
+
+    def create_login(self, role: str) -> None:
+        """A role whose password is PASSWORD."""
+        self.execute(f"CREATE ROLE {role} WITH LOGIN = true AND HASHED PASSWORD = '{CHEAP_HASH}'")
