@@ -69,9 +69,6 @@ const char *user_name(const user *u); /* NULL: "anonymous" */
 int co_fn cql_first_role(cql *q, request *rq);
 /* What workers know of roles and passwords is read again. Any thread. */
 void cql_forget_rights(cql *q);
-typedef enum table_use { TABLE_READ, TABLE_WRITE, TABLE_ALTER } table_use;
-int co_fn cql_learn_rights(cql *q, request *rq);
-int cql_may_use(cql *q, request *rq, const table *t, table_use use);
 
 /* What a connection remembers between statements. */
 typedef struct cql_client {

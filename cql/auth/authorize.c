@@ -7,17 +7,6 @@ int co_fn authorize(cql *q, request *rq, permission p, const resource *on)
     return access_check(q, rq, &(need){NEED_PERMISSION, p, *on, NULL}, 1);
 }
 
-int cql_may_use(cql *q, request *rq, const table *t, table_use use)
-{
-    const permission p[] = {MAY_SELECT, MAY_MODIFY, MAY_ALTER};
-    return authorize(q, rq, p[use], &(resource){ON_DATA, t->keyspace, t->name});
-}
-
-int co_fn cql_learn_rights(cql *q, request *rq)
-{
-    return auth_learn(q, rq);
-}
-
 /* ---- what becomes of permissions when the schema changes ---- */
 
 int co_fn auth_follow(cql *q, request *rq, bool made, const resource *on)

@@ -2,6 +2,7 @@
 
 #include "base/must.h"
 #include "server/thrift/declaring.h"
+#include "server/thrift/needs.h"
 
 static thrift_handler *const handlers[] = {
 #define X(METHOD, name) [THRIFT_METHOD_##METHOD] = thrift_call_##name,
@@ -83,25 +84,17 @@ static void thrift_end_trace(thrift_context *x)
     tracing_end(x->node, &x->rq, &what);
 }
 
-/* ---- who asks ---- */
+/* ---- dispatch ---- */
 
-/* Calls that tell what anybody may know, or who it is. */
-static const bool is_open_to_all[ARRAY_LEN(handlers)] = {
-    [THRIFT_METHOD_LOGIN] = true,
-    [THRIFT_METHOD_DESCRIBE_CLUSTER_NAME] = true,
-    [THRIFT_METHOD_DESCRIBE_VERSION] = true,
-    [THRIFT_METHOD_DESCRIBE_PARTITIONER] = true,
-    [THRIFT_METHOD_DESCRIBE_SNITCH] = true,
-};
-
-static int co_fn admit(thrift_context *x)
+static int co_fn run_call(thrift_context *x)
 {
-    x->rq.user = x->session->base.user;
-    if (!node_asks_login(x->node) || is_open_to_all[x->call->method])
-        return 0;
-    if (!x->rq.user)
-        return err_set(x->rq.err, ERR_INVALID, "You have not logged in");
-    return cql_learn_rights(x->node->cql, &x->rq);
+    enum thrift_method method = x->call->method;
+    if ((size_t)method >= ARRAY_LEN(handlers) || !handlers[method])
+        return err_set(x->rq.err, ERR_NOT_SUPPORTED, "%s is not supported yet",
+                       thrift_method_name(method));
+    begin_trace(x);
+    int r = access_is_checked(x->node->cql) ? thrift_check_access(x) : 0;
+    return r < 0 ? r : handlers[method](x);
 }
 
 void co_fn thrift_run(thrift_session *s, const thrift_call *call, const request *rq)
@@ -116,15 +109,8 @@ void co_fn thrift_run(thrift_session *s, const thrift_call *call, const request 
         answer_unknown(&x);
         return;
     }
-    thrift_handler *run =
-        (size_t)call->method < ARRAY_LEN(handlers) ? handlers[call->method] : NULL;
-    if (run)
-        begin_trace(&x);
-    int r = admit(&x);
-    if (r == 0)
-        r = run ? run(&x)
-                : err_set(rq->err, ERR_NOT_SUPPORTED, "%s is not supported yet",
-                          thrift_method_name(call->method));
+    x.rq.user = s->base.user;
+    int r = run_call(&x);
     if (r < 0)
         thrift_answer_error(&x, r);
     if (x.rq.trace)
@@ -169,9 +155,10 @@ int thrift_find(thrift_context *x, const schema *s, bytes column_family, thrift_
         return err_set(x->rq.err, ERR_INVALID,
                        "invalid operation for %scommutative columnfamily %s",
                        access == THRIFT_WRITE ? "" : "non ", name);
-    int r = cql_may_use(x->node->cql, &x->rq, t, access == THRIFT_READ ? TABLE_READ : TABLE_WRITE);
-    if (r == 0)
-        r = column_view_of(t, x->rq.arena, thrift_scratch(x), ret, x->rq.err);
+    if (access != THRIFT_READ && (keyspace_is_local(t->keyspace) || t->flags & TABLE_VIRTUAL))
+        return err_set(x->rq.err, ERR_UNAUTHORIZED, "%s keyspace is not user-modifiable.",
+                       t->keyspace);
+    int r = column_view_of(t, x->rq.arena, thrift_scratch(x), ret, x->rq.err);
     if (r == 0)
         ret->now_s = thrift_now_s(x);
     if (r == 0 && ret->moving)

@@ -1,7 +1,8 @@
 /* calls.h: Thrift calls: one handler per method, in one table.
  *
  * A handler gets decoded arguments and either answers (thrift_answer) and returns 0, or returns
- * an error with its sentence in x->err; the dispatcher makes the exception of it.
+ * an error with its sentence in x->err; the dispatcher makes the exception of it. Handlers check no
+ * permissions: the dispatcher does, by the method's row in needs.c.
  *
  * Rooms:  session.c (login, keyspace, version), cql_calls.c, describe.c, splits.c, read_calls.c
  * (get, get_slice, ...), range_calls.c (get_range_slices), write_calls.c (insert, add,

@@ -257,8 +257,6 @@ static int changed_table(thrift_context *x, const thrift_cf_def *d, const schema
         r = err_set(x->rq.err, ERR_INVALID,
                     "Cannot update non existing column family '%s' in keyspace '%s'.", name,
                     keyspace_name);
-    if (r == 0)
-        r = cql_may_use(x->node->cql, &x->rq, t, TABLE_ALTER);
     if (r == 0 && !cf_def_of(t, x->rq.arena))
         r = err_set(x->rq.err, ERR_INVALID,
                     "Cannot modify CQL3 table %s as it may break the schema. You should use CQL3 "

@@ -297,8 +297,6 @@ int co_fn thrift_truncate(thrift_context *x, bytes table_name)
     else if (r == 0 && (!t || t->view))
         r = err_set(x->rq.err, ERR_INVALID, "unconfigured columnfamily %s", name);
     if (r == 0)
-        r = cql_may_use(x->node->cql, &x->rq, t, TABLE_WRITE);
-    if (r == 0)
         r = coordinate_truncate(x->node->coordinator, &x->rq, t);
     schema_unref(s);
     return r;

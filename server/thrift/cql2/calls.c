@@ -1,22 +1,113 @@
 /* CQL 2 over Thrift: execute_cql_query and its prepared form. */
 #include "server/thrift/cql2/cql2.h"
+#include "server/thrift/needs.h"
 
-static cql2_fn *const statements[] = {
-    [CQL2_USE] = cql2_use,
-    [CQL2_SELECT] = cql2_select_rows,
-    [CQL2_BATCH] = cql2_write_batch,
-    [CQL2_TRUNCATE] = cql2_truncate,
-    [CQL2_CREATE_KEYSPACE] = cql2_create_keyspace,
-    [CQL2_CREATE_TABLE] = cql2_create_table,
-    [CQL2_CREATE_INDEX] = cql2_create_index,
-    [CQL2_DROP_KEYSPACE] = cql2_drop_keyspace,
-    [CQL2_DROP_TABLE] = cql2_drop_table,
-    [CQL2_DROP_INDEX] = cql2_drop_index,
-    [CQL2_ADD_COLUMN] = cql2_alter_table,
-    [CQL2_ALTER_COLUMN] = cql2_alter_table,
-    [CQL2_DROP_COLUMN] = cql2_alter_table,
-    [CQL2_ALTER_TABLE] = cql2_alter_table,
+/* ---- what statements need ---- */
+
+typedef int declare_fn(cql2_run *q, needs *all);
+
+static int declare_use(cql2_run *q, needs *all)
+{
+    (void)q;
+    needs_add_login(all);
+    return 0;
+}
+
+static int need_on(cql2_run *q, needs *all, permission p, const cql2_table *t)
+{
+    return thrift_need(q->x, all, p, t->keyspace, t->name);
+}
+
+static int declare_select(cql2_run *q, needs *all)
+{
+    return need_on(q, all, MAY_SELECT, &q->statement->select.table);
+}
+
+static int declare_batch(cql2_run *q, needs *all)
+{
+    const cql2_batch *b = &q->statement->batch;
+    int r = 0;
+    needs_add_login(all); /* it may be empty */
+    for (uint32_t i = 0; i < b->n && r == 0; i++)
+        r = need_on(q, all, MAY_MODIFY, &b->at[i].table);
+    return r;
+}
+
+static int declare_truncate(cql2_run *q, needs *all)
+{
+    return need_on(q, all, MAY_MODIFY, &q->statement->table);
+}
+
+static int declare_create_keyspace(cql2_run *q, needs *all)
+{
+    (void)q;
+    needs_add_permissions(all, MAY_CREATE, (resource){.root = ON_DATA});
+    return 0;
+}
+
+static int declare_drop_keyspace(cql2_run *q, needs *all)
+{
+    return thrift_need(q->x, all, MAY_DROP, q->statement->name, BYTES_NULL);
+}
+
+static int declare_create_table(cql2_run *q, needs *all)
+{
+    return thrift_need(q->x, all, MAY_CREATE, BYTES_NULL, BYTES_LIT(ALL_TABLES));
+}
+
+static int declare_alter_table(cql2_run *q, needs *all)
+{
+    return thrift_need(q->x, all, MAY_ALTER, BYTES_NULL, q->statement->name);
+}
+
+static int declare_drop_table(cql2_run *q, needs *all)
+{
+    return thrift_need(q->x, all, MAY_DROP, BYTES_NULL, q->statement->name);
+}
+
+static int declare_create_index(cql2_run *q, needs *all)
+{
+    return thrift_need(q->x, all, MAY_ALTER, BYTES_NULL, q->statement->on);
+}
+
+/* The table is looked up once, so the statement changes the table that was checked. */
+static int declare_drop_index(cql2_run *q, needs *all)
+{
+    int r = cql2_find_indexed(q, &q->indexed);
+    return r < 0 ? r : thrift_need(q->x, all, MAY_ALTER, BYTES_NULL, q->indexed);
+}
+
+/* ---- dispatch ---- */
+
+static const struct kind {
+    declare_fn *declare;
+    cql2_fn *run;
+} kinds[] = {
+    [CQL2_USE] = {declare_use, cql2_use},
+    [CQL2_SELECT] = {declare_select, cql2_select_rows},
+    [CQL2_BATCH] = {declare_batch, cql2_write_batch},
+    [CQL2_TRUNCATE] = {declare_truncate, cql2_truncate},
+    [CQL2_CREATE_KEYSPACE] = {declare_create_keyspace, cql2_create_keyspace},
+    [CQL2_CREATE_TABLE] = {declare_create_table, cql2_create_table},
+    [CQL2_CREATE_INDEX] = {declare_create_index, cql2_create_index},
+    [CQL2_DROP_KEYSPACE] = {declare_drop_keyspace, cql2_drop_keyspace},
+    [CQL2_DROP_TABLE] = {declare_drop_table, cql2_drop_table},
+    [CQL2_DROP_INDEX] = {declare_drop_index, cql2_drop_index},
+    [CQL2_ADD_COLUMN] = {declare_alter_table, cql2_alter_table},
+    [CQL2_ALTER_COLUMN] = {declare_alter_table, cql2_alter_table},
+    [CQL2_DROP_COLUMN] = {declare_alter_table, cql2_alter_table},
+    [CQL2_ALTER_TABLE] = {declare_alter_table, cql2_alter_table},
 };
+
+static int co_fn check_and_run(cql2_run *q, thrift_cql_result *ret)
+{
+    const struct kind *kind = &kinds[q->statement->kind];
+    needs all = {.arena = q->x->rq.arena};
+    int r = kind->declare ? kind->declare(q, &all) : 0;
+    if (r == 0)
+        r = access_check(q->x->node->cql, &q->x->rq, all.at, all.n);
+    return r < 0 ? r : kind->run(q, ret);
+}
 
 static int co_fn run(thrift_context *x, bytes text, const thrift_list_bytes *values,
                      thrift_cql_result *ret)
@@ -29,7 +120,7 @@ static int co_fn run(thrift_context *x, bytes text, const thrift_list_bytes *val
         r = err_set(x->rq.err, ERR_INVALID,
                     "there were %d markers(?) in CQL but %zu bound variables",
                     q.statement->n_markers, values->n);
-    return r < 0 ? r : statements[q.statement->kind](&q, ret);
+    return r < 0 ? r : check_and_run(&q, ret);
 }
 
 int thrift_call_execute_cql_query(thrift_context *x)

@@ -378,8 +378,7 @@ static int remove_index(const cql2_run *q, thrift_cf_def *d)
     return 0;
 }
 
-/* The column family that has an index of that name; null: none. */
-static int find_indexed(const cql2_run *q, bytes *ret)
+int cql2_find_indexed(const cql2_run *q, bytes *ret)
 {
     thrift_context *x = q->x;
     const keyspace *ks;
@@ -392,19 +391,15 @@ static int find_indexed(const cql2_run *q, bytes *ret)
             if (bytes_eq_str(q->statement->name, all.p[i]->indexes[k].name))
                 *ret = bytes_str(arena_strdup(x->rq.arena, all.p[i]->name));
     schema_unref(s);
-    return r;
+    if (r < 0 || ret->p)
+        return r;
+    return refuse_name(
+        q, "Index '%s' could not be found in any of the column families of keyspace '%s'",
+        q->statement->name, bytes_str(x->keyspace));
 }
 
 int co_fn cql2_drop_index(const cql2_run *q, thrift_cql_result *ret)
 {
-    bytes table_name;
-    int r = find_indexed(q, &table_name);
     (void)ret;
-    if (r < 0)
-        return r;
-    return table_name.p ? edit_table(q, table_name, remove_index)
-                        : refuse_name(q,
-                                      "Index '%s' could not be found in any of the column families "
-                                      "of keyspace '%s'",
-                                      q->statement->name, bytes_str(q->x->keyspace));
+    return edit_table(q, q->indexed, remove_index);
 }
