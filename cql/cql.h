@@ -80,7 +80,6 @@ void cql_client_note_unprepared(cql_client *cl, bytes id);
 
 typedef struct statement_info {
     uint8_t id[16];              /* MD5 of keyspace and text, as drivers see it */
-    int32_t thrift_id;           /* Java's String.hashCode of keyspace + text */
     const char *text, *keyspace; /* keyspace: that it was prepared in ("" none) */
     unsigned n_markers;
     const column_spec *markers;

@@ -1,5 +1,6 @@
 /* CQL 3 over Thrift. */
 #include "base/must.h"
+#include "cql/thrift_ids.h"
 #include "server/native/connection.h"
 #include "server/thrift/calls.h"
 #include "server/thrift/collections.h"
@@ -127,16 +128,17 @@ int thrift_call_prepare_cql3_query(thrift_context *x)
         types[i] = bytes_str(type_class_name(x->rq.arena, info->markers[i].type));
         names[i] = bytes_str(info->markers[i].name);
     }
-    p->item_id = info->thrift_id;
+    r = cql_keep_for_thrift(x->node->cql, &x->rq, s, &p->item_id);
     p->count = (int32_t)info->n_markers;
     p->has_variable_types = p->has_variable_names = true;
     p->variable_types.n = p->variable_names.n = info->n_markers;
     p->variable_types.v = types;
     p->variable_names.v = names;
     thrift_prepare_cql3_query_reply reply = {.success = p};
-    thrift_answer(x, &reply);
+    if (r == 0)
+        thrift_answer(x, &reply);
     statement_unref(s);
-    return 0;
+    return r;
 }
 
 static int take_values(thrift_context *x, const statement_info *info, const thrift_list_bytes *sent,
