@@ -1,4 +1,5 @@
 /* CQL 2 over Thrift: execute_cql_query and its prepared form. */
+#include "cql/thrift_ids.h"
 #include "server/thrift/cql2/cql2.h"
 #include "server/thrift/needs.h"
 
@@ -150,8 +151,9 @@ int thrift_call_prepare_cql_query(thrift_context *x)
         r = cql2_parse(text, x->rq.arena, &s, x->rq.err);
     if (r < 0)
         return r;
-    thrift_cql_prepared_result p = {.item_id = cql2_keep(&x->session->prepared, text),
+    thrift_cql_prepared_result p = {.item_id = cql_thrift_id(x->node->cql, &x->rq, "", text),
                                     .count = s->n_markers};
+    cql2_keep(&x->session->prepared, p.item_id, text);
     thrift_answer(x, &(thrift_prepare_cql_query_reply){.success = &p});
     return 0;
 }

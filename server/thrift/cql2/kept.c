@@ -2,14 +2,6 @@
 
 #include "base/alloc.h"
 
-static int32_t hash_text(bytes text)
-{
-    uint32_t h = 0;
-    for (size_t i = 0; i < text.n; i++)
-        h = h * 31 + text.p[i];
-    return (int32_t)h;
-}
-
 static void give_up(cql2_kept *k, size_t at)
 {
     cql2_text *t = &k->texts.p[at];
@@ -26,11 +18,11 @@ static cql2_text *find(const cql2_kept *k, int32_t id)
     return NULL;
 }
 
-int32_t cql2_keep(cql2_kept *k, bytes text)
+void cql2_keep(cql2_kept *k, int32_t id, bytes text)
 {
-    cql2_text t = {hash_text(text), text.n, NULL}, *old = find(k, t.id);
+    cql2_text t = {id, text.n, NULL}, *old = find(k, t.id);
     if (old && bytes_eq(bytes_of(old->p, old->n), text))
-        return t.id;
+        return;
     if (old) /* another of the same number */
         give_up(k, (size_t)(old - k->texts.p));
     t.p = xmalloc(text.n + 1);
@@ -40,7 +32,6 @@ int32_t cql2_keep(cql2_kept *k, bytes text)
     k->bytes += t.n;
     while (k->bytes > CQL2_KEPT_BYTES && k->texts.n > 1)
         give_up(k, 0);
-    return t.id;
 }
 
 bytes cql2_find(const cql2_kept *k, int32_t id)

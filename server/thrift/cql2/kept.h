@@ -11,7 +11,7 @@
 enum { CQL2_KEPT_BYTES = 4 << 20 };
 
 typedef struct cql2_text {
-    int32_t id; /* as Java hashes the text */
+    int32_t id; /* from cql_thrift_id */
     size_t n;
     uint8_t *p;
 } cql2_text;
@@ -20,6 +20,6 @@ typedef struct cql2_kept {
     size_t bytes;
 } cql2_kept;
 
-int32_t cql2_keep(cql2_kept *k, bytes text);
+void cql2_keep(cql2_kept *k, int32_t id, bytes text);
 bytes cql2_find(const cql2_kept *k, int32_t id); /* null: there is none */
 void cql2_kept_done(cql2_kept *k);
