@@ -1,1 +1,70 @@
-#include "server/node.h"
+#include "server/logins.h"
+
+#include "base/must.h"
+
+enum { FAILED_LOGINS_MAX = 10 };
+
+static int64_t least(int64_t a, int64_t b)
+{
+    return a < b ? a : b;
+}
+
+/* Roles and permissions are cached together, so the shorter times apply. By default the refresh
+ * starts early enough that no request waits for it. */
+static void configure_cache(const config *c, auth_params *p)
+{
+    p->rights_us = 1000 * least(c->permissions_validity_ms, c->roles_validity_ms);
+    p->rights_refresh_us = p->rights_us - p->rights_us / 4;
+    const int64_t intervals_ms[] = {c->permissions_update_interval_ms, c->roles_update_interval_ms};
+    for (size_t i = 0; i < ARRAY_LEN(intervals_ms); i++)
+        if (intervals_ms[i])
+            p->rights_refresh_us = least(p->rights_refresh_us, 1000 * intervals_ms[i]);
+    p->credentials_us = 1000 * c->credentials_validity_ms;
+    p->cached_logins = (unsigned)c->credentials_cache_max_entries;
+}
+
+auth_params logins_configured(const config *c, unsigned workers)
+{
+    auth_params p = {
+        .login = strcmp(c->authenticator, "AllowAllAuthenticator") != 0,
+        .permissions = strcmp(c->authorizer, "AllowAllAuthorizer") != 0,
+        .datacenters = strcmp(c->network_authorizer, "AllowAllNetworkAuthorizer") != 0,
+        .open_system_keyspaces = !c->protect_system_keyspaces,
+        .open_traces = !c->protect_traces,
+        .bcrypt_cost = (unsigned)c->auth_bcrypt_cost,
+        .max_bcrypt_cost = (unsigned)c->auth_max_bcrypt_cost,
+        .hash_threads = c->auth_threads ? (unsigned)least(c->auth_threads, workers) : workers,
+        .pending_hashes = (unsigned)c->auth_max_pending_hashes,
+        .initial_password = c->initial_superuser_password,
+        .read = (consistency)c->auth_read_level,
+        .write = (consistency)c->auth_write_level,
+    };
+    configure_cache(c, &p);
+    return p;
+}
+
+static int refuse(node *n, request *rq, bytes name, const char *why)
+{
+    err_set(rq->err, ERR_BAD_CREDENTIALS, "%s", why);
+    cql_log_failed_login(n->cql, rq, name);
+    return ERR_BAD_CREDENTIALS;
+}
+
+int co_fn connection_login(node *n, connection *c, request *rq, bytes name, bytes password)
+{
+    if (c->logging_in)
+        return refuse(n, rq, name, "Another login is in progress on this connection");
+    if (c->failed_logins >= FAILED_LOGINS_MAX)
+        return refuse(n, rq, name, "Too many failed logins on this connection; open a new one");
+    const login_attempt attempt = {name, password, c->stream, c->failed_logins};
+    user *who;
+    c->logging_in = true;
+    int r = cql_attempt_login(n->cql, rq, &attempt, &who);
+    c->logging_in = false;
+    c->failed_logins = r < 0 ? c->failed_logins + 1 : 0;
+    if (r < 0)
+        return r;
+    user_unref(c->user);
+    c->user = rq->user = who;
+    return 0;
+}

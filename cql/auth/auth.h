@@ -1,39 +1,55 @@
 /* auth.h: who may do what: roles and what is granted to them, kept in system_auth.
  *
- * A client's door takes a name and a password (login.c) and names the user in its requests. What a
- * user may do is read from system_auth (roles.c, grants.c) and kept by each worker for a while
- * (rights.c); every statement is held against it before it runs (authorize.c). The statements about
- * roles and permissions run here, too.
+ * A front end checks a name and a password (login.c) and names the user in its requests. What a
+ * user may do is read from system_auth (roles.c, grants.c) and cached (users.c, rights.c). Every
+ * operation is checked against it before it runs (access.h). The statements about roles and
+ * permissions run here, too.
  *
- * Owner:  auth: one per cql. A user lives as long as that.
+ * Owner:  auth: one per cql.
  * Thread: any worker.
  * Errors: ERR_BAD_CREDENTIALS, ERR_UNAUTHORIZED, ERR_INVALID, and those of reading and writing.
  */
 #pragma once
 #include <pthread.h>
 
+#include "cql/auth/hash_queue.h"
 #include "cql/auth/login.h"
+#include "cql/auth/password.h"
 #include "cql/auth/resource.h"
 #include "cql/statement/exec.h"
 
-enum { PASSWORDS_KEPT = 64, PASSWORD_DIGEST = 32 };
+/* How long a request waits for system_auth when it can fall back on the cache. */
+enum { AUTH_PATIENCE_US = 500000 };
 
-/* Passwords that were right a moment ago: connections come in crowds, and each costs tens of
- * milliseconds of the processor. */
-typedef struct recent_password {
-    uint8_t digest[PASSWORD_DIGEST];
-    int64_t until_us;
-} recent_password;
+typedef struct login_log { /* login_log.c */
+    int64_t period_end_us;
+    unsigned lines; /* in this period */
+    bool logged[HASH_BUCKETS];
+    uint64_t omitted; /* failures since the last line */
+} login_log;
 
 typedef struct auth {
     auth_params params;
+    _Atomic unsigned changes; /* counts this node's statements; cached rights expire with each */
+    atomic_uint background;   /* coroutines that cql_stop_logins waits for */
+    hash_queue hashing;
+    _Atomic int64_t throttled_until_us[HASH_BUCKETS]; /* by hash_ticket.name; login.c */
+    struct {                                          /* worker 0 */
+        co_event stop;
+        bool stopping;
+    } default_role;
+
     pthread_mutex_t lock; /* of what follows */
-    map users;            /* by name: those who have logged in */
+    map users;            /* by name: the newest role of that name that has logged in */
+    list used_users, idle_users;
+    unsigned n_idle_users;
     bool has_secret;
-    uint8_t secret[PASSWORD_DIGEST];
-    recent_password recent[PASSWORDS_KEPT];
-    unsigned next_recent;
-    _Atomic unsigned changes; /* made by statements here: what is known of users is old */
+    password_digest secret;
+    login_log failures;
+    struct {
+        password_hash hash; /* of the default role, when it was last checked */
+        bool matches;
+    } default_password;
 } auth;
 
 auth *auth_new(void);
@@ -50,8 +66,6 @@ int co_fn auth_query(cql *q, const request *rq, const char *text, auth_values va
                      cql_result *ret);
 
 /* ---- statements ---- */
-/* May the user run it? */
-int co_fn authorize_statement(exec *x, const statement *s);
 /* Those about roles and permissions. */
 int co_fn execute_auth(exec *x, cql_result *ret);
 int co_fn execute_role_statement(exec *x, cql_result *ret);
@@ -61,29 +75,25 @@ int co_fn authorize(cql *q, request *rq, permission p, const resource *on);
 /* A keyspace or table was made or dropped: its maker may do all with it, and nothing that was
  * granted stays behind. */
 int co_fn auth_follow(cql *q, request *rq, bool made, const resource *on);
-/* ERR_UNAUTHORIZED: nobody has logged in. */
-int auth_check_user(const request *rq);
 /* A result with these columns; the rows are the caller's to add. */
 void auth_answer(exec *x, unsigned n, const column_spec *columns, cql_result *ret);
 
 /* ---- what a user may do (rights.c) ---- */
-user *auth_user(auth *a, const env *e, const char *name);
-/* Sees to it that the worker knows. Those below need it, and do not suspend. */
+/* Loads the rights of rq->user on this worker, unless they are cached. Fails only if the node has
+ * never read them. The user_* functions below need it, and do not suspend. */
+int co_fn auth_load_rights(cql *q, request *rq);
+/* The same, for a request that is about to run. ERR_UNAUTHORIZED: not in this data center. */
 int co_fn auth_learn(cql *q, request *rq);
 bool user_is_superuser(const request *rq);
 /* Itself, or a role that it has. */
 bool user_has_role(const request *rq, const char *role);
 /* The permissions that its roles hold on exactly this stored resource name. */
 unsigned user_granted(const request *rq, bytes resource_name);
-bool user_may(const cql *q, const request *rq, permission p, const resource *on);
-/* The same, with Cassandra's sentence. */
-int user_check(const cql *q, const request *rq, permission p, const resource *on);
 
 /* ---- roles (roles.c) ---- */
 typedef struct role {
     const char *name; /* NULL: there is none */
     bool superuser, login;
-    const char *hash; /* of its password; NULL: it has none */
     unsigned n_of;
     const char **of; /* roles granted to it */
 } role;
@@ -96,6 +106,34 @@ int co_fn role_read(cql *q, const request *rq, const char *name, role *ret);
 int co_fn roles_read_all(cql *q, const request *rq, roles *ret);
 /* Itself, those granted to it and, if recursive, those granted to these. There is none: n is 0. */
 int co_fn roles_read_of(cql *q, const request *rq, const char *name, bool recursive, roles *ret);
+
+/* ERR_INVALID: no role can have this name. */
+int role_check_name(const request *rq, bytes name);
+/* The data centers that a role is limited to; n is 0: all. */
+typedef struct datacenters {
+    unsigned n;
+    const char **at; /* sorted */
+} datacenters;
+int co_fn role_read_datacenters(cql *q, const request *rq, const char *name, datacenters *ret);
+/* The key of a role in system_auth.network_permissions. */
+bytes role_network_key(const char *name, arena *a);
+
+/* What a login needs to know of a role. */
+typedef struct credentials {
+    bool exists, can_login;
+    /* The timestamp of the row's marker, which CREATE ROLE writes and ALTER ROLE does not. It tells
+     * a role from an earlier one of the same name. */
+    int64_t created;
+    password_hash hash;
+    bool unusable_hash; /* one is stored, but it is malformed or too costly, and `hash` is empty */
+} credentials;
+int co_fn credentials_read(cql *q, const request *rq, bytes name, credentials *ret);
+/* The stored partition of one role, or (key null) the first of the table. With `everywhere`, the
+ * read asks every node of the ring, and repairs them all. */
+int co_fn roles_read_stored(cql *q, const request *rq, bytes key, bool everywhere,
+                            read_result **ret);
+/* Sends a mutation of system_auth.roles to every node of the ring. */
+int co_fn roles_write_everywhere(cql *q, const request *rq, const mutation *m, consistency cl);
 
 /* ---- permissions (grants.c) ---- */
 typedef struct grant {
@@ -118,7 +156,12 @@ int co_fn grants_drop_resource(cql *q, const request *rq, const resource *r);
 /* Who makes something may do all with it. */
 int co_fn grant_to_maker(cql *q, const request *rq, const resource *r);
 
-/* ---- passwords (password.c) ---- */
-const char *co_fn password_hash(const request *rq, bytes password);
-bool password_is_hash(bytes text);
-bool co_fn password_matches(auth *a, const request *rq, const char *hash, bytes password);
+/* ---- logins (login.c, login_log.c, default_role.c) ---- */
+/* The place in the hash queue of rq->client, acting as `name`. */
+hash_ticket auth_ticket(auth *a, const request *rq, bytes name);
+/* Waits for a turn and hashes a new password. */
+int co_fn auth_make_hash(auth *a, const request *rq, bytes password, password_hash *ret);
+/* A name that a client sent, escaped and cut for a message. */
+const char *login_name_text(bytes name, arena *a);
+/* After a statement has changed a role: if it is the default role, updates all its copies. */
+void co_fn default_role_follow(cql *q, const request *rq, const char *name);

@@ -59,7 +59,8 @@ static bool is_as_busy(const hash_queue *h, hash_ticket a, hash_ticket b)
     return h->names[a.name].waiting >= h->names[b.name].waiting;
 }
 
-/* Walks from the oldest waiter to the newest, and removes the last one that beat the best so far. */
+/* Walks from the oldest waiter to the newest, and removes the last one that beat the best so far.
+ */
 static waiter *take(hash_queue *h, bool (*beats)(const hash_queue *, hash_ticket, hash_ticket))
 {
     waiter *best = container_of(h->waiting.next, waiter, link);

@@ -1,53 +1,188 @@
-/* Who comes in. */
-#include "cql/auth/auth.h"
+/* Checks names and passwords. */
+#include "cql/auth/users.h"
 
-/* The role that a ring begins with, as Cassandra's. */
-#define FIRST_ROLE "cassandra"
+enum { THROTTLE_US = 10000000 };
+
+/* ---- bcrypt, in turns ---- */
+
+static password_digest digest_of(auth *a, env *e, bytes first, bytes second)
+{
+    pthread_mutex_lock(&a->lock);
+    for (size_t i = 0; i < sizeof a->secret.b && !a->has_secret; i++)
+        a->secret.b[i] = (uint8_t)env_random(e);
+    a->has_secret = true;
+    pthread_mutex_unlock(&a->lock);
+    return password_digest_of(&a->secret, first, second.n ? second : BYTES_EMPTY);
+}
+
+static unsigned bucket_of(auth *a, env *e, bytes address, bytes name)
+{
+    const password_digest d = digest_of(a, e, address, name);
+    return get_be32(d.b) % HASH_BUCKETS;
+}
+
+hash_ticket auth_ticket(auth *a, const request *rq, bytes name)
+{
+    const char *client = rq->client ? rq->client : "", *port = strrchr(client, ':');
+    const bytes address = bytes_of(client, port ? (size_t)(port - client) : strlen(client));
+    return (hash_ticket){.address = bucket_of(a, rq->env, address, BYTES_EMPTY),
+                         .name = bucket_of(a, rq->env, address, name)};
+}
+
+int co_fn auth_make_hash(auth *a, const request *rq, bytes password, password_hash *ret)
+{
+    int r = hash_queue_enter(&a->hashing, rq, auth_ticket(a, rq, bytes_str(user_name(rq->user))));
+    if (r < 0)
+        return r;
+    r = password_make_hash(rq, password, a->params.bcrypt_cost, ret);
+    hash_queue_leave(&a->hashing);
+    return r;
+}
+
+/* ---- one login ---- */
+
+typedef struct login {
+    cql *q;
+    request *rq;
+    const login_attempt *attempt;
+    cached_login now; /* the credentials to check against, and the digest of the given password */
+} login;
+
+static void use_credentials(login *l, const credentials *c)
+{
+    l->now.of = *c;
+    l->now.digest =
+        digest_of(l->q->auth, l->rq->env, bytes_str(c->hash.text), l->attempt->password);
+}
+
+static bool was_verified(const login *l)
+{
+    const cached_login cached = users_recall(l->q->auth, l->attempt->name);
+    return cached.of.exists && password_digest_eq(&cached.digest, &l->now.digest);
+}
+
+static int cannot_authenticate(request *rq)
+{
+    const char *why = arena_strdup(rq->arena, rq->err->text);
+    *rq->err = (err_info){0};
+    return err_set(rq->err, ERR_BAD_CREDENTIALS, "Unable to perform authentication: %s", why);
+}
+
+/* The cache is only a fallback. A login from it could bind the connection to a role that another
+ * node has dropped and created again, and the connection would lose its rights for good. */
+static int co_fn find_credentials(login *l)
+{
+    auth *a = l->q->auth;
+    const bytes name = l->attempt->name;
+    const cached_login cached = users_recall(a, name);
+    const bool falls_back = cached.of.exists && a->params.credentials_us;
+    request own = *l->rq;
+    use_credentials(l, &cached.of);
+    if (falls_back && password_digest_eq(&cached.digest, &l->now.digest)) {
+        l->now.retry_us = cached.retry_us;
+        if (env_mono_us(own.env) < cached.retry_us)
+            return 0;
+        own.deadline = env_mono_us(own.env) + AUTH_PATIENCE_US;
+    }
+    credentials stored;
+    if (credentials_read(l->q, &own, name, &stored) == 0) {
+        users_compare(a, name, &stored);
+        use_credentials(l, &stored);
+        l->now.retry_us = 0;
+        return 0;
+    }
+    if (!falls_back)
+        return cannot_authenticate(l->rq);
+    *own.err = (err_info){0};
+    l->now.retry_us = env_mono_us(own.env) + a->params.credentials_us;
+    return 0;
+}
+
+static int wrong_password(const login *l)
+{
+    return err_set(l->rq->err, ERR_BAD_CREDENTIALS,
+                   "Provided username %s and/or password are incorrect",
+                   login_name_text(l->attempt->name, l->rq->arena));
+}
+
+/* During a turn of the hash queue. An unknown name takes as long as a known one. */
+static int co_fn run_check(const login *l)
+{
+    const login_attempt *attempt = l->attempt;
+    if (attempt->stream && stream_has_ended(attempt->stream))
+        return err_set(l->rq->err, ERR_CLOSED,
+                       "The connection was closed before the password was checked");
+    return was_verified(l) || password_matches(l->rq->env, &l->now.of.hash, attempt->password,
+                                               l->q->auth->params.bcrypt_cost)
+               ? 0
+               : wrong_password(l);
+}
+
+/* The cache answers a correct password at once, so a client could learn from the delay that a guess
+ * is wrong, and leave without paying for bcrypt. After such an attempt, logins of that address and
+ * name go through the queue for a while. */
+static int co_fn check_password(const login *l)
+{
+    auth *a = l->q->auth;
+    hash_ticket ticket = auth_ticket(a, l->rq, l->attempt->name);
+    ticket.failures = l->attempt->failures;
+    if (env_mono_us(l->rq->env) >= a->throttled_until_us[ticket.name] && was_verified(l))
+        return 0;
+    int r = hash_queue_enter(&a->hashing, l->rq, ticket);
+    if (r == 0) {
+        r = run_check(l);
+        hash_queue_leave(&a->hashing);
+    }
+    if (r == ERR_CLOSED || r == ERR_OVERLOADED)
+        a->throttled_until_us[ticket.name] = env_mono_us(l->rq->env) + THROTTLE_US;
+    return r;
+}
+
+/* Its rights are read now, so that they are cached if system_auth fails before the first request.
+ */
+static int co_fn enter(const login *l, user **ret)
+{
+    request own = *l->rq;
+    own.user = users_enter(l->q->auth, own.env, l->attempt->name, &l->now);
+    if (auth_load_rights(l->q, &own) < 0) {
+        user_unref(own.user);
+        return cannot_authenticate(l->rq);
+    }
+    *ret = own.user;
+    return 0;
+}
+
+/* The client is not told that the role exists; the operator has to learn why it cannot log in. */
+static void log_failure(const login *l)
+{
+    err_info why = *l->rq->err;
+    request own = *l->rq;
+    own.err = &why;
+    if (l->now.of.unusable_hash)
+        err_set(&why, ERR_BAD_CREDENTIALS,
+                "Its salted_hash is not a bcrypt hash with a cost of at most %u "
+                "(auth_max_bcrypt_cost)",
+                l->q->auth->params.max_bcrypt_cost);
+    cql_log_failed_login(l->q, &own, l->attempt->name);
+}
+
+int co_fn cql_attempt_login(cql *q, request *rq, const login_attempt *attempt, user **ret)
+{
+    login l = {.q = q, .rq = rq, .attempt = attempt};
+    int r = find_credentials(&l);
+    if (r == 0)
+        r = check_password(&l);
+    if (r == 0 && !l.now.of.can_login)
+        r = err_set(rq->err, ERR_BAD_CREDENTIALS, "%s is not permitted to log in",
+                    login_name_text(attempt->name, rq->arena));
+    if (r == 0)
+        r = enter(&l, ret);
+    if (r < 0)
+        log_failure(&l);
+    return r;
+}
 
 int co_fn cql_login(cql *q, request *rq, bytes name, bytes password, user **ret)
 {
-    role who;
-    const char *text = arena_str(rq->arena, name);
-    int r = role_read(q, rq, text, &who);
-    if (r == 0 && !who.name && strcmp(text, FIRST_ROLE) == 0 && (r = cql_first_role(q, rq)) == 0)
-        r = role_read(q, rq, text, &who);
-    if (r < 0)
-        return r;
-    if (!who.name || !who.hash || !password_matches(q->auth, rq, who.hash, password))
-        return err_set(rq->err, ERR_BAD_CREDENTIALS,
-                       "Provided username %s and/or password are incorrect", text);
-    if (!who.login)
-        return err_set(rq->err, ERR_BAD_CREDENTIALS, "%s is not permitted to log in", text);
-    *ret = auth_user(q->auth, rq->env, who.name);
-    request own = *rq; /* its first request finds what it may do */
-    own.user = *ret;
-    return auth_learn(q, &own);
-}
-
-/* A hash of 60 characters takes a moment, so it is made when there is no role at all. What others
- * have changed since is newer than this, whenever it arrives. */
-int co_fn cql_first_role(cql *q, request *rq)
-{
-    cql_result any, done;
-    int r = auth_query(q, rq, "SELECT role FROM system_auth.roles LIMIT 1", NO_VALUES, &any);
-    if (r < 0 || any.n_rows)
-        return r;
-    const bytes hash = bytes_str(password_hash(rq, bytes_str(FIRST_ROLE)));
-    r = auth_query(q, rq,
-                   "INSERT INTO system_auth.roles (role, is_superuser, can_login, salted_hash) "
-                   "VALUES ('" FIRST_ROLE "', true, true, ?) USING TIMESTAMP 0",
-                   VALUE(hash), &done);
-    if (r == 0)
-        log_info(rq->env->log, "Created default superuser role '" FIRST_ROLE "'");
-    return r;
-}
-
-int co_fn cql_default_password_is_valid(cql *q, request *rq, bool *ret)
-{
-    role first;
-    int r = role_read(q, rq, FIRST_ROLE, &first);
-    if (r == 0)
-        *ret = first.name && first.login && first.hash &&
-               password_matches(q->auth, rq, first.hash, bytes_str(FIRST_ROLE));
-    return r;
+    return cql_attempt_login(q, rq, &(login_attempt){.name = name, .password = password}, ret);
 }

@@ -1,4 +1,4 @@
-/* login.h: how front ends authenticate their clients.
+/* login.h: how front ends authenticate their clients (docs/authentication.md).
  *
  * A `user` is one role as it existed when a client logged in. A role that is dropped and created
  * again is a different user, so old connections never get its rights.
@@ -17,11 +17,29 @@ typedef struct user user;
  * in a queue that is fair between the addresses in rq->client.
  * ERR_BAD_CREDENTIALS: wrong, or cannot be checked. ERR_OVERLOADED: that queue is full. */
 int co_fn cql_login(cql *q, request *rq, bytes name, bytes password, user **ret);
+
+/* The same, for a connection that can try again. */
+typedef struct login_attempt {
+    bytes name, password;
+    stream *stream;    /* the attempt is dropped from the queue if this ends; may be NULL */
+    unsigned failures; /* of the connection so far; fewer go first */
+} login_attempt;
+int co_fn cql_attempt_login(cql *q, request *rq, const login_attempt *attempt, user **ret);
+/* Logs rq->err for a login that the front end refused itself. Rate limited. */
+void cql_log_failed_login(cql *q, const request *rq, bytes name);
+
 const char *user_name(const user *u); /* NULL: "anonymous" */
 user *user_unref(user *u);            /* NULL is fine; returns NULL */
 
+/* Worker 0, once the node has joined the ring. Creates the default role if no node has ever stored
+ * a role, and warns if the default password is valid. What fails now is retried in the background.
+ */
+void co_fn cql_start_logins(cql *q, env *e);
+/* Worker 0, after the last request and before cql_free: waits for the background work. */
+void co_fn cql_stop_logins(cql *q, env *e);
+
 /* Whether the role `cassandra` can log in with the password `cassandra`. Reads system_auth, and
- * runs bcrypt only when the stored hash has changed. Errors: those of the read. */
+ * runs bcrypt only when the stored hash has changed. Errors: those of the read; ERR_OVERLOADED. */
 int co_fn cql_default_password_is_valid(cql *q, request *rq, bool *ret);
 
 /* Empties the cache of passwords and expires that of roles and permissions. Any thread. */

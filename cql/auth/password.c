@@ -1,95 +1,102 @@
-/* Passwords are kept as bcrypt makes them ("$2a$10$...", as Cassandra has them). */
+#include "cql/auth/password.h"
+
 #include <crypt.h>
-#include <nettle/sha2.h>
+#include <ctype.h>
+#include <nettle/hmac.h>
+#include <nettle/memops.h>
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "base/alloc.h"
-#include "cql/auth/auth.h"
 
-enum { ROUNDS_LOG2 = 10, SALT_BYTES = 16, HASH_CHARS = 60 };
+enum { PASSWORD_BYTES_USED = 72, SALT_BYTES = 16, COST_MIN = 4, COST_MAX = 31 };
+enum { PREFIX_CHARS = sizeof "$2a$10$" - 1 };
+
+unsigned password_hash_cost(bytes text)
+{
+    const uint8_t *p = text.p;
+    if (text.n != PASSWORD_HASH_CHARS || memcmp(p, "$2", 2) != 0 || !memchr("abxy", p[2], 4) ||
+        p[3] != '$' || !isdigit(p[4]) || !isdigit(p[5]) || p[6] != '$')
+        return 0;
+    for (size_t i = PREFIX_CHARS; i < text.n; i++)
+        if (p[i] > 'z' || !(isalnum(p[i]) || p[i] == '.' || p[i] == '/'))
+            return 0;
+    const unsigned cost = (p[4] - '0') * 10u + (p[5] - '0');
+    return cost >= COST_MIN && cost <= COST_MAX ? cost : 0;
+}
+
+/* ---- bcrypt ---- */
 
 typedef struct hashing {
-    const char *password, *setting; /* setting: a hash of before, or what crypt_gensalt gave */
-    char hash[HASH_CHARS + 1];      /* "": it cannot be made */
+    bytes password;
+    const char *setting; /* a stored hash, or what crypt_gensalt returned */
+    password_hash hash;  /* "": libcrypt failed */
 } hashing;
 
 static void run_bcrypt(void *arg)
 {
     hashing *h = arg;
     struct crypt_data *data = xzalloc(sizeof *data);
-    const char *hash = crypt_rn(h->password, h->setting, data, sizeof *data);
-    snprintf(h->hash, sizeof h->hash, "%s", hash ? hash : "");
+    const size_t n = h->password.n < PASSWORD_BYTES_USED ? h->password.n : PASSWORD_BYTES_USED;
+    if (n)
+        memcpy(data->input, h->password.p, n);
+    const char *hash = crypt_rn(data->input, h->setting, data, sizeof *data);
+    snprintf(h->hash.text, sizeof h->hash.text, "%s", hash ? hash : "");
     explicit_bzero(data, sizeof *data);
     free(data);
 }
 
-bool password_is_hash(bytes text)
+/* setting NULL: with a new salt. */
+static password_hash co_fn bcrypt(env *e, bytes password, const char *setting, unsigned cost)
 {
-    return text.n == HASH_CHARS && memcmp(text.p, "$2", 2) == 0 && text.p[3] == '$' &&
-           text.p[6] == '$';
+    char fresh[CRYPT_GENSALT_OUTPUT_SIZE];
+    if (!setting) {
+        const uint64_t salt[SALT_BYTES / sizeof(uint64_t)] = {env_random(e), env_random(e)};
+        setting =
+            crypt_gensalt_rn("$2a$", cost, (const char *)salt, SALT_BYTES, fresh, sizeof fresh);
+    }
+    hashing h = {.password = password, .setting = setting};
+    if (setting)
+        env_offload(e, POOL_LOGINS, run_bcrypt, &h);
+    return h.hash;
 }
 
-const char *co_fn password_hash(const request *rq, bytes password)
+/* libcrypt would ignore all that follows it. */
+static bool has_zero_byte(bytes password)
 {
-    uint64_t salt[SALT_BYTES / sizeof(uint64_t)];
-    char setting[CRYPT_GENSALT_OUTPUT_SIZE];
-    for (unsigned i = 0; i < SALT_BYTES / sizeof *salt; i++)
-        salt[i] = env_random(rq->env);
-    must(crypt_gensalt_rn("$2a$", ROUNDS_LOG2, (const char *)salt, SALT_BYTES, setting,
-                          sizeof setting));
-    hashing h = {.password = arena_str(rq->arena, password), .setting = setting};
-    env_offload(rq->env, POOL_LOGINS, run_bcrypt, &h);
-    must(*h.hash);
-    return arena_strdup(rq->arena, h.hash);
+    return password.n && memchr(password.p, 0, password.n);
 }
 
-/* ---- those that were right a moment ago ---- */
-
-/* Of a password and the hash that it is held against; the secret is this process's. */
-static void make_digest(auth *a, const request *rq, const char *hash, bytes password, uint8_t *ret)
+int co_fn password_make_hash(const request *rq, bytes password, unsigned cost, password_hash *ret)
 {
-    struct sha256_ctx c;
-    for (size_t i = 0; i < sizeof a->secret && !a->has_secret; i++)
-        a->secret[i] = (uint8_t)env_random(rq->env);
-    a->has_secret = true;
-    sha256_init(&c);
-    sha256_update(&c, sizeof a->secret, a->secret);
-    sha256_update(&c, strlen(hash) + 1, (const uint8_t *)hash);
-    sha256_update(&c, password.n, password.p);
-    sha256_digest(&c, PASSWORD_DIGEST, ret);
+    if (has_zero_byte(password))
+        return err_set(rq->err, ERR_INVALID, "A password cannot have a zero byte in it");
+    *ret = bcrypt(rq->env, password, NULL, cost);
+    return *ret->text ? 0 : err_set(rq->err, ERR_SERVER, "libcrypt failed to hash the password");
 }
 
-static bool was_right(const auth *a, const uint8_t *digest, int64_t now_us)
+bool co_fn password_matches(env *e, const password_hash *hash, bytes password, unsigned cost)
 {
-    for (unsigned i = 0; i < PASSWORDS_KEPT; i++)
-        if (now_us < a->recent[i].until_us &&
-            memcmp(a->recent[i].digest, digest, PASSWORD_DIGEST) == 0)
-            return true;
-    return false;
+    const password_hash given = bcrypt(e, password, *hash->text ? hash->text : NULL, cost);
+    return *hash->text && memeql_sec(given.text, hash->text, PASSWORD_HASH_CHARS) &&
+           !has_zero_byte(password);
 }
 
-static void keep(auth *a, const uint8_t *digest, int64_t now_us)
+/* ---- digests ---- */
+
+password_digest password_digest_of(const password_digest *secret, bytes first, bytes second)
 {
-    recent_password *p = &a->recent[a->next_recent++ % PASSWORDS_KEPT];
-    memcpy(p->digest, digest, PASSWORD_DIGEST);
-    p->until_us = now_us + a->params.credentials_us;
+    struct hmac_sha256_ctx c;
+    password_digest d;
+    hmac_sha256_set_key(&c, sizeof secret->b, secret->b);
+    hmac_sha256_update(&c, sizeof first.n, (const uint8_t *)&first.n);
+    hmac_sha256_update(&c, first.n, first.p);
+    hmac_sha256_update(&c, second.n, second.p);
+    hmac_sha256_digest(&c, sizeof d.b, d.b);
+    return d;
 }
 
-bool co_fn password_matches(auth *a, const request *rq, const char *hash, bytes password)
+bool password_digest_eq(const password_digest *a, const password_digest *b)
 {
-    uint8_t digest[PASSWORD_DIGEST];
-    pthread_mutex_lock(&a->lock);
-    make_digest(a, rq, hash, password, digest);
-    bool right = was_right(a, digest, env_mono_us(rq->env));
-    pthread_mutex_unlock(&a->lock);
-    if (right)
-        return true;
-    hashing h = {.password = arena_str(rq->arena, password), .setting = hash};
-    env_offload(rq->env, POOL_LOGINS, run_bcrypt, &h);
-    if (!*h.hash || strcmp(h.hash, hash) != 0)
-        return false;
-    pthread_mutex_lock(&a->lock);
-    keep(a, digest, env_mono_us(rq->env));
-    pthread_mutex_unlock(&a->lock);
-    return true;
+    return memeql_sec(a->b, b->b, sizeof a->b);
 }

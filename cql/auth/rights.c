@@ -1,117 +1,16 @@
-/* What a user may do, as each worker knows it. */
-#include <stdlib.h>
+/* What a user may do: read from system_auth, shared by the workers, and refreshed in the
+ * background.
+ */
+#include "cql/auth/users.h"
 
-#include "base/alloc.h"
-#include "cql/auth/auth.h"
+enum { RETRY_US = 1000000 };
 
-enum { AGAIN_US = 500000 };
-
-typedef struct rights {
-    arena mem;
-    bool superuser;
-    roles roles;
-    map granted; /* resource's name -> grant, of all roles together */
-    int64_t until_us;
-    unsigned changes; /* auth.changes when it was read */
-} rights;
-
-/* A worker's own; replaced while no one looks: that does not suspend. */
-typedef struct known_rights {
-    rights *now; /* NULL: never read */
-    bool reading;
-} known_rights;
-
-struct user {
-    char *name;
-    _Atomic unsigned refs;
-    unsigned workers;
-    known_rights at[];
-};
-
-const char *user_name(const user *u)
-{
-    return u ? u->name : "anonymous";
-}
-
-user *auth_user(auth *a, const env *e, const char *name)
-{
-    pthread_mutex_lock(&a->lock);
-    user *u = map_get(&a->users, bytes_str(name));
-    if (!u) {
-        u = xzalloc(sizeof *u + e->workers * sizeof *u->at);
-        u->name = xstrdup(name);
-        u->workers = e->workers;
-        map_put(&a->users, bytes_str(u->name), u);
-    }
-    u->refs++;
-    pthread_mutex_unlock(&a->lock);
-    return u;
-}
-
-user *user_unref(user *u)
-{
-    if (u)
-        u->refs--;
-    return NULL;
-}
-
-static rights *rights_free(rights *r)
-{
-    if (r) {
-        map_done(&r->granted);
-        arena_done(&r->mem);
-        free(r);
-    }
-    return NULL;
-}
-
-static void user_free(user *u)
-{
-    for (unsigned i = 0; i < u->workers; i++)
-        rights_free(u->at[i].now);
-    free(u->name);
-    free(u);
-}
-
-auth *auth_new(void)
-{
-    auth *a = xzalloc(sizeof *a);
-    a->params = (auth_params){.read = CL_LOCAL_QUORUM, .write = CL_EACH_QUORUM};
-    pthread_mutex_init(&a->lock, NULL);
-    return a;
-}
-
-auth *auth_free(auth *a)
-{
-    const map_slot *s;
-    for (size_t i = 0; (s = map_next(&a->users, &i));)
-        user_free(s->value);
-    map_done(&a->users);
-    pthread_mutex_destroy(&a->lock);
-    free(a);
-    return NULL;
-}
-
-void cql_set_auth(cql *q, const auth_params *p)
-{
-    q->auth->params = *p;
-}
-
-void cql_forget_rights(cql *q)
-{
-    auth *a = q->auth;
-    pthread_mutex_lock(&a->lock);
-    memset(a->recent, 0, sizeof a->recent);
-    pthread_mutex_unlock(&a->lock);
-    a->changes++;
-}
-
-/* ---- reading them ---- */
-
-static known_rights *known(const request *rq)
+static worker_rights *known(const request *rq)
 {
     return &rq->user->at[rq->env->worker];
 }
+
+/* ---- reading ---- */
 
 static void add_grants(rights *r, const grants *all)
 {
@@ -125,56 +24,176 @@ static void add_grants(rights *r, const grants *all)
     }
 }
 
-static int co_fn read_rights(cql *q, const request *rq, rights *r)
+static const char *local_datacenter(cql *q, const request *rq)
 {
-    request own = *rq;
-    own.arena = &r->mem;
-    if (known(rq)->now) /* whoever asks need not wait long for replicas that are silent */
-        own.deadline = env_mono_us(rq->env) + AGAIN_US;
-    int e = roles_read_of(q, &own, rq->user->name, true, &r->roles);
-    for (unsigned i = 0; i < r->roles.n; i++)
-        r->superuser |= r->roles.at[i].superuser;
-    for (unsigned i = 0; i < r->roles.n && e == 0 && !r->superuser; i++) {
-        grants all;
-        if ((e = grants_read(q, &own, r->roles.at[i].name, &all)) == 0)
-            add_grants(r, &all);
-    }
+    ring *r = coordinator_ring(q->c, rq->env);
+    const char *name = arena_strdup(rq->arena, r->endpoints[r->local].dc);
+    ring_unref(r);
+    return name;
+}
+
+/* As in Cassandra, a role that cannot log in has access to no data center. */
+static int co_fn read_access(cql *q, const request *rq, rights *r)
+{
+    datacenters allowed = {0};
+    r->barred = !r->roles.n || !r->roles.at[0].login;
+    if (r->barred || r->superuser)
+        return 0;
+    int e = role_read_datacenters(q, rq, r->roles.at[0].name, &allowed);
+    const char *local = local_datacenter(q, rq);
+    r->barred = allowed.n > 0;
+    for (unsigned i = 0; i < allowed.n; i++)
+        r->barred &= strcmp(allowed.at[i], local) != 0;
     return e;
 }
 
-static bool is_fresh(const auth *a, const request *rq, const rights *r)
+/* Last, so that nothing that was read before can belong to a newer role of the same name. */
+static int co_fn read_identity(cql *q, const request *rq, rights *r)
 {
-    return r && r->changes == a->changes && env_mono_us(rq->env) < r->until_us;
+    const bytes name = bytes_str(rq->user->name);
+    credentials stored;
+    int e = credentials_read(q, rq, name, &stored);
+    if (e < 0)
+        return e;
+    users_compare(q->auth, name, &stored);
+    if (!stored.exists || stored.created != rq->user->created) {
+        map_done(&r->granted);
+        r->granted = (map){0};
+        r->roles.n = 0;
+        r->superuser = false;
+        r->barred = q->auth->params.datacenters;
+    }
+    return 0;
+}
+
+static int co_fn read_rights(cql *q, const request *rq, rights *r)
+{
+    const auth_params *p = &q->auth->params;
+    int e = roles_read_of(q, rq, rq->user->name, true, &r->roles);
+    for (unsigned i = 0; i < r->roles.n; i++)
+        r->superuser |= r->roles.at[i].superuser;
+    for (unsigned i = 0; i < r->roles.n && e == 0 && !r->superuser && p->permissions; i++) {
+        grants all;
+        if ((e = grants_read(q, rq, r->roles.at[i].name, &all)) == 0)
+            add_grants(r, &all);
+    }
+    if (e == 0 && p->datacenters)
+        e = read_access(q, rq, r);
+    return e < 0 ? e : read_identity(q, rq, r);
+}
+
+/* ---- the cache ---- */
+
+/* Takes over what any worker has read last. */
+static void adopt_latest(auth *a, user *u, worker_rights *k)
+{
+    pthread_mutex_lock(&a->lock);
+    if (u->latest != k->now) {
+        rights_unref(k->now);
+        k->now = u->latest;
+        k->now->refs++;
+        k->changes = k->now->changes;
+        k->refresh_us = k->now->read_us + a->params.rights_refresh_us;
+        k->until_us = k->now->read_us + a->params.rights_us;
+        k->failing = false;
+    }
+    pthread_mutex_unlock(&a->lock);
+}
+
+/* Counters wrap. */
+static bool includes(unsigned changes, unsigned earlier)
+{
+    return (int)(changes - earlier) >= 0;
+}
+
+/* The read is the node's own: no deadline or memory limit of a client can make it fail. */
+static int co_fn update(cql *q, env *e, user *u, err_info *err)
+{
+    auth *a = q->auth;
+    rights *r = rights_new(a, e);
+    request *own = REQUEST(e, &r->mem, err);
+    own->user = u;
+    int code = read_rights(q, own, r);
+    r->read_us = env_mono_us(e);
+    pthread_mutex_lock(&a->lock);
+    if (code == 0 && (!u->latest || includes(r->changes, u->latest->changes))) {
+        rights *old = u->latest;
+        u->latest = r;
+        r = old;
+    }
+    pthread_mutex_unlock(&a->lock);
+    rights_unref(r);
+    adopt_latest(a, u, &u->at[e->worker]);
+    return code;
+}
+
+typedef struct refresh {
+    cql *q;
+    env *env;
+    user *user;
+} refresh;
+
+/* If system_auth is unavailable, the old rights stay valid: applications outlive its replicas. */
+static void co_fn run_refresh(void *arg)
+{
+    const refresh x = *(refresh *)arg;
+    auth *a = x.q->auth;
+    worker_rights *k = &user_ref(x.user)->at[x.env->worker];
+    const unsigned changes = a->changes;
+    err_info err = {0};
+    a->background++;
+    k->reading = true;
+    k->wait_until_us = env_mono_us(x.env) + AUTH_PATIENCE_US;
+    if (update(x.q, x.env, x.user, &err) < 0) {
+        if (!k->failing)
+            log_warn(x.env->log, "Failed to read the permissions of %s; using the cached ones: %s",
+                     x.user->name, err.text);
+        k->failing = true;
+        k->changes = changes;
+        k->refresh_us = env_mono_us(x.env) + RETRY_US;
+        k->until_us = k->refresh_us + RETRY_US;
+    }
+    k->reading = false;
+    co_signal(x.env, &k->read);
+    user_unref(x.user);
+    a->background--;
+}
+
+/* A request waits for the refresh only if the rights have expired, and not for long. */
+static int co_fn reload(cql *q, request *rq, worker_rights *k)
+{
+    const unsigned changes = q->auth->changes;
+    const int64_t asked_us = env_mono_us(rq->env);
+    adopt_latest(q->auth, rq->user, k);
+    if (!k->now)
+        return update(q, rq->env, rq->user, rq->err);
+    for (;;) {
+        if (!k->reading && (!includes(k->changes, changes) || asked_us > k->refresh_us))
+            env_spawn(rq->env, run_refresh, &(refresh){q, rq->env, rq->user});
+        const bool valid = includes(k->changes, changes) && asked_us <= k->until_us;
+        if (valid || !k->reading || env_mono_us(rq->env) >= k->wait_until_us)
+            return 0;
+        co_wait(rq->env, &k->read, k->wait_until_us);
+    }
+}
+
+int co_fn auth_load_rights(cql *q, request *rq)
+{
+    worker_rights *k = known(rq);
+    const bool fresh =
+        k->now && k->changes == q->auth->changes && env_mono_us(rq->env) <= k->refresh_us;
+    return fresh ? 0 : reload(q, rq, k);
 }
 
 int co_fn auth_learn(cql *q, request *rq)
 {
-    known_rights *k = rq->user ? known(rq) : NULL;
-    /* Others make do with the old ones while they are read again. */
-    if (!k || is_fresh(q->auth, rq, k->now) || (k->now && k->reading))
+    if (!rq->user)
         return 0;
-    rights *r = xzalloc(sizeof *r);
-    arena_init(&r->mem, 1024);
-    r->changes = q->auth->changes;
-    k->reading = true;
-    int e = read_rights(q, rq, r);
-    k->reading = false;
-    int64_t until_us = env_mono_us(rq->env) + q->auth->params.rights_us;
-    r->until_us = until_us;
-    if (e == 0) {
-        rights_free(k->now);
-        k->now = r;
-        return 0;
-    }
-    rights_free(r);
-    if (!k->now)
-        return e;
-    /* A node that cannot ask goes by what it knew: applications outlive the replicas of roles. */
-    log_warn(rq->env->log, "What %s may do cannot be read, the old permissions hold: %s",
-             rq->user->name, rq->err->text);
-    *rq->err = (err_info){0};
-    k->now->until_us = until_us;
-    return 0;
+    int r = auth_load_rights(q, rq);
+    if (r < 0 || !known(rq)->now->barred)
+        return r;
+    return err_set(rq->err, ERR_UNAUTHORIZED, "You do not have access to this datacenter (%s)",
+                   local_datacenter(q, rq));
 }
 
 /* ---- asking ---- */
@@ -193,29 +212,4 @@ unsigned user_granted(const request *rq, bytes resource_name)
 {
     const grant *g = map_get(&known(rq)->now->granted, resource_name);
     return g ? g->mask : 0;
-}
-
-bool user_may(const cql *q, const request *rq, permission p, const resource *on)
-{
-    if (!q->auth->params.permissions || !rq->client || user_is_superuser(rq))
-        return true;
-    if (!rq->user) /* doors let nobody in so; all the same */
-        return false;
-    resource r = *on;
-    const map *granted = &known(rq)->now->granted;
-    do {
-        const grant *g = map_get(granted, bytes_str(resource_name(&r, rq->arena)));
-        if (g && g->mask & p)
-            return true;
-    } while (resource_widen(&r));
-    return false;
-}
-
-int user_check(const cql *q, const request *rq, permission p, const resource *on)
-{
-    if (user_may(q, rq, p, on))
-        return 0;
-    return err_set(rq->err, ERR_UNAUTHORIZED,
-                   "User %s has no %s permission on %s or any of its parents", user_name(rq->user),
-                   permission_name(p), resource_text(on, rq->arena));
 }

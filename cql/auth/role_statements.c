@@ -1,22 +1,13 @@
-/* CREATE, ALTER and DROP ROLE, GRANT and REVOKE of roles, LIST ROLES. */
+/* CREATE, ALTER and DROP ROLE, GRANT and REVOKE of roles, LIST ROLES. Their permissions
+ * are declared in access_statements.c; the rules here hold without an authorizer too. */
 #include <stdlib.h>
 
-#include "cql/auth/auth.h"
+#include "cql/auth/access.h"
+#include "cql/auth/users.h"
 
 static int missing(exec *x, const char *role)
 {
     return err_set(x->rq.err, ERR_INVALID, "%s doesn't exist", role);
-}
-
-/* name NULL: all roles. */
-static int check_privilege(exec *x, permission p, const char *name)
-{
-    if (user_may(x->q, &x->rq, p, &(resource){.root = ON_ROLES, .name = name}))
-        return 0;
-    return err_set(x->rq.err, ERR_UNAUTHORIZED,
-                   "User %s does not have sufficient privileges to perform the requested "
-                   "operation",
-                   user_name(x->rq.user));
 }
 
 static bytes boolean(bool b)
@@ -24,32 +15,55 @@ static bytes boolean(bool b)
     return b ? BYTES_LIT("\1") : BYTES_LIT("\0");
 }
 
-static bytes one_name(exec *x, const char *name)
+static bytes set_of(exec *x, const bytes *items, size_t n)
 {
-    const bytes item = bytes_str(name);
-    return elements_build(x->rq.arena, type_set(x->rq.arena, type_native(TYPE_TEXT), false), &item,
-                          1);
+    arena *a = x->rq.arena;
+    return elements_build(a, type_set(a, type_native(TYPE_TEXT), false), items, n);
 }
 
-/* ---- making and changing ---- */
+/* ---- creating and altering ---- */
 
-static int check_datacenters(exec *x, const ast_terms *names)
+static bool names_datacenters(const ast_role *ast)
 {
+    return ast->access_all || ast->access.n;
+}
+
+static int check_datacenters(exec *x, const ast_role *ast)
+{
+    if (ast->access_all && ast->access.n)
+        return err_set(x->rq.err, ERR_SYNTAX,
+                       "ACCESS TO ALL DATACENTERS cannot be combined with a list of data centers");
     ring *r = coordinator_ring(x->q->c, x->rq.env);
     int e = 0;
-    for (uint32_t i = 0; i < names->n && e == 0; i++) {
-        bytes name = names->at[i]->value;
+    for (uint32_t i = 0; i < ast->access.n && e == 0; i++) {
+        bytes name = ast->access.at[i]->value;
         bool found = false;
         for (unsigned d = 0; d < r->n_dcs; d++)
             found |= bytes_eq_str(name, r->dcs[d].name);
         if (!found)
-            e = err_set(x->rq.err, ERR_INVALID, "There is no data center '%.*s'", (int)name.n,
-                        name.p);
+            e = err_set(x->rq.err, ERR_INVALID,
+                        "Invalid value(s) for DATACENTERS '[%.*s]',All values must be valid "
+                        "datacenters",
+                        (int)name.n, name.p);
     }
-    if (names->n && e == 0)
+    if (ast->access.n && e == 0 && !x->q->auth->params.datacenters)
         exec_warn(x, "Roles may use every data center: no network_authorizer limits them");
     ring_unref(r);
     return e;
+}
+
+static int check_hash(exec *x, bytes hash)
+{
+    const unsigned cost = password_hash_cost(hash), max = x->q->auth->params.max_bcrypt_cost;
+    if (!cost)
+        return err_set(x->rq.err, ERR_INVALID,
+                       "Invalid hashed password value. Please use bcrypt ($2a$...).");
+    if (cost > max)
+        return err_set(x->rq.err, ERR_INVALID,
+                       "Invalid hashed password value. Its bcrypt cost of %u is above the limit of "
+                       "%u (auth_max_bcrypt_cost).",
+                       cost, max);
+    return 0;
 }
 
 static int check_options(exec *x, const ast_role *ast)
@@ -57,50 +71,89 @@ static int check_options(exec *x, const ast_role *ast)
     if (ast->options)
         return err_set(x->rq.err, ERR_INVALID,
                        "org.apache.cassandra.auth.CassandraRoleManager doesn't support OPTIONS");
-    if (ast->hashed && !password_is_hash(ast->password))
-        return err_set(x->rq.err, ERR_INVALID,
-                       "Invalid hashed password value. Please use bcrypt ($2a$...).");
-    if (ast->password.p && memchr(ast->password.p, 0, ast->password.n))
-        return err_set(x->rq.err, ERR_INVALID, "A password cannot have a zero byte in it");
-    return check_datacenters(x, &ast->access);
+    int r = ast->hashed ? check_hash(x, ast->password) : 0;
+    return r < 0 ? r : check_datacenters(x, ast);
 }
 
-static bytes co_fn hash_of(exec *x, const ast_role *ast)
+/* The value of salted_hash, and the role as it is stored after the wait for bcrypt: other
+ * statements may create or drop it meanwhile. No hash is made unless its existence is as expected.
+ */
+static int co_fn prepare_write(exec *x, const ast_role *ast, bool expected, bytes *ret_hash,
+                               credentials *ret_old)
 {
-    return !ast->password.p ? BYTES_UNSET
-           : ast->hashed    ? ast->password
-                            : bytes_str(password_hash(&x->rq, ast->password));
+    password_hash made;
+    *ret_hash = ast->password.p ? ast->password : BYTES_UNSET;
+    int r = credentials_read(x->q, &x->rq, ast->name, ret_old);
+    if (r < 0 || ret_old->exists != expected || !ast->password.p || ast->hashed)
+        return r;
+    r = auth_make_hash(x->q->auth, &x->rq, ast->password, &made);
+    if (r < 0)
+        return r;
+    *ret_hash = arena_copy(x->rq.arena, bytes_str(made.text));
+    return credentials_read(x->q, &x->rq, ast->name, ret_old);
+}
+
+/* The empty set means all data centers. */
+static int co_fn write_datacenters(exec *x, const ast_role *ast, const char *name)
+{
+    bytes *names = arena_array(x->rq.arena, bytes, ast->access.n);
+    for (uint32_t i = 0; i < ast->access.n; i++)
+        names[i] = ast->access.at[i]->value;
+    const bytes values[] = {set_of(x, names, ast->access.n), role_network_key(name, x->rq.arena)};
+    cql_result done;
+    return auth_query(x->q, &x->rq,
+                      "UPDATE system_auth.network_permissions SET dcs = ? WHERE role = ?",
+                      VALUES(values), &done);
+}
+
+/* The role's row is written last, so that it cannot log in without its limits. It has to be an
+ * INSERT, which sets credentials.created. */
+static int co_fn insert_role(exec *x, const ast_role *ast, const char *name, bytes hash)
+{
+    const bytes values[] = {ast->name, boolean(ast->superuser), boolean(ast->login || ast->user),
+                            hash};
+    cql_result done;
+    int r = names_datacenters(ast) || x->q->auth->params.datacenters
+                ? write_datacenters(x, ast, name)
+                : 0;
+    if (r == 0)
+        r = auth_query(x->q, &x->rq,
+                       "INSERT INTO system_auth.roles (role, is_superuser, can_login, salted_hash) "
+                       "VALUES (?, ?, ?, ?)",
+                       VALUES(values), &done);
+    if (r < 0)
+        return r;
+    default_role_follow(x->q, &x->rq, name);
+    return grant_to_maker(x->q, &x->rq, &(resource){.root = ON_ROLES, .name = name});
 }
 
 static int co_fn create_role(exec *x, const ast_role *ast)
 {
     const char *name = arena_str(x->rq.arena, ast->name);
-    role old;
-    int r = check_privilege(x, MAY_CREATE, NULL);
-    if (r == 0 && ast->superuser && !user_is_superuser(&x->rq))
+    credentials old;
+    bytes hash;
+    if (ast->superuser && !user_is_superuser(&x->rq))
         return err_set(x->rq.err, ERR_UNAUTHORIZED,
                        "Only superusers can create a role with superuser status");
-    if (r == 0 && !*name)
-        return err_set(x->rq.err, ERR_INVALID, "Role name can't be an empty string");
+    /* The longest key that the name is part of. */
+    int r = role_check_name(&x->rq, role_network_key(name, x->rq.arena));
     if (r == 0)
         r = check_options(x, ast);
     if (r == 0)
-        r = role_read(x->q, &x->rq, name, &old);
-    if (r < 0 || (old.name && ast->if_not_exists))
+        r = prepare_write(x, ast, false, &hash, &old);
+    if (r < 0 || (old.exists && ast->if_not_exists))
         return r;
-    if (old.name)
+    if (old.exists)
         return err_set(x->rq.err, ERR_INVALID, "%s already exists", name);
-    const bytes values[] = {ast->name, boolean(ast->superuser), boolean(ast->login || ast->user),
-                            hash_of(x, ast)};
-    cql_result done;
-    r = auth_query(x->q, &x->rq,
-                   "INSERT INTO system_auth.roles (role, is_superuser, can_login, salted_hash) "
-                   "VALUES (?, ?, ?, ?)",
-                   VALUES(values), &done);
-    return r < 0 ? r : grant_to_maker(x->q, &x->rq, &(resource){.root = ON_ROLES, .name = name});
+    return insert_role(x, ast, name, hash);
 }
 
-/* Everybody may set the own password, others need a permission for the rest. */
+static bool is_own_name(const exec *x, const char *name)
+{
+    return strcmp(user_name(x->rq.user), name) == 0;
+}
+
+/* Every role may set its own password. */
 static int check_alteration(exec *x, const ast_role *ast, const char *name)
 {
     const request *rq = &x->rq;
@@ -108,51 +161,70 @@ static int check_alteration(exec *x, const ast_role *ast, const char *name)
         return err_set(rq->err, ERR_UNAUTHORIZED,
                        "You aren't allowed to alter your own superuser status or that of a role "
                        "granted to you");
-    if (ast->has_superuser && !user_is_superuser(rq))
-        return err_set(rq->err, ERR_UNAUTHORIZED,
-                       "Only superusers are allowed to alter superuser status");
     if (user_is_superuser(rq))
         return 0;
-    if (strcmp(user_name(rq->user), name) != 0)
-        return check_privilege(x, MAY_ALTER, name);
-    return ast->has_login ? err_set(rq->err, ERR_UNAUTHORIZED, "You aren't allowed to alter LOGIN")
-                          : 0;
+    if (ast->has_superuser)
+        return err_set(rq->err, ERR_UNAUTHORIZED,
+                       "Only superusers are allowed to alter superuser status");
+    if (names_datacenters(ast))
+        return err_set(rq->err, ERR_UNAUTHORIZED,
+                       "Only superusers are allowed to alter access to datacenters.");
+    if (is_own_name(x, name) && (ast->has_login || ast->options))
+        return err_set(rq->err, ERR_UNAUTHORIZED, "You aren't allowed to alter %s",
+                       ast->has_login ? "LOGIN" : "OPTIONS");
+    return 0;
+}
+
+/* It has to be an UPDATE, which leaves credentials.created alone. */
+static int co_fn update_role(exec *x, const ast_role *ast, const char *name, bytes hash)
+{
+    const bytes values[] = {ast->has_superuser ? boolean(ast->superuser) : BYTES_UNSET,
+                            ast->has_login ? boolean(ast->login) : BYTES_UNSET, hash, ast->name};
+    cql_result done;
+    int r = names_datacenters(ast) ? write_datacenters(x, ast, name) : 0;
+    if (r == 0)
+        r = auth_query(x->q, &x->rq,
+                       "UPDATE system_auth.roles SET is_superuser = ?, can_login = ?, "
+                       "salted_hash = ? WHERE role = ?",
+                       VALUES(values), &done);
+    x->q->auth->changes++;
+    if (r < 0)
+        return r;
+    if (ast->password.p || (ast->has_login && !ast->login))
+        users_note_altered(x->q->auth, name);
+    default_role_follow(x->q, &x->rq, name);
+    return 0;
 }
 
 static int co_fn alter_role(exec *x, const ast_role *ast)
 {
     const char *name = arena_str(x->rq.arena, ast->name);
-    role old;
+    credentials old;
+    bytes hash;
     int r = check_alteration(x, ast, name);
     if (r == 0 && !ast->has_superuser && !ast->has_login && !ast->password.p && !ast->options &&
-        !ast->access_all && !ast->access.n)
+        !names_datacenters(ast))
         return err_set(x->rq.err, ERR_INVALID, "ALTER [ROLE|USER] can't be empty");
     if (r == 0)
         r = check_options(x, ast);
     if (r == 0)
-        r = role_read(x->q, &x->rq, name, &old);
-    if (r < 0 || (!old.name && ast->if_exists))
+        r = prepare_write(x, ast, true, &hash, &old);
+    if (r < 0 || (!old.exists && ast->if_exists))
         return r;
-    if (!old.name)
+    if (!old.exists)
         return err_set(x->rq.err, ERR_INVALID, "Role %s doesn't exist", name);
-    const bytes values[] = {ast->has_superuser ? boolean(ast->superuser) : BYTES_UNSET,
-                            ast->has_login ? boolean(ast->login) : BYTES_UNSET, hash_of(x, ast),
-                            ast->name};
-    cql_result done;
-    r = auth_query(x->q, &x->rq,
-                   "UPDATE system_auth.roles SET is_superuser = ?, can_login = ?, salted_hash = ? "
-                   "WHERE role = ?",
-                   VALUES(values), &done);
-    x->q->auth->changes++;
-    return r;
+    if (is_own_name(x, name) && old.created != x->rq.user->created)
+        return err_set(x->rq.err, ERR_UNAUTHORIZED,
+                       "Role %s was dropped after this connection logged in; log in again", name);
+    return update_role(x, ast, name, hash);
 }
 
 /* ---- roles of roles ---- */
 
 static int co_fn link_roles(exec *x, const char *role_name, const char *member, bool holds)
 {
-    const bytes set[] = {one_name(x, role_name), bytes_str(member)};
     const bytes pair[] = {bytes_str(role_name), bytes_str(member)};
+    const bytes set[] = {set_of(x, pair, 1), pair[1]};
     cql_result done;
     int r =
         auth_query(x->q, &x->rq,
@@ -165,6 +237,8 @@ static int co_fn link_roles(exec *x, const char *role_name, const char *member, 
                              : "DELETE FROM system_auth.role_members WHERE role = ? AND member = ?",
                        VALUES(pair), &done);
     x->q->auth->changes++;
+    if (r == 0)
+        default_role_follow(x->q, &x->rq, member);
     return r;
 }
 
@@ -178,9 +252,7 @@ static int co_fn change_membership(exec *x, const ast_grant_role *ast, bool gran
     const char *name = arena_str(x->rq.arena, ast->role);
     const char *to = arena_str(x->rq.arena, ast->grantee);
     roles of_role, of_grantee;
-    int r = check_privilege(x, MAY_AUTHORIZE, name);
-    if (r == 0)
-        r = roles_read_of(x->q, &x->rq, name, true, &of_role);
+    int r = roles_read_of(x->q, &x->rq, name, true, &of_role);
     if (r == 0)
         r = roles_read_of(x->q, &x->rq, to, grants_it, &of_grantee);
     if (r < 0)
@@ -217,26 +289,50 @@ static int co_fn remove_role(exec *x, const role *old)
         r = auth_query(x->q, &x->rq, "DELETE FROM system_auth.roles WHERE role = ?", VALUE(key),
                        &done);
     x->q->auth->changes++;
-    return r;
+    if (r < 0)
+        return r;
+    users_note_dropped(x->q->auth, x->rq.env, old->name);
+    default_role_follow(x->q, &x->rq, old->name);
+    return 0;
+}
+
+/* After the role, which must not outlive its limits. CREATE ROLE overwrites what is left. */
+static int co_fn remove_datacenters(exec *x, const char *name)
+{
+    const bytes key = role_network_key(name, x->rq.arena);
+    datacenters stored;
+    cql_result done;
+    int r = role_read_datacenters(x->q, &x->rq, name, &stored);
+    if (r < 0 || !stored.at)
+        return r;
+    return auth_query(x->q, &x->rq, "DELETE FROM system_auth.network_permissions WHERE role = ?",
+                      VALUE(key), &done);
+}
+
+static bool any_superuser(const roles *all)
+{
+    for (unsigned i = 0; i < all->n; i++)
+        if (all->at[i].superuser)
+            return true;
+    return false;
 }
 
 static int co_fn drop_role(exec *x, const ast_drop *ast)
 {
     const char *name = arena_str(x->rq.arena, ast->name.name);
-    role old;
-    int r = check_privilege(x, MAY_DROP, name);
-    if (r == 0)
-        r = role_read(x->q, &x->rq, name, &old);
-    if (r < 0 || (!old.name && ast->if_exists))
+    roles held;
+    int r = roles_read_of(x->q, &x->rq, name, true, &held);
+    if (r < 0 || (!held.n && ast->if_exists))
         return r;
-    if (!old.name)
+    if (!held.n)
         return missing(x, name);
-    if (old.superuser && !user_is_superuser(&x->rq))
+    if (any_superuser(&held) && !user_is_superuser(&x->rq))
         return err_set(x->rq.err, ERR_UNAUTHORIZED,
                        "Only superusers can drop a role with superuser status");
-    if (strcmp(user_name(x->rq.user), name) == 0)
+    if (is_own_name(x, name))
         return err_set(x->rq.err, ERR_INVALID, "Cannot DROP primary role for current login");
-    return remove_role(x, &old);
+    r = remove_role(x, &held.at[0]);
+    return r < 0 ? r : remove_datacenters(x, name);
 }
 
 /* ---- listing ---- */
@@ -246,7 +342,31 @@ static int by_name(const void *a, const void *b)
     return strcmp(((const role *)a)->name, ((const role *)b)->name);
 }
 
-static void show_roles(exec *x, const ast_grant_role *ast, const roles *all, cql_result *ret)
+/* By its own flag, or through a role that it holds. */
+static int co_fn is_superuser(exec *x, const role *of, bool *ret)
+{
+    roles held = {0};
+    int r = of->superuser || !of->n_of ? 0 : roles_read_of(x->q, &x->rq, of->name, true, &held);
+    *ret = of->superuser || any_superuser(&held);
+    return r;
+}
+
+static int co_fn datacenters_text(exec *x, const role *of, bool superuser, bytes *ret)
+{
+    datacenters allowed = {0};
+    const bool limits = x->q->auth->params.datacenters;
+    int r = limits && of->login && !superuser
+                ? role_read_datacenters(x->q, &x->rq, of->name, &allowed)
+                : 0;
+    const char *text = allowed.n ? allowed.at[0] : limits && !of->login ? "n/a" : "ALL";
+    for (unsigned i = 1; i < allowed.n; i++)
+        text = arena_printf(x->rq.arena, "%s, %s", text, allowed.at[i]);
+    *ret = bytes_str(text);
+    return r;
+}
+
+/* As in Cassandra, LIST USERS shows an inherited superuser status, and LIST ROLES does not. */
+static int co_fn show_roles(exec *x, const ast_grant_role *ast, const roles *all, cql_result *ret)
 {
     arena *a = x->rq.arena;
     const type *text = type_native(TYPE_TEXT), *yes_no = type_native(TYPE_BOOLEAN);
@@ -264,41 +384,69 @@ static void show_roles(exec *x, const ast_grant_role *ast, const roles *all, cql
         const role *r = &all->at[i];
         if (ast->users && !r->login)
             continue;
+        bool superuser;
+        int e = is_superuser(x, r, &superuser);
         *v++ = bytes_str(r->name);
-        *v++ = boolean(r->superuser);
+        *v++ = boolean(ast->users ? superuser : r->superuser);
         if (!ast->users) {
             *v++ = boolean(r->login);
             *v++ = elements_build(a, options, NULL, 0);
         }
-        *v++ = BYTES_LIT("ALL");
+        if (e < 0 || (e = datacenters_text(x, r, superuser, v++)) < 0)
+            return e;
     }
     ret->values = values;
     ret->n_rows = (size_t)(v - values) / width;
+    return 0;
 }
 
 static int co_fn list_roles(exec *x, const ast_grant_role *ast, cql_result *ret)
 {
     const char *of = ast->grantee.p ? arena_str(x->rq.arena, ast->grantee) : NULL;
-    bool sees_all = user_may(x->q, &x->rq, MAY_DESCRIBE, &(resource){.root = ON_ROLES});
-    roles all;
+    bool sees_all = access_has(x->q, &x->rq, MAY_DESCRIBE, &(resource){.root = ON_ROLES});
+    roles all = {0};
     if (of && !sees_all && !user_has_role(&x->rq, of))
         return err_set(x->rq.err, ERR_UNAUTHORIZED,
                        "You are not authorized to view roles granted to %s ", of);
-    int r = !of && sees_all ? roles_read_all(x->q, &x->rq, &all)
-                            : roles_read_of(x->q, &x->rq, of ? of : user_name(x->rq.user),
-                                            !ast->no_recursive, &all);
+    const char *own = user_name(x->rq.user);
+    int r = 0;
+    if (!of && sees_all)
+        r = roles_read_all(x->q, &x->rq, &all);
+    else if (of || user_has_role(&x->rq, own)) /* a dropped role holds none */
+        r = roles_read_of(x->q, &x->rq, of ? of : own, !ast->no_recursive, &all);
     if (r < 0)
         return r;
     if (of && !all.n)
         return err_set(x->rq.err, ERR_INVALID, "<role %s> doesn't exist", of);
-    qsort(all.at, all.n, sizeof *all.at, by_name);
-    show_roles(x, ast, &all, ret);
-    return 0;
+    if (all.n)
+        qsort(all.at, all.n, sizeof *all.at, by_name);
+    return show_roles(x, ast, &all, ret);
+}
+
+static int check_names(const request *rq, const ast_statement *ast)
+{
+    switch (ast->kind) {
+    case AST_CREATE_ROLE:
+        return role_check_name(rq, ast->create_role->name);
+    case AST_ALTER_ROLE:
+        return role_check_name(rq, ast->alter_role->name);
+    case AST_DROP_ROLE:
+        return role_check_name(rq, ast->drop_role->name.name);
+    case AST_LIST_ROLES:
+        return ast->list_roles->grantee.p ? role_check_name(rq, ast->list_roles->grantee) : 0;
+    default: {
+        int r = role_check_name(rq, ast->grant_role->role);
+        return r < 0 ? r : role_check_name(rq, ast->grant_role->grantee);
+    }
+    }
 }
 
 int co_fn execute_role_statement(exec *x, cql_result *ret)
 {
     const ast_statement *ast = x->s->ast;
+    int r = check_names(&x->rq, ast);
+    if (r < 0)
+        return r;
     switch (ast->kind) {
     case AST_CREATE_ROLE:
         return create_role(x, ast->create_role);

@@ -1,5 +1,24 @@
 /* Roles, as system_auth.roles has them. */
 #include "cql/auth/auth.h"
+#include "model/schema/replication.h"
+
+enum { NAME_BYTES_MAX = 65535 }; /* of a partition key */
+
+/* A local consistency level cannot be met where the data center has no replica, and SimpleStrategy
+ * promises none. */
+static consistency usable_level(cql *q, env *e, consistency cl)
+{
+    if (cl != CL_LOCAL_QUORUM && cl != CL_LOCAL_ONE)
+        return cl;
+    schema *s = coordinator_schema(q->c, e);
+    ring *r = coordinator_ring(q->c, e);
+    const replication *rep = schema_keyspace(s, "system_auth")->placed;
+    const bool local = rep && rep->strategy == STRATEGY_NETWORK_TOPOLOGY &&
+                       replication_in_dc(rep, r->endpoints[r->local].dc) > 0;
+    ring_unref(r);
+    schema_unref(s);
+    return local ? cl : cl == CL_LOCAL_ONE ? CL_ONE : CL_QUORUM;
+}
 
 int co_fn auth_query(cql *q, const request *rq, const char *text, auth_values values,
                      cql_result *ret)
@@ -10,7 +29,7 @@ int co_fn auth_query(cql *q, const request *rq, const char *text, auth_values va
     cql_client nobody = {0};
     const auth_params *p = &q->auth->params;
     const query o = {.text = bytes_str(text),
-                     .cl = *text == 'S' ? p->read : p->write,
+                     .cl = usable_level(q, rq->env, *text == 'S' ? p->read : p->write),
                      .serial_cl = CL_SERIAL,
                      .n_values = values.n,
                      .values = values.at,
@@ -18,27 +37,52 @@ int co_fn auth_query(cql *q, const request *rq, const char *text, auth_values va
     return cql_query(q, &own, &nobody, &o, ret);
 }
 
-#define ROLE "SELECT role, is_superuser, can_login, salted_hash, member_of FROM system_auth.roles"
+/* ---- roles ---- */
+
+static bool is_possible_name(bytes name)
+{
+    return name.n && name.n <= NAME_BYTES_MAX && !memchr(name.p, 0, name.n);
+}
+
+int role_check_name(const request *rq, bytes name)
+{
+    if (is_possible_name(name))
+        return 0;
+    if (!name.n)
+        return err_set(rq->err, ERR_INVALID, "Role name can't be an empty string");
+    if (name.n > NAME_BYTES_MAX)
+        return err_set(rq->err, ERR_INVALID, "Key length of %zu is longer than maximum of %d",
+                       name.n, NAME_BYTES_MAX);
+    return err_set(rq->err, ERR_INVALID, "A role name cannot contain a zero byte");
+}
+
+#define ROLE "SELECT role, is_superuser, can_login, member_of FROM system_auth.roles"
 
 static bool is_true(bytes value)
 {
     return value.n == 1 && *value.p;
 }
 
+/* The elements of a set<text>, which may be null. */
+static const char **texts_of(bytes set, arena *a, unsigned *ret_n)
+{
+    elements it;
+    bytes text;
+    *ret_n = 0;
+    if (!set.p || elements_open(type_set(a, type_native(TYPE_TEXT), false), set, &it, NULL) < 0)
+        return NULL;
+    const char **all = arena_array(a, const char *, it.left);
+    while (elements_next(&it, &text))
+        all[(*ret_n)++] = arena_str(a, text);
+    return all;
+}
+
 static role role_of(const bytes *values, arena *a)
 {
     role r = {.name = arena_str(a, values[0]),
               .superuser = is_true(values[1]),
-              .login = is_true(values[2]),
-              .hash = values[3].p ? arena_str(a, values[3]) : NULL};
-    elements it;
-    bytes name;
-    if (values[4].p &&
-        elements_open(type_set(a, type_native(TYPE_TEXT), false), values[4], &it, NULL) == 0) {
-        r.of = arena_array(a, const char *, it.left);
-        while (elements_next(&it, &name))
-            r.of[r.n_of++] = arena_str(a, name);
-    }
+              .login = is_true(values[2])};
+    r.of = texts_of(values[3], a, &r.n_of);
     return r;
 }
 
@@ -61,6 +105,8 @@ int co_fn role_read(cql *q, const request *rq, const char *name, role *ret)
     cql_result found;
     bytes key = bytes_str(name);
     *ret = (role){0};
+    if (!is_possible_name(key))
+        return 0;
     int r = auth_query(q, rq, ROLE " WHERE role = ?", VALUE(key), &found);
     if (r == 0 && found.n_rows)
         *ret = role_of(found.values, rq->arena);
@@ -88,13 +134,122 @@ static int co_fn add_role(cql *q, const request *rq, const char *name, roles *to
 
 int co_fn roles_read_of(cql *q, const request *rq, const char *name, bool recursive, roles *ret)
 {
+    map seen = {0};
     *ret = (roles){0};
+    map_put(&seen, bytes_str(name), ret);
     int r = add_role(q, rq, name, ret);
     for (unsigned i = 0; i < ret->n && r == 0 && (recursive || i == 0); i++) {
         const role from = ret->at[i];
         for (unsigned k = 0; k < from.n_of && r == 0; k++)
-            if (!roles_have(ret, from.of[k]))
+            if (!map_put(&seen, bytes_str(from.of[k]), ret))
                 r = add_role(q, rq, from.of[k], ret);
     }
+    map_done(&seen);
     return r;
+}
+
+/* ---- data centers ---- */
+
+bytes role_network_key(const char *name, arena *a)
+{
+    return bytes_str(resource_name(&(resource){.root = ON_ROLES, .name = name}, a));
+}
+
+int co_fn role_read_datacenters(cql *q, const request *rq, const char *name, datacenters *ret)
+{
+    const bytes key = role_network_key(name, rq->arena);
+    cql_result found;
+    *ret = (datacenters){0};
+    if (key.n > NAME_BYTES_MAX)
+        return 0;
+    int r = auth_query(q, rq, "SELECT dcs FROM system_auth.network_permissions WHERE role = ?",
+                       VALUE(key), &found);
+    if (r == 0 && found.n_rows)
+        ret->at = texts_of(found.values[0], rq->arena, &ret->n);
+    return r;
+}
+
+/* ---- stored rows: CQL shows neither row markers nor deletions ---- */
+
+/* system_auth as if every node of the ring were a replica. */
+static const keyspace *everywhere_keyspace(cql *q, const request *rq, const keyspace *real)
+{
+    uint16_t *nodes = arena_array(rq->arena, uint16_t, RING_NODES_MAX);
+    replication *all = arena_new(rq->arena, replication);
+    keyspace *ks = arena_new(rq->arena, keyspace);
+    ring *r = coordinator_ring(q->c, rq->env);
+    *all = (replication){.strategy = STRATEGY_SIMPLE, .factor = RING_NODES_MAX};
+    all->factor = (int)ring_replicas(r, all, BYTES_EMPTY, nodes);
+    ring_unref(r);
+    *ks = *real;
+    ks->placed = all;
+    return ks;
+}
+
+int co_fn roles_read_stored(cql *q, const request *rq, bytes key, bool everywhere,
+                            read_result **ret)
+{
+    request own = *rq;
+    schema *s = coordinator_schema(q->c, rq->env);
+    const table *t = schema_table(s, "system_auth", "roles");
+    const read_command command = {.table = t->id,
+                                  .partitioner = coordinator_info(q->c)->partitioner,
+                                  .key = key,
+                                  .limit = 1,
+                                  .partition_limit = UINT32_MAX,
+                                  .now_s = env_now_us(rq->env) / 1000000};
+    const read_request read = {.keyspace = everywhere ? everywhere_keyspace(q, rq, t->in) : t->in,
+                               .command = &command,
+                               .cl = everywhere ? CL_ALL
+                                                : usable_level(q, rq->env, q->auth->params.read)};
+    int r = coordinate_read(q->c, &own, &read, ret);
+    schema_unref(s);
+    return r;
+}
+
+int co_fn roles_write_everywhere(cql *q, const request *rq, const mutation *m, consistency cl)
+{
+    request own = *rq;
+    schema *s = coordinator_schema(q->c, rq->env);
+    const keyspace *ks = everywhere_keyspace(q, rq, schema_keyspace(s, "system_auth"));
+    int r = coordinate_write(q->c, &own,
+                             &(write_request){.mutations = &m, .keyspaces = &ks, .n = 1, .cl = cl});
+    schema_unref(s);
+    return r;
+}
+
+static bytes live_value(const row *r, const char *column_name, int64_t now_s)
+{
+    const cell *c = row_find(r, column_id_of(bytes_str(column_name)));
+    return c && cell_is_live(c, now_s) ? c->value : BYTES_NULL;
+}
+
+static credentials credentials_of(const row *r, int64_t now_s, unsigned max_cost)
+{
+    credentials c = {.exists = true,
+                     .can_login = is_true(live_value(r, "can_login", now_s)),
+                     .created = r->live.timestamp};
+    const bytes hash = live_value(r, "salted_hash", now_s);
+    const unsigned cost = password_hash_cost(hash);
+    if (cost && cost <= max_cost)
+        memcpy(c.hash.text, hash.p, hash.n);
+    else
+        c.unusable_hash = hash.p != NULL;
+    return c;
+}
+
+int co_fn credentials_read(cql *q, const request *rq, bytes name, credentials *ret)
+{
+    read_result *found;
+    *ret = (credentials){0};
+    if (!is_possible_name(name))
+        return 0;
+    int r = roles_read_stored(q, rq, name, false, &found);
+    if (r < 0 || !found->n_partitions || !found->partitions[0].n_rows)
+        return r;
+    const row *stored = found->partitions[0].rows[0];
+    const int64_t now_s = env_now_us(rq->env) / 1000000;
+    if (row_is_live(stored, now_s))
+        *ret = credentials_of(stored, now_s, q->auth->params.max_bcrypt_cost);
+    return 0;
 }

@@ -15,6 +15,8 @@ int native_read_plain(bytes token, bytes *ret_name, bytes *ret_password, err_inf
         return err_set(e, ERR_BAD_CREDENTIALS, "Authentication ID must not be null");
     if (!parts[2].n)
         return err_set(e, ERR_BAD_CREDENTIALS, "Password must not be null");
+    if (parts[2].p + parts[2].n != token.p + token.n)
+        return err_set(e, ERR_BAD_CREDENTIALS, "The name and the password cannot contain NUL");
     *ret_name = parts[1];
     *ret_password = parts[2];
     return 0;

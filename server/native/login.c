@@ -1,5 +1,5 @@
 /* AUTHENTICATE, AUTH_RESPONSE, AUTH_SUCCESS: a connection that has said hello tells who it is. */
-#include "cql/auth/login.h"
+#include "server/logins.h"
 #include "server/native/call.h"
 
 void native_ask_login(native_call *r)
@@ -19,7 +19,9 @@ int co_fn native_handle_login(native_call *r)
                        c->ready ? "the connection is ready" : "expecting STARTUP or OPTIONS");
     int e = native_read_plain(r->q.token, &name, &password, r->rq->err);
     if (e == 0)
-        e = cql_login(c->worker->node->cql, r->rq, name, password, &c->base.user);
+        e = connection_login(c->worker->node, &c->base, r->rq, name, password);
+    else
+        cql_log_failed_login(c->worker->node->cql, r->rq, BYTES_EMPTY);
     if (e < 0)
         return e;
     c->ready = true;

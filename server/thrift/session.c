@@ -1,7 +1,8 @@
 /* Calls that set the state of a connection. */
 #include <stdio.h>
 
-#include "cql/auth/login.h"
+#include "cql/auth/access.h"
+#include "server/logins.h"
 #include "server/thrift/calls.h"
 
 static bytes credential(const thrift_login_args *args, const char *name)
@@ -13,17 +14,32 @@ static bytes credential(const thrift_login_args *args, const char *name)
     return BYTES_NULL;
 }
 
-int thrift_call_login(thrift_context *x)
+static int co_fn log_in(thrift_context *x)
 {
+    connection *c = &x->session->base;
     bytes name = credential(x->call->args, "username");
     bytes password = credential(x->call->args, "password");
-    int r = 0;
-    if (node_asks_login(x->node) && (!name.p || !password.p))
-        r = err_set(x->rq.err, ERR_BAD_CREDENTIALS,
-                    "Authentication request was missing the required key '%s'",
-                    name.p ? "password" : "username");
-    else if (node_asks_login(x->node))
-        r = cql_login(x->node->cql, &x->rq, name, password, &x->session->base.user);
+    if (!name.p || !password.p) {
+        err_set(x->rq.err, ERR_BAD_CREDENTIALS,
+                "Authentication request was missing the required key '%s'",
+                name.p ? "password" : "username");
+        cql_log_failed_login(x->node->cql, &x->rq, name.p ? name : BYTES_EMPTY);
+        return ERR_BAD_CREDENTIALS;
+    }
+    int r = connection_login(x->node, c, &x->rq, name, password);
+    if (r < 0) /* also for overload: the method declares no exception for that */
+        return ERR_BAD_CREDENTIALS;
+    if (access_check(x->node->cql, &x->rq, &(need){.kind = NEED_LOGIN}, 1) == 0)
+        return 0;
+    /* The network authorizer keeps the role out of this data center. */
+    c->user = x->rq.user = user_unref(c->user);
+    cql_log_failed_login(x->node->cql, &x->rq, name);
+    return ERR_BAD_CREDENTIALS;
+}
+
+int thrift_call_login(thrift_context *x)
+{
+    int r = node_asks_login(x->node) ? log_in(x) : 0;
     if (r == 0)
         thrift_answer(x, &(thrift_login_reply){0});
     return r;
@@ -52,7 +68,7 @@ int thrift_call_set_keyspace(thrift_context *x)
 int thrift_call_trace_next_query(thrift_context *x)
 {
     thrift_session *s = x->session;
-    s->next_trace = uuid_time(env_now_us(x->rq.env), 0, env_random(x->rq.env));
+    s->next_trace = access_new_trace_id(&x->rq);
     s->traces_next = true;
     thrift_trace_next_query_reply reply = {.success = uuid_bytes(&s->next_trace)};
     thrift_answer(x, &reply);

@@ -81,7 +81,7 @@ STATEMENTS = [
     ('cassandra', 'GRANT EXECUTE ON FUNCTION shop.twice(text) TO anna', "Resource <function shop.twice(text)> doesn't exist"),
     ('cassandra', 'GRANT EXECUTE ON FUNCTION shop.twice(int) TO anna', None),
     ('anna', 'SELECT shop.twice(id) FROM shop.orders', None),
-    ('anna', 'DROP FUNCTION shop.twice', DENIED.format('DROP', 'all functions in shop')),
+    ('anna', 'DROP FUNCTION shop.twice', DENIED.format('DROP', 'function shop.twice(int)')),
     ('cassandra', 'DROP FUNCTION shop.twice', None),
     ('cassandra', 'GRANT EXECUTE ON shop.orders TO anna', 'does not support any of the requested permissions'),
     ('cassandra', 'GRANT SELECT ON shop.none TO anna', "Resource <table shop.none> doesn't exist"),

@@ -1,0 +1,12 @@
+/* logins.h: the node's authentication settings, and logins on client connections of any protocol.
+ *
+ * Thread: connection_login runs on the connection's worker.
+ */
+#pragma once
+#include "server/node.h"
+
+auth_params logins_configured(const config *c, unsigned workers);
+
+/* Sets c->user. A connection has one login in progress at a time, and a limited number of failures
+ * in a row. Errors: those of cql_login. */
+int co_fn connection_login(node *n, connection *c, request *rq, bytes name, bytes password);
