@@ -17,9 +17,7 @@ void cql_set_limits(cql *q, const cql_limits *l)
 
 void exec_warn(exec *x, const char *text)
 {
-    const char **all = arena_array(x->rq.arena, const char *, x->n_warnings + 1);
-    if (x->n_warnings)
-        memcpy(all, x->warnings, x->n_warnings * sizeof *all);
+    const char **all = arena_grow(x->rq.arena, (void *)x->warnings, x->n_warnings, sizeof *all);
     all[x->n_warnings++] = text;
     x->warnings = all;
 }
@@ -39,15 +37,18 @@ static const char *memory_text(arena *a, int64_t n)
 static const char *tables_text(exec *x, const mutation *const *ms, size_t n)
 {
     const char *text = "[";
-    unsigned shown = 0;
-    for (size_t i = 0; i < n && shown < 8; i++) {
+    const table *shown[8];
+    unsigned n_shown = 0;
+    for (size_t i = 0; i < n && n_shown < ARRAY_LEN(shown); i++) {
         bool seen = false;
-        for (size_t k = 0; k < i && !seen; k++)
-            seen = uuid_eq(ms[k]->table, ms[i]->table);
+        for (unsigned k = 0; k < n_shown && !seen; k++)
+            seen = uuid_eq(shown[k]->id, ms[i]->table);
         const table *t = seen ? NULL : schema_table_by_id(x->s->schema, &ms[i]->table);
-        if (t)
-            text = arena_printf(x->rq.arena, "%s%s%s", text, shown++ ? ", " : "",
-                                table_text(t, x->rq.arena));
+        if (!t)
+            continue;
+        text = arena_printf(x->rq.arena, "%s%s%s", text, n_shown ? ", " : "",
+                            table_text(t, x->rq.arena));
+        shown[n_shown++] = t;
     }
     return arena_printf(x->rq.arena, "%s]", text);
 }
