@@ -8,8 +8,6 @@
 #include "server/audit/request.h"
 #include "server/thrift/calls.h"
 
-/* For a call of a known method that is audited or traced. Sets x->audit. The handler of a CQL call
- * then sets x->query, or adds its prepared statement to x->audit. */
-void co_fn audit_thrift_begin(thrift_context *x);
-/* After the handler, before audit_request_error and audit_request_end. */
-void audit_thrift_describe(thrift_context *x);
+/* Adds the actions of a call whose handler has returned or was refused. The handler of a CQL call
+ * has set x->query, or has added its prepared statement to r. */
+void audit_thrift_describe(audit_request *r, const thrift_context *x);

@@ -1,0 +1,16 @@
+/* audit.h: requests of the management port in the audit log.
+ *
+ * Actions are logged before they run, because some never return. Plain reads are logged only when
+ * they are refused. Entries have the declared parameters, never a header or the raw body.
+ *
+ * Thread: worker 0. Nothing suspends.
+ */
+#pragma once
+#include "server/admin/internal.h"
+
+/* The caller has logged in. */
+void admin_audit_login(admin_request *q);
+/* The handler is about to run. */
+void admin_audit_action(admin_request *q);
+/* The request has failed, at any step. */
+void admin_audit_failure(admin_request *q, int result);
