@@ -279,9 +279,12 @@ static const char *mask_parsed(const char *text, secrecy kind, arena *a)
     }
 }
 
-/* In a mistyped statement, any token may be the password, or a part of it. */
+/* In a mistyped statement, any token may be the password or a part of it, and a comment may have
+ * swallowed its opening quote. */
 static bool is_harmless(const scanner *s)
 {
+    if (has_comment(s->gap))
+        return false;
     if (s->before[0] == TK_PASSWORD || s->before[0] == TK_EQ)
         return s->kind == TK_EQ;
     if (is_keyword(s->kind))
@@ -297,7 +300,7 @@ static const char *mask_mistyped(const char *text, arena *a)
 {
     scanner s = scanner_of(text);
     while (scan(&s) && is_harmless(&s)) {
-        copy_gap(&s, MASKED_COMMENT);
+        buf_bytes(&s.out, s.gap);
         buf_bytes(&s.out, s.token);
     }
     copy_gap(&s, MASKED_COMMENT);
