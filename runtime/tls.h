@@ -18,12 +18,19 @@ typedef struct tls_options {
     const char *keystore, *keystore_password;
     /* Certificates of those who are trusted, or who vouch for them; for `verify` alone. */
     const char *truststore, *truststore_password;
-    bool verify;         /* a peer has to show a certificate that is trusted ... */
-    bool verify_address; /* ... and is for the address that it has */
-    size_t n_protocols;  /* "TLSv1.2", "TLSv1.3"; none or "TLS": both */
+    /* PEM text that replaces the file. The path is then only its name in messages. */
+    const char *keystore_pem, *truststore_pem;
+    bool trust_key_chain; /* the issuers of a key entry in the truststore are trusted, too */
+    bool verify;          /* a peer has to show a certificate that is trusted ... */
+    /* ... and is for the address that it has. Only when connecting or accepting clients: a node
+     * that connects is checked with stream_is_certified_for once it has named its address. */
+    bool verify_address;
+    int64_t max_validity_ms; /* longest validity period of a peer's certificate; 0: any */
+    size_t n_protocols;      /* "TLSv1.2", "TLSv1.3"; none or "TLS": both */
     const char *const *protocols;
     size_t n_ciphers; /* "TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256"; none: all that are safe */
     const char *const *ciphers;
+    bool quiet; /* do not log options that have no effect: another tls has the same */
 } tls_options;
 
 typedef struct tls tls;
@@ -33,13 +40,17 @@ typedef enum tls_side {
     TLS_ACCEPT_ANY /* who does not begin with TLS goes on in the clear */
 } tls_side;
 
-/* The options outlive it. */
+/* The options outlive it. Logs the protocols and cipher suites that it cannot use. */
 int tls_new(env *e, const tls_options *o, tls **ret, err_info *err);
 tls *tls_free(tls *t); /* NULL is fine; returns NULL */
 /* Reads the files again, for connections to come. An error changes nothing. */
 int tls_reload(tls *t, err_info *err);
 
-/* Before anything was read or written. After an error the stream can only be closed. */
+/* Before anything was read or written. After an error the stream can only be closed. A worker
+ * accepts a limited number of handshakes at a time; one more ends the oldest with ERR_OVERLOADED.
+ */
 int co_fn stream_secure(stream *s, tls *t, tls_side side, int64_t deadline, err_info *err);
 /* "TLSv1.3" and "TLS_AES_256_GCM_SHA384"; false: it is in the clear. */
 bool stream_is_secure(stream *s, const char **ret_protocol, const char **ret_cipher);
+/* Whether the peer has presented a trusted certificate for this IP address. */
+bool stream_is_certified_for(stream *s, const char *ip);

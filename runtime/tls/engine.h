@@ -15,17 +15,27 @@ typedef struct tls_session tls_session; /* one connection */
 
 typedef enum tls_step { TLS_DONE, TLS_WANTS_INPUT, TLS_WANTS_OUTPUT, TLS_FAILED } tls_step;
 
+typedef struct tls_session_options {
+    int fd;
+    bool connects;
+    const char *ip;          /* that the peer's certificate has to be for; NULL: for any */
+    int64_t max_validity_ms; /* as in tls_options */
+} tls_session_options;
+
 typedef struct tls_engine {
-    int (*context_new)(const tls_options *o, tls_context **ret, err_info *err);
+    /* log: for options that have no effect; may be NULL. */
+    int (*context_new)(const tls_options *o, logger *log, tls_context **ret, err_info *err);
     void (*context_free)(tls_context *c); /* sessions that were made of it go on */
-    /* ip: that the peer's certificate has to be for; NULL: for any. */
-    tls_session *(*session_new)(tls_context *c, int fd, bool connects, const char *ip);
+    tls_session *(*session_new)(tls_context *c, const tls_session_options *o);
     void (*session_free)(tls_session *s);
     /* Again when the socket is ready for what it wants. */
     tls_step (*handshake)(tls_session *s, const char *peer, err_info *err);
-    ssize_t (*receive)(tls_session *s, void *to, size_t n);      /* as recv(2) */
-    ssize_t (*send)(tls_session *s, const void *from, size_t n); /* as send(2) */
-    void (*end)(tls_session *s);                                 /* nothing more is sent */
+    /* As recv(2) and send(2). EAGAIN means that the socket is not readable, or not writable:
+     * never the other way round. `send` does not return 0. */
+    ssize_t (*receive)(tls_session *s, void *to, size_t n);
+    ssize_t (*send)(tls_session *s, const void *from, size_t n);
+    void (*end)(tls_session *s); /* nothing more is sent */
+    bool (*is_certified_for)(tls_session *s, const char *ip);
     void (*describe)(tls_session *s, const char **ret_protocol, const char **ret_cipher);
 } tls_engine;
 

@@ -77,28 +77,18 @@ static EVP_PKEY *read_key(jks *k)
     return key;
 }
 
-static void keep_certificate(jks *k, X509 *c, bool is_own)
-{
-    if (is_own)
-        k->store->own = c;
-    else
-        sk_X509_push(k->store->others, c);
-}
-
 /* The first key is the node's. */
 static const char *read_entry(jks *k)
 {
     uint32_t kind = rd_be32(&k->r), certificates = 1;
-    bool is_own = kind == OF_KEY && !k->store->key;
     read_short(k); /* its alias */
     rd_be64(&k->r);
     if (kind != OF_KEY && kind != OF_CERTIFICATE)
         return "it has an entry that is neither a key nor a certificate";
     if (kind == OF_KEY) {
         EVP_PKEY *key = read_key(k);
-        if (!key)
-            return "its key cannot be read; is the password right?";
-        if (is_own)
+        k->store->has_locked_key |= !key;
+        if (!k->store->key)
             k->store->key = key;
         else
             EVP_PKEY_free(key);
@@ -108,7 +98,7 @@ static const char *read_entry(jks *k)
         X509 *c = read_certificate(k);
         if (!c)
             return "it has a certificate that cannot be read";
-        keep_certificate(k, c, is_own && i == 0);
+        tls_store_add(k->store, c, kind != OF_KEY ? USE_TRUSTED : i ? USE_CHAIN : USE_WITH_KEY);
     }
     return NULL;
 }
@@ -133,11 +123,15 @@ static const char *read_entries(jks *k)
     return wrong;
 }
 
+bool jks_is(bytes all)
+{
+    return all.n >= 2 && get_be16(all.p) == (uint32_t)MAGIC >> 16;
+}
+
 const char *jks_read(bytes all, const char *password, tls_store *ret)
 {
     uint8_t *wide = NULL;
     int n = 0;
-    ret->others = sk_X509_new_null();
     if (all.n < DIGEST)
         return "its end is missing";
     if (password && *password && !OPENSSL_utf82uni(password, -1, &wide, &n))

@@ -1,6 +1,6 @@
 openssl = dependency('openssl')
-tls_stores_lib = static_library('tls_stores', 'store.c', 'jks.c', pic: true, include_directories: inc,
-  dependencies: [base, openssl])
+tls_stores_lib = static_library('tls_stores', 'store.c', 'jks.c', 'pkcs12.c', pic: true,
+  include_directories: inc, dependencies: [base, openssl])
 tls_stores = declare_dependency(link_with: tls_stores_lib, include_directories: inc,
   dependencies: [base, openssl])
 tls_module = shared_module('ilion-tls', 'engine.c', name_prefix: '', dependencies: tls_stores,

@@ -10,12 +10,28 @@
 
 #define MODULE "ilion-tls.so"
 
+/* OpenSSL allocates up to 300 KiB for a handshake, before the peer has proved anything. */
+enum { HANDSHAKES_MAX = 128 };
+
+/* Handshakes that one worker is accepting, the oldest first. */
+typedef struct handshakes {
+    list all;
+    unsigned n;
+} handshakes;
+
+typedef struct accepting {
+    list link;
+    sock *sock;
+    bool evicted;
+} accepting;
+
 typedef struct uv_tls {
     struct tls base; /* first */
     const tls_engine *engine;
     const tls_options *options;
     pthread_mutex_t lock;
     tls_context *context; /* replaced by tls_reload */
+    handshakes accepting[]; /* by worker */
 } uv_tls;
 
 static int load_engine(const tls_engine **ret, err_info *err)
@@ -31,12 +47,14 @@ int uv_tls_new(env *e, const tls_options *o, tls **ret, err_info *err)
     tls_context *c;
     int r = load_engine(&engine, err);
     if (r == 0)
-        r = engine->context_new(o, &c, err);
+        r = engine->context_new(o, o->quiet ? NULL : e->log, &c, err);
     if (r < 0)
         return r;
-    uv_tls *t = xzalloc(sizeof *t);
+    uv_tls *t = xzalloc(sizeof *t + e->workers * sizeof *t->accepting);
     *t = (uv_tls){.base = {e}, .engine = engine, .options = o, .context = c};
     pthread_mutex_init(&t->lock, NULL);
+    for (unsigned i = 0; i < e->workers; i++)
+        list_init(&t->accepting[i].all);
     *ret = &t->base;
     return 0;
 }
@@ -53,7 +71,7 @@ int uv_tls_reload(tls *base, err_info *err)
 {
     uv_tls *t = (uv_tls *)base;
     tls_context *anew;
-    int r = t->engine->context_new(t->options, &anew, err);
+    int r = t->engine->context_new(t->options, t->options->quiet ? NULL : base->env->log, &anew, err);
     if (r < 0)
         return r;
     pthread_mutex_lock(&t->lock);
@@ -96,11 +114,78 @@ static int co_fn begins_with_tls(sock *s, int64_t deadline, bool *ret)
 static void begin(sock *s, const tls_handshake *h)
 {
     uv_tls *t = (uv_tls *)h->tls;
+    tls_session_options o = {.fd = s->fd,
+                             .connects = h->side == TLS_CONNECT,
+                             .ip = t->options->verify_address ? s->base.peer_ip : NULL,
+                             .max_validity_ms = t->options->max_validity_ms};
     s->engine = t->engine;
     pthread_mutex_lock(&t->lock);
-    s->tls = t->engine->session_new(t->context, s->fd, h->side == TLS_CONNECT,
-                                    t->options->verify_address ? s->base.peer_ip : NULL);
+    s->tls = t->engine->session_new(t->context, &o);
     pthread_mutex_unlock(&t->lock);
+}
+
+/* Frees the session at once: a closed socket lingers for seconds. */
+static void abandon(sock *s)
+{
+    if (s->tls)
+        s->engine->session_free(s->tls);
+    s->tls = NULL;
+    uv_stream_shut(&s->base);
+}
+
+static int wait_failed(sock *s, const tls_handshake *h, int r)
+{
+    return err_set(h->err, r, "%s: no TLS handshake in time", s->base.peer);
+}
+
+static int co_fn shake_hands(sock *s, const tls_handshake *h)
+{
+    begin(s, h);
+    for (;;) {
+        tls_step step = s->engine->handshake(s->tls, s->base.peer, h->err);
+        if (step == TLS_DONE || step == TLS_FAILED)
+            return step == TLS_DONE ? 0 : ERR_IO;
+        int r = wait_ready(s, step == TLS_WANTS_INPUT ? UV_READABLE : UV_WRITABLE, h->deadline);
+        if (r < 0)
+            return wait_failed(s, h, r);
+    }
+}
+
+/* The oldest gives up its place, so that stalled handshakes cannot lock others out. */
+static void evict_oldest(handshakes *running)
+{
+    accepting *oldest = container_of(list_pop(&running->all), accepting, link);
+    running->n--;
+    oldest->evicted = true;
+    abandon(oldest->sock);
+}
+
+static int co_fn accept_handshake(sock *s, const tls_handshake *h)
+{
+    handshakes *running = &((uv_tls *)h->tls)->accepting[s->base.env->worker];
+    accepting self = {.sock = s};
+    if (running->n == HANDSHAKES_MAX)
+        evict_oldest(running);
+    list_push(&running->all, &self.link);
+    running->n++;
+    int r = shake_hands(s, h);
+    if (self.evicted)
+        return err_set(h->err, ERR_OVERLOADED,
+                       "%s: its TLS handshake was the oldest of %d unfinished ones", s->base.peer,
+                       HANDSHAKES_MAX);
+    list_remove(&self.link);
+    running->n--;
+    return r;
+}
+
+/* A peer that stays silent costs no session. */
+static int co_fn accept_peer(sock *s, const tls_handshake *h)
+{
+    bool secure = true;
+    int r = begins_with_tls(s, h->deadline, &secure);
+    if (r < 0)
+        return wait_failed(s, h, r);
+    return secure || h->side == TLS_ACCEPT ? accept_handshake(s, h) : 0;
 }
 
 int co_fn uv_stream_secure(stream *base, const tls_handshake *h)
@@ -108,21 +193,16 @@ int co_fn uv_stream_secure(stream *base, const tls_handshake *h)
     sock *s = (sock *)base;
     must_be(s, SOCK_MAGIC);
     must(!s->tls && !base->in.n && !base->out.n);
-    bool secure = true;
-    int r = h->side == TLS_ACCEPT_ANY ? begins_with_tls(s, h->deadline, &secure) : 0;
-    if (r == 0 && !secure)
-        return 0;
-    if (r == 0)
-        begin(s, h);
-    while (r == 0) {
-        tls_step step = s->engine->handshake(s->tls, base->peer, h->err);
-        if (step == TLS_DONE)
-            return 0;
-        if (step == TLS_FAILED)
-            return ERR_IO;
-        r = wait_ready(s, step == TLS_WANTS_INPUT ? UV_READABLE : UV_WRITABLE, h->deadline);
-    }
-    return err_set(h->err, r, "%s: no TLS handshake in time", base->peer);
+    int r = h->side == TLS_CONNECT ? shake_hands(s, h) : accept_peer(s, h);
+    if (r < 0)
+        abandon(s);
+    return r;
+}
+
+bool uv_stream_is_certified_for(stream *base, const char *ip)
+{
+    const sock *s = (sock *)base;
+    return s->tls && s->engine->is_certified_for(s->tls, ip);
 }
 
 bool uv_stream_is_secure(stream *base, const char **ret_protocol, const char **ret_cipher)

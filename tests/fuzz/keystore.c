@@ -6,9 +6,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-    tls_store s = {0};
+    tls_store s;
+    tls_store_init(&s);
     const char *wrong = jks_read(bytes_of(data, size), NULL, &s);
-    must(wrong ? *wrong != 0 : s.others != NULL);
+    must(wrong ? *wrong != 0 : sk_X509_num(s.trusted) <= sk_X509_num(s.all));
     tls_store_done(&s);
     return 0;
 }
