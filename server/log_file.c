@@ -88,10 +88,6 @@ static void write_line(logger *base, log_level level, const char *file, int line
     clock_gettime(CLOCK_REALTIME, &t);
     int n = log_format(out, sizeof out, level, thread_name(name, sizeof name),
                        t.tv_sec * 1000000LL + t.tv_nsec / 1000, file, line, text);
-    for (int i = 0; i < n - 1; i++) /* whatever a message holds, it is one line */
-        if ((unsigned char)out[i] < ' ' && out[i] != '\t')
-            out[i] = ' ';
-    out[n - 1] = '\n';
     pthread_mutex_lock(&l->lock);
     if (l->fd >= 0) {
         write_all(l->fd, out, n);
