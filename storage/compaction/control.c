@@ -77,6 +77,8 @@ static void apply_options(storage *s, storage_table *t, const storage_table_opti
         x.compaction.min_threshold = c->min_threshold;
         x.compaction.max_threshold = c->max_threshold;
     }
+    if (s->o.never_purge_tombstones)
+        x.gc_grace_s = INT32_MAX;
     table_set_options(t, &x);
     compactor_kick(s, t);
 }

@@ -75,6 +75,7 @@ typedef struct storage_options {
     void *name_arg;           /* of both */
     bool incremental_backups; /* at first: storage_set_backups */
     bool snapshot_before_compaction;
+    bool never_purge_tombstones; /* whatever gc_grace_s a table has */
     /* Called from any thread when a failure policy demands action (stop, die). */
     void (*on_failure)(void *arg, failure_policy policy, const err_info *why);
     void *failure_arg;
