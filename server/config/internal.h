@@ -1,12 +1,14 @@
 /* internal.h: between the files of server/config.
  *
  * keys.c knows the table and how text becomes a value; yaml.c walks a document; check.c checks
- * what belongs together; address.c asks the host; files.c reads the files beside the yaml.
+ * what belongs together; address.c asks the host; files.c reads the files beside the yaml;
+ * idle.c reports what does not act.
  */
 #pragma once
 #include "server/config/config.h"
 
 #define CONFIG_MAGIC 0x636f6e66u
+#define CONFIG_SETTINGS_PREFIX "cassandra.settings." /* -D of a key of the yaml */
 #define MIB (INT64_C(1) << 20)
 #define HIGH (INT64_C(1) << 60)
 
@@ -53,7 +55,8 @@ struct config_set {
 
 struct config_state {
     struct config_set *row; /* by index into config_keys */
-    config_list idle;       /* what was given and has no effect */
+    config_list idle;       /* keys that were given and have no effect */
+    config_list idle_properties;
 };
 
 /* Where a value was written; what error messages begin with. */
@@ -64,6 +67,12 @@ typedef struct config_where {
 } config_where;
 
 const config_key *config_key_find(const char *name);
+/* The row of a key below a map, or else the map's "name.*"; NULL: unknown. */
+const config_key *config_key_find_nested(const char *name);
+/* Whether the yaml may have this key; the others are properties. */
+bool config_key_is_yaml(const config_key *k);
+/* The row that a -D property names, or NULL. */
+const config_key *config_property_key(const char *name);
 /* The row of an ALIAS or PROPERTY; others are their own. */
 const config_key *config_key_resolve(const config_key *k);
 static inline size_t config_key_index(const config_key *k)
@@ -89,6 +98,24 @@ int config_fail(err_info *e, const config_where *w, const char *fmt, ...)
 void config_warn(config *c, const char *fmt, ...) __attribute__((format(printf, 2, 3)));
 void config_list_add(config *c, config_list *l, const char *s); /* s lives in the arena */
 
+bool config_parse_bool(const char *text, bool *ret);
+/* Index of a word among choices separated by blanks, or -1. ret_at, its place, may be NULL. */
+int config_choice_of(const char *choices, const char *word, const char **ret_at);
+
+/* idle.c */
+bool config_is_secret(const char *name); /* its value is never shown */
+const char *config_printable_name(config *c, const char *name);
+void config_note_idle(config *c, const config_where *w);
+void config_note_later(config *c); /* the LATER rows that were set */
+void config_warn_idle(config *c, const char *source, const config_list *names);
+/* Of a REFUSED row: whether the value asks for nothing; the error for one that does; both. */
+bool config_is_off(const config_key *k, const char *text);
+int config_refuse(const config_key *k, const char *text, const config_where *w, err_info *e);
+int config_set_refused(config *c, const config_key *k, const char *text, const config_where *w,
+                       err_info *e);
+
+int config_check_encryption(config *c, err_info *e);                        /* encryption.c */
+int config_check_jvm_files(config *c, const config_source *s, err_info *e); /* jvm_files.c */
 int config_resolve_addresses(config *c, const config_host *h, err_info *e); /* address.c */
 void config_settle_machine(config *c, const config_host *h);                /* machine.c */
 int config_check(config *c, err_info *e);                                   /* check.c */
@@ -98,6 +125,9 @@ int config_read_archiving(config *c, err_info *e);                          /* a
 struct properties;
 int config_read_properties(config *c, const char *name, struct properties *ret,
                            const char **ret_path, err_info *e);
+/* Names the keys of such a file that are not among `known`, which blanks separate. */
+void config_warn_other_properties(config *c, const struct properties *p, const char *path,
+                                  const char *known);
 extern const config_host config_host_system;
 
 /* A whole small file; ERR_NOT_FOUND when it is not there. */
