@@ -30,6 +30,8 @@ typedef struct messaging messaging;
 typedef struct messaging_tls {
     tls *incoming, *outgoing;
     tls_side accepts;
+    bool optional;       /* peers need not encrypt where this node does */
+    bool verify_address; /* a peer that connects needs a certificate for its broadcast address */
     /* Any worker; must not suspend. */
     bool (*is_encrypted)(void *arg, env *e, const char *peer);
 } messaging_tls;

@@ -1,43 +1,297 @@
 #include "server/encryption.h"
 
+#include <stdlib.h>
+
+#include "base/alloc.h"
+#include "base/hash.h"
 #include "base/must.h"
 #include "server/config/config.h"
 
-enum { HANDSHAKE_US = 10000000 };
+enum { HANDSHAKE_US = 10000000, CONTEXTS_MAX = 4 };
+
+/* ---- options ---- */
+
+/* A key in cassandra.yaml replaces the keystore. */
+static void use_inline_key(tls_options *o, const char *name, const char *pem, const char *password)
+{
+    o->keystore = pem ? name : o->keystore;
+    o->keystore_pem = pem;
+    o->keystore_password = password ? password : o->keystore_password;
+}
+
+static void use_inline_trust(tls_options *o, const char *name, const char *pem)
+{
+    o->truststore = pem ? name : o->truststore;
+    o->truststore_pem = pem;
+}
 
 static tls_options of_clients(const config *c)
 {
-    return (tls_options){
+    tls_options o = {
         .keystore = c->client_keystore,
         .keystore_password = c->client_keystore_password,
         .truststore = c->client_truststore,
         .truststore_password = c->client_truststore_password,
+        .trust_key_chain = c->client_trust_key_chain,
         .verify = c->client_require_client_auth,
         .verify_address = c->client_require_endpoint,
+        .max_validity_ms = c->client_max_validity_ms,
         .n_protocols = c->client_protocols.n ? c->client_protocols.n : 1,
         .protocols =
             c->client_protocols.n ? c->client_protocols.p : (const char **)&c->client_protocol,
         .n_ciphers = c->client_cipher_suites.n,
         .ciphers = c->client_cipher_suites.p,
     };
+    use_inline_key(&o, "private_key of client_encryption_options", c->client_pem_key,
+                   c->client_pem_password);
+    use_inline_trust(&o, "trusted_certificates of client_encryption_options",
+                     c->client_pem_trusted);
+    return o;
 }
 
-/* Who connects to a node always sees whether it is one. */
-static tls_options of_peers(const config *c, bool connects)
+/* Without a keystore of its own, the management port uses that of the clients. */
+static tls_options of_admin(const config *c)
 {
+    tls_options clients = of_clients(c);
     return (tls_options){
+        .keystore = c->admin_keystore ? c->admin_keystore : clients.keystore,
+        .keystore_pem = c->admin_keystore ? NULL : clients.keystore_pem,
+        .keystore_password =
+            c->admin_keystore_password ? c->admin_keystore_password : clients.keystore_password,
+        .n_protocols = c->admin_protocols.n,
+        .protocols = c->admin_protocols.p,
+        .n_ciphers = c->admin_cipher_suites.n,
+        .ciphers = c->admin_cipher_suites.p,
+    };
+}
+
+static tls_options of_incoming(const config *c)
+{
+    tls_options o = {
         .keystore = c->server_keystore,
         .keystore_password = c->server_keystore_password,
         .truststore = c->server_truststore,
         .truststore_password = c->server_truststore_password,
-        .verify = connects || c->server_require_client_auth,
-        .verify_address = connects && c->server_require_endpoint,
+        .trust_key_chain = c->server_trust_key_chain,
+        .verify = c->server_require_client_auth,
+        .max_validity_ms = c->server_max_validity_ms,
         .n_protocols = c->server_protocols.n ? c->server_protocols.n : 1,
         .protocols =
             c->server_protocols.n ? c->server_protocols.p : (const char **)&c->server_protocol,
         .n_ciphers = c->server_cipher_suites.n,
         .ciphers = c->server_cipher_suites.p,
+        .quiet = !c->outbound_keystore && !c->outbound_pem_key,
     };
+    use_inline_key(&o, "private_key of server_encryption_options", c->server_pem_key,
+                   c->server_pem_password);
+    use_inline_trust(&o, "trusted_certificates of server_encryption_options",
+                     c->server_pem_trusted);
+    return o;
+}
+
+/* A node always verifies the node that it connects to. */
+static tls_options of_outgoing(const config *c)
+{
+    tls_options o = of_incoming(c);
+    o.verify = true;
+    o.verify_address = c->server_require_endpoint;
+    o.quiet = false;
+    if (!c->outbound_keystore && !c->outbound_pem_key)
+        return o;
+    o.keystore = c->outbound_keystore;
+    if (c->outbound_keystore_password)
+        o.keystore_password = c->outbound_keystore_password;
+    use_inline_key(&o, "outbound_private_key of server_encryption_options", c->outbound_pem_key,
+                   c->outbound_pem_password);
+    return o;
+}
+
+/* ---- reloading ---- */
+
+typedef struct watched {
+    tls *tls;
+    const tls_options *options;
+    uint32_t checksum; /* of the files as they were loaded */
+} watched;
+
+struct store_watch {
+    env *env;
+    int64_t interval_us;
+    watched contexts[CONTEXTS_MAX];
+    unsigned n;
+    co_mutex reloading;
+    bool running, stopping;
+    co_event changed; /* either of these two */
+};
+
+/* A file that cannot be read counts as empty. */
+static uint32_t checksum_file(env *e, const char *path, uint32_t sum)
+{
+    enum { FILE_MAX = 16 << 20 };
+    file *f = NULL;
+    uint64_t size = 0;
+    if (env_open(e, path, FILE_READ, &f, NULL) == 0 && file_size(f, &size, NULL) == 0 &&
+        size <= FILE_MAX) {
+        uint8_t *content autofree = xmalloc(size + 1);
+        if (file_pread(f, content, size, 0, NULL) == 0)
+            sum = hash_crc32(sum, bytes_of(content, size));
+    }
+    file_close(f);
+    return sum;
+}
+
+static uint32_t checksum_stores(env *e, const tls_options *o)
+{
+    uint32_t sum = o->keystore_pem ? 0 : checksum_file(e, o->keystore, 0);
+    return o->verify && !o->truststore_pem ? checksum_file(e, o->truststore, sum) : sum;
+}
+
+typedef struct reload {
+    struct store_watch *watch;
+    bool unchanged_too;
+    err_info failure; /* the first */
+} reload;
+
+/* On a pool thread: deriving a key from a password takes up to a second. */
+static void reload_contexts(void *arg)
+{
+    reload *job = arg;
+    env *e = job->watch->env;
+    for (unsigned i = 0; i < job->watch->n; i++) {
+        watched *w = &job->watch->contexts[i];
+        uint32_t checksum = checksum_stores(e, w->options);
+        err_info err = {0};
+        if (checksum == w->checksum && !job->unchanged_too)
+            continue;
+        if (tls_reload(w->tls, &err) == 0) {
+            w->checksum = checksum;
+            log_info(e->log, "Reloaded the TLS certificates of %s", w->options->keystore);
+            continue;
+        }
+        log_error(e->log, "Failed to reload TLS certificates; the old ones stay in use: %s",
+                  err.text);
+        if (!job->failure.code)
+            job->failure = err;
+    }
+}
+
+static int co_fn reload_stores(struct store_watch *w, bool unchanged_too, err_info *err)
+{
+    reload job = {.watch = w, .unchanged_too = unchanged_too};
+    co_lock(w->env, &w->reloading);
+    env_offload(w->env, POOL_IO, reload_contexts, &job);
+    co_unlock(w->env, &w->reloading);
+    return job.failure.code ? err_set(err, job.failure.code, "%s", job.failure.text) : 0;
+}
+
+static void co_fn watch_main(void *arg)
+{
+    struct store_watch *w = arg;
+    while (!w->stopping &&
+           co_wait(w->env, &w->changed, env_mono_us(w->env) + w->interval_us) == ERR_TIMEOUT)
+        reload_stores(w, false, NULL);
+    w->running = false;
+    co_signal(w->env, &w->changed);
+}
+
+static struct store_watch *watch_new(node *n)
+{
+    const int64_t year_ms = INT64_C(365) * 86400 * 1000, ms = n->config->tls_reload_interval_ms;
+    struct store_watch *w = xzalloc(sizeof *w);
+    w->env = n->home;
+    w->interval_us = (ms < year_ms ? ms : year_ms) * 1000;
+    co_mutex_init(&w->reloading);
+    co_event_init(&w->changed);
+    return w;
+}
+
+int co_fn encryption_reload(node *n, err_info *err)
+{
+    return n->encryption.watch ? reload_stores(n->encryption.watch, true, err) : 0;
+}
+
+void co_fn encryption_stop(node *n)
+{
+    struct store_watch *w = n->encryption.watch;
+    if (!w)
+        return;
+    w->stopping = true;
+    co_signal(w->env, &w->changed);
+    while (w->running)
+        co_wait(w->env, &w->changed, NO_DEADLINE);
+}
+
+/* ---- what the ports expose ---- */
+
+/* Why a process without a trusted certificate can act as a node; NULL: it cannot. */
+static const char *storage_port_weakness(const config *c)
+{
+    if (c->internode_encryption == ENCRYPT_NONE)
+        return "internode_encryption is none";
+    if (c->server_encryption_optional)
+        return "encryption between nodes is optional";
+    if (c->internode_encryption != ENCRYPT_ALL)
+        return "internode_encryption accepts plain connections from nearby nodes";
+    return c->server_require_client_auth ? NULL : "require_client_auth is false";
+}
+
+static bool is_loopback(const char *ip)
+{
+    return !strncmp(ip, "127.", 4) || !strcmp(ip, "::1");
+}
+
+static void warn_of_exposure(const node *n)
+{
+    const config *c = n->config;
+    const char *weakness = storage_port_weakness(c);
+    bool passwords = strcmp(c->authenticator, "AllowAllAuthenticator") != 0;
+    if (weakness && (passwords || c->server_require_client_auth))
+        log_warn(n->home->log,
+                 "The storage port %s:%d does not authenticate nodes (%s): any process that "
+                 "reaches it can join the cluster and read all data, including password hashes. "
+                 "Set internode_encryption: all, require_client_auth: true and optional: false in "
+                 "server_encryption_options, or restrict the port with a firewall",
+                 c->listen_address, (int)c->storage_port, weakness);
+    if (c->client_encryption && !c->client_encryption_optional)
+        return;
+    if (passwords && !is_loopback(c->rpc_address))
+        log_warn(n->home->log,
+                 "Clients can send their passwords to %s unencrypted. Set enabled: true and "
+                 "optional: false in client_encryption_options",
+                 c->rpc_address);
+    if (n->encryption.clients && c->client_require_client_auth)
+        log_warn(n->home->log, "Clients that do not use TLS need no certificate, because "
+                               "client_encryption_options.optional is true");
+}
+
+/* ---- start and end ---- */
+
+static int load(node *n, const tls_options *o, tls **ret, err_info *err)
+{
+    if (!n->encryption.watch)
+        n->encryption.watch = watch_new(n);
+    struct store_watch *w = n->encryption.watch;
+    uint32_t checksum = checksum_stores(n->home, o);
+    int r = tls_new(n->home, o, ret, err);
+    must(w->n < CONTEXTS_MAX);
+    if (r == 0)
+        w->contexts[w->n++] = (watched){*ret, o, checksum};
+    return r;
+}
+
+/* `optional` alone only offers TLS, so a keystore that is missing does not stop the node. */
+static int load_clients(node *n, err_info *err)
+{
+    struct node_encryption *e = &n->encryption;
+    err_info why = {0};
+    if (n->config->client_encryption)
+        return load(n, &e->of_clients, &e->clients, err);
+    if (n->config->client_encryption_optional && load(n, &e->of_clients, &e->clients, &why) < 0)
+        log_warn(n->home->log,
+                 "client_encryption_options.optional has no effect, and clients are not offered "
+                 "TLS: %s",
+                 why.text);
+    return 0;
 }
 
 int encryption_open(node *n, err_info *err)
@@ -46,31 +300,35 @@ int encryption_open(node *n, err_info *err)
     struct node_encryption *e = &n->encryption;
     bool peers = c->internode_encryption != ENCRYPT_NONE || c->server_encryption_optional;
     e->of_clients = of_clients(c);
-    e->of_incoming = of_peers(c, false);
-    e->of_outgoing = of_peers(c, true);
-    int r = c->client_encryption ? tls_new(n->home, &e->of_clients, &e->clients, err) : 0;
+    e->of_admin = of_admin(c);
+    e->of_incoming = of_incoming(c);
+    e->of_outgoing = of_outgoing(c);
+    int r = load_clients(n, err);
+    if (r == 0 && c->admin_encryption)
+        r = load(n, &e->of_admin, &e->admin, err);
     if (r == 0 && peers)
-        r = tls_new(n->home, &e->of_incoming, &e->incoming, err);
+        r = load(n, &e->of_incoming, &e->incoming, err);
     if (r == 0 && peers)
-        r = tls_new(n->home, &e->of_outgoing, &e->outgoing, err);
-    return r;
+        r = load(n, &e->of_outgoing, &e->outgoing, err);
+    if (r < 0)
+        return r;
+    warn_of_exposure(n);
+    if (e->watch && e->watch->interval_us) {
+        e->watch->running = true;
+        env_spawn(n->home, watch_main, e->watch);
+    }
+    return 0;
 }
 
 void encryption_close(node *n)
 {
     struct node_encryption *e = &n->encryption;
     e->clients = tls_free(e->clients);
+    e->admin = tls_free(e->admin);
     e->incoming = tls_free(e->incoming);
     e->outgoing = tls_free(e->outgoing);
-}
-
-int encryption_reload(node *n, err_info *err)
-{
-    tls *const all[] = {n->encryption.clients, n->encryption.incoming, n->encryption.outgoing};
-    int r = 0;
-    for (size_t i = 0; i < ARRAY_LEN(all) && r == 0; i++)
-        r = all[i] ? tls_reload(all[i], err) : 0;
-    return r;
+    free(e->watch);
+    e->watch = NULL;
 }
 
 /* ---- other nodes ---- */
@@ -99,6 +357,9 @@ messaging_tls encryption_of_peers(node *n)
     return (messaging_tls){.incoming = n->encryption.incoming,
                            .outgoing = n->encryption.outgoing,
                            .accepts = all ? TLS_ACCEPT : TLS_ACCEPT_ANY,
+                           .optional = c->server_encryption_optional,
+                           .verify_address =
+                               c->server_require_endpoint && c->server_require_client_auth,
                            .is_encrypted = is_encrypted};
 }
 

@@ -6,11 +6,14 @@
 #include "gossip/messaging.h"
 #include "server/node.h"
 
-/* Reads keys and certificates. ERR_CONFIG names the file. */
+/* Reads keys and certificates, and again whenever a file has changed (tls_reload_interval). Logs
+ * what the ports expose. ERR_CONFIG names the file. */
 int encryption_open(node *n, err_info *err);
+/* Ends the periodic reload. */
+void co_fn encryption_stop(node *n);
 void encryption_close(node *n);
-/* Reads them again, for connections to come. */
-int encryption_reload(node *n, err_info *err);
+/* Reads them again, for connections to come. A store that fails keeps its old content. */
+int co_fn encryption_reload(node *n, err_info *err);
 messaging_tls encryption_of_peers(node *n);
 /* A client has connected; false: it goes away again. */
 bool co_fn encryption_greet(worker *w, stream *s, client_door d);
