@@ -10,6 +10,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -25,6 +26,7 @@ static int write_pid_file(const char *path, int pid, err_info *e)
     FILE *f = fopen(temporary, "we");
     if (!f)
         return err_set_errno(e, errno, "cannot write the pid file %s", path);
+    fchmod(fileno(f), 0644); /* whatever the umask: monitoring reads it */
     fprintf(f, "%d\n", pid);
     if (fclose(f) != 0 || rename(temporary, path) != 0) {
         int err_no = errno;

@@ -1,7 +1,10 @@
 /* sstablescrub: saves what can be read of a table's files while its node does not run. */
+#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
 
 #include "storage/offline/offline.h"
 #include "tools/sstable/tool.h"
@@ -58,6 +61,21 @@ static int usage(int status)
     return status;
 }
 
+/* New files get the owner and the modes of the node's own, so that the node can read them and other
+ * users cannot. */
+static int act_as_node(tool *t, const char *data_dir, err_info *err)
+{
+    struct stat st;
+    const char *manifest = arena_printf(&t->arena, "%s/MANIFEST", data_dir);
+    if (stat(manifest, &st) != 0)
+        return err_set_errno(err, errno, "%s", manifest);
+    mode_t mask = umask(0);
+    umask(st.st_mode & S_IROTH ? mask : mask | S_IWGRP | S_IRWXO);
+    if (geteuid() == 0 && (setegid(st.st_gid) != 0 || seteuid(st.st_uid) != 0))
+        return err_set_errno(err, errno, "cannot act as the owner of %s", manifest);
+    return 0;
+}
+
 static int scrub_table(tool *t, const char *path, bool strict)
 {
     place p = tool_find_place(t, path);
@@ -76,7 +94,9 @@ static int scrub_table(tool *t, const char *path, bool strict)
                          .on_file = on_file,
                          .on_progress = on_progress,
                          .arg = &s};
-    int r = offline_scrub(t->env, &o, &err);
+    int r = act_as_node(t, p.data_dir, &err);
+    if (r == 0)
+        r = offline_scrub(t->env, &o, &err);
     tool_progress_end();
     if (r < 0)
         tool_complain(t, &err);

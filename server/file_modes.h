@@ -1,0 +1,13 @@
+/* file_modes.h: keeps other users of the machine out of the node's files, unless
+ * world_readable_files is set. The group keeps read access, for backup tools.
+ *
+ * Thread: main, before there are others.
+ */
+#pragma once
+#include "base/log.h"
+#include "server/config/config.h"
+
+/* For all files that the process and its commands create from now on. */
+void file_modes_restrict_new(const config *c);
+/* For the directories and logs that exist. Logs what it changes, and what it cannot change. */
+void file_modes_restrict_existing(const config *c, logger *log);
