@@ -199,6 +199,7 @@ int co_fn uv_stream_secure(stream *base, const tls_handshake *h)
     return r;
 }
 
+bool uv_stream_is_certified_for(stream *base, const char *ip);
 bool uv_stream_is_certified_for(stream *base, const char *ip)
 {
     const sock *s = (sock *)base;
