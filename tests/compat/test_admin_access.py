@@ -14,8 +14,9 @@ import pytest
 
 from admin_client import PASSWORDS, PERMISSIONS, ROOT_LOGIN, ask, basic, nodetool, nodetool_command
 from admin_rows import ANYONE, ROWS
-from conftest import Node, require_program
+from conftest import Node, free_ports, require_program
 from driver import connected, keyspace_of
+from test_ring import RingNode
 
 from cassandra.auth import PlainTextAuthProvider  # noqa: E402
 
@@ -180,6 +181,26 @@ def test_credentials_are_ignored_without_logins(make_node, config):
 def test_requiring_logins_needs_an_authenticator(make_node):
     with pytest.raises(RuntimeError, match='admin_login .* authenticator'):
         make_node(config='admin_login: always\n')
+
+
+def test_cached_logins_outlive_system_auth():
+    validity = ''.join(f'{cache}_validity: 1ms\n' for cache in ('credentials', 'roles', 'permissions'))
+    ports = free_ports(4)
+    nodes = [RingNode(require_program(), i, ports, config=PERMISSIONS + validity) for i in (1, 2)]
+    try:
+        with as_superuser(nodes[0].start()) as session:
+            session.execute("ALTER KEYSPACE system_auth WITH replication = {'class': 'SimpleStrategy', "
+                            "'replication_factor': 2}")
+            create_role(session, 'known')
+            session.execute('GRANT SELECT ON ALL MBEANS TO known')
+        nodes[1].start()
+        assert status(nodes[0], VERSION, 'known') == 200
+        assert nodes[1].stop() == 0
+        assert [status(nodes[0], request, 'known') for request in (VERSION, FLUSH)] == [200, 403]
+        assert ask(nodes[0], VERSION, ('known', 'wrong')).status == 401
+    finally:
+        for node in nodes:
+            node.remove()
 
 
 # ---- another machine ----
