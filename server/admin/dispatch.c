@@ -3,6 +3,7 @@
 
 #include "base/must.h"
 #include "cql/auth/login.h"
+#include "server/admin/audit.h"
 #include "server/admin/guard.h"
 #include "server/admin/internal.h"
 
@@ -51,6 +52,8 @@ static int co_fn check_caller(admin_request *q)
     int r = check_browser(q, true);
     if (r == 0)
         r = access_authenticate(q);
+    if (q->rq.user)
+        admin_audit_login(q);
     return r < 0 ? r : check_browser(q, q->rq.user || q->connection->secure);
 }
 
@@ -104,6 +107,7 @@ static int co_fn run_handler(admin_request *q)
                        "%d management requests of %s are already running; retry later", RUNNING_MAX,
                        user_name(q->rq.user));
     q->running = true;
+    admin_audit_action(q);
     return q->endpoint->handler(q);
 }
 
@@ -116,6 +120,8 @@ int co_fn admin_dispatch(admin_request *q)
     route(q);
     for (size_t i = 0; i < ARRAY_LEN(steps) && r == 0; i++)
         r = steps[i](q);
+    if (r < 0)
+        admin_audit_failure(q, r);
     q->rq.user = user_unref(q->rq.user);
     return r;
 }

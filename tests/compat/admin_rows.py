@@ -11,10 +11,11 @@ def api(method, names):
 
 ROWS = {
     'SELECT': {'GET /', 'GET /web/*'} | api('GET', '''
-        clients cluster compactionhistory compactionstats datapaths describering endpoints failuredetector
+        audit clients cluster compactionhistory compactionstats datapaths describering endpoints failuredetector
         gossipinfo hints histograms info latencies netstats rangekeysample reference removenode repair repairs
         ring samples settings snapshots sstables status tables timeout tpstats version viewbuilds'''),
     'MODIFY': api('POST', '''
+        audit/disable audit/enable
         backup/disable backup/enable binary/old/disable binary/old/enable cache/capacity cache/save
         compaction/disable compaction/enable compaction/limit compaction/threshold hints/disable hints/enable
         hints/limit hints/pause hints/resume logging streams/limit timeout/set tracing'''),

@@ -30,6 +30,8 @@ int command_run(const command *c, session *s, err_info *err);
 int run_get_timeout(const command *c, session *s, err_info *err);
 int run_set_logging_level(const command *c, session *s, err_info *err);
 int run_nothing(const command *c, session *s, err_info *err);
+/* commands_audit.c */
+int run_enable_audit_log(const command *c, session *s, err_info *err);
 /* commands_snapshot.c */
 int run_snapshot(const command *c, session *s, err_info *err);
 int run_clear_snapshot(const command *c, session *s, err_info *err);

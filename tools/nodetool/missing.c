@@ -3,8 +3,8 @@
 
 #include "tools/nodetool/commands.h"
 
-static const char AUDIT[] =
-    "there is no log of statements; settraceprobability traces a share of them";
+static const char QUERY_LOG[] =
+    "there is no full query log; enableauditlog logs statements without their bound values";
 static const char STAGES[] =
     "requests have no stages here: worker_threads in cassandra.yaml says how "
     "many threads serve them";
@@ -15,23 +15,20 @@ static const char AUTH_CACHES[] =
 static const struct {
     const char *name, *why;
 } missing[] = {
-    {"disableauditlog", AUDIT},
-    {"disablefullquerylog", AUDIT},
-    {"enableauditlog", AUDIT},
-    {"enablefullquerylog", AUDIT},
+    {"disablefullquerylog", QUERY_LOG},
+    {"enablefullquerylog", QUERY_LOG},
     {"forcecompact", "single keys are not compacted; garbagecollect and compact take tables"},
-    {"getauditlog", AUDIT},
     {"getauthcacheconfig", AUTH_CACHES},
     {"getbatchlogreplaythrottle", "batches are replayed without a limit"},
     {"getcolumnindexsize", "SSTables have no column index: every block is found by its first row"},
     {"getconcurrency", STAGES},
     {"getconcurrentviewbuilders", "materialized views are built one after the other"},
-    {"getfullquerylog", AUDIT},
+    {"getfullquerylog", QUERY_LOG},
     {"getsnapshotthrottle", "snapshots are made without a limit"},
     {"reloadseeds", "seeds are read at the start; a node that runs has no need of them"},
     {"replaybatchlog",
      "batches are replayed by themselves, a minute after their coordinator failed"},
-    {"resetfullquerylog", AUDIT},
+    {"resetfullquerylog", QUERY_LOG},
     {"setauthcacheconfig", AUTH_CACHES},
     {"setbatchlogreplaythrottle", "batches are replayed without a limit"},
     {"setcolumnindexsize", "SSTables have no column index: every block is found by its first row"},

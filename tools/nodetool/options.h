@@ -87,6 +87,31 @@
     X(category, "c", "category", true, "getguardrailsconfig",                                      \
       "flags, thresholds, values or others only")                                                  \
     X(expand, "expand", "expand", false, "getguardrailsconfig", "names as in cassandra.yaml")      \
+    X(logger, "logger", "logger", true, "enableauditlog",                                          \
+      "FileAuditLogger, BinAuditLogger or NoOpAuditLogger")                                        \
+    X(included_keyspaces, "included-keyspaces", "included-keyspaces", true, "enableauditlog",      \
+      "log only these keyspaces (a,b,...)")                                                        \
+    X(excluded_keyspaces, "excluded-keyspaces", "excluded-keyspaces", true, "enableauditlog",      \
+      "do not log these keyspaces")                                                                \
+    X(included_categories, "included-categories", "included-categories", true, "enableauditlog",   \
+      "log only these categories (a,b,...)")                                                       \
+    X(excluded_categories, "excluded-categories", "excluded-categories", true, "enableauditlog",   \
+      "do not log these categories")                                                               \
+    X(included_users, "included-users", "included-users", true, "enableauditlog",                  \
+      "log only these users (a,b,...)")                                                            \
+    X(excluded_users, "excluded-users", "excluded-users", true, "enableauditlog",                  \
+      "do not log these users")                                                                    \
+    X(roll_cycle, "roll-cycle", "roll-cycle", true, "enableauditlog", "MINUTELY, HOURLY or DAILY") \
+    X(blocking, "blocking", "blocking", true, "enableauditlog",                                    \
+      "true: wait while the queue is full; false: drop entries")                                   \
+    X(max_queue_weight, "max-queue-weight", "max-queue-weight", true, "enableauditlog",            \
+      "bytes that may wait for the disk")                                                          \
+    X(max_log_size, "max-log-size", "max-log-size", true, "enableauditlog",                        \
+      "bytes of all files together")                                                               \
+    X(archive_command, "archive-command", "archive-command", true, "enableauditlog",               \
+      "run for each rolled file (%path), if cassandra.yaml allows it")                             \
+    X(max_archive_retries, "max-archive-retries", "max-archive-retries", true, "enableauditlog",   \
+      "how often a failed archive command is repeated")                                            \
     X(sort, "s", "sort", true, "tablestats",                                                       \
       "order of the tables: a name that -F json has, such as reads")
 
