@@ -125,8 +125,10 @@ static int co_fn check_loading(admin_request *q)
     return r;
 }
 
-int co_fn access_check_tables(admin_request *q)
+int co_fn access_check_params(admin_request *q)
 {
     admin_permission p = q->endpoint->permission;
+    if (request_param(q, "archive_command")) /* it runs with access to all of the node's files */
+        return check(q, superuser("Only superusers can set an archive command"));
     return p == ADMIN_READ_DATA ? check_reading(q) : p == ADMIN_LOAD_DATA ? check_loading(q) : 0;
 }

@@ -115,7 +115,7 @@ int co_fn admin_dispatch(admin_request *q)
 {
     static int co_fn (*const steps[])(admin_request * q) = {
         check_open,  check_caller,        check_route, access_check_node,
-        read_params, access_check_tables, run_handler};
+        read_params, access_check_params, run_handler};
     int r = 0;
     route(q);
     for (size_t i = 0; i < ARRAY_LEN(steps) && r == 0; i++)

@@ -91,8 +91,8 @@ bool access_has_logins(const node *n);
 int co_fn access_authenticate(admin_request *q);
 /* The permission on the node; checked before the body is read. */
 int co_fn access_check_node(admin_request *q);
-/* The permissions on the tables that the parameters name. */
-int co_fn access_check_tables(admin_request *q);
+/* The permissions that depend on parameters, such as those on a table. */
+int co_fn access_check_params(admin_request *q);
 /* For handlers that show data of all tables: ALL KEYSPACES does not cover the system keyspaces. */
 bool access_may_read(const admin_request *q, const char *keyspace, const char *table);
 

@@ -119,6 +119,11 @@ def test_samples_of_all_tables_omit_those_that_a_role_may_not_read(locked):
             assert ('system_auth' in sampled.result().text) == (role == 'root')
 
 
+def test_only_superusers_set_a_command(locked):
+    request = 'POST /api/v1/audit/enable?archive_command=true'
+    assert [status(locked, request, role) for role in ('operator', 'root')] == [403, 400]
+
+
 def test_parameters_in_a_body_are_checked_too(locked):
     for body, expected in (('{"table": "shop.orders"}', 200), ('{"table": "shop.secrets"}', 403),
                            ('{"table": "shop.orders", "directory": "conf"}', 403)):
