@@ -78,6 +78,7 @@ struct env_ops {
     int (*tls_reload)(tls *t, err_info *err);
     int (*stream_secure)(stream *s, const tls_handshake *h);
     bool (*stream_is_secure)(stream *s, const char **ret_protocol, const char **ret_cipher);
+    bool (*stream_is_certified_for)(stream *s, const char *ip);
 
     int (*open)(env *e, const char *path, int flags, file **ret_file, err_info *err);
     void (*file_close)(file *f);

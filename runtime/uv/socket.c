@@ -395,7 +395,8 @@ static void on_event(uv_poll_t *h, int status, int events)
     }
     if (status < 0) { /* an error is pending on the socket: the calls below meet it */
         s->watching = 0;
-        events = UV_READABLE;
+        /* Receiving does not report it after the peer's end of input; sending does. */
+        events = UV_READABLE | (stream_unsent(&s->base) ? UV_WRITABLE : 0);
     }
     if (events & UV_WRITABLE)
         flush(s);
