@@ -26,3 +26,5 @@ test('cql-cursor', executable('cql_cursor_test', 'cursor_test.c', dependencies: 
   suite: 'unit')
 test('cql-numbers', executable('cql_numbers_test', 'numbers_test.c', dependencies: [model, cmocka]),
   suite: 'unit')
+test('cql-passwords', executable('cql_passwords_test', 'passwords_test.c', dependencies: [cql_parse, cmocka]),
+  suite: 'unit')

@@ -15,3 +15,5 @@ test('server-admin-guard',
   suite: 'unit')
 test('server-allocation',
   executable('server_allocation', 'allocation.c', dependencies: [server, cmocka]), suite: 'unit')
+test('server-audit-log',
+  executable('server_audit_log', 'audit_log.c', dependencies: [server, runtime_sim, cmocka]), suite: 'unit')
