@@ -4,7 +4,7 @@ subdir('admin')
 subdir('audit')
 
 # The process: command line, daemon, log. main.c of the daemon starts with these.
-process_lib = static_library('process', 'daemon.c', 'log_file.c', 'options.c',
+process_lib = static_library('process', 'daemon.c', 'file_modes.c', 'log_file.c', 'options.c',
   include_directories: inc, dependencies: [base, config])
 process = declare_dependency(link_with: process_lib, dependencies: [base, config, dependency('threads')],
   include_directories: inc)

@@ -126,6 +126,7 @@ static int co_fn open_storage(node *n, err_info *err)
         .name_arg = n,
         .incremental_backups = c->incremental_backups,
         .snapshot_before_compaction = c->snapshot_before_compaction,
+        .never_purge_tombstones = c->never_purge_tombstones,
         .on_failure = on_failure,
         .failure_arg = n,
         .on_import = on_import,
@@ -423,6 +424,7 @@ void co_fn node_stop(node *n)
     must_be(n, NODE_MAGIC);
     err_info err = {0};
     n->mode = NODE_STOPPING;
+    encryption_stop(n);
     node_end_maintenance(n);
     bool ended = node_close_doors(n, DOORS_ALL);
     audit_disable(&n->audit);
