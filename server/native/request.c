@@ -3,6 +3,7 @@
 #include <strings.h>
 
 #include "base/must.h"
+#include "cql/auth/access.h"
 #include "server/audit/native.h"
 #include "server/native/call.h"
 
@@ -350,17 +351,17 @@ static int co_fn handle_batch(native_call *r)
 static const struct handler {
     const char *name;
     int (*run)(native_call *r);
-    bool before_ready;
+    need_kind needs;    /* a statement has needs of its own besides */
     const char *traced; /* what traces call it; NULL: it has none */
 } handlers[] = {
-    [OP_STARTUP] = {"STARTUP", handle_startup, true},
-    [OP_OPTIONS] = {"OPTIONS", handle_options, true},
-    [OP_QUERY] = {"QUERY", handle_query, false, "Execute CQL3 query"},
-    [OP_PREPARE] = {"PREPARE", handle_prepare, false, "Preparing CQL3 query"},
-    [OP_EXECUTE] = {"EXECUTE", handle_execute, false, "Execute CQL3 prepared query"},
-    [OP_REGISTER] = {"REGISTER", handle_register, false},
-    [OP_BATCH] = {"BATCH", handle_batch, false, "Execute batch of CQL3 queries"},
-    [OP_AUTH_RESPONSE] = {"AUTH_RESPONSE", native_handle_login, true},
+    [OP_STARTUP] = {"STARTUP", handle_startup, NEED_NOTHING},
+    [OP_OPTIONS] = {"OPTIONS", handle_options, NEED_NOTHING},
+    [OP_QUERY] = {"QUERY", handle_query, NEED_LOGIN, "Execute CQL3 query"},
+    [OP_PREPARE] = {"PREPARE", handle_prepare, NEED_LOGIN, "Preparing CQL3 query"},
+    [OP_EXECUTE] = {"EXECUTE", handle_execute, NEED_LOGIN, "Execute CQL3 prepared query"},
+    [OP_REGISTER] = {"REGISTER", handle_register, NEED_LOGIN},
+    [OP_BATCH] = {"BATCH", handle_batch, NEED_LOGIN, "Execute batch of CQL3 queries"},
+    [OP_AUTH_RESPONSE] = {"AUTH_RESPONSE", native_handle_login, NEED_NOTHING},
 };
 
 static bool wants_trace(const native_call *r)
@@ -374,7 +375,7 @@ static int co_fn dispatch(native_call *r, bytes body)
     unsigned op = r->h->opcode;
     if (op >= ARRAY_LEN(handlers) || !handlers[op].run)
         return err_set(r->rq->err, ERR_PROTOCOL, "Unknown opcode %u", op);
-    if (!c->ready && !handlers[op].before_ready)
+    if (!c->ready && handlers[op].needs != NEED_NOTHING)
         return err_set(r->rq->err, ERR_PROTOCOL, "Unexpected message %s, expecting %s",
                        handlers[op].name, c->greeted ? "AUTH_RESPONSE" : "STARTUP or OPTIONS");
     if (r->h->flags & NATIVE_COMPRESSED && c->version < 5) {
@@ -391,7 +392,9 @@ static int co_fn dispatch(native_call *r, bytes body)
         tracing_begin(c->worker->node, r->rq, NULL);
     if (traced || audit_is_enabled(&c->worker->node->audit))
         audit_native_begin(r);
-    return handlers[op].run(r);
+    if (r->rq->user)
+        e = access_check(c->worker->node->cql, r->rq, &(need){.kind = handlers[op].needs}, 1);
+    return e < 0 ? e : handlers[op].run(r);
 }
 
 __attribute__((cold)) static void answer_error(native_call *r)
