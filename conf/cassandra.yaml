@@ -266,9 +266,21 @@ commitlog_sync: periodic
 
 # ---- Security ------------------------------------------------------------------------------
 
-# AllowAllAuthenticator asks for no password. With PasswordAuthenticator clients log in; a new ring
-# has one role, cassandra, with the password cassandra: log in, make your own, and drop it.
+# AllowAllAuthenticator asks for no password. With PasswordAuthenticator, clients log in
+# (docs/authentication.md). A new cluster has one superuser, cassandra, with the password cassandra.
 authenticator: AllowAllAuthenticator
+# Another password for that superuser. It applies only when the role is created.
+# initial_superuser_password:
+
+# With CassandraNetworkAuthorizer, a role can be limited to some data centers.
+# network_authorizer: AllowAllNetworkAuthorizer
+
+# The bcrypt cost of new password hashes, and the highest cost that any hash may have.
+# auth_bcrypt_cost: 10
+# auth_max_bcrypt_cost: 14
+# The passwords that are hashed at a time (at most one for each worker), and those that may wait.
+# native_transport_max_auth_threads: 4
+# auth_max_pending_hashes: 1024
 
 # With CassandraAuthorizer each role may do what was granted to it, and nothing else.
 authorizer: AllowAllAuthorizer
@@ -276,11 +288,14 @@ authorizer: AllowAllAuthorizer
 # Whether CREATE FUNCTION makes functions. They see their arguments and nothing else.
 # user_defined_functions_enabled: true
 
-# For how long a node relies on what it has read of roles, permissions and passwords: what was
-# changed at another node takes as long to be heard of.
+# How long a node caches roles and permissions. Changes made through another node take this long.
 # permissions_validity: 2s
 # roles_validity: 2s
+# Cached logins keep working while system_auth is unavailable, and retry it this often. With 0s they
+# do not.
 # credentials_validity: 2s
+# The roles without an open connection whose login and permissions stay cached.
+# credentials_cache_max_entries: 1000
 # auth_read_consistency_level: LOCAL_QUORUM
 # auth_write_consistency_level: EACH_QUORUM
 

@@ -13,6 +13,7 @@
 #include "server/compaction_history.h"
 #include "server/encryption.h"
 #include "server/guardrails.h"
+#include "server/logins.h"
 #include "server/membership/bootstrap.h"
 #include "server/native/connection.h"
 #include "server/rounds.h"
@@ -184,16 +185,7 @@ static void open_cql(node *n)
         .functions_disabled = !c->functions,
         .guards = guardrails_configured(c, &n->guardrails),
     };
-    const auth_params auth = {
-        .login = node_asks_login(n),
-        .permissions = strcmp(c->authorizer, "AllowAllAuthorizer") != 0,
-        .rights_us =
-            1000 * (c->permissions_validity_ms < c->roles_validity_ms ? c->permissions_validity_ms
-                                                                      : c->roles_validity_ms),
-        .credentials_us = 1000 * c->credentials_validity_ms,
-        .read = (consistency)c->auth_read_level,
-        .write = (consistency)c->auth_write_level,
-    };
+    const auth_params auth = logins_configured(c, n->n_workers);
     n->cql = cql_new(n->coordinator, (size_t)c->prepared_statements_cache_size_bytes);
     cql_set_limits(n->cql, &limits);
     cql_set_auth(n->cql, &auth);
@@ -321,18 +313,6 @@ int co_fn node_start(node *n, err_info *err)
     return r;
 }
 
-/* There must be a role to come in by. When the rows of roles cannot be read now, the first to log
- * in sees to it. */
-static void co_fn make_first_role(node *n)
-{
-    arena a;
-    err_info err = {0};
-    arena_init(&a, 4096);
-    if (node_asks_login(n) && cql_first_role(n->cql, REQUEST(n->home, &a, &err)) < 0)
-        log_warn(n->home->log, "Whether there are roles cannot be seen yet: %s", err.text);
-    arena_done(&a);
-}
-
 int co_fn node_join(node *n, err_info *err)
 {
     logger *log = n->home->log;
@@ -345,8 +325,8 @@ int co_fn node_join(node *n, err_info *err)
         log_info(log, "Node /%s:%d state jump to NORMAL",
                  n->ring->endpoints[n->ring->local].address, (int)n->config->storage_port);
     }
-    if (r == 0)
-        make_first_role(n);
+    if (r == 0 && node_asks_login(n))
+        cql_start_logins(n->cql, n->home);
     if (r == 0 && n->config->start_native_transport)
         r = node_listen_native(n, err);
     if (r == 0 && n->config->start_rpc)
@@ -431,6 +411,8 @@ void co_fn node_stop(node *n)
     tracing_finish(n);
     cluster_leave(n);
     cluster_silence(n);
+    if (n->cql)
+        cql_stop_logins(n->cql, n->home);
     if (n->storage && storage_drain(n->storage, &err) < 0)
         log_error(n->home->log, "%s", err.text);
     if (!ended) { /* their coroutines still use the parts; the process ends with them */
