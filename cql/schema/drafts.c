@@ -145,25 +145,10 @@ static int decide_alter_table(ddl_step *s)
     return r;
 }
 
-/* What a change needs its user to be allowed; and, when it makes or drops that, what follows. */
-typedef struct draft_right {
-    permission p;
-    resource on;
-} draft_right;
-
-static int co_fn run_draft(cql *q, request *rq, draft_ddl *d, ddl_fn *fn, const draft_right *needs)
-{
-    int r = authorize(q, rq, needs->p, &needs->on);
-    if (r == 0)
-        r = ddl_run(q, rq, &d->base, fn);
-    return r < 0 || needs->p != MAY_DROP ? r : auth_follow(q, rq, false, &needs->on);
-}
-
 int co_fn cql_alter_keyspace(cql *q, request *rq, const keyspace_draft *ks)
 {
     draft_ddl d = {.ks = ks};
-    return run_draft(q, rq, &d, decide_alter_keyspace,
-                     &(draft_right){MAY_ALTER, {ON_DATA, ks->name, NULL}});
+    return ddl_run(q, rq, &d.base, decide_alter_keyspace);
 }
 
 static int co_fn check_drafts(cql *q, request *rq, const table_draft *tables, unsigned n)
@@ -187,9 +172,7 @@ int co_fn cql_alter_table(cql *q, request *rq, const table_draft *t)
 {
     draft_ddl d = {.tables = t};
     int r = check_drafts(q, rq, t, 1);
-    return r < 0 ? r
-                 : run_draft(q, rq, &d, decide_alter_table,
-                             &(draft_right){MAY_ALTER, {ON_DATA, t->keyspace, t->name}});
+    return r < 0 ? r : ddl_run(q, rq, &d.base, decide_alter_table);
 }
 
 int co_fn cql_create_keyspace(cql *q, request *rq, const keyspace_draft *ks,
@@ -198,16 +181,15 @@ int co_fn cql_create_keyspace(cql *q, request *rq, const keyspace_draft *ks,
     draft_ddl d = {.ks = ks, .tables = tables, .n = n};
     int r = check_new_tables(q, rq, tables, n);
     if (r == 0)
-        r = run_draft(q, rq, &d, decide_keyspace_draft,
-                      &(draft_right){MAY_CREATE, {ON_DATA, NULL, NULL}});
+        r = ddl_run(q, rq, &d.base, decide_keyspace_draft);
     return r < 0 ? r : auth_follow(q, rq, true, &(resource){ON_DATA, ks->name, NULL});
 }
 
 int co_fn cql_drop_keyspace(cql *q, request *rq, const char *name)
 {
     draft_ddl d = {.keyspace = name};
-    return run_draft(q, rq, &d, decide_drop_keyspace,
-                     &(draft_right){MAY_DROP, {ON_DATA, name, NULL}});
+    int r = ddl_run(q, rq, &d.base, decide_drop_keyspace);
+    return r < 0 ? r : auth_follow(q, rq, false, &(resource){ON_DATA, name, NULL});
 }
 
 int co_fn cql_create_table(cql *q, request *rq, const table_draft *t)
@@ -215,13 +197,13 @@ int co_fn cql_create_table(cql *q, request *rq, const table_draft *t)
     draft_ddl d = {.tables = t, .n = 1};
     int r = check_new_tables(q, rq, t, 1);
     if (r == 0)
-        r = run_draft(q, rq, &d, decide_table_draft,
-                      &(draft_right){MAY_CREATE, {ON_DATA, t->keyspace, ALL_TABLES}});
+        r = ddl_run(q, rq, &d.base, decide_table_draft);
     return r < 0 ? r : auth_follow(q, rq, true, &(resource){ON_DATA, t->keyspace, t->name});
 }
 
 int co_fn cql_drop_table(cql *q, request *rq, const char *ks, const char *name)
 {
     draft_ddl d = {.keyspace = ks, .name = name};
-    return run_draft(q, rq, &d, decide_drop_table, &(draft_right){MAY_DROP, {ON_DATA, ks, name}});
+    int r = ddl_run(q, rq, &d.base, decide_drop_table);
+    return r < 0 ? r : auth_follow(q, rq, false, &(resource){ON_DATA, ks, name});
 }
