@@ -298,7 +298,8 @@ static int run_value_op(filler *f, const operation *op, bytes v)
     const column *col = op->column;
     switch (op->kind) {
     case OP_ASSIGN:
-        delete_column(f, col, f->w->timestamp - 1);
+        if (f->w->timestamp - 1 != NO_TIMESTAMP) /* else no element can be older */
+            delete_column(f, col, f->w->timestamp - 1);
         return v.p ? fill_elements(f, col, v, false) : 0;
     case OP_ADD:
     case OP_PREPEND:
