@@ -208,7 +208,7 @@ static void test_texts(void **state)
 {
     (void)state;
     static const char *const cases[][2] = {
-        {"'it''s'", "'it's'"},
+        {"'it''s'", "'it''s'"},
         {"{'a':1,'b':?}", "{'a': 1, 'b': ?}"},
         {"[1,2.5,-3]", "[1, 2.5, -3]"},
         {"{1,null,:x}", "{1, NULL, ?}"},
