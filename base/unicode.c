@@ -83,6 +83,25 @@ void unicode_put_printable(buf *out, bytes text, const char *allowed)
     }
 }
 
+void unicode_vfprintf(FILE *to, const char *fmt, va_list ap)
+{
+    arena a;
+    buf shown = {0};
+    arena_init(&a, 1024);
+    unicode_put_printable(&shown, bytes_str(arena_vprintf(&a, fmt, ap)), "\t\n");
+    fwrite(buf_view(&shown).p, 1, shown.n, to);
+    buf_done(&shown);
+    arena_done(&a);
+}
+
+void unicode_fprintf(FILE *to, const char *fmt, ...)
+{
+    va_list ap;
+    va_start(ap, fmt);
+    unicode_vfprintf(to, fmt, ap);
+    va_end(ap);
+}
+
 static void from_utf16(bytes s, bool little, buf *out)
 {
     uint32_t high = 0;

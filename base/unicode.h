@@ -1,5 +1,8 @@
 /* unicode.h: UTF-8: validation, safe output of untrusted text, and decoding of text files. */
 #pragma once
+#include <stdarg.h>
+#include <stdio.h>
+
 #include "base/buf.h"
 
 struct arena;
@@ -17,6 +20,9 @@ size_t unicode_fit(void *out, size_t max, bytes text);
 /* Appends text for a terminal or a log. Invalid bytes and control characters, except the ASCII ones
  * in `allowed`, become escapes such as \n, \x1b and \u202e. */
 void unicode_put_printable(buf *out, bytes text, const char *allowed);
+/* For the messages of tools: prints that way, with tabs and newlines allowed. */
+void unicode_fprintf(FILE *to, const char *fmt, ...) __attribute__((format(printf, 2, 3)));
+void unicode_vfprintf(FILE *to, const char *fmt, va_list ap);
 
 /* Appends a character in UTF-8; what is none (a lone surrogate) as U+FFFD. */
 void unicode_put(buf *out, uint32_t character);

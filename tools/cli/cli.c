@@ -2,7 +2,9 @@
 
 #include <stdio.h>
 #include <time.h>
+#include <unistd.h>
 
+#include "base/unicode.h"
 #include "tools/cli/family.h"
 #include "tools/cli/run.h"
 
@@ -30,8 +32,13 @@ void cli_done(cli *c)
 
 void cli_flush(cli *c)
 {
-    if (!c->quiet && c->out.n)
-        fwrite(c->out.p, 1, c->out.n, stdout);
+    buf shown = {0};
+    if (isatty(STDOUT_FILENO))
+        unicode_put_printable(&shown, buf_view(&c->out), "\t\n");
+    bytes text = buf_view(shown.n ? &shown : &c->out);
+    if (!c->quiet)
+        fwrite(text.p, 1, text.n, stdout);
+    buf_done(&shown);
     c->out.n = 0;
     fflush(stdout);
 }
@@ -41,7 +48,7 @@ void cli_notice(cli *c, const char *fmt, ...)
     va_list ap;
     va_start(ap, fmt);
     cli_flush(c);
-    vfprintf(stderr, fmt, ap);
+    unicode_vfprintf(stderr, fmt, ap);
     fputs("\n", stderr);
     va_end(ap);
 }

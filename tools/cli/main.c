@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "base/alloc.h"
+#include "base/unicode.h"
 #include "tools/cli/assume.h"
 #include "tools/cli/complete.h"
 #include "tools/cli/options.h"
@@ -39,7 +40,7 @@ static bool run_statements(cli *c, script *s, bool fatal, bool with_lines)
             continue;
         if (with_lines)
             fprintf(stderr, "Line %u => ", st.line);
-        fprintf(stderr, "%s\n", e.text);
+        unicode_fprintf(stderr, "%s\n", e.text);
         if (fatal)
             return false;
     }
@@ -108,7 +109,7 @@ static bool run_pipe(cli *c, int fd, bool file, bool fatal)
         r = err_set(&e, ERR_SYNTAX, "Line %u => The last statement does not end: `;` is missing.",
                     rest.line);
     if (r < 0)
-        fprintf(stderr, "%s\n", e.text);
+        unicode_fprintf(stderr, "%s\n", e.text);
     lines_done(&l);
     script_done(&s);
     buf_done(&prompt);
@@ -142,7 +143,7 @@ static int run(const cli_options *o)
     c.node.framed = !o->unframed;
     assume_load(&c);
     if (cli_connect(&c, &e) < 0)
-        fprintf(stderr, "%s\n", e.text);
+        unicode_fprintf(stderr, "%s\n", e.text);
     cli_flush(&c);
     c.quiet = o->batch && !o->verbose && !o->file;
     if (o->file) {

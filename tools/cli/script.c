@@ -1,6 +1,7 @@
 /* script.c: `show schema`: the statements that make keyspaces and column families. */
 #include <ctype.h>
 
+#include "base/unicode.h"
 #include "tools/cli/attributes.h"
 #include "tools/cli/family.h"
 #include "tools/cli/run.h"
@@ -12,10 +13,16 @@
 static void put_string(buf *out, bytes s)
 {
     buf_u8(out, '\'');
-    for (size_t i = 0; i < s.n; i++) {
-        if (s.p[i] == '\'' || s.p[i] == '\\')
+    for (size_t i = 0, n; i < s.n; i += n) {
+        uint32_t c = ' ';
+        n = unicode_next(bytes_from(s, i), &c);
+        n += !n;
+        if (c == '\'' || c == '\\')
             buf_u8(out, '\\');
-        buf_u8(out, s.p[i]);
+        if (unicode_is_control(c) || c == 0xa0) /* a no-break space is read as a blank */
+            buf_printf(out, "\\u%04x", c);
+        else
+            buf_put(out, s.p + i, n);
     }
     buf_u8(out, '\'');
 }
@@ -55,7 +62,11 @@ static void show_column(cli *c, const type *names, const thrift_column_def *colu
 {
     buf *out = &c->out;
     buf_str(out, "\n    {column_name : ");
-    put_string(out, value_to_text(&c->arena, names, column->name));
+    bool instant = names->kind == TYPE_TIMESTAMP && column->name.n == 8;
+    if (instant && (int64_t)get_be64(column->name.p) % 1000) /* its text has whole seconds */
+        buf_printf(out, "'%lld'", (long long)get_be64(column->name.p));
+    else
+        put_string(out, value_to_text(&c->arena, names, column->name));
     buf_str(out, ",\n    validation_class : ");
     put_name(out, without(MARSHAL, column->validation_class));
     if (column->index_name.p) {

@@ -3,6 +3,8 @@
 #include <ctype.h>
 #include <strings.h>
 
+#include "base/unicode.h"
+
 static bool starts(bytes text, size_t at, const char *with)
 {
     size_t n = strlen(with);
@@ -117,18 +119,6 @@ static int32_t code_unit(bytes s, size_t at)
     return unit;
 }
 
-static void put_utf8(buf *out, uint32_t c)
-{
-    if (c < 0x80) {
-        buf_u8(out, (uint8_t)c);
-        return;
-    }
-    int more = c < 0x800 ? 1 : c < 0x10000 ? 2 : 3;
-    buf_u8(out, (uint8_t)(0xff00 >> (more + 1) | c >> 6 * more));
-    while (more--)
-        buf_u8(out, (uint8_t)(0x80 | (c >> 6 * more & 0x3f)));
-}
-
 /* \uXXXX, two of them for what is beyond the first 65536; its length, 0: there is none. */
 static size_t put_unicode(buf *out, bytes s, size_t at)
 {
@@ -136,10 +126,10 @@ static size_t put_unicode(buf *out, bytes s, size_t at)
     if (high < 0)
         return 0;
     if (low >> 10 == 0x37) {
-        put_utf8(out, 0x10000 + (((uint32_t)high & 0x3ff) << 10 | ((uint32_t)low & 0x3ff)));
+        unicode_put(out, 0x10000 + (((uint32_t)high & 0x3ff) << 10 | ((uint32_t)low & 0x3ff)));
         return 12;
     }
-    put_utf8(out, high >> 11 == 0x1b ? 0xfffd : (uint32_t)high);
+    unicode_put(out, (uint32_t)high);
     return 6;
 }
 

@@ -54,6 +54,7 @@
       "Both:  DELIMITER=',' QUOTE='\"' ESCAPE='\\' HEADER NULL='' ENCODING DATETIMEFORMAT\n"       \
       "       DECIMALSEP='.' THOUSANDSSEP='' BOOLSTYLE='True,False' MAXATTEMPTS=5\n"               \
       "       REPORTFREQUENCY=0.25 RATEFILE CONFIGFILE\n"                                          \
+      "       ESCAPEFORMULAS=false: true guards cells that a spreadsheet would run\n"              \
       "FROM:  MAXROWS SKIPROWS=0 SKIPCOLS TTL INGESTRATE ERRFILE MAXPARSEERRORS\n"                 \
       "       MAXINSERTERRORS=1000\n"                                                              \
       "TO:    PAGESIZE=1000 PAGETIMEOUT=10 BEGINTOKEN ENDTOKEN MAXOUTPUTSIZE FLOATPRECISION\n"     \

@@ -192,8 +192,9 @@ static void history(shell *s, const command_line *c)
 
 static void clear(shell *s)
 {
+    shell_flush(s);
     if (s->tty)
-        shell_say(s, "\033[H\033[2J");
+        puts("\033[H\033[2J");
 }
 
 void shell_command(shell *s, bytes text, const command_line *c)

@@ -1,5 +1,7 @@
 #include "tools/cqlsh/completions.h"
 
+#include "base/unicode.h"
+
 #include <ctype.h>
 #include <strings.h>
 
@@ -31,6 +33,16 @@ static bool known(const completions *c, bytes name)
     return false;
 }
 
+/* Others would act on the terminal. */
+static bool is_printable(bytes name)
+{
+    buf shown = {0};
+    unicode_put_printable(&shown, name, "");
+    bool same = shown.n == name.n;
+    buf_done(&shown);
+    return same;
+}
+
 void complete_among(const bytes *names, size_t n, bytes word, completions *ret)
 {
     if (!ret->ready)
@@ -38,7 +50,7 @@ void complete_among(const bytes *names, size_t n, bytes word, completions *ret)
     ret->ready = true;
     ret->names = arena_array(&ret->arena, bytes, n);
     for (size_t i = 0; i < n; i++)
-        if (continues(names[i], word) && !known(ret, names[i]))
+        if (continues(names[i], word) && !known(ret, names[i]) && is_printable(names[i]))
             ret->names[ret->n++] = arena_copy(&ret->arena, names[i]);
     if (ret->n == 0)
         return;

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <strings.h>
 
+#include "base/unicode.h"
 #include "tools/cqlsh/shell.h"
 
 enum { SCREEN_WIDTH = 80 };
@@ -107,6 +108,17 @@ static void show_statements(shell *s, const client_answer *a)
         put_line(&s->out, "\n", value(a, row, "create_statement"), "\n");
 }
 
+/* CQL has no escapes in strings and names, so only output that nobody reads can be exact. */
+static void escape_for_screen(shell *s)
+{
+    buf shown = {0};
+    if (s->capture || !shell_shows_on_screen(s))
+        return;
+    unicode_put_printable(&shown, buf_view(&s->out), "\t\n");
+    buf_done(&s->out);
+    s->out = shown;
+}
+
 void shell_describe(shell *s, bytes text, const command_line *c)
 {
     static const struct {
@@ -131,6 +143,7 @@ void shell_describe(shell *s, bytes text, const command_line *c)
         i++;
     if (r == 0 && a.has_rows)
         shapes[i].show(s, &a);
+    escape_for_screen(s);
 }
 
 /* ---- SHOW REPLICAS ---- */

@@ -5,25 +5,7 @@
 #include <stdio.h>
 #include <strings.h>
 
-size_t utf8_char(const uint8_t *p, size_t n, uint32_t *ret)
-{
-    static const uint32_t least[] = {0, 0, 0x80, 0x800, 0x10000};
-    size_t len = p[0] < 0x80       ? 1
-                 : p[0] >> 5 == 6  ? 2
-                 : p[0] >> 4 == 14 ? 3
-                 : p[0] >> 3 == 30 ? 4
-                                   : 0;
-    if (len == 0 || len > n)
-        return 0;
-    uint32_t c = len == 1 ? p[0] : p[0] & (0x7fu >> len);
-    for (size_t i = 1; i < len; i++) {
-        if (p[i] >> 6 != 2)
-            return 0;
-        c = c << 6 | (p[i] & 0x3f);
-    }
-    *ret = c;
-    return c < least[len] || c > 0x10ffff || (c >= 0xd800 && c < 0xe000) ? 0 : len;
-}
+#include "base/unicode.h"
 
 /* How much of it is whole characters. */
 static size_t utf8_valid(bytes s)
@@ -35,7 +17,7 @@ static size_t utf8_valid(bytes s)
         if (s.n - i >= 8 && (memcpy(&eight, s.p + i, 8), !(eight & 0x8080808080808080))) {
             i += 8;
         } else {
-            len = utf8_char(s.p + i, s.n - i, &c);
+            len = unicode_next(bytes_from(s, i), &c);
             i += len;
         }
     }

@@ -35,6 +35,3 @@ int encoder_init(encoder *c, const char *name, err_info *e);
 void encoder_done(encoder *c);
 /* text: whole characters. ERR_INVALID: the encoding does not have them all. */
 int encoder_feed(encoder *c, bytes text, buf *out, err_info *e);
-
-/* Length of the UTF-8 character at p, its code point in *ret; 0 when it is none. */
-size_t utf8_char(const uint8_t *p, size_t n, uint32_t *ret);

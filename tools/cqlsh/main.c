@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "base/unicode.h"
 #include "tools/cqlsh/interactive.h"
 #include "tools/cqlsh/report.h"
 #include "tools/cqlsh/script.h"
@@ -25,7 +26,7 @@ static int connect_shell(shell *s)
     else if (r < 0)
         buf_str(&text, e.text);
     if (r < 0)
-        fprintf(stderr, "%.*s\n", (int)text.n, (const char *)text.p);
+        unicode_fprintf(stderr, "%.*s\n", (int)text.n, (const char *)text.p);
     buf_done(&text);
     return r;
 }

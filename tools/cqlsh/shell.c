@@ -1,8 +1,10 @@
 #include "tools/cqlsh/shell.h"
 
 #include <stdlib.h>
+#include <unistd.h>
 
 #include "base/alloc.h"
+#include "base/unicode.h"
 #include "tools/cqlsh/encoding.h"
 #include "tools/cqlsh/limit.h"
 #include "tools/cqlsh/report.h"
@@ -61,12 +63,17 @@ void shell_flush(shell *s)
     fflush(to);
 }
 
+bool shell_shows_on_screen(const shell *s)
+{
+    return s->options->tty || s->format.color || isatty(STDOUT_FILENO);
+}
+
 void shell_say(shell *s, const char *fmt, ...)
 {
     va_list ap;
     va_start(ap, fmt);
     shell_flush(s);
-    vprintf(fmt, ap);
+    unicode_vfprintf(stdout, fmt, ap);
     fputs("\n", stdout);
     fflush(stdout);
     va_end(ap);
@@ -81,7 +88,7 @@ void shell_fail(shell *s, const char *fmt, ...)
         fputs("\033[0;1;31m", stderr);
     if (s->input)
         fprintf(stderr, "%s:%u:", s->input, s->line);
-    vfprintf(stderr, fmt, ap);
+    unicode_vfprintf(stderr, fmt, ap);
     fputs(s->format.color ? "\033[0m\n" : "\n", stderr);
     s->failed = true;
     va_end(ap);
@@ -89,10 +96,11 @@ void shell_fail(shell *s, const char *fmt, ...)
 
 void shell_show_host(shell *s)
 {
-    shell_say(s,
-              s->format.color ? "Connected to \033[0;1;34m%s\033[0m at %s:%d"
-                              : "Connected to %s at %s:%d",
-              s->client.cluster, s->options->host, s->options->port);
+    shell_flush(s);
+    fputs(s->format.color ? "Connected to \033[0;1;34m" : "Connected to ", stdout);
+    unicode_fprintf(stdout, "%s", s->client.cluster);
+    fputs(s->format.color ? "\033[0m" : "", stdout);
+    shell_say(s, " at %s:%d", s->options->host, s->options->port);
 }
 
 void shell_show_version(shell *s)
@@ -155,8 +163,8 @@ int shell_query(shell *s, bytes text, const client_how *how, client_answer *ret,
     if (r < 0 && tell)
         shell_tell(s, ret, e);
     if (s->options->debug)
-        fprintf(stderr, "%s:%d: %.*s: %s\n", s->options->host, s->options->port, (int)text.n,
-                (const char *)text.p, r < 0 ? e->text : "ok");
+        unicode_fprintf(stderr, "%s:%d: %.*s: %s\n", s->options->host, s->options->port,
+                        (int)text.n, (const char *)text.p, r < 0 ? e->text : "ok");
     return r;
 }
 
@@ -204,7 +212,7 @@ static void put_warnings(buf *out, const client_answer *a)
     if (a->n_warnings)
         buf_str(out, "\nWarnings :\n");
     for (unsigned i = 0; i < a->n_warnings; i++) {
-        buf_bytes(out, a->warnings[i]);
+        unicode_put_printable(out, a->warnings[i], "\t\n");
         buf_str(out, "\n\n");
     }
 }

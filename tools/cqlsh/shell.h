@@ -70,6 +70,8 @@ void shell_show_session(shell *s, const char *id);
 /* A line for the user, on stdout or captured; results go through `out`. */
 void shell_say(shell *s, const char *fmt, ...) __attribute__((format(printf, 2, 3)));
 void shell_flush(shell *s);
+/* Does a person read stdout? Then control characters in DESCRIBE and COPY output are escaped. */
+bool shell_shows_on_screen(const shell *s);
 /* An error: file and line before it when not on a terminal. */
 void shell_fail(shell *s, const char *fmt, ...) __attribute__((format(printf, 2, 3)));
 /* Runs CQL; an error is told when `tell`. Connects again after the connection was lost. */

@@ -2,7 +2,7 @@
 
 #include <wchar.h>
 
-#include "tools/cqlsh/encoding.h"
+#include "base/unicode.h"
 
 static void put_control(buf *out, uint32_t c)
 {
@@ -13,18 +13,17 @@ static void put_control(buf *out, uint32_t c)
         buf_printf(out, c > 0xff ? "\\u%04x" : "\\x%02x", (unsigned)c);
 }
 
-/* Also those that change the direction of what follows. */
+/* Also the no-break space and the marks of direction, which cannot be seen. */
 static bool is_control(uint32_t c)
 {
-    return c < 0x20 || (c >= 0x7f && c <= 0xa0) || (c >= 0x200e && c <= 0x200f) ||
-           (c >= 0x2028 && c <= 0x202e) || (c >= 0x2066 && c <= 0x2069);
+    return unicode_is_control(c) || c == 0xa0 || c == 0x200e || c == 0x200f;
 }
 
 void text_escape(buf *out, bytes text, char quote)
 {
     uint32_t c = 0;
     for (size_t i = 0, len; i < text.n; i += len) {
-        len = utf8_char(text.p + i, text.n - i, &c);
+        len = unicode_next(bytes_from(text, i), &c);
         if (len == 0) {
             put_control(out, text.p[i]);
             len = 1;
@@ -43,7 +42,7 @@ unsigned text_width(bytes s)
     unsigned width = 0;
     uint32_t c = 0;
     for (size_t i = 0, len; i < s.n; i += len) {
-        len = utf8_char(s.p + i, s.n - i, &c);
+        len = unicode_next(bytes_from(s, i), &c);
         int w = len == 0 || c < 0x80 ? 1 : wcwidth((wchar_t)c);
         width += w < 0 ? 1 : (unsigned)w;
         len += !len;

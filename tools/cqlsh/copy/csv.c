@@ -43,8 +43,19 @@ static void add(csv_reader *r, const uint8_t *from, const uint8_t *to)
     buf_put(&r->plain, from, (size_t)(to - from));
 }
 
+/* Apostrophes may come first, so that a guard can be told from an apostrophe of the text. */
+static bool needs_guard(bytes text)
+{
+    size_t i = 0;
+    while (i < text.n && text.p[i] == '\'')
+        i++;
+    return i < text.n && text.p[i] && strchr("=+-@\t\r\n", text.p[i]);
+}
+
 static void keep(csv_reader *r, bytes field)
 {
+    if (r->dialect.guarded && needs_guard(field) && field.p[0] == '\'')
+        field = bytes_from(field, 1);
     if (r->n == r->room) {
         r->room = r->room ? r->room * 2 : 32;
         r->fields = xrealloc(r->fields, r->room * sizeof *r->fields);
@@ -196,17 +207,19 @@ int csv_next(csv_reader *r, bool end, csv_row *ret, err_info *e)
 
 /* ---- writing ---- */
 
-void csv_put_field(buf *out, const csv_dialect *d, bytes text)
+/* Spreadsheets know only doubled quotes, and may split a row at any usual delimiter. Either could
+ * begin a cell in the middle of a guarded field. */
+void csv_put_unguarded(buf *out, const csv_dialect *d, bytes text)
 {
     size_t from = out->n;
     bool quoted = false;
     for (size_t i = 0; i < text.n; i++) {
         uint8_t c = text.p[i];
-        bool special = c == (uint8_t)d->quote || c == (uint8_t)d->escape;
-        if (special)
-            buf_u8(out, (uint8_t)d->escape);
-        quoted = quoted || c == (uint8_t)d->delimiter || is_newline(c) ||
-                 (special && d->quote == d->escape);
+        bool doubled = c == (uint8_t)d->quote && (d->guarded || d->quote == d->escape);
+        if (doubled || c == (uint8_t)d->quote || c == (uint8_t)d->escape)
+            buf_u8(out, doubled ? c : (uint8_t)d->escape);
+        quoted = quoted || doubled || c == (uint8_t)d->delimiter || is_newline(c) ||
+                 (d->guarded && (c == ',' || c == ';' || c == '\t'));
         buf_u8(out, c);
     }
     if (!quoted)
@@ -215,6 +228,18 @@ void csv_put_field(buf *out, const csv_dialect *d, bytes text)
     memmove(out->p + from + 1, out->p + from, out->n - from - 1);
     out->p[from] = (uint8_t)d->quote;
     buf_u8(out, (uint8_t)d->quote);
+}
+
+void csv_put_field(buf *out, const csv_dialect *d, bytes text)
+{
+    buf guarded = {0};
+    if (d->guarded && needs_guard(text)) {
+        buf_u8(&guarded, '\'');
+        buf_bytes(&guarded, text);
+        text = buf_view(&guarded);
+    }
+    csv_put_unguarded(out, d, text);
+    buf_done(&guarded);
 }
 
 void csv_put_end(buf *out, const csv_dialect *d, size_t from, uint32_t n)

@@ -16,7 +16,8 @@
 
 typedef struct csv_dialect {
     char delimiter, quote, escape;
-    bool blanks; /* one behind each delimiter is none of the field's */
+    bool blanks;  /* one behind each delimiter is none of the field's */
+    bool guarded; /* fields that a spreadsheet would run have an apostrophe in front */
 } csv_dialect;
 
 typedef struct csv_row {
@@ -45,5 +46,7 @@ void csv_feed(csv_reader *r, bytes text);
 int csv_next(csv_reader *r, bool end, csv_row *ret, err_info *e);
 
 void csv_put_field(buf *out, const csv_dialect *d, bytes text);
+/* For a number, whose sign needs no guard. */
+void csv_put_unguarded(buf *out, const csv_dialect *d, bytes text);
 /* n fields were put since `from`. */
 void csv_put_end(buf *out, const csv_dialect *d, size_t from, uint32_t n);

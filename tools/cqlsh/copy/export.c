@@ -2,10 +2,12 @@
 #include <strings.h>
 #include <time.h>
 
+#include "base/unicode.h"
 #include "base/vec.h"
 #include "tools/cqlsh/copy/copy.h"
 #include "tools/cqlsh/copy/meter.h"
 #include "tools/cqlsh/copy/sink.h"
+#include "tools/cqlsh/copy/value.h"
 #include "tools/cqlsh/files.h"
 #include "tools/cqlsh/report.h"
 
@@ -24,6 +26,7 @@ typedef struct export
     buf query, state, text;
     vec(size_t) ends; /* of the rows in text */
     int64_t attempts;
+    bool on_screen;
 }
 export;
 
@@ -130,6 +133,19 @@ static int take_page(export *x, native_rows *ret, err_info *e)
     }
 }
 
+static void put_field(export *x, uint32_t column, bytes text, bool number)
+{
+    buf shown = {0};
+    if (x->on_screen) {
+        unicode_put_printable(&shown, text, "\t\n");
+        text = buf_view(&shown);
+    }
+    if (column)
+        buf_u8(&x->text, (uint8_t)x->dialect.delimiter);
+    (number ? csv_put_unguarded : csv_put_field)(&x->text, &x->dialect, text);
+    buf_done(&shown);
+}
+
 static int write_rows(export *x, const native_rows *rows, err_info *e)
 {
     buf field = {0};
@@ -137,12 +153,11 @@ static int write_rows(export *x, const native_rows *rows, err_info *e)
     for (size_t row = 0; row < rows->n_rows; row++) {
         size_t from = x->text.n;
         for (uint32_t i = 0; i < rows->n_columns; i++) {
+            const type *t = rows->columns[i].type;
+            bytes value = rows->values[row * rows->n_columns + i];
             field.n = 0;
-            format_put(&field, rows->columns[i].type, rows->values[row * rows->n_columns + i],
-                       &x->form);
-            if (i)
-                buf_u8(&x->text, (uint8_t)x->dialect.delimiter);
-            csv_put_field(&x->text, &x->dialect, buf_view(&field));
+            format_put(&field, t, value, &x->form);
+            put_field(x, i, buf_view(&field), value.p && value_is_number(t));
         }
         csv_put_end(&x->text, &x->dialect, from, rows->n_columns);
         vec_push(&x->ends, x->text.n);
@@ -155,11 +170,8 @@ static int write_header(export *x, err_info *e)
 {
     if (!x->options->header || strcasecmp(x->options->header, "true"))
         return 0;
-    for (uint32_t i = 0; i < x->target->n; i++) {
-        if (i)
-            buf_u8(&x->text, (uint8_t)x->dialect.delimiter);
-        csv_put_field(&x->text, &x->dialect, bytes_str(x->target->columns[i]->name));
-    }
+    for (uint32_t i = 0; i < x->target->n; i++)
+        put_field(x, i, bytes_str(x->target->columns[i]->name), false);
     csv_put_end(&x->text, &x->dialect, 0, x->target->n);
     int r = sink_put(&x->sink, buf_view(&x->text), &x->text.n, 1, e);
     x->sink.rows = 0;
@@ -236,7 +248,8 @@ static void close_export(export *x)
 void copy_to(shell *s, const copy_target *t, const copy_options *o, const char *file, arena *a)
 {
     err_info e = {0};
-    export x = {.shell = s, .options = o, .target = t};
+    export x = {
+        .shell = s, .options = o, .target = t, .on_screen = !file && shell_shows_on_screen(s)};
     arena_init_chunks(&x.page, 256 << 10, 16 << 20);
     int r = open_export(&x, file ? file_path(a, file) : NULL, &e);
     if (r == 0) {

@@ -20,6 +20,7 @@ static const struct {
     {"quote", BOTH, TEXT, AT(quote)},
     {"escape", BOTH, TEXT, AT(escape)},
     {"header", BOTH, TEXT, AT(header)},
+    {"escapeformulas", BOTH, TEXT, AT(escape_formulas)},
     {"null", BOTH, TEXT, AT(null)},
     {"datetimeformat", BOTH, TEXT, AT(time_format)},
     {"decimalsep", BOTH, TEXT, AT(decimal)},
@@ -55,6 +56,7 @@ static const struct {
 static const copy_options defaults = {.quote = "\"",
                                       .escape = "\\",
                                       .null = "",
+                                      .escape_formulas = "false",
                                       .truth = "True,False",
                                       .attempts_max = 5,
                                       .report_every_s = 0.25,
@@ -168,6 +170,10 @@ int copy_options_dialect(const copy_options *o, csv_dialect *ret, err_info *e)
         r = one_character("QUOTE", o->quote, &ret->quote, e);
     if (r == 0)
         r = one_character("ESCAPE", o->escape, &ret->escape, e);
+    ret->guarded = !strcasecmp(o->escape_formulas, "true");
+    if (r == 0 && !ret->guarded && strcasecmp(o->escape_formulas, "false") != 0)
+        r = err_set(e, ERR_INVALID, "COPY: ESCAPEFORMULAS must be true or false, not '%s'",
+                    o->escape_formulas);
     return r;
 }
 

@@ -13,6 +13,7 @@ typedef struct copy_options {
     /* both ways */
     const char *delimiter, *quote, *escape; /* delimiter NULL: nobody has said */
     const char *header;                     /* "true", "false"; NULL: nobody has said */
+    const char *escape_formulas;            /* "true", "false" */
     const char *null, *time_format, *decimal, *thousands, *truth, *encoding, *rate_file;
     int64_t attempts_max;
     double report_every_s;

@@ -44,7 +44,7 @@ static int parse_boolean(arena *a, const type *t, bytes text, const value_form *
     return complain(t, text, "; BOOLSTYLE names other words, as in BOOLSTYLE='yes,no'", e);
 }
 
-static bool is_number(const type *t)
+bool value_is_number(const type *t)
 {
     switch (t->kind) {
     case TYPE_TINYINT:
@@ -148,7 +148,7 @@ static int parse_native(arena *a, const type *t, bytes text, const value_form *f
     }
     if (t->kind == TYPE_BOOLEAN)
         return parse_boolean(a, t, text, f, ret, e);
-    if (is_number(t))
+    if (value_is_number(t))
         return parse_number(a, t, text, f, ret, e);
     if (t->kind == TYPE_TIMESTAMP || t->kind == TYPE_DATE)
         return parse_time(a, t, text, f, ret, e);
