@@ -147,3 +147,8 @@ uint64_t hash_fast(bytes b)
         memcpy(&tail, b.p + i, b.n - i);
     return mix(h ^ tail);
 }
+
+uint64_t hash_seeded(bytes b, uint64_t seed)
+{
+    return XXH3_64bits_withSeed(b.p, b.n, seed);
+}

@@ -16,3 +16,5 @@ uint32_t hash_crc32(uint32_t crc, bytes b);
 uint32_t hash_crc32c(uint32_t crc, bytes b);
 /* For hash tables in memory only: never stored, never sent. */
 uint64_t hash_fast(bytes b);
+/* The same for keys that a client chooses: colliding keys cannot be computed without the seed. */
+uint64_t hash_seeded(bytes b, uint64_t seed);
