@@ -179,8 +179,10 @@ typedef struct table {
     unsigned n_dropped, n_indexes;
     const dropped_column *dropped;
     const index_def *indexes;
-    const view_def *view; /* NULL: no materialized view */
-    map by_name;          /* name_bytes -> column */
+    const view_def *view;       /* NULL: no materialized view */
+    map by_name;                /* name_bytes -> column */
+    const column *const *by_id; /* all columns, and the dropped ones, sorted by id */
+    const dropped_column *const *dropped_by_id;
     const struct keyspace *in;
     rows_sum rows; /* that it was built from */
     /* Of a super column family with declared columns: the table that CQL shows, which has a row for
@@ -220,6 +222,7 @@ static inline bool column_is_hidden(const table *t, const column *c)
 const column *table_column(const table *t, bytes name);          /* by name or name_bytes */
 const column *table_column_of_bytes(const table *t, bytes name); /* by name_bytes alone */
 const column *table_column_by_id(const table *t, column_id id);  /* NULL: unknown or dropped */
+const dropped_column *table_dropped_by_id(const table *t, column_id id); /* NULL: never dropped */
 
 /* What a call means is told by the types of its arguments. */
 typedef struct signature {
@@ -414,6 +417,8 @@ int schema_check_change(const schema *s, const mutation *const *ms, size_t n, er
 void table_draft_of(const table *t, arena *a, table_draft *ret);
 /* Adds the hidden columns of compact tables (above). Doing it twice changes nothing. */
 void table_draft_complete(table_draft *d, arena *a);
+/* Name -> column_draft, in the arena. */
+map table_draft_names(const table_draft *d, arena *a);
 /* What must hold of any table: a partition key, positions without gaps, no name twice, no two
  * columns (dropped ones included) of one column_id. ERR_INVALID. */
 int schema_check_table(const table_draft *d, err_info *e);

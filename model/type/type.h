@@ -66,6 +66,7 @@ struct type {
     const type *const *args;     /* element types; map: key, value; UDT: fields; composite: parts */
     const char *keyspace, *name; /* UDT; custom: name = the class name, treated as blob */
     const char *const *fields;   /* UDT field names */
+    const uint16_t *by_name;     /* indexes of the fields, sorted by name; NULL: not indexed */
 };
 
 const type *type_native(type_kind kind);
@@ -77,6 +78,10 @@ const type *type_list(arena *a, const type *element, bool frozen);
 const type *type_set(arena *a, const type *element, bool frozen);
 const type *type_map(arena *a, const type *key, const type *value, bool frozen);
 const type *type_tuple(arena *a, const type *const *args, unsigned n);
+/* The position of a user type's field; -1: t is no user type, or has no such field. */
+int type_find_field(const type *t, bytes name);
+/* Sets by_name, so that type_find_field takes logarithmic time. */
+void type_index_fields(arena *a, type *t);
 
 /* How user types are found: by name in a keyspace; NULL when there is none. */
 typedef struct type_resolver {
@@ -115,6 +120,15 @@ bool type_is_order_compatible(const type *from, const type *to);
 /* Wire form is right for the type: sizes, UTF-8, UUID version, nesting. ERR_INVALID with
  * Cassandra's sentence ("Expected 4 or 0 byte int (3)"). */
 int type_validate(const type *t, bytes value, err_info *e);
+/* For values that a client writes or binds: type_validate, and no varint or decimal in the value
+ * has more than TYPE_NUMBER_BYTES_MAX bytes. Stored values may be longer. */
+enum { TYPE_NUMBER_BYTES_MAX = 256 << 10 };
+int type_check_numbers(const type *t, bytes valid, err_info *e);
+static inline int type_validate_input(const type *t, bytes value, err_info *e)
+{
+    int r = type_validate(t, value, e);
+    return r == 0 && value.n > TYPE_NUMBER_BYTES_MAX ? type_check_numbers(t, value, e) : r;
+}
 /* Order of the type; null first, then empty. */
 int type_compare(const type *t, bytes a, bytes b);
 
