@@ -25,6 +25,27 @@ static bool requires_login(const admin_request *q)
            !address_is_own(stream_peer_ip(q->connection->stream));
 }
 
+/* Logins wait for system_auth, whose replicas may hang. The limit lies above that of the queue for
+ * bcrypt, and each address has a few places beyond it, so a flood does not crowd out the others. */
+static int co_fn log_in(admin_request *q, bytes name, bytes password)
+{
+    enum { READING_MAX = 128, ASSURED = 4 };
+    admin *a = q->admin;
+    unsigned *own = &a->logins.by_address[q->connection->address_hash];
+    const login_attempt attempt = {
+        .name = name, .password = password, .stream = q->connection->stream};
+    q->login_name = arena_str(&q->arena, name);
+    if (*own >= ASSURED && a->logins.n >= q->node->config->auth_max_pending_hashes + READING_MAX)
+        return err_set(&q->err, ERR_OVERLOADED,
+                       "%u logins are already in progress on the management port "
+                       "(auth_max_pending_hashes + %d); retry later",
+                       a->logins.n, READING_MAX);
+    ++a->logins.n, ++*own;
+    int r = cql_attempt_login(q->node->cql, &q->rq, &attempt, &q->rq.user);
+    --a->logins.n, --*own;
+    return r;
+}
+
 int co_fn access_authenticate(admin_request *q)
 {
     const char *header = http_header(&q->http, "Authorization");
@@ -37,8 +58,7 @@ int co_fn access_authenticate(admin_request *q)
     if (!http_basic_credentials(&q->arena, header, &name, &password))
         return err_set(&q->err, ERR_BAD_CREDENTIALS,
                        "The Authorization header does not hold HTTP Basic credentials");
-    q->login_name = arena_str(&q->arena, name);
-    return cql_login(q->node->cql, &q->rq, name, password, &q->rq.user);
+    return log_in(q, name, password);
 }
 
 /* ---- permissions ---- */

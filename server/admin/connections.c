@@ -77,7 +77,7 @@ void co_fn connections_finish_requests(admin *a)
         for (list *i = a->connections.next; i != &a->connections; i = i->next) {
             admin_connection *c = container_of(i, admin_connection, link);
             any |= c->request != NULL;
-            if (c->request && is_waiting(c))
+            if (c->request && !c->request->running)
                 evict(c);
         }
         if (any)

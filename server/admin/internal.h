@@ -28,6 +28,9 @@ struct admin {
     list connections; /* the least recently active first */
     co_event changed; /* a request or a connection ended */
     struct {
+        unsigned n, by_address[UINT8_MAX + 1];
+    } logins; /* in progress */
+    struct {
         int64_t until_us;
         unsigned n;
     } lingering;        /* graceful closes in the current period */

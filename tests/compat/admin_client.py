@@ -8,7 +8,7 @@ import subprocess
 
 from conftest import require_program
 
-PASSWORDS = 'authenticator: PasswordAuthenticator\n'
+PASSWORDS = 'authenticator: PasswordAuthenticator\nauth_bcrypt_cost: 4\n'
 PERMISSIONS = PASSWORDS + 'authorizer: CassandraAuthorizer\n'
 ROOT_LOGIN = ('cassandra', 'cassandra')
 

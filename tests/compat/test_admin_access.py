@@ -5,6 +5,7 @@ import os
 import pathlib
 import pty
 import shutil
+import socket
 import subprocess
 import sys
 import time
@@ -158,6 +159,18 @@ def test_wrong_credentials(locked, header):
     assert answer.headers['WWW-Authenticate'].startswith('Basic ')
 
 
+def test_a_flood_of_wrong_passwords_locks_no_caller_out(make_node):
+    node = make_node(config=PERMISSIONS + 'auth_max_pending_hashes: 20\n')
+    with as_superuser(node) as session:
+        create_role(session, 'app')
+    with contextlib.ExitStack() as stack:
+        for i in range(400):
+            s = stack.enter_context(socket.create_connection((node.host, node.admin_port), 30, ('127.0.0.2', 0)))
+            s.sendall(f'GET /health HTTP/1.1\r\nAuthorization: {basic("app", i)}\r\n\r\n'.encode() * 5)
+        assert ask(node, VERSION, ROOT_LOGIN).status == ask(node, VERSION).status == 200
+        assert node.stop() == 0
+
+
 def test_browsers(locked):
     root = ('root', 'a')
     assert ask(locked, VERSION, root, {'Host': 'db1.example.org'}).status == 200
@@ -194,14 +207,16 @@ def test_cached_logins_outlive_system_auth():
     nodes = [RingNode(require_program(), i, ports, config=PERMISSIONS + validity) for i in (1, 2)]
     try:
         with as_superuser(nodes[0].start()) as session:
-            session.execute("ALTER KEYSPACE system_auth WITH replication = {'class': 'SimpleStrategy', "
-                            "'replication_factor': 2}")
             create_role(session, 'known')
             session.execute('GRANT SELECT ON ALL MBEANS TO known')
+            session.execute("ALTER KEYSPACE system_auth WITH replication = {'class': 'SimpleStrategy', "
+                            "'replication_factor': 2}")
         nodes[1].start()
         assert status(nodes[0], VERSION, 'known') == 200
         assert nodes[1].stop() == 0
-        assert [status(nodes[0], request, 'known') for request in (VERSION, FLUSH)] == [200, 403]
+        for request, expected in (VERSION, 200), (FLUSH, 403):
+            answer = ask(nodes[0], request, ('known', 'a'))
+            assert answer.status == expected, answer.text
         assert ask(nodes[0], VERSION, ('known', 'wrong')).status == 401
     finally:
         for node in nodes:

@@ -150,7 +150,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
         .sync_ms = 10000,
         .memtable_mib = 2,
         .num_tokens = 1,
-        .config = "authenticator: PasswordAuthenticator\nauthorizer: CassandraAuthorizer\n"};
+        .config = "authenticator: PasswordAuthenticator\nauthorizer: CassandraAuthorizer\n"
+                  "auth_bcrypt_cost: 4\n"};
     if (n == 0)
         return 0;
     if (!world.sim) {
