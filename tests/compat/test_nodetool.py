@@ -171,7 +171,7 @@ def test_refusals(node):
     r = run('-p', str(port), 'status')
     assert (r.returncode, r.stdout) == (1, '')
     assert r.stderr == f"Failed to connect to '127.0.0.1:{port}': Connection refused\n"
-    assert refused(node, 'enableauditlog', '--logger', 'x').startswith('nodetool: no enableauditlog: ')
+    assert refused(node, 'enablefullquerylog', '--path', 'x').startswith('nodetool: no enablefullquerylog: ')
     assert refused(node, 'taketoken', '--unknown').startswith('nodetool: no taketoken: ')
     assert refused(node, 'statsu') == 'nodetool: unknown command statsu; did you mean status?\n'
     assert refused(node, 'nosuch') == 'nodetool: unknown command nosuch; nodetool help lists them\n'
