@@ -231,8 +231,10 @@ static void what_protects_acts_or_stops_the_start(void **state)
          "c.yaml:1: partition_denylist_enabled: 'true' is not supported; use false, and keep "
          "clients away from such partitions"},
         {"network_authorizer: CassandraNetworkAuthorizer",
-         "c.yaml:1: network_authorizer: 'CassandraNetworkAuthorizer' is not one of: "
-         "AllowAllNetworkAuthorizer"},
+         "c.yaml:1: network_authorizer: CassandraNetworkAuthorizer requires logins: set "
+         "authenticator to PasswordAuthenticator"},
+        {"initial_superuser_password: ''",
+         "c.yaml:1: initial_superuser_password: must not be empty"},
         {"authenticator:\n  class_name: org.apache.cassandra.auth.MutualTlsAuthenticator",
          "c.yaml:1: authenticator: 'org.apache.cassandra.auth.MutualTlsAuthenticator' is not "
          "one of: AllowAllAuthenticator, PasswordAuthenticator"},
