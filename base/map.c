@@ -9,8 +9,14 @@ static const uint8_t tombstone[1];
 
 void map_done(map *m)
 {
-    free(m->slots);
-    *m = (map){0};
+    if (!m->arena)
+        free(m->slots);
+    *m = (map){.arena = m->arena};
+}
+
+static uint64_t hash_of(const map *m, bytes key)
+{
+    return m->arena ? hash_seeded(key, (uintptr_t)m->arena) : hash_fast(key);
 }
 
 static map_slot *find(const map *m, bytes key, uint64_t hash)
@@ -42,22 +48,23 @@ static void rehash(map *m)
     size_t cap = 8;
     while (cap < (old.n + 1) * 2)
         cap *= 2;
-    *m = (map){.slots = xzalloc(cap * sizeof *m->slots), .cap = cap};
+    *m = (map){.cap = cap, .arena = old.arena};
+    m->slots = m->arena ? arena_array(m->arena, map_slot, cap) : xzalloc(cap * sizeof *m->slots);
     const map_slot *s;
     for (size_t i = 0; (s = map_next(&old, &i));)
         place(m, s->key, s->hash, s->value);
-    free(old.slots);
+    map_done(&old);
 }
 
 void *map_get(const map *m, bytes key)
 {
-    map_slot *s = find(m, key, m->cap ? hash_fast(key) : 0);
+    map_slot *s = find(m, key, m->cap ? hash_of(m, key) : 0);
     return s ? s->value : NULL;
 }
 
 void *map_put(map *m, bytes key, void *value)
 {
-    uint64_t hash = hash_fast(key);
+    uint64_t hash = hash_of(m, key);
     map_slot *s = find(m, key, hash);
     if (s) {
         void *old = s->value;
@@ -73,7 +80,7 @@ void *map_put(map *m, bytes key, void *value)
 
 void *map_del(map *m, bytes key)
 {
-    map_slot *s = find(m, key, m->cap ? hash_fast(key) : 0);
+    map_slot *s = find(m, key, m->cap ? hash_of(m, key) : 0);
     if (!s)
         return NULL;
     void *old = s->value;

@@ -1,9 +1,13 @@
 /* map.h: a hash table from bytes to pointers (open addressing).
  *
  * Owner:  embeds; keys and values are borrowed and must outlive their entry.
+ * Arena:  `map m = {.arena = a}` keeps its slots in that arena and needs no map_done. Use it for
+ *         keys that a client chooses: its hash is seeded by the arena's address, so the order of
+ *         map_next differs between runs.
  * Thread: one at a time; a map that nobody changes may be read by many.
  */
 #pragma once
+#include "base/arena.h"
 #include "base/bytes.h"
 
 typedef struct map_slot {
@@ -15,6 +19,7 @@ typedef struct map_slot {
 typedef struct map {
     map_slot *slots;
     size_t cap, n, dead;
+    arena *arena; /* NULL: the slots are on the heap */
 } map;
 
 void map_done(map *m);

@@ -7,6 +7,8 @@
  */
 #include "model/mutation.h"
 
+#include <stdlib.h>
+
 #include "base/must.h"
 #include "model/codec.h"
 #include "model/key.h"
@@ -72,6 +74,38 @@ uint64_t take_count(reader *r, size_t least)
 }
 
 /* ---- mutations ---- */
+static int by_clustering(const void *a, const void *b)
+{
+    return bytes_cmp(((const row *)a)->clustering, ((const row *)b)->clustering);
+}
+
+static void merge_repeated_rows(mutation *m, arena *a)
+{
+    row *rows = memcpy(arena_alloc(a, m->n_rows * sizeof *rows), m->rows, m->n_rows * sizeof *rows);
+    uint32_t kept = 0;
+    qsort(rows, m->n_rows, sizeof *rows, by_clustering);
+    for (uint32_t i = 0, end = 0; i < m->n_rows; i = end) {
+        while (end < m->n_rows && by_clustering(&rows[i], &rows[end]) == 0)
+            end++;
+        rows[kept++] = end - i > 1 ? row_merge_all(rows + i, end - i, a) : rows[i];
+    }
+    m->rows = rows;
+    m->n_rows = kept;
+}
+
+void mutation_merge_repeats(mutation *m, arena *a)
+{
+    enum { FEW = 16 }; /* storage merges so few faster than they are sorted */
+    uint32_t ascending = 1;
+    while (m->n_rows > FEW && ascending < m->n_rows &&
+           by_clustering(&m->rows[ascending - 1], &m->rows[ascending]) < 0)
+        ascending++;
+    if (m->n_rows > FEW && ascending < m->n_rows)
+        merge_repeated_rows(m, a);
+    if (m->n_ranges > FEW)
+        m->ranges = ranges_normalize(m->ranges, m->n_ranges, DELETION_NONE, a, &m->n_ranges);
+}
+
 void mutation_encode(const mutation *m, buf *out)
 {
     uint8_t flags = deletion_is_none(m->deletion) ? 0 : MUTATION_DELETION;

@@ -34,6 +34,11 @@ typedef struct mutation {
     bool joined;
 } mutation;
 
+/* Merges rows of equal clustering and overlapping range tombstones, for a mutation that was put
+ * together from many changes: storage would merge each with all before it. Not for increments of
+ * counters. The arrays that m pointed to are not changed. */
+void mutation_merge_repeats(mutation *m, arena *a);
+
 /* Appends / reads the versioned serialized form (commit log records, internode messages).
  * Decoding shares the memory of `encoded`. ERR_CORRUPT. */
 void mutation_encode(const mutation *m, buf *out);

@@ -76,6 +76,8 @@ typedef struct gathered {
     const keyspace *keyspace;
     mutation m;
     uint32_t rows_cap, ranges_cap; /* 0: not ours to grow */
+    uint32_t n_statics;
+    row *statics; /* to be merged into the static row */
 } gathered;
 
 typedef struct gatherer {
@@ -161,9 +163,10 @@ static void gather_mutation(gatherer *g, const keyspace *ks, const mutation *m)
     gathered *at = find_gathered(g, ks, m);
     mutation *to = &at->m;
     to->deletion = deletion_max(to->deletion, m->deletion);
-    if (m->static_row)
-        to->static_row =
-            to->static_row ? row_merge(to->static_row, m->static_row, g->a) : m->static_row;
+    if (m->static_row) {
+        at->statics = arena_grow(g->a, at->statics, at->n_statics, sizeof *at->statics);
+        at->statics[at->n_statics++] = *m->static_row;
+    }
     gather_rows(g, at, m);
     gather_ranges(g, at, m);
 }
@@ -197,6 +200,7 @@ static int co_fn write_gathered(gatherer *g, exec *x, write_kind kind)
     const keyspace **in = arena_array(x->rq.arena, const keyspace *, g->n + 1);
     write_request w = {list, in, g->n, x->query->cl, kind};
     for (unsigned i = 0; i < g->n; i++) {
+        mutation_merge_repeats(&g->all[i]->m, g->a);
         list[i] = &g->all[i]->m;
         in[i] = g->all[i]->keyspace;
     }
@@ -210,7 +214,13 @@ static int co_fn gather_entries(gatherer *g, exec *x, const bound_modify *entrie
         exec_bind(x, &entries[i]);
         r = gather_entry(g, x, entries[i].plan);
     }
-    map_done(&g->by_key);
+    for (unsigned i = 0; i < g->n && r == 0; i++) {
+        gathered *at = g->all[i];
+        if (at->n_statics > 1)
+            *at->statics = row_merge_all(at->statics, at->n_statics, g->a);
+        if (at->n_statics)
+            at->m.static_row = at->statics;
+    }
     return r;
 }
 
@@ -241,13 +251,14 @@ static void date_deletions(mutation *m, int64_t timestamp)
 
 int co_fn batch_merge(exec *x, const bound_modify *entries, unsigned n, mutation *m)
 {
-    gatherer g = {.a = x->rq.arena};
+    gatherer g = {.a = x->rq.arena, .by_key.arena = x->rq.arena};
     int r = gather_entries(&g, x, entries, n);
     must(g.n <= 1);
     if (r < 0 || !g.n)
         return r;
     *m = g.all[0]->m;
     date_deletions(m, x->timestamp_us - 1);
+    mutation_merge_repeats(m, g.a);
     return 0;
 }
 
@@ -262,7 +273,7 @@ static int check_gathered(gatherer *g, exec *x, batch_type type)
 int co_fn batch_run(exec *x, const bound_batch *b, cql_result *ret)
 {
     must(b->entries || !b->n);
-    gatherer g = {.a = x->rq.arena};
+    gatherer g = {.a = x->rq.arena, .by_key.arena = x->rq.arena};
     ret->kind = RESULT_VOID;
     if (b->conditional)
         return cas_run(x, b->entries, b->n, true, ret);

@@ -225,14 +225,14 @@ static int entry_holds(cas *c, unsigned i, bool *ret)
 typedef struct shown {
     const column **columns;
     unsigned n;
+    bool *has; /* by ordinal */
 } shown;
 
 static void cas_show(shown *s, const column *col)
 {
-    for (unsigned i = 0; i < s->n; i++)
-        if (s->columns[i] == col)
-            return;
-    s->columns[s->n++] = col;
+    if (!s->has[col->ordinal])
+        s->columns[s->n++] = col;
+    s->has[col->ordinal] = true;
 }
 
 /* IF [NOT] EXISTS shows everything; conditions show their columns, in batches with the primary
@@ -240,7 +240,8 @@ static void cas_show(shown *s, const column *col)
 static shown cas_shown_columns(const cas *c)
 {
     const table *t = c->table;
-    shown s = {arena_array(c->x->rq.arena, const column *, t->n_columns + 1), 0};
+    shown s = {arena_array(c->x->rq.arena, const column *, t->n_columns + 1), 0,
+               arena_array(c->x->rq.arena, bool, t->n_columns)};
     bool all = false;
     for (unsigned i = 0; i < c->n; i++) {
         if_kind k = c->entries[i].plan->condition;

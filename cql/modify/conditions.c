@@ -27,16 +27,14 @@ static int field_type(compiler *c, const ast_condition *ast, condition *out)
     if (t->kind != TYPE_UDT)
         return err_set(c->rq.err, ERR_INVALID, "Invalid field access syntax for non-UDT column %s",
                        out->column->name);
-    for (unsigned i = 0; i < t->n_args; i++) {
-        if (bytes_eq_str(name, t->fields[i])) {
-            out->has_field = true;
-            out->field = i;
-            out->type = t->args[i];
-            return 0;
-        }
-    }
-    return err_set(c->rq.err, ERR_INVALID, "Unknown field %.*s for column %s", (int)name.n, name.p,
-                   out->column->name);
+    int at = type_find_field(t, name);
+    if (at < 0)
+        return err_set(c->rq.err, ERR_INVALID, "Unknown field %.*s for column %s", (int)name.n,
+                       name.p, out->column->name);
+    out->has_field = true;
+    out->field = (unsigned)at;
+    out->type = t->args[at];
+    return 0;
 }
 
 /* CONTAINS asks for an element, or a key. */

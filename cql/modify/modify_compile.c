@@ -46,10 +46,30 @@ static int missing_clustering(compiler *c, unsigned from)
     return err_set(c->rq.err, ERR_INVALID, "Some clustering keys are missing: %s", text);
 }
 
+/* A column that is named twice is deleted once: a row has one cell per column. */
+static void drop_repeated_deletions(modify_plan *p)
+{
+    operation *ops = (operation *)p->ops;
+    const column *deleted = NULL;
+    unsigned kept = 0;
+    for (unsigned i = 0; i < p->n_ops; i++) {
+        if (ops[i].kind == OP_DELETE && ops[i].column == deleted) {
+            --*(deleted->kind == COLUMN_STATIC ? &p->n_static_ops : &p->n_regular_ops);
+            continue;
+        }
+        if (ops[i].kind == OP_DELETE)
+            deleted = ops[i].column;
+        ops[kept++] = ops[i];
+    }
+    p->n_ops = kept;
+}
+
 /* Sorts the operations and notices the common case. */
 static void plan_finish(modify_plan *p)
 {
     qsort((operation *)p->ops, p->n_ops, sizeof *p->ops, cmp_ops);
+    if (p->kind == AST_DELETE)
+        drop_repeated_deletions(p);
     p->plain = p->where.key_single && p->target == TARGET_ROWS && !p->n_static_ops &&
                (p->where.row_exact || p->table->n_clustering == 0);
     p->plain &= p->condition == IF_NONE && !p->table->pivot_of;

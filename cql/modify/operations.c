@@ -91,12 +91,10 @@ static int assigned_field(compiler *c, const column *col, bytes field, unsigned 
         return err_set(c->rq.err, ERR_INVALID,
                        "Invalid operation for column %s: it is not a non-frozen user type",
                        col->name);
-    for (unsigned i = 0; i < t->n_args; i++) {
-        if (bytes_eq_str(field, t->fields[i])) {
-            *ret = i;
-            return 0;
-        }
-    }
+    int at = type_find_field(t, field);
+    *ret = (unsigned)at;
+    if (at >= 0)
+        return 0;
     return err_set(c->rq.err, ERR_INVALID, "UDT column %s does not have a field named %.*s",
                    col->name, (int)field.n, field.p);
 }
@@ -161,7 +159,6 @@ int compile_assignment(compiler *c, const ast_assignment *as, bool conditional, 
     }
 }
 
-/* Only some operations may be said twice of one column. */
 int compile_deletion(compiler *c, const ast_deletion *d, modify_plan *p)
 {
     const column *col;
@@ -185,9 +182,6 @@ int compile_deletion(compiler *c, const ast_deletion *d, modify_plan *p)
         modify_add_operation(p, OP_DELETE_FIELD, col)->field = field;
         return 0;
     }
-    for (unsigned i = 0; i < p->n_ops; i++)
-        if (p->ops[i].kind == OP_DELETE && p->ops[i].column == col)
-            return 0; /* named twice: a row has one cell per column */
     modify_add_operation(p, OP_DELETE, col);
     return 0;
 }

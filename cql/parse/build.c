@@ -303,19 +303,26 @@ ast_assignment *parser_assign(parser *p, ast_assignment_kind kind, ast_ident col
     return a;
 }
 
-static bool exclude(const ast_assignment *a, const ast_assignment *b)
+/* Records the assignment. True: its column was assigned before and one of the two sets the whole
+ * value, or its field was. The keys are the column, and the column, a NUL and the field. */
+static bool note_assignment(parser *p, const ast_assignment *a)
 {
-    bool whole = a->kind == AST_SET_VALUE || b->kind == AST_SET_VALUE;
-    bool field =
-        a->kind == AST_SET_FIELD && b->kind == a->kind && bytes_eq(a->field.name, b->field.name);
-    return bytes_eq(a->column.name, b->column.name) && (whole || field);
+    const ast_assignment *before = map_put(&p->assigned, a->column.name, (void *)a);
+    if (before && (before->kind == AST_SET_VALUE || a->kind == AST_SET_VALUE))
+        return true;
+    if (a->kind != AST_SET_FIELD)
+        return false;
+    bytes prefix = arena_join(p->arena, a->column.name, BYTES_LIT("\0"));
+    return map_put(&p->assigned, arena_join(p->arena, prefix, a->field.name), (void *)a) != NULL;
 }
 
 ast_assignments parser_assignments(parser *p, ast_assignments list, const ast_assignment *a)
 {
-    for (uint32_t i = 0; i < list.n && !p->failed; i++) {
-        if (!exclude(&list.at[i], a))
-            continue;
+    if (list.n == 1) {
+        p->assigned = (map){.arena = p->arena};
+        note_assignment(p, &list.at[0]);
+    }
+    if (list.n && note_assignment(p, a) && !p->failed) {
         p->failed = true;
         err_set(p->error, ERR_SYNTAX, "Multiple incompatible setting of column %s",
                 ast_ident_text(a->column.name, p->arena));

@@ -3,6 +3,7 @@
  * The first error wins: parser_fail() keeps it and the driver stops feeding tokens.
  */
 #pragma once
+#include "base/map.h"
 #include "cql/parse/ast.h"
 #include "cql/parse/lexer.h"
 
@@ -46,6 +47,7 @@ typedef struct parser {
     ast_list(bytes) markers;
     ast_statement *statement;
     parser_options *options; /* of the WITH being read */
+    map assigned;            /* columns and fields of the SET clause being read */
     ast_role *role;          /* of the CREATE or ALTER ROLE being read */
 } parser;
 

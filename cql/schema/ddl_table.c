@@ -2,6 +2,8 @@
 #include "cql/schema/ddl.h"
 #include "model/type/foreign.h"
 
+enum { COLUMNS_MAX = 32767, KEY_COLUMNS_MAX = 1024 };
+
 int ddl_table_exists(ddl_step *s, const char *ks, const char *name)
 {
     int r = err_set(s->rq->err, ERR_EXISTS,
@@ -104,6 +106,26 @@ static int check_columns(const table_draft *t, err_info *err)
     return 0;
 }
 
+static int too_many(const ddl_step *s, const table_draft *t, const char *what, int most)
+{
+    return err_set(s->rq->err, ERR_INVALID, "Table %s.%s exceeds the limit of %d %s", t->keyspace,
+                   t->name, most, what);
+}
+
+/* A table that already exceeds a limit may be altered as long as it does not grow. */
+static int check_size(const ddl_step *s, const table_draft *t)
+{
+    const table *old = schema_table(s->now->schema, t->keyspace, t->name);
+    unsigned keys = 0;
+    for (unsigned i = 0; i < t->n_columns; i++)
+        keys += t->columns[i].kind == COLUMN_PARTITION || t->columns[i].kind == COLUMN_CLUSTERING;
+    if (keys > KEY_COLUMNS_MAX && !old)
+        return too_many(s, t, "primary key columns", KEY_COLUMNS_MAX);
+    if (t->n_columns > COLUMNS_MAX && (!old || t->n_columns > old->n_columns))
+        return too_many(s, t, "columns", COLUMNS_MAX);
+    return 0;
+}
+
 int table_check(const ddl_step *s, const table_draft *t)
 {
     err_info *err = s->rq->err;
@@ -115,7 +137,9 @@ int table_check(const ddl_step *s, const table_draft *t)
     if ((t->flags & TABLE_COUNTER) && t->options.default_time_to_live_s)
         return err_set(err, ERR_INVALID,
                        "Cannot set default_time_to_live on a table with counters");
-    int r = check_columns(t, err);
+    int r = check_size(s, t);
+    if (r == 0)
+        r = check_columns(t, err);
     if (r == 0)
         r = schema_check_table(t, err);
     return r < 0 ? r : table_options_check(s, &t->options);
@@ -129,16 +153,18 @@ static int check_column_name(ddl_step *s, bytes name)
     return name.n ? 0 : err_set(s->rq->err, ERR_SYNTAX, "The name of a column must not be empty");
 }
 
-static int declare_columns(ddl_step *s, const ast_create_table *ast, table_draft *t)
+static int declare_columns(ddl_step *s, const ast_create_table *ast, table_draft *t, map *names)
 {
+    if (ast->columns.n > COLUMNS_MAX)
+        return too_many(s, t, "columns", COLUMNS_MAX);
     t->columns = arena_array(s->rq->arena, column_draft, ast->columns.n + 1);
     for (uint32_t i = 0; i < ast->columns.n; i++) {
         const ast_column_def *def = &ast->columns.at[i];
-        if (ddl_column(t, def->name.name))
+        column_draft *c = &t->columns[t->n_columns];
+        if (map_put(names, def->name.name, c))
             return err_set(s->rq->err, ERR_INVALID,
                            "Duplicate column '%.*s' declaration for table '%s'",
                            (int)def->name.name.n, def->name.name.p, t->name);
-        column_draft *c = &t->columns[t->n_columns];
         c->name = arena_copy(s->rq->arena, def->name.name);
         c->kind = def->is_static ? COLUMN_STATIC : COLUMN_REGULAR;
         c->position = -1;
@@ -152,11 +178,12 @@ static int declare_columns(ddl_step *s, const ast_create_table *ast, table_draft
     return 0;
 }
 
-static int declare_key(ddl_step *s, const ast_idents *names, column_kind kind, table_draft *t)
+static int declare_key(ddl_step *s, const ast_idents *names, column_kind kind, const table_draft *t,
+                       const map *columns)
 {
     for (uint32_t i = 0; i < names->n; i++) {
         bytes name = names->at[i].name;
-        column_draft *c = ddl_column(t, name);
+        column_draft *c = map_get(columns, name);
         if (!c)
             return err_set(s->rq->err, ERR_INVALID,
                            "Unknown column '%.*s' referenced in PRIMARY KEY for table '%s'",
@@ -184,14 +211,15 @@ static bool is_reversed(ddl_step *s, const ast_type *t)
            reversed;
 }
 
-static int declare_order(ddl_step *s, const ast_create_table *ast, table_draft *t)
+static int declare_order(ddl_step *s, const ast_create_table *ast, table_draft *t,
+                         const map *columns)
 {
     const ast_orders *o = &ast->clustering_order;
     for (uint32_t i = 0; i < ast->columns.n; i++)
         t->columns[i].desc =
             t->columns[i].kind == COLUMN_CLUSTERING && is_reversed(s, ast->columns.at[i].type);
     for (uint32_t i = 0; i < o->n; i++) {
-        column_draft *c = ddl_column(t, o->at[i].column.name);
+        column_draft *c = map_get(columns, o->at[i].column.name);
         if (!c || c->kind != COLUMN_CLUSTERING)
             return err_set(s->rq->err, ERR_INVALID,
                            "Only clustering key columns can be defined in CLUSTERING ORDER "
@@ -235,6 +263,7 @@ static int table_flags_of(ddl_step *s, const ast_create_table *ast, table_draft 
 static int build_draft(ddl_step *s, const ast_create_table *ast, table_draft *t)
 {
     int r;
+    map columns = {.arena = s->rq->arena};
     if (ast->primary_keys != 1)
         return err_set(s->rq->err, ERR_INVALID,
                        ast->primary_keys ? "Multiple PRIMARY KEYs specifed (exactly one required)"
@@ -242,10 +271,10 @@ static int build_draft(ddl_step *s, const ast_create_table *ast, table_draft *t)
     t->options = table_options_default;
     t->id = ddl_table_id(s);
     if ((r = table_properties(s, &ast->properties, &t->options, &t->id)) < 0 ||
-        (r = declare_columns(s, ast, t)) < 0 ||
-        (r = declare_key(s, &ast->partition_key, COLUMN_PARTITION, t)) < 0 ||
-        (r = declare_key(s, &ast->clustering, COLUMN_CLUSTERING, t)) < 0 ||
-        (r = declare_order(s, ast, t)) < 0 || (r = table_flags_of(s, ast, t)) < 0)
+        (r = declare_columns(s, ast, t, &columns)) < 0 ||
+        (r = declare_key(s, &ast->partition_key, COLUMN_PARTITION, t, &columns)) < 0 ||
+        (r = declare_key(s, &ast->clustering, COLUMN_CLUSTERING, t, &columns)) < 0 ||
+        (r = declare_order(s, ast, t, &columns)) < 0 || (r = table_flags_of(s, ast, t)) < 0)
         return r;
     return table_check(s, t);
 }
@@ -284,10 +313,8 @@ int ddl_create_table(ddl_step *s)
 
 static const dropped_column *id_was_dropped(const table *t, const char *name)
 {
-    for (unsigned i = 0; i < t->n_dropped; i++)
-        if (strcmp(t->dropped[i].name, name) == 0)
-            return &t->dropped[i];
-    return NULL;
+    const dropped_column *d = table_dropped_by_id(t, column_id_of(bytes_str(name)));
+    return d && strcmp(d->name, name) == 0 ? d : NULL;
 }
 
 static int check_added(ddl_step *s, const table *t, const column_draft *c, const char *name)
@@ -329,10 +356,11 @@ static int alter_add(ddl_step *s, const ast_alter *ast, const table *t, table_dr
     column_draft *all = arena_array(s->rq->arena, column_draft, d->n_columns + ast->columns.n);
     memcpy(all, d->columns, d->n_columns * sizeof *all);
     d->columns = all;
+    map names = table_draft_names(d, s->rq->arena);
     for (uint32_t i = 0; i < ast->columns.n; i++) {
         const ast_column_def *def = &ast->columns.at[i];
         const char *name = arena_str(s->rq->arena, def->name.name);
-        if (ddl_column(d, def->name.name)) {
+        if (map_get(&names, def->name.name)) {
             if (ast->if_column)
                 continue;
             return err_set(s->rq->err, ERR_INVALID, "Column with name '%s' already exists", name);
@@ -347,21 +375,34 @@ static int alter_add(ddl_step *s, const ast_alter *ast, const table *t, table_dr
             r = check_added(s, t, c, name);
         if (r < 0)
             return r;
+        map_put(&names, c->name, c);
         d->n_columns++;
     }
     return 0;
 }
 
-static void remember_dropped(ddl_step *s, table_draft *d, const column_draft *c, int64_t when)
+/* Moves the columns that are not in `kept` to the dropped ones, where they replace earlier entries
+ * of their names. */
+static void move_dropped(ddl_step *s, table_draft *d, const map *kept, int64_t when)
 {
-    dropped_column *all = arena_array(s->rq->arena, dropped_column, d->n_dropped + 1);
-    unsigned n = 0;
-    const char *name = arena_str(s->rq->arena, c->name);
+    arena *a = s->rq->arena;
+    dropped_column *all = arena_array(a, dropped_column, d->n_dropped + d->n_columns - kept->n);
+    map fresh = {.arena = a};
+    unsigned n = 0, n_kept = 0;
+    for (unsigned i = 0; i < d->n_columns; i++) {
+        column_draft c = d->columns[i];
+        if (map_get(kept, c.name)) {
+            d->columns[n_kept++] = c;
+            continue;
+        }
+        map_put(&fresh, c.name, &all[n]);
+        all[n++] = (dropped_column){arena_str(a, c.name), type_without_names(a, c.type),
+                                    column_id_of(c.name), when, c.kind == COLUMN_STATIC};
+    }
     for (unsigned i = 0; i < d->n_dropped; i++)
-        if (strcmp(d->dropped[i].name, name) != 0)
+        if (!map_get(&fresh, bytes_str(d->dropped[i].name)))
             all[n++] = d->dropped[i];
-    all[n++] = (dropped_column){name, type_without_names(s->rq->arena, c->type),
-                                column_id_of(c->name), when, c->kind == COLUMN_STATIC};
+    d->n_columns = n_kept;
     d->dropped = all;
     d->n_dropped = n;
 }
@@ -377,9 +418,11 @@ static int alter_drop(ddl_step *s, const ast_alter *ast, const table *t, table_d
             return err_set(s->rq->err, ERR_INVALID, "The timestamp of DROP must be an integer");
         when = strtoll(arena_str(s->rq->arena, ast->timestamp->value), NULL, 10);
     }
+    map kept = table_draft_names(d, s->rq->arena);
+    bool has_views = ddl_views_of(s, t);
     for (uint32_t i = 0; i < ast->names.n; i++) {
         bytes name = ast->names.at[i].name;
-        column_draft *c = ddl_column(d, name);
+        const column_draft *c = map_del(&kept, name);
         if (!c && ast->if_column)
             continue;
         if (!c || !table_column(t, name))
@@ -388,25 +431,24 @@ static int alter_drop(ddl_step *s, const ast_alter *ast, const table *t, table_d
         if (c->kind == COLUMN_PARTITION || c->kind == COLUMN_CLUSTERING)
             return err_set(s->rq->err, ERR_INVALID, "Cannot drop PRIMARY KEY column %.*s",
                            (int)name.n, name.p);
-        if (ddl_views_of(s, t))
+        if (has_views)
             return err_set(s->rq->err, ERR_INVALID,
                            "Cannot drop column %.*s on base table %s with materialized views",
                            (int)name.n, name.p, t->name);
         int r = ddl_check_unindexed(s, t, arena_str(s->rq->arena, name), "Cannot drop");
         if (r < 0)
             return r;
-        remember_dropped(s, d, c, when);
-        memmove(c, c + 1, (size_t)(d->columns + d->n_columns - c - 1) * sizeof *c);
-        d->n_columns--;
     }
+    move_dropped(s, d, &kept, when);
     return 0;
 }
 
 static int alter_rename(ddl_step *s, const ast_alter *ast, const table *t, table_draft *d)
 {
+    map names = table_draft_names(d, s->rq->arena);
     for (uint32_t i = 0; i < ast->renames.n; i++) {
         bytes from = ast->renames.at[i].from.name, to = ast->renames.at[i].to.name;
-        column_draft *c = table_column(t, from) ? ddl_column(d, from) : NULL;
+        column_draft *c = table_column(t, from) ? map_del(&names, from) : NULL;
         if (!c && ast->if_column)
             continue;
         if (!c)
@@ -415,7 +457,7 @@ static int alter_rename(ddl_step *s, const ast_alter *ast, const table *t, table
         if (c->kind != COLUMN_PARTITION && c->kind != COLUMN_CLUSTERING)
             return err_set(s->rq->err, ERR_INVALID, "Cannot rename non PRIMARY KEY column %.*s",
                            (int)from.n, from.p);
-        if (ddl_column(d, to))
+        if (bytes_eq(from, to) || map_get(&names, to))
             return err_set(s->rq->err, ERR_INVALID,
                            "Cannot rename column %.*s to %.*s in table '%s'; another column with "
                            "that name already exists",
@@ -424,6 +466,7 @@ static int alter_rename(ddl_step *s, const ast_alter *ast, const table *t, table
         if (r < 0)
             return r;
         c->name = arena_copy(s->rq->arena, to);
+        map_put(&names, c->name, c);
     }
     return 0;
 }

@@ -1,23 +1,37 @@
 /* CREATE, ALTER and DROP TYPE. Tables name their types, so altering one touches only its row. */
 #include "cql/schema/ddl.h"
 
-static type *udt_new(ddl_step *s, const char *ks, const char *name, unsigned max_fields)
+enum { FIELDS_MAX = 32767 };
+
+/* A user type that is being created or altered. */
+typedef struct udt_draft {
+    type type;
+    const type **args;
+    const char **fields;
+    map by_name; /* to the entry in fields */
+} udt_draft;
+
+static udt_draft *udt_new(ddl_step *s, const char *ks, const char *name, unsigned max_fields)
 {
-    type *t = arena_new(s->rq->arena, type);
-    t->kind = TYPE_UDT;
-    t->keyspace = ks;
-    t->name = name;
-    t->args = arena_array(s->rq->arena, const type *, max_fields + 1);
-    t->fields = arena_array(s->rq->arena, const char *, max_fields + 1);
-    return t;
+    udt_draft *d = arena_new(s->rq->arena, udt_draft);
+    d->args = arena_array(s->rq->arena, const type *, max_fields + 1);
+    d->fields = arena_array(s->rq->arena, const char *, max_fields + 1);
+    d->by_name.arena = s->rq->arena;
+    d->type = (type){
+        .kind = TYPE_UDT, .keyspace = ks, .name = name, .args = d->args, .fields = d->fields};
+    return d;
 }
 
-static int type_field(const type *t, bytes name)
+static void udt_name_field(udt_draft *d, const char **field, const char *name)
 {
-    for (unsigned i = 0; i < t->n_args; i++)
-        if (bytes_eq_str(name, t->fields[i]))
-            return (int)i;
-    return -1;
+    *field = name;
+    map_put(&d->by_name, bytes_str(name), field);
+}
+
+static void udt_append(udt_draft *d, const char *name, const type *t)
+{
+    d->args[d->type.n_args] = t;
+    udt_name_field(d, &d->fields[d->type.n_args++], name);
 }
 
 static int check_name(ddl_step *s, bytes name)
@@ -25,12 +39,15 @@ static int check_name(ddl_step *s, bytes name)
     return name.n ? 0 : err_set(s->rq->err, ERR_SYNTAX, "A type or field must have a name");
 }
 
-static int add_field(ddl_step *s, type *t, const ast_column_def *def)
+static int add_field(ddl_step *s, udt_draft *d, const ast_column_def *def)
 {
-    const type *field;
+    const type *field, *t = &d->type;
+    if (t->n_args >= FIELDS_MAX)
+        return err_set(s->rq->err, ERR_INVALID, "Type %s.%s exceeds the limit of %d fields",
+                       t->keyspace, t->name, FIELDS_MAX);
     if (check_name(s, def->name.name) < 0)
         return ERR_SYNTAX;
-    if (type_field(t, def->name.name) >= 0)
+    if (map_get(&d->by_name, def->name.name))
         return err_set(s->rq->err, ERR_INVALID, "Duplicate field name '%.*s' in type '%s'",
                        (int)def->name.name.n, def->name.name.p, t->name);
     int r = ddl_type(s, t->keyspace, def->type, &field);
@@ -46,9 +63,7 @@ static int add_field(ddl_step *s, type *t, const ast_column_def *def)
                        "a circular reference",
                        (int)def->name.name.n, def->name.name.p,
                        ast_type_text(def->type, s->rq->arena), t->keyspace, t->name);
-    ((const type **)t->args)[t->n_args] = field;
-    ((const char **)t->fields)[t->n_args] = arena_str(s->rq->arena, def->name.name);
-    t->n_args++;
+    udt_append(d, arena_str(s->rq->arena, def->name.name), field);
     return 0;
 }
 
@@ -84,12 +99,12 @@ int ddl_create_type(ddl_step *s)
         return ast->if_not_exists ? 0
                                   : err_set(s->rq->err, ERR_INVALID,
                                             "A user type with name '%s' already exists", name);
-    type *t = udt_new(s, ks->name, name, ast->fields.n);
+    udt_draft *d = udt_new(s, ks->name, name, ast->fields.n);
     for (uint32_t i = 0; i < ast->fields.n && r == 0; i++)
-        r = add_field(s, t, &ast->fields.at[i]);
+        r = add_field(s, d, &ast->fields.at[i]);
     if (r < 0)
         return r;
-    schema_put_type(s->now->schema, ks->name, t, s->now->timestamp_us, s->rq->arena, s->out);
+    schema_put_type(s->now->schema, ks->name, &d->type, s->now->timestamp_us, s->rq->arena, s->out);
     ddl_report(s, "CREATED", "TYPE", ks->name, name);
     return 0;
 }
@@ -115,31 +130,33 @@ static int check_not_in_keys(ddl_step *s, const keyspace *ks, const ast_alter *a
     return 0;
 }
 
-static int alter_fields(ddl_step *s, const ast_alter *ast, type *t)
+static int alter_fields(ddl_step *s, const ast_alter *ast, udt_draft *d)
 {
+    const type *t = &d->type;
     int r = 0;
     if (ast->what == AST_ALTER_ADD) {
         for (uint32_t i = 0; i < ast->columns.n && r == 0; i++)
-            if (!ast->if_column || type_field(t, ast->columns.at[i].name.name) < 0)
-                r = add_field(s, t, &ast->columns.at[i]);
+            if (!ast->if_column || !map_get(&d->by_name, ast->columns.at[i].name.name))
+                r = add_field(s, d, &ast->columns.at[i]);
         return r;
     }
     if (ast->what != AST_ALTER_RENAME)
         return err_set(s->rq->err, ERR_INVALID, "Altering field types is no longer supported");
     for (uint32_t i = 0; i < ast->renames.n; i++) {
         bytes from = ast->renames.at[i].from.name, to = ast->renames.at[i].to.name;
-        int at = type_field(t, from);
-        if (at < 0 && ast->if_column)
+        const char **field = map_get(&d->by_name, from);
+        if (!field && ast->if_column)
             continue;
-        if (at < 0)
+        if (!field)
             return err_set(s->rq->err, ERR_INVALID, "Unkown field %.*s in user type %s.%s",
                            (int)from.n, from.p, t->keyspace, t->name);
         if (check_name(s, to) < 0)
             return ERR_SYNTAX;
-        if (type_field(t, to) >= 0)
+        if (map_get(&d->by_name, to))
             return err_set(s->rq->err, ERR_INVALID, "Duplicate field name %.*s in type %s.%s",
                            (int)to.n, to.p, t->keyspace, t->name);
-        ((const char **)t->fields)[at] = arena_str(s->rq->arena, to);
+        map_del(&d->by_name, from);
+        udt_name_field(d, field, arena_str(s->rq->arena, to));
     }
     return 0;
 }
@@ -168,11 +185,11 @@ int ddl_alter_type(ddl_step *s)
         return ast->if_exists
                    ? 0
                    : err_set(s->rq->err, ERR_INVALID, "Type '%s.%s' doesn't exist", ks->name, name);
-    type *t = udt_new(s, ks->name, name, old->n_args + ast->columns.n);
-    t->n_args = old->n_args;
-    memcpy((void *)t->args, old->args, old->n_args * sizeof *old->args);
-    memcpy((void *)t->fields, old->fields, old->n_args * sizeof *old->fields);
-    if ((r = check_not_in_keys(s, ks, ast, t)) < 0 || (r = alter_fields(s, ast, t)) < 0 ||
+    udt_draft *d = udt_new(s, ks->name, name, old->n_args + ast->columns.n);
+    const type *t = &d->type;
+    for (unsigned i = 0; i < old->n_args; i++)
+        udt_append(d, old->fields[i], old->args[i]);
+    if ((r = check_not_in_keys(s, ks, ast, t)) < 0 || (r = alter_fields(s, ast, d)) < 0 ||
         (ast->what == AST_ALTER_ADD && (r = check_depth(s, ks, t)) < 0))
         return r;
     schema_put_type(s->now->schema, ks->name, t, s->now->timestamp_us, s->rq->arena, s->out);

@@ -15,15 +15,13 @@ static int check_index_names(const ddl_step *s, const table_draft *d)
 {
     const keyspace *in = schema_keyspace(s->now->schema, d->keyspace);
     table_list all = in ? keyspace_tables(s->now->schema, in) : (table_list){0};
+    map taken = {.arena = s->rq->arena};
+    for (unsigned t = 0; d->n_indexes && t < all.n; t++)
+        for (unsigned k = 0; strcmp(all.p[t]->name, d->name) && k < all.p[t]->n_indexes; k++)
+            map_put(&taken, bytes_str(all.p[t]->indexes[k].name), (void *)all.p[t]);
     for (unsigned i = 0; i < d->n_indexes; i++) {
         const char *name = d->indexes[i].name;
-        bool taken = false;
-        for (unsigned k = 0; k < i; k++)
-            taken |= !strcmp(d->indexes[k].name, name);
-        for (unsigned t = 0; t < all.n; t++)
-            for (unsigned k = 0; strcmp(all.p[t]->name, d->name) && k < all.p[t]->n_indexes; k++)
-                taken |= !strcmp(all.p[t]->indexes[k].name, name);
-        if (taken)
+        if (map_put(&taken, bytes_str(name), (void *)d))
             return err_set(s->rq->err, ERR_CONFIG, "Duplicate index name %s", name);
     }
     return 0;

@@ -316,15 +316,21 @@ static int compile_group(compiler *c, const ast_select *ast, select_plan *p)
     return 0;
 }
 
+static bool mentions_static(const term *s)
+{
+    bool found = s->column && s->column->kind == COLUMN_STATIC;
+    for (unsigned i = 0; i < s->n_items && !found; i++)
+        found = s->items[i] && mentions_static(s->items[i]);
+    return found;
+}
+
 /* Rows cannot be chosen where only what they have in common is asked for. */
 static int check_statics(compiler *c, const select_plan *p)
 {
     bool statics = false, others = false;
     for (unsigned i = 0; i < p->n_columns; i++) {
         others |= column_of_rows(p->columns[i]) != NULL;
-        for (unsigned k = 0; k < c->table->n_columns; k++)
-            statics |= c->table->columns[k].kind == COLUMN_STATIC &&
-                       mentions(p->columns[i], &c->table->columns[k]);
+        statics |= mentions_static(p->columns[i]);
     }
     if (!statics || others || !p->where.has_clustering || table_is_static_compact(c->table))
         return 0;

@@ -19,7 +19,7 @@ static int run_blob_as(const function *f, exec *x, const bytes *args, bytes *ret
 {
     *ret = args[0];
     if (type_validate(type_native(f->result), args[0], NULL) == 0)
-        return 0;
+        return type_check_numbers(type_native(f->result), args[0], x->rq.err);
     return err_set(x->rq.err, ERR_INVALID,
                    "In call to function system.%s, value %s is not a valid binary representation "
                    "for type %s",

@@ -338,16 +338,14 @@ static int read_udt(json *j, const type *t, bytes *ret)
         return wrong_kind(j, t);
     for (unsigned n = 0; !json_take(j, '}'); n++) {
         bytes key;
-        unsigned i = 0;
         if (n && !json_take(j, ','))
             return json_malformed(j);
         int r = take_string(j, &key);
         if (r < 0 || !json_take(j, ':'))
             return r < 0 ? r : json_malformed(j);
         key = fold_name(j, key);
-        while (i < t->n_args && !bytes_eq_str(key, t->fields[i]))
-            i++;
-        if (i == t->n_args)
+        int i = type_find_field(t, key);
+        if (i < 0)
             return err_set(j->err, ERR_INVALID,
                            "Unknown field '%.*s' in value of user defined type %s", (int)key.n,
                            key.p, t->name);

@@ -95,17 +95,9 @@ static int compile_cell_info(compiler *c, const ast_term *t, const term **ret)
 
 /* ---- parts of values ---- */
 
-static int find_field(const type *t, bytes name)
-{
-    for (unsigned i = 0; t->kind == TYPE_UDT && i < t->n_args; i++)
-        if (bytes_eq_str(name, t->fields[i]))
-            return (int)i;
-    return -1;
-}
-
 static int compile_field(compiler *c, const ast_term *t, const term *of, term *out)
 {
-    int field = find_field(of->type, t->value);
+    int field = type_find_field(of->type, t->value);
     const char *text = ast_term_text(t->items.at[0], c->rq.arena);
     if (of->type->kind != TYPE_UDT)
         return err_set(c->rq.err, ERR_INVALID,
@@ -121,10 +113,10 @@ static int compile_field(compiler *c, const ast_term *t, const term *of, term *o
 
 static int check_collection(compiler *c, const ast_term *t, const type *of, bool slice)
 {
-    const char *text = ast_term_text(t->items.at[0], c->rq.arena);
-    const char *type = type_cql_name(c->rq.arena, of);
     if (of->kind == TYPE_MAP || of->kind == TYPE_SET)
         return 0;
+    const char *text = ast_term_text(t->items.at[0], c->rq.arena);
+    const char *type = type_cql_name(c->rq.arena, of);
     if (of->kind == TYPE_LIST)
         return err_set(c->rq.err, ERR_INVALID,
                        "%s selection is only allowed on sets and maps, but %s is a list",
@@ -282,7 +274,7 @@ static const type *type_of_tuple(compiler *c, const ast_terms *items)
 static const type *type_of_part(compiler *c, const ast_term *t)
 {
     const type *of = term_type(c, t->items.at[0]);
-    int field = of && t->kind == AST_FIELD ? find_field(of, t->value) : 0;
+    int field = of && t->kind == AST_FIELD ? type_find_field(of, t->value) : 0;
     if (!of || field < 0)
         return NULL;
     if (t->kind == AST_FIELD)

@@ -157,14 +157,17 @@ static int tuple_relation(where *w, const ast_relation *rel, restriction *r)
     r->columns = cols;
     r->n_columns = n;
     type *tuple = arena_new(c->rq.arena, type);
-    const char *name = "", **fields = arena_array(c->rq.arena, const char *, n);
+    const char **fields = arena_array(c->rq.arena, const char *, n);
     *tuple = *type_tuple(c->rq.arena, types, n);
     tuple->fields = fields; /* they name the markers of literals */
+    buf names = {0};
     for (unsigned i = 0; i < n; i++) {
         fields[i] = cols[i]->name;
-        name = arena_printf(c->rq.arena, "%s%s%s", name, i ? "," : "(", cols[i]->name);
+        buf_printf(&names, "%s%s%s", i ? "," : "(", cols[i]->name, i + 1 < n ? "" : ")");
     }
-    int rc = set_values(c, rel, tuple, arena_printf(c->rq.arena, "%s)", name), r);
+    const char *name = arena_str(c->rq.arena, buf_view(&names));
+    buf_done(&names);
+    int rc = set_values(c, rel, tuple, name, r);
     if (rc == 0 && n == 1)
         open_tuples(c, r);
     return rc;
@@ -272,40 +275,44 @@ static bool contains_op(const restriction *r)
     return r->op == AST_CONTAINS || r->op == AST_CONTAINS_KEY || r->map_key;
 }
 
-static bool share_column(const restriction *a, const restriction *b)
+/* b comes after a, and they share a column. */
+static int check_pair(where *w, const restriction *a, const restriction *b)
 {
-    for (unsigned i = 0; i < a->n_columns; i++)
-        for (unsigned k = 0; k < b->n_columns; k++)
-            if (a->columns[i] == b->columns[k])
-                return true;
-    return false;
+    const char *name = b->columns[0]->name;
+    if (a->op == AST_EQ || b->op == AST_EQ)
+        return err_set(w->c->rq.err, ERR_INVALID,
+                       "%s cannot be restricted by more than one relation if it includes an Equal",
+                       name);
+    if (a->op == AST_IN || b->op == AST_IN)
+        return err_set(w->c->rq.err, ERR_INVALID,
+                       "%s cannot be restricted by more than one relation if it includes a IN",
+                       name);
+    if (is_lower(a->op) == is_lower(b->op))
+        return err_set(w->c->rq.err, ERR_INVALID,
+                       "More than one restriction was found for the %s bound on %s",
+                       is_lower(a->op) ? "start" : "end", name);
+    return 0;
 }
 
+/* A column has at most two restrictions that do not conflict: a lower and an upper bound. */
 static int check_conflicts(where *w)
 {
-    for (unsigned i = 0; i < w->n; i++) {
-        for (unsigned k = i + 1; k < w->n; k++) {
-            const restriction *a = &w->all[i], *b = &w->all[k];
-            if (!share_column(a, b) || contains_op(a) || contains_op(b))
-                continue;
-            const char *name = b->columns[0]->name;
-            if (a->op == AST_EQ || b->op == AST_EQ)
-                return err_set(w->c->rq.err, ERR_INVALID,
-                               "%s cannot be restricted by more than one relation if it includes "
-                               "an Equal",
-                               name);
-            if (a->op == AST_IN || b->op == AST_IN)
-                return err_set(w->c->rq.err, ERR_INVALID,
-                               "%s cannot be restricted by more than one relation if it includes "
-                               "a IN",
-                               name);
-            if (is_lower(a->op) == is_lower(b->op))
-                return err_set(w->c->rq.err, ERR_INVALID,
-                               "More than one restriction was found for the %s bound on %s",
-                               is_lower(a->op) ? "start" : "end", name);
+    arena *a = w->c->rq.arena;
+    map first = {.arena = a}, second = {.arena = a}; /* by column */
+    int rc = 0;
+    for (unsigned i = 0; i < w->n && w->n > 1 && rc == 0; i++) {
+        restriction *r = &w->all[i];
+        for (unsigned k = 0; k < r->n_columns && !contains_op(r) && rc == 0; k++) {
+            bytes key = bytes_of(&r->columns[k]->ordinal, sizeof r->columns[k]->ordinal);
+            const restriction *one = map_get(&first, key);
+            const restriction *other = map_put(one ? &second : &first, key, r);
+            if (one)
+                rc = check_pair(w, one, r);
+            if (rc == 0 && other)
+                rc = check_pair(w, other, r);
         }
     }
-    return 0;
+    return rc;
 }
 
 /* ---- partition key ---- */

@@ -104,6 +104,8 @@ liveness liveness_merge(liveness a, liveness b);
 row *row_copy(const row *r, arena *room);
 /* Rows of equal clustering. The result shares the inputs' memory and the arena's. */
 row *row_merge(const row *a, const row *b, arena *room);
+/* The same for n rows, in n log n time. Increments of counters are not added up. */
+row row_merge_all(const row *rows, size_t n, arena *room);
 /* Drops what d covers (in place): cells, marker, older row and column deletions. */
 void row_apply_deletion(row *r, deletion d);
 /* Drops what the row's own deletions cover; a merged row is always so. */

@@ -139,10 +139,17 @@ static int by_column_and_path(const void *a, const void *b)
     return cell_order(a, b);
 }
 
-void row_sort(row *r, arena *room)
+static bool cells_ascend(const row *r)
 {
-    if (r->n_cells > 1)
-        qsort(r->cells, r->n_cells, sizeof *r->cells, by_column_and_path);
+    for (uint32_t i = 1; i < r->n_cells; i++)
+        if (cell_order(&r->cells[i - 1], &r->cells[i]) >= 0)
+            return false;
+    return true;
+}
+
+static void sort_cells(row *r, arena *room)
+{
+    qsort(r->cells, r->n_cells, sizeof *r->cells, by_column_and_path);
     uint32_t n = 0;
     for (uint32_t i = 0; i < r->n_cells; i++) {
         if (n && cell_order(&r->cells[n - 1], &r->cells[i]) == 0)
@@ -151,24 +158,57 @@ void row_sort(row *r, arena *room)
             r->cells[n++] = r->cells[i];
     }
     r->n_cells = n;
+}
 
-    n = 0;
+static int by_column(const void *a, const void *b)
+{
+    const column_deletion *x = a, *y = b;
+    return (x->column > y->column) - (x->column < y->column);
+}
+
+static void sort_column_deletions(row *r)
+{
+    column_deletion *all = r->column_deletions;
+    uint32_t n = 0;
+    qsort(all, r->n_column_deletions, sizeof *all, by_column);
     for (uint32_t i = 0; i < r->n_column_deletions; i++) {
-        column_deletion d = r->column_deletions[i];
-        uint32_t j = n;
-        while (j && d.column < r->column_deletions[j - 1].column)
-            j--;
-        if (j && r->column_deletions[j - 1].column == d.column) {
-            deletion *same = &r->column_deletions[j - 1].deletion;
-            *same = deletion_max(*same, d.deletion);
-            continue;
-        }
-        memmove(r->column_deletions + j + 1, r->column_deletions + j,
-                (n - j) * sizeof *r->column_deletions);
-        r->column_deletions[j] = d;
-        n++;
+        if (n && all[n - 1].column == all[i].column)
+            all[n - 1].deletion = deletion_max(all[n - 1].deletion, all[i].deletion);
+        else
+            all[n++] = all[i];
     }
     r->n_column_deletions = n;
+}
+
+void row_sort(row *r, arena *room)
+{
+    if (!cells_ascend(r))
+        sort_cells(r, room);
+    if (r->n_column_deletions > 1)
+        sort_column_deletions(r);
+}
+
+row row_merge_all(const row *rows, size_t n, arena *room)
+{
+    row r = {.clustering = rows->clustering, .live = LIVENESS_NONE, .deletion = DELETION_NONE};
+    size_t cells = 0, deletions = 0;
+    for (size_t i = 0; i < n; i++) {
+        cells += rows[i].n_cells;
+        deletions += rows[i].n_column_deletions;
+    }
+    r.cells = arena_alloc(room, cells * sizeof *r.cells);
+    r.column_deletions = arena_alloc(room, deletions * sizeof *r.column_deletions);
+    for (const row *from = rows; from < rows + n; from++) {
+        r.live = liveness_merge(r.live, from->live);
+        r.deletion = deletion_max(r.deletion, from->deletion);
+        for (uint32_t i = 0; i < from->n_cells; i++)
+            r.cells[r.n_cells++] = from->cells[i];
+        for (uint32_t i = 0; i < from->n_column_deletions; i++)
+            r.column_deletions[r.n_column_deletions++] = from->column_deletions[i];
+    }
+    row_sort(&r, room);
+    row_normalize(&r);
+    return r;
 }
 
 /* ---- on encoded rows ---- */

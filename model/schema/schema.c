@@ -273,10 +273,27 @@ const column *table_column_of_bytes(const table *t, bytes name)
     return found && bytes_eq(found->name_bytes, name) ? found : NULL;
 }
 
+static int column_has_id(const void *id, const void *c)
+{
+    column_id x = *(const column_id *)id, y = (*(const column *const *)c)->id;
+    return (x > y) - (x < y);
+}
+
 const column *table_column_by_id(const table *t, column_id id)
 {
-    for (unsigned i = 0; i < t->n_columns; i++)
-        if (t->columns[i].id == id)
-            return &t->columns[i];
-    return NULL;
+    const column *const *found = bsearch(&id, t->by_id, t->n_columns, sizeof *found, column_has_id);
+    return found ? *found : NULL;
+}
+
+static int dropped_has_id(const void *id, const void *c)
+{
+    column_id x = *(const column_id *)id, y = (*(const dropped_column *const *)c)->id;
+    return (x > y) - (x < y);
+}
+
+const dropped_column *table_dropped_by_id(const table *t, column_id id)
+{
+    const dropped_column *const *found =
+        bsearch(&id, t->dropped_by_id, t->n_dropped, sizeof *found, dropped_has_id);
+    return found ? *found : NULL;
 }

@@ -113,6 +113,7 @@ static bool resolve(build *b, udt_build *u)
                 .fields = fields,
                 .keyspace = u->keyspace,
                 .name = u->name};
+    type_index_fields(b->arena, t);
     u->type = t;
     return true;
 }

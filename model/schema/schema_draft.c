@@ -6,15 +6,15 @@
 #include "model/schema/schema_internal.h"
 #include "model/type/type_internal.h"
 
-/* ---- hidden columns ---- */
-static bool has_name(const table_draft *d, const char *name)
+map table_draft_names(const table_draft *d, arena *a)
 {
+    map names = {.arena = a};
     for (unsigned i = 0; i < d->n_columns; i++)
-        if (bytes_eq_str(d->columns[i].name, name))
-            return true;
-    return false;
+        map_put(&names, d->columns[i].name, &d->columns[i]);
+    return names;
 }
 
+/* ---- hidden columns ---- */
 static unsigned count_kind(const table_draft *d, column_kind kind)
 {
     unsigned n = 0;
@@ -27,7 +27,8 @@ static unsigned count_kind(const table_draft *d, column_kind kind)
 static const char *free_name(const table_draft *d, arena *a, const char *first, const char *stem)
 {
     const char *name = first;
-    for (int i = 2; has_name(d, name); i++)
+    map taken = table_draft_names(d, a);
+    for (int i = 2; map_get(&taken, bytes_str(name)); i++)
         name = arena_printf(a, "%s%d", stem, i);
     return name;
 }
@@ -205,6 +206,33 @@ static void index_columns(arena *a, table *t)
     t->n_select = n;
 }
 
+static int by_column_id(const void *a, const void *b)
+{
+    column_id x = (*(const column *const *)a)->id, y = (*(const column *const *)b)->id;
+    return (x > y) - (x < y);
+}
+
+static int by_dropped_id(const void *a, const void *b)
+{
+    column_id x = (*(const dropped_column *const *)a)->id;
+    column_id y = (*(const dropped_column *const *)b)->id;
+    return (x > y) - (x < y);
+}
+
+static void index_ids(arena *a, table *t)
+{
+    const column **columns = arena_array(a, const column *, t->n_columns);
+    const dropped_column **dropped = arena_array(a, const dropped_column *, t->n_dropped);
+    for (unsigned i = 0; i < t->n_columns; i++)
+        columns[i] = &t->columns[i];
+    for (unsigned i = 0; i < t->n_dropped; i++)
+        dropped[i] = &t->dropped[i];
+    qsort(columns, t->n_columns, sizeof *columns, by_column_id);
+    qsort(dropped, t->n_dropped, sizeof *dropped, by_dropped_id);
+    t->by_id = columns;
+    t->dropped_by_id = dropped;
+}
+
 static void lay_out_keys(arena *a, table *t)
 {
     const type **clustering = arena_array(a, const type *, t->n_clustering);
@@ -244,6 +272,7 @@ table *table_of_draft(arena *a, const table_draft *d)
         if (t->columns[i].type->kind == TYPE_COUNTER)
             t->flags |= TABLE_COUNTER;
     index_columns(a, t);
+    index_ids(a, t);
     lay_out_keys(a, t);
     resolve_indexes(a, t);
     add_pivot(a, d, t);

@@ -213,13 +213,12 @@ static void put_columns(const change *c, const table_draft *t, const table *old)
         if (old)
             delete_former_column(c, &b, t->name, col->name);
     }
-    for (unsigned i = 0; old && i < old->n_columns; i++) {
-        bool kept = false;
-        for (unsigned k = 0; k < t->n_columns && !kept; k++)
-            kept = bytes_eq(t->columns[k].name, old->columns[i].name_bytes);
-        if (!kept)
+    if (!old)
+        return;
+    map kept = table_draft_names(t, c->arena);
+    for (unsigned i = 0; i < old->n_columns; i++)
+        if (!map_get(&kept, old->columns[i].name_bytes))
             delete_column(c, &b, t->name, old->columns[i].name_bytes);
-    }
 }
 
 static void put_dropped(const change *c, const table_draft *t, const table *old)
@@ -227,18 +226,17 @@ static void put_dropped(const change *c, const table_draft *t, const table *old)
     if (!t->n_dropped && !(old && old->n_dropped))
         return;
     row_builder b = schema_edit_begin(c, "dropped_columns", t->keyspace);
+    map kept = {.arena = c->arena};
     for (unsigned i = 0; i < t->n_dropped; i++) {
         const dropped_column *d = &t->dropped[i];
         row_builder_row(&b, (bytes[]){text(t->name), text(d->name)});
         row_builder_set_int(&b, "dropped_time", d->dropped_us / 1000);
         row_builder_set_text(&b, "kind", d->is_static ? "static" : "regular");
         row_builder_set_text(&b, "type", type_cql_name(c->arena, d->type));
+        map_put(&kept, text(d->name), (void *)d);
     }
     for (unsigned i = 0; old && i < old->n_dropped; i++) {
-        bool kept = false;
-        for (unsigned k = 0; k < t->n_dropped && !kept; k++)
-            kept = !strcmp(t->dropped[k].name, old->dropped[i].name);
-        if (!kept)
+        if (!map_get(&kept, text(old->dropped[i].name)))
             delete_row(c, &b, (bytes[]){text(t->name), text(old->dropped[i].name)});
     }
 }

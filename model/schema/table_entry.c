@@ -144,10 +144,8 @@ int table_check_entry(const table *t, bool values, uint8_t part, bytes partition
  */
 static bool is_dropped(const table *t, const cell *c)
 {
-    for (unsigned i = 0; i < t->n_dropped; i++)
-        if (t->dropped[i].id == c->column)
-            return c->timestamp <= t->dropped[i].dropped_us || !table_column_by_id(t, c->column);
-    return false;
+    const dropped_column *d = table_dropped_by_id(t, c->column);
+    return d && (c->timestamp <= d->dropped_us || !table_column_by_id(t, c->column));
 }
 
 void row_forget_dropped(const table *t, row *r)

@@ -3,16 +3,100 @@
 #include <gmp.h>
 
 #include <stdlib.h>
+#include <ucontext.h>
 
 #include "base/alloc.h"
 #include "base/buf.h"
 #include "base/must.h"
+#include "base/sanitizers.h"
 
 _Static_assert(GMP_NUMB_BITS == 64, "limbs of 64 bits");
 
-/* 10^19 is the largest power that fits a limb. */
-enum { CHUNK = 19 };
-static const mp_limb_t CHUNK_VALUE = 10000000000000000000ULL;
+/* ---- GMP's stack ----
+ *
+ * GMP keeps temporary values on the stack: up to 130 KiB for operands of 32 KiB and more, which is
+ * more than a coroutine has. Operations on large operands therefore run on a stack of their own. */
+
+enum { SMALL_BYTES = 512 /* operands that need about 12 KiB */, LARGE_STACK_BYTES = 1 << 20 };
+
+typedef struct job {
+    void (*run)(struct job *j);
+    mpz_t x, y, result, remainder;
+    char *text;
+    uint32_t exponent;
+} job;
+
+/* makecontext passes only ints. */
+static void job_enter(unsigned high, unsigned low)
+{
+    job *j = (job *)((uintptr_t)high << 32 | low); /* NOLINT(performance-no-int-to-ptr) */
+    j->run(j);
+}
+
+__attribute__((noinline)) static void run_on_large_stack(job *j)
+{
+    ucontext_t caller, callee;
+    must(getcontext(&callee) == 0);
+    callee.uc_stack = (stack_t){.ss_sp = xmalloc(LARGE_STACK_BYTES), .ss_size = LARGE_STACK_BYTES};
+    callee.uc_link = &caller;
+    makecontext(&callee, (void (*)(void))job_enter, 2, (unsigned)((uintptr_t)j >> 32),
+                (unsigned)(uintptr_t)j);
+    must(swapcontext(&caller, &callee) == 0);
+    free(callee.uc_stack.ss_sp);
+}
+
+/* size: of the largest number involved. Under sanitizers all stacks are large enough. */
+static void job_run(job *j, void (*run)(job *j), size_t size)
+{
+    j->run = run;
+    if (size <= SMALL_BYTES || WITH_ASAN || WITH_TSAN)
+        run(j);
+    else
+        run_on_large_stack(j);
+}
+
+static bool is_negative(bytes b)
+{
+    return b.n && b.p[0] >= 0x80;
+}
+
+static void load(mpz_t z, bytes b)
+{
+    mpz_import(z, b.n, 1, 1, 0, 0, b.p);
+    if (is_negative(b))
+        mpz_cdiv_r_2exp(z, z, 8 * b.n);
+}
+
+/* Changes z. */
+static bytes store(arena *a, mpz_t z)
+{
+    size_t n = mpz_sizeinbase(z, 2) / 8 + 1;
+    uint8_t *out = arena_zalloc(a, n);
+    mpz_fdiv_r_2exp(z, z, 8 * n);
+    mpz_export(out + n - (mpz_sizeinbase(z, 2) + 7) / 8, NULL, 1, 1, 0, 0, z);
+    return bigint_trim(bytes_of(out, n));
+}
+
+static void job_init(job *j, bytes x, bytes y)
+{
+    mpz_inits(j->x, j->y, j->result, j->remainder, NULL);
+    load(j->x, x);
+    load(j->y, y);
+}
+
+static void job_done(job *j)
+{
+    mpz_clears(j->x, j->y, j->result, j->remainder, NULL);
+}
+
+static bytes job_finish(job *j, arena *a)
+{
+    bytes result = store(a, j->result);
+    job_done(j);
+    return result;
+}
+
+/* ---- digits ---- */
 
 bytes bigint_trim(bytes b)
 {
@@ -25,14 +109,6 @@ bytes bigint_trim(bytes b)
     return b;
 }
 
-/* 19 digits, leading zeros shown, ending before `end`. */
-static char *put_chunk(char *end, uint64_t v)
-{
-    for (int i = 0; i < CHUNK; i++, v /= 10)
-        *--end = (char)('0' + v % 10);
-    return end;
-}
-
 static void digits_of_limb(digits *ret, uint64_t v)
 {
     char *end = ret->room + sizeof ret->room, *p = end;
@@ -42,51 +118,29 @@ static void digits_of_limb(digits *ret, uint64_t v)
     ret->n = (size_t)(end - p);
 }
 
-/* The magnitude in limbs, least first; room for b.n / 8 + 1. Returns how many. */
-static mp_size_t load_limbs(mp_limb_t *limbs, bytes b, bool negative)
+static void run_print(job *j)
 {
-    size_t n = (b.n + 7) / 8;
-    for (size_t i = 0; i < n; i++) {
-        uint64_t v = 0;
-        size_t end = b.n - 8 * i, start = end > 8 ? end - 8 : 0;
-        for (size_t k = start; k < end; k++)
-            v = v << 8 | b.p[k];
-        if (negative && end < 8)
-            v |= UINT64_MAX << (8 * end);
-        limbs[i] = v;
-    }
-    if (negative)
-        mpn_neg(limbs, limbs, (mp_size_t)n);
-    while (n && limbs[n - 1] == 0)
-        n--;
-    return (mp_size_t)n;
+    mpz_get_str(j->text, 10, j->x);
 }
 
 void digits_init(digits *ret, bytes integer)
 {
     bytes b = bigint_trim(integer);
-    *ret = (digits){.negative = b.n && b.p[0] >= 0x80};
+    *ret = (digits){.negative = is_negative(b)};
     if (b.n <= 8) {
-        mp_limb_t one = 0;
-        load_limbs(&one, b, ret->negative);
-        digits_of_limb(ret, one);
+        uint64_t v = ret->negative ? UINT64_MAX : 0;
+        for (size_t i = 0; i < b.n; i++)
+            v = v << 8 | b.p[i];
+        digits_of_limb(ret, ret->negative ? 0 - v : v);
         return;
     }
-    mp_limb_t *limbs = xmalloc((b.n / 8 + 1) * sizeof *limbs);
-    mp_size_t n = load_limbs(limbs, b, ret->negative);
-    size_t room = ((size_t)n + 1) * (CHUNK + 1) + CHUNK;
-    ret->heap = xmalloc(room);
-    char *end = ret->heap + room, *p = end;
-    while (n) {
-        p = put_chunk(p, mpn_divrem_1(limbs, 0, limbs, n, CHUNK_VALUE));
-        while (n && limbs[n - 1] == 0)
-            n--;
-    }
-    free(limbs);
-    while (p < end && *p == '0')
-        p++;
-    ret->d = p;
-    ret->n = (size_t)(end - p);
+    job j;
+    job_init(&j, b, BYTES_EMPTY);
+    j.text = ret->heap = xmalloc(mpz_sizeinbase(j.x, 10) + 2);
+    job_run(&j, run_print, b.n);
+    job_done(&j);
+    ret->d = ret->heap + ret->negative;
+    ret->n = strlen(ret->d);
 }
 
 void digits_done(digits *d)
@@ -95,46 +149,31 @@ void digits_done(digits *d)
     d->heap = NULL;
 }
 
-static mp_limb_t power_of_ten(size_t n)
+static void run_parse(job *j)
 {
-    mp_limb_t v = 1;
-    while (n--)
-        v *= 10;
-    return v;
+    mpz_set_str(j->result, j->text, 10);
 }
 
-static mp_size_t limbs_of_digits(mp_limb_t *limbs, const char *d, size_t n)
+static bytes from_few_digits(arena *a, const char *d, size_t n, bool negative)
 {
-    mp_size_t used = 0;
-    for (size_t i = 0; i < n;) {
-        size_t take = (n - i) % CHUNK ? (n - i) % CHUNK : CHUNK;
-        mp_limb_t v = 0;
-        for (size_t end = i + take; i < end; i++)
-            v = v * 10 + (mp_limb_t)(d[i] - '0');
-        mp_limb_t carry = used ? mpn_mul_1(limbs, limbs, used, power_of_ten(take)) : 0;
-        if (used)
-            carry += mpn_add_1(limbs, limbs, used, v);
-        else
-            carry = v;
-        if (carry)
-            limbs[used++] = carry;
-    }
-    return used;
+    uint64_t v = 0;
+    uint8_t *out = arena_alloc(a, 8);
+    for (size_t i = 0; i < n; i++)
+        v = v * 10 + (uint64_t)(d[i] - '0');
+    put_be64(out, negative ? 0 - v : v);
+    return bigint_trim(bytes_of(out, 8));
 }
 
 bytes bigint_from_digits(arena *a, const char *d, size_t n, bool negative)
 {
-    size_t room = n / CHUNK + 2;
-    mp_limb_t *limbs = arena_alloc(a, room * sizeof *limbs);
-    size_t used = (size_t)limbs_of_digits(limbs, d, n);
-    must(used < room);
-    limbs[used++] = 0; /* the sign */
+    if (n <= 18)
+        return from_few_digits(a, d, n, negative);
+    job j = {.text = arena_str(a, bytes_of(d, n))};
+    job_init(&j, BYTES_EMPTY, BYTES_EMPTY);
+    job_run(&j, run_parse, n / 2);
     if (negative)
-        mpn_neg(limbs, limbs, (mp_size_t)used);
-    uint8_t *out = arena_alloc(a, used * 8);
-    for (size_t i = 0; i < used; i++)
-        put_be64(out + 8 * i, limbs[used - 1 - i]);
-    return bigint_trim(bytes_of(out, used * 8));
+        mpz_neg(j.result, j.result);
+    return job_finish(&j, a);
 }
 
 int bigint_compare(bytes a, bytes b)
@@ -189,89 +228,49 @@ bytes bigint_negate(arena *a, bytes x)
     return store_signed(a, p, n);
 }
 
-/* Of the magnitude: the sign is put back at the end. */
-static mp_limb_t *load_magnitude(arena *a, bytes x, size_t n, bool *ret_negative)
+static void run_shift10(job *j)
 {
-    mp_limb_t *p = load_signed(a, x, n);
-    *ret_negative = x.n && x.p[0] >= 0x80;
-    if (*ret_negative)
-        mpn_neg(p, p, (mp_size_t)n);
-    return p;
+    mpz_ui_pow_ui(j->result, 10, j->exponent);
+    mpz_mul(j->result, j->result, j->x);
 }
 
 bytes bigint_shift10(arena *a, bytes x, uint32_t n)
 {
-    size_t size = x.n / 8 + 2 + n / CHUNK + 1;
-    bool negative;
-    mp_limb_t *p = load_magnitude(a, x, size, &negative);
-    for (uint32_t left = n; left;) {
-        uint32_t take = left < CHUNK ? left : CHUNK;
-        mpn_mul_1(p, p, (mp_size_t)size, power_of_ten(take));
-        left -= take;
-    }
-    if (negative)
-        mpn_neg(p, p, (mp_size_t)size);
-    return store_signed(a, p, size);
+    job j = {.exponent = n};
+    job_init(&j, x, BYTES_EMPTY);
+    job_run(&j, run_shift10, x.n + n / 2);
+    return job_finish(&j, a);
 }
 
-static bytes store_magnitude(arena *a, mp_limb_t *limbs, size_t n, bool negative)
+static void run_multiply(job *j)
 {
-    if (negative)
-        mpn_neg(limbs, limbs, (mp_size_t)n);
-    return store_signed(a, limbs, n);
+    mpz_mul(j->result, j->x, j->y);
 }
 
 bytes bigint_multiply(arena *a, bytes x, bytes y)
 {
-    size_t nx = x.n / 8 + 2, ny = y.n / 8 + 2, n = nx + ny;
-    bool xs, ys;
-    mp_limb_t *p = load_magnitude(a, x, nx, &xs), *q = load_magnitude(a, y, ny, &ys);
-    mp_limb_t *out = arena_array(a, mp_limb_t, n);
-    for (size_t i = 0; i < ny; i++)
-        out[i + nx] = mpn_addmul_1(out + i, p, (mp_size_t)nx, q[i]);
-    return store_magnitude(a, out, n, xs != ys);
+    job j;
+    job_init(&j, x, y);
+    job_run(&j, run_multiply, x.n + y.n);
+    return job_finish(&j, a);
 }
 
-/* Knuth's algorithm D, one limb of the quotient: it goes to u[n], whose remainder by v (n limbs,
- * the highest bit set) stays in u[0..n-1]. */
-static mp_limb_t divide_step(mp_limb_t *u, const mp_limb_t *v, mp_size_t n)
+static void run_divide(job *j)
 {
-    unsigned __int128 top = (unsigned __int128)u[n] << 64 | u[n - 1];
-    mp_limb_t guess = u[n] >= v[n - 1] ? UINT64_MAX : (mp_limb_t)(top / v[n - 1]);
-    mp_limb_t borrow = mpn_submul_1(u, v, n, guess);
-    bool too_much = u[n] < borrow;
-    for (u[n] -= borrow; too_much; guess--) { /* by two at most */
-        mp_limb_t carry = mpn_add_n(u, u, v, n);
-        u[n] += carry;
-        too_much = !(carry && u[n] == 0);
-    }
-    return guess;
+    mpz_tdiv_qr(j->result, j->remainder, j->x, j->y);
 }
 
 bytes bigint_divide(arena *a, bytes x, bytes by, bytes *ret_left)
 {
-    size_t nx = x.n / 8 + 2, ny = by.n / 8 + 2;
-    bool xs, ys;
-    mp_limb_t *u = load_magnitude(a, x, nx, &xs), *v = load_magnitude(a, by, ny, &ys);
-    while (ny && !v[ny - 1])
-        ny--;
-    must(ny);
-    size_t n = nx > ny ? nx : ny;
-    mp_limb_t *rest = arena_array(a, mp_limb_t, n + 2),
-              *quotient = arena_array(a, mp_limb_t, n + 1);
-    memcpy(rest, u, nx * sizeof *u);
-    unsigned shift = (unsigned)__builtin_clzll(v[ny - 1]);
-    if (shift) {
-        mpn_lshift(v, v, (mp_size_t)ny, shift);
-        mpn_lshift(rest, rest, (mp_size_t)n + 1, shift);
-    }
-    for (size_t i = n + 1 - ny; i-- > 0;)
-        quotient[i] = divide_step(rest + i, v, (mp_size_t)ny);
-    if (shift)
-        mpn_rshift(rest, rest, (mp_size_t)n + 1, shift);
-    *ret_left = store_magnitude(a, rest, n + 1, xs);
-    return store_magnitude(a, quotient, n + 1, xs != ys);
+    job j;
+    job_init(&j, x, by);
+    must(mpz_sgn(j.y) != 0);
+    job_run(&j, run_divide, x.n);
+    *ret_left = store(a, j.remainder);
+    return job_finish(&j, a);
 }
+
+/* ---- decimals ---- */
 
 void decimal_init(decimal *ret, bytes value)
 {
@@ -295,10 +294,39 @@ static int compare_magnitude(const decimal *a, const decimal *b)
     return bytes_cmp(bytes_of(a->digits.d, a->digits.n), bytes_of(b->digits.d, b->digits.n));
 }
 
+/* Of x * 10^exponent and y. The multiplication is needed only if their lengths are alike. */
+static int compare_shifted(bytes x, int64_t exponent, bytes y)
+{
+    job j = {.exponent = (uint32_t)exponent};
+    job_init(&j, x, y);
+    int c = mpz_sgn(j.x) - mpz_sgn(j.y);
+    if (c == 0 && mpz_sgn(j.x) != 0) {
+        int64_t longer = /* GMP's count of digits may be one too high */
+            (int64_t)mpz_sizeinbase(j.x, 10) + exponent - (int64_t)mpz_sizeinbase(j.y, 10);
+        if (longer > 1 || longer < -1) {
+            c = longer > 0 ? mpz_sgn(j.x) : -mpz_sgn(j.x);
+        } else {
+            job_run(&j, run_shift10, y.n);
+            c = mpz_cmp(j.result, j.y);
+        }
+    }
+    job_done(&j);
+    return (c > 0) - (c < 0);
+}
+
+static int compare_long(bytes a, bytes b)
+{
+    int64_t finer = (int64_t)(int32_t)get_be32(b.p) - (int32_t)get_be32(a.p);
+    return finer > 0 ? compare_shifted(bytes_from(a, 4), finer, bytes_from(b, 4))
+                     : -compare_shifted(bytes_from(b, 4), -finer, bytes_from(a, 4));
+}
+
 int decimal_compare(bytes a, bytes b)
 {
     if (a.n >= 4 && b.n >= 4 && memcmp(a.p, b.p, 4) == 0) /* one scale */
         return bigint_compare(bytes_of(a.p + 4, a.n - 4), bytes_of(b.p + 4, b.n - 4));
+    if (a.n >= 4 && b.n >= 4 && (a.n > 4 + 8 || b.n > 4 + 8))
+        return compare_long(a, b);
     decimal x, y;
     decimal_init(&x, a);
     decimal_init(&y, b);

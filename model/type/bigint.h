@@ -1,8 +1,7 @@
 /* bigint.h: integers of any size (big-endian two's complement, as varint) and their digits.
  *
- * GMP's low-level functions (mpn_*) with one-limb operands only: those take no temporary memory,
- * while the mpz functions put up to 64 KiB on the stack, which is half of what a coroutine has.
- * The price is quadratic time; what people type is bounded by BIGINT_DIGITS_MAX.
+ * GMP does the arithmetic, in little more than linear time. No operation yields, so input is
+ * bounded: text by BIGINT_DIGITS_MAX, binary values by TYPE_NUMBER_BYTES_MAX (type_validate_input).
  */
 #pragma once
 #include "base/arena.h"

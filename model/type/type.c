@@ -3,6 +3,7 @@
 #include "model/type/foreign.h"
 
 #include <ctype.h>
+#include <stdlib.h>
 
 #include "base/must.h"
 #include "model/type/type_internal.h"
@@ -39,6 +40,7 @@ const type *type_copy(arena *a, const type *t)
     }
     c->args = args;
     c->fields = t->fields ? fields : NULL;
+    c->by_name = NULL;
     c->keyspace = t->keyspace ? arena_strdup(a, t->keyspace) : NULL;
     c->name = t->name ? arena_strdup(a, t->name) : NULL;
     return c;
@@ -97,6 +99,38 @@ const type *type_map(arena *a, const type *key, const type *value, bool frozen)
 const type *type_tuple(arena *a, const type *const *args, unsigned n)
 {
     return with_args(a, TYPE_TUPLE, false, args, n);
+}
+
+static int by_field_name(const void *a, const void *b, void *fields)
+{
+    const char *const *names = fields;
+    return strcmp(names[*(const uint16_t *)a], names[*(const uint16_t *)b]);
+}
+
+void type_index_fields(arena *a, type *t)
+{
+    uint16_t *order = arena_array(a, uint16_t, t->n_args);
+    for (uint16_t i = 0; i < t->n_args; i++)
+        order[i] = i;
+    qsort_r(order, t->n_args, sizeof *order, by_field_name, (void *)t->fields);
+    t->by_name = order;
+}
+
+int type_find_field(const type *t, bytes name)
+{
+    unsigned low = 0, high = t->kind == TYPE_UDT ? t->n_args : 0;
+    while (low < high) {
+        unsigned at = t->by_name ? low + (high - low) / 2 : low;
+        unsigned field = t->by_name ? t->by_name[at] : at;
+        int c = bytes_cmp(bytes_str(t->fields[field]), name);
+        if (c == 0)
+            return (int)field;
+        if (c < 0 || !t->by_name)
+            low = at + 1;
+        else
+            high = at;
+    }
+    return -1;
 }
 
 const type *type_custom(arena *a, bytes class_name)

@@ -252,3 +252,20 @@ int type_validate(const type *t, bytes value, err_info *e)
         return 0;
     }
 }
+
+int type_check_numbers(const type *t, bytes valid, err_info *e)
+{
+    elements it;
+    bytes item;
+    if (valid.n <= TYPE_NUMBER_BYTES_MAX)
+        return 0;
+    if (t->kind == TYPE_VARINT || t->kind == TYPE_DECIMAL)
+        return err_set(e, ERR_INVALID, "A %s of %zu bytes exceeds the limit of %d bytes",
+                       type_infos[t->kind].cql, valid.n, TYPE_NUMBER_BYTES_MAX);
+    if (t->kind < TYPE_LIST || t->kind > TYPE_TUPLE)
+        return 0;
+    int r = elements_open(t, valid, &it, e);
+    for (unsigned i = 0; r == 0 && elements_next(&it, &item); i++)
+        r = type_check_numbers(t->args[i % t->n_args], item, e);
+    return r;
+}

@@ -143,11 +143,11 @@ static void show_name(bytes name, char *out, size_t cap)
 static int check_column_value(const column_view *v, const thrift_column *c, err_info *e)
 {
     const type *t = column_value_type(v, c->name);
-    if (type_validate(t, c->value, NULL) == 0)
+    if (type_validate_input(t, c->value, NULL) == 0)
         return 0;
     err_info why = {0};
     char name[80];
-    type_validate(t, c->value, &why);
+    type_validate_input(t, c->value, &why);
     show_name(c->name, name, sizeof name);
     return err_set(e, ERR_INVALID, "(%s) [%s][%s][%s] failed validation", why.text,
                    v->table->keyspace, v->table->name, name);

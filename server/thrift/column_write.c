@@ -192,4 +192,5 @@ void column_writer_end(column_writer *w)
         row_sort(m->static_row, w->view->arena);
     for (uint32_t i = 0; w->view->shape == SHAPE_CELLS && i < m->n_rows; i++)
         row_sort(&m->rows[i], w->view->arena);
+    mutation_merge_repeats(m, w->view->arena);
 }
