@@ -1,0 +1,2 @@
+/* The elements of lists, sets and maps. */
+#include "cql/script/tree.h"
