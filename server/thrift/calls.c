@@ -1,6 +1,7 @@
 #include "server/thrift/calls.h"
 
 #include "base/must.h"
+#include "server/audit/thrift.h"
 #include "server/thrift/declaring.h"
 #include "server/thrift/needs.h"
 
@@ -26,7 +27,6 @@ static void thrift_answer_error(thrift_context *x, int code)
     x->rq.err->code = code;
     if (!x->rq.err->text[0])
         err_set(x->rq.err, code, "%s", err_text(code));
-    TRACE(&x->rq, "%s", x->rq.err->text);
     thrift_encode_error(out, x->call, x->rq.err);
     thrift_end(x->session, out, at);
     tally_add(&x->session->worker->stats.errors, 1);
@@ -77,10 +77,12 @@ static void begin_trace(thrift_context *x)
     s->traces_next = false;
 }
 
-static void thrift_end_trace(thrift_context *x)
+static void co_fn thrift_end_trace(thrift_context *x, int result)
 {
+    if (result < 0)
+        TRACE(&x->rq, "%s", audit_request_error(x->audit, result));
     traced_request what = {.request = thrift_method_name(x->call->method),
-                           .query = x->query.p ? arena_str(x->rq.arena, x->query) : NULL};
+                           .query = audit_request_statement(x->audit)};
     tracing_end(x->node, &x->rq, &what);
 }
 
@@ -93,6 +95,8 @@ static int co_fn run_call(thrift_context *x)
         return err_set(x->rq.err, ERR_NOT_SUPPORTED, "%s is not supported yet",
                        thrift_method_name(method));
     begin_trace(x);
+    if (x->rq.trace || audit_is_enabled(&x->node->audit))
+        x->audit = audit_request_begin(x->node, &x->rq, "thrift", x->keyspace);
     int r = access_is_checked(x->node->cql) ? thrift_check_access(x) : 0;
     return r < 0 ? r : handlers[method](x);
 }
@@ -113,8 +117,12 @@ void co_fn thrift_run(thrift_session *s, const thrift_call *call, const request 
     int r = run_call(&x);
     if (r < 0)
         thrift_answer_error(&x, r);
+    if (!x.audit)
+        return;
+    audit_thrift_describe(x.audit, &x);
     if (x.rq.trace)
-        thrift_end_trace(&x);
+        thrift_end_trace(&x, r);
+    audit_request_end(x.audit, r);
 }
 
 int thrift_consistency(thrift_context *x, int32_t number, consistency *ret)

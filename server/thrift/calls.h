@@ -34,7 +34,8 @@ typedef struct thrift_context {
     const thrift_call *call;
     request rq;
     const char *keyspace; /* that the call is about: the session's, or one that CQL 2 names */
-    bytes query;          /* CQL text, for traces */
+    bytes query;          /* CQL text, for traces and the audit log */
+    struct audit_request *audit; /* NULL: neither audited nor traced */
 } thrift_context;
 
 typedef int thrift_handler(thrift_context *x); /* co_fn */

@@ -1,6 +1,7 @@
 /* CQL 3 over Thrift. */
 #include "base/must.h"
 #include "cql/thrift_ids.h"
+#include "server/audit/request.h"
 #include "server/native/connection.h"
 #include "server/thrift/calls.h"
 #include "server/thrift/collections.h"
@@ -8,13 +9,15 @@
 
 int thrift_query_text(thrift_context *x, bytes query, int32_t compression, bytes *ret)
 {
-    *ret = query;
     size_t max = (size_t)x->node->config->thrift_framed_transport_size_bytes;
+    int r = 0;
     if (compression == THRIFT_COMPRESSION_GZIP) /* which means zlib data */
-        return inflate_text(&x->rq, query, max, ret);
-    if (compression != THRIFT_COMPRESSION_NONE)
-        return err_set(x->rq.err, ERR_INVALID, "Unknown compression %d", (int)compression);
-    return 0;
+        r = inflate_text(&x->rq, query, max, &query);
+    else if (compression != THRIFT_COMPRESSION_NONE)
+        r = err_set(x->rq.err, ERR_INVALID, "Unknown compression %d", (int)compression);
+    if (r == 0)
+        *ret = x->query = query;
+    return r;
 }
 
 int thrift_check_cql_version(thrift_context *x, int major)
@@ -96,7 +99,6 @@ int thrift_call_execute_cql3_query(thrift_context *x)
     if (r == 0) {
         o = thrift_query_of(cl, 0, NULL);
         r = thrift_query_text(x, args->query, args->compression, &o.text);
-        x->query = o.text;
     }
     if (r < 0)
         return r;
@@ -169,8 +171,8 @@ int thrift_call_execute_prepared_cql3_query(thrift_context *x)
     if (r < 0)
         return r;
     const statement_info *info = statement_get_info(s);
-    if (x->rq.trace)
-        x->query = arena_copy(x->rq.arena, bytes_str(info->text));
+    if (x->audit)
+        audit_request_add_prepared(x->audit, s);
     bytes *values = NULL;
     r = take_values(x, info, &args->values, &values);
     if (r == 0) {
