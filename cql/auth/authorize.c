@@ -1,11 +1,5 @@
 /* What follows authorization: grants that follow the schema, and the statements about access. */
-#include "cql/auth/access.h"
 #include "cql/auth/auth.h"
-
-int co_fn authorize(cql *q, request *rq, permission p, const resource *on)
-{
-    return access_check(q, rq, &(need){NEED_PERMISSION, p, *on, NULL}, 1);
-}
 
 /* ---- what becomes of permissions when the schema changes ---- */
 

@@ -58,19 +58,6 @@ unsigned resource_permissions(const resource *r)
     return 0;
 }
 
-bool resource_widen(resource *r)
-{
-    if (r->root == ON_DATA && is_table(r))
-        r->name = ALL_TABLES;
-    else if (r->name)
-        r->name = NULL;
-    else if (r->keyspace)
-        r->keyspace = NULL;
-    else
-        return false;
-    return true;
-}
-
 static bool same_name(const char *a, const char *b)
 {
     return a && b ? strcmp(a, b) == 0 : a == b;

@@ -44,8 +44,6 @@ typedef struct resource {
 
 /* Permissions that it can have. */
 unsigned resource_permissions(const resource *r);
-/* The resource around it takes its place; false: there is none. */
-bool resource_widen(resource *r);
 bool resource_equal(const resource *a, const resource *b);
 
 /* The stored names of a resource and its parents: its own first, the root's last. */
