@@ -9,6 +9,7 @@
 #include "base/must.h"
 #include "server/admin/admin.h"
 #include "server/config/config.h"
+#include "server/file_modes.h"
 #include "server/log_file.h"
 #include "server/node.h"
 #include "server/options.h"
@@ -103,6 +104,7 @@ static void check_file_limit(logger *log)
 static int run(daemon_process *d, err_info *err)
 {
     const config *c = d->config;
+    file_modes_restrict_new(c);
     int r =
         log_file_open(c->log_file, (log_level)c->log_level, d->options.foreground, &d->log, err);
     if (r < 0)
@@ -111,6 +113,7 @@ static int run(daemon_process *d, err_info *err)
     log_info(log, "Logging initialized");
     for (size_t i = 0; i < c->warnings.n; i++)
         log_warn(log, "%s", c->warnings.p[i]);
+    file_modes_restrict_existing(c, log);
     check_file_limit(log);
     allocator_start();
     runtime_options o = {
