@@ -52,7 +52,7 @@ int posix_open(env *e, const char *path, int flags, file **ret_file, err_info *e
     how |= (flags & FILE_CREATE) ? O_CREAT : 0;
     how |= (flags & FILE_TRUNCATE) ? O_TRUNC : 0;
     how |= (flags & FILE_EXCLUSIVE) ? O_CREAT | O_EXCL : 0;
-    int fd = open(path, how, 0644);
+    int fd = open(path, how, (flags & FILE_PRIVATE) ? 0600 : 0644);
     if (fd < 0)
         return failed(err, errno, "open", path);
     *ret_file = file_new(e, path, fd);
