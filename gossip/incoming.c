@@ -7,6 +7,7 @@
 
 enum {
     INCOMING_MAX = 4096,
+    GREETING_MAX = 512, /* of these, before the end of their handshake */
     IN_FLIGHT_MAX = 1024,
     INCREMENTS_MAX = 4096, /* more are refused */
     UNSENT_MAX = 1 << 20,
@@ -20,6 +21,8 @@ typedef struct incoming {
     lane *lane;
     stream *stream;
     list link;
+    list greeting_link;
+    bool greeting;
     char peer[INTERNODE_ADDRESS_MAX + 1]; /* broadcast address; "": before the handshake */
     unsigned in_flight;                   /* requests that are worked on, but for */
     unsigned increments;                  /* of counters, which may wait for each other for long */
@@ -116,11 +119,36 @@ static internode_verdict judge(const lane *l, const internode_hello *h, err_info
     return VERDICT_WELCOME;
 }
 
+static internode_verdict judge_encryption(const incoming *c, const internode_hello *h,
+                                          err_info *why)
+{
+    const messaging *m = c->lane->m;
+    const char *protocol, *cipher;
+    char peer[INTERNODE_ADDRESS_MAX + 1] = "";
+    memcpy(peer, h->address.p, h->address.n);
+    bool secure = stream_is_secure(c->stream, &protocol, &cipher);
+    if (secure && m->tls.verify_address && !stream_is_certified_for(c->stream, peer)) {
+        err_set(why, ERR_REFUSED,
+                "the certificate of /%s is not for that address (require_endpoint_verification)",
+                peer);
+        return VERDICT_CERTIFICATE;
+    }
+    if (!secure && m->tls.incoming && !m->tls.optional &&
+        m->tls.is_encrypted(m->arg, c->lane->env, peer)) {
+        err_set(why, ERR_REFUSED, "/%s must connect with TLS (internode_encryption)", peer);
+        return VERDICT_NEEDS_TLS;
+    }
+    return VERDICT_WELCOME;
+}
+
 static int answer_hello(incoming *c, const internode_hello *h)
 {
     const messaging *m = c->lane->m;
     err_info why = {0};
-    internode_answer a = {.verdict = judge(c->lane, h, &why),
+    internode_verdict verdict = judge_encryption(c, h, &why);
+    if (verdict == VERDICT_WELCOME)
+        verdict = judge(c->lane, h, &why);
+    internode_answer a = {.verdict = verdict,
                           .version = internode_agree(h->version_min, h->version_max),
                           .address = bytes_str(m->broadcast_address),
                           .generation = m->generation,
@@ -143,7 +171,7 @@ static int co_fn secure(incoming *c, int64_t deadline)
     err_info e = {0};
     const messaging_tls *t = &c->lane->m->tls;
     int r = t->incoming ? stream_secure(c->stream, t->incoming, t->accepts, deadline, &e) : 0;
-    if (r < 0 && r != ERR_CLOSED)
+    if (r < 0 && r != ERR_CLOSED && r != ERR_EOF)
         warn_once(c, r, e.text);
     return r;
 }
@@ -176,6 +204,32 @@ static int co_fn greet(incoming *c)
         if (r < 0)
             return r;
     }
+}
+
+static void end_greeting(incoming *c)
+{
+    if (!c->greeting)
+        return;
+    c->greeting = false;
+    list_remove(&c->greeting_link);
+    c->lane->n_greeting--;
+}
+
+/* Connections that stall before their hello displace each other, not the nodes of the ring. */
+static int co_fn greet_bounded(incoming *c)
+{
+    lane *l = c->lane;
+    if (l->n_greeting == GREETING_MAX) {
+        incoming *oldest = container_of(l->greeting.next, incoming, greeting_link);
+        end_greeting(oldest);
+        stream_shut(oldest->stream);
+    }
+    c->greeting = true;
+    list_push(&l->greeting, &c->greeting_link);
+    l->n_greeting++;
+    int r = greet(c);
+    end_greeting(c);
+    return r;
 }
 
 /* ---- requests ---- */
@@ -401,7 +455,7 @@ void co_fn incoming_main(void *arg, stream *s)
     l->n_incoming++;
     co_event_init(&c.settled);
     list_push(&l->incoming, &c.link);
-    if (greet(&c) == 0)
+    if (greet_bounded(&c) == 0)
         serve(&c);
     c.gone = true;
     while (c.in_flight + c.increments)

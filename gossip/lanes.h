@@ -34,6 +34,7 @@ typedef struct peer_link {
     int64_t backoff_us;
     err_info why; /* the last failure */
     bool refusal_said;
+    bool needs_tls; /* the peer has refused a plain connection */
 } peer_link;
 
 /* What was said lately, so that it is said once. */
@@ -49,6 +50,8 @@ struct lane {
     map links;
     list incoming; /* of struct incoming */
     unsigned n_incoming;
+    list greeting; /* those of them before the end of their handshake, the oldest first */
+    unsigned n_greeting;
     listener *listener;
     unsigned running; /* coroutines that use the lane */
     co_event ended;

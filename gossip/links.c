@@ -110,6 +110,11 @@ static int co_fn read_answer(peer_link *p, int64_t deadline, internode_answer *r
 
 static int judge_answer(peer_link *p, const internode_answer *a, err_info *err)
 {
+    /* Two nodes can disagree on where the other is, for example while one of them joins. */
+    if (a->verdict == VERDICT_NEEDS_TLS && p->lane->m->tls.outgoing && !p->needs_tls) {
+        p->needs_tls = true;
+        return err_set(err, ERR_REFUSED, "/%s requires TLS", p->address);
+    }
     if (a->verdict != VERDICT_WELCOME) {
         err_set(err, ERR_REFUSED, "/%s refuses this node: %.*s", p->address, (int)a->reason.n,
                 (const char *)a->reason.p);
@@ -154,12 +159,13 @@ static int co_fn secure(peer_link *p, int64_t deadline, err_info *err)
 {
     env *e = p->lane->env;
     const messaging *m = p->lane->m;
-    if (!m->tls.outgoing || !m->tls.is_encrypted(m->arg, e, p->address))
+    if (!m->tls.outgoing || !(p->needs_tls || m->tls.is_encrypted(m->arg, e, p->address)))
         return 0;
     int r = stream_secure(p->stream, m->tls.outgoing, TLS_CONNECT, deadline, err);
     if (r < 0 && !p->refusal_said)
         log_warn(e->log, "Cannot speak to /%s: %s", p->address, err->text);
     p->refusal_said |= r < 0;
+    p->needs_tls &= r == 0; /* it may have turned TLS off since */
     return r;
 }
 

@@ -357,6 +357,7 @@ messaging *messaging_new(env *home, const messaging_options *o)
         l->env = home->peers[i];
         co_event_init(&l->ended);
         list_init(&l->incoming);
+        list_init(&l->greeting);
         list_init(&l->idle_tasks);
     }
     return m;

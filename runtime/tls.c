@@ -30,3 +30,8 @@ bool stream_is_secure(stream *s, const char **ret_protocol, const char **ret_cip
     return s->env->ops->stream_is_secure &&
            s->env->ops->stream_is_secure(s, ret_protocol, ret_cipher);
 }
+
+bool stream_is_certified_for(stream *s, const char *ip)
+{
+    return s->env->ops->stream_is_certified_for && s->env->ops->stream_is_certified_for(s, ip);
+}

@@ -48,6 +48,7 @@ int tls_reload(tls *t, err_info *err);
 
 /* Before anything was read or written. After an error the stream can only be closed. A worker
  * accepts a limited number of handshakes at a time; one more ends the oldest with ERR_OVERLOADED.
+ * ERR_EOF: the peer closed before its first byte, as health checks do.
  */
 int co_fn stream_secure(stream *s, tls *t, tls_side side, int64_t deadline, err_info *err);
 /* "TLSv1.3" and "TLS_AES_256_GCM_SHA384"; false: it is in the clear. */

@@ -369,7 +369,7 @@ messaging_tls encryption_of_peers(node *n)
 static void tell(worker *w, const char *why)
 {
     uint64_t failed = atomic_fetch_add(&w->node->encryption.failed, 1) + 1;
-    if ((failed & (failed - 1)) == 0)
+    if (failed <= 16 || (failed & (failed - 1)) == 0)
         log_warn(w->env->log, "A client could not connect by TLS (%llu since the start): %s",
                  (unsigned long long)failed, why);
 }
@@ -386,7 +386,7 @@ bool co_fn encryption_greet(worker *w, stream *s, client_door d)
                           w->node->config->client_encryption_optional ? TLS_ACCEPT_ANY : TLS_ACCEPT,
                           env_mono_us(w->env) + HANDSHAKE_US, &why);
     worker_remove(w, &c);
-    if (r < 0 && !c.closing)
+    if (r < 0 && r != ERR_EOF && !c.closing)
         tell(w, why.text);
     return r == 0 && !c.closing;
 }

@@ -105,7 +105,9 @@ typedef enum internode_verdict {
     VERDICT_PARTITIONER,
     VERDICT_ADDRESS, /* the address is the answering node's own */
     VERDICT_PURPOSE,
-    VERDICT_BUSY
+    VERDICT_BUSY,
+    VERDICT_NEEDS_TLS,  /* the answering node would encrypt this link */
+    VERDICT_CERTIFICATE /* it is not for the address in the hello */
 } internode_verdict;
 
 typedef struct internode_answer {

@@ -218,7 +218,8 @@ static void context_free(tls_context *c)
 
 /* SSL_read does not return while records without data keep arriving: key updates, or requests to
  * renegotiate. It does return once it believes that the peer has closed. */
-static void on_message(int sent, int version, int type, const void *p, size_t n, SSL *ssl, void *arg)
+static void on_message(int sent, int version, int type, const void *p, size_t n, SSL *ssl,
+                       void *arg)
 {
     tls_session *s = SSL_get_app_data(ssl);
     (void)version, (void)p, (void)n, (void)arg;

@@ -30,7 +30,7 @@ typedef struct uv_tls {
     const tls_engine *engine;
     const tls_options *options;
     pthread_mutex_t lock;
-    tls_context *context; /* replaced by tls_reload */
+    tls_context *context;   /* replaced by tls_reload */
     handshakes accepting[]; /* by worker */
 } uv_tls;
 
@@ -71,7 +71,8 @@ int uv_tls_reload(tls *base, err_info *err)
 {
     uv_tls *t = (uv_tls *)base;
     tls_context *anew;
-    int r = t->engine->context_new(t->options, t->options->quiet ? NULL : base->env->log, &anew, err);
+    int r =
+        t->engine->context_new(t->options, t->options->quiet ? NULL : base->env->log, &anew, err);
     if (r < 0)
         return r;
     pthread_mutex_lock(&t->lock);
@@ -107,7 +108,9 @@ static int co_fn begins_with_tls(sock *s, int64_t deadline, bool *ret)
         if (r < 0)
             return r;
     }
-    *ret = k == 1 && first == 22;
+    if (k != 1)
+        return ERR_EOF;
+    *ret = first == 22;
     return 0;
 }
 
@@ -135,7 +138,8 @@ static void abandon(sock *s)
 
 static int wait_failed(sock *s, const tls_handshake *h, int r)
 {
-    return err_set(h->err, r, "%s: no TLS handshake in time", s->base.peer);
+    return err_set(h->err, r, "%s: %s", s->base.peer,
+                   r == ERR_EOF ? "closed without sending anything" : "no TLS handshake in time");
 }
 
 static int co_fn shake_hands(sock *s, const tls_handshake *h)
@@ -199,7 +203,6 @@ int co_fn uv_stream_secure(stream *base, const tls_handshake *h)
     return r;
 }
 
-bool uv_stream_is_certified_for(stream *base, const char *ip);
 bool uv_stream_is_certified_for(stream *base, const char *ip)
 {
     const sock *s = (sock *)base;
