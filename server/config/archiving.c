@@ -124,6 +124,9 @@ int config_read_archiving(config *c, err_info *e)
     int r = config_read_properties(c, "commitlog_archiving.properties", &p, &path, e);
     if (r < 0)
         return r == ERR_NOT_FOUND ? 0 : r;
+    config_warn_other_properties(c, &p, path,
+                                 "archive_command restore_command restore_directories "
+                                 "restore_point_in_time precision");
     r = read_command(&p, path, "archive_command", "%path", &c->archive_command, e);
     if (r == 0)
         r = read_restoring(c, &p, path, e);

@@ -43,6 +43,9 @@ static int check_commitlog_sync(config *c, err_info *e)
             return config_fail(e, &at, "goes with commitlog_sync: %s, but that is %s",
                                modes[windows[i].mode], modes[c->commitlog_sync]);
         }
+    if (!config_is_set(c, &c->commitlog_total_space_bytes) &&
+        c->commitlog_total_space_bytes < c->commitlog_segment_size_bytes)
+        c->commitlog_total_space_bytes = 2 * c->commitlog_segment_size_bytes;
     if (c->commitlog_total_space_bytes < c->commitlog_segment_size_bytes) {
         config_where at = config_origin(c, &c->commitlog_total_space_bytes);
         return config_fail(e, &at, "is less than one commitlog_segment_size");
@@ -156,7 +159,7 @@ int config_check(config *c, err_info *e)
 {
     static int (*const checks[])(config *, err_info *) = {
         check_tokens,     check_commitlog_sync, check_directories, check_ports,
-        check_interfaces, check_levels,         check_authorizer};
+        check_interfaces, check_levels,         check_authorizer,  config_check_encryption};
     int r = 0;
     for (size_t i = 0; i < sizeof checks / sizeof *checks && r == 0; i++)
         r = checks[i](c, e);

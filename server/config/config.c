@@ -4,7 +4,6 @@
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <strings.h>
 
 #include "base/alloc.h"
 #include "base/must.h"
@@ -87,21 +86,17 @@ config_where config_origin(const config *c, const void *field)
 
 int config_set_property(config *c, const char *name, const char *value, err_info *e)
 {
-    static const char prefix[] = "cassandra.settings.";
-    const config_key *k = NULL;
-    if (strncmp(name, prefix, sizeof prefix - 1) == 0)
-        k = config_key_find(name + sizeof prefix - 1);
-    else if (strncmp(name, "cassandra.", 10) == 0 || strncmp(name, "cassandra-", 10) == 0)
-        k = config_key_find(name);
-    const config_key *row = config_key_resolve(k);
-    if (!row || row->type >= T_MAP)
-        return 0; /* launchers pass many that only a JVM reads */
+    const config_key *k = config_property_key(name), *row = config_key_resolve(k);
     config_where at = {NULL, 0, name};
+    if (!row) {
+        config_note_idle(c, &at);
+        return 0;
+    }
     value = arena_str(&c->mem, unicode_of_file(bytes_str(value), &c->mem, NULL));
     /* -Dcassandra-foreground alone means yes. */
     int r =
         config_value_set(c, row, k->bare, *value || row->type != T_BOOL ? value : "true", &at, e);
-    if (r == 0)
+    if (r == 0 && row->type < T_MAP)
         config_mark(c, row, &at);
     return r;
 }
@@ -156,34 +151,6 @@ static const char *yaml_path(config *c, const config_source *s)
     return *p == '/' ? p : arena_printf(&c->mem, "%s/%s", c->conf_dir, p);
 }
 
-/* Rows that do not act yet: a word in the log. */
-static void note_idle(config *c)
-{
-    config *plain = config_new();
-    for (size_t i = 0; i < config_n_keys; i++) {
-        const config_key *k = &config_keys[i];
-        if (k->type >= T_MAP || k->how == ACTS || !c->state->row[i].set ||
-            config_value_equal(k, c, plain))
-            continue;
-        const char *value = config_value_text(c, k, &c->mem);
-        config_list_add(c, &c->state->idle,
-                        value ? arena_printf(&c->mem, "%s: %s", c->state->row[i].given, value)
-                              : c->state->row[i].given);
-    }
-    config_free(plain);
-}
-
-/* One line for all: files that came with a Cassandra have some thirty. */
-static void warn_idle(config *c)
-{
-    const config_list *l = &c->state->idle;
-    const char *all = l->n ? l->p[0] : "";
-    for (size_t i = 1; i < l->n; i++)
-        all = arena_printf(&c->mem, "%s, %s", all, l->p[i]);
-    if (l->n)
-        config_warn(c, "%s: has no effect in Ilion: %s", c->file ? c->file : "-D", all);
-}
-
 static void derive_directories(config *c)
 {
     const char *base = c->storagedir ? c->storagedir : arena_printf(&c->mem, "%s/data", c->home);
@@ -201,8 +168,9 @@ static void derive_directories(config *c)
 
 static void derive_stores(config *c)
 {
-    const char **const stores[] = {&c->client_keystore, &c->client_truststore, &c->server_keystore,
-                                   &c->server_truststore};
+    const char **const stores[] = {&c->client_keystore,   &c->client_truststore,
+                                   &c->server_keystore,   &c->server_truststore,
+                                   &c->outbound_keystore, &c->admin_keystore};
     for (size_t i = 0; i < ARRAY_LEN(stores); i++)
         if (*stores[i] && **stores[i] != '/')
             *stores[i] = arena_printf(&c->mem, "%s/%s", c->home, *stores[i]);
@@ -211,8 +179,8 @@ static void derive_stores(config *c)
 static void derive_hints(config *c)
 {
     const config_list *l = &c->hinted_handoff_enabled;
-    bool word = l->n == 1 && (!strcasecmp(l->p[0], "true") || !strcasecmp(l->p[0], "false"));
-    c->hinted_handoff = word ? !strcasecmp(l->p[0], "true") : l->n > 0;
+    c->hinted_handoff = l->n > 0;
+    bool word = l->n == 1 && config_parse_bool(l->p[0], &c->hinted_handoff);
     if (!word)
         c->hinted_handoff_datacenters = *l;
 }
@@ -222,9 +190,11 @@ int config_finish(config *c, const config_source *s, err_info *e)
     const config_host *h = s->host ? s->host : &config_host_system;
     derive_directories(c);
     derive_hints(c);
-    note_idle(c);
     derive_stores(c);
-    warn_idle(c);
+    if (c->memtable_flush_writers == 0) /* Cassandra's word for "choose" */
+        c->memtable_flush_writers = 1;
+    config_note_later(c);
+    config_warn_idle(c, c->file ? c->file : "defaults", &c->state->idle);
     int r = config_check(c, e);
     if (r == 0)
         config_settle_machine(c, h);
@@ -250,6 +220,7 @@ static int load(config *c, const config_source *s, err_info *e)
         r = config_finish(c, s, e);
     if (r == 0)
         r = config_read_files(c, s, e);
+    config_warn_idle(c, "-D", &c->state->idle_properties);
     return r;
 }
 

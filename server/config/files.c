@@ -21,6 +21,18 @@ int config_read_properties(config *c, const char *name, properties *ret, const c
     return r;
 }
 
+void config_warn_other_properties(config *c, const properties *p, const char *path,
+                                  const char *known)
+{
+    config_list others = {0};
+    for (size_t i = 0; i < p->n; i++) {
+        const char *at, *key = p->p[i].key;
+        if (config_choice_of(known, key, &at) < 0 || strncmp(at, key, strlen(key)) != 0)
+            config_list_add(c, &others, config_printable_name(c, key));
+    }
+    config_warn_idle(c, path, &others);
+}
+
 /* ---- data center and rack ---- */
 
 static int place_by_topology(config *c, err_info *e)
@@ -49,6 +61,7 @@ static int place_by_rackdc(config *c, err_info *e)
                        "%s: DC or rack not found in snitch properties, check your configuration",
                        path);
     const char *local = properties_get(&p, "prefer_local");
+    config_warn_other_properties(c, &p, path, "dc rack prefer_local");
     c->dc = dc;
     c->rack = rack;
     c->prefer_local = local && !strcasecmp(local, "true");
@@ -131,6 +144,17 @@ static void read_admin_port(config *c)
 
 /* ---- logging ---- */
 
+/* The table does not know a property that only the logging file refers to. */
+static void note_property_acts(config *c, const char *name)
+{
+    config_list *l = &c->state->idle_properties;
+    size_t kept = 0;
+    for (size_t i = 0; i < l->n; i++)
+        if (strcmp(l->p[i], name) != 0)
+            l->p[kept++] = l->p[i];
+    l->n = kept;
+}
+
 /* ${name} filled in from -D properties; NULL when one of them is not there. */
 static const char *expand(config *c, const config_source *s, const char *text)
 {
@@ -143,6 +167,7 @@ static const char *expand(config *c, const config_source *s, const char *text)
         const char *value = config_property_get(s, name);
         if (!value)
             return NULL;
+        note_property_acts(c, name);
         out = arena_printf(&c->mem, "%s%.*s%s", out, (int)(open - p), p, value);
         p = close + 1;
     }
@@ -205,6 +230,8 @@ int config_read_files(config *c, const config_source *s, err_info *e)
     int r = read_place(c, e);
     warn_of_quotes(c, "data center", c->dc);
     warn_of_quotes(c, "rack", c->rack);
+    if (r == 0)
+        r = config_check_jvm_files(c, s, e);
     if (r == 0)
         r = config_read_archiving(c, e);
     return r == 0 ? read_logging(c, s, e) : r;

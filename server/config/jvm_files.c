@@ -102,7 +102,8 @@ static int scan_word(scan *s, const char *word)
         if (!fallback)
             s->local_jmx = value;
         else if (!s->local_jmx || !*s->local_jmx) /* ${LOCAL_JMX:-yes} */
-            s->local_jmx = arena_str(&s->c->mem, bytes_of(fallback + 2, strcspn(fallback + 2, "}")));
+            s->local_jmx =
+                arena_str(&s->c->mem, bytes_of(fallback + 2, strcspn(fallback + 2, "}")));
     }
     word = assigned ? assigned + strlen("OPTS=") : word;
     return strncmp(word, "-D", 2) == 0 && word[2] ? check_property(s, word + 2) : 0;

@@ -42,6 +42,36 @@ const config_key *config_key_find(const char *name)
     return NULL;
 }
 
+const config_key *config_key_find_nested(const char *name)
+{
+    char any[256];
+    const config_key *k = config_key_find(name);
+    const char *dot = strrchr(name, '.');
+    if (k || !dot)
+        return k;
+    snprintf(any, sizeof any, "%.*s.*", (int)(dot - name), name);
+    return config_key_find(any);
+}
+
+/* A name with dots is either below a map or the name of a property. */
+bool config_key_is_yaml(const config_key *k)
+{
+    char top[128];
+    size_t n = strcspn(k->name, ".");
+    snprintf(top, sizeof top, "%.*s", (int)n, k->name);
+    return k->type != T_PROPERTY && strncmp(k->name, "cassandra", 9) != 0 &&
+           (!k->name[n] || config_key_find(top));
+}
+
+const config_key *config_property_key(const char *name)
+{
+    size_t n = strlen(CONFIG_SETTINGS_PREFIX);
+    if (strncmp(name, CONFIG_SETTINGS_PREFIX, n) == 0)
+        return config_key_find(name + n);
+    const config_key *k = config_key_find(name);
+    return k && !config_key_is_yaml(k) ? k : NULL;
+}
+
 const config_key *config_key_resolve(const config_key *k)
 {
     while (k && (k->type == T_ALIAS || k->type == T_PROPERTY))
@@ -117,21 +147,21 @@ static const unit *unit_find(enum config_type t, const char *name)
     return NULL;
 }
 
-/* Digits, perhaps a fraction; what follows is the unit. False: no number at the beginning. */
+/* A number as YAML 1.1 writes it (10_000, .5, 1e-3); what follows is the unit. False: no number at
+ * the beginning. */
 static bool split_number(const char *text, double *ret_number, const char **ret_unit)
 {
-    const char *p = text + (*text == '-' || *text == '+');
-    if (*p < '0' || *p > '9')
+    char number[48], *end;
+    size_t n = 0;
+    const char *p = text;
+    for (; *p && strchr("+-0123456789._eE", *p) && n < sizeof number - 1; p++)
+        if (*p != '_' || n == 0)
+            number[n++] = *p;
+    number[n] = 0;
+    double value = strtod(number, &end);
+    if (n == 0 || *end || n > 40)
         return false;
-    p += strspn(p, "0123456789");
-    if (*p == '.')
-        p += 1 + strspn(p + 1, "0123456789");
-    if ((size_t)(p - text) > 40)
-        return false;
-    char number[48];
-    memcpy(number, text, (size_t)(p - text));
-    number[p - text] = 0;
-    *ret_number = strtod(number, NULL);
+    *ret_number = value;
     *ret_unit = p + strspn(p, " ");
     return true;
 }
@@ -143,6 +173,12 @@ static int out_of_range(const config_key *k, const char *text, const config_wher
     return config_fail(e, w, "%s is not between %.0f and %.0f", text, k->lo, k->hi);
 }
 
+static int set_default(config *c, const config_key *k, const config_where *w, err_info *e)
+{
+    *(int64_t *)((char *)c + k->offset) = CONFIG_AUTO;
+    return k->def ? config_value_set(c, k, NULL, k->def, w, e) : 0;
+}
+
 static int set_quantity(config *c, const config_key *k, const char *bare, const char *text,
                         const config_where *w, err_info *e)
 {
@@ -150,6 +186,8 @@ static int set_quantity(config *c, const config_key *k, const char *bare, const 
     const char *name;
     if (!split_number(text, &n, &name))
         return config_fail(e, w, "'%s' is not %s", text, type_text(k->type));
+    if (n == -1 && !*name && bare && !strcmp(bare, "B")) /* the default of such keys in 3.x, 4.0 */
+        return set_default(c, k, w, e);
     if (!*name)
         name = bare ? bare : k->bare;
     const unit *u = name ? unit_find(k->type, name) : NULL;
@@ -195,28 +233,35 @@ static int set_real(config *c, const config_key *k, const char *text, const conf
 
 /* ---- words ---- */
 
-static int set_bool(config *c, const config_key *k, const char *text, const config_where *w,
-                    err_info *e)
+bool config_parse_bool(const char *text, bool *ret)
 {
     static const char *const words[][2] = {{"false", "true"}, {"no", "yes"}, {"off", "on"}};
     for (size_t i = 0; i < ARRAY_LEN(words); i++)
         for (int v = 0; v < 2; v++)
             if (strcasecmp(text, words[i][v]) == 0) {
-                *(bool *)((char *)c + k->offset) = v;
-                return 0;
+                *ret = v;
+                return true;
             }
-    return config_fail(e, w, "'%s' is not %s", text, type_text(k->type));
+    return false;
 }
 
-/* Index of a word among choices separated by blanks and its place there, or -1. */
-static int choice_of(const char *choices, const char *word, const char **ret_at)
+static int set_bool(config *c, const config_key *k, const char *text, const config_where *w,
+                    err_info *e)
+{
+    return config_parse_bool(text, (bool *)((char *)c + k->offset))
+               ? 0
+               : config_fail(e, w, "'%s' is not %s", text, type_text(k->type));
+}
+
+int config_choice_of(const char *choices, const char *word, const char **ret_at)
 {
     size_t n = strlen(word);
     int i = 0;
     for (const char *p = choices; *p; i++) {
         size_t len = strcspn(p, " ");
         if (len == n && n > 0 && *word != '-' && strncasecmp(p, word, n) == 0) {
-            *ret_at = p;
+            if (ret_at)
+                *ret_at = p;
             return i;
         }
         p += len;
@@ -229,10 +274,10 @@ static int set_choice(config *c, const config_key *k, const char *text, const co
                       err_info *e)
 {
     static const char package[] = "org.apache.cassandra.";
-    const char *word = text, *found;
+    const char *word = text, *found = NULL;
     if (k->type == T_CLASS && strncmp(text, package, sizeof package - 1) == 0)
         word = strrchr(text, '.') + 1;
-    int i = choice_of(k->choices, word, &found);
+    int i = config_choice_of(k->choices, word, &found);
     if (i < 0) {
         char list[256];
         size_t n = 0;
@@ -318,8 +363,11 @@ int config_value_set(config *c, const config_key *k, const char *bare, const cha
     case T_LIST:
         return config_fail(e, w, "'%s' stands where a list should be", text);
     case T_MAP:
-        return config_fail(e, w, "'%s' stands where a map should be", text);
+        return config_fail(e, w, "a map of keys should stand here");
+    case T_REFUSED:
+        return config_set_refused(c, k, text, w, e);
     default:
+        config_note_idle(c, w);
         return 0;
     }
 }

@@ -27,7 +27,7 @@ static const char *joined(arena *a, const config_list *l)
 const char *config_value_text(const config *c, const config_key *k, arena *a)
 {
     const void *field = (const char *)c + k->offset;
-    if (strstr(k->name, "password"))
+    if (config_is_secret(k->name))
         return NULL;
     switch (k->type) {
     case T_BOOL:

@@ -1,11 +1,10 @@
 /* yaml.c: one YAML document into the table's fields.
  *
- * The document is a map of keys. Under MAP rows the keys of the map (or of a list of one map, as
- * seed_provider is written) have rows "name.key". Values of IGNORED rows are not looked at.
+ * The document is a map of keys. Under MAP rows the keys of the map (or of a list of maps, as
+ * seed_provider is written) have rows "name.key". Under IGNORED rows only the names are read.
  * Of a key that stands twice the last counts.
  */
 #include <stdio.h>
-#include <strings.h>
 #include <yaml.h>
 
 #include "base/must.h"
@@ -13,7 +12,7 @@
 #include "base/unicode.h"
 #include "server/config/internal.h"
 
-enum { MAX_DEPTH = 4, MAX_TEXT = 1 << 20 };
+enum { MAX_DEPTH = 4, MAX_KEYS = 20000, MAX_TEXT = 1 << 20 };
 
 typedef struct walk {
     config *c;
@@ -21,6 +20,7 @@ typedef struct walk {
     yaml_document_t *doc;
     const char *unknown; /* all of them, in one sentence; NULL: none */
     err_info *e;
+    unsigned keys; /* visited; aliases can repeat a map many times */
 } walk;
 
 static int line_of(const yaml_node_t *n)
@@ -52,13 +52,60 @@ static bool is_text(const yaml_node_t *n)
 
 static int walk_map(walk *w, const yaml_node_t *map, const char *prefix, int depth);
 
-/* A list of one map counts as the map. */
-static const yaml_node_t *as_map(walk *w, const yaml_node_t *n)
+static yaml_node_t *node_at(walk *w, int index)
 {
-    if (n->type == YAML_SEQUENCE_NODE &&
-        n->data.sequence.items.top - n->data.sequence.items.start == 1)
-        n = yaml_document_get_node(w->doc, *n->data.sequence.items.start);
-    return n && n->type == YAML_MAPPING_NODE ? n : NULL;
+    return yaml_document_get_node(w->doc, index);
+}
+
+static size_t length_of(const yaml_node_t *list)
+{
+    return (size_t)(list->data.sequence.items.top - list->data.sequence.items.start);
+}
+
+/* A list of maps counts as one map, and a map as a list of one. */
+static size_t count_maps(const yaml_node_t *n)
+{
+    return n->type == YAML_SEQUENCE_NODE ? length_of(n) : 1;
+}
+
+static const yaml_node_t *map_at(walk *w, const yaml_node_t *n, size_t i)
+{
+    return n->type == YAML_SEQUENCE_NODE ? node_at(w, n->data.sequence.items.start[i]) : n;
+}
+
+static int walk_maps(walk *w, const yaml_node_t *value, const char *prefix, const config_where *at,
+                     int depth)
+{
+    int r = 0;
+    for (size_t i = 0; i < count_maps(value) && r == 0; i++) {
+        const yaml_node_t *map = map_at(w, value, i);
+        if (map->type == YAML_MAPPING_NODE)
+            r = walk_map(w, map, prefix, depth + 1);
+        else if (!is_null(map))
+            r = config_fail(w->e, at, "a map of keys should stand here");
+    }
+    return r;
+}
+
+/* Names the innermost keys below an ignored one, or that one if it has none. */
+static void note_ignored(walk *w, const yaml_node_t *value, const config_where *at, int depth)
+{
+    size_t before = w->c->state->idle.n;
+    for (size_t i = 0; i < count_maps(value) && depth < MAX_DEPTH && ++w->keys < MAX_KEYS; i++) {
+        const yaml_node_t *map = map_at(w, value, i);
+        if (map->type != YAML_MAPPING_NODE)
+            continue;
+        for (yaml_node_pair_t *p = map->data.mapping.pairs.start;
+             p < map->data.mapping.pairs.top && ++w->keys < MAX_KEYS; p++) {
+            const yaml_node_t *key = node_at(w, p->key);
+            config_where below = *at;
+            below.name =
+                arena_printf(&w->c->mem, "%s.%.160s", at->name, is_text(key) ? scalar(key) : "?");
+            note_ignored(w, node_at(w, p->value), &below, depth + 1);
+        }
+    }
+    if (w->c->state->idle.n == before)
+        config_note_idle(w->c, at);
 }
 
 static int walk_list(walk *w, const config_key *k, const yaml_node_t *n, const config_where *at)
@@ -83,27 +130,43 @@ static void warn_twice(walk *w, const config_key *k, const config_where *at)
                     at->file, at->line, at->name, s->given, s->line);
 }
 
-/* {class_name: X, parameters: ...}, as Cassandra 5 has it: X. */
-static const yaml_node_t *class_name_of(walk *w, const yaml_node_t *value)
+static int walk_value(walk *w, const config_key *given, const yaml_node_t *value, config_where *at,
+                      int depth);
+
+/* {class_name: X, parameters: ...}, as Cassandra 5 has it. Parameters need no rows. */
+static int walk_class(walk *w, const config_key *given, const yaml_node_t *map, config_where *at,
+                      int depth)
 {
-    const yaml_node_t *map = as_map(w, value);
-    for (yaml_node_pair_t *p = map ? map->data.mapping.pairs.start : NULL;
-         p && p < map->data.mapping.pairs.top; p++) {
-        const yaml_node_t *key = yaml_document_get_node(w->doc, p->key);
-        if (is_text(key) && strcmp(scalar(key), "class_name") == 0)
-            return yaml_document_get_node(w->doc, p->value);
+    const yaml_node_t *class_name = NULL;
+    for (yaml_node_pair_t *p = map->data.mapping.pairs.start; p < map->data.mapping.pairs.top;
+         p++) {
+        const yaml_node_t *key = node_at(w, p->key), *value = node_at(w, p->value);
+        const char *word = is_text(key) ? scalar(key) : "?";
+        config_where below = {w->file, line_of(key),
+                              arena_printf(&w->c->mem, "%s.%.160s", at->name, word)};
+        const config_key *k = config_key_find(below.name);
+        int r = 0;
+        if (!strcmp(word, "class_name"))
+            class_name = value;
+        else if (k)
+            r = walk_value(w, k, value, &below, depth + 1);
+        else if (!is_null(value))
+            note_ignored(w, value, &below, depth + 1);
+        if (r < 0)
+            return r;
     }
-    return value;
+    if (!class_name || !is_text(class_name) || is_null(class_name))
+        return config_fail(w->e, at, "the map needs a class_name");
+    return walk_value(w, given, class_name, at, depth);
 }
 
-/* A protection that is asked for and that this node lacks must not be taken for one that acts. */
 static int walk_refused(walk *w, const config_key *k, const yaml_node_t *value,
                         const config_where *at)
 {
-    if (is_null(value) || (is_text(value) && strcasecmp(scalar(value), k->def) == 0))
+    if (value->type == YAML_SEQUENCE_NODE && length_of(value) == 0)
         return 0;
-    return config_fail(w->e, at, "'%s' is not supported; use %s, and %s",
-                       is_text(value) ? scalar(value) : "a list", k->def, k->instead);
+    return is_text(value) ? config_set_refused(w->c, k, scalar(value), at, w->e)
+                          : config_refuse(k, "a list", at, w->e);
 }
 
 static int walk_value(walk *w, const config_key *given, const yaml_node_t *value, config_where *at,
@@ -111,24 +174,20 @@ static int walk_value(walk *w, const config_key *given, const yaml_node_t *value
 {
     const config_key *k = config_key_resolve(given);
     if (k->type == T_IGNORED) {
-        if (depth == 0) /* below, they are details of something that is spoken of itself */
-            config_list_add(w->c, &w->c->state->idle, at->name);
+        note_ignored(w, value, at, depth);
         return 0;
     }
-    if (k->type == T_REFUSED)
-        return walk_refused(w, k, value, at);
-    if (k->type == T_CLASS)
-        value = class_name_of(w, value);
     if (is_null(value))
         return 0;
+    if (k->type == T_REFUSED)
+        return walk_refused(w, k, value, at);
+    if (k->type == T_CLASS && count_maps(value) == 1 &&
+        map_at(w, value, 0)->type == YAML_MAPPING_NODE)
+        return walk_class(w, given, map_at(w, value, 0), at, depth);
     warn_twice(w, k, at);
     config_mark(w->c, k, at);
-    if (k->type == T_MAP) {
-        const yaml_node_t *map = as_map(w, value);
-        if (!map)
-            return config_fail(w->e, at, "a map of keys should stand here");
-        return walk_map(w, map, k->name, depth + 1);
-    }
+    if (k->type == T_MAP)
+        return walk_maps(w, value, k->name, at, depth);
     if (value->type == YAML_MAPPING_NODE)
         return config_fail(w->e, at, "a map stands where a value should be");
     if (value->type == YAML_SEQUENCE_NODE)
@@ -136,12 +195,6 @@ static int walk_value(walk *w, const config_key *given, const yaml_node_t *value
     if (!is_text(value))
         return config_fail(w->e, at, "the value holds a NUL character");
     return config_value_set(w->c, k, given->bare, scalar(value), at, w->e);
-}
-
-/* Dots are ours: they lead to nested keys and to what only -D can set. */
-static bool is_yaml_key(const config_key *k)
-{
-    return k->type != T_PROPERTY && strncmp(k->name, "cassandra", 9) != 0;
 }
 
 /* Whether both are keys of the same map. */
@@ -154,9 +207,11 @@ static bool are_siblings(const char *a, const char *b)
 static void note_unknown(walk *w, int line, const char *name)
 {
     arena *a = &w->c->mem;
+    if (w->unknown && strlen(w->unknown) > sizeof w->e->text)
+        return;
     nearest n = {.asked = name};
     for (size_t i = 0; i < config_n_keys; i++)
-        if (is_yaml_key(&config_keys[i]) && are_siblings(config_keys[i].name, name) &&
+        if (are_siblings(config_keys[i].name, name) && config_key_is_yaml(&config_keys[i]) &&
             strcmp(config_keys[i].name, name) != 0)
             nearest_try(&n, config_keys[i].name);
     const char *before = w->unknown ? arena_printf(a, "%s; line %d", w->unknown, line)
@@ -174,11 +229,11 @@ static int walk_pair(walk *w, const yaml_node_t *key, const yaml_node_t *value, 
         return err_set(w->e, ERR_CONFIG, "%s:%d: a key should be a word", w->file, line);
     const char *name =
         arena_printf(&w->c->mem, "%s%s%.160s", prefix, *prefix ? "." : "", scalar(key));
-    const config_key *k = config_key_find(name);
-    if (!k && *prefix)
-        k = config_key_find(arena_printf(&w->c->mem, "%s.*", prefix));
-    if (!k || !is_yaml_key(k) || strchr(scalar(key), '.')) {
-        note_unknown(w, line, name);
+    const config_key *k = config_key_find_nested(name);
+    if (++w->keys > MAX_KEYS)
+        return err_set(w->e, ERR_CONFIG, "%s:%d: too many keys", w->file, line);
+    if (!k || !config_key_is_yaml(k) || strchr(scalar(key), '.')) {
+        note_unknown(w, line, config_printable_name(w->c, name));
         return 0;
     }
     config_where at = {w->file, line, name};
@@ -193,8 +248,8 @@ static bool is_overruled(walk *w, const yaml_node_t *map, const yaml_node_pair_t
         const yaml_node_t *other = yaml_document_get_node(w->doc, q->key);
         if (!is_text(other) || strcmp(scalar(key), scalar(other)) != 0)
             continue;
-        config_warn(w->c, "%s:%d: %.100s stands in line %d, too; that one counts", w->file,
-                    line_of(key), scalar(key), line_of(other));
+        config_warn(w->c, "%s:%d: %s stands in line %d, too; that one counts", w->file,
+                    line_of(key), config_printable_name(w->c, scalar(key)), line_of(other));
         return true;
     }
     return false;
@@ -269,7 +324,7 @@ int config_parse_yaml(config *c, const char *file, bytes text, err_info *e)
     yaml_parser_t parser;
     yaml_document_t doc;
     c->file = arena_strdup(&c->mem, file);
-    walk w = {c, c->file, &doc, NULL, e};
+    walk w = {c, c->file, &doc, NULL, e, 0};
     if (!yaml_parser_initialize(&parser))
         return err_set(e, ERR_CONFIG, "%s: out of memory", file);
     yaml_parser_set_input_string(&parser, text.p, text.n);
