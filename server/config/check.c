@@ -155,11 +155,29 @@ static int check_authorizer(config *c, err_info *e)
                              "PasswordAuthenticator");
 }
 
+static int check_logins(config *c, err_info *e)
+{
+    config_where at = config_origin(c, &c->network_authorizer);
+    if (strcmp(c->network_authorizer, "CassandraNetworkAuthorizer") == 0 &&
+        strcmp(c->authenticator, "AllowAllAuthenticator") == 0)
+        return config_fail(e, &at,
+                           "CassandraNetworkAuthorizer requires logins: set authenticator to "
+                           "PasswordAuthenticator");
+    at = config_origin(c, &c->initial_superuser_password);
+    if (c->initial_superuser_password && !*c->initial_superuser_password)
+        return config_fail(e, &at, "must not be empty");
+    at = config_origin(c, &c->auth_bcrypt_cost);
+    if (c->auth_bcrypt_cost > c->auth_max_bcrypt_cost)
+        return config_fail(e, &at, "must not be above auth_max_bcrypt_cost");
+    return 0;
+}
+
 int config_check(config *c, err_info *e)
 {
     static int (*const checks[])(config *, err_info *) = {
-        check_tokens,     check_commitlog_sync, check_directories, check_ports,
-        check_interfaces, check_levels,         check_authorizer,  config_check_encryption};
+        check_tokens,     check_commitlog_sync, check_directories,
+        check_ports,      check_interfaces,     check_levels,
+        check_authorizer, check_logins,         config_check_encryption};
     int r = 0;
     for (size_t i = 0; i < sizeof checks / sizeof *checks && r == 0; i++)
         r = checks[i](c, e);
