@@ -299,6 +299,7 @@ const struct env_ops uv_ops = {
     .tls_reload = uv_tls_reload,
     .stream_secure = uv_stream_secure,
     .stream_is_secure = uv_stream_is_secure,
+    .stream_is_certified_for = uv_stream_is_certified_for,
     .open = posix_open,
     .file_close = posix_close,
     .file_append = posix_append,
