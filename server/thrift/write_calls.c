@@ -168,7 +168,10 @@ int thrift_build_row(thrift_context *x, column_writer *w, const thrift_list_muta
     column_writer_expect(w, list->n);
     for (size_t i = 0; i < list->n && r == 0; i++) {
         const thrift_mutation *one = &list->v[i];
-        r = thrift_check_mutation(v, one, x->rq.err);
+        /* The view's scratch buffer is the worker's, and holds nothing between mutations. */
+        r = i % 64 == 63 || one->deletion ? request_checkpoint(&x->rq) : 0;
+        if (r == 0)
+            r = thrift_check_mutation(v, one, x->rq.err);
         if (r < 0)
             return r;
         if (one->deletion)
@@ -203,7 +206,8 @@ static int build_batch(thrift_context *x, const schema *s,
             column_writer_init(&w, v, rows->v[i].key, &ms[at]);
             r = thrift_build_row(x, &w, &rows->v[i].value.v[k].value);
             list[at] = &ms[at];
-            at++;
+            if (++at % 16 == 0 && r == 0)
+                r = request_checkpoint(&x->rq);
         }
     *ret = list;
     *ret_n = n;
