@@ -153,7 +153,7 @@ uuid access_new_trace_id(const request *rq)
 bool access_owns_trace(const request *rq, bytes id)
 {
     uuid given;
-    if (!rq->user || id.n != sizeof given.b)
+    if (id.n != sizeof given.b || !user_has_role(rq, user_name(rq->user))) /* it was dropped */
         return false;
     memcpy(given.b, id.p, id.n);
     return uuid_eq(given, with_owner(given, rq->user));

@@ -53,4 +53,5 @@ void needs_add_permissions(needs *all, unsigned mask, resource on);
 /* A new id for a trace of this request. It is a time UUID whose node field is a hash of the role's
  * name, so every node can tell without a read which role the trace belongs to. */
 uuid access_new_trace_id(const request *rq);
+/* Valid only after access_check has passed the request of a logged-in user. */
 bool access_owns_trace(const request *rq, bytes id);

@@ -395,11 +395,12 @@ static int declare_create_role(declaration *d)
     return need_on_role(d, MAY_CREATE, NULL);
 }
 
-/* Every role may change its own password. */
+/* Every role may change its own password. A dropped role no longer has the role of its name. */
 static int declare_alter_role(declaration *d)
 {
     const ast_role *ast = d->ast->alter_role;
-    if (bytes_eq_str(ast->name, user_name(d->x->rq.user)))
+    const char *own = user_name(d->x->rq.user);
+    if (bytes_eq_str(ast->name, own) && user_has_role(&d->x->rq, own))
         return need_login(d);
     if (!ast->has_superuser)
         return need_on_role(d, MAY_ALTER, text_of(d, ast->name));

@@ -161,6 +161,7 @@ def test_settings_open_system_keyspaces_and_traces():
 
 # ---- traces ----
 
+@pytest.mark.filterwarnings('ignore:ResultSet indexing')  # the driver's own use
 def test_a_role_reads_only_its_own_traces(node, admin, role):
     role('alice')
     bob = role('bob', 'SELECT ON ALL KEYSPACES')
@@ -187,6 +188,15 @@ def test_a_role_reads_the_trace_of_its_thrift_call(node, role):
     with thrift_as(node, 'tracer', 'system') as c:
         select = f'SELECT * FROM system_traces.events WHERE session_id = {uuid.UUID(bytes=c.trace_next_query())}'
     assert not tracer.refusal(select) and other.refusal(select)
+
+
+def test_a_dropped_role_does_not_act_as_a_new_role_of_its_name(node, admin, role):
+    old = role('again')
+    admin.execute('DROP ROLE again')
+    role('again')
+    with thrift_as(node, 'again', 'system') as c:
+        assert old.refusal(f'SELECT * FROM system_traces.events WHERE session_id = {uuid.UUID(bytes=c.trace_next_query())}')
+    assert old.refusal("ALTER ROLE again WITH PASSWORD = 'b'")
 
 
 # ---- grants follow their resources ----
