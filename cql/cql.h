@@ -27,11 +27,12 @@ cql *cql_free(cql *q);
 typedef struct cql_limits {
     int64_t batch_warn_bytes, batch_fail_bytes;
     int64_t unlogged_partitions_warn;
-    int64_t tombstones_warn;  /* beyond the coordinator's threshold the read fails */
-    bool unsafe_expiration;   /* tables may drop expired data that shadows other data */
-    bool functions_disabled;  /* nobody makes any */
-    int keyspace_factor;      /* copies in each data centre where a keyspace leaves them open */
-    const guardrails *guards; /* NULL: none */
+    int64_t tombstones_warn; /* beyond the coordinator's threshold the read fails */
+    bool unsafe_expiration;  /* tables may drop expired data that shadows other data */
+    bool functions_disabled; /* nobody makes any */
+    int keyspace_factor;     /* copies in each data centre where a keyspace leaves them open */
+    int64_t function_warn_ms, function_fail_ms; /* for one call; 0: no limit */
+    const guardrails *guards;                   /* NULL: none */
 } cql_limits;
 extern const cql_limits cql_limits_default; /* Cassandra's; a new cql has them */
 /* Before the first request. */
