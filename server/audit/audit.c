@@ -277,10 +277,10 @@ static void log_enabled(const audit_state *s)
 {
     const audit_options *o = &s->options;
     log_info(s->home->log,
-             "Audit log is enabled: lines of JSON in %s/audit.log (for BinAuditLogger, too); "
+             "Audit log is enabled: %s writes lines of JSON to %s/audit.log for "
              "keyspaces [%s] except [%s], categories [%s] except [%s], users [%s] except [%s]",
-             s->dir, o->included_keyspaces, o->excluded_keyspaces, o->included_categories,
-             o->excluded_categories, o->included_users, o->excluded_users);
+             o->logger, s->dir, o->included_keyspaces, o->excluded_keyspaces,
+             o->included_categories, o->excluded_categories, o->included_users, o->excluded_users);
 }
 
 static int co_fn switch_on(audit_log *l, const audit_options *o, err_info *err)

@@ -7,6 +7,7 @@
 
 #include "base/buf.h"
 #include "base/must.h"
+#include "cql/parse/ast.h"
 #include "cql/parse/passwords.h"
 
 #define MASK "'*******'"
@@ -209,6 +210,16 @@ static bool is_recognizable(const char *text)
     return strcasestr(text, "password") || strstr(text, "salted_hash");
 }
 
+/* The mistakes have made a valid statement about a role whose name is a part of the password. */
+static bool is_role_name(const char *text, arena *a)
+{
+    const ast_statement *s;
+    return cql_parse(bytes_str(text), a, &s, NULL) == 0 &&
+           (s->kind == AST_CREATE_ROLE || s->kind == AST_ALTER_ROLE) &&
+           (strcasestr(arena_str(a, s->create_role->name), FIRST) ||
+            strcasestr(arena_str(a, s->create_role->name), SECOND));
+}
+
 static void check_mistakes(uint64_t seed)
 {
     arena a;
@@ -218,7 +229,8 @@ static void check_mistakes(uint64_t seed)
     draft_statement(&state, &text);
     for (unsigned mistakes = 0; mistakes <= 4; mistakes++) {
         const char *sent = with_password(buf_view(&text), &a), *shown = without_passwords(sent, &a);
-        bool must_hide = shows_password(sent) && (mistakes <= 1 || is_recognizable(sent));
+        bool must_hide = shows_password(sent) && !is_role_name(sent, &a) &&
+                         (mistakes <= 1 || is_recognizable(sent));
         if (must_hide && (shows_password(shown) || !may_hold_password(bytes_str(sent))))
             fail_msg("seed %llu:\n%s\nis shown as\n%s", (unsigned long long)seed, sent, shown);
         make_mistake(&state, &text);
