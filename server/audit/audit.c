@@ -13,9 +13,14 @@ enum {
     GATHER_BYTES = 64 << 10,
     RESERVE_BYTES = 1 << 20,
     REPORT_US = 10000000,
-    POLL_FIRST_US = 250,
-    POLL_MAX_US = 64000,
 };
+
+/* The requests of one worker that wait for room in the queue. */
+typedef struct waiters {
+    env *env;
+    co_event retry;
+    bool any; /* under the queue's lock */
+} waiters;
 
 typedef struct audit_state {
     const config *config;
@@ -25,10 +30,11 @@ typedef struct audit_state {
     pthread_mutex_t lock; /* of this group; worker 0 alone changes `options` and `open` */
     audit_options options;
     arena options_memory;
-    bool open;     /* the queue takes entries */
-    buf queued;    /* lines that the writer has not taken yet */
-    size_t weight; /* their bytes, and those of `taken` */
-    bool idle;     /* the writer wants to be woken by the next entry */
+    bool open;        /* the queue takes entries */
+    buf queued;       /* lines that the writer has not taken yet */
+    size_t weight;    /* their bytes, and those of `taken` */
+    bool idle;        /* the writer wants to be woken by the next entry */
+    waiters *blocked; /* by worker */
     uint64_t dropped, reported;
     int64_t report_due_us;
 
@@ -94,18 +100,39 @@ static bool offer(audit_state *s, env *e, bytes line, bool may_wait)
     return !waits;
 }
 
-static bool must_wait(audit_state *s)
+static bool must_wait(audit_state *s, waiters *w)
 {
     pthread_mutex_lock(&s->lock);
-    bool must = s->open && s->options.block && is_full(s, 0);
+    bool waits = s->open && s->options.block && is_full(s, 0);
+    w->any |= waits;
     pthread_mutex_unlock(&s->lock);
-    return must;
+    return waits;
 }
 
 void co_fn audit_wait_for_room(audit_log *l, env *e)
 {
-    for (int64_t us = POLL_FIRST_US; must_wait(l->state); us = us < POLL_MAX_US ? 2 * us : us)
-        env_sleep_us(e, us);
+    waiters *w = &l->state->blocked[e->worker];
+    while (must_wait(l->state, w))
+        co_wait(e, &w->retry, NO_DEADLINE);
+}
+
+static void signal_waiters(void *arg)
+{
+    waiters *w = arg;
+    co_signal(w->env, &w->retry);
+}
+
+/* After any change that may end a wait for room. */
+static void wake_blocked(audit_state *s)
+{
+    for (waiters *w = s->blocked; w < s->blocked + s->home->workers; w++) {
+        pthread_mutex_lock(&s->lock);
+        bool any = w->any;
+        w->any = false;
+        pthread_mutex_unlock(&s->lock);
+        if (any)
+            env_post(w->env, signal_waiters, w);
+    }
 }
 
 bool audit_accepts(audit_log *l, const audit_entry *e)
@@ -173,6 +200,7 @@ static void release_taken(audit_state *s, size_t n)
     pthread_mutex_lock(&s->lock);
     s->weight -= n;
     pthread_mutex_unlock(&s->lock);
+    wake_blocked(s);
 }
 
 static void note_result(audit_state *s, const write_job *j)
@@ -247,6 +275,7 @@ static void set_open(audit_log *l, bool open)
     l->state->open = open;
     pthread_mutex_unlock(&l->state->lock);
     l->enabled = open;
+    wake_blocked(l->state);
 }
 
 static void open_on_pool(void *arg)
@@ -408,6 +437,11 @@ void audit_init(audit_log *l, const config *c, env *home)
                       (int)c->storage_port);
     s->files = (audit_files){.env = home, .dir = s->dir};
     short_mutex_init(&s->lock);
+    s->blocked = xzalloc(home->workers * sizeof *s->blocked);
+    for (unsigned i = 0; i < home->workers; i++) {
+        s->blocked[i].env = home->peers[i];
+        co_event_init(&s->blocked[i].retry);
+    }
     arena_init(&s->options_memory, 512);
     s->options = audit_options_configured(c, &s->options_memory);
     co_mutex_init(&s->switching);
@@ -425,6 +459,7 @@ void audit_done(audit_log *l)
     buf_done(&s->taken);
     arena_done(&s->options_memory);
     pthread_mutex_destroy(&s->lock);
+    free(s->blocked);
     free(s->dir);
     free(s->host);
     free(s);
