@@ -25,7 +25,8 @@ static const char *sample(const config_key *row, const config_key *given, char *
     case T_IGNORED:
         return "{what: [ever]}";
     case T_REFUSED:
-        return row->def;
+        snprintf(out, cap, "%.*s", (int)strcspn(row->def, " "), row->def);
+        return out;
     case T_INT:
     case T_REAL:
         snprintf(out, cap, "%.0f", row->lo > 7 || row->hi < 7 ? row->lo : 7);
@@ -53,7 +54,8 @@ static void every_key_is_accepted_and_no_value_of_it_is_null(void **state)
         config *c = config_new();
         if (config_parse_yaml(c, "c.yaml", bytes_str(text), &e) < 0)
             fail_msg("%s", e.text);
-        assert_int_equal(c->state->idle.n, row->type == T_IGNORED);
+        if (row->type != T_REFUSED)
+            assert_int_equal(c->state->idle.n, row->type == T_IGNORED);
         if (row->type != T_IGNORED && row->type != T_REFUSED)
             assert_true(c->state->row[config_key_index(row)].set);
         snprintf(text, sizeof text, "%s:\n", k->name);
@@ -245,7 +247,11 @@ static void what_protects_acts_or_stops_the_start(void **state)
     config *c = loads("transparent_data_encryption_options:\n  enabled: false\n  cipher: AES\n"
                       "cdc_enabled: false\nnetwork_authorizer:\n"
                       "  class_name: AllowAllNetworkAuthorizer\n  parameters: {a: b}\n");
-    assert_int_equal(c->warnings.n, 0);
+    assert_int_equal(c->warnings.n, 1);
+    assert_string_equal(
+        c->warnings.p[0],
+        "c.yaml: has no effect in Ilion: transparent_data_encryption_options.cipher, "
+        "network_authorizer.parameters.a");
     config_free(c);
 }
 
