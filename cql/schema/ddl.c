@@ -111,10 +111,63 @@ int ddl_keyspace_if(ddl_step *s, const ast_name *name, bool if_exists, const key
                                                                     : ddl_keyspace_of(s, name, ret);
 }
 
+/* Written out in full, as result metadata has it, a type can be exponentially larger than its
+ * definition. `changed` stands for the user type of its name; *left is in bytes. */
+static bool type_fits(const type *t, const type *changed, unsigned depth, int64_t *left)
+{
+    enum { PART_BYTES = 16 };
+    bool udt = t->kind == TYPE_UDT;
+    if (udt && changed && !strcmp(t->name, changed->name))
+        t = changed;
+    *left -= PART_BYTES + (int64_t)(udt || t->kind == TYPE_CUSTOM ? strlen(t->name) : 0);
+    bool fits = *left >= 0 && depth <= TYPE_DEPTH_MAX + 1;
+    for (unsigned i = 0; i < t->n_args && fits; i++) {
+        *left -= udt ? (int64_t)strlen(t->fields[i]) : 0;
+        fits = type_fits(t->args[i], changed, depth + 1, left);
+    }
+    return fits;
+}
+
+static int check_size(ddl_step *s, const type *t, const type *changed)
+{
+    int64_t left = TYPE_BYTES_MAX;
+    return type_fits(t, changed, 1, &left)
+               ? 0
+               : err_set(s->rq->err, ERR_INVALID,
+                         "Type %.200s would be larger than %d MiB or nested more than %d deep",
+                         type_cql_name(s->rq->arena, t), TYPE_BYTES_MAX >> 20, TYPE_DEPTH_MAX);
+}
+
+static int check_growth(ddl_step *s, const type *t, const type *changed)
+{
+    return type_uses(t, changed->name) ? check_size(s, t, changed) : 0;
+}
+
+int ddl_check_type_size(ddl_step *s, const keyspace *ks, const type *udt)
+{
+    int r = check_size(s, udt, NULL);
+    if (!keyspace_type(ks, udt->name))
+        return r;
+    table_list tables = keyspace_tables(s->now->schema, ks);
+    for (unsigned i = 0; i < ks->n_types && r == 0; i++)
+        r = check_growth(s, ks->types[i], udt);
+    for (unsigned i = 0; i < tables.n && r == 0; i++)
+        for (unsigned k = 0; k < tables.p[i]->n_columns && r == 0; k++)
+            r = check_growth(s, tables.p[i]->columns[k].type, udt);
+    for (unsigned i = 0; i < ks->n_functions && r == 0; i++) {
+        const function_def *f = ks->functions[i];
+        r = check_growth(s, f->returns, udt);
+        for (unsigned k = 0; k < f->as.n_args && r == 0; k++)
+            r = check_growth(s, f->as.args[k], udt);
+    }
+    return r;
+}
+
 int ddl_type(ddl_step *s, const char *ks, const ast_type *t, const type **ret)
 {
     compiler c = {.q = s->d->q, .schema = s->now->schema, .keyspace = ks, .rq = *s->rq};
-    return compile_type_in(&c, ks, t, ret);
+    int r = compile_type_in(&c, ks, t, ret);
+    return r < 0 ? r : check_size(s, *ret, NULL);
 }
 
 bool type_uses(const type *t, const char *udt)

@@ -3,7 +3,7 @@
 #pragma once
 #include "cql/schema/schema.h"
 
-enum { TABLE_NAME_MAX = 222, SIGNATURE_MAX = 1000 };
+enum { TABLE_NAME_MAX = 222, SIGNATURE_MAX = 1000, TYPE_BYTES_MAX = 4 << 20 };
 
 typedef struct ddl {
     cql *q;
@@ -47,6 +47,8 @@ int ddl_check_writable(const char *ks, err_info *err);
 bool ddl_name_is_valid(const char *name);
 bool ddl_table_name_is_valid(const char *name);
 int ddl_type(ddl_step *s, const char *ks, const ast_type *t, const type **ret);
+/* Of a new or altered user type, and of all that contains it. ERR_INVALID. */
+int ddl_check_type_size(ddl_step *s, const keyspace *ks, const type *udt);
 /* A fresh table id. */
 uuid ddl_table_id(ddl_step *s);
 /* A map literal of plain values. ERR_SYNTAX when it is none. */

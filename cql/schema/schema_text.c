@@ -380,8 +380,9 @@ char *index_definition(const table *t, const index_def *ix, unsigned how, arena 
 char *type_definition(const type *t, unsigned how, arena *a)
 {
     buf b = {0};
+    const type named = {.kind = TYPE_UDT, .name = t->name};
     buf_printf(&b, "CREATE TYPE %s%s.%s (", how & DEFINITION_IF_NOT_EXISTS ? "IF NOT EXISTS " : "",
-               schema_text_ident(a, t->keyspace), schema_text_ident(a, t->name));
+               schema_text_ident(a, t->keyspace), type_cql_name(a, &named));
     for (unsigned i = 0; i < t->n_args; i++)
         buf_printf(&b, "%s\n    %s %s", i ? "," : "", schema_text_ident(a, t->fields[i]),
                    type_cql_name(a, t->args[i]));
