@@ -324,6 +324,28 @@ authorizer: AllowAllAuthorizer
 #     require_client_auth: false
 #     require_endpoint_verification: false
 
+# The audit log (docs/audit-log.md), as lines of JSON. Filters are comma-separated lists. The
+# directory is audit/ beside system.log unless it is set.
+# audit_logging_options:
+#     enabled: false
+#     audit_logs_dir:
+#     included_keyspaces:
+#     excluded_keyspaces: system, system_schema, system_virtual_schema
+#     included_categories:
+#     excluded_categories:
+#     included_users:
+#     excluded_users:
+#     roll_cycle: HOURLY
+#     block: true
+#     max_queue_weight: 16MiB
+#     max_log_size: 16GiB
+#     archive_command:
+#     max_archive_retries: 10
+#     allow_nodetool_archive_command: false
+
+# Whether the warnings for large partitions in system.log name the partition key.
+# log_partition_keys: true
+
 # ---- Limits --------------------------------------------------------------------------------
 
 # How sure a node must be before it takes another for dead, 5 to 16.
