@@ -128,6 +128,10 @@ rpc_port: 9160
 # hints_directory: /var/lib/ilion/hints
 # saved_caches_directory: /var/lib/ilion/saved_caches
 
+# Whether other users of the machine may read data, commit log, hints, caches and logs, as far as
+# the umask allows. With false, only the node's user and group can.
+# world_readable_files: false
+
 # TRUNCATE and DROP keep a snapshot of what they take away: nodetool listsnapshots, clearsnapshot.
 # auto_snapshot: true
 
@@ -312,8 +316,9 @@ authorizer: AllowAllAuthorizer
 #     truststore_password: cassandra
 
 # TLS between nodes: none, all, dc (with other data centers), rack (with other racks). The truststore
-# has or vouches for every node's certificate. require_endpoint_verification: a certificate must be
-# for the address that is connected to.
+# has or vouches for every node's certificate. Only "all" with require_client_auth keeps other
+# processes out of the cluster. require_endpoint_verification: a node's certificate must be for its
+# address. docs/encryption.md lists all options.
 # server_encryption_options:
 #     internode_encryption: none
 #     optional: false
@@ -323,6 +328,9 @@ authorizer: AllowAllAuthorizer
 #     truststore_password: cassandra
 #     require_client_auth: false
 #     require_endpoint_verification: false
+
+# How often the node checks its keystores and truststores for changes and reloads them; 0s: never.
+# tls_reload_interval: 10m
 
 # The audit log (docs/audit-log.md), as lines of JSON. Filters are comma-separated lists. The
 # directory is audit/ beside system.log unless it is set.
@@ -445,8 +453,7 @@ authorizer: AllowAllAuthorizer
 
 # ---- Not yet -------------------------------------------------------------------------------
 
-# What these keys are for is still to be built: another value than the default has no effect, and
-# the log says so.
+# What these keys are for is still to be built: they have no effect, and the log says so.
 
 # Between nodes over TLS.
 # ssl_storage_port: 7001
