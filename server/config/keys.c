@@ -353,8 +353,9 @@ int config_value_set(config *c, const config_key *k, const char *bare, const cha
         return set_quantity(c, k, bare, text, w, e);
     case T_ENUM:
     case T_CLASS:
-        return set_choice(c, k, text, w, e);
     case T_STR:
+        if (k->choices && strcmp(k->choices, "*") != 0)
+            return set_choice(c, k, text, w, e);
         *(const char **)((char *)c + k->offset) = arena_strdup(&c->mem, text);
         return 0;
     case T_CSV:
