@@ -135,7 +135,8 @@ static internode_verdict judge_encryption(const incoming *c, const internode_hel
     }
     if (!secure && m->tls.incoming && !m->tls.optional &&
         m->tls.is_encrypted(m->arg, c->lane->env, peer)) {
-        err_set(why, ERR_REFUSED, "/%s must connect with TLS (internode_encryption)", peer);
+        err_set(why, ERR_REFUSED,
+                "/%s must use TLS: it is in another data center or rack, or not known yet", peer);
         return VERDICT_NEEDS_TLS;
     }
     return VERDICT_WELCOME;

@@ -1,5 +1,7 @@
 """TLS with peers that misbehave, what stores trust and send, and which nodes may connect."""
 import contextlib
+import hashlib
+import hmac
 import pathlib
 import re
 import shutil
@@ -140,22 +142,53 @@ def test_a_client_leaves_during_a_large_answer(large, keys, protocol, notify, ha
     eventually(lambda: open_sockets(large) <= before)
 
 
+class Records:
+    """Writes the records of a TLS 1.3 connection itself, to send what OpenSSL's client does not."""
+
+    def __init__(self, node, keys, tmp_path):
+        self.cipher = pytest.importorskip('cryptography.hazmat.primitives.ciphers.aead').AESGCM
+        context = trusting(keys)
+        context.keylog_filename = str(tmp_path / 'secrets')
+        self.socket = encrypted(node, context)
+        assert self.socket.cipher()[0] == 'TLS_AES_256_GCM_SHA384'
+        self.secret = bytes.fromhex(re.search(r'CLIENT_TRAFFIC_SECRET_0 \w+ (\w+)', (tmp_path / 'secrets').read_text())[1])
+        self.number = 0
+
+    def derive(self, label, n):
+        label = b'tls13 ' + label
+        return hmac.new(self.secret, struct.pack('>HB', n, len(label)) + label + b'\0\1', hashlib.sha384).digest()[:n]
+
+    def record(self, kind, data):
+        head = struct.pack('>BHH', 23, 0x303, len(data) + 17)
+        nonce = (int.from_bytes(self.derive(b'iv', 12), 'big') ^ self.number).to_bytes(12, 'big')
+        self.number += 1
+        return head + self.cipher(self.derive(b'key', 32)).encrypt(nonce, data + bytes([kind]), head)
+
+    def key_update(self):
+        record = self.record(22, b'\x18\0\0\1\0')
+        self.secret, self.number = self.derive(b'traffic upd', 48), 0
+        return record
+
+    def send(self, *records):
+        socket.socket.sendall(self.socket, b''.join(records))
+
+
 @pytest.mark.parametrize('updates, served', [(3, True), (100, False)])
-def test_key_updates(large, keys, updates, served):
-    command = ['openssl', 's_client', '-connect', f'{large.host}:{large.native_port}']
-    with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.PIPE, bufsize=0) as client:
-        with contextlib.suppress(BrokenPipeError):
-            for _ in range(updates):
-                client.stdin.write(b'K\n')
-                while client.stderr.readline() not in (b'KEYUPDATE\n', b''):
-                    pass
-            client.stdin.write(wire.frame(wire.OPTIONS))
-        output = b''
-        while b'CQL_VERSION' not in output and (more := client.stdout.read(4096)):
-            output += more
-        client.kill()
-    assert (b'CQL_VERSION' in output) == served
-    assert is_served(large, trusting(keys))
+def test_key_updates(large, keys, tmp_path, updates, served):
+    client, answer = Records(large, keys, tmp_path), b''
+    with client.socket, contextlib.suppress(ConnectionError, ssl.SSLError):
+        client.send(*[client.key_update() for _ in range(updates)], client.record(23, wire.frame(wire.OPTIONS)))
+        answer = client.socket.recv(9)
+    assert bool(answer) == served
+
+
+def test_an_unfinished_key_update_ends_the_connection(large, keys, tmp_path):
+    client = Records(large, keys, tmp_path)
+    client.send(client.record(23, wire.frame(wire.STARTUP, wire.HELLO)))
+    client.socket.recv(9)
+    client.send(client.record(23, wire.query('SELECT * FROM t.t')), client.record(22, b'\x18\0\0\1'))
+    with client.socket:
+        assert is_closed(client.socket)
 
 
 def test_stalled_handshakes_displace_each_other(large, keys):
