@@ -198,8 +198,6 @@ static void set_params(auth *a, const auth_params *p)
     a->params = *p;
     a->params.bcrypt_cost = p->bcrypt_cost ? p->bcrypt_cost : BCRYPT_COST;
     a->params.max_bcrypt_cost = p->max_bcrypt_cost ? p->max_bcrypt_cost : MAX_BCRYPT_COST;
-    if (a->params.max_bcrypt_cost < a->params.bcrypt_cost)
-        a->params.max_bcrypt_cost = a->params.bcrypt_cost;
     a->hashing.max_running = p->hash_threads ? p->hash_threads : 1;
     a->hashing.max_waiting = p->pending_hashes ? p->pending_hashes : PENDING_HASHES;
 }
