@@ -82,19 +82,30 @@ static int co_fn create(cql *q, request *rq)
     return r;
 }
 
-/* A tombstone of the default role expires after gc_grace_seconds, so other roles count too. The
- * replicas are asked for those first, because a read from all nodes would copy a role to them. */
-static int co_fn find_any_role(cql *q, request *rq, bool *ret)
+/* The key is null for any role. */
+static int co_fn find(cql *q, request *rq, bytes key, bool everywhere, bool *ret)
 {
     read_result *found;
-    int r = roles_read_stored(q, rq, BYTES_LIT(DEFAULT_ROLE), true, &found);
-    if (r == 0 && !found->n_partitions)
-        r = roles_read_stored(q, rq, BYTES_NULL, false, &found);
-    if (r == 0 && !found->n_partitions)
-        r = roles_read_stored(q, rq, BYTES_NULL, true, &found);
+    int r = roles_read_stored(q, rq, key, everywhere, &found);
     if (r == 0)
         *ret = found->n_partitions > 0;
     return r;
+}
+
+/* If the replicas have other roles and no trace of the default one, its tombstone has expired. A
+ * read from all nodes could then bring back a stale copy from a former replica. */
+static int co_fn find_any_role(cql *q, request *rq, bool *ret)
+{
+    const bytes key = BYTES_LIT(DEFAULT_ROLE);
+    int r = find(q, rq, key, false, ret);
+    if (r == 0 && !*ret) {
+        r = find(q, rq, BYTES_NULL, false, ret);
+        if (r == 0 && *ret)
+            return 0;
+    }
+    if (r == 0)
+        r = find(q, rq, key, true, ret);
+    return r < 0 || *ret ? r : find(q, rq, BYTES_NULL, true, ret);
 }
 
 /* A node that misses this write catches up when it starts or the replication changes. */
@@ -144,13 +155,14 @@ static uint64_t layout_hash(const keeper *k, arena *a)
 static void co_fn settle_role(keeper *k, request *rq)
 {
     const uint64_t layout = layout_hash(k, rq->arena);
-    bool found = true;
+    bool found;
     if (k->settled && layout == k->layout)
         return;
     int r = find_any_role(k->q, rq, &found);
-    k->created_here |= !found;
-    if (!found)
+    if (r == 0 && !found) {
+        k->created_here = true;
         r = create(k->q, rq);
+    }
     k->settled = r == 0;
     k->layout = layout;
     if (r < 0 && !k->reported_delay)
@@ -191,12 +203,6 @@ static void co_fn keep(void *arg)
            co_wait(k.env, &a->default_role.stop, env_mono_us(k.env) + POLL_US) < 0)
         keep_once(&k);
     a->background--;
-}
-
-int co_fn cql_first_role(cql *q, request *rq)
-{
-    keep_once(&(keeper){.q = q, .env = rq->env});
-    return 0;
 }
 
 void co_fn cql_start_logins(cql *q, env *e)
