@@ -51,6 +51,8 @@ int compile_batch(compiler *c, const ast_batch *ast, const batch_plan **ret)
     for (unsigned i = 0; i < p->n && r == 0; i++) {
         r = compile_modify(c, ast->statements.at[i], &entries[i]);
         if (r == 0)
+            r = pace_check(&c->pace, &c->rq, c->table->n_columns);
+        if (r == 0)
             r = batch_content_add(&content, entries[i], c->rq.err);
     }
     p->conditional = content.conditional != 0;
@@ -171,13 +173,14 @@ static void gather_mutation(gatherer *g, const keyspace *ks, const mutation *m)
     gather_ranges(g, at, m);
 }
 
-static int gather_entry(gatherer *g, exec *x, const modify_plan *p)
+static int co_fn gather_entry(gatherer *g, exec *x, const modify_plan *p)
 {
     mutations ms = {0};
     int r = modify_check_level(p, x);
     if (r == 0)
         r = modify_run(p, x, &ms);
     for (unsigned i = 0; i < ms.n && r == 0; i++) {
+        r = pace_check(&x->pace, &x->rq, (ms.p[i].n_rows + ms.p[i].n_ranges) * sizeof(row));
         if (modify_is_counter(p)) /* increments of one key add up, they do not merge */
             add_gathered(g, modify_keyspace(p), &ms.p[i])->m = ms.p[i];
         else
@@ -201,6 +204,7 @@ static int co_fn write_gathered(gatherer *g, exec *x, write_kind kind)
     write_request w = {list, in, g->n, x->query->cl, kind};
     for (unsigned i = 0; i < g->n; i++) {
         mutation_merge_repeats(&g->all[i]->m, g->a);
+        pace_yield(&x->pace, g->all[i]->m.n_rows * sizeof(row));
         list[i] = &g->all[i]->m;
         in[i] = g->all[i]->keyspace;
     }
@@ -213,6 +217,8 @@ static int co_fn gather_entries(gatherer *g, exec *x, const bound_modify *entrie
     for (unsigned i = 0; i < n && r == 0; i++) {
         exec_bind(x, &entries[i]);
         r = gather_entry(g, x, entries[i].plan);
+        if (r == 0)
+            r = pace_check(&x->pace, &x->rq, entries[i].plan->n_ops * sizeof(cell));
     }
     for (unsigned i = 0; i < g->n && r == 0; i++) {
         gathered *at = g->all[i];

@@ -21,6 +21,7 @@ typedef struct cas {
     bool with_rows, with_statics;
     const partition *present; /* or NULL */
     const row *statics;       /* live, or NULL */
+    map found;                /* what conditions have computed of these rows (row_view) */
 } cas;
 
 static bool is_conditional(const modify_plan *p)
@@ -57,6 +58,7 @@ static int place_entry(cas *c, unsigned i)
     const modify_plan *p = c->entries[i].plan;
     bytes key;
     exec_bind(x, &c->entries[i]);
+    pace_yield(&x->pace, 0);
     if (!p->where.key_single)
         return c->batch ? err_set(x->rq.err, ERR_INVALID,
                                   "Batch with conditions cannot span multiple partitions (you "
@@ -178,6 +180,7 @@ static void take_present(cas *c, read_result *res)
 {
     c->present = NULL;
     c->statics = NULL;
+    c->found = (map){.arena = c->x->rq.arena};
     if (!res->n_partitions)
         return;
     const partition *p = c->present = &res->partitions[0];
@@ -215,7 +218,8 @@ static int entry_holds(cas *c, unsigned i, bool *ret)
                   .row = row,
                   .statics = c->statics,
                   .now_s = c->x->now_s,
-                  .a = c->x->rq.arena};
+                  .a = c->x->rq.arena,
+                  .cache = &c->found};
     exec_bind(c->x, &c->entries[i]);
     return conditions_hold(p, c->x, &v, ret);
 }

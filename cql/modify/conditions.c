@@ -153,45 +153,22 @@ static int list_index(const condition *c, exec *x, int64_t *ret)
     return 0;
 }
 
-static bytes nth(const type *t, bytes value, int64_t n)
-{
-    elements it;
-    bytes item = BYTES_NULL;
-    if (!value.p || elements_open(t, value, &it, NULL) < 0)
-        return BYTES_NULL;
-    for (int64_t i = 0; i <= n; i++)
-        if (!elements_next(&it, &item))
-            return BYTES_NULL;
-    return item;
-}
-
-static bytes map_value(const type *t, bytes value, bytes key)
-{
-    elements it;
-    bytes k, v;
-    if (!value.p || elements_open(t, value, &it, NULL) < 0)
-        return BYTES_NULL;
-    while (elements_next(&it, &k) && elements_next(&it, &v))
-        if (type_compare(t->args[0], k, key) == 0)
-            return v;
-    return BYTES_NULL;
-}
-
 static int present_value(const condition *c, exec *x, const row_view *v, bytes *ret)
 {
     const type *t = c->column->type;
     bytes whole = row_view_value(v, c->column), key;
     int64_t index;
     *ret = whole;
+    if (!c->has_field && !c->key)
+        return 0;
+    element_index *all = row_view_elements(v, t, whole);
     if (c->has_field) {
-        *ret = nth(t, whole, c->field);
+        *ret = element_index_at(all, c->field);
         return 0;
     }
-    if (!c->key)
-        return 0;
     if (t->kind == TYPE_LIST) {
         int r = list_index(c, x, &index);
-        *ret = r < 0 ? BYTES_NULL : nth(t, whole, index);
+        *ret = r < 0 ? BYTES_NULL : element_index_at(all, (uint64_t)index);
         return r;
     }
     int r = term_value(c->key, x, &key);
@@ -201,7 +178,7 @@ static int present_value(const condition *c, exec *x, const row_view *v, bytes *
         return unset(x);
     if (!key.p)
         return err_set(x->rq.err, ERR_INVALID, "Invalid null value for map element access");
-    *ret = map_value(t, whole, key);
+    *ret = element_index_get(all, key);
     return 0;
 }
 
@@ -215,10 +192,14 @@ static bytes wanted_value(const condition *c, bytes v)
 }
 
 /* IN: is it this one of the list? */
-static int compare_condition(const condition *c, exec *x, bytes have, bytes want, bool *ret)
+static int compare_condition(const condition *c, exec *x, const row_view *v, bytes have, bytes want,
+                             bool *ret)
 {
     ast_operator op = c->op == AST_IN ? AST_EQ : c->op;
     bool contains = op == AST_CONTAINS || op == AST_CONTAINS_KEY;
+    int r = pace_check(&x->pace, &x->rq, want.n + (contains ? 0 : have.n));
+    if (r < 0)
+        return r;
     if (!contains)
         want = wanted_value(c, want);
     if (!want.p) {
@@ -234,14 +215,15 @@ static int compare_condition(const condition *c, exec *x, bytes have, bytes want
         return 0;
     }
     if (contains) {
-        *ret = collection_contains(c->type, have, op == AST_CONTAINS_KEY, want);
+        *ret = element_index_contains(row_view_elements(v, c->type, have), op == AST_CONTAINS_KEY,
+                                      want);
         return 0;
     }
     *ret = operator_holds(op, type_compare(c->type, have, want));
     return 0;
 }
 
-static int in_list(const condition *c, exec *x, bytes have, bool *ret)
+static int in_list(const condition *c, exec *x, const row_view *v, bytes have, bool *ret)
 {
     bytes list, *items;
     unsigned n;
@@ -255,7 +237,7 @@ static int in_list(const condition *c, exec *x, bytes have, bool *ret)
     *ret = false;
     for (unsigned i = 0; i < n && !*ret && r == 0; i++)
         if (!bytes_is_unset(items[i]))
-            r = compare_condition(c, x, have, items[i], ret);
+            r = compare_condition(c, x, v, have, items[i], ret);
     return r;
 }
 
@@ -265,7 +247,7 @@ static int condition_holds(const condition *c, exec *x, const row_view *v, bool 
     *ret = false;
     int r = present_value(c, x, v, &have);
     if (r < 0 || c->list)
-        return r < 0 ? r : in_list(c, x, have, ret);
+        return r < 0 ? r : in_list(c, x, v, have, ret);
     for (unsigned i = 0; i < c->n_values && !*ret; i++) {
         if ((r = term_value(c->values[i], x, &want)) < 0)
             return r;
@@ -273,7 +255,7 @@ static int condition_holds(const condition *c, exec *x, const row_view *v, bool 
             continue;
         if (bytes_is_unset(want))
             return unset(x);
-        r = compare_condition(c, x, have, want, ret);
+        r = compare_condition(c, x, v, have, want, ret);
         if (r < 0)
             return r;
     }

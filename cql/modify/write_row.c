@@ -1,5 +1,6 @@
 /* Operations of INSERT, UPDATE and DELETE as cells of one row. */
 #include "base/alloc.h"
+#include "cql/modify/list_state.h"
 #include "cql/modify/modify.h"
 #include "cql/statement/guards.h"
 #include "cql/terms/numbers.h"
@@ -9,23 +10,44 @@
  * before everything that was appended. */
 #define PREPEND_FROM_US INT64_C(1262304000000000)
 
+enum { LIST_BUILDS_MAX = 100 };
+
 typedef struct filler {
     const write_params *w;
     row *row;
     uint32_t cap;
     bool unsorted;
+    /* Operations come sorted by column. Of the column that is being changed: */
+    const column *column;
+    uint32_t first_cell;
+    list_state *list; /* NULL: not built yet, or out of date */
+    unsigned list_builds;
 } filler;
+
+static void grow_cells(filler *f, size_t more)
+{
+    row *r = f->row;
+    f->cap = (uint32_t)(2 * (size_t)r->n_cells + more);
+    cell *p = arena_alloc(f->w->x->rq.arena, f->cap * sizeof *p);
+    r->cells = memcpy(p, r->cells, r->n_cells * sizeof *p);
+}
+
+/* Makes room for a collection's cells at once. */
+static int co_fn expect_cells(filler *f, size_t n)
+{
+    if (f->row->n_cells + n <= f->cap)
+        return 0;
+    int r = request_reserve(&f->w->x->rq, (2 * (size_t)f->row->n_cells + n) * sizeof(cell));
+    if (r == 0)
+        grow_cells(f, n);
+    return r;
+}
 
 static cell *add_cell(filler *f, const column *col)
 {
     row *r = f->row;
-    if (r->n_cells == f->cap) {
-        f->cap = f->cap ? f->cap * 2 : 8;
-        cell *p = arena_array(f->w->x->rq.arena, cell, f->cap);
-        if (r->n_cells)
-            memcpy(p, r->cells, r->n_cells * sizeof *p);
-        r->cells = p;
-    }
+    if (r->n_cells == f->cap)
+        grow_cells(f, 8);
     cell *c = &r->cells[r->n_cells++];
     *c = (cell){.column = col->id, .timestamp = f->w->timestamp, .local_s = NO_DELETION_TIME};
     return c;
@@ -50,17 +72,18 @@ static inline void fill_cell(filler *f, const column *col, bytes path, bytes val
 static void delete_column(filler *f, const column *col, int64_t timestamp)
 {
     row *r = f->row;
-    column_deletion *p = arena_array(f->w->x->rq.arena, column_deletion, r->n_column_deletions + 1);
-    if (r->n_column_deletions)
-        memcpy(p, r->column_deletions, r->n_column_deletions * sizeof *p);
-    p[r->n_column_deletions++] = (column_deletion){col->id, {timestamp, f->w->x->now_s}};
-    r->column_deletions = p;
+    r->column_deletions = arena_grow(f->w->x->rq.arena, r->column_deletions, r->n_column_deletions,
+                                     sizeof *r->column_deletions);
+    r->column_deletions[r->n_column_deletions++] =
+        (column_deletion){col->id, {timestamp, f->w->x->now_s}};
+    f->list = NULL;
 }
 
 /* ---- paths ---- */
 
-static bytes key_path(filler *f, const type *t, bytes v)
+static bytes co_fn key_path(filler *f, const type *t, bytes v)
 {
+    pace_yield(&f->w->x->pace, v.n);
     return type_key_form(t, v, f->w->x->rq.arena);
 }
 
@@ -87,6 +110,7 @@ static void fill_list(filler *f, const column *col, elements *it, bool prepend)
     if (prepend)
         ticks = (2 * PREPEND_FROM_US - us) * 10 - n;
     bytes item;
+    f->list = NULL;
     for (unsigned i = 0; elements_next(it, &item); i++)
         fill_cell(f, col, list_path(f, ticks + i), item);
 }
@@ -133,6 +157,8 @@ static int fill_elements(filler *f, const column *col, bytes value, bool prepend
 {
     elements it;
     int r = elements_open(col->type, value, &it, f->w->x->rq.err);
+    if (r == 0)
+        r = expect_cells(f, (size_t)it.left / (col->type->kind == TYPE_MAP ? 2 : 1));
     if (r < 0)
         return r;
     f->unsorted = true;
@@ -159,6 +185,8 @@ static int remove_elements(filler *f, const column *col, bytes value)
     const type *element = col->type->args[0];
     const type set = {.kind = TYPE_SET, .frozen = true, .n_args = 1, .args = &element};
     int r = elements_open(&set, value, &it, f->w->x->rq.err);
+    if (r == 0)
+        r = expect_cells(f, (size_t)it.left);
     f->unsorted = true;
     while (r == 0 && elements_next(&it, &item))
         fill_cell(f, col, key_path(f, element, item), BYTES_NULL);
@@ -181,29 +209,80 @@ static int put_entry(filler *f, const operation *op, bytes value)
 
 /* ---- values as they are ---- */
 
-/* What the operations before have made of them. */
-static const cell *present_cells(filler *f, const column *col, unsigned *ret_n)
+static int deletion_has_column(const void *id, const void *d)
 {
-    arena *a = f->w->x->rq.arena;
-    bool is_static = col->kind == COLUMN_STATIC;
+    column_id x = *(const column_id *)id, y = ((const column_deletion *)d)->column;
+    return (x > y) - (x < y);
+}
+
+/* The part of a sorted row that concerns the column. */
+static row column_of_row(const row *r, const column *col)
+{
+    row part = {.live = LIVENESS_NONE, .deletion = r ? r->deletion : DELETION_NONE};
+    part.cells = (cell *)row_view_cells(&(row_view){.row = r, .statics = r}, col, &part.n_cells);
+    if (r && r->n_column_deletions)
+        part.column_deletions = bsearch(&col->id, r->column_deletions, r->n_column_deletions,
+                                        sizeof *r->column_deletions, deletion_has_column);
+    part.n_column_deletions = part.column_deletions != NULL;
+    return part;
+}
+
+/* What the operations so far have written to the column. Its cells are merged in place, so that the
+ * next operation does not merge them again. */
+static row written_so_far(filler *f)
+{
+    row *r = f->row;
+    row cells = {.cells = r->cells + f->first_cell, .n_cells = r->n_cells - f->first_cell};
+    row_sort(&cells, f->w->x->rq.arena);
+    r->n_cells = f->first_cell + cells.n_cells;
+    cells.deletion = r->deletion;
+    cells.n_column_deletions = r->n_column_deletions;
+    cells.column_deletions = r->column_deletions;
+    return column_of_row(&cells, f->column);
+}
+
+/* The column's cells as the operations before have left them. */
+static const cell *present_cells(filler *f, unsigned *ret_n)
+{
     const partition *present = f->w->present;
-    const row *have = is_static && present ? present->static_row
-                                           : partition_find_row(present, f->row->clustering);
-    if (f->row->n_cells || f->row->n_column_deletions) {
-        row *changed = row_copy(f->row, a);
-        row_sort(changed, a);
-        have = have ? row_merge(have, changed, a) : changed;
-    }
-    row_view v = {.row = is_static ? NULL : have, .statics = is_static ? have : NULL};
-    return row_view_cells(&v, col, ret_n);
+    const row *whole = f->column->kind == COLUMN_STATIC && present
+                           ? present->static_row
+                           : partition_find_row(present, f->row->clustering);
+    row have = column_of_row(whole, f->column), written = written_so_far(f);
+    if (!row_is_empty(&written))
+        have = *row_merge(&have, &written, f->w->x->rq.arena);
+    *ret_n = have.n_cells;
+    return have.cells;
+}
+
+/* Appending and prepending make the state out of date. */
+static int co_fn build_list(filler *f)
+{
+    exec *x = f->w->x;
+    unsigned n;
+    if (f->list)
+        return 0;
+    if (++f->list_builds > LIST_BUILDS_MAX)
+        return err_set(x->rq.err, ERR_INVALID,
+                       "The statement exceeds the limit of %d alternations between adding to list "
+                       "%s and changing it by index or value",
+                       LIST_BUILDS_MAX, f->column->name);
+    const cell *cells = present_cells(f, &n);
+    f->list = list_state_new(cells, n, x->now_s, x->rq.arena);
+    return pace_check(&x->pace, &x->rq, n * sizeof *cells);
+}
+
+static void write_element(filler *f, const cell *element, bytes value)
+{
+    f->unsorted = true;
+    fill_cell(f, f->column, element->path, value);
+    list_state_write(f->list, element, &f->row->cells[f->row->n_cells - 1]);
 }
 
 static int list_at(filler *f, const operation *op, bytes value)
 {
     exec *x = f->w->x;
     bool deletes = op->kind == OP_LIST_DELETE;
-    int64_t index, size = 0;
-    unsigned n;
     bytes key;
     int r = term_value(op->key, x, &key);
     if (r < 0 || (bytes_is_unset(key) && deletes))
@@ -211,42 +290,35 @@ static int list_at(filler *f, const operation *op, bytes value)
     if (key.n != 4)
         return err_set(x->rq.err, ERR_INVALID, "Invalid %s value for list index",
                        bytes_is_unset(key) ? "unset" : "null");
-    index = (int32_t)get_be32(key.p);
-    const cell *cells = present_cells(f, op->column, &n), *found = NULL;
-    for (unsigned i = 0; i < n; i++)
-        if (cell_is_live(&cells[i], x->now_s) && size++ == index)
-            found = &cells[i];
+    if ((r = build_list(f)) < 0)
+        return r;
+    int64_t index = (int32_t)get_be32(key.p), size = list_state_size(f->list);
     if (!size)
         return err_set(x->rq.err, ERR_INVALID, "Attempted to %s an element %s a list which is null",
                        deletes ? "delete" : "set", deletes ? "from" : "on");
-    if (!found)
+    if (index < 0 || index >= size)
         return err_set(x->rq.err, ERR_INVALID, "List index %lld out of bound, list has size %lld",
                        (long long)index, (long long)size);
-    f->unsorted = true;
-    fill_cell(f, op->column, found->path, value);
+    write_element(f, list_state_at(f->list, (unsigned)index), value);
     return 0;
 }
 
 static int list_discard(filler *f, const operation *op, bytes values)
 {
     exec *x = f->w->x;
-    const type *t = op->column->type;
-    unsigned n;
-    const cell *cells = present_cells(f, op->column, &n);
-    for (unsigned i = 0; i < n; i++) {
-        elements it;
-        bytes item;
-        int r = elements_open(t, values, &it, x->rq.err);
-        if (r < 0)
-            return r;
-        bool same = false;
-        while (elements_next(&it, &item))
-            same |= bytes_eq(item, cells[i].value);
-        if (same && cell_is_live(&cells[i], x->now_s))
-            fill_cell(f, op->column, cells[i].path, BYTES_NULL);
+    elements it;
+    bytes item;
+    int r = build_list(f);
+    if (r == 0)
+        r = elements_open(op->column->type, values, &it, x->rq.err);
+    while (r == 0 && elements_next(&it, &item)) {
+        for (const cell *equal; (equal = list_state_next_equal(f->list, item));) {
+            write_element(f, equal, BYTES_NULL);
+            pace_yield(&x->pace, item.n);
+        }
+        r = pace_check(&x->pace, &x->rq, item.n);
     }
-    f->unsorted = true;
-    return 0;
+    return r;
 }
 
 /* Nothing becomes of a null. */
@@ -258,7 +330,7 @@ static int increment(filler *f, const operation *op, bytes by)
     if (!by.p || (number_is(k) && !by.n))
         return err_set(x->rq.err, ERR_INVALID, "Invalid null value to add to column %s",
                        op->column->name);
-    const cell *present = present_cells(f, op->column, &n);
+    const cell *present = present_cells(f, &n);
     if (!n || !cell_is_live(present, x->now_s) || (number_is(k) && !present->value.n))
         return 0;
     bytes both[] = {present->value, by}, sum;
@@ -272,7 +344,8 @@ static int increment(filler *f, const operation *op, bytes by)
         return err_set(x->rq.err, ERR_INVALID, "%s", why);
     f->unsorted = true;
     fill_cell(f, op->column, BYTES_NULL, sum);
-    return guard_cell(x, op->column, sum);
+    int r = request_checkpoint(&x->rq);
+    return r < 0 ? r : guard_cell(x, op->column, sum);
 }
 
 static int count(filler *f, const operation *op, bytes v)
@@ -342,7 +415,15 @@ static int run_op(filler *f, const operation *op)
 {
     const column *col = op->column;
     bytes v = BYTES_NULL;
+    if (col != f->column) {
+        f->column = col;
+        f->first_cell = f->row->n_cells;
+        f->list = NULL;
+        f->list_builds = 0;
+    }
     int r = op->value ? written_value(f->w, op, &v) : 0;
+    if (r == 0)
+        r = pace_check(&f->w->x->pace, &f->w->x->rq, v.n);
     if (r < 0 || bytes_is_unset(v))
         return r;
     switch (op->kind) {
@@ -373,7 +454,7 @@ static int run_op(filler *f, const operation *op)
 
 int row_fill(const modify_plan *p, const write_params *w, bool statics, row *ret)
 {
-    filler f = {w, ret, p->n_ops, false};
+    filler f = {.w = w, .row = ret, .cap = p->n_ops};
     ret->cells = arena_alloc(w->x->rq.arena, p->n_ops * sizeof(cell));
     for (unsigned i = 0; i < p->n_ops; i++) {
         const operation *op = &p->ops[i];

@@ -554,6 +554,14 @@ struct ast_statement {
 /* Parses one statement; a trailing ';' is fine. ERR_SYNTAX with line and column: lines from 1,
  * columns from 0, counted in characters; the end of the text is "0:-1". */
 int cql_parse(bytes text, arena *a, const ast_statement **ret, err_info *e);
+/* The same for text of any length. checkpoint is called at intervals, with the number of bytes
+ * that are about to be allocated. It may suspend; an error from it ends the parse. */
+typedef struct parse_pacer {
+    int (*checkpoint)(const void *arg, size_t needed);
+    const void *arg;
+} parse_pacer;
+int cql_parse_paced(bytes text, const parse_pacer *pacer, arena *a, const ast_statement **ret,
+                    err_info *e);
 
 /* The keyspace that a name says, else this one. */
 const char *ast_keyspace_of(const ast_name *name, const char *otherwise, arena *a);

@@ -9,20 +9,43 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+enum {
+    PACE_TEXT_BYTES = 1024,  /* are parsed between checkpoints */
+    PIECE_BYTES = 256 << 10, /* are copied or searched between checkpoints */
+    QUOTED_MAX = 1000,       /* bytes of a token in a message: no error text is longer */
+};
+
+static void checkpoint(parser *p, size_t needed)
+{
+    if (p->pacer && !p->stopped)
+        p->stopped = p->pacer->checkpoint(p->pacer->arg, needed);
+    p->failed |= p->stopped != 0;
+}
+
+static size_t at_most(size_t n, size_t most)
+{
+    return n < most ? n : most;
+}
+
 /* ---- errors ---- */
+
+static void advance(bytes over, int *line, int *column)
+{
+    for (size_t i = 0; i < over.n; i++) {
+        if (over.p[i] == '\n') {
+            ++*line;
+            *column = 0;
+        } else if ((over.p[i] & 0xc0) != 0x80) {
+            ++*column;
+        }
+    }
+}
 
 void parser_locate(bytes text, const uint8_t *at, int *ret_line, int *ret_column)
 {
     *ret_line = 1;
     *ret_column = 0;
-    for (const uint8_t *c = text.p; c < at; c++) {
-        if (*c == '\n') {
-            ++*ret_line;
-            *ret_column = 0;
-        } else if ((*c & 0xc0) != 0x80) {
-            ++*ret_column;
-        }
-    }
+    advance(bytes_of(text.p, (size_t)(at - text.p)), ret_line, ret_column);
 }
 
 /* at null: the end of the text. */
@@ -31,9 +54,14 @@ void parser_fail(parser *p, bytes at, const char *fmt, ...)
     if (p->failed)
         return;
     p->failed = true;
-    int line = 0, column = -1;
-    if (at.p)
-        parser_locate(p->text, at.p, &line, &column);
+    int line = at.p ? 1 : 0, column = at.p ? 0 : -1;
+    for (size_t i = 0, n = at.p ? (size_t)(at.p - p->text.p) : 0; i < n; i += PIECE_BYTES) {
+        if (i)
+            checkpoint(p, 0);
+        advance(bytes_of(p->text.p + i, at_most(n - i, PIECE_BYTES)), &line, &column);
+    }
+    if (p->stopped)
+        return;
     va_list ap;
     va_start(ap, fmt);
     const char *sentence = arena_vprintf(p->arena, fmt, ap);
@@ -46,18 +74,20 @@ const char *parser_token_text(parser *p, bytes token)
     uint8_t first = token.p[0];
     if (token.n >= 2 && (first == '\'' || first == '"' || (first == '$' && token.n >= 4)))
         token = parser_string(p, token);
-    return arena_str(p->arena, token);
+    return arena_str(p->arena, bytes_of(token.p, at_most(token.n, QUOTED_MAX)));
 }
 
 /* The start of what is shown before a token: ten tokens, blanks between them counted. */
-static const uint8_t *snippet_start(const parser *p, const uint8_t *at)
+static const uint8_t *snippet_start(parser *p, const uint8_t *at)
 {
     enum { SHOWN = 10 };
     const uint8_t *starts[SHOWN], *end = p->text.p;
     lexer lx = {p->text.p, p->text.p + p->text.n, false};
     bytes token = {0};
     size_t n = 0;
-    while (lexer_next(&lx, &token) > 0 && token.p < at) {
+    for (size_t i = 1; lexer_next(&lx, &token) > 0 && token.p < at; i++) {
+        if (i % 4096 == 0)
+            checkpoint(p, 0);
         if (token.p > end)
             starts[n++ % SHOWN] = end;
         starts[n++ % SHOWN] = token.p;
@@ -74,7 +104,8 @@ const char *parser_snippet(parser *p, bytes at)
         return "";
     const uint8_t *start = snippet_start(p, at.p), *end = at.p + at.n;
     char *snippet = arena_printf(p->arena, " (%s%.*s[%.*s]%s)", start > p->text.p ? "..." : "",
-                                 (int)(at.p - start), start, (int)at.n, at.p,
+                                 (int)at_most((size_t)(at.p - start), QUOTED_MAX), start,
+                                 (int)at_most(at.n, QUOTED_MAX), at.p,
                                  end < p->text.p + p->text.n ? "..." : "");
     char *to = snippet; /* on one line */
     for (const char *c = snippet; *c; c++)
@@ -281,6 +312,10 @@ static int settle_token(parser *p, int token)
 int parser_next(parser *p, bytes *ret_text)
 {
     int token;
+    if (p->lexer.at - p->paced > PACE_TEXT_BYTES) {
+        p->paced = p->lexer.at;
+        checkpoint(p, 0);
+    }
     if (p->has_ahead) {
         token = p->ahead_token;
         *ret_text = p->ahead_text;
@@ -296,32 +331,44 @@ int parser_next(parser *p, bytes *ret_text)
 /* ---- entry ---- */
 
 /* The text followed by the NUL that the lexer wants, in the arena. */
-static bytes keep_text(arena *a, bytes text)
+static void keep_text(parser *p, bytes text)
 {
-    uint8_t *kept = arena_alloc(a, text.n + 1);
-    if (text.n)
-        memcpy(kept, text.p, text.n);
+    if (text.n > PACE_TEXT_BYTES)
+        checkpoint(p, text.n);
+    if (p->failed)
+        return;
+    uint8_t *kept = arena_alloc(p->arena, text.n + 1);
+    for (size_t i = 0; i < text.n; i += PIECE_BYTES) {
+        if (i)
+            checkpoint(p, 0);
+        memcpy(kept + i, text.p + i, at_most(text.n - i, PIECE_BYTES));
+    }
     kept[text.n] = 0;
-    return bytes_of(kept, text.n);
+    p->text = bytes_of(kept, text.n);
+    p->lexer = (lexer){kept, kept + text.n, false};
+    p->paced = kept;
 }
 
-int cql_parse(bytes text, arena *a, const ast_statement **ret, err_info *e)
+int cql_parse_paced(bytes text, const parse_pacer *pacer, arena *a, const ast_statement **ret,
+                    err_info *e)
 {
-    bytes kept = keep_text(a, text);
     ast_statement *statement = arena_new(a, ast_statement);
-    parser p = {.arena = a,
-                .error = e,
-                .text = kept,
-                .statement = statement,
-                .lexer = {kept.p, kept.p + kept.n, false}};
-    parser_run(&p);
+    parser p = {.arena = a, .error = e, .statement = statement, .pacer = pacer};
+    keep_text(&p, text);
+    if (!p.failed)
+        parser_run(&p);
     if (p.failed)
-        return ERR_SYNTAX;
-    statement->text = kept;
+        return p.stopped ? p.stopped : ERR_SYNTAX;
+    statement->text = p.text;
     statement->marker_count = p.markers.n;
     statement->marker_names = p.markers.at;
     *ret = statement;
     return 0;
+}
+
+int cql_parse(bytes text, arena *a, const ast_statement **ret, err_info *e)
+{
+    return cql_parse_paced(text, NULL, a, ret, e);
 }
 
 /* ---- questions about statements ---- */

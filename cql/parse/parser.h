@@ -41,7 +41,10 @@ typedef struct parser {
     lexer lexer;
     bytes text; /* our copy */
     bool failed;
-    int ahead_token; /* one token of lookahead, if has_ahead */
+    const parse_pacer *pacer; /* or NULL */
+    const uint8_t *paced;     /* how far the lexer was at the last checkpoint */
+    int stopped;              /* the error of a checkpoint, or 0 */
+    int ahead_token;          /* one token of lookahead, if has_ahead */
     bytes ahead_text;
     bool has_ahead;
     ast_list(bytes) markers;

@@ -4,6 +4,7 @@
  * Errors: ERR_INVALID and others with Cassandra's sentences.
  */
 #pragma once
+#include "cql/statement/pace.h"
 #include "cql/statement/statement.h"
 
 typedef struct compiler {
@@ -19,7 +20,12 @@ typedef struct compiler {
     unsigned n_functions;  /* of the users': called in the statement */
     function_use *functions;
     bool as_stored; /* it names columns that only the table under a pivot has */
+    pace pace;
+    map calls, scripts; /* what user_functions.c has resolved and compiled */
 } compiler;
+
+/* cql_parse for a client's text: yields, and stops at the request's memory limit. */
+int co_fn statement_parse(const request *rq, bytes text, arena *a, const ast_statement **ret);
 
 /* Finds the table a statement names. ERR_INVALID: no keyspace, no such keyspace or table. */
 int compile_table(compiler *c, const ast_name *name, const table **ret);

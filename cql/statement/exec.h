@@ -4,6 +4,7 @@
  * Thread: one coroutine's.
  */
 #pragma once
+#include "cql/statement/pace.h"
 #include "cql/statement/statement.h"
 
 typedef struct exec {
@@ -24,8 +25,13 @@ typedef struct exec {
     /* INSERT JSON: the object read last, and what it was read of. */
     const struct term *json_source;
     const bytes *json_bound, *json_values;
-    unsigned script_steps; /* that users' functions took since others had their turn */
-    unsigned n_warnings;   /* for the client */
+    pace pace;
+    /* What users' functions have taken for this page: time, and steps while the clock stood still.
+     */
+    int64_t script_ns;
+    unsigned script_steps;
+    const function_def *slow_function; /* the first that passed the warning threshold, or NULL */
+    unsigned n_warnings;               /* for the client */
     const char *const *warnings;
     bool warned_tombstones;
 } exec;

@@ -52,6 +52,9 @@ void compile_pivot(compiler *c)
 int compile_column(compiler *c, const ast_ident *name, const column **ret)
 {
     must(c->table);
+    int r = pace_check(&c->pace, &c->rq, name->name.n);
+    if (r < 0)
+        return r;
     const column *col = table_column(c->table, name->name);
     if (!col && c->table->pivot_of)
         c->as_stored |= table_column(c->table->pivot_of, name->name) != NULL;

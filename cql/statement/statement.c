@@ -1,5 +1,17 @@
 /* References to statements, and the timestamps that they write with. */
+#include "cql/statement/compiler.h"
 #include "cql/statement/exec.h"
+
+static int co_fn parse_checkpoint(const void *rq, size_t needed)
+{
+    int r = request_checkpoint(rq);
+    return r < 0 ? r : request_reserve(rq, needed);
+}
+
+int co_fn statement_parse(const request *rq, bytes text, arena *a, const ast_statement **ret)
+{
+    return cql_parse_paced(text, &(parse_pacer){parse_checkpoint, rq}, a, ret, rq->err);
+}
 
 const statement_info *statement_get_info(const statement *s)
 {

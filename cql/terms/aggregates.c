@@ -59,11 +59,12 @@ static int add_number(const term *t, exec *x, aggregate_state *st, bytes v, aren
         if (why)
             return err_set(x->rq.err, ERR_INVALID, "%s", why);
         aggregate_keep(st, sum, a);
-    } else if (number_is_real(k)) {
-        add_real(st, number_real(v));
-    } else {
-        st->sum += number_integer(v);
+        return pace_check(&x->pace, &x->rq, sum.n * 16);
     }
+    if (number_is_real(k))
+        add_real(st, number_real(v));
+    else
+        st->sum += number_integer(v);
     return 0;
 }
 
@@ -91,7 +92,7 @@ static int feed(const term *t, exec *x, aggregate_state *st, arena *a)
         if (!st->best.p || (t->aggregate == AGG_MIN ? c < 0 : c > 0))
             aggregate_keep(st, v, a);
     }
-    return 0;
+    return pace_check(&x->pace, &x->rq, v.n);
 }
 
 int aggregates_feed(const term *t, exec *x, aggregate_state *states, arena *a)

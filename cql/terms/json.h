@@ -9,10 +9,14 @@
  */
 #pragma once
 #include "model/schema/schema.h"
+#include "runtime/request.h"
 
 #define JSON_DEPTH_MAX 64
 
 /* One value, nothing after it. */
 int json_read(bytes text, const type *t, arena *a, bytes *ret, err_info *err);
+/* The same into the request's arena. This and the next yield, and may fail as request_checkpoint
+ * does. */
+int co_fn json_read_paced(const request *rq, bytes text, const type *t, bytes *ret);
 /* An object whose keys are columns: their values go to values[ordinal]; others are left alone. */
-int json_read_row(bytes text, const table *t, arena *a, bytes *values, err_info *err);
+int co_fn json_read_row(const request *rq, bytes text, const table *t, bytes *values);

@@ -10,7 +10,14 @@ typedef struct json {
     arena *a;
     err_info *err;
     unsigned depth;
+    const request *rq; /* or NULL */
+    pace *pace;
 } json;
+
+static int co_fn json_step(json *j, size_t size)
+{
+    return j->rq ? pace_check(j->pace, j->rq, size) : 0;
+}
 
 static int json_malformed(json *j)
 {
@@ -84,11 +91,13 @@ static bool take_escape(json *j, buf *b)
     return true;
 }
 
-static int take_string(json *j, bytes *ret)
+static int co_fn take_string(json *j, bytes *ret)
 {
     buf b = {0};
     bool good = json_take(j, '"');
-    while (good) {
+    for (size_t i = 1; good; i++) {
+        if (i % PACE_INTERVAL_BYTES == 0 && j->rq)
+            env_yield_if_due(j->rq->env);
         if (j->r.p == j->r.end) {
             good = false;
             break;
@@ -130,6 +139,7 @@ static bool take_null(json *j)
 static int skip_value(json *j)
 {
     bytes s;
+    pace_yield(j->pace, 0);
     int open = json_peek(j);
     if (open == '"')
         return take_string(j, &s);
@@ -167,6 +177,15 @@ static bytes fold_name(json *j, bytes key)
 
 static int json_read_value(json *j, const type *t, bytes *ret);
 
+/* One value and nothing after it, from another text than j reads. */
+static int co_fn read_whole(const json *outer, bytes text, const type *t, bytes *ret)
+{
+    json j = *outer;
+    j.r = reader_of(text);
+    int r = json_read_value(&j, t, ret);
+    return r < 0 || json_peek(&j) < 0 ? r : json_malformed(&j);
+}
+
 static int json_from_text(json *j, const type *t, bytes text, bytes *ret)
 {
     int r;
@@ -189,7 +208,8 @@ static int json_from_text(json *j, const type *t, bytes text, bytes *ret)
         if ((r = type_from_text(j->a, as, text, ret, j->err)) < 0)
             return r;
     }
-    return type_validate(t, *ret, j->err);
+    r = type_validate(t, *ret, j->err);
+    return r < 0 ? r : json_step(j, text.n);
 }
 
 /* What Java makes of a word: messages name it. */
@@ -304,7 +324,7 @@ static int json_read_key(json *j, const type *t, bytes *ret)
     if (r < 0)
         return r;
     if (type_is_collection(t) || t->kind == TYPE_TUPLE || t->kind == TYPE_UDT)
-        return json_read(text, t, j->a, ret, j->err);
+        return read_whole(j, text, t, ret);
     return json_from_text(j, t, text, ret);
 }
 
@@ -360,14 +380,15 @@ static int json_read_value(json *j, const type *t, bytes *ret)
 {
     bytes text;
     *ret = BYTES_NULL;
-    if (take_null(j))
-        return 0;
+    int r = json_step(j, t->n_args * sizeof(bytes));
+    if (r < 0 || take_null(j))
+        return r;
     bool compound = type_is_collection(t) || t->kind == TYPE_TUPLE || t->kind == TYPE_UDT;
     if (!compound)
         return read_native(j, t, ret);
     if (json_peek(j) == '"') { /* JSON in a string */
-        int r = take_string(j, &text);
-        return r < 0 ? r : json_read(text, t, j->a, ret, j->err);
+        r = take_string(j, &text);
+        return r < 0 ? r : read_whole(j, text, t, ret);
     }
     return t->kind == TYPE_MAP   ? json_read_map(j, t, ret)
            : t->kind == TYPE_UDT ? read_udt(j, t, ret)
@@ -376,9 +397,13 @@ static int json_read_value(json *j, const type *t, bytes *ret)
 
 int json_read(bytes text, const type *t, arena *a, bytes *ret, err_info *err)
 {
-    json j = {.r = reader_of(text), .a = a, .err = err};
-    int r = json_read_value(&j, t, ret);
-    return r < 0 || json_peek(&j) < 0 ? r : json_malformed(&j);
+    return read_whole(&(json){.a = a, .err = err, .pace = &(pace){0}}, text, t, ret);
+}
+
+int co_fn json_read_paced(const request *rq, bytes text, const type *t, bytes *ret)
+{
+    json j = {.a = rq->arena, .err = rq->err, .rq = rq, .pace = &(pace){0}};
+    return read_whole(&j, text, t, ret);
 }
 
 /* ---- rows ---- */
@@ -398,16 +423,18 @@ static int json_read_column(json *j, const table *t, bytes key, bytes *values)
                        (int)key.n, key.p);
     const uint8_t *from = j->r.p;
     int r = json_read_value(j, col->type, &values[col->ordinal]);
-    if (r == 0 || j->r.bad)
+    if (r != ERR_INVALID || j->r.bad)
         return r;
     j->r.p = from;
     snprintf(why, sizeof why, "%.290s", j->err ? j->err->text : "");
     return err_set(j->err, r, "Error decoding JSON value for %s: %s", col->name, why);
 }
 
-int json_read_row(bytes text, const table *t, arena *a, bytes *values, err_info *err)
+int co_fn json_read_row(const request *rq, bytes text, const table *t, bytes *values)
 {
-    json j = {.r = reader_of(text), .a = a, .err = err}, whole = j;
+    err_info *err = rq->err;
+    json j = {.r = reader_of(text), .a = rq->arena, .err = err, .rq = rq, .pace = &(pace){0}};
+    json whole = j;
     if (take_null(&j) && json_peek(&j) < 0)
         return err_set(err, ERR_INVALID, "Got null for INSERT JSON values");
     if (json_peek(&whole) != '{' || skip_value(&whole) < 0 || json_peek(&whole) >= 0)

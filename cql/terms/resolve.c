@@ -52,6 +52,13 @@ const char *term_literal_name(const ast_term *t)
     return literals[t->kind].name;
 }
 
+bool term_literal_fits(const ast_term *t, const type *to)
+{
+    if (to->kind <= TYPE_DURATION)
+        return literals[t->kind].types & T(to->kind);
+    return !type_is_collection(to) && to->kind != TYPE_UDT; /* a type that is but bytes to us */
+}
+
 static bool is_ascii(bytes text)
 {
     size_t i = 0;
@@ -60,13 +67,13 @@ static bool is_ascii(bytes text)
     return i == text.n;
 }
 
-/* The first of them that the text is a value of. */
-static type_kind first_that_holds(arena *a, bytes text, const type_kind *of)
+/* The narrowest type of an integer literal. */
+static type_kind integer_kind(arena *a, bytes text)
 {
     bytes v;
-    while (type_from_text(a, type_native(*of), text, &v, NULL) < 0)
-        of++;
-    return *of;
+    if (type_from_text(a, type_native(TYPE_BIGINT), text, &v, NULL) < 0)
+        return TYPE_VARINT;
+    return number_integer(v) == (int32_t)number_integer(v) ? TYPE_INT : TYPE_BIGINT;
 }
 
 /* A double if it says all that the text does. */
@@ -83,12 +90,11 @@ static type_kind real_kind(arena *a, bytes text)
 
 static kinds kinds_of_literal(compiler *c, const ast_term *t)
 {
-    static const type_kind integers[] = {TYPE_INT, TYPE_BIGINT, TYPE_VARINT, TYPE_BLOB};
     kinds k = {literals[t->kind].types, 0};
     if (t->kind == AST_STRING)
         k.exact = is_ascii(t->value) ? T(TYPE_ASCII) : T(TYPE_TEXT);
     else if (t->kind == AST_INTEGER)
-        k.exact = T(first_that_holds(c->rq.arena, t->value, integers));
+        k.exact = T(integer_kind(c->rq.arena, t->value));
     else if (t->kind == AST_FLOAT)
         k.exact = T(real_kind(c->rq.arena, t->value));
     return k;
@@ -368,6 +374,7 @@ static kinds kinds_of_call(compiler *c, const ast_term *t)
 static kinds kinds_of(compiler *c, const ast_term *t)
 {
     const type *type;
+    pace_yield(&c->pace, t->raw.n);
     if (term_is_literal(t))
         return kinds_of_literal(c, t);
     if (t->kind == AST_NULL)
@@ -419,6 +426,7 @@ static fit type_fits(const type *from, const type *to)
 fit term_fits(compiler *c, const ast_term *t, const type *to)
 {
     const type *by_itself;
+    pace_yield(&c->pace, 0);
     if (to->kind <= TYPE_DURATION) {
         kinds k = kinds_of(c, t);
         return k.exact & T(to->kind) ? FIT_EXACT : k.weak & T(to->kind) ? FIT_WEAK : FIT_NO;
@@ -444,8 +452,8 @@ fit term_fits(compiler *c, const ast_term *t, const type *to)
             return items_fit(c, term_as_map(c, t), to);
         return to->kind == TYPE_UDT ? FIT_WEAK : FIT_NO;
     default:
-        if (term_is_literal(t)) /* of a type that is but bytes to us */
-            return !type_is_collection(to) && to->kind != TYPE_UDT ? FIT_WEAK : FIT_NO;
+        if (term_is_literal(t))
+            return term_literal_fits(t, to) ? FIT_WEAK : FIT_NO;
         by_itself = term_type(c, t);
         return by_itself ? type_fits(by_itself, to) : term_is_special(t) ? FIT_WEAK : FIT_NO;
     }

@@ -43,6 +43,7 @@ const ast_term *selected_without_casts(compiler *c, const ast_term *t)
 {
     const ast_term **items = arena_array(c->rq.arena, const ast_term *, t->items.n + 1);
     bool changed = false;
+    pace_yield(&c->pace, 0);
     for (uint32_t i = 0; i < t->items.n; i++) {
         const ast_term *item = t->items.at[i];
         items[i] = item ? selected_without_casts(c, item) : NULL;
@@ -260,6 +261,8 @@ static const type *type_of_first(compiler *c, const ast_terms *items)
 /* Of one item in parentheses it is the item's. */
 static const type *type_of_tuple(compiler *c, const ast_terms *items)
 {
+    if (items->n > UINT16_MAX) /* no type has so many parts */
+        return NULL;
     const type **types = arena_array(c->rq.arena, const type *, items->n);
     for (uint32_t i = 0; i < items->n; i++) {
         types[i] = term_type(c, items->at[i]);
@@ -337,6 +340,7 @@ static const type *find_type(compiler *c, const ast_term *t)
 const type *term_type(compiler *c, const ast_term *t)
 {
     err_info *err = c->rq.err;
+    pace_yield(&c->pace, t->raw.n);
     c->rq.err = NULL;
     const type *type = find_type(c, t);
     c->rq.err = err;

@@ -93,6 +93,8 @@ const ast_term *term_as_map(compiler *c, const ast_term *t);
 /* A single value, not a collection; and what messages call it. */
 bool term_is_literal(const ast_term *t);
 const char *term_literal_name(const ast_term *t);
+/* Whether a literal may be given to the type: term_fits, without looking at its value. */
+bool term_literal_fits(const ast_term *t, const type *to);
 /* The type that a literal has where nothing asks for one, or NULL. */
 const type *term_preferred_type(compiler *c, const ast_term *t);
 

@@ -19,31 +19,46 @@ typedef struct entry {
     unsigned place;
 } entry;
 
-static int by_key_and_place(const void *a, const void *b, void *key_type)
+typedef struct key_order {
+    const type *type;
+    pace pace;
+} key_order;
+
+static int co_fn compare_keys(key_order *o, bytes a, bytes b)
+{
+    pace_yield(&o->pace, a.n + b.n);
+    return type_compare(o->type, a, b);
+}
+
+static int co_fn by_key_and_place(const void *a, const void *b, void *order)
 {
     const entry *x = a, *y = b;
-    int c = type_compare(key_type, x->key, y->key);
+    int c = compare_keys(order, x->key, y->key);
     return c ? c : (x->place > y->place) - (x->place < y->place);
 }
 
-static bool items_ascend(const type *t, const bytes *items, unsigned n)
+static bool co_fn items_ascend(const type *t, const bytes *items, unsigned n)
 {
+    key_order order = {.type = t->args[0]};
     for (unsigned i = t->n_args; i < n; i += t->n_args)
-        if (type_compare(t->args[0], items[i - t->n_args], items[i]) >= 0)
+        if (compare_keys(&order, items[i - t->n_args], items[i]) >= 0)
             return false;
     return true;
 }
 
 /* Sets and maps are kept in order; of equal keys the first stays, with the last value. */
-static unsigned sort_items(arena *a, const type *t, bytes *items, unsigned n)
+static unsigned co_fn sort_items(arena *a, const type *t, bytes *items, unsigned n)
 {
     unsigned step = t->n_args, kept = 0;
-    entry *all = arena_array(a, entry, n / step);
-    for (unsigned i = 0; i < n; i += step)
+    key_order order = {.type = t->args[0]};
+    entry *all = arena_alloc(a, n / step * sizeof *all);
+    for (unsigned i = 0; i < n; i += step) {
         all[i / step] = (entry){items[i], items[i + step - 1], i};
-    qsort_r(all, n / step, sizeof *all, by_key_and_place, (void *)t->args[0]);
+        pace_yield(&order.pace, 0);
+    }
+    qsort_r(all, n / step, sizeof *all, by_key_and_place, &order);
     for (unsigned i = 0; i < n / step; i++) {
-        if (!kept || type_compare(t->args[0], items[kept - step], all[i].key) != 0) {
+        if (!kept || compare_keys(&order, items[kept - step], all[i].key) != 0) {
             items[kept] = all[i].key;
             kept += step;
         }
@@ -53,7 +68,7 @@ static unsigned sort_items(arena *a, const type *t, bytes *items, unsigned n)
     return kept;
 }
 
-bytes term_collection(arena *a, const type *t, bytes *items, unsigned n)
+bytes co_fn term_collection(arena *a, const type *t, bytes *items, unsigned n)
 {
     if ((t->kind == TYPE_SET || t->kind == TYPE_MAP) && !items_ascend(t, items, n))
         n = sort_items(a, t, items, n);
@@ -62,22 +77,46 @@ bytes term_collection(arena *a, const type *t, bytes *items, unsigned n)
 
 /* ---- evaluation ---- */
 
-/* Sets and maps in order, all the way down. The value is valid. */
-static bytes sorted_value(arena *a, const type *t, bytes value)
+/* Puts sets and maps in order, all the way down. The value is valid. */
+static int co_fn sort_value(exec *x, const type *t, bytes *value)
 {
     elements it;
-    if (!value.n || !type_has_order(t) || elements_open(t, value, &it, NULL) < 0)
-        return value;
+    if (!value->n || !type_has_order(t) || elements_open(t, *value, &it, NULL) < 0)
+        return 0;
     unsigned n = 0, most = (unsigned)it.left;
-    bytes *items = arena_array(a, bytes, most + 1);
-    while (n < most && elements_next(&it, &items[n])) {
-        unsigned arg = t->kind == TYPE_MAP                           ? n & 1
-                       : t->kind == TYPE_LIST || t->kind == TYPE_SET ? 0
-                                                                     : n;
-        items[n] = sorted_value(a, t->args[arg], items[n]);
-        n++;
+    int r = request_reserve(&x->rq, value->n + most * sizeof(bytes));
+    bytes *items = r < 0 ? NULL : arena_alloc(x->rq.arena, most * sizeof *items);
+    for (; r == 0 && n < most && elements_next(&it, &items[n]); n++) {
+        r = sort_value(x, t->args[n % t->n_args], &items[n]);
+        if (r == 0)
+            r = pace_check(&x->pace, &x->rq, 0);
     }
-    return term_collection(a, t, items, n);
+    if (r == 0)
+        *value = term_collection(x->rq.arena, t, items, n);
+    return r;
+}
+
+/* A collection is validated an element at a time. type_validate says what is wrong with its form.
+ */
+__attribute__((noinline)) static int co_fn validate_large(exec *x, const type *t, bytes value)
+{
+    elements it;
+    bytes item;
+    int r = request_checkpoint(&x->rq);
+    if (r < 0 || !type_is_collection(t))
+        return r < 0 ? r : type_validate_input(t, value, x->rq.err);
+    r = elements_open(t, value, &it, x->rq.err);
+    for (unsigned i = 0; r == 0 && elements_next(&it, &item); i++) {
+        r = type_validate_input(t->args[i % t->n_args], item, x->rq.err);
+        pace_yield(&x->pace, item.n);
+    }
+    return r == 0 && it.bad ? type_validate(t, value, x->rq.err) : r;
+}
+
+static inline int co_fn validate_bound(exec *x, const type *t, bytes value)
+{
+    return value.n < PACE_INTERVAL_BYTES ? type_validate(t, value, x->rq.err)
+                                         : validate_large(x, t, value);
 }
 
 static int eval_marker(const term *t, exec *x, bytes *ret)
@@ -92,22 +131,25 @@ static int eval_marker(const term *t, exec *x, bytes *ret)
                        t->type->kind == TYPE_LIST  ? "list"
                        : t->type->kind == TYPE_SET ? "set"
                                                    : "map");
-    int r = type_validate(t->type, *ret, x->rq.err);
-    if (r == 0 && t->sorts)
-        *ret = sorted_value(x->rq.arena, t->type, *ret);
-    return r;
+    int r = validate_bound(x, t->type, *ret);
+    return r == 0 && t->sorts ? sort_value(x, t->type, ret) : r;
 }
 
-static int eval_items(const term *t, exec *x, bytes *out)
+/* What is made of the items is about as large as they are together. */
+static int co_fn eval_items(const term *t, exec *x, bytes *out)
 {
+    size_t size = 0;
     for (unsigned i = 0; i < t->n_items; i++) {
         int r = term_value(t->items[i], x, &out[i]);
+        if (r == 0)
+            r = pace_check(&x->pace, &x->rq, out[i].n);
         if (r < 0)
             return r;
         if (bytes_is_unset(out[i]))
             return err_set(x->rq.err, ERR_INVALID, "Invalid unset value for %s", t->name);
+        size += out[i].n;
     }
-    return 0;
+    return size < PACE_INTERVAL_BYTES ? 0 : request_reserve(&x->rq, size);
 }
 
 static int eval_call(const term *t, exec *x, bytes *ret)
@@ -123,7 +165,9 @@ static int eval_call(const term *t, exec *x, bytes *ret)
             return 0;
         }
     }
-    return t->function->run(t->function, x, args, ret);
+    r = t->function->run(t->function, x, args, ret);
+    /* A short decimal with a large exponent takes long. */
+    return r < 0 ? r : pace_check(&x->pace, &x->rq, PACE_INTERVAL_BYTES / 4);
 }
 
 static int eval_token(const term *t, exec *x, bytes *ret)
@@ -165,7 +209,10 @@ static int eval_from_json(const term *t, exec *x, bytes *ret)
     bytes text;
     int r = eval_items(t, x, &text);
     *ret = BYTES_NULL;
-    if (r < 0 || !text.p || json_read(text, t->type, x->rq.arena, ret, x->rq.err) == 0)
+    if (r < 0 || !text.p)
+        return r;
+    r = json_read_paced(&x->rq, text, t->type, ret);
+    if (r != ERR_INVALID)
         return r;
     if (x->rq.err) {
         x->rq.err->code = ERR_FUNCTION_FAILURE;
@@ -189,7 +236,7 @@ static int eval_json_column(const term *t, exec *x, bytes *ret)
             return err_set(x->rq.err, ERR_INVALID, "Got null for INSERT JSON values");
         for (unsigned i = 0; i < t->table->n_columns; i++)
             values[i] = t->default_unset ? BYTES_UNSET : BYTES_NULL;
-        r = json_read_row(text, t->table, x->rq.arena, values, x->rq.err);
+        r = json_read_row(&x->rq, text, t->table, values);
         if (r < 0)
             return r;
         x->json_source = source;
@@ -237,16 +284,23 @@ int term_list(const term *t, exec *x, bytes *ret_list, unsigned *ret_n, bytes **
     uint32_t n = rd_be32(&r);
     if (r.bad || n > rd_left(&r) / 4)
         return err_set(x->rq.err, ERR_INVALID, "Not enough bytes to read a list");
-    *ret = arena_array(x->rq.arena, bytes, n + 1);
+    int rc = request_reserve(&x->rq, n * sizeof **ret);
+    if (rc < 0)
+        return rc;
+    *ret = arena_alloc(x->rq.arena, ((size_t)n + 1) * sizeof **ret);
     for (; *ret_n < n; ++*ret_n) {
         int32_t size = (int32_t)rd_be32(&r);
         bytes item = size >= 0 ? rd_take(&r, (size_t)size) : size == -2 ? BYTES_UNSET : BYTES_NULL;
         if (r.bad)
             return err_set(x->rq.err, ERR_INVALID, "Not enough bytes to read a list");
-        int rc = size >= 0 ? type_validate(of, item, x->rq.err) : 0;
+        rc = size >= 0 ? validate_bound(x, of, item) : 0;
+        if (rc == 0 && t->sorts)
+            rc = sort_value(x, of, &item);
+        if (rc == 0)
+            rc = pace_check(&x->pace, &x->rq, item.n);
         if (rc < 0)
             return rc;
-        (*ret)[*ret_n] = t->sorts && size >= 0 ? sorted_value(x->rq.arena, of, item) : item;
+        (*ret)[*ret_n] = item;
     }
     return rd_left(&r)
                ? err_set(x->rq.err, ERR_INVALID, "Unexpected extraneous bytes after list value")

@@ -61,8 +61,11 @@ static int blob_literal(compiler *c, bytes hex, bytes *ret)
         return err_set(c->rq.err, ERR_INVALID, "cannot parse '%.*s' as hex bytes", (int)hex.n,
                        hex.p);
     uint8_t *p = arena_alloc(c->rq.arena, hex.n / 2 + 1);
-    for (size_t i = 0; i < hex.n / 2; i++)
+    for (size_t i = 0; i < hex.n / 2; i++) {
         p[i] = (uint8_t)(hex_value(hex.p[2 * i]) << 4 | hex_value(hex.p[2 * i + 1]));
+        if (i % 4096 == 0)
+            pace_yield(&c->pace, 4096);
+    }
     *ret = bytes_of(p, hex.n / 2);
     return 0;
 }
@@ -74,50 +77,71 @@ static bytes now_value(compiler *c)
     return bytes_of(p, 8);
 }
 
-static int compile_literal(compiler *c, const ast_term *ast, const type *type, const char *name,
-                           const term **ret)
+/* Text stays in the syntax tree. */
+static int literal_value(compiler *c, const ast_term *ast, const type *type, const char *name,
+                         bytes *ret)
 {
-    if (!term_fits(c, ast, type))
+    if (!term_literal_fits(ast, type))
         return err_set(c->rq.err, ERR_INVALID, "Invalid %s constant (%s%.*s) for \"%s\" of type %s",
                        term_literal_name(ast), ast->kind == AST_BLOB ? "0x" : "", (int)ast->value.n,
                        ast->value.p, name, type_cql_name(c->rq.arena, type));
-    bytes v = BYTES_NULL;
-    int r = 0;
+    int r = pace_check(&c->pace, &c->rq, ast->value.n);
+    if (r < 0)
+        return r;
     if (type->kind == TYPE_TIMESTAMP && ast->value.n == 3 &&
         strncasecmp((const char *)ast->value.p, "now", 3) == 0)
-        return term_const(c, type, name, now_value(c), ret);
-    if (ast->kind == AST_BLOB)
-        r = blob_literal(c, ast->value, &v);
+        *ret = now_value(c);
+    else if (ast->kind == AST_BLOB)
+        r = blob_literal(c, ast->value, ret);
     else if (type->kind == TYPE_TEXT || type->kind == TYPE_ASCII || type->kind == TYPE_CUSTOM)
-        v = ast->value.n ? arena_copy(c->rq.arena, ast->value) : BYTES_EMPTY;
+        *ret = ast->value.n ? ast->value : BYTES_EMPTY;
     else
         r = type_from_text(c->rq.arena,
                            type->kind == TYPE_COUNTER ? type_native(TYPE_BIGINT) : type, ast->value,
-                           &v, c->rq.err);
-    if (r == 0)
-        r = type_validate(type, v, c->rq.err);
+                           ret, c->rq.err);
+    return r < 0 ? r : type_validate(type, *ret, c->rq.err);
+}
+
+static int compile_literal(compiler *c, const ast_term *ast, const type *type, const char *name,
+                           const term **ret)
+{
+    bytes v = BYTES_NULL;
+    int r = literal_value(c, ast, type, name, &v);
     return r < 0 ? r : term_const(c, type, name, v, ret);
 }
 
 /* ---- collections ---- */
 
-/* Of constants alone it is one itself. */
-static int fold_collection(compiler *c, const term *t, const term **ret)
+static const type *item_type(const type *type, unsigned i)
 {
+    return type->args[i % type->n_args];
+}
+
+/* An item is a term, or where that is NULL the constant in values. Of constants alone the whole is
+ * one itself, and they need no terms. */
+static int fold_collection(compiler *c, term *t, bytes *values, const term **ret)
+{
+    const term **items = (const term **)t->items;
     bool constant = true;
-    bytes *values = arena_array(c->rq.arena, bytes, t->n_items + 1);
     for (unsigned i = 0; i < t->n_items; i++) {
-        bool known = t->items[i]->kind == TERM_CONST;
+        bool known = !items[i] || items[i]->kind == TERM_CONST;
         constant &= known;
-        values[i] = t->items[i]->value;
+        if (items[i]) {
+            values[i] = items[i]->value;
+            t->has_aggregate |= items[i]->has_aggregate;
+        }
         if (known && !values[i].p && t->type->kind <= TYPE_SET)
             return err_set(c->rq.err, ERR_INVALID, "null is not supported inside collections");
     }
+    if (constant)
+        return term_const(c, t->type, t->name,
+                          term_collection(c->rq.arena, t->type, values, t->n_items), ret);
+    int r = 0;
+    for (unsigned i = 0; i < t->n_items && r == 0; i++)
+        if (!items[i] && (r = pace_check(&c->pace, &c->rq, 0)) == 0)
+            r = term_const(c, item_type(t->type, i), t->name, values[i], &items[i]);
     *ret = t;
-    if (!constant)
-        return 0;
-    bytes value = term_collection(c->rq.arena, t->type, values, t->n_items);
-    return term_const(c, t->type, t->name, value, ret);
+    return r;
 }
 
 static const char *item_name(compiler *c, const type *type, const char *name, unsigned i)
@@ -133,30 +157,43 @@ static const char *item_name(compiler *c, const type *type, const char *name, un
 static const char *const literal_names[] = {
     [AST_LIST] = "list", [AST_SET] = "set", [AST_MAP] = "map", [AST_TUPLE] = "tuple"};
 
+static int check_item(compiler *c, const ast_term *ast, const type *type, const char *name,
+                      unsigned i)
+{
+    const ast_term *item = ast->items.at[i];
+    const struct type *wanted = item_type(type, i);
+    if (term_is_literal(item) ? term_literal_fits(item, wanted) : term_fits(c, item, wanted))
+        return 0;
+    return err_set(c->rq.err, ERR_INVALID, "Invalid %s literal for %s: %s%s is not of type %s",
+                   literal_names[ast->kind], name,
+                   type->kind == TYPE_TUPLE             ? "component "
+                   : type->kind == TYPE_MAP && !(i & 1) ? "key "
+                                                        : "value ",
+                   type->kind == TYPE_TUPLE ? arena_printf(c->rq.arena, "%u", i)
+                                            : ast_term_text(item, c->rq.arena),
+                   type_cql_name(c->rq.arena, wanted));
+}
+
 static int compile_items(compiler *c, const ast_term *ast, const type *type, const char *name,
                          const term **ret)
 {
     term *t = term_new(c, TERM_COLLECTION, type, name);
     const term **items = term_items(c, t, ast->items.n);
+    bytes *values = arena_alloc(c->rq.arena, ast->items.n * sizeof *values);
+    const char *names[2] = {0}; /* of even and odd items */
     for (uint32_t i = 0; i < ast->items.n; i++) {
         const ast_term *item = ast->items.at[i];
-        unsigned arg = type->kind == TYPE_MAP ? i & 1 : type->kind == TYPE_TUPLE ? i : 0;
-        if (!term_fits(c, item, type->args[arg]))
-            return err_set(c->rq.err, ERR_INVALID,
-                           "Invalid %s literal for %s: %s%s is not of type %s",
-                           literal_names[ast->kind], name,
-                           type->kind == TYPE_TUPLE             ? "component "
-                           : type->kind == TYPE_MAP && !(i & 1) ? "key "
-                                                                : "value ",
-                           type->kind == TYPE_TUPLE ? arena_printf(c->rq.arena, "%u", i)
-                                                    : ast_term_text(item, c->rq.arena),
-                           type_cql_name(c->rq.arena, type->args[arg]));
-        int r = compile_term(c, item, type->args[arg], item_name(c, type, name, i), &items[i]);
+        if (i < 2 || type->kind == TYPE_TUPLE)
+            names[i & 1] = item_name(c, type, name, i);
+        int r = check_item(c, ast, type, name, i);
+        if (r == 0 && term_is_literal(item))
+            r = literal_value(c, item, item_type(type, i), names[i & 1], &values[i]);
+        else if (r == 0)
+            r = compile_term(c, item, item_type(type, i), names[i & 1], &items[i]);
         if (r < 0)
             return r;
-        t->has_aggregate |= items[i]->has_aggregate;
     }
-    return fold_collection(c, t, ret);
+    return fold_collection(c, t, values, ret);
 }
 
 static int wrong_literal(compiler *c, const char *what, const type *type, const char *name)
@@ -190,24 +227,16 @@ static int compile_udt(compiler *c, const ast_term *ast, const type *type, const
         return wrong_literal(c, "user type", type, name);
     term *t = term_new(c, TERM_COLLECTION, type, name);
     const term **items = term_items(c, t, type->n_args);
-    unsigned found = 0;
-    for (unsigned f = 0; f < type->n_args; f++) {
-        const char *field = arena_printf(c->rq.arena, "%s.%s", name, type->fields[f]);
-        int r = term_const(c, type->args[f], field, BYTES_NULL, &items[f]);
-        for (uint32_t i = 0; i < ast->items.n && r == 0; i++) {
-            if (!bytes_eq_str(ast->names[i].name, type->fields[f]))
-                continue;
-            found++;
-            r = compile_term(c, ast->items.at[i], type->args[f], field, &items[f]);
-        }
-        if (r < 0)
-            return r;
-        t->has_aggregate |= items[f]->has_aggregate;
+    int r = pace_check(&c->pace, &c->rq, type->n_args * sizeof(bytes));
+    for (uint32_t i = 0; i < ast->items.n && r == 0; i++) {
+        int f = type_find_field(type, ast->names[i].name);
+        if (f < 0)
+            return err_set(c->rq.err, ERR_INVALID, "Unknown field in value of user defined type %s",
+                           type->name);
+        r = compile_term(c, ast->items.at[i], type->args[f],
+                         arena_printf(c->rq.arena, "%s.%s", name, type->fields[f]), &items[f]);
     }
-    if (found != ast->items.n)
-        return err_set(c->rq.err, ERR_INVALID, "Unknown field in value of user defined type %s",
-                       type->name);
-    return fold_collection(c, t, ret);
+    return r < 0 ? r : fold_collection(c, t, arena_array(c->rq.arena, bytes, type->n_args), ret);
 }
 
 /* ---- calls ---- */
@@ -216,13 +245,13 @@ static int compile_udt(compiler *c, const ast_term *ast, const type *type, const
 static int check_result(compiler *c, const ast_term *ast, const type *from, const type *to,
                         const char *name)
 {
+    if (c->selecting || type_is_value_compatible(from, to))
+        return 0;
     const char *called = ast->kind == AST_FUNCTION
                              ? arena_printf(c->rq.arena, "function system.%.*s",
                                             (int)ast->function->name.n, ast->function->name.p)
                          : ast->op ? arena_printf(c->rq.arena, "operation %c", ast->op)
                                    : ast_term_text(ast, c->rq.arena);
-    if (c->selecting || type_is_value_compatible(from, to))
-        return 0;
     return err_set(c->rq.err, ERR_INVALID,
                    "Type error: cannot assign result of %s (type %s) to %s (type %s)", called,
                    type_cql_name(c->rq.arena, from), name, type_cql_name(c->rq.arena, to));
@@ -373,6 +402,9 @@ int compile_term(compiler *c, const ast_term *ast, const type *type, const char 
 {
     if (term_is_literal(ast))
         return compile_literal(c, ast, type, name, ret);
+    int r = pace_check(&c->pace, &c->rq, ast->raw.n + type->n_args);
+    if (r < 0)
+        return r;
     switch (ast->kind) {
     case AST_NULL:
         if (type->kind == TYPE_COUNTER)

@@ -10,4 +10,4 @@ int compile_type_in(compiler *c, const char *keyspace, const ast_type *t, const 
 bool type_has_order(const type *t);
 /* Serializes items; sets and maps are put in order (the items are moved about), of equal ones the
  * last stays. */
-bytes term_collection(arena *a, const type *t, bytes *items, unsigned n);
+bytes co_fn term_collection(arena *a, const type *t, bytes *items, unsigned n);

@@ -97,7 +97,7 @@ static void consider(compiler *c, const ast_term *t, meant *m, const meant *one)
     m->n = fit == FIT_EXACT ? UINT32_MAX : n;
 }
 
-static meant resolve(compiler *c, const ast_term *t)
+static meant choose(compiler *c, const ast_term *t)
 {
     meant m = {0};
     const keyspace *ks = keyspace_of(c, t);
@@ -106,6 +106,28 @@ static meant resolve(compiler *c, const ast_term *t)
     for (unsigned i = 0; ks && i < ks->n_aggregates; i++)
         consider(c, t, &m, &(meant){.aggregate = ks->aggregates[i]});
     return m.n == 1 || m.n == UINT32_MAX ? m : (meant){.n = m.n};
+}
+
+/* A call in its context. */
+typedef struct resolved {
+    uintptr_t key[3];
+    meant meant;
+} resolved;
+
+/* Every overload asks for the types of the arguments, so nested calls would take exponential time
+ * if the answers were not kept. */
+static meant resolve(compiler *c, const ast_term *t)
+{
+    resolved fresh = {.key = {(uintptr_t)t, (uintptr_t)c->table, c->selecting}};
+    resolved *known = map_get(&c->calls, bytes_of(fresh.key, sizeof fresh.key));
+    if (known)
+        return known->meant;
+    fresh.meant = choose(c, t);
+    known = arena_new(c->rq.arena, resolved);
+    *known = fresh;
+    c->calls.arena = c->rq.arena;
+    map_put(&c->calls, bytes_of(known->key, sizeof known->key), known);
+    return known->meant;
 }
 
 const type *user_call_type(compiler *c, const ast_term *t)
@@ -149,6 +171,21 @@ static int refuse(compiler *c, const ast_term *t, unsigned n)
 
 /* ---- from syntax ---- */
 
+/* A body is compiled once for a statement, however often that calls it. */
+static int compile_script(compiler *c, const function_def *f, const script **ret)
+{
+    bytes key = bytes_of(&f, sizeof f);
+    *ret = map_get(&c->scripts, key);
+    if (*ret)
+        return 0;
+    int r = script_compile(f, c->rq.arena, ret, c->rq.err);
+    if (r < 0)
+        return r;
+    c->scripts.arena = c->rq.arena;
+    map_put(&c->scripts, arena_copy(c->rq.arena, key), (void *)*ret);
+    return request_checkpoint(&c->rq);
+}
+
 static int compile_arguments(compiler *c, const ast_term *t, const signature *s, term *out)
 {
     const term **items = term_items(c, out, s->n_args);
@@ -168,7 +205,7 @@ static int parse_term(compiler *c, const char *text, const ast_term **ret)
 {
     const ast_statement *s;
     const char *around = arena_printf(c->rq.arena, "UPDATE t SET c = %s WHERE k = 0", text);
-    int r = cql_parse(bytes_str(around), c->rq.arena, &s, c->rq.err);
+    int r = statement_parse(&c->rq, bytes_str(around), c->rq.arena, &s);
     if (r == 0)
         *ret = s->update->set.at[0].value;
     return r;
@@ -192,9 +229,9 @@ static int compile_aggregate(compiler *c, const ast_term *t, const aggregate_def
     if (out->has_aggregate)
         return err_set(c->rq.err, ERR_INVALID,
                        "aggregate functions cannot be used as arguments of aggregate functions");
-    int r = script_compile(u->state, c->rq.arena, &u->state_script, c->rq.err);
+    int r = compile_script(c, u->state, &u->state_script);
     if (r == 0 && u->final)
-        r = script_compile(u->final, c->rq.arena, &u->final_script, c->rq.err);
+        r = compile_script(c, u->final, &u->final_script);
     if (r == 0 && g->initial)
         r = parse_term(c, g->initial, &initial);
     if (r == 0 && initial)
@@ -237,7 +274,7 @@ int compile_user_call(compiler *c, const ast_term *t, const type *to, const term
     if (m.aggregate)
         return compile_aggregate(c, t, m.aggregate, out);
     out->user = m.function;
-    return script_compile(m.function, c->rq.arena, &out->script, c->rq.err);
+    return compile_script(c, m.function, &out->script);
 }
 
 /* ---- to values ---- */
@@ -296,7 +333,7 @@ static int feed(const term *t, exec *x, aggregate_state *st, arena *a)
 int feed_user_aggregate(const term *t, exec *x, aggregate_state *st, arena *a)
 {
     arena row, *outer = x->rq.arena;
-    arena_init(&row, 960);
+    request_arena_init(&x->rq, &row, 960);
     x->rq.arena = &row;
     int r = feed(t, x, st, a);
     x->rq.arena = outer;

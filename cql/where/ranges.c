@@ -15,28 +15,36 @@ int check_product(exec *x, uint64_t n)
 
 /* ---- values of one restriction ---- */
 
-static int cmp_values(const void *a, const void *b, void *t)
-{
-    return type_compare(t, *(const bytes *)a, *(const bytes *)b);
-}
-
-/* Sorts by the type and drops doubles. */
-static unsigned sort_values(const type *t, bytes *v, unsigned n)
-{
-    unsigned kept = 0;
-    qsort_r(v, n, sizeof *v, cmp_values, (void *)t);
-    for (unsigned i = 0; i < n; i++)
-        if (kept == 0 || type_compare(t, v[kept - 1], v[i]) != 0)
-            v[kept++] = v[i];
-    return kept;
-}
-
 /* Of one value: a column's, or a tuple of several. */
 static const type *restriction_type(const restriction *r)
 {
     if (r->n_columns == 1)
         return r->columns[0]->type;
     return r->list ? r->list->type->args[0] : r->values[0]->type;
+}
+
+typedef struct value_order {
+    const type *type;
+    pace pace;
+} value_order;
+
+static int co_fn cmp_values(const void *a, const void *b, void *arg)
+{
+    value_order *o = arg;
+    bytes x = *(const bytes *)a, y = *(const bytes *)b;
+    pace_yield(&o->pace, x.n + y.n);
+    return type_compare(o->type, x, y);
+}
+
+unsigned co_fn restriction_sort(const restriction *r, bytes *values, unsigned n)
+{
+    value_order order = {.type = restriction_type(r)};
+    unsigned kept = 0;
+    qsort_r(values, n, sizeof *values, cmp_values, &order);
+    for (unsigned i = 0; i < n; i++)
+        if (kept == 0 || cmp_values(&values[kept - 1], &values[i], &order) != 0)
+            values[kept++] = values[i];
+    return kept;
 }
 
 int restriction_list(const restriction *r, exec *x, unsigned *ret_n, bytes **ret)
@@ -67,11 +75,13 @@ static int restriction_values(const restriction *r, exec *x, unsigned *ret_n, by
     } else {
         *ret = arena_array(x->rq.arena, bytes, r->n_values + 1);
         *ret_n = r->n_values;
-        for (unsigned i = 0; i < r->n_values && rc == 0; i++)
+        for (unsigned i = 0; i < r->n_values && rc == 0; i++) {
             rc = term_key_value(r->values[i], x, &(*ret)[i]);
+            pace_yield(&x->pace, (*ret)[i].n);
+        }
     }
     if (rc == 0 && *ret_n > 1)
-        *ret_n = sort_values(restriction_type(r), *ret, *ret_n);
+        *ret_n = restriction_sort(r, *ret, *ret_n);
     return rc;
 }
 
@@ -149,6 +159,8 @@ int restrictions_keys(const restrictions *r, exec *x, unsigned *ret_n, const byt
             parts[i] = values[i][at[i]];
         keys[k] = partition_key_join(x->rq.arena, parts, wheels);
         rc = check_partition_key(x, t, keys[k]);
+        if (rc == 0)
+            rc = pace_check(&x->pace, &x->rq, keys[k].n);
         if (rc < 0)
             return rc;
         next_combination(at, n, wheels);
@@ -216,6 +228,8 @@ static int prefix_vectors(const restrictions *r, exec *x, unsigned *ret_n, const
             return rc;
     }
     int rc = product_size(x, n, wheels, &total);
+    if (rc == 0 && total > 1)
+        rc = request_reserve(&x->rq, (size_t)total * width * sizeof(bytes));
     if (rc < 0)
         return rc;
     bytes *out = arena_array(x->rq.arena, bytes, (size_t)total * width + 1), *to = out;
@@ -251,12 +265,14 @@ int restrictions_rows(const restrictions *r, exec *x, unsigned *ret_n, const byt
     if (rc < 0)
         return rc;
     bytes *out = arena_array(x->rq.arena, bytes, *ret_n + 1);
-    for (unsigned i = 0; i < *ret_n; i++)
+    for (unsigned i = 0; i < *ret_n && rc == 0; i++) {
         out[i] = encode_clustering(t, vectors + (size_t)i * r->prefix_columns, r->prefix_columns, 0,
                                    x->rq.arena);
+        rc = pace_check(&x->pace, &x->rq, out[i].n);
+    }
     *ret = out;
     *ret_values = vectors;
-    return 0;
+    return rc;
 }
 
 /* ---- slices ---- */
@@ -368,6 +384,15 @@ static slices bound_slices(const table *t, const clustering_vector *v, ast_opera
     return out;
 }
 
+/* Each column of a tuple gets two bounds, and these repeat the columns before it. */
+static int co_fn reserve_bounds(exec *x, const clustering_vector *v)
+{
+    size_t size = 0;
+    for (unsigned i = 0; i < v->prefix + v->n; i++)
+        size += 3 * v->values[i].n + 24;
+    return request_reserve(&x->rq, size * v->n);
+}
+
 /* The slices of one prefix. */
 static int vector_slices(const restrictions *r, exec *x, const bytes *prefix, slices *ret)
 {
@@ -387,6 +412,8 @@ static int vector_slices(const restrictions *r, exec *x, const bytes *prefix, sl
         clustering_vector v = {arena_array(x->rq.arena, bytes, t->n_clustering), n, 0};
         memcpy(v.values, prefix, n * sizeof *v.values);
         int rc = bound_values(b, x, v.values + n, &v.n);
+        if (rc == 0 && v.n > 1)
+            rc = reserve_bounds(x, &v);
         if (rc < 0)
             return rc;
         *ret = slices_intersect(*ret, bound_slices(t, &v, b->op, x->rq.arena), x->rq.arena);
@@ -424,6 +451,8 @@ int restrictions_slices(const restrictions *r, exec *x, bool *ret_all, unsigned 
     for (unsigned i = 0, cap = 0; i < n; i++) {
         slices some;
         rc = vector_slices(r, x, vectors + (size_t)i * r->prefix_columns, &some);
+        if (rc == 0 && n > 1)
+            rc = request_checkpoint(&x->rq);
         if (rc < 0)
             return rc;
         if (some.n)

@@ -182,12 +182,13 @@ static unsigned times_named(const ast_relation *rel, const char *name)
 }
 
 /* What is wrong with the columns of token(...), or NULL. */
-static const char *misplaced_token_columns(const table *t, const ast_relation *rel)
+static const char *misplaced_token_columns(const table *t, const ast_relation *rel, pace *pace)
 {
     unsigned found = 0;
     bool ordered = rel->columns.n == t->n_partition;
     for (unsigned i = 0; i < t->n_partition; i++) {
         unsigned times = times_named(rel, t->partition_columns[i].name);
+        pace_yield(pace, rel->columns.n);
         if (!times)
             return "() function must be applied to all partition key components or none of them";
         if (times > 1)
@@ -204,7 +205,7 @@ static int token_relation(where *w, const ast_relation *rel, restrictions *ret)
 {
     compiler *c = w->c;
     const table *t = w->t;
-    const char *wrong = misplaced_token_columns(t, rel);
+    const char *wrong = misplaced_token_columns(t, rel, &c->pace);
     if (wrong)
         return err_set(c->rq.err, ERR_INVALID, "The token%s", wrong);
     if (w->use != WHERE_SELECT)
@@ -373,6 +374,7 @@ static void place_clustering(where *w, restrictions *ret)
     unsigned at = 0, i = 0, n_eq = 0;
     const restriction *r;
     while (at < t->n_clustering && (r = find_exact(w, at, &i))) {
+        pace_yield(&w->c->pace, i);
         prefix[ret->n_prefix++] = r;
         w->used[i] = true;
         n_eq += r->op == AST_EQ;
@@ -577,10 +579,13 @@ static int check_modify(where *w, const restrictions *ret)
 static int read_relations(where *w, const ast_relations *rels, restrictions *ret)
 {
     *ret = (restrictions){.table = w->t};
+    int rc = request_reserve(&w->c->rq, rels->n * sizeof *w->all);
+    if (rc < 0)
+        return rc;
     w->all = arena_array(w->c->rq.arena, restriction, rels->n + 1);
     w->used = arena_array(w->c->rq.arena, bool, rels->n + 1);
     for (uint32_t i = 0; i < rels->n; i++) {
-        int rc = one_relation(w, &rels->at[i], ret);
+        rc = one_relation(w, &rels->at[i], ret);
         if (rc < 0)
             return rc;
     }

@@ -51,6 +51,8 @@ const restriction *restriction_eq(compiler *c, const column *col, const term *va
 
 /* The values of IN ?; ERR_INVALID if one is null. */
 int restriction_list(const restriction *r, exec *x, unsigned *ret_n, bytes **ret);
+/* Sorts values of the restriction and drops duplicates. Returns how many are left. */
+unsigned co_fn restriction_sort(const restriction *r, bytes *values, unsigned n);
 /* What messages call a type that has a duration in it, which has no order; NULL: it has none. */
 const char *unordered_type(const type *t);
 /* ERR_INVALID: more than one statement may name by IN lists, keys or rows. */

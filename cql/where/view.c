@@ -41,12 +41,15 @@ static unsigned take_items(const type *t, const cell *c, bytes key, bytes *items
     }
 }
 
-bytes multicell_value(const type *t, const cell *cells, unsigned n, int64_t now_s, arena *a)
+static bytes co_fn multicell_value(const type *t, const cell *cells, unsigned n, int64_t now_s,
+                                   arena *a)
 {
     unsigned n_items = 0, live = 0;
     size_t room = t->kind == TYPE_UDT ? t->n_args : 2 * (size_t)n;
     bytes *items = arena_array(a, bytes, room + 1);
+    pace pace = {0};
     for (unsigned i = 0; i < n; i++) {
+        pace_yield(&pace, cells[i].path.n);
         if (!cell_is_live(&cells[i], now_s))
             continue;
         live++;
@@ -64,26 +67,65 @@ static bytes counter_value(bytes shards, arena *a)
     return bytes_of(p, 8);
 }
 
-bytes row_view_value(const row_view *v, const column *col)
+/* ---- the cache: by a column's first cell its value, and by a value its index ---- */
+
+typedef struct cached {
+    uintptr_t key[2];
+    bytes value;
+    element_index *index;
+} cached;
+
+/* Returns whether the entry is new. */
+static bool cache_enter(const row_view *v, const void *at, const type *t, cached **ret)
+{
+    cached fresh = {.key = {(uintptr_t)at, (uintptr_t)t}};
+    *ret = map_get(v->cache, bytes_of(fresh.key, sizeof fresh.key));
+    if (*ret)
+        return false;
+    *ret = arena_new(v->a, cached);
+    **ret = fresh;
+    map_put(v->cache, bytes_of((*ret)->key, sizeof fresh.key), *ret);
+    return true;
+}
+
+static bytes co_fn multicell_column(const row_view *v, const column *col)
+{
+    unsigned n;
+    cached *kept = &(cached){0};
+    const row *r = col->kind == COLUMN_STATIC ? v->statics : v->row;
+    if (v->cache && r && !cache_enter(v, row_find(r, col->id), col->type, &kept))
+        return kept->value;
+    const cell *cells = row_view_cells(v, col, &n);
+    kept->value = n ? multicell_value(col->type, cells, n, v->now_s, v->a) : BYTES_NULL;
+    return kept->value;
+}
+
+element_index *co_fn row_view_elements(const row_view *v, const type *t, bytes value)
+{
+    cached *kept = &(cached){0};
+    if (!v->cache || !value.n || cache_enter(v, value.p, t, &kept))
+        kept->index = element_index_new(t, value, v->a);
+    return kept->index;
+}
+
+bytes co_fn row_view_value(const row_view *v, const column *col)
 {
     if (col->kind == COLUMN_PARTITION)
         return v->key_parts[col->position];
     if (col->kind == COLUMN_CLUSTERING)
         return v->clustering ? v->clustering[col->position] : BYTES_NULL;
+    if (type_is_multicell(col->type))
+        return multicell_column(v, col);
     unsigned n;
     const cell *cells = row_view_cells(v, col, &n);
-    if (!n)
-        return BYTES_NULL;
-    if (type_is_multicell(col->type))
-        return multicell_value(col->type, cells, n, v->now_s, v->a);
-    if (!cell_is_live(cells, v->now_s))
+    if (!n || !cell_is_live(cells, v->now_s))
         return BYTES_NULL;
     return cells->flags & CELL_COUNTER ? counter_value(cells->value, v->a) : cells->value;
 }
 
 /* ---- filters ---- */
 
-int filter_bind(const restriction *r, exec *x, filter *f)
+static int co_fn bind_values(const restriction *r, exec *x, filter *f)
 {
     int rc = 0;
     f->r = r;
@@ -95,6 +137,8 @@ int filter_bind(const restriction *r, exec *x, filter *f)
     f->values = arena_array(x->rq.arena, bytes, r->n_values + 1);
     for (unsigned i = 0; i < r->n_values; i++) {
         rc = term_value(r->values[i], x, &f->values[i]);
+        if (rc == 0)
+            rc = pace_check(&x->pace, &x->rq, f->values[i].n);
         if (rc < 0)
             return rc;
         if (!f->values[i].p || bytes_is_unset(f->values[i]))
@@ -102,6 +146,14 @@ int filter_bind(const restriction *r, exec *x, filter *f)
                            f->values[i].p ? "unset" : "null", r->columns[0]->name);
     }
     return 0;
+}
+
+int filter_bind(const restriction *r, exec *x, filter *f)
+{
+    int rc = bind_values(r, x, f);
+    if (rc == 0 && f->n_values > 1)
+        f->n_values = restriction_sort(r, f->values, f->n_values);
+    return rc;
 }
 
 int filters_bind(const restrictions *r, exec *x, filter **ret)
@@ -113,34 +165,6 @@ int filters_bind(const restrictions *r, exec *x, filter **ret)
             return rc;
     }
     return 0;
-}
-
-bool collection_contains(const type *t, bytes value, bool key, bytes wanted)
-{
-    elements it;
-    bytes item;
-    if (elements_open(t, value, &it, NULL) < 0)
-        return false;
-    unsigned i = 0, arg = t->kind == TYPE_MAP && !key ? 1 : 0;
-    while (elements_next(&it, &item)) {
-        bool mine = t->kind != TYPE_MAP || (i & 1) == arg;
-        if (mine && type_compare(t->args[arg], item, wanted) == 0)
-            return true;
-        i++;
-    }
-    return false;
-}
-
-static bytes map_get_value(const type *t, bytes value, bytes key)
-{
-    elements it;
-    bytes k, v;
-    if (elements_open(t, value, &it, NULL) < 0)
-        return BYTES_NULL;
-    while (elements_next(&it, &k) && elements_next(&it, &v))
-        if (type_compare(t->args[0], k, key) == 0)
-            return v;
-    return BYTES_NULL;
 }
 
 /* The row's values against one wanted value (a tuple when there are several columns). */
@@ -187,35 +211,49 @@ bool operator_holds(ast_operator op, int c)
     }
 }
 
-static bool filter_match(const filter *f, const row_view *v)
+/* IN, or a comparison with one value. */
+static bool co_fn match_values(const filter *f, const row_view *v, pace *pace)
 {
-    const restriction *r = f->r;
-    const column *col = r->columns[0];
-    if (r->op == AST_CONTAINS || r->op == AST_CONTAINS_KEY) {
-        bytes have = row_view_value(v, col);
-        return have.p &&
-               collection_contains(col->type, have, r->op == AST_CONTAINS_KEY, f->values[0]);
-    }
-    if (r->map_key) {
-        bytes have = row_view_value(v, col);
-        if (have.p)
-            have = map_get_value(col->type, have, f->map_key);
-        return have.p &&
-               operator_holds(r->op, type_compare(col->type->args[1], have, f->values[0]));
-    }
-    for (unsigned i = 0; i < f->n_values; i++) {
+    unsigned low = 0, high = f->n_values;
+    while (low < high) {
         bool null;
-        int c = compare_columns(r, v, f->values[i], &null);
-        if (!null && operator_holds(r->op, c))
-            return true;
+        unsigned middle = low + (high - low) / 2;
+        int c = compare_columns(f->r, v, f->values[middle], &null);
+        pace_yield(pace, f->values[middle].n);
+        if (null || operator_holds(f->r->op, c))
+            return !null;
+        if (c > 0)
+            low = middle + 1;
+        else
+            high = middle;
     }
     return false;
 }
 
-bool filters_match(const filter *f, unsigned n, const row_view *v)
+static bool co_fn filter_match(const filter *f, const row_view *v, pace *pace)
 {
+    const restriction *r = f->r;
+    const column *col = r->columns[0];
+    bool contains = r->op == AST_CONTAINS || r->op == AST_CONTAINS_KEY;
+    if (!contains && !r->map_key)
+        return match_values(f, v, pace);
+    element_index *all = row_view_elements(v, col->type, row_view_value(v, col));
+    if (contains)
+        return element_index_contains(all, r->op == AST_CONTAINS_KEY, f->values[0]);
+    bytes have = element_index_get(all, f->map_key);
+    pace_yield(pace, have.n);
+    return have.p && operator_holds(r->op, type_compare(col->type->args[1], have, f->values[0]));
+}
+
+bool co_fn filters_match(const filter *f, unsigned n, const row_view *v)
+{
+    pace pace = {0};
+    map cache = {.arena = v->a};
+    row_view own = *v;
+    if (n > 1 && !own.cache)
+        own.cache = &cache;
     for (unsigned i = 0; i < n; i++)
-        if (!filter_match(&f[i], v))
+        if (!filter_match(&f[i], &own, &pace))
             return false;
     return true;
 }
