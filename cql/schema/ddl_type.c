@@ -102,7 +102,7 @@ int ddl_create_type(ddl_step *s)
     udt_draft *d = udt_new(s, ks->name, name, ast->fields.n);
     for (uint32_t i = 0; i < ast->fields.n && r == 0; i++)
         r = add_field(s, d, &ast->fields.at[i]);
-    if (r < 0)
+    if (r < 0 || (r = ddl_check_type_size(s, ks, &d->type)) < 0)
         return r;
     schema_put_type(s->now->schema, ks->name, &d->type, s->now->timestamp_us, s->rq->arena, s->out);
     ddl_report(s, "CREATED", "TYPE", ks->name, name);
@@ -190,7 +190,8 @@ int ddl_alter_type(ddl_step *s)
     for (unsigned i = 0; i < old->n_args; i++)
         udt_append(d, old->fields[i], old->args[i]);
     if ((r = check_not_in_keys(s, ks, ast, t)) < 0 || (r = alter_fields(s, ast, d)) < 0 ||
-        (ast->what == AST_ALTER_ADD && (r = check_depth(s, ks, t)) < 0))
+        (ast->what == AST_ALTER_ADD && (r = check_depth(s, ks, t)) < 0) ||
+        (r = ddl_check_type_size(s, ks, t)) < 0)
         return r;
     schema_put_type(s->now->schema, ks->name, t, s->now->timestamp_us, s->rq->arena, s->out);
     ddl_report(s, "UPDATED", "TYPE", ks->name, name);
