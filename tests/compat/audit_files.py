@@ -1,0 +1,32 @@
+"""Reading a node's audit log."""
+import json
+import pathlib
+import time
+from collections.abc import Callable
+from typing import Any
+
+Entry = dict[str, Any]
+
+
+def wait_for(happens: Callable[[], Any]) -> Any:
+    """Entries are written a moment after the answer."""
+    end = time.monotonic() + 30
+    while not (result := happens()):
+        assert time.monotonic() < end, 'waited in vain'
+        time.sleep(0.005)
+    return result
+
+
+def files_of(node: Any) -> list[pathlib.Path]:
+    """Oldest first."""
+    return sorted(pathlib.Path(node.dir, 'audit').iterdir())
+
+
+def entries_of(node: Any) -> list[Entry]:
+    """Every whole line must be UTF-8 and JSON, for any idea of what ends a line."""
+    data = b''.join(path.read_bytes() for path in files_of(node))
+    return [json.loads(line) for line in data[:data.rfind(b'\n') + 1].decode().splitlines()]
+
+
+def brief(entries: list[Entry]) -> list[tuple[Any, ...]]:
+    return [(e['type'], e.get('ks'), e.get('scope')) for e in entries]
