@@ -289,6 +289,13 @@ authenticator: AllowAllAuthenticator
 # With CassandraAuthorizer each role may do what was granted to it, and nothing else.
 authorizer: AllowAllAuthorizer
 
+# With false, grants on ALL KEYSPACES also cover system_auth and the other system keyspaces, so a
+# role with MODIFY on ALL KEYSPACES can make itself a superuser. See docs/permissions.md.
+# protect_system_keyspaces: true
+
+# With false, every role can read the traces of all roles, including the literals in them.
+# protect_traces: true
+
 # Whether CREATE FUNCTION makes functions. They see their arguments and nothing else.
 # user_defined_functions_enabled: true
 
