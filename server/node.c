@@ -183,6 +183,8 @@ static void open_cql(node *n)
         .tombstones_warn = c->tombstone_warn_threshold,
         .keyspace_factor = (int)c->default_keyspace_rf,
         .functions_disabled = !c->functions,
+        .function_warn_ms = c->functions_warn_timeout_ms,
+        .function_fail_ms = c->functions_fail_timeout_ms,
         .guards = guardrails_configured(c, &n->guardrails),
     };
     const auth_params auth = logins_configured(c, n->n_workers);
