@@ -125,7 +125,7 @@ int statement_new(cql *q, const request *rq, const char *keyspace, bytes text, s
     s->info.text = arena_str(&s->arena, text);
     s->info.keyspace = s->keyspace;
     TRACE(rq, "Parsing %s", without_passwords(s->info.text, &s->arena));
-    int r = cql_parse(text, &s->arena, &s->ast, rq->err);
+    int r = statement_parse(rq, text, &s->arena, &s->ast);
     if (r == 0 && s->ast->marker_count > MARKERS_MAX)
         r = err_set(rq->err, ERR_INVALID,
                     "Too many markers(?). %u markers exceed the allowed maximum of %d",
