@@ -216,7 +216,7 @@ static void co_fn set_up(live_client *c)
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-    static const live_target target = {9042, set_up, run};
+    static const live_target target = {.port = 9042, .set_up = set_up, .run = run};
     live_node_run(&target, bytes_of(data, size));
     return 0;
 }

@@ -162,7 +162,7 @@ static void co_fn run(live_client *c)
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-    static const live_target target = {9160, set_up, run};
+    static const live_target target = {.port = 9160, .set_up = set_up, .run = run};
     live_node_run(&target, bytes_of(data, size));
     return 0;
 }

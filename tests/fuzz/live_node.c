@@ -62,12 +62,13 @@ static void co_fn run_input(void *arg)
 
 void live_node_run(const live_target *t, bytes input)
 {
-    static const sim_cluster_options options = {
+    const sim_cluster_options options = {
         .n = 1,
         .sync_ms = 10000,
         .memtable_mib = 2,
         .num_tokens = 2,
-        .config = "materialized_views_enabled: true\nsasi_indexes_enabled: true\n"};
+        .config = t->config ? t->config
+                            : "materialized_views_enabled: true\nsasi_indexes_enabled: true\n"};
     bool stopped = false;
     if (!live.sim) {
         live.sim = sim_new(1);

@@ -20,6 +20,7 @@ typedef struct live_target {
     uint16_t port;
     void co_fn (*set_up)(live_client *c); /* once for each node */
     void co_fn (*run)(live_client *c);
+    const char *config; /* more lines of cassandra.yaml; NULL: views and indexes are enabled */
 } live_target;
 
 void live_node_run(const live_target *t, bytes input);
