@@ -3,11 +3,13 @@
 #include <openssl/err.h>
 #include <openssl/ssl.h>
 #include <stdlib.h>
+#include <sys/socket.h>
 
 #include "base/alloc.h"
 
 struct tls {
     SSL_CTX *context;
+    BIO_METHOD *sender;
     SSL *ssl;
 };
 
@@ -30,6 +32,33 @@ static int load(SSL_CTX *c, const options_tls *o, err_info *e)
     return 0;
 }
 
+/* OpenSSL's own socket BIO calls write(2), and SIGPIPE would end the program. */
+static int send_without_signal(BIO *b, const char *p, int n)
+{
+    int sent = (int)send(SSL_get_rfd(BIO_get_data(b)), p, (size_t)n, MSG_NOSIGNAL);
+    BIO_clear_retry_flags(b);
+    if (BIO_sock_should_retry(sent))
+        BIO_set_retry_write(b);
+    return sent;
+}
+
+static long control_sender(BIO *b, int command, long number, void *p)
+{
+    (void)b, (void)number, (void)p;
+    return command == BIO_CTRL_FLUSH;
+}
+
+static void use_socket(tls *t, int fd)
+{
+    t->sender = BIO_meth_new(BIO_TYPE_SOURCE_SINK, "sender");
+    BIO_meth_set_write(t->sender, send_without_signal);
+    BIO_meth_set_ctrl(t->sender, control_sender);
+    BIO *out = BIO_new(t->sender);
+    BIO_set_data(out, t->ssl);
+    BIO_set_init(out, 1);
+    SSL_set_bio(t->ssl, BIO_new_socket(fd, BIO_NOCLOSE), out);
+}
+
 int tls_open(int fd, const options_tls *o, tls **ret, err_info *e)
 {
     tls *t = xzalloc(sizeof *t);
@@ -45,7 +74,7 @@ int tls_open(int fd, const options_tls *o, tls **ret, err_info *e)
     /* The file may hold the server's own certificate, whoever has signed it. */
     X509_VERIFY_PARAM_set_flags(SSL_CTX_get0_param(t->context), X509_V_FLAG_PARTIAL_CHAIN);
     t->ssl = SSL_new(t->context);
-    SSL_set_fd(t->ssl, fd);
+    use_socket(t, fd);
     *ret = t;
     return 0;
 }
@@ -54,6 +83,7 @@ tls *tls_close(tls *t)
 {
     if (t) {
         SSL_free(t->ssl);
+        BIO_meth_free(t->sender);
         SSL_CTX_free(t->context);
         free(t);
     }
@@ -95,7 +125,8 @@ int tls_handshake(tls *t, short *ret_wait, err_info *e)
 ssize_t tls_write(tls *t, const void *p, size_t n, short *ret_wait, err_info *e)
 {
     ERR_clear_error();
-    return result(t, SSL_write(t->ssl, p, n < 1 << 30 ? (int)n : 1 << 30), ret_wait, e);
+    ssize_t r = result(t, SSL_write(t->ssl, p, n < 1 << 30 ? (int)n : 1 << 30), ret_wait, e);
+    return r == 0 && !*ret_wait ? err_set(e, ERR_CLOSED, "the server closed the connection") : r;
 }
 
 ssize_t tls_read(tls *t, void *p, size_t n, short *ret_wait, err_info *e)
