@@ -70,8 +70,6 @@ int co_fn auth_query(cql *q, const request *rq, const char *text, auth_values va
 int co_fn execute_auth(exec *x, cql_result *ret);
 int co_fn execute_role_statement(exec *x, cql_result *ret);
 int co_fn execute_grant_statement(exec *x, cql_result *ret);
-/* For what does not come as a statement. */
-int co_fn authorize(cql *q, request *rq, permission p, const resource *on);
 /* A keyspace or table was made or dropped: its maker may do all with it, and nothing that was
  * granted stays behind. */
 int co_fn auth_follow(cql *q, request *rq, bool made, const resource *on);
