@@ -29,7 +29,9 @@ int co_fn cql_attempt_login(cql *q, request *rq, const login_attempt *attempt, u
 void cql_log_failed_login(cql *q, const request *rq, bytes name);
 
 const char *user_name(const user *u); /* NULL: "anonymous" */
-user *user_unref(user *u);            /* NULL is fine; returns NULL */
+/* When the role was created. It is the same on every node, and tells roles of one name apart. */
+int64_t user_created(const user *u);
+user *user_unref(user *u); /* NULL is fine; returns NULL */
 
 /* Worker 0, once the node has joined the ring. Creates the default role if no node has ever stored
  * a role, and warns if the default password is valid. What fails now is retried in the background.

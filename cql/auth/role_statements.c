@@ -213,7 +213,7 @@ static int co_fn alter_role(exec *x, const ast_role *ast)
         return r;
     if (!old.exists)
         return err_set(x->rq.err, ERR_INVALID, "Role %s doesn't exist", name);
-    if (is_own_name(x, name) && old.created != x->rq.user->created)
+    if (is_own_name(x, name) && old.created != user_created(x->rq.user))
         return err_set(x->rq.err, ERR_UNAUTHORIZED,
                        "Role %s was dropped after this connection logged in; log in again", name);
     return update_role(x, ast, name, hash);

@@ -97,6 +97,11 @@ const char *user_name(const user *u)
     return u ? u->name : "anonymous";
 }
 
+int64_t user_created(const user *u)
+{
+    return u->created;
+}
+
 user *user_ref(user *u)
 {
     pthread_mutex_lock(&u->auth->lock);
