@@ -1,33 +1,19 @@
 /* Methods of List, Set and Map, of tuples and user types. */
 #include "cql/script/methods.h"
 
-static unsigned width(const value *v)
-{
-    return v->kind == V_MAP ? 2 : 1;
-}
-
-/* Index of an element, or of a map's key; -1. */
-static int64_t find_item(machine *m, const value *in, const value *v)
-{
-    for (unsigned i = 0; i < in->items->n; i += width(in))
-        if (value_equal(m, &in->items->at[i], v))
-            return i;
-    return -1;
-}
-
-static void remove_items(machine *m, items *all, unsigned at, unsigned count)
-{
-    machine_spend(m, (all->n - at) / 4);
-    memmove(all->at + at, all->at + at + count, (all->n - at - count) * sizeof *all->at);
-    all->n -= count;
-}
-
 METHOD(run_size)
 {
     (void)m, (void)n;
-    unsigned size = SELF.kind == V_TEXT ? (unsigned)SELF.text.n : SELF.items->n / width(&SELF);
+    unsigned size = SELF.kind == V_TEXT ? (unsigned)SELF.text.n : items_count(&SELF);
     *ret = as->name[0] == 'i' ? value_bool(size == 0) : value_int(size);
     return 0;
+}
+
+static void add_all(machine *m, const value *to, const items *from)
+{
+    for (unsigned i = 0, n = from->n; i < n && machine_spend(m, 1); i++)
+        if (to->kind != V_SET || items_find(m, to, &from->at[i]) < 0)
+            items_add(m, to->items, from->at[i]);
 }
 
 METHOD(run_new_collection)
@@ -35,16 +21,15 @@ METHOD(run_new_collection)
     value_kind kind = strstr(as->name, "Map") ? V_MAP : strstr(as->name, "Set") ? V_SET : V_LIST;
     bool copies = n && (kind == V_MAP ? args[0].kind == V_MAP : value_is_collection(&args[0]));
     *ret = value_new(m, kind);
-    for (unsigned i = 0; copies && i < args[0].items->n; i++)
-        if (kind != V_SET || find_item(m, ret, &args[0].items->at[i]) < 0)
-            items_add(m, ret->items, args[0].items->at[i]);
+    if (copies && items_expect(m, ret->items, items_in_order(m, &args[0])->n))
+        add_all(m, ret, args[0].items);
     return 0;
 }
 
 METHOD(run_add)
 {
     (void)as;
-    *ret = value_bool(SELF.kind == V_LIST || find_item(m, &SELF, &args[1]) < 0);
+    *ret = value_bool(SELF.kind == V_LIST || items_find(m, &SELF, &args[1]) < 0);
     if (n == 3) {
         unsigned at = (unsigned)args[1].i;
         if (SELF.kind != V_LIST || args[1].i < 0 || at > SELF.items->n)
@@ -66,9 +51,7 @@ METHOD(run_add_all)
     *ret = value_bool(true);
     if (!value_is_collection(&args[1]))
         return machine_null(m);
-    for (unsigned i = 0, more = args[1].items->n; i < more; i++)
-        if (SELF.kind == V_LIST || find_item(m, &SELF, &args[1].items->at[i]) < 0)
-            items_add(m, SELF.items, args[1].items->at[i]);
+    add_all(m, &SELF, items_in_order(m, &args[1]));
     return 0;
 }
 
@@ -77,7 +60,7 @@ METHOD(run_get)
 {
     (void)as;
     if (SELF.kind == V_MAP) {
-        int64_t at = find_item(m, &SELF, &args[1]);
+        int64_t at = items_find(m, &SELF, &args[1]);
         *ret = at >= 0 ? SELF.items->at[at + 1] : n == 3 ? args[2] : (value){.kind = V_NULL};
         return 0;
     }
@@ -101,7 +84,7 @@ METHOD(run_set)
 
 METHOD(run_put)
 {
-    int64_t at = find_item(m, &SELF, &args[1]);
+    int64_t at = items_find(m, &SELF, &args[1]);
     bool keeps = strcmp(as->name, "putIfAbsent") == 0;
     (void)n;
     *ret = at >= 0 ? SELF.items->at[at + 1] : (value){.kind = V_NULL};
@@ -134,14 +117,14 @@ METHOD(run_sort)
 METHOD(run_contains)
 {
     (void)as, (void)n;
-    *ret = value_bool(find_item(m, &SELF, &args[1]) >= 0);
+    *ret = value_bool(items_find(m, &SELF, &args[1]) >= 0);
     return 0;
 }
 
 METHOD(run_index_of)
 {
     (void)as, (void)n;
-    *ret = value_int(find_item(m, &SELF, &args[1]));
+    *ret = value_int(items_find(m, &SELF, &args[1]));
     return 0;
 }
 
@@ -149,7 +132,7 @@ METHOD(run_index_of)
 METHOD(run_remove)
 {
     bool by_index = SELF.kind == V_LIST && args[1].kind == V_INT;
-    int64_t at = by_index ? args[1].i : find_item(m, &SELF, &args[1]);
+    int64_t at = by_index ? args[1].i : items_find(m, &SELF, &args[1]);
     (void)as, (void)n;
     if (by_index && (at < 0 || at >= SELF.items->n))
         return method_out_of_bounds(m, at);
@@ -157,7 +140,7 @@ METHOD(run_remove)
     if (at >= 0 && (by_index || SELF.kind == V_MAP))
         *ret = SELF.items->at[at + (SELF.kind == V_MAP)];
     if (at >= 0)
-        remove_items(m, SELF.items, (unsigned)at, width(&SELF));
+        items_remove(m, &SELF, (unsigned)at);
     return 0;
 }
 
@@ -174,14 +157,14 @@ METHOD(run_parts)
 {
     *ret = value_new(m, as->name[0] == 'v' ? V_LIST : V_SET);
     (void)n;
-    for (unsigned i = 0; i < SELF.items->n; i += 2) {
-        value entry = value_new(m, V_TUPLE);
-        items_add(m, entry.items, SELF.items->at[i]);
-        items_add(m, entry.items, SELF.items->at[i + 1]);
-        items_add(m, ret->items,
-                  as->name[0] == 'k'   ? SELF.items->at[i]
-                  : as->name[0] == 'v' ? SELF.items->at[i + 1]
-                                       : entry);
+    const items *all = items_in_order(m, &SELF);
+    if (!items_expect(m, ret->items, all->n / 2))
+        return machine_step(m);
+    for (unsigned i = 0; i < all->n && machine_spend(m, STEP); i += 2) {
+        value part = as->name[0] == 'e' ? value_new(m, V_TUPLE) : all->at[i + (as->name[0] == 'v')];
+        for (unsigned k = 0; k < 2 && as->name[0] == 'e'; k++)
+            items_add(m, part.items, all->at[i + k]);
+        items_add(m, ret->items, part);
     }
     return 0;
 }
@@ -201,16 +184,15 @@ METHOD(run_entry)
 static int find_field(machine *m, const value *v, const value *which, unsigned *ret)
 {
     const type *t = v->type;
-    *ret = (unsigned)which->i;
-    if (which->kind == V_TEXT)
-        for (*ret = 0; t && t->fields && *ret < t->n_args; ++*ret)
-            if (bytes_eq_str(which->text, t->fields[*ret]))
-                return 0;
-    if (which->kind == V_INT && which->i >= 0 && *ret < v->items->n)
+    int64_t at = which->kind == V_INT         ? which->i
+                 : which->kind == V_TEXT && t ? type_find_field(t, which->text)
+                                              : -1;
+    *ret = (unsigned)at;
+    if (at >= 0 && at < v->items->n)
         return 0;
     return machine_throw(m, "java.lang.IllegalArgumentException",
-                         arena_printf(m->arena, "%.*s is not a field defined in this definition",
-                                      (int)value_print(m, which).n, value_print(m, which).p));
+                         arena_printf(m->arena, "%s is not a field defined in this definition",
+                                      value_excerpt(m, which)));
 }
 
 /* A field that is null is 0 where Java has no null. */
@@ -267,6 +249,7 @@ METHOD(run_new_tuple)
         return machine_throw(m, "java.lang.IllegalArgumentException", "that is no tuple");
     *ret = value_new(m, V_TUPLE);
     ret->type = t;
+    machine_spend(m, t->n_args);
     for (unsigned i = 0; i < t->n_args; i++)
         items_add(m, ret->items, (value){.kind = V_NULL});
     return 0;

@@ -105,7 +105,7 @@ static int put_date(machine *m, const char *pattern, int64_t ms, buf *b)
     time_t seconds = (ms - rest) / 1000;
     if (!gmtime_r(&seconds, &at))
         return machine_throw(m, "java.lang.IllegalArgumentException", "no such year");
-    while (*pattern) {
+    while (*pattern && machine_spend(m, STEP) && value_put(m, b, BYTES_EMPTY)) {
         int n = 1;
         while (n < LETTERS_MAX && pattern[n] == *pattern)
             n++;
@@ -133,8 +133,10 @@ METHOD(run_format)
     if (!is_date && date->kind != V_LONG)
         return machine_throw(m, "java.lang.IllegalArgumentException",
                              "Cannot format given Object as a Date");
+    if (!machine_reserve(m, 10 * SELF.items->at[0].text.n)) /* a letter makes up to nine */
+        return machine_step(m);
     int r = put_date(m, arena_str(m->arena, SELF.items->at[0].text),
                      is_date ? number_integer(date->text) : date->i, &b);
-    *ret = value_text(text_end(&b, m->arena));
+    *ret = value_text(text_end(m, &b));
     return r;
 }

@@ -180,6 +180,8 @@ static int eval_call(machine *m, const node *x, value *ret)
     int r = 0;
     for (unsigned i = 0; i < x->n && r == 0; i++)
         r = machine_eval(m, x->items[i], &args[i]);
+    if (r == 0 && m->ended) /* an argument may be incomplete */
+        r = machine_step(m);
     return r < 0 ? r : method_run(m, x->method, args, x->n, ret);
 }
 

@@ -131,7 +131,9 @@ static bytes unescape(body_parser *p, bytes text)
             i++;
         buf_u8(&b, known ? (uint8_t)to[known - from] : text.p[i]);
     }
-    return text_end(&b, p->arena);
+    bytes plain = b.n ? arena_copy(p->arena, buf_view(&b)) : BYTES_EMPTY;
+    buf_done(&b);
+    return plain;
 }
 
 static const node *number(body_parser *p)

@@ -233,6 +233,9 @@ int method_run(machine *m, const method *first, value *args, unsigned n, value *
     int given = (int)n - (first->of != 0);
     if (first->of && args[0].kind == V_NULL)
         return machine_null(m);
+    for (unsigned i = 0; i < n; i++)
+        if (!machine_spend(m, value_work(&args[i])))
+            return machine_step(m);
     for (const method *as = first;
          as < methods + ARRAY_LEN(methods) && !strcmp(as->name, first->name); as++)
         if ((!as->of || as->of & OF(args[0].kind)) && given >= as->least && given <= as->most)

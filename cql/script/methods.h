@@ -2,7 +2,7 @@
  * (methods.c).
  */
 #pragma once
-#include "cql/script/tree.h"
+#include "cql/script/items.h"
 
 /* args[0]: the object, unless the method is static. n: how many there are. */
 #define METHOD(name) int name(machine *m, const method *as, value *args, unsigned n, value *ret)

@@ -32,13 +32,13 @@ METHOD(run_number)
     if (ret->kind == V_TEXT) {
         bytes v;
         if (type_from_text(m->arena, type_native(kinds[k].type), ret->text, &v, NULL) < 0)
-            return machine_throw(m, "java.lang.NumberFormatException",
-                                 arena_printf(m->arena, "For input string: \"%.*s\"",
-                                              (int)ret->text.n, ret->text.p));
-        *ret = value_of_cql(type_native(kinds[k].type), v, m->arena);
+            return machine_throw(
+                m, "java.lang.NumberFormatException",
+                arena_printf(m->arena, "For input string: \"%s\"", value_excerpt(m, ret)));
+        *ret = value_of_cql(m, type_native(kinds[k].type), v);
     } else if (ret->kind == V_RAW && number_is(ret->type->kind)) {
         bytes v = number_convert(ret->type->kind, ret->text, kinds[k].type, m->arena);
-        *ret = value_of_cql(type_native(kinds[k].type), v, m->arena);
+        *ret = value_of_cql(m, type_native(kinds[k].type), v);
     }
     return value_convert(m, kinds[k].to, ret);
 }
@@ -163,7 +163,6 @@ static int operate_big(machine *m, char op, const value *a, const value *b, valu
     if (a->kind != V_RAW || !number_is(a->type->kind) || b->kind != V_RAW ||
         !number_is(b->type->kind))
         return machine_throw(m, "java.lang.ClassCastException", "that is no big number");
-    machine_spend(m, a->text.n * b->text.n / 64);
     const bytes operands[] = {a->text, b->text};
     type_kind result = number_result(a->type->kind, b->type->kind);
     number_operation o = {op, {a->type->kind, b->type->kind}, result, operands};

@@ -248,7 +248,7 @@ int script_compile(const function_def *f, arena *a, const script **ret, err_info
 {
     script *s = arena_new(a, script);
     body_parser p = {.at = arena_strdup(a, f->body), .arena = a, .err = err, .line = 1};
-    for (unsigned i = 0; i < f->as.n_args; i++)
+    for (unsigned i = 0; i < f->as.n_args && !p.failed; i++)
         declare(&p, bytes_str(f->arg_names[i]), V_NULL);
     body_next(&p);
     s->function = f;

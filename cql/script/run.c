@@ -1,9 +1,14 @@
 /* A script's tree, walked: statements, and what a call may take. */
 #include <stdio.h>
 
-#include "cql/script/tree.h"
+#include "cql/script/items.h"
 
-enum { STEPS_MAX = 3000000 * STEP /* a tenth of a second */, FIRST_MEMORY = 960 };
+enum {
+    FIRST_MEMORY = 960,
+    NESTED_MAX = 30,
+    PAGE_TIMEOUTS = 4, /* all calls for one page together get so many times the timeout of one */
+    STEPS_MAX = 3000000 * STEP, /* in place of time, where the clock stands still (simulation) */
+};
 
 /* What a statement leads to. */
 typedef enum flow { F_NEXT, F_BREAK, F_CONTINUE, F_RETURN } flow;
@@ -25,20 +30,117 @@ int machine_null(machine *m)
     return machine_throw(m, "java.lang.NullPointerException", "");
 }
 
-bool machine_spend(machine *m, size_t work)
+/* ---- limits ---- */
+
+/* The error is kept apart, because a body may throw and catch others before its next step. */
+static void keep_error(machine *m)
 {
-    unsigned left = *m->steps < STEPS_MAX ? STEPS_MAX - *m->steps : 0;
-    *m->steps += work < left ? (unsigned)work : left;
-    return work < left && !m->overflows;
+    err_info *kept = arena_alloc(m->arena, sizeof *kept);
+    *kept = *m->err;
+    m->ended = kept;
+}
+
+static void end_call(machine *m, const char *why)
+{
+    if (m->ended)
+        return;
+    machine_throw(m, "the function was ended", why);
+    keep_error(m);
+}
+
+static void check_time(machine *m)
+{
+    const cql_limits *l = &m->x->q->limits;
+    int64_t most_ms = l->function_fail_ms;
+    if (l->function_warn_ms && m->used_ns > l->function_warn_ms * 1000000 && !m->x->slow_function)
+        m->x->slow_function = m->script->function;
+    if (most_ms && m->used_ns > most_ms * 1000000)
+        end_call(m, arena_printf(m->arena,
+                                 "it ran longer than %lld ms "
+                                 "(user_defined_functions_fail_timeout)",
+                                 (long long)most_ms));
+    else if (most_ms && m->x->script_ns > PAGE_TIMEOUTS * most_ms * 1000000)
+        end_call(m, arena_printf(m->arena,
+                                 "the calls for one page ran longer than %lld ms "
+                                 "(%d times user_defined_functions_fail_timeout)",
+                                 (long long)most_ms * PAGE_TIMEOUTS, PAGE_TIMEOUTS));
+}
+
+int64_t machine_clock_ns(const machine *m)
+{
+    return m->x->rq.env ? env_tick_ns(m->x->rq.env) : 0;
+}
+
+static void count_time(machine *m)
+{
+    exec *x = m->x;
+    int64_t spent_ns = machine_clock_ns(m) - m->since_ns;
+    m->used_ns += spent_ns;
+    x->script_ns += spent_ns;
+    if (spent_ns)
+        check_time(m);
+    else if (m->work < STEPS_MAX - x->script_steps)
+        x->script_steps += (unsigned)m->work;
+    else
+        end_call(m, "it takes too many steps");
+}
+
+/* Time in which others run, or in which the request waits for memory, does not count. */
+static void pause_for(machine *m, size_t size)
+{
+    if (!m->ended)
+        count_time(m);
+    env_yield_if_due(m->x->rq.env);
+    if (!m->ended && request_reserve(&m->x->rq, size) < 0)
+        keep_error(m);
+    m->work = 0;
+    m->since_ns = machine_clock_ns(m);
+}
+
+bool machine_reserve(machine *m, size_t size)
+{
+    if (m->arena->used + size > MEMORY_MAX)
+        end_call(m, "it takes too much memory");
+    if (size > WORK_INTERVAL)
+        pause_for(m, size);
+    return machine_spend(m, size / 256);
+}
+
+void machine_check(machine *m)
+{
+    if (m->arena->used > MEMORY_MAX)
+        end_call(m, "it takes too much memory");
+    pause_for(m, 0);
+}
+
+bool machine_enter(machine *m)
+{
+    if (m->nested == NESTED_MAX)
+        end_call(m, "it takes too much memory");
+    if (!machine_spend(m, 1))
+        return false;
+    m->nested++;
+    return true;
 }
 
 int machine_step(machine *m)
 {
-    if (m->overflows || m->arena->used > MEMORY_MAX)
-        return machine_throw(m, "the function was ended", "it takes too much memory");
-    if (!machine_spend(m, STEP))
-        return machine_throw(m, "the function was ended", "it takes too many steps");
-    return 0;
+    if (machine_spend(m, STEP))
+        return 0;
+    *m->err = *m->ended;
+    return m->err->code;
+}
+
+void script_warn_slow(exec *x)
+{
+    const function_def *f = x->slow_function;
+    const char *text =
+        arena_printf(x->rq.arena,
+                     "User defined function %s.%s ran longer than %lldms "
+                     "(user_defined_functions_warn_timeout)",
+                     f->keyspace, f->as.name, (long long)x->q->limits.function_warn_ms);
+    log_warn(x->rq.env->log, "%s", text);
+    exec_warn(x, text);
 }
 
 /* ---- statements ---- */
@@ -73,7 +175,8 @@ static int run_each(machine *m, const node *x, flow *ret)
         return machine_null(m);
     if (r == 0 && !value_is_collection(&of))
         return machine_throw(m, "java.lang.ClassCastException", "for needs a collection");
-    for (unsigned i = 0; r == 0 && i < of.items->n && (r = machine_step(m)) == 0; i++) {
+    for (unsigned i = 0; r == 0 && i < items_in_order(m, &of)->n && (r = machine_step(m)) == 0;
+         i++) {
         m->locals[x->slot] = of.items->at[i];
         r = value_convert(m, x->to, &m->locals[x->slot]);
         if (r == 0)
@@ -102,7 +205,7 @@ static int run_throw(machine *m, const node *x)
     const char *class = arena_str(m->arena, x->value.text);
     return r < 0 ? r
                  : machine_throw(m, arena_printf(m->arena, "java.lang.%s", class),
-                                 arena_str(m->arena, value_print(m, &v)));
+                                 value_excerpt(m, &v));
 }
 
 /* Does a catch of that class take what was thrown? What ended the call is not to be caught. */
@@ -138,6 +241,7 @@ static int find_case(machine *m, const node *cases, const value *of, unsigned *r
     value label;
     int r = 0;
     *ret = cases->n;
+    machine_spend(m, cases->n);
     for (unsigned i = 0; i < cases->n && r == 0; i++) {
         const node *c = cases->items[i];
         if (!c || c->kind != N_CASE)
@@ -176,6 +280,7 @@ static int run(machine *m, const node *x, flow *ret)
 {
     int r = 0;
     *ret = F_NEXT;
+    machine_spend(m, 1);
     switch (x->kind) {
     case N_BLOCK:
         for (unsigned i = 0; i < x->n && r == 0 && *ret == F_NEXT; i++)
@@ -209,26 +314,37 @@ static int run(machine *m, const node *x, flow *ret)
     }
 }
 
-int script_run(const script *s, exec *x, const bytes *args, bytes *ret)
+static int run_call(machine *m, const bytes *args, bytes *ret)
 {
     flow end;
+    const function_def *f = m->script->function;
+    for (unsigned i = 0; i < f->as.n_args; i++)
+        m->locals[i] = value_of_cql(m, f->as.args[i], args[i]);
+    int r = machine_step(m);
+    if (r == 0)
+        r = run(m, m->script->body, &end);
+    if (r == 0 && (r = machine_step(m)) == 0)
+        r = value_to_cql(m, f->returns, &m->result, ret);
+    machine_check(m);
+    return m->ended ? machine_step(m) : r;
+}
+
+int co_fn script_run(const script *s, exec *x, const bytes *args, bytes *ret)
+{
     arena memory;
-    arena_init(&memory, FIRST_MEMORY);
+    bytes result = BYTES_NULL;
+    request_arena_init(&x->rq, &memory, FIRST_MEMORY);
     machine m = {.script = s,
+                 .x = x,
                  .arena = &memory,
                  .err = x->rq.err,
-                 .steps = &x->script_steps,
                  .locals = arena_array(&memory, value, s->n_locals + 1),
                  .now_us = x->now_us};
-    for (unsigned i = 0; i < s->function->as.n_args; i++)
-        m.locals[i] = value_of_cql(s->function->as.args[i], args[i], &memory);
-    int r = run(&m, s->body, &end);
+    m.since_ns = machine_clock_ns(&m);
     *ret = BYTES_NULL;
+    int r = run_call(&m, args, &result);
     if (r == 0)
-        r = value_to_cql(&m, s->function->returns, &m.result, ret);
-    if (r == 0)
-        r = machine_step(&m);
-    *ret = r < 0 ? BYTES_NULL : arena_copy(x->rq.arena, *ret);
+        r = request_copy(&x->rq, result, ret);
     arena_done(&memory);
     return r;
 }

@@ -8,11 +8,11 @@
 #include "cql/script/methods.h"
 
 /* Where the character is that Java counts so: those beyond 16 bits are two. The end has a place. */
-static bool find_place(bytes text, int64_t at, size_t *ret)
+static bool find_place(machine *m, bytes text, int64_t at, size_t *ret)
 {
-    size_t i = 0;
+    size_t i = 0, steps = 0;
     for (int64_t units = 0; units < at; i++) {
-        if (i >= text.n)
+        if (i >= text.n || !machine_walk(m, steps++))
             return false;
         units += text.p[i] >= 0xf0 ? 2 : 1;
         while (i + 1 < text.n && (text.p[i + 1] & 0xc0) == 0x80)
@@ -22,10 +22,10 @@ static bool find_place(bytes text, int64_t at, size_t *ret)
     return at >= 0;
 }
 
-static int64_t count_units(bytes text)
+static int64_t count_units(machine *m, bytes text)
 {
     int64_t n = 0;
-    for (size_t i = 0; i < text.n; i++)
+    for (size_t i = 0; i < text.n && machine_walk(m, i); i++)
         n += (text.p[i] & 0xc0) != 0x80 ? 1 + (text.p[i] >= 0xf0) : 0;
     return n;
 }
@@ -45,7 +45,7 @@ static uint32_t next_char(bytes text, size_t *i)
 static int text_of(machine *m, const value *v, bytes *ret)
 {
     *ret = v->kind == V_BUILDER ? v->items->at[0].text : value_print(m, v);
-    machine_spend(m, ret->n / 16);
+    machine_spend(m, v->kind == V_TEXT ? 0 : ret->n / 16); /* method_run counts texts */
     return v->kind == V_NULL ? machine_null(m) : 0;
 }
 
@@ -60,7 +60,7 @@ METHOD(run_length)
     bytes text;
     (void)as, (void)n;
     int r = text_of(m, &SELF, &text);
-    *ret = value_int(count_units(text));
+    *ret = value_int(count_units(m, text));
     return r;
 }
 
@@ -70,7 +70,7 @@ METHOD(run_char_at)
     bytes text;
     (void)as, (void)n;
     int r = text_of(m, &SELF, &text);
-    if (r < 0 || !find_place(text, args[1].i, &at) || at >= text.n)
+    if (r < 0 || !find_place(m, text, args[1].i, &at) || at >= text.n)
         return r < 0 ? r : method_out_of_bounds(m, args[1].i);
     uint32_t c = next_char(text, &at);
     *ret = (value){.kind = V_CHAR, .i = c > 0xffff ? 0xfffd : c};
@@ -84,8 +84,8 @@ METHOD(run_substring)
     (void)as;
     int r = text_of(m, &SELF, &text);
     to = text.n;
-    if (r < 0 || !find_place(text, args[1].i, &from) ||
-        (n > 2 && (!find_place(text, args[2].i, &to) || to < from)))
+    if (r < 0 || !find_place(m, text, args[1].i, &from) ||
+        (n > 2 && (!find_place(m, text, args[2].i, &to) || to < from)))
         return r < 0 ? r : method_out_of_bounds(m, args[n - 1].i);
     *ret = value_text(bytes_of(text.p + from, to - from));
     return 0;
@@ -114,8 +114,9 @@ METHOD(run_find)
     if (r < 0)
         return r;
     int64_t at = as->name[0] == 'l' ? find_last(m, text, part) : find_text(text, part);
-    *ret = as->name[0] == 'c' ? value_bool(at >= 0)
-                              : value_int(at < 0 ? -1 : count_units(bytes_of(text.p, (size_t)at)));
+    *ret = as->name[0] == 'c'
+               ? value_bool(at >= 0)
+               : value_int(at < 0 ? -1 : count_units(m, bytes_of(text.p, (size_t)at)));
     return 0;
 }
 
@@ -143,12 +144,11 @@ static bytes change_case(machine *m, bytes text, bool up)
     static pthread_once_t once = PTHREAD_ONCE_INIT;
     buf b = {0};
     pthread_once(&once, load_letters);
-    machine_spend(m, text.n);
-    for (size_t i = 0; letters && i < text.n;) {
+    for (size_t i = 0; letters && i < text.n && value_put(m, &b, BYTES_EMPTY);) {
         wint_t c = next_char(text, &i);
         unicode_put(&b, up ? towupper_l(c, letters) : towlower_l(c, letters));
     }
-    return text_end(&b, m->arena);
+    return text_end(m, &b);
 }
 
 METHOD(run_case)
@@ -169,10 +169,10 @@ METHOD(run_equals_any_case)
 METHOD(run_trim)
 {
     bytes text = SELF.text;
-    (void)m, (void)as, (void)n;
-    while (text.n && text.p[0] <= ' ')
+    (void)as, (void)n;
+    while (text.n && text.p[0] <= ' ' && machine_walk(m, text.n))
         text = bytes_of(text.p + 1, text.n - 1);
-    while (text.n && text.p[text.n - 1] <= ' ')
+    while (text.n && text.p[text.n - 1] <= ' ' && machine_walk(m, text.n))
         text.n--;
     *ret = value_text(text);
     return 0;
@@ -187,13 +187,13 @@ METHOD(run_replace)
     int r = text_of(m, &args[1], &part);
     if (r == 0)
         r = text_of(m, &args[2], &with);
-    while (r == 0 && part.n && (at = find_text(text, part)) >= 0 && !m->overflows) {
+    while (r == 0 && part.n && (at = find_text(text, part)) >= 0 && !m->ended) {
         value_put(m, &b, bytes_of(text.p, (size_t)at));
         value_put(m, &b, with);
         text = bytes_of(text.p + at + part.n, text.n - (size_t)at - part.n);
     }
     value_put(m, &b, text);
-    *ret = value_text(text_end(&b, m->arena));
+    *ret = value_text(text_end(m, &b));
     return r;
 }
 
@@ -208,11 +208,14 @@ static bytes extend(machine *m, bytes text, bytes more)
     size_t n = text.n + more.n;
     uint8_t *p = (uint8_t *)text.p;
     if (!p || room_of(n) != room_of(text.n)) {
+        if (!machine_reserve(m, room_of(n)))
+            return p ? text : BYTES_EMPTY;
         p = arena_alloc(m->arena, room_of(n));
         if (text.n)
             memcpy(p, text.p, text.n);
     }
     memcpy(p + text.n, more.p, more.n);
+    machine_spend(m, more.n / 256);
     return bytes_of(p, n);
 }
 
@@ -228,9 +231,13 @@ METHOD(run_append)
 METHOD(run_reverse)
 {
     bytes text = SELF.items->at[0].text;
-    uint8_t *p = arena_alloc(m->arena, room_of(text.n));
     (void)as, (void)n;
+    if (!machine_reserve(m, room_of(text.n)))
+        return machine_step(m);
+    uint8_t *p = arena_alloc(m->arena, room_of(text.n));
     for (size_t i = 0, from = 0; i < text.n; from = i) {
+        if (!machine_spend(m, 1))
+            return machine_step(m);
         next_char(text, &i);
         memcpy(p + text.n - i, text.p + from, i - from);
     }
@@ -250,11 +257,11 @@ METHOD(run_concat)
 }
 
 /* What a regular expression stands for that has no operators; null: it has. */
-static bytes literal_of(bytes regex)
+static bytes literal_of(machine *m, bytes regex)
 {
     if (regex.n == 2 && regex.p[0] == '\\' && ispunct(regex.p[1]))
         return bytes_of(regex.p + 1, 1);
-    for (size_t i = 0; i < regex.n; i++)
+    for (size_t i = 0; i < regex.n && machine_spend(m, 1); i++)
         if (strchr("\\^$.|?*+()[]{}", regex.p[i]))
             return BYTES_NULL;
     return regex;
@@ -267,7 +274,7 @@ METHOD(run_split)
     int64_t at;
     (void)as, (void)n;
     int r = both_texts(m, args, &text, &by);
-    bytes part = literal_of(by);
+    bytes part = literal_of(m, by);
     if (r == 0 && !part.n)
         return machine_throw(m, "java.lang.UnsupportedOperationException",
                              "split takes a text, not a regular expression");
@@ -289,11 +296,11 @@ METHOD(run_join)
     (void)as, (void)n;
     if (args[0].kind != V_TEXT || !value_is_collection(&args[1]))
         return machine_null(m);
-    for (unsigned i = 0; i < args[1].items->n && !m->overflows; i++) {
+    for (unsigned i = 0; i < items_in_order(m, &args[1])->n && !m->ended; i++) {
         value_put(m, &b, i ? args[0].text : BYTES_EMPTY);
         value_put(m, &b, value_print(m, &args[1].items->at[i]));
     }
-    *ret = value_text(text_end(&b, m->arena));
+    *ret = value_text(text_end(m, &b));
     return 0;
 }
 

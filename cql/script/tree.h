@@ -24,6 +24,7 @@ typedef enum value_kind {
     V_BUILDER, /* StringBuilder: one text */
     V_FORMAT,  /* SimpleDateFormat: its pattern */
     V_CONTEXT, /* udfContext */
+    V_HOLE,    /* what was removed from a set or map (items.c) */
 } value_kind;
 #define OF(kind) (1u << (kind))
 
@@ -40,20 +41,28 @@ typedef struct value {
 
 /* Shared by all who hold the value. Of a map: key, value, key, ... */
 typedef struct items {
-    unsigned n;
+    unsigned n, cap;
     value *at;
+    /* Of sets and maps (items.c): */
+    unsigned holes, indexed;
+    unsigned n_slots, slots_cap;
+    struct slot *slots;
 } items;
 
-/* One call under way. Others wait for it, and its text comes from anybody: whatever grows with a
- * value's size is paid for in steps, and nothing gets larger than the memory that it may have. */
+/* One call under way. Its time is measured by the clock, which is read after every so much work: so
+ * whatever grows with a value's size reports work (machine_spend), and asks before it allocates
+ * (machine_reserve). */
 typedef struct machine {
     const script *script;
+    exec *x;
     arena *arena; /* the call's own */
     err_info *err;
     value *locals;
-    unsigned *steps; /* each counts as STEP */
-    unsigned nested; /* collections that are being read, one in another */
-    bool overflows;  /* a value was too large, or nested too deep, and is cut off */
+    size_t work;               /* since the clock was read; a step counts as STEP */
+    int64_t since_ns, used_ns; /* when that was; the call's time until then, without its pauses */
+    size_t buffered;           /* bytes outside the arena that the request is charged for */
+    unsigned nested;           /* collections that are being read, one in another */
+    const err_info *ended;     /* why the call has to end; NULL: it may go on */
     int64_t now_us;
     value result; /* of return */
 } machine;
@@ -61,11 +70,29 @@ typedef struct machine {
 /* ERR_FUNCTION_FAILURE: what Java would throw. */
 int machine_throw(machine *m, const char *what, const char *message);
 int machine_null(machine *m);
-enum { STEP = 8, MEMORY_MAX = 32 << 20 };
-/* A step is taken. Nobody waits for a call that does not end. */
+enum { STEP = 8, WORK_INTERVAL = 1024 * STEP, MEMORY_MAX = 64 << 20 };
+/* Fails once the call has to end. */
 int machine_step(machine *m);
-/* Work that is no step of its own. False: enough, the next step ends the call. */
-bool machine_spend(machine *m, size_t work);
+int64_t machine_clock_ns(const machine *m);
+/* Reads the clock, applies the limits and yields. */
+void machine_check(machine *m);
+/* Work that is no step of its own. This and the next three return false when the call has to end;
+ * the next step says why. */
+static inline bool machine_spend(machine *m, size_t work)
+{
+    m->work += work;
+    if (m->work >= WORK_INTERVAL)
+        machine_check(m);
+    return !m->ended;
+}
+/* In a loop over bytes, at the i-th. */
+static inline bool machine_walk(machine *m, size_t i)
+{
+    return i % 4096 != 4095 || machine_spend(m, 256);
+}
+bool machine_reserve(machine *m, size_t size);
+/* Into a nested collection, which may be the same again; nested-- leaves it. */
+bool machine_enter(machine *m);
 
 /* ---- values.c ---- */
 static inline bool value_is_number(const value *v)
@@ -88,18 +115,21 @@ value value_text(bytes text);
 value value_int(int64_t i);
 value value_bool(bool b);
 value value_new(machine *m, value_kind kind);
-void items_add(machine *m, items *to, value v);
-value value_of_cql(const type *t, bytes v, arena *a);
+value value_of_cql(machine *m, const type *t, bytes v);
+/* The work of an operation that reads all of a text or of a big number. */
+size_t value_work(const value *v);
 int value_to_cql(machine *m, const type *t, const value *v, bytes *ret);
 /* As a cast, or putting it into such a variable, does; V_NULL: into any. */
 int value_convert(machine *m, value_kind to, value *v);
 /* What was put into it, which is freed. */
-bytes text_end(buf *b, arena *a);
+bytes text_end(machine *m, buf *b);
 bytes text_join(machine *m, bytes text, bytes more);
-/* Adds to a text that may get too large. */
-void value_put(machine *m, buf *to, bytes text);
+/* Adds to a text that may get too large. False: the call has to end. */
+bool value_put(machine *m, buf *to, bytes text);
 /* As toString does. */
 bytes value_print(machine *m, const value *v);
+/* Its beginning, for a message. */
+const char *value_excerpt(machine *m, const value *v);
 bool value_equal(machine *m, const value *a, const value *b);
 /* Of the same kind; others have no order. */
 bool value_has_order(const value *a, const value *b);

@@ -2,7 +2,8 @@
 #include <math.h>
 
 #include "base/unicode.h"
-#include "cql/script/tree.h"
+#include "cql/script/items.h"
+#include "cql/terms/decimals.h"
 #include "cql/terms/numbers.h"
 #include "cql/terms/types.h"
 
@@ -26,10 +27,13 @@ value value_new(machine *m, value_kind kind)
     return (value){.kind = kind, .items = arena_new(m->arena, items)};
 }
 
-void items_add(machine *m, items *to, value v)
+size_t value_work(const value *v)
 {
-    to->at = arena_grow(m->arena, to->at, to->n, sizeof *to->at);
-    to->at[to->n++] = v;
+    enum { SCALE_MAX = 100000 }; /* decimals.c makes no more digits of an exponent */
+    if (v->kind != V_RAW || !number_is_big(v->type->kind))
+        return v->kind == V_TEXT || v->kind == V_RAW ? v->text.n / 16 : 0;
+    int64_t scale = v->type->kind == TYPE_DECIMAL ? llabs(decimal_scale(v->text)) : 0;
+    return 8 * (v->text.n + (size_t)(scale < SCALE_MAX ? scale : SCALE_MAX));
 }
 
 /* ---- from CQL ---- */
@@ -41,26 +45,23 @@ static const type *element_type(const type *t, unsigned i)
                                                           : t->args[0];
 }
 
-static value collection_of(const type *t, value_kind kind, bytes v, arena *a)
+static value collection_of(machine *m, const type *t, value_kind kind, bytes v)
 {
     elements it;
     bytes element;
-    items *all = arena_new(a, items);
-    if (elements_open(t, v, &it, NULL) == 0)
-        while (elements_next(&it, &element)) {
-            all->at = arena_grow(a, all->at, all->n, sizeof *all->at);
-            all->at[all->n] = value_of_cql(element_type(t, all->n), element, a);
-            all->n++;
-        }
+    value all = value_new(m, kind);
+    all.type = t;
+    if (elements_open(t, v, &it, NULL) < 0 || !items_expect(m, all.items, (size_t)it.left))
+        return all;
+    while (elements_next(&it, &element) && machine_spend(m, STEP))
+        items_add(m, all.items, value_of_cql(m, element_type(t, all.items->n), element));
     /* A user type may have got fields since. */
-    while (kind == V_TUPLE && all->n < t->n_args) {
-        all->at = arena_grow(a, all->at, all->n, sizeof *all->at);
-        all->at[all->n++] = (value){.kind = V_NULL};
-    }
-    return (value){.kind = kind, .items = all, .type = t};
+    while (kind == V_TUPLE && all.items->n < t->n_args)
+        items_add(m, all.items, (value){.kind = V_NULL});
+    return all;
 }
 
-value value_of_cql(const type *t, bytes v, arena *a)
+value value_of_cql(machine *m, const type *t, bytes v)
 {
     static const value_kind kinds[] = {
         [TYPE_BOOLEAN] = V_BOOLEAN, [TYPE_TINYINT] = V_BYTE, [TYPE_SMALLINT] = V_SHORT,
@@ -78,7 +79,7 @@ value value_of_cql(const type *t, bytes v, arena *a)
     if (kind == V_TEXT)
         return value_text(v);
     if (kind >= V_LIST)
-        return collection_of(t, kind, v, a);
+        return collection_of(m, t, kind, v);
     if (kind == V_FLOAT || kind == V_DOUBLE)
         return (value){.kind = kind, .d = number_real(v)};
     return (value){.kind = kind, .i = kind == V_BOOLEAN ? *v.p != 0 : number_integer(v)};
@@ -113,22 +114,29 @@ static int cannot_be(machine *m, const type *t, const value *v)
 
 static int collection_to(machine *m, const type *t, const value *v, bytes *ret)
 {
-    const items *all = v->items;
+    const items *all = items_in_order(m, v);
     bool fields = t->kind == TYPE_TUPLE || t->kind == TYPE_UDT;
-    bytes *parts = arena_array(m->arena, bytes, (size_t)all->n + 1);
+    size_t size = 0;
     if (fields && all->n != t->n_args)
         return cannot_be(m, t, v);
+    if (!machine_reserve(m, all->n * sizeof(bytes)))
+        return machine_step(m);
+    bytes *parts = arena_array(m->arena, bytes, (size_t)all->n + 1);
     for (unsigned i = 0; i < all->n; i++) {
-        bool enough = m->arena->used > MEMORY_MAX || !machine_spend(m, 1);
-        int r = enough ? machine_step(m) : 0;
+        int r = machine_spend(m, 1 + value_work(&all->at[i])) ? 0 : machine_step(m);
         if (r == 0)
             r = value_to_cql(m, element_type(t, i), &all->at[i], &parts[i]);
         if (r < 0)
             return r;
         if (!parts[i].p && !fields)
             return machine_null(m);
+        size += 4 + parts[i].n;
     }
+    if (!machine_reserve(m, size))
+        return machine_step(m);
+    int64_t before_ns = machine_clock_ns(m);
     *ret = term_collection(m->arena, t, parts, all->n);
+    m->since_ns += machine_clock_ns(m) - before_ns; /* sorting yields */
     return 0;
 }
 
@@ -169,7 +177,7 @@ int value_to_cql(machine *m, const type *t, const value *v, bytes *ret)
         return integer_to(m, t, v, ret);
     if (v->kind == V_RAW && (v->type->kind == t->kind || type_is_value_compatible(v->type, t))) {
         *ret = v->text;
-        return type_validate(t, v->text, m->err);
+        return type_validate_input(t, v->text, m->err);
     }
     if (t->kind < ARRAY_LEN(collections) && collections[t->kind] == v->kind)
         return collection_to(m, t, v, ret);
@@ -212,42 +220,29 @@ int value_convert(machine *m, value_kind to, value *v)
     return 0;
 }
 
-/* ---- collections in collections ---- */
-
-enum { NESTED_MAX = 30 };
-
-/* A list may hold itself. */
-static bool enter(machine *m)
-{
-    m->overflows |= m->nested == NESTED_MAX;
-    if (!machine_spend(m, 1))
-        return false;
-    m->nested++;
-    return true;
-}
-
 /* ---- text ---- */
 
-bytes text_end(buf *b, arena *a)
+bytes text_end(machine *m, buf *b)
 {
-    bytes text = b->n ? arena_copy(a, buf_view(b)) : BYTES_EMPTY;
+    bytes text = b->n && machine_reserve(m, b->n) ? arena_copy(m->arena, buf_view(b)) : BYTES_EMPTY;
     buf_done(b);
+    account_resize(m->x->rq.account, &m->buffered, 0);
     return text;
 }
 
 bytes text_join(machine *m, bytes text, bytes more)
 {
-    uint8_t *p = arena_alloc(m->arena, text.n + more.n);
-    memcpy(p, text.p, text.n);
-    memcpy(p + text.n, more.p, more.n);
-    return bytes_of(p, text.n + more.n);
+    return machine_reserve(m, text.n + more.n) ? arena_join(m->arena, text, more) : BYTES_EMPTY;
 }
 
-void value_put(machine *m, buf *to, bytes text)
+bool value_put(machine *m, buf *to, bytes text)
 {
-    m->overflows |= to->n + text.n > MEMORY_MAX;
-    if (machine_spend(m, 1 + text.n / 256))
-        buf_bytes(to, text);
+    if (to->n + text.n > to->cap && !machine_reserve(m, to->n + text.n))
+        return false;
+    buf_bytes(to, text);
+    if (to->cap > m->buffered)
+        account_resize(m->x->rq.account, &m->buffered, to->cap);
+    return machine_spend(m, 1 + text.n / 256);
 }
 
 static void print(machine *m, const value *v, buf *out);
@@ -255,12 +250,17 @@ static void print(machine *m, const value *v, buf *out);
 static void print_items(machine *m, const value *v, buf *out)
 {
     bool map = v->kind == V_MAP;
-    if (!enter(m))
+    if (!machine_enter(m))
         return;
+    const items *all = items_in_order(m, v);
     buf_str(out, map ? "{" : v->kind == V_TUPLE ? "(" : "[");
-    for (unsigned i = 0; i < v->items->n && machine_spend(m, 1); i++) {
-        buf_str(out, !i ? "" : map && i & 1 ? "=" : v->kind == V_TUPLE ? "," : ", ");
-        print(m, &v->items->at[i], out);
+    for (unsigned i = 0; i < all->n && machine_spend(m, STEP); i++) {
+        value_put(m, out,
+                  bytes_str(!i                   ? ""
+                            : map && i & 1       ? "="
+                            : v->kind == V_TUPLE ? ","
+                                                 : ", "));
+        print(m, &all->at[i], out);
     }
     buf_str(out, map ? "}" : v->kind == V_TUPLE ? ")" : "]");
     m->nested--;
@@ -269,6 +269,7 @@ static void print_items(machine *m, const value *v, buf *out)
 static void print_real(machine *m, const value *v, buf *out)
 {
     type_kind k = v->kind == V_FLOAT ? TYPE_FLOAT : TYPE_DOUBLE;
+    machine_spend(m, 32 * (size_t)STEP);
     buf_str(out, type_to_text(m->arena, type_native(k), number_of_real(m->arena, v->d, k), false));
 }
 
@@ -296,7 +297,8 @@ static void print(machine *m, const value *v, buf *out)
         value_put(m, out, v->items->at[0].text);
         return;
     case V_RAW:
-        value_put(m, out, bytes_str(type_to_text(m->arena, v->type, v->text, false)));
+        if (machine_spend(m, value_work(v)) && machine_reserve(m, 2 * v->text.n))
+            value_put(m, out, bytes_str(type_to_text(m->arena, v->type, v->text, false)));
         return;
     case V_CONTEXT:
         buf_str(out, "udfContext");
@@ -318,16 +320,24 @@ bytes value_print(machine *m, const value *v)
     if (v->kind == V_TEXT)
         return v->text;
     print(m, v, &b);
-    return text_end(&b, m->arena);
+    return text_end(m, &b);
+}
+
+const char *value_excerpt(machine *m, const value *v)
+{
+    bytes text = value_print(m, v);
+    return arena_str(m->arena,
+                     bytes_of(text.p, text.n < sizeof m->err->text ? text.n : sizeof m->err->text));
 }
 
 /* ---- comparing ---- */
 
-static bool equal_items(machine *m, const items *a, const items *b)
+static bool equal_items(machine *m, const value *x, const value *y)
 {
-    bool equal = a->n == b->n;
-    if (!enter(m))
+    if (items_count(x) != items_count(y) || !machine_enter(m))
         return false;
+    const items *a = items_in_order(m, x), *b = items_in_order(m, y);
+    bool equal = true;
     for (unsigned i = 0; i < a->n && equal; i++)
         equal = value_equal(m, &a->at[i], &b->at[i]);
     m->nested--;
@@ -336,7 +346,8 @@ static bool equal_items(machine *m, const items *a, const items *b)
 
 bool value_equal(machine *m, const value *a, const value *b)
 {
-    machine_spend(m, 1);
+    if (!machine_spend(m, 1))
+        return false;
     if (value_is_number(a) && value_is_number(b))
         return value_is_real(a) || value_is_real(b) ? value_real(a) == value_real(b) : a->i == b->i;
     if (a->kind != b->kind)
@@ -352,7 +363,7 @@ bool value_equal(machine *m, const value *a, const value *b)
         machine_spend(m, a->text.n / 256);
         return bytes_eq(a->text, b->text);
     default:
-        return equal_items(m, a->items, b->items);
+        return equal_items(m, a, b);
     }
 }
 
@@ -366,7 +377,8 @@ bool value_has_order(const value *a, const value *b)
 
 int value_compare(machine *m, const value *a, const value *b)
 {
-    machine_spend(m, 1);
+    if (!machine_spend(m, 1 + (value_work(a) + value_work(b)) / 16))
+        return 0;
     if (!value_has_order(a, b))
         return (int)a->kind - (int)b->kind;
     if (value_is_real(a) || value_is_real(b)) {
