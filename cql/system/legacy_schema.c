@@ -5,26 +5,32 @@
 
 /* ---- JSON texts as Cassandra 2 wrote them ---- */
 
+static const char *finish_text(arena *a, buf *b)
+{
+    const char *text = arena_str(a, buf_view(b));
+    buf_done(b);
+    return text;
+}
+
 static const char *json_options(arena *a, options o, const char *without)
 {
-    char *out = arena_strdup(a, "{");
-    bool first = true;
-    for (unsigned i = 0; i < o.n; i++) {
-        if (strcmp(o.p[i].name, without) == 0)
-            continue;
-        out =
-            arena_printf(a, "%s%s\"%s\":\"%s\"", out, first ? "" : ",", o.p[i].name, o.p[i].value);
-        first = false;
-    }
-    return arena_printf(a, "%s}", out);
+    buf b = {0};
+    buf_str(&b, "{");
+    for (unsigned i = 0; i < o.n; i++)
+        if (strcmp(o.p[i].name, without) != 0)
+            buf_printf(&b, "%s\"%s\":\"%s\"", b.n > 1 ? "," : "", o.p[i].name, o.p[i].value);
+    buf_str(&b, "}");
+    return finish_text(a, &b);
 }
 
 static const char *json_names(arena *a, const column *cols, unsigned n)
 {
-    char *out = arena_strdup(a, "[");
+    buf b = {0};
+    buf_str(&b, "[");
     for (unsigned i = 0; i < n; i++)
-        out = arena_printf(a, "%s%s\"%s\"", out, i ? "," : "", cols[i].name);
-    return arena_printf(a, "%s]", out);
+        buf_printf(&b, "%s\"%s\"", i ? "," : "", cols[i].name);
+    buf_str(&b, "]");
+    return finish_text(a, &b);
 }
 
 /* ---- system.schema_keyspaces ---- */
@@ -51,21 +57,20 @@ static const char *ordered_class(arena *a, const column *c)
                    : name;
 }
 
-static const char *collections_part(arena *a, const table *t)
+static void put_collections(arena *a, const table *t, buf *b)
 {
-    char *out = NULL;
+    bool any = false;
     for (unsigned i = 0; i < t->n_columns; i++) {
         const column *c = &t->columns[i];
         if (!type_is_multicell(c->type) || !type_is_collection(c->type))
             continue;
-        char *hex = arena_alloc(a, 2 * c->name_bytes.n + 1);
+        buf_str(b, any ? "," : ",org.apache.cassandra.db.marshal.ColumnToCollectionType(");
         for (size_t k = 0; k < c->name_bytes.n; k++)
-            snprintf(hex + 2 * k, 3, "%02x", c->name_bytes.p[k]);
-        out = arena_printf(a, "%s%s%s:%s", out ? out : "", out ? "," : "", hex,
-                           type_class_name(a, c->type));
+            buf_printf(b, "%02x", c->name_bytes.p[k]);
+        buf_printf(b, ":%s", type_class_name(a, c->type));
+        any = true;
     }
-    return out ? arena_printf(a, ",org.apache.cassandra.db.marshal.ColumnToCollectionType(%s)", out)
-               : "";
+    buf_str(b, any ? ")" : "");
 }
 
 /* The type of cell names, as tables were laid out then. */
@@ -74,14 +79,16 @@ static const char *comparator(arena *a, const table *t)
     bool dense = t->flags & (TABLE_DENSE | TABLE_SUPER);
     if (t->n_clustering == 1 && table_is_compact(t))
         return ordered_class(a, &t->clustering_columns[0]);
-    char *out = arena_strdup(a, "org.apache.cassandra.db.marshal.CompositeType(");
+    buf b = {0};
+    buf_str(&b, "org.apache.cassandra.db.marshal.CompositeType(");
     for (unsigned i = 0; i < t->n_clustering; i++)
-        out = arena_printf(a, "%s%s%s", out, i ? "," : "",
-                           ordered_class(a, &t->clustering_columns[i]));
-    if (dense)
-        return arena_printf(a, "%s)", out);
-    return arena_printf(a, "%s%sorg.apache.cassandra.db.marshal.UTF8Type%s)", out,
-                        t->n_clustering ? "," : "", collections_part(a, t));
+        buf_printf(&b, "%s%s", i ? "," : "", ordered_class(a, &t->clustering_columns[i]));
+    if (!dense) {
+        buf_printf(&b, "%sorg.apache.cassandra.db.marshal.UTF8Type", t->n_clustering ? "," : "");
+        put_collections(a, t, &b);
+    }
+    buf_str(&b, ")");
+    return finish_text(a, &b);
 }
 
 static const column *compact_value(const table *t)

@@ -147,7 +147,7 @@ static const char *signatures(compiler *c, const ast_term *t)
             aggregate ? &ks->aggregates[i - ks->n_functions]->as : &ks->functions[i]->as;
         const type *returns =
             aggregate ? ks->aggregates[i - ks->n_functions]->returns : ks->functions[i]->returns;
-        if (!has_name(s, t))
+        if (!has_name(s, t) || strlen(text) >= sizeof c->rq.err->text)
             continue;
         const char *all = signature_text(s, a);
         text = arena_printf(a, "%s%s%s.%s : %s -> %s", text, *text ? ", " : "", ks->name, s->name,
