@@ -37,7 +37,7 @@ typedef struct tls tls;
 typedef enum tls_side {
     TLS_CONNECT,
     TLS_ACCEPT,
-    TLS_ACCEPT_ANY /* who does not begin with TLS goes on in the clear */
+    TLS_ACCEPT_ANY /* a peer that does not begin with TLS by the deadline goes on in the clear */
 } tls_side;
 
 /* The options outlive it. Logs the protocols and cipher suites that it cannot use. */

@@ -182,11 +182,13 @@ static int co_fn accept_handshake(sock *s, const tls_handshake *h)
     return r;
 }
 
-/* A peer that stays silent costs no session. */
+/* A peer that stays silent costs no session. Where TLS is optional, it counts as a plain one. */
 static int co_fn accept_peer(sock *s, const tls_handshake *h)
 {
     bool secure = true;
     int r = begins_with_tls(s, h->deadline, &secure);
+    if (r == ERR_TIMEOUT && h->side == TLS_ACCEPT_ANY)
+        return 0;
     if (r < 0)
         return wait_failed(s, h, r);
     return secure || h->side == TLS_ACCEPT ? accept_handshake(s, h) : 0;
