@@ -2,6 +2,7 @@
 import contextlib
 import hashlib
 import hmac
+import os
 import pathlib
 import re
 import shutil
@@ -19,7 +20,7 @@ import wire
 from conftest import Node, free_ports, require_program
 from driver import connected
 from test_ring import RingNode
-from test_tls import NODETOOL, PASSWORD, for_clients, make_certificate, openssl, trusting
+from test_tls import CQLSH, NODETOOL, PASSWORD, for_clients, make_certificate, openssl, trusting
 
 PATIENCE_S = 60
 WELCOME, NEEDS_TLS, WRONG_CERTIFICATE = 0, 7, 8
@@ -357,3 +358,16 @@ def test_an_open_storage_port_is_reported(make_node, keys, options, weakness):
     said = re.findall(r'does not authenticate nodes \((.*?)\)', whole_log(node))
     assert len(said) == bool(weakness) and all(weakness in line for line in said)
     assert 'send their passwords' not in whole_log(node)
+
+
+def test_cqlsh_survives_a_node_that_has_gone(make_node, keys, tmp_path):
+    node = make_node(config=for_clients(keys, 'node.store'))
+    environment = dict(os.environ, HOME=str(tmp_path), SSL_CERTFILE=str(keys / 'node.pem'))
+    with subprocess.Popen([CQLSH, node.host, str(node.native_port), '--ssl'], env=environment, text=True, stdin=subprocess.PIPE,
+                          stdout=subprocess.DEVNULL, stderr=subprocess.PIPE) as shell:
+        shell.stdin.write('SELECT * FROM system.nothing;\n')
+        shell.stdin.flush()
+        assert 'nothing' in shell.stderr.readline()
+        node.stop()
+        said = shell.communicate(f"SELECT * FROM system.local WHERE key = '{'x' * 1_000_000}';\n", PATIENCE_S)[1]
+    assert said and shell.returncode > 0
