@@ -409,7 +409,6 @@ void co_fn node_stop(node *n)
     encryption_stop(n);
     node_end_maintenance(n);
     bool ended = node_close_doors(n, DOORS_ALL);
-    audit_disable(&n->audit);
     tracing_finish(n);
     cluster_leave(n);
     cluster_silence(n);
@@ -417,6 +416,7 @@ void co_fn node_stop(node *n)
         cql_stop_logins(n->cql, n->home);
     if (n->storage && storage_drain(n->storage, &err) < 0)
         log_error(n->home->log, "%s", err.text);
+    audit_disable(&n->audit); /* last: requests that wait for its queue must not write unlogged */
     if (!ended) { /* their coroutines still use the parts; the process ends with them */
         log_warn(n->home->log, "Some connections did not end in time: their requests are given up");
         return;
