@@ -190,6 +190,7 @@ static int co_fn select_pages(selection *s)
             r = check_result_size(s);
         let_others_go(s);
         s->x->script_steps = 0;
+        s->x->script_ns = 0;
     }
     return r;
 }

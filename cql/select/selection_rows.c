@@ -366,6 +366,10 @@ int selection_take(selection *s, const partition *part, bool unfinished, arena *
     if (t->n_dropped)
         partition_forget_dropped(t, part);
     row_view v = {.table = t, .key = part->key, .key_parts = parts, .now_s = s->x->now_s, .a = a};
+    if (!s->p->plain) {
+        v.cache = arena_new(a, map);
+        v.cache->arena = a;
+    }
     return take_partition_rows(s, part, &v, !unfinished, ret_more);
 }
 

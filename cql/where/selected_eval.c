@@ -35,38 +35,33 @@ static bytes cell_info(const term *t, const row_view *v)
     return c->flags & CELL_EXPIRING ? number_value(v->a, c->local_s - v->now_s, 4) : BYTES_NULL;
 }
 
-static bytes field_of(const term *t, bytes value)
+/* A column's value and its parts stay where they are as long as the row does. */
+static bool is_stored(const term *t)
 {
-    elements it;
-    bytes item = BYTES_NULL;
+    return t->kind == TERM_COLUMN ||
+           ((t->kind == TERM_FIELD || t->kind == TERM_ELEMENT) && is_stored(t->items[0]));
+}
+
+static element_index *co_fn elements_of(const term *of, exec *x, bytes value)
+{
+    return is_stored(of) ? row_view_elements(x->row, of->type, value)
+                         : element_index_new(of->type, value, x->rq.arena);
+}
+
+static bytes co_fn field_of(const term *t, exec *x, bytes value)
+{
     if (!value.p || bytes_is_unset(value))
         return value;
-    if (elements_open(t->items[0]->type, value, &it, NULL) < 0)
-        return BYTES_NULL;
-    for (unsigned i = 0; i <= t->field; i++)
-        if (!elements_next(&it, &item))
-            return BYTES_NULL;
-    return item;
+    return element_index_at(elements_of(t->items[0], x, value), t->field);
 }
 
 /* The element of that key is what stands behind it; of a set it is the key. */
-static int element_of(const term *t, exec *x, bytes value, bytes *ret)
+static int co_fn element_of(const term *t, exec *x, bytes value, bytes *ret)
 {
-    const type *of = t->items[0]->type;
-    elements it;
-    bytes key, k, e;
+    bytes key;
     int r = term_key_value(t->items[1], x, &key);
-    *ret = BYTES_NULL;
-    if (r < 0 || !value.p || elements_open(of, value, &it, NULL) < 0)
-        return r;
-    while (elements_next(&it, &k)) {
-        e = k;
-        if (of->kind == TYPE_MAP && !elements_next(&it, &e))
-            break;
-        if (type_compare(of->args[0], k, key) == 0)
-            *ret = e;
-    }
-    return 0;
+    *ret = r < 0 ? BYTES_NULL : element_index_get(elements_of(t->items[0], x, value), key);
+    return r < 0 ? r : pace_check(&x->pace, &x->rq, value.n);
 }
 
 /* The elements whose keys lie between two terms, both of them included. Of cells none are left
@@ -92,10 +87,11 @@ static int slice_of(const term *t, exec *x, bytes value, bytes *ret)
         if (of->kind == TYPE_MAP && !elements_next(&it, &kept[n + 1]))
             break;
         n += in ? of->n_args : 0;
+        pace_yield(&x->pace, k.n);
     }
     if (n || !type_is_multicell(of))
         *ret = elements_build(a, of, kept, n);
-    return 0;
+    return pace_check(&x->pace, &x->rq, value.n);
 }
 
 static bytes to_json(const type *t, bytes value, arena *a)
@@ -137,6 +133,6 @@ int selected_eval(const term *t, exec *x, bytes *ret)
     if (t->kind == TERM_SLICE)
         return slice_of(t, x, part, ret);
     must(t->kind == TERM_FIELD || t->kind == TERM_TO_JSON);
-    *ret = t->kind == TERM_FIELD ? field_of(t, part) : to_json(t->items[0]->type, part, v->a);
+    *ret = t->kind == TERM_FIELD ? field_of(t, x, part) : to_json(t->items[0]->type, part, v->a);
     return 0;
 }
