@@ -4,6 +4,7 @@
 #include "cql/modify/batch.h"
 #include "cql/prepare.h"
 #include "cql/schema/schema.h"
+#include "cql/script/script.h"
 #include "cql/select/select.h"
 #include "cql/statement/guards.h"
 
@@ -150,6 +151,8 @@ int co_fn cql_execute(cql *q, request *rq, cql_client *cl, const query *o, cql_r
         r = guard_statement(&x, x.s);
     if (r == 0)
         r = execute_plan(&x, ret);
+    if (x.slow_function)
+        script_warn_slow(&x);
     ret->n_warnings = x.n_warnings;
     ret->warnings = x.warnings;
     /* Result columns must outlive the statement when it is not the caller's. */
@@ -234,6 +237,8 @@ int co_fn cql_batch(cql *q, request *rq, cql_client *cl, const batch *b, cql_res
     bound_batch entries = {b->type, content.conditional != 0, (unsigned)n, bound};
     if (r == 0)
         r = batch_run(&x, &entries, ret);
+    if (x.slow_function)
+        script_warn_slow(&x);
     ret->n_warnings = x.n_warnings;
     ret->warnings = x.warnings;
     if (r == 0 && ret->n_columns)
