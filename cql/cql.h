@@ -63,13 +63,6 @@ typedef struct auth_params {
 } auth_params;
 /* Before the first request. */
 void cql_set_auth(cql *q, const auth_params *p);
-/* ERR_BAD_CREDENTIALS. */
-int co_fn cql_login(cql *q, request *rq, bytes name, bytes password, user **ret);
-const char *user_name(const user *u); /* NULL: "anonymous" */
-/* A ring without any role gets one to enter by: cassandra, with that password. */
-int co_fn cql_first_role(cql *q, request *rq);
-/* What workers know of roles and passwords is read again. Any thread. */
-void cql_forget_rights(cql *q);
 
 /* What a connection remembers between statements. */
 typedef struct cql_client {
