@@ -13,7 +13,7 @@
 #include "runtime/request.h"
 
 /* Addresses and names are hashed to so many buckets, which bounds the memory. */
-enum { HASH_BUCKETS = 1024 };
+enum { HASH_BUCKETS = 8192 };
 
 typedef struct hash_ticket {
     unsigned address, name; /* buckets: of the client's address, of the address and the name */
