@@ -173,6 +173,14 @@ def test_clients_that_take_all_descriptors_lock_no_caller_out(make_node):
         assert nodetool(node, 'version').returncode == 0
 
 
+def test_nodetool_escapes_control_characters(node):
+    tag = 'a\x1b[2Jb'
+    assert nodetool(node, 'snapshot', '-t', tag, 'system_auth').returncode == 0
+    shown = [nodetool(node, 'listsnapshots').stdout, nodetool(node, 'flush', tag).stderr]
+    assert nodetool(node, 'clearsnapshot', '-t', tag).returncode == 0
+    assert all('a\\x1b[2Jb' in text for text in shown), shown
+
+
 def test_nodetool_follows_no_redirect(node):
     class Redirect(http.server.BaseHTTPRequestHandler):
         def do_GET(self):
@@ -206,6 +214,7 @@ def test_tls(make_node, tmp_path):
     for scheme, status in ('https', 200), ('http', 403):
         headers = {'Host': name, 'Origin': f'{scheme}://{name}'}
         assert ask(node, 'POST /api/v1/flush', headers=headers, tls=tls).status == status
+    assert ask(node, 'POST /api/v1/flush', headers=JSON, body=' ' * 60000 + '{}', tls=tls).status == 200
     assert 'secret' not in ask(node, 'GET /api/v1/settings', tls=tls).text
     with contextlib.ExitStack() as stack:
         for _ in range(200):

@@ -7,6 +7,7 @@
 #include <time.h>
 
 #include "base/alloc.h"
+#include "base/unicode.h"
 #include "tools/nodetool/commands.h"
 #include "tools/nodetool/format.h"
 
@@ -28,7 +29,7 @@ static void say(const char *line)
     char when[32];
     gettimeofday(&now, NULL);
     strftime(when, sizeof when, "%Y-%m-%d %H:%M:%S", localtime_r(&now.tv_sec, &tm));
-    printf("[%s,%03d] %s\n", when, (int)(now.tv_usec / 1000), line);
+    unicode_fprintf(stdout, "[%s,%03d] %s\n", when, (int)(now.tv_usec / 1000), line);
     fflush(stdout);
 }
 

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/alloc.h"
+#include "base/unicode.h"
 #include "tools/nodetool/commands.h"
 #include "tools/nodetool/password.h"
 #include "tools/nodetool/port.h"
@@ -85,6 +86,15 @@ static node_address address_of(const nodetool_options *o)
                           .ca_file = ca_file && *ca_file ? ca_file : NULL};
 }
 
+/* It holds text that clients chose, such as driver names and keys. */
+static void print_output(bytes text)
+{
+    buf safe = {0};
+    unicode_put_printable(&safe, text, "\t\n");
+    fwrite(buf_view(&safe).p, 1, safe.n, stdout);
+    buf_done(&safe);
+}
+
 static int run(const command *c, const nodetool_options *o)
 {
     err_info err = {0};
@@ -96,12 +106,12 @@ static int run(const command *c, const nodetool_options *o)
         return complain(err.text);
     s.at.password = password;
     int r = command_run(c, &s, &err);
-    fwrite(buf_view(&s.out).p, 1, s.out.n, stdout);
+    print_output(buf_view(&s.out));
     buf_done(&s.out);
     if (r == ERR_NOT_SUPPORTED)
         fprintf(stderr, "nodetool: %s is not supported yet\n", o->command);
     else if (r < 0)
-        fprintf(stderr, "%s\n", err.text);
+        unicode_fprintf(stderr, "%s\n", err.text);
     return fflush(stdout) == 0 ? status_of(o->command, r, &err) : 2;
 }
 
