@@ -265,8 +265,7 @@ static int describe_schema(description *d)
     const schema *s = d->x->s->schema;
     for (unsigned i = 0; i < s->n_keyspaces; i++)
         if (d->ast->what == AST_DESC_FULL_SCHEMA ||
-            (!keyspace_is_system(s->keyspaces[i]->name) && !s->keyspaces[i]->virtual_ &&
-             strncmp(s->keyspaces[i]->name, "system_", 7) != 0))
+            (!keyspace_is_system(s->keyspaces[i]->name) && !s->keyspaces[i]->virtual_))
             describe_keyspace_element(d, s->keyspaces[i], false);
     return 0;
 }

@@ -5,21 +5,9 @@
 #include "base/unicode.h"
 #include "proto/native/native.h"
 
-static bool is_ascii(bytes s)
-{
-    uint8_t all = 0;
-    for (size_t i = 0; i < s.n; i++)
-        all |= s.p[i];
-    return all < 0x80;
-}
-
 /* Drivers close the connection when a [string] is not UTF-8. */
 void native_put_string(buf *out, bytes s)
 {
-    if (is_ascii(s)) {
-        native_put_short_bytes(out, s);
-        return;
-    }
     size_t max = s.n < UINT16_MAX / 3 ? 3 * s.n : UINT16_MAX;
     uint8_t *at = buf_reserve(out, 2 + max);
     size_t n = unicode_fit(at + 2, max, s);
@@ -30,6 +18,16 @@ void native_put_string(buf *out, bytes s)
 static void native_put_text(buf *out, const char *s)
 {
     native_put_string(out, bytes_str(s ? s : ""));
+}
+
+/* Names in metadata were validated with the statement, and every result may carry them. */
+static void put_name(buf *out, const char *s)
+{
+    bytes name = bytes_str(s ? s : "");
+    if (name.n > UINT16_MAX)
+        native_put_string(out, name);
+    else
+        native_put_short_bytes(out, name);
 }
 
 void native_put_long_string(buf *out, bytes s)
@@ -149,15 +147,15 @@ static bool is_one_table(unsigned n, const column_spec *c)
 static void native_put_columns(buf *out, int version, unsigned n, const column_spec *c, bool global)
 {
     if (global) {
-        native_put_text(out, c->keyspace);
-        native_put_text(out, c->table);
+        put_name(out, c->keyspace);
+        put_name(out, c->table);
     }
     for (unsigned i = 0; i < n; i++) {
         if (!global) {
-            native_put_text(out, c[i].keyspace);
-            native_put_text(out, c[i].table);
+            put_name(out, c[i].keyspace);
+            put_name(out, c[i].table);
         }
-        native_put_text(out, c[i].name);
+        put_name(out, c[i].name);
         native_put_type(out, version, c[i].type);
     }
 }

@@ -113,6 +113,13 @@ def test_every_keyword_as_a_name(node, session):
     check_replay(node, session)
 
 
+def test_schema_has_every_keyspace_of_users(node, session):
+    keyspace_of(session, 'system_of_ours')
+    dump = cqlsh(node, '-e', 'DESCRIBE SCHEMA').decode()
+    session.execute('DROP KEYSPACE system_of_ours')
+    assert re.findall(r'CREATE KEYSPACE (system\w*)', dump) == ['system_of_ours']
+
+
 def test_initial_condition_keeps_its_quote(session):
     keyspace_of(session, 'replay')
     session.execute('CREATE TABLE t (k text PRIMARY KEY)')

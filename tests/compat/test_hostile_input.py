@@ -131,6 +131,9 @@ EXTREMES = [
     'CREATE AGGREGATE g(int) SFUNC f STYPE int INITCOND ?',
     f'UPDATE t USING TIMESTAMP {-2**63 + 1} SET l = [1], s = null {ROW}',
     f'UPDATE t USING TIMESTAMP {2**63 - 1} AND TTL 1 SET l = l + [1] WHERE k = \'b\' AND c = \'b\'',
+    'CREATE TABLE twins (k int PRIMARY KEY, "a\nb" int, "0x610a62" text)', 'SELECT JSON * FROM twins',
+    'CREATE TABLE twin (k int PRIMARY KEY, "a\nb" int)', 'ALTER TABLE twin ADD "0x610a62" text',
+    'ALTER TABLE twin DROP "a\nb"', 'ALTER TABLE twin ADD "a\nb" int', 'DESCRIBE TABLE twin WITH INTERNALS',
     *(form.replace('@', LONG) for form in [
         'CREATE TABLE a (k int PRIMARY KEY, @ int)', 'CREATE TYPE @ (a int)', 'CREATE TYPE b (@ int)',
         'CREATE INDEX @ ON t (v)', 'CREATE FUNCTION @() ' + FUNCTION, 'CREATE FUNCTION h(@ int) ' + FUNCTION,
