@@ -10,11 +10,16 @@ static int keyspace_exists(ddl_step *s, const char *name)
 }
 
 /* A map literal of plain values as options. */
+enum { OPTIONS_MAX = 1024 };
+
 int ddl_map_options(ddl_step *s, const char *property, const ast_term *t, options *ret)
 {
     if (t->kind != AST_MAP)
         return err_set(s->rq->err, ERR_SYNTAX,
                        "Invalid value for property '%s'. It should be a map.", property);
+    if (t->items.n / 2 > OPTIONS_MAX)
+        return err_set(s->rq->err, ERR_INVALID, "Property '%s' exceeds the limit of %d entries",
+                       property, OPTIONS_MAX);
     option *o = arena_array(s->rq->arena, option, t->items.n / 2 + 1);
     *ret = (options){0, o};
     for (uint32_t i = 0; i + 1 < t->items.n; i += 2) {

@@ -10,6 +10,7 @@ typedef struct wanted_view {
     const char *name;
     const table *base;
     table_draft draft;
+    map columns; /* of the draft, by name */
     view_def def;
 } wanted_view;
 
@@ -20,6 +21,8 @@ static int refuse(const ddl_step *s, const char *why)
 
 static const char *listed(arena *a, const char *names, const char *name)
 {
+    if (names && strlen(names) >= sizeof(err_info){0}.text) /* no message is longer */
+        return names;
     return names ? arena_printf(a, "%s, %s", names, name) : name;
 }
 
@@ -36,9 +39,11 @@ static int select_column(wanted_view *w, const column *c)
         return err_set(w->s->rq->err, ERR_INVALID,
                        "Cannot include static column '%s' in materialized view '%s'", c->name,
                        w->name);
-    if (!ddl_column(&w->draft, c->name_bytes))
-        w->draft.columns[w->draft.n_columns++] =
-            (column_draft){c->name_bytes, c->type, COLUMN_REGULAR, -1, false};
+    if (map_get(&w->columns, c->name_bytes))
+        return 0;
+    column_draft *d = &w->draft.columns[w->draft.n_columns++];
+    *d = (column_draft){c->name_bytes, c->type, COLUMN_REGULAR, -1, false};
+    map_put(&w->columns, d->name, d);
     return 0;
 }
 
@@ -66,6 +71,7 @@ static int select_columns(wanted_view *w)
     int r = 0;
     const table *t = w->base;
     w->def.all_columns = w->ast->all;
+    w->columns.arena = w->s->rq->arena;
     w->draft.columns = arena_array(w->s->rq->arena, column_draft, t->n_columns + 1);
     for (unsigned i = 0; i < t->n_columns && w->ast->all && r == 0; i++)
         r = select_column(w, &t->columns[i]);
@@ -95,7 +101,7 @@ static int key_columns(wanted_view *w, const ast_idents *names, column_kind kind
 {
     for (uint32_t i = 0; i < names->n; i++) {
         bytes name = names->at[i].name;
-        column_draft *c = ddl_column(&w->draft, name);
+        column_draft *c = map_get(&w->columns, name);
         if (!c)
             return err_set(w->s->rq->err, ERR_INVALID,
                            "Unknown column '%.*s' referenced in PRIMARY KEY for materialized view "
@@ -123,7 +129,7 @@ static int order_columns(wanted_view *w)
     for (uint32_t i = 0; i < o->n && same; i++) {
         same = bytes_eq(o->at[i].column.name, names->at[i].name);
         if (same)
-            ddl_column(&w->draft, names->at[i].name)->desc = o->at[i].desc;
+            ((column_draft *)map_get(&w->columns, names->at[i].name))->desc = o->at[i].desc;
     }
     return same ? 0
                 : refuse(w->s, "Clustering key columns must exactly match columns in CLUSTERING "
@@ -132,7 +138,7 @@ static int order_columns(wanted_view *w)
 
 static bool in_key(wanted_view *w, const column *c)
 {
-    const column_draft *d = ddl_column(&w->draft, c->name_bytes);
+    const column_draft *d = map_get(&w->columns, c->name_bytes);
     return d && d->kind != COLUMN_REGULAR;
 }
 
@@ -167,23 +173,16 @@ static int check_key(wanted_view *w)
 
 /* ---- WHERE ---- */
 
-static bool restricts(const ast_relation *r, bytes name)
-{
-    for (uint32_t i = 0; i < r->columns.n; i++)
-        if (bytes_eq(r->columns.at[i].name, name))
-            return true;
-    return false;
-}
-
 static int check_restricted(wanted_view *w)
 {
     const char *free = NULL;
+    map restricted = {.arena = w->s->rq->arena};
+    for (uint32_t i = 0; i < w->ast->where.n; i++)
+        for (uint32_t k = 0; k < w->ast->where.at[i].columns.n; k++)
+            map_put(&restricted, w->ast->where.at[i].columns.at[k].name, w);
     for (unsigned i = 0; i < w->draft.n_columns; i++) {
         const column_draft *c = &w->draft.columns[i];
-        bool found = c->kind == COLUMN_REGULAR;
-        for (uint32_t k = 0; k < w->ast->where.n && !found; k++)
-            found = restricts(&w->ast->where.at[k], c->name);
-        if (!found)
+        if (c->kind != COLUMN_REGULAR && !map_get(&restricted, c->name))
             free = listed(w->s->rq->arena, free, arena_str(w->s->rq->arena, c->name));
     }
     return free ? err_set(w->s->rq->err, ERR_INVALID,

@@ -25,10 +25,14 @@ const char *function_type_name(arena *a, const type *t)
 
 char *signature_text(const signature *s, arena *a)
 {
-    char *text = arena_printf(a, "%s(", s->name);
+    buf b = {0};
+    buf_printf(&b, "%s(", s->name);
     for (unsigned i = 0; i < s->n_args; i++)
-        text = arena_printf(a, "%s%s%s", text, i ? ", " : "", function_type_name(a, s->args[i]));
-    return arena_printf(a, "%s)", text);
+        buf_printf(&b, "%s%s", i ? ", " : "", function_type_name(a, s->args[i]));
+    buf_str(&b, ")");
+    char *text = arena_str(a, buf_view(&b));
+    buf_done(&b);
+    return text;
 }
 
 const function_def *keyspace_function(const keyspace *ks, const signature *s)

@@ -33,11 +33,16 @@ static bytes class_of_column(const column *c, arena *a)
 /* CompositeType of the clustering columns. */
 static bytes composite_class(const table *t, arena *a)
 {
-    const char *text = MARSHAL "CompositeType(";
-    for (unsigned i = 0; i < t->n_clustering; i++)
-        text = arena_printf(a, "%s%s%s", text, i ? "," : "",
-                            (const char *)class_of_column(&t->clustering_columns[i], a).p);
-    return bytes_str(arena_printf(a, "%s)", text));
+    buf b = {0};
+    buf_str(&b, MARSHAL "CompositeType(");
+    for (unsigned i = 0; i < t->n_clustering; i++) {
+        buf_str(&b, i ? "," : "");
+        buf_bytes(&b, class_of_column(&t->clustering_columns[i], a));
+    }
+    buf_str(&b, ")");
+    bytes text = bytes_str(arena_str(a, buf_view(&b)));
+    buf_done(&b);
+    return text;
 }
 
 static void describe_columns(const table *t, thrift_cf_def *d, arena *a)
