@@ -299,6 +299,10 @@ authorizer: AllowAllAuthorizer
 # Whether CREATE FUNCTION makes functions. They see their arguments and nothing else.
 # user_defined_functions_enabled: true
 
+# A call of a function that runs longer than these is reported, or ended with an error.
+# user_defined_functions_warn_timeout: 500ms
+# user_defined_functions_fail_timeout: 1500ms
+
 # How long a node caches roles and permissions. Changes made through another node take this long.
 # permissions_validity: 2s
 # roles_validity: 2s
