@@ -137,6 +137,7 @@ static uuid with_owner(uuid id, const user *owner)
     uint8_t digest[16];
     buf text = {0};
     buf_bytes(&text, bytes_of(id.b, TRACE_OWNER_AT));
+    buf_be64(&text, (uint64_t)user_created(owner));
     buf_str(&text, user_name(owner));
     hash_md5(buf_view(&text), digest);
     buf_done(&text);
