@@ -40,7 +40,7 @@ endforeach
 # Requests that a whole node executes (live_node.h). Fuzz with -dict=tests/fuzz/execute.dict.
 live_node = static_library('live_node', 'live_node.c', '../sim/cluster.c',
   dependencies: [server, runtime_sim])
-foreach name : ['execute', 'execute_thrift']
+foreach name : ['execute', 'execute_thrift', 'login']
   test('fuzz-' + name,
     executable('fuzz_' + name, name + '.c', 'replay.c', link_with: live_node,
       dependencies: [server, runtime_sim]),
