@@ -9,9 +9,9 @@ static int keyspace_exists(ddl_step *s, const char *name)
     return r;
 }
 
-/* A map literal of plain values as options. */
 enum { OPTIONS_MAX = 1024 };
 
+/* A map literal of plain values as options. */
 int ddl_map_options(ddl_step *s, const char *property, const ast_term *t, options *ret)
 {
     if (t->kind != AST_MAP)

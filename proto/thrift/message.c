@@ -2,8 +2,8 @@
 #include <stdio.h>
 
 #include "base/must.h"
-#include "proto/thrift/scan.h"
 #include "base/unicode.h"
+#include "proto/thrift/scan.h"
 #include "proto/thrift/table.h"
 #include "proto/thrift/thrift.h"
 

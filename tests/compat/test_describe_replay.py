@@ -42,6 +42,8 @@ def session(node):
         keyspace_of(s, 'canary')
         s.execute('CREATE TABLE t (k int PRIMARY KEY)')
         yield s
+        s.execute('DROP KEYSPACE canary')
+        s.execute('DROP KEYSPACE IF EXISTS replay')
 
 
 def stored(session, keyspace):

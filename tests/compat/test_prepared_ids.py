@@ -94,6 +94,7 @@ def test_colliding_texts_of_cql2(node):
             client.execute_cql_query(f"UPDATE cf SET '{word}' = 'v' WHERE KEY = 'k'".encode(), PLAIN)
         items = [client.prepare_cql_query(read(word), PLAIN).itemId for word in words]
         assert [client.execute_prepared_cql_query(i, []).rows[0].columns[0].name.decode() for i in items] == words
+        client.system_drop_keyspace('ids2')
 
 
 def native_prepare(c, text, keyspace=b''):
@@ -122,4 +123,5 @@ def test_text_goes_on_after_a_nul(node):
     with wire.CheckedConnection(node) as c, wire.Connection(node) as other:
         items = [native_prepare(c, b"SELECT --\0\n(text) '%s' FROM system.local" % word) for word in (b'one', b'two')]
         other.ask(f'CREATE KEYSPACE ids_nul {REPLICATION}')
+        other.ask('DROP KEYSPACE ids_nul')
         assert [native_run(c, item)[-3:] for item in items] == [b'one', b'two']

@@ -18,13 +18,14 @@ EVIL = '\x1b]0;title\x07\x9b2J\u202e'
 @pytest.fixture(scope='module')
 def session(node):
     with connected(node) as s:
-        keyspace_of(s, 'shown')
+        keyspace_of(s, 'output')
         s.execute(f'CREATE TABLE t (k text PRIMARY KEY, "\x9b\u202e" text) WITH COMPACT STORAGE AND comment = \'{EVIL}\'')
         s.execute(f'CREATE TYPE "{EVIL}" ("{EVIL}" int)')
         s.execute('INSERT INTO t (k, "\x9b\u202e") VALUES (%s, %s)', [EVIL, EVIL])
         s.execute('CREATE TABLE plain (k text PRIMARY KEY)')
         s.execute('INSERT INTO plain (k) VALUES (%s)', [EVIL])
         yield s
+        s.execute('DROP KEYSPACE output')
 
 
 def on_terminal(command, script):
@@ -49,19 +50,19 @@ def check_escaped(out):
 
 
 @pytest.mark.parametrize('statement', [
-    'DESCRIBE KEYSPACE shown', 'DESCRIBE TYPES', f'DESCRIBE TABLE "{EVIL}"', 'SELECT * FROM t', 'COPY plain TO STDOUT',
+    'DESCRIBE KEYSPACE output', 'DESCRIBE TYPES', f'DESCRIBE TABLE "{EVIL}"', 'SELECT * FROM t', 'COPY plain TO STDOUT',
     f'SELECT "{EVIL}" FROM t', f"TRACING ON;\nSELECT k FROM t WHERE k = '{EVIL}'", f'COPY t ("{EVIL}") TO STDOUT'])
 def test_cqlsh(node, session, statement):
-    check_escaped(on_terminal([CQLSH, node.host, str(node.native_port), '-k', 'shown'], statement + ';\n'))
+    check_escaped(on_terminal([CQLSH, node.host, str(node.native_port), '-k', 'output'], statement + ';\n'))
 
 
 @pytest.mark.parametrize('statement', ['describe', 'list t', "describe '\\u001b'"])
 def test_cassandra_cli(node, session, statement):
-    check_escaped(on_terminal([CLI, '-h', node.host, '-p', str(node.rpc_port), '-k', 'shown'], statement + ';\n'))
+    check_escaped(on_terminal([CLI, '-h', node.host, '-p', str(node.rpc_port), '-k', 'output'], statement + ';\n'))
 
 
 def copy(node, statement):
-    return subprocess.run([CQLSH, node.host, str(node.native_port), '-k', 'shown', '-e', statement],
+    return subprocess.run([CQLSH, node.host, str(node.native_port), '-k', 'output', '-e', statement],
                           capture_output=True, text=True, timeout=60)
 
 
