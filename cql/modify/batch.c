@@ -214,12 +214,15 @@ static int co_fn write_gathered(gatherer *g, exec *x, write_kind kind)
 static int co_fn gather_entries(gatherer *g, exec *x, const bound_modify *entries, unsigned n)
 {
     int r = 0;
+    batch_reads reads = {.results.arena = g->a, .lists.arena = g->a};
+    x->batch_reads = &reads;
     for (unsigned i = 0; i < n && r == 0; i++) {
         exec_bind(x, &entries[i]);
         r = gather_entry(g, x, entries[i].plan);
         if (r == 0)
             r = pace_check(&x->pace, &x->rq, entries[i].plan->n_ops * sizeof(cell));
     }
+    x->batch_reads = NULL;
     for (unsigned i = 0; i < g->n && r == 0; i++) {
         gathered *at = g->all[i];
         if (at->n_statics > 1)

@@ -8,6 +8,12 @@ typedef struct holder {
     struct holder *next; /* of the same value */
 } holder;
 
+typedef struct change {
+    unsigned at;
+    cell before;
+    struct change *earlier;
+} change;
+
 struct list_state {
     arena *arena;
     int64_t now_s;
@@ -16,6 +22,7 @@ struct list_state {
     unsigned *live; /* a Fenwick tree: live[i] counts the live ones of the i & -i cells before i */
     map by_value;   /* to holders; filled by the first search by value */
     bool indexed;
+    change *last;
     pace pace;
 };
 
@@ -78,18 +85,34 @@ const cell *co_fn list_state_next_equal(list_state *l, bytes value)
     return NULL;
 }
 
+static void count_live(list_state *l, unsigned at, int more)
+{
+    l->n_live += (unsigned)more;
+    for (unsigned i = at + 1; i <= l->n; i += i & -i)
+        l->live[i] += (unsigned)more;
+}
+
 void list_state_write(list_state *l, const cell *element, const cell *written)
 {
-    unsigned at = (unsigned)(element - l->cells);
-    cell *c = &l->cells[at];
-    bytes before = c->value;
+    change *made = arena_new(l->arena, change);
+    *made = (change){(unsigned)(element - l->cells), *element, l->last};
+    l->last = made;
+    cell *c = &l->cells[made->at];
     *c = cell_merge(c, written, l->arena);
-    if (cell_is_live(c, l->now_s)) {
-        if (l->indexed && c->value.p != before.p)
+    if (!cell_is_live(c, l->now_s))
+        count_live(l, made->at, -1);
+    else if (l->indexed && c->value.p != made->before.value.p)
+        index_value(l, c);
+}
+
+void list_state_undo(list_state *l)
+{
+    for (; l->last; l->last = l->last->earlier) {
+        cell *c = &l->cells[l->last->at];
+        if (!cell_is_live(c, l->now_s))
+            count_live(l, l->last->at, 1);
+        *c = l->last->before;
+        if (l->indexed)
             index_value(l, c);
-        return;
     }
-    l->n_live--;
-    for (unsigned i = at + 1; i <= l->n; i += i & -i)
-        l->live[i]--;
 }

@@ -20,3 +20,5 @@ const cell *list_state_at(const list_state *l, unsigned position);
 const cell *co_fn list_state_next_equal(list_state *l, bytes value);
 /* Merges what the statement writes into an element that one of the above returned. */
 void list_state_write(list_state *l, const cell *element, const cell *written);
+/* Takes back all writes, for the next statement. */
+void list_state_undo(list_state *l);

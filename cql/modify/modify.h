@@ -96,6 +96,13 @@ operation *modify_add_operation(modify_plan *p, op_kind kind, const column *col)
 int compile_assignment(compiler *c, const ast_assignment *as, bool conditional, modify_plan *p);
 int compile_deletion(compiler *c, const ast_deletion *d, modify_plan *p);
 
+/* The statements of a batch all see the rows as they were before it, so they share what they read.
+ */
+typedef struct batch_reads {
+    map results; /* by the encoded read command */
+    map lists;   /* list_state by the address of the list's first cell */
+} batch_reads;
+
 /* ---- filling rows (write_row.c) ---- */
 typedef struct write_params {
     exec *x;

@@ -241,18 +241,31 @@ static row written_so_far(filler *f)
     return column_of_row(&cells, f->column);
 }
 
+static const row *present_row(const filler *f)
+{
+    const partition *present = f->w->present;
+    return f->column->kind == COLUMN_STATIC && present
+               ? present->static_row
+               : partition_find_row(present, f->row->clustering);
+}
+
 /* The column's cells as the operations before have left them. */
 static const cell *present_cells(filler *f, unsigned *ret_n)
 {
-    const partition *present = f->w->present;
-    const row *whole = f->column->kind == COLUMN_STATIC && present
-                           ? present->static_row
-                           : partition_find_row(present, f->row->clustering);
-    row have = column_of_row(whole, f->column), written = written_so_far(f);
+    row have = column_of_row(present_row(f), f->column), written = written_so_far(f);
     if (!row_is_empty(&written))
         have = *row_merge(&have, &written, f->w->x->rq.arena);
     *ret_n = have.n_cells;
     return have.cells;
+}
+
+/* The list's first cell, if the statement has not changed it yet and others of a batch may share
+ * its state; else NULL. */
+static const cell *shared_list(filler *f)
+{
+    const row *have = f->w->x->batch_reads ? present_row(f) : NULL;
+    row written = written_so_far(f);
+    return have && row_is_empty(&written) ? row_find(have, f->column->id) : NULL;
 }
 
 /* Appending and prepending make the state out of date. */
@@ -267,8 +280,16 @@ static int co_fn build_list(filler *f)
                        "The statement exceeds the limit of %d alternations between adding to list "
                        "%s and changing it by index or value",
                        LIST_BUILDS_MAX, f->column->name);
+    const cell *first = shared_list(f);
+    bytes key = bytes_of(&first, sizeof first);
+    if (first && (f->list = map_get(&x->batch_reads->lists, key))) {
+        list_state_undo(f->list);
+        return 0;
+    }
     const cell *cells = present_cells(f, &n);
     f->list = list_state_new(cells, n, x->now_s, x->rq.arena);
+    if (first)
+        map_put(&x->batch_reads->lists, arena_copy(x->rq.arena, key), f->list);
     return pace_check(&x->pace, &x->rq, n * sizeof *cells);
 }
 

@@ -26,6 +26,7 @@ typedef struct exec {
     const struct term *json_source;
     const bytes *json_bound, *json_values;
     pace pace;
+    struct batch_reads *batch_reads; /* while a batch is evaluated (modify.h); else NULL */
     /* What users' functions have taken for this page: time, and steps while the clock stood still.
      */
     int64_t script_ns;
