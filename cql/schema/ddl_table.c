@@ -2,7 +2,7 @@
 #include "cql/schema/ddl.h"
 #include "model/type/foreign.h"
 
-enum { COLUMNS_MAX = 32767, KEY_COLUMNS_MAX = 1024 };
+enum { COLUMNS_MAX = 32767, KEY_COLUMNS_MAX = 1024, INDEXES_MAX = 1024 };
 
 int ddl_table_exists(ddl_step *s, const char *ks, const char *name)
 {
@@ -123,6 +123,8 @@ static int check_size(const ddl_step *s, const table_draft *t)
         return too_many(s, t, "primary key columns", KEY_COLUMNS_MAX);
     if (t->n_columns > COLUMNS_MAX && (!old || t->n_columns > old->n_columns))
         return too_many(s, t, "columns", COLUMNS_MAX);
+    if (t->n_indexes > INDEXES_MAX && (!old || t->n_indexes > old->n_indexes))
+        return too_many(s, t, "indexes", INDEXES_MAX);
     return 0;
 }
 

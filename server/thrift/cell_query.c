@@ -11,19 +11,6 @@ typedef struct cell_walk {
     size_t prefix; /* of places, in the view's scratch */
 } cell_walk;
 
-static bool is_within(const column_query *q, bytes place)
-{
-    uint32_t low = 0, high = q->n_slices; /* the first slice that ends after the place */
-    while (low < high) {
-        uint32_t mid = low + (high - low) / 2;
-        if (bytes_cmp(place, q->slices[mid].end) < 0)
-            high = mid;
-        else
-            low = mid + 1;
-    }
-    return low < q->n_slices && bytes_cmp(q->slices[low].start, place) <= 0;
-}
-
 static bool is_asked(const cell_walk *w, bytes column, bytes path)
 {
     const column_view *v = w->c->query->view;
@@ -32,7 +19,7 @@ static bool is_asked(const cell_walk *w, bytes column, bytes path)
     v->scratch->n = w->prefix;
     cell_put_place(v, column, path);
     buf_u8(v->scratch, CK_END);
-    return is_within(w->c->query, buf_view(v->scratch));
+    return column_query_holds(w->c->query, buf_view(v->scratch));
 }
 
 /* ---- names ---- */

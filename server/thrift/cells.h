@@ -49,6 +49,8 @@ void cell_remove(column_writer *w, bytes name, int64_t timestamp);
 void cell_remove_slice(column_writer *w, bytes start, bytes finish, int64_t timestamp);
 
 /* ---- reading ---- */
+/* Whether one of the slices holds the place. */
+bool column_query_holds(const column_query *q, bytes place);
 bool cell_collect(column_collector *c, const partition *p);
 /* After the last page. */
 void cell_collect_end(column_collector *c);

@@ -73,27 +73,42 @@ static void query_names(column_query *q, bytes super, const thrift_list_bytes *n
     }
 }
 
-static void declare_within(column_query *q, clustering_slice s)
+bool column_query_holds(const column_query *q, bytes place)
+{
+    uint32_t low = 0, high = q->n_slices; /* the first slice that ends after the place */
+    while (low < high) {
+        uint32_t mid = low + (high - low) / 2;
+        if (bytes_cmp(place, q->slices[mid].end) < 0)
+            high = mid;
+        else
+            low = mid + 1;
+    }
+    return low < q->n_slices && bytes_cmp(q->slices[low].start, place) <= 0;
+}
+
+/* The declared columns in the slices, which are sorted and disjoint by now. */
+static void declare_within(column_query *q)
 {
     const table *t = q->view->table;
+    if (q->view->shape != SHAPE_STATIC)
+        return;
+    q->declared = arena_array(q->view->arena, declared_name, t->n_static);
     for (unsigned i = 0; i < t->n_columns; i++) {
         const column *c = &t->columns[i];
         if (c->kind != COLUMN_STATIC)
             continue;
         bytes at = column_encode(q->view, BYTES_NULL, c->name_bytes);
-        if (bytes_cmp(s.start, at) <= 0 && bytes_cmp(at, s.end) < 0)
+        if (column_query_holds(q, at))
             q->declared[q->n_declared++] = (declared_name){at, c};
     }
 }
 
 static void begin_ranges(column_query *q, bool reversed, int32_t count, size_t n)
 {
-    size_t n_declared = q->view->shape == SHAPE_STATIC ? n * q->view->table->n_static : 0;
     q->reversed = reversed;
     q->count = (uint32_t)count;
     q->slices = arena_array(q->view->arena, clustering_slice, n);
     q->rows = arena_array(q->view->arena, clustering_slice, n);
-    q->declared = arena_array(q->view->arena, declared_name, n_declared);
 }
 
 static void add_range(column_query *q, bytes super, bytes start, bytes finish)
@@ -101,8 +116,6 @@ static void add_range(column_query *q, bytes super, bytes start, bytes finish)
     bytes low = q->reversed ? finish : start, high = q->reversed ? start : finish;
     clustering_slice s = {column_bound(q->view, super, low, false),
                           column_bound(q->view, super, high, true)};
-    if (q->view->shape == SHAPE_STATIC)
-        declare_within(q, s);
     add_rows(q, low, high);
     if (bytes_cmp(s.start, s.end) < 0)
         q->slices[q->n_slices++] = s;
@@ -117,6 +130,7 @@ void column_query_init(column_query *q, const column_view *v, bytes super,
     if (p->slice_range) {
         begin_ranges(q, p->slice_range->reversed, p->slice_range->count, 1);
         add_range(q, super, p->slice_range->start, p->slice_range->finish);
+        declare_within(q);
     } else {
         query_names(q, super, &p->column_names);
     }
@@ -133,6 +147,7 @@ void column_query_slices(column_query *q, const column_view *v, const thrift_mul
     for (size_t i = 0; i < r->column_slices.n; i++)
         add_range(q, super, r->column_slices.v[i].start, r->column_slices.v[i].finish);
     sort_and_unite(q->slices, &q->n_slices);
+    declare_within(q);
     sort_and_unite(q->rows, &q->n_rows);
     sort_declared(q);
 }

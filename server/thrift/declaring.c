@@ -29,18 +29,20 @@ void declaring_mark(thrift_context *x, const table *before, table_draft *after)
 {
     char id[UUID_TEXT];
     arena *a = x->rq.arena;
-    const char *value = uuid_format(x->node->host_id, id);
+    buf value = {0};
+    buf_str(&value, uuid_format(x->node->host_id, id));
     bool more = false;
     for (unsigned i = 0; i < after->n_columns; i++) {
         bytes name = after->columns[i].name;
         const column *c = table_column(before, name);
         if (after->columns[i].kind != COLUMN_STATIC || (c && c->kind == COLUMN_STATIC))
             continue;
-        value = arena_printf(a, "%s %s", value, name_of(name, a));
+        buf_printf(&value, " %s", name_of(name, a));
         more = true;
     }
     if (more)
-        set_moving(&after->options.extensions, value, a);
+        set_moving(&after->options.extensions, arena_str(a, buf_view(&value)), a);
+    buf_done(&value);
 }
 
 static bool is_ours(const node *n, const table *t)

@@ -1,5 +1,7 @@
 #include "server/thrift/row_metadata.h"
 
+#include <stdlib.h>
+
 static const char prefix[] = SCHEMA_SUPER_COLUMN, others_key[] = "validator";
 
 static const char *key_of(bytes name, arena *a)
@@ -89,11 +91,18 @@ void row_metadata_describe(const table *t, thrift_cf_def *d, arena *a)
     }
 }
 
+static int option_has_name(const void *name, const void *o)
+{
+    return strcmp(name, ((const option *)o)->name);
+}
+
+/* There is an extension for each declared column; a table has them sorted. */
 static const type *type_in(const table *t, const char *key, arena *a)
 {
     const type *found = NULL;
-    const char *class = options_get(t->options.extensions, key);
-    return class && type_parse_class(a, bytes_str(class), &found, NULL, NULL) == 0 ? found : NULL;
+    options all = t->options.extensions;
+    const option *o = all.n ? bsearch(key, all.p, all.n, sizeof *all.p, option_has_name) : NULL;
+    return o && type_parse_class(a, bytes_str(o->value), &found, NULL, NULL) == 0 ? found : NULL;
 }
 
 const type *row_metadata_type(const table *t, bytes name, arena *a)
