@@ -5,7 +5,7 @@
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n);
 
-enum { ARGUMENTS = 8, STEPS_BEFORE = 23920000 }; /* few are left */
+enum { ARGUMENTS = 11, STEPS_BEFORE = 23800000 }; /* few are left */
 
 static const struct {
     const char *name, *type;
@@ -19,6 +19,9 @@ static const struct {
     {"m", "map<text, int>", {(const uint8_t *)"\0\0\0\1\0\0\0\1b\0\0\0\4\0\0\0\2", 17}},
     {"t", "tuple<int, date>", {(const uint8_t *)"\0\0\0\4\0\0\0\5", 8}},
     {"u", "uuid", {(const uint8_t *)"0123456789abcdef", 16}},
+    {"n", "decimal", {(const uint8_t *)"\0\0\0\3\x85\1\2\3\4\5\6\7\x08\x09", 14}},
+    {"v", "varint", {(const uint8_t *)"\x17\1\2\3\4\5\6\7\x08\x09", 10}},
+    {"e", "set<int>", {(const uint8_t *)"\0\0\0\1\0\0\0\4\0\0\0\2", 12}},
 };
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
