@@ -217,6 +217,20 @@ static consistency level_to_read_at(const exec *x)
     return x->query->cl == CL_ANY || x->query->cl == CL_EACH_QUORUM ? CL_QUORUM : x->query->cl;
 }
 
+static int co_fn read_once(exec *x, const read_request *q, read_result **ret)
+{
+    if (!x->batch_reads)
+        return coordinate_read(x->q->c, &x->rq, q, ret);
+    buf key = {0};
+    read_command_encode(q->command, &key);
+    *ret = map_get(&x->batch_reads->results, buf_view(&key));
+    int r = 0;
+    if (!*ret && (r = coordinate_read(x->q->c, &x->rq, q, ret)) == 0)
+        map_put(&x->batch_reads->results, arena_copy(x->rq.arena, buf_view(&key)), *ret);
+    buf_done(&key);
+    return r;
+}
+
 /* The rows as they are, for list operations that name elements by place or value. */
 static int co_fn read_present(const modify_plan *p, exec *x, bytes key, read_result **ret)
 {
@@ -234,8 +248,7 @@ static int co_fn read_present(const modify_plan *p, exec *x, bytes key, read_res
     if (r < 0)
         return r;
     cmd.static_only = !all && !cmd.n_slices;
-    return coordinate_read(x->q->c, &x->rq, &(read_request){p->keyspace, &cmd, level_to_read_at(x)},
-                           ret);
+    return read_once(x, &(read_request){p->keyspace, &cmd, level_to_read_at(x)}, ret);
 }
 
 /* A statement with conditions changes what they have seen. */
