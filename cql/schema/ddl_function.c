@@ -92,14 +92,14 @@ static int read_arguments(ddl_step *s, const ast_create_function *ast, const cha
     const ast_column_defs *defs = &ast->arguments;
     const char **names = arena_array(s->rq->arena, const char *, defs->n + 1);
     ast_types types = {arena_array(s->rq->arena, const ast_type *, defs->n + 1), defs->n, defs->n};
+    map seen = {.arena = s->rq->arena};
     for (uint32_t i = 0; i < defs->n; i++) {
         names[i] = arena_str(s->rq->arena, defs->at[i].name.name);
         types.at[i] = defs->at[i].type;
-        for (uint32_t k = 0; k < i; k++)
-            if (strcmp(names[i], names[k]) == 0)
-                return err_set(s->rq->err, ERR_INVALID,
-                               "Duplicate argument names for given function %.*s: %s",
-                               (int)ast->name.name.n, ast->name.name.p, names[i]);
+        if (map_put(&seen, bytes_str(names[i]), ret))
+            return err_set(s->rq->err, ERR_INVALID,
+                           "Duplicate argument names for given function %.*s: %s",
+                           (int)ast->name.name.n, ast->name.name.p, names[i]);
     }
     ret->arg_names = names;
     return signature_of(s, ks, ast->name.name, &types, &ret->as);

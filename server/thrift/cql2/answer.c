@@ -6,8 +6,9 @@ typedef struct cql2_answer {
     const column_view *view;
     arena *arena;
     thrift_cql_metadata *schema;
-    const bytes *names;         /* that were asked for; null where it is the key */
-    thrift_list_column columns; /* of the row being made */
+    const bytes *names;            /* that were asked for; null where it is the key */
+    thrift_list_column columns;    /* of the row being made */
+    map typed_names, typed_values; /* the names that the schema has already */
 } cql2_answer;
 
 /* ---- types ---- */
@@ -29,9 +30,6 @@ static bytes comparator_class(const cql2_answer *a)
 
 static void describe(const cql2_answer *a, thrift_map_bytes_bytes *m, bytes name, bytes class)
 {
-    for (size_t i = 0; i < m->n; i++)
-        if (bytes_eq(m->v[i].key, name))
-            return;
     m->v = arena_grow(a->arena, m->v, (uint32_t)m->n, sizeof *m->v);
     m->v[m->n++] = (thrift_pair_bytes_bytes){name, class};
 }
@@ -46,8 +44,10 @@ static void add_column(cql2_answer *a, thrift_column c)
 
 static void add_key(cql2_answer *a, bytes name, bytes key)
 {
-    describe(a, &a->schema->name_types, name, BYTES_LIT("AsciiType"));
-    describe(a, &a->schema->value_types, name, short_class(a, a->view->table->key_type));
+    if (!map_put(&a->typed_names, name, a))
+        describe(a, &a->schema->name_types, name, BYTES_LIT("AsciiType"));
+    if (!map_put(&a->typed_values, name, a))
+        describe(a, &a->schema->value_types, name, short_class(a, a->view->table->key_type));
     add_column(a,
                (thrift_column){.name = name, .value = key, .timestamp = -1, .has_timestamp = true});
 }
@@ -57,7 +57,7 @@ static void add_found(cql2_answer *a, bytes name, const thrift_column_or_super_c
 {
     const column *declared = column_named(a->view, name);
     thrift_column c = {.name = name, .value = BYTES_NULL};
-    if (declared)
+    if (declared && !map_put(&a->typed_values, name, a))
         describe(a, &a->schema->value_types, name, short_class(a, declared->type));
     if (found) {
         c = *found->column;
@@ -69,15 +69,6 @@ static void add_found(cql2_answer *a, bytes name, const thrift_column_or_super_c
         c.value = bytes_of(total, 8);
     }
     add_column(a, c);
-}
-
-static void add_named(cql2_answer *a, bytes name, const thrift_key_slice *row)
-{
-    const thrift_column_or_super_column *found = NULL;
-    for (size_t i = 0; i < row->columns.n && !found; i++)
-        if (bytes_eq(row->columns.v[i].column->name, name))
-            found = &row->columns.v[i];
-    add_found(a, name, found);
 }
 
 static void reverse(thrift_list_column *all)
@@ -95,11 +86,14 @@ static void reverse(thrift_list_column *all)
 static void add_names(cql2_answer *a, const thrift_key_slice *row, bool by_key)
 {
     const cql2_select *s = &a->q->statement->select;
+    map found = {.arena = a->arena};
+    for (size_t i = 0; i < row->columns.n; i++)
+        map_put(&found, row->columns.v[i].column->name, &row->columns.v[i]);
     for (uint32_t i = 0; i < s->columns.n; i++)
         if (!a->names[i].p)
             add_key(a, cql2_term_text(a->q, &s->columns.at[i]), row->key);
         else if (row->columns.n || !by_key)
-            add_named(a, a->names[i], row);
+            add_found(a, a->names[i], map_get(&found, a->names[i]));
     if (s->reversed)
         reverse(&a->columns);
 }
@@ -139,30 +133,34 @@ static const bytes *asked_names(const cql2_answer *a)
     return names;
 }
 
-void cql2_answer_rows(const cql2_run *q, const column_view *v, const cql2_rows *rows,
-                      thrift_cql_result *ret)
+int co_fn cql2_answer_rows(const cql2_run *q, const column_view *v, const cql2_rows *rows,
+                           thrift_cql_result *ret)
 {
     const cql2_select *s = &q->statement->select;
     cql2_answer a = {.q = q, .view = v, .arena = q->x->rq.arena};
+    a.typed_names.arena = a.typed_values.arena = a.arena;
     a.schema = arena_new(a.arena, thrift_cql_metadata);
     ret->type = THRIFT_CQL_RESULT_TYPE_ROWS;
     ret->has_rows = true;
     ret->schema = a.schema;
     if (s->counts) {
         answer_count(&a, rows->list.n, ret);
-        return;
+        return 0;
     }
     a.names = asked_names(&a);
     a.schema->default_name_type = comparator_class(&a);
     a.schema->default_value_type = v->others ? short_class(&a, v->others) : BYTES_LIT("BytesType");
     ret->rows.n = rows->list.n;
     ret->rows.v = arena_array(a.arena, thrift_cql_row, rows->list.n);
-    for (size_t i = 0; i < rows->list.n; i++) {
+    int r = 0;
+    for (size_t i = 0; i < rows->list.n && r == 0; i++) {
         a.columns = (thrift_list_column){0};
         if (s->selected == CQL2_NAMES)
             add_names(&a, &rows->list.v[i], rows->by_key);
         else
             add_all(&a, &rows->list.v[i]);
         ret->rows.v[i] = (thrift_cql_row){rows->list.v[i].key, a.columns};
+        r = request_checkpoint(&q->x->rq);
     }
+    return r;
 }

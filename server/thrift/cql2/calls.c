@@ -110,13 +110,23 @@ static int co_fn check_and_run(cql2_run *q, thrift_cql_result *ret)
     return r < 0 ? r : kind->run(q, ret);
 }
 
+static int co_fn checkpoint(const void *rq)
+{
+    return request_checkpoint(rq);
+}
+
+static int co_fn parse(const request *rq, bytes text, const cql2_statement **ret)
+{
+    return cql2_parse_paced(text, &(cql2_pacer){checkpoint, rq}, rq->arena, ret, rq->err);
+}
+
 static int co_fn run(thrift_context *x, bytes text, const thrift_list_bytes *values,
                      thrift_cql_result *ret)
 {
     cql2_run q = {.x = x, .values = values};
     x->query = text;
     ret->type = THRIFT_CQL_RESULT_TYPE_VOID;
-    int r = cql2_parse(text, x->rq.arena, &q.statement, x->rq.err);
+    int r = parse(&x->rq, text, &q.statement);
     if (r == 0 && (size_t)q.statement->n_markers != values->n)
         r = err_set(x->rq.err, ERR_INVALID,
                     "there were %d markers(?) in CQL but %zu bound variables",
@@ -148,7 +158,7 @@ int thrift_call_prepare_cql_query(thrift_context *x)
     if (r == 0)
         r = thrift_query_text(x, args->query, args->compression, &text);
     if (r == 0)
-        r = cql2_parse(text, x->rq.arena, &s, x->rq.err);
+        r = parse(&x->rq, text, &s);
     if (r < 0)
         return r;
     thrift_cql_prepared_result p = {.item_id = cql_thrift_id(x->node->cql, &x->rq, "", text),

@@ -49,5 +49,5 @@ typedef struct cql2_rows {
     thrift_list_key_slice list;
     bool by_key; /* the statement gave their keys */
 } cql2_rows;
-void cql2_answer_rows(const cql2_run *q, const column_view *v, const cql2_rows *rows,
-                      thrift_cql_result *ret);
+int co_fn cql2_answer_rows(const cql2_run *q, const column_view *v, const cql2_rows *rows,
+                           thrift_cql_result *ret);

@@ -247,7 +247,7 @@ int co_fn cql2_select_rows(const cql2_run *q, thrift_cql_result *ret)
     if (r == 0)
         r = read_rows(&g);
     if (r == 0)
-        cql2_answer_rows(q, &g.target.view, &g.rows, ret);
+        r = cql2_answer_rows(q, &g.target.view, &g.rows, ret);
     thrift_close(&g.target);
     return r;
 }

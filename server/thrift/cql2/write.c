@@ -116,12 +116,14 @@ static int changes_of(const cql2_writing *b, const cql2_write *w, const column_v
     ret->v = arena_array(b->q->x->rq.arena, thrift_mutation, ret->n);
     if (w->deletes)
         return deletion_of(b, w, v, &ret->v[0]);
-    map seen = {0}; /* of a column that is set twice, the last counts */
+    map seen = {.arena = b->q->x->rq.arena}; /* of a column that is set twice, the last counts */
     ret->n = 0;
-    for (uint32_t i = w->set.n; i-- && r == 0;)
+    for (uint32_t i = w->set.n; i-- && r == 0;) {
         if (!map_put(&seen, cql2_term_text(b->q, &w->set.at[i].name), ret->v))
             r = addition_of(b, w, v, &w->set.at[i], &ret->v[ret->n++]);
-    map_done(&seen);
+        if (r == 0 && i % 256 == 255)
+            r = request_checkpoint(&b->q->x->rq);
+    }
     return r;
 }
 
@@ -147,6 +149,8 @@ static int build_write(cql2_writing *b, const cql2_write *w)
         r = thrift_build_row(x, &writer, &changes);
         b->mutations = arena_grow(x->rq.arena, b->mutations, (uint32_t)b->n, sizeof *b->mutations);
         b->mutations[b->n++] = m;
+        if (r == 0)
+            r = request_checkpoint(&x->rq);
     }
     return r;
 }

@@ -288,7 +288,11 @@ column(A) ::= name(N) name(T) PRIMARY KEY. { A = (cql2_column){N, T, true}; }
 with(A) ::= .                   { A = (cql2_properties){0}; }
 with(A) ::= WITH properties(P). { A = P; }
 properties(A) ::= property(P).                   { A = (cql2_properties){0}; PUSH(&A, P); }
-properties(A) ::= properties(A) AND property(P). { PUSH(&A, P); }
+properties(A) ::= properties(A) AND property(P). {
+    if (A.n == 1024)
+        cql2_fail(p, "the statement exceeds the limit of 1024 properties");
+    PUSH(&A, P);
+}
 property(A) ::= property_name(N) EQ value(V).    { A = (cql2_property){N, V}; }
 property_name(A) ::= IDENT(A).
 property_name(A) ::= COMPIDENT(A).
@@ -301,6 +305,7 @@ void cql2_run_grammar(cql2_parser *p)
     yyParser engine;
     bytes text;
     int token;
+    unsigned count = 0;
     cql2_grammarInit(&engine, p);
     do {
         token = cql2_next_token(p, &text);
@@ -308,7 +313,9 @@ void cql2_run_grammar(cql2_parser *p)
             cql2_unexpected(p, text);
         else
             cql2_grammar(&engine, token, text);
-    } while (token > 0 && !p->failed);
+        if (++count % 1024 == 0 && p->pacer && !p->failed)
+            p->stopped = p->pacer->checkpoint(p->pacer->arg);
+    } while (token > 0 && !p->failed && !p->stopped);
     cql2_grammarFinalize(&engine);
 }
 }

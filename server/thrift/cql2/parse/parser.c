@@ -90,7 +90,8 @@ cql2_write cql2_insert(cql2_parser *p, cql2_terms names, cql2_terms values)
     return w;
 }
 
-int cql2_parse(bytes text, arena *a, const cql2_statement **ret, err_info *e)
+int cql2_parse_paced(bytes text, const cql2_pacer *pacer, arena *a, const cql2_statement **ret,
+                     err_info *e)
 {
     uint8_t *kept = arena_alloc(a, text.n + 1); /* the lexer wants a NUL behind it */
     if (text.n)
@@ -100,10 +101,16 @@ int cql2_parse(bytes text, arena *a, const cql2_statement **ret, err_info *e)
                      .error = e,
                      .text = {kept, text.n},
                      .at = kept,
+                     .pacer = pacer,
                      .statement = arena_new(a, cql2_statement)};
     cql2_run_grammar(&p);
-    if (p.failed)
-        return ERR_SYNTAX;
+    if (p.failed || p.stopped)
+        return p.stopped ? p.stopped : ERR_SYNTAX;
     *ret = p.statement;
     return 0;
+}
+
+int cql2_parse(bytes text, arena *a, const cql2_statement **ret, err_info *e)
+{
+    return cql2_parse_paced(text, NULL, a, ret, e);
 }

@@ -9,6 +9,8 @@ typedef struct cql2_parser {
     const uint8_t *at;
     cql2_statement *statement;
     bool failed;
+    const cql2_pacer *pacer; /* or NULL */
+    int stopped;             /* the error of its checkpoint, or 0 */
 } cql2_parser;
 
 /* The next token's number, 0 at the end; -1: no token begins there (lexer.re). */

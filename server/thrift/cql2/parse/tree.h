@@ -135,3 +135,11 @@ typedef struct cql2_statement {
 } cql2_statement;
 
 int cql2_parse(bytes text, arena *a, const cql2_statement **ret, err_info *e);
+/* The same for text of any length: checkpoint is called at intervals. It may suspend, and an error
+ * from it ends the parse. */
+typedef struct cql2_pacer {
+    int (*checkpoint)(const void *arg);
+    const void *arg;
+} cql2_pacer;
+int cql2_parse_paced(bytes text, const cql2_pacer *pacer, arena *a, const cql2_statement **ret,
+                     err_info *e);
