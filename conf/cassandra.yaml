@@ -100,6 +100,15 @@ rpc_port: 9160
 
 # ---- Client connections --------------------------------------------------------------------
 
+# Memory that requests hold, from their header to their last byte of answer (docs/limits.md). When it
+# is used up, clients wait. Default: a quarter of the node's memory, at most 1GiB.
+# request_memory_budget:
+# A request that needs more is refused. Default: half of the budget, at most 512MiB.
+# max_request_memory:
+# The largest write to one partition. Default: half of commitlog_segment_size, at most a third of
+# max_request_memory.
+# max_mutation_size:
+
 # Larger requests are refused.
 # native_transport_max_frame_size: 256MiB
 # thrift_framed_transport_size_in_mb: 15
@@ -109,8 +118,8 @@ rpc_port: 9160
 # native_transport_max_request_data_in_flight: 256MiB
 # native_transport_max_request_data_in_flight_per_ip: 64MiB
 
-# Client connections of both protocols, in all (-1: 30,000) and from one address (-1: no limit),
-# and how long one may be silent (0: for ever).
+# Client connections of both protocols, in all (-1: one for each 64KiB of the node's memory, at most
+# 30,000) and from one address (-1: no limit), and how long one may be silent (0: no limit).
 # native_transport_max_concurrent_connections: -1
 # native_transport_max_concurrent_connections_per_ip: -1
 # native_transport_idle_timeout: 0ms
@@ -207,9 +216,9 @@ commitlog_sync: periodic
 
 # ---- Memory --------------------------------------------------------------------------------
 
-# Recent writes kept in memory, over all tables, those being flushed included: never more. (Cassandra:
-# a quarter of the heap.)
-# memtable_heap_space: 128MiB
+# Recent writes kept in memory, over all tables, those being flushed included: never more. Default: a
+# sixth of the node's memory (the machine's, or its cgroup's limit), at most 128MiB.
+# memtable_heap_space:
 # The largest table is flushed when the tables' recent writes reach this share of it; the rest is for
 # what comes in meanwhile. Default: 0.8 / (memtable_flush_writers + 1).
 # memtable_cleanup_threshold:
@@ -217,7 +226,7 @@ commitlog_sync: periodic
 # memtable_flush_writers: 1
 
 # Blocks of table files kept in memory, ready to use, besides what the operating system caches. Default:
-# 1/32 of the machine's memory, or of what its container may take; at least 32MiB, at most 512MiB.
+# 1/32 of the node's memory, at most 512MiB; on small nodes up to 1/16, to reach 32MiB.
 # (The indexes and bloom filters of files that are read come on top; `nodetool tablestats` tells how much.)
 # file_cache_size:
 
@@ -237,12 +246,12 @@ commitlog_sync: periodic
 # row_cache_save_period: 0s
 # row_cache_keys_to_save: 0
 
-# Prepared statements kept.
-# prepared_statements_cache_size: 10MiB
+# Prepared statements kept. Default: 1/64 of the node's memory, at most 10MiB.
+# prepared_statements_cache_size:
 
 # ---- Threads -------------------------------------------------------------------------------
 
-# Threads that serve requests. Default: one per core.
+# Threads that serve requests. Default: one per core that the CPU affinity and quota allow.
 # worker_threads:
 
 # Disk reads at a time.
@@ -306,6 +315,9 @@ authorizer: AllowAllAuthorizer
 # How long a node caches roles and permissions. Changes made through another node take this long.
 # permissions_validity: 2s
 # roles_validity: 2s
+# If these are set and shorter, they take the place of the two above.
+# permissions_update_interval:
+# roles_update_interval:
 # Cached logins keep working while system_auth is unavailable, and retry it this often. With 0s they
 # do not.
 # credentials_validity: 2s

@@ -14,8 +14,6 @@ void admission_init(admission *a, const config *c, unsigned workers)
 {
     *a = (admission){.max = c->native_transport_max_concurrent_connections,
                      .max_per_ip = c->native_transport_max_concurrent_connections_per_ip};
-    if (a->max < 0)
-        a->max = ADMISSION_DEFAULT_MAX;
     pthread_mutex_init(&a->lock, NULL);
     request_load_init(&a->requests, workers);
 }

@@ -12,8 +12,6 @@
 #include "server/config/config.h"
 #include "server/request_load.h"
 
-enum { ADMISSION_DEFAULT_MAX = 30000 };
-
 typedef struct admission {
     pthread_mutex_t lock;
     int64_t max, max_per_ip; /* per ip: -1 = none */

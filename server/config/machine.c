@@ -1,55 +1,79 @@
-/* machine.c: what is not configured, and follows from what the machine has. */
-#include <stdio.h>
-#include <stdlib.h>
+/* machine.c: settings that follow from the CPUs and the memory that this process may use. */
+#include <sched.h>
 #include <unistd.h>
 
+#include "server/config/cgroup.h"
 #include "server/config/internal.h"
 
-enum { CORES_MAX = 256 };
-
-static int64_t cores_of(const config *c, const config_host *h)
-{
-    if (c->available_processors > 0)
-        return c->available_processors;
-    return h->cores ? h->cores : sysconf(_SC_NPROCESSORS_ONLN);
-}
-
-/* What a container may take; 0: no limit is told there. */
-static int64_t limit_in(const char *path)
-{
-    char text[32] = "";
-    FILE *f = fopen(path, "re");
-    if (!f)
-        return 0;
-    if (!fgets(text, sizeof text, f))
-        text[0] = 0;
-    fclose(f);
-    return strtoll(text, NULL, 10);
-}
-
-static int64_t memory_of(const config_host *h)
-{
-    if (h->memory)
-        return h->memory;
-    static const char *const limits[] = {"/sys/fs/cgroup/memory.max",
-                                         "/sys/fs/cgroup/memory/memory.limit_in_bytes"};
-    int64_t memory = (int64_t)sysconf(_SC_PHYS_PAGES) * sysconf(_SC_PAGESIZE);
-    for (unsigned i = 0; i < 2; i++) {
-        int64_t limit = limit_in(limits[i]);
-        memory = limit > 0 && limit < memory ? limit : memory;
-    }
-    return memory;
-}
+enum { CORES_MAX = 256, CONNECTIONS_MAX = 30000, CONNECTION_BYTES = 64 << 10 };
 
 static int64_t between(int64_t low, int64_t n, int64_t high)
 {
     return n < low ? low : n > high ? high : n;
 }
 
+static int64_t at_most(int64_t n, int64_t limit)
+{
+    return limit > 0 && limit < n ? limit : n;
+}
+
+static int64_t usable_cores(void)
+{
+    cpu_set_t allowed;
+    return sched_getaffinity(0, sizeof allowed, &allowed) == 0 ? CPU_COUNT(&allowed)
+                                                               : sysconf(_SC_NPROCESSORS_ONLN);
+}
+
+static void settle(int64_t *setting, int64_t value)
+{
+    if (*setting == CONFIG_AUTO)
+        *setting = value;
+}
+
+static void settle_caches(config *c, int64_t memory)
+{
+    settle(&c->memtable_heap_space_bytes, between(4 * MIB, memory / 6, 128 * MIB));
+    settle(&c->file_cache_size_bytes,
+           between(at_most(32 * MIB, memory / 16), memory / 32, 512 * MIB));
+    if (memory < 512 * MIB) /* else the node's default */
+        settle(&c->key_cache_size_bytes, memory / 64);
+    settle(&c->prepared_statements_cache_size_bytes, between(MIB, memory / 64, 10 * MIB));
+}
+
+static void settle_requests(config *c, int64_t memory)
+{
+    int64_t budget = between(8 * MIB, memory / 4, 1024 * MIB);
+    if (budget < 2 * c->max_request_memory_bytes)
+        budget = 2 * c->max_request_memory_bytes;
+    settle(&c->request_memory_budget_bytes, budget);
+    settle(&c->max_request_memory_bytes, at_most(c->request_memory_budget_bytes / 2, 512 * MIB));
+    settle(&c->native_transport_max_concurrent_connections,
+           between(256, memory / CONNECTION_BYTES, CONNECTIONS_MAX));
+    /* Reading a value back takes twice its size. */
+    settle(&c->max_mutation_size_bytes,
+           at_most(c->commitlog_segment_size_bytes / 2, c->max_request_memory_bytes / 3));
+    if (2 * c->max_request_memory_bytes > c->request_memory_budget_bytes) {
+        c->max_request_memory_bytes = c->request_memory_budget_bytes / 2;
+        config_warn(c, "max_request_memory is lowered to half of request_memory_budget; raise that "
+                       "setting to allow larger requests");
+    }
+    if (2 * c->max_mutation_size_bytes > c->commitlog_segment_size_bytes) {
+        c->max_mutation_size_bytes = c->commitlog_segment_size_bytes / 2;
+        config_warn(c, "max_mutation_size is lowered to half of commitlog_segment_size; raise that "
+                       "setting to allow larger mutations");
+    }
+}
+
 void config_settle_machine(config *c, const config_host *h)
 {
+    cgroup_limits group = h->cores && h->memory ? (cgroup_limits){0} : cgroup_read_limits("");
+    int64_t cores = h->cores ? h->cores : at_most(usable_cores(), group.cores);
+    int64_t installed = (int64_t)sysconf(_SC_PHYS_PAGES) * sysconf(_SC_PAGESIZE);
+    int64_t memory = h->memory ? h->memory : at_most(installed, group.memory_bytes);
+    if (c->available_processors > 0)
+        cores = c->available_processors;
     if (c->worker_threads < 1)
-        c->worker_threads = between(1, cores_of(c, h), CORES_MAX);
-    if (c->file_cache_size_bytes == CONFIG_AUTO)
-        c->file_cache_size_bytes = between(32 * MIB, memory_of(h) / 32, 512 * MIB);
+        c->worker_threads = between(1, cores, CORES_MAX);
+    settle_caches(c, memory);
+    settle_requests(c, memory);
 }

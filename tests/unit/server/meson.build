@@ -1,4 +1,4 @@
-foreach name : ['config_keys', 'config_check', 'config_files', 'properties', 'process']
+foreach name : ['cgroup', 'config_keys', 'config_check', 'config_files', 'properties', 'process']
   test('server-' + name,
     executable('server_' + name, name + '.c', dependencies: [process, cmocka],
       c_args: '-DSOURCE_ROOT="@0@"'.format(meson.project_source_root()), include_directories: inc),
