@@ -119,7 +119,7 @@ bool account_try_large(memory_account *a, size_t n)
         if (take_reserve(a))
             return true;
     }
-    a->wanted = n;
+    a->wanted = a->held + n;
     a->refusals++;
     return false;
 }

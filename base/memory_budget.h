@@ -4,6 +4,8 @@
  * hand. Charging never fails: code asks with account_try before it allocates an amount that input
  * decides, and at intervals in long loops (runtime/request.h has the forms that wait).
  *
+ * What is still charged when a request ends is released then.
+ *
  * A budget has two parts:
  *   shared   A connection may hold as much of it as stays free. One connection gets half at most,
  *            and some always remains for smaller requests.
@@ -39,7 +41,7 @@ typedef struct memory_account {
     _Atomic size_t shared;     /* the part of it that the shared budget counts */
     _Atomic size_t shared_all; /* of a connection: with that of its requests */
     _Atomic unsigned waiting;  /* of a connection: its requests that wait for memory */
-    size_t wanted;             /* more bytes that account_try refused last */
+    size_t wanted;             /* what it would have held, had account_try not refused last */
     unsigned refusals;
     _Atomic unsigned refs;
     bool has_reserve;

@@ -36,6 +36,7 @@ typedef struct coordinator_options {
     const struct hints_options *hints; /* hints.h; NULL: none are kept */
     const struct auto_repair_options *repair; /* repair.h; NULL: never by itself */
     uint32_t tombstones_max; /* reads fail that meet so many; not of system keyspaces. 0: none */
+    size_t mutation_max;     /* bytes of a mutation; 0: 16 MiB */
 } coordinator_options;
 
 /* Loads the schema from storage. */

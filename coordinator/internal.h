@@ -73,6 +73,7 @@ struct coordinator {
     _Atomic int64_t read_timeout_us, range_timeout_us, write_timeout_us, truncate_timeout_us;
     _Atomic int64_t counter_timeout_us, cas_timeout_us;
     uint32_t tombstones_max;
+    size_t mutation_max; /* bytes */
     bool auto_snapshot;
     const char *fail_writes_keyspace;
     atomic_bool withheld;        /* coordinator_withhold */
@@ -187,3 +188,5 @@ int co_fn stream_give_rows(void *arg, request *rq, const struct message *q, buf 
 int co_fn place_check(void *arg, request *rq, const struct message *q, buf *reply);
 int co_fn repair_digest(void *arg, request *rq, const struct message *q, buf *reply);
 int co_fn repaired_take(void *arg, request *rq, const struct message *q, buf *reply);
+/* Of a client's write, before it is encoded. ERR_TOO_LARGE. */
+int co_fn write_check_size(const coordinator *c, request *rq, const mutation *const *ms, size_t n);

@@ -117,6 +117,7 @@ static coordinator *coordinator_new(env *e, const coordinator_options *o)
     c->counter_timeout_us = o->counter_timeout_us;
     c->cas_timeout_us = o->cas_timeout_us;
     c->tombstones_max = o->tombstones_max;
+    c->mutation_max = o->mutation_max ? o->mutation_max : 16 << 20;
     c->auto_snapshot = o->auto_snapshot;
     c->auto_repair = xzalloc(sizeof *c->auto_repair);
     if (o->repair)

@@ -26,6 +26,7 @@ typedef struct incoming {
     char peer[INTERNODE_ADDRESS_MAX + 1]; /* broadcast address; "": before the handshake */
     unsigned in_flight;                   /* requests that are worked on, but for */
     unsigned increments;                  /* of counters, which may wait for each other for long */
+    size_t bytes;                         /* of the requests that are worked on */
     bool gone;                            /* nobody reads replies any more */
     co_event settled;
 } incoming;
@@ -240,10 +241,12 @@ static task *task_get(incoming *c, const internode_frame *f, bytes to)
     lane *l = c->lane;
     list *pooled = list_pop(&l->idle_tasks);
     task *t = pooled ? container_of(pooled, task, link) : xzalloc(sizeof *t);
-    if (pooled)
+    if (pooled) {
         l->n_idle_tasks--;
-    else
+    } else {
         arena_init(&t->arena, TASK_ARENA);
+        t->arena.account = l->m->memory ? account_new(l->m->memory) : NULL;
+    }
     t->from = c;
     t->frame = *f;
     t->to = to.p ? arena_str(&t->arena, to) : NULL;
@@ -256,13 +259,18 @@ static task *task_get(incoming *c, const internode_frame *f, bytes to)
 static void task_free(task *t)
 {
     arena_done(&t->arena);
+    if (t->arena.account)
+        account_leave(t->arena.account);
+    account_unref(t->arena.account);
     buf_done(&t->reply);
     free(t);
 }
 
 static void task_put(lane *l, task *t)
 {
-    if (l->n_idle_tasks >= IDLE_TASKS_MAX || t->arena.used > TASK_KEEP ||
+    const memory_account *a = t->arena.account;
+    bool holds_budget = a && (a->shared || a->has_reserve || a->refs > 1);
+    if (holds_budget || l->n_idle_tasks >= IDLE_TASKS_MAX || t->arena.used > TASK_KEEP ||
         t->reply.cap > TASK_KEEP) {
         task_free(t);
         return;
@@ -334,6 +342,7 @@ static int co_fn call_handler(task *t, err_info *err)
         .deadline = f->timeout_ms == UINT32_MAX ? NO_DEADLINE : now + f->timeout_ms * 1000LL,
         .client = f->client.p ? arena_str(&t->arena, f->client) : NULL,
         .trace = trace_of(t),
+        .account = t->arena.account,
     };
     message q = {c->peer, (verb)f->verb, f->body, f->since_us, f->cl};
     TRACE(&rq, "%s message received from /%s", verb_name(f->verb), c->peer);
@@ -351,6 +360,22 @@ static unsigned *count_of(incoming *c, const internode_frame *f)
     return f->verb == VERB_COUNTER_MUTATION ? &c->increments : &c->in_flight;
 }
 
+/* A large reply stays on its request's account until the peer has read those before it. */
+static void co_fn wait_for_reader(task *t)
+{
+    stream *s = t->from->stream;
+    account_charge(t->arena.account, t->reply.n);
+    if (stream_unsent(s) > UNSENT_MAX)
+        stream_drain(s, UNSENT_MAX / 2, NO_DEADLINE);
+    account_release(t->arena.account, t->reply.n);
+}
+
+static bool has_room(const incoming *c)
+{
+    const memory_budget *b = c->lane->m->memory;
+    return c->in_flight < IN_FLIGHT_MAX && (!b || c->bytes <= b->shared_max / 8);
+}
+
 static void co_fn task_main(void *arg)
 {
     task *t = arg;
@@ -358,18 +383,23 @@ static void co_fn task_main(void *arg)
     lane *l = c->lane;
     err_info err = {0};
     int r = call_handler(t, &err);
+    if (t->reply.n > ACCOUNT_ALLOWANCE)
+        wait_for_reader(t);
     if (!(t->frame.flags & FRAME_ONE_WAY))
         put_reply(t, r, &err);
+    bool was_full = !has_room(c);
     (*count_of(c, &t->frame))--;
+    c->bytes -= t->frame.body.n;
     task_put(l, t);
     l->stats.replying--;
-    if (c->in_flight + c->increments == 0 || c->in_flight == IN_FLIGHT_MAX - 1)
+    if (c->in_flight + c->increments == 0 || was_full)
         co_signal(l->env, &c->settled);
 }
 
 static void start_task(incoming *c, const internode_frame *f, bytes to)
 {
     (*count_of(c, f))++;
+    c->bytes += f->body.n;
     c->lane->stats.replying++;
     env_spawn(c->lane->env, task_main, task_get(c, f, to));
 }
@@ -400,7 +430,7 @@ static int64_t take_frames(incoming *c)
         internode_frame f;
         size_t size;
         err_info e = {0};
-        if (c->in_flight >= IN_FLIGHT_MAX || c->lane->stopping)
+        if (!has_room(c) || stream_unsent(c->stream) > UNSENT_MAX || c->lane->stopping)
             return INTERNODE_HEADER;
         int r = internode_read_frame(stream_input(c->stream), &f, &size, &e);
         if (r == ERR_EOF)
@@ -423,7 +453,7 @@ static int64_t take_frames(incoming *c)
 
 static void co_fn wait_for_room(incoming *c)
 {
-    while (c->in_flight >= IN_FLIGHT_MAX)
+    while (!has_room(c))
         co_wait(c->lane->env, &c->settled, NO_DEADLINE);
 }
 

@@ -77,6 +77,7 @@ struct messaging {
     int32_t generation;
     int64_t connect_timeout_us;
     size_t queue_bytes;
+    memory_budget *memory;
     const char *(*find)(void *arg, env *e, const char *peer);
     void *arg;
     messaging_tls tls;

@@ -348,6 +348,7 @@ messaging *messaging_new(env *home, const messaging_options *o)
     m->find = o->find;
     m->tls = o->tls;
     m->arg = o->arg;
+    m->memory = o->memory;
     m->queue_bytes = o->queue_bytes ? o->queue_bytes : 32 << 20;
     m->n_lanes = home->workers;
     m->lanes = xzalloc_apart(m->n_lanes * sizeof *m->lanes);

@@ -49,6 +49,7 @@ typedef struct messaging_options {
      * Any worker; must not suspend, and what it returns need live only as long. */
     const char *(*find)(void *arg, env *e, const char *peer);
     void *arg;
+    memory_budget *memory; /* of requests that come in; NULL: they have no limit */
     messaging_tls tls;     /* its arg is the same */
     struct tracer *tracer; /* of traced requests that come in; NULL: nobody traces */
 } messaging_options;

@@ -248,6 +248,16 @@ void stream_kick(stream *s)
     s->env->ops->stream_kick(s);
 }
 
+void stream_limit_input(stream *s, size_t bytes)
+{
+    s->input_max = bytes;
+}
+
+uint64_t stream_sent(stream *s)
+{
+    return s->sent;
+}
+
 size_t stream_unsent(stream *s)
 {
     return s->out.n - s->out_at;

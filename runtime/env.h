@@ -147,12 +147,17 @@ void stream_consume(stream *s, size_t n);
 /* Waits until at least n bytes of input are there. ERR_EOF: the peer closed first. ERR_TIMEOUT,
  * ERR_CLOSED: stream_shut was called. ERR_IO. A stream that waits with no input holds no buffer. */
 int co_fn stream_wait(stream *s, size_t n, int64_t deadline);
+/* The stream receives at most so many bytes at a time, and stops once as many are there that its
+ * owner does not wait for. 0: the default, 64 KiB at a time up to 128 KiB. */
+void stream_limit_input(stream *s, size_t bytes);
 /* Output: append to this buffer, then stream_kick: all that was appended in one loop turn leaves
  * in one write. Appending to a broken stream is harmless. */
 buf *stream_output(stream *s);
 void stream_kick(stream *s);
 /* Bytes not yet accepted by the kernel. */
 size_t stream_unsent(stream *s);
+/* Bytes that the kernel has accepted so far. */
+uint64_t stream_sent(stream *s);
 /* Back-pressure: waits until fewer than `below` bytes are unsent. ERR_IO/ERR_CLOSED when broken. */
 int co_fn stream_drain(stream *s, size_t below, int64_t deadline);
 const char *stream_peer(stream *s); /* "ip:port" */

@@ -17,7 +17,9 @@ struct stream {
     bytes in; /* arrived and not consumed; the implementation says where it lies */
     buf out;  /* appended and not sent, from out_at on */
     size_t out_at;
-    bool aborted; /* stream_close must not linger */
+    uint64_t sent;
+    size_t input_max; /* stream_limit_input */
+    bool aborted;     /* stream_close must not linger */
     char peer[64], peer_ip[48];
 };
 

@@ -59,6 +59,13 @@ int co_fn request_reserve(const request *rq, size_t n)
     return account_try(rq->account, n) ? 0 : wait_for_memory(rq, n);
 }
 
+int co_fn request_reserve_refused(const request *rq)
+{
+    size_t wanted = rq->account->wanted, held = rq->account->held;
+    *rq->err = (err_info){0};
+    return request_reserve(rq, wanted > held ? wanted - held : 0);
+}
+
 int co_fn request_checkpoint(const request *rq)
 {
     env_yield_if_due(rq->env);

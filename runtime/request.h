@@ -41,6 +41,8 @@ int co_fn request_reserve(const request *rq, size_t n);
 /* Call in loops whose length input decides: checks the memory held so far, and yields if that is
  * due (env_yield_if_due). It reads the clock, so loops with tiny steps call it on every 256th. */
 int co_fn request_checkpoint(const request *rq);
+/* After a step that cannot wait was refused by account_try: waits until it can be repeated. */
+int co_fn request_reserve_refused(const request *rq);
 /* arena_copy for a value of any size: reserves, and yields between pieces. Null stays null. */
 int co_fn request_copy(const request *rq, bytes from, bytes *ret);
 /* Only checks n against the request's limit: for an answer that is sent in pieces. */

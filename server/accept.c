@@ -1,6 +1,7 @@
 #include "server/accept.h"
 
 #include "proto/detect.h"
+#include "server/client_io.h"
 #include "server/encryption.h"
 #include "server/native/connection.h"
 #include "server/thrift/connection.h"
@@ -30,14 +31,14 @@ void co_fn accept_native(void *arg, stream *s)
 
 /* A client that sends too little to tell what it speaks is waited for; one that leaves is silent.
  */
-static enum wire_kind co_fn detect(stream *s)
+static enum wire_kind co_fn detect(connection *c)
 {
     for (;;) {
-        bytes in = stream_input(s);
+        bytes in = stream_input(c->stream);
         enum wire_kind kind = wire_detect(in);
         if (kind != WIRE_KIND_MORE)
             return kind;
-        if (stream_wait(s, in.n + 1, NO_DEADLINE) < 0)
+        if (client_wait(c, in.n + 1, false) < 0)
             return WIRE_KIND_UNKNOWN;
     }
 }
@@ -47,7 +48,7 @@ static enum wire_kind co_fn detect_registered(worker *w, stream *s)
 {
     connection c = {0};
     worker_add(w, &c, s, DOOR_THRIFT);
-    enum wire_kind kind = detect(s);
+    enum wire_kind kind = detect(&c);
     worker_remove(w, &c);
     return c.closing ? WIRE_KIND_UNKNOWN : kind;
 }

@@ -15,6 +15,8 @@
 #include "server/storage_guards.h"
 #include "server/topology_file.h"
 
+enum { QUEUE_BYTES_MAX = 32 << 20 }; /* unsent to a peer, of each worker */
+
 enum {
     KNOWN_NODE_WAITS_US = 2000000, /* for a seed, before it starts without having heard of others */
     MEET_OTHERS_US = 1500000,      /* for those it has heard of, so that first requests find them */
@@ -262,6 +264,10 @@ int cluster_open(node *n, const endpoint *self, err_info *err)
         .find = c->prefer_local ? find_peer : NULL,
         .arg = n,
         .tls = encryption_of_peers(n),
+        .queue_bytes = n->client_memory.shared_max / 8 < QUEUE_BYTES_MAX
+                           ? n->client_memory.shared_max / 8
+                           : QUEUE_BYTES_MAX,
+        .memory = &n->replica_memory,
         .tracer = &n->tracing.tracer,
     };
     n->messaging = messaging_new(n->home, &mo);

@@ -12,11 +12,11 @@ process = declare_dependency(link_with: process_lib, dependencies: [base, config
 # The node: everything between the sockets and cql/.
 server_lib = static_library('server',
   'membership/agreement.c', 'membership/catching_up.c', 'membership/hearing.c', 'membership/leaving.c', 'membership/membership.c', 'membership/takers.c',
-  'accept.c', 'admission.c', 'membership/bootstrap.c', 'cluster.c', 'compaction_history.c', 'encryption.c', 'guardrails.c', 'listen.c', 'node.c', 'pools.c', 'rounds.c', 'key_text.c', 'storage_guards.c',
+  'accept.c', 'admission.c', 'client_io.c', 'membership/bootstrap.c', 'cluster.c', 'compaction_history.c', 'encryption.c', 'guardrails.c', 'listen.c', 'node.c', 'pools.c', 'rounds.c', 'key_text.c', 'storage_guards.c',
   'membership/allocation.c', 'membership/place.c',
   'logins.c', 'state.c',
   'tasks.c', 'topology_file.c', 'tracing.c',
-  'native/clients.c', 'native/connection.c', 'native/events.c', 'native/input.c', 'native/login.c', 'native/request.c',
+  'native/clients.c', 'native/connection.c', 'native/events.c', 'native/input.c', 'native/large_answer.c', 'native/login.c', 'native/request.c',
   'views/estimates.c', 'views/requests.c', 'views/settings.c', 'views/tables.c', 'views/upkeep.c',
   'views/views.c', audit_sources,
   include_directories: inc, dependencies: [base, config, native, server_thrift, proto_detect, cql, gossip])

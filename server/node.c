@@ -29,6 +29,7 @@ enum { KEY_CACHE_BYTES = 8 << 20 }; /* unless said */
 
 void worker_add(worker *w, connection *c, stream *s, client_door d)
 {
+    c->worker = w;
     c->stream = s;
     c->door = d;
     c->closing = !(d == DOOR_NATIVE ? w->native : w->thrift); /* closed just now */
@@ -243,6 +244,7 @@ static int co_fn open_coordinator(node *n, err_info *err)
                       .reset_us = c->dynamic_snitch_reset_interval_ms * 1000,
                       .badness = c->dynamic_snitch_badness_threshold},
         .tombstones_max = threshold < UINT32_MAX ? (uint32_t)threshold + 1 : 0,
+        .mutation_max = (size_t)c->max_mutation_size_bytes,
         .auto_snapshot = c->auto_snapshot,
         .fail_writes_keyspace = c->fail_writes_keyspace,
         .hints = &hints,
@@ -293,9 +295,21 @@ static int co_fn try_ports(node *n, err_info *err)
     return 0;
 }
 
+static void log_resources(const node *n)
+{
+    const config *c = n->config;
+    log_info(n->home->log,
+             "Using %u workers, %lld MiB for memtables, %lld MiB for the block cache and %lld MiB "
+             "for requests",
+             n->n_workers, (long long)c->memtable_heap_space_bytes >> 20,
+             (long long)c->file_cache_size_bytes >> 20,
+             (long long)c->request_memory_budget_bytes >> 20);
+}
+
 int co_fn node_start(node *n, err_info *err)
 {
     must_be(n, NODE_MAGIC);
+    log_resources(n);
     logger *log = n->home->log;
     log_info(log, "Cassandra version: %s", n->info.release_version);
     log_info(log, "Thrift API version: %s", n->info.thrift_version);
@@ -417,7 +431,7 @@ void co_fn node_stop(node *n)
     if (n->storage && storage_drain(n->storage, &err) < 0)
         log_error(n->home->log, "%s", err.text);
     audit_disable(&n->audit); /* last: requests that wait for its queue must not write unlogged */
-    if (!ended) { /* their coroutines still use the parts; the process ends with them */
+    if (!ended) {             /* their coroutines still use the parts; the process ends with them */
         log_warn(n->home->log, "Some connections did not end in time: their requests are given up");
         return;
     }
@@ -430,6 +444,14 @@ void co_fn node_stop(node *n)
 
 /* ---- life ---- */
 
+static void init_memory_budgets(node *n)
+{
+    size_t request_max = (size_t)n->config->max_request_memory_bytes;
+    size_t shared = (size_t)n->config->request_memory_budget_bytes - request_max;
+    n->client_memory = (memory_budget){.shared_max = shared, .request_max = request_max};
+    n->replica_memory = (memory_budget){.shared_max = shared / 2, .request_max = request_max};
+}
+
 node *node_new(const config *c, env *home, err_info *err)
 {
     node *n = xzalloc(sizeof *n);
@@ -439,6 +461,7 @@ node *node_new(const config *c, env *home, err_info *err)
     n->home = home;
     n->n_workers = home->workers;
     admission_init(&n->admission, c, n->n_workers);
+    init_memory_budgets(n);
     tracing_init(n);
     audit_init(&n->audit, c, home);
     n->workers = xzalloc_apart(n->n_workers * sizeof *n->workers);
@@ -446,6 +469,7 @@ node *node_new(const config *c, env *home, err_info *err)
         worker *w = &n->workers[i];
         w->node = n;
         w->env = home->peers[i];
+        w->memory_share = n->client_memory.shared_max / n->n_workers;
         list_init(&w->tasks);
         list_init(&w->idle_tasks);
         list_init(&w->listeners);

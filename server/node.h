@@ -35,6 +35,7 @@ typedef enum client_door { DOOR_THRIFT = 1, DOOR_NATIVE = 2, DOORS_ALL = 3 } cli
 
 /* The head of every front end's connection: how a node that closes its doors reaches it. */
 typedef struct connection {
+    struct worker *worker;
     stream *stream;
     client_door door;
     list link;              /* worker->connections */
@@ -43,6 +44,11 @@ typedef struct connection {
     user *user;             /* that it has logged in as; NULL: nobody */
     unsigned failed_logins; /* since the last successful one */
     bool logging_in;
+    /* Of connections that carry requests (client_io.h). */
+    bool asks_login;
+    bool watched; /* a coroutine follows its unsent answers */
+    size_t unsent_charged;
+    memory_account *account;
 } connection;
 
 enum { RECENT_STATEMENTS = 16, RECENT_USES = 64 };
@@ -59,9 +65,10 @@ typedef struct worker {
     list tasks;      /* requests in flight (tasks.h) */
     list idle_tasks; /* pooled ones */
     unsigned n_idle_tasks;
-    list listeners;   /* connections that registered for events (native/events.h) */
-    list connections; /* of struct connection */
-    buf scratch;      /* compression */
+    list listeners;      /* connections that registered for events (native/events.h) */
+    list connections;    /* of struct connection */
+    size_t memory_share; /* its part of the shared memory budget */
+    buf scratch;         /* compression */
     /* Executed last, by their ids: most requests find theirs here without a lock. */
     recent_statement recent[RECENT_STATEMENTS];
     listener *native, *thrift;
@@ -114,6 +121,9 @@ struct node {
     unsigned n_workers;
     worker *workers;
     admission admission;
+    /* Requests of other coordinators have a budget of their own: nodes whose clients had taken all
+     * memory would wait for each other. */
+    memory_budget client_memory, replica_memory;
     struct node_encryption { /* encryption.h */
         tls_options of_clients, of_incoming, of_outgoing;
         tls *clients, *incoming, *outgoing; /* NULL: in the clear */

@@ -7,8 +7,9 @@
 
 enum { IDLE_MAX = 64, ARENA_BYTES = 4 << 10 };
 
-task *task_new(worker *w, void *connection, const char *client, bytes message)
+task *task_new(connection *c, const char *client)
 {
+    worker *w = c->worker;
     list *l = list_pop(&w->idle_tasks);
     task *t = l ? container_of(l, task, link) : NULL;
     if (t) {
@@ -16,11 +17,13 @@ task *task_new(worker *w, void *connection, const char *client, bytes message)
     } else {
         t = xzalloc(sizeof *t);
         arena_init(&t->arena, ARENA_BYTES);
+        t->arena.account = account_new(&w->node->client_memory);
         t->worker = w;
     }
-    t->connection = connection;
-    t->rq = (request){w->env, &t->arena, &t->err, NO_DEADLINE, client};
-    t->message = arena_copy(&t->arena, message);
+    t->connection = c;
+    t->arena.account->connection = c->account;
+    t->rq = (request){w->env, &t->arena, &t->err, NO_DEADLINE, client, .account = t->arena.account};
+    t->message = BYTES_NULL;
     memset(t->header, 0, sizeof t->header);
     t->began_us = env_mono_us(w->env);
     list_push(&w->tasks, &t->link);
@@ -28,20 +31,46 @@ task *task_new(worker *w, void *connection, const char *client, bytes message)
     return t;
 }
 
+static void task_destroy(task *t)
+{
+    arena_done(&t->arena);
+    account_unref(t->arena.account);
+    free(t);
+}
+
+/* A pooled task holds nothing of the shared budget, and has its account to itself: replicas that
+ * answer late keep the old one. */
+static void renew_account(task *t)
+{
+    memory_account *old = t->arena.account;
+    if (t->arena.used > ACCOUNT_ALLOWANCE)
+        arena_done(&t->arena);
+    account_leave(old);
+    if (old->refs == 1) {
+        account_release(old, old->held - t->arena.used);
+        return;
+    }
+    arena_charge_to(&t->arena, account_new(old->budget));
+    account_unref(old);
+}
+
 void task_free(task *t)
 {
     worker *w = t->worker;
+    memory_account *account = t->arena.account;
     must(t->rq.arena == &t->arena && t->rq.err == &t->err);
     tally_add(&w->stats.active, -1);
     list_remove(&t->link);
+    arena_reset(&t->arena);
+    if (account->held != t->arena.used || account->shared || account->has_reserve ||
+        account->refs > 1)
+        renew_account(t);
     if (w->n_idle_tasks >= IDLE_MAX) {
-        arena_done(&t->arena);
-        free(t);
+        task_destroy(t);
         return;
     }
     if (t->err.code)
         t->err = (err_info){0};
-    arena_reset(&t->arena);
     list_push(w->idle_tasks.next, &t->link); /* first: its memory is warm */
     w->n_idle_tasks++;
 }
@@ -49,10 +78,7 @@ void task_free(task *t)
 void tasks_done(worker *w)
 {
     list *l;
-    while ((l = list_pop(&w->idle_tasks))) {
-        task *t = container_of(l, task, link);
-        arena_done(&t->arena);
-        free(t);
-    }
+    while ((l = list_pop(&w->idle_tasks)))
+        task_destroy(container_of(l, task, link));
     w->n_idle_tasks = 0;
 }

@@ -16,6 +16,20 @@
 #include "storage/truncate.h"
 #include "storage/write.h"
 
+static int co_fn read_when_memory_is_free(storage *s, storage_table *t, const request *rq,
+                                          const read_command *c, read_result **ret)
+{
+    request own = *rq;
+    own.account = rq->arena->account;
+    int r = ERR_OVERLOADED;
+    while (r == ERR_OVERLOADED && own.account) {
+        if ((r = request_reserve_refused(&own)) < 0)
+            return r;
+        r = read_table(s, t, rq, c, ret);
+    }
+    return r;
+}
+
 int co_fn storage_read(storage *s, request *rq, const read_command *c, read_result **ret)
 {
     must_be(s, STORAGE_MAGIC);
@@ -26,6 +40,8 @@ int co_fn storage_read(storage *s, request *rq, const read_command *c, read_resu
     }
     int64_t start_ns = env_tick_ns(rq->env);
     int r = read_table(s, t, rq, c, ret);
+    if (__builtin_expect(r == ERR_OVERLOADED, 0))
+        r = read_when_memory_is_free(s, t, rq, c, ret);
     if (r < 0)
         failure_note(s, r, rq->err);
     table_counters *counters = table_counters_of(t, rq->env->worker);

@@ -68,6 +68,8 @@ static int co_fn decide_and_write(contest *x, const cas_request *q, bool *ret_ap
         return CONTEST_AGAIN;
     }
     r = q->decide(q->arg, present, uuid_unix_us(x->ballot), &m);
+    if (r == 0 && m)
+        r = write_check_size(x->c, x->rq, &m, 1);
     *ret_applied = r == 0 && m;
     if (r < 0)
         return r;

@@ -27,6 +27,7 @@ typedef struct range_read {
     int failed;         /* why */
     read_result *out;
     uint32_t cap;
+    size_t used_before; /* of the arena */
 } range_read;
 
 /* ---- where to begin ---- */
@@ -179,6 +180,13 @@ static bool range_is_full(const range_read *x)
     return x->out->more || (x->out->n_partitions && x->out->live_rows >= x->q->command->limit);
 }
 
+/* Each piece keeps to max_bytes, and no further ones are begun once a few times that was read. */
+static bool range_is_large(const range_read *x)
+{
+    uint64_t most = x->q->command->max_bytes;
+    return most && x->out->n_partitions && x->rq->arena->used - x->used_before >= 2 * most;
+}
+
 /* As many as the rows found so far let expect to be needed; at first one, then a few. */
 static unsigned how_many(const range_read *x, unsigned read)
 {
@@ -243,11 +251,11 @@ static int co_fn range_read_all(range_read *x)
     int r = 0;
     unsigned read = 0;
     range_begin(x);
-    while (r == 0 && !range_is_over(x) && !range_is_full(x)) {
+    while (r == 0 && !range_is_over(x) && !range_is_full(x) && !range_is_large(x)) {
         r = range_read_some(x, how_many(x, read));
         read += x->n_pieces;
     }
-    if (r == 0 && range_is_full(x))
+    if (r == 0 && (range_is_full(x) || !range_is_over(x)))
         range_end(x);
     return r;
 }
@@ -256,6 +264,7 @@ int co_fn read_ring_range(coordinator *c, request *rq, const read_request *q, re
 {
     must(!q->command->key.p);
     range_read x = {.c = c, .rq = rq, .q = q, .ring = coordinator_ring(c, rq->env)};
+    x.used_before = rq->arena->used;
     x.pieces = arena_array(rq->arena, piece, READS_AT_ONCE);
     x.out = *ret = arena_new(rq->arena, read_result);
     TRACE(rq, "Determining replicas to query");

@@ -5,6 +5,8 @@
 #include "coordinator/replicas/latencies.h"
 #include "coordinator/replicas/replica.h"
 
+enum { NO_MEMORY = 1 }; /* for the replicas' answers: the read is repeated when there is */
+
 static int too_many_tombstones(coordinator *c, request *rq, consistency cl)
 {
     coordinator_failure_here(c, rq, ERR_READ_FAILURE, &(answer_count){cl, 0, 1, 1});
@@ -30,10 +32,11 @@ static int co_fn read_of_others(coordinator *c, request *rq, const read_request 
                                 const replicated_read *x, read_result **ret)
 {
     int64_t start_ns = env_tick_ns(rq->env);
+    unsigned refusals = rq->account ? rq->account->refusals : 0;
     int r = x ? read_replicated(c, rq, x, ret) : read_ring_range(c, rq, q, ret);
     if (r == 0)
         (*ret)->took_ns = env_tick_ns(rq->env) - start_ns;
-    return r;
+    return r < 0 && rq->account && rq->account->refusals != refusals ? NO_MEMORY : r;
 }
 
 /* A range starts somewhere; where one node has every token, it does not matter where. */
@@ -61,6 +64,8 @@ static int co_fn read_replicas(coordinator *c, request *rq, const read_request *
 static int co_fn read_planned(coordinator *c, request *rq, const read_request *q, read_result **ret)
 {
     int r = read_replicas(c, rq, q, ret);
+    while (r == NO_MEMORY && (r = request_reserve_refused(rq)) == 0)
+        r = read_replicas(c, rq, q, ret);
     return r == 0 && q->command->index.value.p && (*ret)->differed ? indexes_settle(c, rq, q, ret)
                                                                    : r;
 }
@@ -75,6 +80,8 @@ static int co_fn read_checked(coordinator *c, request *rq, const read_request *q
 {
     uint32_t max = c->tombstones_max, before = q->command->tombstones_before;
     int r = plan_check_read(q->cl, rq->err);
+    if (r == 0 && !q->command->key.p) /* scans take turns */
+        r = request_checkpoint(rq);
     if (r == 0 && consistency_is_serial(q->cl))
         r = paxos_settle(c, rq, q);
     if (r < 0)

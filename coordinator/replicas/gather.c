@@ -13,7 +13,7 @@ enum {
 gather *gather_new(coordinator *c, const request *rq, ring *r, int64_t deadline)
 {
     arena memory;
-    arena_init(&memory, 1024);
+    request_arena_init(rq, &memory, 1024);
     gather *g = arena_new(&memory, gather);
     g->magic = GATHER_MAGIC;
     g->c = c;
@@ -24,7 +24,8 @@ gather *gather_new(coordinator *c, const request *rq, ring *r, int64_t deadline)
     g->client = rq->client ? arena_strdup(&memory, rq->client) : NULL;
     g->trace = trace_ref(rq->trace);
     co_event_init(&g->changed);
-    arena_init(&g->here, 4096);
+    request_arena_init(rq, &g->here, 4096);
+    account_ref(rq->account);
     g->memory = memory;
     c->workers[g->env->worker].gathers++;
     return g;
@@ -43,6 +44,7 @@ static void gather_free(gather *g)
         co_signal(g->env, &w->gathered);
     g->magic = 0;
     arena_done(&memory);
+    account_unref(memory.account);
 }
 
 /* ---- what became of a question ---- */
@@ -98,12 +100,21 @@ static void reply_arrived(gather_reply *r, int code)
         gather_free(g);
 }
 
+/* Rows are copied once more by the reader. coordinate_read repeats a read that this has failed. */
+static bool has_room_for(const gather_reply *r, bytes body)
+{
+    bool rows = r->verb == VERB_READ || r->verb == VERB_RANGE_READ;
+    return !rows || account_try(r->of->memory.account, 2 * body.n);
+}
+
 static void on_reply(message_wait *w, int result, bytes body, const err_info *err)
 {
     gather_reply *r = container_of(w, gather_reply, wait);
     (void)err;
     if (result == 0)
         TRACE(r->of, "Processing response from /%s", address_of(r->of, r->endpoint));
+    if (result == 0 && !r->of->left && !has_room_for(r, body))
+        result = ERR_OVERLOADED;
     if (result == 0 && !r->of->left)
         r->body = arena_copy(&r->of->memory, body);
     reply_arrived(r, result);
@@ -129,7 +140,8 @@ static void co_fn answer_here(void *arg)
     gather *g = r->of;
     err_info err = {0};
     buf body = {0};
-    request rq = {g->env, &g->here, &err, g->deadline, g->client, g->trace};
+    request rq = {
+        g->env, &g->here, &err, g->deadline, g->client, g->trace, .account = g->memory.account};
     int code = replica_answer(g->c, &rq, &(message){NULL, r->verb, r->question, g->since_us, g->cl},
                               &r->data, &body);
     if (body.n)

@@ -60,9 +60,9 @@ typedef struct gather {
     co_event changed;
     unsigned n, cap, pending, lost, answered, failed, missed;
     gather_reply **replies; /* in the order asked */
-    arena memory;           /* of all of this, the gather included */
-    arena here;             /* of this node's answer */
-    err_info *why_here;     /* why this node failed, if it did */
+    arena memory; /* of all of this, itself included; holds a reference to the request's account */
+    arena here;   /* of this node's answer */
+    err_info *why_here; /* why this node failed, if it did */
 } gather;
 
 /* r: whose endpoints are asked; a reference is taken. */

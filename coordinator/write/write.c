@@ -9,6 +9,11 @@
 #include "coordinator/write/batchlog.h"
 #include "runtime/trace.h"
 
+enum {
+    BESIDE_VALUE = 64 << 10, /* so that a value of max_mutation_size fits a mutation */
+    WRITE_MUTATIONS_MAX = 4,
+};
+
 /* One request on its way. */
 typedef struct outgoing {
     coordinator *c;
@@ -303,13 +308,43 @@ int co_fn write_replicate(coordinator *c, request *rq, const write_request *w, b
     return r;
 }
 
+static int refuse_mutation(const coordinator *c, request *rq, size_t size)
+{
+    return err_set(
+        rq->err, ERR_TOO_LARGE,
+        "Mutation of %zu bytes is too large for the maximum size of %zu (max_mutation_size)", size,
+        c->mutation_max);
+}
+
+/* Rows may share their values, so a small request can describe a huge write. The commit log and
+ * messages need it encoded. */
+int co_fn write_check_size(const coordinator *c, request *rq, const mutation *const *ms, size_t n)
+{
+    size_t all = 0;
+    for (size_t i = 0; i < n; i++) {
+        size_t size = mutation_size(ms[i]);
+        if (size > c->mutation_max + BESIDE_VALUE)
+            return refuse_mutation(c, rq, size);
+        all += size;
+        if (all > WRITE_MUTATIONS_MAX * c->mutation_max)
+            return err_set(rq->err, ERR_TOO_LARGE,
+                           "The mutations of one request are too large for the maximum size of %zu "
+                           "bytes (%d times max_mutation_size)",
+                           WRITE_MUTATIONS_MAX * c->mutation_max, WRITE_MUTATIONS_MAX);
+    }
+    return all > ACCOUNT_ALLOWANCE ? request_reserve(rq, all) : 0;
+}
+
 int co_fn coordinate_write(coordinator *c, request *rq, const write_request *w)
 {
     must_be(c, COORDINATOR_MAGIC);
     must(rq->env && rq->arena && rq->err);
     must(!w->n || (w->mutations && w->keyspaces));
     int64_t start_ns = env_tick_ns(rq->env);
-    int r = w->kind == WRITE_COUNTER ? counter_write(c, rq, w) : write_replicate(c, rq, w, false);
+    int r = rq->account ? write_check_size(c, rq, w->mutations, w->n) : 0;
+    if (r < 0)
+        return r;
+    r = w->kind == WRITE_COUNTER ? counter_write(c, rq, w) : write_replicate(c, rq, w, false);
     int64_t us = (env_tick_ns(rq->env) - start_ns) / 1000;
     latency_add(c, rq->env, REQUEST_WRITE, us);
     for (size_t i = 0; i < w->n; i++)

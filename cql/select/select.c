@@ -2,18 +2,13 @@
  * projects or aggregates, and says where to go on. */
 #include "cql/select/selection.h"
 #include "cql/system/virtual.h"
+#include "cql/terms/json_text.h"
 #include "cql/where/pivot.h"
-#include "model/type/json_write.h"
 
 #define INTERNAL_PAGE_ROWS 5000 /* aggregates and filters read this much at a time */
 #define SCRIPT_PAGE_ROWS 500    /* the same where users' functions are called */
 #define INTERNAL_PAGE_BYTES (4u << 20)
-#define READS_PER_TURN 32 /* of one statement, before others go first */
-#define TURN_BYTES (1u << 20)
-/* What an answer may take, whatever the page size: a page ends early, a result without pages is
- * refused. Frames count their bytes in 31 bits. */
-#define PAGE_MAX_BYTES (64u << 20)
-#define RESULT_MAX_BYTES (512u << 20)
+#define PAGE_MAX_BYTES (64u << 20) /* whatever the page size, a page ends early after this */
 
 /* ---- reading ---- */
 
@@ -133,15 +128,15 @@ static int co_fn select_page(selection *s, arena *a)
     if (r < 0)
         return r;
     if (!s->cap && res->live_rows && !s->p->aggregate && !s->p->grouped && !s->n_filters)
-        selection_expect(s, res->live_rows);
-    return select_take_answer(s, res, a);
+        r = selection_expect(s, res->live_rows);
+    return r < 0 ? r : select_take_answer(s, res, a);
 }
 
 /* Into memory of its own, which only what is kept outlives. */
 static int co_fn select_scratch_page(selection *s)
 {
     arena page;
-    arena_init(&page, 64 * 1024);
+    request_arena_init(&s->x->rq, &page, 64 * 1024);
     int r = select_page(s, &page);
     if (r == 0) {
         s->at.key = selection_keep(s, s->at.key);
@@ -151,44 +146,30 @@ static int co_fn select_scratch_page(selection *s)
     return r;
 }
 
-/* Called between reads. */
-static int check_result_size(selection *s)
+/* A page leaves most of the request's memory limit to its last read and to JSON. */
+static bool page_is_large(const selection *s)
 {
+    const request *rq = &s->x->rq;
+    size_t most = rq->account ? rq->account->budget->request_max / 8 : PAGE_MAX_BYTES;
     bool pages = s->x->query->page_size > 0 && !s->p->aggregate && !s->p->sort_rows;
-    size_t used = s->x->rq.arena->used;
-    if (s->at.finished || used <= (pages ? PAGE_MAX_BYTES : RESULT_MAX_BYTES))
-        return 0;
-    if (pages && s->n_rows) {
-        s->at.stopped = true;
-        return 0;
-    }
-    if (used <= RESULT_MAX_BYTES)
-        return 0;
-    return err_set(s->x->rq.err, ERR_INVALID,
-                   "The result is larger than %u MiB: ask for it in pages, or for less",
-                   RESULT_MAX_BYTES >> 20);
+    return pages && s->n_rows && rq->arena->used > (most < PAGE_MAX_BYTES ? most : PAGE_MAX_BYTES);
+}
+
+static bool reads_on(const selection *s)
+{
+    return !s->at.finished && !s->at.stopped && !cursor_is_full(&s->at);
 }
 
 /* Reads of what is in memory do not suspend by themselves, and a statement may ask for many. */
-static void co_fn let_others_go(selection *s)
-{
-    size_t used = s->x->rq.arena->used;
-    bool long_since =
-        s->scratch || ++s->reads % READS_PER_TURN == 0 || used - s->used_before >= TURN_BYTES;
-    if (!long_since || s->at.finished || s->at.stopped)
-        return;
-    s->used_before = used;
-    env_yield(s->x->rq.env);
-}
-
 static int co_fn select_pages(selection *s)
 {
     int r = 0;
-    while (r == 0 && !s->at.finished && !s->at.stopped && !cursor_is_full(&s->at)) {
+    while (r == 0 && reads_on(s)) {
         r = s->scratch ? select_scratch_page(s) : select_page(s, s->x->rq.arena);
-        if (r == 0)
-            r = check_result_size(s);
-        let_others_go(s);
+        if (r == 0 && reads_on(s)) {
+            s->at.stopped = page_is_large(s);
+            r = request_checkpoint(&s->x->rq);
+        }
         s->x->script_steps = 0;
         s->x->script_ns = 0;
     }
@@ -230,24 +211,33 @@ static void sort_result(selection *s)
 }
 
 /* Each row becomes one object. */
-static void rows_to_json(exec *x, const select_plan *p, cql_result *ret)
+static int co_fn row_to_json(exec *x, const select_plan *p, const bytes *values, bytes *ret)
+{
+    json_text t;
+    json_text_begin(&t, &x->rq);
+    for (unsigned k = 0; k < p->n_columns && t.writer.result == 0; k++) {
+        buf_str(&t.text, k ? ", " : "{");
+        json_write_name(&t.text, p->specs[k].name);
+        buf_str(&t.text, ": ");
+        json_writer_put(&t.writer, p->specs[k].type, values[k]);
+    }
+    buf_str(&t.text, "}");
+    return json_text_end(&t, ret);
+}
+
+static int co_fn rows_to_json(exec *x, const select_plan *p, cql_result *ret)
 {
     bytes *out = arena_array(x->rq.arena, bytes, ret->n_rows + 1);
-    for (size_t i = 0; i < ret->n_rows; i++) {
-        buf b = {0};
-        for (unsigned k = 0; k < p->n_columns; k++) {
-            buf_str(&b, k ? ", " : "{");
-            json_write_name(&b, p->specs[k].name);
-            buf_str(&b, ": ");
-            json_write(&b, p->specs[k].type, ret->values[i * p->n_columns + k], x->rq.arena);
-        }
-        buf_str(&b, "}");
-        out[i] = arena_copy(x->rq.arena, buf_view(&b));
-        buf_done(&b);
+    int r = 0;
+    for (size_t i = 0; i < ret->n_rows && r == 0; i++) {
+        if (i)
+            env_yield_if_due(x->rq.env);
+        r = row_to_json(x, p, ret->values + i * p->n_columns, &out[i]);
     }
     ret->n_columns = 1;
     ret->columns = p->json;
     ret->values = out;
+    return r;
 }
 
 static void warn_aggregate(exec *x, const select_plan *p)
@@ -283,6 +273,8 @@ int co_fn execute_select(exec *x, const select_plan *p, cql_result *ret)
         r = select_pages(&s);
     if (r == 0)
         r = selection_end(&s);
+    if (r == 0 && p->sort_rows)
+        r = request_reserve(&x->rq, s.n_rows * (sizeof(sort_item) + p->n_columns * sizeof(bytes)));
     if (r < 0)
         return r;
     if (p->sort_rows)
@@ -293,9 +285,7 @@ int co_fn execute_select(exec *x, const select_plan *p, cql_result *ret)
     ret->n_rows = s.n_rows;
     ret->values = s.values;
     ret->paging_state = promises_more(&s) ? cursor_state(&s.at, x->rq.arena) : BYTES_NULL;
-    if (p->json)
-        rows_to_json(x, p, ret);
     if (p->aggregate || p->grouped)
         warn_aggregate(x, p);
-    return 0;
+    return p->json ? rows_to_json(x, p, ret) : 0;
 }

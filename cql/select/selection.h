@@ -27,8 +27,6 @@ typedef struct selection {
      * come with one static row, and that comes alone only if there are none. */
     const partition *first;
     bool has_rows;
-    unsigned reads;     /* done so far */
-    size_t used_before; /* the arena's size at the last turn given away */
 
     /* What was found. */
     size_t n_rows, cap;
@@ -52,7 +50,7 @@ static inline bytes selection_keep(const selection *s, bytes v)
     return v.n ? arena_copy(s->x->rq.arena, v) : BYTES_EMPTY;
 }
 /* Makes room for the rows of a first page. */
-void selection_expect(selection *s, size_t rows);
+int co_fn selection_expect(selection *s, size_t rows);
 /* Takes the rows of a partition that was read, until it has enough (ret_more: others follow).
  * unfinished: the next read may find more of it. */
 int selection_take(selection *s, const partition *part, bool unfinished, arena *a, bool *ret_more);

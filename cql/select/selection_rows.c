@@ -4,34 +4,50 @@
 
 /* ---- one row ---- */
 
-void selection_expect(selection *s, size_t rows)
+/* Large values take long, and a statement may ask for the same one many times. */
+static int co_fn keep_value(selection *s, bytes *v)
+{
+    int r = 0;
+    if (v->n)
+        r = request_copy(&s->x->rq, *v, v);
+    else if (v->p && !bytes_is_unset(*v))
+        *v = BYTES_EMPTY;
+    return r < 0 ? r : pace_check(&s->x->pace, &s->x->rq, v->n);
+}
+
+int co_fn selection_expect(selection *s, size_t rows)
 {
     must(rows > s->n_rows);
     arena *a = s->x->rq.arena;
     unsigned width = s->p->n_columns;
-    bytes *values = arena_alloc(a, rows * width * sizeof *values);
+    size_t size = rows * width * sizeof(bytes);
+    int r = size > ACCOUNT_ALLOWANCE ? request_reserve(&s->x->rq, size) : 0;
+    if (r < 0)
+        return r;
+    bytes *values = arena_alloc(a, size);
     if (s->n_rows)
         memcpy(values, s->values, s->n_rows * width * sizeof *values);
     s->values = values;
     s->cap = rows;
     if (!s->p->sort_rows)
-        return;
+        return 0;
     bytes *order = arena_alloc(a, rows * sizeof *order);
     if (s->n_rows)
         memcpy(order, s->order, s->n_rows * sizeof *order);
     s->order = order;
+    return 0;
 }
 
-static bytes *selection_add(selection *s)
+static int co_fn selection_add(selection *s, bytes **ret)
 {
-    if (s->n_rows == s->cap)
-        selection_expect(s, s->cap ? s->cap * 2 : 1);
-    return s->values + s->n_rows++ * s->p->n_columns;
+    int r = s->n_rows == s->cap ? selection_expect(s, s->cap ? s->cap * 2 : 1) : 0;
+    if (r == 0)
+        *ret = s->values + s->n_rows++ * s->p->n_columns;
+    return r;
 }
 
 /* Cells and wanted columns are both sorted by id: one walk. */
-static void project_cells(const selection *s, const row_view *v, const row *r,
-                          const cell_targets *wanted, bytes *out)
+static void project_cells(const row_view *v, const row *r, const cell_targets *wanted, bytes *out)
 {
     const cell *c = NULL, *end = NULL;
     if (r && r->n_cells)
@@ -42,12 +58,14 @@ static void project_cells(const selection *s, const row_view *v, const row *r,
             c++;
         bytes value = BYTES_NULL;
         if (c < end && c->column == t->column->id) {
-            if (t->multicell || (c->flags & CELL_COUNTER))
+            if (t->multicell && i && t[-1].column == t->column) /* is built once */
+                value = out[t[-1].out];
+            else if (t->multicell || (c->flags & CELL_COUNTER))
                 value = row_view_value(v, t->column);
             else if (cell_is_live(c, v->now_s))
                 value = c->value;
         }
-        out[t->out] = selection_keep(s, value);
+        out[t->out] = value;
     }
 }
 
@@ -56,17 +74,16 @@ static void project_row(selection *s, const row_view *v, bytes *out)
     const select_plan *p = s->p;
     for (unsigned i = 0; i < p->keys.n; i++) {
         const cell_target *t = &p->keys.at[i];
-        out[t->out] = selection_keep(s, v->key_parts[t->column->position]);
+        out[t->out] = v->key_parts[t->column->position];
     }
     for (unsigned i = 0; i < p->clusterings.n; i++) {
         const cell_target *t = &p->clusterings.at[i];
-        out[t->out] =
-            v->clustering ? selection_keep(s, v->clustering[t->column->position]) : BYTES_NULL;
+        out[t->out] = v->clustering ? v->clustering[t->column->position] : BYTES_NULL;
     }
     if (p->cells.n)
-        project_cells(s, v, v->row, &p->cells, out);
+        project_cells(v, v->row, &p->cells, out);
     if (p->statics.n)
-        project_cells(s, v, v->statics, &p->statics, out);
+        project_cells(v, v->statics, &p->statics, out);
 }
 
 /* Of a row, or at the end (states) of all. What is made lies in the row's memory. */
@@ -88,9 +105,7 @@ static int selection_value(selection *s, const term *t, const row_view *v,
                            const aggregate_state *states, bytes *ret)
 {
     int r = value_of_row(s->x, t, v, states, ret);
-    if (ret->n)
-        *ret = arena_copy(s->x->rq.arena, *ret);
-    return r;
+    return r < 0 ? r : keep_value(s, ret);
 }
 
 /* To the aggregates in a term; or, of a group's first row, its value. */
@@ -108,18 +123,20 @@ static int selection_feed(selection *s, unsigned i, const row_view *v, bool firs
     return r;
 }
 
-static int select_row(selection *s, const row_view *v, bytes *out)
+static int co_fn select_row(selection *s, const row_view *v)
 {
-    if (s->p->plain) {
+    const select_plan *p = s->p;
+    bytes *out;
+    int r = selection_add(s, &out);
+    if (r < 0)
+        return r;
+    if (p->plain)
         project_row(s, v, out);
+    if (p->plain && !s->scratch)
         return 0;
-    }
-    for (unsigned i = 0; i < s->p->n_columns; i++) {
-        int r = selection_value(s, s->p->columns[i], v, NULL, &out[i]);
-        if (r < 0)
-            return r;
-    }
-    return 0;
+    for (unsigned i = 0; i < p->n_columns && r == 0; i++)
+        r = p->plain ? keep_value(s, &out[i]) : selection_value(s, p->columns[i], v, NULL, &out[i]);
+    return r;
 }
 
 static int aggregate_row(selection *s, const row_view *v)
@@ -179,9 +196,12 @@ static int close_group(selection *s)
 {
     if (!s->group_open)
         return 0;
-    bytes *out = selection_add(s);
+    bytes *out;
+    int r = selection_add(s, &out);
+    if (r < 0)
+        return r;
     memcpy(out, s->firsts, s->p->n_columns * sizeof *out);
-    int r = aggregate_values(s, false, out);
+    r = aggregate_values(s, false, out);
     if (r < 0)
         return r;
     if (s->p->sort_rows)
@@ -255,12 +275,14 @@ static int take_grouped_row(selection *s, const row_view *v, bool *ret_stop)
 static int take_selected_row(selection *s, row_view *v, bool *ret_stop)
 {
     bytes room[8];
-    int r = read_clustering(s, v, room);
+    int r = pace_check(&s->x->pace, &s->x->rq, sizeof(bytes) * s->p->n_columns);
+    if (r == 0)
+        r = read_clustering(s, v, room);
     if (r < 0 || (s->n_filters && !filters_match(s->filters, s->n_filters, v)))
         return r;
     if (s->p->grouped)
         return take_grouped_row(s, v, ret_stop);
-    r = s->p->aggregate ? aggregate_row(s, v) : select_row(s, v, selection_add(s));
+    r = s->p->aggregate ? aggregate_row(s, v) : select_row(s, v);
     if (r == 0 && s->p->sort_rows)
         s->order[s->n_rows - 1] = order_of(s, v);
     s->at.partition_rows++;

@@ -1,7 +1,7 @@
 /* What SELECT makes of a row: values of columns, their parts, and when they were written. */
+#include "cql/terms/json_text.h"
 #include "cql/terms/user_functions.h"
 #include "cql/where/view.h"
-#include "model/type/json_write.h"
 
 static bytes number_value(arena *a, int64_t v, unsigned size)
 {
@@ -94,13 +94,12 @@ static int slice_of(const term *t, exec *x, bytes value, bytes *ret)
     return pace_check(&x->pace, &x->rq, value.n);
 }
 
-static bytes to_json(const type *t, bytes value, arena *a)
+static int co_fn to_json(exec *x, const type *t, bytes value, bytes *ret)
 {
-    buf b = {0};
-    json_write(&b, t, value, a);
-    bytes text = arena_copy(a, buf_view(&b));
-    buf_done(&b);
-    return text;
+    json_text text;
+    json_text_begin(&text, &x->rq);
+    json_writer_put(&text.writer, t, value);
+    return json_text_end(&text, ret);
 }
 
 int selected_eval(const term *t, exec *x, bytes *ret)
@@ -132,7 +131,9 @@ int selected_eval(const term *t, exec *x, bytes *ret)
         return element_of(t, x, part, ret);
     if (t->kind == TERM_SLICE)
         return slice_of(t, x, part, ret);
-    must(t->kind == TERM_FIELD || t->kind == TERM_TO_JSON);
-    *ret = t->kind == TERM_FIELD ? field_of(t, x, part) : to_json(t->items[0]->type, part, v->a);
+    if (t->kind == TERM_TO_JSON)
+        return to_json(x, t->items[0]->type, part, ret);
+    must(t->kind == TERM_FIELD);
+    *ret = field_of(t, x, part);
     return 0;
 }

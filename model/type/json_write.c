@@ -5,22 +5,48 @@
 #include "base/must.h"
 #include "model/type/calendar.h"
 
-void json_write_string(buf *out, bytes s)
+static void put_escaped(buf *out, bytes s)
 {
     static const char *const shorts[] = {
         ['\b'] = "\\b", ['\t'] = "\\t", ['\n'] = "\\n", ['\f'] = "\\f",
         ['\r'] = "\\r", ['"'] = "\\\"", ['\\'] = "\\\\"};
-    buf_u8(out, '"');
     for (size_t i = 0; i < s.n; i++) {
         uint8_t ch = s.p[i];
         if (ch < ARRAY_LEN(shorts) && shorts[ch])
-            buf_str(out, shorts[ch]);
+            buf_put(out, shorts[ch], 2);
         else if (ch < 0x20)
             buf_printf(out, "\\u%04X", ch);
         else
             buf_u8(out, ch);
     }
+}
+
+void json_write_string(buf *out, bytes s)
+{
     buf_u8(out, '"');
+    put_escaped(out, s);
+    buf_u8(out, '"');
+}
+
+static void count_written(json_writer *w, size_t n)
+{
+    w->written += n;
+    if (!w->check || w->result < 0 || w->written - w->checked < JSON_CHECK_BYTES)
+        return;
+    w->checked = w->written;
+    w->result = w->check(w);
+}
+
+static void put_string(json_writer *w, bytes s)
+{
+    enum { PIECE = JSON_CHECK_BYTES / 4 };
+    buf_u8(w->out, '"');
+    for (size_t at = 0; at < s.n && w->result == 0; at += PIECE) {
+        size_t before = w->out->n;
+        put_escaped(w->out, bytes_of(s.p + at, s.n - at < PIECE ? s.n - at : PIECE));
+        count_written(w, w->out->n - before);
+    }
+    buf_u8(w->out, '"');
 }
 
 void json_write_name(buf *out, const char *name)
@@ -37,39 +63,44 @@ void json_write_name(buf *out, const char *name)
 }
 
 /* Keys are strings, whatever they are of. */
-static void put_key(buf *out, const type *t, bytes value, arena *a)
+static void put_key(json_writer *w, const type *t, bytes value)
 {
-    buf b = {0};
-    json_write(&b, t, value, a);
-    if (b.n && b.p[0] == '"')
-        buf_bytes(out, buf_view(&b));
+    buf key = {0}, *out = w->out;
+    w->out = &key;
+    json_writer_put(w, t, value);
+    w->out = out;
+    if (key.n && key.p[0] == '"')
+        buf_bytes(out, buf_view(&key));
     else
-        json_write_string(out, buf_view(&b));
-    buf_done(&b);
+        put_string(w, buf_view(&key));
+    buf_done(&key);
 }
 
-static void put_elements(buf *out, const type *t, bytes value, arena *a)
+static void put_elements(json_writer *w, const type *t, bytes value)
 {
     bool object = t->kind == TYPE_MAP || t->kind == TYPE_UDT;
+    buf *out = w->out;
     elements it;
     bytes item;
     if (t->kind == TYPE_UDT && !value.n) /* every field is missing: each is null */
-        value = elements_build(a, t, arena_array(a, bytes, t->n_args), t->n_args);
+        value = elements_build(w->arena, t, arena_array(w->arena, bytes, t->n_args), t->n_args);
     elements_open(t, value, &it, NULL);
     buf_u8(out, object ? '{' : '[');
-    for (unsigned i = 0; elements_next(&it, &item); i++) {
+    for (unsigned i = 0; w->result == 0 && elements_next(&it, &item); i++) {
         const type *of = t->args[it.fields ? i : i % t->n_args];
         bool key = t->kind == TYPE_MAP && i % 2 == 0;
+        size_t before = out->n;
         if (i)
             buf_str(out, t->kind == TYPE_MAP && !key ? ": " : ", ");
         if (t->kind == TYPE_UDT) {
             json_write_name(out, t->fields[i]);
             buf_str(out, ": ");
         }
+        count_written(w, out->n - before + sizeof "null");
         if (key)
-            put_key(out, of, item, a);
+            put_key(w, of, item);
         else
-            json_write(out, of, item, a);
+            json_writer_put(w, of, item);
     }
     buf_u8(out, object ? '}' : ']');
 }
@@ -87,18 +118,19 @@ static bool is_finite(const char *text)
     return !strchr(text, 'N') && !strchr(text, 'I');
 }
 
-void json_write(buf *out, const type *t, bytes value, arena *a)
+void json_writer_put(json_writer *w, const type *t, bytes value)
 {
+    buf *out = w->out;
     if (!value.p) {
         buf_str(out, "null");
         return;
     }
     if (type_is_collection(t) || t->kind == TYPE_TUPLE || t->kind == TYPE_UDT) {
-        put_elements(out, t, value, a);
+        put_elements(w, t, value);
         return;
     }
     if (t->kind == TYPE_TEXT || t->kind == TYPE_ASCII) {
-        json_write_string(out, value);
+        put_string(w, value);
         return;
     }
     if (t->kind == TYPE_TIMESTAMP && value.n == 8) {
@@ -107,9 +139,16 @@ void json_write(buf *out, const type *t, bytes value, arena *a)
         buf_u8(out, '"');
         return;
     }
-    char *text = type_to_text(a, t, value, false);
-    if (is_number(t->kind) && *text)
-        buf_str(out, is_finite(text) ? text : "null");
-    else
-        json_write_string(out, bytes_str(text));
+    char *text = type_to_text(w->arena, t, value, false);
+    if (!is_number(t->kind) || !*text) {
+        put_string(w, bytes_str(text));
+        return;
+    }
+    buf_str(out, is_finite(text) ? text : "null");
+    count_written(w, strlen(text));
+}
+
+void json_write(buf *out, const type *t, bytes value, arena *a)
+{
+    json_writer_put(&(json_writer){.out = out, .arena = a}, t, value);
 }

@@ -150,6 +150,20 @@ static void wrap_lz4(buf *out, size_t at, buf *scratch)
     }
 }
 
+void checked_put_part(buf *out, bytes part, bool lz4)
+{
+    must(part.n && part.n <= CHECKED_PAYLOAD_MAX);
+    if (lz4) {
+        put_lz4_frame(out, part, false);
+        return;
+    }
+    uint8_t *frame = buf_reserve(out, PLAIN_HEADER + part.n + TRAILER);
+    put_header(frame, part.n, PLAIN_HEADER);
+    memcpy(frame + PLAIN_HEADER, part.p, part.n);
+    put_trailer(frame + PLAIN_HEADER, part.n);
+    out->n += PLAIN_HEADER + part.n + TRAILER;
+}
+
 void checked_wrap(buf *out, size_t at, bool lz4, buf *scratch)
 {
     must(out->n > at);

@@ -24,5 +24,7 @@ typedef struct checked_frame {
  * ret->bytes of it must be there before asking again pays. ERR_PROTOCOL: it is damaged; nothing
  * that follows can be read. */
 int checked_read(bytes in, bool lz4, buf *messages, checked_frame *ret, err_info *e);
+/* Appends a frame with a part of a message, of at most CHECKED_PAYLOAD_MAX bytes. */
+void checked_put_part(buf *out, bytes part, bool lz4);
 /* Wraps the message that begins at `at` and ends with the buffer. */
 void checked_wrap(buf *out, size_t at, bool lz4, buf *scratch);

@@ -38,7 +38,9 @@ static int lz4_inflate(bytes body, size_t max, arena *a, bytes *ret, err_info *e
     uint32_t n = get_be32(body.p);
     if (n > max)
         return err_set(e, ERR_PROTOCOL,
-                       "Request is too big: length %u exceeds maximum allowed length %zu", n, max);
+                       "Request is too big: length %u exceeds maximum allowed length %zu "
+                       "(native_transport_max_frame_size)",
+                       n, max);
     if (n == 0) {
         *ret = BYTES_EMPTY;
         return 0;
@@ -58,12 +60,25 @@ static int snappy_inflate(bytes body, size_t max, arena *a, bytes *ret, err_info
         return err_set(e, ERR_PROTOCOL, "Cannot decompress the body (snappy)");
     if (n > max)
         return err_set(e, ERR_PROTOCOL,
-                       "Request is too big: length %zu exceeds maximum allowed length %zu", n, max);
+                       "Request is too big: length %zu exceeds maximum allowed length %zu "
+                       "(native_transport_max_frame_size)",
+                       n, max);
     char *out = arena_alloc(a, n + 1);
     if (snappy_uncompress((const char *)body.p, body.n, out, &n) != SNAPPY_OK)
         return err_set(e, ERR_PROTOCOL, "Cannot decompress the body (snappy)");
     *ret = bytes_of(out, n);
     return 0;
+}
+
+size_t native_inflated_size(native_compression c, bytes body)
+{
+    size_t n = 0;
+    if (c == NATIVE_LZ4 && body.n >= 4)
+        return get_be32(body.p);
+    return c == NATIVE_SNAPPY &&
+                   snappy_uncompressed_length((const char *)body.p, body.n, &n) == SNAPPY_OK
+               ? n
+               : 0;
 }
 
 int native_decompress(native_compression c, bytes *body, size_t max, arena *a, err_info *e)

@@ -62,6 +62,8 @@ typedef struct native_header {
 int native_read_header(bytes in, native_header *ret, err_info *e);
 /* "Invalid or unsupported protocol version (N); ..." in the words that drivers look for. */
 int native_bad_version(int version, err_info *e);
+/* The size that a compressed body claims to have; 0 if it claims none. */
+size_t native_inflated_size(native_compression c, bytes body);
 /* Undoes compression of a body; the result is in the arena. max: bytes when inflated. */
 int native_decompress(native_compression c, bytes *body, size_t max, arena *a, err_info *e);
 

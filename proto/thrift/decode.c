@@ -19,6 +19,12 @@ void *decode_too_large(thrift_decoder *d)
     return NULL;
 }
 
+void *decode_no_memory(thrift_decoder *d)
+{
+    d->no_memory = true;
+    return NULL;
+}
+
 void *decode_cut_bytes(thrift_decoder *d, const uint8_t *p, uint32_t n)
 {
     err_set(d->err, ERR_PROTOCOL, "Thrift string of %d bytes, but %zu remain", (int32_t)n,
@@ -124,7 +130,7 @@ int thrift_read_struct(bytes in, arena *a, const thrift_struct *st, void **ret, 
     void *to = decode_take(&d, st->size);
     const uint8_t *end = to ? st->read(&d, in.p, to) : NULL;
     if (!end)
-        return ERR_PROTOCOL;
+        return d.no_memory ? ERR_OVERLOADED : ERR_PROTOCOL;
     if (end != d.end)
         return err_set(e, ERR_PROTOCOL, "%zu bytes after the end of Thrift %s",
                        decode_left(&d, end), st->name);

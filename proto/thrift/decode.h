@@ -9,6 +9,7 @@
 #pragma once
 #include "base/arena.h"
 #include "base/buf.h"
+#include "base/memory_budget.h"
 #include "proto/thrift/table.h"
 
 struct thrift_decoder {
@@ -16,11 +17,13 @@ struct thrift_decoder {
     arena *arena;
     size_t budget; /* bytes that may still be allocated */
     err_info *err;
+    bool no_memory;
 };
 
 /* ---- errors; all return NULL ---- */
 void *decode_cut_off(thrift_decoder *d, const char *where);
 void *decode_too_large(thrift_decoder *d);
+void *decode_no_memory(thrift_decoder *d);
 void *decode_cut_bytes(thrift_decoder *d, const uint8_t *p, uint32_t n);
 void *decode_twice(thrift_decoder *d, const thrift_struct *st, unsigned field);
 void *decode_missing(thrift_decoder *d, const thrift_struct *st, uint64_t seen);
@@ -34,6 +37,8 @@ static inline void *decode_take(thrift_decoder *d, size_t n)
 {
     if (__builtin_expect(n > d->budget, 0))
         return decode_too_large(d);
+    if (n > (size_t)(d->arena->end - d->arena->at) && !account_try(d->arena->account, n))
+        return decode_no_memory(d);
     d->budget -= n;
     return arena_alloc(d->arena, n);
 }

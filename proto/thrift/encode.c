@@ -2,12 +2,39 @@
 #include "base/buf.h"
 #include "base/must.h"
 #include "proto/thrift/table.h"
+#include "proto/thrift/thrift.h"
 
-static void write_value(buf *out, const thrift_type *t, const void *from);
+static void write_value(thrift_sink *to, const thrift_type *t, const void *from);
 
-static void write_bytes(buf *out, bytes s)
+enum { STRING_PIECE = 32 << 10 };
+
+/* False: the sink takes nothing more. */
+static inline bool has_room(thrift_sink *to)
+{
+    if (__builtin_expect(to->out->n <= to->full_at, 1))
+        return true;
+    if (to->result == 0)
+        to->result = to->drain(to);
+    if (to->result < 0)
+        to->full_at = 0;
+    return to->result == 0;
+}
+
+static void write_long_bytes(thrift_sink *to, bytes s)
 {
     must(s.n <= INT32_MAX);
+    buf_be32(to->out, (uint32_t)s.n);
+    for (size_t at = 0; at < s.n && has_room(to); at += STRING_PIECE)
+        buf_put(to->out, s.p + at, s.n - at < STRING_PIECE ? s.n - at : STRING_PIECE);
+}
+
+static void write_bytes(thrift_sink *to, bytes s)
+{
+    buf *out = to->out;
+    if (__builtin_expect(s.n > STRING_PIECE, 0)) {
+        write_long_bytes(to, s);
+        return;
+    }
     uint8_t *p = buf_reserve(out, 4 + s.n);
     put_be32(p, (uint32_t)s.n);
     if (s.n)
@@ -15,20 +42,22 @@ static void write_bytes(buf *out, bytes s)
     out->n += 4 + s.n;
 }
 
-static void write_list(buf *out, const thrift_type *t, const void *from)
+static void write_list(thrift_sink *to, const thrift_type *t, const void *from)
 {
+    buf *out = to->out;
     thrift_any_list l;
     memcpy(&l, from, sizeof l);
     must(l.n <= INT32_MAX);
     buf_u8(out, t->elem->wire);
     buf_be32(out, (uint32_t)l.n);
     const char *v = l.v;
-    for (size_t i = 0; i < l.n; i++, v += t->stride)
-        write_value(out, t->elem, v);
+    for (size_t i = 0; i < l.n && has_room(to); i++, v += t->stride)
+        write_value(to, t->elem, v);
 }
 
-static void write_map(buf *out, const thrift_type *t, const void *from)
+static void write_map(thrift_sink *to, const thrift_type *t, const void *from)
 {
+    buf *out = to->out;
     thrift_any_list l;
     memcpy(&l, from, sizeof l);
     must(l.n <= INT32_MAX);
@@ -36,14 +65,15 @@ static void write_map(buf *out, const thrift_type *t, const void *from)
     buf_u8(out, t->elem->wire);
     buf_be32(out, (uint32_t)l.n);
     const char *v = l.v;
-    for (size_t i = 0; i < l.n; i++, v += t->stride) {
-        write_value(out, t->key, v);
-        write_value(out, t->elem, v + t->value_at);
+    for (size_t i = 0; i < l.n && has_room(to); i++, v += t->stride) {
+        write_value(to, t->key, v);
+        write_value(to, t->elem, v + t->value_at);
     }
 }
 
-static void write_value(buf *out, const thrift_type *t, const void *from)
+static void write_value(thrift_sink *to, const thrift_type *t, const void *from)
 {
+    buf *out = to->out;
     switch (t->wire) {
     case WIRE_BOOL:
         buf_u8(out, *(const bool *)from);
@@ -59,16 +89,16 @@ static void write_value(buf *out, const thrift_type *t, const void *from)
         break;
     }
     case WIRE_BYTES:
-        write_bytes(out, *(const bytes *)from);
+        write_bytes(to, *(const bytes *)from);
         break;
     case WIRE_STRUCT:
-        thrift_write_struct(out, t->st, from);
+        thrift_write_struct_to(to, t->st, from);
         break;
     case WIRE_LIST:
-        write_list(out, t, from);
+        write_list(to, t, from);
         break;
     case WIRE_MAP:
-        write_map(out, t, from);
+        write_map(to, t, from);
         break;
     default:
         must(!"a type of the tables");
@@ -92,8 +122,9 @@ static const void *field_value(const thrift_field *f, const char *from)
     return NULL;
 }
 
-void thrift_write_struct(buf *out, const thrift_struct *st, const void *from)
+void thrift_write_struct_to(thrift_sink *to, const thrift_struct *st, const void *from)
 {
+    buf *out = to->out;
     for (unsigned i = 0; i < st->n_fields; i++) {
         const thrift_field *f = &st->fields[i];
         const void *value = field_value(f, from);
@@ -103,7 +134,12 @@ void thrift_write_struct(buf *out, const thrift_struct *st, const void *from)
         p[0] = f->type->wire;
         put_be16(p + 1, (uint16_t)f->id);
         out->n += 3;
-        write_value(out, f->type, value);
+        write_value(to, f->type, value);
     }
     buf_u8(out, WIRE_STOP);
+}
+
+void thrift_write_struct(buf *out, const thrift_struct *st, const void *from)
+{
+    thrift_write_struct_to(&(thrift_sink){out, SIZE_MAX}, st, from);
 }

@@ -61,16 +61,29 @@ static int check_unknown_body(bytes body, err_info *e)
     return s.at == body.n ? 0 : err_set(e, ERR_PROTOCOL, "bytes after the end of a Thrift call");
 }
 
-int thrift_decode_call(bytes message, arena *a, thrift_call *ret, err_info *e)
+static int read_call_header(bytes message, thrift_header *h, thrift_call *ret, err_info *e)
 {
     *ret = (thrift_call){0};
-    thrift_header h = {0};
-    int r = read_header(message, &h, e);
+    int r = read_header(message, h, e);
     if (r < 0)
         return r;
-    ret->method = thrift_method_find(h.name);
-    ret->name = ret->method ? thrift_methods[ret->method].name : h.name;
-    ret->seqid = h.seqid;
+    ret->method = thrift_method_find(h->name);
+    ret->name = ret->method ? thrift_methods[ret->method].name : h->name;
+    ret->seqid = h->seqid;
+    return 0;
+}
+
+int thrift_decode_head(bytes message, thrift_call *ret, err_info *e)
+{
+    return read_call_header(message, &(thrift_header){0}, ret, e);
+}
+
+int thrift_decode_call(bytes message, arena *a, thrift_call *ret, err_info *e)
+{
+    thrift_header h = {0};
+    int r = read_call_header(message, &h, ret, e);
+    if (r < 0)
+        return r;
     if (h.type != THRIFT_CALL)
         return err_set(e, ERR_PROTOCOL, "Thrift message of type %u, not a call", h.type);
     if (!ret->method)
@@ -86,12 +99,17 @@ void thrift_encode_call(buf *out, enum thrift_method method, int32_t seqid, cons
     thrift_write_struct(out, m->args, args);
 }
 
-void thrift_encode_result(buf *out, const thrift_call *call, const void *reply)
+void thrift_encode_result_to(thrift_sink *to, const thrift_call *call, const void *reply)
 {
     must(call->method > THRIFT_METHOD_UNKNOWN && call->method < THRIFT_METHOD_COUNT);
     const thrift_method_row *m = &thrift_methods[call->method];
-    write_message_header(out, THRIFT_REPLY, m->name, call->seqid);
-    thrift_write_struct(out, m->result, reply);
+    write_message_header(to->out, THRIFT_REPLY, m->name, call->seqid);
+    thrift_write_struct_to(to, m->result, reply);
+}
+
+void thrift_encode_result(buf *out, const thrift_call *call, const void *reply)
+{
+    thrift_encode_result_to(&(thrift_sink){out, SIZE_MAX}, call, reply);
 }
 
 void thrift_encode_exception(buf *out, bytes name, int32_t seqid, enum thrift_app_error type,

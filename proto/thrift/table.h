@@ -95,5 +95,7 @@ typedef struct buf buf;
 typedef struct arena arena;
 typedef struct err_info err_info;
 void thrift_write_struct(buf *out, const thrift_struct *st, const void *from);
+struct thrift_sink;
+void thrift_write_struct_to(struct thrift_sink *to, const thrift_struct *st, const void *from);
 /* `in` must hold exactly one struct. */
 int thrift_read_struct(bytes in, arena *a, const thrift_struct *st, void **ret, err_info *e);

@@ -113,11 +113,23 @@ typedef struct thrift_call {
     void *args; /* thrift_<method>_args; NULL when the method is unknown */
 } thrift_call;
 
-/* message: one whole call, without the frame's length. */
+/* The method and sequence number, of the beginning of a call. */
+int thrift_decode_head(bytes message, thrift_call *ret, err_info *e);
+/* message: one whole call, without the frame's length. ERR_OVERLOADED: the arena's account refused
+ * the memory for it. */
 int thrift_decode_call(bytes message, arena *a, thrift_call *ret, err_info *e);
 
 /* reply: thrift_<method>_reply of the call's method. */
 void thrift_encode_result(buf *out, const thrift_call *call, const void *reply);
+/* The same in pieces: `drain` is called whenever `out` has grown beyond `full_at`, and is to empty
+ * it. Its first error ends the encoding and stays in `result`. */
+typedef struct thrift_sink {
+    buf *out;
+    size_t full_at;
+    int (*drain)(struct thrift_sink *sink);
+    int result;
+} thrift_sink;
+void thrift_encode_result_to(thrift_sink *to, const thrift_call *call, const void *reply);
 /* The exception that errors.def names for e->code when the method declares it; else
  * InvalidRequestException when the method declares that and the client is to blame; else a
  * TApplicationException. Works for calls that could not be decoded, too. */

@@ -159,6 +159,7 @@ static void flush(sock *s)
     if (s->conn && unsent)
         sent = net_conn_send(s->conn, s->side, b->out.p + b->out_at, unsent);
     b->out_at += sent;
+    b->sent += sent;
     if (sent)
         co_signal(b->env, &s->writable);
     if (sent < unsent)

@@ -230,6 +230,7 @@ static void flush(sock *s)
             return;
         }
     }
+    b->sent += before - stream_unsent(b);
     if (stream_unsent(b) < before)
         co_signal(b->env, &s->writable);
     if (b->out_at < b->out.n && !s->error) {
@@ -355,6 +356,9 @@ static void receive(sock *s)
     worker *w = worker_of_sock(s);
     size_t room;
     uint8_t *at = room_for_input(s, &room);
+    size_t most = s->base.input_max;
+    if (most && most < room && !s->tls) /* the rest of a TLS record would raise no event */
+        room = most;
     ssize_t k = s->tls ? s->engine->receive(s->tls, at, room) : recv(s->fd, at, room, 0);
     if (k < 0 && (errno == EAGAIN || errno == EINTR)) {
         s->in_shared = false;
@@ -380,7 +384,7 @@ static void receive(sock *s)
         keep_input(s);
         s->in_shared = false;
     }
-    if (!s->gone && !s->need && s->base.in.n >= KEEP_MAX)
+    if (!s->gone && !s->need && s->base.in.n >= (s->base.input_max ? s->base.input_max : KEEP_MAX))
         sock_watch(s, s->watching & ~UV_READABLE);
 }
 

@@ -11,6 +11,7 @@
 #include "server/admin/internal.h"
 
 enum {
+    INPUT_MAX = 4 << 10, /* read ahead of a request */
     WAITING_MAX = 128,
     PEER_TIMEOUT_US = 30000000,
     LINGER_US = 5000000, /* of stream_close */
@@ -224,6 +225,7 @@ void co_fn connection_serve(void *arg, stream *s)
     admin_connection c = {
         .admin = a, .stream = s, .address_hash = (uint8_t)hash_fast(bytes_str(stream_peer_ip(s)))};
     list_push(&a->connections, &c.link);
+    stream_limit_input(s, INPUT_MAX);
     bool open = !a->node->config->admin_encryption || start_tls(&c) == 0;
     while (open && !c.evicted)
         open = serve_request(&c);

@@ -27,6 +27,29 @@ static void put_requests(buf *out, const worker_stats *sum)
     put(out, "ilion_connections", "gauge", "Open connections of clients.", sum->connections);
 }
 
+static uint64_t memory_held(const memory_budget *b)
+{
+    int64_t shared = b->shared_used;
+    return (shared > 0 ? (uint64_t)shared : 0) + b->reserve_used;
+}
+
+static void put_request_memory(buf *out, const node *n)
+{
+    const memory_budget *b = &n->client_memory;
+    put(out, "ilion_request_memory_bytes", "gauge", "Memory that requests of clients hold.",
+        memory_held(b));
+    put(out, "ilion_request_memory_budget_bytes", "gauge", "The setting request_memory_budget.",
+        b->shared_max + b->request_max);
+    put(out, "ilion_request_memory_waiting", "gauge", "Requests that are waiting for memory.",
+        b->waiting);
+    put(out, "ilion_request_memory_waits_total", "counter",
+        "Times that a request waited for memory.", b->waits);
+    put(out, "ilion_request_memory_refusals_total", "counter",
+        "Requests refused because they passed max_request_memory.", b->refused);
+    put(out, "ilion_replica_request_memory_bytes", "gauge",
+        "Memory that requests of other coordinators hold.", memory_held(&n->replica_memory));
+}
+
 static void put_storage(buf *out, node *n)
 {
     storage_table_stats t;
@@ -139,6 +162,7 @@ int co_fn admin_metrics(admin_request *q)
         sum.connections += s->connections;
     }
     put_requests(&q->text, &sum);
+    put_request_memory(&q->text, n);
     put_storage(&q->text, n);
     put_cache(&q->text, n, CACHE_KEYS, "key");
     put_cache(&q->text, n, CACHE_ROWS, "row");

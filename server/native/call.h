@@ -12,8 +12,14 @@ typedef struct native_call {
                               not */
 } native_call;
 
-/* Begins the response; native_finish ends it. */
-size_t native_answer(native_call *r, native_opcode opcode, int flags);
+/* Begins the response in native_output; native_finish ends it. Waits for a large answer that is
+ * under way. */
+size_t co_fn native_answer(native_call *r, native_opcode opcode, int flags);
+/* Ends the response that begins at `at` with rows whose values take so many bytes. On an error
+ * nothing was sent. */
+int co_fn native_send_large(native_call *r, size_t at, const native_rows *rows, size_t values_size);
+/* Until no large answer is under way. False: the connection broke in the middle of one. */
+bool co_fn native_wait_for_turn(native_connection *c);
 /* The answer to STARTUP where clients have to log in. */
 void native_ask_login(native_call *r);
 int co_fn native_handle_login(native_call *r);

@@ -4,12 +4,12 @@
 
 #include "base/must.h"
 
-enum { REQUESTS_IN_FLIGHT_MAX = 1024, UNSENT_MAX = 1 << 20, PAUSE_US = 2000, OLD_HEADER = 8 };
-enum { HELD_WRITES_MAX = 256, REQUESTS_IN_FLIGHT_MIN = 16 };
+enum { REQUESTS_IN_FLIGHT_MAX = 1024, PAUSE_US = 2000, OLD_HEADER = 8 };
+enum { HELD_WRITES_MAX = 256, REQUESTS_IN_FLIGHT_MIN = 16, YIELD_EVERY = 16 };
 
 void native_finish(native_connection *c, size_t at)
 {
-    buf *out = stream_output(c->stream), *scratch = &c->worker->scratch;
+    buf *out = native_output(c), *scratch = &c->worker->scratch;
     if (!c->checked) {
         native_end_compressed(out, at, c->compression, scratch);
         return;
@@ -21,21 +21,21 @@ void native_finish(native_connection *c, size_t at)
 void native_answer_error(native_connection *c, int16_t stream, const err_info *e)
 {
     int version = c->version ? c->version : NATIVE_MAX_VERSION;
-    buf *out = stream_output(c->stream);
+    buf *out = native_output(c);
     native_header h = {
         .version = (uint8_t)version, .response = true, .opcode = OP_ERROR, .stream = stream};
     size_t at = native_begin(out, &h);
     native_put_error(out, version, e);
     native_finish(c, at);
     tally_add(&c->worker->stats.errors, 1);
-    stream_kick(c->stream);
+    client_send(&c->base);
 }
 
 /* Versions 1 and 2 have an 8-byte header with a one-byte stream; the answer is in their form. */
 static int64_t refuse_old_version(native_connection *c, bytes in)
 {
     err_info e = {0};
-    buf *out = stream_output(c->stream);
+    buf *out = native_output(c);
     if (in.n < OLD_HEADER)
         return OLD_HEADER;
     native_bad_version(in.p[0] & 0x7f, &e);
@@ -49,6 +49,14 @@ static int64_t refuse_old_version(native_connection *c, bytes in)
     put_be32(out->p + at, (uint32_t)(out->n - at - 4));
     stream_kick(c->stream);
     return ERR_PROTOCOL;
+}
+
+int native_refuse_before_login(size_t length, err_info *e)
+{
+    return err_set(e, ERR_PROTOCOL,
+                   "Request is too big: length %zu exceeds the %d bytes that are allowed before "
+                   "STARTUP and login",
+                   length, BEFORE_LOGIN_MAX);
 }
 
 /* Judges a header: 0, or an error that was answered and ends the connection. */
@@ -71,8 +79,11 @@ static int native_check_header(native_connection *c, const native_header *h)
                     h->version, c->version);
     else if (h->length > max)
         r = err_set(e, ERR_PROTOCOL,
-                    "Request is too big: length %u exceeds maximum allowed length %zu", h->length,
-                    max);
+                    "Request is too big: length %u exceeds maximum allowed length %zu "
+                    "(native_transport_max_frame_size)",
+                    h->length, max);
+    else if (!c->ready && h->length > BEFORE_LOGIN_MAX)
+        r = native_refuse_before_login(h->length, e);
     if (r == 0) {
         c->version = h->version;
         return 0;
@@ -81,13 +92,6 @@ static int native_check_header(native_connection *c, const native_header *h)
      */
     native_answer_error(c, h->version > NATIVE_MAX_VERSION ? 0 : h->stream, e);
     return r;
-}
-
-/* Requests wait while their client leaves answers lying: more would only be piled upon them. */
-static bool co_fn wait_for_reader(native_connection *c)
-{
-    return stream_unsent(c->stream) <= UNSENT_MAX ||
-           stream_drain(c->stream, UNSENT_MAX / 2, NO_DEADLINE) == 0;
 }
 
 /* ---- bytes in flight ---- */
@@ -110,16 +114,21 @@ static bool is_overload(const native_connection *c, uint32_t bytes, err_info *e)
         return false;
     err_set(e, ERR_OVERLOADED,
             "Request breached limit on bytes in flight. (Endpoint: %lld/%lld bytes, Global: "
-            "%lld/%lld bytes.)",
+            "%lld/%lld bytes.) See native_transport_max_request_data_in_flight and _per_ip.",
             (long long)of_ip, (long long)max_of_ip, (long long)all, (long long)max);
     return true;
 }
 
-/* Where storage holds up many writes already, more would only take a stack each to wait on: they
- * wait in the socket. Connections that ask little go on. */
+/* Where storage holds up many writes already, or the worker runs as many requests as its memory
+ * allows, more would only take a stack each to wait on: they wait in the socket. Connections that
+ * ask little go on. */
 static bool has_room(const native_connection *c)
 {
     const worker *w = c->worker;
+    if (!c->in_flight)
+        return true;
+    if (!c->ready || c->streaming || w->stats.active * ACCOUNT_ALLOWANCE > w->memory_share)
+        return false;
     return c->in_flight < REQUESTS_IN_FLIGHT_MIN ||
            (c->in_flight < REQUESTS_IN_FLIGHT_MAX &&
             storage_held_writes(w->node->storage, w->env) < HELD_WRITES_MAX);
@@ -128,25 +137,24 @@ static bool has_room(const native_connection *c)
 static void co_fn run_request(void *arg)
 {
     task *t = arg;
-    native_connection *c = t->connection;
+    native_connection *c = container_of(t->connection, native_connection, base);
     native_header h;
     memcpy(&h, t->header, sizeof h);
     uint32_t bytes = h.length;
-    if (wait_for_reader(c))
-        native_handle(c, &h, t->message, &t->rq);
-    stream_kick(c->stream);
+    native_handle(c, &h, t->message, &t->rq);
     task_free(t);
+    client_send(&c->base);
     count_bytes(c, -(int64_t)bytes);
     must(c->in_flight);
     c->in_flight--;
     co_signal(c->worker->env, &c->settled);
 }
 
-static void start_request(native_connection *c, const native_header *h, bytes body)
+static void start_request(native_connection *c, const native_header *h, task *t, bytes body)
 {
-    task *t = task_new(c->worker, c, c->peer, body);
     _Static_assert(sizeof *h <= sizeof t->header, "a header fits a task");
     memcpy(t->header, h, sizeof *h);
+    t->message = body;
     c->in_flight++;
     c->requests++;
     count_bytes(c, h->length);
@@ -162,11 +170,43 @@ static int take_message(native_connection *c, const native_header *h, bytes in)
         return ERR_OVERLOADED;
     /* Before the request runs: STARTUP changes the form of the input. */
     native_consume(c, NATIVE_HEADER + (size_t)h->length);
-    if (overload)
+    if (overload) {
         native_answer_error(c, h->stream, &c->refused);
-    else
-        start_request(c, h, bytes_of(in.p + NATIVE_HEADER, h->length));
+        return 0;
+    }
+    task *t = task_new(&c->base, c->peer);
+    start_request(c, h, t, arena_copy(&t->arena, bytes_of(in.p + NATIVE_HEADER, h->length)));
     return 0;
+}
+
+static int co_fn admit_large(native_connection *c, const native_header *h, task *t)
+{
+    request rq = t->rq;
+    while (is_overload(c, h->length, &c->refused)) {
+        if (c->throw_on_overload)
+            return (t->err = c->refused).code;
+        env_sleep_us(rq.env, PAUSE_US);
+    }
+    if (c->throw_on_overload)
+        rq.deadline = env_mono_us(rq.env);
+    return request_reserve(&rq, h->length);
+}
+
+/* It is charged whole from its header on, and received into its request's memory. One that is
+ * refused is answered at once and skipped. */
+static int co_fn take_large_message(native_connection *c, const native_header *h)
+{
+    task *t = task_new(&c->base, c->peer);
+    native_consume(c, NATIVE_HEADER);
+    uint8_t *body = admit_large(c, h, t) == 0 ? arena_alloc(&t->arena, h->length) : NULL;
+    if (!body)
+        native_answer_error(c, h->stream, &t->err);
+    int r = native_receive(c, body, h->length);
+    if (body && r == 0)
+        start_request(c, h, t, bytes_of(body, h->length));
+    else
+        task_free(t);
+    return r;
 }
 
 /* Looks at the first message. Returns how many bytes it needs, or an error that was answered. */
@@ -189,28 +229,29 @@ static int64_t judge_message(native_connection *c, bytes in, native_header *ret)
 /* Starts every whole message that has arrived. Returns how many bytes of the stream the next one
  * needs (0: it waits for requests in flight), or an error: ERR_OVERLOADED passes, others end the
  * connection. */
-static int64_t native_take_messages(native_connection *c)
+static int64_t co_fn native_take_messages(native_connection *c)
 {
-    while (!c->base.closing && has_room(c)) {
+    for (unsigned taken = 1; !c->base.closing && has_room(c); taken++) {
         native_header h;
-        bytes in = native_input(c);
-        int64_t need = judge_message(c, in, &h);
+        int64_t need = client_wait_for_reader(&c->base, c->ready);
         if (need < 0)
             return need;
-        if (in.n < (size_t)need)
+        bytes in = native_input(c);
+        need = judge_message(c, in, &h);
+        if (need < 0)
+            return need;
+        if (need > ACCOUNT_ALLOWANCE)
+            need = take_large_message(c, &h);
+        else if (in.n < (size_t)need)
             need = native_unwrap(c, (size_t)need);
         else
             need = take_message(c, &h, in);
         if (need)
             return need;
+        if (taken % YIELD_EVERY == 0)
+            env_yield_if_due(c->worker->env);
     }
     return 0;
-}
-
-static int64_t idle_deadline(const native_connection *c)
-{
-    int64_t ms = c->worker->node->config->native_transport_idle_timeout_ms;
-    return ms ? env_mono_us(c->worker->env) + ms * 1000 : NO_DEADLINE;
 }
 
 static void co_fn native_run(native_connection *c)
@@ -225,12 +266,9 @@ static void co_fn native_run(native_connection *c)
             return;
         while (!has_room(c))
             co_wait(c->worker->env, &c->settled, NO_DEADLINE);
-        if (stream_unsent(c->stream) > UNSENT_MAX &&
-            stream_drain(c->stream, UNSENT_MAX / 2, NO_DEADLINE) < 0)
-            return;
         if (stream_input(c->stream).n >= (size_t)need)
             continue;
-        int r = stream_wait(c->stream, (size_t)need, idle_deadline(c));
+        int r = client_wait(&c->base, (size_t)need, c->ready);
         if (r < 0 && !(r == ERR_TIMEOUT && c->in_flight))
             return;
     }
@@ -243,12 +281,14 @@ void co_fn native_serve(worker *w, stream *s, client_door d)
     c.of_ip = admission_load(&w->node->admission, stream_peer_ip(s));
     co_event_init(&c.settled);
     list_init(&c.listening);
-    worker_add(w, &c.base, s, d);
+    co_event_init(&c.turn);
+    client_open(w, &c.base, s, d);
     native_run(&c);
     list_remove(&c.listening);
     while (c.in_flight)
         co_wait(w->env, &c.settled, NO_DEADLINE);
-    worker_remove(w, &c.base);
+    client_close(&c.base);
+    buf_done(&c.deferred);
     buf_done(&c.unwrapped);
     buf_done(&c.startup);
 }

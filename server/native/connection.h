@@ -5,15 +5,14 @@
  * overlap and answers may come in another order. All that was answered in one turn of the loop
  * leaves in one write.
  *
- * Bounds:  a frame is at most native_transport_max_frame_size_in_mb; at most
- *          REQUESTS_IN_FLIGHT_MAX requests of a connection run at once; reading stops while
- *          UNSENT_MAX bytes wait for a slow client, or more than
- *          native_transport_max_request_data_in_flight (of all, or _per_ip) is in flight; clients
- *          that ask for it by THROW_ON_OVERLOAD are told that the node is overloaded instead.
+ * Bounds:  docs/limits.md. Reading stops while too many requests run, too many answers are unread,
+ *          or the next message does not fit the memory budget or the limit on bytes in flight.
+ *          Clients that set THROW_ON_OVERLOAD get an error for the last two instead.
  */
 #pragma once
 #include "proto/native/checked.h"
 #include "proto/native/native.h"
+#include "server/client_io.h"
 #include "server/tasks.h"
 
 typedef struct native_connection {
@@ -29,6 +28,11 @@ typedef struct native_connection {
     bool last_whole; /* the last of these was self-contained */
     buf unwrapped;   /* messages that were in these */
     size_t taken;    /* bytes of it that are done with */
+    bool receiving;  /* a large message has begun, and its parts are taken as they come */
+    bool streaming;  /* a large answer is under way (large_answer.c) */
+    bool truncated;  /* and broke off: nothing more is sent */
+    buf deferred;    /* messages that follow it */
+    co_event turn;   /* it has ended */
     native_compression compression;
     cql_client client;
     buf startup;       /* the body of its STARTUP */
@@ -47,8 +51,14 @@ enum native_event { EVENT_TOPOLOGY_CHANGE, EVENT_STATUS_CHANGE, EVENT_SCHEMA_CHA
 void co_fn native_serve(worker *w, stream *s, client_door d);
 /* One request: decodes, executes, answers (request.c). */
 void co_fn native_handle(native_connection *c, const native_header *h, bytes body, request *rq);
+/* Where messages are appended. */
+static inline buf *native_output(native_connection *c)
+{
+    return __builtin_expect(c->streaming, 0) ? &c->deferred : stream_output(c->stream);
+}
 /* Appends an ERROR. */
 void native_answer_error(native_connection *c, int16_t stream, const err_info *e);
+int native_refuse_before_login(size_t length, err_info *e);
 /* Ends the response that begins at `at`, in the form that was agreed. */
 void native_finish(native_connection *c, size_t at);
 
@@ -59,6 +69,9 @@ void native_consume(native_connection *c, size_t n);
 /* The first message needs so many bytes. 0: there is more of it now. Else how many bytes of the
  * stream must have come for that, or an error that was answered. */
 int64_t native_unwrap(native_connection *c, size_t need);
+/* Takes the next n bytes of a large message as they come; `to` NULL discards them. An error ends
+ * the connection. */
+int co_fn native_receive(native_connection *c, uint8_t *to, size_t n);
 
 /* ---- events (events.c) ---- */
 /* Any worker: tell every registered connection of the node. A schema change, whichever node made

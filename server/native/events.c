@@ -32,14 +32,14 @@ static void event_run(void *arg)
             continue;
         native_header h = {
             .version = (uint8_t)c->version, .response = true, .opcode = OP_EVENT, .stream = -1};
-        buf *out = stream_output(c->stream);
+        buf *out = native_output(c);
         size_t at = native_begin(out, &h);
         buf_put(out, v->body, v->n);
         if (c->checked)
             native_finish(c, at);
         else
             native_end(out, at); /* never compressed */
-        stream_kick(c->stream);
+        client_send(&c->base);
     }
     free(v);
 }

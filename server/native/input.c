@@ -41,7 +41,7 @@ int64_t native_unwrap(native_connection *c, size_t need)
     if (!c->checked)
         return (int64_t)need;
     buf *b = &c->unwrapped;
-    bool open = c->taken < b->n;
+    bool open = c->receiving || c->taken < b->n;
     bytes in = stream_input(c->stream);
     if (!in.n && (open || b->cap <= KEEP_BYTES))
         return 1;
@@ -53,6 +53,9 @@ int64_t native_unwrap(native_connection *c, size_t need)
     }
     checked_frame f;
     int r = checked_read(in, c->compression == NATIVE_LZ4, b, &f, &c->refused);
+    size_t length = f.bytes > b->n ? f.bytes : b->n;
+    if (!c->ready && length > 2 * BEFORE_LOGIN_MAX)
+        r = native_refuse_before_login(length, &c->refused);
     if (r == ERR_EOF)
         return (int64_t)f.bytes;
     if (r == 0)
@@ -61,4 +64,26 @@ int64_t native_unwrap(native_connection *c, size_t need)
         return refuse_frame(c, r);
     stream_consume(c->stream, f.bytes);
     return 0;
+}
+
+int co_fn native_receive(native_connection *c, uint8_t *to, size_t n)
+{
+    transfer progress = {0};
+    int64_t r = 0;
+    c->receiving = true;
+    for (size_t at = 0; at < n && r >= 0;) {
+        bytes in = native_input(c);
+        size_t part = in.n < n - at ? in.n : n - at;
+        if (to && part)
+            memcpy(to + at, in.p, part);
+        native_consume(c, part);
+        at += part;
+        if (at < n && (r = native_unwrap(c, 1)) > 0)
+            r = to ? client_wait_more(&c->base, (size_t)r, &progress, at)
+                   : client_wait(&c->base, (size_t)r, true);
+        if (c->checked) /* compressed frames expand many times between two waits */
+            env_yield_if_due(c->worker->env);
+    }
+    c->receiving = false;
+    return r < 0 ? (int)r : 0;
 }

@@ -7,26 +7,28 @@
 #include "server/audit/native.h"
 #include "server/native/call.h"
 
-enum { STARTUP_KEPT_MAX = 4 << 10 };
+enum { STARTUP_KEPT_MAX = 4 << 10, INFLATE_HERE_MAX = 1 << 20 };
 
 /* A client that has asked for the trace hears its id before all else. */
 __attribute__((cold)) static void put_tracing_id(native_call *r, size_t at)
 {
-    buf *out = stream_output(r->c->stream);
+    buf *out = native_output(r->c);
     if (!(r->h->flags & NATIVE_TRACING))
         return;
     out->p[at + 1] |= NATIVE_TRACING;
     buf_bytes(out, uuid_bytes(trace_session(r->rq->trace)));
 }
 
-size_t native_answer(native_call *r, native_opcode opcode, int flags)
+size_t co_fn native_answer(native_call *r, native_opcode opcode, int flags)
 {
     native_header h = {.version = r->h->version,
                        .response = true,
                        .flags = (uint8_t)flags,
                        .opcode = opcode,
                        .stream = r->h->stream};
-    size_t at = native_begin(stream_output(r->c->stream), &h);
+    if (__builtin_expect(r->c->streaming, 0))
+        native_wait_for_turn(r->c);
+    size_t at = native_begin(native_output(r->c), &h);
     if (__builtin_expect(r->rq->trace != NULL, 0))
         put_tracing_id(r, at);
     return at;
@@ -109,7 +111,7 @@ static int handle_startup(native_call *r)
     c->ready = !node_asks_login(c->worker->node);
     keep_startup(c, &r->q.startup);
     if (c->ready)
-        native_end(stream_output(c->stream), native_answer(r, OP_READY, 0));
+        native_end(native_output(c), native_answer(r, OP_READY, 0));
     else
         native_ask_login(r);
     c->checked = c->version >= 5;
@@ -119,7 +121,7 @@ static int handle_startup(native_call *r)
 static int handle_options(native_call *r)
 {
     size_t at = native_answer(r, OP_SUPPORTED, 0);
-    native_put_supported(stream_output(r->c->stream), r->c->worker->node->info.cql_version);
+    native_put_supported(native_output(r->c), r->c->worker->node->info.cql_version);
     native_finish(r->c, at);
     return 0;
 }
@@ -153,9 +155,9 @@ static bool payload_comes_back(const native_call *r)
 static size_t begin_result(native_call *r, unsigned n_warnings, const char *const *warnings)
 {
     bool warn = n_warnings && r->c->version >= 4, payload = payload_comes_back(r);
-    buf *out = stream_output(r->c->stream);
     size_t at =
         native_answer(r, OP_RESULT, (warn ? NATIVE_WARNING : 0) | (payload ? NATIVE_PAYLOAD : 0));
+    buf *out = native_output(r->c);
     if (warn)
         native_put_string_list(out, n_warnings, warnings);
     if (payload)
@@ -163,11 +165,19 @@ static size_t begin_result(native_call *r, unsigned n_warnings, const char *cons
     return at;
 }
 
-static void answer_result(native_call *r, const cql_result *result)
+static size_t size_of_values(const native_rows *rows)
+{
+    size_t n = rows->n_rows * rows->n_columns, size = 4 * n;
+    for (size_t i = 0; i < n; i++)
+        size += rows->values[i].n;
+    return size;
+}
+
+static int co_fn answer_result(native_call *r, const cql_result *result)
 {
     native_connection *c = r->c;
-    buf *out = stream_output(c->stream);
     size_t at = begin_result(r, result->n_warnings, result->warnings);
+    buf *out = native_output(c);
     switch (result->kind) {
     case RESULT_VOID:
         buf_be32(out, RESULT_KIND_VOID);
@@ -176,6 +186,9 @@ static void answer_result(native_call *r, const cql_result *result)
         native_rows rows = {result->n_columns, result->columns,      result->n_rows,
                             result->values,    result->paging_state, r->q.params.skip_metadata,
                             r->new_metadata_id};
+        size_t size = size_of_values(&rows);
+        if (size > ANSWER_PIECE)
+            return native_send_large(r, at, &rows, size);
         native_put_rows(out, c->version, &rows);
         break;
     }
@@ -190,6 +203,7 @@ static void answer_result(native_call *r, const cql_result *result)
         break;
     }
     native_finish(r->c, at);
+    return 0;
 }
 
 static query native_query_of(const native_params *p)
@@ -225,7 +239,7 @@ static int co_fn handle_query(native_call *r)
     o.text = r->q.text;
     int e = cql_query(r->c->worker->node->cql, r->rq, client_of(r), &o, &result);
     if (e == 0)
-        answer_result(r, &result);
+        e = answer_result(r, &result);
     return e;
 }
 
@@ -301,7 +315,7 @@ static int co_fn handle_execute(native_call *r)
     judge_metadata(r, statement_get_info(o.statement));
     e = cql_execute(r->c->worker->node->cql, r->rq, &r->c->client, &o, &result);
     if (e == 0)
-        answer_result(r, &result);
+        e = answer_result(r, &result);
     leave_statement(&held);
     return e;
 }
@@ -318,7 +332,7 @@ static int handle_prepare(native_call *r)
                          i->key_indexes,      i->n_columns,
                          i->columns,          bytes_of(i->columns_id, sizeof i->columns_id)};
     size_t at = begin_result(r, 0, NULL);
-    native_put_prepared(stream_output(r->c->stream), r->c->version, &p);
+    native_put_prepared(native_output(r->c), r->c->version, &p);
     native_finish(r->c, at);
     statement_unref(s);
     return 0;
@@ -342,7 +356,7 @@ static int co_fn handle_batch(native_call *r)
     if (e == 0)
         e = cql_batch(r->c->worker->node->cql, r->rq, client_of(r), &b, &result);
     if (e == 0)
-        answer_result(r, &result);
+        e = answer_result(r, &result);
     for (unsigned i = 0; i < r->q.n_batch; i++)
         leave_statement(&held[i]);
     return e;
@@ -369,6 +383,51 @@ static bool wants_trace(const native_call *r)
     return r->h->flags & NATIVE_TRACING || tracing_chance(&r->c->worker->node->tracing, r->rq->env);
 }
 
+typedef struct inflation {
+    native_call *call;
+    arena *arena;
+    bytes body;
+    int result;
+} inflation;
+
+static void inflate_now(void *arg)
+{
+    inflation *x = arg;
+    const native_connection *c = x->call->c;
+    size_t max = (size_t)c->worker->node->config->native_transport_max_frame_size_bytes;
+    x->result = native_decompress(c->compression, &x->body, max, x->arena, x->call->rq->err);
+}
+
+/* On another thread, because decompression cannot yield. It is charged before it begins. */
+static void co_fn inflate_elsewhere(inflation *x, size_t n)
+{
+    const request *rq = x->call->rq;
+    arena own;
+    arena_init(&own, 0);
+    x->arena = &own;
+    account_charge(rq->account, n);
+    env_offload(rq->env, POOL_IO, inflate_now, x);
+    account_release(rq->account, n);
+    arena_adopt(rq->arena, &own);
+}
+
+static int co_fn inflate_body(native_call *r, bytes *body)
+{
+    size_t n = native_inflated_size(r->c->compression, *body);
+    if (!r->c->ready && n > BEFORE_LOGIN_MAX)
+        return native_refuse_before_login(n, r->rq->err);
+    bool allowed = n <= (size_t)r->c->worker->node->config->native_transport_max_frame_size_bytes;
+    inflation x = {r, r->rq->arena, *body, allowed ? request_reserve(r->rq, n) : 0};
+    if (x.result < 0)
+        return x.result;
+    if (allowed && n > INFLATE_HERE_MAX)
+        inflate_elsewhere(&x, n);
+    else
+        inflate_now(&x);
+    *body = x.body;
+    return x.result;
+}
+
 static int co_fn dispatch(native_call *r, bytes body)
 {
     native_connection *c = r->c;
@@ -379,8 +438,7 @@ static int co_fn dispatch(native_call *r, bytes body)
         return err_set(r->rq->err, ERR_PROTOCOL, "Unexpected message %s, expecting %s",
                        handlers[op].name, c->greeted ? "AUTH_RESPONSE" : "STARTUP or OPTIONS");
     if (r->h->flags & NATIVE_COMPRESSED && c->version < 5) {
-        size_t max = (size_t)c->worker->node->config->native_transport_max_frame_size_bytes;
-        int e = native_decompress(c->compression, &body, max, r->rq->arena, r->rq->err);
+        int e = inflate_body(r, &body);
         if (e < 0)
             return e;
     }
@@ -399,8 +457,8 @@ static int co_fn dispatch(native_call *r, bytes body)
 
 __attribute__((cold)) static void answer_error(native_call *r)
 {
-    buf *out = stream_output(r->c->stream);
     size_t at = native_answer(r, OP_ERROR, 0);
+    buf *out = native_output(r->c);
     const err_info *err = r->rq->err;
     if (err->code == ERR_UNPREPARED)
         cql_client_note_unprepared(&r->c->client,

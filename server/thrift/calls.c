@@ -2,6 +2,7 @@
 
 #include "base/must.h"
 #include "server/audit/thrift.h"
+#include "server/thrift/answer.h"
 #include "server/thrift/declaring.h"
 #include "server/thrift/needs.h"
 
@@ -14,22 +15,15 @@ static thrift_handler *const handlers[] = {
 void thrift_answer(thrift_context *x, const void *reply)
 {
     must(reply && x->call->method != THRIFT_METHOD_UNKNOWN);
-    buf *out = stream_output(x->session->stream);
-    size_t at = thrift_begin(x->session, out);
-    thrift_encode_result(out, x->call, reply);
-    thrift_end(x->session, out, at);
+    thrift_send_result(x->session, &x->rq, x->call, reply);
 }
 
 static void thrift_answer_error(thrift_context *x, int code)
 {
-    buf *out = stream_output(x->session->stream);
-    size_t at = thrift_begin(x->session, out);
     x->rq.err->code = code;
     if (!x->rq.err->text[0])
         err_set(x->rq.err, code, "%s", err_text(code));
-    thrift_encode_error(out, x->call, x->rq.err);
-    thrift_end(x->session, out, at);
-    tally_add(&x->session->worker->stats.errors, 1);
+    thrift_send_error(x->session, x->call, x->rq.err);
 }
 
 static void answer_unknown(thrift_context *x)

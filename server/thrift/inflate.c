@@ -6,31 +6,38 @@
 
 enum { STEP_BYTES = 16 << 10 };
 
-static int inflate_all(z_stream *z, size_t max, buf *out)
+/* The text is charged twice: as it grows, and for its copy. */
+static int co_fn inflate_all(request *rq, z_stream *z, size_t max, buf *out)
 {
-    int r = Z_OK;
-    while (r == Z_OK && out->n <= max) {
+    size_t charged = 0;
+    int r = 0, state = Z_OK;
+    while (state == Z_OK && out->n <= max && (r = request_reserve(rq, 2 * STEP_BYTES)) == 0) {
         z->next_out = buf_reserve(out, STEP_BYTES);
         z->avail_out = STEP_BYTES;
-        r = inflate(z, Z_NO_FLUSH);
+        state = inflate(z, Z_NO_FLUSH);
         out->n += STEP_BYTES - z->avail_out;
+        account_resize(rq->account, &charged, 2 * out->n);
+        env_yield_if_due(rq->env);
     }
-    return r;
+    account_resize(rq->account, &charged, 0);
+    if (r < 0)
+        return r;
+    if (out->n > max)
+        return err_set(rq->err, ERR_INVALID, "The query has more than %zu bytes when inflated",
+                       max);
+    return state == Z_STREAM_END ? 0
+                                 : err_set(rq->err, ERR_INVALID, "Error deflating query string.");
 }
 
-int inflate_text(request *rq, bytes in, size_t max, bytes *ret)
+int co_fn inflate_text(request *rq, bytes in, size_t max, bytes *ret)
 {
     buf out = {0};
     z_stream z = {.next_in = (uint8_t *)in.p, .avail_in = (uInt)in.n};
     must(in.n <= UINT32_MAX && inflateInit(&z) == Z_OK);
-    int r = inflate_all(&z, max, &out);
+    int r = inflate_all(rq, &z, max, &out);
     inflateEnd(&z);
-    bool fits = out.n <= max;
-    if (r == Z_STREAM_END && fits)
+    if (r == 0)
         *ret = arena_copy(rq->arena, buf_view(&out));
     buf_done(&out);
-    if (!fits)
-        return err_set(rq->err, ERR_INVALID, "The query has more than %zu bytes when inflated",
-                       max);
-    return r == Z_STREAM_END ? 0 : err_set(rq->err, ERR_INVALID, "Error deflating query string.");
+    return r;
 }

@@ -7,4 +7,4 @@
 
 /* Into the request's arena. ERR_INVALID: no zlib data, or more than max bytes of text; it is given
  * up as soon as that is known. */
-int inflate_text(request *rq, bytes in, size_t max, bytes *ret);
+int co_fn inflate_text(request *rq, bytes in, size_t max, bytes *ret);

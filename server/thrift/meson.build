@@ -9,7 +9,7 @@ thrift_view = declare_dependency(link_with: thrift_view_lib, dependencies: [mode
   include_directories: inc)
 
 server_thrift_lib = static_library('server_thrift',
-  'calls.c', 'cas_call.c', 'connection.c', 'cql_calls.c', 'declaring.c', 'describe.c', 'index_calls.c',
+  'answer.c', 'calls.c', 'cas_call.c', 'connection.c', 'cql_calls.c', 'declaring.c', 'describe.c', 'index_calls.c',
   'inflate.c', 'needs.c', 'range_calls.c', 'read_calls.c',
   'cql2/answer.c', 'cql2/calls.c', 'cql2/kept.c', 'cql2/schema.c', 'cql2/select.c', 'cql2/terms.c',
   'cql2/write.c',

@@ -3,7 +3,7 @@
 #include "server/thrift/calls.h"
 #include "server/thrift/checks.h"
 
-enum { PAGE_ROWS = 1024 };
+enum { PAGE_ROWS = 1024, PAGE_BYTES = 4 << 20 };
 
 read_command thrift_read_command(thrift_context *x, const column_query *q, bytes key)
 {
@@ -26,7 +26,10 @@ int co_fn thrift_read(thrift_context *x, const thrift_target *t, read_command *c
     request rq = x->rq;
     read_request q = {t->keyspace, cmd, t->cl};
     rq.arena = a;
-    int r = coordinate_read(x->node->coordinator, &rq, &q, ret);
+    cmd->max_bytes = PAGE_BYTES | READ_END_TOLD;
+    int r = rq.arena != x->rq.arena || a->used > ACCOUNT_ALLOWANCE ? request_checkpoint(&rq) : 0;
+    if (r == 0)
+        r = coordinate_read(x->node->coordinator, &rq, &q, ret);
     if (r < 0)
         return r;
     if (before <= warn && before + (*ret)->tombstones > warn)
@@ -125,8 +128,8 @@ static int co_fn count_row(thrift_context *x, const thrift_target *t, const colu
     column_collector_init(&c, q, cmd.now_s, x->rq.arena);
     c.counting = true;
     if (q->count) {
-        arena_init(&pages[0], 16 << 10);
-        arena_init(&pages[1], 16 << 10);
+        request_arena_init(&x->rq, &pages[0], 16 << 10);
+        request_arena_init(&x->rq, &pages[1], 16 << 10);
         r = count_pages(x, t, &cmd, pages, &c);
         arena_done(&pages[0]);
         arena_done(&pages[1]);

@@ -23,7 +23,7 @@
 
 /* After so many reads into which writes came, the partition is copied, unless it has too many
  * entries in a memtable: then the last read will do. */
-enum { TRIES_MAX = 4, COPIED_MAX = 8192 };
+enum { TRIES_MAX = 4, COPIED_MAX = 8192, SHORT_PAGE_BYTES = 16 << 10 };
 
 /* ---- small things ---- */
 
@@ -84,6 +84,8 @@ int read_take_static(reading *r, partition *p, bytes value)
 {
     if (!r->command->with_static && !r->command->static_only)
         return 0;
+    if (read_reserve(r, value.n) < 0)
+        return ERR_OVERLOADED;
     row *x = arena_alloc(r->arena, sizeof *x);
     int result = row_decode(arena_copy(r->arena, value), r->arena, x, r->err);
     if (result < 0)
@@ -110,6 +112,8 @@ static uint32_t tombstones_of(const row *x, int64_t now_s)
 /* Appends a row (clustering and value are copied) unless deletion d leaves nothing of it. */
 int read_take_row(reading *r, partition *p, bytes clustering, bytes value, deletion d)
 {
+    if (read_reserve(r, value.n) < 0)
+        return ERR_OVERLOADED;
     row *x = arena_alloc(r->arena, sizeof *x);
     int result = row_decode(arena_copy(r->arena, value), r->arena, x, r->err);
     if (result < 0)
@@ -131,10 +135,13 @@ int read_take_row(reading *r, partition *p, bytes clustering, bytes value, delet
 
 /* ---- limits ---- */
 
-static bool page_is_full(const reading *r)
+/* A page that may end by its size also ends before an entry for which there is no memory now. */
+static bool page_is_full(reading *r)
 {
     const read_command *c = r->command;
-    return r->result->live_rows >= c->limit || (c->max_bytes && r->bytes >= c->max_bytes);
+    if (r->result->live_rows >= c->limit || (c->max_bytes && r->bytes >= c->max_bytes))
+        return true;
+    return c->max_bytes && r->bytes >= SHORT_PAGE_BYTES && read_reserve(r, r->scan.value.n) < 0;
 }
 
 static bool partition_is_full(const reading *r, const partition *p)

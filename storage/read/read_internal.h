@@ -27,6 +27,11 @@ bytes read_key(reading *r, bytes prefix, int part, bytes rest);
 int read_take_deletion(reading *r, partition *p, bytes value);
 int read_take_static(reading *r, partition *p, bytes value);
 int read_take_row(reading *r, partition *p, bytes clustering, bytes value, deletion d);
+/* A read holds files and memtables, so it does not wait for memory: storage_read repeats it. */
+static inline int read_reserve(reading *r, size_t n)
+{
+    return account_try(r->arena->account, n) ? 0 : ERR_OVERLOADED;
+}
 int read_corrupt_entry(reading *r, const char *what);
 /* Counts them. ERR_READ_FAILURE: there were too many. */
 int read_met_tombstones(reading *r, uint32_t n);

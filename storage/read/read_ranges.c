@@ -112,7 +112,7 @@ static int ranges_open_file(range_walk *w, scan_source *x, range_list *few)
     int r = ranges_collect(w, x->it, overlap ? UINT32_MAX : FEW, few, &all);
     if (r == 0 && !all) {
         few->n = before;
-        add_source(w)->it = sstable_iter_new(x->table);
+        add_source(w)->it = sstable_iter_new_for(x->table, w->r->arena);
     }
     return r;
 }

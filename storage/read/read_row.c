@@ -33,7 +33,9 @@ static int merge_into(single *x, uint8_t part, bytes *into, bytes value)
         return 0;
     }
     buf out = {0};
-    int result = entry_merge(part, *into, value, &(merge_room){r->arena, &out, r->err});
+    int result = read_reserve(r, into->n + value.n);
+    if (result == 0)
+        result = entry_merge(part, *into, value, &(merge_room){r->arena, &out, r->err});
     if (result == 0)
         *into = arena_copy(r->arena, buf_view(&out));
     buf_done(&out);
@@ -203,7 +205,7 @@ static int ask_sstable(single *x, unsigned i)
 {
     reading *r = x->reading;
     sstable *t = r->view->sstables[i];
-    sstable_iter *it = sstable_iter_new(t);
+    sstable_iter *it = sstable_iter_new_for(t, r->arena);
     int result = 0;
     sstable_count_read(t);
     r->files++;

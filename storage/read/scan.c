@@ -97,7 +97,7 @@ static int source_seek(const scan *s, scan_source *x, bytes key, err_info *err)
     if (!x->it && s->sequential)
         r = sstable_iter_new_sequential(x->table, read_ahead_of(s), &x->it, err);
     else if (!x->it)
-        x->it = sstable_iter_new(x->table);
+        x->it = sstable_iter_new_for(x->table, s->arena);
     return r < 0 ? r : sstable_iter_seek(x->it, key, s->backward, err);
 }
 

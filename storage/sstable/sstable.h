@@ -101,6 +101,8 @@ void sstable_prefetch(const sstable *t, bytes partition_prefix);
 
 typedef struct sstable_iter sstable_iter;
 sstable_iter *sstable_iter_new(sstable *t);
+/* One whose large blocks are charged to the account of an arena. ERR_OVERLOADED: that refused. */
+sstable_iter *sstable_iter_new_for(sstable *t, const arena *a);
 /* To read the whole file once, in order: reads so many bytes ahead into a buffer of its own and
  * leaves the block cache alone. Fails when the file's index cannot be read. */
 enum { SSTABLE_READ_AHEAD = 256 << 10 }; /* of one file read alone */

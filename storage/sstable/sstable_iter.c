@@ -15,6 +15,7 @@ struct sstable_iter {
     sstable *table;
     const sstable_content *content; /* NULL until the first seek */
     sequential *sequential;         /* or NULL */
+    memory_account *account;
     table_cursor cursor;
     bool backward, valid; /* valid: the cursor stands on data */
 };
@@ -55,10 +56,18 @@ sstable_iter *sstable_iter_new(sstable *t)
     return it;
 }
 
+sstable_iter *sstable_iter_new_for(sstable *t, const arena *a)
+{
+    sstable_iter *it = sstable_iter_new(t);
+    it->account = a->account;
+    return it;
+}
+
 static void iter_begin_in(sstable_iter *it, const sstable_content *c, bool keep)
 {
     it->content = c;
     table_cursor_init(&it->cursor, c->table, keep);
+    it->cursor.account = it->account;
 }
 
 static sequential *sequential_free(sequential *q)
@@ -112,6 +121,8 @@ static int iter_settle(sstable_iter *it, int result, const err_info *why, err_in
 {
     const table_cursor *c = &it->cursor;
     it->valid = result == 0 && c->valid && c->key.n > 0 && c->key.p[0] == SSTABLE_DATA;
+    if (result == ERR_OVERLOADED)
+        return err_set(err, result, "%s", why->text);
     return result == 0 ? 0 : sstable_damage_met(it->table, it->content, c->number, why, err);
 }
 

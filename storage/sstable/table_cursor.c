@@ -13,6 +13,8 @@ void table_cursor_init(table_cursor *c, const table_reader *t, bool keep)
 void table_cursor_done(table_cursor *c)
 {
     block_unref(c->block);
+    if (c->charged)
+        account_resize(c->account, &c->charged, 0);
     buf_done(&c->key);
     buf_done(&c->passed);
 }
@@ -142,10 +144,27 @@ static int seek_inside(table_cursor *c, bytes key, err_info *err)
 
 /* ---- from block to block ---- */
 
+/* A block with a large value is read beside its stored form, so it needs twice its size at first.
+ */
+static int get_block(table_cursor *c, uint32_t number, err_info *err)
+{
+    size_t size = table_block_offset(c->table, number + 1) - table_block_offset(c->table, number);
+    if (size <= ACCOUNT_ALLOWANCE || !c->account)
+        return table_get_block(c->table, number, c->keep, &c->block, err);
+    if (!account_try(c->account, 2 * size))
+        return err_set(err, ERR_OVERLOADED, "no memory for a block of %zu bytes", size);
+    account_resize(c->account, &c->charged, 2 * size);
+    int r = table_get_block(c->table, number, c->keep, &c->block, err);
+    account_resize(c->account, &c->charged, r == 0 ? c->block->cached.size : 0);
+    return r;
+}
+
 static void leave(table_cursor *c, uint32_t number)
 {
     block_unref(c->block);
     c->block = NULL;
+    if (c->charged)
+        account_resize(c->account, &c->charged, 0);
     c->passed.n = 0;
     c->number = number;
     c->valid = false;
@@ -157,7 +176,7 @@ static int enter(table_cursor *c, uint32_t number, err_info *err)
     if (c->block && c->number == number)
         return 0;
     leave(c, number);
-    return table_get_block(c->table, number, c->keep, &c->block, err);
+    return get_block(c, number, err);
 }
 
 int table_cursor_first(table_cursor *c, uint32_t number, err_info *err)

@@ -2,10 +2,11 @@
  *
  * Owner:   embeds; table_cursor_done.
  * Thread:  one; the table outlives it.
- * Errors:  those of the block that `number` tells; it stands nowhere then.
- * Suspend: whatever moves it.
+ * Errors:  those of the block that `number` tells; it stands nowhere then. ERR_OVERLOADED: the
+ * account refused. Suspend: whatever moves it.
  */
 #pragma once
+#include "base/memory_budget.h"
 #include "storage/sstable/table_reader.h"
 
 typedef struct table_cursor {
@@ -18,6 +19,8 @@ typedef struct table_cursor {
     block *block;      /* or NULL */
     uint32_t at, next; /* of the entry, and the one behind it, in there */
     buf passed;        /* entries of the block that a step back has passed, for the next ones */
+    memory_account *account; /* is charged for a large block, and may refuse it; NULL at first */
+    size_t charged;
 } table_cursor;
 
 void table_cursor_init(table_cursor *c, const table_reader *t, bool keep);

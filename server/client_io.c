@@ -1,0 +1,121 @@
+#include "server/client_io.h"
+
+enum {
+    STALL_BYTES = 256 << 10,
+    STALL_US = 10000000,
+    CHECK_US = 500000,
+    CONNECTION_INPUT = 128 << 10, /* the most that a stream buffers unless it is limited */
+};
+
+void client_open(worker *w, connection *c, stream *s, client_door d)
+{
+    worker_add(w, c, s, d);
+    c->asks_login = node_asks_login(w->node);
+    c->account = account_new(&w->node->client_memory);
+}
+
+void co_fn client_close(connection *c)
+{
+    stream_shut(c->stream);
+    while (c->watched)
+        env_yield(c->worker->env);
+    c->account = account_unref(c->account);
+    worker_remove(c->worker, c);
+}
+
+/* Logs why the connection has to be closed, if it has to. */
+static bool is_stalled(const connection *c, transfer *t, uint64_t moved, const char *what)
+{
+    env *e = c->worker->env;
+    int64_t now_us = env_mono_us(e);
+    if (!t->since_us || moved - t->bytes >= STALL_BYTES)
+        *t = (transfer){now_us, moved};
+    if (now_us - t->since_us < STALL_US || c->account->budget->waiting <= c->account->waiting)
+        return false;
+    log_warn(e->log,
+             "Closing the connection of %s: the client stopped %s, and other clients are waiting "
+             "for the memory that it holds (request_memory_budget)",
+             stream_peer(c->stream), what);
+    return true;
+}
+
+/* ---- input ---- */
+
+int64_t client_idle_deadline(const worker *w)
+{
+    int64_t ms = w->node->config->native_transport_idle_timeout_ms;
+    return ms ? env_mono_us(w->env) + ms * 1000 : NO_DEADLINE;
+}
+
+/* Input that no request has taken yet is on no account, so a crowd reads in small steps. */
+int co_fn client_wait(connection *c, size_t n, bool trusted)
+{
+    const worker *w = c->worker;
+    bool crowded = w->stats.connections * CONNECTION_INPUT > w->memory_share;
+    stream_limit_input(c->stream, trusted && !crowded ? 0 : BEFORE_LOGIN_MAX);
+    return stream_wait(c->stream, n, client_idle_deadline(w));
+}
+
+int co_fn client_wait_more(connection *c, size_t n, transfer *t, uint64_t received)
+{
+    int64_t idle = client_idle_deadline(c->worker);
+    stream_limit_input(c->stream, 0);
+    while (!is_stalled(c, t, received, "sending its request")) {
+        int64_t check = env_mono_us(c->worker->env) + CHECK_US;
+        int r = stream_wait(c->stream, n, check < idle ? check : idle);
+        if (r != ERR_TIMEOUT || check >= idle)
+            return r;
+    }
+    return ERR_CLOSED;
+}
+
+/* ---- output ---- */
+
+static void charge_output(connection *c, size_t unsent)
+{
+    account_resize(c->account, &c->unsent_charged, unsent);
+}
+
+/* Runs while more than the allowance is unsent. */
+static void co_fn watch_output(void *arg)
+{
+    connection *c = arg;
+    transfer t = {0};
+    int r = ERR_TIMEOUT;
+    while (r == ERR_TIMEOUT) {
+        charge_output(c, stream_unsent(c->stream));
+        if (is_stalled(c, &t, stream_sent(c->stream), "reading its answers")) {
+            c->closing = true;
+            stream_shut(c->stream);
+        }
+        r = stream_drain(c->stream, ACCOUNT_ALLOWANCE, env_mono_us(c->worker->env) + CHECK_US);
+    }
+    charge_output(c, 0);
+    c->watched = false;
+}
+
+void client_watch_output(connection *c)
+{
+    if (c->watched) {
+        charge_output(c, stream_unsent(c->stream));
+        return;
+    }
+    c->watched = true;
+    env_spawn(c->worker->env, watch_output, c);
+}
+
+int co_fn client_wait_for_reader_slow(connection *c, bool trusted)
+{
+    size_t most = !trusted                               ? BEFORE_LOGIN_MAX
+                  : account_fits(c->account, UNSENT_MAX) ? UNSENT_MAX
+                                                         : ACCOUNT_ALLOWANCE;
+    return stream_unsent(c->stream) <= most ? 0 : stream_drain(c->stream, most / 2, NO_DEADLINE);
+}
+
+int co_fn client_send_piece(connection *c)
+{
+    client_send(c);
+    int r = stream_drain(c->stream, ACCOUNT_ALLOWANCE, NO_DEADLINE);
+    env_yield_if_due(c->worker->env);
+    return r;
+}

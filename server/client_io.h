@@ -1,0 +1,53 @@
+/* client_io.h: waiting for a client, within the node's memory budget. Both protocols use it.
+ *
+ * Unsent answers are charged to the connection's account. A client may be as slow as it likes until
+ * other connections wait for memory. Then a connection that holds memory, and has moved less than
+ * STALL_BYTES in STALL_US, is closed.
+ *
+ * Thread: the connection's worker.
+ * Errors: those of stream_wait and stream_drain; any of them ends the connection.
+ */
+#pragma once
+#include "server/node.h"
+
+enum {
+    BEFORE_LOGIN_MAX = 8 << 10, /* of a message, of buffered input and of unsent answers */
+    UNSENT_MAX = 1 << 20,       /* no request starts while more waits for the client */
+    ANSWER_PIECE = 256 << 10,   /* larger answers are encoded while the client reads them */
+};
+
+/* Around the life of a connection that carries requests; in place of worker_add, worker_remove. */
+void client_open(worker *w, connection *c, stream *s, client_door d);
+void co_fn client_close(connection *c);
+
+/* ---- input ---- */
+int64_t client_idle_deadline(const worker *w);
+/* Waits for n bytes of input, up to the idle timeout. `trusted`: it has logged in, or need not. */
+int co_fn client_wait(connection *c, size_t n, bool trusted);
+
+/* The progress of a message that holds memory while it arrives. */
+typedef struct transfer {
+    int64_t since_us; /* 0 at first */
+    uint64_t bytes;   /* moved until then */
+} transfer;
+/* Waits for n bytes of input, after `received` bytes of the message. */
+int co_fn client_wait_more(connection *c, size_t n, transfer *t, uint64_t received);
+
+/* ---- output ---- */
+void client_watch_output(connection *c);
+/* After answers were appended to the stream's output. */
+static inline void client_send(connection *c)
+{
+    stream_kick(c->stream);
+    if (__builtin_expect(stream_unsent(c->stream) > ACCOUNT_ALLOWANCE, 0))
+        client_watch_output(c);
+}
+int co_fn client_wait_for_reader_slow(connection *c, bool trusted);
+/* Before a request starts: waits while the client leaves too many answers unread. */
+static inline int co_fn client_wait_for_reader(connection *c, bool trusted)
+{
+    return stream_unsent(c->stream) <= BEFORE_LOGIN_MAX ? 0
+                                                        : client_wait_for_reader_slow(c, trusted);
+}
+/* After a piece of a large answer was appended: waits until the next one may follow. */
+int co_fn client_send_piece(connection *c);

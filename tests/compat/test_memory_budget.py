@@ -1,0 +1,314 @@
+"""Requests that want more memory than a node allows, while a second client must be served."""
+import concurrent.futures
+import contextlib
+import socket
+import struct
+
+import lz4.block
+import pytest
+
+import wire
+from conftest import Node, require_program
+from memory_load import (INVALID, MIB, OVERLOADED, PROTOCOL_ERROR, BulkConnection, create_schema, fill_wide, noise,
+                         peak_mib, query, reset_peak, second_client_is_served)
+from test_bad_input import bounded
+from thrift_client import connected, generated
+from wire import HELLO, CheckedConnection, Connection, frame
+
+BUDGET_MIB, REQUEST_MIB = 48, 24
+CONFIG = f'request_memory_budget: {BUDGET_MIB}MiB\nmemtable_heap_space: 16MiB\nfile_cache_size: 4MiB\nworker_threads: 1\n'
+TOO_MUCH = f'more than {REQUEST_MIB} MiB of memory (max_request_memory)'
+PARTITIONS, ROWS = 8, 60  # of 100 KB each
+_, t = generated()
+ONE = t.ConsistencyLevel.ONE
+EVERYTHING = t.SlicePredicate(slice_range=t.SliceRange(b'', b'', False, 2**31 - 1))
+WIDE = t.ColumnParent('wide')
+
+
+@pytest.fixture(scope='module')
+def filled():
+    node = Node(require_program(), config=CONFIG).start()
+    try:
+        create_schema(node)
+        node.value = fill_wide(node, PARTITIONS, ROWS)
+        with Connection(node) as c:
+            c.send(query('INSERT INTO m.large (k, v) VALUES (1, ?)', [noise(MIB)]))
+            assert c.answer()[0] == wire.RESULT
+        yield node
+        assert node.stop() == 0, node.log()
+    finally:
+        node.remove()
+
+
+@pytest.fixture
+def node(filled):
+    """Each test stays within the budget, and leaves nothing charged to it."""
+    reset_peak(filled)
+    before = peak_mib(filled)
+    with second_client_is_served(filled) as filled.second:
+        yield filled
+    bounded(filled, peak_mib(filled) - before < 2 * BUDGET_MIB, f'{before} MiB, peak {peak_mib(filled)}')
+    while held_bytes(filled):
+        filled.second.over.wait(0.01)
+
+
+def metric(node, name):
+    with socket.create_connection((node.host, node.admin_port), 60) as s:
+        s.sendall(b'GET /metrics HTTP/1.0\r\n\r\n')
+        text = s.makefile().read()
+    return float(text.split(f'\n{name} ')[1].split()[0])
+
+
+def held_bytes(node):
+    return metric(node, 'ilion_request_memory_bytes')
+
+
+def refused(node, request, code=INVALID):
+    """The error's text. The connection can be used further."""
+    with BulkConnection(node) as c:
+        c.send(request)
+        error = c.error()
+        assert error[0] == code, error
+        c.ask('SELECT v FROM m.small')
+    return error[1]
+
+
+def startup(c, version=4, **options):
+    pairs = b''.join(struct.pack('>H', len(s)) + s.encode() for pair in options.items() for s in pair)
+    c.send(frame(wire.STARTUP, struct.pack('>H', 1 + len(options)) + HELLO[2:] + pairs, version=version))
+    return c.answer()[0]
+
+
+def compressed(request):
+    body = request[wire.HEADER.size:]
+    return frame(request[4], struct.pack('>I', len(body)) + lz4.block.compress(body, store_size=False), flags=1)
+
+
+# ---- one request that is too large ----
+
+@pytest.mark.parametrize('statement', [
+    'SELECT ' + 'toJson(' * 40 + 'key' + ')' * 40 + ' FROM system.local',
+    'SELECT ' + ', '.join(['v'] * 3000) + ' FROM m.large',
+    'SELECT JSON ' + ', '.join(f'v AS a{i}' for i in range(3000)) + ' FROM m.large',
+    'SELECT ' + ', '.join(['v'] * 3000) + ' FROM m.large WHERE v > 0x ALLOW FILTERING',
+    'SELECT ' + ', '.join(['max(v)'] * 3000) + ' FROM m.large',
+    'SELECT ' + ', '.join(['v'] * 3000) + ', count(*) FROM m.large',
+    'SELECT * FROM m.wide',
+    'SELECT * FROM m.wide WHERE key IN (' + ', '.join(f'0x{p:04x}' for p in range(PARTITIONS)) + ') ORDER BY c',
+], ids=['nested toJson', 'repeated column', 'JSON', 'filtered', 'aggregates', 'first values', 'scan', 'sorted'])
+def test_a_result_beyond_the_limit_is_refused(node, statement):
+    assert TOO_MUCH in refused(node, query(statement))
+
+
+def test_map_keys_that_are_escaped_again_and_again(node):
+    depth = 28
+    with Connection(node) as c:
+        c.ask(f'CREATE TABLE m.nested (k int PRIMARY KEY, v {"frozen<map<" * depth}text{", int>>" * depth})')
+        c.ask(f'INSERT INTO m.nested (k, v) VALUES (1, {"{" * depth}\'a\'{": 1}" * depth})')
+    assert TOO_MUCH in refused(node, query('SELECT JSON v FROM m.nested'))
+
+
+def test_a_large_type_that_is_selected_many_times(node):
+    with Connection(node) as c:
+        c.ask('CREATE TYPE m.broad (' + ', '.join(f'field_with_a_long_name_{i} int' for i in range(500)) + ')')
+        c.ask('CREATE TABLE m.typed (k int PRIMARY KEY, v frozen<broad>)')
+    assert 'to describe' in refused(node, query('SELECT ' + ', '.join(['v'] * 20_000) + ' FROM m.typed'))
+
+
+def test_one_value_written_to_many_rows(node):
+    many = ', '.join(f'0x{i:04x}' for i in range(10_000))
+    for where in f'key = 0xffff AND c IN ({many})', f'key IN ({many}) AND c = 0x00':
+        assert 'max_mutation_size' in refused(node, query(f'UPDATE m.wide SET v = ? WHERE {where}', [node.value]))
+
+
+def test_max_mutation_size_can_be_set(make_node):
+    node = make_node(config='max_mutation_size_in_kb: 256\n')
+    create_schema(node)
+    for condition in '', ' IF NOT EXISTS':
+        insert = 'INSERT INTO m.large (k, v) VALUES (1, ?)' + condition
+        assert 'maximum size of 262144 (max_mutation_size)' in refused(node, query(insert, [bytes(400 << 10)]))
+    with Connection(node) as c:
+        c.send(query(insert, [bytes(256 << 10)]))
+        assert c.answer()[0] == wire.RESULT
+
+
+def test_a_frame_beyond_the_limit_is_refused_at_its_header_and_skipped(node):
+    with Connection(node) as c:
+        c.send(frame(wire.QUERY, length=60 * MIB, stream=7))
+        assert TOO_MUCH in c.error()[1]
+        c.send(bytes(60 * MIB))
+        c.ask('SELECT v FROM m.small')
+    with CheckedConnection(node) as c:
+        c.send(wire.checked_parts(frame(wire.QUERY, bytes(25 * MIB), version=5)))
+        assert TOO_MUCH in c.error()[1]
+        c.send(wire.checked(wire.query('SELECT v FROM m.small', version=5)))
+        assert c.answer()[0] == wire.RESULT
+
+
+def test_a_body_that_expands_beyond_the_limit(node):
+    with Connection(node, startup=False) as c:
+        assert startup(c, COMPRESSION='lz4') == wire.READY
+        c.send(compressed(frame(wire.QUERY, bytes(255 * MIB))))
+        assert TOO_MUCH in c.error()[1]
+        c.send(compressed(query('INSERT INTO m.large (k, v) VALUES (2, ?)', [bytes(3 * MIB)])))
+        assert c.answer()[0] == wire.RESULT
+        c.ask('DELETE FROM m.large WHERE k = 2')
+
+
+@pytest.mark.parametrize('framed', [True, False])
+def test_thrift_results_beyond_the_limit_are_refused(node, framed):
+    keys = [struct.pack('>H', p) for p in range(PARTITIONS)]
+    columns = ('SELECT ' + ', '.join(['v'] * 3000) + ' FROM large').encode()
+    with connected(node, 'm', framed=framed, timeout_s=60) as c:
+        for call, *args in ((c.get_range_slices, WIDE, EVERYTHING, t.KeyRange(b'', b'', count=1000), ONE),
+                            (c.multiget_slice, keys, WIDE, EVERYTHING, ONE),
+                            (c.get_paged_slice, 'wide', t.KeyRange(b'', b'', count=10**6), b'', ONE),
+                            (c.execute_cql3_query, columns, t.Compression.NONE, ONE),
+                            (c.execute_cql_query, b'SELECT * FROM wide', t.Compression.NONE)):
+            with pytest.raises(t.InvalidRequestException) as e:
+                call(*args)
+            assert TOO_MUCH in e.value.why
+        assert c.multiget_count(keys, WIDE, EVERYTHING, ONE) == dict.fromkeys(keys, ROWS)
+
+
+def test_a_thrift_call_that_is_much_larger_when_decoded(node):
+    n = 4 * MIB  # Mutations without a field
+    call = (b'\x80\x01\0\x01' + struct.pack('>I', 12) + b'batch_mutate' + bytes(4) +
+            b'\x0d\0\x01\x0b\x0d' + struct.pack('>II', 1, 1) + b'k' +
+            b'\x0b\x0f' + struct.pack('>II', 1, 4) + b'wide' + b'\x0c' + struct.pack('>I', n) + bytes(n) +
+            b'\x08\0\x02\0\0\0\x01\0')
+    with Connection(node, node.rpc_port, startup=False) as c:
+        c.send(struct.pack('>I', len(call)) + call)
+        assert TOO_MUCH.encode() in c.receive(struct.unpack('>I', c.receive(4))[0])
+
+
+# ---- large answers within the limit ----
+
+def test_large_answers_arrive_whole_between_small_ones(node):
+    large, small = 'SELECT v FROM m.wide WHERE key = 0x0001', 'SELECT v FROM m.small'
+    values = (struct.pack('>I', len(node.value)) + node.value) * ROWS
+    for version, c, wrap in (4, BulkConnection(node), bytes), (5, CheckedConnection(node), wire.checked):
+        with c:
+            c.send(b''.join(wrap(wire.query(small if i % 2 else large, i, version=version)) for i in range(6)))
+            answers = {stream: body for _, stream, body in (c.answer() for _ in range(6))}
+            assert all(answers[i].endswith(b'\xca\xfe' if i % 2 else values) for i in range(6))
+
+
+def test_an_event_waits_for_the_end_of_a_large_answer(node):
+    with BulkConnection(node, receive_buffer=64 << 10) as c, Connection(node) as other:
+        c.send(frame(wire.REGISTER, struct.pack('>HH', 1, 13) + b'SCHEMA_CHANGE'))
+        assert c.answer()[0] == wire.READY
+        c.send(query('SELECT v FROM m.wide WHERE key IN (0x0001, 0x0002)'))
+        c.socket.recv(1, socket.MSG_PEEK)
+        other.ask('CREATE TABLE m.announced (k int PRIMARY KEY)')
+        assert c.answer()[2].count(node.value) == 2 * ROWS
+        assert b'announced' in c.answer()[2]
+
+
+def test_large_answers_are_compressed(node):
+    with BulkConnection(node, startup=False) as c:
+        assert startup(c, COMPRESSION='lz4') == wire.READY
+        c.send(query('SELECT ' + ', '.join(['(blob)?'] * 3) + ' FROM m.small', [bytes(MIB)] * 3))
+        _, flags, _, _, length = wire.HEADER.unpack(c.receive(wire.HEADER.size))
+        body = c.receive(length)
+        assert flags & 1
+        assert lz4.block.decompress(body[4:], struct.unpack('>I', body[:4])[0]).endswith(
+            (struct.pack('>I', MIB) + bytes(MIB)) * 3)
+
+
+@pytest.mark.parametrize('framed', [True, False])
+def test_large_thrift_calls_and_answers_arrive_whole(node, framed):
+    value = noise(3 * MIB)
+    with connected(node, 'm', framed=framed, timeout_s=60) as c:
+        assert [x.column.value for x in c.get_slice(b'\0\1', WIDE, EVERYTHING, ONE)] == [node.value] * ROWS
+        c.execute_cql3_query(b'CREATE TABLE IF NOT EXISTS big (key blob, c blob, v blob, PRIMARY KEY (key, c)) '
+                             b'WITH COMPACT STORAGE', t.Compression.NONE, ONE)
+        for key in b'a', b'b', b'c':
+            c.insert(key, t.ColumnParent('big'), t.Column(b'c', value, 1), ONE)
+        rows = c.get_range_slices(t.ColumnParent('big'), EVERYTHING, t.KeyRange(b'', b'', count=10), ONE)
+        assert [[x.column.value for x in row.columns] for row in rows] == [[value]] * 3
+
+
+# ---- many requests ----
+
+def test_many_clients_wait_and_all_are_answered(node):
+    def client(i):
+        with BulkConnection(node) as c:
+            c.send(query(f'SELECT v FROM m.wide WHERE key = 0x{i % PARTITIONS:04x}'))
+            opcode, _, body = c.answer()
+            assert opcode == wire.RESULT and len(body) > ROWS * len(node.value), body[:200]
+            c.send(query('INSERT INTO m.small (k, v) VALUES (?, 0x) /*' + 'x' * 2 * MIB + '*/', [struct.pack('>i', -1)]))
+            assert c.answer()[0] == wire.RESULT
+
+    waits = metric(node, 'ilion_request_memory_waits_total')
+    with concurrent.futures.ThreadPoolExecutor(48) as pool:
+        list(pool.map(client, range(48)))
+    assert metric(node, 'ilion_request_memory_waits_total') > waits
+    with Connection(node) as c:
+        c.ask('DELETE FROM m.small WHERE k = -1')
+
+
+def test_scans_whose_answers_are_read_late(node):
+    with BulkConnection(node, receive_buffer=64 << 10) as c:
+        c.send(b''.join(query('SELECT * FROM m.wide', page_size=5000, stream=i) for i in range(40)))
+        node.second.wait_for_answers(100)
+        with BulkConnection(node) as other:  # one connection leaves room for more than small requests
+            assert len(other.ask('SELECT v FROM m.large WHERE k = 1')) > MIB
+        assert sorted(c.answer()[:2] for _ in range(40)) == [(wire.RESULT, i) for i in range(40)]
+
+
+def test_clients_that_stall_are_closed_when_others_wait(node):
+    request = query('SELECT v FROM m.wide WHERE key IN (0x0001, 0x0002)')
+    with contextlib.ExitStack() as stack:
+        deaf = stack.enter_context(Connection(node, receive_buffer=4096))
+        deaf.send(request)
+        deaf.socket.recv(1, socket.MSG_PEEK)
+        mute = stack.enter_context(Connection(node))
+        mute.send(frame(wire.QUERY, b'x', length=8 * MIB))
+        node.second.wait_for_answers(10)
+        impatient = stack.enter_context(Connection(node, startup=False))
+        assert startup(impatient, THROW_ON_OVERLOAD='1') == wire.READY
+        impatient.send(frame(wire.QUERY, length=16 * MIB))
+        code, text = impatient.error()
+        assert code == OVERLOADED and 'request_memory_budget' in text
+        patient = stack.enter_context(BulkConnection(node))
+        patient.send(request)
+        assert patient.answer()[2].count(node.value) == 2 * ROWS
+    assert 'the client stopped reading its answers' in node.log()
+
+
+# ---- before login ----
+
+def test_a_connection_gets_a_few_kib_before_login(make_node):
+    node = make_node(config='authenticator: PasswordAuthenticator\n')
+    for greeted in False, True:
+        with Connection(node, startup=False) as c:
+            if greeted:
+                startup(c)
+            c.send(frame(wire.OPTIONS, length=255 * MIB))
+            code, text = c.error()
+            assert code == PROTOCOL_ERROR and '8192 bytes that are allowed before' in text and c.closed()
+    with Connection(node, startup=False) as c:
+        startup(c, COMPRESSION='lz4')
+        c.send(compressed(frame(wire.OPTIONS, bytes(MIB))))
+        assert '8192 bytes that are allowed before' in c.error()[1]
+    with Connection(node, startup=False) as c:
+        startup(c, version=5)
+        c.send(wire.checked(frame(wire.OPTIONS, version=5) * 10_000))
+        assert b'8192 bytes that are allowed before' in c.receive(1000)
+    for framed in True, False:
+        with connected(node, framed=framed) as c, pytest.raises(t.InvalidRequestException) as e:
+            c.insert(b'k', WIDE, t.Column(b'c', bytes(20_000), 1), ONE)
+        assert 'at most 8192 bytes' in e.value.why
+
+
+def test_the_idle_timeout_applies_to_every_client_connection(make_node):
+    node = make_node(config='native_transport_idle_timeout: 300ms\n')
+    call = b'\x80\x01\x00\x01\0\0\0\x10describe_version\0\0\0\x01\0'
+    beginnings = b'', b'\0', call, struct.pack('>I', len(call)) + call, struct.pack('>I', MIB) + call + bytes(1000)
+    connections = [Connection(node, node.rpc_port, startup=False) for _ in beginnings] + [Connection(node)]
+    for c, data in zip(connections, (*beginnings, frame(wire.QUERY, b'x', length=MIB))):
+        c.send(data)
+    for c in connections:
+        with c:
+            assert c.closed()

@@ -1,0 +1,135 @@
+/* Accounts and their budget: seeded requests that grow, wait and end. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdlib.h>
+
+#include <cmocka.h>
+
+#include "base/arena.h"
+#include "base/memory_budget.h"
+
+enum { MIB = 1 << 20, SHARED = 16 * MIB, REQUEST_MAX = 12 * MIB, CONNECTIONS = 5, REQUESTS = 40 };
+
+static void one_connection_leaves_half_to_the_others(void **state)
+{
+    (void)state;
+    memory_budget b = {.shared_max = SHARED, .request_max = REQUEST_MAX};
+    memory_account *hog = account_new(&b), *other = account_new(&b), *requests[REQUESTS];
+    unsigned granted = 0;
+    for (unsigned i = 0; i < REQUESTS; i++) {
+        requests[i] = account_new(&b);
+        requests[i]->connection = hog;
+        if (account_try(requests[i], MIB)) {
+            account_charge(requests[i], MIB);
+            granted++;
+        }
+    }
+    assert_int_equal(granted, SHARED / MIB / 2 + 1); /* one of them has the reserve */
+    assert_true(account_try(other, 3 * MIB));
+    assert_false(account_try(other, 5 * MIB));
+    for (unsigned i = 0; i < REQUESTS; i++) {
+        account_leave(requests[i]);
+        account_unref(requests[i]);
+    }
+    assert_int_equal(hog->shared_all, 0);
+    assert_true(account_try(other, REQUEST_MAX));
+    assert_false(account_try(other, REQUEST_MAX + 1));
+    account_unref(hog);
+    account_unref(other);
+    assert_false(b.reserve_taken);
+}
+
+static void arenas_keep_their_accounts_exact(void **state)
+{
+    (void)state;
+    memory_budget b = {.shared_max = SHARED, .request_max = REQUEST_MAX};
+    memory_account *first = account_new(&b), *second = account_new(&b);
+    arena x, y;
+    arena_init(&x, 4096);
+    arena_init(&y, 4096);
+    arena_alloc(&x, 100000);
+    arena_charge_to(&x, first);
+    arena_charge_to(&y, second);
+    arena_alloc(&x, 300000);
+    arena_alloc(&y, MIB);
+    assert_int_equal(first->held, x.used);
+    assert_int_equal(second->held, y.used);
+    arena_adopt(&x, &y);
+    assert_int_equal(first->held, x.used);
+    assert_int_equal(second->held, 0);
+    arena_reset(&x);
+    assert_int_equal(first->held, x.used);
+    arena_done(&x);
+    assert_int_equal(first->held, 0);
+    assert_int_equal(b.shared_used, 0);
+    account_unref(first);
+    account_unref(second);
+}
+
+typedef struct growing {
+    memory_account *account; /* NULL: it has ended */
+    size_t left;
+} growing;
+
+/* False: it has to wait. */
+static bool take_step(growing *r, unsigned *seed)
+{
+    size_t step = 1 + (size_t)rand_r(seed) % r->left;
+    if (!account_try(r->account, step))
+        return false;
+    account_charge(r->account, step);
+    r->left -= step;
+    if (!r->left) {
+        account_leave(r->account);
+        r->account = account_unref(r->account);
+    }
+    return true;
+}
+
+static void run_to_the_end(unsigned seed)
+{
+    memory_budget b = {.shared_max = SHARED, .request_max = REQUEST_MAX};
+    memory_account *connections[CONNECTIONS];
+    growing all[REQUESTS];
+    for (unsigned i = 0; i < CONNECTIONS; i++)
+        connections[i] = account_new(&b);
+    for (unsigned i = 0; i < REQUESTS; i++) {
+        all[i] = (growing){account_new(&b), 1 + (size_t)rand_r(&seed) % REQUEST_MAX};
+        all[i].account->connection = connections[rand_r(&seed) % CONNECTIONS];
+    }
+    for (unsigned running = REQUESTS; running;) {
+        size_t held = 0;
+        bool progress = false;
+        running = 0;
+        for (growing *r = all; r < all + REQUESTS; r++) {
+            progress |= r->account && take_step(r, &seed);
+            held += r->account ? r->account->held : 0;
+            running += r->account != NULL;
+        }
+        assert_true(progress);
+        assert_in_range(held, 0, SHARED + REQUEST_MAX + REQUESTS * ACCOUNT_ALLOWANCE);
+    }
+    for (unsigned i = 0; i < CONNECTIONS; i++)
+        account_unref(connections[i]);
+    assert_int_equal(b.shared_used, 0);
+    assert_false(b.reserve_taken);
+}
+
+static void every_request_ends_and_the_budget_holds(void **state)
+{
+    (void)state;
+    for (unsigned seed = 1; seed <= 500; seed++)
+        run_to_the_end(seed);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(one_connection_leaves_half_to_the_others),
+        cmocka_unit_test(arenas_keep_their_accounts_exact),
+        cmocka_unit_test(every_request_ends_and_the_budget_holds),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
