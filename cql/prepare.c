@@ -6,7 +6,7 @@
 #include "cql/auth/auth.h"
 #include "cql/modify/batch.h"
 #include "cql/parse/passwords.h"
-#include "cql/schema/schema.h"
+#include "cql/schema/ddl.h"
 #include "cql/select/select.h"
 #include "cql/thrift_ids.h"
 #include "runtime/trace.h"
@@ -181,10 +181,10 @@ static void make_strong_id(statement *s, const char *keyspace)
 
 /* The MD5 of keyspace and text, as in Cassandra: drivers expect one id from nodes of all releases.
  * A request may name any string as its keyspace, even the beginning of another client's statement,
- * so only a real keyspace name counts that way. */
+ * so only a valid keyspace name counts that way. */
 static void make_id(statement *s, const char *keyspace)
 {
-    if (*keyspace && !schema_keyspace(s->schema, keyspace)) {
+    if (*keyspace && !ddl_name_is_valid(keyspace)) {
         make_strong_id(s, keyspace);
         return;
     }
