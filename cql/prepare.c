@@ -12,6 +12,7 @@
 #include "runtime/trace.h"
 
 /* 65535 markers: the binary protocol counts them in 16 bits. */
+#define METADATA_MAX (4 << 20)
 #define MARKERS_MAX 65535
 
 cql *cql_new(coordinator *c, size_t prepared_cache_bytes)
@@ -114,12 +115,38 @@ static int check_markers(const compiler *c)
     return 0;
 }
 
+/* About the bytes that describe a type to a client; it stops counting beyond `most`. */
+static size_t size_of_type(const type *t, size_t most)
+{
+    size_t size = t->name ? 64 + strlen(t->name) : 2;
+    for (unsigned i = 0; i < t->n_args && size <= most; i++)
+        size += (t->fields ? strlen(t->fields[i]) : 0) + size_of_type(t->args[i], most - size);
+    return size;
+}
+
+/* A short statement can name a column of a very large type many times. */
+static int check_metadata(const column_spec *columns, unsigned n, err_info *e)
+{
+    size_t size = 0;
+    for (unsigned i = 0; i < n && size <= METADATA_MAX; i++)
+        size += size_of_type(columns[i].type, METADATA_MAX - size);
+    return size <= METADATA_MAX
+               ? 0
+               : err_set(e, ERR_INVALID,
+                         "The types of the statement's columns or markers take more than %d MiB to "
+                         "describe: select or bind fewer of them",
+                         METADATA_MAX >> 20);
+}
+
 int statement_new(cql *q, const request *rq, const char *keyspace, bytes text, statement **ret)
 {
     must(rq->env && rq->err);
+    int reserved = request_reserve(rq, 2 * text.n);
+    if (reserved < 0)
+        return reserved;
     statement *s = xzalloc(sizeof *s);
     atomic_init(&s->refs, 1);
-    arena_init(&s->arena, 4096);
+    request_arena_init(rq, &s->arena, 4096);
     s->schema = coordinator_schema(q->c, rq->env);
     s->keyspace = arena_strdup(&s->arena, keyspace);
     s->info.text = arena_str(&s->arena, text);
@@ -144,6 +171,10 @@ int statement_new(cql *q, const request *rq, const char *keyspace, bytes text, s
         r = analyse(&c, s);
         if (r == 0)
             r = check_markers(&c);
+        if (r == 0)
+            r = check_metadata(s->info.columns, s->info.n_columns, rq->err);
+        if (r == 0)
+            r = check_metadata(c.markers, c.n_markers, rq->err);
         s->n_functions = c.n_functions;
         s->functions = c.functions;
     }
@@ -151,6 +182,8 @@ int statement_new(cql *q, const request *rq, const char *keyspace, bytes text, s
         statement_unref(s);
         return r;
     }
+    arena_charge_to(&s->arena, NULL); /* it may be shared, but counts until the request ends */
+    account_charge(rq->account, s->arena.used);
     *ret = s;
     return 0;
 }
