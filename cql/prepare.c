@@ -12,8 +12,8 @@
 #include "runtime/trace.h"
 
 /* 65535 markers: the binary protocol counts them in 16 bits. */
-#define METADATA_MAX (4 << 20)
 #define MARKERS_MAX 65535
+#define METADATA_MAX (4 << 20)
 
 cql *cql_new(coordinator *c, size_t prepared_cache_bytes)
 {
