@@ -84,12 +84,13 @@ static void scan_bounds(index_scan *x)
 
 /* ---- what was found ---- */
 
+/* Never before the first row: the next page begins behind the last one that was looked at. */
 static bool scan_is_full(const index_scan *x)
 {
     const read_command *c = x->cmd;
     size_t used = x->rq->arena->used - x->used;
-    return x->out->live_rows >= c->limit || (c->max_bytes && used >= c->max_bytes) ||
-           (x->last.key.p && used >= MEMORY_MAX);
+    bool large = (c->max_bytes && used >= c->max_bytes) || used >= MEMORY_MAX;
+    return x->out->live_rows >= c->limit || (large && x->last.key.p);
 }
 
 static uint32_t rows_before(const index_scan *x, bytes key)

@@ -176,6 +176,15 @@ def test_extreme_statements_get_an_answer(own, c):
         assert answer[0] == wire.RESULT or answer[2][:4] != bytes(4), (statement[:200], answer[2][:300])
 
 
+def test_index_of_rows_with_long_keys(c):
+    """The entries alone fill a page."""
+    c.ask('CREATE TABLE long_keys (k int, j text, c text, v int, PRIMARY KEY ((k, j), c))')
+    c.ask('CREATE INDEX ON long_keys (v)')
+    for k in range(40):
+        c.ask(f"INSERT INTO long_keys (k, j, c, v) VALUES ({k}, '{'j' * 60000}', '{'c' * 60000}', 1)")
+    assert c.ask('SELECT count(*) FROM long_keys WHERE v = 1').endswith(struct.pack('>q', 40))
+
+
 def test_marker_in_a_definition(c):
     assert 'Bind variables are not allowed' in refusal(c, 'CREATE AGGREGATE g(int) SFUNC f STYPE int INITCOND ?')
 
