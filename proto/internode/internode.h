@@ -22,11 +22,12 @@
 
 enum {
     INTERNODE_VERSION_MIN = 1,
-    INTERNODE_VERSION_MAX = 6,        /* from 2 on, frames have a context */
+    INTERNODE_VERSION_MAX = 7,        /* from 2 on, frames have a context */
     INTERNODE_VERSION_FORWARD = 3,    /* the first with this verb */
     INTERNODE_VERSION_COMPOSITES = 4, /* the first whose nodes order such names in tables */
     INTERNODE_VERSION_VIEWS = 5, /* the first whose nodes have materialized views and functions */
     INTERNODE_VERSION_READ_HASH = 6, /* the first with this verb */
+    INTERNODE_VERSION_7 = 7,         /* the first with the verbs from 96 on */
     INTERNODE_HEADER = 28,           /* of a frame */
     INTERNODE_GREETING = 16,         /* fixed part of hello and answer */
     INTERNODE_GREETING_MAX = 4096,   /* their body */
