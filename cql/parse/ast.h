@@ -542,7 +542,7 @@ struct ast_statement {
     ast_kind kind;
     uint32_t marker_count;     /* of a batch: of all its statements together */
     const bytes *marker_names; /* marker_count of them; null for `?` */
-    bytes text;                /* the whole text given to cql_parse() */
+    bytes text;                /* the whole text given to cql_parse(); a NUL follows it */
     union {
         const void *any;
 #define X(kind, member, type, ddl, text) const type *member;

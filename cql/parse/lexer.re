@@ -8,12 +8,13 @@
 /* White space or a comment. */
 enum { LEX_SKIP = -3 };
 
+#define YYFILL() (more && more(lx) ? 0 : 1)
+
 /*!re2c
     re2c:define:YYCTYPE = "uint8_t";
     re2c:define:YYCURSOR = lx->at;
     re2c:define:YYMARKER = marker;
     re2c:define:YYLIMIT = lx->end;
-    re2c:yyfill:enable = 0;
     re2c:eof = 0;
 
     digit  = [0-9];
@@ -25,13 +26,14 @@ enum { LEX_SKIP = -3 };
     any    = [^];
 */
 
-static int lex_one(lexer *lx)
+static int lex_one(lexer *lx, lexer_more_fn *more)
 {
     const uint8_t *marker = lx->at;
     /*!re2c
     [ \t\r\n]+                          { return LEX_SKIP; }
     ("--" | "//") [^\r\n]*              { return LEX_SKIP; }
     "/*" ([^*] | "*"+ [^*/])* "*"+ "/"  { return LEX_SKIP; }
+    "/*"                                { lx->at--; return LEX_UNTERMINATED; }
 
     'access' { return TK_ACCESS; }
     'add' { return TK_ADD; }
@@ -236,10 +238,10 @@ static bool is_signable(int token)
 }
 
 /* A '-' that no operand precedes belongs to the number right behind it. */
-static int join_sign(lexer *lx)
+static int join_sign(lexer *lx, lexer_more_fn *more)
 {
     const uint8_t *after_sign = lx->at;
-    int token = lex_one(lx);
+    int token = lex_one(lx, more);
     if (is_signable(token))
         return token == TK_DURATION_WORD ? TK_DURATION : token;
     lx->at = after_sign;
@@ -257,21 +259,26 @@ static int bad_character(lexer *lx, const uint8_t *start)
     return LEX_BAD_CHARACTER;
 }
 
-int lexer_next(lexer *lx, bytes *ret_text)
+int lexer_next_growing(lexer *lx, lexer_more_fn *more, bytes *ret_text)
 {
     const uint8_t *start;
     int token;
     do {
         start = lx->at;
-        token = lex_one(lx);
+        token = lex_one(lx, more);
     } while (token == LEX_SKIP);
     if (token == TK_MINUS && !lx->after_operand)
-        token = join_sign(lx);
+        token = join_sign(lx, more);
     if (token == LEX_BAD_CHARACTER)
         token = bad_character(lx, start);
     lx->after_operand = ends_operand(token);
     *ret_text = bytes_of(start, (size_t)(lx->at - start));
     return token;
+}
+
+int lexer_next(lexer *lx, bytes *ret_text)
+{
+    return lexer_next_growing(lx, NULL, ret_text);
 }
 
 /* Texts of tokens only: short words, copied to get their NUL. */
@@ -283,6 +290,6 @@ int lexer_classify(bytes text)
     memcpy(word, text.p, text.n);
     word[text.n] = 0;
     lexer lx = {word, word + text.n, false};
-    int token = lex_one(&lx);
+    int token = lex_one(&lx, NULL);
     return lx.at == lx.end ? token : LEX_BAD_CHARACTER;
 }

@@ -3,6 +3,7 @@
  * The sentences are those of the parser generator that Cassandra uses, because clients' tests and
  * users' eyes know them: "line 1:9 mismatched input 'FRO' expecting K_FROM (SELECT * [FRO]...)".
  */
+#include "base/must.h"
 #include "cql/parse/parser.h"
 #include "grammar.h"
 
@@ -10,9 +11,8 @@
 #include <stdio.h>
 
 enum {
-    PACE_TEXT_BYTES = 1024,  /* are parsed between checkpoints */
-    PIECE_BYTES = 256 << 10, /* are copied or searched between checkpoints */
-    QUOTED_MAX = 1000,       /* bytes of a token in a message: no error text is longer */
+    PIECE_BYTES = 4096, /* of the text are copied and parsed between checkpoints */
+    QUOTED_MAX = 1000,  /* bytes of a token in a message: no error text is longer */
 };
 
 static void checkpoint(parser *p, size_t needed)
@@ -82,7 +82,7 @@ static const uint8_t *snippet_start(parser *p, const uint8_t *at)
 {
     enum { SHOWN = 10 };
     const uint8_t *starts[SHOWN], *end = p->text.p;
-    lexer lx = {p->text.p, p->text.p + p->text.n, false};
+    lexer lx = {p->text.p, p->lexer.end, false};
     bytes token = {0};
     size_t n = 0;
     for (size_t i = 1; lexer_next(&lx, &token) > 0 && token.p < at; i++) {
@@ -238,14 +238,31 @@ const char *ast_ident_text(bytes name, arena *a)
 
 /* ---- tokens ---- */
 
+/* The text is copied a piece at a time, so there are checkpoints within a long token, too. */
+static bool copy_more(lexer *lx)
+{
+    parser *p = container_of(lx, parser, lexer);
+    size_t at = (size_t)(lx->end - p->text.p), n = at_most(p->text.n - at, PIECE_BYTES);
+    if (at && n)
+        checkpoint(p, 0);
+    if (!n || p->stopped)
+        return false;
+    uint8_t *end = put_bytes((uint8_t *)lx->end, bytes_of(p->source + at, n));
+    *end = 0;
+    lx->end = end;
+    return true;
+}
+
 static int checked_next(parser *p, bytes *ret_text)
 {
-    int token = lexer_next(&p->lexer, ret_text);
+    int token = lexer_next_growing(&p->lexer, copy_more, ret_text);
     if (token >= 0)
         return token;
     if (token == LEX_BAD_CHARACTER) {
         parser_fail(p, *ret_text, "no viable alternative at character '%s'",
                     arena_str(p->arena, *ret_text));
+    } else if (*ret_text->p == '/') {
+        parser_no_alternative(p, *ret_text, false);
     } else {
         const char *quote = *ret_text->p == '$' ? "$$" : *ret_text->p == '"' ? "\"" : "'";
         parser_fail(p, bytes_of(p->text.p + p->text.n, 0),
@@ -312,10 +329,6 @@ static int settle_token(parser *p, int token)
 int parser_next(parser *p, bytes *ret_text)
 {
     int token;
-    if (p->lexer.at - p->paced > PACE_TEXT_BYTES) {
-        p->paced = p->lexer.at;
-        checkpoint(p, 0);
-    }
     if (p->has_ahead) {
         token = p->ahead_token;
         *ret_text = p->ahead_text;
@@ -330,23 +343,18 @@ int parser_next(parser *p, bytes *ret_text)
 
 /* ---- entry ---- */
 
-/* The text followed by the NUL that the lexer wants, in the arena. */
-static void keep_text(parser *p, bytes text)
+/* Makes room for the text and the NUL that the lexer wants. */
+static void begin_text(parser *p, bytes text)
 {
-    if (text.n > PACE_TEXT_BYTES)
+    if (text.n > PIECE_BYTES)
         checkpoint(p, text.n);
     if (p->failed)
         return;
     uint8_t *kept = arena_alloc(p->arena, text.n + 1);
-    for (size_t i = 0; i < text.n; i += PIECE_BYTES) {
-        if (i)
-            checkpoint(p, 0);
-        memcpy(kept + i, text.p + i, at_most(text.n - i, PIECE_BYTES));
-    }
-    kept[text.n] = 0;
+    *kept = 0;
+    p->source = text.p;
     p->text = bytes_of(kept, text.n);
-    p->lexer = (lexer){kept, kept + text.n, false};
-    p->paced = kept;
+    p->lexer = (lexer){kept, kept, false};
 }
 
 int cql_parse_paced(bytes text, const parse_pacer *pacer, arena *a, const ast_statement **ret,
@@ -354,7 +362,7 @@ int cql_parse_paced(bytes text, const parse_pacer *pacer, arena *a, const ast_st
 {
     ast_statement *statement = arena_new(a, ast_statement);
     parser p = {.arena = a, .error = e, .statement = statement, .pacer = pacer};
-    keep_text(&p, text);
+    begin_text(&p, text);
     if (!p.failed)
         parser_run(&p);
     if (p.failed)

@@ -39,10 +39,10 @@ typedef struct parser {
     arena *arena;
     err_info *error;
     lexer lexer;
-    bytes text; /* our copy */
+    bytes text;            /* our copy, which is made as far as lexer.end */
+    const uint8_t *source; /* of the copy */
     bool failed;
     const parse_pacer *pacer; /* or NULL */
-    const uint8_t *paced;     /* how far the lexer was at the last checkpoint */
     int stopped;              /* the error of a checkpoint, or 0 */
     int ahead_token;          /* one token of lookahead, if has_ahead */
     bytes ahead_text;
