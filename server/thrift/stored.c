@@ -15,6 +15,7 @@ typedef struct moving {
 typedef struct stored_walk {
     thrift_context *x;
     const stored_change *change;
+    map drafts; /* the columns of change->after by name */
     size_t n;
     moving *columns;
     bool ends; /* the originals go */
@@ -99,12 +100,19 @@ static int co_fn next_keys(const stored_walk *w, bytes from, bytes *ret)
 
 /* ---- do values fit? ---- */
 
-static const column_draft *drafted(const table_draft *d, column_kind kind, bytes name)
+static const column_draft *first_of_kind(const table_draft *d, column_kind kind)
 {
     for (unsigned i = 0; i < d->n_columns; i++)
-        if (d->columns[i].kind == kind && (!name.p || bytes_eq(d->columns[i].name, name)))
+        if (d->columns[i].kind == kind)
             return &d->columns[i];
     return NULL;
+}
+
+/* What becomes of the column; NULL: there is none of its name and kind afterwards. */
+static const column_draft *drafted(const stored_walk *w, const column *old)
+{
+    const column_draft *new = map_get(&w->drafts, old->name_bytes);
+    return new &&new->kind == old->kind ? new : NULL;
 }
 
 static int check_value(const stored_walk *w, const type *t, bytes value, bytes key)
@@ -126,8 +134,7 @@ static int check_row(const stored_walk *w, const row *r, bytes key)
     int e = 0;
     for (uint32_t i = 0; r && i < r->n_cells && e == 0; i++) {
         const column *old = table_column_by_id(t, r->cells[i].column);
-        const column_draft *new =
-            old ? drafted(w->change->after, old->kind, old->name_bytes) : NULL;
+        const column_draft *new = old ? drafted(w, old) : NULL;
         if (new)
             e = check_value(w, new->type, r->cells[i].value, key);
     }
@@ -138,7 +145,7 @@ static int co_fn check_partition(stored_walk *w, const partition *p)
 {
     const table_draft *after = w->change->after;
     int r = after->n_columns && w->change->before.view.table->n_partition == 1
-                ? check_value(w, drafted(after, COLUMN_PARTITION, BYTES_NULL)->type, p->key, p->key)
+                ? check_value(w, first_of_kind(after, COLUMN_PARTITION)->type, p->key, p->key)
                 : 0;
     if (r == 0)
         r = check_row(w, p->static_row, p->key);
@@ -148,12 +155,12 @@ static int co_fn check_partition(stored_walk *w, const partition *p)
 }
 
 /* Some type may not take what the old one took. */
-static bool needs_check(const stored_change *c)
+static bool needs_check(const stored_walk *w)
 {
-    const table *t = c->before.view.table;
+    const table *t = w->change->before.view.table;
     for (unsigned i = 0; i < t->n_columns; i++) {
         const column *old = &t->columns[i];
-        const column_draft *new = drafted(c->after, old->kind, old->name_bytes);
+        const column_draft *new = drafted(w, old);
         if (new && !type_is_value_compatible(old->type, new->type))
             return true;
     }
@@ -177,11 +184,11 @@ static void find_forgotten(stored_walk *w)
 {
     const table_draft *after = w->change->after;
     const table *t = w->change->before.view.table;
-    const type *others = drafted(after, COLUMN_REGULAR, BYTES_NULL)->type;
+    const type *others = first_of_kind(after, COLUMN_REGULAR)->type;
     w->columns = arena_array(w->x->rq.arena, moving, t->n_columns);
     for (unsigned i = 0; i < t->n_columns; i++) {
         bytes name = t->columns[i].name_bytes;
-        if (t->columns[i].kind == COLUMN_STATIC && !drafted(after, COLUMN_STATIC, name))
+        if (t->columns[i].kind == COLUMN_STATIC && !drafted(w, &t->columns[i]))
             add_moving(w, name, others, false);
     }
 }
@@ -241,10 +248,8 @@ static const cell *find_value(const stored_walk *w, const moving *c, const parti
 {
     if (!c->declared)
         return p->static_row ? row_find(p->static_row, c->id) : NULL;
-    for (uint32_t i = 0; i < p->n_rows; i++)
-        if (bytes_eq(p->rows[i]->clustering, c->clustering))
-            return row_find(p->rows[i], w->change->before.view.value->id);
-    return NULL;
+    const row *r = partition_find_row(p, c->clustering);
+    return r ? row_find(r, w->change->before.view.value->id) : NULL;
 }
 
 /* Into w->move. */
@@ -322,8 +327,9 @@ static int co_fn move_columns(stored_walk *w)
 int co_fn stored_prepare(thrift_context *x, const stored_change *c)
 {
     stored_walk w = {.x = x, .change = c, .rq = x->rq};
+    w.drafts = table_draft_names(c->after, x->rq.arena);
     read_command cmd = all_rows(&w);
-    int r = needs_check(c) ? walk(&w, &cmd, check_partition) : 0;
+    int r = needs_check(&w) ? walk(&w, &cmd, check_partition) : 0;
     if (r < 0)
         return r;
     find_forgotten(&w);
@@ -333,6 +339,7 @@ int co_fn stored_prepare(thrift_context *x, const stored_change *c)
 int co_fn stored_finish(thrift_context *x, const stored_change *c)
 {
     stored_walk w = {.x = x, .change = c, .rq = x->rq, .ends = true};
+    w.drafts = table_draft_names(c->after, x->rq.arena);
     find_forgotten(&w);
     return move_columns(&w);
 }
