@@ -20,6 +20,8 @@ import conftest
 import large_requests
 import wire
 
+# Both clients have one address, whose limit would hold the second one back.
+CONFIG = large_requests.CONFIG + "batch_size_fail_threshold: 1GiB\nnative_transport_max_request_data_in_flight_per_ip: 256MiB\n"
 SO_TIMESTAMPNS = 35
 GROWTH_MAX = 25  # for ten times the size: n log n and caches make it more than 10
 NOISE_MS = 50
@@ -58,7 +60,7 @@ def watch(node: conftest.Node, parent: Connection) -> None:
 
 
 def measure(steps: list[object]) -> Cost:
-    node = conftest.Node(conftest.program(), config=large_requests.CONFIG + "batch_size_fail_threshold: 1GiB\n")
+    node = conftest.Node(conftest.program(), config=CONFIG)
     try:
         client = large_requests.Client(node.start())
         resource.prlimit(node.process.pid, resource.RLIMIT_AS, (ADDRESS_SPACE, ADDRESS_SPACE))

@@ -103,6 +103,7 @@ def test_a_batch_on_one_row_takes_linear_memory(make_node):
 
 @pytest.mark.parametrize('name, n', [
     ('list of sums', 5_000), ('set of decimals', 100_000), ('syntax error at the end', 200_000), ('bound set', 100_000),
+    ('comments', 3_000_000), ('batch frame', 30_000),
     ('JSON array', 100_000), ('many CONTAINS', 30_000), ('batch of partitions', 30_000), ('new HashSet(list)', 200_000)])
 def test_long_work_yields(client, name, n):
     *preparation, request = CASES[name][1](n)
@@ -199,6 +200,13 @@ def test_arithmetic_on_the_longest_operands(client, session):
         assert session.execute('SELECT i FROM ks.t').one().i == result
 
 
+def test_tokens_across_the_pieces_of_a_long_statement(client):
+    run_all(client, [update("v = 7, d = -125, x = 'it''s'")])
+    for padding in range(4010, 4100):
+        text = 'SELECT' + ' ' * padding + "v /* x */ FROM t WHERE d = -12.5e1 AND x = 'it''s' ALLOW FILTERING"
+        assert value(client, text) == 7
+
+
 # ---- limits ----
 
 @pytest.mark.parametrize('steps, error', [
@@ -211,6 +219,7 @@ def test_arithmetic_on_the_longest_operands(client, session):
     (lambda: [bound(update('ds = ?'), collection([b'\1' * 262_145]))], 'limit of 262144 bytes'),
     (lambda: [bound(update('d = blobAsDecimal(?)'), b'\1' * 262_145)], 'limit of 262144 bytes'),
     (lambda: [update(each(101, 'l = l + [#], l[0] = #'))], 'limit of 100 alternations'),
+    (lambda: [update('v = 1') + ' /*' * 100_000], "no viable alternative at input '/'"),
     (lambda: [update(f'i = 1 + {"7" * 65_537}')], 'unable to make int')])
 def test_limits(client, steps, error):
     *preparation, request = steps()
