@@ -141,18 +141,16 @@ static int check_metadata(const column_spec *columns, unsigned n, err_info *e)
 int statement_new(cql *q, const request *rq, const char *keyspace, bytes text, statement **ret)
 {
     must(rq->env && rq->err);
-    int reserved = request_reserve(rq, 2 * text.n);
-    if (reserved < 0)
-        return reserved;
     statement *s = xzalloc(sizeof *s);
     atomic_init(&s->refs, 1);
     request_arena_init(rq, &s->arena, 4096);
     s->schema = coordinator_schema(q->c, rq->env);
     s->keyspace = arena_strdup(&s->arena, keyspace);
-    s->info.text = arena_str(&s->arena, text);
     s->info.keyspace = s->keyspace;
-    TRACE(rq, "Parsing %s", without_passwords(s->info.text, &s->arena));
+    TRACE(rq, "Parsing %s", without_passwords(arena_str(&s->arena, text), &s->arena));
     int r = statement_parse(rq, text, &s->arena, &s->ast);
+    if (r == 0)
+        s->info.text = (const char *)s->ast->text.p;
     if (r == 0 && s->ast->marker_count > MARKERS_MAX)
         r = err_set(rq->err, ERR_INVALID,
                     "Too many markers(?). %u markers exceed the allowed maximum of %d",
