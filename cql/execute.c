@@ -232,8 +232,11 @@ int co_fn cql_batch(cql *q, request *rq, cql_client *cl, const batch *b, cql_res
     statement **held = arena_array(rq->arena, statement *, n + 1);
     bound_modify *bound = arena_array(rq->arena, bound_modify, n + 1);
     int r = n ? 0 : access_check(q, &x.rq, &(need){.kind = NEED_LOGIN}, 1);
-    for (size_t i = 0; i < n && r == 0; i++)
+    for (size_t i = 0; i < n && r == 0; i++) {
         r = bind_entry(&x, &b->entries[i], &content, &held[i], &bound[i]);
+        if (r == 0)
+            r = pace_check(&x.pace, rq, 16 * b->entries[i].text.n);
+    }
     bound_batch entries = {b->type, content.conditional != 0, (unsigned)n, bound};
     if (r == 0)
         r = batch_run(&x, &entries, ret);

@@ -84,7 +84,7 @@ static int co_fn sort_value(exec *x, const type *t, bytes *value)
     if (!value->n || !type_has_order(t) || elements_open(t, *value, &it, NULL) < 0)
         return 0;
     unsigned n = 0, most = (unsigned)it.left;
-    int r = request_reserve(&x->rq, value->n + most * sizeof(bytes));
+    int r = request_reserve(&x->rq, value->n + most * (sizeof(bytes) + sizeof(entry)));
     bytes *items = r < 0 ? NULL : arena_alloc(x->rq.arena, most * sizeof *items);
     for (; r == 0 && n < most && elements_next(&it, &items[n]); n++) {
         r = sort_value(x, t->args[n % t->n_args], &items[n]);
