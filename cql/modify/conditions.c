@@ -191,10 +191,16 @@ static bytes wanted_value(const condition *c, bytes v)
     return v;
 }
 
+/* The value that a condition is about, and its row. */
+typedef struct subject {
+    const row_view *row;
+    bytes value;
+} subject;
+
 /* IN: is it this one of the list? */
-static int compare_condition(const condition *c, exec *x, const row_view *v, bytes have, bytes want,
-                             bool *ret)
+static int compare_condition(const condition *c, exec *x, const subject *s, bytes want, bool *ret)
 {
+    bytes have = s->value;
     ast_operator op = c->op == AST_IN ? AST_EQ : c->op;
     bool contains = op == AST_CONTAINS || op == AST_CONTAINS_KEY;
     int r = pace_check(&x->pace, &x->rq, want.n + (contains ? 0 : have.n));
@@ -215,15 +221,15 @@ static int compare_condition(const condition *c, exec *x, const row_view *v, byt
         return 0;
     }
     if (contains) {
-        *ret = element_index_contains(row_view_elements(v, c->type, have), op == AST_CONTAINS_KEY,
-                                      want);
+        *ret = element_index_contains(row_view_elements(s->row, c->type, have),
+                                      op == AST_CONTAINS_KEY, want);
         return 0;
     }
     *ret = operator_holds(op, type_compare(c->type, have, want));
     return 0;
 }
 
-static int in_list(const condition *c, exec *x, const row_view *v, bytes have, bool *ret)
+static int in_list(const condition *c, exec *x, const subject *s, bool *ret)
 {
     bytes list, *items;
     unsigned n;
@@ -237,17 +243,18 @@ static int in_list(const condition *c, exec *x, const row_view *v, bytes have, b
     *ret = false;
     for (unsigned i = 0; i < n && !*ret && r == 0; i++)
         if (!bytes_is_unset(items[i]))
-            r = compare_condition(c, x, v, have, items[i], ret);
+            r = compare_condition(c, x, s, items[i], ret);
     return r;
 }
 
 static int condition_holds(const condition *c, exec *x, const row_view *v, bool *ret)
 {
-    bytes have, want;
+    subject s = {.row = v};
+    bytes want;
     *ret = false;
-    int r = present_value(c, x, v, &have);
+    int r = present_value(c, x, v, &s.value);
     if (r < 0 || c->list)
-        return r < 0 ? r : in_list(c, x, v, have, ret);
+        return r < 0 ? r : in_list(c, x, &s, ret);
     for (unsigned i = 0; i < c->n_values && !*ret; i++) {
         if ((r = term_value(c->values[i], x, &want)) < 0)
             return r;
@@ -255,7 +262,7 @@ static int condition_holds(const condition *c, exec *x, const row_view *v, bool 
             continue;
         if (bytes_is_unset(want))
             return unset(x);
-        r = compare_condition(c, x, v, have, want, ret);
+        r = compare_condition(c, x, &s, want, ret);
         if (r < 0)
             return r;
     }
