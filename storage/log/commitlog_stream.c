@@ -9,6 +9,7 @@
 
 enum {
     WRITE_EARLY = 1 << 20,
+    KEPT_MAX = 2 * WRITE_EARLY, /* larger buffers are freed after use */
     RETRY_US = 1000000,
     MAX_BATCH = 1 << 30,
     AHEAD_BYTES = 384,      /* of the buffer are sent for while a record is made */
@@ -186,6 +187,8 @@ int log_stream_hand_over(log_stream *s, err_info *err)
         s->current->written += s->pending.n;
         s->handed += s->pending.n;
         s->pending.n = 0;
+        if (s->pending.cap > KEPT_MAX)
+            buf_done(&s->pending);
         return 0;
     }
     if (err)
@@ -337,6 +340,10 @@ int log_stream_append(log_stream *s, logged_write *w, err_info *err)
 static void at_end_of_turn(void *arg)
 {
     log_stream *s = arg;
+    if (s->scratch.cap > KEPT_MAX) {
+        buf_done(&s->scratch);
+        s->made = NULL;
+    }
     log_stream_hand_over(s, NULL);
     co_signal(s->env, &s->turn_ended);
     log_stream_serve(s);
