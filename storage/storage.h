@@ -84,6 +84,8 @@ typedef struct storage_table_stats {
     uint64_t corrupt_blocks, unreadable_sstables; /* found so far; also what could not be opened */
     double compression_ratio; /* of the compressed SSTables; -1: there are none */
     uint64_t min_partition_bytes, max_partition_bytes, mean_partition_bytes; /* in SSTables */
+    /* The latest deletion time of the tombstones that compactions purged in this run; 0: none. */
+    int64_t purged_s;
 } storage_table_stats;
 void storage_stats(storage *s, const uuid *table,
                    storage_table_stats *ret); /* zeros when unknown */

@@ -66,7 +66,8 @@ enum {
     X(VERB_REPAIR_DIGEST, 80, "VALIDATION")                                                        \
     X(VERB_REPAIRED, 81, "REPAIRED")                                                               \
     X(VERB_PAXOS_PREPARE, 90, "PAXOS_PREPARE")                                                     \
-    X(VERB_PAXOS_PROPOSE, 91, "PAXOS_PROPOSE")
+    X(VERB_PAXOS_PROPOSE, 91, "PAXOS_PROPOSE")                                                     \
+    X(VERB_PEER_REPORT, 112, "PEER_REPORT")
 
 typedef enum verb {
 #define X(name, number, text) name = number,

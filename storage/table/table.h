@@ -39,6 +39,7 @@ typedef struct storage_table {
     _Atomic uint32_t cached_rows; /* of its options, for readers: caching.rows_per_partition, */
     atomic_bool cached_keys;      /* .keys */
     _Atomic int64_t repaired_s;   /* storage_set_repaired */
+    _Atomic int64_t purged_s;     /* see storage_table_stats */
     tally switches;               /* of memtables */
     uint64_t reads_seen;          /* by table_was_read; worker 0 */
     struct unopened_files *unopened;
