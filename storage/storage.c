@@ -144,6 +144,26 @@ int storage_drop(storage *s, const uuid *table, err_info *err)
     return r;
 }
 
+int storage_revive(storage *s, const uuid *table, err_info *err)
+{
+    must_be_home(s);
+    storage_table *t = table_find(s, table);
+    if (!t || !t->dropped)
+        return 0;
+    buf edits = {0};
+    manifest_edit_revive(&edits, table);
+    bool drop_failed = t->view->n_sstables || t->view->n_memtables > 1;
+    int r = drop_failed ? truncate_table(s, t, true, err) : 0;
+    if (r == 0)
+        r = publish_edits(s, &edits, err);
+    if (r == 0) {
+        table_set_directory(t, NULL, false); /* it may have another name now */
+        table_set_revived(t);
+    }
+    buf_done(&edits);
+    return r;
+}
+
 bool storage_was_dropped(storage *s, const uuid *table)
 {
     storage_table *t = table_find(s, table);

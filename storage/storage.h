@@ -39,7 +39,8 @@ typedef enum write_way {
 } write_way;
 
 /* Writes all or nothing into the log (one record per mutation). Returns once the sync mode allows
- * an acknowledgement. ERR_TOO_LARGE, ERR_NO_SPACE, ERR_IO. */
+ * an acknowledgement. ERR_TOO_LARGE, ERR_NO_SPACE, ERR_IO; ERR_INVALID: a table was dropped (only a
+ * `joined` mutation, which is derived from another, is then skipped). */
 int co_fn storage_apply(storage *s, request *rq, const mutation *const *ms, size_t n,
                         write_way way);
 /* How many of them this worker holds up, for flushes or compactions are behind. */
@@ -59,9 +60,11 @@ typedef struct leaving_table {
 } leaving_table;
 int co_fn storage_drop_soon(storage *s, const uuid *tables, size_t n, err_info *err);
 unsigned co_fn storage_leaving(storage *s, arena *a, const leaving_table **ret);
-/* Forgets the table and its files. Its id is spent, also when the call fails: what is written to it
- * goes nowhere, though what was in it may come back with the next start. */
+/* Forgets the table and its files. Writes to it are refused from then on, also when the call fails,
+ * though what was in it may then come back with the next start. */
 int co_fn storage_drop(storage *s, const uuid *table, err_info *err);
+/* Makes a dropped table an empty one that takes writes again, durably. Does nothing to others. */
+int co_fn storage_revive(storage *s, const uuid *table, err_info *err);
 bool storage_was_dropped(storage *s, const uuid *table); /* any thread */
 /* No more writes are taken, everything is flushed, the log is empty. When it fails, it goes on as
  * before. */

@@ -100,6 +100,17 @@ static void end_writes(const request *rq, target *to, size_t n)
         free(to);
 }
 
+/* A mutation that has nowhere to go must not be acknowledged. */
+static int check_targets(const request *rq, const mutation *const *ms, const target *to, size_t n)
+{
+    char id[UUID_TEXT];
+    for (size_t i = 0; i < n; i++)
+        if (__builtin_expect(!to[i].memtable, 0) && !ms[i]->joined)
+            return err_set(rq->err, ERR_INVALID, "Cannot write to table %s: it was dropped",
+                           uuid_format(ms[i]->table, id));
+    return 0;
+}
+
 /* ---- writing ---- */
 
 /* What was appended last goes to these memtables. Its segment cannot be discarded before they say
@@ -175,7 +186,9 @@ static int co_fn apply_logged(storage *s, const request *rq, const mutation *con
     target few[FEW], *to = begin_writes(s, rq, ms, n, few);
     storage_table *first = to[0].table;
     TRACE(rq, "Appending to commitlog");
-    r = commitlog_append(&w, rq->err);
+    r = check_targets(rq, ms, to, n);
+    if (r == 0)
+        r = commitlog_append(&w, rq->err);
     if (r == 0) {
         note_logged(to, n, rq->env->worker, w.end);
         commitlog_wait_begun(&w); /* the worker has time while the disk is busy */
@@ -197,7 +210,9 @@ static int co_fn apply_logged(storage *s, const request *rq, const mutation *con
 static int apply_volatile(storage *s, const request *rq, const mutation *const *ms, size_t n)
 {
     target few[FEW], *to = begin_writes(s, rq, ms, n, few);
-    int r = put_all(s, rq, ms, n, to);
+    int r = check_targets(rq, ms, to, n);
+    if (r == 0)
+        r = put_all(s, rq, ms, n, to);
     end_writes(rq, to, n);
     flusher_check(s, rq->env);
     return r;

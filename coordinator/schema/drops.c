@@ -3,6 +3,8 @@
 
 #include <string.h>
 
+#include "coordinator/hints/hints.h"
+
 static int co_fn drops_keep(drops *d, uuid id, const char *keyspace, const char *name,
                             err_info *err)
 {
@@ -64,6 +66,42 @@ int drops_end(drops *d, err_info *err)
         result = first_of(result, storage_drop(c->storage, &d->tables.p[i], &why), &why, err);
     vec_done(&d->tables);
     return result;
+}
+
+/* ---- ids that come back ---- */
+
+static void co_fn revive(coordinator *c, const table *t, const uuid *id)
+{
+    err_info why = {0};
+    if (!storage_was_dropped(c->storage, id))
+        return;
+    log_info(c->home->log, "%s.%s uses the id of a dropped table or index again; it starts empty",
+             t->keyspace, t->name);
+    if (c->hints) /* they are of the table that was dropped */
+        hints_note_truncated(c->hints, id);
+    if (storage_revive(c->storage, id, &why) < 0)
+        log_error(c->home->log, "%s.%s refuses writes until the next schema change or restart: %s",
+                  t->keyspace, t->name, why.text);
+}
+
+/* An index that cannot take entries would miss the table's new rows. */
+static bool has_dropped_index(coordinator *c, const table *t)
+{
+    for (unsigned i = 0; i < t->n_indexes; i++)
+        if (storage_was_dropped(c->storage, &t->indexes[i].id))
+            return true;
+    return false;
+}
+
+void drops_revive(coordinator *c, const schema *new)
+{
+    for (unsigned i = 0; i < new->n_tables; i++) {
+        const table *t = new->tables[i];
+        for (unsigned k = 0; k < t->n_indexes; k++)
+            revive(c, t, &t->indexes[k].id);
+        if (!has_dropped_index(c, t))
+            revive(c, t, &t->id);
+    }
 }
 
 /* ---- at the start ---- */

@@ -16,6 +16,10 @@ typedef struct drops {
     vec(uuid) tables; /* kept, as far as they are to be */
 } drops;
 
+/* Before a snapshot is published: its tables and indexes that storage has dropped take writes
+ * again. One that fails is logged; it refuses writes until the next change. */
+void co_fn drops_revive(coordinator *c, const schema *new);
+
 /* While the newest schema still names them. Gives the first error. */
 int co_fn drops_begin(drops *d, coordinator *c, const schema *old, const schema *new,
                       err_info *err);

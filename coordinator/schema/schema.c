@@ -72,6 +72,8 @@ int co_fn coordinator_load_schema(coordinator *c, request *rq, schema **ret)
     schema *fixed = coordinator_schema(c, rq->env);
     int r = schema_load(c, rq, fixed, NULL, ret);
     schema_unref(fixed);
+    if (r == 0)
+        drops_revive(c, *ret);
     return r;
 }
 
@@ -142,6 +144,7 @@ int co_fn coordinator_apply_schema(coordinator *c, request *rq, const mutation *
         err_info why;
         r = drops_begin(&gone, c, old, new, rq->err); /* the newest schema still names them */
         schema_ref(new);
+        drops_revive(c, new);
         indexes_expect(c, old, new);
         coordinator_publish_schema(c, rq->env, new);
         coordinator_set_tables(c, old, new);

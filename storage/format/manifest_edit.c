@@ -56,6 +56,11 @@ void manifest_edit_leaving(buf *b, const uuid *table)
     edit_begin(b, EDIT_LEAVING, table);
 }
 
+void manifest_edit_revive(buf *b, const uuid *table)
+{
+    edit_begin(b, EDIT_REVIVE, table);
+}
+
 void manifest_edit_directory(buf *b, const uuid *table, const char *directory)
 {
     edit_begin(b, EDIT_DIRECTORY, table);
@@ -84,7 +89,7 @@ bool manifest_edit_read(reader *r, manifest_edit *ret)
         r->bad |= n > rd_left(r) / 8;
         ret->content = r->bad ? BYTES_EMPTY : rd_take(r, n * 8);
     }
-    r->bad |= ret->tag < EDIT_IDENTITY || ret->tag > EDIT_LEAVING ||
+    r->bad |= ret->tag < EDIT_IDENTITY || ret->tag > EDIT_REVIVE ||
               (ret->tag == EDIT_IDENTITY && ret->value > PARTITIONER_BYTE_ORDERED);
     return !r->bad;
 }

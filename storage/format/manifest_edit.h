@@ -11,6 +11,7 @@
  *            6 directory  table id, vint-prefixed path relative to the data directory
  *            7 level      table id, vint generation, vint level (0 until said)
  *            8 leaving    table id: it is to be dropped, unless the schema still has it
+ *            9 revive     table id: it is neither dropped nor leaving, and has no directory yet
  *
  * Edits are gathered in a buf, then appended to the manifest in one step.
  */
@@ -26,7 +27,8 @@ typedef enum edit_tag {
     EDIT_DROP,
     EDIT_DIRECTORY,
     EDIT_LEVEL,
-    EDIT_LEAVING
+    EDIT_LEAVING,
+    EDIT_REVIVE
 } edit_tag;
 
 typedef struct manifest_edit {
@@ -47,4 +49,5 @@ void manifest_edit_flushed(buf *b, const uuid *table, uint64_t base, const uint6
                            unsigned n);
 void manifest_edit_drop(buf *b, const uuid *table);
 void manifest_edit_leaving(buf *b, const uuid *table);
+void manifest_edit_revive(buf *b, const uuid *table);
 void manifest_edit_directory(buf *b, const uuid *table, const char *directory);

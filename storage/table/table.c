@@ -160,6 +160,14 @@ void table_set_dropped(storage_table *t)
     table_unlock(t);
 }
 
+void table_set_revived(storage_table *t)
+{
+    must_be(t, TABLE_MAGIC);
+    table_lock(t);
+    t->dropped = false;
+    table_unlock(t);
+}
+
 bool table_is_dropped(storage_table *t)
 {
     must_be(t, TABLE_MAGIC);

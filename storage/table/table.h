@@ -90,8 +90,9 @@ void table_push_memtable(storage *s, storage_table *t);
 
 /* ---- what is known of it ---- */
 void table_set_options(storage_table *t, const storage_table_options *o);
-/* For good: nothing is written to it any more. */
+/* Nothing is written to it until table_set_revived. */
 void table_set_dropped(storage_table *t);
+void table_set_revived(storage_table *t);
 bool table_is_dropped(storage_table *t); /* any thread */
 /* Takes the path (malloc); saved: the manifest says so already. NULL: it may be named anew. */
 void table_set_directory(storage_table *t, char *path, bool saved);
