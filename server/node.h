@@ -110,6 +110,10 @@ struct node {
     bool restores; /* it has the address, id and tokens of a dead one, and not yet its rows */
     uuid replaces; /* the dead host in whose place it comes; zeros: none */
     struct membership *membership;
+    struct safeguards *safeguards;
+    /* Called on worker 0 if a node that has started must exit (safeguards.h); NULL: it retires. */
+    void co_fn (*on_refusal)(void *arg, const err_info *why);
+    void *refusal_arg;
     ring *ring; /* the newest snapshot, on worker 0; at first this node alone */
     node_info info;
     uuid host_id;
