@@ -104,6 +104,11 @@ static void apply_edit(manifest_state *m, const manifest_edit *x)
     case EDIT_LEAVING:
         t->leaving = true;
         break;
+    case EDIT_REVIVE:
+        t->dropped = t->leaving = false;
+        free(t->directory);
+        t->directory = NULL;
+        break;
     default:
         break;
     }
