@@ -103,9 +103,9 @@ rpc_port: 9160
 # Memory that requests hold, from their header to their last byte of answer (docs/limits.md). When it
 # is used up, clients wait. Default: a quarter of the node's memory, at most 1GiB.
 # request_memory_budget:
-# A request that needs more is refused. Default: half of the budget, at most 512MiB.
+# A request that needs more is refused. Default: 3/4 of the budget, at most 512MiB.
 # max_request_memory:
-# The largest write to one partition. Default: half of commitlog_segment_size, at most a third of
+# The largest write to one partition. Default: half of commitlog_segment_size, at most a sixth of
 # max_request_memory.
 # max_mutation_size:
 
@@ -216,8 +216,8 @@ commitlog_sync: periodic
 
 # ---- Memory --------------------------------------------------------------------------------
 
-# Recent writes kept in memory, over all tables, those being flushed included: never more. Default: a
-# sixth of the node's memory (the machine's, or its cgroup's limit), at most 128MiB.
+# Recent writes kept in memory, over all tables, those being flushed included: never more. Default: an
+# eighth of the node's memory (the machine's, or its cgroup's limit), at most 128MiB.
 # memtable_heap_space:
 # The largest table is flushed when the tables' recent writes reach this share of it; the rest is for
 # what comes in meanwhile. Default: 0.8 / (memtable_flush_writers + 1).
@@ -258,7 +258,8 @@ commitlog_sync: periodic
 # concurrent_reads: 32
 
 # Compactions at a time, and what all of them together may read; 0: no limit. Both can be changed
-# while the node runs (nodetool setconcurrentcompactors, setcompactionthroughput).
+# while the node runs (nodetool setconcurrentcompactors, setcompactionthroughput). A node with less
+# than 1GiB of memory runs one compaction at a time unless this is set.
 # concurrent_compactors: 2
 # compaction_throughput: 64MiB/s
 

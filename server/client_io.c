@@ -7,14 +7,14 @@ enum {
     CONNECTION_INPUT = 128 << 10, /* the most that a stream buffers unless it is limited */
 };
 
-void client_open(worker *w, connection *c, stream *s, client_door d)
+void client_io_begin(worker *w, connection *c, stream *s, client_door d)
 {
     worker_add(w, c, s, d);
     c->asks_login = node_asks_login(w->node);
     c->account = account_new(&w->node->client_memory);
 }
 
-void co_fn client_close(connection *c)
+void co_fn client_io_end(connection *c)
 {
     stream_shut(c->stream);
     while (c->watched)

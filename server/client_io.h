@@ -17,8 +17,8 @@ enum {
 };
 
 /* Around the life of a connection that carries requests; in place of worker_add, worker_remove. */
-void client_open(worker *w, connection *c, stream *s, client_door d);
-void co_fn client_close(connection *c);
+void client_io_begin(worker *w, connection *c, stream *s, client_door d);
+void co_fn client_io_end(connection *c);
 
 /* ---- input ---- */
 int64_t client_idle_deadline(const worker *w);

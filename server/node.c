@@ -110,6 +110,8 @@ static int co_fn open_storage(node *n, err_info *err)
         .memtable_bytes = (uint64_t)c->memtable_heap_space_bytes,
         .memtable_cleanup = c->memtable_cleanup_threshold,
         .flush_writers = (unsigned)c->memtable_flush_writers,
+        .compaction_bytes = (uint64_t)c->request_memory_budget_bytes / 2,
+        .mutation_bytes = (uint64_t)c->max_mutation_size_bytes,
         .block_cache_bytes = (uint64_t)c->file_cache_size_bytes,
         .caches = {[CACHE_KEYS] =
                        cache_of(key_cache, c->key_cache_save_period_ms, c->key_cache_keys_to_save),

@@ -32,7 +32,7 @@ static void settle(int64_t *setting, int64_t value)
 
 static void settle_caches(config *c, int64_t memory)
 {
-    settle(&c->memtable_heap_space_bytes, between(4 * MIB, memory / 6, 128 * MIB));
+    settle(&c->memtable_heap_space_bytes, between(4 * MIB, memory / 8, 128 * MIB));
     settle(&c->file_cache_size_bytes,
            between(at_most(32 * MIB, memory / 16), memory / 32, 512 * MIB));
     if (memory < 512 * MIB) /* else the node's default */
@@ -46,15 +46,16 @@ static void settle_requests(config *c, int64_t memory)
     if (budget < 2 * c->max_request_memory_bytes)
         budget = 2 * c->max_request_memory_bytes;
     settle(&c->request_memory_budget_bytes, budget);
-    settle(&c->max_request_memory_bytes, at_most(c->request_memory_budget_bytes / 2, 512 * MIB));
+    settle(&c->max_request_memory_bytes,
+           at_most(c->request_memory_budget_bytes / 4 * 3, 512 * MIB));
     settle(&c->native_transport_max_concurrent_connections,
            between(256, memory / CONNECTION_BYTES, CONNECTIONS_MAX));
-    /* Reading a value back takes twice its size. */
+    /* A read may hold a value several times: from each SSTable and from each replica. */
     settle(&c->max_mutation_size_bytes,
-           at_most(c->commitlog_segment_size_bytes / 2, c->max_request_memory_bytes / 3));
-    if (2 * c->max_request_memory_bytes > c->request_memory_budget_bytes) {
-        c->max_request_memory_bytes = c->request_memory_budget_bytes / 2;
-        config_warn(c, "max_request_memory is lowered to half of request_memory_budget; raise that "
+           at_most(c->commitlog_segment_size_bytes / 2, c->max_request_memory_bytes / 6));
+    if (c->max_request_memory_bytes > c->request_memory_budget_bytes / 4 * 3) {
+        c->max_request_memory_bytes = c->request_memory_budget_bytes / 4 * 3;
+        config_warn(c, "max_request_memory is lowered to 3/4 of request_memory_budget; raise that "
                        "setting to allow larger requests");
     }
     if (2 * c->max_mutation_size_bytes > c->commitlog_segment_size_bytes) {
@@ -74,6 +75,8 @@ void config_settle_machine(config *c, const config_host *h)
         cores = c->available_processors;
     if (c->worker_threads < 1)
         c->worker_threads = between(1, cores, CORES_MAX);
+    if (memory < 1024 * MIB && !config_is_set(c, &c->concurrent_compactors))
+        c->concurrent_compactors = 1;
     settle_caches(c, memory);
     settle_requests(c, memory);
 }

@@ -4,7 +4,12 @@
 
 #include "base/must.h"
 
-enum { REQUESTS_IN_FLIGHT_MAX = 1024, PAUSE_US = 2000, OLD_HEADER = 8 };
+enum {
+    REQUESTS_IN_FLIGHT_MAX = 1024,
+    PAUSE_US = 2000,
+    OLD_HEADER = 8,
+    SMALL_REQUEST_BYTES = 4 << 10
+};
 enum { HELD_WRITES_MAX = 256, REQUESTS_IN_FLIGHT_MIN = 16, YIELD_EVERY = 16 };
 
 void native_finish(native_connection *c, size_t at)
@@ -102,9 +107,12 @@ static void count_bytes(native_connection *c, int64_t bytes)
     request_load_add(c->of_ip, c->worker->env->worker, bytes);
 }
 
-/* Would so many bytes more be too many? One request alone never is. */
+/* Would so many bytes more be too many? One request alone never is. Nor is one small request of a
+ * connection: a long and large one of another client must not hold it up. */
 static bool is_overload(const native_connection *c, uint32_t bytes, err_info *e)
 {
+    if (!c->in_flight && bytes <= SMALL_REQUEST_BYTES)
+        return false;
     const config *o = c->worker->node->config;
     int64_t max = o->native_transport_max_request_data_in_flight_bytes;
     int64_t max_of_ip = o->native_transport_max_request_data_in_flight_per_ip_bytes;
@@ -282,12 +290,12 @@ void co_fn native_serve(worker *w, stream *s, client_door d)
     co_event_init(&c.settled);
     list_init(&c.listening);
     co_event_init(&c.turn);
-    client_open(w, &c.base, s, d);
+    client_io_begin(w, &c.base, s, d);
     native_run(&c);
     list_remove(&c.listening);
     while (c.in_flight)
         co_wait(w->env, &c.settled, NO_DEADLINE);
-    client_close(&c.base);
+    client_io_end(&c.base);
     buf_done(&c.deferred);
     buf_done(&c.unwrapped);
     buf_done(&c.startup);

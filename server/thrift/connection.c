@@ -189,11 +189,11 @@ void co_fn thrift_serve(worker *w, stream *s, bool framed)
         .framed = framed, .max_bytes = (size_t)w->node->config->thrift_framed_transport_size_bytes};
     connection *c = &session.base;
     snprintf(session.peer, sizeof session.peer, "%s", stream_peer(s));
-    client_open(w, c, s, DOOR_THRIFT);
+    client_io_begin(w, c, s, DOOR_THRIFT);
     while (!c->closing && client_wait_for_reader(c, is_trusted(&session)) == 0 &&
            client_wait(c, 1, is_trusted(&session)) == 0 && serve_message(&session, &transport) == 0)
         if (stream_input(s).n) /* calls that were sent ahead do not suspend by themselves */
             env_yield_if_due(w->env);
-    client_close(c);
+    client_io_end(c);
     cql2_kept_done(&session.prepared);
 }

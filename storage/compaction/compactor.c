@@ -119,6 +119,25 @@ compaction_plan compactor_plan(const table_view *v, const strategy_choice *x, ar
                              .move = x->move};
 }
 
+/* The table's parameters, with no more inputs than memory allows. */
+static compaction_params params_within_memory(const chosen *c)
+{
+    const storage_options *o = &c->storage->o;
+    compaction_params p = c->table->options.compaction;
+    uint64_t largest = 1;
+    for (unsigned i = 0; i < c->view->n_sstables; i++) {
+        uint64_t partition = sstable_get_stats(c->view->sstables[i])->max_partition_bytes;
+        largest = partition > largest ? partition : largest;
+    }
+    if (!o->compaction_bytes)
+        return p;
+    uint64_t fit =
+        o->compaction_bytes / (largest < o->mutation_bytes ? largest : o->mutation_bytes);
+    if (fit < p.max_threshold)
+        p.max_threshold = fit > p.min_threshold ? (unsigned)fit : p.min_threshold;
+    return p;
+}
+
 static bool ask_strategy(chosen *c, const strategy_file *files, strategy_choice *ret)
 {
     const storage_table *t = c->table;
@@ -128,7 +147,8 @@ static bool ask_strategy(chosen *c, const strategy_file *files, strategy_choice 
                          .now_s = now,
                          .gc_before_s = now - t->options.gc_grace_s,
                          .memtable_min_timestamp = oldest_elsewhere(t)};
-    return strategy_next(&t->options.compaction, &of, &c->arena, ret);
+    compaction_params params = params_within_memory(c);
+    return strategy_next(&params, &of, &c->arena, ret);
 }
 
 /* And which of its files is the largest. */

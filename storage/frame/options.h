@@ -61,6 +61,9 @@ typedef struct storage_options {
     double memtable_cleanup;        /* share of it at which the largest is flushed; 0: default */
     unsigned flush_writers;         /* flushes at the same time; 0: 1 */
     uint64_t block_cache_bytes;
+    /* A compaction holds one block of each input, and a block may be as large as a mutation. It
+     * takes no more inputs than fit in compaction_bytes; 0: any number. */
+    uint64_t compaction_bytes, mutation_bytes;
     cache_options caches[CACHES_N];
     const char *saved_caches_dir; /* outlives the storage; NULL: they are not saved */
     unsigned key_cache_min_files; /* tables with fewer do without the key cache; 0: default */

@@ -16,7 +16,8 @@ from thrift_client import connected, generated
 from wire import HELLO, CheckedConnection, Connection, frame
 
 BUDGET_MIB, REQUEST_MIB = 48, 24
-CONFIG = f'request_memory_budget: {BUDGET_MIB}MiB\nmemtable_heap_space: 16MiB\nfile_cache_size: 4MiB\nworker_threads: 1\n'
+CONFIG = (f'request_memory_budget: {BUDGET_MIB}MiB\nmax_request_memory: {REQUEST_MIB}MiB\n'
+          'memtable_heap_space: 16MiB\nfile_cache_size: 4MiB\nworker_threads: 1\n')
 TOO_MUCH = f'more than {REQUEST_MIB} MiB of memory (max_request_memory)'
 PARTITIONS, ROWS = 8, 60  # of 100 KB each
 _, t = generated()
