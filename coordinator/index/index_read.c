@@ -191,7 +191,8 @@ static void take_named_row(index_scan *x, const index_row *row)
         note_stale(x, p, row);
 }
 
-/* The whole partition has the value, if it lives. */
+/* The whole partition has the value, if it lives. A static value is reported even without rows: the
+ * replicas that have those may have missed it. */
 static int co_fn take_named_partition(index_scan *x, bytes key)
 {
     read_command own = index_base_command(x->cmd);
@@ -205,11 +206,12 @@ static int co_fn take_named_partition(index_scan *x, bytes key)
     own.with_static |= x->index->column->kind == COLUMN_STATIC;
     int r = storage_read(x->c->storage, x->rq, &own, &found);
     x->out->tombstones += r == 0 ? found->tombstones : 0;
-    if (r < 0 || !found->n_partitions || (!found->live_rows && !found->more))
+    if (r < 0 || !found->n_partitions)
         return r;
     partition *p = &found->partitions[0];
-    if (x->index->column->kind == COLUMN_STATIC &&
-        !index_row_has(x->table, x->index, p, NULL, x->cmd, x->rq->arena))
+    if (x->index->column->kind == COLUMN_STATIC
+            ? !index_row_has(x->table, x->index, p, NULL, x->cmd, x->rq->arena)
+            : !found->live_rows && !found->more)
         return 0;
     partition *to = scan_partition(x, p);
     to->rows = p->rows;
