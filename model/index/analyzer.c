@@ -1,0 +1,240 @@
+#include "model/index/analyzer.h"
+
+#include <libstemmer.h>
+#include <stdlib.h>
+#include <unicase.h>
+#include <unictype.h>
+#include <uninorm.h>
+#include <unistr.h>
+#include <uniwbrk.h>
+
+#include "base/buf.h"
+#include "base/must.h"
+
+/* ---- characters ---- */
+
+static bool is_ascii(bytes text)
+{
+    uint8_t all = 0;
+    for (size_t i = 0; i < text.n; i++)
+        all |= text.p[i];
+    return all < 0x80;
+}
+
+static void put_character(buf *out, ucs4_t c)
+{
+    uint8_t encoded[6];
+    buf_bytes(out, bytes_of(encoded, (size_t)u8_uctomb(encoded, c, sizeof encoded)));
+}
+
+/* Moves a result of libunistring, or a buffer's memory, into the arena. */
+static bytes take_text(uint8_t *p, size_t n, arena *a)
+{
+    must(p);
+    bytes text = arena_copy(a, bytes_of(p, n));
+    free(p);
+    return text;
+}
+
+static bytes take_buffer(buf *b, arena *a)
+{
+    bytes text = b->n ? arena_copy(a, buf_view(b)) : BYTES_EMPTY;
+    buf_done(b);
+    return text;
+}
+
+static bytes compose(bytes text, arena *a)
+{
+    size_t n = 0;
+    uint8_t *p = u8_normalize(UNINORM_NFC, text.p, text.n, NULL, &n);
+    return take_text(p, n, a);
+}
+
+/* Of the characters that Unicode does not decompose. NULL: it has none. */
+static const char *ascii_spelling(ucs4_t c)
+{
+    static const struct {
+        ucs4_t character;
+        char spelling[3];
+    } spellings[] = {
+        {U'ß', "ss"}, {U'ẞ', "SS"}, {U'æ', "ae"}, {U'Æ', "AE"}, {U'œ', "oe"}, {U'Œ', "OE"},
+        {U'þ', "th"}, {U'Þ', "TH"}, {U'ø', "o"},  {U'Ø', "O"},  {U'ð', "d"},  {U'Ð', "D"},
+        {U'đ', "d"},  {U'Đ', "D"},  {U'ħ', "h"},  {U'Ħ', "H"},  {U'ł', "l"},  {U'Ł', "L"},
+        {U'ŋ', "n"},  {U'Ŋ', "N"},  {U'ŧ', "t"},  {U'Ŧ', "T"},  {U'ı', "i"},  {U'ə', "a"},
+        {U'Ə', "A"},  {U'ƒ', "f"},  {U'Ƒ', "F"},  {U'‘', "'"},  {U'’', "'"},  {U'‚', "'"},
+        {U'‹', "'"},  {U'›', "'"},  {U'“', "\""}, {U'”', "\""}, {U'„', "\""}, {U'«', "\""},
+        {U'»', "\""}, {U'‐', "-"},  {U'‒', "-"},  {U'–', "-"},  {U'—', "-"},  {U'⁄', "/"}};
+    for (unsigned i = 0; i < ARRAY_LEN(spellings); i++)
+        if (spellings[i].character == c)
+            return spellings[i].spelling;
+    return NULL;
+}
+
+/* Appends the character without its accents. False if the rest is not ASCII. */
+static bool put_ascii(buf *out, ucs4_t c)
+{
+    ucs4_t parts[UC_DECOMPOSITION_MAX_LENGTH];
+    int tag, n = uc_decomposition(c, &tag, parts);
+    bool done = true;
+    if (c < 0x80)
+        buf_u8(out, (uint8_t)c);
+    else if (ascii_spelling(c))
+        buf_str(out, ascii_spelling(c));
+    else if (n < 0) /* an accent is dropped only from an ASCII character */
+        done = uc_combining_class(c) && out->n && out->p[out->n - 1] < 0x80;
+    for (int i = 0; i < n && done; i++)
+        done = put_ascii(out, parts[i]);
+    return done;
+}
+
+static bytes to_ascii(bytes text, arena *a)
+{
+    buf out = {0};
+    for (size_t i = 0; i < text.n;) {
+        ucs4_t c;
+        size_t before = out.n;
+        i += (size_t)u8_mbtouc(&c, text.p + i, text.n - i);
+        if (put_ascii(&out, c))
+            continue;
+        out.n = before;
+        put_character(&out, c);
+    }
+    return take_buffer(&out, a);
+}
+
+/* Upper case comes first because some letters, such as sigma, have two lower-case forms. */
+static bytes fold_lower(bytes text, arena *a)
+{
+    buf out = {0};
+    for (size_t i = 0; i < text.n;) {
+        ucs4_t c;
+        i += (size_t)u8_mbtouc(&c, text.p + i, text.n - i);
+        put_character(&out, uc_tolower(uc_toupper(c)));
+    }
+    return take_buffer(&out, a);
+}
+
+static bytes fold_upper(bytes text, arena *a)
+{
+    size_t n = 0;
+    uint8_t *p = u8_toupper(text.p, text.n, NULL, NULL, NULL, &n);
+    return fold_lower(take_text(p, n, a), a);
+}
+
+bytes analyzer_normalize(const analyzer *an, bytes text, arena *a)
+{
+    bool ascii = is_ascii(text);
+    if (!ascii && u8_check(text.p, text.n))
+        return text;
+    if (!ascii && an->composes)
+        text = compose(text, a);
+    if (!ascii && an->to_ascii)
+        text = to_ascii(text, a);
+    if (!ascii && an->folding == FOLD_UPPER)
+        return fold_upper(text, a);
+    return an->folding == FOLD_NONE ? text : fold_lower(text, a);
+}
+
+/* ---- terms ---- */
+
+static void add_term(text_terms *all, bytes term, arena *a)
+{
+    all->p = arena_grow(a, all->p, all->n, sizeof *all->p);
+    all->p[all->n++] = term;
+}
+
+static void split_at(bytes text, bytes delimiter, arena *a, text_terms *all)
+{
+    for (size_t i = 0; i < text.n;) {
+        const uint8_t *found = memmem(text.p + i, text.n - i, delimiter.p, delimiter.n);
+        size_t end = found ? (size_t)(found - text.p) : text.n;
+        if (end > i)
+            add_term(all, bytes_of(text.p + i, end - i), a);
+        i = end + delimiter.n;
+    }
+}
+
+static bool is_word(bytes segment)
+{
+    for (size_t i = 0; i < segment.n;) {
+        ucs4_t c;
+        i += (size_t)u8_mbtouc(&c, segment.p + i, segment.n - i);
+        if (uc_is_alnum(c))
+            return true;
+    }
+    return false;
+}
+
+static bool is_stop_word(bytes word)
+{
+    static const char words[] =
+        " a about above after again against all also am an and any are as at be because been"
+        " before being below between both but by can could did do does doing down during each"
+        " few for from further had has have having he her here hers herself him himself his how"
+        " i if in into is it its itself just me more most my myself no nor not of off on once"
+        " only or other our ours ourselves out over own same she should so some such than that"
+        " the their theirs them themselves then there these they this those through to too"
+        " under until up us very was we were what when where which while who whom why will with"
+        " would you your yours yourself yourselves ";
+    char spaced[16] = " ";
+    if (word.n > sizeof spaced - 2)
+        return false;
+    memcpy(spaced + 1, word.p, word.n);
+    spaced[word.n + 1] = ' ';
+    return memmem(words, sizeof words - 1, spaced, word.n + 2) != NULL;
+}
+
+/* At the word boundaries of Unicode Standard Annex 29. */
+static void split_words(const analyzer *an, bytes text, arena *a, text_terms *all)
+{
+    char *breaks = arena_alloc(a, text.n);
+    u8_wordbreaks(text.p, text.n, breaks);
+    for (size_t start = 0, end = 1; end <= text.n; end++) {
+        if (end < text.n && !breaks[end])
+            continue;
+        bytes segment = bytes_of(text.p + start, end - start);
+        if (is_word(segment) && !(an->skips_stop_words && is_stop_word(segment)))
+            add_term(all, segment, a);
+        start = end;
+    }
+}
+
+static void stem_terms(const char *language, arena *a, text_terms *all)
+{
+    struct sb_stemmer *stemmer = sb_stemmer_new(language, NULL);
+    must(stemmer);
+    for (uint32_t i = 0; i < all->n; i++) {
+        if (all->p[i].n > 255) /* no word of a language, and slow to stem */
+            continue;
+        const sb_symbol *stem = sb_stemmer_stem(stemmer, all->p[i].p, (int)all->p[i].n);
+        must(stem);
+        if (sb_stemmer_length(stemmer))
+            all->p[i] = arena_copy(a, bytes_of(stem, (size_t)sb_stemmer_length(stemmer)));
+    }
+    sb_stemmer_delete(stemmer);
+}
+
+text_terms analyzer_terms(const analyzer *an, bytes text, arena *a)
+{
+    text_terms all = {0};
+    text = analyzer_normalize(an, text, a);
+    if (an->tokenizer == TOKENIZE_NONE || (text.n && u8_check(text.p, text.n))) {
+        add_term(&all, text, a);
+        return all;
+    }
+    if (an->tokenizer == TOKENIZE_DELIMITER)
+        split_at(text, an->delimiter, a, &all);
+    else
+        split_words(an, text, a, &all);
+    if (an->stemmer)
+        stem_terms(an->stemmer, a, &all);
+    return all;
+}
+
+bool analyzer_has_stemmer(const char *language)
+{
+    struct sb_stemmer *stemmer = sb_stemmer_new(language, NULL);
+    bool found = stemmer != NULL;
+    sb_stemmer_delete(stemmer);
+    return found;
+}

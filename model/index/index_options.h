@@ -1,0 +1,29 @@
+/* index_options.h: the options of SASI and SAI indexes.
+ *
+ * Thread: pure functions.
+ */
+#pragma once
+#include "model/index/analyzer.h"
+#include "model/schema/schema.h"
+
+/* These need an index's options, column and target. */
+
+/* NULL: values are indexed as they are. Accepts whatever an earlier release has stored. */
+const analyzer *index_options_analyzer(const index_def *ix, arena *a);
+/* Of a new index. ERR_CONFIG, ERR_INVALID. *ret_warning: what has no effect; NULL: nothing. */
+int index_options_check(const index_def *ix, arena *a, const char **ret_warning, err_info *err);
+bool index_options_are_sai(options o);
+
+static inline bool type_is_text(const type *t)
+{
+    return t->kind == TYPE_TEXT || t->kind == TYPE_ASCII;
+}
+
+/* The type of what an index stores; for a map's entries, that of the key. */
+static inline const type *index_term_type(const index_def *ix)
+{
+    const type *t = ix->column->type;
+    return ix->target == INDEX_VALUE                           ? t
+           : ix->target == INDEX_VALUES && t->kind == TYPE_MAP ? t->args[1]
+                                                               : t->args[0];
+}
