@@ -204,7 +204,7 @@ static int co_fn write_gathered(gatherer *g, exec *x, write_kind kind)
     write_request w = {list, in, g->n, x->query->cl, kind};
     for (unsigned i = 0; i < g->n; i++) {
         mutation_merge_repeats(&g->all[i]->m, g->a);
-        pace_yield(&x->pace, g->all[i]->m.n_rows * sizeof(row));
+        pace_yield(&x->pace, (g->all[i]->m.n_rows + g->all[i]->m.n_ranges) * sizeof(row));
         list[i] = &g->all[i]->m;
         in[i] = g->all[i]->keyspace;
     }
