@@ -1,6 +1,9 @@
+# The shared stemmer library would cost every idle node 600 KiB of relocations and relocated tables.
+text_analysis = [cc.find_library('unistring'), cc.find_library('stemmer', static: true)]
 model_lib = static_library('model',
   'consistency.c', 'key.c', 'mutation.c', 'paxos.c', 'token.c',
-  'index/entries.c', 'read/merkle.c', 'read/read.c', 'read/read_digest.c', 'read/read_limits.c', 'read/read_merge.c', 'read/repair.c',
+  'index/analyzer.c', 'index/entries.c', 'index/index_options.c',
+  'read/merkle.c', 'read/read.c', 'read/read_digest.c', 'read/read_limits.c', 'read/read_merge.c', 'read/repair.c',
   'row/counter.c', 'row/ranges.c', 'row/raw_clustering.c', 'row/row.c', 'row/row_builder.c',
   'row/row_codec.c', 'row/row_merge.c', 'row/row_overwritten.c', 'row/row_plain.c', 'row/row_settled.c', 'row/spelling.c',
   'schema/compaction_params.c', 'schema/option_values.c', 'schema/replication.c', 'schema/retry_policy.c', 'schema/schema.c',
@@ -12,6 +15,6 @@ model_lib = static_library('model',
   'type/json_write.c', 'type/type.c', 'type/type_class.c', 'type/type_compare.c',
   'type/type_key.c', 'type/type_name.c', 'type/type_parse.c', 'type/type_print.c',
   'type/type_text.c', 'type/type_validate.c',
-  include_directories: inc, dependencies: [base, gmp])
-model = declare_dependency(link_with: model_lib, dependencies: [base, gmp],
+  include_directories: inc, dependencies: [base, gmp, text_analysis])
+model = declare_dependency(link_with: model_lib, dependencies: [base, gmp, text_analysis],
   include_directories: inc)
