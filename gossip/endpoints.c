@@ -14,7 +14,7 @@ void gossip_set(gossip *g, application_state state, bytes value, gossip_output *
     member_set(g->self, state, ++g->version, value);
     if (state == STATE_LOAD || state == STATE_SEVERITY)
         out->minor_changed = true;
-    else if (!same)
+    else if (!same && state != STATE_CHECKPOINT)
         out->ring_changed = true;
 }
 

@@ -45,6 +45,18 @@ static bytes digests_of_all(const gossip *g, gossip_output *out)
     return encoded(out, &b);
 }
 
+/* A SYN without digests asks for everything and announces nothing. */
+static bytes no_digests(gossip_output *out)
+{
+    return encoded(out, &(gossip_body){0});
+}
+
+/* No peer has confirmed that this node may use its address. */
+static bool is_unconfirmed(const gossip *g)
+{
+    return g->members.n == 1 && !g->shadowing && !g->reuse_address;
+}
+
 /* ---- whom to suspect ---- */
 
 /* A process that stood still (stopped, swapped out) must not blame others for its silence. */
@@ -130,7 +142,7 @@ void gossip_tick(gossip *g, int64_t now_us, gossip_output *out)
     if (g->shadowing)
         leave_shadow(g, now_us, out);
     member_beat(g->self, ++g->version);
-    bytes syn = digests_of_all(g, out);
+    bytes syn = is_unconfirmed(g) ? no_digests(out) : digests_of_all(g, out);
     const member *live = choose(g, true, &n_live), *dead = choose(g, false, &n_dead);
     if (live)
         out_send(out, live->address, VERB_GOSSIP_SYN, syn);
@@ -154,6 +166,15 @@ void gossip_spread(gossip *g, gossip_output *out)
     }
 }
 
+void gossip_push(gossip *g, gossip_output *out)
+{
+    gossip_node self = member_since(g->self, 0, &out->arena);
+    bytes body = encoded(out, &(gossip_body){.n_nodes = 1, .nodes = &self});
+    for (size_t i = 0; i < g->members.n; i++)
+        if (g->members.p[i] != g->self && g->members.p[i]->alive)
+            out_send(out, g->members.p[i]->address, VERB_GOSSIP_ACK2, body);
+}
+
 void gossip_leave(gossip *g, gossip_output *out)
 {
     for (size_t i = 0; i < g->members.n; i++)
@@ -163,8 +184,7 @@ void gossip_leave(gossip *g, gossip_output *out)
 
 void gossip_shadow(gossip *g, gossip_output *out)
 {
-    gossip_body nothing = {0};
-    bytes syn = encoded(out, &nothing);
+    bytes syn = no_digests(out);
     g->shadowing = true;
     for (size_t i = 0; i < g->n_seeds; i++)
         out_send(out, g->seeds[i], VERB_GOSSIP_SYN, syn);
@@ -186,6 +206,12 @@ const char *gossip_shadow_status(const gossip *g)
     return is_shadow_of(g, member_uuid(g->self, STATE_HOST_ID)) ? g->shadow_status : "";
 }
 
+int32_t gossip_shadow_generation(const gossip *g)
+{
+    int32_t here = uuid_eq(g->shadow_host_id, member_host(g->self)) ? g->shadow_generation : 0;
+    return here > g->other_generation ? here : g->other_generation;
+}
+
 /* The address of one that has left is free. */
 static bool shadow_has_left(const gossip *g)
 {
@@ -198,15 +224,22 @@ uuid gossip_shadow_host(const gossip *g, bytes *ret_tokens)
     return g->shadow_host_id;
 }
 
+static bool is_address_taken(const gossip *g, uuid host_id)
+{
+    return g->shadow_generation && !is_shadow_of(g, host_id) && !shadow_has_left(g) &&
+           !g->reuse_address;
+}
+
 int gossip_shadow_check(const gossip *g, uuid host_id, int32_t *ret_generation, err_info *err)
 {
-    if (g->shadow_generation && !is_shadow_of(g, host_id) && !shadow_has_left(g))
+    if (is_address_taken(g, host_id))
         return err_set(err, ERR_EXISTS,
                        "A node with address /%s already exists, cancelling join. Use cassandra."
                        "replace_address if you want to replace this node.",
                        g->self->address);
-    *ret_generation =
-        g->self->generation > g->shadow_generation ? g->self->generation : g->shadow_generation + 1;
+    int32_t known =
+        g->shadow_generation > g->other_generation ? g->shadow_generation : g->other_generation;
+    *ret_generation = g->self->generation > known ? g->self->generation : known + 1;
     return 0;
 }
 
@@ -248,8 +281,20 @@ static void add_unheard(const gossip *g, const gossip_body *syn, gossip_body *an
     map_done(&heard);
 }
 
+static bool names_other_generation(const gossip *g, const gossip_body *syn, arena *a)
+{
+    for (uint32_t i = 0; i < syn->n_digests; i++)
+        if (members_find(g, arena_str(a, syn->digests[i].address)) == g->self)
+            return syn->digests[i].generation != g->self->generation;
+    return false;
+}
+
 static void receive_syn(gossip *g, const char *from, const gossip_body *syn, gossip_output *out)
 {
+    if (is_unconfirmed(g) && names_other_generation(g, syn, &out->arena)) {
+        out_send(out, from, VERB_GOSSIP_SYN, no_digests(out));
+        return;
+    }
     gossip_body answer = {0};
     arena *a = &out->arena;
     size_t known = 0;
@@ -276,11 +321,31 @@ static void receive_nodes(gossip *g, const gossip_body *b, int64_t now_us, gossi
         gossip_believe(g, &b->nodes[i], now_us, out);
 }
 
+/* The first ACK of a node that knows no peer. Once it is accepted, the node announces itself. */
+static void receive_first_ack(gossip *g, const char *from, const gossip_body *ack, int64_t now_us,
+                              gossip_output *out)
+{
+    for (uint32_t i = 0; i < ack->n_nodes; i++)
+        if (members_find(g, arena_str(&out->arena, ack->nodes[i].address)) == g->self)
+            gossip_remember_self(g, &ack->nodes[i]);
+    g->address_taken = is_address_taken(g, member_host(g->self));
+    if (g->address_taken) {
+        vec_push(&out->changes, (gossip_change){.kind = CHANGE_ADDRESS_TAKEN,
+                                                .address = arena_strdup(&out->arena, from)});
+        return;
+    }
+    receive_nodes(g, ack, now_us, out);
+    if (g->members.n > 1)
+        out_send(out, from, VERB_GOSSIP_SYN, digests_of_all(g, out));
+}
+
 static void receive_ack(gossip *g, const char *from, const gossip_body *ack, int64_t now_us,
                         gossip_output *out)
 {
     gossip_body answer = {.nodes = arena_array(&out->arena, gossip_node, ack->n_digests)};
     g->shadow_done = true;
+    if (g->shadowing && ack->n_nodes == 1 && gossip_contradicts(g, ack->nodes, &out->arena))
+        return; /* a wiped seed, which learns of its mistake from this node's first round */
     receive_nodes(g, ack, now_us, out);
     for (uint32_t i = 0; i < ack->n_digests && !g->shadowing; i++) {
         const gossip_digest *d = &ack->digests[i];
@@ -297,6 +362,8 @@ int gossip_receive(gossip *g, const gossip_message *m, int64_t now_us, gossip_ou
 {
     gossip_body b;
     must_be(g, GOSSIP_MAGIC);
+    if (g->address_taken)
+        return 0;
     if (m->verb == VERB_GOSSIP_SHUTDOWN) {
         member *gone = members_find(g, m->from);
         if (gone && gone != g->self)
@@ -308,6 +375,8 @@ int gossip_receive(gossip *g, const gossip_message *m, int64_t now_us, gossip_ou
         return r;
     if (m->verb == VERB_GOSSIP_SYN)
         receive_syn(g, m->from, &b, out);
+    else if (m->verb == VERB_GOSSIP_ACK && is_unconfirmed(g))
+        receive_first_ack(g, m->from, &b, now_us, out);
     else if (m->verb == VERB_GOSSIP_ACK)
         receive_ack(g, m->from, &b, now_us, out);
     else if (m->verb == VERB_GOSSIP_ACK2)

@@ -13,6 +13,9 @@
  * A host, by its id, has one place in the ring: when it comes back under another address, the old
  * one is forgotten.
  *
+ * A node that knows no peer may be a wiped member. So it asks a peer what that peer knows of its
+ * address before it announces itself.
+ *
  * Every function that takes an `out` appends to it what is to be sent and what has changed; the
  * driver (gossiper.h) does the rest.
  *
@@ -47,7 +50,8 @@
     X(STATE_STORAGE_PORT, 32, "STORAGE_PORT")                                                      \
     X(STATE_NATIVE_PORT, 33, "NATIVE_PORT")                                                        \
     X(STATE_THRIFT_PORT, 34, "THRIFT_PORT")                                                        \
-    X(STATE_TRANSITION, 36, "TRANSITION") /* 35 was said by joining nodes of an earlier release */
+    X(STATE_TRANSITION, 36, "TRANSITION") /* 35 was said by joining nodes of an earlier release */ \
+    X(STATE_CHECKPOINT, 37, "CHECKPOINT")
 
 typedef enum application_state {
 #define X(name, number, text) name = number,
@@ -60,6 +64,13 @@ typedef struct state_value {
     int32_t version; /* 0: never set */
     bytes value;     /* heap; text, TOKENS: per token u32 length and bytes */
 } state_value;
+
+/* How far a node's data directory has advanced. Both parts are durable before they are announced.
+ */
+typedef struct data_position {
+    int32_t generation; /* 0: unknown */
+    uint64_t checkpoint;
+} data_position;
 
 /* What is known of one node. */
 typedef struct member {
@@ -78,6 +89,7 @@ typedef struct member {
     bool served;        /* its RPC_READY was true once, in this life or an earlier one */
     int64_t updated_us; /* the last news of it */
     arrival_window arrivals;
+    data_position previous; /* where this host's previous generation ended */
 } member;
 
 /* ---- output ---- */
@@ -95,7 +107,9 @@ typedef enum gossip_change_kind {
     CHANGE_STATE,    /* application state `state` has a new value */
     CHANGE_REMOVED,  /* silent without tokens, or left, or moved away; forgotten (text says why) */
     CHANGE_EXPELLED, /* this node is no member any more, for the others */
-    CHANGE_COLLISION /* another node claims an address in use (text says which); said once */
+    CHANGE_ADDRESS_TAKEN, /* the peer at `address` knows another host at this node's address */
+    CHANGE_SUPERSEDED,    /* a node with this node's host id has started later, at `address` */
+    CHANGE_COLLISION      /* another node claims an address in use (text says which); said once */
 } gossip_change_kind;
 
 typedef struct gossip_change {
@@ -126,6 +140,7 @@ typedef struct gossip_options {
     int64_t interval_us;          /* 0: 1 s */
     int64_t first_arrival_us;     /* 0: two intervals */
     int64_t ring_delay_us;        /* 0: 30 s; fat clients, quarantine */
+    bool reuse_address;           /* the address may belong to another host of the ring */
     uint64_t seed;                /* of chance */
 } gossip_options;
 
@@ -160,6 +175,8 @@ int gossip_receive(gossip *g, const gossip_message *m, int64_t now_us, gossip_ou
                    err_info *err);
 /* The outcome of an ECHO that was asked for. */
 void gossip_echoed(gossip *g, const char *peer, bool answered, int64_t now_us, gossip_output *out);
+/* Sends this node's states to all live nodes, without a round trip. */
+void gossip_push(gossip *g, gossip_output *out);
 /* SHUTDOWN to all live nodes. */
 void gossip_leave(gossip *g, gossip_output *out);
 
@@ -182,18 +199,24 @@ int gossip_recall(gossip *g, bytes saved, err_info *err);
 uuid gossip_shadow_host(const gossip *g, bytes *ret_tokens);
 /* What the others say in the shadow round of this host's STATUS; empty: nothing. */
 const char *gossip_shadow_status(const gossip *g);
+/* The latest generation of this host that the shadow round showed, at any address; 0: none. */
+int32_t gossip_shadow_generation(const gossip *g);
+/* Another address at which peers know this node's host id, or NULL. */
+const char *gossip_other_address(const gossip *g);
 
 /* ---- looking at it ---- */
 size_t gossip_seeds(const gossip *g, char *const **ret); /* IPs, without this node's own */
 size_t gossip_size(const gossip *g);                     /* members, this node included */
 const member *gossip_member(const gossip *g, size_t i);  /* sorted by address */
 const member *gossip_find(const gossip *g, const char *address);
+const member *gossip_find_host(const gossip *g, uuid host);
 const member *gossip_self(const gossip *g);
 bytes member_value(const member *m, application_state s); /* null: not set */
 bool member_is(const member *m, const char *status);      /* STATUS begins with it: "NORMAL" */
 uuid member_host(const member *m);                        /* zeros: not told yet */
 bool member_has_left(const member *m);                    /* for good, or it was removed */
 bool member_has_token(const member *m, bytes token);      /* and no other */
+data_position member_position(const member *m);
 /* The newest step of a change of the ring that this host has heard of. */
 uint64_t gossip_epoch(const gossip *g, uuid host);
 /* The newest change of the ring that any member knows of. */

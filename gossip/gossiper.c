@@ -135,6 +135,9 @@ static void note_change(gossiper *g, const gossip_change *c)
     case CHANGE_STATE:
         note_state(g, c);
         break;
+    case CHANGE_ADDRESS_TAKEN:
+    case CHANGE_SUPERSEDED:
+        break; /* the node logs its refusal */
     }
 }
 
@@ -414,6 +417,17 @@ void gossiper_set(gossiper *g, application_state state, bytes value)
     spread(g, &out);
 }
 
+void gossiper_set_checkpoint(gossiper *g, uint64_t number, bool last)
+{
+    gossip_output out;
+    gossip_output_init(&out);
+    gossip_set_text(g->gossip, STATE_CHECKPOINT,
+                    arena_printf(&out.arena, "%llu", (unsigned long long)number), &out);
+    if (last)
+        gossip_push(g->gossip, &out);
+    carry_out(g, &out);
+}
+
 void gossiper_set_tokens(gossiper *g, const bytes *tokens, unsigned n)
 {
     buf b = {0};
@@ -470,6 +484,7 @@ int gossiper_new(env *home, const gossiper_options *o, gossiper **ret, err_info 
         .interval_us = ROUND_US,
         .first_arrival_us = o->first_arrival_us,
         .ring_delay_us = o->ring_delay_us,
+        .reuse_address = o->reuse_address,
         .seed = env_random(home),
     };
     int r = gossip_new(&go, &state, err);

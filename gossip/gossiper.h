@@ -24,6 +24,7 @@ typedef struct gossiper_options {
     double phi_convict_threshold; /* 0: 8 */
     int64_t ring_delay_us;        /* 0: 30 s */
     int64_t first_arrival_us;     /* cassandra.fd_initial_value_ms; 0: 2 s */
+    bool reuse_address;           /* see gossip_options */
     /* A new snapshot; takes over the reference. First called by gossiper_start, with this node
      * alone or all that the shadow round told. */
     void (*on_ring)(void *arg, ring *r);
@@ -61,6 +62,8 @@ bool gossiper_running(const gossiper *g);
 void gossiper_set_schema(gossiper *g, uuid version);
 void gossiper_set_serving(gossiper *g, bool serves);
 void gossiper_set(gossiper *g, application_state state, bytes value);
+/* The number of a durable checkpoint. The rounds spread it; the last one is sent at once. */
+void gossiper_set_checkpoint(gossiper *g, uint64_t number, bool last);
 void gossiper_set_tokens(gossiper *g, const bytes *tokens, unsigned n);
 /* A host's STATUS in Cassandra's form: this node's, or that of one that cannot do it itself any
  * more. "NORMAL", "LEAVING", "LEFT": with its first token; "MOVING": with the new one; "removing",

@@ -173,6 +173,15 @@ uuid member_host(const member *m)
     return member_uuid(m, STATE_HOST_ID);
 }
 
+data_position member_position(const member *m)
+{
+    bytes text = member_value(m, STATE_CHECKPOINT);
+    data_position p = {.generation = m->generation};
+    for (size_t i = 0; i < text.n && text.p[i] >= '0' && text.p[i] <= '9'; i++)
+        p.checkpoint = p.checkpoint * 10 + (uint64_t)(text.p[i] - '0');
+    return p;
+}
+
 bool member_has_left(const member *m)
 {
     return m->left;
@@ -243,6 +252,7 @@ int gossip_new(const gossip_options *o, gossip **ret, err_info *err)
     g->interval_us = o->interval_us ? o->interval_us : 1000000;
     g->first_arrival_us = o->first_arrival_us ? o->first_arrival_us : 2 * g->interval_us;
     g->ring_delay_us = o->ring_delay_us ? o->ring_delay_us : 30000000;
+    g->reuse_address = o->reuse_address;
     g->random = o->seed;
     g->self = members_add(g, o->address);
     g->self->generation = o->generation;
@@ -289,6 +299,21 @@ const member *gossip_member(const gossip *g, size_t i)
 const member *gossip_find(const gossip *g, const char *address)
 {
     return members_find(g, address);
+}
+
+const member *gossip_find_host(const gossip *g, uuid host)
+{
+    char text[UUID_TEXT];
+    uuid_format(host, text);
+    for (size_t i = 0; i < g->members.n; i++)
+        if (bytes_eq_str(member_value(g->members.p[i], STATE_HOST_ID), text))
+            return g->members.p[i];
+    return NULL;
+}
+
+const char *gossip_other_address(const gossip *g)
+{
+    return g->other_address[0] ? g->other_address : NULL;
 }
 
 const member *gossip_self(const gossip *g)

@@ -33,6 +33,9 @@ struct gossip {
     uuid shadow_host_id;
     buf shadow_tokens; /* TOKENS */
     char shadow_status[STATUS_MAX];
+    bool reuse_address, address_taken;
+    char other_address[INTERNODE_ADDRESS_MAX + 1]; /* of this node's host id; "": none */
+    int32_t other_generation;
     uint64_t rings;
     ring *last; /* a reference */
 };
@@ -67,4 +70,8 @@ void member_collides(member *m, gossip_output *out, const char *text);
 void members_forget(gossip *g, member *m, const char *why, int64_t now_us, gossip_output *out);
 bool members_quarantined(const gossip *g, const char *address);
 void members_end_quarantines(gossip *g, int64_t now_us);
+/* Notes what a peer knows of this node's address, for gossip_shadow_check. */
+void gossip_remember_self(gossip *g, const gossip_node *n);
+/* Whether it claims the address of a token owner for another host. */
+bool gossip_contradicts(const gossip *g, const gossip_node *n, arena *a);
 void gossip_believe(gossip *g, const gossip_node *n, int64_t now_us, gossip_output *out);

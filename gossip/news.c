@@ -99,7 +99,7 @@ static void put_values(member *m, const gossip_node *n, gossip_output *out)
             continue;
         bool same = bytes_eq(m->states[v->state].value, v->value);
         member_set(m, v->state, v->version, v->value);
-        if (same)
+        if (same || v->state == STATE_CHECKPOINT)
             continue;
         bool ring_before = out->ring_changed;
         out_change(out, CHANGE_STATE, m);
@@ -119,12 +119,23 @@ static bool told_host_id(const gossip_node *n, uuid *ret)
     return false;
 }
 
+static bool is_other_host(const member *m, const gossip_node *n)
+{
+    uuid told;
+    return told_host_id(n, &told) && !uuid_eq(member_uuid(m, STATE_HOST_ID), told);
+}
+
 /* A newer generation of a live node with another host id is another machine that was given the same
  * address by mistake, not a restart. */
 static bool is_impostor(const member *m, const gossip_node *n)
 {
-    uuid told;
-    return m->alive && told_host_id(n, &told) && !uuid_eq(member_uuid(m, STATE_HOST_ID), told);
+    return m->alive && is_other_host(m, n);
+}
+
+bool gossip_contradicts(const gossip *g, const gossip_node *n, arena *a)
+{
+    const member *m = members_find(g, arena_str(a, n->address));
+    return m && m != g->self && member_has_tokens(m) && is_other_host(m, n);
 }
 
 static void restarted(gossip *g, member *m, const gossip_node *n, int64_t now_us,
@@ -135,6 +146,7 @@ static void restarted(gossip *g, member *m, const gossip_node *n, int64_t now_us
                         "another node, with another host id, uses the address of a live one");
         return;
     }
+    m->previous = is_other_host(m, n) ? (data_position){0} : member_position(m);
     member_clear(m);
     if (!m->alive)
         arrival_window_clear(&m->arrivals);
@@ -166,6 +178,16 @@ static bool tells(const gossip_node *n, application_state state)
     return false;
 }
 
+static void note_other_address(gossip *g, const member *m, bool newer, gossip_output *out)
+{
+    if (m->generation >= g->other_generation) {
+        strcpy(g->other_address, m->address);
+        g->other_generation = m->generation;
+    }
+    if (newer && !g->shadowing)
+        out_change(out, CHANGE_SUPERSEDED, m);
+}
+
 /* A host that has moved is where it was started last (generations are start times): there its
  * tokens are, and its old address is forgotten. This node is where it is. */
 static void settle_host(gossip *g, member *m, int64_t now_us, gossip_output *out)
@@ -177,6 +199,8 @@ static void settle_host(gossip *g, member *m, int64_t now_us, gossip_output *out
             continue;
         bool newer = m->generation > other->generation ||
                      (m->generation == other->generation && memcmp(m->order, other->order, 17) > 0);
+        if (other == g->self)
+            note_other_address(g, m, newer, out);
         member *there = newer && other != g->self ? m : other, *old = there == m ? other : m;
         char text[UUID_TEXT];
         const char *why = arena_printf(&out->arena, "its host id %s is now at /%s",
@@ -211,16 +235,21 @@ static bool is_expelled(const gossip *g, const gossip_node *n)
     return gone && !member_is_dead(g->self);
 }
 
+void gossip_remember_self(gossip *g, const gossip_node *n)
+{
+    if (n->generation >= g->shadow_generation)
+        remember_status(g, told_value(n, STATE_STATUS));
+    if (n->generation > g->shadow_generation)
+        g->shadow_generation = n->generation;
+    if (told_host_id(n, &g->shadow_host_id) && !g->shadow_tokens.n)
+        buf_bytes(&g->shadow_tokens, told_value(n, STATE_TOKENS));
+}
+
 /* Of this node's own address: in a shadow round what is remembered of an earlier life. */
 static void told_of_self(gossip *g, const gossip_node *n, gossip_output *out)
 {
     if (g->shadowing) {
-        if (n->generation >= g->shadow_generation)
-            remember_status(g, told_value(n, STATE_STATUS));
-        if (n->generation > g->shadow_generation)
-            g->shadow_generation = n->generation;
-        if (told_host_id(n, &g->shadow_host_id) && !g->shadow_tokens.n)
-            buf_bytes(&g->shadow_tokens, told_value(n, STATE_TOKENS));
+        gossip_remember_self(g, n);
     } else if (n->generation > g->self->generation) {
         member_collides(g->self, out, "another node with a newer generation uses this address");
     } else if (n->generation == g->self->generation && is_expelled(g, n)) {

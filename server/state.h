@@ -9,6 +9,8 @@ int co_fn state_put(node *n, const char *key, bytes value, err_info *err);
 int co_fn state_put_tokens(node *n, const bytes *tokens, unsigned count, err_info *err);
 /* Reads, or chooses and stores, host id, tokens and generation; gives this node's endpoint. */
 int co_fn state_identity(node *n, arena *a, endpoint *ret, err_info *err);
+/* The generation that this data directory announced last; 0: none. */
+int co_fn state_last_generation(node *n, arena *a, int32_t *ret, err_info *err);
 /* The next life of this node in gossip: kept before it is told. */
 int co_fn state_set_generation(node *n, int32_t generation, err_info *err);
 /* Writes the system keyspaces' own rows into system_schema, for clients that list them; only when

@@ -1,0 +1,117 @@
+/* A node in a ring writes numbered checkpoints and gossips the number of the last durable one. If a
+ * peer knows a higher number than the data directory holds, the directory is an older copy.
+ *
+ * A checkpoint also records for how long this node has run without each peer that is down. Time in
+ * which this node was down itself does not count, so a cluster may be switched off for any time. */
+#include "server/membership/safeguards_internal.h"
+#include "server/state.h"
+#include "storage/storage.h"
+
+enum { BUSY_PERIOD_US = 3000000, IDLE_PERIOD_US = 60000000 };
+
+static int decode(safeguards *s, bytes stored, err_info *err)
+{
+    reader in = reader_of(stored);
+    s->checkpoint.number = s->position.checkpoint = rd_vint(&in);
+    int64_t written_us = rd_svint(&in);
+    if (written_us > s->last_up_us)
+        s->last_up_us = written_us;
+    for (uint64_t n = rd_vint(&in); n && !in.bad; n--) {
+        absence x;
+        bytes host = rd_take(&in, sizeof x.host.b);
+        x.generation = (int32_t)rd_be32(&in);
+        x.seconds = (uint32_t)rd_vint(&in);
+        if (in.bad)
+            break;
+        memcpy(x.host.b, host.p, host.n);
+        vec_push(&s->absences, x);
+    }
+    return in.bad ? err_set(err, ERR_CORRUPT, "system.ilion_state: the checkpoint is malformed")
+                  : 0;
+}
+
+int co_fn safeguards_recall(safeguards *s, err_info *err)
+{
+    arena a;
+    bytes stored;
+    arena_init(&a, 4096);
+    int r = state_last_generation(s->node, &a, &s->position.generation, err);
+    s->last_up_us = s->position.generation * 1000000LL;
+    if (r == 0)
+        r = state_get(s->node, "checkpoint", &a, &stored, err);
+    if (r == 0 && stored.n)
+        r = decode(s, stored, err);
+    arena_done(&a);
+    return r;
+}
+
+int64_t checkpoint_absence_s(const safeguards *s, const member *m)
+{
+    uuid host = member_host(m);
+    int64_t seconds = m->updated_us ? (env_mono_us(s->node->home) - m->updated_us) / 1000000 : 0;
+    for (size_t i = 0; i < s->absences.n && !m->alive; i++) {
+        const absence *x = &s->absences.p[i];
+        if (uuid_eq(x->host, host) && x->generation == m->generation)
+            return seconds + x->seconds;
+    }
+    return seconds;
+}
+
+static bool is_absent(const member *m)
+{
+    return !m->alive && m->has_tokens;
+}
+
+static void encode(const safeguards *s, buf *out)
+{
+    const gossip *g = gossiper_state(s->node->gossiper);
+    size_t absent = 0;
+    for (size_t i = 0; i < gossip_size(g); i++)
+        absent += is_absent(gossip_member(g, i));
+    buf_vint(out, s->checkpoint.number);
+    buf_svint(out, env_now_us(s->node->home));
+    buf_vint(out, absent);
+    for (size_t i = 0; i < gossip_size(g); i++) {
+        const member *m = gossip_member(g, i);
+        if (!is_absent(m))
+            continue;
+        uuid host = member_host(m);
+        buf_bytes(out, uuid_bytes(&host));
+        buf_be32(out, (uint32_t)m->generation);
+        buf_vint(out, (uint64_t)checkpoint_absence_s(s, m));
+    }
+}
+
+static uint64_t commitlog_size(const safeguards *s)
+{
+    storage_totals totals;
+    storage_get_totals(s->node->storage, &totals);
+    return totals.commitlog_bytes;
+}
+
+bool checkpoint_is_due(const safeguards *s)
+{
+    int64_t age_us = env_mono_us(s->node->home) - s->checkpoint.tried_us;
+    return age_us >= IDLE_PERIOD_US ||
+           (age_us >= BUSY_PERIOD_US && commitlog_size(s) != s->checkpoint.commitlog_bytes);
+}
+
+void co_fn checkpoint_write(safeguards *s, bool last)
+{
+    node *n = s->node;
+    err_info err = {0};
+    buf out = {0};
+    if (!gossiper_running(n->gossiper) || n->ring->n_endpoints == 1 || s->refusal)
+        return;
+    co_lock(n->home, &s->checkpoint.lock);
+    s->checkpoint.number++;
+    encode(s, &out);
+    if (state_put(n, "checkpoint", buf_view(&out), &err) == 0)
+        gossiper_set_checkpoint(n->gossiper, s->checkpoint.number, last);
+    else
+        log_debug(n->home->log, "Failed to write a checkpoint: %s", err.text);
+    s->checkpoint.commitlog_bytes = commitlog_size(s);
+    s->checkpoint.tried_us = env_mono_us(n->home);
+    co_unlock(n->home, &s->checkpoint.lock);
+    buf_done(&out);
+}

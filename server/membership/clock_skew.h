@@ -1,0 +1,19 @@
+/* clock_skew.h: how far the clocks of live peers differ from this node's.
+ *
+ * A peer's clock is compared with the midpoint of the request that read it, so a measurement is
+ * wrong by at most half of the round trip.
+ *
+ * Thread: worker 0.
+ */
+#pragma once
+#include "server/node.h"
+
+typedef struct clock_skew {
+    int64_t offset_us; /* positive: the peer's clock is ahead */
+    bool excessive;    /* above clock_skew_warn_threshold, whatever the error of the measurement */
+} clock_skew;
+
+/* False if the peer is down, runs an earlier release or has not been measured yet. */
+bool clock_skew_of(const node *n, const endpoint *peer, clock_skew *ret);
+/* The peer whose clock differs most, or NULL if none has been measured. */
+const endpoint *clock_skew_largest(const node *n, const ring *r, clock_skew *ret);

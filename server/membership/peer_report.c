@@ -1,0 +1,192 @@
+/* PEER_REPORT: a node asks a peer for its clock and for what it knows of the node's previous run.
+ */
+#include "server/membership/safeguards_internal.h"
+#include "storage/storage.h"
+
+enum {
+    TIMEOUT_US = 1000000,
+    STRAGGLER_US = 200000, /* how long to wait for the others after the first answer */
+    TABLE_BYTES_MIN = 18
+};
+
+static uuid read_uuid(reader *in)
+{
+    uuid id = {0};
+    bytes b = rd_take(in, sizeof id.b);
+    if (!in->bad)
+        memcpy(id.b, b.p, b.n);
+    return id;
+}
+
+/* ---- answering ---- */
+
+typedef struct question {
+    safeguards *s;
+    uuid host;
+    int32_t generation; /* with which the asker started */
+    bool starting;
+    buf *reply;
+} question;
+
+static bool share_a_range(const ring *r, const keyspace *ks, const endpoint *peer)
+{
+    const replication *rep;
+    uint16_t replicas[RING_NODES_MAX];
+    if (keyspace_replication(ks, &rep, NULL) < 0 || rep->strategy == STRATEGY_LOCAL)
+        return false;
+    for (unsigned i = 0; i < r->n_tokens; i++) {
+        unsigned n = ring_replicas(r, rep, r->tokens[i].token, replicas), found = 0;
+        for (unsigned k = 0; k < n; k++)
+            found += replicas[k] == r->local || &r->endpoints[replicas[k]] == peer;
+        if (found == 2)
+            return true;
+    }
+    return false;
+}
+
+/* Deleted roles and permissions must not return either; traces and histories may. */
+static bool holds_user_data(const keyspace *ks)
+{
+    return !ks->virtual_ && (!keyspace_is_system(ks->name) || !strcmp(ks->name, "system_auth"));
+}
+
+static void put_overdue_tables(const question *q, const member *m, int64_t absence_s)
+{
+    const node *n = q->s->node;
+    int64_t heard_s = (env_now_us(n->home) - (env_mono_us(n->home) - m->updated_us)) / 1000000;
+    schema *s = coordinator_schema(n->coordinator, n->home);
+    const endpoint *peer = ring_host(n->ring, &q->host);
+    const keyspace *checked = NULL;
+    bool shared = false;
+    for (unsigned i = 0; i < s->n_tables && peer; i++) {
+        const table *t = s->tables[i];
+        storage_table_stats stats;
+        if (absence_s < t->options.gc_grace_s || !holds_user_data(t->in))
+            continue;
+        if (t->in != checked)
+            shared = share_a_range(n->ring, checked = t->in, peer);
+        if (!shared)
+            continue;
+        storage_stats(n->storage, &t->id, &stats);
+        buf_bytes(q->reply, uuid_bytes(&t->id));
+        buf_vint(q->reply, (uint64_t)t->options.gc_grace_s);
+        buf_svint(q->reply, m->updated_us && stats.purged_s >= heard_s ? stats.purged_s : 0);
+    }
+    schema_unref(s);
+}
+
+static data_position position_before(const member *m, int32_t generation)
+{
+    if (m->generation < generation)
+        return member_position(m);
+    return m->previous.generation < generation ? m->previous : (data_position){0};
+}
+
+static void co_fn answer_at_home(void *arg)
+{
+    const question *q = arg;
+    const node *n = q->s->node;
+    const gossip *g = gossiper_state(n->gossiper);
+    const member *m = gossip_find_host(g, q->host);
+    bool known = m && m != gossip_self(g);
+    data_position position = !known        ? (data_position){0}
+                             : q->starting ? member_position(m)
+                                           : position_before(m, q->generation);
+    int64_t absence_s = known && q->starting ? checkpoint_absence_s(q->s, m) : 0;
+    buf_bytes(q->reply, uuid_bytes(&n->host_id));
+    buf_svint(q->reply, env_now_us(n->home));
+    buf_be32(q->reply, (uint32_t)position.generation);
+    buf_vint(q->reply, position.checkpoint);
+    buf_vint(q->reply, (uint64_t)absence_s);
+    if (absence_s)
+        put_overdue_tables(q, m, absence_s);
+}
+
+int co_fn peer_report_answer(void *arg, request *rq, const message *m, buf *reply)
+{
+    reader in = reader_of(m->body);
+    question q = {.s = arg, .host = read_uuid(&in), .reply = reply};
+    q.generation = (int32_t)rd_be32(&in);
+    q.starting = rd_u8(&in);
+    if (in.bad)
+        return err_set(rq->err, ERR_CORRUPT, "a malformed body: peer report");
+    env_call(rq->env, q.s->node->home, answer_at_home, &q);
+    return 0;
+}
+
+/* ---- asking ---- */
+
+typedef struct survey {
+    env *env;
+    arena *arena;
+    int64_t sent_us, deadline;
+    unsigned pending;
+    co_event progress;
+} survey;
+
+typedef struct survey_wait {
+    message_wait wait; /* first */
+    survey *survey;
+    peer_report *report;
+} survey_wait;
+
+static int decode(const survey *x, bytes body, peer_report *p)
+{
+    reader in = reader_of(body);
+    p->host = read_uuid(&in);
+    int64_t clock_us = rd_svint(&in);
+    p->position.generation = (int32_t)rd_be32(&in);
+    p->position.checkpoint = rd_vint(&in);
+    p->absence_s = (uint32_t)rd_vint(&in);
+    p->tables = arena_array(x->arena, overdue_table, rd_left(&in) / TABLE_BYTES_MIN + 1);
+    while (rd_left(&in) && !in.bad) {
+        overdue_table *t = &p->tables[p->n_tables++];
+        t->id = read_uuid(&in);
+        t->gc_grace_s = (int32_t)(rd_vint(&in) & INT32_MAX);
+        t->purged_s = rd_svint(&in);
+    }
+    if (in.bad || clock_us < 0 || clock_us > INT64_MAX / 2)
+        return ERR_CORRUPT;
+    p->round_trip_us = env_mono_us(x->env) - x->sent_us;
+    p->clock_offset_us = clock_us - (env_now_us(x->env) - p->round_trip_us / 2);
+    return 0;
+}
+
+static void take_reply(message_wait *wait, int result, bytes body, const err_info *err)
+{
+    survey_wait *w = (survey_wait *)wait;
+    survey *x = w->survey;
+    int64_t soon = env_mono_us(x->env) + STRAGGLER_US;
+    (void)err;
+    w->report->result = result < 0 ? result : decode(x, body, w->report);
+    if (w->report->result == 0 && soon < x->deadline)
+        x->deadline = soon;
+    x->pending--;
+    co_signal(x->env, &x->progress);
+}
+
+void co_fn peer_reports_ask(safeguards *s, peer_report *reports, unsigned n, arena *a)
+{
+    env *home = s->node->home;
+    survey x = {.env = home, .arena = a, .sent_us = env_mono_us(home)};
+    survey_wait *waits = arena_array(a, survey_wait, n + 1);
+    err_info ignored;
+    request rq = {.env = home, .err = &ignored, .deadline = x.sent_us + TIMEOUT_US};
+    buf body = {0};
+    x.deadline = rq.deadline;
+    co_event_init(&x.progress);
+    buf_bytes(&body, uuid_bytes(&s->node->host_id));
+    buf_be32(&body, (uint32_t)s->generation);
+    buf_u8(&body, !s->running);
+    for (unsigned i = 0; i < n; i++) {
+        const message q = {reports[i].address, VERB_PEER_REPORT, buf_view(&body)};
+        waits[i] = (survey_wait){.wait.done = take_reply, .survey = &x, .report = &reports[i]};
+        reports[i].result = ERR_TIMEOUT;
+        x.pending += messaging_request(s->node->messaging, &rq, &q, &waits[i].wait) == 0;
+    }
+    while (x.pending && co_wait(home, &x.progress, x.deadline) == 0)
+        ;
+    for (unsigned i = 0; i < n; i++)
+        messaging_cancel(&waits[i].wait);
+    buf_done(&body);
+}

@@ -1,0 +1,189 @@
+/* The safeguards of a running node. */
+#include "server/membership/safeguards.h"
+
+#include "server/membership/safeguards_internal.h"
+
+enum { ROUND_US = 1000000, POLL_US = 10000, ASKED_AT_ONCE = 32 };
+
+/* The caller has written s->why. The background task stops the node. */
+static void refuse(safeguards *s, refusal_kind kind)
+{
+    s->refusal = kind;
+    log_error(s->node->home->log, "%s", s->why.text);
+    coordinator_withhold(s->node->coordinator, true);
+    co_signal(s->node->home, &s->wake);
+}
+
+/* ---- what gossip reveals ---- */
+
+void safeguards_see_change(safeguards *s, const gossip_change *c)
+{
+    char id[UUID_TEXT];
+    if (s->refusal)
+        return;
+    if (c->kind == CHANGE_ADDRESS_TAKEN) {
+        safeguards_refuse_address(s, &s->why);
+        refuse(s, REFUSAL_ADDRESS);
+    } else if (c->kind == CHANGE_SUPERSEDED) {
+        refusal_set(s, REFUSAL_HOST_ID, &s->why,
+                    "Host id %s is in use by the node /%s, which started later from a copy of this "
+                    "node's data directory",
+                    uuid_format(s->node->host_id, id), c->address);
+        refuse(s, REFUSAL_HOST_ID);
+    }
+}
+
+static bool started_later(const endpoint *a, const endpoint *b)
+{
+    return a->generation != b->generation ? a->generation > b->generation
+                                          : strcmp(a->address, b->address) > 0;
+}
+
+/* Two nodes that start together do not see each other's tokens in time. The later one leaves. */
+static void watch_tokens(safeguards *s, const ring *r)
+{
+    const endpoint *self = &r->endpoints[r->local];
+    const char *token;
+    char id[UUID_TEXT];
+    arena a;
+    arena_init(&a, 256);
+    const endpoint *owner = self->placed ? token_conflict(r, &a, &token) : NULL;
+    if (owner && s->is_new && started_later(self, owner) &&
+        !refusal_is_overridden(s, REFUSAL_TOKENS)) {
+        refusal_set(s, REFUSAL_TOKENS, &s->why,
+                    "Token %s also belongs to /%s. If nodetool status on that node lists this "
+                    "one, run nodetool removenode %s there. Then change or remove initial_token, "
+                    "and start this node with empty data and commit log directories",
+                    token, owner->address, uuid_format(self->host_id, id));
+        refuse(s, REFUSAL_TOKENS);
+    } else if (owner && !s->warned_of_tokens) {
+        log_warn(s->node->home->log,
+                 "Token %s also belongs to /%s, so data is distributed incorrectly. Run nodetool "
+                 "decommission on one of the two nodes, and add it again with other tokens",
+                 token, owner->address);
+    }
+    s->warned_of_tokens = owner != NULL;
+    arena_done(&a);
+}
+
+void safeguards_see_ring(safeguards *s, const ring *now, const ring *before)
+{
+    if (s->refusal)
+        return;
+    if (s->withholds && now->n_endpoints > 1) {
+        s->withholds = false;
+        coordinator_withhold(s->node->coordinator, false);
+    }
+    if (now->placed != before->placed)
+        watch_tokens(s, now);
+}
+
+/* ---- the background task ---- */
+
+/* A peer that was unreachable at the start may know that the data directory is an older copy. */
+static void watch_position(safeguards *s, const peer_report *report)
+{
+    if (s->is_member && !s->refusal && !refusal_is_overridden(s, REFUSAL_STALE) &&
+        start_check_position(s, report, &s->why) < 0)
+        refuse(s, REFUSAL_STALE);
+}
+
+static void co_fn ask_peers(safeguards *s)
+{
+    const endpoint *peers[ASKED_AT_ONCE];
+    ring *r = ring_ref(s->node->ring);
+    unsigned n = clock_skew_choose(s, r, peers, ASKED_AT_ONCE);
+    arena a;
+    arena_init(&a, 1024);
+    peer_report *reports = arena_array(&a, peer_report, n + 1);
+    for (unsigned i = 0; i < n; i++)
+        reports[i].address = peers[i]->address;
+    peer_reports_ask(s, reports, n, &a);
+    for (unsigned i = 0; i < n; i++) {
+        clock_skew_record(s, peers[i], &reports[i]);
+        watch_position(s, &reports[i]);
+    }
+    arena_done(&a);
+    ring_unref(r);
+}
+
+/* Stopping the node frees s. */
+static void co_fn end_node(safeguards *s)
+{
+    node *n = s->node;
+    err_info err = {0}, why = s->why;
+    if (refusal_store(s, &err) < 0)
+        log_warn(n->home->log, "Failed to store the refusal: %s", err.text);
+    while (n->mode == NODE_STARTING && n->watching)
+        env_sleep_us(n->home, POLL_US);
+    s->running = false;
+    if (n->on_refusal)
+        n->on_refusal(n->refusal_arg, &why);
+    else
+        node_retire(n);
+}
+
+static void co_fn watch(void *arg)
+{
+    safeguards *s = arg;
+    const node *n = s->node;
+    while (n->watching && !s->refusal) {
+        co_wait(n->home, &s->wake, env_mono_us(n->home) + ROUND_US);
+        if (n->watching && !s->refusal && n->ring->n_endpoints > 1)
+            ask_peers(s);
+        if (n->watching && checkpoint_is_due(s))
+            checkpoint_write(s, false);
+    }
+    if (s->refusal)
+        end_node(s);
+    else
+        s->running = false;
+}
+
+/* ---- life cycle ---- */
+
+void safeguards_start(safeguards *s)
+{
+    node *n = s->node;
+    s->withholds = s->is_new && n->ring->n_endpoints == 1;
+    if (s->withholds) /* peers may take it for the host that had its address */
+        coordinator_withhold(n->coordinator, true);
+    s->checkpoint.tried_us = env_mono_us(n->home);
+    s->running = true;
+    env_spawn(n->home, watch, s);
+}
+
+void co_fn safeguards_leave(safeguards *s)
+{
+    if (!s)
+        return;
+    co_signal(s->node->home, &s->wake);
+    if (s->running)
+        checkpoint_write(s, true);
+}
+
+void co_fn safeguards_stop(safeguards *s)
+{
+    while (s && s->running)
+        env_sleep_us(s->node->home, POLL_US);
+}
+
+safeguards *safeguards_new(node *n)
+{
+    safeguards *s = xzalloc(sizeof *s);
+    s->node = n;
+    co_mutex_init(&s->checkpoint.lock);
+    co_event_init(&s->wake);
+    messaging_handle(n->messaging, VERB_PEER_REPORT, peer_report_answer, s);
+    return s;
+}
+
+safeguards *safeguards_free(safeguards *s)
+{
+    if (!s)
+        return NULL;
+    vec_done(&s->absences);
+    vec_done(&s->clocks);
+    free(s);
+    return NULL;
+}

@@ -1,0 +1,38 @@
+/* safeguards.h: keeps a node out of the ring when an operator's mistake would corrupt data.
+ *
+ * A node is refused if its address or its tokens belong to another host, if its host id is alive at
+ * another address, if its data directory is an older copy, or if it was down for so long that it
+ * would bring deleted rows back. Each refusal has an override (docs/troubleshooting.md).
+ *
+ * The checks run before the node announces itself, with the peers that answer. They never wait for
+ * a peer that is down. A node that learns of the mistake later exits (node.on_refusal).
+ *
+ * Owner:   the node, from cluster_open to cluster_close.
+ * Thread:  worker 0.
+ * Errors:  ERR_INVALID for a refusal, unless stated otherwise.
+ */
+#pragma once
+#include "server/node.h"
+
+typedef struct safeguards safeguards;
+
+/* Sets the handler of its verb. */
+safeguards *safeguards_new(node *n);
+safeguards *safeguards_free(safeguards *s); /* NULL is fine; returns NULL */
+/* Loads the last checkpoint. Call it before peers can send requests. */
+int co_fn safeguards_recall(safeguards *s, err_info *err);
+/* Runs all checks, after the shadow round and before the node announces itself. */
+int co_fn safeguards_admit(safeguards *s, err_info *err);
+/* Checks a joining node's tokens against the current ring. */
+int co_fn safeguards_check_tokens(safeguards *s, err_info *err);
+/* Writes the refusal of a node whose address belongs to another host. Returns ERR_EXISTS. */
+int safeguards_refuse_address(const safeguards *s, err_info *err);
+
+/* Starts the background task that writes checkpoints and measures clock skew. */
+void safeguards_start(safeguards *s);
+void safeguards_see_ring(safeguards *s, const ring *now, const ring *before);
+void safeguards_see_change(safeguards *s, const gossip_change *c);
+/* Writes and announces the last checkpoint, before gossip stops. NULL is fine. */
+void co_fn safeguards_leave(safeguards *s);
+/* Waits for the background task, after messaging has stopped. NULL is fine. */
+void co_fn safeguards_stop(safeguards *s);

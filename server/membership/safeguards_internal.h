@@ -1,0 +1,103 @@
+/* safeguards_internal.h: what the files behind safeguards.h share. Formats: docs/formats.md. */
+#pragma once
+#include "server/membership/clock_skew.h"
+#include "server/membership/safeguards.h"
+
+/* The numbers are stored. */
+typedef enum refusal_kind {
+    REFUSAL_NONE = 0,
+    REFUSAL_ADDRESS = 1,
+    REFUSAL_HOST_ID = 2,
+    REFUSAL_TOKENS = 3,
+    REFUSAL_STALE = 4
+} refusal_kind;
+
+/* How long this node has run without news of one generation of a host. */
+typedef struct absence {
+    uuid host;
+    int32_t generation;
+    int64_t seconds;
+} absence;
+
+typedef struct clock_sample {
+    uuid host;
+    int32_t generation;
+    bool measured, unsupported;
+    clock_skew skew;
+    int64_t asked_us, warned_us; /* env_mono_us; 0: never */
+} clock_sample;
+
+struct safeguards {
+    node *node;
+    /* As of the start. */
+    data_position position;
+    int64_t last_up_us;    /* the last time at which the node is known to have run */
+    vec(absence) absences; /* counted by earlier runs */
+    int32_t generation;
+    bool is_member; /* it was in the ring, and has its data */
+    bool is_new;    /* it brings its own tokens into the ring */
+    bool withholds; /* it is new and alone, so it serves no reads to peers */
+    struct {
+        co_mutex lock;
+        uint64_t number;
+        uint64_t commitlog_bytes; /* just after it */
+        int64_t tried_us;
+    } checkpoint;
+    vec(clock_sample) clocks;
+    bool running;
+    co_event wake;
+    bool warned_of_tokens;
+    refusal_kind refusal; /* found after the start */
+    err_info why;
+};
+
+/* ---- checkpoint.c: durable marks by which peers recognize an older copy of this node ---- */
+bool checkpoint_is_due(const safeguards *s);
+/* A checkpoint that cannot be written is not announced. */
+void co_fn checkpoint_write(safeguards *s, bool last);
+/* For how long this node has run without news of a peer, in this run and in earlier ones. */
+int64_t checkpoint_absence_s(const safeguards *s, const member *m);
+
+/* ---- peer_report.c: what a peer knows of this node ---- */
+/* A table that both nodes replicate, and whose gc_grace_seconds the absence exceeds. */
+typedef struct overdue_table {
+    uuid id;
+    int32_t gc_grace_s;
+    int64_t purged_s; /* the latest deletion of the absence that the peer has purged; 0: none */
+} overdue_table;
+
+typedef struct peer_report {
+    const char *address; /* set by the caller */
+    int result;          /* ERR_NOT_SUPPORTED: the peer runs an earlier release */
+    uuid host;           /* the peer's own */
+    int64_t clock_offset_us, round_trip_us;
+    data_position position; /* of this node's previous run */
+    int64_t absence_s;      /* only before this node has announced itself, like the tables */
+    unsigned n_tables;
+    overdue_table *tables;
+} peer_report;
+
+/* Asks all peers at once. Waits for one second at most, and briefly once one peer has answered. */
+void co_fn peer_reports_ask(safeguards *s, peer_report *reports, unsigned n, arena *a);
+int co_fn peer_report_answer(void *arg, request *rq, const message *q, buf *reply);
+
+/* ---- clock_skew.c ---- */
+/* Chooses the live peers to measure next; returns how many. */
+unsigned clock_skew_choose(safeguards *s, const ring *r, const endpoint **ret, unsigned max);
+void clock_skew_record(safeguards *s, const endpoint *peer, const peer_report *report);
+
+/* ---- start_checks.c ---- */
+/* Checks a report for signs that this node's data directory is an older copy. */
+int start_check_position(const safeguards *s, const peer_report *report, err_info *err);
+/* A token owner that has one of this node's tokens, or NULL. */
+const endpoint *token_conflict(const ring *r, arena *a, const char **ret_token);
+
+/* ---- refusals.c ---- */
+/* Completes the reason with the safe next step and the override. Returns ERR_INVALID. */
+int refusal_set(const safeguards *s, refusal_kind kind, err_info *err, const char *format, ...)
+    __attribute__((format(printf, 4, 5)));
+bool refusal_is_overridden(const safeguards *s, refusal_kind kind);
+/* Stores s->refusal, because the next start may find no peer that can repeat it. */
+int co_fn refusal_store(safeguards *s, err_info *err);
+/* Repeats a stored refusal, or forgets it if it is overridden or no longer applies. */
+int co_fn refusal_repeat(safeguards *s, err_info *err);

@@ -1,0 +1,225 @@
+/* The checks that a node passes before it announces itself. */
+#include "server/membership/safeguards_internal.h"
+#include "server/state.h"
+#include "storage/storage.h"
+
+/* An absence of up to this length is ordinary maintenance, however short gc_grace_seconds is. */
+enum { MAINTENANCE_S = 3 * 3600 };
+
+/* Turns a refusal into a warning if the operator has overridden it. */
+static int unless_overridden(const safeguards *s, refusal_kind kind, int r, const err_info *err)
+{
+    if (r == 0 || !refusal_is_overridden(s, kind))
+        return r;
+    log_warn(s->node->home->log, "Starting in spite of a failed check: %s", err->text);
+    return 0;
+}
+
+/* ---- tokens ---- */
+
+static const bytes *common_token(const endpoint *a, const endpoint *b)
+{
+    for (unsigned i = 0, k = 0; i < a->n_tokens && k < b->n_tokens;) {
+        int order = bytes_cmp(a->tokens[i], b->tokens[k]);
+        if (order == 0)
+            return &a->tokens[i];
+        i += order < 0;
+        k += order > 0;
+    }
+    return NULL;
+}
+
+const endpoint *token_conflict(const ring *r, arena *a, const char **ret_token)
+{
+    for (unsigned i = 0; i < r->n_endpoints; i++) {
+        const endpoint *e = &r->endpoints[i];
+        const bytes *token =
+            i != r->local && e->placed ? common_token(&r->endpoints[r->local], e) : NULL;
+        if (token) {
+            *ret_token = token_to_text(r->partitioner, *token, a);
+            return e;
+        }
+    }
+    return NULL;
+}
+
+int co_fn safeguards_check_tokens(safeguards *s, err_info *err)
+{
+    node *n = s->node;
+    arena a;
+    const char *token;
+    if (!s->is_new || n->known || refusal_is_overridden(s, REFUSAL_TOKENS))
+        return 0;
+    arena_init(&a, 256);
+    ring *now = gossiper_ring(n->gossiper);
+    const endpoint *owner = token_conflict(now, &a, &token);
+    /* The next start reads initial_token again. */
+    int r = owner ? state_put(n, "tokens", BYTES_EMPTY, err) : 0;
+    if (owner && r == 0)
+        r = refusal_set(s, REFUSAL_TOKENS, err,
+                        "Bootstrapping to existing token %s is not allowed: it belongs to /%s. "
+                        "Change or remove initial_token and start this node again",
+                        token, owner->address);
+    ring_unref(now);
+    arena_done(&a);
+    return r;
+}
+
+/* ---- the host id at another address ---- */
+
+/* A node of an earlier release cannot report its host id, so only gossip can identify it. */
+static int co_fn check_not_alive(safeguards *s, const char *address, bool by_gossip, arena *a,
+                                 err_info *err)
+{
+    char id[UUID_TEXT];
+    peer_report report = {.address = arena_strdup(a, address)};
+    peer_reports_ask(s, &report, 1, a);
+    bool alive = report.result == 0 ? uuid_eq(report.host, s->node->host_id)
+                                    : report.result == ERR_NOT_SUPPORTED && by_gossip;
+    if (!alive)
+        return 0;
+    return refusal_set(s, REFUSAL_HOST_ID, err,
+                       "Host id %s is in use by the live node /%s: both nodes have a copy of one "
+                       "data directory",
+                       uuid_format(s->node->host_id, id), report.address);
+}
+
+/* A copy that knows no peer and has no seed but itself is a cluster of its own. */
+static int co_fn check_host_id(safeguards *s, bytes stored_address, arena *a, err_info *err)
+{
+    const gossip *g = gossiper_state(s->node->gossiper);
+    const char *other = gossip_other_address(g);
+    char *const *seeds;
+    if (other)
+        return check_not_alive(s, other, true, a, err);
+    if (!stored_address.n || bytes_eq_str(stored_address, s->node->config->broadcast_address) ||
+        (gossip_size(g) == 1 && !gossip_seeds(g, &seeds)))
+        return 0;
+    return check_not_alive(s, arena_str(a, stored_address), false, a, err);
+}
+
+/* ---- stale data ---- */
+
+static int check_position(const safeguards *s, data_position known, const char *source,
+                          err_info *err)
+{
+    const data_position *own = &s->position;
+    if (known.generation < own->generation ||
+        (known.generation == own->generation && known.checkpoint <= own->checkpoint))
+        return 0;
+    return refusal_set(s, REFUSAL_STALE, err,
+                       "The data directory is an older copy: it ends at generation %d, checkpoint "
+                       "%llu, but %s has seen this node at generation %d, checkpoint %llu. Deleted "
+                       "and truncated rows would return, and counters would lose increments",
+                       own->generation, (unsigned long long)own->checkpoint, source,
+                       known.generation, (unsigned long long)known.checkpoint);
+}
+
+int start_check_position(const safeguards *s, const peer_report *report, err_info *err)
+{
+    return report->result < 0 ? 0 : check_position(s, report->position, report->address, err);
+}
+
+static bool has_rows(const node *n, const table *t)
+{
+    storage_table_stats stats;
+    storage_stats(n->storage, &t->id, &stats);
+    return stats.sstables || stats.memtable_rows;
+}
+
+/* A gc_grace_seconds of 0 accepts that any restart can bring rows back. */
+static bool is_unsafe(const overdue_table *t, bool purged, int64_t absence_s)
+{
+    bool is_long = absence_s > MAINTENANCE_S;
+    return t->gc_grace_s ? purged || is_long : purged && is_long;
+}
+
+/* Leaves a warning in *warning if the absence calls for a repair but not for a refusal. */
+static int check_absence(const safeguards *s, const peer_report *p, err_info *warning,
+                         err_info *err)
+{
+    const node *n = s->node;
+    if (p->result < 0 || p->position.generation != s->position.generation)
+        return 0; /* the peer has missed the last run of this node */
+    int64_t down_s = (env_now_us(n->home) - s->last_up_us) / 1000000;
+    int64_t absence_s = p->absence_s < down_s ? p->absence_s : down_s;
+    schema *tables = coordinator_schema(n->coordinator, n->home);
+    int r = 0;
+    for (const overdue_table *x = p->tables; x < p->tables + p->n_tables && r == 0; x++) {
+        const table *t = schema_table_by_id(tables, &x->id);
+        bool purged = x->purged_s >= s->last_up_us / 1000000;
+        if (!t || absence_s < x->gc_grace_s || !has_rows(n, t))
+            continue;
+        if (is_unsafe(x, purged, absence_s))
+            r = refusal_set(s, REFUSAL_STALE, err,
+                            "This node was down for longer than gc_grace_seconds: /%s ran without "
+                            "it for %lld s, and %s.%s keeps tombstones for %d s. Deleted rows "
+                            "would return",
+                            p->address, (long long)absence_s, t->keyspace, t->name, x->gc_grace_s);
+        else if (x->gc_grace_s || purged)
+            err_set(warning, ERR_INVALID,
+                    "This node was down for %lld s, and %s.%s has a gc_grace_seconds of %d. Rows "
+                    "that were deleted meanwhile can return. Run nodetool repair %s now",
+                    (long long)absence_s, t->keyspace, t->name, x->gc_grace_s, t->keyspace);
+    }
+    schema_unref(tables);
+    return r;
+}
+
+/* The shadow round also works with seeds of earlier releases, but shows only the generation. */
+static int co_fn check_data(safeguards *s, arena *a, err_info *err)
+{
+    const gossip *g = gossiper_state(s->node->gossiper);
+    peer_report *reports = arena_array(a, peer_report, gossip_size(g));
+    err_info warning = {0};
+    unsigned n = 0;
+    for (size_t i = 0; i < gossip_size(g); i++) {
+        const member *m = gossip_member(g, i);
+        if (m != gossip_self(g) && m->has_tokens)
+            reports[n++].address = arena_strdup(a, m->address);
+    }
+    peer_reports_ask(s, reports, n, a);
+    int r = 0;
+    for (unsigned i = 0; i < n && r == 0; i++)
+        r = start_check_position(s, &reports[i], err);
+    if (r == 0)
+        r = check_position(s, (data_position){gossip_shadow_generation(g)}, "a seed", err);
+    for (unsigned i = 0; i < n && r == 0; i++)
+        r = check_absence(s, &reports[i], &warning, err);
+    if (r == 0 && warning.code)
+        log_warn(s->node->home->log, "%s", warning.text);
+    return r;
+}
+
+static int co_fn check_member(safeguards *s, bytes stored_address, arena *a, err_info *err)
+{
+    int r = check_host_id(s, stored_address, a, err);
+    r = unless_overridden(s, REFUSAL_HOST_ID, r, err);
+    if (r < 0 || !s->is_member)
+        return r;
+    return unless_overridden(s, REFUSAL_STALE, check_data(s, a, err), err);
+}
+
+/* ---- all checks ---- */
+
+int co_fn safeguards_admit(safeguards *s, err_info *err)
+{
+    node *n = s->node;
+    bytes stored_address, address = bytes_str(n->config->broadcast_address);
+    arena a;
+    s->generation = n->generation;
+    s->is_member = n->known && !n->restores && s->position.generation;
+    s->is_new = !n->known && !n->restores && uuid_eq(n->replaces, (uuid){0});
+    arena_init(&a, 4096);
+    int r = refusal_repeat(s, err);
+    if (r == 0)
+        r = state_get(n, "address", &a, &stored_address, err);
+    if (r == 0)
+        r = check_member(s, stored_address, &a, err);
+    if (r == 0)
+        r = safeguards_check_tokens(s, err);
+    if (r == 0 && !bytes_eq(stored_address, address))
+        r = state_put(n, "address", address, err);
+    arena_done(&a);
+    return r;
+}
