@@ -35,6 +35,7 @@ typedef struct endpoint {
     const char *dc, *rack;
     uuid host_id, schema_version;
     const char *release_version;
+    bool merges_schema; /* speaks internode version 7; known also while it is down */
     bool alive;
     bool serves; /* says that CQL clients can connect to it */
     bool served; /* has said so at some time since this node knows it */

@@ -112,6 +112,7 @@ static uint64_t placement_hash(const ring *r)
         buf_vbytes(&b, bytes_str(e->rack));
         buf_vbytes(&b, uuid_bytes(&e->host_id));
         buf_vint(&b, e->status);
+        buf_vint(&b, e->merges_schema);
         for (unsigned k = 0; k < e->n_tokens; k++)
             buf_vbytes(&b, e->tokens[k]);
     }
