@@ -23,7 +23,16 @@ typedef struct single {
     bytes static_value, value;
     bytes decoded; /* the value that `known` comes from */
     row known;
+    arena large; /* for large values on their way; freed also when the read has to be repeated */
 } single;
+
+static bytes single_keep(single *x, bytes value)
+{
+    if (__builtin_expect(value.n <= ACCOUNT_ALLOWANCE, 1))
+        return arena_copy(x->reading->arena, value);
+    arena_charge_to(&x->large, x->reading->arena->account);
+    return arena_copy(&x->large, value);
+}
 
 static int merge_into(single *x, uint8_t part, bytes *into, bytes value)
 {
@@ -33,11 +42,11 @@ static int merge_into(single *x, uint8_t part, bytes *into, bytes value)
         return 0;
     }
     buf out = {0};
-    int result = read_reserve(r, into->n + value.n);
+    int result = read_reserve(r, into->n > value.n ? into->n : value.n);
     if (result == 0)
         result = entry_merge(part, *into, value, &(merge_room){r->arena, &out, r->err});
     if (result == 0)
-        *into = arena_copy(r->arena, buf_view(&out));
+        *into = single_keep(x, buf_view(&out));
     buf_done(&out);
     return result;
 }
@@ -134,7 +143,7 @@ static int single_take_prelude(single *x, sstable_iter *it, uint8_t parts)
         result =
             sstable_iter_seek(it, read_key(r, x->prefix, PART_STATIC, BYTES_EMPTY), false, r->err);
     if (result == 0 && part_at(x, it) == PART_STATIC)
-        result = take_static(x, arena_copy(r->arena, sstable_iter_value(it)));
+        result = take_static(x, single_keep(x, sstable_iter_value(it)));
     return result;
 }
 
@@ -219,8 +228,9 @@ static int ask_sstable(single *x, unsigned i)
     if (result == 0 && sstable_iter_valid(it)) {
         bytes key = sstable_iter_key(it);
         if (bytes_eq(key, x->key))
-            result =
-                merge_into(x, PART_ROW, &x->value, arena_copy(r->arena, sstable_iter_value(it)));
+            result = merge_into(x, PART_ROW, &x->value,
+                                x->value.p ? sstable_iter_value(it)
+                                           : single_keep(x, sstable_iter_value(it)));
         else if (key.n <= x->prefix.n || memcmp(key.p, x->prefix.p, x->prefix.n) != 0) {
             tally_add(&r->counters->false_positives, 1);
             if (r->places && is_absent(x, parts))
@@ -314,6 +324,8 @@ int read_single_row(reading *r)
         result = h ? ask_head(&x, h) : ask_sstables(&x);
     if (result == 0)
         result = take_values(&x);
+    if (x.large.chunks)
+        arena_done(&x.large);
     if (result < 0)
         return result;
     partition *p = &x.p;
