@@ -1,6 +1,7 @@
 /* Rows by an index that replicas did not agree about: read anew by their keys. */
 #include "base/must.h"
 #include "coordinator/index/indexes.h"
+#include "model/read/read_limits.h"
 
 typedef struct settling {
     coordinator *c;
@@ -31,7 +32,8 @@ static void name_rows(settling *x, const partition *p, read_command *own)
     }
     own->slices = slices;
     own->n_slices = p->n_rows;
-    own->limit = own->partition_limit = UINT32_MAX;
+    own->limit = own->partition_limit = p->n_rows ? UINT32_MAX : 1; /* no slices mean all rows */
+    own->static_only = false;
     own->resume_key = own->resume_clustering = BYTES_NULL;
     own->max_bytes = 0;
 }
@@ -53,72 +55,97 @@ static void prepare_read(settling *x, uint32_t i)
     x->reads[i] = (read_request){x->q->keyspace, own, x->q->cl};
 }
 
-static bool is_found(const settling *x, const partition *p, const row *r)
+static bool has_value(const settling *x, const partition *p, const row *r)
 {
-    return row_is_live(r, x->q->command->now_s) &&
-           index_row_has(x->table, x->index, p, r, x->q->command, x->rq->arena);
+    return index_row_has(x->table, x->index, p, r, x->q->command, x->rq->arena);
 }
 
-/* A page goes on behind its last row, so that one stays, if only by name. */
-static void keep_found(settling *x, partition *to, const read_result *now, bool last)
+/* How the answer goes on behind a partition. */
+typedef enum sequel { NEXT_PARTITION, ENDS_BEHIND, ENDS_INSIDE } sequel;
+
+static row *empty_row(const settling *x, bytes clustering)
 {
-    const partition none = {.key = to->key, .deletion = DELETION_NONE};
-    const partition *p = now->n_partitions ? &now->partitions[0] : &none;
-    bytes end = to->n_rows ? to->rows[to->n_rows - 1]->clustering : BYTES_NULL;
-    row **rows = arena_array(x->rq->arena, row *, p->n_rows + 1);
-    uint32_t n = 0;
-    for (uint32_t i = 0; i < p->n_rows; i++)
-        if (is_found(x, p, p->rows[i]))
-            rows[n++] = p->rows[i];
-    x->found->live_rows += n;
-    if (last && end.p && (!n || bytes_cmp(rows[n - 1]->clustering, end) < 0)) {
-        rows[n] = arena_new(x->rq->arena, row);
-        *rows[n++] = (row){.clustering = end, .live = LIVENESS_NONE, .deletion = DELETION_NONE};
-    }
-    *to = (partition){.key = to->key,
-                      .deletion = DELETION_NONE,
-                      .static_row = p->static_row,
-                      .n_rows = n,
-                      .rows = rows};
+    row *r = arena_new(x->rq->arena, row);
+    *r = (row){.clustering = clustering, .live = LIVENESS_NONE, .deletion = DELETION_NONE};
+    return r;
 }
 
-/* Statics that are alone are a row to those who ask for whole partitions. */
-static void count_alone(settling *x, const partition *p)
+/* Replaces the candidates by those that have the value now. If they had filled the partition's
+ * limit and no longer do, rows behind them may take their place: the answer ends with the last
+ * candidate, which stays as an empty row for the next read to resume from. */
+static sequel keep_rows(settling *x, partition *to, const partition *now, sequel before)
 {
     const read_command *c = x->q->command;
-    if (!by_rows(x) && !p->n_rows && !c->n_slices && p->static_row &&
-        row_is_live(p->static_row, c->now_s) &&
-        index_row_has(x->table, x->index, p, p->static_row, c, x->rq->arena))
-        x->found->live_rows++;
+    uint32_t allowed = read_rows_allowed(c, to->key), n = 0;
+    bytes end = to->n_rows ? to->rows[to->n_rows - 1]->clustering : BYTES_NULL;
+    row **rows = arena_array(x->rq->arena, row *, now->n_rows + 1);
+    for (uint32_t i = 0; end.p && i < now->n_rows && n < allowed; i++)
+        if (row_is_live(now->rows[i], c->now_s) && has_value(x, now, now->rows[i]))
+            rows[n++] = now->rows[i];
+    x->found->live_rows += n;
+    sequel after = end.p && n < allowed && read_stopped_in(c, to, allowed) ? ENDS_INSIDE : before;
+    if (after == ENDS_INSIDE && end.p && (!n || !bytes_eq(rows[n - 1]->clustering, end)))
+        rows[n++] = empty_row(x, end);
+    *to = (partition){.key = to->key,
+                      .deletion = DELETION_NONE,
+                      .static_row = n ? now->static_row : NULL,
+                      .n_rows = n,
+                      .rows = rows};
+    return after;
+}
+
+/* The partition has the value as a whole or not at all, so the second read alone decides what the
+ * answer has of it and where that ends. A partition key cannot have changed. */
+static sequel keep_partition(settling *x, partition *to, const read_result *now, sequel before)
+{
+    const partition *p = now->partitions;
+    bool kept =
+        now->n_partitions && (x->index->column->kind != COLUMN_STATIC || has_value(x, p, NULL));
+    *to = kept ? *p : (partition){.key = to->key, .deletion = DELETION_NONE};
+    x->found->live_rows += kept ? now->live_rows : 0;
+    if (kept && now->more && !now->partition_finished)
+        return ENDS_INSIDE;
+    return before == NEXT_PARTITION ? before : ENDS_BEHIND;
+}
+
+static void keep_all(settling *x, read_result **now)
+{
+    static const partition none;
+    read_result *found = x->found;
+    sequel last = !found->more                ? NEXT_PARTITION
+                  : found->partition_finished ? ENDS_BEHIND
+                                              : ENDS_INSIDE;
+    sequel after = NEXT_PARTITION;
+    uint32_t n = 0;
+    found->live_rows = 0;
+    for (uint32_t i = 0; i < found->n_partitions && after == NEXT_PARTITION; i++) {
+        partition p = found->partitions[i];
+        bool others = i + 1 < found->n_partitions;
+        sequel before = others ? NEXT_PARTITION : last;
+        after = by_rows(x)
+                    ? keep_rows(x, &p, now[i]->n_partitions ? now[i]->partitions : &none, before)
+                    : keep_partition(x, &p, now[i], before);
+        if (after == NEXT_PARTITION && others && found->live_rows >= x->q->command->limit)
+            after = ENDS_BEHIND;
+        if (p.n_rows || p.static_row || after != NEXT_PARTITION)
+            found->partitions[n++] = p;
+    }
+    found->n_partitions = n;
+    found->more = after != NEXT_PARTITION;
+    found->partition_finished = after == ENDS_BEHIND;
 }
 
 static int co_fn settle_all(settling *x)
 {
-    read_result *found = x->found;
-    read_result **now = arena_array(x->rq->arena, read_result *, found->n_partitions);
-    x->reads = arena_array(x->rq->arena, read_request, found->n_partitions);
-    for (uint32_t i = 0; i < found->n_partitions; i++)
+    uint32_t n = x->found->n_partitions;
+    read_result **now = arena_array(x->rq->arena, read_result *, n);
+    x->reads = arena_array(x->rq->arena, read_request, n);
+    for (uint32_t i = 0; i < n; i++)
         prepare_read(x, i);
-    int r = coordinate_reads(x->c, x->rq, x->reads, found->n_partitions, now);
-    if (r < 0)
-        return r;
-    uint32_t n = 0;
-    found->live_rows = 0;
-    for (uint32_t i = 0; i < found->n_partitions; i++) {
-        bool last = found->more && i + 1 == found->n_partitions;
-        partition p = found->partitions[i];
-        keep_found(x, &p, now[i], last);
-        count_alone(x, &p);
-        if (p.n_rows || p.static_row || last)
-            found->partitions[n++] = p;
-        if (!by_rows(x) && now[i]->more) { /* it has more than there was */
-            found->more = true;
-            found->partition_finished = now[i]->partition_finished;
-            break;
-        }
-    }
-    found->n_partitions = n;
-    return 0;
+    int r = coordinate_reads(x->c, x->rq, x->reads, n, now);
+    if (r == 0)
+        keep_all(x, now);
+    return r;
 }
 
 int co_fn indexes_settle(coordinator *c, request *rq, const read_request *q, read_result **ret)

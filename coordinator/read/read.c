@@ -6,6 +6,7 @@
 #include "coordinator/replicas/replica.h"
 
 enum { NO_MEMORY = 1 }; /* for the replicas' answers: the read is repeated when there is */
+enum { WIDENING = 8, WIDER_MAX = 4096 }; /* rows beyond its limits that a short read asks for */
 
 static int too_many_tombstones(coordinator *c, request *rq, consistency cl)
 {
@@ -61,7 +62,7 @@ static int co_fn read_replicas(coordinator *c, request *rq, const read_request *
                                    : read_of_others(c, rq, q, &x, ret);
 }
 
-static int co_fn read_planned(coordinator *c, request *rq, const read_request *q, read_result **ret)
+static int co_fn read_settled(coordinator *c, request *rq, const read_request *q, read_result **ret)
 {
     int r = read_replicas(c, rq, q, ret);
     while (r == NO_MEMORY && (r = request_reserve_refused(rq)) == 0)
@@ -69,6 +70,97 @@ static int co_fn read_planned(coordinator *c, request *rq, const read_request *q
     return r == 0 && q->command->index.value.p && (*ret)->differed ? indexes_settle(c, rq, q, ret)
                                                                    : r;
 }
+
+/* ---- short reads ---- */
+
+/* A replica filled its limit with rows that another one has deleted. */
+static bool is_short(const read_result *r)
+{
+    return r->more && r->differed && !r->live_rows;
+}
+
+static uint32_t widen(uint32_t limit, uint32_t extra)
+{
+    return limit < UINT32_MAX - extra ? limit + extra : limit;
+}
+
+/* With its own limits, the caller would pass those rows a few at a time, and each of its reads
+ * would scan all their tombstones again. So the read is repeated with growing limits. */
+static int co_fn read_wider(coordinator *c, request *rq, const read_request *q, read_result **ret)
+{
+    const read_command *asked = q->command;
+    read_command wide = *asked;
+    int r = 0;
+    for (uint32_t extra = WIDENING; r == 0 && extra <= WIDER_MAX && is_short(*ret);
+         extra *= WIDENING) {
+        wide.limit = widen(asked->limit, extra);
+        wide.partition_limit = widen(asked->partition_limit, extra);
+        r = read_settled(c, rq, &(read_request){q->keyspace, &wide, q->cl}, ret);
+    }
+    if (r < 0)
+        return r;
+    const read_result *all = *ret;
+    *ret = read_result_merge(asked, &all, 1, rq->arena);
+    (*ret)->differed = all->differed;
+    (*ret)->took_ns = all->took_ns;
+    return 0;
+}
+
+/* With static_only, the answer has ended in a partition before anything live was found there.
+ * Callers resume behind whole partitions, so the search for its first live row goes on here. */
+static int co_fn finish_partition(coordinator *c, request *rq, const read_request *q,
+                                  read_result *out)
+{
+    partition *last = &out->partitions[out->n_partitions - 1];
+    read_command own = *q->command;
+    const read_request rest = {q->keyspace, &own, q->cl};
+    read_result *next;
+    own.key = last->key;
+    own.from = own.to = own.index.value = BYTES_NULL;
+    own.static_only = false;
+    own.with_static = true;
+    own.limit = own.partition_limit = 1;
+    own.resume_partition_rows = 0;
+    do {
+        own.resume_key = last->n_rows ? last->key : BYTES_NULL;
+        own.resume_clustering =
+            last->n_rows ? last->rows[last->n_rows - 1]->clustering : BYTES_NULL;
+        int r = read_settled(c, rq, &rest, &next);
+        if (r == 0 && is_short(next))
+            r = read_wider(c, rq, &rest, &next);
+        if (r < 0)
+            return r;
+        if (next->n_partitions)
+            *last = next->partitions[0];
+        out->tombstones += next->tombstones;
+        if (own.max_tombstones && out->tombstones >= own.max_tombstones)
+            return too_many_tombstones(c, rq, q->cl);
+    } while (next->more && !next->partition_finished && !next->live_rows);
+    out->live_rows += next->live_rows;
+    out->partition_finished = true;
+    out->more = !q->command->key.p;
+    return 0;
+}
+
+/* Kept out of the path of reads that have found all there is. */
+__attribute__((noinline)) static int co_fn protect_short_read(coordinator *c, request *rq,
+                                                              const read_request *q,
+                                                              read_result **ret)
+{
+    int r = is_short(*ret) ? read_wider(c, rq, q, ret) : 0;
+    if (r < 0 || !q->command->static_only)
+        return r;
+    bool unfinished = (*ret)->more && !(*ret)->partition_finished && (*ret)->n_partitions;
+    return unfinished ? finish_partition(c, rq, q, *ret) : 0;
+}
+
+static int co_fn read_planned(coordinator *c, request *rq, const read_request *q, read_result **ret)
+{
+    int r = read_settled(c, rq, q, ret);
+    return r == 0 && (*ret)->more ? protect_short_read(c, rq, q, ret) : r;
+}
+
+/* ---- one read ---- */
 
 /* Drivers must always be able to read the schema. */
 static bool is_system(const keyspace *ks)

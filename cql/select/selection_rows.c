@@ -379,7 +379,7 @@ int selection_take(selection *s, const partition *part, bool unfinished, arena *
         cursor_enter(&s->at, part->key);
         s->has_rows = false;
     }
-    if (!continued || !s->first || s->scratch)
+    if (!continued || !s->first || s->scratch || !s->has_rows)
         s->first = part;
     s->has_rows |= s->at.partition_rows > 0;
     int r = split_key(s, part->key, parts);
