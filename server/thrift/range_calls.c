@@ -252,7 +252,7 @@ static int co_fn join_rows(thrift_context *x, range_read *g, const read_result *
     int r = 0;
     for (size_t i = 0; i < found->n; i++)
         map_put(&by_key, found->v[i].key, &found->v[i]);
-    for (uint32_t i = 0; i < keys->n_partitions && r == 0; i++) {
+    for (uint32_t i = 0; i < keys->n_partitions && r == 0 && g->out.n < g->count; i++) {
         bytes key = keys->partitions[i].key;
         const thrift_key_slice *row = map_get(&by_key, key);
         r = add_row(x, g, row ? *row : (thrift_key_slice){.key = key});
