@@ -4,7 +4,11 @@
  *
  * A replica that fails or cannot be reached is made up for at once by asking the next one, one that
  * is slower than reads of that table mostly are, after a moment (speculation.h). So a node that has
- * just died costs a delay, not a request. */
+ * just died costs a delay, not a request.
+ *
+ * Quorum reads are monotonic: merged data is returned only when as many replicas have it as the
+ * consistency level asks for. If a replica cannot be repaired (its disk is full, or it has just
+ * died), the read starts again without it. */
 #include "base/must.h"
 #include "coordinator/read/speculation.h"
 #include "coordinator/replicas/gather.h"
@@ -31,6 +35,9 @@ typedef struct reading {
     unsigned n_answers;
     int64_t slowest_us; /* of these */
     unsigned failures;  /* replicas that said that they cannot, or answered with garbage */
+    bool *unable;       /* by endpoint: it has failed after a mismatch. NULL: none has */
+    bool again;         /* this attempt has failed for that reason */
+    bool last;          /* this attempt asks those that are unable */
 } reading;
 
 /* ---- asking ---- */
@@ -217,6 +224,14 @@ static bool all_agree(const reading *x)
     return true;
 }
 
+static void note_unable(reading *x, uint16_t endpoint)
+{
+    if (!x->unable)
+        x->unable = arena_array(x->rq->arena, bool, x->q->plan.ring->n_endpoints);
+    x->unable[endpoint] = true;
+    x->again = true;
+}
+
 static bool take_fetched(reading *x, gather_reply *r)
 {
     read_result *data;
@@ -237,8 +252,12 @@ static int co_fn fetch_data(reading *x)
         if (!x->answers[i].data)
             gather_ask(g, x->answers[i].endpoint, VERB_READ, x->question);
     int r = gather_wait_all(g);
-    for (; asked < g->n; asked++)
-        taken += take_fetched(x, g->replies[asked]);
+    for (; asked < g->n; asked++) {
+        if (take_fetched(x, g->replies[asked]))
+            taken++;
+        else
+            note_unable(x, g->replies[asked]->endpoint);
+    }
     gather_leave(g);
     x->failures = asked - taken;
     return taken < asked ? read_too_few(x, r == 0, x->n_answers - x->failures) : 0;
@@ -255,17 +274,62 @@ static void repair_one(reading *x, gather *g, const read_answer *a, const read_r
     gather_ask(g, a->endpoint, VERB_READ_REPAIR, gather_keep(g, &body));
 }
 
+/* Are these replicas enough without those whose repair is not done? */
+static bool enough_without(const reading *x, const gather *g, const uint16_t *replicas, unsigned n)
+{
+    uint16_t who[RING_NODES_MAX];
+    unsigned kept = 0, counted;
+    for (unsigned i = 0; i < n; i++) {
+        bool done = true;
+        for (unsigned k = 0; k < g->n; k++)
+            done &=
+                g->replies[k]->endpoint != replicas[i] || g->replies[k]->state == REPLY_ANSWERED;
+        if (done)
+            who[kept++] = replicas[i];
+    }
+    return plan_enough(&x->q->plan, who, kept, &counted);
+}
+
+static bool repaired_enough(const reading *x, const gather *g)
+{
+    uint16_t who[RING_NODES_MAX];
+    for (unsigned i = 0; i < x->n_answers; i++)
+        who[i] = x->answers[i].endpoint;
+    return enough_without(x, g, who, x->n_answers);
+}
+
+/* A silent replica gets half of the remaining time if the read can do without it. */
+static void co_fn await_repairs(const reading *x, gather *g)
+{
+    int64_t half = g->begun_us + (g->deadline - g->begun_us) / 2;
+    int r = 0;
+    while (r == 0)
+        r = gather_wait(g, half);
+    if (g->pending && !enough_without(x, g, x->order, x->n_order))
+        gather_wait_all(g);
+}
+
+static int repair_failed(reading *x, const gather *g)
+{
+    for (unsigned i = 0; i < g->n; i++)
+        if (g->replies[i]->state != REPLY_ANSWERED)
+            note_unable(x, g->replies[i]->endpoint);
+    x->failures = g->failed;
+    /* The number of answers is what Cassandra counts here. */
+    read_too_few(x, !g->pending, x->q->plan.need - 1);
+    return gather_explain(g, x->rq->err);
+}
+
 static int co_fn reading_repair(reading *x, const read_result *merged)
 {
     gather *g = gather_new(x->c, x->rq, x->replies->ring, x->replies->deadline);
     g->insist = true;
     for (unsigned i = 0; i < x->n_answers; i++)
         repair_one(x, g, &x->answers[i], merged);
-    int r = gather_wait_all(g);
-    x->failures = g->failed;
+    await_repairs(x, g);
+    int r = repaired_enough(x, g) ? 0 : repair_failed(x, g);
     gather_leave(g);
-    /* The number of answers is what Cassandra counts here. */
-    return r == 0 && !x->failures ? 0 : read_too_few(x, r == 0, x->q->plan.need - 1);
+    return r;
 }
 
 uint64_t coordinator_blocking_repairs(const coordinator *c)
@@ -331,6 +395,34 @@ static int co_fn read_and_compare(reading *x, read_result **ret)
     return 0;
 }
 
+/* Leaves the order with the replicas that are unable, or with the others, if those are enough. */
+static bool choose_order(reading *x, bool unable)
+{
+    const replica_plan *p = &x->q->plan;
+    uint16_t all[RING_NODES_MAX];
+    unsigned n = plan_read_order(p, all), counted;
+    x->n_order = 0;
+    for (unsigned i = 0; i < n; i++)
+        if (x->unable[all[i]] == unable)
+            x->order[x->n_order++] = all[i];
+    return plan_enough(p, x->order, x->n_order, &counted);
+}
+
+/* Replicas that cannot write can still answer together if they agree: they are the last resort. */
+static bool prepare_again(reading *x, int64_t deadline)
+{
+    if (!x->again || x->last || env_mono_us(x->rq->env) >= deadline)
+        return false;
+    x->last = !choose_order(x, false);
+    if (x->last && !choose_order(x, true))
+        return false;
+    TRACE(x->rq, "Read repair failed: retrying with other replicas");
+    x->again = false;
+    x->n_answers = x->failures = 0;
+    *x->rq->err = (err_info){0};
+    return true;
+}
+
 int co_fn read_replicated(coordinator *c, request *rq, const replicated_read *q, read_result **ret)
 {
     reading *x = arena_alloc(rq->arena, sizeof *x);
@@ -338,10 +430,17 @@ int co_fn read_replicated(coordinator *c, request *rq, const replicated_read *q,
     int64_t timeout = q->command->key.p ? c->read_timeout_us : c->range_timeout_us;
     x->order = arena_array(rq->arena, uint16_t, q->plan.n);
     x->n_order = plan_read_order(&q->plan, x->order);
-    proximity_sort(&c->workers[rq->env->worker].proximity, q->plan.ring, env_mono_us(rq->env),
-                   x->order, x->n_order);
-    x->replies = open_gather(x, coordinator_deadline(rq, timeout));
-    int code = read_and_compare(x, ret);
+    int64_t deadline = coordinator_deadline(rq, timeout);
+    gather *before = NULL;
+    int code;
+    do {
+        proximity_sort(&c->workers[rq->env->worker].proximity, q->plan.ring, env_mono_us(rq->env),
+                       x->order, x->n_order);
+        x->replies = open_gather(x, deadline);
+        gather_leave(before); /* only now: it may hold the last reference to the plan's ring */
+        before = x->replies;
+        code = read_and_compare(x, ret);
+    } while (code < 0 && prepare_again(x, deadline));
     gather_leave(x->replies);
     return code;
 }

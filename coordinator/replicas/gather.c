@@ -1,5 +1,7 @@
 #include "coordinator/replicas/gather.h"
 
+#include <stdio.h>
+
 #include "base/must.h"
 #include "coordinator/replicas/replica.h"
 #include "runtime/trace.h"
@@ -130,6 +132,18 @@ void gather_tell_failed(const gather *g, request *rq)
             who[n++] = err_replica_of(g->ring->endpoints[r->endpoint].address, r->code);
     }
     rq->err->n_failed = n;
+}
+
+int gather_explain(const gather *g, err_info *err)
+{
+    for (unsigned i = 0; i < g->n; i++) {
+        const gather_reply *r = g->replies[i];
+        size_t n = strlen(err->text);
+        if (r->state == REPLY_FAILED && r->code == ERR_NO_SPACE)
+            snprintf(err->text + n, sizeof err->text - n, " Replica /%s has no space left.",
+                     address_of(g, r->endpoint));
+    }
+    return err->code;
 }
 
 /* ---- asking ---- */

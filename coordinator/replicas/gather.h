@@ -85,5 +85,7 @@ int co_fn gather_wait(gather *g, int64_t until);
 int co_fn gather_wait_all(gather *g);
 /* Writes into the request's error which replicas have failed, for clients that want to know. */
 void gather_tell_failed(const gather *g, request *rq);
+/* Appends to an error's message which replicas have no space left. Returns the error's code. */
+int gather_explain(const gather *g, err_info *err);
 /* The asker has what it needs; nothing of the gather may be used by it any more. NULL is fine. */
 void gather_leave(gather *g);

@@ -73,8 +73,12 @@ static int outcome(lead *x, int code)
         return code;
     default:
         err->write_type = write_kind_name(x->w->kind);
-        return coordinator_failure(err, ERR_WRITE_FAILURE,
-                                   &(answer_count){x->w->cl, 0, x->plan.need, 1});
+        coordinator_failure(err, ERR_WRITE_FAILURE, &(answer_count){x->w->cl, 0, x->plan.need, 1});
+        return code != ERR_NO_SPACE
+                   ? ERR_WRITE_FAILURE
+                   : err_set(err, ERR_WRITE_FAILURE,
+                             "Operation failed - received 0 responses and 1 failures. The replica "
+                             "that leads the counter update has no space left.");
     }
 }
 

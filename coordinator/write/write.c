@@ -210,8 +210,11 @@ static int write_too_few(const outgoing *x, bool hopeless, const answer_count *n
         return plan_unavailable(n->cl, n->need, 0, err);
     err->write_type = write_kind_name(x->w->kind);
     gather_tell_failed(x->replies, x->rq);
-    return hopeless ? coordinator_failure(err, ERR_WRITE_FAILURE, n)
-                    : coordinator_timeout(err, ERR_WRITE_TIMEOUT, n);
+    if (hopeless)
+        coordinator_failure(err, ERR_WRITE_FAILURE, n);
+    else
+        coordinator_timeout(err, ERR_WRITE_TIMEOUT, n);
+    return gather_explain(x->replies, err);
 }
 
 /* ANY is content with a promise: of a replica that has not answered, a hint on the disk. */
@@ -236,15 +239,24 @@ static int co_fn wait_for(outgoing *x, const replica_plan *p)
     return 0;
 }
 
+/* A write that every replica has refused is reported as failed, and no hint brings it back. */
+static void hint_unless_refused(gather *g)
+{
+    if (g->failed < g->n)
+        hints_keep_missed(g);
+}
+
 static int co_fn send_and_wait(outgoing *x, bool done_here)
 {
+    bool decided = done_here || x->w->kind == WRITE_CAS; /* it has taken effect already */
     int r = 0;
     x->replies =
         gather_new(x->c, x->rq, x->ring, coordinator_deadline(x->rq, x->c->write_timeout_us));
     x->replies->insist = true;
-    x->replies->settled = hints_keep_missed;
+    x->replies->settled = decided ? hints_keep_missed : hint_unless_refused;
     send_all(x, done_here);
-    hints_keep_missed(x->replies); /* of those known to be down, before the client hears anything */
+    if (x->replies->missed) /* those known to be down, before the client hears anything */
+        hints_keep_missed(x->replies);
     for (size_t i = 0; i < x->w->n && r == 0 && !x->w->later; i++)
         r = wait_for(x, &x->plans[i]);
     gather_leave(x->replies);
