@@ -121,11 +121,21 @@ static int key_columns(wanted_view *w, const ast_idents *names, column_kind kind
     return 0;
 }
 
+/* Without a CLUSTERING ORDER of the view's own, each column is ordered as in the table. */
+static void inherit_order(wanted_view *w)
+{
+    for (unsigned i = 0; i < w->draft.n_columns; i++) {
+        column_draft *c = &w->draft.columns[i];
+        c->desc = c->kind == COLUMN_CLUSTERING && table_column(w->base, c->name)->desc;
+    }
+}
+
 static int order_columns(wanted_view *w)
 {
     const ast_orders *o = &w->ast->clustering_order;
     const ast_idents *names = &w->ast->clustering;
     bool same = !o->n || o->n == names->n;
+    inherit_order(w);
     for (uint32_t i = 0; i < o->n && same; i++) {
         same = bytes_eq(o->at[i].column.name, names->at[i].name);
         if (same)
@@ -217,12 +227,29 @@ static int check_relation(wanted_view *w, const ast_relation *r)
     return 0;
 }
 
-static int constant(wanted_view *w, const term *t, bytes *ret)
+/* Native functions without arguments read the clock or are random. */
+static bool is_constant(const term *t)
 {
-    *ret = t->kind == TERM_CONST ? t->value : BYTES_NULL;
-    return ret->p ? 0
-                  : err_set(w->s->rq->err, ERR_NOT_SUPPORTED,
-                            "The WHERE clause of a materialized view can only have constants");
+    bool pure = t->kind == TERM_CONST || t->kind == TERM_COLLECTION || t->kind == TERM_TOKEN ||
+                t->kind == TERM_FROM_JSON || (t->kind == TERM_CALL && t->n_items);
+    for (unsigned i = 0; i < t->n_items && pure; i++)
+        pure = !t->items[i] || is_constant(t->items[i]);
+    return pure;
+}
+
+/* Evaluated once: the view stores the value. */
+static int constant(wanted_view *w, const restriction *r, unsigned i, bytes *ret)
+{
+    exec x = {.q = w->s->d->q, .rq = *w->s->rq};
+    if (!is_constant(r->values[i]))
+        return err_set(w->s->rq->err, ERR_NOT_SUPPORTED,
+                       "The WHERE clause of a materialized view can only have constants, and "
+                       "native functions of constants");
+    int rc = term_value(r->values[i], &x, ret);
+    return rc == 0 && !ret->p
+               ? err_set(w->s->rq->err, ERR_INVALID,
+                         "Invalid null value in condition for column %s", r->columns[0]->name)
+               : rc;
 }
 
 static int condition_of(wanted_view *w, const restriction *r, view_condition *ret)
@@ -235,7 +262,7 @@ static int condition_of(wanted_view *w, const restriction *r, view_condition *re
                        ast_operator_text(r->op));
     for (unsigned i = 0; i < r->n_values; i++) {
         bytes value;
-        int rc = constant(w, r->values[i], &value);
+        int rc = constant(w, r, i, &value);
         if (rc < 0)
             return rc;
         bool from = r->op != AST_LT && r->op != AST_LE, to = r->op != AST_GT && r->op != AST_GE;
