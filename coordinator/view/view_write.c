@@ -123,25 +123,26 @@ static int co_fn read_before(view_write *x, const mutation *m, const partition *
     return r;
 }
 
-static void derive_row(view_write *x, const table *t, bytes key, const row *before, row *after)
+typedef struct changed_row {
+    const row *before, *after;
+    const row *const *written;
+    unsigned n_written;
+} changed_row;
+
+static void derive_row(view_write *x, const table *t, bytes key, const changed_row *r)
 {
     table_list views = schema_views(x->schema, &t->id);
     int64_t now_s = env_now_us(x->rq->env) / 1000000;
     for (unsigned i = 0; i < views.n; i++) {
         mutations changes = {0};
+        view_source from = {t, views.p[i], key, now_s};
         if (!index_waiting_is_followed(x->c, &views.p[i]->id))
             continue; /* its build will tell it */
-        view_derive(&(view_source){t, views.p[i], key, now_s}, before, after, x->rq->arena,
-                    &changes);
+        view_derive(&from, r->before, r->after, x->rq->arena, &changes);
+        for (unsigned k = 0; k < r->n_written; k++)
+            view_derive_superseded(&from, r->written[k], r->after, x->rq->arena, &changes);
         share_out(x, t, key, &changes);
     }
-}
-
-/* What deletes more than the row is the row's own deletion in a view. */
-static void delete_row(row *r, deletion d)
-{
-    row_apply_deletion(r, d);
-    r->deletion = deletion_max(r->deletion, d);
 }
 
 /* The row that was there, if any, and what is written to it: one or more of the mutation's. */
@@ -157,14 +158,14 @@ static void change_row(view_write *x, const changed_partition *p, row *before,
     deletion old =
         p->before ? deletion_max(p->before->deletion, ranges_at(p->old_ranges, p->n_old_ranges, at))
                   : DELETION_NONE;
-    delete_row(after, deletion_max(old, deletion_max(p->m->deletion,
-                                                     ranges_at(p->ranges, p->n_ranges, at))));
+    view_delete_row(after, deletion_max(old, deletion_max(p->m->deletion,
+                                                          ranges_at(p->ranges, p->n_ranges, at))));
     row_forget_dropped(p->table, after);
     if (before) {
-        delete_row(before, old);
+        view_delete_row(before, old);
         row_forget_dropped(p->table, before);
     }
-    derive_row(x, p->table, p->m->key, before, after);
+    derive_row(x, p->table, p->m->key, &(changed_row){before, after, written, n});
 }
 
 static int by_clustering(const void *a, const void *b)
@@ -378,8 +379,8 @@ int co_fn views_add_rows(coordinator *c, request *rq, const table *view, const m
         const range_tombstone *ranges =
             ranges_normalize(m->ranges, m->n_ranges, m->deletion, rq->arena, &n);
         for (uint32_t k = 0; k < m->n_rows; k++) {
-            delete_row(&m->rows[k],
-                       deletion_max(m->deletion, ranges_at(ranges, n, m->rows[k].clustering)));
+            view_delete_row(&m->rows[k],
+                            deletion_max(m->deletion, ranges_at(ranges, n, m->rows[k].clustering)));
             row_forget_dropped(t, &m->rows[k]);
             view_derive(&(view_source){t, view, m->key, now_s}, NULL, &m->rows[k], rq->arena,
                         &changes);

@@ -55,7 +55,7 @@ static bool same_place(const view_place *x, const view_place *y)
     return bytes_eq(x->key, y->key) && bytes_eq(x->clustering, y->clustering);
 }
 
-static const column *find_other(const view_source *from)
+const column *view_other_column(const view_source *from)
 {
     for (unsigned i = 0; i < from->view->n_partition + from->view->n_clustering; i++) {
         const column *c = table_column(from->base, from->view->columns[i].name_bytes);
@@ -228,15 +228,16 @@ static int32_t seconds(int64_t timestamp_us)
     return s < 0 ? 0 : s < NO_DELETION_TIME ? (int32_t)s : NO_DELETION_TIME - 1;
 }
 
-/* The marker that hides is as old as the one that showed the row: a tie is its. So the value may
- * come back with any newer timestamp, also with that of what took its place. Without the row's
- * deletion, which would cover the marker, though some cells may be newer. */
+/* The marker hides every earlier write of the value, also those that only other replicas have seen,
+ * and it wins a tie. The value may come back with the timestamp of what took its place. Without the
+ * row's deletion, which would cover the marker, though some cells may be newer. */
 static void hide(const source_row *x, const view_place *at, const cell *was, const row *after)
 {
     const cell *now = row_find(after, x->other->id);
     int64_t since = now ? now->timestamp : after->deletion.timestamp;
+    int64_t until = since > was->timestamp ? since - 1 : was->timestamp;
     row *r = arena_new(x->a, row);
-    *r = (row){.live = {was->timestamp, TTL_RULES, seconds(since)}, .deletion = DELETION_NONE};
+    *r = (row){.live = {until, TTL_RULES, seconds(since)}, .deletion = DELETION_NONE};
     add_row(x, at, r);
 }
 
@@ -264,20 +265,73 @@ static void derive_other_key(const source_row *x, const row *before, const row *
     add_shown_row(x, &new, r);
 }
 
+/* False: the view has nothing of this row. */
+static bool open_row(source_row *x, const row *r)
+{
+    const view_source *from = x->from;
+    const table *t = from->base;
+    x->parts = arena_array(x->a, bytes, t->n_partition);
+    x->clustering = arena_array(x->a, bytes, t->n_clustering + 1);
+    return partition_key_split(from->key, t->n_partition, x->parts) >= 0 &&
+           row_clustering(r, &t->clustering, from->now_s, x->a, x->clustering) ==
+               (int)t->n_clustering &&
+           is_wanted(x);
+}
+
 void view_derive(const view_source *from, const row *before, const row *after, arena *a,
                  mutations *ret)
 {
-    const table *t = from->base;
-    source_row x = {.from = from, .other = find_other(from), .a = a, .out = ret};
-    x.parts = arena_array(a, bytes, t->n_partition);
-    x.clustering = arena_array(a, bytes, t->n_clustering + 1);
-    if (partition_key_split(from->key, t->n_partition, x.parts) < 0 ||
-        row_clustering(after, &t->clustering, from->now_s, a, x.clustering) !=
-            (int)t->n_clustering ||
-        !is_wanted(&x))
+    source_row x = {.from = from, .other = view_other_column(from), .a = a, .out = ret};
+    if (!open_row(&x, after))
         return;
     if (x.other)
         derive_other_key(&x, before, after);
     else
         derive_same_key(&x, before, after);
+}
+
+void view_derive_superseded(const view_source *from, const row *written, const row *after, arena *a,
+                            mutations *ret)
+{
+    source_row x = {.from = from, .other = view_other_column(from), .a = a, .out = ret};
+    const cell *lost = x.other ? row_find(written, x.other->id) : NULL;
+    const cell *won = lost ? row_find(after, x.other->id) : NULL;
+    view_place old, new;
+    if (!lost || (won && same_cell(lost, won)) || !open_row(&x, after) ||
+        !live_value(&x, written, &old))
+        return;
+    if (!live_value(&x, after, &new) || !same_place(&old, &new))
+        hide(&x, &old, lost, after);
+}
+
+void view_delete_row(row *r, deletion d)
+{
+    row_apply_deletion(r, d);
+    r->deletion = deletion_max(r->deletion, d);
+}
+
+/* ---- from the view to the table ---- */
+
+bool view_find_source(const view_source *in_view, const row *r, arena *a, row_key *ret)
+{
+    const table *t = in_view->base, *v = in_view->view;
+    unsigned n = t->n_partition + t->n_clustering;
+    bytes *have = arena_array(a, bytes, v->n_partition + v->n_clustering + 1);
+    bytes *values = arena_array(a, bytes, n + 1);
+    buf clustering = {0};
+    if (partition_key_split(in_view->key, v->n_partition, have) < 0 ||
+        row_clustering(r, &v->clustering, in_view->now_s, a, have + v->n_partition) !=
+            (int)v->n_clustering)
+        return false;
+    for (unsigned i = 0; i < n; i++) {
+        const column *c = table_column(v, t->columns[i].name_bytes);
+        if (!c || c->kind == COLUMN_REGULAR)
+            return false;
+        values[i] = have[c->position + (c->kind == COLUMN_CLUSTERING ? v->n_partition : 0)];
+    }
+    clustering_encode(&t->clustering, values + t->n_partition, t->n_clustering, &clustering);
+    *ret = (row_key){partition_key_join(a, values, t->n_partition),
+                     arena_copy(a, buf_view(&clustering))};
+    buf_done(&clustering);
+    return true;
 }

@@ -29,3 +29,18 @@ typedef struct view_source {
  * the row yet. */
 void view_derive(const view_source *from, const row *before, const row *after, arena *a,
                  mutations *ret);
+/* Appends what hides a value of the key that arrives too late: `written` has it and `after` does
+ * not. Another replica may have put it into the view, and may never learn of the newer one. */
+void view_derive_superseded(const view_source *from, const row *written, const row *after, arena *a,
+                            mutations *ret);
+/* Applies the deletion of a partition or a range: in a view that is the row's own deletion. */
+void view_delete_row(row *r, deletion d);
+/* The column of the view's key that is not in the table's; NULL: there is none. */
+const column *view_other_column(const view_source *from);
+
+typedef struct row_key {
+    bytes partition, clustering; /* raw; encoded */
+} row_key;
+/* The table's row that a row of the view stands for; in_view->key is the view's partition key.
+ * False: the key cannot be decoded. */
+bool view_find_source(const view_source *in_view, const row *r, arena *a, row_key *ret);
