@@ -14,6 +14,7 @@
 #include "coordinator/internal.h"
 #include "coordinator/repair/repair_sessions.h"
 #include "model/row/settled.h"
+#include "model/view/view_diff.h"
 
 typedef struct repair_part {
     const table *table;
@@ -24,14 +25,23 @@ typedef struct repair_part {
     repair_order order;
     bool preview;        /* only look */
     bool pull;           /* write here only */
+    bool force;          /* rows of views with a replica that is down are no failure */
     unsigned rest_times; /* as long as it has worked, it rests, so many times; 0: it hurries */
     const bool *stop;    /* it ends soon after this becomes true */
 } repair_part;
+
+/* Of a view against its table. */
+typedef struct view_sums {
+    uint64_t rows[VIEW_DIFFERENCES]; /* comparisons, by their result */
+    uint64_t skipped;                /* rows with a replica that is down */
+    const char *omitted;             /* why some ranges were not compared; NULL: all were */
+} view_sums;
 
 typedef struct repair_sums {
     uint64_t entries;     /* compared: this node's */
     uint64_t differences; /* parts that were not equal: some rows each */
     uint64_t rows, bytes; /* written, to all together */
+    view_sums view;
 } repair_sums;
 
 /* Adds to *sums also when it fails. ERR_NOT_SUPPORTED: a replica's release does not know how, the
@@ -44,7 +54,21 @@ int co_fn repair_compare(coordinator *c, const repair_part *p, repair_sums *sums
 int co_fn repair_table(coordinator *c, const repair_part *like, const repair_session *s,
                        repair_sums *sums, err_info *err);
 
+/* For the operator; the caller frees it. */
+char *view_sums_text(const view_sums *sums, const table *view, bool preview);
+uint64_t view_sums_differences(const view_sums *sums);
+
 /* ---- inside ---- */
+/* Where a paged read goes on; zero: at the start. */
+typedef struct page_position {
+    buf key, clustering;
+    bool begun, inside; /* inside: that partition has more */
+} page_position;
+void page_position_resume(const page_position *at, read_command *cmd);
+/* To the end of a merged page. 1: there is more. */
+int page_position_advance(page_position *at, const read_result *page, err_info *err);
+void page_position_done(page_position *at);
+
 /* A repair of one part, and what its pieces share. */
 typedef struct repairing {
     coordinator *c;

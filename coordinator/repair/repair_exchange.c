@@ -186,36 +186,48 @@ static int co_fn give_pages(exchange *e)
 
 /* ---- page after page ---- */
 
-static int advance(exchange *e, buf *key, buf *clustering)
+void page_position_resume(const page_position *at, read_command *cmd)
 {
-    const read_result *m = e->merged;
-    if (!m->more)
+    cmd->resume_key = at->begun ? buf_view(&at->key) : BYTES_NULL;
+    cmd->resume_clustering = at->inside ? buf_view(&at->clustering) : BYTES_NULL;
+}
+
+int page_position_advance(page_position *at, const read_result *page, err_info *err)
+{
+    if (!page->more)
         return 0;
-    if (!m->n_partitions)
-        return err_set(e->rq->err, ERR_PROTOCOL, "a page without rows that is not the last");
-    const partition *last = &m->partitions[m->n_partitions - 1];
-    key->n = clustering->n = 0;
-    buf_bytes(key, last->key);
+    if (!page->n_partitions)
+        return err_set(err, ERR_PROTOCOL, "a page without rows that is not the last");
+    const partition *last = &page->partitions[page->n_partitions - 1];
+    at->key.n = at->clustering.n = 0;
+    buf_bytes(&at->key, last->key);
     if (last->n_rows)
-        buf_bytes(clustering, last->rows[last->n_rows - 1]->clustering);
-    e->command.resume_key = buf_view(key);
-    e->command.resume_clustering = m->partition_finished ? BYTES_NULL : buf_view(clustering);
+        buf_bytes(&at->clustering, last->rows[last->n_rows - 1]->clustering);
+    at->begun = true;
+    at->inside = !page->partition_finished;
     return 1;
 }
 
+void page_position_done(page_position *at)
+{
+    buf_done(&at->key);
+    buf_done(&at->clustering);
+}
+
 /* 1: there is more. */
-static int co_fn exchange_page(exchange *e, buf *key, buf *clustering)
+static int co_fn exchange_page(exchange *e, page_position *at)
 {
     int r = repair_stopped(e->x, e->rq->err);
     if (r < 0)
         return r;
+    page_position_resume(at, &e->command);
     r = read_pages(e);
     if (r == 0) {
         e->merged = read_result_merge(&e->command, e->results, e->n, e->rq->arena);
         r = give_pages(e);
     }
     if (r == 0)
-        r = advance(e, key, clustering);
+        r = page_position_advance(at, e->merged, e->rq->err);
     gather_leave(e->replies); /* the answers lie in it */
     return r;
 }
@@ -223,7 +235,7 @@ static int co_fn exchange_page(exchange *e, buf *key, buf *clustering)
 int co_fn repair_exchange(repairing *x, bytes from, bytes to, err_info *err)
 {
     arena room, page;
-    buf key = {0}, clustering = {0};
+    page_position at = {0};
     exchange e = {.x = x};
     int r = 1;
     arena_init(&room, 1024);
@@ -232,12 +244,11 @@ int co_fn repair_exchange(repairing *x, bytes from, bytes to, err_info *err)
     while (r > 0) {
         request rq = {.env = x->env, .arena = &page, .err = err, .deadline = NO_DEADLINE};
         e.rq = &rq;
-        r = exchange_page(&e, &key, &clustering);
+        r = exchange_page(&e, &at);
         arena_reset(&page);
     }
     arena_done(&room);
     arena_done(&page);
-    buf_done(&key);
-    buf_done(&clustering);
+    page_position_done(&at);
     return r;
 }
