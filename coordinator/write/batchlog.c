@@ -76,6 +76,8 @@ int co_fn batchlog_keep(coordinator *c, request *rq, const write_request *w, kep
     gather *g = gather_new(c, rq, ret->ring, coordinator_deadline(rq, c->write_timeout_us));
     g->insist = true;
     int r = ask_keepers(g, rq, gather_keep(g, &entry), ret);
+    if (r < 0)
+        gather_explain(g, rq->err);
     gather_leave(g);
     if (r < 0) /* the client is told that nothing was written: it is not to be written later */
         batchlog_forget(c, rq, ret, true);
