@@ -13,6 +13,7 @@ process = declare_dependency(link_with: process_lib, dependencies: [base, config
 server_lib = static_library('server',
   'membership/agreement.c', 'membership/catching_up.c', 'membership/hearing.c', 'membership/leaving.c', 'membership/membership.c', 'membership/takers.c',
   'accept.c', 'admission.c', 'client_io.c', 'membership/bootstrap.c', 'cluster.c', 'compaction_history.c', 'encryption.c', 'guardrails.c', 'listen.c', 'node.c', 'pools.c', 'rounds.c', 'key_text.c', 'storage_guards.c',
+  'membership/checkpoint.c', 'membership/clock_skew.c', 'membership/peer_report.c', 'membership/refusals.c', 'membership/safeguards.c', 'membership/start_checks.c',
   'membership/allocation.c', 'membership/place.c',
   'logins.c', 'state.c',
   'tasks.c', 'topology_file.c', 'tracing.c',

@@ -87,9 +87,29 @@ static int64_t purge_before(rewrite *w)
     return w->purge_before;
 }
 
+/* The table remembers the latest tombstone that goes: a replica that was down has missed it. */
 static bool may_go(rewrite *w, deletion d)
 {
-    return d.local_s < gc_before_s(w) && d.timestamp < purge_before(w);
+    if (d.local_s >= gc_before_s(w) || d.timestamp >= purge_before(w))
+        return false;
+    int64_t latest = atomic_load(&w->table->purged_s);
+    while (latest < d.local_s &&
+           !atomic_compare_exchange_weak(&w->table->purged_s, &latest, d.local_s))
+        ;
+    return true;
+}
+
+static void note_purges(rewrite *w, const row *x)
+{
+    if (!deletion_is_none(x->deletion))
+        may_go(w, x->deletion);
+    for (uint32_t i = 0; i < x->n_column_deletions; i++)
+        may_go(w, x->column_deletions[i].deletion);
+    for (uint32_t i = 0; i < x->n_cells; i++) {
+        const cell *c = &x->cells[i];
+        if (c->flags & CELL_TOMBSTONE)
+            may_go(w, (deletion){.timestamp = c->timestamp, .local_s = c->local_s});
+    }
 }
 
 /* ---- a partition's prelude ---- */
@@ -170,6 +190,8 @@ static int rewrite_take_row(rewrite *w, bytes key, bytes value, err_info *err)
         return r;
     if (dies) {
         bool droppable = row_has_droppable(&x, w->o.now_s, gc_before_s(w));
+        if (droppable)
+            note_purges(w, &x);
         row_purge(&x, w->o.now_s, gc_before_s(w), droppable ? purge_before(w) : INT64_MIN);
     }
     if (row_is_empty(&x))
