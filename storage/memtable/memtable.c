@@ -228,39 +228,69 @@ bool memtable_has_partition(memtable *m, bytes prefix)
     return found;
 }
 
-static bool copy_entries(const btree_entry *from, memtable *into, size_t max)
+static void copy_entry(const btree_entry *from, btree *to, memtable *into)
 {
-    memtable_stripe *to = &into->stripes[0];
-    arena *memory = &into->streams[0].arena;
-    btree_entry *found[MEMTABLE_BATCH];
-    btree_entry *partition = btree_insert(&to->partitions, memory, btree_key(from));
-    bytes at = BYTES_EMPTY;
-    partition->holds = from->holds;
-    for (size_t n; (n = btree_forward(&from->below, at, true, found, MEMTABLE_BATCH));) {
-        to->entries += n;
-        if (to->entries > max)
-            return false;
-        for (size_t i = 0; i < n; i++) {
-            at = btree_key(found[i]);
-            btree_entry *copy = btree_insert(&partition->below, memory, at);
-            copy->value = found[i]->value;
-            copy->value_size = found[i]->value_size;
-            copy->in_parts = found[i]->in_parts;
-        }
-    }
-    return true;
+    btree_entry *copy = btree_insert(to, &into->streams[0].arena, btree_key(from));
+    copy->value = from->value;
+    copy->value_size = from->value_size;
+    copy->in_parts = from->in_parts;
+    into->stripes[0].entries++;
 }
 
-memtable *memtable_copy_partition(memtable *m, bytes prefix, size_t max)
+static void copy_window(const btree *from, btree *to, memtable *into, memtable_window *w)
+{
+    btree_entry *found[MEMTABLE_BATCH];
+    bytes at = w->backward ? w->to : w->from;
+    for (size_t copied = 0, n = MEMTABLE_BATCH; n;) {
+        n = w->backward ? btree_backward(from, at, found, MEMTABLE_BATCH)
+                        : btree_forward(from, at, copied > 0, found, MEMTABLE_BATCH);
+        for (size_t i = 0; i < n; i++) {
+            bytes key = btree_key(found[i]);
+            if (bytes_cmp(key, w->from) < 0 || bytes_cmp(key, w->to) >= 0)
+                return;
+            if (copied++ == w->rows_max) {
+                *(w->backward ? &w->from : &w->to) = w->backward ? at : key;
+                return;
+            }
+            copy_entry(found[i], to, into);
+            at = key;
+        }
+    }
+}
+
+static void copy_entries(const btree_entry *from, memtable *into, memtable_window *rows)
+{
+    static const uint8_t first_row = PART_ROW;
+    memtable_window prelude = {BYTES_EMPTY, bytes_of(&first_row, 1), false, SIZE_MAX};
+    btree_entry *partition =
+        btree_insert(&into->stripes[0].partitions, &into->streams[0].arena, btree_key(from));
+    partition->holds = from->holds;
+    copy_window(&from->below, &partition->below, into, &prelude);
+    copy_window(&from->below, &partition->below, into, rows);
+    if (!partition->below.root) /* cursors expect an entry in every partition */
+        btree_remove(&into->stripes[0].partitions, btree_key(from));
+}
+
+memtable *memtable_copy_window(memtable *m, bytes prefix, memtable_window *window)
 {
     static memtable_budget nobodys;
+    must(window->rows_max > 0);
     memtable *copy = memtable_new(1, 1, &nobodys);
     memtable_stripe *from = memtable_stripe_of(m, prefix);
     pthread_mutex_lock(&from->lock);
     const btree_entry *partition = btree_find(&from->partitions, prefix);
-    bool all = !partition || copy_entries(partition, copy, max);
+    if (partition)
+        copy_entries(partition, copy, window);
     pthread_mutex_unlock(&from->lock);
     copy->bytes = copy->streams[0].arena.used;
     atomic_fetch_add(&nobodys.used, copy->bytes);
-    return all ? copy : memtable_unref(copy);
+    return copy;
+}
+
+memtable *memtable_copy_partition(memtable *m, bytes prefix, size_t max)
+{
+    static const uint8_t bounds[] = {PART_ROW, PART_ROW + 1};
+    memtable_window w = {bytes_of(bounds, 1), bytes_of(bounds + 1, 1), false, max};
+    memtable *copy = memtable_copy_window(m, prefix, &w);
+    return w.to.p == bounds + 1 ? copy : memtable_unref(copy);
 }

@@ -136,9 +136,19 @@ void memtable_set_positions(memtable *m, uint64_t *positions, unsigned n);
  * looked up between two calls that give the same is of one moment. */
 uint32_t memtable_moment(memtable *m, bytes partition_prefix);
 
-/* A memtable with nothing but the partition, as it is at this moment; it shares m's bytes. NULL:
- * the partition has more than so many entries. */
-memtable *memtable_copy_partition(memtable *m, bytes partition_prefix, size_t entries_max);
+/* Rows of a partition, by the keys behind its prefix: from <= key < to. */
+typedef struct memtable_window {
+    bytes from, to;
+    bool backward; /* the last ones matter, not the first */
+    size_t rows_max;
+} memtable_window;
+
+/* A memtable with nothing but the partition as it is at this moment: its deletions, its static row
+ * and the window's rows. It shares m's bytes. If the window has more than rows_max rows, it shrinks
+ * to those that were copied; the new bound lies in m. */
+memtable *memtable_copy_window(memtable *m, bytes partition_prefix, memtable_window *window);
+/* With all rows. NULL: there are more than so many. */
+memtable *memtable_copy_partition(memtable *m, bytes partition_prefix, size_t rows_max);
 
 /* Looks one key up: a partition's prefix, and the rest. */
 typedef struct memtable_answer {
