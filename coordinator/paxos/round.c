@@ -97,8 +97,9 @@ static int too_few(const contest *x, const gather *g, const round *out)
     if (!g->failed)
         return contest_timeout(x, out->n);
     x->rq->err->write_type = write_kind_name(WRITE_CAS);
-    return coordinator_failure(x->rq->err, ERR_WRITE_FAILURE,
-                               &(answer_count){x->serial, out->n, x->plan.need, g->failed});
+    coordinator_failure(x->rq->err, ERR_WRITE_FAILURE,
+                        &(answer_count){x->serial, out->n, x->plan.need, g->failed});
+    return gather_explain(g, x->rq->err);
 }
 
 static void take_answer(contest *x, const gather_reply *r, uuid ballot, round *out)
