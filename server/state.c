@@ -42,7 +42,7 @@ int co_fn state_get(node *n, const char *key, arena *a, bytes *ret, err_info *er
 }
 
 /* What is written last must win, also when the clock was set back meanwhile. */
-int co_fn state_put(node *n, const char *key, bytes value, err_info *err)
+static int co_fn state_write(node *n, const char *key, bytes value, write_way way, err_info *err)
 {
     arena a;
     mutation m;
@@ -59,12 +59,16 @@ int co_fn state_put(node *n, const char *key, bytes value, err_info *err)
         row_builder_init(&b, state_table(n), &a, &m, &k, now_us);
         row_builder_row(&b, NULL);
         row_builder_set(&b, "value", value);
-        r = storage_apply(n->storage, REQUEST(n->home, NULL, err), &list, 1, WRITE_LOGGED);
+        r = storage_apply(n->storage, REQUEST(n->home, NULL, err), &list, 1, way);
     }
-    if (r == 0)
-        r = storage_sync(n->storage, err);
     arena_done(&a);
     return r;
+}
+
+int co_fn state_put(node *n, const char *key, bytes value, err_info *err)
+{
+    int r = state_write(n, key, value, WRITE_LOGGED, err);
+    return r < 0 ? r : storage_sync(n->storage, err);
 }
 
 /* ---- who am I? ---- */
@@ -88,7 +92,11 @@ int co_fn state_set_generation(node *n, int32_t generation, err_info *err)
     uint8_t out[4];
     n->generation = generation;
     put_be32(out, (uint32_t)generation);
-    return state_put(n, "gossip_generation", bytes_of(out, 4), err);
+    int r = state_put(n, "gossip_generation", bytes_of(out, 4), err);
+    if (r != ERR_NO_SPACE)
+        return r;
+    /* A full disk must not prevent a start. If this is lost, the next start has its clock. */
+    return state_write(n, "gossip_generation", bytes_of(out, 4), WRITE_VOLATILE, err);
 }
 
 /* Start time in seconds, and always larger than the last one. */
