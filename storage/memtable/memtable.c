@@ -98,6 +98,23 @@ uint32_t memtable_moment(memtable *m, bytes prefix)
     return atomic_load_explicit(counter_of(m, prefix), memory_order_relaxed);
 }
 
+const uint32_t *memtable_moments(memtable *m, arena *a)
+{
+    uint32_t *all = arena_alloc(a, sizeof *all * MEMTABLE_COUNTERS * m->n_stripes), *at = all;
+    for (unsigned i = 0; i < m->n_stripes; i++)
+        for (unsigned k = 0; k < MEMTABLE_COUNTERS; k++)
+            *at++ = atomic_load_explicit(&m->stripes[i].puts[k], memory_order_relaxed);
+    return all;
+}
+
+bool memtable_moved_on(memtable *m, const uint32_t *moments, bytes prefix)
+{
+    const memtable_stripe *s = memtable_stripe_of(m, prefix);
+    unsigned k = counter_index(prefix);
+    return moments[(s - m->stripes) * MEMTABLE_COUNTERS + k] !=
+           atomic_load_explicit(&s->puts[k], memory_order_relaxed);
+}
+
 static uint8_t part_flag(uint8_t part)
 {
     return part == PART_DELETION ? MEMTABLE_HAS_DELETIONS

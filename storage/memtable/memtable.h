@@ -135,6 +135,9 @@ void memtable_set_positions(memtable *m, uint64_t *positions, unsigned n);
 /* Moves on whenever something is put into the partition (now and then into another one). What is
  * looked up between two calls that give the same is of one moment. */
 uint32_t memtable_moment(memtable *m, bytes partition_prefix);
+/* The moments of all partitions now, and whether one of them has moved on since. */
+const uint32_t *memtable_moments(memtable *m, arena *a);
+bool memtable_moved_on(memtable *m, const uint32_t *moments, bytes partition_prefix);
 
 /* Rows of a partition, by the keys behind its prefix: from <= key < to. */
 typedef struct memtable_window {
