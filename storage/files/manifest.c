@@ -297,6 +297,17 @@ static int begin_fresh(manifest *m, const manifest_identity *own, err_info *err)
     return 0;
 }
 
+static int sync_unchanged(manifest *m, err_info *err)
+{
+    file *f;
+    int r = env_open(m->env, m->path, FILE_WRITE, &f, err);
+    if (r < 0)
+        return r;
+    r = file_sync(f, err);
+    file_close(f);
+    return r < 0 ? r : env_sync_dir(m->env, m->dir, err);
+}
+
 static int open_locked(manifest *m, const manifest_identity *own, err_info *err)
 {
     arena a;
@@ -313,7 +324,15 @@ static int open_locked(manifest *m, const manifest_identity *own, err_info *err)
         r = begin_fresh(m, own, err);
     }
     arena_done(&a);
-    return r < 0 ? r : rewrite_manifest(m, err);
+    if (r < 0)
+        return r;
+    r = rewrite_manifest(m, err);
+    if (r != ERR_NO_SPACE || !env_exists(m->env, m->path))
+        return r;
+    /* The old file serves on a full disk, and the first append rewrites it. It is synced, because
+     * the start removes files and segments on the strength of what it says. */
+    name_all(m);
+    return sync_unchanged(m, err);
 }
 
 static manifest *manifest_new(env *e, const char *data_dir)
