@@ -73,6 +73,7 @@ static int read_point_in_time(config *c, const properties *p, const char *path, 
         return 0;
     if (!parse_time(text, &us))
         return config_fail(e, &at, "%s is no time of the form yyyy:MM:dd HH:mm:ss (GMT)", text);
+    c->restore_until_us = us;
     c->restore_until = in_precision(us, precision ? precision : "MICROSECONDS");
     return 0;
 }

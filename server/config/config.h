@@ -68,8 +68,9 @@ typedef struct config {
     /* commitlog_archiving.properties; NULL: none */
     const char *archive_command, *restore_command;
     config_list restore_directories;
-    int64_t restore_until; /* greatest timestamp to be replayed; INT64_MAX: any */
-    config_list warnings;  /* lines for the log, in order */
+    int64_t restore_until;    /* greatest timestamp to be replayed; INT64_MAX: any */
+    int64_t restore_until_us; /* the same moment in microseconds; 0: none */
+    config_list warnings;     /* lines for the log, in order */
 
     arena mem;
     struct config_state *state; /* which rows were set, and where; for messages */

@@ -26,13 +26,17 @@
 #include "storage/files/manifest_state.h"
 #include "storage/format/manifest_edit.h"
 
+/* An empty file beside it: every table directory has been given its marker (folder.h). */
+#define MANIFEST_MARKED "MANIFEST.marked"
+
 typedef struct manifest manifest;
 typedef struct manifest_identity {
     const char *cluster_name;
     partitioner partitioner;
 } manifest_identity;
 
-/* Locks the directory, reads or makes the manifest. A directory without one must hold no tables. */
+/* Locks the directory, reads or makes the manifest. A directory without one must hold no tables,
+ * other than those restored from snapshots. */
 int manifest_open(env *e, const char *data_dir, const manifest_identity *own, manifest **ret,
                   err_info *err);
 /* Only looks: no lock, nothing written; it cannot be appended to. A node may be writing it. */

@@ -32,7 +32,8 @@ struct storage {
     struct flushing *flushing;
     struct snapshots *snapshots;
     struct compactor *compactor;
-    struct strays *strays; /* maintenance/import.c */
+    struct strays *strays;   /* maintenance/import.c */
+    struct restore *restore; /* NULL for files at rest */
     struct writers *writers;
     uint64_t replayed; /* mutations, when it was opened */
 };

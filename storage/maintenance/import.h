@@ -18,7 +18,7 @@ typedef struct import_options {
     const char *directory; /* NULL: "upload" in the table's own, made if need be, with what somebody
                             * put beside the table's SSTables; it is emptied */
     entry_check check;     /* of each entry; fn may be NULL */
-    bool quick;            /* without reading them through */
+    bool quick;            /* without reading those through whose column types are known */
 } import_options;
 
 typedef struct imported {
@@ -30,8 +30,12 @@ typedef struct imported {
 /* At the start: there are SSTables in this directory of a table that the manifest does not name. */
 void import_note_strays(storage *s, const char *directory);
 void import_forget_strays(storage *s);
-/* Once the tables have their names and options: takes them, which somebody put there while the
- * node was stopped. */
+/* Once the tables have their names: those whose directory was given further SSTables while the
+ * node was stopped, to be imported. Logs the directories that belong to no table. */
+unsigned storage_found(storage *s, arena *a, const uuid **ret);
+/* verify_columns of the SSTables that a table has, with the schema.cql in its directory. */
+int co_fn storage_check_columns(storage *s, const uuid *table, const entry_check *check,
+                                err_info *err);
 void co_fn storage_take_found(storage *s);
 int co_fn storage_import(storage *s, request *rq, const uuid *table, const import_options *o,
                          imported *ret);

@@ -19,6 +19,9 @@ typedef struct entry_check {
     int (*fn)(void *arg, uint8_t part, bytes partition_key, bytes rest, bytes value, arena *room,
               err_info *err);
     void *arg;
+    /* Compares the column types that a file records. If it records none, `columns` is null, and
+     * schema_cql is that of its snapshot. Results as of verify_columns. May be NULL. */
+    int (*columns)(void *arg, bytes columns, bytes schema_cql, arena *room, err_info *err);
 } entry_check;
 
 typedef struct verification {
@@ -41,3 +44,8 @@ void verification_done(verification *v);
 
 /* The partitioner whose tokens the file's keys have; false: none. */
 bool verify_find_partitioner(const sstable *t, partitioner *ret);
+/* ERR_CORRUPT: it is not that one. Reads nothing. */
+int verify_partitioner(const sstable *t, partitioner p, err_info *err);
+/* Only the column types. 1: they fit; 0: neither the file nor schema_cql (may be null) has them.
+ * ERR_INVALID names the file and the column. */
+int co_fn verify_columns(sstable *t, const entry_check *check, bytes schema_cql, err_info *err);

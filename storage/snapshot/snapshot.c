@@ -86,8 +86,8 @@ static void put_manifest(buf *b, const table_view *v, int64_t now_ms)
 
 static int write_about(env *e, const take_job *j, const char *into, err_info *err)
 {
-    autofree char *manifest = xprintf("%s/manifest.json", into);
-    autofree char *schema = xprintf("%s/schema.cql", into);
+    autofree char *manifest = xprintf("%s/" SNAPSHOT_MANIFEST, into);
+    autofree char *schema = xprintf("%s/" SNAPSHOT_SCHEMA, into);
     buf text = {0};
     put_manifest(&text, j->view, j->now_ms);
     int r = env_write_new(e, manifest, buf_view(&text), err);

@@ -12,7 +12,11 @@
  * Suspend: functions marked co_fn; the disk is waited for on a thread for long work.
  */
 #pragma once
+#include "base/vec.h"
 #include "storage/frame/options.h"
+
+#define SNAPSHOT_MANIFEST "manifest.json"
+#define SNAPSHOT_SCHEMA "schema.cql"
 
 /* Empty tables give a snapshot of no files. With flush, what is in memory is in it as well. */
 int co_fn snapshot_take(storage *s, const uuid *table, const char *tag, bool flush, err_info *err);
@@ -31,6 +35,9 @@ int co_fn snapshot_clear(storage *s, const char *keyspace, const char *tag, err_
 
 /* ---- the storage's own ---- */
 struct sstable;
+typedef vec(uint64_t) generation_list;
+/* Adds the SSTables that the manifest.json of a directory lists. False: it has no such list. */
+bool snapshot_read_files(env *e, const char *directory, generation_list *list);
 struct snapshots *snapshots_new(bool backups);
 struct snapshots *snapshots_free(struct snapshots *x); /* returns NULL */
 /* Whether flushed files are linked into the backups of their table. Any thread. */

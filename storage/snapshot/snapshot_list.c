@@ -105,7 +105,7 @@ static int64_t created_ms(env *e, const char *path, arena *a)
     static const char key[] = "\"created_at\"";
     bytes text;
     int64_t ms;
-    const char *manifest = arena_printf(a, "%s/manifest.json", path);
+    const char *manifest = arena_printf(a, "%s/" SNAPSHOT_MANIFEST, path);
     if (env_read_file(e, manifest, MANIFEST_MAX, a, &text, NULL) < 0)
         return 0;
     const char *at = memmem(text.p, text.n, key, sizeof key - 1);
@@ -116,6 +116,27 @@ static int64_t created_ms(env *e, const char *path, arena *a)
     if (!to || !timestamp_parse(bytes_of(from + 1, (size_t)(to - from) - 1), &ms))
         return 0;
     return ms;
+}
+
+bool snapshot_read_files(env *e, const char *directory, generation_list *list)
+{
+    autofree char *path = xprintf("%s/" SNAPSHOT_MANIFEST, directory);
+    arena a;
+    bytes text;
+    arena_init(&a, 4096);
+    int r = env_read_file(e, path, MANIFEST_MAX, &a, &text, NULL);
+    char *names = r == 0 ? strstr(arena_str(&a, text), "\"files\"") : NULL;
+    char *end = names ? strchr(names, ']') : NULL;
+    if (end) {
+        uint64_t generation;
+        *end = 0;
+        for (char *word; (word = strtok_r(names, "\"", &names));)
+            if (sstable_name_parse(word, &generation))
+                vec_push(list, generation);
+    }
+    bool found = end != NULL;
+    arena_done(&a);
+    return found;
 }
 
 static void list_one(void *arg, const walk *w, const char *tag)

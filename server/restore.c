@@ -1,0 +1,153 @@
+/* restore.c: see restore.h. */
+#include "server/restore.h"
+
+#include "coordinator/restore.h"
+#include "model/schema/table_entry.h"
+#include "proto/internode/internode.h"
+#include "server/snapshot_schema.h"
+#include "server/state.h"
+#include "storage/files/folder.h"
+#include "storage/maintenance/import.h"
+#include "storage/restore/restore.h"
+
+/* ---- files and the schema ---- */
+
+/* On a thread for long work. */
+static int check_entry(void *arg, uint8_t part, bytes partition_key, bytes rest, bytes value,
+                       arena *room, err_info *err)
+{
+    const schema_check *c = arg;
+    err_info why;
+    int r = table_check_entry(c->table, c->values, part, partition_key, rest, value, room, &why);
+    return r < 0 ? err_set(err, r, "%s", why.text) : 0;
+}
+
+static int check_columns(void *arg, bytes columns, bytes schema_cql, arena *room, err_info *err)
+{
+    const schema_check *c = arg;
+    err_info why;
+    if (!columns.p && !(c->table->flags & TABLE_SUPER)) /* CQL text does not show their layout */
+        columns = snapshot_schema_columns(schema_cql, room);
+    if (!columns.p)
+        return 0;
+    int r = column_types_check(c->table, columns, c->match, room, &why);
+    return r < 0 ? err_set(err, r, "%s%s", why.text, c->advice) : 1;
+}
+
+entry_check schema_check_begin(schema_check *c, node *n, const uuid *table, type_match match)
+{
+    schema *s = coordinator_schema(n->coordinator, n->home);
+    *c = (schema_check){s, schema_table_by_id(s, table), match, .values = true, .advice = ""};
+    return c->table ? (entry_check){check_entry, c, check_columns} : (entry_check){0};
+}
+
+void schema_check_end(schema_check *c)
+{
+    c->schema = schema_unref(c->schema);
+}
+
+bytes restore_columns_of(void *arg, const uuid *id, arena *a)
+{
+    node *n = arg;
+    if (!n->coordinator)
+        return BYTES_NULL;
+    schema *s = coordinator_newest_schema(n->coordinator);
+    const table *t = schema_table_by_id(s, id);
+    bytes columns = t && !keyspace_is_local(t->keyspace) ? column_types_of(t, a) : BYTES_NULL;
+    schema_unref(s);
+    return columns;
+}
+
+/* ---- at the start ---- */
+
+static int co_fn check_restored(node *n, const table *t, err_info *err)
+{
+    schema_check c;
+    err_info why;
+    entry_check check = schema_check_begin(&c, n, &t->id, MATCH_ALTERABLE);
+    int r = storage_check_columns(n->storage, &t->id, &check, &why);
+    schema_check_end(&c);
+    if (r != ERR_INVALID)
+        return r < 0 ? err_set(err, r, "%s", why.text) : 0;
+    return err_set(err, ERR_CONFIG,
+                   "%s. Restore this table's own snapshot, or system_schema of the same backup too",
+                   why.text);
+}
+
+/* The ring is not known yet, so this asks the list that the last run saved. */
+static bool co_fn has_peers(node *n, arena *a)
+{
+    bytes saved;
+    gossip_body peers = {0};
+    err_info ignored;
+    if (state_get(n, "peers", a, &saved, &ignored) < 0)
+        return true;
+    return saved.n && (gossip_body_decode(saved, a, &peers, &ignored) < 0 || peers.n_nodes);
+}
+
+static int co_fn take_restored(node *n, const schema *s, arena *a, err_info *err)
+{
+    int r = 0;
+    for (unsigned i = 0; i < s->n_tables && r == 0; i++)
+        if (storage_restored(n->storage, &s->tables[i]->id) & RESTORED_FOLDER)
+            r = check_restored(n, s->tables[i], err);
+    return r < 0 ? r : coordinator_rebuild_restored(n->coordinator, !has_peers(n, a), err);
+}
+
+static void co_fn import_found(node *n, const uuid *id, arena *a)
+{
+    schema_check c;
+    imported result;
+    err_info why = {0};
+    import_options o = {.check = schema_check_begin(&c, n, id, MATCH_SAME), .quick = true};
+    if (storage_import(n->storage, REQUEST(n->home, a, &why), id, &o, &result) < 0)
+        log_error(n->home->log, "SSTables that were put into %s are not loaded: %s",
+                  storage_directory(n->storage, id, a), why.text);
+    schema_check_end(&c);
+}
+
+static bool is_in_schema(const schema *s, const uuid *id)
+{
+    const table *t;
+    return schema_table_by_id(s, id) || schema_sets_aside(s, id) ||
+           coordinator_find_index(s, id, &t);
+}
+
+/* The ids of indexes are hashes (version 3), which those of tables seldom are. Their entries need
+ * no rescue, so such an id is only reported by the start that restores it. */
+static void warn_of_unknown_table(node *n, const stored_table *t)
+{
+    char id[UUID_TEXT];
+    bool maybe_index = uuid_version(t->id) == 3;
+    if (folder_is_index(t->directory) || (maybe_index && !storage_restored(n->storage, &t->id)))
+        return;
+    uuid_format(t->id, id);
+    log_warn(n->home->log,
+             "Rows of unknown table %s (%s) are kept, but cannot be read: the schema has no table "
+             "with this id.%s To get them, run the schema.cql of the table's snapshot, or its "
+             "CREATE TABLE ... WITH ID = %s. To discard them, create the table and drop it",
+             id, t->directory ? t->directory : "from the commit log",
+             maybe_index ? " Ignore this if it was an index." : "", id);
+}
+
+int restore_finish(node *n, err_info *err)
+{
+    schema *s = coordinator_schema(n->coordinator, n->home);
+    const uuid *found = NULL;
+    const stored_table *stored = NULL;
+    arena a;
+    arena_init(&a, 4096);
+    int r = storage_was_restored(n->storage) ? take_restored(n, s, &a, err) : 0;
+    unsigned n_found = r == 0 ? storage_found(n->storage, &a, &found) : 0;
+    unsigned n_stored = r == 0 ? storage_tables_with_rows(n->storage, &a, &stored) : 0;
+    for (unsigned i = 0; i < n_stored; i++)
+        if (!is_in_schema(s, &stored[i].id))
+            warn_of_unknown_table(n, &stored[i]);
+    if (r == 0)
+        r = storage_end_restore(n->storage, err);
+    for (unsigned i = 0; i < n_found && r == 0; i++)
+        import_found(n, &found[i], &a);
+    arena_done(&a);
+    schema_unref(s);
+    return r;
+}

@@ -1,0 +1,28 @@
+/* restore.h: SSTables that come from a backup, checked against the schema; and the part of a
+ * restore that needs the schema (storage/restore/restore.h has the rest).
+ *
+ * Thread: worker 0, unless it says otherwise.
+ */
+#pragma once
+#include "model/schema/column_types.h"
+#include "server/node.h"
+#include "storage/maintenance/verify.h"
+
+typedef struct schema_check {
+    schema *schema; /* kept while the check is in use */
+    const table *table;
+    type_match match;
+    bool values;        /* of cells as well as of keys; true at first */
+    const char *advice; /* is appended to the message about a mismatch of types */
+} schema_check;
+
+entry_check schema_check_begin(schema_check *c, node *n, const uuid *table, type_match match);
+void schema_check_end(schema_check *c);
+
+/* For storage_options; any thread. */
+bytes restore_columns_of(void *node, const uuid *table, arena *a);
+
+/* At the start, once the schema is loaded. Checks restored tables, schedules the rebuild of their
+ * indexes and views, imports SSTables that were copied into table directories, and warns of rows
+ * that belong to no table. ERR_CONFIG: restored files do not fit their table. */
+int co_fn restore_finish(node *n, err_info *err);
