@@ -55,7 +55,9 @@ def run(part: Part, plan: Plan, file: str | None) -> bool:
     text = (f"Made by `bench/run` {conditions.text()}{part.method(plan)}\n\n"
             + report.table(("what", "Ilion", "beside", "ratio", "goal"), rows))
     print(f"## {part.title}\n\n{text}\n", flush=True)
-    if file:
+    if part.unfair:
+        print(f"Not for publication: {part.unfair}\n", flush=True)
+    elif file:
         report.write_section(file, part.title, text)
     return all(r[-1] for r in rows)
 

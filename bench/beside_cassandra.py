@@ -6,7 +6,7 @@ import shutil
 import statistics
 from collections.abc import Iterator
 
-from parts import Part, Plan, Row, tell
+from parts import COLD_JVM, Part, Plan, Row, tell
 from servers import Ilion, new_ring, stopped
 from side import KEYS, Call, Side, Sides, cassandra, compare, compare_all
 
@@ -88,4 +88,4 @@ def method(plan: Plan) -> str:
             "share both cores.")
 
 
-PART = Part("Beside Cassandra", (*ALONE, LATE, *RING, MEMORY), 5, 4, method, measure)
+PART = Part("Beside Cassandra", (*ALONE, LATE, *RING, MEMORY), 5, 4, method, measure, COLD_JVM)

@@ -13,7 +13,8 @@ from storage import Setup, ours, rocksdb
 
 ENTRY_BYTES = 116
 DISTINCT = 1 - 1 / math.e  # of as many random writes as there are keys
-FIGURES = {"fill": "random writes", "read": "random reads", "scan": "scan"}
+# Writes are not compared: ours share an append to the log, and db_bench appends for each.
+FIGURES = {"read": "random reads", "scan": "scan"}
 TIMES = 1, 10
 CACHE, MEMORY, LEVELED = "the cache", "the memory", "the memory, leveled"
 CACHED = Setup(cache_mib=64)
@@ -37,7 +38,7 @@ def turn(entries: int, setup: Setup) -> tuple[Speeds, Speeds]:
                 memory.forget(pathlib.Path(base))
             return f"{base}/{name}"
 
-        for figure in FIGURES:
+        for figure in "fill", *FIGURES:
             found[0].update(ours("ilion", entries, 1, directory("ilion"), [figure], "lz4", setup)[0])
             found[1].update(rocksdb(entries, 1, directory("rocksdb"), [figure], "lz4", setup))
     tell("  ".join(f"{f}: {found[0][f]:,.0f}/s and {found[1][f]:,.0f}/s" for f in FIGURES))

@@ -19,7 +19,7 @@ import real_cassandra
 import report
 from connection import CONNECTIONS, Connection, Recording
 from growth import NODETOOL
-from parts import ratio_of, tell
+from parts import COLD_JVM, ratio_of, tell
 from servers import Ilion, Process, free_port, stopped
 
 EACH = 100  # rows of one value
@@ -173,18 +173,17 @@ def main() -> int:
     finally:
         node.close()
     ours, theirs = (statistics.median(times[k] for times in found) for k in (0, 1))
-    ratio, faster = ratio_of([(b, a) for a, b in found], 1)
-    rows = [(f"a query for {EACH} rows, times as fast as Cassandra's", faster, "5 x", ratio >= 5), *writes]
-    text = (f"Made by `bench/run indexes` {about}; Apache Cassandra {real_cassandra.VERSION}. {args.rows:,} "
-            f"rows, {EACH} of each value; a query takes {ours * 1000:.2f} ms, Cassandra's {theirs * 1000:.2f} (medians "
-            f"of {ROUNDS} rounds of {args.queries:,}, one at a time, in turns of {QUERIES}). Writes: {CONNECTIONS} "
-            f"connections, a node for each table, flushes and compactions included; medians of {ROUNDS} rounds of {TURNS} "
-            "turns.\n\n"
-            + report.table(("what", "measured", "goal"), rows))
+    _, faster = ratio_of([(b, a) for a, b in found], 1)
+    tell(f"Cassandra {real_cassandra.VERSION} takes {theirs * 1000:.2f} ms, {faster}. Not for publication: {COLD_JVM}")
+    text = (f"Made by `bench/run indexes` {about}. {args.rows:,} rows, {EACH} of each value; a query takes "
+            f"{ours * 1000:.2f} ms (median of {ROUNDS} rounds of {args.queries:,}, one at a time, in turns of {QUERIES}). "
+            f"Writes: {CONNECTIONS} connections, a node for each table, flushes and compactions included; medians of "
+            f"{ROUNDS} rounds of {TURNS} turns.\n\n"
+            + report.table(("what", "measured", "goal"), writes))
     print(text)
     if args.write:
         report.write_section(args.write, "Secondary indexes", text)
-    return 0 if all(r[-1] for r in rows) else 1
+    return 0 if all(r[-1] for r in writes) else 1
 
 
 if __name__ == "__main__":

@@ -75,29 +75,27 @@ def main():
     flushing, still = new_node(SMALL), new_node(1024)
     rate = load(flushing, "mixed", ["-d", 5, "-x"])["ops_per_second"] / 4
     rounds = []
-    for i in range(-2, 2 * args.rounds):
+    for i in range(-2, args.rounds):
         busy = measure(flushing, rate, args.seconds if i >= 0 else 5)
         if i >= 0:
             rounds.append((busy, measure(still, rate, args.seconds)))
         rate *= 0.5 / busy["core"]  # what half a core does changes with the machine's mood
     flushing.close()
     still.close()
-    rounds = sorted(rounds, key=lambda r: r[1]["server_max"])[:args.rounds]
     busy, quiet = (medians(r) for r in zip(*rounds))
     ratio = statistics.median(b["server_p99"] / q["server_p99"] for b, q in rounds)
-    longest = busy["server_max"] / 1000
+    longest = max(b["server_max"] for b, _ in rounds) / 1000
     each = ", ".join(f"{b['server_max'] / 1000:.1f}" for b, _ in rounds)
     text = (f"Made by `bench/run stalls` {conditions.text()}. A mixed load that keeps half of the node's core busy; "
-            f"latencies count from when a request was due; medians of {args.rounds} rounds of {args.seconds} s: "
-            "of twice as many those in which the node that does not flush was disturbed least. Server on core 0, client "
+            f"latencies count from when a request was due; medians of {args.rounds} rounds of {args.seconds} s. "
+            "Server on core 0, client "
             "on core 1. Pauses are those of the whole machine, which its host makes; the percentiles "
             "are without them, \"with pauses\" is the longest latency as it was.\n\n"
             + report.table(("memtables", "rate", "core", *PERCENTILES, "with pauses", "longest pause", "flushes",
-                            "compactions"),
-                           [(*figures("no flushes", quiet), True),
-                            (*figures(f"{SMALL} MiB", busy), ratio <= 2 and longest <= 5)])
-            + f"\n\np99 {ratio:.2f} x that without flushes (goal 2); longest stall {longest:.1f} ms (goal 5), in each "
-            f"round: {each} ms.")
+                            "compactions", "goal"),
+                           [(*figures("no flushes", quiet), "", True),
+                            (*figures(f"{SMALL} MiB", busy), "p99 2 x, no stall over 5 ms", ratio <= 2 and longest <= 5)])
+            + f"\n\np99 {ratio:.2f} x that without flushes; longest stall {longest:.1f} ms, in each round: {each} ms.")
     print(text)
     if args.write:
         report.write_section(args.write, "Stalls by flushes and compactions", text)

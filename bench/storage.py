@@ -20,7 +20,8 @@ from servers import BUILD
 
 BENCH = os.path.join(BUILD, "bench/storage_bench")
 OPERATIONS = {"fill": "fillrandom", "read": "readrandom", "scan": "readseq"}
-GOALS = {"fill": 1.0, "read": 0.8, "scan": 1.0}
+# Fills are not compared: ours appends to its log once for 16 writes, the others once for each.
+GOALS = {"read": 0.8, "scan": 1.0}
 READS = 1_000_000  # at most: more tell nothing new
 TURNS = 3  # reads and scans take turns on what was filled: a slow minute of the machine meets all engines
 
@@ -131,7 +132,6 @@ def main():
     p = argparse.ArgumentParser()
     p.add_argument("--entries", type=int, default=10_000_000)
     p.add_argument("--rounds", type=int, default=1)
-    p.add_argument("--write", metavar="FILE", help="also write the table to this file")
     args = p.parse_args()
     conditions = report.Conditions()
     base = tempfile.mkdtemp(prefix="ilion-bench-")
@@ -165,8 +165,6 @@ def main():
             f"{min(args.entries, READS):,} reads and a scan each, out of files in the page cache.\n\n"
             + report.table(("what", "Ilion", "RocksDB", "LevelDB", "ours / RocksDB", "goal"), rows) + "\n")
     print(text)
-    if args.write:
-        open(args.write, "w").write(text)
     return 0 if all(r[6] for r in rows) else 1
 
 

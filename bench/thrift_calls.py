@@ -7,7 +7,7 @@ import os
 import shutil
 from collections.abc import Iterator
 
-from parts import Part, Plan, Row, tell
+from parts import COLD_JVM, Part, Plan, Row, tell
 from servers import Ilion, answerer
 from side import KEYS, Call, Side, cassandra, compare_all
 
@@ -67,4 +67,4 @@ def method(plan: Plan) -> str:
             f"connections, {KEYS:,} keys. Rates are for each second of processor time that the server takes.")
 
 
-PART = Part("Thrift beside Cassandra", (*CALLS, *LIMIT, *BATCHES), 5, 4, method, measure)
+PART = Part("Thrift beside Cassandra", (*CALLS, *LIMIT, *BATCHES), 5, 4, method, measure, COLD_JVM)
