@@ -25,7 +25,8 @@ typedef struct archiving {
     const char *restore_command; /* %from, %to */
     const char *const *restore_directories;
     unsigned n_restore_directories;
-    int64_t restore_until; /* of what is replayed, the greatest timestamp; INT64_MAX or 0: any */
+    int64_t restore_until;    /* of what is replayed, the greatest timestamp; INT64_MAX or 0: any */
+    int64_t restore_until_us; /* the same moment on the node's clock; 0: none */
 } archiving;
 
 typedef enum cache_kind { CACHE_KEYS, CACHE_ROWS, CACHES_N } cache_kind; /* read/caches.h */
@@ -75,7 +76,9 @@ typedef struct storage_options {
                     const char **ret_table);
     /* The CREATE statements of a table, for its snapshots; NULL: none. Called on worker 0. */
     const char *(*schema_of)(void *arg, const uuid *table, arena *a);
-    void *name_arg;           /* of both */
+    /* The column types that its new SSTables record; null: unknown. Called from any thread. */
+    bytes (*columns_of)(void *arg, const uuid *table, arena *a);
+    void *name_arg;           /* of all three */
     bool incremental_backups; /* at first: storage_set_backups */
     bool snapshot_before_compaction;
     bool never_purge_tombstones; /* whatever gc_grace_s a table has */

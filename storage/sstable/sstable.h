@@ -21,6 +21,7 @@ typedef struct sstable_write_options {
     compression_params compression;
     partition_watch watch;
     const char *name; /* that the watcher is told; outlives the writer */
+    bytes columns;    /* model/schema/column_types.h; copied. Empty: unknown */
 } sstable_write_options;
 /* Makes the file; it must not exist. */
 int sstable_writer_open(env *e, const char *path, const sstable_write_options *o,
@@ -74,6 +75,8 @@ typedef struct sstable_damage {
     uint64_t from, to;   /* it lies between these offsets */
 } sstable_damage;
 unsigned sstable_damages(sstable *t, arena *a, const sstable_damage **ret);
+/* The column types that it was written with; null: it does not record them. */
+int co_fn sstable_read_columns(sstable *t, arena *a, bytes *ret, err_info *err);
 const sstable_stats *sstable_get_stats(const sstable *t);
 uint64_t sstable_size(const sstable *t);
 const char *sstable_path(const sstable *t);

@@ -3,4 +3,5 @@
 
 enum { SSTABLE_DATA = 0x01, SSTABLE_META = 0x02 };
 #define SSTABLE_BLOOM "bloom"
+#define SSTABLE_COLUMNS "columns"
 #define SSTABLE_STATS "stats"

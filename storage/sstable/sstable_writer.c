@@ -4,6 +4,7 @@
  * BLOOM_CHUNK of them become one bloom filter, kept until the data is through and then written
  *
  *   02 "bloom" be32 number     vint length, first partition prefix of the chunk, filter
+ *   02 "columns"               the column types, if known (model/schema/column_types.h)
  *   02 "stats"                 the statistics (sstable_stats.h)
  *
  * The order of partitions is that of the keys, so a reader finds the one chunk that can know a
@@ -49,6 +50,7 @@ struct sstable_writer {
     stats_builder stats;
     vec(uint32_t) partitions; /* hashes, of the chunk in the making */
     arena room;               /* of what follows */
+    bytes columns;
     vec(filter_part) filters; /* the last one's filter is not made yet, while it has partitions */
 };
 
@@ -129,6 +131,7 @@ int sstable_writer_open(env *e, const char *path, const sstable_write_options *o
     w->stats.path = o->name;
     w->stats.stats.compression = (uint8_t)o->compression.kind;
     arena_init(&w->room, 4096);
+    w->columns = arena_copy(&w->room, o->columns);
     *ret = w;
     return 0;
 }
@@ -204,6 +207,8 @@ static int add_meta(sstable_writer *w, err_info *err)
         buf_bytes(&value, w->filters.p[i].filter);
         r = writer_add(w, SSTABLE_META, buf_view(&name), buf_view(&value), err);
     }
+    if (r == 0 && w->columns.n)
+        r = writer_add(w, SSTABLE_META, BYTES_LIT(SSTABLE_COLUMNS), w->columns, err);
     if (r == 0) {
         value.n = 0;
         stats_builder_encode(&w->stats, &value);
