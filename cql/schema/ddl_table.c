@@ -281,16 +281,15 @@ static int build_draft(ddl_step *s, const ast_create_table *ast, table_draft *t)
     return table_check(s, t);
 }
 
-/* An id given by the client: storage keeps rows by it, and never again those of one it dropped. */
+/* An id given by the client: storage keeps rows by it. */
 static int check_id(ddl_step *s, const uuid *id)
 {
     char text[UUID_TEXT];
-    bool taken = schema_table_by_id(s->now->schema, id);
-    if (!taken && !storage_was_dropped(coordinator_storage(s->d->q->c), id))
+    if (!schema_table_by_id(s->now->schema, id) && !schema_sets_aside(s->now->schema, id))
         return 0;
-    uuid_format(*id, text);
-    return err_set(s->rq->err, ERR_INVALID, "Table id %s %s: give another one, or none", text,
-                   taken ? "is another table's" : "was that of a table that has been dropped");
+    return err_set(s->rq->err, ERR_INVALID,
+                   "Table id %s is another table's: give another one, or none",
+                   uuid_format(*id, text));
 }
 
 int ddl_create_table(ddl_step *s)

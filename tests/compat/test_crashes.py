@@ -463,8 +463,8 @@ def test_long_reads_let_others_go_first(make_node):
                 assert answered > 3  # one at most if they had to wait for the end
 
 
-def test_ids_of_dropped_tables_are_spent(make_node):
-    """What would be written under one could vanish at the next start."""
+def test_id_of_a_dropped_table_can_be_used_again(make_node):
+    """The new table starts empty, and keeps its rows over a restart."""
     node = make_node()
     make_table(node)
     table = '(k bigint PRIMARY KEY, v text) WITH ID = 11111111-2222-1333-8444-555555555555'
@@ -472,14 +472,14 @@ def test_ids_of_dropped_tables_are_spent(make_node):
         c.ask(f'CREATE TABLE ks.a {table}')
         c.send(wire.query(f'CREATE TABLE ks.b {table}'))
         assert "another table's" in c.error()[1]
+        c.ask("INSERT INTO ks.a (k, v) VALUES (2, 'old')")
         c.ask('DROP TABLE ks.a')
-        c.send(wire.query(f'CREATE TABLE ks.a {table}'))
-        assert 'dropped' in c.error()[1]
+        c.ask(f'CREATE TABLE ks.a {table}')
+        c.ask("INSERT INTO ks.a (k, v) VALUES (3, 'old')")
+        c.ask('DROP TABLE ks.a')
     node.restart()
     with wire.Connection(node) as c:
-        c.send(wire.query(f'CREATE TABLE ks.a {table}'))
-        assert 'dropped' in c.error()[1]
-        c.ask('CREATE TABLE ks.a (k bigint PRIMARY KEY, v text)')
+        c.ask(f'CREATE TABLE ks.a {table}')
         c.ask("INSERT INTO ks.a (k, v) VALUES (1, 'x')")
     node.restart()
     assert rows_of(node, 'SELECT k, v FROM ks.a') == [(1, 'x')]
