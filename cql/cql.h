@@ -178,5 +178,5 @@ int co_fn cql_drop_table(cql *q, request *rq, const char *keyspace, const char *
 /* CREATE TABLE text etc. as DESCRIBE shows it. */
 char *cql_describe_table(const table *t, arena *a);
 /* What makes a table into which a snapshot of this one can be loaded: its user types, itself
- * (without its id, which is spent), the columns that were dropped. */
+ * with its id, the columns that were dropped. */
 char *cql_schema_of_snapshot(const table *t, arena *a);

@@ -1,9 +1,10 @@
 /* open.c: opening and closing.
  *
  * Open: look at the commit log's headers, lock and read the manifest (refusing what is foreign or
- * newer, before anything is touched); remove what was left behind (sweep.c); open the SSTables;
- * replay the commit log (replay.c); start a new log with segment ids greater than any seen.
- * Replayed segments are deleted when what they held is flushed.
+ * newer, before anything is touched); remove what was left behind (sweep.c); take in what was
+ * restored from a backup (restore/); open the SSTables; replay the commit log (replay.c); start a
+ * new log with segment ids greater than any seen. Replayed segments are deleted when what they held
+ * is flushed.
  */
 #include "storage/open.h"
 
@@ -23,6 +24,7 @@
 #include "storage/maintenance/import.h"
 #include "storage/read/caches.h"
 #include "storage/replay.h"
+#include "storage/restore/restore.h"
 #include "storage/snapshot/snapshot.h"
 #include "storage/storage.h"
 #include "storage/sweep.h"
@@ -96,6 +98,7 @@ void open_free(storage *s)
     must(!s->log && s->tasks.running == 0);
     s->writers = writers_free(s->writers);
     import_forget_strays(s);
+    s->restore = restore_free(s->restore);
     s->tables = tables_free(s->tables); /* before what their files and memtables are counted in */
     s->compactor = compactor_free(s->compactor);
     s->snapshots = snapshots_free(s->snapshots);
@@ -227,6 +230,18 @@ static int start_log(storage *s, const commitlog_replay_result *replayed, err_in
     return r;
 }
 
+static int co_fn apply_restore(storage *s, err_info *err)
+{
+    int r = restore_open(s, err);
+    if (r == 0)
+        r = restore_folders(s, err);
+    if (r == 0)
+        r = directory_make(s->env, s->o.commitlog_dir, err);
+    if (r == 0)
+        r = archive_restore(s, err);
+    return r == 0 ? restore_plan_replay(s, err) : r;
+}
+
 static int open_parts(storage *s, err_info *err)
 {
     env *e = s->env;
@@ -240,11 +255,9 @@ static int open_parts(storage *s, err_info *err)
         return r;
     sweep_files(s);
     archive_sweep(s);
-    r = open_tables(s, err);
+    r = apply_restore(s, err);
     if (r == 0)
-        r = directory_make(e, s->o.commitlog_dir, err);
-    if (r == 0)
-        r = archive_restore(s, err);
+        r = open_tables(s, err);
     if (r < 0)
         return r;
     flusher_start(s);

@@ -14,6 +14,7 @@
 #include "storage/files/manifest.h"
 #include "storage/flush/pressure.h"
 #include "storage/log/archive.h"
+#include "storage/restore/restore.h"
 #include "storage/table/table.h"
 
 enum { LANES_MAX = 8 };
@@ -52,7 +53,8 @@ static int replay_mutation(log_replay *p, unsigned lane, const record *rec, cons
     arena *room = &p->lanes[lane].arena;
     mutation m;
     const manifest_table *saved = map_get(&p->saved, uuid_bytes(&l->table));
-    if (saved && manifest_covers(saved, rec->stream, rec->segment, rec->end))
+    if (uuid_eq(l->table, restore_truncations) ||
+        (saved && manifest_covers(saved, rec->stream, rec->segment, rec->end)))
         return 0;
     arena_reset(room);
     int r = mutation_decode(l->mutation, room, &m, err);

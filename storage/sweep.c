@@ -2,6 +2,7 @@
 #include "storage/sweep.h"
 
 #include "storage/files/files.h"
+#include "storage/files/folder.h"
 #include "storage/files/manifest.h"
 #include "storage/maintenance/import.h"
 #include "storage/snapshot/snapshot.h"
@@ -65,7 +66,7 @@ static void sweep_name(void *arg, const char *name)
         sweep below = {s, path, relative, x->depth + 1};
         env_list(s->env, path, sweep_name, &below, NULL);
         if (x->depth == 1 && is_of_dropped(s, relative))
-            env_rmdir(s->env, path, NULL); /* unless there are snapshots */
+            folder_remove(s->env, path);
         return;
     }
     sweep_file(x, path, name);

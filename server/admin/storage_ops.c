@@ -4,8 +4,8 @@
 #include <strings.h>
 
 #include "coordinator/stream/stream.h"
-#include "model/schema/table_entry.h"
 #include "server/admin/internal.h"
+#include "server/restore.h"
 #include "storage/maintenance/import.h"
 #include "storage/snapshot/snapshot.h"
 #include "storage/storage.h"
@@ -35,47 +35,17 @@ static int co_fn for_each_table(admin_request *q, table_op *op)
     return r;
 }
 
-/* ---- does it fit the schema ---- */
-
-typedef struct fits {
-    schema *schema; /* kept while the check is in use */
-    const table *table;
-    bool values;
-} fits;
-
-/* On a long-work thread. */
-static int check_entry(void *arg, uint8_t part, bytes partition_key, bytes rest, bytes value,
-                       arena *room, err_info *err)
-{
-    const fits *f = arg;
-    return table_check_entry(f->table, f->values, part, partition_key, rest, value, room, err);
-}
-
-static entry_check fits_begin(fits *f, admin_request *q, const uuid *id, bool values)
-{
-    node *n = q->node;
-    f->schema = coordinator_schema(n->coordinator, n->home);
-    f->table = schema_table_by_id(f->schema, id);
-    f->values = values;
-    return (entry_check){f->table ? check_entry : NULL, f};
-}
-
-static void fits_end(fits *f)
-{
-    f->schema = schema_unref(f->schema);
-}
-
 /* ---- verify ---- */
 
 static int co_fn verify_one(admin_request *q, const chosen_table *t, json_t **ret)
 {
-    fits f;
+    schema_check f;
     storage_verified v;
     bool extended = request_flag(q, "extended");
-    entry_check check = fits_begin(&f, q, &t->id, true);
+    entry_check check = schema_check_begin(&f, q->node, &t->id, MATCH_ALTERABLE);
     int r = storage_verify(q->node->storage, REQUEST(q->node->home, &q->arena, &q->err), &t->id,
                            extended ? &check : NULL, &v);
-    fits_end(&f);
+    schema_check_end(&f);
     json_t *faults = json_array();
     for (unsigned i = 0; i < v.n_faults; i++)
         json_array_append_new(faults, json_string(v.faults[i]));
@@ -193,13 +163,18 @@ int co_fn admin_upgrade(admin_request *q)
 
 static int co_fn load(admin_request *q, const chosen_table *t, const char *directory, json_t *list)
 {
-    fits f;
+    schema_check f;
     imported x;
     import_options o = {.directory = directory, .quick = request_flag(q, "quick")};
-    o.check = fits_begin(&f, q, &t->id, request_flag(q, "extended"));
+    o.check = schema_check_begin(&f, q->node, &t->id, MATCH_SAME);
+    f.advice = "; to load the files anyway, use --force";
+    if (request_flag(q, "force")) {
+        o.check.columns = NULL;
+        f.values = request_flag(q, "extended");
+    }
     int r = storage_import(q->node->storage, REQUEST(q->node->home, &q->arena, &q->err), &t->id, &o,
                            &x);
-    fits_end(&f);
+    schema_check_end(&f);
     if (r == 0)
         json_array_append_new(list, json_pack("{s:s, s:i, s:I}", "directory", x.directory, "files",
                                               (int)x.files, "bytes", (json_int_t)x.bytes));

@@ -5,6 +5,7 @@
 
 #include "base/hash.h"
 #include "base/must.h"
+#include "storage/files/folder.h"
 #include "storage/sstable/sstable.h"
 
 enum { MAGIC = 0x4d414e49 };
@@ -260,6 +261,7 @@ typedef struct search {
     const char *dir;
     int depth;
     bool found, foreign; /* SSTables of ours, of Apache Cassandra */
+    bool used;           /* files that a node writes and no snapshot contains */
 } search;
 
 static void look_for_tables(void *arg, const char *name)
@@ -268,6 +270,9 @@ static void look_for_tables(void *arg, const char *name)
     uint64_t generation;
     s->found |= s->depth == 2 && sstable_name_parse(name, &generation);
     s->foreign |= s->depth == 2 && sstable_name_is_foreign(name);
+    s->used |= s->depth == 2
+                   ? !strcmp(name, FOLDER_MARKER)
+                   : !s->depth && (!strcmp(name, "SPARE") || !strcmp(name, MANIFEST_MARKED));
     if (s->depth == 2)
         return;
     autofree char *path = xprintf("%s/%s", s->dir, name);
@@ -275,13 +280,14 @@ static void look_for_tables(void *arg, const char *name)
     env_list(s->env, path, look_for_tables, &below, NULL);
     s->found |= below.found;
     s->foreign |= below.foreign;
+    s->used |= below.used;
 }
 
 static int begin_fresh(manifest *m, const manifest_identity *own, err_info *err)
 {
     search s = {m->env, m->dir};
     env_list(m->env, m->dir, look_for_tables, &s, NULL);
-    if (s.found)
+    if (s.found && s.used)
         return err_set(err, ERR_CORRUPT,
                        "data directory %s holds tables but no MANIFEST; restore it from a backup, "
                        "or move the tables away",

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "storage/files/files.h"
+#include "storage/files/folder.h"
 
 static void new_file_forget(new_file *f)
 {
@@ -24,19 +25,30 @@ char *new_file_path(storage *s, const char *directory, uint64_t *ret_generation)
     return path;
 }
 
+static bytes columns_of(const storage *s, const char *directory, arena *a)
+{
+    uuid id;
+    bool known = s->o.columns_of && folder_table_id(directory, &id);
+    return known ? s->o.columns_of(s->o.name_arg, &id, a) : BYTES_NULL;
+}
+
 int new_file_begin(new_file *f, storage *s, const char *directory, const storage_table_options *o,
                    err_info *err)
 {
     must(directory);
     autofree char *dir = xprintf("%s/%s", s->o.data_dir, directory);
     *f = (new_file){.storage = s};
-    int r = env_mkdirs(s->env, dir, err);
+    int r = s->restore ? folder_mark(s->env, dir, err) : env_mkdirs(s->env, dir, err);
     if (r < 0)
         return r;
     f->path = new_file_path(s, directory, &f->generation);
     f->unnamed = xprintf("%s" SSTABLE_UNNAMED, f->path);
-    sstable_write_options wo = {o->bloom_fp_chance, o->compression, s->o.watch, f->path};
+    arena a;
+    arena_init(&a, 1024);
+    sstable_write_options wo = {o->bloom_fp_chance, o->compression, s->o.watch, f->path,
+                                columns_of(s, directory, &a)};
     r = sstable_writer_open(s->env, f->unnamed, &wo, &f->writer, err);
+    arena_done(&a);
     if (r < 0)
         new_file_forget(f);
     return r;

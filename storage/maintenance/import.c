@@ -5,12 +5,15 @@
 
 #include "storage/compaction/compaction.h"
 #include "storage/files/files.h"
+#include "storage/files/folder.h"
 #include "storage/files/new_file.h"
 #include "storage/files/publish.h"
 #include "storage/flush/flush.h"
 #include "storage/flush/pressure.h"
+#include "storage/restore/restore.h"
+#include "storage/snapshot/snapshot.h"
 
-enum { COPY_BUFFER = 1 << 20 };
+enum { COPY_BUFFER = 1 << 20, SCHEMA_MAX = 16 << 20 };
 
 typedef struct load_job {
     storage *storage;
@@ -20,6 +23,7 @@ typedef struct load_job {
     arena *arena;
     unsigned n;
     const char **names; /* in it */
+    bytes schema_cql;   /* that lies beside them; or null */
     sstable **fresh;    /* n of them, or those that are there so far */
     unsigned n_fresh;
     bool named; /* they are, or may be, part of the table */
@@ -58,6 +62,13 @@ static void add_name(void *arg, const char *name)
     x->names[x->n++] = arena_strdup(x->arena, name);
 }
 
+static bytes read_schema(env *e, const char *directory, arena *a)
+{
+    autofree char *path = xprintf("%s/" SNAPSHOT_SCHEMA, directory);
+    bytes text;
+    return env_read_file(e, path, SCHEMA_MAX, a, &text, NULL) == 0 ? text : BYTES_NULL;
+}
+
 static void do_list_imports(void *arg)
 {
     load_job *x = arg;
@@ -69,6 +80,7 @@ static void do_list_imports(void *arg)
         x->result = r;
         x->err = why;
     }
+    x->schema_cql = read_schema(e, x->from, x->arena);
 }
 
 /* ---- what somebody put into the table's own directory ---- */
@@ -87,6 +99,13 @@ static void add_unnamed(void *arg, const char *name)
         add_name(x, name);
 }
 
+/* A snapshot's other files belong to the SSTables that came with them. */
+static void gather_file(const load_job *x, const char *name)
+{
+    autofree char *from = xprintf("%s/%s", x->to, name), *to = xprintf("%s/%s", x->from, name);
+    env_rename(x->storage->env, from, to, NULL);
+}
+
 static void do_gather(void *arg)
 {
     load_job *x = arg;
@@ -96,6 +115,10 @@ static void do_gather(void *arg)
     x->result = env_list(s->env, x->to, add_unnamed, x, NULL) < 0 || !x->n
                     ? 0
                     : env_mkdirs(s->env, x->from, &x->err);
+    if (x->n && x->result == 0) {
+        gather_file(x, SNAPSHOT_MANIFEST);
+        gather_file(x, SNAPSHOT_SCHEMA);
+    }
     for (unsigned i = 0; i < x->n && x->result == 0; i++) {
         autofree char *from = xprintf("%s/%s", x->to, x->names[i]);
         autofree char *to = new_file_path(s, upload, &generation);
@@ -136,13 +159,16 @@ static int import_verify(load_job *x, sstable *t, err_info *err)
     return r;
 }
 
-static int check_partitioner(load_job *x, sstable *t, err_info *err)
+/* A file whose column types are unknown is read through in any case: its values may tell. */
+static int co_fn import_check(load_job *x, sstable *t, err_info *err)
 {
-    partitioner p;
-    if (verify_find_partitioner(t, &p) && p == x->storage->o.partitioner)
-        return 0;
-    return err_set(err, ERR_CORRUPT, "%s was not written with %s", sstable_path(t),
-                   partitioner_class(x->storage->o.partitioner));
+    const import_options *o = x->options;
+    int known = verify_columns(t, &o->check, x->schema_cql, err);
+    if (known < 0)
+        return known;
+    if (o->quick && (known || !o->check.columns))
+        return verify_partitioner(t, x->storage->o.partitioner, err);
+    return import_verify(x, t, err);
 }
 
 static int import_check_all(load_job *x, err_info *err)
@@ -153,7 +179,7 @@ static int import_check_all(load_job *x, err_info *err)
         r = sstable_open(x->storage->env, &(sstable_source){import_path_of(x, i)}, &t, err);
         if (r < 0)
             return r;
-        r = x->options->quick ? check_partitioner(x, t, err) : import_verify(x, t, err);
+        r = import_check(x, t, err);
         sstable_unref(t);
     }
     return r;
@@ -223,7 +249,7 @@ static void do_take_imports(void *arg)
 {
     load_job *x = arg;
     storage *s = x->storage;
-    x->result = env_mkdirs(s->env, x->to, &x->err);
+    x->result = folder_mark(s->env, x->to, &x->err);
     for (unsigned i = 0; i < x->n && x->result == 0; i++)
         x->result = take_file(x, i, &x->err);
     if (x->result == 0)
@@ -251,6 +277,8 @@ static void do_empty(void *arg)
     env *e = x->storage->env;
     for (unsigned i = 0; i < x->n; i++)
         env_unlink(e, import_path_of(x, i), NULL);
+    env_unlink(e, arena_printf(x->arena, "%s/" SNAPSHOT_MANIFEST, x->from), NULL);
+    env_unlink(e, arena_printf(x->arena, "%s/" SNAPSHOT_SCHEMA, x->from), NULL);
     env_sync_dir(e, x->from, NULL);
     x->result = 0;
 }
@@ -347,29 +375,48 @@ static storage_table *table_in(storage *s, const char *directory)
     return t && !t->dropped ? t : NULL;
 }
 
-static void take_strays(storage *s, const char *directory)
+unsigned storage_found(storage *s, arena *a, const uuid **ret)
 {
-    import_options o = {.quick = true};
-    storage_table *t = table_in(s, directory);
-    imported told;
-    err_info why = {0};
+    must_be_home(s);
+    size_t most = s->strays ? s->strays->directories.n : 0;
+    uuid *found = arena_array(a, uuid, most + 1);
+    unsigned n = 0;
+    for (size_t i = 0; i < most; i++) {
+        const char *directory = s->strays->directories.p[i];
+        const storage_table *t = table_in(s, directory);
+        if (!t)
+            log_warn(s->env->log,
+                     "%s/%s has SSTables, but is no table of this node: they are left alone. To "
+                     "load them into one: nodetool import <keyspace> <table> <directory>",
+                     s->o.data_dir, directory);
+        else if (!(storage_restored(s, &t->id) & RESTORED_FOLDER))
+            found[n++] = t->id;
+    }
+    import_forget_strays(s);
+    *ret = found;
+    return n;
+}
+
+int storage_check_columns(storage *s, const uuid *table, const entry_check *check, err_info *err)
+{
+    must_be_home(s);
+    storage_table *t = table_find(s, table);
+    if (!t || !t->directory)
+        return 0;
     arena a;
     arena_init(&a, 4096);
-    if (!t)
-        log_warn(s->env->log,
-                 "%s/%s has SSTables, but is no table of this node: they are left alone. To load "
-                 "them into one: nodetool import <keyspace> <table> <directory>",
-                 s->o.data_dir, directory);
-    else if (storage_import(s, REQUEST(s->env, &a, &why), &t->id, &o, &told) < 0)
-        log_error(s->env->log, "SSTables that were put into %s/%s are not loaded: %s",
-                  s->o.data_dir, directory, why.text);
+    bytes schema_cql =
+        read_schema(s->env, arena_printf(&a, "%s/%s", s->o.data_dir, t->directory), &a);
+    table_view *v = table_files_ref(t);
+    int r = 0;
+    for (unsigned i = 0; i < v->n_sstables && r >= 0; i++)
+        r = verify_columns(v->sstables[i], check, schema_cql, err);
+    table_view_release(s, v);
     arena_done(&a);
+    return r < 0 ? r : 0;
 }
 
 void storage_take_found(storage *s)
 {
-    must_be_home(s);
-    for (size_t i = 0; s->strays && i < s->strays->directories.n; i++)
-        take_strays(s, s->strays->directories.p[i]);
     import_forget_strays(s);
 }

@@ -51,6 +51,8 @@ int storage_verify(storage *s, request *rq, const uuid *table, const entry_check
     for (unsigned i = 0; i < v->n_sstables && r != ERR_CANCELLED; i++) {
         err_info why = {0};
         r = inspect_file(s, t, v->sstables[i], check, &why);
+        if (r == 0 && check)
+            r = verify_columns(v->sstables[i], check, BYTES_NULL, &why);
         ret->files++;
         if (r == ERR_CANCELLED)
             *rq->err = why;

@@ -63,6 +63,15 @@ bool verify_find_partitioner(const sstable *t, partitioner *ret)
     return found;
 }
 
+int verify_partitioner(const sstable *t, partitioner p, err_info *err)
+{
+    partitioner found;
+    if (verify_find_partitioner(t, &found) && found == p)
+        return 0;
+    return err_set(err, ERR_CORRUPT, "%s was not written with %s", sstable_path(t),
+                   partitioner_class(p));
+}
+
 static int verify_begin_partition(verification *v, bytes prefix, err_info *err)
 {
     arena_reset(&v->key_room);
@@ -164,6 +173,26 @@ static int check_statistics(verification *v, err_info *err)
     if (what)
         r = err_set(err, ERR_CORRUPT, "%s: its statistics (%s) are not those of its rows",
                     sstable_path(v->file), what);
+    return r;
+}
+
+/* ---- column types ---- */
+
+int verify_columns(sstable *t, const entry_check *check, bytes schema_cql, err_info *err)
+{
+    arena a;
+    bytes columns = BYTES_NULL;
+    err_info why = {0};
+    if (!check->columns)
+        return 0;
+    arena_init(&a, 4096);
+    int r = sstable_read_columns(t, &a, &columns, err);
+    if (r == 0 && (columns.p || schema_cql.p)) {
+        r = check->columns(check->arg, columns, schema_cql, &a, &why);
+        if (r < 0)
+            err_set(err, r, "%s: %s", sstable_path(t), why.text);
+    }
+    arena_done(&a);
     return r;
 }
 
