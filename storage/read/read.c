@@ -11,8 +11,8 @@
  * A limit stops before the next entry that would have been looked at, so `more` is exact: nothing
  * asked for remains when it is false.
  *
- * What a write does to one partition is seen whole or not at all: a read of one partition that
- * meets a write of it in the middle begins anew, at last with a copy of the partition.
+ * A read sees a mutation whole or not at all. If a write arrives in the middle of a partition, that
+ * partition is read again, at last from a copy of the memtable rows that the read needs.
  *
  * A single row by its full key asks the memtables and SSTables one by one, without a scan.
  */
@@ -21,9 +21,9 @@
 #include "storage/files/unopened.h"
 #include "storage/read/read_ranges.h"
 
-/* After so many reads into which writes came, the partition is copied, unless it has too many
- * entries in a memtable: then the last read will do. */
-enum { TRIES_MAX = 4, COPIED_MAX = 8192, SHORT_PAGE_BYTES = 16 << 10 };
+/* After so many reads into which writes came, memtable rows are copied: at first so many, and more
+ * if the read gets to their end. Writers of the memtable's stripe wait during a copy. */
+enum { TRIES_MAX = 3, COPIED_FIRST = 1024, COPIED_GROWTH = 4, SHORT_PAGE_BYTES = 16 << 10 };
 
 /* ---- small things ---- */
 
@@ -376,14 +376,68 @@ static int read_one(reading *r)
     return result == ERR_EOF ? read_behind_head(r, r->prefix) : result;
 }
 
-static void add_sources_of_range(reading *r, bytes from, bytes to)
+static void add_files_of_range(reading *r, bytes from, bytes to)
 {
     table_view *v = r->view;
-    for (unsigned i = 0; i < v->n_memtables; i++)
-        scan_add_memtable(&r->scan, v->memtables[i]);
     for (unsigned i = 0; i < v->n_sstables; i++)
         if (read_file_has_range(r, i, from, to))
             scan_add_sstable(&r->scan, v->sstables[i]);
+}
+
+static int read_unchanged(reading *r);
+
+/* Returns the moments of each; NULL for an empty one, which stays out of the scan. */
+static const uint32_t **add_memtables(reading *r)
+{
+    const table_view *v = r->view;
+    const uint32_t **all = arena_array(r->arena, const uint32_t *, v->n_memtables);
+    for (unsigned i = 0; i < v->n_memtables; i++) {
+        if (memtable_is_empty(v->memtables[i]))
+            continue;
+        all[i] = memtable_moments(v->memtables[i], r->arena);
+        scan_add_memtable(&r->scan, v->memtables[i]);
+    }
+    return all;
+}
+
+static bool was_written(const reading *r, const uint32_t **moments, bytes prefix)
+{
+    bool written = false;
+    for (unsigned i = 0; i < r->view->n_memtables; i++)
+        written |= moments[i] && memtable_moved_on(r->view->memtables[i], moments[i], prefix);
+    return written;
+}
+
+/* Appends a partition of a range by a read of its own. */
+static int read_by_key(reading *r, bytes key, bytes prefix)
+{
+    read_result *out = r->result;
+    read_command own = *r->command;
+    own.key = key;
+    own.limit -= out->live_rows;
+    if (own.resume_key.p && !bytes_eq(own.resume_key, key))
+        own.resume_key = own.resume_clustering = BYTES_NULL;
+    reading one = {r->storage, r->table, r->view, r->counters, &own, r->arena, r->err, prefix};
+    int result = read_unchanged(&one);
+    if (result < 0)
+        return result;
+    if (one.result->n_partitions)
+        push_partition(r, one.result->partitions);
+    out->live_rows += one.result->live_rows;
+    out->more = one.result->more;
+    out->partition_finished = !out->more;
+    return read_met_tombstones(r, one.result->tombstones);
+}
+
+static int read_isolated(reading *r, const uint32_t **moments, bytes prefix)
+{
+    bytes key = key_decode_partition(r->command->partitioner, prefix, r->arena);
+    read_result before = *r->result;
+    int result = read_partition(r, key, prefix);
+    if (result < 0 || !was_written(r, moments, prefix))
+        return result;
+    *r->result = before;
+    return read_by_key(r, key, prefix);
 }
 
 static int read_partitions(reading *r)
@@ -396,7 +450,8 @@ static int read_partitions(reading *r)
         if (bytes_cmp(at, from) > 0)
             from = at;
     }
-    add_sources_of_range(r, from, c->to);
+    const uint32_t **moments = add_memtables(r);
+    add_files_of_range(r, from, c->to);
     int result = scan_seek(&r->scan, from, false, r->err);
     while (result == 0 && r->scan.valid && (!c->to.p || bytes_cmp(r->scan.key, c->to) < 0)) {
         if (page_is_full(r)) {
@@ -407,7 +462,7 @@ static int read_partitions(reading *r)
         if (n == 0 || n >= r->scan.key.n)
             return read_corrupt_entry(r, "key");
         bytes prefix = arena_copy(r->arena, bytes_of(r->scan.key.p, n));
-        result = read_partition(r, key_decode_partition(c->partitioner, prefix, r->arena), prefix);
+        result = read_isolated(r, moments, prefix);
         if (result < 0 || r->result->more)
             break;
         if (r->scan.backward || (r->scan.valid && starts_with(r->scan.key, prefix)))
@@ -443,33 +498,6 @@ static uint64_t moment_of(const reading *r)
     return sum;
 }
 
-/* Newest first: what was written before something that is there is there, too. */
-static bool copy_memtables(const table_view *v, bytes prefix, memtable **ret)
-{
-    unsigned n = 0;
-    while (n < v->n_memtables &&
-           (ret[n] = memtable_copy_partition(v->memtables[n], prefix, COPIED_MAX)))
-        n++;
-    for (unsigned i = 0; n < v->n_memtables && i < n; i++)
-        memtable_unref(ret[i]);
-    return n == v->n_memtables;
-}
-
-/* False: it is too large for that. */
-static bool read_copy(reading *r, int *ret_result)
-{
-    table_view *all = r->view, view = *all;
-    view.memtables = arena_array(r->arena, memtable *, view.n_memtables);
-    if (!copy_memtables(all, r->prefix, view.memtables))
-        return false;
-    r->view = &view;
-    *ret_result = read_once(r);
-    for (unsigned i = 0; i < view.n_memtables; i++)
-        memtable_unref(view.memtables[i]);
-    r->view = all;
-    return true;
-}
-
 /* As it was before read_once. */
 static void begin_anew(reading *r)
 {
@@ -479,14 +507,75 @@ static void begin_anew(reading *r)
     r->bytes = 0;
 }
 
+static bytes row_key(reading *r, bytes clustering)
+{
+    return read_key(r, BYTES_EMPTY, PART_ROW, clustering);
+}
+
+/* From the first slice, or the row to resume from, to the last slice. */
+static memtable_window window_of(reading *r, size_t rows_max)
+{
+    const read_command *c = r->command;
+    bytes end = c->n_slices ? c->slices[c->n_slices - 1].end : BYTES_NULL;
+    memtable_window w = {row_key(r, c->n_slices ? c->slices[0].start : BYTES_EMPTY),
+                         end.p ? row_key(r, end)
+                               : read_key(r, BYTES_EMPTY, PART_ROW + 1, BYTES_EMPTY),
+                         c->reversed, rows_max};
+    if (!c->resume_clustering.p || !bytes_eq(c->resume_key, c->key))
+        return w;
+    bytes at = row_key(r, c->resume_clustering);
+    if (c->reversed && bytes_cmp(at, w.to) < 0)
+        w.to = at;
+    if (!c->reversed && bytes_cmp(at, w.from) > 0)
+        w.from = at;
+    return w;
+}
+
+/* Has a limit stopped the read before the end of the window? */
+static bool stopped_inside(reading *r, const memtable_window *w)
+{
+    const partition *p = r->result->partitions;
+    if (!r->result->n_partitions || !(r->result->more || partition_is_full(r, p)))
+        return false;
+    if (!p->n_rows)
+        return true;
+    bytes last = row_key(r, p->rows[p->n_rows - 1]->clustering);
+    return bytes_cmp(last, w->from) >= 0 && bytes_cmp(last, w->to) < 0;
+}
+
+/* False: the read needs more rows than that. Memtables are copied newest first, so that a write
+ * which preceded one in the copy is there, too. */
+static bool read_copy(reading *r, size_t rows_max, int *ret_result)
+{
+    table_view *all = r->view, view = *all;
+    const memtable_window asked = window_of(r, rows_max);
+    memtable_window w = asked;
+    view.memtables = arena_array(r->arena, memtable *, view.n_memtables);
+    for (unsigned i = 0; i < view.n_memtables; i++)
+        view.memtables[i] = memtable_copy_window(all->memtables[i], r->prefix, &w);
+    r->view = &view;
+    *ret_result = read_once(r);
+    for (unsigned i = 0; i < view.n_memtables; i++)
+        memtable_unref(view.memtables[i]);
+    r->view = all;
+    bool whole = w.from.p == asked.from.p && w.to.p == asked.to.p;
+    return *ret_result < 0 || whole || stopped_inside(r, &w);
+}
+
+__attribute__((cold)) static int read_contended(reading *r)
+{
+    int result;
+    for (size_t rows = COPIED_FIRST; !read_copy(r, rows, &result); rows *= COPIED_GROWTH)
+        begin_anew(r);
+    return result;
+}
+
 static int read_unchanged(reading *r)
 {
-    for (int tries = 1;; tries++) {
+    for (int tries = 0;; tries++) {
         uint64_t moment = moment_of(r);
-        int result;
-        if (tries < TRIES_MAX || !read_copy(r, &result))
-            result = read_once(r);
-        if (result < 0 || tries >= TRIES_MAX || moment_of(r) == moment) {
+        int result = tries < TRIES_MAX ? read_once(r) : read_contended(r);
+        if (result < 0 || tries == TRIES_MAX || moment_of(r) == moment) {
             estimated_histogram_add(&r->counters->read_files, r->files);
             return result;
         }
