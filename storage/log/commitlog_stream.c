@@ -197,7 +197,7 @@ int log_stream_hand_over(log_stream *s, err_info *err)
         return log_stream_fail(s, r, &why);
     s->torn = true;
     run_out_of_space(s, &why);
-    return r;
+    return no_space(s, err);
 }
 
 static void note_appended(log_stream *s, size_t n)
@@ -233,7 +233,7 @@ static int create_next(log_stream *s, err_info *err)
         return log_stream_fail(s, r, &why);
     s->wants_next = true;
     run_out_of_space(s, &why);
-    return r;
+    return no_space(s, err);
 }
 
 static int rotate(log_stream *s, err_info *err)
