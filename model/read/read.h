@@ -141,6 +141,7 @@ void read_result_agreed(const read_command *c, read_result *r);
  * Counting, here and in storage: a live row is one row. A partition without live rows whose static
  * row is live is one row, if the command has with_static and no slices, and no rows of it were
  * returned before (resume_partition_rows). With static_only a partition ends with the first live
- * thing, its live static row (unless the command resumes inside it) or a live row. */
+ * thing, its live static row (unless the command resumes inside it) or a live row; coordinate_read
+ * never ends such an answer inside a partition. */
 read_result *read_result_merge(const read_command *c, const read_result *const *results, size_t n,
                                arena *a);

@@ -2,9 +2,11 @@
  *
  * Each worker appends to a stream of segments of its own (segment.h); workers share nothing while
  * they write. A record is copied into the stream's buffer, which goes to the file in one append at
- * the end of the loop turn; writers wait for that, or for a sync, before they are acknowledged: a
- * killed process loses nothing acknowledged, and what a full or failing disk does not take is not
- * acknowledged. How far a power failure reaches is the sync mode's matter.
+ * the end of the loop turn, before replies leave: a killed process loses nothing acknowledged, and
+ * what a full disk does not take is not acknowledged. In batch and group mode writers wait for a
+ * sync, so the same holds for a failing disk and a power failure. In periodic mode they do not wait
+ * for the append into reserved space: if it fails with an I/O error, the writes of that turn are
+ * acknowledged, but only in memtables (docs/consistency.md, "Durability").
  *
  * A segment is discarded when every memtable with something in it is flushed; the storage tells.
  * Its file is deleted, or used again for another segment.
