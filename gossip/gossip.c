@@ -208,8 +208,7 @@ const char *gossip_shadow_status(const gossip *g)
 
 int32_t gossip_shadow_generation(const gossip *g)
 {
-    int32_t here = uuid_eq(g->shadow_host_id, member_host(g->self)) ? g->shadow_generation : 0;
-    return here > g->other_generation ? here : g->other_generation;
+    return g->saved_generation;
 }
 
 /* The address of one that has left is free. */
@@ -281,17 +280,9 @@ static void add_unheard(const gossip *g, const gossip_body *syn, gossip_body *an
     map_done(&heard);
 }
 
-static bool names_other_generation(const gossip *g, const gossip_body *syn, arena *a)
-{
-    for (uint32_t i = 0; i < syn->n_digests; i++)
-        if (members_find(g, arena_str(a, syn->digests[i].address)) == g->self)
-            return syn->digests[i].generation != g->self->generation;
-    return false;
-}
-
 static void receive_syn(gossip *g, const char *from, const gossip_body *syn, gossip_output *out)
 {
-    if (is_unconfirmed(g) && names_other_generation(g, syn, &out->arena)) {
+    if (is_unconfirmed(g) && syn->n_digests) {
         out_send(out, from, VERB_GOSSIP_SYN, no_digests(out));
         return;
     }

@@ -72,6 +72,9 @@ typedef struct data_position {
     uint64_t checkpoint;
 } data_position;
 
+/* The CHECKPOINT of a node that could not store its generation. It keeps its previous position. */
+#define CHECKPOINT_UNSAVED "unsaved"
+
 /* What is known of one node. */
 typedef struct member {
     char address[INTERNODE_ADDRESS_MAX + 1];
@@ -199,7 +202,7 @@ int gossip_recall(gossip *g, bytes saved, err_info *err);
 uuid gossip_shadow_host(const gossip *g, bytes *ret_tokens);
 /* What the others say in the shadow round of this host's STATUS; empty: nothing. */
 const char *gossip_shadow_status(const gossip *g);
-/* The latest generation of this host that the shadow round showed, at any address; 0: none. */
+/* The latest stored generation of this host that the shadow round showed; 0: none. */
 int32_t gossip_shadow_generation(const gossip *g);
 /* Another address at which peers know this node's host id, or NULL. */
 const char *gossip_other_address(const gossip *g);

@@ -176,6 +176,8 @@ uuid member_host(const member *m)
 data_position member_position(const member *m)
 {
     bytes text = member_value(m, STATE_CHECKPOINT);
+    if (bytes_eq_str(text, CHECKPOINT_UNSAVED))
+        return m->previous;
     data_position p = {.generation = m->generation};
     for (size_t i = 0; i < text.n && text.p[i] >= '0' && text.p[i] <= '9'; i++)
         p.checkpoint = p.checkpoint * 10 + (uint64_t)(text.p[i] - '0');

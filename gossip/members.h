@@ -36,6 +36,7 @@ struct gossip {
     bool reuse_address, address_taken;
     char other_address[INTERNODE_ADDRESS_MAX + 1]; /* of this node's host id; "": none */
     int32_t other_generation;
+    int32_t saved_generation; /* the latest of this host that peers know it to have stored */
     uint64_t rings;
     ring *last; /* a reference */
 };

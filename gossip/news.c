@@ -178,8 +178,15 @@ static bool tells(const gossip_node *n, application_state state)
     return false;
 }
 
+static void note_saved_generation(gossip *g, int32_t generation)
+{
+    if (generation > g->saved_generation)
+        g->saved_generation = generation;
+}
+
 static void note_other_address(gossip *g, const member *m, bool newer, gossip_output *out)
 {
+    note_saved_generation(g, member_position(m).generation);
     if (m->generation >= g->other_generation) {
         strcpy(g->other_address, m->address);
         g->other_generation = m->generation;
@@ -237,6 +244,9 @@ static bool is_expelled(const gossip *g, const gossip_node *n)
 
 void gossip_remember_self(gossip *g, const gossip_node *n)
 {
+    if (tells(n, STATE_HOST_ID) && !is_other_host(g->self, n) &&
+        !bytes_eq_str(told_value(n, STATE_CHECKPOINT), CHECKPOINT_UNSAVED))
+        note_saved_generation(g, n->generation);
     if (n->generation >= g->shadow_generation)
         remember_status(g, told_value(n, STATE_STATUS));
     if (n->generation > g->shadow_generation)

@@ -10,6 +10,7 @@
 #include "server/membership/leaving.h"
 #include "server/membership/membership.h"
 #include "server/membership/place.h"
+#include "server/membership/safeguards.h"
 #include "server/native/connection.h"
 #include "server/state.h"
 #include "server/storage_guards.h"
@@ -112,6 +113,7 @@ static uint64_t placement_hash(const ring *r)
         buf_vbytes(&b, bytes_str(e->rack));
         buf_vbytes(&b, uuid_bytes(&e->host_id));
         buf_vint(&b, e->status);
+        buf_be32(&b, (uint32_t)e->generation); /* reveals an old copy of its data directory */
         buf_vint(&b, e->merges_schema);
         for (unsigned k = 0; k < e->n_tokens; k++)
             buf_vbytes(&b, e->tokens[k]);
@@ -193,6 +195,7 @@ static void take_ring(void *arg, ring *r)
         n->peers.running = true;
         env_spawn(n->home, keep_peers, n);
     }
+    safeguards_see_ring(n->safeguards, r, n->ring);
     ring_unref(n->ring);
     n->ring = r;
     membership_look(n->membership, r);
@@ -207,6 +210,7 @@ static void take_change(void *arg, const gossip_change *c)
         want_schema_of(n, c->address);
     if (c->kind == CHANGE_EXPELLED)
         node_retire(n);
+    safeguards_see_change(n->safeguards, c);
 }
 
 static double load_bytes(void *arg)
@@ -281,6 +285,7 @@ int cluster_open(node *n, const endpoint *self, err_info *err)
         .phi_convict_threshold = c->phi_convict_threshold,
         .ring_delay_us = c->ring_delay_ms * 1000,
         .first_arrival_us = c->fd_initial_value_ms * 1000,
+        .reuse_address = c->allow_address_reuse && !place_is_own(n),
         .on_ring = take_ring,
         .on_change = take_change,
         .load_bytes = load_bytes,
@@ -288,6 +293,7 @@ int cluster_open(node *n, const endpoint *self, err_info *err)
         .arg = n,
     };
     n->membership = membership_new(n);
+    n->safeguards = safeguards_new(n);
     return gossiper_new(n->home, &go, &n->gossiper, err);
 }
 
@@ -306,10 +312,8 @@ static int co_fn ask_seeds(node *n, err_info *err)
         if (r == 0)
             r = gossiper_shadow(n->gossiper, env_mono_us(n->home) + wait_us, err);
     }
-    int32_t generation = gossip_self(gossiper_state(n->gossiper))->generation;
-    if (r == 0 && generation != n->generation)
-        r = state_set_generation(n, generation, err);
-    return r;
+    n->generation = gossip_self(gossiper_state(n->gossiper))->generation;
+    return r == ERR_EXISTS ? safeguards_refuse_address(n->safeguards, err) : r;
 }
 
 static bool all_met(node *n)
@@ -339,6 +343,7 @@ static void start_gossip(node *n)
     tell_schema(n);
     gossiper_start(n->gossiper);
     topology_file_watch(n);
+    safeguards_start(n->safeguards);
 }
 
 int co_fn cluster_join(node *n, err_info *err)
@@ -351,6 +356,8 @@ int co_fn cluster_join(node *n, err_info *err)
     if (r == 0)
         r = place_recall(n, err);
     if (r == 0)
+        r = safeguards_recall(n->safeguards, err);
+    if (r == 0)
         r = messaging_start(n->messaging, err);
     if (r == 0)
         r = ask_seeds(n, err);
@@ -358,6 +365,10 @@ int co_fn cluster_join(node *n, err_info *err)
         r = leaving_check(n, err);
     if (r == 0)
         r = place_take(n, err);
+    if (r == 0)
+        r = safeguards_admit(n->safeguards, err);
+    if (r == 0)
+        r = state_set_generation(n, n->generation, err);
     if (r < 0)
         return r;
     bool takes_over = bootstrap_is_needed(n);
@@ -389,6 +400,7 @@ void co_fn cluster_leave(node *n)
     topology_file_unwatch(n);
     if (n->coordinator)
         coordinator_end_taking(n->coordinator);
+    safeguards_leave(n->safeguards);
     if (n->gossiper)
         gossiper_stop(n->gossiper);
 }
@@ -403,12 +415,14 @@ void co_fn cluster_silence(node *n)
            n->declaring.running)
         env_sleep_us(n->home, 10000);
     membership_stop(n->membership);
+    safeguards_stop(n->safeguards);
 }
 
 void cluster_close(node *n)
 {
     n->gossiper = gossiper_free(n->gossiper);
     n->membership = membership_free(n->membership);
+    n->safeguards = safeguards_free(n->safeguards);
     n->messaging = messaging_free(n->messaging);
     n->schema_told = schema_unref(n->schema_told);
 }
@@ -427,6 +441,8 @@ int co_fn cluster_gossip_on(node *n, err_info *err)
     int32_t now = (int32_t)(env_now_us(n->home) / 1000000);
     if (gossiper_running(n->gossiper))
         return 0;
+    if (n->mode == NODE_STARTING)
+        return err_set(err, ERR_INVALID, "This node has not joined the ring: run nodetool join");
     int r = state_set_generation(n, now > n->generation ? now : n->generation + 1, err);
     if (r < 0)
         return r;

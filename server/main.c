@@ -23,7 +23,7 @@ typedef struct daemon_process {
     runtime *runtime;
     node *node;
     admin *admin;
-    bool failed, stopping;
+    bool started, failed, stopping;
 } daemon_process;
 
 static void co_fn stop(void *arg)
@@ -37,6 +37,18 @@ static void co_fn stop(void *arg)
     node_stop(d->node);
     d->admin = admin_free(d->admin);
     runtime_stop(d->runtime);
+}
+
+/* The node has learned after its start that it must not be in the ring. */
+static void co_fn on_refusal(void *arg, const err_info *why)
+{
+    enum { POLL_US = 10000 };
+    daemon_process *d = arg;
+    daemon_failed(&d->link, why->text);
+    d->failed = true;
+    while (!d->started && !d->stopping && !d->node->joining)
+        env_sleep_us(d->node->home, POLL_US);
+    stop(d);
 }
 
 static void co_fn start(void *arg)
@@ -63,6 +75,7 @@ static void co_fn start(void *arg)
         runtime_stop(d->runtime);
         return;
     }
+    d->started = true;
     daemon_ready(&d->link);
 }
 
@@ -127,6 +140,8 @@ static int run(daemon_process *d, err_info *err)
     d->node = node_new(c, runtime_env(d->runtime, 0), err);
     if (!d->node)
         return err->code;
+    d->node->on_refusal = on_refusal;
+    d->node->refusal_arg = d;
     runtime_on_signal(d->runtime, SIGTERM, on_stop_signal, d);
     runtime_on_signal(d->runtime, SIGINT, on_stop_signal, d);
     runtime_on_signal(d->runtime, SIGHUP, on_reopen_signal, d);

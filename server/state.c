@@ -87,28 +87,42 @@ static int co_fn host_id(node *n, arena *a, err_info *err)
     return state_put(n, "host_id", uuid_bytes(&n->host_id), err);
 }
 
+int co_fn state_save_generation(node *n, err_info *err)
+{
+    uint8_t out[4];
+    put_be32(out, (uint32_t)n->generation);
+    return state_put(n, "gossip_generation", bytes_of(out, 4), err);
+}
+
 int co_fn state_set_generation(node *n, int32_t generation, err_info *err)
 {
     uint8_t out[4];
     n->generation = generation;
     put_be32(out, (uint32_t)generation);
-    int r = state_put(n, "gossip_generation", bytes_of(out, 4), err);
+    int r = state_save_generation(n, err);
     if (r != ERR_NO_SPACE)
         return r;
     /* A full disk must not prevent a start. If this is lost, the next start has its clock. */
+    gossiper_set(n->gossiper, STATE_CHECKPOINT, BYTES_LIT(CHECKPOINT_UNSAVED));
     return state_write(n, "gossip_generation", bytes_of(out, 4), WRITE_VOLATILE, err);
 }
 
-/* Start time in seconds, and always larger than the last one. */
-static int co_fn generation(node *n, arena *a, err_info *err)
+int co_fn state_last_generation(node *n, arena *a, int32_t *ret, err_info *err)
 {
     bytes v;
     int r = state_get(n, "gossip_generation", a, &v, err);
-    if (r < 0)
-        return r;
-    int32_t now = (int32_t)(n->info.started_us / 1000000);
-    int32_t last = v.n == 4 ? (int32_t)get_be32(v.p) : 0;
-    return state_set_generation(n, now > last ? now : last + 1, err);
+    *ret = v.n == 4 ? (int32_t)get_be32(v.p) : 0;
+    return r;
+}
+
+/* Start time in seconds, and always larger than the last one. It is stored only when the node
+ * announces it: a refused start must not make an old data directory look current. */
+static int co_fn generation(node *n, arena *a, err_info *err)
+{
+    int32_t last, now = (int32_t)(n->info.started_us / 1000000);
+    int r = state_last_generation(n, a, &last, err);
+    n->generation = now > last ? now : last + 1;
+    return r;
 }
 
 static int by_bytes(const void *a, const void *b)
@@ -135,10 +149,18 @@ static int choose_tokens(node *n, arena *a, bytes **ret, unsigned *ret_n, err_in
     int r = given ? configured_tokens(n, a, tokens, err) : 0;
     for (unsigned i = 0; i < count && !given; i++)
         tokens[i] = token_random(n->info.partitioner, env_random(n->home), env_random(n->home), a);
+    if (r < 0)
+        return r;
     qsort(tokens, count, sizeof *tokens, by_bytes);
+    for (unsigned i = 1; i < count && given && !n->config->allow_duplicate_tokens; i++)
+        if (bytes_eq(tokens[i - 1], tokens[i]))
+            return err_set(err, ERR_CONFIG,
+                           "initial_token lists the token %s twice. List each token once, or start "
+                           "with -Dcassandra.allow_duplicate_tokens=true",
+                           token_to_text(n->info.partitioner, tokens[i], a));
     *ret = tokens;
     *ret_n = count;
-    return r;
+    return 0;
 }
 
 /* The ring knows this node by them, and its data lie where they say: no configuration changes them.
@@ -177,7 +199,7 @@ static int co_fn tokens(node *n, arena *a, endpoint *ret, err_info *err)
     int r = state_get(n, "tokens", a, &v, err);
     if (r < 0)
         return r;
-    if (v.p)
+    if (v.n)
         return saved_tokens(n, v, a, ret, err);
     r = choose_tokens(n, a, &list, &ret->n_tokens, err);
     ret->tokens = list;

@@ -13,6 +13,8 @@ int co_fn state_identity(node *n, arena *a, endpoint *ret, err_info *err);
 int co_fn state_last_generation(node *n, arena *a, int32_t *ret, err_info *err);
 /* The next life of this node in gossip: kept before it is told. */
 int co_fn state_set_generation(node *n, int32_t generation, err_info *err);
+/* Stores the current generation again, after a full disk prevented that. */
+int co_fn state_save_generation(node *n, err_info *err);
 /* Writes the system keyspaces' own rows into system_schema, for clients that list them; only when
  * they differ from what was written before. */
 int co_fn state_system_schema(node *n, err_info *err);

@@ -70,6 +70,7 @@ void storage_stats(storage *s, const uuid *table, storage_table_stats *ret)
     table_view_unref(v);
     ret->total_bytes = ret->live_bytes;
     ret->memtable_switches = t->switches;
+    ret->purged_s = t->purged_s;
     for (unsigned i = 0; i < t->n_users; i++)
         add_counters(t->users[i].counters, ret);
 }

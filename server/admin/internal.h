@@ -11,6 +11,7 @@
 #include "server/admin/admin.h"
 #include "server/admin/endpoints.h"
 #include "server/admin/http.h"
+#include "server/membership/clock_skew.h"
 #include "server/pools.h"
 
 enum { ADMIN_PARAMS_MAX = 64, ADMIN_LISTENERS = 2 };
@@ -131,5 +132,6 @@ void memory_usage(uint64_t *ret_resident, uint64_t *ret_total);
 /* ring.c: a partition key as text: one value, or several joined by ':'. The last value may contain
  * ':' itself. */
 int request_key(const table *t, const char *text, arena *a, bytes *ret, err_info *err);
+json_t *clock_skew_json(const endpoint *peer, const clock_skew *skew);
 /* caches.c */
 json_t *cache_json(const node *n, cache_kind kind);

@@ -1,5 +1,6 @@
 /* metrics.c: counters for scrapers, in the Prometheus text format 0.0.4. */
 #include <stdio.h>
+#include <stdlib.h>
 
 #include "coordinator/hints/hints.h"
 #include "server/admin/internal.h"
@@ -131,6 +132,17 @@ static void put_hints(buf *out, node *n)
     put(out, "ilion_hints_owed_nodes", "gauge", "Nodes that hints are kept for.", h.owed);
 }
 
+static void put_clock_skew(buf *out, node *n)
+{
+    clock_skew skew = {0};
+    ring *r = coordinator_ring(n->coordinator, n->home);
+    clock_skew_largest(n, r, &skew);
+    put(out, "ilion_clock_skew_microseconds", "gauge",
+        "The largest difference between this node's clock and a live peer's.",
+        (uint64_t)llabs(skew.offset_us));
+    ring_unref(r);
+}
+
 static void put_process(buf *out, node *n)
 {
     uint64_t resident, total;
@@ -168,6 +180,7 @@ int co_fn admin_metrics(admin_request *q)
     put_cache(&q->text, n, CACHE_ROWS, "row");
     put_compactions(&q->text, n, &q->arena);
     put_hints(&q->text, n);
+    put_clock_skew(&q->text, n);
     put_process(&q->text, n);
     return 0;
 }

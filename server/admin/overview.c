@@ -63,6 +63,10 @@ int co_fn admin_info(admin_request *q)
         (json_int_t)resident, "memory_total_bytes", (json_int_t)total, "datacenter", self->dc,
         "rack", self->rack, "exceptions", 0, "key_cache", cache_json(n, CACHE_KEYS), "row_cache",
         cache_json(n, CACHE_ROWS), "trace_probability", atomic_load(&n->tracing.probability));
+    clock_skew skew;
+    const endpoint *peer = clock_skew_largest(n, r, &skew);
+    if (peer)
+        json_object_set_new(q->json, "clock_skew", clock_skew_json(peer, &skew));
     ring_unref(r);
     return 0;
 }

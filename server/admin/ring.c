@@ -90,6 +90,12 @@ static double *co_fn reckon_shares(admin_request *q, const view *v)
     return shares;
 }
 
+json_t *clock_skew_json(const endpoint *peer, const clock_skew *skew)
+{
+    return json_pack("{s:s, s:f, s:b}", "address", peer->address, "offset_s",
+                     (double)skew->offset_us / 1e6, "excessive", (int)skew->excessive);
+}
+
 static json_t *node_json(admin_request *q, const view *v, unsigned i, double owns)
 {
     static const char *const states[] = {"Normal", "Joining", "Leaving", "Moving"};
@@ -98,11 +104,15 @@ static json_t *node_json(admin_request *q, const view *v, unsigned i, double own
     char id[UUID_TEXT];
     double load = i == r->local ? (double)storage_load_bytes(q->node->storage) : e->load_bytes;
     const char *first = e->n_tokens ? token_to_text(r->partitioner, e->tokens[0], &q->arena) : "";
-    return json_pack("{s:s, s:i, s:s, s:s, s:s, s:s, s:f, s:i, s:f, s:s, s:s}", "address",
-                     e->address, "port", (int)e->storage_port, "datacenter", e->dc, "rack", e->rack,
-                     "status", e->alive ? "Up" : "Down", "state", states[e->status], "load_bytes",
-                     load, "n_tokens", (int)e->n_tokens, "owns", owns, "host_id",
-                     uuid_format(e->host_id, id), "token", first);
+    json_t *json = json_pack("{s:s, s:i, s:s, s:s, s:s, s:s, s:f, s:i, s:f, s:s, s:s}", "address",
+                             e->address, "port", (int)e->storage_port, "datacenter", e->dc, "rack",
+                             e->rack, "status", e->alive ? "Up" : "Down", "state",
+                             states[e->status], "load_bytes", load, "n_tokens", (int)e->n_tokens,
+                             "owns", owns, "host_id", uuid_format(e->host_id, id), "token", first);
+    clock_skew skew;
+    if (clock_skew_of(q->node, e, &skew))
+        json_object_set_new(json, "clock_skew", clock_skew_json(e, &skew));
+    return json;
 }
 
 static json_t *co_fn nodes_json(admin_request *q, const view *v)

@@ -4,6 +4,7 @@
 #include "server/cluster.h"
 #include "server/membership/membership.h"
 #include "server/membership/place.h"
+#include "server/membership/safeguards.h"
 #include "server/state.h"
 
 enum {
@@ -127,7 +128,9 @@ static int co_fn take_turn(node *n, err_info *err)
                           .gone = n->replaces};
     int64_t say_us = env_mono_us(n->home);
     for (;;) {
-        int r = membership_change(n->membership, &t, err);
+        int r = safeguards_check_tokens(n->safeguards, err);
+        if (r == 0)
+            r = membership_change(n->membership, &t, err);
         bool waits = r == ERR_EXISTS || r == ERR_UNAVAILABLE || r == ERR_CANCELLED;
         if (!waits || is_stopping(n))
             return r;

@@ -96,6 +96,12 @@ bool checkpoint_is_due(const safeguards *s)
            (age_us >= BUSY_PERIOD_US && commitlog_size(s) != s->checkpoint.commitlog_bytes);
 }
 
+static bool is_generation_saved(const node *n)
+{
+    const member *self = gossip_self(gossiper_state(n->gossiper));
+    return !bytes_eq_str(member_value(self, STATE_CHECKPOINT), CHECKPOINT_UNSAVED);
+}
+
 void co_fn checkpoint_write(safeguards *s, bool last)
 {
     node *n = s->node;
@@ -106,7 +112,10 @@ void co_fn checkpoint_write(safeguards *s, bool last)
     co_lock(n->home, &s->checkpoint.lock);
     s->checkpoint.number++;
     encode(s, &out);
-    if (state_put(n, "checkpoint", buf_view(&out), &err) == 0)
+    int r = is_generation_saved(n) ? 0 : state_save_generation(n, &err);
+    if (r == 0)
+        r = state_put(n, "checkpoint", buf_view(&out), &err);
+    if (r == 0)
         gossiper_set_checkpoint(n->gossiper, s->checkpoint.number, last);
     else
         log_debug(n->home->log, "Failed to write a checkpoint: %s", err.text);

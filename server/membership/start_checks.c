@@ -218,8 +218,8 @@ int co_fn safeguards_admit(safeguards *s, err_info *err)
         r = check_member(s, stored_address, &a, err);
     if (r == 0)
         r = safeguards_check_tokens(s, err);
-    if (r == 0 && !bytes_eq(stored_address, address))
-        r = state_put(n, "address", address, err);
+    if (r == 0 && !bytes_eq(stored_address, address)) /* a full disk must not prevent a start */
+        state_put(n, "address", address, &(err_info){0});
     arena_done(&a);
     return r;
 }

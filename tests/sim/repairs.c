@@ -356,6 +356,7 @@ static void co_fn miss_deletions(repair_run *w)
         sim_node_run(other->host, compact_main, other);
     }
     env_sleep_us(home_of(w), 5000000);
+    m->config->allow_stale_data = true;
     if (sim_member_start(m, SETTLE_US) < 0)
         report_failure(w->report, "a node does not come back: %s", m->failure.text);
 }

@@ -105,6 +105,21 @@ static long long count_tokens(const json_t *nodes)
     return n;
 }
 
+static void put_skew_notes(buf *out, const json_t *nodes)
+{
+    size_t i;
+    json_t *node;
+    json_array_foreach(nodes, i, node)
+    {
+        const json_t *skew = json_object_get(node, "clock_skew");
+        double offset_s = field_real(skew, "offset_s");
+        if (field_bool(skew, "excessive"))
+            buf_printf(out, "Note: Clock skew: the clock of /%s is %.3f s %s this node's\n",
+                       field_str(skew, "address"), offset_s > 0 ? offset_s : -offset_s,
+                       offset_s > 0 ? "ahead of" : "behind");
+    }
+}
+
 void format_status(buf *out, const json_t *status)
 {
     const json_t *nodes = json_object_get(status, "nodes");
@@ -120,6 +135,7 @@ void format_status(buf *out, const json_t *status)
         put_status_dc(&v, nodes, dcs.p[i]);
     }
     buf_printf(out, "\n%s", v.effective ? "" : note);
+    put_skew_notes(out, nodes);
     vec_done(&dcs);
 }
 

@@ -74,6 +74,10 @@ void format_info(buf *out, const json_t *info, bool all_tokens)
     put_cache(out, "Key Cache", json_object_get(info, "key_cache"));
     put_cache(out, "Row Cache", json_object_get(info, "row_cache"));
     put_tokens(out, json_object_get(info, "tokens"), all_tokens);
+    const json_t *skew = json_object_get(info, "clock_skew");
+    if (skew)
+        buf_printf(out, "%-23s: %+.3f s at /%s\n", "Largest Clock Skew",
+                   field_real(skew, "offset_s"), field_str(skew, "address"));
 }
 
 void format_running(buf *out, const json_t *info, const char *field)

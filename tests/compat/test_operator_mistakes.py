@@ -1,0 +1,197 @@
+"""Real nodes refuse operator mistakes, and the advice and the override of each refusal work.
+
+tests/sim/mistakes.c has the cases that need partitions, skewed clocks or hours of time.
+"""
+import os
+import pathlib
+import re
+import shutil
+import time
+
+import pytest
+
+import driver
+from test_hints import own_rows, write
+from test_joins import configure, lose_disk
+from test_nodetool import get
+from test_ring import PATIENCE_S, SOON_SURE, Ring, change_config
+
+cassandra = pytest.importorskip('cassandra', reason='python3-cassandra is not installed')
+from cassandra import ConsistencyLevel as CL  # noqa: E402
+from cassandra.query import SimpleStatement  # noqa: E402
+
+ROWS = set(range(50))
+PARTS = 'data', 'commitlog'
+MANUAL = pathlib.Path(__file__).parents[2] / 'docs' / 'troubleshooting.md'
+
+
+@pytest.fixture
+def ring():
+    """Two nodes that both have all rows, and a third that is not started. The first is the only seed."""
+    r = Ring(config=SOON_SURE + 'write_request_timeout: 500ms\ncounter_write_request_timeout: 500ms\n')
+    try:
+        for node in r.nodes[:2]:
+            node.start()
+        execute(r, r.nodes[0],
+                "CREATE KEYSPACE ks WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 2}",
+                'CREATE TABLE ks.t (k int PRIMARY KEY, v int)')
+        r.wait_states({'UN': 2}, r.nodes[:2])
+        with r.cluster(r.nodes[0]) as c:
+            write(c.connect(), ROWS, CL.ALL, 'ks.t')
+        yield r
+    finally:
+        r.remove()
+
+
+def execute(ring, node, *statements):
+    with ring.cluster(node, max_schema_agreement_wait=0.01) as c:
+        session = c.connect()
+        for statement in statements:
+            session.execute(SimpleStatement(statement, consistency_level=CL.ONE))
+
+
+def exit_message(node, words):
+    assert node.process.wait(PATIENCE_S) == 1, node.log()
+    message = node.log_lines('iliond: ')[-1]
+    assert words in message and words in MANUAL.read_text()
+    return message
+
+
+def refusal(node, words):
+    node.launch()
+    return exit_message(node, words)
+
+
+def start_with(node, message, name):
+    """Starts the node once with the property that its refusal names."""
+    node.properties.append(re.search(rf'-Dcassandra\.{name}\w*=\w+(\.\d+)*', message)[0])
+    node.start()
+    node.properties.pop()
+
+
+def copy_directories(source, target):
+    for part in PARTS:
+        shutil.rmtree(os.path.join(target, part), ignore_errors=True)
+        shutil.copytree(os.path.join(source, part), os.path.join(target, part))
+
+
+def test_the_only_seed_is_wiped(ring):
+    seed, other, _ = ring.nodes
+    host_id = get(seed, 'info')['host_id']
+    lose_disk(seed)
+    refusal(seed, 'already exists, cancelling join')
+    assert host_id in ring.nodetool(other, 'status')
+    message = refusal(seed, 'already exists, cancelling join')
+    change_config(seed, 'seeds: "127.0.0.1"', f'seeds: "{other.host}"')
+    start_with(seed, message, 'replace_address')
+    assert own_rows(ring, seed, 'ks.t') == ROWS
+
+    generation = get(seed, 'info')['generation']
+    seed.stop()
+    time.sleep(max(0, generation + 1 - time.time()))  # a wiped node takes its generation from the clock
+    lose_disk(seed)
+    change_config(seed, f'seeds: "{other.host}"', 'seeds: "127.0.0.1"')
+    start_with(seed, refusal(seed, 'already exists, cancelling join'), 'allow_address_reuse')
+    ring.wait_states({'UN': 2}, [seed, other])
+    assert host_id not in ring.nodetool(other, 'status')
+
+
+def test_a_copy_starts_at_another_address(ring):
+    seed, original, copy = ring.nodes
+    original.stop()
+    copy_directories(original.dir, copy.dir)
+    original.start()
+    message = refusal(copy, 'is in use by the live node')
+    assert ring.states(seed) == [('UN', seed.host), ('UN', original.host)]
+
+    copy.properties.append('-Dcassandra.allow_stale_data=true')
+    start_with(copy, message, 'allow_duplicate_host_id')
+    exit_message(original, 'which started later from a copy')
+
+    copy.stop()  # a real change of address
+    copy_directories(copy.dir, original.dir)
+    original.start()
+    assert own_rows(ring, original, 'ks.t') == ROWS
+
+
+def test_an_older_copy_returns(ring, tmp_path):
+    seed, node, _ = ring.nodes
+    node.stop()
+    copy_directories(node.dir, tmp_path)
+    node.start()
+    ring.wait_states({'UN': 2}, [seed, node])
+    execute(ring, seed, 'TRUNCATE ks.t')
+    node.stop()
+    copy_directories(tmp_path, node.dir)
+    refusal(node, 'The data directory is an older copy')
+    message = refusal(node, 'The data directory is an older copy')
+    lose_disk(node)
+    start_with(node, message, 'replace_address')
+    assert own_rows(ring, node, 'ks.t') == set()
+
+    node.stop()
+    copy_directories(tmp_path, node.dir)
+    start_with(node, refusal(node, 'The data directory is an older copy'), 'allow_stale_data')
+    assert node.log_lines('WARN', 'Starting in spite of a failed check')
+    node.restart()
+
+
+def test_a_node_returns_after_its_tombstones_are_purged(ring):
+    seed, node, _ = ring.nodes
+    execute(ring, seed, 'ALTER TABLE ks.t WITH gc_grace_seconds = 1')
+    ring.nodetool(seed, 'flush')
+    node.stop()
+    execute(ring, seed, 'DELETE FROM ks.t WHERE k = 1')
+    time.sleep(2.1)
+    ring.nodetool(seed, 'flush')
+    ring.nodetool(seed, 'compact', 'ks')
+    message = refusal(node, 'was down for longer than gc_grace_seconds')
+    assert 'ks.t' in message
+    lose_disk(node)
+    start_with(node, message, 'replace_address')
+    assert own_rows(ring, node, 'ks.t') == ROWS - {1}
+
+
+def test_tokens_that_are_taken(ring):
+    seed, _, new = ring.nodes
+    token = get(seed, 'info')['tokens'][0]
+    change_config(new, 'num_tokens: 256', 'num_tokens: 2')
+    configure(new, 'initial_token: 7,7\n')
+    refusal(new, 'initial_token lists the token')
+    change_config(new, '7,7', f'7,{token}')
+    assert f'{token} is not allowed: it belongs to /{seed.host}' in refusal(new, 'Bootstrapping to existing token')
+    change_config(new, f'7,{token}', '7,8')
+    new.start()
+    assert get(new, 'info')['tokens'] == ['7', '8']
+
+    while 'clock_skew' not in get(new, 'info'):  # all nodes share the machine's clock
+        time.sleep(0.05)
+    assert re.search(r'(?m)^Largest Clock Skew +: [+-]0\.\d{3} s at /127\.0\.0\.[12]$', ring.nodetool(new, 'info'))
+    assert 'Clock skew' not in ring.nodetool(new, 'status')
+
+
+def test_a_conditional_write_supersedes_future_timestamps(node):
+    ahead = int((time.time() + 3600) * 1e6)
+    with driver.cluster_of(node) as cluster:
+        session = cluster.connect()
+        session.execute("CREATE KEYSPACE future WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 1}")
+        session.execute('CREATE TABLE future.t (k int, c int, s int static, v blob, PRIMARY KEY (k, c))')
+
+        def applied(statement):
+            assert session.execute(statement).was_applied
+
+        session.execute(f'UPDATE future.t USING TIMESTAMP {ahead} SET s = 1 WHERE k = 1')
+        applied('UPDATE future.t SET s = 2, v = 0x02 WHERE k = 1 AND c = 1 IF v = null')
+        assert tuple(session.execute('SELECT s, v FROM future.t WHERE k = 1').one()) == (2, b'\2')
+
+        # The newest row is on a later page than the first.
+        insert = session.prepare('INSERT INTO future.t (k, c, v) VALUES (1, ?, ?) USING TIMESTAMP ?')
+        for c in range(2, 30):
+            session.execute(insert, (c, bytes(100000), ahead + 1000 * c))
+        applied('BEGIN BATCH DELETE s FROM future.t WHERE k = 1 IF s = 2; DELETE FROM future.t WHERE k = 1; APPLY BATCH')
+        assert not list(session.execute('SELECT c FROM future.t WHERE k = 1'))
+
+        session.execute(f'DELETE FROM future.t USING TIMESTAMP {2 ** 63 - 1} WHERE k = 2')
+        with pytest.raises(cassandra.InvalidRequest, match='no write can supersede'):
+            session.execute('INSERT INTO future.t (k, c) VALUES (2, 1) IF NOT EXISTS')
+        session.execute('DROP KEYSPACE future')
