@@ -134,10 +134,10 @@ int run_upgrade(const command *c, session *s, err_info *err)
 static int load(session *s, buf *query, err_info *err)
 {
     const nodetool_options *o = s->options;
-    const flag flags[] = {{o->extended, "extended"}, {o->quick, "quick"}};
+    const flag flags[] = {{o->extended, "extended"}, {o->quick, "quick"}, {o->force, "force"}};
     json_t *answer, *one;
     size_t i;
-    int r = act(s, query, flags, 2, &answer, err);
+    int r = act(s, query, flags, 3, &answer, err);
     if (r < 0)
         return r;
     json_array_foreach(json_object_get(answer, "loaded"), i, one)

@@ -68,7 +68,8 @@
     X(all_sstables, "a", "include-all-sstables", false,                                            \
       "upgradesstables statusautocompaction repair_admin", "all of them")                          \
     X(extended, "e", "extended-verify", false, "verify import refresh", "the values of rows, too") \
-    X(force, "f", "force", false, "decommission repair verify", "whatever speaks against it")      \
+    X(force, "f", "force", false, "decommission repair verify import refresh",                     \
+      "whatever speaks against it")                                                                \
     X(quick, "q", "quick", false, "import refresh", "without reading the files through")           \
     X(hex, "hf", "hex-format", false, "getsstables", "the key is in hexadecimal")                  \
     X(granularity, "g", "granularity", true, "garbagecollect", "ROW (the default) or CELL")        \
