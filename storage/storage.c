@@ -4,6 +4,7 @@
 
 #include "storage/compaction/compaction.h"
 #include "storage/files/files.h"
+#include "storage/files/folder.h"
 #include "storage/files/publish.h"
 #include "storage/flush/flush.h"
 #include "storage/flush/pressure.h"
@@ -138,8 +139,7 @@ int storage_drop(storage *s, const uuid *table, err_info *err)
     int r = truncate_table(s, t, true, err);
     if (r == 0 && t->directory) {
         autofree char *path = xprintf("%s/%s", s->o.data_dir, t->directory);
-        env_rmdir(s->env, path,
-                  NULL); /* not while a reader has a file of it; the next start does */
+        folder_remove(s->env, path); /* while a reader has a file of it, the next start does */
     }
     return r;
 }

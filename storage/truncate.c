@@ -10,6 +10,7 @@
 #include "storage/flush/pressure.h"
 #include "storage/frame/failure.h"
 #include "storage/read/caches.h"
+#include "storage/restore/restore.h"
 
 static void truncate_put_edits(storage *s, const storage_table *t, const table_view *v, bool drop,
                                buf *edits)
@@ -62,6 +63,8 @@ int truncate_table(storage *s, storage_table *t, bool drop, err_info *err)
     int r = publish_patiently(s, &edits, &why);
     if (r == 0)
         truncate_let_go(s, t, v);
+    if (r == 0)
+        restore_note_truncation(s, t, drop);
     table_view_release(s, v);
     flush_unlock(s, t);
     compactor_end_clearing(s, t);
