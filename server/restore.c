@@ -151,3 +151,36 @@ int restore_finish(node *n, err_info *err)
     schema_unref(s);
     return r;
 }
+
+static bool all_built(node *n)
+{
+    schema *s = coordinator_schema(n->coordinator, n->home);
+    bool built = true;
+    for (unsigned i = 0; i < s->n_tables && built; i++) {
+        const table *t = s->tables[i];
+        built = !t->view || coordinator_has_built_view(n->coordinator, t);
+        for (unsigned k = 0; k < t->n_indexes && built; k++)
+            built = !t->indexes[k].column || coordinator_has_built(n->coordinator, &t->indexes[k]);
+    }
+    schema_unref(s);
+    return built;
+}
+
+int restore_await_builds(node *n, err_info *err)
+{
+    enum { PATIENCE_US = 10000000, PAUSE_US = 10000 };
+    if (!storage_was_restored(n->storage))
+        return 0;
+    int64_t until = env_mono_us(n->home) + PATIENCE_US;
+    n->joining = true; /* a stop waits for this coroutine */
+    while (n->watching && !all_built(n) && env_mono_us(n->home) < until)
+        env_sleep_us(n->home, PAUSE_US);
+    n->joining = false;
+    if (!n->watching)
+        return err_set(err, ERR_CANCELLED, "This node is stopping");
+    if (!all_built(n))
+        log_warn(n->home->log,
+                 "Indexes and materialized views are still being rebuilt after the restore; "
+                 "views are incomplete until nodetool viewbuildstatus reports success");
+    return 0;
+}
