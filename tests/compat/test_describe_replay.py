@@ -85,7 +85,7 @@ def hostile_schema(seed):
         f'AND bloom_filter_fp_chance = {draw.uniform(0.001, 1)}',
         f'CREATE INDEX {index} ON {table} ({draw.choice(["keys", "values", "entries"])}({m}))',
         f'CREATE INDEX ON {table} ({v})',
-        f"CREATE CUSTOM INDEX ON {table} ({other}) USING 'sai' WITH OPTIONS = {{{literal(text())}: {literal(text())}}}",
+        f"CREATE CUSTOM INDEX ON {table} ({other}) USING 'sasi' WITH OPTIONS = {{{literal(text())}: {literal(text())}}}",
         f'CREATE MATERIALIZED VIEW {view} AS SELECT {v}, {k}, {c} FROM {table} WHERE {v} IS NOT NULL AND '
         f'{k} IN ({literal(text())}, {literal(text())}) AND {c} > {literal(text())} PRIMARY KEY ({v}, {k}, {c}) '
         f'WITH comment = {literal(text())}',
