@@ -272,6 +272,12 @@ void gossiper_adopt(gossiper *g, uuid host)
     gossiper_set(g, STATE_HOST_ID, bytes_str(uuid_format(host, text)));
 }
 
+void gossiper_set_generation(gossiper *g, int32_t generation)
+{
+    must(!g->running);
+    gossip_restart(g->gossip, generation);
+}
+
 void gossiper_hide(gossiper *g, bool hidden)
 {
     __atomic_store_n(&g->hidden, hidden, __ATOMIC_RELAXED);

@@ -49,6 +49,8 @@ int gossiper_recall(gossiper *g, bytes saved, err_info *err);
 int co_fn gossiper_shadow(gossiper *g, int64_t deadline, err_info *err);
 /* Before gossiper_start: this node is who had its address before, a host that is dead. */
 void gossiper_adopt(gossiper *g, uuid host);
+/* Before gossiper_start: the node starts with this newer generation. */
+void gossiper_set_generation(gossiper *g, int32_t generation);
 /* The others take this node for down, though it hears of all. */
 void gossiper_hide(gossiper *g, bool hidden);
 /* Announces this node, publishes the first ring, starts the rounds; does not wait for others. */

@@ -3,8 +3,8 @@
  *
  * It takes two steps: a majority promises a new ballot, and reads; then it accepts what is to be
  * written (model/paxos.h). From then on it is decided, and written like everything else, with the
- * ballot as its timestamp, to every replica: what each of them knows of it, a row of system.paxos,
- * goes along in the same write, so that both are there or none.
+ * ballot or a later timestamp (cas.c), to every replica: what each of them knows of it, a row of
+ * system.paxos, goes along in the same write, so that both are there or none.
  *
  * The client need not wait for that: replicas let nobody read what they have accepted before it is
  * written (replicas/uncommitted.h). So two round trips do, unless the client wants more replicas to

@@ -11,7 +11,7 @@ bool refusal_is_overridden(const safeguards *s, refusal_kind kind)
     return kind == REFUSAL_ADDRESS   ? c->allow_address_reuse
            : kind == REFUSAL_HOST_ID ? c->allow_duplicate_host_id
            : kind == REFUSAL_TOKENS  ? c->allow_duplicate_tokens
-                                     : c->allow_stale_data;
+                                     : c->allow_stale_data || s->is_restored;
 }
 
 static const char *how_to_replace(const safeguards *s, arena *a)

@@ -34,9 +34,10 @@ struct safeguards {
     int64_t last_up_us;    /* the last time at which the node is known to have run */
     vec(absence) absences; /* counted by earlier runs */
     int32_t generation;
-    bool is_member; /* it was in the ring, and has its data */
-    bool is_new;    /* it brings its own tokens into the ring */
-    bool withholds; /* it is new and alone, so it serves no reads to peers */
+    bool is_restored; /* an operator has put a backup in place */
+    bool is_member;   /* it was in the ring, and has its data */
+    bool is_new;      /* it brings its own tokens into the ring */
+    bool withholds;   /* it is new and alone, so it serves no reads to peers */
     struct {
         co_mutex lock;
         uint64_t number;

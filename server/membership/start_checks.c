@@ -1,6 +1,7 @@
 /* The checks that a node passes before it announces itself. */
 #include "server/membership/safeguards_internal.h"
 #include "server/state.h"
+#include "storage/restore/restore.h"
 #include "storage/storage.h"
 
 /* An absence of up to this length is ordinary maintenance, however short gc_grace_seconds is. */
@@ -11,7 +12,9 @@ static int unless_overridden(const safeguards *s, refusal_kind kind, int r, cons
 {
     if (r == 0 || !refusal_is_overridden(s, kind))
         return r;
-    log_warn(s->node->home->log, "Starting in spite of a failed check: %s", err->text);
+    log_warn(s->node->home->log, "Starting in spite of a failed check, because %s: %s",
+             kind == REFUSAL_STALE && s->is_restored ? "a backup was restored" : "it is overridden",
+             err->text);
     return 0;
 }
 
@@ -166,6 +169,16 @@ static int check_absence(const safeguards *s, const peer_report *p, err_info *wa
     return r;
 }
 
+/* Peers ignore a generation that is not newer than the one they know. */
+static void pass_generation(safeguards *s, const peer_report *p)
+{
+    if (p->result < 0 || p->position.generation < s->generation ||
+        p->position.generation == INT32_MAX)
+        return;
+    s->node->generation = s->generation = p->position.generation + 1;
+    gossiper_set_generation(s->node->gossiper, s->generation);
+}
+
 /* The shadow round also works with seeds of earlier releases, but shows only the generation. */
 static int co_fn check_data(safeguards *s, arena *a, err_info *err)
 {
@@ -179,6 +192,8 @@ static int co_fn check_data(safeguards *s, arena *a, err_info *err)
             reports[n++].address = arena_strdup(a, m->address);
     }
     peer_reports_ask(s, reports, n, a);
+    for (unsigned i = 0; i < n; i++)
+        pass_generation(s, &reports[i]);
     int r = 0;
     for (unsigned i = 0; i < n && r == 0; i++)
         r = start_check_position(s, &reports[i], err);
@@ -208,6 +223,7 @@ int co_fn safeguards_admit(safeguards *s, err_info *err)
     bytes stored_address, address = bytes_str(n->config->broadcast_address);
     arena a;
     s->generation = n->generation;
+    s->is_restored = storage_was_restored(n->storage);
     s->is_member = n->known && !n->restores && s->position.generation;
     s->is_new = !n->known && !n->restores && uuid_eq(n->replaces, (uuid){0});
     arena_init(&a, 4096);
