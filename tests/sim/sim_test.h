@@ -41,6 +41,7 @@ extern const workload workload_changes;
 extern const workload workload_repairs;
 extern const workload workload_truncations;
 extern const workload workload_idle;
+extern const workload workload_mistakes;
 extern const workload workload_indexes;
 extern const workload workload_views;
 extern const workload workload_storage_model;
