@@ -8,7 +8,7 @@ test('sim-register', executable('sim_register_test', 'register_test.c', 'registe
 
 subdir('storage')
 sim_run = executable('sim_run', 'run.c', 'answers.c', 'batches.c', 'cas.c', 'changes.c', 'checker.c', 'client.c', 'cluster.c', 'converge.c', 'counters.c', 'decisions.c', 'faults.c', 'heirs.c', 'hints.c', 'idle.c', 'indexes.c', 'joins.c',
-  'kv.c', 'mistakes.c', 'overtaken.c', 'question.c', 'quorum.c', 'regions.c', 'register.c', 'repairs.c', 'reshape.c', 'ring.c', 'schema.c', 'single.c', 'story.c', 'stragglers.c', 'truncations.c', 'views.c', 'waits.c', storage_sim, include_directories: inc, dependencies: [server, native, runtime_sim])
+  'kv.c', 'mistakes.c', 'overtaken.c', 'question.c', 'quorum.c', 'regions.c', 'register.c', 'repairs.c', 'reshape.c', 'ring.c', 'schema.c', 'single.c', 'story.c', 'stragglers.c', 'truncations.c', 'views.c', 'waits.c', 'shapes.c', 'shapes_cql.c', 'shapes_thrift.c', 'full_disks.c', storage_sim, include_directories: inc, dependencies: [server, native, runtime_sim])
 sim_seeds = files('seeds.txt')
 # How many seeds scripts/test draws of each; those in seeds.txt come first.
 sim_workloads = {
@@ -36,6 +36,8 @@ sim_workloads = {
   'cas-alone': '5',
   'decisions': '4',
   'heirs': '4',
+  'shapes': '36',
+  'full-disks': '6',
   'indexes': '40',
   'views': '40',
   'storage-model': '8',

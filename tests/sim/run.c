@@ -39,7 +39,8 @@ static const workload *const workloads[] = {
     &workload_storage_model, &workload_storage_crash, &workload_storage_cut,
     &workload_storage_fault, &workload_storage_flip,  &workload_truncations,
     &workload_overtaken,     &workload_decisions,     &workload_heirs,
-    &workload_stragglers,    &workload_views};
+    &workload_stragglers,    &workload_views,         &workload_shapes,
+    &workload_full_disks};
 
 void report_failure(sim_report *r, const char *fmt, ...)
 {

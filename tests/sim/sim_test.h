@@ -43,6 +43,8 @@ extern const workload workload_truncations;
 extern const workload workload_idle;
 extern const workload workload_mistakes;
 extern const workload workload_indexes;
+extern const workload workload_shapes;
+extern const workload workload_full_disks;
 extern const workload workload_views;
 extern const workload workload_storage_model;
 extern const workload workload_storage_crash;
