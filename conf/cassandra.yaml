@@ -383,6 +383,9 @@ authorizer: AllowAllAuthorizer
 # How sure a node must be before it takes another for dead, 5 to 16.
 # phi_convict_threshold: 8
 
+# Log a warning while the clock of another node differs from this node's by more than this.
+# clock_skew_warn_threshold: 1s
+
 # How long to wait for another node to accept a connection and to answer its handshake.
 # internode_tcp_connect_timeout: 2s
 
