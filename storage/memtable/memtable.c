@@ -303,11 +303,3 @@ memtable *memtable_copy_window(memtable *m, bytes prefix, memtable_window *windo
     atomic_fetch_add(&nobodys.used, copy->bytes);
     return copy;
 }
-
-memtable *memtable_copy_partition(memtable *m, bytes prefix, size_t max)
-{
-    static const uint8_t bounds[] = {PART_ROW, PART_ROW + 1};
-    memtable_window w = {bytes_of(bounds, 1), bytes_of(bounds + 1, 1), false, max};
-    memtable *copy = memtable_copy_window(m, prefix, &w);
-    return w.to.p == bounds + 1 ? copy : memtable_unref(copy);
-}

@@ -150,8 +150,6 @@ typedef struct memtable_window {
  * and the window's rows. It shares m's bytes. If the window has more than rows_max rows, it shrinks
  * to those that were copied; the new bound lies in m. */
 memtable *memtable_copy_window(memtable *m, bytes partition_prefix, memtable_window *window);
-/* With all rows. NULL: there are more than so many. */
-memtable *memtable_copy_partition(memtable *m, bytes partition_prefix, size_t rows_max);
 
 /* Looks one key up: a partition's prefix, and the rest. */
 typedef struct memtable_answer {
