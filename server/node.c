@@ -16,12 +16,13 @@
 #include "server/logins.h"
 #include "server/membership/bootstrap.h"
 #include "server/native/connection.h"
+#include "server/restore.h"
 #include "server/rounds.h"
 #include "server/state.h"
 #include "server/storage_guards.h"
 #include "server/version.h"
 #include "server/views/views.h"
-#include "storage/maintenance/import.h"
+#include "storage/maintenance/maintenance.h"
 #include "storage/read/caches.h"
 #include "storage/storage.h"
 
@@ -124,9 +125,11 @@ static int co_fn open_storage(node *n, err_info *err)
                       .restore_command = c->restore_command,
                       .restore_directories = c->restore_directories.p,
                       .n_restore_directories = (unsigned)c->restore_directories.n,
-                      .restore_until = c->restore_until},
+                      .restore_until = c->restore_until,
+                      .restore_until_us = c->restore_until_us},
         .name_of = name_of,
         .schema_of = schema_of,
+        .columns_of = restore_columns_of,
         .name_arg = n,
         .incremental_backups = c->incremental_backups,
         .snapshot_before_compaction = c->snapshot_before_compaction,
@@ -262,8 +265,10 @@ static int co_fn open_coordinator(node *n, err_info *err)
         coordinator_limit_streams(n->coordinator, STREAM_LIMIT_OTHER_DCS,
                                   (uint64_t)c->inter_dc_stream_throughput_outbound_bytes_per_s);
         storage_name_tables(n->storage);
-        storage_take_found(n->storage);
         coordinator_finish_drops(n->coordinator);
+        r = restore_finish(n, err);
+    }
+    if (r == 0) {
         storage_start_caches(n->storage);
         open_cql(n);
     }
@@ -338,6 +343,8 @@ int co_fn node_join(node *n, err_info *err)
         return err_set(err, ERR_INVALID, "This node has already joined the ring.");
     n->entered = true;
     int r = cluster_join(n, err);
+    if (r == 0)
+        r = restore_await_builds(n, err);
     if (r == 0) {
         n->mode = NODE_NORMAL;
         log_info(log, "Node /%s:%d state jump to NORMAL",

@@ -58,3 +58,5 @@ twins = files('small_node.c', 'twins.c', '../../sim/storage/rows.c', '../../sim/
   '../../sim/storage/rows_encode.c')
 test('storage-digest', executable('test_storage_digest', 'test_digest.c', twins,
   dependencies: [storage, runtime_sim, cmocka]), suite: 'unit', timeout: 60)
+test('storage-restore', executable('test_storage_restore', 'test_restore.c', 'small_node.c',
+  dependencies: [storage, runtime_sim, cmocka]), suite: 'unit', timeout: 60)
