@@ -99,6 +99,14 @@ static void co_fn expect(coordinator *c, const uuid *id)
     arena_done(&a);
 }
 
+static void co_fn expect_index(coordinator *c, const index_def *ix)
+{
+    if (index_state_forget_outdated(c, ix))
+        index_waiting_add(c, &ix->id, false);
+    else
+        expect(c, &ix->id);
+}
+
 void co_fn indexes_expect(coordinator *c, const schema *old, const schema *new)
 {
     for (unsigned i = 0; i < new->n_tables; i++) {
@@ -106,7 +114,7 @@ void co_fn indexes_expect(coordinator *c, const schema *old, const schema *new)
         for (unsigned k = 0; k < t->n_indexes; k++)
             if (t->indexes[k].column &&
                 !(old && coordinator_find_index(old, &t->indexes[k].id, &known)))
-                expect(c, &t->indexes[k].id);
+                expect_index(c, &t->indexes[k]);
         if (t->view && !(old && schema_table_by_id(old, &t->id)))
             expect(c, &t->id);
     }

@@ -13,11 +13,12 @@ typedef struct index_entries {
     bool more;
 } index_entries;
 
-/* What is looked for: entries that fit the command's clause and lie between two positions (null: no
+/* What is looked for: entries that fit the search and lie between two positions (null: no
  * bound). */
 typedef struct index_wish {
     const read_command *cmd;
     const index_def *index;
+    const index_search *search;
     key_range between;
 } index_wish;
 
@@ -46,6 +47,16 @@ static inline read_command index_base_command(const read_command *cmd)
 /* Reads more of them, at least one, until they take so much memory. */
 int co_fn index_read_rows(coordinator *c, request *rq, const read_command *cmd, index_rows *rows,
                           size_t room);
+
+/* Without entries: the table's next rows, or its partitions, that the command's key, range and
+ * slices select. after: a null key starts where the command does. */
+int co_fn index_list_rows(coordinator *c, request *rq, const index_wish *w, index_position after,
+                          index_rows *ret, bool *ret_more);
+/* Do the entries name rows, or else partitions? */
+static inline bool index_names_rows(const index_def *ix)
+{
+    return ix->column->kind == COLUMN_CLUSTERING || ix->column->kind == COLUMN_REGULAR;
+}
 
 /* Those of an ordered index, as many as are worth a scan. */
 int co_fn index_scan_values(coordinator *c, request *rq, const index_wish *w, index_entries *ret);

@@ -16,8 +16,9 @@ typedef struct index_scan {
     const read_command *cmd;
     const table *table;
     const index_def *index;
-    /* What is asked for lies between them; none is one of them. Null: from the start, to the end.
-     */
+    index_search search;
+    bool by_table; /* the entries cannot answer: every row is a candidate */
+    /* What is asked for lies from `at` to before `end`. Null: from the start, to the end. */
     bytes at, end;
     uint32_t cap;
     read_result *out;
@@ -61,7 +62,7 @@ static bytes position_before(index_scan *x, bytes key)
 
 static bool names_rows(const index_scan *x)
 {
-    return x->index->column->kind == COLUMN_CLUSTERING || x->index->column->kind == COLUMN_REGULAR;
+    return index_names_rows(x->index);
 }
 
 static void scan_bounds(index_scan *x)
@@ -71,7 +72,9 @@ static void scan_bounds(index_scan *x)
     x->end = c->key.p ? position_in(x, c->key, 0xff, BYTES_EMPTY) : c->to;
     if (c->key.p && names_rows(x) && c->n_slices) {
         x->at = position_in(x, c->key, PART_ROW, c->slices[0].start);
-        x->end = position_in(x, c->key, PART_ROW, c->slices[c->n_slices - 1].end);
+        bytes end = c->slices[c->n_slices - 1].end;
+        end.n -= end.n && !end.p[end.n - 1]; /* of one row: a path's hash follows in its entries */
+        x->end = position_behind(x, c->key, end);
     }
     if (!c->resume_key.p)
         return;
@@ -177,6 +180,12 @@ static void co_fn drop_stale(index_scan *x)
 
 /* ---- base rows ---- */
 
+static bool scan_matches(const index_scan *x, const partition *p, const row *r)
+{
+    return index_search_matches(x->table, x->index, &x->search, p->key, r, x->cmd->now_s,
+                                x->rq->arena);
+}
+
 static void take_named_row(index_scan *x, const index_row *row)
 {
     const read_result *found = row->found;
@@ -184,11 +193,16 @@ static void take_named_row(index_scan *x, const index_row *row)
     x->out->tombstones += found->tombstones;
     if (!p)
         return;
-    if (p->n_rows && row_is_live(p->rows[0], x->cmd->now_s) &&
-        index_row_has(x->table, x->index, p, p->rows[0], x->cmd, x->rq->arena))
+    if (p->n_rows && row_is_live(p->rows[0], x->cmd->now_s) && scan_matches(x, p, p->rows[0]))
         take_row(x, p, p->rows[0]);
     else
         note_stale(x, p, row);
+}
+
+static bool key_matches(const index_scan *x, const partition *p)
+{
+    const row any = {.live = {0, NO_TTL, NO_DELETION_TIME}, .deletion = DELETION_NONE};
+    return scan_matches(x, p, &any);
 }
 
 /* The whole partition has the value, if it lives. A static value is reported even without rows: the
@@ -210,8 +224,8 @@ static int co_fn take_named_partition(index_scan *x, bytes key)
         return r;
     partition *p = &found->partitions[0];
     if (x->index->column->kind == COLUMN_STATIC
-            ? !index_row_has(x->table, x->index, p, NULL, x->cmd, x->rq->arena)
-            : !found->live_rows && !found->more)
+            ? !scan_matches(x, p, p->static_row)
+            : (!found->live_rows && !found->more) || !key_matches(x, p))
         return 0;
     partition *to = scan_partition(x, p);
     to->rows = p->rows;
@@ -265,7 +279,8 @@ static int co_fn read_entries(index_scan *x, index_entries *ret)
     if (slice.end.p && bytes_cmp(slice.start, slice.end) >= 0)
         return 0;
     if (x->index->ordered)
-        return index_scan_values(x->c, x->rq, &(index_wish){c, x->index, {x->at, x->end}}, ret);
+        return index_scan_values(x->c, x->rq,
+                                 &(index_wish){c, x->index, &x->search, {x->at, x->end}}, ret);
     read_result *found;
     int r = storage_read(x->c->storage, x->rq, &entries, &found);
     if (r == 0)
@@ -323,20 +338,33 @@ static int co_fn take_named(index_scan *x, index_rows *rows, uint32_t i)
     return r;
 }
 
+static int co_fn next_candidates(index_scan *x, index_rows *ret, bool *ret_more)
+{
+    index_entries found;
+    if (x->by_table) {
+        int r =
+            index_list_rows(x->c, x->rq, &(index_wish){x->cmd, x->index}, x->seen, ret, ret_more);
+        if (ret->n)
+            x->seen = ret->p[ret->n - 1].at;
+        return r;
+    }
+    int r = read_entries(x, &found);
+    *ret_more = found.more;
+    return r < 0 ? r : choose_rows(x, &found, ret);
+}
+
 /* Some entries; *ret_over: there are no others. */
 static int co_fn scan_step(index_scan *x, bool *ret_over)
 {
-    index_entries found;
     index_rows rows = {0};
     uint32_t i = 0;
-    int r = read_entries(x, &found);
-    if (r == 0)
-        r = choose_rows(x, &found, &rows);
+    bool more;
+    int r = next_candidates(x, &rows, &more);
     for (; i < rows.n && r == 0 && !x->out->more && !scan_is_full(x); i++)
         r = take_named(x, &rows, i);
     if (i == rows.n)
         x->last = x->seen;
-    *ret_over = r == 0 && !found.more && i == rows.n;
+    *ret_over = r == 0 && !more && i == rows.n;
     return r;
 }
 
@@ -363,6 +391,9 @@ static int co_fn scan_all(index_scan *x)
 {
     bool over = false;
     int r = 0;
+    x->search = index_search_of(x->index, &x->cmd->index, x->rq->arena);
+    x->by_table = x->index->ordered && (!coordinator_has_built(x->c, x->index) || !x->search.n ||
+                                        (x->index->analyzer && x->search.match == INDEX_RANGE));
     scan_bounds(x);
     while (r == 0 && !over && !x->out->more) {
         if (scan_is_full(x)) {
@@ -382,8 +413,9 @@ int co_fn indexes_read(coordinator *c, request *rq, const read_command *cmd, rea
     schema *s = coordinator_schema(c, rq->env);
     x.index = indexes_of_command(s, cmd, &x.table);
     x.out = *ret = arena_new(rq->arena, read_result);
-    int r = x.index ? indexes_await(c, rq, x.index)
-                    : err_set(rq->err, ERR_IO, "The secondary index is not known here");
+    int r = x.index ? 0 : err_set(rq->err, ERR_IO, "The secondary index is not known here");
+    if (r == 0 && !x.index->ordered)
+        r = indexes_await(c, rq, x.index);
     if (r == 0 && cmd->limit)
         r = scan_all(&x);
     drop_stale(&x);

@@ -5,8 +5,9 @@
 #include "coordinator/index/index_internal.h"
 
 enum {
-    LANES = 16, /* reads that may wait at a time */
-    SHARE = 4,  /* rows that are worth another one */
+    LANES = 16,  /* reads that may wait at a time */
+    SHARE = 4,   /* rows that are worth another one */
+    LISTED = 64, /* rows that index_list_rows reads at a time */
 };
 
 typedef struct lane {
@@ -107,4 +108,47 @@ int co_fn index_read_rows(coordinator *c, request *rq, const read_command *cmd, 
         lane_read(&(lane_call){&x, x.lanes, rq->env});
     rows->read += x.next < left ? x.next : left;
     return lanes_end(&x);
+}
+
+/* ---- without entries ---- */
+
+static void list_partition(const partition *p, bool by_rows, arena *a, index_rows *ret)
+{
+    bytes key = arena_copy(a, p->key);
+    for (uint32_t i = 0; i < (by_rows ? p->n_rows : 1); i++) {
+        ret->p = arena_grow(a, ret->p, ret->n, sizeof *ret->p);
+        ret->p[ret->n++] =
+            (index_row){.at = {key, by_rows ? arena_copy(a, p->rows[i]->clustering) : BYTES_NULL}};
+    }
+}
+
+int co_fn index_list_rows(coordinator *c, request *rq, const index_wish *w, index_position after,
+                          index_rows *ret, bool *ret_more)
+{
+    bool by_rows = index_names_rows(w->index);
+    read_command cmd = index_base_command(w->cmd);
+    cmd.from = w->cmd->from;
+    cmd.to = w->cmd->to;
+    cmd.static_only = false;
+    cmd.with_static = !by_rows;
+    cmd.limit = LISTED;
+    cmd.partition_limit = by_rows ? UINT32_MAX : 1;
+    cmd.max_bytes = cmd.resume_partition_rows = 0;
+    if (!by_rows) /* a static value counts without rows */
+        cmd.n_slices = 0;
+    if (after.key.p) {
+        cmd.resume_key = after.key;
+        cmd.resume_clustering = after.clustering;
+    }
+    arena page;
+    read_result *found;
+    request own = *rq;
+    request_arena_init(rq, &page, 64 << 10);
+    own.arena = &page;
+    int r = storage_read(c->storage, &own, &cmd, &found);
+    for (uint32_t i = 0; r == 0 && i < found->n_partitions; i++)
+        list_partition(&found->partitions[i], by_rows, rq->arena, ret);
+    *ret_more = r == 0 && found->more;
+    arena_done(&page);
+    return r;
 }

@@ -13,9 +13,11 @@ typedef struct value_walk {
     request *rq;
     const read_command *cmd;
     const index_def *index;
+    const index_search *search;
     key_range between;
-    bytes start; /* values from here on */
-    arena kept;  /* of the positions */
+    bool long_forms; /* the partition of those is walked */
+    bytes start;     /* values from here on */
+    arena kept;      /* of the positions */
     vec(index_entry) found;
     bool more; /* some were let go */
 } value_walk;
@@ -49,19 +51,27 @@ static void settle_found(value_walk *w)
 /* What all texts with a prefix begin with. */
 static bytes prefix_form(const value_walk *w)
 {
-    bytes form = index_form(w->index, BYTES_NULL, w->cmd->index.value, w->rq->arena);
+    bytes form = index_form(w->index, BYTES_NULL, w->search->terms[0], w->rq->arena);
     return bytes_of(form.p, form.n - 2); /* without its end, 00 01 */
+}
+
+/* Long forms are cut, and so is what they are compared with. */
+static int compare_with(const value_walk *w, bytes form, bytes bound)
+{
+    if (w->long_forms && bound.n > INDEX_FORM_MAX)
+        form.n = bound.n = INDEX_FORM_MAX;
+    return bytes_cmp(form, bound);
 }
 
 /* Nothing behind it fits. */
 static bool is_past(const value_walk *w, bytes form)
 {
-    const index_clause *q = &w->cmd->index;
-    switch (q->match) {
+    const index_search *s = w->search;
+    switch (s->match) {
     case INDEX_EQUAL:
-        return bytes_cmp(form, q->value) > 0;
+        return bytes_cmp(form, w->start) > 0;
     case INDEX_RANGE:
-        return q->to.p && bytes_cmp(form, q->to) >= 0;
+        return s->to.p && compare_with(w, form, s->to) >= (w->long_forms ? 1 : 0);
     case INDEX_PREFIX:
         return bytes_cmp(form, w->start) > 0 &&
                (form.n < w->start.n || memcmp(form.p, w->start.p, w->start.n) != 0);
@@ -70,18 +80,29 @@ static bool is_past(const value_walk *w, bytes form)
     }
 }
 
+static bool split_entry(const value_walk *w, bytes clustering, arena *a, bytes *ret_form,
+                        bytes *ret_position)
+{
+    if (!w->long_forms)
+        return index_split(w->index, clustering, a, ret_form, ret_position);
+    reader r = reader_of(clustering);
+    *ret_form = rd_take(&r, INDEX_LONG_SIZE);
+    *ret_position = rd_take(&r, rd_left(&r));
+    return !r.bad;
+}
+
+/* Only its row shows whether a long form matches. */
 static int take_value(value_walk *w, const row *r, arena *a, bool *ret_past)
 {
-    const index_clause *q = &w->cmd->index;
     bytes form, position;
-    if (!index_split(w->index, r->clustering, a, &form, &position))
+    if (!split_entry(w, r->clustering, a, &form, &position))
         return err_set(w->rq->err, ERR_CORRUPT, "an entry of index %s is malformed",
                        w->index->name);
     *ret_past = is_past(w, form);
-    bool between = (!w->between.from.p || bytes_cmp(position, w->between.from) > 0) &&
+    bool between = (!w->between.from.p || bytes_cmp(position, w->between.from) >= 0) &&
                    (!w->between.to.p || bytes_cmp(position, w->between.to) < 0);
     if (*ret_past || !between || !row_is_live(r, w->cmd->now_s) ||
-        !index_matches(w->index, q, form, a))
+        (!w->long_forms && !index_entry_matches(w->index, w->search, form, a)))
         return 0;
     index_entry e = {arena_copy(&w->kept, position), r->live.timestamp};
     vec_push(&w->found, e);
@@ -98,7 +119,7 @@ static int co_fn walk_page(value_walk *w, buf *at, bool *ret_over)
     request own = *w->rq;
     read_command cmd = {.table = w->index->id,
                         .partitioner = w->cmd->partitioner,
-                        .key = INDEX_ORDERED_KEY,
+                        .key = w->long_forms ? INDEX_LONG_KEY : INDEX_ORDERED_KEY,
                         .limit = PAGE,
                         .partition_limit = UINT32_MAX,
                         .now_s = w->cmd->now_s};
@@ -122,23 +143,50 @@ static int co_fn walk_page(value_walk *w, buf *at, bool *ret_over)
     return r;
 }
 
-int co_fn index_scan_values(coordinator *c, request *rq, const index_wish *wish, index_entries *ret)
+static int co_fn walk_from(value_walk *w, bytes start)
 {
-    const read_command *cmd = wish->cmd;
-    value_walk w = {.c = c, .rq = rq, .cmd = cmd, .index = wish->index, .between = wish->between};
     bool over = false;
     buf at = {0};
     int r = 0;
-    must(wish->index->ordered);
-    arena_init(&w.kept, 64 << 10);
-    w.start = cmd->index.match <= INDEX_RANGE    ? cmd->index.value
-              : cmd->index.match == INDEX_PREFIX ? prefix_form(&w)
-                                                 : BYTES_EMPTY;
-    buf_bytes(&at, w.start); /* no entry is as short as a form alone */
+    w->start = start;
+    buf_bytes(&at, start); /* no entry is as short as a form alone */
     while (r == 0 && !over) {
-        r = walk_page(&w, &at, &over);
-        env_yield(rq->env);
+        r = walk_page(w, &at, &over);
+        env_yield(w->rq->env);
     }
+    buf_done(&at);
+    return r;
+}
+
+static int co_fn walk_values(value_walk *w)
+{
+    const index_search *s = w->search;
+    bytes start = s->match <= INDEX_RANGE    ? s->terms[0]
+                  : s->match == INDEX_PREFIX ? prefix_form(w)
+                                             : BYTES_EMPTY;
+    bool is_long = start.n > INDEX_FORM_MAX;
+    if (s->match == INDEX_EQUAL) {
+        w->long_forms = is_long;
+        return walk_from(w, index_key(start, w->rq->arena));
+    }
+    int r = walk_from(w, start);
+    if (r < 0 || !index_has_long_forms(w->index))
+        return r;
+    w->long_forms = true;
+    return walk_from(w, bytes_of(start.p, is_long ? INDEX_FORM_MAX : start.n));
+}
+
+int co_fn index_scan_values(coordinator *c, request *rq, const index_wish *wish, index_entries *ret)
+{
+    value_walk w = {.c = c,
+                    .rq = rq,
+                    .cmd = wish->cmd,
+                    .index = wish->index,
+                    .search = wish->search,
+                    .between = wish->between};
+    must(wish->index->ordered && wish->search->n);
+    arena_init(&w.kept, 64 << 10);
+    int r = walk_values(&w);
     settle_found(&w);
     *ret = (index_entries){.n = (uint32_t)w.found.n, .more = w.more};
     ret->p = arena_array(rq->arena, index_entry, w.found.n);
@@ -147,6 +195,5 @@ int co_fn index_scan_values(coordinator *c, request *rq, const index_wish *wish,
             (index_entry){arena_copy(rq->arena, w.found.p[i].position), w.found.p[i].timestamp};
     vec_done(&w.found);
     arena_done(&w.kept);
-    buf_done(&at);
     return r;
 }

@@ -105,6 +105,16 @@ bool index_waiting_again(coordinator *c, const uuid *id, bool again)
 /* ---- what this node remembers: rows of system.ilion_state ---- "index <id>": empty: built; else
  * the position that the build has come to. ---- */
 
+/* Precedes the state of an index with long forms, whose entries earlier releases derive in another
+ * way. They read it as a build that is at its start, so either release rebuilds what the other has
+ * built. Entries that are left over do no harm: a read compares the row. */
+#define STATE_PREFIX BYTES_LIT("\2\0\0")
+
+static bool has_state_prefix(bytes state)
+{
+    return state.n >= STATE_PREFIX.n && bytes_eq(bytes_of(state.p, STATE_PREFIX.n), STATE_PREFIX);
+}
+
 static bytes state_key(arena *a, const uuid *id)
 {
     char text[UUID_TEXT];
@@ -129,6 +139,10 @@ int co_fn index_state_put(coordinator *c, const uuid *id, bytes value, err_info 
     bytes key = state_key(&a, id);
     row_builder_init(&b, state_table(c), &a, &m, &key, now);
     if (value.p) {
+        const table *t;
+        const index_def *ix = coordinator_find_index(c->workers[c->home->worker].schema, id, &t);
+        if (ix && ix->column && index_has_long_forms(ix))
+            value = arena_join(&a, STATE_PREFIX, value);
         row_builder_row(&b, NULL);
         row_builder_set(&b, "value", value);
     } else {
@@ -139,7 +153,7 @@ int co_fn index_state_put(coordinator *c, const uuid *id, bytes value, err_info 
     return r;
 }
 
-int co_fn index_state_get(coordinator *c, arena *a, const uuid *id, bytes *ret, err_info *err)
+static int co_fn read_state(coordinator *c, arena *a, const uuid *id, bytes *ret, err_info *err)
 {
     const table *t = state_table(c);
     read_result *found;
@@ -156,4 +170,31 @@ int co_fn index_state_get(coordinator *c, arena *a, const uuid *id, bytes *ret, 
             : NULL;
     *ret = value ? value->value.p ? value->value : BYTES_EMPTY : BYTES_NULL;
     return r;
+}
+
+int co_fn index_state_get(coordinator *c, arena *a, const uuid *id, bytes *ret, err_info *err)
+{
+    int r = read_state(c, a, id, ret, err);
+    if (has_state_prefix(*ret))
+        *ret = bytes_of(ret->p + STATE_PREFIX.n, ret->n - STATE_PREFIX.n);
+    return r;
+}
+
+bool co_fn index_state_forget_outdated(coordinator *c, const index_def *ix)
+{
+    arena a;
+    err_info err = {0};
+    bytes state = BYTES_NULL;
+    arena_init(&a, 1024);
+    if (index_has_long_forms(ix))
+        read_state(c, &a, &ix->id, &state, &err);
+    bool outdated = state.p && !has_state_prefix(state);
+    arena_done(&a);
+    if (!outdated)
+        return false;
+    log_info(c->home->log, "Rebuilding index %s, which an earlier release built", ix->name);
+    if (index_state_put(c, &ix->id, BYTES_NULL, &err) < 0)
+        log_error(c->home->log, "Failed to reset index %s; run nodetool rebuild_index: %s",
+                  ix->name, err.text);
+    return true;
 }

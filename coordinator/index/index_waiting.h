@@ -19,6 +19,8 @@ bool index_waiting_again(coordinator *c, const uuid *id, bool again);
 int co_fn index_state_put(coordinator *c, const uuid *id, bytes value, err_info *err);
 /* Empty: it is built; null: nothing is known. */
 int co_fn index_state_get(coordinator *c, arena *a, const uuid *id, bytes *ret, err_info *err);
+/* Forgets the state if an earlier release derived other entries, and returns whether it did. */
+bool co_fn index_state_forget_outdated(coordinator *c, const index_def *ix);
 
 /* Indexes the rows of a range (zeros: all) that this node has (index_build.c). */
 int co_fn index_build_range(coordinator *c, const uuid *id, key_range range, err_info *err);

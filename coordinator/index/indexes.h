@@ -10,7 +10,8 @@
  * at the same consistency level, and stays if it has the value then (indexes_settle).
  *
  * An index that is new here is built in the background out of the rows that were there before
- * (index_build.c); until then a read by it waits, and fails when that takes too long.
+ * (index_build.c); until then a read by it waits, and fails when that takes too long. A read by an
+ * ordered index scans the table instead, because an upgrade may rebuild one that is in use.
  *
  * Thread: any worker, unless it says otherwise.
  */

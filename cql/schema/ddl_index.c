@@ -1,8 +1,10 @@
 /* CREATE and DROP INDEX. */
 #include <strings.h>
 
+#include "base/unicode.h"
 #include "cql/schema/ddl.h"
 #include "cql/schema/schema_text.h"
+#include "model/index/index_options.h"
 
 typedef struct wanted_index {
     const table *table;
@@ -169,7 +171,6 @@ static void put_index(ddl_step *s, const wanted_index *w)
     ddl_report(s, "UPDATED", "TABLE", w->table->keyspace, w->table->name);
 }
 
-/* Options that mean nothing here are kept and shown. */
 static int read_options(ddl_step *s, const ast_create_index *ast, const char *class, options *ret)
 {
     options given = {0};
@@ -208,6 +209,32 @@ static int check_custom(ddl_step *s, const ast_create_index *ast, options *ret)
     return ast->properties.n ? refuse(s, "Cannot specify options for a non-CUSTOM index") : 0;
 }
 
+static int check_options(ddl_step *s, const wanted_index *w)
+{
+    index_def ix = {.options = w->options, .target = w->target, .column = w->column};
+    const char *warning = NULL;
+    int r = w->options.n ? index_options_check(&ix, s->rq->arena, &warning, s->rq->err) : 0;
+    char *out = s->d->warning;
+    if (warning)
+        out[unicode_fit(out, sizeof s->d->warning - 1, bytes_str(warning))] = 0;
+    return r;
+}
+
+static int refuse_duplicate(const ddl_step *s, const wanted_index *w, const index_def *equal)
+{
+    bool same = w->options.n + 1 == equal->options.n;
+    for (unsigned i = 0; i < w->options.n && same; i++) {
+        const char *value = options_get(equal->options, w->options.p[i].name);
+        same = value && !strcmp(value, w->options.p[i].value);
+    }
+    if (!same && index_options_are_sai(w->options) && index_options_are_sai(equal->options))
+        return err_set(s->rq->err, ERR_INVALID,
+                       "Cannot create more than one storage-attached index on the same column: %s",
+                       w->column->name);
+    return err_set(s->rq->err, ERR_INVALID, "Index %s is a duplicate of existing index %s", w->name,
+                   equal->name);
+}
+
 int ddl_create_index(ddl_step *s)
 {
     const ast_create_index *ast = s->d->ast->create_index;
@@ -238,10 +265,9 @@ int ddl_create_index(ddl_step *s)
         return r;
     const index_def *equal = find_equal(&w);
     if (equal)
-        return ast->if_not_exists
-                   ? 0
-                   : err_set(s->rq->err, ERR_INVALID,
-                             "Index %s is a duplicate of existing index %s", w.name, equal->name);
+        return ast->if_not_exists ? 0 : refuse_duplicate(s, &w, equal);
+    if ((r = check_options(s, &w)) < 0)
+        return r;
     put_index(s, &w);
     return 0;
 }

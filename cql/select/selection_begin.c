@@ -190,21 +190,6 @@ static void bind_end(selection *s, const restriction *r, bytes value)
         q->to = behind ? form_behind(form, a) : form;
 }
 
-/* 'a%', '%a', '%a%', 'a'. */
-static void bind_like(selection *s, const index_def *ix, bytes text)
-{
-    index_clause *q = &s->cmd.index;
-    bool open = text.n && text.p[0] == '%', more = text.n > 1u && text.p[text.n - 1] == '%';
-    bytes part = bytes_of(text.p + open, text.n - open - more);
-    q->match = open && more ? INDEX_CONTAINS
-               : open       ? INDEX_SUFFIX
-               : more       ? INDEX_PREFIX
-                            : INDEX_EQUAL;
-    q->value = index_fold(ix, part, s->x->rq.arena);
-    if (q->match == INDEX_EQUAL)
-        q->value = index_form(ix, BYTES_NULL, q->value, s->x->rq.arena);
-}
-
 static int bind_index(selection *s)
 {
     const restrictions *w = &s->p->where;
@@ -220,13 +205,12 @@ static int bind_index(selection *s)
     s->cmd.index = (index_clause){.id = ix->shared_id, .value = BYTES_EMPTY};
     ast_operator op = w->indexed->op;
     if (op == AST_LIKE)
-        bind_like(s, ix, f.values[0]);
+        s->cmd.index = index_clause_like(ix, f.values[0], s->x->rq.arena);
     else if (op == AST_LT || op == AST_LE || op == AST_GT || op == AST_GE)
         bind_end(s, w->indexed, f.values[0]);
     else
-        s->cmd.index.value = index_form(
-            ix, f.map_key, ix->folds ? index_fold(ix, f.values[0], s->x->rq.arena) : f.values[0],
-            s->x->rq.arena);
+        s->cmd.index = index_clause_equal(ix, f.map_key, f.values[0], s->x->rq.arena);
+    s->at.finished |= op == AST_LIKE && !f.search->n;
     if (w->until)
         bind_end(s, w->until, until.values[0]);
     return 0;

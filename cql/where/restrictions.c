@@ -1,5 +1,6 @@
 /* WHERE, analysed: which relations name partitions, which rows, and which are left to filter. */
 #include "cql/where/restrictions.h"
+#include "model/index/index_options.h"
 
 #define FILTERING                                                                                  \
     "Cannot execute this query as it might involve data filtering and thus may have "              \
@@ -240,7 +241,7 @@ static bool has_like_index(const where *w, const ast_relation *rel)
         const index_def *ix = &w->t->indexes[i];
         if (ix->ordered && ix->column && rel->columns.n == 1 &&
             bytes_eq_str(rel->columns.at[0].name, ix->column->name) &&
-            (ix->column->type->kind == TYPE_TEXT || ix->column->type->kind == TYPE_ASCII))
+            type_is_text(ix->column->type))
             return true;
     }
     return false;
@@ -316,6 +317,68 @@ static int check_conflicts(where *w)
     return rc;
 }
 
+/* ---- indexes that can answer a relation ---- */
+
+static bool has_target(const index_def *ix, const restriction *r)
+{
+    if (r->n_columns != 1 || ix->column != r->columns[0])
+        return false;
+    switch (ix->target) {
+    case INDEX_VALUE:
+        return !contains_op(r);
+    case INDEX_VALUES:
+        return r->op == AST_CONTAINS;
+    case INDEX_KEYS:
+        return r->op == AST_CONTAINS_KEY;
+    default:
+        return r->op == AST_EQ && r->map_key;
+    }
+}
+
+static bool tokenizes(const index_def *ix)
+{
+    return ix->analyzer && ix->analyzer->tokenizer;
+}
+
+/* Ranges compare values as they are, and so does = where an index has only their parts. */
+static const index_def *find_rules(const table *t, const restriction *r)
+{
+    for (unsigned i = 0; i < t->n_indexes && !is_slice(r->op); i++) {
+        const index_def *ix = &t->indexes[i];
+        if (has_target(ix, r) && (r->op == AST_LIKE ? ix->ordered : ix->analyzer && !tokenizes(ix)))
+            return ix;
+    }
+    return NULL;
+}
+
+static bool index_serves(const index_def *ix, const restriction *r)
+{
+    const analyzer *an = ix->analyzer;
+    if (!has_target(ix, r) || r->op == AST_IN)
+        return false;
+    if (r->rules)
+        return ix == r->rules;
+    if (an && an->like_only)
+        return false;
+    return !is_slice(r->op) || (ix->ordered && !(an && an->folding));
+}
+
+static const index_def *find_index(const table *t, const restriction *r)
+{
+    for (unsigned i = 0; i < t->n_indexes; i++)
+        if (index_serves(&t->indexes[i], r))
+            return &t->indexes[i];
+    return NULL;
+}
+
+static bool has_sai(const table *t, const restriction *r)
+{
+    for (unsigned i = 0; i < t->n_indexes; i++)
+        if (index_serves(&t->indexes[i], r) && index_options_are_sai(t->indexes[i].options))
+            return true;
+    return false;
+}
+
 /* ---- partition key ---- */
 
 static int place_key(where *w, restrictions *ret)
@@ -332,6 +395,8 @@ static int place_key(where *w, restrictions *ret)
             n_exact++;
             n_eq += r->op == AST_EQ;
         } else if (!w->allow_filtering && !contains_op(r)) {
+            if (w->use == WHERE_SELECT && has_sai(t, r))
+                continue;
             if (w->use == WHERE_SELECT)
                 return err_set(w->c->rq.err, ERR_INVALID, FILTERING);
             return err_set(w->c->rq.err, ERR_INVALID,
@@ -373,7 +438,8 @@ static void place_clustering(where *w, restrictions *ret)
     const restriction **bounds = arena_array(a, const restriction *, w->n + 1);
     unsigned at = 0, i = 0, n_eq = 0;
     const restriction *r;
-    while (at < t->n_clustering && (r = find_exact(w, at, &i))) {
+    while (at < t->n_clustering && (r = find_exact(w, at, &i)) &&
+           (ret->key_complete || !r->rules)) {
         pace_yield(&w->c->pace, i);
         prefix[ret->n_prefix++] = r;
         w->used[i] = true;
@@ -411,78 +477,58 @@ static int clustering_gap(where *w, const restrictions *r, const column *col)
 
 /* ---- an index for one of those that are left ---- */
 
-static bool is_text(const column *c)
-{
-    return c->type->kind == TYPE_TEXT || c->type->kind == TYPE_ASCII;
-}
-
-/* Words are no values, and their order is not the column's. */
-static bool serves_order(const index_def *ix, const restriction *r)
-{
-    if (!ix->ordered || ix->target != INDEX_VALUE || r->map_key)
-        return false;
-    return r->op == AST_LIKE ? is_text(ix->column) : is_slice(r->op) && !ix->folds && !ix->splits;
-}
-
-static bool index_serves(const index_def *ix, const restriction *r)
-{
-    if (r->n_columns != 1 || ix->column != r->columns[0])
-        return false;
-    if (serves_order(ix, r))
-        return true;
-    if (ix->splits && ix->target == INDEX_VALUE)
-        return false;
-    switch (ix->target) {
-    case INDEX_VALUE:
-        return r->op == AST_EQ && !r->map_key;
-    case INDEX_VALUES:
-        return r->op == AST_CONTAINS;
-    case INDEX_KEYS:
-        return r->op == AST_CONTAINS_KEY;
-    default:
-        return r->op == AST_EQ && r->map_key;
-    }
-}
-
-static const index_def *find_index(const table *t, const restriction *r)
-{
-    for (unsigned i = 0; i < t->n_indexes; i++)
-        if (index_serves(&t->indexes[i], r))
-            return &t->indexes[i];
-    return NULL;
-}
-
 /* v > 1 AND v < 5 are one restriction. */
 static bool place_other_end(where *w, restrictions *ret, const restriction *r)
 {
     if (!ret->index || !ret->index->ordered || ret->until || !is_slice(r->op) ||
-        !is_slice(ret->indexed->op) || r->map_key || r->columns[0] != ret->indexed->columns[0])
+        !is_slice(ret->indexed->op) || !has_target(ret->index, r))
         return false;
     ret->until = r;
     w->used[r - w->all] = true;
     return true;
 }
 
-/* How many restrictions nothing but an index or a filter can serve. */
-static unsigned place_index(where *w, restrictions *ret)
+/* Without the whole partition key, clustering restrictions do not say where to read. */
+static bool is_left(const where *w, const restrictions *ret, unsigned i)
 {
-    unsigned n = 0;
+    return !w->used[i] || (!ret->key_complete && w->all[i].columns[0]->kind == COLUMN_CLUSTERING);
+}
+
+/* The first restriction that has an index; one that names a value is preferred to a range. */
+static void choose_index(const where *w, restrictions *ret)
+{
     for (unsigned i = 0; i < w->n; i++) {
         const restriction *r = &w->all[i];
-        bool ranges = !ret->key_complete && r->columns[0]->kind == COLUMN_CLUSTERING;
-        if (w->used[i] && !ranges)
-            continue;
-        if (place_other_end(w, ret, r))
-            continue;
-        n += r->n_columns;
-        const index_def *ix = ret->index ? NULL : find_index(w->t, r);
-        if (!ix)
+        const index_def *ix = is_left(w, ret, i) ? find_index(w->t, r) : NULL;
+        bool range = is_slice(r->op) || r->op == AST_LIKE;
+        if (!ix || (ret->index && range))
             continue;
         ret->index = ix;
         ret->indexed = r;
-        ret->has_clustering |= ix->column->kind == COLUMN_CLUSTERING;
-        w->used[i] = true;
+        if (!range)
+            return;
     }
+}
+
+/* Returns how many restrictions nothing but an index or a filter can serve. */
+static unsigned place_index(where *w, restrictions *ret)
+{
+    unsigned n = 0;
+    bool all_sai = true;
+    choose_index(w, ret);
+    for (unsigned i = 0; i < w->n; i++) {
+        const restriction *r = &w->all[i];
+        if (!is_left(w, ret, i))
+            continue;
+        all_sai = all_sai && has_sai(w->t, r);
+        if (r == ret->indexed || !place_other_end(w, ret, r))
+            n += r->n_columns;
+    }
+    if (!ret->index)
+        return n;
+    ret->has_clustering |= ret->index->column->kind == COLUMN_CLUSTERING;
+    w->allow_filtering |= all_sai;
+    w->used[ret->indexed - w->all] = true;
     return n;
 }
 
@@ -529,9 +575,6 @@ static int place_filters(where *w, restrictions *ret)
             continue;
         const restriction *r = &w->all[i];
         const column *col = r->columns[0];
-        if (r->op == AST_LIKE)
-            return err_set(w->c->rq.err, ERR_NOT_SUPPORTED,
-                           "Only one LIKE can be used, and no other indexed column before it");
         filters[ret->n_filters++] = r;
         ret->has_clustering |= col->kind == COLUMN_CLUSTERING;
         ret->filters_statics_only &= col->kind == COLUMN_STATIC || col->kind == COLUMN_PARTITION;
@@ -541,6 +584,9 @@ static int place_filters(where *w, restrictions *ret)
             return clustering_gap(w, ret, col);
         return err_set(w->c->rq.err, ERR_INVALID, FILTERING);
     }
+    /* Such an index also finds the values that have further terms. */
+    if (ret->index && tokenizes(ret->index) && ret->indexed->op == AST_EQ)
+        filters[ret->n_filters++] = ret->indexed;
     ret->needs_filtering = ret->n_filters != 0;
     if (!ret->key_complete && ret->has_clustering && !w->allow_filtering && !ret->index)
         return err_set(w->c->rq.err, ERR_INVALID, FILTERING);
@@ -608,6 +654,8 @@ int compile_where(compiler *c, const ast_relations *rels, where_use use, bool al
 {
     where w = {c, c->table, use, allow_filtering, 0, NULL, NULL};
     int rc = read_relations(&w, rels, ret);
+    for (unsigned i = 0; rc == 0 && use == WHERE_SELECT && i < w.n; i++)
+        w.all[i].rules = find_rules(w.t, &w.all[i]);
     if (rc == 0)
         rc = place_key(&w, ret);
     if (rc < 0)

@@ -12,6 +12,9 @@ typedef struct restriction {
     const term *list;          /* IN ?: a list of values */
     bool in_tuples;            /* these are tuples of one: (c) IN ? */
     const term *map_key;       /* m[key] = value: filtering only */
+    /* The index whose analyzer decides what matches, also in a filter; NULL: values are compared
+     * as they are. Every LIKE of a SELECT has one. */
+    const index_def *rules;
 } restriction;
 
 typedef struct restrictions {

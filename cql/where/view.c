@@ -1,5 +1,6 @@
 /* Rows as selectors and filters see them: wire values by column, and filters over them. */
 #include "cql/where/view.h"
+#include "model/index/entries.h"
 #include "model/row/spelling.h"
 
 const cell *row_view_cells(const row_view *v, const column *col, unsigned *ret_n)
@@ -73,10 +74,11 @@ typedef struct cached {
     uintptr_t key[2];
     bytes value;
     element_index *index;
+    text_terms forms; /* by a row and a secondary index: the live values after analysis, sorted */
 } cached;
 
 /* Returns whether the entry is new. */
-static bool cache_enter(const row_view *v, const void *at, const type *t, cached **ret)
+static bool cache_enter(const row_view *v, const void *at, const void *t, cached **ret)
 {
     cached fresh = {.key = {(uintptr_t)at, (uintptr_t)t}};
     *ret = map_get(v->cache, bytes_of(fresh.key, sizeof fresh.key));
@@ -148,12 +150,47 @@ static int co_fn bind_values(const restriction *r, exec *x, filter *f)
     return 0;
 }
 
+static int co_fn by_form(const void *a, const void *b, void *pace)
+{
+    pace_yield(pace, ((const bytes *)a)->n);
+    return bytes_cmp(*(const bytes *)a, *(const bytes *)b);
+}
+
+static int bind_like(filter *f, exec *x)
+{
+    index_clause q = index_clause_like(f->r->rules, f->values[0], x->rq.arena);
+    index_search *s = arena_new(x->rq.arena, index_search);
+    *s = index_search_of(f->r->rules, &q, x->rq.arena);
+    f->search = s;
+    return s->cut ? err_set(x->rq.err, ERR_INVALID,
+                            "The LIKE pattern for column %s has more than %d terms",
+                            f->r->columns[0]->name, INDEX_TERMS_MAX)
+                  : 0;
+}
+
+static int co_fn bind_forms(filter *f, exec *x)
+{
+    const index_def *ix = f->r->rules;
+    arena *a = x->rq.arena;
+    f->forms = arena_array(a, bytes, f->n_values);
+    for (unsigned i = 0; i < f->n_values; i++) {
+        f->forms[i] = index_analyze(ix, index_form(ix, f->map_key, f->values[i], a), a).p[0].form;
+        int rc = pace_check(&x->pace, &x->rq, f->forms[i].n);
+        if (rc < 0)
+            return rc;
+    }
+    qsort_r(f->forms, f->n_values, sizeof *f->forms, by_form, &x->pace);
+    return 0;
+}
+
 int filter_bind(const restriction *r, exec *x, filter *f)
 {
     int rc = bind_values(r, x, f);
     if (rc == 0 && f->n_values > 1)
         f->n_values = restriction_sort(r, f->values, f->n_values);
-    return rc;
+    if (rc < 0 || !r->rules)
+        return rc;
+    return r->op == AST_LIKE ? bind_like(f, x) : bind_forms(f, x);
 }
 
 int filters_bind(const restrictions *r, exec *x, filter **ret)
@@ -230,11 +267,52 @@ static bool co_fn match_values(const filter *f, const row_view *v, pace *pace)
     return false;
 }
 
+static text_terms co_fn analyzed_forms(const row_view *v, const index_def *ix, const row *r,
+                                       pace *pace)
+{
+    cached *kept = &(cached){0};
+    if (v->cache && !cache_enter(v, r, ix, &kept))
+        return kept->forms;
+    index_values all = index_values_of(v->table, ix, v->key, r, v->a);
+    text_terms *forms = &kept->forms;
+    forms->p = arena_array(v->a, bytes, all.n);
+    for (uint32_t i = 0; i < all.n; i++)
+        if (liveness_is_live(all.p[i].live, v->now_s))
+            forms->p[forms->n++] = all.p[i].form;
+    qsort_r(forms->p, forms->n, sizeof *forms->p, by_form, pace);
+    return *forms;
+}
+
+static int cmp_forms(const void *a, const void *b)
+{
+    return bytes_cmp(*(const bytes *)a, *(const bytes *)b);
+}
+
+/* IN looks for one stored value among many; the others look for one wanted value. */
+static bool co_fn match_by_rules(const filter *f, const row_view *v, pace *pace)
+{
+    const index_def *ix = f->r->rules;
+    bool shared =
+        ix->column->kind == COLUMN_STATIC || (ix->column->kind == COLUMN_PARTITION && !v->row);
+    const row *r = shared ? v->statics : v->row;
+    if (!r)
+        return false;
+    if (f->search)
+        return f->search->n &&
+               index_search_matches(v->table, ix, f->search, v->key, r, v->now_s, v->a);
+    text_terms have = analyzed_forms(v, ix, r, pace);
+    if (f->r->op == AST_IN)
+        return have.n && bsearch(have.p, f->forms, f->n_values, sizeof *f->forms, cmp_forms);
+    return bsearch(f->forms, have.p, have.n, sizeof *have.p, cmp_forms) != NULL;
+}
+
 static bool co_fn filter_match(const filter *f, const row_view *v, pace *pace)
 {
     const restriction *r = f->r;
     const column *col = r->columns[0];
     bool contains = r->op == AST_CONTAINS || r->op == AST_CONTAINS_KEY;
+    if (r->rules)
+        return match_by_rules(f, v, pace);
     if (!contains && !r->map_key)
         return match_values(f, v, pace);
     element_index *all = row_view_elements(v, col->type, row_view_value(v, col));

@@ -29,6 +29,9 @@ typedef struct filter {
     unsigned n_values;
     bytes *values; /* sorted */
     bytes map_key;
+    /* Where the restriction has an index's rules: */
+    const struct index_search *search; /* LIKE */
+    bytes *forms;                      /* other operators: of the values after analysis, sorted */
 } filter;
 bool operator_holds(ast_operator op, int cmp);
 int filter_bind(const restriction *r, exec *x, filter *f);

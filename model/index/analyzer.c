@@ -10,6 +10,7 @@
 
 #include "base/buf.h"
 #include "base/must.h"
+#include "base/unicode.h"
 
 /* ---- characters ---- */
 
@@ -21,13 +22,7 @@ static bool is_ascii(bytes text)
     return all < 0x80;
 }
 
-static void put_character(buf *out, ucs4_t c)
-{
-    uint8_t encoded[6];
-    buf_bytes(out, bytes_of(encoded, (size_t)u8_uctomb(encoded, c, sizeof encoded)));
-}
-
-/* Moves a result of libunistring, or a buffer's memory, into the arena. */
+/* Moves a result of libunistring into the arena. */
 static bytes take_text(uint8_t *p, size_t n, arena *a)
 {
     must(p);
@@ -97,7 +92,7 @@ static bytes to_ascii(bytes text, arena *a)
         if (put_ascii(&out, c))
             continue;
         out.n = before;
-        put_character(&out, c);
+        unicode_put(&out, c);
     }
     return take_buffer(&out, a);
 }
@@ -109,7 +104,7 @@ static bytes fold_lower(bytes text, arena *a)
     for (size_t i = 0; i < text.n;) {
         ucs4_t c;
         i += (size_t)u8_mbtouc(&c, text.p + i, text.n - i);
-        put_character(&out, uc_tolower(uc_toupper(c)));
+        unicode_put(&out, uc_tolower(uc_toupper(c)));
     }
     return take_buffer(&out, a);
 }
@@ -124,7 +119,7 @@ static bytes fold_upper(bytes text, arena *a)
 bytes analyzer_normalize(const analyzer *an, bytes text, arena *a)
 {
     bool ascii = is_ascii(text);
-    if (!ascii && u8_check(text.p, text.n))
+    if (!ascii && !unicode_is_valid(text))
         return text;
     if (!ascii && an->composes)
         text = compose(text, a);
@@ -218,7 +213,7 @@ text_terms analyzer_terms(const analyzer *an, bytes text, arena *a)
 {
     text_terms all = {0};
     text = analyzer_normalize(an, text, a);
-    if (an->tokenizer == TOKENIZE_NONE || (text.n && u8_check(text.p, text.n))) {
+    if (an->tokenizer == TOKENIZE_NONE || !unicode_is_valid(text)) {
         add_term(&all, text, a);
         return all;
     }

@@ -3,7 +3,7 @@
 #include "base/hash.h"
 #include "base/must.h"
 
-enum { KEY_MAX = 1024, HASH_SIZE = 16, PATH_SIZE = 8 };
+enum { PATH_SIZE = 8 };
 
 /* ---- values ---- */
 
@@ -41,66 +41,55 @@ static index_value value_of_cell(const index_def *ix, const cell *c, arena *a)
     return v;
 }
 
-/* ---- text under an ordered index ---- */
+/* ---- analysis ---- */
 
-static uint8_t folded(uint8_t c)
+/* Reads the form of one value, and returns it normalized if it is text. */
+static bytes normalize_part(const index_def *ix, const type *t, reader *r, arena *a)
 {
-    return c >= 'A' && c <= 'Z' ? (uint8_t)(c | 0x20) : c;
+    reader start = *r;
+    bytes value = type_key_decode(t, r, false, a);
+    if (!r->bad && value.p && type_is_text(t))
+        return type_key_form(t, analyzer_normalize(ix->analyzer, value, a), a);
+    return rd_take(&start, rd_left(&start) - rd_left(r));
 }
 
-static bool is_word(uint8_t c)
+static void add_analyzed(index_values *all, const index_def *ix, index_value v, arena *a)
 {
-    return c >= 0x80 || (folded(c) >= 'a' && folded(c) <= 'z') || (c >= '0' && c <= '9');
-}
-
-bytes index_fold(const index_def *ix, bytes text, arena *a)
-{
-    if (!ix->folds || !text.n)
-        return text;
-    uint8_t *p = arena_alloc(a, text.n);
-    for (size_t i = 0; i < text.n; i++)
-        p[i] = folded(text.p[i]);
-    return bytes_of(p, text.n);
-}
-
-static bool analyzes(const index_def *ix)
-{
-    type_kind k = ix->column->type->kind;
-    return ix->ordered && ix->target == INDEX_VALUE && (k == TYPE_TEXT || k == TYPE_ASCII) &&
-           (ix->folds || ix->splits);
-}
-
-/* Words may come twice: their places tell them apart. */
-static void add_words(index_values *all, const index_def *ix, const cell *c, arena *a)
-{
-    index_value v = value_of_cell(ix, c, a);
-    bytes text = index_fold(ix, c->value, a);
-    for (size_t i = 0, end; i < text.n && ix->splits; i = end) {
-        while (i < text.n && !is_word(text.p[i]))
-            i++;
-        for (end = i; end < text.n && is_word(text.p[end]); end++)
-            ;
-        v.form = type_key_form(ix->column->type, bytes_of(text.p + i, end - i), a);
-        if (end > i)
-            add_value(all, a, v);
-    }
-    if (ix->splits)
+    if (!ix->analyzer) {
+        add_value(all, a, v);
         return;
-    v.form = type_key_form(ix->column->type, text, a);
-    add_value(all, a, v);
+    }
+    const type *t = index_term_type(ix);
+    reader r = reader_of(v.form);
+    if (ix->target == INDEX_ENTRIES) {
+        bytes key = normalize_part(ix, t, &r, a);
+        v.form = arena_join(a, key, normalize_part(ix, ix->column->type->args[1], &r, a));
+        add_value(all, a, v);
+        return;
+    }
+    text_terms terms = analyzer_terms(ix->analyzer, type_key_decode(t, &r, false, a), a);
+    for (uint32_t i = 0; i < terms.n; i++) {
+        v.form = type_key_form(t, terms.p[i], a);
+        add_value(all, a, v);
+    }
 }
+
+index_values index_analyze(const index_def *ix, bytes form, arena *a)
+{
+    index_values all = {0};
+    add_analyzed(&all, ix, (index_value){.form = form}, a);
+    return all;
+}
+
+/* ---- rows ---- */
 
 static void add_cells(index_values *all, const table *t, const index_def *ix, const row *r,
                       arena *a)
 {
     const cell *c = row_find(r, ix->column->id), *end = r->cells + r->n_cells;
     for (; c && c < end && c->column == ix->column->id; c++)
-        if (c->flags & CELL_TOMBSTONE || was_dropped(t, c))
-            continue;
-        else if (analyzes(ix))
-            add_words(all, ix, c, a);
-        else
-            add_value(all, a, value_of_cell(ix, c, a));
+        if (!(c->flags & CELL_TOMBSTONE) && !was_dropped(t, c))
+            add_analyzed(all, ix, value_of_cell(ix, c, a), a);
 }
 
 /* The newest that makes the row live, or did; NO_TIMESTAMP: nothing does. */
@@ -133,9 +122,10 @@ static void add_key_part(index_values *all, const table *t, const index_def *ix,
                              clustering_decode(&t->clustering, r->clustering, a, parts) < 0)
         return;
     if (parts[c->position].p)
-        add_value(all, a,
-                  (index_value){.form = type_key_form(c->type, parts[c->position], a),
-                                .live = {timestamp, NO_TTL, NO_DELETION_TIME}});
+        add_analyzed(all, ix,
+                     (index_value){.form = type_key_form(c->type, parts[c->position], a),
+                                   .live = {timestamp, NO_TTL, NO_DELETION_TIME}},
+                     a);
 }
 
 index_values index_values_of(const table *t, const index_def *ix, bytes key, const row *r, arena *a)
@@ -149,47 +139,138 @@ index_values index_values_of(const table *t, const index_def *ix, bytes key, con
     return all;
 }
 
-static bool has_part(bytes text, bytes part, size_t from, size_t to)
+/* ---- searches ---- */
+
+/* Replicas of earlier releases expect that the coordinator has lower-cased ASCII letters. */
+static bytes fold_ascii(const index_def *ix, bytes text, arena *a)
 {
-    for (size_t i = from; i <= to; i++)
-        if (!memcmp(text.p + i, part.p, part.n))
-            return true;
-    return false;
+    if (!ix->analyzer || !ix->analyzer->folding || ix->target != INDEX_VALUE)
+        return text;
+    uint8_t *p = arena_alloc(a, text.n);
+    for (size_t i = 0; i < text.n; i++)
+        p[i] = text.p[i] >= 'A' && text.p[i] <= 'Z' ? text.p[i] | 0x20 : text.p[i];
+    return bytes_of(p, text.n);
 }
 
-static bool is_like(const index_def *ix, const index_clause *q, bytes form, arena *a)
+index_clause index_clause_equal(const index_def *ix, bytes key, bytes value, arena *a)
+{
+    return (index_clause){.id = ix->shared_id,
+                          .value = index_form(ix, key, fold_ascii(ix, value, a), a)};
+}
+
+index_clause index_clause_like(const index_def *ix, bytes pattern, arena *a)
+{
+    bool open = pattern.n && pattern.p[0] == '%';
+    bool more = pattern.n > 1u && pattern.p[pattern.n - 1] == '%';
+    if (!open && !more)
+        return index_clause_equal(ix, BYTES_NULL, pattern, a);
+    bytes part = bytes_of(pattern.p + open, pattern.n - open - more);
+    return (index_clause){.id = ix->shared_id,
+                          .match = !open  ? INDEX_PREFIX
+                                   : more ? INDEX_CONTAINS
+                                          : INDEX_SUFFIX,
+                          .value = fold_ascii(ix, part, a)};
+}
+
+/* 'the%' must find "theory", although "the" is a stop word. */
+static text_terms pattern_terms(const index_def *ix, bytes text, arena *a)
+{
+    analyzer plain = *ix->analyzer;
+    plain.skips_stop_words = false;
+    text_terms terms = analyzer_terms(ix->analyzer, text, a);
+    if (!terms.n)
+        terms = analyzer_terms(&plain, text, a);
+    plain.tokenizer = TOKENIZE_NONE;
+    return terms.n ? terms : analyzer_terms(&plain, text, a);
+}
+
+static text_terms clause_terms(const index_def *ix, const index_clause *q, arena *a)
+{
+    if (ix->analyzer && q->match > INDEX_RANGE)
+        return pattern_terms(ix, q->value, a);
+    index_values all = q->match == INDEX_EQUAL ? index_analyze(ix, q->value, a)
+                                               : (index_values){1, &(index_value){q->value}};
+    text_terms terms = {all.n, arena_array(a, bytes, all.n)};
+    for (uint32_t i = 0; i < all.n; i++)
+        terms.p[i] = all.p[i].form;
+    return terms;
+}
+
+index_search index_search_of(const index_def *ix, const index_clause *q, arena *a)
+{
+    text_terms terms = clause_terms(ix, q, a);
+    for (uint32_t i = 1; i < terms.n; i++) {
+        bytes term = terms.p[i];
+        if (term.n > terms.p[0].n)
+            terms.p[i] = terms.p[0], terms.p[0] = term;
+    }
+    bool cut = terms.n > INDEX_TERMS_MAX;
+    return (index_search){q->match, cut ? INDEX_TERMS_MAX : terms.n, terms.p, q->to, cut};
+}
+
+static bool is_like(index_match match, bytes text, bytes part)
+{
+    if (!part.n || text.n < part.n)
+        return !part.n;
+    if (match == INDEX_CONTAINS)
+        return memmem(text.p, text.n, part.p, part.n) != NULL;
+    return !memcmp(text.p + (match == INDEX_SUFFIX ? text.n - part.n : 0), part.p, part.n);
+}
+
+/* What terms are compared with: the form, or for a pattern the text. */
+static bytes compared(const index_def *ix, const index_search *s, bytes form, arena *a)
 {
     reader r = reader_of(form);
-    bytes text = type_key_decode(ix->column->type, &r, false, a);
-    if (r.bad || text.n < q->value.n)
-        return false;
-    size_t last = text.n - q->value.n;
-    return !q->value.n || has_part(text, q->value, q->match == INDEX_SUFFIX ? last : 0,
-                                   q->match == INDEX_PREFIX ? 0 : last);
+    return s->match <= INDEX_RANGE ? form : type_key_decode(index_term_type(ix), &r, false, a);
 }
 
-bool index_matches(const index_def *ix, const index_clause *q, bytes form, arena *a)
+static bool term_matches(const index_search *s, bytes term, bytes value)
 {
-    if (q->match == INDEX_EQUAL)
-        return bytes_eq(form, q->value);
-    if (q->match == INDEX_RANGE)
-        return bytes_cmp(form, q->value) >= 0 && (!q->to.p || bytes_cmp(form, q->to) < 0);
-    return is_like(ix, q, form, a);
+    if (s->match == INDEX_EQUAL)
+        return bytes_eq(value, term);
+    if (s->match == INDEX_RANGE)
+        return bytes_cmp(value, term) >= 0 && (!s->to.p || bytes_cmp(value, s->to) < 0);
+    return is_like(s->match, value, term);
+}
+
+bool index_entry_matches(const index_def *ix, const index_search *s, bytes form, arena *a)
+{
+    return term_matches(s, s->terms[0], compared(ix, s, form, a));
+}
+
+bool index_search_matches(const table *t, const index_def *ix, const index_search *s, bytes key,
+                          const row *r, int64_t now_s, arena *a)
+{
+    index_def plain = *ix;
+    plain.analyzer = NULL;
+    index_values stored = r ? index_values_of(t, &plain, key, r, a) : (index_values){0}, all = {0};
+    bool any = false;
+    for (uint32_t i = 0; i < stored.n; i++)
+        if (liveness_is_live(stored.p[i].live, now_s)) {
+            add_analyzed(&all, s->match == INDEX_RANGE ? &plain : ix, stored.p[i], a);
+            any = true;
+        }
+    for (uint32_t i = 0; i < all.n; i++)
+        all.p[i].form = compared(ix, s, all.p[i].form, a);
+    for (uint32_t k = 0; k < s->n; k++) {
+        uint32_t i = 0;
+        while (i < all.n && !term_matches(s, s->terms[k], all.p[i].form))
+            i++;
+        if (i == all.n)
+            return false;
+    }
+    return s->n || (any && !all.n);
 }
 
 bool index_row_has(const table *t, const index_def *ix, const partition *p, const row *r,
                    const read_command *cmd, arena *a)
 {
-    const row *source = ix->column->kind == COLUMN_STATIC ? p->static_row : r;
-    if (!source)
-        return false;
-    index_values all = index_values_of(t, ix, p->key, source, a);
-    for (uint32_t i = 0; i < all.n; i++)
-        if (index_matches(ix, &cmd->index, all.p[i].form, a) &&
-            liveness_is_live(all.p[i].live, cmd->now_s))
-            return true;
-    return false;
+    index_search s = index_search_of(ix, &cmd->index, a);
+    return index_search_matches(
+        t, ix, &s, p->key, ix->column->kind == COLUMN_STATIC ? p->static_row : r, cmd->now_s, a);
 }
+
+/* ---- forms ---- */
 
 bytes index_form(const index_def *ix, bytes key, bytes value, arena *a)
 {
@@ -210,14 +291,26 @@ bytes index_form(const index_def *ix, bytes key, bytes value, arena *a)
 bytes index_key(bytes form, arena *a)
 {
     uint64_t hash[2];
-    if (form.n <= KEY_MAX)
+    if (form.n <= INDEX_FORM_MAX)
         return form;
-    uint8_t *p = arena_alloc(a, KEY_MAX + HASH_SIZE);
-    memcpy(p, form.p, KEY_MAX);
+    uint8_t *p = arena_alloc(a, INDEX_LONG_SIZE);
+    memcpy(p, form.p, INDEX_FORM_MAX);
     hash_murmur3(form, hash);
-    put_be64(p + KEY_MAX, hash[0]);
-    put_be64(p + KEY_MAX + 8, hash[1]);
-    return bytes_of(p, KEY_MAX + HASH_SIZE);
+    put_be64(p + INDEX_FORM_MAX, hash[0]);
+    put_be64(p + INDEX_FORM_MAX + 8, hash[1]);
+    return bytes_of(p, INDEX_LONG_SIZE);
+}
+
+static bool may_be_long(const type *t)
+{
+    return type_is_text(t) || t->kind == TYPE_BLOB || t->kind == TYPE_VARINT ||
+           t->kind == TYPE_DECIMAL || t->kind >= TYPE_LIST;
+}
+
+bool index_has_long_forms(const index_def *ix)
+{
+    return ix->ordered && (may_be_long(index_term_type(ix)) ||
+                           (ix->target == INDEX_ENTRIES && may_be_long(ix->column->type->args[1])));
 }
 
 /* ---- positions ---- */
@@ -262,19 +355,11 @@ bool index_position_decode(const index_def *ix, partitioner p, bytes position, a
     return true;
 }
 
-static const type *type_of_values(const index_def *ix)
-{
-    const type *t = ix->column->type;
-    return ix->target == INDEX_VALUE                           ? t
-           : ix->target == INDEX_VALUES && t->kind == TYPE_MAP ? t->args[1]
-                                                               : t->args[0];
-}
-
 bool index_split(const index_def *ix, bytes clustering, arena *a, bytes *ret_form,
                  bytes *ret_position)
 {
     reader r = reader_of(clustering);
-    type_key_decode(type_of_values(ix), &r, false, a);
+    type_key_decode(index_term_type(ix), &r, false, a);
     if (ix->target == INDEX_ENTRIES)
         type_key_decode(ix->column->type->args[1], &r, false, a);
     size_t n = clustering.n - rd_left(&r);
@@ -294,18 +379,23 @@ typedef struct deriving {
 
 static void order_entry(mutation *m, const index_value *v, arena *a)
 {
-    m->key = INDEX_ORDERED_KEY;
-    m->rows->clustering = arena_join(a, v->form, m->rows->clustering);
+    m->rows->clustering = arena_join(a, m->key, m->rows->clustering);
+    m->key = v->form.n > INDEX_FORM_MAX ? INDEX_LONG_KEY : INDEX_ORDERED_KEY;
+}
+
+/* 'Red' and 'red' in one set share an entry, which must outlive both. */
+static liveness entry_liveness(const index_def *ix, const index_value *v)
+{
+    bool shared = ix->analyzer && ix->target != INDEX_VALUE && !has_path(ix);
+    return shared ? (liveness){v->live.timestamp, NO_TTL, NO_DELETION_TIME} : v->live;
 }
 
 static void add_entry(const deriving *d, const row *r, const index_value *v)
 {
-    if (d->ix->ordered && v->form.n > KEY_MAX)
-        return; /* as in Cassandra: long terms are not found */
     mutation *m = mutations_add(d->out, d->arena);
     row *entry = arena_new(d->arena, row);
     *entry = (row){.clustering = position_of(d->ix, d->from->prefix, r, v, d->arena),
-                   .live = v->live,
+                   .live = entry_liveness(d->ix, v),
                    .deletion = DELETION_NONE};
     *m = (mutation){.table = d->ix->id,
                     .key = index_key(v->form, d->arena),

@@ -14,7 +14,7 @@
  * Thread: pure functions.
  */
 #pragma once
-#include "model/schema/schema.h"
+#include "model/index/index_options.h"
 
 typedef struct index_value {
     bytes form; /* byte-comparable; of an entry of a map: the key's, then the value's */
@@ -22,23 +22,48 @@ typedef struct index_value {
     bytes path; /* of its cell, where others of the row may have the same value; else null */
 } index_value;
 
-/* What the index sees in one row, or in a static row; tombstones have no value. */
+/* What the index sees in one row, or in a static row, after analysis; tombstones have no value. */
 typedef struct index_values {
     uint32_t n;
     index_value *p;
 } index_values;
 index_values index_values_of(const table *t, const index_def *ix, bytes key, const row *r,
                              arena *a);
-/* Has the row this value now? Of primary key columns whoever asks knows that the row lives. */
+/* The terms of one value, by the index's analyzer. */
+index_values index_analyze(const index_def *ix, bytes form, arena *a);
+
+/* A clause carries its value as the client gave it. A search is a clause after analysis: a row
+ * matches if it has a match for each term. A range compares values without analysis. */
+enum { INDEX_TERMS_MAX = 128 };
+typedef struct index_search {
+    index_match match;
+    uint32_t n;         /* 0: the value has no term; this matches the values that have none */
+    const bytes *terms; /* forms; for a pattern with a wildcard, texts. The longest is first */
+    bytes to;
+    bool cut; /* terms beyond INDEX_TERMS_MAX were left out */
+} index_search;
+index_search index_search_of(const index_def *ix, const index_clause *q, arena *a);
+/* Does an entry of this form match the search's first term? */
+bool index_entry_matches(const index_def *ix, const index_search *s, bytes form, arena *a);
+/* r: a row, or the static row for an index on a static column; may be NULL. For primary key
+ * columns, the caller knows that the row is live. */
+bool index_search_matches(const table *t, const index_def *ix, const index_search *s, bytes key,
+                          const row *r, int64_t now_s, arena *a);
+/* The same for a command's clause, and a row of a partition. */
 bool index_row_has(const table *t, const index_def *ix, const partition *p, const row *r,
                    const read_command *cmd, arena *a);
 
-/* Does a value of this form fit the clause? */
-bool index_matches(const index_def *ix, const index_clause *q, bytes form, arena *a);
-/* Text as the index has it. */
-bytes index_fold(const index_def *ix, bytes text, arena *a);
-/* Of all entries of an ordered index; their clusterings begin with the form of the value. */
+/* The clauses for =, CONTAINS and the like, and for LIKE 'a%', '%a', '%a%' and 'a'. */
+index_clause index_clause_equal(const index_def *ix, bytes key, bytes value, arena *a);
+index_clause index_clause_like(const index_def *ix, bytes pattern, arena *a);
+
+/* An ordered index has two partitions. In the first, a clustering begins with the value's form.
+ * The second has the forms that are longer than INDEX_FORM_MAX; they are cut by index_key. */
 #define INDEX_ORDERED_KEY bytes_of((const uint8_t *)"", 1)
+#define INDEX_LONG_KEY bytes_of((const uint8_t *)"\1", 1)
+enum { INDEX_FORM_MAX = 1024, INDEX_LONG_SIZE = INDEX_FORM_MAX + 16 };
+/* Can the index have such forms? Every index with an analyzer can. */
+bool index_has_long_forms(const index_def *ix);
 
 /* What is searched for, as index_value.form. `key`: of the map, for INDEX_ENTRIES. */
 bytes index_form(const index_def *ix, bytes key, bytes value, arena *a);

@@ -3,6 +3,7 @@
 #include <strings.h>
 
 #include "base/must.h"
+#include "model/index/index_options.h"
 #include "model/schema/schema_internal.h"
 
 static const char *unquoted(arena *a, const char *text, size_t n)
@@ -86,24 +87,6 @@ bool index_class_is_known(const char *name)
     return is_class(name, "SASIIndex", "sasi") || is_class(name, "StorageAttachedIndex", "sai");
 }
 
-static bool option_is(const index_def *d, const char *name, const char *value)
-{
-    const char *given = options_get(d->options, name);
-    return given && !strcasecmp(given, value);
-}
-
-/* What the analyzers of both come to. */
-static void read_analysis(index_def *d)
-{
-    const char *class = options_get(d->options, "analyzer_class");
-    d->splits = class && strstr(class, "StandardAnalyzer");
-    d->folds = d->splits || option_is(d, "case_sensitive", "false") ||
-               option_is(d, "normalize_lowercase", "true") ||
-               option_is(d, "normalize_uppercase", "true");
-    if (option_is(d, "case_sensitive", "true"))
-        d->folds = false;
-}
-
 static bool is_served(const index_def *d, const column *c)
 {
     bool multicell = type_is_multicell(c->type);
@@ -127,12 +110,11 @@ void resolve_indexes(arena *a, table *t)
         d->target = index_target_parse(a, target, &name);
         d->column = table_column(t, bytes_str(name));
         d->ordered = index_class_is_known(options_get(d->options, "class_name"));
-        if (d->ordered)
-            read_analysis(d);
         if (d->column && d->target == INDEX_VALUE && type_is_multicell(d->column->type))
             d->target = INDEX_VALUES; /* of older releases */
         if (d->column && !is_served(d, d->column))
             d->column = NULL;
+        d->analyzer = d->column && d->ordered ? index_options_analyzer(d, a) : NULL;
     }
     t->indexes = all;
 }
