@@ -16,7 +16,7 @@
 #include "model/consistency.h"
 #include "model/mutation.h"
 #include "model/read/read.h"
-#include "model/schema/schema.h"
+#include "model/schema/table_history.h"
 #include "runtime/request.h"
 #include "storage/storage.h"
 
@@ -194,6 +194,7 @@ typedef struct schema_moment {
     int64_t timestamp_us; /* of the change: newer than all before it, even if the clock is not */
     int64_t now_us;
     int32_t now_s;
+    schema_reach reach;
 } schema_moment;
 typedef struct schema_change {
     int (*decide)(void *arg, request *rq, const schema_moment *now, mutations *ret);

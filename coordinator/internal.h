@@ -93,6 +93,7 @@ struct coordinator {
     co_mutex changing;      /* schema changes, on worker 0 */
     bool schema_behind;     /* rows were written that the newest schema may not have; `changing` */
     int64_t last_change_us; /* the newest timestamp in the schema; `changing` */
+    struct schema_sync *schema_sync; /* schema/schema_internal.h */
     batchlog_rounds batchlog;
     struct streams *streams; /* stream_internal.h */
     struct samples *samples;
@@ -166,20 +167,12 @@ int co_fn read_replicated(coordinator *c, request *rq, const replicated_read *q,
 int co_fn read_ring_range(coordinator *c, request *rq, const read_request *q, read_result **ret);
 
 /* ---- schema ---- */
-/* Writes rows of system_schema that came from another node or from a change here; rebuilds and
- * publishes. Worker 0, `changing` held. */
-int co_fn coordinator_apply_schema(coordinator *c, request *rq, const mutation *const *ms,
-                                   size_t n);
-/* Tells the other live nodes of a change and waits for them a moment. */
-void co_fn schema_push(coordinator *c, request *rq, const mutation *const *ms, size_t n);
-/* All rows of a table of system_schema; or of one table's definition, when part is not NULL. */
-int co_fn schema_read_table(coordinator *c, request *rq, const table *t, const schema_part *part,
-                            read_result **ret);
+struct schema_sync *schema_sync_new(void);
+void schema_sync_free(struct schema_sync *s);
+void schema_sync_serve(coordinator *c, struct messaging *m);
 
 /* ---- handlers of verbs ---- (the others': replica.h, promises.h) */
 struct message;
-int co_fn schema_take_push(void *arg, request *rq, const struct message *q, buf *reply);
-int co_fn schema_give_all(void *arg, request *rq, const struct message *q, buf *reply);
 int co_fn truncate_take(void *arg, request *rq, const struct message *q, buf *reply);
 int co_fn counter_take(void *arg, request *rq, const struct message *q, buf *reply);
 int co_fn hints_take(void *arg, request *rq, const struct message *q, buf *reply);

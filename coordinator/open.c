@@ -56,13 +56,13 @@ void coordinator_serve(coordinator *c, messaging *m)
         {VERB_READ, replica_take_read},          {VERB_RANGE_READ, replica_take_read},
         {VERB_READ_DIGEST, replica_take_digest}, {VERB_READ_HASH, replica_take_digest},
         {VERB_TRUNCATE, truncate_take},          {VERB_COUNTER_MUTATION, counter_take},
-        {VERB_SCHEMA_PUSH, schema_take_push},    {VERB_SCHEMA_PULL, schema_give_all},
         {VERB_PLACE_CHECK, place_check},         {VERB_HINTS_TAKE, hints_take},
         {VERB_REPAIR_DIGEST, repair_digest},     {VERB_REPAIRED, repaired_take},
         {VERB_STREAM_READ, stream_give_rows},    {VERB_STREAM_ENTRIES, stream_give},
         {VERB_PAXOS_PREPARE, paxos_take},        {VERB_PAXOS_PROPOSE, paxos_take},
     };
     c->messaging = m;
+    schema_sync_serve(c, m);
     messaging_guard(m, check_coordinator, c);
     for (unsigned i = 0; i < sizeof handlers / sizeof *handlers; i++)
         messaging_handle(m, handlers[i].verb, handlers[i].fn, c);
@@ -131,6 +131,7 @@ static coordinator *coordinator_new(env *e, const coordinator_options *o)
     c->finish_proposal = paxos_finish;
     c->tell_view_status = view_status_tell;
     co_mutex_init(&c->changing);
+    c->schema_sync = schema_sync_new();
     c->streams = streams_new();
     c->samples = samples_new();
     co_event_init(&c->batchlog.wake);
@@ -179,6 +180,7 @@ coordinator *coordinator_close(coordinator *c)
     speculation_done(&c->retries);
     snapshots_end(c);
     samples_free(c->samples);
+    schema_sync_free(c->schema_sync);
     streams_free(c->streams);
     free(c->auto_repair);
     pthread_mutex_destroy(&c->lock);

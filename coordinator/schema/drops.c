@@ -68,6 +68,15 @@ int drops_end(drops *d, err_info *err)
     return result;
 }
 
+void drops_unknown(coordinator *c, const uuid *id)
+{
+    err_info why = {0};
+    storage_table_stats x;
+    storage_stats(c->storage, id, &x);
+    if ((x.sstables || x.memtable_rows) && storage_drop(c->storage, id, &why) < 0)
+        log_error(c->home->log, "A dropped table keeps its files: %s", why.text);
+}
+
 /* ---- ids that come back ---- */
 
 static void co_fn revive(coordinator *c, const table *t, const uuid *id)

@@ -20,6 +20,9 @@ typedef struct drops {
  * again. One that fails is logged; it refuses writes until the next change. */
 void co_fn drops_revive(coordinator *c, const schema *new);
 
+/* Of a dropped table that this node never had in its schema, but may have taken writes for. */
+void co_fn drops_unknown(coordinator *c, const uuid *id);
+
 /* While the newest schema still names them. Gives the first error. */
 int co_fn drops_begin(drops *d, coordinator *c, const schema *old, const schema *new,
                       err_info *err);

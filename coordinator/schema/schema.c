@@ -5,11 +5,11 @@
 #include "base/must.h"
 #include "coordinator/index/indexes.h"
 #include "coordinator/schema/drops.h"
+#include "coordinator/schema/schema_internal.h"
 
-int co_fn schema_read_table(coordinator *c, request *rq, const table *t, const schema_part *part,
-                            read_result **ret)
+read_command schema_read_command(const coordinator *c, const request *rq, const table *t)
 {
-    read_command cmd = {
+    return (read_command){
         .table = t->id,
         .partitioner = c->info->partitioner,
         .with_static = table_has_static(t),
@@ -17,12 +17,6 @@ int co_fn schema_read_table(coordinator *c, request *rq, const table *t, const s
         .partition_limit = UINT32_MAX,
         .now_s = env_now_us(rq->env) / 1000000,
     };
-    if (part) {
-        cmd.key = bytes_str(part->in->name);
-        cmd.slices = &part->rows;
-        cmd.n_slices = 1;
-    }
-    return storage_read(c->storage, rq, &cmd, ret);
 }
 
 static void log_aside(void *arg, const char *why)
@@ -38,31 +32,45 @@ static void note_changes(coordinator *c, const read_result *rows)
         c->last_change_us = newest;
 }
 
+int co_fn schema_read_rows(coordinator *c, request *rq, const schema *s, const schema_part *part,
+                           schema_rows *ret)
+{
+    int r = 0;
+    ret->n_tables = part ? SCHEMA_TABLE_SOURCES : SCHEMA_SOURCES;
+    for (unsigned i = 0; i < ret->n_tables && r == 0; i++) {
+        read_result *result = NULL;
+        ret->tables[i].table = schema_table(s, "system_schema", schema_sources[i]);
+        must(ret->tables[i].table);
+        read_command cmd = schema_read_command(c, rq, ret->tables[i].table);
+        if (part) {
+            cmd.key = bytes_str(part->in->name);
+            cmd.slices = &part->rows;
+            cmd.n_slices = 1;
+        }
+        r = storage_read(c->storage, rq, &cmd, &result);
+        ret->tables[i].result = result;
+        if (r == 0)
+            note_changes(c, result);
+    }
+    return r;
+}
+
 /* Of one table (part), or all of it. */
 static int co_fn schema_load(coordinator *c, request *rq, const schema *from,
                              const schema_part *part, schema **ret)
 {
-    schema_rows rows = {.n_tables = part ? SCHEMA_TABLE_SOURCES : SCHEMA_SOURCES,
-                        .aside = part ? NULL : log_aside,
-                        .arg = c};
+    schema_rows rows = {.aside = part ? NULL : log_aside, .arg = c};
     arena a;
     request own = *rq;
-    int r = 0;
     arena_init(&a, part ? 4 << 10 : 64 << 10);
     own.arena = &a;
-    for (unsigned i = 0; i < rows.n_tables && r == 0; i++) {
-        read_result *result = NULL;
-        rows.tables[i].table = schema_table(from, "system_schema", schema_sources[i]);
-        must(rows.tables[i].table);
-        r = schema_read_table(c, &own, rows.tables[i].table, part, &result);
-        rows.tables[i].result = result;
-        if (r == 0)
-            note_changes(c, result);
-    }
+    int r = schema_read_rows(c, &own, from, part, &rows);
     if (r == 0)
         r = part ? schema_build_part(from, part, &rows, ret, rq->err)
                  : schema_build(c->info->partitioner, &rows, c->virtuals, c->n_virtuals, ret,
                                 rq->err);
+    if (r == 0)
+        history_follow(c, *ret);
     arena_done(&a);
     return r;
 }
@@ -70,11 +78,22 @@ static int co_fn schema_load(coordinator *c, request *rq, const schema *from,
 int co_fn coordinator_load_schema(coordinator *c, request *rq, schema **ret)
 {
     schema *fixed = coordinator_schema(c, rq->env);
-    int r = schema_load(c, rq, fixed, NULL, ret);
+    int r = history_load(c, rq);
+    if (r == 0)
+        r = schema_load(c, rq, fixed, NULL, ret);
     schema_unref(fixed);
     if (r == 0)
         drops_revive(c, *ret);
     return r;
+}
+
+uuid schema_state(const coordinator *c)
+{
+    uint8_t both[32];
+    memcpy(both, c->workers[c->home->worker].schema->version.b, 16);
+    put_be64(both + 16, c->schema_sync->history.sum.a);
+    put_be64(both + 24, c->schema_sync->history.sum.b);
+    return uuid_name(bytes_of(both, sizeof both));
 }
 
 /* What this node does not understand (another one may be newer) is as if it had not been said. */
@@ -113,49 +132,103 @@ void coordinator_set_tables(coordinator *c, const schema *old, const schema *new
     }
 }
 
+/* ---- storing and publishing ---- */
+
+static int co_fn store(coordinator *c, request *rq, mutations all, const table_record *records,
+                       size_t n)
+{
+    all.cap = all.n; /* the caller's list stays as it is */
+    for (size_t i = 0; i < n; i++)
+        history_put(c, records[i], rq->arena, &all);
+    int r = storage_apply(c->storage, rq, mutations_list(&all, rq->arena), all.n, WRITE_URGENT);
+    for (size_t i = 0; i < n && r == 0; i++)
+        table_history_add(&c->schema_sync->history, records[i]);
+    return r;
+}
+
+/* A long history does not fit one record of the commit log. Only the drops of this node's tables
+ * must be stored in one step with the rows. */
+static int co_fn store_all(coordinator *c, request *rq, const mutations *rows, table_records *news)
+{
+    enum { AT_ONCE = 1000 };
+    const schema *s = c->workers[c->home->worker].schema;
+    size_t others = 0, done = 0;
+    int r = 0;
+    for (size_t i = 0; i < news->n; i++) {
+        table_record x = news->p[i];
+        if (schema_table_by_id(s, &x.id))
+            continue;
+        news->p[i] = news->p[others];
+        news->p[others++] = x;
+    }
+    for (; r == 0 && others - done > AT_ONCE; done += AT_ONCE)
+        r = store(c, rq, (mutations){0}, news->p + done, AT_ONCE);
+    return r < 0 ? r : store(c, rq, *rows, news->n ? news->p + done : NULL, news->n - done);
+}
+
 /* Writes them and reads what has changed thereby. */
-static int co_fn schema_renew(coordinator *c, request *rq, const mutation *const *ms, size_t n,
-                              schema **ret)
+static int co_fn schema_renew(coordinator *c, request *rq, const mutations *rows,
+                              table_records *news, schema **ret)
 {
     const schema *old = c->workers[c->home->worker].schema;
-    arena a;
     schema_part part;
-    arena_init(&a, 1024);
-    bool one = !c->schema_behind && schema_part_of(old, ms, n, &a, &part);
+    bool behind = c->schema_behind;
+    bool one =
+        !behind && schema_part_of(old, mutations_list(rows, rq->arena), rows->n, rq->arena, &part);
     c->schema_behind = true;
-    int r = storage_apply(c->storage, rq, ms, n, WRITE_URGENT);
+    int r = store_all(c, rq, rows, news);
     if (r == 0)
         r = storage_sync(c->storage, rq->err);
+    if (r == 0 && behind)
+        r = history_load(c, rq);
     if (r == 0)
         r = schema_load(c, rq, old, one ? &part : NULL, ret);
     if (r == ERR_CORRUPT && one)
         r = schema_load(c, rq, old, NULL, ret);
     c->schema_behind = r < 0;
-    arena_done(&a);
     return r;
 }
 
-int co_fn coordinator_apply_schema(coordinator *c, request *rq, const mutation *const *ms, size_t n)
+static int co_fn publish(coordinator *c, request *rq, const schema *old, schema *new)
+{
+    drops gone;
+    err_info why;
+    int r = drops_begin(&gone, c, old, new, rq->err); /* the newest schema still names them */
+    schema_ref(new);
+    drops_revive(c, new);
+    indexes_expect(c, old, new);
+    coordinator_publish_schema(c, rq->env, new);
+    coordinator_set_tables(c, old, new);
+    indexes_follow(c, old, new);
+    storage_name_tables(c->storage);
+    int dropped = drops_end(&gone, r == 0 ? rq->err : &why);
+    schema_unref(new);
+    return r == 0 ? dropped : r;
+}
+
+int co_fn schema_commit(coordinator *c, request *rq, const mutations *rows, const table_history *h)
 {
     schema *old = coordinator_schema(c, rq->env), *new;
-    int r = schema_renew(c, rq, ms, n, &new);
-    if (r == 0) {
-        drops gone;
-        err_info why;
-        r = drops_begin(&gone, c, old, new, rq->err); /* the newest schema still names them */
-        schema_ref(new);
-        drops_revive(c, new);
-        indexes_expect(c, old, new);
-        coordinator_publish_schema(c, rq->env, new);
-        coordinator_set_tables(c, old, new);
-        indexes_follow(c, old, new);
-        storage_name_tables(c->storage);
-        int dropped = drops_end(&gone, r == 0 ? rq->err : &why);
-        r = r == 0 ? dropped : r;
-        schema_unref(new);
+    table_records news = {0};
+    table_history_news(&c->schema_sync->history, h, &news);
+    int r = 0;
+    if (rows->n || news.n || c->schema_behind) {
+        r = schema_renew(c, rq, rows, &news, &new);
+        if (r == 0)
+            r = publish(c, rq, old, new);
     }
+    for (size_t i = 0; i < news.n && r == 0; i++)
+        if (table_record_is_dropped(table_history_get(&c->schema_sync->history, &news.p[i].id)) &&
+            !schema_table_by_id(old, &news.p[i].id))
+            drops_unknown(c, &news.p[i].id);
+    vec_done(&news);
     schema_unref(old);
     return r;
+}
+
+int co_fn schema_catch_up(coordinator *c, request *rq)
+{
+    return schema_commit(c, rq, &(mutations){0}, &(table_history){0});
 }
 
 /* ---- on worker 0 ---- */
@@ -177,36 +250,56 @@ static int64_t next_timestamp(coordinator *c, int64_t now_us)
     return c->last_change_us + 1 + (int64_t)(env_random(c->home) % APART_US);
 }
 
-static int co_fn change_locked(change_call *x, mutations *ms, const mutation *const **ret)
+/* ret: the change, for the other nodes; it has no rows when there is nothing to send. */
+static int co_fn change_locked(change_call *x, const schema_round *round, schema_update *ret)
 {
     coordinator *c = x->c;
+    arena *a = x->rq.arena;
+    mutations ms = {0};
+    table_history h = {0};
+    buf records = {0};
     schema *old = coordinator_schema(c, c->home);
     int64_t now = env_now_us(c->home);
+    if (round->newest_us > c->last_change_us)
+        c->last_change_us = round->newest_us;
     c->last_change_us = next_timestamp(c, now);
-    schema_moment m = {old, c->last_change_us, now, (int32_t)(now / 1000000)};
-    int r = x->change->decide(x->change->arg, &x->rq, &m, ms);
-    *ret = mutations_list(ms, x->rq.arena);
-    if (r == 0 && ms->n)
-        r = schema_check_change(m.schema, *ret, ms->n, x->rq.err);
+    schema_moment m = {old, c->last_change_us, now, (int32_t)(now / 1000000),
+                       schema_round_reach(round)};
+    int r = x->change->decide(x->change->arg, &x->rq, &m, &ms);
+    schema_body rows = {schema_state(c), mutations_list(&ms, a), ms.n};
+    if (r == 0 && ms.n)
+        r = schema_check_change(old, rows.mutations, ms.n, x->rq.err);
+    if (r == 0 && ms.n) {
+        table_history_of_change(&(schema_edit){old, a, &ms, m.timestamp_us}, !round->mixed, &h);
+        table_history_encode(&h, &records);
+        *ret = (schema_update){m.timestamp_us, arena_copy(a, buf_view(&records)), rows};
+        r = schema_commit(c, &x->rq, &ms, &h);
+    }
+    buf_done(&records);
+    table_history_done(&h);
     schema_unref(old);
-    return r < 0 || !ms->n ? r : coordinator_apply_schema(c, &x->rq, *ret, ms->n);
+    return r;
 }
 
 static void co_fn change_at_home(void *arg)
 {
     change_call *x = arg;
     coordinator *c = x->c;
-    const mutation *const *written;
-    mutations ms = {0};
+    schema_round round;
+    schema_update change = {0};
     arena a;
     arena_init(&a, 16 << 10);
     x->rq.env = c->home;
     x->rq.arena = &a;
+    schema_round_begin(&round, c, &x->rq);
     co_lock(c->home, &c->changing);
-    x->result = change_locked(x, &ms, &written);
+    x->result = schema_catch_up(c, &x->rq);
+    if (x->result == 0)
+        x->result = change_locked(x, &round, &change);
     co_unlock(c->home, &c->changing);
-    if (x->result == 0 && ms.n) /* unlocked: two nodes that change at once push to each other */
-        schema_push(c, &x->rq, written, ms.n);
+    if (x->result == 0 && change.rows.n) /* unlocked: the others may fetch this node's schema */
+        schema_round_push(&round, &change);
+    schema_round_end(&round);
     arena_done(&a);
 }
 

@@ -1,122 +1,172 @@
-/* Schema between nodes: what changed here is pushed to the live others; a node that hears of
- * another version pulls all rows. Rows merge (last write wins), so order and repetition do not
- * matter. */
+/* schema_sync.c: the verbs by which nodes exchange schemas. See schema_internal.h. */
 #include "base/must.h"
-#include "coordinator/replicas/gather.h"
+#include "coordinator/schema/schema_internal.h"
 #include "model/read/repair.h"
 
-/* A node that is slow to take a change must not hold up the statement for long: it will pull. */
-enum { PUSH_WAIT_US = 2000000, PULL_WAIT_US = 10000000 };
+enum { PULL_WAIT_US = 10000000 };
 
-void co_fn schema_push(coordinator *c, request *rq, const mutation *const *ms, size_t n)
+/* ---- giving ---- */
+
+static int co_fn collect_rows(coordinator *c, request *rq, const schema *s, schema_body *ret)
 {
-    ring *r = coordinator_ring(c, rq->env);
-    schema_body b = {c->workers[rq->env->worker].schema->version, ms, n};
-    buf body = {0};
-    schema_body_encode(&b, &body);
-    gather *g = gather_new(c, rq, r, env_mono_us(rq->env) + PUSH_WAIT_US);
-    bytes rows = gather_keep(g, &body);
-    for (unsigned i = 0; i < r->n_endpoints; i++)
-        if (i != r->local && r->endpoints[i].alive)
-            gather_ask(g, (uint16_t)i, VERB_SCHEMA_PUSH, rows);
-    gather_wait_all(g);
-    gather_leave(g);
-    ring_unref(r);
+    static const read_result nothing;
+    schema_rows rows = {0};
+    mutations all = {0};
+    int r = schema_read_rows(c, rq, s, NULL, &rows);
+    for (unsigned i = 0; i < rows.n_tables && r == 0; i++) {
+        const table *t = rows.tables[i].table;
+        read_command cmd = schema_read_command(c, rq, t);
+        mutations ms = {0};
+        read_result_diff(&cmd, rows.tables[i].result, &nothing, rq->arena, &ms);
+        bool of_keyspaces = !strcmp(t->name, "keyspaces"); /* users place system_auth, too */
+        for (unsigned k = 0; k < ms.n; k++)
+            if (of_keyspaces || !keyspace_is_system(arena_str(rq->arena, ms.p[k].key)))
+                *mutations_add(&all, rq->arena) = ms.p[k];
+    }
+    *ret = (schema_body){s->version, mutations_list(&all, rq->arena), all.n};
+    return r;
+}
+
+static int co_fn give_locked(coordinator *c, request *rq, verb v, buf *reply)
+{
+    schema_update u = {0};
+    buf history = {0};
+    int r = schema_catch_up(c, rq);
+    if (r == 0 && v != VERB_SCHEMA_STATE)
+        r = collect_rows(c, rq, c->workers[c->home->worker].schema, &u.rows);
+    if (r < 0)
+        return r;
+    if (v == VERB_SCHEMA_PULL) {
+        schema_body_encode(&u.rows, reply);
+        return 0;
+    }
+    if (v == VERB_SCHEMA_FETCH)
+        table_history_encode(&c->schema_sync->history, &history);
+    u.rows.version = schema_state(c);
+    u.timestamp_us = c->last_change_us;
+    u.history = buf_view(&history);
+    schema_update_encode(&u, reply);
+    buf_done(&history);
+    return 0;
+}
+
+/* Never in the middle of a change. */
+static int co_fn give(coordinator *c, request *rq, verb v, buf *reply)
+{
+    if (co_lock_until(c->home, &c->changing, rq->deadline) < 0)
+        return err_set(rq->err, ERR_TIMEOUT, "the schema is being changed");
+    int r = give_locked(c, rq, v, reply);
+    co_unlock(c->home, &c->changing);
+    return r;
 }
 
 /* ---- taking ---- */
 
-typedef struct taking {
-    coordinator *c;
-    request rq;
-    const schema_body *rows;
-    int result;
-} taking;
-
-static void co_fn take_at_home(void *arg)
+static int co_fn take_earlier(coordinator *c, request *rq, bytes body)
 {
-    taking *x = arg;
-    coordinator *c = x->c;
-    x->rq.env = c->home;
-    co_lock(c->home, &c->changing);
-    x->result = coordinator_apply_schema(c, &x->rq, x->rows->mutations, x->rows->n);
-    co_unlock(c->home, &c->changing);
-}
-
-/* Only rows of system_schema: a peer may not write elsewhere this way. */
-static int check_tables(coordinator *c, request *rq, const schema_body *b)
-{
-    const schema *s = c->workers[rq->env->worker].schema;
-    for (size_t i = 0; i < b->n; i++) {
-        const table *t = schema_table_by_id(s, &b->mutations[i]->table);
-        if (!t || strcmp(t->keyspace, "system_schema"))
-            return err_set(rq->err, ERR_PROTOCOL,
-                           "schema rows of a table that is not of system_schema");
-    }
-    return 0;
-}
-
-static int co_fn schema_take_rows(coordinator *c, request *rq, bytes body)
-{
-    schema_body b;
-    int r = schema_body_decode(body, rq->arena, &b, rq->err);
-    if (r == 0)
-        r = check_tables(c, rq, &b);
-    if (r < 0 || !b.n)
-        return r;
-    taking x = {c, *rq, &b, 0};
-    env_call(rq->env, c->home, take_at_home, &x);
-    return x.result;
-}
-
-int co_fn schema_take_push(void *arg, request *rq, const message *q, buf *reply)
-{
-    (void)reply;
-    return schema_take_rows(arg, rq, q->body);
-}
-
-/* ---- all rows, as mutations ---- */
-
-static int co_fn schema_collect_table(coordinator *c, request *rq, const table *t, mutations *ret)
-{
-    static const read_result nothing;
-    read_command cmd = {.table = t->id, .partitioner = c->info->partitioner};
-    read_result *all;
-    mutations ms = {0};
-    int r = schema_read_table(c, rq, t, NULL, &all);
-    if (r < 0)
-        return r;
-    read_result_diff(&cmd, all, &nothing, rq->arena, &ms);
-    bool of_keyspaces = !strcmp(t->name, "keyspaces"); /* users place system_auth, too */
-    for (unsigned i = 0; i < ms.n; i++)
-        if (of_keyspaces || !keyspace_is_system(arena_str(rq->arena, ms.p[i].key)))
-            *mutations_add(ret, rq->arena) = ms.p[i];
-    return 0;
-}
-
-int co_fn schema_give_all(void *arg, request *rq, const message *q, buf *reply)
-{
-    coordinator *c = arg;
-    schema *s = coordinator_schema(c, rq->env);
-    mutations all = {0};
-    int r = 0;
-    (void)q;
-    for (unsigned i = 0; i < SCHEMA_SOURCES && r == 0; i++)
-        r = schema_collect_table(c, rq, schema_table(s, "system_schema", schema_sources[i]), &all);
-    if (r == 0) {
-        schema_body b = {s->version, mutations_list(&all, rq->arena), all.n};
-        schema_body_encode(&b, reply);
-    }
-    schema_unref(s);
-    return r;
+    schema_update u = {0};
+    int r = schema_body_decode(body, rq->arena, &u.rows, rq->err);
+    return r < 0 ? r : schema_take_merge(c, rq, &u, true);
 }
 
 int co_fn coordinator_pull_schema(coordinator *c, request *rq, const char *peer)
 {
     bytes body;
+    schema_update u;
     request own = *rq;
+    message q = {peer, VERB_SCHEMA_FETCH, BYTES_EMPTY};
     own.deadline = coordinator_deadline(rq, PULL_WAIT_US);
-    int r =
-        messaging_ask(c->messaging, &own, &(message){peer, VERB_SCHEMA_PULL, BYTES_EMPTY}, &body);
-    return r < 0 ? r : schema_take_rows(c, rq, body);
+    int r = messaging_ask(c->messaging, &own, &q, &body);
+    if (r == ERR_NOT_SUPPORTED) {
+        q.verb = VERB_SCHEMA_PULL;
+        r = messaging_ask(c->messaging, &own, &q, &body);
+        return r < 0 ? r : take_earlier(c, rq, body);
+    }
+    if (r == 0)
+        r = schema_update_decode(body, rq->arena, &u, rq->err);
+    return r < 0 ? r : schema_take_merge(c, rq, &u, false);
+}
+
+static int co_fn take_change(coordinator *c, request *rq, const message *q)
+{
+    schema_update u;
+    int r = schema_update_decode(q->body, rq->arena, &u, rq->err);
+    if (r == 0)
+        r = schema_take_change(c, rq, &u);
+    return r == ERR_SCHEMA_DISAGREEMENT ? coordinator_pull_schema(c, rq, q->peer) : r;
+}
+
+static int co_fn take_lock(coordinator *c, request *rq, const message *q)
+{
+    schema_lock_body b;
+    int r = schema_lock_body_decode(q->body, &b, rq->err);
+    return r < 0 ? r : schema_lock_serve(c, rq, q->peer, b);
+}
+
+/* ---- on worker 0 ---- */
+
+typedef struct asked {
+    coordinator *c;
+    request rq;
+    const message *q;
+    buf *reply;
+    int result;
+} asked;
+
+static int co_fn answer(coordinator *c, request *rq, const message *q, buf *reply)
+{
+    switch (q->verb) {
+    case VERB_SCHEMA_PUSH:
+        return take_earlier(c, rq, q->body);
+    case VERB_SCHEMA_CHANGE:
+        return take_change(c, rq, q);
+    case VERB_SCHEMA_LOCK:
+        return take_lock(c, rq, q);
+    default:
+        return give(c, rq, q->verb, reply);
+    }
+}
+
+static void co_fn answer_at_home(void *arg)
+{
+    asked *x = arg;
+    arena a;
+    arena_init(&a, 16 << 10);
+    x->rq.env = x->c->home;
+    x->rq.arena = &a;
+    x->result = answer(x->c, &x->rq, x->q, x->reply);
+    arena_done(&a);
+}
+
+static int co_fn schema_answer(void *arg, request *rq, const message *q, buf *reply)
+{
+    asked x = {arg, *rq, q, reply, 0};
+    env_call(rq->env, x.c->home, answer_at_home, &x);
+    return x.result;
+}
+
+/* ---- life ---- */
+
+void schema_sync_serve(coordinator *c, messaging *m)
+{
+    static const verb verbs[] = {VERB_SCHEMA_PUSH,  VERB_SCHEMA_PULL,   VERB_SCHEMA_LOCK,
+                                 VERB_SCHEMA_STATE, VERB_SCHEMA_CHANGE, VERB_SCHEMA_FETCH};
+    for (size_t i = 0; i < ARRAY_LEN(verbs); i++)
+        messaging_handle(m, verbs[i], schema_answer, c);
+}
+
+struct schema_sync *schema_sync_new(void)
+{
+    struct schema_sync *s = xzalloc(sizeof *s);
+    co_mutex_init(&s->statements);
+    co_mutex_init(&s->lock.queue);
+    co_event_init(&s->lock.released);
+    return s;
+}
+
+void schema_sync_free(struct schema_sync *s)
+{
+    table_history_done(&s->history);
+    vec_done(&s->silent);
+    free(s);
 }

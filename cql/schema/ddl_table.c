@@ -271,25 +271,42 @@ static int build_draft(ddl_step *s, const ast_create_table *ast, table_draft *t)
                        ast->primary_keys ? "Multiple PRIMARY KEYs specifed (exactly one required)"
                                          : "No PRIMARY KEY specifed (exactly one required)");
     t->options = table_options_default;
-    t->id = ddl_table_id(s);
     if ((r = table_properties(s, &ast->properties, &t->options, &t->id)) < 0 ||
         (r = declare_columns(s, ast, t, &columns)) < 0 ||
         (r = declare_key(s, &ast->partition_key, COLUMN_PARTITION, t, &columns)) < 0 ||
         (r = declare_key(s, &ast->clustering, COLUMN_CLUSTERING, t, &columns)) < 0 ||
         (r = declare_order(s, ast, t, &columns)) < 0 || (r = table_flags_of(s, ast, t)) < 0)
         return r;
+    table_draft_read_ids(t, s->rq->arena);
     return table_check(s, t);
 }
 
-/* An id given by the client: storage keeps rows by it. */
+/* An id given by the client: storage keeps rows by it. A node that has not seen the drop of the
+ * id's former table would serve that table's rows as the new one's. */
 static int check_id(ddl_step *s, const uuid *id)
 {
     char text[UUID_TEXT];
-    if (!schema_table_by_id(s->now->schema, id) && !schema_sets_aside(s->now->schema, id))
-        return 0;
-    return err_set(s->rq->err, ERR_INVALID,
-                   "Table id %s is another table's: give another one, or none",
-                   uuid_format(*id, text));
+    const schema_reach *reach = &s->now->reach;
+    uuid_format(*id, text);
+    if (schema_table_by_id(s->now->schema, id) || schema_sets_aside(s->now->schema, id))
+        return err_set(s->rq->err, ERR_INVALID,
+                       "Table id %s is another table's: give another one, or none", text);
+    if (!reach->all && (table_history_get(reach->history, id).dropped_us ||
+                        storage_was_dropped(coordinator_storage(s->d->q->c), id)))
+        return err_set(s->rq->err, ERR_INVALID,
+                       "Table id %s belonged to a dropped table. It can be used again only while "
+                       "all nodes are up and run this release",
+                       text);
+    return 0;
+}
+
+/* An earlier release never uses an id twice, so it must get one that is certain to be new. */
+uuid ddl_new_table_id(ddl_step *s, const table_draft *t)
+{
+    const schema_reach *reach = &s->now->reach;
+    return reach->alone || reach->mixed
+               ? ddl_table_id(s)
+               : table_history_next_id(reach->history, s->now->schema, t, s->rq->arena);
 }
 
 int ddl_create_table(ddl_step *s)
@@ -302,7 +319,11 @@ int ddl_create_table(ddl_step *s)
     table_draft t = {.keyspace = ks->name, .name = arena_str(s->rq->arena, ast->name.name)};
     if (schema_table(s->now->schema, t.keyspace, t.name))
         return ast->if_not_exists ? 0 : ddl_table_exists(s, t.keyspace, t.name);
-    if ((r = build_draft(s, ast, &t)) < 0 || (r = check_id(s, &t.id)) < 0)
+    if ((r = build_draft(s, ast, &t)) < 0)
+        return r;
+    if (uuid_eq(t.id, (uuid){{0}}))
+        t.id = ddl_new_table_id(s, &t);
+    else if ((r = check_id(s, &t.id)) < 0)
         return r;
     schema_put_table(s->now->schema, &t, NULL, s->now->timestamp_us, s->now->now_s, s->rq->arena,
                      s->out);
@@ -312,15 +333,26 @@ int ddl_create_table(ddl_step *s)
 
 /* ---- ALTER ---- */
 
-static const dropped_column *id_was_dropped(const table *t, const char *name)
+/* Of its dropped columns. */
+static map dropped_names(const table *t, arena *a)
 {
-    const dropped_column *d = table_dropped_by_id(t, column_id_of(bytes_str(name)));
-    return d && strcmp(d->name, name) == 0 ? d : NULL;
+    map names = {.arena = a};
+    for (unsigned i = 0; i < t->n_dropped; i++)
+        map_put(&names, bytes_str(t->dropped[i].name), (void *)&t->dropped[i]);
+    return names;
 }
 
-static int check_added(ddl_step *s, const table *t, const column_draft *c, const char *name)
+/* Unless all nodes agree to it, one of them may add a column of this name and another type. */
+static column_id added_id(ddl_step *s, const column_draft *c, const dropped_column *old)
 {
-    const dropped_column *old = id_was_dropped(t, name);
+    if (old)
+        return old->id;
+    return s->now->reach.all || s->now->reach.mixed ? 0 : column_id_of_type(c, s->rq->arena);
+}
+
+static int check_added(ddl_step *s, const table *t, const column_draft *c, const char *name,
+                       const dropped_column *old)
+{
     if (c->kind == COLUMN_STATIC && !t->n_clustering)
         return err_set(s->rq->err, ERR_INVALID,
                        "Static columns are only useful (and thus allowed) if the table has at "
@@ -358,9 +390,11 @@ static int alter_add(ddl_step *s, const ast_alter *ast, const table *t, table_dr
     memcpy(all, d->columns, d->n_columns * sizeof *all);
     d->columns = all;
     map names = table_draft_names(d, s->rq->arena);
+    map dropped = dropped_names(t, s->rq->arena);
     for (uint32_t i = 0; i < ast->columns.n; i++) {
         const ast_column_def *def = &ast->columns.at[i];
         const char *name = arena_str(s->rq->arena, def->name.name);
+        const dropped_column *old = map_get(&dropped, def->name.name);
         if (map_get(&names, def->name.name)) {
             if (ast->if_column)
                 continue;
@@ -373,9 +407,10 @@ static int alter_add(ddl_step *s, const ast_alter *ast, const table *t, table_dr
         if (r == 0)
             r = ddl_type(s, t->keyspace, def->type, &c->type);
         if (r == 0)
-            r = check_added(s, t, c, name);
+            r = check_added(s, t, c, name, old);
         if (r < 0)
             return r;
+        c->own_id = added_id(s, c, old);
         map_put(&names, c->name, c);
         d->n_columns++;
     }
@@ -398,7 +433,7 @@ static void move_dropped(ddl_step *s, table_draft *d, const map *kept, int64_t w
         }
         map_put(&fresh, c.name, &all[n]);
         all[n++] = (dropped_column){arena_str(a, c.name), type_without_names(a, c.type),
-                                    column_id_of(c.name), when, c.kind == COLUMN_STATIC};
+                                    column_draft_id(&c), when, c.kind == COLUMN_STATIC};
     }
     for (unsigned i = 0; i < d->n_dropped; i++)
         if (!map_get(&fresh, bytes_str(d->dropped[i].name)))

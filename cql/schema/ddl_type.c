@@ -130,6 +130,35 @@ static int check_not_in_keys(ddl_step *s, const keyspace *ks, const ast_alter *a
     return 0;
 }
 
+static bool orders_by(const type *t, const char *udt)
+{
+    bool orders = (t->kind == TYPE_SET || t->kind == TYPE_MAP) && type_uses(t->args[0], udt);
+    for (unsigned i = 0; i < t->n_args && !orders; i++)
+        orders = orders_by(t->args[i], udt);
+    return orders;
+}
+
+/* Values that order rows or elements are stored in a form that depends on their type. If two nodes
+ * added different fields, no type could read both. */
+static int check_reach(ddl_step *s, const keyspace *ks, const ast_alter *ast, const type *t)
+{
+    if (ast->what != AST_ALTER_ADD || s->now->reach.majority || s->now->reach.mixed)
+        return 0;
+    table_list tables = keyspace_tables(s->now->schema, ks);
+    for (unsigned i = 0; i < tables.n; i++)
+        for (unsigned k = 0; k < tables.p[i]->n_columns; k++) {
+            const column *c = &tables.p[i]->columns[k];
+            if (orders_by(c->type, t->name) ||
+                (c->kind == COLUMN_CLUSTERING && type_uses(c->type, t->name)))
+                return err_set(s->rq->err, ERR_INVALID,
+                               "Cannot add a field to user type %s.%s while half of the nodes or "
+                               "more are unreachable, because column %s of table %s is ordered by "
+                               "it. Retry when more nodes are up",
+                               ks->name, t->name, c->name, tables.p[i]->name);
+        }
+    return 0;
+}
+
 static int alter_fields(ddl_step *s, const ast_alter *ast, udt_draft *d)
 {
     const type *t = &d->type;
@@ -189,7 +218,8 @@ int ddl_alter_type(ddl_step *s)
     const type *t = &d->type;
     for (unsigned i = 0; i < old->n_args; i++)
         udt_append(d, old->fields[i], old->args[i]);
-    if ((r = check_not_in_keys(s, ks, ast, t)) < 0 || (r = alter_fields(s, ast, d)) < 0 ||
+    if ((r = check_not_in_keys(s, ks, ast, t)) < 0 || (r = check_reach(s, ks, ast, t)) < 0 ||
+        (r = alter_fields(s, ast, d)) < 0 ||
         (ast->what == AST_ALTER_ADD && (r = check_depth(s, ks, t)) < 0) ||
         (r = ddl_check_type_size(s, ks, t)) < 0)
         return r;

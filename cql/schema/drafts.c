@@ -32,7 +32,7 @@ static int put_draft(ddl_step *s, const table_draft *t)
     static const uuid none;
     table_draft with_id = *t;
     if (uuid_eq(t->id, none))
-        with_id.id = ddl_table_id(s);
+        with_id.id = ddl_new_table_id(s, t);
     int r = table_check(s, &with_id);
     if (r == 0)
         r = check_index_names(s, &with_id);

@@ -57,6 +57,17 @@ static const char *double_text(arena *a, double d)
     return strpbrk(s, ".en") ? s : arena_printf(a, "%s.0", s);
 }
 
+/* A table that is created from this text must number its columns as the files of this one do. */
+static options column_ids(options extensions, arena *a)
+{
+    option *ids = arena_array(a, option, extensions.n);
+    unsigned n = 0;
+    for (unsigned i = 0; i < extensions.n; i++)
+        if (option_is_column_id(&extensions.p[i]))
+            ids[n++] = extensions.p[i];
+    return (options){n, ids};
+}
+
 static void put_options(buf *b, arena *a, const table *t)
 {
     const table_options *o = &t->options;
@@ -75,7 +86,8 @@ static void put_options(buf *b, arena *a, const table *t)
     buf_printf(b, "%scrc_check_chance = %s", and, double_text(a, o->crc_check_chance));
     if (!t->view)
         buf_printf(b, "%sdefault_time_to_live = %d", and, o->default_time_to_live_s);
-    buf_printf(b, "%sextensions = {}", and);
+    buf_printf(b, "%sextensions = ", and);
+    text_map(b, a, t->view ? (options){0} : column_ids(o->extensions, a));
     buf_printf(b, "%sgc_grace_seconds = %d", and, o->gc_grace_s);
     buf_printf(b, "%smax_index_interval = %d", and, o->max_index_interval);
     buf_printf(b, "%smemtable_flush_period_in_ms = %d", and, o->memtable_flush_period_ms);

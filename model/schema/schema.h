@@ -131,6 +131,11 @@ enum table_flags {
  * the value is the class of its values. */
 #define SCHEMA_SUPER_COLUMN "column:"
 
+/* Extensions for columns that are not numbered by their names: this and the name; the value is the
+ * column_id in decimal. */
+#define SCHEMA_COLUMN_ID "id:"
+bool option_is_column_id(const option *o);
+
 /* Which rows of its table a materialized view has: those whose column, of the primary key, lies in
  * one of the ranges. */
 typedef struct view_range {
@@ -185,7 +190,8 @@ typedef struct table {
     const column *const *by_id; /* all columns, and the dropped ones, sorted by id */
     const dropped_column *const *dropped_by_id;
     const struct keyspace *in;
-    rows_sum rows; /* that it was built from */
+    rows_sum rows;      /* that it was built from */
+    int64_t written_us; /* the timestamp of its last change */
     /* Of a super column family with declared columns: the table that CQL shows, which has a row for
      * each super column. Of that table: the stored one. Else NULL. */
     struct table *pivot;
@@ -314,7 +320,15 @@ typedef struct column_draft {
     column_kind kind;
     int position;
     bool desc;
+    column_id own_id; /* 0: that of its name */
 } column_draft;
+static inline column_id column_draft_id(const column_draft *c)
+{
+    return c->own_id ? c->own_id : column_id_of(c->name);
+}
+column_draft column_draft_of(const column *c);
+/* An id for a new column that another node may add with another type at the same time. */
+column_id column_id_of_type(const column_draft *c, arena *a);
 typedef struct table_draft {
     uuid id;
     const char *keyspace, *name;
@@ -416,6 +430,8 @@ void schema_drop_signature(const schema_edit *e, const char *keyspace, const sig
 int schema_check_change(const schema *s, const mutation *const *ms, size_t n, err_info *e);
 /* A draft that equals a table (to alter it); shares the table's memory, its arrays are new. */
 void table_draft_of(const table *t, arena *a, table_draft *ret);
+/* Gives columns the ids that the extensions name (SCHEMA_COLUMN_ID). */
+void table_draft_read_ids(table_draft *d, arena *a);
 /* Adds the hidden columns of compact tables (above). Doing it twice changes nothing. */
 void table_draft_complete(table_draft *d, arena *a);
 /* Name -> column_draft, in the arena. */

@@ -131,6 +131,7 @@ static int begin_table(build *b, schema_row *r, table_build **ret, err_info *e)
         return row_corrupt(r, e, "no id");
     }
     table_build *t = *ret = arena_new(b->arena, table_build);
+    t->written_us = r->row->live.timestamp;
     t->draft.id = id;
     t->draft.keyspace = k->ks->name;
     t->draft.name = arena_str(b->arena, r->clustering[0]);
@@ -250,7 +251,7 @@ static int read_index(void *arg, schema_row *r, err_info *e)
     return r->bad ? row_corrupt_value(r, e) : 0;
 }
 
-static void add_table(build *b, const table_draft *d, rows_sum rows)
+static table *add_table(build *b, const table_draft *d, rows_sum rows)
 {
     table *t = table_of_draft(b->arena, d);
     t->in = find_keyspace(b, d->keyspace)->ks;
@@ -259,6 +260,7 @@ static void add_table(build *b, const table_draft *d, rows_sum rows)
     t->rows = rows;
     vec_push(&b->d->made, t);
     vec_push(&b->made, t);
+    return t;
 }
 
 #define MOVE(to, n_to, v)                                                                          \
@@ -286,13 +288,14 @@ static int finish_table(build *b, table_build *t)
     if (!t->has_columns)
         return 0; /* a table that was dropped while it was altered */
     err_info what = {0}, why;
+    table_draft_read_ids(d, b->arena);
     table_draft_complete(d, b->arena);
     if (schema_check_table(d, &what) < 0) {
         err_set(&why, ERR_CORRUPT, "system_schema.columns, table %s.%s: %s", d->keyspace, d->name,
                 what.text);
         return set_aside(b, t, &why);
     }
-    add_table(b, d, t->rows);
+    add_table(b, d, t->rows)->written_us = t->written_us;
     return 0;
 }
 

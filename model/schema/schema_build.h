@@ -18,6 +18,7 @@ typedef struct keyspace_build {
 typedef struct table_build {
     table_draft draft;
     rows_sum rows;
+    int64_t written_us;
     bool has_columns; /* readable or not */
     vec(column_draft) columns;
     vec(dropped_column) dropped;

@@ -114,10 +114,10 @@ static int check_ids(const table_draft *d, err_info *e)
     unsigned n = d->n_columns + d->n_dropped;
     numbered *all = xmalloc(n * sizeof *all + 1);
     for (unsigned i = 0; i < d->n_columns; i++)
-        all[i] = (numbered){column_id_of(d->columns[i].name), d->columns[i].name, false};
+        all[i] = (numbered){column_draft_id(&d->columns[i]), d->columns[i].name, false};
     for (unsigned i = 0; i < d->n_dropped; i++) {
         bytes name = bytes_str(d->dropped[i].name);
-        all[d->n_columns + i] = (numbered){column_id_of(name), name, true};
+        all[d->n_columns + i] = (numbered){d->dropped[i].id, name, true};
     }
     qsort(all, n, sizeof *all, by_id);
     int err = 0;
@@ -165,7 +165,7 @@ static void lay_out_columns(arena *a, const table_draft *d, table *t)
                               .kind = c->kind,
                               .position = key ? c->position : -1,
                               .desc = c->desc,
-                              .id = column_id_of(c->name)};
+                              .id = column_draft_id(c)};
         columns[i].name =
             declared ? column_declared_text(a, comparator, c->name) : column_text(a, c->name);
     }
@@ -280,6 +280,45 @@ table *table_of_draft(arena *a, const table_draft *d)
 }
 
 /* ---- copies ---- */
+column_draft column_draft_of(const column *c)
+{
+    column_id own = c->id == column_id_of(c->name_bytes) ? 0 : c->id;
+    return (column_draft){c->name_bytes, c->type, c->kind, c->position, c->desc, own};
+}
+
+static int by_column_name(const void *a, const void *b)
+{
+    return bytes_cmp(((const column_draft *)a)->name, ((const column_draft *)b)->name);
+}
+
+static int by_dropped_name(const void *a, const void *b)
+{
+    return strcmp(((const dropped_column *)a)->name, ((const dropped_column *)b)->name);
+}
+
+static int by_index_name(const void *a, const void *b)
+{
+    return strcmp(((const index_def *)a)->name, ((const index_def *)b)->name);
+}
+
+static void *sorted_copy(arena *a, const void *p, size_t n, size_t size,
+                         int (*order)(const void *, const void *))
+{
+    void *copy = arena_alloc(a, n * size);
+    if (n) {
+        memcpy(copy, p, n * size);
+        qsort(copy, n, size, order);
+    }
+    return copy;
+}
+
+void table_draft_sort(table_draft *d, arena *a)
+{
+    d->columns = sorted_copy(a, d->columns, d->n_columns, sizeof *d->columns, by_column_name);
+    d->dropped = sorted_copy(a, d->dropped, d->n_dropped, sizeof *d->dropped, by_dropped_name);
+    d->indexes = sorted_copy(a, d->indexes, d->n_indexes, sizeof *d->indexes, by_index_name);
+}
+
 void table_draft_of(const table *t, arena *a, table_draft *ret)
 {
     *ret = (table_draft){.id = t->id,
@@ -292,10 +331,8 @@ void table_draft_of(const table *t, arena *a, table_draft *ret)
                          .n_indexes = t->n_indexes,
                          .view = t->view};
     ret->columns = arena_array(a, column_draft, t->n_columns);
-    for (unsigned i = 0; i < t->n_columns; i++) {
-        const column *c = &t->columns[i];
-        ret->columns[i] = (column_draft){c->name_bytes, c->type, c->kind, c->position, c->desc};
-    }
+    for (unsigned i = 0; i < t->n_columns; i++)
+        ret->columns[i] = column_draft_of(&t->columns[i]);
     ret->dropped = arena_array(a, dropped_column, t->n_dropped);
     for (unsigned i = 0; i < t->n_dropped; i++)
         ret->dropped[i] = t->dropped[i];

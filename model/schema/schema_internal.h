@@ -51,6 +51,10 @@ table *table_of_draft(arena *a, const table_draft *d);
 void add_pivot(arena *a, const table_draft *d, table *t);
 /* Finds the column of each index (schema_indexes.c). */
 void resolve_indexes(arena *a, table *t);
+/* Makes the extensions name the ids that the columns have (column_ids.c). */
+void table_draft_write_ids(table_draft *d, arena *a);
+/* Columns, dropped columns and indexes by name, in new arrays. */
+void table_draft_sort(table_draft *d, arena *a);
 void table_draft_copy(arena *a, const table_draft *from, table_draft *ret); /* deep */
 
 /* ---- reading rows of system_schema ---- */

@@ -266,6 +266,7 @@ static void put_table(const change *c, const table_draft *t, const table *old)
 {
     table_draft whole = *t;
     table_draft_complete(&whole, c->arena);
+    table_draft_write_ids(&whole, c->arena);
     if (t->view)
         put_view_row(c, &whole, old);
     else

@@ -160,6 +160,43 @@ int schema_body_decode(bytes in, arena *a, schema_body *ret, err_info *e)
     return failed;
 }
 
+void schema_update_encode(const schema_update *u, buf *out)
+{
+    buf_be64(out, (uint64_t)u->timestamp_us);
+    buf_vbytes(out, u->history);
+    schema_body_encode(&u->rows, out);
+}
+
+int schema_update_decode(bytes in, arena *a, schema_update *ret, err_info *e)
+{
+    reader r = reader_of(in);
+    uint64_t timestamp_us = rd_be64(&r);
+    schema_update u = {.timestamp_us = (int64_t)timestamp_us, .history = rd_vbytes(&r)};
+    if (r.bad || timestamp_us > INT64_MAX / 4)
+        return malformed(e, "schema");
+    int failed = schema_body_decode(rd_take(&r, rd_left(&r)), a, &u.rows, e);
+    if (failed == 0)
+        *ret = u;
+    return failed;
+}
+
+void schema_lock_body_encode(const schema_lock_body *b, buf *out)
+{
+    buf_u8(out, b->acquire);
+    buf_be64(out, b->ticket);
+}
+
+int schema_lock_body_decode(bytes in, schema_lock_body *ret, err_info *e)
+{
+    reader r = reader_of(in);
+    schema_lock_body b = {.acquire = rd_u8(&r) != 0};
+    b.ticket = rd_be64(&r);
+    if (r.bad || rd_left(&r))
+        return malformed(e, "schema lock");
+    *ret = b;
+    return 0;
+}
+
 void truncate_body_encode(const truncate_body *b, buf *out)
 {
     buf_bytes(out, uuid_bytes(&b->table));

@@ -67,6 +67,10 @@ enum {
     X(VERB_REPAIRED, 81, "REPAIRED")                                                               \
     X(VERB_PAXOS_PREPARE, 90, "PAXOS_PREPARE")                                                     \
     X(VERB_PAXOS_PROPOSE, 91, "PAXOS_PROPOSE")                                                     \
+    X(VERB_SCHEMA_LOCK, 96, "SCHEMA_LOCK")                                                         \
+    X(VERB_SCHEMA_STATE, 97, "SCHEMA_STATE")                                                       \
+    X(VERB_SCHEMA_CHANGE, 98, "SCHEMA_CHANGE")                                                     \
+    X(VERB_SCHEMA_FETCH, 100, "SCHEMA_FETCH")                                                      \
     X(VERB_PEER_REPORT, 112, "PEER_REPORT")
 
 typedef enum verb {
@@ -206,6 +210,24 @@ typedef struct schema_body {
 } schema_body;
 void schema_body_encode(const schema_body *b, buf *out);
 int schema_body_decode(bytes in, arena *a, schema_body *ret, err_info *e);
+
+/* SCHEMA_CHANGE: one statement. The replies to SCHEMA_FETCH (all of a schema) and SCHEMA_STATE
+ * (neither rows nor history); their requests are empty. */
+typedef struct schema_update {
+    int64_t timestamp_us; /* of the statement; the latest of the schema */
+    bytes history;        /* records of model/schema/table_history.h */
+    schema_body rows;     /* version: a digest of schema and history; of a statement, before it */
+} schema_update;
+void schema_update_encode(const schema_update *u, buf *out);
+int schema_update_decode(bytes in, arena *a, schema_update *ret, err_info *e);
+
+/* SCHEMA_LOCK. The reply is empty; ERR_OVERLOADED: another node holds the lock. */
+typedef struct schema_lock_body {
+    bool acquire;    /* or release */
+    uint64_t ticket; /* the same in both */
+} schema_lock_body;
+void schema_lock_body_encode(const schema_lock_body *b, buf *out);
+int schema_lock_body_decode(bytes in, schema_lock_body *ret, err_info *e);
 
 typedef struct truncate_body {
     uuid table;

@@ -7,7 +7,7 @@ test('sim-register', executable('sim_register_test', 'register_test.c', 'registe
   include_directories: inc, dependencies: [runtime, cmocka]), suite: 'unit')
 
 subdir('storage')
-sim_run = executable('sim_run', 'run.c', 'answers.c', 'batches.c', 'cas.c', 'changes.c', 'checker.c', 'client.c', 'cluster.c', 'converge.c', 'counters.c', 'decisions.c', 'faults.c', 'heirs.c', 'hints.c', 'idle.c', 'indexes.c', 'joins.c',
+sim_run = executable('sim_run', 'run.c', 'answers.c', 'batches.c', 'cas.c', 'changes.c', 'checker.c', 'client.c', 'cluster.c', 'converge.c', 'counters.c', 'ddl_races.c', 'decisions.c', 'faults.c', 'heirs.c', 'hints.c', 'idle.c', 'indexes.c', 'joins.c',
   'kv.c', 'mistakes.c', 'overtaken.c', 'question.c', 'quorum.c', 'regions.c', 'register.c', 'repairs.c', 'reshape.c', 'ring.c', 'schema.c', 'single.c', 'story.c', 'stragglers.c', 'truncations.c', 'views.c', 'waits.c', 'shapes.c', 'shapes_cql.c', 'shapes_thrift.c', 'full_disks.c', storage_sim, include_directories: inc, dependencies: [server, native, runtime_sim])
 sim_seeds = files('seeds.txt')
 # How many seeds scripts/test draws of each; those in seeds.txt come first.
@@ -16,6 +16,7 @@ sim_workloads = {
   'quorum': '20',
   'quorum4': '8',
   'schema': '25',
+  'ddl-races': '30',
   'converge': '40',
   'counters': '40',
   'batches': '25',

@@ -21,6 +21,7 @@ extern const workload workload_single;
 extern const workload workload_quorum;
 extern const workload workload_quorum4;
 extern const workload workload_schema;
+extern const workload workload_ddl_races;
 extern const workload workload_counters;
 extern const workload workload_batches;
 extern const workload workload_cas;

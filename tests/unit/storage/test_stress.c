@@ -132,7 +132,7 @@ static void stress_main(void *arg)
     check(storage_truncate(t->s, &SCRATCH, &err) == 0);
     check(write_row(t->s, e, &SCRATCH, 1, 1) == 0 && storage_flush(t->s, NULL, &err) == 0);
     check(write_row(t->s, e, &SCRATCH, 2, 1) == 0 && storage_drop(t->s, &SCRATCH, &err) == 0);
-    check(write_row(t->s, e, &SCRATCH, 3, 1) == 0); /* too late: goes nowhere */
+    check(write_row(t->s, e, &SCRATCH, 3, 1) == ERR_INVALID);
     check(count_rows(t->s, e, &SCRATCH, NULL) == 0);
     t->s = storage_close(t->s);
     check(storage_open(e, &t->o, &t->s, &err) == 0);

@@ -1,0 +1,64 @@
+/* history.c: the table history is stored in system.ilion_state, one row for each table id. */
+#include "coordinator/schema/schema_internal.h"
+
+#define KEY_PREFIX "table "
+
+static const table *state_table(const coordinator *c)
+{
+    return schema_table(c->workers[c->home->worker].schema, "system", "ilion_state");
+}
+
+static bool is_record(const partition *p)
+{
+    return p->n_rows && p->key.n > strlen(KEY_PREFIX) &&
+           memcmp(p->key.p, KEY_PREFIX, strlen(KEY_PREFIX)) == 0;
+}
+
+int co_fn history_load(coordinator *c, request *rq)
+{
+    arena a;
+    request own = *rq;
+    read_result *all;
+    const table *t = state_table(c);
+    column_id value = table_column(t, BYTES_LIT("value"))->id;
+    read_command cmd = schema_read_command(c, rq, t);
+    arena_init(&a, 16 << 10);
+    own.arena = &a;
+    int r = storage_read(c->storage, &own, &cmd, &all);
+    for (uint32_t i = 0; r == 0 && i < all->n_partitions; i++) {
+        const partition *p = &all->partitions[i];
+        const cell *x = is_record(p) ? row_find(p->rows[0], value) : NULL;
+        if (x && table_history_decode(x->value, &c->schema_sync->history, NULL) < 0)
+            log_warn(c->home->log, "Ignoring a malformed record of the table history");
+    }
+    arena_done(&a);
+    return r;
+}
+
+/* Both times only grow, so their sum orders the versions of a record. */
+void history_put(const coordinator *c, table_record r, arena *a, mutations *ret)
+{
+    char id[UUID_TEXT];
+    row_builder b;
+    buf value = {0};
+    bytes key = bytes_str(arena_printf(a, KEY_PREFIX "%s", uuid_format(r.id, id)));
+    table_record_encode(r, &value);
+    row_builder_init(&b, state_table(c), a, mutations_add(ret, a), &key,
+                     r.created_us + r.dropped_us);
+    row_builder_row(&b, NULL);
+    row_builder_set(&b, "value", arena_copy(a, buf_view(&value)));
+    buf_done(&value);
+}
+
+/* Such a record need not be stored: every start finds it again. */
+void history_follow(coordinator *c, const schema *s)
+{
+    table_history *h = &c->schema_sync->history;
+    for (unsigned i = 0; i < s->n_tables; i++) {
+        table_record r = table_history_get(h, &s->tables[i]->id);
+        if (table_record_is_dropped(r))
+            table_history_add(h, (table_record){r.id, r.dropped_us + 1, 0});
+    }
+    if (h->newest_us > c->last_change_us)
+        c->last_change_us = h->newest_us;
+}

@@ -1,0 +1,90 @@
+/* schema_internal.h: how schema changes are ordered, stored and spread (docs/schema-changes.md).
+ *
+ * A statement runs in a round (schema_round.c): its coordinator takes the cluster's schema lock and
+ * brings all reachable nodes to one schema, decides, stores the result (schema.c) and sends it to
+ * the others (schema_sync.c). Nodes that were out of reach merge their schemas later
+ * (schema_take.c).
+ *
+ * Thread: worker 0, except for the handlers of verbs. Suspend: functions marked co_fn.
+ */
+#pragma once
+#include "coordinator/internal.h"
+#include "gossip/messaging.h"
+#include "model/schema/table_history.h"
+
+typedef char peer_address[INTERNODE_ADDRESS_MAX + 1];
+
+/* The cluster's lock, as the node that grants it sees it. */
+typedef struct schema_lock {
+    co_mutex queue; /* of those that wait */
+    co_event released;
+    peer_address holder; /* "": free */
+    uint64_t ticket;
+    int64_t until_us;
+} schema_lock;
+
+/* A node that did not answer in time; rounds wait only briefly for it. */
+typedef struct silent_peer {
+    peer_address address;
+    int64_t until_us;
+} silent_peer;
+
+struct schema_sync {
+    table_history history; /* `changing` */
+    co_mutex statements;   /* held during a round */
+    schema_lock lock;
+    vec(silent_peer) silent;
+};
+
+/* ---- schema.c; `changing` is held ---- */
+/* Stores rows of system_schema and records of the table history in one step, and publishes the new
+ * snapshot. */
+int co_fn schema_commit(coordinator *c, request *rq, const mutations *rows, const table_history *h);
+/* Publishes what a failed schema_commit may have stored. */
+int co_fn schema_catch_up(coordinator *c, request *rq);
+/* For all rows of a local table. */
+read_command schema_read_command(const coordinator *c, const request *rq, const table *t);
+/* Fills in ret->tables: all rows of the schema, or of one table's definition (part). */
+int co_fn schema_read_rows(coordinator *c, request *rq, const schema *s, const schema_part *part,
+                           schema_rows *ret);
+/* A digest of the schema and the table history. */
+uuid schema_state(const coordinator *c);
+
+/* ---- history.c: the table history in system.ilion_state ---- */
+int co_fn history_load(coordinator *c, request *rq);
+void history_put(const coordinator *c, table_record r, arena *a, mutations *ret);
+/* A table that the schema has although it was dropped, as after a restore, is created again. */
+void history_follow(coordinator *c, const schema *s);
+
+/* ---- schema_take.c ---- */
+/* Applies one statement, if this node has the schema that it was decided on.
+ * ERR_SCHEMA_DISAGREEMENT: it has not. */
+int co_fn schema_take_change(coordinator *c, request *rq, const schema_update *u);
+/* Merges all of another node's schema; `earlier`: any rows from a node of an earlier release. */
+int co_fn schema_take_merge(coordinator *c, request *rq, const schema_update *u, bool earlier);
+
+/* ---- schema_round.c ---- */
+typedef struct schema_round {
+    coordinator *c;
+    request rq;
+    ring *ring;
+    err_info ignored;
+    int leader; /* the endpoint whose lock is held; -1: none */
+    uint64_t ticket;
+    int64_t lease_end_us;
+    int64_t newest_us; /* the latest timestamp in the schema of any node that answered */
+    unsigned agreed;   /* nodes that have this node's schema, itself included */
+    bool mixed;
+} schema_round;
+/* Never fails: a node that cannot be reached is left out. */
+void co_fn schema_round_begin(schema_round *r, coordinator *c, request *rq);
+/* As of now; `changing` is held. */
+schema_reach schema_round_reach(const schema_round *r);
+/* Sends a change to the live nodes and waits a moment for them. */
+void co_fn schema_round_push(schema_round *r, const schema_update *u);
+void co_fn schema_round_end(schema_round *r);
+
+/* ---- schema_lock.c ---- */
+enum { SCHEMA_LEASE_US = 5000000 };
+/* ERR_OVERLOADED: another node holds it; ask again. */
+int co_fn schema_lock_serve(coordinator *c, request *rq, const char *peer, schema_lock_body b);

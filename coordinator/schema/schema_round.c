@@ -1,0 +1,240 @@
+/* schema_round.c: one schema change among the nodes that can be reached. See schema_internal.h. */
+#include <stdio.h>
+
+#include "coordinator/replicas/gather.h"
+#include "coordinator/schema/schema_internal.h"
+
+/* A node that is slow must not hold up the statement for long: it merges later. */
+enum {
+    ANSWER_US = 2000000,
+    SILENT_ANSWER_US = 200000,
+    SILENT_US = 30000000, /* after that a node gets the full time again */
+    LOCK_WAIT_US = 8000000,
+    LOCK_PAUSE_US = 10000,
+};
+
+static int64_t now_of(const schema_round *r)
+{
+    return env_mono_us(r->c->home);
+}
+
+static const char *address_of(const schema_round *r, unsigned i)
+{
+    return r->ring->endpoints[i].address;
+}
+
+static bool is_live_peer(const schema_round *r, unsigned i)
+{
+    return i != r->ring->local && r->ring->endpoints[i].alive;
+}
+
+/* ---- waiting for answers ---- */
+
+static silent_peer *find_silent(const schema_round *r, unsigned i)
+{
+    struct schema_sync *s = r->c->schema_sync;
+    for (size_t k = s->silent.n; k-- > 0;)
+        if (s->silent.p[k].until_us <= now_of(r))
+            s->silent.p[k] = s->silent.p[--s->silent.n];
+    for (size_t k = 0; k < s->silent.n; k++)
+        if (strcmp(s->silent.p[k].address, address_of(r, i)) == 0)
+            return &s->silent.p[k];
+    return NULL;
+}
+
+static void note_answer(const schema_round *r, const gather_reply *reply)
+{
+    silent_peer *known = find_silent(r, reply->endpoint), p = {.until_us = now_of(r) + SILENT_US};
+    bool silent = reply->state == REPLY_PENDING || reply->code == ERR_TIMEOUT;
+    if (known && !silent)
+        known->until_us = 0;
+    snprintf(p.address, sizeof p.address, "%s", address_of(r, reply->endpoint));
+    if (!known && silent)
+        vec_push(&r->c->schema_sync->silent, p);
+}
+
+static int64_t patience_us(const schema_round *r, const gather *g)
+{
+    for (unsigned i = 0; i < g->n; i++)
+        if (g->replies[i]->state == REPLY_PENDING && !find_silent(r, g->replies[i]->endpoint))
+            return ANSWER_US;
+    return SILENT_ANSWER_US;
+}
+
+static gather *begin_asking(const schema_round *r)
+{
+    return gather_new(r->c, &r->rq, r->ring, now_of(r) + 2 * ANSWER_US);
+}
+
+static void co_fn await(const schema_round *r, gather *g)
+{
+    while (g->pending && gather_wait(g, g->begun_us + patience_us(r, g)) == 0)
+        continue;
+    for (unsigned i = 0; i < g->n; i++)
+        note_answer(r, g->replies[i]);
+}
+
+/* ---- the lock ---- */
+
+static int co_fn ask_lock(schema_round *r, unsigned leader, bool acquire)
+{
+    schema_lock_body b = {acquire, r->ticket};
+    if (leader == r->ring->local)
+        return schema_lock_serve(r->c, &r->rq, address_of(r, leader), b);
+    buf body = {0};
+    schema_lock_body_encode(&b, &body);
+    gather *g = begin_asking(r);
+    gather_ask(g, (uint16_t)leader, VERB_SCHEMA_LOCK, gather_keep(g, &body));
+    if (acquire)
+        await(r, g);
+    int code = g->answered ? 0 : g->failed ? g->replies[0]->code : ERR_TIMEOUT;
+    gather_leave(g);
+    return code;
+}
+
+/* The live node with the least address after that of `after`, which may be -1. */
+static int next_leader(const schema_round *r, int after)
+{
+    int least = -1;
+    for (unsigned i = 0; i < r->ring->n_endpoints; i++)
+        if ((i == r->ring->local || r->ring->endpoints[i].alive) &&
+            (after < 0 || strcmp(address_of(r, i), address_of(r, (unsigned)after)) > 0) &&
+            (least < 0 || strcmp(address_of(r, i), address_of(r, (unsigned)least)) < 0))
+            least = (int)i;
+    return least;
+}
+
+/* Gives the nodes that were passed over, which other rounds may use as their leaders. */
+static unsigned co_fn take_lock(schema_round *r)
+{
+    unsigned passed = 0;
+    int64_t until_us = now_of(r) + LOCK_WAIT_US;
+    r->ticket = env_random(r->c->home);
+    for (int leader = next_leader(r, -1); leader >= 0 && r->leader < 0 && now_of(r) < until_us;) {
+        r->lease_end_us = now_of(r) + SCHEMA_LEASE_US;
+        int code = ask_lock(r, (unsigned)leader, true);
+        if (code == 0) {
+            r->leader = leader;
+        } else if (code == ERR_OVERLOADED) {
+            env_sleep_us(r->c->home, LOCK_PAUSE_US);
+        } else {
+            ask_lock(r, (unsigned)leader, false); /* it may grant the lock later */
+            leader = next_leader(r, leader);
+            passed++;
+        }
+    }
+    return passed;
+}
+
+/* ---- one schema on all nodes ---- */
+
+static bool co_fn pull(schema_round *r, unsigned peer)
+{
+    request own = r->rq;
+    own.deadline = now_of(r) + ANSWER_US;
+    return coordinator_pull_schema(r->c, &own, address_of(r, peer)) == 0;
+}
+
+/* Merges the schemas that differ from this node's. ret_states: of each node that answered and whose
+ * schema this node now contains; else zero. */
+static void co_fn collect(schema_round *r, uuid *ret_states)
+{
+    map merged = {.arena = r->rq.arena};
+    gather *g = begin_asking(r);
+    for (unsigned i = 0; i < r->ring->n_endpoints; i++)
+        if (is_live_peer(r, i))
+            gather_ask(g, (uint16_t)i, VERB_SCHEMA_STATE, BYTES_EMPTY);
+    await(r, g);
+    for (unsigned i = 0; i < g->n; i++) {
+        const gather_reply *reply = g->replies[i];
+        schema_update u;
+        if (reply->state != REPLY_ANSWERED ||
+            schema_update_decode(reply->body, r->rq.arena, &u, NULL) < 0)
+            continue;
+        r->newest_us = u.timestamp_us > r->newest_us ? u.timestamp_us : r->newest_us;
+        bool known = uuid_eq(u.rows.version, schema_state(r->c)) ||
+                     map_get(&merged, uuid_bytes(&u.rows.version));
+        if (!known && !pull(r, reply->endpoint))
+            continue;
+        ret_states[reply->endpoint] = u.rows.version;
+        map_put(&merged, uuid_bytes(&ret_states[reply->endpoint]), r);
+    }
+    gather_leave(g);
+}
+
+/* An empty change makes a node whose schema differs fetch this node's. */
+static void co_fn align(schema_round *r)
+{
+    uuid *states = arena_array(r->rq.arena, uuid, r->ring->n_endpoints);
+    memset(states, 0, r->ring->n_endpoints * sizeof *states);
+    collect(r, states);
+    schema_update nothing = {.rows.version = schema_state(r->c), .history = BYTES_EMPTY};
+    buf body = {0};
+    schema_update_encode(&nothing, &body);
+    gather *g = begin_asking(r);
+    bytes question = gather_keep(g, &body);
+    for (unsigned i = 0; i < r->ring->n_endpoints; i++)
+        if (uuid_eq(states[i], nothing.rows.version))
+            r->agreed++;
+        else if (!uuid_eq(states[i], (uuid){{0}}))
+            gather_ask(g, (uint16_t)i, VERB_SCHEMA_CHANGE, question);
+    await(r, g);
+    r->agreed += g->answered;
+    gather_leave(g);
+}
+
+/* ---- the round ---- */
+
+void co_fn schema_round_begin(schema_round *r, coordinator *c, request *rq)
+{
+    co_lock(c->home, &c->schema_sync->statements);
+    *r = (schema_round){c, *rq, coordinator_ring(c, c->home), .leader = -1, .agreed = 1};
+    r->rq.err = &r->ignored;
+    r->rq.deadline = NO_DEADLINE;
+    for (unsigned i = 0; i < r->ring->n_endpoints; i++)
+        r->mixed |= i != r->ring->local && !r->ring->endpoints[i].merges_schema;
+    if (r->mixed || r->ring->n_endpoints == 1)
+        return;
+    if (take_lock(r))
+        r->lease_end_us = 0;
+    align(r);
+}
+
+schema_reach schema_round_reach(const schema_round *r)
+{
+    unsigned n = r->ring->n_endpoints;
+    bool locked = n == 1 || (r->leader >= 0 && now_of(r) < r->lease_end_us);
+    return (schema_reach){.all = locked && r->agreed == n,
+                          .majority = r->agreed > n / 2,
+                          .mixed = r->mixed,
+                          .alone = n == 1,
+                          .history = &r->c->schema_sync->history};
+}
+
+void co_fn schema_round_push(schema_round *r, const schema_update *u)
+{
+    schema_body rows = u->rows;
+    buf body = {0};
+    rows.version = r->c->workers[r->c->home->worker].schema->version;
+    gather *g = begin_asking(r);
+    schema_update_encode(u, &body);
+    bytes change = gather_keep(g, &body);
+    if (r->mixed)
+        schema_body_encode(&rows, &body);
+    bytes for_earlier = gather_keep(g, &body);
+    for (unsigned i = 0; i < r->ring->n_endpoints; i++)
+        if (is_live_peer(r, i) && r->ring->endpoints[i].merges_schema)
+            gather_ask(g, (uint16_t)i, VERB_SCHEMA_CHANGE, change);
+        else if (is_live_peer(r, i))
+            gather_ask(g, (uint16_t)i, VERB_SCHEMA_PUSH, for_earlier);
+    await(r, g);
+    gather_leave(g);
+}
+
+void co_fn schema_round_end(schema_round *r)
+{
+    if (r->leader >= 0)
+        ask_lock(r, (unsigned)r->leader, false);
+    ring_unref(r->ring);
+    co_unlock(r->c->home, &r->c->schema_sync->statements);
+}

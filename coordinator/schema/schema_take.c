@@ -1,0 +1,170 @@
+/* schema_take.c: what other nodes have changed becomes part of this node's schema. */
+#include <stdlib.h>
+
+#include "coordinator/schema/schema_internal.h"
+#include "model/read/repair.h"
+#include "model/schema/schema_merge.h"
+
+/* Only rows of system_schema: a peer may not write elsewhere this way. */
+static int check_tables(const coordinator *c, request *rq, const schema_body *b)
+{
+    const schema *s = c->workers[c->home->worker].schema;
+    for (size_t i = 0; i < b->n; i++) {
+        const table *t = schema_table_by_id(s, &b->mutations[i]->table);
+        if (!t || strcmp(t->keyspace, "system_schema") != 0)
+            return err_set(rq->err, ERR_PROTOCOL,
+                           "schema rows of a table that is not of system_schema");
+    }
+    return 0;
+}
+
+static int co_fn take_locked(coordinator *c, request *rq, const schema_update *u,
+                             const table_history *h)
+{
+    mutations rows = {0};
+    if (c->schema_behind || !uuid_eq(u->rows.version, schema_state(c)) ||
+        (u->rows.n && u->timestamp_us <= c->last_change_us))
+        return err_set(rq->err, ERR_SCHEMA_DISAGREEMENT, "the change is of another schema");
+    for (size_t i = 0; i < u->rows.n; i++)
+        *mutations_add(&rows, rq->arena) = *u->rows.mutations[i];
+    return schema_commit(c, rq, &rows, h);
+}
+
+int co_fn schema_take_change(coordinator *c, request *rq, const schema_update *u)
+{
+    table_history h = {0};
+    int r = check_tables(c, rq, &u->rows);
+    if (r == 0)
+        r = table_history_decode(u->history, &h, rq->err);
+    co_lock(c->home, &c->changing);
+    if (r == 0)
+        r = take_locked(c, rq, u, &h);
+    co_unlock(c->home, &c->changing);
+    table_history_done(&h);
+    return r;
+}
+
+/* ---- merging ---- */
+
+static int by_clustering(const void *a, const void *b)
+{
+    return bytes_cmp((*(const row *const *)a)->clustering, (*(const row *const *)b)->clustering);
+}
+
+static const read_result *result_of(const mutation *m, arena *a)
+{
+    read_result *r = arena_new(a, read_result);
+    partition *p = r->partitions = arena_new(a, partition);
+    r->n_partitions = 1;
+    *p = (partition){m->key,    m->deletion, NULL,
+                     m->n_rows, m->n_ranges, arena_array(a, row *, m->n_rows),
+                     m->ranges};
+    for (uint32_t i = 0; i < m->n_rows; i++)
+        p->rows[i] = &m->rows[i];
+    qsort(p->rows, p->n_rows, sizeof *p->rows, by_clustering);
+    return r;
+}
+
+/* What reading one table would give after these mutations. */
+static const read_result *rows_written(const read_command *cmd, const schema_body *b, arena *a)
+{
+    const read_result **all = arena_array(a, const read_result *, b->n + 1);
+    size_t n = 0;
+    all[n++] = arena_new(a, read_result);
+    for (size_t i = 0; i < b->n; i++)
+        if (uuid_eq(b->mutations[i]->table, cmd->table))
+            all[n++] = result_of(b->mutations[i], a);
+    return read_result_merge(cmd, all, n, a);
+}
+
+typedef struct merge_rows {
+    schema_rows theirs, merged;
+    mutations missing; /* here */
+    int64_t newest_us;
+} merge_rows;
+
+static void ignore_aside(void *arg, const char *why)
+{
+    (void)arg;
+    (void)why;
+}
+
+static int co_fn read_both(coordinator *c, request *rq, const schema *s, const schema_body *b,
+                           merge_rows *x)
+{
+    schema_rows ours = {.aside = ignore_aside};
+    int r = schema_read_rows(c, rq, s, NULL, &ours);
+    *x = (merge_rows){.theirs = ours, .merged = ours, .newest_us = c->last_change_us};
+    for (unsigned i = 0; i < ours.n_tables && r == 0; i++) {
+        read_command cmd = schema_read_command(c, rq, ours.tables[i].table);
+        const read_result *both[] = {ours.tables[i].result, rows_written(&cmd, b, rq->arena)};
+        x->theirs.tables[i].result = both[1];
+        x->merged.tables[i].result = read_result_merge(&cmd, both, 2, rq->arena);
+        read_result_diff(&cmd, x->merged.tables[i].result, both[0], rq->arena, &x->missing);
+        int64_t newest_us = read_result_newest(both[1]);
+        x->newest_us = newest_us > x->newest_us ? newest_us : x->newest_us;
+    }
+    return r;
+}
+
+static void report_conflict(void *arg, const char *conflict)
+{
+    log_warn(((coordinator *)arg)->home->log, "Concurrent schema changes conflict: %s", conflict);
+}
+
+static void add_own_history(const coordinator *c, table_history *h)
+{
+    table_records own = {0};
+    table_history_news(h, &c->schema_sync->history, &own);
+    for (size_t i = 0; i < own.n; i++)
+        table_history_add(h, own.p[i]);
+    vec_done(&own);
+}
+
+/* An earlier release may have sent a part of its rows, which is no schema by itself. */
+static int co_fn merge_locked(coordinator *c, request *rq, const schema_body *b, table_history *h,
+                              bool earlier)
+{
+    schema *ours = coordinator_schema(c, c->home), *theirs = NULL, *merged = NULL;
+    partitioner p = c->info->partitioner;
+    merge_rows x;
+    int r = read_both(c, rq, ours, b, &x);
+    if (r == 0)
+        r = schema_build(p, &x.merged, NULL, 0, &merged, rq->err);
+    if (r == 0 && !earlier)
+        r = schema_build(p, &x.theirs, NULL, 0, &theirs, rq->err);
+    if (r == 0) {
+        add_own_history(c, h);
+        int64_t newest_us = h->newest_us > x.newest_us ? h->newest_us : x.newest_us;
+        int32_t now_s = (int32_t)(env_now_us(c->home) / 1000000);
+        schema_merge m = {ours, earlier ? merged : theirs, merged, &x.merged, earlier,
+                          h,    report_conflict,           c};
+        schema_merge_correct(&m, &(schema_edit){ours, rq->arena, &x.missing, newest_us + 1, now_s});
+        r = schema_commit(c, rq, &x.missing, h);
+    }
+    schema_unref(merged);
+    schema_unref(theirs);
+    schema_unref(ours);
+    return r;
+}
+
+int co_fn schema_take_merge(coordinator *c, request *rq, const schema_update *u, bool earlier)
+{
+    table_history h = {0};
+    request own = *rq;
+    arena a;
+    arena_init(&a, 64 << 10);
+    own.arena = &a;
+    int r = check_tables(c, rq, &u->rows);
+    if (r == 0)
+        r = table_history_decode(u->history, &h, rq->err);
+    co_lock(c->home, &c->changing);
+    if (r == 0)
+        r = schema_catch_up(c, &own);
+    if (r == 0)
+        r = merge_locked(c, &own, &u->rows, &h, earlier);
+    co_unlock(c->home, &c->changing);
+    table_history_done(&h);
+    arena_done(&a);
+    return r;
+}

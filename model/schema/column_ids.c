@@ -1,0 +1,80 @@
+/* column_ids.c: columns whose cells are not numbered by the column's name.
+ *
+ * Cells carry no type. A column that is added while another node may add one of the same name is
+ * therefore numbered by its name and its type, which keeps the cells of the two apart. Such numbers
+ * are stored as extensions of the table.
+ */
+#include <stdlib.h>
+
+#include "model/schema/schema_internal.h"
+
+column_id column_id_of_type(const column_draft *c, arena *a)
+{
+    buf b = {0};
+    buf_vbytes(&b, c->name);
+    buf_u8(&b, (uint8_t)c->kind);
+    buf_str(&b, type_class_name(a, c->type));
+    column_id id = column_id_of(buf_view(&b));
+    buf_done(&b);
+    return id;
+}
+
+bool option_is_column_id(const option *o)
+{
+    return strncmp(o->name, SCHEMA_COLUMN_ID, strlen(SCHEMA_COLUMN_ID)) == 0;
+}
+
+static const char *extension_name(bytes column, arena *a)
+{
+    return arena_printf(a, SCHEMA_COLUMN_ID "%s", column_text(a, column));
+}
+
+/* 0: there is none. */
+static column_id stored_id(const map *ids, bytes column, arena *a)
+{
+    const option *o = map_get(ids, bytes_str(extension_name(column, a)));
+    return o ? (column_id)strtoul(o->value, NULL, 10) : 0;
+}
+
+void table_draft_read_ids(table_draft *d, arena *a)
+{
+    map ids = {.arena = a};
+    options all = d->options.extensions;
+    for (unsigned i = 0; i < all.n; i++)
+        if (option_is_column_id(&all.p[i]))
+            map_put(&ids, bytes_str(all.p[i].name), (void *)&all.p[i]);
+    for (unsigned i = 0; ids.n && i < d->n_columns; i++)
+        d->columns[i].own_id = stored_id(&ids, d->columns[i].name, a);
+    for (unsigned i = 0; ids.n && i < d->n_dropped; i++) {
+        column_id id = stored_id(&ids, bytes_str(d->dropped[i].name), a);
+        d->dropped[i].id = id ? id : d->dropped[i].id;
+    }
+}
+
+typedef struct id_list {
+    arena *arena;
+    map names;
+    option *p;
+    unsigned n;
+} id_list;
+
+static void add_id(id_list *l, bytes column, column_id id)
+{
+    if (id == column_id_of(column) || map_put(&l->names, column, l))
+        return;
+    l->p[l->n++] = (option){extension_name(column, l->arena), arena_printf(l->arena, "%u", id)};
+}
+
+void table_draft_write_ids(table_draft *d, arena *a)
+{
+    options old = d->options.extensions;
+    id_list l = {a, {.arena = a}, arena_array(a, option, old.n + d->n_columns + d->n_dropped), 0};
+    for (unsigned i = 0; i < old.n; i++)
+        if (!option_is_column_id(&old.p[i]))
+            l.p[l.n++] = old.p[i];
+    for (unsigned i = 0; i < d->n_columns; i++)
+        add_id(&l, d->columns[i].name, column_draft_id(&d->columns[i]));
+    for (unsigned i = 0; i < d->n_dropped; i++)
+        add_id(&l, bytes_str(d->dropped[i].name), d->dropped[i].id);
+    d->options.extensions = (options){l.n, l.p};
+}

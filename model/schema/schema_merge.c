@@ -1,0 +1,346 @@
+/* schema_merge.c: which tables there are after a merge, and under which names. See schema_merge.h.
+ */
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "model/schema/schema_merge_internal.h"
+
+#define CONFLICT "_conflict_"
+enum { NUMBER_DIGITS = 8, SUFFIX = sizeof CONFLICT - 1 + NUMBER_DIGITS, STEM_MAX = 200 };
+
+typedef struct merged_tables {
+    merged_table *p;
+    unsigned n;
+    map by_id;
+} merged_tables;
+
+void merge_report(merging *m, const char *format, ...)
+{
+    char text[1024];
+    va_list args;
+    va_start(args, format);
+    vsnprintf(text, sizeof text, format, args);
+    va_end(args);
+    m->in->report(m->in->arg, text);
+}
+
+bool merge_is_conflict_name(bytes name)
+{
+    return name.n >= SUFFIX && memcmp(name.p + name.n - SUFFIX, CONFLICT, strlen(CONFLICT)) == 0;
+}
+
+const char *merge_conflict_name(arena *a, const char *name, uint32_t number)
+{
+    size_t n = strnlen(name, STEM_MAX);
+    while (n && (name[n] & 0xc0) == 0x80) /* not within a character */
+        n--;
+    return arena_printf(a, "%.*s" CONFLICT "%0*x", (int)n, name, NUMBER_DIGITS, number);
+}
+
+static bytes name_key(merging *m, const char *keyspace, const char *name)
+{
+    return build_pair(m->arena, keyspace, bytes_str(name));
+}
+
+/* ---- the tables of both ---- */
+
+static bool is_newer(const table *a, const table *b)
+{
+    if (a->written_us != b->written_us)
+        return a->written_us > b->written_us;
+    return memcmp(&a->rows, &b->rows, sizeof a->rows) > 0;
+}
+
+/* A definition that one of the nodes cannot read is left as the rows have it. */
+static bool takes_part(const schema_merge *in, const table *t)
+{
+    return !(t->flags & TABLE_VIRTUAL) && !keyspace_is_system(t->keyspace) &&
+           !schema_sets_aside(in->ours, &t->id) && !schema_sets_aside(in->theirs, &t->id);
+}
+
+static void collect(merging *m, const schema *s, bool only_new, merged_tables *all)
+{
+    for (unsigned i = 0; i < s->n_tables; i++) {
+        const table *t = s->tables[i];
+        merged_table *known = map_get(&all->by_id, uuid_bytes(&t->id));
+        if (!takes_part(m->in, t) || (known && only_new))
+            continue;
+        if (known) {
+            bool newer = is_newer(t, known->newer);
+            known->older = newer ? known->newer : t;
+            known->newer = newer ? t : known->newer;
+        } else {
+            all->p[all->n] = (merged_table){.newer = t};
+            map_put(&all->by_id, uuid_bytes(&t->id), &all->p[all->n++]);
+        }
+    }
+}
+
+/* Of two tables of one name the first keeps it, as if the statements had been ordered. */
+static int by_creation(const void *a, const void *b)
+{
+    const merged_table *x = a, *y = b;
+    if (x->created_us != y->created_us)
+        return x->created_us < y->created_us ? -1 : 1;
+    return memcmp(&x->newer->id, &y->newer->id, sizeof x->newer->id);
+}
+
+static merged_tables collect_all(merging *m)
+{
+    const schema_merge *in = m->in;
+    size_t most = (size_t)in->ours->n_tables + in->theirs->n_tables + in->merged->n_tables;
+    merged_tables all = {arena_array(m->arena, merged_table, most), 0, {.arena = m->arena}};
+    collect(m, in->ours, false, &all);
+    collect(m, in->theirs, false, &all);
+    collect(m, in->merged, true, &all);
+    for (merged_table *t = all.p; t < all.p + all.n; t++) {
+        t->created_us = table_history_get(in->history, &t->newer->id).created_us;
+        t->by_rows = schema_table_by_id(in->merged, &t->newer->id);
+    }
+    qsort(all.p, all.n, sizeof *all.p, by_creation);
+    for (merged_table *t = all.p; t < all.p + all.n; t++)
+        map_put(&all.by_id, uuid_bytes(&t->newer->id), t);
+    return all;
+}
+
+/* ---- which of them stay ---- */
+
+static void record_drop(merging *m, merged_table *t)
+{
+    t->dropped = true;
+    table_history_add(m->in->history, (table_record){t->newer->id, 0, m->edit.timestamp - 1});
+}
+
+/* A table whose creation was recorded stays until its drop is. One that goes with its keyspace gets
+ * no record: a table of the same id may have been created in a new keyspace of that name. */
+static void decide(merging *m, merged_table *t)
+{
+    const schema_merge *in = m->in;
+    const uuid *id = &t->newer->id;
+    t->dropped = table_record_is_dropped(table_history_get(in->history, id)) ||
+                 !schema_keyspace(in->merged, t->newer->keyspace);
+    bool in_rows = t->by_rows || schema_sets_aside(in->merged, id);
+    if (!t->dropped && !in_rows && (in->rows_decide || !t->created_us))
+        record_drop(m, t);
+    if (!t->dropped)
+        merge_definitions(m, t);
+}
+
+static bool is_base_column(merging *m, const map *base, const column_draft *c)
+{
+    const column_draft *of = map_get(base, c->name);
+    return of && column_draft_id(of) == column_draft_id(c) &&
+           strcmp(type_cql_name(m->arena, of->type), type_cql_name(m->arena, c->type)) == 0;
+}
+
+static void select_all_columns(merging *m, table_draft *view, const table_draft *base)
+{
+    column_draft *all = arena_array(m->arena, column_draft, view->n_columns + base->n_columns);
+    unsigned n = 0;
+    for (unsigned i = 0; i < view->n_columns; i++)
+        if (view->columns[i].kind != COLUMN_REGULAR)
+            all[n++] = view->columns[i];
+    view->columns = all;
+    view->n_columns = n;
+    map keys = table_draft_names(view, m->arena);
+    for (unsigned i = 0; i < base->n_columns; i++)
+        if (base->columns[i].kind == COLUMN_REGULAR && !map_get(&keys, base->columns[i].name))
+            all[view->n_columns++] = base->columns[i];
+}
+
+static bool fit_view(merging *m, table_draft *view, const table_draft *base)
+{
+    map columns = table_draft_names(base, m->arena);
+    bool fits = true;
+    if (view->view->all_columns)
+        select_all_columns(m, view, base);
+    for (unsigned i = 0; i < view->n_columns && fits; i++)
+        fits = is_base_column(m, &columns, &view->columns[i]);
+    return fits && schema_check_table(view, NULL) == 0;
+}
+
+static void check_view(merging *m, const merged_tables *all, merged_table *t)
+{
+    const uuid *base_id = &t->draft.view->base_id;
+    const merged_table *base = map_get(&all->by_id, uuid_bytes(base_id));
+    if (base ? !base->dropped && fit_view(m, &t->draft, &base->draft)
+             : schema_sets_aside(m->in->merged, base_id))
+        return;
+    record_drop(m, t);
+    merge_report(m,
+                 "materialized view %s.%s is dropped, because its table or a column of it was "
+                 "dropped or renamed",
+                 t->draft.keyspace, t->draft.name);
+}
+
+/* ---- names ---- */
+
+static void take_name(merging *m, map *names, merged_table *t)
+{
+    table_draft *d = &t->draft;
+    const char *name = d->name;
+    for (uint32_t number = get_be32(d->id.b); map_get(names, name_key(m, d->keyspace, d->name));)
+        d->name = merge_conflict_name(m->arena, name, number++);
+    map_put(names, name_key(m, d->keyspace, d->name), t);
+    if (d->name != name)
+        merge_report(m,
+                     "%s.%s was created twice with different definitions; the later one is now "
+                     "called %s",
+                     d->keyspace, name, d->name);
+}
+
+/* Indexes are found by their names alone. */
+static void take_index_names(merging *m, map *names, table_draft *d)
+{
+    for (index_def *ix = d->indexes; ix < d->indexes + d->n_indexes; ix++) {
+        const char *name = ix->name;
+        for (uint32_t number = get_be32(d->id.b);
+             map_put(names, name_key(m, d->keyspace, ix->name), d); ix->created_us = 0)
+            ix->name = merge_conflict_name(m->arena, name, number++);
+        if (ix->name != name)
+            merge_report(m, "index %s.%s was created twice; the one on %s is now called %s",
+                         d->keyspace, name, d->name, ix->name);
+    }
+}
+
+/* An index that a conflict renamed on one node is the same as the other node's. */
+static void forget_former_indexes(merging *m, table_draft *d)
+{
+    unsigned n = 0;
+    map names = {.arena = m->arena};
+    for (unsigned i = 0; i < d->n_indexes; i++)
+        map_put(&names, bytes_str(d->indexes[i].name), d);
+    for (unsigned i = 0; i < d->n_indexes; i++) {
+        const char *renamed = merge_conflict_name(m->arena, d->indexes[i].name, get_be32(d->id.b));
+        if (!map_get(&names, bytes_str(renamed)))
+            d->indexes[n++] = d->indexes[i];
+    }
+    d->n_indexes = n;
+}
+
+static void follow_base_name(merging *m, const merged_tables *all, table_draft *d)
+{
+    const merged_table *base = map_get(&all->by_id, uuid_bytes(&d->view->base_id));
+    view_def *v = arena_new(m->arena, view_def);
+    *v = *d->view;
+    v->base_name = base ? base->draft.name : v->base_name;
+    d->view = v;
+}
+
+/* ---- corrections ---- */
+
+/* With the indexes' times, which are part of their ids. */
+static bytes rows_of(merging *m, table_draft d)
+{
+    mutations ms = {0};
+    buf b = {0};
+    table_draft_sort(&d, m->arena);
+    schema_put_table(m->edit.schema, &d, NULL, 0, 0, m->arena, &ms);
+    for (unsigned i = 0; i < ms.n; i++)
+        mutation_encode(&ms.p[i], &b);
+    bytes copy = arena_copy(m->arena, buf_view(&b));
+    buf_done(&b);
+    return copy;
+}
+
+static void delete_name(merging *m, const char *keyspace, const char *name)
+{
+    static const view_def any_view;
+    const schema_edit *e = &m->edit;
+    table t = {.keyspace = keyspace, .name = name};
+    schema_drop_table(e->schema, &t, e->timestamp - 1, e->now_s, m->arena, e->out);
+    t.view = &any_view;
+    schema_drop_table(e->schema, &t, e->timestamp - 1, e->now_s, m->arena, e->out);
+}
+
+/* written: how many of `tables` and `views` have a live row of its name. */
+static void correct_table(merging *m, merged_table *t, unsigned written)
+{
+    const schema_edit *e = &m->edit;
+    table_draft *d = &t->draft, have;
+    const table *old = schema_table(m->in->merged, d->keyspace, d->name);
+    if (old && old == t->by_rows && written == 1) {
+        table_draft_of(old, m->arena, &have);
+        if (bytes_eq(rows_of(m, have), rows_of(m, *d)))
+            return;
+    } else {
+        old = NULL;
+        delete_name(m, d->keyspace, d->name);
+    }
+    for (index_def *ix = d->indexes; ix < d->indexes + d->n_indexes; ix++) {
+        const index_def *kept = merge_find_index(old, ix->name);
+        if (!kept || kept->created_us != ix->created_us)
+            ix->created_us = 0; /* its former row may be deleted */
+    }
+    schema_put_table(e->schema, d, old, e->timestamp, e->now_s, m->arena, e->out);
+}
+
+static int count_row(void *arg, schema_row *r, err_info *e)
+{
+    map *written = arg;
+    bytes key = build_pair(r->arena, r->keyspace, r->clustering[0]);
+    unsigned *n = map_get(written, key);
+    (void)e;
+    if (!n)
+        map_put(written, key, n = arena_new(r->arena, unsigned));
+    ++*n;
+    return 0;
+}
+
+static int skip_row(void *arg, const err_info *why)
+{
+    (void)arg;
+    (void)why;
+    return 0;
+}
+
+/* A name that no table has any more: its rows would show again with a new keyspace. */
+static void free_name(merging *m, const map *names, map *written, const table *t)
+{
+    if (!t)
+        return;
+    bytes key = name_key(m, t->keyspace, t->name);
+    const table *holder = schema_table(m->in->merged, t->keyspace, t->name);
+    if (!map_get(names, key) && (!holder || takes_part(m->in, holder)) && map_del(written, key))
+        delete_name(m, t->keyspace, t->name);
+}
+
+static void correct_rows(merging *m, const merged_tables *all, const map *names)
+{
+    map written = {.arena = m->arena};
+    row_reader count = {count_row, skip_row, &written};
+    schema_rows_each(m->in->rows, "tables", m->arena, &count);
+    schema_rows_each(m->in->rows, "views", m->arena, &count);
+    for (merged_table *t = all->p; t < all->p + all->n; t++) {
+        free_name(m, names, &written, t->newer);
+        free_name(m, names, &written, t->older);
+        if (t->dropped)
+            continue;
+        const unsigned *n = map_get(&written, name_key(m, t->draft.keyspace, t->draft.name));
+        if (t->draft.view)
+            follow_base_name(m, all, &t->draft);
+        correct_table(m, t, n ? *n : 0);
+    }
+}
+
+void schema_merge_correct(const schema_merge *in, const schema_edit *edit)
+{
+    arena *a = edit->arena;
+    merging m = {in, *edit, a, {.arena = a}};
+    map names = {.arena = a}, index_names = {.arena = a};
+    m.edit.timestamp++;
+    merged_tables all = collect_all(&m);
+    for (merged_table *t = all.p; t < all.p + all.n; t++)
+        decide(&m, t);
+    for (merged_table *t = all.p; t < all.p + all.n; t++) {
+        if (!t->dropped && t->draft.view)
+            check_view(&m, &all, t);
+        if (t->dropped)
+            continue;
+        take_name(&m, &names, t);
+        forget_former_indexes(&m, &t->draft);
+        take_index_names(&m, &index_names, &t->draft);
+    }
+    correct_rows(&m, &all, &names);
+}

@@ -1,0 +1,26 @@
+/* schema_merge.h: what two nodes' schemas become when they meet.
+ *
+ * Rows of system_schema merge by timestamp. That is right when one schema descends from the other.
+ * After concurrent changes it revives dropped tables, mixes the columns of two tables, or loses
+ * one. So the schema that must result is computed from the two definitions of each table id, and
+ * the merged rows are corrected where they differ from it. Both nodes compute the same result.
+ * docs/schema-changes.md has the rules.
+ *
+ * Pure. The mutations share the memory of the snapshots and of the arena.
+ */
+#pragma once
+#include "model/schema/table_history.h"
+
+typedef struct schema_merge {
+    const schema *ours, *theirs;
+    const schema *merged;    /* built from the rows of both, */
+    const schema_rows *rows; /* which are these */
+    bool rows_decide;        /* the other node is of a release that records no drops */
+    table_history *history;  /* of both; gets the drops that the merge decides */
+    void (*report)(void *arg, const char *conflict);
+    void *arg;
+} schema_merge;
+
+/* Appends the corrections to edit->out. They use edit->timestamp, which must be later than all rows
+ * and records, and the microsecond after it. */
+void schema_merge_correct(const schema_merge *m, const schema_edit *edit);
