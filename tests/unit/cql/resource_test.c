@@ -67,9 +67,11 @@ static void resources_have_names_and_parents(void **state)
         assert_string_equal(resource_text(&r, &a), cases[i].text);
         assert_string_equal(resource_text(&cases[i].r, &a), cases[i].text);
         assert_string_equal(permission_names(resource_permissions(&r), &a), cases[i].permissions);
-        assert_int_equal(resource_widen(&r), cases[i].around != NULL);
+        resource_chain chain = resource_chain_of(&r, &a);
+        assert_true(bytes_eq_str(chain.names[0], cases[i].name));
+        assert_int_equal(chain.n > 1, cases[i].around != NULL);
         if (cases[i].around)
-            assert_string_equal(resource_name(&r, &a), cases[i].around);
+            assert_true(bytes_eq_str(chain.names[1], cases[i].around));
     }
     assert_false(resource_parse("datum/ks", &a, &(resource){0}));
     assert_false(resource_parse("", &a, &(resource){0}));
