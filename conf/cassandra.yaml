@@ -1,7 +1,7 @@
 # Ilion configuration. The file has the name and the form that Cassandra's has, so that tools and
 # habits carry over: keys of Cassandra 2.0 to 5.0 are known by their old and new names
 # (read_request_timeout_in_ms: 5000 is read_request_timeout: 5s). Those that only a JVM understands
-# are named in one line of the log; anything unknown stops the start with the line it stands in.
+# are named in the log; anything unknown stops the start with the line it stands in.
 # Lines that begin with "# key:" show the default.
 
 # ---- Identity and ring ---------------------------------------------------------------------
