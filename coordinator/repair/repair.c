@@ -106,6 +106,17 @@ static void say_session(repair_job *j, unsigned i, int result)
     arena_done(&a);
 }
 
+static void say_views(repair_job *j)
+{
+    for (unsigned i = 0; i < j->n_tables; i++) {
+        if (!j->tables[i]->view)
+            continue;
+        char *text = view_sums_text(&j->sums[i].view, j->tables[i], j->q.preview);
+        log_info(j->all->c->home->log, "%s", text);
+        say(j, text);
+    }
+}
+
 static void put_part_of_time(buf *out, int64_t n, const char *unit)
 {
     buf_printf(out, "%s%lld %s%s", out->n ? " " : "", (long long)n, unit, n == 1 ? "" : "s");
@@ -123,11 +134,11 @@ static void say_end(repair_job *j, unsigned failed)
     buf_u8(&took, 0);
     if (failed)
         say(j, xprintf("Repair command #%u finished with error", j->status.number));
-    else if (j->q.preview && !j->sums.differences)
+    else if (j->q.preview && !j->total.differences)
         say(j, xprintf("Previewed data was in sync"));
     else if (j->q.preview)
         say(j, xprintf("Preview complete: %llu parts of a few rows differ",
-                       (unsigned long long)j->sums.differences));
+                       (unsigned long long)j->total.differences));
     else
         say(j, xprintf("Repair completed successfully"));
     if (!failed)
@@ -138,28 +149,37 @@ static void say_end(repair_job *j, unsigned failed)
 
 /* ---- its work ---- */
 
+static void add_up(repair_job *j)
+{
+    j->total = (repair_sums){0};
+    for (const repair_sums *s = j->sums; s < j->sums + j->n_tables; s++) {
+        uint64_t view_rows = view_sums_differences(&s->view);
+        j->total.entries += s->entries + s->view.rows[VIEW_EQUAL] + view_rows;
+        j->total.differences += s->differences + view_rows;
+        j->total.rows += s->rows + (j->q.preview ? 0 : view_rows);
+        j->total.bytes += s->bytes;
+    }
+    j->status.rows_compared = j->total.entries;
+    j->status.rows_written = j->total.rows;
+}
+
 static void co_fn run_table(void *arg, unsigned i)
 {
     repair_job *j = arg;
     err_info why = {0};
-    repair_sums sums = {0};
     repair_part like = {.table = j->tables[i],
                         .ring = j->ring,
                         .order = j->q.order,
                         .preview = j->q.preview,
                         .pull = j->q.pull,
+                        .force = j->q.force,
                         .stop = &j->stop};
     if (j->why.code) {
         repair_history_end_table(j, j->tables[i], &j->why);
         return;
     }
-    int r = repair_table(j->all->c, &like, j->session, &sums, &why);
-    j->sums.entries += sums.entries;
-    j->sums.differences += sums.differences;
-    j->sums.rows += sums.rows;
-    j->sums.bytes += sums.bytes;
-    j->status.rows_compared = j->sums.entries;
-    j->status.rows_written = j->sums.rows;
+    int r = repair_table(j->all->c, &like, j->session, &j->sums[i], &why);
+    add_up(j);
     if (r < 0 && !j->why.code)
         err_set(&j->why, r, "%s.%s: %s", j->tables[i]->keyspace, j->tables[i]->name, why.text);
     repair_history_end_table(j, j->tables[i], r < 0 ? &why : NULL);
@@ -186,8 +206,8 @@ static void log_end(const repair_job *j, unsigned failed)
            "Repair command #%u of keyspace %s: %u of %u sessions failed; %llu rows compared, %llu "
            "written (%llu bytes)%s%s",
            j->status.number, j->q.keyspace, failed, j->sessions.n,
-           (unsigned long long)j->sums.entries, (unsigned long long)j->sums.rows,
-           (unsigned long long)j->sums.bytes, failed ? "; the last failure: " : "",
+           (unsigned long long)j->total.entries, (unsigned long long)j->total.rows,
+           (unsigned long long)j->total.bytes, failed ? "; the last failure: " : "",
            failed ? j->why.text : "");
 }
 
@@ -212,6 +232,7 @@ static void co_fn job_main(void *arg)
     }
     repair_history_end(j, failed ? &j->why : NULL);
     j->status.ended_us = env_now_us(all->c->home);
+    say_views(j);
     say_end(j, failed);
     log_end(j, failed);
     j->status.state = failed ? REPAIR_FAILED : REPAIR_DONE;
@@ -243,18 +264,35 @@ static void keep_request(repair_job *j, const repair_request *q)
     j->q.threads = q->threads < 1 ? 1 : q->threads > THREADS_MAX ? THREADS_MAX : q->threads;
 }
 
+static void add_table(repair_job *j, map *added, const table *t)
+{
+    if (!t || map_get(added, uuid_bytes(&t->id)))
+        return;
+    map_put(added, uuid_bytes(&t->id), j);
+    j->tables[j->n_tables++] = t;
+    j->q.alone |= t->view != NULL;
+}
+
+/* A table comes with its views, and a view after its table. */
 static int find_tables(repair_job *j, const keyspace *ks, err_info *err)
 {
     table_list all = keyspace_tables(j->schema, ks);
     unsigned n = j->q.tables.n ? j->q.tables.n : all.n;
-    j->tables = arena_array(&j->arena, const table *, n);
+    map added = {.arena = &j->arena};
+    j->tables = arena_array(&j->arena, const table *, all.n);
     for (unsigned i = 0; i < n; i++) {
         const char *name = j->q.tables.n ? j->q.tables.p[i] : all.p[i]->name;
         const table *t = schema_table(j->schema, ks->name, name);
         if (!t || (t->flags & TABLE_VIRTUAL))
             return err_set(err, ERR_NOT_FOUND, "Unknown keyspace/cf pair (%s.%s)", ks->name, name);
-        j->tables[j->n_tables++] = t;
+        table_list views = schema_views(j->schema, &t->id);
+        if (t->view)
+            add_table(j, &added, schema_table_by_id(j->schema, &t->view->base_id));
+        add_table(j, &added, t);
+        for (unsigned k = 0; k < views.n; k++)
+            add_table(j, &added, views.p[k]);
     }
+    j->sums = arena_array(&j->arena, repair_sums, j->n_tables);
     return 0;
 }
 

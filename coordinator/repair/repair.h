@@ -4,6 +4,9 @@
  * such part is a session, which compares table after table (repair_compare.h). When a range was
  * equal on all its replicas, each of them remembers since when (repaired.h).
  *
+ * A materialized view is also compared with its table (repair_view.h). A command that names one of
+ * the two repairs both.
+ *
  * By itself, every node repairs the ranges of which it is the first replica, so often that a
  * deletion reaches every replica before any of them may forget it (auto_repair.c).
  *
@@ -35,6 +38,7 @@ typedef struct repair_request {
     bool preview;     /* only look */
     bool pull;        /* write here only */
     bool force;       /* without those that are down */
+    bool alone;       /* also ranges without other replicas; set for materialized views */
 } repair_request;
 
 typedef enum repair_state { REPAIR_RUNNING, REPAIR_DONE, REPAIR_FAILED } repair_state;

@@ -1,5 +1,9 @@
 /* What a node repairs by itself: the ranges of which it is the first replica, each in time for any
- * deletion to reach all replicas before one of them may forget it. Slowly, one after the other. */
+ * deletion to reach all replicas before one of them may forget it. Slowly, one after the other.
+ * Materialized views are also due after a start and after a ring change: these make them diverge.
+ */
+#include <stdlib.h>
+
 #include "coordinator/repair/repair_compare.h"
 #include "coordinator/repair/repair_internal.h"
 #include "coordinator/repair/repaired.h"
@@ -33,6 +37,11 @@ static void tell(auto_round *x, const repair_session *s, const repair_sums *sums
         log_info(x->env->log, "Repaired %s.%s: %llu rows compared in %u ranges, %llu written",
                  t->keyspace, t->name, (unsigned long long)sums->entries, s->n_ranges,
                  (unsigned long long)sums->rows);
+    if (view_sums_differences(&sums->view)) {
+        char *text = view_sums_text(&sums->view, t, false);
+        log_info(x->env->log, "%s", text);
+        free(text);
+    }
     if (result == 0 || x->all->stopping || now < *x->said_us)
         return;
     *x->said_us = now + SAY_AGAIN_US;
@@ -63,7 +72,7 @@ static void co_fn look_at_session(auto_round *x, const repair_session *s,
             oldest = at;
     }
     int64_t due = oldest + interval_of(x);
-    if (due <= now)
+    if (due <= now || (x->table->view && oldest < x->all->views_due_us))
         repair_session_now(x, s);
     else if (due < x->next_us)
         x->next_us = due;
@@ -76,7 +85,8 @@ static void co_fn look_at_table(auto_round *x)
     repair_sessions sessions;
     err_info why = {0};
     arena a;
-    repair_request q = {.keyspace = x->table->keyspace, .primary_range = true};
+    repair_request q = {
+        .keyspace = x->table->keyspace, .primary_range = true, .alone = x->table->view};
     if ((x->table->flags & TABLE_VIRTUAL) || keyspace_replication(x->table->in, &rep, NULL) < 0 ||
         rep->strategy == STRATEGY_LOCAL)
         return;
@@ -96,10 +106,13 @@ static void co_fn look_at_all(auto_round *x)
     coordinator *c = x->all->c;
     x->schema = coordinator_schema(c, x->env);
     x->ring = coordinator_ring(c, x->env);
-    bool shared = x->ring->n_endpoints > 1 && !x->ring->other;
-    for (unsigned i = 0; i < x->schema->n_tables && shared && !x->all->stopping; i++) {
+    if (!x->all->views_due_us || x->ring->change.epoch != x->all->epoch)
+        x->all->views_due_us = env_now_us(x->env);
+    x->all->epoch = x->ring->change.epoch;
+    for (unsigned i = 0; i < x->schema->n_tables && !x->ring->other && !x->all->stopping; i++) {
         x->table = x->schema->tables[i];
-        look_at_table(x);
+        if (x->ring->n_endpoints > 1 || x->table->view)
+            look_at_table(x);
     }
     schema_unref(x->schema);
     ring_unref(x->ring);

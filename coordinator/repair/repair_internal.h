@@ -8,8 +8,10 @@ typedef struct repairs {
     unsigned last_number, n_jobs, running; /* coroutines */
     list jobs;                             /* oldest first */
     bool stopping;
-    co_event ended; /* a coroutine has */
-    co_event wake;  /* of what goes on by itself */
+    uint64_t epoch;       /* of the ring, when automatic repair last looked */
+    int64_t views_due_us; /* views are due unless repaired since: the start, or a ring change */
+    co_event ended;       /* a coroutine has */
+    co_event wake;        /* of what goes on by itself */
 } repairs;
 
 /* A command that somebody gave. */
@@ -24,12 +26,13 @@ typedef struct repair_job {
     repair_sessions sessions;
     const table **tables;
     unsigned n_tables;
+    repair_sums *sums; /* by table */
     bool stop;
     vec(char *) lines;
     /* Of the session under way. */
     const repair_session *session;
     uuid session_id;
-    repair_sums sums;
+    repair_sums total;
     err_info why; /* the first failure */
 } repair_job;
 

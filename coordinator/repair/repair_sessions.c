@@ -45,7 +45,7 @@ static bool find_replicas(const finding *x, bytes token, repair_session *ret)
             ret->down = e->address;
     }
     ret->whole = ret->n_others + 1 == n;
-    return here && ret->n_others && !(x->q->primary_range && before);
+    return here && (ret->n_others || x->q->alone) && !(x->q->primary_range && before);
 }
 
 static void add_range(finding *x, const repair_session *who, token_range range)

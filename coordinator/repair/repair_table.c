@@ -1,5 +1,7 @@
 /* The ranges of a session, one after the other. See repair_compare.h. */
+#include "coordinator/index/index_waiting.h"
 #include "coordinator/repair/repair_compare.h"
+#include "coordinator/repair/repair_view.h"
 #include "coordinator/repair/repaired.h"
 
 static bytes bound_behind(partitioner p, bytes token, arena *a)
@@ -11,9 +13,11 @@ static bytes bound_behind(partitioner p, bytes token, arena *a)
     return copy;
 }
 
+typedef int co_fn part_fn(coordinator *c, const repair_part *p, repair_sums *sums, err_info *err);
+
 /* The ring's end may lie in it: then it has two parts. */
 static int co_fn repair_range(coordinator *c, const repair_part *like, const token_range *range,
-                              repair_sums *sums, err_info *err)
+                              part_fn *repair, repair_sums *sums, err_info *err)
 {
     arena a;
     repair_part first = *like, second = *like;
@@ -26,9 +30,9 @@ static int co_fn repair_range(coordinator *c, const repair_part *like, const tok
     second.to = first.to;
     if (wraps)
         first.to = BYTES_NULL;
-    int r = repair_compare(c, &first, sums, err);
+    int r = repair(c, &first, sums, err);
     if (r == 0 && wraps)
-        r = repair_compare(c, &second, sums, err);
+        r = repair(c, &second, sums, err);
     arena_done(&a);
     return r;
 }
@@ -44,18 +48,84 @@ static token_range join_ranges(const repair_session *s, unsigned first, unsigned
     return all;
 }
 
+static int co_fn repair_ranges(coordinator *c, const repair_part *part, const repair_session *s,
+                               part_fn *repair, repair_sums *sums, err_info *err)
+{
+    int r = 0;
+    for (unsigned i = 0, n; i < s->n_ranges && r == 0; i += n) {
+        token_range joined = join_ranges(s, i, &n);
+        r = repair_range(c, part, &joined, repair, sums, err);
+    }
+    return r;
+}
+
+/* ---- a view against its table ---- */
+
+uint64_t view_sums_differences(const view_sums *sums)
+{
+    return sums->rows[VIEW_ORPHAN] + sums->rows[VIEW_MISSING] + sums->rows[VIEW_STALE];
+}
+
+char *view_sums_text(const view_sums *sums, const table *view, bool preview)
+{
+    buf out = {0};
+    buf_printf(&out, "Materialized view %s.%s: %s %llu orphaned, %llu missing and %llu stale rows",
+               view->keyspace, view->name, preview ? "found" : "repaired",
+               (unsigned long long)sums->rows[VIEW_ORPHAN],
+               (unsigned long long)sums->rows[VIEW_MISSING],
+               (unsigned long long)sums->rows[VIEW_STALE]);
+    if (sums->skipped)
+        buf_printf(&out, "; skipped %llu rows because a replica is down",
+                   (unsigned long long)sums->skipped);
+    if (sums->omitted)
+        buf_printf(&out, "; ranges were not compared with the table because %s", sums->omitted);
+    buf_u8(&out, 0);
+    char *text = xprintf("%s", (const char *)out.p);
+    buf_done(&out);
+    return text;
+}
+
+static const char *why_not_compare(coordinator *c, const repair_part *p, const repair_session *s)
+{
+    if (!s->whole || p->pull)
+        return "the repair leaves out replicas";
+    return index_waiting_is_followed(c, &p->table->id) ? NULL
+                                                       : "the build of the view has not begun";
+}
+
+/* 1: not all rows were compared. */
+static int co_fn compare_view(coordinator *c, const repair_part *p, const repair_session *s,
+                              repair_sums *sums, err_info *err)
+{
+    uint64_t skipped = sums->view.skipped;
+    const char *why = why_not_compare(c, p, s);
+    if (why) {
+        sums->view.omitted = why;
+        return 1;
+    }
+    int r = repair_ranges(c, p, s, repair_view, sums, err);
+    if (r < 0 || sums->view.skipped == skipped)
+        return r;
+    return p->force ? 1
+                    : err_set(err, ERR_UNAVAILABLE,
+                              "Rows of the view cannot be compared with its table because a "
+                              "replica is down");
+}
+
+/* ---- the whole ---- */
+
 int co_fn repair_table(coordinator *c, const repair_part *like, const repair_session *s,
                        repair_sums *sums, err_info *err)
 {
     repair_part part = *like;
     int64_t began_us = env_now_us(c->home);
-    int r = 0;
+    if (!s->n_others && !part.table->view)
+        return 0;
     part.others = s->others;
     part.n_others = s->n_others;
-    for (unsigned i = 0, n; i < s->n_ranges && r == 0; i += n) {
-        token_range joined = join_ranges(s, i, &n);
-        r = repair_range(c, &part, &joined, sums, err);
-    }
+    int r = s->n_others ? repair_ranges(c, &part, s, repair_compare, sums, err) : 0;
+    if (r == 0 && part.table->view)
+        r = compare_view(c, &part, s, sums, err);
     if (r == 0 && s->whole && !part.preview && !part.pull) {
         arena a;
         err_info why = {0};
@@ -64,5 +134,5 @@ int co_fn repair_table(coordinator *c, const repair_part *like, const repair_ses
                       &(repaired_news){&part.table->id, part.ring, s, began_us});
         arena_done(&a);
     }
-    return r;
+    return r < 0 ? r : 0;
 }
