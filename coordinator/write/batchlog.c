@@ -2,37 +2,44 @@
 
 #include "coordinator/replicas/batch_entry.h"
 #include "coordinator/replicas/gather.h"
+#include "coordinator/write/batchlog_scan.h"
 
-enum { COPIES = 2 };
+enum { COPIES = 2, HAND_OVER_TIMEOUT_US = 60000000, HAND_OVER_RETRY_US = 200000 };
 
 /* ---- keeping ---- */
 
-/* Live nodes of this data centre, from a random one on: first those of other racks, this one last.
- */
-static unsigned list_keepers(env *e, const ring *r, uint16_t *out)
+typedef enum keeper_rank { OTHER_RACK, SAME_RACK, OTHER_DC } keeper_rank;
+
+static keeper_rank rank_of(const endpoint *p, const endpoint *here)
+{
+    return strcmp(p->dc, here->dc)       ? OTHER_DC
+           : strcmp(p->rack, here->rack) ? OTHER_RACK
+                                         : SAME_RACK;
+}
+
+/* Other live nodes by rank, from a random one on. */
+static unsigned list_keepers(env *e, const ring *r, keeper_rank last, uint16_t *out)
 {
     const endpoint *here = &r->endpoints[r->local];
     unsigned first = (unsigned)(env_random(e) % r->n_endpoints), n = 0;
-    for (int same_rack = 0; same_rack <= 1; same_rack++)
+    for (keeper_rank rank = OTHER_RACK; rank <= last; rank++)
         for (unsigned i = 0; i < r->n_endpoints; i++) {
             unsigned at = (first + i) % r->n_endpoints;
             const endpoint *p = &r->endpoints[at];
-            if (at != r->local && p->alive && !strcmp(p->dc, here->dc) &&
-                (strcmp(p->rack, here->rack) == 0) == same_rack)
+            if (at != r->local && p->alive && rank_of(p, here) == rank)
                 out[n++] = (uint16_t)at;
         }
-    out[n++] = (uint16_t)r->local;
     return n;
 }
 
-static void put_entry(coordinator *c, request *rq, const write_request *w, const kept_batch *b,
-                      buf *out)
+static bytes encode_entry(gather *g, request *rq, const batch_entry *e)
 {
-    const batch_entry e = {b->id, b->timestamp_us, w->mutations, w->n};
+    buf out = {0};
     mutation m =
-        batch_entry_new(batch_entry_table(c->workers[rq->env->worker].schema), rq->arena, &e);
+        batch_entry_new(batch_entry_table(g->c->workers[rq->env->worker].schema), rq->arena, e);
     const mutation *list = &m;
-    mutations_encode(&list, 1, out);
+    mutations_encode(&list, 1, &out);
+    return gather_keep(g, &out);
 }
 
 static int log_timeout(request *rq, unsigned received, unsigned need)
@@ -43,9 +50,9 @@ static int log_timeout(request *rq, unsigned received, unsigned need)
 }
 
 /* Who fails, cannot be reached, or is silent for a while is made up for by the next one. */
-static int co_fn ask_keepers(gather *g, request *rq, bytes entry, kept_batch *b)
+static int co_fn ask_keepers(gather *g, request *rq, bytes entry, kept_batch *b, unsigned n)
 {
-    unsigned n = list_keepers(rq->env, g->ring, b->who), need = n < COPIES ? n : COPIES;
+    unsigned need = n < COPIES ? n : COPIES;
     int64_t pause = (g->deadline - env_mono_us(rq->env)) / 20;
     bool silent = false;
     while (g->answered < need) {
@@ -66,16 +73,17 @@ static int co_fn ask_keepers(gather *g, request *rq, bytes entry, kept_batch *b)
 
 int co_fn batchlog_keep(coordinator *c, request *rq, const write_request *w, kept_batch *ret)
 {
-    buf entry = {0};
     int64_t now = env_now_us(rq->env);
     *ret = (kept_batch){.id = uuid_time(now, 0, env_random(rq->env)),
                         .timestamp_us = now,
                         .ring = coordinator_ring(c, rq->env)};
     ret->who = arena_array(rq->arena, uint16_t, ret->ring->n_endpoints);
-    put_entry(c, rq, w, ret, &entry);
+    unsigned n = list_keepers(rq->env, ret->ring, SAME_RACK, ret->who);
+    ret->who[n++] = (uint16_t)ret->ring->local;
+    const batch_entry e = {ret->id, now, w->mutations, w->n};
     gather *g = gather_new(c, rq, ret->ring, coordinator_deadline(rq, c->write_timeout_us));
     g->insist = true;
-    int r = ask_keepers(g, rq, gather_keep(g, &entry), ret);
+    int r = ask_keepers(g, rq, encode_entry(g, rq, &e), ret, n);
     if (r < 0)
         gather_explain(g, rq->err);
     gather_leave(g);
@@ -102,4 +110,59 @@ void co_fn batchlog_forget(coordinator *c, request *rq, kept_batch *b, bool done
         gather_leave(g);
     }
     ring_unref(b->ring);
+}
+
+/* ---- handing over ---- */
+
+/* With a later timestamp, because the new keepers may have a deletion of this entry. */
+static int co_fn pass_on(coordinator *c, request *rq, batch_entry e)
+{
+    kept_batch b = {.ring = coordinator_ring(c, rq->env)};
+    b.who = arena_array(rq->arena, uint16_t, b.ring->n_endpoints);
+    unsigned n = list_keepers(rq->env, b.ring, OTHER_DC, b.who);
+    gather *g = gather_new(c, rq, b.ring, env_mono_us(rq->env) + c->write_timeout_us);
+    g->insist = true;
+    e.timestamp_us++;
+    ask_keepers(g, rq, encode_entry(g, rq, &e), &b, n);
+    bool kept = g->answered > 0;
+    gather_leave(g);
+    ring_unref(b.ring);
+    return kept ? 0 : err_set(rq->err, ERR_UNAVAILABLE, "no other node accepts the batch log");
+}
+
+static int co_fn hand_over_entry(batchlog_scan *scan, request *rq, batch_entry *e)
+{
+    int r = pass_on(scan->c, rq, *e);
+    if (r == 0)
+        batchlog_remove(scan->c, rq, e); /* else it is written twice */
+    return r;
+}
+
+/* The others refuse a node that has just left until they hear that it knows. */
+int co_fn batchlog_hand_over(coordinator *c, err_info *err)
+{
+    int64_t deadline = env_mono_us(c->home) + HAND_OVER_TIMEOUT_US;
+    int r;
+    while ((r = batchlog_scan_run(&(batchlog_scan){c, hand_over_entry}, err)) < 0 &&
+           !c->batchlog.stopping && env_mono_us(c->home) < deadline)
+        env_sleep_us(c->home, HAND_OVER_RETRY_US);
+    return r;
+}
+
+/* ---- truncation ---- */
+
+static int co_fn truncate_entry(batchlog_scan *scan, request *rq, batch_entry *e)
+{
+    const uuid *table = scan->arg;
+    const mutation **others = arena_array(rq->arena, const mutation *, e->n + 1);
+    batch_entry rest = {e->id, e->timestamp_us + 2, others}; /* newer than a concurrent claim */
+    for (size_t i = 0; i < e->n; i++)
+        if (!uuid_eq(e->mutations[i]->table, *table))
+            others[rest.n++] = e->mutations[i];
+    return rest.n < e->n ? batchlog_put(scan->c, rq, &rest) : 0;
+}
+
+int co_fn batchlog_truncate(coordinator *c, uuid table, err_info *err)
+{
+    return batchlog_scan_run(&(batchlog_scan){c, truncate_entry, &table}, err);
 }

@@ -4,7 +4,7 @@
  * of this data centre: others first, of other racks before all; this one if there are no two. When
  * enough replicas have all of it, it is forgotten there. If that does not happen, because the
  * coordinator died or replicas did not answer, those who keep it write it themselves, again and
- * again until a quorum has every mutation (batchlog_replay.c).
+ * again until every replica has its part (batchlog_replay.c).
  *
  * Owner:   the coordinator. Thread: any worker; the rounds run on worker 0.
  * Errors:  ERR_WRITE_TIMEOUT with write type BATCH_LOG: too few have kept it, nothing was written.
@@ -28,3 +28,8 @@ void co_fn batchlog_forget(coordinator *c, request *rq, kept_batch *b, bool done
 /* The rounds that write what died coordinators have left here. Worker 0. */
 void batchlog_start(coordinator *c);
 void co_fn batchlog_stop(coordinator *c);
+
+/* Moves this node's entries to other nodes, before it leaves the ring. Worker 0. */
+int co_fn batchlog_hand_over(coordinator *c, err_info *err);
+/* Takes the mutations of a table out of this node's entries. Worker 0. */
+int co_fn batchlog_truncate(coordinator *c, uuid table, err_info *err);

@@ -1,91 +1,103 @@
 /* What coordinators have left here, because they died or could not finish it: batches, and
  * proposals that this node has accepted. */
-#include "coordinator/replicas/batch_entry.h"
-#include "coordinator/replicas/replica.h"
 #include "coordinator/replicas/uncommitted.h"
 #include "coordinator/write/batchlog.h"
+#include "coordinator/write/batchlog_scan.h"
+#include "coordinator/write/delivery.h"
 
-enum { ROUND_US = 10000000, PAGE_BATCHES = 100 };
+enum {
+    ROUND_US = 10000000,
+    BUSY_ROUND_US = 1000000,  /* while the log has entries */
+    REST_TIMES = 20,          /* at least, for the time that reading the log took */
+    FULL_ROUND_US = 60000000, /* also retries the entries that wait for a replica that is down */
+    WAIT_MAX_S = 3 * 3600     /* for the last replicas, or for the schema of a table */
+};
 
-/* Mutations of tables that are gone are left out. */
-static write_request known_of(const schema *s, request *rq, const mutation *const *all, size_t n)
+typedef struct replay_round {
+    bool full;
+    bool kept; /* an entry stays in the log */
+} replay_round;
+
+/* The parts of a batch that can be written. */
+typedef struct known_parts {
+    delivery_order order;
+    bool whole;         /* the tables of all other parts were dropped */
+    int64_t wait_max_s; /* a deletion could be purged, and a later replay would undo it */
+} known_parts;
+
+static known_parts find_known(coordinator *c, const schema *s, const batch_entry *e, arena *a)
 {
-    const mutation **known = arena_array(rq->arena, const mutation *, n + 1);
-    const keyspace **in = arena_array(rq->arena, const keyspace *, n + 1);
-    write_request w = {known, in, 0, CL_QUORUM, WRITE_UNLOGGED_BATCH};
-    for (size_t i = 0; i < n; i++) {
-        const table *t = schema_table_by_id(s, &all[i]->table);
-        if (!t)
+    const mutation **list = arena_array(a, const mutation *, e->n + 1);
+    known_parts known = {{s, list}, true, WAIT_MAX_S};
+    for (size_t i = 0; i < e->n; i++) {
+        const mutation *m = e->mutations[i];
+        const table *t = schema_table_by_id(s, &m->table);
+        if (!t) {
+            known.whole &= storage_was_dropped(c->storage, &m->table);
             continue;
-        in[w.n] = t->in;
-        known[w.n++] = all[i];
+        }
+        list[known.order.n++] = m;
+        if (t->options.gc_grace_s < known.wait_max_s)
+            known.wait_max_s = t->options.gc_grace_s;
     }
-    return w;
+    known.order.hints = known.whole;
+    return known;
 }
 
-/* 0: it need not be kept any longer. */
-static int co_fn write_left(coordinator *c, request *rq, const table *t, const partition *p)
+/* True: the entry is not needed any more. */
+static bool co_fn write_parts(coordinator *c, request *rq, const batch_entry *e, bool all_up)
 {
-    const mutation *const *all;
-    size_t n;
-    bytes content;
-    if (!batch_entry_content(t, p, &content) ||
-        mutations_decode(content, rq->arena, &all, &n, rq->err) < 0) {
-        log_error(rq->env->log, "A batch in system.batches cannot be read: it is given up");
-        return 0;
-    }
     schema *s = coordinator_schema(c, rq->env);
-    write_request w = known_of(s, rq, all, n);
-    int r = coordinate_write(c, rq, &w);
+    known_parts known = find_known(c, s, e, rq->arena);
+    known.order.all_up = all_up;
+    delivery_reach reach = deliver(c, rq, &known.order);
     schema_unref(s);
-    return r;
+    int64_t age_s = env_now_us(rq->env) / 1000000 - e->timestamp_us / 1000000;
+    if (!known.whole && age_s < WAIT_MAX_S)
+        return false;
+    return reach == REACHED_ALL || (reach == REACHED_QUORUM && age_s >= known.wait_max_s);
 }
 
-/* Its coordinator had the time to finish it. */
-static bool is_left(coordinator *c, env *e, const partition *p)
+/* Its coordinator has had the time to finish it. The age of an entry from a clock that is ahead is
+ * unknown, and replaying it early does no harm. */
+static bool is_abandoned(const coordinator *c, const batch_entry *e)
 {
-    return p->n_rows && (!p->rows[0]->n_cells ||
-                         env_now_us(e) - p->rows[0]->cells[0].timestamp >= 2 * c->write_timeout_us);
+    int64_t now_us = env_now_us(c->home), patience_us = 2 * c->write_timeout_us;
+    return e->timestamp_us <= now_us - patience_us || e->timestamp_us >= now_us + patience_us;
 }
 
-static void co_fn replay_one(coordinator *c, request *rq, const table *t, const partition *p)
+static bool co_fn replay(coordinator *c, request *rq, batch_entry *e, bool full)
 {
-    if (!is_left(c, rq->env, p) || write_left(c, rq, t, p) < 0)
-        return;
-    const row *r = p->rows[0];
-    int64_t timestamp = r->n_cells ? r->cells[0].timestamp : r->live.timestamp;
-    mutation m = batch_entry_removal(t, p->key, timestamp, env_now_us(rq->env));
-    const mutation *list = &m;
-    replica_apply(c, rq, &list, 1);
+    bool first = !batchlog_is_claimed(e);
+    if (first && !is_abandoned(c, e))
+        return false;
+    e->timestamp_us += first;
+    if (first && batchlog_put(c, rq, e) < 0)
+        return false;
+    return write_parts(c, rq, e, !first && !full) && batchlog_remove(c, rq, e) == 0;
 }
 
-/* One page of the log, from the batch after `from` on; the last one's id is the next `from`. */
-static bool co_fn replay_page(coordinator *c, env *e, buf *from)
+static int co_fn visit(batchlog_scan *scan, request *rq, batch_entry *e)
 {
-    arena a;
+    replay_round *round = scan->arg;
+    if (scan->c->batchlog.stopping)
+        return ERR_CANCELLED;
+    if (!replay(scan->c, rq, e, round->full))
+        round->kept = true;
+    return 0;
+}
+
+/* Returns the time until the next round. */
+static int64_t co_fn replay_all(coordinator *c, bool full)
+{
     err_info ignored;
-    request *rq = REQUEST(e, &a, &ignored);
-    read_result *found;
-    schema *s = coordinator_schema(c, e);
-    const table *t = batch_entry_table(s);
-    arena_init(&a, 16 << 10);
-    read_command cmd = {.table = t->id,
-                        .partitioner = c->info->partitioner,
-                        .limit = PAGE_BATCHES,
-                        .partition_limit = 1,
-                        .max_bytes = 1 << 20,
-                        .now_s = env_now_us(e) / 1000000,
-                        .resume_key = from->n ? arena_copy(&a, buf_view(from)) : BYTES_NULL};
-    bool more = replica_read(c, rq, &cmd, &found) == 0 && found->n_partitions;
-    for (uint32_t i = 0; more && i < found->n_partitions && !c->batchlog.stopping; i++) {
-        from->n = 0;
-        buf_bytes(from, found->partitions[i].key);
-        replay_one(c, rq, t, &found->partitions[i]);
-    }
-    more = more && found->more;
-    schema_unref(s);
-    arena_done(&a);
-    return more;
+    replay_round round = {full};
+    batchlog_scan scan = {c, visit, &round};
+    if (c->messaging && !c->workers[c->home->worker].placed) /* the replicas are not known yet */
+        return ROUND_US;
+    batchlog_scan_run(&scan, &ignored);
+    int64_t pause_us = BUSY_ROUND_US + REST_TIMES * scan.reading_us;
+    return round.kept && pause_us < ROUND_US ? pause_us : ROUND_US;
 }
 
 static void co_fn finish_proposals(coordinator *c)
@@ -100,17 +112,22 @@ static void co_fn finish_proposals(coordinator *c)
 static void co_fn rounds(void *arg)
 {
     coordinator *c = arg;
+    env *e = c->home;
+    int64_t pause_us = ROUND_US, full_us = 0, proposals_us = 0;
     while (!c->batchlog.stopping) {
-        buf from = {0};
-        co_wait(c->home, &c->batchlog.wake, env_mono_us(c->home) + ROUND_US);
-        while (!c->batchlog.stopping && replay_page(c, c->home, &from))
-            ;
-        buf_done(&from);
+        co_wait(e, &c->batchlog.wake, env_mono_us(e) + pause_us);
+        bool full = env_mono_us(e) >= full_us;
         if (!c->batchlog.stopping)
+            pause_us = replay_all(c, full);
+        if (full)
+            full_us = env_mono_us(e) + FULL_ROUND_US;
+        if (!c->batchlog.stopping && env_mono_us(e) >= proposals_us) {
             finish_proposals(c);
+            proposals_us = env_mono_us(e) + ROUND_US;
+        }
     }
     c->batchlog.running = false;
-    co_signal(c->home, &c->batchlog.ended);
+    co_signal(e, &c->batchlog.ended);
 }
 
 void batchlog_start(coordinator *c)

@@ -16,13 +16,6 @@ bool batchlog_is_claimed(const batch_entry *e)
     return e->timestamp_us != uuid_unix_us(e->id);
 }
 
-/* The age of an entry from a clock that is ahead is unknown. Replaying it early does no harm. */
-bool batchlog_is_abandoned(const coordinator *c, const batch_entry *e)
-{
-    int64_t now_us = env_now_us(c->home), patience_us = 2 * c->write_timeout_us;
-    return e->timestamp_us <= now_us - patience_us || e->timestamp_us >= now_us + patience_us;
-}
-
 int co_fn batchlog_put(coordinator *c, request *rq, const batch_entry *e)
 {
     mutation m = batch_entry_new(log_table(c), rq->arena, e);

@@ -21,7 +21,5 @@ typedef struct batchlog_scan {
 int co_fn batchlog_scan_run(batchlog_scan *scan, err_info *err);
 
 bool batchlog_is_claimed(const batch_entry *e);
-/* Has its coordinator had the time to finish it? */
-bool batchlog_is_abandoned(const coordinator *c, const batch_entry *e);
 int co_fn batchlog_put(coordinator *c, request *rq, const batch_entry *e);
 int co_fn batchlog_remove(coordinator *c, request *rq, const batch_entry *e);

@@ -1,6 +1,7 @@
 #include "server/membership/leaving.h"
 
 #include "coordinator/hints/hints.h"
+#include "coordinator/write/batchlog.h"
 #include "server/cluster.h"
 #include "server/membership/membership.h"
 #include "server/state.h"
@@ -118,6 +119,9 @@ static void co_fn retreat(node *n)
 {
     err_info err = {0};
     n->mode = NODE_LEAVING;
+    if (batchlog_hand_over(n->coordinator, &err) < 0)
+        log_warn(n->home->log, "Logged batches stay on this node, which has left the ring: %s",
+                 err.text);
     if (hints_hand_over(coordinator_hints(n->coordinator), &err) < 0)
         log_warn(n->home->log, "Hints stay on this node, which has left the ring: %s", err.text);
     cluster_leave(n);
@@ -129,6 +133,10 @@ static void co_fn retreat(node *n)
 int co_fn leaving_decommission(node *n, bool force, err_info *err)
 {
     int r = check_leaving(n, force, err);
+    if (r == 0 && !n->left) /* now, too: a node that crashes after leaving does not start again */
+        r = batchlog_hand_over(n->coordinator, err);
+    if (r == 0)
+        r = check_mode(n, err);
     if (r == 0)
         r = change(n, NODE_LEAVING, &(transition){.kind = TRANSITION_LEAVE, .gone = n->host_id},
                    err);
