@@ -177,7 +177,7 @@ static void co_fn move(change *c)
     }
 }
 
-static sim_member *find_other(reshape *w, const sim_member *m)
+static sim_member *find_other(const reshape *w, const sim_member *m)
 {
     for (;;) {
         unsigned i = (unsigned)sim_choose(w->s, OLD + NEW);
@@ -275,8 +275,9 @@ static void co_fn change_main(void *arg)
 /* One of those that are in the ring: from now on it is on its way. NULL: not now. */
 static sim_member *take_out(reshape *w, change_kind kind)
 {
-    unsigned i = (unsigned)sim_choose(w->s, OLD + NEW);
+    unsigned i = w->first ? w->first->index : (unsigned)sim_choose(w->s, OLD + NEW);
     sim_member *m = &w->n->c->members[i];
+    w->first = NULL;
     bool goes = kind == LEAVES || kind == IS_REMOVED, dies = kind >= IS_REMOVED;
     if (!w->in[i] || m->attacked || !sim_member_serves(m) || (goes && w->placed <= COPIES) ||
         (dies && w->removing))
@@ -291,7 +292,7 @@ static sim_member *take_out(reshape *w, change_kind kind)
 /* False: not now. */
 static bool choose(reshape *w, change *ret)
 {
-    change_kind kind = (change_kind)sim_choose(w->s, N_KINDS);
+    change_kind kind = (change_kind)sim_choose(w->s, w->no_losses ? IS_REMOVED : N_KINDS);
     bool comes = kind == JOINS || kind == REPLACES;
     if ((kind == MOVES && w->n->c->options.num_tokens > 1) || (comes && w->next == OLD + NEW))
         return false;
@@ -314,7 +315,8 @@ static bool may_change(const reshape *w)
 
 void co_fn reshape_ring(reshape *w)
 {
-    for (unsigned done = 0; done < CHANGES && may_change(w) && !w->report->failure[0];) {
+    unsigned changes = w->changes ? w->changes : CHANGES;
+    for (unsigned done = 0; done < changes && may_change(w) && !w->report->failure[0];) {
         change c;
         if (choose(w, &c)) {
             change *own = xzalloc(sizeof *own);
@@ -346,6 +348,11 @@ void reshape_begin(reshape *w, nemesis *n)
         w->in[i] = true;
     for (unsigned i = 0; i < OLD + NEW; i++) /* so that changes go on without who is away */
         n->c->members[i].config->ring_delay_ms = patience_ms;
+}
+
+sim_member *reshape_any(const reshape *w)
+{
+    return find_other(w, NULL);
 }
 
 void reshape_done(reshape *w)

@@ -14,6 +14,9 @@ enum { RESHAPE_OLD = 4, RESHAPE_NEW = 2, RESHAPE_ALL = RESHAPE_OLD + RESHAPE_NEW
 typedef struct reshape {
     sim *s;
     sim_report *report;
+    unsigned changes;  /* how many; 0: four */
+    bool no_losses;    /* no node dies for good, as workloads with one replica need it */
+    sim_member *first; /* the first to leave, move or die, if it can; NULL: any */
     /* Its own. */
     nemesis *n;
     unsigned running; /* changes */
@@ -31,6 +34,8 @@ typedef struct reshape {
 void reshape_begin(reshape *w, nemesis *n);
 /* All changes, while the nemesis goes on. */
 void co_fn reshape_ring(reshape *w);
+/* One that is in the ring now. */
+sim_member *reshape_any(const reshape *w);
 /* For who reads the log: whom each node has in its ring. */
 void reshape_say_rings(const reshape *w);
 void reshape_done(reshape *w);

@@ -9,6 +9,7 @@
 #include <cmocka.h>
 
 #include "gen.h"
+#include "model/view/view_diff.h"
 #include "model/view/view_rows.h"
 
 enum { NOW = 100, EXPIRY = 1000, MANY = 12, VIEW_ROWS = 64 };
@@ -240,6 +241,92 @@ static void test_by_key_columns(void **state)
         one_history(seed, "by_c", NULL);
 }
 
+/* ---- late values ---- */
+
+/* One replica shows a value and hears of nothing else. Another gets that value after the rest. */
+static void test_superseded_value(void **state)
+{
+    (void)state;
+    for (uint64_t seed = 1; seed <= 3000; seed++) {
+        gen g;
+        mutations ms = {0};
+        gen_init(&g, seed);
+        g.times = 6;
+        stored_view v = {.table = schema_table(S, "ks", "by_v")};
+        const row *late = gen_write(&g), *before = gen_write(&g);
+        const row *after = row_merge(before, late, &g.arena);
+        derive(&g, &v, NULL, late);
+        derive(&g, &v, NULL, before);
+        derive(&g, &v, before, after);
+        view_derive_superseded(&(view_source){T, v.table, BYTES_LIT("p"), NOW}, late, after,
+                               &g.arena, &ms);
+        for (unsigned i = 0; i < ms.n; i++)
+            store(&g, &v, ms.p[i].key, &ms.p[i].rows[0]);
+        check(&v, after, named("v"), NOW);
+        gen_done(&g);
+    }
+}
+
+/* ---- corrections ---- */
+
+static const row *gen_row_of_table(gen *g)
+{
+    const row *r = gen_write(g);
+    for (unsigned n = gen_below(g, 3); n > 0; n--)
+        r = row_merge(r, gen_write(g), &g->arena);
+    return r;
+}
+
+static void assert_same_value(const row *want, const row *have, const char *column)
+{
+    const cell *x = row_find(want, named(column)->id), *y = row_find(have, named(column)->id);
+    bool is = x && cell_is_live(x, NOW);
+    assert_int_equal(is, y && cell_is_live(y, NOW));
+    assert_true(!is || (bytes_eq(x->value, y->value) && x->local_s == y->local_s));
+}
+
+static void correct(gen *g, view_pair p)
+{
+    if (view_compare(&p, &g->arena) != VIEW_EQUAL)
+        p.have = row_merge(p.have, view_correction(&p, &g->arena), &g->arena);
+    assert_int_equal(view_compare(&p, &g->arena), VIEW_EQUAL);
+    bool wanted = p.want && row_is_live(p.want, NOW);
+    assert_int_equal(row_is_live(p.have, NOW), wanted);
+    if (wanted) {
+        assert_same_value(p.want, p.have, "w");
+        assert_same_value(p.want, p.have, "m");
+    }
+}
+
+/* The view stems from a history that has nothing to do with the table's. */
+static void one_correction(uint64_t seed, const char *view, bool other_key)
+{
+    gen g;
+    row *writes[MANY];
+    gen_init(&g, seed);
+    g.times = 2 + gen_below(&g, 12);
+    for (unsigned i = 0; i < MANY; i++)
+        writes[i] = i < 3 ? gen_write(&g) : writes[i - 3];
+    stored_view have = {.table = schema_table(S, "ks", view)}, want = have;
+    replay(&g, writes, &have);
+    derive(&g, &want, NULL, gen_row_of_table(&g));
+    for (unsigned i = 0; i < have.n; i++) {
+        bool same_key = want.n && bytes_eq(want.rows[0].key, have.rows[i].key);
+        correct(&g,
+                (view_pair){have.rows[i].row, same_key ? want.rows[0].row : NULL, other_key, NOW});
+    }
+    gen_done(&g);
+}
+
+static void test_corrections(void **state)
+{
+    (void)state;
+    for (uint64_t seed = 1; seed <= 3000; seed++) {
+        one_correction(seed, "by_v", true);
+        one_correction(seed, "by_c", false);
+    }
+}
+
 /* ---- conditions ---- */
 
 static void test_conditions(void **state)
@@ -276,8 +363,9 @@ static void test_conditions(void **state)
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_by_another_column),
-                                       cmocka_unit_test(test_by_key_columns),
-                                       cmocka_unit_test(test_conditions)};
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_by_another_column), cmocka_unit_test(test_by_key_columns),
+        cmocka_unit_test(test_superseded_value), cmocka_unit_test(test_corrections),
+        cmocka_unit_test(test_conditions)};
     return cmocka_run_group_tests(tests, setup, teardown);
 }
