@@ -288,7 +288,9 @@ static void co_fn build_rounds(void *arg)
         uuid id = c->indexes.waiting.p[0].id;
         pthread_mutex_unlock(&c->lock);
         bool view;
-        if (!is_published(c, &id, &view)) {
+        /* Until the ring is known, a view's rows would wait in the batch log. */
+        bool placed = !c->messaging || c->workers[c->home->worker].placed;
+        if (!is_published(c, &id, &view) || (view && !placed)) {
             co_wait(c->home, &c->indexes.wake, env_mono_us(c->home) + SOON_US);
             continue;
         }
