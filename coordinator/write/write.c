@@ -289,6 +289,15 @@ static int plan_again(outgoing *x)
     return plan_all(x, &only_here);
 }
 
+static bool has_live_replica(const outgoing *x)
+{
+    for (size_t i = 0; i < x->w->n; i++)
+        if (x->plans[i].alive)
+            return true;
+    return false;
+}
+
+/* At ANY the answer is Unavailable also if replicas were silent, and these may have written. */
 static int co_fn write_logged(outgoing *x)
 {
     kept_batch kept;
@@ -296,9 +305,10 @@ static int co_fn write_logged(outgoing *x)
     if (r < 0)
         return r;
     r = plan_again(x);
+    bool sent = r == 0 && has_live_replica(x);
     if (r == 0)
         r = send_and_wait(x, false);
-    batchlog_forget(x->c, x->rq, &kept, r == 0 || r == ERR_UNAVAILABLE);
+    batchlog_forget(x->c, x->rq, &kept, r == 0 || (r == ERR_UNAVAILABLE && !sent));
     return r;
 }
 
