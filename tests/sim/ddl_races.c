@@ -14,10 +14,11 @@
 
 enum {
     NODES = 3,
-    CLIENTS = 3,
-    NAMES = 4,        /* the last one is in the keyspace that is dropped and created */
+    CLIENTS = 6,
+    NAMES = 8,        /* of tables; two are in use at a time */
     FIRST_KEY = 1000, /* keys have four digits: as text they are as long as an int */
-    RUN_US = 6000000,
+    RUN_US = 12000000,
+    SPLIT_US = 8000000,
     REQUEST_US = 60000000,
     SETTLE_US = 120000000,
     POLL_US = 200000
@@ -56,9 +57,15 @@ static int64_t now_of(const races *w)
     return env_mono_us(sim_env(w->s));
 }
 
+/* Whether its keyspace is dropped and created at times. */
+static bool is_brief(unsigned name)
+{
+    return name % 4 == 3;
+}
+
 static const char *keyspace_of(unsigned name)
 {
-    return name == NAMES - 1 ? "brief" : "sim";
+    return is_brief(name) ? "brief" : "sim";
 }
 
 /* ---- what the nodes have ---- */
@@ -119,7 +126,7 @@ static int co_fn say(races *w, unsigned node, const char *text, consistency cl)
     int code = client_run(&c, sim_env(w->s), w->c->members[node].address, text, cl, REQUEST_US, &r);
     if (c.s)
         client_close(&c);
-    sim_say(w->s, "n%u: %s: %s", node + 1, text, err_name(code));
+    sim_say(w->s, "n%u: %s: %s", node + 1, text, code < 0 ? err_name(code) : "done");
     w->report->operations++;
     w->report->acknowledged += code == 0;
     look(w);
@@ -159,7 +166,10 @@ static void co_fn change(races *w, unsigned node, unsigned name)
     };
     static const char *const types[] = {"int", "text", "frozen<u>"};
     char text[200];
-    const char *statement = statements[sim_choose(w->s, ARRAY_LEN(statements))];
+    enum { CREATIONS = 3 }; /* the first statements */
+    bool create = uuid_eq(id_at(w, node, name), (uuid){{0}}) && sim_choose(w->s, 4);
+    const char *statement =
+        statements[sim_choose(w->s, create ? CREATIONS : ARRAY_LEN(statements))];
     snprintf(text, sizeof text, statement, keyspace_of(name), name,
              types[sim_choose(w->s, ARRAY_LEN(types))]);
     say(w, node, text, CL_ONE);
@@ -208,18 +218,42 @@ static void co_fn act(void *arg)
     races *w = arg;
     char text[40];
     while (now_of(w) < w->until_us) {
-        unsigned node = (unsigned)sim_choose(w->s, NODES), name = (unsigned)sim_choose(w->s, NAMES);
+        unsigned node = (unsigned)sim_choose(w->s, NODES);
+        int64_t used_up = (RUN_US - (w->until_us - now_of(w))) * (NAMES - 1) / RUN_US;
+        unsigned name = (unsigned)used_up + (unsigned)sim_choose(w->s, 2);
         uint64_t dice = sim_choose(w->s, 100);
         snprintf(text, sizeof text, "DROP TABLE %s.t%u", keyspace_of(name), name);
-        if (dice < 5)
+        if (dice < 2)
             drop(w, node, text, &w->dropped_us[name]);
-        else if (dice < 6)
+        else if (dice < 3 && is_brief(name))
             drop(w, node, "DROP KEYSPACE brief", &w->keyspace_dropped_us);
-        else if (dice < 60)
+        else if (dice < 35)
             change(w, node, name);
         else
             write_row(w, node, name);
-        env_sleep_us(sim_env(w->s), (int64_t)sim_choose(w->s, 100000));
+        env_sleep_us(sim_env(w->s), (int64_t)sim_choose(w->s, 300000));
+    }
+    w->running--;
+}
+
+static void isolate(races *w, unsigned node, bool cut)
+{
+    sim_say(w->s, "n%u is %s", node + 1, cut ? "cut off" : "back");
+    for (unsigned i = 0; i < NODES; i++)
+        if (i != node)
+            sim_cut(w->c->members[node].host, w->c->members[i].host, cut);
+}
+
+/* Clients reach both sides. */
+static void co_fn split(void *arg)
+{
+    races *w = arg;
+    while (now_of(w) < w->until_us) {
+        unsigned node = (unsigned)sim_choose(w->s, NODES);
+        env_sleep_us(sim_env(w->s), (int64_t)sim_choose(w->s, SPLIT_US / 4));
+        isolate(w, node, true);
+        env_sleep_us(sim_env(w->s), (int64_t)sim_choose(w->s, SPLIT_US));
+        isolate(w, node, false);
     }
     w->running--;
 }
@@ -250,7 +284,7 @@ static void co_fn agree(races *w)
 
 static bool may_be_dropped(const races *w, const acknowledged *x)
 {
-    int64_t keyspace_us = x->name == NAMES - 1 ? w->keyspace_dropped_us : 0;
+    int64_t keyspace_us = is_brief(x->name) ? w->keyspace_dropped_us : 0;
     return (keyspace_us && (keyspace_us >= x->at_us || !x->agreed)) ||
            (w->dropped_us[x->name] && w->dropped_us[x->name] >= find_seen(w, &x->table)->born_us);
 }
@@ -339,7 +373,9 @@ static void co_fn go(void *arg, nemesis *n)
         report_failure(w->report, "the keyspaces cannot be created");
     agree(w);
     w->until_us = now_of(w) + RUN_US;
-    for (w->running = 0; w->running < CLIENTS; w->running++)
+    w->running = CLIENTS + 1;
+    env_spawn(sim_env(w->s), split, w);
+    for (unsigned i = 0; i < CLIENTS; i++)
         env_spawn(sim_env(w->s), act, w);
     if (nemesis_haunt(n, w->until_us, &w->running, w->report))
         agree(w);
@@ -350,13 +386,11 @@ static void co_fn go(void *arg, nemesis *n)
 static void co_fn run(sim *s, uint64_t seed, sim_report *report)
 {
     races w = {.s = s, .report = report, .next_key = FIRST_KEY};
-    unsigned cuts = 1u << FAULT_CUT | 1u << FAULT_CUT_ONE_WAY;
-    unsigned others = 1u << FAULT_KILL | 1u << FAULT_POWER | 1u << FAULT_DISK_CRASH |
-                      1u << FAULT_PAUSE | 1u << FAULT_RESET | 1u << FAULT_BAD_LINKS;
     ring_plan p = {.nodes = NODES,
-                   .kinds = seed % 3 ? cuts | others : cuts,
-                   .gap_us = 500000,
-                   .length_us = 4000000,
+                   .kinds = 1u << FAULT_KILL | 1u << FAULT_POWER | 1u << FAULT_DISK_CRASH |
+                            1u << FAULT_CUT_ONE_WAY | 1u << FAULT_RESET,
+                   .gap_us = 5000000,
+                   .length_us = 2000000,
                    .most_down = NODES,
                    .go = go,
                    .arg = &w};
