@@ -4,6 +4,7 @@
 #include "coordinator/replicas/truncations.h"
 #include "coordinator/replicas/uncommitted.h"
 #include "coordinator/stream/stream.h"
+#include "coordinator/write/batchlog.h"
 
 typedef struct truncation {
     coordinator *c;
@@ -36,6 +37,8 @@ static void co_fn truncate_at_home(void *arg)
     schema_unref(s);
     if (x->result == 0 && c->hints)
         hints_note_truncated(c->hints, &x->table);
+    if (x->result == 0)
+        x->result = batchlog_truncate(c, x->table, x->err);
     streams_hold(c, &x->table);
     if (x->result == 0)
         truncations_begin(c, c->home, &x->table, x->time_us);
