@@ -205,7 +205,7 @@ static void co_fn write_row(races *w, unsigned node, unsigned name)
     acknowledged x = {id_at(w, node, name), name, w->next_key++, now_of(w), look(w)};
     schema *s = schema_of(w, node);
     const table *t = s ? schema_table_by_id(s, &x.table) : NULL;
-    const column *c = t ? &t->columns[1 + sim_choose(w->s, t->n_columns - 1)] : NULL;
+    const column *c = t && t->n_regular ? &t->columns[1 + sim_choose(w->s, t->n_columns - 1)] : NULL;
     bool stays = c && c->name[0] != 'x'; /* x is dropped at times */
     if (c && insert(w, node, t, c, x.key, CL_ONE) == 0 && stays &&
         uuid_eq(id_at(w, node, name), x.table))
@@ -354,8 +354,12 @@ static void co_fn check_all(races *w)
         const table *t = s->tables[i];
         if (t->view && !schema_table_by_id(s, &t->view->base_id))
             report_failure(w->report, "view %s.%s has no table", t->keyspace, t->name);
-        if (!t->view && !keyspace_is_system(t->keyspace))
+        if (t->view || keyspace_is_system(t->keyspace))
+            continue;
+        if (t->n_regular)
             check_table(w, t);
+        else
+            report_failure(w->report, "%s.%s has lost column v", t->keyspace, t->name);
     }
     for (const acknowledged *x = w->writes.p; x && x < w->writes.p + w->writes.n; x++)
         if (!schema_table_by_id(s, &x->table) && !may_be_dropped(w, x))
