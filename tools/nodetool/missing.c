@@ -27,7 +27,7 @@ static const struct {
     {"getsnapshotthrottle", "snapshots are made without a limit"},
     {"reloadseeds", "seeds are read at the start; a node that runs has no need of them"},
     {"replaybatchlog",
-     "batches are replayed by themselves, a minute after their coordinator failed"},
+     "batches are replayed by themselves, seconds after their coordinator failed"},
     {"resetfullquerylog", QUERY_LOG},
     {"setauthcacheconfig", AUTH_CACHES},
     {"setbatchlogreplaythrottle", "batches are replayed without a limit"},
