@@ -106,15 +106,15 @@ static int co_fn read_targets(coordinator *c, request *rq, const cas_request *q,
     return r;
 }
 
-/* Decides with a timestamp of at least least_us. */
+/* Decides with a timestamp of at least q->after_us. */
 static int co_fn decide(coordinator *c, request *rq, const cas_request *q, read_result *present,
-                        int64_t least_us, const mutation **ret)
+                        const mutation **ret)
 {
     int64_t newest = newest_in(present);
-    int r = q->decide(q->arg, present, least_us, ret);
+    int r = q->decide(q->arg, present, q->after_us, ret);
     if (r == 0 && *ret && !has_read_targets(q, *ret))
         r = read_targets(c, rq, q, *ret, &newest);
-    if (r < 0 || !*ret || newest < least_us)
+    if (r < 0 || !*ret || newest < q->after_us)
         return r;
     if (newest == INT64_MAX)
         return err_set(rq->err, ERR_INVALID,
@@ -143,7 +143,7 @@ static int co_fn cas_here(coordinator *c, request *rq, const cas_request *q, boo
     if (r == 0 && !is_alone(c, rq))
         return CONTEST_AGAIN;
     if (r == 0)
-        r = decide(c, rq, q, present, q->after_us, &m);
+        r = decide(c, rq, q, present, &m);
     *ret_applied = m != NULL;
     if (r == 0 && m)
         r = coordinate_write(c, rq, &(write_request){&m, &in, 1, q->commit, WRITE_CAS});
@@ -178,7 +178,9 @@ static int co_fn decide_and_write(contest *x, const cas_request *q, bool *ret_ap
         x->least_us = newest + 1;
         return CONTEST_AGAIN;
     }
-    r = decide(x->c, x->rq, q, present, ballot_us, &m);
+    cas_request promised = *q;
+    promised.after_us = ballot_us;
+    r = decide(x->c, x->rq, &promised, present, &m);
     if (r == 0 && m)
         r = write_check_size(x->c, x->rq, &m, 1);
     *ret_applied = r == 0 && m;

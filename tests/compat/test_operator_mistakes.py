@@ -11,6 +11,7 @@ import time
 import pytest
 
 import driver
+import thrift_client
 from test_hints import own_rows, write
 from test_joins import configure, lose_disk
 from test_nodetool import get
@@ -164,10 +165,12 @@ def test_tokens_that_are_taken(ring):
     new.start()
     assert get(new, 'info')['tokens'] == ['7', '8']
 
-    while 'clock_skew' not in get(new, 'info'):  # all nodes share the machine's clock
+    end = time.monotonic() + PATIENCE_S
+    while 'clock_skew' not in get(new, 'info'):
+        assert time.monotonic() < end
         time.sleep(0.05)
     assert re.search(r'(?m)^Largest Clock Skew +: [+-]0\.\d{3} s at /127\.0\.0\.[12]$', ring.nodetool(new, 'info'))
-    assert 'Clock skew' not in ring.nodetool(new, 'status')
+    assert 'Clock skew' not in ring.nodetool(new, 'status')  # all nodes share the machine's clock
 
 
 def test_a_conditional_write_supersedes_future_timestamps(node):
@@ -194,4 +197,13 @@ def test_a_conditional_write_supersedes_future_timestamps(node):
         session.execute(f'DELETE FROM future.t USING TIMESTAMP {2 ** 63 - 1} WHERE k = 2')
         with pytest.raises(cassandra.InvalidRequest, match='no write can supersede'):
             session.execute('INSERT INTO future.t (k, c) VALUES (2, 1) IF NOT EXISTS')
+
+        session.execute('CREATE TABLE future.cf (key blob, name blob, value blob, PRIMARY KEY (key, name)) '
+                        'WITH COMPACT STORAGE')
+        session.execute(f'DELETE FROM future.cf USING TIMESTAMP {ahead} WHERE key = 0x01')
+        _, t = thrift_client.generated()
+        with thrift_client.connected(node, 'future') as client:
+            assert client.cas(b'\1', 'cf', [], [t.Column(b'a', b'b', 0)], t.ConsistencyLevel.SERIAL,
+                              t.ConsistencyLevel.ONE).success
+        assert session.execute('SELECT value FROM future.cf').one().value == b'b'
         session.execute('DROP KEYSPACE future')

@@ -110,6 +110,25 @@ static void status_effective(void **state)
            "\n");
 }
 
+static void status_clock_skew(void **state)
+{
+    json_t *status = json_loads(
+        "{\"effective\":true,\"nodes\":[" NODE("10.0.0.2", "east", "Up", "Normal", "256") "]}", 0,
+        NULL);
+    buf plain = {0}, skewed = {0};
+    (void)state;
+    format_status(&plain, status);
+    json_object_set_new(
+        json_array_get(json_object_get(status, "nodes"), 0), "clock_skew",
+        json_pack("{s:s, s:f, s:b}", "address", "10.0.0.2", "offset_s", -2.5, "excessive", 1));
+    format_status(&skewed, status);
+    buf_str(&plain, "Note: Clock skew: the clock of /10.0.0.2 is 2.500 s behind this node's\n");
+    assert_true(bytes_eq(buf_view(&plain), buf_view(&skewed)));
+    buf_done(&plain);
+    buf_done(&skewed);
+    json_decref(status);
+}
+
 static void status_one_token_two_dcs(void **state)
 {
     (void)state;
@@ -599,6 +618,7 @@ int main(void)
         cmocka_unit_test(doubles),
         cmocka_unit_test(status_plain),
         cmocka_unit_test(status_effective),
+        cmocka_unit_test(status_clock_skew),
         cmocka_unit_test(status_one_token_two_dcs),
         cmocka_unit_test(ring_two_tokens),
         cmocka_unit_test(ring_one_token),
