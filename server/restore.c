@@ -17,9 +17,7 @@ static int check_entry(void *arg, uint8_t part, bytes partition_key, bytes rest,
                        arena *room, err_info *err)
 {
     const schema_check *c = arg;
-    err_info why;
-    int r = table_check_entry(c->table, c->values, part, partition_key, rest, value, room, &why);
-    return r < 0 ? err_set(err, r, "%s", why.text) : 0;
+    return table_check_entry(c->table, c->values, part, partition_key, rest, value, room, err);
 }
 
 static int check_columns(void *arg, bytes columns, bytes schema_cql, arena *room, err_info *err)
@@ -31,7 +29,7 @@ static int check_columns(void *arg, bytes columns, bytes schema_cql, arena *room
     if (!columns.p)
         return 0;
     int r = column_types_check(c->table, columns, c->match, room, &why);
-    return r < 0 ? err_set(err, r, "%s%s", why.text, c->advice) : 1;
+    return r < 0 ? err_set(err, ERR_CORRUPT, "%s%s", why.text, c->advice) : 1;
 }
 
 entry_check schema_check_begin(schema_check *c, node *n, const uuid *table, type_match match)
@@ -63,15 +61,11 @@ bytes restore_columns_of(void *arg, const uuid *id, arena *a)
 static int co_fn check_restored(node *n, const table *t, err_info *err)
 {
     schema_check c;
-    err_info why;
     entry_check check = schema_check_begin(&c, n, &t->id, MATCH_ALTERABLE);
-    int r = storage_check_columns(n->storage, &t->id, &check, &why);
+    c.advice = "; restore this table's own snapshot, or system_schema of the same backup too";
+    int r = storage_check_columns(n->storage, &t->id, &check, err);
     schema_check_end(&c);
-    if (r != ERR_INVALID)
-        return r < 0 ? err_set(err, r, "%s", why.text) : 0;
-    return err_set(err, ERR_CONFIG,
-                   "%s. Restore this table's own snapshot, or system_schema of the same backup too",
-                   why.text);
+    return r;
 }
 
 /* The ring is not known yet, so this asks the list that the last run saved. */

@@ -24,7 +24,7 @@ bytes restore_columns_of(void *node, const uuid *table, arena *a);
 
 /* At the start, once the schema is loaded. Checks restored tables, schedules the rebuild of their
  * indexes and views, imports SSTables that were copied into table directories, and warns of rows
- * that belong to no table. ERR_CONFIG: restored files do not fit their table. */
+ * that belong to no table. ERR_CORRUPT: restored files do not fit their table. */
 int co_fn restore_finish(node *n, err_info *err);
 /* Before clients are let in: gives the rebuilds a few seconds, enough for small tables. */
 int co_fn restore_await_builds(node *n, err_info *err);

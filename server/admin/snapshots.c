@@ -19,6 +19,28 @@ int co_fn admin_snapshots(admin_request *q)
     return 0;
 }
 
+/* A restore empties the commit log, so the schema and the node's identity must not be only there.
+ * A failure, such as a full disk, does not prevent the snapshot. */
+static void co_fn flush_definitions(node *n)
+{
+    err_info ignored;
+    table_list tables = keyspace_tables(n->fixed, schema_keyspace(n->fixed, "system_schema"));
+    for (unsigned i = 0; i < tables.n; i++)
+        storage_flush(n->storage, &tables.p[i]->id, &ignored);
+    storage_flush(n->storage, &schema_table(n->fixed, "system", "ilion_state")->id, &ignored);
+}
+
+/* Nor the index entries of rows that the snapshot has. */
+static void co_fn flush_indexes(node *n, const uuid *id)
+{
+    err_info ignored;
+    schema *s = coordinator_schema(n->coordinator, n->home);
+    const table *t = schema_table_by_id(s, id);
+    for (unsigned i = 0; t && i < t->n_indexes; i++)
+        storage_flush(n->storage, &t->indexes[i].id, &ignored);
+    schema_unref(s);
+}
+
 int co_fn admin_snapshot(admin_request *q)
 {
     storage *s = q->node->storage;
@@ -31,8 +53,14 @@ int co_fn admin_snapshot(admin_request *q)
     for (unsigned i = 0; i < n && r == 0; i++) /* all or none, as far as can be told before */
         if (snapshot_exists(s, &tables[i].id, tag))
             r = err_set(&q->err, ERR_EXISTS, "Snapshot %s already exists.", tag);
-    for (unsigned i = 0; i < n && r == 0; i++)
-        r = snapshot_take(s, &tables[i].id, tag, !request_flag(q, "skip_flush"), &q->err);
+    bool flush = !request_flag(q, "skip_flush");
+    if (r == 0 && flush)
+        flush_definitions(q->node);
+    for (unsigned i = 0; i < n && r == 0; i++) {
+        r = snapshot_take(s, &tables[i].id, tag, flush, &q->err);
+        if (r == 0 && flush)
+            flush_indexes(q->node, &tables[i].id);
+    }
     return r;
 }
 

@@ -9,9 +9,13 @@ int folder_mark(env *e, const char *path, err_info *err)
     file *f;
     if (env_exists(e, marker))
         return 0;
-    int r = env_mkdirs(e, path, err);
-    if (r == 0)
-        r = env_open(e, marker, FILE_WRITE | FILE_CREATE, &f, err);
+    int r = ERR_NOT_FOUND;
+    for (int tries = 0; r == ERR_NOT_FOUND && tries < 2;
+         tries++) { /* an empty one may be removed */
+        r = env_mkdirs(e, path, err);
+        if (r == 0)
+            r = env_open(e, marker, FILE_WRITE | FILE_CREATE, &f, err);
+    }
     if (r == 0)
         file_close(f);
     return r;

@@ -163,12 +163,12 @@ static int import_verify(load_job *x, sstable *t, err_info *err)
 static int co_fn import_check(load_job *x, sstable *t, err_info *err)
 {
     const import_options *o = x->options;
-    int known = verify_columns(t, &o->check, x->schema_cql, err);
+    int r =
+        o->quick ? verify_partitioner(t, x->storage->o.partitioner, err) : import_verify(x, t, err);
+    int known = r < 0 ? r : verify_columns(t, &o->check, x->schema_cql, err);
     if (known < 0)
         return known;
-    if (o->quick && (known || !o->check.columns))
-        return verify_partitioner(t, x->storage->o.partitioner, err);
-    return import_verify(x, t, err);
+    return o->quick && !known && o->check.columns ? import_verify(x, t, err) : 0;
 }
 
 static int import_check_all(load_job *x, err_info *err)
@@ -414,9 +414,4 @@ int storage_check_columns(storage *s, const uuid *table, const entry_check *chec
     table_view_release(s, v);
     arena_done(&a);
     return r < 0 ? r : 0;
-}
-
-void storage_take_found(storage *s)
-{
-    import_forget_strays(s);
 }

@@ -36,6 +36,5 @@ unsigned storage_found(storage *s, arena *a, const uuid **ret);
 /* verify_columns of the SSTables that a table has, with the schema.cql in its directory. */
 int co_fn storage_check_columns(storage *s, const uuid *table, const entry_check *check,
                                 err_info *err);
-void co_fn storage_take_found(storage *s);
 int co_fn storage_import(storage *s, request *rq, const uuid *table, const import_options *o,
                          imported *ret);

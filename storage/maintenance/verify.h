@@ -47,5 +47,5 @@ bool verify_find_partitioner(const sstable *t, partitioner *ret);
 /* ERR_CORRUPT: it is not that one. Reads nothing. */
 int verify_partitioner(const sstable *t, partitioner p, err_info *err);
 /* Only the column types. 1: they fit; 0: neither the file nor schema_cql (may be null) has them.
- * ERR_INVALID names the file and the column. */
+ * ERR_CORRUPT names the file and the column. */
 int co_fn verify_columns(sstable *t, const entry_check *check, bytes schema_cql, err_info *err);

@@ -128,15 +128,20 @@ static bool is_in(const folder *f, const char *keyspace)
 /* Not so if the snapshot was only copied next to the table's own files. */
 static bool holds_only_a_snapshot(const folder *f)
 {
-    bool missing = false;
     for (size_t i = 0; i < n_named(f); i++) {
         uint64_t generation = f->known->files.p[i].generation;
-        if (!contains(&f->files, generation))
-            missing = true;
-        else if (!contains(&f->listed, generation))
+        if (contains(&f->files, generation) && !contains(&f->listed, generation))
             return false;
     }
-    return missing || !f->marked;
+    return true;
+}
+
+static bool holds_its_own_files(const folder *f)
+{
+    for (size_t i = 0; i < n_named(f); i++)
+        if (!contains(&f->files, f->known->files.p[i].generation))
+            return false;
+    return f->files.n == n_named(f);
 }
 
 static bool shows_a_restore(const survey *x, const folder *f)
@@ -147,7 +152,8 @@ static bool shows_a_restore(const survey *x, const folder *f)
         return !f->marked && f->files.n && (is_in(f, "system") || is_in(f, "system_schema"));
     if (f->has_list && holds_only_a_snapshot(f))
         return true;
-    return x->all_marked && !f->marked && f->files.n;
+    /* An earlier release, run in between, leaves unmarked directories that the manifest matches. */
+    return x->all_marked && !f->marked && f->files.n && !holds_its_own_files(f);
 }
 
 /* Directories that prove nothing by themselves, during a restore. */
@@ -156,10 +162,10 @@ static bool is_part_of_the_restore(const survey *x, const folder *f)
     const struct restore *now = x->storage->restore;
     if (f->marked)
         return false;
-    if (n_named(f)) /* a tool that skips manifest.json has no file to restore for an empty table */
-        return !f->files.n && now->folders &&
+    if (!f->files.n) /* a tool that skips manifest.json has no file to restore for an empty table */
+        return n_named(f) && now->folders &&
                (now->schema || !x->any_list || folder_is_index(f->directory));
-    if (!f->files.n)
+    if (n_named(f) && !x->all_marked)
         return false;
     if (!f->known || f->known->dropped)
         return now->schema;
@@ -345,11 +351,12 @@ static void mark_all(survey *x)
 {
     for (size_t i = 0; i < x->folders.n; i++) {
         const folder *f = &x->folders.p[i];
-        if (n_named(f) && f->files.n && !f->marked && mark(x, f, NULL) < 0)
+        if (n_named(f) && f->files.n && !f->marked && !f->replaced && mark(x, f, NULL) < 0)
             return;
     }
     file *flag;
-    if (env_open(x->storage->env, x->flag, FILE_WRITE | FILE_CREATE, &flag, NULL) == 0) {
+    if (!x->all_marked &&
+        env_open(x->storage->env, x->flag, FILE_WRITE | FILE_CREATE, &flag, NULL) == 0) {
         file_close(flag);
         env_sync_dir(x->storage->env, x->storage->o.data_dir, NULL);
     }
@@ -363,7 +370,7 @@ int restore_folders(storage *s, err_info *err)
     x.all_marked = env_exists(s->env, x.flag);
     find_folders(&x);
     int r = find_replaced(&x) ? adopt_replaced(&x, err) : 0;
-    if (r == 0 && !x.all_marked)
+    if (r == 0)
         mark_all(&x);
     for (size_t i = 0; i < x.folders.n; i++) {
         vec_done(&x.folders.p[i].files);

@@ -210,19 +210,6 @@ typedef struct clear_job {
     err_info err;
 } clear_job;
 
-/* Whose directory "<name>-<id>" was. */
-static bool is_of_dropped_table(storage *s, const char *directory)
-{
-    uuid id;
-    size_t n = strlen(directory), i = 0;
-    if (n <= ID_SUFFIX)
-        return false;
-    while (i < 16 && sscanf(directory + n - 32 + 2 * i, "%2hhx", &id.b[i]) == 1)
-        i++;
-    storage_table *t = i == 16 ? table_find(s, &id) : NULL;
-    return t && table_is_dropped(t);
-}
-
 static void clear_one(void *arg, const walk *w, const char *tag)
 {
     clear_job *j = arg;
@@ -233,9 +220,8 @@ static void clear_one(void *arg, const walk *w, const char *tag)
     arena_init(&a, 256);
     const char *snapshots = walk_path(w, &a);
     j->result = remove_snapshot(w->env, snapshots, tag, &j->err);
-    env_rmdir(w->env, snapshots, NULL); /* once it is empty */
-    if (is_of_dropped_table(j->storage, w->names[2]))
-        env_rmdir(w->env, parent_of(snapshots, &a), NULL);
+    env_rmdir(w->env, snapshots, NULL);                /* once it is empty */
+    env_rmdir(w->env, parent_of(snapshots, &a), NULL); /* one in use has its marker */
     arena_done(&a);
 }
 

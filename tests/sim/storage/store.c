@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "storage/files/folder.h"
 #include "storage/files/manifest.h"
 #include "storage/snapshot/snapshot_internal.h"
 #include "storage/sstable/sstable.h"
@@ -227,7 +228,9 @@ static void visit(void *arg, const char *name)
     autofree char *path = xprintf("%s/%s", w->path, name);
     uint64_t generation;
     int end = 0;
-    if (w->depth == 0 && is_own(name))
+    if (w->depth == 0 && (is_own(name) || !strcmp(name, MANIFEST_MARKED)))
+        return;
+    if (w->depth == 2 && !strcmp(name, FOLDER_MARKER))
         return;
     if (w->depth < 2) {
         autofree char *relative = w->depth ? xprintf("%s/%s", w->relative, name) : xstrdup(name);
