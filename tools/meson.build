@@ -27,7 +27,7 @@ cqlsh_lib = static_library('cqlsh', 'cqlsh/channel.c', 'cqlsh/client.c', 'cqlsh/
   'cqlsh/describe.c', 'cqlsh/encoding.c', 'cqlsh/files.c', 'cqlsh/format.c', 'cqlsh/help.c', 'cqlsh/home.c', 'cqlsh/ini.c',
   'cqlsh/interactive.c', 'cqlsh/lex.c', 'cqlsh/limit.c', 'cqlsh/lines.c', 'cqlsh/login.c', 'cqlsh/number.c', 'cqlsh/options.c',
   'cqlsh/options_rc.c', 'cqlsh/report.c', 'cqlsh/roles.c', 'cqlsh/script.c', 'cqlsh/settings.c', 'cqlsh/shell.c', 'cqlsh/show.c',
-  'cqlsh/socket.c', 'cqlsh/split.c', 'cqlsh/table.c', 'cqlsh/terminal.c', 'cqlsh/tls.c', 'cqlsh/trace.c', 'cqlsh/wire_native.c',
+  'cqlsh/omitted.c', 'cqlsh/socket.c', 'cqlsh/split.c', 'cqlsh/table.c', 'cqlsh/terminal.c', 'cqlsh/tls.c', 'cqlsh/trace.c', 'cqlsh/wire_native.c',
   'cqlsh/wire_thrift.c',
   include_directories: inc, dependencies: [native, proto_thrift, libedit, openssl])
 cqlsh = declare_dependency(link_with: cqlsh_lib, dependencies: [native, proto_thrift, libedit, openssl],

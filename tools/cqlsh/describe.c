@@ -4,6 +4,7 @@
 #include <strings.h>
 
 #include "base/unicode.h"
+#include "tools/cqlsh/omitted.h"
 #include "tools/cqlsh/shell.h"
 
 enum { SCREEN_WIDTH = 80 };
@@ -102,10 +103,24 @@ static void show_cluster(shell *s, const client_answer *a)
     }
 }
 
+static void put_statement(shell *s, bytes text)
+{
+    bytes omitted = omitted_table_name(text);
+    buf_u8(&s->out, '\n');
+    if (omitted.p && omitted_table_put(&s->out, text))
+        unicode_fprintf(stderr,
+                        "Warning: the server describes the compact table %.*s only as a comment. "
+                        "It is shown as a statement; columns that only Thrift can see are not.\n",
+                        (int)omitted.n, (const char *)omitted.p);
+    else
+        buf_bytes(&s->out, text);
+    buf_u8(&s->out, '\n');
+}
+
 static void show_statements(shell *s, const client_answer *a)
 {
     for (size_t row = 0; row < a->rows.n_rows; row++)
-        put_line(&s->out, "\n", value(a, row, "create_statement"), "\n");
+        put_statement(s, value(a, row, "create_statement"));
 }
 
 /* CQL has no escapes in strings and names, so only output that nobody reads can be exact. */

@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include "tools/cqlsh/lines.h"
+#include "tools/cqlsh/omitted.h"
 #include "tools/cqlsh/split.h"
 
 typedef struct script {
@@ -15,6 +16,20 @@ typedef struct script {
 static bool is_stopped(const shell *s)
 {
     return s->quit || (s->interrupted && *s->interrupted);
+}
+
+/* A schema that was saved by Apache's cqlsh must not lose a table unnoticed. */
+static void check_comment(void *arg, bytes comment, unsigned line)
+{
+    shell *s = arg;
+    bytes name = omitted_table_name(comment);
+    if (!name.p)
+        return;
+    s->line = line;
+    shell_fail(s,
+               "Table %.*s was not created: Cassandra describes a COMPACT STORAGE table only as a "
+               "comment. Run DESCRIBE with this cqlsh to get it as a statement",
+               (int)name.n, (const char *)name.p);
 }
 
 /* last: the number of the text's last line. */
@@ -69,7 +84,7 @@ void script_run_file(shell *s, int fd, const char *name)
 {
     const char *input = s->input;
     const shell_data data = s->data;
-    script f = {0};
+    script f = {.split = {.on_comment = check_comment, .arg = s}};
     lines_init(&f.lines, fd, NULL, NULL);
     s->input = name;
     s->data = (shell_data){next_data, &f};
@@ -82,7 +97,7 @@ void script_run_file(shell *s, int fd, const char *name)
 
 void script_run_text(shell *s, const char *text)
 {
-    script f = {0};
+    script f = {.split = {.on_comment = check_comment, .arg = s}};
     buf all = {0};
     lines_init(&f.lines, STDIN_FILENO, NULL, NULL);
     s->input = "<stdin>";

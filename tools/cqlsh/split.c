@@ -73,6 +73,8 @@ static bool take(splitter *s, const lex_token *t, size_t start, split_statement 
         return finish(s, start, ret);
     if (lex_is(t, ";") && !(s->batch && !s->apply))
         return finish(s, s->own ? start : s->at, ret);
+    if (t->kind == LEX_COMMENT && !s->words && s->on_comment)
+        s->on_comment(s->arg, t->text, s->line + 1);
     if (t->kind > LEX_COMMENT)
         add_word(s, t, start);
     return false;

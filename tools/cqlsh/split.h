@@ -21,6 +21,9 @@ typedef struct splitter {
     bool apply;          /* the last two words are APPLY BATCH or COMMIT TRANSACTION */
     size_t last, last_n; /* the last word */
     bool open;           /* stopped in a string, name or comment */
+    /* Is told of each comment between statements, and of its first line; may be NULL. */
+    void (*on_comment)(void *arg, bytes comment, unsigned line);
+    void *arg;
 } splitter;
 
 typedef struct split_statement {

@@ -8,6 +8,7 @@
 
 #include "tools/cqlsh/command.h"
 #include "tools/cqlsh/limit.h"
+#include "tools/cqlsh/omitted.h"
 #include "tools/cqlsh/split.h"
 
 /* All statements of a text, as "line:text|line:text|"; what is left over after "...". */
@@ -172,12 +173,44 @@ static void limits(void **state)
     expect_limit("select", "select LIMIT 10000");
 }
 
+static void expect_omitted(const char *key, const char *order, bool kept)
+{
+    static const char form[] =
+        "CREATE TABLE ks.t (\n    k int,\n    PRIMARY KEY (%s)\n) WITH COMPACT STORAGE\n%s"
+        "    AND comment = '*/';";
+    buf comment = {0}, want = {0}, found = {0};
+    buf_str(
+        &comment,
+        "/*\nWarning: Table ks.t omitted because it has constructs not compatible with CQL.\n\n");
+    buf_printf(&comment, form, key, order);
+    buf_str(&comment, "\n*/");
+    buf_printf(&want, form, key, kept ? order : "");
+    assert_true(bytes_eq_str(omitted_table_name(buf_view(&comment)), "ks.t"));
+    assert_true(omitted_table_put(&found, buf_view(&comment)));
+    assert_true(bytes_eq(buf_view(&found), buf_view(&want)));
+    buf_done(&comment);
+    buf_done(&want);
+    buf_done(&found);
+}
+
+static void omitted_tables(void **state)
+{
+    (void)state;
+    expect_omitted("k", "    AND CLUSTERING ORDER BY (column1 ASC)\n", false);
+    expect_omitted("(k, l)", "    AND CLUSTERING ORDER BY (column1 ASC)\n", false);
+    expect_omitted("k, column1", "    AND CLUSTERING ORDER BY (column1 DESC)\n", true);
+    expect_omitted("(k, l), c", "    AND CLUSTERING ORDER BY (c DESC)\n", true);
+    assert_null(omitted_table_name(BYTES_LIT("/*\nWarning: Table ks.t is a virtual table*/")).p);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(semicolons), cmocka_unit_test(quotes),       cmocka_unit_test(comments),
-        cmocka_unit_test(batches),    cmocka_unit_test(own_commands), cmocka_unit_test(any_text),
-        cmocka_unit_test(commands),   cmocka_unit_test(limits),
+        cmocka_unit_test(semicolons),     cmocka_unit_test(quotes),
+        cmocka_unit_test(comments),       cmocka_unit_test(batches),
+        cmocka_unit_test(own_commands),   cmocka_unit_test(any_text),
+        cmocka_unit_test(commands),       cmocka_unit_test(limits),
+        cmocka_unit_test(omitted_tables),
     };
     return cmocka_run_group_tests_name("cqlsh split", tests, NULL, NULL);
 }

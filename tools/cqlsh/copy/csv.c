@@ -9,7 +9,9 @@ void csv_reader_done(csv_reader *r)
     buf_done(&r->text);
     buf_done(&r->plain);
     free(r->fields);
+    free(r->literal);
     r->fields = NULL;
+    r->literal = NULL;
 }
 
 void csv_feed(csv_reader *r, bytes text)
@@ -52,14 +54,26 @@ static bool needs_guard(bytes text)
     return i < text.n && text.p[i] && strchr("=+-@\t\r\n", text.p[i]);
 }
 
-static void keep(csv_reader *r, bytes field)
+/* Whether any writer would have a reason to quote it. */
+static bool calls_for_quotes(const csv_dialect *d, bytes text)
 {
+    for (size_t i = 0; i < text.n; i++)
+        if (is_escaped(d, text.p[i]) || memchr(",;\t", text.p[i], 3))
+            return true;
+    return false;
+}
+
+static void keep(csv_reader *r, bytes field, bool quoted)
+{
+    bool literal = quoted && !r->quotes_all && !calls_for_quotes(&r->dialect, field);
     if (r->dialect.guarded && needs_guard(field) && field.p[0] == '\'')
         field = bytes_from(field, 1);
     if (r->n == r->room) {
         r->room = r->room ? r->room * 2 : 32;
         r->fields = xrealloc(r->fields, r->room * sizeof *r->fields);
+        r->literal = xrealloc(r->literal, r->room * sizeof *r->literal);
     }
+    r->literal[r->n] = literal;
     r->fields[r->n++] = field;
 }
 
@@ -132,7 +146,7 @@ static bool take_plain(csv_reader *r, cursor *c)
             return false;
         p++;
     }
-    keep(r, bytes_of(c->p, (size_t)(p - c->p)));
+    keep(r, bytes_of(c->p, (size_t)(p - c->p)), false);
     c->p = p;
     return true;
 }
@@ -142,10 +156,11 @@ static int take_field(csv_reader *r, cursor *c)
     if (take_plain(r, c))
         return 1;
     size_t from = r->plain.n;
-    int done = *c->p == (uint8_t)r->dialect.quote ? take_quoted(r, c) : 1;
+    bool quoted = *c->p == (uint8_t)r->dialect.quote;
+    int done = quoted ? take_quoted(r, c) : 1;
     if (done > 0)
         done = take_bare(r, c);
-    keep(r, bytes_of(r->plain.p + from, r->plain.n - from));
+    keep(r, bytes_of(r->plain.p + from, r->plain.n - from), quoted);
     return done;
 }
 
@@ -199,10 +214,24 @@ int csv_next(csv_reader *r, bool end, csv_row *ret, err_info *e)
     }
     if (!take_end(&c))
         return wait_for_more(r, &c, end, e);
-    *ret = (csv_row){r->n, r->fields, bytes_of(start, (size_t)(c.p - start)), r->line + 1};
+    *ret =
+        (csv_row){r->n, r->fields, bytes_of(start, (size_t)(c.p - start)), r->line + 1, r->literal};
     r->line += c.lines;
     r->at += ret->raw.n;
     return 1;
+}
+
+void csv_look_ahead(csv_reader *r, bool end, const char *null)
+{
+    csv_reader ahead = {
+        .dialect = r->dialect, .field_max = r->field_max, .text = r->text, .at = r->at};
+    csv_row row;
+    while (!r->quotes_all && csv_next(&ahead, end, &row, NULL) > 0)
+        for (uint32_t i = 0; i < row.n; i++)
+            r->quotes_all |=
+                row.literal[i] && row.fields[i].n && !bytes_eq_str(row.fields[i], null);
+    ahead.text = (buf){0};
+    csv_reader_done(&ahead);
 }
 
 /* ---- writing ---- */
@@ -240,6 +269,16 @@ void csv_put_field(buf *out, const csv_dialect *d, bytes text)
     }
     csv_put_unguarded(out, d, text);
     buf_done(&guarded);
+}
+
+void csv_put_literal(buf *out, const csv_dialect *d, bytes text)
+{
+    bool quoted = !calls_for_quotes(d, text);
+    if (quoted)
+        buf_u8(out, (uint8_t)d->quote);
+    csv_put_field(out, d, text);
+    if (quoted)
+        buf_u8(out, (uint8_t)d->quote);
 }
 
 void csv_put_end(buf *out, const csv_dialect *d, size_t from, uint32_t n)

@@ -26,6 +26,7 @@ typedef struct export
     buf query, state, text;
     vec(size_t) ends; /* of the rows in text */
     int64_t attempts;
+    uint64_t emptied; /* values of no bytes in columns whose type has no text for that */
     bool on_screen;
 }
 export;
@@ -133,7 +134,9 @@ static int take_page(export *x, native_rows *ret, err_info *e)
     }
 }
 
-static void put_field(export *x, uint32_t column, bytes text, bool number)
+typedef void field_writer(buf *out, const csv_dialect *d, bytes text);
+
+static void put_field(export *x, uint32_t column, bytes text, field_writer *put)
 {
     buf shown = {0};
     if (x->on_screen) {
@@ -142,8 +145,15 @@ static void put_field(export *x, uint32_t column, bytes text, bool number)
     }
     if (column)
         buf_u8(&x->text, (uint8_t)x->dialect.delimiter);
-    (number ? csv_put_unguarded : csv_put_field)(&x->text, &x->dialect, text);
+    put(&x->text, &x->dialect, text);
     buf_done(&shown);
+}
+
+static field_writer *writer_of(const export *x, const type *t, bytes value)
+{
+    if (value.p && value_is_text(t) && bytes_eq_str(value, x->options->null))
+        return csv_put_literal;
+    return value.p && value_is_number(t) ? csv_put_unguarded : csv_put_field;
 }
 
 static int write_rows(export *x, const native_rows *rows, err_info *e)
@@ -157,7 +167,8 @@ static int write_rows(export *x, const native_rows *rows, err_info *e)
             bytes value = rows->values[row * rows->n_columns + i];
             field.n = 0;
             format_put(&field, t, value, &x->form);
-            put_field(x, i, buf_view(&field), value.p && value_is_number(t));
+            put_field(x, i, buf_view(&field), writer_of(x, t, value));
+            x->emptied += value.p && !field.n && !value_is_text(t);
         }
         csv_put_end(&x->text, &x->dialect, from, rows->n_columns);
         vec_push(&x->ends, x->text.n);
@@ -171,7 +182,7 @@ static int write_header(export *x, err_info *e)
     if (!x->options->header || strcasecmp(x->options->header, "true"))
         return 0;
     for (uint32_t i = 0; i < x->target->n; i++)
-        put_field(x, i, bytes_str(x->target->columns[i]->name), false);
+        put_field(x, i, bytes_str(x->target->columns[i]->name), csv_put_field);
     csv_put_end(&x->text, &x->dialect, 0, x->target->n);
     int r = sink_put(&x->sink, buf_view(&x->text), &x->text.n, 1, e);
     x->sink.rows = 0;
@@ -263,6 +274,11 @@ void copy_to(shell *s, const copy_target *t, const copy_options *o, const char *
         r = r < 0 ? r : closed;
         if (file)
             tell_end(&x);
+        if (x.emptied)
+            fprintf(stderr,
+                    "Warning: %llu empty values of types other than text and blob were "
+                    "written as empty fields, which COPY FROM reads as null.\n",
+                    (unsigned long long)x.emptied);
     }
     if (r < 0) {
         socket_done(&s->client.socket); /* a page may still be under way */

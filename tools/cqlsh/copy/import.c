@@ -71,7 +71,10 @@ static int convert(import *i, const csv_row *row, bytes *values, err_info *e)
             continue;
         const copy_column *c = i->inserter->markers[m];
         const type *t = i->inserter->prepared.markers[m].type;
-        r = value_parse(&i->row, t, row->fields[f], &i->form, &values[m], e);
+        if (row->literal[f] && value_is_text(t) && bytes_eq_str(row->fields[f], i->form.null))
+            values[m] = bytes_str(i->form.null);
+        else
+            r = value_parse(&i->row, t, row->fields[f], &i->form, &values[m], e);
         if (r == 0)
             r = check_key(i, c, values[m], e);
         if (c->counter && !values[m].p)

@@ -152,6 +152,8 @@ static int open_next(input *in, err_info *e)
                              e);
     in->reader.dialect.delimiter = in->layout.delimiter;
     in->reader.dialect.blanks = in->layout.blanks;
+    if (r == 0)
+        csv_look_ahead(&in->reader, in->end, in->options->null);
     csv_row row;
     for (uint32_t i = 0; r == 0 && i < in->layout.skip; i++)
         if ((r = take_row(in, &row, e)) > 0)
@@ -182,7 +184,7 @@ static bool is_blank(bytes s)
 static bool is_empty(const input *in, const csv_row *row)
 {
     uint32_t i = 0;
-    while (i < row->n && row->fields[i].n == 0)
+    while (i < row->n && row->fields[i].n == 0 && !row->literal[i])
         i++;
     if (row->n == 1 && in->layout.n > 1)
         return is_blank(row->fields[0]);

@@ -59,27 +59,55 @@ static int not_found(shell *s, const copy_target *t, err_info *e)
                               : err_set(e, ERR_INVALID, "Keyspace '%s' not found.", t->keyspace);
 }
 
-static int read_columns(shell *s, arena *a, copy_target *t, err_info *e)
+/* select: up to the name of a table of system_schema. */
+static int ask_schema(shell *s, const char *select, const copy_target *t, client_answer *ret,
+                      err_info *e)
 {
     buf text = {0};
-    client_answer answer;
     const client_how how = {.cl = CL_ONE};
-    buf_str(&text, "SELECT column_name, kind, position, type FROM system_schema.columns WHERE "
-                   "keyspace_name = ");
+    buf_printf(&text, "%s WHERE keyspace_name = ", select);
     put_literal(&text, t->keyspace);
     buf_str(&text, " AND table_name = ");
     put_literal(&text, t->table);
-    int r = shell_query(s, buf_view(&text), &how, &answer, e, false);
+    int r = shell_query(s, buf_view(&text), &how, ret, e, false);
     buf_done(&text);
+    return r;
+}
+
+/* COMPACT STORAGE without clustering columns. The schema calls its columns static, and lists a
+ * clustering and a regular column that CQL hides. */
+static int ask_static_compact(shell *s, const copy_target *t, bool *ret, err_info *e)
+{
+    static const char *const others[] = {"compound", "dense", "super"};
+    client_answer answer;
+    int r = ask_schema(s, "SELECT flags FROM system_schema.tables", t, &answer, e);
+    *ret = r == 0 && answer.rows.n_rows;
+    for (size_t i = 0; *ret && i < sizeof others / sizeof *others; i++) {
+        bytes flags = answer.rows.values[0];
+        *ret = !flags.n || !memmem(flags.p, flags.n, others[i], strlen(others[i]));
+    }
+    return r;
+}
+
+static int read_columns(shell *s, arena *a, copy_target *t, err_info *e)
+{
+    client_answer answer;
+    bool static_compact;
+    int r = ask_static_compact(s, t, &static_compact, e);
+    if (r == 0)
+        r = ask_schema(s, "SELECT column_name, kind, position, type FROM system_schema.columns", t,
+                       &answer, e);
     if (r < 0)
         return r;
-    t->n_all = (uint32_t)answer.rows.n_rows;
-    t->all = arena_array(a, copy_column, t->n_all);
-    for (uint32_t i = 0; i < t->n_all; i++) {
+    t->all = arena_array(a, copy_column, answer.rows.n_rows);
+    for (size_t i = 0; i < answer.rows.n_rows; i++) {
         const bytes *row = &answer.rows.values[4 * i];
         bool partition = bytes_eq_str(row[1], "partition_key"),
              key = partition || bytes_eq_str(row[1], "clustering");
-        t->all[i] =
+        if (bytes_eq_str(row[3], "empty") ||
+            (static_compact && !partition && !bytes_eq_str(row[1], "static")))
+            continue;
+        t->all[t->n_all++] =
             (copy_column){arena_str(a, row[0]), key && row[2].n == 4 ? (int)get_be32(row[2].p) : -1,
                           partition, bytes_eq_str(row[3], "counter")};
     }

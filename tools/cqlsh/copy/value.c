@@ -14,7 +14,7 @@ static bytes trim(bytes s)
     return s;
 }
 
-static bool is_text(const type *t)
+bool value_is_text(const type *t)
 {
     return t->kind == TYPE_TEXT || t->kind == TYPE_ASCII;
 }
@@ -137,7 +137,7 @@ static int parse_time(arena *a, const type *t, bytes text, const value_form *f, 
 static int parse_native(arena *a, const type *t, bytes text, const value_form *f, bytes *ret,
                         err_info *e)
 {
-    if (is_text(t)) {
+    if (value_is_text(t)) {
         *ret = text;
         return type_validate(t, text, e);
     }
@@ -242,7 +242,7 @@ static int split(arena *a, const type *t, bytes s, element_list *to, err_info *e
 static int parse_element(arena *a, const type *t, const element *from, const value_form *f,
                          bytes *ret, err_info *e)
 {
-    if (from->quoted || is_text(t))
+    if (from->quoted || value_is_text(t))
         return parse_native(a, t, from->text, f, ret, e);
     return value_parse(a, t, from->text, f, ret, e);
 }

@@ -18,3 +18,4 @@ typedef struct value_form {
 /* A field of a row; in wire form, in the arena or the text. */
 int value_parse(arena *a, const type *t, bytes text, const value_form *f, bytes *ret, err_info *e);
 bool value_is_number(const type *t);
+bool value_is_text(const type *t);
