@@ -42,7 +42,8 @@ static int select_column(wanted_view *w, const column *c)
     if (map_get(&w->columns, c->name_bytes))
         return 0;
     column_draft *d = &w->draft.columns[w->draft.n_columns++];
-    *d = (column_draft){c->name_bytes, c->type, COLUMN_REGULAR, -1, false};
+    *d = (column_draft){
+        c->name_bytes, c->type, COLUMN_REGULAR, -1, false, column_draft_of(c).own_id};
     map_put(&w->columns, d->name, d);
     return 0;
 }
@@ -398,11 +399,8 @@ int ddl_create_view(ddl_step *s)
     w.name = arena_str(s->rq->arena, w.ast->name.name);
     if ((r = find_base(&w, ks)) < 0 || (r = check_taken(&w, ks)) != 0)
         return r > 0 ? 0 : r;
-    w.draft = (table_draft){.id = ddl_table_id(s),
-                            .keyspace = ks->name,
-                            .name = w.name,
-                            .flags = TABLE_COMPOUND,
-                            .view = &w.def};
+    w.draft = (table_draft){
+        .keyspace = ks->name, .name = w.name, .flags = TABLE_COMPOUND, .view = &w.def};
     if ((r = check_base(&w)) < 0 || (r = select_columns(&w)) < 0 ||
         (r = key_columns(&w, &w.ast->partition_key, COLUMN_PARTITION)) < 0 ||
         (r = key_columns(&w, &w.ast->clustering, COLUMN_CLUSTERING)) < 0 ||
@@ -410,6 +408,8 @@ int ddl_create_view(ddl_step *s)
         (r = view_options(&w)) < 0 || (r = table_check(s, &w.draft)) < 0)
         return r;
     keep_conditions(s, &w.draft);
+    if (uuid_eq(w.draft.id, (uuid){{0}}))
+        w.draft.id = ddl_new_table_id(s, &w.draft);
     schema_put_table(s->now->schema, &w.draft, NULL, s->now->timestamp_us, s->now->now_s,
                      s->rq->arena, s->out);
     ddl_report(s, "CREATED", "TABLE", ks->name, w.name);
