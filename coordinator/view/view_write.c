@@ -273,8 +273,10 @@ static int co_fn write_here(view_write *x, const mutation *const *ms, size_t n, 
     mutation kept;
     for (size_t i = 0; i < n; i++)
         all[i] = ms[i];
-    for (unsigned i = 0; i < x->here.n; i++)
+    for (unsigned i = 0; i < x->here.n; i++) {
+        x->here.p[i].joined = true; /* a view that is dropped meanwhile does not fail the write */
         all[n++] = &x->here.p[i];
+    }
     if (x->all_others.n) {
         int64_t now = env_now_us(x->rq->env);
         *entry = (batch_entry){uuid_time(now, 0, env_random(x->rq->env)), now,
