@@ -13,11 +13,15 @@ static bytes bound_behind(partitioner p, bytes token, arena *a)
     return copy;
 }
 
-typedef int co_fn part_fn(coordinator *c, const repair_part *p, repair_sums *sums, err_info *err);
+/* What is done with each range. */
+typedef struct range_work {
+    coordinator *c;
+    int co_fn (*repair)(coordinator *c, const repair_part *p, repair_sums *sums, err_info *err);
+} range_work;
 
 /* The ring's end may lie in it: then it has two parts. */
-static int co_fn repair_range(coordinator *c, const repair_part *like, const token_range *range,
-                              part_fn *repair, repair_sums *sums, err_info *err)
+static int co_fn repair_range(range_work work, const repair_part *like, const token_range *range,
+                              repair_sums *sums, err_info *err)
 {
     arena a;
     repair_part first = *like, second = *like;
@@ -30,9 +34,9 @@ static int co_fn repair_range(coordinator *c, const repair_part *like, const tok
     second.to = first.to;
     if (wraps)
         first.to = BYTES_NULL;
-    int r = repair(c, &first, sums, err);
+    int r = work.repair(work.c, &first, sums, err);
     if (r == 0 && wraps)
-        r = repair(c, &second, sums, err);
+        r = work.repair(work.c, &second, sums, err);
     arena_done(&a);
     return r;
 }
@@ -48,13 +52,13 @@ static token_range join_ranges(const repair_session *s, unsigned first, unsigned
     return all;
 }
 
-static int co_fn repair_ranges(coordinator *c, const repair_part *part, const repair_session *s,
-                               part_fn *repair, repair_sums *sums, err_info *err)
+static int co_fn repair_ranges(range_work work, const repair_part *part, const repair_session *s,
+                               repair_sums *sums, err_info *err)
 {
     int r = 0;
     for (unsigned i = 0, n; i < s->n_ranges && r == 0; i += n) {
         token_range joined = join_ranges(s, i, &n);
-        r = repair_range(c, part, &joined, repair, sums, err);
+        r = repair_range(work, part, &joined, sums, err);
     }
     return r;
 }
@@ -103,7 +107,7 @@ static int co_fn compare_view(coordinator *c, const repair_part *p, const repair
         sums->view.omitted = why;
         return 1;
     }
-    int r = repair_ranges(c, p, s, repair_view, sums, err);
+    int r = repair_ranges((range_work){c, repair_view}, p, s, sums, err);
     if (r < 0 || sums->view.skipped == skipped)
         return r;
     return p->force ? 1
@@ -123,7 +127,7 @@ int co_fn repair_table(coordinator *c, const repair_part *like, const repair_ses
         return 0;
     part.others = s->others;
     part.n_others = s->n_others;
-    int r = s->n_others ? repair_ranges(c, &part, s, repair_compare, sums, err) : 0;
+    int r = s->n_others ? repair_ranges((range_work){c, repair_compare}, &part, s, sums, err) : 0;
     if (r == 0 && part.table->view)
         r = compare_view(c, &part, s, sums, err);
     if (r == 0 && s->whole && !part.preview && !part.pull) {

@@ -120,7 +120,8 @@ static int co_fn read_row(view_check *x, request *rq, const table *t, row_key ke
 static int check_ring(const view_check *x, err_info *err)
 {
     const ring *now = x->c->workers[x->c->home->worker].ring;
-    if (now->other || now->change.epoch != x->part->ring->change.epoch || x->c->withheld)
+    bool lacks_rows = x->c->withheld && now->n_endpoints > 1;
+    if (now->other || now->change.epoch != x->part->ring->change.epoch || lacks_rows)
         return err_set(err, ERR_UNAVAILABLE,
                        "The view cannot be compared with its table while the ring changes; run "
                        "the repair again afterwards");

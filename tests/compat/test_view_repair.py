@@ -18,8 +18,9 @@ BY_V = 'CREATE MATERIALIZED VIEW by_v AS SELECT * FROM t WHERE v IS NOT NULL AND
 
 
 def nodetool(node, *args):
-    return subprocess.run([NODETOOL, '-h', node.host, '-p', str(node.admin_port), *args], check=True,
-                          capture_output=True, text=True).stdout
+    done = subprocess.run([NODETOOL, '-h', node.host, '-p', str(node.admin_port), *args], capture_output=True, text=True)
+    assert done.returncode == 0, done.stdout[-300:] + done.stderr[-300:]
+    return done.stdout
 
 
 def run(session, text, level=CL.ALL):
