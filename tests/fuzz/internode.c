@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "base/must.h"
+#include "model/schema/table_history.h"
 #include "proto/internode/internode.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
@@ -83,7 +84,14 @@ static void try_small(bytes in, arena *a)
     uint8_t digest[16];
     err_info e;
     buf out = {0};
+    schema_update u;
+    schema_lock_body lock;
+    table_history history = {0};
     schema_body_decode(in, a, &s, NULL);
+    schema_lock_body_decode(in, &lock, NULL);
+    if (schema_update_decode(in, a, &u, NULL) == 0)
+        table_history_decode(u.history, &history, NULL);
+    table_history_done(&history);
     truncate_body_decode(in, &t, NULL);
     digest_body_decode(in, digest, NULL);
     if (error_body_decode(in, &e, NULL) == 0) {
