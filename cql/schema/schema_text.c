@@ -520,7 +520,8 @@ char *cql_schema_of_snapshot(const table *t, arena *a)
 {
     buf b = {0};
     put_types(&b, t, a);
-    buf_printf(&b, "%s\n", table_definition(t, DEFINITION_IF_NOT_EXISTS | DEFINITION_DROPPED, a));
+    unsigned how = DEFINITION_IF_NOT_EXISTS | DEFINITION_ID | DEFINITION_DROPPED;
+    buf_printf(&b, "%s\n", table_definition(t, how, a));
     for (unsigned i = 0; i < t->n_indexes; i++)
         buf_printf(&b, "%s\n", index_definition(t, &t->indexes[i], DEFINITION_IF_NOT_EXISTS, a));
     return schema_text_end(&b, a);
