@@ -39,8 +39,9 @@ static int co_fn apply_parted(coordinator *c, request *rq, const mutation *const
     size_t n_logged = 0, n_others = 0;
     int r = 0;
     for (size_t i = 0; i < n && r == 0; i++) {
-        if (!ms[i]->joined) /* else it goes with the one before */
-            ks = keyspace_of(s, ms[i]);
+        const keyspace *own = keyspace_of(s, ms[i]);
+        if (own || !ms[i]->joined) /* an index's entry goes with the mutation before it */
+            ks = own;
         if (!ks || ks->durable_writes)
             logged[n_logged++] = ms[i];
         else
