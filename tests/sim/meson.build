@@ -41,6 +41,8 @@ sim_workloads = {
   'full-disks': '6',
   'indexes': '40',
   'views': '40',
+  'view-changes': '20',
+  'batch-changes': '20',
   'storage-model': '8',
   'storage-crash': '40',
   'storage-cut': '1',

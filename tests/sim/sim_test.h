@@ -47,6 +47,8 @@ extern const workload workload_indexes;
 extern const workload workload_shapes;
 extern const workload workload_full_disks;
 extern const workload workload_views;
+extern const workload workload_view_changes;
+extern const workload workload_batch_changes;
 extern const workload workload_storage_model;
 extern const workload workload_storage_crash;
 extern const workload workload_storage_cut;
