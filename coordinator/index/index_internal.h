@@ -20,6 +20,7 @@ typedef struct index_wish {
     const index_def *index;
     const index_search *search;
     key_range between;
+    index_position after; /* index_list_rows resumes here; a null key: where the command starts */
 } index_wish;
 
 /* What an entry names, and its row once it was read (index_rows.c). */
@@ -49,9 +50,9 @@ int co_fn index_read_rows(coordinator *c, request *rq, const read_command *cmd, 
                           size_t room);
 
 /* Without entries: the table's next rows, or its partitions, that the command's key, range and
- * slices select. after: a null key starts where the command does. */
-int co_fn index_list_rows(coordinator *c, request *rq, const index_wish *w, index_position after,
-                          index_rows *ret, bool *ret_more);
+ * slices select. */
+int co_fn index_list_rows(coordinator *c, request *rq, const index_wish *w, index_rows *ret,
+                          bool *ret_more);
 /* Do the entries name rows, or else partitions? */
 static inline bool index_names_rows(const index_def *ix)
 {

@@ -342,8 +342,8 @@ static int co_fn next_candidates(index_scan *x, index_rows *ret, bool *ret_more)
 {
     index_entries found;
     if (x->by_table) {
-        int r =
-            index_list_rows(x->c, x->rq, &(index_wish){x->cmd, x->index}, x->seen, ret, ret_more);
+        index_wish w = {x->cmd, x->index, .after = x->seen};
+        int r = index_list_rows(x->c, x->rq, &w, ret, ret_more);
         if (ret->n)
             x->seen = ret->p[ret->n - 1].at;
         return r;

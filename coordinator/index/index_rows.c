@@ -122,8 +122,8 @@ static void list_partition(const partition *p, bool by_rows, arena *a, index_row
     }
 }
 
-int co_fn index_list_rows(coordinator *c, request *rq, const index_wish *w, index_position after,
-                          index_rows *ret, bool *ret_more)
+int co_fn index_list_rows(coordinator *c, request *rq, const index_wish *w, index_rows *ret,
+                          bool *ret_more)
 {
     bool by_rows = index_names_rows(w->index);
     read_command cmd = index_base_command(w->cmd);
@@ -136,9 +136,9 @@ int co_fn index_list_rows(coordinator *c, request *rq, const index_wish *w, inde
     cmd.max_bytes = cmd.resume_partition_rows = 0;
     if (!by_rows) /* a static value counts without rows */
         cmd.n_slices = 0;
-    if (after.key.p) {
-        cmd.resume_key = after.key;
-        cmd.resume_clustering = after.clustering;
+    if (w->after.key.p) {
+        cmd.resume_key = w->after.key;
+        cmd.resume_clustering = w->after.clustering;
     }
     arena page;
     read_result *found;

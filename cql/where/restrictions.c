@@ -644,6 +644,10 @@ int compile_comparisons(compiler *c, const ast_relations *rels, unsigned *ret_n,
     restrictions ignored;
     where w = {.c = c, .t = c->table, .use = WHERE_SELECT};
     int rc = read_relations(&w, rels, &ignored);
+    for (unsigned i = 0; rc == 0 && i < w.n; i++)
+        if (w.all[i].op == AST_LIKE)
+            rc = err_set(c->rq.err, ERR_NOT_SUPPORTED,
+                         "The WHERE clause of a materialized view cannot have LIKE");
     *ret_n = w.n;
     *ret = w.all;
     return rc;

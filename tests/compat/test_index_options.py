@@ -126,6 +126,17 @@ def test_indexes_of_an_earlier_release_are_rebuilt_once():
         node.remove()
 
 
+def test_a_range_with_options_scans_every_row(session):
+    keyspace_of(session, 'options')
+    session.execute('CREATE TABLE t (p int, k int, s text static, v text, PRIMARY KEY (p, k))')
+    for target in 's', 'v':
+        index(session, target, options={'ascii': 'true'})
+    for k in range(150):
+        session.execute(f"INSERT INTO t (p, k, s, v) VALUES ({k // 2}, {k}, '{'ab'[k % 20 < 2]}', '{'ab'[k % 20 == 1]}')")
+    assert found(session, "v > 'a'") == list(range(1, 150, 20))
+    assert found(session, "s > 'a'") == [k for k in range(150) if k % 20 < 2]
+
+
 def test_members_of_collections(session):
     keyspace_of(session, 'options')
     session.execute('CREATE TABLE t (k int PRIMARY KEY, e set<text>, l list<text>, m map<text, text>, n map<int, text>)')
@@ -149,6 +160,8 @@ def test_a_clustering_column(session):
     session.execute("INSERT INTO t (k, c) VALUES (1, 'Köln')")
     assert found(session, "c = 'KÖLN'") == found(session, "k = 1 AND c LIKE 'kÖ%'") == [1]
     assert found(session, "k = 1 AND c = 'KÖLN'") == []
+    with pytest.raises(InvalidRequest, match='materialized view cannot have LIKE'):
+        session.execute("CREATE MATERIALIZED VIEW v AS SELECT * FROM t WHERE k IS NOT NULL AND c LIKE 'K%' PRIMARY KEY (c, k)")
 
 
 def test_conditions_with_sai_need_no_allow_filtering(session):

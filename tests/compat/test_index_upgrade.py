@@ -1,0 +1,56 @@
+"""An index with options in a ring of two releases. scripts/test-upgrade sets ILION_EARLIER."""
+import os
+import pathlib
+import time
+
+import pytest
+
+from conftest import require_program
+from test_ring import Ring
+
+from cassandra import ConsistencyLevel as CL  # noqa: E402
+from cassandra.query import SimpleStatement  # noqa: E402
+
+EARLIER = os.environ.get('ILION_EARLIER')
+pytestmark = pytest.mark.skipif(not EARLIER, reason='ILION_EARLIER names no earlier release: run scripts/test-upgrade')
+
+
+def test_index_through_upgrade_and_downgrade():
+    ring, new, earlier = Ring(n=2), require_program(), pathlib.Path(EARLIER)
+    one, two = ring.nodes
+    one.path = two.path = earlier
+    written = []
+
+    def run(node, *texts):
+        with ring.cluster(node) as cluster:
+            session = cluster.connect()
+            while written and not list(session.execute('SELECT * FROM system."IndexInfo"')):
+                time.sleep(0.05)
+            return [sorted(row[0] for row in session.execute(SimpleStatement(text, consistency_level=CL.ALL)))
+                    for text in texts]
+
+    def step(node, path, spellings):
+        node.stop()
+        node.path = path
+        node.start()
+        ring.wait_states({'UN': 2})
+        run(node, f"INSERT INTO ks.t (k, v) VALUES ({len(written)}, 'KÖLN')")
+        written.append(len(written))
+        for coordinator in ring.nodes:
+            assert run(coordinator, *(f"SELECT k FROM ks.t WHERE v = '{v}'" for v in spellings)) == [written] * len(spellings)
+
+    try:
+        ring.start()
+        run(one, "CREATE KEYSPACE ks WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 2}",
+            'CREATE TABLE ks.t (k int PRIMARY KEY, v text)',
+            "CREATE INDEX ON ks.t (v) USING 'sai' WITH OPTIONS = {'case_sensitive': 'false'}")
+        always = ['KÖLN', 'kÖln']
+        step(two, earlier, always)
+        step(one, new, always)
+        step(one, earlier, always)
+        step(two, new, always)
+        step(two, earlier, always)
+        step(one, new, always)
+        step(two, new, always + ['köln'])
+    finally:
+        ring.remove()
