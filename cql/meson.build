@@ -1,4 +1,5 @@
 subdir('parse')
+subdir('script')
 
 cql_lib = static_library('cql',
   'execute.c', 'prepare.c', 'result.c',
@@ -10,9 +11,7 @@ cql_lib = static_library('cql',
   'modify/modify_compile.c', 'modify/operations.c', 'modify/write_row.c',
   'schema/ddl.c', 'schema/ddl_function.c', 'schema/ddl_index.c', 'schema/ddl_keyspace.c', 'schema/ddl_options.c', 'schema/ddl_table.c',
   'schema/ddl_type.c', 'schema/ddl_view.c', 'schema/describe.c', 'schema/drafts.c', 'schema/owners.c', 'schema/schema_text.c',
-  'script/collections.c', 'script/dates.c', 'script/evaluate.c', 'script/expression.c', 'script/items.c', 'script/lex.c', 'script/methods.c', 'script/numbers.c',
-  'script/parse.c', 'script/run.c',
-  'script/text.c', 'script/values.c',
+  script_sources,
   'select/cursor.c', 'select/select.c', 'select/select_compile.c',
   'select/selection_begin.c', 'select/selection_rows.c',
   'statement/guards.c', 'statement/limits.c', 'statement/names.c', 'statement/prepared_cache.c',

@@ -126,7 +126,6 @@ int ddl_create_function(ddl_step *s)
 {
     const ast_create_function *ast = s->d->ast->create_function;
     const keyspace *ks;
-    const script *compiled;
     function_def f = {.called_on_null = ast->called_on_null,
                       .language = "java",
                       .body = arena_str(s->rq->arena, ast->body)};
@@ -140,7 +139,7 @@ int ddl_create_function(ddl_step *s)
     if (r == 0)
         r = ddl_type(s, ks->name, ast->returns, &f.returns);
     if (r == 0)
-        r = script_compile(&f, s->rq->arena, &compiled, s->rq->err);
+        r = script_check(&f, s->rq->arena, s->rq->err);
     if (r < 0)
         return r;
     const function_def *old = keyspace_function(ks, &f.as);

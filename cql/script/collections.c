@@ -1,256 +1,221 @@
-/* Methods of List, Set and Map, of tuples and user types. */
+/* Methods of List, Set and Map. */
 #include "cql/script/methods.h"
 
-METHOD(run_size)
+/* Returns whether the collection has changed. */
+static bool add(machine *m, value to, value element)
 {
-    (void)m, (void)n;
-    unsigned size = SELF.kind == V_TEXT ? (unsigned)SELF.text.n : items_count(&SELF);
-    *ret = as->name[0] == 'i' ? value_bool(size == 0) : value_int(size);
-    return 0;
+    if (value_is_list(to))
+        return sequence_add(m, to.list, element);
+    if (to.id >= C_KEYS) {
+        machine_throw(m, C_UNSUPPORTED, "%s", "");
+        return false;
+    }
+    unsigned before = to.table->n;
+    return dictionary_put(m, to.table, element) && to.table->n > before;
 }
 
-static void add_all(machine *m, const value *to, const items *from)
+static bool add_all(machine *m, value to, value from)
 {
-    for (unsigned i = 0, n = from->n; i < n && machine_spend(m, 1); i++)
-        if (to->kind != V_SET || items_find(m, to, &from->at[i]) < 0)
-            items_add(m, to->items, from->at[i]);
+    bool changed = false;
+    iterator it = iterator_of(m, from);
+    value v;
+    /* A list may be added to itself. */
+    for (unsigned n = value_size(from); n-- && iterator_next(m, &it, &v);) {
+        changed |= add(m, to, v);
+        it.changes += value_same(to, from) && value_is_list(to);
+    }
+    return changed;
+}
+
+static value copy(machine *m, class_id id, value from)
+{
+    size_t n = value_size(from), capacity = (size_t)((float)n / 0.75f) + 1;
+    bool map = class_extends(id, C_MAP);
+    if (map ? n == 0 : capacity < DEFAULT_CAPACITY)
+        capacity = DEFAULT_CAPACITY;
+    value to = class_extends(id, C_LIST) ? sequence_new(m, id, n) : dictionary_new(m, id, capacity);
+    if (!map) {
+        add_all(m, to, from);
+        return to;
+    }
+    iterator it = iterator_of(m, from);
+    entry *e;
+    for (value v; iterator_next(m, &it, &v) && (e = dictionary_put(m, to.table, v.entry->key));)
+        e->value = v.entry->value;
+    return to;
 }
 
 METHOD(run_new_collection)
 {
-    value_kind kind = strstr(as->name, "Map") ? V_MAP : strstr(as->name, "Set") ? V_SET : V_LIST;
-    bool copies = n && (kind == V_MAP ? args[0].kind == V_MAP : value_is_collection(&args[0]));
-    *ret = value_new(m, kind);
-    if (copies && items_expect(m, ret->items, items_in_order(m, &args[0])->n))
-        add_all(m, ret, args[0].items);
-    return 0;
+    class_id id = c->returns->id;
+    if (c->n && SELF.id != C_INT)
+        return copy(m, id, SELF);
+    if (c->n && SELF.i < 0)
+        return machine_throw(m, C_ARGUMENT, "Illegal %s: %d",
+                             id == C_ARRAY_LIST ? "Capacity" : "initial capacity", (int)SELF.i);
+    return class_extends(id, C_LIST)
+               ? sequence_new(m, id, 0)
+               : dictionary_new(m, id, c->n ? (size_t)SELF.i : DEFAULT_CAPACITY);
+}
+
+/* size, isEmpty */
+METHOD(run_size)
+{
+    return c->returns->id == C_INT ? value_int(value_size(SELF)) : value_bool(!value_size(SELF));
 }
 
 METHOD(run_add)
 {
-    (void)as;
-    *ret = value_bool(SELF.kind == V_LIST || items_find(m, &SELF, &args[1]) < 0);
-    if (n == 3) {
-        unsigned at = (unsigned)args[1].i;
-        if (SELF.kind != V_LIST || args[1].i < 0 || at > SELF.items->n)
-            return method_out_of_bounds(m, args[1].i);
-        items_add(m, SELF.items, args[2]);
-        machine_spend(m, (SELF.items->n - at) / 4);
-        memmove(SELF.items->at + at + 1, SELF.items->at + at,
-                (SELF.items->n - 1 - at) * sizeof *SELF.items->at);
-        SELF.items->at[at] = args[2];
-    } else if (ret->i) {
-        items_add(m, SELF.items, args[1]);
-    }
-    return 0;
+    return value_bool(add(m, SELF, LAST));
 }
 
 METHOD(run_add_all)
 {
-    (void)as, (void)n;
-    *ret = value_bool(true);
-    if (!value_is_collection(&args[1]))
-        return machine_null(m);
-    add_all(m, &SELF, items_in_order(m, &args[1]));
-    return 0;
-}
-
-/* list.get(i), map.get(key) */
-METHOD(run_get)
-{
-    (void)as;
-    if (SELF.kind == V_MAP) {
-        int64_t at = items_find(m, &SELF, &args[1]);
-        *ret = at >= 0 ? SELF.items->at[at + 1] : n == 3 ? args[2] : (value){.kind = V_NULL};
-        return 0;
-    }
-    if (args[1].kind == V_NULL)
-        return machine_null(m);
-    if (args[1].i < 0 || args[1].i >= SELF.items->n)
-        return method_out_of_bounds(m, args[1].i);
-    *ret = SELF.items->at[args[1].i];
-    return 0;
-}
-
-METHOD(run_set)
-{
-    (void)as, (void)n;
-    if (args[1].i < 0 || args[1].i >= SELF.items->n)
-        return method_out_of_bounds(m, args[1].i);
-    *ret = SELF.items->at[args[1].i];
-    SELF.items->at[args[1].i] = args[2];
-    return 0;
-}
-
-METHOD(run_put)
-{
-    int64_t at = items_find(m, &SELF, &args[1]);
-    bool keeps = strcmp(as->name, "putIfAbsent") == 0;
-    (void)n;
-    *ret = at >= 0 ? SELF.items->at[at + 1] : (value){.kind = V_NULL};
-    if (at >= 0) {
-        if (!keeps || ret->kind == V_NULL)
-            SELF.items->at[at + 1] = args[2];
-        return 0;
-    }
-    items_add(m, SELF.items, args[1]);
-    items_add(m, SELF.items, args[2]);
-    return 0;
-}
-
-static int order(const void *a, const void *b, void *m)
-{
-    return value_compare(m, a, b);
-}
-
-METHOD(run_sort)
-{
-    (void)as, (void)n;
-    if (args[0].kind != V_LIST)
-        return machine_null(m);
-    if (args[0].items->n)
-        qsort_r(args[0].items->at, args[0].items->n, sizeof *args[0].items->at, order, m);
-    *ret = (value){.kind = V_NULL};
-    return 0;
+    if (SELF.id == C_ARRAY_LIST && !value_size(LAST))
+        SELF.list->changes++;
+    return value_bool(add_all(m, SELF, LAST));
 }
 
 METHOD(run_contains)
 {
-    (void)as, (void)n;
-    *ret = value_bool(items_find(m, &SELF, &args[1]) >= 0);
-    return 0;
-}
-
-METHOD(run_index_of)
-{
-    (void)as, (void)n;
-    *ret = value_int(items_find(m, &SELF, &args[1]));
-    return 0;
-}
-
-/* Of a list an int is the index. */
-METHOD(run_remove)
-{
-    bool by_index = SELF.kind == V_LIST && args[1].kind == V_INT;
-    int64_t at = by_index ? args[1].i : items_find(m, &SELF, &args[1]);
-    (void)as, (void)n;
-    if (by_index && (at < 0 || at >= SELF.items->n))
-        return method_out_of_bounds(m, at);
-    *ret = SELF.kind == V_MAP ? (value){.kind = V_NULL} : value_bool(at >= 0);
-    if (at >= 0 && (by_index || SELF.kind == V_MAP))
-        *ret = SELF.items->at[at + (SELF.kind == V_MAP)];
-    if (at >= 0)
-        items_remove(m, &SELF, (unsigned)at);
-    return 0;
+    return value_bool(collection_contains(m, SELF, LAST));
 }
 
 METHOD(run_clear)
 {
-    (void)m, (void)as, (void)n;
-    *SELF.items = (items){0};
-    *ret = (value){.kind = V_NULL};
-    return 0;
+    if (value_is_list(SELF)) {
+        SELF.list->n = 0;
+        SELF.list->changes++;
+    } else {
+        dictionary_clear(m, SELF.table);
+    }
+    return NIL;
 }
 
-/* keySet, values, entrySet */
-METHOD(run_parts)
+/* ---- lists ---- */
+
+static bool check_index(machine *m, value of, int64_t i, bool inserting)
 {
-    *ret = value_new(m, as->name[0] == 'v' ? V_LIST : V_SET);
-    (void)n;
-    const items *all = items_in_order(m, &SELF);
-    if (!items_expect(m, ret->items, all->n / 2))
-        return machine_step(m);
-    for (unsigned i = 0; i < all->n && machine_spend(m, STEP); i += 2) {
-        value part = as->name[0] == 'e' ? value_new(m, V_TUPLE) : all->at[i + (as->name[0] == 'v')];
-        for (unsigned k = 0; k < 2 && as->name[0] == 'e'; k++)
-            items_add(m, part.items, all->at[i + k]);
-        items_add(m, ret->items, part);
-    }
-    return 0;
+    if (i >= 0 && i < (int64_t)of.list->n + inserting)
+        return true;
+    if (inserting || of.id == C_LINKED_LIST)
+        machine_throw(m, C_INDEX, "Index: %d, Size: %u", (int)i, of.list->n);
+    else
+        machine_throw(m, of.id == C_ARRAY ? C_ARRAY_INDEX : C_INDEX,
+                      "Index %d out of bounds for length %u", (int)i, of.list->n);
+    return false;
+}
+
+METHOD(run_insert)
+{
+    sequence *l = SELF.list;
+    int64_t i = c->args[1].i;
+    if (!check_index(m, SELF, i, true) || !sequence_add(m, l, LAST))
+        return NIL;
+    memmove(l->at + i + 1, l->at + i, (size_t)(l->n - 1 - i) * sizeof *l->at);
+    l->at[i] = LAST;
+    machine_spend(m, (size_t)(l->n - i) / 8);
+    return NIL;
+}
+
+/* get, set */
+METHOD(run_element)
+{
+    if (!check_index(m, SELF, c->args[1].i, false))
+        return NIL;
+    value *at = &SELF.list->at[c->args[1].i], old = *at;
+    if (c->n == 3)
+        *at = LAST;
+    return old;
+}
+
+static value remove_at(machine *m, sequence *l, int64_t i)
+{
+    value old = l->at[i];
+    size_t moved = (size_t)(--l->n - i);
+    memmove(l->at + i, l->at + i + 1, moved * sizeof *l->at);
+    l->changes++;
+    machine_spend(m, moved / 8);
+    return old;
+}
+
+METHOD(run_remove_at)
+{
+    return check_index(m, SELF, LAST.i, false) ? remove_at(m, SELF.list, LAST.i) : NIL;
+}
+
+METHOD(run_remove)
+{
+    int64_t i = value_is_list(SELF) ? collection_index(m, SELF, LAST) : -1;
+    entry *e = value_is_list(SELF) ? NULL : collection_find(m, SELF, LAST);
+    if (i >= 0)
+        remove_at(m, SELF.list, i);
+    if (e)
+        dictionary_remove(SELF.table, e);
+    return value_bool(i >= 0 || e);
+}
+
+METHOD(run_index_of)
+{
+    return value_int(collection_index(m, SELF, LAST));
+}
+
+/* Stable. Leaves all elements in place in some order if a comparison throws. */
+static void merge_sort(machine *m, value *at, size_t n, value *scratch)
+{
+    size_t half = n / 2, left = 0, right = half;
+    if (n < 2 || m->stopped)
+        return;
+    merge_sort(m, at, half, scratch);
+    merge_sort(m, at + half, n - half, scratch);
+    memcpy(scratch, at, half * sizeof *at);
+    for (size_t out = 0; left < half; out++)
+        at[out] = right < n && value_compare(m, at[right], scratch[left]) < 0 ? at[right++]
+                                                                              : scratch[left++];
+}
+
+METHOD(run_sort)
+{
+    sequence *l = SELF.list;
+    value *scratch = machine_alloc(m, l->n / 2 * sizeof *scratch);
+    merge_sort(m, l->at, l->n, scratch);
+    l->changes += SELF.id == C_ARRAY_LIST;
+    return NIL;
+}
+
+/* ---- maps ---- */
+
+/* get, getOrDefault */
+METHOD(run_get)
+{
+    const entry *e = dictionary_find(m, SELF.table, c->args[1]);
+    return e ? e->value : c->n == 3 ? LAST : NIL;
+}
+
+/* variant: putIfAbsent */
+METHOD(run_put)
+{
+    entry *e = dictionary_put(m, SELF.table, c->args[1]);
+    value old = e ? e->value : NIL;
+    if (e && (!c->variant || !old.id))
+        e->value = LAST;
+    return old;
+}
+
+METHOD(run_remove_key)
+{
+    entry *e = dictionary_find(m, SELF.table, LAST);
+    if (e)
+        dictionary_remove(SELF.table, e);
+    return e ? e->value : NIL;
+}
+
+METHOD(run_view)
+{
+    return (value){(class_id)c->variant, .table = SELF.table};
 }
 
 METHOD(run_entry)
 {
-    (void)n;
-    if (SELF.type)
-        return machine_throw(m, "java.lang.ClassCastException", "that is no entry of a Map");
-    *ret = SELF.items->at[strcmp(as->name, "getValue") == 0];
-    return 0;
-}
-
-/* ---- tuples and user types ---- */
-
-/* A field by its index, or by its name. */
-static int find_field(machine *m, const value *v, const value *which, unsigned *ret)
-{
-    const type *t = v->type;
-    int64_t at = which->kind == V_INT         ? which->i
-                 : which->kind == V_TEXT && t ? type_find_field(t, which->text)
-                                              : -1;
-    *ret = (unsigned)at;
-    if (at >= 0 && at < v->items->n)
-        return 0;
-    return machine_throw(m, "java.lang.IllegalArgumentException",
-                         arena_printf(m->arena, "%s is not a field defined in this definition",
-                                      value_excerpt(m, which)));
-}
-
-/* A field that is null is 0 where Java has no null. */
-METHOD(run_get_field)
-{
-    static const struct {
-        const char *name;
-        value_kind kind;
-    } primitive[] = {{"getInt", V_INT},      {"getLong", V_LONG},     {"getShort", V_SHORT},
-                     {"getByte", V_BYTE},    {"getDouble", V_DOUBLE}, {"getFloat", V_FLOAT},
-                     {"getBool", V_BOOLEAN}, {"getTime", V_LONG}};
-    unsigned at;
-    int r = find_field(m, &SELF, &args[1], &at);
-    (void)n;
-    if (r < 0)
-        return r;
-    *ret = SELF.items->at[at];
-    for (size_t i = 0; i < ARRAY_LEN(primitive) && ret->kind == V_NULL; i++)
-        if (strcmp(primitive[i].name, as->name) == 0)
-            *ret = (value){.kind = primitive[i].kind};
-    return 0;
-}
-
-METHOD(run_set_field)
-{
-    unsigned at;
-    int r = find_field(m, &SELF, &args[1], &at);
-    (void)as, (void)n;
-    if (r == 0)
-        SELF.items->at[at] = args[2];
-    *ret = SELF;
-    return r;
-}
-
-METHOD(run_is_null)
-{
-    unsigned at;
-    int r = find_field(m, &SELF, &args[1], &at);
-    (void)as, (void)n;
-    *ret = value_bool(r == 0 && SELF.items->at[at].kind == V_NULL);
-    return r;
-}
-
-/* udfContext.newReturnUDTValue(), newArgTupleValue("name") */
-METHOD(run_new_tuple)
-{
-    const function_def *f = m->script->function;
-    const type *t = strstr(as->name, "Return") ? f->returns : NULL;
-    for (unsigned i = 0; n > 1 && i < f->as.n_args; i++)
-        if (args[1].kind == V_TEXT ? bytes_eq_str(args[1].text, f->arg_names[i])
-                                   : args[1].i == (int64_t)i)
-            t = f->as.args[i];
-    if (!t || (t->kind != TYPE_TUPLE && t->kind != TYPE_UDT))
-        return machine_throw(m, "java.lang.IllegalArgumentException", "that is no tuple");
-    *ret = value_new(m, V_TUPLE);
-    ret->type = t;
-    machine_spend(m, t->n_args);
-    for (unsigned i = 0; i < t->n_args; i++)
-        items_add(m, ret->items, (value){.kind = V_NULL});
-    return 0;
+    return c->variant ? SELF.entry->value : SELF.entry->key;
 }

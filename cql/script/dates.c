@@ -1,142 +1,188 @@
-/* Methods of Date, LocalDate and SimpleDateFormat. All is in UTC. */
+/* Methods of Date, LocalDate and SimpleDateFormat, in UTC and in English. A Date is in the Julian
+ * calendar before October 1582; a LocalDate is always Gregorian. */
 #include <ctype.h>
-#include <time.h>
+#include <stdio.h>
 
 #include "cql/script/methods.h"
-#include "cql/terms/numbers.h"
+#include "model/type/calendar.h"
 
-METHOD(run_get_time)
+enum { DAY_MS = 86400000 };
+
+typedef struct moment {
+    int64_t year;                              /* of its era */
+    unsigned month, day, day_of_year, weekday; /* from 1; Monday first */
+    unsigned ms;                               /* of the day */
+} moment;
+
+static moment moment_of(value date)
 {
-    (void)as, (void)n;
-    if (SELF.type->kind != TYPE_TIMESTAMP)
-        return machine_throw(m, "java.lang.ClassCastException", "only a Date has getTime");
-    *ret = (value){.kind = V_LONG, .i = number_integer(SELF.text)};
-    return 0;
+    moment t = {0};
+    int64_t days = date.i;
+    if (date.id == C_DATE) {
+        t.ms = (unsigned)((date.i % DAY_MS + DAY_MS) % DAY_MS);
+        days = date.i / DAY_MS - (date.i % DAY_MS < 0);
+    }
+    (date.id == C_DATE ? historical_date_of_days : date_of_days)(days, &t.year, &t.month, &t.day);
+    t.day_of_year = (unsigned)(days - days_of_historical_date(t.year, 1, 1) + 1);
+    t.weekday = (unsigned)((days % 7 + 10) % 7 + 1);
+    t.year = t.year > 0 ? t.year : 1 - t.year;
+    return t;
+}
+
+/* It stands still while a statement runs. variant: in nanoseconds */
+METHOD(run_clock)
+{
+    int64_t us = m->x->now_us;
+    return value_integer(C_LONG, c->variant ? (int64_t)((uint64_t)us * 1000) : us / 1000);
 }
 
 METHOD(run_new_date)
 {
-    (void)as;
-    *ret = n ? args[0] : (value){.kind = V_LONG, .i = m->now_us / 1000};
-    int r = value_convert(m, V_LONG, ret);
-    if (r < 0 || ret->kind == V_NULL)
-        return r < 0 ? r : machine_null(m);
-    *ret = (value){.kind = V_RAW,
-                   .text = number_of_integer(m->arena, ret->i, TYPE_BIGINT),
-                   .type = type_native(TYPE_TIMESTAMP)};
-    return 0;
+    return value_fresh(m, value_integer(C_DATE, c->n ? SELF.i : m->x->now_us / 1000));
 }
 
-/* getYear, getMonth, getDay of a LocalDate */
-METHOD(run_get_day)
+METHOD(run_get_time)
 {
-    struct tm at;
-    (void)n;
-    if (SELF.type->kind != TYPE_DATE)
-        return machine_throw(m, "java.lang.ClassCastException", "only a LocalDate has that");
-    time_t seconds = ((int64_t)get_be32(SELF.text.p) - INT64_C(0x80000000)) * 86400;
-    gmtime_r(&seconds, &at);
-    *ret = value_int(as->name[3] == 'Y'   ? at.tm_year + 1900
-                     : as->name[3] == 'M' ? at.tm_mon + 1
-                                          : at.tm_mday);
-    return 0;
+    return value_integer(C_LONG, SELF.i);
+}
+
+/* ---- patterns ---- */
+
+static int64_t number_for(const moment *t, int letter)
+{
+    static const char letters[] = "yMdDuHkKhmsS";
+    unsigned hour = t->ms / 3600000;
+    const int64_t numbers[] = {t->year,
+                               t->month,
+                               t->day,
+                               t->day_of_year,
+                               t->weekday,
+                               hour,
+                               (hour + 23) % 24 + 1,
+                               hour % 12,
+                               (hour + 11) % 12 + 1,
+                               t->ms / 60000 % 60,
+                               t->ms / 1000 % 60,
+                               t->ms % 1000};
+    return numbers[strchr(letters, letter) - letters];
+}
+
+METHOD(run_date_part)
+{
+    moment t = moment_of(SELF);
+    return value_int(number_for(&t, c->variant));
+}
+
+/* For a letter that is repeated n times. NULL: it stands for a number. */
+static const char *name_for(const moment *t, int letter, size_t n)
+{
+    static const char *const months[] = {"January",   "February", "March",    "April",
+                                         "May",       "June",     "July",     "August",
+                                         "September", "October",  "November", "December"};
+    static const char *const days[] = {"Monday", "Tuesday",  "Wednesday", "Thursday",
+                                       "Friday", "Saturday", "Sunday"};
+    switch (letter) {
+    case 'M':
+        return n < 3 ? NULL : months[t->month - 1];
+    case 'E':
+        return days[t->weekday - 1];
+    case 'a':
+        return t->ms < DAY_MS / 2 ? "AM" : "PM";
+    case 'z':
+        return n < 4 ? "UTC" : "Coordinated Universal Time";
+    case 'Z':
+        return "+0000";
+    default:
+        return letter == 'X' ? "Z" : NULL;
+    }
+}
+
+static void put_field(machine *m, const moment *t, int letter, size_t n, utf16 *out)
+{
+    char digits[24];
+    const char *name = name_for(t, letter, n);
+    if (name) {
+        utf16_add_utf8(m, out, bytes_of(name, strnlen(name, n < 4 && letter != 'Z' ? 3 : 99)));
+        return;
+    }
+    int64_t number = number_for(t, letter);
+    size_t width = (size_t)snprintf(digits, sizeof digits, "%lld",
+                                    (long long)(letter == 'y' && n == 2 ? number % 100 : number));
+    while (width++ < n && !m->stopped)
+        utf16_add_char(m, out, '0');
+    utf16_add_ascii(m, out, digits);
+}
+
+/* A part of a pattern: a letter that is repeated n times, or with n = 0 a literal character. */
+typedef struct pattern_reader {
+    utf16 pattern;
+    size_t at, n;
+    uint16_t character;
+    bool quoted;
+} pattern_reader;
+
+static bool next_part(pattern_reader *r)
+{
+    utf16 s = r->pattern;
+    for (; r->at < s.n && s.p[r->at] == '\'' && (r->at + 1 == s.n || s.p[r->at + 1] != '\'');
+         r->at++)
+        r->quoted = !r->quoted;
+    if (r->at == s.n)
+        return false;
+    r->character = s.p[r->at];
+    bool letter = !r->quoted && r->character < 0x80 && isalpha(r->character);
+    for (r->n = 0; letter && r->at + r->n < s.n && s.p[r->at + r->n] == r->character;)
+        r->n++;
+    r->at += letter ? r->n : r->character == '\'' ? 2 : 1;
+    return true;
+}
+
+static void put_date(machine *m, utf16 pattern, value date, utf16 *out)
+{
+    moment t = moment_of(date);
+    for (pattern_reader r = {pattern}; machine_spend(m, STEP) && next_part(&r);)
+        if (r.n)
+            put_field(m, &t, r.character, r.n, out);
+        else
+            utf16_add_char(m, out, r.character);
+}
+
+void date_format(machine *m, value date, utf16 *out)
+{
+    static const utf16 of_date = {u"EEE MMM dd HH:mm:ss z y", 23}, of_day = {u"y-MM-dd", 7};
+    put_date(m, date.id == C_DATE ? of_date : of_day, date, out);
+}
+
+const char *format_unsupported(utf16 pattern)
+{
+    for (pattern_reader r = {pattern}; next_part(&r);)
+        if (r.n && strchr("FGLWYw", r.character))
+            return "the pattern letters F, G, L, W, Y and w are not supported";
+    return NULL;
 }
 
 METHOD(run_new_format)
 {
-    (void)as, (void)n;
-    if (args[0].kind != V_TEXT)
-        return machine_null(m);
-    *ret = value_new(m, V_FORMAT);
-    items_add(m, ret->items, args[0]);
-    return 0;
-}
-
-/* So many letters in a row of a pattern. False: the letter means nothing. */
-static bool put_part(buf *b, char letter, int n, const struct tm *at, int milliseconds)
-{
-    static const struct {
-        char letter;
-        const char *few, *many; /* as strftime has them; many: three, or four for the whole name */
-    } names[] = {{'M', "%b", "%B"}, {'E', "%a", "%A"}, {'a', "%p", "%p"}, {'z', "UTC", "UTC"}};
-    const struct {
-        char letter;
-        int value;
-    } numbers[] = {{'y', n == 2 ? at->tm_year % 100 : at->tm_year + 1900},
-                   {'M', at->tm_mon + 1},
-                   {'d', at->tm_mday},
-                   {'D', at->tm_yday + 1},
-                   {'H', at->tm_hour},
-                   {'h', (at->tm_hour + 11) % 12 + 1},
-                   {'m', at->tm_min},
-                   {'s', at->tm_sec},
-                   {'S', milliseconds}};
-    char text[32];
-    for (size_t i = letter == 'M' && n < 3; i < ARRAY_LEN(names); i++)
-        if (names[i].letter == letter) {
-            buf_put(b, text, strftime(text, sizeof text, n < 4 ? names[i].few : names[i].many, at));
-            return true;
-        }
-    for (size_t i = 0; i < ARRAY_LEN(numbers); i++)
-        if (numbers[i].letter == letter) {
-            buf_printf(b, "%0*d", n, numbers[i].value);
-            return true;
-        }
-    return false;
-}
-
-/* 'text' in a pattern is itself, '' a quote. Returns what follows. */
-static const char *put_quoted(buf *b, const char *at)
-{
-    if (at[1] == '\'') {
-        buf_str(b, "'");
-        return at + 2;
-    }
-    size_t n = strcspn(at + 1, "'");
-    buf_put(b, at + 1, n);
-    return at[n + 1] ? at + n + 2 : at + n + 1;
-}
-
-static int put_date(machine *m, const char *pattern, int64_t ms, buf *b)
-{
-    enum { LETTERS_MAX = 20 };
-    struct tm at;
-    int64_t rest = (ms % 1000 + 1000) % 1000;
-    time_t seconds = (ms - rest) / 1000;
-    if (!gmtime_r(&seconds, &at))
-        return machine_throw(m, "java.lang.IllegalArgumentException", "no such year");
-    while (*pattern && machine_spend(m, STEP) && value_put(m, b, BYTES_EMPTY)) {
-        int n = 1;
-        while (n < LETTERS_MAX && pattern[n] == *pattern)
-            n++;
-        if (*pattern == '\'') {
-            pattern = put_quoted(b, pattern);
-        } else if (!isalpha((unsigned char)*pattern)) {
-            buf_put(b, pattern++, 1);
-        } else if (put_part(b, *pattern, n, &at, (int)rest)) {
-            pattern += n;
-        } else {
-            return machine_throw(
-                m, "java.lang.IllegalArgumentException",
-                arena_printf(m->arena, "Illegal pattern character '%c'", *pattern));
-        }
-    }
-    return 0;
+    pattern_reader r = {*SELF.string};
+    while (machine_spend(m, 2) && next_part(&r))
+        if (r.n &&
+            (!strchr("yMdDuHkKhmsSEazZXFGLWYw", r.character) || (r.character == 'X' && r.n > 3)))
+            return machine_throw(m, C_ARGUMENT, "Illegal pattern character '%c'", r.character);
+    if (r.quoted || m->stopped)
+        return machine_throw(m, C_ARGUMENT, "Unterminated quote");
+    const char *why = format_unsupported(r.pattern);
+    return why ? machine_give_up(m, C_UNSUPPORTED, why)
+               : value_fresh(m, (value){C_FORMAT, .string = SELF.string});
 }
 
 METHOD(run_format)
 {
-    const value *date = &args[1];
-    bool is_date = date->kind == V_RAW && date->type->kind == TYPE_TIMESTAMP;
-    buf b = {0};
-    (void)as, (void)n;
-    if (!is_date && date->kind != V_LONG)
-        return machine_throw(m, "java.lang.IllegalArgumentException",
-                             "Cannot format given Object as a Date");
-    if (!machine_reserve(m, 10 * SELF.items->at[0].text.n)) /* a letter makes up to nine */
-        return machine_step(m);
-    int r = put_date(m, arena_str(m->arena, SELF.items->at[0].text),
-                     is_date ? number_integer(date->text) : date->i, &b);
-    *ret = value_text(text_end(m, &b));
-    return r;
+    utf16 out = UTF16_EMPTY;
+    value date = LAST;
+    if (date.id != C_DATE && !class_extends(date.id, C_NUMBER))
+        return machine_throw(m, C_ARGUMENT, "Cannot format given Object as a Date");
+    if (date.id != C_DATE)
+        date = class_is_box(date.id) ? value_convert(date, C_LONG) : big_convert(m, date, C_LONG);
+    put_date(m, *SELF.string, value_integer(C_DATE, date.i), &out);
+    return value_string(m, out);
 }

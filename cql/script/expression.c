@@ -1,454 +1,249 @@
-/* Expressions, and the names in them. */
-#include <ctype.h>
-#include <stdio.h>
-#include <stdlib.h>
-
+/* The grammar of expressions. */
+#include "cql/script/methods.h"
 #include "cql/script/parser.h"
 
-enum { NUMBER_MAX = 80 };
-
-/* ---- names of classes ---- */
-
-static const struct {
-    const char *name;
-    value_kind to; /* V_NULL: whatever it is */
-} classes[] = {
-    {"boolean", V_BOOLEAN},    {"Boolean", V_BOOLEAN}, {"byte", V_BYTE},
-    {"Byte", V_BYTE},          {"short", V_SHORT},     {"Short", V_SHORT},
-    {"char", V_CHAR},          {"Character", V_CHAR},  {"int", V_INT},
-    {"Integer", V_INT},        {"long", V_LONG},       {"Long", V_LONG},
-    {"float", V_FLOAT},        {"Float", V_FLOAT},     {"double", V_DOUBLE},
-    {"Double", V_DOUBLE},      {"String", V_NULL},     {"Object", V_NULL},
-    {"Number", V_NULL},        {"BigInteger", V_NULL}, {"BigDecimal", V_NULL},
-    {"UUID", V_NULL},          {"Date", V_NULL},       {"List", V_NULL},
-    {"ArrayList", V_NULL},     {"LinkedList", V_NULL}, {"Set", V_NULL},
-    {"HashSet", V_NULL},       {"TreeSet", V_NULL},    {"LinkedHashSet", V_NULL},
-    {"Map", V_NULL},           {"HashMap", V_NULL},    {"TreeMap", V_NULL},
-    {"LinkedHashMap", V_NULL}, {"Collection", V_NULL}, {"Entry", V_NULL},
-    {"StringBuilder", V_NULL}, {"ByteBuffer", V_NULL}, {"InetAddress", V_NULL},
-    {"LocalDate", V_NULL},     {"TupleValue", V_NULL}, {"UDTValue", V_NULL},
-    {"var", V_NULL},           {"Math", V_NULL},       {"Objects", V_NULL},
-    {"CharSequence", V_NULL},  {"System", V_NULL},     {"SimpleDateFormat", V_NULL},
-    {"Collections", V_NULL},
+static const struct binary_operator {
+    const char *sign;
+    unsigned level; /* higher ones bind closer */
+    operator_id op;
+    const char *assigning;
+} operators[] = {
+    {"||", 0},
+    {"&&", 1},
+    {"|", 2, O_OR, "|="},
+    {"^", 3, O_XOR, "^="},
+    {"&", 4, O_AND, "&="},
+    {"==", 5, O_EQ},
+    {"!=", 5, O_NE},
+    {"<", 6, O_LT},
+    {"<=", 6, O_LE},
+    {">", 6, O_GT},
+    {">=", 6, O_GE},
+    {"<<", 7, O_SHL, "<<="},
+    {">>", 7, O_SHR, ">>="},
+    {">>>", 7, O_USHR, ">>>="},
+    {"+", 8, O_ADD, "+="},
+    {"-", 8, O_SUBTRACT, "-="},
+    {"*", 9, O_MULTIPLY, "*="},
+    {"/", 9, O_DIVIDE, "/="},
+    {"%", 9, O_REMAINDER, "%="},
 };
 
-static int class_of(bytes name)
+static node *unary(body_parser *p);
+
+/* From the opening parenthesis on. */
+static node *call(body_parser *p, const java_type *owner, node *object, const char *name)
 {
-    for (size_t i = 0; i < ARRAY_LEN(classes); i++)
-        if (bytes_eq_str(name, classes[i].name))
-            return (int)i;
-    return -1;
-}
-
-int body_find_local(const body_parser *p, bytes name)
-{
-    for (unsigned i = p->n_locals; i-- > 0;)
-        if (bytes_eq(p->locals[i].name, name))
-            return (int)i;
-    return -1;
-}
-
-/* "java.util." before a class. */
-void body_skip_package(body_parser *p)
-{
-    while (p->now.kind == T_NAME && class_of(p->now.text) < 0 &&
-           body_find_local(p, p->now.text) < 0 && *p->at == '.' && islower(*p->now.text.p)) {
-        body_next(p);
-        body_next(p);
-    }
-}
-
-/* A class with its arguments, if one stands here. "Map.Entry<A, B>" is Entry. */
-bool body_take_class(body_parser *p, value_kind *ret)
-{
-    body_parser before = *p;
-    if (p->now.kind == T_NAME && body_find_local(p, p->now.text) < 0)
-        body_skip_package(p);
-    int class =
-        p->now.kind == T_NAME && body_find_local(p, p->now.text) < 0 ? class_of(p->now.text) : -1;
-    if (class < 0) {
-        *p = before;
-        return false;
-    }
-    body_next(p);
-    if (body_is(p, ".") && strncmp(p->at, "Entry", 5) == 0) {
-        body_next(p);
-        body_next(p);
-    }
-    unsigned open = 0;
-    if (body_is(p, "<"))
-        do {
-            open += body_is(p, "<");
-            open -= body_is(p, ">") ? 1 : body_is(p, ">>") ? 2 : body_is(p, ">>>") ? 3 : 0;
-            body_next(p);
-        } while (open && open < DEPTH_MAX && p->now.kind != T_END);
-    *ret = classes[class].to;
-    if (body_take(p, "[")) { /* an array is a list */
-        body_expect(p, "]");
-        *ret = V_NULL;
-    }
-    return true;
-}
-
-/* ---- expressions ---- */
-
-node *body_node(body_parser *p, node_kind kind, unsigned n)
-{
-    node *x = arena_new(p->arena, node);
-    x->kind = kind;
-    x->n = n;
-    x->items = arena_array(p->arena, const node *, n + 1);
-    return x;
-}
-
-/* With its parts in place. Never NULL: one that is too deep is not walked. */
-static node *body_whole(body_parser *p, node *x)
-{
-    for (unsigned i = 0; i < x->n; i++)
-        if (x->items[i] && x->items[i]->depth >= x->depth)
-            x->depth = x->items[i]->depth + 1;
-    if (x->depth > TREE_DEPTH_MAX)
-        body_fail(p, "The expression is too long", BYTES_NULL);
-    return x;
-}
-
-static const node *unary(body_parser *p);
-
-const node *body_value(body_parser *p, value v)
-{
-    node *x = body_node(p, N_VALUE, 0);
-    x->value = v;
-    return x;
-}
-
-static bytes unescape(body_parser *p, bytes text)
-{
-    buf b = {0};
-    static const char from[] = "ntrbf0", to[] = "\n\t\r\b\f";
-    for (size_t i = 0; i < text.n; i++) {
-        const char *known = text.p[i] == '\\' ? strchr(from, text.p[i + 1]) : NULL;
-        if (text.p[i] == '\\')
-            i++;
-        buf_u8(&b, known ? (uint8_t)to[known - from] : text.p[i]);
-    }
-    bytes plain = b.n ? arena_copy(p->arena, buf_view(&b)) : BYTES_EMPTY;
-    buf_done(&b);
-    return plain;
-}
-
-static const node *number(body_parser *p)
-{
-    char text[NUMBER_MAX], *end;
-    size_t n = 0;
-    for (size_t i = 0; i < p->now.text.n && n + 1 < sizeof text; i++)
-        if (p->now.text.p[i] != '_')
-            text[n++] = (char)p->now.text.p[i];
-    text[n] = 0;
-    bool real = p->now.kind == T_REAL;
-    value v = {.kind = real ? V_DOUBLE : V_INT};
-    if (real)
-        v.d = strtod(text, &end);
-    else
-        v.i = (int64_t)strtoull(text, &end, 0);
-    char suffix = (char)(*end | 0x20);
-    if (real && suffix == 'f')
-        v = (value){.kind = V_FLOAT, .d = (float)v.d};
-    else if (!real && suffix == 'l')
-        v.kind = V_LONG;
-    else if ((*end && !(real && suffix == 'd')) || (!real && (v.i > 0x80000000ll || v.i < 0)))
-        return body_fail(p, "is no number, or out of range", p->now.text);
-    body_next(p);
-    return body_value(p, v);
-}
-
-static const node *character(body_parser *p)
-{
-    bytes text = unescape(p, p->now.text);
-    if (text.n != 1)
-        return body_fail(p, "Invalid character constant", BYTES_NULL);
-    body_next(p);
-    return body_value(p, (value){.kind = V_CHAR, .i = *text.p});
-}
-
-/* The arguments after `(`. first: the object, or NULL. */
-static const node *call(body_parser *p, const char *name, const node *first)
-{
-    const node *given[8];
-    unsigned n = 0, most = ARRAY_LEN(given);
-    if (first)
-        given[n++] = first;
-    while (!body_is(p, ")") && !p->failed) {
-        if (n == most)
-            return body_fail(p, "takes fewer arguments", bytes_str(name));
-        given[n++] = body_expression(p);
-        if (!body_take(p, ","))
-            break;
+    node *args[ARGUMENTS_MAX];
+    unsigned n = 0;
+    body_expect(p, "(");
+    for (bool more = !body_is(p, ")"); more; more = body_take(p, ",")) {
+        if (n == ARGUMENTS_MAX - 1)
+            return body_fail(p, "%s takes fewer arguments", name);
+        args[n++] = body_expression(p);
     }
     body_expect(p, ")");
-    node *x = body_node(p, N_CALL, n);
-    memcpy(x->items, given, n * sizeof *given);
-    x->method = method_find(name, n - (first != NULL));
-    return x->method || p->failed
-               ? body_whole(p, x)
-               : body_fail(p, "is not known, or takes other arguments", bytes_str(name));
+    return body_call(p, owner, object, name, args, n);
 }
 
-static const char *name_of(body_parser *p, const char *class, bytes name)
+static node *creation(body_parser *p)
 {
-    return arena_printf(p->arena, "%s%s%.*s", class, *class ? "." : "", (int)name.n, name.p);
+    const java_type *t = body_take_type(p);
+    if (!t || t->primitive)
+        return body_fail(p, "%s cannot be resolved to a type",
+                         t ? class_primitive_name(t->id) : body_word(p));
+    for (unsigned i = 0; i < 2; i++)
+        if (t->args[i] && t->args[i]->bound != EXACT)
+            return body_fail(p, "Cannot instantiate a type with a wildcard");
+    return call(p, t, NULL, "new");
 }
 
-/* new ArrayList<>(...) */
-static const node *creation(body_parser *p)
+/* Integer.MAX_VALUE, Math.max(a, b), String.class */
+static node *static_member(body_parser *p, class_id owner)
 {
-    value_kind ignored;
-    body_skip_package(p);
-    bytes class = p->now.text;
-    if (!body_take_class(p, &ignored))
-        return body_fail(p, "cannot be resolved to a type", class);
-    body_expect(p, "(");
-    return call(p, name_of(p, "new", class), NULL);
-}
-
-/* Integer.MAX_VALUE, Math.max(a, b) */
-static const node *static_member(body_parser *p, bytes class)
-{
-    value v;
-    const char *of = arena_str(p->arena, class);
     body_expect(p, ".");
-    const char *name = name_of(p, of, p->now.text);
-    body_next(p);
-    if (body_take(p, "("))
-        return call(p, name, NULL);
-    return constant_find(name, &v) ? body_value(p, v)
-                                   : body_fail(p, "cannot be resolved", bytes_str(name));
+    if (body_take(p, "class")) {
+        node *x = body_value(p, value_integer(C_CLASS, owner));
+        x->type = java_type_new(p->arena, (java_type){C_CLASS, .args = {java_class(owner)}});
+        return x;
+    }
+    const char *name = arena_str(p->arena, body_identifier(p));
+    if (body_is(p, "("))
+        return call(p, java_class(owner), NULL, name);
+    node *x = body_value(p, constant_find(owner, name));
+    if (owner == C_BOOLEAN)
+        x->type = java_class(C_BOOLEAN);
+    return x->value.id ? x
+                       : body_fail(p, "%s.%s cannot be resolved", java_classes[owner].name, name);
 }
 
-static const node *name(body_parser *p)
+static node *name(body_parser *p)
 {
     static const struct {
         const char *name;
         value v;
-    } words[] = {{"null", {.kind = V_NULL}},
-                 {"true", {.kind = V_BOOLEAN, .i = 1}},
-                 {"false", {.kind = V_BOOLEAN}},
-                 {"udfContext", {.kind = V_CONTEXT}}};
-    int at = body_find_local(p, p->now.text);
-    for (size_t i = 0; i < ARRAY_LEN(words) && at < 0; i++)
+    } words[] = {{"null"},
+                 {"true", {C_BOOLEAN, .i = 1}},
+                 {"false", {C_BOOLEAN}},
+                 {"udfContext", {C_CONTEXT}}};
+    const local *variable = body_find_local(p, p->now.text);
+    if (variable) {
+        body_next(p);
+        return body_local(p, variable);
+    }
+    for (size_t i = 0; i < ARRAY_LEN(words); i++)
         if (body_take(p, words[i].name))
             return body_value(p, words[i].v);
-    if (at < 0 && body_take(p, "new"))
+    if (body_take(p, "new"))
         return creation(p);
-    if (at < 0)
-        body_skip_package(p);
-    bytes text = p->now.text;
-    body_next(p);
-    if (at < 0)
-        return class_of(text) >= 0 ? static_member(p, text)
-                                   : body_fail(p, "cannot be resolved to a variable", text);
-    node *x = body_node(p, N_LOCAL, 0);
-    x->slot = (unsigned)at;
-    return x;
+    class_id owner = body_take_class(p);
+    return owner ? static_member(p, owner)
+                 : body_fail(p, "%s cannot be resolved to a variable", body_word(p));
 }
 
-static const node *primary(body_parser *p)
+static node *primary(body_parser *p)
 {
-    const node *x;
     if (p->now.kind == T_NAME)
         return name(p);
-    if (p->now.kind == T_INTEGER || p->now.kind == T_REAL)
-        return number(p);
-    if (p->now.kind == T_CHAR)
-        return character(p);
-    if (p->now.kind == T_STRING) {
-        x = body_value(p, (value){.kind = V_TEXT, .text = unescape(p, p->now.text)});
-        body_next(p);
-        return x;
-    }
+    if (p->now.kind == T_NUMBER || p->now.kind == T_CHAR || p->now.kind == T_STRING)
+        return body_literal(p, false);
     if (!body_take(p, "("))
-        return body_fail(p, "Syntax error on token", p->now.text);
-    x = body_expression(p);
+        return body_fail(p, "%s%sSyntax error on token", body_word(p), p->now.text.n ? " " : "");
+    node *x = body_expression(p);
     body_expect(p, ")");
+    x->parenthesized = true;
     return x;
 }
 
-/* i++, and with `after` false ++i. */
-static const node *step(body_parser *p, const node *of, int by, bool after)
+/* The length and the elements of an array are methods with names that a body cannot spell. */
+static node *member(body_parser *p, node *x)
 {
-    if (!of || of->kind != N_LOCAL)
-        return body_fail(p, "Invalid argument to operation ++/--", BYTES_NULL);
-    node *x = body_node(p, N_STEP, 0);
-    x->slot = of->slot;
-    x->to = p->locals[of->slot].to;
-    x->value = value_int(by);
-    x->after = after;
-    return x;
+    const char *name = arena_str(p->arena, body_identifier(p));
+    if (x->type->id == C_ARRAY && strcmp(name, "length") == 0)
+        return body_call(p, x->type, x, ".length", NULL, 0);
+    return call(p, x->type, x, name);
 }
 
-/* array[i], array.length */
-static const node *of_array(body_parser *p, const node *array, const node *index)
+static node *postfix(body_parser *p)
 {
-    node *x = body_node(p, N_CALL, index ? 2 : 1);
-    x->items[0] = array;
-    if (index)
-        x->items[1] = index;
-    x->method = index ? method_find("get", 1) : method_find("size", 0);
-    return body_whole(p, x);
-}
-
-static const node *postfix(body_parser *p)
-{
-    const node *x = primary(p);
-    while (!p->failed) {
+    node *x = primary(p);
+    for (;;) {
         if (body_take(p, ".")) {
-            const char *method = name_of(p, "", p->now.text);
-            body_next(p);
-            if (strcmp(method, "length") == 0 && !body_is(p, "(")) {
-                x = of_array(p, x, NULL);
-                continue;
-            }
-            body_expect(p, "(");
-            x = call(p, method, x);
+            x = member(p, x);
         } else if (body_take(p, "[")) {
-            x = of_array(p, x, body_expression(p));
+            node *index = body_expression(p);
             body_expect(p, "]");
-        } else if (body_is(p, "++") || body_is(p, "--")) {
-            int by = body_is(p, "++") ? 1 : -1;
-            body_next(p);
-            x = step(p, x, by, true);
+            x = body_call(p, x->type, x, "[]", &index, 1);
+        } else if (body_take(p, "++")) {
+            x = body_increment(p, x, O_ADD, true);
+        } else if (body_take(p, "--")) {
+            x = body_increment(p, x, O_SUBTRACT, true);
         } else {
-            break;
+            return x;
         }
     }
-    return x;
 }
 
-node *body_around(body_parser *p, node_kind kind, const node *of)
+/* Takes "(type)". NULL: no cast stands here. */
+static const java_type *take_cast(body_parser *p)
 {
-    node *x = body_node(p, kind, 1);
-    x->items[0] = of;
-    return body_whole(p, x);
-}
-
-/* (int) x; a class in parentheses is nothing else. */
-static const node *cast(body_parser *p, body_parser *before)
-{
-    value_kind to;
-    body_next(p);
-    if (!body_take_class(p, &to) || !body_take(p, ")")) {
-        *p = *before;
-        return postfix(p);
+    token start = p->now;
+    if (!body_take(p, "("))
+        return NULL;
+    const java_type *t = body_find_local(p, p->now.text) ? NULL : body_take_type(p);
+    if (!t || !body_take(p, ")")) {
+        p->now = start;
+        return NULL;
     }
-    node *x = body_around(p, N_CAST, unary(p));
-    x->to = to;
-    return x;
+    if (!t->primitive && (body_is(p, "-") || body_is(p, "+")))
+        body_object(p, "A signed operand of a cast to a class needs parentheses");
+    return t;
 }
 
-static const node *unary(body_parser *p)
+static node *prefixed(body_parser *p)
 {
-    const node *x;
-    if (++p->depth > DEPTH_MAX)
-        return body_fail(p, "The expression is nested too deep", BYTES_NULL);
-    body_parser before = *p;
-    if (body_take(p, "!"))
-        x = body_around(p, N_NOT, unary(p));
-    else if (body_take(p, "-"))
-        x = body_around(p, N_NEGATE, unary(p));
-    else if (body_take(p, "+"))
-        x = unary(p);
-    else if (body_is(p, "++") || body_is(p, "--")) {
-        int by = body_is(p, "++") ? 1 : -1;
-        body_next(p);
-        x = step(p, unary(p), by, false);
-    } else
-        x = body_is(p, "(") ? cast(p, &before) : postfix(p);
+    if (body_take(p, "-"))
+        return body_unary(p, '-', p->now.kind == T_NUMBER ? body_literal(p, true) : unary(p));
+    for (const char *sign = "+!~"; *sign; sign++)
+        if (body_take(p, (char[]){*sign, 0}))
+            return body_unary(p, *sign, unary(p));
+    if (body_take(p, "++"))
+        return body_increment(p, unary(p), O_ADD, false);
+    if (body_take(p, "--"))
+        return body_increment(p, unary(p), O_SUBTRACT, false);
+    const java_type *t = take_cast(p);
+    return t ? body_cast(p, unary(p), t) : postfix(p);
+}
+
+static node *unary(body_parser *p)
+{
+    node *x =
+        ++p->depth > DEPTH_MAX ? body_fail(p, "The expression is nested too deep") : prefixed(p);
     p->depth--;
     return x;
 }
 
-static const char *const levels[][5] = {{"||"},
-                                        {"&&"},
-                                        {"|"},
-                                        {"^"},
-                                        {"&"},
-                                        {"==", "!="},
-                                        {"<", "<=", ">", ">="},
-                                        {"<<", ">>", ">>>"},
-                                        {"+", "-"},
-                                        {"*", "/", "%"}};
-
-static const char *take_operator(body_parser *p, unsigned level)
+static const struct binary_operator *take_operator(body_parser *p, unsigned least)
 {
-    for (unsigned i = 0; i < ARRAY_LEN(levels[0]) && levels[level][i]; i++)
-        if (body_take(p, levels[level][i]))
-            return levels[level][i];
+    for (size_t i = 0; i < ARRAY_LEN(operators); i++)
+        if (operators[i].level >= least && body_take(p, operators[i].sign))
+            return &operators[i];
     return NULL;
 }
 
-static const node *node_binary(body_parser *p, const char *op, const node *left, const node *right)
-{
-    node *x = body_node(p, !strcmp(op, "&&") ? N_AND : !strcmp(op, "||") ? N_OR : N_BINARY, 2);
-    snprintf(x->op, sizeof x->op, "%s", op);
-    x->items[0] = left;
-    x->items[1] = right;
-    return body_whole(p, x);
-}
-
 /* Operators of that level and those that bind closer. */
-static const node *binary(body_parser *p, unsigned least)
+static node *binary(body_parser *p, unsigned least)
 {
-    const node *x = unary(p);
-    unsigned level = ARRAY_LEN(levels);
-    while (level-- > least && !p->failed) {
-        const char *op = take_operator(p, level);
-        if (!op)
-            continue;
-        x = node_binary(p, op, x, binary(p, level + 1));
-        level = ARRAY_LEN(levels);
+    node *x = unary(p);
+    for (const struct binary_operator *o; (o = take_operator(p, least));) {
+        node *right = binary(p, o->level + 1);
+        x = o->level < 2 ? body_logical(p, o->level ? N_AND : N_OR, x, right)
+                         : body_binary(p, o->op, o->sign, x, right);
     }
     return x;
 }
 
-static const node *assign(body_parser *p, const node *to, const node *from)
+/* o: NULL for a simple assignment. */
+static node *assignment(body_parser *p, node *target, const struct binary_operator *o)
 {
-    if (!to || to->kind != N_LOCAL)
-        return body_fail(p, "The left-hand side of an assignment must be a variable", BYTES_NULL);
-    node *x = body_around(p, N_ASSIGN, from);
-    x->slot = to->slot;
-    x->to = p->locals[to->slot].to;
-    return x;
+    const local *variable = body_target(p, target);
+    node *x = body_expression(p);
+    if (variable && o)
+        x = body_cast(p, body_binary(p, o->op, o->assigning, target, x), variable->type);
+    return variable ? body_store(p, variable, x) : x;
 }
 
-/* What may follow x: ? b : c, = b, += b. */
-static const node *with_rest(body_parser *p, const node *x)
+static node *nested(body_parser *p, node *(*rest)(body_parser *, node *))
 {
-    static const char *const changes[] = {"+", "-", "*", "/", "%", "&", "|", "^", "<<", ">>"};
-    if (body_take(p, "?")) {
-        node *choice = body_node(p, N_CHOOSE, 3);
-        choice->items[0] = x;
-        choice->items[1] = body_expression(p);
-        body_expect(p, ":");
-        choice->items[2] = body_expression(p);
-        return body_whole(p, choice);
-    }
-    if (body_take(p, "="))
-        return assign(p, x, body_expression(p));
-    for (size_t i = 0; i < ARRAY_LEN(changes); i++)
-        if (p->now.kind == T_SIGN && p->now.text.n == strlen(changes[i]) + 1 &&
-            p->now.text.p[p->now.text.n - 1] == '=' &&
-            memcmp(p->now.text.p, changes[i], strlen(changes[i])) == 0) {
-            body_next(p);
-            return assign(p, x, node_binary(p, changes[i], x, body_expression(p)));
-        }
-    return x;
-}
-
-const node *body_expression(body_parser *p)
-{
-    const node *x = binary(p, 0);
-    if (++p->depth > DEPTH_MAX)
-        return body_fail(p, "The expression is nested too deep", BYTES_NULL);
-    x = with_rest(p, x);
+    node *x = binary(p, 0);
+    x = ++p->depth > DEPTH_MAX ? body_fail(p, "The expression is nested too deep") : rest(p, x);
     p->depth--;
     return x;
+}
+
+/* What may follow x: ? b : c. */
+static node *with_choice(body_parser *p, node *x)
+{
+    if (!body_take(p, "?"))
+        return x;
+    node *first = body_expression(p);
+    body_expect(p, ":");
+    return body_conditional(p, x, first, nested(p, with_choice));
+}
+
+/* Also = b, += b. */
+static node *with_rest(body_parser *p, node *x)
+{
+    x = with_choice(p, x);
+    if (body_take(p, "="))
+        return assignment(p, x, NULL);
+    for (size_t i = 0; i < ARRAY_LEN(operators); i++)
+        if (operators[i].assigning && body_take(p, operators[i].assigning))
+            return assignment(p, x, &operators[i]);
+    return x;
+}
+
+node *body_expression(body_parser *p)
+{
+    return nested(p, with_rest);
 }

@@ -1,66 +1,114 @@
-/* Methods of numbers, and of Math. */
+/* Methods of boxes, and of Math. */
 #include <math.h>
+#include <stdlib.h>
+#include <unictype.h>
 
 #include "cql/script/methods.h"
-#include "cql/terms/numbers.h"
 
-enum { DIGITS_MAX = 10000 };
-
-/* "intValue", "Integer.valueOf": by the first letters. */
-METHOD(run_number)
+/* intValue and the like */
+METHOD(run_number_value)
 {
-    static const struct {
-        const char *name;
-        value_kind to;
-        type_kind type;
-    } kinds[] = {{"int", V_INT, TYPE_INT},        {"Int", V_INT, TYPE_INT},
-                 {"long", V_LONG, TYPE_BIGINT},   {"Long", V_LONG, TYPE_BIGINT},
-                 {"dou", V_DOUBLE, TYPE_DOUBLE},  {"Dou", V_DOUBLE, TYPE_DOUBLE},
-                 {"flo", V_FLOAT, TYPE_FLOAT},    {"Flo", V_FLOAT, TYPE_FLOAT},
-                 {"sho", V_SHORT, TYPE_SMALLINT}, {"Sho", V_SHORT, TYPE_SMALLINT},
-                 {"byte", V_BYTE, TYPE_TINYINT},  {"Byte", V_BYTE, TYPE_TINYINT}};
-    const char *name = strncmp(as->name, "new.", 4) == 0 ? as->name + 4 : as->name;
-    size_t k = 0;
-    while (strncmp(name, kinds[k].name, strlen(kinds[k].name)) != 0)
-        k++;
-    *ret = args[0];
-    (void)n;
-    if (ret->kind == V_NULL)
-        return strstr(as->name, "parse")
-                   ? machine_throw(m, "java.lang.NumberFormatException", "null")
-                   : machine_null(m);
-    if (ret->kind == V_TEXT) {
-        bytes v;
-        if (type_from_text(m->arena, type_native(kinds[k].type), ret->text, &v, NULL) < 0)
-            return machine_throw(
-                m, "java.lang.NumberFormatException",
-                arena_printf(m->arena, "For input string: \"%s\"", value_excerpt(m, ret)));
-        *ret = value_of_cql(m, type_native(kinds[k].type), v);
-    } else if (ret->kind == V_RAW && number_is(ret->type->kind)) {
-        bytes v = number_convert(ret->type->kind, ret->text, kinds[k].type, m->arena);
-        *ret = value_of_cql(m, type_native(kinds[k].type), v);
+    class_id to = c->returns->id;
+    return class_is_box(SELF.id) ? value_convert(SELF, to) : big_convert(m, SELF, to);
+}
+
+/* variant: a constructor, which never returns a shared box. */
+static value boxed(machine *m, const invocation *c, value v)
+{
+    return c->returns->primitive ? v : c->variant ? value_fresh(m, v) : value_box(m, v);
+}
+
+METHOD(run_new_box)
+{
+    return boxed(m, c, value_convert(SELF, c->returns->id));
+}
+
+METHOD(run_is_nan)
+{
+    return value_bool(isnan(SELF.d));
+}
+
+/* ---- parsing ---- */
+
+int digit_value(uint16_t c)
+{
+    return uc_decimal_value(c);
+}
+
+value number_malformed(machine *m, utf16 s)
+{
+    return machine_throw(m, C_NUMBER_FORMAT, "For input string: \"%s\"", utf16_excerpt(m, s));
+}
+
+static value parse_integer(machine *m, utf16 s, class_id id)
+{
+    bool negative = s.n && s.p[0] == '-';
+    size_t i = negative || (s.n && s.p[0] == '+');
+    uint64_t u = 0, most = (uint64_t)(id == C_LONG ? INT64_MAX : INT32_MAX) + negative;
+    if (i == s.n)
+        return number_malformed(m, s);
+    for (; i < s.n && machine_walk(m, i); i++) {
+        int digit = digit_value(s.p[i]);
+        if (digit < 0 || u > (most - (unsigned)digit) / 10)
+            return number_malformed(m, s);
+        u = 10 * u + (unsigned)digit;
     }
-    return value_convert(m, kinds[k].to, ret);
+    value v = value_integer(id, (int64_t)(negative ? 0 - u : u));
+    if (value_convert(v, id).i != v.i)
+        return machine_throw(m, C_NUMBER_FORMAT, "Value out of range. Value:\"%s\" Radix:10",
+                             utf16_excerpt(m, s));
+    return v;
 }
 
-METHOD(run_boolean_value)
+value real_parse(const char *text, class_id id)
 {
-    (void)as, (void)n;
-    *ret = args[0].kind == V_TEXT
-               ? value_bool(args[0].text.n == 4 &&
-                            strncasecmp((const char *)args[0].text.p, "true", 4) == 0)
-               : args[0];
-    return ret->kind == V_BOOLEAN ? 0 : machine_null(m);
+    const char *digits = text + (*text == '-' || *text == '+');
+    char *end;
+    bool named = strcmp(digits, "NaN") == 0 || strcmp(digits, "Infinity") == 0;
+    if (!named && !strspn(digits, "0123456789."))
+        return NIL;
+    double d = id == C_FLOAT ? strtof(text, &end) : strtod(text, &end);
+    bool lacks_exponent = strpbrk(digits, "xX") && !strpbrk(digits, "pP");
+    if (end == text || lacks_exponent || (*end && (end[1] || !strchr("fFdD", *end))))
+        return NIL;
+    return value_real(id, d);
 }
+
+static value parse_real(machine *m, const invocation *c, class_id id)
+{
+    utf16 s = *run_trim(m, c).string;
+    bytes utf8 = utf16_to_utf8(m, s);
+    if (!machine_reserve(m, utf8.n) || !machine_spend(m, REAL_PRINT_WORK))
+        return NIL;
+    if (!s.n)
+        return machine_throw(m, C_NUMBER_FORMAT, "empty String");
+    value v = memchr(utf8.p, 0, utf8.n) ? NIL : real_parse(arena_str(m->arena, utf8), id);
+    return v.id ? v : number_malformed(m, s);
+}
+
+METHOD(run_parse)
+{
+    class_id id = c->returns->id;
+    if (id == C_BOOLEAN) {
+        const value both[] = {value_constant(S_TRUE), SELF};
+        return boxed(m, c, run_equals_any_case(m, &(invocation){both, 2}));
+    }
+    if (!SELF.id)
+        return class_is_real(id) ? machine_null(m) : machine_throw(m, C_NUMBER_FORMAT, "null");
+    return boxed(m, c,
+                 class_is_real(id) ? parse_real(m, c, id) : parse_integer(m, *SELF.string, id));
+}
+
+/* ---- Math ---- */
 
 static double to_degrees(double d)
 {
-    return d / M_PI * 180;
+    return d * (180 / M_PI);
 }
 
 static double to_radians(double d)
 {
-    return d / 180 * M_PI;
+    return d * (M_PI / 180);
 }
 
 static double signum(double d)
@@ -68,137 +116,49 @@ static double signum(double d)
     return d > 0 ? 1 : d < 0 ? -1 : d;
 }
 
-/* Math.sqrt, ... */
+/* The C library's cbrt misses the roots of some perfect cubes. */
+static double cube_root(double d)
+{
+    return (double)cbrtl(d);
+}
+
 METHOD(run_math)
 {
-    static const struct {
-        const char *name;
-        double (*run)(double);
-    } all[] = {{"Math.acos", acos},
-               {"Math.asin", asin},
-               {"Math.atan", atan},
-               {"Math.cbrt", cbrt},
-               {"Math.ceil", ceil},
-               {"Math.cos", cos},
-               {"Math.exp", exp},
-               {"Math.floor", floor},
-               {"Math.log", log},
-               {"Math.log10", log10},
-               {"Math.rint", rint},
-               {"Math.signum", signum},
-               {"Math.sin", sin},
-               {"Math.sqrt", sqrt},
-               {"Math.tan", tan},
-               {"Math.toDegrees", to_degrees},
-               {"Math.toRadians", to_radians}};
-    size_t k = 0;
-    (void)n;
-    if (!value_is_number(&args[0]))
-        return machine_null(m);
-    while (strcmp(all[k].name, as->name) != 0)
-        k++;
-    *ret = (value){.kind = V_DOUBLE, .d = all[k].run(value_real(&args[0]))};
-    return 0;
+    static double (*const functions[])(double) = {
+        [M_ACOS] = acos,         [M_ASIN] = asin,   [M_ATAN] = atan, [M_CBRT] = cube_root,
+        [M_CEIL] = ceil,         [M_COS] = cos,     [M_EXP] = exp,   [M_FLOOR] = floor,
+        [M_LOG] = log,           [M_LOG10] = log10, [M_RINT] = rint, [M_SIGNUM] = signum,
+        [M_SIN] = sin,           [M_SQRT] = sqrt,   [M_TAN] = tan,   [M_DEGREES] = to_degrees,
+        [M_RADIANS] = to_radians};
+    return value_real(SELF.id, functions[c->variant](SELF.d));
 }
 
-/* Math.pow, atan2, hypot */
 METHOD(run_math_of_two)
 {
-    (void)n;
-    if (!value_is_number(&args[0]) || !value_is_number(&args[1]))
-        return machine_null(m);
-    double a = value_real(&args[0]), b = value_real(&args[1]);
-    *ret = (value){.kind = V_DOUBLE,
-                   .d = as->name[5] == 'p'   ? pow(a, b)
-                        : as->name[5] == 'a' ? atan2(a, b)
-                                             : hypot(a, b)};
-    return 0;
+    double a = SELF.d, b = LAST.d;
+    if (c->variant == M_POW) /* C has 1 for these */
+        return value_real(C_DOUBLE, fabs(a) == 1 && !isfinite(b) ? NAN : pow(a, b));
+    return value_real(C_DOUBLE, c->variant == M_ATAN2 ? atan2(a, b) : hypot(a, b));
 }
 
-/* Half a step up, as Java rounds. */
+/* Halves go up. Adding 0.5 first would round twice. */
 METHOD(run_round)
 {
-    (void)as, (void)n;
-    if (!value_is_number(&args[0]))
-        return machine_null(m);
-    *ret = (value){.kind = V_DOUBLE, .d = floor(value_real(&args[0]) + 0.5)};
-    return value_convert(m, args[0].kind == V_FLOAT ? V_INT : V_LONG, ret);
+    double whole = floor(SELF.d);
+    return value_convert(value_real(C_DOUBLE, whole + (SELF.d - whole >= 0.5)), c->returns->id);
 }
 
 METHOD(run_abs)
 {
-    (void)as, (void)n;
-    *ret = args[0];
-    if (!value_is_number(ret))
-        return machine_null(m);
-    if (value_is_real(ret))
-        ret->d = fabs(ret->d);
-    else
-        ret->i = ret->i < 0 ? (int64_t)(0 - (uint64_t)ret->i) : ret->i;
-    return ret->kind < V_INT ? value_convert(m, V_INT, ret) : 0;
+    if (class_is_real(SELF.id))
+        return value_real(SELF.id, fabs(SELF.d));
+    return SELF.i < 0 ? value_operate(O_SUBTRACT, value_integer(SELF.id, 0), SELF) : SELF;
 }
 
-METHOD(run_least_most)
+/* variant: 1 for max, -1 for min */
+METHOD(run_extreme)
 {
-    (void)n;
-    if (!value_is_number(&args[0]) || !value_is_number(&args[1]))
-        return machine_null(m);
-    bool first = (value_compare(m, &args[0], &args[1]) < 0) == (strcmp(as->name, "Math.min") == 0);
-    value_kind wider = args[0].kind > args[1].kind ? args[0].kind : args[1].kind;
-    *ret = args[first ? 0 : 1];
-    return value_convert(m, wider < V_INT ? V_INT : wider, ret);
-}
-
-METHOD(run_is_nan)
-{
-    (void)m, (void)as, (void)n;
-    *ret = value_bool(value_is_real(&args[0]) && isnan(args[0].d));
-    return 0;
-}
-
-/* ---- BigInteger and BigDecimal ---- */
-
-static int operate_big(machine *m, char op, const value *a, const value *b, value *ret)
-{
-    if (a->kind != V_RAW || !number_is(a->type->kind) || b->kind != V_RAW ||
-        !number_is(b->type->kind))
-        return machine_throw(m, "java.lang.ClassCastException", "that is no big number");
-    const bytes operands[] = {a->text, b->text};
-    type_kind result = number_result(a->type->kind, b->type->kind);
-    number_operation o = {op, {a->type->kind, b->type->kind}, result, operands};
-    *ret = (value){.kind = V_RAW, .type = type_native(result)};
-    const char *why = number_operate(&o, m->arena, &ret->text);
-    return why ? machine_throw(m, "java.lang.ArithmeticException", why) : 0;
-}
-
-METHOD(run_big)
-{
-    static const char *const names[] = {"add", "subtract", "multiply", "divide", "remainder"};
-    size_t k = 0;
-    (void)n;
-    while (strcmp(names[k], as->name) != 0)
-        k++;
-    return operate_big(m, "+-*/%"[k], &args[0], &args[1], ret);
-}
-
-/* A remainder that is never negative. */
-METHOD(run_mod)
-{
-    value rest;
-    (void)as, (void)n;
-    int r = operate_big(m, '%', &args[0], &args[1], &rest);
-    bool negative = r == 0 && rest.text.n && rest.text.p[0] & 0x80;
-    *ret = rest;
-    return negative ? operate_big(m, '+', &rest, &args[1], ret) : r;
-}
-
-METHOD(run_new_big)
-{
-    const type *t = type_native(strstr(as->name, "Integer") ? TYPE_VARINT : TYPE_DECIMAL);
-    bytes text = value_print(m, &args[0]);
-    *ret = (value){.kind = V_RAW, .type = t};
-    (void)n;
-    return text.n <= DIGITS_MAX && type_from_text(m->arena, t, text, &ret->text, NULL) == 0
-               ? 0
-               : machine_throw(m, "java.lang.NumberFormatException", "");
+    if (class_is_real(SELF.id) && (isnan(SELF.d) || isnan(LAST.d)))
+        return value_real(SELF.id, NAN);
+    return value_compare(m, SELF, LAST) * c->variant >= 0 ? SELF : LAST;
 }

@@ -1,350 +1,128 @@
-/* A script's tree, walked: statements, and what a call may take. */
-#include <stdio.h>
+/* Executes statements. */
+#include "cql/script/containers.h"
+#include "cql/script/tree.h"
 
-#include "cql/script/items.h"
+/* How a statement completes. F_LEAVE: by return, or because the machine has stopped. */
+typedef enum flow { F_NEXT, F_BREAK, F_CONTINUE, F_LEAVE } flow;
 
-enum {
-    FIRST_MEMORY = 960,
-    NESTED_MAX = 30,
-    PAGE_TIMEOUTS = 4, /* all calls for one page together get so many times the timeout of one */
-    STEPS_MAX = 3000000 * STEP, /* in place of time, where the clock stands still (simulation) */
-};
+static flow run(machine *m, const node *x);
 
-/* What a statement leads to. */
-typedef enum flow { F_NEXT, F_BREAK, F_CONTINUE, F_RETURN } flow;
-
-int machine_throw(machine *m, const char *what, const char *message)
+static bool holds(machine *m, const node *condition)
 {
-    const function_def *f = m->script->function;
-    err_info *e = m->err;
-    if (e) {
-        e->argument_type = "";
-        snprintf(e->keyspace, sizeof e->keyspace, "%s", f->keyspace);
-        snprintf(e->table, sizeof e->table, "%s", f->as.name);
+    return machine_eval(m, condition).i && !m->stopped;
+}
+
+static flow run_from(machine *m, const node *block, unsigned at)
+{
+    flow f = F_NEXT;
+    while (at < block->n && f == F_NEXT)
+        f = run(m, block->items[at++]);
+    return f;
+}
+
+static flow run_loop(machine *m, const node *x)
+{
+    for (bool first = x->kind == N_DO; first || holds(m, x->items[0]); first = false) {
+        flow f = run(m, x->items[1]);
+        if (f == F_LEAVE || f == F_BREAK)
+            return f == F_BREAK ? F_NEXT : f;
+        run(m, x->items[2]);
     }
-    return err_set(e, ERR_FUNCTION_FAILURE, "%s%s%s", what, *message ? ": " : "", message);
+    return F_NEXT;
 }
 
-int machine_null(machine *m)
+static flow run_each(machine *m, const node *x)
 {
-    return machine_throw(m, "java.lang.NullPointerException", "");
-}
-
-/* ---- limits ---- */
-
-/* The error is kept apart, because a body may throw and catch others before its next step. */
-static void keep_error(machine *m)
-{
-    err_info *kept = arena_alloc(m->arena, sizeof *kept);
-    *kept = *m->err;
-    m->ended = kept;
-}
-
-static void end_call(machine *m, const char *why)
-{
-    if (m->ended)
-        return;
-    machine_throw(m, "the function was ended", why);
-    keep_error(m);
-}
-
-static void check_time(machine *m)
-{
-    const cql_limits *l = &m->x->q->limits;
-    int64_t most_ms = l->function_fail_ms;
-    if (l->function_warn_ms && m->used_ns > l->function_warn_ms * 1000000 && !m->x->slow_function)
-        m->x->slow_function = m->script->function;
-    if (most_ms && m->used_ns > most_ms * 1000000)
-        end_call(m, arena_printf(m->arena,
-                                 "it ran longer than %lld ms "
-                                 "(user_defined_functions_fail_timeout)",
-                                 (long long)most_ms));
-    else if (most_ms && m->x->script_ns > PAGE_TIMEOUTS * most_ms * 1000000)
-        end_call(m, arena_printf(m->arena,
-                                 "the calls for one page ran longer than %lld ms "
-                                 "(%d times user_defined_functions_fail_timeout)",
-                                 (long long)most_ms * PAGE_TIMEOUTS, PAGE_TIMEOUTS));
-}
-
-int64_t machine_clock_ns(const machine *m)
-{
-    return m->x->rq.env ? env_tick_ns(m->x->rq.env) : 0;
-}
-
-static void count_time(machine *m)
-{
-    exec *x = m->x;
-    int64_t spent_ns = machine_clock_ns(m) - m->since_ns;
-    m->used_ns += spent_ns;
-    x->script_ns += spent_ns;
-    if (spent_ns)
-        check_time(m);
-    else if (m->work < STEPS_MAX - x->script_steps)
-        x->script_steps += (unsigned)m->work;
-    else
-        end_call(m, "it takes too many steps");
-}
-
-/* Time in which others run, or in which the request waits for memory, does not count. */
-static void pause_for(machine *m, size_t size)
-{
-    if (!m->ended)
-        count_time(m);
-    env_yield_if_due(m->x->rq.env);
-    if (!m->ended && request_reserve(&m->x->rq, size) < 0)
-        keep_error(m);
-    m->work = 0;
-    m->since_ns = machine_clock_ns(m);
-}
-
-bool machine_reserve(machine *m, size_t size)
-{
-    if (m->arena->used + size > MEMORY_MAX)
-        end_call(m, "it takes too much memory");
-    if (size > WORK_INTERVAL)
-        pause_for(m, size);
-    return machine_spend(m, size / 256);
-}
-
-void machine_check(machine *m)
-{
-    if (m->arena->used > MEMORY_MAX)
-        end_call(m, "it takes too much memory");
-    pause_for(m, 0);
-}
-
-bool machine_enter(machine *m)
-{
-    if (m->nested == NESTED_MAX)
-        end_call(m, "it takes too much memory");
-    if (!machine_spend(m, 1))
-        return false;
-    m->nested++;
-    return true;
-}
-
-int machine_step(machine *m)
-{
-    if (machine_spend(m, STEP))
-        return 0;
-    *m->err = *m->ended;
-    return m->err->code;
-}
-
-void script_warn_slow(exec *x)
-{
-    const function_def *f = x->slow_function;
-    const char *text =
-        arena_printf(x->rq.arena,
-                     "User defined function %s.%s ran longer than %lldms "
-                     "(user_defined_functions_warn_timeout)",
-                     f->keyspace, f->as.name, (long long)x->q->limits.function_warn_ms);
-    log_warn(x->rq.env->log, "%s", text);
-    exec_warn(x, text);
-}
-
-/* ---- statements ---- */
-
-static int run(machine *m, const node *x, flow *ret);
-
-static int run_loop(machine *m, const node *x, flow *ret)
-{
-    value ignored;
-    bool goes_on = true;
-    int r = x->items[0] && !x->after ? machine_eval_truth(m, x->items[0], &goes_on) : 0;
-    while (r == 0 && goes_on && (r = machine_step(m)) == 0) {
-        r = run(m, x->items[1], ret);
-        if (r < 0 || *ret == F_RETURN)
-            return r;
-        if (*ret == F_BREAK)
-            break;
-        if (x->items[2])
-            r = machine_eval(m, x->items[2], &ignored);
-        if (r == 0 && x->items[0])
-            r = machine_eval_truth(m, x->items[0], &goes_on);
+    value of = machine_eval(m, x->items[0]);
+    if (!of.id)
+        machine_null(m);
+    if (m->stopped)
+        return F_LEAVE;
+    for (iterator it = iterator_of(m, of); iterator_next(m, &it, &m->locals[x->local->slot]);) {
+        machine_eval(m, x->items[2]);
+        flow f = run(m, x->items[1]);
+        if (f == F_LEAVE || f == F_BREAK)
+            return f == F_BREAK ? F_NEXT : f;
     }
-    *ret = F_NEXT;
-    return r;
+    return F_NEXT;
 }
 
-static int run_each(machine *m, const node *x, flow *ret)
+static flow run_try(machine *m, const node *x)
 {
-    value of;
-    int r = machine_eval(m, x->items[0], &of);
-    if (r == 0 && of.kind == V_NULL)
-        return machine_null(m);
-    if (r == 0 && !value_is_collection(&of))
-        return machine_throw(m, "java.lang.ClassCastException", "for needs a collection");
-    for (unsigned i = 0; r == 0 && i < items_in_order(m, &of)->n && (r = machine_step(m)) == 0;
-         i++) {
-        m->locals[x->slot] = of.items->at[i];
-        r = value_convert(m, x->to, &m->locals[x->slot]);
-        if (r == 0)
-            r = run(m, x->items[1], ret);
-        if (r < 0 || *ret == F_RETURN)
-            return r;
-        if (*ret == F_BREAK)
-            break;
-    }
-    *ret = F_NEXT;
-    return r;
+    flow f = run(m, x->items[0]);
+    if (!m->stopped || m->ended || !class_extends(m->thrown.id, x->local->type->id))
+        return f;
+    m->locals[x->local->slot] = m->thrown;
+    m->stopped = false;
+    return run(m, x->items[1]);
 }
 
-static int run_if(machine *m, const node *x, flow *ret)
-{
-    bool truth;
-    int r = machine_eval_truth(m, x->items[0], &truth);
-    const node *then = x->items[truth ? 1 : 2];
-    return r < 0 || !then ? r : run(m, then, ret);
-}
-
-static int run_throw(machine *m, const node *x)
-{
-    value v = value_text(BYTES_EMPTY);
-    int r = x->items[0] ? machine_eval(m, x->items[0], &v) : 0;
-    const char *class = arena_str(m->arena, x->value.text);
-    return r < 0 ? r
-                 : machine_throw(m, arena_printf(m->arena, "java.lang.%s", class),
-                                 value_excerpt(m, &v));
-}
-
-/* Does a catch of that class take what was thrown? What ended the call is not to be caught. */
-static bool catches(const machine *m, bytes class)
-{
-    static const char *const all[] = {"Exception", "RuntimeException", "Throwable"};
-    static const char package[] = "java.lang.";
-    const char *thrown = m->err->text;
-    if (strncmp(thrown, package, strlen(package)) != 0)
-        return false;
-    for (size_t i = 0; i < ARRAY_LEN(all); i++)
-        if (bytes_eq_str(class, all[i]))
-            return true;
-    thrown += strlen(package);
-    return bytes_eq(class, bytes_of(thrown, strcspn(thrown, ":"))) ||
-           (bytes_eq_str(class, "IllegalArgumentException") &&
-            strncmp(thrown, "NumberFormatException", 21) == 0);
-}
-
-static int run_try(machine *m, const node *x, flow *ret)
-{
-    int r = run(m, x->items[0], ret);
-    if (r != ERR_FUNCTION_FAILURE || !catches(m, x->value.text))
-        return r;
-    m->locals[x->slot] = value_text(bytes_str(arena_strdup(m->arena, m->err->text)));
-    *m->err = (err_info){0};
-    return run(m, x->items[1], ret);
-}
-
-/* Where the switch goes on for that value: behind a case, or at the end. */
-static int find_case(machine *m, const node *cases, const value *of, unsigned *ret)
-{
-    value label;
-    int r = 0;
-    *ret = cases->n;
-    machine_spend(m, cases->n);
-    for (unsigned i = 0; i < cases->n && r == 0; i++) {
-        const node *c = cases->items[i];
-        if (!c || c->kind != N_CASE)
-            continue;
-        if (!c->items[0]) {
-            *ret = i;
-            continue;
-        }
-        r = machine_eval(m, c->items[0], &label);
-        if (r == 0 && value_equal(m, of, &label)) {
-            *ret = i;
-            return 0;
-        }
-    }
-    return r;
-}
-
-static int run_switch(machine *m, const node *x, flow *ret)
+static flow run_switch(machine *m, const node *x)
 {
     const node *cases = x->items[1];
-    unsigned at = 0;
-    value of;
-    int r = machine_eval(m, x->items[0], &of);
-    if (r == 0 && of.kind == V_NULL)
-        return machine_null(m);
-    if (r == 0)
-        r = find_case(m, cases, &of, &at);
-    for (; r == 0 && at < cases->n && *ret == F_NEXT; at++)
-        r = cases->items[at] ? run(m, cases->items[at], ret) : 0;
-    if (*ret == F_BREAK)
-        *ret = F_NEXT;
-    return r;
+    unsigned start = cases->n;
+    value selector = machine_eval(m, x->items[0]);
+    if (!selector.id)
+        machine_null(m);
+    for (unsigned i = 0; i < cases->n && machine_spend(m, 1); i++) {
+        const node *c = cases->items[i];
+        if (c->kind != N_CASE || (c->value.id && !value_equal(m, selector, c->value)))
+            continue;
+        start = i;
+        if (c->value.id)
+            break;
+    }
+    flow f = run_from(m, cases, start);
+    return f == F_BREAK ? F_NEXT : f;
 }
 
-static int run(machine *m, const node *x, flow *ret)
+static flow dispatch(machine *m, const node *x)
 {
-    int r = 0;
-    *ret = F_NEXT;
-    machine_spend(m, 1);
+    value v;
     switch (x->kind) {
     case N_BLOCK:
-        for (unsigned i = 0; i < x->n && r == 0 && *ret == F_NEXT; i++)
-            r = x->items[i] ? run(m, x->items[i], ret) : 0;
-        return r;
+        return run_from(m, x, 0);
+    case N_DECLARE:
+        m->locals[x->local->slot] = NIL;
+        return F_NEXT;
     case N_IF:
-        return run_if(m, x, ret);
-    case N_LOOP:
-        return run_loop(m, x, ret);
+        return run(m, x->items[holds(m, x->items[0]) ? 1 : 2]);
+    case N_WHILE:
+    case N_DO:
+        return run_loop(m, x);
     case N_EACH:
-        return run_each(m, x, ret);
+        return run_each(m, x);
     case N_RETURN:
-        *ret = F_RETURN;
-        return x->items[0] ? machine_eval(m, x->items[0], &m->result) : 0;
+        v = machine_eval(m, x->items[0]);
+        m->result = m->stopped ? NIL : v;
+        return F_LEAVE;
     case N_THROW:
-        return run_throw(m, x);
+        v = machine_eval(m, x->items[0]);
+        v.id ? machine_raise(m, v) : machine_null(m);
+        return F_LEAVE;
     case N_TRY:
-        return run_try(m, x, ret);
+        return run_try(m, x);
     case N_SWITCH:
-        return run_switch(m, x, ret);
+        return run_switch(m, x);
     case N_CASE:
-        return 0;
+        return F_NEXT;
     case N_BREAK:
+        return F_BREAK;
     case N_CONTINUE:
-        *ret = x->kind == N_BREAK ? F_BREAK : F_CONTINUE;
-        return 0;
-    default: {
-        value ignored;
-        return machine_eval(m, x, &ignored);
-    }
+        return F_CONTINUE;
+    default:
+        machine_eval(m, x);
+        return F_NEXT;
     }
 }
 
-static int run_call(machine *m, const bytes *args, bytes *ret)
+static flow run(machine *m, const node *x)
 {
-    flow end;
-    const function_def *f = m->script->function;
-    for (unsigned i = 0; i < f->as.n_args; i++)
-        m->locals[i] = value_of_cql(m, f->as.args[i], args[i]);
-    int r = machine_step(m);
-    if (r == 0)
-        r = run(m, m->script->body, &end);
-    if (r == 0 && (r = machine_step(m)) == 0)
-        r = value_to_cql(m, f->returns, &m->result, ret);
-    machine_check(m);
-    return m->ended ? machine_step(m) : r;
+    flow f = x && machine_spend(m, 1) ? dispatch(m, x) : F_NEXT;
+    return m->stopped ? F_LEAVE : f;
 }
 
-int co_fn script_run(const script *s, exec *x, const bytes *args, bytes *ret)
+void machine_run(machine *m, const node *body)
 {
-    arena memory;
-    bytes result = BYTES_NULL;
-    request_arena_init(&x->rq, &memory, FIRST_MEMORY);
-    machine m = {.script = s,
-                 .x = x,
-                 .arena = &memory,
-                 .err = x->rq.err,
-                 .locals = arena_array(&memory, value, s->n_locals + 1),
-                 .now_us = x->now_us};
-    m.since_ns = machine_clock_ns(&m);
-    *ret = BYTES_NULL;
-    int r = run_call(&m, args, &result);
-    if (r == 0)
-        r = request_copy(&x->rq, result, ret);
-    arena_done(&memory);
-    return r;
+    run(m, body);
 }

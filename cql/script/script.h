@@ -1,12 +1,11 @@
-/* script.h: bodies of functions that users write: Java, as far as such bodies go.
+/* script.h: bodies of user-defined functions, in a subset of Java (docs/functions.md).
  *
- * That is statements and expressions over the classes that CQL's values come as: String, numbers,
- * List, Set, Map, tuples and user types, with their usual methods (methods.c). What a body says
- * beyond that is refused when the function is made. It reaches nothing but its arguments, and is
- * ended when it takes too much time or memory.
+ * A body is typed as javac types it, and gives what the JDK gives. What is outside the subset is
+ * refused when the function is created. A body reaches nothing but its arguments, and is ended when
+ * it takes too much time or memory.
  *
- * Rooms:  parser.h text to a tree; run.c and evaluate.c walk it; values.c Java's values and CQL's;
- *         methods.h.
+ * Parts:  parser.h compiles text to a typed tree (tree.h), which run.c and evaluate.c walk;
+ *         classes.h has the types, machine.h values and limits, methods.h the library.
  * Thread: a script is immutable; any worker.
  * Errors: ERR_INVALID "Java source compilation failed: ..."; ERR_FUNCTION_FAILURE as Java says it;
  *         those of request_checkpoint.
@@ -17,7 +16,13 @@
 
 typedef struct script script;
 
+/* For CREATE FUNCTION: refuses what javac refuses. */
+int script_check(const function_def *f, arena *a, err_info *err);
+/* For a stored function, which may predate script_check: tolerates errors that leave no doubt about
+ * the result, such as unreachable code or an int where a Long is required. */
 int script_compile(const function_def *f, arena *a, const script **ret, err_info *err);
+/* Would a body see this argument as null? Only strings and blobs can be empty. */
+bool script_is_null(const type *t, bytes v);
 /* args: as many as the function has, as CQL has them; null for null. */
 int co_fn script_run(const script *s, exec *x, const bytes *args, bytes *ret);
 /* At the end of an execution with a slow_function: warns the client and the log. */

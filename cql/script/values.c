@@ -1,393 +1,188 @@
-/* Values as Java has them, from and to CQL's. */
-#include <math.h>
-
-#include "base/unicode.h"
-#include "cql/script/items.h"
-#include "cql/terms/decimals.h"
+/* Java's values from and to CQL's. */
+#include "cql/script/methods.h"
 #include "cql/terms/numbers.h"
 #include "cql/terms/types.h"
 
-value value_text(bytes text)
-{
-    return (value){.kind = V_TEXT, .text = text};
-}
-
-value value_int(int64_t i)
-{
-    return (value){.kind = V_INT, .i = i};
-}
-
-value value_bool(bool b)
-{
-    return (value){.kind = V_BOOLEAN, .i = b};
-}
-
-value value_new(machine *m, value_kind kind)
-{
-    return (value){.kind = kind, .items = arena_new(m->arena, items)};
-}
-
-size_t value_work(const value *v)
-{
-    enum { SCALE_MAX = 100000 }; /* decimals.c makes no more digits of an exponent */
-    if (v->kind != V_RAW || !number_is_big(v->type->kind))
-        return v->kind == V_TEXT || v->kind == V_RAW ? v->text.n / 16 : 0;
-    int64_t scale = v->type->kind == TYPE_DECIMAL ? llabs(decimal_scale(v->text)) : 0;
-    return 8 * (v->text.n + (size_t)(scale < SCALE_MAX ? scale : SCALE_MAX));
-}
+#define EPOCH_DAY INT64_C(0x80000000)
 
 /* ---- from CQL ---- */
 
-static const type *element_type(const type *t, unsigned i)
+static value tuple_of(machine *m, const type *t, bytes v)
 {
-    return t->kind == TYPE_MAP                            ? t->args[i & 1]
-           : t->kind == TYPE_TUPLE || t->kind == TYPE_UDT ? t->args[i]
-                                                          : t->args[0];
+    elements it;
+    tuple *out = arena_new(m->arena, tuple);
+    *out = (tuple){t, arena_array(m->arena, bytes, t->n_args + 1)};
+    machine_spend(m, STEP + t->n_args);
+    if (elements_open(t, v, &it, NULL) == 0)
+        for (unsigned i = 0; i < t->n_args && elements_next(&it, &out->fields[i]);)
+            i++;
+    return (value){class_of_cql(t), .tuple = out};
 }
 
-static value collection_of(machine *m, const type *t, value_kind kind, bytes v)
+static value collection_of(machine *m, const type *t, bytes v)
 {
     elements it;
     bytes element;
-    value all = value_new(m, kind);
-    all.type = t;
-    if (elements_open(t, v, &it, NULL) < 0 || !items_expect(m, all.items, (size_t)it.left))
-        return all;
-    while (elements_next(&it, &element) && machine_spend(m, STEP))
-        items_add(m, all.items, value_of_cql(m, element_type(t, all.items->n), element));
-    /* A user type may have got fields since. */
-    while (kind == V_TUPLE && all.items->n < t->n_args)
-        items_add(m, all.items, (value){.kind = V_NULL});
+    if (elements_open(t, v, &it, NULL) < 0)
+        return NIL;
+    size_t n = (size_t)it.left;
+    value all = t->kind == TYPE_LIST  ? sequence_new(m, C_ARRAY_LIST, n)
+                : t->kind == TYPE_SET ? dictionary_new(m, C_LINKED_SET, n + n / 3 + 1)
+                                      : dictionary_new(m, C_LINKED_MAP, n);
+    while (machine_spend(m, STEP) && elements_next(&it, &element)) {
+        value first = value_of_cql(m, t->args[0], element);
+        entry *e = t->kind == TYPE_LIST || m->stopped ? NULL : dictionary_put(m, all.table, first);
+        if (t->kind == TYPE_LIST)
+            sequence_add(m, all.list, first);
+        else if (e && t->kind == TYPE_MAP && elements_next(&it, &element))
+            e->value = value_of_cql(m, t->args[1], element);
+    }
     return all;
+}
+
+static value raw_of(machine *m, class_id id, bytes v)
+{
+    static const uint8_t ipv4_mapped[12] = {[10] = 0xff, 0xff};
+    bytes *raw = arena_new(m->arena, bytes);
+    bool mapped = id == C_INET && v.n == 16 && memcmp(v.p, ipv4_mapped, 12) == 0;
+    *raw = mapped ? bytes_from(v, 12) : v;
+    return (value){id, .raw = raw};
+}
+
+bool script_is_null(const type *t, bytes v)
+{
+    return !v.p || (!v.n && class_of_cql(t) != C_STRING && class_of_cql(t) != C_BUFFER);
 }
 
 value value_of_cql(machine *m, const type *t, bytes v)
 {
-    static const value_kind kinds[] = {
-        [TYPE_BOOLEAN] = V_BOOLEAN, [TYPE_TINYINT] = V_BYTE, [TYPE_SMALLINT] = V_SHORT,
-        [TYPE_INT] = V_INT,         [TYPE_BIGINT] = V_LONG,  [TYPE_COUNTER] = V_LONG,
-        [TYPE_TIME] = V_LONG,       [TYPE_FLOAT] = V_FLOAT,  [TYPE_DOUBLE] = V_DOUBLE,
-        [TYPE_ASCII] = V_TEXT,      [TYPE_TEXT] = V_TEXT,    [TYPE_LIST] = V_LIST,
-        [TYPE_SET] = V_SET,         [TYPE_MAP] = V_MAP,      [TYPE_TUPLE] = V_TUPLE,
-        [TYPE_UDT] = V_TUPLE,
-    };
-    value_kind kind = t->kind < ARRAY_LEN(kinds) ? kinds[t->kind] : V_NULL;
-    if (!v.p || (!v.n && kind != V_TEXT && kind != V_NULL))
-        return (value){.kind = V_NULL};
-    if (kind == V_NULL)
-        return (value){.kind = V_RAW, .text = v, .type = t};
-    if (kind == V_TEXT)
-        return value_text(v);
-    if (kind >= V_LIST)
-        return collection_of(m, t, kind, v);
-    if (kind == V_FLOAT || kind == V_DOUBLE)
-        return (value){.kind = kind, .d = number_real(v)};
-    return (value){.kind = kind, .i = kind == V_BOOLEAN ? *v.p != 0 : number_integer(v)};
+    class_id id = class_of_cql(t);
+    utf16 s = UTF16_EMPTY;
+    if (script_is_null(t, v))
+        return NIL;
+    if (class_is_box(id))
+        return value_box(m,
+                         class_is_real(id)
+                             ? value_real(id, number_real(v))
+                             : value_integer(id, id == C_BOOLEAN ? *v.p != 0 : number_integer(v)));
+    switch (id) {
+    case C_STRING:
+        return v.n && utf16_add_utf8(m, &s, v) ? value_string(m, s) : value_constant(S_EMPTY);
+    case C_BIG_INTEGER:
+    case C_BIG_DECIMAL:
+        return big_of_cql(m, id, v);
+    case C_DATE:
+        return value_fresh(m, value_integer(id, number_integer(v)));
+    case C_LOCAL_DATE:
+        return value_fresh(m, value_integer(id, get_be32(v.p) - EPOCH_DAY));
+    case C_TUPLE:
+    case C_UDT:
+        return tuple_of(m, t, v);
+    default:
+        return type_is_collection(t) ? collection_of(m, t, v) : raw_of(m, id, v);
+    }
 }
 
 /* ---- to CQL ---- */
 
-static int cannot_be(machine *m, const type *t, const value *v)
+static bytes mismatch(machine *m, const type *t, value v)
 {
-    static const char *const names[] = {"null",
-                                        "java.lang.Boolean",
-                                        "java.lang.Byte",
-                                        "java.lang.Short",
-                                        "char",
-                                        "java.lang.Integer",
-                                        "java.lang.Long",
-                                        "java.lang.Float",
-                                        "double",
-                                        "java.lang.String",
-                                        "a value",
-                                        "java.util.List",
-                                        "a Set",
-                                        "java.util.Map",
-                                        "a tuple",
-                                        "java.lang.StringBuilder",
-                                        "a SimpleDateFormat",
-                                        "udfContext"};
-    return machine_throw(
-        m, "java.lang.ClassCastException",
-        arena_printf(m->arena, "%s is no %s", names[v->kind], type_cql_name(m->arena, t)));
+    machine_throw(m, C_INVALID_TYPE, "%s is no %.200s", java_classes[v.id].name,
+                  type_cql_name(m->arena, t));
+    return BYTES_NULL;
 }
 
-static int collection_to(machine *m, const type *t, const value *v, bytes *ret)
+static bytes validated(machine *m, const type *t, bytes v)
 {
-    const items *all = items_in_order(m, v);
-    bool fields = t->kind == TYPE_TUPLE || t->kind == TYPE_UDT;
+    err_info *err = m->x->rq.err;
+    if (machine_spend(m, v.n / 16) && type_validate_input(t, v, err) < 0) {
+        machine_throw(m, C_INVALID_TYPE, "%s", err->text);
+        if (!m->ended)
+            *err = (err_info){0};
+    }
+    return v;
+}
+
+static bytes build(machine *m, const type *t, bytes *parts, size_t n)
+{
     size_t size = 0;
-    if (fields && all->n != t->n_args)
-        return cannot_be(m, t, v);
-    if (!machine_reserve(m, all->n * sizeof(bytes)))
-        return machine_step(m);
-    bytes *parts = arena_array(m->arena, bytes, (size_t)all->n + 1);
-    for (unsigned i = 0; i < all->n; i++) {
-        int r = machine_spend(m, 1 + value_work(&all->at[i])) ? 0 : machine_step(m);
-        if (r == 0)
-            r = value_to_cql(m, element_type(t, i), &all->at[i], &parts[i]);
-        if (r < 0)
-            return r;
-        if (!parts[i].p && !fields)
-            return machine_null(m);
+    for (size_t i = 0; i < n && !m->stopped; i++)
         size += 4 + parts[i].n;
-    }
     if (!machine_reserve(m, size))
-        return machine_step(m);
+        return BYTES_NULL;
     int64_t before_ns = machine_clock_ns(m);
-    *ret = term_collection(m->arena, t, parts, all->n);
+    bytes built = term_collection(m->arena, t, parts, n);
     m->since_ns += machine_clock_ns(m) - before_ns; /* sorting yields */
-    return 0;
+    return built;
 }
 
-static int integer_to(machine *m, const type *t, const value *v, bytes *ret)
+static bytes element_to(machine *m, const type *t, value v)
 {
-    *ret = number_of_integer(m->arena, v->i, t->kind == TYPE_TIME ? TYPE_BIGINT : t->kind);
-    return number_integer(*ret) == v->i || t->kind == TYPE_VARINT
-               ? 0
-               : machine_throw(m, "java.lang.ArithmeticException",
-                               arena_printf(m->arena, "%lld does not fit %s", (long long)v->i,
-                                            type_cql_name(m->arena, t)));
+    if (!v.id)
+        machine_null(m);
+    return m->stopped ? BYTES_NULL : value_to_cql(m, t, v);
 }
 
-int value_to_cql(machine *m, const type *t, const value *v, bytes *ret)
+static bytes collection_to(machine *m, const type *t, value v)
 {
-    static const value_kind collections[] = {[TYPE_LIST] = V_LIST,
-                                             [TYPE_SET] = V_SET,
-                                             [TYPE_MAP] = V_MAP,
-                                             [TYPE_TUPLE] = V_TUPLE,
-                                             [TYPE_UDT] = V_TUPLE};
-    bool integer = v->kind >= V_BYTE && v->kind <= V_LONG;
-    *ret = BYTES_NULL;
-    if (v->kind == V_NULL)
-        return 0;
-    if (v->kind == V_TEXT && (t->kind == TYPE_TEXT || t->kind == TYPE_ASCII)) {
-        *ret = v->text;
-        return type_validate(t, v->text, m->err);
+    bool map = t->kind == TYPE_MAP;
+    size_t n = 0;
+    bytes *parts = machine_alloc(m, (size_t)value_size(v) * (1 + map) * sizeof *parts);
+    iterator it = iterator_of(m, v);
+    for (value e; iterator_next(m, &it, &e);) {
+        parts[n++] = element_to(m, t->args[0], map ? e.entry->key : e);
+        if (map)
+            parts[n++] = element_to(m, t->args[1], e.entry->value);
     }
-    if (v->kind == V_BOOLEAN && t->kind == TYPE_BOOLEAN) {
-        *ret = v->i ? BYTES_LIT("\1") : BYTES_LIT("\0");
-        return 0;
-    }
-    if (value_is_number(v) && number_is_real(t->kind)) {
-        *ret = number_of_real(m->arena, value_real(v), t->kind);
-        return 0;
-    }
-    if (integer && (t->kind == TYPE_TIME || (number_is(t->kind) && t->kind != TYPE_DECIMAL)))
-        return integer_to(m, t, v, ret);
-    if (v->kind == V_RAW && (v->type->kind == t->kind || type_is_value_compatible(v->type, t))) {
-        *ret = v->text;
-        return type_validate_input(t, v->text, m->err);
-    }
-    if (t->kind < ARRAY_LEN(collections) && collections[t->kind] == v->kind)
-        return collection_to(m, t, v, ret);
-    return cannot_be(m, t, v);
+    return build(m, t, parts, n);
 }
 
-/* ---- casts ---- */
-
-/* Of a double: as Java does, to the nearest that there is. */
-static int64_t narrow_real(double d, value_kind to)
+static bytes tuple_to(machine *m, const type *t, value v)
 {
-    double least = to == V_LONG ? -0x1p63 : -0x1p31;
-    if (isnan(d))
-        return 0;
-    if (d <= least)
-        return to == V_LONG ? INT64_MIN : INT32_MIN;
-    if (d >= -least)
-        return to == V_LONG ? INT64_MAX : INT32_MAX;
-    return (int64_t)d;
+    const type *own = v.tuple->type;
+    bool same = own->n_args == t->n_args;
+    for (unsigned i = 0; same && i < t->n_args; i++)
+        same = type_is_value_compatible(own->args[i], t->args[i]);
+    return same ? build(m, t, v.tuple->fields, t->n_args) : mismatch(m, t, v);
 }
 
-int value_convert(machine *m, value_kind to, value *v)
+/* A stored body, or a raw collection, may give a number of another class than that of t. */
+static bytes number_to(machine *m, const type *t, value v)
 {
-    if (to == V_NULL || v->kind == to || v->kind == V_NULL)
-        return 0;
-    if (to == V_BOOLEAN || !value_is_number(v))
-        return machine_throw(m, "java.lang.ClassCastException", "not of the type asked for");
-    if (to == V_FLOAT || to == V_DOUBLE) {
-        double d = value_real(v);
-        *v = (value){.kind = to, .d = to == V_FLOAT ? (float)d : d};
-        return 0;
-    }
-    int64_t i = value_is_real(v) ? narrow_real(v->d, to) : v->i;
-    *v = (value){.kind = to,
-                 .i = to == V_BYTE    ? (int8_t)i
-                      : to == V_SHORT ? (int16_t)i
-                      : to == V_CHAR  ? (uint16_t)i
-                      : to == V_INT   ? (int32_t)i
-                                      : i};
-    return 0;
+    class_id id = class_of_cql(t);
+    if (class_is_real(id))
+        return number_of_real(m->arena, value_convert(v, id).d, t->kind);
+    if (class_is_real(v.id) ||
+        (id != C_BIG_INTEGER && (!class_is_integral(id) || value_convert(v, id).i != v.i)))
+        return mismatch(m, t, v);
+    return number_of_integer(m->arena, v.i, t->kind == TYPE_TIME ? TYPE_BIGINT : t->kind);
 }
 
-/* ---- text ---- */
-
-bytes text_end(machine *m, buf *b)
+bytes value_to_cql(machine *m, const type *t, value v)
 {
-    bytes text = b->n && machine_reserve(m, b->n) ? arena_copy(m->arena, buf_view(b)) : BYTES_EMPTY;
-    buf_done(b);
-    account_resize(m->x->rq.account, &m->buffered, 0);
-    return text;
-}
-
-bytes text_join(machine *m, bytes text, bytes more)
-{
-    return machine_reserve(m, text.n + more.n) ? arena_join(m->arena, text, more) : BYTES_EMPTY;
-}
-
-bool value_put(machine *m, buf *to, bytes text)
-{
-    if (to->n + text.n > to->cap && !machine_reserve(m, to->n + text.n))
-        return false;
-    buf_bytes(to, text);
-    if (to->cap > m->buffered)
-        account_resize(m->x->rq.account, &m->buffered, to->cap);
-    return machine_spend(m, 1 + text.n / 256);
-}
-
-static void print(machine *m, const value *v, buf *out);
-
-static void print_items(machine *m, const value *v, buf *out)
-{
-    bool map = v->kind == V_MAP;
-    if (!machine_enter(m))
-        return;
-    const items *all = items_in_order(m, v);
-    buf_str(out, map ? "{" : v->kind == V_TUPLE ? "(" : "[");
-    for (unsigned i = 0; i < all->n && machine_spend(m, STEP); i++) {
-        value_put(m, out,
-                  bytes_str(!i                   ? ""
-                            : map && i & 1       ? "="
-                            : v->kind == V_TUPLE ? ","
-                                                 : ", "));
-        print(m, &all->at[i], out);
-    }
-    buf_str(out, map ? "}" : v->kind == V_TUPLE ? ")" : "]");
-    m->nested--;
-}
-
-static void print_real(machine *m, const value *v, buf *out)
-{
-    type_kind k = v->kind == V_FLOAT ? TYPE_FLOAT : TYPE_DOUBLE;
-    machine_spend(m, 32 * (size_t)STEP);
-    buf_str(out, type_to_text(m->arena, type_native(k), number_of_real(m->arena, v->d, k), false));
-}
-
-static void print(machine *m, const value *v, buf *out)
-{
-    switch (v->kind) {
-    case V_NULL:
-        buf_str(out, "null");
-        return;
-    case V_BOOLEAN:
-        buf_str(out, v->i ? "true" : "false");
-        return;
-    case V_CHAR:
-        unicode_put(out, (uint32_t)v->i);
-        return;
-    case V_FLOAT:
-    case V_DOUBLE:
-        print_real(m, v, out);
-        return;
-    case V_TEXT:
-        value_put(m, out, v->text);
-        return;
-    case V_BUILDER:
-    case V_FORMAT:
-        value_put(m, out, v->items->at[0].text);
-        return;
-    case V_RAW:
-        if (machine_spend(m, value_work(v)) && machine_reserve(m, 2 * v->text.n))
-            value_put(m, out, bytes_str(type_to_text(m->arena, v->type, v->text, false)));
-        return;
-    case V_CONTEXT:
-        buf_str(out, "udfContext");
-        return;
-    case V_LIST:
-    case V_SET:
-    case V_MAP:
-    case V_TUPLE:
-        print_items(m, v, out);
-        return;
+    class_id id = class_of_cql(t);
+    if (!v.id || !machine_spend(m, STEP))
+        return BYTES_NULL;
+    if (class_is_numeric(v.id))
+        return number_to(m, t, v);
+    if (!class_extends(v.id, id))
+        return mismatch(m, t, v);
+    switch (id) {
+    case C_BOOLEAN:
+        return v.i ? BYTES_LIT("\1") : BYTES_LIT("\0");
+    case C_STRING:
+        return validated(m, t, utf16_to_utf8(m, *v.string));
+    case C_BIG_INTEGER:
+    case C_BIG_DECIMAL:
+        return validated(m, t, big_to_cql(m, v));
+    case C_DATE:
+        return number_of_integer(m->arena, v.i, TYPE_BIGINT);
+    case C_LOCAL_DATE:
+        return number_of_integer(m->arena, v.i + EPOCH_DAY, TYPE_INT);
+    case C_TUPLE:
+    case C_UDT:
+        return tuple_to(m, t, v);
     default:
-        buf_printf(out, "%lld", (long long)v->i);
+        return type_is_collection(t) ? collection_to(m, t, v) : validated(m, t, *v.raw);
     }
-}
-
-bytes value_print(machine *m, const value *v)
-{
-    buf b = {0};
-    if (v->kind == V_TEXT)
-        return v->text;
-    print(m, v, &b);
-    return text_end(m, &b);
-}
-
-const char *value_excerpt(machine *m, const value *v)
-{
-    bytes text = value_print(m, v);
-    return arena_str(m->arena,
-                     bytes_of(text.p, text.n < sizeof m->err->text ? text.n : sizeof m->err->text));
-}
-
-/* ---- comparing ---- */
-
-static bool equal_items(machine *m, const value *x, const value *y)
-{
-    if (items_count(x) != items_count(y) || !machine_enter(m))
-        return false;
-    const items *a = items_in_order(m, x), *b = items_in_order(m, y);
-    bool equal = true;
-    for (unsigned i = 0; i < a->n && equal; i++)
-        equal = value_equal(m, &a->at[i], &b->at[i]);
-    m->nested--;
-    return equal;
-}
-
-bool value_equal(machine *m, const value *a, const value *b)
-{
-    if (!machine_spend(m, 1))
-        return false;
-    if (value_is_number(a) && value_is_number(b))
-        return value_is_real(a) || value_is_real(b) ? value_real(a) == value_real(b) : a->i == b->i;
-    if (a->kind != b->kind)
-        return false;
-    switch (a->kind) {
-    case V_NULL:
-    case V_CONTEXT:
-        return true;
-    case V_BOOLEAN:
-        return a->i == b->i;
-    case V_TEXT:
-    case V_RAW:
-        machine_spend(m, a->text.n / 256);
-        return bytes_eq(a->text, b->text);
-    default:
-        return equal_items(m, a, b);
-    }
-}
-
-bool value_has_order(const value *a, const value *b)
-{
-    if (value_is_number(a) && value_is_number(b))
-        return true;
-    return a->kind == b->kind && (a->kind == V_BOOLEAN || a->kind == V_TEXT ||
-                                  (a->kind == V_RAW && a->type->kind == b->type->kind));
-}
-
-int value_compare(machine *m, const value *a, const value *b)
-{
-    if (!machine_spend(m, 1 + (value_work(a) + value_work(b)) / 16))
-        return 0;
-    if (!value_has_order(a, b))
-        return (int)a->kind - (int)b->kind;
-    if (value_is_real(a) || value_is_real(b)) {
-        double x = value_real(a), y = value_real(b);
-        return (x > y) - (x < y);
-    }
-    if (a->kind == V_TEXT)
-        return bytes_cmp(a->text, b->text);
-    if (a->kind == V_RAW)
-        return type_compare(a->type, a->text, b->text);
-    return (a->i > b->i) - (a->i < b->i);
 }

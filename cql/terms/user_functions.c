@@ -178,9 +178,12 @@ static int compile_script(compiler *c, const function_def *f, const script **ret
     *ret = map_get(&c->scripts, key);
     if (*ret)
         return 0;
-    int r = script_compile(f, c->rq.arena, ret, c->rq.err);
-    if (r < 0)
-        return r;
+    if (script_compile(f, c->rq.arena, ret, c->rq.err) < 0)
+        return err_set(c->rq.err, ERR_INVALID,
+                       "Function %s.%s cannot be called until CREATE OR REPLACE FUNCTION corrects "
+                       "its body. %s",
+                       f->keyspace, signature_text(&f->as, c->rq.arena),
+                       arena_strdup(c->rq.arena, c->rq.err->text));
     c->scripts.arena = c->rq.arena;
     map_put(&c->scripts, arena_copy(c->rq.arena, key), (void *)*ret);
     return request_checkpoint(&c->rq);
@@ -287,7 +290,7 @@ static int eval_arguments(const term *t, exec *x, bytes *out, bool *ret_null)
         r = term_value(t->items[i], x, &out[i]);
         if (r == 0 && bytes_is_unset(out[i]))
             r = err_set(x->rq.err, ERR_INVALID, "Invalid unset value for %s", t->items[i]->name);
-        *ret_null |= !out[i].p;
+        *ret_null |= script_is_null(t->items[i]->type, out[i]);
     }
     return r;
 }
@@ -350,5 +353,7 @@ int finish_user_aggregate(const term *t, exec *x, const aggregate_state *st, byt
     if (r < 0 || !u->final)
         return r;
     *ret = BYTES_NULL;
-    return !state.p && !u->final->called_on_null ? 0 : script_run(u->final_script, x, &state, ret);
+    return script_is_null(u->def->state, state) && !u->final->called_on_null
+               ? 0
+               : script_run(u->final_script, x, &state, ret);
 }

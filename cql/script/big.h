@@ -1,0 +1,20 @@
+/* big.h: what big.c and big_text.c share. */
+#pragma once
+#include <gmp.h>
+
+#include "cql/script/methods.h"
+
+/* unscaled * 10^-scale; a BigInteger has scale 0. The limbs are in the call's arena. */
+typedef struct big {
+    mpz_t unscaled;
+    int32_t scale;
+} big;
+
+/* Takes and clears z. Throws if the scale does not fit. */
+value big_new(machine *m, class_id id, mpz_t z, int64_t scale);
+/* Accounts for an operation on v. False: the machine has stopped. */
+bool big_spend(machine *m, value v);
+value big_too_long(machine *m);
+value big_parse(machine *m, class_id id, utf16 s);
+/* The unscaled value in decimal. NULL: the machine has stopped. */
+char *big_digits(machine *m, value v);

@@ -1,0 +1,78 @@
+/* containers.h: how lists, sets and maps are stored and iterated. */
+#pragma once
+#include "cql/script/machine.h"
+
+typedef struct sequence {
+    unsigned n, cap;
+    unsigned changes; /* of its structure; an iterator that sees one throws */
+    value *at;
+} sequence;
+
+typedef struct entry {
+    value key, value;
+    struct entry *next, *previous; /* in its bucket */
+    struct entry *newer, *older;   /* in the order of insertion */
+    struct entry *parent, *child[2];
+    int32_t hash;
+    bool red;
+} entry;
+
+typedef struct bucket {
+    entry *first;
+    entry *root; /* NULL: the entries form no tree */
+} bucket;
+
+/* A set is a table whose values are null. */
+typedef struct dictionary {
+    enum { HASHED, LINKED, SORTED } order;
+    unsigned n, changes;
+    unsigned n_buckets; /* a sorted table has one */
+    bucket *buckets;    /* NULL until the first entry is added */
+    entry *oldest, *newest;
+} dictionary;
+
+/* ---- containers.c ---- */
+
+/* expected: the capacity, as a constructor takes it. */
+value sequence_new(machine *m, class_id id, size_t expected);
+bool sequence_add(machine *m, sequence *l, value v);
+static inline bool value_is_list(value v)
+{
+    return v.id == C_ARRAY_LIST || v.id == C_LINKED_LIST || v.id == C_ARRAY;
+}
+static inline unsigned value_size(value v)
+{
+    return value_is_list(v) ? v.list->n : v.table->n;
+}
+
+/* Gives the elements of a collection or array, or the entries of a map. */
+typedef struct iterator {
+    value of;
+    unsigned changes;
+    unsigned at; /* index in a list; of a table, the bucket after that of `next` */
+    entry *next;
+} iterator;
+iterator iterator_of(machine *m, value of);
+/* False: at the end, or the machine has stopped. */
+bool iterator_next(machine *m, iterator *it, value *ret);
+/* Of a list or a map's values. -1: absent. */
+int64_t collection_index(machine *m, value in, value element);
+/* The entry behind an element of a set or of a view. NULL: absent. */
+entry *collection_find(machine *m, value in, value element);
+bool collection_contains(machine *m, value in, value element);
+
+/* ---- dictionary.c ---- */
+
+enum { DEFAULT_CAPACITY = 16 };
+value dictionary_new(machine *m, class_id id, size_t capacity);
+entry *dictionary_find(machine *m, const dictionary *t, value key);
+/* The entry of the key, which is added if it is absent. NULL: the machine has stopped. */
+entry *dictionary_put(machine *m, dictionary *t, value key);
+void dictionary_remove(dictionary *t, entry *e);
+void dictionary_clear(machine *m, dictionary *t);
+
+/* ---- red_black.c ---- */
+
+/* parent: NULL for an empty tree. side: 0 for left, 1 for right. */
+void red_black_insert(entry **root, entry *parent, int side, entry *e);
+void red_black_remove(entry **root, entry *e);

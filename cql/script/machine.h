@@ -1,0 +1,202 @@
+/* machine.h: Java's values, and one call of a function with its limits.
+ *
+ * Errors are a state of the machine: once it has stopped, by an exception or at a limit, every
+ * operation returns early, and its result must not be used.
+ */
+#pragma once
+#include "base/must.h"
+#include "cql/script/classes.h"
+#include "cql/script/script.h"
+
+/* UTF-16. Units never change once they are written, so strings share them. */
+typedef struct utf16 {
+    const uint16_t *p;
+    size_t n;
+    struct spare *spare; /* free units after the allocation's last string; may be NULL */
+} utf16;
+
+typedef struct value {
+    class_id id;       /* its class; a primitive value has that of its box */
+    uint32_t identity; /* distinguishes equal boxes and dates for == */
+    union {
+        int64_t i;           /* boolean and integral types; Date in ms; LocalDate in days */
+        double d;            /* float too */
+        const utf16 *string; /* any CharSequence; a format's pattern; an exception's message */
+        utf16 *builder;
+        const bytes *raw; /* UUID, InetAddress, ByteBuffer, Duration: as in CQL */
+        const struct big *big;
+        struct sequence *list;    /* arrays too */
+        struct dictionary *table; /* sets, maps and their views */
+        struct entry *entry;
+        struct tuple *tuple;
+    };
+} value;
+#define NIL ((value){C_NULL})
+
+typedef struct tuple {
+    const type *type;
+    bytes *fields;
+} tuple;
+
+/* Time is measured by the clock, which is read after every so much work. So whatever grows with a
+ * value's size reports work (machine_spend), and allocates with machine_alloc. */
+typedef struct machine {
+    const script *script;
+    exec *x;
+    arena *arena; /* the call's own */
+    value *locals;
+    size_t work;               /* since the clock was read; a step counts as STEP */
+    int64_t since_ns, used_ns; /* when that was; the call's time until then, without its pauses */
+    unsigned nested;           /* collections that are being read, one in another */
+    uint32_t identities;
+    bool stopped;
+    bool ended;   /* stopped for good; the request's error says why */
+    value thrown; /* otherwise, why it has stopped */
+    value result; /* of return */
+} machine;
+
+enum { STEP = 8, WORK_INTERVAL = 1024 * STEP, MEMORY_MAX = 64 << 20 };
+
+/* ---- machine.c ---- */
+
+/* These return NIL, and keep an earlier reason to stop. */
+value machine_throw(machine *m, class_id exception, const char *format, ...)
+    __attribute__((format(printf, 3, 4)));
+value machine_raise(machine *m, value exception);
+value machine_null(machine *m);
+/* Ends the call where the subset cannot give the JDK's result. A body cannot catch it. */
+value machine_give_up(machine *m, class_id exception, const char *why);
+int64_t machine_clock_ns(const machine *m);
+/* Reads the clock, applies the limits and yields. */
+void machine_check(machine *m);
+/* This and the next three return false when the machine has stopped. */
+static inline bool machine_spend(machine *m, size_t work)
+{
+    m->work += work;
+    if (m->work >= WORK_INTERVAL)
+        machine_check(m);
+    return !m->stopped;
+}
+/* In a loop over characters, at the i-th. */
+static inline bool machine_walk(machine *m, size_t i)
+{
+    return i % 4096 != 4095 || machine_spend(m, 256);
+}
+/* Before an allocation in the arena by other code. */
+bool machine_reserve(machine *m, size_t size);
+/* Into a nested collection, which may be the same again; nested-- leaves it. */
+bool machine_enter(machine *m);
+/* Not zeroed. NULL: the machine has stopped. */
+void *machine_alloc(machine *m, size_t size);
+
+/* ---- operators.c: primitive values ---- */
+
+static inline value value_integer(class_id id, int64_t i)
+{
+    return (value){id, .i = i};
+}
+static inline value value_int(int64_t i)
+{
+    return value_integer(C_INT, (int32_t)i);
+}
+static inline value value_bool(bool b)
+{
+    return value_integer(C_BOOLEAN, b);
+}
+static inline value value_real(class_id id, double d)
+{
+    return (value){id, .d = id == C_FLOAT ? (float)d : d};
+}
+/* As == compares references. */
+static inline bool value_same(value a, value b)
+{
+    return a.id == b.id && a.identity == b.identity && a.i == b.i;
+}
+/* A box or date as a new object. */
+static inline value value_fresh(machine *m, value v)
+{
+    v.identity = ++m->identities;
+    return v;
+}
+value value_box(machine *m, value primitive);
+/* A cast between primitive types. */
+value value_convert(value v, class_id to);
+
+typedef enum operator_id {
+    O_OR,
+    O_XOR,
+    O_AND,
+    O_EQ,
+    O_NE,
+    O_LT,
+    O_LE,
+    O_GT,
+    O_GE,
+    O_SHL,
+    O_SHR,
+    O_USHR,
+    O_ADD,
+    O_SUBTRACT,
+    O_MULTIPLY,
+    O_DIVIDE,
+    O_REMAINDER,
+} operator_id;
+/* The operands are promoted already. NIL: an integer was divided by zero. */
+value value_operate(operator_id op, value a, value b);
+
+/* ---- strings.c ---- */
+
+/* The JDK returns these constants, and == can tell. */
+enum { S_FALSE, S_TRUE, S_NULL, S_EMPTY, CONSTANT_STRINGS };
+extern const utf16 constant_strings[CONSTANT_STRINGS];
+static inline value value_constant(unsigned which)
+{
+    return (value){C_STRING, .string = &constant_strings[which]};
+}
+static inline utf16 utf16_part(utf16 s, size_t from, size_t to)
+{
+    return (utf16){s.p + from, to - from, s.spare};
+}
+static inline bytes utf16_bytes(utf16 s)
+{
+    return bytes_of(s.p, 2 * s.n);
+}
+#define UTF16_EMPTY (constant_strings[S_EMPTY])
+value value_string(machine *m, utf16 s); /* a new object */
+/* The code point at *i, or a lone surrogate; moves *i past it. */
+uint32_t utf16_next(utf16 s, size_t *i);
+/* Returns the number of units, 1 or 2. */
+unsigned utf16_encode(uint32_t code_point, uint16_t *out);
+/* Appending to the result of the last append takes amortized constant time a unit. */
+bool utf16_add(machine *m, utf16 *to, utf16 more);
+bool utf16_add_char(machine *m, utf16 *to, uint32_t code_point);
+bool utf16_add_utf8(machine *m, utf16 *to, bytes more);
+bool utf16_add_ascii(machine *m, utf16 *to, const char *more);
+/* A lone surrogate becomes '?', as in the JDK. */
+bytes utf16_to_utf8(machine *m, utf16 s);
+/* Its beginning, for a message. */
+const char *utf16_excerpt(machine *m, utf16 s);
+
+/* ---- print.c, reals.c ---- */
+
+enum { PRIMITIVE_TEXT_MAX = 40, REAL_PRINT_WORK = 32 * STEP };
+/* As String.valueOf. */
+utf16 value_print(machine *m, value v);
+utf16 primitive_print(value v, uint16_t out[PRIMITIVE_TEXT_MAX]);
+void real_print(value v, char out[PRIMITIVE_TEXT_MAX]);
+/* False: the JDK prints an address or other state that is not in the value. */
+bool class_is_printable(class_id c);
+
+/* ---- compare.c ---- */
+
+/* As Objects.equals, Objects.hashCode and Comparable.compareTo. */
+bool value_equal(machine *m, value a, value b);
+uint32_t value_hash(machine *m, value v);
+int value_compare(machine *m, value a, value b);
+/* A cast of a reference. */
+value value_check(machine *m, value v, class_id to);
+
+/* ---- values.c ---- */
+
+value value_of_cql(machine *m, const type *t, bytes v);
+bytes value_to_cql(machine *m, const type *t, value v);
