@@ -53,6 +53,8 @@ int ddl_check_type_size(ddl_step *s, const keyspace *ks, const type *udt);
 uuid ddl_table_id(ddl_step *s);
 /* For a complete draft: equal statements on several nodes at once give one id. */
 uuid ddl_new_table_id(ddl_step *s, const table_draft *t);
+/* Gives a draft without an id a new one; checks an id that the client gave. ERR_INVALID. */
+int ddl_settle_table_id(ddl_step *s, table_draft *t);
 /* A map literal of plain values. ERR_SYNTAX when it is none. */
 int ddl_map_options(ddl_step *s, const char *property, const ast_term *t, options *ret);
 int ddl_boolean(ddl_step *s, const char *property, const ast_term *t, bool *ret);

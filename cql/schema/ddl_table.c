@@ -295,7 +295,7 @@ static int check_id(ddl_step *s, const uuid *id)
                         storage_was_dropped(coordinator_storage(s->d->q->c), id)))
         return err_set(s->rq->err, ERR_INVALID,
                        "Table id %s belonged to a dropped table. It can be used again only while "
-                       "all nodes are up and run this release",
+                       "all nodes are up and run this release; retry then, or omit the id",
                        text);
     return 0;
 }
@@ -309,6 +309,14 @@ uuid ddl_new_table_id(ddl_step *s, const table_draft *t)
                : table_history_next_id(reach->history, s->now->schema, t, s->rq->arena);
 }
 
+int ddl_settle_table_id(ddl_step *s, table_draft *t)
+{
+    if (!uuid_eq(t->id, (uuid){{0}}))
+        return check_id(s, &t->id);
+    t->id = ddl_new_table_id(s, t);
+    return 0;
+}
+
 int ddl_create_table(ddl_step *s)
 {
     const ast_create_table *ast = s->d->ast->create_table;
@@ -319,11 +327,7 @@ int ddl_create_table(ddl_step *s)
     table_draft t = {.keyspace = ks->name, .name = arena_str(s->rq->arena, ast->name.name)};
     if (schema_table(s->now->schema, t.keyspace, t.name))
         return ast->if_not_exists ? 0 : ddl_table_exists(s, t.keyspace, t.name);
-    if ((r = build_draft(s, ast, &t)) < 0)
-        return r;
-    if (uuid_eq(t.id, (uuid){{0}}))
-        t.id = ddl_new_table_id(s, &t);
-    else if ((r = check_id(s, &t.id)) < 0)
+    if ((r = build_draft(s, ast, &t)) < 0 || (r = ddl_settle_table_id(s, &t)) < 0)
         return r;
     schema_put_table(s->now->schema, &t, NULL, s->now->timestamp_us, s->now->now_s, s->rq->arena,
                      s->out);

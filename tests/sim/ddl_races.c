@@ -156,13 +156,13 @@ static void co_fn change(races *w, unsigned node, unsigned name)
         "ALTER TABLE %1$s.t%2$u RENAME j TO k",
         "CREATE INDEX i ON %1$s.t%2$u (w)",
         "DROP INDEX %1$s.i",
-        "CREATE MATERIALIZED VIEW %1$s.m AS SELECT * FROM %1$s.t%2$u WHERE k IS NOT NULL AND v IS "
-        "NOT NULL PRIMARY KEY (v, k)",
+        ("CREATE MATERIALIZED VIEW %1$s.m AS SELECT * FROM %1$s.t%2$u WHERE k IS NOT NULL AND v IS "
+         "NOT NULL PRIMARY KEY (v, k)"),
         "DROP MATERIALIZED VIEW %1$s.m",
         "CREATE TYPE %1$s.u (a int)",
         "CREATE TYPE %1$s.u (a text)",
         "DROP TYPE %1$s.u",
-        "CREATE KEYSPACE %1$s" REPLICATION,
+        ("CREATE KEYSPACE %1$s" REPLICATION),
     };
     static const char *const types[] = {"int", "text", "frozen<u>"};
     char text[200];
@@ -205,7 +205,8 @@ static void co_fn write_row(races *w, unsigned node, unsigned name)
     acknowledged x = {id_at(w, node, name), name, w->next_key++, now_of(w), look(w)};
     schema *s = schema_of(w, node);
     const table *t = s ? schema_table_by_id(s, &x.table) : NULL;
-    const column *c = t && t->n_regular ? &t->columns[1 + sim_choose(w->s, t->n_columns - 1)] : NULL;
+    const column *c =
+        t && t->n_regular ? &t->columns[1 + sim_choose(w->s, t->n_columns - 1)] : NULL;
     bool stays = c && c->name[0] != 'x'; /* x is dropped at times */
     if (c && insert(w, node, t, c, x.key, CL_ONE) == 0 && stays &&
         uuid_eq(id_at(w, node, name), x.table))
