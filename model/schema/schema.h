@@ -79,7 +79,6 @@ typedef struct index_def {
     index_target target;  /* of options: 'target' */
     const column *column; /* NULL: this node cannot serve it */
     bool ordered;         /* SASI, SAI: entries lie by value, so that ranges and LIKE find them */
-    bool folds, splits;   /* text: whatever its case; each word by itself */
     const struct analyzer *analyzer; /* of text, by the options; NULL: values stay as they are */
 } index_def;
 /* SASI or SAI, by full or short names. */
