@@ -79,8 +79,10 @@ static int by_clustering(const void *a, const void *b)
     return bytes_cmp(((const row *)a)->clustering, ((const row *)b)->clustering);
 }
 
-static void merge_repeated_rows(mutation *m, arena *a)
+void mutation_merge_rows(mutation *m, arena *a)
 {
+    if (m->n_rows < 2)
+        return;
     row *rows = memcpy(arena_alloc(a, m->n_rows * sizeof *rows), m->rows, m->n_rows * sizeof *rows);
     uint32_t kept = 0;
     qsort(rows, m->n_rows, sizeof *rows, by_clustering);
@@ -101,7 +103,7 @@ void mutation_merge_repeats(mutation *m, arena *a)
            by_clustering(&m->rows[ascending - 1], &m->rows[ascending]) < 0)
         ascending++;
     if (m->n_rows > FEW && ascending < m->n_rows)
-        merge_repeated_rows(m, a);
+        mutation_merge_rows(m, a);
     if (m->n_ranges > FEW)
         m->ranges = ranges_normalize(m->ranges, m->n_ranges, DELETION_NONE, a, &m->n_ranges);
 }

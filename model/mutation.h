@@ -38,6 +38,8 @@ typedef struct mutation {
  * together from many changes: storage would merge each with all before it. Not for increments of
  * counters. The arrays that m pointed to are not changed. */
 void mutation_merge_repeats(mutation *m, arena *a);
+/* The same for rows only, however few there are. */
+void mutation_merge_rows(mutation *m, arena *a);
 
 /* Appends / reads the versioned serialized form (commit log records, internode messages).
  * Decoding shares the memory of `encoded`. ERR_CORRUPT. */

@@ -246,7 +246,9 @@ static void date_row(row *r, int64_t timestamp)
         date_deletion(&r->column_deletions[i].deletion, timestamp);
 }
 
-/* Deletions are just older than what the same conditional statements set, which they leave. */
+/* As in Cassandra, the deletions of a conditional write are just older than its values. Rows are
+ * merged first, so the deletion of a row or a column still wins over a write to it. A partition or
+ * range deletion does not, which lets one batch replace the contents of a partition. */
 static void date_deletions(mutation *m, int64_t timestamp)
 {
     date_deletion(&m->deletion, timestamp);
@@ -266,6 +268,7 @@ int co_fn batch_merge(exec *x, const bound_modify *entries, unsigned n, mutation
     if (r < 0 || !g.n)
         return r;
     *m = g.all[0]->m;
+    mutation_merge_rows(m, g.a);
     date_deletions(m, x->timestamp_us - 1);
     mutation_merge_repeats(m, g.a);
     return 0;

@@ -183,12 +183,17 @@ static int present_value(const condition *c, exec *x, const row_view *v, bytes *
 }
 
 /* A collection of cells without elements is no different from none. */
-static bytes wanted_value(const condition *c, bytes v)
+static bool means_absent(const condition *c, bytes v)
 {
     bool whole = !c->key && !c->has_field && type_is_multicell(c->type);
-    if (whole && type_is_collection(c->type) && v.n == 4 && get_be32(v.p) == 0)
-        return BYTES_NULL;
-    return v;
+    return whole && type_is_collection(c->type) && v.n == 4 && get_be32(v.p) == 0;
+}
+
+static const char *absent_name(const condition *c, bytes v)
+{
+    static const char *const empty[] = {
+        [TYPE_LIST] = "an empty list", [TYPE_MAP] = "an empty map", [TYPE_SET] = "an empty set"};
+    return v.p ? empty[c->type->kind] : "null";
 }
 
 /* The value that a condition is about, and its row. */
@@ -206,17 +211,14 @@ static int compare_condition(const condition *c, exec *x, const subject *s, byte
     int r = pace_check(&x->pace, &x->rq, want.n + (contains ? 0 : have.n));
     if (r < 0)
         return r;
-    if (!contains)
-        want = wanted_value(c, want);
-    if (!want.p) {
+    if (!want.p || (!contains && means_absent(c, want))) {
         *ret = op == AST_EQ ? !have.p : have.p != NULL;
         if (op != AST_EQ && op != AST_NE)
-            return err_set(x->rq.err, ERR_INVALID,
-                           "Invalid comparison with null for operator \"%s\"",
-                           ast_operator_text(op));
+            return err_set(x->rq.err, ERR_INVALID, "Invalid comparison with %s for operator \"%s\"",
+                           absent_name(c, want), ast_operator_text(op));
         return 0;
     }
-    if (!have.p) {
+    if (!have.p) { /* neither less nor greater than anything, an absent collection too */
         *ret = op == AST_NE;
         return 0;
     }
