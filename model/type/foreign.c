@@ -29,6 +29,28 @@ bool foreign_is_known(const type *t)
     return is_lexical(t) || is_dynamic(t) || foreign_is_composite(t);
 }
 
+bool foreign_has_dynamic(const type *t)
+{
+    bool found = foreign_has_order(t) && strstr(t->name, "DynamicCompositeType");
+    for (unsigned i = 0; i < t->n_args && !found && t->kind != TYPE_UDT; i++)
+        found = foreign_has_dynamic(t->args[i]);
+    return found;
+}
+
+const type *foreign_unify(arena *a, const type *t)
+{
+    if (!foreign_has_dynamic(t))
+        return t;
+    type *copy = arena_new(a, type);
+    const type **args = arena_array(a, const type *, t->n_args);
+    for (unsigned i = 0; i < t->n_args; i++)
+        args[i] = foreign_unify(a, t->args[i]);
+    *copy = *t;
+    copy->args = args;
+    copy->unified = t->kind == TYPE_CUSTOM;
+    return copy;
+}
+
 /* ---- aliases ---- */
 
 /* The next "a=>Class" of a comparator; *at begins behind its opening parenthesis. */
@@ -137,6 +159,8 @@ static int next_component(const type *t, reader *r, arena *a, component *ret, er
     int err = type_parse_class(a, class, &ret->type, &ret->reversed, e);
     if (err < 0)
         return err;
+    if (t->unified)
+        ret->type = foreign_unify(a, ret->type);
     ret->value = rd_take(r, rd_be16(r));
     ret->end = rd_u8(r);
     if (r->bad)
@@ -174,24 +198,64 @@ static void put_class(const type *t, arena *a, buf *out)
     key_put_escaped(bytes_str(dot ? dot + 1 : name), out);
 }
 
-/* Ends with what is malformed: nothing but indexes of old values can have such. */
-static void order_components(const type *t, bytes value, buf *out)
+/* The class name without any package. */
+static bytes short_class(const component *c, arena *a)
+{
+    char *name =
+        arena_printf(a, c->reversed ? "ReversedType(%s)" : "%s", type_class_name(a, c->type));
+    size_t n = 0;
+    for (const char *at = name; *at;) {
+        if (!strncmp(at, MARSHAL, strlen(MARSHAL)))
+            at += strlen(MARSHAL);
+        else
+            name[n++] = *at++;
+    }
+    return bytes_of(name, n);
+}
+
+/* The canonical spelling has the short class name, and the value that the component's key form
+ * decodes to. Returns false if a length does not fit its field. */
+static bool put_canonical(const type *t, const component *c, bytes form, arena *a, buf *out)
+{
+    reader r = reader_of(form);
+    bytes value = type_key_decode(c->type, &r, c->reversed, a);
+    bytes class = is_dynamic(t) ? short_class(c, a) : BYTES_EMPTY;
+    if (r.bad || class.n >= ALIAS_MARK || value.n > UINT16_MAX)
+        return false;
+    if (is_dynamic(t)) {
+        buf_be16(out, (uint16_t) class.n);
+        buf_bytes(out, class);
+    }
+    buf_be16(out, (uint16_t)value.n);
+    buf_bytes(out, value);
+    buf_u8(out, c->end);
+    return true;
+}
+
+/* Ends with what is malformed: nothing but indexes of old values can have such. Returns whether it
+ * also wrote the canonical spelling. */
+static bool order_components(const type *t, bytes value, buf *out, buf *canonical)
 {
     arena a;
     component c = {0};
     reader r = reader_of(value);
+    bool spelled = t->unified && value.n;
+    int err = 0;
     arena_init(&a, 1024);
-    while (rd_left(&r) && next_component(t, &r, &a, &c, NULL) == 0) {
+    while (rd_left(&r) && (err = next_component(t, &r, &a, &c, NULL)) == 0) {
         buf_u8(out, 1);
         if (c.reversed && is_dynamic(t))
             key_put_escaped(BYTES_LIT("ReversedType"), out);
         if (is_dynamic(t))
             put_class(c.type, &a, out);
+        size_t start = out->n;
         type_key_encode(c.type, c.value, c.reversed, out);
+        spelled = spelled && put_canonical(t, &c, bytes_from(buf_view(out), start), &a, canonical);
         buf_u8(out, c.end ^ 0x80);
     }
     buf_u8(out, 0);
     arena_done(&a);
+    return spelled && err == 0;
 }
 
 /* As Java compares UUIDs: two signed halves. */
@@ -206,14 +270,15 @@ static void order_lexical(bytes value, buf *out)
 
 void foreign_key_encode(const type *t, bytes value, buf *out)
 {
-    buf order = {0};
+    buf order = {0}, canonical = {0};
     if (is_lexical(t))
         order_lexical(value, &order);
-    else
-        order_components(t, value, &order);
+    else if (order_components(t, value, &order, &canonical))
+        value = buf_view(&canonical);
     key_put_escaped(buf_view(&order), out);
     key_put_escaped(value, out);
     buf_done(&order);
+    buf_done(&canonical);
 }
 
 int foreign_compare(const type *t, bytes a, bytes b)

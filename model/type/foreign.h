@@ -7,7 +7,9 @@
  * length][value][end]. Components compare by their classes' names, then by value, then by end, as
  * Cassandra does it.
  *
- * Byte-comparable form: what orders the value, then the value itself, both escaped.
+ * Byte-comparable form: what orders the value, then the value itself, both escaped. Of a `unified`
+ * type the second part is the value's canonical spelling, so that an alias, a short and a full
+ * class name give one key.
  */
 #pragma once
 #include "model/type/type.h"
@@ -29,3 +31,7 @@ void foreign_key_encode(const type *t, bytes value, buf *out);
 bytes foreign_key_decode(reader *r, uint8_t flip, arena *a);
 /* A dynamic composite that knows all aliases of another, and perhaps more. */
 bool foreign_extends(const type *from, const type *to);
+/* Whether values of the type can contain dynamic composites. */
+bool foreign_has_dynamic(const type *t);
+/* The same type, with all dynamic composites in it `unified`. */
+const type *foreign_unify(arena *a, const type *t);

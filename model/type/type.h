@@ -61,13 +61,20 @@ typedef enum type_kind {
 typedef struct type type;
 struct type {
     type_kind kind;
-    bool frozen; /* collections and UDTs only */
+    bool frozen;  /* collections and UDTs only */
+    bool unified; /* custom: equal dynamic composites have one key (foreign.h) */
     uint16_t n_args;
     const type *const *args;     /* element types; map: key, value; UDT: fields; composite: parts */
     const char *keyspace, *name; /* UDT; custom: name = the class name, treated as blob */
     const char *const *fields;   /* UDT field names */
     const uint16_t *by_name;     /* indexes of the fields, sorted by name; NULL: not indexed */
 };
+
+/* Tuples and UDTs: a fixed number of fields, each of its own type. */
+static inline bool type_has_fields(const type *t)
+{
+    return t->kind == TYPE_TUPLE || t->kind == TYPE_UDT;
+}
 
 const type *type_native(type_kind kind);
 /* All of it, to outlive where it was made. */

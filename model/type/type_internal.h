@@ -20,12 +20,6 @@ static inline bool type_is_native(type_kind k)
     return k < TYPE_LIST || k == TYPE_EMPTY;
 }
 
-/* Tuples and UDTs: a fixed number of fields, each of its own type. */
-static inline bool type_has_fields(const type *t)
-{
-    return t->kind == TYPE_TUPLE || t->kind == TYPE_UDT;
-}
-
 /* Arguments of a type while it is parsed; grows in the arena. */
 typedef struct type_args {
     const type **p;

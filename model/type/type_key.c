@@ -233,6 +233,7 @@ bool type_key_is_exact(const type *t)
 {
     switch ((enum type_order)type_orders[t->kind]) {
     case ORDER_BYTES:
+        return !t->unified;
     case ORDER_UNSIGNED:
     case ORDER_SIGNED:
     case ORDER_UUID:
