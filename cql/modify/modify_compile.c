@@ -231,6 +231,17 @@ static int compile_insert(compiler *c, const ast_insert *ast, const modify_plan 
 
 /* ---- UPDATE ---- */
 
+/* The WHERE clause of UPDATE and DELETE. */
+static int compile_rows(compiler *c, const ast_relations *where, modify_plan *p)
+{
+    bool deletes = p->kind == AST_DELETE;
+    for (uint32_t i = 0; i < where->n; i++)
+        if (where->at[i].op == AST_CONTAINS || where->at[i].op == AST_CONTAINS_KEY)
+            return err_set(c->rq.err, ERR_INVALID, "Cannot use %s with %s",
+                           deletes ? "DELETE" : "UPDATE", ast_operator_text(where->at[i].op));
+    return compile_where(c, where, deletes ? WHERE_DELETE : WHERE_UPDATE, false, &p->where);
+}
+
 static int update_target(compiler *c, modify_plan *p)
 {
     const restrictions *w = &p->where;
@@ -269,7 +280,7 @@ static int compile_update(compiler *c, const ast_update *ast, const modify_plan 
     for (uint32_t i = 0; i < ast->set.n; i++)
         if ((r = compile_assignment(c, &ast->set.at[i], conditional, p)) < 0)
             return r;
-    if ((r = compile_where(c, &ast->where, WHERE_UPDATE, false, &p->where)) < 0 ||
+    if ((r = compile_rows(c, &ast->where, p)) < 0 ||
         (r = compile_conditions(c, &ast->conditions, ast->if_exists, p)) < 0 ||
         (r = update_target(c, p)) < 0)
         return r;
@@ -340,8 +351,7 @@ static int compile_delete(compiler *c, const ast_delete *ast, const modify_plan 
     for (uint32_t i = 0; i < ast->columns.n; i++)
         if ((r = compile_deletion(c, &ast->columns.at[i], p)) < 0)
             return r;
-    if ((r = compile_using(c, &ast->using, p)) < 0 ||
-        (r = compile_where(c, &ast->where, WHERE_DELETE, false, &p->where)) < 0 ||
+    if ((r = compile_using(c, &ast->using, p)) < 0 || (r = compile_rows(c, &ast->where, p)) < 0 ||
         (r = compile_conditions(c, &ast->conditions, ast->if_exists, p)) < 0 ||
         (r = check_conditional_delete(c, p)) < 0 || (r = delete_target(c, p)) < 0)
         return r;

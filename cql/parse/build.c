@@ -157,27 +157,8 @@ const ast_term *parser_negative(parser *p, bytes minus, const ast_term *of)
                                               : parser_unary(p, AST_NEGATE, of, raw);
 }
 
-/* (int)-1: a type in parentheses right before a negative number. Of other names it is a column. */
-static const ast_term *hinted_number(parser *p, const ast_term *l, const ast_term *r)
-{
-    const ast_term *name = l->kind == AST_TUPLE && l->items.n == 1 ? l->items.at[0] : NULL;
-    bool close = (r->kind == AST_INTEGER || r->kind == AST_FLOAT) && r->raw.p[-1] == '-' &&
-                 l->raw.p + l->raw.n == r->raw.p - 1;
-    static const char *const types[] = {"tinyint", "smallint", "int",     "bigint",   "varint",
-                                        "float",   "double",   "decimal", "timestamp"};
-    for (size_t i = 0;
-         close && name && name->kind == AST_COLUMN && i < sizeof types / sizeof *types; i++)
-        if (bytes_eq_str(name->value, types[i]))
-            return parser_hint(p, l,
-                               parser_literal(p, r->kind, bytes_of(r->raw.p - 1, r->raw.n + 1)));
-    return NULL;
-}
-
 const ast_term *parser_binary(parser *p, char op, const ast_term *l, const ast_term *r)
 {
-    const ast_term *hinted = op == '-' ? hinted_number(p, l, r) : NULL;
-    if (hinted)
-        return hinted;
     const ast_term *sides[] = {l, r};
     ast_term *t = new_parent(p, AST_OPERATION, span(l->raw, r->raw), sides, 2);
     t->op = op;

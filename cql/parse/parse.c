@@ -7,6 +7,7 @@
 #include "cql/parse/parser.h"
 #include "grammar.h"
 
+#include <ctype.h>
 #include <stdarg.h>
 #include <stdio.h>
 
@@ -253,9 +254,32 @@ static bool copy_more(lexer *lx)
     return true;
 }
 
+/* Whether the last tokens are a native type in parentheses that are not those of a call. */
+static bool follows_type_hint(const parser *p)
+{
+    unsigned n = p->n_tokens;
+    if (p->recent[(n - 1) % 4].token != TK_RP || p->recent[(n - 3) % 4].token != TK_LP)
+        return false;
+    int before = p->recent[n % 4].token;
+    bool call = before == TK_IDENT || before == TK_QUOTED || before == TK_TOKEN ||
+                (is_unreserved(before) && before != TK_JSON && before != TK_DISTINCT);
+    bytes word = p->recent[(n - 2) % 4].text;
+    uint8_t name[16];
+    if (call || word.n > sizeof name)
+        return false;
+    for (size_t i = 0; i < word.n; i++)
+        name[i] = (uint8_t)tolower(word.p[i]);
+    word = bytes_of(name, word.n);
+    return is_native_type(word) || bytes_eq_str(word, "timestamp") || bytes_eq_str(word, "counter");
+}
+
 static int checked_next(parser *p, bytes *ret_text)
 {
+    if (follows_type_hint(p))
+        p->lexer.after_operand = false; /* in `(int) -1` the sign belongs to the number */
     int token = lexer_next_growing(&p->lexer, copy_more, ret_text);
+    p->recent[p->n_tokens % 4].token = token;
+    p->recent[p->n_tokens++ % 4].text = *ret_text;
     if (token >= 0)
         return token;
     if (token == LEX_BAD_CHARACTER) {

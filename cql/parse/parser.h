@@ -47,6 +47,11 @@ typedef struct parser {
     int ahead_token;          /* one token of lookahead, if has_ahead */
     bytes ahead_text;
     bool has_ahead;
+    struct {
+        int token;
+        bytes text;
+    } recent[4]; /* the last tokens of the lexer, by n_tokens modulo 4 */
+    unsigned n_tokens;
     ast_list(bytes) markers;
     ast_statement *statement;
     parser_options *options; /* of the WITH being read */

@@ -143,6 +143,7 @@ static int complete_map(ddl_step *s, const char *name, table_options *o)
 
 int table_properties(ddl_step *s, const ast_properties *props, table_options *o, uuid *ret_id)
 {
+    bool default_filter = ret_id != NULL; /* ALTER keeps the value */
     for (uint32_t i = 0; i < props->n; i++) {
         const ast_property *p = &props->at[i];
         const char *name = arena_str(s->rq->arena, p->name.name);
@@ -161,12 +162,15 @@ int table_properties(ddl_step *s, const ast_properties *props, table_options *o,
             return err_set(s->rq->err, ERR_SYNTAX, "Unknown property '%s'", name);
         } else {
             r = set_table_option(s, opt, p->value, o);
+            default_filter &= strcmp(name, "bloom_filter_fp_chance") != 0;
         }
         if (r == 0)
             r = complete_map(s, name, o);
         if (r < 0)
             return r;
     }
+    if (default_filter)
+        o->bloom_filter_fp_chance = compaction_default_fp_chance(o->compaction);
     return table_options_check(s, o);
 }
 

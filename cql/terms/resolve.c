@@ -248,6 +248,12 @@ static int refuse_call(compiler *c, const call *k, unsigned n)
 {
     if (k->t->kind == AST_OPERATION || k->t->kind == AST_NEGATE)
         return refuse_operator(c, k->t, n);
+    function any;
+    if (k->t->kind == AST_CAST && !candidate(k, 0, &any))
+        return err_set(
+            c->rq.err, ERR_INVALID, "%s cannot be cast to %s",
+            (c->selecting ? ast_selected_text : ast_term_text)(k->t->items.at[0], c->rq.arena),
+            type_cql_name(c->rq.arena, type_native(k->cast_to)));
     if (n)
         return err_set(c->rq.err, ERR_INVALID,
                        "Ambiguous call to function %s (can be matched by following signatures: "
@@ -409,8 +415,7 @@ static fit items_fit(compiler *c, const ast_term *t, const type *to)
 {
     fit all = t->items.n ? FIT_EXACT : FIT_WEAK;
     for (uint32_t i = 0; i < t->items.n && all != FIT_NO; i++) {
-        unsigned arg = to->kind == TYPE_MAP ? i & 1 : to->kind == TYPE_TUPLE ? i : 0;
-        fit one = term_fits(c, t->items.at[i], to->args[arg]);
+        fit one = term_fits(c, t->items.at[i], to->args[i % to->n_args]);
         all = one < all ? one : all;
     }
     return all;
@@ -421,6 +426,17 @@ static fit type_fits(const type *from, const type *to)
     if (type_equal(from, to))
         return FIT_EXACT;
     return type_is_value_compatible(from, to) ? FIT_WEAK : FIT_NO;
+}
+
+bool term_is_parenthesized(compiler *c, const ast_term *t, const type *to)
+{
+    if (t->items.n != 1 || !type_has_fields(to))
+        return t->items.n == 1;
+    const ast_term *item = t->items.at[0];
+    if (to->kind == TYPE_TUPLE)
+        return term_fits(c, item, to) == FIT_EXACT;
+    return item->kind == AST_TUPLE ? !type_has_fields(to->args[0])
+                                   : term_fits(c, item, to) != FIT_NO;
 }
 
 fit term_fits(compiler *c, const ast_term *t, const type *to)
@@ -446,7 +462,10 @@ fit term_fits(compiler *c, const ast_term *t, const type *to)
     case AST_TUPLE:
         if (to->kind == TYPE_TUPLE)
             return t->items.n <= to->n_args && items_fit(c, t, to) ? FIT_WEAK : FIT_NO;
-        return t->items.n == 1 ? term_fits(c, t->items.at[0], to) : FIT_NO;
+        if (term_is_parenthesized(c, t, to))
+            return term_fits(c, t->items.at[0], to);
+        return to->kind == TYPE_UDT && t->items.n <= to->n_args && items_fit(c, t, to) ? FIT_WEAK
+                                                                                       : FIT_NO;
     case AST_UDT:
         if (to->kind == TYPE_MAP && c->selecting)
             return items_fit(c, term_as_map(c, t), to);

@@ -88,6 +88,9 @@ const type *term_type(compiler *c, const ast_term *t);
 /* Could a term be a value of the type? FIT_EXACT: it is one by itself. */
 typedef enum fit { FIT_NO, FIT_WEAK, FIT_EXACT } fit;
 fit term_fits(compiler *c, const ast_term *t, const type *to);
+/* Whether a tuple literal is just one value of this type in parentheses, and not its first field.
+ */
+bool term_is_parenthesized(compiler *c, const ast_term *t, const type *to);
 /* In a SELECT clause {a: b} looks like a user type, and may be a map whose key is a column. */
 const ast_term *term_as_map(compiler *c, const ast_term *t);
 /* A single value, not a collection; and what messages call it. */

@@ -148,6 +148,8 @@ static const char *item_name(compiler *c, const type *type, const char *name, un
 {
     if (type->kind == TYPE_MAP)
         return arena_printf(c->rq.arena, "%s(%s)", i & 1 ? "value" : "key", name);
+    if (type->kind == TYPE_UDT)
+        return arena_printf(c->rq.arena, "%s.%s", name, type->fields[i]);
     if (type->kind == TYPE_TUPLE)
         return type->fields ? type->fields[i] : arena_printf(c->rq.arena, "%s[%u]", name, i);
     return arena_printf(c->rq.arena, "value(%s)", name);
@@ -166,11 +168,11 @@ static int check_item(compiler *c, const ast_term *ast, const type *type, const 
         return 0;
     return err_set(c->rq.err, ERR_INVALID, "Invalid %s literal for %s: %s%s is not of type %s",
                    literal_names[ast->kind], name,
-                   type->kind == TYPE_TUPLE             ? "component "
+                   type_has_fields(type)                ? "component "
                    : type->kind == TYPE_MAP && !(i & 1) ? "key "
                                                         : "value ",
-                   type->kind == TYPE_TUPLE ? arena_printf(c->rq.arena, "%u", i)
-                                            : ast_term_text(item, c->rq.arena),
+                   type_has_fields(type) ? arena_printf(c->rq.arena, "%u", i)
+                                         : ast_term_text(item, c->rq.arena),
                    type_cql_name(c->rq.arena, wanted));
 }
 
@@ -178,12 +180,13 @@ static int compile_items(compiler *c, const ast_term *ast, const type *type, con
                          const term **ret)
 {
     term *t = term_new(c, TERM_COLLECTION, type, name);
-    const term **items = term_items(c, t, ast->items.n);
-    bytes *values = arena_alloc(c->rq.arena, ast->items.n * sizeof *values);
+    uint32_t n = type->kind == TYPE_UDT ? type->n_args : ast->items.n; /* other fields are null */
+    const term **items = term_items(c, t, n);
+    bytes *values = arena_array(c->rq.arena, bytes, n);
     const char *names[2] = {0}; /* of even and odd items */
     for (uint32_t i = 0; i < ast->items.n; i++) {
         const ast_term *item = ast->items.at[i];
-        if (i < 2 || type->kind == TYPE_TUPLE)
+        if (i < 2 || type_has_fields(type))
             names[i & 1] = item_name(c, type, name, i);
         int r = check_item(c, ast, type, name, i);
         if (r == 0 && term_is_literal(item))
@@ -205,12 +208,9 @@ static int wrong_literal(compiler *c, const char *what, const type *type, const 
 static int compile_tuple(compiler *c, const ast_term *ast, const type *type, const char *name,
                          const term **ret)
 {
-    /* A single one stands in mere parentheses, if it is what is wanted. */
-    bool alone = ast->items.n == 1 &&
-                 (type->kind != TYPE_TUPLE || term_fits(c, ast->items.at[0], type) == FIT_EXACT);
-    if (alone)
+    if (term_is_parenthesized(c, ast, type))
         return compile_term(c, ast->items.at[0], type, name, ret);
-    if (type->kind != TYPE_TUPLE)
+    if (!type_has_fields(type))
         return wrong_literal(c, "tuple", type, name);
     if (ast->items.n > type->n_args)
         return err_set(c->rq.err, ERR_INVALID,
@@ -233,8 +233,8 @@ static int compile_udt(compiler *c, const ast_term *ast, const type *type, const
         if (f < 0)
             return err_set(c->rq.err, ERR_INVALID, "Unknown field in value of user defined type %s",
                            type->name);
-        r = compile_term(c, ast->items.at[i], type->args[f],
-                         arena_printf(c->rq.arena, "%s.%s", name, type->fields[f]), &items[f]);
+        r = compile_term(c, ast->items.at[i], type->args[f], item_name(c, type, name, (unsigned)f),
+                         &items[f]);
     }
     return r < 0 ? r : fold_collection(c, t, arena_array(c->rq.arena, bytes, type->n_args), ret);
 }

@@ -157,11 +157,12 @@ int run_add_duration(const function *f, exec *x, const bytes *args, bytes *ret)
     if (has_empty(f, args))
         return 0;
     duration d = duration_of(args[1]);
-    if (f->result == TYPE_DATE && d.nanoseconds)
-        return function_fails(f, x,
-                              arena_printf(x->rq.arena,
-                                           "The duration must have a day precision. Was: %s",
-                                           duration_text(x, args[1])));
+    bool date = f->result == TYPE_DATE;
+    if (date ? d.nanoseconds : d.nanoseconds % 1000000)
+        return function_fails(
+            f, x,
+            arena_printf(x->rq.arena, "The duration must have a %s precision. Was: %s",
+                         date ? "day" : "millisecond", duration_text(x, args[1])));
     if (f->op == '-')
         d = (duration){-d.months, -d.days, -d.nanoseconds};
     int64_t ms = ms_of(f->args[0], args[0]);

@@ -447,3 +447,11 @@ int compaction_options_complete(arena *a, options *map, err_info *err)
     *map = options_sorted(a, l.p, l.n);
     return 0;
 }
+
+/* A read of a leveled table meets few files, so a smaller filter is enough. */
+double compaction_default_fp_chance(options map)
+{
+    compaction_params p;
+    bool leveled = compaction_params_parse(map, &p, NULL) == 0 && p.strategy == STRATEGY_LEVELED;
+    return leveled ? 0.1 : table_options_default.bloom_filter_fp_chance;
+}

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <strings.h>
 
+#include "model/schema/table_params.h"
 #include "server/thrift/row_metadata.h"
 
 #define MARSHAL "org.apache.cassandra.db.marshal."
@@ -176,7 +177,7 @@ static void describe_options(const table *t, thrift_cf_def *d, arena *a)
     d->has_read_repair_chance = d->has_dclocal_read_repair_chance = d->has_gc_grace_seconds = true;
     d->has_memtable_flush_period_in_ms = true;
     d->has_bloom_filter_fp_chance =
-        o->bloom_filter_fp_chance != table_options_default.bloom_filter_fp_chance;
+        o->bloom_filter_fp_chance != compaction_default_fp_chance(o->compaction);
     d->has_default_time_to_live = d->has_index_interval = d->has_replicate_on_write = true;
     d->has_populate_io_cache_on_flush = d->has_triggers = true;
     d->caching = cf_caching(o->caching);

@@ -422,7 +422,11 @@ int cf_def_to_draft(const thrift_cf_def *d, const table *before, arena *a, table
         r = row_metadata_take(d, a, ret, e);
     if (r == 0 && has_composites(ret))
         add_extension(&ret->options.extensions, (option){SCHEMA_COMPOSITES, "ordered"}, a);
-    return r < 0 ? r : cf_def_take_options(d, a, &ret->options, e);
+    if (r == 0)
+        r = cf_def_take_options(d, a, &ret->options, e);
+    if (r == 0 && !d->has_bloom_filter_fp_chance)
+        ret->options.bloom_filter_fp_chance = compaction_default_fp_chance(ret->options.compaction);
+    return r;
 }
 
 int ks_def_to_draft(const thrift_ks_def *d, arena *a, keyspace_draft *ret, err_info *e)
