@@ -28,3 +28,5 @@ test('cql-numbers', executable('cql_numbers_test', 'numbers_test.c', dependencie
   suite: 'unit')
 test('cql-passwords', executable('cql_passwords_test', 'passwords_test.c', dependencies: [cql_parse, cmocka]),
   suite: 'unit')
+test('cql-bodies', executable('cql_bodies_test', 'bodies_test.c', dependencies: [cql, runtime_sim]),
+  args: [files('bodies.txt')], suite: 'unit')
