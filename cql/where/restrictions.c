@@ -110,6 +110,10 @@ static int column_relation(where *w, const ast_relation *rel, restriction *r)
     } else if (rel->op == AST_CONTAINS || rel->op == AST_CONTAINS_KEY) {
         rc = contains_type(c, rel, col, &type);
         name = arena_printf(c->rq.arena, "%s(%s)", rel->op == AST_CONTAINS ? "value" : "key", name);
+    } else if (type_is_multicell(type) && type->kind == TYPE_UDT) {
+        rc = err_set(c->rq.err, ERR_INVALID,
+                     "Non-frozen UDT column '%s' (%s) cannot be restricted by any relation", name,
+                     type_cql_name(c->rq.arena, type));
     } else if (type_is_multicell(type)) {
         rc = err_set(c->rq.err, ERR_INVALID,
                      "Collection column '%s' (%s) cannot be restricted by a '%s' relation", name,
@@ -463,7 +467,11 @@ static void place_clustering(where *w, restrictions *ret)
 
 static int clustering_gap(where *w, const restrictions *r, const column *col)
 {
-    const column *before = &w->t->clustering_columns[col->position ? col->position - 1 : 0];
+    if (col->kind != COLUMN_CLUSTERING || col->position <= (int)r->prefix_columns)
+        return err_set(w->c->rq.err, ERR_INVALID,
+                       "PRIMARY KEY column \"%s\" cannot be restricted by this relation without "
+                       "an index or filtering",
+                       col->name);
     if (r->n_bounds)
         return err_set(w->c->rq.err, ERR_INVALID,
                        "Clustering column \"%s\" cannot be restricted (preceding column \"%s\" is "
@@ -472,7 +480,7 @@ static int clustering_gap(where *w, const restrictions *r, const column *col)
     return err_set(w->c->rq.err, ERR_INVALID,
                    "PRIMARY KEY column \"%s\" cannot be restricted as preceding column \"%s\" is "
                    "not restricted",
-                   col->name, before->name);
+                   col->name, w->t->clustering_columns[r->prefix_columns].name);
 }
 
 /* ---- an index for one of those that are left ---- */
