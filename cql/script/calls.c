@@ -9,14 +9,6 @@ typedef struct overload {
     const java_type *parameters[PARAMETERS_MAX];
 } overload;
 
-typedef struct call_site {
-    const java_type *owner;
-    node *object;
-    const char *name;
-    node **args;
-    unsigned n;
-} call_site;
-
 static body_parser signature_reader(body_parser *p, const java_type *owner, const char *text)
 {
     body_parser s = {.now = {.after = text}, .arena = p->arena, .err = p->err, .receiver = owner};
@@ -164,26 +156,26 @@ static node *call_node(body_parser *p, const call_site *c, const overload *o)
     return body_measured(p, x);
 }
 
-node *body_call(body_parser *p, const java_type *owner, node *object, const char *name, node **args,
-                unsigned n)
+node *body_call(body_parser *p, call_site c)
 {
     overload o;
-    if (object && owner->primitive) {
-        body_object(p, arena_printf(p->arena, "Cannot invoke %s on the primitive type %s", name,
-                                    class_primitive_name(owner->id)));
-        owner = java_class(owner->id);
+    if (c.owner->primitive) {
+        body_object(p, arena_printf(p->arena, "Cannot invoke %s on the primitive type %s", c.name,
+                                    class_primitive_name(c.owner->id)));
+        c.owner = java_class(c.owner->id);
     }
-    call_site c = {object ? java_settled(p->arena, owner) : owner, object, name, args, n};
+    if (c.object)
+        c.owner = java_settled(p->arena, c.owner);
     if (p->failed || !resolve(p, &c, &o))
         return body_value(p, NIL);
-    if (object && o.method->flags & STATIC)
-        return body_fail(p, "The static method %s must be called on its class", name);
+    if (c.object && o.method->flags & STATIC)
+        return body_fail(p, "The static method %s must be called on its class", c.name);
     check_supported(p, &c, o.method);
     node *x = call_node(p, &c, &o);
     if (p->failed || (strcmp(o.method->returns, "E") && strcmp(o.method->returns, "V")))
         return x;
     /* A raw type may have put anything into a collection. */
-    node *checked = body_operation(p, N_CAST, x->type, x, NULL, NULL);
+    node *checked = body_operation(p, N_CAST, x->type, x, NULL);
     checked->depth = x->depth;
     checked->implicit = true;
     x->type = java_class(C_OBJECT);

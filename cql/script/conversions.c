@@ -19,9 +19,9 @@ node *body_measured(body_parser *p, node *x)
     return x->depth > TREE_DEPTH_MAX ? body_fail(p, "The expression is too long") : x;
 }
 
-node *body_operation(body_parser *p, node_kind kind, const java_type *t, node *a, node *b, node *c)
+node *body_operation(body_parser *p, node_kind kind, const java_type *t, node *a, node *b)
 {
-    node *operands[] = {a, b, c}, *x = body_node(p, kind, c ? 3 : b ? 2 : 1);
+    node *operands[] = {a, b}, *x = body_node(p, kind, b ? 2 : 1);
     memcpy(x->items, operands, x->n * sizeof *operands);
     x->type = t;
     return body_measured(p, x);
@@ -154,9 +154,8 @@ node *body_cast(body_parser *p, node *x, const java_type *to)
     if (to->primitive && !class_is_box(from->id))
         x = wrap(p, N_CAST, java_class(to->id), x);
     if (to->primitive)
-        return body_operation(p, N_CONVERT, to, x, NULL, NULL);
+        return body_operation(p, N_CONVERT, to, x, NULL);
     if (numbers && from->id != to->id)
         x = to_primitive(p, x, to->id);
-    return body_operation(p, N_CAST, to, x->type->primitive ? body_convert(p, x, to) : x, NULL,
-                          NULL);
+    return body_operation(p, N_CAST, to, x->type->primitive ? body_convert(p, x, to) : x, NULL);
 }

@@ -43,7 +43,7 @@ static node *call(body_parser *p, const java_type *owner, node *object, const ch
         args[n++] = body_expression(p);
     }
     body_expect(p, ")");
-    return body_call(p, owner, object, name, args, n);
+    return body_call(p, (call_site){owner, object, name, args, n});
 }
 
 static node *creation(body_parser *p)
@@ -120,7 +120,7 @@ static node *member(body_parser *p, node *x)
 {
     const char *name = arena_str(p->arena, body_identifier(p));
     if (x->type->id == C_ARRAY && strcmp(name, "length") == 0)
-        return body_call(p, x->type, x, ".length", NULL, 0);
+        return body_call(p, (call_site){x->type, x, ".length", NULL, 0});
     return call(p, x->type, x, name);
 }
 
@@ -133,7 +133,7 @@ static node *postfix(body_parser *p)
         } else if (body_take(p, "[")) {
             node *index = body_expression(p);
             body_expect(p, "]");
-            x = body_call(p, x->type, x, "[]", &index, 1);
+            x = body_call(p, (call_site){x->type, x, "[]", &index, 1});
         } else if (body_take(p, "++")) {
             x = body_increment(p, x, O_ADD, true);
         } else if (body_take(p, "--")) {

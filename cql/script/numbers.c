@@ -122,13 +122,23 @@ static double cube_root(double d)
     return (double)cbrtl(d);
 }
 
+/* Rounds correctly more often than log10, as the JDK does. */
+static double common_logarithm(double d)
+{
+    return (double)log10l(d);
+}
+
 METHOD(run_math)
 {
     static double (*const functions[])(double) = {
-        [M_ACOS] = acos,         [M_ASIN] = asin,   [M_ATAN] = atan, [M_CBRT] = cube_root,
-        [M_CEIL] = ceil,         [M_COS] = cos,     [M_EXP] = exp,   [M_FLOOR] = floor,
-        [M_LOG] = log,           [M_LOG10] = log10, [M_RINT] = rint, [M_SIGNUM] = signum,
-        [M_SIN] = sin,           [M_SQRT] = sqrt,   [M_TAN] = tan,   [M_DEGREES] = to_degrees,
+        [M_ACOS] = acos,         [M_ASIN] = asin,
+        [M_ATAN] = atan,         [M_CBRT] = cube_root,
+        [M_CEIL] = ceil,         [M_COS] = cos,
+        [M_EXP] = exp,           [M_FLOOR] = floor,
+        [M_LOG] = log,           [M_LOG10] = common_logarithm,
+        [M_RINT] = rint,         [M_SIGNUM] = signum,
+        [M_SIN] = sin,           [M_SQRT] = sqrt,
+        [M_TAN] = tan,           [M_DEGREES] = to_degrees,
         [M_RADIANS] = to_radians};
     return value_real(SELF.id, functions[c->variant](SELF.d));
 }

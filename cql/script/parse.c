@@ -165,7 +165,7 @@ static node *each(body_parser *p, const declared *d, bytes name)
         return body_fail(p, "Can only iterate over an array or a collection");
     const java_type *element = java_upper_bound(p->arena, of->args[0]);
     x->local = declare(p, BYTES_EMPTY, java_class(C_OBJECT));
-    node *next = body_operation(p, N_CAST, element, body_local(p, x->local), NULL, NULL);
+    node *next = body_operation(p, N_CAST, element, body_local(p, x->local), NULL);
     next->implicit = true;
     local *variable = declare(p, name, d->type ? d->type : element);
     x->items[2] = body_store(p, variable, next);

@@ -63,8 +63,8 @@ const java_type *body_take_type(body_parser *p);
 
 /* ---- conversions.c ---- */
 node *body_node(body_parser *p, node_kind kind, unsigned n);
-/* An expression with up to three operands; the others are NULL. */
-node *body_operation(body_parser *p, node_kind kind, const java_type *t, node *a, node *b, node *c);
+/* An expression with one or two operands; b may be NULL. */
+node *body_operation(body_parser *p, node_kind kind, const java_type *t, node *a, node *b);
 /* Sets its depth from its operands. */
 node *body_measured(body_parser *p, node *x);
 node *body_value(body_parser *p, value v);
@@ -97,9 +97,15 @@ const local *body_target(body_parser *p, const node *x);
 node *body_increment(body_parser *p, node *x, operator_id op, bool postfix);
 
 /* ---- calls.c ---- */
-/* Chooses among overloads. object: NULL for a static method or a constructor ("new") of `owner`. */
-node *body_call(body_parser *p, const java_type *owner, node *object, const char *name, node **args,
-                unsigned n);
+typedef struct call_site {
+    const java_type *owner;
+    node *object;     /* NULL for a static method or a constructor */
+    const char *name; /* "new": a constructor */
+    node **args;
+    unsigned n;
+} call_site;
+/* Chooses among the overloads. */
+node *body_call(body_parser *p, call_site c);
 
 /* ---- expression.c, flow.c ---- */
 node *body_expression(body_parser *p);

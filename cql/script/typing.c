@@ -51,7 +51,7 @@ node *body_unary(body_parser *p, char sign, node *x)
         return body_binary(p, sign == '~' ? O_XOR : O_MULTIPLY, "", x,
                            body_value(p, value_int(sign == '+' ? 1 : -1)));
     const java_type *t = java_primitive(C_BOOLEAN);
-    x = body_operation(p, N_NOT, t, body_convert(p, x, t), NULL, NULL);
+    x = body_operation(p, N_NOT, t, body_convert(p, x, t), NULL);
     return has_constant_operands(x) ? folded(p, x, value_bool(!x->items[0]->value.i)) : x;
 }
 
@@ -70,7 +70,7 @@ static node *concatenation(body_parser *p, node *a, node *b)
     if (!class_is_printable(other))
         body_object(
             p, arena_printf(p->arena, "toString of %s is not supported", java_classes[other].name));
-    node *x = body_operation(p, N_CONCAT, java_class(C_STRING), a, b, NULL);
+    node *x = body_operation(p, N_CONCAT, java_class(C_STRING), a, b);
     if (!has_constant_operands(x) || p->folded > FOLDED_MAX)
         return x;
     utf16 s = constant_text(p, a->value), t = constant_text(p, b->value);
@@ -88,7 +88,7 @@ static node *identity(body_parser *p, operator_id op, const char *sign, node *a,
             return undefined(p, sign, a, b);
     }
     node *x = body_operation(p, N_SAME, java_primitive(C_BOOLEAN), body_convert(p, a, object),
-                             body_convert(p, b, object), NULL);
+                             body_convert(p, b, object));
     if (has_constant_operands(x))
         x = folded(p, x, value_bool(value_same(a->value, b->value)));
     return op == O_EQ ? x : body_unary(p, '!', x);
@@ -115,7 +115,7 @@ node *body_binary(body_parser *p, operator_id op, const char *sign, node *a, nod
     if (!t)
         return undefined(p, sign, a, b);
     node *x = body_operation(p, N_BINARY, op >= O_EQ && op <= O_GE ? java_primitive(C_BOOLEAN) : t,
-                             body_convert(p, a, t), body_convert(p, b, t), NULL);
+                             body_convert(p, a, t), body_convert(p, b, t));
     x->op = op;
     value v =
         has_constant_operands(x) ? value_operate(op, x->items[0]->value, x->items[1]->value) : NIL;
@@ -125,7 +125,7 @@ node *body_binary(body_parser *p, operator_id op, const char *sign, node *a, nod
 node *body_logical(body_parser *p, node_kind kind, node *a, node *b)
 {
     const java_type *t = java_primitive(C_BOOLEAN);
-    node *x = body_operation(p, kind, t, body_coerce(p, a, t), body_coerce(p, b, t), NULL);
+    node *x = body_operation(p, kind, t, body_coerce(p, a, t), body_coerce(p, b, t));
     return has_constant_operands(x)
                ? folded(p, x, value_operate(kind == N_AND ? O_AND : O_OR, a->value, b->value))
                : x;
@@ -158,8 +158,12 @@ node *body_conditional(body_parser *p, node *condition, node *a, node *b)
     if (a->type->id == C_VOID || b->type->id == C_VOID)
         return undefined(p, "?:", a, b);
     const java_type *t = conditional_type(p, a, b);
-    condition = body_coerce(p, condition, java_primitive(C_BOOLEAN));
-    node *x = body_operation(p, N_CHOOSE, t, condition, a, b);
+    node *x = body_node(p, N_CHOOSE, 3);
+    x->items[0] = condition = body_coerce(p, condition, java_primitive(C_BOOLEAN));
+    x->items[1] = a;
+    x->items[2] = b;
+    x->type = t;
+    x = body_measured(p, x);
     for (unsigned i = 1; i < x->n; i++) {
         class_id own = x->items[i]->type->id;
         if (t->primitive || x->items[i]->type->primitive)
@@ -172,7 +176,7 @@ node *body_conditional(body_parser *p, node *condition, node *a, node *b)
 
 node *body_store(body_parser *p, const local *variable, node *x)
 {
-    x = body_operation(p, N_ASSIGN, variable->type, body_coerce(p, x, variable->type), NULL, NULL);
+    x = body_operation(p, N_ASSIGN, variable->type, body_coerce(p, x, variable->type), NULL);
     x->local = variable;
     return x;
 }

@@ -6,7 +6,7 @@ import random
 import re
 import struct
 
-VARIABLES = {  # type: the arguments and the variables that a body declares on demand
+VARIABLES = {  # by type: the arguments and the variables that a body declares on demand
     'boolean': ['z', 'vz'], 'byte': ['y', 'vy'], 'short': ['h', 'vh'], 'char': ['vc'], 'int': ['i', 'j', 'k', 'vi'],
     'long': ['w', 'vw'], 'float': ['f', 'vf'], 'double': ['d', 'vd'], 'Integer': ['bi', 'bn'], 'Long': ['bw'],
     'Character': ['bc'], 'String': ['s', 'vs'], 'Builder': ['sb'], 'BigInteger': ['v'], 'BigDecimal': ['n'],
@@ -60,42 +60,62 @@ FORMS = {kind: [form.strip() for form in re.split(r' ; |\n', text.strip())] for 
     'byte': '(byte) <num> ; <=byte><step> ; <=byte> <op>= <num> ; Byte.valueOf(<numeral>) ; <BigInteger>.byteValue()',
     'short': '(short) <num> ; <step><=short> ; <=short> <bit>= <whole> ; new Short(<numeral>) ; <Long>.shortValue()',
     'char': '(char) <num> ; <String>.charAt(<small>) ; <Builder>.charAt(<small>) ; <=char> += <num> ; <boolean> ? <char> : 98',
-    'int': '''<int> <op> <int> ; <char> <op> <byte> ; <int> <bit> <short> ; -<int> ; ~<char> ; +<byte> ; (int) <num> ; (int) <Object>
-        <=int><step> ; <=int> <op>= <num> ; <Integer> ; <String>.length() ; <String>.indexOf(<String>) ; <String>.indexOf(<char>)
-        <String>.lastIndexOf(<String>) ; <String>.lastIndexOf(128512) ; <String>.compareTo(<String>) ; Integer.parseInt(<numeral>)
-        Math.abs(<int>) ; Math.round(<float>) ; Math.round(<long>) ; Double.compare(<num>, <num>) ; Long.compare(<whole>, <long>)
+    'int': '''<int> <op> <int> ; <char> <op> <byte> ; <int> <bit> <short> ; -<int> ; ~<char> ; +<byte> ; (int) <num>
+        (int) <Object>
+        <=int><step> ; <=int> <op>= <num> ; <Integer> ; <String>.length() ; <String>.indexOf(<String>)
+        <String>.indexOf(<char>)
+        <String>.lastIndexOf(<String>) ; <String>.lastIndexOf(128512) ; <String>.compareTo(<String>)
+        Integer.parseInt(<numeral>)
+        Math.abs(<int>) ; Math.round(<float>) ; Math.round(<long>) ; Double.compare(<num>, <num>)
+        Long.compare(<whole>, <long>)
         <BigDecimal>.compareTo(<BigDecimal>) ; <BigInteger>.compareTo(<BigInteger>) ; <BigDecimal>.intValue() ; <List>.size()
         <List>.indexOf(<num>) ; <String>.split(",").length ; <Tuple>.getInt(<small>) ; p.getInt("X") ; u.compareTo(u2)
-        b.compareTo(b2) ; <Date>.compareTo(<Date>) ; day.getYear() + day.getMonth() * day.getDay() ; <Character>.compareTo(<char>)''',
-    'long': '''<long> <op> <whole> ; <whole> <bit> <long> ; (long) <num> ; <=long> <bit>= <whole> ; Math.round(<double>) ; <Long>
-        Long.parseLong(<numeral>) ; <BigInteger>.longValue() ; <Date>.getTime() ; Math.<extreme>(<long>, <whole>) ; p.getLong(<small>)''',
-    'float': '''<float> <op> <whole> ; (float) <num> ; -<float> ; Float.parseFloat(<numeral>) ; Math.signum(<whole>) ; <random_float>
+        b.compareTo(b2) ; <Date>.compareTo(<Date>) ; day.getYear() + day.getMonth() * day.getDay()
+        <Character>.compareTo(<char>)''',
+    'long': '''<long> <op> <whole> ; <whole> <bit> <long> ; (long) <num> ; <=long> <bit>= <whole>
+        Math.round(<double>) ; <Long>
+        Long.parseLong(<numeral>) ; <BigInteger>.longValue() ; <Date>.getTime() ; Math.<extreme>(<long>, <whole>)
+        p.getLong(<small>)''',
+    'float': '''<float> <op> <whole> ; (float) <num> ; -<float> ; Float.parseFloat(<numeral>) ; Math.signum(<whole>)
+        <random_float>
         <BigDecimal>.floatValue() ; Math.<extreme>(<float>, <long>) ; new Float(<num>) ; <=float><step> ; <random_float>''',
-    'double': '''<double> <op> <num> ; <boolean> ? <num> : <num> ; <=double> = <num> ; Math.<math>(<num>) ; Math.<extreme>(<num>, <num>)
-        Double.parseDouble(<numeral>) ; Double.valueOf(<num>) ; <BigInteger>.doubleValue() ; <BigDecimal>.doubleValue() ; <random_double>
+    'double': '''<double> <op> <num> ; <boolean> ? <num> : <num> ; <=double> = <num> ; Math.<math>(<num>)
+        Math.<extreme>(<num>, <num>)
+        Double.parseDouble(<numeral>) ; Double.valueOf(<num>) ; <BigInteger>.doubleValue()
+        <BigDecimal>.doubleValue() ; <random_double>
         (float) Math.<inexact>(<num>) ; (float) Math.pow(<num>, <num>) ; (float) Math.hypot(<num>, <num>) ; -<double>
         (float) Math.atan2(<num>, <num>) ; <Tuple>.getDouble(2) ; <random_double>''',
-    'Integer': '''Integer.valueOf(<whole>) ; new Integer(<int>) ; Integer.valueOf(<numeral>) ; <List>.get(<small>) ; <=Integer><step>
-        <List>.remove(<small>) ; <List>.set(<small>, <int>) ; <Map>.get(<String>) ; <Map>.put(<String>, <Integer>) ; (Integer) <Object>
-        <Map>.putIfAbsent(<String>, <int>) ; <Map>.getOrDefault(<String>, <int>) ; <Map>.remove(<String>) ; <boolean> ? <int> : null''',
+    'Integer': '''Integer.valueOf(<whole>) ; new Integer(<int>) ; Integer.valueOf(<numeral>) ; <List>.get(<small>)
+        <=Integer><step>
+        <List>.remove(<small>) ; <List>.set(<small>, <int>) ; <Map>.get(<String>) ; <Map>.put(<String>, <Integer>)
+        (Integer) <Object>
+        <Map>.putIfAbsent(<String>, <int>) ; <Map>.getOrDefault(<String>, <int>) ; <Map>.remove(<String>)
+        <boolean> ? <int> : null''',
     'Long': 'Long.valueOf(<whole>) ; <=Long> += <whole> ; new Long(<numeral>)',
     'Character': '(Character) <char> ; <step><=Character>',
-    'String': '''<String> + <any> ; <any> + <String> ; String.valueOf(<any>) ; <Object>.toString() ; <=String> += <any> ; <String>.trim()
-        <String>.substring(<small>) ; <String>.substring(<small>, <small>) ; <Builder>.substring(<small>) ; <String>.toUpperCase()
-        <String>.toLowerCase() ; <String>.replace(<String>, <String>) ; <String>.replace(<char>, <char>) ; <String>.concat(<String>)
+    'String': '''<String> + <any> ; <any> + <String> ; String.valueOf(<any>) ; <Object>.toString()
+        <=String> += <any> ; <String>.trim()
+        <String>.substring(<small>) ; <String>.substring(<small>, <small>) ; <Builder>.substring(<small>)
+        <String>.toUpperCase()
+        <String>.toLowerCase() ; <String>.replace(<String>, <String>) ; <String>.replace(<char>, <char>)
+        <String>.concat(<String>)
         String.join("|", <String>.split(",")) ; String.join("|", <String>.split("")) ; <String>.split("\\\\,a")[<small>]
-        String.join(<String>, <Set>) ; new String(<Builder>) ; Integer.toString(<whole>) ; Double.toString(<num>) ; <Tuple>.getString(1)
+        String.join(<String>, <Set>) ; new String(<Builder>) ; Integer.toString(<whole>) ; Double.toString(<num>)
+        <Tuple>.getString(1)
         new SimpleDateFormat("yyyy-MM-dd'T''x'HH:mm:ss.SSS E EEEE MMM MMMM yy h a D z").format(<Date>)
         new SimpleDateFormat("y k K u Z X zzzz ''SSSS").format(<Object>) ; new SimpleDateFormat(<String>).format(<long>)''',
     'Builder': '''new StringBuilder(<small>) ; new StringBuilder(<char>) ; new StringBuilder(<String>) ; <Builder>.append(<any>)
         <Builder>.reverse()''',
     'BigInteger': '''<BigInteger>.<big>(<BigInteger>) ; <BigInteger>.mod(<BigInteger>) ; new BigInteger(<numeral>)
         BigInteger.valueOf(<whole>)''',
-    'BigDecimal': '''<BigDecimal>.<big>(<BigDecimal>) ; <BigDecimal>.<big>(<BigDecimal>) ; new BigDecimal(<numeral>) ; new BigDecimal(<num>)
-        BigDecimal.valueOf(<num>) ; new BigDecimal(<BigInteger>) ; new BigDecimal("<small>25E<small>") ; new BigDecimal("<small>0E<small>")''',
+    'BigDecimal': '''<BigDecimal>.<big>(<BigDecimal>) ; <BigDecimal>.<big>(<BigDecimal>) ; new BigDecimal(<numeral>)
+        new BigDecimal(<num>)
+        BigDecimal.valueOf(<num>) ; new BigDecimal(<BigInteger>) ; new BigDecimal("<small>25E<small>")
+        new BigDecimal("<small>0E<small>")''',
     'List': '''new <list><Integer >(<List>) ; new <list><>(<Map>.values()) ; new ArrayList<Integer >(<small>)
         p.getList("l", Integer.class)''',
-    'Set': 'new <set><>(<Set>) ; new <set><String >() ; <Map>.keySet() ; new HashSet<String >(<small>) ; <boolean> ? <Set> : <Set>',
+    'Set': '''new <set><>(<Set>) ; new <set><String >() ; <Map>.keySet() ; new HashSet<String >(<small>)
+        <boolean> ? <Set> : <Set>''',
     'Map': 'new <map><>(<Map>) ; new <map><String, Integer>() ; new HashMap<String, Integer>(<small>)',
     'Date': 'new Date(<long>) ; new Date(<int> * 86400123L)',
     'Object': '(Object) <any> ; (Object) (<boolean> ? <any> : <any>) ; <Map>.entrySet() ; <Map>.values()',

@@ -46,8 +46,12 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
                             .called_on_null = true,
                             .body = arena_str(&a, bytes_of(data, n))};
     exec x = {.rq = {.arena = &a, .err = &err}, .script_steps = STEPS_BEFORE};
-    if (script_compile(&f, &a, &s, &err) == 0 && script_run(s, &x, values, &result) == 0 &&
-        result.p && type_validate(f.returns, result, &err) < 0)
+    bool accepted = script_check(&f, &a, &err) == 0;
+    bool compiled = script_compile(&f, &a, &s, &err) == 0;
+    if (accepted && !compiled)
+        abort();
+    if (compiled && script_run(s, &x, values, &result) == 0 && result.p &&
+        type_validate(f.returns, result, &err) < 0)
         abort();
     arena_done(&a);
     return 0;
