@@ -154,9 +154,9 @@ class Generator:
     def real(self, kind: str) -> str:
         if kind == 'float':
             bits = struct.pack('>I', self.random.randrange(1, 0x7f800000))
-            return struct.unpack('>f', bits)[0].hex() + 'f'
+            return float(struct.unpack('>f', bits)[0]).hex() + 'f'
         exponent = self.random.choice([self.random.randint(-1070, 1020), self.random.randint(-30, 90)])
-        return repr(self.random.choice([1, 1 + self.random.random(), 1 + self.random.randrange(64) / 64]) * 2.0 ** exponent)
+        return str(self.random.choice([1, 1 + self.random.random(), 1 + self.random.randrange(64) / 64]) * 2.0 ** exponent)
 
     def fill(self, form: str, depth: int) -> str:
         self.names += 1
