@@ -1,7 +1,8 @@
 #include "model/type/calendar.h"
 
 #include <ctype.h>
-#include <time.h>
+
+#include "model/type/zone.h"
 
 static const unsigned before_month[] = {0, 31, 59, 90, 120, 151, 181, 212, 243, 273, 304, 334, 365};
 
@@ -112,124 +113,102 @@ static unsigned days_in_month(int64_t year, unsigned month)
     return before_month[month] - before_month[month - 1] + (month == 2 && is_leap(year));
 }
 
-/* clamp: a 29th to 31st that the month does not have is its last day. */
-static bool take_date(reader *r, unsigned min_digits, bool clamp, int64_t *ret_days)
+/* The most digits of a field. In a timestamp it may have any leading zeros. */
+static unsigned field_digits(bool timestamp)
+{
+    return timestamp ? 18 : 2;
+}
+
+/* In a timestamp, a 29th to 31st that the month does not have is its last day. */
+static bool take_date(reader *r, bool timestamp, int64_t *ret_days)
 {
     int64_t y, m, d;
+    unsigned digits = field_digits(timestamp);
     bool negative = take(r, '-');
     if (!negative)
         take(r, '+');
-    if (!take_number(r, min_digits, 9, &y) || !take(r, '-') || !take_number(r, 1, 2, &m) ||
-        !take(r, '-') || !take_number(r, 1, 2, &d))
+    if (!take_number(r, timestamp ? 1 : 4, 9, &y) || !take(r, '-') ||
+        !take_number(r, 1, digits, &m) || !take(r, '-') || !take_number(r, 1, digits, &d))
         return false;
     if (negative)
         y = -y;
     if (m < 1 || m > 12 || d < 1 || d > 31)
         return false;
     unsigned last = days_in_month(y, (unsigned)m);
-    if (d > last && !clamp)
+    if (d > last && !timestamp)
         return false;
     *ret_days = days_of_date(y, (unsigned)m, d < last ? (unsigned)d : last);
     return true;
 }
 
-/* hh:mm[:ss[.f]] */
-static bool take_time(reader *r, bool seconds, int64_t *ret_ns)
+/* hh:mm:ss[.f]. A timestamp needs no seconds and no digit after the point, and may have 24:00. */
+static bool take_time(reader *r, bool timestamp, int64_t *ret_ns)
 {
     int64_t h, m, s = 0, ns = 0;
-    if (!take_number(r, 1, 2, &h) || !take(r, ':') || !take_number(r, 1, 2, &m))
+    unsigned digits = field_digits(timestamp);
+    if (!take_number(r, 1, digits, &h) || !take(r, ':') || !take_number(r, 1, digits, &m))
         return false;
     bool more = take(r, ':');
-    if ((more && !take_number(r, 1, 2, &s)) || (seconds && !more))
+    if (more ? !take_number(r, 1, digits, &s) : !timestamp)
         return false;
-    if (more && take(r, '.') && !take_fraction(r, &ns))
+    if (more && take(r, '.') && !take_fraction(r, &ns) && !timestamp)
         return false;
-    if (h > 23 || m > 59 || s > 59)
+    bool end_of_day = timestamp && h == 24 && !m && !s && !ns;
+    if ((h > 23 && !end_of_day) || m > 59 || s > 59)
         return false;
     *ret_ns = ((h * 60 + m) * 60 + s) * 1000000000 + ns;
     return true;
 }
 
-/* +hh, +hhmm, +hh:mm */
-static bool take_offset(reader *r, int64_t *ret_minutes)
+/* +hh, +hhmm, +hh:mm or +hh:mm:ss, alone or after UTC, GMT or UT. */
+static bool offset_parse(bytes text, int64_t *ret_s)
 {
-    int64_t h, m = 0;
-    bool negative = take(r, '-');
-    if ((!negative && !take(r, '+')) || !take_number(r, 2, 2, &h))
+    reader r = reader_of(text);
+    int64_t h, m = 0, s = 0;
+    if (text.n > 3 && (!memcmp(text.p, "UTC", 3) || !memcmp(text.p, "GMT", 3)))
+        r.p += 3;
+    else if (text.n > 2 && !memcmp(text.p, "UT", 2))
+        r.p += 2;
+    bool negative = take(&r, '-');
+    if ((!negative && !take(&r, '+')) || !take_number(&r, 2, 2, &h))
         return false;
-    bool colon = take(r, ':');
-    if ((colon || r->p < r->end) && !take_number(r, 2, 2, &m))
+    bool colon = take(&r, ':');
+    if ((colon || r.p < r.end) && !take_number(&r, 2, 2, &m))
         return false;
-    *ret_minutes = (h * 60 + m) * (negative ? -1 : 1);
-    return h <= 18 && m <= 59;
+    if (colon && take(&r, ':') && !take_number(&r, 2, 2, &s))
+        return false;
+    *ret_s = ((h * 60 + m) * 60 + s) * (negative ? -1 : 1);
+    return h <= 18 && m <= 59 && s <= 59 && r.p == r.end;
 }
 
-/* Those that people write; each always means the same, in summer, too. */
-static bool zone_of_name(bytes name, int64_t *ret_minutes)
-{
-    static const struct {
-        const char *name;
-        int minutes;
-    } zones[] = {
-        {"Z", 0},      {"UTC", 0},    {"GMT", 0},     {"UT", 0},     {"WET", 0},    {"WEST", 60},
-        {"BST", 60},   {"CET", 60},   {"MET", 60},    {"CEST", 120}, {"MEST", 120}, {"EET", 120},
-        {"EEST", 180}, {"MSK", 180},  {"IST", 330},   {"SGT", 480},  {"HKT", 480},  {"JST", 540},
-        {"KST", 540},  {"AEST", 600}, {"AEDT", 660},  {"NZST", 720}, {"NZDT", 780}, {"BRT", -180},
-        {"EDT", -240}, {"EST", -300}, {"CDT", -300},  {"CST", -360}, {"MDT", -360}, {"MST", -420},
-        {"PDT", -420}, {"PST", -480}, {"AKST", -540}, {"HST", -600},
-    };
-    for (size_t i = 0; i < sizeof zones / sizeof *zones; i++) {
-        if (!bytes_eq_str(name, zones[i].name))
-            continue;
-        *ret_minutes = zones[i].minutes;
-        return true;
-    }
-    return false;
-}
-
-/* Seconds by which this machine's clocks are ahead of UTC at a moment. */
-static int64_t local_offset_s(int64_t utc_s)
-{
-    time_t t = (time_t)utc_s;
-    struct tm tm;
-    return localtime_r(&t, &tm) ? tm.tm_gmtoff : 0;
-}
-
-/* With or without a blank before; without a zone it is local time. */
+/* The rest of the text, with or without a blank before it. Without a zone it is local time. */
 static bool take_zone(reader *r, int64_t local_s, int64_t *ret_offset_s)
 {
     if (r->p == r->end) {
-        *ret_offset_s = local_offset_s(local_s - local_offset_s(local_s));
+        *ret_offset_s = zone_local_offset(local_s);
         return true;
     }
     take(r, ' ');
-    bytes name = bytes_of(r->p, rd_left(r));
-    int64_t minutes;
-    bool known = zone_of_name(name, &minutes);
-    if (known)
-        r->p = r->end;
-    if (!known && !take_offset(r, &minutes))
-        return false;
-    *ret_offset_s = minutes * 60;
-    return true;
+    bytes zone = rd_take(r, rd_left(r));
+    return offset_parse(zone, ret_offset_s) || zone_offset(zone, local_s, ret_offset_s);
 }
 
 bool timestamp_parse(bytes text, int64_t *ret_ms)
 {
     reader r = reader_of(text);
     int64_t days, ns = 0, offset_s, ms;
-    if (!take_date(&r, 1, true, &days))
+    if (!take_date(&r, true, &days))
         return false;
     bool digit_follows = rd_left(&r) > 1 && isdigit(r.p[1]);
     if (r.p < r.end && (*r.p == 'T' || *r.p == ' ') && digit_follows) {
         r.p++;
-        if (!take_time(&r, false, &ns))
+        if (!take_time(&r, true, &ns))
             return false;
     }
     if (__builtin_mul_overflow(days, 86400000, &ms) ||
         __builtin_add_overflow(ms, ns / 1000000, &ms))
         return false;
-    if (!take_zone(&r, floor_div(ms, 1000), &offset_s) || r.p < r.end)
+    if (!take_zone(&r, floor_div(ms, 1000), &offset_s))
         return false;
     return !__builtin_sub_overflow(ms, offset_s * 1000, ret_ms);
 }
@@ -237,13 +216,13 @@ bool timestamp_parse(bytes text, int64_t *ret_ms)
 bool date_parse(bytes text, int64_t *ret_days)
 {
     reader r = reader_of(text);
-    return take_date(&r, 4, false, ret_days) && r.p == r.end;
+    return take_date(&r, false, ret_days) && r.p == r.end;
 }
 
 bool time_parse(bytes text, int64_t *ret_ns)
 {
     reader r = reader_of(text);
-    return take_time(&r, true, ret_ns) && r.p == r.end;
+    return take_time(&r, false, ret_ns) && r.p == r.end;
 }
 
 void date_print(buf *out, int64_t days)
