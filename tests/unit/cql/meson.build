@@ -6,7 +6,7 @@ cql_node = static_library('cql_node', 'node.c', include_directories: inc,
   dependencies: [cql, runtime_sim, cmocka])
 cql_node_dep = declare_dependency(link_with: cql_node, dependencies: [cql, runtime_sim, cmocka])
 test('cql-script', executable('cql_script_test', 'script_test.c', dependencies: cql_node_dep),
-  args: [files('scripts/compact.txt', 'scripts/conditions.txt', 'scripts/counters.txt', 'scripts/customers.txt', 'scripts/functions.txt', 'scripts/group.txt', 'scripts/json.txt', 'scripts/numbers.txt', 'scripts/options.txt', 'scripts/pages.txt', 'scripts/reference.txt', 'scripts/refusals.txt', 'scripts/rows.txt', 'scripts/schema.txt', 'scripts/terms.txt')], suite: 'unit', timeout: 60)
+  args: [files('scripts/compact.txt', 'scripts/condition_edges.txt', 'scripts/conditions.txt', 'scripts/counters.txt', 'scripts/customers.txt', 'scripts/functions.txt', 'scripts/group.txt', 'scripts/json.txt', 'scripts/literals.txt', 'scripts/numbers.txt', 'scripts/options.txt', 'scripts/pages.txt', 'scripts/reference.txt', 'scripts/refusals.txt', 'scripts/rows.txt', 'scripts/schema.txt', 'scripts/terms.txt')], suite: 'unit', timeout: 60)
 test('cql-select', executable('cql_select_test', 'select_test.c', dependencies: cql_node_dep),
   suite: 'unit', timeout: 60)
 test('cql-execute', executable('cql_execute_test', 'execute_test.c', dependencies: cql_node_dep),
