@@ -408,8 +408,8 @@ int ddl_create_view(ddl_step *s)
         (r = view_options(&w)) < 0 || (r = table_check(s, &w.draft)) < 0)
         return r;
     keep_conditions(s, &w.draft);
-    if (uuid_eq(w.draft.id, (uuid){{0}}))
-        w.draft.id = ddl_new_table_id(s, &w.draft);
+    if ((r = ddl_settle_table_id(s, &w.draft)) < 0)
+        return r;
     schema_put_table(s->now->schema, &w.draft, NULL, s->now->timestamp_us, s->now->now_s,
                      s->rq->arena, s->out);
     ddl_report(s, "CREATED", "TABLE", ks->name, w.name);
