@@ -1,5 +1,6 @@
 /* CREATE, ALTER and DROP TABLE. */
 #include "cql/schema/ddl.h"
+#include "model/schema/dynamic_names.h"
 #include "model/type/foreign.h"
 
 enum { COLUMNS_MAX = 32767, KEY_COLUMNS_MAX = 1024, INDEXES_MAX = 1024 };
@@ -314,6 +315,7 @@ int ddl_settle_table_id(ddl_step *s, table_draft *t)
     if (!uuid_eq(t->id, (uuid){{0}}))
         return check_id(s, &t->id);
     t->id = ddl_new_table_id(s, t);
+    table_draft_unify_names(t, s->now->reach.all, s->rq->arena); /* WITH ID keeps what it states */
     return 0;
 }
 

@@ -1,6 +1,7 @@
 /* The same changes for drafts, as Thrift's system_* calls make them. */
 #include "cql/auth/auth.h"
 #include "cql/schema/ddl.h"
+#include "model/schema/dynamic_names.h"
 
 typedef struct draft_ddl {
     ddl base;
@@ -33,6 +34,7 @@ static int put_draft(ddl_step *s, const table_draft *t)
     table_draft with_id = *t;
     if (uuid_eq(t->id, none))
         with_id.id = ddl_new_table_id(s, t);
+    table_draft_unify_names(&with_id, s->now->reach.all, s->rq->arena);
     int r = table_check(s, &with_id);
     if (r == 0)
         r = check_index_names(s, &with_id);

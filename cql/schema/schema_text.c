@@ -4,6 +4,7 @@
 #include "base/alloc.h"
 #include "base/unicode.h"
 #include "cql/schema/ddl.h"
+#include "model/schema/dynamic_names.h"
 #include "model/schema/names.h"
 
 static const char *text_quoted(arena *a, const char *s)
@@ -57,13 +58,15 @@ static const char *double_text(arena *a, double d)
     return strpbrk(s, ".en") ? s : arena_printf(a, "%s.0", s);
 }
 
-/* A table that is created from this text must number its columns as the files of this one do. */
-static options column_ids(options extensions, arena *a)
+/* A table that is created from this text must number its columns and encode its keys as the files
+ * of this one do. */
+static options storage_extensions(options extensions, arena *a)
 {
     option *ids = arena_array(a, option, extensions.n);
     unsigned n = 0;
     for (unsigned i = 0; i < extensions.n; i++)
-        if (option_is_column_id(&extensions.p[i]))
+        if (option_is_column_id(&extensions.p[i]) ||
+            !strcmp(extensions.p[i].name, SCHEMA_DYNAMIC_NAMES))
             ids[n++] = extensions.p[i];
     return (options){n, ids};
 }
@@ -87,7 +90,7 @@ static void put_options(buf *b, arena *a, const table *t)
     if (!t->view)
         buf_printf(b, "%sdefault_time_to_live = %d", and, o->default_time_to_live_s);
     buf_printf(b, "%sextensions = ", and);
-    text_map(b, a, t->view ? (options){0} : column_ids(o->extensions, a));
+    text_map(b, a, t->view ? (options){0} : storage_extensions(o->extensions, a));
     buf_printf(b, "%sgc_grace_seconds = %d", and, o->gc_grace_s);
     buf_printf(b, "%smax_index_interval = %d", and, o->max_index_interval);
     buf_printf(b, "%smemtable_flush_period_in_ms = %d", and, o->memtable_flush_period_ms);

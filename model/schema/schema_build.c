@@ -9,6 +9,7 @@
 
 #include "base/alloc.h"
 #include "base/must.h"
+#include "model/schema/dynamic_names.h"
 #include "model/schema/replication.h"
 #include "model/schema/schema_build.h"
 #include "model/type/foreign.h"
@@ -213,6 +214,9 @@ static int read_column(void *arg, schema_row *r, err_info *e)
     if (err == 0 && c.type->kind == TYPE_COMPOSITE && c.kind == COLUMN_CLUSTERING &&
         options_get(t->draft.options.extensions, SCHEMA_COMPOSITES))
         err = foreign_composite(b->arena, row_get(r, "type"), &c.type, e);
+    if (err == 0 && c.kind == COLUMN_CLUSTERING &&
+        options_get(t->draft.options.extensions, SCHEMA_DYNAMIC_NAMES))
+        c.type = foreign_unify(b->arena, c.type);
     if (err == 0)
         vec_push(&t->columns, c);
     return err;

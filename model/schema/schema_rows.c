@@ -5,6 +5,7 @@
  * with the same timestamp.
  */
 #include "base/must.h"
+#include "model/schema/dynamic_names.h"
 #include "model/schema/schema_internal.h"
 
 typedef schema_edit change;
@@ -267,6 +268,7 @@ static void put_table(const change *c, const table_draft *t, const table *old)
     table_draft whole = *t;
     table_draft_complete(&whole, c->arena);
     table_draft_write_ids(&whole, c->arena);
+    table_draft_inherit_names(&whole, c->schema, old, c->arena);
     if (t->view)
         put_view_row(c, &whole, old);
     else
