@@ -58,10 +58,10 @@ static int64_t refuse_old_version(native_connection *c, bytes in)
 
 int native_refuse_before_login(size_t length, err_info *e)
 {
-    return err_set(e, ERR_PROTOCOL,
-                   "Request is too big: length %zu exceeds the %d bytes that are allowed before "
-                   "STARTUP and login",
-                   length, BEFORE_LOGIN_MAX);
+    return err_set(
+        e, ERR_PROTOCOL,
+        "Request is too big: length %zu exceeds the %d bytes that are allowed before login", length,
+        BEFORE_LOGIN_MAX);
 }
 
 /* Judges a header: 0, or an error that was answered and ends the connection. */
@@ -87,7 +87,7 @@ static int native_check_header(native_connection *c, const native_header *h)
                     "Request is too big: length %u exceeds maximum allowed length %zu "
                     "(native_transport_max_frame_size)",
                     h->length, max);
-    else if (!c->ready && h->length > BEFORE_LOGIN_MAX)
+    else if (h->length > BEFORE_LOGIN_MAX && !native_is_trusted(c))
         r = native_refuse_before_login(h->length, e);
     if (r == 0) {
         c->version = h->version;
@@ -241,7 +241,7 @@ static int64_t co_fn native_take_messages(native_connection *c)
 {
     for (unsigned taken = 1; !c->base.closing && has_room(c); taken++) {
         native_header h;
-        int64_t need = client_wait_for_reader(&c->base, c->ready);
+        int64_t need = client_wait_for_reader(&c->base, native_is_trusted(c));
         if (need < 0)
             return need;
         bytes in = native_input(c);
@@ -276,7 +276,7 @@ static void co_fn native_run(native_connection *c)
             co_wait(c->worker->env, &c->settled, NO_DEADLINE);
         if (stream_input(c->stream).n >= (size_t)need)
             continue;
-        int r = client_wait(&c->base, (size_t)need, c->ready);
+        int r = client_wait(&c->base, (size_t)need, native_is_trusted(c));
         if (r < 0 && !(r == ERR_TIMEOUT && c->in_flight))
             return;
     }

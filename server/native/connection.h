@@ -51,6 +51,11 @@ enum native_event { EVENT_TOPOLOGY_CHANGE, EVENT_STATUS_CHANGE, EVENT_SCHEMA_CHA
 void co_fn native_serve(worker *w, stream *s, client_door d);
 /* One request: decodes, executes, answers (request.c). */
 void co_fn native_handle(native_connection *c, const native_header *h, bytes body, request *rq);
+/* It has logged in, or need not. */
+static inline bool native_is_trusted(const native_connection *c)
+{
+    return c->ready || !c->base.asks_login;
+}
 /* Where messages are appended. */
 static inline buf *native_output(native_connection *c)
 {

@@ -414,7 +414,7 @@ static void co_fn inflate_elsewhere(inflation *x, size_t n)
 static int co_fn inflate_body(native_call *r, bytes *body)
 {
     size_t n = native_inflated_size(r->c->compression, *body);
-    if (!r->c->ready && n > BEFORE_LOGIN_MAX)
+    if (!native_is_trusted(r->c) && n > BEFORE_LOGIN_MAX)
         return native_refuse_before_login(n, r->rq->err);
     bool allowed = n <= (size_t)r->c->worker->node->config->native_transport_max_frame_size_bytes;
     inflation x = {r, r->rq->arena, *body, allowed ? request_reserve(r->rq, n) : 0};
