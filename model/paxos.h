@@ -2,8 +2,8 @@
  *
  * A decision is a proposal that a majority of the replicas have accepted. Each attempt has a
  * ballot, a time UUID; the microseconds order those of one partition, and no replica agrees to two
- * that have the same. So they are timestamps, too: what is decided later overwrites what was
- * decided before. Whoever asks first hears what may be decided already, and must finish that before
+ * that have the same. A decision's timestamp is at least its ballot's, so it overwrites earlier
+ * decisions. Whoever asks first hears what may be decided already, and must finish that before
  * his own.
  *
  * Pure. Owner: the arena, or whoever has the bytes.
