@@ -17,8 +17,10 @@
 #include "storage/truncate.h"
 #include "storage/write.h"
 
-static int co_fn read_when_memory_is_free(storage *s, storage_table *t, const request *rq,
-                                          const read_command *c, read_result **ret)
+__attribute__((cold)) static int co_fn read_when_memory_is_free(storage *s, storage_table *t,
+                                                                const request *rq,
+                                                                const read_command *c,
+                                                                read_result **ret)
 {
     request own = *rq;
     own.account = rq->arena->account;

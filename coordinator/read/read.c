@@ -41,8 +41,9 @@ static int co_fn read_of_others(coordinator *c, request *rq, const read_request 
 }
 
 /* A range starts somewhere; where one node has every token, it does not matter where. */
-static int co_fn read_replicas(coordinator *c, request *rq, const read_request *q,
-                               read_result **ret)
+__attribute__((always_inline)) static inline int co_fn read_replicas(coordinator *c, request *rq,
+                                                                     const read_request *q,
+                                                                     read_result **ret)
 {
     uint8_t room[TOKEN_FIXED_MAX];
     const read_command *cmd = q->command;
@@ -62,11 +63,24 @@ static int co_fn read_replicas(coordinator *c, request *rq, const read_request *
                                    : read_of_others(c, rq, q, &x, ret);
 }
 
-static int co_fn read_settled(coordinator *c, request *rq, const read_request *q, read_result **ret)
+__attribute__((cold, noinline)) static int co_fn read_when_memory_is_free(coordinator *c,
+                                                                          request *rq,
+                                                                          const read_request *q,
+                                                                          read_result **ret)
 {
-    int r = read_replicas(c, rq, q, ret);
+    int r = NO_MEMORY;
     while (r == NO_MEMORY && (r = request_reserve_refused(rq)) == 0)
         r = read_replicas(c, rq, q, ret);
+    return r;
+}
+
+__attribute__((always_inline)) static inline int co_fn read_settled(coordinator *c, request *rq,
+                                                                    const read_request *q,
+                                                                    read_result **ret)
+{
+    int r = read_replicas(c, rq, q, ret);
+    if (r == NO_MEMORY)
+        r = read_when_memory_is_free(c, rq, q, ret);
     return r == 0 && q->command->index.value.p && (*ret)->differed ? indexes_settle(c, rq, q, ret)
                                                                    : r;
 }

@@ -23,15 +23,18 @@ typedef struct single {
     bytes static_value, value;
     bytes decoded; /* the value that `known` comes from */
     row known;
-    arena large; /* for large values on their way; freed also when the read has to be repeated */
+    arena *large; /* for large values on their way, freed even if the read is repeated; or NULL */
 } single;
 
 static bytes single_keep(single *x, bytes value)
 {
     if (__builtin_expect(value.n <= ACCOUNT_ALLOWANCE, 1))
         return arena_copy(x->reading->arena, value);
-    arena_charge_to(&x->large, x->reading->arena->account);
-    return arena_copy(&x->large, value);
+    if (!x->large) {
+        x->large = arena_new(x->reading->arena, arena);
+        x->large->account = x->reading->arena->account;
+    }
+    return arena_copy(x->large, value);
 }
 
 static int merge_into(single *x, uint8_t part, bytes *into, bytes value)
@@ -324,8 +327,8 @@ int read_single_row(reading *r)
         result = h ? ask_head(&x, h) : ask_sstables(&x);
     if (result == 0)
         result = take_values(&x);
-    if (x.large.chunks)
-        arena_done(&x.large);
+    if (x.large)
+        arena_done(x.large);
     if (result < 0)
         return result;
     partition *p = &x.p;
