@@ -215,7 +215,8 @@ case('function arguments', 5_000, lambda n: [function('f', each(n, 'a# int'), 'i
 
 # ---- functions ----
 case('calls of a long body', 300,
-     lambda n: [function('f', 'a int', 'int', 'if (a > 0) return a; ' + 'a++; ' * n + 'return a;'), update('v = 1'), f'SELECT {each(n, "f(v)")} FROM t'])
+     lambda n: [function('f', 'a int', 'int', 'if (a > 0) return a; ' + 'a++; ' * n + 'return a;'),
+                update('v = 1'), f'SELECT {each(n, "f(v)")} FROM t'])
 case('nested calls of overloads', 3, lambda n: [
     *(function('f', f'a {kind}', kind, 'return a;') for kind in ('int', 'bigint', 'text')), update('v = 1'),
     f'SELECT {"f(" * n}v{")" * n} FROM t'])
