@@ -333,8 +333,9 @@ static void co_fn check_table(races *w, const table *t)
     int32_t key = w->next_key++;
     bool *found = xzalloc((size_t)w->next_key);
     int code = ERR_UNAVAILABLE;
-    for (int tries = 0; code < 0 && tries < 3;
-         tries++) { /* a node may notice only now who was away */
+    /* A node may notice only now which peer was away, and a connection that was cut several times
+     * stalls until its next retransmission. */
+    for (int tries = 0; code < 0 && tries < 15; tries++) {
         agree(w);
         code = insert(w, 0, t, &t->columns[1], key, CL_ALL);
         code = code < 0 ? code : read_table(w, t, found);
