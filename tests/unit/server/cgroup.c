@@ -74,16 +74,16 @@ static void v2_in_a_namespace_of_its_own(void **state)
 static void v1_with_only_the_containers_part_mounted(void **state)
 {
     (void)state;
-    cgroup_limits l = LIMITS_OF(
-        "/proc/self/cgroup",
-        "5:cpuset:/other\n4:memory:/docker/abc/inner\n3:cpu,cpuacct:/docker/abc\n",
-        "/proc/self/mountinfo",
+    const char *mounts =
         "1 0 0:1 /docker/abc /sys/fs/cgroup/memory ro - cgroup cgroup rw,memory\n"
-        "2 0 0:2 /docker/abc /sys/fs/cgroup/cpu,cpuacct ro - cgroup cgroup rw,cpu,cpuacct\n",
-        "/sys/fs/cgroup/memory/memory.limit_in_bytes", "9223372036854771712\n",
-        "/sys/fs/cgroup/memory/inner/memory.limit_in_bytes", "268435456\n",
-        "/sys/fs/cgroup/cpu,cpuacct/cpu.cfs_quota_us", "200000\n",
-        "/sys/fs/cgroup/cpu,cpuacct/cpu.cfs_period_us", "100000\n");
+        "2 0 0:2 /docker/abc /sys/fs/cgroup/cpu,cpuacct ro - cgroup cgroup rw,cpu,cpuacct\n";
+    cgroup_limits l =
+        LIMITS_OF("/proc/self/cgroup",
+                  "5:cpuset:/other\n4:memory:/docker/abc/inner\n3:cpu,cpuacct:/docker/abc\n",
+                  "/proc/self/mountinfo", mounts, "/sys/fs/cgroup/memory/memory.limit_in_bytes",
+                  "9223372036854771712\n", "/sys/fs/cgroup/memory/inner/memory.limit_in_bytes",
+                  "268435456\n", "/sys/fs/cgroup/cpu,cpuacct/cpu.cfs_quota_us", "200000\n",
+                  "/sys/fs/cgroup/cpu,cpuacct/cpu.cfs_period_us", "100000\n");
     assert_int_equal(l.memory_bytes, 268435456);
     assert_int_equal(l.cores, 2);
 }
