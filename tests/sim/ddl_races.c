@@ -133,11 +133,15 @@ static int co_fn say(races *w, unsigned node, const char *text, consistency cl)
     return code;
 }
 
+/* If the connection breaks, the statement may still be waiting for the schema lock, and run later.
+ */
 static void co_fn drop(races *w, unsigned node, const char *text, int64_t *ret_ended_us)
 {
+    enum { STILL_RUNNING_US = 10000000 };
     int code = say(w, node, text, CL_ONE);
-    if (code != ERR_INVALID && code != ERR_REFUSED)
-        *ret_ended_us = now_of(w);
+    int64_t ended_us = now_of(w) + (code == ERR_IO ? STILL_RUNNING_US : 0);
+    if (code != ERR_INVALID && code != ERR_REFUSED && ended_us > *ret_ended_us)
+        *ret_ended_us = ended_us;
 }
 
 static void co_fn change(races *w, unsigned node, unsigned name)
