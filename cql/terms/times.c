@@ -143,7 +143,8 @@ static int64_t add_months(int64_t ms, int64_t months)
     month = (unsigned)(total - year * 12);
     bool leap = month == 1 && year % 4 == 0 && (year <= 1582 || year % 100 || year % 400 == 0);
     unsigned last = lengths[month] + leap;
-    return ms + (days_of_historical_date(year, month + 1, day < last ? day : last) - days) * DAY_MS;
+    int64_t moved = days_of_historical_date(year, month + 1, day < last ? day : last) - days;
+    return (int64_t)((uint64_t)ms + (uint64_t)moved * DAY_MS); /* wraps, as Java's long does */
 }
 
 static int64_t ms_in(duration d)
