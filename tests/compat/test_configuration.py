@@ -1,4 +1,5 @@
 """Every key and property acts, is named in the log, or stops the start; secrets stay out; file modes."""
+import contextlib
 import os
 import pathlib
 import re
@@ -178,7 +179,12 @@ def test_never_purge_tombstones(make_node, never):
 
 def open_to_others(node):
     paths = [p for p in pathlib.Path(node.dir).rglob('*') if 'conf' not in p.parts and p.name != 'output']
-    return {str(p.relative_to(node.dir)) for p in paths if p.stat().st_mode & stat.S_IRWXO}
+    found = set()
+    for path in paths:
+        with contextlib.suppress(FileNotFoundError):  # a running node renames and deletes files
+            if path.stat().st_mode & stat.S_IRWXO:
+                found.add(str(path.relative_to(node.dir)))
+    return found
 
 
 def test_file_modes():
