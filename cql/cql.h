@@ -30,7 +30,7 @@ typedef struct cql_limits {
     int64_t tombstones_warn; /* beyond the coordinator's threshold the read fails */
     bool unsafe_expiration;  /* tables may drop expired data that shadows other data */
     bool functions_disabled; /* nobody makes any */
-    int keyspace_factor;     /* copies in each data centre where a keyspace leaves them open */
+    int keyspace_factor;     /* replication factor for a keyspace that specifies none */
     int64_t function_warn_ms, function_fail_ms; /* for one call; 0: no limit */
     const guardrails *guards;                   /* NULL: none */
 } cql_limits;

@@ -306,14 +306,14 @@ int statement_refresh(cql *q, const request *rq, statement *s, statement **ret)
     *ret = fresh ? s : NULL;
     if (fresh)
         return 0;
-    statement *anew;
-    int r = statement_new(q, rq, s->keyspace, s->ast->text, &anew);
+    statement *renewed;
+    int r = statement_new(q, rq, s->keyspace, s->ast->text, &renewed);
     if (r == 0) {
-        memcpy(anew->info.id, s->info.id, sizeof anew->info.id);
+        memcpy(renewed->info.id, s->info.id, sizeof renewed->info.id);
         static const uint8_t unkept[16];
         if (memcmp(s->info.id, unkept, sizeof unkept))
-            keep_statement(q, anew);
-        *ret = anew;
+            keep_statement(q, renewed);
+        *ret = renewed;
     }
     statement_unref(s);
     return r;

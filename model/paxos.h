@@ -3,8 +3,8 @@
  * A decision is a proposal that a majority of the replicas have accepted. Each attempt has a
  * ballot, a time UUID; the microseconds order those of one partition, and no replica agrees to two
  * that have the same. A decision's timestamp is at least its ballot's, so it overwrites earlier
- * decisions. Whoever asks first hears what may be decided already, and must finish that before
- * his own.
+ * decisions. A proposer learns of any proposal in progress in the prepare phase, and must complete
+ * it before its own.
  *
  * Pure. Owner: the arena, or whoever has the bytes.
  */

@@ -32,7 +32,7 @@ static void co_fn stop(void *arg)
     if (d->stopping)
         return;
     d->stopping = true;
-    node_end_maintenance(d->node); /* a compaction that somebody waits for may take hours */
+    node_end_maintenance(d->node); /* a manual compaction may take hours */
     admin_quiesce(d->admin);
     node_stop(d->node);
     d->admin = admin_free(d->admin);

@@ -70,14 +70,14 @@ void uv_tls_free(tls *base)
 int uv_tls_reload(tls *base, err_info *err)
 {
     uv_tls *t = (uv_tls *)base;
-    tls_context *anew;
+    tls_context *loaded;
     int r =
-        t->engine->context_new(t->options, t->options->quiet ? NULL : base->env->log, &anew, err);
+        t->engine->context_new(t->options, t->options->quiet ? NULL : base->env->log, &loaded, err);
     if (r < 0)
         return r;
     pthread_mutex_lock(&t->lock);
     tls_context *old = t->context;
-    t->context = anew;
+    t->context = loaded;
     pthread_mutex_unlock(&t->lock);
     t->engine->context_free(old);
     return 0;
