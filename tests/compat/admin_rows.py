@@ -1,7 +1,11 @@
 """The permission on ALL MBEANS that each endpoint of the management port must require.
 
-test_admin_access.py fails for an endpoint that has no row here.
+test_admin_access.py fails for an endpoint that has no row here or in a file admin_rows_*.py, whose
+ROWS has the same form.
 """
+import importlib
+import pathlib
+
 ANYONE = {'GET /health', 'GET /metrics'}
 
 
@@ -26,3 +30,8 @@ ROWS = {
         repair/cancel rowcache/clear scrub snapshot snapshot/clear ssl/reload stop thrift/disable thrift/enable
         upgradesstables verify'''),
 }
+
+
+for path in sorted(pathlib.Path(__file__).parent.glob('admin_rows_*.py')):
+    for permission, rows in importlib.import_module(path.stem).ROWS.items():
+        {'ANYONE': ANYONE, **ROWS}[permission].update(rows)
