@@ -302,11 +302,23 @@ def flip(path, at):
         f.write(bytes([byte[0] ^ 0x55]))
 
 
+def end_of_records(path):
+    """The zeros that follow do not mark it: a record may end with zeros, too."""
+    data, at = path.read_bytes(), 24
+    while length := int.from_bytes(data[at:at + 4], 'big'):
+        at += 16 + length
+    return at
+
+
+def fullest_segment(node):
+    return max(files_of(node, 'commitlog/CommitLog-*.log'), key=end_of_records)
+
+
 def test_damaged_commit_log(loaded):
     """Damage of what was synced is no torn tail: nothing may be dropped silently."""
     node, truth = loaded(flush=False)
-    path = files_of(node, 'commitlog/CommitLog-*.log')[-1]
-    at = len(path.read_bytes().rstrip(b'\0')) // 2  # segments are made long in advance
+    path = fullest_segment(node)
+    at = end_of_records(path) // 2
     flip(path, at)
     log = start_expecting_failure(node)
     assert path.name in log
@@ -318,9 +330,9 @@ def test_damaged_commit_log(loaded):
 def test_torn_commit_log(loaded):
     """A tail that was not finished is cut, whatever it holds."""
     node, truth = loaded(flush=False)
-    path = files_of(node, 'commitlog/CommitLog-*.log')[-1]
+    path = fullest_segment(node)
     with open(path, 'r+b') as f:
-        f.seek(len(path.read_bytes().rstrip(b'\0')) + 8)
+        f.seek(end_of_records(path) + 8)
         f.write(os.urandom(100))
     node.start()
     truth.check(node)
