@@ -53,6 +53,8 @@ bool coordinator_has_schema(coordinator *c, env *e, const schema *s);
 ring *coordinator_ring(coordinator *c, env *e);
 /* The newest schema, from any thread (storage names its directories by it). */
 schema *coordinator_newest_schema(coordinator *c);
+/* When a table was created; if that is not recorded, when it was last altered. Worker 0. */
+int64_t coordinator_table_created_us(coordinator *c, const table *t);
 const node_info *coordinator_info(coordinator *c);
 storage *coordinator_storage(coordinator *c);
 struct hints *coordinator_hints(coordinator *c); /* NULL: none are kept */
@@ -123,6 +125,7 @@ typedef enum request_kind {
 void coordinator_get_latencies(coordinator *c, request_kind kind, estimated_histogram *ret);
 void coordinator_get_table_latencies(coordinator *c, const uuid *table, request_kind kind,
                                      estimated_histogram *ret);
+uint64_t coordinator_latency_sum_us(coordinator *c, request_kind kind);
 /* Reads so far whose replicas did not agree. */
 uint64_t coordinator_blocking_repairs(const coordinator *c);
 /* Reads so far of a table that asked one replica more (speculative_retry). Any thread. */

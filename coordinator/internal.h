@@ -3,6 +3,7 @@
 #include <pthread.h>
 #include <stdatomic.h>
 
+#include "base/tally.h"
 #include "base/vec.h"
 #include "coordinator/coordinator.h"
 #include "coordinator/placement/plan.h"
@@ -26,6 +27,7 @@ typedef struct coordinator_worker {
     struct table_latencies *latest; /* latencies.c, as the next two */
     map latencies;
     estimated_histogram took_us[REQUEST_KINDS];
+    tally took_sum_us[REQUEST_KINDS];
 } __attribute__((aligned(64))) coordinator_worker;
 
 /* The rounds that write batches whose coordinators did not (batchlog.c); worker 0. */

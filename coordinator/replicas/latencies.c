@@ -70,7 +70,17 @@ void latency_add_of_table(coordinator *c, const env *e, const uuid *table, reque
 
 void latency_add(coordinator *c, const env *e, request_kind kind, int64_t us)
 {
-    estimated_histogram_add(&c->workers[e->worker].took_us[kind], (uint64_t)us);
+    coordinator_worker *w = &c->workers[e->worker];
+    tally_add(&w->took_sum_us[kind], us);
+    estimated_histogram_add(&w->took_us[kind], (uint64_t)us);
+}
+
+uint64_t coordinator_latency_sum_us(coordinator *c, request_kind kind)
+{
+    uint64_t sum = 0;
+    for (unsigned i = 0; i < c->home->workers; i++)
+        sum += c->workers[i].took_sum_us[kind];
+    return sum;
 }
 
 void coordinator_get_latencies(coordinator *c, request_kind kind, estimated_histogram *ret)

@@ -62,3 +62,9 @@ void history_follow(coordinator *c, const schema *s)
     if (h->newest_us > c->last_change_us)
         c->last_change_us = h->newest_us;
 }
+
+int64_t coordinator_table_created_us(coordinator *c, const table *t)
+{
+    int64_t created_us = table_history_get(&c->schema_sync->history, &t->id).created_us;
+    return created_us ? created_us : t->written_us;
+}

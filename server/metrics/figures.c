@@ -1,0 +1,119 @@
+#include "server/metrics/figures.h"
+
+#include <stdio.h>
+
+#include "coordinator/repair/repair.h"
+#include "storage/maintenance/maintenance.h"
+
+static void add_worker(const worker_stats *s, node_figures *ret)
+{
+    ret->cql_requests += s->native_requests;
+    ret->thrift_requests += s->thrift_requests;
+    ret->active_requests += s->active;
+    ret->connections += s->connections;
+    for (client_error kind = 0; kind < CLIENT_ERROR_KINDS; kind++)
+        ret->errors[kind] += s->client_errors[kind];
+}
+
+static void count_nodes(node *n, node_figures *ret)
+{
+    ring *r = coordinator_ring(n->coordinator, n->home);
+    for (unsigned i = 0; i < r->n_endpoints; i++)
+        ret->nodes_up += r->endpoints[i].alive;
+    ret->nodes_down = r->n_endpoints - ret->nodes_up;
+    ring_unref(r);
+}
+
+void node_get_figures(node *n, node_figures *ret)
+{
+    *ret = (node_figures){
+        .load_bytes = storage_load_bytes(n->storage),
+        .pending_compactions = storage_pending_compactions(n->storage, NULL),
+        .hints = hints_get_stats(coordinator_hints(n->coordinator)),
+    };
+    for (unsigned i = 0; i < n->n_workers; i++)
+        add_worker(&n->workers[i].stats, ret);
+    for (request_kind kind = 0; kind < REQUEST_KINDS; kind++) {
+        coordinator_get_latencies(n->coordinator, kind, &ret->latency_us[kind]);
+        ret->latency_sum_us[kind] = coordinator_latency_sum_us(n->coordinator, kind);
+    }
+    count_nodes(n, ret);
+    disk_get_figures(n->config->data_file_directories.p[0], &ret->data_disk);
+    disk_get_figures(n->config->commitlog_directory, &ret->commitlog_disk);
+    machine_get_figures(&ret->machine);
+}
+
+/* A new node has no record of earlier repairs, but its data is no older than itself. */
+static int64_t exists_since_us(node *n, const table *t)
+{
+    int64_t created_us = coordinator_table_created_us(n->coordinator, t);
+    return created_us > n->first_start_us ? created_us : n->first_start_us;
+}
+
+void co_fn node_get_table_repair(node *n, const table *t, table_repair *ret)
+{
+    repair_summary sum;
+    err_info ignored;
+    arena a;
+    arena_init(&a, 4096);
+    int r = repair_sum_up(n->coordinator, REQUEST(n->home, &a, &ignored), t, &sum);
+    arena_done(&a);
+    *ret = (table_repair){0};
+    if (r < 0 || !sum.replicated)
+        return;
+    int64_t since_us = sum.whole_us ? sum.whole_us : exists_since_us(n, t);
+    int64_t age_s = (env_now_us(n->home) - since_us) / 1000000;
+    *ret = (table_repair){
+        .replicated = true,
+        .share = sum.share,
+        .repaired_us = sum.whole_us,
+        .age_s = age_s > 0 ? age_s : 0,
+        .overdue = t->options.gc_grace_s && age_s > t->options.gc_grace_s,
+    };
+}
+
+static void add_repair(const table *t, const table_repair *x, repair_figures *ret)
+{
+    if (x->age_s > ret->max_age_s)
+        ret->max_age_s = x->age_s;
+    ret->overdue_tables += x->overdue;
+    if (!x->overdue || x->age_s - t->options.gc_grace_s <= ret->age_s - ret->gc_grace_s)
+        return;
+    snprintf(ret->keyspace, sizeof ret->keyspace, "%s", t->keyspace);
+    snprintf(ret->table, sizeof ret->table, "%s", t->name);
+    ret->age_s = x->age_s;
+    ret->gc_grace_s = t->options.gc_grace_s;
+}
+
+void co_fn node_get_repair_figures(node *n, repair_figures *ret)
+{
+    schema *s = coordinator_schema(n->coordinator, n->home);
+    *ret = (repair_figures){0};
+    for (unsigned i = 0; i < s->n_tables; i++) {
+        table_repair x;
+        node_get_table_repair(n, s->tables[i], &x);
+        add_repair(s->tables[i], &x, ret);
+        env_yield_if_due(n->home);
+    }
+    schema_unref(s);
+}
+
+const char *node_why_not_serving(const node *n)
+{
+    static const char *const by_mode[] = {
+        [NODE_STARTING] = "The node has not joined the ring",
+        [NODE_JOINING] = "The node is joining the ring",
+        [NODE_DECOMMISSIONED] = "The node is decommissioned",
+        [NODE_DRAINING] = "The node is draining",
+        [NODE_DRAINED] = "The node is drained",
+        [NODE_STOPPING] = "The node is stopping",
+    };
+    node_mode mode = n->mode;
+    if (n->retired)
+        return "The node stopped serving clients after a disk failure";
+    if (by_mode[mode])
+        return by_mode[mode];
+    if (!n->native_running && !n->thrift_running)
+        return "The node is not listening for clients";
+    return NULL;
+}

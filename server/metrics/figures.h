@@ -1,0 +1,47 @@
+/* figures.h: a node's figures as plain data, for /metrics and the dashboard.
+ *
+ * Counters and histograms count from the start of the process. A rate is the difference between
+ * two readings; histograms of several nodes or periods add up bucket by bucket.
+ *
+ * Thread: worker 0. Suspend: functions marked co_fn.
+ */
+#pragma once
+#include "coordinator/hints/hints.h"
+#include "server/metrics/machine.h"
+#include "server/node.h"
+
+typedef struct node_figures {
+    uint64_t cql_requests, thrift_requests, active_requests, connections;
+    uint64_t errors[CLIENT_ERROR_KINDS];
+    estimated_histogram latency_us[REQUEST_KINDS]; /* as coordinator; also the request counts */
+    uint64_t latency_sum_us[REQUEST_KINDS];
+    unsigned nodes_up, nodes_down; /* as this node sees the cluster, itself included */
+    uint64_t load_bytes;
+    unsigned pending_compactions;
+    hints_stats hints;
+    disk_figures data_disk, commitlog_disk;
+    machine_figures machine;
+} node_figures;
+void node_get_figures(node *n, node_figures *ret);
+
+/* How recently a table's ranges on this node were repaired. */
+typedef struct table_repair {
+    bool replicated;     /* other nodes have replicas; otherwise all fields are 0 */
+    double share;        /* of the ranges that were ever repaired */
+    int64_t repaired_us; /* the least recent repair of a range, wall clock; 0: one had none */
+    int64_t age_s;       /* since then; without a repair, since the table exists on this node */
+    bool overdue;        /* older than gc_grace_seconds, unless that is 0 */
+} table_repair;
+void co_fn node_get_table_repair(node *n, const table *t, table_repair *ret);
+
+typedef struct repair_figures {
+    unsigned overdue_tables;
+    int64_t max_age_s; /* of all replicated tables */
+    /* The table that is overdue for the longest time, if any. */
+    char keyspace[64], table[224];
+    int64_t age_s, gc_grace_s;
+} repair_figures;
+void co_fn node_get_repair_figures(node *n, repair_figures *ret);
+
+/* NULL if the node serves clients. A node that is leaving or moving still does. */
+const char *node_why_not_serving(const node *n);

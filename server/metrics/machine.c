@@ -1,0 +1,93 @@
+#include "server/metrics/machine.h"
+
+#include <mntent.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <sys/statvfs.h>
+#include <sys/sysmacros.h>
+#include <time.h>
+#include <unistd.h>
+
+/* The first n numbers of a file, after a prefix of its first line. */
+static bool read_numbers(const char *path, const char *prefix, uint64_t *ret, unsigned n)
+{
+    char line[512];
+    FILE *f = fopen(path, "re");
+    if (!f)
+        return false;
+    bool ok = fgets(line, sizeof line, f) && strncmp(line, prefix, strlen(prefix)) == 0;
+    fclose(f);
+    char *p = line + strlen(prefix), *end;
+    for (unsigned i = 0; ok && i < n; i++, p = end) {
+        ret[i] = strtoull(p, &end, 10);
+        ok = end != p;
+    }
+    return ok;
+}
+
+static void get_cpu_times(machine_figures *ret)
+{
+    enum { IDLE = 3, IOWAIT, FIELDS = 8 }; /* proc_stat(5); later fields repeat user time */
+    uint64_t ticks[FIELDS], total = 0, per_s = (uint64_t)sysconf(_SC_CLK_TCK);
+    if (!read_numbers("/proc/stat", "cpu ", ticks, FIELDS))
+        return;
+    for (unsigned i = 0; i < FIELDS; i++)
+        total += ticks[i];
+    ret->cpu_total_ms = total * 1000 / per_s;
+    ret->cpu_busy_ms = (total - ticks[IDLE] - ticks[IOWAIT]) * 1000 / per_s;
+}
+
+void machine_get_figures(machine_figures *ret)
+{
+    struct timespec cpu = {0};
+    clock_gettime(CLOCK_PROCESS_CPUTIME_ID, &cpu);
+    *ret = (machine_figures){
+        .cpus = (unsigned)sysconf(_SC_NPROCESSORS_ONLN),
+        .process_cpu_us = (uint64_t)cpu.tv_sec * 1000000 + (uint64_t)cpu.tv_nsec / 1000,
+    };
+    getloadavg(&ret->load_average, 1);
+    get_cpu_times(ret);
+}
+
+static bool read_busy_time(dev_t device, uint64_t *ret_ms)
+{
+    enum { IO_TICKS = 9 }; /* Linux: Documentation/block/stat.rst */
+    char path[64];
+    uint64_t fields[IO_TICKS + 1];
+    snprintf(path, sizeof path, "/sys/dev/block/%u:%u/stat", major(device), minor(device));
+    if (!read_numbers(path, "", fields, IO_TICKS + 1))
+        return false;
+    *ret_ms = fields[IO_TICKS];
+    return true;
+}
+
+/* Files on Btrfs have an anonymous device number; the mount table names the real device. */
+static dev_t block_device(dev_t device)
+{
+    struct mntent m;
+    struct stat st;
+    char text[4096];
+    FILE *mounts = major(device) == 0 ? setmntent("/proc/self/mounts", "re") : NULL;
+    if (!mounts)
+        return device;
+    while (major(device) == 0 && getmntent_r(mounts, &m, text, sizeof text))
+        if (strncmp(m.mnt_fsname, "/dev/", 5) == 0 && stat(m.mnt_dir, &st) == 0 &&
+            st.st_dev == device && stat(m.mnt_fsname, &st) == 0 && S_ISBLK(st.st_mode))
+            device = st.st_rdev;
+    endmntent(mounts);
+    return device;
+}
+
+void disk_get_figures(const char *directory, disk_figures *ret)
+{
+    struct statvfs v;
+    struct stat st;
+    *ret = (disk_figures){0};
+    if (statvfs(directory, &v) < 0 || stat(directory, &st) < 0)
+        return;
+    ret->free_bytes = (uint64_t)v.f_bavail * v.f_frsize;
+    ret->total_bytes = (uint64_t)(v.f_blocks - v.f_bfree) * v.f_frsize + ret->free_bytes;
+    ret->has_busy_time = read_busy_time(block_device(st.st_dev), &ret->busy_ms);
+}

@@ -1,0 +1,26 @@
+/* machine.h: what Linux reports about the machine and its disks.
+ *
+ * These calls read /proc and /sys, which a simulation does not have, and so bypass env.h.
+ *
+ * Thread: any. Errors: none; a figure that cannot be read is 0.
+ */
+#pragma once
+#include <stdbool.h>
+#include <stdint.h>
+
+typedef struct machine_figures {
+    unsigned cpus;
+    double load_average;                /* of the last minute */
+    uint64_t cpu_busy_ms, cpu_total_ms; /* of all CPUs, since the machine started */
+    uint64_t process_cpu_us;
+} machine_figures;
+void machine_get_figures(machine_figures *ret);
+
+/* Of the file system that holds a directory. */
+typedef struct disk_figures {
+    uint64_t total_bytes; /* used and free; without the space that is reserved for root */
+    uint64_t free_bytes;
+    bool has_busy_time; /* false without a block device: tmpfs, overlayfs, NFS, ZFS */
+    uint64_t busy_ms;   /* time in which the device had requests, since the machine started */
+} disk_figures;
+void disk_get_figures(const char *directory, disk_figures *ret);
