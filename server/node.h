@@ -20,12 +20,14 @@
 #include "server/admission.h"
 #include "server/audit/audit.h"
 #include "server/config/config.h"
+#include "server/metrics/client_errors.h"
 #include "server/tracing.h"
 
 typedef struct node node;
 
 typedef struct worker_stats {
     tally native_requests, thrift_requests, errors;
+    tally client_errors[CLIENT_ERROR_KINDS];
     tally connections; /* open now */
     tally active;      /* requests in flight */
 } worker_stats;
@@ -117,6 +119,7 @@ struct node {
     ring *ring; /* the newest snapshot, on worker 0; at first this node alone */
     node_info info;
     uuid host_id;
+    int64_t first_start_us; /* when it chose that ID, wall clock */
     int32_t generation;
     _Atomic node_mode mode;
     atomic_bool native_running, thrift_running;
