@@ -8,6 +8,7 @@ admin_parts = []
 if import('fs').exists('console/meson.build')
   subdir('console')
 endif
+admin = declare_dependency(dependencies: [admin, admin_parts])
 
 # The process: command line, daemon, log. main.c of the daemon starts with these.
 process_lib = static_library('process', 'daemon.c', 'file_modes.c', 'log_file.c', 'options.c',
@@ -32,5 +33,5 @@ server = declare_dependency(link_with: server_lib, include_directories: inc,
   dependencies: [base, config, native, server_thrift, proto_detect, cql])
 
 iliond_exe = executable('iliond', 'main.c', include_directories: inc,
-  dependencies: [whole_program, jemalloc, admin, admin_parts, server, process, runtime_uv], install: true, install_dir: program_dir,
+  dependencies: [whole_program, jemalloc, admin, server, process, runtime_uv], install: true, install_dir: program_dir,
   build_rpath: '$ORIGIN/../runtime/tls', install_rpath: '$ORIGIN')
