@@ -1,11 +1,18 @@
 project('ilion', 'c',
-  version: '0.1.0', license: 'Apache-2.0', meson_version: '>=1.0',
+  version: files('VERSION'), license: 'Apache-2.0', meson_version: '>=1.0',
   default_options: ['c_std=gnu17', 'warning_level=2', 'werror=true',
                     'buildtype=debugoptimized', 'b_pie=false'])
 
 cc = meson.get_compiler('c')
 add_project_arguments('-D_GNU_SOURCE', '-fno-omit-frame-pointer', '-Wstrict-prototypes',
   '-Wmissing-prototypes', '-Wno-missing-field-initializers', language: 'c')
+# Warnings are errors for developers, and for the compiler that CI uses. Another compiler's new
+# warning must not stop a user's release build.
+tested_compiler = cc.get_id() == 'gcc' and cc.version().startswith('12.') and host_machine.cpu_family() == 'x86_64'
+if get_option('buildtype') in ['release', 'plain'] and not tested_compiler
+  message('Warnings are not errors in a release build with this compiler')
+  add_project_arguments('-Wno-error', language: ['c', 'cpp'])
+endif
 # Guesses that depend on how far the optimizer happens to see: told, but no error, so that a release
 # build cannot fail where a debug build passes.
 add_project_arguments(cc.get_supported_arguments('-Wno-error=maybe-uninitialized',
@@ -28,19 +35,25 @@ fs = import('fs')
 whole_program = declare_dependency()
 if get_option('b_pgo') == 'generate'
   add_project_arguments('-fprofile-update=atomic', language: 'c')
-elif get_option('buildtype') == 'release' and cc.get_id() == 'gcc' and fs.is_file(profile)
-  # Another profile configures anew, and its hash builds all anew. ccache looks for a profile of this name.
-  configure_file(input: profile, output: 'fbdata.afdo', capture: true,
-    command: [import('python').find_installation(), '-m', 'tarfile', '-v', '-e', '@INPUT@',
-              meson.current_build_dir()])
-  add_project_arguments('-fprofile-use', '-fprofile-correction', '-Wno-missing-profile',
-    '-Wno-coverage-mismatch', '-Wno-maybe-uninitialized', '-DPROFILE=' + fs.hash(profile, 'md5'), language: 'c')
+elif get_option('buildtype') == 'release' and cc.get_id() == 'gcc'
+  if fs.is_file(profile)
+    # Another profile configures anew, and its hash builds all anew. ccache looks for a profile of this name.
+    configure_file(input: profile, output: 'fbdata.afdo', capture: true,
+      command: [import('python').find_installation(), '-m', 'tarfile', '-v', '-e', '@INPUT@',
+                meson.current_build_dir()])
+    add_project_arguments('-fprofile-use', '-fprofile-correction', '-Wno-missing-profile',
+      '-Wno-coverage-mismatch', '-Wno-maybe-uninitialized', '-DPROFILE=' + fs.hash(profile, 'md5'), language: 'c')
+  else
+    warning('Building without profile-guided optimization: ' + profile + ' is missing (scripts/profile makes it)')
+  endif
   # What depends on whole_program is optimized across files, too: half a minute, too long for every test.
   # Only a plain -flto takes -fno-lto back. Guesses about sizes have been told file by file.
   add_project_arguments('-flto', '-ffat-lto-objects', language: 'c')
   add_project_link_arguments('-fno-lto', language: ['c', 'cpp'])
   whole_program = declare_dependency(link_args: ['-flto', '-flto=auto', '-Wno-stringop-overflow',
     '--param=hot-bb-count-ws-permille=999', copying])
+elif get_option('buildtype') == 'release' and not get_option('b_lto')
+  warning('Building without link-time optimization: use GCC, or configure with -Db_lto=true')
 endif
 
 inc = include_directories('.')
@@ -90,5 +103,5 @@ if cmocka.found()
 endif
 
 doc_dir = get_option('datadir') / 'doc' / 'ilion'
-install_data('LICENSE', 'README.md', '0.version.txt', install_dir: doc_dir)
+install_data('LICENSE', 'README.md', 'CHANGELOG.md', '0.version.txt', install_dir: doc_dir)
 install_subdir('docs', install_dir: doc_dir)

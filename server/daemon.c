@@ -2,15 +2,19 @@
  *
  * Between parent and daemon runs a pipe: one byte 0 means "serving", other bytes are the sentence
  * of an error; the end of the pipe without either means that the daemon died.
+ * Under systemd the node stays in the foreground, and reports its state to $NOTIFY_SOCKET.
  */
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
 #include <signal.h>
+#include <stddef.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/socket.h>
 #include <sys/stat.h>
+#include <sys/un.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -155,8 +159,28 @@ static void say(daemon_link *d, const char *p, size_t n)
     d->fd = -1;
 }
 
+/* The protocol of sd_notify(3) is one datagram; libsystemd would load five more libraries. */
+void daemon_notify(const char *state)
+{
+    const char *path = getenv("NOTIFY_SOCKET");
+    struct sockaddr_un to = {.sun_family = AF_UNIX};
+    size_t n = path ? strlen(path) : 0;
+    if (n == 0 || n > sizeof to.sun_path)
+        return;
+    memcpy(to.sun_path, path, n);
+    if (path[0] == '@') /* an abstract socket */
+        to.sun_path[0] = 0;
+    int fd = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+    if (fd < 0)
+        return;
+    sendto(fd, state, strlen(state), MSG_NOSIGNAL, (struct sockaddr *)&to,
+           (socklen_t)(offsetof(struct sockaddr_un, sun_path) + n));
+    close(fd);
+}
+
 void daemon_ready(daemon_link *d)
 {
+    daemon_notify("READY=1\nSTATUS=");
     if (d->fd < 0)
         return;
     let_go_of_terminal();

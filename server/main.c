@@ -32,6 +32,7 @@ static void co_fn stop(void *arg)
     if (d->stopping)
         return;
     d->stopping = true;
+    daemon_notify("STOPPING=1\nSTATUS=Draining");
     node_end_maintenance(d->node); /* a manual compaction may take hours */
     admin_quiesce(d->admin);
     node_stop(d->node);
@@ -56,14 +57,17 @@ static void co_fn start(void *arg)
     daemon_process *d = arg;
     err_info err = {0};
     env *home = runtime_env(d->runtime, 0);
+    daemon_notify("STATUS=Opening the data files and replaying the commit log");
     int r = node_start(d->node, &err);
     if (r == 0)
         r = admin_start(d->node, stop, d, &d->admin, &err);
-    if (r == 0 && d->config->join_ring)
+    if (r == 0 && d->config->join_ring) {
+        daemon_notify("STATUS=Joining the ring; nodetool netstats shows the progress");
         r = node_join(d->node, &err);
-    else if (r == 0)
+    } else if (r == 0) {
         log_info(home->log, "Not joining ring as requested. Use nodetool join to initiate ring "
                             "joining");
+    }
     if (d->stopping) /* before the node had joined: stop() does the rest */
         return;
     if (r < 0) {
@@ -124,6 +128,7 @@ static int run(daemon_process *d, err_info *err)
         return r;
     logger *log = log_file_logger(d->log);
     log_info(log, "Logging initialized");
+    log_info(log, "Ilion version: " ILION_VERSION);
     for (size_t i = 0; i < c->warnings.n; i++)
         log_warn(log, "%s", c->warnings.p[i]);
     file_modes_restrict_existing(c, log);
@@ -174,6 +179,10 @@ int main(int argc, char **argv)
     raise_file_limit();
     if (options_parse(argc, argv, &d.options, &err) < 0)
         return complain(err.text);
+    if (d.options.ilion_version) {
+        puts("iliond (Ilion) " ILION_VERSION "\nCassandra version: " ILION_RELEASE_VERSION);
+        return 0;
+    }
     if (d.options.help || d.options.version) {
         fputs(d.options.help ? options_usage : ILION_RELEASE_VERSION "\n", stdout);
         return 0;

@@ -8,12 +8,18 @@
 
 const char options_usage[] =
     "usage: iliond [-f] [-p PIDFILE] [-c CONFDIR] [-Dname=value ...]\n"
-    "  -f           stay in the foreground\n"
-    "  -p PIDFILE   write the process id to a file\n"
-    "  -c CONFDIR   where cassandra.yaml is (else $CASSANDRA_CONF, else $CASSANDRA_HOME/conf)\n"
-    "  -Dname=value set a property, such as -Dcassandra.rpc_port=9160\n"
-    "  -v           print the version\n"
-    "  -h           print this\n";
+    "\n"
+    "Starts an Ilion node. Without -f, returns once the node serves clients.\n"
+    "\n"
+    "  -f            stay in the foreground, and log to standard output too\n"
+    "  -p PIDFILE    write the process id to a file\n"
+    "  -c CONFDIR    where cassandra.yaml is (else $CASSANDRA_CONF, else $CASSANDRA_HOME/conf)\n"
+    "  -Dname=value  set a property, such as -Dcassandra.rpc_port=9160\n"
+    "  -v            print the version of Cassandra that clients see\n"
+    "  --version     print Ilion's version\n"
+    "  -h, --help    print this help\n"
+    "\n"
+    "SIGTERM and SIGINT drain and stop the node. SIGHUP reopens the log.\n";
 
 typedef struct parsing {
     launch_options *o;
@@ -67,6 +73,9 @@ static int parse_word(parsing *p, int letter, err_info *e)
     case 'v':
         o->version = true;
         return 0;
+    case 'V':
+        o->ilion_version = true;
+        return 0;
     case 'h':
         o->help = true;
         return 0;
@@ -95,7 +104,7 @@ static void take_properties(launch_options *o)
 int options_parse(int argc, char **argv, launch_options *ret, err_info *e)
 {
     static const struct option longs[] = {
-        {"help", no_argument, NULL, 'h'}, {"version", no_argument, NULL, 'v'}, {0}};
+        {"help", no_argument, NULL, 'h'}, {"version", no_argument, NULL, 'V'}, {0}};
     parsing p = {.o = ret};
     int letter, r = 0;
     *ret = (launch_options){.source = {.conf_dir = environment("CASSANDRA_CONF"),

@@ -19,6 +19,7 @@ typedef struct launch_options {
     config_source source; /* conf_dir, home and properties, for config_load */
     const char *pid_file; /* NULL: none */
     bool foreground, version, help;
+    bool ilion_version; /* --version; -v is the level of Cassandra */
     arena mem;
 } launch_options;
 
@@ -45,6 +46,8 @@ typedef struct daemon_link {
 int daemonize(const char *pid_file, daemon_link *ret, err_info *e);
 /* The same without a fork, for -f: writes the pid file. */
 int daemon_foreground(const char *pid_file, daemon_link *ret, err_info *e);
+/* Sends lines such as STATUS=... to systemd, if systemd started this process. */
+void daemon_notify(const char *state);
 /* The node serves: lets the parent go and the terminal with it. */
 void daemon_ready(daemon_link *d);
 /* Tells the parent (or stderr) why there will be no node; the pid file is again what it was. The

@@ -1,7 +1,7 @@
-/* version.h: what we say we are. The level of Cassandra that clients may expect. */
+/* version.h: the versions of Cassandra and of its protocols that clients may expect. */
 #pragma once
+#include "base/version.h"
 
-#define ILION_VERSION "0.1.0"
 #define ILION_RELEASE_VERSION "4.1.3"
 #define ILION_CQL_VERSION "3.4.6"
 #define ILION_THRIFT_VERSION "19.39.0"

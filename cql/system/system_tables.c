@@ -1,6 +1,7 @@
 /* The virtual tables of keyspace system (and system_virtual_schema): shapes and providers.
  * Shapes as in Cassandra 4.1, plus the schema tables of Cassandra 2 for clients of that age. */
 #include "base/alloc.h"
+#include "base/version.h"
 #include "cql/parse/passwords.h"
 #include "cql/system/shapes.h"
 
@@ -13,6 +14,7 @@ static const column_draft local[] = {P("key", t_text),
                                      R("data_center", t_text),
                                      R("gossip_generation", t_int),
                                      R("host_id", t_uuid),
+                                     R("ilion_version", t_text),
                                      R("listen_address", t_inet),
                                      R("listen_port", t_int),
                                      R("native_protocol_version", t_text),
@@ -156,6 +158,7 @@ static void provide_local(virtual_rows *v)
     virtual_text(v, "bootstrapped", "COMPLETED");
     virtual_text(v, "cluster_name", info->cluster_name);
     virtual_text(v, "cql_version", info->cql_version);
+    virtual_text(v, "ilion_version", ILION_VERSION);
     virtual_text(v, "native_protocol_version", info->native_version);
     virtual_text(v, "thrift_version", info->thrift_version);
     virtual_text(v, "partitioner", partitioner_class(info->partitioner));

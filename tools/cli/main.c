@@ -7,6 +7,7 @@
 
 #include "base/alloc.h"
 #include "base/unicode.h"
+#include "base/version.h"
 #include "tools/cli/assume.h"
 #include "tools/cli/complete.h"
 #include "tools/cli/options.h"
@@ -161,6 +162,7 @@ static int run(const cli_options *o)
 
 int main(int argc, char **argv)
 {
+    version_exit_if_asked("cassandra-cli", argc, argv);
     cli_options o;
     err_info e = {0};
     setlocale(LC_CTYPE, "C.UTF-8");

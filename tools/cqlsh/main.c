@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "base/unicode.h"
+#include "base/version.h"
 #include "tools/cqlsh/interactive.h"
 #include "tools/cqlsh/report.h"
 #include "tools/cqlsh/script.h"
@@ -115,7 +116,7 @@ int main(int argc, char **argv)
     } else if (o.mode == OPTIONS_HELP) {
         fputs(options_usage, stdout);
     } else if (o.mode == OPTIONS_VERSION) {
-        puts("cqlsh " SHELL_VERSION);
+        puts("cqlsh " SHELL_VERSION " (Ilion " ILION_VERSION ")");
     } else {
         status = prepare(&o, &a);
     }

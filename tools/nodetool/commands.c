@@ -6,6 +6,7 @@
 #include <string.h>
 #include <strings.h>
 #include <time.h>
+#include <unistd.h>
 
 #include "base/alloc.h"
 #include "tools/nodetool/format.h"
@@ -167,6 +168,20 @@ static int run_running(const command *c, session *s, err_info *err)
     if (r < 0)
         return r;
     format_running(&s->out, answer, c->params[0]);
+    json_decref(answer);
+    return 0;
+}
+
+/* Scripts expect Cassandra's single line. */
+static int run_version(const command *c, session *s, err_info *err)
+{
+    json_t *answer;
+    int r = http_ask(&s->at, c->method, c->path, &answer, err);
+    if (r < 0)
+        return r;
+    format_version(&s->out, answer);
+    if (s->options->verbose || isatty(STDOUT_FILENO))
+        buf_printf(&s->out, "IlionVersion: %s\n", field_str(answer, "ilion_version"));
     json_decref(answer);
     return 0;
 }
@@ -638,7 +653,9 @@ static const command commands[] = {
      .run = run_verify},
     {"viewbuildstatus", NULL, "<keyspace> <view> | <keyspace.view>",
      "Print whether every node has built a materialized view", 1, 2, .run = run_view_build_status},
-    {"version", NULL, "", "Print the version", 0, 0, GET("version"), .format = format_version},
+    {"version", NULL, "[-v]",
+     "Print the node's Cassandra level, and on a terminal its Ilion version", 0, 0, GET("version"),
+     .run = run_version},
 };
 enum { N_COMMANDS = sizeof commands / sizeof *commands };
 

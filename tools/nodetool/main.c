@@ -5,6 +5,7 @@
 
 #include "base/alloc.h"
 #include "base/unicode.h"
+#include "base/version.h"
 #include "tools/nodetool/commands.h"
 #include "tools/nodetool/password.h"
 #include "tools/nodetool/port.h"
@@ -25,6 +26,15 @@ static int usage(const char *sentence)
     fwrite(out.p, 1, out.n, sentence ? stderr : stdout);
     buf_done(&out);
     return sentence != NULL;
+}
+
+static int print_help(const command *c)
+{
+    buf out = {0};
+    command_help(c, &out);
+    fwrite(out.p, 1, out.n, stdout);
+    buf_done(&out);
+    return 0;
 }
 
 /* One line, however many commands there are. */
@@ -117,6 +127,7 @@ static int run(const command *c, const nodetool_options *o)
 
 int main(int argc, char **argv)
 {
+    version_exit_if_asked("nodetool", argc, argv);
     err_info err = {0};
     nodetool_options o;
     const char **args = xmalloc((size_t)argc * sizeof *args);
@@ -129,6 +140,8 @@ int main(int argc, char **argv)
         fprintf(stderr, "nodetool: no %s: %s\n", o.command, why);
     else if (!c)
         code = complain_unknown(o.command);
+    else if (o.help)
+        code = print_help(c);
     else if (r < 0)
         fprintf(stderr, "%s\nSee 'nodetool help %s'.\n", err.text, o.command);
     else

@@ -26,6 +26,9 @@
     X(ssl_no_verify, "ssl-no-verify", "ssl-no-verify", false, "",                                  \
       "accept any certificate; implies --ssl")                                                     \
     X(print_port, "pp", "print-port", false, "", "show the ports of nodes, too")                   \
+    X(help, "help", "help", false, "", "print the help of nodetool, or of the command")            \
+    X(verbose, "v", "verbose", false, "version",                                                   \
+      "print Ilion's version also into a pipe or a file")                                          \
     X(tokens, "T", "tokens", false, "info", "show all tokens")                                     \
     X(ignore, "i", "ignore", false, "tablestats", "all but the tables given")                      \
     X(resolve_ip, "r", "resolve-ip", false, "status ring describecluster netstats",                \

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/alloc.h"
+#include "base/version.h"
 #include "tools/sstable/tool.h"
 
 static int unusable(const tool *t, const char *what, const char *arg)
@@ -23,6 +24,7 @@ static const tool_option *find_option(const tool_option *o, size_t n, const char
 int tool_options(tool *t, int argc, char **argv, const tool_option *options, size_t n,
                  tool_args *ret_files)
 {
+    version_exit_if_asked(t->name, argc, argv);
     tool_args log = {0};
     const tool_option commitlog = {"--commitlog", NULL, NULL, &log};
     bool ended = false;

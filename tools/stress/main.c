@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/version.h"
 #include "tools/stress/stress.h"
 
 static const char usage[] = "usage: ilion-stress write|read|mixed [options]\n"
@@ -168,6 +169,7 @@ static int parse_option(int c, stress_options *o)
 
 int main(int argc, char **argv)
 {
+    version_exit_if_asked("ilion-stress", argc, argv);
     job j = {.o = {.host = "127.0.0.1",
                    .connections = 50,
                    .in_flight = 1,
