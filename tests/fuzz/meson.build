@@ -1,6 +1,6 @@
 # Parsers under arbitrary bytes: <name>.c defines LLVMFuzzerTestOneInput, corpus/<name> holds its
 # seeds. As tests they replay the corpus and some thousand mutations of it (replay.c). To fuzz:
-#   CC=clang-14 meson setup build-fuzz -Db_sanitize=address,undefined -Db_lundef=false \
+#   CC=clang meson setup build-fuzz -Db_sanitize=address,undefined -Db_lundef=false \
 #     -Dtests=enabled -Dc_args='-fsanitize=fuzzer-no-link -fno-sanitize=pointer-overflow'
 #   ninja -C build-fuzz tests/fuzz/libfuzzer_<name> && build-fuzz/tests/fuzz/libfuzzer_<name> DIR
 fuzz_targets = {
