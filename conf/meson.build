@@ -1,6 +1,15 @@
+defaults_dir = get_option('datadir') / 'ilion' / 'conf'
 install_data('cassandra.yaml', 'cassandra-env.sh', 'cassandra-rackdc.properties',
   'cassandra-topology.properties', 'commitlog_archiving.properties', 'log4j-server.properties',
-  'logback.xml', 'logback-tools.xml', install_dir: get_option('sysconfdir') / 'ilion')
+  'logback.xml', 'logback-tools.xml', install_dir: defaults_dir)
+# The operator's files stay as they are: only missing ones are copied from the defaults.
+meson.add_install_script('sh', '-ec', '''
+  mkdir -p "$DESTDIR$2"
+  for file in "$DESTDIR$1"/*; do
+    target=$DESTDIR$2/${file##*/}
+    [ -e "$target" ] || [ -L "$target" ] || cp "$file" "$target"
+  done''', 'sh', get_option('prefix') / defaults_dir,
+  get_option('prefix') / get_option('sysconfdir') / 'ilion')
 
 # Under a prefix of its own it looks like a directory of Cassandra, too: launchers want these there.
 if get_option('prefix') not in ['/', '/usr', '/usr/local']
