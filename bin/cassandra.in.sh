@@ -26,5 +26,11 @@ if [ -d "$CASSANDRA_HOME/libexec/ilion" ]; then
     : "${ILION_DATA_DIR:=$var/lib/ilion}" "${CASSANDRA_LOG_DIR:=$var/log/ilion}"
 fi
 
+# Files that root created in the package's data directory would keep the service from starting.
+if [ "$CASSANDRA_CONF" = /etc/ilion ] && [ "$(id -u)" = 0 ] &&
+    [ "$(stat -L -c %U "$ILION_DATA_DIR" 2>/dev/null)" = ilion ]; then
+    as_owner='setpriv --reuid=ilion --regid=ilion --init-groups'
+fi
+
 # Ilion needs no Java. Cluster launchers look here for the versions that will do: any.
 java_versions_supported=7,8,9,10,11,12,13,14,15,16,17,18,19,20,21,22,23,24,25
