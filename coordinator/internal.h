@@ -59,6 +59,13 @@ typedef struct index_builds {
     index_progress progress;    /* `lock` */
 } index_builds;
 
+/* repair_summary.c */
+typedef struct repair_summaries {
+    map by_table;
+    token_ring *placed; /* the tokens that they hold for; a reference */
+    uint64_t changes;   /* of system.ilion_repairs */
+} repair_summaries;
+
 struct open_proposal;
 enum { COORDINATOR_MAGIC = 0x434f4f52 };
 
@@ -107,6 +114,7 @@ struct coordinator {
     list watches;
     map retries;   /* speculation.c */
     map latencies; /* latencies.c */
+    repair_summaries repaired;
     vec(truncated_table) truncated;
 };
 

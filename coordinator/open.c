@@ -8,6 +8,7 @@
 #include "coordinator/paxos/paxos.h"
 #include "coordinator/read/speculation.h"
 #include "coordinator/repair/repair_internal.h"
+#include "coordinator/repair/repaired.h"
 #include "coordinator/replicas/key_lock.h"
 #include "coordinator/replicas/latencies.h"
 #include "coordinator/replicas/promises.h"
@@ -178,6 +179,7 @@ coordinator *coordinator_close(coordinator *c)
     }
     latencies_done(c, &c->latencies);
     speculation_done(&c->retries);
+    repair_summaries_clear(&c->repaired);
     snapshots_end(c);
     samples_free(c->samples);
     schema_sync_free(c->schema_sync);

@@ -92,6 +92,7 @@ static int co_fn write_ranges(coordinator *c, request *rq, const repaired_body *
         row_builder_set_int(&row, "repaired_at", b->at_us / 1000);
     }
     int r = replica_apply(c, rq, &list, 1);
+    repair_summaries_forget(c, &b->table);
     if (r == 0)
         tell_storage(c, rq, schema_table_by_id(s, &b->table));
     schema_unref(s);
@@ -125,34 +126,4 @@ void co_fn repaired_note(coordinator *c, request *rq, const repaired_news *x)
         log_warn(rq->env->log, "system.ilion_repairs: %s", rq->err->text);
     gather_wait_all(g);
     gather_leave(g);
-}
-
-/* ---- in all ---- */
-
-int co_fn repair_sum_up(coordinator *c, request *rq, const table *t, repair_summary *ret)
-{
-    const replication *rep;
-    repaired_table known;
-    repair_sessions all;
-    repair_request q = {.keyspace = t->keyspace};
-    unsigned repaired = 0;
-    *ret = (repair_summary){0};
-    if ((t->flags & TABLE_VIRTUAL) || keyspace_replication(t->in, &rep, NULL) < 0 ||
-        rep->strategy == STRATEGY_LOCAL)
-        return 0;
-    ring *r = coordinator_ring(c, rq->env);
-    int result = repair_find_sessions(rq, &q, r, rep, &all);
-    if (result == 0)
-        result = repaired_load(c, rq, &t->id, &known);
-    ret->replicated = result == 0 && all.n_ranges;
-    for (unsigned i = 0; i < all.n && result == 0; i++)
-        for (unsigned k = 0; k < all.list[i].n_ranges; k++) {
-            int64_t at = repaired_since(&known, &all.list[i].ranges[k]);
-            ret->whole_us = !i && !k ? at : at < ret->whole_us ? at : ret->whole_us;
-            repaired += at > 0;
-        }
-    if (ret->replicated)
-        ret->share = (double)repaired / all.n_ranges;
-    ring_unref(r);
-    return result;
 }

@@ -31,3 +31,8 @@ typedef struct repaired_news {
     int64_t at_us;
 } repaired_news;
 void co_fn repaired_note(coordinator *c, request *rq, const repaired_news *x);
+
+/* ---- repair_summary.c ---- */
+/* The table's records have changed. Any thread. */
+void repair_summaries_forget(coordinator *c, const uuid *table);
+void repair_summaries_clear(repair_summaries *all);

@@ -1,0 +1,119 @@
+/* repair_summary.c: how far a table is repaired.
+ *
+ * Computing it compares each of the node's ranges with each record, and monitoring asks for every
+ * table every few seconds. So a summary is cached until the table's records, its replication or the
+ * ring's tokens change.
+ */
+#include <stdlib.h>
+
+#include "base/alloc.h"
+#include "base/hash.h"
+#include "coordinator/repair/repair.h"
+#include "coordinator/repair/repaired.h"
+
+typedef struct cached_summary {
+    uuid table;
+    uint64_t replication; /* a hash of its options */
+    repair_summary summary;
+} cached_summary;
+
+static uint64_t replication_hash(const keyspace *ks)
+{
+    uint64_t h = 0;
+    for (unsigned i = 0; i < ks->replication.n; i++) {
+        h = hash_seeded(bytes_str(ks->replication.p[i].name), h);
+        h = hash_seeded(bytes_str(ks->replication.p[i].value), h);
+    }
+    return h;
+}
+
+void repair_summaries_clear(repair_summaries *all)
+{
+    const map_slot *s;
+    for (size_t i = 0; (s = map_next(&all->by_table, &i));)
+        free(s->value);
+    map_done(&all->by_table);
+    all->by_table = (map){0};
+    if (all->placed)
+        all->placed = token_ring_unref(all->placed);
+}
+
+void repair_summaries_forget(coordinator *c, const uuid *table)
+{
+    pthread_mutex_lock(&c->lock);
+    c->repaired.changes++;
+    free(map_del(&c->repaired.by_table, uuid_bytes(table)));
+    pthread_mutex_unlock(&c->lock);
+}
+
+/* Fills in x->summary, or returns false. */
+static bool cache_get(coordinator *c, const ring *r, cached_summary *x, uint64_t *ret_changes)
+{
+    pthread_mutex_lock(&c->lock);
+    const cached_summary *old = map_get(&c->repaired.by_table, uuid_bytes(&x->table));
+    bool found = old && old->replication == x->replication && c->repaired.placed == r->placed;
+    if (found)
+        x->summary = old->summary;
+    *ret_changes = c->repaired.changes;
+    pthread_mutex_unlock(&c->lock);
+    return found;
+}
+
+/* Unless records were written while it was computed. */
+static void cache_put(coordinator *c, const ring *r, const cached_summary *x, uint64_t changes)
+{
+    repair_summaries *all = &c->repaired;
+    pthread_mutex_lock(&c->lock);
+    bool mostly_dropped = all->by_table.n > 2 * (size_t)c->newest->n_tables;
+    if (all->placed != r->placed || mostly_dropped) {
+        repair_summaries_clear(all);
+        all->placed = token_ring_ref(r->placed);
+    }
+    if (changes == all->changes) {
+        cached_summary *copy = xzalloc(sizeof *copy);
+        *copy = *x;
+        free(map_put(&all->by_table, uuid_bytes(&copy->table), copy));
+    }
+    pthread_mutex_unlock(&c->lock);
+}
+
+static int co_fn compute(coordinator *c, request *rq, const table *t, const ring *r,
+                         repair_summary *ret)
+{
+    repaired_table known;
+    repair_sessions all;
+    repair_request q = {.keyspace = t->keyspace};
+    unsigned repaired = 0;
+    int result = repair_find_sessions(rq, &q, r, t->in->placed, &all);
+    if (result < 0 || !all.n_ranges)
+        return result;
+    result = repaired_load(c, rq, &t->id, &known);
+    if (result < 0)
+        return result;
+    *ret = (repair_summary){.replicated = true, .whole_us = INT64_MAX};
+    for (unsigned i = 0; i < all.n; i++)
+        for (unsigned k = 0; k < all.list[i].n_ranges; k++) {
+            int64_t at = repaired_since(&known, &all.list[i].ranges[k]);
+            ret->whole_us = at < ret->whole_us ? at : ret->whole_us;
+            repaired += at > 0;
+        }
+    ret->share = (double)repaired / all.n_ranges;
+    return 0;
+}
+
+int co_fn repair_sum_up(coordinator *c, request *rq, const table *t, repair_summary *ret)
+{
+    const replication *rep = t->in->placed;
+    uint64_t changes;
+    *ret = (repair_summary){0};
+    if ((t->flags & TABLE_VIRTUAL) || !rep || rep->strategy == STRATEGY_LOCAL)
+        return 0;
+    int result = 0;
+    ring *r = coordinator_ring(c, rq->env);
+    cached_summary x = {.table = t->id, .replication = replication_hash(t->in)};
+    if (!cache_get(c, r, &x, &changes) && (result = compute(c, rq, t, r, &x.summary)) == 0)
+        cache_put(c, r, &x, changes);
+    ring_unref(r);
+    *ret = x.summary;
+    return result;
+}
