@@ -75,14 +75,16 @@ int co_fn state_put(node *n, const char *key, bytes value, err_info *err)
 
 static int co_fn host_id(node *n, arena *a, err_info *err)
 {
-    bytes v;
-    int r = state_get(n, "host_id", a, &v, err);
+    const cell *saved;
+    int r = state_find(n, "host_id", a, &saved, err);
     if (r < 0)
         return r;
-    if (v.n == 16) {
-        memcpy(n->host_id.b, v.p, 16);
+    if (saved && saved->value.n == 16) {
+        memcpy(n->host_id.b, saved->value.p, 16);
+        n->first_start_us = saved->timestamp;
         return 0;
     }
+    n->first_start_us = env_now_us(n->home);
     n->host_id = uuid_random(env_random(n->home), env_random(n->home));
     return state_put(n, "host_id", uuid_bytes(&n->host_id), err);
 }

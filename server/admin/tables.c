@@ -1,8 +1,8 @@
 /* tables.c: counters of tables, as storage keeps them; how far they are repaired. */
 #include <time.h>
 
-#include "coordinator/repair/repair.h"
 #include "server/admin/internal.h"
+#include "server/metrics/figures.h"
 #include "storage/maintenance/maintenance.h"
 #include "storage/storage.h"
 
@@ -21,7 +21,10 @@ static json_t *table_json(coordinator *c, const table *t)
     storage_table_stats x;
     compaction_params p;
     unsigned min, max;
+    storage_histograms h;
     storage_stats(s, &t->id, &x);
+    storage_get_histograms(s, &t->id, &h);
+    estimated_histogram_merge(&h.read_us, &h.scan_us);
     storage_get_thresholds(s, &t->id, &min, &max);
     const struct {
         const char *name;
@@ -40,6 +43,10 @@ static json_t *table_json(coordinator *c, const table *t)
         {"read_us", x.read_us},
         {"writes", x.writes},
         {"write_us", x.write_us},
+        {"read_p50_us", estimated_histogram_percentile(&h.read_us, 0.5)},
+        {"read_p99_us", estimated_histogram_percentile(&h.read_us, 0.99)},
+        {"write_p50_us", estimated_histogram_percentile(&h.write_us, 0.5)},
+        {"write_p99_us", estimated_histogram_percentile(&h.write_us, 0.99)},
         {"bloom_false_positives", x.bloom_false_positives},
         {"bloom_bytes", x.bloom_bytes},
         {"index_bytes", x.index_bytes},
@@ -49,6 +56,7 @@ static json_t *table_json(coordinator *c, const table *t)
         {"pending_compactions", storage_pending_compactions(s, &t->id)},
         {"min_threshold", min},
         {"max_threshold", max},
+        {"gc_grace_s", (uint64_t)t->options.gc_grace_s},
     };
     json_t *o = json_pack("{s:s}", "name", t->name);
     for (size_t i = 0; i < sizeof fields / sizeof *fields; i++)
@@ -61,21 +69,23 @@ static json_t *table_json(coordinator *c, const table *t)
     return o;
 }
 
-/* Of tables of which others have copies. */
-static void co_fn put_repaired(admin_request *q, const table *t, json_t *o)
+/* Only for tables that have other replicas. */
+static void co_fn put_repaired(node *n, const table *t, json_t *o)
 {
-    repair_summary x;
-    err_info ignored;
+    table_repair x;
     char text[40] = "never";
-    coordinator *c = q->node->coordinator;
-    if (repair_sum_up(c, REQUEST(q->node->home, &q->arena, &ignored), t, &x) < 0 || !x.replicated)
+    node_get_table_repair(n, t, &x);
+    if (!x.replicated)
         return;
-    time_t at = x.whole_us / 1000000;
+    time_t at = x.repaired_us / 1000000;
     struct tm tm;
     if (at)
         strftime(text, sizeof text, "%Y-%m-%d %H:%M:%S UTC", gmtime_r(&at, &tm));
     json_object_set_new(o, "percent_repaired", json_real(x.share * 100));
     json_object_set_new(o, "repaired_whole", json_string(text));
+    json_object_set_new(o, "repaired_ms", at ? json_integer(x.repaired_us / 1000) : json_null());
+    json_object_set_new(o, "repair_age_s", json_integer(x.age_s));
+    json_object_set_new(o, "repair_overdue", json_boolean(x.overdue));
 }
 
 static json_t *co_fn keyspace_json(admin_request *q, const schema *s, const keyspace *ks)
@@ -88,8 +98,9 @@ static json_t *co_fn keyspace_json(admin_request *q, const schema *s, const keys
         if ((t->flags & TABLE_VIRTUAL) || (only && strcmp(only, t->name) != 0))
             continue;
         json_t *o = table_json(q->node->coordinator, t);
-        put_repaired(q, t, o);
+        put_repaired(q->node, t, o);
         json_array_append_new(list, o);
+        env_yield_if_due(q->node->home);
     }
     return json_pack("{s:s, s:o}", "name", ks->name, "tables", list);
 }

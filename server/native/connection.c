@@ -32,7 +32,7 @@ void native_answer_error(native_connection *c, int16_t stream, const err_info *e
     size_t at = native_begin(out, &h);
     native_put_error(out, version, e);
     native_finish(c, at);
-    tally_add(&c->worker->stats.errors, 1);
+    tally_add(&c->worker->stats.client_errors[client_error_of(e->code)], 1);
     client_send(&c->base);
 }
 

@@ -465,7 +465,7 @@ __attribute__((cold)) static void answer_error(native_call *r)
                                    bytes_of(err->statement_id, err->statement_id_bytes));
     native_put_error(out, r->c->version, err);
     native_finish(r->c, at);
-    tally_add(&r->c->worker->stats.errors, 1);
+    tally_add(&r->c->worker->stats.client_errors[client_error_of(err->code)], 1);
 }
 
 __attribute__((cold)) static void end_trace(native_call *r)

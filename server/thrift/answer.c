@@ -15,7 +15,7 @@ void thrift_send_error(thrift_session *s, const thrift_call *call, const err_inf
     size_t at = thrift_begin(s, out);
     thrift_encode_error(out, call, e);
     thrift_end(s, out, at);
-    tally_add(&s->worker->stats.errors, 1);
+    tally_add(&s->worker->stats.client_errors[client_error_of(e->code)], 1);
 }
 
 static int give_up(thrift_sink *sink)

@@ -1,0 +1,69 @@
+#include "server/metrics/exposition.h"
+
+#include <math.h>
+
+#include "base/unicode.h"
+
+/* The bucket of an estimated_histogram at which one of ours ends. */
+static unsigned last_bucket(unsigned i)
+{
+    return 8 + 4 * i;
+}
+
+latency_histogram latency_histogram_of(const estimated_histogram *us, uint64_t sum_us)
+{
+    latency_histogram h = {.count = estimated_histogram_count(us), .sum_us = sum_us};
+    uint64_t seen = 0;
+    for (unsigned i = 0, from = 0; i < LATENCY_BUCKETS; i++) {
+        while (from <= last_bucket(i))
+            seen += us->counts[from++];
+        h.at_most[i] = seen;
+    }
+    return h;
+}
+
+void expose_metric(exposition *x, const char *name, const char *type, const char *help)
+{
+    x->name = name;
+    buf_printf(x->out, "# HELP %s %s\n# TYPE %s %s\n", name, help, name, type);
+}
+
+const char *expose_label(exposition *x, const char *labels, const char *name, const char *value)
+{
+    bool valid = unicode_is_valid(bytes_str(value)); /* or Prometheus rejects the whole scrape */
+    buf b = {0};
+    buf_printf(&b, "%s%s%s=\"", labels, *labels ? "," : "", name);
+    for (const uint8_t *p = (const uint8_t *)value; *p; p++) {
+        if (strchr("\\\"\n", *p))
+            buf_u8(&b, '\\');
+        buf_u8(&b, *p == '\n' ? 'n' : *p < 0x80 || valid ? *p : '?');
+    }
+    buf_u8(&b, '"');
+    const char *text = arena_str(x->arena, buf_view(&b));
+    buf_done(&b);
+    return text;
+}
+
+static void put_sample(exposition *x, const char *suffix, const char *labels, double value)
+{
+    buf_printf(x->out, *labels ? "%s%s{%s} %.15g\n" : "%s%s%s %.15g\n", x->name, suffix, labels,
+               value);
+}
+
+void expose_value(exposition *x, const char *labels, double value)
+{
+    if (!isnan(value))
+        put_sample(x, "", labels, value);
+}
+
+void expose_latencies(exposition *x, const char *labels, const latency_histogram *h)
+{
+    for (unsigned i = 0; i < LATENCY_BUCKETS; i++)
+        buf_printf(x->out, "%s_bucket{%s,le=\"%.15g\"} %llu\n", x->name, labels,
+                   (double)estimated_histogram_limit(last_bucket(i)) / 1e6,
+                   (unsigned long long)h->at_most[i]);
+    buf_printf(x->out, "%s_bucket{%s,le=\"+Inf\"} %llu\n", x->name, labels,
+               (unsigned long long)h->count);
+    put_sample(x, "_sum", labels, (double)h->sum_us / 1e6);
+    put_sample(x, "_count", labels, (double)h->count);
+}

@@ -1,0 +1,25 @@
+/* exposition.h: writes the Prometheus text format, version 0.0.4. Pure. */
+#pragma once
+#include "base/arena.h"
+#include "base/estimated_histogram.h"
+
+typedef struct exposition {
+    buf *out;
+    arena *arena;     /* of labels */
+    const char *name; /* of the current metric */
+} exposition;
+
+/* Every fourth bucket of an estimated_histogram, from 10 microseconds to 10 seconds. */
+enum { LATENCY_BUCKETS = 20 };
+typedef struct latency_histogram {
+    uint64_t at_most[LATENCY_BUCKETS], count, sum_us;
+} latency_histogram;
+latency_histogram latency_histogram_of(const estimated_histogram *us, uint64_t sum_us);
+
+/* Starts a metric. Its samples follow. */
+void expose_metric(exposition *x, const char *name, const char *type, const char *help);
+/* Returns `labels` ("": none) with one more. The value may be any text. */
+const char *expose_label(exposition *x, const char *labels, const char *name, const char *value);
+/* Leaves a NAN out. */
+void expose_value(exposition *x, const char *labels, double value);
+void expose_latencies(exposition *x, const char *labels, const latency_histogram *h);
