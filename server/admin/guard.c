@@ -49,7 +49,8 @@ static bool is_own_origin(const guard_headers *h)
 const char *guard_check(const guard_headers *h, const char *own_name)
 {
     if (!h->any_host && !guard_host_allowed(h->host, own_name))
-        return "The Host header must be an IP address, localhost or this machine's name";
+        return "The Host header must be an IP address, localhost, this machine's name or a name "
+               "that admin_host_names lists in cassandra.yaml";
     if (h->origin && !is_own_origin(h))
         return "Requests from pages of another site are refused";
     if (h->fetch_site && strcmp(h->fetch_site, "same-origin") != 0 &&

@@ -172,12 +172,30 @@ static int check_logins(config *c, err_info *e)
     return 0;
 }
 
+/* Anything but a plain DNS name would never equal a request's Host. */
+static int check_admin_host_names(config *c, err_info *e)
+{
+    static const char allowed[] =
+        "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789.-_";
+    config_where at = config_origin(c, &c->admin_host_names);
+    for (size_t i = 0; i < c->admin_host_names.n; i++) {
+        const char *name = c->admin_host_names.p[i];
+        if (!*name || name[strspn(name, allowed)])
+            return config_fail(e, &at,
+                               "'%s' is not a host name; write it without a scheme, port or "
+                               "wildcard, as in db1.example.org",
+                               name);
+    }
+    return 0;
+}
+
 int config_check(config *c, err_info *e)
 {
     static int (*const checks[])(config *, err_info *) = {
-        check_tokens,     check_commitlog_sync, check_directories,
-        check_ports,      check_interfaces,     check_levels,
-        check_authorizer, check_logins,         config_check_encryption};
+        check_tokens,          check_commitlog_sync, check_directories,
+        check_ports,           check_interfaces,     check_levels,
+        check_authorizer,      check_logins,         config_check_encryption,
+        check_admin_host_names};
     int r = 0;
     for (size_t i = 0; i < sizeof checks / sizeof *checks && r == 0; i++)
         r = checks[i](c, e);
