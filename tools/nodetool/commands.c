@@ -709,7 +709,7 @@ static void put_options(buf *out, const char *of)
     if (of ? *(commands) && command_has(commands, of) : !*(commands)) {                            \
         char head[64];                                                                             \
         snprintf(head, sizeof head, "-%s,--%s%s", s, l, (has) ? " <arg>" : "");                    \
-        buf_printf(out, "  %-32s %s\n", head, text);                                               \
+        buf_printf(out, "  %-31s  %s\n", head, text);                                              \
     }
     NODETOOL_OPTIONS(X)
 #undef X
@@ -719,7 +719,7 @@ static void put_command(const command *c, buf *out)
 {
     char *head autofree = xprintf("%s%s%s%s%s", c->name, c->alias ? "|" : "",
                                   c->alias ? c->alias : "", *c->args ? " " : "", c->args);
-    buf_printf(out, "  %-32s %s\n", head, c->what);
+    buf_printf(out, "  %-31s  %s\n", head, c->what);
 }
 
 void commands_help(buf *out)

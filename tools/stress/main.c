@@ -182,10 +182,11 @@ int main(int argc, char **argv)
                    .replication_factor = 1,
                    .wire = &stress_native}};
     int c;
-    if (argc > 1 && (!strcmp(argv[1], "-h") || !strcmp(argv[1], "--help"))) {
-        fputs(usage, stdout);
-        return 0;
-    }
+    for (int i = 1; i < argc; i++)
+        if (!strcmp(argv[i], "-h") || !strcmp(argv[i], "--help")) {
+            fputs(usage, stdout);
+            return 0;
+        }
     if (parse_kind(argc > 1 ? argv[1] : NULL, &j.o.kind) < 0)
         return bad("write, read or mixed?", NULL);
     optind = 2;
