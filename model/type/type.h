@@ -145,6 +145,7 @@ int type_from_text(arena *a, const type *t, bytes text, bytes *ret_value, err_in
 /* CQL literal form: text in quotes when `quoted`, blobs 0x.., timestamps ISO with milliseconds UTC,
  * collections [..] {..} (..). For DESCRIBE, tools, logs. */
 char *type_to_text(arena *a, const type *t, bytes value, bool quoted);
+void type_print(buf *out, const type *t, bytes value, bool quoted); /* the same; keeps NULs */
 
 /* Appends the byte-comparable form. The value is valid (type_validate); null is taken as empty. */
 void type_key_encode(const type *t, bytes value, bool desc, buf *out);

@@ -290,13 +290,18 @@ static void print(buf *out, const type *t, bytes v, bool quoted)
         buf_u8(out, '\'');
 }
 
+void type_print(buf *out, const type *t, bytes value, bool quoted)
+{
+    if (type_validate(t, value, NULL) < 0)
+        put_hex(out, value);
+    else
+        print(out, t, value, quoted);
+}
+
 char *type_to_text(arena *a, const type *t, bytes value, bool quoted)
 {
     buf b = {0};
-    if (type_validate(t, value, NULL) < 0)
-        put_hex(&b, value);
-    else
-        print(&b, t, value, quoted);
+    type_print(&b, t, value, quoted);
     char *s = arena_str(a, buf_view(&b));
     buf_done(&b);
     return s;

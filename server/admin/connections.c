@@ -142,7 +142,8 @@ static json_t *error_json(const admin_request *q, int code)
 /* Returns whether the connection can take another request. */
 static bool respond(admin_request *q, int result)
 {
-    http_response response = {HTTP_STATUS_OK, q->text_type, q->allow, buf_view(&q->text)};
+    http_response response = {q->status ? q->status : HTTP_STATUS_OK, q->text_type, q->allow,
+                              buf_view(&q->text)};
     char *text = NULL;
     if (result < 0) {
         response.status = q->status ? q->status : status_of(result);
@@ -200,6 +201,7 @@ static bool co_fn serve_request(admin_connection *c)
     http_request_done(&q.http);
     arena_done(&q.arena);
     r = send_output(c);
+    account_unref(q.rq.account); /* a handler may have charged its answer to one */
     if (q.stop_process)
         env_post(a->home, a->stop, a->stop_arg);
     return keep && r == 0;

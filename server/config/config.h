@@ -112,8 +112,16 @@ config *config_free(config *c); /* NULL is fine; returns NULL */
  * the config; NULL: none, left to the node, or a password. */
 typedef struct config_setting {
     const char *name, *value;
+    const char *fallback; /* the default; NULL: none, or hidden */
+    bool hidden;          /* a secret */
+    bool idle;            /* accepted, and has no effect */
 } config_setting;
 bool config_next(const config *c, size_t *i, arena *a, config_setting *ret);
+/* One value of a setting of server/settings.h, checked as in the yaml. ERR_INVALID. */
+int config_number_parse(const char *name, const char *text, double highest, double *ret,
+                        err_info *e);
+const char *config_number_text(const char *name, double number, arena *a);
+const char *config_number_choices(const char *name); /* separated by blanks; NULL: any number */
 
 /* The steps of config_load, for tests and for nodes without files. */
 config *config_new(void); /* every key at its default, nothing resolved */

@@ -58,7 +58,9 @@ bool config_next(const config *c, size_t *i, arena *a, config_setting *ret)
         const config_key *k = &config_keys[(*i)++];
         if (k->type >= T_MAP)
             continue;
-        *ret = (config_setting){k->name, config_value_text(c, k, a)};
+        bool hidden = config_is_secret(k->name);
+        *ret = (config_setting){k->name, config_value_text(c, k, a), hidden ? NULL : k->def, hidden,
+                                k->how == LATER};
         return true;
     }
     return false;

@@ -260,6 +260,12 @@ void storage_set_keys_to_save(storage *s, cache_kind kind, uint64_t keys)
     s->keeper->keys_to_save[kind] = keys;
 }
 
+uint64_t storage_keys_to_save(const storage *s, cache_kind kind)
+{
+    must(kind < CACHES_N);
+    return s->keeper->keys_to_save[kind];
+}
+
 void storage_clear_cache(storage *s, cache_kind kind)
 {
     must(kind < CACHES_N);

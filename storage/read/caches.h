@@ -17,6 +17,7 @@ void storage_cache_figures(storage *s, cache_kind kind, cache_figures *ret);
 /* Until the next start. 0 bytes: off. */
 void storage_set_cache_capacity(storage *s, cache_kind kind, uint64_t bytes);
 void storage_set_keys_to_save(storage *s, cache_kind kind, uint64_t keys); /* 0: all */
+uint64_t storage_keys_to_save(const storage *s, cache_kind kind);
 void storage_clear_cache(storage *s, cache_kind kind);
 
 /* Once the tables' options are known: warms the caches, and saves them from now on. */

@@ -1,0 +1,202 @@
+#include "server/settings.h"
+
+#include <strings.h>
+
+#include "base/must.h"
+#include "coordinator/hints/hints.h"
+#include "coordinator/stream/stream.h"
+#include "coordinator/timeouts.h"
+#include "server/node.h"
+#include "storage/maintenance/maintenance.h"
+#include "storage/read/caches.h"
+#include "storage/storage.h"
+
+static const struct {
+    const char *name;
+    double highest;
+} rows[] = {
+#define X(id, name, highest) {name, highest},
+    SETTINGS(X)
+#undef X
+};
+
+static const char *const timeout_kinds[] = {
+    [SETTING_READ_TIMEOUT] = "read",         [SETTING_RANGE_TIMEOUT] = "range",
+    [SETTING_WRITE_TIMEOUT] = "write",       [SETTING_COUNTER_TIMEOUT] = "counterwrite",
+    [SETTING_CAS_TIMEOUT] = "cascontention", [SETTING_TRUNCATE_TIMEOUT] = "truncate"};
+
+const char *setting_name(setting s)
+{
+    return rows[s].name;
+}
+
+setting setting_find(const char *name)
+{
+    setting s = 0;
+    while (s < SETTINGS_N && strcmp(rows[s].name, name) != 0)
+        s++;
+    return s;
+}
+
+setting setting_find_timeout(const char *kind)
+{
+    for (setting s = 0; s < ARRAY_LEN(timeout_kinds); s++)
+        if (strcasecmp(timeout_kinds[s], kind) == 0)
+            return s;
+    return SETTINGS_N;
+}
+
+/* ---- where each value lives ---- */
+
+static cache_kind cache_of(setting s)
+{
+    return s == SETTING_KEY_CACHE_SIZE || s == SETTING_KEY_CACHE_KEYS ? CACHE_KEYS : CACHE_ROWS;
+}
+
+static stream_limit stream_limit_of(setting s)
+{
+    return s == SETTING_STREAM_RATE ? STREAM_LIMIT_ALL : STREAM_LIMIT_OTHER_DCS;
+}
+
+double setting_get(node *n, setting s)
+{
+    hints_settings hints = hints_get(coordinator_hints(n->coordinator));
+    cache_figures cache;
+    switch (s) {
+    case SETTING_SLOW_QUERY_TIMEOUT:
+        return (double)slow_queries_timeout_ms(&n->slow_queries);
+    case SETTING_COMPACTORS:
+        return storage_concurrent_compactions(n->storage);
+    case SETTING_COMPACTION_RATE:
+        return (double)storage_compaction_throughput(n->storage);
+    case SETTING_STREAM_RATE:
+    case SETTING_INTER_DC_STREAM_RATE:
+        return (double)coordinator_stream_limit(n->coordinator, stream_limit_of(s));
+    case SETTING_HINTS:
+        return hints.enabled;
+    case SETTING_HINTS_PAUSED:
+        return hints.paused;
+    case SETTING_HINT_WINDOW:
+        return (double)hints.window_ms;
+    case SETTING_HINT_THROTTLE:
+        return (double)hints.throttle_bytes_per_s;
+    case SETTING_KEY_CACHE_SIZE:
+    case SETTING_ROW_CACHE_SIZE:
+        storage_cache_figures(n->storage, cache_of(s), &cache);
+        return (double)cache.capacity;
+    case SETTING_KEY_CACHE_KEYS:
+    case SETTING_ROW_CACHE_KEYS:
+        return (double)storage_keys_to_save(n->storage, cache_of(s));
+    case SETTING_BACKUPS:
+        return storage_has_backups(n->storage);
+    case SETTING_OLD_PROTOCOLS:
+        return n->old_protocols;
+    case SETTING_TRACE_PROBABILITY:
+        return n->tracing.probability;
+    case SETTING_LOG_LEVEL:
+        return n->home->log ? (int)n->home->log->level : n->config->log_level;
+    default:
+        must(s < ARRAY_LEN(timeout_kinds));
+        return (double)coordinator_timeout_us(n->coordinator, timeout_kinds[s]) / 1000;
+    }
+}
+
+static void apply_to_hints(hints *h, setting s, int64_t v)
+{
+    hints_settings all = hints_get(h);
+    if (s == SETTING_HINTS)
+        all.enabled = v;
+    else if (s == SETTING_HINTS_PAUSED)
+        all.paused = v;
+    else if (s == SETTING_HINT_WINDOW)
+        all.window_ms = v;
+    else
+        all.throttle_bytes_per_s = (uint64_t)v;
+    hints_set(h, &all);
+}
+
+static void apply(node *n, setting s, double value)
+{
+    storage *st = n->storage;
+    int64_t v = (int64_t)value;
+    switch (s) {
+    case SETTING_SLOW_QUERY_TIMEOUT:
+        slow_queries_set_timeout(&n->slow_queries, v);
+        break;
+    case SETTING_COMPACTORS:
+        storage_limit_compactions(st, (unsigned)v, storage_compaction_throughput(st));
+        break;
+    case SETTING_COMPACTION_RATE:
+        storage_limit_compactions(st, storage_concurrent_compactions(st), (uint64_t)v);
+        break;
+    case SETTING_STREAM_RATE:
+    case SETTING_INTER_DC_STREAM_RATE:
+        coordinator_limit_streams(n->coordinator, stream_limit_of(s), (uint64_t)v);
+        break;
+    case SETTING_HINTS:
+    case SETTING_HINTS_PAUSED:
+    case SETTING_HINT_WINDOW:
+    case SETTING_HINT_THROTTLE:
+        apply_to_hints(coordinator_hints(n->coordinator), s, v);
+        break;
+    case SETTING_KEY_CACHE_SIZE:
+    case SETTING_ROW_CACHE_SIZE:
+        storage_set_cache_capacity(st, cache_of(s), (uint64_t)v);
+        break;
+    case SETTING_KEY_CACHE_KEYS:
+    case SETTING_ROW_CACHE_KEYS:
+        storage_set_keys_to_save(st, cache_of(s), (uint64_t)v);
+        break;
+    case SETTING_BACKUPS:
+        storage_set_backups(st, v);
+        break;
+    case SETTING_OLD_PROTOCOLS:
+        n->old_protocols = v;
+        break;
+    case SETTING_TRACE_PROBABILITY:
+        n->tracing.probability = value;
+        break;
+    case SETTING_LOG_LEVEL:
+        if (n->home->log)
+            __atomic_store_n(&n->home->log->level, (log_level)v, __ATOMIC_RELAXED);
+        break;
+    default:
+        must(s < ARRAY_LEN(timeout_kinds));
+        coordinator_set_timeout(n->coordinator, timeout_kinds[s], v * 1000);
+    }
+}
+
+/* ---- changes ---- */
+
+double setting_initial(node *n, setting s)
+{
+    return n->setting_origins[s].known ? n->setting_origins[s].value : setting_get(n, s);
+}
+
+int setting_parse(setting s, const char *text, double *ret, err_info *err)
+{
+    return config_number_parse(rows[s].name, text, rows[s].highest, ret, err);
+}
+
+void setting_set(node *n, setting s, double value)
+{
+    arena a;
+    arena_init(&a, 256);
+    n->setting_origins[s] = (setting_origin){true, setting_initial(n, s)};
+    log_info(n->home->log, "Setting %s to %s until the next start", rows[s].name,
+             config_number_text(rows[s].name, value, &a));
+    apply(n, s, value);
+    arena_done(&a);
+}
+
+bool settings_next(node *n, size_t *i, arena *a, config_setting *ret)
+{
+    if (!config_next(n->config, i, a, ret))
+        return false;
+    setting s = setting_find(ret->name);
+    if (s < SETTINGS_N && setting_get(n, s) != setting_initial(n, s))
+        ret->value = config_number_text(ret->name, setting_get(n, s), a);
+    else if (strcmp(ret->name, "audit_logging_options.enabled") == 0)
+        ret->value = audit_is_enabled(&n->audit) ? "true" : "false";
+    return true;
+}

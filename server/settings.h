@@ -1,0 +1,69 @@
+/* settings.h: the settings that can change while the node runs.
+ *
+ * Every way to change one goes through setting_set: nodetool's endpoints and the dashboard alike.
+ * A change lasts until the node stops. Values are numbers in the units of config.h; a boolean is 0
+ * or 1, and a choice is its index.
+ *
+ * Thread: worker 0, after node_start.
+ */
+#pragma once
+#include "server/config/config.h"
+
+struct node;
+
+#define SETTING_DAY_MS 86400000.0
+#define SETTING_HUGE 0x1p50
+
+/* X(id, name, highest value) */
+#define SETTINGS(X)                                                                                \
+    X(READ_TIMEOUT, "read_request_timeout", SETTING_DAY_MS)                                        \
+    X(RANGE_TIMEOUT, "range_request_timeout", SETTING_DAY_MS)                                      \
+    X(WRITE_TIMEOUT, "write_request_timeout", SETTING_DAY_MS)                                      \
+    X(COUNTER_TIMEOUT, "counter_write_request_timeout", SETTING_DAY_MS)                            \
+    X(CAS_TIMEOUT, "cas_contention_timeout", SETTING_DAY_MS)                                       \
+    X(TRUNCATE_TIMEOUT, "truncate_request_timeout", SETTING_DAY_MS)                                \
+    X(SLOW_QUERY_TIMEOUT, "slow_query_log_timeout", SETTING_DAY_MS)                                \
+    X(COMPACTORS, "concurrent_compactors", 256)                                                    \
+    X(COMPACTION_RATE, "compaction_throughput", SETTING_HUGE)                                      \
+    X(STREAM_RATE, "stream_throughput_outbound", SETTING_HUGE)                                     \
+    X(INTER_DC_STREAM_RATE, "inter_dc_stream_throughput_outbound", SETTING_HUGE)                   \
+    X(HINTS, "hinted_handoff_enabled", 1)                                                          \
+    X(HINTS_PAUSED, "hinted_handoff_paused", 1)                                                    \
+    X(HINT_WINDOW, "max_hint_window", INT32_MAX)                                                   \
+    X(HINT_THROTTLE, "hinted_handoff_throttle", SETTING_HUGE)                                      \
+    X(KEY_CACHE_SIZE, "key_cache_size", SETTING_HUGE)                                              \
+    X(ROW_CACHE_SIZE, "row_cache_size", SETTING_HUGE)                                              \
+    X(KEY_CACHE_KEYS, "key_cache_keys_to_save", INT32_MAX)                                         \
+    X(ROW_CACHE_KEYS, "row_cache_keys_to_save", INT32_MAX)                                         \
+    X(BACKUPS, "incremental_backups", 1)                                                           \
+    X(OLD_PROTOCOLS, "native_transport_allow_older_protocols", 1)                                  \
+    X(TRACE_PROBABILITY, "trace_probability", 1)                                                   \
+    X(LOG_LEVEL, "log_level", 3)
+
+typedef enum setting {
+#define X(id, name, highest) SETTING_##id,
+    SETTINGS(X)
+#undef X
+        SETTINGS_N
+} setting;
+
+/* Of each setting that was ever set: its value before that. */
+typedef struct setting_origin {
+    bool known;
+    double value;
+} setting_origin;
+
+const char *setting_name(setting s);
+/* SETTINGS_N: there is no such setting, or it cannot change. */
+setting setting_find(const char *name);
+setting setting_find_timeout(const char *kind); /* by the names of coordinator/timeouts.h */
+double setting_get(struct node *n, setting s);
+/* The value with which the node started. */
+double setting_initial(struct node *n, setting s);
+/* A value as cassandra.yaml would have it. ERR_INVALID. */
+int setting_parse(setting s, const char *text, double *ret, err_info *err);
+/* Logs the change. */
+void setting_set(struct node *n, setting s, double value);
+
+/* config_next, with the current value of each setting that was changed. */
+bool settings_next(struct node *n, size_t *i, arena *a, config_setting *ret);

@@ -1,0 +1,99 @@
+#include "server/slow_queries.h"
+
+#include "base/log.h"
+#include "base/unicode.h"
+#include "cql/auth/login.h"
+#include "cql/parse/passwords.h"
+
+void slow_queries_init(slow_queries *s, int64_t timeout_ms)
+{
+    recent_init(&s->list);
+    slow_queries_set_timeout(s, timeout_ms);
+}
+
+void slow_queries_done(slow_queries *s)
+{
+    recent_done(&s->list);
+}
+
+void slow_queries_set_timeout(slow_queries *s, int64_t ms)
+{
+    s->timeout_us = ms > 0 && ms < INT64_MAX / 1000 ? ms * 1000 : INT64_MAX;
+}
+
+int64_t slow_queries_timeout_ms(const slow_queries *s)
+{
+    int64_t us = s->timeout_us;
+    return us == INT64_MAX ? 0 : us / 1000;
+}
+
+static bool is_within_rate(slow_queries *s, int64_t now_us)
+{
+    int64_t period = now_us / SLOW_QUERIES_PERIOD_US, last = s->period;
+    if (period > last && atomic_compare_exchange_strong(&s->period, &last, period))
+        s->in_period = 0;
+    return s->in_period++ < SLOW_QUERIES_BURST;
+}
+
+/* The field is zeroed. */
+static void fill(char *field, size_t size, const char *text)
+{
+    bool cut = unicode_fit(field, size - sizeof "...", bytes_str(text)) < strlen(text);
+    if (cut)
+        memcpy(field + strlen(field), "...", sizeof "...");
+}
+
+/* SELECT ON ALL KEYSPACES, which shows the values, does not cover the system keyspaces. */
+static bool may_show_values(const slow_request *what, const char *shape)
+{
+    return !may_hold_password(what->cql) && !strstr(what->keyspace, "system") &&
+           !strcasestr(shape, "system");
+}
+
+static void describe_statement(slow_query *q, const slow_request *what, arena *a)
+{
+    const char *text = "", *shape = "";
+    if (what->cql.p) {
+        size_t n = what->cql.n < REDACTED_PARSE_MAX ? what->cql.n : REDACTED_PARSE_MAX;
+        text = without_passwords(arena_str(a, bytes_of(what->cql.p, n)), a);
+        shape = without_literals(text, a);
+    }
+    fill(q->statement, sizeof q->statement,
+         arena_printf(a, "%s%s%s", what->call ? what->call : "", what->call && *shape ? ": " : "",
+                      shape + strspn(shape, " \t\r\n")));
+    if (!what->call && may_show_values(what, shape))
+        fill(q->with_values, sizeof q->with_values, text);
+}
+
+static void write_to_log(slow_queries *s, logger *log, const slow_query *q)
+{
+    uint64_t skipped = atomic_exchange(&s->skipped, 0);
+    if (skipped)
+        log_info(log, "%llu further slow queries were not logged", (unsigned long long)skipped);
+    log_info(log, "Slow query: <%s>, time %lld msec - slow timeout %lld msec (client %s%s%s)",
+             q->statement, (long long)q->took_us / 1000, (long long)slow_queries_timeout_ms(s),
+             q->client, *q->keyspace ? ", keyspace " : "", q->keyspace);
+}
+
+void slow_query_record(slow_queries *s, const request *rq, const slow_request *what)
+{
+    int64_t now_us = env_mono_us(rq->env);
+    if (what->result == ERR_SYNTAX) /* its values cannot be told from its names */
+        return;
+    s->total++;
+    if (!is_within_rate(s, now_us)) {
+        s->skipped++;
+        return;
+    }
+    slow_query q = {.at_us = env_now_us(rq->env),
+                    .took_us = now_us - what->began_us,
+                    .protocol = what->protocol,
+                    .consistency = what->consistency,
+                    .error = what->result < 0 ? err_text(what->result) : NULL};
+    fill(q.client, sizeof q.client, rq->client);
+    fill(q.user, sizeof q.user, user_name(rq->user));
+    fill(q.keyspace, sizeof q.keyspace, what->keyspace);
+    describe_statement(&q, what, rq->arena);
+    recent_add(&s->list, &q, sizeof q);
+    write_to_log(s, rq->env->log, &q);
+}

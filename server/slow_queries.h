@@ -1,0 +1,53 @@
+/* slow_queries.h: requests that took longer than slow_query_log_timeout on this coordinator.
+ *
+ * A front end asks slow_query_is_due after each request, and describes the request only then. Under
+ * overload every request is slow, so at most SLOW_QUERIES_BURST are recorded in each period of
+ * SLOW_QUERIES_PERIOD_US, and the rest are counted. The log shows no values of a statement, and
+ * nothing shows a password.
+ *
+ * Owner: the node. Thread: any worker.
+ */
+#pragma once
+#include "base/recent.h"
+#include "runtime/request.h"
+
+enum { SLOW_QUERIES_BURST = 50, SLOW_QUERIES_PERIOD_US = 5000000 };
+
+typedef struct slow_queries {
+    _Atomic int64_t timeout_us; /* INT64_MAX: off */
+    recent list;                /* of slow_query */
+    _Atomic int64_t period;
+    _Atomic uint64_t in_period, total, skipped; /* skipped: since the last line of the log */
+} slow_queries;
+
+/* Texts are valid UTF-8 and may be empty. */
+typedef struct slow_query {
+    int64_t at_us, took_us;
+    const char *protocol, *consistency, *error; /* static; the last two may be NULL */
+    char client[64], user[128], keyspace[64];
+    char statement[1024];   /* with ? for each literal */
+    char with_values[1024]; /* empty if it may concern a password or a system keyspace */
+} slow_query;
+
+typedef struct slow_request {
+    const char *protocol, *consistency; /* static */
+    const char *keyspace;               /* of the session */
+    const char *call;                   /* what it is, in words that hold no values; or NULL */
+    bytes cql;                          /* its statement in CQL 3, or null */
+    int64_t began_us;                   /* env_mono_us */
+    int result;
+} slow_request;
+
+void slow_queries_init(slow_queries *s, int64_t timeout_ms);
+void slow_queries_done(slow_queries *s);
+/* 0: off. */
+void slow_queries_set_timeout(slow_queries *s, int64_t ms);
+int64_t slow_queries_timeout_ms(const slow_queries *s);
+
+static inline bool slow_query_is_due(const slow_queries *s, env *e, int64_t began_us)
+{
+    int64_t timeout_us = atomic_load_explicit(&s->timeout_us, memory_order_relaxed);
+    return __builtin_expect(env_mono_us(e) - began_us > timeout_us, 0);
+}
+void slow_query_record(slow_queries *s, const request *rq, const slow_request *what)
+    __attribute__((cold));
