@@ -1,5 +1,8 @@
 #!/usr/bin/env python3
-"""Writes the C table of static files (files.h): embed.py OUTPUT SOURCE_ROOT FILE..."""
+"""Writes the C table of static files (files.h): embed.py OUTPUT DEPFILE DIRECTORY [FILE...]
+
+The table holds the directory's files and the further ones, each as /web/NAME.
+"""
 import pathlib
 import sys
 
@@ -13,18 +16,20 @@ TYPES = {
 }
 
 
-def row(root: pathlib.Path, file: pathlib.Path) -> str:
-    if file.suffix not in TYPES:
-        sys.exit(f'{file}: no content type for {file.suffix}; add one to {__file__}')
+def row(file: pathlib.Path) -> str:
     content = file.read_bytes()
     literal = ''.join(f'\\{byte:o}' for byte in content)
-    return f'    {{"/{file.relative_to(root)}", "{TYPES[file.suffix]}", "{literal}", {len(content)}}},\n'
+    return f'    {{"/web/{file.name}", "{TYPES[file.suffix]}", "{literal}", {len(content)}}},\n'
 
 
 def main() -> None:
-    output, root, *files = (pathlib.Path(argument).resolve() for argument in sys.argv[1:])
-    rows = ''.join(row(root, file) for file in files)
+    output, depfile, directory, *further = map(pathlib.Path, sys.argv[1:])
+    files = sorted(file for file in directory.iterdir() if file.suffix in TYPES and file.is_file())
+    rows = ''.join(map(row, files + further))
     output.write_text(f'#include "server/admin/files.h"\n\nconst static_file static_files[] = {{\n{rows}    {{0}}}};\n')
+    # The directory's own time changes when a file is added.
+    inputs = ' '.join(str(path).replace(' ', '\\ ') for path in [directory, *files])
+    depfile.write_text(f'{output}: {inputs}\n')
 
 
 if __name__ == '__main__':

@@ -24,9 +24,10 @@ int co_fn admin_file(admin_request *q)
     return serve(q, q->path);
 }
 
-/* Only browsers get the page; an API client with a wrong path gets the JSON error. */
+/* Browsers and curl get the page. A caller that asks for JSON, or for no type, gets the error. */
 int co_fn admin_index(admin_request *q)
 {
     const char *accept = http_header(&q->http, "Accept");
-    return accept && strstr(accept, "text/html") ? serve(q, "/web/index.html") : no_file(q);
+    bool wants_page = accept && (strstr(accept, "text/html") || strstr(accept, "*/*"));
+    return wants_page ? serve(q, "/web/index.html") : no_file(q);
 }

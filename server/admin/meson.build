@@ -4,10 +4,9 @@ jansson = dependency('jansson')
 admin_guard_lib = static_library('admin_guard', 'guard.c', include_directories: inc)
 admin_guard = declare_dependency(link_with: admin_guard_lib, include_directories: inc)
 
-static_files = custom_target('static_files', output: 'static_files.c',
-  input: files('../../web/index.css', '../../web/index.html'),
-  command: [import('python').find_installation(), files('embed.py'), '@OUTPUT@',
-            meson.project_source_root(), '@INPUT@'])
+static_files = custom_target('static_files', output: 'static_files.c', depfile: 'static_files.d',
+  command: [import('python').find_installation(), files('embed.py'), '@OUTPUT@', '@DEPFILE@',
+            meson.project_source_root() / 'web'])
 
 admin_lib = static_library('admin', static_files,
   # the port

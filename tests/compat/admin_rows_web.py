@@ -1,0 +1,2 @@
+"""The permissions of the endpoints in endpoints_web.def; see admin_rows.py."""
+ROWS = {'SELECT': {'GET /api/v1/session'}}

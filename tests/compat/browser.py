@@ -1,0 +1,112 @@
+"""Headless Chromium for the dashboard's tests, driven by playwright-core (clients/browser.js).
+
+Tests call Playwright's JavaScript API, with keyword arguments as the final options object:
+
+    page.getByRole('button', name='Flush').click()
+    page.getByText(re.compile('3 nodes')).waitFor()
+"""
+import contextlib
+import itertools
+import json
+import os
+import shutil
+import subprocess
+import threading
+from concurrent.futures import ThreadPoolExecutor
+
+import pytest
+
+import clients
+from test_ring import SOON_SURE, a_ring
+
+PATIENCE_MS = 60000
+
+
+class Remote:
+    """An object in the Node.js process, or one of its properties."""
+
+    def __init__(self, process, number, path=()):
+        self._process, self._number, self._path = process, number, path
+
+    def __getattr__(self, name):
+        return Remote(self._process, self._number, (*self._path, name))
+
+    def __call__(self, *args, **options):
+        call = [self._number, '.'.join(self._path), [*args, options] if options else args]
+        print(json.dumps(call, default=lambda regexp: {'$regexp': regexp.pattern}), file=self._process.stdin, flush=True)
+        answer = json.loads(self._process.stdout.readline())
+        assert 'error' not in answer, answer['error']
+        return Remote(self._process, answer['object']) if 'object' in answer else answer.get('value')
+
+
+class Browser:
+    def __init__(self, process):
+        self.remote = Remote(process, 0)
+        self.pages = []
+
+    def open(self, node, path='', **options):
+        """A page of a node's dashboard, such as 'nodes/127.0.0.2', in a browser profile of its own."""
+        page = self.remote.open({'viewport': {'width': 1360, 'height': 900}, **options}, PATIENCE_MS)
+        self.pages.append(page)
+        page.goto(f'http://{node.host}:{node.admin_port}/#/{path}')
+        return page
+
+    def close_pages(self):
+        """Fails if a page has logged an error, thrown an exception or violated the security policy."""
+        while self.pages:
+            self.pages.pop().close()
+        assert self.remote.problems() == []
+
+
+@contextlib.contextmanager
+def launched():
+    program = os.environ.get('CHROMIUM') or shutil.which('chromium')
+    if not program:
+        pytest.skip('chromium is not installed')
+    modules = clients.npm('playwright-core@1') / 'node_modules'
+    with subprocess.Popen(['node', clients.PROGRAMS / 'browser.js', program], text=True, stdin=subprocess.PIPE,
+                          stdout=subprocess.PIPE, env={**os.environ, 'NODE_PATH': str(modules)}) as process:
+        yield Browser(process)
+
+
+@pytest.fixture(scope='module')
+def chromium():
+    with launched() as browser:
+        yield browser
+
+
+@pytest.fixture
+def browser(chromium):
+    yield chromium
+    chromium.close_pages()
+
+
+def log_in(page, role, password):
+    page.getByLabel('Role').fill(role)
+    page.getByLabel('Password').fill(password)
+    page.locator('form').getByRole('button', name='Log in').click()
+
+
+@contextlib.contextmanager
+def loaded_ring(config=''):
+    """Three nodes, with a client of the first that writes and reads shop.orders until the end. Has .session."""
+    with a_ring(SOON_SURE + config) as ring, ring.cluster(ring.nodes[0]) as cluster, ThreadPoolExecutor() as pool:
+        ring.session = cluster.connect()
+        ring.session.execute("CREATE KEYSPACE shop WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 3}")
+        ring.session.execute('CREATE TABLE shop.orders (customer text, id int, total int, PRIMARY KEY (customer, id))')
+        ended = threading.Event()
+
+        def load():
+            for i in itertools.count():
+                if ended.wait(0.02):
+                    return
+                with contextlib.suppress(Exception):  # tests stop nodes
+                    customer = 'busy' if i % 2 else f'c{i}'
+                    ring.session.execute('INSERT INTO shop.orders (customer, id, total) VALUES (%s, %s, 1)', (customer, i))
+                    ring.session.execute('SELECT * FROM shop.orders WHERE customer = %s LIMIT 1', (customer,))
+
+        pool.submit(load)
+        try:
+            yield ring
+        finally:
+            ended.set()

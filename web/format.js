@@ -1,0 +1,35 @@
+// Figures as text. A missing figure (null, undefined or NaN) is shown as a dash.
+
+export const MISSING = '–';
+
+const orMissing = (format) => (value, ...rest) => (
+  Number.isFinite(value) ? format(value, ...rest) : MISSING);
+
+const threeDigits = (value) => String(Number(value >= 100 ? value.toFixed(0) : value.toPrecision(3)));
+
+function scaled(value, base, units) {
+  let i = 0;
+  for (; Math.abs(value) >= base && i < units.length - 1; i++) value /= base;
+  return threeDigits(value) + units[i];
+}
+
+export const count = orMissing((n) => Math.round(n).toLocaleString('en-US'));
+export const number = orMissing((n) => scaled(Number(n.toFixed(2)), 1000, ['', 'k', 'M', 'G', 'T']));
+export const rate = orMissing((perSecond) => `${number(perSecond)}/s`);
+export const bytes = orMissing((n) => scaled(n, 1024, [' B', ' KiB', ' MiB', ' GiB', ' TiB', ' PiB']));
+export const micros = orMissing((us) => scaled(us, 1000, [' µs', ' ms', ' s']));
+export const percent = orMissing((share) => `${Number((100 * share).toFixed(1))}%`);
+
+export const duration = orMissing((seconds) => {
+  const [unit, size] = [['d', 86400], ['h', 3600], ['min', 60]].find(([, s]) => seconds >= 2 * s) || ['s', 1];
+  return `${Math.max(0, Math.floor(seconds / size))} ${unit}`;
+});
+
+export const ago = orMissing((ageMs) => `${duration(ageMs / 1000)} ago`);
+
+// In the browser's time zone.
+export const clock = orMissing((ms) => new Date(ms).toLocaleTimeString('en-GB'));
+export const day = orMissing((ms) => new Date(ms).toLocaleDateString('en-US', { month: 'short', day: 'numeric' }));
+export const time = orMissing((ms) => `${day(ms)}, ${clock(ms)}`);
+
+export const plural = (n, noun) => `${count(n)} ${noun}${n === 1 ? '' : 's'}`;
