@@ -1,0 +1,88 @@
+"""meson install, the generated manual pages and completions, and what a node reports to systemd."""
+import os
+import re
+import signal
+import socket
+import subprocess
+
+import pytest
+
+from conftest import ROOT, Node, require_program
+
+
+def run(*command):
+    done = subprocess.run(command, capture_output=True, text=True, stdin=subprocess.DEVNULL, timeout=300)
+    assert done.returncode == 0, done
+    return done.stdout
+
+
+def install(destination):
+    """Returns the prefix."""
+    run('meson', 'install', '-C', require_program().parents[1], '--no-rebuild', '--destdir', destination)
+    return next(destination.rglob('libexec')).parent
+
+
+@pytest.fixture(scope='module')
+def prefix(tmp_path_factory):
+    path = install(tmp_path_factory.mktemp('with space'))
+    run(ROOT / 'debian/help-pages', path, '1.2.3')
+    return path
+
+
+def test_installing_again_keeps_the_configuration(tmp_path):
+    defaults = install(tmp_path) / 'share/ilion/conf'
+    conf = next(tmp_path.rglob('etc/ilion'))
+    missing, *edited = sorted(conf.iterdir())
+    assert conf / 'cassandra.yaml' in edited
+    missing.unlink()
+    for file in edited:
+        file.write_text('# edited\n')
+    install(tmp_path)
+    assert {file.read_text() for file in edited} == {'# edited\n'}
+    assert missing.read_text() == (defaults / missing.name).read_text() == (ROOT / 'conf' / missing.name).read_text()
+
+
+def test_manual_pages(prefix):
+    pages = prefix / 'share/man/man1'
+    assert 'COMPACTION' in (pages / 'nodetool.1').read_text()
+    assert '\\-\\-skip\\-flush' in (pages / 'nodetool.1').read_text()
+    assert '.SH SYNOPSIS\n\\&cassandra [\\-f]' in (pages / 'cassandra.1').read_text()
+
+
+@pytest.mark.parametrize('line, expected', [
+    ('nodetool -h 127.0.0.1 decom', 'decommission'), ('nodetool help cfst', 'cfstats'),
+    ('nodetool snapshot --skip', '--skip-flush'), ('nodetool status --skip', ''), ('nodetool status decom', ''),
+    ('cqlsh --exec', '--execute'), ('ilion-stress mi', 'mixed'), ('sstabledump --c', '--commitlog')])
+def test_completion(prefix, line, expected):
+    script = '''source "$0"; COMP_WORDS=("$@"); COMP_CWORD=$(($# - 1))
+                $(complete -p "$1" | grep -o '_ilion\\w*'); echo "${COMPREPLY[*]}"'''
+    words = line.split()
+    assert run('bash', '-c', script, prefix / 'share/bash-completion/completions' / words[0], *words) == expected + '\n'
+
+
+def test_build_dependencies_agree():
+    def names(file, pattern):
+        return set(re.findall(r'[a-z][\w.+-]+', ' '.join(re.findall(pattern, (ROOT / file).read_text(), re.S))))
+    setup = names('scripts/setup', r'\n(?:build|package)=\((.*?)\)')
+    assert setup ^ names('debian/control', r'Build-Depends:(.*?)\n\n') == {
+        'build-essential', 'ccache', 'debhelper', 'debhelper-compat'}
+
+
+@pytest.mark.parametrize('abstract', [False, True])
+def test_readiness_and_shutdown_are_reported(abstract):
+    node = Node(require_program())
+    path = os.path.join(node.dir, 'notify')
+    node.environment['NOTIFY_SOCKET'] = '@' * abstract + path
+    try:
+        with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as systemd:
+            systemd.bind('\0' * abstract + path)
+            systemd.settimeout(120)
+            node.launch()
+            while b'READY=1' not in systemd.recv(999).split():
+                pass
+            assert all(map(node.answers, (node.native_port, node.rpc_port, node.admin_port)))
+            node.process.send_signal(signal.SIGTERM)
+            assert b'STOPPING=1' in systemd.recv(999).split()
+        assert node.process.wait(120) == 0
+    finally:
+        node.remove()
