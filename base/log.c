@@ -1,19 +1,60 @@
 #include "base/log.h"
 
 #include <stdarg.h>
+#include <stddef.h>
 #include <stdio.h>
 #include <time.h>
 
+#include "base/log_history.h"
 #include "base/unicode.h"
+
+static int64_t wall_clock_us(void)
+{
+    struct timespec t;
+    clock_gettime(CLOCK_REALTIME, &t);
+    return t.tv_sec * 1000000LL + t.tv_nsec / 1000;
+}
+
+static void keep(log_history *h, const char *task, log_level level, const char *text)
+{
+    log_entry e = {wall_clock_us(), level, task};
+    size_t n = unicode_fit(e.text, sizeof e.text - 1, bytes_str(text));
+    size_t size = offsetof(log_entry, text) + n + 1;
+    if (level >= LOG_WARN)
+        recent_add(&h->lists[level == LOG_WARN ? LOG_WARNINGS : LOG_ERRORS], &e, size);
+    if (task)
+        recent_add(&h->lists[level >= LOG_WARN ? LOG_FAILED : LOG_FINISHED], &e, size);
+}
+
+__attribute__((format(printf, 6, 0))) static void write_message(logger *l, const char *task,
+                                                                log_level level, const char *file,
+                                                                int line, const char *fmt,
+                                                                va_list ap)
+{
+    char text[2048];
+    vsnprintf(text, sizeof text, fmt, ap);
+    if (l->history && (task || level >= LOG_WARN))
+        keep(l->history, task, level, text);
+    if (!task || level >= l->level)
+        l->write(l, level, file, line, text);
+}
 
 void log_write(logger *l, log_level level, const char *file, int line, const char *fmt, ...)
 {
-    char text[2048];
     va_list ap;
     va_start(ap, fmt);
-    vsnprintf(text, sizeof text, fmt, ap);
+    write_message(l, NULL, level, file, line, fmt, ap);
     va_end(ap);
-    l->write(l, level, file, line, text);
+}
+
+void log_task_write(logger *l, const char *task, log_level level, const char *file, int line,
+                    const char *fmt, ...)
+{
+    va_list ap;
+    va_start(ap, fmt);
+    if (l)
+        write_message(l, task, level, file, line, fmt, ap);
+    va_end(ap);
 }
 
 int log_format(char *out, int cap, log_level level, const char *thread, int64_t now_us,
@@ -41,12 +82,9 @@ int log_format(char *out, int cap, log_level level, const char *thread, int64_t 
 
 static void write_stderr(logger *l, log_level level, const char *file, int line, const char *text)
 {
-    struct timespec t;
     char out[2304];
     (void)l;
-    clock_gettime(CLOCK_REALTIME, &t);
-    log_format(out, sizeof out, level, "main", t.tv_sec * 1000000LL + t.tv_nsec / 1000, file, line,
-               text);
+    log_format(out, sizeof out, level, "main", wall_clock_us(), file, line, text);
     fputs(out, stderr);
 }
 

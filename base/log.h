@@ -15,6 +15,7 @@ typedef struct logger {
     log_level level;
     /* Takes one message without its newline. */
     void (*write)(struct logger *l, log_level level, const char *file, int line, const char *text);
+    struct log_history *history; /* log_history.h; NULL: nothing is kept */
 } logger;
 
 void log_write(logger *l, log_level level, const char *file, int line, const char *fmt, ...)

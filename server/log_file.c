@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "base/alloc.h"
+#include "base/log_history.h"
 #include "base/must.h"
 
 enum { ROLL_BYTES = 20 * 1000 * 1000, ROLL_FILES = 10, LINE_MAX_BYTES = 2560 };
@@ -22,6 +23,7 @@ struct log_file {
     long size, limit;
     bool to_stdout;
     pthread_mutex_t lock;
+    log_history history;
 };
 
 static int make_parents(const char *path)
@@ -103,12 +105,14 @@ static void write_line(logger *base, log_level level, const char *file, int line
 int log_file_open(const char *path, log_level level, bool to_stdout, log_file **ret, err_info *e)
 {
     log_file *l = xzalloc(sizeof *l);
-    *l = (log_file){.base = {level, write_line},
+    *l = (log_file){.base = {level, write_line, &l->history},
                     .path = path ? xstrdup(path) : NULL,
                     .fd = -1,
                     .limit = ROLL_BYTES,
                     .to_stdout = to_stdout};
     pthread_mutex_init(&l->lock, NULL);
+    for (log_list i = 0; i < LOG_LISTS; i++)
+        recent_init(&l->history.lists[i]);
     int r = path ? make_parents(path) : 0;
     if (r == 0 && path)
         r = open_path(l);
@@ -145,6 +149,8 @@ log_file *log_file_close(log_file *l)
     if (l->fd >= 0)
         close(l->fd);
     pthread_mutex_destroy(&l->lock);
+    for (log_list i = 0; i < LOG_LISTS; i++)
+        recent_done(&l->history.lists[i]);
     free(l->path);
     free(l);
     return NULL;

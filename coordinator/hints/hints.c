@@ -1,6 +1,7 @@
 /* hints.c: which hints are kept, and when they are flushed. See hints.h. */
 #include "coordinator/hints/hints.h"
 
+#include "base/log_history.h"
 #include "base/must.h"
 #include "coordinator/hints/hints_internal.h"
 #include "coordinator/replicas/gather.h"
@@ -71,7 +72,7 @@ static void tell_full(hints *h, const endpoint *e)
 {
     atomic_fetch_add(&h->refused, 1);
     if (!atomic_exchange(&h->full, true))
-        log_warn(h->home->log,
+        log_task(h->home->log, "hints", LOG_WARN,
                  "No hints are kept for /%s: too many wait. What it misses it will get by repair",
                  e->address);
 }
@@ -169,7 +170,7 @@ static void co_fn hints_rounds(void *arg)
             err_info err;
             int r = hints_flush_here(h, &err);
             if (r < 0 && !told)
-                log_error(h->home->log, "Hints stay in memory: %s", err.text);
+                log_task(h->home->log, "hints", LOG_ERROR, "Hints stay in memory: %s", err.text);
             told = r < 0;
         }
         int64_t next = hints_begin_deliveries(h);

@@ -76,6 +76,11 @@ unsigned hints_disabled(hints *h, arena *a, const char *const **ret);
 /* Flushes; then every node that something is kept for. */
 unsigned co_fn hints_list(hints *h, arena *a, const hint_owed **ret);
 void co_fn hints_forget(hints *h, const uuid *host); /* NULL: all */
+typedef struct hints_progress {
+    uint64_t done_bytes, total_bytes; /* of files; the total is that of the delivery's start */
+} hints_progress;
+/* Of the running delivery to a node of hints_list; NULL: none is running. */
+const hints_progress *hints_get_progress(hints *h, const uuid *host);
 typedef struct hints_stats {
     uint64_t kept, refused, delivered; /* hints */
     uint64_t deliveries;               /* that ended */

@@ -6,6 +6,7 @@
  * that failed on. */
 #include <stdlib.h>
 
+#include "base/log_history.h"
 #include "coordinator/hints/hints_internal.h"
 #include "coordinator/replicas/gather.h"
 #include "coordinator/replicas/replica.h"
@@ -136,7 +137,8 @@ static int co_fn send_table(delivery *d, request *rq, const mutation *const *ms,
         if (r < 0 && !hints_is_final(r))
             return r;
         if (r < 0)
-            log_error(rq->env->log, "A hint is refused by its node and dropped: %s", rq->err->text);
+            log_task(rq->env->log, "hints", LOG_ERROR,
+                     "A hint is refused by its node and dropped: %s", rq->err->text);
     }
     return 0;
 }
@@ -186,6 +188,7 @@ static int co_fn deliver_block(delivery *d, err_info *err)
         r = delivery_hand_over(d, rq, &b);
         if (r == 0)
             hint_store_delivered(h->store, &d->to->host, &b);
+        d->to->progress.done_bytes += r == 0 ? b.end - b.begin : 0;
         r = r == 0 ? 1 : r;
     }
     arena_done(&a);
@@ -222,10 +225,11 @@ static void tell_end(const delivery *d, int result, const err_info *err)
     const char *address = i < 0 ? "a node that has left" : r->endpoints[i].address;
     logger *log = d->hints->home->log;
     if (result < 0 && !d->to->failing)
-        log_warn(log, "Hinted handoff to /%s is interrupted after %llu hints: %s", address,
+        log_task(log, "hints", LOG_WARN,
+                 "Hinted handoff to /%s is interrupted after %llu hints: %s", address,
                  (unsigned long long)d->n, err->text);
     else if (result == 0 && d->n)
-        log_info(log, "Finished hinted handoff of %llu hints to endpoint /%s",
+        log_task(log, "hints", LOG_INFO, "Finished hinted handoff of %llu hints to endpoint /%s",
                  (unsigned long long)d->n, address);
 }
 
@@ -268,6 +272,12 @@ static hints_recipient *recipient_of(hints *h, const uuid *host)
     return to;
 }
 
+const hints_progress *hints_get_progress(hints *h, const uuid *host)
+{
+    const hints_recipient *to = recipient_of(h, host);
+    return to->busy ? &to->progress : NULL;
+}
+
 /* NO_DEADLINE: not before the ring changes. */
 static int64_t ready_at(const hints *h, hints_recipient *to)
 {
@@ -297,6 +307,7 @@ int64_t hints_begin_deliveries(hints *h)
             continue;
         }
         to->busy = true;
+        to->progress = (hints_progress){.total_bytes = bytes};
         h->delivering++;
         env_spawn(h->home, deliver_all, to);
     }

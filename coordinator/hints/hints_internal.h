@@ -21,6 +21,7 @@ typedef struct hints_recipient {
     bool failing;       /* and it was said */
     int64_t not_before; /* the next try */
     int64_t gone_at;    /* if the ring does not have it until then, it has left; 0: it is there */
+    hints_progress progress; /* while busy */
 } hints_recipient;
 
 struct hints {

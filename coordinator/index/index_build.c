@@ -3,6 +3,7 @@
  * first. How far a build has come is kept, so that the next start goes on from there. */
 #include <stdio.h>
 
+#include "base/log_history.h"
 #include "base/must.h"
 #include "coordinator/index/index_waiting.h"
 #include "coordinator/replicas/replica.h"
@@ -302,8 +303,8 @@ static void co_fn build_rounds(void *arg)
         if (r == 0 && view)
             tell_status(c, &id, "SUCCESS");
         if (r < 0 && r != ERR_CANCELLED) {
-            log_error(c->home->log, "An index or a materialized view cannot be built now: %s",
-                      err.text);
+            log_task(c->home->log, "compaction", LOG_ERROR,
+                     "An index or a materialized view cannot be built now: %s", err.text);
             co_wait(c->home, &c->indexes.wake, env_mono_us(c->home) + AGAIN_US);
         }
     }

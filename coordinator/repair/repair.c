@@ -180,6 +180,7 @@ static void co_fn run_table(void *arg, unsigned i)
     }
     int r = repair_table(j->all->c, &like, j->session, &j->sums[i], &why);
     add_up(j);
+    j->status.parts_done++;
     if (r < 0 && !j->why.code)
         err_set(&j->why, r, "%s.%s: %s", j->tables[i]->keyspace, j->tables[i]->name, why.text);
     repair_history_end_table(j, j->tables[i], r < 0 ? &why : NULL);
@@ -197,6 +198,7 @@ static int co_fn run_session(repair_job *j, unsigned i)
                 "Cannot proceed on repair because a neighbor (/%s) is dead: session failed",
                 j->session->down);
     env_each(e, j->n_tables, j->q.threads, run_table, j);
+    j->status.parts_done = (i + 1) * j->n_tables;
     return j->why.code;
 }
 
@@ -235,6 +237,7 @@ static void co_fn job_main(void *arg)
     say_views(j);
     say_end(j, failed);
     log_end(j, failed);
+    j->status.error = failed ? j->why.text : NULL;
     j->status.state = failed ? REPAIR_FAILED : REPAIR_DONE;
     all->running--;
     forget_old(all);
@@ -334,6 +337,7 @@ int repair_begin(coordinator *c, const repair_request *q, unsigned *ret_number, 
     j->status = (repair_status){.number = *ret_number = ++all->last_number,
                                 .id = uuid_time(now_us, 0, env_random(c->home)),
                                 .keyspace = j->q.keyspace,
+                                .parts = j->sessions.n * j->n_tables,
                                 .began_us = now_us};
     all->running++;
     env_spawn(c->home, job_main, j);
@@ -364,6 +368,11 @@ int repair_find(coordinator *c, unsigned number, repair_status *ret, err_info *e
             return 0;
         }
     return err_set(err, ERR_NOT_FOUND, "There is no repair command #%u", number);
+}
+
+const table *repair_automatic_table(coordinator *c)
+{
+    return c->repairs ? c->repairs->automatic : NULL;
 }
 
 unsigned repair_cancel(coordinator *c, const uuid *id)

@@ -50,6 +50,8 @@ typedef struct repair_status {
     const char *keyspace;
     int64_t began_us, ended_us;           /* wall clock; ended_us is 0 while it runs */
     uint64_t rows_compared, rows_written; /* this node's; to all together */
+    unsigned parts_done, parts;           /* a part is one table in one session */
+    const char *error;                    /* why it failed, or NULL; valid like `lines` */
     unsigned n_lines;
     char *const *lines; /* what it has said, for people; valid until the caller suspends */
 } repair_status;
@@ -61,6 +63,8 @@ int repair_begin(coordinator *c, const repair_request *q, unsigned *ret_number, 
 unsigned repair_list(coordinator *c, arena *a, repair_status *const **ret);
 /* ERR_NOT_FOUND. */
 int repair_find(coordinator *c, unsigned number, repair_status *ret, err_info *err);
+/* The table that automatic repair is working on, or NULL; valid until the caller suspends. */
+const table *repair_automatic_table(coordinator *c);
 /* The ones with this id (NULL: all) end soon; returns how many. */
 unsigned repair_cancel(coordinator *c, const uuid *id);
 

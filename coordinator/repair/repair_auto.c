@@ -4,6 +4,7 @@
  */
 #include <stdlib.h>
 
+#include "base/log_history.h"
 #include "coordinator/repair/repair_compare.h"
 #include "coordinator/repair/repair_internal.h"
 #include "coordinator/repair/repaired.h"
@@ -34,8 +35,9 @@ static void tell(auto_round *x, const repair_session *s, const repair_sums *sums
     const table *t = x->table;
     int64_t now = env_mono_us(x->env);
     if (result == 0 && sums->rows)
-        log_info(x->env->log, "Repaired %s.%s: %llu rows compared in %u ranges, %llu written",
-                 t->keyspace, t->name, (unsigned long long)sums->entries, s->n_ranges,
+        log_task(x->env->log, "repair", LOG_INFO,
+                 "Repaired %s.%s: %llu rows compared in %u ranges, %llu written", t->keyspace,
+                 t->name, (unsigned long long)sums->entries, s->n_ranges,
                  (unsigned long long)sums->rows);
     if (view_sums_differences(&sums->view)) {
         char *text = view_sums_text(&sums->view, t, false);
@@ -45,7 +47,9 @@ static void tell(auto_round *x, const repair_session *s, const repair_sums *sums
     if (result == 0 || x->all->stopping || now < *x->said_us)
         return;
     *x->said_us = now + SAY_AGAIN_US;
-    log_warn(x->env->log, "The repair of %s.%s waits: %s", t->keyspace, t->name, why->text);
+    log_task(x->env->log, "repair", LOG_WARN,
+             "Automatic repair of %s.%s failed and will be retried: %s", t->keyspace, t->name,
+             why->text);
 }
 
 static void co_fn repair_session_now(auto_round *x, const repair_session *s)
@@ -57,8 +61,10 @@ static void co_fn repair_session_now(auto_round *x, const repair_session *s)
                         .ring = x->ring,
                         .rest_times = c->auto_repair->rest_times,
                         .stop = &x->all->stopping};
+    x->all->automatic = x->table;
     int r = s->down ? err_set(&why, ERR_UNAVAILABLE, "/%s is down", s->down)
                     : repair_table(c, &like, s, &sums, &why);
+    x->all->automatic = NULL;
     tell(x, s, &sums, r, &why);
 }
 

@@ -8,10 +8,11 @@ typedef struct repairs {
     unsigned last_number, n_jobs, running; /* coroutines */
     list jobs;                             /* oldest first */
     bool stopping;
-    uint64_t epoch;       /* of the ring, when automatic repair last looked */
-    int64_t views_due_us; /* views are due unless repaired since: the start, or a ring change */
-    co_event ended;       /* a coroutine has */
-    co_event wake;        /* of what goes on by itself */
+    const table *automatic; /* being repaired without a command, or NULL */
+    uint64_t epoch;         /* of the ring, when automatic repair last looked */
+    int64_t views_due_us;   /* views are due unless repaired since: the start, or a ring change */
+    co_event ended;         /* a coroutine has */
+    co_event wake;          /* of what goes on by itself */
 } repairs;
 
 /* A command that somebody gave. */

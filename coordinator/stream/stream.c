@@ -1,3 +1,4 @@
+#include "base/log_history.h"
 #include "coordinator/stream/stream_internal.h"
 
 #include "base/must.h"
@@ -236,10 +237,11 @@ static void co_fn pause_round(taking *x)
 {
     bool full = x->result < 0;
     if (full)
-        log_error(x->env->log, "Taking rows over cannot go on; it is tried again soon: %s",
-                  x->why.text);
+        log_task(x->env->log, "stream", LOG_ERROR, "Streaming failed and will be retried: %s",
+                 x->why.text);
     else if (x->failures++ % SAY_EVERY == 0)
-        log_warn(x->env->log, "Taking rows over waits: %s", x->why.text);
+        log_task(x->env->log, "stream", LOG_WARN,
+                 "Streaming is interrupted and will be retried: %s", x->why.text);
     x->why = (err_info){0};
     co_wait(x->env, &x->c->streams->resumed,
             env_mono_us(x->env) + (full ? FULL_PAUSE_US : PAUSE_US));
@@ -292,7 +294,10 @@ static int co_fn take_all(taking *x, err_info *err)
     stream_keep_taken(x, true); /* a node may end before it has joined, with everything here */
     double s = (double)(env_mono_us(x->env) - start) / 1e6;
     if (r == 0)
-        log_info(x->env->log, "Took over %llu bytes in %.1f s", (unsigned long long)x->bytes, s);
+        log_task(x->env->log, "stream", LOG_INFO, "Took over %llu bytes in %.1f s",
+                 (unsigned long long)x->bytes, s);
+    else if (r != ERR_CANCELLED)
+        log_task(x->env->log, "stream", LOG_WARN, "Streaming failed: %s", err->text);
     return r;
 }
 

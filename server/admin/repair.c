@@ -100,11 +100,13 @@ static json_t *status_json(const repair_status *s, unsigned from_line)
     uuid_format(s->id, id);
     for (unsigned i = from_line; i < s->n_lines; i++)
         json_array_append_new(lines, json_string(s->lines[i]));
-    return json_pack("{s:i, s:s, s:s, s:s, s:I, s:I, s:I, s:I, s:o}", "number", (int)s->number,
-                     "id", id, "keyspace", s->keyspace, "state", states[s->state], "began_ms",
-                     (json_int_t)(s->began_us / 1000), "ended_ms", (json_int_t)(s->ended_us / 1000),
-                     "rows_compared", (json_int_t)s->rows_compared, "rows_written",
-                     (json_int_t)s->rows_written, "lines", lines);
+    return json_pack("{s:i, s:s, s:s, s:s, s:I, s:I, s:I, s:I, s:i, s:i, s:s?, s:o}", "number",
+                     (int)s->number, "id", id, "keyspace", s->keyspace, "state", states[s->state],
+                     "began_ms", (json_int_t)(s->began_us / 1000), "ended_ms",
+                     (json_int_t)(s->ended_us / 1000), "rows_compared",
+                     (json_int_t)s->rows_compared, "rows_written", (json_int_t)s->rows_written,
+                     "parts_done", (int)s->parts_done, "parts", (int)s->parts, "error", s->error,
+                     "lines", lines);
 }
 
 /* Lines from the given one on; waits a little for the first. */
@@ -144,7 +146,10 @@ int co_fn admin_repairs(admin_request *q)
         if (!s->keyspaces[i]->virtual_ && !keyspace_is_local(s->keyspaces[i]->name))
             json_array_append_new(keyspaces, json_string(s->keyspaces[i]->name));
     schema_unref(s);
-    q->json = json_pack("{s:o, s:o}", "repairs", repairs, "keyspaces", keyspaces);
+    const table *t = repair_automatic_table(n->coordinator);
+    q->json =
+        json_pack("{s:o, s:o, s:o?}", "repairs", repairs, "keyspaces", keyspaces, "automatic",
+                  t ? json_pack("{s:s, s:s}", "keyspace", t->keyspace, "table", t->name) : NULL);
     return 0;
 }
 

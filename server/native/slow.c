@@ -23,12 +23,12 @@ void native_record_slow(native_call *r, int64_t began_us, int result)
     unsigned op = r->h->opcode;
     if (op != OP_QUERY && op != OP_EXECUTE && op != OP_BATCH)
         return;
-    slow_request what = {
-        .protocol = "native",
-        .consistency = consistency_name(q->params.cl),
-        .keyspace = q->params.keyspace.p ? arena_str(a, q->params.keyspace) : r->c->client.keyspace,
-        .began_us = began_us,
-        .result = result};
+    slow_request what = {.protocol = "native",
+                         .consistency = consistency_name(q->params.cl),
+                         .keyspace = q->params.keyspace.p ? arena_str(a, q->params.keyspace)
+                                                          : r->c->client.keyspace,
+                         .began_us = began_us,
+                         .result = result};
     if (op == OP_BATCH)
         what.call = arena_printf(a, "BATCH of %u statements", (unsigned)q->n_batch);
     if (op == OP_BATCH && q->n_batch)

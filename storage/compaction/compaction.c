@@ -3,6 +3,7 @@
 
 #include <inttypes.h>
 
+#include "base/log_history.h"
 #include "storage/compaction/compactor_internal.h"
 #include "storage/files/publish.h"
 #include "storage/frame/failure.h"
@@ -50,7 +51,7 @@ static void compaction_tell(compaction *c, int64_t began_us)
     sum->completed++;
     sum->bytes_in += e.bytes_in;
     sum->bytes_out += e.bytes_out;
-    log_info(s->env->log,
+    log_task(s->env->log, "compaction", LOG_INFO,
              "%s of %s: %u SSTables to %u, %" PRIu64 " to %" PRIu64 " bytes in %" PRId64 " ms",
              compaction_kind_text(p->kind), t->directory, e.files_in, e.files_out, e.bytes_in,
              e.bytes_out, e.took_us / 1000);
@@ -63,8 +64,8 @@ static void compaction_note_failure(compaction *c, int result, const err_info *w
 {
     storage *s = c->work.storage;
     s->compactor->totals.failed++;
-    log_error(s->env->log, "%s of %s failed: %s", compaction_kind_text(c->plan->kind),
-              c->work.table->directory, why->text);
+    log_task(s->env->log, "compaction", LOG_ERROR, "%s of %s failed: %s",
+             compaction_kind_text(c->plan->kind), c->work.table->directory, why->text);
     if (result == ERR_CORRUPT && c->rewrite.failed)
         sstable_set_suspect(c->rewrite.failed, true);
     failure_note(s, result, why);

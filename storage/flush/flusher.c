@@ -5,6 +5,7 @@
  */
 #include <inttypes.h>
 
+#include "base/log_history.h"
 #include "storage/flush/flush_internal.h"
 #include "storage/log/commitlog.h"
 
@@ -108,8 +109,8 @@ static void co_fn flush_one(storage *s, storage_table *t, bool for_memory)
     int64_t pause_s = of->retry_pause_s ? 2 * of->retry_pause_s : 1;
     of->retry_pause_s = pause_s < RETRY_MAX_S ? pause_s : RETRY_MAX_S;
     of->retry_at = now + of->retry_pause_s * 1000000;
-    log_error(s->env->log, "A flush failed and is tried again in %" PRId64 " s: %s",
-              of->retry_pause_s, err.text);
+    log_task(s->env->log, "flush", LOG_ERROR,
+             "A flush failed and is tried again in %" PRId64 " s: %s", of->retry_pause_s, err.text);
     f->why = err;
 }
 
