@@ -472,6 +472,7 @@ node *node_new(const config *c, env *home, err_info *err)
     admission_init(&n->admission, c, n->n_workers);
     init_memory_budgets(n);
     tracing_init(n);
+    slow_queries_init(&n->slow_queries, c->slow_query_log_timeout_ms);
     audit_init(&n->audit, c, home);
     n->workers = xzalloc_apart(n->n_workers * sizeof *n->workers);
     for (unsigned i = 0; i < n->n_workers; i++) {
@@ -513,6 +514,7 @@ node *node_free(node *n)
     }
     admission_done(&n->admission);
     audit_done(&n->audit);
+    slow_queries_done(&n->slow_queries);
     encryption_close(n);
     schema_unref(n->fixed);
     free((char *)n->info.snitch_class);

@@ -21,6 +21,8 @@
 #include "server/audit/audit.h"
 #include "server/config/config.h"
 #include "server/metrics/client_errors.h"
+#include "server/settings.h"
+#include "server/slow_queries.h"
 #include "server/tracing.h"
 
 typedef struct node node;
@@ -141,6 +143,8 @@ struct node {
     } encryption;
     tracing tracing;
     audit_log audit;
+    slow_queries slow_queries;
+    setting_origin setting_origins[SETTINGS_N];
     struct {
         bool running, again;
         char from[64]; /* whose schema */
