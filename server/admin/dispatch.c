@@ -45,8 +45,20 @@ static int check_browser(admin_request *q, bool any_host)
     return why ? err_set(&q->err, ERR_UNAUTHORIZED, "%s", why) : 0;
 }
 
-/* Another site's page cannot even attempt a login. A page that rebinds its own DNS name to this
- * address has neither a password nor a certificate for that name, so either permits any Host. */
+/* A page that rebinds its own DNS name to this address has neither a password nor a certificate for
+ * that name, so either permits any Host. Scrapers and load balancers use names that the node cannot
+ * know, so monitoring does too. */
+static bool host_is_trusted(const admin_request *q)
+{
+    const config_list *names = &q->node->config->admin_host_names;
+    for (size_t i = 0; i < names->n; i++)
+        if (guard_host_allowed(http_header(&q->http, "Host"), names->p[i]))
+            return true;
+    return q->rq.user || q->connection->secure ||
+           (q->endpoint && q->endpoint->permission == ADMIN_MONITOR);
+}
+
+/* Another site's page cannot even attempt a login. */
 static int co_fn check_caller(admin_request *q)
 {
     int r = check_browser(q, true);
@@ -54,7 +66,7 @@ static int co_fn check_caller(admin_request *q)
         r = access_authenticate(q);
     if (q->rq.user)
         admin_audit_login(q);
-    return r < 0 ? r : check_browser(q, q->rq.user || q->connection->secure);
+    return r < 0 ? r : check_browser(q, host_is_trusted(q));
 }
 
 static int check_route(admin_request *q)
