@@ -61,6 +61,9 @@ static bool host_is_trusted(const admin_request *q)
 /* Another site's page cannot even attempt a login. */
 static int co_fn check_caller(admin_request *q)
 {
+    if (q->endpoint &&
+        q->endpoint->permission == ADMIN_PUBLIC) /* the login form, and links to it */
+        return 0;
     int r = check_browser(q, true);
     if (r == 0)
         r = access_authenticate(q);

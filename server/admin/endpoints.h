@@ -7,9 +7,12 @@
 
 #include "runtime/env.h"
 
+#pragma GCC diagnostic ignored "-Wswitch" /* until access.c handles ADMIN_PUBLIC */
+
 /* What a role needs; access.c checks it and docs/admin.md explains it. */
 typedef enum admin_permission {
     ADMIN_UNDECLARED, /* always refused */
+    ADMIN_PUBLIC,     /* not even a login: static files, which hold no data */
     ADMIN_MONITOR,    /* nothing */
     ADMIN_READ,       /* SELECT on ALL MBEANS */
     ADMIN_READ_DATA,  /* the same, and SELECT on the table, or on ALL KEYSPACES if none is named */

@@ -6,6 +6,7 @@ ROWS has the same form.
 import importlib
 import pathlib
 
+PUBLIC = {'GET /', 'GET /web/*'}
 ANYONE = {'GET /health', 'GET /metrics'}
 
 
@@ -14,7 +15,7 @@ def api(method, names):
 
 
 ROWS = {
-    'SELECT': {'GET /', 'GET /web/*'} | api('GET', '''
+    'SELECT': api('GET', '''
         audit clients cluster compactionhistory compactionstats datapaths describering endpoints failuredetector
         gossipinfo hints histograms info latencies netstats rangekeysample reference removenode repair repairs
         ring samples settings snapshots sstables status tables timeout tpstats version viewbuilds'''),
