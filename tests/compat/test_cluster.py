@@ -12,7 +12,7 @@ from conftest import ROOT, require_program
 from deployment import check_created
 
 pytest.importorskip('yaml', reason='python3-yaml is not installed')
-sys.path.insert(0, str(ROOT / 'scripts'))
+sys.path.insert(0, str(ROOT / 'tools/cluster'))
 import cluster_file  # noqa: E402
 
 EXAMPLE = (ROOT / 'examples/two-regions.yaml').read_text()

@@ -20,7 +20,7 @@ import subprocess
 import sys
 import time
 
-import cluster_file
+import cluster_layout
 
 ETH_P_ALL = 3
 SOL_PACKET = 263
@@ -44,7 +44,7 @@ def make_datacenter(number: int) -> None:
        *(f'link set {name}{number} up' for name in ('dc', 'wan', 'far')))
 
 
-def make_host(host: cluster_file.Host, datacenter: int) -> None:
+def make_host(host: cluster_layout.Host, datacenter: int) -> None:
     """All other addresses are on its link: there are no routers."""
     length, flags = (128, ' nodad') if ':' in host.address else (32, '')
     ip(f'netns add {host.name}',
@@ -101,7 +101,7 @@ class Links:
 
 
 def main() -> None:
-    layout = cluster_file.Layout.load(pathlib.Path(sys.argv[1]))
+    layout = cluster_layout.Layout.load(pathlib.Path(sys.argv[1]))
     names = layout.datacenters
     if len(sys.argv) > 2:
         host = next(host for host in layout.hosts if host.name == sys.argv[2])

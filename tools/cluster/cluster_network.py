@@ -13,7 +13,8 @@ import subprocess
 import sys
 import time
 
-HERE = pathlib.Path(__file__).resolve().parent
+from cluster_env import HERE, PROGRAM, Failure
+
 FORWARDING, DISABLED = '3', '0'  # states of a bridge's port
 IS_ROOT = os.geteuid() == 0
 SETTINGS = {  # of the kernel: the value that forbids namespaces, one that allows them
@@ -24,7 +25,7 @@ SETTINGS = {  # of the kernel: the value that forbids namespaces, one that allow
 }
 
 
-class Refused(Exception):
+class Refused(Failure):
     """This machine does not allow what a network needs; says what."""
 
 
@@ -36,12 +37,12 @@ def explain(output: str) -> str:
             if pathlib.Path('/proc/sys', name.replace('.', '/')).read_text().strip() == forbids:
                 return f'{text}It does after: sudo sysctl -w {name}={allows}'
     help_ = 'Start the container with --privileged' if IS_ROOT else 'Root may have them (sudo)'
-    return f'{text}{help_}; scripts/cluster create NAME --nodes N needs none.'
+    return f'{text}{help_}; {PROGRAM} create NAME --nodes N needs none.'
 
 
 class Network:
     def __init__(self, layout_file: pathlib.Path):
-        self.command = [str(HERE / 'cluster_links.py'), str(layout_file)]
+        self.command = [sys.executable, '-B', str(HERE / 'cluster_links.py'), str(layout_file)]
 
     def first_process(self) -> int | None:
         """Of the namespaces; None: there is no network."""
@@ -53,14 +54,16 @@ class Network:
 
     def is_first(self, process: pathlib.Path) -> bool:
         command = (process / 'cmdline').read_bytes().decode(errors='replace').split('\0')[:-1]
-        return command[1:] == self.command
+        # The script may be that of another release, in another directory. unshare has it among its arguments, too.
+        return (command[-1:] == self.command[-1:] and 3 <= len(command) <= len(self.command)
+                and command[-2].endswith('/cluster_links.py'))
 
     def start(self) -> None:
         if self.first_process():
             return
         user = [] if IS_ROOT else ['--map-root-user']
         unshare = ['unshare', *user, '--net', '--mount', '--pid', '--fork', '--mount-proc']
-        with subprocess.Popen([*unshare, sys.executable, *self.command], text=True, start_new_session=True,
+        with subprocess.Popen([*unshare, *self.command], text=True, start_new_session=True,
                               stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.PIPE) as process:
             assert process.stdout and process.stderr
             if process.stdout.readline() != 'ready\n':
@@ -91,7 +94,7 @@ class Network:
 
     def add_host(self, name: str) -> None:
         """One that the layout has got."""
-        subprocess.run([*self.inside(None), sys.executable, *self.command, name], check=True)
+        subprocess.run([*self.inside(None), *self.command, name], check=True)
 
     def remove_host(self, name: str) -> None:
         subprocess.run([*self.inside(None), 'ip', 'netns', 'delete', name], check=True)

@@ -1,0 +1,82 @@
+"""What a cluster consists of. It is stored as cluster.json in the cluster's directory."""
+import dataclasses
+import json
+import pathlib
+from typing import Any
+
+from cluster_env import write_private
+
+PORTS = {'storage_port': 7000, 'admin_port': 7199, 'native_transport_port': 9042, 'rpc_port': 9160}
+
+
+@dataclasses.dataclass(frozen=True)
+class Host:
+    """A place with an address of its own: of a node, a load balancer or clients."""
+    name: str
+    address: str
+    datacenter: str = ''
+
+
+@dataclasses.dataclass(frozen=True)
+class Node(Host):
+    rack: str = ''
+    machine: str = ''  # the destination for ssh; empty on this machine
+
+
+@dataclasses.dataclass(frozen=True)
+class Balancer(Host):
+    port: int = 9160
+    probe_ms: int = 10000
+
+
+@dataclasses.dataclass
+class Layout:
+    datacenters: list[str] = dataclasses.field(default_factory=list)
+    nodes: list[Node] = dataclasses.field(default_factory=list)
+    seeds: list[str] = dataclasses.field(default_factory=list)  # addresses; machines until those are known
+    balancers: list[Balancer] = dataclasses.field(default_factory=list)
+    clients: list[Host] = dataclasses.field(default_factory=list)
+    round_trips_s: list[tuple[str, str, float]] = dataclasses.field(default_factory=list)
+    vnodes: int = 256
+    settings: dict[str, Any] = dataclasses.field(default_factory=dict)
+    secure: bool = False
+    ssh_config: str = ''
+    notes: list[str] = dataclasses.field(default_factory=list)  # about keys of the file that have no effect
+    # What lets a command continue after a failure.
+    identity: str = ''  # marks the machines that belong to the cluster
+    creating: bool = False
+    replacing: dict[str, str] = dataclasses.field(default_factory=dict)  # the dead node's address, by name
+    upgraded: dict[str, str] = dataclasses.field(default_factory=dict)  # the digest of its package, by name
+
+    @property
+    def hosts(self) -> list[Host]:
+        return [*self.nodes, *self.balancers, *self.clients]
+
+    @property
+    def remote(self) -> bool:
+        return any(node.machine for node in self.nodes)
+
+    @property
+    def own_network(self) -> bool:
+        return not self.remote and not all(node.address.startswith('127.') for node in self.nodes)
+
+    def port(self, name: str) -> str:
+        return str(self.settings.get(name, PORTS[name]))
+
+    def one_way_s(self, a: str, b: str) -> float:
+        return next((time / 2 for *ends, time in self.round_trips_s if {a, b} == set(ends)), 0)
+
+    def store(self, path: pathlib.Path) -> None:
+        write_private(path, json.dumps(dataclasses.asdict(self), indent=1, default=str))
+
+    @staticmethod
+    def load(path: pathlib.Path) -> 'Layout':
+        """What store() has written."""
+        stored = json.loads(path.read_text(encoding='utf-8'))
+        for key, kind in {'nodes': Node, 'balancers': Balancer, 'clients': Host}.items():
+            stored[key] = [kind(**host) for host in stored[key]]
+        return Layout(**stored)
+
+
+def on_loopback(nodes: int) -> Layout:
+    return Layout([], [Node(f'node{i}', f'127.0.0.{i}') for i in range(1, nodes + 1)], ['127.0.0.1'])

@@ -1,0 +1,171 @@
+"""The nodes of a cluster on this machine: their directories and processes."""
+import contextlib
+import os
+import pathlib
+import shutil
+import subprocess
+import time
+
+import cluster_network
+from cluster_env import PROGRAM, ROOT, SHARED, Failure, write_private
+from cluster_layout import Balancer, Host, Layout, Node
+from cluster_ring import PATIENCE_S, Cluster, output_of
+
+BALANCER = """\
+global
+    maxconn 4000
+defaults
+    mode tcp
+    balance roundrobin
+    option redispatch
+    timeout connect 5s
+    timeout client 1h
+    timeout server 1h
+listen cassandra
+    bind {host.address}:{host.port}
+    default-server check inter {host.probe_ms}ms
+"""
+
+
+class LocalCluster(Cluster):
+    """The cluster's directory has a directory for each node."""
+
+    def __init__(self, home: pathlib.Path, layout: Layout):
+        super().__init__(home, layout)
+        self.network = cluster_network.Network(self.file) if layout.own_network else None
+
+    def own_network(self) -> cluster_network.Network:
+        if not self.network:
+            raise Failure(f"'{self.name}' has no network of its own ({PROGRAM} create NAME -f CLUSTER.yaml)")
+        return self.network
+
+    def inside(self, host: Host) -> list[str]:
+        return self.network.inside(host.name) if self.network else []
+
+    # ---- One node ----
+
+    def run(self, node: Node, command: list[str], data: str = '') -> str:
+        return output_of(node.name, subprocess.run([*self.inside(node), *command], input=data.encode(), capture_output=True))
+
+    def conf(self, node: Node) -> pathlib.Path:
+        return self.home / node.name / 'conf'
+
+    def read_yaml(self, node: Node) -> str:
+        return (self.conf(node) / 'cassandra.yaml').read_text(encoding='utf-8')
+
+    def write_conf(self, node: Node, files: dict[str, str]) -> None:
+        for name, text in files.items():
+            write_private(self.conf(node) / name, text)
+
+    def prepare(self, node: Node) -> None:
+        self.conf(node).mkdir(parents=True, exist_ok=True)
+        for file in (SHARED / 'conf').iterdir():
+            if file.is_file() and file.name != 'meson.build':
+                shutil.copy(file, self.conf(node))
+
+    def pid(self, host: Host, program: str = 'iliond') -> int | None:
+        """As those see it who are inside; None: it does not run."""
+        processes = pathlib.Path('/proc')
+        if self.network:
+            first = self.network.first_process()
+            if not first:
+                return None
+            processes = processes / str(first) / 'root/proc'
+        with contextlib.suppress(OSError, ValueError):
+            pid = int((self.home / host.name / 'ilion.pid').read_text())
+            if program in os.readlink(processes / str(pid) / 'exe').rpartition('/')[2]:
+                return pid
+        return None
+
+    def runs(self, node: Node) -> bool:
+        return self.pid(node) is not None
+
+    def signal(self, host: Host, name: str) -> bool:
+        pid = self.pid(host)
+        if pid:
+            subprocess.run([*self.inside(host), 'sh', '-c', f'kill -{name} {pid}'], check=True)
+        return pid is not None
+
+    def launch(self, node: Node) -> None:
+        home, dead = self.home / node.name, self.layout.replacing.get(node.name)
+        environment = dict(os.environ, CASSANDRA_INCLUDE='', CASSANDRA_HOME=str(ROOT),
+                           CASSANDRA_CONF=str(home / 'conf'), CASSANDRA_LOG_DIR=str(home / 'logs'))
+        done = subprocess.run([*self.inside(node), ROOT / 'bin/cassandra', '-p', home / 'ilion.pid',
+                               f'-Dcassandra.storagedir={home}', f'-Dcassandra.logdir={home}/logs',
+                               *([f'-Dcassandra.replace_address_first_boot={dead}'] if dead else [])],
+                              env=environment, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
+                              stderr=subprocess.STDOUT, text=True)
+        if done.returncode:
+            raise Failure(f'{node.name} did not start\n{done.stdout}')
+
+    def wait_until_stopped(self, node: Node) -> None:
+        end = time.monotonic() + PATIENCE_S
+        while self.pid(node):
+            if time.monotonic() > end:
+                raise Failure(f'{node.name} does not stop')
+            time.sleep(0.05)
+
+    def start_balancer(self, host: Balancer) -> None:
+        if self.pid(host, 'haproxy'):
+            return
+        home = self.home / host.name
+        home.mkdir(exist_ok=True)
+        servers = [f'    server {node.name} {node.address}:{host.port}\n' for node in self.layout.nodes
+                   if node.datacenter == host.datacenter]
+        (home / 'haproxy.cfg').write_text(BALANCER.format(host=host) + ''.join(servers))
+        subprocess.run([*self.inside(host), 'haproxy', '-D', '-f', home / 'haproxy.cfg', '-p', home / 'ilion.pid'],
+                       check=True)
+        print(f'{host.name} runs on {host.address}, port {host.port}')
+
+    def add(self, node: Node) -> None:
+        """A node that does not start leaves nothing behind."""
+        self.layout.nodes.append(node)
+        self.save()
+        if self.network:
+            self.network.add_host(node.name)
+        try:
+            self.join(node)
+        except Failure:
+            if not self.runs(node):
+                self.erase(node)
+                self.forget(node)
+            raise
+
+    def erase(self, node: Node) -> None:
+        self.stop([node])
+        if self.network:
+            self.network.remove_host(node.name)
+        shutil.rmtree(self.home / node.name, ignore_errors=True)
+
+    # ---- All of them ----
+
+    def create(self) -> None:
+        """A failure leaves nothing behind."""
+        self.home.mkdir(parents=True)
+        try:
+            self.save()
+            self.bring_up()
+        except BaseException:
+            self.destroy()
+            raise
+
+    def start(self, nodes: list[Node]) -> None:
+        if self.network:
+            self.network.start()
+        super().start(nodes)
+        for host in self.layout.balancers:
+            self.start_balancer(host)
+
+    def stop(self, nodes: list[Node]) -> None:
+        for node in nodes:
+            self.signal(node, 'CONT')  # it may be paused
+            self.signal(node, 'TERM')
+        for node in nodes:
+            self.wait_until_stopped(node)
+
+    def destroy(self) -> None:
+        if self.network:
+            self.network.stop()
+        else:
+            self.stop(self.layout.nodes)
+        shutil.rmtree(self.home)

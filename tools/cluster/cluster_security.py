@@ -1,0 +1,73 @@
+"""The certificate authority and the passwords of a secured cluster, kept in the cluster's directory."""
+import ipaddress
+import pathlib
+import secrets
+import subprocess
+from typing import Any
+
+from cluster_env import Failure, write_private
+
+SUPERUSER = 'admin'
+VALID_DAYS = 3650
+Login = tuple[str, str]  # role and password
+
+
+def make_certificate(subject: str, extensions: list[str], *signer: str | pathlib.Path) -> str:
+    """A new key and its certificate, as PEM."""
+    done = subprocess.run(['openssl', 'req', '-x509', '-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:prime256v1', '-nodes',
+                           '-days', str(VALID_DAYS), '-subj', f'/CN={subject[:64]}', '-keyout', '-', *signer,
+                           *(word for extension in extensions for word in ('-addext', extension))],
+                          capture_output=True, text=True)
+    if done.returncode:
+        raise Failure(f'openssl could not create the certificate of {subject}\n{done.stderr}')
+    return done.stdout
+
+
+def alternative_name(name: str) -> str:
+    try:
+        return f'IP:{ipaddress.ip_address(name)}'
+    except ValueError:
+        return f'DNS:{name}'
+
+
+class Security:
+    def __init__(self, home: pathlib.Path):
+        self.ca, self.ca_key = home / 'ca.pem', home / 'ca.key'
+        self.passwords = home / 'passwords'  # in the format of nodetool -pwf
+        self.cqlshrc, self.credentials = home / 'cqlshrc', home / 'credentials'
+
+    def create(self, name: str) -> None:
+        """Keeps what an earlier attempt has created."""
+        if not self.ca.exists():
+            pem = make_certificate(f'Ilion CA of {name}', ['keyUsage=critical,keyCertSign,cRLSign'])
+            write_private(self.ca_key, pem)
+            write_private(self.ca, pem[pem.index('-----BEGIN CERTIFICATE'):])
+        if not self.passwords.exists():
+            write_private(self.passwords, ''.join(f'{role} {secrets.token_hex(16)}\n' for role in (SUPERUSER, 'cassandra')))
+        write_private(self.credentials, '[plain_text_auth]\nusername = {}\npassword = {}\n'.format(*self.login(SUPERUSER)))
+        write_private(self.cqlshrc, f'[authentication]\ncredentials = {self.credentials}\n'
+                                    f'[connection]\nssl = true\n[ssl]\ncertfile = {self.ca}\n')
+
+    def login(self, role: str) -> Login:
+        for words in map(str.split, self.passwords.read_text().splitlines()):
+            if len(words) == 2 and words[0] == role:
+                return role, words[1]
+        raise Failure(f"{self.passwords} has no line '{role} PASSWORD'")
+
+    def node_files(self, names: list[str]) -> dict[str, str]:
+        """names: the addresses and host names at which the node is reached."""
+        alternatives = ','.join(map(alternative_name, dict.fromkeys([*names, '127.0.0.1', 'localhost'])))
+        pem = make_certificate(names[0], [f'subjectAltName={alternatives}', 'basicConstraints=CA:FALSE'],
+                               '-CA', self.ca, '-CAkey', self.ca_key)
+        return {'node.pem': pem, 'ca.pem': self.ca.read_text()}
+
+    def settings(self, conf: pathlib.Path) -> dict[str, Any]:
+        """The password is that of the role cassandra, which is dropped at the end of create."""
+        keystore = str(conf / 'node.pem')
+        return {'authenticator': 'PasswordAuthenticator', 'authorizer': 'CassandraAuthorizer',
+                'initial_superuser_password': self.login('cassandra')[1], 'admin_login': 'except_monitoring',
+                'client_encryption_options': {'enabled': True, 'keystore': keystore},
+                'server_encryption_options': {'internode_encryption': 'all', 'keystore': keystore,
+                                              'truststore': str(conf / 'ca.pem'), 'require_client_auth': True,
+                                              'require_endpoint_verification': True},
+                'admin_encryption_options': {'enabled': True}}
