@@ -55,10 +55,11 @@ class Machine:
         children = pathlib.Path(f'/proc/{process.pid}/task/{process.pid}/children')
         until(children.read_text)
         self.init = children.read_text().strip()
+        until(lambda: pathlib.Path(f'/proc/{self.init}/comm').read_text() == 'systemd\n')
         until(lambda: self.attempt('systemctl is-system-running').stdout.strip() in ('running', 'degraded'))
 
     def attempt(self, script):
-        return subprocess.run(['nsenter', '-t', self.init, '-mpnui', 'bash', '-ec', script], env=ENVIRONMENT,
+        return subprocess.run(['nsenter', '-t', self.init, '--all', 'bash', '-ec', script], env=ENVIRONMENT,
                               stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=600)
 
     def __call__(self, script):
