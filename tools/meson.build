@@ -63,3 +63,5 @@ commitlogdump_exe = executable('commitlogdump', 'sstable/log_main.c', include_di
 # What scripts/start builds: all but the tests.
 alias_target('programs', commitlogdump_exe, iliond_exe, tls_module, stress_exe, nodetool_exe, cqlsh_exe, cli_exe, sstabledump_exe,
   sstablemetadata_exe, sstablescrub_exe, sstableverify_exe)
+
+subdir('cluster')
