@@ -161,6 +161,7 @@ static int put_few(storage *s, const request *rq, const mutation *const *ms, siz
             continue;
         r = memtable_put(to[i].memtable, &w->entries[i], &w->scratch, rq->err);
         arena_reset(&w->scratch.arena);
+        entry_list_trim(&w->entries[i]);
         tally_add(&table_counters_of(to[i].table, rq->env->worker)->writes.n, 1);
     }
     return r;

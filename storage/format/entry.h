@@ -61,3 +61,11 @@ void entry_list_fill(entry_list *l, partitioner p, const mutation *m);
 /* The same of one that mutation_encode has encoded already, where the entries' rows stay. */
 void entry_list_fill_encoded(entry_list *l, partitioner p, const mutation *m, bytes encoded);
 void entry_list_done(entry_list *l);
+
+enum { SCRATCH_KEPT_MAX = 1 << 20 }; /* larger buffers are freed after the write that grew them */
+
+static inline void entry_list_trim(entry_list *l)
+{
+    if (__builtin_expect(l->keys.cap > SCRATCH_KEPT_MAX, 0))
+        entry_list_done(l);
+}

@@ -179,6 +179,8 @@ int memtable_put(memtable *m, const entry_list *l, memtable_scratch *x, err_info
         atomic_fetch_add_explicit(&m->budget->used, grown, memory_order_relaxed);
     }
     pthread_mutex_unlock(&s->lock);
+    if (__builtin_expect(x->merged.cap > SCRATCH_KEPT_MAX, 0))
+        buf_done(&x->merged);
     return r;
 }
 
@@ -205,7 +207,9 @@ int memtable_apply(memtable *m, partitioner p, const mutation *x, memtable_scrat
                    err_info *err)
 {
     entry_list_fill(&scratch->entries, p, x);
-    return memtable_put(m, &scratch->entries, scratch, err);
+    int r = memtable_put(m, &scratch->entries, scratch, err);
+    entry_list_trim(&scratch->entries);
+    return r;
 }
 
 void memtable_seal(memtable *m)
