@@ -134,18 +134,29 @@ static void end_file(hint_target *t)
     t->open = NULL;
 }
 
-static void put_blocks(const hint_store *s, const hint_file *f, bytes hints, buf *out)
+/* One block at a time, so that the hints are not in memory twice. */
+static int write_blocks(const hint_store *s, hint_target *t, bytes hints, uint64_t *ret_size,
+                        err_info *err)
 {
-    reader r = reader_of(hints);
-    const uint8_t *from = r.p;
-    for (hint h; hint_next(&r, &h);) {
-        size_t n = (size_t)(r.p - from);
-        if (n < BLOCK_BYTES && rd_left(&r))
+    hint_place at = {newest(t)->segment, newest(t)->size};
+    reader in = reader_of(hints);
+    const uint8_t *from = in.p;
+    buf block = {0};
+    int r = 0;
+    for (hint h; r == 0 && hint_next(&in, &h);) {
+        size_t n = (size_t)(in.p - from);
+        if (n < BLOCK_BYTES && rd_left(&in))
             continue;
-        hint_place at = {f->segment, f->size + out->n};
-        hint_put_block(out, at, bytes_of(from, n), s->o.compress);
-        from = r.p;
+        block.n = 0;
+        hint_put_block(&block, at, bytes_of(from, n), s->o.compress);
+        r = file_append(t->open, block.p, block.n, err);
+        at.offset += block.n;
+        from = in.p;
     }
+    buf_done(&block);
+    if (r == 0)
+        *ret_size = at.offset;
+    return r;
 }
 
 /* It ends where it did before, and is not written to any more. */
@@ -170,23 +181,20 @@ static int check_space(const hint_store *s, size_t more, err_info *err)
 
 int hint_files_append(hint_store *s, hint_target *t, bytes hints, err_info *err)
 {
-    buf out = {0};
+    uint64_t size = 0;
     int r = check_space(s, hints.n, err);
     if (r == 0 && !t->open)
         r = begin_file(s, t, err);
-    if (r == 0) {
-        put_blocks(s, newest(t), hints, &out);
-        r = file_append(t->open, out.p, out.n, err);
-    }
+    if (r == 0)
+        r = write_blocks(s, t, hints, &size, err);
     if (r == 0)
         r = file_sync(t->open, err);
     if (r == 0)
-        newest(t)->size += out.n;
+        newest(t)->size = size;
     else if (t->open)
         hint_file_give_up(s, t);
     if (t->open && newest(t)->size >= s->o.file_bytes)
         end_file(t);
-    buf_done(&out);
     return r;
 }
 
