@@ -17,3 +17,12 @@ void allocator_start(void)
     if (mallctl) /* refused: then it goes back with later allocations */
         mallctl("background_thread", NULL, NULL, &(bool){true}, sizeof(bool));
 }
+
+void allocator_release_eagerly(void)
+{
+    ssize_t none = 0;
+    if (!mallctl)
+        return;
+    mallctl("arena.0.dirty_decay_ms", NULL, NULL, &none, sizeof none);
+    mallctl("arenas.dirty_decay_ms", NULL, NULL, &none, sizeof none); /* of later arenas */
+}

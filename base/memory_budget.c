@@ -5,6 +5,8 @@
 #include "base/alloc.h"
 #include "base/must.h"
 
+enum { CEILING_STEP = 1 << 20 };
+
 static size_t beyond_allowance(size_t n)
 {
     return n > ACCOUNT_ALLOWANCE ? n - ACCOUNT_ALLOWANCE : 0;
@@ -88,6 +90,8 @@ void account_release(memory_account *a, size_t n)
         return;
     must(n <= a->held);
     a->held -= n;
+    if (a->cleared && a->held <= ACCOUNT_ALLOWANCE)
+        a->cleared = 0;
     settle(a);
 }
 
@@ -109,9 +113,20 @@ bool account_fits(const memory_account *a, size_t n)
            (int64_t)a->connection->shared_all + more <= (int64_t)a->budget->shared_max - used;
 }
 
+static bool stays_below_ceiling(memory_account *a, size_t n)
+{
+    const memory_budget *b = a->budget;
+    if (!b->ceiling || a->held + n <= a->cleared + CEILING_STEP)
+        return true;
+    if (b->resident_bytes() + n > b->ceiling)
+        return false;
+    a->cleared = a->held + n;
+    return true;
+}
+
 bool account_try_large(memory_account *a, size_t n)
 {
-    if (!account_exceeds(a, n)) {
+    if (!account_exceeds(a, n) && stays_below_ceiling(a, n)) {
         if (account_fits(a, n)) {
             return_reserve(a);
             return true;

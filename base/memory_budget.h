@@ -14,6 +14,10 @@
  *            circle.
  * The first ACCOUNT_ALLOWANCE bytes of an account are always granted and touch no shared counter.
  *
+ * Flushes, compactions and sockets hold copies of large values that no account pays for. Where
+ * memory is tight, a budget therefore has a ceiling: a request grows by a further MiB only if the
+ * whole process stays below it, and otherwise waits for that work to finish.
+ *
  * Owner:  a budget embeds and outlives its accounts; accounts are reference counted.
  * Thread: any, because a request may hand its arena to another thread while it waits.
  */
@@ -27,6 +31,8 @@ enum { ACCOUNT_ALLOWANCE = 32 << 10 };
 
 typedef struct memory_budget {
     size_t shared_max, request_max; /* the reserve is request_max */
+    size_t ceiling;                 /* for resident_bytes; 0: none */
+    size_t (*resident_bytes)(void); /* of the process */
     _Atomic int64_t shared_used;
     _Atomic size_t reserve_used;
     atomic_bool reserve_taken;
@@ -41,6 +47,7 @@ typedef struct memory_account {
     _Atomic size_t shared;     /* the part of it that the shared budget counts */
     _Atomic size_t shared_all; /* of a connection: with that of its requests */
     _Atomic unsigned waiting;  /* of a connection: its requests that wait for memory */
+    _Atomic size_t cleared;    /* what it could hold when the ceiling was last checked */
     size_t wanted;             /* what it would have held, had account_try not refused last */
     unsigned refusals;
     _Atomic unsigned refs;

@@ -4,6 +4,7 @@
 
 #include "coordinator/hints/hints.h"
 #include "server/admin/internal.h"
+#include "server/config/cgroup.h"
 #include "server/version.h"
 #include "storage/maintenance/maintenance.h"
 #include "storage/storage.h"
@@ -21,16 +22,8 @@ int co_fn admin_version(admin_request *q)
 
 void memory_usage(uint64_t *ret_resident, uint64_t *ret_total)
 {
-    long page = sysconf(_SC_PAGESIZE), pages = sysconf(_SC_PHYS_PAGES);
-    unsigned long size, resident = 0;
-    FILE *f = fopen("/proc/self/statm", "re");
-    if (f) {
-        if (fscanf(f, "%lu %lu", &size, &resident) != 2)
-            resident = 0;
-        fclose(f);
-    }
-    *ret_resident = (uint64_t)resident * (uint64_t)page;
-    *ret_total = (uint64_t)pages * (uint64_t)page;
+    *ret_resident = process_resident_bytes();
+    *ret_total = (uint64_t)sysconf(_SC_PHYS_PAGES) * (uint64_t)sysconf(_SC_PAGESIZE);
 }
 
 static json_t *tokens_of(const ring *r, const endpoint *e, arena *a)

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "base/alloc.h"
 
@@ -24,6 +25,11 @@ static int64_t number_in(const char *directory, const char *name, unsigned nth)
     for (unsigned i = 0; i <= nth; i++)
         n = strtoll(at, &at, 10);
     return n > 0 ? n : 0;
+}
+
+size_t process_resident_bytes(void)
+{
+    return (size_t)(number_in("/proc/self", "statm", 1) * sysconf(_SC_PAGESIZE));
 }
 
 static void tighten(int64_t *limit, int64_t n)

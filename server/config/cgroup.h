@@ -4,6 +4,7 @@
  * see. What cannot be read counts as no limit.
  */
 #pragma once
+#include <stddef.h>
 #include <stdint.h>
 
 typedef struct cgroup_limits {
@@ -13,3 +14,6 @@ typedef struct cgroup_limits {
 
 /* root: is put before every path; "" for the running system. */
 cgroup_limits cgroup_read_limits(const char *root);
+
+/* How much of its memory limit this process uses itself; 0 if unknown. Any thread. */
+size_t process_resident_bytes(void);

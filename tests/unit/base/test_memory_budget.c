@@ -12,6 +12,31 @@
 
 enum { MIB = 1 << 20, SHARED = 16 * MIB, REQUEST_MAX = 12 * MIB, CONNECTIONS = 5, REQUESTS = 40 };
 
+static size_t resident;
+
+static size_t resident_bytes(void)
+{
+    return resident;
+}
+
+static void large_requests_wait_at_the_ceiling(void **state)
+{
+    (void)state;
+    memory_budget b = {SHARED, REQUEST_MAX, 100 * MIB, resident_bytes};
+    memory_account *a = account_new(&b);
+    resident = 97 * MIB;
+    assert_false(account_try(a, 4 * MIB));
+    assert_true(account_try(a, 3 * MIB));
+    account_charge(a, 3 * MIB);
+    resident = 200 * MIB;
+    assert_true(account_try(a, MIB));
+    assert_false(account_try(a, MIB + 1));
+    account_release(a, 3 * MIB);
+    assert_true(account_try(a, MIB));
+    assert_false(account_try(a, 3 * MIB));
+    account_unref(a);
+}
+
 static void one_connection_leaves_half_to_the_others(void **state)
 {
     (void)state;
@@ -127,6 +152,7 @@ static void every_request_ends_and_the_budget_holds(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(large_requests_wait_at_the_ceiling),
         cmocka_unit_test(one_connection_leaves_half_to_the_others),
         cmocka_unit_test(arenas_keep_their_accounts_exact),
         cmocka_unit_test(every_request_ends_and_the_budget_holds),
