@@ -1,31 +1,110 @@
-/* metrics.c: counters for scrapers, in the Prometheus text format 0.0.4. */
-#include <stdio.h>
+/* metrics.c: GET /metrics. Collects the figures, then writes each row of metrics.def. */
+#include <math.h>
 #include <stdlib.h>
 
-#include "coordinator/hints/hints.h"
+#include "base/must.h"
 #include "server/admin/internal.h"
+#include "server/metrics/exposition.h"
+#include "server/metrics/figures.h"
+#include "server/version.h"
 #include "storage/maintenance/maintenance.h"
 #include "storage/read/caches.h"
-#include "storage/storage.h"
 
-static void put(buf *out, const char *name, const char *type, const char *help, uint64_t value)
+typedef struct scraped_table {
+    const char *labels;
+    storage_table_stats stats;
+    latency_histogram reads, writes;
+    table_repair repair;
+    unsigned pending_compactions;
+    int32_t gc_grace_s;
+} scraped_table;
+
+typedef struct scrape {
+    exposition x;
+    node *node;
+    ring *ring;
+    node_figures figures;
+    repair_figures repairs;
+    storage_table_stats tables_sum;
+    storage_totals storage;
+    compaction_totals compactions;
+    cache_figures keys, rows;
+    messaging_stats messages;
+    uint64_t running_compactions, clock_skew_us, resident_bytes, machine_bytes;
+    unsigned n_tables;
+    scraped_table *tables;
+} scrape;
+
+/* ---- collecting ---- */
+
+static void co_fn collect_table(scrape *s, const table *t, scraped_table *ret)
 {
-    buf_printf(out, "# HELP %s %s\n# TYPE %s %s\n%s %llu\n", name, help, name, type, name,
-               (unsigned long long)value);
+    storage *store = s->node->storage;
+    storage_histograms h;
+    storage_stats(store, &t->id, &ret->stats);
+    storage_get_histograms(store, &t->id, &h);
+    estimated_histogram_merge(&h.read_us, &h.scan_us);
+    ret->labels =
+        expose_label(&s->x, expose_label(&s->x, "", "keyspace", t->keyspace), "table", t->name);
+    ret->reads = latency_histogram_of(&h.read_us, ret->stats.read_us);
+    ret->writes = latency_histogram_of(&h.write_us, ret->stats.write_us);
+    ret->pending_compactions = storage_pending_compactions(store, &t->id);
+    ret->gc_grace_s = t->options.gc_grace_s;
+    node_get_table_repair(s->node, t, &ret->repair);
 }
 
-static void put_requests(buf *out, const worker_stats *sum)
+static void co_fn collect_tables(scrape *s)
 {
-    buf_str(out, "# HELP ilion_requests_total Requests of clients.\n"
-                 "# TYPE ilion_requests_total counter\n");
-    buf_printf(out, "ilion_requests_total{protocol=\"cql\"} %llu\n",
-               (unsigned long long)sum->native_requests);
-    buf_printf(out, "ilion_requests_total{protocol=\"thrift\"} %llu\n",
-               (unsigned long long)sum->thrift_requests);
-    put(out, "ilion_request_errors_total", "counter", "Requests answered with an error.",
-        sum->errors);
-    put(out, "ilion_requests_active", "gauge", "Requests in flight.", sum->active);
-    put(out, "ilion_connections", "gauge", "Open connections of clients.", sum->connections);
+    schema *all = coordinator_schema(s->node->coordinator, s->node->home);
+    s->tables = arena_array(s->x.arena, scraped_table, all->n_tables);
+    for (unsigned i = 0; i < all->n_tables; i++) {
+        if (!(all->tables[i]->flags & TABLE_VIRTUAL))
+            collect_table(s, all->tables[i], &s->tables[s->n_tables++]);
+        env_yield_if_due(s->node->home);
+    }
+    schema_unref(all);
+}
+
+static void co_fn collect(scrape *s)
+{
+    node *n = s->node;
+    const compaction_status *running;
+    clock_skew skew = {0};
+    node_get_figures(n, &s->figures);
+    storage_sum(n, &s->tables_sum);
+    storage_get_totals(n->storage, &s->storage);
+    storage_compaction_totals(n->storage, &s->compactions);
+    s->running_compactions = storage_list_compactions(n->storage, s->x.arena, &running);
+    storage_cache_figures(n->storage, CACHE_KEYS, &s->keys);
+    storage_cache_figures(n->storage, CACHE_ROWS, &s->rows);
+    if (n->messaging)
+        messaging_sum(n->messaging, &s->messages);
+    clock_skew_largest(n, s->ring, &skew);
+    s->clock_skew_us = (uint64_t)llabs(skew.offset_us);
+    memory_usage(&s->resident_bytes, &s->machine_bytes);
+    node_get_repair_figures(n, &s->repairs);
+    if (n->config->table_metrics_enabled)
+        collect_tables(s);
+}
+
+/* ---- values that metrics.def derives ---- */
+
+static double seconds(uint64_t us)
+{
+    return (double)us / 1e6;
+}
+
+static double busy_seconds(const disk_figures *d)
+{
+    return d->has_busy_time ? seconds(d->busy_ms * 1000) : NAN;
+}
+
+static uint64_t all_errors(const node_figures *f)
+{
+    uint64_t sum = 0;
+    for (client_error kind = 0; kind < CLIENT_ERROR_KINDS; kind++)
+        sum += f->errors[kind];
+    return sum;
 }
 
 static uint64_t memory_held(const memory_budget *b)
@@ -34,153 +113,148 @@ static uint64_t memory_held(const memory_budget *b)
     return (shared > 0 ? (uint64_t)shared : 0) + b->reserve_used;
 }
 
-static void put_request_memory(buf *out, const node *n)
+static unsigned schema_disagreements(const ring *r)
 {
-    const memory_budget *b = &n->client_memory;
-    put(out, "ilion_request_memory_bytes", "gauge", "Memory that requests of clients hold.",
-        memory_held(b));
-    put(out, "ilion_request_memory_budget_bytes", "gauge", "The setting request_memory_budget.",
-        b->shared_max + b->request_max);
-    put(out, "ilion_request_memory_waiting", "gauge", "Requests that are waiting for memory.",
-        b->waiting);
-    put(out, "ilion_request_memory_waits_total", "counter",
-        "Times that a request waited for memory.", b->waits);
-    put(out, "ilion_request_memory_refusals_total", "counter",
-        "Requests refused because they passed max_request_memory.", b->refused);
-    put(out, "ilion_replica_request_memory_bytes", "gauge",
-        "Memory that requests of other coordinators hold.", memory_held(&n->replica_memory));
+    unsigned n = 0;
+    for (unsigned i = 0; i < r->n_endpoints; i++)
+        n += r->endpoints[i].alive &&
+             !uuid_eq(r->endpoints[i].schema_version, r->endpoints[r->local].schema_version);
+    return n;
 }
 
-static void put_storage(buf *out, node *n)
+/* ---- metrics with labels ---- */
+
+static void put_ilion_requests_total(scrape *s)
 {
-    storage_table_stats t;
-    storage_totals x;
-    storage_sum(n, &t);
-    storage_get_totals(n->storage, &x);
-    put(out, "ilion_storage_reads_total", "counter", "Local reads.", t.reads);
-    put(out, "ilion_storage_writes_total", "counter", "Local writes.", t.writes);
-    put(out, "ilion_storage_read_microseconds_total", "counter", "Time spent in local reads.",
-        t.read_us);
-    put(out, "ilion_storage_write_microseconds_total", "counter", "Time spent in local writes.",
-        t.write_us);
-    put(out, "ilion_storage_load_bytes", "gauge", "Live SSTables.", storage_load_bytes(n->storage));
-    put(out, "ilion_storage_sstables", "gauge", "Number of SSTables.", t.sstables);
-    put(out, "ilion_storage_memtable_bytes", "gauge", "Memtables.", x.memtable_bytes);
-    put(out, "ilion_storage_commitlog_bytes", "gauge", "Commit log segments.", x.commitlog_bytes);
-    put(out, "ilion_storage_flushes_total", "counter", "Memtables flushed.", x.flushes);
-    put(out, "ilion_storage_pending_flushes", "gauge", "Flushes that wait.", x.pending_flushes);
-    put(out, "ilion_storage_bloom_bytes", "gauge",
-        "Filters of the SSTables; in memory of those that are read.", t.bloom_bytes);
-    put(out, "ilion_storage_index_bytes", "gauge",
-        "Indexes of the SSTables that are read, in memory.", t.index_bytes);
-    put(out, "ilion_storage_bloom_false_positives_total", "counter",
-        "SSTables read in vain in spite of their filter.", t.bloom_false_positives);
-    put(out, "ilion_storage_corrupt_blocks", "gauge",
-        "Blocks of SSTables found corrupt: reads that need them fail.", t.corrupt_blocks);
-    put(out, "ilion_storage_unreadable_sstables", "gauge",
-        "SSTables that cannot be opened or read.", t.unreadable_sstables);
-    put(out, "ilion_storage_refusing_writes", "gauge", "1 while writes are refused (disk full).",
-        x.refusing_writes);
+    expose_value(&s->x, "protocol=\"cql\"", (double)s->figures.cql_requests);
+    expose_value(&s->x, "protocol=\"thrift\"", (double)s->figures.thrift_requests);
 }
 
-static void put_cache(buf *out, node *n, cache_kind kind, const char *name)
+/* Serial reads are among the reads, so the operations add up. */
+static void put_ilion_request_latency_seconds(scrape *s)
 {
-    static const struct {
-        const char *name, *type, *help;
-    } m[] = {{"requests_total", "counter", "Reads that looked into it."},
-             {"hits_total", "counter", "Reads that found what they needed."},
-             {"entries", "gauge", "Partitions in it."},
-             {"bytes", "gauge", "What it takes."},
-             {"capacity_bytes", "gauge", "What it may take; 0: it is off."}};
-    cache_figures f;
-    storage_cache_figures(n->storage, kind, &f);
-    const uint64_t values[] = {f.requests, f.hits, f.entries, f.bytes, f.capacity};
-    for (size_t i = 0; i < sizeof m / sizeof *m; i++) {
-        char full[64];
-        snprintf(full, sizeof full, "ilion_%s_cache_%s", name, m[i].name);
-        put(out, full, m[i].type, m[i].help, values[i]);
+    static const char *const names[REQUEST_KINDS] = {[REQUEST_READ] = "read",
+                                                     [REQUEST_SCAN] = "range",
+                                                     [REQUEST_WRITE] = "write",
+                                                     [REQUEST_CAS] = "cas_write"};
+    for (request_kind kind = 0; kind < REQUEST_KINDS; kind++) {
+        latency_histogram h =
+            latency_histogram_of(&s->figures.latency_us[kind], s->figures.latency_sum_us[kind]);
+        if (names[kind])
+            expose_latencies(&s->x, expose_label(&s->x, "", "operation", names[kind]), &h);
     }
 }
 
-static void put_compactions(buf *out, node *n, arena *a)
+static void put_ilion_client_errors_total(scrape *s)
 {
-    const compaction_status *running;
-    compaction_totals t;
-    storage_compaction_totals(n->storage, &t);
-    put(out, "ilion_compactions_total", "counter", "Compactions that ended well.", t.completed);
-    put(out, "ilion_compaction_failures_total", "counter", "Compactions that failed.", t.failed);
-    put(out, "ilion_compaction_read_bytes_total", "counter", "SSTables that were compacted.",
-        t.bytes_in);
-    put(out, "ilion_compaction_written_bytes_total", "counter", "SSTables that came of it.",
-        t.bytes_out);
-    put(out, "ilion_compactions_running", "gauge", "Compactions under way.",
-        storage_list_compactions(n->storage, a, &running));
-    put(out, "ilion_compactions_pending", "gauge", "Compactions to come, estimated.",
-        storage_pending_compactions(n->storage, NULL));
-    put(out, "ilion_compaction_throughput_bytes_per_second", "gauge",
-        "What all together may write; 0: no limit.", storage_compaction_throughput(n->storage));
+    for (client_error kind = 0; kind < CLIENT_ERROR_KINDS; kind++)
+        expose_value(&s->x, expose_label(&s->x, "", "kind", client_error_name(kind)),
+                     (double)s->figures.errors[kind]);
 }
 
-static void put_hints(buf *out, node *n)
+static void put_disks(scrape *s, double data, double commitlog)
 {
-    hints_stats h = hints_get_stats(coordinator_hints(n->coordinator));
-    put(out, "ilion_hints_kept_total", "counter", "Writes kept for nodes that missed them.",
-        h.kept);
-    put(out, "ilion_hints_refused_total", "counter",
-        "Writes not kept for nodes that missed them, for want of room.", h.refused);
-    put(out, "ilion_hints_delivered_total", "counter", "Hints delivered.", h.delivered);
-    put(out, "ilion_hints_owed_nodes", "gauge", "Nodes that hints are kept for.", h.owed);
+    expose_value(&s->x, "directory=\"data\"", s->figures.data_disk.total_bytes ? data : NAN);
+    expose_value(&s->x, "directory=\"commitlog\"",
+                 s->figures.commitlog_disk.total_bytes ? commitlog : NAN);
 }
 
-static void put_clock_skew(buf *out, node *n)
+static void put_ilion_disk_size_bytes(scrape *s)
 {
-    clock_skew skew = {0};
-    ring *r = coordinator_ring(n->coordinator, n->home);
-    clock_skew_largest(n, r, &skew);
-    put(out, "ilion_clock_skew_microseconds", "gauge",
-        "The largest difference between this node's clock and a live peer's.",
-        (uint64_t)llabs(skew.offset_us));
-    ring_unref(r);
+    const node_figures *f = &s->figures;
+    put_disks(s, (double)f->data_disk.total_bytes, (double)f->commitlog_disk.total_bytes);
 }
 
-static void put_process(buf *out, node *n)
+static void put_ilion_disk_free_bytes(scrape *s)
 {
-    uint64_t resident, total;
-    memory_usage(&resident, &total);
-    put(out, "process_resident_memory_bytes", "gauge", "Resident memory.", resident);
-    put(out, "process_start_time_seconds", "gauge", "Start, in seconds since 1970.",
-        (uint64_t)n->info.started_us / 1000000);
-    put(out, "ilion_native_transport_running", "gauge", "1 while CQL clients are listened for.",
-        n->native_running);
-    put(out, "ilion_thrift_running", "gauge", "1 while Thrift clients are listened for.",
-        n->thrift_running);
-    buf_printf(out,
-               "# HELP ilion_build_info Versions.\n# TYPE ilion_build_info gauge\n"
-               "ilion_build_info{release_version=\"%s\"} 1\n",
-               n->info.release_version);
+    const node_figures *f = &s->figures;
+    put_disks(s, (double)f->data_disk.free_bytes, (double)f->commitlog_disk.free_bytes);
 }
+
+static void put_ilion_disk_busy_seconds_total(scrape *s)
+{
+    put_disks(s, busy_seconds(&s->figures.data_disk), busy_seconds(&s->figures.commitlog_disk));
+}
+
+static void put_ilion_build_info(scrape *s)
+{
+    const char *release = expose_label(&s->x, "", "release_version", s->node->info.release_version);
+    expose_value(&s->x, expose_label(&s->x, release, "version", ILION_VERSION), 1);
+}
+
+static void put_ilion_node_info(scrape *s)
+{
+    const endpoint *self = &s->ring->endpoints[s->ring->local];
+    char id[UUID_TEXT];
+    const char *labels = expose_label(&s->x, "", "cluster_name", s->node->config->cluster_name);
+    labels = expose_label(&s->x, labels, "datacenter", self->dc);
+    labels = expose_label(&s->x, labels, "rack", self->rack);
+    labels = expose_label(&s->x, labels, "address", self->address);
+    labels = expose_label(&s->x, labels, "host_id", uuid_format(s->node->host_id, id));
+    expose_value(&s->x, labels, 1);
+}
+
+static void co_fn put_ilion_table_latency_seconds(scrape *s)
+{
+    for (unsigned i = 0; i < s->n_tables; i++) {
+        const scraped_table *t = &s->tables[i];
+        if (t->reads.count)
+            expose_latencies(&s->x, expose_label(&s->x, t->labels, "operation", "read"), &t->reads);
+        if (t->writes.count)
+            expose_latencies(&s->x, expose_label(&s->x, t->labels, "operation", "write"),
+                             &t->writes);
+        env_yield_if_due(s->node->home);
+    }
+}
+
+/* ---- the table ---- */
+
+#define SECTION(title)
+#define LABELED(name, type, labels, help)
+#define NODE(name, type, value, help)                                                              \
+    static void put_##name(scrape *s)                                                              \
+    {                                                                                              \
+        expose_value(&s->x, "", (double)(value));                                                  \
+    }
+#define TABLE(name, type, value, help)                                                             \
+    static void put_##name(scrape *s)                                                              \
+    {                                                                                              \
+        for (unsigned i = 0; i < s->n_tables; i++) {                                               \
+            const scraped_table *t = &s->tables[i];                                                \
+            expose_value(&s->x, t->labels, (double)(value));                                       \
+        }                                                                                          \
+    }
+#include "server/metrics/metrics.def"
+#undef LABELED
+#undef NODE
+#undef TABLE
+
+static const struct {
+    const char *name, *type, *help;
+    void co_fn (*put)(scrape *s);
+} metrics[] = {
+#define NODE(name, type, value, help) {#name, #type, help, put_##name},
+#define LABELED NODE
+#define TABLE NODE
+#include "server/metrics/metrics.def"
+};
 
 int co_fn admin_metrics(admin_request *q)
 {
-    q->text_type = "text/plain; version=0.0.4; charset=utf-8";
     node *n = q->node;
-    worker_stats sum = {0};
-    for (unsigned i = 0; i < n->n_workers; i++) {
-        const worker_stats *s = &n->workers[i].stats;
-        sum.native_requests += s->native_requests;
-        sum.thrift_requests += s->thrift_requests;
-        sum.errors += s->errors;
-        sum.active += s->active;
-        sum.connections += s->connections;
+    scrape s = {
+        .x = {&q->text, &q->arena}, .node = n, .ring = coordinator_ring(n->coordinator, n->home)};
+    collect(&s);
+    for (size_t i = 0; i < ARRAY_LEN(metrics); i++) {
+        size_t start = q->text.n;
+        expose_metric(&s.x, metrics[i].name, metrics[i].type, metrics[i].help);
+        size_t samples = q->text.n;
+        metrics[i].put(&s);
+        if (q->text.n == samples) /* it has none */
+            q->text.n = start;
+        env_yield_if_due(n->home);
     }
-    put_requests(&q->text, &sum);
-    put_request_memory(&q->text, n);
-    put_storage(&q->text, n);
-    put_cache(&q->text, n, CACHE_KEYS, "key");
-    put_cache(&q->text, n, CACHE_ROWS, "row");
-    put_compactions(&q->text, n, &q->arena);
-    put_hints(&q->text, n);
-    put_clock_skew(&q->text, n);
-    put_process(&q->text, n);
+    ring_unref(s.ring);
+    q->text_type = "text/plain; version=0.0.4; charset=utf-8";
     return 0;
 }

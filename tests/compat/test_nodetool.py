@@ -375,7 +375,7 @@ def test_metrics(node):
     status, headers, text = ask(node, 'GET', '/metrics')
     assert status == 200 and headers['Content-Type'].startswith('text/plain; version=0.0.4')
     for line in text.splitlines():
-        assert re.fullmatch(r'# (HELP|TYPE) [a-z_]+ .+|[a-z_]+(\{[a-z_]+="[^"]*"\})? \d+', line), line
+        assert re.fullmatch(r'# (HELP|TYPE) \w+ .+|\w+(\{(\w+="[^"]*",?)+\})? [\d.e-]+', line), line
     values = dict(line.rsplit(' ', 1) for line in text.splitlines() if line[0] != '#')
     assert int(values['process_resident_memory_bytes']) > 1 << 20
     assert values['ilion_native_transport_running'] == '1'
