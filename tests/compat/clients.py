@@ -196,6 +196,31 @@ def java_program(name, artifact=JAVA_DRIVER):
             '-Dorg.slf4j.simpleLogger.defaultLogLevel=warn', '-cp', f'{home}:{home}/jars/*', name]
 
 
+@functools.lru_cache(maxsize=None)
+def _deb_unpack(package):
+    home = CACHE / 'debian' / package
+    if (home / 'done').is_file():
+        return home, None
+    home.mkdir(parents=True, exist_ok=True)
+    reason = _fetch(['sh', '-c', 'apt-get download "$0" && dpkg -x ./*.deb . && rm ./*.deb && touch done', package],
+                    package, cwd=home)
+    return home, reason
+
+
+def debian_program(name, *packages):
+    """The installed program, or that of the first package that has it. The package is only unpacked:
+    installing a server would start its service."""
+    if installed := shutil.which(name):
+        return installed
+    for package in packages:
+        home, reason = _deb_unpack(package)
+        if reason:
+            pytest.skip(reason)
+        if (home / 'usr/bin' / name).is_file():
+            return home / 'usr/bin' / name
+    pytest.fail(f'{name} is in none of {packages}')
+
+
 def run_program(command, node, port, stage, **env):
     """What it printed; its stderr, if any, is added to the warnings."""
     done = subprocess.run([*map(str, command), node.host, str(port), stage], timeout=60,

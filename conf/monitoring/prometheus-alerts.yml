@@ -1,0 +1,109 @@
+# Prometheus alert rules for Ilion. A job is one cluster. Adjust the thresholds to your workload.
+groups:
+  - name: ilion-availability
+    rules:
+      - alert: IlionScrapeFailing
+        expr: up{job=~"ilion.*"} == 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: 'Prometheus cannot scrape {{ $labels.instance }}.'
+          description: Check that the node runs and that its management port is reachable.
+      - alert: IlionNodesDown
+        expr: max by (job) (ilion_nodes_down) > 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: 'Nodes of {{ $labels.job }} that are down: {{ $value }}.'
+          description: nodetool status names them. Start them, or remove or replace them.
+      - alert: IlionNotServing
+        expr: ilion_serving_clients == 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.instance }} runs but does not serve clients.'
+          description: GET /health gives the reason. This is expected while a node bootstraps.
+      - alert: IlionRequestsFailing
+        expr: |
+          sum by (job) (rate(ilion_client_errors_total{kind=~".*_timeout|.*_failure|unavailable|overloaded|server"}[5m]))
+            / sum by (job) (rate(ilion_requests_total[5m])) > 0.01
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: '{{ $value | humanizePercentage }} of the requests to {{ $labels.job }} fail.'
+          description: ilion_client_errors_total shows the kind of error and the coordinator.
+      - alert: IlionHighLatency
+        expr: |
+          histogram_quantile(0.99, sum by (job, instance, operation, le)
+            (rate(ilion_request_latency_seconds_bucket{operation=~"read|write"}[5m]))) > 0.25
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: 'The p99 {{ $labels.operation }} latency of {{ $labels.instance }} is {{ $value | humanizeDuration }}.'
+          description: Check disk utilization, pending compactions and large partitions.
+
+  - name: ilion-storage
+    rules:
+      - alert: IlionDiskFilling
+        expr: 1 - ilion_disk_free_bytes / ilion_disk_size_bytes > 0.8
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: 'The {{ $labels.directory }} disk of {{ $labels.instance }} is {{ $value | humanizePercentage }} full.'
+          description: Compaction needs free space. Clear old snapshots, or add disk space or nodes.
+      - alert: IlionRefusingWrites
+        expr: ilion_storage_refusing_writes == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: '{{ $labels.instance }} refuses writes because its disk is full.'
+          description: Free disk space. The node then accepts writes again.
+      - alert: IlionCorruptData
+        expr: ilion_storage_corrupt_blocks + ilion_storage_unreadable_sstables > 0
+        labels: {severity: critical}
+        annotations:
+          summary: '{{ $labels.instance }} has corrupt or unreadable SSTables.'
+          description: The log names the files. Run nodetool scrub, then nodetool repair.
+      - alert: IlionCompactionBacklog
+        expr: ilion_compactions_pending > 100
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.instance }} has {{ $value }} pending compactions.'
+          description: Raise the limit with nodetool setcompactionthroughput, or add nodes.
+      - alert: IlionCompactionsFailing
+        expr: increase(ilion_compaction_failures_total[30m]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: 'A compaction failed on {{ $labels.instance }}.'
+          description: The node's log gives the reason.
+
+  - name: ilion-consistency
+    rules:
+      - alert: IlionRepairOverdue
+        expr: ilion_repair_overdue_tables > 0
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: 'Tables on {{ $labels.instance }} not repaired within gc_grace_seconds: {{ $value }}.'
+          description: Deleted data can reappear. Run nodetool repair on that node.
+      - alert: IlionHintsRefused
+        expr: increase(ilion_hints_refused_total[30m]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.instance }} has no space for further hints.'
+          description: A replica is missing writes. Run nodetool repair on it when it is back.
+      - alert: IlionSchemaDisagreement
+        expr: max by (job) (ilion_schema_disagreeing_nodes) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: 'The nodes of {{ $labels.job }} disagree on the schema.'
+          description: nodetool describecluster lists the nodes by schema version.
+      - alert: IlionClockSkew
+        expr: max by (job) (ilion_clock_skew_seconds) > 1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: 'The clocks of {{ $labels.job }} differ by {{ $value | humanizeDuration }}.'
+          description: A write can lose to an older one. Check NTP on every machine.

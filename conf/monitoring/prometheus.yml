@@ -1,0 +1,13 @@
+# A Prometheus configuration for one Ilion cluster. List every node under targets.
+global:
+  scrape_interval: 15s
+  evaluation_interval: 15s
+
+rule_files:
+  - prometheus-alerts.yml
+
+scrape_configs:
+  # One job for each cluster. The alert IlionScrapeFailing expects a name that starts with "ilion".
+  - job_name: ilion
+    static_configs:
+      - targets: ['localhost:7199']
