@@ -6,7 +6,8 @@ import sys
 HERE = pathlib.Path(__file__).resolve().parent
 INSTALLED = (HERE / 'VERSION').exists()
 ROOT = HERE.parents[2 if INSTALLED else 1]  # the prefix or the checkout
-SHARED = HERE if INSTALLED else ROOT  # has VERSION and conf/
+VERSION_FILE = (HERE if INSTALLED else ROOT) / 'VERSION'
+DEFAULT_CONF = (HERE.parent if INSTALLED else ROOT) / 'conf'
 PROGRAM = 'scripts/cluster' if pathlib.Path(sys.argv[0]).name == 'cluster' else 'ilion-cluster'
 
 

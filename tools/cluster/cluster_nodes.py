@@ -7,7 +7,7 @@ import subprocess
 import time
 
 import cluster_network
-from cluster_env import PROGRAM, ROOT, SHARED, Failure, write_private
+from cluster_env import DEFAULT_CONF, PROGRAM, ROOT, Failure, write_private
 from cluster_layout import Balancer, Host, Layout, Node
 from cluster_ring import PATIENCE_S, Cluster, output_of
 
@@ -59,7 +59,7 @@ class LocalCluster(Cluster):
 
     def prepare(self, node: Node) -> None:
         self.conf(node).mkdir(parents=True, exist_ok=True)
-        for file in (SHARED / 'conf').iterdir():
+        for file in DEFAULT_CONF.iterdir():
             if file.is_file() and file.name != 'meson.build':
                 shutil.copy(file, self.conf(node))
 

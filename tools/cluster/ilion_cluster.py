@@ -55,7 +55,7 @@ from typing import NoReturn
 
 import cluster_file
 import cluster_report
-from cluster_env import INSTALLED, PROGRAM, ROOT, SHARED, Failure, clusters_directory
+from cluster_env import INSTALLED, PROGRAM, ROOT, VERSION_FILE, Failure, clusters_directory
 from cluster_layout import Layout, Node, on_loopback
 from cluster_nodes import LocalCluster
 from cluster_ring import Cluster
@@ -320,7 +320,7 @@ def dispatch(words: list[str]) -> None:
     if '--help' in options or verb == 'help':
         return print(help_text())
     if '--version' in options:
-        return print('ilion-cluster (Ilion)', (SHARED / 'VERSION').read_text().strip())
+        return print('ilion-cluster (Ilion)', VERSION_FILE.read_text().strip())
     arguments += words[len(own):]
     if verb not in COMMANDS or not least <= len(arguments) - 2 <= most:
         usage()

@@ -3,7 +3,5 @@ install_data('ilion_cluster.py', install_dir: cluster_dir, install_mode: 'rwxr-x
 install_data('cluster_config.py', 'cluster_env.py', 'cluster_file.py', 'cluster_layout.py',
   'cluster_links.py', 'cluster_network.py', 'cluster_nodes.py', 'cluster_report.py', 'cluster_ring.py',
   'cluster_security.py', 'cluster_ssh.py', '../../VERSION', install_dir: cluster_dir)
-# The defaults for nodes on this machine. The installed node's own file may be edited or unreadable.
-install_data('../../conf/cassandra.yaml', install_dir: cluster_dir / 'conf')
 install_symlink('ilion-cluster', pointing_to: '..' / cluster_dir / 'ilion_cluster.py',
   install_dir: get_option('bindir'))
