@@ -189,7 +189,7 @@ int co_fn hints_open(coordinator *c, const hints_options *o, hints **ret, err_in
     hint_store_options so = {.dir = o->dir,
                              .file_bytes = o->file_bytes,
                              .host_bytes = o->host_bytes,
-                             .memory_bytes = MEMORY_BYTES,
+                             .memory_bytes = o->memory_bytes ? o->memory_bytes : MEMORY_BYTES,
                              .compress = o->compress,
                              .on_pressure = on_pressure,
                              .pressure_arg = h};

@@ -43,6 +43,7 @@ typedef struct hints_options {
     int64_t flush_period_us;
     unsigned deliveries;             /* at the same time */
     uint64_t file_bytes, host_bytes; /* see hint_store_options */
+    uint64_t memory_bytes;           /* of hints that are not written yet; 0: 32 MiB */
     bool compress;
 } hints_options;
 
