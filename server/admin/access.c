@@ -101,6 +101,7 @@ static need to_act(const admin_request *q, permission p)
 int co_fn access_check_node(admin_request *q)
 {
     switch (q->endpoint->permission) {
+    case ADMIN_PUBLIC:
     case ADMIN_MONITOR:
         return check(q, (need){.kind = NEED_NOTHING});
     case ADMIN_READ:

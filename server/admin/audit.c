@@ -11,7 +11,8 @@
 
 static bool is_action(const admin_endpoint *e)
 {
-    return e && e->permission != ADMIN_MONITOR && e->permission != ADMIN_READ;
+    return e && e->permission != ADMIN_PUBLIC && e->permission != ADMIN_MONITOR &&
+           e->permission != ADMIN_READ;
 }
 
 /* A command line may hold credentials for the place that it copies files to. */

@@ -14,7 +14,7 @@ import types
 import pytest
 
 from admin_client import PASSWORDS, PERMISSIONS, ROOT_LOGIN, ask, basic, nodetool, nodetool_command
-from admin_rows import ANYONE, ROWS
+from admin_rows import ANYONE, PUBLIC, ROWS
 from conftest import Node, free_ports, require_program
 from driver import connected, keyspace_of
 from test_ring import RingNode
@@ -73,7 +73,7 @@ def locked():
 
 def test_every_endpoint_has_a_row(locked):
     listed = ask(locked, 'GET /api/v1/reference', ('root', 'a')).json['endpoints']
-    rows = [row for group in (ANYONE, *ROWS.values()) for row in group]
+    rows = [row for group in (PUBLIC, ANYONE, *ROWS.values()) for row in group]
     assert sorted(f"{e['method']} {e['path']}" for e in listed) == sorted(rows)
 
 
@@ -176,6 +176,11 @@ def test_browsers(locked):
     assert ask(locked, VERSION, root, {'Host': 'db1.example.org'}).status == 200
     for header in {'Origin': 'http://other.example'}, {'Sec-Fetch-Site': 'cross-site'}:
         assert ask(locked, FLUSH, root, header).status == ask(locked, FLUSH, None, header).status == 403
+
+
+def test_static_files_need_no_login_and_can_be_linked(locked):
+    headers = {'Accept': '*/*', 'Host': 'db1.example.org', 'Sec-Fetch-Site': 'cross-site'}
+    assert [ask(locked, r, None, headers).status for r in ('GET /', 'GET /web/app.js', VERSION)] == [200, 200, 403]
 
 
 def test_local_callers_need_no_login(make_node):
