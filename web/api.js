@@ -50,7 +50,8 @@ export function post(path, params = {}, signal = undefined) {
 }
 
 // Runs a task now, and again intervalMs after each run has ended, until the signal aborts. No run
-// begins while the tab is hidden. Returns a function that starts the next run without delay.
+// begins while the tab is hidden. intervalMs may be a function that returns it.
+// Returns a function that starts the next run without delay.
 export function poll(task, intervalMs, signal) {
   let timer, running = false, again = false;
   async function run() {
@@ -62,7 +63,7 @@ export function poll(task, intervalMs, signal) {
       await task();
     } finally {
       running = false;
-      timer = setTimeout(run, again ? 0 : intervalMs);
+      timer = setTimeout(run, again ? 0 : typeof intervalMs === 'function' ? intervalMs() : intervalMs);
     }
   }
   document.addEventListener('visibilitychange', run, { signal });

@@ -123,9 +123,10 @@ async function openPage() {
       history.replaceState(null, '', href([name, ...path], Object.assign(query, changes)));
     },
     poll: (task, intervalMs) => api.poll(reporting(task, problems.appendChild(h('div'))), intervalMs, signal),
-    // Calls back with the latest answer of GET overview, and with each later one.
-    onOverview(callback) {
-      overviews.addEventListener('change', () => callback(overview), { signal });
+    overview: () => overview, // the latest answer of GET overview; null before the first
+    // Calls back with that answer, and with each later one.
+    onOverview(callback, { once = false } = {}) {
+      if (!(once && overview)) overviews.addEventListener('change', () => callback(overview), { signal, once });
       if (overview) callback(overview);
     },
   };

@@ -3,7 +3,7 @@ import { fill, h, keep } from './dom.js';
 import * as format from './format.js';
 import { button, empty } from './widgets.js';
 
-const PORTION = 50;
+const MORE = 200; // rows that the button adds
 const collator = new Intl.Collator('en', { numeric: true });
 
 export const compareText = collator.compare;
@@ -15,11 +15,11 @@ function compare(a, b) {
 
 // columns: [{title, value(row), show(value, row), numeric, minor}]. A column with value() can be
 // sorted. show() makes the cell, by default from the value itself. A phone hides minor columns.
-// sort is the title of the column that orders the rows at first.
+// sort is the title of the column that orders the rows at first; portion is how many are shown.
 // Returns the element, which has the method setRows(rows).
-export function table(columns, { sort, none = 'Nothing to show.' } = {}) {
+export function table(columns, { sort, portion = 50, none = 'Nothing to show.' } = {}) {
   const element = keep(h('div', empty('Loading…')));
-  let rows = [], limit = PORTION;
+  let rows = [], limit = portion;
   let sorted = columns.find((column) => column.title === sort);
   let descending = sorted && sorted.numeric;
 
@@ -42,7 +42,7 @@ export function table(columns, { sort, none = 'Nothing to show.' } = {}) {
   }
 
   function more() {
-    limit += 4 * PORTION;
+    limit += MORE;
     render();
   }
 

@@ -1,8 +1,15 @@
 // The parts that pages are made of. A tone is 'ok', 'info', 'warning', 'critical' or 'neutral'.
-import { fill, h, keep } from './dom.js';
+import { fill, h, href, keep } from './dom.js';
 import * as format from './format.js';
 
 export const heading = (title, ...tools) => h('div.heading', h('h1', title), h('div.tools', tools));
+
+// A title below other pages: crumbs(['nodes', 'Nodes'], '10.0.0.1'). A step is [part of the URL, text].
+export function crumbs(...steps) {
+  const current = steps.pop();
+  const link = ([, text], i) => h('a', { href: href(steps.slice(0, i + 1).map(([part]) => part)) }, text);
+  return [steps.map((step, i) => h('span.crumb', link(step, i), ' / ')), current];
+}
 
 // title: text, or [text, ...tools] for controls beside it.
 export function card(title, ...content) {
@@ -23,9 +30,10 @@ export function meter(share, text = format.percent(share), tone = 'info') {
   return h('span.meter', h('span.track', h('span', { class: tone, style: { width } })), text);
 }
 
-// facts([['Rack', 'r1'], ...]); false entries are skipped.
+// facts([['Rack', 'r1'], ['Host ID', id, 'wide'], ...]); false entries are skipped.
 export function facts(pairs) {
-  return h('dl.facts', pairs.filter(Boolean).map(([name, value]) => h('div', h('dt', name), h('dd', value))));
+  return h('dl.facts', pairs.filter(Boolean)
+    .map(([name, value, width]) => h('div', { class: width }, h('dt', name), h('dd', value))));
 }
 
 export const button = (label, onclick, attributes = {}) => h('button', { type: 'button', onclick, ...attributes }, label);

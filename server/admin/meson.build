@@ -14,7 +14,7 @@ admin_lib = static_library('admin', static_files,
   'machine.c', 'params.c',
   # handlers
   'actions.c', 'audit.c', 'caches.c', 'clients.c', 'cluster.c', 'compactions.c', 'files.c', 'health.c',
-  'hints.c', 'leaving.c', 'metrics.c', 'overview.c', 'repair.c', 'ring.c', 'samples.c',
+  'hints.c', 'keyspaces.c', 'leaving.c', 'metrics.c', 'overview.c', 'repair.c', 'ring.c', 'samples.c',
   'settings.c', 'snapshots.c', 'storage_ops.c', 'streams.c', 'tables.c', 'view_builds.c',
   include_directories: inc, dependencies: [cql, config, http_parser, jansson, nettle])
 admin = declare_dependency(link_with: admin_lib, include_directories: inc,

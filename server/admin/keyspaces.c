@@ -1,0 +1,81 @@
+/* keyspaces.c: the schema as the dashboard lists it. */
+#include "cql/schema/schema_text.h"
+#include "server/admin/internal.h"
+#include "server/metrics/figures.h"
+
+/* Few figures: the dashboard fetches them for every table from every node. */
+static json_t *co_fn summary_json(node *n, const table *t)
+{
+    storage_table_stats x;
+    table_repair repair;
+    storage_stats(n->storage, &t->id, &x);
+    node_get_table_repair(n, t, &repair);
+    json_t *o = json_pack(
+        "{s:s, s:I, s:I, s:I, s:I, s:I, s:I}", "name", t->name, "bytes",
+        (json_int_t)(x.live_bytes + x.memtable_bytes), "max_partition_bytes",
+        (json_int_t)x.max_partition_bytes, "reads", (json_int_t)x.reads, "read_us",
+        (json_int_t)x.read_us, "writes", (json_int_t)x.writes, "write_us", (json_int_t)x.write_us);
+    if (repair.replicated) {
+        json_object_set_new(o, "repaired_ms",
+                            repair.repaired_us ? json_integer(repair.repaired_us / 1000)
+                                               : json_null());
+        json_object_set_new(o, "repair_overdue", json_boolean(repair.overdue));
+    }
+    return o;
+}
+
+static json_t *co_fn keyspace_summary_json(node *n, const schema *s, const keyspace *ks,
+                                           bool with_tables)
+{
+    json_t *replication = json_object(), *list = json_array();
+    for (unsigned i = 0; i < ks->replication.n; i++)
+        json_object_set_new(replication, ks->replication.p[i].name,
+                            json_string(ks->replication.p[i].value));
+    table_list tables = keyspace_tables(s, ks);
+    for (unsigned i = 0; with_tables && i < tables.n; i++) {
+        if (!(tables.p[i]->flags & TABLE_VIRTUAL))
+            json_array_append_new(list, summary_json(n, tables.p[i]));
+        env_yield_if_due(n->home);
+    }
+    return json_pack("{s:s, s:b, s:o, s:o}", "name", ks->name, "system",
+                     keyspace_is_system(ks->name), "replication", replication, "tables", list);
+}
+
+int co_fn admin_keyspaces(admin_request *q)
+{
+    schema *s = coordinator_schema(q->node->coordinator, q->node->home);
+    json_t *list = json_array();
+    for (unsigned i = 0; i < s->n_keyspaces; i++)
+        if (!s->keyspaces[i]->virtual_)
+            json_array_append_new(list, keyspace_summary_json(q->node, s, s->keyspaces[i],
+                                                              request_flag(q, "tables")));
+    q->json = json_pack("{s:o}", "keyspaces", list);
+    schema_unref(s);
+    return 0;
+}
+
+static const char *statements_of(const table *t, arena *a)
+{
+    if (t->view)
+        return view_definition(t, 0, a);
+    const char *text = table_definition(t->pivot ? t->pivot : t, 0, a);
+    for (unsigned i = 0; i < t->n_indexes; i++)
+        text = arena_printf(a, "%s\n\n%s", text, index_definition(t, &t->indexes[i], 0, a));
+    return text;
+}
+
+int co_fn admin_definition(admin_request *q)
+{
+    const char *ks_name = request_param(q, "keyspace"), *name = request_param(q, "table");
+    if (!ks_name)
+        return err_set(&q->err, ERR_INVALID, "The parameter keyspace is required");
+    schema *s = coordinator_schema(q->node->coordinator, q->node->home);
+    const keyspace *ks = schema_keyspace(s, ks_name);
+    const table *t = name ? schema_table(s, ks_name, name) : NULL;
+    int r = !ks ? no_keyspace(q, ks_name) : name && !t ? no_table(q, ks_name, name) : 0;
+    if (r == 0)
+        q->json = json_pack("{s:s}", "cql",
+                            t ? statements_of(t, &q->arena) : keyspace_definition(ks, &q->arena));
+    schema_unref(s);
+    return r;
+}

@@ -1,0 +1,98 @@
+// A line chart of the series in an answer of GET history. A point without data is a gap.
+import { fill, h, keep, svg } from './dom.js';
+import * as format from './format.js';
+
+const HEIGHT = 100; // of the SVG, whose width is the number of points; CSS stretches both
+const TICK_STEPS_S = [60, 300, 900, 1800, 3600, 7200, 21600, 43200, 86400, 172800];
+
+// The lowest round number that is at least max, and whose half is round too.
+function axisTop(max, base) {
+  const unit = base ** Math.floor(Math.log(max) / Math.log(base));
+  const magnitude = unit * 10 ** Math.floor(Math.log10(max / unit));
+  return magnitude * [1, 2, 4, 6, 8, 10].find((step) => step * magnitude >= max * 0.999);
+}
+
+// The runs of consecutive values, each as a list of [x, y].
+function runsOf(values, top) {
+  const runs = [];
+  values.forEach((value, i) => {
+    if (value === null) return;
+    if (i === 0 || values[i - 1] === null) runs.push([]);
+    runs.at(-1).push([i, (HEIGHT * (1 - value / top)).toFixed(1)]);
+  });
+  return runs;
+}
+
+function drawLine(line, values, top) {
+  const runs = runsOf(values, top);
+  return svg('g', { style: { color: `var(--${line.color})` } },
+    line.area && svg('path.area', { d: runs.map((run) => `M${run[0][0]},${HEIGHT}L${run.join(' ')}V${HEIGHT}`).join('') }),
+    svg('path.line', { d: runs.map((run) => `M${run.join(' ')}h0`).join('') }));
+}
+
+// Labels at round times of the browser's time zone.
+function timeLabels({ start_ms: startMs, step_s: stepS, points }) {
+  const spanMs = 1000 * stepS * (points - 1);
+  const tickMs = 1000 * (TICK_STEPS_S.find((s) => 5000 * s >= spanMs) || TICK_STEPS_S.at(-1));
+  const zoneMs = 60000 * new Date(startMs).getTimezoneOffset();
+  const labels = [];
+  for (let ms = Math.ceil((startMs - zoneMs) / tickMs) * tickMs + zoneMs; ms < startMs + 0.96 * spanMs; ms += tickMs) {
+    labels.push(h('span', { style: { left: `${100 * (ms - startMs) / spanMs}%` } },
+      tickMs >= 86400000 ? format.day(ms) : format.clock(ms).slice(0, 5)));
+  }
+  return labels;
+}
+
+// The newest point may be incomplete, so the one before it can stand for the present.
+const latest = (values) => values.at(-1) ?? values.at(-2);
+
+// lines: [{series, label, color, area}]. least: the lowest top of the axis. base: 1024 for bytes.
+// onpoint(index or null) reports the point that the visitor indicates, for setPoint() of all charts.
+// Returns the element, which has the methods setHistory(history) and setPoint(index or null).
+export function chart({ title, lines, show, least, base = 10, none = 'No data' }, onpoint) {
+  const [time, legend, drawing, cursor] = [h('small'), h('div.legend'), h('div'), h('div.cursor', { hidden: true })];
+  let history = null, point = null;
+
+  const indicate = (index) => history && onpoint(Math.max(0, Math.min(history.points - 1, index)));
+  function onpointermove({ clientX, currentTarget }) {
+    const { left, width } = currentTarget.getBoundingClientRect();
+    if (history) indicate(Math.round((clientX - left) / width * (history.points - 1)));
+  }
+  function onkeydown({ key }) {
+    const move = { ArrowLeft: -1, ArrowRight: 1 }[key];
+    if (move && history) indicate((point ?? history.points) + move);
+  }
+  const leave = () => onpoint(null);
+
+  const element = keep(h('section.card.chart', { 'aria-label': title },
+    h('div.heading', h('h2', title), time), legend,
+    h('div.plot', { role: 'img', 'aria-label': `${title} over time. The arrow keys choose a time.`, tabindex: 0,
+      onpointermove, onkeydown, onpointerleave: leave, onblur: leave }, drawing, cursor)));
+
+  element.setPoint = (index) => {
+    point = index;
+    if (!history) return;
+    cursor.hidden = point === null;
+    cursor.style.left = `${100 * point / (history.points - 1)}%`;
+    fill(time, point !== null && format.time(history.start_ms + 1000 * history.step_s * point));
+    fill(legend, lines.map(({ series, label, color }) => {
+      const values = history.series[series];
+      return h('span', h('i', { style: { background: `var(--${color})` } }), label, ' ',
+        h('strong', show(point === null ? latest(values) : values[point])));
+    }));
+  };
+
+  element.setHistory = (newHistory) => {
+    history = newHistory;
+    const all = lines.flatMap((line) => history.series[line.series]).filter((value) => value !== null);
+    const top = axisTop(Math.max(least, ...all), base);
+    fill(drawing,
+      h('div.grid', [top, top / 2, 0].map((value) => h('div', h('span', all.length > 0 && (value ? show(value) : 0))))),
+      svg('svg', { viewBox: `0 0 ${history.points - 1} ${HEIGHT}`, preserveAspectRatio: 'none' },
+        lines.map((line) => drawLine(line, history.series[line.series], top)).reverse()),
+      h('div.times', timeLabels(history)),
+      all.length === 0 && h('p.empty', none));
+    element.setPoint(point);
+  };
+  return element;
+}

@@ -1,0 +1,68 @@
+// One node: #/nodes/ADDRESS.
+import { lifecycleButtons, maintenanceButtons } from './actions.js';
+import * as cluster from './cluster.js';
+import { fill, h, href } from './dom.js';
+import * as format from './format.js';
+import { graphs } from './graphs.js';
+import { card, codeBlock, crumbs, empty, facts, heading, notice } from './widgets.js';
+
+const command = (verb) => [codeBlock(`sudo systemctl ${verb} ilion`),
+  h('small', 'In a cluster that ilion-cluster manages, use ', h('code', 'ilion-cluster start'), '.')];
+
+function advice(node) {
+  const age = node.report ? ` Its figures are from ${format.ago(node.age_ms)}.` : '';
+  if (node.status === 'Down') {
+    return notice('critical', h('div.stack.tight',
+      h('p', h('strong', 'This node is down.'), age, ' Start it on its machine, or remove it if it is lost for good.'),
+      command('start')));
+  }
+  if (node.contact === 'silent') {
+    return notice('warning', h('strong', 'This node is silent.'), age, ' It may be overloaded, paused or cut off.');
+  }
+  if (node.contact === 'unsupported') {
+    return notice('info', 'This node runs an earlier release, which reports no figures. Use nodetool to manage it.');
+  }
+  return node.report?.not_serving && notice('warning', h('div.stack.tight', h('strong', node.report.not_serving),
+    node.report.mode === 'DRAINED' && command('restart')));
+}
+
+function nodeFacts(node) {
+  const { report } = node;
+  const streams = cluster.streamMeter(node);
+  const free = cluster.figure(node, 'disk_total_bytes') - cluster.figure(node, 'disk_used_bytes');
+  return facts([
+    ['Data center', node.datacenter],
+    ['Rack', node.rack],
+    ['Owns', `${format.percent(node.owns)}, ${format.plural(node.n_tokens, 'token')}`],
+    ['Load', format.bytes(cluster.loadBytes(node))],
+    ['Disk used', cluster.diskMeter(node)],
+    ['Disk free', format.bytes(free)],
+    ['Uptime', format.duration(cluster.isStale(node) ? null : report?.uptime_s)],
+    ['Version', cluster.version(node)],
+    ['Pending compactions', format.count(report?.pending_compactions)],
+    node.clock_skew && ['Clock offset', format.micros(1e6 * node.clock_skew.offset_s)],
+    ['Host ID', h('code', node.host_id), 'wide'],
+    streams && ['Streaming', streams, 'wide'],
+  ]);
+}
+
+export default function nodePage(page) {
+  const [address] = page.path;
+  const [top, problem, details] = [h('div'), h('div'), h('div')];
+  const link = (name, text) => h('a.button', { href: href([name], { node: address }) }, text);
+  let charts = null;
+  page.root.append(top, problem, details);
+  page.onOverview(({ nodes }) => {
+    const node = nodes.find((n) => n.address === address);
+    const title = crumbs(['nodes', 'Nodes'], address);
+    if (node && !charts) {
+      charts = graphs(page, () => ({ address }), h('div.tools', link('activity', 'Activity'), link('settings', 'Settings')));
+      page.root.append(charts);
+    }
+    if (charts) charts.hidden = !node || !cluster.isReachable(node);
+    fill(top, !node ? heading(title) : heading([title, ' ', cluster.conditionBadge(node)],
+      cluster.isReachable(node) && maintenanceButtons(page, { address }), lifecycleButtons(page, node)));
+    fill(problem, node && advice(node));
+    fill(details, node ? card('Details', nodeFacts(node)) : empty('The cluster has no node with this address.'));
+  });
+}

@@ -1,0 +1,62 @@
+// The first page: the verdict with its reasons, and the graphs.
+import { condition, groupBy, loadBytes, nodeLink, sum } from './cluster.js';
+import { fill, h, href } from './dom.js';
+import * as format from './format.js';
+import { graphs } from './graphs.js';
+import { badge, options, select } from './widgets.js';
+
+const LINKS_MAX = 6;
+
+function reasonItem({ level, text, advice, nodes, keyspaces }) {
+  const links = [...nodes.map(nodeLink), ...keyspaces.map((name) => h('a', { href: href(['keyspaces', name]) }, name))];
+  return h('li', badge(level, level === 'critical' ? 'Critical' : 'Warning'),
+    h('div', h('strong', text), h('p.muted', advice)), h('div.tools', links.slice(0, LINKS_MAX)));
+}
+
+function nodeSquares([datacenter, nodes]) {
+  const square = (node) => {
+    const { tone, label } = condition(node);
+    const title = `${node.address}: ${label}`;
+    return h('a', { class: tone, href: href(['nodes', node.address]), title, 'aria-label': title, tabindex: -1 });
+  };
+  return h('div', h('small', datacenter), h('div.squares', groupBy(nodes, 'rack').flatMap(([, rack]) => rack.map(square))));
+}
+
+function verdictCard({ verdict, nodes }) {
+  const datacenters = groupBy(nodes, 'datacenter');
+  return h('section.card.verdict', { class: verdict.level, 'aria-label': 'Verdict' },
+    h('div.summary',
+      h('span.sign', { 'aria-hidden': 'true' }, verdict.level === 'ok' ? '✓' : '!'),
+      h('div.sentence', h('h1', { 'aria-live': 'polite' }, verdict.summary),
+        h('p.muted', `${format.plural(nodes.length, 'node')} in ${format.plural(datacenters.length, 'data center')}`,
+          ` · ${format.bytes(sum(nodes, loadBytes))} of data`)),
+      h('div.datacenters', datacenters.map(nodeSquares))),
+    verdict.reasons.length > 0 && h('ul.reasons', verdict.reasons.map(reasonItem)));
+}
+
+// A choice's value is the query that it stands for.
+function scopeOptions(nodes, chosen) {
+  const group = (label, name, values) => h('optgroup', { label },
+    options(values.map((value) => [`${name}=${value}`, value]), chosen));
+  return [options([['', 'Whole cluster']], chosen),
+    group('Data center', 'datacenter', groupBy(nodes, 'datacenter').map(([name]) => name)),
+    group('Node', 'address', groupBy(nodes, 'address').map(([address]) => address))];
+}
+
+export default function overview(page) {
+  const scope = () => ({ datacenter: page.query.datacenter, address: page.query.address });
+  const scopes = select('Scope', [], '', (choice) => {
+    const [name, ...value] = choice.split('=');
+    page.setQuery({ datacenter: null, address: null, ...(name && { [name]: value.join('=') }) });
+    charts.refresh();
+  });
+  const verdict = h('div');
+  const charts = graphs(page, scope, scopes);
+  page.root.append(verdict, charts);
+  page.onOverview((answer) => {
+    const chosen = Object.entries(scope()).find(([, value]) => value)?.join('=') ?? '';
+    fill(verdict, verdictCard(answer));
+    fill(scopes, scopeOptions(answer.nodes, chosen));
+    if (scopes.value !== chosen) scopes.value = chosen;
+  });
+}
