@@ -6,9 +6,10 @@ const LOGIN_KEY = 'ilion.login';
 
 // status is the HTTP status, or 0 if the node did not answer.
 export class ApiError extends Error {
-  constructor(status, message) {
+  constructor(status, message, answer = {}) {
     super(message);
     this.status = status;
+    this.answer = answer;
   }
 }
 
@@ -35,7 +36,7 @@ async function request(path, options) {
     if (error.name === 'AbortError' && options.method === 'POST') throw error;
     throw new ApiError(0, `No answer from ${location.host}`);
   }
-  if (!response.ok) throw new ApiError(response.status, answer.error);
+  if (!response.ok) throw new ApiError(response.status, answer.error, answer);
   return answer;
 }
 

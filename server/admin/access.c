@@ -5,7 +5,8 @@
 #include "cql/auth/access.h"
 
 #include "cql/auth/login.h"
-#include "server/admin/internal.h"
+#include "server/admin/audit.h"
+#include "server/admin/role.h"
 
 /* ---- logging in ---- */
 
@@ -46,12 +47,10 @@ static int co_fn log_in(admin_request *q, bytes name, bytes password)
     return r;
 }
 
-int co_fn access_authenticate(admin_request *q)
+static int co_fn log_in_by_header(admin_request *q)
 {
     const char *header = http_header(&q->http, "Authorization");
     bytes name, password;
-    if (!access_has_logins(q->node) || (!header && !requires_login(q)))
-        return 0;
     if (!header)
         return err_set(&q->err, ERR_BAD_CREDENTIALS,
                        "The management port requires a role name and a password");
@@ -59,6 +58,24 @@ int co_fn access_authenticate(admin_request *q)
         return err_set(&q->err, ERR_BAD_CREDENTIALS,
                        "The Authorization header does not hold HTTP Basic credentials");
     return log_in(q, name, password);
+}
+
+int co_fn access_authenticate(admin_request *q)
+{
+    bool has_credentials = http_header(&q->http, "Authorization");
+    if (!access_has_logins(q->node) || (!has_credentials && !requires_login(q)))
+        return 0;
+    return log_in_by_header(q);
+}
+
+int co_fn access_require_role(admin_request *q)
+{
+    if (q->rq.user || !node_asks_login(q->node))
+        return 0;
+    int r = log_in_by_header(q);
+    if (r == 0)
+        admin_audit_login(q);
+    return r;
 }
 
 /* ---- permissions ---- */
