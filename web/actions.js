@@ -3,7 +3,7 @@ import * as api from './api.js';
 import { groupBy, isReachable } from './cluster.js';
 import { h } from './dom.js';
 import * as format from './format.js';
-import { button, checkbox, dialog, field, notice, options, toast } from './widgets.js';
+import { button, checkbox, dialog, errorText, field, notice, options, toast } from './widgets.js';
 
 const REPAIR_POLL_MS = 1000;
 
@@ -24,12 +24,8 @@ async function repair(params) {
   for (const keyspace of keyspaces) await repairKeyspace({ ...params, keyspace });
 }
 
-function failureText(error) {
-  return error.status === 0 ? `${error.message}. The action may still be running.` : error.message;
-}
-
 // Runs step(address) for one node after the other. A failure on one node does not stop the rest.
-async function runOn(addresses, title, step) {
+async function runOn(page, addresses, title, step) {
   const show = toast('info');
   const failures = [];
   const warn = (event) => event.preventDefault(); // this tab starts the remaining steps
@@ -37,7 +33,8 @@ async function runOn(addresses, title, step) {
   for (const [i, address] of addresses.entries()) {
     show('info', h('strong', title), ` is running on ${address}`,
       addresses.length > 1 && ` (${i + 1} of ${addresses.length})`, '…');
-    await step(address).catch((error) => failures.push(h('p', `${address}: ${failureText(error)}`)));
+    await step(address).catch((error) => failures.push(
+      h('p', addresses.length > 1 && `${address}: `, errorText(page, error), error.status === 0 && '. The action may still be running.')));
   }
   removeEventListener('beforeunload', warn);
   const where = addresses.length === 1 ? addresses[0] : format.plural(addresses.length, 'node');
@@ -83,7 +80,7 @@ export function maintenanceDialog(page, name, target) {
   function submit({ address = target.address, keyspace = target.keyspace, tag }) {
     // When every node repairs, each needs to cover only its primary ranges.
     const primary = name === 'repair' && !address && skipped.length === 0;
-    runOn(address ? [address] : addresses, titleFor(keyspace), (node) => run(
+    runOn(page, address ? [address] : addresses, titleFor(keyspace), (node) => run(
       { node, keyspace: keyspace || null, table: target.table, tag, primary_range: primary || null }));
   }
   offer(page, {
@@ -116,7 +113,7 @@ function lifecycleDialog(page, name, { address, host_id: hostId }) {
   const { label, text, fields } = LIFECYCLE[name];
   function submit({ confirmation, force }) {
     if (confirmation.trim() !== address) throw new Error(`That is not this node’s address, ${address}.`);
-    runOn([address], label, (node) => api.post(name, name === 'removenode' ? { host_id: hostId } : { node, force }));
+    runOn(page, [address], label, (node) => api.post(name, name === 'removenode' ? { host_id: hostId } : { node, force }));
   }
   offer(page, {
     title: `${label} ${address}`,
@@ -131,6 +128,7 @@ function lifecycleDialog(page, name, { address, host_id: hostId }) {
 }
 
 export function lifecycleButtons(page, node) {
-  const names = node.status === 'Down' ? ['removenode'] : isReachable(node) ? ['drain', 'stop', 'decommission'] : [];
+  const names = node.status === 'Down' ? [node.contact === 'ok' ? 'stop' : 'removenode'] // a drained node answers
+    : isReachable(node) ? ['drain', 'stop', 'decommission'] : [];
   return h('div.group.destructive', names.map((name) => button(LIFECYCLE[name].label, () => lifecycleDialog(page, name, node))));
 }

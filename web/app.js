@@ -5,7 +5,7 @@ import * as api from './api.js';
 import { fill, h, href } from './dom.js';
 import * as format from './format.js';
 import { loginForm } from './login.js';
-import { badge, button, empty, notice } from './widgets.js';
+import { badge, button, empty, errorText, notice } from './widgets.js';
 
 const PAGES = [
   ['overview', 'Overview'], ['nodes', 'Nodes'], ['keyspaces', 'Keyspaces'],
@@ -84,7 +84,7 @@ function route() {
   return { name, path: rest, query: Object.fromEntries(new URLSearchParams(query)) };
 }
 
-// Shows a task's error until the task succeeds again. The banner and the login form show the rest.
+// Shows a task's error until the task succeeds again. The banner shows an unreachable node.
 function reporting(task, slot) {
   return async () => {
     try {
@@ -92,7 +92,7 @@ function reporting(task, slot) {
       fill(slot);
     } catch (error) {
       if (!(error instanceof api.ApiError)) throw error;
-      fill(slot, error.status !== 0 && error.status !== 401 && notice('critical', error.message));
+      fill(slot, error.status !== 0 && notice('critical', errorText({ logIn }, error)));
     }
   };
 }

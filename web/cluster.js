@@ -2,16 +2,16 @@
 import { h, href } from './dom.js';
 import * as format from './format.js';
 import { compareText } from './table.js';
-import { badge, meter } from './widgets.js';
+import { badge, errorText, meter } from './widgets.js';
 
 const capitalized = (word) => word[0] + word.slice(1).toLowerCase();
 
 // A node's condition in a word, and its tone.
 export function condition({ status, state, contact, report }) {
-  if (status === 'Down') return { tone: 'critical', label: 'Down' };
+  if (status === 'Down' && contact !== 'ok') return { tone: 'critical', label: 'Down' };
   if (contact === 'silent') return { tone: 'warning', label: 'Silent' };
   if (state !== 'Normal') return { tone: 'info', label: state };
-  if (report && report.not_serving) {
+  if (status === 'Down' || report?.not_serving) { // it still answers, for example after a drain
     return { tone: 'warning', label: report.mode === 'NORMAL' ? 'Not serving' : capitalized(report.mode) };
   }
   return { tone: 'ok', label: 'Up' };
@@ -41,6 +41,12 @@ export function streamMeter({ report }) {
   if (!report?.streams) return null;
   const { bytes, total_bytes: total } = report.streams;
   return meter(bytes / total, `${format.bytes(bytes)} of ${format.bytes(total)}`);
+}
+
+// missing: [{address, reason}], the nodes whose figures a page lacks. error: that of one of them.
+export function missingNote(page, missing, error = { message: missing[0]?.reason }) {
+  const which = missing.length > 4 ? format.plural(missing.length, 'node') : missing.map((node) => node.address).join(', ');
+  return missing.length > 0 && h('p.muted', `Without the figures of ${which}. `, errorText(page, error));
 }
 
 // [[name, nodes], ...] in the order of the names, each group in the order of its addresses.

@@ -1,6 +1,7 @@
 // The live graphs of the cluster, a data center or a node.
 import * as api from './api.js';
 import { chart } from './chart.js';
+import { missingNote } from './cluster.js';
 import { fill, h } from './dom.js';
 import * as format from './format.js';
 import { segments } from './widgets.js';
@@ -30,12 +31,6 @@ const CHARTS = [
   { title: 'System load', show: format.number, least: 1, lines: [line('load_average', 'Load average', 'series-0', true)] },
 ];
 
-function missingText({ missing }) {
-  const addresses = missing.map((node) => node.address);
-  return missing.length === 1 ? `Without the figures of ${addresses[0]}: ${missing[0].reason}`
-    : `Without the figures of ${missing.length} nodes: ${addresses.slice(0, 8).join(', ')}`;
-}
-
 // scope() returns the parameters of GET history that select nodes. control stands beside the ranges.
 // Returns the element, which has the method refresh().
 export function graphs(page, scope, control) {
@@ -46,12 +41,12 @@ export function graphs(page, scope, control) {
 
   const poll = page.poll(async () => {
     if (performance.now() < dueMs) return; // a long range has no new point yet
-    const params = { seconds: RANGES_S[range()], ...scope() };
-    const history = await api.get('history', params);
+    const asked = location.hash;
+    const history = await api.get('history', { seconds: RANGES_S[range()], ...scope() });
+    if (location.hash !== asked) return;
     dueMs = performance.now() + Math.min(60000, 1000 * history.step_s - POLL_MS);
-    if (JSON.stringify(params) !== JSON.stringify({ seconds: RANGES_S[range()], ...scope() })) dueMs = 0;
     charts.forEach((c) => c.setHistory(history));
-    fill(note, history.missing.length > 0 && h('p.muted', missingText(history)));
+    fill(note, missingNote(page, history.missing));
   }, POLL_MS);
 
   const ranges = segments('Time range', Object.keys(RANGES_S).map((name) => [name, name]), range(), (name) => {

@@ -3,7 +3,7 @@ import { maintenanceButtons } from './actions.js';
 import * as api from './api.js';
 import { fill, h, href } from './dom.js';
 import * as format from './format.js';
-import { askNodes, COLUMNS, missingNote, rateTracker, total } from './replicas.js';
+import { askNodes, COLUMNS, rateTracker, total } from './replicas.js';
 import tablePage from './table-page.js';
 import { table } from './table.js';
 import { card, checkbox, codeBlock, crumbs, heading, search } from './widgets.js';
@@ -40,17 +40,17 @@ function merge(answers, withRates) {
 // Calls show(keyspaces) with each reading. Returns the element that names the missing nodes.
 function followKeyspaces(page, show) {
   const withRates = rateTracker();
-  const note = h('div');
+  const missing = h('div');
   let readings = 0, tables = 0;
   page.poll(async () => {
-    const { answers, missing } = await askNodes(page, 'keyspaces', { tables: true });
+    const { answers, note } = await askNodes(page, 'keyspaces', { tables: true });
     const keyspaces = merge(answers, withRates);
     tables = keyspaces.flatMap((keyspace) => keyspace.tables).length;
     readings++;
-    fill(note, missingNote(missing));
+    fill(missing, note);
     show(keyspaces);
   }, () => (readings === 1 ? 1000 : Math.max(POLL_MS, POLL_MS_PER_TABLE * tables))); // rates need two
-  return note;
+  return missing;
 }
 
 // The card of tables with its search field. Has the method setTables(tables).

@@ -6,15 +6,13 @@ import * as format from './format.js';
 import { graphs } from './graphs.js';
 import { card, codeBlock, crumbs, empty, facts, heading, notice } from './widgets.js';
 
-const command = (verb) => [codeBlock(`sudo systemctl ${verb} ilion`),
-  h('small', 'In a cluster that ilion-cluster manages, use ', h('code', 'ilion-cluster start'), '.')];
-
 function advice(node) {
   const age = node.report ? ` Its figures are from ${format.ago(node.age_ms)}.` : '';
-  if (node.status === 'Down') {
+  if (cluster.condition(node).label === 'Down') {
     return notice('critical', h('div.stack.tight',
       h('p', h('strong', 'This node is down.'), age, ' Start it on its machine, or remove it if it is lost for good.'),
-      command('start')));
+      codeBlock('sudo systemctl start ilion'),
+      h('small', 'If ilion-cluster manages the cluster: ', h('code', `ilion-cluster start NAME ${node.address}`))));
   }
   if (node.contact === 'silent') {
     return notice('warning', h('strong', 'This node is silent.'), age, ' It may be overloaded, paused or cut off.');
@@ -23,7 +21,7 @@ function advice(node) {
     return notice('info', 'This node runs an earlier release, which reports no figures. Use nodetool to manage it.');
   }
   return node.report?.not_serving && notice('warning', h('div.stack.tight', h('strong', node.report.not_serving),
-    node.report.mode === 'DRAINED' && command('restart')));
+    node.report.mode === 'DRAINED' && codeBlock('sudo systemctl restart ilion')));
 }
 
 function nodeFacts(node) {

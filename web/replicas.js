@@ -1,33 +1,29 @@
 // Figures that each node keeps as a replica, collected from all nodes.
 import * as api from './api.js';
-import { isReachable, sum } from './cluster.js';
+import { isReachable, missingNote, sum } from './cluster.js';
 import { h } from './dom.js';
 import * as format from './format.js';
 import { badge } from './widgets.js';
 
 const PARALLEL = 3; // a browser opens six connections, and the other requests need some
 
-// Sends one GET request to each node that answers. Returns {answers: [{address, answer, atMs}],
-// missing: [address]}, or throws the first error if no node has answered.
-export async function askNodes(page, path, params) {
+// Sends one GET request to each node that answers. Returns the answers, as {address, answer, atMs},
+// and a note on the other nodes. Throws the first error if no node has answered.
+export async function askNodes(page, path, params, timeoutMs) {
   const { nodes } = await new Promise((resolve) => page.onOverview(resolve, { once: true }));
   const waiting = nodes.filter(isReachable).map((node) => node.address);
   const answers = [], errors = [];
   async function work() {
     while (waiting.length && !page.signal.aborted) {
       const address = waiting.shift();
-      await api.get(path, { ...params, node: address }).then(
+      await api.get(path, { ...params, node: address }, timeoutMs).then(
         (answer) => answers.push({ address, answer, atMs: performance.now() }), (error) => errors.push(error));
     }
   }
   await Promise.all(Array.from({ length: PARALLEL }, work));
   if (answers.length === 0 && errors.length) throw errors[0];
-  const missing = nodes.map((node) => node.address).filter((a) => !answers.some(({ address }) => address === a));
-  return { answers, missing };
-}
-
-export function missingNote(missing) {
-  return missing.length > 0 && h('p.muted', `Without the figures of ${missing.join(', ')}.`);
+  const missing = nodes.filter((node) => !answers.some(({ address }) => address === node.address));
+  return { answers, note: missingNote(page, missing, errors[0]) };
 }
 
 // Returns a function that adds rates to a replica's counters, from its previous reading under the

@@ -4,11 +4,12 @@ import * as api from './api.js';
 import { nodeLink, sum } from './cluster.js';
 import { fill, h, href } from './dom.js';
 import * as format from './format.js';
-import { askNodes, COLUMNS, lastRepair, missingNote, rateTracker, total } from './replicas.js';
+import { askNodes, COLUMNS, lastRepair, rateTracker, total } from './replicas.js';
 import { table } from './table.js';
 import { button, card, codeBlock, crumbs, empty, facts, heading, meter, notice } from './widgets.js';
 
 const SAMPLE_MS = 3000;
+const PARTITIONS_TIMEOUT_MS = 120000;
 const TOP = 10;
 
 const latency = (title, kind) => ({
@@ -41,8 +42,8 @@ function partitionsCard(page, { title, label, text, path, params, rank }) {
     currentTarget.disabled = true;
     fill(result, empty('Working…'));
     try {
-      const { answers, missing } = await askNodes(page, path, params);
-      fill(result, rank(answers.map(({ answer }) => answer)), missingNote(missing));
+      const { answers, note } = await askNodes(page, path, params, PARTITIONS_TIMEOUT_MS);
+      fill(result, rank(answers.map(({ answer }) => answer)), note);
     } catch (error) {
       fill(result, notice('critical', error.message));
     }
@@ -70,13 +71,13 @@ function hotPartitions(answers) {
 
 function largePartitions(answers) {
   const entries = answers.flatMap((answer) => answer.partitions).map(({ key, bytes }) => ({ key, amount: bytes }));
-  return ranking('Estimated size', entries, format.bytes) || empty('No partition in the SSTables stands out.');
+  return ranking('Estimated size', entries, format.bytes) || empty('No partition in the SSTables is large enough to stand out.');
 }
 
 export default function tablePage(page) {
   const [keyspace, name] = page.path;
   const params = { keyspace, table: name };
-  const [figures, note, definition] = [h('div'), h('div'), h('div')];
+  const [figures, missing, definition] = [h('div'), h('div'), h('div')];
   const list = table(REPLICA_COLUMNS, { sort: 'Node' });
   const withRates = rateTracker();
   const quoted = (id) => `"${id.replaceAll('"', '""')}"`;
@@ -84,7 +85,7 @@ export default function tablePage(page) {
   let readings = 0;
 
   const content = h('div.stack', { hidden: true }, card('Summary', figures),
-    card('Replicas', list, note, h('small', 'Percentiles cover the time since a node started.')),
+    card('Replicas', list, missing, h('small', 'Percentiles cover the time since a node started.')),
     h('div.columns',
       partitionsCard(page, { title: 'Hot partitions', label: 'Sample', path: 'samples', rank: hotPartitions,
         params: { ...params, duration_ms: SAMPLE_MS, sampler: ['READS', 'WRITES'] },
@@ -97,13 +98,13 @@ export default function tablePage(page) {
 
   page.poll(async () => {
     fill(definition, codeBlock((await api.get('definition', params)).cql));
-    const { answers, missing } = await askNodes(page, 'tables', params);
+    const { answers, note } = await askNodes(page, 'tables', params);
     const replicas = answers.flatMap(({ address, answer, atMs }) => answer.keyspaces.flatMap((ks) => ks.tables)
       .map((t) => ({ address, bytes: t.live_bytes + t.memtable_bytes, ...withRates(address, t, atMs) })));
     readings++;
     content.hidden = false;
     fill(figures, summary(replicas));
-    fill(note, missingNote(missing));
+    fill(missing, note);
     list.setRows(replicas);
   }, () => (readings === 1 ? 1000 : 5000)); // rates need two
 }

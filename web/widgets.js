@@ -25,6 +25,11 @@ export function notice(tone, ...content) {
   return h('div.notice', { class: tone, role: tone === 'critical' && 'alert' }, content);
 }
 
+// A request can need a login even if the dashboard does not.
+export function errorText(page, { status, message }) {
+  return [message, status === 401 && [' ', button('Log in', page.logIn, { class: 'small' })]];
+}
+
 export function meter(share, text = format.percent(share), tone = 'info') {
   const width = `${100 * Math.min(1, share || 0)}%`;
   return h('span.meter', h('span.track', h('span', { class: tone, style: { width } })), text);

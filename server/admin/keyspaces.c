@@ -1,7 +1,9 @@
-/* keyspaces.c: the schema as the dashboard lists it. */
+/* keyspaces.c: keyspaces and tables as the dashboard shows them. */
 #include "cql/schema/schema_text.h"
 #include "server/admin/internal.h"
+#include "server/key_text.h"
 #include "server/metrics/figures.h"
+#include "storage/maintenance/maintenance.h"
 
 /* Few figures: the dashboard fetches them for every table from every node. */
 static json_t *co_fn summary_json(node *n, const table *t)
@@ -10,11 +12,11 @@ static json_t *co_fn summary_json(node *n, const table *t)
     table_repair repair;
     storage_stats(n->storage, &t->id, &x);
     node_get_table_repair(n, t, &repair);
-    json_t *o = json_pack(
-        "{s:s, s:I, s:I, s:I, s:I, s:I, s:I}", "name", t->name, "bytes",
-        (json_int_t)(x.live_bytes + x.memtable_bytes), "max_partition_bytes",
-        (json_int_t)x.max_partition_bytes, "reads", (json_int_t)x.reads, "read_us",
-        (json_int_t)x.read_us, "writes", (json_int_t)x.writes, "write_us", (json_int_t)x.write_us);
+    json_t *o = json_pack("{s:s, s:I, s:I, s:I, s:I, s:I, s:I}", "name", t->name, "bytes",
+                          (json_int_t)(x.live_bytes + x.memtable_bytes), "max_partition_bytes",
+                          (json_int_t)x.max_partition_bytes, "reads", (json_int_t)x.reads,
+                          "read_us", (json_int_t)x.read_us, "writes", (json_int_t)x.writes,
+                          "write_us", (json_int_t)x.write_us);
     if (repair.replicated) {
         json_object_set_new(o, "repaired_ms",
                             repair.repaired_us ? json_integer(repair.repaired_us / 1000)
@@ -76,6 +78,42 @@ int co_fn admin_definition(admin_request *q)
     if (r == 0)
         q->json = json_pack("{s:s}", "cql",
                             t ? statements_of(t, &q->arena) : keyspace_definition(ks, &q->arena));
+    schema_unref(s);
+    return r;
+}
+
+static int larger_first(const void *a, const void *b)
+{
+    const large_partition *x = a, *y = b;
+    return (x->bytes < y->bytes) - (x->bytes > y->bytes);
+}
+
+static int co_fn list_large_partitions(admin_request *q, const table *t)
+{
+    enum { LISTED_MAX = 10 };
+    large_partitions found;
+    int r = storage_find_large_partitions(q->node->storage, &q->rq, &t->id, &found);
+    if (r < 0)
+        return r;
+    if (found.n)
+        qsort(found.p, found.n, sizeof *found.p, larger_first);
+    json_t *list = json_array();
+    for (unsigned i = 0; i < found.n && i < LISTED_MAX; i++)
+        json_array_append_new(list,
+                              json_pack("{s:s, s:I}", "key", key_text(&q->arena, t, found.p[i].key),
+                                        "bytes", (json_int_t)found.p[i].bytes));
+    q->json = json_pack("{s:o}", "partitions", list);
+    return 0;
+}
+
+int co_fn admin_large_partitions(admin_request *q)
+{
+    const char *ks = request_param(q, "keyspace"), *name = request_param(q, "table");
+    if (!ks || !name)
+        return err_set(&q->err, ERR_INVALID, "The parameters keyspace and table are required");
+    schema *s = coordinator_schema(q->node->coordinator, q->node->home);
+    const table *t = schema_table(s, ks, name);
+    int r = t ? list_large_partitions(q, t) : no_table(q, ks, name);
     schema_unref(s);
     return r;
 }

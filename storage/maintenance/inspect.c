@@ -159,3 +159,66 @@ int storage_sample_keys(storage *s, request *rq, const uuid *table, unsigned n, 
     table_view_release(s, v);
     return r;
 }
+
+/* ---- large partitions ---- */
+
+enum { PROBES_MAX = 2048, PROBES_IN_LARGEST = 16, PROBE_STEP_MIN = 64 << 10 };
+
+static void add_large(arena *a, large_partitions *to, bytes key, uint64_t size)
+{
+    unsigned i = 0;
+    while (i < to->n && !bytes_eq(to->p[i].key, key))
+        i++;
+    if (i == to->n) {
+        to->p = arena_grow(a, to->p, to->n, sizeof *to->p);
+        to->p[to->n++] = (large_partition){.key = arena_copy(a, key)};
+    }
+    to->p[i].bytes += size;
+}
+
+/* Probes the file at equal distances. A partition that is hit k > 1 times takes about k steps. */
+static int co_fn probe_file(const storage *s, request *rq, sstable *x, large_partitions *ret)
+{
+    const sstable_stats *st = sstable_get_stats(x);
+    uint64_t step = st->max_partition_bytes / PROBES_IN_LARGEST;
+    step = step > PROBE_STEP_MIN ? step : PROBE_STEP_MIN;
+    step = step > st->data_bytes / PROBES_MAX ? step : st->data_bytes / PROBES_MAX;
+    if (st->max_partition_bytes < 2 * step)
+        return 0;
+    sstable_iter *it = sstable_iter_new(x);
+    buf last = {0};
+    int r = 0;
+    for (uint64_t at = step / 2, hits = 0; at < st->data_bytes; at += step) {
+        r = sstable_iter_seek_share(it, (double)at / (double)st->data_bytes, rq->err);
+        if (r < 0 || !sstable_iter_valid(it))
+            break;
+        arena a;
+        arena_init(&a, 256);
+        bytes key = key_decode_partition(s->o.partitioner, sstable_iter_key(it), &a);
+        hits = bytes_eq(key, buf_view(&last)) ? hits + 1 : 1;
+        if (hits > 1)
+            add_large(rq->arena, ret, key, hits == 2 ? 2 * step : step);
+        last.n = 0;
+        buf_bytes(&last, key);
+        arena_done(&a);
+        env_yield_if_due(rq->env);
+    }
+    buf_done(&last);
+    sstable_iter_free(it);
+    return r;
+}
+
+int storage_find_large_partitions(storage *s, request *rq, const uuid *table, large_partitions *ret)
+{
+    must_be_home(s);
+    storage_table *t = table_find(s, table);
+    int r = 0;
+    *ret = (large_partitions){0};
+    if (!t)
+        return 0;
+    table_view *v = table_files_ref(t);
+    for (unsigned i = 0; i < v->n_sstables && r == 0; i++)
+        r = probe_file(s, rq, v->sstables[i], ret);
+    table_view_release(s, v);
+    return r;
+}

@@ -78,3 +78,16 @@ typedef struct storage_keys {
 } storage_keys;
 int co_fn storage_sample_keys(storage *s, request *rq, const uuid *table, unsigned n,
                               storage_keys *ret);
+
+/* The partitions that take a large part of one of a table's SSTables, in no order; in the request's
+ * arena. Sizes are estimates, before compression, from a bounded number of reads of each file. */
+typedef struct large_partition {
+    bytes key; /* raw */
+    uint64_t bytes;
+} large_partition;
+typedef struct large_partitions {
+    unsigned n;
+    large_partition *p;
+} large_partitions;
+int co_fn storage_find_large_partitions(storage *s, request *rq, const uuid *table,
+                                        large_partitions *ret);

@@ -114,6 +114,9 @@ int co_fn sstable_iter_new_sequential(sstable *t, size_t read_ahead, sstable_ite
 sstable_iter *sstable_iter_free(sstable_iter *it); /* NULL is fine; returns NULL */
 /* Forward: to the first key >= `key`. Backward: to the last key < `key`; null: to the last. */
 int co_fn sstable_iter_seek(sstable_iter *it, bytes key, bool backward, err_info *err);
+/* Forward, to the last entry of the block that lies at this share (0 to 1) of the file's blocks by
+ * size. An entry that is larger than a block is the last of its block. */
+int co_fn sstable_iter_seek_share(sstable_iter *it, double share, err_info *err);
 /* One on, in the direction of the last seek. */
 int co_fn sstable_iter_next(sstable_iter *it, err_info *err);
 /* After a seek or step forward failed on a block that cannot be read: on behind it. */

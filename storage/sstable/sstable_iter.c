@@ -142,6 +142,23 @@ int sstable_iter_seek(sstable_iter *it, bytes key, bool backward, err_info *err)
     return iter_settle(it, r, &why, err);
 }
 
+int sstable_iter_seek_share(sstable_iter *it, double share, err_info *err)
+{
+    int r = it->content ? 0 : iter_begin(it, err);
+    if (r < 0)
+        return r;
+    const table_reader *t = it->content->table;
+    uint32_t low = 0, high = table_blocks(t);
+    double offset = share * (double)table_block_offset(t, high);
+    while (high - low > 1) {
+        uint32_t middle = low + (high - low) / 2;
+        *((double)table_block_offset(t, middle) <= offset ? &low : &high) = middle;
+    }
+    err_info why;
+    it->backward = false;
+    return iter_settle(it, table_cursor_last(&it->cursor, low, &why), &why, err);
+}
+
 int sstable_iter_next(sstable_iter *it, err_info *err)
 {
     err_info why;

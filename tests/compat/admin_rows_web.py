@@ -1,2 +1,2 @@
 """The permissions of the endpoints in endpoints_web.def; see admin_rows.py."""
-ROWS = {'SELECT': {'GET /api/v1/definition', 'GET /api/v1/keyspaces', 'GET /api/v1/session'}}
+ROWS = {'SELECT': {f'GET /api/v1/{name}' for name in ('definition', 'keyspaces', 'largepartitions', 'session')}}

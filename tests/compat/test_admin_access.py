@@ -94,6 +94,8 @@ def test_every_endpoint_against_every_permission(locked, needed):
     ('GET samples?duration_ms=1', 'etl'),
     ('GET sstables?keyspace=shop&table=orders&key=1', 'shopkeeper etl'),
     ('GET sstables?keyspace=shop&table=secrets&table=orders&key=1', 'etl'),
+    ('GET largepartitions?keyspace=shop&table=orders', 'shopkeeper etl'),
+    ('GET largepartitions?keyspace=shop&table=secrets', 'etl'),
     ('GET rangekeysample', 'etl'),
     ('POST load?keyspace=shop&table=orders', 'shopkeeper etl'),
     ('POST load?keyspace=shop&table=secrets', 'etl'),
