@@ -97,6 +97,11 @@ rpc_port: 9160
 #   keystore_password: cassandra
 # The IP address that it is served at. Blank: listen_address and, if the port is free there, 127.0.0.1.
 # admin_address:
+# DNS names under which the dashboard and the HTTP API may be opened, besides localhost and this
+# machine's host name. /metrics and /health answer under any name.
+# admin_host_names: [db1.example.org]
+# Whether /metrics has figures for each table, up to 56 series each (docs/monitoring.md).
+# table_metrics_enabled: true
 
 # ---- Client connections --------------------------------------------------------------------
 
