@@ -89,6 +89,8 @@ rpc_port: 9160
 # With an authenticator, the callers that must log in to that port (docs/admin.md): never, remote
 # (other machines, except for /metrics and /health), except_monitoring (this machine too) or always.
 # admin_login: remote
+# The dashboard's CQL console. Turn it off if a firewall closes the client ports but not that port.
+# admin_cql_console_enabled: true
 # TLS on that port. The keystore defaults to that of client_encryption_options.
 # admin_encryption_options:
 #   enabled: false
@@ -276,6 +278,9 @@ commitlog_sync: periodic
 # write_request_timeout: 2s
 # counter_write_request_timeout: 5s
 # truncate_request_timeout: 60s
+
+# Requests that take longer are logged and listed in the dashboard. 0ms: off.
+# slow_query_log_timeout: 500ms
 
 # How long a conditional write waits for others of the same partition.
 # cas_contention_timeout: 1s
