@@ -75,8 +75,11 @@ void config_settle_machine(config *c, const config_host *h)
         cores = c->available_processors;
     if (c->worker_threads < 1)
         c->worker_threads = between(1, cores, CORES_MAX);
+    if (memory < 1024 * MIB && !h->memory)
+        c->memory_ceiling_bytes = memory - at_most(memory / 4, 128 * MIB);
     if (memory < 1024 * MIB && !config_is_set(c, &c->concurrent_compactors))
         c->concurrent_compactors = 1;
     settle_caches(c, memory);
     settle_requests(c, memory);
+    c->hints_memory_bytes = between(16 * MIB, memory / 16, 32 * MIB);
 }
