@@ -113,7 +113,7 @@ int co_fn admin_trace_probability(admin_request *q)
         return err_set(&q->err, ERR_INVALID,
                        "Trace probability has to be a number from 0 to 1, not '%s'",
                        text ? text : "");
-    atomic_store(&q->node->tracing.probability, p);
+    setting_set(q->node, SETTING_TRACE_PROBABILITY, p);
     return 0;
 }
 

@@ -1,7 +1,7 @@
 /* caches.c: the key cache and the row cache, and what is known of roles. */
 #include "storage/read/caches.h"
 
-#include "server/admin/internal.h"
+#include "server/admin/settings.h"
 
 #define MIB_MAX (INT64_C(1) << 24)
 
@@ -36,36 +36,20 @@ int co_fn admin_forget_auth(admin_request *q)
     return 0;
 }
 
-/* One number for each cache; -1: not given. That of counters is only looked at: there is no counter
- * cache. */
-static int numbers(admin_request *q, const char *const names[3], long most, long ret[3])
-{
-    int r = 0;
-    for (int i = 0; i < 3 && r == 0; i++) {
-        ret[i] = -1;
-        r = request_number(q, names[i], 0, most, &ret[i]);
-    }
-    return r;
-}
-
+/* There is no counter cache. */
 int co_fn admin_cache_capacity(admin_request *q)
 {
-    static const char *const names[] = {"keys_mib", "rows_mib", "counters_mib"};
-    long mib[3];
-    int r = numbers(q, names, MIB_MAX, mib);
-    for (cache_kind k = 0; r == 0 && k < CACHES_N; k++)
-        if (mib[k] >= 0)
-            storage_set_cache_capacity(q->node->storage, k, (uint64_t)mib[k] << 20);
-    return r;
+    static const setting_param params[] = {
+        {"keys_mib", SETTING_KEY_CACHE_SIZE, 0, MIB_MAX, 1 << 20},
+        {"rows_mib", SETTING_ROW_CACHE_SIZE, 0, MIB_MAX, 1 << 20},
+        {"counters_mib", SETTINGS_N, 0, MIB_MAX, 1 << 20}};
+    return request_set_numbers(q, params, 3);
 }
 
 int co_fn admin_cache_save(admin_request *q)
 {
-    static const char *const names[] = {"keys", "rows", "counters"};
-    long keys[3];
-    int r = numbers(q, names, INT32_MAX, keys);
-    for (cache_kind k = 0; r == 0 && k < CACHES_N; k++)
-        if (keys[k] >= 0)
-            storage_set_keys_to_save(q->node->storage, k, (uint64_t)keys[k]);
-    return r;
+    static const setting_param params[] = {{"keys", SETTING_KEY_CACHE_KEYS, 0, INT32_MAX, 1},
+                                           {"rows", SETTING_ROW_CACHE_KEYS, 0, INT32_MAX, 1},
+                                           {"counters", SETTINGS_N, 0, INT32_MAX, 1}};
+    return request_set_numbers(q, params, 3);
 }

@@ -32,12 +32,12 @@ int co_fn admin_reload_ssl(admin_request *q)
 
 int co_fn admin_enable_old_protocols(admin_request *q)
 {
-    q->node->old_protocols = true;
+    setting_set(q->node, SETTING_OLD_PROTOCOLS, true);
     return 0;
 }
 
 int co_fn admin_disable_old_protocols(admin_request *q)
 {
-    q->node->old_protocols = false;
+    setting_set(q->node, SETTING_OLD_PROTOCOLS, false);
     return 0;
 }

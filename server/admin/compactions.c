@@ -2,7 +2,7 @@
 #include <stdlib.h>
 #include <strings.h>
 
-#include "server/admin/internal.h"
+#include "server/admin/settings.h"
 #include "server/compaction_history.h"
 #include "storage/maintenance/maintenance.h"
 
@@ -175,16 +175,10 @@ int co_fn admin_disable_compaction(admin_request *q)
 
 int co_fn admin_limit_compactions(admin_request *q)
 {
-    storage *s = q->node->storage;
-    long concurrent = (long)storage_concurrent_compactions(s), mib = -1;
-    int r = request_number(q, "concurrent", 1, COMPACTORS_MAX, &concurrent);
-    if (r == 0)
-        r = request_number(q, "mib_per_s", 0, MIB_PER_S_MAX, &mib);
-    if (r < 0)
-        return r;
-    uint64_t rate = mib < 0 ? storage_compaction_throughput(s) : (uint64_t)mib << 20;
-    storage_limit_compactions(s, (unsigned)concurrent, rate);
-    return 0;
+    static const setting_param params[] = {
+        {"concurrent", SETTING_COMPACTORS, 1, COMPACTORS_MAX, 1},
+        {"mib_per_s", SETTING_COMPACTION_RATE, 0, MIB_PER_S_MAX, 1 << 20}};
+    return request_set_numbers(q, params, 2);
 }
 
 int co_fn admin_compaction_threshold(admin_request *q)

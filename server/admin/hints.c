@@ -1,7 +1,7 @@
 /* hints.c: what is kept for nodes that were down. */
 #include "coordinator/hints/hints.h"
 
-#include "server/admin/internal.h"
+#include "server/admin/settings.h"
 
 enum { KIB = 1024 };
 
@@ -21,7 +21,7 @@ static const endpoint *owed_endpoint(const ring *r, const uuid *host)
 }
 
 /* Without a place if it has left the ring. */
-static json_t *owed_json(const ring *r, const hint_owed *o)
+static json_t *owed_json(hints *h, const ring *r, const hint_owed *o)
 {
     char id[UUID_TEXT];
     const endpoint *e = owed_endpoint(r, &o->host);
@@ -32,6 +32,11 @@ static json_t *owed_json(const ring *r, const hint_owed *o)
         json_object_update_new(one, json_pack("{s:s, s:s, s:s, s:s}", "address", e->address, "rack",
                                               e->rack, "datacenter", e->dc, "status",
                                               e->alive ? "UP" : "DOWN"));
+    const hints_progress *p = hints_get_progress(h, &o->host);
+    if (p)
+        json_object_set_new(one, "delivery",
+                            json_pack("{s:I, s:I}", "done_bytes", (json_int_t)p->done_bytes,
+                                      "total_bytes", (json_int_t)p->total_bytes));
     return one;
 }
 
@@ -44,7 +49,7 @@ int co_fn admin_hints(admin_request *q)
     unsigned n = hints_list(h, &q->arena, &owed);
     ring *r = coordinator_ring(q->node->coordinator, q->node->home);
     for (unsigned i = 0; i < n; i++)
-        json_array_append_new(nodes, owed_json(r, &owed[i]));
+        json_array_append_new(nodes, owed_json(h, r, &owed[i]));
     ring_unref(r);
     n = hints_disabled(h, &q->arena, &disabled);
     for (unsigned i = 0; i < n; i++)
@@ -62,12 +67,10 @@ int co_fn admin_hints(admin_request *q)
 static int set_enabled(admin_request *q, bool on)
 {
     const char *dc = request_param(q, "datacenter");
-    hints_settings s = hints_get(hints_asked(q));
-    s.enabled = on;
     if (dc)
         hints_set_datacenter(hints_asked(q), dc, on);
     else
-        hints_set(hints_asked(q), &s);
+        setting_set(q->node, SETTING_HINTS, on);
     return 0;
 }
 
@@ -81,37 +84,24 @@ int co_fn admin_disable_hints(admin_request *q)
     return set_enabled(q, false);
 }
 
-static int set_paused(admin_request *q, bool paused)
-{
-    hints_settings s = hints_get(hints_asked(q));
-    s.paused = paused;
-    hints_set(hints_asked(q), &s);
-    return 0;
-}
-
 int co_fn admin_pause_hints(admin_request *q)
 {
-    return set_paused(q, true);
+    setting_set(q->node, SETTING_HINTS_PAUSED, true);
+    return 0;
 }
 
 int co_fn admin_resume_hints(admin_request *q)
 {
-    return set_paused(q, false);
+    setting_set(q->node, SETTING_HINTS_PAUSED, false);
+    return 0;
 }
 
 int co_fn admin_limit_hints(admin_request *q)
 {
-    hints_settings s = hints_get(hints_asked(q));
-    long window_ms = s.window_ms, kib = (long)(s.throttle_bytes_per_s / KIB);
-    int r = request_number(q, "max_window_ms", 0, INT32_MAX, &window_ms);
-    if (r == 0)
-        r = request_number(q, "throttle_kib", 0, INT32_MAX, &kib);
-    if (r < 0)
-        return r;
-    s.window_ms = window_ms;
-    s.throttle_bytes_per_s = (uint64_t)kib * KIB;
-    hints_set(hints_asked(q), &s);
-    return 0;
+    static const setting_param params[] = {
+        {"max_window_ms", SETTING_HINT_WINDOW, 0, INT32_MAX, 1},
+        {"throttle_kib", SETTING_HINT_THROTTLE, 0, INT32_MAX, KIB}};
+    return request_set_numbers(q, params, 2);
 }
 
 static int forget_hints_of(admin_request *q, const char *address)

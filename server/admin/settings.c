@@ -1,66 +1,137 @@
-/* settings.c: what acts, and what of it can be changed while the node runs. */
+/* settings.c: the node's settings, and changes to those of server/settings.h. */
+#include "server/admin/settings.h"
+
 #include <strings.h>
 
 #include "base/must.h"
-#include "coordinator/timeouts.h"
-#include "server/admin/internal.h"
+#include "base/unicode.h"
 
-static const char *const levels[] = {"DEBUG", "INFO", "WARN", "ERROR"};
+int request_set_numbers(admin_request *q, const setting_param *params, size_t n)
+{
+    long *given = arena_array(&q->arena, long, n);
+    int r = 0;
+    for (size_t i = 0; i < n && r == 0; i++) {
+        given[i] = -1;
+        r = request_number(q, params[i].name, params[i].least, params[i].most, &given[i]);
+    }
+    for (size_t i = 0; i < n && r == 0; i++)
+        if (given[i] >= 0 && params[i].setting < SETTINGS_N)
+            setting_set(q->node, params[i].setting, (double)(given[i] * params[i].unit));
+    return r;
+}
+
+/* ---- all settings ---- */
+
+/* Properties on the command line need not be UTF-8. */
+static json_t *value_json(const char *text, arena *a)
+{
+    if (!text)
+        return json_null();
+    size_t room = 3 * strlen(text) + 1;
+    char *valid = arena_alloc(a, room);
+    return json_stringn(valid, unicode_fit(valid, room, bytes_str(text)));
+}
 
 int co_fn admin_settings(admin_request *q)
 {
     config_setting s;
     q->json = json_object();
-    for (size_t i = 0; config_next(q->node->config, &i, &q->arena, &s);)
-        json_object_set_new(q->json, s.name, s.value ? json_string(s.value) : json_null());
+    for (size_t i = 0; settings_next(q->node, &i, &q->arena, &s);)
+        json_object_set_new(q->json, s.name, value_json(s.value, &q->arena));
     return 0;
 }
+
+static json_t *details_json(admin_request *q, const config_setting *c)
+{
+    setting s = setting_find(c->name);
+    arena *a = &q->arena;
+    json_t *one = json_pack("{s:s, s:o, s:s?, s:b, s:b, s:b}", "name", c->name, "value",
+                            value_json(c->value, a), "default", c->fallback, "hidden", c->hidden,
+                            "acts", !c->idle, "editable", s < SETTINGS_N);
+    if (s < SETTINGS_N)
+        json_object_update_new(
+            one, json_pack("{s:s, s:s, s:s*}", "value",
+                           config_number_text(c->name, setting_get(q->node, s), a), "initial",
+                           config_number_text(c->name, setting_initial(q->node, s), a), "choices",
+                           config_number_choices(c->name)));
+    return one;
+}
+
+int co_fn admin_setting_details(admin_request *q)
+{
+    config_setting c;
+    bool listed[SETTINGS_N + 1] = {0};
+    json_t *list = json_array();
+    for (size_t i = 0; settings_next(q->node, &i, &q->arena, &c);) {
+        listed[setting_find(c.name)] = true;
+        json_array_append_new(list, details_json(q, &c));
+    }
+    for (setting s = 0; s < SETTINGS_N; s++)
+        if (!listed[s])
+            json_array_append_new(list, details_json(q, &(config_setting){setting_name(s)}));
+    q->json = json_pack("{s:o}", "settings", list);
+    return 0;
+}
+
+int co_fn admin_set_setting(admin_request *q)
+{
+    const char *name = request_param(q, "name"), *text = request_param(q, "value");
+    double value;
+    if (!name || !text)
+        return err_set(&q->err, ERR_INVALID, "%s is missing", name ? "value" : "name");
+    setting s = setting_find(name);
+    if (s == SETTINGS_N)
+        return err_set(&q->err, ERR_INVALID,
+                       "'%s' is not a setting that can change at run time. Edit cassandra.yaml and "
+                       "restart the node",
+                       name);
+    int r = setting_parse(s, text, &value, &q->err);
+    if (r < 0)
+        return r;
+    setting_set(q->node, s, value);
+    q->json = json_pack("{s:s, s:s}", "name", name, "value",
+                        config_number_text(name, setting_get(q->node, s), &q->arena));
+    return 0;
+}
+
+/* ---- single settings, as nodetool names them ---- */
 
 int co_fn admin_timeout(admin_request *q)
 {
     const char *type = request_param(q, "type");
-    int64_t us = type ? coordinator_timeout_us(q->node->coordinator, type) : -1;
-    if (us < 0)
+    setting s = type ? setting_find_timeout(type) : SETTINGS_N;
+    if (s == SETTINGS_N)
         return err_set(
             &q->err, ERR_INVALID,
             "type has to be read, range, write, counterwrite, cascontention or truncate");
-    q->json = json_pack("{s:s, s:I}", "type", type, "ms", (json_int_t)(us / 1000));
+    json_decref(q->json);
+    q->json = json_pack("{s:s, s:I}", "type", type, "ms", (json_int_t)setting_get(q->node, s));
     return 0;
 }
 
 int co_fn admin_set_timeout(admin_request *q)
 {
-    long ms = 0;
     int r = admin_timeout(q);
-    if (r == 0)
-        r = request_number(q, "ms", 1, 86400000, &ms);
-    if (r == 0 && !ms)
-        r = err_set(&q->err, ERR_INVALID, "ms is missing");
     if (r < 0)
         return r;
-    const char *type = request_param(q, "type");
-    coordinator_set_timeout(q->node->coordinator, type, ms * 1000);
-    json_object_set_new(q->json, "ms", json_integer(ms));
-    log_info(q->node->home->log, "Timeout for %s is now %ld ms", type, ms);
-    return 0;
+    if (!request_param(q, "ms"))
+        return err_set(&q->err, ERR_INVALID, "ms is missing");
+    setting_param ms = {"ms", setting_find_timeout(request_param(q, "type")), 1, 86400000, 1};
+    r = request_set_numbers(q, &ms, 1);
+    return r < 0 ? r : admin_timeout(q);
 }
 
 /* Without a level: that of the configuration. */
 int co_fn admin_log_level(admin_request *q)
 {
     const char *wanted = request_param(q, "level");
-    logger *log = q->node->home->log;
-    int level = q->node->config->log_level;
+    double level = q->node->config->log_level;
     if (wanted && (!strcasecmp(wanted, "TRACE") || !strcasecmp(wanted, "ALL")))
         wanted = "DEBUG";
-    for (int i = 0; wanted && i <= LOG_ERROR; i++)
-        if (strcasecmp(levels[i], wanted) == 0)
-            level = i, wanted = NULL;
-    if (wanted)
+    if (wanted && setting_parse(SETTING_LOG_LEVEL, wanted, &level, &q->err) < 0)
         return err_set(&q->err, ERR_INVALID, "level has to be DEBUG, INFO, WARN or ERROR, not '%s'",
                        wanted);
-    if (log)
-        __atomic_store_n(&log->level, (log_level)level, __ATOMIC_RELAXED);
-    q->json = json_pack("{s:s}", "level", levels[level]);
+    setting_set(q->node, SETTING_LOG_LEVEL, level);
+    q->json = json_pack("{s:s}", "level", config_number_text("log_level", level, &q->arena));
     return 0;
 }

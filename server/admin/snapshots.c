@@ -85,12 +85,12 @@ int co_fn admin_clear_snapshot(admin_request *q)
 
 int co_fn admin_enable_backup(admin_request *q)
 {
-    storage_set_backups(q->node->storage, true);
+    setting_set(q->node, SETTING_BACKUPS, true);
     return 0;
 }
 
 int co_fn admin_disable_backup(admin_request *q)
 {
-    storage_set_backups(q->node->storage, false);
+    setting_set(q->node, SETTING_BACKUPS, false);
     return 0;
 }

@@ -1,6 +1,6 @@
 /* What goes between this node and others. */
 #include "coordinator/stream/stream.h"
-#include "server/admin/internal.h"
+#include "server/admin/settings.h"
 
 enum { MBIT_PER_S_MAX = 1000000, MBIT_BYTES = 125000 };
 
@@ -76,16 +76,10 @@ int co_fn admin_netstats(admin_request *q)
 
 int co_fn admin_limit_streams(admin_request *q)
 {
-    static const char *const params[] = {
-        [STREAM_LIMIT_ALL] = "mbit_per_s", [STREAM_LIMIT_OTHER_DCS] = "inter_dc_mbit_per_s"};
-    long mbit[] = {-1, -1};
-    int r = 0;
-    for (stream_limit i = 0; i < STREAM_LIMITS && r == 0; i++)
-        r = request_number(q, params[i], 0, MBIT_PER_S_MAX, &mbit[i]);
-    for (stream_limit i = 0; i < STREAM_LIMITS && r == 0; i++)
-        if (mbit[i] >= 0)
-            coordinator_limit_streams(q->node->coordinator, i, (uint64_t)mbit[i] * MBIT_BYTES);
-    return r;
+    static const setting_param params[] = {
+        {"mbit_per_s", SETTING_STREAM_RATE, 0, MBIT_PER_S_MAX, MBIT_BYTES},
+        {"inter_dc_mbit_per_s", SETTING_INTER_DC_STREAM_RATE, 0, MBIT_PER_S_MAX, MBIT_BYTES}};
+    return request_set_numbers(q, params, 2);
 }
 
 /* ---- joining ---- */

@@ -80,6 +80,28 @@ static void co_fn thrift_end_trace(thrift_context *x, int result)
     tracing_end(x->node, &x->rq, &what);
 }
 
+/* ---- slow calls ---- */
+
+/* The audit log's description has the column family or the statement. CQL 2 is not quoted, because
+ * its values can look like names. */
+__attribute__((cold)) static void record_slow(thrift_context *x, int64_t began_us, int result)
+{
+    audit_request described = {.rq = &x->rq};
+    audit_thrift_describe(&described, x);
+    const audit_action *first = described.n_actions ? described.actions : &(audit_action){0};
+    slow_request what = {.protocol = "thrift",
+                         .keyspace = x->keyspace,
+                         .call = thrift_method_name(x->call->method),
+                         .began_us = began_us,
+                         .result = result};
+    if (first->language == AUDIT_CQL3)
+        what.call = NULL, what.cql = first->text;
+    else if (first->subject.scope.n)
+        what.call = arena_printf(x->rq.arena, "%s on %s", what.call,
+                                 arena_str(x->rq.arena, first->subject.scope));
+    slow_query_record(&x->node->slow_queries, &x->rq, &what);
+}
+
 /* ---- dispatch ---- */
 
 static int co_fn run_call(thrift_context *x)
@@ -92,7 +114,13 @@ static int co_fn run_call(thrift_context *x)
     if (x->rq.trace || audit_is_enabled(&x->node->audit))
         x->audit = audit_request_begin(x->node, &x->rq, "thrift", x->keyspace);
     int r = access_is_checked(x->node->cql) ? thrift_check_access(x) : 0;
-    return r < 0 ? r : handlers[method](x);
+    if (r < 0)
+        return r;
+    int64_t began_us = env_mono_us(x->rq.env);
+    r = handlers[method](x);
+    if (slow_query_is_due(&x->node->slow_queries, x->rq.env, began_us) && is_traced[method])
+        record_slow(x, began_us, r);
+    return r;
 }
 
 void co_fn thrift_run(thrift_session *s, const thrift_call *call, const request *rq)
@@ -111,12 +139,13 @@ void co_fn thrift_run(thrift_session *s, const thrift_call *call, const request 
     int r = run_call(&x);
     if (r < 0)
         thrift_answer_error(&x, r);
-    if (!x.audit)
-        return;
-    audit_thrift_describe(x.audit, &x);
-    if (x.rq.trace)
-        thrift_end_trace(&x, r);
-    audit_request_end(x.audit, r);
+    if (x.audit) {
+        audit_thrift_describe(x.audit, &x);
+        if (x.rq.trace)
+            thrift_end_trace(&x, r);
+        audit_request_end(x.audit, r);
+    }
+    statement_unref(x.prepared);
 }
 
 int thrift_consistency(thrift_context *x, int32_t number, consistency *ret)

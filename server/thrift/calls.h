@@ -35,6 +35,7 @@ typedef struct thrift_context {
     request rq;
     const char *keyspace; /* that the call is about: the session's, or one that CQL 2 names */
     bytes query;          /* CQL text, for traces and the audit log */
+    statement *prepared;  /* of CQL 3: a reference that lasts until the call has ended */
     struct audit_request *audit; /* NULL: neither audited nor traced */
 } thrift_context;
 

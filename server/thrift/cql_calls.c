@@ -171,6 +171,8 @@ int thrift_call_execute_prepared_cql3_query(thrift_context *x)
     if (r < 0)
         return r;
     const statement_info *info = statement_get_info(s);
+    x->prepared = s;
+    x->query = bytes_str(info->text);
     if (x->audit)
         audit_request_add_prepared(x->audit, s);
     bytes *values = NULL;
@@ -184,6 +186,5 @@ int thrift_call_execute_prepared_cql3_query(thrift_context *x)
         thrift_execute_prepared_cql3_query_reply reply = {.success = to_thrift(x, &result)};
         thrift_answer(x, &reply);
     }
-    statement_unref(s);
     return r;
 }

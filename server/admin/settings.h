@@ -1,0 +1,14 @@
+/* settings.h: for endpoints that change settings by parameters of their own. */
+#pragma once
+#include "server/admin/internal.h"
+#include "server/settings.h"
+
+typedef struct setting_param {
+    const char *name;
+    setting setting; /* SETTINGS_N: the parameter is only checked */
+    long least, most;
+    long unit; /* of the parameter, in the setting's unit */
+} setting_param;
+
+/* Sets those that the request gives. If one is out of bounds, sets none. */
+int request_set_numbers(admin_request *q, const setting_param *params, size_t n);

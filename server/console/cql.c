@@ -1,0 +1,185 @@
+/* cql.c: CQL statements that arrive on the management port.
+ *
+ * A statement runs as the native protocol's QUERY does: cql_query checks permissions, the data
+ * center and guardrails, and the request is budgeted, traced and audited by the same modules.
+ */
+#include <stdio.h>
+
+#include "cql/parse/passwords.h"
+#include "server/admin/role.h"
+#include "server/audit/request.h"
+#include "server/console/result.h"
+
+enum { PAGE_SIZE = 100, PAGE_SIZE_MAX = 5000 };
+
+/* ---- no more than the native protocol's port gives ---- */
+
+/* With logins, the role has been allowed to use the management port from where it is. */
+static bool reaches_native_port(const admin_request *q)
+{
+    const config *c = q->node->config;
+    const char *own = c->admin_address ? c->admin_address : c->listen_address;
+    return q->rq.user || address_is_own(stream_peer_ip(q->connection->stream)) ||
+           strcmp(c->rpc_address, own) == 0 || strcmp(c->rpc_address, "::") == 0 ||
+           (strcmp(c->rpc_address, "0.0.0.0") == 0 && !strchr(own, ':'));
+}
+
+static int refuse_relay(admin_request *q)
+{
+    return err_set(&q->err, ERR_INVALID,
+                   "CQL statements are not relayed. Open the dashboard of that node");
+}
+
+static int check_port(admin_request *q)
+{
+    const config *c = q->node->config;
+    const char *why = NULL;
+    if (!c->admin_cql_console)
+        why = "it is turned off (admin_cql_console_enabled)";
+    else if (c->client_encryption && c->client_require_client_auth)
+        why = "CQL clients need certificates, which the management port does not check. Use cqlsh";
+    else if (c->client_encryption && !c->client_encryption_optional && !q->connection->secure)
+        why = "CQL clients must use TLS. Enable admin_encryption_options and use https://";
+    else if (!reaches_native_port(q))
+        why = "this node has no authenticator and serves CQL on another address (rpc_address). "
+              "Use the console from the node's machine, or enable an authenticator";
+    if (why)
+        return err_set(&q->err, ERR_UNAUTHORIZED, "The CQL console is not available: %s", why);
+    if (!q->node->native_running)
+        return err_set(&q->err, ERR_OVERLOADED,
+                       "The CQL console is not available: this node does not serve CQL clients "
+                       "now. Open the dashboard of another node");
+    return 0;
+}
+
+/* ---- parameters ---- */
+
+static int read_level(admin_request *q, const char *param, consistency *level)
+{
+    const char *name = request_param(q, param);
+    if (!name || consistency_from_name(name, level))
+        return 0;
+    return err_set(&q->err, ERR_INVALID, "%s has to be a consistency level, not '%s'", param, name);
+}
+
+static int read_paging(admin_request *q, query *o)
+{
+    const char *state = request_param(q, "paging_state");
+    long size = PAGE_SIZE;
+    int r = request_number(q, "page_size", 1, PAGE_SIZE_MAX, &size);
+    o->page_size = (int32_t)size;
+    if (r == 0 && state &&
+        type_from_text(&q->arena, type_native(TYPE_BLOB), bytes_str(state), &o->paging_state,
+                       &q->err) < 0)
+        return err_set(&q->err, ERR_INVALID, "paging_state has to be that of the previous page");
+    return r;
+}
+
+static int read_query(admin_request *q, query *ret, cql_client *client)
+{
+    const char *text = request_param(q, "statement"), *keyspace = request_param(q, "keyspace");
+    if (!text)
+        return err_set(&q->err, ERR_INVALID, "statement is missing");
+    if (keyspace && strlen(keyspace) >= sizeof client->keyspace)
+        return no_keyspace(q, keyspace);
+    snprintf(client->keyspace, sizeof client->keyspace, "%s", keyspace ? keyspace : "");
+    *ret = (query){.text = bytes_str(text),
+                   .cl = CL_ONE,
+                   .serial_cl = CL_SERIAL,
+                   .timestamp_us = NO_TIMESTAMP};
+    int r = read_level(q, "consistency", &ret->cl);
+    if (r == 0)
+        r = read_level(q, "serial_consistency", &ret->serial_cl);
+    if (r == 0 && !consistency_is_serial(ret->serial_cl))
+        r = err_set(&q->err, ERR_INVALID, "serial_consistency has to be SERIAL or LOCAL_SERIAL");
+    return r < 0 ? r : read_paging(q, ret);
+}
+
+/* ---- the answer ---- */
+
+static int status_of(int error)
+{
+    if (error == ERR_UNAUTHORIZED)
+        return HTTP_STATUS_FORBIDDEN;
+    if (err_thrift(error) == THRIFT_IRE || error == ERR_PROTOCOL) /* a wrong paging state */
+        return HTTP_STATUS_BAD_REQUEST;
+    if (err_thrift(error) == THRIFT_UE)
+        return HTTP_STATUS_SERVICE_UNAVAILABLE;
+    bool timeout = error == ERR_READ_TIMEOUT || error == ERR_WRITE_TIMEOUT || error == ERR_TIMEOUT;
+    return timeout ? HTTP_STATUS_GATEWAY_TIMEOUT : HTTP_STATUS_INTERNAL_SERVER_ERROR;
+}
+
+static void put_error(admin_request *q, int error)
+{
+    buf_done(&q->text);
+    buf_printf(&q->text, "{\"code\": %u, \"error\": ", err_cql_code(error));
+    result_put_string(&q->text, *q->err.text ? q->err.text : err_text(error), &q->arena);
+    q->status = status_of(error);
+}
+
+static void end_trace(admin_request *q, request *rq, const query *o, const audit_request *audit)
+{
+    char id[UUID_TEXT];
+    buf_printf(&q->text, ", \"trace_id\": \"%s\"", uuid_format(*trace_session(rq->trace), id));
+    tracing_end(q->node, rq,
+                &(traced_request){"Execute CQL3 query", audit_request_statement(audit),
+                                  consistency_name(o->cl), consistency_name(o->serial_cl),
+                                  o->page_size});
+}
+
+/* A failed statement has an answer too, and its entry in the audit log. */
+static void co_fn run(admin_request *q, request *rq, cql_client *client, const query *o)
+{
+    node *n = q->node;
+    cql_result result;
+    audit_request *audit = audit_request_begin(n, rq, "http", client->keyspace);
+    audit_request_add(audit, (audit_action){.language = AUDIT_CQL3, .text = o->text});
+    if (request_flag(q, "tracing") || tracing_chance(&n->tracing, rq->env))
+        tracing_begin(n, rq, NULL);
+    int64_t began_us = env_mono_us(rq->env), began_ns = env_tick_ns(rq->env);
+    int r = cql_query(n->cql, rq, client, o, &result);
+    int64_t elapsed_us = (env_tick_ns(rq->env) - began_ns) / 1000;
+    buf_u8(&q->text, '{');
+    if (r == 0)
+        r = result_put_json(&q->text, rq, &result);
+    if (r < 0) {
+        TRACE(rq, "%s", audit_request_error(audit, r));
+        put_error(q, r);
+    }
+    if (slow_query_is_due(&n->slow_queries, rq->env, began_us))
+        slow_query_record(&n->slow_queries, rq,
+                          &(slow_request){"http", consistency_name(o->cl), client->keyspace, NULL,
+                                          o->text, began_us, r});
+    if (rq->trace)
+        end_trace(q, rq, o, audit);
+    audit_request_end(audit, r);
+    if (rq->user) {
+        buf_str(&q->text, ", \"role\": ");
+        result_put_string(&q->text, user_name(rq->user), rq->arena);
+    }
+    buf_printf(&q->text, ", \"elapsed_us\": %lld, \"sensitive\": %s}\n", (long long)elapsed_us,
+               may_hold_password(o->text) ? "true" : "false");
+    q->text_type = "application/json";
+}
+
+int co_fn admin_cql(admin_request *q)
+{
+    cql_client client = {0};
+    query o;
+    int r = q->connection ? access_require_role(q) : refuse_relay(q);
+    if (r == 0)
+        r = check_port(q);
+    if (r == 0)
+        r = read_query(q, &o, &client);
+    if (r < 0)
+        return r;
+    arena memory;
+    q->rq.account = account_new(&q->node->client_memory); /* the connection releases it */
+    request rq = q->rq;
+    request_arena_init(&rq, &memory, 4096);
+    rq.arena = &memory;
+    run(q, &rq, &client, &o);
+    arena_done(&memory);
+    account_leave(q->rq.account);
+    return 0;
+}
