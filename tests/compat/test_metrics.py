@@ -195,6 +195,13 @@ def test_host_name_that_cannot_match(make_node, name):
         make_node(config=f'admin_host_names: ["{name}"]\n')
 
 
+def test_node_that_does_not_serve(make_node):
+    node = make_node()
+    eventually(lambda: metrics(node)['ilion_serving_clients'] == 1)
+    assert ask(node, 'POST /api/v1/drain').status == 200
+    assert metrics(node)['ilion_serving_clients'] == 0
+
+
 def test_label_values_are_escaped(node):
     assert f'ilion_node_info{{cluster_name={CLUSTER_NAME},' in ask(node, 'GET /metrics').text
 
