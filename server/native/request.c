@@ -452,7 +452,13 @@ static int co_fn dispatch(native_call *r, bytes body)
         audit_native_begin(r);
     if (r->rq->user)
         e = access_check(c->worker->node->cql, r->rq, &(need){.kind = handlers[op].needs}, 1);
-    return e < 0 ? e : handlers[op].run(r);
+    if (e < 0)
+        return e;
+    int64_t began_us = env_mono_us(r->rq->env);
+    e = handlers[op].run(r);
+    if (slow_query_is_due(&c->worker->node->slow_queries, r->rq->env, began_us))
+        native_record_slow(r, began_us, e);
+    return e;
 }
 
 __attribute__((cold)) static void answer_error(native_call *r)
