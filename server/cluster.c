@@ -239,6 +239,49 @@ static void tell_schema(void *arg)
     n->schema_told = s;
 }
 
+/* ---- management requests of other nodes ---- */
+
+typedef struct management_message {
+    node *node;
+    const message *message;
+    buf *reply;
+    err_info *err;
+    int result;
+} management_message;
+
+static void take_management_at_home(void *arg)
+{
+    management_message *m = arg;
+    const node *n = m->node;
+    m->result = n->management.take
+                    ? n->management.take(n->management.arg, m->message, m->reply, m->err)
+                    : err_set(m->err, ERR_NOT_SUPPORTED, "the management port is off");
+}
+
+static int co_fn take_management(void *arg, request *rq, const message *q, buf *reply)
+{
+    management_message m = {arg, q, reply, rq->err};
+    env_call(rq->env, m.node->home, take_management_at_home, &m);
+    return m.result;
+}
+
+static int admit_only_management(void *arg, request *rq, const message *q)
+{
+    (void)arg;
+    return q->verb == VERB_MANAGEMENT
+               ? 0
+               : err_set(rq->err, ERR_REFUSED, "the node is drained or decommissioned");
+}
+
+/* So that the node can report the end of a drain to another node, and be stopped from there. */
+static void co_fn reopen_for_management(node *n)
+{
+    err_info err = {0};
+    messaging_guard(n->messaging, admit_only_management, NULL);
+    if (messaging_start(n->messaging, &err) < 0)
+        log_warn(n->home->log, "Other nodes cannot manage this node any more: %s", err.text);
+}
+
 /* ---- life ---- */
 
 /* prefer_local: behind its broadcast_address a neighbour may only be reached by a long way. */
@@ -276,6 +319,7 @@ int cluster_open(node *n, const endpoint *self, err_info *err)
         .tracer = &n->tracing.tracer,
     };
     n->messaging = messaging_new(n->home, &mo);
+    messaging_handle(n->messaging, VERB_MANAGEMENT, take_management, n);
     gossiper_options go = {
         .messaging = n->messaging,
         .partitioner = n->info.partitioner,
@@ -359,6 +403,7 @@ int co_fn cluster_join(node *n, err_info *err)
         r = safeguards_recall(n->safeguards, err);
     if (r == 0)
         r = messaging_start(n->messaging, err);
+    n->management.reachable = r == 0;
     if (r == 0)
         r = ask_seeds(n, err);
     if (r == 0)
@@ -407,6 +452,7 @@ void co_fn cluster_leave(node *n)
 
 void co_fn cluster_silence(node *n)
 {
+    co_lock(n->home, &n->silencing);
     if (n->messaging)
         messaging_stop(n->messaging);
     if (n->coordinator)
@@ -416,6 +462,9 @@ void co_fn cluster_silence(node *n)
         env_sleep_us(n->home, 10000);
     membership_stop(n->membership);
     safeguards_stop(n->safeguards);
+    if (n->mode != NODE_STOPPING && n->management.take && n->management.reachable)
+        reopen_for_management(n);
+    co_unlock(n->home, &n->silencing);
 }
 
 void cluster_close(node *n)

@@ -1,8 +1,9 @@
 /* cluster.h: the node's part in its cluster: messaging, gossip, and what follows from their news.
  *
  * Worker 0 only. Life: cluster_open (identity is known, nothing is sent), cluster_join (schema is
- * loaded), cluster_leave (others stop sending), cluster_silence (nothing comes any more),
- * cluster_close. Each of the last three does nothing when there is nothing to do.
+ * loaded), cluster_leave (others stop sending), cluster_silence (only management requests
+ * come, and none if the node is stopping), cluster_close. Each of the last three does nothing when
+ * there is nothing to do.
  */
 #pragma once
 #include "server/node.h"

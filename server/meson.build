@@ -4,7 +4,8 @@ subdir('admin')
 subdir('audit')
 
 # Handlers of the management port that have a folder of their own.
-admin_parts = []
+subdir('monitor')
+admin_parts = [monitor]
 if import('fs').exists('console/meson.build')
   subdir('console')
 endif

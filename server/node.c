@@ -453,6 +453,18 @@ void co_fn node_stop(node *n)
 
 /* ---- life ---- */
 
+const char *node_mode_name(const node *n)
+{
+    static const char *const modes[] = {
+        [NODE_STARTING] = "STARTING", [NODE_JOINING] = "JOINING",
+        [NODE_NORMAL] = "NORMAL",     [NODE_LEAVING] = "LEAVING",
+        [NODE_MOVING] = "MOVING",     [NODE_DECOMMISSIONED] = "DECOMMISSIONED",
+        [NODE_DRAINING] = "DRAINING", [NODE_DRAINED] = "DRAINED",
+        [NODE_STOPPING] = "DRAINING",
+    };
+    return modes[n->mode];
+}
+
 static void init_memory_budgets(node *n)
 {
     size_t request_max = (size_t)n->config->max_request_memory_bytes;
@@ -471,6 +483,7 @@ node *node_new(const config *c, env *home, err_info *err)
     n->n_workers = home->workers;
     admission_init(&n->admission, c, n->n_workers);
     init_memory_budgets(n);
+    co_mutex_init(&n->silencing);
     tracing_init(n);
     slow_queries_init(&n->slow_queries, c->slow_query_log_timeout_ms);
     audit_init(&n->audit, c, home);

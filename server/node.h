@@ -162,6 +162,13 @@ struct node {
         uint64_t hash; /* as it was seen last */
         co_event stop;
     } topology_file;
+    struct {
+        /* Takes a MANAGEMENT message on worker 0, without suspending. NULL: the port is off. */
+        int (*take)(void *arg, const message *m, buf *reply, err_info *err);
+        void *arg;
+        bool reachable; /* the internode port has been opened */
+    } management;
+    co_mutex silencing; /* cluster_silence */
 };
 
 /* A front end calls these around the life of a connection, on its worker. */
@@ -173,6 +180,9 @@ static inline bool node_asks_login(const node *n)
 {
     return strcmp(n->config->authenticator, "AllowAllAuthenticator") != 0;
 }
+
+/* As nodetool netstats prints it. */
+const char *node_mode_name(const node *n);
 
 node *node_new(const config *c, env *home, err_info *err);
 node *node_free(node *n); /* NULL is fine */

@@ -28,6 +28,10 @@ int co_fn cql_attempt_login(cql *q, request *rq, const login_attempt *attempt, u
 /* Logs rq->err for a login that the front end refused itself. Rate limited. */
 void cql_log_failed_login(cql *q, const request *rq, bytes name);
 
+/* The user of a role that has logged in on another node, which vouches for it. created: its
+ * user_created there; a role that has been dropped since has no permissions. */
+user *cql_trust_role(cql *q, const env *e, bytes name, int64_t created);
+
 const char *user_name(const user *u); /* NULL: "anonymous" */
 /* When the role was created. It is the same on every node, and tells roles of one name apart. */
 int64_t user_created(const user *u);

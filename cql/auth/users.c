@@ -90,6 +90,21 @@ static void release(user *u)
         free_oldest_idle(a);
 }
 
+static user *hold_by_name(auth *a, const env *e, bytes name, int64_t created)
+{
+    user *old = map_get(&a->users, name), *u = old;
+    if (old)
+        hold(old);
+    if (!old || old->created != created) {
+        u = user_new(a, e, name, created);
+        hold(u);
+        map_put(&a->users, bytes_str(u->name), u);
+        if (old)
+            release(old);
+    }
+    return u;
+}
+
 /* ---- users ---- */
 
 const char *user_name(const user *u)
@@ -124,18 +139,17 @@ user *user_unref(user *u)
 user *users_enter(auth *a, const env *e, bytes name, const cached_login *login)
 {
     pthread_mutex_lock(&a->lock);
-    user *old = map_get(&a->users, name), *u = old;
-    if (old)
-        hold(old);
-    if (!old || old->created != login->of.created) {
-        u = user_new(a, e, name, login->of.created);
-        hold(u);
-        map_put(&a->users, bytes_str(u->name), u);
-        if (old)
-            release(old);
-    }
+    user *u = hold_by_name(a, e, name, login->of.created);
     u->login = *login;
     pthread_mutex_unlock(&a->lock);
+    return u;
+}
+
+user *cql_trust_role(cql *q, const env *e, bytes name, int64_t created)
+{
+    pthread_mutex_lock(&q->auth->lock);
+    user *u = hold_by_name(q->auth, e, name, created);
+    pthread_mutex_unlock(&q->auth->lock);
     return u;
 }
 

@@ -7,6 +7,8 @@
 #include "base/alloc.h"
 #include "base/must.h"
 #include "server/admin/internal.h"
+#include "server/monitor/monitor.h"
+#include "server/monitor/relay.h"
 
 static int listen_at(admin *a, const char *address, listener **ret, err_info *err)
 {
@@ -73,6 +75,8 @@ int co_fn admin_start(node *n, void (*stop)(void *arg), void *arg, admin **ret, 
     list_init(&a->connections);
     co_event_init(&a->changed);
     co_mutex_init(&a->switching);
+    a->relay = relay_new(a);
+    a->monitor = monitor_new(a);
     gethostname(a->host_name, sizeof a->host_name - 1);
     const char *address = c->admin_address ? c->admin_address : c->listen_address;
     int r = listen_at(a, address, &a->listeners[0], err);
@@ -87,12 +91,20 @@ int co_fn admin_start(node *n, void (*stop)(void *arg), void *arg, admin **ret, 
     return 0;
 }
 
+void admin_keep_history(admin *a)
+{
+    if (a)
+        monitor_start_sampling(a->monitor);
+}
+
 void co_fn admin_quiesce(admin *a)
 {
     if (!a)
         return;
     a->stopping = true;
     connections_finish_requests(a);
+    relay_finish_jobs(a->relay);
+    monitor_stop(a->monitor);
 }
 
 admin *co_fn admin_free(admin *a)
@@ -103,6 +115,8 @@ admin *co_fn admin_free(admin *a)
     for (unsigned i = 0; i < ADMIN_LISTENERS; i++)
         listener_close(a->listeners[i]);
     connections_close(a);
+    monitor_free(a->monitor);
+    relay_free(a->relay);
     free(a);
     return NULL;
 }

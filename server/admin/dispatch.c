@@ -6,6 +6,7 @@
 #include "server/admin/audit.h"
 #include "server/admin/guard.h"
 #include "server/admin/internal.h"
+#include "server/monitor/relay.h"
 
 enum { RUNNING_MAX = 128 }; /* for each role */
 
@@ -123,7 +124,17 @@ static int co_fn run_handler(admin_request *q)
                        user_name(q->rq.user));
     q->running = true;
     admin_audit_action(q);
-    return q->endpoint->handler(q);
+    const char *target;
+    int r = relay_take_target(q, &target);
+    return r < 0 ? r : target ? relay_call(q, target) : q->endpoint->handler(q);
+}
+
+static int finish(admin_request *q, int result)
+{
+    if (result < 0)
+        admin_audit_failure(q, result);
+    q->rq.user = user_unref(q->rq.user);
+    return result;
 }
 
 int co_fn admin_dispatch(admin_request *q)
@@ -135,8 +146,29 @@ int co_fn admin_dispatch(admin_request *q)
     route(q);
     for (size_t i = 0; i < ARRAY_LEN(steps) && r == 0; i++)
         r = steps[i](q);
-    if (r < 0)
-        admin_audit_failure(q, r);
-    q->rq.user = user_unref(q->rq.user);
-    return r;
+    return finish(q, r);
+}
+
+int co_fn admin_dispatch_relayed(admin_request *q, int refusal)
+{
+    int r = refusal < 0 ? refusal : access_check_node(q);
+    if (r == 0)
+        r = access_check_params(q);
+    if (r == 0 && q->admin->stopping)
+        r = err_set(&q->err, ERR_OVERLOADED, "the node is stopping");
+    return finish(q, r < 0 ? r : run_handler(q));
+}
+
+void request_init(admin_request *q, admin *a)
+{
+    *q = (admin_request){.admin = a, .node = a->node};
+    arena_init(&q->arena, 4096);
+    q->rq = *REQUEST(a->home, &q->arena, &q->err);
+}
+
+void request_done(admin_request *q)
+{
+    json_decref(q->json);
+    buf_done(&q->text);
+    arena_done(&q->arena);
 }

@@ -35,6 +35,11 @@ const admin_endpoint *endpoint_find(const char *method, const char *path, const 
     return NULL;
 }
 
+bool endpoint_is_relayed(const admin_endpoint *e)
+{
+    return path_matches("/api/v1/*", e->path);
+}
+
 bool endpoint_knows(const admin_endpoint *e, const char *param)
 {
     for (size_t i = 0; i < ENDPOINT_PARAMS_MAX && e->params[i].name; i++)

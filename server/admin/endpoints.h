@@ -44,4 +44,6 @@ typedef struct admin_endpoint {
 
 /* NULL: *ret_allow is a method that the path accepts, or NULL if there is no such path. */
 const admin_endpoint *endpoint_find(const char *method, const char *path, const char **ret_allow);
+/* Whether it takes the parameter `node`, and so can run on another node. */
+bool endpoint_is_relayed(const admin_endpoint *e);
 bool endpoint_knows(const admin_endpoint *e, const char *param);

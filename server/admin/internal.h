@@ -36,6 +36,8 @@ struct admin {
         unsigned n;
     } lingering;        /* graceful closes in the current period */
     co_mutex switching; /* one change of the node's listeners at a time */
+    struct relay *relay;
+    struct monitor *monitor;
 };
 
 typedef struct admin_connection {
@@ -55,7 +57,7 @@ typedef struct admin_param {
 struct admin_request {
     admin *admin;
     node *node;
-    admin_connection *connection;
+    admin_connection *connection; /* NULL: another node relayed it, or it is this node's own */
     http_request http;
     const char *path;               /* decoded */
     const admin_endpoint *endpoint; /* NULL: there is none */
@@ -88,6 +90,11 @@ void co_fn connections_close(admin *a);
 
 /* dispatch.c: takes a request whose head has been read through all checks and its handler. */
 int co_fn admin_dispatch(admin_request *q);
+/* The same for a relayed request, which has its endpoint, parameters and role. refusal: 0, or an
+ * error of earlier checks, which is only audited. */
+int co_fn admin_dispatch_relayed(admin_request *q, int refusal);
+void request_init(admin_request *q, admin *a);
+void request_done(admin_request *q);
 
 /* access.c */
 bool access_has_logins(const node *n);
@@ -108,6 +115,8 @@ bool address_is_own(const char *ip);
 /* Add to q->params, and refuse what the endpoint does not declare. */
 int request_parse_query(admin_request *q, const char *query);
 int request_parse_json(admin_request *q, bytes body);
+int request_add_param(admin_request *q, bytes name, bytes value);
+bool request_is_text(bytes b); /* UTF-8 without NUL */
 const char *request_param(const admin_request *q, const char *name); /* the first; NULL: absent */
 bool request_flag(const admin_request *q, const char *name);         /* is it "true"? */
 

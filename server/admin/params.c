@@ -5,7 +5,7 @@
 
 /* ---- parsing ---- */
 
-static bool is_text(bytes b)
+bool request_is_text(bytes b)
 {
     json_t *valid = json_stringn((const char *)b.p, b.n);
     bool utf8 = valid != NULL;
@@ -15,8 +15,9 @@ static bool is_text(bytes b)
 
 static int check_name(admin_request *q, bytes name)
 {
-    const char *text = arena_str(&q->arena, is_text(name) ? name : BYTES_LIT("?"));
-    return endpoint_knows(q->endpoint, text)
+    const char *text = arena_str(&q->arena, request_is_text(name) ? name : BYTES_LIT("?"));
+    bool names_target = q->connection && !strcmp(text, "node") && endpoint_is_relayed(q->endpoint);
+    return names_target || endpoint_knows(q->endpoint, text)
                ? 0
                : err_set(&q->err, ERR_INVALID, "unknown parameter \"%s\"", text);
 }
@@ -25,11 +26,17 @@ static int add(admin_request *q, const char *name, bytes value)
 {
     if (q->n_params == ADMIN_PARAMS_MAX)
         return err_set(&q->err, ERR_INVALID, "more than %d parameters", ADMIN_PARAMS_MAX);
-    if (!is_text(value))
+    if (!request_is_text(value))
         return err_set(&q->err, ERR_INVALID, "parameter \"%s\" is no text", name);
     q->params[q->n_params++] =
         (admin_param){arena_strdup(&q->arena, name), arena_str(&q->arena, value)};
     return 0;
+}
+
+int request_add_param(admin_request *q, bytes name, bytes value)
+{
+    int r = check_name(q, name);
+    return r < 0 ? r : add(q, arena_str(&q->arena, name), value);
 }
 
 static int add_pair(admin_request *q, const char *pair, size_t n)
@@ -37,8 +44,7 @@ static int add_pair(admin_request *q, const char *pair, size_t n)
     size_t name_n = strcspn(pair, "=&");
     bytes name = http_unescape(&q->arena, bytes_of(pair, name_n), true);
     bytes value = name_n < n ? bytes_of(pair + name_n + 1, n - name_n - 1) : BYTES_EMPTY;
-    int r = check_name(q, name);
-    return r < 0 ? r : add(q, (const char *)name.p, http_unescape(&q->arena, value, true));
+    return request_add_param(q, name, http_unescape(&q->arena, value, true));
 }
 
 int request_parse_query(admin_request *q, const char *query)

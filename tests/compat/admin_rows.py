@@ -17,8 +17,8 @@ def api(method, names):
 ROWS = {
     'SELECT': api('GET', '''
         audit clients cluster compactionhistory compactionstats datapaths describering endpoints failuredetector
-        gossipinfo hints histograms info latencies netstats rangekeysample reference removenode repair repairs
-        ring samples settings snapshots sstables status tables timeout tpstats version viewbuilds'''),
+        gossipinfo hints histograms history info latencies netstats overview rangekeysample reference removenode
+        repair repairs ring samples settings snapshots sstables status tables timeout tpstats version viewbuilds'''),
     'MODIFY': api('POST', '''
         audit/disable audit/enable
         backup/disable backup/enable binary/old/disable binary/old/enable cache/capacity cache/save

@@ -1,0 +1,160 @@
+/* monitor.c: the monitor's life cycle, and the sampling of this node's figures. */
+#include "server/monitor/monitor.h"
+
+#include <stdlib.h>
+
+#include "base/alloc.h"
+#include "base/must.h"
+#include "server/monitor/relay.h"
+
+enum { STEP_US = HISTORY_STEP_S * 1000000, EARLY_US = 500000 };
+
+/* ---- sampling ---- */
+
+typedef struct sampler {
+    monitor *monitor;
+    node_figures before, now;
+    int64_t before_us, time_s;
+    int result; /* of the last write */
+    err_info err;
+} sampler;
+
+static bool schema_disagrees(node *n)
+{
+    for (unsigned i = 0; i < n->ring->n_endpoints; i++)
+        if (verdict_schema_differs(n, &n->ring->endpoints[i]))
+            return true;
+    return false;
+}
+
+static void take_sample(sampler *s)
+{
+    monitor *m = s->monitor;
+    node *n = m->admin->node;
+    int64_t now_us = env_mono_us(n->home);
+    node_get_figures(n, &s->now);
+    if (!s->before_us) {
+        s->before = s->now;
+        s->before_us = now_us;
+    }
+    sample_of(&s->before, &s->now, (uint64_t)(now_us - s->before_us) / 1000, &m->latest);
+    s->before = s->now;
+    s->before_us = now_us;
+    m->commitlog_disk = s->now.commitlog_disk;
+    m->pending_compactions = s->now.pending_compactions;
+    m->schema_disagreements = schema_disagrees(n) ? m->schema_disagreements + 1 : 0;
+}
+
+static void write_sample(void *arg)
+{
+    sampler *s = arg;
+    s->result = history_add(s->monitor->history, s->time_s, &s->monitor->latest, &s->err);
+}
+
+static void co_fn store_sample(sampler *s)
+{
+    monitor *m = s->monitor;
+    env *home = m->admin->home;
+    bool was_failing = s->result < 0;
+    s->time_s = ((env_now_us(home) + EARLY_US) / STEP_US - 1) * HISTORY_STEP_S;
+    co_lock(home, &m->history_lock);
+    env_offload(home, POOL_IO, write_sample, s);
+    co_unlock(home, &m->history_lock);
+    if (s->result < 0 && !was_failing)
+        log_warn(home->log, "Cannot write the dashboard's history: %s", s->err.text);
+    else if (s->result == 0 && was_failing)
+        log_info(home->log, "Writing the dashboard's history again");
+}
+
+/* All nodes sample at multiples of the step on the wall clock, so their periods coincide. False:
+ * the port is stopping. */
+static bool co_fn await_next_step(monitor *m)
+{
+    env *home = m->admin->home;
+    int64_t wait_us = STEP_US + EARLY_US - (env_now_us(home) + EARLY_US) % STEP_US;
+    int64_t until = env_mono_us(home) + wait_us;
+    while (!m->admin->stopping && co_wait(home, &m->changed, until) == 0)
+        ;
+    return !m->admin->stopping;
+}
+
+static void co_fn keep_sampling(void *arg)
+{
+    monitor *m = arg;
+    sampler *s autofree = xzalloc(sizeof *s);
+    s->monitor = m;
+    take_sample(s);
+    while (await_next_step(m)) {
+        take_sample(s);
+        store_sample(s);
+    }
+    monitor_leave(m);
+}
+
+void monitor_start_sampling(monitor *m)
+{
+    char *directory autofree = xprintf("%s/history", m->admin->node->config->saved_caches_directory);
+    m->history = history_new(m->admin->home, directory);
+    monitor_spawn(m, keep_sampling, m);
+}
+
+/* ---- what nodes ask each other ---- */
+
+const admin_endpoint *monitor_endpoint(const char *path)
+{
+    static const admin_endpoint all[] = {
+        {"GET", MONITOR_REPORT, report_answer},
+        {"GET", MONITOR_SAMPLES, samples_answer, .params = {{"start_s"}, {"step_s"}, {"points"}}},
+    };
+    for (size_t i = 0; i < ARRAY_LEN(all); i++)
+        if (strcmp(all[i].path, path) == 0)
+            return &all[i];
+    return NULL;
+}
+
+int co_fn monitor_ask(admin_request *q, const char *address, const char *path)
+{
+    const ring *r = q->node->ring;
+    q->endpoint = monitor_endpoint(path);
+    return strcmp(address, r->endpoints[r->local].address) == 0 ? q->endpoint->handler(q)
+                                                                : relay_call(q, address);
+}
+
+/* ---- life cycle ---- */
+
+monitor *monitor_new(admin *a)
+{
+    monitor *m = xzalloc(sizeof *m);
+    m->admin = a;
+    co_event_init(&m->changed);
+    co_mutex_init(&m->history_lock);
+    co_mutex_init(&m->merging);
+    return m;
+}
+
+void monitor_spawn(monitor *m, void co_fn (*fn)(void *arg), void *arg)
+{
+    m->running++;
+    env_post(m->admin->home, fn, arg);
+}
+
+void monitor_leave(monitor *m)
+{
+    m->running--;
+    co_signal(m->admin->home, &m->changed);
+}
+
+void co_fn monitor_stop(monitor *m)
+{
+    co_signal(m->admin->home, &m->changed);
+    while (m->running)
+        co_wait(m->admin->home, &m->changed, NO_DEADLINE);
+}
+
+monitor *monitor_free(monitor *m)
+{
+    reports_free(m);
+    history_free(m->history);
+    free(m);
+    return NULL;
+}

@@ -1,0 +1,76 @@
+/* monitor.h: what the dashboard knows about the cluster.
+ *
+ * Each node samples its own figures into its history (monitor.c). While a page polls, the serving
+ * node collects a report from every node (reports.c). The overview (overview.c) and its verdict
+ * (verdict.c) use only what has been collected; the graphs (series.c) merge the nodes' histories.
+ *
+ * Owner:  one per management port. Thread: worker 0.
+ */
+#pragma once
+#include "base/map.h"
+#include "server/admin/internal.h"
+#include "server/monitor/history.h"
+
+typedef struct monitor {
+    admin *admin;
+    unsigned running; /* coroutines */
+    co_event changed; /* one has ended, or the port is stopping */
+    /* This node. */
+    sample latest;
+    disk_figures commitlog_disk;
+    unsigned pending_compactions;
+    unsigned schema_disagreements; /* consecutive samples that saw one */
+    history *history;              /* NULL: it does not sample */
+    co_mutex history_lock;
+    /* The cluster. */
+    map sources; /* by address */
+    int64_t watched_until_us;
+    struct {
+        bool valid;
+        int64_t next_us; /* of the next check */
+    } default_password;
+    co_mutex merging; /* of histories, which takes up to 2.5 MiB */
+} monitor;
+
+monitor *monitor_new(admin *a);
+void monitor_start_sampling(monitor *m);
+/* Returns when its coroutines have ended. The port must be stopping. */
+void co_fn monitor_stop(monitor *m);
+monitor *monitor_free(monitor *m);
+
+/* Runs fn on a coroutine. It must call monitor_leave last. */
+void monitor_spawn(monitor *m, void co_fn (*fn)(void *arg), void *arg);
+void monitor_leave(monitor *m);
+
+/* The endpoints that nodes call on each other, without a login. Their answers are binary. */
+#define MONITOR_REPORT "report"
+#define MONITOR_SAMPLES "samples"
+const admin_endpoint *monitor_endpoint(const char *path); /* NULL: there is none */
+/* Calls one on any node, this one included. The answer is in q->text. */
+int co_fn monitor_ask(admin_request *q, const char *address, const char *path);
+
+/* reports.c */
+typedef enum contact {
+    CONTACT_OK,
+    CONTACT_PENDING,
+    CONTACT_SILENT,
+    CONTACT_DOWN,
+    CONTACT_UNSUPPORTED
+} contact;
+enum { SILENT_AFTER_US = 2000000 };
+int co_fn report_answer(admin_request *q);
+/* Asks the nodes for new reports, without waiting. */
+void reports_collect(monitor *m);
+contact reports_contact(const monitor *m, const endpoint *e);
+/* Sets `contact`, `age_ms` and `report` in a node's object. */
+void reports_describe(const monitor *m, const endpoint *e, json_t *into);
+void reports_free(monitor *m);
+
+/* series.c */
+int co_fn samples_answer(admin_request *q);
+
+/* verdict.c */
+/* Whether a live node has another schema than this one. */
+bool verdict_schema_differs(node *n, const endpoint *e);
+/* nodes: the overview's, in the order of the ring's endpoints. */
+json_t *co_fn verdict_json(admin_request *q, const ring *r, const json_t *nodes);

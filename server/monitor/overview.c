@@ -1,0 +1,70 @@
+/* overview.c: the dashboard's first screen, from what has been collected. */
+#include "cql/auth/login.h"
+#include "server/monitor/monitor.h"
+
+enum {
+    WATCHED_US = 10000000,   /* after a poll, a page counts as open */
+    FIRST_WAIT_US = 250000,  /* a page that opens waits for fresh reports */
+    PASSWORD_EVERY_US = 4000000,
+    PASSWORD_READ_US = 2000000,
+};
+
+/* If system_auth cannot be read, the last finding stays. */
+static void co_fn check_password(void *arg)
+{
+    monitor *m = arg;
+    admin_request q;
+    request_init(&q, m->admin);
+    q.rq.deadline = env_mono_us(q.rq.env) + PASSWORD_READ_US;
+    cql_default_password_is_valid(q.node->cql, &q.rq, &m->default_password.valid);
+    m->default_password.next_us = env_mono_us(q.rq.env) + PASSWORD_EVERY_US;
+    request_done(&q);
+    monitor_leave(m);
+}
+
+static void co_fn refresh(monitor *m)
+{
+    const node *n = m->admin->node;
+    int64_t now = env_mono_us(n->home);
+    bool was_watched = now < m->watched_until_us;
+    m->watched_until_us = now + WATCHED_US;
+    reports_collect(m);
+    if (node_asks_login(n) && n->mode == NODE_NORMAL && now >= m->default_password.next_us) {
+        m->default_password.next_us = NO_DEADLINE;
+        monitor_spawn(m, check_password, m);
+    }
+    unsigned samplers = m->history != NULL;
+    while (!was_watched && m->running > samplers &&
+           co_wait(n->home, &m->changed, now + FIRST_WAIT_US) == 0)
+        ;
+}
+
+static void describe(const monitor *m, const endpoint *e, json_t *into)
+{
+    char id[UUID_TEXT];
+    json_object_set_new(into, "release_version", json_string(e->release_version));
+    json_object_set_new(into, "schema_version", json_string(uuid_format(e->schema_version, id)));
+    reports_describe(m, e, into);
+}
+
+int co_fn admin_overview(admin_request *q)
+{
+    node *n = q->node;
+    refresh(q->admin->monitor);
+    /* admin_status takes the same snapshot before it suspends, and lists its endpoints in order. */
+    ring *r = coordinator_ring(n->coordinator, n->home);
+    int result = admin_status(q);
+    if (result == 0) {
+        json_t *nodes = json_object_get(q->json, "nodes");
+        for (unsigned i = 0; i < r->n_endpoints; i++)
+            describe(q->admin->monitor, &r->endpoints[i], json_array_get(nodes, i));
+        json_t *head =
+            json_pack("{s:s, s:s, s:I, s:o}", "cluster_name", n->info.cluster_name, "local",
+                      r->endpoints[r->local].address, "now_ms",
+                      (json_int_t)(env_now_us(n->home) / 1000), "verdict", verdict_json(q, r, nodes));
+        json_object_update_new(head, q->json);
+        q->json = head;
+    }
+    ring_unref(r);
+    return result;
+}

@@ -1,0 +1,50 @@
+/* relay.h: runs a management request on another node, over the internode port.
+ *
+ * The serving node (relay.c) sends the target (relay_target.c) only a ticket. The target fetches
+ * the request over a connection of its own, runs it, and delivers the answer the same way. So a
+ * request runs only if it comes from a member of the ring, at most once, and never after the
+ * serving node has reported that it did not start. No message waits for the request, which can
+ * therefore take hours, or close the internode port as a drain does.
+ *
+ * Owner:  one per management port. Thread: worker 0.
+ * Format: docs/formats.md, "relayed requests".
+ */
+#pragma once
+#include "server/admin/internal.h"
+
+enum {
+    RELAY_START_US = 3000000,   /* for the target to fetch a request */
+    RELAY_CONTACT_US = 10000000 /* without contact, before a running request counts as lost */
+};
+
+typedef enum relay_step {
+    RELAY_CALL,  /* to the target: fetch this request, unless it is running; repeated as a probe */
+    RELAY_FETCH, /* from the target; the reply is the request */
+    RELAY_ANSWER /* from the target */
+} relay_step;
+
+typedef struct relay {
+    admin *admin;
+    list calls; /* of this node, waiting for their answers */
+    list jobs;  /* of other nodes, running here */
+    unsigned n_jobs;
+    co_event job_ended;
+} relay;
+
+relay *relay_new(admin *a);
+/* Returns when the requests of other nodes have ended. The port must be stopping. */
+void co_fn relay_finish_jobs(relay *r);
+relay *relay_free(relay *r);
+
+/* Runs q->endpoint with q->params on the node at that address, as the caller in q->rq. The answer
+ * is in q->text, or the error in q->err and q->status. q->rq.deadline ends the wait.
+ * ERR_NOT_SUPPORTED: also when the node does not know relayed requests. */
+int co_fn relay_call(admin_request *q, const char *address);
+
+/* Removes the parameter `node`. *ret is the address that it names, or NULL for this node. */
+int relay_take_target(admin_request *q, const char **ret);
+
+/* Between relay.c and relay_target.c. */
+int co_fn relay_send(request *rq, const node *n, const char *peer, bytes message, bytes *ret);
+void relay_put_step(buf *out, relay_step step, uint64_t ticket);
+int relay_start_job(relay *r, const char *peer, uint64_t ticket, err_info *err);

@@ -1,0 +1,57 @@
+/* sample.h: a node's figures over a period, and the series that are computed from them.
+ *
+ * Every member of a sample is a sum, so samples of adjacent periods add up without loss. A gauge is
+ * summed once for each reading and divided by SAMPLE_READINGS.
+ *
+ * Pure. Format: docs/formats.md, "dashboard history".
+ */
+#pragma once
+#include <jansson.h>
+
+#include "server/metrics/figures.h"
+
+/* The order is that of the format; new values go at the end. */
+typedef enum sample_value {
+    SAMPLE_READINGS,
+    SAMPLE_MS,
+    SAMPLE_READS,
+    SAMPLE_WRITES,
+    SAMPLE_ERRORS,
+    SAMPLE_NODES_UP,
+    SAMPLE_NODES_DOWN,
+    SAMPLE_LOAD_BYTES,
+    SAMPLE_DISK_USED_BYTES,
+    SAMPLE_DISK_TOTAL_BYTES,
+    SAMPLE_DISK_BUSY_MS,
+    SAMPLE_DISK_MS, /* 0: the disk reports no busy time */
+    SAMPLE_CPU_BUSY_MS,
+    SAMPLE_CPU_MS,
+    SAMPLE_LOAD_AVERAGE_MILLI,
+    SAMPLE_VALUES
+} sample_value;
+
+typedef struct sample {
+    uint64_t values[SAMPLE_VALUES];
+    estimated_histogram read_us, write_us;
+} sample;
+
+/* Of the time between two readings. */
+void sample_of(const node_figures *before, const node_figures *now, uint64_t ms, sample *ret);
+void sample_add(sample *into, const sample *from);
+void sample_encode(const sample *s, buf *out);
+void sample_decode(reader *in, sample *ret); /* in->bad: malformed */
+
+enum { POINT_RATIOS = 11, POINT_SERIES = POINT_RATIOS + 4 };
+
+/* The samples of several nodes for one period. Starts as zeros. */
+typedef struct point {
+    struct {
+        double sum;
+        unsigned nodes;
+    } ratios[POINT_RATIOS];
+    estimated_histogram read_us, write_us;
+} point;
+
+void point_add(point *p, const sample *of_one_node);
+const char *point_series_name(unsigned series);
+json_t *point_series_json(const point *p, unsigned series); /* a number, or null without data */

@@ -1,0 +1,321 @@
+/* verdict.c: whether everything is well with the cluster, and what to do if not. */
+#include <math.h>
+
+#include "base/must.h"
+#include "server/monitor/monitor.h"
+
+enum { DISK_WARNING_PERCENT = 85, DISK_CRITICAL_PERCENT = 95 };
+enum { DISAGREEMENTS_MIN = 2 }; /* samples; a schema change takes a moment to spread */
+
+typedef enum level { LEVEL_WARNING, LEVEL_CRITICAL, LEVELS } level;
+static const char *const level_names[] = {"warning", "critical"};
+
+typedef struct verdict {
+    admin_request *q;
+    const ring *ring;
+    const json_t *nodes;
+    json_t *reasons[LEVELS];
+} verdict;
+
+static json_t *add_reason(verdict *v, level l, const char *kind, const char *text,
+                          const char *advice)
+{
+    json_t *reason =
+        json_pack("{s:s, s:s, s:s+, s:s, s:[], s:[]}", "kind", kind, "level", level_names[l], "text",
+                  text, ".", "advice", advice, "nodes", "keyspaces");
+    json_array_append_new(v->reasons[l], reason);
+    return reason;
+}
+
+/* ---- nodes ---- */
+
+typedef struct subject {
+    const monitor *monitor;
+    const endpoint *endpoint;
+    contact contact;
+    const json_t *report; /* NULL unless it is current */
+} subject;
+
+static const json_t *member(const subject *s, const char *object, const char *name)
+{
+    return json_object_get(json_object_get(s->report, object), name);
+}
+
+static bool is_not_serving(const subject *s)
+{
+    return json_is_string(json_object_get(s->report, "not_serving")) &&
+           s->endpoint->status != ENDPOINT_JOINING;
+}
+
+static bool is_down(const subject *s)
+{
+    return !s->endpoint->alive && !is_not_serving(s);
+}
+
+static bool is_silent(const subject *s)
+{
+    return s->contact == CONTACT_SILENT;
+}
+
+static double percent(const json_t *part, const json_t *whole)
+{
+    return json_number_value(whole) ? 100 * json_number_value(part) / json_number_value(whole) : 0;
+}
+
+static double fullest_disk_percent(const subject *s)
+{
+    return fmax(
+        percent(member(s, "figures", "disk_used_bytes"), member(s, "figures", "disk_total_bytes")),
+        percent(member(s, "commitlog_disk", "bytes"), member(s, "commitlog_disk", "total_bytes")));
+}
+
+static bool has_full_disk(const subject *s)
+{
+    return fullest_disk_percent(s) >= DISK_CRITICAL_PERCENT ||
+           (s->endpoint->alive && s->endpoint->disk == DISK_FULL);
+}
+
+static bool has_filling_disk(const subject *s)
+{
+    return !has_full_disk(s) && (fullest_disk_percent(s) >= DISK_WARNING_PERCENT ||
+                                 (s->endpoint->alive && s->endpoint->disk == DISK_STUFFED));
+}
+
+static bool needs_repair(const subject *s)
+{
+    return json_integer_value(member(s, "repair", "overdue_tables")) > 0;
+}
+
+bool verdict_schema_differs(node *n, const endpoint *e)
+{
+    static const uuid unknown;
+    schema *s = coordinator_schema(n->coordinator, n->home);
+    bool differs = e->alive && !uuid_eq(e->host_id, n->host_id) &&
+                   !uuid_eq(e->schema_version, unknown) && !uuid_eq(e->schema_version, s->version);
+    schema_unref(s);
+    return differs && gossiper_running(n->gossiper);
+}
+
+static bool has_other_schema(const subject *s)
+{
+    return s->monitor->schema_disagreements >= DISAGREEMENTS_MIN &&
+           verdict_schema_differs(s->monitor->admin->node, s->endpoint);
+}
+
+static bool has_other_clock(const subject *s)
+{
+    clock_skew skew;
+    return clock_skew_of(s->monitor->admin->node, s->endpoint, &skew) && skew.excessive;
+}
+
+#define DISK_ADVICE                                                                                \
+    "Clear old snapshots, run cleanup after adding nodes, or add disk space or nodes. Compaction " \
+    "needs free space."
+
+static const struct check {
+    const char *kind;
+    level level;
+    bool (*applies)(const subject *s);
+    const char *of_one, *of_many, *advice;
+} checks[] = {
+    {"disk_filling", LEVEL_CRITICAL, has_full_disk, "has an almost full disk",
+     "have almost full disks", DISK_ADVICE},
+    {"nodes_down", LEVEL_WARNING, is_down, "is down", "are down",
+     "Start the node on its machine, and read its log if it fails. Remove or replace a node that "
+     "is lost."},
+    {"nodes_silent", LEVEL_WARNING, is_silent, "does not answer", "do not answer",
+     "Check that the node's process is running and not overloaded, and that the network passes "
+     "the internode port in both directions."},
+    {"not_serving", LEVEL_WARNING, is_not_serving, "does not serve clients", "do not serve clients",
+     "Restart a node that is drained or had a disk failure. Otherwise wait for its start, or run "
+     "nodetool enablebinary."},
+    {"disk_filling", LEVEL_WARNING, has_filling_disk, "is running out of disk space",
+     "are running out of disk space", DISK_ADVICE},
+    {"schema_disagreement", LEVEL_WARNING, has_other_schema, "has another schema than this node",
+     "have another schema than this node",
+     "Make no schema changes now. If the disagreement stays, read the node's log and restart it."},
+    {"clock_skew", LEVEL_WARNING, has_other_clock, "has a clock that differs from this node's",
+     "have clocks that differ from this node's",
+     "Synchronize the clocks with NTP. Timestamps decide which write wins."},
+    {"repair_overdue", LEVEL_WARNING, needs_repair, "is overdue for repair",
+     "are overdue for repair",
+     "Run a repair on the node. A table that is not repaired within its gc_grace_seconds can get "
+     "deleted data back."},
+};
+
+static subject subject_of(const verdict *v, unsigned i)
+{
+    subject s = {v->q->admin->monitor, &v->ring->endpoints[i]};
+    s.contact = reports_contact(s.monitor, s.endpoint);
+    if (s.contact == CONTACT_OK)
+        s.report = json_object_get(json_array_get(v->nodes, i), "report");
+    return s;
+}
+
+static void check_nodes(verdict *v, const struct check *c)
+{
+    json_t *found = json_array();
+    for (unsigned i = 0; i < v->ring->n_endpoints; i++) {
+        subject s = subject_of(v, i);
+        if (c->applies(&s))
+            json_array_append_new(found, json_string(s.endpoint->address));
+    }
+    size_t n = json_array_size(found);
+    const char *first = json_string_value(json_array_get(found, 0));
+    arena *a = &v->q->arena;
+    if (n) {
+        const char *text = n == 1 ? arena_printf(a, "Node %s %s", first, c->of_one)
+                                  : arena_printf(a, "%zu nodes %s", n, c->of_many);
+        json_object_set(add_reason(v, c->level, c->kind, text, c->advice), "nodes", found);
+    }
+    json_decref(found);
+}
+
+/* ---- quorums ---- */
+
+/* Shares of the ring, from 0 to 1. */
+typedef struct shortfall {
+    double quorum, local_quorum;
+    const char *dc; /* one that lacks a local quorum */
+    bool too_few_nodes;
+} shortfall;
+
+/* dc NULL: in all data centers. */
+static bool has_quorum(const ring *r, const uint16_t *replicas, unsigned n, const char *dc,
+                       int factor, shortfall *s)
+{
+    int existing = 0, alive = 0;
+    for (unsigned i = 0; i < n; i++) {
+        const endpoint *e = &r->endpoints[replicas[i]];
+        bool counts = !dc || strcmp(e->dc, dc) == 0;
+        existing += counts;
+        alive += counts && e->alive;
+    }
+    s->too_few_nodes |= factor > 0 && existing <= factor / 2;
+    return factor == 0 || alive > factor / 2;
+}
+
+static void check_range(const ring *r, const replication *rep, bytes token, double share,
+                        shortfall *s)
+{
+    uint16_t replicas[RING_NODES_MAX];
+    unsigned n = ring_replicas(r, rep, token, replicas);
+    if (!has_quorum(r, replicas, n, NULL, replication_total(rep), s))
+        s->quorum += share;
+    for (unsigned i = 0; rep->strategy == STRATEGY_NETWORK_TOPOLOGY && i < rep->n_dcs; i++)
+        if (!has_quorum(r, replicas, n, rep->dcs[i].dc, rep->dcs[i].factor, s)) {
+            s->local_quorum += share;
+            s->dc = rep->dcs[i].dc;
+            return;
+        }
+}
+
+/* While all nodes are up, every range has as many replicas as the first. */
+static shortfall co_fn find_shortfall(const verdict *v, const replication *rep)
+{
+    const ring *r = v->ring;
+    shortfall s = {0};
+    unsigned n = r->n_tokens ? 1 : 0;
+    for (unsigned i = 0; i < r->n_endpoints; i++)
+        n = r->endpoints[i].alive ? n : r->n_tokens;
+    for (unsigned i = 0; i < n; i++) {
+        bytes token = r->tokens[i].token, before = r->tokens[i ? i - 1 : n - 1].token;
+        check_range(r, rep, token, n == 1 ? 1 : token_share(r->partitioner, before, token), &s);
+        if (i % 256 == 255)
+            env_yield_if_due(v->q->rq.env);
+    }
+    return s;
+}
+
+static void report_shortfall(verdict *v, const shortfall *s, json_t *keyspaces)
+{
+    arena *a = &v->q->arena;
+    size_t n = json_array_size(keyspaces);
+    const char *first = json_string_value(json_array_get(keyspaces, 0));
+    const char *text = arena_printf(
+        a, "%s no %s for %.0f %% of the token ring",
+        n == 1 ? arena_printf(a, "Keyspace %s has", first) : arena_printf(a, "%zu keyspaces have", n),
+        s->quorum ? "quorum" : arena_printf(a, "local quorum in data center %s", s->dc),
+        fmax(1, 100 * (s->quorum ? s->quorum : s->local_quorum)));
+    const char *advice =
+        s->too_few_nodes
+            ? "The replication factor exceeds the number of nodes. Add nodes, or lower it with "
+              "ALTER KEYSPACE."
+            : "Start the nodes that are down. Until then, requests that need a quorum of these "
+              "ranges fail.";
+    json_t *reason =
+        add_reason(v, s->quorum ? LEVEL_CRITICAL : LEVEL_WARNING, "no_quorum", text, advice);
+    json_object_set(reason, "keyspaces", keyspaces);
+}
+
+/* NULL: clients do not depend on a quorum of the keyspace. */
+static const replication *replication_of(const verdict *v, const keyspace *ks)
+{
+    const replication *rep;
+    bool logins = strcmp(ks->name, "system_auth") == 0 && node_asks_login(v->q->node);
+    if (ks->virtual_ || (keyspace_is_system(ks->name) && !logins) ||
+        keyspace_replication(ks, &rep, NULL) < 0 || rep->strategy == STRATEGY_LOCAL)
+        return NULL;
+    return rep;
+}
+
+/* Keyspaces with the same replication share one reason. */
+static void co_fn check_quorums(verdict *v, const schema *s)
+{
+    bool *seen = arena_array(&v->q->arena, bool, s->n_keyspaces);
+    for (unsigned i = 0; i < s->n_keyspaces; i++) {
+        const replication *rep = seen[i] ? NULL : replication_of(v, s->keyspaces[i]);
+        if (!rep)
+            continue;
+        json_t *keyspaces = json_array();
+        for (unsigned k = i; k < s->n_keyspaces; k++) {
+            const replication *other = replication_of(v, s->keyspaces[k]);
+            if (!other || !replication_equal(rep, other))
+                continue;
+            seen[k] = true;
+            json_array_append_new(keyspaces, json_string(s->keyspaces[k]->name));
+        }
+        shortfall found = find_shortfall(v, rep);
+        if (found.quorum || found.local_quorum)
+            report_shortfall(v, &found, keyspaces);
+        json_decref(keyspaces);
+    }
+}
+
+/* ---- the verdict ---- */
+
+static const char *summary_of(const verdict *v, const json_t *reasons)
+{
+    arena *a = &v->q->arena;
+    size_t n = json_array_size(reasons);
+    if (n == 0 && v->ring->n_endpoints == 1)
+        return "All is well: the node is up.";
+    if (n == 0)
+        return arena_printf(a, "All is well: all %u nodes are up and every range has a quorum.",
+                            v->ring->n_endpoints);
+    const char *text = json_string_value(json_object_get(json_array_get(reasons, 0), "text"));
+    if (n == 1 || !text)
+        return text;
+    return arena_printf(a, "%.*s, and %zu more %s attention.", (int)strlen(text) - 1, text, n - 1,
+                        n == 2 ? "problem needs" : "problems need");
+}
+
+json_t *co_fn verdict_json(admin_request *q, const ring *r, const json_t *nodes)
+{
+    verdict v = {q, r, nodes, {json_array(), json_array()}};
+    schema *s = coordinator_schema(q->node->coordinator, q->node->home);
+    check_quorums(&v, s);
+    schema_unref(s);
+    for (size_t i = 0; i < ARRAY_LEN(checks); i++)
+        check_nodes(&v, &checks[i]);
+    if (q->admin->monitor->default_password.valid)
+        add_reason(&v, LEVEL_WARNING, "default_password",
+                   "The superuser cassandra has the default password",
+                   "Change it with ALTER ROLE, or create another superuser and drop this one.");
+    json_t *reasons = v.reasons[LEVEL_CRITICAL];
+    json_array_extend(reasons, v.reasons[LEVEL_WARNING]);
+    json_decref(v.reasons[LEVEL_WARNING]);
+    const json_t *worst = json_object_get(json_array_get(reasons, 0), "level");
+    return json_pack("{s:s, s:s?, s:o}", "level", worst ? json_string_value(worst) : "ok", "summary",
+                     summary_of(&v, reasons), "reasons", reasons);
+}
