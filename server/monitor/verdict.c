@@ -4,7 +4,7 @@
 #include "base/must.h"
 #include "server/monitor/monitor.h"
 
-enum { DISK_WARNING_PERCENT = 85, DISK_CRITICAL_PERCENT = 95 };
+enum { DISK_WARNING_PERCENT = 80, DISK_CRITICAL_PERCENT = 95 };
 enum { DISAGREEMENTS_MIN = 2 }; /* samples; a schema change takes a moment to spread */
 
 typedef enum level { LEVEL_WARNING, LEVEL_CRITICAL, LEVELS } level;
@@ -36,7 +36,7 @@ typedef struct subject {
     const json_t *report; /* NULL unless it is current */
 } subject;
 
-static const json_t *member(const subject *s, const char *object, const char *name)
+static const json_t *reported(const subject *s, const char *object, const char *name)
 {
     return json_object_get(json_object_get(s->report, object), name);
 }
@@ -65,8 +65,8 @@ static double percent(const json_t *part, const json_t *whole)
 static double fullest_disk_percent(const subject *s)
 {
     return fmax(
-        percent(member(s, "figures", "disk_used_bytes"), member(s, "figures", "disk_total_bytes")),
-        percent(member(s, "commitlog_disk", "bytes"), member(s, "commitlog_disk", "total_bytes")));
+        percent(reported(s, "figures", "disk_used_bytes"), reported(s, "figures", "disk_total_bytes")),
+        percent(reported(s, "commitlog_disk", "bytes"), reported(s, "commitlog_disk", "total_bytes")));
 }
 
 static bool has_full_disk(const subject *s)
@@ -83,7 +83,7 @@ static bool has_filling_disk(const subject *s)
 
 static bool needs_repair(const subject *s)
 {
-    return json_integer_value(member(s, "repair", "overdue_tables")) > 0;
+    return json_integer_value(reported(s, "repair", "overdue_tables")) > 0;
 }
 
 bool verdict_schema_differs(node *n, const endpoint *e)

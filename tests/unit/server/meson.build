@@ -17,3 +17,6 @@ test('server-allocation',
   executable('server_allocation', 'allocation.c', dependencies: [server, cmocka]), suite: 'unit')
 test('server-audit-log',
   executable('server_audit_log', 'audit_log.c', dependencies: [server, runtime_sim, cmocka]), suite: 'unit')
+test('server-history',
+  executable('server_history', 'history.c', dependencies: [monitor, runtime_uv, cmocka]), suite: 'unit',
+  timeout: 300)

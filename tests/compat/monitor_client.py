@@ -1,0 +1,41 @@
+"""Helpers for the tests of relayed requests, the overview and the history."""
+import time
+from collections.abc import Callable
+from typing import Any
+
+from admin_client import ask
+
+
+def eventually(find: Callable[[], Any]) -> Any:
+    end = time.monotonic() + 60
+    while not (found := find()):
+        assert time.monotonic() < end, 'waited in vain'
+        time.sleep(0.1)
+    return found
+
+
+def relayed(via: Any, target: Any, request: str, login: Any = None) -> Any:
+    """Repeats a request that a busy machine kept from starting in time."""
+    method, path = request.split()
+    line = f"{method} /api/v1/{path}{'&' if '?' in path else '?'}node={target.host}"
+    return eventually(lambda: 'was not run' not in (answer := ask(via, line, login)).text and answer)
+
+
+def get(node: Any, path: str, login: Any = None) -> Any:
+    answer = ask(node, f'GET /api/v1/{path}', login)
+    assert answer.status == 200, answer.text
+    return answer.json
+
+
+def entry(via: Any, node: Any) -> Any:
+    """A node in the overview of another."""
+    return next(n for n in get(via, 'overview')['nodes'] if n['address'] == node.host)
+
+
+def reasons(node: Any) -> dict[str, Any]:
+    return {reason['kind']: reason for reason in get(node, 'overview')['verdict']['reasons']}
+
+
+def configure(node: Any, lines: str) -> None:
+    with open(f'{node.dir}/conf/cassandra.yaml', 'a') as yaml:
+        yaml.write(lines)

@@ -1,0 +1,205 @@
+"""Management requests that one node relays to another. The tests share a ring and run in order."""
+import os
+import pathlib
+import signal
+import socket
+
+import pytest
+
+from admin_client import PERMISSIONS, ROOT_LOGIN, ask
+from audit_files import entries_of
+from driver import connected, keyspace_of
+from monitor_client import configure, entry, eventually, get, reasons, relayed
+from test_admin_access import create_role
+from test_old_neighbour import frame, greeting, take_frame, take_greeting, text
+from test_ring import SOON_SURE, Ring
+
+from cassandra.auth import PlainTextAuthProvider  # noqa: E402
+
+OPERATOR, VIEWER = ('operator', 'a'), ('viewer', 'a')
+MANAGEMENT, CALL, FETCH, ANSWER = 113, 0, 1, 2
+REPLY, ERROR = 1, 2
+EARLIER = os.environ.get('ILION_EARLIER')
+
+
+@pytest.fixture(scope='module')
+def nodes():
+    """The first refuses relayed requests, and the second requires a login of every caller."""
+    ring = Ring(config=SOON_SURE + PERMISSIONS + 'audit_logging_options:\n  enabled: true\n')
+    try:
+        first, second, third = ring.nodes
+        configure(first, 'admin_relay: never\n')
+        configure(second, 'admin_login: always\n')
+        with connected(first.start(), auth_provider=PlainTextAuthProvider(*ROOT_LOGIN)) as session:
+            keyspace_of(session, 'shop')
+            for table in 'orders', 'secrets':
+                session.execute(f'CREATE TABLE {table} (id int PRIMARY KEY)')
+            create_role(session, 'operator')
+            create_role(session, 'viewer')
+            for grant in ('ALL ON ALL MBEANS TO operator', 'SELECT ON shop.orders TO operator',
+                          'SELECT ON ALL MBEANS TO viewer'):
+                session.execute(f'GRANT {grant}')
+        second.start()
+        third.start()
+        eventually(lambda: all(ask(n, 'GET /api/v1/status', OPERATOR).text.count('"Up"') == 3 for n in ring.nodes))
+        yield ring.nodes
+    finally:
+        ring.remove()
+
+
+def test_the_answer_is_the_targets(nodes):
+    first, _, third = nodes
+    host_id = get(third, 'info')['host_id']
+    assert relayed(first, third, 'GET info').json['host_id'] == host_id
+    assert eventually(lambda: ask(first, f'GET /api/v1/info?node={host_id}').json.get('host_id')) == host_id
+    assert relayed(first, first, 'GET info').json['host_id'] != host_id
+    assert relayed(first, third, 'POST snapshot?tag=a%26b&keyspace=shop').status == 200
+    assert {s['tag'] for s in get(third, 'snapshots')['snapshots']} == {'a&b'}
+    assert get(first, 'snapshots')['snapshots'] == []
+    for request in 'POST snapshot?tag=a%26b&keyspace=shop', 'POST flush?keyspace=none', 'GET timeout?type=x':
+        direct, through = ask(third, request.replace(' ', ' /api/v1/')), relayed(first, third, request)
+        assert (through.status, through.json) == (direct.status, direct.json) and direct.status >= 400
+
+
+@pytest.mark.parametrize('request_, status', [
+    ('GET /api/v1/info?node=127.0.0.9', 404), ('GET /api/v1/info?node=', 404), ('GET /health?node=127.0.0.3', 400),
+    ('GET /api/v1/info?node=127.0.0.2&node=127.0.0.3', 400)])
+def test_wrong_targets(nodes, request_, status):
+    assert ask(nodes[0], request_).status == status
+
+
+def test_the_callers_permissions_apply(nodes):
+    first, second, _ = nodes
+    assert relayed(first, second, 'GET info').status == 401
+    assert relayed(first, second, 'GET info', VIEWER).status == 200
+    assert relayed(first, second, 'POST flush', VIEWER).status == 403
+    assert relayed(first, second, 'GET sstables?keyspace=shop&table=orders&key=1', OPERATOR).status == 200
+    assert relayed(first, second, 'GET sstables?keyspace=shop&table=secrets&key=1', OPERATOR).status == 403
+
+
+def test_both_audit_logs_name_the_caller(nodes):
+    first, second, _ = nodes
+    assert relayed(first, second, 'POST flush?keyspace=shop', OPERATOR).status == 200
+    for node, rest in (first, f' node={second.host}'), (second, ''):
+        found = eventually(lambda: [e for e in entries_of(node)
+                                    if e['operation'] == 'POST /api/v1/flush keyspace=shop' + rest])
+        assert found[0]['user'] == 'operator'
+
+
+def test_what_is_not_relayed(nodes):
+    first, _, third = nodes
+    for request in 'POST audit/disable', 'POST audit/enable', 'POST load?keyspace=shop&table=orders&directory=/':
+        answer = relayed(first, third, request, ROOT_LOGIN)
+        assert answer.status == 403 and 'cannot be relayed' in answer.text
+    answer = relayed(third, first, 'GET info', ROOT_LOGIN)
+    assert answer.status == 403 and 'admin_relay' in answer.text
+
+
+def test_figures_are_collected_from_all(nodes):
+    eventually(lambda: all(entry(nodes[2], node)['contact'] == 'ok' for node in nodes))
+    eventually(lambda: 'default_password' in reasons(nodes[2]))
+
+
+def test_a_request_outlasts_the_time_to_start(nodes):
+    assert relayed(nodes[0], nodes[2], 'GET samples?duration_ms=3500').json
+
+
+def test_a_request_that_did_not_start_never_runs(nodes):
+    first, _, third = nodes
+    third.signal(signal.SIGSTOP)
+    eventually(lambda: pathlib.Path(f'/proc/{third.process.pid}/stat').read_text().rpartition(')')[2].split()[0] == 'T')
+    answer = ask(first, f'POST /api/v1/snapshot?tag=late&keyspace=shop&node={third.host}')
+    third.signal(signal.SIGCONT)
+    assert answer.status in (503, 504) and 'The request was not run' in answer.text
+    assert 'late' not in relayed(first, third, 'GET snapshots').text
+
+
+def test_drain_and_stop(nodes):
+    first, _, third = nodes
+    assert relayed(first, third, 'POST drain').status == 200
+    assert relayed(first, third, 'GET netstats').json['mode'] == 'DRAINED'
+    eventually(lambda: third.host in reasons(first).get('not_serving', {}).get('nodes', []))
+    assert relayed(first, third, 'POST stop').status == 200
+    assert third.process.wait(60) == 0
+    assert ask(first, f'POST /api/v1/flush?node={third.host}').status in (503, 504)
+
+
+# ---- a mock at the address of the stopped node ----
+
+class Mock:
+    def __init__(self, address, node):
+        self.listener = socket.create_server((address, node.storage_port))
+        self.listener.settimeout(60)
+        self.address, self.node, self.incoming = address, node, None
+
+    def send(self, body, address=None):
+        """The flags of the reply."""
+        with socket.create_connection((self.node.host, self.node.storage_port), 60) as c:
+            c.sendall(greeting(1, (1, 1, 0), text('Compat') + b'\0' + text(address or self.address) + bytes(4)))
+            take_greeting(c)
+            c.sendall(frame(MANAGEMENT, 1, body))
+            return take_frame(c)[2]
+
+    def accept(self):
+        c = self.listener.accept()[0]
+        c.settimeout(60)
+        if text(self.node.host) not in take_greeting(c)[2]:
+            return c.close()
+        c.sendall(greeting(2, (1, 1, 0), text(self.address) + bytes(4) + text('')))
+        return c
+
+    def relay(self, request):
+        """The node's answer to a request."""
+        ticket = os.urandom(8)
+        assert self.send(bytes([CALL]) + ticket) == REPLY
+        while True:
+            self.incoming = self.incoming or self.accept()
+            verb, number, _, body = take_frame(self.incoming) if self.incoming else (0, 0, 0, b'')
+            if verb == MANAGEMENT and body[1:9] == ticket:
+                self.incoming.sendall(frame(MANAGEMENT, number, request if body[0] == FETCH else b'', REPLY))
+                if body[0] == ANSWER:
+                    return body[9:]
+
+
+def request_of(path='/api/v1/version', client='10.0.0.1:1', role='cassandra', params=b'\0'):
+    return text('GET') + text(path) + text(client) + b'\0' + bytes([len(role) + 1]) + role.encode() + b'\0' + params
+
+
+def test_peers_are_not_believed(nodes):
+    _, second, third = nodes
+    eventually(lambda: second.log_lines(third.host, 'DOWN'))
+    mock = Mock(third.host, second)
+    with mock.listener:
+        for body in b'', b'\0', b'\x09' + bytes(8), bytes([FETCH]) + bytes(8), bytes([ANSWER]) + bytes(11):
+            assert mock.send(body) == REPLY | ERROR
+        assert mock.send(bytes([CALL]) + bytes(8), '127.0.0.9') == REPLY | ERROR  # not a member
+        assert mock.relay(request_of('report'))[0] == 0
+        for request, why in ((b'', b'malformed'), (request_of(client=''), b'malformed'),
+                             (request_of(role='\0'), b'malformed'), (request_of(params=b'\x7f'), b'malformed'),
+                             (request_of('/metrics'), b'no endpoint'),
+                             (request_of(params=b'\1' + text('node') + text('127.0.0.1')), b'unknown parameter'),
+                             (request_of('samples', params=b'\1' + text('points') + text('1001')), b'1 to 1000')):
+            answer = mock.relay(request)
+            assert answer[0] == 1 and why in answer, request
+        mock.incoming.close()
+    assert second.stop() == 0
+
+
+@pytest.mark.skipif(not EARLIER, reason='ILION_EARLIER names no iliond of an earlier release')
+def test_a_node_of_an_earlier_release():
+    ring = Ring(2)
+    new, old = ring.nodes
+    old.path = pathlib.Path(EARLIER)
+    try:
+        ring.start()
+        eventually(lambda: entry(new, old)['contact'] == 'unsupported')
+        answer = relayed(new, old, 'POST stop')
+        assert answer.status == 501 and 'earlier release' in answer.text
+        assert [m['address'] for m in get(new, 'history')['missing']] == [old.host]
+        assert not old.log_lines('ERROR') and not old.log_lines('WARN', new.host)
+        eventually(pathlib.Path(new.dir, 'saved_caches/history/CURRENT').exists)
+        assert new.stop() == 0
+        new.path = old.path
+        new.start()
+    finally:
+        ring.remove()
