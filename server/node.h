@@ -28,7 +28,7 @@
 typedef struct node node;
 
 typedef struct worker_stats {
-    tally native_requests, thrift_requests, errors;
+    tally native_requests, thrift_requests;
     tally client_errors[CLIENT_ERROR_KINDS];
     tally connections; /* open now */
     tally active;      /* requests in flight */
