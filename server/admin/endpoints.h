@@ -7,8 +7,6 @@
 
 #include "runtime/env.h"
 
-#pragma GCC diagnostic ignored "-Wswitch" /* until access.c handles ADMIN_PUBLIC */
-
 /* What a role needs; access.c checks it and docs/admin.md explains it. */
 typedef enum admin_permission {
     ADMIN_UNDECLARED, /* always refused */
