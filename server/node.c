@@ -1,4 +1,5 @@
 #include "server/node.h"
+#include "server/config/cgroup.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -215,6 +216,7 @@ static hints_options hints_configured(const config *c)
         .deliveries = (unsigned)c->max_hints_delivery_threads,
         .file_bytes = (uint64_t)c->max_hints_file_size_bytes,
         .host_bytes = (uint64_t)c->max_hints_size_per_host_bytes,
+        .memory_bytes = (uint64_t)c->hints_memory_bytes,
         .compress = c->hints_compression != NULL,
     };
 }
@@ -469,8 +471,9 @@ static void init_memory_budgets(node *n)
 {
     size_t request_max = (size_t)n->config->max_request_memory_bytes;
     size_t shared = (size_t)n->config->request_memory_budget_bytes - request_max;
-    n->client_memory = (memory_budget){.shared_max = shared, .request_max = request_max};
-    n->replica_memory = (memory_budget){.shared_max = shared / 2, .request_max = request_max};
+    size_t ceiling = (size_t)n->config->memory_ceiling_bytes;
+    n->client_memory = (memory_budget){shared, request_max, ceiling, process_resident_bytes};
+    n->replica_memory = (memory_budget){shared / 2, request_max, ceiling, process_resident_bytes};
 }
 
 node *node_new(const config *c, env *home, err_info *err)
