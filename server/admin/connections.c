@@ -184,9 +184,9 @@ static int co_fn send_output(admin_connection *c)
 static bool co_fn serve_request(admin_connection *c)
 {
     admin *a = c->admin;
-    admin_request q = {.admin = a, .node = a->node, .connection = c};
-    arena_init(&q.arena, 4096);
-    q.rq = *REQUEST(a->home, &q.arena, &q.err);
+    admin_request q;
+    request_init(&q, a);
+    q.connection = c;
     q.rq.client = stream_peer(c->stream);
     int r = http_read_head(&q.http, c->stream, connection_await_peer(c), &q.err);
     if (r == 0 && !c->evicted) /* or its answer would be lost */
@@ -196,10 +196,8 @@ static bool co_fn serve_request(admin_connection *c)
     else if (r == ERR_TOO_LARGE)
         q.status = HTTP_STATUS_REQUEST_HEADER_FIELDS_TOO_LARGE;
     bool keep = !c->evicted && (q.http.method || q.status) && respond(&q, r);
-    json_decref(q.json);
-    buf_done(&q.text);
     http_request_done(&q.http);
-    arena_done(&q.arena);
+    request_done(&q);
     r = send_output(c);
     account_unref(q.rq.account); /* a handler may have charged its answer to one */
     if (q.stop_process)

@@ -50,18 +50,11 @@ static json_t *class_json(const messaging_stats *m, message_class c)
 
 int co_fn admin_netstats(admin_request *q)
 {
-    static const char *const modes[] = {
-        [NODE_STARTING] = "STARTING", [NODE_JOINING] = "JOINING",
-        [NODE_NORMAL] = "NORMAL",     [NODE_LEAVING] = "LEAVING",
-        [NODE_MOVING] = "MOVING",     [NODE_DECOMMISSIONED] = "DECOMMISSIONED",
-        [NODE_DRAINING] = "DRAINING", [NODE_DRAINED] = "DRAINED",
-        [NODE_STOPPING] = "DRAINING",
-    };
     coordinator *c = q->node->coordinator;
     messaging_stats m;
     messaging_sum(q->node->messaging, &m);
     q->json = json_pack(
-        "{s:s, s:o, s:I, s:I, s:{s:i, s:I, s:i}, s:o, s:o}", "mode", modes[q->node->mode],
+        "{s:s, s:o, s:I, s:I, s:{s:i, s:I, s:i}, s:o, s:o}", "mode", node_mode_name(q->node),
         "streams", streams_json(q), "stream_bytes_per_s",
         (json_int_t)coordinator_stream_limit(c, STREAM_LIMIT_ALL), "inter_dc_stream_bytes_per_s",
         (json_int_t)coordinator_stream_limit(c, STREAM_LIMIT_OTHER_DCS), "read_repair", "attempted",
