@@ -137,6 +137,14 @@ def thrift_client(node, seed, deadline):
     return done
 
 
+def run_load(nodes, clients):
+    with second_client_is_served(nodes[0]), concurrent.futures.ThreadPoolExecutor(len(clients)) as pool:
+        deadline = time.monotonic() + LOAD_S
+        done = [pool.submit(client, nodes[i % len(nodes)], i, deadline) for i, client in enumerate(clients)]
+        assert sum(future.result() for future in done)
+    assert all(node.running for node in nodes), [peak_mib(node) for node in nodes if node.running]
+
+
 def overload(nodes, tolerated=(0x1100, 0x1001)):
     """Writes may time out when the disk is too slow, and greedy scans are refused."""
     too_large = (*tolerated, 0x2200, 0x1200, 0x1300)
@@ -145,11 +153,7 @@ def overload(nodes, tolerated=(0x1100, 0x1001)):
     greedy = cql_client(greedy_scans, too_large)
     for load in ([writes] * 32, [large] * 48, [reads] * 48, [pages] * 40 + [greedy] * 8,
                  [writes, large, reads, pages, greedy, thrift_client] * 8):
-        with second_client_is_served(nodes[0]), concurrent.futures.ThreadPoolExecutor(len(load)) as pool:
-            deadline = time.monotonic() + LOAD_S
-            done = [pool.submit(client, nodes[i % len(nodes)], i, deadline) for i, client in enumerate(load)]
-            assert sum(future.result() for future in done)
-        assert all(node.running for node in nodes), [peak_mib(node) for node in nodes if node.running]
+        run_load(nodes, load)
 
 
 def test_overload_within_256_mib():
@@ -162,8 +166,6 @@ def test_overload_within_256_mib():
         assert node.stop() == 0
 
 
-@pytest.mark.skipif('ILION_OVERLOAD_S' not in os.environ,
-                    reason='known fault: a cluster node can exceed 256 MiB (docs/limits.md); set ILION_OVERLOAD_S')
 def test_overload_of_a_cluster_within_256_mib_each():
     with memory_group() as first, memory_group() as second:
         ports = free_ports(5)
@@ -174,5 +176,7 @@ def test_overload_of_a_cluster_within_256_mib_each():
             ring.start()
             create_schema(ring.nodes[0], replicas=2)
             overload(ring.nodes, tolerated=(0x1100, 0x1001, 0x1200))
+            ring.nodes[1].kill()  # now every write leaves a hint
+            run_load(ring.nodes[:1], [cql_client(large_writes, (0x1100, 0x1001))] * 48)
         finally:
             ring.remove()
