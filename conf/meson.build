@@ -10,6 +10,7 @@ meson.add_install_script('sh', '-ec', '''
     [ -e "$target" ] || [ -L "$target" ] || cp "$file" "$target"
   done''', 'sh', get_option('prefix') / defaults_dir,
   get_option('prefix') / get_option('sysconfdir') / 'ilion')
+install_subdir('monitoring', install_dir: get_option('datadir') / 'ilion')
 
 # Under a prefix of its own it looks like a directory of Cassandra, too: launchers want these there.
 if get_option('prefix') not in ['/', '/usr', '/usr/local']

@@ -29,7 +29,10 @@ cd root
 mount -t proc proc proc
 mount -o bind,ro proc/sys proc/sys
 mount -t tmpfs -o mode=755 tmpfs dev
-cp -a /dev/null /dev/zero /dev/random /dev/urandom dev
+cp -a /dev/null /dev/zero /dev/full /dev/random /dev/urandom /dev/tty dev
+mkdir dev/pts
+mount -t devpts -o newinstance devpts dev/pts
+ln -s pts/ptmx dev/ptmx
 '''
 DOWNLOAD = MOUNT + '''
 chroot . sh -c 'apt-get update && apt-get install -y --download-only /root/ilion.deb'
@@ -44,7 +47,7 @@ exec setpriv --bounding-set=-sys_module,-sys_time,-sys_rawio /lib/systemd/system
 
 
 def until(condition):
-    deadline = time.monotonic() + 180
+    deadline = time.monotonic() + 120
     while not condition():
         assert time.monotonic() < deadline
         time.sleep(0.2)
