@@ -61,6 +61,7 @@ static void co_fn start(void *arg)
     int r = node_start(d->node, &err);
     if (r == 0)
         r = admin_start(d->node, stop, d, &d->admin, &err);
+    admin_keep_history(d->admin);
     if (r == 0 && d->config->join_ring) {
         daemon_notify("STATUS=Joining the ring; nodetool netstats shows the progress");
         r = node_join(d->node, &err);
