@@ -134,6 +134,8 @@ static int run(daemon_process *d, err_info *err)
         log_warn(log, "%s", c->warnings.p[i]);
     file_modes_restrict_existing(c, log);
     check_file_limit(log);
+    if (c->memory_ceiling_bytes)
+        allocator_release_eagerly();
     allocator_start();
     runtime_options o = {
         .workers = (unsigned)c->worker_threads,
