@@ -1,0 +1,34 @@
+/* cassandra_files.h: finds the SSTables that Apache Cassandra wrote.
+ *
+ * Owner:  results live in the arena.
+ * Thread: any; the calls block.
+ */
+#pragma once
+#include "runtime/env.h"
+
+typedef struct cassandra_file {
+    const char *path;             /* of Data.db */
+    const char *folder;           /* that it lies in */
+    const char *keyspace, *table; /* by its name or its folders; NULL: these do not say */
+    char version[3];              /* "nb"; may be one that cassandra_open refuses */
+    uint64_t bytes;               /* of Data.db */
+} cassandra_file;
+
+typedef struct cassandra_files {
+    unsigned n;
+    cassandra_file *p;
+} cassandra_files;
+
+/* Whether a file name is that of a Data.db of Cassandra's, and no index or temporary file. */
+bool cassandra_is_data_file(const char *name);
+
+/* Appends to *list, which starts as zero, the files at or below `path`: a Data.db, a table's
+ * folder, a snapshot, a keyspace or a data directory. With `snapshot`, each table gives the files
+ * of that snapshot; without, its live files. Indexes, backups and the output of unfinished flushes
+ * and compactions are left out, and so is a file that the list has already. System keyspaces are
+ * listed (cassandra_is_system). Files are in the order of their paths. ERR_NOT_FOUND, ERR_IO. */
+int cassandra_find(env *e, const char *path, const char *snapshot, arena *a, cassandra_files *list,
+                   err_info *err);
+
+/* Whether Cassandra or DataStax Enterprise keeps a keyspace of this name for itself. */
+bool cassandra_is_system(const char *keyspace);

@@ -1,0 +1,58 @@
+/* cassandra_schema.h: the definitions that come with Cassandra's SSTables, as steps that create
+ * them.
+ *
+ * Owner:  results live in the arena.
+ * Thread: any; the calls block.
+ */
+#pragma once
+#include "model/schema/schema.h"
+#include "storage/cassandra/cassandra_files.h"
+
+/* A column family that only Thrift can create: fields of its CfDef. Types are class names. */
+typedef struct cassandra_family_column {
+    bytes name;
+    const char *validator;
+    const char *index_name; /* of a KEYS index; NULL: none */
+} cassandra_family_column;
+typedef struct cassandra_family {
+    const char *key_validator, *comparator, *default_validator;
+    const char *subcomparator; /* NULL: not a super column family */
+    unsigned n_columns;
+    cassandra_family_column *columns;
+} cassandra_family;
+
+typedef enum cassandra_object {
+    CASSANDRA_KEYSPACE,
+    CASSANDRA_TYPE,
+    CASSANDRA_TABLE,
+    CASSANDRA_INDEX,
+    CASSANDRA_VIEW,
+    CASSANDRA_OTHER, /* a function, aggregate or trigger; always unsupported */
+} cassandra_object;
+
+/* To create an object that does not exist yet, add its `family` if there is one, then run its
+ * statements. Those of a table also set its options and drop its dropped columns. */
+typedef struct cassandra_definition {
+    cassandra_object object;
+    const char *keyspace, *name; /* of a keyspace: both */
+    const char *table;           /* of an index or view: its base table; else NULL */
+    const cassandra_family *family;
+    unsigned n_statements;
+    const char **statements; /* CQL; names are qualified */
+    const char *unsupported; /* why it is not created (it has no statements then); or NULL */
+    const char *note;        /* how it differs from the source's; or NULL */
+} cassandra_definition;
+
+typedef struct cassandra_schema {
+    unsigned n;
+    cassandra_definition *p; /* each after those that it depends on */
+} cassandra_schema;
+
+/* The users' definitions for files that cassandra_find listed, tables without files included. They
+ * come from the schema tables among the files. For other tables, they come from schema.cql beside
+ * the files or from the schema tables of the data directory that the files lie in. schema.cql says
+ * nothing of the keyspace, which then gets SimpleStrategy with one replica, and a note. A table
+ * without any definition is absent. The files of a view are not to be loaded. Errors: those of
+ * cassandra_next. */
+int cassandra_schema_read(env *e, const cassandra_files *files, arena *a, cassandra_schema *ret,
+                          err_info *err);
