@@ -294,6 +294,7 @@ int storage_open(env *e, const storage_options *o, storage **ret_storage, err_in
     if (r == 0) {
         spare_keep(s);
         compactor_start(s);
+        snapshot_start_expiry(s);
         *ret_storage = s;
         return 0;
     }

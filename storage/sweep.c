@@ -60,7 +60,7 @@ static void sweep_name(void *arg, const char *name)
     storage *s = x->storage;
     autofree char *path = xprintf("%s/%s", x->path, name);
     if (x->depth == 1)
-        files_skip_generation(s, snapshot_sweep(s->env, path));
+        files_skip_generation(s, snapshot_sweep(s, path));
     if (x->depth < 2) {
         autofree char *relative = x->depth ? xprintf("%s/%s", x->relative, name) : xstrdup(name);
         sweep below = {s, path, relative, x->depth + 1};
@@ -77,5 +77,7 @@ void sweep_files(storage *s)
     must(!s->log && s->manifest);
     sweep all = {s, s->o.data_dir, "", 0};
     files_skip_generation(s, manifest_max_generation(manifest_now(s->manifest)));
+    if (s->o.generations_from_clock)
+        files_skip_generation(s, (uint64_t)env_now_us(s->env) / 1000);
     env_list(s->env, s->o.data_dir, sweep_name, &all, NULL);
 }

@@ -62,6 +62,9 @@ typedef struct storage_options {
     double memtable_cleanup;        /* share of it at which the largest is flushed; 0: default */
     unsigned flush_writers;         /* flushes at the same time; 0: 1 */
     uint64_t block_cache_bytes;
+    /* New SSTables are numbered from the clock's milliseconds at the start, so that a name is not
+     * used again after a restore or on a new disk. Backup tools identify files by name. */
+    bool generations_from_clock;
     /* A compaction holds one block of each input, and a block may be as large as a mutation. It
      * takes no more inputs than fit in compaction_bytes; 0: any number. */
     uint64_t compaction_bytes, mutation_bytes;

@@ -56,7 +56,7 @@ typedef struct take_job {
     table_view *view;
     const char *directory; /* of the table, absolute */
     const char *tag, *schema_cql;
-    int64_t now_ms;
+    int64_t now_ms, expires_ms;
     int result;
     err_info err;
 } take_job;
@@ -73,7 +73,7 @@ static int link_files(const table_view *v, const char *into, err_info *err)
 }
 
 /* Names in it are digits and ours, so nothing needs escaping. */
-static void put_manifest(buf *b, const table_view *v, int64_t now_ms)
+static void put_manifest(buf *b, const table_view *v, int64_t now_ms, int64_t expires_ms)
 {
     buf_str(b, "{\"files\":[");
     for (unsigned i = 0; i < v->n_sstables; i++)
@@ -81,7 +81,10 @@ static void put_manifest(buf *b, const table_view *v, int64_t now_ms)
                    sstable_generation(v->sstables[i]));
     buf_str(b, "],\"created_at\":\"");
     instant_print(b, now_ms * 1000);
-    buf_str(b, "\",\"expires_at\":null}\n");
+    buf_str(b, expires_ms ? "\",\"expires_at\":\"" : "\",\"expires_at\":null");
+    if (expires_ms)
+        instant_print(b, expires_ms * 1000);
+    buf_str(b, expires_ms ? "\"}\n" : "}\n");
 }
 
 static int write_about(env *e, const take_job *j, const char *into, err_info *err)
@@ -89,7 +92,7 @@ static int write_about(env *e, const take_job *j, const char *into, err_info *er
     autofree char *manifest = xprintf("%s/" SNAPSHOT_MANIFEST, into);
     autofree char *schema = xprintf("%s/" SNAPSHOT_SCHEMA, into);
     buf text = {0};
-    put_manifest(&text, j->view, j->now_ms);
+    put_manifest(&text, j->view, j->now_ms, j->expires_ms);
     int r = env_write_new(e, manifest, buf_view(&text), err);
     buf_done(&text);
     if (r == 0 && j->schema_cql)
@@ -130,7 +133,8 @@ static void do_take_snapshot(void *arg)
         env_remove_tree(e, tmp, NULL);
 }
 
-static int take_view(storage *s, storage_table *t, const char *tag, err_info *err)
+static int take_view(storage *s, storage_table *t, const char *tag, int64_t expires_ms,
+                     err_info *err)
 {
     arena a;
     arena_init(&a, 4096);
@@ -142,6 +146,7 @@ static int take_view(storage *s, storage_table *t, const char *tag, err_info *er
         .tag = tag,
         .schema_cql = s->o.schema_of ? s->o.schema_of(s->o.name_arg, &t->id, &a) : NULL,
         .now_ms = env_now_us(s->env) / 1000,
+        .expires_ms = expires_ms,
     };
     co_lock(s->env, &s->snapshots->lock);
     spare_give(s);
@@ -159,12 +164,22 @@ static int take_view(storage *s, storage_table *t, const char *tag, err_info *er
 
 int snapshot_take(storage *s, const uuid *table, const char *tag, bool flush, err_info *err)
 {
+    return snapshot_take_until(s, table, tag, flush, 0, err);
+}
+
+int snapshot_take_until(storage *s, const uuid *table, const char *tag, bool flush,
+                        int64_t expires_ms, err_info *err)
+{
     must_be_home(s);
     storage_table *t = table_get(s, table);
     int r = snapshot_check_tag(tag, err);
     if (r == 0 && flush)
         r = flush_table(s, t, err);
-    return r == 0 ? take_view(s, t, tag, err) : r;
+    if (r == 0)
+        r = take_view(s, t, tag, expires_ms, err);
+    snapshot_note_expiry(s->snapshots, expires_ms);
+    snapshot_start_expiry(s);
+    return r;
 }
 
 bool snapshot_exists(storage *s, const uuid *table, const char *tag)
@@ -215,6 +230,7 @@ typedef struct search {
     env *env;
     const char *path;
     uint64_t greatest;
+    struct snapshots *snapshots;
 } search;
 
 static void note_generation(void *arg, const char *name)
@@ -231,17 +247,19 @@ static void sweep_snapshot(void *arg, const char *tag)
     autofree char *path = xprintf("%s/%s", x->path, tag);
     if (!snapshot_is_unfinished(tag)) {
         env_list(x->env, path, note_generation, x, NULL);
+        snapshot_note_expiry(x->snapshots, snapshot_time_ms(x->env, path, SNAPSHOT_EXPIRES));
         return;
     }
     log_info(x->env->log, "Removing %s, an unfinished snapshot", path);
     env_remove_tree(x->env, path, NULL);
 }
 
-uint64_t snapshot_sweep(env *e, const char *table_directory)
+uint64_t snapshot_sweep(storage *s, const char *table_directory)
 {
+    env *e = s->env;
     static const char *const others[] = {BACKUPS, UNOPENED_DIRECTORY};
     autofree char *snapshots = xprintf("%s/%s", table_directory, SNAPSHOT_DIRECTORY);
-    search x = {.env = e, .path = snapshots};
+    search x = {.env = e, .path = snapshots, .snapshots = s->snapshots};
     for (size_t i = 0; i < ARRAY_LEN(others); i++) {
         autofree char *path = xprintf("%s/%s", table_directory, others[i]);
         env_list(e, path, note_generation, &x, NULL);

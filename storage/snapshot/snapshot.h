@@ -20,6 +20,9 @@
 
 /* Empty tables give a snapshot of no files. With flush, what is in memory is in it as well. */
 int co_fn snapshot_take(storage *s, const uuid *table, const char *tag, bool flush, err_info *err);
+/* The same, and the snapshot is removed at expires_ms (since 1970; 0: never). */
+int co_fn snapshot_take_until(storage *s, const uuid *table, const char *tag, bool flush,
+                              int64_t expires_ms, err_info *err);
 bool snapshot_exists(storage *s, const uuid *table, const char *tag);
 
 typedef struct snapshot_info {
@@ -27,6 +30,7 @@ typedef struct snapshot_info {
     uint64_t bytes;      /* of its files */
     uint64_t true_bytes; /* of those that the table itself no longer has */
     int64_t created_ms;  /* since 1970; 0: its manifest.json does not tell */
+    int64_t expires_ms;  /* likewise; 0: never */
 } snapshot_info;
 /* All, those of dropped tables included, by tag, keyspace and table; in the arena. */
 void co_fn snapshot_list(storage *s, arena *a, snapshot_info **ret, size_t *ret_n);
@@ -45,6 +49,8 @@ void snapshot_set_backups(storage *s, bool on);
 bool snapshot_has_backups(const storage *s);
 /* Links a flushed file into the backups beside it, if that is wanted. Any plain stack. */
 void snapshot_back_up(storage *s, const struct sstable *x);
+/* Removes snapshots when they expire, if any does. After the start's snapshot_sweep. */
+void snapshot_start_expiry(storage *s);
 /* Removes what is unfinished of the snapshots in a table's directory. Gives the greatest generation
  * that is kept in snapshots, backups and damaged/, whose names must not come again. At start. */
-uint64_t snapshot_sweep(env *e, const char *table_directory);
+uint64_t snapshot_sweep(storage *s, const char *table_directory);

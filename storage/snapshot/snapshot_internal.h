@@ -9,8 +9,16 @@
 
 bool snapshot_is_unfinished(const char *name);
 int snapshot_check_tag(const char *tag, err_info *err);
+/* A time of a snapshot's manifest.json, by its key in double quotes; 0: none. */
+int64_t snapshot_time_ms(env *e, const char *directory, const char *key);
+#define SNAPSHOT_CREATED "\"created_at\""
+#define SNAPSHOT_EXPIRES "\"expires_at\""
+/* Remembers when a snapshot expires; 0: never. */
+void snapshot_note_expiry(struct snapshots *x, int64_t expires_ms);
 
 struct snapshots {
-    co_mutex lock;       /* one is made or cleared at a time */
-    atomic_bool backups; /* flushed files are linked into backups/ */
+    co_mutex lock;          /* one is made or cleared at a time */
+    atomic_bool backups;    /* flushed files are linked into backups/ */
+    int64_t next_expiry_ms; /* 0: no snapshot expires */
+    bool expiring;          /* a coroutine waits for it */
 };

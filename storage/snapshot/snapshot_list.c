@@ -7,7 +7,7 @@
 #include "storage/snapshot/snapshot_internal.h"
 #include "storage/table/table.h"
 
-enum { ID_SUFFIX = 33, MANIFEST_MAX = 64 << 20 };
+enum { ID_SUFFIX = 33, MANIFEST_MAX = 64 << 20, EXPIRY_POLL_US = 1000000, EXPIRY_RETRY_MS = 60000 };
 
 /* ---- walking all: <data>/<keyspace>/<table>-<id>/snapshots/<tag> ---- */
 
@@ -99,23 +99,23 @@ static void measure_file(void *arg, const char *name)
         m->of->true_bytes += size;
 }
 
-/* What stands behind "created_at" in a manifest.json, of ours or of any other layout. */
-static int64_t created_ms(env *e, const char *path, arena *a)
+/* The manifest may be of ours or of any other layout. */
+int64_t snapshot_time_ms(env *e, const char *directory, const char *key)
 {
-    static const char key[] = "\"created_at\"";
+    autofree char *path = xprintf("%s/" SNAPSHOT_MANIFEST, directory);
+    arena a;
     bytes text;
-    int64_t ms;
-    const char *manifest = arena_printf(a, "%s/" SNAPSHOT_MANIFEST, path);
-    if (env_read_file(e, manifest, MANIFEST_MAX, a, &text, NULL) < 0)
-        return 0;
-    const char *at = memmem(text.p, text.n, key, sizeof key - 1);
-    const char *end = (const char *)text.p + text.n;
-    const char *from =
-        at ? memchr(at + sizeof key - 1, '"', (size_t)(end - at) - sizeof key + 1) : NULL;
-    const char *to = from ? memchr(from + 1, '"', (size_t)(end - from) - 1) : NULL;
-    if (!to || !timestamp_parse(bytes_of(from + 1, (size_t)(to - from) - 1), &ms))
-        return 0;
-    return ms;
+    int64_t ms = 0;
+    arena_init(&a, 4096);
+    int r = env_read_file(e, path, MANIFEST_MAX, &a, &text, NULL);
+    const char *at = r == 0 ? strstr(arena_str(&a, text), key) : NULL;
+    if (at) {
+        at += strlen(key);
+        at += strspn(at, " \t\r\n:");
+    }
+    bool found = at && *at == '"' && timestamp_parse(bytes_of(at + 1, strcspn(at + 1, "\"")), &ms);
+    arena_done(&a);
+    return found ? ms : 0;
 }
 
 bool snapshot_read_files(env *e, const char *directory, generation_list *list)
@@ -153,7 +153,8 @@ static void list_one(void *arg, const walk *w, const char *tag)
     };
     measure m = {w->env, arena_printf(&a, "%s/%s", snapshots, tag), parent_of(snapshots, &a), &x};
     int r = env_list(w->env, m.path, measure_file, &m, NULL);
-    x.created_ms = created_ms(w->env, m.path, &a);
+    x.created_ms = snapshot_time_ms(w->env, m.path, SNAPSHOT_CREATED);
+    x.expires_ms = snapshot_time_ms(w->env, m.path, SNAPSHOT_EXPIRES);
     if (r == 0) /* else a file, or it was cleared meanwhile */
         vec_push(&j->found, x);
     arena_done(&a);
@@ -206,9 +207,29 @@ static int remove_snapshot(env *e, const char *snapshots, const char *tag, err_i
 typedef struct clear_job {
     storage *storage;
     const char *keyspace, *tag;
+    int64_t expired_by_ms;  /* 0: whether they have expired or not */
+    int64_t next_expiry_ms; /* of those that are kept for this reason */
     int result;
     err_info err;
 } clear_job;
+
+static int64_t earlier(int64_t a_ms, int64_t b_ms)
+{
+    return !a_ms || (b_ms && b_ms < a_ms) ? b_ms : a_ms;
+}
+
+static bool has_expired(clear_job *j, const char *snapshots, const char *tag)
+{
+    env *e = j->storage->env;
+    autofree char *path = xprintf("%s/%s", snapshots, tag);
+    int64_t ms = snapshot_time_ms(e, path, SNAPSHOT_EXPIRES);
+    bool expired = ms && ms <= j->expired_by_ms;
+    if (expired)
+        log_info(e->log, "Removing the expired snapshot %s", path);
+    else
+        j->next_expiry_ms = earlier(j->next_expiry_ms, ms);
+    return expired;
+}
 
 static void clear_one(void *arg, const walk *w, const char *tag)
 {
@@ -219,9 +240,11 @@ static void clear_one(void *arg, const walk *w, const char *tag)
     arena a;
     arena_init(&a, 256);
     const char *snapshots = walk_path(w, &a);
-    j->result = remove_snapshot(w->env, snapshots, tag, &j->err);
-    env_rmdir(w->env, snapshots, NULL);                /* once it is empty */
-    env_rmdir(w->env, parent_of(snapshots, &a), NULL); /* one in use has its marker */
+    if (!j->expired_by_ms || has_expired(j, snapshots, tag)) {
+        j->result = remove_snapshot(w->env, snapshots, tag, &j->err);
+        env_rmdir(w->env, snapshots, NULL);                /* once it is empty */
+        env_rmdir(w->env, parent_of(snapshots, &a), NULL); /* one in use has its marker */
+    }
     arena_done(&a);
 }
 
@@ -231,6 +254,14 @@ static void do_clear(void *arg)
     walk_all(j->storage, clear_one, j);
 }
 
+static void co_fn run_clear(storage *s, clear_job *j)
+{
+    co_lock(s->env, &s->snapshots->lock);
+    env_offload(s->env, POOL_LONG, do_clear, j);
+    co_unlock(s->env, &s->snapshots->lock);
+    spare_keep(s);
+}
+
 int snapshot_clear(storage *s, const char *keyspace, const char *tag, err_info *err)
 {
     must_be_home(s);
@@ -238,11 +269,44 @@ int snapshot_clear(storage *s, const char *keyspace, const char *tag, err_info *
     if (r < 0)
         return r;
     clear_job j = {.storage = s, .keyspace = keyspace, .tag = tag};
-    co_lock(s->env, &s->snapshots->lock);
-    env_offload(s->env, POOL_LONG, do_clear, &j);
-    co_unlock(s->env, &s->snapshots->lock);
-    spare_keep(s);
+    run_clear(s, &j);
     if (j.result < 0 && err)
         *err = j.err;
     return j.result;
+}
+
+/* ---- expiry ---- */
+
+void snapshot_note_expiry(struct snapshots *x, int64_t expires_ms)
+{
+    x->next_expiry_ms = earlier(x->next_expiry_ms, expires_ms);
+}
+
+static void co_fn expire(void *arg)
+{
+    storage *s = arg;
+    struct snapshots *x = s->snapshots;
+    while (x->next_expiry_ms && !background_is_closing(s)) {
+        clear_job j = {.storage = s, .expired_by_ms = env_now_us(s->env) / 1000};
+        if (j.expired_by_ms < x->next_expiry_ms) {
+            background_sleep(s, env_mono_us(s->env) + EXPIRY_POLL_US);
+            continue;
+        }
+        x->next_expiry_ms = 0;
+        run_clear(s, &j);
+        snapshot_note_expiry(x, j.next_expiry_ms);
+        if (j.result < 0) {
+            log_warn(s->env->log, "Failed to remove an expired snapshot: %s", j.err.text);
+            snapshot_note_expiry(x, j.expired_by_ms + EXPIRY_RETRY_MS);
+        }
+    }
+    x->expiring = false;
+}
+
+void snapshot_start_expiry(storage *s)
+{
+    if (s->snapshots->expiring || !s->snapshots->next_expiry_ms)
+        return;
+    s->snapshots->expiring = true;
+    background_spawn(s, expire, s);
 }
