@@ -229,6 +229,14 @@ static bool is_address_taken(const gossip *g, uuid host_id)
            !g->reuse_address;
 }
 
+bool gossip_displaces_member(const gossip *g)
+{
+    bool displaces = !uuid_eq(g->displaced, (uuid){0}) && !shadow_has_left(g) && !g->reuse_address;
+    for (size_t i = 0; i < g->members.n && displaces; i++)
+        displaces = !uuid_eq(member_host(g->members.p[i]), g->displaced);
+    return displaces;
+}
+
 int gossip_shadow_check(const gossip *g, uuid host_id, int32_t *ret_generation, err_info *err)
 {
     if (is_address_taken(g, host_id))

@@ -51,7 +51,8 @@
     X(STATE_NATIVE_PORT, 33, "NATIVE_PORT")                                                        \
     X(STATE_THRIFT_PORT, 34, "THRIFT_PORT")                                                        \
     X(STATE_TRANSITION, 36, "TRANSITION") /* 35 was said by joining nodes of an earlier release */ \
-    X(STATE_CHECKPOINT, 37, "CHECKPOINT")
+    X(STATE_CHECKPOINT, 37, "CHECKPOINT")                                                          \
+    X(STATE_UNSTREAMED, 40, "UNSTREAMED")
 
 typedef enum application_state {
 #define X(name, number, text) name = number,
@@ -152,6 +153,9 @@ typedef struct gossip gossip;
 int gossip_new(const gossip_options *o, gossip **ret, err_info *err);
 gossip *gossip_free(gossip *g); /* NULL is fine; returns NULL */
 
+/* Replaces the seeds, which must be IPs. */
+void gossip_set_seeds(gossip *g, const char *const *addresses, size_t n);
+
 /* Sets a state of this node; its version rises (also for an equal value). */
 void gossip_set(gossip *g, application_state state, bytes value, gossip_output *out);
 void gossip_set_text(gossip *g, application_state state, const char *text, gossip_output *out);
@@ -197,6 +201,10 @@ int gossip_shadow_check(const gossip *g, uuid host_id, int32_t *ret_generation, 
  * after gossip_new; whom it brings is down until he answers. ERR_CORRUPT. */
 void gossip_save(const gossip *g, buf *out);
 int gossip_recall(gossip *g, bytes saved, err_info *err);
+
+/* Whether the recalled member at this node's own address is still known at no other. The ring would
+ * lack that member. */
+bool gossip_displaces_member(const gossip *g);
 
 /* Who had this node's address, as the shadow round told; TOKENS in *ret_tokens, empty: nobody. */
 uuid gossip_shadow_host(const gossip *g, bytes *ret_tokens);

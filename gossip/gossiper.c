@@ -15,9 +15,10 @@ struct gossiper {
     env *env;
     messaging *messaging;
     gossip *gossip;
+    seeds *seeds;
     uuid host_id;
     uint16_t storage_port; /* everybody's; log lines name it */
-    bool running, shadowing;
+    bool running, shadowing, asking_logged;
     bool hidden;        /* answers no ECHO */
     bool minor_changed; /* since the last snapshot */
     ring *newest;
@@ -354,38 +355,98 @@ static int check_identity(gossiper *g, err_info *err)
     return r;
 }
 
-static int co_fn wait_for_seed(gossiper *g, int64_t deadline)
+/* Returns how many seeds have rejected this node, and the last one's reason in *err. */
+static size_t count_rejections(gossiper *g, err_info *err)
 {
-    while (!gossip_shadow_done(g->gossip)) {
+    char *const *addresses;
+    size_t rejections = 0;
+    for (size_t i = gossip_seeds(g->gossip, &addresses); i-- > 0;) {
+        const char *why = messaging_rejection(g->messaging, g->env, addresses[i]);
+        if (why)
+            err_set(err, ERR_REFUSED,
+                    "Unable to gossip with any seeds: /%s:%u is up, but %s. Check seeds, "
+                    "cluster_name, partitioner and server_encryption_options",
+                    addresses[i], g->storage_port, why);
+        rejections += why != NULL;
+    }
+    return rejections;
+}
+
+static int explain_silence(gossiper *g, err_info *err)
+{
+    arena a;
+    const char *name = seeds_unresolved(g->seeds);
+    if (count_rejections(g, err))
+        return ERR_REFUSED;
+    arena_init(&a, 256);
+    const char *asked = other_seeds(g, &a);
+    const char *silent = *asked ? arena_printf(&a, "no answer from %s", asked) : "";
+    int r = name ? err_set(err, ERR_NOT_FOUND,
+                           "Unable to gossip with any seeds: the name %s does not resolve%s%s",
+                           name, *asked ? ", and " : "", silent)
+                 : err_set(err, ERR_TIMEOUT, "Unable to gossip with any seeds: %s", silent);
+    arena_done(&a);
+    return r;
+}
+
+static void log_asking(gossiper *g)
+{
+    arena a;
+    arena_init(&a, 256);
+    const char *asked = other_seeds(g, &a);
+    if (*asked && !g->asking_logged)
+        log_info(g->env->log, "Asking the seeds who is there: %s", asked);
+    g->asking_logged |= *asked != 0;
+    arena_done(&a);
+}
+
+static int co_fn wait_for_seed(gossiper *g, int64_t deadline, err_info *err)
+{
+    char *const *addresses;
+    while (!gossip_shadow_done(g->gossip) || !seeds_looked_up(g->seeds)) {
         int64_t now = env_mono_us(g->env);
-        if (now >= deadline)
-            return ERR_TIMEOUT;
+        size_t others = gossip_seeds(g->gossip, &addresses);
+        bool resolved = !seeds_unresolved(g->seeds);
+        if (resolved && !others)
+            return 0;
+        if (now >= deadline && gossip_shadow_done(g->gossip))
+            break;
+        if (now >= deadline || (resolved && count_rejections(g, NULL) == others))
+            return explain_silence(g, err);
+        g->shadowing = true;
         ask_seeds(g);
         co_wait(g->env, &g->answered,
                 now + SHADOW_AGAIN_US < deadline ? now + SHADOW_AGAIN_US : deadline);
+        if (!g->shadowing)
+            return err_set(err, ERR_CANCELLED, "This node was stopped while it asked the seeds");
     }
-    return 0;
-}
-
-static int co_fn shadow(gossiper *g, const char *seeds, int64_t deadline, err_info *err)
-{
-    log_info(g->env->log, "Asking the seeds who is there: %s", seeds);
-    g->shadowing = true;
-    if (wait_for_seed(g, deadline) == 0)
-        return check_identity(g, err);
-    g->shadowing = false;
-    return err_set(err, ERR_TIMEOUT, "Unable to gossip with any seeds: no answer from %s", seeds);
+    return check_identity(g, err);
 }
 
 int co_fn gossiper_shadow(gossiper *g, int64_t deadline, err_info *err)
 {
-    arena a;
     must_be(g, GOSSIPER_MAGIC);
-    arena_init(&a, 256);
-    const char *seeds = other_seeds(g, &a);
-    int r = *seeds ? shadow(g, seeds, deadline, err) : 0;
-    arena_done(&a);
+    log_asking(g);
+    int r = wait_for_seed(g, deadline, err);
+    g->shadowing &= r == 0 || r == ERR_EXISTS;
     return r;
+}
+
+static void take_seeds(void *arg)
+{
+    gossiper *g = arg;
+    const char **addresses;
+    arena a;
+    arena_init(&a, 4096);
+    size_t n = seeds_addresses(g->seeds, &a, &addresses);
+    gossip_set_seeds(g->gossip, addresses, n);
+    arena_done(&a);
+    co_signal(g->env, &g->answered);
+}
+
+const seeds *gossiper_seeds(const gossiper *g)
+{
+    return g->seeds;
 }
 
 /* ---- between lives ---- */
@@ -484,8 +545,6 @@ int gossiper_new(env *home, const gossiper_options *o, gossiper **ret, err_info 
         .partitioner = o->partitioner,
         .address = o->self->address,
         .generation = o->self->generation,
-        .seeds = o->seeds,
-        .n_seeds = o->n_seeds,
         .phi_convict_threshold = o->phi_convict_threshold,
         .interval_us = ROUND_US,
         .first_arrival_us = o->first_arrival_us,
@@ -512,6 +571,8 @@ int gossiper_new(env *home, const gossiper_options *o, gossiper **ret, err_info 
     co_event_init(&g->wake);
     list_init(&g->echoes);
     co_event_init(&g->answered);
+    g->seeds = seeds_new(home, o->seeds, o->n_seeds, take_seeds, g);
+    take_seeds(g);
     gossip_output_init(&out);
     gossip_set_endpoint(state, o->self, &out);
     gossip_output_done(&out);
@@ -522,11 +583,12 @@ int gossiper_new(env *home, const gossiper_options *o, gossiper **ret, err_info 
     return 0;
 }
 
-gossiper *gossiper_free(gossiper *g)
+gossiper *co_fn gossiper_free(gossiper *g)
 {
     if (!g)
         return NULL;
     must(!g->running && !g->in_rounds);
+    seeds_free(g->seeds);
     cancel_echoes(g);
     gossip_free(g->gossip);
     ring_unref(g->newest);

@@ -12,14 +12,15 @@
 #pragma once
 #include "gossip/gossip.h"
 #include "gossip/messaging.h"
+#include "gossip/seeds.h"
 
 typedef struct gossiper gossiper;
 
 typedef struct gossiper_options {
     messaging *messaging;
     partitioner partitioner;
-    const endpoint *self; /* copied; status JOINING announces BOOT instead of NORMAL */
-    const char *const *seeds;
+    const endpoint *self;     /* copied; status JOINING announces BOOT instead of NORMAL */
+    const char *const *seeds; /* IPs or host names */
     size_t n_seeds;
     double phi_convict_threshold; /* 0: 8 */
     int64_t ring_delay_us;        /* 0: 30 s */
@@ -37,7 +38,7 @@ typedef struct gossiper_options {
 } gossiper_options;
 
 int gossiper_new(env *home, const gossiper_options *o, gossiper **ret, err_info *err);
-gossiper *gossiper_free(gossiper *g); /* NULL is fine; returns NULL */
+gossiper *co_fn gossiper_free(gossiper *g); /* NULL is fine; returns NULL */
 
 /* gossip_save and gossip_recall; recall comes before gossiper_shadow. */
 void gossiper_save(const gossiper *g, buf *out);
@@ -45,7 +46,8 @@ int gossiper_recall(gossiper *g, bytes saved, err_info *err);
 
 /* Asks the seeds who is there, until one has answered or the deadline: ERR_TIMEOUT "Unable to
  * gossip with any seeds: no answer from ..." Without seeds but itself: 0 at once. ERR_EXISTS:
- * another host uses this address. */
+ * another host uses this address. ERR_REFUSED: the seeds are up and reject this node.
+ * ERR_NOT_FOUND: at the deadline a seed's name has no address. ERR_CANCELLED: gossiper_stop. */
 int co_fn gossiper_shadow(gossiper *g, int64_t deadline, err_info *err);
 /* Before gossiper_start: this node is who had its address before, a host that is dead. */
 void gossiper_adopt(gossiper *g, uuid host);
@@ -71,6 +73,7 @@ void gossiper_set_tokens(gossiper *g, const bytes *tokens, unsigned n);
  * more. "NORMAL", "LEAVING", "LEFT": with its first token; "MOVING": with the new one; "removing",
  * "removed": with its id; the two that are for good with the time when they may be forgotten. */
 void gossiper_set_status(gossiper *g, uuid host, const char *status);
+const seeds *gossiper_seeds(const gossiper *g);
 /* For gossipinfo, failuredetector, status. */
 const gossip *gossiper_state(const gossiper *g);
 /* The last snapshot that was published; before gossiper_start: what is known so far. A reference

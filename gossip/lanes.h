@@ -34,7 +34,8 @@ typedef struct peer_link {
     int64_t backoff_us;
     err_info why; /* the last failure */
     bool refusal_said;
-    bool needs_tls; /* the peer has refused a plain connection */
+    char *rejection; /* see messaging_rejection */
+    bool needs_tls;  /* the peer has refused a plain connection */
 } peer_link;
 
 /* What was said lately, so that it is said once. */

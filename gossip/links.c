@@ -108,6 +108,12 @@ static int co_fn read_answer(peer_link *p, int64_t deadline, internode_answer *r
     }
 }
 
+static void note_rejection(peer_link *p, const char *reason)
+{
+    free(p->rejection);
+    p->rejection = reason ? xstrdup(reason) : NULL;
+}
+
 static int judge_answer(peer_link *p, const internode_answer *a, err_info *err)
 {
     /* Two nodes can disagree on where the other is, for example while one of them joins. */
@@ -126,9 +132,12 @@ static int judge_answer(peer_link *p, const internode_answer *a, err_info *err)
                 p->address, a->version);
     } else {
         p->refusal_said = false;
+        note_rejection(p, NULL);
         p->version = a->version;
         return 0;
     }
+    autofree char *reason = xprintf("it says '%.*s'", (int)a->reason.n, (const char *)a->reason.p);
+    note_rejection(p, a->verdict == VERDICT_WELCOME ? err->text : reason);
     if (!p->refusal_said)
         log_warn(p->lane->env->log, "%s", err->text);
     p->refusal_said = true;
@@ -164,6 +173,8 @@ static int co_fn secure(peer_link *p, int64_t deadline, err_info *err)
     int r = stream_secure(p->stream, m->tls.outgoing, TLS_CONNECT, deadline, err);
     if (r < 0 && !p->refusal_said)
         log_warn(e->log, "Cannot speak to /%s: %s", p->address, err->text);
+    if (r == ERR_IO)
+        note_rejection(p, err->text);
     p->refusal_said |= r < 0;
     p->needs_tls &= r == 0; /* it may have turned TLS off since */
     return r;
@@ -432,6 +443,7 @@ peer_link *link_get(lane *l, const char *peer, internode_purpose purpose)
 void link_free(peer_link *p)
 {
     must(p->state == LINK_IDLE);
+    free(p->rejection);
     buf_done(&p->queue);
     vec_done(&p->slots);
     vec_done(&p->free_slots);

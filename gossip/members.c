@@ -228,14 +228,22 @@ uuid member_uuid(const member *m, application_state s)
 
 /* ---- the machine's life ---- */
 
-static void copy_seeds(gossip *g, const gossip_options *o)
+static void free_seeds(gossip *g)
+{
+    while (g->n_seeds)
+        free(g->seeds[--g->n_seeds]);
+    free(g->seeds);
+}
+
+void gossip_set_seeds(gossip *g, const char *const *addresses, size_t n)
 {
     uint8_t order[17];
-    g->seeds = xzalloc((o->n_seeds + 1) * sizeof *g->seeds);
-    for (size_t i = 0; i < o->n_seeds; i++) {
-        address_order(o->seeds[i], order);
+    free_seeds(g);
+    g->seeds = xzalloc((n + 1) * sizeof *g->seeds);
+    for (size_t i = 0; i < n; i++) {
+        address_order(addresses[i], order);
         if (memcmp(order, g->self->order, sizeof order) != 0)
-            g->seeds[g->n_seeds++] = xstrdup(o->seeds[i]);
+            g->seeds[g->n_seeds++] = xstrdup(addresses[i]);
     }
 }
 
@@ -259,7 +267,7 @@ int gossip_new(const gossip_options *o, gossip **ret, err_info *err)
     g->self = members_add(g, o->address);
     g->self->generation = o->generation;
     g->self->alive = true;
-    copy_seeds(g, o);
+    gossip_set_seeds(g, o->seeds, o->n_seeds);
     *ret = g;
     return 0;
 }
@@ -270,9 +278,7 @@ gossip *gossip_free(gossip *g)
         return NULL;
     for (size_t i = 0; i < g->members.n; i++)
         member_free(g->members.p[i]);
-    for (size_t i = 0; i < g->n_seeds; i++)
-        free(g->seeds[i]);
-    free(g->seeds);
+    free_seeds(g);
     map_done(&g->by_text);
     vec_done(&g->members);
     vec_done(&g->removed);

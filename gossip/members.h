@@ -34,6 +34,7 @@ struct gossip {
     buf shadow_tokens; /* TOKENS */
     char shadow_status[STATUS_MAX];
     bool reuse_address, address_taken;
+    uuid displaced; /* the host that was recalled at this node's address; zeros: none */
     char other_address[INTERNODE_ADDRESS_MAX + 1]; /* of this node's host id; "": none */
     int32_t other_generation;
     int32_t saved_generation; /* the latest of this host that peers know it to have stored */
@@ -47,6 +48,7 @@ bool address_order(const char *address, uint8_t ret[17]);
 member *members_add(gossip *g, const char *address);
 member *members_find(const gossip *g, const char *address);
 void members_remove(gossip *g, member *m);
+bool told_host_id(const gossip_node *n, uuid *ret);
 void member_beat(member *m, int32_t heartbeat);
 void member_set(member *m, unsigned state, int32_t version, bytes value);
 void member_clear(member *m);

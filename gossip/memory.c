@@ -18,6 +18,8 @@ void gossip_save(const gossip *g, buf *out)
 
 static void recall(gossip *g, const gossip_node *n, const char *address)
 {
+    if (members_find(g, address) == g->self)
+        told_host_id(n, &g->displaced);
     member *m = members_find(g, address) ? NULL : members_add(g, address);
     if (!m)
         return;

@@ -118,6 +118,12 @@ bool messaging_speaks(messaging *m, env *e, const char *peer, uint8_t version)
     return p && p->state == LINK_UP && p->version >= version;
 }
 
+const char *messaging_rejection(messaging *m, env *e, const char *peer)
+{
+    const peer_link *p = link_get(lane_of(m, e), peer, verb_purpose(VERB_GOSSIP_SYN));
+    return p ? p->rejection : NULL;
+}
+
 static int send_forward(peer_link *p, request *rq, const message *q, const message_copy *to,
                         unsigned n)
 {

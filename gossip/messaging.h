@@ -118,6 +118,9 @@ int messaging_request_through(messaging *m, request *rq, const message *q, const
 /* Is this worker connected to a peer, and do they speak this version of the protocol or a later
  * one? FORWARD came with INTERNODE_VERSION_FORWARD. */
 bool messaging_speaks(messaging *m, env *e, const char *peer, uint8_t version);
+/* Why the last handshake of this worker with a peer failed, if the peer is up and the two are
+ * configured differently (cluster name, partitioner, TLS); else NULL. Valid until a suspension. */
+const char *messaging_rejection(messaging *m, env *e, const char *peer);
 
 /* ---- what the failure detector knows ---- */
 /* Worker 0. Up: the next message connects at once. Down: connections are dropped, what waits for

@@ -111,7 +111,7 @@ static void put_values(member *m, const gossip_node *n, gossip_output *out)
     }
 }
 
-static bool told_host_id(const gossip_node *n, uuid *ret)
+bool told_host_id(const gossip_node *n, uuid *ret)
 {
     for (uint32_t i = 0; i < n->n_values; i++)
         if (n->values[i].state == STATE_HOST_ID)

@@ -159,6 +159,29 @@ void env_post(env *to, void (*fn)(void *arg), void *arg)
     to->ops->post(to, fn, arg);
 }
 
+typedef struct lookup {
+    env *env;
+    const char *name;
+    host_addresses *found;
+    err_info *err;
+    int result;
+} lookup;
+
+static void do_resolve(void *arg)
+{
+    lookup *x = arg;
+    x->result = x->env->ops->resolve(x->name, x->found, x->err);
+}
+
+int env_resolve(env *e, const char *name, host_addresses *ret, err_info *err)
+{
+    lookup x = {e, name, ret, err};
+    if (!e->ops->resolve)
+        return err_set(err, ERR_NOT_FOUND, "%s: there is no name service", name);
+    env_offload(e, POOL_NAMES, do_resolve, &x);
+    return x.result;
+}
+
 int env_run(env *e, const char *const *argv, const atomic_bool *stop, err_info *err)
 {
     return e->ops->run(e, argv, stop, err);

@@ -103,8 +103,15 @@ void co_fn env_each(env *e, unsigned n, unsigned at_once, void (*fn)(void *arg, 
  * syncs on one pool, long work (compaction) on another, so that long work never stands before a
  * read. Writers wait for flushes in the end, so these, and what gives memory and log
  * back, get more of a busy core than other long work. Other programs, which take as long as they
- * like, have one thread. */
-typedef enum env_pool { POOL_IO, POOL_FLUSH, POOL_LONG, POOL_LOGINS, POOL_COMMANDS } env_pool;
+ * like, have one thread, and so have name lookups. */
+typedef enum env_pool {
+    POOL_IO,
+    POOL_FLUSH,
+    POOL_LONG,
+    POOL_LOGINS,
+    POOL_NAMES,
+    POOL_COMMANDS
+} env_pool;
 void co_fn env_offload(env *e, env_pool pool, void (*fn)(void *arg), void *arg);
 /* Any thread: long work says this every hundred microseconds or so. A worker that waits for the
  * core gets it now; else that takes until the system's next tick, milliseconds in which nobody is
@@ -137,6 +144,14 @@ uint16_t listener_port(listener *l);
 void listener_use_reserve(listener *l);
 /* Stops accepting; open connections stay. NULL is fine. Returns NULL. */
 listener *listener_close(listener *l);
+
+enum { HOST_ADDRESSES_MAX = 64 };
+typedef struct host_addresses {
+    unsigned n;
+    char ips[HOST_ADDRESSES_MAX][48];
+} host_addresses;
+/* The IPv4 addresses of a host name, or else its IPv6 addresses. ERR_NOT_FOUND. */
+int co_fn env_resolve(env *e, const char *name, host_addresses *ret, err_info *err);
 
 int co_fn env_connect(env *e, const char *address, uint16_t port, int64_t deadline,
                       stream **ret_stream, err_info *err);

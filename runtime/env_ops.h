@@ -64,6 +64,8 @@ struct env_ops {
                   void (*on_accept)(void *arg, stream *s), void *arg, listener **ret_listener,
                   err_info *err);
     void (*listener_close)(listener *l);
+    /* A blocking call. NULL: no name resolves. */
+    int (*resolve)(const char *name, host_addresses *ret, err_info *err);
     int (*connect)(env *e, const char *address, uint16_t port, int64_t deadline,
                    stream **ret_stream, err_info *err);
     int (*stream_wait)(stream *s, size_t n, int64_t deadline);

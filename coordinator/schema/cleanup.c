@@ -1,4 +1,6 @@
 /* cleanup: a node lets go of the keys that are not its own (any more). */
+#include "coordinator/schema/cleanup.h"
+
 #include "base/must.h"
 #include "coordinator/internal.h"
 #include "storage/maintenance/maintenance.h"
@@ -61,22 +63,23 @@ static bool is_everything(const kept *k)
     return k->n == 1 && k->ranges[0].from.n == 0 && !k->ranges[0].to.p;
 }
 
-/* A node that has joined at once (a seed, auto_bootstrap: false) took no data over: what its
- * neighbours drop for it may be all there is. */
-static int co_fn keep_copy(coordinator *c, uuid table, const char *name, err_info *err)
+/* The rows that this node drops for such a peer may be the only replicas. */
+static int co_fn keep_copy(coordinator *c, uuid table, const char *name, const char *peer,
+                           err_info *err)
 {
+    storage_table_stats stats;
+    storage_stats(c->storage, &table, &stats);
     int r = coordinator_auto_snapshot(c, "cleanup", table, name, err);
-    if (r == 0 && c->auto_snapshot)
+    if (r == 0 && c->auto_snapshot && stats.sstables)
         log_warn(
             c->home->log,
-            "Cleanup of %s: what goes is kept in a snapshot (cleanup-...), for a node that joined "
-            "at once (a seed, auto_bootstrap: false) has not taken it over; clear that when the "
-            "replicas have it",
-            name);
+            "Cleanup of %s took a snapshot (cleanup-...), because /%s joined without streaming "
+            "its rows. Clear the snapshot when that node has them",
+            name, peer);
     return r;
 }
 
-int co_fn coordinator_cleanup(coordinator *c, request *rq, const uuid *table)
+int co_fn cleanup_table(coordinator *c, request *rq, const uuid *table, const char *unstreamed_peer)
 {
     env *e = rq->env;
     must(e == c->home);
@@ -94,8 +97,8 @@ int co_fn coordinator_cleanup(coordinator *c, request *rq, const uuid *table)
     schema_unref(s);
     if (shared && code == 0)
         code = storage_flush(c->storage, table, rq->err);
-    if (shared && code == 0 && !is_everything(&k))
-        code = keep_copy(c, *table, name, rq->err);
+    if (shared && code == 0 && unstreamed_peer && !is_everything(&k))
+        code = keep_copy(c, *table, name, unstreamed_peer, rq->err);
     if (shared && code == 0)
         code = storage_cleanup(c->storage, table, k.ranges, k.n, rq->err);
     return code;

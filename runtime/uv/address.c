@@ -1,5 +1,6 @@
 #include <arpa/inet.h>
 #include <net/if.h>
+#include <netdb.h>
 #include <netinet/in.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -64,4 +65,32 @@ void address_format(const struct sockaddr_storage *a, char ip[48], char ip_port[
         memcpy(ip, "?", 2);
     const char *form = a->ss_family == AF_INET6 ? "[%s]:%u" : "%s:%u";
     snprintf(ip_port, 64, form, ip, address_port(a));
+}
+
+static void add_family(const struct addrinfo *list, int family, host_addresses *to)
+{
+    for (; list && to->n < HOST_ADDRESSES_MAX; list = list->ai_next) {
+        char *ip = to->ips[to->n];
+        bool is_new = list->ai_family == family &&
+                      getnameinfo(list->ai_addr, list->ai_addrlen, ip, sizeof *to->ips, NULL, 0,
+                                  NI_NUMERICHOST) == 0 &&
+                      !strchr(ip, '%'); /* a link-local address cannot name a node */
+        for (unsigned i = 0; i < to->n && is_new; i++)
+            is_new = strcmp(to->ips[i], ip) != 0;
+        to->n += is_new;
+    }
+}
+
+int posix_resolve(const char *name, host_addresses *ret, err_info *err)
+{
+    struct addrinfo *list;
+    int r = getaddrinfo(name, NULL, &(struct addrinfo){.ai_socktype = SOCK_STREAM}, &list);
+    if (r != 0)
+        return err_set(err, ERR_NOT_FOUND, "%s: %s", name, gai_strerror(r));
+    ret->n = 0;
+    add_family(list, AF_INET, ret);
+    if (!ret->n)
+        add_family(list, AF_INET6, ret);
+    freeaddrinfo(list);
+    return ret->n ? 0 : err_set(err, ERR_NOT_FOUND, "%s: it has no usable address", name);
 }

@@ -3,8 +3,11 @@
 #include <stdlib.h>
 #include <strings.h>
 
+#include "coordinator/schema/cleanup.h"
 #include "coordinator/stream/stream.h"
 #include "server/admin/internal.h"
+#include "server/membership/bootstrap.h"
+#include "server/membership/leaving.h"
 #include "server/restore.h"
 #include "storage/maintenance/import.h"
 #include "storage/snapshot/snapshot.h"
@@ -108,18 +111,22 @@ int co_fn admin_scrub(admin_request *q)
 static int co_fn cleanup_one(admin_request *q, const chosen_table *t, json_t **ret)
 {
     (void)ret;
-    return coordinator_cleanup(q->node->coordinator, REQUEST(q->node->home, &q->arena, &q->err),
-                               &t->id);
+    return cleanup_table(q->node->coordinator, REQUEST(q->node->home, &q->arena, &q->err), &t->id,
+                         bootstrap_unstreamed_peer(q->node, &q->arena));
 }
 
 int co_fn admin_cleanup(admin_request *q)
 {
-    return for_each_table(q, cleanup_one);
+    int r = leaving_check_in_ring(q->node, &q->err);
+    return r < 0 ? r : for_each_table(q, cleanup_one);
 }
 
 int co_fn admin_rebuild(admin_request *q)
 {
-    return coordinator_rebuild(q->node->coordinator, request_param(q, "datacenter"), &q->err);
+    int r = leaving_check_in_ring(q->node, &q->err);
+    if (r == 0)
+        r = coordinator_rebuild(q->node->coordinator, request_param(q, "datacenter"), &q->err);
+    return r < 0 ? r : bootstrap_rebuilt(q->node, &q->err);
 }
 
 static int co_fn recompress_one(admin_request *q, const chosen_table *t, json_t **ret)

@@ -10,6 +10,7 @@
 #include "server/config/internal.h"
 
 enum { IP_MAX = INET6_ADDRSTRLEN };
+#define HOST_CHARACTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789.-_:"
 
 /* ---- the system ---- */
 
@@ -64,6 +65,22 @@ static bool is_wildcard(const char *ip)
     return strcmp(ip, "0.0.0.0") == 0 || strcmp(ip, "::") == 0;
 }
 
+static bool is_loopback(const char *ip)
+{
+    return strncmp(ip, "127.", 4) == 0 || strcmp(ip, "::1") == 0;
+}
+
+/* Debian maps the host's own name to 127.0.1.1. */
+static void warn_of_loopback(config *c, const char *key, const char *given, const char *ip)
+{
+    if (is_loopback(ip) && (!given || (!is_loopback(given) && strcmp(given, "localhost") != 0)))
+        config_warn(
+            c,
+            "%s: %s resolves to the loopback address %s, which other machines cannot reach. "
+            "Set it to an address of this machine's network",
+            key, given ? given : "it is blank, and the host's own name", ip);
+}
+
 static const char *own_address(config *c, const config_host *h, const char *key)
 {
     char name[256] = "", ip[IP_MAX];
@@ -71,8 +88,10 @@ static const char *own_address(config *c, const config_host *h, const char *key)
         snprintf(name, sizeof name, "%s", h->name);
     else
         gethostname(name, sizeof name - 1);
-    if (*name && h->resolve(h->arg, name, ip, sizeof ip) == 0)
+    if (*name && h->resolve(h->arg, name, ip, sizeof ip) == 0) {
+        warn_of_loopback(c, key, NULL, ip);
         return arena_strdup(&c->mem, ip);
+    }
     config_warn(c, "%s is blank and this host's own name '%s' has no address; 127.0.0.1 is used",
                 key, name);
     return "127.0.0.1";
@@ -94,6 +113,8 @@ static int settle(config *c, const config_host *h, const char **address,
         return 0;
     } else if (h->resolve(h->arg, *address, ip, sizeof ip) < 0) {
         return config_fail(e, &at, "'%s' is not an address and no known host", *address);
+    } else {
+        warn_of_loopback(c, at.name, *address, ip);
     }
     *address = arena_strdup(&c->mem, ip);
     return 0;
@@ -116,22 +137,25 @@ static void without_port(const char *seed, char *ret, size_t room)
         *end = 0;
 }
 
+/* Host names are resolved while the node runs (gossip/seeds.h). */
 static int settle_seeds(config *c, const config_host *h, err_info *e)
 {
-    config_list ips = {0};
     config_where at = config_origin(c, &c->seeds);
     for (size_t i = 0; i < c->seeds.n; i++) {
         char ip[IP_MAX], name[256];
+        struct in6_addr raw;
         without_port(c->seeds.p[i], name, sizeof name);
-        if (h->resolve(h->arg, name, ip, sizeof ip) < 0) {
-            config_warn(c, "seed '%s' is not an address and no known host; it is left out", name);
-            continue;
-        }
-        config_list_add(c, &ips, arena_strdup(&c->mem, ip));
-        c->is_seed |= strcmp(ip, c->broadcast_address) == 0;
+        if (!*name || name[strspn(name, HOST_CHARACTERS)])
+            return config_fail(e, &at,
+                               "'%s' is neither an address nor a host name; separate the seeds "
+                               "with commas",
+                               c->seeds.p[i]);
+        bool is_ip = inet_pton(AF_INET, name, &raw) == 1 || inet_pton(AF_INET6, name, &raw) == 1;
+        c->seeds.p[i] = arena_strdup(
+            &c->mem, is_ip && h->resolve(h->arg, name, ip, sizeof ip) == 0 ? ip : name);
+        c->is_seed |= strcmp(c->seeds.p[i], c->broadcast_address) == 0;
     }
-    c->seeds = ips;
-    return ips.n ? 0 : config_fail(e, &at, "no seed is left; name at least one node that is up");
+    return c->seeds.n ? 0 : config_fail(e, &at, "is empty; name at least one node that is up");
 }
 
 static int settle_broadcast(config *c, const config_host *h, const char **field, const char *other,

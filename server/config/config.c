@@ -51,6 +51,17 @@ void config_warn(config *c, const char *fmt, ...)
     va_end(ap);
 }
 
+void config_warn_of_curly_quotes(config *c, const char *value, const config_where *w)
+{
+    static const char *const quotes[] = {"‘", "’", "‚", "“", "”", "„", "«", "»"};
+    for (size_t i = 0; i < ARRAY_LEN(quotes); i++)
+        if (strncmp(value, quotes[i], strlen(quotes[i])) == 0)
+            config_warn(c,
+                        "%s:%d: %s: the curly quotes are part of the value. Remove them, unless "
+                        "the cluster already uses this value",
+                        w->file, w->line, w->name);
+}
+
 void config_mark(config *c, const config_key *k, const config_where *w)
 {
     c->state->row[config_key_index(k)] =

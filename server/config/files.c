@@ -1,14 +1,31 @@
 /* files.c: the files beside cassandra.yaml: where the snitch says that this node stands, what the
  * logging files and cassandra-env.sh say that still means something without a JVM.
  */
+#include <glob.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <strings.h>
+#include <sys/stat.h>
 
+#include "base/buf.h"
 #include "base/log.h"
 #include "base/must.h"
 #include "server/config/internal.h"
 #include "server/config/properties.h"
+
+/* Both become part of the value. They are not removed, because a ring may already know a data
+ * center by such a name. */
+static void warn_of_comment_and_quotes(config *c, const property *p, const char *path)
+{
+    config_where at = {path, p->line, config_printable_name(c, p->key)};
+    if (strstr(p->value, " #") || strstr(p->value, "\t#") || *p->value == '#')
+        config_warn(c,
+                    "%s:%d: %s: '#' starts a comment only at the beginning of a line, so the value "
+                    "is '%s'. Move the comment to a line of its own, unless the cluster already "
+                    "uses this value",
+                    path, p->line, at.name, p->value);
+    config_warn_of_curly_quotes(c, p->value, &at);
+}
 
 int config_read_properties(config *c, const char *name, properties *ret, const char **ret_path,
                            err_info *e)
@@ -18,6 +35,8 @@ int config_read_properties(config *c, const char *name, properties *ret, const c
     int r = config_slurp(c, *ret_path, &text, e);
     if (r == 0)
         properties_parse(text, &c->mem, ret);
+    for (size_t i = 0; r == 0 && i < ret->n; i++)
+        warn_of_comment_and_quotes(c, &ret->p[i], *ret_path);
     return r;
 }
 
@@ -65,6 +84,9 @@ static int place_by_rackdc(config *c, err_info *e)
     c->dc = dc;
     c->rack = rack;
     c->prefer_local = local && !strcasecmp(local, "true");
+    if (local && *local && !c->prefer_local && strcasecmp(local, "false") != 0)
+        config_warn(c, "%s: prefer_local is '%s', which counts as false; write true or false", path,
+                    local);
     return 0;
 }
 
@@ -224,12 +246,50 @@ static int read_logging(config *c, const config_source *s, err_info *e)
     return 0;
 }
 
+/* ---- data directories that are not used ---- */
+
+static bool has_sstables(config *c, const char *directory)
+{
+    buf pattern = {0};
+    glob_t found;
+    for (const char *p = directory; *p; p++)
+        buf_printf(&pattern, strchr("*?[\\", *p) ? "\\%c" : "%c", *p);
+    buf_str(&pattern, "/*/*/*-Data.*db");
+    bool any = glob(arena_str(&c->mem, buf_view(&pattern)), GLOB_NOSORT, NULL, &found) == 0;
+    globfree(&found);
+    buf_done(&pattern);
+    return any;
+}
+
+static bool is_same_file(const char *a, const char *b)
+{
+    struct stat x, y;
+    return stat(a, &x) == 0 && stat(b, &y) == 0 && x.st_dev == y.st_dev && x.st_ino == y.st_ino;
+}
+
+static int check_unused_directories(config *c, err_info *e)
+{
+    const config_list *all = &c->data_file_directories;
+    config_where at = config_origin(c, all);
+    for (size_t i = 1; i < all->n; i++)
+        if (!is_same_file(all->p[0], all->p[i]) && has_sstables(c, all->p[i]))
+            return config_fail(
+                e, &at,
+                "only the first directory is used, but %s holds SSTables. List it "
+                "first if it is this node's data directory; otherwise remove it from "
+                "the list",
+                all->p[i]);
+    return 0;
+}
+
 int config_read_files(config *c, const config_source *s, err_info *e)
 {
     read_admin_port(c);
     int r = read_place(c, e);
     warn_of_quotes(c, "data center", c->dc);
     warn_of_quotes(c, "rack", c->rack);
+    if (r == 0)
+        r = check_unused_directories(c, e);
     if (r == 0)
         r = config_check_jvm_files(c, s, e);
     if (r == 0)

@@ -96,6 +96,8 @@ config_where config_origin(const config *c, const void *field);
 int config_fail(err_info *e, const config_where *w, const char *fmt, ...)
     __attribute__((format(printf, 3, 4)));
 void config_warn(config *c, const char *fmt, ...) __attribute__((format(printf, 2, 3)));
+/* Word processors and web pages put them in place of straight ones. */
+void config_warn_of_curly_quotes(config *c, const char *value, const config_where *w);
 void config_list_add(config *c, config_list *l, const char *s); /* s lives in the arena */
 
 bool config_parse_bool(const char *text, bool *ret);

@@ -115,6 +115,7 @@ static int walk_list(walk *w, const config_key *k, const yaml_node_t *n, const c
         const yaml_node_t *item = yaml_document_get_node(w->doc, *i);
         if (!item || !is_text(item))
             return config_fail(w->e, at, "the list holds something that is not a word");
+        config_warn_of_curly_quotes(w->c, scalar(item), at);
         config_list_add(w->c, &items, arena_strdup(&w->c->mem, scalar(item)));
     }
     return config_value_set_list(w->c, k, &items, at, w->e);
@@ -194,6 +195,7 @@ static int walk_value(walk *w, const config_key *given, const yaml_node_t *value
         return walk_list(w, k, value, at);
     if (!is_text(value))
         return config_fail(w->e, at, "the value holds a NUL character");
+    config_warn_of_curly_quotes(w->c, scalar(value), at);
     return config_value_set(w->c, k, given->bare, scalar(value), at, w->e);
 }
 

@@ -12,10 +12,94 @@ enum {
     SAY_EVERY_US = 30000000,
 };
 
+static bool has_other_member(const gossip *g)
+{
+    for (size_t i = 0; i < gossip_size(g); i++)
+        if (gossip_member(g, i) != gossip_self(g) && member_is(gossip_member(g, i), "NORMAL"))
+            return true;
+    return false;
+}
+
+bool bootstrap_is_seed(const node *n)
+{
+    if (n->config->is_seed || !n->gossiper)
+        return n->config->is_seed;
+    seed_role role = seeds_role(gossiper_seeds(n->gossiper), n->config->broadcast_address);
+    return role.named || (role.pooled && !has_other_member(gossiper_state(n->gossiper)));
+}
+
 endpoint_status bootstrap_status(const node *n)
 {
-    const config *c = n->config;
-    return n->known || c->is_seed || !c->auto_bootstrap ? ENDPOINT_NORMAL : ENDPOINT_JOINING;
+    return n->known || bootstrap_is_seed(n) || !n->config->auto_bootstrap ? ENDPOINT_NORMAL
+                                                                          : ENDPOINT_JOINING;
+}
+
+/* ---- a node that joined without streaming ---- */
+
+static int co_fn set_unstreamed(node *n, bytes value, err_info *err)
+{
+    int r = state_put(n, "unstreamed", value, err);
+    if (r == 0)
+        gossiper_set(n->gossiper, STATE_UNSTREAMED, value);
+    return r;
+}
+
+/* A new node's schema differs from that of a ring that has tables. */
+static bool others_may_have_rows(const gossip *g, const char *own_schema)
+{
+    for (size_t i = 0; i < gossip_size(g); i++) {
+        const member *m = gossip_member(g, i);
+        if (m != gossip_self(g) && member_is(m, "NORMAL") &&
+            !bytes_eq_str(member_value(m, STATE_SCHEMA), own_schema))
+            return true;
+    }
+    return false;
+}
+
+int co_fn bootstrap_skip(node *n, err_info *err)
+{
+    char version[UUID_TEXT];
+    schema *s = coordinator_schema(n->coordinator, n->home);
+    uuid_format(s->version, version);
+    schema_unref(s);
+    bool lacks_rows = others_may_have_rows(gossiper_state(n->gossiper), version);
+    int r = lacks_rows ? set_unstreamed(n, BYTES_LIT("true"), err) : 0;
+    return r < 0 ? r : state_put(n, "joined", BYTES_LIT("1"), err);
+}
+
+int co_fn bootstrap_recall(node *n, err_info *err)
+{
+    arena a;
+    bytes saved;
+    arena_init(&a, 64);
+    int r = state_get(n, "unstreamed", &a, &saved, err);
+    if (r == 0 && saved.n)
+        gossiper_set(n->gossiper, STATE_UNSTREAMED, saved);
+    arena_done(&a);
+    return r;
+}
+
+static bool is_unstreamed(const member *m)
+{
+    return bytes_eq_str(member_value(m, STATE_UNSTREAMED), "true");
+}
+
+int co_fn bootstrap_rebuilt(node *n, err_info *err)
+{
+    return is_unstreamed(gossip_self(gossiper_state(n->gossiper)))
+               ? set_unstreamed(n, BYTES_LIT("false"), err)
+               : 0;
+}
+
+const char *bootstrap_unstreamed_peer(const node *n, arena *a)
+{
+    const gossip *g = gossiper_state(n->gossiper);
+    for (size_t i = 0; i < gossip_size(g); i++) {
+        const member *m = gossip_member(g, i);
+        if (m != gossip_self(g) && member_is(m, "NORMAL") && is_unstreamed(m))
+            return arena_strdup(a, m->address);
+    }
+    return NULL;
 }
 
 /* ---- is there anything to take over? ---- */
@@ -69,17 +153,16 @@ bool bootstrap_is_needed(node *n)
 {
     if (restores(n))
         return true;
-    const config *c = n->config;
     bool empty = ring_is_empty(n) && !replaces(n);
     if (!n->known && !empty && bootstrap_status(n) == ENDPOINT_NORMAL)
         log_info(n->home->log,
                  "This node will not auto bootstrap because %s: it has no data yet of its ranges",
-                 c->is_seed ? "it is configured to be a seed node" : "auto_bootstrap is false");
-    if (bootstrap_status(n) == ENDPOINT_NORMAL)
-        return false;
-    if (empty)
+                 bootstrap_is_seed(n) ? "it is configured to be a seed node"
+                                      : "auto_bootstrap is false");
+    bool needed = bootstrap_status(n) != ENDPOINT_NORMAL && !empty;
+    if (!needed && member_is(gossip_self(gossiper_state(n->gossiper)), "BOOT"))
         gossiper_set_status(n->gossiper, n->host_id, "NORMAL");
-    return !empty;
+    return needed;
 }
 
 /* ---- joining ---- */
@@ -105,11 +188,18 @@ static int co_fn enter_at_once(node *n, err_info *err)
     return 0;
 }
 
+/* Its own name has resolved only after another seed answered. */
+static bool turns_out_seed(const node *n)
+{
+    return !replaces(n) && !n->restores && bootstrap_is_seed(n) &&
+           !has_other_member(gossiper_state(n->gossiper));
+}
+
 /* A seed that was starting itself may not have known anybody. */
 static void co_fn wait_for_others(node *n)
 {
     unsigned others = 0;
-    while (!is_stopping(n) && !others) {
+    while (!is_stopping(n) && !others && !turns_out_seed(n)) {
         ring *r = gossiper_ring(n->gossiper);
         for (unsigned i = 0; i < r->n_endpoints; i++)
             others += i != r->local && r->endpoints[i].alive &&
@@ -170,7 +260,7 @@ int co_fn bootstrap_run(node *n, err_info *err)
 {
     log_info(n->home->log, "JOINING: waiting for ring information");
     wait_for_others(n);
-    if (ring_is_empty(n) && !replaces(n) && !n->restores)
+    if (turns_out_seed(n) || (ring_is_empty(n) && !replaces(n) && !n->restores))
         return enter_at_once(n, err);
     wait_for_schema(n);
     int r = place_confirm(n, err);
@@ -185,7 +275,8 @@ int co_fn bootstrap_run(node *n, err_info *err)
             "This node joins without the data of its ranges, for somebody is of a release that "
             "cannot give them: %s, then run nodetool rebuild here",
             err->text);
-        return enter_at_once(n, err);
+        r = set_unstreamed(n, BYTES_LIT("true"), err);
+        return r < 0 ? r : enter_at_once(n, err);
     }
     if (is_stopping(n))
         return err_set(err, ERR_CANCELLED, "This node was stopped before it had joined the ring");

@@ -16,3 +16,14 @@ endpoint_status bootstrap_status(const node *n);
 bool bootstrap_is_needed(node *n);
 /* Returns once the node has its data and is NORMAL. ERR_CANCELLED: it is stopping. */
 int co_fn bootstrap_run(node *n, err_info *err);
+
+/* After the shadow round. One of several addresses of a name is a seed only until a ring exists:
+ * such a name often lists every node, and seeds do not bootstrap. */
+bool bootstrap_is_seed(const node *n);
+
+/* A node that enters a ring with tables and does not stream announces that by gossip until it is
+ * rebuilt, because its neighbors may hold the only replicas of its rows. */
+int co_fn bootstrap_skip(node *n, err_info *err); /* records that the node has joined */
+int co_fn bootstrap_recall(node *n, err_info *err);
+int co_fn bootstrap_rebuilt(node *n, err_info *err);
+const char *bootstrap_unstreamed_peer(const node *n, arena *a); /* its address, or NULL */

@@ -3,6 +3,7 @@
 #include "coordinator/hints/hints.h"
 #include "coordinator/write/batchlog.h"
 #include "server/cluster.h"
+#include "server/membership/bootstrap.h"
 #include "server/membership/membership.h"
 #include "server/state.h"
 
@@ -11,7 +12,7 @@
 static int co_fn begin_anew(node *n, err_info *err)
 {
     n->known = n->left = false;
-    if (!n->config->is_seed && n->config->auto_bootstrap)
+    if (!bootstrap_is_seed(n) && n->config->auto_bootstrap)
         gossiper_set_status(n->gossiper, n->host_id, "BOOT");
     return state_put(n, "joined", BYTES_EMPTY, err);
 }
@@ -56,6 +57,11 @@ static int check_mode(const node *n, err_info *err)
                        "Node in %s state; wait for status to become normal or restart",
                        modes[n->mode]);
     return 0;
+}
+
+int leaving_check_in_ring(const node *n, err_info *err)
+{
+    return n->watching && n->mode != NODE_STARTING ? 0 : check_mode(n, err);
 }
 
 static int co_fn change(node *n, node_mode meanwhile, const transition *t, err_info *err)
@@ -170,13 +176,16 @@ int co_fn leaving_remove(node *n, const char *host_id, err_info *err)
     transition t = {.kind = TRANSITION_REMOVE};
     if (uuid_parse(bytes_str(host_id), &t.gone) < 0)
         return err_set(err, ERR_INVALID, "Invalid UUID string: %s", host_id);
-    int r = check_removed(n, t.gone, err);
+    int r = leaving_check_in_ring(n, err);
+    if (r == 0)
+        r = check_removed(n, t.gone, err);
     return r < 0 ? r : membership_change(n->membership, &t, err);
 }
 
 int co_fn leaving_force_removal(node *n, err_info *err)
 {
-    return membership_force(n->membership, err);
+    int r = leaving_check_in_ring(n, err);
+    return r < 0 ? r : membership_force(n->membership, err);
 }
 
 const char *leaving_removal_status(node *n, arena *a)
@@ -199,6 +208,8 @@ const char *leaving_removal_status(node *n, arena *a)
 int co_fn leaving_assassinate(node *n, const char *address, err_info *err)
 {
     const member *m = gossip_find(gossiper_state(n->gossiper), address);
+    if (leaving_check_in_ring(n, err) < 0)
+        return ERR_INVALID;
     if (!m || m == gossip_self(gossiper_state(n->gossiper)))
         return err_set(err, ERR_NOT_FOUND, "No other node /%s is known", address);
     if (m->alive)

@@ -1,6 +1,7 @@
 #include "server/membership/place.h"
 
 #include "server/membership/allocation.h"
+#include "server/membership/bootstrap.h"
 #include "server/state.h"
 
 enum { MEET_US = 3000000, POLL_US = 50000 };
@@ -26,7 +27,7 @@ static int check_options(const node *n, err_info *err)
     if (!c->join_ring)
         return err_set(err, ERR_CONFIG,
                        "Cannot set both join_ring=false and attempt to replace a node");
-    if (c->is_seed)
+    if (bootstrap_is_seed(n))
         return err_set(
             err, ERR_CONFIG,
             "A seed takes over no data, so this node cannot replace %s: take its address "

@@ -25,7 +25,7 @@ static const struct {
     {"getconcurrentviewbuilders", "materialized views are built one after the other"},
     {"getfullquerylog", QUERY_LOG},
     {"getsnapshotthrottle", "snapshots are made without a limit"},
-    {"reloadseeds", "seeds are read at the start; a node that runs has no need of them"},
+    {"reloadseeds", "the list is read at the start, and its names are resolved periodically"},
     {"replaybatchlog",
      "batches are replayed by themselves, seconds after their coordinator failed"},
     {"resetfullquerylog", QUERY_LOG},

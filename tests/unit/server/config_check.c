@@ -37,9 +37,9 @@ static void contradictions(void **state)
         {"broadcast_rpc_address: 0.0.0.0",
          "c.yaml:1: broadcast_rpc_address: 0.0.0.0 cannot be used here: clients must be able to "
          "reach it"},
-        {"seed_provider: [{parameters: [{seeds: nowhere.}]}]",
-         "c.yaml:1: seed_provider.parameters.seeds: no seed is left; name at least one node that "
-         "is up"},
+        {"seed_provider: [{parameters: [{seeds: a b}]}]",
+         "c.yaml:1: seed_provider.parameters.seeds: 'a b' is neither an address nor a host name; "
+         "separate the seeds with commas"},
         {"cluster_name: ''", "c.yaml:1: cluster_name: must not be empty"},
         {"authorizer: org.apache.cassandra.auth.CassandraAuthorizer",
          "c.yaml:1: authorizer: CassandraAuthorizer needs to know who asks: set authenticator to "
@@ -72,18 +72,19 @@ static void blank_addresses_are_the_hosts_own(void **state)
 static void addresses(void **state)
 {
     (void)state;
-    config *c =
-        loads("listen_interface: eth7\nrpc_address: 0.0.0.0\nbroadcast_address: node1\n"
-              "seed_provider: [{parameters: [{seeds: 'node1:7000,nowhere.,::1,[::1]:7000'}]}]\n");
+    config *c = loads("listen_interface: eth7\nrpc_address: 0.0.0.0\nbroadcast_address: node1\n"
+                      "seed_provider: [{parameters: [{seeds: "
+                      "'10.20.30.40:7000,nowhere.:7000,::1,[::1]:7000'}]}]\n");
     assert_string_equal(c->listen_address, "10.7.7.7");
     assert_string_equal(c->broadcast_address, "10.20.30.40");
     assert_string_equal(c->rpc_address, "0.0.0.0");
     assert_string_equal(c->broadcast_rpc_address, "10.20.30.40");
-    assert_int_equal(c->seeds.n, 3);
-    assert_string_equal(c->seeds.p[1], "::1");
+    assert_int_equal(c->seeds.n, 4);
+    assert_string_equal(c->seeds.p[1], "nowhere.");
     assert_string_equal(c->seeds.p[2], "::1");
+    assert_string_equal(c->seeds.p[3], "::1");
     assert_true(c->is_seed);
-    assert_int_equal(c->warnings.n, 1);
+    assert_int_equal(c->warnings.n, 0);
     config_free(c);
 }
 

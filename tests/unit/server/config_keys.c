@@ -145,7 +145,7 @@ static void values(void **state)
     assert_int_equal(c->disk_failure_policy, 4);
     assert_int_equal(c->key_cache_size_bytes, CONFIG_AUTO);
     assert_int_equal(c->seeds.n, 2);
-    assert_string_equal(c->seeds.p[1], "10.20.30.40");
+    assert_string_equal(c->seeds.p[1], "node1");
     assert_string_equal(c->seed_provider, "SimpleSeedProvider");
     config_free(c);
 }

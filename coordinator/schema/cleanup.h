@@ -1,0 +1,9 @@
+/* cleanup.h: nodetool cleanup. Worker 0. */
+#pragma once
+#include "coordinator/coordinator.h"
+
+/* Drops the keys of a table of which this node is not a replica; local tables are left alone. With
+ * the address of a peer that joined without streaming, auto_snapshot applies. ERR_INVALID: the node
+ * has not joined, or ranges are moving. */
+int co_fn cleanup_table(coordinator *c, request *rq, const uuid *table,
+                        const char *unstreamed_peer);
