@@ -70,8 +70,10 @@ def test_several_datacenters(run, options):
         with placement_strategy = 'org.apache.cassandra.locator.NetworkTopologyStrategy'
         and strategy_options = {options};
         show schema {name};
-        describe keyspace {name};""", err='Notice: tables made in CQL 3 are left out here; cqlsh '
-              'describes them.\n' * 2)
+        describe keyspace {name};""", err=''.join(
+        f"WARNING: No node is in data center '{dc}', so its replicas are unavailable. "
+        "The data centers of this cluster are: 'datacenter1'\n" for dc in ('DC1', 'DC2'))
+        + 'Notice: tables made in CQL 3 are left out here; cqlsh describes them.\n' * 2)
     assert "with placement_strategy = 'NetworkTopologyStrategy'\n" \
         '  and strategy_options = {DC1 : 2, DC2 : 2}\n' in out
     assert '    Options: [DC1:2, DC2:2]\n' in out

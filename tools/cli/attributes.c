@@ -258,14 +258,57 @@ static int default_options(cli *c, thrift_ks_def *def, err_info *e)
     return 0;
 }
 
+static const char *quoted(cli *c, bytes name)
+{
+    return arena_printf(&c->arena, " '%s'", arena_str(&c->arena, name));
+}
+
+static bool is_listed(const buf *list, const char *name)
+{
+    return list->n && memmem(list->p, list->n, name, strlen(name));
+}
+
+/* Appends each data center of the ring once, as " 'name'". */
+static void list_data_centers(cli *c, buf *out)
+{
+    static const char *const queries[] = {"SELECT data_center FROM system.local",
+                                          "SELECT data_center FROM system.peers"};
+    for (size_t i = 0; i < sizeof queries / sizeof *queries; i++) {
+        const thrift_list_cql_row *rows = cli_query(c, &c->arena, queries[i], &(err_info){0});
+        for (size_t k = 0; rows && k < rows->n && rows->v[k].columns.n; k++) {
+            const char *name = quoted(c, rows->v[k].columns.v[0].value);
+            if (!is_listed(out, name))
+                buf_str(out, name);
+        }
+    }
+}
+
+/* The node accepts them, because a Thrift client may name a data center that is yet to come. */
+static void warn_of_unknown_data_centers(cli *c, const thrift_map_bytes_bytes *options)
+{
+    buf known = {0};
+    list_data_centers(c, &known);
+    for (size_t i = 0; i < options->n && known.n; i++) {
+        const char *name = quoted(c, options->v[i].key);
+        if (!is_listed(&known, name) && !bytes_eq_str(options->v[i].key, "replication_factor"))
+            cli_notice(c,
+                       "WARNING: No node is in data center%s, so its replicas are unavailable. The "
+                       "data centers of this cluster are:%.*s",
+                       name, (int)known.n, (const char *)known.p);
+    }
+    buf_done(&known);
+}
+
 /* `replicas`: the replication_factor of old, null when none was told. */
 static int complete_keyspace(cli *c, bytes replicas, thrift_ks_def *def, err_info *e)
 {
     if (!def->strategy_class.p)
         def->strategy_class = replicas.p ? BYTES_LIT(LOCATOR "SimpleStrategy")
                                          : BYTES_LIT(LOCATOR "NetworkTopologyStrategy");
-    if (is_strategy(def, "NetworkTopologyStrategy"))
+    if (is_strategy(def, "NetworkTopologyStrategy")) {
+        warn_of_unknown_data_centers(c, &def->strategy_options);
         return def->strategy_options.n ? 0 : default_options(c, def, e);
+    }
     if (replicas.p) {
         thrift_pair_bytes_bytes *pair = arena_new(&c->arena, thrift_pair_bytes_bytes);
         *pair = (thrift_pair_bytes_bytes){BYTES_LIT("replication_factor"), replicas};

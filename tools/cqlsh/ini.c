@@ -34,6 +34,11 @@ static int wrong(const parser *p, const char *what, bytes line, err_info *e)
                    (int)(line.n < 80 ? line.n : 80), (const char *)line.p);
 }
 
+bool ini_is_verbatim(const char *key)
+{
+    return !strcasecmp(key, "username") || !strcasecmp(key, "password");
+}
+
 static int read_section(parser *p, bytes line, err_info *e)
 {
     const uint8_t *end = memchr(line.p, ']', line.n);
@@ -42,6 +47,15 @@ static int read_section(parser *p, bytes line, err_info *e)
     p->section = arena_str(p->a, bytes_of(line.p + 1, (size_t)(end - line.p) - 1));
     p->open = false;
     return 0;
+}
+
+static bytes without_comment(bytes value)
+{
+    for (size_t i = 1; i < value.n; i++) {
+        if ((value.p[i] == '#' || value.p[i] == ';') && blank(value.p + i - 1, 1))
+            return trim(bytes_of(value.p, i));
+    }
+    return value;
 }
 
 static int read_key(parser *p, bytes line, err_info *e)
@@ -54,9 +68,11 @@ static int read_key(parser *p, bytes line, err_info *e)
     if (!p->section)
         return wrong(p, "a key before the first [section]", line, e);
     p->to->entries = arena_grow(p->a, p->to->entries, p->to->n, sizeof *p->to->entries);
-    p->to->entries[p->to->n++] =
-        (ini_entry){p->section, arena_str(p->a, trim(bytes_of(line.p, n))),
-                    arena_str(p->a, trim(bytes_of(line.p + n + 1, line.n - n - 1))), p->line};
+    const char *key = arena_str(p->a, trim(bytes_of(line.p, n)));
+    bytes value = trim(bytes_of(line.p + n + 1, line.n - n - 1));
+    p->to->entries[p->to->n++] = (ini_entry){
+        p->section, key, arena_str(p->a, ini_is_verbatim(key) ? value : without_comment(value)),
+        p->line};
     p->open = true;
     return 0;
 }

@@ -18,7 +18,7 @@ const char options_usage[] =
     "Usage: cqlsh [options] [host [port]]\n"
     "\n"
     "The CQL shell. Host and port: arguments, else $CQLSH_HOST and $CQLSH_PORT, else\n"
-    "~/.cassandra/cqlshrc, else 127.0.0.1 and 9042 (9160 with --thrift).\n"
+    "~/.cassandra/cqlshrc, else the node on this machine and 9042 (9160 with --thrift).\n"
     "\n"
     "  -e, --execute STATEMENTS    run them and exit\n"
     "  -f, --file FILE             run the statements of a file and exit\n"

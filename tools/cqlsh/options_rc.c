@@ -1,4 +1,5 @@
 /* options_rc.c: cqlshrc, credentials and the environment. */
+#include <ctype.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <strings.h>
@@ -7,6 +8,7 @@
 
 typedef enum rc_kind {
     RC_TEXT,
+    RC_HOST,
     RC_SWITCH,
     RC_COLOR,
     RC_PORT,
@@ -22,7 +24,7 @@ static const struct {
     rc_kind kind;
     size_t at;
 } keys[] = {
-    {"connection", "hostname", RC_TEXT, AT(host)},
+    {"connection", "hostname", RC_HOST, AT(host)},
     {"connection", "port", RC_PORT, AT(port)},
     {"connection", "ssl", RC_SWITCH, AT(tls.on)},
     {"connection", "timeout", RC_SECONDS, AT(connect_timeout_s)},
@@ -81,9 +83,19 @@ static int parse_key(const char *s, const char **ret, err_info *e)
     return 0;
 }
 
+static int check_host(const char *s, err_info *e)
+{
+    return isalnum((unsigned char)*s) || strchr(":_", *s)
+               ? 0
+               : err_set(e, ERR_INVALID, "%s is not a host name; write it without quotes.", s);
+}
+
 static int set(rc_kind kind, const char *value, void *to, err_info *e)
 {
     switch (kind) {
+    case RC_HOST:
+        *(const char **)to = value;
+        return check_host(value, e);
     case RC_TEXT:
         *(const char **)to = value;
         return 0;
@@ -108,6 +120,8 @@ static int set(rc_kind kind, const char *value, void *to, err_info *e)
 static int read_entry(const ini *rc, const ini_entry *entry, options_shell *o, err_info *e)
 {
     err_info why = {0};
+    if (!ini_is_verbatim(entry->key) && strchr("#;", *entry->value))
+        return 0; /* empty, or only a comment: the default stays */
     for (size_t i = 0; i < sizeof keys / sizeof *keys; i++)
         if (!strcmp(keys[i].section, entry->section) && !strcasecmp(keys[i].key, entry->key) &&
             set(keys[i].kind, entry->value, (char *)o + keys[i].at, &why) < 0)

@@ -7,6 +7,7 @@
 #include "tools/cqlsh/clock.h"
 #include "tools/cqlsh/encoding.h"
 #include "tools/cqlsh/files.h"
+#include "tools/cqlsh/socket.h"
 
 static const char *variable(const char *name)
 {
@@ -120,6 +121,8 @@ int settings_read(int argc, char **argv, arena *a, options_shell *o, err_info *e
         r = check_encoding(o->encoding, e);
     if (o->port == 0)
         o->port = o->thrift ? 9160 : 9042;
+    if (o->host == options_shell_default.host)
+        o->host = socket_local_host(o->port, a);
     set_zone(o->zone);
     return r;
 }

@@ -1,5 +1,6 @@
 #include "tools/cqlsh/socket.h"
 
+#include <arpa/inet.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <netdb.h>
@@ -7,6 +8,7 @@
 #include <netinet/tcp.h>
 #include <poll.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <sys/socket.h>
 #include <time.h>
 #include <unistd.h>
@@ -83,6 +85,42 @@ static int encrypt(socket_tcp *s, const options_tls *o, int64_t deadline, err_in
     while (r == 0 && (r = tls_handshake(s->tls, &wait, e)) == 0)
         r = socket_wait(s, wait, deadline, e);
     return r < 0 ? r : 0;
+}
+
+/* The kernel prints an address as 32-bit words of host byte order, in hexadecimal. */
+static const char *address_of_hex(const char *hex, arena *a)
+{
+    uint32_t words[4] = {0};
+    char word[9] = "", text[INET6_ADDRSTRLEN] = "";
+    size_t n = strlen(hex) / 8;
+    for (size_t i = 0; i < n; i++)
+        words[i] = (uint32_t)strtoul(memcpy(word, hex + 8 * i, 8), NULL, 16);
+    inet_ntop(n == 1 ? AF_INET : AF_INET6, words, text, sizeof text);
+    return arena_strdup(a, text);
+}
+
+/* *only: NULL before the first listener, "" if there is more than one address. */
+static void find_listeners(const char *table, int port, arena *a, const char **only)
+{
+    char line[256], hex[33], hex_port[5], state[3];
+    FILE *f = fopen(table, "re");
+    while (f && fgets(line, sizeof line, f)) {
+        if (sscanf(line, "%*s %32[0-9A-F]:%4s %*s %2s", hex, hex_port, state) != 3 ||
+            strtol(hex_port, NULL, 16) != port || strtol(state, NULL, 16) != TCP_LISTEN)
+            continue;
+        const char *address = address_of_hex(hex, a);
+        *only = !*only || strcmp(*only, address) == 0 ? address : "";
+    }
+    if (f)
+        fclose(f);
+}
+
+const char *socket_local_host(int port, arena *a)
+{
+    const char *only = NULL;
+    find_listeners("/proc/net/tcp", port, a, &only);
+    find_listeners("/proc/net/tcp6", port, a, &only);
+    return only && only[strspn(only, "0.:")] ? only : "127.0.0.1"; /* not a wildcard */
 }
 
 int socket_open(socket_tcp *s, const options_shell *o, err_info *e)

@@ -10,6 +10,7 @@
 #pragma once
 #include <signal.h>
 
+#include "base/arena.h"
 #include "base/buf.h"
 #include "base/errors.h"
 #include "tools/cqlsh/tls.h"
@@ -19,6 +20,10 @@ typedef struct socket_tcp {
     const volatile sig_atomic_t *interrupted; /* set by a signal: stop waiting. May be NULL */
     tls *tls;                                 /* NULL: in the clear */
 } socket_tcp;
+
+/* The address for a client that was given no host: 127.0.0.1, unless this machine listens on the
+ * port at exactly one other address. */
+const char *socket_local_host(int port, arena *a);
 
 int socket_open(socket_tcp *s, const options_shell *o, err_info *e);
 void socket_done(socket_tcp *s);

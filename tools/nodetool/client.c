@@ -18,6 +18,12 @@ void query_add(buf *path, const char *name, const char *value)
     curl_free(escaped);
 }
 
+void query_add_file(buf *path, const char *name, const char *file)
+{
+    autofree char *absolute = *file == '/' ? NULL : realpath(file, NULL);
+    query_add(path, name, absolute ? absolute : file);
+}
+
 /* ---- the request ---- */
 
 static size_t on_data(char *data, size_t size, size_t n, void *arg)
@@ -90,6 +96,25 @@ static int foreign(const node_address *at, err_info *err)
                    at->host, at->port);
 }
 
+static int broke(const node_address *at, int code, const char *why, err_info *err)
+{
+    return err_set(err, code,
+                   "The connection to '%s:%d' broke: %s. The node may have stopped; see its log",
+                   at->host, at->port, why);
+}
+
+/* A port of another protocol closes every request without an answer, a node that dies only one. */
+static bool closes_every_request(const node_address *at)
+{
+    CURL *curl = transfer_new(at, at->tls, "/api/v1/version");
+    set_security(curl, at);
+    curl_easy_setopt(curl, CURLOPT_NOBODY, 1L);
+    curl_easy_setopt(curl, CURLOPT_TIMEOUT, (long)CONNECT_TIMEOUT_S);
+    CURLcode code = curl_easy_perform(curl);
+    curl_easy_cleanup(curl);
+    return code == CURLE_GOT_NOTHING;
+}
+
 static int transfer_failed(const node_address *at, CURL *curl, CURLcode code, const char *detail,
                            err_info *err)
 {
@@ -117,12 +142,14 @@ static int transfer_failed(const node_address *at, CURL *curl, CURLcode code, co
     case CURLE_SSL_CACERT_BADFILE:
         return unreachable(at, detail, ". The file must be readable and in PEM format", err);
     case CURLE_GOT_NOTHING:
+        return closes_every_request(at) ? foreign(at, err)
+                                        : broke(at, ERR_REFUSED, "it was closed before the answer", err);
     case CURLE_UNSUPPORTED_PROTOCOL:
     case CURLE_WEIRD_SERVER_REPLY:
     case CURLE_WRITE_ERROR:
         return foreign(at, err);
     default:
-        return err_set(err, ERR_IO, "The connection to '%s:%d' broke: %s", at->host, at->port, why);
+        return broke(at, ERR_IO, why, err);
     }
 }
 

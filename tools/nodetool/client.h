@@ -29,3 +29,5 @@ bool http_reachable(const node_address *at);
 
 /* Appends "name=value", percent-encoded, after '?' or '&'. */
 void query_add(buf *path, const char *name, const char *value);
+/* The same for a file on the node. A relative name is made absolute if the file exists here. */
+void query_add_file(buf *path, const char *name, const char *file);

@@ -26,7 +26,7 @@ static void add_files(buf *query, const char *names)
         size_t n = strcspn(names, ",");
         autofree char *name = xprintf("%.*s", (int)n, names);
         if (n)
-            query_add(query, "file", name);
+            query_add_file(query, "file", name);
         names += n + (names[n] == ',');
     }
 }

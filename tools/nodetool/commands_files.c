@@ -164,7 +164,7 @@ int run_import(const command *c, session *s, err_info *err)
     query_add(&query, "keyspace", o->args[0]);
     query_add(&query, "table", o->args[1]);
     for (int i = 2; i < o->n_args; i++)
-        query_add(&query, "directory", o->args[i]);
+        query_add_file(&query, "directory", o->args[i]);
     return load(s, &query, err);
 }
 
