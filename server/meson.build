@@ -4,11 +4,9 @@ subdir('admin')
 subdir('audit')
 
 # Handlers of the management port that have a folder of their own.
+admin_parts = []
+subdir('console')
 subdir('monitor')
-admin_parts = [monitor]
-if import('fs').exists('console/meson.build')
-  subdir('console')
-endif
 admin = declare_dependency(dependencies: [admin, admin_parts])
 
 # The process: command line, daemon, log. main.c of the daemon starts with these.

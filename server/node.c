@@ -1,5 +1,4 @@
 #include "server/node.h"
-#include "server/config/cgroup.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -12,6 +11,7 @@
 #include "coordinator/stream/stream.h"
 #include "server/cluster.h"
 #include "server/compaction_history.h"
+#include "server/config/cgroup.h"
 #include "server/encryption.h"
 #include "server/guardrails.h"
 #include "server/logins.h"

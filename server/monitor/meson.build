@@ -6,3 +6,4 @@ monitor_lib = static_library('monitor',
   include_directories: inc, dependencies: [cql, config, http_parser, jansson, leveldb])
 monitor = declare_dependency(link_with: monitor_lib, include_directories: inc,
   dependencies: [jansson, leveldb])
+admin_parts += monitor
