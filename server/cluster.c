@@ -21,6 +21,7 @@ enum { QUEUE_BYTES_MAX = 32 << 20 }; /* unsent to a peer, of each worker */
 enum {
     KNOWN_NODE_WAITS_US = 2000000, /* for a seed, before it starts without having heard of others */
     MEET_OTHERS_US = 1500000,      /* for those it has heard of, so that first requests find them */
+    NAME_WAITS_DELAYS = 4,         /* times ring_delay, for the name of a seed to resolve */
     PULL_PAUSE_US = 200000,        /* a push may be under way */
     PULL_AGAIN_US = 2000000,       /* after one that failed */
 };
@@ -341,20 +342,56 @@ int cluster_open(node *n, const endpoint *self, err_info *err)
     return gossiper_new(n->home, &go, &n->gossiper, err);
 }
 
-/* A node that was in the ring before, or is a seed, may start alone: its seeds may come later. */
+/* A node that was in the ring before, or is a seed, may start alone: its seeds may come later. A
+ * new one must not found a second cluster, so of the seeds whose peers do not resolve only the
+ * first may, after a wait. */
+static bool may_start_alone(const node *n, int silence, int64_t waited_us)
+{
+    if (n->known)
+        return true;
+    if (silence == ERR_NOT_FOUND)
+        return seeds_role(gossiper_seeds(n->gossiper), n->config->broadcast_address).first &&
+               waited_us >= n->config->ring_delay_ms * 1000;
+    return silence == ERR_TIMEOUT && bootstrap_is_seed(n);
+}
+
+/* Whether this node is a seed may become known only when a name resolves. */
+static int co_fn wait_for_seeds(node *n, err_info *err)
+{
+    const int64_t delay_us = n->config->ring_delay_ms * 1000, began_us = env_mono_us(n->home);
+    const int64_t step_us = delay_us < KNOWN_NODE_WAITS_US && !n->known && !n->config->is_seed
+                                ? delay_us
+                                : KNOWN_NODE_WAITS_US;
+    for (int64_t resolved_us = began_us;;) {
+        int r = gossiper_shadow(n->gossiper, env_mono_us(n->home) + step_us, err);
+        int64_t now_us = env_mono_us(n->home);
+        if (r != ERR_TIMEOUT && r != ERR_NOT_FOUND && r != ERR_REFUSED)
+            return r;
+        if (may_start_alone(n, r, now_us - began_us)) {
+            log_warn(n->home->log, "%s; starting with what this node knows", err->text);
+            return 0;
+        }
+        if (r == ERR_NOT_FOUND)
+            resolved_us = now_us;
+        if (r == ERR_REFUSED || now_us - resolved_us >= delay_us ||
+            now_us - began_us >= NAME_WAITS_DELAYS * delay_us)
+            return r;
+    }
+}
+
 static int co_fn ask_seeds(node *n, err_info *err)
 {
-    bool may_be_alone = n->known || n->config->is_seed;
-    int64_t wait_us = may_be_alone ? KNOWN_NODE_WAITS_US : n->config->ring_delay_ms * 1000;
-    int r = gossiper_shadow(n->gossiper, env_mono_us(n->home) + wait_us, err);
-    if (r == ERR_TIMEOUT && may_be_alone) {
-        log_warn(n->home->log, "%s; starting with what this node knows", err->text);
-        return 0;
-    }
+    int r = wait_for_seeds(n, err);
+    if (r == 0 && gossip_displaces_member(gossiper_state(n->gossiper)))
+        return err_set(err, ERR_CONFIG,
+                       "The address /%s belonged to another node of the ring, which has not "
+                       "appeared at a new one. Start that node first, or give this node another "
+                       "address. To start anyway, use -Dcassandra.allow_address_reuse=true",
+                       n->config->broadcast_address);
     if (r == ERR_EXISTS && place_is_own(n)) {
         r = place_adopt(n, err);
         if (r == 0)
-            r = gossiper_shadow(n->gossiper, env_mono_us(n->home) + wait_us, err);
+            r = wait_for_seeds(n, err);
     }
     n->generation = gossip_self(gossiper_state(n->gossiper))->generation;
     return r == ERR_EXISTS ? safeguards_refuse_address(n->safeguards, err) : r;
@@ -400,6 +437,8 @@ int co_fn cluster_join(node *n, err_info *err)
     if (r == 0)
         r = place_recall(n, err);
     if (r == 0)
+        r = bootstrap_recall(n, err);
+    if (r == 0)
         r = safeguards_recall(n->safeguards, err);
     if (r == 0)
         r = messaging_start(n->messaging, err);
@@ -418,7 +457,7 @@ int co_fn cluster_join(node *n, err_info *err)
         return r;
     bool takes_over = bootstrap_is_needed(n);
     if (!takes_over && !n->known)
-        r = state_put(n, "joined", BYTES_LIT("1"), err);
+        r = bootstrap_skip(n, err);
     if (r < 0)
         return r;
     n->known |= !takes_over;
@@ -434,6 +473,12 @@ int co_fn cluster_join(node *n, err_info *err)
     coordinator_start(n->coordinator);
     meet_others(n);
     return 0;
+}
+
+void co_fn cluster_stop_asking_seeds(node *n)
+{
+    if (n->gossiper && !n->watching)
+        gossiper_stop(n->gossiper);
 }
 
 void co_fn cluster_leave(node *n)
@@ -467,7 +512,7 @@ void co_fn cluster_silence(node *n)
     co_unlock(n->home, &n->silencing);
 }
 
-void cluster_close(node *n)
+void co_fn cluster_close(node *n)
 {
     n->gossiper = gossiper_free(n->gossiper);
     n->membership = membership_free(n->membership);

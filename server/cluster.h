@@ -17,7 +17,7 @@ int cluster_open(node *n, const endpoint *self, err_info *err);
 int co_fn cluster_join(node *n, err_info *err);
 void co_fn cluster_leave(node *n);
 void co_fn cluster_silence(node *n);
-void cluster_close(node *n);
+void co_fn cluster_close(node *n);
 
 /* Is it on the disk who is in the ring? If not, it will be soon. */
 bool cluster_keeps_peers(node *n);
@@ -27,3 +27,6 @@ bool cluster_agrees_on_schema(node *n);
 /* nodetool disablegossip, enablegossip: others take this node for down, and up again. */
 int co_fn cluster_gossip_off(node *n, err_info *err);
 int co_fn cluster_gossip_on(node *n, err_info *err);
+
+/* Makes a cluster_join that waits for the seeds return ERR_CANCELLED. */
+void co_fn cluster_stop_asking_seeds(node *n);

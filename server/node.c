@@ -120,6 +120,7 @@ static int co_fn open_storage(node *n, err_info *err)
                    [CACHE_ROWS] = cache_of(c->row_cache_size_bytes, c->row_cache_save_period_ms,
                                            c->row_cache_keys_to_save)},
         .saved_caches_dir = c->saved_caches_directory,
+        .generations_from_clock = true,
         .disk_failure = (failure_policy)c->disk_failure_policy,
         .commit_failure = (failure_policy)c->commit_failure_policy,
         .archiving = {.archive_command = c->archive_command,
