@@ -135,7 +135,7 @@ static int run(const cli_options *o)
     err_info e = {0};
     int status = 0;
     cli_init(&c, &terminal_interrupted);
-    c.to.host = o->host;
+    c.to.host = o->host ? o->host : socket_local_host(o->port, &c.kept);
     c.to.port = o->port;
     c.to.user = o->user;
     c.to.password = o->password;

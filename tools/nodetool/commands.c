@@ -510,7 +510,7 @@ static const command commands[] = {
      1,
      POST("hints/limit"),
      {"max_window_ms"}},
-    {"snapshot", NULL, "[-t tag] [-cf table | -kt ks.table,...] [-sf] [keyspaces...]",
+    {"snapshot", NULL, "[-t tag] [-cf table | -kt ks.table,...] [-sf] [--ttl time] [keyspaces...]",
      "Keep the SSTables as they are now", 0, -1, .run = run_snapshot},
     {"setcachecapacity",
      NULL,

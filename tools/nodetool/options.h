@@ -37,6 +37,7 @@
     X(table, "table", "table", true, "snapshot", "the same")                                       \
     X(table_list, "kt", "kt-list", true, "snapshot", "of tables, ks.table,ks.table")               \
     X(table_list_old, "kc", "kc.list", true, "snapshot", "the same")                               \
+    X(ttl, "ttl", "ttl", true, "snapshot", "remove it after this time: 90m, 12h, 7d")              \
     X(skip_flush, "sf", "skip-flush", false, "snapshot", "without what is in memory")              \
     X(all, "all", "all", false, "clearsnapshot clientstats",                                       \
       "clearsnapshot: whatever their names; clientstats: each by itself")                          \
