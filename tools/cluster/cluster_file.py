@@ -26,11 +26,16 @@ class Mistake(Failure):
     """What is wrong in the file, and where."""
 
 
+class NoSuchCluster(Mistake):
+    """A CassAndGo file lacks the cluster."""
+
+
 @dataclasses.dataclass
 class Plan:
     """What has been read so far."""
     layout: Layout
     machines: list[Machine]  # given for the whole cluster, and without a node yet
+    shared: bool  # whether such machines were given
 
 
 class Entry:
@@ -48,6 +53,8 @@ class Entry:
         text = str(self.node.value).strip()
         if not text.isprintable():
             self.fail(f'has a line break or an invisible character: {text!a}')
+        if text[0] in '\u2018\u2019\u201c\u201d\u201e':
+            self.fail(f'has typographic quotes in {text}; use straight ones')
         return text
 
     def flag(self) -> bool:
@@ -78,6 +85,8 @@ class Entry:
 
     def items(self) -> list['Entry']:
         """A single value is a list of one."""
+        if self.node.id == 'scalar' and ',' in self.node.value:
+            self.fail(f'is a list, which needs brackets: [{self.text()}]')
         nodes = self.node.value if self.node.id == 'sequence' else [self.node]
         return [Entry(node, self.what) for node in nodes]
 
@@ -125,7 +134,7 @@ def take_machines(entry: Entry, parts: dict[str, Entry], plan: Plan) -> list[Mac
         if 'nodes' in parts and parts['nodes'].number(1, MOST_NODES) != len(machines):
             parts['nodes'].fail(f'is {parts["nodes"].text()}, but hosts has {len(machines)}')
         return machines
-    if not plan.machines and not plan.layout.remote:
+    if not plan.shared:
         return []
     count = parts['nodes'].number(1, MOST_NODES) if 'nodes' in parts else max(len(plan.machines), 1)
     if count > len(plan.machines):
@@ -201,7 +210,7 @@ def numbered(name: str, others: int) -> str:
 def read_datacenter(name: str, entry: Entry, plan: Plan) -> None:
     layout = plan.layout
     parts = entry.parts(('nodes', 'hosts', 'first_address', 'racks', 'seeds', 'load_balancer', 'clients'))
-    if 'hosts' in parts or plan.machines:
+    if 'hosts' in parts or plan.shared:
         refuse_on_hosts(parts, 'first_address', 'load_balancer', 'clients')
     machines = take_machines(entry, parts, plan) or [('', str(address)) for address in read_addresses(name, parts)]
     nodes = add_nodes(layout, name, machines, read_racks(parts, len(machines)))
@@ -316,11 +325,12 @@ def read_settings(entry: Entry, plain: Any, layout: Layout) -> None:
 
 def read_layout(root: Entry, plain: Any, name: str, machines: list[Machine]) -> Layout:
     parts = root.parts()
-    plan = Plan(Layout(), machines or (read_machines(parts['hosts']) if 'hosts' in parts else []))
+    machines = machines or (read_machines(parts['hosts']) if 'hosts' in parts else [])
+    plan = Plan(Layout(), machines, bool(machines))
     if clusters := cassandgo_clusters(root):
         root.parts((*clusters, *COMMON_KEYS))
         if name not in clusters:
-            raise Mistake(f"it has no cluster '{name}', only {', '.join(clusters)}")
+            raise NoSuchCluster(f"it has no cluster '{name}', only {', '.join(clusters)}")
         for entry in parts[name].items():
             read_cassandgo_datacenter(entry, plan)
     else:
@@ -376,7 +386,7 @@ def read(path: pathlib.Path, name: str = '', machines: list[Machine] | None = No
     try:
         layout = parse(decode(path.read_bytes()), name, machines or [])
     except Mistake as e:
-        raise Mistake(f'{path}: {e}') from None
+        raise type(e)(f'{path}: {e}') from None
     if layout.ssh_config:
         layout.ssh_config = str((path.parent / os.path.expanduser(layout.ssh_config)).resolve(strict=True))
     return layout

@@ -122,24 +122,33 @@ def refuse_here(options: Options, *names: str) -> None:
             raise Failure(f'{name} is for a cluster on hosts; this one is on this machine')
 
 
+def read_file(name: str, options: Options, machines: list[cluster_file.Machine]) -> Layout | None:
+    """The file after -f, or CassAndGo's default file if it has this cluster."""
+    path = pathlib.Path(options.get('--file', CASSANDGO_FILE))
+    if '--file' not in options and ('--nodes' in options or not path.exists()):
+        return None
+    need('python3-yaml', importlib.util.find_spec('yaml'))
+    try:
+        layout = cluster_file.read(path, name, machines)
+    except cluster_file.NoSuchCluster as e:
+        if '--file' in options:
+            raise
+        print(f'{e}; the file is not used', flush=True)
+        return None
+    for note in dict.fromkeys(layout.notes):
+        print(f'{path}: {note}', flush=True)
+    return layout
+
+
 def plan(name: str, options: Options) -> Layout:
-    file = options.get('--file')
     if '--nodes' in options and options.keys() & {'--file', '--hosts'}:
         usage('--nodes cannot be combined with -f or --hosts')
-    if file is None and '--nodes' not in options and os.path.exists(CASSANDGO_FILE):
-        file = CASSANDGO_FILE
     machines = [(machine('--hosts', text), '') for text in options['--hosts'].split(',')] if '--hosts' in options else []
-    if file is not None or machines:
-        need('python3-yaml', importlib.util.find_spec('yaml'))
-    if file is not None:
-        layout = cluster_file.read(pathlib.Path(file), name, machines)
-    else:
-        layout = cluster_file.on_machines(machines) if machines else on_loopback(number(options, '--nodes', 3, 1, 99))
-        cluster_file.check_layout(layout)
+    layout = read_file(name, options, machines) or (
+        cluster_file.on_machines(machines) if machines else on_loopback(number(options, '--nodes', 3, 1, 99)))
+    cluster_file.check_layout(layout)
     layout.vnodes = number(options, '--vnodes', layout.vnodes, 1, 1536)
     layout.secure |= '--secure' in options
-    for note in dict.fromkeys(layout.notes):
-        print(f'{file}: {note}', flush=True)
     return layout
 
 
@@ -154,6 +163,7 @@ def create(home: pathlib.Path, options: Options) -> None:
         raise Failure(f'the first attempt was on hosts; run {PROGRAM} destroy {home.name} first')
     cluster: Cluster
     if layout.remote:
+        need('python3-yaml', importlib.util.find_spec('yaml'))
         cluster = RemoteCluster(home, layout)
         cluster.create(package(options), earlier)
     else:

@@ -9,14 +9,19 @@ were `allowed` and those `unallowed`, `lost` values, and `rows` with the least a
     loss.py compare KEYSPACE ADDRESS...
 
 reads such rows from its input and prints how many are otherwise for each address, at level ONE.
+
+For a secured cluster, $ILION_LOGIN is ROLE:PASSWORD and $SSL_CERTFILE names the CA.
 """
 import json
+import os
 import random
+import ssl
 import sys
 import threading
 import time
 
 from cassandra import ConsistencyLevel
+from cassandra.auth import PlainTextAuthProvider
 from cassandra.cluster import Cluster, EXEC_PROFILE_DEFAULT, ExecutionProfile
 from cassandra.concurrent import execute_concurrent_with_args
 from cassandra.policies import (ConstantReconnectionPolicy, ConstantSpeculativeExecutionPolicy, DCAwareRoundRobinPolicy,
@@ -43,13 +48,21 @@ class NextHost(RetryPolicy):
         return self.decide(retry_num)
 
 
+def security():
+    if 'ILION_LOGIN' not in os.environ:
+        return {}
+    context = ssl.create_default_context(cafile=os.environ['SSL_CERTFILE'])
+    context.check_hostname = False
+    return {'auth_provider': PlainTextAuthProvider(*os.environ['ILION_LOGIN'].split(':')), 'ssl_context': context}
+
+
 def connect(addresses, keyspace, policy, level):
     profile = ExecutionProfile(policy, NextHost(), ConsistencyLevel.name_to_value[level], request_timeout=20,
                                speculative_execution_policy=ConstantSpeculativeExecutionPolicy(0.5, 3))
     return Cluster(addresses, protocol_version=4, execution_profiles={EXEC_PROFILE_DEFAULT: profile},
                    reconnection_policy=ConstantReconnectionPolicy(0.5, None), connect_timeout=10,
                    control_connection_timeout=10, idle_heartbeat_interval=2, idle_heartbeat_timeout=2,
-                   max_schema_agreement_wait=0).connect(keyspace)
+                   max_schema_agreement_wait=0, **security()).connect(keyspace)
 
 
 def prepared(session, text):

@@ -1,0 +1,195 @@
+"""ilion-cluster: its command line, its plans for hosts and CassAndGo files, and a secured cluster on this machine.
+
+machines_long.py tests it on real hosts.
+"""
+import json
+import os
+import pathlib
+import shlex
+import shutil
+import subprocess
+import sys
+import tempfile
+
+import pytest
+
+from conftest import ROOT, free_ports, require_program
+
+yaml = pytest.importorskip('yaml', reason='python3-yaml is not installed')
+sys.path.insert(0, str(ROOT / 'tools/cluster'))
+import cluster_config  # noqa: E402
+import cluster_file  # noqa: E402
+
+CASSANDGO = (ROOT / 'examples/cassandgo.yaml').read_text()
+
+
+@pytest.fixture(scope='module')
+def prefix(tmp_path_factory):
+    """An installation, which builds nothing."""
+    path = tmp_path_factory.mktemp('prefix')
+    shutil.copytree(ROOT / 'tools/cluster', path / 'share/ilion/cluster')
+    shutil.copy(ROOT / 'VERSION', path / 'share/ilion/cluster')
+    (path / 'share/ilion/conf').symlink_to(ROOT / 'conf')
+    (path / 'bin').symlink_to(ROOT / 'bin')
+    return path
+
+
+@pytest.fixture
+def tool(prefix, tmp_path):
+    """Runs it in tmp_path. Its ssh only records its arguments and fails as for an unknown host key."""
+    (tmp_path / 'ssh').write_text(f'#!/bin/sh\nprintf "%s\\n" "$@" >{shlex.quote(str(tmp_path))}/ssh.$$\n'
+                                  'echo Host key verification failed. >&2; exit 255\n')
+    (tmp_path / 'ssh').chmod(0o755)
+    with tempfile.TemporaryDirectory(dir=os.environ.get('ILION_TEST_DIR')) as clusters:
+        def run(*arguments, data=''):
+            done = subprocess.run([prefix / 'share/ilion/cluster/ilion_cluster.py', *arguments], cwd=tmp_path, input=data,
+                                  env=dict(os.environ, ILION_CLUSTERS=clusters, PATH=f'{tmp_path}:{os.environ["PATH"]}'),
+                                  stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+            assert 'Traceback' not in done.stdout, done.stdout
+            return done.returncode, done.stdout
+        run.clusters = pathlib.Path(clusters)
+        yield run
+        for name in os.listdir(clusters):
+            run('destroy', name, '--yes')
+
+
+def read(tmp_path, text, name='MultiDC', hosts=()):
+    (tmp_path / 'cluster.yaml').write_text(text)
+    return cluster_file.read(tmp_path / 'cluster.yaml', name, [(host, '') for host in hosts])
+
+
+@pytest.mark.parametrize('arguments, status, text', [
+    ('create --help', 0, 'Usage: ilion-cluster'),
+    ('destroy demo -h', 0, 'Usage: ilion-cluster'),
+    ('--version', 0, f'ilion-cluster (Ilion) {(ROOT / "VERSION").read_text()}'),
+    ('create', 2, 'Usage:'),
+    ('destroy demo 3', 2, 'Usage:'),
+    ('create demo --yes', 2, '--yes'),
+    ('create demo --nodes 2 --hosts a', 2, 'cannot be combined'),
+    ('create -- --help', 1, 'cannot begin with -'),
+    ('create ../demo', 1, 'letters, digits'),
+    ('create demo --nodes 0', 1, 'from 1 to 99'),
+    ('create demo --package x', 1, 'is for a cluster on hosts'),
+    ('create demo --hosts a,-oProxyCommand=x', 1, 'is not a host'),
+    ('create demo --hosts a,a', 1, 'both have the host a'),
+    ('create demo --hosts a', 1, 'there is no package dist'),
+    ('create demo --hosts a --package ssh', 1, 'is not a Debian package'),
+    ('status demo', 1, "there is no cluster 'demo'"),
+])
+def test_command_line(tool, arguments, status, text):
+    found, output = tool(*arguments.split())
+    assert found == status and text in output, output
+    assert not os.listdir(tool.clusters)
+
+
+def test_an_unknown_host_key_stops_create(tool, tmp_path):
+    (tmp_path / 'ilion_1_all.deb').write_text('!<arch>\ndebian-binary')
+    (tmp_path / 'config').touch()
+    (tmp_path / 'c.yaml').write_text('hosts: [admin@db1, db2]\nssh_config: config\n')
+    status, output = tool('create', 'shop', '-f', 'c.yaml', '--package', '.')
+    assert status == 1 and 'known_hosts, for example by running: ssh admin@db1' in output and 'node2 (db2)' in output
+    for call in [file.read_text().splitlines() for file in tmp_path.glob('ssh.*')] or pytest.fail('no ssh'):
+        assert call[call.index('-F') + 1] == str(tmp_path / 'config') and call[-3] == '--'
+        assert 'BatchMode=yes' in call and not any('HostKey' in word or 'KnownHosts' in word for word in call)
+    assert not os.listdir(tool.clusters)
+
+
+def test_destroy_asks_before_it_touches_hosts(tool, tmp_path):
+    (tool.clusters / 'shop').mkdir()
+    read(tmp_path, 'hosts: [{host: db1, address: 10.0.0.1}]').store(tool.clusters / 'shop/cluster.json')
+    for answer in '', 'yes\n':
+        assert 'nothing was deleted' in tool('destroy', 'shop', data=answer)[1] and not list(tmp_path.glob('ssh.*'))
+    status, output = tool('destroy', 'shop', data='shop\n')
+    assert status == 1 and 'Try again' in output and list(tmp_path.glob('ssh.*')) and (tool.clusters / 'shop').exists()
+
+
+def test_hosts_example():
+    layout = cluster_file.read(ROOT / 'examples/hosts.yaml')
+    assert [(n.datacenter, n.rack, n.address) for n in layout.nodes[2:4]] == [('WEST', 'c', ''), ('EAST', 'a', '10.2.0.11')]
+    assert layout.seeds == ['admin@west1.example.org', 'admin@west2.example.org', '10.2.0.11', '10.2.0.12']
+    assert layout.secure and layout.remote and not layout.own_network
+
+
+def test_cassandgo_example(tmp_path):
+    layout = read(tmp_path, CASSANDGO)
+    assert [(n.datacenter, n.rack) for n in layout.nodes] == [
+        (region, rack) for region in ('eu-west', 'us-east') for rack in ('1a', '1b', '1c', '1a', '1b')]
+    assert layout.seeds == ['127.1.0.1', '127.1.0.2', '127.2.0.1', '127.2.0.2']
+    assert {note.split()[0] for note in layout.notes} == {'DC1', 'DC2', 'node_type', 'opscenter'}
+    layout = read(tmp_path, CASSANDGO.replace('us-east, zone: 1', 'eu-west, zone: 2'), hosts=[f'h{i}' for i in range(11)])
+    assert layout.seeds == ['h0', 'h1', 'h5', 'h6'] and layout.notes[-1] == 'these hosts get no node: h10'
+    assert (layout.nodes[5].datacenter, layout.nodes[5].rack) == ('eu-west-2', '2a')
+
+
+@pytest.mark.parametrize('text, message', [
+    (CASSANDGO.replace('MultiDC:', 'Other:'), "it has no cluster 'MultiDC', only Other"),
+    (CASSANDGO.replace('us-east', 'eu-west'), 'line 5: region eu-west has a data center already'),
+    (CASSANDGO.replace('region: us-east,', ''), 'line 5: MultiDC has a data center without a region'),
+    (CASSANDGO.replace('nb_seeds_per_dc', 'nb_seeds'), 'is it nb_seeds_per_dc?'),
+    (CASSANDGO + 'hosts: [a, b, c, d, e]', 'line 5: MultiDC needs 5 hosts, but 0 are left for it'),
+    (CASSANDGO + 'host: [a, b]', 'is it hosts?'),
+    ('hosts: []', 'hosts is empty'),
+    ('hosts: a, b', 'needs brackets: [a, b]'),
+    ('hosts: ["a; reboot"]', 'which is not a host'),
+    ('hosts: [db1:2222]', 'ssh://db1:2222'),
+    ('hosts: [{address: 10.0.0.1}]', 'without a host'),
+    ('hosts: [a]\nround_trip: 1ms', 'cannot be used with hosts'),
+    ('hosts: [a]\nsecure: maybe', 'true or false'),
+    ('hosts: [a]\ncassandra.yaml: {"a: b": c}', 'is not the name of a setting'),
+    ('hosts: [a]\ncassandra.yaml: {admin_port: $(id)}', 'is a number from 1 to 65535'),
+    ('hosts: [a]\ncassandra.yaml: {a: &a [*a]}', 'a value that no setting takes'),
+    ('hosts: [a]\ncassandra.yaml: {a: 2024-13-01}', 'not valid YAML'),
+    ('datacenters: {A: {hosts: [a], nodes: 2}}', 'nodes is 2, but hosts has 1'),
+    ('datacenters: {A: {hosts: [a], seeds: [b]}}', 'no node of A'),
+    ('datacenters: {A: {hosts: [a], racks: []}}', 'racks is empty'),
+    ('datacenters: {A: {hosts: [a], racks: ["a\\ndc=B"]}}', 'line break'),
+    ('datacenters: {\u201cA\u201d: {hosts: [a]}}', 'typographic quotes'),
+    ('datacenters: {A: {nodes: [10.0.0.1]}, B: {hosts: [a]}}', 'give hosts to all or to none'),
+    ('datacenters: {A: {hosts: [a]}, B: {nodes: [10.0.0.1]}}', 'give hosts to all or to none'),
+])
+def test_mistakes(tmp_path, text, message):
+    with pytest.raises(cluster_file.Mistake) as mistake:
+        read(tmp_path, text)
+    assert message in str(mistake.value)
+
+
+def test_settings_stay_text():
+    original = (ROOT / 'conf/cassandra.yaml').read_text() + 'data_file_directories:\n    - /a\n# a note\n\n    - /b'
+    settings = {'cluster_name': 'a\nb: "\\1\x85\u2028\U0001f600', 'seed_provider': [], 'data_file_directories': ['/c'], 'new': 1}
+    text = cluster_config.set_keys(original, settings)
+    assert yaml.safe_load(text) == yaml.safe_load(original) | settings
+    assert cluster_config.set_keys(text, settings) == text
+
+
+def test_a_secured_cassandgo_cluster(tool, tmp_path):
+    """PropertyFileSnitch finds each node's place, whatever its name."""
+    require_program()
+    ports = dict(zip(('storage_port', 'admin_port', 'native_transport_port', 'rpc_port'), free_ports(4)))
+    odd = "it's #1 = \\"
+    (tmp_path / 'cassandgo.yaml').write_text(json.dumps({
+        'Two': [{'region': 'eu-west', 'nodes': 2, 'nb_seeds_per_dc': 2}, {'region': odd, 'nodes': 1, 'opscenter': True}],
+        'cassandra.yaml': ports | {'endpoint_snitch': 'PropertyFileSnitch'}}))
+    status, output = tool('create', 'Two', '--secure', '--vnodes', '4')
+    assert status == 0, output
+    for text in ('opscenter has no effect', 'Datacenter: eu-west\n', f'Datacenter: {odd}\n', 'to rack 1b from rack 1a in eu-west',
+                 f'to {odd} from eu-west', f'https://127.1.0.1:{ports["admin_port"]}/'):
+        assert text in output
+
+    cqlsh, nodetool = ([ROOT / 'bin' / words[0], *words[1:]] for words in
+                       (shlex.split(line) for line in output.splitlines() if line.startswith(('    cqlsh', '    nodetool'))))
+    found = subprocess.check_output([*cqlsh, '-e', 'LIST ROLES; DESCRIBE KEYSPACE system_auth'], text=True)
+    assert ' admin |' in found and ' cassandra |' not in found and "'eu-west': '2'" in found
+    assert subprocess.check_output(nodetool, text=True).count('\nUN ') == 3
+    anonymous = subprocess.run(nodetool[:nodetool.index('-u')] + nodetool[-3:], capture_output=True, stdin=subprocess.DEVNULL)
+    assert anonymous.returncode and b'UN ' not in anonymous.stdout
+
+    secrets = [b'-----BEGIN PRIVATE KEY-----\n', *(tool.clusters / 'Two/passwords').read_bytes().split()[1::2]]
+    assert not any(secret.decode() in output for secret in secrets)
+    for file in [*tool.clusters.glob('Two/*'), *tool.clusters.glob('Two/*/conf/*')]:
+        if file.is_file() and file.stat().st_mode & 0o077:
+            assert not any(secret in file.read_bytes() for secret in secrets)
+    assert 'is there already' in tool('create', 'Two')[1]
+    assert 'only a dead member' in tool('replace', 'Two', '1')[1]
+    assert tool('stop', 'Two', '3')[0] == 0
+    status, output = tool('upgrade', 'Two', '1')
+    assert status == 1 and 'start node3' in output
