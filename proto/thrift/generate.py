@@ -191,6 +191,8 @@ class Model:
         return self.types[t.name]
 
     def make_type(self, type_id, detail):
+        if type_id == 'enum':  # Thrift 0.17 says i32 itself, and 0.19 does not
+            type_id = 'i32'
         if type_id in SCALAR_C:
             return Type(type_id, type_id, SCALAR_C[type_id], SCALAR_MIN[type_id])
         if type_id in ('string', 'binary'):
