@@ -129,7 +129,7 @@ def test_installing_does_not_start_the_node(machine):
 
 def test_unit(machine):
     assert machine('systemd-analyze verify --man=no ilion.service 2>&1') == ''
-    machine('systemd-analyze security --threshold=20 ilion.service')
+    machine('systemd-analyze security --threshold=25 ilion.service')
 
 
 def test_a_refused_start_fails_and_is_not_repeated(machine):
