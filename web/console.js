@@ -143,6 +143,7 @@ async function open(page) {
 
 // A link may fill the editor in. It never runs anything.
 export default function consolePage(page) {
+  page.root.classList.add('console');
   const { keyspace = draft.keyspace, statement = draft.text } = page.query;
   Object.assign(draft, { keyspace, text: statement });
   page.setQuery({ keyspace: '', statement: '' });

@@ -5,7 +5,7 @@ import * as format from './format.js';
 import { notice } from './widgets.js';
 
 const NODE_MS = 400; // a large cluster is polled less often
-const CONTACTS = { silent: 'silent', down: 'down', unsupported: 'it runs an earlier release' };
+const CONTACTS = { silent: 'Node is silent', down: 'Node is down', unsupported: 'Node runs an earlier release' };
 
 // Why a node of the overview is not asked; undefined if it can be.
 export const obstacle = (node) => CONTACTS[node.contact];
@@ -18,7 +18,7 @@ function problemsView(sources) {
     byProblem.set(problem, [...byProblem.get(problem) || [], address + age]);
   }
   return byProblem.size > 0 && notice('warning',
-    [...byProblem].map(([problem, nodes]) => h('p', `No current data from ${nodes.join(', ')}: ${problem}`)));
+    [...byProblem].map(([problem, nodes]) => h('p', `No current data from ${nodes.join(', ')}. ${problem}.`)));
 }
 
 // Calls show() with [{address, answer, problem}] for the nodes that have answered so far; one with

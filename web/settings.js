@@ -36,7 +36,7 @@ async function change(name, value, nodes) {
   if (refusal && errors.length === nodes.length) throw refusal.reason;
   if (errors.length) {
     throw new Error([`Changed on ${nodes.length - errors.length} of ${format.plural(nodes.length, 'node')}.`,
-      ...errors.map(({ reason, address }) => `Node ${address}: ${reason.message}.`)].join(' '));
+      ...errors.map(({ reason, address }) => `${address}: ${reason.message}.`)].join(' '));
   }
   toast('ok', `${name} is ${readable(results[0].value.value)} on ${nodes.length > 1 ? `all ${nodes.length} nodes` : nodes[0].address}.`);
 }

@@ -81,7 +81,7 @@ export function tasksView(page, refresh) {
   const refused = page.session.refused.execute;
   const task = { title: 'Task', value: (row) => TASKS[row.task], minor: true };
   const now = table([
-    { title: 'Task', value: (row) => row.task }, NODE, { title: 'On', value: (row) => row.subject },
+    { title: 'Task', value: (row) => row.task }, NODE, { title: 'Subject', value: (row) => row.subject },
     { title: 'Progress', show: progress }, { title: 'Amount', show: (row) => h('span.muted', row.detail), minor: true },
     { title: '', numeric: true, show: (row) => row.stop && button('Stop', () => stop(row), { class: 'small', disabled: Boolean(refused), title: refused }) },
   ], { none: 'No compaction, stream, repair or hint delivery is running.' });

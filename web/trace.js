@@ -30,9 +30,23 @@ function timeOf(timeuuid) {
   return Number((BigInt(`0x${high.slice(1)}${middle}${low}`) - 0x01b21dd213814000n) / 10n);
 }
 
+// Clocks differ, and a node rounds the start of its part to a millisecond. If that puts a replica's
+// events outside the coordinator's messages to and from it, they move to the middle between these.
+function align(events, coordinator, replica) {
+  const own = events.filter(({ node }) => node === replica);
+  const messages = events.filter(({ node, activity }) => node === coordinator && activity.endsWith(`/${replica}`));
+  if (!messages.length) return;
+  const early = messages[0].us - own[0].us, late = messages.at(-1).us - own.at(-1).us;
+  if (early <= 0 && (late >= 0 || messages.length === 1)) return;
+  const shift = Math.max(early, (early + late) / 2);
+  own.forEach((event) => { event.us += shift; });
+}
+
 function timeline({ coordinator, durationUs, startUs, events: rows }) {
   const events = rows.map(([id, node, activity]) => ({ node, activity, us: timeOf(id) - startUs }));
   const nodes = [...new Set([coordinator, ...events.map((event) => event.node)])];
+  nodes.slice(1).forEach((replica) => align(events, coordinator, replica));
+  events.sort((a, b) => a.us - b.us);
   const from = Math.min(0, ...events.map((event) => event.us));
   const span = Math.max(1, durationUs, ...events.map((event) => event.us)) - from;
   const place = (us) => `${100 * (us - from) / span}%`;
@@ -54,9 +68,9 @@ function timeline({ coordinator, durationUs, startUs, events: rows }) {
     return line(node, [h('span.node', node), activity], us, bar(since, us));
   };
   return [
-    h('div.timeline', { role: 'group', 'aria-label': 'Time on each node' }, nodes.map(lane)),
-    h('div.timeline.steps', { role: 'group', 'aria-label': 'Steps' }, events.map(step)),
-    nodes.length > 1 && h('small', 'Each node uses its own clock, so clock skew shifts its lane.'),
+    h('div', { role: 'group', 'aria-label': 'Time on each node' }, nodes.map(lane)),
+    h('div.events', { role: 'group', 'aria-label': 'Steps' }, events.map(step)),
+    nodes.length > 1 && h('small', "A replica's position is an estimate, because each node uses its own clock."),
   ];
 }
 
