@@ -68,6 +68,14 @@ size_t unicode_fit(void *out, size_t max, bytes text)
     return used;
 }
 
+char *unicode_valid_copy(arena *a, bytes text)
+{
+    size_t room = unicode_is_valid(text) ? text.n : 3 * text.n;
+    char *copy = arena_alloc(a, room + 1);
+    copy[unicode_fit(copy, room, text)] = 0;
+    return copy;
+}
+
 void unicode_put_printable(buf *out, bytes text, const char *allowed)
 {
     for (size_t i = 0; i < text.n;) {

@@ -17,6 +17,8 @@ bool unicode_is_control(uint32_t character);
 /* Copies the whole characters that fit into `max` bytes, with U+FFFD for each invalid byte. Returns
  * the bytes written; adds no NUL. */
 size_t unicode_fit(void *out, size_t max, bytes text);
+/* All of the text that way, with a NUL after it. */
+char *unicode_valid_copy(struct arena *a, bytes text);
 /* Appends text for a terminal or a log. Invalid bytes and control characters, except the ASCII ones
  * in `allowed`, become escapes such as \n, \x1b and \u202e. */
 void unicode_put_printable(buf *out, bytes text, const char *allowed);

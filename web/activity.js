@@ -91,7 +91,11 @@ export default function activityPage(page) {
     life.abort();
     life = new AbortController();
     const view = chosen()[2](page, () => following.refresh(), open);
-    const following = followNodes(page, view.path, view.show, life.signal);
+    body.classList.remove('unanswered');
+    const following = followNodes(page, view.path, (sources) => {
+      body.classList.toggle('unanswered', sources.length === 0);
+      view.show(sources);
+    }, life.signal);
     body.replaceChildren(following.element, ...[view.content].flat());
   }
 

@@ -2,7 +2,7 @@
 import * as api from './api.js';
 import { fill, h } from './dom.js';
 import * as format from './format.js';
-import { notice } from './widgets.js';
+import { button, notice } from './widgets.js';
 
 const NODE_MS = 400; // a large cluster is polled less often
 const CONTACTS = { silent: 'Node is silent', down: 'Node is down', unsupported: 'Node runs an earlier release' };
@@ -11,14 +11,15 @@ const CONTACTS = { silent: 'Node is silent', down: 'Node is down', unsupported: 
 export const obstacle = (node) => CONTACTS[node.contact];
 
 // Nodes with the same problem share a line.
-function problemsView(sources) {
+function problemsView(page, sources) {
   const byProblem = new Map();
   for (const { address, problem, atMs } of sources.filter((source) => source.problem)) {
     const age = atMs ? ` (last answer ${format.ago(Date.now() - atMs)})` : '';
     byProblem.set(problem, [...byProblem.get(problem) || [], address + age]);
   }
   return byProblem.size > 0 && notice('warning',
-    [...byProblem].map(([problem, nodes]) => h('p', `No current data from ${nodes.join(', ')}. ${problem}.`)));
+    [...byProblem].map(([problem, nodes]) => h('p', `No current data from ${nodes.join(', ')}. ${problem}.`)),
+    sources.some((source) => source.needsLogin) && button('Log in', page.logIn, { class: 'small' }));
 }
 
 // Calls show() with [{address, answer, problem}] for the nodes that have answered so far; one with
@@ -30,7 +31,7 @@ export function followNodes(page, path, show, signal) {
 
   function render() {
     if (signal.aborted) return;
-    fill(element, problemsView(sources));
+    fill(element, problemsView(page, sources));
     if (sources.some((source) => source.answer || source.problem)) show(sources.filter((source) => source.answer));
   }
 
@@ -39,7 +40,7 @@ export function followNodes(page, path, show, signal) {
     try {
       Object.assign(source, { answer: await api.get(path, { node: source.address }), atMs: Date.now(), problem: null });
     } catch (error) {
-      source.problem = error.message;
+      Object.assign(source, { problem: error.message, needsLogin: error.status === 401 });
     }
     source.busy = false;
     render();

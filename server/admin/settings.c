@@ -25,11 +25,7 @@ int request_set_numbers(admin_request *q, const setting_param *params, size_t n)
 /* Properties on the command line need not be UTF-8. */
 static json_t *value_json(const char *text, arena *a)
 {
-    if (!text)
-        return json_null();
-    size_t room = 3 * strlen(text) + 1;
-    char *valid = arena_alloc(a, room);
-    return json_stringn(valid, unicode_fit(valid, room, bytes_str(text)));
+    return text ? json_string(unicode_valid_copy(a, bytes_str(text))) : json_null();
 }
 
 int co_fn admin_settings(admin_request *q)

@@ -8,9 +8,7 @@ enum { TEXT_GROWTH = 8 };
 
 void result_put_string(buf *out, const char *text, arena *a)
 {
-    size_t room = 3 * strlen(text) + 1;
-    char *valid = arena_alloc(a, room);
-    json_write_string(out, bytes_of(valid, unicode_fit(valid, room, bytes_str(text))));
+    json_write_string(out, bytes_str(unicode_valid_copy(a, bytes_str(text))));
 }
 
 static int too_large(request *rq)

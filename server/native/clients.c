@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "base/must.h"
+#include "base/unicode.h"
 #include "server/native/connection.h"
 #include "server/rounds.h"
 
@@ -60,6 +61,6 @@ const char *native_client_option(const native_client *c, const char *name, arena
 {
     for (unsigned i = 0; i < c->options.n; i++)
         if (bytes_eq_str(c->options.names[i], name))
-            return arena_str(a, c->options.values[i]);
+            return unicode_valid_copy(a, c->options.values[i]);
     return NULL;
 }

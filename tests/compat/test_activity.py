@@ -135,6 +135,14 @@ def test_warnings_are_listed_as_valid_text_and_bounded(node, root):
     assert len(log['errors']) == 100 and any('<b>' in line['text'] for line in log['warnings'])
 
 
+def test_a_client_cannot_hide_behind_invalid_utf8(node):
+    words = b'CQL_VERSION', b'3.0.0', b'DRIVER_NAME', b'<b>\xff'
+    client = wire.Connection(node, startup=False)
+    client.send(wire.frame(wire.STARTUP, b'\0\2' + b''.join(struct.pack('>H', len(word)) + word for word in words)))
+    client.answer()
+    assert '<b>\ufffd' in [c['driver_name'] for c in get(node, 'clients')['clients']]
+
+
 def test_a_failed_compaction_keeps_its_reason(node, root):
     root.execute('CREATE TABLE ks.damaged (k int PRIMARY KEY, v text)')
     for table in 't', 'damaged':

@@ -1,0 +1,172 @@
+"""The dashboard's pages CQL console, Activity and Settings, in a browser."""
+import re
+import signal
+
+import pytest
+
+from admin_client import PASSWORDS
+from audit_files import wait_for
+from browser import loaded_ring, log_in
+from console_client import MARKUP, change, get, post, run
+
+pytest_plugins = ['browser']
+
+
+@pytest.fixture(scope='module')
+def ring():
+    with loaded_ring() as ring:
+        yield ring
+
+
+def execute(page, text):
+    page.getByLabel('CQL statements').fill(text)
+    page.getByRole('button', name='Run').click()
+
+
+def result(page):
+    return page.getByRole('region', name='Result').last()
+
+
+def region(page, name):
+    return page.getByRole('region', name=name, exact=True)
+
+
+def row(parent, *words):
+    rows = parent.getByRole('row')
+    for word in words:
+        rows = rows.filter(hasText=word)
+    return rows.first()
+
+
+# ---- the CQL console ----
+
+def test_statements_results_and_paging(browser, ring):
+    page = browser.open(ring.nodes[0], 'console')
+    inserts = ''.join(f"INSERT INTO odd (k, c, \"{MARKUP}\") VALUES (1, {2 ** 63 - 12 + i}, '{MARKUP};');" for i in range(12))
+    page.getByLabel('Page size').selectOption('10')
+    page.getByLabel('Consistency').selectOption('ALL')
+    execute(page, f'''USE shop; -- it's a comment; with a semicolon
+        CREATE TABLE odd (k int, c bigint, "{MARKUP}" text, PRIMARY KEY (k, c));
+        BEGIN BATCH {inserts} APPLY BATCH; /* ; */ SELECT * FROM odd WHERE k = 1''')
+    page.getByText('Rows 1 to 10').waitFor()
+    assert page.getByRole('region', name='Result').count() == 4 and page.getByLabel('Keyspace').inputValue() == 'shop'
+    assert result(page).getByRole('columnheader').last().innerText() == f'{MARKUP}\ntext'
+    page.getByRole('button', name='Next page').click()
+    page.getByText('Rows 11 to 12').waitFor()
+    assert result(page).getByRole('row').last().getByRole('cell').allInnerTexts() == ['1', str(2 ** 63 - 1), f'{MARKUP};']
+    page.getByRole('button', name='Previous page').click()
+    page.getByText('Rows 1 to 10').waitFor()
+
+    execute(page, 'DESCRIBE TABLE odd')
+    result(page).locator('pre').getByText('CREATE TABLE shop.odd').waitFor()
+    execute(page, f'SELECT "{MARKUP}x" FROM odd; DROP TABLE odd')
+    page.getByRole('alert').getByText(MARKUP).waitFor()
+    page.getByText('Skipped the remaining 1 statement.').waitFor()
+
+
+def test_a_trace_has_a_lane_for_each_node(browser, ring):
+    page = browser.open(ring.nodes[0], 'console?statement=SELECT+*+FROM+shop.orders+WHERE+customer+%3D+%27none%27')
+    page.getByLabel('Consistency').selectOption('ALL')
+    page.getByRole('checkbox', name='Trace').check()
+    assert page.getByRole('region', name='Result').count() == 0
+
+    def lanes():
+        """A replica can write its part after the page has read the trace."""
+        page.getByLabel('CQL statements').press('Control+Enter')
+        page.getByRole('group', name='Steps').getByText('Parsing').first().waitFor()
+        return page.getByRole('group', name='Time on each node').locator('strong').allInnerTexts()
+
+    wait_for(lambda: sorted(lanes()) == [node.host for node in ring.nodes])
+
+
+def test_the_console_asks_for_a_login_and_keeps_no_password(browser, make_node):
+    page = browser.open(make_node(config=PASSWORDS), 'console')
+    region(page, 'Log in to run statements').getByRole('button', name='Log in').click()
+    log_in(page, 'cassandra', 'cassandra')
+    page.getByText('Runs as cassandra').waitFor()
+    execute(page, "LIST ROLES; CREATE ROLE r WITH PASSWORD = 'opensesame'; ALTER ROLE r WITH PASSWORT 'opensesame'")
+    page.getByText('Failed').waitFor()
+    page.reload()
+    page.getByRole('button', name='History').click()
+    assert page.locator('.history button').allInnerTexts() == ['LIST ROLES;']
+    assert 'opensesame' not in page.evaluate('JSON.stringify([sessionStorage, localStorage, location.href])')
+    page.locator('.history button').click()
+    assert page.getByLabel('CQL statements').inputValue() == 'LIST ROLES;'
+
+
+# ---- settings ----
+
+def test_a_setting_changes_on_one_node_or_all(browser, ring):
+    def edit(value, scope):
+        page.getByRole('button', name='Edit max_hint_window').click()
+        page.getByRole('dialog').getByLabel('Value').fill(value)
+        page.getByLabel('Apply to').selectOption(scope)
+        page.getByRole('button', name='Apply').click()
+
+    def windows():
+        return [get(node, 'hints')['max_window_ms'] // 3600000 for node in ring.nodes]
+
+    page = browser.open(ring.nodes[0], f'settings?node={ring.nodes[1].host}')
+    page.getByLabel('Search settings').fill('keystore_password')
+    row(region(page, 'Read at the start'), 'client_encryption_options', 'hidden').waitFor()
+    page.getByLabel('Search settings').fill('hint window')
+    edit(MARKUP, 'all')
+    page.getByRole('dialog').getByRole('alert').getByText(f"'{MARKUP}' is not a duration").waitFor()
+    page.getByRole('button', name='Cancel').click()
+    edit('4h', 'one')
+    row(page, 'max_hint_window', '4h', 'Changed from 3h').waitFor()
+    assert windows() == [3, 4, 3]
+    edit('5h', 'all')
+    page.getByText('on all 3 nodes').waitFor()
+    assert windows() == [5, 5, 5]
+
+
+# ---- activity ----
+
+def test_clients_and_a_compaction_that_is_stopped(browser, ring):
+    first, second, _ = ring.nodes
+    page = browser.open(first, 'activity?view=clients')
+    row(region(page, 'CQL connections'), 'Python', first.host).waitFor()
+    run(second, 'CREATE TABLE shop.large (k int PRIMARY KEY, v text) WITH compression = {\'enabled\': false}')
+    change(second, 'compaction_throughput', '1KiB/s')
+    for flush in range(4):
+        for k in range(20):
+            run(second, f"INSERT INTO shop.large (k, v) VALUES ({20 * flush + k}, '{'x' * 50000}')", consistency='ALL')
+        assert post(second, 'flush', keyspace='shop', table='large').status == 200
+    page.getByRole('button', name='Tasks').click()
+    row(region(page, 'Running'), 'Compaction', second.host, 'shop.large', '%').getByRole('button', name='Stop').click()
+    running, = (c['id'] for c in get(second, 'compactionstats')['active'] if c['table'] == 'large')
+    page.getByRole('dialog').getByRole('button', name='Stop').click()
+    wait_for(lambda: running not in str(get(second, 'compactionstats')))
+    change(second, 'compaction_throughput', '0MiB/s')
+    assert post(second, 'compact', keyspace='shop', table='large').status == 200
+    row(region(page, 'Finished'), second.host, 'shop/large-').waitFor()
+
+
+def test_a_silent_node_and_what_it_causes(browser, ring):
+    first, second, third = ring.nodes
+    page = browser.open(first, 'activity')
+    third.signal(signal.SIGSTOP)
+    try:
+        page.getByText(re.compile(f'No current data from {third.host}')).waitFor()
+        row(region(page, 'Running'), 'Hints', third.host, 'Node is down').waitFor()
+        wait_for(lambda: 'Down' in str(get(second, 'status')))
+        assert post(second, 'repair', keyspace='shop').status == 200
+        row(region(page, 'Failed'), second.host, 'of shop', f'(/{third.host}) is dead').waitFor()
+        page.getByRole('button', name='Warnings').click()
+        row(page, second.host, 'Warning', 'sessions failed').waitFor()
+    finally:
+        third.signal(signal.SIGCONT)
+    page.getByRole('button', name='Tasks').click()
+    row(region(page, 'Finished'), first.host, 'Finished hinted handoff').waitFor()
+
+
+def test_slow_queries(browser, make_node):
+    node = make_node(config='commitlog_sync: group\ncommitlog_sync_group_window: 20ms\nslow_query_log_timeout: 1ms\n')
+    run(node, "CREATE KEYSPACE ks WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 1}")
+    run(node, 'CREATE TABLE ks.t (k text PRIMARY KEY)')
+    wait_for(lambda: run(node, f"INSERT INTO ks.t (k) VALUES ('{MARKUP}')") and 'INSERT' in str(get(node, 'slowqueries')))
+    page = browser.open(node, 'activity?view=slow')
+    row(page, 'INSERT INTO ks.t (k) VALUES (?)').waitFor()
+    page.getByLabel('Show values').check()
+    row(page, f"VALUES ('{MARKUP}')").waitFor()
