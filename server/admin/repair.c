@@ -4,6 +4,7 @@
 #include <strings.h>
 
 #include "server/admin/internal.h"
+#include "server/membership/leaving.h"
 
 enum { NEWS_US = 1000000, LOOK_US = 20000 }; /* who follows one waits so long for news */
 
@@ -85,6 +86,8 @@ int co_fn admin_repair(admin_request *q)
     repair_request wanted;
     unsigned number;
     int r = take_request(q, &wanted);
+    if (r == 0)
+        r = leaving_check_in_ring(q->node, &q->err);
     if (r == 0)
         r = repair_begin(q->node->coordinator, &wanted, &number, &q->err);
     if (r == 0)

@@ -1,4 +1,5 @@
 /* snapshots.c: snapshots and incremental backups. */
+#include "model/type/calendar.h"
 #include "server/admin/internal.h"
 #include "storage/snapshot/snapshot.h"
 #include "storage/storage.h"
@@ -10,11 +11,12 @@ int co_fn admin_snapshots(admin_request *q)
     snapshot_list(q->node->storage, &q->arena, &all, &n);
     json_t *list = json_array();
     for (size_t i = 0; i < n; i++)
-        json_array_append_new(list, json_pack("{s:s, s:s, s:s, s:I, s:I, s:I}", "tag", all[i].tag,
-                                              "keyspace", all[i].keyspace, "table", all[i].table,
-                                              "true_bytes", (json_int_t)all[i].true_bytes, "bytes",
-                                              (json_int_t)all[i].bytes, "created_ms",
-                                              (json_int_t)all[i].created_ms));
+        json_array_append_new(
+            list, json_pack("{s:s, s:s, s:s, s:I, s:I, s:I, s:I}", "tag", all[i].tag, "keyspace",
+                            all[i].keyspace, "table", all[i].table, "true_bytes",
+                            (json_int_t)all[i].true_bytes, "bytes", (json_int_t)all[i].bytes,
+                            "created_ms", (json_int_t)all[i].created_ms, "expires_ms",
+                            (json_int_t)all[i].expires_ms));
     q->json = json_pack("{s:o}", "snapshots", list);
     return 0;
 }
@@ -41,15 +43,34 @@ static void co_fn flush_indexes(node *n, const uuid *id)
     schema_unref(s);
 }
 
+/* 0 without the parameter. */
+static int take_expiry(admin_request *q, int64_t *ret_ms)
+{
+    enum { DAY_MS = 86400000, DAYS_MAX = 36500 };
+    const char *ttl = request_param(q, "ttl");
+    duration d = {0};
+    bool valid = ttl && !duration_parse(bytes_str(ttl), &q->arena, &d) && !d.months;
+    int64_t ms = valid ? d.days * DAY_MS + d.nanoseconds / 1000000 : 0;
+    if (ttl && (ms < 1000 || ms > (int64_t)DAYS_MAX * DAY_MS))
+        return err_set(&q->err, ERR_INVALID,
+                       "Invalid ttl '%s': give a number with the unit s, m, h or d, from 1s to %dd",
+                       ttl, DAYS_MAX);
+    *ret_ms = ttl ? env_now_us(q->node->home) / 1000 + ms : 0;
+    return 0;
+}
+
 int co_fn admin_snapshot(admin_request *q)
 {
     storage *s = q->node->storage;
     const char *tag = request_param(q, "tag");
     const chosen_table *tables;
-    unsigned n;
+    unsigned n = 0;
+    int64_t expires_ms = 0;
     if (!tag)
         return err_set(&q->err, ERR_INVALID, "parameter \"tag\" is missing");
-    int r = request_tables(q, &tables, &n);
+    int r = take_expiry(q, &expires_ms);
+    if (r == 0)
+        r = request_tables(q, &tables, &n);
     for (unsigned i = 0; i < n && r == 0; i++) /* all or none, as far as can be told before */
         if (snapshot_exists(s, &tables[i].id, tag))
             r = err_set(&q->err, ERR_EXISTS, "Snapshot %s already exists.", tag);
@@ -57,7 +78,7 @@ int co_fn admin_snapshot(admin_request *q)
     if (r == 0 && flush)
         flush_definitions(q->node);
     for (unsigned i = 0; i < n && r == 0; i++) {
-        r = snapshot_take(s, &tables[i].id, tag, flush, &q->err);
+        r = snapshot_take_until(s, &tables[i].id, tag, flush, expires_ms, &q->err);
         if (r == 0 && flush)
             flush_indexes(q->node, &tables[i].id);
     }

@@ -35,7 +35,7 @@ enum { ENCRYPT_NONE, ENCRYPT_DC, ENCRYPT_RACK, ENCRYPT_ALL }; /* internode_encry
 
 typedef struct config {
     /* One field per storing row of the table. Class names stand without their package. Addresses
-     * are textual IPs after config_load: names are resolved, blanks filled in. */
+     * are textual IPs after config_load: names are resolved (except seeds), blanks filled in. */
 #define BOOL(field, name, def, how) bool field;
 #define INT(field, name, def, lo, hi, how) int64_t field;
 #define MS(field, name, def, lo, hi, bare, how) int64_t field;
@@ -60,11 +60,11 @@ typedef struct config {
     const char *file;     /* the yaml that was read; NULL: none, everything at its default */
     bool hinted_handoff;  /* of hinted_handoff_enabled: true, false, or a list of data centers */
     config_list hinted_handoff_datacenters; /* empty: all */
-    bool is_seed;                           /* broadcast_address is one of seeds */
-    const char *log_file;                   /* system.log; NULL: none */
-    int log_level;                          /* a log_level of base/log.h */
-    const char *dc, *rack;                  /* where the snitch says that this node stands */
-    bool prefer_local; /* nodes of this data centre are reached by their listen_address */
+    bool is_seed;          /* broadcast_address is an IP in seeds; see bootstrap_is_seed */
+    const char *log_file;  /* system.log; NULL: none */
+    int log_level;         /* a log_level of base/log.h */
+    const char *dc, *rack; /* where the snitch says that this node stands */
+    bool prefer_local;     /* nodes of this data centre are reached by their listen_address */
     /* commitlog_archiving.properties; NULL: none */
     const char *archive_command, *restore_command;
     config_list restore_directories;
