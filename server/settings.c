@@ -198,5 +198,7 @@ bool settings_next(node *n, size_t *i, arena *a, config_setting *ret)
         ret->value = config_number_text(ret->name, setting_get(n, s), a);
     else if (strcmp(ret->name, "audit_logging_options.enabled") == 0)
         ret->value = audit_is_enabled(&n->audit) ? "true" : "false";
+    else if (strcmp(ret->name, "seed_provider.parameters.seeds") == 0) /* as resolved now */
+        ret->value = seeds_text(gossiper_seeds(n->gossiper), a);
     return true;
 }

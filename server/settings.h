@@ -65,5 +65,5 @@ int setting_parse(setting s, const char *text, double *ret, err_info *err);
 /* Logs the change. */
 void setting_set(struct node *n, setting s, double value);
 
-/* config_next, with the current value of each setting that was changed. */
+/* config_next, with the current value of each setting that has changed. */
 bool settings_next(struct node *n, size_t *i, arena *a, config_setting *ret);

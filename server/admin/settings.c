@@ -34,8 +34,6 @@ int co_fn admin_settings(admin_request *q)
     q->json = json_object();
     for (size_t i = 0; settings_next(q->node, &i, &q->arena, &s);)
         json_object_set_new(q->json, s.name, value_json(s.value, &q->arena));
-    json_object_set_new(q->json, "seed_provider.parameters.seeds", /* as resolved now */
-                        json_string(seeds_text(gossiper_seeds(q->node->gossiper), &q->arena)));
     return 0;
 }
 

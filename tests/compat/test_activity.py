@@ -14,13 +14,14 @@ from role_client import PASSWORD, Refused, RoleClient
 
 t = thrift_client.generated()[1]
 ONE = t.ConsistencyLevel.ONE
+# A write waits for its group's sync, so it is slow.
+SLOW_WRITES = 'commitlog_sync: group\ncommitlog_sync_group_window: 10ms\nwrite_request_timeout: 60s\n'
 MONITOR = ('monitor', PASSWORD)
 
 
 @pytest.fixture(scope='module')
 def node():
-    """A write waits for its group's sync, so it is slow."""
-    node = Node(require_program(), config=PERMISSIONS + 'commitlog_sync: group\ncommitlog_sync_group_window: 10ms\n'
+    node = Node(require_program(), config=PERMISSIONS + SLOW_WRITES +
                 'slow_query_log_timeout_in_ms: 1\ndisk_failure_policy: ignore\ninitial_superuser_password: cassandra\n')
     try:
         create_keyspace(node.start(), 'ks', ROOT_LOGIN)
@@ -96,7 +97,7 @@ def test_slow_thrift_calls(node):
 
 
 def test_a_flood_of_slow_queries_is_bounded_and_zero_turns_them_off(make_node):
-    node = make_node(config='commitlog_sync: group\ncommitlog_sync_group_window: 10ms\nslow_query_log_timeout: 1ms\n')
+    node = make_node(config=SLOW_WRITES + 'slow_query_log_timeout: 1ms\n')
     create_keyspace(node, 'ks')
     run(node, 'CREATE TABLE ks.t (k int PRIMARY KEY)')
     client = wire.Connection(node)
@@ -179,12 +180,13 @@ def test_every_editable_setting_changes_until_the_restart(make_node):
     assert len(editable) > 20
     for s in editable:
         others = [c for c in s.get('choices', '').split() if c != s['value']]
-        value = others[0] if others else '0.5' if s['name'] == 'trace_probability' else '77' + s['value'].lstrip('0123456789')
+        unit = s['value'].lstrip('0123456789')
+        value = others[0] if others else '0.5' if s['name'] == 'trace_probability' else f'77000{unit}' if unit else '77'
         change(node, s['name'], value)
         before[s['name']] = {**s, 'value': value}
         assert details(node) == before
     view = dict(run(node, 'SELECT name, value FROM system_views.settings', page_size=5000)['rows'])
-    assert view == get(node, 'settings') and view['write_request_timeout'] == '77ms'
+    assert view == get(node, 'settings') and view['write_request_timeout'] == '77000ms'
     assert [s for s in details(node.restart()).values() if s['editable']] == editable
 
 

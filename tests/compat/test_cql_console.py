@@ -18,7 +18,7 @@ CLERK = ('clerk', 'opensesame')
 
 
 def started(config):
-    node = Node(require_program(), config=config)
+    node = Node(require_program(), config=config + 'write_request_timeout: 30s\n')
     try:
         yield node.start()
         assert node.stop() == 0, node.log()

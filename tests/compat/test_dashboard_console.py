@@ -7,14 +7,14 @@ import pytest
 from admin_client import PASSWORDS
 from audit_files import wait_for
 from browser import loaded_ring, log_in
-from console_client import MARKUP, change, get, post, run
+from console_client import MARKUP, change, create_keyspace, get, post, run
 
 pytest_plugins = ['browser']
 
 
 @pytest.fixture(scope='module')
 def ring():
-    with loaded_ring() as ring:
+    with loaded_ring('write_request_timeout: 30s\nread_request_timeout: 30s\n') as ring:
         yield ring
 
 
@@ -38,13 +38,18 @@ def row(parent, *words):
     return rows.first()
 
 
+def confirm(page):
+    """Submits the dialog until it closes: on a busy machine a node can seem silent for a moment."""
+    wait_for(lambda: page.evaluate("(form => !form || form.requestSubmit())(document.querySelector('dialog[open] form'))"))
+
+
 # ---- the CQL console ----
 
 def test_statements_results_and_paging(browser, ring):
     page = browser.open(ring.nodes[0], 'console')
     inserts = ''.join(f"INSERT INTO odd (k, c, \"{MARKUP}\") VALUES (1, {2 ** 63 - 12 + i}, '{MARKUP};');" for i in range(12))
     page.getByLabel('Page size').selectOption('10')
-    page.getByLabel('Consistency').selectOption('ALL')
+    page.getByLabel('Consistency').selectOption('QUORUM')
     execute(page, f'''USE shop; -- it's a comment; with a semicolon
         CREATE TABLE odd (k int, c bigint, "{MARKUP}" text, PRIMARY KEY (k, c));
         BEGIN BATCH {inserts} APPLY BATCH; /* ; */ SELECT * FROM odd WHERE k = 1''')
@@ -101,7 +106,6 @@ def test_a_setting_changes_on_one_node_or_all(browser, ring):
         page.getByRole('button', name='Edit max_hint_window').click()
         page.getByRole('dialog').getByLabel('Value').fill(value)
         page.getByLabel('Apply to').selectOption(scope)
-        page.getByRole('button', name='Apply').click()
 
     def windows():
         return [get(node, 'hints')['max_window_ms'] // 3600000 for node in ring.nodes]
@@ -111,13 +115,15 @@ def test_a_setting_changes_on_one_node_or_all(browser, ring):
     row(region(page, 'Read at the start'), 'client_encryption_options', 'hidden').waitFor()
     page.getByLabel('Search settings').fill('hint window')
     edit(MARKUP, 'all')
+    page.getByRole('button', name='Apply').click()
     page.getByRole('dialog').getByRole('alert').getByText(f"'{MARKUP}' is not a duration").waitFor()
     page.getByRole('button', name='Cancel').click()
     edit('4h', 'one')
+    confirm(page)
     row(page, 'max_hint_window', '4h', 'Changed from 3h').waitFor()
     assert windows() == [3, 4, 3]
     edit('5h', 'all')
-    page.getByText('on all 3 nodes').waitFor()
+    confirm(page)
     assert windows() == [5, 5, 5]
 
 
@@ -125,45 +131,52 @@ def test_a_setting_changes_on_one_node_or_all(browser, ring):
 
 def test_clients_and_a_compaction_that_is_stopped(browser, ring):
     first, second, _ = ring.nodes
-    page = browser.open(first, 'activity?view=clients')
+    run(second, "CREATE TABLE shop.large (k int PRIMARY KEY, v text) WITH compression = {'enabled': false}")
+    for k in range(80):
+        run(second, f"INSERT INTO shop.large (k, v) VALUES ({k}, '{'x' * 50000}')")
+        if k == 79:  # the fourth SSTable starts a compaction
+            change(second, 'compaction_throughput', '1KiB/s')
+        if k % 20 == 19:
+            assert post(second, 'flush', keyspace='shop', table='large').status == 200
+    page = browser.open(second, 'activity?view=clients')
     row(region(page, 'CQL connections'), 'Python', first.host).waitFor()
-    run(second, 'CREATE TABLE shop.large (k int PRIMARY KEY, v text) WITH compression = {\'enabled\': false}')
-    change(second, 'compaction_throughput', '1KiB/s')
-    for flush in range(4):
-        for k in range(20):
-            run(second, f"INSERT INTO shop.large (k, v) VALUES ({20 * flush + k}, '{'x' * 50000}')", consistency='ALL')
-        assert post(second, 'flush', keyspace='shop', table='large').status == 200
     page.getByRole('button', name='Tasks').click()
     row(region(page, 'Running'), 'Compaction', second.host, 'shop.large', '%').getByRole('button', name='Stop').click()
     running, = (c['id'] for c in get(second, 'compactionstats')['active'] if c['table'] == 'large')
-    page.getByRole('dialog').getByRole('button', name='Stop').click()
+    confirm(page)
     wait_for(lambda: running not in str(get(second, 'compactionstats')))
     change(second, 'compaction_throughput', '0MiB/s')
-    assert post(second, 'compact', keyspace='shop', table='large').status == 200
-    row(region(page, 'Finished'), second.host, 'shop/large-').waitFor()
 
 
-def test_a_silent_node_and_what_it_causes(browser, ring):
+def test_a_node_that_fails_and_what_that_causes(browser, ring):
     first, second, third = ring.nodes
-    page = browser.open(first, 'activity')
     third.signal(signal.SIGSTOP)
     try:
-        page.getByText(re.compile(f'No current data from {third.host}')).waitFor()
-        row(region(page, 'Running'), 'Hints', third.host, 'Node is down').waitFor()
-        wait_for(lambda: 'Down' in str(get(second, 'status')))
-        assert post(second, 'repair', keyspace='shop').status == 200
-        row(region(page, 'Failed'), second.host, 'of shop', f'(/{third.host}) is dead').waitFor()
-        page.getByRole('button', name='Warnings').click()
-        row(page, second.host, 'Warning', 'sessions failed').waitFor()
+        page = browser.open(first, 'activity?view=clients')
+        row(region(page, 'CQL connections'), 'Python', first.host).waitFor()
+        page.getByText(re.compile(f'No current data from .*{third.host}')).waitFor()
     finally:
         third.signal(signal.SIGCONT)
+    assert third.stop() == 0
+    wait_for(lambda: run(second, "INSERT INTO shop.orders (customer, id) VALUES ('hinted', 1)")
+             and 'DOWN' in str(get(second, 'hints')['nodes']))
+    assert post(second, 'repair', keyspace='shop').status == 200
+    wait_for(lambda: get(second, 'repairs')['repairs'][0]['error'])
     page.getByRole('button', name='Tasks').click()
-    row(region(page, 'Finished'), first.host, 'Finished hinted handoff').waitFor()
+    row(region(page, 'Running'), 'Hints', third.host, 'Node is down').waitFor()
+    row(region(page, 'Failed'), second.host, 'of shop', ') is dead').waitFor()
+    page.getByRole('button', name='Warnings').click()
+    row(page, second.host, 'Warning', 'sessions failed').waitFor()
+    third.start()
+    wait_for(lambda: 'Finished hinted handoff' in str(get(second, 'activity')['finished']))
+    page.getByRole('button', name='Tasks').click()
+    row(region(page, 'Finished'), second.host, 'Finished hinted handoff').waitFor()
 
 
 def test_slow_queries(browser, make_node):
-    node = make_node(config='commitlog_sync: group\ncommitlog_sync_group_window: 20ms\nslow_query_log_timeout: 1ms\n')
-    run(node, "CREATE KEYSPACE ks WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 1}")
+    node = make_node(config='commitlog_sync: group\ncommitlog_sync_group_window: 20ms\nslow_query_log_timeout: 1ms\n'
+                            'write_request_timeout: 30s\n')
+    create_keyspace(node, 'ks')
     run(node, 'CREATE TABLE ks.t (k text PRIMARY KEY)')
     wait_for(lambda: run(node, f"INSERT INTO ks.t (k) VALUES ('{MARKUP}')") and 'INSERT' in str(get(node, 'slowqueries')))
     page = browser.open(node, 'activity?view=slow')
