@@ -2,9 +2,9 @@ defaults_dir = get_option('datadir') / 'ilion' / 'conf'
 install_data('cassandra.yaml', 'cassandra-env.sh', 'cassandra-rackdc.properties',
   'cassandra-topology.properties', 'commitlog_archiving.properties', 'log4j-server.properties',
   'logback.xml', 'logback-tools.xml', install_dir: defaults_dir)
+install_emptydir(get_option('sysconfdir') / 'ilion')
 # The operator's files stay as they are: only missing ones are copied from the defaults.
 meson.add_install_script('sh', '-ec', '''
-  mkdir -p "$DESTDIR$2"
   for file in "$DESTDIR$1"/*; do
     target=$DESTDIR$2/${file##*/}
     [ -e "$target" ] || [ -L "$target" ] || cp "$file" "$target"

@@ -1,4 +1,5 @@
 """meson install, the generated manual pages and completions, and what a node reports to systemd."""
+import json
 import os
 import re
 import signal
@@ -16,28 +17,28 @@ def run(*command):
     return done.stdout
 
 
-def install(destination):
-    """Returns the prefix."""
-    run('meson', 'install', '-C', require_program().parents[1], '--no-rebuild', '--destdir', destination)
-    return next(destination.rglob('libexec')).parent
-
-
 @pytest.fixture(scope='module')
 def prefix(tmp_path_factory):
-    path = install(tmp_path_factory.mktemp('with space'))
+    destination = tmp_path_factory.mktemp('with space')
+    run('meson', 'install', '-C', require_program().parents[1], '--no-rebuild', '--destdir', destination)
+    path = next(destination.rglob('libexec')).parent
     run(ROOT / 'debian/help-pages', path, '1.2.3')
     return path
 
 
 def test_installing_again_keeps_the_configuration(tmp_path):
-    defaults = install(tmp_path) / 'share/ilion/conf'
-    conf = next(tmp_path.rglob('etc/ilion'))
+    build, conf, defaults = tmp_path / 'build', tmp_path / 'opt/conf', tmp_path / 'opt/share/ilion/conf'
+    run('meson', 'setup', build, ROOT, '--prefix', tmp_path / 'opt')
+    for file in json.loads(run('meson', 'introspect', '--installed', build)):
+        if file.startswith(str(build)):  # an empty file stands in for each program
+            open(file, 'a').close()
+    run('meson', 'install', '-C', build, '--no-rebuild')
     missing, *edited = sorted(conf.iterdir())
     assert conf / 'cassandra.yaml' in edited
     missing.unlink()
     for file in edited:
         file.write_text('# edited\n')
-    install(tmp_path)
+    run('meson', 'install', '-C', build, '--no-rebuild')
     assert {file.read_text() for file in edited} == {'# edited\n'}
     assert missing.read_text() == (defaults / missing.name).read_text() == (ROOT / 'conf' / missing.name).read_text()
 
