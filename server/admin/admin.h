@@ -18,7 +18,8 @@ int co_fn admin_start(node *n, void (*stop)(void *arg), void *arg, admin **ret, 
 /* Starts sampling the node's figures for the dashboard. Not in a simulation: the history bypasses
  * env.h. NULL is fine, here and below. */
 void admin_keep_history(admin *a);
-/* Before the node stops: finishes the requests it has; later ones hear that the node is stopping. */
+/* Before the node stops: finishes the requests it has; later ones hear that the node is stopping.
+ */
 void co_fn admin_quiesce(admin *a);
 /* After the node stopped: closes the port, frees. Who sees the port closed knows that all is on
  * disk. Returns NULL. */

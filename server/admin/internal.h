@@ -116,7 +116,7 @@ bool address_is_own(const char *ip);
 int request_parse_query(admin_request *q, const char *query);
 int request_parse_json(admin_request *q, bytes body);
 int request_add_param(admin_request *q, bytes name, bytes value);
-bool request_is_text(bytes b); /* UTF-8 without NUL */
+bool request_is_text(bytes b);                                       /* UTF-8 without NUL */
 const char *request_param(const admin_request *q, const char *name); /* the first; NULL: absent */
 bool request_flag(const admin_request *q, const char *name);         /* is it "true"? */
 

@@ -11,6 +11,8 @@ enum {
     WRITE_BUFFER_BYTES = 64 << 10,
     /* LevelDB's LOG and MANIFEST grow until the database is opened again. */
     REOPEN_AFTER_ADDS = 86400 / HISTORY_STEP_S,
+    /* What was read stays mapped into memory until then, too. */
+    REOPEN_AFTER_READ_ADDS = 60 / HISTORY_STEP_S,
 };
 
 /* Each step is a multiple of those before it. */
@@ -24,8 +26,9 @@ struct history {
     leveldb_options_t *options;
     leveldb_readoptions_t *reading;
     leveldb_writeoptions_t *writing;
-    leveldb_t *db; /* NULL: closed */
-    unsigned adds; /* since it was opened */
+    leveldb_t *db;       /* NULL: closed */
+    unsigned adds;       /* since it was opened */
+    unsigned release_at; /* a value of adds; 0: it was not read */
 };
 
 /* ---- windows ---- */
@@ -62,7 +65,7 @@ static void close_database(history *h)
     if (h->db)
         leveldb_close(h->db);
     h->db = NULL;
-    h->adds = 0;
+    h->adds = h->release_at = 0;
 }
 
 static bool open_database(history *h, char **why)
@@ -157,7 +160,8 @@ static void add_to_tier(history *h, unsigned tier, int64_t time_s, sample sum, c
 int history_add(history *h, int64_t time_s, const sample *s, err_info *err)
 {
     char *why = NULL;
-    if (++h->adds == REOPEN_AFTER_ADDS)
+    h->adds++;
+    if (h->adds == REOPEN_AFTER_ADDS || h->adds == h->release_at)
         close_database(h);
     int r = ensure_open(h, err);
     for (unsigned i = 0; i < ARRAY_LEN(tiers) && r == 0 && !why; i++)
@@ -199,6 +203,7 @@ int history_read(history *h, const history_window *w, buf *out, err_info *err)
     int r = ensure_open(h, err);
     if (r < 0)
         return r;
+    h->release_at = h->adds + REOPEN_AFTER_READ_ADDS;
     leveldb_iterator_t *at = leveldb_create_iterator(h->db, h->reading);
     for (unsigned i = 0; i < w->points; i++) {
         sample sum = {0};

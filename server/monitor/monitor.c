@@ -93,7 +93,8 @@ static void co_fn keep_sampling(void *arg)
 
 void monitor_start_sampling(monitor *m)
 {
-    char *directory autofree = xprintf("%s/history", m->admin->node->config->saved_caches_directory);
+    char *directory autofree =
+        xprintf("%s/history", m->admin->node->config->saved_caches_directory);
     m->history = history_new(m->admin->home, directory);
     monitor_spawn(m, keep_sampling, m);
 }

@@ -3,8 +3,8 @@
 #include "server/monitor/monitor.h"
 
 enum {
-    WATCHED_US = 10000000,   /* after a poll, a page counts as open */
-    FIRST_WAIT_US = 250000,  /* a page that opens waits for fresh reports */
+    WATCHED_US = 10000000,  /* after a poll, a page counts as open */
+    FIRST_WAIT_US = 250000, /* a page that opens waits for fresh reports */
     PASSWORD_EVERY_US = 4000000,
     PASSWORD_READ_US = 2000000,
 };
@@ -58,10 +58,10 @@ int co_fn admin_overview(admin_request *q)
         json_t *nodes = json_object_get(q->json, "nodes");
         for (unsigned i = 0; i < r->n_endpoints; i++)
             describe(q->admin->monitor, &r->endpoints[i], json_array_get(nodes, i));
-        json_t *head =
-            json_pack("{s:s, s:s, s:I, s:o}", "cluster_name", n->info.cluster_name, "local",
-                      r->endpoints[r->local].address, "now_ms",
-                      (json_int_t)(env_now_us(n->home) / 1000), "verdict", verdict_json(q, r, nodes));
+        json_t *head = json_pack("{s:s, s:s, s:I, s:o}", "cluster_name", n->info.cluster_name,
+                                 "local", r->endpoints[r->local].address, "now_ms",
+                                 (json_int_t)(env_now_us(n->home) / 1000), "verdict",
+                                 verdict_json(q, r, nodes));
         json_object_update_new(head, q->json);
         q->json = head;
     }

@@ -205,8 +205,8 @@ static int find_target(admin_request *q, const char *name, const char **ret)
         *ret = i == r->local ? NULL : arena_strdup(&q->arena, e->address);
         return 0;
     }
-    return err_set(&q->err, ERR_NOT_FOUND,
-                   "No node of the cluster has the address or host ID '%s'", name);
+    return err_set(&q->err, ERR_NOT_FOUND, "No node of the cluster has the address or host ID '%s'",
+                   name);
 }
 
 int relay_take_target(admin_request *q, const char **ret)

@@ -80,15 +80,16 @@ static bool add_samples(point *points, unsigned n, bytes answer)
 
 static void add_number(admin_request *q, const char *name, int64_t value)
 {
-    q->params[q->n_params++] = (admin_param){name, arena_printf(&q->arena, "%lld", (long long)value)};
+    q->params[q->n_params++] =
+        (admin_param){name, arena_printf(&q->arena, "%lld", (long long)value)};
 }
 
 static int co_fn fetch(merge *x, const endpoint *e, admin_request *q)
 {
-    static const char *const unasked[] = {
-        [CONTACT_SILENT] = "does not answer",
-        [CONTACT_DOWN] = "is down",
-        [CONTACT_UNSUPPORTED] = "runs an earlier release, or has admin_port: 0"};
+    static const char *const unasked[] = {[CONTACT_SILENT] = "does not answer",
+                                          [CONTACT_DOWN] = "is down",
+                                          [CONTACT_UNSUPPORTED] =
+                                              "runs an earlier release, or has admin_port: 0"};
     const char *why = unasked[reports_contact(q->admin->monitor, e)];
     if (why)
         return err_set(&q->err, ERR_UNAVAILABLE, "Node %s %s", e->address, why);

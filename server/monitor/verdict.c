@@ -21,8 +21,8 @@ static json_t *add_reason(verdict *v, level l, const char *kind, const char *tex
                           const char *advice)
 {
     json_t *reason =
-        json_pack("{s:s, s:s, s:s+, s:s, s:[], s:[]}", "kind", kind, "level", level_names[l], "text",
-                  text, ".", "advice", advice, "nodes", "keyspaces");
+        json_pack("{s:s, s:s, s:s+, s:s, s:[], s:[]}", "kind", kind, "level", level_names[l],
+                  "text", text, ".", "advice", advice, "nodes", "keyspaces");
     json_array_append_new(v->reasons[l], reason);
     return reason;
 }
@@ -64,9 +64,10 @@ static double percent(const json_t *part, const json_t *whole)
 
 static double fullest_disk_percent(const subject *s)
 {
-    return fmax(
-        percent(reported(s, "figures", "disk_used_bytes"), reported(s, "figures", "disk_total_bytes")),
-        percent(reported(s, "commitlog_disk", "bytes"), reported(s, "commitlog_disk", "total_bytes")));
+    return fmax(percent(reported(s, "figures", "disk_used_bytes"),
+                        reported(s, "figures", "disk_total_bytes")),
+                percent(reported(s, "commitlog_disk", "bytes"),
+                        reported(s, "commitlog_disk", "total_bytes")));
 }
 
 static bool has_full_disk(const subject *s)
@@ -234,7 +235,8 @@ static void report_shortfall(verdict *v, const shortfall *s, json_t *keyspaces)
     const char *first = json_string_value(json_array_get(keyspaces, 0));
     const char *text = arena_printf(
         a, "%s no %s for %.0f %% of the token ring",
-        n == 1 ? arena_printf(a, "Keyspace %s has", first) : arena_printf(a, "%zu keyspaces have", n),
+        n == 1 ? arena_printf(a, "Keyspace %s has", first)
+               : arena_printf(a, "%zu keyspaces have", n),
         s->quorum ? "quorum" : arena_printf(a, "local quorum in data center %s", s->dc),
         fmax(1, 100 * (s->quorum ? s->quorum : s->local_quorum)));
     const char *advice =
@@ -316,6 +318,6 @@ json_t *co_fn verdict_json(admin_request *q, const ring *r, const json_t *nodes)
     json_array_extend(reasons, v.reasons[LEVEL_WARNING]);
     json_decref(v.reasons[LEVEL_WARNING]);
     const json_t *worst = json_object_get(json_array_get(reasons, 0), "level");
-    return json_pack("{s:s, s:s?, s:o}", "level", worst ? json_string_value(worst) : "ok", "summary",
-                     summary_of(&v, reasons), "reasons", reasons);
+    return json_pack("{s:s, s:s?, s:o}", "level", worst ? json_string_value(worst) : "ok",
+                     "summary", summary_of(&v, reasons), "reasons", reasons);
 }
