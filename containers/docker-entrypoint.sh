@@ -1,0 +1,114 @@
+#!/usr/bin/env bash
+# The image's entry point: writes the CASSANDRA_* variables into the configuration in
+# $CASSANDRA_CONF and starts the node. Any other command runs unchanged. See docs/containers.md.
+set -euo pipefail
+
+conf=${CASSANDRA_CONF:-/etc/ilion}
+data=${ILION_DATA_DIR:-/var/lib/ilion}
+yaml_keys=(broadcast_address broadcast_rpc_address cluster_name endpoint_snitch listen_address
+    num_tokens rpc_address start_rpc)
+
+say() { printf 'docker-entrypoint.sh: %s\n' "$*" >&2; }
+fail() { say "$@"; exit 1; }
+
+own_address() {
+    local address
+    for address in $(hostname --all-ip-addresses) 127.0.0.1; do
+        [[ $address == 169.254.* ]] || break
+    done
+    echo "$address"
+}
+
+# replace FILE REGEX LINE: LINE takes the place of what REGEX and the rest of its line match, or is
+# appended. The file is rewritten in place, because it may be a mount point.
+replace() {
+    local line text= found=
+    while IFS= read -r line || [[ $line ]]; do
+        if [[ $line =~ $2 ]]; then
+            line=${BASH_REMATCH[1]}$3 found=yes
+        fi
+        text+=$line$'\n'
+    done <"$1"
+    [[ $found ]] || text+=$3$'\n'
+    printf %s "$text" >"$1"
+}
+
+# Single quotes keep any value text. Numbers and booleans stay bare for other readers of the file.
+quoted() {
+    if [[ $1 == num_tokens || $1 == start_rpc ]] && [[ $2 =~ ^[a-zA-Z0-9]+$ ]]; then
+        printf %s "$2"
+    else
+        printf "'%s'" "${2//\'/\'\'}"
+    fi
+}
+
+set_defaults() {
+    : "${CASSANDRA_RPC_ADDRESS=0.0.0.0}" "${CASSANDRA_LISTEN_ADDRESS=auto}"
+    if [[ $CASSANDRA_LISTEN_ADDRESS == auto ]]; then CASSANDRA_LISTEN_ADDRESS=$(own_address); fi
+    : "${CASSANDRA_BROADCAST_ADDRESS=$CASSANDRA_LISTEN_ADDRESS}"
+    if [[ $CASSANDRA_BROADCAST_ADDRESS == auto ]]; then CASSANDRA_BROADCAST_ADDRESS=$(own_address); fi
+    : "${CASSANDRA_BROADCAST_RPC_ADDRESS:=$CASSANDRA_BROADCAST_ADDRESS}"
+    if [[ $CASSANDRA_BROADCAST_RPC_ADDRESS == auto ]]; then CASSANDRA_BROADCAST_RPC_ADDRESS=$(own_address); fi
+    # docker run --link NAME:cassandra sets CASSANDRA_NAME.
+    if [[ -v CASSANDRA_NAME ]]; then : "${CASSANDRA_SEEDS:=cassandra}"; fi
+    : "${CASSANDRA_SEEDS:=$CASSANDRA_BROADCAST_ADDRESS}"
+}
+
+write_yaml() {
+    local yaml=$conf/cassandra.yaml seeds='^([ -]*)seeds:' key name
+    for key in "${yaml_keys[@]}"; do
+        name=CASSANDRA_${key^^}
+        if [[ ${!name:-} ]]; then replace "$yaml" "^()$key:" "$key: $(quoted "$key" "${!name}")"; fi
+    done
+    [[ $CASSANDRA_SEEDS ]] || return 0
+    if grep -Eq "$seeds" "$yaml"; then
+        replace "$yaml" "$seeds" "seeds: $(quoted seeds "$CASSANDRA_SEEDS")"
+    elif grep -q '^seed_provider:' "$yaml"; then
+        fail "cannot set the seeds in $yaml; give 'seeds:' a line of its own"
+    else
+        printf '%s\n' 'seed_provider:' '  - class_name: org.apache.cassandra.locator.SimpleSeedProvider' \
+            '    parameters:' "      - seeds: $(quoted seeds "$CASSANDRA_SEEDS")" >>"$yaml"
+    fi
+}
+
+write_rackdc() {
+    local file=$conf/cassandra-rackdc.properties key name
+    for key in dc rack; do
+        name=CASSANDRA_${key^^}
+        [[ ${!name:-} ]] || continue
+        : >>"$file"
+        replace "$file" "^()$key *[=:]" "$key=${!name//\\/\\\\}"
+        grep -Eq '^endpoint_snitch:.*(GossipingPropertyFile|Ec2|Cloud)' "$conf/cassandra.yaml" ||
+            say "$name has no effect without CASSANDRA_ENDPOINT_SNITCH=GossipingPropertyFileSnitch"
+    done
+}
+
+configure() {
+    local key name given=
+    for key in "${yaml_keys[@]}" seeds dc rack; do
+        name=CASSANDRA_${key^^}
+        [[ ${!name:-} != *[[:cntrl:]]* ]] || fail "$name contains a line break or another control character"
+        given=${!name:+$name}${given:+ $given}
+    done
+    [[ -f $conf/cassandra.yaml ]] || fail "$conf/cassandra.yaml does not exist"
+    if [[ -w $conf/cassandra.yaml ]]; then
+        set_defaults
+        write_yaml
+        write_rackdc
+    elif [[ $given ]]; then
+        fail "$conf/cassandra.yaml is read-only. Mount it writable, or unset" $given
+    fi
+}
+
+if (($# == 0)) || [[ $1 == -* ]]; then set -- cassandra -f "$@"; fi
+[[ $1 == cassandra ]] || exec "$@"
+
+if [[ $data != /var/lib/cassandra ]] && mountpoint -q /var/lib/cassandra; then
+    fail "a volume is mounted at /var/lib/cassandra, but the data is in $data. Mount it there"
+fi
+configure
+if ((EUID == 0)) && [[ $conf == /etc/ilion ]]; then
+    # A new volume belongs to root. The launcher then runs the node as the data's owner.
+    find "$data" /var/log/ilion ! -user ilion -exec chown --no-dereference ilion:ilion {} +
+fi
+exec "$@"

@@ -1,0 +1,96 @@
+"""The image's entry point, run without a container, and what the container files must agree on."""
+import os
+import shutil
+import subprocess
+
+import pytest
+
+from conftest import ROOT
+from test_nodetool import get
+from test_ring import Ring
+
+yaml = pytest.importorskip('yaml', reason='python3-yaml is not installed')
+ENTRYPOINT = ROOT / 'containers' / 'docker-entrypoint.sh'
+
+
+@pytest.fixture
+def run(tmp_path):
+    """Runs the entry point on the shipped configuration. `cassandra` prints its arguments."""
+    shutil.copytree(ROOT / 'conf', tmp_path / 'conf')
+    for name, script in ('cassandra', 'echo "$@"'), ('hostname', 'echo 169.254.0.9 10.1.2.3 10.9.9.9'):
+        (tmp_path / name).write_text(f'#!/bin/sh\n{script}\n')
+        (tmp_path / name).chmod(0o755)
+
+    def run(*args, **variables):
+        environment = {f'CASSANDRA_{k}': v for k, v in variables.items()}
+        environment |= {'PATH': f'{tmp_path}:{os.defpath}', 'CASSANDRA_CONF': str(tmp_path / 'conf')}
+        done = subprocess.run([ENTRYPOINT, *args], env=environment, capture_output=True, text=True, timeout=60)
+        done.conf = yaml.safe_load((tmp_path / 'conf' / 'cassandra.yaml').read_text())
+        done.seeds = done.conf['seed_provider'][0]['parameters'][0]['seeds']
+        return done
+
+    return run
+
+
+def test_defaults(run):
+    done = run('-Dx=y')
+    assert done.stdout == '-f -Dx=y\n' and done.seeds == '10.1.2.3' and done.conf['rpc_address'] == '0.0.0.0'
+    assert {done.conf[f'{key}_address'] for key in ('listen', 'broadcast', 'broadcast_rpc')} == {'10.1.2.3'}
+
+
+def test_a_second_start_replaces_the_values(run):
+    run(LISTEN_ADDRESS='10.0.0.1', SEEDS='a,b')
+    done = run(BROADCAST_ADDRESS='192.0.2.1', NUM_TOKENS='4', START_RPC='false')
+    assert (done.conf['listen_address'], done.conf['broadcast_rpc_address'], done.seeds) == (
+        '10.1.2.3', '192.0.2.1', '192.0.2.1')
+    assert (done.conf['num_tokens'], done.conf['start_rpc']) == (4, False)
+    assert run(NAME='/web/cassandra').seeds == 'cassandra'
+
+
+@pytest.mark.parametrize('text', ['no', '007', 'a: b # c', "it's \"x\" & \\1 / $(id) `id` %s *", '[ü]'])
+def test_values_stay_text(run, text):
+    done = run(CLUSTER_NAME=text, SEEDS=text)
+    assert done.conf['cluster_name'] == done.seeds == text
+
+
+def test_what_cannot_be_applied_is_reported(run):
+    done = run(CLUSTER_NAME='a\nauthenticator: x')
+    assert done.returncode == 1 and 'CASSANDRA_CLUSTER_NAME contains a line break' in done.stderr
+    assert 'CASSANDRA_DC has no effect' in run(DC='east').stderr
+    assert run(DC='east', ENDPOINT_SNITCH='GossipingPropertyFileSnitch').stderr == ''
+
+
+def test_other_commands_run_unchanged(run):
+    done = run('echo', 'hello', CLUSTER_NAME='x')
+    assert done.stdout == 'hello\n' and done.conf['cluster_name'] == 'Test Cluster'
+
+
+def test_a_node_starts_with_the_variables(tmp_path):
+    ring = Ring(2)
+    node = ring.nodes[1]
+    (tmp_path / 'cassandra').symlink_to(node.path)
+    command = node.command()
+    node.command = lambda: [ENTRYPOINT, *command[2:]]
+    node.environment |= {
+        'PATH': f'{tmp_path}:{os.defpath}', 'CASSANDRA_CONF': f'{node.dir}/conf', 'CASSANDRA_CLUSTER_NAME': "O'Neil: #1",
+        'CASSANDRA_LISTEN_ADDRESS': node.host, 'CASSANDRA_RPC_ADDRESS': node.host, 'CASSANDRA_DC': 'east\\1',
+        'CASSANDRA_RACK': 'r 1', 'CASSANDRA_ENDPOINT_SNITCH': 'GossipingPropertyFileSnitch'}
+    try:
+        node.start()
+        assert get(node, 'settings')['cluster_name'] == "O'Neil: #1"
+        status = ring.nodetool(node, 'status')
+        assert 'Datacenter: east\\1\n' in status and ' r 1' in status
+        assert node.stop() == 0
+    finally:
+        ring.remove()
+
+
+def test_the_examples_set_only_variables_that_act(run):
+    compose = yaml.safe_load((ROOT / 'containers' / 'compose.yaml').read_text())
+    *_, statefulset = yaml.safe_load_all((ROOT / 'containers' / 'kubernetes.yaml').read_text())
+    pod = {v['name']: v.get('value', '10.4.4.4') for v in statefulset['spec']['template']['spec']['containers'][0]['env']}
+    for variables in compose['services']['node3']['environment'], pod:
+        variables = {name.removeprefix('CASSANDRA_'): value for name, value in variables.items()}
+        done = run(**variables)
+        assert done.stderr == '' and done.seeds == variables.pop('SEEDS')
+        assert all(done.conf[name.lower()] == value for name, value in variables.items() if name not in ('DC', 'RACK'))
