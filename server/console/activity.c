@@ -1,7 +1,7 @@
 /* activity.c: background work, slow queries and recent warnings of this node. */
 #include "base/log_history.h"
 #include "base/must.h"
-#include "server/admin/internal.h"
+#include "server/console/closed.h"
 
 static json_t *log_list_json(admin_request *q, log_list which)
 {
@@ -75,7 +75,14 @@ int co_fn admin_slow_queries(admin_request *q)
     return list_slow_queries(q, false);
 }
 
+/* Values are table data, which a caller without a login gets only where CQL would give it. */
 int co_fn admin_slow_query_values(admin_request *q)
 {
+    const char *why = q->rq.user ? NULL : console_why_closed(q);
+    if (!q->rq.user && node_asks_login(q->node))
+        return err_set(&q->err, ERR_BAD_CREDENTIALS, "The values of slow queries require a login%s",
+                       access_has_logins(q->node) ? "" : ", which admin_login: never rules out");
+    if (why)
+        return err_set(&q->err, ERR_UNAUTHORIZED, "The values of slow queries are hidden: %s", why);
     return list_slow_queries(q, true);
 }

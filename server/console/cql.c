@@ -8,41 +8,20 @@
 #include "cql/parse/passwords.h"
 #include "server/admin/role.h"
 #include "server/audit/request.h"
+#include "server/console/closed.h"
 #include "server/console/result.h"
 
 enum { PAGE_SIZE = 100, PAGE_SIZE_MAX = 5000 };
 
-/* ---- no more than the native protocol's port gives ---- */
-
-/* With logins, the role has been allowed to use the management port from where it is. */
-static bool reaches_native_port(const admin_request *q)
+static int co_fn check_caller(admin_request *q)
 {
-    const config *c = q->node->config;
-    const char *own = c->admin_address ? c->admin_address : c->listen_address;
-    return q->rq.user || address_is_own(stream_peer_ip(q->connection->stream)) ||
-           strcmp(c->rpc_address, own) == 0 || strcmp(c->rpc_address, "::") == 0 ||
-           (strcmp(c->rpc_address, "0.0.0.0") == 0 && !strchr(own, ':'));
-}
-
-static int refuse_relay(admin_request *q)
-{
-    return err_set(&q->err, ERR_INVALID,
-                   "CQL statements are not relayed. Open the dashboard of that node");
-}
-
-static int check_port(admin_request *q)
-{
-    const config *c = q->node->config;
-    const char *why = NULL;
-    if (!c->admin_cql_console)
-        why = "it is turned off (admin_cql_console_enabled)";
-    else if (c->client_encryption && c->client_require_client_auth)
-        why = "CQL clients need certificates, which the management port does not check. Use cqlsh";
-    else if (c->client_encryption && !c->client_encryption_optional && !q->connection->secure)
-        why = "CQL clients must use TLS. Enable admin_encryption_options and use https://";
-    else if (!reaches_native_port(q))
-        why = "this node has no authenticator and serves CQL on another address (rpc_address). "
-              "Use the console from the node's machine, or enable an authenticator";
+    if (!q->connection)
+        return err_set(&q->err, ERR_INVALID,
+                       "CQL statements are not relayed. Open the dashboard of that node");
+    int r = access_require_role(q);
+    if (r < 0)
+        return r;
+    const char *why = console_why_closed(q);
     if (why)
         return err_set(&q->err, ERR_UNAUTHORIZED, "The CQL console is not available: %s", why);
     if (!q->node->native_running)
@@ -166,9 +145,7 @@ int co_fn admin_cql(admin_request *q)
 {
     cql_client client = {0};
     query o;
-    int r = q->connection ? access_require_role(q) : refuse_relay(q);
-    if (r == 0)
-        r = check_port(q);
+    int r = check_caller(q);
     if (r == 0)
         r = read_query(q, &o, &client);
     if (r < 0)

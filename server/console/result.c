@@ -30,11 +30,7 @@ static int co_fn put_value(buf *out, request *rq, const type *t, bytes value)
     if (r < 0)
         return r;
     buf text = {0};
-    type_print(&text, t, value, false);
-    if (!unicode_is_valid(buf_view(&text))) { /* text that an old client stored unchecked */
-        text.n = 0;
-        type_print(&text, type_native(TYPE_BLOB), value, false);
-    }
+    type_print(&text, t, value, false); /* in hexadecimal if it is malformed, or not UTF-8 */
     json_write_string(out, buf_view(&text));
     buf_done(&text);
     return out->n > RESULT_JSON_MAX ? too_large(rq) : 0;

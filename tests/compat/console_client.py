@@ -7,7 +7,7 @@ from admin_client import ask
 MARKUP = '<img src=x onerror=alert(1)>&amp;'
 
 
-def post(node: Any, path: str, login: Any = None, tls: Any = None, **params: Any) -> Any:
+def post(node: Any, path: str, /, login: Any = None, tls: Any = None, **params: Any) -> Any:
     return ask(node, f'POST /api/v1/{path}', login, {'Content-Type': 'application/json'}, json.dumps(params), tls)
 
 

@@ -50,7 +50,7 @@ def recorded(node, request, words, path='slowqueries'):
     """Repeats the request until it is listed: the rate of entries is limited."""
     def find():
         request()
-        return [q for q in get(node, path)['queries'] if words in q['statement']]
+        return [q for q in get(node, path, ROOT_LOGIN)['queries'] if words in q['statement']]
     return wait_for(find)[0]
 
 
@@ -62,13 +62,14 @@ def test_slow_statements_show_values_only_to_those_who_may_read_them(node, root)
     shown = get(node, 'slowqueries', MONITOR)
     assert shown['timeout_ms'] == 1 and shown['queries'][0]['statement'] == 'INSERT INTO ks.t (k, v) VALUES (?, ?)'
     assert ask(node, 'GET /api/v1/slowqueries/values', MONITOR).status == 403
+    assert ask(node, 'GET /api/v1/slowqueries/values').status == 401
     assert 'Slow query: <INSERT INTO ks.t (k, v) VALUES (?, ?)>' in log_of(node) and 'private' not in log_of(node)
 
 
 def test_slow_statements_show_no_password_and_no_system_data(node, root):
     recorded(node, lambda: root.execute("ALTER ROLE monitor WITH PASSWORD = 'a' /* opensesame */"), 'ALTER ROLE')
     recorded(node, lambda: root.execute("DELETE FROM system_auth.role_members WHERE role = 'opensesame'"), 'role_members')
-    assert 'opensesame' not in str(get(node, 'slowqueries/values')) + log_of(node)
+    assert 'opensesame' not in str(get(node, 'slowqueries/values', ROOT_LOGIN)) + log_of(node)
 
 
 def test_prepared_statements_batches_and_the_console(node, root):

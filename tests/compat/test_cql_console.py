@@ -133,6 +133,13 @@ def test_the_answer_is_charged_to_the_memory_budget(plain):
     assert len(run(plain, f"SELECT {', '.join(['v'] * 20)} FROM ks.large")['rows'][0]) == 20
 
 
+def test_a_page_is_limited(locked):
+    run(locked, 'CREATE TABLE shop.large (k int PRIMARY KEY, v text)', ROOT_LOGIN)
+    run(locked, f"INSERT INTO shop.large (k, v) VALUES (1, '{'x' * 50000}')", ROOT_LOGIN)
+    answer = attempt(locked, f"SELECT {', '.join(['v'] * 400)} FROM shop.large", ROOT_LOGIN)
+    assert answer.status == 400 and 'smaller page size' in answer.json['error']
+
+
 def test_other_sites_run_nothing(plain):
     for header in {'Origin': 'http://evil.example'}, {'Sec-Fetch-Site': 'cross-site'}, {'Host': 'rebound.example'}:
         assert ask(plain, 'POST /api/v1/cql?statement=USE+ks', None, header).status == 403
@@ -205,7 +212,7 @@ def test_client_encryption_is_not_bypassed(make_node, tmp_path, options, over_tl
     trusted = certificate(tmp_path, 'node')
     node = make_node(config='admin_encryption_options: {enabled: true, optional: true}\nclient_encryption_options: {enabled: true, '
                             f'keystore: {tmp_path}/node.p12, keystore_password: secret, truststore: {trusted}{options}}}\n')
-    assert refusal(node)[0] == 403
+    assert refusal(node)[0] == ask(node, 'GET /api/v1/slowqueries/values').status == 403
     assert refusal(node, tls=ssl.create_default_context(cafile=trusted))[0] == over_tls
 
 

@@ -69,6 +69,10 @@ def test_statements_results_and_paging(browser, ring):
     page.getByText('Skipped the remaining 1 statement.').waitFor()
 
 
+def test_statements_are_not_relayed(ring):
+    wait_for(lambda: 'not relayed' in post(ring.nodes[0], 'cql', statement='USE shop', node=ring.nodes[1].host).text)
+
+
 def test_a_trace_has_a_lane_for_each_node(browser, ring):
     page = browser.open(ring.nodes[0], 'console?statement=SELECT+*+FROM+shop.orders+WHERE+customer+%3D+%27none%27')
     page.getByLabel('Consistency').selectOption('ALL')

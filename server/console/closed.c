@@ -1,0 +1,29 @@
+#include "server/console/closed.h"
+
+/* A role has been allowed to use the management port from where it is. */
+static bool reaches_cql_port(const admin_request *q)
+{
+    const config *c = q->node->config;
+    const char *own = c->admin_address ? c->admin_address : c->listen_address;
+    bool local = q->connection && address_is_own(stream_peer_ip(q->connection->stream));
+    return q->rq.user || local || strcmp(c->rpc_address, own) == 0 ||
+           strcmp(c->rpc_address, "::") == 0 ||
+           (strcmp(c->rpc_address, "0.0.0.0") == 0 && !strchr(own, ':'));
+}
+
+const char *console_why_closed(const admin_request *q)
+{
+    const config *c = q->node->config;
+    bool secure = q->connection && q->connection->secure;
+    if (!c->admin_cql_console)
+        return "admin_cql_console_enabled is false";
+    if (c->client_encryption && c->client_require_client_auth)
+        return "CQL clients need certificates, which the management port does not check";
+    if (c->client_encryption && !c->client_encryption_optional && !secure)
+        return "CQL clients must use TLS. Enable admin_encryption_options, and open this node's "
+               "dashboard with https://";
+    if (!reaches_cql_port(q))
+        return "this node has no authenticator and serves CQL on another address (rpc_address). "
+               "Open the dashboard on the node's machine, or enable an authenticator";
+    return NULL;
+}

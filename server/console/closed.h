@@ -1,0 +1,7 @@
+/* closed.h: the management port shows table data only to callers that the CQL port would admit. */
+#pragma once
+#include "server/admin/internal.h"
+
+/* Why the CQL port's address or encryption keeps this caller out, or the operator does; else NULL.
+ * Logins and permissions are checked elsewhere. */
+const char *console_why_closed(const admin_request *q);
