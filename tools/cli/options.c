@@ -9,7 +9,7 @@ const char cli_usage[] =
     "\n"
     "The shell of Cassandra's first years, over Thrift: keyspaces, column families, rows.\n"
     "\n"
-    "  -h, --host HOSTNAME         127.0.0.1\n"
+    "  -h, --host HOSTNAME         the node on this machine\n"
     "  -p, --port PORT             9160\n"
     "  -k, --keyspace KEYSPACE     use it at once\n"
     "  -u, --username USERNAME     \n"
@@ -123,7 +123,7 @@ static int set(int c, const char *value, cli_options *o, err_info *e)
 int cli_options_read(int argc, char **argv, cli_options *ret, err_info *e)
 {
     int c;
-    *ret = (cli_options){.host = "127.0.0.1", .port = 9160};
+    *ret = (cli_options){.port = 9160};
     optind = 0;
     opterr = 0;
     for (int before = 1;

@@ -90,14 +90,17 @@ int run_snapshot(const command *c, session *s, err_info *err)
     query_add(&query, "tag", tag);
     if (o->skip_flush)
         query_add(&query, "skip_flush", "true");
+    if (o->ttl)
+        query_add(&query, "ttl", o->ttl);
     int r = add_tables(&query, &said, o, err);
     if (r == 0)
         r = act(s, &query, err);
     if (r == 0)
         buf_printf(&s->out,
                    "Requested creating snapshot(s) for %.*s with snapshot name [%s] and options "
-                   "{skipFlush=%s}\nSnapshot directory: %s\n",
-                   (int)said.n, buf_view(&said).p, tag, o->skip_flush ? "true" : "false", tag);
+                   "{skipFlush=%s%s%s}\nSnapshot directory: %s\n",
+                   (int)said.n, buf_view(&said).p, tag, o->skip_flush ? "true" : "false",
+                   o->ttl ? ", ttl=" : "", o->ttl ? o->ttl : "", tag);
     buf_done(&said);
     buf_done(&query);
     return r;
@@ -131,7 +134,7 @@ int run_clear_snapshot(const command *c, session *s, err_info *err)
 
 /* ---- listsnapshots ---- */
 
-enum { COLUMNS = 6, CELL = 40 };
+enum { COLUMNS = 7, CELL = 40 };
 
 static void time_text(long long ms, char out[CELL])
 {
@@ -143,11 +146,19 @@ static void time_text(long long ms, char out[CELL])
         strcpy(out, "-");
 }
 
+static bool any_expires(const json_t *snapshots)
+{
+    for (size_t i = 0; i < json_array_size(snapshots); i++)
+        if (field_int(json_array_get(snapshots, i), "expires_ms"))
+            return true;
+    return false;
+}
+
 void format_snapshots(buf *out, const json_t *answer)
 {
-    static const char *const head[COLUMNS] = {"Snapshot name",      "Keyspace name",
-                                              "Column family name", "True size",
-                                              "Size on disk",       "Creation time"};
+    static const char *const head[COLUMNS] = {
+        "Snapshot name", "Keyspace name", "Column family name", "True size",
+        "Size on disk",  "Creation time", "Expiration time"};
     const json_t *list = json_object_get(answer, "snapshots");
     size_t n = json_array_size(list), i;
     double total = 0;
@@ -157,23 +168,25 @@ void format_snapshots(buf *out, const json_t *answer)
         buf_str(out, "There are no snapshots\n");
         return;
     }
-    const char **cells = xmalloc((n + 1) * COLUMNS * sizeof *cells);
-    char(*texts)[3][CELL] = xmalloc(n * sizeof *texts);
-    memcpy(cells, head, sizeof head);
+    size_t columns = any_expires(list) ? COLUMNS : COLUMNS - 1;
+    const char **cells = xmalloc((n + 1) * columns * sizeof *cells);
+    char(*texts)[4][CELL] = xmalloc(n * sizeof *texts);
+    memcpy(cells, head, columns * sizeof *head);
     json_array_foreach(list, i, one)
     {
-        const char **row = cells + (i + 1) * COLUMNS;
+        const char **row = cells + (i + 1) * columns;
         total += field_real(one, "true_bytes");
         format_size(field_real(one, "true_bytes"), texts[i][0]);
         format_size(field_real(one, "bytes"), texts[i][1]);
         time_text(field_int(one, "created_ms"), texts[i][2]);
+        time_text(field_int(one, "expires_ms"), texts[i][3]);
         row[0] = field_str(one, "tag");
         row[1] = field_str(one, "keyspace");
         row[2] = field_str(one, "table");
-        for (int k = 0; k < 3; k++)
+        for (size_t k = 0; k < columns - 3; k++)
             row[3 + k] = texts[i][k];
     }
-    format_table(out, cells, n + 1, COLUMNS);
+    format_table(out, cells, n + 1, columns);
     char sum[32];
     format_size(total, sum);
     buf_printf(out, "\nTotal TrueDiskSpaceUsed: %s\n\n", sum);
