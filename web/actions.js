@@ -9,11 +9,14 @@ const REPAIR_POLL_MS = 1000;
 
 // ---- running ----
 
+// The cause, without the list of token ranges that precedes it.
+const repairFailure = (lines) => (lines.find((line) => /fail/i.test(line)) ?? lines.at(-1)).replace(/.* failed with error /, '');
+
 async function repairKeyspace(params) {
   const { number } = await api.post('repair', params);
   while (number) { // 0: there is no other replica
     const { state, lines } = await api.get('repair', { node: params.node, number });
-    if (state === 'failed') throw new Error(lines.find((line) => /fail/i.test(line)) ?? lines.at(-1));
+    if (state === 'failed') throw new Error(repairFailure(lines));
     if (state === 'completed') return;
     await new Promise((resolve) => setTimeout(resolve, REPAIR_POLL_MS));
   }

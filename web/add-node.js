@@ -1,17 +1,17 @@
 // Instructions for a new machine, and the progress of its bootstrap: #/nodes/add.
 import { maintenanceDialog } from './actions.js';
 import * as api from './api.js';
-import { groupBy, nodeLink, streamMeter } from './cluster.js';
+import { groupBy, isLoopback, nodeLink, streamMeter } from './cluster.js';
 import { fill, h } from './dom.js';
+import * as format from './format.js';
 import { badge, button, card, codeBlock, crumbs, empty, field, heading, notice, options } from './widgets.js';
 
 // What a new node copies from the node that serves this page.
 const SHARED = ['num_tokens', 'partitioner', 'endpoint_snitch', 'storage_port', 'native_transport_port', 'start_rpc',
-  'rpc_port', 'authenticator', 'authorizer'];
+  'rpc_port', 'authenticator', 'authorizer', 'admin_login'];
 const PLACES = { GossipingPropertyFileSnitch: 'rackdc', PropertyFileSnitch: 'topology' };
 const SEEDS_MAX = 3;
 
-const shellWord = (word) => (/^[\w.:@-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`);
 const step = (text, ...code) => h('li', h('div.stack.tight', h('p', text), code.map(codeBlock)));
 
 function isAddress(text) {
@@ -43,11 +43,26 @@ function manualSteps(settings, nodes, { address, datacenter, rack }) {
     step('Start the node. The command returns when the node has joined.', 'sudo systemctl enable --now ilion'));
 }
 
-function toolCommand({ address, datacenter, rack }) {
-  return [h('p', 'If ilion-cluster manages this cluster, one command does all of it. NAME is the name that you gave to ',
-    h('code', 'ilion-cluster create'), '.'),
-  codeBlock(`ilion-cluster add NAME ${[datacenter, rack, '--host', address].map(shellWord).join(' ')}`),
-  h('small', 'For a cluster on a single machine, omit --host and its address.')];
+// On a single machine, the tool chooses the address.
+function toolCard({ cluster_name: name, nodes }, { address, datacenter, rack }) {
+  const words = [name, datacenter, rack, ...isLoopback(nodes[0].address) ? [] : ['--host', address]];
+  return card('With ilion-cluster',
+    h('p', 'If ilion-cluster created this cluster, one command adds the node.'),
+    codeBlock(`ilion-cluster add ${words.map(format.shellWord).join(' ')}`));
+}
+
+function instructionsFor(settings, overview, wanted) {
+  const { address, datacenter, rack } = wanted;
+  const local = isLoopback(overview.local);
+  if (/^-|\p{Cc}/u.test(datacenter) || /^-|\p{Cc}/u.test(rack)) { // a link can put anything here
+    return notice('warning', 'The name of a data center or rack cannot begin with "-" or contain control characters.');
+  }
+  if (!isAddress(address)) {
+    return [local && toolCard(overview, wanted), empty('Enter the new node’s IP address to see its configuration.')];
+  }
+  return [local && !isLoopback(address) && notice('warning', 'The nodes of this cluster listen on loopback addresses, which another '
+    + 'machine cannot reach. First set listen_address and the seeds on each node to addresses of your network.'),
+  toolCard(overview, wanted), settings && card('By hand', manualSteps(settings, overview.nodes, wanted))];
 }
 
 function progress(page, node) {
@@ -72,9 +87,8 @@ export default function addNode(page) {
     const followed = nodes.filter((node) => !members.has(node.address) || node.address === address);
     fill(bootstrap, followed.length ? followed.map((node) => progress(page, node))
       : h('div.tools', badge('neutral', 'Waiting'), 'The new node appears here when it has contacted a seed.'));
-    fill(instructions, !isAddress(address) ? empty('Enter the new machine’s IP address to see its configuration.')
-      : members.has(address) ? notice('warning', `${address} is already a node of this cluster.`)
-        : [card('With ilion-cluster', toolCommand(wanted)), settings && card('By hand', manualSteps(settings, nodes, wanted))]);
+    fill(instructions, members.has(address) ? notice('warning', `${address} is already a node of this cluster.`)
+      : instructionsFor(settings, page.overview(), wanted));
   }
 
   function input(name, label, placeholder, known = []) {

@@ -20,6 +20,8 @@ export function setLogin(role, password) {
   sessionStorage.setItem(LOGIN_KEY, `Basic ${btoa(String.fromCharCode(...bytes))}`);
 }
 
+export const hasLogin = () => sessionStorage.getItem(LOGIN_KEY) !== null;
+
 export function clearLogin() {
   sessionStorage.removeItem(LOGIN_KEY);
 }

@@ -41,14 +41,14 @@ function showHeader() {
   const links = PAGES.map(([name, title]) => h('a', { href: href([name]), 'aria-current': name === current && 'page' }, title));
   fill(header,
     h('a.brand', { href: href(['overview']) }, h('img', { src: '/web/icon.svg', alt: '' }), 'Ilion',
-      h('span', overview && overview.cluster_name)),
+      h('span', overview?.cluster_name)),
     h('nav', { 'aria-label': 'Pages' }, session && links),
     h('div.tools',
       h('span.health', overview && h('a', { href: href(['overview']), title: overview.verdict.summary },
         badge(overview.verdict.level, VERDICTS[overview.verdict.level]))),
       button('◐', toggleTheme, { class: 'plain', 'aria-label': 'Switch between light and dark', title: 'Light or dark' }),
-      session && session.role && [h('span.role', session.role), button('Log out', logOut, { class: 'small' })],
-      session && !session.role && session.logins && button('Log in', logIn, { class: 'small' })));
+      api.hasLogin() && [h('span.role', session?.role), button('Log out', logOut, { class: 'small' })],
+      !api.hasLogin() && session?.logins && button('Log in', logIn, { class: 'small' })));
 }
 
 function showBanner(text) {
@@ -130,8 +130,8 @@ async function openPage() {
       if (overview) callback(overview);
     },
   };
-  document.title = [path.join('.'), known && known[1], 'Ilion'].filter(Boolean).join(' · ');
-  const module = known && await import(`./${name}.js`).catch(() => null);
+  document.title = [path.join('.'), known?.[1], 'Ilion'].filter(Boolean).join(' · ');
+  const module = known && await import(`./${name}.js`).catch(console.error);
   if (signal.aborted) return;
   main.replaceChildren(problems, page.root);
   if (module) module.default(page);
@@ -145,6 +145,7 @@ function endSession() {
   sessionLife.abort();
   sessionLife = new AbortController();
   session = overview = null;
+  showBanner(null);
   closePage();
 }
 
@@ -174,16 +175,19 @@ async function refresh() {
     overviews.dispatchEvent(new Event('change'));
   } catch (error) {
     if (!(error instanceof api.ApiError)) throw error;
+    if (signal.aborted) return;
     if (error.status === 0) return showUnreachable();
-    const refused = error.status === 401 || error.status === 403;
-    showBanner(!refused && error.message);
-    if (refused) showLogin({ problem: (session || error.status === 403) && error.message });
+    if (error.status !== 401 && error.status !== 403) return showBanner(error.message);
+    const problem = (api.hasLogin() || error.status === 403) && error.message;
+    api.clearLogin();
+    showLogin({ problem });
   }
 }
 
 function start() {
   endSession();
-  api.poll(refresh, OVERVIEW_MS, sessionLife.signal);
+  const awaitsReports = () => overview?.nodes.some((node) => node.contact === 'pending');
+  api.poll(refresh, () => (awaitsReports() ? OVERVIEW_MS / 5 : OVERVIEW_MS), sessionLife.signal);
 }
 
 document.documentElement.dataset.theme = localStorage.getItem(THEME_KEY) || '';

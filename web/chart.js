@@ -88,7 +88,7 @@ export function chart({ title, lines, show, least, base = 10, none = 'No data' }
     const top = axisTop(Math.max(least, ...all), base);
     fill(drawing,
       h('div.grid', [top, top / 2, 0].map((value) => h('div', h('span', all.length > 0 && (value ? show(value) : 0))))),
-      svg('svg', { viewBox: `0 0 ${history.points - 1} ${HEIGHT}`, preserveAspectRatio: 'none' },
+      svg('svg', { viewBox: `0 0 ${history.points - 1} ${HEIGHT}`, preserveAspectRatio: 'none', 'aria-hidden': 'true' },
         lines.map((line) => drawLine(line, history.series[line.series], top)).reverse()),
       h('div.times', timeLabels(history)),
       all.length === 0 && h('p.empty', none));

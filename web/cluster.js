@@ -17,6 +17,7 @@ export function condition({ status, state, contact, report }) {
   return { tone: 'ok', label: 'Up' };
 }
 
+export const isLoopback = (host) => /^(localhost|127\.[\d.]+|\[?::1]?)$/.test(host);
 export const isStale = (node) => node.contact === 'silent' || node.contact === 'down';
 export const isReachable = (node) => !isStale(node) && node.contact !== 'unsupported';
 export const figure = (node, name) => node.report?.figures[name];
@@ -43,10 +44,13 @@ export function streamMeter({ report }) {
   return meter(bytes / total, `${format.bytes(bytes)} of ${format.bytes(total)}`);
 }
 
-// missing: [{address, reason}], the nodes whose figures a page lacks. error: that of one of them.
-export function missingNote(page, missing, error = { message: missing[0]?.reason }) {
+// Names the nodes whose figures a page lacks. missing: [{address, reason, status}]. The reason is
+// shown only for a node that the overview does not show as silent or down.
+export function missingNote(page, missing) {
+  const stale = new Set(page.overview()?.nodes.filter(isStale).map((node) => node.address));
+  const { reason, status } = missing.find((node) => node.reason && !stale.has(node.address)) ?? {};
   const which = missing.length > 4 ? format.plural(missing.length, 'node') : missing.map((node) => node.address).join(', ');
-  return missing.length > 0 && h('p.muted', `Without the figures of ${which}. `, errorText(page, error));
+  return missing.length > 0 && h('p.muted', `Without the figures of ${which}. `, errorText(page, { message: reason, status }));
 }
 
 // [[name, nodes], ...] in the order of the names, each group in the order of its addresses.

@@ -33,3 +33,5 @@ export const day = orMissing((ms) => new Date(ms).toLocaleDateString('en-US', { 
 export const time = orMissing((ms) => `${day(ms)}, ${clock(ms)}`);
 
 export const plural = (n, noun) => `${count(n)} ${noun}${n === 1 ? '' : 's'}`;
+
+export const shellWord = (word) => (/^[\w.:@-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`);

@@ -16,7 +16,7 @@ const link = (...path) => h('a', { href: href(['keyspaces', ...path]) }, path.at
 function replicationText({ class: strategy, ...factors }) {
   const name = strategy.split('.').at(-1);
   const listed = Object.entries(factors).map(([key, n]) => (key === 'replication_factor' ? `factor ${n}` : `${key}: ${n}`));
-  return [listed.join(', '), ' ', h('small', name)];
+  return [listed.join(', '), ' ', h('small.minor', name)];
 }
 
 // The keyspaces that any node has, each table with the total of its replicas.
@@ -77,7 +77,7 @@ const TABLE_NAME = { title: 'Table', value: (t) => t.name, show: (name, t) => li
 function allKeyspaces(page) {
   const list = table([
     { title: 'Keyspace', value: (ks) => ks.name, show: (name) => link(name) },
-    { title: 'Replication', show: (ks) => replicationText(ks.replication) },
+    { title: 'Replicas', show: (ks) => replicationText(ks.replication) },
     { title: 'Tables', value: (ks) => ks.tables.length, show: format.count, numeric: true, minor: true },
     COLUMNS.size, COLUMNS.reads, COLUMNS.writes, COLUMNS.repair,
   ], { sort: 'Keyspace', portion: 10,
@@ -98,7 +98,7 @@ function allKeyspaces(page) {
     followKeyspaces(page, (reading) => {
       keyspaces = reading;
       show();
-    }), card('Keyspaces', list), tables);
+    }), card('Replication', list), tables);
 }
 
 function oneKeyspace(page) {

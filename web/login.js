@@ -1,9 +1,8 @@
 // The login form.
 import * as api from './api.js';
+import { isLoopback } from './cluster.js';
 import { h } from './dom.js';
 import { button, field, form, notice } from './widgets.js';
-
-const isLoopback = /^(localhost|127\.[\d.]+|\[::1\])$/.test(location.hostname);
 
 // problem: why the form is shown, if not simply because a login is required.
 // done() is called after a login, and by the Cancel button that an optional login has.
@@ -24,7 +23,7 @@ export function loginForm({ problem, optional, done }) {
     problem && notice('warning', problem),
     field('Role', h('input', { name: 'role', required: true, autocomplete: 'username', autocapitalize: 'none' })),
     field('Password', h('input', { name: 'password', type: 'password', autocomplete: 'current-password' }),
-      location.protocol === 'http:' && !isLoopback
+      location.protocol === 'http:' && !isLoopback(location.hostname)
         && 'This connection is not encrypted. Set admin_encryption_options to protect the password.'),
   ], [optional && button('Cancel', done), h('button.primary', 'Log in')], submit));
 }

@@ -6,13 +6,13 @@ import * as format from './format.js';
 import { graphs } from './graphs.js';
 import { card, codeBlock, crumbs, empty, facts, heading, notice } from './widgets.js';
 
-function advice(node) {
+function advice(node, clusterName) {
   const age = node.report ? ` Its figures are from ${format.ago(node.age_ms)}.` : '';
   if (cluster.condition(node).label === 'Down') {
     return notice('critical', h('div.stack.tight',
       h('p', h('strong', 'This node is down.'), age, ' Start it on its machine, or remove it if it is lost for good.'),
       codeBlock('sudo systemctl start ilion'),
-      h('small', 'If ilion-cluster manages the cluster: ', h('code', `ilion-cluster start NAME ${node.address}`))));
+      h('small', 'If ilion-cluster manages the cluster: ', h('code', `ilion-cluster start ${format.shellWord(clusterName)} ${node.address}`))));
   }
   if (node.contact === 'silent') {
     return notice('warning', h('strong', 'This node is silent.'), age, ' It may be overloaded, paused or cut off.');
@@ -27,7 +27,7 @@ function advice(node) {
 function nodeFacts(node) {
   const { report } = node;
   const streams = cluster.streamMeter(node);
-  const free = cluster.figure(node, 'disk_total_bytes') - cluster.figure(node, 'disk_used_bytes');
+  const free = cluster.figure(node, 'disk_total_bytes') * (1 - cluster.diskShare(node));
   return facts([
     ['Data center', node.datacenter],
     ['Rack', node.rack],
@@ -50,7 +50,7 @@ export default function nodePage(page) {
   const link = (name, text) => h('a.button', { href: href([name], { node: address }) }, text);
   let charts = null;
   page.root.append(top, problem, details);
-  page.onOverview(({ nodes }) => {
+  page.onOverview(({ nodes, cluster_name: clusterName }) => {
     const node = nodes.find((n) => n.address === address);
     const title = crumbs(['nodes', 'Nodes'], address);
     if (node && !charts) {
@@ -60,7 +60,7 @@ export default function nodePage(page) {
     if (charts) charts.hidden = !node || !cluster.isReachable(node);
     fill(top, !node ? heading(title) : heading([title, ' ', cluster.conditionBadge(node)],
       cluster.isReachable(node) && maintenanceButtons(page, { address }), lifecycleButtons(page, node)));
-    fill(problem, node && advice(node));
+    fill(problem, node && advice(node, clusterName));
     fill(details, node ? card('Details', nodeFacts(node)) : empty('The cluster has no node with this address.'));
   });
 }

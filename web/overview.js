@@ -7,10 +7,10 @@ import { badge, options, select } from './widgets.js';
 
 const LINKS_MAX = 6;
 
-function reasonItem({ level, text, advice, nodes, keyspaces }) {
+function reasonItem({ level, text, advice, nodes, keyspaces }, summary) {
   const links = [...nodes.map(nodeLink), ...keyspaces.map((name) => h('a', { href: href(['keyspaces', name]) }, name))];
   return h('li', badge(level, level === 'critical' ? 'Critical' : 'Warning'),
-    h('div', h('strong', text), h('p.muted', advice)), h('div.tools', links.slice(0, LINKS_MAX)));
+    h('div', text === summary ? advice : [h('strong', text), h('p.muted', advice)]), h('div.tools', links.slice(0, LINKS_MAX)));
 }
 
 function nodeSquares([datacenter, nodes]) {
@@ -29,9 +29,9 @@ function verdictCard({ verdict, nodes }) {
       h('span.sign', { 'aria-hidden': 'true' }, verdict.level === 'ok' ? '✓' : '!'),
       h('div.sentence', h('h1', { 'aria-live': 'polite' }, verdict.summary),
         h('p.muted', `${format.plural(nodes.length, 'node')} in ${format.plural(datacenters.length, 'data center')}`,
-          ` · ${format.bytes(sum(nodes, loadBytes))} of data`)),
+          ` · ${format.bytes(sum(nodes, loadBytes))} in SSTables`)),
       h('div.datacenters', datacenters.map(nodeSquares))),
-    verdict.reasons.length > 0 && h('ul.reasons', verdict.reasons.map(reasonItem)));
+    verdict.reasons.length > 0 && h('ul.reasons', verdict.reasons.map((reason) => reasonItem(reason, verdict.summary))));
 }
 
 // A choice's value is the query that it stands for.

@@ -12,18 +12,19 @@ const PARALLEL = 3; // a browser opens six connections, and the other requests n
 export async function askNodes(page, path, params, timeoutMs) {
   const { nodes } = await new Promise((resolve) => page.onOverview(resolve, { once: true }));
   const waiting = nodes.filter(isReachable).map((node) => node.address);
-  const answers = [], errors = [];
+  const answers = [], errors = new Map();
   async function work() {
     while (waiting.length && !page.signal.aborted) {
       const address = waiting.shift();
       await api.get(path, { ...params, node: address }, timeoutMs).then(
-        (answer) => answers.push({ address, answer, atMs: performance.now() }), (error) => errors.push(error));
+        (answer) => answers.push({ address, answer, atMs: performance.now() }), (error) => errors.set(address, error));
     }
   }
   await Promise.all(Array.from({ length: PARALLEL }, work));
-  if (answers.length === 0 && errors.length) throw errors[0];
-  const missing = nodes.filter((node) => !answers.some(({ address }) => address === node.address));
-  return { answers, note: missingNote(page, missing, errors[0]) };
+  if (answers.length === 0 && errors.size) throw [...errors.values()][0];
+  const missing = nodes.filter((node) => !answers.some(({ address }) => address === node.address))
+    .map(({ address }) => ({ address, reason: errors.get(address)?.message, status: errors.get(address)?.status }));
+  return { answers, note: missingNote(page, missing) };
 }
 
 // Returns a function that adds rates to a replica's counters, from its previous reading under the

@@ -10,7 +10,6 @@ import { button, card, codeBlock, crumbs, empty, facts, heading, meter, notice }
 
 const SAMPLE_MS = 3000;
 const PARTITIONS_TIMEOUT_MS = 120000;
-const TOP = 10;
 
 const latency = (title, kind) => ({
   title, numeric: true, minor: true, value: (t) => t[`${kind}_p99_us`],
@@ -39,7 +38,8 @@ function summary(replicas) {
 function partitionsCard(page, { title, label, text, path, params, rank }) {
   const result = h('div.stack', empty(text));
   async function run({ currentTarget }) {
-    currentTarget.disabled = true;
+    if (currentTarget.ariaDisabled) return;
+    currentTarget.ariaDisabled = 'true'; // `disabled` would lose the focus
     fill(result, empty('Working…'));
     try {
       const { answers, note } = await askNodes(page, path, params, PARTITIONS_TIMEOUT_MS);
@@ -47,15 +47,15 @@ function partitionsCard(page, { title, label, text, path, params, rank }) {
     } catch (error) {
       fill(result, notice('critical', error.message));
     }
-    currentTarget.disabled = false;
+    currentTarget.ariaDisabled = null;
   }
   return card([title, button(label, run, { class: 'small' })], result);
 }
 
 // The keys with the highest amounts. Of a key's replicas, the one with the highest amount counts.
-function ranking(title, entries, show) {
+function ranking(title, entries, show, limit) {
   const sorted = entries.sort((a, b) => b.amount - a.amount);
-  const top = sorted.filter((entry, i) => sorted.findIndex(({ key }) => key === entry.key) === i).slice(0, TOP);
+  const top = sorted.filter((entry, i) => sorted.findIndex(({ key }) => key === entry.key) === i).slice(0, limit);
   const list = table([{ title: 'Partition key', show: ({ key }) => h('code.wrap', key) },
     { title, numeric: true, show: ({ amount }) => meter(amount / top[0].amount, h('span.amount', show(amount))) }]);
   list.setRows(top);
@@ -65,13 +65,13 @@ function ranking(title, entries, show) {
 function hotPartitions(answers) {
   const lists = [['Reads', 'READS'], ['Writes', 'WRITES']].map(([title, sampler]) => ranking(title,
     answers.flatMap((answer) => answer[sampler]).map(({ value, count }) => ({ key: value, amount: 1000 * count / SAMPLE_MS })),
-    format.rate));
+    format.rate, 5));
   return lists.some(Boolean) ? lists : empty('The table had no requests while it was sampled.');
 }
 
 function largePartitions(answers) {
   const entries = answers.flatMap((answer) => answer.partitions).map(({ key, bytes }) => ({ key, amount: bytes }));
-  return ranking('Estimated size', entries, format.bytes) || empty('No partition in the SSTables is large enough to stand out.');
+  return ranking('Estimated size', entries, format.bytes, 10) || empty('No partition in the SSTables is large enough to stand out.');
 }
 
 export default function tablePage(page) {
