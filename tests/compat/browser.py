@@ -4,6 +4,8 @@ Tests call Playwright's JavaScript API, with keyword arguments as the final opti
 
     page.getByRole('button', name='Flush').click()
     page.getByText(re.compile('3 nodes')).waitFor()
+
+A test module gets the fixture `browser` by `pytest_plugins = ['browser']`. PYTEST_DONT_REWRITE
 """
 import contextlib
 import itertools
@@ -17,9 +19,11 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 import clients
-from test_ring import SOON_SURE, a_ring
+from test_ring import SOON_SURE, Ring, change_config
 
 PATIENCE_MS = 60000
+# Shortens the pauses between polls, but not the life of a toast.
+QUICK_POLLS = '{ const real = setTimeout; window.setTimeout = (run, ms) => real(run, ms <= 5000 ? ms / 4 : ms); }'
 
 
 class Remote:
@@ -48,6 +52,7 @@ class Browser:
         """A page of a node's dashboard, such as 'nodes/127.0.0.2', in a browser profile of its own."""
         page = self.remote.open({'viewport': {'width': 1360, 'height': 900}, **options}, PATIENCE_MS)
         self.pages.append(page)
+        page.addInitScript(QUICK_POLLS)
         page.goto(f'http://{node.host}:{node.admin_port}/#/{path}')
         return page
 
@@ -55,7 +60,8 @@ class Browser:
         """Fails if a page has logged an error, thrown an exception or violated the security policy."""
         while self.pages:
             self.pages.pop().close()
-        assert self.remote.problems() == []
+        problems = self.remote.problems()
+        assert not problems, problems
 
 
 @contextlib.contextmanager
@@ -88,9 +94,22 @@ def log_in(page, role, password):
 
 
 @contextlib.contextmanager
+def quick_ring(config):
+    ring = Ring(config=SOON_SURE + config)
+    try:
+        for node in ring.nodes:
+            change_config(node, 'num_tokens: 256', 'num_tokens: 4')
+            node.properties.append('-Dcassandra.ring_delay_ms=1000')
+        ring.start()
+        yield ring
+    finally:
+        ring.remove()
+
+
+@contextlib.contextmanager
 def loaded_ring(config=''):
     """Three nodes, with a client of the first that writes and reads shop.orders until the end. Has .session."""
-    with a_ring(SOON_SURE + config) as ring, ring.cluster(ring.nodes[0]) as cluster, ThreadPoolExecutor() as pool:
+    with quick_ring(config) as ring, ring.cluster(ring.nodes[0]) as cluster, ThreadPoolExecutor() as pool:
         ring.session = cluster.connect()
         ring.session.execute("CREATE KEYSPACE shop WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 3}")
         ring.session.execute('CREATE TABLE shop.orders (customer text, id int, total int, PRIMARY KEY (customer, id))')

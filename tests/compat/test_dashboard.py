@@ -1,0 +1,171 @@
+"""The dashboard in Chromium, on a ring of three under load. The tests run in order and end with a smaller ring."""
+import re
+import signal
+
+import pytest
+
+from admin_client import ask
+from browser import loaded_ring
+from monitor_client import eventually, get
+
+pytest_plugins = ['browser']
+
+MARKUP = '<img src=x onerror=alert(1)>'
+
+
+@pytest.fixture(scope='module')
+def ring():
+    with loaded_ring() as r:
+        yield r
+
+
+def region(page, name):
+    return page.getByRole('region', name=name, exact=True)
+
+
+def row(page, text):
+    return page.getByRole('row').filter(hasText=text)
+
+
+def act(page, label, fields=(), expected='completed'):
+    """Runs an action, and returns the text of its result. On a busy machine, a node may not be reached at once."""
+    def attempt():
+        page.locator('main').getByRole('button', name=label, exact=True).click()
+        dialog = page.getByRole('dialog')
+        for name, value in dict(fields).items():
+            control = dialog.getByLabel(name)
+            control.selectOption(value) if name == 'Keyspace' else control.fill(value)
+        dialog.getByRole('button', name=label, exact=True).click()
+        result = page.locator('.toast:not(.info)').innerText()
+        page.getByRole('button', name='Dismiss').click()
+        return result
+
+    results = []
+    while len(results) < 5 and not (results and re.search(expected, results[-1])):
+        results.append(attempt())
+    assert re.search(expected, results[-1]), results
+
+
+def table_figures(node, table='orders'):
+    return get(node, f'tables?keyspace=shop&table={table}')['keyspaces'][0]['tables'][0]
+
+
+def test_overview(browser, ring):
+    page = browser.open(ring.nodes[0])
+    page.getByRole('heading', name='All is well: all 3 nodes are up').waitFor()
+    region(page, 'Requests').getByText(re.compile(r'^Writes [1-9][\d.]*/s$')).waitFor()
+    region(page, 'Read latency').getByText(re.compile(r'^p99 [\d.]+ (µs|ms|s)$')).waitFor()
+    region(page, 'Storage capacity').getByText(re.compile(r'^Total [\d.]+ [GT]iB$')).waitFor()
+    assert re.fullmatch(r'(M[\d., ]+h0)+', region(page, 'Requests').locator('path.line').first().getAttribute('d'))
+
+    # Before the nodes started there is a gap, which the keyboard reaches too.
+    plot = region(page, 'Cluster health').getByRole('img')
+    plot.hover(position={'x': 2, 'y': 20})
+    region(page, 'Requests').getByText('Writes –').waitFor()
+    before = region(page, 'Requests').locator('small').innerText()
+    plot.press('ArrowRight')
+    assert region(page, 'Requests').locator('small').innerText() not in ('', before)
+
+    page.getByLabel('Scope').selectOption('address=127.0.0.2')
+    page.getByRole('button', name='1w').click()
+    assert page.url().endswith('#/overview?address=127.0.0.2&range=1w')
+    page.reload()
+    region(page, 'Requests').locator('.times').getByText(re.compile(r'^[A-Z][a-z]{2} \d+$')).first().waitFor()
+    assert page.evaluate("performance.getEntriesByType('resource').some((r) => r.name.endsWith('=604800&address=127.0.0.2'))")
+
+
+def test_nodes(browser, ring):
+    page = browser.open(ring.nodes[0], 'nodes')
+    for node in ring.nodes:
+        row(page, node.host).getByText('Up', exact=True).waitFor()
+    assert '100%' in row(page, '127.0.0.2').innerText()
+    page.getByRole('group', name='Ring').getByText('.2', exact=True).click()
+    region(page, 'Details').getByText(get(ring.nodes[1], 'info')['host_id']).waitFor()
+    page.goBack()
+    page.getByRole('link', name='Add node').waitFor()
+
+
+def test_tables_with_markup(browser, ring):
+    ring.session.execute(f'CREATE TABLE shop."Odd" (k text, c int, "{MARKUP}" text, PRIMARY KEY (k, c)) WITH comment = %s',
+                         [f'</pre>{MARKUP}'])
+    insert = ring.session.prepare(f'INSERT INTO shop."Odd" (k, c, "{MARKUP}") VALUES (?, ?, ?)')
+    for key, rows in (MARKUP, 40), ('half', 20), *((f'small{i}', 1) for i in range(20)):
+        for c in range(rows):
+            ring.session.execute(insert, (key, c, 'v' * 30000))
+    for node in ring.nodes:
+        assert ask(node, 'POST /api/v1/flush?table=shop.Odd').status == 200
+
+    page = browser.open(ring.nodes[0], 'keyspaces')
+    region(page, 'Replication').getByText('factor 3').waitFor()
+    row(page, 'orders').getByText(re.compile(r'^[1-9][\d.]*/s$')).first().waitFor()
+    page.getByLabel('Search tables').fill('ODD')
+    assert region(page, 'Tables').getByRole('link').allInnerTexts() == ['Odd']
+    page.getByRole('link', name='Odd').click()
+    region(page, 'Definition').getByText(f"comment = '</pre>{MARKUP}'").waitFor()
+    page.getByRole('button', name='Find').click()
+    large = region(page, 'Large partitions').locator('code')
+    large.first().waitFor()
+    assert large.allInnerTexts() == [MARKUP, 'half']
+    assert page.locator('main img').count() == 0
+
+    page.goto(page.url().replace('Odd', 'orders'))
+    region(page, 'Definition').getByText('CREATE TABLE shop.orders').waitFor()
+    page.getByRole('button', name='Sample').click()
+    assert region(page, 'Hot partitions').locator('code').first().innerText() == 'busy'
+
+    page.goto(page.url().replace('orders', MARKUP))
+    page.getByRole('alert').getByText(MARKUP).waitFor()
+
+
+def test_maintenance(browser, ring):
+    second = ring.nodes[1]
+    page = browser.open(ring.nodes[0], 'nodes/127.0.0.2')
+    for sstables in 1, 2:
+        eventually(lambda: table_figures(second)['memtable_rows'])
+        act(page, 'Flush', {'Keyspace': 'shop'})
+        assert table_figures(second)['sstables'] >= sstables
+    act(page, 'Compact', {'Keyspace': 'shop'})
+    assert table_figures(second)['sstables'] == 1
+    assert table_figures(ring.nodes[0])['sstables'] == 0
+    act(page, 'Snapshot', {'Keyspace': 'shop', 'Snapshot name': 'monday'})
+    assert {s['tag'] for s in get(second, 'snapshots')['snapshots']} == {'monday'}
+    act(page, 'Snapshot', {'Keyspace': 'shop', 'Snapshot name': 'monday'}, expected=r'(?s)failed on 127.0.0.2.*monday')
+
+    page = browser.open(ring.nodes[0], 'keyspaces/shop/orders')
+    region(page, 'Summary').getByText('never').waitFor()
+    act(page, 'Repair', expected='Repair shop.orders completed on 3 nodes')
+    region(page, 'Summary').getByText(re.compile(r'\d+ (s|min) ago')).waitFor()
+
+
+def test_a_node_hangs_dies_and_returns(browser, ring):
+    third = ring.nodes[2]
+    page, own = browser.open(ring.nodes[0], 'nodes'), browser.open(third)
+    own.getByRole('heading', name='All is well').waitFor()
+    row(page, third.host).getByText(re.compile(r'/s$')).first().waitFor()
+    third.signal(signal.SIGSTOP)
+    row(page, third.host).getByText(re.compile(r'figures from \d+ (s|min) ago')).waitFor()
+    third.kill()
+    own.getByRole('alert').getByText('does not answer').waitFor()
+    page.getByRole('link', name=third.host, exact=True).click()
+    page.getByText('sudo systemctl start ilion').waitFor()
+    page.getByRole('link', name='Overview').click()
+    region(page, 'Verdict').getByText('Node 127.0.0.3 is down').first().waitFor()
+    page.getByText('Without the figures of 127.0.0.3').waitFor()
+    page.getByRole('link', name='Keyspaces').click()
+    page.getByRole('link', name='orders').click()
+    act(page, 'Repair', expected=r'(?s)failed on 2 of 2 nodes.*127.0.0.3')
+    page.getByRole('link', name='Overview').click()
+    third.start()
+    page.getByRole('heading', name='All is well').waitFor()
+    own.getByText('does not answer').waitFor(state='hidden')
+
+
+def test_drain_stop_and_remove(browser, ring):
+    third = ring.nodes[2]
+    page = browser.open(ring.nodes[0], f'nodes/{third.host}')
+    act(page, 'Drain', {'to confirm': third.host})
+    page.getByText('sudo systemctl restart ilion').waitFor()
+    act(page, 'Stop', {'to confirm': third.host})
+    assert third.process.wait(60) == 0
+    act(page, 'Remove', {'to confirm': third.host})
+    assert [node['address'] for node in get(ring.nodes[0], 'status')['nodes']].count(third.host) == 0
