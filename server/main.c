@@ -8,12 +8,15 @@
 #include "base/allocator.h"
 #include "base/must.h"
 #include "server/admin/admin.h"
+#include "server/cluster.h"
 #include "server/config/config.h"
 #include "server/file_modes.h"
 #include "server/log_file.h"
 #include "server/node.h"
 #include "server/options.h"
 #include "server/version.h"
+
+enum { POLL_US = 10000 };
 
 typedef struct daemon_process {
     launch_options options;
@@ -23,8 +26,18 @@ typedef struct daemon_process {
     runtime *runtime;
     node *node;
     admin *admin;
-    bool started, failed, stopping;
+    bool starting, started, failed, stopping;
 } daemon_process;
+
+/* The start must not go on with parts that the stop frees. A commit log replay and a bootstrap are
+ * not waited for. */
+static void co_fn wait_for_start(daemon_process *d)
+{
+    while (d->starting && d->node->storage && !d->node->joining) {
+        cluster_stop_asking_seeds(d->node);
+        env_sleep_us(d->node->home, POLL_US);
+    }
+}
 
 static void co_fn stop(void *arg)
 {
@@ -33,6 +46,7 @@ static void co_fn stop(void *arg)
         return;
     d->stopping = true;
     daemon_notify("STOPPING=1\nSTATUS=Draining");
+    wait_for_start(d);
     node_end_maintenance(d->node); /* a manual compaction may take hours */
     admin_quiesce(d->admin);
     node_stop(d->node);
@@ -43,7 +57,6 @@ static void co_fn stop(void *arg)
 /* The node has learned after its start that it must not be in the ring. */
 static void co_fn on_refusal(void *arg, const err_info *why)
 {
-    enum { POLL_US = 10000 };
     daemon_process *d = arg;
     daemon_failed(&d->link, why->text);
     d->failed = true;
@@ -58,6 +71,7 @@ static void co_fn start(void *arg)
     err_info err = {0};
     env *home = runtime_env(d->runtime, 0);
     daemon_notify("STATUS=Opening the data files and replaying the commit log");
+    d->starting = true;
     int r = node_start(d->node, &err);
     if (r == 0)
         r = admin_start(d->node, stop, d, &d->admin, &err);
@@ -69,6 +83,7 @@ static void co_fn start(void *arg)
         log_info(home->log, "Not joining ring as requested. Use nodetool join to initiate ring "
                             "joining");
     }
+    d->starting = false;
     if (d->stopping) /* before the node had joined: stop() does the rest */
         return;
     if (r < 0) {
