@@ -23,7 +23,8 @@ def counted(tmp_path, make_node):
     source = pathlib.Path(__file__).with_name('malloc_count.c')
     subprocess.run([cc, '-shared', '-fPIC', '-O2', '-fno-builtin', '-o', shim, source], check=True)
     counter.write_bytes(bytes(8))
-    node = make_node(environment={'LD_PRELOAD': str(shim), 'MALLOC_COUNT_FILE': str(counter)})
+    node = make_node(config='slow_query_log_timeout: 1h\n',  # recording a slow request allocates
+                     environment={'LD_PRELOAD': str(shim), 'MALLOC_COUNT_FILE': str(counter)})
     node.allocations = lambda: struct.unpack('Q', counter.read_bytes())[0]
     return node
 
