@@ -9,6 +9,10 @@ test('upgrade-long', find_program('../scripts/test-upgrade'), env: ['BUILD_DIR='
 test('deployments-long', find_program('/usr/bin/python3'),
   args: ['-m', 'pytest', '-q', '-rs', '-p', 'no:cacheprovider', files('compat/deployments_long.py')],
   suite: 'long', timeout: 3600, is_parallel: false)
+# The dashboard adds and decommissions a node.
+test('dashboard-long', find_program('/usr/bin/python3'),
+  args: ['-m', 'pytest', '-q', '-rs', '-p', 'no:cacheprovider', files('compat/dashboard_long.py')],
+  suite: 'long', timeout: 3600, is_parallel: false)
 # docs/deployment.md on bare Debian machines.
 test('machines-long', find_program('/usr/bin/python3'),
   args: ['-m', 'pytest', '-q', '-rs', '-p', 'no:cacheprovider', files('compat/machines_long.py')],
