@@ -131,7 +131,7 @@ async function openPage() {
     },
   };
   document.title = [path.join('.'), known?.[1], 'Ilion'].filter(Boolean).join(' · ');
-  const module = known && await import(`./${name}.js`).catch(console.error);
+  const module = known && await import(`./${name}.js`).catch(console.warn);
   if (signal.aborted) return;
   main.replaceChildren(problems, page.root);
   if (module) module.default(page);

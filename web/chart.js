@@ -27,7 +27,8 @@ function drawLine(line, values, top) {
   const runs = runsOf(values, top);
   return svg('g', { style: { color: `var(--${line.color})` } },
     line.area && svg('path.area', { d: runs.map((run) => `M${run[0][0]},${HEIGHT}L${run.join(' ')}V${HEIGHT}`).join('') }),
-    svg('path.line', { d: runs.map((run) => `M${run.join(' ')}h0`).join('') }));
+    svg('path.line', { d: runs.map((run) => `M${run.join(' ')}`).join('') }),
+    svg('path.line.dots', { d: runs.filter((run) => run.length === 1).map((run) => `M${run}h0`).join('') }));
 }
 
 // Labels at round times of the browser's time zone.

@@ -1,6 +1,6 @@
 // A data center as a ring. Each node is an arc whose length is its share of the data, and the
 // nodes of a rack are neighbors.
-import { condition, groupBy, loadBytes, sum } from './cluster.js';
+import { condition, groupBy, isStale, loadBytes, sum } from './cluster.js';
 import { href, svg } from './dom.js';
 import * as format from './format.js';
 
@@ -53,7 +53,7 @@ export function ring(nodes) {
     return [members.map((node) => nodeArc(node, position, position += weight(node) / total, gap)),
       rackArc(name, from, position, racks.length > 1 ? 2 * gap : 0)];
   });
-  const up = nodes.filter((node) => node.status === 'Up').length;
+  const up = nodes.filter((node) => node.status === 'Up' && !isStale(node)).length;
   return svg('svg.ring', { viewBox: '-140 -140 280 280', role: 'group', 'aria-label': 'Ring' }, arcs,
     svg('text.count', { y: -9 }, `${up} of ${nodes.length} up`),
     svg('text.rack', { y: 15 }, format.bytes(sum(nodes, loadBytes))));

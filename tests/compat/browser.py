@@ -22,8 +22,8 @@ import clients
 from test_ring import SOON_SURE, Ring, change_config
 
 PATIENCE_MS = 60000
-# Shortens the pauses between polls, but not the life of a toast.
-QUICK_POLLS = '{ const real = setTimeout; window.setTimeout = (run, ms) => real(run, ms <= 5000 ? ms / 4 : ms); }'
+# Shortens the pauses between polls, and lengthens the life of a toast.
+QUICK_POLLS = '{ const real = setTimeout; window.setTimeout = (run, ms) => real(run, ms <= 5000 ? ms / 4 : ms * 10); }'
 
 
 class Remote:
@@ -95,7 +95,7 @@ def log_in(page, role, password):
 
 @contextlib.contextmanager
 def quick_ring(config):
-    ring = Ring(config=SOON_SURE + config)
+    ring = Ring(config=SOON_SURE + 'write_request_timeout: 20s\nread_request_timeout: 20s\n' + config)
     try:
         for node in ring.nodes:
             change_config(node, 'num_tokens: 256', 'num_tokens: 4')

@@ -28,7 +28,7 @@ def row(page, text):
 
 
 def act(page, label, fields=(), expected='completed'):
-    """Runs an action, and returns the text of its result. On a busy machine, a node may not be reached at once."""
+    """Runs an action until its result is as expected. On a busy machine, a node may not be reached at once."""
     def attempt():
         page.locator('main').getByRole('button', name=label, exact=True).click()
         dialog = page.getByRole('dialog')
@@ -38,12 +38,10 @@ def act(page, label, fields=(), expected='completed'):
         dialog.getByRole('button', name=label, exact=True).click()
         result = page.locator('.toast:not(.info)').innerText()
         page.getByRole('button', name='Dismiss').click()
-        return result
+        print(result)
+        return re.search(expected, result)
 
-    results = []
-    while len(results) < 5 and not (results and re.search(expected, results[-1])):
-        results.append(attempt())
-    assert re.search(expected, results[-1]), results
+    eventually(attempt)
 
 
 def table_figures(node, table='orders'):
@@ -56,7 +54,7 @@ def test_overview(browser, ring):
     region(page, 'Requests').getByText(re.compile(r'^Writes [1-9][\d.]*/s$')).waitFor()
     region(page, 'Read latency').getByText(re.compile(r'^p99 [\d.]+ (µs|ms|s)$')).waitFor()
     region(page, 'Storage capacity').getByText(re.compile(r'^Total [\d.]+ [GT]iB$')).waitFor()
-    assert re.fullmatch(r'(M[\d., ]+h0)+', region(page, 'Requests').locator('path.line').first().getAttribute('d'))
+    assert re.fullmatch(r'(M[\d., ]+)+', region(page, 'Requests').locator('path.line').first().getAttribute('d'))
 
     # Before the nodes started there is a gap, which the keyboard reaches too.
     plot = region(page, 'Cluster health').getByRole('img')
@@ -71,7 +69,8 @@ def test_overview(browser, ring):
     assert page.url().endswith('#/overview?address=127.0.0.2&range=1w')
     page.reload()
     region(page, 'Requests').locator('.times').getByText(re.compile(r'^[A-Z][a-z]{2} \d+$')).first().waitFor()
-    assert page.evaluate("performance.getEntriesByType('resource').some((r) => r.name.endsWith('=604800&address=127.0.0.2'))")
+    requested = "performance.getEntriesByType('resource').map((entry) => entry.name).join()"
+    eventually(lambda: 'history?seconds=604800&address=127.0.0.2' in page.evaluate(requested))
 
 
 def test_nodes(browser, ring):
@@ -93,7 +92,7 @@ def test_tables_with_markup(browser, ring):
         for c in range(rows):
             ring.session.execute(insert, (key, c, 'v' * 30000))
     for node in ring.nodes:
-        assert ask(node, 'POST /api/v1/flush?table=shop.Odd').status == 200
+        eventually(lambda: ask(node, 'POST /api/v1/flush?table=shop.Odd').status == 200)
 
     page = browser.open(ring.nodes[0], 'keyspaces')
     region(page, 'Replication').getByText('factor 3').waitFor()
@@ -110,8 +109,13 @@ def test_tables_with_markup(browser, ring):
 
     page.goto(page.url().replace('Odd', 'orders'))
     region(page, 'Definition').getByText('CREATE TABLE shop.orders').waitFor()
-    page.getByRole('button', name='Sample').click()
-    assert region(page, 'Hot partitions').locator('code').first().innerText() == 'busy'
+
+    def hottest():
+        page.getByRole('button', name='Sample').click()
+        page.getByText('Working…').waitFor(state='hidden')
+        return region(page, 'Hot partitions').locator('code').allInnerTexts()[:1]
+
+    eventually(lambda: hottest() == ['busy'])
 
     page.goto(page.url().replace('orders', MARKUP))
     page.getByRole('alert').getByText(MARKUP).waitFor()

@@ -1,5 +1,6 @@
 """The dashboard's login, polling and layout, and its own endpoints, on a single node."""
 import re
+import types
 
 import pytest
 
@@ -62,11 +63,11 @@ def test_a_local_visitor_may_log_in(browser, make_node):
     page.getByRole('button', name='Log out').waitFor()
 
 
-def test_another_site_can_link_but_not_act(browser, locked, node):
+def test_another_site_can_link_but_not_act(browser, locked, make_node):
     """The page of one node stands for another site."""
-    page = browser.open(node)
-    page.goto(f'http://localhost:{locked.admin_port}/')
-    page.evaluate(f"location.href = 'http://{node.host}:{node.admin_port}/'")
+    node = make_node()
+    page = browser.open(types.SimpleNamespace(host='localhost', admin_port=locked.admin_port))
+    page.evaluate(f"setTimeout(() => location.assign('http://{node.host}:{node.admin_port}/'), 0)")
     page.getByRole('heading', name='All is well').waitFor()
     headers = {'Origin': f'http://localhost:{locked.admin_port}', 'Content-Type': 'application/json'}
     assert ask(node, 'POST /api/v1/drain', None, headers, '{}').status == 403
