@@ -61,6 +61,8 @@ enum { SILENT_AFTER_US = 2000000 };
 int co_fn report_answer(admin_request *q);
 /* Asks the nodes for new reports, without waiting. */
 void reports_collect(monitor *m);
+/* Counts the node as silent until its next report. */
+void reports_note_timeout(monitor *m, const char *address);
 contact reports_contact(const monitor *m, const endpoint *e);
 /* Sets `contact`, `age_ms` and `report` in a node's object. */
 void reports_describe(const monitor *m, const endpoint *e, json_t *into);

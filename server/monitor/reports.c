@@ -197,6 +197,11 @@ void reports_collect(monitor *m)
     sweep(m);
 }
 
+void reports_note_timeout(monitor *m, const char *address)
+{
+    source_of(m, address)->result = ERR_TIMEOUT;
+}
+
 void reports_free(monitor *m)
 {
     sweep(m);

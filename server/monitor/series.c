@@ -42,8 +42,9 @@ int co_fn samples_answer(admin_request *q)
         r = err_set(&q->err, ERR_NOT_FOUND, "The node keeps no history");
     if (r < 0)
         return r;
-    if (co_lock_until(q->rq.env, &m->history_lock, env_mono_us(q->rq.env) + SILENT_AFTER_US) < 0)
-        return err_set(&q->err, ERR_TIMEOUT, "The disk that holds the history is too slow");
+    if (co_lock_until(q->rq.env, &m->history_lock, env_mono_us(q->rq.env) + SILENT_AFTER_US / 2) <
+        0)
+        return err_set(&q->err, ERR_IO, "The disk that holds the history is too slow");
     reading x = {q, {start_s, step_s, (unsigned)points}};
     env_offload(q->rq.env, POOL_IO, read_history, &x);
     co_unlock(q->rq.env, &m->history_lock);
@@ -98,6 +99,8 @@ static int co_fn fetch(merge *x, const endpoint *e, admin_request *q)
     add_number(q, "points", x->window.points);
     q->rq.deadline = env_mono_us(q->rq.env) + SILENT_AFTER_US;
     int r = monitor_ask(q, e->address, MONITOR_SAMPLES);
+    if (r == ERR_TIMEOUT)
+        reports_note_timeout(q->admin->monitor, e->address);
     if (r == 0 && !add_samples(NULL, x->window.points, buf_view(&q->text)))
         r = err_set(&q->err, ERR_PROTOCOL, "Node %s sent a malformed history", e->address);
     return r;
@@ -150,7 +153,7 @@ static int co_fn run_merge(merge *x)
     monitor *m = q->admin->monitor;
     if (co_lock_until(q->rq.env, &m->merging, env_mono_us(q->rq.env) + TURN_US) < 0)
         return err_set(&q->err, ERR_OVERLOADED, "Too many requests for history; retry later");
-    reports_collect(m); /* finds out which nodes are silent, for the next request */
+    reports_collect(m); /* finds out when a silent node is back */
     x->points = xzalloc(x->window.points * sizeof *x->points);
     env_each(q->rq.env, x->n_nodes, ASKED_AT_ONCE, add_node, x);
     q->json = merge_json(x);

@@ -103,7 +103,8 @@ def test_a_node_falls_silent_and_returns(nodes, session):
     assert silent['report']['mode'] == 'NORMAL' and silent['age_ms'] > 0
     assert problems(first) & {'nodes_silent', 'nodes_down'}
     assert third.host in [m['address'] for m in get(first, 'history')['missing']]
-    third.kill()
+    third.signal(signal.SIGCONT)
+    assert third.stop() == 0
     eventually(lambda: reasons(first).get('nodes_down', {}).get('nodes') == [third.host])
     quorums = [(r['level'], r['text']) for r in get(first, 'overview')['verdict']['reasons'] if r['kind'] == 'no_quorum']
     assert quorums == [('critical', 'Keyspace west has no quorum for 100 % of the token ring.'),
