@@ -21,6 +21,14 @@ def relayed(via: Any, target: Any, request: str, login: Any = None) -> Any:
     return eventually(lambda: 'was not run' not in (answer := ask(via, line, login)).text and answer)
 
 
+def repair(via: Any, target: Any, keyspace: str) -> str:
+    """The state in which it ends."""
+    number = relayed(via, target, f'POST repair?keyspace={keyspace}').json.get('number')
+    return str(eventually(
+        lambda: (state := relayed(via, target, f'GET repair?number={number}').json.get('state', 'refused')) != 'running'
+        and state))
+
+
 def get(node: Any, path: str, login: Any = None) -> Any:
     answer = ask(node, f'GET /api/v1/{path}', login)
     assert answer.status == 200, answer.text

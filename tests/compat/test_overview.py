@@ -6,8 +6,8 @@ import pytest
 
 from admin_client import ask
 from driver import connected, keyspace_of
-from monitor_client import entry, eventually, get, reasons, relayed
-from test_ring import SOON_SURE, Ring
+from monitor_client import entry, eventually, get, reasons, relayed, repair
+from test_ring import Ring
 
 
 def problems(node):
@@ -26,7 +26,7 @@ def values(history, name):
 @pytest.fixture(scope='module')
 def nodes():
     """The third is in a data center of its own."""
-    ring = Ring(config=SOON_SURE + 'endpoint_snitch: GossipingPropertyFileSnitch\n')
+    ring = Ring(config='endpoint_snitch: GossipingPropertyFileSnitch\n')
     try:
         for node, dc in zip(ring.nodes, ('east', 'east', 'west')):
             pathlib.Path(node.dir, 'conf/cassandra-rackdc.properties').write_text(f'dc={dc}\nrack=r1\n')
@@ -51,7 +51,6 @@ def test_a_single_node(make_node):
     node = make_node()
     with connected(node) as session:
         keyspace_of(session, 'ks')
-        session.execute('CREATE TABLE t (k int PRIMARY KEY) WITH gc_grace_seconds = 1')
         eventually(lambda: entry(node, node)['contact'] == 'ok')
         assert problems(node) == set()
         session.execute("ALTER KEYSPACE ks WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 3}")
@@ -69,18 +68,18 @@ def test_a_healthy_ring(nodes, session):
 
 
 def test_an_overdue_repair(nodes, session):
-    session.execute('CREATE TABLE east.old (k int PRIMARY KEY) WITH gc_grace_seconds = 1')
+    for keyspace in 'west', 'east':  # the first has one replica, and so needs no repair
+        session.execute(f'CREATE TABLE {keyspace}.old (k int PRIMARY KEY) WITH gc_grace_seconds = 1')
     eventually(lambda: sorted(reasons(nodes[2]).get('repair_overdue', {}).get('nodes', [])) == [n.host for n in nodes[:2]])
     assert entry(nodes[2], nodes[0])['report']['repair'] == {'overdue_tables': 1, 'keyspace': 'east', 'table': 'old'}
     session.execute('DROP TABLE east.old')
-    assert relayed(nodes[2], nodes[0], 'POST repair?keyspace=east').json['number'] == 1
-    eventually(lambda: relayed(nodes[2], nodes[0], 'GET repair?number=1').json['state'] == 'completed')
+    assert repair(nodes[2], nodes[0], 'east') == 'completed'
 
 
 def test_histories_are_merged(nodes, session):
     first, _, third = nodes
     eventually(lambda: values(complete_history(third), 'write_p99_us'))
-    assert max(values(complete_history(third, 'datacenter=east'), 'writes_per_s')) > 0
+    eventually(lambda: any(values(complete_history(third, 'datacenter=east'), 'writes_per_s')))
     one = complete_history(first, f'address={third.host}&seconds=604800&points=100')
     assert one['nodes'] == [third.host] and one['points'] <= 100 and one['points'] * one['step_s'] >= 604800
     assert {len(series) for series in one['series'].values()} == {one['points']}

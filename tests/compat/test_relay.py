@@ -1,18 +1,20 @@
 """Management requests that one node relays to another. The tests share a ring and run in order."""
+import contextlib
 import os
 import pathlib
 import signal
 import socket
+import threading
 
 import pytest
 
 from admin_client import PERMISSIONS, ROOT_LOGIN, ask
 from audit_files import entries_of
 from driver import connected, keyspace_of
-from monitor_client import configure, entry, eventually, get, reasons, relayed
+from monitor_client import configure, entry, eventually, get, reasons, relayed, repair
 from test_admin_access import create_role
 from test_old_neighbour import frame, greeting, take_frame, take_greeting, text
-from test_ring import SOON_SURE, Ring
+from test_ring import Ring
 
 from cassandra.auth import PlainTextAuthProvider  # noqa: E402
 
@@ -25,7 +27,7 @@ EARLIER = os.environ.get('ILION_EARLIER')
 @pytest.fixture(scope='module')
 def nodes():
     """The first refuses relayed requests, and the second requires a login of every caller."""
-    ring = Ring(config=SOON_SURE + PERMISSIONS + 'audit_logging_options:\n  enabled: true\n')
+    ring = Ring(config=PERMISSIONS + 'auto_bootstrap: false\naudit_logging_options:\n  enabled: true\n')
     try:
         first, second, third = ring.nodes
         configure(first, 'admin_relay: never\n')
@@ -39,8 +41,12 @@ def nodes():
             for grant in ('ALL ON ALL MBEANS TO operator', 'SELECT ON shop.orders TO operator',
                           'SELECT ON ALL MBEANS TO viewer'):
                 session.execute(f'GRANT {grant}')
+            session.execute("ALTER KEYSPACE system_auth WITH replication = "
+                            "{'class': 'SimpleStrategy', 'replication_factor': 3}")
         second.start()
         third.start()
+        eventually(lambda: list(map(len, get(first, 'cluster')['schema_versions'].values())) == [3])
+        eventually(lambda: repair(first, first, 'system_auth') == 'completed')
         eventually(lambda: all(ask(n, 'GET /api/v1/status', OPERATOR).text.count('"Up"') == 3 for n in ring.nodes))
         yield ring.nodes
     finally:
@@ -127,10 +133,29 @@ def test_drain_and_stop(nodes):
 # ---- a mock at the address of the stopped node ----
 
 class Mock:
+    """Speaks MANAGEMENT with one node, and ignores all other messages."""
+
     def __init__(self, address, node):
+        self.address, self.node, self.requests, self.answers = address, node, {}, {}
         self.listener = socket.create_server((address, node.storage_port))
-        self.listener.settimeout(60)
-        self.address, self.node, self.incoming = address, node, None
+        threading.Thread(target=self.accept, daemon=True).start()
+
+    def accept(self):
+        with contextlib.suppress(OSError):
+            while True:
+                threading.Thread(target=self.serve, args=[self.listener.accept()[0]], daemon=True).start()
+
+    def serve(self, c):
+        with c, contextlib.suppress(OSError, AssertionError):
+            take_greeting(c)
+            c.sendall(greeting(2, (1, 1, 0), text(self.address) + bytes(4) + text('')))
+            while True:
+                verb, number, _, body = take_frame(c)
+                if verb == MANAGEMENT and body[0] == FETCH:
+                    c.sendall(frame(verb, number, self.requests[body[1:9]], REPLY))
+                elif verb == MANAGEMENT and body[0] == ANSWER:
+                    self.answers[body[1:9]] = body[9:]
+                    c.sendall(frame(verb, number, b'', REPLY))
 
     def send(self, body, address=None):
         """The flags of the reply."""
@@ -140,25 +165,15 @@ class Mock:
             c.sendall(frame(MANAGEMENT, 1, body))
             return take_frame(c)[2]
 
-    def accept(self):
-        c = self.listener.accept()[0]
-        c.settimeout(60)
-        if text(self.node.host) not in take_greeting(c)[2]:
-            return c.close()
-        c.sendall(greeting(2, (1, 1, 0), text(self.address) + bytes(4) + text('')))
-        return c
-
     def relay(self, request):
         """The node's answer to a request."""
         ticket = os.urandom(8)
-        assert self.send(bytes([CALL]) + ticket) == REPLY
-        while True:
-            self.incoming = self.incoming or self.accept()
-            verb, number, _, body = take_frame(self.incoming) if self.incoming else (0, 0, 0, b'')
-            if verb == MANAGEMENT and body[1:9] == ticket:
-                self.incoming.sendall(frame(MANAGEMENT, number, request if body[0] == FETCH else b'', REPLY))
-                if body[0] == ANSWER:
-                    return body[9:]
+        self.requests[ticket] = request
+        return eventually(lambda: self.send(bytes([CALL]) + ticket) == REPLY and self.answers.get(ticket))
+
+    def close(self):
+        self.listener.shutdown(socket.SHUT_RDWR)
+        self.listener.close()
 
 
 def request_of(path='/api/v1/version', client='10.0.0.1:1', role='cassandra', params=b'\0'):
@@ -168,8 +183,7 @@ def request_of(path='/api/v1/version', client='10.0.0.1:1', role='cassandra', pa
 def test_peers_are_not_believed(nodes):
     _, second, third = nodes
     eventually(lambda: second.log_lines(third.host, 'DOWN'))
-    mock = Mock(third.host, second)
-    with mock.listener:
+    with contextlib.closing(Mock(third.host, second)) as mock:
         for body in b'', b'\0', b'\x09' + bytes(8), bytes([FETCH]) + bytes(8), bytes([ANSWER]) + bytes(11):
             assert mock.send(body) == REPLY | ERROR
         assert mock.send(bytes([CALL]) + bytes(8), '127.0.0.9') == REPLY | ERROR  # not a member
@@ -181,7 +195,6 @@ def test_peers_are_not_believed(nodes):
                              (request_of('samples', params=b'\1' + text('points') + text('1001')), b'1 to 1000')):
             answer = mock.relay(request)
             assert answer[0] == 1 and why in answer, request
-        mock.incoming.close()
     assert second.stop() == 0
 
 
