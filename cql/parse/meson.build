@@ -10,7 +10,7 @@ cql_lexer = custom_target('cql_lexer',
 # Generated code: NDEBUG takes the parser's tracing out.
 parser_args = ['-DNDEBUG', '-DYYNOERRORRECOVERY', '-Wno-unused-parameter', '-Wno-unused-variable',
   '-Wno-unused-but-set-variable', '-Wno-unused-function', '-Wno-missing-prototypes',
-  '-Wno-unreachable-code', '-Wno-implicit-fallthrough', '-Wno-sign-compare', '-O2']
+  '-Wno-unreachable-code', '-Wno-implicit-fallthrough', '-Wno-sign-compare', '-Wno-type-limits', '-O2']
 cql_generated = static_library('cql_generated', cql_grammar, cql_lexer,
   include_directories: inc, dependencies: [base], c_args: parser_args)
 
