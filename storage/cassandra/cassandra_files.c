@@ -1,0 +1,248 @@
+/* cassandra_files.c: see cassandra_files.h. */
+#include "storage/cassandra/cassandra_files.h"
+
+#include <ctype.h>
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <strings.h>
+#include <unistd.h>
+
+#include "base/map.h"
+
+enum { DEPTH_MAX = 8, WORDS_MAX = 6, TABLE_ID_DIGITS = 32, LOG_BYTES_MAX = 16 << 20 };
+static const char data_suffix[] = "-Data.db";
+
+static bool ends_with(const char *s, const char *end)
+{
+    size_t n = strlen(s), m = strlen(end);
+    return n >= m && !strcmp(s + n - m, end);
+}
+
+/* The words before -Data.db: KEYSPACE-TABLE[-tmp]-VERSION-N up to ka, then
+ * [tmp-]VERSION-N-FORMAT. */
+typedef struct file_name {
+    char text[NAME_MAX + 1];
+    const char *keyspace, *table, *version; /* NULL: the name does not say */
+} file_name;
+
+static bool parse_name(const char *name, file_name *ret)
+{
+    const char *words[WORDS_MAX];
+    unsigned n = 0;
+    if (!ends_with(name, data_suffix) || strchr(name, '+') || name[0] == '.' ||
+        strlen(name) > NAME_MAX)
+        return false;
+    *ret = (file_name){0};
+    memcpy(ret->text, name, strlen(name) - strlen(data_suffix));
+    for (char *rest = ret->text; rest && n < WORDS_MAX;)
+        words[n++] = strsep(&rest, "-");
+    bool old = n >= 4 && isdigit((uint8_t)words[n - 1][0]);
+    if (n == (old ? 5 : 4) && !strncmp(words[old ? 2 : 0], "tmp", 3))
+        return false;
+    if (old && n == 4) {
+        ret->keyspace = words[0];
+        ret->table = words[1];
+    }
+    ret->version = old ? words[n - 2] : n >= 3 ? words[n - 3] : NULL;
+    return !ret->table || !strchr(ret->table, '.'); /* TABLE.INDEX */
+}
+
+bool cassandra_is_data_file(const char *name)
+{
+    file_name parsed;
+    return parse_name(name, &parsed);
+}
+
+bool cassandra_is_system(const char *keyspace)
+{
+    static const char *const names[] = {
+        "system",         "system_schema", "system_auth",           "system_distributed",
+        "system_traces",  "system_views",  "system_virtual_schema", "system_cluster_metadata",
+        "system_backups", "dse_system",    "dse_system_local",      "dse_security",
+        "dse_leases",     "dse_perf",      "dse_insights",          "dse_insights_local",
+        "dse_analytics",  "solr_admin"};
+    for (size_t i = 0; keyspace && i < sizeof names / sizeof *names; i++)
+        if (!strcmp(keyspace, names[i]))
+            return true;
+    return false;
+}
+
+typedef struct names {
+    arena *arena;
+    uint32_t n;
+    const char **p;
+} names;
+
+static void add_name(void *arg, const char *name)
+{
+    names *all = arg;
+    all->p = arena_grow(all->arena, all->p, all->n, sizeof *all->p);
+    all->p[all->n++] = arena_strdup(all->arena, name);
+}
+
+/* The names in an absolute path. Symbolic links stay: their names are those of tables. */
+static names split_path(const char *path, arena *a)
+{
+    char cwd[PATH_MAX];
+    bool relative = path[0] != '/' && getcwd(cwd, sizeof cwd);
+    names parts = {.arena = a};
+    for (char *rest = arena_printf(a, "%s/%s", relative ? cwd : "", path); rest;) {
+        const char *part = strsep(&rest, "/");
+        if (!strcmp(part, ".."))
+            parts.n -= parts.n > 0;
+        else if (*part && strcmp(part, "."))
+            add_name(&parts, part);
+    }
+    return parts;
+}
+
+/* The length of TABLE in TABLE-ID; of any other name, all of it. */
+static size_t without_id(const char *folder)
+{
+    const char *dash = strrchr(folder, '-');
+    bool has_id = dash && strlen(dash + 1) == TABLE_ID_DIGITS &&
+                  strspn(dash + 1, "0123456789abcdef") == TABLE_ID_DIGITS;
+    return has_id ? (size_t)(dash - folder) : strlen(folder);
+}
+
+typedef struct search {
+    env *env;
+    const char *snapshot;
+    arena *arena;
+    map known; /* absolute paths in the list */
+    cassandra_files *list;
+    err_info *err;
+} search;
+
+static bytes absolute(const char *path, arena *a)
+{
+    names parts = split_path(path, a);
+    const char *joined = "";
+    for (uint32_t i = 0; i < parts.n; i++)
+        joined = arena_printf(a, "%s/%s", joined, parts.p[i]);
+    return bytes_str(joined);
+}
+
+/* How many of the last folders are snapshots/TAG (2) or backups (1). A keyspace or a table may
+ * have one of these names, too. */
+static unsigned copy_depth(names folders, const file_name *name)
+{
+    const char *last = folders.n > 0 ? folders.p[folders.n - 1] : "";
+    const char *above = folders.n > 1 ? folders.p[folders.n - 2] : "";
+    bool is_table = name->table ? !strcmp(last, name->table) && !strcmp(above, name->keyspace)
+                                : last[without_id(last)] != 0;
+    return is_table ? 0 : !strcmp(above, "snapshots") ? 2 : !strcmp(last, "backups");
+}
+
+/* depth: of the folder below the path that was asked for. */
+static void add_file(search *s, const char *folder, const char *name, unsigned depth)
+{
+    arena *a = s->arena;
+    file_name parsed;
+    if (!parse_name(name, &parsed))
+        return;
+    names folders = split_path(folder, a);
+    unsigned copy = copy_depth(folders, &parsed);
+    if (s->snapshot ? copy != 2 || strcmp(folders.p[folders.n - 1], s->snapshot)
+                    : copy && depth >= copy)
+        return;
+    cassandra_file f = {.path = arena_printf(a, "%s/%s", folder, name), .folder = folder};
+    if (map_put(&s->known, absolute(f.path, a), s))
+        return;
+    if (parsed.table) {
+        f.keyspace = arena_strdup(a, parsed.keyspace);
+        f.table = arena_strdup(a, parsed.table);
+    } else if (folders.n >= copy + 2) {
+        const char *table = folders.p[folders.n - copy - 1];
+        f.keyspace = folders.p[folders.n - copy - 2];
+        f.table = arena_str(a, bytes_of(table, without_id(table)));
+    }
+    if (parsed.version && strlen(parsed.version) == 2)
+        memcpy(f.version, parsed.version, 2);
+    file *data;
+    if (env_open(s->env, f.path, FILE_READ, &data, NULL) == 0) { /* else cassandra_open reports */
+        file_size(data, &f.bytes, NULL);
+        file_close(data);
+    }
+    s->list->p = arena_grow(a, s->list->p, s->list->n, sizeof f);
+    s->list->p[s->list->n++] = f;
+}
+
+/* A transaction log has lines like ADD:[PATH/nb-7-big-,0,8][checksum]. Until its COMMIT line the
+ * added files are unfinished; after it the removed ones are obsolete. */
+static void read_transaction(search *s, const char *path, map *skipped)
+{
+    bytes content;
+    if (env_read_file(s->env, path, LOG_BYTES_MAX, s->arena, &content, NULL) < 0)
+        return; /* it has just ended */
+    char *rest = arena_str(s->arena, content);
+    const char *verb = strcasestr(rest, "COMMIT:[") ? "REMOVE:[" : "ADD:[";
+    while (rest) {
+        char *line = strsep(&rest, "\n");
+        if (strncasecmp(line, verb, strlen(verb)))
+            continue;
+        char *stem = strrchr(line, '/') ? strrchr(line, '/') + 1 : line + strlen(verb);
+        int n = (int)strcspn(stem, ",");
+        n -= n && stem[n - 1] == '-';
+        map_put(skipped, bytes_str(arena_printf(s->arena, "%.*s%s", n, stem, data_suffix)), s);
+    }
+}
+
+static bool is_plain_file(env *e, const char *path)
+{
+    char probe[PATH_MAX];
+    snprintf(probe, sizeof probe, "%s/.", path);
+    return !env_exists(e, probe);
+}
+
+static int search_folder(search *s, const char *folder, unsigned depth)
+{
+    names all = {.arena = s->arena};
+    map skipped = {.arena = s->arena};
+    int r = env_list(s->env, folder, add_name, &all, s->err);
+    for (uint32_t i = 0; i < all.n; i++)
+        if (strstr(all.p[i], "_txn_") && ends_with(all.p[i], ".log"))
+            read_transaction(s, arena_printf(s->arena, "%s/%s", folder, all.p[i]), &skipped);
+    for (uint32_t i = 0; i < all.n && r == 0; i++) {
+        const char *name = all.p[i];
+        if (name[0] == '.' || !strcmp(name, "lost+found") || map_get(&skipped, bytes_str(name)))
+            continue;
+        const char *path = arena_printf(s->arena, "%s/%s", folder, name);
+        if (is_plain_file(s->env, path))
+            add_file(s, folder, name, depth);
+        else if (depth < DEPTH_MAX)
+            r = search_folder(s, path, depth + 1);
+    }
+    return r;
+}
+
+static int by_path(const void *a, const void *b)
+{
+    return strverscmp(((const cassandra_file *)a)->path, ((const cassandra_file *)b)->path);
+}
+
+int cassandra_find(env *e, const char *path, const char *snapshot, arena *a, cassandra_files *list,
+                   err_info *err)
+{
+    search s = {e, snapshot, a, {.arena = a}, list, err};
+    if (!env_exists(e, path))
+        return err_set(err, ERR_NOT_FOUND, "%s: no such file or directory", path);
+    for (unsigned i = 0; i < list->n; i++)
+        map_put(&s.known, absolute(list->p[i].path, a), &s);
+    char *folder = arena_strdup(a, path), *slash;
+    while ((slash = strrchr(folder, '/')) && slash > folder && !slash[1])
+        *slash = 0;
+    int r = 0;
+    if (!is_plain_file(e, path)) {
+        r = search_folder(&s, folder, 0);
+    } else if (slash) {
+        *slash = 0;
+        add_file(&s, folder, slash + 1, 0);
+    } else {
+        add_file(&s, ".", folder, 0);
+    }
+    if (list->n)
+        qsort(list->p, list->n, sizeof *list->p, by_path);
+    return r;
+}

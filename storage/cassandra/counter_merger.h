@@ -1,0 +1,20 @@
+/* counter_merger.h: reads the files of a counter table side by side, and adds up the local shards
+ * that they have of each counter (counters.h).
+ *
+ * Owner:  counter_merger_open / counter_merger_close.
+ * Errors: those of cassandra_reader.h.
+ */
+#pragma once
+#include "model/schema/schema.h"
+#include "storage/cassandra/cassandra_files.h"
+
+typedef struct counter_merger counter_merger;
+
+/* A copy of a file among the others counts once. */
+int counter_merger_open(env *e, const cassandra_file *files, unsigned n, const table *t,
+                        counter_merger **ret, err_info *err);
+counter_merger *counter_merger_close(counter_merger *x); /* NULL is fine; returns NULL */
+/* A piece, which may be empty; *ret_last: of its partition. ERR_EOF. */
+int counter_merger_next(counter_merger *x, size_t limit, arena *a, mutation *ret, bool *ret_last,
+                        err_info *err);
+uint64_t counter_merger_bytes(const counter_merger *x); /* of the files, read so far */

@@ -1,0 +1,38 @@
+/* cursor.h: reads one SSTable of Cassandra's piece by piece.
+ *
+ * cursor.c frames the partitions. What is in them is parsed one item at a time by cells.c (formats
+ * jb to lb) or rows.c (from ma on), which give it to the piece.
+ *
+ * Owner:  cursor_open / cursor_close. Errors: in `data`, from cursor_open on.
+ */
+#pragma once
+#include "storage/cassandra/piece.h"
+#include "storage/cassandra/statistics.h"
+
+typedef struct cursor {
+    data_file data;
+    piece piece;
+    statistics statistics;
+    arena arena, item; /* for as long as the cursor lives; for one row or cell */
+    struct row_parser *rows;
+    buf key, path, range_start;
+    bool in_partition;
+    uint64_t partition_at; /* in the content: the current partition, or the next */
+} cursor;
+
+enum { CURSOR_LENIENT = 1, CURSOR_KEEP_CONTEXTS = 2 }; /* see piece.h */
+cursor *cursor_open(env *e, const cassandra_file *f, const table *t, unsigned flags);
+cursor *cursor_close(cursor *c); /* NULL is fine; returns NULL */
+/* A piece of about `limit` bytes, which may be empty. False at the end, or after an error. */
+bool cursor_next(cursor *c, size_t limit, arena *a, mutation *ret);
+/* 0, or the error. */
+int cursor_result(const cursor *c, err_info *err);
+
+/* The parsers. A step reads one item, and returns false if that was the end of the partition. */
+bool cells_step(cursor *c);
+void rows_open(cursor *c);
+bool rows_step(cursor *c);
+/* Formats ma to me do not say whether a user type is frozen. If the table does not either, because
+ * the column was dropped, rows_open assumes so. The doubt ends with a row that has the column. */
+bool rows_in_doubt(const cursor *c);
+void rows_assume_unfrozen(cursor *c);
