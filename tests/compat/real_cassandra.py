@@ -1,17 +1,20 @@
 """A real Apache Cassandra beside ours: from its Maven artifact, on this machine, for hunt_differences.py and for the
 benchmarks."""
 import contextlib
+import os
 import pathlib
 import socket
 import subprocess
 import tempfile
 import time
 
+import yaml
+
 VERSION, ADDRESS, PORT = '4.1.10', '127.0.13.1', 9042
 POM = """<project xmlns="http://maven.apache.org/POM/4.0.0"><modelVersion>4.0.0</modelVersion>
-<groupId>o</groupId><artifactId>o</artifactId><version>1</version><dependencies><dependency>
-<groupId>org.apache.cassandra</groupId><artifactId>cassandra-all</artifactId><version>{version}</version>
-</dependency></dependencies></project>"""
+<groupId>o</groupId><artifactId>o</artifactId><version>1</version><dependencies>{}</dependencies></project>"""
+DEPENDENCY = """<dependency><groupId>org.apache.cassandra</groupId><artifactId>cassandra-{}</artifactId>
+<version>{}</version></dependency>"""
 CONFIG = """cluster_name: real
 num_tokens: 16
 partitioner: org.apache.cassandra.dht.Murmur3Partitioner
@@ -30,7 +33,10 @@ hints_directory: {dir}/hints
 cdc_raw_directory: {dir}/cdc
 drop_compact_storage_enabled: true
 """
-UNTIL_2 = """commitlog_sync_period_in_ms: 10000
+IN_4_0 = """commitlog_sync_period_in_ms: 10000
+enable_drop_compact_storage: true
+"""
+UNTIL_3 = """commitlog_sync_period_in_ms: 10000
 start_rpc: true
 start_native_transport: true
 """
@@ -54,12 +60,17 @@ def is_old(version):
     return version.removeprefix('cassandra-').startswith('2.')
 
 
+def release(version):
+    return tuple(int(n) for n in version.removeprefix('cassandra-').split('.')[:2])
+
+
 def jars(version=VERSION):
     """The artifact and what it needs, fetched once."""
     lib = pathlib.Path(tempfile.gettempdir(), f'cassandra-{version}')
     if not lib.joinpath('done').exists():
         lib.mkdir(exist_ok=True)
-        lib.joinpath('pom.xml').write_text(POM.format(version=version))
+        parts = ['all', 'thrift'] if release(version)[0] == 3 else ['all']
+        lib.joinpath('pom.xml').write_text(POM.format(''.join(DEPENDENCY.format(p, version) for p in parts)))
         subprocess.run(['mvn', '-q', 'dependency:copy-dependencies', '-DoutputDirectory=.'], cwd=lib, check=True)
         lib.joinpath('done').touch()
     return lib
@@ -68,9 +79,12 @@ def jars(version=VERSION):
 def java(lib, home, *arguments):
     """The command that runs a class of it, or one's own source."""
     opened = [f'--add-{what}=java.base/{p}=ALL-UNNAMED' for p in OPENED for what in ('opens', 'exports')]
-    agents = [] if is_old(lib.name) else [f'-javaagent:{j}' for j in lib.glob('jamm-*.jar')]
-    return ['java', *agents, '-Xms1G', '-Xmx1G', *opened,
-            '-Djdk.attach.allowAttachSelf=true', '-Djava.security.manager=allow', f'-Dcassandra.storagedir={home}',
+    agents = [f'-javaagent:{j}' for j in lib.glob('jamm-*.jar')]
+    if 'JAVA8_HOME' in os.environ and release(lib.name) <= (4, 0):
+        jvm = [f'{os.environ["JAVA8_HOME"]}/bin/java', *agents]
+    else:
+        jvm = ['java', *([] if is_old(lib.name) else agents), *opened, '-Djava.security.manager=allow']
+    return [*jvm, '-Xms1G', '-Xmx1G', '-Djdk.attach.allowAttachSelf=true', f'-Dcassandra.storagedir={home}',
             f'-Dcassandra.config=file://{home}/cassandra.yaml', f'-Dlogback.configurationFile={home}/logback.xml',
             '-cp', f'{lib}/*', *map(str, arguments)]
 
@@ -80,9 +94,11 @@ def command(lib, home, options=BRIEF):
                 'org.apache.cassandra.service.CassandraDaemon')
 
 
-def configure(home, address=ADDRESS, seed=ADDRESS, version=VERSION):
-    config = CONFIG + (UNTIL_2 if is_old(version) else SINCE_4)
-    pathlib.Path(home, 'cassandra.yaml').write_text(config.format(dir=home, address=address, seed=seed))
+def configure(home, address=ADDRESS, seed=ADDRESS, version=VERSION, settings=''):
+    """`settings` is YAML whose keys replace the usual ones."""
+    config = CONFIG + (UNTIL_3 if release(version) < (4, 0) else IN_4_0 if release(version) == (4, 0) else SINCE_4)
+    config = yaml.safe_load(config.format(dir=home, address=address, seed=seed) + settings)
+    pathlib.Path(home, 'cassandra.yaml').write_text(yaml.safe_dump(config))
     pathlib.Path(home, 'logback.xml').write_text(LOGGING)
 
 
@@ -99,10 +115,10 @@ def listens(address=ADDRESS):
 
 
 @contextlib.contextmanager
-def serving(version=VERSION, address=ADDRESS, seed=ADDRESS, options=BRIEF, data=None):
+def serving(version=VERSION, address=ADDRESS, seed=ADDRESS, options=BRIEF, data=None, settings=''):
     """The process of one that listens; it ends with the block. It takes the files in the directory `data`."""
     with tempfile.TemporaryDirectory(prefix='cassandra-') as home:
-        configure(home, address, seed, version)
+        configure(home, address, seed, version, settings)
         if data:
             pathlib.Path(data).rename(f'{home}/data')
         with open(f'{home}/log', 'wb') as log:
