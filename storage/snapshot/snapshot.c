@@ -164,20 +164,19 @@ static int take_view(storage *s, storage_table *t, const char *tag, int64_t expi
 
 int snapshot_take(storage *s, const uuid *table, const char *tag, bool flush, err_info *err)
 {
-    return snapshot_take_until(s, table, tag, flush, 0, err);
+    return snapshot_take_with(s, table, &(snapshot_options){tag, flush}, err);
 }
 
-int snapshot_take_until(storage *s, const uuid *table, const char *tag, bool flush,
-                        int64_t expires_ms, err_info *err)
+int snapshot_take_with(storage *s, const uuid *table, const snapshot_options *o, err_info *err)
 {
     must_be_home(s);
     storage_table *t = table_get(s, table);
-    int r = snapshot_check_tag(tag, err);
-    if (r == 0 && flush)
+    int r = snapshot_check_tag(o->tag, err);
+    if (r == 0 && o->flush)
         r = flush_table(s, t, err);
     if (r == 0)
-        r = take_view(s, t, tag, expires_ms, err);
-    snapshot_note_expiry(s->snapshots, expires_ms);
+        r = take_view(s, t, o->tag, o->expires_ms, err);
+    snapshot_note_expiry(s->snapshots, o->expires_ms);
     snapshot_start_expiry(s);
     return r;
 }

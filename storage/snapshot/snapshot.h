@@ -20,9 +20,15 @@
 
 /* Empty tables give a snapshot of no files. With flush, what is in memory is in it as well. */
 int co_fn snapshot_take(storage *s, const uuid *table, const char *tag, bool flush, err_info *err);
-/* The same, and the snapshot is removed at expires_ms (since 1970; 0: never). */
-int co_fn snapshot_take_until(storage *s, const uuid *table, const char *tag, bool flush,
-                              int64_t expires_ms, err_info *err);
+typedef struct snapshot_options {
+    const char *tag;
+    bool flush;
+    int64_t expires_ms; /* when it is removed, since 1970; 0: never */
+} snapshot_options;
+int co_fn snapshot_take_with(storage *s, const uuid *table, const snapshot_options *o,
+                             err_info *err);
+#define snapshot_take_until(s, table, tag, flush, expires_ms, err)                                 \
+    snapshot_take_with(s, table, &(snapshot_options){tag, flush, expires_ms}, err)
 bool snapshot_exists(storage *s, const uuid *table, const char *tag);
 
 typedef struct snapshot_info {

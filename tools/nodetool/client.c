@@ -142,8 +142,9 @@ static int transfer_failed(const node_address *at, CURL *curl, CURLcode code, co
     case CURLE_SSL_CACERT_BADFILE:
         return unreachable(at, detail, ". The file must be readable and in PEM format", err);
     case CURLE_GOT_NOTHING:
-        return closes_every_request(at) ? foreign(at, err)
-                                        : broke(at, ERR_REFUSED, "it was closed before the answer", err);
+        return closes_every_request(at)
+                   ? foreign(at, err)
+                   : broke(at, ERR_REFUSED, "it was closed before the answer", err);
     case CURLE_UNSUPPORTED_PROTOCOL:
     case CURLE_WEIRD_SERVER_REPLY:
     case CURLE_WRITE_ERROR:
