@@ -89,6 +89,9 @@ rpc_port: 9160
 # With an authenticator, the callers that must log in to that port (docs/admin.md): never, remote
 # (other machines, except for /metrics and /health), except_monitoring (this machine too) or always.
 # admin_login: remote
+# Whether other nodes may relay management requests to this one, as the dashboard does: always, never,
+# or auto (not from other machines if admin_address is a loopback address).
+# admin_relay: auto
 # The dashboard's CQL console. Turn it off if a firewall closes the client ports but not that port.
 # admin_cql_console_enabled: true
 # TLS on that port. The keystore defaults to that of client_encryption_options.
