@@ -26,6 +26,7 @@ initial_token:
 partitioner: org.apache.cassandra.dht.Murmur3Partitioner
 
 # Nodes that a starting node asks for the rest of the cluster. The same short list on every node.
+# Host names are resolved periodically, and may have several addresses (docs/containers.md).
 seed_provider:
     - class_name: org.apache.cassandra.locator.SimpleSeedProvider
       parameters:
@@ -137,10 +138,15 @@ rpc_port: 9160
 # Versions 3 and 4 of the CQL binary protocol, beside 5.
 # native_transport_allow_older_protocols: true
 
+# The highest version that clients may use. 4 avoids "CRC mismatch on header" in the Python driver
+# under gevent, which Medusa uses.
+# native_transport_max_negotiable_protocol_version: 5
+
 # ---- Directories ---------------------------------------------------------------------------
 
 # Default: data, commitlog, hints and saved_caches below $CASSANDRA_HOME/data. The commit log wants
 # a disk of its own where writes are many.
+# Only the first of data_file_directories is used.
 # data_file_directories:
 #     - /var/lib/ilion/data
 # commitlog_directory: /var/lib/ilion/commitlog

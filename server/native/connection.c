@@ -25,7 +25,7 @@ void native_finish(native_connection *c, size_t at)
 
 void native_answer_error(native_connection *c, int16_t stream, const err_info *e)
 {
-    int version = c->version ? c->version : NATIVE_MAX_VERSION;
+    int version = c->version ? c->version : (int)c->worker->node->config->native_max_version;
     buf *out = native_output(c);
     native_header h = {
         .version = (uint8_t)version, .response = true, .opcode = OP_ERROR, .stream = stream};
@@ -70,13 +70,19 @@ static int native_check_header(native_connection *c, const native_header *h)
     err_info *e = &c->refused;
     int r = 0;
     size_t max = (size_t)c->worker->node->config->native_transport_max_frame_size_bytes;
+    int newest = (int)c->worker->node->config->native_max_version;
     if (h->response)
         r = err_set(e, ERR_PROTOCOL, "A client sent a response frame");
     else if (h->version > NATIVE_MAX_VERSION)
         r = native_bad_version(h->version, e);
-    else if (h->version < NATIVE_MAX_VERSION && !c->worker->node->old_protocols)
+    else if (h->version > newest)
+        r = err_set(e, ERR_PROTOCOL,
+                    "Invalid or unsupported protocol version (%d); the greatest is %d "
+                    "(native_transport_max_negotiable_protocol_version)",
+                    h->version, newest);
+    else if (h->version < newest && !c->worker->node->old_protocols)
         r = err_set(e, ERR_PROTOCOL, "Rejecting Protocol %d/v%d < %d/v%d.", h->version, h->version,
-                    NATIVE_MAX_VERSION, NATIVE_MAX_VERSION);
+                    newest, newest);
     else if (c->version && h->version != c->version)
         r = err_set(e, ERR_PROTOCOL,
                     "Invalid message version. Got %d but previous messages on this connection had "
@@ -95,7 +101,7 @@ static int native_check_header(native_connection *c, const native_header *h)
     }
     /* What is wrong with the version is told on stream 0, as the drivers that look for it expect.
      */
-    native_answer_error(c, h->version > NATIVE_MAX_VERSION ? 0 : h->stream, e);
+    native_answer_error(c, h->version > newest ? 0 : h->stream, e);
     return r;
 }
 
