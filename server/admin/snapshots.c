@@ -78,7 +78,8 @@ int co_fn admin_snapshot(admin_request *q)
     if (r == 0 && flush)
         flush_definitions(q->node);
     for (unsigned i = 0; i < n && r == 0; i++) {
-        r = snapshot_take_until(s, &tables[i].id, tag, flush, expires_ms, &q->err);
+        r = snapshot_take_with(s, &tables[i].id, &(snapshot_options){tag, flush, expires_ms},
+                               &q->err);
         if (r == 0 && flush)
             flush_indexes(q->node, &tables[i].id);
     }

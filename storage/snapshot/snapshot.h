@@ -27,8 +27,6 @@ typedef struct snapshot_options {
 } snapshot_options;
 int co_fn snapshot_take_with(storage *s, const uuid *table, const snapshot_options *o,
                              err_info *err);
-#define snapshot_take_until(s, table, tag, flush, expires_ms, err)                                 \
-    snapshot_take_with(s, table, &(snapshot_options){tag, flush, expires_ms}, err)
 bool snapshot_exists(storage *s, const uuid *table, const char *tag);
 
 typedef struct snapshot_info {
