@@ -261,20 +261,31 @@ END''')
 
     assert 'known_hosts' in at.fail('ilion-cluster add shop --host 10.0.0.13')
     at.trust('10.0.0.13')
-    at.run('ilion-cluster add shop --host 10.0.0.13; ilion-cluster add shop --host 10.0.0.13')
+    hosts[2].run('mv /etc/apt/sources.list /root')
+    at.fail('ilion-cluster add shop --host 10.0.0.13')
+    hosts[2].run('mv /root/sources.list /etc/apt')
+    assert 'already, as node3' in at.run('ilion-cluster add shop --host 10.0.0.13; ilion-cluster add shop --host 10.0.0.13')
     assert "'3'" in at.run(f'{CQLSH} 10.0.0.13 -e "DESCRIBE KEYSPACE system_auth" | grep replication')
 
     failed = at.fail('ilion-cluster upgrade shop --package /srv/shared/broken.deb')
     assert 'a broken release' in failed and 'stopped at node1' in failed
     assert [host.call('systemctl is-active ilion').stdout for host in hosts] == ['failed\n', 'active\n', 'active\n']
     assert 'start node1' in at.fail('ilion-cluster upgrade shop node2 --package /srv/shared/later.deb')
+    assert 'node1 has ilion 0.' in at.run('ilion-cluster upgrade shop node1')
     at.run('ilion-cluster upgrade shop node1 --package /srv/shared/later.deb')
+    assert 'downgrade' in at.fail('ilion-cluster upgrade shop node1')
+    at.wait_for_ring(HEALTHY)
     assert 'node1 is up to date' in at.run('ilion-cluster upgrade shop --pause 0 --package /srv/shared/later.deb')
 
     at.run('ilion-cluster stop shop; ilion-cluster start shop')
     at.wait_for_ring(HEALTHY)
     assert list(states(at.run('ilion-cluster remove shop 10.0.0.11; ilion-cluster status shop'))) == ADDRESSES[1:]
     assert hosts[0].run('find /srv/it* -type f') == ''
+    at.run('ilion-cluster add shop --host 10.0.0.11')
+    hosts[2].power_off()
+    at.wait_for_ring(HEALTHY | {'10.0.0.13': 'DN'})
+    assert 'is down' in at.fail('ilion-cluster remove shop node3')
+    assert list(states(at.run('ilion-cluster remove shop node3 --force; ilion-cluster status shop'))) == ADDRESSES[:2]
     at.run('ilion-cluster destroy shop --yes')
     for sudo in '', 'sudo ':
         at.run(f'{sudo}ilion-cluster create here --nodes 2; {sudo}ilion-cluster destroy here')

@@ -45,6 +45,7 @@ class Layout:
     # What lets a command continue after a failure.
     identity: str = ''  # marks the machines that belong to the cluster
     creating: bool = False
+    joining: list[str] = dataclasses.field(default_factory=list)  # names
     replacing: dict[str, str] = dataclasses.field(default_factory=dict)  # the dead node's address, by name
     upgraded: dict[str, str] = dataclasses.field(default_factory=dict)  # the digest of its package, by name
 

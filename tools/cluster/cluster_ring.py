@@ -2,6 +2,7 @@
 import abc
 import collections
 import concurrent.futures
+import contextlib
 import dataclasses
 import ipaddress
 import pathlib
@@ -175,6 +176,12 @@ class Cluster(abc.ABC):
             files |= self.security.node_files(self.names_of(node))
         self.configure(node, cluster_config.overlay(settings, self.layout.settings), files)
 
+    def is_running(self, node: Node) -> bool:
+        """False also for a machine that cannot be reached."""
+        with contextlib.suppress(Failure):
+            return self.runs(node)
+        return False
+
     def start_node(self, node: Node) -> str:
         if self.runs(node):
             return f'{node.name} runs already'
@@ -186,9 +193,17 @@ class Cluster(abc.ABC):
     # ---- The ring ----
 
     def start(self, nodes: list[Node]) -> None:
-        """Seeds first, which the others ask."""
-        in_parallel([node for node in nodes if node.address in self.layout.seeds], self.start_node)
-        in_parallel([node for node in nodes if node.address not in self.layout.seeds], self.start_node)
+        """Seeds first, which the others ask. One seed that runs is enough for them."""
+        seeds, errors = [node for node in nodes if node.address in self.layout.seeds], []
+        for group in seeds, [node for node in nodes if node not in seeds]:
+            try:
+                in_parallel(group, self.start_node)
+            except Failure as e:
+                errors.append(str(e))
+                if not any(map(self.is_running, seeds)):
+                    break
+        if errors:
+            raise Failure('\n'.join(errors))
 
     def first_running(self, nodes: list[Node]) -> Node:
         errors = [f"no node of '{self.name}' runs"]
@@ -355,6 +370,7 @@ class Cluster(abc.ABC):
                 raise Failure(f'{e}\nThe upgrade stopped at {node.name}. Fix the cause and run it again.') from None
             print(f'{node.name} is upgraded and healthy ({took(started)})', flush=True)
             resume = time.monotonic() + pause_s
+        self.wait_for_health(self.layout.nodes)
 
 
 def output_of(what: str, done: 'subprocess.CompletedProcess[bytes]') -> str:

@@ -38,10 +38,12 @@ CHECK_SYSTEM = '''command -v apt-get >/dev/null && [ -d /run/systemd/system ] ||
     echo 'the host needs Debian or a derivative, with systemd' >&2; exit 1; }'''
 LISTENS = '''if timeout 5 bash -c ': <"/dev/tcp/$1/$2"' - "$1" "$2" 2>/dev/null; then echo yes; fi'''
 APT = '''export DEBIAN_FRONTEND=noninteractive
-apt() { apt-get -qq -y -o DPkg::Lock::Timeout=300 -o Dpkg::Options::=--force-confold "$@" </dev/null >&2; }
+rollback=$(! systemctl --quiet is-failed ilion || echo --allow-downgrades)
+apt() { apt-get -qq -y $rollback -o DPkg::Lock::Timeout=300 -o Dpkg::Options::=--force-confold "$@" </dev/null >&2; }
 '''
 # Downloads what the package needs, so that this cannot fail or take long while the node is stopped.
 FETCH = APT + '''mkdir -p /var/cache/ilion-cluster; cd /var/cache/ilion-cluster; cat >ilion.deb
+[ "$(dpkg-deb --field ilion.deb Package)" = ilion ] || { echo 'the package must be the one named ilion' >&2; exit 1; }
 [ -z "$(dpkg --audit)" ] || dpkg --force-confold --configure -a </dev/null >&2
 fetch() { apt install --no-remove --no-install-recommends --reinstall --download-only ./ilion.deb; }
 fetch 2>/dev/null || { apt update; fetch; }'''
@@ -254,6 +256,15 @@ class RemoteCluster(Cluster):
         except Failure as e:
             raise Failure(f'{e}\nFix the cause and run the same command again, or run {PROGRAM} destroy {self.name}.') from None
         layout.creating = False
+        self.save()
+
+    def add(self, node: Node) -> None:
+        """A node that fails to join stays in the layout, for another attempt or for remove."""
+        layout = self.layout
+        layout.nodes = [*self.others(node), node]
+        layout.joining = sorted({*layout.joining, node.name})
+        self.join(node)
+        layout.joining.remove(node.name)
         self.save()
 
     def destroy(self) -> None:

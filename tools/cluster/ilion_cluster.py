@@ -149,6 +149,8 @@ def plan(name: str, options: Options) -> Layout:
     cluster_file.check_layout(layout)
     layout.vnodes = number(options, '--vnodes', layout.vnodes, 1, 1536)
     layout.secure |= '--secure' in options
+    if layout.secure and (keys := layout.settings.keys() & {'authenticator', 'initial_superuser_password'}):
+        raise Failure(f'a secured cluster sets {min(keys)} itself; remove it from the file')
     return layout
 
 
@@ -229,10 +231,12 @@ def add(cluster: Cluster, arguments: list[str], options: Options) -> None:
     if isinstance(cluster, RemoteCluster):
         if '--host' not in options:
             usage('add needs --host for a cluster on hosts')
-        earlier = [other for other in beside if other.machine == options['--host'] and rack in ('', other.rack)]
-        node = on_host(cluster, earlier[0] if earlier else node, options)
-        layout.nodes = [node if other.name == node.name else other for other in layout.nodes] + ([] if earlier else [node])
-        cluster.join(node)
+        for other in layout.nodes:
+            if other.machine == options['--host'] and other.name not in layout.joining:
+                return print(f'{other.machine} is in the cluster already, as {other.name}')
+            if other.machine == options['--host']:  # a failed attempt
+                node = dataclasses.replace(other, datacenter=datacenter or other.datacenter, rack=rack or other.rack)
+        cluster.add(on_host(cluster, node, options))
     else:
         refuse_here(options, '--host', '--address')
         address = ipaddress.ip_address(beside[-1].address) + 1
