@@ -19,18 +19,20 @@ nodetool = declare_dependency(link_with: nodetool_lib, dependencies: [base, curl
 nodetool_exe = executable('nodetool', 'nodetool/main.c', include_directories: inc, dependencies: [nodetool],
   install: true, install_dir: program_dir)
 
+subdir('client')
+more_programs = [] # of the folders below that have a meson.build
+
 libedit = dependency('libedit')
-cqlsh_lib = static_library('cqlsh', 'cqlsh/channel.c', 'cqlsh/client.c', 'cqlsh/clock.c', 'cqlsh/command.c', 'cqlsh/commands.c',
+cqlsh_lib = static_library('cqlsh', 'cqlsh/clock.c', 'cqlsh/command.c', 'cqlsh/commands.c',
   'cqlsh/complete.c', 'cqlsh/completions.c', 'cqlsh/copy/copy.c', 'cqlsh/copy/csv.c', 'cqlsh/copy/export.c', 'cqlsh/copy/failures.c',
   'cqlsh/copy/import.c', 'cqlsh/copy/input.c', 'cqlsh/copy/inserter.c', 'cqlsh/copy/layout.c', 'cqlsh/copy/meter.c', 'cqlsh/copy/options.c',
   'cqlsh/copy/sink.c', 'cqlsh/copy/statement.c', 'cqlsh/copy/target.c', 'cqlsh/copy/value.c',
   'cqlsh/describe.c', 'cqlsh/encoding.c', 'cqlsh/files.c', 'cqlsh/format.c', 'cqlsh/help.c', 'cqlsh/home.c', 'cqlsh/ini.c',
   'cqlsh/interactive.c', 'cqlsh/lex.c', 'cqlsh/limit.c', 'cqlsh/lines.c', 'cqlsh/login.c', 'cqlsh/number.c', 'cqlsh/options.c',
-  'cqlsh/options_rc.c', 'cqlsh/report.c', 'cqlsh/roles.c', 'cqlsh/script.c', 'cqlsh/settings.c', 'cqlsh/shell.c', 'cqlsh/show.c',
-  'cqlsh/omitted.c', 'cqlsh/socket.c', 'cqlsh/split.c', 'cqlsh/table.c', 'cqlsh/terminal.c', 'cqlsh/tls.c', 'cqlsh/trace.c', 'cqlsh/wire_native.c',
-  'cqlsh/wire_thrift.c',
-  include_directories: inc, dependencies: [native, proto_thrift, libedit, openssl])
-cqlsh = declare_dependency(link_with: cqlsh_lib, dependencies: [native, proto_thrift, libedit, openssl],
+  'cqlsh/options_rc.c', 'cqlsh/roles.c', 'cqlsh/script.c', 'cqlsh/settings.c', 'cqlsh/shell.c', 'cqlsh/show.c',
+  'cqlsh/omitted.c', 'cqlsh/split.c', 'cqlsh/table.c', 'cqlsh/terminal.c', 'cqlsh/trace.c',
+  include_directories: inc, dependencies: [client, libedit])
+cqlsh = declare_dependency(link_with: cqlsh_lib, dependencies: [client, libedit],
   include_directories: inc)
 cqlsh_exe = executable('cqlsh', 'cqlsh/main.c', include_directories: inc, dependencies: [cqlsh],
   install: true, install_dir: program_dir)
@@ -62,6 +64,6 @@ commitlogdump_exe = executable('commitlogdump', 'sstable/log_main.c', include_di
 
 # What scripts/start builds: all but the tests.
 alias_target('programs', commitlogdump_exe, iliond_exe, tls_module, stress_exe, nodetool_exe, cqlsh_exe, cli_exe, sstabledump_exe,
-  sstablemetadata_exe, sstablescrub_exe, sstableverify_exe)
+  sstablemetadata_exe, sstablescrub_exe, sstableverify_exe, more_programs)
 
 subdir('cluster')

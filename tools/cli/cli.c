@@ -10,7 +10,7 @@
 
 void cli_init(cli *c, const volatile sig_atomic_t *interrupted)
 {
-    *c = (cli){.to = options_shell_default, .level = THRIFT_CONSISTENCY_LEVEL_ONE};
+    *c = (cli){.to = CLIENT_OPTIONS_DEFAULT, .level = THRIFT_CONSISTENCY_LEVEL_ONE};
     node_init(&c->node, interrupted);
     arena_init(&c->kept, 4096);
     arena_init(&c->schema_arena, 16 << 10);
@@ -103,7 +103,7 @@ int cli_use(cli *c, bytes keyspace, err_info *e)
     thrift_set_keyspace_args args = {keyspace};
     if (!cli_call(c, THRIFT_METHOD_SET_KEYSPACE, &args, e))
         return e->code;
-    c->to.keyspace = arena_str(&c->kept, keyspace);
+    c->keyspace = arena_str(&c->kept, keyspace);
     family_forget(c);
     return 0;
 }
@@ -112,10 +112,10 @@ static int greet(cli *c, err_info *e)
 {
     const thrift_ks_def *ks;
     int r = c->to.user && c->to.password ? cli_log_in(c, e) : 0;
-    if (r < 0 || !c->to.keyspace)
+    if (r < 0 || !c->keyspace)
         return r;
-    r = keyspaces_need(c, bytes_str(c->to.keyspace), &ks, e);
-    c->to.keyspace = NULL;
+    r = keyspaces_need(c, bytes_str(c->keyspace), &ks, e);
+    c->keyspace = NULL;
     return r < 0 ? r : cli_use(c, ks->name, e);
 }
 

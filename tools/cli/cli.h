@@ -11,7 +11,8 @@
 
 typedef struct cli {
     node node;
-    options_shell to;            /* host, port, user, password, keyspace in use (NULL: none); TLS */
+    client_options to;
+    const char *keyspace;        /* in use; NULL: none */
     int32_t level;               /* consistency, as Thrift counts them */
     const thrift_ks_def *schema; /* of the keyspace in use; NULL: not read yet */
     arena schema_arena;

@@ -191,7 +191,7 @@ int run_show_keyspaces(cli *c, const statement *s, err_info *e)
 int run_describe(cli *c, const statement *s, err_info *e)
 {
     thrift_list_ks_def all;
-    bytes name = s->name.p ? s->name : c->to.keyspace ? bytes_str(c->to.keyspace) : BYTES_NULL;
+    bytes name = s->name.p ? s->name : c->keyspace ? bytes_str(c->keyspace) : BYTES_NULL;
     if (!name.p)
         return err_set(e, ERR_INVALID,
                        "Authenticate to a Keyspace, before using `describe` or "
@@ -200,8 +200,7 @@ int run_describe(cli *c, const statement *s, err_info *e)
     if (r < 0)
         return r;
     const thrift_ks_def *ks = keyspaces_find(&all, name);
-    const thrift_ks_def *used =
-        c->to.keyspace ? keyspaces_find(&all, bytes_str(c->to.keyspace)) : NULL;
+    const thrift_ks_def *used = c->keyspace ? keyspaces_find(&all, bytes_str(c->keyspace)) : NULL;
     const thrift_cf_def *def = used ? family_find_def(used, name) : NULL;
     if (!ks && !def)
         return err_set(e, ERR_NOT_FOUND,

@@ -102,7 +102,7 @@ static void add_tables(cli *c, thrift_ks_def *ks)
         arena_printf(a,
                      "SELECT columnfamily_name, comparator, default_validator, key_validator FROM "
                      "system.schema_columnfamilies WHERE keyspace_name = '%s'",
-                     c->to.keyspace),
+                     c->keyspace),
         &e);
     if (!rows)
         return;
@@ -127,10 +127,10 @@ static void add_tables(cli *c, thrift_ks_def *ks)
 int family_schema(cli *c, const thrift_ks_def **ret, err_info *e)
 {
     thrift_describe_keyspace_args args;
-    if (!c->to.keyspace)
+    if (!c->keyspace)
         return err_set(e, ERR_INVALID, "Not authorized to a working keyspace.");
     if (!c->schema) {
-        args.keyspace = bytes_str(c->to.keyspace);
+        args.keyspace = bytes_str(c->keyspace);
         const thrift_describe_keyspace_reply *reply =
             node_call(&c->node, THRIFT_METHOD_DESCRIBE_KEYSPACE, &args, &c->schema_arena, e);
         if (!reply || !reply->success)

@@ -25,7 +25,7 @@ static const char *make_prompt(const cli *c, const script *s, buf *to)
         buf_str(to, "...\t");
     else
         buf_printf(to, "[%s@%s] ", c->to.user ? c->to.user : "default",
-                   c->to.keyspace ? c->to.keyspace : "unknown");
+                   c->keyspace ? c->keyspace : "unknown");
     buf_u8(to, 0);
     return (const char *)to->p;
 }
@@ -139,7 +139,7 @@ static int run(const cli_options *o)
     c.to.port = o->port;
     c.to.user = o->user;
     c.to.password = o->password;
-    c.to.keyspace = o->keyspace;
+    c.keyspace = o->keyspace;
     c.to.tls = o->tls;
     c.node.framed = !o->unframed;
     assume_load(&c);

@@ -16,7 +16,7 @@ void node_close(node *n)
     buf_done(&n->out);
 }
 
-int node_open(node *n, const options_shell *to, err_info *e)
+int node_open(node *n, const client_options *to, err_info *e)
 {
     return socket_open(&n->socket, to, e);
 }
@@ -31,7 +31,7 @@ static int receive(node *n, int64_t deadline, bytes *ret, err_info *e)
     n->in.n = 0;
     while ((r = thrift_next_message(&t, buf_view(&n->in), ret, &used, e)) == 0) {
         short wait;
-        ssize_t got = socket_take(&n->socket, STEP, &n->in, &wait, e);
+        ssize_t got = socket_read(&n->socket, STEP, &n->in, &wait, e);
         r = got < 0 ? (int)got : wait ? socket_wait(&n->socket, wait, deadline, e) : 0;
         if (r < 0)
             return r;

@@ -6,7 +6,7 @@
  */
 #pragma once
 #include "proto/thrift/thrift.h"
-#include "tools/cqlsh/socket.h"
+#include "tools/client/socket.h"
 
 typedef struct node {
     socket_tcp socket;
@@ -16,7 +16,7 @@ typedef struct node {
 } node;
 
 void node_init(node *n, const volatile sig_atomic_t *interrupted);
-int node_open(node *n, const options_shell *to, err_info *e);
+int node_open(node *n, const client_options *to, err_info *e);
 void node_close(node *n);
 static inline bool node_is_open(const node *n)
 {

@@ -1,6 +1,7 @@
 /* options.h: the command line of cassandra-cli. */
 #pragma once
-#include "tools/cqlsh/options.h"
+#include "base/errors.h"
+#include "tools/client/options.h"
 
 typedef struct cli_options {
     const char *host, *keyspace, *user, *password, *file;
@@ -9,7 +10,7 @@ typedef struct cli_options {
     bool verbose; /* a batch that says what it does */
     bool unframed;
     bool help;
-    options_tls tls;
+    tls_options tls;
 } cli_options;
 
 extern const char cli_usage[];

@@ -52,8 +52,8 @@ int run_drop_keyspace(cli *c, const statement *s, err_info *e)
         return r;
     thrift_system_drop_keyspace_args args = {ks->name};
     r = CHANGE(c, SYSTEM_DROP_KEYSPACE, system_drop_keyspace, &args, e);
-    if (r == 0 && c->to.keyspace && bytes_eq_str(ks->name, c->to.keyspace))
-        c->to.keyspace = NULL;
+    if (r == 0 && c->keyspace && bytes_eq_str(ks->name, c->keyspace))
+        c->keyspace = NULL;
     return r;
 }
 

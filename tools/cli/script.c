@@ -183,7 +183,7 @@ int run_show_schema(cli *c, const statement *s, err_info *e)
 {
     thrift_list_ks_def all;
     const thrift_ks_def *one = NULL;
-    bytes name = s->name.p ? s->name : c->to.keyspace ? bytes_str(c->to.keyspace) : BYTES_NULL;
+    bytes name = s->name.p ? s->name : c->keyspace ? bytes_str(c->keyspace) : BYTES_NULL;
     int r = keyspaces_read(c, &all, e);
     if (r < 0)
         return r;

@@ -16,7 +16,7 @@ int run_connect(cli *c, const statement *s, err_info *e)
     take_user(c, s);
     c->to.host = arena_str(&c->kept, s->name);
     c->to.port = s->port;
-    c->to.keyspace = NULL;
+    c->keyspace = NULL;
     return cli_connect(c, e);
 }
 
@@ -30,7 +30,7 @@ int run_use(cli *c, const statement *s, err_info *e)
     if (r == 0)
         r = cli_use(c, ks->name, e);
     if (r == 0)
-        buf_printf(&c->out, "Authenticated to keyspace: %s\n", c->to.keyspace);
+        buf_printf(&c->out, "Authenticated to keyspace: %s\n", c->keyspace);
     return r;
 }
 

@@ -105,10 +105,10 @@ static const char *quoted(arena *a, bytes name)
 /* The first column of what a query answers. */
 static void add_answer(finder *f, const char *query)
 {
-    const client_how how = {.cl = CL_ONE};
-    client_answer a;
+    const client_params params = {.cl = CL_ONE};
+    client_result a;
     err_info e;
-    if (shell_query(f->shell, bytes_str(query), &how, &a, &e, false) < 0 || !a.has_rows)
+    if (shell_query(f->shell, bytes_str(query), &params, &a, &e, false) < 0 || !a.has_rows)
         return;
     for (size_t i = 0; i < a.rows.n_rows && a.rows.n_columns; i++)
         if (a.rows.values[i * a.rows.n_columns].p)

@@ -9,7 +9,7 @@
 
 enum { SCREEN_WIDTH = 80 };
 
-static bytes value(const client_answer *a, size_t row, const char *column)
+static bytes value(const client_result *a, size_t row, const char *column)
 {
     for (unsigned i = 0; i < a->rows.n_columns; i++)
         if (!strcmp(a->rows.columns[i].name, column) &&
@@ -26,7 +26,7 @@ static void put_line(buf *out, const char *before, bytes text, const char *after
 }
 
 /* Names of rows [from, to) in columns. */
-static void put_names(shell *s, const client_answer *a, size_t from, size_t to)
+static void put_names(shell *s, const client_result *a, size_t from, size_t to)
 {
     bytes *names = arena_array(&s->arena, bytes, to - from);
     for (size_t i = from; i < to; i++)
@@ -34,7 +34,7 @@ static void put_names(shell *s, const client_answer *a, size_t from, size_t to)
     names_put(&s->out, names, to - from, SCREEN_WIDTH);
 }
 
-static void show_keyspaces(shell *s, const client_answer *a)
+static void show_keyspaces(shell *s, const client_result *a)
 {
     buf_u8(&s->out, '\n');
     put_names(s, a, 0, a->rows.n_rows);
@@ -42,7 +42,7 @@ static void show_keyspaces(shell *s, const client_answer *a)
 }
 
 /* The keyspaces' names stand above, unless one is in use. */
-static void show_list(shell *s, const client_answer *a)
+static void show_list(shell *s, const client_result *a)
 {
     for (size_t from = 0, to; from < a->rows.n_rows; from = to) {
         bytes ks = value(a, from, "keyspace_name");
@@ -89,7 +89,7 @@ static void put_ranges(buf *out, const type *t, bytes map)
     buf_u8(out, '\n');
 }
 
-static void show_cluster(shell *s, const client_answer *a)
+static void show_cluster(shell *s, const client_result *a)
 {
     for (size_t row = 0; row < a->rows.n_rows; row++) {
         put_line(&s->out, "\nCluster: ", value(a, row, "cluster"), "\n");
@@ -117,7 +117,7 @@ static void put_statement(shell *s, bytes text)
     buf_u8(&s->out, '\n');
 }
 
-static void show_statements(shell *s, const client_answer *a)
+static void show_statements(shell *s, const client_result *a)
 {
     for (size_t row = 0; row < a->rows.n_rows; row++)
         put_statement(s, value(a, row, "create_statement"));
@@ -138,16 +138,16 @@ void shell_describe(shell *s, bytes text, const command_line *c)
 {
     static const struct {
         const char *what;
-        void (*show)(shell *s, const client_answer *a);
+        void (*show)(shell *s, const client_result *a);
     } shapes[] = {{"KEYSPACES", show_keyspaces}, {"TABLES", show_list},
                   {"COLUMNFAMILIES", show_list}, {"TYPES", show_list},
                   {"FUNCTIONS", show_list},      {"AGGREGATES", show_list},
                   {"CLUSTER", show_cluster},     {NULL, show_statements}};
-    client_how how = {.cl = CL_ONE, .serial_cl = s->serial_cl};
-    client_answer a;
+    client_params params = {.cl = CL_ONE, .serial_cl = s->serial_cl};
+    client_result a;
     err_info e;
     unsigned i = 0;
-    int r = shell_query(s, text, &how, &a, &e, false);
+    int r = shell_query(s, text, &params, &a, &e, false);
     if (r < 0 && a.from_server && e.code != ERR_SYNTAX) {
         shell_fail(s, "%s", e.text);
         return;
@@ -186,16 +186,16 @@ static void put_replicas(buf *out, const type *t, bytes map, int64_t token)
     put_owners(out, t->args[1], found.p ? found : first, "'");
 }
 
-static bool ask_cluster(shell *s, client_answer *ret)
+static bool ask_cluster(shell *s, client_result *ret)
 {
-    const client_how how = {.cl = CL_ONE};
+    const client_params params = {.cl = CL_ONE};
     err_info e;
-    return shell_query(s, BYTES_LIT("DESCRIBE CLUSTER"), &how, ret, &e, true) == 0;
+    return shell_query(s, BYTES_LIT("DESCRIBE CLUSTER"), &params, ret, &e, true) == 0;
 }
 
 void shell_show_replicas(shell *s, const char *token, const char *keyspace)
 {
-    client_answer a;
+    client_result a;
     char *end, *before = s->keyspace;
     err_info e;
     int64_t value = strtoll(token, &end, 10);

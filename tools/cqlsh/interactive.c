@@ -18,7 +18,7 @@ typedef struct session {
 static const char *make_prompt(session *x)
 {
     const shell *s = x->shell;
-    const char *ks = s->keyspace, *user = s->user ? s->user : s->options->user;
+    const char *ks = s->keyspace, *user = s->user ? s->user : s->options->client.user;
     if (x->split.words == 0 && !x->split.open)
         snprintf(x->prompt, sizeof x->prompt, "%.60s%scqlsh%s%.100s> ", user ? user : "",
                  user ? "@" : "", ks ? ":" : "", ks ? ks : "");

@@ -3,7 +3,7 @@
 #include <unistd.h>
 
 #include "base/alloc.h"
-#include "tools/cqlsh/report.h"
+#include "tools/client/report.h"
 #include "tools/cqlsh/shell.h"
 
 void shell_login(shell *s, const char *user, const char *password)
@@ -11,7 +11,7 @@ void shell_login(shell *s, const char *user, const char *password)
     err_info e = {0};
     client before = s->client;
     char *name = xstrdup(user), *secret = xstrdup(password ? password : getpass("Password: "));
-    client_init(&s->client, s->options, s->interrupted);
+    client_init(&s->client, &s->options->client, s->interrupted);
     s->client.user = name;
     s->client.password = secret;
     if (shell_connect(s, &e) == 0) {
@@ -23,7 +23,7 @@ void shell_login(shell *s, const char *user, const char *password)
         return;
     }
     buf text = {0};
-    report_connect(&text, s->options->host, s->options->port, &e);
+    report_connect(&text, s->options->client.host, s->options->client.port, &e);
     shell_fail(s, "%.*s", (int)text.n, (const char *)text.p);
     buf_done(&text);
     client_done(&s->client);

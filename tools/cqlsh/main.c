@@ -7,8 +7,8 @@
 
 #include "base/unicode.h"
 #include "base/version.h"
+#include "tools/client/report.h"
 #include "tools/cqlsh/interactive.h"
-#include "tools/cqlsh/report.h"
 #include "tools/cqlsh/script.h"
 #include "tools/cqlsh/settings.h"
 #include "tools/cqlsh/terminal.h"
@@ -23,7 +23,7 @@ static int connect_shell(shell *s)
     s->keyspace = ks ? strdup(ks) : NULL;
     int r = shell_connect(s, &e);
     if (r < 0 && !client_is_open(&s->client))
-        report_connect(&text, s->options->host, s->options->port, &e);
+        report_connect(&text, s->options->client.host, s->options->client.port, &e);
     else if (r < 0)
         buf_str(&text, e.text);
     if (r < 0)
@@ -75,8 +75,8 @@ static void tell_debug(const options_shell *o)
     fprintf(stderr,
             "Using connect timeout: %g seconds\nUsing '%s' encoding\nUsing ssl: %s\n"
             "Connecting to %s:%d\n",
-            o->connect_timeout_s, o->encoding ? o->encoding : "utf-8", o->tls.on ? "True" : "False",
-            o->host, o->port);
+            o->client.connect_timeout_s, o->encoding ? o->encoding : "utf-8",
+            o->client.tls.on ? "True" : "False", o->client.host, o->client.port);
 }
 
 /* What stops the shell before it connects has status 1. */

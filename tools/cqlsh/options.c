@@ -5,10 +5,7 @@
 #include <stdlib.h>
 #include <strings.h>
 
-const options_shell options_shell_default = {.host = "127.0.0.1",
-                                             .tls = {.validate = true},
-                                             .connect_timeout_s = 5,
-                                             .request_timeout_s = 10,
+const options_shell options_shell_default = {.client = CLIENT_OPTIONS_DEFAULT,
                                              .trace_wait_s = 10,
                                              .complete_key = "^I",
                                              .float_digits = 5,
@@ -120,11 +117,12 @@ static int set_number(int c, const char *value, options_shell *o, err_info *e)
 {
     switch (c) {
     case O_PROTOCOL:
-        return options_parse_number("protocol version", value, 3, 5, &o->protocol_version, e);
+        return options_parse_number("protocol version", value, 3, 5, &o->client.protocol_version,
+                                    e);
     case O_CONNECT:
-        return options_parse_seconds("connect timeout", value, &o->connect_timeout_s, e);
+        return options_parse_seconds("connect timeout", value, &o->client.connect_timeout_s, e);
     case O_REQUEST:
-        return options_parse_seconds("request timeout", value, &o->request_timeout_s, e);
+        return options_parse_seconds("request timeout", value, &o->client.request_timeout_s, e);
     default:
         return 0;
     }
@@ -139,11 +137,11 @@ static void set_flag(int c, options_shell *o)
     else if (c == 't')
         o->tty = true;
     else if (c == O_THRIFT)
-        o->thrift = true;
+        o->client.thrift = true;
     else if (c == O_DEBUG)
         o->debug = true;
     else if (c == O_SSL)
-        o->tls.on = true;
+        o->client.tls.on = true;
     else if (c == O_NO_HISTORY)
         o->no_history = true;
     else if (c == O_QUIET)
@@ -164,11 +162,11 @@ static const char **string_of(int c, options_shell *o)
     case 'k':
         return &o->keyspace;
     case 'u':
-        return &o->user;
+        return &o->client.user;
     case 'p':
-        return &o->password;
+        return &o->client.password;
     case O_CQL_VERSION:
-        return &o->cql_version;
+        return &o->client.cql_version;
     case O_RC:
         return &o->rc_file;
     case O_CREDENTIALS:
@@ -195,8 +193,8 @@ static int set(int c, const char *value, options_shell *o, err_info *e)
 int options_read_arguments(int argc, char **argv, options_shell *o, err_info *e)
 {
     int c, r = 0;
-    const char *password = o->password;
-    o->password = NULL;
+    const char *password = o->client.password;
+    o->client.password = NULL;
     o->password_open = true;
     optind = 0;
     opterr = 0;
@@ -208,13 +206,13 @@ int options_read_arguments(int argc, char **argv, options_shell *o, err_info *e)
         if ((r = set(c, optarg, o, e)) < 0)
             return r;
     }
-    o->password_open = o->password_open && o->password;
-    o->password = o->password ? o->password : password;
+    o->password_open = o->password_open && o->client.password;
+    o->client.password = o->client.password ? o->client.password : password;
     if (argc - optind > 2)
         return err_set(e, ERR_INVALID, "too many arguments: %s", argv[optind + 2]);
     if (optind < argc)
-        o->host = argv[optind];
+        o->client.host = argv[optind];
     if (optind + 1 < argc)
-        r = options_parse_number("port number", argv[optind + 1], 1, 65535, &o->port, e);
+        r = options_parse_number("port number", argv[optind + 1], 1, 65535, &o->client.port, e);
     return r;
 }

@@ -6,28 +6,18 @@
  * Errors: ERR_INVALID with the sentence for the user.
  */
 #pragma once
+#include "tools/client/options.h"
 #include "tools/cqlsh/ini.h"
 
 typedef enum options_mode { OPTIONS_RUN, OPTIONS_HELP, OPTIONS_VERSION } options_mode;
 typedef enum options_color { COLOR_AUTO, COLOR_ALWAYS, COLOR_NEVER } options_color;
 
-typedef struct options_tls {
-    bool on, validate;
-    const char *certfile; /* whom to trust; NULL: not told */
-    const char *user_key, *user_cert;
-} options_tls;
-
 typedef struct options_shell {
     options_mode mode;
-    const char *host;
-    int port; /* 0: 9042, or 9160 with thrift */
-    bool thrift;
-    const char *execute, *file, *keyspace, *user, *password, *rc_file, *credentials;
+    client_options client; /* port 0: 9042, or 9160 with thrift */
+    const char *execute, *file, *keyspace, *rc_file, *credentials;
     bool password_open; /* on the command line, where others can read it */
-    options_tls tls;
-    const char *cql_version; /* NULL: the server's */
-    int protocol_version;    /* 0: the newest that the server knows */
-    double connect_timeout_s, request_timeout_s, trace_wait_s;
+    double trace_wait_s;
     options_color color;
     bool tty, debug, no_history;
     const char *encoding;           /* of what the shell writes */

@@ -24,17 +24,17 @@ static const struct {
     rc_kind kind;
     size_t at;
 } keys[] = {
-    {"connection", "hostname", RC_HOST, AT(host)},
-    {"connection", "port", RC_PORT, AT(port)},
-    {"connection", "ssl", RC_SWITCH, AT(tls.on)},
-    {"connection", "timeout", RC_SECONDS, AT(connect_timeout_s)},
-    {"connection", "request_timeout", RC_SECONDS, AT(request_timeout_s)},
-    {"authentication", "username", RC_TEXT, AT(user)},
-    {"authentication", "password", RC_TEXT, AT(password)},
+    {"connection", "hostname", RC_HOST, AT(client.host)},
+    {"connection", "port", RC_PORT, AT(client.port)},
+    {"connection", "ssl", RC_SWITCH, AT(client.tls.on)},
+    {"connection", "timeout", RC_SECONDS, AT(client.connect_timeout_s)},
+    {"connection", "request_timeout", RC_SECONDS, AT(client.request_timeout_s)},
+    {"authentication", "username", RC_TEXT, AT(client.user)},
+    {"authentication", "password", RC_TEXT, AT(client.password)},
     {"authentication", "keyspace", RC_TEXT, AT(keyspace)},
     {"authentication", "credentials", RC_TEXT, AT(credentials)},
-    {"auth_provider", "username", RC_TEXT, AT(user)},
-    {"auth_provider", "password", RC_TEXT, AT(password)},
+    {"auth_provider", "username", RC_TEXT, AT(client.user)},
+    {"auth_provider", "password", RC_TEXT, AT(client.password)},
     {"ui", "color", RC_COLOR, AT(color)},
     {"ui", "float_precision", RC_DIGITS, AT(float_digits)},
     {"ui", "double_precision", RC_DIGITS, AT(double_digits)},
@@ -45,12 +45,12 @@ static const struct {
     {"ui", "tty", RC_SWITCH, AT(tty)},
     {"tracing", "max_trace_wait", RC_SECONDS, AT(trace_wait_s)},
     {"history", "disabled", RC_SWITCH, AT(no_history)},
-    {"cql", "version", RC_TEXT, AT(cql_version)},
-    {"protocol", "version", RC_PROTOCOL, AT(protocol_version)},
-    {"ssl", "certfile", RC_TEXT, AT(tls.certfile)},
-    {"ssl", "validate", RC_SWITCH, AT(tls.validate)},
-    {"ssl", "userkey", RC_TEXT, AT(tls.user_key)},
-    {"ssl", "usercert", RC_TEXT, AT(tls.user_cert)},
+    {"cql", "version", RC_TEXT, AT(client.cql_version)},
+    {"protocol", "version", RC_PROTOCOL, AT(client.protocol_version)},
+    {"ssl", "certfile", RC_TEXT, AT(client.tls.certfile)},
+    {"ssl", "validate", RC_SWITCH, AT(client.tls.validate)},
+    {"ssl", "userkey", RC_TEXT, AT(client.tls.user_key)},
+    {"ssl", "usercert", RC_TEXT, AT(client.tls.user_cert)},
 };
 
 static int parse_switch(const char *s, bool *ret, err_info *e)
@@ -145,8 +145,8 @@ void options_read_credentials(const ini *file, options_shell *o)
     for (int i = 0; i < 2; i++) {
         const char *user = ini_find(file, sections[i], "username"),
                    *password = ini_find(file, sections[i], "password");
-        o->user = user ? user : o->user;
-        o->password = password ? password : o->password;
+        o->client.user = user ? user : o->client.user;
+        o->client.password = password ? password : o->client.password;
     }
 }
 
@@ -154,9 +154,10 @@ int options_read_environment(options_shell *o, const char *(*get)(const char *na
 {
     const char *host = get("CQLSH_HOST"), *port = get("CQLSH_PORT"),
                *certfile = get("SSL_CERTFILE"), *validate = get("SSL_VALIDATE");
-    o->host = host && *host ? host : o->host;
-    o->tls.certfile = certfile && *certfile ? certfile : o->tls.certfile;
+    o->client.host = host && *host ? host : o->client.host;
+    o->client.tls.certfile = certfile && *certfile ? certfile : o->client.tls.certfile;
     if (validate && *validate)
-        o->tls.validate = strcasecmp(validate, "false");
-    return port && *port ? options_parse_number("port number", port, 1, 65535, &o->port, e) : 0;
+        o->client.tls.validate = strcasecmp(validate, "false");
+    return port && *port ? options_parse_number("port number", port, 1, 65535, &o->client.port, e)
+                         : 0;
 }

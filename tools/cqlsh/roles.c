@@ -43,8 +43,8 @@ static bool find_table(shell *s, bytes text, const char **keyspace, const char *
 void shell_note_roles(shell *s, bytes statement)
 {
     const char *keyspace, *table;
-    const client_how how = {.cl = CL_ONE};
-    client_answer a;
+    const client_params params = {.cl = CL_ONE};
+    client_result a;
     err_info e;
     s->n_roles = 0;
     if (!s->format.color || s->capture || !find_table(s, statement, &keyspace, &table))
@@ -53,7 +53,7 @@ void shell_note_roles(shell *s, bytes statement)
                                      "SELECT column_name, kind FROM system_schema.columns WHERE "
                                      "keyspace_name = '%s' AND table_name = '%s'",
                                      keyspace, table);
-    if (shell_query(s, bytes_str(query), &how, &a, &e, false) < 0 || a.rows.n_columns != 2)
+    if (shell_query(s, bytes_str(query), &params, &a, &e, false) < 0 || a.rows.n_columns != 2)
         return;
     s->roles = arena_array(&s->arena, shell_role, a.rows.n_rows);
     for (size_t i = 0; i < a.rows.n_rows; i++)

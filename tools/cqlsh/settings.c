@@ -4,10 +4,10 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "tools/client/socket.h"
 #include "tools/cqlsh/clock.h"
 #include "tools/cqlsh/encoding.h"
 #include "tools/cqlsh/files.h"
-#include "tools/cqlsh/socket.h"
 
 static const char *variable(const char *name)
 {
@@ -47,7 +47,7 @@ static int read_rc(const char *named, arena *a, options_shell *o, err_info *e)
     int r = read_ini(find_rc(named, a), a, rc, e);
     if (r == 0)
         r = options_read_rc(rc, o, e);
-    if (r == 0 && o->password && !file_is_private(rc->path))
+    if (r == 0 && o->client.password && !file_is_private(rc->path))
         fprintf(stderr,
                 "\nWarning: Password is found in an insecure cqlshrc file. The file is owned or "
                 "readable by other users on the system.\n");
@@ -119,10 +119,10 @@ int settings_read(int argc, char **argv, arena *a, options_shell *o, err_info *e
         r = options_read_arguments(argc, argv, o, e);
     if (r == 0)
         r = check_encoding(o->encoding, e);
-    if (o->port == 0)
-        o->port = o->thrift ? 9160 : 9042;
-    if (o->host == options_shell_default.host)
-        o->host = socket_local_host(o->port, a);
+    if (o->client.port == 0)
+        o->client.port = o->client.thrift ? 9160 : 9042;
+    if (o->client.host == options_shell_default.client.host)
+        o->client.host = socket_local_host(o->client.port, a);
     set_zone(o->zone);
     return r;
 }
@@ -131,18 +131,19 @@ int settings_read(int argc, char **argv, arena *a, options_shell *o, err_info *e
 
 static int complete_tls(options_shell *o, arena *a, err_info *e)
 {
-    const char *of_host = o->rc ? ini_find(o->rc, "certfiles", o->host) : NULL;
-    const char **paths[] = {&o->tls.certfile, &o->tls.user_key, &o->tls.user_cert};
+    const char *of_host = o->rc ? ini_find(o->rc, "certfiles", o->client.host) : NULL;
+    const char **paths[] = {&o->client.tls.certfile, &o->client.tls.user_key,
+                            &o->client.tls.user_cert};
     if (getenv("SSL_VERSION") || (o->rc && ini_find(o->rc, "ssl", "version")))
         fputs("Warning: Explicit SSL and TLS versions in the cqlshrc file or in SSL_VERSION "
               "environment "
               "property are ignored as the protocol is auto-negotiated.\n\n",
               stderr);
     if (of_host && !getenv("SSL_CERTFILE"))
-        o->tls.certfile = of_host;
+        o->client.tls.certfile = of_host;
     for (int i = 0; i < 3; i++)
         *paths[i] = *paths[i] ? file_path(a, *paths[i]) : NULL;
-    if (!o->tls.validate || o->tls.certfile)
+    if (!o->client.tls.validate || o->client.tls.certfile)
         return 0;
     return err_set(e, ERR_INVALID,
                    "Validation is enabled; SSL transport factory requires a valid certfile to be "
@@ -172,7 +173,7 @@ int settings_complete(options_shell *o, arena *a, err_info *e)
         fputs("\nWarning: Using a password on the command line interface can be insecure.\n"
               "Recommendation: use the credentials file to securely provide the password.\n\n",
               stderr);
-    if (o->user && !o->password)
-        o->password = arena_strdup(a, getpass("Password: "));
-    return o->tls.on ? complete_tls(o, a, e) : 0;
+    if (o->client.user && !o->client.password)
+        o->client.password = arena_strdup(a, getpass("Password: "));
+    return o->client.tls.on ? complete_tls(o, a, e) : 0;
 }

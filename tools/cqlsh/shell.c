@@ -5,9 +5,9 @@
 
 #include "base/alloc.h"
 #include "base/unicode.h"
+#include "tools/client/report.h"
 #include "tools/cqlsh/encoding.h"
 #include "tools/cqlsh/limit.h"
-#include "tools/cqlsh/report.h"
 
 void shell_init(shell *s, const options_shell *o, const volatile sig_atomic_t *interrupted)
 {
@@ -22,7 +22,7 @@ void shell_init(shell *s, const options_shell *o, const volatile sig_atomic_t *i
                                  .double_digits = o->double_digits,
                                  .clock = {.format = o->time_format, .fraction_digits = 6}};
     encoder_init(&s->encoder, o->encoding, NULL);
-    client_init(&s->client, o, interrupted);
+    client_init(&s->client, &o->client, interrupted);
     arena_init(&s->arena, 16 << 10);
 }
 
@@ -100,13 +100,13 @@ void shell_show_host(shell *s)
     fputs(s->format.color ? "Connected to \033[0;1;34m" : "Connected to ", stdout);
     unicode_fprintf(stdout, "%s", s->client.cluster);
     fputs(s->format.color ? "\033[0m" : "", stdout);
-    shell_say(s, " at %s:%d", s->options->host, s->options->port);
+    shell_say(s, " at %s:%d", s->options->client.host, s->options->client.port);
 }
 
 void shell_show_version(shell *s)
 {
     shell_say(s, "[cqlsh " SHELL_VERSION " | Cassandra %s | CQL spec %s | %s]", s->client.release,
-              s->client.cql, s->client.protocol);
+              s->client.cql, s->client.protocol_name);
 }
 
 /* ---- asking the server ---- */
@@ -114,13 +114,13 @@ void shell_show_version(shell *s)
 int shell_use(shell *s, err_info *e)
 {
     buf text = {0};
-    client_how how = {.cl = CL_ONE};
-    client_answer a;
+    client_params params = {.cl = CL_ONE};
+    client_result a;
     buf_str(&text, "USE \"");
     for (const char *p = s->keyspace; *p; p++)
         buf_put(&text, *p == '"' ? "\"\"" : p, *p == '"' ? 2 : 1);
     buf_str(&text, "\"");
-    int r = client_query(&s->client, buf_view(&text), &how, &a, e);
+    int r = client_query(&s->client, buf_view(&text), &params, &a, e);
     buf_done(&text);
     return r;
 }
@@ -131,20 +131,20 @@ int shell_connect(shell *s, err_info *e)
     return r == 0 && s->keyspace ? shell_use(s, e) : r;
 }
 
-client_how shell_how(const shell *s)
+client_params shell_params(const shell *s)
 {
-    return (client_how){
+    return (client_params){
         .cl = s->cl, .serial_cl = s->serial_cl, .page_size = s->paging ? s->page_size : 0};
 }
 
-void shell_tell(shell *s, const client_answer *a, const err_info *e)
+void shell_tell(shell *s, const client_result *a, const err_info *e)
 {
     buf text = {0};
     if (!a->from_server && s->interrupted && *s->interrupted)
         buf_str(&text, "Interrupted; the statement may still be carried out.");
     else if (!a->from_server)
-        report_lost(&text, s->options->host, s->options->port, e);
-    else if (s->options->thrift)
+        report_lost(&text, s->options->client.host, s->options->client.port, e);
+    else if (s->options->client.thrift)
         report_thrift(&text, e);
     else
         report_native(&text, a->code, e);
@@ -152,19 +152,20 @@ void shell_tell(shell *s, const client_answer *a, const err_info *e)
     buf_done(&text);
 }
 
-int shell_query(shell *s, bytes text, const client_how *how, client_answer *ret, err_info *e,
+int shell_query(shell *s, bytes text, const client_params *params, client_result *ret, err_info *e,
                 bool tell)
 {
-    *ret = (client_answer){0};
+    *ret = (client_result){0};
     *e = (err_info){0};
     int r = client_is_open(&s->client) ? 0 : shell_connect(s, e);
     if (r == 0)
-        r = client_query(&s->client, text, how, ret, e);
+        r = client_query(&s->client, text, params, ret, e);
     if (r < 0 && tell)
         shell_tell(s, ret, e);
     if (s->options->debug)
-        unicode_fprintf(stderr, "%s:%d: %.*s: %s\n", s->options->host, s->options->port,
-                        (int)text.n, (const char *)text.p, r < 0 ? e->text : "ok");
+        unicode_fprintf(stderr, "%s:%d: %.*s: %s\n", s->options->client.host,
+                        s->options->client.port, (int)text.n, (const char *)text.p,
+                        r < 0 ? e->text : "ok");
     return r;
 }
 
@@ -191,14 +192,14 @@ static void keep_used(shell *s, bytes text)
     *to = 0;
 }
 
-static void show_rows(shell *s, bytes text, client_how how, client_answer *a, bool limited)
+static void show_rows(shell *s, bytes text, client_params params, client_result *a, bool limited)
 {
     size_t at = 0;
     lex_token first;
     if (!a->has_rows || !lex_next_word(text, &at, &first))
         return;
     limited = limited && a->rows.n_rows == LIMIT_DEFAULT;
-    shell_show(s, text, how, a, lex_is(&first, "SELECT") || lex_is(&first, "LIST"));
+    shell_show(s, text, params, a, lex_is(&first, "SELECT") || lex_is(&first, "LIST"));
     if (limited)
         shell_say(s,
                   "Default LIMIT of %d was used. Specify your own LIMIT clause to get more "
@@ -207,7 +208,7 @@ static void show_rows(shell *s, bytes text, client_how how, client_answer *a, bo
 }
 
 /* They stand below the rows, of which several pages may come until then. */
-static void put_warnings(buf *out, const client_answer *a)
+static void put_warnings(buf *out, const client_result *a)
 {
     if (a->n_warnings)
         buf_str(out, "\nWarnings :\n");
@@ -227,27 +228,27 @@ static bool reads_traces(const shell *s, bytes text)
 
 static void run_cql(shell *s, bytes text)
 {
-    client_how how = shell_how(s);
-    client_answer a;
+    client_params params = shell_params(s);
+    client_result a;
     err_info e;
     uuid session;
     buf warnings = {0};
     bytes sent = text;
-    bool limited = s->options->thrift && limit_add(text, &s->arena, &sent);
+    bool limited = s->options->client.thrift && limit_add(text, &s->arena, &sent);
     shell_note_roles(s, text);
-    how.traced = s->tracing && !reads_traces(s, text);
-    if (shell_query(s, sent, &how, &a, &e, true) < 0)
+    params.traced = s->tracing && !reads_traces(s, text);
+    if (shell_query(s, sent, &params, &a, &e, true) < 0)
         return;
-    how.traced = false; /* the pages that follow are not */
+    params.traced = false; /* the pages that follow are not */
     bool traced = a.trace.n == sizeof session.b;
     if (traced)
         memcpy(session.b, a.trace.p, sizeof session.b);
     if (a.keyspace.p)
         keep_keyspace(s, a.keyspace);
-    else if (s->options->thrift)
+    else if (s->options->client.thrift)
         keep_used(s, text);
     put_warnings(&warnings, &a);
-    show_rows(s, text, how, &a, limited);
+    show_rows(s, text, params, &a, limited);
     buf_bytes(&s->out, buf_view(&warnings));
     buf_done(&warnings);
     if (traced)

@@ -8,10 +8,11 @@
 #include <stdio.h>
 
 #include "base/uuid.h"
-#include "tools/cqlsh/client.h"
+#include "tools/client/client.h"
 #include "tools/cqlsh/command.h"
 #include "tools/cqlsh/encoding.h"
 #include "tools/cqlsh/format.h"
+#include "tools/cqlsh/options.h"
 
 enum { SHELL_PAGE_ROWS = 100, SHELL_SOURCE_DEPTH = 16 };
 #define SHELL_VERSION "6.2.2"
@@ -75,15 +76,15 @@ bool shell_shows_on_screen(const shell *s);
 /* An error: file and line before it when not on a terminal. */
 void shell_fail(shell *s, const char *fmt, ...) __attribute__((format(printf, 2, 3)));
 /* Runs CQL; an error is told when `tell`. Connects again after the connection was lost. */
-int shell_query(shell *s, bytes text, const client_how *how, client_answer *ret, err_info *e,
+int shell_query(shell *s, bytes text, const client_params *params, client_result *ret, err_info *e,
                 bool tell);
-void shell_tell(shell *s, const client_answer *a, const err_info *e);
-client_how shell_how(const shell *s);
+void shell_tell(shell *s, const client_result *a, const err_info *e);
+client_params shell_params(const shell *s);
 /* Looks up the columns of the table that the statement selects from. */
 void shell_note_roles(shell *s, bytes statement);
 const char *shell_role_color(const shell *s, const char *column); /* NULL: the usual one */
 /* The statement's rows, page by page. */
-void shell_show(shell *s, bytes text, client_how how, client_answer *answer, bool count);
+void shell_show(shell *s, bytes text, client_params params, client_result *answer, bool count);
 void shell_command(shell *s, bytes text, const command_line *c);
 void shell_describe(shell *s, bytes text, const command_line *c);
 /* Who holds this token, as the server knows it. keyspace NULL: the one in use. */

@@ -52,16 +52,16 @@ static bool wants_more(shell *s)
 }
 
 /* The page after answer's, into answer. */
-static bool next_page(shell *s, bytes text, client_how how, client_answer *answer)
+static bool next_page(shell *s, bytes text, client_params params, client_result *answer)
 {
     err_info e;
     s->paging_state.n = 0;
     buf_bytes(&s->paging_state, answer->rows.paging_state);
-    how.paging_state = buf_view(&s->paging_state);
-    return shell_query(s, text, &how, answer, &e, true) == 0 && answer->has_rows;
+    params.paging_state = buf_view(&s->paging_state);
+    return shell_query(s, text, &params, answer, &e, true) == 0 && answer->has_rows;
 }
 
-void shell_show(shell *s, bytes text, client_how how, client_answer *answer, bool count)
+void shell_show(shell *s, bytes text, client_params params, client_result *answer, bool count)
 {
     size_t shown = 0;
     bool stops = s->tty && !s->capture, more = true;
@@ -77,7 +77,7 @@ void shell_show(shell *s, bytes text, client_how how, client_answer *answer, boo
         shell_flush(s);
         if (more && stops && n && !wants_more(s))
             break;
-        if (more && !next_page(s, text, how, answer))
+        if (more && !next_page(s, text, params, answer))
             return;
     }
     if (count && !stops)

@@ -7,7 +7,7 @@
 enum { TRIES_PER_S = 10, COLUMNS = 5 };
 #define PAUSE_NS (1000000000L / TRIES_PER_S)
 
-static bytes column_of(const client_answer *a, size_t row, const char *column)
+static bytes column_of(const client_result *a, size_t row, const char *column)
 {
     for (unsigned i = 0; row < a->rows.n_rows && i < a->rows.n_columns; i++)
         if (!strcmp(a->rows.columns[i].name, column))
@@ -16,14 +16,14 @@ static bytes column_of(const client_answer *a, size_t row, const char *column)
 }
 
 static int ask_traces(shell *s, const char *what, const char *table, const uuid *id,
-                      client_answer *ret)
+                      client_result *ret)
 {
     char text[UUID_TEXT];
     err_info e;
-    const client_how how = {.cl = CL_ONE};
+    const client_params params = {.cl = CL_ONE};
     char *query = arena_printf(&s->arena, "SELECT %s FROM system_traces.%s WHERE session_id = %s",
                                what, table, uuid_format(*id, text));
-    return shell_query(s, bytes_str(query), &how, ret, &e, true);
+    return shell_query(s, bytes_str(query), &params, ret, &e, true);
 }
 
 /* ---- the table ---- */
@@ -51,7 +51,7 @@ static void listing_add(listing *l, bytes activity, int64_t at_us, bytes source,
         l->values[l->n++] = arena_copy(l->arena, row[i]);
 }
 
-static void listing_add_event(listing *l, const client_answer *events, size_t i)
+static void listing_add_event(listing *l, const client_result *events, size_t i)
 {
     bytes activity = column_of(events, i, "activity"), thread = column_of(events, i, "thread");
     bytes id = column_of(events, i, "event_id");
@@ -73,19 +73,19 @@ static void show_listing(shell *s, const uuid *id, const listing *l)
                                           {.name = "source", .type = address},
                                           {.name = "source_elapsed", .type = type_native(TYPE_INT)},
                                           {.name = "client", .type = address}};
-    client_answer a = {.has_rows = true,
+    client_result a = {.has_rows = true,
                        .rows = {.n_columns = COLUMNS,
                                 .columns = columns,
                                 .n_rows = l->n / COLUMNS,
                                 .values = l->values}};
     buf_printf(&s->out, "\nTracing session: %s\n", uuid_format(*id, text));
-    shell_show(s, BYTES_EMPTY, (client_how){0}, &a, false);
+    shell_show(s, BYTES_EMPTY, (client_params){0}, &a, false);
 }
 
 /* ---- the session ---- */
 
 /* Its row is written when it has ended, a moment after the answer. */
-static int find_session(shell *s, const uuid *id, int tries, client_answer *ret)
+static int find_session(shell *s, const uuid *id, int tries, client_result *ret)
 {
     const struct timespec pause = {.tv_nsec = PAUSE_NS};
     for (;;) {
@@ -106,7 +106,7 @@ static int64_t number_of(bytes v)
 static void show_session(shell *s, const uuid *id, int tries)
 {
     char text[UUID_TEXT];
-    client_answer session, events;
+    client_result session, events;
     if (find_session(s, id, tries, &session) < 0)
         return;
     if (!session.rows.n_rows) {

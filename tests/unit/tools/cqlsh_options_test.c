@@ -5,8 +5,8 @@
 /* cmocka needs the above first */
 #include <cmocka.h>
 
+#include "tools/client/report.h"
 #include "tools/cqlsh/complete.h"
-#include "tools/cqlsh/report.h"
 
 static options_shell o;
 static err_info err;
@@ -26,15 +26,15 @@ static void arguments(void **state)
 {
     (void)state;
     assert_int_equal(PARSE("10.0.0.1", "9160"), 0);
-    assert_string_equal(o.host, "10.0.0.1");
-    assert_int_equal(o.port, 9160);
+    assert_string_equal(o.client.host, "10.0.0.1");
+    assert_int_equal(o.client.port, 9160);
     assert_int_equal(PARSE("h", "-e", "select 1", "-k", "ks", "--no-color", "--thrift"), 0);
     assert_string_equal(o.execute, "select 1");
     assert_string_equal(o.keyspace, "ks");
     assert_int_equal(o.color, COLOR_NEVER);
-    assert_true(o.thrift);
+    assert_true(o.client.thrift);
     assert_int_equal(PARSE("--request-timeout=2.5", "--protocol-version", "3", "-f", "x", "-t"), 0);
-    assert_true(o.request_timeout_s == 2.5 && o.protocol_version == 3 && o.tty);
+    assert_true(o.client.request_timeout_s == 2.5 && o.client.protocol_version == 3 && o.tty);
     assert_int_equal(PARSE("--encoding", "UTF-8", "-C", "-u", "me", "-p", "secret"), 0);
     assert_int_equal(o.color, COLOR_ALWAYS);
     assert_int_equal(PARSE("--help"), 0);
@@ -83,16 +83,16 @@ static void rc_file(void **state)
                              "timeout: 7\n[ui]\ncolor = off\nfloat_precision = 9\n"
                              "time_format = %d.%m.\n  %Y\n[copy]\nport = 1"),
                      0);
-    assert_string_equal(o.host, "db1");
-    assert_int_equal(o.port, 9999);
-    assert_true(o.connect_timeout_s == 7 && o.tls.on);
+    assert_string_equal(o.client.host, "db1");
+    assert_int_equal(o.client.port, 9999);
+    assert_true(o.client.connect_timeout_s == 7 && o.client.tls.on);
     assert_int_equal(o.color, COLOR_NEVER);
     assert_int_equal(o.float_digits, 9);
     assert_string_equal(o.time_format, "%d.%m.\n%Y");
     assert_string_equal(ini_find(o.rc, "copy", "PORT"), "1");
     assert_int_equal(options_read_environment(&o, no_variable, &err), 0);
-    assert_string_equal(o.host, "db2");
-    assert_int_equal(o.port, 9999);
+    assert_string_equal(o.client.host, "db2");
+    assert_int_equal(o.client.port, 9999);
     arena_done(&memory);
 }
 

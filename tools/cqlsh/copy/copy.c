@@ -6,7 +6,7 @@ int copy_reconnect(shell *s, const copy_options *o, err_info *e)
 {
     struct timespec pause = {.tv_nsec = 500000000};
     int r = ERR_CLOSED;
-    socket_done(&s->client.socket);
+    client_close(&s->client);
     for (int64_t n = 0; r < 0 && n < o->attempts_max; n++) {
         if (s->interrupted && *s->interrupted)
             return err_set(e, ERR_CLOSED, "interrupted");
@@ -24,7 +24,7 @@ static int read_all(shell *s, bytes text, arena *a, copy_statement *c, copy_targ
     int r = copy_parse(text, a, c, e);
     if (r < 0)
         return r;
-    if (s->options->thrift)
+    if (s->options->client.thrift)
         return err_set(e, ERR_NOT_SUPPORTED, "COPY needs the binary protocol: leave out --thrift");
     if (!c->keyspace && !s->keyspace)
         return err_set(e, ERR_INVALID, "Not in any keyspace.");

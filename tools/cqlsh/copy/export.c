@@ -4,12 +4,12 @@
 
 #include "base/unicode.h"
 #include "base/vec.h"
+#include "tools/client/report.h"
 #include "tools/cqlsh/copy/copy.h"
 #include "tools/cqlsh/copy/meter.h"
 #include "tools/cqlsh/copy/sink.h"
 #include "tools/cqlsh/copy/value.h"
 #include "tools/cqlsh/files.h"
-#include "tools/cqlsh/report.h"
 
 enum { PAUSE_MS = 100 };
 
@@ -281,7 +281,7 @@ void copy_to(shell *s, const copy_target *t, const copy_options *o, const char *
                     (unsigned long long)x.emptied);
     }
     if (r < 0) {
-        socket_done(&s->client.socket); /* a page may still be under way */
+        client_close(&s->client); /* a page may still be under way */
         shell_fail(s, "%s", e.text);
     }
     close_export(&x);

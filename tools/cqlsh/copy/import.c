@@ -93,10 +93,15 @@ static void send_row(import *i, const csv_row *row)
         return;
     }
     failures_add(&i->failures, row->raw, row->line, 0, e.text);
-    i->inserter->done++;
 }
 
 /* ---- all of them ---- */
+
+/* Including those that failed. */
+static uint64_t rows_done(const import *i)
+{
+    return pipeline_completed(i->inserter->pipeline) + i->failures.parsing;
+}
 
 /* INGESTRATE */
 static void keep_to_rate(const import *i)
@@ -112,8 +117,8 @@ static void keep_to_rate(const import *i)
 
 static int take_answers(import *i, bool wait, err_info *e)
 {
-    int r = inserter_take(i->inserter, wait, e);
-    meter_add(&i->meter, i->inserter->done - i->meter.rows);
+    int r = pipeline_poll(i->inserter->pipeline, wait, e);
+    meter_add(&i->meter, rows_done(i) - i->meter.rows);
     return r;
 }
 
@@ -125,7 +130,7 @@ static int copy_rows(import *i, err_info *e)
     while (!failures_exceed(&i->failures) && (r = input_next(&i->input, &row, &other, e)) > 0) {
         if (other && (r = map_fields(i, e)) < 0)
             return r;
-        while (inserter_is_full(i->inserter))
+        while (pipeline_is_full(i->inserter->pipeline))
             if ((r = take_answers(i, true, e)) < 0)
                 return r;
         send_row(i, &row);
@@ -141,7 +146,7 @@ static int copy_rows(import *i, err_info *e)
 static int finish(import *i, err_info *e)
 {
     int r = 0;
-    while (i->inserter->n_idle < INSERTER_ROWS && r == 0)
+    while (!pipeline_is_empty(i->inserter->pipeline) && r == 0)
         r = take_answers(i, true, e);
     return r;
 }
@@ -187,7 +192,7 @@ static void tell_end(import *i, shell *s)
     failures_end(&i->failures);
     meter_put_time(&time, meter_end(&i->meter));
     shell_say(s, "\n%llu rows imported from %zu files in %.*s (%llu skipped).",
-              (unsigned long long)(i->inserter->done - failed), i->input.n_opened, (int)time.n,
+              (unsigned long long)(rows_done(i) - failed), i->input.n_opened, (int)time.n,
               (const char *)time.p, (unsigned long long)i->input.skipped);
     buf_done(&time);
 }

@@ -47,11 +47,11 @@ static void put_literal(buf *out, const char *text)
 static int not_found(shell *s, const copy_target *t, err_info *e)
 {
     buf text = {0};
-    client_answer answer;
-    const client_how how = {.cl = CL_ONE};
+    client_result answer;
+    const client_params params = {.cl = CL_ONE};
     buf_str(&text, "SELECT keyspace_name FROM system_schema.keyspaces WHERE keyspace_name = ");
     put_literal(&text, t->keyspace);
-    int r = shell_query(s, buf_view(&text), &how, &answer, e, false);
+    int r = shell_query(s, buf_view(&text), &params, &answer, e, false);
     buf_done(&text);
     if (r < 0)
         return r;
@@ -60,16 +60,16 @@ static int not_found(shell *s, const copy_target *t, err_info *e)
 }
 
 /* select: up to the name of a table of system_schema. */
-static int ask_schema(shell *s, const char *select, const copy_target *t, client_answer *ret,
+static int ask_schema(shell *s, const char *select, const copy_target *t, client_result *ret,
                       err_info *e)
 {
     buf text = {0};
-    const client_how how = {.cl = CL_ONE};
+    const client_params params = {.cl = CL_ONE};
     buf_printf(&text, "%s WHERE keyspace_name = ", select);
     put_literal(&text, t->keyspace);
     buf_str(&text, " AND table_name = ");
     put_literal(&text, t->table);
-    int r = shell_query(s, buf_view(&text), &how, ret, e, false);
+    int r = shell_query(s, buf_view(&text), &params, ret, e, false);
     buf_done(&text);
     return r;
 }
@@ -79,7 +79,7 @@ static int ask_schema(shell *s, const char *select, const copy_target *t, client
 static int ask_static_compact(shell *s, const copy_target *t, bool *ret, err_info *e)
 {
     static const char *const others[] = {"compound", "dense", "super"};
-    client_answer answer;
+    client_result answer;
     int r = ask_schema(s, "SELECT flags FROM system_schema.tables", t, &answer, e);
     *ret = r == 0 && answer.rows.n_rows;
     for (size_t i = 0; *ret && i < sizeof others / sizeof *others; i++) {
@@ -91,7 +91,7 @@ static int ask_static_compact(shell *s, const copy_target *t, bool *ret, err_inf
 
 static int read_columns(shell *s, arena *a, copy_target *t, err_info *e)
 {
-    client_answer answer;
+    client_result answer;
     bool static_compact;
     int r = ask_static_compact(s, t, &static_compact, e);
     if (r == 0)

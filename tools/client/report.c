@@ -1,4 +1,4 @@
-#include "tools/cqlsh/report.h"
+#include "tools/client/report.h"
 
 #include "model/consistency.h"
 

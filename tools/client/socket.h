@@ -13,7 +13,7 @@
 #include "base/arena.h"
 #include "base/buf.h"
 #include "base/errors.h"
-#include "tools/cqlsh/tls.h"
+#include "tools/client/tls.h"
 
 typedef struct socket_tcp {
     int fd;                                   /* -1: none */
@@ -25,7 +25,7 @@ typedef struct socket_tcp {
  * port at exactly one other address. */
 const char *socket_local_host(int port, arena *a);
 
-int socket_open(socket_tcp *s, const options_shell *o, err_info *e);
+int socket_open(socket_tcp *s, const client_options *o, err_info *e);
 void socket_done(socket_tcp *s);
 int64_t socket_deadline(double timeout_s); /* in ms of a clock of its own */
 int socket_send(socket_tcp *s, bytes data, int64_t deadline, err_info *e);
@@ -33,7 +33,7 @@ int socket_send(socket_tcp *s, bytes data, int64_t deadline, err_info *e);
 int socket_receive(socket_tcp *s, size_t n, buf *out, int64_t deadline, err_info *e);
 
 /* Without waiting: how much went or came; 0 and *ret_wait: what to wait for (POLLIN, POLLOUT). */
-ssize_t socket_put(socket_tcp *s, bytes data, short *ret_wait, err_info *e);
-ssize_t socket_take(socket_tcp *s, size_t most, buf *out, short *ret_wait, err_info *e);
+ssize_t socket_write(socket_tcp *s, bytes data, short *ret_wait, err_info *e);
+ssize_t socket_read(socket_tcp *s, size_t most, buf *out, short *ret_wait, err_info *e);
 /* ERR_TIMEOUT when nothing came in time. */
 int socket_wait(socket_tcp *s, short events, int64_t deadline, err_info *e);

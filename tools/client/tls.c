@@ -1,4 +1,4 @@
-#include "tools/cqlsh/tls.h"
+#include "tools/client/tls.h"
 
 #include <openssl/err.h>
 #include <openssl/ssl.h>
@@ -21,7 +21,7 @@ static int fail(err_info *e, const char *what)
     return err_set(e, ERR_IO, "%s%s%s", what, why ? ": " : "", why ? why : "");
 }
 
-static int load(SSL_CTX *c, const options_tls *o, err_info *e)
+static int load(SSL_CTX *c, const tls_options *o, err_info *e)
 {
     if (o->certfile && SSL_CTX_load_verify_locations(c, o->certfile, NULL) != 1)
         return fail(e, o->certfile);
@@ -59,7 +59,7 @@ static void use_socket(tls *t, int fd)
     SSL_set_bio(t->ssl, BIO_new_socket(fd, BIO_NOCLOSE), out);
 }
 
-int tls_open(int fd, const options_tls *o, tls **ret, err_info *e)
+int tls_open(int fd, const tls_options *o, tls **ret, err_info *e)
 {
     tls *t = xzalloc(sizeof *t);
     t->context = SSL_CTX_new(TLS_client_method());

@@ -1,4 +1,4 @@
-#include "tools/cqlsh/channel.h"
+#include "tools/client/channel.h"
 
 #include "proto/native/checked.h"
 
@@ -46,7 +46,7 @@ static int send_more(channel *c, short *ret_wait, err_info *e)
     *ret_wait = 0;
     while (c->sent < c->out.n && !*ret_wait) {
         bytes rest = bytes_of(c->out.p + c->sent, c->out.n - c->sent);
-        ssize_t n = socket_put(c->socket, rest, ret_wait, e);
+        ssize_t n = socket_write(c->socket, rest, ret_wait, e);
         if (n < 0)
             return (int)n;
         c->sent += (size_t)n;
@@ -73,7 +73,7 @@ static int find_answer(channel *c, native_header *h, bytes *body, err_info *e)
         return 0;
     bytes in = bytes_of(c->in.p + c->taken, c->in.n - c->taken);
     int r = native_read_header(in, h, e);
-    if (r == 0 && (!h->response || h->length > CHANNEL_ANSWER_MAX_BYTES))
+    if (r == 0 && (!h->response || h->length > CLIENT_RESPONSE_MAX_BYTES))
         r = err_set(e, ERR_PROTOCOL, "what answers does not speak the binary protocol of CQL");
     if (r < 0 || in.n - NATIVE_HEADER < h->length)
         return r;
@@ -101,7 +101,7 @@ static ssize_t receive(channel *c, short *ret_wait, err_info *e)
     enum { STEP = 256 << 10 };
     buf_shift(&c->in, c->taken);
     c->taken = 0;
-    ssize_t n = socket_take(c->socket, STEP, c->checked ? &c->wrapped : &c->in, ret_wait, e);
+    ssize_t n = socket_read(c->socket, STEP, c->checked ? &c->wrapped : &c->in, ret_wait, e);
     int r = n > 0 && c->checked ? unwrap(c, e) : 0;
     return r < 0 ? r : n;
 }

@@ -11,11 +11,12 @@
 #include <poll.h>
 #include <sys/types.h>
 
-#include "tools/cqlsh/options.h"
+#include "base/errors.h"
+#include "tools/client/options.h"
 
 typedef struct tls tls;
 
-int tls_open(int fd, const options_tls *o, tls **ret, err_info *e);
+int tls_open(int fd, const tls_options *o, tls **ret, err_info *e);
 tls *tls_close(tls *t);
 /* Of the three: what was done, or 0 with *ret_wait (POLLIN, POLLOUT) set, or a negative err_t.
  * Reading gives 0 without *ret_wait at the end. */

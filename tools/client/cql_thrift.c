@@ -1,8 +1,8 @@
-/* wire_thrift.c: execute_cql3_query over framed Thrift. */
+/* cql_thrift.c: execute_cql3_query over framed Thrift. */
 #include <stdio.h>
 
 #include "proto/thrift/thrift.h"
-#include "tools/cqlsh/client.h"
+#include "tools/client/client.h"
 
 static int call(client *c, enum thrift_method method, const void *args, double timeout_s,
                 thrift_reply *ret, err_info *e)
@@ -18,7 +18,7 @@ static int call(client *c, enum thrift_method method, const void *args, double t
     if (r < 0)
         return r;
     uint32_t length = get_be32(c->in.p);
-    if (length > CHANNEL_ANSWER_MAX_BYTES)
+    if (length > CLIENT_RESPONSE_MAX_BYTES)
         return err_set(e, ERR_PROTOCOL, "what answers does not speak framed Thrift");
     c->in.n = 0;
     r = socket_receive(&c->socket, length, &c->in, deadline, e);
@@ -29,10 +29,10 @@ static int call(client *c, enum thrift_method method, const void *args, double t
     return r;
 }
 
-static int greet(client *c, int protocol, err_info *e)
+static int handshake(client *c, int protocol, err_info *e)
 {
     (void)protocol;
-    const options_shell *o = c->options;
+    const client_options *o = c->options;
     thrift_set_cql_version_args version = {bytes_str(o->cql_version ? o->cql_version : "3.0.0")};
     thrift_describe_version_args none = thrift_describe_version_args_default;
     thrift_reply reply;
@@ -42,7 +42,7 @@ static int greet(client *c, int protocol, err_info *e)
     if (r < 0)
         return r;
     bytes text = ((const thrift_describe_version_reply *)reply.reply)->success;
-    snprintf(c->protocol, sizeof c->protocol, "Thrift protocol %.*s", (int)text.n,
+    snprintf(c->protocol_name, sizeof c->protocol_name, "Thrift protocol %.*s", (int)text.n,
              text.p ? (const char *)text.p : "");
     r = call(c, THRIFT_METHOD_SET_CQL_VERSION, &version, o->connect_timeout_s, &reply, e);
     return r < 0 ? r : thrift_reply_error(&reply, e);
@@ -108,7 +108,7 @@ static int32_t level(consistency cl)
     return 1;
 }
 
-static int trace_next(client *c, client_answer *ret, err_info *e)
+static int trace_next(client *c, client_result *ret, err_info *e)
 {
     thrift_trace_next_query_args none = thrift_trace_next_query_args_default;
     thrift_reply reply;
@@ -124,11 +124,12 @@ static int trace_next(client *c, client_answer *ret, err_info *e)
     return r;
 }
 
-static int query(client *c, bytes text, const client_how *how, client_answer *ret, err_info *e)
+static int query(client *c, bytes text, const client_params *params, client_result *ret,
+                 err_info *e)
 {
-    thrift_execute_cql3_query_args args = {text, THRIFT_COMPRESSION_NONE, level(how->cl)};
+    thrift_execute_cql3_query_args args = {text, THRIFT_COMPRESSION_NONE, level(params->cl)};
     thrift_reply reply;
-    int r = how->traced ? trace_next(c, ret, e) : 0;
+    int r = params->traced ? trace_next(c, ret, e) : 0;
     if (r == 0)
         r = call(c, THRIFT_METHOD_EXECUTE_CQL3_QUERY, &args, c->options->request_timeout_s, &reply,
                  e);
@@ -146,4 +147,4 @@ static int query(client *c, bytes text, const client_how *how, client_answer *re
     return 0;
 }
 
-const client_wire client_wire_thrift = {greet, query};
+const client_protocol client_protocol_thrift = {handshake, query};

@@ -8,7 +8,7 @@
  */
 #pragma once
 #include "proto/native/native.h"
-#include "tools/cqlsh/socket.h"
+#include "tools/client/socket.h"
 
 typedef struct channel {
     socket_tcp *socket;
@@ -19,8 +19,6 @@ typedef struct channel {
     buf wrapped; /* frames that have not come whole */
     size_t sent, taken;
 } channel;
-
-enum { CHANNEL_ANSWER_MAX_BYTES = 512 << 20 };
 
 /* For a new connection; what was under way on the old one is forgotten. */
 void channel_start(channel *c, socket_tcp *s, int version);

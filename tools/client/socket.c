@@ -1,4 +1,4 @@
-#include "tools/cqlsh/socket.h"
+#include "tools/client/socket.h"
 
 #include <arpa/inet.h>
 #include <errno.h>
@@ -78,7 +78,7 @@ static int connect_to(socket_tcp *s, const struct addrinfo *to, int64_t deadline
     return r;
 }
 
-static int encrypt(socket_tcp *s, const options_tls *o, int64_t deadline, err_info *e)
+static int encrypt(socket_tcp *s, const tls_options *o, int64_t deadline, err_info *e)
 {
     short wait = 0;
     int r = tls_open(s->fd, o, &s->tls, e);
@@ -123,7 +123,7 @@ const char *socket_local_host(int port, arena *a)
     return only && only[strspn(only, "0.:")] ? only : "127.0.0.1"; /* not a wildcard */
 }
 
-int socket_open(socket_tcp *s, const options_shell *o, err_info *e)
+int socket_open(socket_tcp *s, const client_options *o, err_info *e)
 {
     char service[16];
     struct addrinfo hints = {.ai_socktype = SOCK_STREAM}, *list = NULL;
@@ -142,7 +142,7 @@ int socket_open(socket_tcp *s, const options_shell *o, err_info *e)
     return r;
 }
 
-ssize_t socket_put(socket_tcp *s, bytes data, short *ret_wait, err_info *e)
+ssize_t socket_write(socket_tcp *s, bytes data, short *ret_wait, err_info *e)
 {
     *ret_wait = 0;
     if (s->tls)
@@ -156,7 +156,7 @@ ssize_t socket_put(socket_tcp *s, bytes data, short *ret_wait, err_info *e)
     return 0;
 }
 
-ssize_t socket_take(socket_tcp *s, size_t most, buf *out, short *ret_wait, err_info *e)
+ssize_t socket_read(socket_tcp *s, size_t most, buf *out, short *ret_wait, err_info *e)
 {
     uint8_t *to = buf_reserve(out, most);
     *ret_wait = 0;
@@ -176,7 +176,7 @@ int socket_send(socket_tcp *s, bytes data, int64_t deadline, err_info *e)
 {
     short wait;
     while (data.n) {
-        ssize_t n = socket_put(s, data, &wait, e);
+        ssize_t n = socket_write(s, data, &wait, e);
         if (n < 0)
             return (int)n;
         data = bytes_of(data.p + n, data.n - (size_t)n);
@@ -193,7 +193,7 @@ int socket_receive(socket_tcp *s, size_t n, buf *out, int64_t deadline, err_info
     enum { STEP = 1 << 20 };
     short wait;
     while (n) {
-        ssize_t got = socket_take(s, n < STEP ? n : STEP, out, &wait, e);
+        ssize_t got = socket_read(s, n < STEP ? n : STEP, out, &wait, e);
         if (got < 0)
             return (int)got;
         n -= (size_t)got;

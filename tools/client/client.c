@@ -1,0 +1,91 @@
+#include "tools/client/client.h"
+
+#include <stdio.h>
+
+void client_init(client *c, const client_options *o, const volatile sig_atomic_t *interrupted)
+{
+    *c = (client){.options = o,
+                  .user = o->user,
+                  .password = o->password,
+                  .protocol = o->thrift ? &client_protocol_thrift : &client_protocol_native};
+    c->socket = (socket_tcp){.fd = -1, .interrupted = interrupted};
+    arena_init(&c->arena, 64 << 10);
+}
+
+void client_done(client *c)
+{
+    socket_done(&c->socket);
+    arena_done(&c->arena);
+    channel_done(&c->channel);
+    buf_done(&c->in);
+    buf_done(&c->out);
+}
+
+void client_close(client *c)
+{
+    socket_done(&c->socket);
+}
+
+int client_query(client *c, bytes text, const client_params *params, client_result *ret,
+                 err_info *e)
+{
+    *ret = (client_result){0};
+    if (!client_is_open(c))
+        return err_set(e, ERR_CLOSED, "not connected");
+    arena_reset(&c->arena);
+    int r = c->protocol->query(c, text, params, ret, e);
+    if (r < 0 && !ret->from_server)
+        socket_done(&c->socket);
+    return r;
+}
+
+static void copy_column(char *to, size_t size, const client_result *a, const char *column)
+{
+    snprintf(to, size, "?");
+    for (unsigned i = 0; a->rows.n_rows && i < a->rows.n_columns; i++) {
+        bytes v = a->rows.values[i];
+        if (!strcmp(a->rows.columns[i].name, column) && v.p)
+            snprintf(to, size, "%.*s", (int)v.n, (const char *)v.p);
+    }
+}
+
+/* An error response is ignored: the information is optional. */
+static int read_server_info(client *c, err_info *e)
+{
+    client_params params = {.cl = CL_ONE};
+    client_result a;
+    int r = client_query(c,
+                         BYTES_LIT("SELECT cluster_name, release_version, cql_version "
+                                   "FROM system.local WHERE key = 'local'"),
+                         &params, &a, e);
+    copy_column(c->cluster, sizeof c->cluster, &a, "cluster_name");
+    copy_column(c->release, sizeof c->release, &a, "release_version");
+    copy_column(c->cql, sizeof c->cql, &a, "cql_version");
+    return r < 0 && !a.from_server ? r : 0;
+}
+
+/* Falls back to older protocol versions while the server rejects them. */
+static int handshake(client *c, err_info *e)
+{
+    int requested = c->options->protocol_version,
+        version = requested ? requested : NATIVE_MAX_VERSION;
+    for (;;) {
+        int r = socket_open(&c->socket, c->options, e);
+        if (r == 0)
+            r = c->protocol->handshake(c, version, e);
+        if (r == 0 || !c->version_rejected || requested || version == NATIVE_MIN_VERSION)
+            return r;
+        socket_done(&c->socket);
+        version--;
+    }
+}
+
+int client_connect(client *c, err_info *e)
+{
+    int r = handshake(c, e);
+    if (r == 0)
+        r = read_server_info(c, e);
+    if (r < 0)
+        socket_done(&c->socket);
+    return r;
+}

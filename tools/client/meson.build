@@ -1,0 +1,4 @@
+client_deps = [native, proto_thrift, openssl]
+client_lib = static_library('client', 'channel.c', 'client.c', 'cql_native.c', 'cql_thrift.c', 'pipeline.c',
+  'report.c', 'socket.c', 'tls.c', include_directories: inc, dependencies: client_deps)
+client = declare_dependency(link_with: client_lib, dependencies: client_deps, include_directories: inc)

@@ -1,0 +1,48 @@
+/* pipeline.h: executes prepared writes with many requests in flight on one connection.
+ *
+ * A request is kept until its response arrives. It is retried after a transient error, and over a
+ * new connection if the old one fails. Memory does not grow with the number of requests.
+ *
+ *     while (pipeline_is_full(p))
+ *         r = pipeline_poll(p, true, &e);
+ *     pipeline_execute(p, &prepared, &params, &(pipeline_request){.idempotent = true});
+ *     ...
+ *     while (!pipeline_is_empty(p))
+ *         r = pipeline_poll(p, true, &e);
+ *
+ * Owner:  pipeline_free(). Other calls on the client require an empty pipeline.
+ * Thread: one.
+ */
+#pragma once
+#include "tools/client/client.h"
+
+typedef struct pipeline pipeline;
+
+typedef struct pipeline_request {
+    bool idempotent; /* otherwise it is never retried */
+    /* For the failed() callback; the text is copied. */
+    bytes source;
+    uint64_t position;
+} pipeline_request;
+
+typedef struct pipeline_options {
+    int64_t attempts_max; /* of one request */
+    /* Connects the closed client and prepares the statements again. */
+    int (*reconnect)(void *user, err_info *e);
+    void (*failed)(void *user, const pipeline_request *request, unsigned attempts, const char *why);
+    void *user;
+} pipeline_options;
+
+pipeline *pipeline_new(client *c, const pipeline_options *o);
+/* Closes the connection if requests are still in flight. NULL is fine; returns NULL. */
+pipeline *pipeline_free(pipeline *p);
+bool pipeline_is_full(const pipeline *p);
+bool pipeline_is_empty(const pipeline *p);
+/* Requests that have succeeded or failed. */
+uint64_t pipeline_completed(const pipeline *p);
+/* Queues a request; pipeline_poll() sends it. The pipeline must not be full. */
+void pipeline_execute(pipeline *p, const native_prepared *statement, const native_params *params,
+                      const pipeline_request *request);
+/* Handles the responses that have arrived; wait: at least one. An error means that reconnecting
+ * failed, and with it every request in flight. */
+int pipeline_poll(pipeline *p, bool wait, err_info *e);
