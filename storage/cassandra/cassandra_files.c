@@ -135,29 +135,37 @@ static unsigned copy_depth(names folders, const file_name *name)
     return is_table ? 0 : !strcmp(above, "snapshots") ? 2 : !strcmp(last, "backups");
 }
 
-/* depth: of the folder below the path that was asked for. */
+/* False: what is in this folder is not asked for. depth: of the folder below the given path. */
+static bool locate(search *s, const char *folder, unsigned depth, const file_name *name,
+                   cassandra_file *ret)
+{
+    arena *a = s->arena;
+    names folders = split_path(folder, a);
+    unsigned copy = copy_depth(folders, name);
+    *ret =
+        (cassandra_file){.folder = folder, .snapshot = copy == 2 ? folders.p[folders.n - 1] : NULL};
+    if (name->table) {
+        ret->keyspace = arena_strdup(a, name->keyspace);
+        ret->table = arena_strdup(a, name->table);
+    } else if (folders.n >= copy + 2) {
+        const char *table = folders.p[folders.n - copy - 1];
+        ret->keyspace = folders.p[folders.n - copy - 2];
+        ret->table = arena_str(a, bytes_of(table, without_id(table)));
+    }
+    return s->snapshot ? ret->snapshot && !strcmp(ret->snapshot, s->snapshot)
+                       : !copy || depth < copy;
+}
+
 static void add_file(search *s, const char *folder, const char *name, unsigned depth)
 {
     arena *a = s->arena;
     file_name parsed;
-    if (!parse_name(name, &parsed))
+    cassandra_file f;
+    if (!parse_name(name, &parsed) || !locate(s, folder, depth, &parsed, &f))
         return;
-    names folders = split_path(folder, a);
-    unsigned copy = copy_depth(folders, &parsed);
-    if (s->snapshot ? copy != 2 || strcmp(folders.p[folders.n - 1], s->snapshot)
-                    : copy && depth >= copy)
-        return;
-    cassandra_file f = {.path = arena_printf(a, "%s/%s", folder, name), .folder = folder};
+    f.path = arena_printf(a, "%s/%s", folder, name);
     if (map_put(&s->known, absolute(f.path, a), s))
         return;
-    if (parsed.table) {
-        f.keyspace = arena_strdup(a, parsed.keyspace);
-        f.table = arena_strdup(a, parsed.table);
-    } else if (folders.n >= copy + 2) {
-        const char *table = folders.p[folders.n - copy - 1];
-        f.keyspace = folders.p[folders.n - copy - 2];
-        f.table = arena_str(a, bytes_of(table, without_id(table)));
-    }
     if (parsed.version && strlen(parsed.version) == 2)
         memcpy(f.version, parsed.version, 2);
     file *data;
@@ -167,6 +175,16 @@ static void add_file(search *s, const char *folder, const char *name, unsigned d
     }
     s->list->p = arena_grow(a, s->list->p, s->list->n, sizeof f);
     s->list->p[s->list->n++] = f;
+}
+
+static void add_folder(search *s, const char *folder, unsigned depth)
+{
+    cassandra_files *list = s->list;
+    cassandra_file f;
+    if (!locate(s, folder, depth, &(file_name){0}, &f))
+        return;
+    list->folders = arena_grow(s->arena, list->folders, list->n_folders, sizeof f);
+    list->folders[list->n_folders++] = f;
 }
 
 /* A transaction log has lines like ADD:[PATH/nb-7-big-,0,8][checksum]. Until its COMMIT line the
@@ -201,6 +219,7 @@ static int search_folder(search *s, const char *folder, unsigned depth)
     names all = {.arena = s->arena};
     map skipped = {.arena = s->arena};
     int r = env_list(s->env, folder, add_name, &all, s->err);
+    add_folder(s, folder, depth);
     for (uint32_t i = 0; i < all.n; i++)
         if (strstr(all.p[i], "_txn_") && ends_with(all.p[i], ".log"))
             read_transaction(s, arena_printf(s->arena, "%s/%s", folder, all.p[i]), &skipped);

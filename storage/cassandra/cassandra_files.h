@@ -10,6 +10,7 @@ typedef struct cassandra_file {
     const char *path;             /* of Data.db */
     const char *folder;           /* that it lies in */
     const char *keyspace, *table; /* by its name or its folders; NULL: these do not say */
+    const char *snapshot;         /* the tag; NULL: it lies in none */
     char version[3];              /* "nb"; may be one that cassandra_open refuses */
     uint64_t bytes;               /* of Data.db */
 } cassandra_file;
@@ -17,6 +18,8 @@ typedef struct cassandra_file {
 typedef struct cassandra_files {
     unsigned n;
     cassandra_file *p;
+    unsigned n_folders; /* all that were searched, also those without files; `path` is NULL */
+    cassandra_file *folders;
 } cassandra_files;
 
 /* Whether a file name is that of a Data.db of Cassandra's, and no index or temporary file. */

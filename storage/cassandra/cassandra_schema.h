@@ -48,11 +48,16 @@ typedef struct cassandra_schema {
     cassandra_definition *p; /* each after those that it depends on */
 } cassandra_schema;
 
-/* The users' definitions for files that cassandra_find listed, tables without files included. They
- * come from the schema tables among the files. For other tables, they come from schema.cql beside
- * the files or from the schema tables of the data directory that the files lie in. schema.cql says
- * nothing of the keyspace, which then gets SimpleStrategy with one replica, and a note. A table
- * without any definition is absent. The files of a view are not to be loaded. Errors: those of
- * cassandra_next. */
+/* The users' definitions for what cassandra_find listed: all that schema tables among the files
+ * have, and those of the other files and folders. These come from the first that has them: the
+ * schema tables of the same data directory and snapshot, the folder's schema.cql, the live schema
+ * tables. schema.cql is read as that of the table that the file names. It says nothing of the
+ * keyspace, which may then get SimpleStrategy with one replica, and a note. A table without any
+ * definition is absent. The files of a view are not to be loaded. Errors: those of cassandra_next.
+ */
 int cassandra_schema_read(env *e, const cassandra_files *files, arena *a, cassandra_schema *ret,
                           err_info *err);
+
+/* For a snapshot that was copied to a folder of another name: gives it the keyspace and table that
+ * its schema.cql names. False: there is none. */
+bool cassandra_name_by_schema(env *e, cassandra_file *f, arena *a);

@@ -185,7 +185,7 @@ def tables(source, n_random):
     def natives(least, most):
         return rng.choices(source.natives, k=rng.randint(least, most))
 
-    frozen = ['frozen<place>', 'frozen<list<int>>'] if source.release >= (2, 1) else ['inet']
+    frozen = ['frozen<list<int>>' if source.release >= (2, 1) else 'inet'] + ['frozen<place>'] * (source.release >= (3, 0))
     return [
         Table(source, 'every_type', ['int'], ['int'], source.kinds, ['text', 'set<decimal>'], expiring=True),
         Table(source, 'ranges', ['boolean'], ['int', 'decimal', 'text'], ['text', 'list<int>']),

@@ -134,7 +134,7 @@ def main():
     if release >= (4, 0):
         settings += 'enable_materialized_views: true\nflush_compression: table\n'
     with tempfile.TemporaryDirectory(prefix='cassandra-data-') as data:
-        with real_cassandra.serving(version, ADDRESS, ADDRESS, ['-XX:TieredStopAtLevel=1', *JMX],
+        with real_cassandra.serving(version, ADDRESS, ADDRESS, [*real_cassandra.BRIEF, *JMX],
                                     settings=f'{settings}data_file_directories: [{data}]\n') as process:
             answers = json.dumps(run(release, arguments)).encode()
             process.kill()

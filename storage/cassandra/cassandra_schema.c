@@ -1,0 +1,69 @@
+/* cassandra_schema.c: chooses the sources of the catalog, and the entries that are asked for. */
+#include "storage/cassandra/catalog.h"
+
+/* Reads the schema tables of the data directory that a table's folder lies in. */
+static int read_nearby(catalog *c, const cassandra_file *f, const char *snapshot, map *searched,
+                       err_info *err)
+{
+    static const char *const keyspaces[] = {"system_schema", "system"};
+    arena *a = c->arena;
+    /* By the path's text where it is long enough: the folder may be a link to another disk. */
+    char *root = arena_strdup(a, f->folder), *slash;
+    unsigned up = f->snapshot ? 4 : 2;
+    for (; up && (slash = strrchr(root, '/')) && slash[1] != '.'; up--)
+        *slash = 0;
+    for (; up; up--)
+        root = arena_printf(a, "%s/..", root);
+    if (map_put(searched, bytes_str(arena_printf(a, "%s//%s", root, snapshot ? snapshot : "")), c))
+        return 0;
+    cassandra_files files = {0};
+    for (size_t i = 0; i < sizeof keyspaces / sizeof *keyspaces; i++)
+        cassandra_find(c->env, arena_printf(a, "%s/%s", root, keyspaces[i]), snapshot, a, &files,
+                       NULL);
+    return catalog_read_tables(c, &files, err);
+}
+
+static int want_table(catalog *c, const cassandra_file *f, map *searched, err_info *err)
+{
+    if (!f->table || cassandra_is_system(f->keyspace))
+        return 0;
+    int r = 0;
+    if (!catalog_find(c, CASSANDRA_TABLE, f->keyspace, f->table))
+        r = read_nearby(c, f, f->snapshot, searched, err);
+    if (r == 0 && !catalog_find(c, CASSANDRA_TABLE, f->keyspace, f->table))
+        catalog_read_cql(c, f);
+    if (r == 0 && f->snapshot && !catalog_find(c, CASSANDRA_KEYSPACE, f->keyspace, f->keyspace))
+        r = read_nearby(c, f, NULL, searched, err);
+    catalog_entry *t = catalog_find(c, CASSANDRA_TABLE, f->keyspace, f->table);
+    if (t)
+        t->wanted = true;
+    return r;
+}
+
+int cassandra_schema_read(env *e, const cassandra_files *files, arena *a, cassandra_schema *ret,
+                          err_info *err)
+{
+    catalog c = {.env = e, .arena = a, .by_name = {.arena = a}};
+    map searched = {.arena = a};
+    int r = catalog_read_tables(&c, files, err);
+    for (unsigned i = 0; i < c.n; i++)
+        c.entries[i]->wanted = true;
+    for (unsigned i = 0; i < files->n && r == 0; i++)
+        r = want_table(&c, &files->p[i], &searched, err);
+    for (unsigned i = 0; i < files->n_folders && r == 0; i++)
+        r = want_table(&c, &files->folders[i], &searched, err);
+    if (r == 0)
+        *ret = catalog_definitions(&c);
+    return r;
+}
+
+bool cassandra_name_by_schema(env *e, cassandra_file *f, arena *a)
+{
+    catalog c = {.env = e, .arena = a, .by_name = {.arena = a}};
+    const catalog_entry *t = catalog_read_cql(&c, &(cassandra_file){.folder = f->folder});
+    if (t) {
+        f->keyspace = t->keyspace;
+        f->table = t->name;
+    }
+    return t;
+}

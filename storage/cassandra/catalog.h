@@ -1,0 +1,83 @@
+/* catalog.h: Cassandra's definitions, from whichever source, in the shape of its system_schema.
+ *
+ * Types are CQL text. A compact table has its hidden columns (model/schema/schema.h). A super
+ * column family has one clustering column, and a map without a name for the undeclared columns.
+ *
+ * Owner: the arena.
+ */
+#pragma once
+#include "storage/cassandra/cassandra_schema.h"
+
+/* Appends a zeroed element to an arena's array that is counted by `n`, and gives its address. */
+#define catalog_push(a, array, n)                                                                  \
+    ((array) = arena_grow(a, array, n, sizeof *(array)),                                           \
+     (__typeof__(array))memset(&(array)[(n)++], 0, sizeof *(array)))
+
+typedef struct catalog_column {
+    const char *name, *type;
+    bytes name_bytes; /* differ from the name if Thrift's comparator is no text */
+    column_kind kind;
+    int position;
+    bool desc;
+    int64_t dropped_us; /* among the dropped ones */
+} catalog_column;
+
+typedef struct catalog_index {
+    const char *name, *target; /* target: as in CREATE INDEX */
+    options options;           /* class_name: of a custom one */
+    bool in_family;            /* it is created with its column family */
+} catalog_index;
+
+/* A table, a view or a user type, whose fields are its columns; a keyspace; or anything else. */
+typedef struct catalog_entry {
+    cassandra_object object;
+    const char *keyspace, *name;
+    unsigned flags; /* table_flags */
+    unsigned n_columns, n_dropped, n_indexes;
+    catalog_column *columns, *dropped;
+    catalog_index *indexes;
+    const char *subcomparator; /* a class that counts instead of that map's key type; or NULL */
+    const char *base, *where;  /* of a view */
+    bool all_columns;
+    const char *with; /* options, joined by AND; NULL: none */
+    const char *unsupported, *note;
+    bool complete; /* its source has been read to the end */
+    bool wanted, done;
+} catalog_entry;
+
+typedef struct catalog {
+    env *env;
+    arena *arena;
+    unsigned n;
+    catalog_entry **entries;
+    map by_name;
+} catalog;
+
+/* Views are found as tables. A keyspace has its own name twice. */
+catalog_entry *catalog_find(catalog *c, cassandra_object o, const char *keyspace, const char *name);
+/* The first definition counts: a later one gets an entry that is in no catalog. */
+catalog_entry *catalog_add(catalog *c, cassandra_object o, const char *keyspace, const char *name);
+catalog_column *catalog_add_column(catalog *c, catalog_entry *t, const char *name, const char *type,
+                                   column_kind kind, int position);
+void catalog_note(catalog *c, catalog_entry *t, const char *format, ...)
+    __attribute__((format(printf, 3, 4)));
+/* These leave out, with a note, what Ilion would refuse. `value` is without quotes. */
+void catalog_set_option(catalog *c, catalog_entry *t, const char *name, const char *value);
+void catalog_set_map_option(catalog *c, catalog_entry *t, const char *name, options value);
+
+/* What Thrift's column families call a key column: key, key2, column1. */
+const char *thrift_key_name(arena *a, column_kind kind, int position);
+const char *cql_quoted(arena *a, const char *text, char quote);
+const char *cql_map(arena *a, options o);
+
+/* ---- the sources ---- */
+/* Reads those of the files that are schema tables. Errors: those of cassandra_next. */
+int catalog_read_tables(catalog *c, const cassandra_files *files, err_info *err);
+/* Reads schema.cql as that of the folder's table, or of the table it names if the folder has none.
+ * Returns the table, or NULL. */
+catalog_entry *catalog_read_cql(catalog *c, const cassandra_file *folder);
+/* A map of texts as CQL or JSON writes it. */
+options options_of_text(arena *a, const char *text);
+
+/* The wanted entries and those that they depend on (definitions.c). */
+cassandra_schema catalog_definitions(catalog *c);

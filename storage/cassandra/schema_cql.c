@@ -1,0 +1,318 @@
+/* schema_cql.c: the catalog from a snapshot's schema.cql.
+ *
+ * Cassandra generates the file, so this reads its few forms and not all of CQL. A table that the
+ * writing release cannot create stands in a comment; statements are found there, too. */
+#include <ctype.h>
+#include <stdlib.h>
+#include <strings.h>
+
+#include "storage/cassandra/catalog.h"
+
+enum { SCHEMA_BYTES_MAX = 16 << 20 };
+
+typedef struct scanner {
+    arena *arena;
+    const char *at;
+} scanner;
+
+static char peek(scanner *s)
+{
+    while (isspace((uint8_t)*s->at))
+        s->at++;
+    return *s->at;
+}
+
+static bool is_word_char(char c)
+{
+    return isalnum((uint8_t)c) || c == '_';
+}
+
+/* Takes these words or signs, which single blanks separate, if all of them come next. */
+static bool accept(scanner *s, const char *words)
+{
+    scanner ahead = *s;
+    for (size_t n; (n = strcspn(words, " ")); words += n + (words[n] == ' ')) {
+        peek(&ahead);
+        if (strncasecmp(ahead.at, words, n) || (is_word_char(*words) && is_word_char(ahead.at[n])))
+            return false;
+        ahead.at += n;
+    }
+    *s = ahead;
+    return true;
+}
+
+/* A quoted text or name without its quotes, a word, or one sign. */
+static char *take(scanner *s)
+{
+    char first = peek(s);
+    const char *start = s->at;
+    if (first != '\'' && first != '"') {
+        s->at += first != 0;
+        while (is_word_char(first) && is_word_char(*s->at))
+            s->at++;
+        return arena_str(s->arena, bytes_of(start, (size_t)(s->at - start)));
+    }
+    buf b = {0};
+    for (s->at++; *s->at && (*s->at != first || *++s->at == first); s->at++)
+        buf_u8(&b, (uint8_t)*s->at);
+    char *text = arena_str(s->arena, buf_view(&b));
+    buf_done(&b);
+    return text;
+}
+
+/* The text up to one of these signs or words outside of brackets and quotes. */
+static const char *take_until(scanner *s, const char *const *ends)
+{
+    peek(s);
+    const char *start = s->at, *end = start;
+    for (int depth = 0; peek(s) && peek(s) != ';'; take(s), end = s->at) {
+        for (const char *const *e = ends; *e && depth <= 0; e++)
+            if (accept(&(scanner){s->arena, s->at}, *e))
+                goto out;
+        depth += !!strchr("({", *s->at) - !!strchr(")}", *s->at);
+        depth += ends[0][0] == ',' ? (*s->at == '<') - (*s->at == '>') : 0; /* within types */
+    }
+out:
+    return arena_str(s->arena, bytes_of(start, (size_t)(end - start)));
+}
+
+static options take_map(scanner *s)
+{
+    option *all = NULL;
+    unsigned n = 0;
+    for (bool more = accept(s, "{") && peek(s) != '}'; more; more = accept(s, ",")) {
+        const char *name = take(s);
+        accept(s, ":");
+        *catalog_push(s->arena, all, n) = (option){name, take(s)};
+    }
+    accept(s, "}");
+    return (options){n, all};
+}
+
+options options_of_text(arena *a, const char *text)
+{
+    return take_map(&(scanner){a, text});
+}
+
+typedef struct parser {
+    scanner in;
+    catalog *catalog;
+    const cassandra_file *folder;
+    catalog_entry *table;
+} parser;
+
+/* Of [KEYSPACE.]NAME. */
+static const char *take_name(parser *p, const char **ret_keyspace)
+{
+    accept(&p->in, "IF NOT EXISTS");
+    const char *keyspace = "", *name = take(&p->in);
+    if (accept(&p->in, ".")) {
+        keyspace = name;
+        name = take(&p->in);
+    }
+    if (ret_keyspace)
+        *ret_keyspace = p->folder->table ? p->folder->keyspace : keyspace;
+    return name;
+}
+
+static catalog_entry *take_entry(parser *p, cassandra_object o)
+{
+    const char *keyspace, *name = take_name(p, &keyspace);
+    bool renamed = o != CASSANDRA_TYPE && p->folder->table;
+    return catalog_add(p->catalog, o, keyspace, renamed ? p->folder->table : name);
+}
+
+static catalog_column *find_column(catalog_entry *t, const char *name)
+{
+    for (catalog_column *c = t->columns; c < t->columns + t->n_columns; c++)
+        if (!strcmp(c->name, name))
+            return c;
+    return NULL;
+}
+
+static void take_column(parser *p, catalog_entry *t)
+{
+    static const char *const ends[] = {",", ")", "static", "MASKED WITH", "PRIMARY KEY", NULL};
+    scanner *s = &p->in;
+    const char *name = take(s), *type_text = take_until(s, ends);
+    catalog_column *c = catalog_add_column(p->catalog, t, name, type_text, COLUMN_REGULAR, 0);
+    if (accept(s, "static"))
+        c->kind = COLUMN_STATIC;
+    if (accept(s, "MASKED WITH")) {
+        take_until(s, ends);
+        catalog_note(p->catalog, t, "column %s is not masked", name);
+    }
+    if (accept(s, "PRIMARY KEY"))
+        c->kind = COLUMN_PARTITION;
+}
+
+static void take_key_column(parser *p, column_kind kind, int position)
+{
+    const char *name = take(&p->in);
+    catalog_column *c = find_column(p->table, name);
+    c = c ? c : catalog_add_column(p->catalog, p->table, name, "", kind, position);
+    c->kind = kind;
+    c->position = position;
+}
+
+static void take_key(parser *p)
+{
+    scanner *s = &p->in;
+    bool several = accept(s, "(");
+    int n = 0;
+    do
+        take_key_column(p, COLUMN_PARTITION, n++);
+    while (several && !accept(s, ")") && accept(s, ","));
+    for (n = 0; accept(s, ","); n++)
+        take_key_column(p, COLUMN_CLUSTERING, n);
+    accept(s, ")");
+}
+
+static void take_columns(parser *p, catalog_entry *t)
+{
+    for (bool more = accept(&p->in, "("); more; more = accept(&p->in, ","))
+        if (t == p->table && accept(&p->in, "PRIMARY KEY ("))
+            take_key(p);
+        else
+            take_column(p, t);
+    if (!accept(&p->in, ")"))
+        t->unsupported = "its definition in schema.cql cannot be read";
+}
+
+static void make_compact(catalog_entry *t)
+{
+    unsigned n[COLUMN_REGULAR + 1] = {0};
+    for (unsigned i = 0; i < t->n_columns; i++)
+        n[t->columns[i].kind]++;
+    if (find_column(t, ""))
+        t->flags = TABLE_SUPER | TABLE_COMPOUND;
+    else if (n[COLUMN_CLUSTERING] && !n[COLUMN_STATIC])
+        t->flags = TABLE_DENSE | (n[COLUMN_CLUSTERING] > 1 ? TABLE_COMPOUND : 0);
+    else
+        t->flags = 0;
+    for (unsigned i = 0; i < t->n_columns && !n[COLUMN_CLUSTERING]; i++)
+        if (t->columns[i].kind == COLUMN_REGULAR)
+            t->columns[i].kind = COLUMN_STATIC;
+}
+
+static void take_order(parser *p)
+{
+    do {
+        catalog_column *c = find_column(p->table, take(&p->in));
+        bool desc = !strcasecmp(take(&p->in), "DESC");
+        if (c)
+            c->desc = desc;
+    } while (accept(&p->in, ","));
+    accept(&p->in, ")");
+}
+
+static void take_option(parser *p)
+{
+    static const char *const ends[] = {"AND", NULL};
+    scanner *s = &p->in;
+    const char *name = take(s);
+    accept(s, "=");
+    if (peek(s) == '{')
+        catalog_set_map_option(p->catalog, p->table, name, take_map(s));
+    else
+        catalog_set_option(p->catalog, p->table, name,
+                           peek(s) == '\'' ? take(s) : take_until(s, ends));
+}
+
+static void take_options(parser *p)
+{
+    scanner *s = &p->in;
+    for (bool more = accept(s, "WITH"); more; more = accept(s, "AND"))
+        if (accept(s, "COMPACT STORAGE"))
+            make_compact(p->table);
+        else if (accept(s, "CLUSTERING ORDER BY ("))
+            take_order(p);
+        else
+            take_option(p);
+    if (peek(s) != ';')
+        p->table->unsupported = "its definition in schema.cql cannot be read";
+}
+
+static void take_view(parser *p)
+{
+    static const char *const ends[] = {"PRIMARY KEY", NULL};
+    scanner *s = &p->in;
+    catalog_entry *v = p->table = take_entry(p, CASSANDRA_VIEW);
+    v->all_columns = accept(s, "AS SELECT *");
+    for (bool more = accept(s, "AS SELECT"); more; more = accept(s, ","))
+        catalog_add_column(p->catalog, v, take(s), "", COLUMN_REGULAR, 0);
+    accept(s, "FROM");
+    v->base = take_name(p, NULL);
+    accept(s, "WHERE");
+    v->where = take_until(s, ends);
+    if (accept(s, "PRIMARY KEY ("))
+        take_key(p);
+    take_options(p);
+}
+
+static void take_alter(parser *p)
+{
+    scanner *s = &p->in;
+    catalog_entry *t = p->table;
+    take_name(p, NULL);
+    if (accept(s, "ADD"))
+        take_column(p, t);
+    catalog_column *c = accept(s, "DROP") ? find_column(t, take(s)) : NULL;
+    if (!c || !accept(s, "USING TIMESTAMP"))
+        return;
+    c->dropped_us = strtoll(s->at, NULL, 10);
+    *catalog_push(s->arena, t->dropped, t->n_dropped) = *c;
+    *c = t->columns[--t->n_columns];
+}
+
+static void take_index(parser *p)
+{
+    static const char *const ends[] = {")", NULL};
+    scanner *s = &p->in;
+    catalog_index x = {.name = take_name(p, NULL)};
+    accept(s, "ON");
+    take_name(p, NULL);
+    accept(s, "(");
+    x.target = take_until(s, ends);
+    if (accept(s, ") USING")) {
+        option class_name = {"class_name", take(s)};
+        options given = accept(s, "WITH OPTIONS =") ? take_map(s) : (options){0};
+        option *all = (option *)given.p;
+        *catalog_push(s->arena, all, given.n) = class_name;
+        x.options = (options){given.n, all};
+    }
+    *catalog_push(s->arena, p->table->indexes, p->table->n_indexes) = x;
+}
+
+static void take_statement(parser *p)
+{
+    scanner *s = &p->in;
+    if (accept(s, "CREATE TYPE")) {
+        take_columns(p, take_entry(p, CASSANDRA_TYPE));
+    } else if (!p->table && accept(s, "CREATE TABLE")) {
+        take_columns(p, p->table = take_entry(p, CASSANDRA_TABLE));
+        take_options(p);
+    } else if (!p->table && accept(s, "CREATE MATERIALIZED VIEW")) {
+        take_view(p);
+    } else if (p->table && accept(s, "ALTER TABLE")) {
+        take_alter(p);
+    } else if (p->table && (accept(s, "CREATE INDEX") || accept(s, "CREATE CUSTOM INDEX"))) {
+        take_index(p);
+    } else {
+        take(s);
+    }
+}
+
+catalog_entry *catalog_read_cql(catalog *c, const cassandra_file *folder)
+{
+    bytes text;
+    const char *path = arena_printf(c->arena, "%s/schema.cql", folder->folder);
+    if (env_read_file(c->env, path, SCHEMA_BYTES_MAX, c->arena, &text, NULL) < 0)
+        return NULL;
+    parser p = {{c->arena, arena_str(c->arena, text)}, c, folder};
+    while (peek(&p.in))
+        take_statement(&p);
+    if (p.table)
+        p.table->complete = true;
+    return p.table;
+}
