@@ -41,10 +41,12 @@ static const json_t *reported(const subject *s, const char *object, const char *
     return json_object_get(json_object_get(s->report, object), name);
 }
 
+/* The report of a node that has just joined is older than its state in the ring. */
 static bool is_not_serving(const subject *s)
 {
-    return json_is_string(json_object_get(s->report, "not_serving")) &&
-           s->endpoint->status != ENDPOINT_JOINING;
+    const char *mode = json_string_value(json_object_get(s->report, "mode"));
+    bool joins = s->endpoint->status == ENDPOINT_JOINING || (mode && !strcmp(mode, "JOINING"));
+    return json_is_string(json_object_get(s->report, "not_serving")) && !joins;
 }
 
 static bool is_down(const subject *s)
