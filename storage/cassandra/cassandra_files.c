@@ -3,7 +3,6 @@
 
 #include <ctype.h>
 #include <limits.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <strings.h>
 #include <unistd.h>
@@ -207,11 +206,21 @@ static void read_transaction(search *s, const char *path, map *skipped)
     }
 }
 
+static void ignore_name(void *arg, const char *name)
+{
+    (void)arg;
+    (void)name;
+}
+
+/* What can be neither listed nor opened is taken for a folder, and so gets reported. */
 static bool is_plain_file(env *e, const char *path)
 {
-    char probe[PATH_MAX];
-    snprintf(probe, sizeof probe, "%s/.", path);
-    return !env_exists(e, probe);
+    file *f = NULL;
+    if (env_list(e, path, ignore_name, NULL, NULL) == 0)
+        return false;
+    bool plain = strchr(basename(path), '.') || env_open(e, path, FILE_READ, &f, NULL) == 0;
+    file_close(f);
+    return plain;
 }
 
 static int search_folder(search *s, const char *folder, unsigned depth)

@@ -1,5 +1,6 @@
 /* cassandra_schema.c: chooses the sources of the catalog, and the entries that are asked for. */
 #include "storage/cassandra/catalog.h"
+#include "storage/cassandra/statistics.h"
 
 /* Reads the schema tables of the data directory that a table's folder lies in. */
 static int read_nearby(catalog *c, const cassandra_file *f, const char *snapshot, map *searched,
@@ -23,6 +24,29 @@ static int read_nearby(catalog *c, const cassandra_file *f, const char *snapshot
     return catalog_read_tables(c, &files, err);
 }
 
+/* The header of a file has the comparator and the default validator that schema.cql lacks. */
+static void correct_guess(catalog *c, catalog_entry *t, const cassandra_file *f)
+{
+    arena *a = c->arena;
+    data_file d;
+    statistics s;
+    data_open(&d, c->env, f);
+    statistics_read(&d, a, &s);
+    for (unsigned i = 0; data_ok(&d) && s.clustering.n == 1 && i < t->n_columns; i++) {
+        catalog_column *col = &t->columns[i];
+        stored_type names = s.clustering.p[0].as;
+        if (col->kind == COLUMN_STATIC && names.type->kind != TYPE_TEXT)
+            type_from_text(a, names.type, bytes_str(col->name), &col->name_bytes, NULL);
+        if (col->kind == COLUMN_REGULAR && s.regulars.n == 1)
+            col->type = type_cql_name(a, s.regulars.p[0].as.type);
+        if (col->kind == COLUMN_CLUSTERING) {
+            col->type = type_cql_name(a, names.type);
+            col->desc = names.desc;
+        }
+    }
+    data_close(&d);
+}
+
 static int want_table(catalog *c, const cassandra_file *f, map *searched, err_info *err)
 {
     if (!f->table || cassandra_is_system(f->keyspace))
@@ -37,6 +61,8 @@ static int want_table(catalog *c, const cassandra_file *f, map *searched, err_in
     catalog_entry *t = catalog_find(c, CASSANDRA_TABLE, f->keyspace, f->table);
     if (t)
         t->wanted = true;
+    if (t && t->guessed && f->path)
+        correct_guess(c, t, f);
     return r;
 }
 

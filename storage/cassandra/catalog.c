@@ -35,6 +35,14 @@ catalog_column *catalog_add_column(catalog *c, catalog_entry *t, const char *nam
     return col;
 }
 
+bool catalog_counts(const catalog_entry *t)
+{
+    bool counts = false;
+    for (unsigned i = 0; i < t->n_columns; i++)
+        counts |= !strcmp(t->columns[i].type, "counter");
+    return counts;
+}
+
 void catalog_note(catalog *c, catalog_entry *t, const char *format, ...)
 {
     va_list ap;

@@ -41,6 +41,7 @@ typedef struct catalog_entry {
     bool all_columns;
     const char *with; /* options, joined by AND; NULL: none */
     const char *unsupported, *note;
+    bool guessed; /* the types of its hidden columns, which schema.cql leaves out */
     bool complete; /* its source has been read to the end */
     bool wanted, done;
 } catalog_entry;
@@ -59,6 +60,7 @@ catalog_entry *catalog_find(catalog *c, cassandra_object o, const char *keyspace
 catalog_entry *catalog_add(catalog *c, cassandra_object o, const char *keyspace, const char *name);
 catalog_column *catalog_add_column(catalog *c, catalog_entry *t, const char *name, const char *type,
                                    column_kind kind, int position);
+bool catalog_counts(const catalog_entry *t); /* it has a counter */
 void catalog_note(catalog *c, catalog_entry *t, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 /* These leave out, with a note, what Ilion would refuse. `value` is without quotes. */

@@ -159,10 +159,7 @@ static void put_key_and_options(making *m)
 static const type *dropped_type(making *m, const catalog_column *c)
 {
     const type *t = parse_type(m, c->type);
-    bool counts = false;
-    for (unsigned i = 0; i < m->entry->n_columns; i++)
-        counts |= !strcmp(m->entry->columns[i].type, "counter");
-    return t ? t : type_native(counts ? TYPE_COUNTER : TYPE_BLOB);
+    return t ? t : type_native(catalog_counts(m->entry) ? TYPE_COUNTER : TYPE_BLOB);
 }
 
 static void make_table(making *m)

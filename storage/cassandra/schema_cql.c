@@ -179,7 +179,7 @@ static void take_columns(parser *p, catalog_entry *t)
         t->unsupported = "its definition in schema.cql cannot be read";
 }
 
-static void make_compact(catalog_entry *t)
+static void make_compact(catalog *c, catalog_entry *t)
 {
     unsigned n[COLUMN_REGULAR + 1] = {0};
     for (unsigned i = 0; i < t->n_columns; i++)
@@ -190,9 +190,14 @@ static void make_compact(catalog_entry *t)
         t->flags = TABLE_DENSE | (n[COLUMN_CLUSTERING] > 1 ? TABLE_COMPOUND : 0);
     else
         t->flags = 0;
-    for (unsigned i = 0; i < t->n_columns && !n[COLUMN_CLUSTERING]; i++)
+    if (n[COLUMN_CLUSTERING])
+        return;
+    for (unsigned i = 0; i < t->n_columns; i++)
         if (t->columns[i].kind == COLUMN_REGULAR)
             t->columns[i].kind = COLUMN_STATIC;
+    catalog_add_column(c, t, "", "text", COLUMN_CLUSTERING, 0);
+    catalog_add_column(c, t, "", catalog_counts(t) ? "counter" : "blob", COLUMN_REGULAR, 0);
+    t->guessed = true;
 }
 
 static void take_order(parser *p)
@@ -224,7 +229,7 @@ static void take_options(parser *p)
     scanner *s = &p->in;
     for (bool more = accept(s, "WITH"); more; more = accept(s, "AND"))
         if (accept(s, "COMPACT STORAGE"))
-            make_compact(p->table);
+            make_compact(p->catalog, p->table);
         else if (accept(s, "CLUSTERING ORDER BY ("))
             take_order(p);
         else
