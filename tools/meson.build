@@ -38,7 +38,7 @@ cqlsh_exe = executable('cqlsh', 'cqlsh/main.c', include_directories: inc, depend
   install: true, install_dir: program_dir)
 
 cli_lib = static_library('cli', 'cli/assume.c', 'cli/attributes.c', 'cli/cell.c', 'cli/cli.c', 'cli/complete.c',
-  'cli/composite.c', 'cli/data.c', 'cli/describe.c', 'cli/family.c', 'cli/help.c', 'cli/node.c', 'cli/options.c',
+  'cli/composite.c', 'cli/data.c', 'cli/describe.c', 'cli/family.c', 'cli/help.c', 'cli/options.c',
   'cli/parse.c', 'cli/schema.c', 'cli/script.c', 'cli/session.c', 'cli/value.c', 'cli/word.c',
   include_directories: inc, dependencies: [cqlsh, jansson])
 cli = declare_dependency(link_with: cli_lib, dependencies: [cqlsh, jansson], include_directories: inc)

@@ -105,29 +105,12 @@ static void write_value(thrift_sink *to, const thrift_type *t, const void *from)
     }
 }
 
-/* The field's value, or NULL when it is absent. */
-static const void *field_value(const thrift_field *f, const char *from)
-{
-    const char *value = from + f->offset;
-    switch ((enum thrift_presence)f->presence) {
-    case THRIFT_ALWAYS:
-        return value;
-    case THRIFT_BY_FLAG:
-        return *(const bool *)(from + f->has_at) ? value : NULL;
-    case THRIFT_BY_NULL:
-        return ((const bytes *)value)->p ? value : NULL;
-    case THRIFT_BY_POINTER:
-        return *(const void *const *)value;
-    }
-    return NULL;
-}
-
 void thrift_write_struct_to(thrift_sink *to, const thrift_struct *st, const void *from)
 {
     buf *out = to->out;
     for (unsigned i = 0; i < st->n_fields; i++) {
         const thrift_field *f = &st->fields[i];
-        const void *value = field_value(f, from);
+        const void *value = thrift_field_value(f, from);
         if (!value)
             continue;
         uint8_t *p = buf_reserve(out, 3);

@@ -1,6 +1,6 @@
 /* table.h: what the reader and the writer know of each Thrift struct and method.
  *
- * Made by generate.py from ilion.thrift; constant. Only proto/thrift and its tests look inside.
+ * Made by generate.py from ilion.thrift; constant. Only the codecs and their tests look inside.
  *
  * In C: bool, int32_t, int64_t, double; binary and string are `bytes`; a list is {n, v}; a map
  * is {n, v} where v are {key, value} pairs; a struct stands in its parent where it is required
@@ -61,6 +61,23 @@ typedef struct thrift_field {
     const thrift_type *type;
     const char *name;
 } thrift_field;
+
+/* The field's value, or NULL when it is absent. */
+static inline const void *thrift_field_value(const thrift_field *f, const char *from)
+{
+    const char *value = from + f->offset;
+    switch ((enum thrift_presence)f->presence) {
+    case THRIFT_ALWAYS:
+        return value;
+    case THRIFT_BY_FLAG:
+        return *(const bool *)(from + f->has_at) ? value : NULL;
+    case THRIFT_BY_NULL:
+        return ((const bytes *)value)->p ? value : NULL;
+    case THRIFT_BY_POINTER:
+        return *(const void *const *)value;
+    }
+    return NULL;
+}
 
 struct thrift_struct {
     const char *name;

@@ -161,6 +161,6 @@ const char *thrift_method_name(enum thrift_method m);
 /* Figures (2 virtual cores, -O2): five binary fields take 480 ns through the protocol layer of
  * libthrift-c-glib, 12-20 ns as slices read by hand. With the tables of this folder, decoding a
  * whole insert (8 fields in 3 structs, 100-byte value) takes 80 ns; encoding the reply to insert
- * 11 ns, to get 49 ns, to get_slice with ten columns 380 ns. So that layer is not used at all,
- * and its traps (it loops on truncation, trusts lengths, nests without limit) are not ours.
+ * 11 ns, to get 49 ns, to get_slice with ten columns 380 ns. So the server does not use that
+ * layer; the shells do (tools/client/thrift_codec.h).
  */

@@ -41,10 +41,10 @@ int cell_value(cli *c, const family *f, bytes column, const term *from, bytes *r
     return r;
 }
 
-int cell_read(cli *c, const family *f, const statement *s, cell *ret, err_info *e)
+int cell_read(cli *c, const family *f, const statement *s, cell_path *ret, err_info *e)
 {
     bool sub = f->super && s->n_path == PATH_MAX_TERMS;
-    *ret = (cell){BYTES_NULL, BYTES_NULL, BYTES_NULL};
+    *ret = (cell_path){BYTES_NULL, BYTES_NULL, BYTES_NULL};
     if (s->n_path == PATH_MAX_TERMS && !sub)
         return err_set(e, ERR_INVALID, "Column family %s has no super columns.",
                        arena_str(&c->arena, f->def->name));

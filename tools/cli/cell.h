@@ -3,11 +3,11 @@
 #include "tools/cli/family.h"
 
 /* What s->path names. Null where nothing is named. */
-typedef struct cell {
+typedef struct cell_path {
     bytes key, super, column;
-} cell;
+} cell_path;
 
-int cell_read(cli *c, const family *f, const statement *s, cell *ret, err_info *e);
+int cell_read(cli *c, const family *f, const statement *s, cell_path *ret, err_info *e);
 /* A term as that type, unless it says its own. */
 int cell_term(cli *c, const term *from, const type *t, bytes *ret, err_info *e);
 /* ... and its own is what the column is shown as from then on. */

@@ -11,7 +11,7 @@
 void cli_init(cli *c, const volatile sig_atomic_t *interrupted)
 {
     *c = (cli){.to = CLIENT_OPTIONS_DEFAULT, .level = THRIFT_CONSISTENCY_LEVEL_ONE};
-    node_init(&c->node, interrupted);
+    client_init(&c->client, &c->to, interrupted);
     arena_init(&c->kept, 4096);
     arena_init(&c->schema_arena, 16 << 10);
     arena_init(&c->arena, 64 << 10);
@@ -20,7 +20,7 @@ void cli_init(cli *c, const volatile sig_atomic_t *interrupted)
 void cli_done(cli *c)
 {
     cli_flush(c);
-    node_close(&c->node);
+    client_done(&c->client);
     map_done(&c->assumptions);
     arena_done(&c->kept);
     arena_done(&c->schema_arena);
@@ -74,9 +74,18 @@ void cli_elapsed(cli *c, int64_t since_us)
 
 /* ---- the connection ---- */
 
+const void *cli_call_in(cli *c, arena *a, enum thrift_method method, const void *args, err_info *e)
+{
+    enum { TIMEOUT_S = 120 }; /* a truncation waits for every node; servers time out earlier */
+    if (client_is_open(&c->client))
+        return client_call(&c->client, method, args, TIMEOUT_S, a, e);
+    err_set(e, ERR_CLOSED, "Not connected to a cassandra instance.");
+    return NULL;
+}
+
 const void *cli_call(cli *c, enum thrift_method method, const void *args, err_info *e)
 {
-    return node_call(&c->node, method, args, &c->arena, e);
+    return cli_call_in(c, &c->arena, method, args, e);
 }
 
 const thrift_list_cql_row *cli_query(cli *c, arena *a, const char *text, err_info *e)
@@ -84,7 +93,7 @@ const thrift_list_cql_row *cli_query(cli *c, arena *a, const char *text, err_inf
     thrift_execute_cql3_query_args args = {bytes_str(text), THRIFT_COMPRESSION_NONE,
                                            THRIFT_CONSISTENCY_LEVEL_ONE};
     const thrift_execute_cql3_query_reply *reply =
-        node_call(&c->node, THRIFT_METHOD_EXECUTE_CQL3_QUERY, &args, a, e);
+        cli_call_in(c, a, THRIFT_METHOD_EXECUTE_CQL3_QUERY, &args, e);
     if (reply && !reply->success)
         err_set(e, ERR_PROTOCOL, "the server answered a query with nothing");
     return reply && reply->success ? &reply->success->rows : NULL;
@@ -122,9 +131,9 @@ static int greet(cli *c, err_info *e)
 int cli_connect(cli *c, err_info *e)
 {
     const thrift_describe_cluster_name_reply *cluster;
-    node_close(&c->node);
+    client_close(&c->client);
     family_forget(c);
-    if (node_open(&c->node, &c->to, e) < 0) {
+    if (client_open(&c->client, e) < 0) {
         const char *reason = arena_strdup(&c->arena, e->text);
         return err_set(e, e->code, "Exception connecting to %s/%d. Reason: %s.", c->to.host,
                        c->to.port, reason);
@@ -160,7 +169,7 @@ int cli_run(cli *c, bytes text, err_info *e)
     statement s;
     arena_reset(&c->arena);
     int r = statement_parse(text, &c->arena, &s, e);
-    if (r == 0 && needs_node(s.command) && c->connected && !node_is_open(&c->node))
+    if (r == 0 && needs_node(s.command) && c->connected && !client_is_open(&c->client))
         r = cli_connect(c, e);
     if (r == 0 && s.command != COMMAND_NONE)
         r = runners[s.command](c, &s, e);

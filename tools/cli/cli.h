@@ -6,11 +6,11 @@
  */
 #pragma once
 #include "base/map.h"
-#include "tools/cli/node.h"
 #include "tools/cli/statement.h"
+#include "tools/client/client.h"
 
 typedef struct cli {
-    node node;
+    client client;
     client_options to;
     const char *keyspace;        /* in use; NULL: none */
     int32_t level;               /* consistency, as Thrift counts them */
@@ -34,7 +34,8 @@ int cli_run(cli *c, bytes text, err_info *e);
 void cli_flush(cli *c);
 
 /* ---- for the files of this folder ---- */
-/* As node_call(), for the statement. */
+/* As client_call(), in this arena or in that of the statement. */
+const void *cli_call_in(cli *c, arena *a, enum thrift_method method, const void *args, err_info *e);
 const void *cli_call(cli *c, enum thrift_method method, const void *args, err_info *e);
 /* Rows of a query in CQL 3; NULL: *e tells why there are none. */
 const thrift_list_cql_row *cli_query(cli *c, arena *a, const char *text, err_info *e);

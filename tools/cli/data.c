@@ -13,18 +13,18 @@ static int64_t now_us(void)
     return t.tv_sec * 1000000LL + t.tv_nsec / 1000;
 }
 
-static int find(cli *c, const statement *s, family *ret_family, cell *ret_cell, err_info *e)
+static int find(cli *c, const statement *s, family *ret_family, cell_path *ret_cell, err_info *e)
 {
     int r = family_find(c, s->name, ret_family, e);
     return r < 0 ? r : cell_read(c, ret_family, s, ret_cell, e);
 }
 
-static thrift_column_path path_of(const family *f, const cell *at)
+static thrift_column_path path_of(const family *f, const cell_path *at)
 {
     return (thrift_column_path){f->def->name, at->super, at->column};
 }
 
-static thrift_column_parent parent_of(const family *f, const cell *at)
+static thrift_column_parent parent_of(const family *f, const cell_path *at)
 {
     return (thrift_column_parent){f->def->name, at->super};
 }
@@ -36,7 +36,7 @@ static thrift_slice_range first(int32_t count)
 
 /* ---- get ---- */
 
-static int get_slice(cli *c, const statement *s, const family *f, const cell *at, err_info *e)
+static int get_slice(cli *c, const statement *s, const family *f, const cell_path *at, err_info *e)
 {
     enum { LIMIT = 1000000 };
     thrift_slice_range range = first(s->limit < 0 ? LIMIT : s->limit);
@@ -49,7 +49,7 @@ static int get_slice(cli *c, const statement *s, const family *f, const cell *at
     return 0;
 }
 
-static int get_column(cli *c, const statement *s, const family *f, const cell *at, err_info *e)
+static int get_column(cli *c, const statement *s, const family *f, const cell_path *at, err_info *e)
 {
     const type *t;
     if (s->type.p) {
@@ -104,7 +104,7 @@ static int get_where(cli *c, const statement *s, err_info *e)
 static int get_path(cli *c, const statement *s, err_info *e)
 {
     family f;
-    cell at;
+    cell_path at;
     int r = find(c, s, &f, &at, e);
     if (r < 0)
         return r;
@@ -123,7 +123,7 @@ int run_get(cli *c, const statement *s, err_info *e)
 int run_count(cli *c, const statement *s, err_info *e)
 {
     family f;
-    cell at;
+    cell_path at;
     int r = find(c, s, &f, &at, e);
     if (r < 0)
         return r;
@@ -173,7 +173,8 @@ int run_list(cli *c, const statement *s, err_info *e)
 /* ---- set, incr, decr, del, truncate ---- */
 
 /* A column is named, or *e tells what is missing. */
-static int find_column(cli *c, const statement *s, family *ret_family, cell *ret_cell, err_info *e)
+static int find_column(cli *c, const statement *s, family *ret_family, cell_path *ret_cell,
+                       err_info *e)
 {
     int r = find(c, s, ret_family, ret_cell, e);
     if (r < 0 || ret_cell->column.p)
@@ -188,7 +189,7 @@ static int find_column(cli *c, const statement *s, family *ret_family, cell *ret
 int run_set(cli *c, const statement *s, err_info *e)
 {
     family f;
-    cell at;
+    cell_path at;
     int64_t since = cli_clock_us();
     thrift_insert_args args = {.consistency_level = c->level};
     int r = find_column(c, s, &f, &at, e);
@@ -213,7 +214,7 @@ int run_set(cli *c, const statement *s, err_info *e)
 int run_incr(cli *c, const statement *s, err_info *e)
 {
     family f;
-    cell at;
+    cell_path at;
     bool down = s->command == COMMAND_DECR;
     int r = find_column(c, s, &f, &at, e);
     if (r < 0)
@@ -226,7 +227,7 @@ int run_incr(cli *c, const statement *s, err_info *e)
     return 0;
 }
 
-static int remove_path(cli *c, const family *f, const cell *at, err_info *e)
+static int remove_path(cli *c, const family *f, const cell_path *at, err_info *e)
 {
     thrift_remove_counter_args counter = {at->key, path_of(f, at), c->level};
     thrift_remove_args other = {at->key, path_of(f, at), now_us(), c->level};
@@ -238,7 +239,7 @@ static int remove_path(cli *c, const family *f, const cell *at, err_info *e)
 int run_del(cli *c, const statement *s, err_info *e)
 {
     family f;
-    cell at;
+    cell_path at;
     int64_t since = cli_clock_us();
     int r = find(c, s, &f, &at, e);
     if (r == 0)

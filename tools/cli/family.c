@@ -132,7 +132,7 @@ int family_schema(cli *c, const thrift_ks_def **ret, err_info *e)
     if (!c->schema) {
         args.keyspace = bytes_str(c->keyspace);
         const thrift_describe_keyspace_reply *reply =
-            node_call(&c->node, THRIFT_METHOD_DESCRIBE_KEYSPACE, &args, &c->schema_arena, e);
+            cli_call_in(c, &c->schema_arena, THRIFT_METHOD_DESCRIBE_KEYSPACE, &args, e);
         if (!reply || !reply->success)
             return reply ? err_set(e, ERR_PROTOCOL, "the server described no keyspace") : e->code;
         add_tables(c, reply->success);

@@ -141,7 +141,7 @@ static int run(const cli_options *o)
     c.to.password = o->password;
     c.keyspace = o->keyspace;
     c.to.tls = o->tls;
-    c.node.framed = !o->unframed;
+    c.to.unframed = o->unframed;
     assume_load(&c);
     if (cli_connect(&c, &e) < 0)
         unicode_fprintf(stderr, "%s\n", e.text);

@@ -10,7 +10,7 @@ typedef struct cli_options {
     bool verbose; /* a batch that says what it does */
     bool unframed;
     bool help;
-    tls_options tls;
+    client_tls_options tls;
 } cli_options;
 
 extern const char cli_usage[];

@@ -34,16 +34,6 @@ int run_use(cli *c, const statement *s, err_info *e)
     return r;
 }
 
-static int32_t on_the_wire(consistency level)
-{
-    static const uint8_t numbers[] = {
-#define X(name, native, thrift) [native] = (thrift),
-        CONSISTENCIES(X)
-#undef X
-    };
-    return numbers[level];
-}
-
 int run_consistency_level(cli *c, const statement *s, err_info *e)
 {
     consistency level;
@@ -52,7 +42,7 @@ int run_consistency_level(cli *c, const statement *s, err_info *e)
                        "'%s' is invalid. Available: ONE, TWO, THREE, QUORUM, ALL, LOCAL_ONE, "
                        "LOCAL_QUORUM, EACH_QUORUM, ANY, SERIAL, LOCAL_SERIAL",
                        arena_str(&c->arena, s->type));
-    c->level = on_the_wire(level);
+    c->level = client_thrift_consistency(level);
     buf_printf(&c->out, "Consistency level is set to '%s'.\n", consistency_name(level));
     return 0;
 }

@@ -21,6 +21,11 @@ void client_done(client *c)
     buf_done(&c->out);
 }
 
+int client_open(client *c, err_info *e)
+{
+    return socket_open(&c->socket, c->options, e);
+}
+
 void client_close(client *c)
 {
     socket_done(&c->socket);
@@ -70,7 +75,7 @@ static int handshake(client *c, err_info *e)
     int requested = c->options->protocol_version,
         version = requested ? requested : NATIVE_MAX_VERSION;
     for (;;) {
-        int r = socket_open(&c->socket, c->options, e);
+        int r = client_open(c, e);
         if (r == 0)
             r = c->protocol->handshake(c, version, e);
         if (r == 0 || !c->version_rejected || requested || version == NATIVE_MIN_VERSION)

@@ -10,6 +10,7 @@
  *         error closes it; see client_is_open().
  */
 #pragma once
+#include "proto/thrift/thrift.h"
 #include "tools/client/channel.h"
 
 typedef struct client_protocol client_protocol;
@@ -63,6 +64,15 @@ int client_query(client *c, bytes text, const client_params *params, client_resu
  * ERR_PROTOCOL if the server does not report n_markers bind markers. */
 int client_prepare(client *c, bytes text, unsigned n_markers, arena *a, native_prepared *ret,
                    err_info *e);
+
+/* ---- Thrift calls other than CQL ---- */
+/* Connects without a handshake or a login. The client must be closed. */
+int client_open(client *c, err_info *e);
+/* args: thrift_<method>_args. Returns a thrift_<method>_reply in the arena, or NULL and sets *e.
+ * An exception leaves the connection open. */
+const void *client_call(client *c, enum thrift_method method, const void *args, double timeout_s,
+                        arena *a, err_info *e);
+int32_t client_thrift_consistency(consistency cl);
 
 /* ---- for the files of this folder ---- */
 struct client_protocol {

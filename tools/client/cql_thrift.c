@@ -1,51 +1,30 @@
 /* cql_thrift.c: execute_cql3_query over framed Thrift. */
 #include <stdio.h>
 
-#include "proto/thrift/thrift.h"
 #include "tools/client/client.h"
 
-static int call(client *c, enum thrift_method method, const void *args, double timeout_s,
-                thrift_reply *ret, err_info *e)
+static const void *call(client *c, enum thrift_method method, const void *args, double timeout_s,
+                        err_info *e)
 {
-    int64_t deadline = socket_deadline(timeout_s);
-    c->out.n = c->in.n = 0;
-    size_t at = thrift_frame_begin(&c->out);
-    thrift_encode_call(&c->out, method, ++c->seqid, args);
-    thrift_frame_end(&c->out, at);
-    int r = socket_send(&c->socket, buf_view(&c->out), deadline, e);
-    if (r == 0)
-        r = socket_receive(&c->socket, 4, &c->in, deadline, e);
-    if (r < 0)
-        return r;
-    uint32_t length = get_be32(c->in.p);
-    if (length > CLIENT_RESPONSE_MAX_BYTES)
-        return err_set(e, ERR_PROTOCOL, "what answers does not speak framed Thrift");
-    c->in.n = 0;
-    r = socket_receive(&c->socket, length, &c->in, deadline, e);
-    if (r == 0)
-        r = thrift_decode_reply(buf_view(&c->in), &c->arena, ret, e);
-    if (r == 0 && (ret->seqid != c->seqid || (ret->reply && ret->method != method)))
-        r = err_set(e, ERR_PROTOCOL, "an answer to another call");
-    return r;
+    const void *reply = client_call(c, method, args, timeout_s, &c->arena, e);
+    if (c->in.n >= 4 && get_be32(c->in.p) > CLIENT_RESPONSE_MAX_BYTES) /* the wrong port */
+        err_set(e, ERR_PROTOCOL, "what answers does not speak framed Thrift");
+    return reply;
 }
 
-static int handshake(client *c, int protocol, err_info *e)
+static int handshake(client *c, int version, err_info *e)
 {
-    (void)protocol;
+    (void)version;
     const client_options *o = c->options;
-    thrift_set_cql_version_args version = {bytes_str(o->cql_version ? o->cql_version : "3.0.0")};
-    thrift_describe_version_args none = thrift_describe_version_args_default;
-    thrift_reply reply;
-    int r = call(c, THRIFT_METHOD_DESCRIBE_VERSION, &none, o->connect_timeout_s, &reply, e);
-    if (r == 0)
-        r = thrift_reply_error(&reply, e);
-    if (r < 0)
-        return r;
-    bytes text = ((const thrift_describe_version_reply *)reply.reply)->success;
-    snprintf(c->protocol_name, sizeof c->protocol_name, "Thrift protocol %.*s", (int)text.n,
-             text.p ? (const char *)text.p : "");
-    r = call(c, THRIFT_METHOD_SET_CQL_VERSION, &version, o->connect_timeout_s, &reply, e);
-    return r < 0 ? r : thrift_reply_error(&reply, e);
+    const thrift_describe_version_reply *api =
+        call(c, THRIFT_METHOD_DESCRIBE_VERSION, &thrift_describe_version_args_default,
+             o->connect_timeout_s, e);
+    if (!api)
+        return e->code;
+    snprintf(c->protocol_name, sizeof c->protocol_name, "Thrift protocol %s",
+             arena_str(&c->arena, api->success));
+    thrift_set_cql_version_args cql = {bytes_str(o->cql_version ? o->cql_version : "3.0.0")};
+    return call(c, THRIFT_METHOD_SET_CQL_VERSION, &cql, o->connect_timeout_s, e) ? 0 : e->code;
 }
 
 static const type *type_of(arena *a, const thrift_cql_metadata *schema, bytes name)
@@ -60,7 +39,7 @@ static const type *type_of(arena *a, const thrift_cql_metadata *schema, bytes na
     return type_parse_class(a, class_name, &t, NULL, NULL) < 0 ? type_native(TYPE_BLOB) : t;
 }
 
-static void take_columns(arena *a, const thrift_cql_result *from, native_rows *rows)
+static void convert_columns(arena *a, const thrift_cql_result *from, native_rows *rows)
 {
     const thrift_cql_row *first = from->rows.n ? from->rows.v : NULL;
     size_t named = from->schema ? from->schema->name_types.n : 0;
@@ -75,7 +54,7 @@ static void take_columns(arena *a, const thrift_cql_result *from, native_rows *r
     rows->columns = columns;
 }
 
-/* Lengths of collections have 16 bits here; nodes of earlier releases give 32. */
+/* Collections have 16-bit lengths over Thrift; earlier releases send 32 bits. */
 static bytes value_of(arena *a, const type *t, bytes value)
 {
     bytes ret;
@@ -83,10 +62,10 @@ static bytes value_of(arena *a, const type *t, bytes value)
                                                                                          : value;
 }
 
-/* Rows have the columns of the first; what is missing is null. */
-static void take_rows(arena *a, const thrift_cql_result *from, native_rows *rows)
+/* The first row determines the columns; missing values are null. */
+static void convert_rows(arena *a, const thrift_cql_result *from, native_rows *rows)
 {
-    take_columns(a, from, rows);
+    convert_columns(a, from, rows);
     rows->n_rows = from->rows.n;
     bytes *values = arena_array(a, bytes, rows->n_rows * rows->n_columns);
     rows->values = values;
@@ -96,7 +75,7 @@ static void take_rows(arena *a, const thrift_cql_result *from, native_rows *rows
                 *values = value_of(a, rows->columns[j].type, from->rows.v[i].columns.v[j].value);
 }
 
-static int32_t level(consistency cl)
+int32_t client_thrift_consistency(consistency cl)
 {
     switch (cl) {
 #define X(name, native, thrift)                                                                    \
@@ -108,42 +87,31 @@ static int32_t level(consistency cl)
     return 1;
 }
 
-static int trace_next(client *c, client_result *ret, err_info *e)
+static bool trace_next_query(client *c, client_result *ret, err_info *e)
 {
-    thrift_trace_next_query_args none = thrift_trace_next_query_args_default;
-    thrift_reply reply;
-    int r =
-        call(c, THRIFT_METHOD_TRACE_NEXT_QUERY, &none, c->options->request_timeout_s, &reply, e);
-    if (r < 0)
-        return r;
-    r = thrift_reply_error(&reply, e);
-    ret->from_server = r < 0;
-    if (r == 0)
-        ret->trace =
-            arena_copy(&c->arena, ((const thrift_trace_next_query_reply *)reply.reply)->success);
-    return r;
+    const thrift_trace_next_query_reply *reply =
+        call(c, THRIFT_METHOD_TRACE_NEXT_QUERY, &thrift_trace_next_query_args_default,
+             c->options->request_timeout_s, e);
+    if (reply)
+        ret->trace = reply->success;
+    return reply;
 }
 
 static int query(client *c, bytes text, const client_params *params, client_result *ret,
                  err_info *e)
 {
-    thrift_execute_cql3_query_args args = {text, THRIFT_COMPRESSION_NONE, level(params->cl)};
-    thrift_reply reply;
-    int r = params->traced ? trace_next(c, ret, e) : 0;
-    if (r == 0)
-        r = call(c, THRIFT_METHOD_EXECUTE_CQL3_QUERY, &args, c->options->request_timeout_s, &reply,
-                 e);
-    if (r < 0)
-        return r;
-    r = thrift_reply_error(&reply, e);
-    ret->from_server = r < 0;
-    if (r < 0)
-        return r;
-    const thrift_cql_result *result =
-        ((const thrift_execute_cql3_query_reply *)reply.reply)->success;
-    ret->has_rows = result && result->type == THRIFT_CQL_RESULT_TYPE_ROWS;
+    thrift_execute_cql3_query_args args = {text, THRIFT_COMPRESSION_NONE,
+                                           client_thrift_consistency(params->cl)};
+    const thrift_execute_cql3_query_reply *reply = NULL;
+    if (!params->traced || trace_next_query(c, ret, e))
+        reply = call(c, THRIFT_METHOD_EXECUTE_CQL3_QUERY, &args, c->options->request_timeout_s, e);
+    if (!reply) {
+        ret->from_server = client_is_open(c);
+        return e->code;
+    }
+    ret->has_rows = reply->success && reply->success->type == THRIFT_CQL_RESULT_TYPE_ROWS;
     if (ret->has_rows)
-        take_rows(&c->arena, result, &ret->rows);
+        convert_rows(&c->arena, reply->success, &ret->rows);
     return 0;
 }
 

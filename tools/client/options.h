@@ -5,18 +5,19 @@
 #pragma once
 #include <stdbool.h>
 
-typedef struct tls_options {
+typedef struct client_tls_options {
     bool on, validate;
     const char *certfile;             /* trusted certificates, PEM; NULL: none */
     const char *user_key, *user_cert; /* the client certificate; NULL: none */
-} tls_options;
+} client_tls_options;
 
 typedef struct client_options {
     const char *host;
     int port;
     bool thrift;                 /* instead of the native protocol */
+    bool unframed;               /* Thrift without frames; client_call() only */
     const char *user, *password; /* NULL: no login */
-    tls_options tls;
+    client_tls_options tls;
     const char *cql_version; /* NULL: 3.0.0 */
     int protocol_version;    /* 0: the newest that the server supports */
     double connect_timeout_s, request_timeout_s;

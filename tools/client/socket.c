@@ -27,7 +27,7 @@ int64_t socket_deadline(double timeout_s)
 
 void socket_done(socket_tcp *s)
 {
-    s->tls = tls_close(s->tls);
+    s->tls = client_tls_close(s->tls);
     if (s->fd >= 0)
         close(s->fd);
     s->fd = -1;
@@ -78,11 +78,11 @@ static int connect_to(socket_tcp *s, const struct addrinfo *to, int64_t deadline
     return r;
 }
 
-static int encrypt(socket_tcp *s, const tls_options *o, int64_t deadline, err_info *e)
+static int encrypt(socket_tcp *s, const client_tls_options *o, int64_t deadline, err_info *e)
 {
     short wait = 0;
-    int r = tls_open(s->fd, o, &s->tls, e);
-    while (r == 0 && (r = tls_handshake(s->tls, &wait, e)) == 0)
+    int r = client_tls_open(s->fd, o, &s->tls, e);
+    while (r == 0 && (r = client_tls_handshake(s->tls, &wait, e)) == 0)
         r = socket_wait(s, wait, deadline, e);
     return r < 0 ? r : 0;
 }
@@ -146,7 +146,7 @@ ssize_t socket_write(socket_tcp *s, bytes data, short *ret_wait, err_info *e)
 {
     *ret_wait = 0;
     if (s->tls)
-        return tls_write(s->tls, data.p, data.n, ret_wait, e);
+        return client_tls_write(s->tls, data.p, data.n, ret_wait, e);
     ssize_t n = send(s->fd, data.p, data.n, MSG_NOSIGNAL);
     if (n >= 0)
         return n;
@@ -160,7 +160,7 @@ ssize_t socket_read(socket_tcp *s, size_t most, buf *out, short *ret_wait, err_i
 {
     uint8_t *to = buf_reserve(out, most);
     *ret_wait = 0;
-    ssize_t n = s->tls ? tls_read(s->tls, to, most, ret_wait, e) : recv(s->fd, to, most, 0);
+    ssize_t n = s->tls ? client_tls_read(s->tls, to, most, ret_wait, e) : recv(s->fd, to, most, 0);
     if (n > 0)
         out->n += (size_t)n;
     else if (n < 0 && !s->tls && (errno == EAGAIN || errno == EINTR))
@@ -180,23 +180,6 @@ int socket_send(socket_tcp *s, bytes data, int64_t deadline, err_info *e)
         if (n < 0)
             return (int)n;
         data = bytes_of(data.p + n, data.n - (size_t)n);
-        int r = wait ? socket_wait(s, wait, deadline, e) : 0;
-        if (r < 0)
-            return r;
-    }
-    return 0;
-}
-
-int socket_receive(socket_tcp *s, size_t n, buf *out, int64_t deadline, err_info *e)
-{
-    /* What a broken server announces is believed as it arrives, not before. */
-    enum { STEP = 1 << 20 };
-    short wait;
-    while (n) {
-        ssize_t got = socket_read(s, n < STEP ? n : STEP, out, &wait, e);
-        if (got < 0)
-            return (int)got;
-        n -= (size_t)got;
         int r = wait ? socket_wait(s, wait, deadline, e) : 0;
         if (r < 0)
             return r;

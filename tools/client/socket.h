@@ -18,7 +18,7 @@
 typedef struct socket_tcp {
     int fd;                                   /* -1: none */
     const volatile sig_atomic_t *interrupted; /* set by a signal: stop waiting. May be NULL */
-    tls *tls;                                 /* NULL: in the clear */
+    client_tls *tls;                          /* NULL: in the clear */
 } socket_tcp;
 
 /* The address for a client that was given no host: 127.0.0.1, unless this machine listens on the
@@ -29,8 +29,6 @@ int socket_open(socket_tcp *s, const client_options *o, err_info *e);
 void socket_done(socket_tcp *s);
 int64_t socket_deadline(double timeout_s); /* in ms of a clock of its own */
 int socket_send(socket_tcp *s, bytes data, int64_t deadline, err_info *e);
-/* Appends exactly n bytes. */
-int socket_receive(socket_tcp *s, size_t n, buf *out, int64_t deadline, err_info *e);
 
 /* Without waiting: how much went or came; 0 and *ret_wait: what to wait for (POLLIN, POLLOUT). */
 ssize_t socket_write(socket_tcp *s, bytes data, short *ret_wait, err_info *e);

@@ -7,7 +7,7 @@
 
 #include "base/alloc.h"
 
-struct tls {
+struct client_tls {
     SSL_CTX *context;
     BIO_METHOD *sender;
     SSL *ssl;
@@ -21,7 +21,7 @@ static int fail(err_info *e, const char *what)
     return err_set(e, ERR_IO, "%s%s%s", what, why ? ": " : "", why ? why : "");
 }
 
-static int load(SSL_CTX *c, const tls_options *o, err_info *e)
+static int load(SSL_CTX *c, const client_tls_options *o, err_info *e)
 {
     if (o->certfile && SSL_CTX_load_verify_locations(c, o->certfile, NULL) != 1)
         return fail(e, o->certfile);
@@ -48,7 +48,7 @@ static long control_sender(BIO *b, int command, long number, void *p)
     return command == BIO_CTRL_FLUSH;
 }
 
-static void use_socket(tls *t, int fd)
+static void use_socket(client_tls *t, int fd)
 {
     t->sender = BIO_meth_new(BIO_TYPE_SOURCE_SINK, "sender");
     BIO_meth_set_write(t->sender, send_without_signal);
@@ -59,13 +59,13 @@ static void use_socket(tls *t, int fd)
     SSL_set_bio(t->ssl, BIO_new_socket(fd, BIO_NOCLOSE), out);
 }
 
-int tls_open(int fd, const tls_options *o, tls **ret, err_info *e)
+int client_tls_open(int fd, const client_tls_options *o, client_tls **ret, err_info *e)
 {
-    tls *t = xzalloc(sizeof *t);
+    client_tls *t = xzalloc(sizeof *t);
     t->context = SSL_CTX_new(TLS_client_method());
     int r = t->context ? load(t->context, o, e) : fail(e, "TLS");
     if (r < 0) {
-        tls_close(t);
+        client_tls_close(t);
         return r;
     }
     SSL_CTX_set_mode(t->context,
@@ -79,7 +79,7 @@ int tls_open(int fd, const tls_options *o, tls **ret, err_info *e)
     return 0;
 }
 
-tls *tls_close(tls *t)
+client_tls *client_tls_close(client_tls *t)
 {
     if (t) {
         SSL_free(t->ssl);
@@ -90,7 +90,7 @@ tls *tls_close(tls *t)
     return NULL;
 }
 
-static ssize_t result(tls *t, int r, short *ret_wait, err_info *e)
+static ssize_t result(client_tls *t, int r, short *ret_wait, err_info *e)
 {
     *ret_wait = 0;
     if (r > 0)
@@ -109,7 +109,7 @@ static ssize_t result(tls *t, int r, short *ret_wait, err_info *e)
     }
 }
 
-int tls_handshake(tls *t, short *ret_wait, err_info *e)
+int client_tls_handshake(client_tls *t, short *ret_wait, err_info *e)
 {
     ERR_clear_error();
     ssize_t r = result(t, SSL_connect(t->ssl), ret_wait, e);
@@ -122,14 +122,14 @@ int tls_handshake(tls *t, short *ret_wait, err_info *e)
     return (int)r;
 }
 
-ssize_t tls_write(tls *t, const void *p, size_t n, short *ret_wait, err_info *e)
+ssize_t client_tls_write(client_tls *t, const void *p, size_t n, short *ret_wait, err_info *e)
 {
     ERR_clear_error();
     ssize_t r = result(t, SSL_write(t->ssl, p, n < 1 << 30 ? (int)n : 1 << 30), ret_wait, e);
     return r == 0 && !*ret_wait ? err_set(e, ERR_CLOSED, "the server closed the connection") : r;
 }
 
-ssize_t tls_read(tls *t, void *p, size_t n, short *ret_wait, err_info *e)
+ssize_t client_tls_read(client_tls *t, void *p, size_t n, short *ret_wait, err_info *e)
 {
     ERR_clear_error();
     return result(t, SSL_read(t->ssl, p, n < 1 << 30 ? (int)n : 1 << 30), ret_wait, e);

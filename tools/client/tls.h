@@ -4,7 +4,7 @@
  * then only listeners are kept out. Names in certificates are not compared: whoever is in the file
  * is trusted, as in every cqlsh.
  *
- * Owner:  tls_close(), before the file descriptor.
+ * Owner:  client_tls_close(), before the file descriptor.
  * Thread: one.
  */
 #pragma once
@@ -14,12 +14,12 @@
 #include "base/errors.h"
 #include "tools/client/options.h"
 
-typedef struct tls tls;
+typedef struct client_tls client_tls;
 
-int tls_open(int fd, const tls_options *o, tls **ret, err_info *e);
-tls *tls_close(tls *t);
+int client_tls_open(int fd, const client_tls_options *o, client_tls **ret, err_info *e);
+client_tls *client_tls_close(client_tls *t);
 /* Of the three: what was done, or 0 with *ret_wait (POLLIN, POLLOUT) set, or a negative err_t.
  * Reading gives 0 without *ret_wait at the end. */
-int tls_handshake(tls *t, short *ret_wait, err_info *e);
-ssize_t tls_write(tls *t, const void *p, size_t n, short *ret_wait, err_info *e);
-ssize_t tls_read(tls *t, void *p, size_t n, short *ret_wait, err_info *e);
+int client_tls_handshake(client_tls *t, short *ret_wait, err_info *e);
+ssize_t client_tls_write(client_tls *t, const void *p, size_t n, short *ret_wait, err_info *e);
+ssize_t client_tls_read(client_tls *t, void *p, size_t n, short *ret_wait, err_info *e);
