@@ -40,6 +40,8 @@ static void put_replication(buf *b, arena *a, options o)
 {
     static const char package[] = "org.apache.cassandra.locator.";
     const char *name = options_get(o, "class");
+    if (!name) /* only in a damaged schema row */
+        name = "";
     if (strncmp(name, package, sizeof package - 1) == 0)
         name += sizeof package - 1;
     buf_printf(b, "{'class': %s", text_quoted(a, name));
