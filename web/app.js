@@ -57,7 +57,7 @@ function showBanner(text) {
 }
 
 function showUnreachable() {
-  const others = overview ? overview.nodes.filter((node) => node.address !== overview.local && node.status === 'Up') : [];
+  const others = overview ? overview.nodes.filter((node) => node.address !== overview.local && node.contact === 'ok') : [];
   const link = ({ address }) => {
     const url = new URL(location);
     url.hostname = address.includes(':') ? `[${address}]` : address;

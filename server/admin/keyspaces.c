@@ -13,10 +13,10 @@ static json_t *co_fn summary_json(node *n, const table *t)
     storage_stats(n->storage, &t->id, &x);
     node_get_table_repair(n, t, &repair);
     json_t *o = json_pack("{s:s, s:I, s:I, s:I, s:I, s:I, s:I}", "name", t->name, "bytes",
-                          (json_int_t)(x.live_bytes + x.memtable_bytes), "max_partition_bytes",
-                          (json_int_t)x.max_partition_bytes, "reads", (json_int_t)x.reads,
-                          "read_us", (json_int_t)x.read_us, "writes", (json_int_t)x.writes,
-                          "write_us", (json_int_t)x.write_us);
+                          (json_int_t)x.live_bytes + (json_int_t)x.memtable_bytes,
+                          "max_partition_bytes", (json_int_t)x.max_partition_bytes, "reads",
+                          (json_int_t)x.reads, "read_us", (json_int_t)x.read_us, "writes",
+                          (json_int_t)x.writes, "write_us", (json_int_t)x.write_us);
     if (repair.replicated) {
         json_object_set_new(o, "repaired_ms",
                             repair.repaired_us ? json_integer(repair.repaired_us / 1000)
