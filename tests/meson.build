@@ -17,4 +17,8 @@ test('dashboard-long', find_program('/usr/bin/python3'),
 test('machines-long', find_program('/usr/bin/python3'),
   args: ['-m', 'pytest', '-q', '-rs', '-p', 'no:cacheprovider', files('compat/machines_long.py')],
   suite: 'long', timeout: 7200, is_parallel: false)
+# docs/backup-restore.md with Medusa.
+test('medusa-long', find_program('/usr/bin/python3'),
+  args: ['-m', 'pytest', '-q', '-rs', '-p', 'no:cacheprovider', files('compat/medusa_long.py')],
+  suite: 'long', timeout: 3600, is_parallel: false)
 subdir('compat')
