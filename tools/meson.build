@@ -20,28 +20,28 @@ nodetool_exe = executable('nodetool', 'nodetool/main.c', include_directories: in
   install: true, install_dir: program_dir)
 
 subdir('client')
+subdir('terminal')
 more_programs = [] # of the folders below that have a meson.build
 
-libedit = dependency('libedit')
-cqlsh_lib = static_library('cqlsh', 'cqlsh/clock.c', 'cqlsh/command.c', 'cqlsh/commands.c',
-  'cqlsh/complete.c', 'cqlsh/completions.c', 'cqlsh/copy/copy.c', 'cqlsh/copy/csv.c', 'cqlsh/copy/export.c', 'cqlsh/copy/failures.c',
-  'cqlsh/copy/import.c', 'cqlsh/copy/input.c', 'cqlsh/copy/inserter.c', 'cqlsh/copy/layout.c', 'cqlsh/copy/meter.c', 'cqlsh/copy/options.c',
+cqlsh_lib = static_library('cqlsh',
+  'cqlsh/commands.c', 'cqlsh/complete.c', 'cqlsh/describe.c', 'cqlsh/files.c', 'cqlsh/help.c', 'cqlsh/interactive.c',
+  'cqlsh/login.c', 'cqlsh/roles.c', 'cqlsh/script.c', 'cqlsh/shell.c', 'cqlsh/show.c', 'cqlsh/trace.c',
+  'cqlsh/config/ini.c', 'cqlsh/config/options.c', 'cqlsh/config/options_rc.c', 'cqlsh/config/settings.c',
+  'cqlsh/copy/copy.c', 'cqlsh/copy/csv.c', 'cqlsh/copy/export.c', 'cqlsh/copy/failures.c', 'cqlsh/copy/import.c',
+  'cqlsh/copy/input.c', 'cqlsh/copy/inserter.c', 'cqlsh/copy/layout.c', 'cqlsh/copy/meter.c', 'cqlsh/copy/options.c',
   'cqlsh/copy/sink.c', 'cqlsh/copy/statement.c', 'cqlsh/copy/target.c', 'cqlsh/copy/value.c',
-  'cqlsh/describe.c', 'cqlsh/encoding.c', 'cqlsh/files.c', 'cqlsh/format.c', 'cqlsh/help.c', 'cqlsh/home.c', 'cqlsh/ini.c',
-  'cqlsh/interactive.c', 'cqlsh/lex.c', 'cqlsh/limit.c', 'cqlsh/lines.c', 'cqlsh/login.c', 'cqlsh/number.c', 'cqlsh/options.c',
-  'cqlsh/options_rc.c', 'cqlsh/roles.c', 'cqlsh/script.c', 'cqlsh/settings.c', 'cqlsh/shell.c', 'cqlsh/show.c',
-  'cqlsh/omitted.c', 'cqlsh/split.c', 'cqlsh/table.c', 'cqlsh/terminal.c', 'cqlsh/trace.c',
-  include_directories: inc, dependencies: [client, libedit])
-cqlsh = declare_dependency(link_with: cqlsh_lib, dependencies: [client, libedit],
-  include_directories: inc)
+  'cqlsh/format/clock.c', 'cqlsh/format/format.c', 'cqlsh/format/number.c',
+  'cqlsh/parse/command.c', 'cqlsh/parse/lex.c', 'cqlsh/parse/limit.c', 'cqlsh/parse/omitted.c', 'cqlsh/parse/split.c',
+  include_directories: inc, dependencies: [client, terminal])
+cqlsh = declare_dependency(link_with: cqlsh_lib, dependencies: [client, terminal], include_directories: inc)
 cqlsh_exe = executable('cqlsh', 'cqlsh/main.c', include_directories: inc, dependencies: [cqlsh],
   install: true, install_dir: program_dir)
 
 cli_lib = static_library('cli', 'cli/assume.c', 'cli/attributes.c', 'cli/cell.c', 'cli/cli.c', 'cli/complete.c',
   'cli/composite.c', 'cli/data.c', 'cli/describe.c', 'cli/family.c', 'cli/help.c', 'cli/options.c',
   'cli/parse.c', 'cli/schema.c', 'cli/script.c', 'cli/session.c', 'cli/value.c', 'cli/word.c',
-  include_directories: inc, dependencies: [cqlsh, jansson])
-cli = declare_dependency(link_with: cli_lib, dependencies: [cqlsh, jansson], include_directories: inc)
+  include_directories: inc, dependencies: [client, terminal, jansson])
+cli = declare_dependency(link_with: cli_lib, dependencies: [client, terminal, jansson], include_directories: inc)
 cli_exe = executable('cassandra-cli', 'cli/main.c', include_directories: inc, dependencies: [cli],
   install: true, install_dir: program_dir)
 
@@ -53,8 +53,9 @@ sstable_tools = declare_dependency(link_with: sstable_tools_lib, dependencies: [
   include_directories: inc)
 sstablemetadata_exe = executable('sstablemetadata', 'sstable/metadata_main.c', 'sstable/histogram.c',
   include_directories: inc, dependencies: [sstable_tools], install: true, install_dir: program_dir)
-sstableverify_exe = executable('sstableverify', 'sstable/verify_main.c', include_directories: inc,
-  dependencies: [sstable_tools], install: true, install_dir: program_dir)
+add_languages('cpp', native: false) # LevelDB's table reader has no C API
+sstableverify_exe = executable('sstableverify', 'sstable/verify_main.c', 'sstable/cross_check.c', 'sstable/leveldb_table.cc',
+  include_directories: inc, dependencies: [sstable_tools, leveldb], install: true, install_dir: program_dir)
 sstablescrub_exe = executable('sstablescrub', 'sstable/scrub_main.c', include_directories: inc,
   dependencies: [sstable_tools], install: true, install_dir: program_dir)
 sstabledump_exe = executable('sstabledump', 'sstable/dump_main.c', include_directories: inc,

@@ -2,10 +2,10 @@
  * is split into statements that cover it in order. The first byte tells which. */
 #include "base/must.h"
 #include "proto/native/native.h"
-#include "tools/cqlsh/command.h"
-#include "tools/cqlsh/format.h"
-#include "tools/cqlsh/limit.h"
-#include "tools/cqlsh/split.h"
+#include "tools/cqlsh/format/format.h"
+#include "tools/cqlsh/parse/command.h"
+#include "tools/cqlsh/parse/limit.h"
+#include "tools/cqlsh/parse/split.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

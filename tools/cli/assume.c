@@ -7,7 +7,7 @@
 #include "tools/cli/family.h"
 #include "tools/cli/run.h"
 #include "tools/cli/value.h"
-#include "tools/cqlsh/home.h"
+#include "tools/terminal/home.h"
 
 /* Keyspace and column family end with a byte that no UTF-8 has. */
 static bytes make_key(arena *a, bytes keyspace, bytes family, assumed what, bytes column)

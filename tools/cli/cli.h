@@ -27,7 +27,7 @@ typedef struct cli {
 
 void cli_init(cli *c, const volatile sig_atomic_t *interrupted);
 void cli_done(cli *c);
-/* As c->to says; tells where to. */
+/* Connects to c->to and prints the cluster name. */
 int cli_connect(cli *c, err_info *e);
 int cli_run(cli *c, bytes text, err_info *e);
 /* What was said so far goes to stdout. */

@@ -11,9 +11,9 @@
 #include "tools/cli/assume.h"
 #include "tools/cli/complete.h"
 #include "tools/cli/options.h"
-#include "tools/cqlsh/home.h"
-#include "tools/cqlsh/lines.h"
-#include "tools/cqlsh/terminal.h"
+#include "tools/terminal/home.h"
+#include "tools/terminal/lines.h"
+#include "tools/terminal/terminal.h"
 
 enum { STATUS_WRONG_USE = 1, STATUS_FAILED = 4 };
 
@@ -66,7 +66,7 @@ static void run_terminal(cli *c)
                           .complete_key = "^I",
                           .complete = complete_statement,
                           .user = c};
-    terminal_hold_interrupts();
+    terminal_block_interrupts();
     terminal *t = terminal_open(&o);
     while (!c->quit && (r = terminal_read(t, make_prompt(c, &s, &prompt), &line)) != 0) {
         if (r < 0) {

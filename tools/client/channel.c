@@ -51,7 +51,7 @@ static int send_more(channel *c, short *ret_wait, err_info *e)
             return (int)n;
         c->sent += (size_t)n;
     }
-    if (c->sent >= c->out.n - c->sent) { /* what is moved is less than what has gone */
+    if (c->sent >= c->out.n - c->sent) { /* moves fewer bytes than were sent */
         buf_shift(&c->out, c->sent);
         c->sent = 0;
     }
@@ -64,10 +64,10 @@ int channel_send(channel *c, err_info *e)
     return send_more(c, &wait, e);
 }
 
-/* ---- answers ---- */
+/* ---- responses ---- */
 
-/* 1: a whole one is here. */
-static int find_answer(channel *c, native_header *h, bytes *body, err_info *e)
+/* 1: a complete one is buffered. */
+static int find_response(channel *c, native_header *h, bytes *body, err_info *e)
 {
     if (c->in.n - c->taken < NATIVE_HEADER)
         return 0;
@@ -95,7 +95,7 @@ static int unwrap(channel *c, err_info *e)
     return r == ERR_EOF ? 0 : r;
 }
 
-/* How many bytes came; 0 and *ret_wait: none now. */
+/* Returns as socket_read(). */
 static ssize_t receive(channel *c, short *ret_wait, err_info *e)
 {
     enum { STEP = 256 << 10 };
@@ -110,7 +110,7 @@ int channel_next(channel *c, int64_t deadline, native_header *h, bytes *body, er
 {
     short wait = 0, full = 0;
     int r;
-    while ((r = find_answer(c, h, body, e)) == 0) {
+    while ((r = find_response(c, h, body, e)) == 0) {
         ssize_t n = send_more(c, &full, e);
         if (n == 0)
             n = receive(c, &wait, e);

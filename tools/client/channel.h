@@ -1,9 +1,9 @@
-/* channel.h: a connection of the binary protocol with any number of requests under way.
+/* channel.h: native protocol messages on a socket, with any number of requests in flight.
  *
- * Answers come in any order; `stream` tells which is which. Since the handshake of version 5,
- * messages travel in checked frames. Bodies live until the next call.
+ * Responses arrive in any order and carry the stream id of their request. After the handshake of
+ * version 5, messages travel in checksummed frames. A body is valid until the next call.
  *
- * Owner:  embeds; channel_done(). The socket is its client's.
+ * Owner:  embeds; channel_done(). The client owns the socket.
  * Thread: one.
  */
 #pragma once
@@ -14,21 +14,21 @@ typedef struct channel {
     socket_tcp *socket;
     int version;
     bool checked;
-    buf out;     /* from `sent` on still to go */
-    buf in;      /* messages, from `taken` on not yet given out */
-    buf wrapped; /* frames that have not come whole */
+    buf out;     /* unsent from `sent` on */
+    buf in;      /* messages, from `taken` on not yet returned */
+    buf wrapped; /* incomplete frames */
     size_t sent, taken;
 } channel;
 
-/* For a new connection; what was under way on the old one is forgotten. */
+/* For a new connection; drops what was in flight on the old one. */
 void channel_start(channel *c, socket_tcp *s, int version);
 void channel_done(channel *c);
 /* The request's body follows in c->out; then channel_end(). */
 size_t channel_begin(channel *c, native_opcode op, int16_t stream);
 void channel_end(channel *c, size_t at);
-/* A whole message. */
+/* Queues a complete message. */
 void channel_put(channel *c, bytes message);
-/* As much as goes without waiting. */
+/* Sends as much as possible without blocking. */
 int channel_send(channel *c, err_info *e);
-/* 1: an answer; 0: none yet (only when deadline is 0: without waiting); or a negative err_t. */
+/* 1: a response; 0: none yet (only with deadline 0, which does not block); or a negative err_t. */
 int channel_next(channel *c, int64_t deadline, native_header *h, bytes *body, err_info *e);

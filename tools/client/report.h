@@ -1,8 +1,7 @@
-/* report.h: errors in cqlsh's words.
+/* report.h: formats errors as Cassandra's cqlsh prints them.
  *
- * Binary protocol: as the Python driver words them ("SyntaxException: line 1:0 ...",
- * "InvalidRequest: Error from server: code=2200 [Invalid query] message=\"...\""). Thrift: as the
- * classic shell does ("Bad Request: ...").
+ * Native protocol: the Python driver's text ("SyntaxException: line 1:0 ..."). Thrift: the text of
+ * the cqlsh of Cassandra 2.0 ("Bad Request: ...").
  *
  * Thread: any; pure.
  */
@@ -10,7 +9,7 @@
 #include "base/buf.h"
 #include "base/errors.h"
 
-/* An ERROR of the binary protocol with this number. */
+/* An ERROR response of the native protocol with this code. */
 void report_native(buf *out, uint16_t code, const err_info *e);
 void report_thrift(buf *out, const err_info *e);
 /* A connection that could not be made, and one that broke. */

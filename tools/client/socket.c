@@ -35,7 +35,7 @@ void socket_done(socket_tcp *s)
 
 int socket_wait(socket_tcp *s, short events, int64_t deadline, err_info *e)
 {
-    sigset_t signals; /* those held back otherwise come here */
+    sigset_t signals; /* blocked signals are delivered here */
     sigemptyset(&signals);
     for (;;) {
         struct pollfd p = {.fd = s->fd, .events = events};

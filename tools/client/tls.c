@@ -71,7 +71,7 @@ int client_tls_open(int fd, const client_tls_options *o, client_tls **ret, err_i
     SSL_CTX_set_mode(t->context,
                      SSL_MODE_ENABLE_PARTIAL_WRITE | SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER);
     SSL_CTX_set_verify(t->context, o->validate ? SSL_VERIFY_PEER : SSL_VERIFY_NONE, NULL);
-    /* The file may hold the server's own certificate, whoever has signed it. */
+    /* The file may hold the server's own certificate without its issuer. */
     X509_VERIFY_PARAM_set_flags(SSL_CTX_get0_param(t->context), X509_V_FLAG_PARTIAL_CHAIN);
     t->ssl = SSL_new(t->context);
     use_socket(t, fd);

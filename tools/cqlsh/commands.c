@@ -9,7 +9,7 @@
 #include "tools/cqlsh/copy/copy.h"
 #include "tools/cqlsh/files.h"
 #include "tools/cqlsh/script.h"
-#include "tools/cqlsh/terminal.h"
+#include "tools/terminal/terminal.h"
 
 /* ---- settings ---- */
 

@@ -4,7 +4,7 @@
 #include <strings.h>
 
 #include "base/unicode.h"
-#include "tools/cqlsh/omitted.h"
+#include "tools/cqlsh/parse/omitted.h"
 #include "tools/cqlsh/shell.h"
 
 enum { SCREEN_WIDTH = 80 };

@@ -6,7 +6,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "tools/cqlsh/lines.h"
+#include "tools/terminal/lines.h"
 
 char *file_path(arena *a, const char *path)
 {

@@ -4,9 +4,9 @@
 
 #include "base/alloc.h"
 #include "tools/cqlsh/complete.h"
-#include "tools/cqlsh/home.h"
-#include "tools/cqlsh/split.h"
-#include "tools/cqlsh/terminal.h"
+#include "tools/cqlsh/parse/split.h"
+#include "tools/terminal/home.h"
+#include "tools/terminal/terminal.h"
 
 typedef struct session {
     shell *shell;
@@ -109,12 +109,12 @@ void interactive_run(shell *s)
     char *file autofree = named && *named ? xstrdup(named) : home_file("cqlsh_history");
     terminal_options o = {.program = "cqlsh",
                           .history_file = file,
-                          .forgets = s->options->no_history,
+                          .read_only_history = s->options->no_history,
                           .complete_key = s->options->complete_key,
                           .complete = complete_line,
                           .is_secret = has_password,
                           .user = &x};
-    terminal_hold_interrupts();
+    terminal_block_interrupts();
     shell_show_host(s);
     shell_show_version(s);
     shell_say(s, "Use HELP for help.");

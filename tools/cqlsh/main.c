@@ -8,10 +8,10 @@
 #include "base/unicode.h"
 #include "base/version.h"
 #include "tools/client/report.h"
+#include "tools/cqlsh/config/settings.h"
 #include "tools/cqlsh/interactive.h"
 #include "tools/cqlsh/script.h"
-#include "tools/cqlsh/settings.h"
-#include "tools/cqlsh/terminal.h"
+#include "tools/terminal/terminal.h"
 
 enum { STATUS_NOT_CONNECTED = 1, STATUS_FAILED = 2 };
 

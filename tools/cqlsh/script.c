@@ -3,9 +3,9 @@
 #include <limits.h>
 #include <unistd.h>
 
-#include "tools/cqlsh/lines.h"
-#include "tools/cqlsh/omitted.h"
-#include "tools/cqlsh/split.h"
+#include "tools/cqlsh/parse/omitted.h"
+#include "tools/cqlsh/parse/split.h"
+#include "tools/terminal/lines.h"
 
 typedef struct script {
     lines lines;

@@ -6,8 +6,8 @@
 #include "base/alloc.h"
 #include "base/unicode.h"
 #include "tools/client/report.h"
-#include "tools/cqlsh/encoding.h"
-#include "tools/cqlsh/limit.h"
+#include "tools/cqlsh/parse/limit.h"
+#include "tools/terminal/encoding.h"
 
 void shell_init(shell *s, const options_shell *o, const volatile sig_atomic_t *interrupted)
 {

@@ -9,10 +9,10 @@
 
 #include "base/uuid.h"
 #include "tools/client/client.h"
-#include "tools/cqlsh/command.h"
-#include "tools/cqlsh/encoding.h"
-#include "tools/cqlsh/format.h"
-#include "tools/cqlsh/options.h"
+#include "tools/cqlsh/config/options.h"
+#include "tools/cqlsh/format/format.h"
+#include "tools/cqlsh/parse/command.h"
+#include "tools/terminal/encoding.h"
 
 enum { SHELL_PAGE_ROWS = 100, SHELL_SOURCE_DEPTH = 16 };
 #define SHELL_VERSION "6.2.2"

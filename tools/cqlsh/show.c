@@ -1,7 +1,7 @@
 /* show.c: results as tables, page by page: each page has widths of its own, and memory is one
  * page's. */
 #include "tools/cqlsh/shell.h"
-#include "tools/cqlsh/terminal.h"
+#include "tools/terminal/terminal.h"
 
 static table_page make_page(shell *s, const native_rows *rows, arena *a)
 {

@@ -6,9 +6,14 @@
 #include "base/alloc.h"
 #include "model/schema/table_entry.h"
 #include "storage/maintenance/verify.h"
+#include "tools/sstable/cross_check.h"
 #include "tools/sstable/tool.h"
 
 enum { STEP_BYTES = 1 << 20 };
+
+typedef struct verify_options {
+    bool extended, leveldb, verbose;
+} verify_options;
 
 static int check_entry(void *arg, uint8_t part, bytes partition_key, bytes rest, bytes value,
                        arena *room, err_info *err)
@@ -16,19 +21,21 @@ static int check_entry(void *arg, uint8_t part, bytes partition_key, bytes rest,
     return table_check_entry(arg, true, part, partition_key, rest, value, room, err);
 }
 
-static int verify(tool *t, const char *path, bool extended, err_info *err)
+static int verify(tool *t, const char *path, const verify_options *o, err_info *err)
 {
     target x;
     verification v;
     int r = tool_open(t, path, &x, err);
     if (r < 0)
         return r;
-    entry_check check = {extended && x.table ? check_entry : NULL, (void *)x.table};
+    entry_check check = {o->extended && x.table ? check_entry : NULL, (void *)x.table};
     verification_init(&v, x.file, x.partitioner, &check);
     while ((r = verification_step(&v, STEP_BYTES, err)) > 0)
         tool_progress(t, path, v.done_bytes, sstable_get_stats(x.file)->data_bytes);
     tool_progress_end();
-    if (r == 0 && extended && !x.table)
+    if (r == 0 && o->leveldb)
+        r = cross_check_leveldb(t->env, x.file, err);
+    if (r == 0 && o->extended && !x.table)
         fprintf(stderr, "%s: %s: its table is not known, so values were not checked\n", t->name,
                 path);
     verification_done(&v);
@@ -46,6 +53,7 @@ static int usage(int status)
 {
     fputs("usage: sstableverify [-e] [-v] [--commitlog DIR] KEYSPACE TABLE | FILE|DIRECTORY...\n\n"
           "  -e  values against the types of their columns, too\n"
+          "  -l  reads each file again with LevelDB's table reader and compares the entries\n"
           "  -v  names the files that are whole\n\n"
           "Reads every block and checks it, the order of keys, rows, filter and statistics; ends\n"
           "with status 1 when something is damaged. The node may be running.\n",
@@ -53,15 +61,15 @@ static int usage(int status)
     return status;
 }
 
-static int verify_all(tool *t, const tool_paths *files, bool extended, bool verbose)
+static int verify_all(tool *t, const tool_paths *files, const verify_options *o)
 {
     int status = 0;
     for (size_t i = 0; i < files->n; i++) {
         err_info err = {0};
-        if (verify(t, files->p[i], extended, &err) < 0) {
+        if (verify(t, files->p[i], o, &err) < 0) {
             tool_complain(t, &err);
             status = 1;
-        } else if (verbose) {
+        } else if (o->verbose) {
             printf("%s is whole\n", files->p[i]);
         }
     }
@@ -70,9 +78,10 @@ static int verify_all(tool *t, const tool_paths *files, bool extended, bool verb
 
 int main(int argc, char **argv)
 {
-    bool extended = false, verbose = false;
-    const tool_option options[] = {{"-e", "--extended", &extended, NULL},
-                                   {"-v", "--verbose", &verbose, NULL}};
+    verify_options o = {0};
+    const tool_option options[] = {{"-e", "--extended", &o.extended, NULL},
+                                   {"-l", "--leveldb", &o.leveldb, NULL},
+                                   {"-v", "--verbose", &o.verbose, NULL}};
     tool_args args = {0};
     tool_paths files = {0};
     tool t;
@@ -82,7 +91,7 @@ int main(int argc, char **argv)
         return tool_done(&t, 1);
     for (size_t i = 0; i < args.n && r == 0; i++)
         tool_expand(&t, args.p[i], is_sstable, &files);
-    int status = r != 0 || args.n == 0 ? usage(r != 1) : verify_all(&t, &files, extended, verbose);
+    int status = r != 0 || args.n == 0 ? usage(r != 1) : verify_all(&t, &files, &o);
     tool_paths_done(&files);
     vec_done(&args);
     return tool_done(&t, status);

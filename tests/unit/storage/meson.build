@@ -1,6 +1,3 @@
-# LevelDB is what tables are compared with.
-add_languages('cpp', native: false)
-
 test('btree', executable('test_btree', 'test_btree.c', dependencies: [storage, cmocka]), suite: 'unit')
 test('memtable', executable('test_memtable', 'test_memtable.c', dependencies: [storage, cmocka]), suite: 'unit')
 test('storage-pressure', executable('test_pressure', 'test_pressure.c',

@@ -8,7 +8,7 @@
 
 #include "tools/cqlsh/copy/layout.h"
 #include "tools/cqlsh/copy/value.h"
-#include "tools/cqlsh/format.h"
+#include "tools/cqlsh/format/format.h"
 
 static const csv_dialect usual = {',', '"', '\\'}, doubled = {';', '"', '"'};
 

@@ -6,10 +6,10 @@
 #include <cmocka.h>
 #include <stdlib.h>
 
-#include "tools/cqlsh/command.h"
-#include "tools/cqlsh/limit.h"
-#include "tools/cqlsh/omitted.h"
-#include "tools/cqlsh/split.h"
+#include "tools/cqlsh/parse/command.h"
+#include "tools/cqlsh/parse/limit.h"
+#include "tools/cqlsh/parse/omitted.h"
+#include "tools/cqlsh/parse/split.h"
 
 /* All statements of a text, as "line:text|line:text|"; what is left over after "...". */
 static void split_all(const char *text, size_t step, buf *out)

@@ -7,7 +7,7 @@
 #include <locale.h>
 #include <stdlib.h>
 
-#include "tools/cqlsh/format.h"
+#include "tools/cqlsh/format/format.h"
 
 static const format_options plain = {
     .float_digits = 5, .double_digits = 5, .clock = {.utc = true, .fraction_digits = 6}};

@@ -6,7 +6,7 @@
  */
 #pragma once
 #include "tools/cqlsh/copy/layout.h"
-#include "tools/cqlsh/encoding.h"
+#include "tools/terminal/encoding.h"
 
 typedef struct input {
     shell *shell;

@@ -5,9 +5,9 @@
  * Thread: any; pure but for the file.
  */
 #pragma once
+#include "tools/cqlsh/config/options.h"
 #include "tools/cqlsh/copy/csv.h"
 #include "tools/cqlsh/copy/statement.h"
-#include "tools/cqlsh/options.h"
 
 typedef struct copy_options {
     /* both ways */

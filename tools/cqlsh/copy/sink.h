@@ -6,7 +6,7 @@
 #include <stdio.h>
 
 #include "tools/cqlsh/copy/options.h"
-#include "tools/cqlsh/encoding.h"
+#include "tools/terminal/encoding.h"
 
 typedef struct sink {
     const copy_options *options;

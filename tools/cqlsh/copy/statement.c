@@ -1,6 +1,6 @@
 #include "tools/cqlsh/copy/statement.h"
 
-#include "tools/cqlsh/lex.h"
+#include "tools/cqlsh/parse/lex.h"
 
 typedef struct parser {
     bytes text;

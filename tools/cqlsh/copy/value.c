@@ -3,7 +3,7 @@
 #include <strings.h>
 
 #include "base/vec.h"
-#include "tools/cqlsh/clock.h"
+#include "tools/cqlsh/format/clock.h"
 
 static bytes trim(bytes s)
 {

@@ -6,7 +6,7 @@
  */
 #pragma once
 #include "model/type/type.h"
-#include "tools/cqlsh/number.h"
+#include "tools/cqlsh/format/number.h"
 
 typedef struct value_form {
     const char *null;        /* stands for no value */
