@@ -47,21 +47,25 @@ static void correct_guess(catalog *c, catalog_entry *t, const cassandra_file *f)
     data_close(&d);
 }
 
-static int want_table(catalog *c, const cassandra_file *f, map *searched, err_info *err)
+/* In the order of preference. */
+typedef enum source { TABLES_BESIDE, SCHEMA_CQL, TABLES_LIVE, SOURCES } source;
+
+static int want_table(catalog *c, const cassandra_file *f, source from, map *searched,
+                      err_info *err)
 {
     if (!f->table || cassandra_is_system(f->keyspace))
         return 0;
-    int r = 0;
-    if (!catalog_find(c, CASSANDRA_TABLE, f->keyspace, f->table))
-        r = read_nearby(c, f, f->snapshot, searched, err);
-    if (r == 0 && !catalog_find(c, CASSANDRA_TABLE, f->keyspace, f->table))
-        catalog_read_cql(c, f);
-    if (r == 0 && f->snapshot && !catalog_find(c, CASSANDRA_KEYSPACE, f->keyspace, f->keyspace))
-        r = read_nearby(c, f, NULL, searched, err);
     catalog_entry *t = catalog_find(c, CASSANDRA_TABLE, f->keyspace, f->table);
+    int r = 0;
+    if (from == SCHEMA_CQL && !t)
+        catalog_read_cql(c, f);
+    else if (!t || (from == TABLES_LIVE &&
+                    !catalog_find(c, CASSANDRA_KEYSPACE, f->keyspace, f->keyspace)))
+        r = read_nearby(c, f, from == TABLES_LIVE ? NULL : f->snapshot, searched, err);
+    t = catalog_find(c, CASSANDRA_TABLE, f->keyspace, f->table);
     if (t)
         t->wanted = true;
-    if (t && t->guessed && f->path)
+    if (t && t->guessed && f->path && from == SCHEMA_CQL)
         correct_guess(c, t, f);
     return r;
 }
@@ -74,10 +78,12 @@ int cassandra_schema_read(env *e, const cassandra_files *files, arena *a, cassan
     int r = catalog_read_tables(&c, files, err);
     for (unsigned i = 0; i < c.n; i++)
         c.entries[i]->wanted = true;
-    for (unsigned i = 0; i < files->n && r == 0; i++)
-        r = want_table(&c, &files->p[i], &searched, err);
-    for (unsigned i = 0; i < files->n_folders && r == 0; i++)
-        r = want_table(&c, &files->folders[i], &searched, err);
+    for (source from = TABLES_BESIDE; from < SOURCES; from++) {
+        for (unsigned i = 0; i < files->n && r == 0; i++)
+            r = want_table(&c, &files->p[i], from, &searched, err);
+        for (unsigned i = 0; i < files->n_folders && r == 0; i++)
+            r = want_table(&c, &files->folders[i], from, &searched, err);
+    }
     if (r == 0)
         *ret = catalog_definitions(&c);
     return r;

@@ -41,7 +41,7 @@ typedef struct catalog_entry {
     bool all_columns;
     const char *with; /* options, joined by AND; NULL: none */
     const char *unsupported, *note;
-    bool guessed; /* the types of its hidden columns, which schema.cql leaves out */
+    bool guessed;  /* the types of its hidden columns, which schema.cql leaves out */
     bool complete; /* its source has been read to the end */
     bool wanted, done;
 } catalog_entry;

@@ -227,8 +227,11 @@ destination piece_column(piece *p, bytes name)
 {
     const table *t = p->table;
     destination to = {table_column_of_bytes(t, name), NO_TIMESTAMP};
-    if (to.column && to.column->kind < COLUMN_STATIC)
+    if (to.column && to.column->kind < COLUMN_STATIC) {
         to.column = NULL;
+        if (p->data->format < FORMAT_M) /* 2.x may keep such cells, and never shows them */
+            return to;
+    }
     for (unsigned i = 0; i < t->n_dropped; i++)
         if (bytes_eq_str(name, t->dropped[i].name))
             to.dropped_us = t->dropped[i].dropped_us;

@@ -17,8 +17,8 @@ typedef struct scanner {
 
 static char peek(scanner *s)
 {
-    while (isspace((uint8_t)*s->at))
-        s->at++;
+    for (bool comment; (comment = !strncmp(s->at, "--", 2)) || isspace((uint8_t)*s->at);)
+        s->at += comment ? strcspn(s->at, "\n") : 1;
     return *s->at;
 }
 
@@ -98,8 +98,20 @@ typedef struct parser {
     scanner in;
     catalog *catalog;
     const cassandra_file *folder;
+    const char *text;
     catalog_entry *table;
 } parser;
+
+static void refuse(parser *p, catalog_entry *t)
+{
+    unsigned line = 1;
+    peek(&p->in);
+    for (const char *c = p->text; !t->unsupported && c < p->in.at; c++)
+        line += *c == '\n';
+    if (!t->unsupported)
+        t->unsupported = arena_printf(p->in.arena, "line %u of %s/schema.cql cannot be read", line,
+                                      p->folder->folder);
+}
 
 /* Of [KEYSPACE.]NAME. */
 static const char *take_name(parser *p, const char **ret_keyspace)
@@ -176,7 +188,7 @@ static void take_columns(parser *p, catalog_entry *t)
         else
             take_column(p, t);
     if (!accept(&p->in, ")"))
-        t->unsupported = "its definition in schema.cql cannot be read";
+        refuse(p, t);
 }
 
 static void make_compact(catalog *c, catalog_entry *t)
@@ -234,8 +246,8 @@ static void take_options(parser *p)
             take_order(p);
         else
             take_option(p);
-    if (peek(s) != ';')
-        p->table->unsupported = "its definition in schema.cql cannot be read";
+    if (peek(s) && peek(s) != ';')
+        refuse(p, p->table);
 }
 
 static void take_view(parser *p)
@@ -260,12 +272,16 @@ static void take_alter(parser *p)
     scanner *s = &p->in;
     catalog_entry *t = p->table;
     take_name(p, NULL);
-    if (accept(s, "ADD"))
+    if (accept(s, "ADD")) {
         take_column(p, t);
-    catalog_column *c = accept(s, "DROP") ? find_column(t, take(s)) : NULL;
-    if (!c || !accept(s, "USING TIMESTAMP"))
         return;
-    c->dropped_us = strtoll(s->at, NULL, 10);
+    }
+    catalog_column *c = accept(s, "DROP") ? find_column(t, take(s)) : NULL;
+    if (!c || !accept(s, "USING TIMESTAMP")) {
+        refuse(p, t);
+        return;
+    }
+    c->dropped_us = strtoll(s->at, (char **)&s->at, 10);
     *catalog_push(s->arena, t->dropped, t->n_dropped) = *c;
     *c = t->columns[--t->n_columns];
 }
@@ -279,7 +295,8 @@ static void take_index(parser *p)
     take_name(p, NULL);
     accept(s, "(");
     x.target = take_until(s, ends);
-    if (accept(s, ") USING")) {
+    accept(s, ")");
+    if (accept(s, "USING")) {
         option class_name = {"class_name", take(s)};
         options given = accept(s, "WITH OPTIONS =") ? take_map(s) : (options){0};
         option *all = (option *)given.p;
@@ -303,7 +320,12 @@ static void take_statement(parser *p)
         take_alter(p);
     } else if (p->table && (accept(s, "CREATE INDEX") || accept(s, "CREATE CUSTOM INDEX"))) {
         take_index(p);
-    } else {
+    } else if (p->table && accept(s, "CREATE")) {
+        catalog_note(p->catalog, p->table, "a CREATE %s in its schema.cql is left out", take(s));
+        take_until(s, (const char *const[]){";", NULL});
+    } else if (!accept(s, ";") && !accept(s, "*/")) {
+        if (p->table) /* before it there may be a warning */
+            refuse(p, p->table);
         take(s);
     }
 }
@@ -314,9 +336,12 @@ catalog_entry *catalog_read_cql(catalog *c, const cassandra_file *folder)
     const char *path = arena_printf(c->arena, "%s/schema.cql", folder->folder);
     if (env_read_file(c->env, path, SCHEMA_BYTES_MAX, c->arena, &text, NULL) < 0)
         return NULL;
-    parser p = {{c->arena, arena_str(c->arena, text)}, c, folder};
+    const char *start = arena_str(c->arena, text);
+    parser p = {{c->arena, start}, c, folder, start};
     while (peek(&p.in))
         take_statement(&p);
+    if (p.table && p.in.at < start + text.n) /* a NUL */
+        refuse(&p, p.table);
     if (p.table)
         p.table->complete = true;
     return p.table;

@@ -103,7 +103,7 @@ static int64_t read_parts(data_file *d, bytes all, arena *a, statistics *ret)
         return 0;
     for (size_t i = 0; i < n; i++) {
         uint32_t kind = get_be32(list.p + 8 * i), from = get_be32(list.p + 8 * i + 4);
-        size_t to = i + 1 < n ? get_be32(list.p + 8 * i + 12) : all.n;
+        size_t to = checksum && i + 1 < n ? get_be32(list.p + 8 * i + 12) : all.n;
         if (to > all.n || from + checksum > to)
             return from < all.n ? from : (int64_t)all.n;
         bytes content = bytes_of(all.p + from, to - from - checksum);

@@ -113,7 +113,9 @@ class Table:
 
     def query(self):
         cells = self.values | self.statics
-        timed = [c for c, kind in cells.items() if not is_multicell(kind) and not self.counter and
+        # Before 3.0, a static column that is null shows the times of another row.
+        timed = [c for c, kind in (cells if self.source.release >= (3, 0) else self.values).items()
+                 if not is_multicell(kind) and not self.counter and
                  (self.source.release >= (4, 1) or not kind.startswith(('frozen<list', 'frozen<map')))]
         times = [f'{function}({c})' for c in timed for function in ('writetime', 'ttl')]
         return f'SELECT {", ".join([*self.key, *self.clustering, *cells, *times])} FROM {self.name}'
@@ -225,6 +227,11 @@ def script(release):
         first += ['CREATE MATERIALIZED VIEW viewed AS SELECT k0, c0, v0 FROM indexed WHERE k0 IS NOT NULL AND'
                   ' c0 IS NOT NULL AND v0 IS NOT NULL PRIMARY KEY (v0, k0, c0)']
         queries += ['SELECT * FROM viewed']
+    if release == (3, 11):  # its header looks like that of a frozen type in 3.0
+        first += ['CREATE TABLE unfrozen (k int PRIMARY KEY, gone point, kept set<int>)',
+                  "INSERT INTO unfrozen (k, gone, kept) VALUES (1, {x: 1, label: 'l'}, {2})"]
+        second += ['ALTER TABLE unfrozen DROP gone']
+        queries += ['SELECT * FROM unfrozen']
     if release >= (4, 0):
         first += ['CREATE TABLE was_compact (k int PRIMARY KEY, v text) WITH COMPACT STORAGE',
                   "INSERT INTO was_compact (k, v) VALUES (1, 'before')"]

@@ -398,11 +398,14 @@ static void reports_what_is_not_supported(void **state)
                        "CREATE CUSTOM INDEX i ON old.a (k) USING 'com.example.Index';"));
     put_file("/d/k/b/schema.cql",
              BYTES_LIT("CREATE TABLE old.b (k int PRIMARY KEY, v vector<float, 2>);"));
+    put_file("/d/k/c/schema.cql", BYTES_LIT("CREATE TABLE old.c (k int PRIMARY KEY, v int);\n"
+                                            "ALTER TABLE old.c DROP v USING TIME 5;"));
     cassandra_files files = find("/d/k/a", NULL);
     cassandra_schema s;
     assert_int_equal(cassandra_find(sim_env(world), "/d/k/b", NULL, &memory, &files, &error), 0);
+    assert_int_equal(cassandra_find(sim_env(world), "/d/k/c", NULL, &memory, &files, &error), 0);
     assert_int_equal(cassandra_schema_read(sim_env(world), &files, &memory, &s, &error), 0);
-    assert_int_equal(s.n, 4);
+    assert_int_equal(s.n, 5);
     assert_non_null(strstr(s.p[0].note, "one replica"));
     assert_string_equal(s.p[1].statements[0],
                         "CREATE TABLE \"k\".\"a\" (\"k\" int, \"x\"\"; y\" text, PRIMARY KEY "
@@ -411,6 +414,7 @@ static void reports_what_is_not_supported(void **state)
     assert_non_null(strstr(s.p[1].note, "default compaction"));
     assert_non_null(strstr(s.p[2].unsupported, "com.example.Index"));
     assert_non_null(strstr(s.p[3].unsupported, "vector<float, 2>"));
+    assert_string_equal(s.p[4].unsupported, "line 2 of /d/k/c/schema.cql cannot be read");
 }
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
