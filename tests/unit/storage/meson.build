@@ -57,3 +57,5 @@ test('storage-digest', executable('test_storage_digest', 'test_digest.c', twins,
   dependencies: [storage, runtime_sim, cmocka]), suite: 'unit', timeout: 60)
 test('storage-restore', executable('test_storage_restore', 'test_restore.c', 'small_node.c',
   dependencies: [storage, runtime_sim, cmocka]), suite: 'unit', timeout: 60)
+test('storage-cassandra', executable('test_storage_cassandra', 'test_cassandra.c',
+  dependencies: [storage, runtime_sim, cmocka, lz4, deflate]), suite: 'unit', timeout: 60)
