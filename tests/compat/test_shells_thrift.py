@@ -1,4 +1,4 @@
-"""cassandra-cli and cqlsh --thrift report a truncated or malformed reply of a mock server."""
+"""The Thrift client of cassandra-cli and cqlsh: bad replies of a mock server, and TLS."""
 import socket
 import struct
 import subprocess
@@ -6,6 +6,7 @@ import subprocess
 import pytest
 
 from test_cassandra_cli import PROGRAM
+from test_tls import for_clients, make_certificate
 
 STRING = b'\x0b\x00\x00'  # the field that holds the result
 MALFORMED = 'is truncated or malformed'
@@ -64,3 +65,21 @@ def test_unframed(tmp_path):
     assert 'Connected to: "ok"' in out
     _, err = run(tmp_path, 'unframed', BODIES['field twice'])
     assert MALFORMED in err
+
+
+def test_tls(make_node, tmp_path):
+    for name in 'node', 'other':
+        make_certificate(tmp_path, name)
+    node = make_node(config=for_clients(tmp_path, 'node.store'))
+
+    def output(*command):
+        done = subprocess.run(list(map(str, command)), input='', capture_output=True, text=True, timeout=60,
+                              env={'HOME': str(tmp_path), 'SSL_CERTFILE': str(tmp_path / 'node.pem')})
+        return done.stdout + done.stderr
+
+    cli = PROGRAM, '-h', node.host, '-p', node.rpc_port, '-tf', 'SSLTransportFactory', '-ts'
+    assert 'Connected to' in output(*cli, tmp_path / 'node.pem')
+    assert 'Connected to' in output(*cli, tmp_path / 'node.pem', '--unframed')
+    assert 'is not trusted' in output(*cli, tmp_path / 'other.pem')
+    assert '(1 rows)' in output(PROGRAM.with_name('cqlsh'), '--thrift', '--ssl', node.host, node.rpc_port,
+                                '-e', 'SELECT key FROM system.local')
