@@ -26,16 +26,6 @@ void histogram_record(histogram *h, uint64_t us)
         h->max_us = us;
 }
 
-void histogram_add(histogram *to, const histogram *from)
-{
-    for (unsigned i = 0; i < HISTOGRAM_BUCKETS; i++)
-        to->counts[i] += from->counts[i];
-    to->n += from->n;
-    to->sum_us += from->sum_us;
-    if (from->max_us > to->max_us)
-        to->max_us = from->max_us;
-}
-
 uint64_t histogram_percentile(const histogram *h, double percent)
 {
     uint64_t want = (uint64_t)((double)h->n * percent / 100 + 0.5), seen = 0;

@@ -1,7 +1,7 @@
 /* histogram.h: latencies in microseconds with about 1 % resolution, for percentiles.
  *
  * Buckets: values below 128 one each, then 64 to every power of two.
- * Thread:  one writer; histogram_add merges.
+ * Thread:  one.
  */
 #pragma once
 #include <stdint.h>
@@ -14,6 +14,5 @@ typedef struct histogram {
 } histogram;
 
 void histogram_record(histogram *h, uint64_t us);
-void histogram_add(histogram *to, const histogram *from);
 /* The value that `percent` of all are at or below. */
 uint64_t histogram_percentile(const histogram *h, double percent);
