@@ -1,4 +1,7 @@
-/* sstable.h: one immutable file of sorted entries, a LevelDB table.
+/* sstable.h: one immutable file of sorted entries, in LevelDB's table format.
+ *
+ * Only an uncompressed or Snappy file is a table that LevelDB can open. With LZ4 (the default),
+ * Deflate or Zstandard the table is stored inside the chunks of chunk_file.h.
  *
  * Keys in the file: 01 and a storage key for data; 02 and a name for what is said about the data
  * (bloom filter chunks, statistics), which therefore comes last. docs/formats.md, "SSTable".
