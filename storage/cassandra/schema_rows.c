@@ -8,7 +8,7 @@
 #include "storage/cassandra/cassandra_reader.h"
 #include "storage/cassandra/cursor.h"
 
-static const table *table_of_source(const record_source *s, arena *a)
+static table *table_of_source(const record_source *s, arena *a)
 {
     table_draft d = {.keyspace = s->keyspace,
                      .name = s->table,
@@ -77,7 +77,7 @@ static void visit(catalog *c, const record_source *s, const table *t, mutation *
 
 int records_read(catalog *c, const cassandra_files *files, const record_source *s, err_info *err)
 {
-    const table *t = NULL;
+    table *t = NULL;
     mutations partitions = {0};
     int r = 0;
     for (unsigned i = 0; i < files->n && r == 0; i++) {
@@ -89,6 +89,8 @@ int records_read(catalog *c, const cassandra_files *files, const record_source *
     }
     for (unsigned i = 0; i < partitions.n && r == 0; i++)
         visit(c, s, t, &partitions.p[i]);
+    if (t)
+        map_done(&t->by_name);
     return r;
 }
 

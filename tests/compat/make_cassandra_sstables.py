@@ -88,6 +88,16 @@ def exact_rows(session, query):
             return rows
 
 
+def table_rows(session, table):
+    """In a row of static columns alone, Cassandra 2.x shows the times of another row."""
+    rows = exact_rows(session, table.query())
+    n = len(table.key | table.clustering | table.values | table.statics)
+    for row in rows:
+        if table.source.release < (3, 0) and table.statics and row[len(table.key)] is None:
+            row[n:] = [None] * len(row[n:])
+    return rows
+
+
 def run(release, arguments):
     """Fills the running Cassandra, and returns its answers."""
     node = types.SimpleNamespace(host=ADDRESS, native_port=9042, rpc_port=9160)
@@ -104,7 +114,7 @@ def run(release, arguments):
         schema = 'system_schema' if release >= (3, 0) else 'system'
         call('forceKeyspaceFlush', schema)
         call('takeSnapshot', 'moving', KEYSPACE, schema)
-        return {'rows': {q: exact_rows(session, q) for q in [t.query() for t in tables] + queries},
+        return {'rows': {t.query(): table_rows(session, t) for t in tables} | {q: exact_rows(session, q) for q in queries},
                 'expiring': [t.query() for t in tables if t.expiring],
                 'first_expiry': int(time.time()) + source.long_ttl - 86400,
                 'families': {f.name: cassandra_answers.family(client, f.name) for f in families}}

@@ -43,7 +43,7 @@ static const type *find_user_type(const type_resolver *r, const char *keyspace, 
 }
 
 /* NULL: no node would have such a table. */
-static const table *table_of(const catalog_entry *from, arena *a)
+static table *table_of(const catalog_entry *from, arena *a)
 {
     struct {
         type_resolver base;
@@ -107,7 +107,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     cassandra_schema_read(e, &files, &a, &definitions, NULL);
     catalog c = {.env = e, .arena = &a, .by_name = {.arena = &a}};
     const catalog_entry *entry = files.n ? catalog_read_cql(&c, files.p) : NULL;
-    const table *t = entry ? table_of(entry, &a) : NULL;
+    table *t = entry ? table_of(entry, &a) : NULL;
     for (unsigned i = 0; i < files.n; i++) {
         cassandra_verify(e, &files.p[i], NULL);
         if (t)
@@ -115,6 +115,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     }
     if (t && cassandra_must_merge(e, files.p, files.n, t))
         read_all(e, files.p, files.n, t, &a);
+    if (t)
+        map_done(&t->by_name);
     arena_done(&a);
     sim_free(s);
     return 0;

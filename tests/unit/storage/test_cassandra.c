@@ -10,6 +10,7 @@
 #include <lz4.h>
 
 #include "base/hash.h"
+#include "base/vec.h"
 #include "model/schema/schema_internal.h"
 #include "runtime/sim/sim.h"
 #include "storage/cassandra/cassandra_reader.h"
@@ -21,6 +22,7 @@ enum { CHUNK = 256 };
 static sim *world;
 static arena memory;
 static err_info error;
+static vec(table *) tables;
 static buf content; /* of the Data.db in the making */
 
 static int set_up(void **state)
@@ -35,6 +37,9 @@ static int tear_down(void **state)
 {
     (void)state;
     sim_free(world);
+    for (size_t i = 0; i < tables.n; i++)
+        map_done(&tables.p[i]->by_name);
+    vec_done(&tables);
     arena_done(&memory);
     buf_done(&content);
     return 0;
@@ -63,11 +68,13 @@ static const table *table_with(const char *value_type)
     columns[2] = (column_draft){BYTES_LIT("v"), NULL, COLUMN_REGULAR, -1};
     assert_int_equal(type_parse_cql(&memory, bytes_str(value_type), NULL, &columns[2].type, NULL),
                      0);
-    return table_of_draft(&memory, &(table_draft){.keyspace = "k",
-                                                  .name = "t",
-                                                  .flags = TABLE_COMPOUND,
-                                                  .n_columns = 3,
-                                                  .columns = columns});
+    table *t = table_of_draft(&memory, &(table_draft){.keyspace = "k",
+                                                      .name = "t",
+                                                      .flags = TABLE_COMPOUND,
+                                                      .n_columns = 3,
+                                                      .columns = columns});
+    vec_push(&tables, t);
+    return t;
 }
 
 /* ---- writing format jb ---- */
