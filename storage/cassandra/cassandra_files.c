@@ -250,6 +250,7 @@ static int by_path(const void *a, const void *b)
     return strverscmp(((const cassandra_file *)a)->path, ((const cassandra_file *)b)->path);
 }
 
+/* NOLINTNEXTLINE(readability-function-size): not on the path of a request */
 int cassandra_find(env *e, const char *path, const char *snapshot, arena *a, cassandra_files *list,
                    err_info *err)
 {

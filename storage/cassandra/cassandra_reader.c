@@ -53,7 +53,7 @@ bool cassandra_must_merge(env *e, const cassandra_file *files, unsigned n, const
 static int next_piece(cassandra_reader *r, arena *a, mutation *ret, bool *ret_last, err_info *err)
 {
     if (r->merger) {
-        int result = counter_merger_next(r->merger, CASSANDRA_PIECE_BYTES, a, ret, ret_last, err);
+        int result = counter_merger_next(r->merger, a, ret, ret_last, err);
         r->merged += result == 0 && *ret_last;
         return result;
     }
@@ -75,6 +75,7 @@ static int skip_merged(cassandra_reader *r, uint64_t partitions, err_info *err)
     return result == ERR_EOF ? err_set(err, ERR_INVALID, "Cannot resume past the end") : result;
 }
 
+/* NOLINTNEXTLINE(readability-function-size): not on the path of a request */
 int cassandra_open(env *e, const cassandra_file *files, unsigned n, const table *t, uint64_t resume,
                    cassandra_reader **ret, err_info *err)
 {
@@ -86,8 +87,8 @@ int cassandra_open(env *e, const cassandra_file *files, unsigned n, const table 
         r->cursor->partition_at = resume;
         result = cursor_result(r->cursor, err);
     } else {
-        result = counter_merger_open(e, files, n, t, &r->merger, err);
-        result = result < 0 ? result : skip_merged(r, resume, err);
+        r->merger = counter_merger_open(e, files, n, t);
+        result = skip_merged(r, resume, err);
     }
     if (result < 0)
         cassandra_close(r);

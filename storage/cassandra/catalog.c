@@ -27,12 +27,12 @@ catalog_entry *catalog_add(catalog *c, cassandra_object o, const char *keyspace,
     return *catalog_push(c->arena, c->entries, c->n) = e;
 }
 
-catalog_column *catalog_add_column(catalog *c, catalog_entry *t, const char *name, const char *type,
-                                   column_kind kind, int position)
+catalog_column *catalog_add_column(catalog *c, catalog_entry *t, catalog_column col)
 {
-    catalog_column *col = catalog_push(c->arena, t->columns, t->n_columns);
-    *col = (catalog_column){name, type, bytes_str(name), kind, position};
-    return col;
+    catalog_column *added = catalog_push(c->arena, t->columns, t->n_columns);
+    *added = col;
+    added->name_bytes = bytes_str(col.name);
+    return added;
 }
 
 bool catalog_counts(const catalog_entry *t)

@@ -15,10 +15,10 @@
 
 typedef struct catalog_column {
     const char *name, *type;
-    bytes name_bytes; /* differ from the name if Thrift's comparator is no text */
     column_kind kind;
     int position;
     bool desc;
+    bytes name_bytes;   /* differ from the name if Thrift's comparator is no text */
     int64_t dropped_us; /* among the dropped ones */
 } catalog_column;
 
@@ -58,8 +58,7 @@ typedef struct catalog {
 catalog_entry *catalog_find(catalog *c, cassandra_object o, const char *keyspace, const char *name);
 /* The first definition counts: a later one gets an entry that is in no catalog. */
 catalog_entry *catalog_add(catalog *c, cassandra_object o, const char *keyspace, const char *name);
-catalog_column *catalog_add_column(catalog *c, catalog_entry *t, const char *name, const char *type,
-                                   column_kind kind, int position);
+catalog_column *catalog_add_column(catalog *c, catalog_entry *t, catalog_column col);
 bool catalog_counts(const catalog_entry *t); /* it has a counter */
 void catalog_note(catalog *c, catalog_entry *t, const char *format, ...)
     __attribute__((format(printf, 3, 4)));

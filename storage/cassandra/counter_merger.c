@@ -5,6 +5,7 @@
 
 #include "base/hash.h"
 #include "base/vec.h"
+#include "storage/cassandra/cassandra_reader.h"
 #include "storage/cassandra/counters.h"
 #include "storage/cassandra/cursor.h"
 
@@ -222,8 +223,7 @@ static bool merge_row(counter_merger *x)
     return true;
 }
 
-int counter_merger_next(counter_merger *x, size_t limit, arena *a, mutation *ret, bool *ret_last,
-                        err_info *err)
+int counter_merger_next(counter_merger *x, arena *a, mutation *ret, bool *ret_last, err_info *err)
 {
     *ret = (mutation){.table = x->table->id, .deletion = DELETION_NONE};
     x->arena = a;
@@ -233,7 +233,7 @@ int counter_merger_next(counter_merger *x, size_t limit, arena *a, mutation *ret
         return ERR_EOF;
     ret->key = arena_copy(a, buf_view(&x->key));
     bool more = true;
-    while (more && x->size <= limit && !x->error.code)
+    while (more && x->size <= CASSANDRA_PIECE_BYTES && !x->error.code)
         more = merge_row(x);
     if (!more && !x->error.code)
         end_partition(x);
@@ -282,8 +282,7 @@ static void prepare(counter_merger *x, input *in)
     close_input(in);
 }
 
-int counter_merger_open(env *e, const cassandra_file *files, unsigned n, const table *t,
-                        counter_merger **ret, err_info *err)
+counter_merger *counter_merger_open(env *e, const cassandra_file *files, unsigned n, const table *t)
 {
     counter_merger *x = xzalloc(sizeof *x);
     *x = (counter_merger){.env = e, .table = t, .inputs = xzalloc(n * sizeof(input))};
@@ -296,14 +295,7 @@ int counter_merger_open(env *e, const cassandra_file *files, unsigned n, const t
         if (!in->ended)
             prepare(x, in);
     }
-    int r = x->error.code;
-    if (r < 0 && err)
-        *err = x->error;
-    if (r < 0)
-        counter_merger_close(x);
-    else
-        *ret = x;
-    return r;
+    return x;
 }
 
 counter_merger *counter_merger_close(counter_merger *x)

@@ -10,11 +10,10 @@
 
 typedef struct counter_merger counter_merger;
 
-/* A copy of a file among the others counts once. */
-int counter_merger_open(env *e, const cassandra_file *files, unsigned n, const table *t,
-                        counter_merger **ret, err_info *err);
+/* A copy of a file among the others counts once. Errors come with the first piece. */
+counter_merger *counter_merger_open(env *e, const cassandra_file *files, unsigned n,
+                                    const table *t);
 counter_merger *counter_merger_close(counter_merger *x); /* NULL is fine; returns NULL */
 /* A piece, which may be empty; *ret_last: of its partition. ERR_EOF. */
-int counter_merger_next(counter_merger *x, size_t limit, arena *a, mutation *ret, bool *ret_last,
-                        err_info *err);
+int counter_merger_next(counter_merger *x, arena *a, mutation *ret, bool *ret_last, err_info *err);
 uint64_t counter_merger_bytes(const counter_merger *x); /* of the files, read so far */

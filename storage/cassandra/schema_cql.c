@@ -147,7 +147,8 @@ static void take_column(parser *p, catalog_entry *t)
     static const char *const ends[] = {",", ")", "static", "MASKED WITH", "PRIMARY KEY", NULL};
     scanner *s = &p->in;
     const char *name = take(s), *type_text = take_until(s, ends);
-    catalog_column *c = catalog_add_column(p->catalog, t, name, type_text, COLUMN_REGULAR, 0);
+    catalog_column *c =
+        catalog_add_column(p->catalog, t, (catalog_column){name, type_text, COLUMN_REGULAR, 0});
     if (accept(s, "static"))
         c->kind = COLUMN_STATIC;
     if (accept(s, "MASKED WITH")) {
@@ -162,7 +163,8 @@ static void take_key_column(parser *p, column_kind kind, int position)
 {
     const char *name = take(&p->in);
     catalog_column *c = find_column(p->table, name);
-    c = c ? c : catalog_add_column(p->catalog, p->table, name, "", kind, position);
+    c = c ? c
+          : catalog_add_column(p->catalog, p->table, (catalog_column){name, "", kind, position});
     c->kind = kind;
     c->position = position;
 }
@@ -207,8 +209,9 @@ static void make_compact(catalog *c, catalog_entry *t)
     for (unsigned i = 0; i < t->n_columns; i++)
         if (t->columns[i].kind == COLUMN_REGULAR)
             t->columns[i].kind = COLUMN_STATIC;
-    catalog_add_column(c, t, "", "text", COLUMN_CLUSTERING, 0);
-    catalog_add_column(c, t, "", catalog_counts(t) ? "counter" : "blob", COLUMN_REGULAR, 0);
+    catalog_add_column(c, t, (catalog_column){"", "text", COLUMN_CLUSTERING, 0});
+    catalog_add_column(
+        c, t, (catalog_column){"", catalog_counts(t) ? "counter" : "blob", COLUMN_REGULAR, 0});
     t->guessed = true;
 }
 
@@ -257,7 +260,7 @@ static void take_view(parser *p)
     catalog_entry *v = p->table = take_entry(p, CASSANDRA_VIEW);
     v->all_columns = accept(s, "AS SELECT *");
     for (bool more = accept(s, "AS SELECT"); more; more = accept(s, ","))
-        catalog_add_column(p->catalog, v, take(s), "", COLUMN_REGULAR, 0);
+        catalog_add_column(p->catalog, v, (catalog_column){take(s), "", COLUMN_REGULAR, 0});
     accept(s, "FROM");
     v->base = take_name(p, NULL);
     accept(s, "WHERE");

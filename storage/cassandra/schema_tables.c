@@ -11,7 +11,8 @@ static void add_type(catalog *c, const record *r)
     catalog_entry *t = catalog_add(c, CASSANDRA_TYPE, r->keyspace, r->key[0]);
     options names = record_items(r, "field_names"), types = record_items(r, "field_types");
     for (unsigned i = 0; i < names.n && i < types.n; i++)
-        catalog_add_column(c, t, names.p[i].value, types.p[i].value, COLUMN_REGULAR, -1);
+        catalog_add_column(
+            c, t, (catalog_column){names.p[i].value, types.p[i].value, COLUMN_REGULAR, -1});
 }
 
 static void add_table(catalog *c, const record *r)
@@ -50,8 +51,10 @@ static void add_column(catalog *c, const record *r)
     if (!t)
         return;
     int position = (int)record_number(r, "position", 0);
-    catalog_column *col = catalog_add_column(c, t, r->key[1], record_text(r, "type", ""),
-                                             kind_of(r), position < 0 ? 0 : position);
+    catalog_column *col =
+        catalog_add_column(c, t,
+                           (catalog_column){r->key[1], record_text(r, "type", ""), kind_of(r),
+                                            position < 0 ? 0 : position});
     col->desc = !strcmp(record_text(r, "clustering_order", ""), "desc");
     if (record_value(r, "column_name_bytes").p)
         col->name_bytes = record_value(r, "column_name_bytes");

@@ -75,9 +75,11 @@ static void add_type(catalog *c, const record *r)
     for (unsigned i = 0; i < names.n && i < types.n; i++) {
         const char *field = cql_type(c->arena, types.p[i].value, NULL);
         bool open = strchr(field, '<') && strncmp(field, "frozen<", strlen("frozen<"));
-        catalog_add_column(c, t, names.p[i].value,
-                           open ? arena_printf(c->arena, "frozen<%s>", field) : field,
-                           COLUMN_REGULAR, -1);
+        catalog_add_column(
+            c, t,
+            (catalog_column){names.p[i].value,
+                             open ? arena_printf(c->arena, "frozen<%s>", field) : field,
+                             COLUMN_REGULAR, -1});
     }
 }
 
@@ -138,7 +140,7 @@ static void add_column(catalog *c, const record *r)
                        ? COMPACT_VALUE
                        : (int)record_number(r, "component_index", kind < COLUMN_STATIC ? 0 : -1);
     const char *type_text = cql_type(c->arena, record_text(r, "validator", ""), NULL);
-    catalog_add_column(c, t, r->key[1], type_text, kind, position);
+    catalog_add_column(c, t, (catalog_column){r->key[1], type_text, kind, position});
     if (record_value(r, "index_type").n)
         add_index(c, r, t, type_text);
 }
@@ -165,8 +167,9 @@ static void add_key_columns(const shaping *s, column_kind kind, const char **cla
         const char *name = given_name(s, kind, i);
         bool desc = false;
         const char *type_text = cql_type(a, classes[i], &desc);
-        catalog_add_column(s->catalog, s->table, name ? name : thrift_key_name(a, kind, i),
-                           type_text, kind, i)
+        catalog_add_column(
+            s->catalog, s->table,
+            (catalog_column){name ? name : thrift_key_name(a, kind, i), type_text, kind, i})
             ->desc = desc && kind == COLUMN_CLUSTERING;
     }
 }
@@ -204,8 +207,10 @@ static void add_declared(const shaping *s, const char *names, bool as_static)
         if (!is_declared(given))
             continue;
         const type *t;
-        catalog_column *c = catalog_add_column(s->catalog, s->table, given->name, given->type,
-                                               as_static ? COLUMN_STATIC : given->kind, -1);
+        catalog_column *c =
+            catalog_add_column(s->catalog, s->table,
+                               (catalog_column){given->name, given->type,
+                                                as_static ? COLUMN_STATIC : given->kind, -1});
         if (names && (type_parse_class(a, bytes_str(names), &t, NULL, NULL) < 0 ||
                       type_from_text(a, t, bytes_str(c->name), &c->name_bytes, NULL) < 0))
             s->table->unsupported =
@@ -244,15 +249,18 @@ static void shape_table(catalog *c, const record *r)
         t->flags = TABLE_SUPER | TABLE_COMPOUND;
         t->subcomparator = *inner ? inner : NULL;
         add_key_columns(&s, COLUMN_CLUSTERING, &comparator, 1);
-        catalog_add_column(c, t, "", arena_printf(a, "map<blob, %s>", value), COLUMN_REGULAR, -1);
+        catalog_add_column(
+            c, t,
+            (catalog_column){"", arena_printf(a, "map<blob, %s>", value), COLUMN_REGULAR, -1});
         add_declared(&s, inner, false);
     } else if (is_dense(&s, r, names) || !names.composite) {
         bool dense = is_dense(&s, r, names);
         const char *name = given_name(&s, COLUMN_REGULAR, COMPACT_VALUE);
         t->flags = (dense ? TABLE_DENSE : 0) | (names.composite ? TABLE_COMPOUND : 0);
         add_key_columns(&s, COLUMN_CLUSTERING, names.p, names.n);
-        catalog_add_column(c, t, name && *name ? name : "value", name && !*name ? "empty" : value,
-                           COLUMN_REGULAR, -1);
+        catalog_add_column(c, t,
+                           (catalog_column){name && *name ? name : "value",
+                                            name && !*name ? "empty" : value, COLUMN_REGULAR, -1});
         add_declared(&s, comparator, true);
     } else {
         add_key_columns(&s, COLUMN_CLUSTERING, names.p, names.n - 1);
