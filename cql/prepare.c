@@ -82,14 +82,19 @@ static int analyse(compiler *c, statement *s)
     switch (ast->kind) {
     case AST_SELECT:
         s->info.is_select = true;
-        return compile_select(c, ast->select, s);
+        r = compile_select(c, ast->select, s);
+        if (r == 0)
+            s->table = s->select->table;
+        return r;
     case AST_INSERT:
     case AST_UPDATE:
     case AST_DELETE:
         s->info.is_batchable = true;
         r = compile_modify(c, ast, &s->modify);
-        if (r == 0)
-            s->info.n_key = modify_key_markers(s->modify, c->rq.arena, &s->info.key_indexes);
+        if (r < 0)
+            return r;
+        s->table = modify_table(s->modify);
+        s->info.n_key = modify_key_markers(s->modify, c->rq.arena, &s->info.key_indexes);
         return r;
     case AST_BATCH:
         r = compile_batch(c, ast->batch, &s->batch);
@@ -351,13 +356,6 @@ static bool same_columns(const table *a, const table *b)
         same = bytes_eq(a->columns[i].name_bytes, b->columns[i].name_bytes) &&
                type_equal(a->columns[i].type, b->columns[i].type);
     return same;
-}
-
-const table *statement_table(const statement *s)
-{
-    return s->info.is_select      ? s->select->table
-           : s->info.is_batchable ? modify_table(s->modify)
-                                  : NULL;
 }
 
 /* Clients encode values and read rows by what PREPARE told them: when that holds no more they are

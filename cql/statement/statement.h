@@ -53,6 +53,7 @@ struct statement {
     const ast_statement *ast;
     const char *keyspace; /* that unqualified names meant; "" none */
     statement_info info;
+    const table *table;
     unsigned n_functions;
     const function_use *functions;
     union {
@@ -64,7 +65,10 @@ struct statement {
 };
 
 /* Of a SELECT, INSERT, UPDATE or DELETE; else NULL. */
-const table *statement_table(const statement *s);
+static inline const table *statement_table(const statement *s)
+{
+    return s->table;
+}
 /* "ks.t" for messages. */
 const char *table_text(const table *t, arena *a);
 

@@ -11,3 +11,5 @@ bool type_has_order(const type *t);
 /* Serializes items; sets and maps are put in order (the items are moved about), of equal ones the
  * last stays. */
 bytes co_fn term_collection(arena *a, const type *t, bytes *items, unsigned n);
+/* The bytes that n items and their sorting take, without their values. */
+size_t term_collection_memory(unsigned n);
