@@ -131,10 +131,6 @@ uint64_t coordinator_blocking_repairs(const coordinator *c);
 /* Reads so far of a table that asked one replica more (speculative_retry). Any thread. */
 uint64_t coordinator_speculative_retries(coordinator *c, const uuid *table);
 int co_fn coordinate_truncate(coordinator *c, request *rq, const table *t);
-/* Drops from this node's files of a table the keys of which it is no replica, by the present ring.
- * Tables that every node has for itself are left alone. Worker 0. ERR_INVALID: it has not joined.
- */
-int co_fn coordinator_cleanup(coordinator *c, request *rq, const uuid *table);
 
 /* Before one is made. ERR_NOT_SUPPORTED: a live node is of a release that has no indexes. */
 int co_fn coordinate_check_indexes(coordinator *c, request *rq);

@@ -3,6 +3,7 @@
 
 #include "base/log_history.h"
 #include "base/must.h"
+#include "coordinator/cluster/versions.h"
 #include "coordinator/hints/hints_internal.h"
 #include "coordinator/replicas/gather.h"
 
@@ -19,9 +20,9 @@ static int64_t down_since(const hints *h, const uuid *host, int64_t otherwise)
 }
 
 /* A node that is back is to get what it has missed at once. */
-static void look_at_ring(hints *h)
+void hints_follow_ring(hints *h)
 {
-    const ring *r = h->c->workers[h->home->worker].ring;
+    const ring *r = current_ring(h->c, h->home);
     int64_t now = env_mono_us(h->home);
     vec(hints_absent) absent = {0};
     for (unsigned i = 0; i < r->n_endpoints; i++) {
@@ -38,13 +39,6 @@ static void look_at_ring(hints *h)
     h->absent.n = absent.n;
     h->absent.cap = absent.cap;
     pthread_mutex_unlock(&h->lock);
-}
-
-static void ring_changed(void *arg)
-{
-    hints *h = arg;
-    look_at_ring(h);
-    co_signal(h->home, &h->wake);
 }
 
 /* ---- keeping ---- */
@@ -130,7 +124,7 @@ static void on_pressure(void *arg)
 }
 
 /* What cannot be written waits in memory for the next time. */
-static int co_fn hints_flush_here(hints *h, err_info *err)
+int co_fn hints_flush_here(hints *h, err_info *err)
 {
     int r = hint_store_flush(h->store, err);
     h->flush_at = r < 0 ? env_mono_us(h->home) + h->o.flush_period_us : NO_DEADLINE;
@@ -159,26 +153,6 @@ int co_fn hints_flush(hints *h, env *e, err_info *err)
     flush_call x = {.hints = h, .err = err};
     env_call(e, h->home, flush_at_home, &x);
     return x.result;
-}
-
-static void co_fn hints_rounds(void *arg)
-{
-    hints *h = arg;
-    bool told = false;
-    while (!h->stopping) {
-        if (env_mono_us(h->home) >= h->flush_at) {
-            err_info err;
-            int r = hints_flush_here(h, &err);
-            if (r < 0 && !told)
-                log_task(h->home->log, "hints", LOG_ERROR, "Hints stay in memory: %s", err.text);
-            told = r < 0;
-        }
-        int64_t next = hints_begin_deliveries(h);
-        if (!h->stopping)
-            co_wait(h->home, &h->wake, next < h->flush_at ? next : h->flush_at);
-    }
-    h->running = false;
-    co_signal(h->home, &h->ended);
 }
 
 /* ---- life ---- */
@@ -228,28 +202,6 @@ hints *hints_close(hints *h)
     pthread_mutex_destroy(&h->lock);
     free(h);
     return NULL;
-}
-
-void hints_start(hints *h)
-{
-    h->stopping = false;
-    h->running = true;
-    h->watch = (snapshot_watch){.fn = ring_changed, .arg = h, .env = h->home};
-    coordinator_watch(h->c, &h->watch);
-    look_at_ring(h);
-    env_spawn(h->home, hints_rounds, h);
-}
-
-void co_fn hints_stop(hints *h)
-{
-    if (!h->running)
-        return;
-    h->stopping = true;
-    coordinator_unwatch(h->c, &h->watch);
-    co_signal(h->home, &h->wake);
-    co_signal(h->home, &h->halt);
-    while (h->running || h->delivering)
-        co_wait(h->home, &h->ended, NO_DEADLINE);
 }
 
 void co_fn hints_save(hints *h)

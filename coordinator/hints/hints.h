@@ -25,6 +25,8 @@ typedef struct hints hints;
 struct coordinator;
 struct gather;
 struct gather_reply;
+struct message;
+struct request;
 
 /* What may change while the node runs. */
 typedef struct hints_settings {
@@ -56,6 +58,8 @@ void co_fn hints_save(hints *h); /* the last flush, when no more come */
 
 /* Ends deliveries, and hands all that is kept on to another node, which delivers it. */
 int co_fn hints_hand_over(hints *h, err_info *err);
+/* The other side: the handler of HINTS_TAKE. */
+int co_fn hints_take(void *arg, struct request *rq, const struct message *q, buf *reply);
 
 /* ---- keeping ---- */
 /* Keeps what this replica was asked to write, once. False: hints for it are not wanted, or too many

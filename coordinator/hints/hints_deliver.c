@@ -7,10 +7,12 @@
 #include <stdlib.h>
 
 #include "base/log_history.h"
+#include "coordinator/cluster/versions.h"
 #include "coordinator/hints/hints_internal.h"
 #include "coordinator/replicas/gather.h"
 #include "coordinator/replicas/replica.h"
 #include "coordinator/replicas/truncations.h"
+#include "coordinator/write/write.h"
 
 enum {
     AGAIN_US = 2000000,
@@ -119,7 +121,7 @@ static int co_fn delivery_send(delivery *d, request *rq, const mutation *const *
     message q = {d->ring->endpoints[d->endpoint].address, VERB_MUTATION, buf_view(&body),
                  truncations_since(h->c, table)};
     request timed = *rq;
-    timed.deadline = coordinator_deadline(rq, h->c->write_timeout_us);
+    timed.deadline = coordinator_deadline(rq, h->c->timeouts.write_us);
     int r = messaging_ask(h->c->messaging, &timed, &q, &reply);
     d->bytes += body.n;
     buf_done(&body);
@@ -206,7 +208,7 @@ static bool is_to_end(const hints *h)
 static void co_fn keep_to_throttle(const delivery *d)
 {
     hints *h = d->hints;
-    unsigned nodes = h->c->workers[h->home->worker].ring->n_endpoints;
+    unsigned nodes = current_ring(h->c, h->home)->n_endpoints;
     while (h->settings.throttle_bytes_per_s && !is_to_end(h)) {
         uint64_t rate = h->settings.throttle_bytes_per_s / (nodes > 2 ? nodes - 1 : 1) + 1;
         uint64_t free = rate * FREE_S < FREE_BYTES ? rate * FREE_S : FREE_BYTES;
@@ -220,7 +222,7 @@ static void co_fn keep_to_throttle(const delivery *d)
 
 static void tell_end(const delivery *d, int result, const err_info *err)
 {
-    const ring *r = d->hints->c->workers[d->hints->home->worker].ring;
+    const ring *r = current_ring(d->hints->c, d->hints->home);
     int i = hints_find_endpoint(r, &d->to->host);
     const char *address = i < 0 ? "a node that has left" : r->endpoints[i].address;
     logger *log = d->hints->home->log;
@@ -281,7 +283,7 @@ const hints_progress *hints_get_progress(hints *h, const uuid *host)
 /* NO_DEADLINE: not before the ring changes. */
 static int64_t ready_at(const hints *h, hints_recipient *to)
 {
-    const ring *r = h->c->workers[h->home->worker].ring;
+    const ring *r = current_ring(h->c, h->home);
     int i = hints_find_endpoint(r, &to->host);
     if (i < 0 && !to->gone_at)
         to->gone_at = env_mono_us(h->home) + GONE_US;
@@ -292,7 +294,8 @@ static int64_t ready_at(const hints *h, hints_recipient *to)
     return to->gone_at > to->not_before ? to->gone_at : to->not_before;
 }
 
-int64_t hints_begin_deliveries(hints *h)
+/* Starts the deliveries that are due, and returns when to look again. */
+static int64_t hints_begin_deliveries(hints *h)
 {
     int64_t now = env_mono_us(h->home), again = NO_DEADLINE;
     uuid host;
@@ -312,4 +315,55 @@ int64_t hints_begin_deliveries(hints *h)
         env_spawn(h->home, deliver_all, to);
     }
     return again;
+}
+
+/* ---- the background loop ---- */
+
+static void co_fn hints_rounds(void *arg)
+{
+    hints *h = arg;
+    bool told = false;
+    while (!h->stopping) {
+        if (env_mono_us(h->home) >= h->flush_at) {
+            err_info err;
+            int r = hints_flush_here(h, &err);
+            if (r < 0 && !told)
+                log_task(h->home->log, "hints", LOG_ERROR, "Hints stay in memory: %s", err.text);
+            told = r < 0;
+        }
+        int64_t next = hints_begin_deliveries(h);
+        if (!h->stopping)
+            co_wait(h->home, &h->wake, next < h->flush_at ? next : h->flush_at);
+    }
+    h->running = false;
+    co_signal(h->home, &h->ended);
+}
+
+static void ring_changed(void *arg)
+{
+    hints *h = arg;
+    hints_follow_ring(h);
+    co_signal(h->home, &h->wake);
+}
+
+void hints_start(hints *h)
+{
+    h->stopping = false;
+    h->running = true;
+    h->watch = (snapshot_watch){.fn = ring_changed, .arg = h, .env = h->home};
+    coordinator_watch(h->c, &h->watch);
+    hints_follow_ring(h);
+    env_spawn(h->home, hints_rounds, h);
+}
+
+void co_fn hints_stop(hints *h)
+{
+    if (!h->running)
+        return;
+    h->stopping = true;
+    coordinator_unwatch(h->c, &h->watch);
+    co_signal(h->home, &h->wake);
+    co_signal(h->home, &h->halt);
+    while (h->running || h->delivering)
+        co_wait(h->home, &h->ended, NO_DEADLINE);
 }

@@ -52,6 +52,6 @@ static inline bool hints_is_final(int code)
            code == ERR_PROTOCOL || code == ERR_WRITE_FAILURE;
 }
 
-/* ---- hints_deliver.c ---- */
-/* Begins what can be delivered now; returns when to look again. Does not suspend. */
-int64_t hints_begin_deliveries(hints *h);
+/* Both on worker 0. */
+void hints_follow_ring(hints *h);
+int co_fn hints_flush_here(hints *h, err_info *err);

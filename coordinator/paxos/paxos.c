@@ -1,6 +1,7 @@
 /* The coordinator's side: what is to be finished first, and the two steps. */
 #include "coordinator/paxos/paxos.h"
 
+#include "coordinator/cluster/versions.h"
 #include "coordinator/paxos/round.h"
 #include "coordinator/replicas/promises.h"
 #include "coordinator/replicas/replica.h"
@@ -235,7 +236,7 @@ int co_fn paxos_finish(coordinator *c, request *rq, const open_proposal *p)
                  .table = schema_table_by_id(s, &p->table),
                  .key = p->key,
                  .serial = ballot_is_local(p->ballot) ? CL_LOCAL_SERIAL : CL_SERIAL,
-                 .until_us = coordinator_deadline(rq, c->cas_timeout_us),
+                 .until_us = coordinator_deadline(rq, c->timeouts.cas_us),
                  .least_us = uuid_unix_us(p->ballot) + 1};
     int r = x.table ? CONTEST_AGAIN : CONTEST_DECIDED;
     while (r == CONTEST_AGAIN)
@@ -275,7 +276,7 @@ static int as_read_error(int code, err_info *err)
 
 int co_fn paxos_settle(coordinator *c, request *rq, const read_request *q)
 {
-    if (!q->command->key.p || c->workers[rq->env->worker].ring->n_endpoints == 1)
+    if (!q->command->key.p || current_ring(c, rq->env)->n_endpoints == 1)
         return 0;
     schema *s = coordinator_schema(c, rq->env);
     contest x = {.c = c,
@@ -283,7 +284,7 @@ int co_fn paxos_settle(coordinator *c, request *rq, const read_request *q)
                  .table = schema_table_by_id(s, &q->command->table),
                  .key = q->command->key,
                  .serial = q->cl,
-                 .until_us = env_mono_us(rq->env) + c->cas_timeout_us};
+                 .until_us = env_mono_us(rq->env) + c->timeouts.cas_us};
     int r = x.table ? settle(&x) : 0; /* it is being dropped: nothing will be read */
     contest_end(&x);
     schema_unref(s);

@@ -20,8 +20,8 @@
  * Thread: any worker. Suspend: functions marked co_fn.
  */
 #pragma once
-#include "coordinator/internal.h"
 #include "coordinator/replicas/uncommitted.h"
+#include "coordinator/request/errors.h"
 #include "model/paxos.h"
 
 typedef struct contest {

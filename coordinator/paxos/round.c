@@ -1,8 +1,10 @@
 /* round.c: see round.h. */
 #include "coordinator/paxos/round.h"
 
+#include "coordinator/cluster/versions.h"
 #include "coordinator/replicas/gather.h"
 #include "coordinator/replicas/samples.h"
+#include "coordinator/request/rmw.h"
 
 enum { PAUSE_US = 100000 };
 
@@ -40,7 +42,7 @@ int contest_plan(contest *x)
 
 bool contest_is_outdated(const contest *x)
 {
-    const ring *now = x->c->workers[x->rq->env->worker].ring;
+    const ring *now = current_ring(x->c, x->rq->env);
     return now->change.epoch != x->plan.ring->change.epoch;
 }
 
@@ -53,16 +55,12 @@ void contest_end(contest *x)
 
 uuid contest_ballot(contest *x)
 {
-    _Atomic int64_t *newest = &x->c->ballot_us;
-    int64_t now = env_now_us(x->rq->env), last = atomic_load(newest), next;
+    int64_t now = env_now_us(x->rq->env);
     x->begun_us = env_mono_us(x->rq->env);
     bool local = x->serial == CL_LOCAL_SERIAL;
     if (x->least_us > now) /* which is so of this partition only */
         return ballot_make(x->least_us++, local, env_random(x->rq->env));
-    do {
-        next = now > last ? now : last + 1;
-    } while (!atomic_compare_exchange_weak(newest, &last, next));
-    return ballot_make(next, local, env_random(x->rq->env));
+    return ballot_make(rmw_tick(x->c, CLOCK_OF_BALLOTS, now), local, env_random(x->rq->env));
 }
 
 /* Where replicas are far, others need longer; and the more there are. */
@@ -165,7 +163,7 @@ int co_fn contest_ask(contest *x, verb v, const paxos_body *b, round *out)
     unsigned n = plan_read_order(&x->plan, order);
     buf body = {0};
     gather *g =
-        gather_new(x->c, x->rq, x->plan.ring, coordinator_deadline(x->rq, x->c->write_timeout_us));
+        gather_new(x->c, x->rq, x->plan.ring, coordinator_deadline(x->rq, x->c->timeouts.write_us));
     paxos_body_encode(b, &body);
     bytes question = gather_keep(g, &body);
     g->insist = true;

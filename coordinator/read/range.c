@@ -2,7 +2,7 @@
  * neighbours are read as one as long as enough live replicas hold them all. Pieces that are likely
  * to be needed are read side by side. */
 #include "base/must.h"
-#include "coordinator/internal.h"
+#include "coordinator/read/read.h"
 #include "runtime/trace.h"
 
 typedef struct piece {

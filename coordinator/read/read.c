@@ -1,9 +1,11 @@
 /* The coordinator's read path. */
+#include "coordinator/read/read.h"
 #include "base/must.h"
-#include "coordinator/index/indexes.h"
+#include "coordinator/cluster/versions.h"
+#include "coordinator/hooks.h"
 #include "coordinator/paxos/paxos.h"
-#include "coordinator/replicas/latencies.h"
 #include "coordinator/replicas/replica.h"
+#include "coordinator/request/stats.h"
 
 enum { NO_MEMORY = 1 }; /* for the replicas' answers: the read is repeated when there is */
 enum { WIDENING = 8, WIDER_MAX = 4096 }; /* rows beyond its limits that a short read asks for */
@@ -47,7 +49,7 @@ __attribute__((always_inline)) static inline int co_fn read_replicas(coordinator
 {
     uint8_t room[TOKEN_FIXED_MAX];
     const read_command *cmd = q->command;
-    ring *r = c->workers[rq->env->worker].ring;
+    ring *r = current_ring(c, rq->env);
     replicated_read x = {q, cmd, {.ring = r, .cl = q->cl}};
     int code = keyspace_replication(q->keyspace, &x.plan.replication, rq->err);
     if (code < 0)
@@ -81,8 +83,9 @@ __attribute__((always_inline)) static inline int co_fn read_settled(coordinator 
     int r = read_replicas(c, rq, q, ret);
     if (r == NO_MEMORY)
         r = read_when_memory_is_free(c, rq, q, ret);
-    return r == 0 && q->command->index.value.p && (*ret)->differed ? indexes_settle(c, rq, q, ret)
-                                                                   : r;
+    return r == 0 && q->command->index.value.p && (*ret)->differed
+               ? c->hooks->reconcile_index_read(c, rq, q, ret)
+               : r;
 }
 
 /* ---- short reads ---- */
@@ -250,7 +253,7 @@ static void co_fn read_beside(void *arg, unsigned i)
 
 unsigned coordinator_reads_at_once(coordinator *c, env *e)
 {
-    return c->workers[e->worker].ring->n_endpoints > 1 ? READS_AT_ONCE : 1;
+    return current_ring(c, e)->n_endpoints > 1 ? READS_AT_ONCE : 1;
 }
 
 int co_fn coordinate_reads(coordinator *c, request *rq, const read_request *q, unsigned n,

@@ -10,9 +10,12 @@
  * consistency level asks for. If a replica cannot be repaired (its disk is full, or it has just
  * died), the read starts again without it. */
 #include "base/must.h"
+#include "coordinator/cluster/versions.h"
+#include "coordinator/read/read.h"
 #include "coordinator/read/speculation.h"
 #include "coordinator/replicas/gather.h"
 #include "coordinator/replicas/replica.h"
+#include "coordinator/request/stats.h"
 #include "model/read/repair.h"
 #include "runtime/trace.h"
 
@@ -332,24 +335,19 @@ static int co_fn reading_repair(reading *x, const read_result *merged)
     return r;
 }
 
-uint64_t coordinator_blocking_repairs(const coordinator *c)
-{
-    return atomic_load_explicit(&c->blocking_repairs, memory_order_relaxed);
-}
-
 /* read_repair = 'NONE': writes of one statement stay whole, for nothing is written back. */
 static bool repairs(const reading *x)
 {
     if (x->q->command->index.value.p) /* rows that differ are read anew by their keys */
         return false;
-    const schema *s = x->c->workers[x->rq->env->worker].schema;
+    const schema *s = current_schema(x->c, x->rq->env);
     const table *t = schema_table_by_id(s, &x->q->command->table);
     return !t || strcasecmp(t->options.read_repair, "NONE");
 }
 
 static int co_fn reading_reconcile(reading *x, read_result **ret)
 {
-    atomic_fetch_add_explicit(&x->c->blocking_repairs, 1, memory_order_relaxed);
+    request_stats_count_read_repair(x->c);
     TRACE(x->rq, "Digest mismatch: initiating read repair");
     int r = fetch_data(x);
     if (r < 0)
@@ -427,15 +425,15 @@ int co_fn read_replicated(coordinator *c, request *rq, const replicated_read *q,
 {
     reading *x = arena_alloc(rq->arena, sizeof *x);
     *x = (reading){.c = c, .rq = rq, .q = q};
-    int64_t timeout = q->command->key.p ? c->read_timeout_us : c->range_timeout_us;
+    int64_t timeout = q->command->key.p ? c->timeouts.read_us : c->timeouts.range_us;
     x->order = arena_array(rq->arena, uint16_t, q->plan.n);
     x->n_order = plan_read_order(&q->plan, x->order);
     int64_t deadline = coordinator_deadline(rq, timeout);
     gather *before = NULL;
     int code;
     do {
-        proximity_sort(&c->workers[rq->env->worker].proximity, q->plan.ring, env_mono_us(rq->env),
-                       x->order, x->n_order);
+        proximity_sort(current_proximity(c, rq->env), q->plan.ring, env_mono_us(rq->env), x->order,
+                       x->n_order);
         x->replies = open_gather(x, deadline);
         gather_leave(before); /* only now: it may hold the last reference to the plan's ring */
         before = x->replies;

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "base/alloc.h"
+#include "coordinator/cluster/versions.h"
 #include "model/schema/retry_policy.h"
 
 enum { RENEW_US = 1000000, FADE_US = 60000000 };
@@ -15,6 +16,12 @@ typedef struct read_pace {
     int64_t renew_us, fade_us;
     estimated_histogram took_us; /* halved now and then, so that the latest count most */
 } read_pace;
+
+typedef struct speculation {
+    pthread_mutex_t lock;
+    map retries; /* under the lock */
+    map paces[]; /* by worker */
+} speculation;
 
 static void pace_fade(read_pace *p)
 {
@@ -35,31 +42,31 @@ static void pace_renew(read_pace *p, const schema *s, int64_t now)
     p->fade_us = now + FADE_US;
 }
 
-static read_pace *pace_of(coordinator_worker *w, const uuid *table)
+static read_pace *pace_of(coordinator *c, const env *e, const uuid *table)
 {
-    read_pace *p = map_get(&w->paces, bytes_of(table->b, sizeof table->b));
+    map *paces = &c->speculation->paces[e->worker];
+    read_pace *p = map_get(paces, bytes_of(table->b, sizeof table->b));
     if (p)
         return p;
     p = xzalloc(sizeof *p);
     p->table = *table;
     p->wait_us = INT64_MAX;
-    map_put(&w->paces, bytes_of(p->table.b, sizeof p->table.b), p);
+    map_put(paces, bytes_of(p->table.b, sizeof p->table.b), p);
     return p;
 }
 
 int64_t speculation_wait_us(coordinator *c, env *e, const uuid *table, int64_t lost_us)
 {
-    coordinator_worker *w = &c->workers[e->worker];
-    read_pace *p = pace_of(w, table);
+    read_pace *p = pace_of(c, e, table);
     int64_t now = env_mono_us(e);
     if (now >= p->renew_us)
-        pace_renew(p, w->schema, now);
+        pace_renew(p, current_schema(c, e), now);
     return p->wait_us < lost_us ? p->wait_us : lost_us;
 }
 
 void speculation_heard(coordinator *c, env *e, const uuid *table, int64_t us)
 {
-    read_pace *p = pace_of(&c->workers[e->worker], table);
+    read_pace *p = pace_of(c, e, table);
     estimated_histogram_add(&p->took_us, us > 0 ? (uint64_t)us : 1);
 }
 
@@ -72,23 +79,23 @@ typedef struct retry_count {
 
 void speculation_count(coordinator *c, const uuid *table)
 {
-    pthread_mutex_lock(&c->lock);
-    retry_count *x = map_get(&c->retries, bytes_of(table->b, sizeof table->b));
+    pthread_mutex_lock(&c->speculation->lock);
+    retry_count *x = map_get(&c->speculation->retries, bytes_of(table->b, sizeof table->b));
     if (!x) {
         x = xzalloc(sizeof *x);
         x->table = *table;
-        map_put(&c->retries, bytes_of(x->table.b, sizeof x->table.b), x);
+        map_put(&c->speculation->retries, bytes_of(x->table.b, sizeof x->table.b), x);
     }
     x->n++;
-    pthread_mutex_unlock(&c->lock);
+    pthread_mutex_unlock(&c->speculation->lock);
 }
 
 uint64_t coordinator_speculative_retries(coordinator *c, const uuid *table)
 {
-    pthread_mutex_lock(&c->lock);
-    const retry_count *x = map_get(&c->retries, bytes_of(table->b, sizeof table->b));
+    pthread_mutex_lock(&c->speculation->lock);
+    const retry_count *x = map_get(&c->speculation->retries, bytes_of(table->b, sizeof table->b));
     uint64_t n = x ? x->n : 0;
-    pthread_mutex_unlock(&c->lock);
+    pthread_mutex_unlock(&c->speculation->lock);
     return n;
 }
 
@@ -102,18 +109,35 @@ static void forget_dropped(map *m, const schema *now)
             free(map_del(m, s->key));
 }
 
-void speculation_follow(coordinator *c, coordinator_worker *w)
+void speculation_forget_dropped(coordinator *c, const env *e)
 {
-    forget_dropped(&w->paces, w->schema);
-    pthread_mutex_lock(&c->lock);
-    forget_dropped(&c->retries, w->schema);
-    pthread_mutex_unlock(&c->lock);
+    forget_dropped(&c->speculation->paces[e->worker], current_schema(c, e));
+    pthread_mutex_lock(&c->speculation->lock);
+    forget_dropped(&c->speculation->retries, current_schema(c, e));
+    pthread_mutex_unlock(&c->speculation->lock);
 }
 
-void speculation_done(map *of)
+static void free_all(map *of)
 {
     const map_slot *s;
     for (size_t i = 0; (s = map_next(of, &i));)
         free(s->value);
     map_done(of);
+}
+
+speculation *speculation_new(const env *home)
+{
+    speculation *s = xzalloc_apart(sizeof *s + home->workers * sizeof *s->paces);
+    pthread_mutex_init(&s->lock, NULL);
+    return s;
+}
+
+speculation *speculation_free(speculation *s, const env *home)
+{
+    for (unsigned i = 0; i < home->workers; i++)
+        free_all(&s->paces[i]);
+    free_all(&s->retries);
+    pthread_mutex_destroy(&s->lock);
+    free(s);
+    return NULL;
 }

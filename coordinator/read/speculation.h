@@ -14,6 +14,8 @@ int64_t speculation_wait_us(coordinator *c, env *e, const uuid *table, int64_t l
 void speculation_heard(coordinator *c, env *e, const uuid *table, int64_t us);
 /* One more was asked. */
 void speculation_count(coordinator *c, const uuid *table);
-/* Another schema holds on this worker: forgets tables that are gone. */
-void speculation_follow(coordinator *c, coordinator_worker *w);
-void speculation_done(map *of); /* paces or retries */
+/* After a schema change, on each worker. */
+void speculation_forget_dropped(coordinator *c, const env *e);
+
+struct speculation *speculation_new(const env *home);
+struct speculation *speculation_free(struct speculation *s, const env *home); /* returns NULL */

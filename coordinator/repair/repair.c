@@ -318,7 +318,7 @@ int repair_begin(coordinator *c, const repair_request *q, unsigned *ret_number, 
 {
     repairs *all = c->repairs;
     *ret_number = 0;
-    if (!all || all->stopping)
+    if (all->stopping)
         return err_set(err, ERR_CANCELLED, "This node is stopping");
     repair_job *j = xzalloc(sizeof *j);
     j->all = all;
@@ -350,8 +350,7 @@ unsigned repair_list(coordinator *c, arena *a, repair_status *const **ret)
 {
     repair_status **found = NULL;
     unsigned n = 0;
-    for (list *l = c->repairs ? c->repairs->jobs.next : NULL; l && l != &c->repairs->jobs;
-         l = l->next) {
+    for (list *l = c->repairs->jobs.next; l != &c->repairs->jobs; l = l->next) {
         found = arena_grow(a, found, n, sizeof *found);
         found[n++] = &job_of(l)->status;
     }
@@ -361,8 +360,7 @@ unsigned repair_list(coordinator *c, arena *a, repair_status *const **ret)
 
 int repair_find(coordinator *c, unsigned number, repair_status *ret, err_info *err)
 {
-    for (list *l = c->repairs ? c->repairs->jobs.next : NULL; l && l != &c->repairs->jobs;
-         l = l->next)
+    for (list *l = c->repairs->jobs.next; l != &c->repairs->jobs; l = l->next)
         if (job_of(l)->status.number == number) {
             *ret = job_of(l)->status;
             return 0;
@@ -372,14 +370,13 @@ int repair_find(coordinator *c, unsigned number, repair_status *ret, err_info *e
 
 const table *repair_automatic_table(coordinator *c)
 {
-    return c->repairs ? c->repairs->automatic : NULL;
+    return c->repairs->automatic;
 }
 
 unsigned repair_cancel(coordinator *c, const uuid *id)
 {
     unsigned n = 0;
-    for (list *l = c->repairs ? c->repairs->jobs.next : NULL; l && l != &c->repairs->jobs;
-         l = l->next) {
+    for (list *l = c->repairs->jobs.next; l != &c->repairs->jobs; l = l->next) {
         repair_job *j = job_of(l);
         if (j->status.state != REPAIR_RUNNING || (id && !uuid_eq(*id, j->status.id)))
             continue;
@@ -391,13 +388,29 @@ unsigned repair_cancel(coordinator *c, const uuid *id)
 
 /* ---- all of them ---- */
 
-void repairs_start(coordinator *c)
+repairs *repairs_new(coordinator *c, const auto_repair_options *o)
 {
-    repairs *all = c->repairs = xzalloc(sizeof *all);
+    repairs *all = xzalloc(sizeof *all);
     all->c = c;
+    if (o)
+        all->options = *o;
+    all->stopping = true;
     list_init(&all->jobs);
     co_event_init(&all->ended);
     co_event_init(&all->wake);
+    return all;
+}
+
+repairs *repairs_free(repairs *all)
+{
+    free(all);
+    return NULL;
+}
+
+void repairs_start(coordinator *c)
+{
+    repairs *all = c->repairs;
+    all->stopping = false;
     all->running++;
     env_spawn(c->home, repair_by_itself, all);
 }
@@ -405,15 +418,11 @@ void repairs_start(coordinator *c)
 void co_fn repairs_stop(coordinator *c)
 {
     repairs *all = c->repairs;
-    if (!all)
-        return;
     all->stopping = true;
     repair_cancel(c, NULL);
     co_signal(c->home, &all->wake);
     while (all->running)
         co_wait(c->home, &all->ended, NO_DEADLINE);
-    c->repairs = NULL;
     while (all->jobs.next != &all->jobs)
         job_free(job_of(all->jobs.next));
-    free(all);
 }

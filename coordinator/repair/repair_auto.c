@@ -24,7 +24,7 @@ typedef struct auto_round {
 /* A repair takes its time, and may have to be tried again: it begins early. */
 static int64_t interval_of(const auto_round *x)
 {
-    int64_t most = x->all->c->auto_repair->interval_us;
+    int64_t most = x->all->options.interval_us;
     int64_t half_us = (int64_t)x->table->options.gc_grace_s * 500000;
     return (half_us && half_us < most ? half_us : most) / 4 * 3;
 }
@@ -59,7 +59,7 @@ static void co_fn repair_session_now(auto_round *x, const repair_session *s)
     repair_sums sums = {0};
     repair_part like = {.table = x->table,
                         .ring = x->ring,
-                        .rest_times = c->auto_repair->rest_times,
+                        .rest_times = x->all->options.rest_times,
                         .stop = &x->all->stopping};
     x->all->automatic = x->table;
     int r = s->down ? err_set(&why, ERR_UNAVAILABLE, "/%s is down", s->down)
@@ -127,7 +127,7 @@ static void co_fn look_at_all(auto_round *x)
 void co_fn repair_by_itself(void *arg)
 {
     repairs *all = arg;
-    const auto_repair_options *o = all->c->auto_repair;
+    const auto_repair_options *o = &all->options;
     env *e = all->c->home;
     int64_t said_us = 0, until = env_mono_us(e) + o->delay_us;
     while (!all->stopping) {

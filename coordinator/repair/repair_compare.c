@@ -1,6 +1,7 @@
 /* repair_compare.c: see repair_compare.h. */
 #include "coordinator/repair/repair_compare.h"
 
+#include "coordinator/cluster/versions.h"
 #include "coordinator/replicas/gather.h"
 #include "storage/maintenance/digest.h"
 
@@ -276,7 +277,7 @@ int co_fn repair_digest(void *arg, request *rq, const message *q, buf *reply)
     int r = merkle_tree_decode(q->body, rq->arena, &asked, rq->err);
     if (r == 0 && asked.partitioner != c->info->partitioner)
         r = err_set(rq->err, ERR_PROTOCOL, "digests of another partitioner");
-    if (r == 0 && !schema_table_by_id(c->workers[rq->env->worker].schema, &asked.table))
+    if (r == 0 && !schema_table_by_id(current_schema(c, rq->env), &asked.table))
         r = err_set(rq->err, ERR_NOT_FOUND, "this node does not know the table");
     if (r == 0)
         r = storage_digest(c->storage, rq, &asked, &own);

@@ -54,6 +54,10 @@ int co_fn repair_compare(coordinator *c, const repair_part *p, repair_sums *sums
 int co_fn repair_table(coordinator *c, const repair_part *like, const repair_session *s,
                        repair_sums *sums, err_info *err);
 
+/* The handler of REPAIR_DIGEST. Any worker. */
+struct message;
+int co_fn repair_digest(void *arg, request *rq, const struct message *q, buf *reply);
+
 /* For the operator; the caller frees it. */
 char *view_sums_text(const view_sums *sums, const table *view, bool preview);
 uint64_t view_sums_differences(const view_sums *sums);

@@ -5,14 +5,15 @@
 
 typedef struct repairs {
     coordinator *c;
+    auto_repair_options options;
     unsigned last_number, n_jobs, running; /* coroutines */
     list jobs;                             /* oldest first */
-    bool stopping;
-    const table *automatic; /* being repaired without a command, or NULL */
-    uint64_t epoch;         /* of the ring, when automatic repair last looked */
-    int64_t views_due_us;   /* views are due unless repaired since: the start, or a ring change */
-    co_event ended;         /* a coroutine has */
-    co_event wake;          /* of what goes on by itself */
+    bool stopping;                         /* also before repairs_start */
+    const table *automatic;                /* being repaired without a command, or NULL */
+    uint64_t epoch;                        /* of the ring, when automatic repair last looked */
+    int64_t views_due_us; /* views are due unless repaired since: the start, or a ring change */
+    co_event ended;       /* a coroutine has */
+    co_event wake;        /* of what goes on by itself */
 } repairs;
 
 /* A command that somebody gave. */
@@ -37,6 +38,8 @@ typedef struct repair_job {
     err_info why; /* the first failure */
 } repair_job;
 
+repairs *repairs_new(coordinator *c, const auto_repair_options *o); /* o may be NULL */
+repairs *repairs_free(repairs *all);                                /* returns NULL */
 void repairs_start(coordinator *c);
 void co_fn repairs_stop(coordinator *c); /* a second time: does nothing */
 

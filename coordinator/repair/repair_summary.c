@@ -17,6 +17,13 @@ typedef struct cached_summary {
     repair_summary summary;
 } cached_summary;
 
+typedef struct repair_summaries {
+    pthread_mutex_t lock; /* guards the rest */
+    map by_table;
+    token_ring *placed; /* the tokens that they hold for; a reference */
+    uint64_t changes;   /* of system.ilion_repairs */
+} repair_summaries;
+
 static uint64_t replication_hash(const keyspace *ks)
 {
     uint64_t h = 0;
@@ -27,7 +34,7 @@ static uint64_t replication_hash(const keyspace *ks)
     return h;
 }
 
-void repair_summaries_clear(repair_summaries *all)
+static void repair_summaries_clear(repair_summaries *all)
 {
     const map_slot *s;
     for (size_t i = 0; (s = map_next(&all->by_table, &i));)
@@ -38,33 +45,53 @@ void repair_summaries_clear(repair_summaries *all)
         all->placed = token_ring_unref(all->placed);
 }
 
+repair_summaries *repair_summaries_new(void)
+{
+    repair_summaries *all = xzalloc(sizeof *all);
+    pthread_mutex_init(&all->lock, NULL);
+    return all;
+}
+
+repair_summaries *repair_summaries_free(repair_summaries *all)
+{
+    repair_summaries_clear(all);
+    pthread_mutex_destroy(&all->lock);
+    free(all);
+    return NULL;
+}
+
 void repair_summaries_forget(coordinator *c, const uuid *table)
 {
-    pthread_mutex_lock(&c->lock);
-    c->repaired.changes++;
-    free(map_del(&c->repaired.by_table, uuid_bytes(table)));
-    pthread_mutex_unlock(&c->lock);
+    repair_summaries *all = c->repair_summaries;
+    pthread_mutex_lock(&all->lock);
+    all->changes++;
+    free(map_del(&all->by_table, uuid_bytes(table)));
+    pthread_mutex_unlock(&all->lock);
 }
 
 /* Fills in x->summary, or returns false. */
 static bool cache_get(coordinator *c, const ring *r, cached_summary *x, uint64_t *ret_changes)
 {
-    pthread_mutex_lock(&c->lock);
-    const cached_summary *old = map_get(&c->repaired.by_table, uuid_bytes(&x->table));
-    bool found = old && old->replication == x->replication && c->repaired.placed == r->placed;
+    repair_summaries *all = c->repair_summaries;
+    pthread_mutex_lock(&all->lock);
+    const cached_summary *old = map_get(&all->by_table, uuid_bytes(&x->table));
+    bool found = old && old->replication == x->replication && all->placed == r->placed;
     if (found)
         x->summary = old->summary;
-    *ret_changes = c->repaired.changes;
-    pthread_mutex_unlock(&c->lock);
+    *ret_changes = all->changes;
+    pthread_mutex_unlock(&all->lock);
     return found;
 }
 
 /* Unless records were written while it was computed. */
 static void cache_put(coordinator *c, const ring *r, const cached_summary *x, uint64_t changes)
 {
-    repair_summaries *all = &c->repaired;
-    pthread_mutex_lock(&c->lock);
-    bool mostly_dropped = all->by_table.n > 2 * (size_t)c->newest->n_tables;
+    schema *newest = coordinator_newest_schema(c);
+    size_t n_tables = newest->n_tables;
+    schema_unref(newest);
+    repair_summaries *all = c->repair_summaries;
+    pthread_mutex_lock(&all->lock);
+    bool mostly_dropped = all->by_table.n > 2 * n_tables;
     if (all->placed != r->placed || mostly_dropped) {
         repair_summaries_clear(all);
         all->placed = token_ring_ref(r->placed);
@@ -74,7 +101,7 @@ static void cache_put(coordinator *c, const ring *r, const cached_summary *x, ui
         *copy = *x;
         free(map_put(&all->by_table, uuid_bytes(&copy->table), copy));
     }
-    pthread_mutex_unlock(&c->lock);
+    pthread_mutex_unlock(&all->lock);
 }
 
 static int co_fn compute(coordinator *c, request *rq, const table *t, const ring *r,

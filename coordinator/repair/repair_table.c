@@ -1,5 +1,5 @@
 /* The ranges of a session, one after the other. See repair_compare.h. */
-#include "coordinator/index/index_waiting.h"
+#include "coordinator/derived/build_queue.h"
 #include "coordinator/repair/repair_compare.h"
 #include "coordinator/repair/repair_view.h"
 #include "coordinator/repair/repaired.h"
@@ -93,8 +93,8 @@ static const char *why_not_compare(coordinator *c, const repair_part *p, const r
 {
     if (!s->whole || p->pull)
         return "the repair leaves out replicas";
-    return index_waiting_is_followed(c, &p->table->id) ? NULL
-                                                       : "the build of the view has not begun";
+    return build_queue_writes_enabled(c, &p->table->id) ? NULL
+                                                        : "the build of the view has not begun";
 }
 
 /* 1: not all rows were compared. */

@@ -31,8 +31,12 @@ typedef struct repaired_news {
     int64_t at_us;
 } repaired_news;
 void co_fn repaired_note(coordinator *c, request *rq, const repaired_news *x);
+/* The handler of REPAIRED. */
+struct message;
+int co_fn repaired_take(void *arg, request *rq, const struct message *q, buf *reply);
 
 /* ---- repair_summary.c ---- */
 /* The table's records have changed. Any thread. */
 void repair_summaries_forget(coordinator *c, const uuid *table);
-void repair_summaries_clear(repair_summaries *all);
+struct repair_summaries *repair_summaries_new(void);
+struct repair_summaries *repair_summaries_free(struct repair_summaries *all); /* returns NULL */

@@ -1,8 +1,11 @@
 #include "coordinator/replicas/gather.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 
+#include "base/alloc.h"
 #include "base/must.h"
+#include "coordinator/cluster/versions.h"
 #include "coordinator/replicas/replica.h"
 #include "runtime/trace.h"
 
@@ -11,6 +14,49 @@ enum {
     AGAIN_US = 100000,
     PATIENCE = 10 /* with who is to pass a question on: this part of the time that there is */
 };
+
+/* One for each worker. */
+typedef struct gathers {
+    unsigned open;
+    co_event none_open;
+} __attribute__((aligned(64))) gathers;
+
+gathers *gathers_new(const env *home)
+{
+    gathers *all = xzalloc_apart(home->workers * sizeof *all);
+    for (unsigned i = 0; i < home->workers; i++)
+        co_event_init(&all[i].none_open);
+    return all;
+}
+
+gathers *gathers_free(gathers *all, const env *home)
+{
+    for (unsigned i = 0; i < home->workers; i++)
+        must(!all[i].open);
+    free(all);
+    return NULL;
+}
+
+unsigned gathers_open(const coordinator *c, const env *e)
+{
+    return c->gathers[e->worker].open;
+}
+
+static void co_fn drain_worker(void *arg)
+{
+    coordinator *c = arg;
+    env *e = env_here();
+    while (gathers_open(c, e))
+        co_wait(e, &c->gathers[e->worker].none_open, NO_DEADLINE);
+}
+
+void co_fn gathers_drain(coordinator *c)
+{
+    for (unsigned i = 0; i < c->home->workers; i++)
+        env_call(c->home, c->home->peers[i], drain_worker, c);
+}
+
+/* ---- one gather ---- */
 
 gather *gather_new(coordinator *c, const request *rq, ring *r, int64_t deadline)
 {
@@ -29,21 +75,21 @@ gather *gather_new(coordinator *c, const request *rq, ring *r, int64_t deadline)
     request_arena_init(rq, &g->here, 4096);
     account_ref(rq->account);
     g->memory = memory;
-    c->workers[g->env->worker].gathers++;
+    c->gathers[g->env->worker].open++;
     return g;
 }
 
 static void gather_free(gather *g)
 {
-    coordinator_worker *w = &g->c->workers[g->env->worker];
+    gathers *w = &g->c->gathers[g->env->worker];
     if (g->settled)
         g->settled(g);
     arena memory = g->memory; /* the gather lies in it */
     ring_unref(g->ring);
     trace_unref(g->trace);
     arena_done(&g->here);
-    if (--w->gathers == 0)
-        co_signal(g->env, &w->gathered);
+    if (--w->open == 0)
+        co_signal(g->env, &w->none_open);
     g->magic = 0;
     arena_done(&memory);
     account_unref(memory.account);
@@ -84,7 +130,7 @@ static reply_state state_after(const gather *g, int code)
 void gather_time(const gather_reply *r)
 {
     const gather *g = r->of;
-    proximity_heard(&g->c->workers[g->env->worker].proximity, g->ring, r->endpoint,
+    proximity_heard(current_proximity(g->c, g->env), g->ring, r->endpoint,
                     env_mono_us(g->env) - r->asked_us);
 }
 
@@ -217,7 +263,7 @@ void gather_ask(gather *g, uint16_t endpoint, verb v, bytes question)
 
 static bool passes_on(const gather *g, uint16_t endpoint)
 {
-    const proximity *p = &g->c->workers[g->env->worker].proximity;
+    const proximity *p = current_proximity(g->c, g->env);
     return messaging_speaks(g->c->messaging, g->env, address_of(g, endpoint),
                             INTERNODE_VERSION_FORWARD) &&
            !proximity_is_silent(p, g->ring, endpoint);

@@ -89,3 +89,10 @@ void gather_tell_failed(const gather *g, request *rq);
 int gather_explain(const gather *g, err_info *err);
 /* The asker has what it needs; nothing of the gather may be used by it any more. NULL is fine. */
 void gather_leave(gather *g);
+
+/* ---- all gathers of the node ---- */
+struct gathers *gathers_new(const env *home);
+struct gathers *gathers_free(struct gathers *all, const env *home); /* none may be open */
+unsigned gathers_open(const coordinator *c, const env *e);          /* on that worker */
+/* Waits until no worker has an open gather. Worker 0. */
+void co_fn gathers_drain(coordinator *c);

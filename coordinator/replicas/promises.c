@@ -2,6 +2,7 @@
  * what it hears of decisions, in any order, merges with what it has. */
 #include "coordinator/replicas/promises.h"
 
+#include "coordinator/cluster/versions.h"
 #include "coordinator/replicas/key_lock.h"
 #include "coordinator/replicas/replica.h"
 #include "coordinator/replicas/uncommitted.h"
@@ -157,7 +158,7 @@ static int co_fn agree_locked(inquiry *x, verb v)
 {
     key_stripe *held;
     uint64_t hash = key_lock_hash(&x->body.table, x->body.key);
-    if (key_lock_take(x->c->promises, x->rq->env, hash, x->rq->deadline, &held) < 0)
+    if (key_lock_take(x->c->promise_locks, x->rq->env, hash, x->rq->deadline, &held) < 0)
         return err_set(x->rq->err, ERR_TIMEOUT, "others hold the promises of this partition");
     int r = v == VERB_PAXOS_PROPOSE ? accept(x) : promise(x);
     key_lock_give(x->rq->env, held);
@@ -183,7 +184,7 @@ static int co_fn read_asked(inquiry *x, buf *out)
 static int check_replica(const inquiry *x)
 {
     uint8_t room[TOKEN_FIXED_MAX];
-    ring *r = x->c->workers[x->rq->env->worker].ring;
+    ring *r = current_ring(x->c, x->rq->env);
     replica_plan p = {.ring = r, .cl = CL_ANY, .writes = true};
     int code = keyspace_replication(x->table->in, &p.replication, x->rq->err);
     if (code == 0)
@@ -253,7 +254,7 @@ static void note_row(coordinator *c, request *rq, const table *t, bytes key, con
 
 void paxos_note(coordinator *c, request *rq, const mutation *const *ms, size_t n)
 {
-    const table *t = paxos_table(c->workers[rq->env->worker].schema);
+    const table *t = paxos_table(current_schema(c, rq->env));
     for (size_t i = 0; i < n; i++)
         for (uint32_t k = 0; uuid_eq(ms[i]->table, t->id) && k < ms[i]->n_rows; k++)
             note_row(c, rq, t, ms[i]->key, &ms[i]->rows[k]);
@@ -285,7 +286,7 @@ static void recall_end(recall_place *at, const read_result *page)
 /* 1: there is more. */
 static int co_fn recall_page(coordinator *c, request *rq, recall_place *at)
 {
-    const table *t = paxos_table(c->workers[rq->env->worker].schema);
+    const table *t = paxos_table(current_schema(c, rq->env));
     read_result *page;
     read_command cmd = {.table = t->id,
                         .partitioner = c->info->partitioner,

@@ -1,16 +1,34 @@
 #include "coordinator/replicas/replica.h"
 
+#include <stdlib.h>
+
+#include "base/alloc.h"
 #include "base/must.h"
-#include "coordinator/index/indexes.h"
-#include "coordinator/replicas/gather.h"
+#include "coordinator/cluster/versions.h"
+#include "coordinator/hooks.h"
 #include "coordinator/replicas/promises.h"
 #include "coordinator/replicas/samples.h"
 #include "coordinator/replicas/truncations.h"
 #include "coordinator/replicas/uncommitted.h"
-#include "coordinator/view/views.h"
 #include "runtime/trace.h"
 
 enum { LOOK_US = 1000 };
+
+typedef struct replica_worker {
+    /* Computed from the worker's schema. */
+    bool all_logged; /* every keyspace uses the commit log and accepts writes */
+    bool has_indexes, has_views;
+    unsigned schemas_seen;
+    /* For replica_wait_for_writes. */
+    unsigned epoch;     /* of the writes that begin now: 0 or 1 */
+    unsigned writes[2]; /* running, by epoch */
+} __attribute__((aligned(64))) replica_worker;
+
+typedef struct replica {
+    const char *fail_writes_keyspace;
+    atomic_bool withheld; /* coordinator_withhold */
+    replica_worker workers[];
+} replica;
 
 /* ---- writing ---- */
 
@@ -23,7 +41,8 @@ static const keyspace *keyspace_of(const schema *s, const mutation *m)
 static int check_refused(coordinator *c, const schema *s, const mutation *m, err_info *err)
 {
     const keyspace *ks = keyspace_of(s, m);
-    return c->fail_writes_keyspace && ks && !strcmp(ks->name, c->fail_writes_keyspace)
+    const char *failing = c->replica->fail_writes_keyspace;
+    return failing && ks && !strcmp(ks->name, failing)
                ? err_set(err, ERR_WRITE_FAILURE, "Testing write failures")
                : 0;
 }
@@ -32,7 +51,7 @@ static int check_refused(coordinator *c, const schema *s, const mutation *m, err
  * failure leaves nothing behind. */
 static int co_fn apply_parted(coordinator *c, request *rq, const mutation *const *ms, size_t n)
 {
-    const schema *s = c->workers[rq->env->worker].schema;
+    const schema *s = current_schema(c, rq->env);
     const mutation **logged = arena_array(rq->arena, const mutation *, 2 * n);
     const mutation **others = logged + n;
     const keyspace *ks = NULL;
@@ -58,52 +77,52 @@ static int co_fn apply_parted(coordinator *c, request *rq, const mutation *const
 /* An index that is new since the write began may have been built without it: so, once more. */
 int co_fn replica_write(coordinator *c, request *rq, const mutation *const *ms, size_t n)
 {
-    const coordinator_worker *w = &c->workers[rq->env->worker];
-    unsigned schemas = w->n_schemas;
+    const replica_worker *w = &c->replica->workers[rq->env->worker];
+    unsigned schemas = w->schemas_seen;
     if (coordinator_is_sampled(c))
         samples_add_writes(c, ms, n);
     const mutation *const *all = ms;
     size_t n_all = n;
-    if (w->indexed)
-        indexes_join(c, rq, &all, &n_all);
+    if (w->has_indexes)
+        c->hooks->add_index_entries(c, rq, &all, &n_all);
     int r = w->all_logged ? storage_apply(c->storage, rq, all, n_all, WRITE_LOGGED)
                           : apply_parted(c, rq, all, n_all);
     if (r == 0 && uncommitted_exist(c))
         paxos_note(c, rq, ms, n);
-    return r == 0 && w->indexed && w->n_schemas != schemas ? replica_write(c, rq, ms, n) : r;
+    return r == 0 && w->has_indexes && w->schemas_seen != schemas ? replica_write(c, rq, ms, n) : r;
 }
 
 int co_fn replica_apply(coordinator *c, request *rq, const mutation *const *ms, size_t n)
 {
     must_be(c, COORDINATOR_MAGIC);
-    coordinator_worker *w = &c->workers[rq->env->worker];
-    unsigned turn = w->turn;
-    w->writes[turn]++;
-    int r = w->viewed ? views_write(c, rq, ms, n) : replica_write(c, rq, ms, n);
-    w->writes[turn]--;
+    replica_worker *w = &c->replica->workers[rq->env->worker];
+    unsigned epoch = w->epoch;
+    w->writes[epoch]++;
+    int r = w->has_views ? c->hooks->write_with_views(c, rq, ms, n) : replica_write(c, rq, ms, n);
+    w->writes[epoch]--;
     return r;
 }
 
 static void co_fn wait_for_writes(void *arg)
 {
-    coordinator_worker *w = arg;
-    unsigned turn = w->turn;
-    w->turn = !turn;
-    while (w->writes[turn])
+    replica_worker *w = arg;
+    unsigned epoch = w->epoch;
+    w->epoch = !epoch;
+    while (w->writes[epoch])
         env_sleep_us(env_here(), LOOK_US);
 }
 
 void co_fn replica_wait_for_writes(coordinator *c)
 {
     for (unsigned i = 0; i < c->home->workers; i++)
-        env_call(c->home, c->home->peers[i], wait_for_writes, &c->workers[i]);
+        env_call(c->home, c->home->peers[i], wait_for_writes, &c->replica->workers[i]);
 }
 
 /* ---- reading ---- */
 
 static void tell_failure(coordinator *c, const request *rq, const read_command *cmd, int r)
 {
-    const table *t = schema_table_by_id(c->workers[rq->env->worker].schema, &cmd->table);
+    const table *t = schema_table_by_id(current_schema(c, rq->env), &cmd->table);
     log_at(rq->env->log, r == ERR_READ_FAILURE ? LOG_ERROR : LOG_WARN,
            "A local read of %s.%s%s%s failed: %s", t ? t->keyspace : "?", t ? t->name : "?",
            rq->client ? " for /" : "", rq->client ? rq->client : "", rq->err->text);
@@ -111,7 +130,7 @@ static void tell_failure(coordinator *c, const request *rq, const read_command *
 
 static const char *table_name(coordinator *c, const request *rq, const uuid *id)
 {
-    const table *t = schema_table_by_id(c->workers[rq->env->worker].schema, id);
+    const table *t = schema_table_by_id(current_schema(c, rq->env), id);
     return t ? t->name : "?";
 }
 
@@ -119,7 +138,7 @@ static int co_fn read_by_index(coordinator *c, request *rq, const read_command *
                                read_result **ret)
 {
     int64_t start_ns = env_tick_ns(rq->env);
-    int r = indexes_read(c, rq, cmd, ret);
+    int r = c->hooks->read_by_index(c, rq, cmd, ret);
     if (r == 0)
         (*ret)->took_ns = env_tick_ns(rq->env) - start_ns;
     return r;
@@ -216,4 +235,73 @@ int co_fn replica_take_digest(void *arg, request *rq, const message *q, buf *rep
         digest_body_encode(digest, reply);
     }
     return r;
+}
+
+/* ---- admission ---- */
+
+static bool needs_rows(verb v)
+{
+    return v == VERB_READ || v == VERB_READ_DIGEST || v == VERB_READ_HASH || v == VERB_RANGE_READ ||
+           v == VERB_COUNTER_MUTATION || v == VERB_STREAM_READ || v == VERB_STREAM_ENTRIES ||
+           v == VERB_REPAIR_DIGEST || v == VERB_PAXOS_PREPARE || v == VERB_PAXOS_PROPOSE;
+}
+
+/* A coordinator that may work by an older ring (ring.h, barred) must not find enough replicas. */
+int replica_admit(void *arg, request *rq, const message *q)
+{
+    const coordinator *c = arg;
+    const ring *r = current_ring(c, rq->env);
+    bool of_rows = (q->verb >= VERB_MUTATION && q->verb <= VERB_COUNTER_MUTATION) ||
+                   q->verb == VERB_PAXOS_PREPARE || q->verb == VERB_PAXOS_PROPOSE;
+    for (unsigned i = 0; of_rows && i < r->n_barred; i++)
+        if (!strcmp(r->barred[i], q->peer))
+            return err_set(rq->err, ERR_BOOTSTRAPPING,
+                           "/%s has not heard yet who holds what in the ring", q->peer);
+    return needs_rows(q->verb) && replica_is_withheld(c)
+               ? err_set(rq->err, ERR_BOOTSTRAPPING, "this node has yet to get its rows again")
+               : 0;
+}
+
+bool replica_is_withheld(const coordinator *c)
+{
+    return atomic_load(&c->replica->withheld);
+}
+
+void coordinator_withhold(coordinator *c, bool on)
+{
+    atomic_store_explicit(&c->replica->withheld, on, memory_order_relaxed);
+}
+
+/* ---- life cycle ---- */
+
+static void inspect_schema(const replica *r, replica_worker *w, const schema *s)
+{
+    w->all_logged = !r->fail_writes_keyspace;
+    for (unsigned i = 0; i < s->n_keyspaces; i++)
+        w->all_logged &= s->keyspaces[i]->durable_writes;
+    w->has_indexes = false;
+    for (unsigned i = 0; i < s->n_tables && !w->has_indexes; i++)
+        w->has_indexes = s->tables[i]->n_indexes != 0;
+    w->has_views = s->n_views != 0;
+    w->schemas_seen++;
+}
+
+void replica_schema_changed(coordinator *c, const env *e)
+{
+    inspect_schema(c->replica, &c->replica->workers[e->worker], current_schema(c, e));
+}
+
+replica *replica_new(const env *home, const schema *first, const char *fail_writes_keyspace)
+{
+    replica *r = xzalloc_apart(sizeof *r + home->workers * sizeof *r->workers);
+    r->fail_writes_keyspace = fail_writes_keyspace;
+    for (unsigned i = 0; i < home->workers; i++)
+        inspect_schema(r, &r->workers[i], first);
+    return r;
+}
+
+replica *replica_free(replica *r)
+{
+    free(r);
+    return NULL;
 }

@@ -9,6 +9,11 @@
 #include "coordinator/internal.h"
 #include "gossip/messaging.h"
 
+struct replica *replica_new(const env *home, const schema *first, const char *fail_writes_keyspace);
+struct replica *replica_free(struct replica *r); /* returns NULL */
+/* After a schema change, on each worker. */
+void replica_schema_changed(coordinator *c, const env *e);
+
 /* All or nothing, through the commit log or, of keyspaces with durable_writes = false, past it. */
 int co_fn replica_apply(coordinator *c, request *rq, const mutation *const *ms, size_t n);
 /* The same past the materialized views (view/views.h), for what they write themselves. */
@@ -27,6 +32,11 @@ int co_fn replica_read_decided(coordinator *c, request *rq, const read_command *
 int co_fn replica_answer(coordinator *c, request *rq, const message *q, read_result **ret,
                          buf *reply);
 
+/* See coordinator_withhold. */
+bool replica_is_withheld(const coordinator *c);
+/* Runs before every handler (messaging_guard). ERR_BOOTSTRAPPING: the sender's ring is outdated, or
+ * this node does not have its rows yet. */
+int replica_admit(void *arg, request *rq, const message *q);
 /* Handlers of verbs. */
 int co_fn replica_take_mutations(void *arg, request *rq, const message *q, buf *reply);
 int co_fn replica_take_read(void *arg, request *rq, const message *q, buf *reply);

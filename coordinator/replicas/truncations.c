@@ -1,61 +1,90 @@
-/* truncations.c: see truncations.h. */
 #include "coordinator/replicas/truncations.h"
 
-/* c->lock is held. */
+#include <stdlib.h>
+
+#include "base/alloc.h"
+
+typedef struct truncated_table {
+    uuid id;
+    int64_t begun_us, since_us; /* the times of the last truncation that began, and that ended */
+    int64_t until_us;           /* it is enforced until then */
+} truncated_table;
+
+typedef struct truncations {
+    pthread_mutex_t lock;
+    vec(truncated_table) tables;
+} truncations;
+
+truncations *truncations_new(void)
+{
+    truncations *all = xzalloc(sizeof *all);
+    pthread_mutex_init(&all->lock, NULL);
+    return all;
+}
+
+truncations *truncations_free(truncations *all)
+{
+    vec_done(&all->tables);
+    pthread_mutex_destroy(&all->lock);
+    free(all);
+    return NULL;
+}
+
+/* The lock is held. */
 static truncated_table *truncation_of(coordinator *c, const uuid *table)
 {
-    for (size_t i = 0; i < c->truncated.n; i++)
-        if (uuid_eq(c->truncated.p[i].id, *table))
-            return &c->truncated.p[i];
+    for (size_t i = 0; i < c->truncations->tables.n; i++)
+        if (uuid_eq(c->truncations->tables.p[i].id, *table))
+            return &c->truncations->tables.p[i];
     return NULL;
 }
 
 int64_t truncations_since(coordinator *c, const uuid *table)
 {
-    pthread_mutex_lock(&c->lock);
+    pthread_mutex_lock(&c->truncations->lock);
     const truncated_table *t = truncation_of(c, table);
     int64_t since_us = t ? t->since_us : c->info->started_us;
-    pthread_mutex_unlock(&c->lock);
+    pthread_mutex_unlock(&c->truncations->lock);
     return since_us;
 }
 
 int64_t truncations_next(coordinator *c, env *e, const uuid *table)
 {
     int64_t now = env_now_us(e);
-    pthread_mutex_lock(&c->lock);
+    pthread_mutex_lock(&c->truncations->lock);
     const truncated_table *t = truncation_of(c, table);
     int64_t last = t ? t->begun_us : 0;
-    pthread_mutex_unlock(&c->lock);
+    pthread_mutex_unlock(&c->truncations->lock);
     return now > last ? now : last + 1;
 }
 
 void truncations_begin(coordinator *c, env *e, const uuid *table, int64_t time_us)
 {
-    pthread_mutex_lock(&c->lock);
+    pthread_mutex_lock(&c->truncations->lock);
     if (!truncation_of(c, table))
-        vec_push(&c->truncated, (truncated_table){*table, 0, c->info->started_us, 0});
+        vec_push(&c->truncations->tables, (truncated_table){*table, 0, c->info->started_us, 0});
     truncated_table *t = truncation_of(c, table);
     if (t->begun_us < time_us)
         t->begun_us = time_us;
-    t->until_us = env_mono_us(e) + 2 * c->truncate_timeout_us;
-    pthread_mutex_unlock(&c->lock);
+    t->until_us = env_mono_us(e) + 2 * c->timeouts.truncate_us;
+    pthread_mutex_unlock(&c->truncations->lock);
 }
 
 void truncations_end(coordinator *c, const uuid *table, int64_t time_us)
 {
-    pthread_mutex_lock(&c->lock);
+    pthread_mutex_lock(&c->truncations->lock);
     truncated_table *t = truncation_of(c, table);
     if (t->since_us < time_us)
         t->since_us = time_us;
-    pthread_mutex_unlock(&c->lock);
+    pthread_mutex_unlock(&c->truncations->lock);
 }
 
 int64_t truncations_insisted(coordinator *c, env *e, const uuid *table)
 {
-    pthread_mutex_lock(&c->lock);
+    pthread_mutex_lock(&c->truncations->lock);
     const truncated_table *t = truncation_of(c, table);
     int64_t since_us = t && t->until_us > env_mono_us(e) ? t->begun_us : 0;
-    pthread_mutex_unlock(&c->lock);
+    pthread_mutex_unlock(&c->truncations->lock);
     return since_us;
 }
 

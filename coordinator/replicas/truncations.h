@@ -17,6 +17,9 @@
 #include "coordinator/internal.h"
 #include "gossip/messaging.h"
 
+struct truncations *truncations_new(void);
+struct truncations *truncations_free(struct truncations *all); /* returns NULL */
+
 /* For a truncation that begins now: newer than the last. */
 int64_t truncations_next(coordinator *c, env *e, const uuid *table);
 /* Before this node's rows of the table go, and when they are gone. */

@@ -5,6 +5,8 @@
 
 #include "base/alloc.h"
 #include "base/must.h"
+#include "coordinator/cluster/versions.h"
+#include "coordinator/hooks.h"
 #include "model/paxos.h"
 #include "runtime/trace.h"
 
@@ -278,7 +280,7 @@ static void co_fn finish(const pending_list *x, const pending *p)
     rq.deadline = x->deadline;
     if (!claim(x->c->uncommitted, p->name))
         return;
-    x->c->finish_proposal(x->c, &rq, &p->proposal);
+    x->c->hooks->finish_proposal(x->c, &rq, &p->proposal);
     give_up(x->c->uncommitted, p->name);
 }
 
@@ -304,7 +306,7 @@ static void co_fn settle_one(void *arg, unsigned i)
 
 static void co_fn settle_all(pending_list *x)
 {
-    x->deadline = coordinator_deadline(x->rq, x->c->read_timeout_us);
+    x->deadline = coordinator_deadline(x->rq, x->c->timeouts.read_us);
     if (x->n)
         TRACE(x->rq, "Waiting for %u accepted proposals to be committed", x->n);
     env_each(x->rq->env, x->n, AT_ONCE, settle_one, x);
@@ -322,12 +324,12 @@ static int co_fn settle_listed(pending_list *x)
 /* Of those that whoever reads at this level need not see. */
 static void pass_over(pending_list *x, consistency cl)
 {
-    const coordinator_worker *w = &x->c->workers[x->rq->env->worker];
-    const char *dc = w->ring->endpoints[w->ring->local].dc;
+    const ring *r = current_ring(x->c, x->rq->env);
+    const char *dc = r->endpoints[r->local].dc;
     for (unsigned i = 0; i < x->n; i++) {
         const replication *rep;
         const open_proposal *p = &x->p[i].proposal;
-        const table *t = schema_table_by_id(w->schema, &p->table);
+        const table *t = schema_table_by_id(current_schema(x->c, x->rq->env), &p->table);
         consistency serial = ballot_is_local(p->ballot) ? CL_LOCAL_SERIAL : CL_SERIAL;
         x->p[i].passed_over =
             t && keyspace_replication(t->in, &rep, NULL) == 0 && !plan_meets(rep, cl, serial, dc);

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "coordinator/hints/hints.h"
+#include "coordinator/maintenance/auto_snapshot.h"
 
 static int co_fn drops_keep(drops *d, uuid id, const char *keyspace, const char *name,
                             err_info *err)

@@ -1,12 +1,9 @@
 /* history.c: the table history is stored in system.ilion_state, one row for each table id. */
+#include "coordinator/cluster/local_state.h"
+#include "coordinator/cluster/versions.h"
 #include "coordinator/schema/schema_internal.h"
 
 #define KEY_PREFIX "table "
-
-static const table *state_table(const coordinator *c)
-{
-    return schema_table(c->workers[c->home->worker].schema, "system", "ilion_state");
-}
 
 static bool is_record(const partition *p)
 {
@@ -19,16 +16,15 @@ int co_fn history_load(coordinator *c, request *rq)
     arena a;
     request own = *rq;
     read_result *all;
-    const table *t = state_table(c);
-    column_id value = table_column(t, BYTES_LIT("value"))->id;
-    read_command cmd = schema_read_command(c, rq, t);
+    read_command cmd = schema_read_command(c, rq, local_state_table(current_schema(c, c->home)));
     arena_init(&a, 16 << 10);
     own.arena = &a;
     int r = storage_read(c->storage, &own, &cmd, &all);
     for (uint32_t i = 0; r == 0 && i < all->n_partitions; i++) {
         const partition *p = &all->partitions[i];
-        const cell *x = is_record(p) ? row_find(p->rows[0], value) : NULL;
-        if (x && table_history_decode(x->value, &c->schema_sync->history, NULL) < 0)
+        const cell *x =
+            is_record(p) ? local_state_value(current_schema(c, c->home), p->rows[0]) : NULL;
+        if (x && table_history_decode(x->value, &c->schemas->history, NULL) < 0)
             log_warn(c->home->log, "Ignoring a malformed record of the table history");
     }
     arena_done(&a);
@@ -39,32 +35,30 @@ int co_fn history_load(coordinator *c, request *rq)
 void history_put(const coordinator *c, table_record r, arena *a, mutations *ret)
 {
     char id[UUID_TEXT];
-    row_builder b;
     buf value = {0};
     bytes key = bytes_str(arena_printf(a, KEY_PREFIX "%s", uuid_format(r.id, id)));
     table_record_encode(r, &value);
-    row_builder_init(&b, state_table(c), a, mutations_add(ret, a), &key,
-                     r.created_us + r.dropped_us);
-    row_builder_row(&b, NULL);
-    row_builder_set(&b, "value", arena_copy(a, buf_view(&value)));
+    *mutations_add(ret, a) =
+        local_state_mutation(current_schema(c, c->home), key, arena_copy(a, buf_view(&value)),
+                             r.created_us + r.dropped_us, a);
     buf_done(&value);
 }
 
 /* Such a record need not be stored: every start finds it again. */
 void history_follow(coordinator *c, const schema *s)
 {
-    table_history *h = &c->schema_sync->history;
+    table_history *h = &c->schemas->history;
     for (unsigned i = 0; i < s->n_tables; i++) {
         table_record r = table_history_get(h, &s->tables[i]->id);
         if (table_record_is_dropped(r))
             table_history_add(h, (table_record){r.id, r.dropped_us + 1, 0});
     }
-    if (h->newest_us > c->last_change_us)
-        c->last_change_us = h->newest_us;
+    if (h->newest_us > c->schemas->last_change_us)
+        c->schemas->last_change_us = h->newest_us;
 }
 
 int64_t coordinator_table_created_us(coordinator *c, const table *t)
 {
-    int64_t created_us = table_history_get(&c->schema_sync->history, &t->id).created_us;
+    int64_t created_us = table_history_get(&c->schemas->history, &t->id).created_us;
     return created_us ? created_us : t->written_us;
 }

@@ -3,7 +3,8 @@
 #include <stdlib.h>
 
 #include "base/must.h"
-#include "coordinator/index/indexes.h"
+#include "coordinator/cluster/versions.h"
+#include "coordinator/derived/derived.h"
 #include "coordinator/schema/drops.h"
 #include "coordinator/schema/schema_internal.h"
 
@@ -28,8 +29,8 @@ static void log_aside(void *arg, const char *why)
 static void note_changes(coordinator *c, const read_result *rows)
 {
     int64_t newest = read_result_newest(rows);
-    if (newest > c->last_change_us)
-        c->last_change_us = newest;
+    if (newest > c->schemas->last_change_us)
+        c->schemas->last_change_us = newest;
 }
 
 int co_fn schema_read_rows(coordinator *c, request *rq, const schema *s, const schema_part *part,
@@ -67,32 +68,20 @@ static int co_fn schema_load(coordinator *c, request *rq, const schema *from,
     int r = schema_read_rows(c, &own, from, part, &rows);
     if (r == 0)
         r = part ? schema_build_part(from, part, &rows, ret, rq->err)
-                 : schema_build(c->info->partitioner, &rows, c->virtuals, c->n_virtuals, ret,
-                                rq->err);
+                 : schema_build(c->info->partitioner, &rows, c->schemas->virtuals,
+                                c->schemas->n_virtuals, ret, rq->err);
     if (r == 0)
         history_follow(c, *ret);
     arena_done(&a);
     return r;
 }
 
-int co_fn coordinator_load_schema(coordinator *c, request *rq, schema **ret)
-{
-    schema *fixed = coordinator_schema(c, rq->env);
-    int r = history_load(c, rq);
-    if (r == 0)
-        r = schema_load(c, rq, fixed, NULL, ret);
-    schema_unref(fixed);
-    if (r == 0)
-        drops_revive(c, *ret);
-    return r;
-}
-
 uuid schema_state(const coordinator *c)
 {
     uint8_t both[32];
-    memcpy(both, c->workers[c->home->worker].schema->version.b, 16);
-    put_be64(both + 16, c->schema_sync->history.sum.a);
-    put_be64(both + 24, c->schema_sync->history.sum.b);
+    memcpy(both, current_schema(c, c->home)->version.b, 16);
+    put_be64(both + 16, c->schemas->history.sum.a);
+    put_be64(both + 24, c->schemas->history.sum.b);
     return uuid_name(bytes_of(both, sizeof both));
 }
 
@@ -120,7 +109,8 @@ static void set_indexes(coordinator *c, const table *t)
         storage_set_table(c->storage, &t->indexes[i].id, &o);
 }
 
-void coordinator_set_tables(coordinator *c, const schema *old, const schema *new)
+/* Gives storage the options of the tables that are new or altered. old may be NULL. */
+static void set_tables(coordinator *c, const schema *old, const schema *new)
 {
     for (unsigned i = 0; i < new->n_tables; i++) {
         const table *t = new->tables[i];
@@ -134,6 +124,23 @@ void coordinator_set_tables(coordinator *c, const schema *old, const schema *new
 
 /* ---- storing and publishing ---- */
 
+int co_fn schema_manager_load(coordinator *c, err_info *err)
+{
+    request *rq = REQUEST(c->home, NULL, err);
+    schema *fixed = coordinator_schema(c, c->home), *loaded;
+    int r = history_load(c, rq);
+    if (r == 0)
+        r = schema_load(c, rq, fixed, NULL, &loaded);
+    schema_unref(fixed);
+    if (r < 0)
+        return r;
+    drops_revive(c, loaded);
+    derived_before_publish(c, NULL, loaded);
+    versions_publish_schema(c, c->home, loaded);
+    set_tables(c, NULL, loaded);
+    return 0;
+}
+
 static int co_fn store(coordinator *c, request *rq, mutations all, const table_record *records,
                        size_t n)
 {
@@ -142,7 +149,7 @@ static int co_fn store(coordinator *c, request *rq, mutations all, const table_r
         history_put(c, records[i], rq->arena, &all);
     int r = storage_apply(c->storage, rq, mutations_list(&all, rq->arena), all.n, WRITE_URGENT);
     for (size_t i = 0; i < n && r == 0; i++)
-        table_history_add(&c->schema_sync->history, records[i]);
+        table_history_add(&c->schemas->history, records[i]);
     return r;
 }
 
@@ -151,7 +158,7 @@ static int co_fn store(coordinator *c, request *rq, mutations all, const table_r
 static int co_fn store_all(coordinator *c, request *rq, const mutations *rows, table_records *news)
 {
     enum { AT_ONCE = 1000 };
-    const schema *s = c->workers[c->home->worker].schema;
+    const schema *s = current_schema(c, c->home);
     size_t others = 0, done = 0;
     int r = 0;
     for (size_t i = 0; i < news->n; i++) {
@@ -170,12 +177,12 @@ static int co_fn store_all(coordinator *c, request *rq, const mutations *rows, t
 static int co_fn schema_renew(coordinator *c, request *rq, const mutations *rows,
                               table_records *news, schema **ret)
 {
-    const schema *old = c->workers[c->home->worker].schema;
+    const schema *old = current_schema(c, c->home);
     schema_part part;
-    bool behind = c->schema_behind;
+    bool behind = c->schemas->behind;
     bool one =
         !behind && schema_part_of(old, mutations_list(rows, rq->arena), rows->n, rq->arena, &part);
-    c->schema_behind = true;
+    c->schemas->behind = true;
     int r = store_all(c, rq, rows, news);
     if (r == 0)
         r = storage_sync(c->storage, rq->err);
@@ -185,7 +192,7 @@ static int co_fn schema_renew(coordinator *c, request *rq, const mutations *rows
         r = schema_load(c, rq, old, one ? &part : NULL, ret);
     if (r == ERR_CORRUPT && one)
         r = schema_load(c, rq, old, NULL, ret);
-    c->schema_behind = r < 0;
+    c->schemas->behind = r < 0;
     return r;
 }
 
@@ -196,10 +203,10 @@ static int co_fn publish(coordinator *c, request *rq, const schema *old, schema 
     int r = drops_begin(&gone, c, old, new, rq->err); /* the newest schema still names them */
     schema_ref(new);
     drops_revive(c, new);
-    indexes_expect(c, old, new);
-    coordinator_publish_schema(c, rq->env, new);
-    coordinator_set_tables(c, old, new);
-    indexes_follow(c, old, new);
+    derived_before_publish(c, old, new);
+    versions_publish_schema(c, rq->env, new);
+    set_tables(c, old, new);
+    derived_after_publish(c, old, new);
     storage_name_tables(c->storage);
     int dropped = drops_end(&gone, r == 0 ? rq->err : &why);
     schema_unref(new);
@@ -210,15 +217,15 @@ int co_fn schema_commit(coordinator *c, request *rq, const mutations *rows, cons
 {
     schema *old = coordinator_schema(c, rq->env), *new;
     table_records news = {0};
-    table_history_news(&c->schema_sync->history, h, &news);
+    table_history_news(&c->schemas->history, h, &news);
     int r = 0;
-    if (rows->n || news.n || c->schema_behind) {
+    if (rows->n || news.n || c->schemas->behind) {
         r = schema_renew(c, rq, rows, &news, &new);
         if (r == 0)
             r = publish(c, rq, old, new);
     }
     for (size_t i = 0; i < news.n && r == 0; i++)
-        if (table_record_is_dropped(table_history_get(&c->schema_sync->history, &news.p[i].id)) &&
+        if (table_record_is_dropped(table_history_get(&c->schemas->history, &news.p[i].id)) &&
             !schema_table_by_id(old, &news.p[i].id))
             drops_unknown(c, &news.p[i].id);
     vec_done(&news);
@@ -245,9 +252,9 @@ typedef struct change_call {
 static int64_t next_timestamp(coordinator *c, int64_t now_us)
 {
     enum { APART_US = 1000 };
-    if (now_us > c->last_change_us)
+    if (now_us > c->schemas->last_change_us)
         return now_us;
-    return c->last_change_us + 1 + (int64_t)(env_random(c->home) % APART_US);
+    return c->schemas->last_change_us + 1 + (int64_t)(env_random(c->home) % APART_US);
 }
 
 /* ret: the change, for the other nodes; it has no rows when there is nothing to send. */
@@ -260,10 +267,10 @@ static int co_fn change_locked(change_call *x, const schema_round *round, schema
     buf records = {0};
     schema *old = coordinator_schema(c, c->home);
     int64_t now = env_now_us(c->home);
-    if (round->newest_us > c->last_change_us)
-        c->last_change_us = round->newest_us;
-    c->last_change_us = next_timestamp(c, now);
-    schema_moment m = {old, c->last_change_us, now, (int32_t)(now / 1000000),
+    if (round->newest_us > c->schemas->last_change_us)
+        c->schemas->last_change_us = round->newest_us;
+    c->schemas->last_change_us = next_timestamp(c, now);
+    schema_moment m = {old, c->schemas->last_change_us, now, (int32_t)(now / 1000000),
                        schema_round_reach(round)};
     int r = x->change->decide(x->change->arg, &x->rq, &m, &ms);
     schema_body rows = {schema_state(c), mutations_list(&ms, a), ms.n};
@@ -292,11 +299,11 @@ static void co_fn change_at_home(void *arg)
     x->rq.env = c->home;
     x->rq.arena = &a;
     schema_round_begin(&round, c, &x->rq);
-    co_lock(c->home, &c->changing);
+    co_lock(c->home, &c->schemas->changing);
     x->result = schema_catch_up(c, &x->rq);
     if (x->result == 0)
         x->result = change_locked(x, &round, &change);
-    co_unlock(c->home, &c->changing);
+    co_unlock(c->home, &c->schemas->changing);
     if (x->result == 0 && change.rows.n) /* unlocked: the others may fetch this node's schema */
         schema_round_push(&round, &change);
     schema_round_end(&round);

@@ -8,7 +8,7 @@
  * Thread: worker 0, except for the handlers of verbs. Suspend: functions marked co_fn.
  */
 #pragma once
-#include "coordinator/internal.h"
+#include "coordinator/schema/schema_manager.h"
 #include "gossip/messaging.h"
 #include "model/schema/table_history.h"
 
@@ -29,12 +29,17 @@ typedef struct silent_peer {
     int64_t until_us;
 } silent_peer;
 
-struct schema_sync {
-    table_history history; /* `changing` */
-    co_mutex statements;   /* held during a round */
+typedef struct schema_manager {
+    const table_draft *virtuals;
+    unsigned n_virtuals;
+    co_mutex statements; /* held during a round */
     schema_lock lock;
     vec(silent_peer) silent;
-};
+    co_mutex changing;      /* guards the rest */
+    bool behind;            /* rows were written that the published schema may lack */
+    int64_t last_change_us; /* the newest timestamp in the schema */
+    table_history history;
+} schema_manager;
 
 /* ---- schema.c; `changing` is held ---- */
 /* Stores rows of system_schema and records of the table history in one step, and publishes the new

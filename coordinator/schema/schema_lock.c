@@ -21,7 +21,7 @@ static bool is_held(const coordinator *c, const schema_lock *l)
 /* First come, first served. */
 static bool co_fn acquire(coordinator *c, const char *peer, uint64_t ticket, int64_t deadline)
 {
-    schema_lock *l = &c->schema_sync->lock;
+    schema_lock *l = &c->schemas->lock;
     if (co_lock_until(c->home, &l->queue, deadline) < 0)
         return false;
     while (is_held(c, l) && env_mono_us(c->home) < deadline)
@@ -39,7 +39,7 @@ static bool co_fn acquire(coordinator *c, const char *peer, uint64_t ticket, int
 int co_fn schema_lock_serve(coordinator *c, request *rq, const char *peer, schema_lock_body b)
 {
     enum { WAIT_MAX_US = 1000000 };
-    schema_lock *l = &c->schema_sync->lock;
+    schema_lock *l = &c->schemas->lock;
     /* A node runs one round at a time: when it asks again, its last one is over. */
     if (strcmp(l->holder, peer) == 0 && (b.acquire || b.ticket == l->ticket))
         release(c, l);

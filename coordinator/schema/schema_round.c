@@ -1,6 +1,7 @@
 /* schema_round.c: one schema change among the nodes that can be reached. See schema_internal.h. */
 #include <stdio.h>
 
+#include "coordinator/cluster/versions.h"
 #include "coordinator/replicas/gather.h"
 #include "coordinator/schema/schema_internal.h"
 
@@ -32,7 +33,7 @@ static bool is_live_peer(const schema_round *r, unsigned i)
 
 static silent_peer *find_silent(const schema_round *r, unsigned i)
 {
-    struct schema_sync *s = r->c->schema_sync;
+    schema_manager *s = r->c->schemas;
     for (size_t k = s->silent.n; k-- > 0;)
         if (s->silent.p[k].until_us <= now_of(r))
             s->silent.p[k] = s->silent.p[--s->silent.n];
@@ -50,7 +51,7 @@ static void note_answer(const schema_round *r, const gather_reply *reply)
         known->until_us = 0;
     snprintf(p.address, sizeof p.address, "%s", address_of(r, reply->endpoint));
     if (!known && silent)
-        vec_push(&r->c->schema_sync->silent, p);
+        vec_push(&r->c->schemas->silent, p);
 }
 
 static int64_t patience_us(const schema_round *r, const gather *g)
@@ -187,7 +188,7 @@ static void co_fn align(schema_round *r)
 
 void co_fn schema_round_begin(schema_round *r, coordinator *c, request *rq)
 {
-    co_lock(c->home, &c->schema_sync->statements);
+    co_lock(c->home, &c->schemas->statements);
     *r = (schema_round){c, *rq, coordinator_ring(c, c->home), .leader = -1, .agreed = 1};
     r->rq.err = &r->ignored;
     r->rq.deadline = NO_DEADLINE;
@@ -208,14 +209,14 @@ schema_reach schema_round_reach(const schema_round *r)
                           .majority = r->agreed > n / 2,
                           .mixed = r->mixed,
                           .alone = n == 1,
-                          .history = &r->c->schema_sync->history};
+                          .history = &r->c->schemas->history};
 }
 
 void co_fn schema_round_push(schema_round *r, const schema_update *u)
 {
     schema_body rows = u->rows;
     buf body = {0};
-    rows.version = r->c->workers[r->c->home->worker].schema->version;
+    rows.version = current_schema(r->c, r->c->home)->version;
     gather *g = begin_asking(r);
     schema_update_encode(u, &body);
     bytes change = gather_keep(g, &body);
@@ -236,5 +237,5 @@ void co_fn schema_round_end(schema_round *r)
     if (r->leader >= 0)
         ask_lock(r, (unsigned)r->leader, false);
     ring_unref(r->ring);
-    co_unlock(r->c->home, &r->c->schema_sync->statements);
+    co_unlock(r->c->home, &r->c->schemas->statements);
 }

@@ -1,5 +1,6 @@
 /* schema_sync.c: the verbs by which nodes exchange schemas. See schema_internal.h. */
 #include "base/must.h"
+#include "coordinator/cluster/versions.h"
 #include "coordinator/schema/schema_internal.h"
 #include "model/read/repair.h"
 
@@ -33,7 +34,7 @@ static int co_fn give_locked(coordinator *c, request *rq, verb v, buf *reply)
     buf history = {0};
     int r = schema_catch_up(c, rq);
     if (r == 0 && v != VERB_SCHEMA_STATE)
-        r = collect_rows(c, rq, c->workers[c->home->worker].schema, &u.rows);
+        r = collect_rows(c, rq, current_schema(c, c->home), &u.rows);
     if (r < 0)
         return r;
     if (v == VERB_SCHEMA_PULL) {
@@ -41,9 +42,9 @@ static int co_fn give_locked(coordinator *c, request *rq, verb v, buf *reply)
         return 0;
     }
     if (v == VERB_SCHEMA_FETCH)
-        table_history_encode(&c->schema_sync->history, &history);
+        table_history_encode(&c->schemas->history, &history);
     u.rows.version = schema_state(c);
-    u.timestamp_us = c->last_change_us;
+    u.timestamp_us = c->schemas->last_change_us;
     u.history = buf_view(&history);
     schema_update_encode(&u, reply);
     buf_done(&history);
@@ -53,10 +54,10 @@ static int co_fn give_locked(coordinator *c, request *rq, verb v, buf *reply)
 /* Never in the middle of a change. */
 static int co_fn give(coordinator *c, request *rq, verb v, buf *reply)
 {
-    if (co_lock_until(c->home, &c->changing, rq->deadline) < 0)
+    if (co_lock_until(c->home, &c->schemas->changing, rq->deadline) < 0)
         return err_set(rq->err, ERR_TIMEOUT, "the schema is being changed");
     int r = give_locked(c, rq, v, reply);
-    co_unlock(c->home, &c->changing);
+    co_unlock(c->home, &c->schemas->changing);
     return r;
 }
 
@@ -147,7 +148,7 @@ static int co_fn schema_answer(void *arg, request *rq, const message *q, buf *re
 
 /* ---- life ---- */
 
-void schema_sync_serve(coordinator *c, messaging *m)
+void schema_manager_serve(coordinator *c, messaging *m)
 {
     static const verb verbs[] = {VERB_SCHEMA_PUSH,  VERB_SCHEMA_PULL,   VERB_SCHEMA_LOCK,
                                  VERB_SCHEMA_STATE, VERB_SCHEMA_CHANGE, VERB_SCHEMA_FETCH};
@@ -155,18 +156,22 @@ void schema_sync_serve(coordinator *c, messaging *m)
         messaging_handle(m, verbs[i], schema_answer, c);
 }
 
-struct schema_sync *schema_sync_new(void)
+schema_manager *schema_manager_new(const coordinator_options *o)
 {
-    struct schema_sync *s = xzalloc(sizeof *s);
+    schema_manager *s = xzalloc(sizeof *s);
+    s->virtuals = o->virtuals;
+    s->n_virtuals = o->n_virtuals;
+    co_mutex_init(&s->changing);
     co_mutex_init(&s->statements);
     co_mutex_init(&s->lock.queue);
     co_event_init(&s->lock.released);
     return s;
 }
 
-void schema_sync_free(struct schema_sync *s)
+schema_manager *schema_manager_free(schema_manager *s)
 {
     table_history_done(&s->history);
     vec_done(&s->silent);
     free(s);
+    return NULL;
 }

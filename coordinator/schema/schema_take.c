@@ -1,6 +1,7 @@
 /* schema_take.c: what other nodes have changed becomes part of this node's schema. */
 #include <stdlib.h>
 
+#include "coordinator/cluster/versions.h"
 #include "coordinator/schema/schema_internal.h"
 #include "model/read/repair.h"
 #include "model/schema/schema_merge.h"
@@ -8,7 +9,7 @@
 /* Only rows of system_schema: a peer may not write elsewhere this way. */
 static int check_tables(const coordinator *c, request *rq, const schema_body *b)
 {
-    const schema *s = c->workers[c->home->worker].schema;
+    const schema *s = current_schema(c, c->home);
     for (size_t i = 0; i < b->n; i++) {
         const table *t = schema_table_by_id(s, &b->mutations[i]->table);
         if (!t || strcmp(t->keyspace, "system_schema") != 0)
@@ -22,8 +23,8 @@ static int co_fn take_locked(coordinator *c, request *rq, const schema_update *u
                              const table_history *h)
 {
     mutations rows = {0};
-    if (c->schema_behind || !uuid_eq(u->rows.version, schema_state(c)) ||
-        (u->rows.n && u->timestamp_us <= c->last_change_us))
+    if (c->schemas->behind || !uuid_eq(u->rows.version, schema_state(c)) ||
+        (u->rows.n && u->timestamp_us <= c->schemas->last_change_us))
         return err_set(rq->err, ERR_SCHEMA_DISAGREEMENT, "the change is of another schema");
     for (size_t i = 0; i < u->rows.n; i++)
         *mutations_add(&rows, rq->arena) = *u->rows.mutations[i];
@@ -36,10 +37,10 @@ int co_fn schema_take_change(coordinator *c, request *rq, const schema_update *u
     int r = check_tables(c, rq, &u->rows);
     if (r == 0)
         r = table_history_decode(u->history, &h, rq->err);
-    co_lock(c->home, &c->changing);
+    co_lock(c->home, &c->schemas->changing);
     if (r == 0)
         r = take_locked(c, rq, u, &h);
-    co_unlock(c->home, &c->changing);
+    co_unlock(c->home, &c->schemas->changing);
     table_history_done(&h);
     return r;
 }
@@ -94,7 +95,7 @@ static int co_fn read_both(coordinator *c, request *rq, const schema *s, const s
 {
     schema_rows ours = {.aside = ignore_aside};
     int r = schema_read_rows(c, rq, s, NULL, &ours);
-    *x = (merge_rows){.theirs = ours, .merged = ours, .newest_us = c->last_change_us};
+    *x = (merge_rows){.theirs = ours, .merged = ours, .newest_us = c->schemas->last_change_us};
     for (unsigned i = 0; i < ours.n_tables && r == 0; i++) {
         read_command cmd = schema_read_command(c, rq, ours.tables[i].table);
         const read_result *both[] = {ours.tables[i].result, rows_written(&cmd, b, rq->arena)};
@@ -115,7 +116,7 @@ static void report_conflict(void *arg, const char *conflict)
 static void add_own_history(const coordinator *c, table_history *h)
 {
     table_records own = {0};
-    table_history_news(h, &c->schema_sync->history, &own);
+    table_history_news(h, &c->schemas->history, &own);
     for (size_t i = 0; i < own.n; i++)
         table_history_add(h, own.p[i]);
     vec_done(&own);
@@ -158,12 +159,12 @@ int co_fn schema_take_merge(coordinator *c, request *rq, const schema_update *u,
     int r = check_tables(c, rq, &u->rows);
     if (r == 0)
         r = table_history_decode(u->history, &h, rq->err);
-    co_lock(c->home, &c->changing);
+    co_lock(c->home, &c->schemas->changing);
     if (r == 0)
         r = schema_catch_up(c, &own);
     if (r == 0)
         r = merge_locked(c, &own, &u->rows, &h, earlier);
-    co_unlock(c->home, &c->changing);
+    co_unlock(c->home, &c->schemas->changing);
     table_history_done(&h);
     arena_done(&a);
     return r;

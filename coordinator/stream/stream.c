@@ -2,6 +2,7 @@
 #include "coordinator/stream/stream_internal.h"
 
 #include "base/must.h"
+#include "coordinator/cluster/versions.h"
 
 enum {
     PAUSE_US = 500000,        /* before somebody is asked again */
@@ -25,7 +26,7 @@ int stream_may_go_on(const taking *x, err_info *err)
 {
     if (x->c->streams->stopping)
         return err_set(err, ERR_CANCELLED, "This node is stopping");
-    if (x->wish != STREAM_GAINS || is_under_way(x->c->workers[x->env->worker].ring, x->change))
+    if (x->wish != STREAM_GAINS || is_under_way(current_ring(x->c, x->env), x->change))
         return 0;
     return err_set(err, ERR_CANCELLED, "The change that these ranges were taken over for is over");
 }
@@ -322,6 +323,7 @@ void streams_release(coordinator *c)
 streams *streams_new(void)
 {
     streams *s = xzalloc(sizeof *s);
+    pthread_mutex_init(&s->lock, NULL);
     co_mutex_init(&s->keeping);
     co_event_init(&s->resumed);
     list_init(&s->tables);
@@ -332,6 +334,7 @@ streams *streams_free(streams *s)
 {
     taken_done(&s->taken);
     vec_done(&s->progress);
+    pthread_mutex_destroy(&s->lock);
     free(s);
     return NULL;
 }
@@ -361,7 +364,7 @@ static int co_fn take_for(coordinator *c, stream_wish wish, uint64_t change, err
 
 int co_fn coordinator_take_over(coordinator *c, err_info *err)
 {
-    return take_for(c, STREAM_GAINS, c->workers[c->home->worker].ring->change.began, err);
+    return take_for(c, STREAM_GAINS, current_ring(c, c->home)->change.began, err);
 }
 
 int co_fn coordinator_restore(coordinator *c, err_info *err)

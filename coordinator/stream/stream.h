@@ -49,6 +49,12 @@ void coordinator_end_taking(coordinator *c);
 void co_fn streams_hold(coordinator *c, const uuid *table);
 void streams_release(coordinator *c);
 
+/* The handlers of STREAM_ENTRIES, STREAM_READ and PLACE_CHECK. Any worker. */
+struct message;
+int co_fn stream_give(void *arg, request *rq, const struct message *q, buf *reply);
+int co_fn stream_give_rows(void *arg, request *rq, const struct message *q, buf *reply);
+int co_fn place_check(void *arg, request *rq, const struct message *q, buf *reply);
+
 struct streams *streams_new(void);
 struct streams *streams_free(struct streams *s);
 

@@ -2,6 +2,7 @@
  * far that is, on both sides. */
 #include <stdio.h>
 
+#include "coordinator/cluster/versions.h"
 #include "coordinator/replicas/replica.h"
 #include "coordinator/replicas/truncations.h"
 #include "coordinator/replicas/uncommitted.h"
@@ -44,26 +45,26 @@ static stream_progress *progress_of(streams *s, const stream_progress *p, int64_
 void stream_note(coordinator *c, const stream_progress *p)
 {
     int64_t now = env_mono_us(c->home);
-    pthread_mutex_lock(&c->lock);
+    pthread_mutex_lock(&c->streams->lock);
     stream_progress *x = progress_of(c->streams, p, now);
     x->bytes += p->bytes;
     x->left_bytes += p->left_bytes;
     if ((int64_t)x->left_bytes < 0) /* it began before this node did */
         x->left_bytes = 0;
     x->last_us = now;
-    pthread_mutex_unlock(&c->lock);
+    pthread_mutex_unlock(&c->streams->lock);
 }
 
 unsigned coordinator_list_streams(coordinator *c, arena *a, const stream_progress **ret)
 {
     int64_t now = env_mono_us(c->home);
     unsigned n = 0;
-    pthread_mutex_lock(&c->lock);
+    pthread_mutex_lock(&c->streams->lock);
     stream_progress *list = arena_array(a, stream_progress, c->streams->progress.n);
     for (size_t i = 0; i < c->streams->progress.n; i++)
         if (now - c->streams->progress.p[i].last_us <= RESTING_US)
             list[n++] = c->streams->progress.p[i];
-    pthread_mutex_unlock(&c->lock);
+    pthread_mutex_unlock(&c->streams->lock);
     *ret = list;
     return n;
 }
@@ -88,16 +89,16 @@ static int64_t reserve(coordinator *c, stream_limit which, size_t bytes, int64_t
     int64_t *next = &c->streams->limits[which].next_us, at;
     if (!rate)
         return now_us;
-    pthread_mutex_lock(&c->lock);
+    pthread_mutex_lock(&c->streams->lock);
     at = *next > now_us ? *next : now_us;
     *next = at + (int64_t)(bytes * 1000000 / rate);
-    pthread_mutex_unlock(&c->lock);
+    pthread_mutex_unlock(&c->streams->lock);
     return at;
 }
 
 static bool is_elsewhere(coordinator *c, const env *e, const char *peer)
 {
-    const ring *r = c->workers[e->worker].ring;
+    const ring *r = current_ring(c, e);
     for (unsigned i = 0; i < r->n_endpoints; i++)
         if (!strcmp(r->endpoints[i].address, peer))
             return strcmp(r->endpoints[i].dc, r->endpoints[r->local].dc) != 0;
@@ -188,7 +189,7 @@ int co_fn place_check(void *arg, request *rq, const message *q, buf *reply)
 {
     coordinator *c = arg;
     place_step step;
-    const ring *r = c->workers[rq->env->worker].ring;
+    const ring *r = current_ring(c, rq->env);
     const endpoint *e = ring_host(r, &r->change.come);
     (void)reply;
     int code = place_body_decode(q->body, &step, rq->err);

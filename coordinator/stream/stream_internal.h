@@ -17,6 +17,7 @@ typedef struct streams {
     list tables;        /* that are taken over now: stream_internal.h */
     taken taken;        /* by coordinator_take_over, so far */
     uint64_t taken_for; /* this change (transition.h: began) */
+    pthread_mutex_t lock;
     struct {
         _Atomic uint64_t bytes_per_s; /* given, at most; 0: no limit */
         int64_t next_us;              /* when the next page may leave; `lock` */

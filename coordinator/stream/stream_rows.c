@@ -1,6 +1,6 @@
 /* Rows from a node of a release that does not know STREAM_ENTRIES: page after page of a read
  * (STREAM_READ), written as they are, past the commit log, and flushed at the end. */
-#include "coordinator/index/indexes.h"
+#include "coordinator/derived/index/indexes.h"
 #include "coordinator/stream/stream_internal.h"
 #include "model/read/repair.h"
 #include "storage/storage.h"
@@ -57,7 +57,7 @@ static int co_fn keep_rows(rows_from *x, request *rq, const read_command *cmd,
     read_result_diff(cmd, page, &nothing, rq->arena, &ms);
     const mutation *const *list = mutations_list(&ms, rq->arena);
     size_t n = ms.n;
-    indexes_join(x->c, rq, &list, &n);
+    indexes_add_entries(x->c, rq, &list, &n);
     co_lock(rq->env, &x->c->streams->keeping);
     if (ms.n && !x->table->truncated)
         r = storage_apply(x->c->storage, rq, list, n, WRITE_VOLATILE);

@@ -7,7 +7,7 @@
 #include <stdio.h>
 
 #include "base/must.h"
-#include "coordinator/index/indexes.h"
+#include "coordinator/derived/builder.h"
 #include "coordinator/stream/stream_internal.h"
 #include "storage/maintenance/intake.h"
 #include "storage/storage.h"
@@ -148,14 +148,14 @@ static int co_fn keep(taking *x, stream_job *j, intake *in, err_info *err)
     stream_table *t = j->table;
     int r = 0;
     key_range k = {buf_view(&j->kept), j->over ? j->to : buf_view(&j->at)};
-    indexes_expect_range(x->c, t->table);
+    builder_begin_range(x->c, t->table);
     co_lock(x->env, &x->c->streams->keeping);
     if (!t->truncated)
         r = intake_publish(in, err);
     if (r == 0 && !t->truncated && (!k.to.p || bytes_cmp(k.from, k.to) < 0))
         taken_add(x->taken, &t->taken_as, j->whole ? "" : j->giver->address, j->list, k);
     co_unlock(x->env, &x->c->streams->keeping);
-    int indexed = indexes_take_range(x->c, t->table, k, r == 0 ? err : NULL);
+    int indexed = builder_end_range(x->c, t->table, k, r == 0 ? err : NULL);
     r = r < 0 ? r : indexed;
     if (r == 0)
         put(&j->kept, buf_view(&j->at));

@@ -1,7 +1,9 @@
 #include "coordinator/write/batchlog.h"
 
+#include "coordinator/cluster/versions.h"
 #include "coordinator/replicas/batch_entry.h"
 #include "coordinator/replicas/gather.h"
+#include "coordinator/request/errors.h"
 #include "coordinator/write/batchlog_scan.h"
 
 enum { COPIES = 2, HAND_OVER_TIMEOUT_US = 60000000, HAND_OVER_RETRY_US = 200000 };
@@ -35,8 +37,7 @@ static unsigned list_keepers(env *e, const ring *r, keeper_rank last, uint16_t *
 static bytes encode_entry(gather *g, request *rq, const batch_entry *e)
 {
     buf out = {0};
-    mutation m =
-        batch_entry_new(batch_entry_table(g->c->workers[rq->env->worker].schema), rq->arena, e);
+    mutation m = batch_entry_new(batch_entry_table(current_schema(g->c, rq->env)), rq->arena, e);
     const mutation *list = &m;
     mutations_encode(&list, 1, &out);
     return gather_keep(g, &out);
@@ -81,7 +82,7 @@ int co_fn batchlog_keep(coordinator *c, request *rq, const write_request *w, kep
     unsigned n = list_keepers(rq->env, ret->ring, SAME_RACK, ret->who);
     ret->who[n++] = (uint16_t)ret->ring->local;
     const batch_entry e = {ret->id, now, w->mutations, w->n};
-    gather *g = gather_new(c, rq, ret->ring, coordinator_deadline(rq, c->write_timeout_us));
+    gather *g = gather_new(c, rq, ret->ring, coordinator_deadline(rq, c->timeouts.write_us));
     g->insist = true;
     int r = ask_keepers(g, rq, encode_entry(g, rq, &e), ret, n);
     if (r < 0)
@@ -97,13 +98,13 @@ int co_fn batchlog_keep(coordinator *c, request *rq, const write_request *w, kep
 /* Nobody waits: a message that is lost costs only that the batch is written once more. */
 void co_fn batchlog_forget(coordinator *c, request *rq, kept_batch *b, bool done)
 {
-    const table *t = batch_entry_table(c->workers[rq->env->worker].schema);
+    const table *t = batch_entry_table(current_schema(c, rq->env));
     mutation m = batch_entry_removal(t, uuid_bytes(&b->id), b->timestamp_us, env_now_us(rq->env));
     const mutation *list = &m;
     if (done) {
         buf body = {0};
         mutations_encode(&list, 1, &body);
-        gather *g = gather_new(c, rq, b->ring, env_mono_us(rq->env) + c->write_timeout_us);
+        gather *g = gather_new(c, rq, b->ring, env_mono_us(rq->env) + c->timeouts.write_us);
         bytes removal = gather_keep(g, &body);
         for (unsigned i = 0; i < b->n; i++)
             gather_ask(g, b->who[i], VERB_MUTATION, removal);
@@ -120,7 +121,7 @@ static int co_fn pass_on(coordinator *c, request *rq, batch_entry e)
     kept_batch b = {.ring = coordinator_ring(c, rq->env)};
     b.who = arena_array(rq->arena, uint16_t, b.ring->n_endpoints);
     unsigned n = list_keepers(rq->env, b.ring, OTHER_DC, b.who);
-    gather *g = gather_new(c, rq, b.ring, env_mono_us(rq->env) + c->write_timeout_us);
+    gather *g = gather_new(c, rq, b.ring, env_mono_us(rq->env) + c->timeouts.write_us);
     g->insist = true;
     e.timestamp_us++;
     ask_keepers(g, rq, encode_entry(g, rq, &e), &b, n);
@@ -144,7 +145,7 @@ int co_fn batchlog_hand_over(coordinator *c, err_info *err)
     int64_t deadline = env_mono_us(c->home) + HAND_OVER_TIMEOUT_US;
     int r;
     while ((r = batchlog_scan_run(&(batchlog_scan){c, hand_over_entry}, err)) < 0 &&
-           !c->batchlog.stopping && env_mono_us(c->home) < deadline)
+           !batchlog_is_stopping(c) && env_mono_us(c->home) < deadline)
         env_sleep_us(c->home, HAND_OVER_RETRY_US);
     return r;
 }

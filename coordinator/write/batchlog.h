@@ -26,8 +26,11 @@ int co_fn batchlog_keep(coordinator *c, request *rq, const write_request *w, kep
 void co_fn batchlog_forget(coordinator *c, request *rq, kept_batch *b, bool done);
 
 /* The rounds that write what died coordinators have left here. Worker 0. */
+struct batchlog_replay *batchlog_replay_new(void);
+struct batchlog_replay *batchlog_replay_free(struct batchlog_replay *b); /* returns NULL */
 void batchlog_start(coordinator *c);
 void co_fn batchlog_stop(coordinator *c);
+bool batchlog_is_stopping(const coordinator *c);
 
 /* Moves this node's entries to other nodes, before it leaves the ring. Worker 0. */
 int co_fn batchlog_hand_over(coordinator *c, err_info *err);

@@ -1,5 +1,9 @@
 /* What coordinators have left here, because they died or could not finish it: batches, and
  * proposals that this node has accepted. */
+#include <stdlib.h>
+
+#include "base/alloc.h"
+#include "coordinator/cluster/versions.h"
 #include "coordinator/replicas/uncommitted.h"
 #include "coordinator/write/batchlog.h"
 #include "coordinator/write/batchlog_scan.h"
@@ -12,6 +16,11 @@ enum {
     FULL_ROUND_US = 60000000, /* also retries the entries that wait for a replica that is down */
     WAIT_MAX_S = 3 * 3600     /* for the last replicas, or for the schema of a table */
 };
+
+typedef struct batchlog_replay {
+    bool running, stopping;
+    co_event wake, ended;
+} batchlog_replay;
 
 typedef struct replay_round {
     bool full;
@@ -62,7 +71,7 @@ static bool co_fn write_parts(coordinator *c, request *rq, const batch_entry *e,
  * unknown, and replaying it early does no harm. */
 static bool is_abandoned(const coordinator *c, const batch_entry *e)
 {
-    int64_t now_us = env_now_us(c->home), patience_us = 2 * c->write_timeout_us;
+    int64_t now_us = env_now_us(c->home), patience_us = 2 * c->timeouts.write_us;
     return e->timestamp_us <= now_us - patience_us || e->timestamp_us >= now_us + patience_us;
 }
 
@@ -80,7 +89,7 @@ static bool co_fn replay(coordinator *c, request *rq, batch_entry *e, bool full)
 static int co_fn visit(batchlog_scan *scan, request *rq, batch_entry *e)
 {
     replay_round *round = scan->arg;
-    if (scan->c->batchlog.stopping)
+    if (scan->c->batchlog->stopping)
         return ERR_CANCELLED;
     if (!replay(scan->c, rq, e, round->full))
         round->kept = true;
@@ -93,7 +102,7 @@ static int64_t co_fn replay_all(coordinator *c, bool full)
     err_info ignored;
     replay_round round = {full};
     batchlog_scan scan = {c, visit, &round};
-    if (c->messaging && !c->workers[c->home->worker].placed) /* the replicas are not known yet */
+    if (!current_ring_is_known(c, c->home))
         return ROUND_US;
     batchlog_scan_run(&scan, &ignored);
     int64_t pause_us = BUSY_ROUND_US + REST_TIMES * scan.reading_us;
@@ -114,33 +123,52 @@ static void co_fn rounds(void *arg)
     coordinator *c = arg;
     env *e = c->home;
     int64_t pause_us = ROUND_US, full_us = 0, proposals_us = 0;
-    while (!c->batchlog.stopping) {
-        co_wait(e, &c->batchlog.wake, env_mono_us(e) + pause_us);
+    while (!c->batchlog->stopping) {
+        co_wait(e, &c->batchlog->wake, env_mono_us(e) + pause_us);
         bool full = env_mono_us(e) >= full_us;
-        if (!c->batchlog.stopping)
+        if (!c->batchlog->stopping)
             pause_us = replay_all(c, full);
         if (full)
             full_us = env_mono_us(e) + FULL_ROUND_US;
-        if (!c->batchlog.stopping && env_mono_us(e) >= proposals_us) {
+        if (!c->batchlog->stopping && env_mono_us(e) >= proposals_us) {
             finish_proposals(c);
             proposals_us = env_mono_us(e) + ROUND_US;
         }
     }
-    c->batchlog.running = false;
-    co_signal(e, &c->batchlog.ended);
+    c->batchlog->running = false;
+    co_signal(e, &c->batchlog->ended);
+}
+
+batchlog_replay *batchlog_replay_new(void)
+{
+    batchlog_replay *b = xzalloc(sizeof *b);
+    co_event_init(&b->wake);
+    co_event_init(&b->ended);
+    return b;
+}
+
+batchlog_replay *batchlog_replay_free(batchlog_replay *b)
+{
+    free(b);
+    return NULL;
+}
+
+bool batchlog_is_stopping(const coordinator *c)
+{
+    return c->batchlog->stopping;
 }
 
 void batchlog_start(coordinator *c)
 {
-    c->batchlog.stopping = false;
-    c->batchlog.running = true;
+    c->batchlog->stopping = false;
+    c->batchlog->running = true;
     env_spawn(c->home, rounds, c);
 }
 
 void co_fn batchlog_stop(coordinator *c)
 {
-    c->batchlog.stopping = true;
-    co_signal(c->home, &c->batchlog.wake);
-    while (c->batchlog.running)
-        co_wait(c->home, &c->batchlog.ended, NO_DEADLINE);
+    c->batchlog->stopping = true;
+    co_signal(c->home, &c->batchlog->wake);
+    while (c->batchlog->running)
+        co_wait(c->home, &c->batchlog->ended, NO_DEADLINE);
 }

@@ -1,5 +1,6 @@
 #include "coordinator/write/batchlog_scan.h"
 
+#include "coordinator/cluster/versions.h"
 #include "coordinator/replicas/replica.h"
 
 enum { PAGE_BATCHES = 100, PAGE_BYTES = 1 << 20 };
@@ -8,7 +9,7 @@ enum { PAGE_BATCHES = 100, PAGE_BYTES = 1 << 20 };
 
 static const table *log_table(const coordinator *c)
 {
-    return batch_entry_table(c->workers[c->home->worker].schema);
+    return batch_entry_table(current_schema(c, c->home));
 }
 
 bool batchlog_is_claimed(const batch_entry *e)

@@ -1,10 +1,11 @@
 /* counter.c: increments of counters: under the key's lock, this node's own shard is read, added to,
  * and written; the other shards of a counter are its other nodes' business, and merging puts them
  * together (model/row/counter.c). Only a replica of the counter may add (counter_lead.c). */
+#include "coordinator/write/counter.h"
 #include "base/must.h"
-#include "coordinator/internal.h"
-#include "coordinator/replicas/key_lock.h"
+#include "coordinator/cluster/versions.h"
 #include "coordinator/replicas/replica.h"
+#include "coordinator/request/rmw.h"
 
 bytes counter_increment(arena *a, int64_t n)
 {
@@ -67,17 +68,6 @@ typedef struct adder {
     arena *a;
 } adder;
 
-/* The clock of a shard only rises, also over a deletion that took the old one away: what storage
- * still has of it must lose. So it is not merely the old one plus one. */
-static int64_t next_clock(coordinator *c, env *e)
-{
-    int64_t now = env_now_us(e), last = atomic_load(&c->counter_clock), next;
-    do {
-        next = now > last ? now : last + 1;
-    } while (!atomic_compare_exchange_weak(&c->counter_clock, &last, next));
-    return next;
-}
-
 static bytes shard_add(const adder *x, const cell *present, int64_t n)
 {
     counter_shard mine = {.clock = x->clock, .count = n};
@@ -112,7 +102,7 @@ static void shard_add_row(const adder *x, const row *present, row *r)
 
 static bool in_ring(const coordinator *c, const request *rq)
 {
-    return c->workers[rq->env->worker].ring->n_endpoints > 1;
+    return current_ring(c, rq->env)->n_endpoints > 1;
 }
 
 /* Gives the new value of this node's shard, written here. No two rows of the mutation have the same
@@ -123,8 +113,10 @@ static int co_fn shard_increment(coordinator *c, request *rq, const mutation *m,
     int r = shard_read_rows(c, rq, m, &present);
     if (r < 0)
         return r;
-    const ring *ring = c->workers[rq->env->worker].ring;
-    adder x = {ring->endpoints[ring->local].host_id, next_clock(c, rq->env), rq->arena};
+    const ring *ring = current_ring(c, rq->env);
+    /* Not the old clock plus one: a shard's clock must also rise past a deleted shard's. */
+    int64_t clock = rmw_tick(c, CLOCK_OF_COUNTERS, env_now_us(rq->env));
+    adder x = {ring->endpoints[ring->local].host_id, clock, rq->arena};
     *ret = *m;
     ret->rows = arena_array(rq->arena, row, m->n_rows + 1);
     for (uint32_t i = 0; i < m->n_rows; i++) {
@@ -146,7 +138,7 @@ static int co_fn shard_increment_locked(coordinator *c, request *rq, const write
     const mutation *m = w->mutations[0];
     key_stripe *held;
     uint64_t hash = key_lock_hash(&m->table, m->key);
-    if (key_lock_take(c->keys, rq->env, hash, rq->deadline, &held) < 0)
+    if (key_lock_take(rmw_locks(c), rq->env, hash, rq->deadline, &held) < 0)
         return counter_timeout(c, rq, w);
     int r = shard_increment(c, rq, m, ret);
     key_lock_give(rq->env, held);
@@ -201,7 +193,7 @@ int co_fn counter_write(coordinator *c, request *rq, const write_request *w)
 {
     request timed = *rq;
     int r = 0;
-    timed.deadline = coordinator_deadline(rq, c->counter_timeout_us);
+    timed.deadline = coordinator_deadline(rq, c->timeouts.counter_us);
     for (size_t i = 0; i < w->n && r == 0; i++)
         r = coordinate_check(c, rq, w->keyspaces[i], w->mutations[i]->key, w->cl);
     for (size_t i = 0; i < w->n && r == 0; i++) {

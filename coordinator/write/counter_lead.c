@@ -1,7 +1,8 @@
 /* Who adds to a counter: one of its replicas, the leader. This node, if it is one; else a random
  * one of its data centre's, else one elsewhere. An increment must not be done twice, so the next
  * leader is tried only when the one before has surely done nothing. */
-#include "coordinator/replicas/gather.h"
+#include "coordinator/cluster/versions.h"
+#include "coordinator/write/counter.h"
 
 enum { AGAIN_US = 100000 };
 
@@ -17,7 +18,7 @@ typedef struct lead {
 int counter_timeout(coordinator *c, request *rq, const write_request *w)
 {
     const replication *rep;
-    const ring *r = c->workers[rq->env->worker].ring;
+    const ring *r = current_ring(c, rq->env);
     unsigned need = 1;
     if (keyspace_replication(w->keyspaces[0], &rep, NULL) == 0)
         need = plan_need(rep, w->cl, r->endpoints[r->local].dc);
@@ -124,7 +125,7 @@ int co_fn counter_lead(coordinator *c, request *rq, const write_request *w)
 static int check_replica(coordinator *c, request *rq, const write_request *w)
 {
     replica_plan plan;
-    int code = plan_counter(rq, c->workers[rq->env->worker].ring, w, &plan);
+    int code = plan_counter(rq, current_ring(c, rq->env), w, &plan);
     if (code == 0 && !plan.local)
         code = err_set(rq->err, ERR_REFUSED, "this node is no replica of the counter");
     return code;

@@ -88,7 +88,7 @@ delivery_reach co_fn deliver(coordinator *c, request *rq, const delivery_order *
     x.shares = arena_array(rq->arena, mutations, x.ring->n_endpoints);
     x.reply_of = arena_array(rq->arena, gather_reply *, x.ring->n_endpoints);
     if (plan_shares(&x)) {
-        gather *g = gather_new(c, rq, x.ring, coordinator_deadline(rq, c->write_timeout_us));
+        gather *g = gather_new(c, rq, x.ring, coordinator_deadline(rq, c->timeouts.write_us));
         g->since_us = o->since_us;
         reach = send_shares(&x, g);
         gather_leave(g);

@@ -1,12 +1,15 @@
 /* The write path: plan every mutation first, so that Unavailable means that nothing was sent; then
  * every replica is sent its share, and the client's answer waits for as many as the consistency
  * level asks for, or until too many have said that they cannot. */
+#include "coordinator/write/write.h"
 #include "base/must.h"
+#include "coordinator/cluster/versions.h"
 #include "coordinator/hints/hints.h"
 #include "coordinator/replicas/gather.h"
-#include "coordinator/replicas/latencies.h"
 #include "coordinator/replicas/replica.h"
+#include "coordinator/request/stats.h"
 #include "coordinator/write/batchlog.h"
+#include "coordinator/write/counter.h"
 #include "runtime/trace.h"
 
 enum {
@@ -26,18 +29,6 @@ typedef struct outgoing {
     bytes whole;             /* what those are asked who have all of it */
 } outgoing;
 
-const char *write_kind_name(write_kind k)
-{
-    static const char *const names[] = {
-        [WRITE_SIMPLE] = "SIMPLE",
-        [WRITE_BATCH] = "BATCH",
-        [WRITE_UNLOGGED_BATCH] = "UNLOGGED_BATCH",
-        [WRITE_COUNTER] = "COUNTER",
-        [WRITE_CAS] = "CAS",
-    };
-    return names[k];
-}
-
 /* ---- planning ---- */
 
 /* Alone in its ring, a node has every token. */
@@ -49,7 +40,7 @@ static bytes token_in(const ring *r, bytes key, uint8_t room[TOKEN_FIXED_MAX])
 static int plan_key(coordinator *c, request *rq, const keyspace *ks, bytes key, replica_plan *p)
 {
     uint8_t room[TOKEN_FIXED_MAX];
-    p->ring = c->workers[rq->env->worker].ring;
+    p->ring = current_ring(c, rq->env);
     p->writes = true;
     int r = keyspace_replication(ks, &p->replication, rq->err);
     return r < 0 ? r : plan_make(p, rq, token_in(p->ring, key, room));
@@ -78,7 +69,7 @@ int coordinate_check(coordinator *c, request *rq, const keyspace *ks, bytes key,
 
 disk_usage coordinator_fullest_disk(coordinator *c, env *e, const keyspace *ks, bytes key)
 {
-    const ring *r = c->workers[e->worker].ring;
+    const ring *r = current_ring(c, e);
     const replication *copies;
     uint8_t room[TOKEN_FIXED_MAX];
     uint16_t who[RING_NODES_MAX];
@@ -251,7 +242,7 @@ static int co_fn send_and_wait(outgoing *x, bool done_here)
     bool decided = done_here || x->w->kind == WRITE_CAS; /* it has taken effect already */
     int r = 0;
     x->replies =
-        gather_new(x->c, x->rq, x->ring, coordinator_deadline(x->rq, x->c->write_timeout_us));
+        gather_new(x->c, x->rq, x->ring, coordinator_deadline(x->rq, x->c->timeouts.write_us));
     x->replies->insist = true;
     x->replies->settled = decided ? hints_keep_missed : hint_unless_refused;
     send_all(x, done_here);

@@ -1,4 +1,5 @@
 /* One question to several nodes: one answers, one refuses, one is not there yet or never comes. */
+#include "coordinator/cluster/versions.h"
 #include "coordinator/replicas/gather.h"
 #include "runtime/sim/sim.h"
 #include "tests/unit/runtime/suite.h"
@@ -73,7 +74,7 @@ static void co_fn one_never_comes(world *w)
     check(bytes_eq_str(g->replies[0]->body, "question"));
     check(w->at[1].asked == 2 && w->at[2].asked == 2); /* who has answered is not asked again */
     gather_leave(g);
-    check(w->c.workers[0].gathers == 0);
+    check(gathers_open(&w->c, sim_node_env(w->at[0].node)) == 0);
 }
 
 static void co_fn one_comes_late(world *w)
@@ -105,9 +106,9 @@ static void co_fn the_asker_leaves(world *w)
     g->settled = note_settled;
     gather_miss(g, 3, VERB_MUTATION, BYTES_EMPTY);
     gather_leave(g);
-    check(!settled && w->c.workers[0].gathers == 1);
+    check(!settled && gathers_open(&w->c, sim_node_env(w->at[0].node)) == 1);
     env_sleep_us(e, S(1));
-    check(settled == 4 && missed == 2 && w->c.workers[0].gathers == 0);
+    check(settled == 4 && missed == 2 && gathers_open(&w->c, sim_node_env(w->at[0].node)) == 0);
     w->at[1].slow_us = 0;
 }
 
@@ -194,8 +195,8 @@ static void all_seeds(void **state)
         }
         w->at[2].answer = ERR_IO;
         w->ring = (ring){.refs = 1, .n_endpoints = NODES, .endpoints = w->endpoints};
-        w->c.workers = xzalloc(sizeof *w->c.workers);
-        co_event_init(&w->c.workers[0].gathered);
+        w->c.gathers = gathers_new(sim_node_env(w->at[0].node));
+        w->c.versions = xzalloc_apart(sizeof(versions) + sizeof(worker_versions));
         sim_run(w->s, story, w);
         static vec(world *) ended;
         vec_push(&ended, w);

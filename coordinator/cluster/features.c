@@ -1,0 +1,61 @@
+/* Feature gates: a schema change that earlier releases would not understand is refused while a live
+ * node runs one of them. */
+#include "coordinator/internal.h"
+#include "gossip/messaging.h"
+
+/* The version of the internode protocol that introduced it. */
+typedef struct feature {
+    uint8_t version;
+    const char *name;
+} feature;
+
+/* A peer's protocol version is known once it has responded. */
+static int co_fn check_peer(coordinator *c, request *rq, const endpoint *e, const feature *what)
+{
+    bytes reply;
+    err_info silent;
+    request own = *rq;
+    own.err = &silent;
+    own.deadline = coordinator_deadline(rq, c->timeouts.read_us);
+    int r =
+        messaging_ask(c->messaging, &own, &(message){e->address, VERB_ECHO, BYTES_EMPTY}, &reply);
+    return r < 0 || messaging_speaks(c->messaging, rq->env, e->address, what->version)
+               ? 0
+               : err_set(rq->err, ERR_NOT_SUPPORTED,
+                         "%s need all nodes of this release: /%s is of an earlier one", what->name,
+                         e->address);
+}
+
+static int co_fn check_peers(coordinator *c, request *rq, const feature *what)
+{
+    ring *r = coordinator_ring(c, rq->env);
+    int code = 0;
+    for (unsigned i = 0; i < r->n_endpoints && code == 0; i++)
+        if (i != r->local && r->endpoints[i].alive)
+            code = check_peer(c, rq, &r->endpoints[i], what);
+    ring_unref(r);
+    return code;
+}
+
+int co_fn coordinate_check_indexes(coordinator *c, request *rq)
+{
+    return check_peers(c, rq, &(feature){INTERNODE_VERSION_FORWARD, "Secondary indexes"});
+}
+
+int co_fn coordinate_check_views(coordinator *c, request *rq)
+{
+    return check_peers(c, rq, &(feature){INTERNODE_VERSION_VIEWS, "Materialized views"});
+}
+
+int co_fn coordinate_check_functions(coordinator *c, request *rq)
+{
+    return check_peers(c, rq, &(feature){INTERNODE_VERSION_VIEWS, "Functions"});
+}
+
+int co_fn coordinate_check_composites(coordinator *c, request *rq)
+{
+    return check_peers(
+        c, rq,
+        &(feature){INTERNODE_VERSION_COMPOSITES,
+                   "Super column families and declared columns with composite names"});
+}

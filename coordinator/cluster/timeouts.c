@@ -1,0 +1,33 @@
+#include "coordinator/timeouts.h"
+
+#include <strings.h>
+
+#include "coordinator/internal.h"
+
+static _Atomic int64_t *find(coordinator *c, const char *kind)
+{
+    const struct {
+        const char *kind;
+        _Atomic int64_t *timeout_us;
+    } all[] = {{"read", &c->timeouts.read_us},         {"range", &c->timeouts.range_us},
+               {"write", &c->timeouts.write_us},       {"counterwrite", &c->timeouts.counter_us},
+               {"cascontention", &c->timeouts.cas_us}, {"truncate", &c->timeouts.truncate_us}};
+    for (size_t i = 0; i < sizeof all / sizeof *all; i++)
+        if (strcasecmp(all[i].kind, kind) == 0)
+            return all[i].timeout_us;
+    return NULL;
+}
+
+int64_t coordinator_timeout_us(coordinator *c, const char *kind)
+{
+    _Atomic int64_t *t = find(c, kind);
+    return t ? atomic_load(t) : -1;
+}
+
+bool coordinator_set_timeout(coordinator *c, const char *kind, int64_t timeout_us)
+{
+    _Atomic int64_t *t = find(c, kind);
+    if (t)
+        atomic_store(t, timeout_us);
+    return t != NULL;
+}

@@ -1,0 +1,54 @@
+/* versions.h: the versions of the schema and of the ring that each worker uses.
+ *
+ * A version is immutable and reference counted. Publishing one gives each worker its own reference,
+ * on its own thread, so a request reads both without a lock.
+ *
+ * Thread: any worker, with its own env.
+ */
+#pragma once
+#include "coordinator/internal.h"
+
+typedef struct worker_versions {
+    schema *schema;
+    ring *ring;
+    bool ring_known; /* the ring comes from gossip; before that it has only this node */
+    proximity proximity;
+} __attribute__((aligned(64))) worker_versions;
+
+/* Defined here only for the inline accessors. */
+typedef struct versions {
+    pthread_mutex_t lock; /* guards the next two */
+    schema *newest;
+    list watches;
+    worker_versions workers[];
+} versions;
+
+/* Workers start with the system schema and o->ring. */
+versions *versions_new(env *home, const coordinator_options *o);
+versions *versions_free(versions *v, env *home); /* returns NULL */
+/* Takes over the reference, and waits until every worker has the schema. */
+void co_fn versions_publish_schema(coordinator *c, env *e, schema *s);
+
+/* These two are borrowed until the caller suspends; coordinator_schema and coordinator_ring return
+ * references. */
+static inline schema *current_schema(const coordinator *c, const env *e)
+{
+    return c->versions->workers[e->worker].schema;
+}
+
+static inline ring *current_ring(const coordinator *c, const env *e)
+{
+    return c->versions->workers[e->worker].ring;
+}
+
+/* False from the start of the node until gossip has reported its peers. */
+static inline bool current_ring_is_known(const coordinator *c, const env *e)
+{
+    return !c->messaging || c->versions->workers[e->worker].ring_known;
+}
+
+/* The latency scores of the current ring's endpoints. */
+static inline proximity *current_proximity(const coordinator *c, const env *e)
+{
+    return &c->versions->workers[e->worker].proximity;
+}

@@ -1,0 +1,421 @@
+#include "coordinator/derived/builder.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "base/alloc.h"
+#include "base/log_history.h"
+#include "coordinator/cluster/versions.h"
+#include "coordinator/derived/build_queue.h"
+#include "coordinator/derived/build_state.h"
+#include "coordinator/derived/index/indexes.h"
+#include "coordinator/derived/view/views.h"
+#include "coordinator/replicas/replica.h"
+#include "model/read/repair.h"
+#include "storage/storage.h"
+
+enum {
+    PAGE_BYTES = 256 << 10,
+    PAGES_TO_KEEP = 1024, /* after so many, what was built is made durable */
+    AGAIN_US = 1000000,
+    SOON_US = 10000,
+};
+
+typedef struct builder {
+    bool running, stopping;
+    co_event wake, ended;
+    vec(uuid) receiving;  /* a table for each builder_begin_range that has not ended */
+    pthread_mutex_t lock; /* guards the progress, which any thread reads */
+    index_progress progress;
+} builder;
+
+/* ---- building one ---- */
+
+/* What is made of a table's rows: one of the two. */
+typedef struct derived {
+    const index_def *index;
+    const table *view;
+} derived;
+
+/* The table; NULL: nothing can be built. */
+static const table *find_derived(const schema *s, const uuid *id, derived *ret)
+{
+    const table *t;
+    *ret = (derived){.index = coordinator_find_index(s, id, &t)};
+    if (ret->index)
+        return ret->index->column ? t : NULL;
+    ret->view = schema_table_by_id(s, id);
+    return ret->view && ret->view->view ? schema_table_by_id(s, &ret->view->view->base_id) : NULL;
+}
+
+typedef struct building {
+    coordinator *c;
+    uuid id;
+    key_range range;     /* of the ring; zero: all */
+    buf key, clustering; /* of the last row that was indexed; key is empty: none */
+    bool inside;         /* that partition has more */
+    unsigned pages;
+    uint64_t done;
+} building;
+
+static void building_done(building *b)
+{
+    buf_done(&b->key);
+    buf_done(&b->clustering);
+}
+
+static void put(buf *b, bytes value)
+{
+    b->n = 0;
+    buf_bytes(b, value);
+}
+
+static bytes position_encode(const building *b, arena *a)
+{
+    buf out = {0};
+    buf_u8(&out, b->inside);
+    buf_vbytes(&out, buf_view(&b->key));
+    buf_vbytes(&out, buf_view(&b->clustering));
+    bytes p = arena_copy(a, buf_view(&out));
+    buf_done(&out);
+    return p;
+}
+
+static void position_decode(building *b, bytes saved)
+{
+    reader r = reader_of(saved);
+    if (!saved.n)
+        return;
+    b->inside = rd_u8(&r);
+    put(&b->key, rd_vbytes(&r));
+    put(&b->clustering, rd_vbytes(&r));
+    if (r.bad)
+        b->key.n = 0;
+}
+
+static void report_progress(building *b, const table *t, const derived *d, uint64_t bytes)
+{
+    storage_table_stats st;
+    index_progress *p = &b->c->builder->progress;
+    storage_stats(b->c->storage, &t->id, &st);
+    b->done += bytes;
+    uint64_t total = st.live_bytes + st.memtable_bytes;
+    pthread_mutex_lock(&b->c->builder->lock);
+    p->id = b->id;
+    p->is_view = d->view;
+    snprintf(p->keyspace, sizeof p->keyspace, "%s", t->keyspace);
+    snprintf(p->table, sizeof p->table, "%s", t->name);
+    snprintf(p->index, sizeof p->index, "%s", d->view ? d->view->name : d->index->name);
+    p->done = b->done;
+    p->total = total > b->done ? total : b->done;
+    pthread_mutex_unlock(&b->c->builder->lock);
+}
+
+void coordinator_get_index_progress(coordinator *c, index_progress *ret)
+{
+    pthread_mutex_lock(&c->builder->lock);
+    *ret = c->builder->progress;
+    pthread_mutex_unlock(&c->builder->lock);
+}
+
+static int co_fn put_entries(building *b, request *rq, const table *t, const index_def *ix,
+                             const mutations *rows)
+{
+    mutations entries = {0};
+    for (unsigned i = 0; i < rows->n; i++) {
+        const mutation *m = &rows->p[i];
+        bytes prefix = key_partition_prefix(b->c->info->partitioner, m->key, rq->arena);
+        index_kind_of(ix)->derive(ix, &(index_source){t, prefix, m}, rq->arena, &entries);
+    }
+    if (!entries.n)
+        return 0;
+    return storage_apply(b->c->storage, rq, mutations_list(&entries, rq->arena), entries.n,
+                         WRITE_VOLATILE);
+}
+
+static void advance(building *b, const read_result *page)
+{
+    const partition *last = page->n_partitions ? &page->partitions[page->n_partitions - 1] : NULL;
+    if (!last)
+        return;
+    b->inside = page->more && !page->partition_finished;
+    put(&b->key, last->key);
+    put(&b->clustering, last->n_rows ? last->rows[last->n_rows - 1]->clustering : BYTES_EMPTY);
+}
+
+static int co_fn build_rows(building *b, request *rq, const table *t, const derived *d,
+                            bool *ret_more)
+{
+    static const read_result nothing;
+    read_result *page;
+    mutations rows = {0};
+    size_t before = rq->arena->used;
+    read_command cmd = {.table = t->id,
+                        .partitioner = b->c->info->partitioner,
+                        .from = b->range.from.n ? b->range.from : BYTES_NULL,
+                        .to = b->range.to,
+                        .with_static = true,
+                        .limit = UINT32_MAX,
+                        .partition_limit = UINT32_MAX,
+                        .max_bytes = PAGE_BYTES,
+                        .now_s = env_now_us(rq->env) / 1000000,
+                        .resume_key = b->key.n ? buf_view(&b->key) : BYTES_NULL,
+                        .resume_clustering = b->inside ? buf_view(&b->clustering) : BYTES_NULL};
+    int r = storage_read(b->c->storage, rq, &cmd, &page);
+    if (r < 0)
+        return r;
+    report_progress(b, t, d, rq->arena->used - before);
+    read_result_diff(&cmd, page, &nothing, rq->arena, &rows);
+    r = d->view ? views_add_rows(b->c, rq, d->view, &rows) : put_entries(b, rq, t, d->index, &rows);
+    if (r == 0)
+        advance(b, page);
+    *ret_more = page->more;
+    return r;
+}
+
+static int co_fn build_page(building *b, bool *ret_more, err_info *err)
+{
+    coordinator *c = b->c;
+    derived d;
+    arena a;
+    int r = 0;
+    arena_init(&a, 64 << 10);
+    schema *s = coordinator_schema(c, c->home);
+    const table *t = find_derived(s, &b->id, &d);
+    *ret_more = false;
+    if (t)
+        r = build_rows(b, REQUEST(c->home, &a, err), t, &d, ret_more);
+    if (r == 0 && *ret_more && !b->range.from.p && ++b->pages % PAGES_TO_KEEP == 0) {
+        r = storage_flush(c->storage, &b->id, err);
+        if (r == 0)
+            r = build_state_put(c, &b->id, position_encode(b, &a), err);
+    }
+    schema_unref(s);
+    arena_done(&a);
+    return r;
+}
+
+static int co_fn build_all(building *b, err_info *err)
+{
+    coordinator *c = b->c;
+    bool more = true;
+    int r = 0;
+    while (r == 0 && more && !c->builder->stopping) {
+        r = build_page(b, &more, err);
+        env_yield(c->home);
+    }
+    if (r == 0 && more)
+        r = err_set(err, ERR_CANCELLED, "This node is stopping");
+    if (r == 0)
+        r = storage_flush(c->storage, &b->id, err);
+    pthread_mutex_lock(&c->builder->lock);
+    c->builder->progress = (index_progress){0};
+    pthread_mutex_unlock(&c->builder->lock);
+    return r;
+}
+
+/* Indexes this node's rows of a range; zeros: all. */
+static int co_fn index_build_range(coordinator *c, const uuid *id, key_range range, err_info *err)
+{
+    building b = {.c = c, .id = *id, .range = range};
+    int r = build_all(&b, err);
+    building_done(&b);
+    return r;
+}
+
+/* What is new waits from before the schema that has it is published (derived_before_publish); what
+ * was dropped waits no longer. */
+static bool is_published(coordinator *c, const uuid *id, bool *ret_view)
+{
+    derived d;
+    schema *s = coordinator_schema(c, c->home);
+    find_derived(s, id, &d);
+    schema_unref(s);
+    *ret_view = d.view;
+    return d.index || d.view;
+}
+
+/* A writer that does not tell a view what it changes must not come after one that does: they wait
+ * for each other (view_write.c) once all have heard of the view. Nor may it change what was read
+ * for the view already. */
+static int co_fn enable_view_writes(coordinator *c, const uuid *view, err_info *err)
+{
+    arena a;
+    building none = {0};
+    if (build_queue_writes_enabled(c, view))
+        return 0;
+    arena_init(&a, 64);
+    replica_wait_for_writes(c);
+    int r = build_state_put(c, view, position_encode(&none, &a), err); /* after a crash, too */
+    if (r == 0) {
+        build_queue_enable_writes(c, view);
+        replica_wait_for_writes(c);
+    }
+    arena_done(&a);
+    return r;
+}
+
+static void co_fn report_status(coordinator *c, const uuid *id, const char *status)
+{
+    schema *s = coordinator_schema(c, c->home);
+    const table *view = schema_table_by_id(s, id);
+    if (view)
+        view_status_write(c, view, status);
+    schema_unref(s);
+}
+
+static int co_fn build_queued(coordinator *c, const uuid *id, err_info *err)
+{
+    building b = {.c = c, .id = *id};
+    arena a;
+    bytes saved;
+    arena_init(&a, 1024);
+    build_queue_take_again(c, id);
+    int r = build_state_get(c, &a, id, &saved, err);
+    if (r == 0) {
+        position_decode(&b, saved);
+        r = build_all(&b, err);
+    }
+    bool again = build_queue_take_again(c, id);
+    if (r == 0)
+        r = build_state_put(c, id, again ? BYTES_NULL : BYTES_EMPTY, err);
+    if (r == 0 && !again)
+        build_queue_remove(c, id);
+    building_done(&b);
+    arena_done(&a);
+    return r;
+}
+
+/* ---- rounds ---- */
+
+static void co_fn build_rounds(void *arg)
+{
+    coordinator *c = arg;
+    while (!c->builder->stopping) {
+        err_info err = {0};
+        uuid id;
+        bool view;
+        if (!build_queue_first(c, &id)) {
+            co_wait(c->home, &c->builder->wake, NO_DEADLINE);
+            continue;
+        }
+        /* Until the ring is known, a view's rows would wait in the batch log. */
+        if (!is_published(c, &id, &view) || (view && !current_ring_is_known(c, c->home))) {
+            co_wait(c->home, &c->builder->wake, env_mono_us(c->home) + SOON_US);
+            continue;
+        }
+        int r = view ? enable_view_writes(c, &id, &err) : 0;
+        if (r == 0 && view)
+            report_status(c, &id, "STARTED");
+        if (r == 0)
+            r = build_queued(c, &id, &err);
+        if (r == 0 && view)
+            report_status(c, &id, "SUCCESS");
+        if (r < 0 && r != ERR_CANCELLED) {
+            log_task(c->home->log, "compaction", LOG_ERROR,
+                     "An index or a materialized view cannot be built now: %s", err.text);
+            co_wait(c->home, &c->builder->wake, env_mono_us(c->home) + AGAIN_US);
+        }
+    }
+    c->builder->running = false;
+    co_signal(c->home, &c->builder->ended);
+}
+
+int coordinator_rebuild_index(coordinator *c, request *rq, const uuid *id, const char *name)
+{
+    vec(uuid) all = {0};
+    int r = 0;
+    schema *s = coordinator_schema(c, c->home);
+    const table *t = schema_table_by_id(s, id);
+    for (unsigned i = 0; t && i < t->n_indexes; i++)
+        if (t->indexes[i].column && (!name || !strcmp(t->indexes[i].name, name)))
+            vec_push(&all, t->indexes[i].id);
+    schema_unref(s);
+    for (size_t i = 0; i < all.n && r == 0; i++)
+        r = index_build_range(c, &all.p[i], (key_range){0}, rq->err);
+    if (name && !all.n)
+        r = err_set(rq->err, ERR_INVALID, "There is no index %s", name);
+    vec_done(&all);
+    return r;
+}
+
+/* ---- streamed ranges ---- */
+
+static unsigned ranges_open(const coordinator *c, const uuid *table)
+{
+    unsigned n = 0;
+    for (size_t i = 0; i < c->builder->receiving.n; i++)
+        n += uuid_eq(c->builder->receiving.p[i], *table);
+    return n;
+}
+
+void builder_begin_range(coordinator *c, const table *t)
+{
+    for (unsigned i = 0; i < t->n_indexes && !ranges_open(c, &t->id); i++)
+        if (t->indexes[i].column)
+            build_state_invalidate(c, &t->indexes[i].id, t->indexes[i].name);
+    vec_push(&c->builder->receiving, t->id);
+}
+
+static void co_fn mark_built(coordinator *c, const table *t)
+{
+    err_info ignored; /* it will be built once more */
+    for (unsigned i = 0; i < t->n_indexes; i++)
+        if (coordinator_has_built(c, &t->indexes[i]))
+            build_state_put(c, &t->indexes[i].id, BYTES_EMPTY, &ignored);
+}
+
+int builder_end_range(coordinator *c, const table *t, key_range k, err_info *err)
+{
+    err_info why;
+    int r = 0;
+    for (unsigned i = 0; i < t->n_indexes && r == 0; i++)
+        if (t->indexes[i].column)
+            r = index_build_range(c, &t->indexes[i].id, k, err ? err : &why);
+    size_t at = 0;
+    while (!uuid_eq(c->builder->receiving.p[at], t->id))
+        at++;
+    c->builder->receiving.p[at] = c->builder->receiving.p[--c->builder->receiving.n];
+    if (r == 0 && !ranges_open(c, &t->id))
+        mark_built(c, t);
+    return r;
+}
+
+/* ---- life cycle ---- */
+
+builder *builder_new(void)
+{
+    builder *b = xzalloc(sizeof *b);
+    co_event_init(&b->wake);
+    co_event_init(&b->ended);
+    pthread_mutex_init(&b->lock, NULL);
+    return b;
+}
+
+builder *builder_free(builder *b)
+{
+    vec_done(&b->receiving);
+    pthread_mutex_destroy(&b->lock);
+    free(b);
+    return NULL;
+}
+
+void builder_wake(coordinator *c)
+{
+    co_signal(c->home, &c->builder->wake);
+}
+
+void builder_start(coordinator *c)
+{
+    c->builder->stopping = false;
+    c->builder->running = true;
+    env_spawn(c->home, build_rounds, c);
+}
+
+void builder_stop(coordinator *c)
+{
+    c->builder->stopping = true;
+    builder_wake(c);
+    while (c->builder->running)
+        co_wait(c->home, &c->builder->ended, NO_DEADLINE);
+}

@@ -1,0 +1,22 @@
+/* builder.h: builds indexes and materialized views from the rows that this node has.
+ *
+ * It takes one derived table at a time from build_queue.h, and reads its base table page by page.
+ * Concurrent writes update the derived table themselves, so their order does not matter. Progress
+ * is saved (build_state.h), and a restart resumes from there.
+ *
+ * Thread: worker 0.
+ */
+#pragma once
+#include "coordinator/internal.h"
+
+struct builder *builder_new(void);
+struct builder *builder_free(struct builder *b); /* returns NULL */
+void builder_start(coordinator *c);
+void co_fn builder_stop(coordinator *c);
+/* After something was added to the queue. */
+void builder_wake(coordinator *c);
+
+/* These two enclose the publication of streamed SSTables; the second indexes their range. A node
+ * that crashes in between rebuilds the table's indexes. err may be NULL. */
+void co_fn builder_begin_range(coordinator *c, const table *t);
+int co_fn builder_end_range(coordinator *c, const table *t, key_range k, err_info *err);

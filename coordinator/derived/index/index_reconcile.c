@@ -1,0 +1,150 @@
+/* Replica filtering protection: see index_scan.h. */
+#include "coordinator/derived/index/index_scan.h"
+#include "model/read/read_limits.h"
+
+typedef struct reconciling {
+    coordinator *c;
+    request *rq;
+    const read_request *q;
+    const table *table;
+    const index_def *index;
+    read_result *found; /* the candidates */
+    read_request *reads;
+} reconciling;
+
+/* The candidates of a partition, each a slice. */
+static void name_rows(reconciling *x, const partition *p, read_command *own)
+{
+    arena *a = x->rq->arena;
+    clustering_slice *slices = arena_array(a, clustering_slice, p->n_rows);
+    for (uint32_t i = 0; i < p->n_rows; i++) {
+        bytes at = p->rows[i]->clustering;
+        uint8_t *end = arena_alloc(a, at.n + 1);
+        memcpy(end, at.p, at.n);
+        end[at.n] = 0;
+        slices[i] = (clustering_slice){at, bytes_of(end, at.n + 1)};
+    }
+    own->slices = slices;
+    own->n_slices = p->n_rows;
+    own->limit = own->partition_limit = p->n_rows ? UINT32_MAX : 1; /* no slices mean all rows */
+    own->static_only = false;
+    own->resume_key = own->resume_clustering = BYTES_NULL;
+    own->max_bytes = 0;
+}
+
+static void prepare_read(reconciling *x, uint32_t i)
+{
+    const partition *p = &x->found->partitions[i];
+    read_command *own = arena_new(x->rq->arena, read_command);
+    *own = *x->q->command;
+    own->index.value = own->from = own->to = BYTES_NULL;
+    own->key = p->key;
+    if (index_names_rows(x->index)) {
+        name_rows(x, p, own);
+    } else if (!own->resume_key.p || !bytes_eq(own->resume_key, p->key)) {
+        own->resume_key = own->resume_clustering = BYTES_NULL;
+        own->resume_partition_rows = 0;
+    }
+    own->with_static |= x->index->column->kind == COLUMN_STATIC;
+    x->reads[i] = (read_request){x->q->keyspace, own, x->q->cl};
+}
+
+static bool has_value(const reconciling *x, const partition *p, const row *r)
+{
+    return index_row_has(x->table, x->index, p, r, x->q->command, x->rq->arena);
+}
+
+/* How the answer goes on behind a partition. */
+typedef enum sequel { NEXT_PARTITION, ENDS_BEHIND, ENDS_INSIDE } sequel;
+
+static row *empty_row(const reconciling *x, bytes clustering)
+{
+    row *r = arena_new(x->rq->arena, row);
+    *r = (row){.clustering = clustering, .live = LIVENESS_NONE, .deletion = DELETION_NONE};
+    return r;
+}
+
+/* Replaces the candidates by those that have the value now. If they had filled the partition's
+ * limit and no longer do, rows behind them may take their place: the answer ends with the last
+ * candidate, which stays as an empty row for the next read to resume from. */
+static sequel keep_rows(reconciling *x, partition *to, const partition *now, sequel before)
+{
+    const read_command *c = x->q->command;
+    uint32_t allowed = read_rows_allowed(c, to->key), n = 0;
+    bytes end = to->n_rows ? to->rows[to->n_rows - 1]->clustering : BYTES_NULL;
+    row **rows = arena_array(x->rq->arena, row *, now->n_rows + 1);
+    for (uint32_t i = 0; end.p && i < now->n_rows && n < allowed; i++)
+        if (row_is_live(now->rows[i], c->now_s) && has_value(x, now, now->rows[i]))
+            rows[n++] = now->rows[i];
+    x->found->live_rows += n;
+    sequel after = end.p && n < allowed && read_stopped_in(c, to, allowed) ? ENDS_INSIDE : before;
+    if (after == ENDS_INSIDE && end.p && (!n || !bytes_eq(rows[n - 1]->clustering, end)))
+        rows[n++] = empty_row(x, end);
+    *to = (partition){.key = to->key,
+                      .deletion = DELETION_NONE,
+                      .static_row = n ? now->static_row : NULL,
+                      .n_rows = n,
+                      .rows = rows};
+    return after;
+}
+
+/* The partition has the value as a whole or not at all, so the second read alone decides what the
+ * answer has of it and where that ends. A partition key cannot have changed. */
+static sequel keep_partition(reconciling *x, partition *to, const read_result *now, sequel before)
+{
+    const partition *p = now->partitions;
+    bool kept =
+        now->n_partitions && (x->index->column->kind != COLUMN_STATIC || has_value(x, p, NULL));
+    *to = kept ? *p : (partition){.key = to->key, .deletion = DELETION_NONE};
+    x->found->live_rows += kept ? now->live_rows : 0;
+    if (kept && now->more && !now->partition_finished)
+        return ENDS_INSIDE;
+    return before == NEXT_PARTITION ? before : ENDS_BEHIND;
+}
+
+static void keep_all(reconciling *x, read_result **now)
+{
+    static const partition none;
+    read_result *found = x->found;
+    sequel last = !found->more                ? NEXT_PARTITION
+                  : found->partition_finished ? ENDS_BEHIND
+                                              : ENDS_INSIDE;
+    sequel after = NEXT_PARTITION;
+    uint32_t n = 0;
+    found->live_rows = 0;
+    for (uint32_t i = 0; i < found->n_partitions && after == NEXT_PARTITION; i++) {
+        partition p = found->partitions[i];
+        bool others = i + 1 < found->n_partitions;
+        sequel before = others ? NEXT_PARTITION : last;
+        after = index_names_rows(x->index)
+                    ? keep_rows(x, &p, now[i]->n_partitions ? now[i]->partitions : &none, before)
+                    : keep_partition(x, &p, now[i], before);
+        if (after == NEXT_PARTITION && others && found->live_rows >= x->q->command->limit)
+            after = ENDS_BEHIND;
+        if (p.n_rows || p.static_row || after != NEXT_PARTITION)
+            found->partitions[n++] = p;
+    }
+    found->n_partitions = n;
+    found->more = after != NEXT_PARTITION;
+    found->partition_finished = after == ENDS_BEHIND;
+}
+
+static int co_fn read_again(reconciling *x)
+{
+    uint32_t n = x->found->n_partitions;
+    read_result **now = arena_array(x->rq->arena, read_result *, n);
+    x->reads = arena_array(x->rq->arena, read_request, n);
+    for (uint32_t i = 0; i < n; i++)
+        prepare_read(x, i);
+    int r = coordinate_reads(x->c, x->rq, x->reads, n, now);
+    if (r == 0)
+        keep_all(x, now);
+    return r;
+}
+
+int co_fn index_reconcile_by_key(const index_query *q, const read_request *from,
+                                 read_result *merged)
+{
+    reconciling x = {q->c, q->rq, from, q->table, q->index, merged};
+    return merged->n_partitions ? read_again(&x) : 0;
+}

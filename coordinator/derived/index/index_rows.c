@@ -1,0 +1,155 @@
+/* The rows that entries name lie anywhere in the table: each is a read of its own, a wait for the
+ * memory or for the disk. So several are read at a time, by all workers. */
+#include <stdatomic.h>
+
+#include "coordinator/derived/index/index_rows.h"
+
+enum {
+    LANES = 16,  /* reads that may wait at a time */
+    SHARE = 4,   /* rows that are worth another one */
+    LISTED = 64, /* rows that index_list_rows reads at a time */
+};
+
+typedef struct lane {
+    arena arena;
+    err_info err;
+    int code;
+} lane;
+
+typedef struct rows_read {
+    coordinator *c;
+    request *rq;
+    const read_command *cmd;
+    index_row *rows;
+    uint32_t n;
+    size_t room;
+    _Atomic uint32_t next; /* row that nobody reads yet */
+    atomic_size_t used;
+    unsigned n_lanes;
+    lane *lanes;
+} rows_read;
+
+typedef struct lane_call {
+    rows_read *x;
+    lane *lane;
+    env *env;
+} lane_call;
+
+static int co_fn read_one(const rows_read *x, request *rq, index_row *row)
+{
+    read_command own = index_base_command(x->cmd);
+    clustering_slice one = slice_of_row(row->at.clustering, rq->arena);
+    own.key = row->at.key;
+    own.slices = &one;
+    own.n_slices = 1;
+    own.limit = own.partition_limit = UINT32_MAX;
+    own.resume_key = own.resume_clustering = BYTES_NULL;
+    return storage_read(x->c->storage, rq, &own, &row->found);
+}
+
+/* Rows are taken in order, so those that were read are the first ones. */
+static void co_fn lane_read(void *arg)
+{
+    const lane_call *call = arg;
+    rows_read *x = call->x;
+    lane *l = call->lane;
+    request own = *x->rq;
+    own.env = call->env;
+    own.arena = &l->arena;
+    own.err = &l->err;
+    while (l->code == 0 && atomic_load(&x->used) < x->room) {
+        uint32_t i = atomic_fetch_add(&x->next, 1);
+        if (i >= x->n)
+            break;
+        size_t before = l->arena.used;
+        l->code = read_one(x, &own, &x->rows[i]);
+        atomic_fetch_add(&x->used, l->arena.used - before);
+    }
+}
+
+/* The caller's worker comes last, for it goes through all that need not wait. */
+static void co_fn lane_run(void *arg, unsigned i)
+{
+    rows_read *x = arg;
+    env *from = x->rq->env, *to = from->peers[(from->worker + 1 + i) % from->workers];
+    lane_call call = {x, &x->lanes[i], to};
+    if (to == from)
+        lane_read(&call);
+    else if (atomic_load(&x->next) < x->n)
+        env_call(from, to, lane_read, &call);
+}
+
+static int lanes_end(rows_read *x)
+{
+    int r = 0;
+    for (unsigned i = 0; i < x->n_lanes; i++) {
+        lane *l = &x->lanes[i];
+        arena_adopt(x->rq->arena, &l->arena);
+        if (r == 0 && l->code < 0)
+            *x->rq->err = l->err;
+        r = r < 0 ? r : l->code;
+    }
+    return r;
+}
+
+int co_fn index_read_rows(coordinator *c, request *rq, const read_command *cmd, index_rows *rows,
+                          size_t room)
+{
+    uint32_t left = rows->n - rows->read;
+    rows_read x = {.c = c, .rq = rq, .cmd = cmd, .rows = rows->p + rows->read, .n = left};
+    x.room = room;
+    x.n_lanes = left / SHARE + 1 < LANES ? left / SHARE + 1 : LANES;
+    x.lanes = arena_array(rq->arena, lane, x.n_lanes);
+    for (unsigned i = 0; i < x.n_lanes; i++)
+        arena_init(&x.lanes[i].arena, 4 << 10);
+    if (x.n_lanes > 1)
+        env_each(rq->env, x.n_lanes, x.n_lanes, lane_run, &x);
+    else
+        lane_read(&(lane_call){&x, x.lanes, rq->env});
+    rows->read += x.next < left ? x.next : left;
+    return lanes_end(&x);
+}
+
+/* ---- without entries ---- */
+
+static void list_partition(const partition *p, bool by_rows, arena *a, index_rows *ret)
+{
+    bytes key = arena_copy(a, p->key);
+    for (uint32_t i = 0; i < (by_rows ? p->n_rows : 1); i++) {
+        ret->p = arena_grow(a, ret->p, ret->n, sizeof *ret->p);
+        ret->p[ret->n++] =
+            (index_row){.at = {key, by_rows ? arena_copy(a, p->rows[i]->clustering) : BYTES_NULL}};
+    }
+}
+
+int co_fn index_list_rows(const index_query *q, index_position after, index_rows *ret,
+                          bool *ret_more)
+{
+    request *rq = q->rq;
+    bool by_rows = index_names_rows(q->index);
+    read_command cmd = index_base_command(q->cmd);
+    cmd.from = q->cmd->from;
+    cmd.to = q->cmd->to;
+    cmd.static_only = false;
+    cmd.with_static = !by_rows;
+    cmd.limit = LISTED;
+    cmd.partition_limit = by_rows ? UINT32_MAX : 1;
+    cmd.max_bytes = cmd.resume_partition_rows = 0;
+    if (!by_rows) /* a static value counts without rows */
+        cmd.n_slices = 0;
+    if (after.key.p) {
+        cmd.resume_key = after.key;
+        cmd.resume_clustering = after.clustering;
+    }
+    arena page;
+    read_result *found;
+    request own = *rq;
+    request_arena_init(rq, &page, 64 << 10);
+    own.arena = &page;
+    int r = storage_read(q->c->storage, &own, &cmd, &found);
+    for (uint32_t i = 0; r == 0 && i < found->n_partitions; i++)
+        list_partition(&found->partitions[i], by_rows, rq->arena, ret);
+    *ret_more = r == 0 && found->more;
+    arena_done(&page);
+    return r;
+}

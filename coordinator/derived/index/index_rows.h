@@ -1,0 +1,35 @@
+/* index_rows.h: reads the rows of the base table that an index names.
+ *
+ * Thread: any worker.
+ */
+#pragma once
+#include "coordinator/derived/index/index_scan.h"
+
+typedef struct index_row {
+    index_position at;
+    int64_t timestamp;  /* of the entry */
+    read_result *found; /* once it is read */
+} index_row;
+
+typedef struct index_rows {
+    uint32_t n, read; /* the first `read` of them are read */
+    index_row *p;
+} index_rows;
+
+/* The command without its index clause and its token range. */
+static inline read_command index_base_command(const read_command *cmd)
+{
+    read_command own = *cmd;
+    own.index = (index_clause){.value = BYTES_NULL};
+    own.from = own.to = BYTES_NULL;
+    own.max_tombstones = 0;
+    return own;
+}
+
+/* Reads at least one more row, and stops when the rows take `room` bytes. */
+int co_fn index_read_rows(coordinator *c, request *rq, const read_command *cmd, index_rows *rows,
+                          size_t room);
+/* Without entries: the next rows or partitions that the command's key, range and slices select.
+ * after: a null key starts where the command does. */
+int co_fn index_list_rows(const index_query *q, index_position after, index_rows *ret,
+                          bool *ret_more);

@@ -1,0 +1,381 @@
+#include "coordinator/derived/index/index_scan.h"
+
+#include "coordinator/derived/index/index_rows.h"
+
+enum {
+    ENTRIES_MIN = 16,
+    ENTRIES_MAX = 256, /* looked at together */
+    BEHIND = 9,
+    MEMORY_MAX = 8 << 20, /* an answer ends there, if need be without a row */
+};
+
+typedef struct index_scan {
+    index_query q;
+    const entry_source *source;
+    index_search search;
+    bool by_table; /* the entries cannot answer: every row is a candidate */
+    /* What is asked for lies from `at` to before `end`. Null: from the start, to the end. */
+    bytes at, end;
+    read_result *out;
+    size_t used;         /* of the arena, at first */
+    index_position seen; /* of the last entry; its key is null: none */
+    index_position last; /* that was looked at; likewise */
+    mutations stale;     /* what deletes entries whose value was overwritten */
+} index_scan;
+
+/* ---- positions ---- */
+
+static bytes position_in(index_scan *x, bytes key, int part, bytes rest)
+{
+    buf b = {0};
+    key_encode_partition(x->q.cmd->partitioner, key, &b);
+    buf_u8(&b, (uint8_t)part);
+    buf_bytes(&b, rest);
+    bytes p = arena_copy(x->q.rq->arena, buf_view(&b));
+    buf_done(&b);
+    return p;
+}
+
+/* All entries of a row begin with its position; what follows in them is shorter than this. */
+static bytes position_behind(index_scan *x, bytes key, bytes clustering)
+{
+    static const uint8_t high[BEHIND] = {255, 255, 255, 255, 255, 255, 255, 255, 255};
+    if (!clustering.p)
+        return position_in(x, key, 0xff, BYTES_EMPTY);
+    uint8_t *p = arena_alloc(x->q.rq->arena, clustering.n + BEHIND);
+    memcpy(p, clustering.p, clustering.n);
+    memcpy(p + clustering.n, high, BEHIND);
+    return position_in(x, key, PART_ROW, bytes_of(p, clustering.n + BEHIND));
+}
+
+/* Before those of a partition, where they have nothing but its key. */
+static bytes position_before(index_scan *x, bytes key)
+{
+    bytes at = position_in(x, key, 0, BYTES_EMPTY);
+    return bytes_of(at.p, at.n - 2); /* the key's last byte, too: it ends with 00 01 */
+}
+
+static bool names_rows(const index_scan *x)
+{
+    return index_names_rows(x->q.index);
+}
+
+static void scan_bounds(index_scan *x)
+{
+    const read_command *c = x->q.cmd;
+    x->at = c->key.p ? position_before(x, c->key) : c->from;
+    x->end = c->key.p ? position_in(x, c->key, 0xff, BYTES_EMPTY) : c->to;
+    if (c->key.p && names_rows(x) && c->n_slices) {
+        x->at = position_in(x, c->key, PART_ROW, c->slices[0].start);
+        bytes end = c->slices[c->n_slices - 1].end;
+        end.n -= end.n && !end.p[end.n - 1]; /* of one row: a path's hash follows in its entries */
+        x->end = position_behind(x, c->key, end);
+    }
+    if (!c->resume_key.p)
+        return;
+    bytes from = !names_rows(x) && c->resume_clustering.p
+                     ? position_before(x, c->resume_key)
+                     : position_behind(x, c->resume_key, c->resume_clustering);
+    if (!x->at.p || bytes_cmp(from, x->at) > 0)
+        x->at = from;
+}
+
+/* ---- what was found ---- */
+
+/* Never before the first row: the next page begins behind the last one that was looked at. */
+static bool scan_is_full(const index_scan *x)
+{
+    const read_command *c = x->q.cmd;
+    size_t used = x->q.rq->arena->used - x->used;
+    bool large = (c->max_bytes && used >= c->max_bytes) || used >= MEMORY_MAX;
+    return x->out->live_rows >= c->limit || (large && x->last.key.p);
+}
+
+static uint32_t rows_before(const index_scan *x, bytes key)
+{
+    const read_command *c = x->q.cmd;
+    return c->resume_key.p && bytes_eq(c->resume_key, key) ? c->resume_partition_rows : 0;
+}
+
+/* The answer's partition of that key: it is the last one, or new. */
+static partition *scan_partition(index_scan *x, const partition *p)
+{
+    read_result *out = x->out;
+    if (out->n_partitions && bytes_eq(out->partitions[out->n_partitions - 1].key, p->key))
+        return &out->partitions[out->n_partitions - 1];
+    out->partitions =
+        arena_grow(x->q.rq->arena, out->partitions, out->n_partitions, sizeof *out->partitions);
+    partition *own = &out->partitions[out->n_partitions++];
+    *own = (partition){.key = p->key, .deletion = DELETION_NONE, .static_row = p->static_row};
+    return own;
+}
+
+/* Rows are given without what deletes others: those who differ are asked for all
+ * (index_reconcile.c). */
+static void take_row(index_scan *x, const partition *p, row *r)
+{
+    partition *own = scan_partition(x, p);
+    own->rows = arena_grow(x->q.rq->arena, own->rows, own->n_rows, sizeof *own->rows);
+    own->rows[own->n_rows++] = r;
+    x->out->live_rows++;
+}
+
+static bool partition_is_full(const index_scan *x, bytes key)
+{
+    const read_result *out = x->out;
+    const partition *last = out->n_partitions ? &out->partitions[out->n_partitions - 1] : NULL;
+    uint32_t here = last && bytes_eq(last->key, key) ? last->n_rows : 0;
+    return rows_before(x, key) + here >= x->q.cmd->partition_limit;
+}
+
+/* ---- entries without their value ---- */
+
+/* What is there, or deletes it, is as new as the entry: the value will not come back with that
+ * timestamp. A row that is merely absent says nothing: it may be on its way. */
+static bool is_overwritten(const index_scan *x, const partition *p, const index_row *entry)
+{
+    const row *r = p->n_rows ? p->rows[0] : NULL;
+    const cell *c = r ? row_find(r, x->q.index->column->id) : NULL;
+    deletion d = deletion_max(p->deletion, r ? r->deletion : DELETION_NONE);
+    bytes clustering = entry->at.clustering;
+    for (uint32_t i = 0; i < p->n_ranges; i++)
+        if (bytes_cmp(p->ranges[i].start, clustering) <= 0 &&
+            bytes_cmp(clustering, p->ranges[i].end) < 0)
+            d = deletion_max(d, p->ranges[i].deletion);
+    return deletion_covers(d, entry->timestamp) || (c && c->timestamp >= entry->timestamp);
+}
+
+static void note_stale(index_scan *x, const partition *p, const index_row *entry)
+{
+    arena *a = x->q.rq->arena;
+    if (!x->source->partition_key || x->q.index->target != INDEX_VALUE ||
+        x->q.index->column->kind != COLUMN_REGULAR || !is_overwritten(x, p, entry))
+        return;
+    mutation *m = mutations_add(&x->stale, a);
+    row *gone = arena_new(a, row);
+    *gone = (row){.clustering = position_in(x, p->key, PART_ROW, entry->at.clustering),
+                  .live = LIVENESS_NONE,
+                  .deletion = {entry->timestamp, (int32_t)x->q.cmd->now_s}};
+    *m = (mutation){.table = x->q.index->id,
+                    .key = x->source->partition_key(&x->q),
+                    .deletion = DELETION_NONE,
+                    .n_rows = 1,
+                    .rows = gone};
+}
+
+/* They are met again if this comes to nothing. */
+static void co_fn drop_stale(index_scan *x)
+{
+    err_info ignored;
+    request own = *x->q.rq;
+    own.err = &ignored;
+    if (x->stale.n)
+        storage_apply(x->q.c->storage, &own, mutations_list(&x->stale, own.arena), x->stale.n,
+                      WRITE_VOLATILE);
+}
+
+/* ---- base rows ---- */
+
+static bool scan_matches(const index_scan *x, const partition *p, const row *r)
+{
+    return index_search_matches(x->q.table, x->q.index, &x->search, p->key, r, x->q.cmd->now_s,
+                                x->q.rq->arena);
+}
+
+static void take_named_row(index_scan *x, const index_row *row)
+{
+    const read_result *found = row->found;
+    const partition *p = found->n_partitions ? &found->partitions[0] : NULL;
+    x->out->tombstones += found->tombstones;
+    if (!p)
+        return;
+    if (p->n_rows && row_is_live(p->rows[0], x->q.cmd->now_s) && scan_matches(x, p, p->rows[0]))
+        take_row(x, p, p->rows[0]);
+    else
+        note_stale(x, p, row);
+}
+
+static bool key_matches(const index_scan *x, const partition *p)
+{
+    const row any = {.live = {0, NO_TTL, NO_DELETION_TIME}, .deletion = DELETION_NONE};
+    return scan_matches(x, p, &any);
+}
+
+/* The whole partition has the value, if it lives. A static value is reported even without rows: the
+ * replicas that have those may have missed it. */
+static int co_fn take_named_partition(index_scan *x, bytes key)
+{
+    read_command own = index_base_command(x->q.cmd);
+    read_result *found;
+    own.key = key;
+    own.limit -= x->out->live_rows;
+    if (!own.resume_key.p || !bytes_eq(own.resume_key, key)) {
+        own.resume_key = own.resume_clustering = BYTES_NULL;
+        own.resume_partition_rows = 0;
+    }
+    own.with_static |= x->q.index->column->kind == COLUMN_STATIC;
+    int r = storage_read(x->q.c->storage, x->q.rq, &own, &found);
+    x->out->tombstones += r == 0 ? found->tombstones : 0;
+    if (r < 0 || !found->n_partitions)
+        return r;
+    partition *p = &found->partitions[0];
+    if (x->q.index->column->kind == COLUMN_STATIC
+            ? !scan_matches(x, p, p->static_row)
+            : (!found->live_rows && !found->more) || !key_matches(x, p))
+        return 0;
+    partition *to = scan_partition(x, p);
+    to->rows = p->rows;
+    to->n_rows = p->n_rows;
+    x->out->live_rows += found->live_rows;
+    x->out->more = found->more;
+    x->out->partition_finished = found->partition_finished;
+    return 0;
+}
+
+/* ---- entries ---- */
+
+static bool in_slices(const read_command *c, bytes clustering)
+{
+    bool inside = c->n_slices == 0;
+    for (uint32_t i = 0; i < c->n_slices && !inside; i++)
+        inside = bytes_cmp(c->slices[i].start, clustering) <= 0 &&
+                 (!c->slices[i].end.p || bytes_cmp(clustering, c->slices[i].end) < 0);
+    return inside;
+}
+
+static int co_fn read_entries(index_scan *x, index_entries *ret)
+{
+    uint32_t left = x->q.cmd->limit - x->out->live_rows;
+    left = left > ENTRIES_MIN ? left : ENTRIES_MIN; /* some rows have another value by now */
+    entry_range range = {&x->search, {x->at, x->end}, left < ENTRIES_MAX ? left : ENTRIES_MAX};
+    *ret = (index_entries){0};
+    if (x->end.p && bytes_cmp(x->at.p ? x->at : BYTES_EMPTY, x->end) >= 0)
+        return 0;
+    return x->source->read(&x->q, &range, ret);
+}
+
+/* What a page of entries names, without what the slices leave out and what names the row before
+ * once more. */
+static int choose_rows(index_scan *x, const index_entries *found, index_rows *ret)
+{
+    *ret = (index_rows){.p = arena_array(x->q.rq->arena, index_row, found->n)};
+    for (uint32_t i = 0; i < found->n; i++) {
+        index_row *row = &ret->p[ret->n];
+        if (x->at.p && bytes_cmp(found->p[i].position, x->at) < 0)
+            continue;
+        if (!index_position_decode(x->q.index, x->q.cmd->partitioner, found->p[i].position,
+                                   x->q.rq->arena, &row->at))
+            return err_set(x->q.rq->err, ERR_CORRUPT, "an entry of index %s is malformed",
+                           x->q.index->name);
+        row->timestamp = found->p[i].timestamp;
+        x->at = position_behind(x, row->at.key, row->at.clustering);
+        x->seen = row->at;
+        ret->n += !names_rows(x) || in_slices(x->q.cmd, row->at.clustering);
+    }
+    return 0;
+}
+
+/* From row i on as many as the answer wants. */
+static int co_fn read_ahead(index_scan *x, index_rows *rows, uint32_t i)
+{
+    const read_command *c = x->q.cmd;
+    size_t used = x->q.rq->arena->used - x->used, most = c->max_bytes ? c->max_bytes : MEMORY_MAX;
+    uint32_t wanted = c->partition_limit < UINT32_MAX ? 1 : c->limit - x->out->live_rows;
+    index_rows some = {.n = wanted < rows->n - i ? i + wanted : rows->n, .read = i, .p = rows->p};
+    int r = index_read_rows(x->q.c, x->q.rq, c, &some, used < most ? most - used : 1);
+    rows->read = some.read;
+    return r;
+}
+
+static int co_fn take_named(index_scan *x, index_rows *rows, uint32_t i)
+{
+    const index_row *row = &rows->p[i];
+    x->last = row->at;
+    if (!names_rows(x))
+        return take_named_partition(x, row->at.key);
+    if (partition_is_full(x, row->at.key)) {
+        bytes behind = position_behind(x, row->at.key, BYTES_NULL);
+        x->at = bytes_cmp(behind, x->at) > 0 ? behind : x->at;
+        return 0;
+    }
+    int r = i < rows->read ? 0 : read_ahead(x, rows, i);
+    if (r == 0)
+        take_named_row(x, row);
+    return r;
+}
+
+static int co_fn next_candidates(index_scan *x, index_rows *ret, bool *ret_more)
+{
+    index_entries found;
+    if (x->by_table) {
+        int r = index_list_rows(&x->q, x->seen, ret, ret_more);
+        if (ret->n)
+            x->seen = ret->p[ret->n - 1].at;
+        return r;
+    }
+    int r = read_entries(x, &found);
+    *ret_more = found.more;
+    return r < 0 ? r : choose_rows(x, &found, ret);
+}
+
+/* Some entries; *ret_over: there are no others. */
+static int co_fn scan_step(index_scan *x, bool *ret_over)
+{
+    index_rows rows = {0};
+    uint32_t i = 0;
+    bool more;
+    int r = next_candidates(x, &rows, &more);
+    for (; i < rows.n && r == 0 && !x->out->more && !scan_is_full(x); i++)
+        r = take_named(x, &rows, i);
+    if (i == rows.n)
+        x->last = x->seen;
+    *ret_over = r == 0 && !more && i == rows.n;
+    return r;
+}
+
+/* Whoever goes on does so behind the answer's last row: that is the last one looked at, dead or
+ * not.
+ */
+static void end_early(index_scan *x)
+{
+    const partition p = {.key = x->last.key};
+    partition *own = scan_partition(x, &p);
+    x->out->more = true;
+    x->out->partition_finished = !names_rows(x);
+    if (!names_rows(x) ||
+        (own->n_rows && bytes_eq(own->rows[own->n_rows - 1]->clustering, x->last.clustering)))
+        return;
+    row *end = arena_new(x->q.rq->arena, row);
+    *end =
+        (row){.clustering = x->last.clustering, .live = LIVENESS_NONE, .deletion = DELETION_NONE};
+    own->rows = arena_grow(x->q.rq->arena, own->rows, own->n_rows, sizeof *own->rows);
+    own->rows[own->n_rows++] = end;
+}
+
+static int co_fn scan_all(index_scan *x)
+{
+    bool over = false;
+    int r = 0;
+    x->search = index_search_of(x->q.index, &x->q.cmd->index, x->q.rq->arena);
+    x->by_table = x->source->can_answer && !x->source->can_answer(&x->q, &x->search);
+    scan_bounds(x);
+    while (r == 0 && !over && !x->out->more) {
+        if (scan_is_full(x)) {
+            end_early(x);
+            break;
+        }
+        r = scan_step(x, &over);
+        if (!over)
+            env_yield(x->q.rq->env);
+    }
+    return r;
+}
+
+int co_fn index_scan_run(const index_query *q, const entry_source *source, read_result **ret)
+{
+    index_scan x = {.q = *q, .source = source, .used = q->rq->arena->used};
+    x.out = *ret = arena_new(q->rq->arena, read_result);
+    int r = q->cmd->limit ? scan_all(&x) : 0;
+    drop_stale(&x);
+    return r;
+}

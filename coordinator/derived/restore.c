@@ -1,0 +1,63 @@
+/* restore.c: see restore.h.
+ *
+ * A build only adds rows. An index or a view from after the backup has rows that the table lacks,
+ * and tombstones that would hide the older rows that come back, so it is emptied first. */
+#include "coordinator/restore.h"
+
+#include "coordinator/derived/build_queue.h"
+#include "coordinator/derived/build_state.h"
+#include "storage/restore/restore.h"
+#include "storage/storage.h"
+
+static int co_fn rebuild(coordinator *c, const uuid *id, bool empty, err_info *err)
+{
+    int r = empty ? storage_truncate(c->storage, id, err) : 0;
+    if (r == 0)
+        r = build_state_put(c, id, BYTES_NULL, err);
+    if (r == 0) {
+        build_queue_remove(c, id);
+        build_queue_add(c, id, false);
+        build_queue_enable_writes(c, id);
+    }
+    return r;
+}
+
+static int co_fn restore_index(coordinator *c, const table *t, const index_def *ix, err_info *err)
+{
+    if (!ix->column ||
+        !(storage_restored(c->storage, &t->id) || storage_restored(c->storage, &ix->id)))
+        return 0;
+    log_info(c->home->log, "Rebuilding index %s.%s after the restore", t->keyspace, ix->name);
+    return rebuild(c, &ix->id, true, err);
+}
+
+/* In a cluster, most of a view's local rows come from other nodes' rows of the table, so a view
+ * that was restored together with its table is kept. */
+static int co_fn restore_view(coordinator *c, const table *view, bool alone, err_info *err)
+{
+    unsigned own = storage_restored(c->storage, &view->id);
+    unsigned base = storage_restored(c->storage, &view->view->base_id);
+    if (!own && !base)
+        return 0;
+    bool apart = (own ^ base) & RESTORED_FOLDER;
+    log_info(c->home->log, "Rebuilding materialized view %s.%s after the restore", view->keyspace,
+             view->name);
+    if (!alone)
+        log_warn(c->home->log, "When all nodes are up, run: nodetool repair %s", view->keyspace);
+    return rebuild(c, &view->id, alone || apart, err);
+}
+
+int coordinator_rebuild_restored(coordinator *c, bool alone, err_info *err)
+{
+    schema *s = coordinator_schema(c, c->home);
+    int r = 0;
+    for (unsigned i = 0; i < s->n_tables && r == 0; i++) {
+        const table *t = s->tables[i];
+        for (unsigned k = 0; k < t->n_indexes && r == 0; k++)
+            r = restore_index(c, t, &t->indexes[k], err);
+        if (r == 0 && t->view)
+            r = restore_view(c, t, alone, err);
+    }
+    schema_unref(s);
+    return r == 0 ? storage_sync(c->storage, err) : r;
+}

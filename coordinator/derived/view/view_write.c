@@ -1,0 +1,397 @@
+/* What a write changes in the views of its table. See views.h. */
+#include <stdlib.h>
+
+#include "coordinator/cluster/versions.h"
+#include "coordinator/derived/build_queue.h"
+#include "coordinator/derived/view/views.h"
+#include "coordinator/placement/pairs.h"
+#include "coordinator/replicas/batch_entry.h"
+#include "coordinator/replicas/gather.h"
+#include "coordinator/replicas/key_lock.h"
+#include "coordinator/replicas/replica.h"
+#include "model/schema/table_entry.h"
+#include "model/view/view_rows.h"
+
+typedef struct view_write {
+    coordinator *c;
+    request *rq;
+    schema *schema; /* a reference; so is the ring */
+    ring *ring;
+    bool ring_known;   /* if not, the batch log gets all changes of the views */
+    mutations here;    /* rows of views that this node has */
+    mutations *others; /* by endpoint, those that others have */
+    mutations all_others;
+} view_write;
+
+static void begin(view_write *x, coordinator *c, request *rq)
+{
+    *x = (view_write){c, rq, coordinator_schema(c, rq->env), coordinator_ring(c, rq->env)};
+    x->ring_known = current_ring_is_known(c, rq->env);
+    x->others = arena_array(rq->arena, mutations, x->ring->n_endpoints);
+}
+
+static void end(view_write *x)
+{
+    schema_unref(x->schema);
+    ring_unref(x->ring);
+}
+
+/* ---- who has the view's rows ---- */
+
+static void share_out(view_write *x, const table *t, bytes key, const mutations *changes)
+{
+    const replication *copies;
+    uint8_t room[2][TOKEN_FIXED_MAX];
+    uint16_t who[RING_NODES_MAX];
+    const ring *r = x->ring;
+    arena *a = x->rq->arena;
+    if (keyspace_replication(t->in, &copies, NULL) < 0)
+        return;
+    for (unsigned i = 0; i < changes->n && !x->ring_known; i++)
+        *mutations_add(&x->all_others, a) = changes->p[i];
+    if (!x->ring_known)
+        return;
+    for (unsigned i = 0; i < changes->n; i++) {
+        const mutation *m = &changes->p[i];
+        unsigned n = r->n_endpoints == 1
+                         ? 0
+                         : pair_replicas(r, copies, token_of(r->partitioner, key, room[0]),
+                                         token_of(r->partitioner, m->key, room[1]), who);
+        bool here = r->n_endpoints == 1, away = false;
+        for (unsigned k = 0; k < n; k++) {
+            here |= who[k] == r->local;
+            away |= who[k] != r->local;
+            if (who[k] != r->local)
+                *mutations_add(&x->others[who[k]], a) = *m;
+        }
+        if (here)
+            *mutations_add(&x->here, a) = *m;
+        if (away)
+            *mutations_add(&x->all_others, a) = *m;
+    }
+}
+
+/* ---- rows before and after ---- */
+
+typedef struct changed_partition {
+    const table *table;
+    const mutation *m;
+    const partition *before; /* NULL: nothing was there */
+    range_tombstone *ranges; /* those that the mutation makes, and those that were there */
+    uint32_t n_ranges, n_old_ranges;
+    range_tombstone *old_ranges;
+} changed_partition;
+
+static int by_start(const void *a, const void *b)
+{
+    return bytes_cmp(((const clustering_slice *)a)->start, ((const clustering_slice *)b)->start);
+}
+
+/* All rows that the mutation touches. None: the whole partition. */
+static unsigned touched(const mutation *m, arena *a, const clustering_slice **ret)
+{
+    clustering_slice *s = arena_array(a, clustering_slice, m->n_rows + (size_t)m->n_ranges + 1);
+    unsigned n = 0, kept = 0;
+    *ret = s;
+    if (!deletion_is_none(m->deletion))
+        return 0;
+    for (uint32_t i = 0; i < m->n_rows; i++)
+        s[n++] = slice_of_row(m->rows[i].clustering, a);
+    for (uint32_t i = 0; i < m->n_ranges; i++)
+        s[n++] = (clustering_slice){m->ranges[i].start, m->ranges[i].end};
+    qsort(s, n, sizeof *s, by_start);
+    for (unsigned i = 0; i < n; i++)
+        if (kept && bytes_cmp(s[i].start, s[kept - 1].end) <= 0)
+            s[kept - 1].end = bytes_cmp(s[i].end, s[kept - 1].end) > 0 ? s[i].end : s[kept - 1].end;
+        else
+            s[kept++] = s[i];
+    return kept;
+}
+
+static int co_fn read_before(view_write *x, const mutation *m, const partition **ret)
+{
+    read_result *found;
+    read_command cmd = {.table = m->table,
+                        .partitioner = x->c->info->partitioner,
+                        .key = m->key,
+                        .limit = UINT32_MAX,
+                        .partition_limit = UINT32_MAX,
+                        .now_s = env_now_us(x->rq->env) / 1000000};
+    cmd.n_slices = touched(m, x->rq->arena, &cmd.slices);
+    int r = storage_read(x->c->storage, x->rq, &cmd, &found);
+    *ret = r == 0 && found->n_partitions ? &found->partitions[0] : NULL;
+    return r;
+}
+
+typedef struct changed_row {
+    const row *before, *after;
+    const row *const *written;
+    unsigned n_written;
+} changed_row;
+
+static void derive_row(view_write *x, const table *t, bytes key, const changed_row *r)
+{
+    table_list views = schema_views(x->schema, &t->id);
+    int64_t now_s = env_now_us(x->rq->env) / 1000000;
+    for (unsigned i = 0; i < views.n; i++) {
+        mutations changes = {0};
+        view_source from = {t, views.p[i], key, now_s};
+        if (!build_queue_writes_enabled(x->c, &views.p[i]->id))
+            continue; /* its build will tell it */
+        view_derive(&from, r->before, r->after, x->rq->arena, &changes);
+        for (unsigned k = 0; k < r->n_written; k++)
+            view_derive_superseded(&from, r->written[k], r->after, x->rq->arena, &changes);
+        share_out(x, t, key, &changes);
+    }
+}
+
+/* The row that was there, if any, and what is written to it: one or more of the mutation's. */
+static void change_row(view_write *x, const changed_partition *p, row *before,
+                       const row *const *written, unsigned n)
+{
+    arena *a = x->rq->arena;
+    bytes at = n ? written[0]->clustering : before->clustering;
+    row nothing = {.clustering = at, .live = LIVENESS_NONE, .deletion = DELETION_NONE};
+    row *after = row_copy(before ? before : &nothing, a);
+    for (unsigned i = 0; i < n; i++)
+        after = row_merge(after, written[i], a);
+    deletion old =
+        p->before ? deletion_max(p->before->deletion, ranges_at(p->old_ranges, p->n_old_ranges, at))
+                  : DELETION_NONE;
+    view_delete_row(after, deletion_max(old, deletion_max(p->m->deletion,
+                                                          ranges_at(p->ranges, p->n_ranges, at))));
+    row_forget_dropped(p->table, after);
+    if (before) {
+        view_delete_row(before, old);
+        row_forget_dropped(p->table, before);
+    }
+    derive_row(x, p->table, p->m->key, &(changed_row){before, after, written, n});
+}
+
+static int by_clustering(const void *a, const void *b)
+{
+    return bytes_cmp((*(const row *const *)a)->clustering, (*(const row *const *)b)->clustering);
+}
+
+static void change_rows(view_write *x, changed_partition *p)
+{
+    arena *a = x->rq->arena;
+    const mutation *m = p->m;
+    uint32_t n_before = p->before ? p->before->n_rows : 0, i = 0, k = 0;
+    const row **written = arena_array(a, const row *, m->n_rows + (size_t)1);
+    for (uint32_t at = 0; at < m->n_rows; at++)
+        written[at] = &m->rows[at];
+    qsort(written, m->n_rows, sizeof *written, by_clustering);
+    p->ranges = ranges_normalize(m->ranges, m->n_ranges, m->deletion, a, &p->n_ranges);
+    if (p->before)
+        p->old_ranges = ranges_normalize(p->before->ranges, p->before->n_ranges,
+                                         p->before->deletion, a, &p->n_old_ranges);
+    while (i < n_before || k < m->n_rows) {
+        row *before = i < n_before ? p->before->rows[i] : NULL;
+        int c = !before         ? 1
+                : k < m->n_rows ? bytes_cmp(before->clustering, written[k]->clustering)
+                                : -1;
+        uint32_t end = k;
+        while (c >= 0 && end < m->n_rows &&
+               bytes_eq(written[end]->clustering, written[k]->clustering))
+            end++;
+        change_row(x, p, c <= 0 ? before : NULL, written + k, end - k);
+        i += c <= 0;
+        k = end;
+    }
+}
+
+static bool has_views(const schema *s, const mutation *m)
+{
+    return schema_views(s, &m->table).n &&
+           (m->n_rows || m->n_ranges || !deletion_is_none(m->deletion));
+}
+
+static int by_partition(const void *a, const void *b)
+{
+    const mutation *x = *(const mutation *const *)a, *y = *(const mutation *const *)b;
+    int c = memcmp(&x->table, &y->table, sizeof x->table);
+    return c ? c : bytes_cmp(x->key, y->key);
+}
+
+/* Several mutations of one partition as one. */
+static mutation joined(const mutation *const *ms, size_t n, arena *a)
+{
+    mutation all = *ms[0];
+    uint32_t n_rows = 0, n_ranges = 0;
+    for (size_t i = 0; i < n; i++) {
+        n_rows += ms[i]->n_rows;
+        n_ranges += ms[i]->n_ranges;
+    }
+    all.rows = arena_array(a, row, n_rows + (size_t)1);
+    all.ranges = arena_array(a, range_tombstone, n_ranges + (size_t)1);
+    all.n_rows = all.n_ranges = 0;
+    for (size_t i = 0; i < n; i++) {
+        all.deletion = deletion_max(all.deletion, ms[i]->deletion);
+        for (uint32_t k = 0; k < ms[i]->n_rows; k++)
+            all.rows[all.n_rows++] = ms[i]->rows[k];
+        for (uint32_t k = 0; k < ms[i]->n_ranges; k++)
+            all.ranges[all.n_ranges++] = ms[i]->ranges[k];
+    }
+    return all;
+}
+
+static int co_fn derive_partition(view_write *x, const mutation *const *ms, size_t n)
+{
+    mutation all = n > 1 ? joined(ms, n, x->rq->arena) : *ms[0];
+    changed_partition p = {schema_table_by_id(x->schema, &all.table), &all};
+    int r = read_before(x, &all, &p.before);
+    if (r == 0)
+        change_rows(x, &p);
+    return r;
+}
+
+static int co_fn derive_all(view_write *x, const mutation *const *ms, size_t n)
+{
+    const mutation **viewed = arena_array(x->rq->arena, const mutation *, n);
+    size_t n_viewed = 0;
+    int r = 0;
+    for (size_t i = 0; i < n; i++)
+        if (has_views(x->schema, ms[i]))
+            viewed[n_viewed++] = ms[i];
+    qsort(viewed, n_viewed, sizeof *viewed, by_partition);
+    for (size_t i = 0, end; i < n_viewed && r == 0; i = end) {
+        for (end = i + 1; end < n_viewed && !by_partition(&viewed[i], &viewed[end]);)
+            end++;
+        r = derive_partition(x, viewed + i, end - i);
+    }
+    return r;
+}
+
+/* ---- writing ---- */
+
+/* What is for others goes into the batch log, in the same step. */
+static int co_fn write_here(view_write *x, const mutation *const *ms, size_t n, batch_entry *entry)
+{
+    arena *a = x->rq->arena;
+    const mutation **all = arena_array(a, const mutation *, n + x->here.n + 1);
+    mutation kept;
+    for (size_t i = 0; i < n; i++)
+        all[i] = ms[i];
+    for (unsigned i = 0; i < x->here.n; i++) {
+        x->here.p[i].joined = true; /* a view that is dropped meanwhile does not fail the write */
+        all[n++] = &x->here.p[i];
+    }
+    if (x->all_others.n) {
+        int64_t now = env_now_us(x->rq->env);
+        *entry = (batch_entry){uuid_time(now, 0, env_random(x->rq->env)), now,
+                               mutations_list(&x->all_others, a), x->all_others.n};
+        kept = batch_entry_new(batch_entry_table(x->schema), a, entry);
+        all[n++] = &kept;
+    }
+    return n ? replica_write(x->c, x->rq, all, n) : 0;
+}
+
+static void co_fn forget(view_write *x, request *rq, const batch_entry *entry)
+{
+    mutation m = batch_entry_removal(batch_entry_table(x->schema), uuid_bytes(&entry->id),
+                                     entry->timestamp_us, env_now_us(rq->env));
+    const mutation *list = &m;
+    replica_write(x->c, rq, &list, 1); /* else it is written once more */
+}
+
+/* Half of the time is left to whoever waits for this node. */
+static void co_fn write_there(view_write *x, const batch_entry *entry)
+{
+    err_info ignored;
+    request own = *x->rq;
+    own.err = &ignored;
+    gather *g =
+        gather_new(x->c, &own, x->ring, coordinator_deadline(&own, x->c->timeouts.write_us / 2));
+    for (unsigned i = 0; i < x->ring->n_endpoints; i++) {
+        buf body = {0};
+        if (!x->others[i].n)
+            continue;
+        mutations_encode(mutations_list(&x->others[i], own.arena), x->others[i].n, &body);
+        bytes share = gather_keep(g, &body);
+        if (x->ring->endpoints[i].alive)
+            gather_ask(g, (uint16_t)i, VERB_MUTATION, share);
+        else
+            gather_miss(g, (uint16_t)i, VERB_MUTATION, share);
+    }
+    gather_wait_all(g);
+    bool done = g->answered == g->n;
+    gather_leave(g);
+    if (done)
+        forget(x, &own, entry);
+}
+
+static int co_fn lock_all(view_write *x, const mutation *const *ms, size_t n, key_locks *ret)
+{
+    *ret = (key_locks){.hashes = arena_array(x->rq->arena, uint64_t, n),
+                       .held = arena_array(x->rq->arena, key_stripe *, n)};
+    for (size_t i = 0; i < n; i++)
+        if (has_views(x->schema, ms[i]))
+            ret->hashes[ret->n++] = key_lock_hash(&ms[i]->table, ms[i]->key);
+    return key_lock_take_all(x->c->view_locks, x->rq->env, ret,
+                             coordinator_deadline(x->rq, x->c->timeouts.write_us));
+}
+
+static int co_fn write_locked(view_write *x, const mutation *const *ms, size_t n)
+{
+    batch_entry entry;
+    key_locks locks;
+    int r = lock_all(x, ms, n, &locks);
+    if (r < 0)
+        return err_set(x->rq->err, r, "Other writes to the same partition took too long");
+    r = derive_all(x, ms, n);
+    if (r == 0)
+        r = write_here(x, ms, n, &entry);
+    key_lock_give_all(x->rq->env, &locks);
+    if (r == 0 && x->all_others.n && x->ring_known)
+        write_there(x, &entry);
+    return r;
+}
+
+int co_fn views_write(coordinator *c, request *rq, const mutation *const *ms, size_t n)
+{
+    view_write x;
+    arena a;
+    request own = *rq;
+    bool viewed = false;
+    for (size_t i = 0; i < n && !viewed; i++)
+        viewed = has_views(current_schema(c, rq->env), ms[i]);
+    if (!viewed)
+        return replica_write(c, rq, ms, n);
+    arena_init(&a, 16 << 10);
+    own.arena = &a;
+    begin(&x, c, &own);
+    int r = write_locked(&x, ms, n);
+    end(&x);
+    arena_done(&a);
+    return r;
+}
+
+int co_fn views_add_rows(coordinator *c, request *rq, const table *view, const mutations *rows)
+{
+    view_write x;
+    batch_entry entry;
+    begin(&x, c, rq);
+    const table *t = schema_table_by_id(x.schema, &view->view->base_id);
+    int64_t now_s = env_now_us(rq->env) / 1000000;
+    for (unsigned i = 0; t && i < rows->n; i++) {
+        mutations changes = {0};
+        const mutation *m = &rows->p[i];
+        uint32_t n;
+        const range_tombstone *ranges =
+            ranges_normalize(m->ranges, m->n_ranges, m->deletion, rq->arena, &n);
+        for (uint32_t k = 0; k < m->n_rows; k++) {
+            view_delete_row(&m->rows[k],
+                            deletion_max(m->deletion, ranges_at(ranges, n, m->rows[k].clustering)));
+            row_forget_dropped(t, &m->rows[k]);
+            view_derive(&(view_source){t, view, m->key, now_s}, NULL, &m->rows[k], rq->arena,
+                        &changes);
+        }
+        share_out(&x, t, m->key, &changes);
+    }
+    int r = write_here(&x, NULL, 0, &entry);
+    if (r == 0 && x.all_others.n && x.ring_known)
+        write_there(&x, &entry);
+    end(&x);
+    return r;
+}

@@ -1,0 +1,26 @@
+/* hooks.h: the work that a module leaves to a higher one. open.c fills in this table.
+ *
+ * No module calls a higher module by name (scripts/check-includes), so these are the only places
+ * where control goes up, apart from callbacks that a caller passes with its own call.
+ */
+#pragma once
+#include "coordinator/internal.h"
+
+struct open_proposal;
+
+typedef struct coordinator_hooks {
+    /* Runs on each worker once it has a new schema version. Must not suspend. */
+    void (*schema_changed)(coordinator *c, env *e);
+    /* Completes a Paxos round that its coordinator abandoned (paxos/paxos.h). */
+    int co_fn (*finish_proposal)(coordinator *c, request *rq, const struct open_proposal *p);
+
+    /* Derived tables (derived/index/indexes.h, derived/view/views.h). Not called unless the schema
+     * has an index or a materialized view, or the command names an index. */
+    void (*add_index_entries)(coordinator *c, const request *rq, const mutation *const **ms,
+                              size_t *n);
+    int co_fn (*write_with_views)(coordinator *c, request *rq, const mutation *const *ms, size_t n);
+    int co_fn (*read_by_index)(coordinator *c, request *rq, const read_command *cmd,
+                               read_result **ret);
+    int co_fn (*reconcile_index_read)(coordinator *c, request *rq, const read_request *q,
+                                      read_result **ret);
+} coordinator_hooks;

@@ -1,0 +1,123 @@
+/* TRUNCATE: on every node, all of which must be up. */
+#include "coordinator/maintenance/truncate.h"
+#include "coordinator/hints/hints.h"
+#include "coordinator/maintenance/auto_snapshot.h"
+#include "coordinator/replicas/gather.h"
+#include "coordinator/replicas/truncations.h"
+#include "coordinator/replicas/uncommitted.h"
+#include "coordinator/stream/stream.h"
+#include "coordinator/write/batchlog.h"
+
+typedef struct truncation {
+    coordinator *c;
+    uuid table;
+    int64_t time_us;
+    err_info *err;
+    int result;
+} truncation;
+
+/* First: an entry without a row is harmless. */
+static int co_fn truncate_indexes(truncation *x)
+{
+    coordinator *c = x->c;
+    schema *s = coordinator_schema(c, c->home);
+    const table *t = schema_table_by_id(s, &x->table);
+    int r = 0;
+    for (unsigned i = 0; t && i < t->n_indexes && r == 0; i++)
+        r = storage_truncate(c->storage, &t->indexes[i].id, x->err);
+    schema_unref(s);
+    return r;
+}
+
+static void co_fn truncate_at_home(void *arg)
+{
+    truncation *x = arg;
+    coordinator *c = x->c;
+    schema *s = coordinator_schema(c, c->home);
+    const table *t = schema_table_by_id(s, &x->table);
+    x->result = t ? coordinator_auto_snapshot(c, "truncated", t->id, t->name, x->err) : 0;
+    schema_unref(s);
+    if (x->result == 0 && c->hints)
+        hints_note_truncated(c->hints, &x->table);
+    if (x->result == 0)
+        x->result = batchlog_truncate(c, x->table, x->err);
+    streams_hold(c, &x->table);
+    if (x->result == 0)
+        truncations_begin(c, c->home, &x->table, x->time_us);
+    if (x->result == 0)
+        x->result = truncate_indexes(x);
+    if (x->result == 0)
+        x->result = storage_truncate(c->storage, &x->table, x->err);
+    if (x->result == 0)
+        truncations_end(c, &x->table, x->time_us);
+    streams_release(c);
+}
+
+/* What a client knows to be written must not come after it. */
+static int co_fn truncate_here(coordinator *c, request *rq, const truncate_body *b)
+{
+    truncation x = {c, b->table, b->timestamp_us, rq->err, 0};
+    int r = uncommitted_settle(c, rq, &b->table, BYTES_NULL, CL_ALL);
+    if (r < 0)
+        return r;
+    env_call(rq->env, c->home, truncate_at_home, &x);
+    return x.result;
+}
+
+static int all_alive(const ring *r, err_info *err)
+{
+    unsigned alive = 0;
+    for (unsigned i = 0; i < r->n_endpoints; i++)
+        alive += r->endpoints[i].alive;
+    return alive == r->n_endpoints ? 0 : plan_unavailable(CL_ALL, r->n_endpoints, alive, err);
+}
+
+static int co_fn truncate_everywhere(coordinator *c, request *rq, ring *r, const truncate_body *b)
+{
+    buf body = {0};
+    truncate_body_encode(b, &body);
+    gather *g = gather_new(c, rq, r, coordinator_deadline(rq, c->timeouts.truncate_us));
+    bytes question = gather_keep(g, &body);
+    for (unsigned i = 0; i < r->n_endpoints; i++)
+        if (i != r->local)
+            gather_ask(g, (uint16_t)i, VERB_TRUNCATE, question);
+    int code = truncate_here(c, rq, b);
+    if (code == 0)
+        code = gather_wait_all(g);
+    if (code == ERR_TIMEOUT || (code == 0 && g->answered < g->n))
+        code = err_set(rq->err, ERR_TRUNCATE, "Truncate failed: %u of %u nodes answered",
+                       g->answered + 1, r->n_endpoints);
+    gather_leave(g);
+    return code;
+}
+
+static int co_fn truncate_table(coordinator *c, request *rq, const table *t)
+{
+    truncate_body b = {t->id, truncations_next(c, rq->env, &t->id)};
+    ring *r = coordinator_ring(c, rq->env);
+    int code = all_alive(r, rq->err);
+    if (code == 0)
+        code = r->n_endpoints == 1 ? truncate_here(c, rq, &b) : truncate_everywhere(c, rq, r, &b);
+    ring_unref(r);
+    return code;
+}
+
+/* Its materialized views last: they follow what is written until then. */
+int co_fn coordinate_truncate(coordinator *c, request *rq, const table *t)
+{
+    schema *s = coordinator_schema(c, rq->env);
+    table_list views = schema_views(s, &t->id);
+    int code = truncate_table(c, rq, t);
+    for (unsigned i = 0; i < views.n && code == 0; i++)
+        code = truncate_table(c, rq, views.p[i]);
+    schema_unref(s);
+    return code;
+}
+
+int co_fn truncate_take(void *arg, request *rq, const message *q, buf *reply)
+{
+    truncate_body b;
+    (void)reply;
+    int r = truncate_body_decode(q->body, &b, rq->err);
+    return r < 0 ? r : truncate_here(arg, rq, &b);
+}

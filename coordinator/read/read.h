@@ -1,0 +1,19 @@
+/* read.h: reads from several replicas; coordinate_read (read.c) is their entry point.
+ *
+ * Thread: any worker. Results are in the request's arena.
+ */
+#pragma once
+#include "coordinator/request/errors.h"
+
+enum { READS_AT_ONCE = 32 }; /* of one request */
+
+typedef struct replicated_read {
+    const read_request *request;
+    const read_command *command; /* the request's, or a part of its range */
+    replica_plan plan;           /* after plan_make */
+} replicated_read;
+
+/* From one set of replicas, with read repair (replica_read.c). */
+int co_fn read_replicated(coordinator *c, request *rq, const replicated_read *q, read_result **ret);
+/* A token range, split where its replicas change (range.c). */
+int co_fn read_ring_range(coordinator *c, request *rq, const read_request *q, read_result **ret);

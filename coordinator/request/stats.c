@@ -1,0 +1,176 @@
+/* Each table has one record, with histograms for each worker. A worker caches the records that it
+ * has used, so only its first request to a table takes the lock. */
+#include "coordinator/request/stats.h"
+
+#include <stdlib.h>
+
+#include "base/alloc.h"
+#include "base/tally.h"
+#include "coordinator/cluster/versions.h"
+
+typedef struct table_latencies {
+    uuid table;
+    unsigned refs; /* under the lock, like `us`: one for each map that has it */
+    unsigned workers;
+    estimated_histogram *us[]; /* [worker], of each kind of request; NULL: it has not met it */
+} table_latencies;
+
+typedef struct worker_stats {
+    table_latencies *latest; /* saves the search in `tables` */
+    map tables;
+    estimated_histogram took_us[REQUEST_KINDS];
+    tally took_sum_us[REQUEST_KINDS];
+} __attribute__((aligned(64))) worker_stats;
+
+typedef struct request_stats {
+    _Atomic uint64_t read_repairs;
+    pthread_mutex_t lock;
+    map tables; /* under the lock */
+    worker_stats workers[];
+} request_stats;
+
+static table_latencies *record_in(const map *m, const uuid *table)
+{
+    return map_get(m, bytes_of(table->b, sizeof table->b));
+}
+
+static void put_record(map *m, table_latencies *r)
+{
+    map_put(m, bytes_of(r->table.b, sizeof r->table.b), r);
+    r->refs++;
+}
+
+static void record_free(table_latencies *r)
+{
+    for (unsigned i = 0; i < r->workers; i++)
+        free(r->us[i]);
+    free(r);
+}
+
+static table_latencies *meet(coordinator *c, unsigned worker, const uuid *table)
+{
+    worker_stats *w = &c->stats->workers[worker];
+    pthread_mutex_lock(&c->stats->lock);
+    table_latencies *r = record_in(&c->stats->tables, table);
+    if (!r) {
+        r = xzalloc(sizeof *r + c->home->workers * sizeof *r->us);
+        r->table = *table;
+        r->workers = c->home->workers;
+        put_record(&c->stats->tables, r);
+    }
+    if (!r->us[worker])
+        r->us[worker] = xzalloc_apart(REQUEST_KINDS * sizeof *r->us[worker]);
+    put_record(&w->tables, r);
+    pthread_mutex_unlock(&c->stats->lock);
+    return r;
+}
+
+static table_latencies *record_of(coordinator *c, unsigned worker, const uuid *table)
+{
+    worker_stats *w = &c->stats->workers[worker];
+    if (!w->latest || !uuid_eq(w->latest->table, *table)) {
+        w->latest = record_in(&w->tables, table);
+        if (!w->latest)
+            w->latest = meet(c, worker, table);
+    }
+    return w->latest;
+}
+
+void latency_add_of_table(coordinator *c, const env *e, const uuid *table, request_kind kind,
+                          int64_t us)
+{
+    const table_latencies *r = record_of(c, e->worker, table);
+    estimated_histogram_add(&r->us[e->worker][kind], (uint64_t)us);
+}
+
+void latency_add(coordinator *c, const env *e, request_kind kind, int64_t us)
+{
+    worker_stats *w = &c->stats->workers[e->worker];
+    tally_add(&w->took_sum_us[kind], us);
+    estimated_histogram_add(&w->took_us[kind], (uint64_t)us);
+}
+
+uint64_t coordinator_latency_sum_us(coordinator *c, request_kind kind)
+{
+    uint64_t sum = 0;
+    for (unsigned i = 0; i < c->home->workers; i++)
+        sum += c->stats->workers[i].took_sum_us[kind];
+    return sum;
+}
+
+void coordinator_get_latencies(coordinator *c, request_kind kind, estimated_histogram *ret)
+{
+    *ret = (estimated_histogram){0};
+    for (unsigned i = 0; i < c->home->workers; i++)
+        estimated_histogram_merge(ret, &c->stats->workers[i].took_us[kind]);
+}
+
+void coordinator_get_table_latencies(coordinator *c, const uuid *table, request_kind kind,
+                                     estimated_histogram *ret)
+{
+    *ret = (estimated_histogram){0};
+    pthread_mutex_lock(&c->stats->lock);
+    const table_latencies *r = record_in(&c->stats->tables, table);
+    for (unsigned i = 0; r && i < r->workers; i++)
+        if (r->us[i])
+            estimated_histogram_merge(ret, &r->us[i][kind]);
+    pthread_mutex_unlock(&c->stats->lock);
+}
+
+void request_stats_count_read_repair(coordinator *c)
+{
+    atomic_fetch_add_explicit(&c->stats->read_repairs, 1, memory_order_relaxed);
+}
+
+uint64_t coordinator_blocking_repairs(const coordinator *c)
+{
+    return atomic_load_explicit(&c->stats->read_repairs, memory_order_relaxed);
+}
+
+/* ---- life cycle ---- */
+
+/* Releases the records of the tables that the schema lacks; NULL: of all. */
+static void forget(map *m, const schema *now)
+{
+    const map_slot *s;
+    for (size_t i = 0; (s = map_next(m, &i));) {
+        table_latencies *r = s->value;
+        if (now && schema_table_by_id(now, &r->table))
+            continue;
+        map_del(m, s->key);
+        if (--r->refs == 0)
+            record_free(r);
+    }
+}
+
+void request_stats_forget_dropped(coordinator *c, const env *e)
+{
+    worker_stats *w = &c->stats->workers[e->worker];
+    schema *newest = coordinator_newest_schema(c);
+    pthread_mutex_lock(&c->stats->lock);
+    w->latest = NULL;
+    forget(&w->tables, current_schema(c, e));
+    forget(&c->stats->tables, newest);
+    pthread_mutex_unlock(&c->stats->lock);
+    schema_unref(newest);
+}
+
+request_stats *request_stats_new(const env *home)
+{
+    request_stats *s = xzalloc_apart(sizeof *s + home->workers * sizeof *s->workers);
+    pthread_mutex_init(&s->lock, NULL);
+    return s;
+}
+
+request_stats *request_stats_free(request_stats *s, const env *home)
+{
+    for (unsigned i = 0; i < home->workers; i++) {
+        forget(&s->workers[i].tables, NULL);
+        map_done(&s->workers[i].tables);
+    }
+    forget(&s->tables, NULL);
+    map_done(&s->tables);
+    pthread_mutex_destroy(&s->lock);
+    free(s);
+    return NULL;
+}

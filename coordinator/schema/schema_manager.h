@@ -1,0 +1,14 @@
+/* schema_manager.h: stores the schema and keeps it in agreement with other nodes. Statements enter
+ * through coordinate_schema_change.
+ *
+ * Thread: worker 0.
+ */
+#pragma once
+#include "coordinator/internal.h"
+
+struct schema_manager *schema_manager_new(const coordinator_options *o);
+struct schema_manager *schema_manager_free(struct schema_manager *s); /* returns NULL */
+/* At startup: reads the schema from storage and publishes it. */
+int co_fn schema_manager_load(coordinator *c, err_info *err);
+/* Registers the handlers of the schema verbs. */
+void schema_manager_serve(coordinator *c, struct messaging *m);

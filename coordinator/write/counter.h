@@ -1,0 +1,18 @@
+/* counter.h: counter updates. One replica, the leader, adds an increment to its own shard of the
+ * counter and replicates the result.
+ *
+ * Thread: any worker.
+ */
+#pragma once
+#include "coordinator/write/write.h"
+#include "gossip/messaging.h"
+
+int co_fn counter_write(coordinator *c, request *rq, const write_request *w);
+/* For one mutation: chooses a leader and waits for it. */
+int co_fn counter_lead(coordinator *c, request *rq, const write_request *w);
+/* For one mutation, on the leader. */
+int co_fn counter_add_here(coordinator *c, request *rq, const write_request *w);
+/* Sets and returns ERR_WRITE_TIMEOUT. */
+int counter_timeout(coordinator *c, request *rq, const write_request *w);
+/* The handler of COUNTER_MUTATION. */
+int co_fn counter_take(void *arg, request *rq, const message *q, buf *reply);
