@@ -49,14 +49,14 @@ void coordinator_serve(coordinator *c, messaging *m)
         verb verb;
         message_handler fn;
     } handlers[] = {
-        {VERB_MUTATION, replica_take_mutations}, {VERB_READ_REPAIR, replica_take_mutations},
-        {VERB_READ, replica_take_read},          {VERB_RANGE_READ, replica_take_read},
-        {VERB_READ_DIGEST, replica_take_digest}, {VERB_READ_HASH, replica_take_digest},
-        {VERB_TRUNCATE, truncate_take},          {VERB_COUNTER_MUTATION, counter_take},
-        {VERB_PLACE_CHECK, place_check},         {VERB_HINTS_TAKE, hints_take},
-        {VERB_REPAIR_DIGEST, repair_digest},     {VERB_REPAIRED, repaired_take},
-        {VERB_STREAM_READ, stream_give_rows},    {VERB_STREAM_ENTRIES, stream_give},
-        {VERB_PAXOS_PREPARE, paxos_take},        {VERB_PAXOS_PROPOSE, paxos_take},
+        {VERB_MUTATION, replica_handle_mutations}, {VERB_READ_REPAIR, replica_handle_mutations},
+        {VERB_READ, replica_handle_read},          {VERB_RANGE_READ, replica_handle_read},
+        {VERB_READ_DIGEST, replica_handle_digest}, {VERB_READ_HASH, replica_handle_digest},
+        {VERB_TRUNCATE, truncate_handle},          {VERB_COUNTER_MUTATION, counter_handle},
+        {VERB_PLACE_CHECK, place_check},           {VERB_HINTS_TAKE, hints_handle},
+        {VERB_REPAIR_DIGEST, repair_digest},       {VERB_REPAIRED, repaired_handle},
+        {VERB_STREAM_READ, stream_send_rows},      {VERB_STREAM_ENTRIES, stream_send_entries},
+        {VERB_PAXOS_PREPARE, paxos_handle},        {VERB_PAXOS_PROPOSE, paxos_handle},
     };
     c->messaging = m;
     schema_manager_serve(c, m);
@@ -140,7 +140,7 @@ int co_fn coordinator_open(env *e, const coordinator_options *o, coordinator **r
     create_modules(c, o);
     int r = schema_manager_load(c, err);
     if (r == 0)
-        r = paxos_recall(c, e, err);
+        r = paxos_recover(c, e, err);
     if (r == 0 && o->hints)
         r = hints_open(c, o->hints, &c->hints, err);
     if (r < 0) {

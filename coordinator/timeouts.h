@@ -1,7 +1,5 @@
-/* timeouts.h: how long requests may take, by Cassandra's names of their kinds: read, range, write,
- * counterwrite, cascontention, truncate. May be changed at any time, from any thread; requests that
- * run keep what they began with.
- */
+/* timeouts.h: request timeouts, by Cassandra's names: read, range, write, counterwrite,
+ * cascontention and truncate. Any thread may change them; running requests keep their deadlines. */
 #pragma once
 #include "coordinator/coordinator.h"
 

@@ -236,8 +236,8 @@ static bool is_published(coordinator *c, const uuid *id, bool *ret_view)
 }
 
 /* A writer that does not tell a view what it changes must not come after one that does: they wait
- * for each other (view_write.c) once all have heard of the view. Nor may it change what was read
- * for the view already. */
+ * for each other (view/view_write.c) once all have heard of the view. Nor may it change what was
+ * read for the view already. */
 static int co_fn enable_view_writes(coordinator *c, const uuid *view, err_info *err)
 {
     arena a;

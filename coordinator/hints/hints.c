@@ -1,4 +1,4 @@
-/* hints.c: which hints are kept, and when they are flushed. See hints.h. */
+/* hints.c: decides which hints are stored, and when they are flushed. See hints.h. */
 #include "coordinator/hints/hints.h"
 
 #include "base/log_history.h"
@@ -62,7 +62,7 @@ static bool is_hint_wanted(hints *h, const endpoint *e, int64_t now)
     return wanted;
 }
 
-static void tell_full(hints *h, const endpoint *e)
+static void log_full(hints *h, const endpoint *e)
 {
     atomic_fetch_add(&h->refused, 1);
     if (!atomic_exchange(&h->full, true))
@@ -71,7 +71,7 @@ static void tell_full(hints *h, const endpoint *e)
                  e->address);
 }
 
-bool hints_keep(gather_reply *r)
+bool hints_add(gather_reply *r)
 {
     const gather *g = r->of;
     hints *h = g->c->hints;
@@ -85,17 +85,17 @@ bool hints_keep(gather_reply *r)
     if (r->hinted)
         atomic_fetch_add(&h->kept, 1);
     else
-        tell_full(h, e);
+        log_full(h, e);
     return r->hinted;
 }
 
-void hints_keep_missed(gather *g)
+void hints_add_missed(gather *g)
 {
     if (!g->missed && !g->failed)
         return;
     for (unsigned i = 0; i < g->n; i++)
         if (g->replies[i]->state == REPLY_MISSED || g->replies[i]->state == REPLY_FAILED)
-            hints_keep(g->replies[i]);
+            hints_add(g->replies[i]);
 }
 
 /* ---- flushing ---- */
@@ -155,7 +155,7 @@ int co_fn hints_flush(hints *h, env *e, err_info *err)
     return x.result;
 }
 
-/* ---- life ---- */
+/* ---- life cycle ---- */
 
 int co_fn hints_open(coordinator *c, const hints_options *o, hints **ret, err_info *err)
 {

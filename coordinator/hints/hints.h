@@ -1,18 +1,16 @@
-/* hints.h: writes that a replica has missed reach it later (hinted handoff).
+/* hints.h: hinted handoff.
  *
- * The coordinator of a write keeps it for every replica that was down, refused, or did not answer
- * in time (hints_keep), and delivers it when that one is up again, as the mutations that it has
- * missed. They carry their timestamps, so a replica may get them late and twice. What has become
- * void meanwhile is dropped: hints older than their table's gc_grace_seconds, whose deletions
- * others may have forgotten, and those of tables that were dropped or truncated. What the node is
- * no replica of any more goes to the present replicas; so do the hints of a node that has left the
- * ring.
+ * The coordinator of a write stores a hint for each replica that was down, failed or timed out, and
+ * delivers it when the replica is up again. Mutations carry their timestamps, so they may arrive
+ * late or twice. A hint is dropped if it is older than its table's gc_grace_seconds, or if the
+ * table was dropped or truncated. If the node has left the ring or is no longer a replica, the hint
+ * goes to the current replicas.
  *
- * Hints are flushed every hints_flush_period, those that a client was promised at level ANY before
- * the answer. A coordinator that crashes loses what it had not flushed: the other replicas have it.
+ * Hints are flushed every hints_flush_period, and before the response to a write at ANY. A crash
+ * loses the unflushed ones; the other replicas still have those writes.
  *
  * Owner:   the coordinator.
- * Thread:  hints_keep, hints_keep_missed and hints_flush on any worker; the rest on worker 0.
+ * Thread:  hints_add, hints_add_missed and hints_flush on any worker; the rest on worker 0.
  * Suspend: functions marked co_fn.
  */
 #pragma once
@@ -30,7 +28,7 @@ struct request;
 
 /* What may change while the node runs. */
 typedef struct hints_settings {
-    bool enabled;                  /* new ones are kept */
+    bool enabled;                  /* new hints are stored */
     bool paused;                   /* none are delivered */
     int64_t window_ms;             /* none for a node that is down for longer */
     uint64_t throttle_bytes_per_s; /* of each delivery, shared with the other nodes; 0: no limit */
@@ -38,7 +36,7 @@ typedef struct hints_settings {
 
 typedef struct hints_options {
     const char *dir;             /* all texts outlive the coordinator */
-    const char *const *only;     /* data centers to keep hints for; none: all but */
+    const char *const *only;     /* data centers to store hints for; none: all except */
     const char *const *disabled; /* these */
     size_t n_only, n_disabled;
     hints_settings settings;
@@ -56,20 +54,20 @@ void hints_start(hints *h);
 void co_fn hints_stop(hints *h);
 void co_fn hints_save(hints *h); /* the last flush, when no more come */
 
-/* Ends deliveries, and hands all that is kept on to another node, which delivers it. */
+/* For decommission: stops deliveries and moves all hints to another node. */
 int co_fn hints_hand_over(hints *h, err_info *err);
 /* The other side: the handler of HINTS_TAKE. */
-int co_fn hints_take(void *arg, struct request *rq, const struct message *q, buf *reply);
+int co_fn hints_handle(void *arg, struct request *rq, const struct message *q, buf *reply);
 
-/* ---- keeping ---- */
-/* Keeps what this replica was asked to write, once. False: hints for it are not wanted, or too many
- * wait already. */
-bool hints_keep(struct gather_reply *r);
-/* For every replica that has missed or refused it; as gather.settled. */
-void hints_keep_missed(struct gather *g);
-/* Those kept before are durable, or the reason why not. */
+/* ---- storing ---- */
+/* Stores the request to this replica as a hint, once. False: hints are off for it, or too many are
+ * pending. */
+bool hints_add(struct gather_reply *r);
+/* Does so for every replica that missed or refused the write. Suits gather.settled. */
+void hints_add_missed(struct gather *g);
+/* Makes the hints that were added so far durable. */
 int co_fn hints_flush(hints *h, env *e, err_info *err);
-/* Older hints of the table are void. */
+/* Discards the table's older hints. */
 void co_fn hints_note_truncated(hints *h, const uuid *table);
 
 /* ---- for operators ---- */
@@ -78,7 +76,7 @@ void hints_set(hints *h, const hints_settings *s);
 void hints_set_datacenter(hints *h, const char *dc, bool enabled);
 /* Those disabled, in the arena. */
 unsigned hints_disabled(hints *h, arena *a, const char *const **ret);
-/* Flushes; then every node that something is kept for. */
+/* Flushes, and lists the nodes that have hints. */
 unsigned co_fn hints_list(hints *h, arena *a, const hint_owed **ret);
 void co_fn hints_forget(hints *h, const uuid *host); /* NULL: all */
 typedef struct hints_progress {

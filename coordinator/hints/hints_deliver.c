@@ -220,7 +220,7 @@ static void co_fn keep_to_throttle(const delivery *d)
     }
 }
 
-static void tell_end(const delivery *d, int result, const err_info *err)
+static void log_end(const delivery *d, int result, const err_info *err)
 {
     const ring *r = current_ring(d->hints->c, d->hints->home);
     int i = hints_find_endpoint(r, &d->to->host);
@@ -247,7 +247,7 @@ static void co_fn deliver_all(void *arg)
         if (r > 0)
             keep_to_throttle(&d);
     }
-    tell_end(&d, r, &err);
+    log_end(&d, r, &err);
     atomic_fetch_add(&h->delivered, d.n);
     vec_done(&d.own);
     vec_done(&d.others);

@@ -1,5 +1,5 @@
-/* A node that leaves the ring hands what it has kept for others on to one that stays: block by
- * block, each forgotten when it is on the other's disk. See hints.h. */
+/* A node that leaves the ring moves its hints to one that stays. Each block is removed once it is
+ * on the other node's disk. */
 #include "coordinator/hints/hints_internal.h"
 #include "coordinator/replicas/replica.h"
 
@@ -68,7 +68,7 @@ int co_fn hints_hand_over(hints *h, err_info *err)
 
 /* ---- taking ---- */
 
-int co_fn hints_take(void *arg, request *rq, const message *q, buf *reply)
+int co_fn hints_handle(void *arg, request *rq, const message *q, buf *reply)
 {
     hints *h = ((coordinator *)arg)->hints;
     reader in = reader_of(q->body);

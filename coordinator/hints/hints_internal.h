@@ -1,4 +1,5 @@
-/* hints_internal.h: what hints.c and hints_deliver.c share. */
+/* hints_internal.h: the state of hinted handoff. hints.c stores hints, below the write path;
+ * hints_deliver.c and hints_hand_over.c send them, above it. */
 #pragma once
 #include <pthread.h>
 #include <stdatomic.h>
@@ -7,18 +8,18 @@
 #include "coordinator/hints/hints.h"
 #include "coordinator/internal.h"
 
-/* A node that is down, and since when this node knows. */
+/* A node that is down, and since when. */
 typedef struct hints_absent {
     uuid host;
     int64_t since_us; /* env_mono_us */
 } hints_absent;
 
-/* Who is owed something. */
+/* A node that has hints. */
 typedef struct hints_recipient {
     hints *hints;
     uuid host;
     bool busy;          /* being delivered to */
-    bool failing;       /* and it was said */
+    bool failing;       /* already logged */
     int64_t not_before; /* the next try */
     int64_t gone_at;    /* if the ring does not have it until then, it has left; 0: it is there */
     hints_progress progress; /* while busy */
@@ -30,7 +31,7 @@ struct hints {
     hint_store *store;
     hints_options o;
     _Atomic uint64_t kept, refused, delivered, deliveries;
-    atomic_bool full;     /* and it was said */
+    atomic_bool full;     /* already logged */
     pthread_mutex_t lock; /* guards what follows; written on worker 0 only */
     hints_settings settings;
     vec(char *) disabled; /* data centers */
@@ -39,13 +40,13 @@ struct hints {
     snapshot_watch watch;
     bool running, stopping;
     co_event wake, ended;
-    co_event halt; /* those who deliver, and wait, are to look again */
+    co_event halt; /* wakes throttled deliveries */
     int64_t flush_at;
     vec(hints_recipient *) recipients;
     unsigned delivering;
 };
 
-/* What a replica answers that will never take it. */
+/* Would the replica refuse the hint again? */
 static inline bool hints_is_final(int code)
 {
     return code == ERR_TOO_LARGE || code == ERR_INVALID || code == ERR_CORRUPT ||

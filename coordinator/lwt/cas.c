@@ -1,4 +1,4 @@
-/* Conditional writes: read, decide and write as one step for all that come the same way. */
+/* Lightweight transactions: read, check the conditions and write, atomically for one partition. */
 #include <stdlib.h>
 
 #include "coordinator/cluster/versions.h"
@@ -73,7 +73,7 @@ static int co_fn read_page(coordinator *c, request *rq, const cas_request *q, re
     read_result *result;
     arena_init(&page, 4096);
     own.arena = &page;
-    int r = coordinate_read(c, &own, &(read_request){q->table->in, cmd, paxos_majority(q->serial)},
+    int r = coordinate_read(c, &own, &(read_request){q->table->in, cmd, paxos_quorum(q->serial)},
                             &result);
     if (r == 0 && newest_in(result) > *newest)
         *newest = newest_in(result);
@@ -133,7 +133,7 @@ static bool is_alone(const coordinator *c, const request *rq)
 
 /* ---- a node that is alone: the partition's lock makes it one step ---- */
 
-/* CONTEST_AGAIN: it has got company meanwhile. */
+/* PAXOS_RETRY: it has got company meanwhile. */
 static int co_fn cas_here(coordinator *c, request *rq, const cas_request *q, bool *ret_applied)
 {
     const keyspace *in = q->table->in;
@@ -143,42 +143,42 @@ static int co_fn cas_here(coordinator *c, request *rq, const cas_request *q, boo
     if (q->command)
         r = coordinate_read(c, rq, &(read_request){in, q->command, q->serial}, &present);
     if (r == 0 && !is_alone(c, rq))
-        return CONTEST_AGAIN;
+        return PAXOS_RETRY;
     if (r == 0)
         r = decide(c, rq, q, present, &m);
     *ret_applied = m != NULL;
     if (r == 0 && m)
         r = coordinate_write(c, rq, &(write_request){&m, &in, 1, q->commit, WRITE_CAS});
-    return r < 0 ? r : CONTEST_DECIDED;
+    return r < 0 ? r : PAXOS_DECIDED;
 }
 
 /* ---- a ring ---- */
 
 /* A read with a limit may need more than one answer of each replica: it comes after the promise. */
-static int co_fn begin_and_read(contest *x, const cas_request *q, read_result **ret)
+static int co_fn begin_and_read(proposer *x, const cas_request *q, read_result **ret)
 {
     bool at_once = q->command && q->command->limit == UINT32_MAX;
-    int r = contest_begin(x, at_once ? q->command : NULL, ret);
-    if (r != CONTEST_BEGUN || at_once || !q->command)
+    int r = proposer_prepare(x, at_once ? q->command : NULL, ret);
+    if (r != PAXOS_PREPARED || at_once || !q->command)
         return r;
-    read_request after = {q->table->in, q->command, paxos_majority(q->serial)};
+    read_request after = {q->table->in, q->command, paxos_quorum(q->serial)};
     int read = coordinate_read(x->c, x->rq, &after, ret);
     return read < 0 ? read : r;
 }
 
-static int co_fn decide_and_write(contest *x, const cas_request *q, bool *ret_applied)
+static int co_fn decide_and_write(proposer *x, const cas_request *q, bool *ret_applied)
 {
     const mutation *m;
     read_result *present = NULL;
     int r = begin_and_read(x, q, &present);
-    *ret_applied = r == CONTEST_DECIDED;
-    if (r != CONTEST_BEGUN)
+    *ret_applied = r == PAXOS_DECIDED;
+    if (r != PAXOS_PREPARED)
         return r;
     int64_t ballot_us = uuid_unix_us(x->ballot), newest = newest_in(present);
     if (newest >= ballot_us && newest < ballot_us + BALLOT_AHEAD_MAX_US &&
         env_mono_us(x->rq->env) < x->until_us) {
         x->least_us = newest + 1;
-        return CONTEST_AGAIN;
+        return PAXOS_RETRY;
     }
     cas_request promised = *q;
     promised.after_us = ballot_us;
@@ -189,26 +189,26 @@ static int co_fn decide_and_write(contest *x, const cas_request *q, bool *ret_ap
     if (r < 0)
         return r;
     if (m)
-        return contest_propose(x, m, q->commit);
-    /* What some may have accepted of this contest must not be finished by anybody once the client
+        return proposer_propose(x, m, q->commit);
+    /* What some may have accepted of this proposer must not be finished by anybody once the client
      * has heard that its condition does not hold. */
-    return ballot_is_none(x->doubt) ? CONTEST_DECIDED
-                                    : contest_propose(x, NULL, paxos_majority(x->serial));
+    return ballot_is_none(x->doubt) ? PAXOS_DECIDED
+                                    : proposer_propose(x, NULL, paxos_quorum(x->serial));
 }
 
 static int co_fn cas_in_ring(coordinator *c, request *rq, const cas_request *q, bool *ret_applied)
 {
-    contest x = {.c = c,
-                 .rq = rq,
-                 .table = q->table,
-                 .key = q->key,
-                 .serial = q->serial,
-                 .until_us = env_mono_us(rq->env) + c->timeouts.cas_us,
-                 .least_us = q->after_us};
-    int r = CONTEST_AGAIN;
-    while (r == CONTEST_AGAIN)
+    proposer x = {.c = c,
+                  .rq = rq,
+                  .table = q->table,
+                  .key = q->key,
+                  .serial = q->serial,
+                  .until_us = env_mono_us(rq->env) + c->timeouts.cas_us,
+                  .least_us = q->after_us};
+    int r = PAXOS_RETRY;
+    while (r == PAXOS_RETRY)
         r = decide_and_write(&x, q, ret_applied);
-    contest_end(&x);
+    proposer_done(&x);
     return r < 0 ? r : 0;
 }
 
@@ -236,8 +236,8 @@ static int co_fn cas_in_turn(coordinator *c, request *rq, const cas_request *q, 
     if (key_lock_take(rmw_locks(c), rq->env, key_lock_hash(&q->table->id, q->key), deadline,
                       &held) < 0)
         return paxos_timeout(rq, &(answer_count){q->serial, 0, need, 0}, 0);
-    r = is_alone(c, rq) ? cas_here(c, rq, q, ret_applied) : CONTEST_AGAIN;
-    if (r == CONTEST_AGAIN)
+    r = is_alone(c, rq) ? cas_here(c, rq, q, ret_applied) : PAXOS_RETRY;
+    if (r == PAXOS_RETRY)
         r = cas_in_ring(c, rq, q, ret_applied);
     key_lock_give(rq->env, held);
     return r < 0 ? r : 0;

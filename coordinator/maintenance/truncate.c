@@ -114,7 +114,7 @@ int co_fn coordinate_truncate(coordinator *c, request *rq, const table *t)
     return code;
 }
 
-int co_fn truncate_take(void *arg, request *rq, const message *q, buf *reply)
+int co_fn truncate_handle(void *arg, request *rq, const message *q, buf *reply)
 {
     truncate_body b;
     (void)reply;

@@ -3,4 +3,4 @@
 #include "gossip/messaging.h"
 
 /* The handler of TRUNCATE. */
-int co_fn truncate_take(void *arg, request *rq, const message *q, buf *reply);
+int co_fn truncate_handle(void *arg, request *rq, const message *q, buf *reply);

@@ -1,4 +1,4 @@
-/* The coordinator's side: what is to be finished first, and the two steps. */
+/* The proposer: completes what is in progress, then prepares, proposes and commits. */
 #include "coordinator/paxos/paxos.h"
 
 #include "coordinator/cluster/versions.h"
@@ -37,7 +37,7 @@ static bool is_open(const outlook *o)
 }
 
 /* It, and what every replica is to remember of it. */
-static int list_decided(contest *x, const schema *s, const proposal *p, write_request *ret)
+static int list_decided(proposer *x, const schema *s, const proposal *p, write_request *ret)
 {
     const mutation *const *list;
     size_t n;
@@ -47,8 +47,8 @@ static int list_decided(contest *x, const schema *s, const proposal *p, write_re
     const mutation **all = arena_array(x->rq->arena, const mutation *, n + 1);
     const keyspace **in = arena_array(x->rq->arena, const keyspace *, n + 1);
     memcpy(all, list, n * sizeof *all);
-    all[n] = paxos_remember(x->rq,
-                            &(paxos_key){schema_table(s, "system", "paxos"), x->table, x->key}, p);
+    all[n] = paxos_commit_row(
+        x->rq, &(paxos_key){schema_table(s, "system", "paxos"), x->table, x->key}, p);
     for (size_t i = 0; i <= n; i++)
         in[i] = x->table->in;
     *ret = (write_request){all, in, n + 1, CL_ANY, WRITE_SIMPLE};
@@ -56,7 +56,7 @@ static int list_decided(contest *x, const schema *s, const proposal *p, write_re
 }
 
 /* later: nobody waits for it. */
-static int co_fn commit(contest *x, const proposal *p, consistency cl, bool later)
+static int co_fn commit(proposer *x, const proposal *p, consistency cl, bool later)
 {
     write_request w;
     schema *s = coordinator_schema(x->c, x->rq->env);
@@ -66,52 +66,52 @@ static int co_fn commit(contest *x, const proposal *p, consistency cl, bool late
     if (r == 0)
         r = coordinate_write(x->c, x->rq, &w);
     schema_unref(s);
-    return r == ERR_UNAVAILABLE ? contest_timeout(x, 0) : r; /* it is decided, which that denies */
+    return r == ERR_UNAVAILABLE ? proposer_timeout(x, 0) : r; /* it is decided, which that denies */
 }
 
-consistency paxos_majority(consistency serial)
+consistency paxos_quorum(consistency serial)
 {
     return serial == CL_LOCAL_SERIAL ? CL_LOCAL_QUORUM : CL_QUORUM;
 }
 
 /* So that every majority has somebody who knows it. */
-static int co_fn commit_to_majority(contest *x, const proposal *p)
+static int co_fn commit_to_quorum(proposer *x, const proposal *p)
 {
-    return commit(x, p, paxos_majority(x->serial), false);
+    return commit(x, p, paxos_quorum(x->serial), false);
 }
 
-static int co_fn propose(contest *x, const proposal *p, round *said)
+static int co_fn propose(proposer *x, const proposal *p, round *said)
 {
     paxos_body b = {.table = x->table->id, .key = x->key, .proposal = *p};
     TRACE(x->rq, "Proposing");
-    return contest_ask(x, VERB_PAXOS_PROPOSE, &b, said);
+    return proposer_ask(x, VERB_PAXOS_PROPOSE, &b, said);
 }
 
-/* Did this contest make it? Somebody else may finish what it began. */
-static bool is_own(const contest *x, const proposal *p)
+/* Did this proposer make it? Somebody else may finish what it began. */
+static bool is_own(const proposer *x, const proposal *p)
 {
     return uuid_eq(p->origin, x->origin) && !ballot_is_none(x->doubt);
 }
 
-static int co_fn finish_open(contest *x, const outlook *o)
+static int co_fn finish_open(proposer *x, const outlook *o)
 {
-    if (contest_is_outdated(x))
-        return CONTEST_AGAIN;
+    if (proposer_is_outdated(x))
+        return PAXOS_RETRY;
     proposal p =
         proposal_after(&o->committed, x->ballot, o->accepted.origin, o->accepted.mutations);
     TRACE(x->rq, "Finishing incomplete paxos round");
     round said;
     int r = propose(x, &p, &said);
     if (r == 0)
-        return contest_pause(x, &said);
+        return proposer_back_off(x, &said);
     if (r > 0)
-        r = commit_to_majority(x, &p);
-    return r < 0 ? r : is_own(x, &p) ? CONTEST_DECIDED : CONTEST_AGAIN;
+        r = commit_to_quorum(x, &p);
+    return r < 0 ? r : is_own(x, &p) ? PAXOS_DECIDED : PAXOS_RETRY;
 }
 
 /* ---- the two steps ---- */
 
-static int merge_reads(contest *x, const read_command *cmd, const round *said, read_result **ret)
+static int merge_reads(proposer *x, const read_command *cmd, const round *said, read_result **ret)
 {
     arena *a = x->rq->arena;
     const read_result **all = arena_array(a, const read_result *, said->n);
@@ -126,9 +126,9 @@ static int merge_reads(contest *x, const read_command *cmd, const round *said, r
     return 0;
 }
 
-/* What this contest proposed before, and some may have accepted: was it decided, though others have
- * gone on since? */
-static known_fate fate_of_doubt(const contest *x, const outlook *o)
+/* What this proposer proposed before, and some may have accepted: was it decided, though others
+ * have gone on since? */
+static known_fate fate_of_doubt(const proposer *x, const outlook *o)
 {
     if (ballot_is_none(x->doubt) || !ballot_after(o->committed.ballot, x->doubt))
         return is_own(x, &o->committed) ? FATE_DECIDED : FATE_NOT_DECIDED;
@@ -136,19 +136,19 @@ static known_fate fate_of_doubt(const contest *x, const outlook *o)
 }
 
 /* What a majority knows that has promised. */
-static int co_fn follow_up(contest *x, const round *said)
+static int co_fn follow_up(proposer *x, const round *said)
 {
     outlook o = look_at(said);
     known_fate fate = fate_of_doubt(x, &o);
     if (fate != FATE_NOT_DECIDED)
-        return fate == FATE_DECIDED ? CONTEST_DECIDED : contest_timeout(x, 0);
+        return fate == FATE_DECIDED ? PAXOS_DECIDED : proposer_timeout(x, 0);
     if (is_open(&o))
         return finish_open(x, &o);
     if (ballot_after(o.committed.ballot, x->doubt)) /* nobody can finish it any more */
         x->doubt = (uuid){0};
     x->last = o.committed;
-    int r = o.behind ? commit_to_majority(x, &o.committed) : 0;
-    return r < 0 ? r : CONTEST_BEGUN;
+    int r = o.behind ? commit_to_quorum(x, &o.committed) : 0;
+    return r < 0 ? r : PAXOS_PREPARED;
 }
 
 static bytes encode_command(const read_command *cmd, arena *a)
@@ -161,32 +161,32 @@ static bytes encode_command(const read_command *cmd, arena *a)
     return kept;
 }
 
-int co_fn contest_begin(contest *x, const read_command *cmd, read_result **ret)
+int co_fn proposer_prepare(proposer *x, const read_command *cmd, read_result **ret)
 {
     round said;
     paxos_body b = {
         .table = x->table->id, .key = x->key, .read = encode_command(cmd, x->rq->arena)};
-    int r = CONTEST_AGAIN;
-    while (r == CONTEST_AGAIN && (r = contest_plan(x)) == 0) {
+    int r = PAXOS_RETRY;
+    while (r == PAXOS_RETRY && (r = proposer_plan(x)) == 0) {
         TRACE(x->rq, "Preparing");
-        b.proposal.ballot = x->ballot = contest_ballot(x);
+        b.proposal.ballot = x->ballot = proposer_new_ballot(x);
         if (ballot_is_none(x->origin))
             x->origin = x->ballot;
-        r = contest_ask(x, VERB_PAXOS_PREPARE, &b, &said);
-        r = r > 0 ? follow_up(x, &said) : r < 0 ? r : contest_pause(x, &said);
+        r = proposer_ask(x, VERB_PAXOS_PREPARE, &b, &said);
+        r = r > 0 ? follow_up(x, &said) : r < 0 ? r : proposer_back_off(x, &said);
     }
-    if (r != CONTEST_BEGUN || !cmd)
+    if (r != PAXOS_PREPARED || !cmd)
         return r;
     int merged = merge_reads(x, cmd, &said, ret);
     return merged < 0 ? merged : r;
 }
 
-int co_fn contest_propose(contest *x, const mutation *m, consistency cl)
+int co_fn proposer_propose(proposer *x, const mutation *m, consistency cl)
 {
     round said;
     buf content = {0};
-    if (contest_is_outdated(x))
-        return CONTEST_AGAIN;
+    if (proposer_is_outdated(x))
+        return PAXOS_RETRY;
     mutations_encode(&m, m ? 1 : 0, &content);
     proposal p = proposal_after(&x->last, x->ballot, m ? x->origin : x->ballot,
                                 arena_copy(x->rq->arena, buf_view(&content)));
@@ -195,18 +195,18 @@ int co_fn contest_propose(contest *x, const mutation *m, consistency cl)
     if (r == 0 && said.refused < said.asked && ballot_is_none(x->doubt))
         x->doubt = x->ballot;
     if (r == 0)
-        return contest_pause(x, &said);
+        return proposer_back_off(x, &said);
     if (r > 0 && round_is_written(x, &said, cl))
         r = commit(x, &p, CL_ANY, true);
     else if (r > 0)
         r = commit(x, &p, cl, false);
-    return r < 0 ? r : CONTEST_DECIDED;
+    return r < 0 ? r : PAXOS_DECIDED;
 }
 
 /* ---- what others have left ---- */
 
 /* This replica has missed what the others know of. */
-static int co_fn commit_here(contest *x)
+static int co_fn commit_here(proposer *x)
 {
     write_request w;
     schema *s = coordinator_schema(x->c, x->rq->env);
@@ -217,52 +217,52 @@ static int co_fn commit_here(contest *x)
     return r;
 }
 
-static int co_fn finish_here(contest *x, const open_proposal *p)
+static int co_fn finish_here(proposer *x, const open_proposal *p)
 {
-    int r = contest_begin(x, NULL, NULL);
-    if (r != CONTEST_BEGUN)
+    int r = proposer_prepare(x, NULL, NULL);
+    if (r != PAXOS_PREPARED)
         return r;
     if (ballot_after(p->ballot, x->last.ballot)) /* no majority has accepted it, and none shall */
-        return contest_propose(x, NULL, paxos_majority(x->serial));
+        return proposer_propose(x, NULL, paxos_quorum(x->serial));
     r = commit_here(x);
-    return r < 0 ? r : CONTEST_DECIDED;
+    return r < 0 ? r : PAXOS_DECIDED;
 }
 
 int co_fn paxos_finish(coordinator *c, request *rq, const open_proposal *p)
 {
     schema *s = coordinator_schema(c, rq->env);
-    contest x = {.c = c,
-                 .rq = rq,
-                 .table = schema_table_by_id(s, &p->table),
-                 .key = p->key,
-                 .serial = ballot_is_local(p->ballot) ? CL_LOCAL_SERIAL : CL_SERIAL,
-                 .until_us = coordinator_deadline(rq, c->timeouts.cas_us),
-                 .least_us = uuid_unix_us(p->ballot) + 1};
-    int r = x.table ? CONTEST_AGAIN : CONTEST_DECIDED;
-    while (r == CONTEST_AGAIN)
+    proposer x = {.c = c,
+                  .rq = rq,
+                  .table = schema_table_by_id(s, &p->table),
+                  .key = p->key,
+                  .serial = ballot_is_local(p->ballot) ? CL_LOCAL_SERIAL : CL_SERIAL,
+                  .until_us = coordinator_deadline(rq, c->timeouts.cas_us),
+                  .least_us = uuid_unix_us(p->ballot) + 1};
+    int r = x.table ? PAXOS_RETRY : PAXOS_DECIDED;
+    while (r == PAXOS_RETRY)
         r = finish_here(&x, p);
     if (r >= 0 && (!x.table || !x.plan.local)) /* nobody reads it here */
         uncommitted_end(c, rq, p);
-    contest_end(&x);
+    proposer_done(&x);
     schema_unref(s);
     return r < 0 ? r : 0;
 }
 
 /* ---- serial reads ---- */
 
-static int co_fn settle(contest *x)
+static int co_fn settle(proposer *x)
 {
     round said;
     paxos_body b = {.table = x->table->id, .key = x->key};
-    int r = contest_plan(x);
+    int r = proposer_plan(x);
     if (r == 0)
-        r = contest_ask(x, VERB_PAXOS_PREPARE, &b, &said);
+        r = proposer_ask(x, VERB_PAXOS_PREPARE, &b, &said);
     if (r <= 0)
         return r;
     outlook o = look_at(&said);
     if (is_open(&o))
-        return contest_begin(x, NULL, NULL);
-    return o.behind ? commit_to_majority(x, &o.committed) : 0;
+        return proposer_prepare(x, NULL, NULL);
+    return o.behind ? commit_to_quorum(x, &o.committed) : 0;
 }
 
 /* Clients know such an error as one of a read. */
@@ -274,19 +274,19 @@ static int as_read_error(int code, err_info *err)
     return err->code = code == ERR_WRITE_TIMEOUT ? ERR_READ_TIMEOUT : ERR_READ_FAILURE;
 }
 
-int co_fn paxos_settle(coordinator *c, request *rq, const read_request *q)
+int co_fn paxos_before_serial_read(coordinator *c, request *rq, const read_request *q)
 {
     if (!q->command->key.p || current_ring(c, rq->env)->n_endpoints == 1)
         return 0;
     schema *s = coordinator_schema(c, rq->env);
-    contest x = {.c = c,
-                 .rq = rq,
-                 .table = schema_table_by_id(s, &q->command->table),
-                 .key = q->command->key,
-                 .serial = q->cl,
-                 .until_us = env_mono_us(rq->env) + c->timeouts.cas_us};
+    proposer x = {.c = c,
+                  .rq = rq,
+                  .table = schema_table_by_id(s, &q->command->table),
+                  .key = q->command->key,
+                  .serial = q->cl,
+                  .until_us = env_mono_us(rq->env) + c->timeouts.cas_us};
     int r = x.table ? settle(&x) : 0; /* it is being dropped: nothing will be read */
-    contest_end(&x);
+    proposer_done(&x);
     schema_unref(s);
     return r < 0 ? as_read_error(r, rq->err) : 0;
 }

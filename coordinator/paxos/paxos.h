@@ -1,21 +1,20 @@
-/* paxos.h: one decision of many nodes: what is written next to a partition, by a majority of its
- * replicas, whatever fails meanwhile.
+/* paxos.h: the Paxos proposer, which decides the next write to a partition with a quorum of its
+ * replicas. Lightweight transactions (lwt/cas.c) and serial reads use it.
  *
- * It takes two steps: a majority promises a new ballot, and reads; then it accepts what is to be
- * written (model/paxos.h). From then on it is decided, and written like everything else, with the
- * ballot or a later timestamp (cas.c), to every replica: what each of them knows of it, a row of
- * system.paxos, goes along in the same write, so that both are there or none.
+ * In the prepare phase a quorum promises a new ballot and reads the partition. In the propose phase
+ * a quorum accepts the mutation (model/paxos.h), which decides it. The commit is an ordinary write
+ * to all replicas, together with a row of system.paxos, so a replica has both or neither.
  *
- * The client need not wait for that: replicas let nobody read what they have accepted before it is
- * written (replicas/uncommitted.h). So two round trips do, unless the client wants more replicas to
- * have it than have accepted, the ring changes, or some are of an earlier release.
+ * The client need not wait for the commit, because replicas hold back reads of what they have
+ * accepted (replicas/uncommitted.h). So two round trips are enough, unless the commit's consistency
+ * level needs more replicas than have accepted, the ring is changing, or a replica runs an earlier
+ * release.
  *
- * Who comes next finishes what was accepted by somebody and maybe decided, and makes sure that a
- * majority has what was decided before he goes on. So what was decided last is always seen, and no
- * coordinator that dies leaves anything half done.
+ * A proposer first completes any proposal in progress, and makes sure that a quorum has the last
+ * commit. So it always sees the last decision, and a failed coordinator leaves nothing half done.
  *
- * While the ring changes, a majority is one of the old replicas and one of the new. Who takes a
- * place has what was promised and decided there, like its rows (stream/stream.h).
+ * While the ring changes, a quorum must be one of both the old and the new replicas. A new replica
+ * streams the Paxos state of its ranges with their rows (stream/stream.h).
  *
  * Thread: any worker. Suspend: functions marked co_fn.
  */
@@ -24,7 +23,7 @@
 #include "coordinator/request/errors.h"
 #include "model/paxos.h"
 
-typedef struct contest {
+typedef struct proposer {
     coordinator *c;
     request *rq;
     const table *table;
@@ -32,38 +31,39 @@ typedef struct contest {
     consistency serial;
     int64_t until_us; /* how long to contend with others */
     int64_t least_us; /* a ballot's, at least; others' ballots raise it */
-    /* Its own. */
+    /* State. */
     replica_plan plan;
-    uuid ballot;      /* promised by a majority */
-    uuid origin;      /* what it proposes is known by that, whoever finishes it */
-    uuid doubt;       /* the first ballot under which somebody may have accepted something of it */
-    proposal last;    /* decided before */
+    uuid ballot;      /* promised by a quorum */
+    uuid origin;      /* identifies its proposal, even if another proposer completes it */
+    uuid doubt;       /* the first ballot under which a replica may have accepted its proposal */
+    proposal last;    /* the previous decision */
     int64_t begun_us; /* with this ballot */
     unsigned retries;
-} contest;
+} proposer;
 
 /* Errors: ERR_UNAVAILABLE; ERR_WRITE_TIMEOUT, ERR_WRITE_FAILURE: what was proposed may be decided
  * or not. */
-typedef enum contest_step {
-    CONTEST_AGAIN,  /* others came first */
-    CONTEST_BEGUN,  /* a majority has promised, and nothing older is open */
-    CONTEST_DECIDED /* what was proposed */
-} contest_step;
+typedef enum paxos_step {
+    PAXOS_RETRY,    /* another proposer came first */
+    PAXOS_PREPARED, /* a quorum has promised, and nothing older is in progress */
+    PAXOS_DECIDED   /* what was proposed */
+} paxos_step;
 
-/* CONTEST_BEGUN, with what a majority reads then in *ret (cmd, without a limit; NULL: nothing);
- * CONTEST_DECIDED: it was, after all, by somebody else who has finished it. */
-int co_fn contest_begin(contest *x, const read_command *cmd, read_result **ret);
-/* CONTEST_DECIDED, and written at this level; CONTEST_AGAIN. NULL: nothing, so that nobody finishes
- * what was proposed before. */
-int co_fn contest_propose(contest *x, const mutation *m, consistency cl);
-void contest_end(contest *x);
+/* PAXOS_PREPARED: *ret has a quorum's merged result of cmd, which has no limit and may be NULL.
+ * PAXOS_DECIDED: another proposer has completed this one's earlier proposal. */
+int co_fn proposer_prepare(proposer *x, const read_command *cmd, read_result **ret);
+/* PAXOS_DECIDED, after a commit at cl; or PAXOS_RETRY. A NULL mutation is an empty proposal, which
+ * supersedes the earlier ones. */
+int co_fn proposer_propose(proposer *x, const mutation *m, consistency cl);
+void proposer_done(proposer *x);
 
-/* Before a serial read of a partition: what may be decided is, and a majority has it. */
-int co_fn paxos_settle(coordinator *c, request *rq, const read_request *q);
-/* Of a proposal that this node has accepted, and whose coordinator does not tell how it ended:
- * afterwards it is written here, or will never be. */
+/* Before a serial read: completes the proposal in progress, and gets the last commit to a quorum.
+ */
+int co_fn paxos_before_serial_read(coordinator *c, request *rq, const read_request *q);
+/* Completes a proposal that this node has accepted and whose commit has not arrived. Afterwards it
+ * is applied here, or will never be. */
 int co_fn paxos_finish(coordinator *c, request *rq, const open_proposal *p);
-/* What others read and write at to meet every decision. */
-consistency paxos_majority(consistency serial);
-/* ERR_WRITE_TIMEOUT, as clients know it. */
+/* QUORUM or LOCAL_QUORUM, for the reads and writes that must meet every decision. */
+consistency paxos_quorum(consistency serial);
+/* Sets and returns ERR_WRITE_TIMEOUT with write type CAS. */
 int paxos_timeout(request *rq, const answer_count *n, unsigned retries);

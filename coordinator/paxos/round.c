@@ -21,39 +21,39 @@ int paxos_timeout(request *rq, const answer_count *n, unsigned retries)
                    n->received, n->need, retries);
 }
 
-int contest_timeout(const contest *x, unsigned received)
+int proposer_timeout(const proposer *x, unsigned received)
 {
     return paxos_timeout(x->rq, &(answer_count){x->serial, received, x->plan.need, 0}, x->retries);
 }
 
 /* ---- whom it concerns ---- */
 
-int contest_plan(contest *x)
+int proposer_plan(proposer *x)
 {
     uint8_t room[TOKEN_FIXED_MAX];
-    contest_end(x);
+    proposer_done(x);
     ring *r = coordinator_ring(x->c, x->rq->env);
     x->plan = (replica_plan){.ring = r, .cl = x->serial, .writes = true};
     int code = keyspace_replication(x->table->in, &x->plan.replication, x->rq->err);
     if (code == 0)
         code = plan_make(&x->plan, x->rq, token_of(r->partitioner, x->key, room));
-    return code == ERR_UNAVAILABLE && !ballot_is_none(x->doubt) ? contest_timeout(x, 0) : code;
+    return code == ERR_UNAVAILABLE && !ballot_is_none(x->doubt) ? proposer_timeout(x, 0) : code;
 }
 
-bool contest_is_outdated(const contest *x)
+bool proposer_is_outdated(const proposer *x)
 {
     const ring *now = current_ring(x->c, x->rq->env);
     return now->change.epoch != x->plan.ring->change.epoch;
 }
 
-void contest_end(contest *x)
+void proposer_done(proposer *x)
 {
     x->plan.ring = ring_unref(x->plan.ring);
 }
 
 /* ---- ballots ---- */
 
-uuid contest_ballot(contest *x)
+uuid proposer_new_ballot(proposer *x)
 {
     int64_t now = env_now_us(x->rq->env);
     x->begun_us = env_mono_us(x->rq->env);
@@ -64,16 +64,16 @@ uuid contest_ballot(contest *x)
 }
 
 /* Where replicas are far, others need longer; and the more there are. */
-static uint64_t longest_pause_us(const contest *x)
+static uint64_t longest_pause_us(const proposer *x)
 {
     return PAUSE_US + x->retries * (uint64_t)(env_mono_us(x->rq->env) - x->begun_us);
 }
 
-int co_fn contest_pause(contest *x, const round *said)
+int co_fn proposer_back_off(proposer *x, const round *said)
 {
     env *e = x->rq->env;
     if (env_mono_us(e) >= x->until_us)
-        return contest_timeout(x, 0);
+        return proposer_timeout(x, 0);
     if (!said->busy)
         return 0;
     x->retries++;
@@ -85,7 +85,7 @@ int co_fn contest_pause(contest *x, const round *said)
 
 /* ---- one question to all ---- */
 
-static int too_few(const contest *x, const gather *g, const round *out)
+static int too_few(const proposer *x, const gather *g, const round *out)
 {
     for (unsigned i = 0; i < g->n; i++)
         if (g->replies[i]->code == ERR_NOT_SUPPORTED)
@@ -93,14 +93,14 @@ static int too_few(const contest *x, const gather *g, const round *out)
                            "Conditional statements need a newer release on /%s",
                            g->ring->endpoints[g->replies[i]->endpoint].address);
     if (!g->failed)
-        return contest_timeout(x, out->n);
+        return proposer_timeout(x, out->n);
     x->rq->err->write_type = write_kind_name(WRITE_CAS);
     coordinator_failure(x->rq->err, ERR_WRITE_FAILURE,
                         &(answer_count){x->serial, out->n, x->plan.need, g->failed});
     return gather_explain(g, x->rq->err);
 }
 
-static void take_answer(contest *x, const gather_reply *r, uuid ballot, round *out)
+static void take_answer(proposer *x, const gather_reply *r, uuid ballot, round *out)
 {
     paxos_answer *a = &out->answers[out->n];
     err_info ignored;
@@ -119,7 +119,7 @@ static void take_answer(contest *x, const gather_reply *r, uuid ballot, round *o
 }
 
 /* Could those who have not answered yet make a majority with those who agreed? */
-static bool is_possible(const contest *x, const gather *g, const round *out)
+static bool is_possible(const proposer *x, const gather *g, const round *out)
 {
     uint16_t who[RING_NODES_MAX];
     unsigned n = out->n, ignored;
@@ -132,7 +132,7 @@ static bool is_possible(const contest *x, const gather *g, const round *out)
 
 /* A majority is there, and some of it refuse: another round is better than to wait long for the
  * rest, who may be dead. */
-static int64_t wait_until(const contest *x, const gather *g, const round *out)
+static int64_t wait_until(const proposer *x, const gather *g, const round *out)
 {
     int64_t soon = env_mono_us(g->env) + PAUSE_US;
     bool refused = out->refused && out->n + out->refused >= x->plan.need;
@@ -140,7 +140,7 @@ static int64_t wait_until(const contest *x, const gather *g, const round *out)
 }
 
 /* 1: a majority agrees; 0: it does not, for some have promised more to others. */
-static int co_fn collect(contest *x, gather *g, uuid ballot, round *out)
+static int co_fn collect(proposer *x, gather *g, uuid ballot, round *out)
 {
     bool *taken = arena_array(x->rq->arena, bool, g->n);
     for (unsigned ignored;;) {
@@ -157,7 +157,7 @@ static int co_fn collect(contest *x, gather *g, uuid ballot, round *out)
     }
 }
 
-int co_fn contest_ask(contest *x, verb v, const paxos_body *b, round *out)
+int co_fn proposer_ask(proposer *x, verb v, const paxos_body *b, round *out)
 {
     uint16_t order[RING_NODES_MAX];
     unsigned n = plan_read_order(&x->plan, order);
@@ -166,7 +166,7 @@ int co_fn contest_ask(contest *x, verb v, const paxos_body *b, round *out)
         gather_new(x->c, x->rq, x->plan.ring, coordinator_deadline(x->rq, x->c->timeouts.write_us));
     paxos_body_encode(b, &body);
     bytes question = gather_keep(g, &body);
-    g->insist = true;
+    g->retry = true;
     *out = (round){.asked = n,
                    .who = arena_array(x->rq->arena, uint16_t, n),
                    .answers = arena_array(x->rq->arena, paxos_answer, n)};
@@ -180,12 +180,12 @@ int co_fn contest_ask(contest *x, verb v, const paxos_body *b, round *out)
 /* ---- what it is worth ---- */
 
 /* While ranges change hands, what those have who lose them must be in their rows. */
-static bool is_ring_steady(const contest *x)
+static bool is_ring_steady(const proposer *x)
 {
-    return !x->plan.ring->other && !contest_is_outdated(x);
+    return !x->plan.ring->other && !proposer_is_outdated(x);
 }
 
-bool round_is_written(const contest *x, const round *said, consistency cl)
+bool round_is_written(const proposer *x, const round *said, consistency cl)
 {
     uint16_t who[RING_NODES_MAX];
     unsigned n = 0, ignored;

@@ -1,4 +1,4 @@
-/* round.h: one question of a contest to all replicas of its partition, until a majority agrees.
+/* round.h: one Paxos phase: a request to all replicas of the partition, until a quorum agrees.
  *
  * Thread: any worker. Suspend: functions marked co_fn.
  */
@@ -6,26 +6,25 @@
 #include "coordinator/paxos/paxos.h"
 #include "proto/internode/internode.h"
 
-/* What those said who agreed. */
+/* `who` and `answers` have the n replicas that agreed. */
 typedef struct round {
     unsigned asked, n, refused;
-    bool busy; /* who refused may be waiting for a proposal */
+    bool busy; /* a replica that refused may be in another proposer's round */
     uint16_t *who;
     paxos_answer *answers;
 } round;
 
-/* By the present ring: it may have changed since the last round. */
-int contest_plan(contest *x);
-/* Since then: who has promised may not be who has to accept any more. */
-bool contest_is_outdated(const contest *x);
-/* Newer than all that this node has made, or heard of in this contest. */
-uuid contest_ballot(contest *x);
-/* 1: a majority agrees; 0: it cannot any more, for some have promised more to others. */
-int co_fn contest_ask(contest *x, verb v, const paxos_body *b, round *out);
-/* Others came first: they are let finish, unless they have, and this node's clock is only behind
- * theirs. ERR_WRITE_TIMEOUT: there is no time left. */
-int co_fn contest_pause(contest *x, const round *said);
-int contest_timeout(const contest *x, unsigned received);
-/* Those that have accepted let readers wait for the commit: is that as good as if they had written
- * it, for all who want it at this level? */
-bool round_is_written(const contest *x, const round *said, consistency cl);
+/* Plans by the current ring, which may have changed since the last phase. */
+int proposer_plan(proposer *x);
+/* Has the ring changed since then? Its promises may no longer be a quorum. */
+bool proposer_is_outdated(const proposer *x);
+/* A ballot that is newer than this node's earlier ones and than all that this proposer has seen. */
+uuid proposer_new_ballot(proposer *x);
+/* 1: a quorum agrees. 0: it cannot, because replicas have promised a newer ballot. */
+int co_fn proposer_ask(proposer *x, verb v, const paxos_body *b, round *out);
+/* After contention, sleeps for a random time, unless only this node's clock was behind.
+ * ERR_WRITE_TIMEOUT: no time is left. */
+int co_fn proposer_back_off(proposer *x, const round *said);
+int proposer_timeout(const proposer *x, unsigned received);
+/* The acceptors hold back reads until the commit. Does that already satisfy a commit at cl? */
+bool round_is_written(const proposer *x, const round *said, consistency cl);

@@ -13,7 +13,7 @@ static bool has(const replicas *all, uint16_t endpoint)
     return false;
 }
 
-/* The next from i on that does not have both. Where copies are counted by data centre, pairs are of
+/* The next from i on that does not have both. Where copies are counted by data center, pairs are of
  * one. */
 static unsigned next_single(const ring *r, const replication *rep, const replicas *all,
                             const replicas *others, unsigned i)

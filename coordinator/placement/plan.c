@@ -9,7 +9,7 @@ static unsigned quorum(int factor)
     return (unsigned)factor / 2 + 1;
 }
 
-/* Of one data centre of several. */
+/* Of one data center of several. */
 static unsigned quorum_there(const replication *rep, unsigned dc)
 {
     return rep->dcs[dc].factor ? quorum(rep->dcs[dc].factor) : 0;
@@ -192,7 +192,7 @@ static unsigned count_in(const ring *r, const uint16_t *list, unsigned n, const 
     return count;
 }
 
-/* Those beyond a data centre's quorum do not make up for what another one lacks. */
+/* Those beyond a data center's quorum do not make up for what another one lacks. */
 static unsigned count_each(const replica_plan *p, const uint16_t *answered, unsigned n)
 {
     unsigned counted = 0;
@@ -234,7 +234,7 @@ bool plan_enough(const replica_plan *p, const uint16_t *answered, unsigned n, un
     return enough;
 }
 
-/* 0: this node; 1: its data centre; 2: elsewhere. */
+/* 0: this node; 1: its data center; 2: elsewhere. */
 static int distance(const ring *r, uint16_t endpoint)
 {
     if (endpoint == r->local)

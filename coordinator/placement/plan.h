@@ -1,6 +1,6 @@
-/* plan.h: which replicas a request goes to and how many must answer.
+/* plan.h: which replicas a request goes to, and how many must respond.
  *
- * A pure function of a ring snapshot, a keyspace's replication, a token and a consistency level.
+ * A pure function of a ring, a keyspace's replication, a token and a consistency level.
  */
 #pragma once
 #include "gossip/ring.h"
@@ -8,48 +8,49 @@
 #include "runtime/request.h"
 
 typedef struct replica_plan {
-    /* What it is made from. */
+    /* Input. */
     ring *ring;
     const replication *replication;
     consistency cl;
-    bool writes; /* while a node takes ranges over, old and new owners get it (ring_new) */
-    /* What it says. */
-    unsigned n, alive; /* replicas, and how many of them live */
+    bool writes; /* include the pending replicas of ranges that move (ring_new) */
+    /* Output. */
+    unsigned n, alive; /* replicas, and how many of them are up */
     unsigned need;     /* answers to wait for */
     bool local;        /* this node is one of them */
     const uint16_t *replicas;
-    /* Of a write to a range that is being taken over: its owners by each of the two placements; the
-     * answers must be enough for both. Else NULL. */
+    /* For a write to a range that moves: its replicas before and after the change. The responses
+     * must satisfy both sets. Otherwise NULL. */
     const struct owners {
         unsigned n;
         uint16_t *list;
     } * both;
 } replica_plan;
 
-/* How many answers a level asks for with this replication, seen from a data centre. */
+/* How many responses a consistency level needs, for a coordinator in local_dc. */
 unsigned plan_need(const replication *rep, consistency cl, const char *local_dc);
-/* Must who reads at this level see whatever a majority of a serial level has agreed to, seen from a
- * data centre? At ONE only if there is one copy. */
+/* Must a read at cl, in data center dc, see every transaction that was decided at `serial`? At ONE
+ * only if the replication factor is 1. */
 bool plan_meets(const replication *rep, consistency cl, consistency serial, const char *dc);
-/* Is everybody who must see what was written at this level one of those? */
+/* Does plan_meets hold for every read that must see a write at cl? */
 bool plan_meets_all(const replication *rep, consistency cl, consistency serial, const char *dc);
-/* Fills in the rest. ERR_UNAVAILABLE with consistency, required and alive. EACH_QUORUM counts per
- * data centre; ANY needs nobody: a hint will do. */
+/* Fills in the output. ERR_UNAVAILABLE with consistency, required and alive. EACH_QUORUM counts by
+ * data center. ANY needs no replica, because a hint is enough. */
 int plan_make(replica_plan *p, request *rq, bytes token);
 /* ERR_UNAVAILABLE, with its numbers. */
 int plan_unavailable(consistency cl, unsigned need, unsigned alive, err_info *err);
-/* Nobody else has it, alive or not. */
+/* This node is the only replica. */
 static inline bool plan_only_here(const replica_plan *p)
 {
     return p->n == 1 && p->local;
 }
-/* Levels that make no sense for a read, or for a write without a condition. ERR_INVALID. */
+/* Reject the consistency levels that do not apply to a read, or to a write without a condition.
+ * ERR_INVALID. */
 int plan_check_read(consistency cl, err_info *err);
 int plan_check_write(consistency cl, err_info *err);
-/* Are the answers of these replicas enough? *ret_counted: how many of them count for the level
- * (LOCAL_*: those of this node's data centre, whatever the strategy). */
+/* Are the responses of these replicas enough? *ret_counted: how many of them count. For LOCAL_*
+ * these are the ones in this node's data center, whatever the strategy. */
 bool plan_enough(const replica_plan *p, const uint16_t *answered, unsigned n,
                  unsigned *ret_counted);
-/* The live replicas that a read may ask, best first: this node, its data centre, others. LOCAL_*
- * asks its own data centre only. Returns how many. */
+/* The live replicas for a read, best first: this node, its data center, the others (not for
+ * LOCAL_*). Returns their number. */
 unsigned plan_read_order(const replica_plan *p, uint16_t *out);

@@ -36,17 +36,17 @@ void proximity_follow(proximity *p, const ring *r)
     p->ring = r;
 }
 
-void proximity_heard(proximity *p, const ring *r, uint16_t endpoint, int64_t us)
+void proximity_record(proximity *p, const ring *r, uint16_t endpoint, int64_t us)
 {
     if (r != p->ring) /* an older one: the next answer will do */
         return;
-    float *mean = &p->scores[endpoint].heard_us, took = us > 0 ? (float)us : 1;
+    float *mean = &p->scores[endpoint].mean_us, took = us > 0 ? (float)us : 1;
     *mean = *mean > 0 ? *mean + (took - *mean) / WEIGHT : took;
 }
 
 bool proximity_is_silent(const proximity *p, const ring *r, uint16_t endpoint)
 {
-    return r == p->ring && p->scores[endpoint].heard_us >= SILENT_US;
+    return r == p->ring && p->scores[endpoint].mean_us >= SILENT_US;
 }
 
 static void proximity_update(proximity *p, int64_t now)
@@ -55,8 +55,8 @@ static void proximity_update(proximity *p, int64_t now)
     for (unsigned i = 0; i < p->ring->n_endpoints; i++) {
         proximity_score *s = &p->scores[i];
         if (reset)
-            s->heard_us = 0;
-        s->ranked_us = s->heard_us;
+            s->mean_us = 0;
+        s->ranked_us = s->mean_us;
     }
     if (reset)
         p->reset_us = now + p->options.reset_us;

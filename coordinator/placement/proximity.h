@@ -1,12 +1,11 @@
-/* proximity.h: whom to ask first: the replicas that have answered reads soonest of late
- * (dynamic_snitch), but those of this node's data centre before others.
+/* proximity.h: the dynamic snitch. It orders replicas by their recent read latency, with the local
+ * data center first.
  *
- * Scores are mean times. They change the order once in update_us, and only if somebody in front is
- * worse than another by more than the badness threshold, so that small differences do not send all
- * reads to one node. Who is hardly asked any more stays where it is until all scores are forgotten,
- * once in reset_us.
+ * A score is a mean latency. The order changes once per update_us, and only if a replica is worse
+ * than a later one by more than the badness threshold, so small differences do not send all reads
+ * to one node. All scores are cleared once per reset_us, which gives a slow replica another chance.
  *
- * Owner:  the coordinator; each worker has its own. Thread: that worker.
+ * Owner:  cluster/versions.h; each worker has its own. Thread: that worker.
  */
 #pragma once
 #include "gossip/ring.h"
@@ -18,7 +17,7 @@ typedef struct proximity_options {
 } proximity_options;
 
 typedef struct proximity_score {
-    float heard_us;  /* mean, the latest weigh most; 0: not heard of */
+    float mean_us;   /* weighted towards the latest; 0: no sample */
     float ranked_us; /* what it was at the last update */
 } proximity_score;
 
@@ -26,14 +25,14 @@ typedef struct proximity {
     proximity_options options;
     const ring *ring; /* whose endpoints these are; borrowed, as long as it is the worker's */
     proximity_score *scores;
-    int64_t update_us, reset_us; /* when it is time */
+    int64_t update_us, reset_us; /* when each is due */
 } proximity;
 
-/* Before the worker lets go of the ring that it had; NULL: the end. */
+/* Call it before the worker releases its previous ring. NULL frees the scores. */
 void proximity_follow(proximity *p, const ring *r);
-/* An endpoint has answered after so long; or has not, for so long. */
-void proximity_heard(proximity *p, const ring *r, uint16_t endpoint, int64_t us);
-/* Has it kept others waiting for long, of late? */
+/* Records a response time, or how long an endpoint has been silent. */
+void proximity_record(proximity *p, const ring *r, uint16_t endpoint, int64_t us);
+/* Has it recently been very slow to respond? */
 bool proximity_is_silent(const proximity *p, const ring *r, uint16_t endpoint);
-/* In place; comes with the local data centre's in front and keeps that. */
+/* Sorts in place. The local data center's replicas come first, and stay first. */
 void proximity_sort(proximity *p, const ring *r, int64_t now, uint16_t *list, unsigned n);

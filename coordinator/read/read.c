@@ -192,7 +192,7 @@ static int co_fn read_checked(coordinator *c, request *rq, const read_request *q
     if (r == 0 && !q->command->key.p) /* scans take turns */
         r = request_checkpoint(rq);
     if (r == 0 && consistency_is_serial(q->cl))
-        r = paxos_settle(c, rq, q);
+        r = paxos_before_serial_read(c, rq, q);
     if (r < 0)
         return r;
     if (!max || is_system(q->keyspace))

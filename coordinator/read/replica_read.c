@@ -100,7 +100,7 @@ static gather *open_gather(reading *x, int64_t deadline)
     buf body = {0};
     read_command_encode(x->q->command, &body);
     x->question = gather_keep(g, &body);
-    g->insist = true;
+    g->retry = true;
     g->cl = x->q->plan.cl;
     g->timed = x->q->command->key.p; /* ranges take what they take */
     return g;
@@ -184,7 +184,7 @@ static int read_too_few(reading *x, bool hopeless, unsigned received)
 {
     answer_count n = {x->q->plan.cl, received, x->q->plan.need, x->failures};
     x->rq->err->data_present = first_data(x) != NULL;
-    gather_tell_failed(x->replies, x->rq);
+    gather_report_failed(x->replies, x->rq);
     return hopeless ? coordinator_failure(x->rq->err, ERR_READ_FAILURE, &n)
                     : coordinator_timeout(x->rq->err, ERR_READ_TIMEOUT, &n);
 }
@@ -326,7 +326,7 @@ static int repair_failed(reading *x, const gather *g)
 static int co_fn reading_repair(reading *x, const read_result *merged)
 {
     gather *g = gather_new(x->c, x->rq, x->replies->ring, x->replies->deadline);
-    g->insist = true;
+    g->retry = true;
     for (unsigned i = 0; i < x->n_answers; i++)
         repair_one(x, g, &x->answers[i], merged);
     await_repairs(x, g);
@@ -376,7 +376,7 @@ static int co_fn read_from_replicas(reading *x)
     ask_first(x, wait ? first : first + 1);
     int r = reading_collect(x, wait ? now + wait : deadline);
     if (r == 0 && c->key.p)
-        speculation_heard(x->c, e, &c->table, x->slowest_us);
+        speculation_record(x->c, e, &c->table, x->slowest_us);
     return r;
 }
 

@@ -64,7 +64,7 @@ int64_t speculation_wait_us(coordinator *c, env *e, const uuid *table, int64_t l
     return p->wait_us < lost_us ? p->wait_us : lost_us;
 }
 
-void speculation_heard(coordinator *c, env *e, const uuid *table, int64_t us)
+void speculation_record(coordinator *c, env *e, const uuid *table, int64_t us)
 {
     read_pace *p = pace_of(c, e, table);
     estimated_histogram_add(&p->took_us, us > 0 ? (uint64_t)us : 1);
@@ -99,7 +99,7 @@ uint64_t coordinator_speculative_retries(coordinator *c, const uuid *table)
     return n;
 }
 
-/* ---- life ---- */
+/* ---- life cycle ---- */
 
 static void forget_dropped(map *m, const schema *now)
 {

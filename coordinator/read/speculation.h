@@ -1,18 +1,17 @@
-/* speculation.h: how long a read waits for a replica before it asks one more: what the table's
- * speculative_retry says, by how quickly replicas have answered its reads of late. Who is silent
- * for a twentieth of the timeout is as good as lost, so nobody waits longer than that, whatever the
- * table says.
+/* speculation.h: speculative retry: how long a read waits before it asks one more replica. This
+ * follows the table's speculative_retry and its recent latencies, but is at most a twentieth of the
+ * timeout.
  *
- * Owner:  the coordinator; each worker has its own. Thread: that worker.
+ * Owner:  the coordinator. Thread: any worker; each has its own latencies.
  */
 #pragma once
 #include "coordinator/internal.h"
 
-/* 0: one more is asked at once. `lost_us`: when a silent replica counts as lost. */
+/* 0: ask one more at once. lost_us is the upper bound. */
 int64_t speculation_wait_us(coordinator *c, env *e, const uuid *table, int64_t lost_us);
-/* A read had all it needed; the slowest of those that gave it took so long. */
-void speculation_heard(coordinator *c, env *e, const uuid *table, int64_t us);
-/* One more was asked. */
+/* Records the latency of the slowest replica that a read needed. */
+void speculation_record(coordinator *c, env *e, const uuid *table, int64_t us);
+/* Counts a speculative retry. */
 void speculation_count(coordinator *c, const uuid *table);
 /* After a schema change, on each worker. */
 void speculation_forget_dropped(coordinator *c, const env *e);

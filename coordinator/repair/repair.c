@@ -8,7 +8,7 @@
 
 enum { JOBS_KEPT = 16, THREADS_MAX = 4 };
 
-/* ---- life ---- */
+/* ---- life cycle ---- */
 
 static void say(repair_job *j, char *line)
 {
@@ -412,7 +412,7 @@ void repairs_start(coordinator *c)
     repairs *all = c->repairs;
     all->stopping = false;
     all->running++;
-    env_spawn(c->home, repair_by_itself, all);
+    env_spawn(c->home, repair_auto_loop, all);
 }
 
 void co_fn repairs_stop(coordinator *c)

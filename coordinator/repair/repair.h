@@ -8,7 +8,7 @@
  * the two repairs both.
  *
  * By itself, every node repairs the ranges of which it is the first replica, so often that a
- * deletion reaches every replica before any of them may forget it (auto_repair.c).
+ * deletion reaches every replica before any of them may forget it (repair_auto.c).
  *
  * Owner:   the coordinator; commands run until coordinator_stop.
  * Thread:  worker 0.
@@ -19,7 +19,7 @@
 typedef enum repair_order {
     REPAIR_PARALLEL,   /* all replicas look at the same part at the same time */
     REPAIR_SEQUENTIAL, /* one after the other */
-    REPAIR_DC_PARALLEL /* one of each data centre */
+    REPAIR_DC_PARALLEL /* one of each data center */
 } repair_order;
 
 typedef struct repair_names {

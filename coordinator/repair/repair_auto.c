@@ -124,7 +124,7 @@ static void co_fn look_at_all(auto_round *x)
     ring_unref(x->ring);
 }
 
-void co_fn repair_by_itself(void *arg)
+void co_fn repair_auto_loop(void *arg)
 {
     repairs *all = arg;
     const auto_repair_options *o = &all->options;

@@ -75,7 +75,7 @@ static int co_fn read_pages(exchange *e)
     e->replies = gather_new(e->x->c, e->rq, p->ring, env_mono_us(e->x->env) + PAGE_TIMEOUT_US);
     bytes question = gather_keep(e->replies, &body);
     e->since_us = truncations_since(e->x->c, &p->table->id);
-    e->replies->since_us = truncations_insisted(e->x->c, e->x->env, &p->table->id);
+    e->replies->since_us = truncations_enforced(e->x->c, e->x->env, &p->table->id);
     for (unsigned i = 0; i < p->n_others; i++)
         if (e->x->differs[i])
             gather_ask(e->replies, p->others[i], VERB_STREAM_READ, question);
@@ -137,7 +137,7 @@ static void co_fn send_page(exchange *e, gather *g, uint16_t endpoint, bytes bod
         snprintf(progress.peer, sizeof progress.peer, "%s", peer);
         snprintf(progress.table, sizeof progress.table, "%s.%s", p->table->keyspace,
                  p->table->name);
-        stream_leave_in_time(e->x->c, e->x->env, peer, body.n);
+        stream_throttle(e->x->c, e->x->env, peer, body.n);
         stream_note(e->x->c, &progress);
     }
     e->x->sums->bytes += body.n;
@@ -168,7 +168,7 @@ static int co_fn give_pages(exchange *e)
     gather *g =
         gather_new(e->x->c, e->rq, e->x->part->ring, env_mono_us(e->x->env) + WRITE_TIMEOUT_US);
     int r = 0;
-    g->insist = true;
+    g->retry = true;
     g->since_us = e->since_us;
     for (unsigned i = 0; i < e->n; i++)
         give_page(e, g, i);

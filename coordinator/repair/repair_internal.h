@@ -44,7 +44,7 @@ void repairs_start(coordinator *c);
 void co_fn repairs_stop(coordinator *c); /* a second time: does nothing */
 
 /* repair_auto.c: a coroutine, until `stopping`. */
-void co_fn repair_by_itself(void *arg);
+void co_fn repair_auto_loop(void *arg);
 
 /* ---- repair_history.c: what became of commands, in system_distributed, as Cassandra 4.1 tells it;
  * whoever repairs waits for these, but does not fail with them ---- */

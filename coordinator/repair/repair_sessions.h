@@ -22,7 +22,7 @@ typedef struct repair_sessions {
 } repair_sessions;
 
 /* In the request's arena. None: nobody else has a copy. ERR_INVALID: the request leaves out this
- * node, its hosts or data centres do not exist, or its tokens lie in no range that this node has.
+ * node, its hosts or data centers do not exist, or its tokens lie in no range that this node has.
  */
 int repair_find_sessions(request *rq, const repair_request *q, const ring *r,
                          const replication *rep, repair_sessions *ret);

@@ -99,7 +99,7 @@ static int co_fn write_ranges(coordinator *c, request *rq, const repaired_body *
     return r;
 }
 
-int co_fn repaired_take(void *arg, request *rq, const message *q, buf *reply)
+int co_fn repaired_handle(void *arg, request *rq, const message *q, buf *reply)
 {
     repaired_body b;
     (void)reply;

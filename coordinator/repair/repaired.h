@@ -33,7 +33,7 @@ typedef struct repaired_news {
 void co_fn repaired_note(coordinator *c, request *rq, const repaired_news *x);
 /* The handler of REPAIRED. */
 struct message;
-int co_fn repaired_take(void *arg, request *rq, const struct message *q, buf *reply);
+int co_fn repaired_handle(void *arg, request *rq, const struct message *q, buf *reply);
 
 /* ---- repair_summary.c ---- */
 /* The table's records have changed. Any thread. */

@@ -124,14 +124,14 @@ static reply_state state_after(const gather *g, int code)
         return REPLY_ANSWERED;
     if (code != ERR_REFUSED && code != ERR_CLOSED && code != ERR_TIMEOUT)
         return REPLY_FAILED;
-    return g->insist && !g->left ? REPLY_LOST : REPLY_MISSED;
+    return g->retry && !g->left ? REPLY_LOST : REPLY_MISSED;
 }
 
 void gather_time(const gather_reply *r)
 {
     const gather *g = r->of;
-    proximity_heard(current_proximity(g->c, g->env), g->ring, r->endpoint,
-                    env_mono_us(g->env) - r->asked_us);
+    proximity_record(current_proximity(g->c, g->env), g->ring, r->endpoint,
+                     env_mono_us(g->env) - r->asked_us);
 }
 
 static void reply_arrived(gather_reply *r, int code)
@@ -168,7 +168,7 @@ static void on_reply(message_wait *w, int result, bytes body, const err_info *er
     reply_arrived(r, result);
 }
 
-void gather_tell_failed(const gather *g, request *rq)
+void gather_report_failed(const gather *g, request *rq)
 {
     err_replica *who = rq->err->failed;
     unsigned n = 0;
@@ -297,7 +297,7 @@ static void send_through(gather *g, gather_reply **r, unsigned n)
     g->direct_us = g->begun_us + (g->deadline - g->begun_us) / PATIENCE;
 }
 
-void gather_ask_far(gather *g, const uint16_t *endpoints, unsigned n, verb v, bytes question)
+void gather_ask_remote_dc(gather *g, const uint16_t *endpoints, unsigned n, verb v, bytes question)
 {
     unsigned first = n > 1 ? choose_first(g, endpoints, n) : n, begin = g->n;
     must_be(g, GATHER_MAGIC);

@@ -1,18 +1,16 @@
-/* gather.h: one question to several replicas, and what became of it with each of them.
+/* gather.h: sends one request to several replicas and collects their responses.
  *
- * This node is a replica like the others: what it does itself runs on a coroutine of its own, so a
- * slow disk here holds up nobody whom the others' answers are enough for.
+ * This node is treated like any other replica. Its share runs in its own coroutine, so a slow local
+ * disk does not delay a request for which the other responses are enough.
  *
- * Who asks waits as long as it needs to and then leaves; the gather lives on until every replica
- * has answered or the deadline is over. Then `settled` hears who was down, refused, or never
- * answered.
+ * The caller waits as long as it needs to and then leaves. The gather lives until every replica has
+ * responded or the deadline has passed. Then it calls `settled`, which can store hints.
  *
- * A replica that cannot be reached, or whose connection broke, may be back before the deadline:
- * those who insist ask it again until then, as long as they wait. So what is asked must be harmless
- * when it is done twice, and whoever waits for a node that has just died waits out the timeout, as
- * with one that is silent. A replica that answers with an error has failed for good.
+ * With `retry`, a replica that cannot be reached is asked again while the caller waits. So the
+ * request must be idempotent, and a caller that needs a dead node waits for the full timeout. A
+ * replica that responds with an error is not asked again.
  *
- * Owner:   its asker, until gather_leave. Thread: one worker. Suspend: gather_wait and _wait_all.
+ * Owner:   the caller, until gather_leave. Thread: one worker. Suspend: functions marked co_fn.
  */
 #pragma once
 #include "coordinator/internal.h"
@@ -20,9 +18,9 @@
 
 typedef enum reply_state {
     REPLY_PENDING,
-    REPLY_LOST, /* to be asked again; counts as pending */
+    REPLY_LOST, /* to be retried; counts as pending */
     REPLY_ANSWERED,
-    REPLY_FAILED, /* it said that it cannot */
+    REPLY_FAILED, /* it responded with an error */
     REPLY_MISSED  /* it was down, could not be reached, or did not answer in time */
 } reply_state;
 
@@ -33,7 +31,7 @@ typedef struct gather_reply {
     verb verb;
     reply_state state;
     int64_t asked_us;
-    const struct gather_reply *through; /* who was asked to pass it on; NULL: nobody */
+    const struct gather_reply *through; /* the replica that forwards it; NULL: sent directly */
     int code;                           /* why it has failed */
     bool hinted;                        /* hints.h */
     bytes question;
@@ -49,14 +47,14 @@ typedef struct gather {
     int64_t begun_us, deadline;
     const char *client;
     struct trace *trace;               /* a reference */
-    bool insist;                       /* false at first */
-    bool timed;                        /* proximity hears how long answers took; false at first */
+    bool retry;                        /* false at first */
+    bool timed;                        /* response times go to the dynamic snitch; false at first */
     int64_t since_us;                  /* of its messages; 0 at first */
     consistency cl;                    /* likewise; ANY at first */
     void (*settled)(struct gather *g); /* NULL at first; must not suspend */
-    bool left;                         /* nobody waits any more */
-    int64_t again_us;                  /* when those lost are asked again */
-    int64_t direct_us; /* when those asked through a silent one are asked themselves; 0: never */
+    bool left;                         /* the caller has left */
+    int64_t again_us;                  /* when the lost ones are retried */
+    int64_t direct_us;                 /* when a silent forwarder is bypassed; 0: never */
     co_event changed;
     unsigned n, cap, pending, lost, answered, failed, missed;
     gather_reply **replies; /* in the order asked */
@@ -65,29 +63,29 @@ typedef struct gather {
     err_info *why_here; /* why this node failed, if it did */
 } gather;
 
-/* r: whose endpoints are asked; a reference is taken. */
+/* The endpoints are those of r, to which it takes a reference. */
 gather *gather_new(coordinator *c, const request *rq, ring *r, int64_t deadline);
-/* The question must live as long as the gather (gather_keep). One that cannot be sent counts as
- * lost or, without insist, as missed at once. */
+/* The request must live as long as the gather (gather_keep). If it cannot be sent, it counts at
+ * once as lost or, without `retry`, as missed. */
 void gather_ask(gather *g, uint16_t endpoint, verb v, bytes question);
-/* The same of several in one other data centre, as one message that one of them passes on. */
-void gather_ask_far(gather *g, const uint16_t *endpoints, unsigned n, verb v, bytes question);
-/* A replica that is down: nothing is sent, but `settled` will know of it. */
+/* The same for replicas in one remote data center: one of them forwards it to the others. */
+void gather_ask_remote_dc(gather *g, const uint16_t *endpoints, unsigned n, verb v, bytes question);
+/* Records a replica that is down, for `settled`. Nothing is sent. */
 void gather_miss(gather *g, uint16_t endpoint, verb v, bytes question);
 /* Copies into the gather's memory and empties the buffer. */
 bytes gather_keep(gather *g, buf *question);
-/* Proximity hears how long a replica has taken until now. */
+/* Gives the dynamic snitch the time that a replica has taken so far. */
 void gather_time(const gather_reply *r);
-/* Waits until anything has changed since the last call (an answer, a loss or a failure), or the
- * time has come (ERR_TIMEOUT). Returns at once with ERR_CLOSED when nothing is pending. */
+/* Waits for a response, a loss or a failure since the last call. ERR_TIMEOUT: `until` has passed.
+ * ERR_CLOSED, at once: nothing is pending. */
 int co_fn gather_wait(gather *g, int64_t until);
 /* Until nothing is pending, or the deadline (ERR_TIMEOUT). */
 int co_fn gather_wait_all(gather *g);
-/* Writes into the request's error which replicas have failed, for clients that want to know. */
-void gather_tell_failed(const gather *g, request *rq);
+/* Lists the failed replicas in the request's error. */
+void gather_report_failed(const gather *g, request *rq);
 /* Appends to an error's message which replicas have no space left. Returns the error's code. */
 int gather_explain(const gather *g, err_info *err);
-/* The asker has what it needs; nothing of the gather may be used by it any more. NULL is fine. */
+/* The caller must not use the gather afterwards. NULL is fine. */
 void gather_leave(gather *g);
 
 /* ---- all gathers of the node ---- */

@@ -55,21 +55,21 @@ static uint64_t place_of(const key_lock *k, uint64_t hash)
     return hash % ((uint64_t)k->workers * STRIPES);
 }
 
-typedef struct taking {
+typedef struct lock_request {
     key_stripe *stripe;
     int64_t deadline;
     int result;
-} taking;
+} lock_request;
 
 static void co_fn take_there(void *arg)
 {
-    taking *t = arg;
+    lock_request *t = arg;
     t->result = co_lock_until(t->stripe->owner, &t->stripe->mutex, t->deadline);
 }
 
 int co_fn key_lock_take(key_lock *k, env *e, uint64_t hash, int64_t deadline, key_stripe **ret)
 {
-    taking t = {&k->stripes[place_of(k, hash)], deadline, 0};
+    lock_request t = {&k->stripes[place_of(k, hash)], deadline, 0};
     if (t.stripe->owner == e)
         take_there(&t);
     else

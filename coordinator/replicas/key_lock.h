@@ -1,16 +1,14 @@
-/* key_lock.h: one request at a time for a key: read-modify-write (counters, conditional writes).
+/* key_lock.h: a lock for each partition, across all workers.
  *
- * Requests for one key run on any worker. Each key falls, by its hash, on a stripe; a stripe is a
- * co_mutex that lives on one worker. Who wants it hops there, waits in line, and comes back holding
- * it: the work itself is done on the worker of the request. Keys that share a stripe wait for each
- * other, which costs time and nothing else.
+ * A key's hash selects a stripe, which is a co_mutex on one worker. A request queues on that worker
+ * and returns to its own with the lock. Keys that share a stripe wait for each other.
  *
- * Whoever holds a stripe must not take another one. Those of several keys are taken at once, in the
- * order of the stripes.
+ * A request that holds a stripe must not take another. key_lock_take_all takes several in a fixed
+ * order.
  *
- * Owner:   the coordinator. A stripe taken is given back on the env that took it.
+ * Owner:   its creator. Release a stripe on the env that took it.
  * Thread:  any worker.
- * Errors:  ERR_TIMEOUT: not taken. Suspend: key_lock_take, key_lock_free.
+ * Errors:  ERR_TIMEOUT: not taken. Suspend: functions marked co_fn.
  */
 #pragma once
 #include "base/uuid.h"
@@ -20,10 +18,10 @@ typedef struct key_lock key_lock;
 typedef struct key_stripe key_stripe;
 
 key_lock *key_lock_new(env *e); /* any worker's env; serves all its peers */
-/* Nobody holds or wants a stripe any more; waits for those that are on their way back. */
+/* No stripe may be held or wanted. Waits for releases that are in flight. */
 key_lock *co_fn key_lock_free(key_lock *k, env *e);
 uint64_t key_lock_hash(const uuid *table, bytes key);
-/* Waits in line until the deadline. */
+/* Waits in arrival order, until the deadline. */
 int co_fn key_lock_take(key_lock *k, env *e, uint64_t hash, int64_t deadline, key_stripe **ret);
 void key_lock_give(env *e, key_stripe *s);
 /* Several keys, and the stripes that are held for them: room for n. */

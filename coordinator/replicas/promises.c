@@ -1,5 +1,5 @@
-/* What a replica agrees to. It keeps that in system.paxos, every cell with its ballot's time: so
- * what it hears of decisions, in any order, merges with what it has. */
+/* Every cell of system.paxos has its ballot's time as its timestamp, so commits merge with the
+ * stored state in any order. */
 #include "coordinator/replicas/promises.h"
 
 #include "coordinator/cluster/versions.h"
@@ -10,14 +10,14 @@
 enum { CONTENT_VERSION = 1, REMEMBERED_S = 3 * 3600, RECALL_ROWS = 1000 };
 
 /* One question about a partition. */
-typedef struct inquiry {
+typedef struct acceptor {
     coordinator *c;
     request *rq;
     schema *schema; /* a reference */
     const table *table;
     paxos_body body;
     paxos_state state;
-} inquiry;
+} acceptor;
 
 static const table *paxos_table(const schema *s)
 {
@@ -56,7 +56,7 @@ static clustering_slice slice_of_table(const table *t, const uuid *id, arena *a)
     return one;
 }
 
-static int co_fn load_state(inquiry *x)
+static int co_fn load_state(acceptor *x)
 {
     const table *t = paxos_table(x->schema);
     clustering_slice one = slice_of_table(t, &x->body.table, x->rq->arena);
@@ -104,7 +104,7 @@ static void set_proposal(row_builder *b, const proposal *p, const char *column)
     buf_done(&content);
 }
 
-const mutation *paxos_remember(request *rq, const paxos_key *k, const proposal *p)
+const mutation *paxos_commit_row(request *rq, const paxos_key *k, const proposal *p)
 {
     row_builder b;
     const mutation *m = begin_row(&b, rq, k, p->ballot);
@@ -115,7 +115,7 @@ const mutation *paxos_remember(request *rq, const paxos_key *k, const proposal *
 }
 
 /* The promise, and what was accepted under it. */
-static int co_fn store_state(inquiry *x, bool accepted)
+static int co_fn store_state(acceptor *x, bool accepted)
 {
     row_builder b;
     const paxos_state *s = &x->state;
@@ -132,7 +132,7 @@ static int co_fn store_state(inquiry *x, bool accepted)
 
 /* ---- what it says ---- */
 
-static int co_fn promise(inquiry *x)
+static int co_fn promise(acceptor *x)
 {
     uuid ballot = x->body.proposal.ballot;
     int r = load_state(x);
@@ -142,7 +142,7 @@ static int co_fn promise(inquiry *x)
 }
 
 /* Who reads waits from before it is looked at, for meanwhile it may be decided and written. */
-static int co_fn accept(inquiry *x)
+static int co_fn accept(acceptor *x)
 {
     const proposal *p = &x->body.proposal;
     open_proposal open = {x->body.table, x->body.key, p->ballot};
@@ -154,7 +154,7 @@ static int co_fn accept(inquiry *x)
     return agrees ? store_state(x, true) : r;
 }
 
-static int co_fn agree_locked(inquiry *x, verb v)
+static int co_fn agree_locked(acceptor *x, verb v)
 {
     key_stripe *held;
     uint64_t hash = key_lock_hash(&x->body.table, x->body.key);
@@ -166,7 +166,7 @@ static int co_fn agree_locked(inquiry *x, verb v)
 }
 
 /* After the promise: nothing older is decided from then on that the state does not tell of. */
-static int co_fn read_asked(inquiry *x, buf *out)
+static int co_fn read_asked(acceptor *x, buf *out)
 {
     read_command cmd;
     read_result *found;
@@ -181,7 +181,7 @@ static int co_fn read_asked(inquiry *x, buf *out)
 }
 
 /* Another node's ring may be older or newer than ours; only replicas make a majority. */
-static int check_replica(const inquiry *x)
+static int check_replica(const acceptor *x)
 {
     uint8_t room[TOKEN_FIXED_MAX];
     ring *r = current_ring(x->c, x->rq->env);
@@ -195,13 +195,13 @@ static int check_replica(const inquiry *x)
 }
 
 /* Only whether it agreed is of interest; and that reads wait here until it is committed. */
-static void answer_proposal(inquiry *x, buf *result)
+static void answer_proposal(acceptor *x, buf *result)
 {
     x->state.accepted = x->state.committed = (proposal){0};
     buf_u8(result, true);
 }
 
-static int co_fn answer_known(inquiry *x, verb v, buf *reply)
+static int co_fn answer_known(acceptor *x, verb v, buf *reply)
 {
     buf result = {0};
     int r = check_replica(x);
@@ -219,9 +219,9 @@ static int co_fn answer_known(inquiry *x, verb v, buf *reply)
     return r;
 }
 
-int co_fn paxos_take(void *arg, request *rq, const message *q, buf *reply)
+int co_fn paxos_handle(void *arg, request *rq, const message *q, buf *reply)
 {
-    inquiry x = {.c = arg, .rq = rq};
+    acceptor x = {.c = arg, .rq = rq};
     int r = paxos_body_decode(q->body, &x.body, rq->err);
     if (r < 0)
         return r;
@@ -252,7 +252,7 @@ static void note_row(coordinator *c, request *rq, const table *t, bytes key, con
         uncommitted_end(c, rq, &p);
 }
 
-void paxos_note(coordinator *c, request *rq, const mutation *const *ms, size_t n)
+void paxos_note_commits(coordinator *c, request *rq, const mutation *const *ms, size_t n)
 {
     const table *t = paxos_table(current_schema(c, rq->env));
     for (size_t i = 0; i < n; i++)
@@ -306,7 +306,7 @@ static int co_fn recall_page(coordinator *c, request *rq, recall_place *at)
     return r < 0 ? r : page->more;
 }
 
-int co_fn paxos_recall(coordinator *c, env *e, err_info *err)
+int co_fn paxos_recover(coordinator *c, env *e, err_info *err)
 {
     int r = 1;
     recall_place at = {0};

@@ -1,4 +1,4 @@
-/* promises.h: what this node, as a replica, has agreed to of what is to be decided (model/paxos.h).
+/* promises.h: this node as a Paxos acceptor (model/paxos.h). Its state is in system.paxos.
  *
  * Thread: any worker. Suspend: functions marked co_fn.
  */
@@ -7,15 +7,15 @@
 #include "gossip/messaging.h"
 #include "model/paxos.h"
 
-/* PAXOS_PREPARE, PAXOS_PROPOSE. ERR_REFUSED: this node is no replica of the key. */
-int co_fn paxos_take(void *arg, request *rq, const message *q, buf *reply);
-/* What a replica is to remember of a decision: a mutation of system.paxos, in the arena. */
+/* The handler of PAXOS_PREPARE and PAXOS_PROPOSE. ERR_REFUSED: this node is not a replica. */
+int co_fn paxos_handle(void *arg, request *rq, const message *q, buf *reply);
+/* The mutation of system.paxos that records a commit, in the arena. */
 typedef struct paxos_key {
     const table *kept_in, *table; /* system.paxos */
     bytes key;
 } paxos_key;
-const mutation *paxos_remember(request *rq, const paxos_key *k, const proposal *p);
-/* These were written here: where they tell of decisions, nobody waits for them any more. */
-void paxos_note(coordinator *c, request *rq, const mutation *const *ms, size_t n);
-/* At the start: what this node accepted in an earlier life and has not heard the end of. */
-int co_fn paxos_recall(coordinator *c, env *e, err_info *err);
+const mutation *paxos_commit_row(request *rq, const paxos_key *k, const proposal *p);
+/* After these mutations were applied: wakes the readers that wait for the commits among them. */
+void paxos_note_commits(coordinator *c, request *rq, const mutation *const *ms, size_t n);
+/* At startup: finds the proposals that were accepted and not committed (uncommitted.h). */
+int co_fn paxos_recover(coordinator *c, env *e, err_info *err);

@@ -88,7 +88,7 @@ int co_fn replica_write(coordinator *c, request *rq, const mutation *const *ms, 
     int r = w->all_logged ? storage_apply(c->storage, rq, all, n_all, WRITE_LOGGED)
                           : apply_parted(c, rq, all, n_all);
     if (r == 0 && uncommitted_exist(c))
-        paxos_note(c, rq, ms, n);
+        paxos_note_commits(c, rq, ms, n);
     return r == 0 && w->has_indexes && w->schemas_seen != schemas ? replica_write(c, rq, ms, n) : r;
 }
 
@@ -120,7 +120,7 @@ void co_fn replica_wait_for_writes(coordinator *c)
 
 /* ---- reading ---- */
 
-static void tell_failure(coordinator *c, const request *rq, const read_command *cmd, int r)
+static void log_failure(coordinator *c, const request *rq, const read_command *cmd, int r)
 {
     const table *t = schema_table_by_id(current_schema(c, rq->env), &cmd->table);
     log_at(rq->env->log, r == ERR_READ_FAILURE ? LOG_ERROR : LOG_WARN,
@@ -152,7 +152,7 @@ int co_fn replica_read(coordinator *c, request *rq, const read_command *cmd, rea
     int r = cmd->index.value.p ? read_by_index(c, rq, cmd, ret)
                                : storage_read(c->storage, rq, cmd, ret);
     if (r < 0)
-        tell_failure(c, rq, cmd, r);
+        log_failure(c, rq, cmd, r);
     if (begun_ns)
         samples_add_read(c, cmd, (env_tick_ns(rq->env) - begun_ns) / 1000);
     return r;
@@ -200,7 +200,7 @@ int co_fn replica_answer(coordinator *c, request *rq, const message *q, read_res
         return take_mutations(c, rq, q);
     case VERB_PAXOS_PREPARE:
     case VERB_PAXOS_PROPOSE:
-        return paxos_take(c, rq, q, reply);
+        return paxos_handle(c, rq, q, reply);
     default:
         return read_asked(c, rq, q, &cmd, ret);
     }
@@ -208,13 +208,13 @@ int co_fn replica_answer(coordinator *c, request *rq, const message *q, read_res
 
 /* ---- verbs ---- */
 
-int co_fn replica_take_mutations(void *arg, request *rq, const message *q, buf *reply)
+int co_fn replica_handle_mutations(void *arg, request *rq, const message *q, buf *reply)
 {
     (void)reply;
     return take_mutations(arg, rq, q);
 }
 
-int co_fn replica_take_read(void *arg, request *rq, const message *q, buf *reply)
+int co_fn replica_handle_read(void *arg, request *rq, const message *q, buf *reply)
 {
     read_command cmd;
     read_result *result;
@@ -224,7 +224,7 @@ int co_fn replica_take_read(void *arg, request *rq, const message *q, buf *reply
     return r;
 }
 
-int co_fn replica_take_digest(void *arg, request *rq, const message *q, buf *reply)
+int co_fn replica_handle_digest(void *arg, request *rq, const message *q, buf *reply)
 {
     read_command cmd;
     read_result *result;

@@ -1,6 +1,5 @@
-/* samples.h: which partitions this node reads, writes and contends for most, while somebody wants
- * to know (nodetool profileload). Otherwise a request pays one look at a flag
- * (coordinator_is_sampled).
+/* samples.h: samples this node's hottest partitions for nodetool profileload. While it is off, a
+ * request only tests a flag (coordinator_is_sampled).
  *
  * Thread: any. Suspend: none.
  */
@@ -11,31 +10,31 @@
 typedef enum sample_kind {
     SAMPLE_READS,       /* how often this replica was asked for a partition */
     SAMPLE_WRITES,      /* how often one was written here */
-    SAMPLE_CONTENTIONS, /* how often a conditional statement had to let others go first */
+    SAMPLE_CONTENTIONS, /* how often a lightweight transaction met contention */
     SAMPLE_WRITE_SIZE,  /* the largest write, bytes */
     SAMPLE_READ_TIME,   /* the longest read, microseconds; also of many partitions: no key */
     SAMPLE_KINDS
 } sample_kind;
 
-/* ---- what requests tell ---- */
+/* ---- for requests ---- */
 void samples_add_writes(coordinator *c, const mutation *const *ms, size_t n);
 void samples_add_read(coordinator *c, const read_command *cmd, int64_t took_us);
 void samples_add_contention(coordinator *c, const uuid *table, bytes key);
 
-/* ---- who wants to know: one at a time ---- */
+/* ---- for the operator: one session at a time ---- */
 typedef struct sampling {
     const uuid *table; /* NULL: all */
     unsigned kinds;    /* as bits */
     size_t capacity;   /* partitions that are counted, of each kind */
 } sampling;
-/* ERR_EXISTS: somebody else samples. */
+/* ERR_EXISTS: a session is running. */
 int samples_begin(coordinator *c, const sampling *what, err_info *err);
-/* Ends the counting. Of each kind, the greatest first; the caller's (top_counts_done). */
+/* Ends the session. Each kind is sorted by descending count; free it with top_counts_done. */
 void samples_end(coordinator *c, top_counts ret[SAMPLE_KINDS]);
-/* What is behind a count's key. */
+/* Decode a count's key. */
 uuid sample_table(const top_count *c);
 bytes sample_partition(const top_count *c); /* null: no single one */
 
-/* ---- life ---- */
+/* ---- life cycle ---- */
 struct samples *samples_new(void);
 void samples_free(struct samples *s);

@@ -79,7 +79,7 @@ void truncations_end(coordinator *c, const uuid *table, int64_t time_us)
     pthread_mutex_unlock(&c->truncations->lock);
 }
 
-int64_t truncations_insisted(coordinator *c, env *e, const uuid *table)
+int64_t truncations_enforced(coordinator *c, env *e, const uuid *table)
 {
     pthread_mutex_lock(&c->truncations->lock);
     const truncated_table *t = truncation_of(c, table);
@@ -98,7 +98,7 @@ int truncations_check_read(coordinator *c, request *rq, const message *q, const 
 int truncations_check_rows(coordinator *c, request *rq, const message *q, const uuid *table)
 {
     bool handed_on = q->since_us || q->verb == VERB_READ_REPAIR;
-    int64_t since_us = handed_on ? truncations_insisted(c, rq->env, table) : 0;
+    int64_t since_us = handed_on ? truncations_enforced(c, rq->env, table) : 0;
     if (q->since_us >= since_us)
         return 1;
     return q->since_us ? err_set(rq->err, ERR_TRUNCATE, "the table is being truncated") : 0;

@@ -373,7 +373,7 @@ void co_fn uncommitted_await(coordinator *c, request *rq, const uuid *table, byt
         await_end(c->uncommitted, rq->env, x.p, x.p->since_us + PATIENCE_US);
 }
 
-/* ---- life ---- */
+/* ---- life cycle ---- */
 
 uncommitted *uncommitted_new(void)
 {

@@ -1,13 +1,10 @@
-/* uncommitted.h: proposals that this node, as a replica, has accepted and does not know to be
- * decided.
+/* uncommitted.h: the Paxos proposals that this replica has accepted and not yet committed.
  *
- * Once a majority has accepted a proposal it is decided, and its client may be told so while the
- * commit is still on its way (paxos.h). So from the moment that this replica accepts, whoever reads
- * such a partition here, and must see it, waits for the commit. When that does not come, for its
- * coordinator has died or has lost against others, this node finishes what is open, and then it is
- * read.
+ * A proposal is decided once a quorum has accepted it, and the client may get its response before
+ * the commit arrives (paxos/paxos.h). So a read that must see the proposal waits for the commit. If
+ * that does not arrive, because the proposer has failed or lost, this node completes the round.
  *
- * Owner:  one per node; kept in memory, and found again at the start. Thread: any worker.
+ * Owner:  one per node; in memory, and rebuilt at startup. Thread: any worker.
  */
 #pragma once
 #include "coordinator/internal.h"
@@ -24,24 +21,22 @@ uncommitted *uncommitted_new(void);
 uncommitted *uncommitted_free(uncommitted *u); /* returns NULL */
 bool uncommitted_exist(const coordinator *c);
 
-/* Before this replica looks at what it knows, to accept the proposal or not. Returns the ballot of
- * what was open before. */
+/* Call it before the acceptor reads its state. Returns the ballot that was open before. */
 uuid uncommitted_add(coordinator *c, request *rq, const open_proposal *p);
 /* It was not accepted, or was known to be decided. */
 void uncommitted_withdraw(coordinator *c, request *rq, const open_proposal *p, uuid before);
-/* Nothing of this partition is open any more up to this ballot. */
+/* Ends the partition's proposals up to this ballot. */
 void uncommitted_end(coordinator *c, request *rq, const open_proposal *p);
 
-/* Gives a commit the time that it takes; does not insist. */
+/* Waits briefly for a commit, and does not complete the round. */
 void co_fn uncommitted_await(coordinator *c, request *rq, const uuid *table, bytes key);
-/* Afterwards what was open before of a partition, or of a table (key: null), is written here or
- * will never be. ERR_TIMEOUT: not in time. But who reads at a level that promises him none of it
- * (plan_meets; ANY: it is not known) only gives the commits their time: when too few replicas are
- * left to finish anything, he is served all the same. */
+/* Afterwards each open proposal of the partition (null key: of the table) is either applied here or
+ * will never be. ERR_TIMEOUT: not in time. A read at a consistency level that need not see them
+ * (plan_meets; ANY: unknown) only waits briefly, so it succeeds without a quorum. */
 int co_fn uncommitted_settle(coordinator *c, request *rq, const uuid *table, bytes key,
                              consistency cl);
-/* Likewise before rows of a table are handed on; but what nobody could finish for a minute holds no
- * change of the ring up: a majority of its replicas may be gone for good. */
+/* The same before a table is streamed, but without the proposals that have been open for a minute.
+ * Their quorum may be lost, and they must not block a change of the ring. */
 int co_fn uncommitted_settle_hopeful(coordinator *c, request *rq, const uuid *table);
-/* What coordinators have left open, of all tables. */
+/* Completes the abandoned proposals of all tables. */
 void co_fn uncommitted_settle_old(coordinator *c, request *rq);

@@ -1,8 +1,8 @@
-/* drops.h: tables that the schema has no more go from the disk.
+/* drops.h: removes the files of dropped tables.
  *
- * The definitions go first. That the files are to follow is noted before the first of them does: a
- * node that ends in between drops the others at its next start. With auto_snapshot each is kept in
- * a snapshot; one that cannot be keeps its files, and the next start tries again.
+ * The drop is recorded before the first file is removed, so a restart completes it. With
+ * auto_snapshot each table gets a snapshot first. If that fails, the table keeps its files, and the
+ * next start tries again.
  *
  * Thread:  worker 0.
  * Suspend: all.
@@ -16,8 +16,8 @@ typedef struct drops {
     vec(uuid) tables; /* kept, as far as they are to be */
 } drops;
 
-/* Before a snapshot is published: its tables and indexes that storage has dropped take writes
- * again. One that fails is logged; it refuses writes until the next change. */
+/* Before a schema is published: its tables and indexes whose ids storage has dropped accept writes
+ * again. A failure is logged, and that table refuses writes until the next change. */
 void co_fn drops_revive(coordinator *c, const schema *new);
 
 /* Of a dropped table that this node never had in its schema, but may have taken writes for. */

@@ -1,5 +1,5 @@
-/* Schema changes: serialized on worker 0; written as rows of system_schema, then the snapshot is
- * built anew from the rows, as far as they have changed, and published. */
+/* Schema changes run one at a time on worker 0. Each is written as rows of system_schema; then a
+ * new version is built from the rows that have changed, and published. */
 #include <stdlib.h>
 
 #include "base/must.h"

@@ -42,8 +42,8 @@ typedef struct schema_manager {
 } schema_manager;
 
 /* ---- schema.c; `changing` is held ---- */
-/* Stores rows of system_schema and records of the table history in one step, and publishes the new
- * snapshot. */
+/* Stores rows of system_schema and records of the table history atomically, and publishes the new
+ * version. */
 int co_fn schema_commit(coordinator *c, request *rq, const mutations *rows, const table_history *h);
 /* Publishes what a failed schema_commit may have stored. */
 int co_fn schema_catch_up(coordinator *c, request *rq);

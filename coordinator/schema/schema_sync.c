@@ -146,7 +146,7 @@ static int co_fn schema_answer(void *arg, request *rq, const message *q, buf *re
     return x.result;
 }
 
-/* ---- life ---- */
+/* ---- life cycle ---- */
 
 void schema_manager_serve(coordinator *c, messaging *m)
 {

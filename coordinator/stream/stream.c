@@ -22,11 +22,11 @@ static bool is_under_way(const ring *r, uint64_t change)
     return r->change.step == STEP_SPREADS && r->change.began == change;
 }
 
-int stream_may_go_on(const taking *x, err_info *err)
+int stream_check_cancelled(const stream_session *x, err_info *err)
 {
     if (x->c->streams->stopping)
         return err_set(err, ERR_CANCELLED, "This node is stopping");
-    if (x->wish != STREAM_GAINS || is_under_way(current_ring(x->c, x->env), x->change))
+    if (x->goal != STREAM_GAINS || is_under_way(current_ring(x->c, x->env), x->change))
         return 0;
     return err_set(err, ERR_CANCELLED, "The change that these ranges were taken over for is over");
 }
@@ -39,17 +39,17 @@ static bool is_shared(const table *t, const replication **ret)
            (*ret)->strategy != STRATEGY_LOCAL;
 }
 
-static void add_table(taking *x, const table *t, const uuid *as, const stream_plan *p,
+static void add_table(stream_session *x, const table *t, const uuid *as, const stream_plan *p,
                       range_list *const *lists)
 {
     stream_table *m = arena_new(&x->arena, stream_table);
     m->of = x;
     m->table = t;
-    m->taken_as = *as;
+    m->received_as = *as;
     for (unsigned i = 0; i < p->n; i++) {
         const stream_source *s = &p->sources[i];
-        const char *giver = x->ring->endpoints[s->giver].address;
-        key_ranges left = taken_left(x->taken, as, giver, s->ranges, &x->arena);
+        const char *sender = x->ring->endpoints[s->sender].address;
+        key_ranges left = received_missing(x->received, as, sender, s->ranges, &x->arena);
         bool all = left.n == s->ranges.n;
         if (left.n)
             stream_add_job(x, m, s, all ? range_list_ref(lists[i]) : range_list_new(left));
@@ -80,11 +80,11 @@ static bool is_optional(const table *t)
 }
 
 /* Tables of keyspaces that are placed alike have one. False: it was there. */
-static bool plan_for(taking *x, const table *t, const replication *rep, round_plan *p)
+static bool plan_for(stream_session *x, const table *t, const replication *rep, round_plan *p)
 {
     if (p->of && p->optional == is_optional(t) && replication_equal(p->of, rep))
         return false;
-    stream_question q = {x->ring, rep, x->wish, x->dc, x->patient, is_optional(t)};
+    stream_question q = {x->ring, rep, x->goal, x->dc, x->patient, is_optional(t)};
     forget_lists(p);
     p->of = rep;
     p->optional = q.optional;
@@ -95,20 +95,20 @@ static bool plan_for(taking *x, const table *t, const replication *rep, round_pl
     return true;
 }
 
-static bool is_here(const taking *x, const uuid *as, key_ranges r)
+static bool is_here(const stream_session *x, const uuid *as, key_ranges r)
 {
     arena a;
     arena_init(&a, 1024);
-    bool here = !taken_left(x->taken, as, "", r, &a).n;
+    bool here = !received_missing(x->received, as, "", r, &a).n;
     arena_done(&a);
     return here;
 }
 
 /* As if it had come: it is not asked for again. */
-static void leave_out(taking *x, const table *t, const uuid *as, key_ranges r)
+static void leave_out(stream_session *x, const table *t, const uuid *as, key_ranges r)
 {
     range_list *list = range_list_new(r);
-    taken_add(x->taken, as, "", list, (key_range){BYTES_EMPTY, BYTES_NULL});
+    received_add(x->received, as, "", list, (key_range){BYTES_EMPTY, BYTES_NULL});
     range_list_unref(list);
     if (x->left_out != t->in)
         log_warn(x->env->log, "Rows of %s are left out that only nodes have which are down",
@@ -116,7 +116,7 @@ static void leave_out(taking *x, const table *t, const uuid *as, key_ranges r)
     x->left_out = t->in;
 }
 
-static void plan_table(taking *x, const table *t, const uuid *as, round_plan *p)
+static void plan_table(stream_session *x, const table *t, const uuid *as, round_plan *p)
 {
     add_table(x, t, as, &p->plan, p->lists);
     bool misses = p->plan.waiting.n && !is_here(x, as, p->plan.waiting);
@@ -126,12 +126,12 @@ static void plan_table(taking *x, const table *t, const uuid *as, round_plan *p)
         p->waiting += misses;
 }
 
-static bool is_planned(const taking *x, const uuid *as)
+static bool is_planned(const stream_session *x, const uuid *as)
 {
     const list *all = &x->c->streams->tables;
     for (list *l = all->next; l != all; l = l->next) {
         const stream_table *t = container_of(l, stream_table, link);
-        if (t->of == x && uuid_eq(t->taken_as, *as))
+        if (t->of == x && uuid_eq(t->received_as, *as))
             return true;
     }
     return false;
@@ -140,7 +140,7 @@ static bool is_planned(const taking *x, const uuid *as)
 /* Who gains a range makes promises there in the place of who loses it, and so has to know what that
  * one has promised, accepted and heard to be decided (replicas/promises.h). Every node has one such
  * table; of its rows each placement has others. */
-static void plan_decisions(taking *x, round_plan *p)
+static void plan_decisions(stream_session *x, round_plan *p)
 {
     buf name = {0};
     buf_printf(&name, "decisions: %d %d %d", p->optional, (int)p->of->strategy, p->of->factor);
@@ -152,7 +152,7 @@ static void plan_decisions(taking *x, round_plan *p)
         plan_table(x, schema_table(x->schema, "system", "paxos"), &as, p);
 }
 
-static unsigned plan_round(taking *x)
+static unsigned plan_round(stream_session *x)
 {
     round_plan p = {0};
     for (unsigned i = 0; i < x->schema->n_tables; i++) {
@@ -176,27 +176,27 @@ void coordinator_keep_taken(coordinator *c, const taken_keeper *k)
     c->streams->keeper = *k;
 }
 
-int coordinator_recall_taken(coordinator *c, bytes taken, err_info *err)
+int coordinator_recall_taken(coordinator *c, bytes checkpoint, err_info *err)
 {
-    reader in = reader_of(taken);
+    reader in = reader_of(checkpoint);
     uint64_t change = rd_be64(&in);
-    int r = taken_decode(rd_take(&in, rd_left(&in)), &c->streams->taken, err);
+    int r = received_decode(rd_take(&in, rd_left(&in)), &c->streams->received, err);
     if (r == 0)
-        c->streams->taken_for = change;
+        c->streams->received_for = change;
     return r;
 }
 
-void co_fn stream_keep_taken(taking *x, bool now)
+void co_fn stream_save_progress(stream_session *x, bool now)
 {
     streams *s = x->c->streams;
     int64_t at = env_mono_us(x->env);
     buf b = {0};
     err_info err = {0};
-    if (x->taken != &s->taken || !s->keeper.keep || (!now && at - s->kept_us < KEEP_US))
+    if (x->received != &s->received || !s->keeper.keep || (!now && at - s->saved_us < KEEP_US))
         return;
-    s->kept_us = at;
-    buf_be64(&b, s->taken_for);
-    taken_encode(&s->taken, &b);
+    s->saved_us = at;
+    buf_be64(&b, s->received_for);
+    received_encode(&s->received, &b);
     if (s->keeper.keep(s->keeper.arg, buf_view(&b), &err) < 0)
         log_warn(x->env->log, "Cannot write down what has been taken over: %s", err.text);
     buf_done(&b);
@@ -204,7 +204,7 @@ void co_fn stream_keep_taken(taking *x, bool now)
 
 /* ---- rounds ---- */
 
-static void begin_round(taking *x)
+static void begin_round(stream_session *x)
 {
     arena_init(&x->arena, ROOM_BYTES);
     x->ring = coordinator_ring(x->c, x->env);
@@ -212,7 +212,7 @@ static void begin_round(taking *x)
     x->result = 0;
 }
 
-static void end_round(taking *x)
+static void end_round(stream_session *x)
 {
     list *all = &x->c->streams->tables;
     for (list *l = all->next, *next; l != all; l = next) {
@@ -226,15 +226,15 @@ static void end_round(taking *x)
 }
 
 /* Only one that comes may wait for its own disk: others wait for who hands them something. */
-static bool may_wait(const taking *x)
+static bool may_wait(const stream_session *x)
 {
     const ring *r = x->ring;
-    return x->wish == STREAM_LOST ||
-           (x->wish == STREAM_GAINS && r->change.kind != TRANSITION_MOVE &&
+    return x->goal == STREAM_LOST ||
+           (x->goal == STREAM_GAINS && r->change.kind != TRANSITION_MOVE &&
             uuid_eq(r->change.come, r->endpoints[r->local].host_id));
 }
 
-static void co_fn pause_round(taking *x)
+static void co_fn pause_round(stream_session *x)
 {
     bool full = x->result < 0;
     if (full)
@@ -249,7 +249,7 @@ static void co_fn pause_round(taking *x)
 }
 
 /* Only those who are down have what is missing. */
-static void lose_patience(taking *x)
+static void lose_patience(stream_session *x)
 {
     int64_t now = env_mono_us(x->env);
     if (!x->at_us)
@@ -259,10 +259,10 @@ static void lose_patience(taking *x)
 }
 
 /* 1: there may be more to do; 0: nothing is missing. */
-static int co_fn take_round(taking *x, err_info *err)
+static int co_fn run_round(stream_session *x, err_info *err)
 {
     begin_round(x);
-    int r = stream_may_go_on(x, err);
+    int r = stream_check_cancelled(x, err);
     unsigned waiting = r == 0 ? plan_round(x) : 0;
     bool asks = x->jobs.n;
     if (asks) {
@@ -272,7 +272,7 @@ static int co_fn take_round(taking *x, err_info *err)
         lose_patience(x);
     }
     if (r == 0)
-        r = stream_may_go_on(x, err);
+        r = stream_check_cancelled(x, err);
     if (r == 0 && x->result < 0 && !may_wait(x)) {
         *err = x->why;
         r = x->result;
@@ -283,16 +283,16 @@ static int co_fn take_round(taking *x, err_info *err)
     return r < 0 ? r : asks || waiting;
 }
 
-static int co_fn take_all(taking *x, err_info *err)
+static int co_fn run_session(stream_session *x, err_info *err)
 {
     int64_t start = env_mono_us(x->env);
     int r = 1;
-    x->said_us = start;
+    x->logged_us = start;
     co_event_init(&x->changed);
     while (r > 0)
-        r = take_round(x, err);
+        r = run_round(x, err);
     vec_done(&x->jobs);
-    stream_keep_taken(x, true); /* a node may end before it has joined, with everything here */
+    stream_save_progress(x, true); /* a node may end before it has joined, with everything here */
     double s = (double)(env_mono_us(x->env) - start) / 1e6;
     if (r == 0)
         log_task(x->env->log, "stream", LOG_INFO, "Took over %llu bytes in %.1f s",
@@ -306,7 +306,7 @@ static int co_fn take_all(taking *x, err_info *err)
 
 void co_fn streams_hold(coordinator *c, const uuid *table)
 {
-    co_lock(c->home, &c->streams->keeping);
+    co_lock(c->home, &c->streams->publishing);
     for (list *l = c->streams->tables.next; l != &c->streams->tables; l = l->next) {
         stream_table *t = container_of(l, stream_table, link);
         t->truncated |= uuid_eq(t->table->id, *table);
@@ -315,16 +315,16 @@ void co_fn streams_hold(coordinator *c, const uuid *table)
 
 void streams_release(coordinator *c)
 {
-    co_unlock(c->home, &c->streams->keeping);
+    co_unlock(c->home, &c->streams->publishing);
 }
 
-/* ---- life ---- */
+/* ---- life cycle ---- */
 
 streams *streams_new(void)
 {
     streams *s = xzalloc(sizeof *s);
     pthread_mutex_init(&s->lock, NULL);
-    co_mutex_init(&s->keeping);
+    co_mutex_init(&s->publishing);
     co_event_init(&s->resumed);
     list_init(&s->tables);
     return s;
@@ -332,7 +332,7 @@ streams *streams_new(void)
 
 streams *streams_free(streams *s)
 {
-    taken_done(&s->taken);
+    received_done(&s->received);
     vec_done(&s->progress);
     pthread_mutex_destroy(&s->lock);
     free(s);
@@ -352,14 +352,14 @@ void coordinator_resume_taking(coordinator *c)
     co_signal(c->home, &c->streams->resumed);
 }
 
-static int co_fn take_for(coordinator *c, stream_wish wish, uint64_t change, err_info *err)
+static int co_fn take_for(coordinator *c, stream_goal goal, uint64_t change, err_info *err)
 {
-    taking x = {.c = c, .env = c->home, .wish = wish, .change = change, .patient = true};
-    x.taken = &c->streams->taken;
-    if (c->streams->taken_for != change)
-        taken_done(x.taken);
-    c->streams->taken_for = change;
-    return take_all(&x, err);
+    stream_session x = {.c = c, .env = c->home, .goal = goal, .change = change, .patient = true};
+    x.received = &c->streams->received;
+    if (c->streams->received_for != change)
+        received_done(x.received);
+    c->streams->received_for = change;
+    return run_session(&x, err);
 }
 
 int co_fn coordinator_take_over(coordinator *c, err_info *err)
@@ -374,10 +374,11 @@ int co_fn coordinator_restore(coordinator *c, err_info *err)
 
 int co_fn coordinator_learn_decisions(coordinator *c, err_info *err)
 {
-    taken taken = {0};
-    taking x = {.c = c, .env = c->home, .wish = STREAM_LOST, .no_rows = true, .taken = &taken};
-    int r = take_all(&x, err);
-    taken_done(&taken);
+    received received = {0};
+    stream_session x = {
+        .c = c, .env = c->home, .goal = STREAM_LOST, .no_rows = true, .received = &received};
+    int r = run_session(&x, err);
+    received_done(&received);
     return r;
 }
 
@@ -393,15 +394,16 @@ static bool dc_exists(coordinator *c, const char *dc)
 
 int co_fn coordinator_rebuild(coordinator *c, const char *dc, err_info *err)
 {
-    taken taken = {0};
+    received received = {0};
     if (dc && !dc_exists(c, dc))
         return err_set(err, ERR_INVALID, "There is no other node in a data center '%s'", dc);
     if (c->streams->rebuilding)
         return err_set(err, ERR_INVALID, "Node is still rebuilding. Check nodetool netstats.");
     c->streams->rebuilding = true;
-    taking x = {.c = c, .env = c->home, .wish = STREAM_AGAIN, .dc = dc, .taken = &taken};
-    int r = take_all(&x, err);
-    taken_done(&taken);
+    stream_session x = {
+        .c = c, .env = c->home, .goal = STREAM_AGAIN, .dc = dc, .received = &received};
+    int r = run_session(&x, err);
+    received_done(&received);
     c->streams->rebuilding = false;
     return r;
 }

@@ -66,12 +66,12 @@ typedef struct planning {
     int source_of[2 * RING_NODES_MAX]; /* 1 + its place in the plan */
 } planning;
 
-static void give(planning *x, uint16_t giver, bool whole, key_range k)
+static void give(planning *x, uint16_t sender, bool whole, key_range k)
 {
-    int *at = &x->source_of[2 * giver + whole];
+    int *at = &x->source_of[2 * sender + whole];
     if (!*at) {
         x->plan.sources = arena_grow(x->arena, x->plan.sources, x->plan.n, sizeof *x->plan.sources);
-        x->plan.sources[x->plan.n++] = (stream_source){.giver = giver, .whole = whole};
+        x->plan.sources[x->plan.n++] = (stream_source){.sender = sender, .whole = whole};
         *at = (int)x->plan.n;
     }
     key_ranges_add(&x->plan.sources[*at - 1].ranges, k, x->arena);
@@ -100,14 +100,14 @@ static void ask_any(planning *x, const replicas *all, key_range k)
         if (all->list[i] != r->local &&
             (!x->q->dc || !strcmp(r->endpoints[all->list[i]].dc, x->q->dc)))
             others.list[others.n++] = all->list[i];
-    uint16_t giver = others.n ? closest(r, &others) : 0;
-    if (others.n && x->q->optional && !r->endpoints[giver].alive)
+    uint16_t sender = others.n ? closest(r, &others) : 0;
+    if (others.n && x->q->optional && !r->endpoints[sender].alive)
         key_ranges_add(&x->plan.waiting, k, x->arena);
     else if (others.n)
-        give(x, giver, true, k);
+        give(x, sender, true, k);
 }
 
-/* Has every majority of the replicas, of all or of one data centre (NULL: all), one that is up? */
+/* Has every majority of the replicas, of all or of one data center (NULL: all), one that is up? */
 static bool majorities_are_up(const ring *r, const replicas *now, const char *dc)
 {
     unsigned n = 0, up = 0;
@@ -134,7 +134,7 @@ static bool only_gone_is_down(const ring *r, const replicas *now)
 static void ask_together(planning *x, const replicas *now, key_range k)
 {
     const ring *r = x->q->ring;
-    bool gone = x->q->wish == STREAM_LOST || r->change.kind == TRANSITION_REPLACE ||
+    bool gone = x->q->goal == STREAM_LOST || r->change.kind == TRANSITION_REPLACE ||
                 r->change.kind == TRANSITION_REMOVE;
     bool enough =
         (gone && only_gone_is_down(r, now)) ||
@@ -161,9 +161,9 @@ static void ask_predecessor(planning *x, const replicas *now, const replicas *th
         place++;
     if (place == gain.n || !now->n)
         return;
-    uint16_t giver = place < lose.n ? lose.list[place] : closest(r, now);
-    if (r->endpoints[giver].alive)
-        give(x, giver, true, k);
+    uint16_t sender = place < lose.n ? lose.list[place] : closest(r, now);
+    if (r->endpoints[sender].alive)
+        give(x, sender, true, k);
     else
         ask_together(x, now, k);
 }
@@ -173,8 +173,8 @@ static void plan_range(planning *x, bytes token, key_range k)
     const stream_question *q = x->q;
     replicas now, then;
     now.n = ring_replicas(q->ring, q->replication, token, now.list);
-    if (q->wish != STREAM_GAINS) {
-        if (has(&now, (uint16_t)q->ring->local) && q->wish == STREAM_AGAIN)
+    if (q->goal != STREAM_GAINS) {
+        if (has(&now, (uint16_t)q->ring->local) && q->goal == STREAM_AGAIN)
             ask_any(x, &now, k);
         else if (has(&now, (uint16_t)q->ring->local) && now.n > 1)
             ask_together(x, &now, k);
@@ -189,7 +189,7 @@ stream_plan stream_plan_make(const stream_question *q, arena *a)
 {
     planning x = {.q = q, .arena = a};
     ring_token *tokens;
-    unsigned n = all_tokens(q->ring, q->wish == STREAM_GAINS ? q->ring->other : NULL, a, &tokens);
+    unsigned n = all_tokens(q->ring, q->goal == STREAM_GAINS ? q->ring->other : NULL, a, &tokens);
     bytes from = BYTES_EMPTY;
     for (unsigned i = 0; i < n; i++) {
         bytes to = bound_of(q->ring, tokens[i].token, a);

@@ -1,10 +1,10 @@
-/* stream_plan.h: which rows this node has to get, and from whom: a pure function of the ring.
+/* stream_plan.h: which ranges this node must stream, and from which senders. A pure function of the
+ * ring.
  *
- * A node that gains a range takes the place of a replica that loses it. That one has whatever it
- * has acknowledged, so its rows alone make every acknowledgement good. When it is down, the others
- * together have what a majority has acknowledged, if enough of them are up: else they are waited
- * for. But who is replaced or removed does not come back, and maybe others do not either: then
- * whoever is left has to do.
+ * A node that gains a range streams it from the replica that loses it, and so has every write that
+ * this replica acknowledged. If that replica is down, the others together have every write that a
+ * quorum acknowledged, provided that enough of them are up; otherwise they are waited for. A node
+ * that is replaced or removed does not return, so the remaining replicas have to do.
  *
  * Owner: the arena.
  */
@@ -12,32 +12,32 @@
 #include "coordinator/stream/key_ranges.h"
 #include "gossip/ring.h"
 
-typedef enum stream_wish {
-    STREAM_GAINS, /* what this node has by ring->other, and by the ring has not */
-    STREAM_AGAIN, /* what it has by the ring */
-    STREAM_LOST   /* likewise, when nothing of it is here: from all others together */
-} stream_wish;
+typedef enum stream_goal {
+    STREAM_GAINS, /* this node's ranges in ring->other that it does not have yet */
+    STREAM_AGAIN, /* all its ranges, from one replica each */
+    STREAM_LOST   /* all its ranges, from all other replicas together */
+} stream_goal;
 
 typedef struct stream_question {
     const ring *ring;
     const replication *replication;
-    stream_wish wish;
+    stream_goal goal;
     const char *dc; /* AGAIN: from there only; NULL: the closest */
-    bool patient;   /* GAINS: who is down is waited for, unless he is gone for good */
-    bool optional;  /* nobody is waited for: what only those have who are down is left out */
+    bool patient;   /* GAINS: wait for a node that is down, unless it is being removed */
+    bool optional;  /* never wait: skip the ranges whose replicas are all down */
 } stream_question;
 
-/* Who gives what. */
+/* A sender and its ranges. */
 typedef struct stream_source {
-    uint16_t giver;
-    bool whole; /* it has all there is; else several give the same range, and all are needed */
+    uint16_t sender;
+    bool whole; /* it alone is enough; otherwise all senders of a range are needed */
     key_ranges ranges;
 } stream_source;
 
 typedef struct stream_plan {
     stream_source *sources;
     unsigned n;
-    key_ranges waiting; /* whoever has them is down; optional: left out */
+    key_ranges waiting; /* their senders are down; skipped if `optional` */
 } stream_plan;
 
 stream_plan stream_plan_make(const stream_question *q, arena *a);

@@ -9,7 +9,7 @@ enum { ROWS_BYTES = 256 << 10, ROWS_TIMEOUT_US = 60000000 };
 
 typedef struct rows_from {
     coordinator *c;
-    const char *giver;
+    const char *sender;
     const stream_table *table;
     key_range range;
     buf key, clustering; /* of the last row that came */
@@ -38,7 +38,7 @@ static int co_fn ask_rows(rows_from *x, request *rq, const read_command *cmd, re
     buf question = {0};
     bytes answer;
     read_command_encode(cmd, &question);
-    message q = {x->giver, VERB_STREAM_READ, buf_view(&question)};
+    message q = {x->sender, VERB_STREAM_READ, buf_view(&question)};
     int r = messaging_ask(x->c->messaging, rq, &q, &answer);
     buf_done(&question);
     if (r == 0)
@@ -58,10 +58,10 @@ static int co_fn keep_rows(rows_from *x, request *rq, const read_command *cmd,
     const mutation *const *list = mutations_list(&ms, rq->arena);
     size_t n = ms.n;
     indexes_add_entries(x->c, rq, &list, &n);
-    co_lock(rq->env, &x->c->streams->keeping);
+    co_lock(rq->env, &x->c->streams->publishing);
     if (ms.n && !x->table->truncated)
         r = storage_apply(x->c->storage, rq, list, n, WRITE_VOLATILE);
-    co_unlock(rq->env, &x->c->streams->keeping);
+    co_unlock(rq->env, &x->c->streams->publishing);
     return r;
 }
 
@@ -92,10 +92,10 @@ static int co_fn take_some(rows_from *x, arena *a, err_info *err)
     return 1;
 }
 
-int co_fn stream_take_rows(coordinator *c, const char *giver, const stream_table *t, key_ranges r,
-                           err_info *err)
+int co_fn stream_receive_rows(coordinator *c, const char *sender, const stream_table *t,
+                              key_ranges r, err_info *err)
 {
-    rows_from x = {.c = c, .giver = giver, .table = t};
+    rows_from x = {.c = c, .sender = sender, .table = t};
     arena a;
     int code = 0;
     arena_init(&a, 64 << 10);

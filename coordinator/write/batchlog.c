@@ -1,7 +1,7 @@
 #include "coordinator/write/batchlog.h"
 
 #include "coordinator/cluster/versions.h"
-#include "coordinator/replicas/batch_entry.h"
+#include "coordinator/replicas/batchlog_entry.h"
 #include "coordinator/replicas/gather.h"
 #include "coordinator/request/errors.h"
 #include "coordinator/write/batchlog_scan.h"
@@ -10,9 +10,9 @@ enum { COPIES = 2, HAND_OVER_TIMEOUT_US = 60000000, HAND_OVER_RETRY_US = 200000 
 
 /* ---- keeping ---- */
 
-typedef enum keeper_rank { OTHER_RACK, SAME_RACK, OTHER_DC } keeper_rank;
+typedef enum holder_rank { OTHER_RACK, SAME_RACK, OTHER_DC } holder_rank;
 
-static keeper_rank rank_of(const endpoint *p, const endpoint *here)
+static holder_rank rank_of(const endpoint *p, const endpoint *here)
 {
     return strcmp(p->dc, here->dc)       ? OTHER_DC
            : strcmp(p->rack, here->rack) ? OTHER_RACK
@@ -20,11 +20,11 @@ static keeper_rank rank_of(const endpoint *p, const endpoint *here)
 }
 
 /* Other live nodes by rank, from a random one on. */
-static unsigned list_keepers(env *e, const ring *r, keeper_rank last, uint16_t *out)
+static unsigned list_holders(env *e, const ring *r, holder_rank last, uint16_t *out)
 {
     const endpoint *here = &r->endpoints[r->local];
     unsigned first = (unsigned)(env_random(e) % r->n_endpoints), n = 0;
-    for (keeper_rank rank = OTHER_RACK; rank <= last; rank++)
+    for (holder_rank rank = OTHER_RACK; rank <= last; rank++)
         for (unsigned i = 0; i < r->n_endpoints; i++) {
             unsigned at = (first + i) % r->n_endpoints;
             const endpoint *p = &r->endpoints[at];
@@ -34,10 +34,11 @@ static unsigned list_keepers(env *e, const ring *r, keeper_rank last, uint16_t *
     return n;
 }
 
-static bytes encode_entry(gather *g, request *rq, const batch_entry *e)
+static bytes encode_entry(gather *g, request *rq, const batchlog_entry *e)
 {
     buf out = {0};
-    mutation m = batch_entry_new(batch_entry_table(current_schema(g->c, rq->env)), rq->arena, e);
+    mutation m =
+        batchlog_entry_new(batchlog_entry_table(current_schema(g->c, rq->env)), rq->arena, e);
     const mutation *list = &m;
     mutations_encode(&list, 1, &out);
     return gather_keep(g, &out);
@@ -51,7 +52,7 @@ static int log_timeout(request *rq, unsigned received, unsigned need)
 }
 
 /* Who fails, cannot be reached, or is silent for a while is made up for by the next one. */
-static int co_fn ask_keepers(gather *g, request *rq, bytes entry, kept_batch *b, unsigned n)
+static int co_fn ask_holders(gather *g, request *rq, bytes entry, stored_batch *b, unsigned n)
 {
     unsigned need = n < COPIES ? n : COPIES;
     int64_t pause = (g->deadline - env_mono_us(rq->env)) / 20;
@@ -72,34 +73,35 @@ static int co_fn ask_keepers(gather *g, request *rq, bytes entry, kept_batch *b,
     return 0;
 }
 
-int co_fn batchlog_keep(coordinator *c, request *rq, const write_request *w, kept_batch *ret)
+int co_fn batchlog_store(coordinator *c, request *rq, const write_request *w, stored_batch *ret)
 {
     int64_t now = env_now_us(rq->env);
-    *ret = (kept_batch){.id = uuid_time(now, 0, env_random(rq->env)),
-                        .timestamp_us = now,
-                        .ring = coordinator_ring(c, rq->env)};
+    *ret = (stored_batch){.id = uuid_time(now, 0, env_random(rq->env)),
+                          .timestamp_us = now,
+                          .ring = coordinator_ring(c, rq->env)};
     ret->who = arena_array(rq->arena, uint16_t, ret->ring->n_endpoints);
-    unsigned n = list_keepers(rq->env, ret->ring, SAME_RACK, ret->who);
+    unsigned n = list_holders(rq->env, ret->ring, SAME_RACK, ret->who);
     ret->who[n++] = (uint16_t)ret->ring->local;
-    const batch_entry e = {ret->id, now, w->mutations, w->n};
+    const batchlog_entry e = {ret->id, now, w->mutations, w->n};
     gather *g = gather_new(c, rq, ret->ring, coordinator_deadline(rq, c->timeouts.write_us));
-    g->insist = true;
-    int r = ask_keepers(g, rq, encode_entry(g, rq, &e), ret, n);
+    g->retry = true;
+    int r = ask_holders(g, rq, encode_entry(g, rq, &e), ret, n);
     if (r < 0)
         gather_explain(g, rq->err);
     gather_leave(g);
     if (r < 0) /* the client is told that nothing was written: it is not to be written later */
-        batchlog_forget(c, rq, ret, true);
+        batchlog_release(c, rq, ret, true);
     return r;
 }
 
 /* ---- forgetting ---- */
 
 /* Nobody waits: a message that is lost costs only that the batch is written once more. */
-void co_fn batchlog_forget(coordinator *c, request *rq, kept_batch *b, bool done)
+void co_fn batchlog_release(coordinator *c, request *rq, stored_batch *b, bool done)
 {
-    const table *t = batch_entry_table(current_schema(c, rq->env));
-    mutation m = batch_entry_removal(t, uuid_bytes(&b->id), b->timestamp_us, env_now_us(rq->env));
+    const table *t = batchlog_entry_table(current_schema(c, rq->env));
+    mutation m =
+        batchlog_entry_removal(t, uuid_bytes(&b->id), b->timestamp_us, env_now_us(rq->env));
     const mutation *list = &m;
     if (done) {
         buf body = {0};
@@ -116,22 +118,22 @@ void co_fn batchlog_forget(coordinator *c, request *rq, kept_batch *b, bool done
 /* ---- handing over ---- */
 
 /* With a later timestamp, because the new keepers may have a deletion of this entry. */
-static int co_fn pass_on(coordinator *c, request *rq, batch_entry e)
+static int co_fn pass_on(coordinator *c, request *rq, batchlog_entry e)
 {
-    kept_batch b = {.ring = coordinator_ring(c, rq->env)};
+    stored_batch b = {.ring = coordinator_ring(c, rq->env)};
     b.who = arena_array(rq->arena, uint16_t, b.ring->n_endpoints);
-    unsigned n = list_keepers(rq->env, b.ring, OTHER_DC, b.who);
+    unsigned n = list_holders(rq->env, b.ring, OTHER_DC, b.who);
     gather *g = gather_new(c, rq, b.ring, env_mono_us(rq->env) + c->timeouts.write_us);
-    g->insist = true;
+    g->retry = true;
     e.timestamp_us++;
-    ask_keepers(g, rq, encode_entry(g, rq, &e), &b, n);
+    ask_holders(g, rq, encode_entry(g, rq, &e), &b, n);
     bool kept = g->answered > 0;
     gather_leave(g);
     ring_unref(b.ring);
     return kept ? 0 : err_set(rq->err, ERR_UNAVAILABLE, "no other node accepts the batch log");
 }
 
-static int co_fn hand_over_entry(batchlog_scan *scan, request *rq, batch_entry *e)
+static int co_fn hand_over_entry(batchlog_scan *scan, request *rq, batchlog_entry *e)
 {
     int r = pass_on(scan->c, rq, *e);
     if (r == 0)
@@ -152,11 +154,11 @@ int co_fn batchlog_hand_over(coordinator *c, err_info *err)
 
 /* ---- truncation ---- */
 
-static int co_fn truncate_entry(batchlog_scan *scan, request *rq, batch_entry *e)
+static int co_fn truncate_entry(batchlog_scan *scan, request *rq, batchlog_entry *e)
 {
     const uuid *table = scan->arg;
     const mutation **others = arena_array(rq->arena, const mutation *, e->n + 1);
-    batch_entry rest = {e->id, e->timestamp_us + 2, others}; /* newer than a concurrent claim */
+    batchlog_entry rest = {e->id, e->timestamp_us + 2, others}; /* newer than a concurrent claim */
     for (size_t i = 0; i < e->n; i++)
         if (!uuid_eq(e->mutations[i]->table, *table))
             others[rest.n++] = e->mutations[i];

@@ -1,31 +1,32 @@
-/* batchlog.h: what makes a logged batch over several partitions atomic in a ring.
+/* batchlog.h: makes a logged batch over several partitions atomic.
  *
- * Before any of its mutations is sent, the batch is kept whole in system.batches of two live nodes
- * of this data centre: others first, of other racks before all; this one if there are no two. When
- * enough replicas have all of it, it is forgotten there. If that does not happen, because the
- * coordinator died or replicas did not answer, those who keep it write it themselves, again and
- * again until every replica has its part (batchlog_replay.c).
+ * Before any mutation is sent, the whole batch is stored in system.batches on two live nodes of
+ * this data center. Other racks are preferred, and this node is the last choice. The entry is
+ * removed once enough replicas have acknowledged every mutation. Otherwise the nodes that hold it
+ * replay it until every replica has its part (batchlog_replay.c).
  *
- * Owner:   the coordinator. Thread: any worker; the rounds run on worker 0.
- * Errors:  ERR_WRITE_TIMEOUT with write type BATCH_LOG: too few have kept it, nothing was written.
+ * Owner:   the coordinator. Thread: any worker; replay runs on worker 0.
+ * Errors:  ERR_WRITE_TIMEOUT with write type BATCH_LOG: too few nodes stored it; nothing was
+ * written.
  */
 #pragma once
 #include "coordinator/internal.h"
 
-typedef struct kept_batch {
+typedef struct stored_batch {
     uuid id;
     int64_t timestamp_us;
     ring *ring;    /* a reference */
-    unsigned n;    /* who was asked to keep it */
+    unsigned n;    /* the nodes that were asked to store it */
     uint16_t *who; /* in the ring; the request's arena has them */
-} kept_batch;
+} stored_batch;
 
-/* batchlog_forget releases what this gives. */
-int co_fn batchlog_keep(coordinator *c, request *rq, const write_request *w, kept_batch *ret);
-/* done: all of it was written, or nothing is to be; else those who keep it are left to write it. */
-void co_fn batchlog_forget(coordinator *c, request *rq, kept_batch *b, bool done);
+/* After success, call batchlog_release. */
+int co_fn batchlog_store(coordinator *c, request *rq, const write_request *w, stored_batch *ret);
+/* done: the batch was written, or must not be; its entries are removed. Otherwise they stay for
+ * replay. */
+void co_fn batchlog_release(coordinator *c, request *rq, stored_batch *b, bool done);
 
-/* The rounds that write what died coordinators have left here. Worker 0. */
+/* Replays the batches of coordinators that failed. Worker 0. */
 struct batchlog_replay *batchlog_replay_new(void);
 struct batchlog_replay *batchlog_replay_free(struct batchlog_replay *b); /* returns NULL */
 void batchlog_start(coordinator *c);

@@ -1,5 +1,5 @@
-/* What coordinators have left here, because they died or could not finish it: batches, and
- * proposals that this node has accepted. */
+/* Completes what failed coordinators have left on this node: batches and accepted Paxos proposals.
+ */
 #include <stdlib.h>
 
 #include "base/alloc.h"
@@ -34,7 +34,7 @@ typedef struct known_parts {
     int64_t wait_max_s; /* a deletion could be purged, and a later replay would undo it */
 } known_parts;
 
-static known_parts find_known(coordinator *c, const schema *s, const batch_entry *e, arena *a)
+static known_parts find_known(coordinator *c, const schema *s, const batchlog_entry *e, arena *a)
 {
     const mutation **list = arena_array(a, const mutation *, e->n + 1);
     known_parts known = {{s, list}, true, WAIT_MAX_S};
@@ -54,7 +54,7 @@ static known_parts find_known(coordinator *c, const schema *s, const batch_entry
 }
 
 /* True: the entry is not needed any more. */
-static bool co_fn write_parts(coordinator *c, request *rq, const batch_entry *e, bool all_up)
+static bool co_fn write_parts(coordinator *c, request *rq, const batchlog_entry *e, bool all_up)
 {
     schema *s = coordinator_schema(c, rq->env);
     known_parts known = find_known(c, s, e, rq->arena);
@@ -69,13 +69,13 @@ static bool co_fn write_parts(coordinator *c, request *rq, const batch_entry *e,
 
 /* Its coordinator has had the time to finish it. The age of an entry from a clock that is ahead is
  * unknown, and replaying it early does no harm. */
-static bool is_abandoned(const coordinator *c, const batch_entry *e)
+static bool is_abandoned(const coordinator *c, const batchlog_entry *e)
 {
     int64_t now_us = env_now_us(c->home), patience_us = 2 * c->timeouts.write_us;
     return e->timestamp_us <= now_us - patience_us || e->timestamp_us >= now_us + patience_us;
 }
 
-static bool co_fn replay(coordinator *c, request *rq, batch_entry *e, bool full)
+static bool co_fn replay(coordinator *c, request *rq, batchlog_entry *e, bool full)
 {
     bool first = !batchlog_is_claimed(e);
     if (first && !is_abandoned(c, e))
@@ -86,7 +86,7 @@ static bool co_fn replay(coordinator *c, request *rq, batch_entry *e, bool full)
     return write_parts(c, rq, e, !first && !full) && batchlog_remove(c, rq, e) == 0;
 }
 
-static int co_fn visit(batchlog_scan *scan, request *rq, batch_entry *e)
+static int co_fn visit(batchlog_scan *scan, request *rq, batchlog_entry *e)
 {
     replay_round *round = scan->arg;
     if (scan->c->batchlog->stopping)

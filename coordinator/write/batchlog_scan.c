@@ -9,29 +9,29 @@ enum { PAGE_BATCHES = 100, PAGE_BYTES = 1 << 20 };
 
 static const table *log_table(const coordinator *c)
 {
-    return batch_entry_table(current_schema(c, c->home));
+    return batchlog_entry_table(current_schema(c, c->home));
 }
 
-bool batchlog_is_claimed(const batch_entry *e)
+bool batchlog_is_claimed(const batchlog_entry *e)
 {
     return e->timestamp_us != uuid_unix_us(e->id);
 }
 
-int co_fn batchlog_put(coordinator *c, request *rq, const batch_entry *e)
+int co_fn batchlog_put(coordinator *c, request *rq, const batchlog_entry *e)
 {
-    mutation m = batch_entry_new(log_table(c), rq->arena, e);
+    mutation m = batchlog_entry_new(log_table(c), rq->arena, e);
     const mutation *list = &m;
     return replica_write(c, rq, &list, 1);
 }
 
 static int co_fn remove_key(coordinator *c, request *rq, bytes key, int64_t timestamp_us)
 {
-    mutation m = batch_entry_removal(log_table(c), key, timestamp_us, env_now_us(rq->env));
+    mutation m = batchlog_entry_removal(log_table(c), key, timestamp_us, env_now_us(rq->env));
     const mutation *list = &m;
     return replica_write(c, rq, &list, 1);
 }
 
-int co_fn batchlog_remove(coordinator *c, request *rq, const batch_entry *e)
+int co_fn batchlog_remove(coordinator *c, request *rq, const batchlog_entry *e)
 {
     return remove_key(c, rq, uuid_bytes(&e->id), e->timestamp_us);
 }
@@ -48,9 +48,9 @@ typedef struct log_page {
 static int co_fn visit_partition(batchlog_scan *scan, request *rq, const partition *p)
 {
     const row *r = p->rows[0];
-    batch_entry e = {.timestamp_us = r->n_cells ? r->cells[0].timestamp : r->live.timestamp};
+    batchlog_entry e = {.timestamp_us = r->n_cells ? r->cells[0].timestamp : r->live.timestamp};
     bytes content;
-    if (p->key.n != sizeof e.id.b || !batch_entry_content(log_table(scan->c), p, &content) ||
+    if (p->key.n != sizeof e.id.b || !batchlog_entry_content(log_table(scan->c), p, &content) ||
         mutations_decode(content, rq->arena, &e.mutations, &e.n, rq->err) < 0) {
         log_error(rq->env->log, "A batch in system.batches cannot be read: it is given up");
         return remove_key(scan->c, rq, p->key, e.timestamp_us);

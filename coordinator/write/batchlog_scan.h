@@ -7,12 +7,12 @@
  * Thread: worker 0. Suspend: functions marked co_fn.
  */
 #pragma once
-#include "coordinator/replicas/batch_entry.h"
+#include "coordinator/replicas/batchlog_entry.h"
 
 typedef struct batchlog_scan {
     coordinator *c;
     /* Called for the entries of a page concurrently, each with a request of its own. */
-    int co_fn (*visit)(struct batchlog_scan *scan, request *rq, batch_entry *e);
+    int co_fn (*visit)(struct batchlog_scan *scan, request *rq, batchlog_entry *e);
     void *arg;
     int64_t reading_us; /* spent in reading the log */
 } batchlog_scan;
@@ -20,6 +20,6 @@ typedef struct batchlog_scan {
 /* Stops after the first page with an error. */
 int co_fn batchlog_scan_run(batchlog_scan *scan, err_info *err);
 
-bool batchlog_is_claimed(const batch_entry *e);
-int co_fn batchlog_put(coordinator *c, request *rq, const batch_entry *e);
-int co_fn batchlog_remove(coordinator *c, request *rq, const batch_entry *e);
+bool batchlog_is_claimed(const batchlog_entry *e);
+int co_fn batchlog_put(coordinator *c, request *rq, const batchlog_entry *e);
+int co_fn batchlog_remove(coordinator *c, request *rq, const batchlog_entry *e);

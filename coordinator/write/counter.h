@@ -15,4 +15,4 @@ int co_fn counter_add_here(coordinator *c, request *rq, const write_request *w);
 /* Sets and returns ERR_WRITE_TIMEOUT. */
 int counter_timeout(coordinator *c, request *rq, const write_request *w);
 /* The handler of COUNTER_MUTATION. */
-int co_fn counter_take(void *arg, request *rq, const message *q, buf *reply);
+int co_fn counter_handle(void *arg, request *rq, const message *q, buf *reply);

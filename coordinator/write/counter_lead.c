@@ -1,6 +1,6 @@
-/* Who adds to a counter: one of its replicas, the leader. This node, if it is one; else a random
- * one of its data centre's, else one elsewhere. An increment must not be done twice, so the next
- * leader is tried only when the one before has surely done nothing. */
+/* Chooses the leader of a counter update: this node if it is a replica, else a random replica of
+ * its data center, else a remote one. An increment must not be applied twice, so the next one is
+ * tried only if the last has certainly done nothing. */
 #include "coordinator/cluster/versions.h"
 #include "coordinator/write/counter.h"
 
@@ -35,7 +35,7 @@ static int plan_counter(request *rq, ring *r, const write_request *w, replica_pl
                     : plan_make(p, rq, token_of(r->partitioner, w->mutations[0]->key, token));
 }
 
-/* Live replicas, this node first, then those of its data centre, from a random one on. */
+/* Live replicas, this node first, then those of its data center, from a random one on. */
 static void order_leaders(lead *x)
 {
     const ring *r = x->plan.ring;
@@ -131,7 +131,7 @@ static int check_replica(coordinator *c, request *rq, const write_request *w)
     return code;
 }
 
-int co_fn counter_take(void *arg, request *rq, const message *q, buf *reply)
+int co_fn counter_handle(void *arg, request *rq, const message *q, buf *reply)
 {
     coordinator *c = arg;
     counter_body b;

@@ -61,7 +61,7 @@ static bool has_quorum(const sending *x, size_t i)
 static bool co_fn store_hints(const sending *x, gather *g)
 {
     for (unsigned i = 0; i < g->n; i++)
-        if (g->replies[i]->state != REPLY_ANSWERED && !hints_keep(g->replies[i]))
+        if (g->replies[i]->state != REPLY_ANSWERED && !hints_add(g->replies[i]))
             return false;
     return hints_flush(g->c->hints, x->rq->env, x->rq->err) == 0;
 }

@@ -124,7 +124,7 @@ static bool is_live_in(const endpoint *e, const char *dc)
     return e->alive && !strcmp(e->dc, dc);
 }
 
-/* With all of this one's data centre that have the whole write, as it has: one message goes there.
+/* With all of this one's data center that have the whole write, as it has: one message goes there.
  * False: it is near, or has only a part. */
 static bool send_far(outgoing *x, const write_share *shares, uint16_t to)
 {
@@ -137,7 +137,7 @@ static bool send_far(outgoing *x, const write_share *shares, uint16_t to)
     for (unsigned i = 0; i < r->n_endpoints; i++)
         if (shares[i].n == x->w->n && is_live_in(&r->endpoints[i], dc))
             who[n++] = (uint16_t)i;
-    gather_ask_far(x->replies, who, n, VERB_MUTATION, share_encode(x, &shares[to]));
+    gather_ask_remote_dc(x->replies, who, n, VERB_MUTATION, share_encode(x, &shares[to]));
     for (; begin < x->replies->n; begin++)
         x->reply_of[x->replies->replies[begin]->endpoint] = x->replies->replies[begin];
     return true;
@@ -200,7 +200,7 @@ static int write_too_few(const outgoing *x, bool hopeless, const answer_count *n
     if (n->cl == CL_ANY && x->replies->missed == x->replies->n) /* and no hint may be kept */
         return plan_unavailable(n->cl, n->need, 0, err);
     err->write_type = write_kind_name(x->w->kind);
-    gather_tell_failed(x->replies, x->rq);
+    gather_report_failed(x->replies, x->rq);
     if (hopeless)
         coordinator_failure(err, ERR_WRITE_FAILURE, n);
     else
@@ -213,7 +213,7 @@ static bool co_fn hint_will_do(const outgoing *x, const replica_plan *p)
 {
     bool promised = false;
     for (unsigned i = 0; p->cl == CL_ANY && i < p->n; i++)
-        promised |= hints_keep(x->reply_of[p->replicas[i]]);
+        promised |= hints_add(x->reply_of[p->replicas[i]]);
     return promised && hints_flush(x->c->hints, x->rq->env, x->rq->err) == 0;
 }
 
@@ -234,7 +234,7 @@ static int co_fn wait_for(outgoing *x, const replica_plan *p)
 static void hint_unless_refused(gather *g)
 {
     if (g->failed < g->n)
-        hints_keep_missed(g);
+        hints_add_missed(g);
 }
 
 static int co_fn send_and_wait(outgoing *x, bool done_here)
@@ -243,11 +243,11 @@ static int co_fn send_and_wait(outgoing *x, bool done_here)
     int r = 0;
     x->replies =
         gather_new(x->c, x->rq, x->ring, coordinator_deadline(x->rq, x->c->timeouts.write_us));
-    x->replies->insist = true;
-    x->replies->settled = decided ? hints_keep_missed : hint_unless_refused;
+    x->replies->retry = true;
+    x->replies->settled = decided ? hints_add_missed : hint_unless_refused;
     send_all(x, done_here);
     if (x->replies->missed) /* those known to be down, before the client hears anything */
-        hints_keep_missed(x->replies);
+        hints_add_missed(x->replies);
     for (size_t i = 0; i < x->w->n && r == 0 && !x->w->later; i++)
         r = wait_for(x, &x->plans[i]);
     gather_leave(x->replies);
@@ -291,15 +291,15 @@ static bool has_live_replica(const outgoing *x)
 /* At ANY the answer is Unavailable also if replicas were silent, and these may have written. */
 static int co_fn write_logged(outgoing *x)
 {
-    kept_batch kept;
-    int r = batchlog_keep(x->c, x->rq, x->w, &kept);
+    stored_batch kept;
+    int r = batchlog_store(x->c, x->rq, x->w, &kept);
     if (r < 0)
         return r;
     r = plan_again(x);
     bool sent = r == 0 && has_live_replica(x);
     if (r == 0)
         r = send_and_wait(x, false);
-    batchlog_forget(x->c, x->rq, &kept, r == 0 || (r == ERR_UNAVAILABLE && !sent));
+    batchlog_release(x->c, x->rq, &kept, r == 0 || (r == ERR_UNAVAILABLE && !sent));
     return r;
 }
 

@@ -1,5 +1,5 @@
-/* The rows that entries name lie anywhere in the table: each is a read of its own, a wait for the
- * memory or for the disk. So several are read at a time, by all workers. */
+/* The rows that entries name are scattered over the table, and each read may wait for the disk. So
+ * several are read at once, on all workers. */
 #include <stdatomic.h>
 
 #include "coordinator/derived/index/index_rows.h"

@@ -1,6 +1,6 @@
-/* The ordered index: entries are sorted by value. A range of values is walked through, and of what
- * fits the first positions are kept, so that an answer comes in the order of the ring and takes
- * little memory, however many there are; the next page walks again. */
+/* The ordered index: entries are sorted by value. A read walks a range of values and keeps the
+ * lowest matching positions. So its result is in token order and its memory is bounded; the next
+ * page walks the range again. */
 #include <stdlib.h>
 
 #include "base/must.h"

@@ -5,7 +5,7 @@
 #include "coordinator/derived/build_queue.h"
 #include "coordinator/derived/view/views.h"
 #include "coordinator/placement/pairs.h"
-#include "coordinator/replicas/batch_entry.h"
+#include "coordinator/replicas/batchlog_entry.h"
 #include "coordinator/replicas/gather.h"
 #include "coordinator/replicas/key_lock.h"
 #include "coordinator/replicas/replica.h"
@@ -266,7 +266,8 @@ static int co_fn derive_all(view_write *x, const mutation *const *ms, size_t n)
 /* ---- writing ---- */
 
 /* What is for others goes into the batch log, in the same step. */
-static int co_fn write_here(view_write *x, const mutation *const *ms, size_t n, batch_entry *entry)
+static int co_fn write_here(view_write *x, const mutation *const *ms, size_t n,
+                            batchlog_entry *entry)
 {
     arena *a = x->rq->arena;
     const mutation **all = arena_array(a, const mutation *, n + x->here.n + 1);
@@ -279,24 +280,24 @@ static int co_fn write_here(view_write *x, const mutation *const *ms, size_t n, 
     }
     if (x->all_others.n) {
         int64_t now = env_now_us(x->rq->env);
-        *entry = (batch_entry){uuid_time(now, 0, env_random(x->rq->env)), now,
-                               mutations_list(&x->all_others, a), x->all_others.n};
-        kept = batch_entry_new(batch_entry_table(x->schema), a, entry);
+        *entry = (batchlog_entry){uuid_time(now, 0, env_random(x->rq->env)), now,
+                                  mutations_list(&x->all_others, a), x->all_others.n};
+        kept = batchlog_entry_new(batchlog_entry_table(x->schema), a, entry);
         all[n++] = &kept;
     }
     return n ? replica_write(x->c, x->rq, all, n) : 0;
 }
 
-static void co_fn forget(view_write *x, request *rq, const batch_entry *entry)
+static void co_fn forget(view_write *x, request *rq, const batchlog_entry *entry)
 {
-    mutation m = batch_entry_removal(batch_entry_table(x->schema), uuid_bytes(&entry->id),
-                                     entry->timestamp_us, env_now_us(rq->env));
+    mutation m = batchlog_entry_removal(batchlog_entry_table(x->schema), uuid_bytes(&entry->id),
+                                        entry->timestamp_us, env_now_us(rq->env));
     const mutation *list = &m;
     replica_write(x->c, rq, &list, 1); /* else it is written once more */
 }
 
 /* Half of the time is left to whoever waits for this node. */
-static void co_fn write_there(view_write *x, const batch_entry *entry)
+static void co_fn write_there(view_write *x, const batchlog_entry *entry)
 {
     err_info ignored;
     request own = *x->rq;
@@ -334,7 +335,7 @@ static int co_fn lock_all(view_write *x, const mutation *const *ms, size_t n, ke
 
 static int co_fn write_locked(view_write *x, const mutation *const *ms, size_t n)
 {
-    batch_entry entry;
+    batchlog_entry entry;
     key_locks locks;
     int r = lock_all(x, ms, n, &locks);
     if (r < 0)
@@ -370,7 +371,7 @@ int co_fn views_write(coordinator *c, request *rq, const mutation *const *ms, si
 int co_fn views_add_rows(coordinator *c, request *rq, const table *view, const mutations *rows)
 {
     view_write x;
-    batch_entry entry;
+    batchlog_entry entry;
     begin(&x, c, rq);
     const table *t = schema_table_by_id(x.schema, &view->view->base_id);
     int64_t now_s = env_now_us(rq->env) / 1000000;

@@ -49,11 +49,11 @@ static void start(void *arg)
     ok(messaging_start(p->m, &e));
 }
 
-static gather *begin(world *w, bool insist)
+static gather *begin(world *w, bool retry)
 {
     env *e = sim_node_env(w->at[0].node);
     gather *g = gather_new(&w->c, REQUEST(e, NULL, NULL), &w->ring, env_mono_us(e) + S(2));
-    g->insist = insist;
+    g->retry = retry;
     for (unsigned i = 1; i < NODES; i++)
         gather_ask(g, i, VERB_MUTATION, BYTES_LIT("question"));
     return g;
@@ -130,10 +130,10 @@ static gather *begin_far(world *w)
 {
     env *e = sim_node_env(w->at[0].node);
     gather *g = gather_new(&w->c, REQUEST(e, NULL, NULL), &w->ring, env_mono_us(e) + S(2));
-    g->insist = true;
+    g->retry = true;
     for (unsigned i = 1; i < NODES; i++)
         w->at[i].asked = 0;
-    gather_ask_far(g, far, ARRAY_LEN(far), VERB_MUTATION, BYTES_LIT("question"));
+    gather_ask_remote_dc(g, far, ARRAY_LEN(far), VERB_MUTATION, BYTES_LIT("question"));
     return g;
 }
 

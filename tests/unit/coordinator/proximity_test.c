@@ -40,13 +40,13 @@ static void the_quickest_first(void **state)
     int64_t now = 1;
     proximity_follow(&p, r);
     assert_order(&p, r, now, "abcd");
-    proximity_heard(&p, r, 0, 100);
-    proximity_heard(&p, r, 1, 105);
-    proximity_heard(&p, r, 2, 100);
-    proximity_heard(&p, r, 3, 1);
+    proximity_record(&p, r, 0, 100);
+    proximity_record(&p, r, 1, 105);
+    proximity_record(&p, r, 2, 100);
+    proximity_record(&p, r, 3, 1);
     assert_order(&p, r, now, "abcd");
     assert_order(&p, r, now += UPDATE, "abcd"); /* hardly worse; elsewhere is elsewhere */
-    proximity_heard(&p, r, 0, 5000 * MS);
+    proximity_record(&p, r, 0, 5000 * MS);
     assert_order(&p, r, now, "abcd");
     assert_order(&p, r, now += UPDATE, "cbad");
     proximity_follow(&p, grown);

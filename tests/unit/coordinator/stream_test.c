@@ -7,8 +7,8 @@
 /* cmocka needs the above first */
 #include <cmocka.h>
 
+#include "coordinator/stream/received.h"
 #include "coordinator/stream/stream_plan.h"
-#include "coordinator/stream/taken.h"
 
 #define S(text) bytes_str(text)
 
@@ -76,26 +76,27 @@ static void the_middle_parts_what_is_long(void **state)
 static void what_was_taken_is_remembered(void **state)
 {
     (void)state;
-    taken t = {0}, again;
+    received t = {0}, again;
     buf saved = {0};
     key_ranges wanted = ranges("a-c e-");
     range_list *list = range_list_new(wanted);
-    taken_add(&t, &T1, "", list, (key_range){BYTES_EMPTY, S("b")});
-    taken_add(&t, &T1, "", list, (key_range){S("b"), S("f")});
-    taken_add(&t, &T2, "10.0.0.1", list, (key_range){S("e"), BYTES_NULL});
+    received_add(&t, &T1, "", list, (key_range){BYTES_EMPTY, S("b")});
+    received_add(&t, &T1, "", list, (key_range){S("b"), S("f")});
+    received_add(&t, &T2, "10.0.0.1", list, (key_range){S("e"), BYTES_NULL});
     range_list_unref(list);
     assert_int_equal(t.parts.n, 2);
-    taken_encode(&t, &saved);
-    assert_int_equal(taken_decode(buf_view(&saved), &again, NULL), 0);
-    taken *both[] = {&t, &again};
+    received_encode(&t, &saved);
+    assert_int_equal(received_decode(buf_view(&saved), &again, NULL), 0);
+    received *both[] = {&t, &again};
     for (int i = 0; i < 2; i++) {
-        assert_string_equal(text_of(taken_left(both[i], &T1, "10.0.0.2", wanted, &A)), "f-");
-        assert_string_equal(text_of(taken_left(both[i], &T2, "10.0.0.2", wanted, &A)), "a-c e-");
-        assert_string_equal(text_of(taken_left(both[i], &T2, "10.0.0.1", wanted, &A)), "a-c");
-        taken_done(both[i]);
+        assert_string_equal(text_of(received_missing(both[i], &T1, "10.0.0.2", wanted, &A)), "f-");
+        assert_string_equal(text_of(received_missing(both[i], &T2, "10.0.0.2", wanted, &A)),
+                            "a-c e-");
+        assert_string_equal(text_of(received_missing(both[i], &T2, "10.0.0.1", wanted, &A)), "a-c");
+        received_done(both[i]);
     }
     for (size_t n = 0; n < saved.n; n++)
-        assert_int_equal(taken_decode(bytes_of(saved.p, n), &again, NULL), ERR_CORRUPT);
+        assert_int_equal(received_decode(bytes_of(saved.p, n), &again, NULL), ERR_CORRUPT);
     buf_done(&saved);
 }
 
@@ -138,7 +139,7 @@ static const char *givers_to(stream_question q, ring *r, int copies)
     stream_plan p = stream_plan_make(&q, &A);
     const char *text = p.waiting.n ? "?" : "";
     for (unsigned i = 0; i < p.n; i++)
-        text = arena_printf(&A, "%s%s%u%s", text, *text ? " " : "", p.sources[i].giver,
+        text = arena_printf(&A, "%s%s%u%s", text, *text ? " " : "", p.sources[i].sender,
                             p.sources[i].whole ? "" : "*");
     ring_unref(r);
     return text;
@@ -146,12 +147,12 @@ static const char *givers_to(stream_question q, ring *r, int copies)
 
 static const char *givers(ring *r, int copies, bool patient)
 {
-    return givers_to((stream_question){.wish = STREAM_GAINS, .patient = patient}, r, copies);
+    return givers_to((stream_question){.goal = STREAM_GAINS, .patient = patient}, r, copies);
 }
 
-static const char *givers_for(stream_wish wish, ring *r, int copies, bool patient)
+static const char *givers_for(stream_goal goal, ring *r, int copies, bool patient)
 {
-    return givers_to((stream_question){.wish = wish, .patient = patient}, r, copies);
+    return givers_to((stream_question){.goal = goal, .patient = patient}, r, copies);
 }
 
 static void whose_place_is_taken_gives(void **state)
@@ -180,11 +181,11 @@ static void for_what_is_optional_nobody_waits(void **state)
 {
     (void)state;
     static const place down[] = {{50, true}, {0, true}, {100, false}, {200, true}, {300, true}};
-    stream_question q = {.wish = STREAM_GAINS, .patient = true, .optional = true};
+    stream_question q = {.goal = STREAM_GAINS, .patient = true, .optional = true};
     assert_string_equal(givers_to(q, changing_ring(down, 5, TRANSITION_JOIN), 2), "1* 3");
     assert_string_equal(givers_to(q, changing_ring(down, 5, TRANSITION_JOIN), 1), "?");
     static const place alone[] = {{0, true}, {100, false}, {200, true}};
-    q.wish = STREAM_AGAIN;
+    q.goal = STREAM_AGAIN;
     assert_string_equal(givers_to(q, changing_ring(alone, 3, TRANSITION_LEAVE), 2), "? 2");
 }
 

@@ -1,10 +1,10 @@
-/* taken.c: see taken.h.
+/* received.c: see received.h.
  *
  * Encoded: vint n, lists: vint n, ranges: vbytes from | nullable to
- *          | vint n, parts: table id (16) | vbytes giver | vint its list | vbytes from | nullable
+ *          | vint n, parts: table id (16) | vbytes sender | vint its list | vbytes from | nullable
  * to
  */
-#include "coordinator/stream/taken.h"
+#include "coordinator/stream/received.h"
 
 #include <stdlib.h>
 
@@ -49,11 +49,11 @@ static bytes keep_bytes(bytes b)
     return bytes_of(p, b.n);
 }
 
-void taken_done(taken *t)
+void received_done(received *t)
 {
     for (size_t i = 0; i < t->parts.n; i++) {
-        taken_part *x = &t->parts.p[i];
-        free(x->giver);
+        received_part *x = &t->parts.p[i];
+        free(x->sender);
         range_list_unref(x->list);
         free((void *)x->from.p);
         free((void *)x->to.p);
@@ -61,33 +61,33 @@ void taken_done(taken *t)
     vec_done(&t->parts);
 }
 
-static bool goes_on(const taken_part *x, const uuid *table, const char *giver,
+static bool goes_on(const received_part *x, const uuid *table, const char *sender,
                     const range_list *list, bytes from)
 {
     return x->list == list && x->to.p && bytes_eq(x->to, from) && uuid_eq(x->table, *table) &&
-           !strcmp(x->giver, giver);
+           !strcmp(x->sender, sender);
 }
 
-void taken_add(taken *t, const uuid *table, const char *giver, range_list *list, key_range k)
+void received_add(received *t, const uuid *table, const char *sender, range_list *list, key_range k)
 {
     for (size_t i = t->parts.n; i-- > 0;) {
-        taken_part *x = &t->parts.p[i];
-        if (!goes_on(x, table, giver, list, k.from))
+        received_part *x = &t->parts.p[i];
+        if (!goes_on(x, table, sender, list, k.from))
             continue;
         free((void *)x->to.p);
         x->to = keep_bytes(k.to);
         return;
     }
-    vec_push(&t->parts, (taken_part){*table, xstrdup(giver), range_list_ref(list),
-                                     keep_bytes(k.from), keep_bytes(k.to)});
+    vec_push(&t->parts, (received_part){*table, xstrdup(sender), range_list_ref(list),
+                                        keep_bytes(k.from), keep_bytes(k.to)});
 }
 
-key_ranges taken_left(const taken *t, const uuid *table, const char *giver, key_ranges wanted,
-                      arena *a)
+key_ranges received_missing(const received *t, const uuid *table, const char *sender,
+                            key_ranges wanted, arena *a)
 {
     for (size_t i = 0; i < t->parts.n && wanted.n; i++) {
-        const taken_part *x = &t->parts.p[i];
-        if (!uuid_eq(x->table, *table) || (*x->giver && strcmp(x->giver, giver) != 0))
+        const received_part *x = &t->parts.p[i];
+        if (!uuid_eq(x->table, *table) || (*x->sender && strcmp(x->sender, sender) != 0))
             continue;
         key_ranges here = key_ranges_within(x->list->ranges, (key_range){x->from, x->to}, a);
         wanted = key_ranges_without(wanted, here, a);
@@ -121,7 +121,7 @@ static size_t place_of(range_lists *lists, range_list *l)
     return i;
 }
 
-void taken_encode(const taken *t, buf *out)
+void received_encode(const received *t, buf *out)
 {
     range_lists lists = {0};
     for (size_t i = 0; i < t->parts.n; i++)
@@ -135,9 +135,9 @@ void taken_encode(const taken *t, buf *out)
     }
     buf_vint(out, t->parts.n);
     for (size_t i = 0; i < t->parts.n; i++) {
-        const taken_part *x = &t->parts.p[i];
+        const received_part *x = &t->parts.p[i];
         buf_bytes(out, uuid_bytes(&x->table));
-        buf_vbytes(out, bytes_str(x->giver));
+        buf_vbytes(out, bytes_str(x->sender));
         buf_vint(out, place_of(&lists, x->list));
         put_range(out, (key_range){x->from, x->to});
     }
@@ -156,10 +156,10 @@ static void read_list(reader *in, range_lists *lists)
     arena_done(&a);
 }
 
-static void read_part(reader *in, const range_lists *lists, taken *ret)
+static void read_part(reader *in, const range_lists *lists, received *ret)
 {
     uuid table = {0};
-    bytes id = rd_take(in, sizeof table.b), giver = rd_vbytes(in);
+    bytes id = rd_take(in, sizeof table.b), sender = rd_vbytes(in);
     uint64_t list = rd_vint(in);
     key_range k = read_range(in);
     if (list >= lists->n)
@@ -167,15 +167,15 @@ static void read_part(reader *in, const range_lists *lists, taken *ret)
     if (in->bad)
         return;
     memcpy(table.b, id.p, id.n);
-    autofree char *name = xprintf("%.*s", (int)giver.n, (const char *)giver.p);
-    taken_add(ret, &table, name, lists->p[list], k);
+    autofree char *name = xprintf("%.*s", (int)sender.n, (const char *)sender.p);
+    received_add(ret, &table, name, lists->p[list], k);
 }
 
-int taken_decode(bytes bytes, taken *ret, err_info *err)
+int received_decode(bytes bytes, received *ret, err_info *err)
 {
     reader in = reader_of(bytes);
     range_lists lists = {0};
-    *ret = (taken){0};
+    *ret = (received){0};
     for (uint64_t n = rd_vint(&in); n > 0 && !in.bad; n--)
         read_list(&in, &lists);
     for (uint64_t n = rd_vint(&in); n > 0 && !in.bad; n--)
@@ -185,6 +185,6 @@ int taken_decode(bytes bytes, taken *ret, err_info *err)
     vec_done(&lists);
     if (!in.bad)
         return 0;
-    taken_done(ret);
+    received_done(ret);
     return err_set(err, ERR_CORRUPT, "what was taken over is not known any more: it is garbled");
 }

@@ -1,5 +1,5 @@
-/* What nodes ask that take ranges over: do you know of me, and pages of entries or of rows. And how
- * far that is, on both sides. */
+/* The sender's side of streaming: pages of entries or rows, and the throttle. Also the progress of
+ * both directions. */
 #include <stdio.h>
 
 #include "coordinator/cluster/versions.h"
@@ -105,7 +105,7 @@ static bool is_elsewhere(coordinator *c, const env *e, const char *peer)
     return false;
 }
 
-void co_fn stream_leave_in_time(coordinator *c, env *e, const char *peer, size_t bytes)
+void co_fn stream_throttle(coordinator *c, env *e, const char *peer, size_t bytes)
 {
     int64_t now = env_mono_us(e), at = reserve(c, STREAM_LIMIT_ALL, bytes, now);
     if (is_elsewhere(c, e, peer)) {
@@ -129,8 +129,7 @@ static uint32_t page_bytes(const coordinator *c, uint32_t wanted)
 
 /* ---- pages ---- */
 
-static void note_given(coordinator *c, const char *peer, const stream_order *o,
-                       const exported *page)
+static void note_sent(coordinator *c, const char *peer, const stream_order *o, const exported *page)
 {
     schema *s = coordinator_newest_schema(c);
     const table *t = schema_table_by_id(s, &o->table);
@@ -142,7 +141,7 @@ static void note_given(coordinator *c, const char *peer, const stream_order *o,
     stream_note(c, &p);
 }
 
-int co_fn stream_give(void *arg, request *rq, const message *q, buf *reply)
+int co_fn stream_send_entries(void *arg, request *rq, const message *q, buf *reply)
 {
     coordinator *c = arg;
     stream_order o;
@@ -157,8 +156,8 @@ int co_fn stream_give(void *arg, request *rq, const message *q, buf *reply)
             c->storage, rq,
             &(export_order){o.table, o.ranges, o.n_ranges, page_bytes(c, o.max_bytes)}, &out);
     if (r == 0) {
-        stream_leave_in_time(c, rq->env, q->peer, out.page.n);
-        note_given(c, q->peer, &o, &out);
+        stream_throttle(c, rq->env, q->peer, out.page.n);
+        note_sent(c, q->peer, &o, &out);
         stream_page_encode(&(stream_page){out.next, out.left_bytes, buf_view(&out.page)}, reply);
     }
     buf_done(&out.page);
@@ -166,7 +165,7 @@ int co_fn stream_give(void *arg, request *rq, const message *q, buf *reply)
 }
 
 /* Decoded: for repairs, and for nodes of a release that knows nothing else. */
-int co_fn stream_give_rows(void *arg, request *rq, const message *q, buf *reply)
+int co_fn stream_send_rows(void *arg, request *rq, const message *q, buf *reply)
 {
     coordinator *c = arg;
     read_command cmd;
@@ -181,7 +180,7 @@ int co_fn stream_give_rows(void *arg, request *rq, const message *q, buf *reply)
     if (r < 0)
         return r;
     read_result_encode(page, reply);
-    stream_leave_in_time(c, rq->env, q->peer, reply->n);
+    stream_throttle(c, rq->env, q->peer, reply->n);
     return 0;
 }
 

@@ -1,8 +1,8 @@
-/* Getting what is missing: lanes do the jobs of a round side by side.
+/* The receiver's side of streaming: lanes run the jobs of a round concurrently.
  *
- * A job is a part of a table that one giver has. Its pages become one SSTable, or a new one from
- * time to time: what is published need not come again. While lanes have nothing to do, jobs that
- * are long are parted. So a slow link has several pages under way, and a fast disk several files.
+ * A job is a part of a table from one sender. Its pages become an SSTable, published every
+ * FILE_BYTES, and what is published is not fetched again. Long jobs are split while lanes are idle,
+ * so a slow link has several pages in flight and a fast disk writes several files.
  */
 #include <stdio.h>
 
@@ -23,7 +23,7 @@ enum {
 
 struct stream_job {
     stream_table *table;
-    const endpoint *giver;
+    const endpoint *sender;
     bool whole;
     range_list *list; /* of it: */
     buf kept;         /* up to here it is published */
@@ -41,11 +41,11 @@ static void put(buf *b, bytes value)
     buf_bytes(b, value);
 }
 
-static stream_job *job_new(stream_table *t, const endpoint *giver, bool whole, range_list *list)
+static stream_job *job_new(stream_table *t, const endpoint *sender, bool whole, range_list *list)
 {
     stream_job *j = xzalloc(sizeof *j);
     j->table = t;
-    j->giver = giver;
+    j->sender = sender;
     j->whole = whole;
     j->list = list;
     t->jobs++;
@@ -60,9 +60,9 @@ static void job_free(stream_job *j)
     free(j);
 }
 
-void stream_add_job(taking *x, stream_table *t, const stream_source *s, range_list *list)
+void stream_add_job(stream_session *x, stream_table *t, const stream_source *s, range_list *list)
 {
-    vec_push(&x->jobs, job_new(t, &x->ring->endpoints[s->giver], s->whole, list));
+    vec_push(&x->jobs, job_new(t, &x->ring->endpoints[s->sender], s->whole, list));
 }
 
 static key_ranges ranges_left(const stream_job *j, arena *a)
@@ -71,14 +71,14 @@ static key_ranges ranges_left(const stream_job *j, arena *a)
 }
 
 /* The second half becomes a job of its own, for a lane that has none. */
-static void part_job(taking *x, stream_job *j, arena *a)
+static void split_job(stream_session *x, stream_job *j, arena *a)
 {
     if (x->jobs.n || x->busy == LANES || j->left_bytes < PART_BYTES)
         return;
     bytes middle = key_ranges_middle(ranges_left(j, a), a);
     if (!middle.p)
         return;
-    stream_job *half = job_new(j->table, j->giver, j->whole, range_list_ref(j->list));
+    stream_job *half = job_new(j->table, j->sender, j->whole, range_list_ref(j->list));
     put(&half->kept, middle);
     put(&half->at, middle);
     half->to = j->to;
@@ -91,21 +91,21 @@ static void part_job(taking *x, stream_job *j, arena *a)
 
 /* ---- pages ---- */
 
-static void note_page(taking *x, stream_job *j, const stream_page *page)
+static void note_page(stream_session *x, stream_job *j, const stream_page *page)
 {
     const table *t = j->table->table;
     stream_progress p = {.bytes = page->entries.n};
     p.left_bytes = page->left_bytes - j->left_bytes;
-    snprintf(p.peer, sizeof p.peer, "%s", j->giver->address);
+    snprintf(p.peer, sizeof p.peer, "%s", j->sender->address);
     snprintf(p.table, sizeof p.table, "%s.%s", t->keyspace, t->name);
     stream_note(x->c, &p);
     j->left_bytes = page->left_bytes;
     j->table->bytes += p.bytes;
     x->bytes += p.bytes;
     int64_t now = env_mono_us(x->env);
-    if (now - x->said_us < SAY_EVERY_US)
+    if (now - x->logged_us < SAY_EVERY_US)
         return;
-    x->said_us = now;
+    x->logged_us = now;
     uint64_t all = j->table->bytes + j->left_bytes;
     log_info(x->env->log, "Taking over %s from /%s: %llu of about %llu bytes (%u%%)", p.table,
              p.peer, (unsigned long long)j->table->bytes, (unsigned long long)all,
@@ -116,10 +116,10 @@ static int check_page(const stream_job *j, const stream_page *p, err_info *err)
 {
     return !p->next.p || bytes_cmp(p->next, buf_view(&j->at)) > 0
                ? 0
-               : err_set(err, ERR_PROTOCOL, "/%s sends the same page again", j->giver->address);
+               : err_set(err, ERR_PROTOCOL, "/%s sends the same page again", j->sender->address);
 }
 
-static int co_fn ask_page(taking *x, stream_job *j, request *rq, stream_page *ret)
+static int co_fn ask_page(stream_session *x, stream_job *j, request *rq, stream_page *ret)
 {
     key_ranges left = ranges_left(j, rq->arena);
     stream_order o = {.table = j->table->table->id,
@@ -131,7 +131,7 @@ static int co_fn ask_page(taking *x, stream_job *j, request *rq, stream_page *re
     buf question = {0};
     bytes answer;
     stream_order_encode(&o, &question);
-    message q = {j->giver->address, VERB_STREAM_ENTRIES, buf_view(&question)};
+    message q = {j->sender->address, VERB_STREAM_ENTRIES, buf_view(&question)};
     int r = messaging_ask(x->c->messaging, rq, &q, &answer);
     buf_done(&question);
     if (r == 0)
@@ -143,28 +143,29 @@ static int co_fn ask_page(taking *x, stream_job *j, request *rq, stream_page *re
 
 /* A table that was truncated meanwhile has nothing old to take over; what is written since then
  * comes here as well. */
-static int co_fn keep(taking *x, stream_job *j, intake *in, err_info *err)
+static int co_fn keep(stream_session *x, stream_job *j, intake *in, err_info *err)
 {
     stream_table *t = j->table;
     int r = 0;
     key_range k = {buf_view(&j->kept), j->over ? j->to : buf_view(&j->at)};
     builder_begin_range(x->c, t->table);
-    co_lock(x->env, &x->c->streams->keeping);
+    co_lock(x->env, &x->c->streams->publishing);
     if (!t->truncated)
         r = intake_publish(in, err);
     if (r == 0 && !t->truncated && (!k.to.p || bytes_cmp(k.from, k.to) < 0))
-        taken_add(x->taken, &t->taken_as, j->whole ? "" : j->giver->address, j->list, k);
-    co_unlock(x->env, &x->c->streams->keeping);
+        received_add(x->received, &t->received_as, j->whole ? "" : j->sender->address, j->list, k);
+    co_unlock(x->env, &x->c->streams->publishing);
     int indexed = builder_end_range(x->c, t->table, k, r == 0 ? err : NULL);
     r = r < 0 ? r : indexed;
     if (r == 0)
         put(&j->kept, buf_view(&j->at));
-    stream_keep_taken(x, false);
+    stream_save_progress(x, false);
     return r;
 }
 
-/* Where it fails is told by *ret_here: on this node, or with the giver. */
-static int co_fn take_page(taking *x, stream_job *j, intake *in, request *rq, bool *ret_here)
+/* Where it fails is told by *ret_here: on this node, or with the sender. */
+static int co_fn receive_page(stream_session *x, stream_job *j, intake *in, request *rq,
+                              bool *ret_here)
 {
     stream_page page;
     *ret_here = false;
@@ -179,27 +180,28 @@ static int co_fn take_page(taking *x, stream_job *j, intake *in, request *rq, bo
     j->over = !page.next.p;
     if (!j->over)
         put(&j->at, page.next);
-    part_job(x, j, rq->arena);
+    split_job(x, j, rq->arena);
     return intake_bytes(in) < FILE_BYTES ? 0 : keep(x, j, in, rq->err);
 }
 
-static int co_fn take_pages(taking *x, stream_job *j, intake *in, bool *ret_here, err_info *err)
+static int co_fn receive_pages(stream_session *x, stream_job *j, intake *in, bool *ret_here,
+                               err_info *err)
 {
     int r = 0;
     arena a;
     arena_init(&a, 64 << 10);
     *ret_here = false;
-    if (x->wish == STREAM_AGAIN && !j->giver->alive)
+    if (x->goal == STREAM_AGAIN && !j->sender->alive)
         r = x->result =
             err_set(&x->why, ERR_UNAVAILABLE, "/%s, which has rows of %s.%s, is down",
-                    j->giver->address, j->table->table->keyspace, j->table->table->name);
+                    j->sender->address, j->table->table->keyspace, j->table->table->name);
     while (r == 0 && !j->over && !j->table->truncated && x->result == 0) {
         request rq = {.env = x->env, .arena = &a, .err = err};
         rq.deadline = env_mono_us(x->env) + PAGE_TIMEOUT_US;
         *ret_here = false;
-        r = stream_may_go_on(x, err);
+        r = stream_check_cancelled(x, err);
         if (r == 0)
-            r = take_page(x, j, in, &rq, ret_here);
+            r = receive_page(x, j, in, &rq, ret_here);
         arena_reset(&a);
     }
     arena_done(&a);
@@ -209,17 +211,17 @@ static int co_fn take_pages(taking *x, stream_job *j, intake *in, bool *ret_here
 /* ---- one job ---- */
 
 /* All that it has in one go, from a node of an earlier release. */
-static int co_fn take_rows(taking *x, stream_job *j, err_info *err)
+static int co_fn receive_rows(stream_session *x, stream_job *j, err_info *err)
 {
     arena a;
     arena_init(&a, 4096);
-    int r = stream_take_rows(x->c, j->giver->address, j->table, ranges_left(j, &a), err);
+    int r = stream_receive_rows(x->c, j->sender->address, j->table, ranges_left(j, &a), err);
     arena_done(&a);
     j->over = r == 0;
     return r;
 }
 
-static void fail_job(taking *x, stream_job *j, int r, bool here, const err_info *why)
+static void fail_job(stream_session *x, stream_job *j, int r, bool here, const err_info *why)
 {
     const table *t = j->table->table;
     j->table->failed = true;
@@ -227,35 +229,35 @@ static void fail_job(taking *x, stream_job *j, int r, bool here, const err_info 
         return;
     if (here && !storage_was_dropped(x->c->storage, &t->id))
         x->result = r;
-    err_set(&x->why, r, "%s.%s from /%s: %s", t->keyspace, t->name, j->giver->address, why->text);
+    err_set(&x->why, r, "%s.%s from /%s: %s", t->keyspace, t->name, j->sender->address, why->text);
 }
 
-static void co_fn do_job(taking *x, stream_job *j)
+static void co_fn do_job(stream_session *x, stream_job *j)
 {
     err_info why = {0}, late = {0};
     bool here;
     intake *in = intake_new(x->c->storage, &j->table->table->id);
-    int r = take_pages(x, j, in, &here, &why);
+    int r = receive_pages(x, j, in, &here, &why);
     if (r == ERR_NOT_SUPPORTED && !here)
-        r = take_rows(x, j, &why);
+        r = receive_rows(x, j, &why);
     if (r < 0)
         fail_job(x, j, r, here, &why);
-    if (!here || r == 0) /* what came before a giver failed need not come again */
+    if (!here || r == 0) /* what came before a sender failed need not come again */
         r = keep(x, j, in, &late);
     if (late.code)
         fail_job(x, j, r, true, &late);
     intake_free(in);
 }
 
-static void take_nothing_more(taking *x, const stream_table *t)
+static void take_nothing_more(stream_session *x, const stream_table *t)
 {
     key_range all = KEY_RANGE_ALL;
     range_list *list = range_list_new((key_ranges){&all, 1});
-    taken_add(x->taken, &t->taken_as, "", list, all);
+    received_add(x->received, &t->received_as, "", list, all);
     range_list_unref(list);
 }
 
-static void end_job(taking *x, stream_job *j)
+static void end_job(stream_session *x, stream_job *j)
 {
     stream_table *t = j->table;
     t->failed |= !j->over && !t->truncated;
@@ -273,7 +275,7 @@ static void end_job(taking *x, stream_job *j)
 
 static void co_fn lane_run(void *arg, unsigned i)
 {
-    taking *x = arg;
+    stream_session *x = arg;
     (void)i;
     for (;;) {
         while (!x->jobs.n && x->busy)
@@ -289,7 +291,7 @@ static void co_fn lane_run(void *arg, unsigned i)
     }
 }
 
-void co_fn stream_run_jobs(taking *x)
+void co_fn stream_run_jobs(stream_session *x)
 {
     env_each(x->env, LANES, LANES, lane_run, x);
 }

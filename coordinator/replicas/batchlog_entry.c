@@ -1,10 +1,10 @@
-#include "coordinator/replicas/batch_entry.h"
+#include "coordinator/replicas/batchlog_entry.h"
 
 #include "proto/internode/internode.h"
 
 enum { CONTENT_VERSION = 1 };
 
-const table *batch_entry_table(const schema *s)
+const table *batchlog_entry_table(const schema *s)
 {
     return schema_table(s, "system", "batches");
 }
@@ -18,7 +18,7 @@ static bytes join(arena *a, const type *list, const mutation *const *kept, size_
     return value;
 }
 
-mutation batch_entry_new(const table *t, arena *a, const batch_entry *e)
+mutation batchlog_entry_new(const table *t, arena *a, const batchlog_entry *e)
 {
     mutation m;
     row_builder row;
@@ -31,7 +31,7 @@ mutation batch_entry_new(const table *t, arena *a, const batch_entry *e)
     return m;
 }
 
-bool batch_entry_content(const table *t, const partition *p, bytes *ret)
+bool batchlog_entry_content(const table *t, const partition *p, bytes *ret)
 {
     const column *col = table_column(t, BYTES_LIT("mutations"));
     const cell *c = row_find(p->rows[0], col->id);
@@ -39,7 +39,7 @@ bool batch_entry_content(const table *t, const partition *p, bytes *ret)
     return c && elements_open(col->type, c->value, &it, NULL) == 0 && elements_next(&it, ret);
 }
 
-mutation batch_entry_removal(const table *t, bytes id, int64_t timestamp_us, int64_t now_us)
+mutation batchlog_entry_removal(const table *t, bytes id, int64_t timestamp_us, int64_t now_us)
 {
     return (mutation){
         .table = t->id, .key = id, .deletion = {timestamp_us, (int32_t)(now_us / 1000000)}};

@@ -1,0 +1,19 @@
+/* batchlog_entry.h: rows of system.batches, the batch log. Each holds mutations that must be
+ * written even if their coordinator fails. write/batchlog_replay.c replays them.
+ */
+#pragma once
+#include "coordinator/internal.h"
+
+typedef struct batchlog_entry {
+    uuid id;
+    int64_t timestamp_us; /* of the row */
+    const mutation *const *mutations;
+    size_t n;
+} batchlog_entry;
+
+const table *batchlog_entry_table(const schema *s);
+mutation batchlog_entry_new(const table *t, arena *a, const batchlog_entry *e);
+/* The mutations, encoded. False: it has none. */
+bool batchlog_entry_content(const table *t, const partition *p, bytes *ret);
+/* Deletes an entry; timestamp_us is the entry's. */
+mutation batchlog_entry_removal(const table *t, bytes id, int64_t timestamp_us, int64_t now_us);
