@@ -90,6 +90,10 @@ static void take_token(reader *r, transition_token *ret)
 
 static void put_transition(buf *out, const transition *t)
 {
+    /* Peers and the next start would refuse it. */
+    must(t->step <= STEP_DONE && t->kind <= TRANSITION_REPLACE);
+    must(t->n_absent <= TRANSITION_ABSENT_MAX);
+    must(t->from.n <= TRANSITION_TOKEN_MAX && t->to.n <= TRANSITION_TOKEN_MAX);
     buf_vint(out, t->epoch);
     buf_vint(out, t->began);
     buf_u8(out, (uint8_t)t->step);

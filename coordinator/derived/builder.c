@@ -5,6 +5,7 @@
 
 #include "base/alloc.h"
 #include "base/log_history.h"
+#include "base/must.h"
 #include "coordinator/cluster/versions.h"
 #include "coordinator/derived/build_queue.h"
 #include "coordinator/derived/build_state.h"
@@ -372,6 +373,7 @@ int builder_end_range(coordinator *c, const table *t, key_range k, err_info *err
     for (unsigned i = 0; i < t->n_indexes && r == 0; i++)
         if (t->indexes[i].column)
             r = index_build_range(c, &t->indexes[i].id, k, err ? err : &why);
+    must(ranges_open(c, &t->id));
     size_t at = 0;
     while (!uuid_eq(c->builder->receiving.p[at], t->id))
         at++;

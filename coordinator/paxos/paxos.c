@@ -1,6 +1,7 @@
 /* The proposer: completes what is in progress, then prepares, proposes and commits. */
 #include "coordinator/paxos/paxos.h"
 
+#include "base/must.h"
 #include "coordinator/cluster/versions.h"
 #include "coordinator/paxos/round.h"
 #include "coordinator/replicas/promises.h"
@@ -83,8 +84,12 @@ static int co_fn commit_to_quorum(proposer *x, const proposal *p)
 static int co_fn propose(proposer *x, const proposal *p, round *said)
 {
     paxos_body b = {.table = x->table->id, .key = x->key, .proposal = *p};
+    must(uuid_eq(p->ballot, x->ballot)); /* the one that a quorum has promised */
+    must(!proposer_is_outdated(x));
     TRACE(x->rq, "Proposing");
-    return proposer_ask(x, VERB_PAXOS_PROPOSE, &b, said);
+    int r = proposer_ask(x, VERB_PAXOS_PROPOSE, &b, said);
+    must(r <= 0 || round_has_quorum(x, said));
+    return r;
 }
 
 /* Did this proposer make it? Somebody else may finish what it began. */
@@ -138,6 +143,7 @@ static known_fate fate_of_doubt(const proposer *x, const outlook *o)
 /* What a majority knows that has promised. */
 static int co_fn follow_up(proposer *x, const round *said)
 {
+    must(round_has_quorum(x, said));
     outlook o = look_at(said);
     known_fate fate = fate_of_doubt(x, &o);
     if (fate != FATE_NOT_DECIDED)
@@ -259,6 +265,7 @@ static int co_fn settle(proposer *x)
         r = proposer_ask(x, VERB_PAXOS_PREPARE, &b, &said);
     if (r <= 0)
         return r;
+    must(round_has_quorum(x, &said));
     outlook o = look_at(&said);
     if (is_open(&o))
         return proposer_prepare(x, NULL, NULL);

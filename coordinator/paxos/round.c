@@ -1,6 +1,7 @@
 /* round.c: see round.h. */
 #include "coordinator/paxos/round.h"
 
+#include "base/must.h"
 #include "coordinator/cluster/versions.h"
 #include "coordinator/replicas/gather.h"
 #include "coordinator/replicas/samples.h"
@@ -85,6 +86,12 @@ int co_fn proposer_back_off(proposer *x, const round *said)
 
 /* ---- one question to all ---- */
 
+bool round_has_quorum(const proposer *x, const round *said)
+{
+    unsigned counted;
+    return plan_enough(&x->plan, said->who, said->n, &counted);
+}
+
 static int too_few(const proposer *x, const gather *g, const round *out)
 {
     for (unsigned i = 0; i < g->n; i++)
@@ -102,6 +109,7 @@ static int too_few(const proposer *x, const gather *g, const round *out)
 
 static void take_answer(proposer *x, const gather_reply *r, uuid ballot, round *out)
 {
+    must(out->n + out->refused < out->asked); /* each replica counts once */
     paxos_answer *a = &out->answers[out->n];
     err_info ignored;
     if (paxos_answer_decode(arena_copy(x->rq->arena, r->body), a, &ignored) < 0)
@@ -143,14 +151,14 @@ static int64_t wait_until(const proposer *x, const gather *g, const round *out)
 static int co_fn collect(proposer *x, gather *g, uuid ballot, round *out)
 {
     bool *taken = arena_array(x->rq->arena, bool, g->n);
-    for (unsigned ignored;;) {
+    for (;;) {
         for (unsigned i = 0; i < g->n; i++) {
             if (taken[i] || g->replies[i]->state != REPLY_ANSWERED)
                 continue;
             taken[i] = true;
             take_answer(x, g->replies[i], ballot, out);
         }
-        if (plan_enough(&x->plan, out->who, out->n, &ignored))
+        if (round_has_quorum(x, out))
             return 1;
         if (!is_possible(x, g, out) || gather_wait(g, wait_until(x, g, out)) < 0)
             return out->refused ? 0 : too_few(x, g, out);
@@ -159,6 +167,8 @@ static int co_fn collect(proposer *x, gather *g, uuid ballot, round *out)
 
 int co_fn proposer_ask(proposer *x, verb v, const paxos_body *b, round *out)
 {
+    must(v == VERB_PAXOS_PREPARE || v == VERB_PAXOS_PROPOSE);
+    must(x->plan.ring && x->plan.writes); /* planned, with the pending replicas */
     uint16_t order[RING_NODES_MAX];
     unsigned n = plan_read_order(&x->plan, order);
     buf body = {0};

@@ -22,6 +22,7 @@ bool proposer_is_outdated(const proposer *x);
 uuid proposer_new_ballot(proposer *x);
 /* 1: a quorum agrees. 0: it cannot, because replicas have promised a newer ballot. */
 int co_fn proposer_ask(proposer *x, verb v, const paxos_body *b, round *out);
+bool round_has_quorum(const proposer *x, const round *said);
 /* After contention, sleeps for a random time, unless only this node's clock was behind.
  * ERR_WRITE_TIMEOUT: no time is left. */
 int co_fn proposer_back_off(proposer *x, const round *said);

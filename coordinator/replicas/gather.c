@@ -82,6 +82,7 @@ gather *gather_new(coordinator *c, const request *rq, ring *r, int64_t deadline)
 static void gather_free(gather *g)
 {
     gathers *w = &g->c->gathers[g->env->worker];
+    must(g->left && g->answered + g->failed + g->missed == g->n);
     if (g->settled)
         g->settled(g);
     arena memory = g->memory; /* the gather lies in it */
@@ -105,6 +106,7 @@ static const char *address_of(const gather *g, uint16_t endpoint)
 static void reply_settle(gather_reply *r, reply_state state)
 {
     gather *g = r->of;
+    must(g->pending && (r->state == REPLY_PENDING || r->state == REPLY_LOST));
     r->state = state;
     if (state == REPLY_LOST) {
         if (!g->lost++)

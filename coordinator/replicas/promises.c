@@ -2,6 +2,7 @@
  * stored state in any order. */
 #include "coordinator/replicas/promises.h"
 
+#include "base/must.h"
 #include "coordinator/cluster/versions.h"
 #include "coordinator/replicas/key_lock.h"
 #include "coordinator/replicas/replica.h"
@@ -138,7 +139,10 @@ static int co_fn promise(acceptor *x)
     int r = load_state(x);
     if (r < 0 || ballot_is_none(ballot))
         return r;
-    return paxos_promise(&x->state, ballot) ? store_state(x, false) : 0;
+    uuid before = x->state.promised;
+    bool agrees = paxos_promise(&x->state, ballot);
+    must(!ballot_after(before, x->state.promised));
+    return agrees ? store_state(x, false) : 0;
 }
 
 /* Who reads waits from before it is looked at, for meanwhile it may be decided and written. */
@@ -149,6 +153,7 @@ static int co_fn accept(acceptor *x)
     uuid before = uncommitted_add(x->c, x->rq, &open);
     int r = load_state(x);
     bool agrees = r == 0 && paxos_accept(&x->state, p);
+    must(!agrees || !ballot_after(x->state.promised, x->state.accepted.ballot));
     if (!agrees || !paxos_is_open(&x->state))
         uncommitted_withdraw(x->c, x->rq, &open, before);
     return agrees ? store_state(x, true) : r;

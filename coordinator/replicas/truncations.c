@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "base/alloc.h"
+#include "base/must.h"
 
 typedef struct truncated_table {
     uuid id;
@@ -74,6 +75,7 @@ void truncations_end(coordinator *c, const uuid *table, int64_t time_us)
 {
     pthread_mutex_lock(&c->truncations->lock);
     truncated_table *t = truncation_of(c, table);
+    must(t && t->begun_us >= time_us);
     if (t->since_us < time_us)
         t->since_us = time_us;
     pthread_mutex_unlock(&c->truncations->lock);

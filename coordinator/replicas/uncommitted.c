@@ -95,8 +95,10 @@ static void partition_look(uncommitted *u, open_partition *p)
     wake_all(p);
     if (is_open(p) || p->finishing)
         return;
+    must(list_empty(&p->waiters));
     map_del(&u->partitions, p->name);
     atomic_fetch_sub(&u->n, 1);
+    must(atomic_load(&u->n) == u->partitions.n);
     free(p);
 }
 
@@ -267,6 +269,7 @@ static void give_up(uncommitted *u, bytes name)
 {
     pthread_mutex_lock(&u->lock);
     open_partition *p = map_get(&u->partitions, name);
+    must(p && p->finishing); /* the claim keeps it in the map */
     p->finishing = false;
     partition_look(u, p);
     pthread_mutex_unlock(&u->lock);

@@ -8,6 +8,8 @@
 
 #include <stdlib.h>
 
+#include "base/must.h"
+
 /* ---- lists ---- */
 
 range_list *range_list_new(key_ranges r)
@@ -24,6 +26,7 @@ range_list *range_list_new(key_ranges r)
 
 range_list *range_list_ref(range_list *l)
 {
+    must(l->refs);
     l->refs++;
     return l;
 }

@@ -206,6 +206,7 @@ void co_fn stream_save_progress(stream_session *x, bool now)
 
 static void begin_round(stream_session *x)
 {
+    must(!x->jobs.n && !x->busy);
     arena_init(&x->arena, ROOM_BYTES);
     x->ring = coordinator_ring(x->c, x->env);
     x->schema = coordinator_schema(x->c, x->env);
@@ -217,8 +218,11 @@ static void end_round(stream_session *x)
     list *all = &x->c->streams->tables;
     for (list *l = all->next, *next; l != all; l = next) {
         next = l->next;
-        if (container_of(l, stream_table, link)->of == x)
-            list_remove(l);
+        const stream_table *t = container_of(l, stream_table, link);
+        if (t->of != x)
+            continue;
+        must(!t->jobs); /* they point into the round's arena */
+        list_remove(l);
     }
     ring_unref(x->ring);
     schema_unref(x->schema);
@@ -287,6 +291,7 @@ static int co_fn run_session(stream_session *x, err_info *err)
 {
     int64_t start = env_mono_us(x->env);
     int r = 1;
+    must(env_here() == x->c->home);
     x->logged_us = start;
     co_event_init(&x->changed);
     while (r > 0)

@@ -2,6 +2,8 @@
 
 #include <stdlib.h>
 
+#include "base/must.h"
+
 typedef struct replicas {
     uint16_t list[RING_NODES_MAX];
     unsigned n;
@@ -68,6 +70,7 @@ typedef struct planning {
 
 static void give(planning *x, uint16_t sender, bool whole, key_range k)
 {
+    must(sender < x->q->ring->n_endpoints && sender != x->q->ring->local);
     int *at = &x->source_of[2 * sender + whole];
     if (!*at) {
         x->plan.sources = arena_grow(x->arena, x->plan.sources, x->plan.n, sizeof *x->plan.sources);

@@ -78,6 +78,7 @@ static void split_job(stream_session *x, stream_job *j, arena *a)
     bytes middle = key_ranges_middle(ranges_left(j, a), a);
     if (!middle.p)
         return;
+    must(bytes_cmp(buf_view(&j->at), middle) < 0 && (!j->to.p || bytes_cmp(middle, j->to) < 0));
     stream_job *half = job_new(j->table, j->sender, j->whole, range_list_ref(j->list));
     put(&half->kept, middle);
     put(&half->at, middle);
@@ -148,6 +149,7 @@ static int co_fn keep(stream_session *x, stream_job *j, intake *in, err_info *er
     stream_table *t = j->table;
     int r = 0;
     key_range k = {buf_view(&j->kept), j->over ? j->to : buf_view(&j->at)};
+    must(bytes_cmp(buf_view(&j->kept), buf_view(&j->at)) <= 0); /* check_page: only forward */
     builder_begin_range(x->c, t->table);
     co_lock(x->env, &x->c->streams->publishing);
     if (!t->truncated)
@@ -260,6 +262,7 @@ static void take_nothing_more(stream_session *x, const stream_table *t)
 static void end_job(stream_session *x, stream_job *j)
 {
     stream_table *t = j->table;
+    must(t->jobs && t->of == x);
     t->failed |= !j->over && !t->truncated;
     job_free(j);
     if (--t->jobs)
@@ -283,6 +286,7 @@ static void co_fn lane_run(void *arg, unsigned i)
         if (!x->jobs.n)
             return;
         stream_job *j = x->jobs.p[--x->jobs.n];
+        must(x->busy < LANES);
         x->busy++;
         do_job(x, j);
         end_job(x, j);
@@ -294,4 +298,5 @@ static void co_fn lane_run(void *arg, unsigned i)
 void co_fn stream_run_jobs(stream_session *x)
 {
     env_each(x->env, LANES, LANES, lane_run, x);
+    must(!x->jobs.n && !x->busy);
 }

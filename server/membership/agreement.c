@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "base/alloc.h"
+#include "base/must.h"
 #include "server/membership/membership_internal.h"
 #include "server/state.h"
 
@@ -103,6 +104,7 @@ int co_fn agreement_learn(membership *m, const transition *t, err_info *err)
 {
     int r = 0;
     transition_book next = {.known = *t};
+    must(env_here() == m->node->home);
     co_lock(m->node->home, &m->keeping);
     if (t->epoch > m->book.known.epoch) {
         r = catching_up_check(m, t, err);
@@ -111,6 +113,7 @@ int co_fn agreement_learn(membership *m, const transition *t, err_info *err)
         if (r == 0)
             r = keep_book(m, &next, err);
         if (r == 0) {
+            must(next.known.epoch > m->book.known.epoch); /* the lock kept others out */
             m->book = next;
             say(m->node, t);
         }
@@ -164,6 +167,8 @@ static void co_fn vote_at_home(void *arg)
     co_lock(m->node->home, &m->keeping);
     transition_book next = m->book;
     v->yes = book_vote(&next, v->vote);
+    must(next.known.epoch == m->book.known.epoch); /* only agreement_learn advances it */
+    must(ballot_cmp(&next.promised, &m->book.promised) >= 0);
     if (v->yes)
         v->result = keep_book(m, &next, v->err);
     if (v->yes && v->result == 0)
@@ -310,6 +315,7 @@ static int co_fn try_once(membership *m, poll *p, const transition *next, err_in
 
 static void name_absent(const membership *m, transition *next)
 {
+    must(m->n_absent <= TRANSITION_ABSENT_MAX);
     next->n_absent = m->n_absent;
     memcpy(next->absent, m->absent, m->n_absent * sizeof *m->absent);
 }
@@ -319,6 +325,7 @@ int co_fn agreement_propose(membership *m, transition *next, err_info *err)
     node *n = m->node;
     poll *p = xzalloc(sizeof *p);
     int r = 1;
+    must(m->leading);
     p->m = m;
     next->epoch = m->book.known.epoch + 1;
     next->began = next->began ? next->began : next->epoch;

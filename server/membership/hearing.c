@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/must.h"
 #include "server/cluster.h"
 #include "server/membership/membership_internal.h"
 
@@ -158,6 +159,7 @@ static void note_progress(membership *m, const survey *x)
     const endpoint *e = x->not_yet;
     for (unsigned i = 0; !e && i < x->ring->n_endpoints; i++)
         e = x->missing[i] ? &x->ring->endpoints[i] : NULL;
+    must(e);
     snprintf(m->progress, sizeof m->progress, "waiting until /%s knows: %s", e->address,
              x->not_yet ? x->why.text : "it is down");
 }
@@ -270,6 +272,7 @@ int co_fn hearing_hold(membership *m, uint64_t epoch, err_info *err)
 {
     node *n = m->node;
     int64_t start = env_mono_us(n->home), say_us = start + 5 * ASK_TIMEOUT_US;
+    must(m->leading);
     while (m->book.known.epoch == epoch) {
         if (membership_stops(m))
             return err_set(err, ERR_CANCELLED, "This node is stopping");

@@ -41,6 +41,7 @@ static int co_fn take_step(membership *m, uint64_t began, transition_step step, 
             return 0;
         if (!is_same_change(m, began) || !transition_runs(&next))
             return err_set(err, ERR_CANCELLED, "Another node has ended this change of the ring");
+        must(step != STEP_SPREADS && (step != STEP_CANCELLED || next.step == STEP_SPREADS));
         next.step = step;
         int r = agreement_propose(m, &next, err);
         if (r == 0 || membership_stops(m))
@@ -271,6 +272,7 @@ static int co_fn lead(membership *m, const transition *what, err_info *err)
 
 static void end_leading(membership *m)
 {
+    must(m->leading);
     m->leading = m->forced = false;
     m->buried = (uuid){0};
     m->progress[0] = 0;
@@ -278,6 +280,7 @@ static void end_leading(membership *m)
 
 int co_fn membership_change(membership *m, const transition *what, err_info *err)
 {
+    must(env_here() == m->node->home);
     if (m->leading)
         return refuse(m, err);
     m->leading = true;
@@ -348,6 +351,7 @@ static void co_fn mind(void *arg)
             m->leading = false;
         }
     }
+    must(m->minding);
     m->minding = false;
 }
 
@@ -362,6 +366,7 @@ static void co_fn learn(void *arg)
     if (code < 0 && code != ERR_BOOTSTRAPPING)
         log_warn(m->node->home->log, "Cannot write down how the ring changes: %s", err.text);
     ring_unref(r);
+    must(m->learning);
     m->learning = false;
 }
 

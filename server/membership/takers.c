@@ -2,6 +2,7 @@
  */
 #include <stdio.h>
 
+#include "base/must.h"
 #include "coordinator/stream/stream.h"
 #include "server/membership/membership_internal.h"
 
@@ -142,6 +143,7 @@ static void co_fn take_over(void *arg)
     int r = coordinator_take_over(m->node->coordinator, &why);
     if (r < 0)
         log_warn(m->node->home->log, "Taking ranges over has ended: %s", why.text);
+    must(m->taking.runs);
     m->taking.done = r == 0 && change == m->taking.change;
     m->taking.why = why;
     m->taking.runs = false;
@@ -303,6 +305,7 @@ static int co_fn wait_for_takers(takers *x, uint64_t epoch, err_info *err)
 int co_fn takers_wait(membership *m, const transition *t, err_info *err)
 {
     takers x = {.m = m, .change = t->began};
+    must(m->leading && t->step == STEP_SPREADS);
     arena_init(&x.arena, 1024);
     int r = wait_for_takers(&x, t->epoch, err);
     ring_unref(x.ring);
