@@ -29,7 +29,7 @@ schema *coordinator_newest_schema(coordinator *c)
     return s;
 }
 
-/* ---- publishing: hands each worker its reference, on its own thread ---- */
+/* ---- publishing: each worker gets its reference on its own thread ---- */
 
 typedef struct delivery {
     coordinator *c;

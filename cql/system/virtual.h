@@ -53,6 +53,6 @@ virtual_fn *virtual_find(const cql *q, const table *t);
 /* legacy_schema.c: the schema tables of Cassandra 2. */
 virtual_fn virtual_schema_keyspaces, virtual_schema_columnfamilies, virtual_schema_columns,
     virtual_schema_usertypes;
-/* virtual_schema.c: definitions of the virtual tables themselves. */
+/* legacy_schema.c: definitions of the virtual tables themselves. */
 virtual_fn virtual_keyspaces, virtual_tables, virtual_columns;
 virtual_fn virtual_shown_columns; /* system_schema.columns, as CQL shows tables */

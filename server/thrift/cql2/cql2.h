@@ -1,8 +1,8 @@
-/* cql2.h: statements of CQL 2 (cql2/tree.h) as what Thrift's calls of column families do.
+/* cql2.h: runs CQL 2 statements (parse/tree.h) as Thrift operations on column families.
  *
- * Rooms:  calls.c the calls, and what a connection has prepared; terms.c names and values
- *         by their column family's types; cql2_select.c, cql2_answer.c; cql2_write.c;
- * cql2_schema.c. Errors: the sentences of Cassandra 2.0 where it has one.
+ * Files:  calls.c has the calls and a connection's prepared statements; terms.c converts names and
+ *         values; select.c, answer.c, write.c and schema.c run the statements.
+ * Errors: Cassandra 2.0's messages, where it has one.
  */
 #pragma once
 #include "server/thrift/calls.h"

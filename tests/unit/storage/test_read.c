@@ -1,5 +1,5 @@
 /* Which SSTables a read asks, told by the table's own histogram; what it answers is the model's
- * matter (test_storage.c). */
+ * matter (tests/sim/storage). */
 #include "runtime/sim/sim.h"
 #include "tests/unit/storage/files_read.h"
 
