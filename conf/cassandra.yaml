@@ -1,107 +1,112 @@
-# Ilion configuration. The file has the name and the form that Cassandra's has, so that tools and
-# habits carry over: keys of Cassandra 2.0 to 5.0 are known by their old and new names
-# (read_request_timeout_in_ms: 5000 is read_request_timeout: 5s). Those that only a JVM understands
-# are named in the log; anything unknown stops the start with the line it stands in.
-# Lines that begin with "# key:" show the default.
+# Ilion configuration; see docs/configuration.md. The keys of Cassandra 2.0 to 5.0 are accepted by
+# their old and new names (read_request_timeout_in_ms: 5000 means read_request_timeout: 5s). Keys
+# that have no effect in Ilion are named in the log. An unknown key stops the start.
+# A key that is commented out shows its default, unless its comment gives another.
 
 # ---- Identity and ring ---------------------------------------------------------------------
 
-# Nodes talk only to nodes of the same cluster name. Kept with the data; cannot change later.
+# Nodes communicate only with nodes that have the same cluster name. It cannot change after the
+# first start.
 cluster_name: 'Test Cluster'
 
-# How many tokens (shares of the ring) this node takes, 1 to 1536. Cannot change later.
+# The number of tokens (virtual nodes) of this node. It cannot change after the first start.
 num_tokens: 16
 
-# The tokens themselves, num_tokens of them, separated by commas. Blank: chosen at random.
+# The node's tokens, separated by commas. If blank, they are random.
 initial_token:
 
-# Or chosen when the node is new, so that all have as much, for so many copies in a data centre
-# (0: at random).
+# Choose a new node's tokens to balance ownership for this replication factor. 0 means random
+# tokens.
 # allocate_tokens_for_local_replication_factor: 0
-# Or for as many as this keyspace has.
+# Choose them for the replication factor of this keyspace.
 # allocate_tokens_for_keyspace:
 
-# How keys are spread: Murmur3Partitioner, RandomPartitioner or ByteOrderedPartitioner.
-# The same on every node; cannot change later.
+# How keys map to tokens: Murmur3Partitioner, RandomPartitioner or ByteOrderedPartitioner. It must
+# be the same on all nodes, and cannot change after the first start.
 partitioner: org.apache.cassandra.dht.Murmur3Partitioner
 
-# Nodes that a starting node asks for the rest of the cluster. The same short list on every node.
-# Host names are resolved periodically, and may have several addresses (docs/containers.md).
+# The seeds, which a starting node contacts to discover the cluster. Use the same short list on all
+# nodes. Host names are resolved periodically, and may have several addresses (docs/containers.md).
 seed_provider:
     - class_name: org.apache.cassandra.locator.SimpleSeedProvider
       parameters:
           - seeds: "127.0.0.1"
 
-# A new node first takes over the rows of its ranges from those who have them. Seeds never do; false:
-# nor does this one, so what it has of the ring is empty until nodetool rebuild.
+# Whether a new node streams its ranges from their replicas before it serves. Seeds never do. With
+# false, the node is empty until you run nodetool rebuild.
 # auto_bootstrap: true
-# How fast a node gives rows to one that joins.
+# The rate limit for streaming to other nodes.
 # stream_throughput_outbound: 24MiB/s
-# Of that to nodes of other data centers.
+# The rate limit for the part of that streaming that goes to other data centers.
 # inter_dc_stream_throughput_outbound: 24MiB/s
 
-# How a node knows data centers and racks: SimpleSnitch (one of each),
+# How a node learns its data center and rack (docs/data-centers.md): SimpleSnitch (one of each),
 # GossipingPropertyFileSnitch (cassandra-rackdc.properties), PropertyFileSnitch
-# (cassandra-topology.properties), RackInferringSnitch (octets of the address).
+# (cassandra-topology.properties) or RackInferringSnitch (octets of the address).
 endpoint_snitch: SimpleSnitch
 
-# Reads ask the replicas first that have answered soonest of late. The order is looked at again
-# after the update interval, and changes when one in front takes longer than another by more than
-# the threshold (0.1: by a tenth). After the reset interval every replica gets a new chance.
+# The dynamic snitch sends reads to the replicas with the lowest recent latency. After each update
+# interval, it reorders them if a preferred replica is slower than another by more than the
+# threshold (0.1 is 10 %). After each reset interval, it forgets all latencies.
 # dynamic_snitch: true
 # dynamic_snitch_update_interval: 100ms
 # dynamic_snitch_reset_interval: 10m
 # dynamic_snitch_badness_threshold: 0.1
 
-# How many copies a keyspace has, in each data center, if CREATE KEYSPACE does not say.
+# The replication factor in each data center if CREATE KEYSPACE gives none.
 # default_keyspace_rf: 1
 
 # ---- Addresses and ports -------------------------------------------------------------------
 
-# Where other nodes reach this one. Blank: the address of this host's name. Never 0.0.0.0.
+# The address for other nodes. If blank, it is the address of this host's name. Never use 0.0.0.0.
 listen_address: 127.0.0.1
 
-# Where clients reach it. Blank: the address of this host's name; 0.0.0.0: every interface.
+# The address for clients. If blank, it is the address of this host's name. 0.0.0.0 means all
+# interfaces.
 rpc_address: 127.0.0.1
 
-# Instead of an address, the name of a network interface.
+# A network interface to use in place of listen_address or rpc_address.
 # listen_interface:
 # listen_interface_prefer_ipv6: false
 # rpc_interface:
 # rpc_interface_prefer_ipv6: false
 
-# What to tell other nodes and clients, where that is another address than the one listened on.
+# The addresses to advertise to other nodes and to clients, if they differ from the ones above.
 # broadcast_address:
 # broadcast_rpc_address:
 
-# Between nodes.
+# The internode port, with or without TLS.
 storage_port: 7000
 
-# CQL clients (binary protocol).
+# The port for the CQL binary protocol.
 start_native_transport: true
 native_transport_port: 9042
 
-# Thrift clients, and CQL clients as well: the first bytes of a connection tell which.
+# The port for Thrift. It also serves the CQL binary protocol.
 start_rpc: true
 rpc_port: 9160
 
-# nodetool and metrics (HTTP). JMX_PORT in cassandra-env.sh overrules it.
+# The management port (HTTP), for nodetool, the dashboard and metrics. JMX_PORT in cassandra-env.sh
+# overrides it.
 # admin_port: 7199
-# With an authenticator, the callers that must log in to that port (docs/admin.md): never, remote
-# (other machines, except for /metrics and /health), except_monitoring (this machine too) or always.
+# With an authenticator, the callers that must log in to the management port (docs/admin.md): never,
+# remote (other machines, except for /metrics and /health), except_monitoring (this machine too) or
+# always.
 # admin_login: remote
 # Whether other nodes may relay management requests to this one, as the dashboard does: always, never,
 # or auto (not from other machines if admin_address is a loopback address).
 # admin_relay: auto
-# The dashboard's CQL console. Turn it off if a firewall closes the client ports but not that port.
+# The dashboard's CQL console. Turn it off if a firewall closes the client ports but not the
+# management port.
 # admin_cql_console_enabled: true
-# TLS on that port. The keystore defaults to that of client_encryption_options.
+# TLS on the management port. The keystore defaults to that of client_encryption_options.
 # admin_encryption_options:
 #   enabled: false
 #   optional: false
 #   keystore: conf/.keystore
 #   keystore_password: cassandra
-# The IP address that it is served at. Blank: listen_address and, if the port is free there, 127.0.0.1.
+# The IP address of the management port. If blank, it is listen_address, and also 127.0.0.1 if the
+# port is free there.
 # admin_address:
 # DNS names under which the dashboard and the HTTP API may be opened, besides localhost and this
 # machine's host name. /metrics and /health answer under any name.
@@ -111,8 +116,8 @@ rpc_port: 9160
 
 # ---- Client connections --------------------------------------------------------------------
 
-# Memory that requests hold, from their header to their last byte of answer (docs/limits.md). When it
-# is used up, clients wait. Default: a quarter of the node's memory, at most 1GiB.
+# The memory for all requests together (docs/limits.md). When it is used up, clients wait. Default:
+# a quarter of the node's memory, at most 1GiB.
 # request_memory_budget:
 # A request that needs more is refused. Default: 3/4 of the budget, at most 512MiB.
 # max_request_memory:
@@ -120,22 +125,24 @@ rpc_port: 9160
 # max_request_memory.
 # max_mutation_size:
 
-# Larger requests are refused.
+# The largest CQL frame and the largest Thrift call.
 # native_transport_max_frame_size: 256MiB
 # thrift_framed_transport_size_in_mb: 15
 
-# Bytes of CQL clients' requests that are worked on at once, in all and from one address. Beyond, no
-# more are read from clients for a while; those that set THROW_ON_OVERLOAD are refused instead.
+# The bytes of CQL requests in flight, in total and from one address. Beyond them, the node applies
+# backpressure, or refuses requests of clients that set THROW_ON_OVERLOAD.
 # native_transport_max_request_data_in_flight: 256MiB
 # native_transport_max_request_data_in_flight_per_ip: 64MiB
 
-# Client connections of both protocols, in all (-1: one for each 64KiB of the node's memory, at most
-# 30,000) and from one address (-1: no limit), and how long one may be silent (0: no limit).
+# The most client connections of both protocols. -1 allows one for each 64KiB of the node's memory,
+# at most 30,000.
 # native_transport_max_concurrent_connections: -1
+# The most connections from one address. -1 means no limit.
 # native_transport_max_concurrent_connections_per_ip: -1
+# Close client connections that are idle for this long. 0ms means never.
 # native_transport_idle_timeout: 0ms
 
-# Versions 3 and 4 of the CQL binary protocol, beside 5.
+# Whether clients may use versions 3 and 4 of the CQL binary protocol.
 # native_transport_allow_older_protocols: true
 
 # The highest version that clients may use. 4 avoids "CRC mismatch on header" in the Python driver
@@ -144,9 +151,9 @@ rpc_port: 9160
 
 # ---- Directories ---------------------------------------------------------------------------
 
-# Default: data, commitlog, hints and saved_caches below $CASSANDRA_HOME/data. The commit log wants
-# a disk of its own where writes are many.
-# Only the first of data_file_directories is used.
+# The node's directories. Default: data, commitlog, hints and saved_caches in $CASSANDRA_HOME/data.
+# Only the first of data_file_directories is used. Under heavy writes, give the commit log its own
+# disk.
 # data_file_directories:
 #     - /var/lib/ilion/data
 # commitlog_directory: /var/lib/ilion/commitlog
@@ -157,51 +164,47 @@ rpc_port: 9160
 # the umask allows. With false, only the node's user and group can.
 # world_readable_files: false
 
-# TRUNCATE and DROP keep a snapshot of what they take away: nodetool listsnapshots, clearsnapshot.
+# Take a snapshot before TRUNCATE and DROP. Remove it with nodetool clearsnapshot.
 # auto_snapshot: true
 
-# Keep a link of every flushed file in the table's backups/ (nodetool enablebackup). They are yours
-# to remove.
+# Hard-link every flushed SSTable into the table's backups/ directory. The node never deletes these
+# links.
 # incremental_backups: false
 
-# Keep a snapshot of a table before each of its compactions. Mind the space.
+# Take a snapshot of a table before each compaction. This uses much disk space.
 # snapshot_before_compaction: false
 
-# When a data disk fails to read or write:
-#   stop           clients and gossip are turned away; nodetool still answers
-#   stop_paranoid  likewise, and also when a block of an SSTable is found corrupt
-#   best_effort    SSTables that cannot be read are left out: reads may give what is no longer true
-#   ignore         the requests fail
-#   die            the process ends (exit status 100); also for corrupt blocks
-# Otherwise a corrupt block is a matter of its own: the requests that need it fail (a coordinator asks
-# other replicas), everything else in the file is used on; see the log and nodetool scrub.
+# The response to an I/O error on the data disk (docs/faults.md). With stop, the node stops gossip and
+# the client ports, but still answers nodetool. With die, it exits with status 100. With ignore, the
+# request fails. With best_effort, reads skip unreadable SSTables and may return old data.
+# A corrupt SSTable only fails the request, except with die and stop_paranoid, which acts like stop.
 # disk_failure_policy: stop
 
-# When the commit log fails: stop, stop_commit, ignore, die.
+# The response to an I/O error in the commit log: stop, stop_commit, ignore or die (docs/faults.md).
 # commit_failure_policy: stop
 
 # ---- Commit log ----------------------------------------------------------------------------
 
-# periodic: writes are acknowledged at once and synced every commitlog_sync_period.
-# batch, group: a write is acknowledged once it is synced; writes that wait share one sync, which
-# starts after the window at the latest.
+# With periodic, writes are acknowledged immediately and synced every commitlog_sync_period. With
+# batch or group, a write is acknowledged after its sync. Waiting writes share one sync, which
+# starts at the latest after the window.
 commitlog_sync: periodic
 # commitlog_sync_period: 10s
 # commitlog_sync_batch_window: 2ms
 # commitlog_sync_group_window: 15ms
 
-# Size of one file; a single write may be half as large.
+# The size of a commit log segment. A write may be at most half as large.
 # commitlog_segment_size: 32MiB
 
-# When the files reach this together, what they hold is written to tables. (Cassandra: 8 GiB. A
-# smaller log is replayed faster at start.)
+# When the commit log reaches this size, memtables are flushed to free segments. A small log replays
+# quickly at startup.
 # commitlog_total_space: 256MiB
 
 # ---- Repair --------------------------------------------------------------------------------
 
-# Every node compares the ranges of which it is the first replica with the others, slowly, and gives
-# each what it lacks: at least once in half of each table's gc_grace_seconds, or the interval here if
-# that is less. core_share: how much of the time it works; the rest of it it sleeps.
+# Automatic anti-entropy repair (docs/repair.md). Each table is repaired at least once in half of
+# its gc_grace_seconds, or in max_repair_interval if that is shorter. core_share is the fraction of
+# the time that repair works.
 # auto_repair:
 #     enabled: true
 #     max_repair_interval: 7d
@@ -211,58 +214,62 @@ commitlog_sync: periodic
 
 # ---- Hinted handoff ------------------------------------------------------------------------
 
-# What a node misses while it is down the others keep for it, for so long at most, and deliver when it
-# is back. true, false, or the data centers to do so for; or all but some.
+# Coordinators store hints for a replica that is down, and deliver them when it returns. The value
+# is true, false, or a list of data centers.
 # hinted_handoff_enabled: true
+# Store no hints for the nodes of these data centers.
 # hinted_handoff_disabled_datacenters:
+# Stop storing hints for a node that has been down for this long.
 # max_hint_window: 3h
 
-# Speed of each delivery after its first 8 MiB, shared among the nodes (0KiB: no limit), and how many
-# nodes get theirs at a time.
+# The rate limit per second of a hint delivery after its first 8 MiB, shared among the nodes. 0KiB
+# means no limit.
 # hinted_handoff_throttle: 1024KiB
+# The number of nodes that receive hints at a time.
 # max_hints_delivery_threads: 2
 
-# Hints wait in memory for so long, then go to files of this size; for one node no more than so much
-# in all (0MiB: no limit; the last 64 MiB of a disk are never taken). They are compressed, with LZ4, when
-# there is a class below hints_compression (- class_name: LZ4Compressor).
+# How often hints are written to disk, and the size of a hint file.
 # hints_flush_period: 10s
 # max_hints_file_size: 128MiB
+# The most space for the hints of one node. 0MiB means no limit. Hints never use the last 64 MiB of
+# a disk.
 # max_hints_size_per_host: 0MiB
+# With any class here (- class_name: LZ4Compressor), hints are compressed with LZ4.
 # hints_compression:
 
 # ---- Memory --------------------------------------------------------------------------------
 
-# Recent writes kept in memory, over all tables, those being flushed included: never more. Default: an
-# eighth of the node's memory (the machine's, or its cgroup's limit), at most 128MiB.
+# The memory for all memtables, including those being flushed. Default: an eighth of the node's
+# memory (the machine's, or its cgroup's limit), at most 128MiB.
 # memtable_heap_space:
-# The largest table is flushed when the tables' recent writes reach this share of it; the rest is for
-# what comes in meanwhile. Default: 0.8 / (memtable_flush_writers + 1).
+# The largest memtable is flushed when all memtables reach this fraction of their space. Default:
+# 0.8 / (memtable_flush_writers + 1).
 # memtable_cleanup_threshold:
-# Tables flushed at the same time.
+# The number of concurrent flushes.
 # memtable_flush_writers: 1
 
-# Blocks of table files kept in memory, ready to use, besides what the operating system caches. Default:
-# 1/32 of the node's memory, at most 512MiB; on small nodes up to 1/16, to reach 32MiB.
-# (The indexes and bloom filters of files that are read come on top; `nodetool tablestats` tells how much.)
+# The cache of SSTable blocks, in addition to the operating system's page cache. Default: 1/32 of
+# the node's memory, at most 512MiB; on small nodes up to 1/16, to reach 32MiB. SSTable indexes and
+# bloom filters need further memory, which nodetool tablestats shows.
 # file_cache_size:
 
-# Which table files hold the partitions that are read: for tables with many files (12 and more),
-# unless they say caching = {'keys': 'NONE'}. Default: 8 MiB. 0: off. The keys in it are saved this
-# often, and at the end, to saved_caches_directory (0: never), so many of them (0: all); after a start
-# they are looked up again in the background.
+# The key cache remembers which SSTables hold a partition. It serves tables with 12 or more
+# SSTables, unless they have caching = {'keys': 'NONE'}. Default: 1/64 of the node's memory, at most
+# 8MiB. 0MiB disables it.
 # key_cache_size:
+# How often its keys are saved for the next start (0s: never), and how many (0: all).
 # key_cache_save_period: 4h
 # key_cache_keys_to_save: 0
 
-# The first rows of partitions, ready to read without their files: for tables that say so,
-# caching = {'rows_per_partition': 'ALL'} or a number. 0: off. Worth its memory where the same
-# partitions are read again and again; of those over 512 KiB, or 1/256 of it all, only the first rows
-# are kept.
+# The row cache holds the first rows of partitions, for tables with caching = {'rows_per_partition':
+# 'ALL'} or a number. It helps if the same partitions are read repeatedly. It keeps at most 512 KiB
+# of a partition, and at most 1/256 of its size. 0MiB disables it.
 # row_cache_size: 0MiB
+# How often its keys are saved for the next start (0s: never), and how many (0: all).
 # row_cache_save_period: 0s
 # row_cache_keys_to_save: 0
 
-# Prepared statements kept. Default: 1/64 of the node's memory, at most 10MiB.
+# The cache of prepared statements. Default: 1/64 of the node's memory, at most 10MiB.
 # prepared_statements_cache_size:
 
 # ---- Threads -------------------------------------------------------------------------------
@@ -270,18 +277,18 @@ commitlog_sync: periodic
 # Threads that serve requests. Default: one per core that the CPU affinity and quota allow.
 # worker_threads:
 
-# Disk reads at a time.
+# The number of concurrent disk reads.
 # concurrent_reads: 32
 
-# Compactions at a time, and what all of them together may read; 0: no limit. Both can be changed
-# while the node runs (nodetool setconcurrentcompactors, setcompactionthroughput). A node with less
-# than 1GiB of memory runs one compaction at a time unless this is set.
+# The number of concurrent compactions. Unless this is set, a node with less than 1GiB of memory
+# runs one.
 # concurrent_compactors: 2
+# The rate limit for all compactions together (docs/compaction.md). 0MiB/s means no limit.
 # compaction_throughput: 64MiB/s
 
 # ---- Timeouts ------------------------------------------------------------------------------
 
-# How long a request waits for the nodes that must answer.
+# How long the coordinator waits for the replicas.
 # read_request_timeout: 5s
 # range_request_timeout: 10s
 # write_request_timeout: 2s
@@ -291,10 +298,10 @@ commitlog_sync: periodic
 # Requests that take longer are logged and listed in the dashboard. 0ms: off.
 # slow_query_log_timeout: 500ms
 
-# How long a conditional write waits for others of the same partition.
+# How long a lightweight transaction retries while others contend for its partition.
 # cas_contention_timeout: 1s
 
-# How long system_traces keeps what was told of traced requests.
+# How long system_traces keeps a trace.
 # trace_type_query_ttl: 1d
 
 # ---- Security ------------------------------------------------------------------------------
@@ -315,7 +322,7 @@ authenticator: AllowAllAuthenticator
 # native_transport_max_auth_threads: 4
 # auth_max_pending_hashes: 1024
 
-# With CassandraAuthorizer each role may do what was granted to it, and nothing else.
+# With CassandraAuthorizer, a role may do only what was granted to it (docs/permissions.md).
 authorizer: AllowAllAuthorizer
 
 # With false, grants on ALL KEYSPACES also cover system_auth and the other system keyspaces, so a
@@ -325,17 +332,17 @@ authorizer: AllowAllAuthorizer
 # With false, every role can read the traces of all roles, including the literals in them.
 # protect_traces: true
 
-# Whether CREATE FUNCTION makes functions. They see their arguments and nothing else.
+# Whether CREATE FUNCTION is allowed (docs/functions.md).
 # user_defined_functions_enabled: true
 
-# A call of a function that runs longer than these is reported, or ended with an error.
+# A function call that runs longer than these causes a warning, or fails.
 # user_defined_functions_warn_timeout: 500ms
 # user_defined_functions_fail_timeout: 1500ms
 
 # How long a node caches roles and permissions. Changes made through another node take this long.
 # permissions_validity: 2s
 # roles_validity: 2s
-# If these are set and shorter, they take the place of the two above.
+# If these are set and shorter, they replace permissions_validity and roles_validity.
 # permissions_update_interval:
 # roles_update_interval:
 # Cached logins keep working while system_auth is unavailable, and retry it this often. With 0s they
@@ -343,12 +350,13 @@ authorizer: AllowAllAuthorizer
 # credentials_validity: 2s
 # The roles without an open connection whose login and permissions stay cached.
 # credentials_cache_max_entries: 1000
+# The consistency levels for reading and writing roles and permissions.
 # auth_read_consistency_level: LOCAL_QUORUM
 # auth_write_consistency_level: EACH_QUORUM
 
-# TLS with clients, on all of their ports. A store is a key with its certificates, as PKCS #12, JKS
-# or PEM; relative paths begin at CASSANDRA_HOME. optional: clients may also go without;
-# require_client_auth: they have to show a certificate that the truststore has or vouches for.
+# TLS on the client ports (docs/encryption.md). A store can be PKCS #12, JKS or PEM, and a relative
+# path starts at CASSANDRA_HOME. With optional, clients may also connect without TLS. With
+# require_client_auth, they need a certificate that the truststore trusts.
 # client_encryption_options:
 #     enabled: false
 #     optional: false
@@ -358,10 +366,10 @@ authorizer: AllowAllAuthorizer
 #     truststore: conf/.truststore
 #     truststore_password: cassandra
 
-# TLS between nodes: none, all, dc (with other data centers), rack (with other racks). The truststore
-# has or vouches for every node's certificate. Only "all" with require_client_auth keeps other
-# processes out of the cluster. require_endpoint_verification: a node's certificate must be for its
-# address. docs/encryption.md lists all options.
+# TLS between nodes (docs/encryption.md): none, all, dc (between data centers) or rack (between
+# racks). The truststore must trust every node's certificate. Only "all" with require_client_auth
+# keeps other processes out of the cluster. With require_endpoint_verification, a certificate must
+# match the node's address.
 # server_encryption_options:
 #     internode_encryption: none
 #     optional: false
@@ -399,7 +407,8 @@ authorizer: AllowAllAuthorizer
 
 # ---- Limits --------------------------------------------------------------------------------
 
-# How sure a node must be before it takes another for dead, 5 to 16.
+# The suspicion level at which the failure detector marks a node down. Raise it on an unreliable
+# network.
 # phi_convict_threshold: 8
 
 # Log a warning while the clock of another node differs from this node's by more than this.
@@ -408,19 +417,21 @@ authorizer: AllowAllAuthorizer
 # How long to wait for another node to accept a connection and to answer its handshake.
 # internode_tcp_connect_timeout: 2s
 
-# Deleted cells that one read may step over before a warning, and before it is refused.
+# The tombstones that one read may scan before a warning, and before it fails.
 # tombstone_warn_threshold: 1000
 # tombstone_failure_threshold: 100000
 
-# Size of a batch before a warning, and before it is refused; partitions in an unlogged batch
-# before a warning.
+# The size of a batch that causes a warning, and the size that is refused.
 # batch_size_warn_threshold: 5KiB
 # batch_size_fail_threshold: 50KiB
+# The number of partitions in an unlogged batch that causes a warning.
 # unlogged_batch_across_partitions_warn_threshold: 10
 
 # ---- Guardrails ----------------------------------------------------------------------------
 
-# What clients are warned of, and what is refused: how many there may be of each (-1: any number).
+# Above a warn threshold, the client and the log get a warning. Above a fail threshold, the request
+# is refused. -1 or no value means no limit. The first ones count schema objects and collection
+# items.
 # keyspaces_warn_threshold: -1
 # keyspaces_fail_threshold: -1
 # tables_warn_threshold: -1
@@ -435,43 +446,43 @@ authorizer: AllowAllAuthorizer
 # fields_per_udt_fail_threshold: -1
 # items_per_collection_warn_threshold: -1
 # items_per_collection_fail_threshold: -1
-# Rows of a page, partition keys in an IN, and combinations of several IN.
+# The rows of a page, the partition keys in an IN, and the combinations of several IN lists.
 # page_size_warn_threshold: -1
 # page_size_fail_threshold: -1
 # partition_keys_in_select_warn_threshold: -1
 # partition_keys_in_select_fail_threshold: -1
 # in_select_cartesian_product_warn_threshold: -1
 # in_select_cartesian_product_fail_threshold: -1
-# Copies of a keyspace in a data centre.
+# The replication factor of a keyspace in a data center.
 # minimum_replication_factor_warn_threshold: -1
 # minimum_replication_factor_fail_threshold: -1
 # maximum_replication_factor_warn_threshold: -1
 # maximum_replication_factor_fail_threshold: -1
-# Bytes of a collection that is written.
+# The size of a collection in a write.
 # collection_size_warn_threshold:
 # collection_size_fail_threshold:
-# Bytes of any other value, or of an element.
+# The size of any other value, or of an element.
 # column_value_size_warn_threshold:
 # column_value_size_fail_threshold:
-# How far USING TIMESTAMP may be from now, such as 1d.
+# How far USING TIMESTAMP may lie in the past and in the future, such as 1d.
 # minimum_timestamp_warn_threshold:
 # minimum_timestamp_fail_threshold:
 # maximum_timestamp_warn_threshold:
 # maximum_timestamp_fail_threshold:
 
-# Partitions of which the log tells when they are written to a file.
+# Partitions above these are named in the log when they are written to an SSTable.
 # partition_size_warn_threshold: 100MiB
 # partition_size_fail_threshold:
 # partition_tombstones_warn_threshold: 100000
 # partition_tombstones_fail_threshold: -1
 
-# Percent of the disk (or of so many bytes) that the node's files take; from the second on clients
-# may only read what it has a copy of.
+# The percentage of the disk, or of data_disk_usage_max_disk_size, that the node's files may use.
+# Above the fail threshold, writes for which this node is a replica are refused.
 # data_disk_usage_percentage_warn_threshold: -1
 # data_disk_usage_percentage_fail_threshold: -1
 # data_disk_usage_max_disk_size:
 
-# false: not allowed.
+# With false, the feature is refused. zero_ttl_on_twcs_warned adds a warning instead.
 # allow_filtering_enabled: true
 # user_timestamps_enabled: true
 # group_by_enabled: true
@@ -489,7 +500,7 @@ authorizer: AllowAllAuthorizer
 # zero_ttl_on_twcs_warned: false
 # non_partition_restricted_index_query_enabled: true
 
-# Options of tables and consistency levels.
+# Lists of table options and consistency levels that cause a warning or are refused.
 # table_properties_warned:
 # table_properties_disallowed:
 # read_consistency_levels_warned:
@@ -497,15 +508,15 @@ authorizer: AllowAllAuthorizer
 # write_consistency_levels_warned:
 # write_consistency_levels_disallowed:
 
-# ---- Not yet -------------------------------------------------------------------------------
+# ---- Accepted without effect ---------------------------------------------------------------
 
-# What these keys are for is still to be built: they have no effect, and the log says so.
+# These keys have no effect, and the log says so if you set them.
 
-# Between nodes over TLS.
+# Internode TLS uses storage_port.
 # ssl_storage_port: 7001
 
 # TCP keepalive is always on.
 # rpc_keepalive: true
 
-# Everything that has no time of its own.
+# Each kind of request has its own timeout, above.
 # request_timeout: 10s

@@ -1,4 +1,4 @@
-<!-- Tools log nothing; the file is here for launchers that look for it. -->
+<!-- The tools write no log. This file exists for launchers that look for it. -->
 <configuration>
   <root level="WARN"/>
 </configuration>

@@ -1,4 +1,4 @@
-<!-- The level of the root logger is read, where log4j-server.properties leaves it at INFO. -->
+<!-- Ilion reads the level of the root logger, if log4j-server.properties leaves it at INFO. -->
 <configuration>
   <appender name="SYSTEMLOG">
     <file>${cassandra.logdir}/system.log</file>

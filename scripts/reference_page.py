@@ -1,0 +1,36 @@
+"""What the generators of the manual's reference pages share."""
+import argparse
+import ast
+import pathlib
+import subprocess
+import sys
+from typing import Any
+
+from common import argument_parser
+
+ROOT = pathlib.Path(__file__).resolve().parents[1]
+
+
+def page_parser(description: str | None) -> argparse.ArgumentParser:
+    parser = argument_parser(description)
+    parser.add_argument('--check', action='store_true', help='only fail if the page is out of date')
+    return parser
+
+
+def read_rows(table: str, macros: list[str]) -> list[Any]:
+    """The rows of a .def file. The macros must turn each into a Python literal and a comma."""
+    rows = subprocess.run(['cpp', '-P', f'-I{ROOT}', *macros, str(ROOT / table)], check=True,
+                          stdout=subprocess.PIPE, text=True).stdout
+    return list(ast.literal_eval(f'[{rows}]'))
+
+
+def table(heads: list[str], rows: list[list[str]]) -> str:
+    lines = [heads, ['---'] * len(heads), *([cell.replace('|', '\\|') for cell in row] for row in rows)]
+    return ''.join(f'| {" | ".join(line)} |\n' for line in lines)
+
+
+def publish(page: str, text: str, check: bool) -> None:
+    if not check:
+        (ROOT / page).write_text(text)
+    elif (ROOT / page).read_text() != text:
+        sys.exit(f'{page} is out of date: run scripts/{pathlib.Path(sys.argv[0]).name}')
