@@ -244,11 +244,12 @@ vnodes: 8
 cassandra.yaml: {data_file_directories: ["/srv/it's $HOME"], endpoint_snitch: PropertyFileSnitch}
 END''')
     hosts[1].run('install -D -m 600 /srv/shared/key.pub /root/.ssh/authorized_keys')
+    hosts[0].run('mkdir -p /var/lib/ilion/commitlog; mount -t tmpfs -o mode=755 disk /var/lib/ilion/commitlog')
     create = 'ilion-cluster create shop --hosts 10.0.0.11,'
     assert 'known_hosts' in at.fail(create + '10.0.0.13')
     hosts[1].run('mkdir -p /var/lib/ilion/data; echo precious >/var/lib/ilion/data/MANIFEST')
     assert '/var/lib/ilion/data/MANIFEST' in at.fail(create + 'db2')
-    hosts[0].run('test ! -e /var/lib/ilion')
+    hosts[0].run('test ! -e /var/lib/ilion/cluster-id')
     hosts[1].run('grep precious /var/lib/ilion/data/MANIFEST; rm -r /var/lib/ilion; mv /etc/apt/sources.list /root')
     assert 'run the same command again' in at.fail(create + 'db2')
     hosts[1].run('mv /root/sources.list /etc/apt')
@@ -280,7 +281,7 @@ END''')
     at.run('ilion-cluster stop shop; ilion-cluster start shop')
     at.wait_for_ring(HEALTHY)
     assert list(states(at.run('ilion-cluster remove shop 10.0.0.11; ilion-cluster status shop'))) == ADDRESSES[1:]
-    assert hosts[0].run('find /srv/it* -type f') == ''
+    assert hosts[0].run('find /srv/it* /var/lib/ilion -type f') == ''
     at.run('ilion-cluster add shop --host 10.0.0.11')
     hosts[2].power_off()
     at.wait_for_ring(HEALTHY | {'10.0.0.13': 'DN'})

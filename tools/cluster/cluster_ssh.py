@@ -55,7 +55,8 @@ START = '''option=JVM_OPTS=-Dcassandra.replace_address_first_boot
 [ -z "$1" ] || printf '%s=%s\\n' "$option" "$1" >>/etc/default/ilion
 since=$(date +%s)
 systemctl reset-failed ilion 2>/dev/null || true
-systemctl --quiet enable --now ilion || { journalctl -u ilion --since "@$since" -n 15 -o cat --no-pager >&2; exit 1; }
+systemctl --quiet enable --now ilion || {
+    journalctl --sync; journalctl -u ilion --since "@$since" -n 15 -o cat --no-pager >&2; exit 1; }
 [ -z "$1" ] || sed -i "/^$option=/d" /etc/default/ilion'''
 # The claim goes last, so that an interrupted run can be repeated.
 ERASE = APT + '''claim=$1; shift
@@ -63,7 +64,9 @@ systemctl --quiet disable --now ilion 2>/dev/null || ! systemctl --quiet is-acti
 if dpkg-query -W ilion >/dev/null 2>&1; then apt purge ilion; fi
 rm -rf /etc/ilion /var/cache/ilion-cluster
 for directory; do
-    [ ! -d "$directory" ] || find -H "$directory" -mindepth 1 -maxdepth 1 ! -name lost+found ! -path "$claim" -exec rm -rf {} +
+    [ -d "$directory" ] || continue
+    find -H "$directory" ! -type d ! -path "$claim" ! -path '*/lost+found/*' -delete
+    find -H "$directory" -mindepth 1 -type d ! -name lost+found -delete 2>/dev/null || true  # mount points stay
 done
 rm "$claim"'''
 SSH_HINTS = {'Host key verification failed': 'Check the host key and add it to known_hosts, for example by running: ssh {}',
@@ -73,7 +76,7 @@ SSH_HINTS = {'Host key verification failed': 'Check the host key and add it to k
 def directories(settings: Any) -> list[str]:
     """Where a node with these settings stores data."""
     found = [DATA]
-    for value in [settings.get(key) for key in DIRECTORIES] if isinstance(settings, dict) else []:
+    for value in [settings.get(key, default) for key, default in DIRECTORIES.items()] if isinstance(settings, dict) else []:
         found += map(str, value if isinstance(value, list) else [value] if value else [])
     return found
 
