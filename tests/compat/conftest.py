@@ -42,7 +42,8 @@ seed_provider:
           - seeds: "127.0.0.1"
 """
 
-LONGEST = ['test_repair.py', 'test_ring.py', 'test_joins.py', 'test_old_data.py', 'test_healing.py', 'test_hints.py']
+LONGEST = ['test_dashboard.py', 'test_repair.py', 'test_ring.py', 'test_joins.py', 'test_old_data.py',
+           'test_healing.py', 'test_hints.py']
 
 
 def pytest_collection_modifyitems(items):
