@@ -86,7 +86,7 @@ static void check_members(gossip *g, int64_t now_us, gossip_output *out)
             !member_is_dead(m) && !member_has_tokens(m) && !member_is_coming(m, &change);
         if ((fat_client && silent > g->ring_delay_us) ||
             (member_is_dead(m) && silent > DEAD_STAYS_US))
-            members_forget(g, m, "it has been silent for too long", now_us, out);
+            members_forget(g, m, "it has been unreachable for too long", now_us, out);
     }
 }
 
@@ -381,6 +381,6 @@ int gossip_receive(gossip *g, const gossip_message *m, int64_t now_us, gossip_ou
     else if (m->verb == VERB_GOSSIP_ACK2)
         receive_nodes(g, &b, now_us, out);
     else
-        return err_set(err, ERR_PROTOCOL, "verb %u is none of gossip's", (unsigned)m->verb);
+        return err_set(err, ERR_PROTOCOL, "verb %u is not a gossip verb", (unsigned)m->verb);
     return 0;
 }

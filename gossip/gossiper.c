@@ -128,7 +128,7 @@ static void note_change(gossiper *g, const gossip_change *c)
         log_info(log, "Removing /%s from gossip: %s", c->address, c->text);
         break;
     case CHANGE_EXPELLED:
-        log_error(log, "This node was removed from the ring by another");
+        log_error(log, "Another node has removed this node from the ring");
         break;
     case CHANGE_COLLISION:
         log_error(log, "Address collision at /%s: %s", c->address, c->text);
@@ -395,7 +395,7 @@ static void log_asking(gossiper *g)
     arena_init(&a, 256);
     const char *asked = other_seeds(g, &a);
     if (*asked && !g->asking_logged)
-        log_info(g->env->log, "Asking the seeds who is there: %s", asked);
+        log_info(g->env->log, "Requesting the cluster's members from the seeds: %s", asked);
     g->asking_logged |= *asked != 0;
     arena_done(&a);
 }
@@ -461,7 +461,8 @@ int gossiper_recall(gossiper *g, bytes saved, err_info *err)
     must(!g->running && !g->shadowing);
     int r = gossip_recall(g->gossip, saved, err);
     if (r == 0)
-        log_info(g->env->log, "Known from before: %zu other nodes", gossip_size(g->gossip) - 1);
+        log_info(g->env->log, "Loaded %zu peers from the saved peer list",
+                 gossip_size(g->gossip) - 1);
     return r;
 }
 

@@ -91,7 +91,8 @@ static internode_verdict judge(const lane *l, const internode_hello *h, err_info
     int len = (int)h->address.n;
     const char *address = (const char *)h->address.p;
     if (!internode_agree(h->version_min, h->version_max)) {
-        err_set(why, ERR_REFUSED, "it speaks protocol versions %u to %u, this node %u to %u",
+        err_set(why, ERR_REFUSED,
+                "it supports protocol versions %u to %u; this node supports %u to %u",
                 h->version_min, h->version_max, INTERNODE_VERSION_MIN, INTERNODE_VERSION_MAX);
         return VERDICT_VERSION;
     }
@@ -101,7 +102,7 @@ static internode_verdict judge(const lane *l, const internode_hello *h, err_info
         return VERDICT_CLUSTER;
     }
     if (h->partitioner != m->partitioner) {
-        err_set(why, ERR_REFUSED, "/%.*s has another partitioner than this node's %s", len, address,
+        err_set(why, ERR_REFUSED, "/%.*s does not use this node's partitioner, %s", len, address,
                 partitioner_class(m->partitioner));
         return VERDICT_PARTITIONER;
     }
@@ -114,7 +115,8 @@ static internode_verdict judge(const lane *l, const internode_hello *h, err_info
         return VERDICT_ADDRESS;
     }
     if (h->purpose > PURPOSE_STREAM) {
-        err_set(why, ERR_REFUSED, "it wants something of kind %u", (unsigned)h->purpose);
+        err_set(why, ERR_REFUSED, "it requested the unknown connection type %u",
+                (unsigned)h->purpose);
         return VERDICT_PURPOSE;
     }
     return VERDICT_WELCOME;
@@ -286,7 +288,7 @@ static void put_reply(task *t, int result, err_info *err)
     stream *s = t->from->stream;
     internode_frame f = {.verb = t->frame.verb, .flags = FRAME_REPLY, .id = t->frame.id};
     if (result == 0 && t->reply.n > INTERNODE_BODY_MAX)
-        result = err_set(err, ERR_TOO_LARGE, "a reply of %zu bytes", t->reply.n);
+        result = err_set(err, ERR_TOO_LARGE, "the reply is too large (%zu bytes)", t->reply.n);
     if (result < 0) {
         if (!err->code)
             err_set(err, result, "%s", err_text(result));
@@ -320,7 +322,9 @@ static int co_fn pass_on(task *t, request *rq)
     int r = messaging_ask(t->from->lane->m, rq, &q, &reply);
     if (r == 0)
         buf_bytes(&t->reply, reply);
-    return r == ERR_OVERLOADED ? err_set(rq->err, ERR_REFUSED, "too much waits for /%s", t->to) : r;
+    return r == ERR_OVERLOADED
+               ? err_set(rq->err, ERR_REFUSED, "the send queue to /%s is full", t->to)
+               : r;
 }
 
 static int co_fn call_handler(task *t, err_info *err)
@@ -333,7 +337,7 @@ static int co_fn call_handler(task *t, err_info *err)
         return err_set(err, ERR_NOT_SUPPORTED, "verb %u is not supported yet by /%s", f->verb,
                        l->m->broadcast_address);
     if (f->verb == VERB_COUNTER_MUTATION && c->increments > INCREMENTS_MAX)
-        return err_set(err, ERR_OVERLOADED, "too many increments wait here");
+        return err_set(err, ERR_OVERLOADED, "too many counter updates are pending");
     int64_t now = env_mono_us(l->env);
     request rq = {
         .env = l->env,

@@ -22,7 +22,7 @@ int link_add_wait(peer_link *p, message_wait *w, err_info *err)
         slot = p->free_slots.p[--p->free_slots.n];
     } else {
         if (p->slots.n == SLOTS_MAX)
-            return err_set(err, ERR_OVERLOADED, "too many requests wait for /%s", p->address);
+            return err_set(err, ERR_OVERLOADED, "too many requests to /%s are pending", p->address);
         slot = (uint32_t)p->slots.n;
         vec_push(&p->slots, NULL);
     }
@@ -87,7 +87,7 @@ static void take_reply(peer_link *p, const internode_frame *f)
         return;
     }
     if (error_body_decode(f->body, &err, &err) < 0)
-        err_set(&err, ERR_SERVER, "/%s answered with a garbled error", p->address);
+        err_set(&err, ERR_SERVER, "/%s sent a malformed error response", p->address);
     settle(w, err.code, BYTES_NULL, &err);
 }
 
@@ -125,10 +125,10 @@ static int judge_answer(peer_link *p, const internode_answer *a, err_info *err)
         err_set(err, ERR_REFUSED, "/%s refuses this node: %.*s", p->address, (int)a->reason.n,
                 (const char *)a->reason.p);
     } else if (!bytes_eq_str(a->address, p->address)) {
-        err_set(err, ERR_REFUSED, "/%s answers as another node, /%.*s", p->address,
+        err_set(err, ERR_REFUSED, "/%s identifies itself as a different node, /%.*s", p->address,
                 (int)a->address.n, (const char *)a->address.p);
     } else if (!internode_agree(a->version, a->version)) {
-        err_set(err, ERR_REFUSED, "/%s chose protocol version %u, which is unknown here",
+        err_set(err, ERR_REFUSED, "/%s chose protocol version %u, which this node does not support",
                 p->address, a->version);
     } else {
         p->refusal_said = false;
@@ -172,7 +172,7 @@ static int co_fn secure(peer_link *p, int64_t deadline, err_info *err)
         return 0;
     int r = stream_secure(p->stream, m->tls.outgoing, TLS_CONNECT, deadline, err);
     if (r < 0 && !p->refusal_said)
-        log_warn(e->log, "Cannot speak to /%s: %s", p->address, err->text);
+        log_warn(e->log, "Cannot communicate with /%s: %s", p->address, err->text);
     if (r == ERR_IO)
         note_rejection(p, err->text);
     p->refusal_said |= r < 0;
@@ -330,9 +330,9 @@ static int check_room(peer_link *p, size_t unsent, size_t more, err_info *err)
 {
     size_t max = p->lane->m->queue_bytes;
     if (more > INTERNODE_BODY_MAX - INTERNODE_CONTEXT_MAX)
-        return err_set(err, ERR_TOO_LARGE, "a message of %zu bytes", more);
+        return err_set(err, ERR_TOO_LARGE, "the message is too large (%zu bytes)", more);
     if (unsent && unsent + more > max)
-        return err_set(err, ERR_OVERLOADED, "/%s does not take what is sent to it: %zu bytes wait",
+        return err_set(err, ERR_OVERLOADED, "the send queue to /%s is full (%zu bytes pending)",
                        p->address, unsent);
     return 0;
 }

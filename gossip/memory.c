@@ -42,5 +42,5 @@ int gossip_recall(gossip *g, bytes saved, err_info *err)
         recall(g, &b.nodes[i], arena_str(&a, b.nodes[i].address));
     arena_done(&a);
     g->shadowing = true; /* the first round asks them all who is there */
-    return r == 0 ? 0 : err_set(err, ERR_CORRUPT, "what was kept of the other nodes is garbled");
+    return r == 0 ? 0 : err_set(err, ERR_CORRUPT, "the saved peer list is corrupt");
 }

@@ -142,8 +142,7 @@ static void restarted(gossip *g, member *m, const gossip_node *n, int64_t now_us
                       gossip_output *out)
 {
     if (is_impostor(m, n)) {
-        member_collides(m, out,
-                        "another node, with another host id, uses the address of a live one");
+        member_collides(m, out, "a node with a different host id uses the address of a live node");
         return;
     }
     m->previous = is_other_host(m, n) ? (data_position){0} : member_position(m);

@@ -226,7 +226,7 @@ int token_from_cql(partitioner p, bytes value, arena *a, bytes *ret, err_info *e
     }
     if (p == PARTITIONER_RANDOM) {
         if (random_of_integer(a, value, ret) < 0)
-            return err_set(e, ERR_INVALID, "Invalid token: not from -1 to 2^127");
+            return err_set(e, ERR_INVALID, "Invalid token: must be between -1 and 2^127");
         return 0;
     }
     if (value.n != 8)

@@ -5,7 +5,7 @@
 int tls_new(env *e, const tls_options *o, tls **ret, err_info *err)
 {
     return e->ops->tls_new ? e->ops->tls_new(e, o, ret, err)
-                           : err_set(err, ERR_NOT_SUPPORTED, "There is no TLS here");
+                           : err_set(err, ERR_NOT_SUPPORTED, "TLS is not available");
 }
 
 tls *tls_free(tls *t)

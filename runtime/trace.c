@@ -122,6 +122,6 @@ void trace_tell(trace *t, env *e, const char *format, ...)
     if (t->kept < KEPT_MAX)
         trace_keep(t, e, activity);
     else if (had_room)
-        trace_keep(t, e, "More has happened than a trace keeps");
+        trace_keep(t, e, "The trace is full; further events are omitted");
     pthread_mutex_unlock(&t->lock);
 }

@@ -46,7 +46,7 @@ static int co_fn pull_from(node *n, const char *peer)
     arena_init(&a, 16 << 10);
     int r = coordinator_pull_schema(n->coordinator, REQUEST(n->home, &a, &err), peer);
     if (r < 0)
-        log_warn(n->home->log, "Cannot take over the schema of /%s: %s", peer, err.text);
+        log_warn(n->home->log, "Failed to pull the schema from /%s: %s", peer, err.text);
     arena_done(&a);
     return r;
 }
@@ -146,7 +146,7 @@ static void co_fn keep_peers(void *arg)
         if (r == 0)
             n->peers.kept = now;
         else
-            log_warn(n->home->log, "Cannot keep who is in the ring: %s", err.text);
+            log_warn(n->home->log, "Failed to save the peer list: %s", err.text);
     }
     n->peers.running = false;
 }
@@ -368,7 +368,7 @@ static int co_fn wait_for_seeds(node *n, err_info *err)
         if (r != ERR_TIMEOUT && r != ERR_NOT_FOUND && r != ERR_REFUSED)
             return r;
         if (may_start_alone(n, r, now_us - began_us)) {
-            log_warn(n->home->log, "%s; starting with what this node knows", err->text);
+            log_warn(n->home->log, "%s; starting with the saved peer list", err->text);
             return 0;
         }
         if (r == ERR_NOT_FOUND)

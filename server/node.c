@@ -373,7 +373,7 @@ static void co_fn retire(void *arg)
     node *n = arg;
     if (n->mode != NODE_NORMAL)
         return;
-    log_error(n->home->log, "Stopping gossip and clients; nodetool still answers");
+    log_error(n->home->log, "Stopping gossip and client listeners; the management port stays open");
     node_close_doors(n, DOORS_ALL);
     gossiper_stop(n->gossiper);
 }
@@ -390,7 +390,7 @@ static void on_failure(void *arg, failure_policy policy, const err_info *why)
     enum { EXIT_DISK = 100 };
     node *n = arg;
     if (policy == POLICY_DIE) {
-        log_error(n->home->log, "A disk has failed, and its policy is die: %s", why->text);
+        log_error(n->home->log, "A disk has failed and the failure policy is die: %s", why->text);
         _exit(EXIT_DISK);
     }
     if (!atomic_exchange(&n->retired, true)) {
@@ -444,7 +444,7 @@ void co_fn node_stop(node *n)
         log_error(n->home->log, "%s", err.text);
     audit_disable(&n->audit); /* last: requests that wait for its queue must not write unlogged */
     if (!ended) {             /* their coroutines still use the parts; the process ends with them */
-        log_warn(n->home->log, "Some connections did not end in time: their requests are given up");
+        log_warn(n->home->log, "Some connections did not close in time; abandoning their requests");
         return;
     }
     n->cql = cql_free(n->cql);

@@ -175,7 +175,7 @@ static int saved_tokens(node *n, bytes saved, arena *a, endpoint *ret, err_info 
     for (unsigned i = 0; list && i < count; i++)
         list[i] = rd_vbytes(&in);
     if (!list || in.bad)
-        return err_set(err, ERR_CORRUPT, "system.ilion_state: the saved tokens are garbled");
+        return err_set(err, ERR_CORRUPT, "system.ilion_state: the saved tokens are corrupt");
     if (count != n->config->num_tokens)
         return err_set(err, ERR_CONFIG, "Cannot change the number of tokens from %u to %lld", count,
                        (long long)n->config->num_tokens);

@@ -98,8 +98,7 @@ static void tell_left_out(const log_replay *p)
 {
     if (p->storage->o.archiving.restore_until != INT64_MAX || p->left_out)
         log_warn(p->storage->env->log,
-                 "restore_point_in_time is set, or was: %" PRIu64
-                 " mutations that are later were left out",
+                 "restore_point_in_time is or was set: %" PRIu64 " later mutations were skipped",
                  (uint64_t)p->left_out);
 }
 

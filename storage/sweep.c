@@ -41,8 +41,8 @@ static void sweep_file(const sweep *x, const char *path, const char *name)
     bool unnamed = n > tail && strcmp(name + n - tail, SSTABLE_UNNAMED) == 0;
     autofree char *own = xprintf("%.*s", (int)(unnamed ? n - tail : n), name);
     if (sstable_name_is_foreign(name))
-        log_warn(s->env->log,
-                 "%s is left alone: this node does not read SSTables of Apache Cassandra", path);
+        log_warn(s->env->log, "Ignoring %s: this node does not read SSTables of Apache Cassandra",
+                 path);
     if (!sstable_name_parse(own, &generation) || manifest_names(s, x->relative, generation))
         return;
     if (unnamed)

@@ -224,7 +224,7 @@ int co_fn storage_apply(storage *s, request *rq, const mutation *const *ms, size
     must_be(s, STORAGE_MAGIC);
     int r = way == WRITE_URGENT ? 0 : gate_admit(s, rq, ms, n);
     if (r == 0 && writers_are_refused(s))
-        r = err_set(rq->err, ERR_CLOSED, "the node was drained: it takes no more writes");
+        r = err_set(rq->err, ERR_CLOSED, "the node was drained and accepts no more writes");
     if (r < 0)
         return r;
     return way == WRITE_VOLATILE ? apply_volatile(s, rq, ms, n)

@@ -70,7 +70,7 @@ static bool has_zero_byte(bytes password)
 int co_fn password_make_hash(const request *rq, bytes password, unsigned cost, password_hash *ret)
 {
     if (has_zero_byte(password))
-        return err_set(rq->err, ERR_INVALID, "A password cannot have a zero byte in it");
+        return err_set(rq->err, ERR_INVALID, "A password cannot contain a zero byte");
     *ret = bcrypt(rq->env, password, NULL, cost);
     return *ret->text ? 0 : err_set(rq->err, ERR_SERVER, "libcrypt failed to hash the password");
 }

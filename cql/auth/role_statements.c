@@ -47,7 +47,8 @@ static int check_datacenters(exec *x, const ast_role *ast)
                         (int)name.n, name.p);
     }
     if (ast->access.n && e == 0 && !x->q->auth->params.datacenters)
-        exec_warn(x, "Roles may use every data center: no network_authorizer limits them");
+        exec_warn(x,
+                  "Roles can access every data center because no network_authorizer is configured");
     ring_unref(r);
     return e;
 }

@@ -382,8 +382,8 @@ static int check_pivot(compiler *c, const modify_plan *p)
         return 0;
     if (p->condition != IF_NONE)
         return err_set(c->rq.err, ERR_NOT_SUPPORTED,
-                       "Conditions on super columns of table %s are not supported, only on the "
-                       "columns in them, by their names column2 and value",
+                       "Conditions on the super columns of table %s are not supported; use column2 "
+                       "and value to refer to their subcolumns",
                        table_text(p->table, c->rq.arena));
     if (p->kind == AST_INSERT && !p->n_ops)
         return err_set(c->rq.err, ERR_INVALID,

@@ -80,8 +80,7 @@ static int check_function(ddl_step *s, const ast_create_function *ast)
                        "User-defined functions are disabled in cassandra.yaml - set "
                        "user_defined_functions_enabled=true to enable them");
     if (r == 0 && !bytes_eq_str(ast->language.name, "java"))
-        return err_set(s->rq->err, ERR_INVALID,
-                       "Functions are written in java; '%.*s' is not supported",
+        return err_set(s->rq->err, ERR_INVALID, "Only functions in java are supported, not '%.*s'",
                        (int)ast->language.name.n, ast->language.name.p);
     return r;
 }

@@ -73,8 +73,8 @@ static int set_table_number(ddl_step *s, const struct table_option *o, const ast
 static void warn_of_meaningless(ddl_step *s, const char *what)
 {
     size_t n = strlen(s->d->warning);
-    snprintf(s->d->warning + n, sizeof s->d->warning - n, "%s%s has no meaning here", n ? ", " : "",
-             what);
+    snprintf(s->d->warning + n, sizeof s->d->warning - n, "%s%s has no effect in Ilion",
+             n ? ", " : "", what);
 }
 
 /* A word, or a JSON object, as Cassandra 2.1 shows it. */

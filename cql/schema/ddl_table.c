@@ -291,7 +291,8 @@ static int check_id(ddl_step *s, const uuid *id)
     uuid_format(*id, text);
     if (schema_table_by_id(s->now->schema, id) || schema_sets_aside(s->now->schema, id))
         return err_set(s->rq->err, ERR_INVALID,
-                       "Table id %s is another table's: give another one, or none", text);
+                       "Table id %s belongs to another table; use a different id, or omit it",
+                       text);
     if (!reach->all && (table_history_get(reach->history, id).dropped_us ||
                         storage_was_dropped(coordinator_storage(s->d->q->c), id)))
         return err_set(s->rq->err, ERR_INVALID,

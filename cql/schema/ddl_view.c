@@ -244,7 +244,7 @@ static int constant(wanted_view *w, const restriction *r, unsigned i, bytes *ret
     exec x = {.q = w->s->d->q, .rq = *w->s->rq};
     if (!is_constant(r->values[i]))
         return err_set(w->s->rq->err, ERR_NOT_SUPPORTED,
-                       "The WHERE clause of a materialized view can only have constants, and "
+                       "The WHERE clause of a materialized view can only contain constants and "
                        "native functions of constants");
     int rc = term_value(r->values[i], &x, ret);
     return rc == 0 && !ret->p
@@ -333,7 +333,7 @@ static int view_options(wanted_view *w)
     w->draft.options = table_options_default;
     int r = table_properties(s, &w->ast->properties, &w->draft.options, &w->draft.id);
     if (r == 0 && w->ast->compact_storage)
-        return err_set(s->rq->err, ERR_SYNTAX, "COMPACT STORAGE is not for materialized views");
+        return err_set(s->rq->err, ERR_SYNTAX, "Materialized views cannot use COMPACT STORAGE");
     return r == 0 && w->draft.options.default_time_to_live_s
                ? refuse(s, "Cannot set default_time_to_live for a materialized view. Data in a "
                            "materialized view always expire at the same time than the "

@@ -130,9 +130,10 @@ static int decide_alter_table(ddl_step *s)
         r = err_set(s->rq->err, ERR_INVALID, "Table '%s.%s' doesn't exist", draft.keyspace,
                     draft.name);
     if (r == 0 && (t->view || ddl_views_of(s, t)))
-        r = err_set(s->rq->err, ERR_INVALID,
-                    "Table '%s.%s' has to do with materialized views: use CQL to change it",
-                    draft.keyspace, draft.name);
+        r = err_set(
+            s->rq->err, ERR_INVALID,
+            "Table '%s.%s' is a materialized view or the base table of one; use CQL to change it",
+            draft.keyspace, draft.name);
     if (r < 0)
         return r;
     draft.id = t->id;

@@ -105,7 +105,7 @@ node *body_literal(body_parser *p, bool negated)
     if (p->now.kind == T_NUMBER) {
         v = number_of(arena_str(p->arena, p->now.text), negated);
         if (!v.id)
-            return body_fail(p, "%s is no number, or out of range", body_word(p));
+            return body_fail(p, "%s is not a number, or is out of range", body_word(p));
     } else {
         utf16 s = unescape(p, p->now.text);
         if (p->now.kind == T_CHAR && s.n != 1)

@@ -60,7 +60,7 @@ value machine_give_up(machine *m, class_id exception, const char *why)
 
 static void end_call(machine *m, const char *why)
 {
-    fail(m, "the function was ended", why);
+    fail(m, "the function was terminated", why);
 }
 
 /* ---- limits ---- */

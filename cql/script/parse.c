@@ -355,7 +355,7 @@ static node *function_body(body_parser *p, const function_def *f)
     p->returns = java_type_of_cql(p->arena, f->returns);
     p->now.line = 1;
     if (strlen(f->body) > BODY_MAX)
-        return body_fail(p, "A body has at most 64 KiB");
+        return body_fail(p, "A function body may have at most 64 KiB");
     for (unsigned i = 0; i < f->as.n_args && !p->failed; i++) {
         const java_type *t = java_type_of_cql(p->arena, f->as.args[i]);
         declare(p, bytes_str(f->arg_names[i]),

@@ -129,7 +129,8 @@ static int literal_at(utf16 regex, size_t *i)
     return c && c < 0x80 && strchr("\\^$.|?*+()[{", c) ? -1 : c;
 }
 
-static const char regex_refusal[] = "split takes a text, not a regular expression";
+static const char regex_refusal[] =
+    "split supports only a literal separator, not a regular expression";
 
 const char *split_unsupported(utf16 regex)
 {

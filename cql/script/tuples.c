@@ -100,7 +100,7 @@ METHOD(run_new_tuple)
     if (!t)
         return machine_throw(m, C_ARGUMENT, "The function has no such argument");
     if (class_of_cql(t) != c->returns->id)
-        return machine_throw(m, C_STATE, "%.200s is no %s", type_cql_name(m->arena, t),
+        return machine_throw(m, C_STATE, "%.200s is not a %s", type_cql_name(m->arena, t),
                              java_classes[c->returns->id].name);
     return value_of_cql(m, t, BYTES_LIT("\xff\xff\xff\xff"));
 }

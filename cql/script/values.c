@@ -87,7 +87,7 @@ value value_of_cql(machine *m, const type *t, bytes v)
 
 static bytes mismatch(machine *m, const type *t, value v)
 {
-    machine_throw(m, C_INVALID_TYPE, "%s is no %.200s", java_classes[v.id].name,
+    machine_throw(m, C_INVALID_TYPE, "%s is not a %.200s", java_classes[v.id].name,
                   type_cql_name(m->arena, t));
     return BYTES_NULL;
 }

@@ -22,7 +22,7 @@ static int co_fn json_step(json *j, size_t size)
 static int json_malformed(json *j)
 {
     j->r.bad = true;
-    return err_set(j->err, ERR_INVALID, "malformed JSON with %zu bytes to go", rd_left(&j->r));
+    return err_set(j->err, ERR_INVALID, "malformed JSON %zu bytes before the end", rd_left(&j->r));
 }
 
 static int json_peek(json *j)

@@ -137,7 +137,7 @@ static int call_of(compiler *c, const ast_term *t, call *ret)
         return 0;
     int r = compile_type(c, t->type, &to);
     if (r == 0 && to->kind > TYPE_DURATION)
-        r = err_set(c->rq.err, ERR_SYNTAX, "A CAST makes values of native types; %s is none",
+        r = err_set(c->rq.err, ERR_SYNTAX, "CAST supports only native target types, not %s",
                     type_cql_name(c->rq.arena, to));
     ret->cast_to = r == 0 ? to->kind : TYPE_BLOB;
     return r;

@@ -255,8 +255,9 @@ static int one_relation(where *w, const ast_relation *rel, restrictions *ret)
 {
     compiler *c = w->c;
     if (rel->kind == AST_REL_CUSTOM_INDEX)
-        return err_set(c->rq.err, ERR_NOT_SUPPORTED,
-                       "No index takes expr(): name the column in a relation");
+        return err_set(
+            c->rq.err, ERR_NOT_SUPPORTED,
+            "Custom index expressions (expr()) are not supported; restrict the column instead");
     if (rel->op == AST_NE || rel->op == AST_IS_NOT)
         return err_set(c->rq.err, ERR_INVALID, "Unsupported \"%s\" relation: %s",
                        ast_operator_text(rel->op), ast_relation_text(rel, c->rq.arena));

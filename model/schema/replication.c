@@ -61,10 +61,10 @@ static int parse_topology(const options *o, replication *ret, err_info *e)
             continue;
         if (!strcmp(o->p[i].name, "replication_factor"))
             return err_set(e, ERR_CONFIG,
-                           "replication_factor is an option for simple strategies; "
-                           "give the data centres of NetworkTopologyStrategy by name");
+                           "replication_factor is an option of SimpleStrategy; for "
+                           "NetworkTopologyStrategy, list the data centers by name");
         if (ret->n_dcs == sizeof ret->dcs / sizeof *ret->dcs)
-            return err_set(e, ERR_CONFIG, "Too many data centres in the replication options");
+            return err_set(e, ERR_CONFIG, "Too many data centers in the replication options");
         int r = parse_factor(o->p[i].value, &ret->dcs[ret->n_dcs].factor, e);
         if (r < 0)
             return r;

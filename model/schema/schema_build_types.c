@@ -62,7 +62,7 @@ int build_read_type(void *arg, schema_row *r, err_info *e)
     if (r->bad)
         return row_corrupt_value(r, e);
     if (u->n != n_types)
-        return row_corrupt(r, e, "as many field names as types are needed");
+        return row_corrupt(r, e, "the numbers of field names and types differ");
     build_add_type(b, u);
     return 0;
 }

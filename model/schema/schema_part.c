@@ -171,5 +171,6 @@ int schema_check_change(const schema *s, const mutation *const *ms, size_t n, er
     int err = build_rows(&b);
     build_done(&b);
     schema_memory_unref(d);
-    return err < 0 ? err_set(e, ERR_INVALID, "This would not be readable: %s", why.text) : 0;
+    return err < 0 ? err_set(e, ERR_INVALID, "The resulting schema would be invalid: %s", why.text)
+                   : 0;
 }

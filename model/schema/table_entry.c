@@ -85,7 +85,7 @@ static int check_cell(const table *t, const cell *c, arena *a, err_info *err)
     if (!col)
         return 0;
     if (!cell_view_of(col, c, a, &v))
-        return err_set(err, ERR_CORRUPT, "column %s is no %s in the file", col->name,
+        return err_set(err, ERR_CORRUPT, "column %s is not a %s in the file", col->name,
                        type_cql_name(a, col->type));
     if (c->flags & CELL_COUNTER)
         return 0;
@@ -108,7 +108,7 @@ static int check_clustering(const table *t, bytes clustering, arena *a, err_info
     int n = clustering_decode(&t->clustering, clustering, a, parts);
     bool fewer = n >= 0 && (unsigned)n < t->n_clustering && !table_is_compact(t);
     if (n < 0 || fewer)
-        return err_set(err, ERR_CORRUPT, "a clustering is none of table %s", t->name);
+        return err_set(err, ERR_CORRUPT, "a clustering key does not match table %s", t->name);
     int r = 0;
     for (unsigned i = 0; i < t->n_clustering && r == 0; i++)
         r = check_value(&t->clustering_columns[i], t->clustering_columns[i].type, parts[i], err);
@@ -120,7 +120,7 @@ static int check_key(const table *t, bytes key, arena *a, err_info *err)
     bytes *parts = arena_array(a, bytes, t->n_partition + 1);
     parts[0] = key;
     if (t->n_partition > 1 && partition_key_split(key, t->n_partition, parts) < 0)
-        return err_set(err, ERR_CORRUPT, "a partition key is none of table %s", t->name);
+        return err_set(err, ERR_CORRUPT, "a partition key does not match table %s", t->name);
     int r = 0;
     for (unsigned i = 0; i < t->n_partition && r == 0; i++)
         r = check_value(&t->partition_columns[i], t->partition_columns[i].type, parts[i], err);

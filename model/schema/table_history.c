@@ -88,7 +88,7 @@ void table_history_encode(const table_history *h, buf *out)
 int table_history_decode(bytes in, table_history *h, err_info *e)
 {
     if (in.n % RECORD_BYTES)
-        return err_set(e, ERR_CORRUPT, "a record of the table history is cut short");
+        return err_set(e, ERR_CORRUPT, "a record of the table history is truncated");
     for (size_t at = 0; at < in.n; at += RECORD_BYTES) {
         uint64_t created = get_be64(in.p + at + 16), dropped = get_be64(in.p + at + 24);
         table_record r = {.created_us = (int64_t)created, .dropped_us = (int64_t)dropped};

@@ -391,7 +391,7 @@ int type_from_text(arena *a, const type *t, bytes text, bytes *ret_value, err_in
         break;
     }
     if (!sentences[t->kind])
-        return err_set(e, ERR_INVALID, "A value of type %s cannot be made from text",
+        return err_set(e, ERR_INVALID, "A value of type %s cannot be parsed from text",
                        type_cql_name(a, t));
     return from_text(a, t, text, ret_value) ? 0 : complain(e, sentences[t->kind], text);
 }

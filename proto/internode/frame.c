@@ -75,7 +75,7 @@ static int read_context(bytes in, internode_frame *ret, err_info *e)
             consistency_from_native(value.p[0], &ret->cl);
         in = bytes_of(value.p + value.n, in.n - 2 - value.n);
     }
-    return in.n ? err_set(e, ERR_CORRUPT, "a frame with a garbled context") : 0;
+    return in.n ? err_set(e, ERR_CORRUPT, "a frame with a malformed context") : 0;
 }
 
 /* ---- the whole ---- */

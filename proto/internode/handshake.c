@@ -39,19 +39,19 @@ static int read_greeting(bytes in, uint8_t kind, greeting *ret, size_t *ret_size
 {
     size_t known = in.n < sizeof magic ? in.n : sizeof magic;
     if (memcmp(in.p, magic, known) != 0 || (in.n > 4 && in.p[4] != kind))
-        return err_set(e, ERR_PROTOCOL, "this is not the protocol between nodes");
+        return err_set(e, ERR_PROTOCOL, "the data is not the internode protocol");
     *ret_size = INTERNODE_GREETING;
     if (in.n < INTERNODE_GREETING)
         return ERR_EOF;
     uint32_t n = get_be32(in.p + 8);
     if (n > INTERNODE_GREETING_MAX)
-        return err_set(e, ERR_PROTOCOL, "a greeting of %u bytes", n);
+        return err_set(e, ERR_PROTOCOL, "an oversized handshake of %u bytes", n);
     *ret_size += n;
     if (in.n < *ret_size)
         return ERR_EOF;
     *ret = (greeting){in.p[4], in.p[5], in.p[6], in.p[7], bytes_of(in.p + INTERNODE_GREETING, n)};
     if (greeting_crc(in.p, ret->body) != get_be32(in.p + 12))
-        return err_set(e, ERR_CORRUPT, "a greeting with a wrong checksum");
+        return err_set(e, ERR_CORRUPT, "a handshake with a wrong checksum");
     return 0;
 }
 
@@ -113,7 +113,7 @@ int internode_read_answer(bytes in, internode_answer *ret, size_t *ret_size, err
     a.generation = (int32_t)rd_be32(&rd);
     a.reason = rd_vbytes(&rd);
     if (rd.bad || !is_address(a.address))
-        return err_set(e, ERR_PROTOCOL, "a malformed answer to a hello");
+        return err_set(e, ERR_PROTOCOL, "a malformed handshake response");
     *ret = a;
     return 0;
 }

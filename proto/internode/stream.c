@@ -47,7 +47,7 @@ int stream_order_decode(bytes in, arena *a, stream_order *ret, err_info *e)
         return malformed(e, "stream order");
     key_range *ranges = arena_array(a, key_range, n);
     if (!take_ranges(&r, ranges, (uint32_t)n) || rd_left(&r))
-        return malformed(e, "ranges of a stream order");
+        return malformed(e, "ranges of a stream request");
     o.partitioner = (partitioner)p;
     o.max_bytes = (uint32_t)max;
     o.n_ranges = (uint32_t)n;

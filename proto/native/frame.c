@@ -88,7 +88,7 @@ int native_decompress(native_compression c, bytes *body, size_t max, arena *a, e
     if (c == NATIVE_SNAPPY)
         return snappy_inflate(*body, max, a, body, e);
     return err_set(e, ERR_PROTOCOL,
-                   "Compressed frame on a connection that agreed on no compression");
+                   "Received a compressed frame, but the connection did not negotiate compression");
 }
 
 size_t native_begin(buf *out, const native_header *h)

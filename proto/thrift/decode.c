@@ -15,7 +15,7 @@ void *decode_cut_off(thrift_decoder *d, const char *where)
 
 void *decode_too_large(thrift_decoder *d)
 {
-    err_set(d->err, ERR_PROTOCOL, "Thrift message that would need too much memory");
+    err_set(d->err, ERR_PROTOCOL, "Decoding the Thrift message would need too much memory");
     return NULL;
 }
 
@@ -34,7 +34,7 @@ void *decode_cut_bytes(thrift_decoder *d, const uint8_t *p, uint32_t n)
 
 void *decode_twice(thrift_decoder *d, const thrift_struct *st, unsigned field)
 {
-    err_set(d->err, ERR_PROTOCOL, "field '%s' of Thrift %s comes twice", st->fields[field].name,
+    err_set(d->err, ERR_PROTOCOL, "field '%s' of Thrift %s occurs twice", st->fields[field].name,
             st->name);
     return NULL;
 }

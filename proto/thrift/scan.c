@@ -153,9 +153,10 @@ static int next_framed(bytes in, size_t max_bytes, bytes *ret_message, size_t *r
     if (n > INT32_MAX)
         return err_set(e, ERR_PROTOCOL, "Thrift frame of negative length %d", (int32_t)n);
     if (n > max_bytes)
-        return err_set(e, ERR_TOO_LARGE,
-                       "Thrift frame of %u bytes, the most is %zu (thrift_framed_transport_size)",
-                       n, max_bytes);
+        return err_set(
+            e, ERR_TOO_LARGE,
+            "Thrift frame of %u bytes exceeds the maximum of %zu (thrift_framed_transport_size)", n,
+            max_bytes);
     if (in.n - 4 < n)
         return MORE;
     *ret_message = bytes_of(in.p + 4, n);

@@ -86,7 +86,8 @@ static int set_ciphers(SSL_CTX *c, const tls_options *o, logger *log, versions *
     buf_done(&three);
     return set ? 0
                : err_set(err, ERR_CONFIG,
-                         "%s: no such cipher suite in the accepted protocols, nor the others given",
+                         "%s: the accepted protocols support neither this cipher suite nor any "
+                         "other that is listed",
                          o->ciphers[0]);
 }
 
@@ -109,7 +110,7 @@ static int use_key(SSL_CTX *c, const tls_store *s, const char *path, logger *log
     if (!s->key && s->has_locked_key)
         return err_set(err, ERR_CONFIG, "%s: its key cannot be read; is the password right?", path);
     if (!own)
-        return err_set(err, ERR_CONFIG, "%s: there is no key with a certificate in it", path);
+        return err_set(err, ERR_CONFIG, "%s: it contains no key with a certificate", path);
     if (X509_cmp_current_time(X509_get0_notAfter(own)) < 0)
         log_warn(log, "The certificate in %s has expired: peers that verify it will not connect",
                  path);
@@ -178,7 +179,7 @@ static int trust_store(SSL_CTX *c, const tls_options *o, logger *log, err_info *
     }
     warn_of_untrusted(c, &s, o->truststore, log);
     if (sk_X509_num(trusted) == 0)
-        r = err_set(err, ERR_CONFIG, "%s: there is no certificate in it", o->truststore);
+        r = err_set(err, ERR_CONFIG, "%s: it contains no certificate", o->truststore);
     /* A certificate in there is trusted itself, whoever has signed it. */
     X509_VERIFY_PARAM_set_flags(SSL_CTX_get0_param(c), X509_V_FLAG_PARTIAL_CHAIN);
     SSL_CTX_set_verify(c, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, on_certificate);

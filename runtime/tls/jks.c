@@ -115,7 +115,7 @@ static const char *read_entries(jks *k)
     uint32_t magic = rd_be32(&k->r);
     k->version = rd_be32(&k->r);
     if (magic != MAGIC || k->version < 1 || k->version > 2)
-        return "it is no keystore of a known format";
+        return "it is not a keystore of a known format";
     const char *wrong = NULL;
     uint32_t entries = rd_be32(&k->r);
     for (uint32_t i = 0; i < entries && !wrong; i++)
@@ -133,15 +133,15 @@ const char *jks_read(bytes all, const char *password, tls_store *ret)
     uint8_t *wide = NULL;
     int n = 0;
     if (all.n < DIGEST)
-        return "its end is missing";
+        return "it is truncated";
     if (password && *password && !OPENSSL_utf82uni(password, -1, &wide, &n))
-        return "its password is no UTF-8";
+        return "its password is not valid UTF-8";
     bytes content = bytes_of(all.p, all.n - DIGEST);
     /* The two zero bytes at the end of `wide` are not the password's. */
     jks k = {
         .r = reader_of(content), .password = bytes_of(wide, n ? (size_t)n - 2 : 0), .store = ret};
     const char *wrong = n && !has_digest(&k, content, bytes_of(all.p + content.n, DIGEST))
-                            ? "its password is another, or it is damaged"
+                            ? "the password is wrong, or the file is damaged"
                             : read_entries(&k);
     OPENSSL_clear_free(wide, (size_t)n);
     return wrong;

@@ -115,7 +115,7 @@ static const char *read_parsed(PKCS12 *p, const char *password, tls_store *ret)
     if (!password || !*password)
         password = has_mac && PKCS12_verify_mac(p, NULL, 0) ? NULL : "";
     if (has_mac && !PKCS12_verify_mac(p, password, -1))
-        return "its password is another";
+        return "the password is wrong";
     if (!read_with_any_cipher(p, password, ret))
         return has_mac ? "it cannot be read" : "it cannot be read; is the password right?";
     trust_all_without_keys(ret);
@@ -127,7 +127,7 @@ const char *pkcs12_read(bytes all, const char *password, tls_store *ret)
 {
     const uint8_t *at = all.p;
     PKCS12 *p = d2i_PKCS12(NULL, &at, (long)all.n);
-    const char *wrong = p ? read_parsed(p, password, ret) : "it is no PKCS #12 file";
+    const char *wrong = p ? read_parsed(p, password, ret) : "it is not a PKCS #12 file";
     PKCS12_free(p);
     return wrong;
 }

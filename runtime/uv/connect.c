@@ -37,7 +37,7 @@ int uv_stream_connect(env *e, const char *address, uint16_t port, int64_t deadli
         return n;
     int fd = socket(a.ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
     if (fd < 0)
-        return err_set_errno(err, errno, "cannot make a socket for %s", address);
+        return err_set_errno(err, errno, "cannot create a socket for %s", address);
     if (connect(fd, (struct sockaddr *)&a, (socklen_t)n) < 0 && errno != EINPROGRESS) {
         int saved = errno;
         close(fd);

@@ -143,7 +143,7 @@ static int port_open(runtime *r, const char *address, uint16_t port, shared_port
         return n;
     int fd = socket(a.ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
     if (fd < 0)
-        return err_set_errno(err, errno, "cannot make a socket for %s", address);
+        return err_set_errno(err, errno, "cannot create a socket for %s", address);
     shared_port *p = port_find(r, address, port);
     if (bind_port(fd, &a, n, p != NULL) < 0) {
         int saved = errno;

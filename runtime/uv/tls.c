@@ -139,7 +139,8 @@ static void abandon(sock *s)
 static int wait_failed(sock *s, const tls_handshake *h, int r)
 {
     return err_set(h->err, r, "%s: %s", s->base.peer,
-                   r == ERR_EOF ? "closed without sending anything" : "no TLS handshake in time");
+                   r == ERR_EOF ? "closed without sending anything"
+                                : "the TLS handshake timed out");
 }
 
 static int co_fn shake_hands(sock *s, const tls_handshake *h)

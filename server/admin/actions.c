@@ -111,7 +111,7 @@ int co_fn admin_trace_probability(admin_request *q)
     double p = text ? strtod(text, &end) : -1;
     if (!text || end == text || *end || !(p >= 0 && p <= 1))
         return err_set(&q->err, ERR_INVALID,
-                       "Trace probability has to be a number from 0 to 1, not '%s'",
+                       "Trace probability must be a number from 0 to 1, not '%s'",
                        text ? text : "");
     setting_set(q->node, SETTING_TRACE_PROBABILITY, p);
     return 0;

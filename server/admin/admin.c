@@ -37,7 +37,8 @@ static void listen_at_loopback(admin *a)
     if (strcmp(c->listen_address, loopback) == 0 || sibling)
         return;
     if (listen_at(a, loopback, &a->listeners[1], &err) < 0)
-        log_warn(a->home->log, "%s; management is at %s only", err.text, c->listen_address);
+        log_warn(a->home->log, "%s; the management port listens on %s only", err.text,
+                 c->listen_address);
 }
 
 static void warn_if_exposed(const node *n, const char *address)

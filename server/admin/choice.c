@@ -43,7 +43,7 @@ static int choose_named(choice *c, const char *name)
         name = dot + 1;
     }
     if (!ks)
-        return err_set(&c->q->err, ERR_INVALID, "a table needs its keyspace");
+        return err_set(&c->q->err, ERR_INVALID, "parameter \"table\" requires \"keyspace\"");
     return choose_one(c, ks, name);
 }
 

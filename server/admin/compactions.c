@@ -131,7 +131,8 @@ int co_fn admin_rebuild_index(admin_request *q)
     unsigned n, named = 0;
     int r = request_tables(q, &tables, &n);
     if (r == 0 && (n != 1 || !request_param(q, "table")))
-        r = err_set(&q->err, ERR_INVALID, "parameters are keyspace and table, of one table");
+        r = err_set(&q->err, ERR_INVALID,
+                    "parameters \"keyspace\" and \"table\" must name one table");
     for (unsigned i = 0; i < q->n_params && r == 0; i++)
         if (strcmp(q->params[i].name, "index") == 0) {
             r = coordinator_rebuild_index(q->node->coordinator, rq, &tables[0].id,
@@ -149,7 +150,7 @@ int co_fn admin_compact_files(admin_request *q)
     for (unsigned i = 0; i < q->n_params; i++)
         paths[i] = q->params[i].value;
     if (q->n_params == 0)
-        return err_set(&q->err, ERR_INVALID, "no files are given");
+        return err_set(&q->err, ERR_INVALID, "no files were given");
     return storage_compact_files(q->node->storage, paths, q->n_params, &q->err);
 }
 
@@ -189,7 +190,7 @@ int co_fn admin_compaction_threshold(admin_request *q)
     if (r < 0)
         return r;
     if (n != 1)
-        return err_set(&q->err, ERR_INVALID, "thresholds are those of one table");
+        return err_set(&q->err, ERR_INVALID, "thresholds can be set for only one table at a time");
     storage_get_thresholds(q->node->storage, &tables[0].id, &min, &max);
     long least = min, most = max;
     r = request_number(q, "min", 2, INT32_MAX, &least);
@@ -217,7 +218,7 @@ static int stop_one(admin_request *q, const char *text)
 {
     uuid id;
     if (uuid_parse(bytes_str(text), &id) < 0 || !storage_stop_compaction(q->node->storage, &id))
-        return err_set(&q->err, ERR_NOT_FOUND, "No compaction with id %s runs", text);
+        return err_set(&q->err, ERR_NOT_FOUND, "No compaction with id %s is running", text);
     q->json = json_pack("{s:i}", "stopped", 1);
     return 0;
 }

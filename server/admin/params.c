@@ -27,7 +27,7 @@ static int add(admin_request *q, const char *name, bytes value)
     if (q->n_params == ADMIN_PARAMS_MAX)
         return err_set(&q->err, ERR_INVALID, "more than %d parameters", ADMIN_PARAMS_MAX);
     if (!request_is_text(value))
-        return err_set(&q->err, ERR_INVALID, "parameter \"%s\" is no text", name);
+        return err_set(&q->err, ERR_INVALID, "parameter \"%s\" is not valid text", name);
     q->params[q->n_params++] =
         (admin_param){arena_strdup(&q->arena, name), arena_str(&q->arena, value)};
     return 0;
@@ -144,8 +144,8 @@ int request_number(admin_request *q, const char *name, long least, long most, lo
         return 0;
     long v = strtol(text, &end, 10);
     if (*end || end == text || v < least || v > most)
-        return err_set(&q->err, ERR_INVALID, "%s has to be a number from %ld to %ld, not '%s'",
-                       name, least, most, text);
+        return err_set(&q->err, ERR_INVALID, "%s must be a number from %ld to %ld, not '%s'", name,
+                       least, most, text);
     *ret = v;
     return 0;
 }

@@ -46,7 +46,7 @@ static int order_param(admin_request *q, repair_order *ret)
             return 0;
         }
     return err_set(&q->err, ERR_INVALID,
-                   "parallelism is parallel, sequential or dc_parallel, not '%s'", name);
+                   "parallelism must be parallel, sequential or dc_parallel, not '%s'", name);
 }
 
 static int take_request(admin_request *q, repair_request *ret)
@@ -62,7 +62,7 @@ static int take_request(admin_request *q, repair_request *ret)
                             .pull = request_flag(q, "pull"),
                             .force = request_flag(q, "force")};
     if (!ret->keyspace)
-        return err_set(&q->err, ERR_INVALID, "a repair needs a keyspace");
+        return err_set(&q->err, ERR_INVALID, "a repair requires a keyspace");
     if (request_flag(q, "local")) {
         const char **dc = arena_array(&q->arena, const char *, 1);
         dc[0] = n->ring->endpoints[n->ring->local].dc;
@@ -161,10 +161,10 @@ int co_fn admin_cancel_repair(admin_request *q)
     const char *text = request_param(q, "id");
     uuid id;
     if (text && uuid_parse(bytes_str(text), &id) < 0)
-        return err_set(&q->err, ERR_INVALID, "'%s' is no id of a repair", text);
+        return err_set(&q->err, ERR_INVALID, "'%s' is not a repair id", text);
     unsigned n = repair_cancel(q->node->coordinator, text ? &id : NULL);
     if (text && !n)
-        return err_set(&q->err, ERR_NOT_FOUND, "No repair with id %s runs", text);
+        return err_set(&q->err, ERR_NOT_FOUND, "No repair with id %s is running", text);
     q->json = json_pack("{s:i}", "cancelled", (int)n);
     return 0;
 }

@@ -209,7 +209,8 @@ int request_key(const table *t, const char *text, arena *a, bytes *ret, err_info
         bool last = i + 1 == t->n_partition;
         size_t n = last ? strlen(text) : strcspn(text, ":");
         if (!last && !text[n])
-            return err_set(err, ERR_INVALID, "the key has %u parts, joined by ':'", t->n_partition);
+            return err_set(err, ERR_INVALID, "the key must have %u parts, joined by ':'",
+                           t->n_partition);
         int r = type_from_text(a, t->partition_columns[i].type, bytes_of(text, n), &parts[i], err);
         if (r < 0)
             return r;
@@ -217,7 +218,7 @@ int request_key(const table *t, const char *text, arena *a, bytes *ret, err_info
     }
     *ret = partition_key_join(a, parts, t->n_partition);
     if (ret->n == 0 || ret->n > PARTITION_KEY_MAX)
-        return err_set(err, ERR_INVALID, "a key has 1 to %d bytes", PARTITION_KEY_MAX);
+        return err_set(err, ERR_INVALID, "a key must have 1 to %d bytes", PARTITION_KEY_MAX);
     return 0;
 }
 
@@ -241,7 +242,8 @@ int co_fn admin_endpoints(admin_request *q)
     const char *ks = request_param(q, "keyspace"), *name = request_param(q, "table"),
                *text = request_param(q, "key");
     if (!ks || !name || !text)
-        return err_set(&q->err, ERR_INVALID, "parameters are keyspace, table and key");
+        return err_set(&q->err, ERR_INVALID,
+                       "parameters \"keyspace\", \"table\" and \"key\" are required");
     int r = view_init(&v, q, ks);
     if (r < 0)
         return r;

@@ -41,7 +41,8 @@ static int take_table(admin_request *q, wanted *w)
     if (!ks && !name)
         return 0;
     if (!ks || !name)
-        return err_set(&q->err, ERR_INVALID, "keyspace and table go together");
+        return err_set(&q->err, ERR_INVALID,
+                       "parameters \"keyspace\" and \"table\" must be given together");
     schema *s = coordinator_schema(q->node->coordinator, q->node->home);
     const table *t = schema_table(s, ks, name);
     int r = t ? 0 : schema_keyspace(s, ks) ? no_table(q, ks, name) : no_keyspace(q, ks);

@@ -97,9 +97,8 @@ int co_fn admin_timeout(admin_request *q)
     const char *type = request_param(q, "type");
     setting s = type ? setting_find_timeout(type) : SETTINGS_N;
     if (s == SETTINGS_N)
-        return err_set(
-            &q->err, ERR_INVALID,
-            "type has to be read, range, write, counterwrite, cascontention or truncate");
+        return err_set(&q->err, ERR_INVALID,
+                       "type must be read, range, write, counterwrite, cascontention or truncate");
     json_decref(q->json);
     q->json = json_pack("{s:s, s:I}", "type", type, "ms", (json_int_t)setting_get(q->node, s));
     return 0;
@@ -111,7 +110,7 @@ int co_fn admin_set_timeout(admin_request *q)
     if (r < 0)
         return r;
     if (!request_param(q, "ms"))
-        return err_set(&q->err, ERR_INVALID, "ms is missing");
+        return err_set(&q->err, ERR_INVALID, "parameter \"ms\" is missing");
     setting_param ms = {"ms", setting_find_timeout(request_param(q, "type")), 1, 86400000, 1};
     r = request_set_numbers(q, &ms, 1);
     return r < 0 ? r : admin_timeout(q);
@@ -125,7 +124,7 @@ int co_fn admin_log_level(admin_request *q)
     if (wanted && (!strcasecmp(wanted, "TRACE") || !strcasecmp(wanted, "ALL")))
         wanted = "DEBUG";
     if (wanted && setting_parse(SETTING_LOG_LEVEL, wanted, &level, &q->err) < 0)
-        return err_set(&q->err, ERR_INVALID, "level has to be DEBUG, INFO, WARN or ERROR, not '%s'",
+        return err_set(&q->err, ERR_INVALID, "level must be DEBUG, INFO, WARN or ERROR, not '%s'",
                        wanted);
     setting_set(q->node, SETTING_LOG_LEVEL, level);
     q->json = json_pack("{s:s}", "level", config_number_text("log_level", level, &q->arena));

@@ -111,7 +111,7 @@ static int check_names(admin_request *q, const schema *s)
     if (ks && !schema_keyspace(s, ks))
         return no_keyspace(q, ks);
     if (name && !ks)
-        return err_set(&q->err, ERR_INVALID, "a table needs its keyspace");
+        return err_set(&q->err, ERR_INVALID, "parameter \"table\" requires \"keyspace\"");
     if (name && !schema_table(s, ks, name))
         return no_table(q, ks, name);
     return 0;
@@ -169,7 +169,7 @@ int co_fn admin_histograms(admin_request *q)
 {
     const char *ks = request_param(q, "keyspace"), *name = request_param(q, "table");
     if (!ks || !name)
-        return err_set(&q->err, ERR_INVALID, "keyspace and table are needed");
+        return err_set(&q->err, ERR_INVALID, "parameters \"keyspace\" and \"table\" are required");
     schema *s = coordinator_schema(q->node->coordinator, q->node->home);
     int r = check_names(q, s);
     if (r == 0) {

@@ -57,7 +57,7 @@ int co_fn admin_view_builds(admin_request *q)
 {
     const char *ks = request_param(q, "keyspace"), *name = request_param(q, "view");
     if (!ks || !name)
-        return err_set(&q->err, ERR_INVALID, "parameters are keyspace and view");
+        return err_set(&q->err, ERR_INVALID, "parameters \"keyspace\" and \"view\" are required");
     schema *s = coordinator_schema(q->node->coordinator, q->node->home);
     const table *view = schema_table(s, ks, name);
     int r = view && view->view

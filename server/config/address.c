@@ -92,8 +92,8 @@ static const char *own_address(config *c, const config_host *h, const char *key)
         warn_of_loopback(c, key, NULL, ip);
         return arena_strdup(&c->mem, ip);
     }
-    config_warn(c, "%s is blank and this host's own name '%s' has no address; 127.0.0.1 is used",
-                key, name);
+    config_warn(c, "%s is blank and the host name '%s' does not resolve; using 127.0.0.1", key,
+                name);
     return "127.0.0.1";
 }
 
@@ -112,7 +112,7 @@ static int settle(config *c, const config_host *h, const char **address,
         *address = own_address(c, h, at.name);
         return 0;
     } else if (h->resolve(h->arg, *address, ip, sizeof ip) < 0) {
-        return config_fail(e, &at, "'%s' is not an address and no known host", *address);
+        return config_fail(e, &at, "'%s' is neither an IP address nor a known host name", *address);
     } else {
         warn_of_loopback(c, at.name, *address, ip);
     }

@@ -67,12 +67,12 @@ static int read_point_in_time(config *c, const properties *p, const char *path, 
     int64_t us;
     if (precision && in_precision(0, precision) < 0)
         return config_fail(e, &precision_at,
-                           "%s is none of MICROSECONDS, MILLISECONDS, SECONDS, NANOSECONDS",
+                           "%s is not one of MICROSECONDS, MILLISECONDS, SECONDS, NANOSECONDS",
                            precision);
     if (!text)
         return 0;
     if (!parse_time(text, &us))
-        return config_fail(e, &at, "%s is no time of the form yyyy:MM:dd HH:mm:ss (GMT)", text);
+        return config_fail(e, &at, "%s is not a time of the form yyyy:MM:dd HH:mm:ss (GMT)", text);
     c->restore_until_us = us;
     c->restore_until = in_precision(us, precision ? precision : "MICROSECONDS");
     return 0;
@@ -96,7 +96,7 @@ static int read_command(const properties *p, const char *path, const char *key, 
     config_where at;
     *ret = value_of(p, path, key, &at);
     if (*ret && !strstr(*ret, mark))
-        return config_fail(e, &at, "it must say %s, the file that is meant", mark);
+        return config_fail(e, &at, "it must contain %s, which stands for the file", mark);
     return 0;
 }
 
@@ -109,9 +109,11 @@ static int read_restoring(config *c, const properties *p, const char *path, err_
     if (r < 0)
         return r;
     if (command && !directories)
-        return config_fail(e, &at, "restore_directories must say where the segments are");
+        return config_fail(
+            e, &at, "restore_directories must list the directories of the archived segments");
     if (directories && !command)
-        return config_fail(e, &directories_at, "restore_command must say how they are copied");
+        return config_fail(e, &directories_at,
+                           "restore_command must give the command that copies the segments");
     if (directories)
         read_directories(c, directories);
     return 0;

@@ -40,7 +40,7 @@ static int check_commitlog_sync(config *c, err_info *e)
         if (windows[i].mode != c->commitlog_sync && config_is_set(c, windows[i].field) &&
             *windows[i].field != 0) {
             config_where at = config_origin(c, windows[i].field);
-            return config_fail(e, &at, "goes with commitlog_sync: %s, but that is %s",
+            return config_fail(e, &at, "requires commitlog_sync: %s, but that is %s",
                                modes[windows[i].mode], modes[c->commitlog_sync]);
         }
     if (!config_is_set(c, &c->commitlog_total_space_bytes) &&
@@ -105,8 +105,8 @@ static int check_ports(config *c, err_info *e)
                 continue;
             config_where at = config_origin(c, ports[i]), other = config_origin(c, ports[j]);
             if (!config_is_set(c, ports[i]))
-                return config_fail(e, &other, "%d is the %s, too", (int)*ports[i], at.name);
-            return config_fail(e, &at, "%d is the %s, too", (int)*ports[i], other.name);
+                return config_fail(e, &other, "%d is also the %s", (int)*ports[i], at.name);
+            return config_fail(e, &at, "%d is also the %s", (int)*ports[i], other.name);
         }
     return 0;
 }
@@ -139,7 +139,7 @@ static int check_levels(config *c, err_info *e)
                 l++;
             config_where at = config_origin(c, lists[i]);
             if (l == ARRAY_LEN(levels))
-                return config_fail(e, &at, "'%s' is no consistency level", lists[i]->p[k]);
+                return config_fail(e, &at, "'%s' is not a consistency level", lists[i]->p[k]);
         }
     return 0;
 }
@@ -151,7 +151,7 @@ static int check_authorizer(config *c, err_info *e)
                    strcmp(c->authenticator, "AllowAllAuthenticator")
                ? 0
                : config_fail(e, &at,
-                             "CassandraAuthorizer needs to know who asks: set authenticator to "
+                             "CassandraAuthorizer requires logins: set authenticator to "
                              "PasswordAuthenticator");
 }
 

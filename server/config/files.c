@@ -93,11 +93,11 @@ static int place_by_rackdc(config *c, err_info *e)
 /* Those ask the machine's cloud where it is; this node asks nobody but its files. */
 static int place_by_cloud(config *c, err_info *e)
 {
-    config_warn(c,
-                "%s asks a cloud's metadata service, which this node does not: data center and "
-                "rack are those of cassandra-rackdc.properties. Use GossipingPropertyFileSnitch, "
-                "which says so",
-                c->endpoint_snitch);
+    config_warn(
+        c,
+        "%s does not query the cloud's metadata service in Ilion: the data center and rack come "
+        "from cassandra-rackdc.properties. Use GossipingPropertyFileSnitch to make that explicit",
+        c->endpoint_snitch);
     return place_by_rackdc(c, e);
 }
 

@@ -331,7 +331,7 @@ int config_value_set_list(config *c, const config_key *k, const config_list *ite
                           const config_where *w, err_info *e)
 {
     if (k->type != T_LIST && k->type != T_CSV)
-        return config_fail(e, w, "a list stands where %s should be",
+        return config_fail(e, w, "found a list where %s was expected",
                            k->type <= T_REAL ? type_text(k->type) : "one value");
     *(config_list *)((char *)c + k->offset) = *items;
     return 0;
@@ -362,9 +362,9 @@ int config_value_set(config *c, const config_key *k, const char *bare, const cha
         set_csv(c, k, text);
         return 0;
     case T_LIST:
-        return config_fail(e, w, "'%s' stands where a list should be", text);
+        return config_fail(e, w, "found '%s' where a list was expected", text);
     case T_MAP:
-        return config_fail(e, w, "a map of keys should stand here");
+        return config_fail(e, w, "expected a map of keys");
     case T_REFUSED:
         return config_set_refused(c, k, text, w, e);
     default:

@@ -82,7 +82,7 @@ static int walk_maps(walk *w, const yaml_node_t *value, const char *prefix, cons
         if (map->type == YAML_MAPPING_NODE)
             r = walk_map(w, map, prefix, depth + 1);
         else if (!is_null(map))
-            r = config_fail(w->e, at, "a map of keys should stand here");
+            r = config_fail(w->e, at, "expected a map of keys");
     }
     return r;
 }
@@ -114,7 +114,7 @@ static int walk_list(walk *w, const config_key *k, const yaml_node_t *n, const c
     for (yaml_node_item_t *i = n->data.sequence.items.start; i < n->data.sequence.items.top; i++) {
         const yaml_node_t *item = yaml_document_get_node(w->doc, *i);
         if (!item || !is_text(item))
-            return config_fail(w->e, at, "the list holds something that is not a word");
+            return config_fail(w->e, at, "the list contains an item that is not a scalar");
         config_warn_of_curly_quotes(w->c, scalar(item), at);
         config_list_add(w->c, &items, arena_strdup(&w->c->mem, scalar(item)));
     }
@@ -127,8 +127,8 @@ static void warn_twice(walk *w, const config_key *k, const config_where *at)
 {
     const struct config_set *s = &w->c->state->row[config_key_index(k)];
     if (s->set)
-        config_warn(w->c, "%s:%d: %s sets again what %s in line %d has set; this one counts",
-                    at->file, at->line, at->name, s->given, s->line);
+        config_warn(w->c, "%s:%d: %s overrides %s in line %d", at->file, at->line, at->name,
+                    s->given, s->line);
 }
 
 static int walk_value(walk *w, const config_key *given, const yaml_node_t *value, config_where *at,
@@ -190,7 +190,7 @@ static int walk_value(walk *w, const config_key *given, const yaml_node_t *value
     if (k->type == T_MAP)
         return walk_maps(w, value, k->name, at, depth);
     if (value->type == YAML_MAPPING_NODE)
-        return config_fail(w->e, at, "a map stands where a value should be");
+        return config_fail(w->e, at, "found a map where a value was expected");
     if (value->type == YAML_SEQUENCE_NODE)
         return walk_list(w, k, value, at);
     if (!is_text(value))
@@ -228,7 +228,7 @@ static int walk_pair(walk *w, const yaml_node_t *key, const yaml_node_t *value, 
 {
     int line = line_of(key);
     if (!is_text(key))
-        return err_set(w->e, ERR_CONFIG, "%s:%d: a key should be a word", w->file, line);
+        return err_set(w->e, ERR_CONFIG, "%s:%d: a key must be a scalar", w->file, line);
     const char *name =
         arena_printf(&w->c->mem, "%s%s%.160s", prefix, *prefix ? "." : "", scalar(key));
     const config_key *k = config_key_find_nested(name);
@@ -250,7 +250,7 @@ static bool is_overruled(walk *w, const yaml_node_t *map, const yaml_node_pair_t
         const yaml_node_t *other = yaml_document_get_node(w->doc, q->key);
         if (!is_text(other) || strcmp(scalar(key), scalar(other)) != 0)
             continue;
-        config_warn(w->c, "%s:%d: %s stands in line %d, too; that one counts", w->file,
+        config_warn(w->c, "%s:%d: %s is also set in line %d, which takes precedence", w->file,
                     line_of(key), config_printable_name(w->c, scalar(key)), line_of(other));
         return true;
     }
@@ -292,7 +292,7 @@ static const char *find_cause(bytes text, size_t line)
 {
     static const struct {
         const char *what, *why;
-    } causes[] = {{"\t", "a tab; YAML is indented with blanks"},
+    } causes[] = {{"\t", "found a tab; indent YAML with spaces"},
                   {"```", "``` belongs to the web page, not to the file"}};
     for (const uint8_t *end; line && (end = memchr(text.p, '\n', text.n)); line--)
         text = bytes_of(end + 1, text.n - (size_t)(end + 1 - text.p));

@@ -38,7 +38,7 @@ static int read_level(admin_request *q, const char *param, consistency *level)
     const char *name = request_param(q, param);
     if (!name || consistency_from_name(name, level))
         return 0;
-    return err_set(&q->err, ERR_INVALID, "%s has to be a consistency level, not '%s'", param, name);
+    return err_set(&q->err, ERR_INVALID, "%s must be a consistency level, not '%s'", param, name);
 }
 
 static int read_paging(admin_request *q, query *o)
@@ -50,7 +50,7 @@ static int read_paging(admin_request *q, query *o)
     if (r == 0 && state &&
         type_from_text(&q->arena, type_native(TYPE_BLOB), bytes_str(state), &o->paging_state,
                        &q->err) < 0)
-        return err_set(&q->err, ERR_INVALID, "paging_state has to be that of the previous page");
+        return err_set(&q->err, ERR_INVALID, "paging_state must be that of the previous page");
     return r;
 }
 
@@ -70,7 +70,7 @@ static int read_query(admin_request *q, query *ret, cql_client *client)
     if (r == 0)
         r = read_level(q, "serial_consistency", &ret->serial_cl);
     if (r == 0 && !consistency_is_serial(ret->serial_cl))
-        r = err_set(&q->err, ERR_INVALID, "serial_consistency has to be SERIAL or LOCAL_SERIAL");
+        r = err_set(&q->err, ERR_INVALID, "serial_consistency must be SERIAL or LOCAL_SERIAL");
     return r < 0 ? r : read_paging(q, ret);
 }
 

@@ -156,7 +156,7 @@ bool bootstrap_is_needed(node *n)
     bool empty = ring_is_empty(n) && !replaces(n);
     if (!n->known && !empty && bootstrap_status(n) == ENDPOINT_NORMAL)
         log_info(n->home->log,
-                 "This node will not auto bootstrap because %s: it has no data yet of its ranges",
+                 "This node will not auto bootstrap because %s; it has no data for its ranges yet",
                  bootstrap_is_seed(n) ? "it is configured to be a seed node"
                                       : "auto_bootstrap is false");
     bool needed = bootstrap_status(n) != ENDPOINT_NORMAL && !empty;
@@ -249,7 +249,7 @@ static void co_fn recall_taken(node *n)
     if (r == 0 && taken.n)
         r = coordinator_recall_taken(n->coordinator, taken, &err);
     if (r < 0)
-        log_warn(n->home->log, "This node takes everything over again: %s", err.text);
+        log_warn(n->home->log, "This node streams all of its ranges again: %s", err.text);
     coordinator_keep_taken(n->coordinator, &(taken_keeper){keep_taken, n});
     arena_done(&a);
 }
@@ -270,11 +270,10 @@ int co_fn bootstrap_run(node *n, err_info *err)
     log_info(n->home->log, "JOINING: Starting to bootstrap...");
     r = n->restores ? coordinator_restore(n->coordinator, err) : take_turn(n, err);
     if (r == ERR_NOT_SUPPORTED && !replaces(n)) {
-        log_warn(
-            n->home->log,
-            "This node joins without the data of its ranges, for somebody is of a release that "
-            "cannot give them: %s, then run nodetool rebuild here",
-            err->text);
+        log_warn(n->home->log,
+                 "This node joins without the data of its ranges, because a node runs a release "
+                 "that cannot stream them: %s, then run nodetool rebuild on this node",
+                 err->text);
         r = set_unstreamed(n, BYTES_LIT("true"), err);
         return r < 0 ? r : enter_at_once(n, err);
     }
@@ -292,6 +291,7 @@ int co_fn bootstrap_run(node *n, err_info *err)
     state_put(n, "taken", BYTES_EMPTY, &(err_info){0});
     log_info(n->home->log, "Bootstrap completed!");
     if (!replaces(n) && !n->restores)
-        log_info(n->home->log, "The former owners of this node's ranges may run nodetool cleanup");
+        log_info(n->home->log,
+                 "You can now run nodetool cleanup on the former owners of this node's ranges");
     return 0;
 }

@@ -50,15 +50,17 @@ static void co_fn catch_up(void *arg)
         ring *now = gossiper_ring(n->gossiper);
         uint64_t until = now->change.began - (now->change.step == STEP_SPREADS);
         ring_unref(now);
-        log_info(n->home->log, "Taking over what this node has missed while the ring changed");
+        log_info(n->home->log, "Streaming the ranges that this node gained while it was down");
         r = repair_all(m, &err);
         if (r == 0)
             r = coordinator_learn_decisions(n->coordinator, &err);
         if (r == 0)
             m->caught_up = until;
         else
-            log_warn(n->home->log, "What this node has missed it has to ask for again: %s",
-                     err.text);
+            log_warn(
+                n->home->log,
+                "Failed to stream the ranges that this node gained while it was down; retrying: %s",
+                err.text);
         env_sleep_us(n->home, r < 0 ? AGAIN_US : 0);
     }
     m->catching_up = false;
@@ -77,5 +79,5 @@ int catching_up_check(membership *m, const transition *t, err_info *err)
         env_spawn(m->node->home, catch_up, m);
     }
     return err_set(err, ERR_BOOTSTRAPPING,
-                   "this node has yet to take over what it gained while it was away");
+                   "this node has not yet streamed the ranges that it gained while it was down");
 }

@@ -67,7 +67,7 @@ int leaving_check_in_ring(const node *n, err_info *err)
 static int co_fn change(node *n, node_mode meanwhile, const transition *t, err_info *err)
 {
     n->mode = meanwhile;
-    log_info(n->home->log, "%s: the ring changes",
+    log_info(n->home->log, "%s: the ring is changing",
              meanwhile == NODE_LEAVING ? "LEAVING" : "MOVING");
     int r = membership_change(n->membership, t, err);
     if (n->mode == meanwhile)
@@ -126,10 +126,10 @@ static void co_fn retreat(node *n)
     err_info err = {0};
     n->mode = NODE_LEAVING;
     if (batchlog_hand_over(n->coordinator, &err) < 0)
-        log_warn(n->home->log, "Logged batches stay on this node, which has left the ring: %s",
+        log_warn(n->home->log, "Logged batches remain on this node, which has left the ring: %s",
                  err.text);
     if (hints_hand_over(coordinator_hints(n->coordinator), &err) < 0)
-        log_warn(n->home->log, "Hints stay on this node, which has left the ring: %s", err.text);
+        log_warn(n->home->log, "Hints remain on this node, which has left the ring: %s", err.text);
     cluster_leave(n);
     cluster_silence(n);
     n->mode = NODE_DECOMMISSIONED;
@@ -198,7 +198,7 @@ const char *leaving_removal_status(node *n, arena *a)
     const char *progress = membership_progress(n->membership);
     const char *text =
         arena_printf(a, "RemovalStatus: Removing token (/%s). %s", e ? e->address : "?",
-                     *progress ? progress : "Another node leads it.");
+                     *progress ? progress : "Another node coordinates it.");
     ring_unref(r);
     return text;
 }
@@ -232,7 +232,7 @@ static int check_token(const node *n, transition *t, bytes token, arena *a, err_
         code = err_set(err, ERR_INVALID,
                        "This node has more than one token and cannot be moved thusly.");
     else if (token.n > TRANSITION_TOKEN_MAX || self->tokens[0].n > TRANSITION_TOKEN_MAX)
-        code = err_set(err, ERR_TOO_LARGE, "A token of more than %d bytes cannot move",
+        code = err_set(err, ERR_TOO_LARGE, "Cannot move to a token of more than %d bytes",
                        TRANSITION_TOKEN_MAX);
     for (unsigned i = 0; i < r->n_tokens && code == 0; i++)
         if (bytes_eq(r->tokens[i].token, token))

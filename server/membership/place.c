@@ -28,11 +28,10 @@ static int check_options(const node *n, err_info *err)
         return err_set(err, ERR_CONFIG,
                        "Cannot set both join_ring=false and attempt to replace a node");
     if (bootstrap_is_seed(n))
-        return err_set(
-            err, ERR_CONFIG,
-            "A seed takes over no data, so this node cannot replace %s: take its address "
-            "out of the seeds until it has joined",
-            replaced_address(c));
+        return err_set(err, ERR_CONFIG,
+                       "A seed does not bootstrap, so this node cannot replace %s: remove its "
+                       "address from the seeds until it has joined",
+                       replaced_address(c));
     return 0;
 }
 
@@ -46,8 +45,8 @@ static int check_replaced(const node *n, const endpoint *e, err_info *err)
         return err_set(err, ERR_INVALID, "Could not find tokens for /%s to replace", e->address);
     if (e->n_tokens != n->config->num_tokens)
         return err_set(err, ERR_CONFIG,
-                       "This node takes the tokens of /%s, which are %u: num_tokens must say so",
-                       e->address, e->n_tokens);
+                       "This node takes over the tokens of /%s; set num_tokens to %u", e->address,
+                       e->n_tokens);
     return 0;
 }
 
@@ -72,7 +71,7 @@ static int co_fn replace(node *n, const ring *r, err_info *err)
     if (code < 0)
         return code;
     n->replaces = found->host_id;
-    log_info(n->home->log, "This node will replace /%s and have its tokens", found->address);
+    log_info(n->home->log, "This node will replace /%s and take over its tokens", found->address);
     return take_tokens(n, found->tokens, found->n_tokens, err);
 }
 
@@ -162,7 +161,9 @@ static int co_fn allocate(node *n, unsigned copies, err_info *err)
     int code = state_get(n, "tokens_for", &a, &before, err);
     const bytes *tokens = code == 0 && !before.p ? allocation_choose(&x, &a) : NULL;
     if (tokens) { /* else keys are in their own order */
-        log_info(n->home->log, "Chose %u tokens for an even spread of %u copies", count, copies);
+        log_info(n->home->log,
+                 "Chose %u tokens to balance ownership for a replication factor of %u", count,
+                 copies);
         code = take_tokens(n, tokens, count, err);
     }
     if (tokens && code == 0)
@@ -229,7 +230,7 @@ int co_fn place_confirm(node *n, err_info *err)
     unsigned copies = copies_of(n, c->allocate_tokens_keyspace);
     return copies ? allocate(n, copies, err)
                   : err_set(err, ERR_CONFIG,
-                            "allocate_tokens_for_keyspace: there is no keyspace %s with copies in "
-                            "data center %s",
+                            "allocate_tokens_for_keyspace: there is no keyspace %s with replicas "
+                            "in data center %s",
                             c->allocate_tokens_keyspace, c->dc);
 }

@@ -23,8 +23,7 @@ static int check_order(native_connection *c, bool open, bool whole)
 {
     if (open && (c->last_whole || whole))
         return err_set(&c->refused, ERR_PROTOCOL,
-                       "A message goes beyond the self-contained frame that it began in, or is "
-                       "interrupted by one");
+                       "A message crosses the boundary of a self-contained frame");
     c->last_whole = whole;
     return 0;
 }

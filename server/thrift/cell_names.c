@@ -61,8 +61,7 @@ static int check_cell(const column_view *v, const cell_name *n, err_info *e)
                        "correspond to a defined CQL3 column",
                        table, (int)column.n, (const char *)column.p);
     if (n->column && !n->element.p && type_is_multicell(n->column->type))
-        return err_set(e, ERR_INVALID,
-                       "%s is a collection: the name of a cell ends with its element",
+        return err_set(e, ERR_INVALID, "%s is a collection: the cell name must end with an element",
                        n->column->name);
     return 0;
 }
@@ -74,7 +73,7 @@ int cell_check_name(const column_view *v, bytes name, bool bound, err_info *e)
     if (!cell_name_split(v, name, &n))
         return err_set(e, ERR_INVALID, "%s %u", n.name.why, n.name.n);
     if (n.name.end && !bound)
-        return err_set(e, ERR_INVALID, "A column name cannot end in the mark of a bound");
+        return err_set(e, ERR_INVALID, "A column name cannot have a nonzero end-of-component byte");
     for (unsigned i = 0; i < n.n_clustering && !n.is_static && r == 0; i++)
         r = type_validate(v->table->clustering.types[i], n.name.parts[i], e);
     if (r == 0 && !bound)

@@ -67,14 +67,15 @@ static int check_kind(const table *t, const table_draft *d, err_info *e)
     if ((t->flags ^ d->flags) & TABLE_SUPER)
         return err_set(e, ERR_CONFIG, "types do not match.");
     if (table_is_counter(t) != is_counter(d))
-        return err_set(e, ERR_CONFIG,
-                       "A column family of counters cannot become another, nor another one of "
-                       "counters");
+        return err_set(
+            e, ERR_CONFIG,
+            "Cannot convert between a counter column family and a non-counter column family");
     if ((t->flags ^ d->flags) & TABLE_COMPOUND)
         return err_set(e, ERR_CONFIG, "comparators do not match or are not compatible.");
     if (is_counter(d) && !declares_the_same(t, d))
-        return err_set(e, ERR_NOT_SUPPORTED,
-                       "Counters can be declared or forgotten only when a column family is made");
+        return err_set(
+            e, ERR_NOT_SUPPORTED,
+            "Declared counter columns cannot be changed after the column family is created");
     return has_same_order(t, d)
                ? 0
                : err_set(e, ERR_CONFIG, "comparators do not match or are not compatible.");

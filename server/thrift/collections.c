@@ -5,7 +5,7 @@ int collection_take(const type *t, bytes sent, arena *a, bytes *ret, err_info *e
     *ret = sent;
     if (!type_is_collection(t) || !sent.n || elements_lengthen(a, t, sent, ret) == 0)
         return 0;
-    return err_set(e, ERR_INVALID, "%s: the value is no collection with lengths of 16 bits",
+    return err_set(e, ERR_INVALID, "%s: the value is not a collection with 16-bit lengths",
                    type_cql_name(a, t));
 }
 

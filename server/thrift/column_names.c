@@ -24,7 +24,7 @@ int column_view_of(const table *t, arena *a, buf *scratch, column_view *ret, err
     column_shape shape = shape_of(t);
     if (!can_be_seen(t, shape))
         return err_set(e, ERR_INVALID,
-                       "Thrift calls cannot see the rows of table %s.%s, use CQL statements",
+                       "Table %s.%s is not accessible through Thrift calls; use CQL statements",
                        t->keyspace, t->name);
     *ret = (column_view){.table = t, .shape = shape, .arena = a, .scratch = scratch};
     ret->composite = shape == SHAPE_CELLS ||
@@ -81,7 +81,7 @@ static int check_composite(const column_view *v, bytes name, bool bound, err_inf
     if (!split_name(v, BYTES_NULL, name, &s))
         return err_set(e, ERR_INVALID, "%s %u", s.why, s.n);
     if (s.end && !bound)
-        return err_set(e, ERR_INVALID, "A column name cannot end in the mark of a bound");
+        return err_set(e, ERR_INVALID, "A column name cannot have a nonzero end-of-component byte");
     for (unsigned i = 0; i < s.n; i++) {
         int r = type_validate(v->table->clustering.types[i], s.parts[i], e);
         if (r < 0)

@@ -79,8 +79,9 @@ static int next_message(task *t, thrift_transport *transport, bytes in, bytes *r
     if (r >= 0 || transport->framed)
         return r;
     const char *why = arena_strdup(&t->arena, t->err.text);
-    return err_set(&t->err, r, "%s; a call has at most %zu bytes (thrift_framed_transport_size)",
-                   why, transport->max_bytes);
+    return err_set(&t->err, r,
+                   "%s; a call may have at most %zu bytes (thrift_framed_transport_size)", why,
+                   transport->max_bytes);
 }
 
 /* An unframed call tells no length: it is charged as it arrives, with room for its copy. */

@@ -23,8 +23,9 @@ static int co_fn inflate_all(request *rq, z_stream *z, size_t max, buf *out)
     if (r < 0)
         return r;
     if (out->n > max)
-        return err_set(rq->err, ERR_INVALID, "The query has more than %zu bytes when inflated",
-                       max);
+        return err_set(
+            rq->err, ERR_INVALID,
+            "The query has more than %zu bytes when inflated (thrift_framed_transport_size)", max);
     return state == Z_STREAM_END ? 0
                                  : err_set(rq->err, ERR_INVALID, "Error deflating query string.");
 }

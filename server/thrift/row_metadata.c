@@ -29,8 +29,8 @@ static int refuse_index(const taking *w)
     return w->super ? err_set(w->err, ERR_CONFIG,
                               "Secondary indexes are not supported on super column families")
                     : err_set(w->err, ERR_NOT_SUPPORTED,
-                              "Columns with composite names can have an index only from the "
-                              "beginning");
+                              "Columns with composite names can be indexed only when the column "
+                              "family is created");
 }
 
 static int take_one(taking *w, const thrift_column_def *c, option *ret)
@@ -46,7 +46,8 @@ static int take_one(taking *w, const thrift_column_def *c, option *ret)
         return r;
     bool counts = t->kind == TYPE_COUNTER, others_count = w->others->kind == TYPE_COUNTER;
     if (w->super ? counts && !others_count : counts != others_count)
-        return err_set(w->err, ERR_CONFIG, "Columns of a row are counters all or none");
+        return err_set(w->err, ERR_CONFIG,
+                       "Cannot mix counter and non-counter columns in a column family");
     w->mixed |= !type_equal(t, w->others);
     *ret = (option){key_of(c->name, w->arena), type_class_name(w->arena, t)};
     return 0;

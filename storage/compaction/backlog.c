@@ -56,9 +56,8 @@ void backlog_weigh(storage *s)
     }
     int pause = s->compactor->off ? 0 : pause_for(most);
     if (gate_slow_down(s, pause) == 0 && pause > 0)
-        log_warn(
-            s->env->log,
-            "Compactions cannot keep up: %u SSTables of %s wait for them, and writes are slowed "
-            "down until there are fewer",
-            most, worst->directory);
+        log_warn(s->env->log,
+                 "Compaction cannot keep up: %u SSTables of %s are pending, and writes are "
+                 "throttled until the backlog shrinks",
+                 most, worst->directory);
 }

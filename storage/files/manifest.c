@@ -137,16 +137,16 @@ static int corrupt(const manifest *m, uint64_t at, const char *what, err_info *e
 static int manifest_parse(manifest *m, bytes file, err_info *err)
 {
     if (file.n < HEADER || memcmp(file.p, "ILMF", 4) != 0)
-        return corrupt(m, 0, "this is no manifest", err);
+        return corrupt(m, 0, "this is not a manifest", err);
     uint32_t version = get_be32(file.p + 4);
     if (version != FORMAT)
-        return err_set(err, ERR_CORRUPT, "%s has format %u, by its offset 4; this version knows %d",
+        return err_set(err, ERR_CORRUPT, "%s has format %u (at offset 4); this version supports %d",
                        m->path, version, FORMAT);
     bytes body;
     for (uint64_t at = HEADER; at < file.n; at += RECORD + body.n) {
         if (manifest_record_at(file, at, &body)) {
             if (!manifest_state_apply(&m->now, body))
-                return corrupt(m, at, "an edit that this version does not know", err);
+                return corrupt(m, at, "an edit that this version does not support", err);
             continue;
         }
         uint64_t next = manifest_find_record(file, at);

@@ -61,7 +61,8 @@ int unopened_add(storage *s, storage_table *t, manifest_file f, const err_info *
             *err = *why;
         return why->code;
     }
-    log_error(s->env->log, "Starting without an SSTable, reads of its table fail here: %s",
+    log_error(s->env->log,
+              "Starting without an SSTable; reads of its table will fail on this node: %s",
               why->text);
     unopened_remember(t, (unopened_file){.file = f, .code = why->code, .why = xstrdup(why->text)});
     return 0;
@@ -186,7 +187,7 @@ static int put_aside(storage *s, storage_table *t, uint64_t generation, err_info
     if (r < 0)
         return r;
     sstable_unlink(s->env, path);
-    log_warn(s->env->log, "%s cannot be opened and is no part of its table any more", path);
+    log_warn(s->env->log, "%s cannot be opened and was removed from its table", path);
     return 0;
 }
 

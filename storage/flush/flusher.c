@@ -110,7 +110,8 @@ static void co_fn flush_one(storage *s, storage_table *t, bool for_memory)
     of->retry_pause_s = pause_s < RETRY_MAX_S ? pause_s : RETRY_MAX_S;
     of->retry_at = now + of->retry_pause_s * 1000000;
     log_task(s->env->log, "flush", LOG_ERROR,
-             "A flush failed and is tried again in %" PRId64 " s: %s", of->retry_pause_s, err.text);
+             "A flush failed and will be retried in %" PRId64 " s: %s", of->retry_pause_s,
+             err.text);
     f->why = err;
 }
 

@@ -56,7 +56,7 @@ static int co_fn wait_for_memory(storage *s, const request *rq, const mutation *
         if (r < 0)
             break;
         if (env_mono_us(e) >= deadline)
-            r = err_set(rq->err, ERR_OVERLOADED, "memtables are full and are not flushed in time");
+            r = err_set(rq->err, ERR_OVERLOADED, "memtables are full and flushing cannot keep up");
         else
             gate_wait_for_space(g);
     }

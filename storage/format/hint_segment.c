@@ -36,7 +36,7 @@ int hint_check_header(bytes file, uint64_t segment, uint32_t *ret_format, err_in
     *ret_format = format;
     return format == HINT_FORMAT
                ? 0
-               : err_set(err, ERR_CORRUPT, "it has format %u; this version knows %d", format,
+               : err_set(err, ERR_CORRUPT, "it has format %u; this version supports %d", format,
                          HINT_FORMAT);
 }
 

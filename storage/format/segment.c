@@ -118,12 +118,12 @@ int segment_open(segment_reader *s, bytes file, uint64_t id, err_info *e)
     s->finished = true; /* unless: */
     if (version != SEGMENT_FORMAT && version != SEGMENT_FORMAT_REUSED)
         return err_set(e, ERR_CORRUPT,
-                       "it has format %u, %s than %d, which this version knows: the one that "
-                       "wrote it can drain it",
+                       "it has format %u, %s than the supported format %d; drain the node with the "
+                       "version that wrote it",
                        version, version > SEGMENT_FORMAT ? "newer" : "older", SEGMENT_FORMAT);
     if (own_id != id)
         return err_set(e, ERR_CORRUPT,
-                       "it says (at offset 8) that it is segment %llu: the file was renamed",
+                       "its header (at offset 8) names segment %llu: the file was renamed",
                        (unsigned long long)own_id);
     s->finished = false;
     s->reused = version == SEGMENT_FORMAT_REUSED;
@@ -143,7 +143,7 @@ int segment_next(segment_reader *s, record *ret, err_info *e)
     s->synced = get_be32(s->file.p + at + 4);
     if (s->gap && s->synced > s->gap)
         return err_set(e, ERR_CORRUPT,
-                       "the record at offset %llu is damaged, though it was durable",
+                       "the record at offset %llu is damaged, although it had been synced",
                        (unsigned long long)s->gap);
     s->at += RECORD_HEADER + size;
     s->end = s->at;

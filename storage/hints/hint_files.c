@@ -48,7 +48,7 @@ static bool is_ours(hint_store *s, file *f, uint64_t segment)
     err_info why;
     if (file_pread(f, header, sizeof header, 0, NULL) == 0 &&
         hint_check_header(bytes_of(header, sizeof header), segment, &format, &why) < 0 && format)
-        log_error(s->env->log, "%s is left alone: %s", file_path(f), why.text);
+        log_error(s->env->log, "Ignoring %s: %s", file_path(f), why.text);
     return !format || format == HINT_FORMAT;
 }
 

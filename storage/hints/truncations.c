@@ -44,8 +44,7 @@ static void read_lines(hint_store *s, const char *path, bytes text)
         const uint8_t *end = memchr(text.p, '\n', text.n);
         size_t n = end ? (size_t)(end - text.p) : text.n;
         if (!truncation_read(s, bytes_of(text.p, n)))
-            log_error(s->env->log,
-                      "%s is damaged: rows may come back that were truncated while hints waited",
+            log_error(s->env->log, "%s is damaged: pending hints may bring back truncated rows",
                       path);
         n += end != NULL;
         text = bytes_of(text.p + n, text.n - n);

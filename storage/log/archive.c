@@ -171,7 +171,7 @@ static void run_archiver(void *arg)
         pause_s = pause_s == 0 ? 1 : pause_s * 2 < RETRY_MAX_S ? pause_s * 2 : RETRY_MAX_S;
         log_error(s->env->log,
                   "Archiving CommitLog-%" PRIu64
-                  ".log failed; it is kept and tried again in %" PRId64 " s: %s",
+                  ".log failed; the segment is kept and will be retried in %" PRId64 " s: %s",
                   segment, pause_s, err.text);
         co_signal(s->env, &a->idle);
         background_sleep(s, env_mono_us(s->env) + pause_s * 1000000);
@@ -220,8 +220,8 @@ void archive_finish(storage *s)
         if (co_wait(s->env, &s->archive->idle, env_mono_us(s->env) + PATIENCE_US) == 0)
             continue;
         log_warn(s->env->log,
-                 "archive_command has not ended for %d s; it is not waited for, and %" PRIu64
-                 " commit log segments are left to be archived",
+                 "archive_command has been running for %d s; no longer waiting for it, and %" PRIu64
+                 " commit log segments remain to be archived",
                  PATIENCE_US / 1000000, left);
         return;
     }
@@ -269,7 +269,7 @@ static int restore_one(storage *s, const char *dir, uint64_t id, err_info *err)
     const substitute subs[] = {{"%from", from}, {"%to", to}};
     err_info why = {0};
     if (env_exists(s->env, to)) {
-        log_info(s->env->log, "%s is not restored: the commit log has it", from);
+        log_info(s->env->log, "Not restoring %s: it is already in the commit log", from);
         return 0;
     }
     int r = run_command(s, s->o.archiving.restore_command, subs, 2, &why);

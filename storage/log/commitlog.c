@@ -78,7 +78,7 @@ int commitlog_begin(commitlog *l, const request *rq, logged_write *w)
     int refusing = atomic_load_explicit(&l->refusing, memory_order_relaxed);
     if (__builtin_expect(refusing, 0))
         return err_set(rq->err, refusing,
-                       "writes are refused since the commit log failed (commit_failure_policy)");
+                       "writes are refused because the commit log failed (commit_failure_policy)");
     if (__builtin_expect(s->full, 0) && !w->urgent)
         return err_set(rq->err, ERR_NO_SPACE, "no space left in %s: writes are refused", l->o.dir);
     return 0;

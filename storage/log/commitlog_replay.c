@@ -40,8 +40,8 @@ static int replay_compare_ids(const void *a, const void *b)
 static int in_file(const char *path, int r, const err_info *why, err_info *err)
 {
     return err_set(err, r,
-                   "commit log segment %s: %s; restore the file or, to lose what it holds, move it "
-                   "away and start again",
+                   "commit log segment %s: %s; restore the file, or move it away and restart to "
+                   "discard its writes",
                    path, why->text);
 }
 
@@ -272,7 +272,7 @@ static void replay_segment(lane *l)
     else if (l->reader.cut)
         log_warn(p->env->log,
                  "Commit log segment %s: %" PRIu64 " bytes from offset %" PRIu64
-                 " on were never synced and are left out",
+                 " on were never synced and are skipped",
                  l->path, l->reader.cut, l->reader.gap);
     p->ret->cut += l->reader.cut;
     free(l->path);

@@ -137,7 +137,7 @@ static void log_stream_wait_for_space(void *arg)
             regain_space(s);
     }
     if (!s->full)
-        log_info(s->env->log, "Commit log: there is space again, writes are taken");
+        log_info(s->env->log, "Commit log: space is available again; accepting writes");
     s->waits_for_space = false;
     atomic_fetch_sub(&s->log->full, 1);
     log_stream_left(s);

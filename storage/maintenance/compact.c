@@ -117,7 +117,8 @@ static int check_paths(storage *s, const path_list *l, err_info *err)
         while (t && !has_any(s, t, &one))
             t = table_next(s, t);
         if (!t)
-            return err_set(err, ERR_NOT_FOUND, "%s is no SSTable of a table here", l->paths[i]);
+            return err_set(err, ERR_NOT_FOUND, "%s is not an SSTable of a table on this node",
+                           l->paths[i]);
     }
     return 0;
 }

@@ -264,7 +264,7 @@ static int import_publish(load_job *x, err_info *err)
     flush_lock(s, t);
     x->named = !t->dropped;
     publish_name_directory(s, t); /* a flush that failed meanwhile may have forgotten it */
-    int r = t->dropped ? err_set(err, ERR_INVALID, "the table was dropped meanwhile")
+    int r = t->dropped ? err_set(err, ERR_INVALID, "the table was dropped during the operation")
                        : publish_files(s, t, &c, err);
     flush_unlock(s, t);
     flusher_wake(s); /* it may have passed the table over meanwhile */
@@ -307,7 +307,7 @@ static int take_all(load_job *x, imported *ret, err_info *err)
     ret->files = x->n;
     if (!x->options->directory)
         run_job(x, do_empty, NULL);
-    log_info(s->env->log, "%u SSTables of %s are part of %s now", x->n, x->from, x->to);
+    log_info(s->env->log, "Imported %u SSTables from %s into %s", x->n, x->from, x->to);
     compactor_kick(s, x->table);
     return 0;
 }
@@ -386,8 +386,8 @@ unsigned storage_found(storage *s, arena *a, const uuid **ret)
         const storage_table *t = table_in(s, directory);
         if (!t)
             log_warn(s->env->log,
-                     "%s/%s has SSTables, but is no table of this node: they are left alone. To "
-                     "load them into one: nodetool import <keyspace> <table> <directory>",
+                     "Ignoring the SSTables in %s/%s, which is not a table of this node. To load "
+                     "them, run: nodetool import <keyspace> <table> <directory>",
                      s->o.data_dir, directory);
         else if (!(storage_restored(s, &t->id) & RESTORED_FOLDER))
             found[n++] = t->id;

@@ -44,7 +44,7 @@ static int intake_run(intake *x, void (*job)(void *arg), err_info *err)
 
 static int garbled(intake *x)
 {
-    return err_set(&x->err, ERR_CORRUPT, "a page of rows that makes no sense");
+    return err_set(&x->err, ERR_CORRUPT, "received a malformed page of rows");
 }
 
 /* False: they do not ascend. */

@@ -76,9 +76,9 @@ static int verify_begin_partition(verification *v, bytes prefix, err_info *err)
 {
     arena_reset(&v->key_room);
     if (!is_of_partitioner(v->partitioner, prefix, &v->prefix, &v->key_room, &v->key))
-        return wrong(v, "a partition key has a token that this partitioner does not give it", err);
+        return wrong(v, "a partition's token does not match its key under this partitioner", err);
     if (!sstable_may_contain(v->file, prefix))
-        return wrong(v, "the bloom filter does not know a partition", err);
+        return wrong(v, "a partition is missing from the bloom filter", err);
     return 0;
 }
 
@@ -171,7 +171,7 @@ static int check_statistics(verification *v, err_info *err)
     buf_done(&encoded);
     const char *what = r == 0 ? first_difference(sstable_get_stats(v->file), &found) : NULL;
     if (what)
-        r = err_set(err, ERR_CORRUPT, "%s: its statistics (%s) are not those of its rows",
+        r = err_set(err, ERR_CORRUPT, "%s: its statistics (%s) do not match its rows",
                     sstable_path(v->file), what);
     return r;
 }

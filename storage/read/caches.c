@@ -85,7 +85,7 @@ static void co_fn save(storage *s, cache_kind kind)
     if (x.keys.n)
         env_offload(s->env, POOL_IO, write_keys, &x);
     if (x.result < 0)
-        log_warn(s->env->log, "The %s is not saved: %s", NAMES[kind], x.err.text);
+        log_warn(s->env->log, "Failed to save the %s: %s", NAMES[kind], x.err.text);
     buf_done(&x.keys);
 }
 
@@ -126,7 +126,7 @@ static int parse_keys(loading *l, const char *path, bytes content)
     reader r = reader_of(content);
     bytes magic = rd_take(&r, sizeof MAGIC);
     if (r.bad || memcmp(magic.p, MAGIC, sizeof MAGIC) != 0 || rd_be32(&r) != FORMAT)
-        return not_ours(l, path, "is no saved cache that this version knows");
+        return not_ours(l, path, "is not a saved cache that this version supports");
     uint8_t kind = rd_u8(&r), whose = rd_u8(&r);
     uint32_t check = rd_be32(&r);
     if (r.bad || check != check_of(kind, whose, bytes_of(r.p, rd_left(&r))))
@@ -197,10 +197,10 @@ static void co_fn caches_load(storage *s, cache_kind kind)
     env_offload(s->env, POOL_IO, caches_read_keys, &l);
     unsigned warmed = l.result == 0 ? warm_all(&l) : 0;
     if (l.result == 0)
-        log_info(s->env->log, "%s: %u of %zu saved partitions are cached again", NAMES[kind],
-                 warmed, l.keys.n);
+        log_info(s->env->log, "%s: reloaded %u of %zu saved partitions", NAMES[kind], warmed,
+                 l.keys.n);
     else if (l.result != ERR_NOT_FOUND)
-        log_warn(s->env->log, "The %s begins empty: %s", NAMES[kind], l.err.text);
+        log_warn(s->env->log, "Starting with an empty %s: %s", NAMES[kind], l.err.text);
     vec_done(&l.keys);
     arena_done(&l.arena);
 }

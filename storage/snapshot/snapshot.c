@@ -41,11 +41,10 @@ int snapshot_check_tag(const char *tag, err_info *err)
 {
     size_t n = strlen(tag);
     if (n == 0 || n > TAG_MAX || tag[0] == '.' || strchr(tag, '/') || snapshot_is_unfinished(tag))
-        return err_set(
-            err, ERR_INVALID,
-            "\"%s\" is no name for a snapshot: 1 to %d bytes without '/', with no '.' in "
-            "front and no \".tmp\" at the end",
-            tag, TAG_MAX);
+        return err_set(err, ERR_INVALID,
+                       "\"%s\" is not a valid snapshot name: use 1 to %d bytes without '/', a "
+                       "leading '.' or a trailing \".tmp\"",
+                       tag, TAG_MAX);
     return 0;
 }
 

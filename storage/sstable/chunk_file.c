@@ -176,14 +176,14 @@ static int read_footer(bytes b, uint64_t file_size, footer *ret, err_info *err)
     rd_be16(&r);
     uint64_t at = file_size - FOOTER;
     if (rd_be32(&r) != hash_crc32(0, bytes_of(b.p, 28)) || ret->format == 0)
-        return err_set(err, ERR_CORRUPT, "the footer at offset %llu fails its check",
+        return err_set(err, ERR_CORRUPT, "the footer at offset %llu has a wrong checksum",
                        (unsigned long long)at);
     if (ret->format > FORMAT)
         return err_set(err, ERR_CORRUPT,
-                       "chunks of format %u, newer than %d, which this version knows", ret->format,
+                       "the chunks have format %u; this version supports up to %d", ret->format,
                        FORMAT);
     if (ret->kind < COMPRESSION_LZ4 || ret->kind > COMPRESSION_ZSTD || ret->index_at > at)
-        return err_set(err, ERR_CORRUPT, "the footer at offset %llu makes no sense",
+        return err_set(err, ERR_CORRUPT, "the footer at offset %llu is malformed",
                        (unsigned long long)at);
     return 0;
 }
@@ -203,7 +203,7 @@ static int chunk_file_read_index(chunk_file *c, const footer *f, bytes index, er
     c->at[f->n] = at;
     c->stored_at[f->n] = stored_at;
     if (r.bad || r.p != r.end || at != f->size || stored_at != f->index_at)
-        return err_set(err, ERR_CORRUPT, "the index at offset %llu makes no sense",
+        return err_set(err, ERR_CORRUPT, "the index at offset %llu is malformed",
                        (unsigned long long)f->index_at);
     return 0;
 }
@@ -211,7 +211,7 @@ static int chunk_file_read_index(chunk_file *c, const footer *f, bytes index, er
 static chunk_file *chunk_file_new(const footer *f, bytes index, err_info *err)
 {
     if (hash_crc32(0, index) != f->index_check || f->n > index.n / 2) {
-        err_set(err, ERR_CORRUPT, "the index at offset %llu fails its check",
+        err_set(err, ERR_CORRUPT, "the index at offset %llu has a wrong checksum",
                 (unsigned long long)f->index_at);
         return NULL;
     }
@@ -322,7 +322,8 @@ static int decode_chunk(const chunk_file *c, uint32_t i, uint8_t *stored, uint8_
     else if (good)
         good = decompress(c->kind, stored, n, to, length);
     return good ? 0
-                : err_set(err, ERR_CORRUPT, "the chunk at offset %llu (%zu bytes) fails its check",
+                : err_set(err, ERR_CORRUPT,
+                          "the chunk at offset %llu (%zu bytes) has a wrong checksum",
                           (unsigned long long)at, n);
 }
 
@@ -373,7 +374,7 @@ int chunk_file_read(const chunk_file *c, chunk_span at, void *p, err_info *err)
     size_t n = at.n;
     uint8_t *to = p;
     if (offset > chunk_file_size(c) || n > chunk_file_size(c) - offset)
-        return err_set(err, ERR_CORRUPT, "what is asked for lies behind the last chunk");
+        return err_set(err, ERR_CORRUPT, "the requested offset is beyond the last chunk");
     for (uint32_t i = n ? first_chunk(c, at) : 0; n > 0; i++) {
         uint64_t left = c->at[i + 1] - offset;
         size_t part = left < n ? left : n;

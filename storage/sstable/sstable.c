@@ -128,11 +128,11 @@ int sstable_failure(sstable *t, uint64_t offset, const err_info *why, err_info *
             log_error(t->env->log, "%s cannot be read: %s", t->path, why->text);
         return err_set(err, ERR_IO, "%s: %s", t->path, why->text);
     }
-    return err_set(err, ERR_CORRUPT,
-                   "%s is corrupt in the block at offset %" PRIu64
-                   ": %s; restore the file from a snapshot, or have sstablescrub put it aside and "
-                   "repair the table",
-                   t->path, offset, why->text);
+    return err_set(
+        err, ERR_CORRUPT,
+        "%s is corrupt in the block at offset %" PRIu64
+        ": %s; restore the file from a snapshot, or run sstablescrub and repair the table",
+        t->path, offset, why->text);
 }
 
 /* ---- the index ---- */
@@ -141,8 +141,7 @@ static int bad_meta(const sstable *t, const sstable_index *x, const char *what, 
 {
     return err_set(err, ERR_CORRUPT,
                    "%s: its %s cannot be read (at offset %" PRIu64
-                   "); restore the file from a snapshot, or have sstablescrub put it aside and "
-                   "repair the table",
+                   "); restore the file from a snapshot, or run sstablescrub and repair the table",
                    t->path, what, x->content.opening_at);
 }
 

@@ -82,10 +82,11 @@ int sstable_damage_met(sstable *t, const sstable_content *c, uint32_t number, co
     arena_done(&a);
     sstable_set_suspect(t, true);
     if (fresh)
-        log_error(t->env->log,
-                  "%s is corrupt between offsets %" PRIu64 " and %" PRIu64
-                  " (%s): reads of these keys fail here, the rest of the file is used on",
-                  t->path, d.from, d.to, why->text);
+        log_error(
+            t->env->log,
+            "%s is corrupt between offsets %" PRIu64 " and %" PRIu64
+            " (%s): reads of these keys fail on this node; the rest of the file remains in use",
+            t->path, d.from, d.to, why->text);
     return err_set(err, ERR_CORRUPT,
                    "%s is corrupt between offsets %" PRIu64 " and %" PRIu64
                    ": %s; scrub the table and repair it, or restore the file from a snapshot",

@@ -447,7 +447,7 @@ int sstable_stats_decode(bytes encoded, arena *a, sstable_stats *ret, err_info *
     reader r = reader_of(encoded);
     uint64_t format = rd_vint(&r);
     if (!r.bad && format > STATS_FORMAT)
-        return err_set(err, ERR_CORRUPT, "format %llu is newer than %d, which this version knows",
+        return err_set(err, ERR_CORRUPT, "format %llu is newer than the supported format %d",
                        (unsigned long long)format, STATS_FORMAT);
     memset(ret, 0, sizeof *ret);
     ret->min_timestamp = rd_svint(&r);

@@ -35,8 +35,7 @@ static int step(table_cursor *c, err_info *err)
     bytes rest = rd_take(&r, own), value = rd_take(&r, n);
     c->valid = !r.bad && shared <= c->key.n;
     if (!c->valid)
-        return err_set(err, ERR_CORRUPT,
-                       "the table's block at offset %llu has an entry that makes no sense",
+        return err_set(err, ERR_CORRUPT, "the table's block at offset %llu has a malformed entry",
                        (unsigned long long)table_block_offset(c->table, c->number));
     c->key.n = shared;
     buf_bytes(&c->key, rest);

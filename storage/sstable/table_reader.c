@@ -81,7 +81,7 @@ static int read_block(const table_input *in, chunk_span at, bool kept, block **r
     int r = read_input(in, at, b->entries, err);
     const uint8_t *kind = b->entries + n;
     if (r == 0 && !in->checked && get_le32(kind + 1) != table_check(bytes_of(b->entries, n + 1)))
-        r = bad_block(at.offset, "fails its check", err);
+        r = bad_block(at.offset, "has a wrong checksum", err);
     if (r < 0) {
         block_unref(b);
         return r;
@@ -93,7 +93,7 @@ static int read_block(const table_input *in, chunk_span at, bool kept, block **r
         b = NULL;
     }
     *ret = b;
-    return b ? 0 : bad_block(at.offset, "makes no sense", err);
+    return b ? 0 : bad_block(at.offset, "is malformed", err);
 }
 
 /* ---- the index ---- */
@@ -130,7 +130,7 @@ static int take_index(table_reader *t, const block *b, uint64_t offset, err_info
     good = good && r.p == r.end && t->offsets[n] <= offset;
     number_index_init(&t->index, heads, good ? n : 0);
     t->tails_at[n] = (uint32_t)t->tails.n;
-    return good ? 0 : bad_block(offset, "is no index", err);
+    return good ? 0 : bad_block(offset, "is not an index", err);
 }
 
 static int read_index(table_reader *t, err_info *err)
@@ -148,7 +148,7 @@ static int read_index(table_reader *t, err_info *err)
     rd_vint(&f);
     uint64_t offset = rd_vint(&f), n = rd_vint(&f);
     if (f.bad || memcmp(footer + TABLE_FOOTER - TABLE_MAGIC.n, TABLE_MAGIC.p, TABLE_MAGIC.n) != 0)
-        return err_set(err, ERR_CORRUPT, "the table's footer at offset %llu makes no sense",
+        return err_set(err, ERR_CORRUPT, "the table's footer at offset %llu is malformed",
                        (unsigned long long)at);
     if (offset > at || n > at - offset || at - offset - n < TABLE_TRAILER)
         return err_set(err, ERR_CORRUPT, "the table's index lies outside the file");

@@ -56,7 +56,7 @@ def test_a_command_that_hangs_does_not_hold_up_the_end(make_node):
     make_table(node)
     write(node, range(10))
     assert node.stop() == 0
-    assert 'archive_command has not ended for 10 s' in node.log()
+    assert 'archive_command has been running for 10 s' in node.log()
     left = [p.name for p in pathlib.Path(node.dir, 'commitlog').glob('CommitLog-*.log')]
     assert left and not any(backup.iterdir())
     flag.touch()
@@ -91,7 +91,7 @@ def test_copies_bring_a_node_back(make_node):
     until = time.strftime('%Y:%m:%d %H:%M:%S', time.gmtime(middle + 50))
     set_archiving(node, restore + f'restore_point_in_time={until}\n')
     assert keys(node) == 200
-    assert '100 mutations that are later were left out' in node.log()
+    assert '100 later mutations were skipped' in node.log()
     write(node, range(300, 310), timestamp=int((middle + 200) * 1000000))
     node.kill()
     node.start()  # what was written after the restore is not left out
@@ -125,7 +125,7 @@ def test_what_is_wrong_is_said(make_node):
     path.write_text('# comment\nrestore_point_in_time=soon\n')
     node.launch()
     assert node.process.wait(10) == 1
-    assert f'{path}:2: restore_point_in_time: soon is no time of the form' in node.log()
+    assert f'{path}:2: restore_point_in_time: soon is not a time of the form' in node.log()
     path.write_text('restore_command=cp %from %to\nrestore_directories=/no/such/directory\n')
     node.launch()
     assert node.process.wait(10) == 1

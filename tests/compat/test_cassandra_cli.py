@@ -73,7 +73,7 @@ def test_several_datacenters(run, options):
         describe keyspace {name};""", err=''.join(
         f"WARNING: No node is in data center '{dc}', so its replicas are unavailable. "
         "The data centers of this cluster are: 'datacenter1'\n" for dc in ('DC1', 'DC2'))
-        + 'Notice: tables made in CQL 3 are left out here; cqlsh describes them.\n' * 2)
+        + 'Notice: CQL 3 tables are omitted; use cqlsh to describe them.\n' * 2)
     assert "with placement_strategy = 'NetworkTopologyStrategy'\n" \
         '  and strategy_options = {DC1 : 2, DC2 : 2}\n' in out
     assert '    Options: [DC1:2, DC2:2]\n' in out
@@ -82,7 +82,7 @@ def test_several_datacenters(run, options):
 def test_replication_factor(run):
     name = f'cli_{next(names)}'
     out = run(f'create keyspace {name} with replication_factor = 3; use {name}; describe;',
-              err='Notice: tables made in CQL 3 are left out here; cqlsh describes them.\n')
+              err='Notice: CQL 3 tables are omitted; use cqlsh to describe them.\n')
     assert 'locator.SimpleStrategy\n' in out and 'Options: [replication_factor:3]\n' in out
 
 
@@ -91,8 +91,8 @@ def test_former_attributes(run, ks):
             with comparator = BytesType
             and keys_cached = 10000
             and memtable_operations = 0.29;""", '-k', ks,
-        err='Notice: keys_cached has no effect any more.\n'
-            'Notice: memtable_operations has no effect any more.\n')
+        err='Notice: keys_cached no longer has any effect.\n'
+            'Notice: memtable_operations no longer has any effect.\n')
 
 
 # ---- rows ----
@@ -151,14 +151,14 @@ def test_assumptions_last(run, ks, home):
 
 
 def test_text_where_bytes_are_expected(run, ks):
-    notice = "Notice: '{}' is not hexadecimal, it is taken as text. `assume` tells its type.\n"
+    notice = "Notice: '{}' is not hexadecimal and is treated as text. Use `assume` to set its type.\n"
     out = run("create column family cf33; set cf33['a']['1'] = 1; get cf33[a];", '-k', ks,
               err=''.join(notice.format(c) for c in 'a11a'))
     assert out == 'Value inserted.\n=> (name=31, value=31, timestamp=T)\nReturned 1 results.\n'
 
 
 def test_schema_makes_itself_again(run, ks):
-    notice = 'Notice: tables made in CQL 3 are left out here; cqlsh describes them.\n'
+    notice = 'Notice: CQL 3 tables are omitted; use cqlsh to describe them.\n'
     run("""create column family T with comparator = 'CompositeType(UTF8Type,Int32Type)'
         and comment = 'it\\'s' and gc_grace = 5 and read_repair_chance = 0.25
         and compaction_strategy = LeveledCompactionStrategy

@@ -123,7 +123,7 @@ def test_some_files(node, session, table):
     assert now[b] == now[c] not in path.values() and (now[a], now[d]) == (path[a], path[d])
     assert 'token' in refused(node, 'compact', '-st', 'x', ks, name)
     assert refused(node, 'compact', '--user-defined', now[a], path[b], status=2) == \
-        f'{path[b]} is no SSTable of a table here\n'
+        f'{path[b]} is not an SSTable of a table on this node\n'
     assert ok(node, 'compact', '--user-defined', f'{now[a]},{now[b]}') == ''
     assert files(node, table) == 2
     assert ok(node, 'compact', '-st', str(token[d]), '-et', str(token[a]), ks, name) == ''  # around

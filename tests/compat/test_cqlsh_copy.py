@@ -79,14 +79,14 @@ def test_files_of_people(run, clean, tmp_path, data, options):
 
 @pytest.mark.parametrize('data, options, why', [
     (CLEAN.encode('cp1252'), '', "x.csv: line 2 is not UTF-8 (byte 0xe4)"),
-    (GERMAN.encode(), '', "Failed to parse 31.01.2024 : it is no date; DATETIMEFORMAT names"),
-    (b'k,day,name,v\n1,,x,"1,5"\n', '', 'Failed to parse 1,5 : it is no double; DECIMALSEP'),
+    (GERMAN.encode(), '', "Failed to parse 31.01.2024 : it is not a valid date; set the format with DATETIMEFORMAT"),
+    (b'k,day,name,v\n1,,x,"1,5"\n', '', 'Failed to parse 1,5 : it is not a valid double; set the separators with DECIMALSEP'),
     (b'1,,x\n', '', 'Invalid row length 3 should be 4 (line 1)'),
     (b',,x,1\n', '', "Cannot insert null value for primary key column 'k'."),
-    (b'1,,"x,1\n', '', 'line 1: a field begins with " and does not end'),
+    (b'1,,"x,1\n', '', 'line 1: a field that begins with " is not closed'),
     (b'', 'HEADR=true', 'Unrecognized COPY FROM options: headr'),
     (b'', "QUOTE='ab'", "QUOTE must be one character, not 'ab'"),
-    (b'', "MAXROWS=x", "'x' is no number for maxrows"),
+    (b'', "MAXROWS=x", "'x' is not a valid number for maxrows"),
     (b'', "ENCODING='klingon'", "'klingon' is not a known encoding"),
     (b'', "SKIPCOLS='k'", "Primary key column 'k' missing or skipped"),
 ])

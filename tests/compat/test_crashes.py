@@ -483,7 +483,7 @@ def test_id_of_a_dropped_table_can_be_used_again(make_node):
     with wire.Connection(node) as c:
         c.ask(f'CREATE TABLE ks.a {table}')
         c.send(wire.query(f'CREATE TABLE ks.b {table}'))
-        assert "another table's" in c.error()[1]
+        assert 'belongs to another table' in c.error()[1]
         c.ask("INSERT INTO ks.a (k, v) VALUES (2, 'old')")
         c.ask('DROP TABLE ks.a')
         c.ask(f'CREATE TABLE ks.a {table}')

@@ -89,7 +89,7 @@ def test_stop_paranoid_turns_clients_away(make_node):
     wait_until(lambda: not node.answers(node.native_port) and not node.answers(node.rpc_port))
     assert ok(node, 'statusbinary') == 'not running\n'
     wait_until(lambda: ok(node, 'statusgossip') == 'not running\n')  # once the last client is gone
-    assert 'Stopping gossip and clients' in node.log()
+    assert 'Stopping gossip and client listeners' in node.log()
     cluster.shutdown()
 
 

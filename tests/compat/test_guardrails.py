@@ -181,7 +181,7 @@ def test_guardrails_of_what_is_stored(make_node):
 
 
 @pytest.mark.parametrize('text, sentence', [
-    ('read_consistency_levels_disallowed: [QUORUM, QOURUM]', "'QOURUM' is no consistency level"),
+    ('read_consistency_levels_disallowed: [QUORUM, QOURUM]', "'QOURUM' is not a consistency level"),
     ('cdc_enabled: true', 'cdc_enabled'),
 ])
 def test_a_guard_that_cannot_stand_stops_the_start(make_node, text, sentence):

@@ -69,7 +69,7 @@ def lose_disk(node):
 
 def check(ring, keys=range(ROWS + 100)):
     """The former owners let go of what is not theirs any more: all is there all the same."""
-    wait_for_line(ring.nodes[2], 'may run nodetool cleanup')
+    wait_for_line(ring.nodes[2], 'can now run nodetool cleanup')
     for node in ring.nodes[:2]:
         ring.nodetool(node, 'cleanup')
     for node in ring.nodes:
@@ -131,7 +131,7 @@ def test_a_node_joins_when_it_is_told_to(growing):
     assert 'Mode: STARTING' in growing.nodetool(new, 'netstats') and not new.answers(new.native_port)
     growing.wait_states({'UN': 2}, growing.nodes[:2])
     growing.nodetool(new, 'join')
-    assert new.log_lines('Chose 256 tokens for an even spread of 1 copies')
+    assert new.log_lines('Chose 256 tokens to balance ownership for a replication factor of 1')
     growing.wait_states({'UN': 3})
     assert 'already joined' in refusal(growing, new, 'join')
     assert growing.nodetool(new, 'bootstrap', 'resume') == 'Node is already bootstrapped.\n'

@@ -192,7 +192,7 @@ def test_settings(node):
     assert ok(node, 'gettimeout', 'read') == 'Current timeout for type read: 6000 ms\n'
     assert ok(node, 'settimeout', 'read', '5000') == ''
     assert 'counterwrite' in refused(node, 'gettimeout', 'nosuch')
-    assert 'ms has to be a number' in refused(node, 'settimeout', 'read', 'soon')
+    assert 'ms must be a number' in refused(node, 'settimeout', 'read', 'soon')
     assert ok(node, 'setlogginglevel', 'org.apache.cassandra', 'debug') == ''
     assert ok(node, 'getlogginglevels').endswith(' DEBUG\n')
     assert ok(node, 'setlogginglevel') == ''
@@ -530,7 +530,7 @@ def test_replicas_of_keys(cql):
     assert ok(n, 'getendpoints', 'keys', 'pairs', '-7:x:y') == '127.0.0.1\n'
     token = session.execute('SELECT token(a, b) FROM keys.pairs').one()[0]
     assert get(n, 'endpoints?keyspace=keys&table=pairs&key=-7:x:y')['token'] == str(token)
-    assert refused(n, 'getendpoints', 'keys', 'pairs', '7') == "the key has 2 parts, joined by ':'\n"
+    assert refused(n, 'getendpoints', 'keys', 'pairs', '7') == "the key must have 2 parts, joined by ':'\n"
     assert refused(n, 'getendpoints', 'keys', 'ids', 'no-uuid')
     assert refused(n, 'getendpoints', 'keys', 'pairs', 'x:y')
 

@@ -153,7 +153,7 @@ def test_cassandra_cli_warns_of_unknown_data_centers(alone):
 
 
 @pytest.mark.parametrize('old, new, reason', [("'Compat'", "'Other'", 'is of cluster "Other"'),
-                                              ('Murmur3Partitioner', 'RandomPartitioner', 'another partitioner')])
+                                              ('Murmur3Partitioner', 'RandomPartitioner', "does not use this node's partitioner")])
 def test_a_rejected_node_exits_with_the_reason(alone, old, new, reason):
     ring = Ring()
     node = ring.nodes[2]

@@ -76,7 +76,7 @@ def test_snapshots(node, session, keyspace):
         f'CREATE TABLE IF NOT EXISTS {keyspace}.t (\n    k int PRIMARY KEY,\n    v int\n) WITH ')
 
     assert 'Snapshot one already exists.' in refused(node, 'snapshot', '-t', 'one', keyspace, status=2)
-    assert 'no name for a snapshot' in refused(node, 'snapshot', '-t', '../x', keyspace)
+    assert 'not a valid snapshot name' in refused(node, 'snapshot', '-t', '../x', keyspace)
     assert 'nosuch' in refused(node, 'snapshot', 'nosuch')
     ok(node, 'snapshot', '-t', 'two', '-kt', f'{keyspace}.t,system_schema.tables')
     assert re.match(rf'Requested creating snapshot\(s\) for \[{keyspace}\] with snapshot name \[(\d+)\] and '
@@ -184,7 +184,7 @@ def test_restore_as_with_cassandra(make_node):
         assert len(data_files(path)) == len(data_files(unknown)) == 1
         node.stop()
     told = open(node.output).read()
-    assert f'{unknown} has SSTables, but is no table of this node' in told
+    assert f'Ignoring the SSTables in {unknown}, which is not a table of this node' in told
     assert f'{path}/nb-1-big-Data.db is left alone' in told
 
 
@@ -198,7 +198,7 @@ def test_import(node, session, keyspace):
     path = directory(node, keyspace, 't') / 'snapshots' / 'one'
     assert ok(node, 'import', keyspace, 'same', str(path)) == f'1 SSTables loaded from {path}\n'
     assert numbers(session, 'same') == numbers(session, 't') and len(data_files(path)) == 1
-    assert 'a clustering is none of table other' in refused(node, 'import', keyspace, 'other', str(path), status=2)
+    assert 'a clustering key does not match table other' in refused(node, 'import', keyspace, 'other', str(path), status=2)
     assert 'column v: ' in refused(node, 'import', '-e', keyspace, 'texts', str(path), status=2)
     assert 'nosuch' in refused(node, 'import', keyspace, 'same', '/nosuch', status=2)
     assert 'nosuch' in refused(node, 'refresh', keyspace, 'nosuch', status=2)
@@ -408,10 +408,10 @@ def test_scrub_without_a_node(make_node):
     with pytest.raises(RuntimeError, match='sstablescrub'):
         node.start()
     told = tool('sstablescrub', path).splitlines()
-    assert told[0].startswith(f'{path / first} was put aside, nothing of it can be saved: ')
+    assert told[0].startswith(f'{path / first} was moved to damaged/; none of its data is readable: ')
     assert told[1] == '2 SSTables: 0 written anew, 1 lost'
     assert data_files(path / 'damaged') == [first] and data_files(path) == [second]
-    assert 'no directory of a table' in tool('sstablescrub', node.dir, status=1)
+    assert 'not a table directory' in tool('sstablescrub', node.dir, status=1)
     node.start()
     cluster = driver.cluster_of(node)
     assert numbers(cluster.connect('ks'), 't') == {k: k * k for k in range(10, 20)}
@@ -466,7 +466,7 @@ def test_start_without_a_file(make_node):
     checked = nodetool(node, 'verify', 'ks')
     assert checked.returncode == 2 and str(path / second) in checked.stdout
     assert ok(node, 'scrub', 'ks') == \
-        'ks.t: 1 SSTables could not be opened and were put aside, into damaged/\n'
+        'ks.t: 1 SSTables could not be opened and were moved to damaged/\n'
     assert data_files(path / 'damaged') == [second]
     assert sorted(numbers(session, 't')) == [0, 1, 2, 3, 4, 5, 6, 7, 8, 20]  # 3: its deletion is lost
     assert ok(node, 'verify', 'ks') == ''

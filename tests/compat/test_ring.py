@@ -535,7 +535,7 @@ def test_refused_on_the_storage_port(ring):
         socket.create_connection((first.host, first.storage_port), 5).close()  # a probe: nothing is said
     lines = first.log_lines('Refused the connection of /127.0.0.1 to the storage port')
     assert len(lines) == 4, lines
-    for words in ('/127.0.0.9 is of cluster "Other", this node of "Compat"', '/127.0.0.9 has another partitioner than this',
+    for words in ('/127.0.0.9 is of cluster "Other", this node of "Compat"', '/127.0.0.9 does not use this node',
                   "another node claims this node's address /127.0.0.1, with a newer generation 2147483647"):
         assert len([line for line in lines if words in line]) == 1, lines
     with ring.cluster(first) as c:
@@ -553,7 +553,7 @@ def test_foreign_nodes_stay_out(ring):
     change_config(strangers[0], "'Compat'", "'Other'")
     change_config(strangers[1], 'Murmur3Partitioner', 'RandomPartitioner')
     try:
-        for stranger, words in zip(strangers, ('is of cluster "Other"', 'has another partitioner')):
+        for stranger, words in zip(strangers, ('is of cluster "Other"', "does not use this node's partitioner")):
             stranger.launch()
             end = time.monotonic() + PATIENCE_S
             while not stranger.log_lines('refuses this node', words):

@@ -993,7 +993,7 @@ def test_updates_of_columns(client, key):
     assert slice_of(client, key, 'Grows') == [b'a'] and made().column_metadata == []
     for field, value, why in (('comparator_type', 'LongType', 'comparators do not match'),
                               ('column_type', 'Super', 'types do not match'),
-                              ('default_validation_class', 'CounterColumnType', 'A column family of counters')):
+                              ('default_validation_class', 'CounterColumnType', 'Cannot convert between a counter column family')):
         wrong = made()
         setattr(wrong, field, value)
         refused(client.system_update_column_family, wrong, starts=why)

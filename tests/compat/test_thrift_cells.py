@@ -138,7 +138,7 @@ def test_bound_collections_have_short_lengths(client):
     values = [b'\0\2\0\1a\0\4' + i32(1) + b'\0\1b\0\4' + i32(2), b'\0\2\0\4' + i32(7) + b'\0\4' + i32(8)]
     client.execute_prepared_cql3_query(insert.itemId, values, ONE)
     assert cql(client, 'SELECT m, l FROM rows WHERE k = 9') == [values]
-    refused('no collection', client.execute_prepared_cql3_query, insert.itemId, [b'\0\2\0\1a', values[1]])
+    refused('not a collection', client.execute_prepared_cql3_query, insert.itemId, [b'\0\2\0\1a', values[1]])
 
 
 def test_composite_super_columns_lie_in_the_order_of_their_parts(client):

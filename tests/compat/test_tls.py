@@ -149,7 +149,7 @@ def test_certificates_are_replaced_while_it_runs(make_node, keys, tmp_path):
     with connected(node, ssl_context=trusting(keys)) as before:
         (tmp_path / 'store').write_text('nothing')
         refused = subprocess.run(nodetool, capture_output=True, text=True, timeout=30)
-        assert refused.returncode and f'{tmp_path}/store: there is no key with a certificate in it' in refused.stderr
+        assert refused.returncode and f'{tmp_path}/store: it contains no key with a certificate' in refused.stderr
         assert one_row(node, ssl_context=trusting(keys)) == 'local'
         shutil.copy(keys / 'other.store', tmp_path / 'store')
         assert subprocess.run(nodetool, timeout=30).returncode == 0
@@ -184,8 +184,8 @@ def test_stores_of_java(make_node, keys, tmp_path, kind, key):
 
 @pytest.mark.parametrize('options, said', [
     ({'keystore': 'none'}, 'none: No such file or directory'),
-    ({'keystore_password': 'wrong'}, 'node.p12: its password is another'),
-    ({'keystore': 'trusted.p12'}, 'trusted.p12: there is no key with a certificate in it'),
+    ({'keystore_password': 'wrong'}, 'node.p12: the password is wrong'),
+    ({'keystore': 'trusted.p12'}, 'trusted.p12: it contains no key with a certificate'),
     ({'cipher_suites': '[NONE]'}, 'NONE: no such cipher suite'),
     ({'accepted_protocols': '[SSLv3]'}, 'SSLv3: TLSv1.2 and TLSv1.3 are supported'),
 ])

@@ -321,7 +321,7 @@ def test_the_ring_changes_while_it_is_upgraded():
         with ring.cluster(old) as c:
             make(c.connect(), 2)
         joins_late.start()
-        if joins_late.log_lines('joins without the data of its ranges', 'is of a release that cannot give them'):
+        if joins_late.log_lines('joins without the data of its ranges', 'runs a release that cannot stream them'):
             ring.wait_states({'UN': 4}, [old, leaves, new, joins_late])
             return  # nothing else changes before all are upgraded
         joins.start()

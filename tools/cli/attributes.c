@@ -58,7 +58,7 @@ static bool named(const tree_pair *p, const char *name)
 
 static int refuse(cli *c, const tree_pair *p, const char *what, err_info *e)
 {
-    return err_set(e, ERR_INVALID, "%s: '%s' is no %s.", arena_str(&c->arena, p->name),
+    return err_set(e, ERR_INVALID, "%s: '%s' is not a valid %s.", arena_str(&c->arena, p->name),
                    arena_str(&c->arena, p->value.text), what);
 }
 
@@ -213,7 +213,7 @@ static int set_named(cli *c, const tree_pair *p, thrift_cf_def *def, err_info *e
             return set(c, &attributes[i], p, def, e);
     for (size_t i = 0; i < sizeof former / sizeof *former; i++)
         if (named(p, former[i])) {
-            cli_notice(c, "Notice: %s has no effect any more.", former[i]);
+            cli_notice(c, "Notice: %s no longer has any effect.", former[i]);
             return 0;
         }
     return err_set(e, ERR_INVALID, "A column family has no attribute '%s'.",

@@ -12,8 +12,9 @@ static int from_text(cli *c, const type *t, bytes text, bytes *ret, err_info *e)
     int r = value_from_text(&c->arena, t, text, ret, e);
     if (r == 0 || t->kind != TYPE_BLOB)
         return r;
-    cli_notice(c, "Notice: '%s' is not hexadecimal, it is taken as text. `assume` tells its type.",
-               arena_str(&c->arena, text));
+    cli_notice(
+        c, "Notice: '%s' is not hexadecimal and is treated as text. Use `assume` to set its type.",
+        arena_str(&c->arena, text));
     *ret = text;
     return 0;
 }

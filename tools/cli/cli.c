@@ -95,7 +95,7 @@ const thrift_list_cql_row *cli_query(cli *c, arena *a, const char *text, err_inf
     const thrift_execute_cql3_query_reply *reply =
         cli_call_in(c, a, THRIFT_METHOD_EXECUTE_CQL3_QUERY, &args, e);
     if (reply && !reply->success)
-        err_set(e, ERR_PROTOCOL, "the server answered a query with nothing");
+        err_set(e, ERR_PROTOCOL, "the server returned an empty response to a query");
     return reply && reply->success ? &reply->success->rows : NULL;
 }
 

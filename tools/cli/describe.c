@@ -205,7 +205,7 @@ int run_describe(cli *c, const statement *s, err_info *e)
     if (!ks && !def)
         return err_set(e, ERR_NOT_FOUND,
                        "There is no keyspace '%s', and no column family of that name in the "
-                       "keyspace in use. Tables made in CQL 3 are described by cqlsh.",
+                       "current keyspace. Use cqlsh to describe CQL 3 tables.",
                        arena_str(&c->arena, name));
     if (def && !ks) {
         describe_family(c, def);

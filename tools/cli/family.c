@@ -172,7 +172,7 @@ const thrift_cf_def *family_find_def(const thrift_ks_def *ks, bytes name)
 
 void family_notice(cli *c)
 {
-    cli_notice(c, "Notice: tables made in CQL 3 are left out here; cqlsh describes them.");
+    cli_notice(c, "Notice: CQL 3 tables are omitted; use cqlsh to describe them.");
 }
 
 /* One that somebody else has made since is found, too. */

@@ -31,8 +31,8 @@ static int expected(parser *p, const char *what)
 {
     size_t n = p->word.text.n;
     if (p->word.kind == WORD_OPEN)
-        return err_set(p->e, ERR_SYNTAX, "Syntax error at position %zu: a %s that does not end",
-                       p->at - n, p->word.text.p[0] == '/' ? "comment" : "string");
+        return err_set(p->e, ERR_SYNTAX, "Syntax error at position %zu: unterminated %s", p->at - n,
+                       p->word.text.p[0] == '/' ? "comment" : "string");
     if (p->word.kind == WORD_END)
         return err_set(p->e, ERR_SYNTAX, "Syntax error at position %zu: %s expected at the end",
                        p->at, what);
@@ -93,8 +93,8 @@ static int read_integer(parser *p, int64_t least, int64_t most, int64_t *ret)
     if (!*s || *end)
         return expected(p, "a number");
     if (errno || n < least || n > most)
-        return err_set(p->e, ERR_SYNTAX, "%s is no number from %lld to %lld", s, (long long)least,
-                       (long long)most);
+        return err_set(p->e, ERR_SYNTAX, "%s is not a number from %lld to %lld", s,
+                       (long long)least, (long long)most);
     *ret = n;
     advance(p);
     return 0;

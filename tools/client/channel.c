@@ -74,7 +74,7 @@ static int find_response(channel *c, native_header *h, bytes *body, err_info *e)
     bytes in = bytes_of(c->in.p + c->taken, c->in.n - c->taken);
     int r = native_read_header(in, h, e);
     if (r == 0 && (!h->response || h->length > CLIENT_RESPONSE_MAX_BYTES))
-        r = err_set(e, ERR_PROTOCOL, "what answers does not speak the binary protocol of CQL");
+        r = err_set(e, ERR_PROTOCOL, "the server does not use the CQL native protocol");
     if (r < 0 || in.n - NATIVE_HEADER < h->length)
         return r;
     *body = bytes_of(in.p + NATIVE_HEADER, h->length);

@@ -117,7 +117,7 @@ int client_prepare(client *c, bytes text, unsigned n_markers, arena *a, native_p
     if (response.opcode == OP_ERROR)
         return err_set(e, response.error.code, "%s", response.error.text);
     if (response.kind != RESULT_KIND_PREPARED || response.prepared.n_markers != n_markers)
-        return err_set(e, ERR_PROTOCOL, "an answer to PREPARE that is none");
+        return err_set(e, ERR_PROTOCOL, "unexpected response to PREPARE");
     *ret = response.prepared;
     ret->id = arena_copy(a, ret->id);
     ret->metadata_id = arena_copy(a, ret->metadata_id);

@@ -8,7 +8,7 @@ static const void *call(client *c, enum thrift_method method, const void *args, 
 {
     const void *reply = client_call(c, method, args, timeout_s, &c->arena, e);
     if (c->in.n >= 4 && get_be32(c->in.p) > CLIENT_RESPONSE_MAX_BYTES) /* the wrong port */
-        err_set(e, ERR_PROTOCOL, "what answers does not speak framed Thrift");
+        err_set(e, ERR_PROTOCOL, "the server does not use framed Thrift");
     return reply;
 }
 

@@ -89,7 +89,7 @@ static void source(shell *s, const command_line *c)
 {
     char *path = file_path(&s->arena, c->words[0]);
     if (s->depth >= SHELL_SOURCE_DEPTH) {
-        shell_fail(s, "Could not open '%s': too many files within files", path);
+        shell_fail(s, "Could not open '%s': SOURCE is nested too deeply", path);
         return;
     }
     int fd = open(path, O_RDONLY | O_CLOEXEC);

@@ -57,10 +57,10 @@ int run_verify(const command *c, session *s, err_info *err)
     json_decref(answer);
     if (faults == 0)
         return 0;
-    return err_set(err, ERR_SERVER,
-                   "%zu of %zu SSTables are damaged; nodetool scrub saves what "
-                   "can be read of them",
-                   faults, files);
+    return err_set(
+        err, ERR_SERVER,
+        "%zu of %zu SSTables are damaged; run nodetool scrub to keep their readable data", faults,
+        files);
 }
 
 /* ---- scrub ---- */
@@ -71,8 +71,7 @@ static void put_scrubbed(buf *out, const json_t *t)
               holes = field_int(t, "holes"), bad = field_int(t, "malformed"),
               late = field_int(t, "late"), aside = field_int(t, "put_aside");
     if (aside)
-        buf_printf(out,
-                   "%s.%s: %lld SSTables could not be opened and were put aside, into damaged/\n",
+        buf_printf(out, "%s.%s: %lld SSTables could not be opened and were moved to damaged/\n",
                    field_str(t, "keyspace"), field_str(t, "table"), aside);
     if (rows || partitions || holes || bad || late)
         buf_printf(out,

@@ -103,8 +103,8 @@ static int put_table(session *s, const json_t *settings, err_info *err)
         buf_printf(&s->out, "%s\n", t.cells[1]);
     else
         format_table(&s->out, t.cells, t.rows, 2);
-    int r = !known ? err_set(err, ERR_INVALID, "-c is flags, thresholds, values or others, not %s",
-                             o->category)
+    int r = !known    ? err_set(err, ERR_INVALID,
+                                "-c must be flags, thresholds, values or others, not %s", o->category)
             : !t.rows ? err_set(err, ERR_INVALID, "Guardrail %s not found.", t.only)
                       : 0;
     arena_done(&a);

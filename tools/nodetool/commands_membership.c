@@ -62,7 +62,7 @@ int run_bootstrap(const command *c, session *s, err_info *err)
     json_t *answer;
     (void)c;
     if (strcmp(s->options->args[0], "resume") != 0)
-        return err_set(err, ERR_INVALID, "nodetool bootstrap knows only: resume");
+        return err_set(err, ERR_INVALID, "nodetool bootstrap supports only: resume");
     int r = http_ask(&s->at, "POST", API "bootstrap/resume", &answer, err);
     if (r < 0)
         return r;

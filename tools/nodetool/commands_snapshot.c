@@ -43,7 +43,7 @@ static int add_listed(buf *query, const char *list, err_info *err)
         size_t n = strcspn(p, ", ");
         autofree char *name = xprintf("%.*s", (int)n, p);
         if (n && !strchr(name, '.'))
-            return err_set(err, ERR_INVALID, "%s is no keyspace.table", name);
+            return err_set(err, ERR_INVALID, "%s is not of the form keyspace.table", name);
         if (n)
             query_add(query, "table", name);
         p += n + strspn(p + n, ", ");

@@ -75,7 +75,7 @@ static int put_sorted(session *s, const json_t *answer, size_t total, err_info *
     unsigned long top = o->top ? strtoul(o->top, &end, 10) : 0;
     tables_order order = {o->sort ? o->sort : "space_used_total", top, total};
     if (*end || (o->top && !top))
-        return err_set(err, ERR_INVALID, "'%s' is no number of tables", o->top);
+        return err_set(err, ERR_INVALID, "'%s' is not a valid number of tables", o->top);
     return format_sorted_tables(&s->out, answer, &order, o->human)
                ? 0
                : err_set(err, ERR_INVALID,

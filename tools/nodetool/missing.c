@@ -6,8 +6,7 @@
 static const char QUERY_LOG[] =
     "there is no full query log; enableauditlog logs statements without their bound values";
 static const char STAGES[] =
-    "requests have no stages here: worker_threads in cassandra.yaml says how "
-    "many threads serve them";
+    "there are no request stages; worker_threads in cassandra.yaml sets the number of threads";
 
 static const char AUTH_CACHES[] =
     "set permissions_validity and credentials_validity in cassandra.yaml and restart the node";
@@ -17,29 +16,28 @@ static const struct {
 } missing[] = {
     {"disablefullquerylog", QUERY_LOG},
     {"enablefullquerylog", QUERY_LOG},
-    {"forcecompact", "single keys are not compacted; garbagecollect and compact take tables"},
+    {"forcecompact",
+     "single partitions cannot be compacted; use garbagecollect or compact on the table"},
     {"getauthcacheconfig", AUTH_CACHES},
-    {"getbatchlogreplaythrottle", "batches are replayed without a limit"},
+    {"getbatchlogreplaythrottle", "batch replay is not throttled"},
     {"getcolumnindexsize", "SSTables have no column index: every block is found by its first row"},
     {"getconcurrency", STAGES},
-    {"getconcurrentviewbuilders", "materialized views are built one after the other"},
+    {"getconcurrentviewbuilders", "materialized views are built one at a time"},
     {"getfullquerylog", QUERY_LOG},
-    {"getsnapshotthrottle", "snapshots are made without a limit"},
+    {"getsnapshotthrottle", "snapshots are not throttled"},
     {"reloadseeds", "the list is read at the start, and its names are resolved periodically"},
-    {"replaybatchlog",
-     "batches are replayed by themselves, seconds after their coordinator failed"},
+    {"replaybatchlog", "batches are replayed automatically, seconds after their coordinator fails"},
     {"resetfullquerylog", QUERY_LOG},
     {"setauthcacheconfig", AUTH_CACHES},
-    {"setbatchlogreplaythrottle", "batches are replayed without a limit"},
+    {"setbatchlogreplaythrottle", "batch replay is not throttled"},
     {"setcolumnindexsize", "SSTables have no column index: every block is found by its first row"},
     {"setconcurrency", STAGES},
-    {"setconcurrentviewbuilders", "materialized views are built one after the other"},
+    {"setconcurrentviewbuilders", "materialized views are built one at a time"},
     {"setdefaultrf", "set default_keyspace_rf in cassandra.yaml and restart the node"},
     {"setguardrailsconfig",
      "guardrails are read at the start: set them in cassandra.yaml and restart the node"},
-    {"setsnapshotthrottle", "snapshots are made without a limit"},
-    {"sjk",
-     "it looks into a Java virtual machine, and here is none; see the management port's /metrics"},
+    {"setsnapshotthrottle", "snapshots are not throttled"},
+    {"sjk", "it inspects a JVM, and Ilion has none; see /metrics on the management port"},
     {"taketoken", "use move, or a new node"},
 };
 

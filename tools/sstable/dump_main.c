@@ -6,13 +6,17 @@
 
 static int usage(int status)
 {
-    fputs("usage: sstabledump [-e] [-t] [-l] [-k KEY]... [-x KEY]... [--commitlog DIR] FILE\n\n"
-          "  -e  the keys of partitions only\n"
-          "  -t  times as the numbers they are kept as\n"
-          "  -l  a line for each partition\n"
-          "  -k  this partition only; -x: all but this one (keys of several columns: a:b)\n"
-          "  --commitlog DIR  where the newest of the schema may be, if not beside the data\n\n"
-          "Columns are shown by the schema in the file's data directory, without one by numbers.\n",
+    fputs("usage: sstabledump [-e] [-t] [-l] [-k KEY]... [-x KEY]... [--commitlog DIR] FILE\n"
+          "\n"
+          "  -e  print only the partition keys\n"
+          "  -t  print raw timestamps\n"
+          "  -l  print one line per partition\n"
+          "  -k  include only this partition; -x: exclude it (composite keys: a:b)\n"
+          "  --commitlog DIR  the commit log to read recent schema changes from, if it is not next "
+          "to the data\n"
+          "\n"
+          "Column names come from the schema in the file's data directory; without one, columns "
+          "are numbered.\n",
           status ? stderr : stdout);
     return status;
 }

@@ -8,14 +8,17 @@
 static int usage(int status)
 {
     fputs("usage: commitlogdump [-t] [-k KEY]... [-x KEY]... [--data DIR] [--commitlog DIR]\n"
-          "                     FILE|DIRECTORY...\n\n"
-          "  -t  times as the numbers they are kept as\n"
-          "  -k  this partition only; -x: all but this one (keys of several columns: a:b)\n"
-          "  --data DIR  the data directory whose schema names tables and columns, if it is not\n"
-          "              the directory \"data\" beside that of the segments\n"
-          "  --commitlog DIR  where the newest of the schema may be, if not beside the segments\n\n"
-          "A line for each record, in the order written by each worker. What is damaged is told,\n"
-          "with status 1. The node may be running.\n",
+          "                     FILE|DIRECTORY...\n"
+          "\n"
+          "  -t  print raw timestamps\n"
+          "  -k  include only this partition; -x: exclude it (composite keys: a:b)\n"
+          "  --data DIR  the data directory to read the schema from, if it is not the\n"
+          "              directory \"data\" next to the directory of the segments\n"
+          "  --commitlog DIR  the commit log to read recent schema changes from, if it is not next "
+          "to the segments\n"
+          "\n"
+          "Prints one line per record, in the order in which each worker wrote them. Damage is\n"
+          "reported with exit status 1. The node may be running.\n",
           status ? stderr : stdout);
     return status;
 }

@@ -172,8 +172,9 @@ static void print(tool *t, const target *x, const showing *o)
 
 static int usage(int status)
 {
-    fputs("usage: sstablemetadata [-g SECONDS] [-t UNIT] [--commitlog DIR] FILE...\n\n"
-          "  -g  gc_grace_seconds to reckon droppable tombstones with (0)\n"
+    fputs("usage: sstablemetadata [-g SECONDS] [-t UNIT] [--commitlog DIR] FILE...\n"
+          "\n"
+          "  -g  gc_grace_seconds for the estimate of droppable tombstones (0)\n"
           "  -t  unit of the timestamps: SECONDS, MILLISECONDS, MICROSECONDS (the default)\n",
           status ? stderr : stdout);
     return status;

@@ -32,18 +32,18 @@ static void on_file(void *arg, const offline_file *f)
     tool_progress_end();
     s->files++;
     if (f->missing) {
-        printf("%s is not there; it is no part of the table any more\n", f->path);
+        printf("%s is missing; it was removed from the table\n", f->path);
         s->lost_files++;
     } else if (f->unreadable) {
-        printf("%s was put aside, nothing of it can be saved: %s\n", f->path, f->why.text);
+        printf("%s was moved to damaged/; none of its data is readable: %s\n", f->path,
+               f->why.text);
         s->lost_files++;
     } else if (is_damaged(x)) {
-        printf(
-            "%s was written anew: %llu rows and %llu partitions lost, %llu holes, %llu malformed "
-            "and %llu late entries\n",
-            f->path, (unsigned long long)x->lost_rows, (unsigned long long)x->lost_partitions,
-            (unsigned long long)x->holes, (unsigned long long)x->malformed,
-            (unsigned long long)x->late);
+        printf("%s was rewritten: %llu rows and %llu partitions lost, %llu holes, %llu malformed "
+               "and %llu late entries\n",
+               f->path, (unsigned long long)x->lost_rows, (unsigned long long)x->lost_partitions,
+               (unsigned long long)x->holes, (unsigned long long)x->malformed,
+               (unsigned long long)x->late);
         s->damaged++;
     }
 }
@@ -51,12 +51,15 @@ static void on_file(void *arg, const offline_file *f)
 static int usage(int status)
 {
     fputs(
-        "usage: sstablescrub [-n] KEYSPACE TABLE | DIRECTORY\n\n"
-        "  -n  nothing may be lost: end at the first file of which something would be\n\n"
-        "DIRECTORY is that of a table, <data>/<keyspace>/<table>-<id>; its node must not run. "
-        "Files\n"
-        "that are whole stay as they are. Damaged ones are written anew with what can be read of\n"
-        "them; they themselves, and those that cannot be opened, are kept in damaged/ there.\n",
+        "usage: sstablescrub [-n] KEYSPACE TABLE | DIRECTORY\n"
+        "\n"
+        "  -n  lose no data: stop at the first file that cannot be read completely\n"
+        "\n"
+        "DIRECTORY is a table directory, <data>/<keyspace>/<table>-<id>. The node must be "
+        "stopped.\n"
+        "Intact files are not changed. Damaged files are rewritten with their readable data; the\n"
+        "originals, and files that cannot be opened, are moved to the table's damaged/ "
+        "directory.\n",
         status ? stderr : stdout);
     return status;
 }
@@ -82,8 +85,8 @@ static int scrub_table(tool *t, const char *path, bool strict)
     err_info err = {0};
     scrubbing s = {.tool = t};
     if (!p.data_dir || !p.directory) {
-        err_set(&err, ERR_NOT_FOUND, "%s: no directory of a table below one that has a MANIFEST",
-                path);
+        err_set(&err, ERR_NOT_FOUND,
+                "%s is not a table directory inside a data directory with a MANIFEST", path);
         tool_complain(t, &err);
         return 1;
     }

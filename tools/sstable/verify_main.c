@@ -51,13 +51,16 @@ static bool is_sstable(const char *name)
 
 static int usage(int status)
 {
-    fputs("usage: sstableverify [-e] [-v] [--commitlog DIR] KEYSPACE TABLE | FILE|DIRECTORY...\n\n"
-          "  -e  values against the types of their columns, too\n"
-          "  -l  reads each file again with LevelDB's table reader and compares the entries\n"
-          "  -v  names the files that are whole\n\n"
-          "Reads every block and checks it, the order of keys, rows, filter and statistics; ends\n"
-          "with status 1 when something is damaged. The node may be running.\n",
-          status ? stderr : stdout);
+    fputs(
+        "usage: sstableverify [-e] [-v] [--commitlog DIR] KEYSPACE TABLE | FILE|DIRECTORY...\n"
+        "\n"
+        "  -e  also validate values against their column types\n"
+        "  -l  reads each file again with LevelDB's table reader and compares the entries\n"
+        "  -v  also list the intact files\n"
+        "\n"
+        "Checks every block, the key order, the rows, the bloom filter and the statistics. Exits\n"
+        "with status 1 if a file is damaged. The node may be running.\n",
+        status ? stderr : stdout);
     return status;
 }
 

@@ -88,7 +88,7 @@ static int take_answers(stress_connection *c, err_info *e)
         arena_reset(&c->arena);
         r = settle(c, tag, failed, e);
         if (r < 0)
-            return err_set(e, r, "an answer to nothing that was asked");
+            return err_set(e, r, "received an unsolicited response");
     }
 }
 

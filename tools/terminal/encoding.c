@@ -53,7 +53,7 @@ static void *open_conversion(const char *to, const char *from)
 static int unknown(const char *name, err_info *e)
 {
     return err_set(e, ERR_INVALID,
-                   "'%s' is not a known encoding; utf-8, utf-16, latin1 and cp1252 are", name);
+                   "'%s' is not a known encoding; use utf-8, utf-16, latin1 or cp1252", name);
 }
 
 /* ---- reading ---- */
@@ -116,11 +116,10 @@ static int take_utf8(decoder *d, bool end, buf *out, err_info *e)
     count_lines(d, bytes_of(in.p, n));
     buf_put(out, in.p, n);
     if (in.n - n >= 4 || (end && n < in.n))
-        return err_set(
-            e, ERR_INVALID,
-            "line %llu is not UTF-8 (byte 0x%02x): its encoding has to be named, or save "
-            "it as UTF-8",
-            (unsigned long long)d->line + 1, in.p[n]);
+        return err_set(e, ERR_INVALID,
+                       "line %llu is not UTF-8 (byte 0x%02x): specify the file's encoding, or save "
+                       "it as UTF-8",
+                       (unsigned long long)d->line + 1, in.p[n]);
     buf_shift(&d->held, n);
     return 0;
 }
@@ -137,7 +136,7 @@ static int take_converted(decoder *d, bool end, buf *out, err_info *e)
     } while (r == (size_t)-1 && errno == E2BIG);
     count_lines(d, bytes_of(out->p + before, out->n - before));
     if (r == (size_t)-1 && (errno != EINVAL || end))
-        return err_set(e, ERR_INVALID, "line %llu holds bytes that its encoding does not have",
+        return err_set(e, ERR_INVALID, "line %llu contains bytes that are invalid in its encoding",
                        (unsigned long long)d->line + 1);
     buf_shift(&d->held, d->held.n - left);
     return 0;
@@ -188,6 +187,7 @@ int encoder_feed(encoder *c, bytes text, buf *out, err_info *e)
         r = iconv(c->conversion, &in, &left, &to, &room);
         out->n += (size_t)(to - start);
     } while (r == (size_t)-1 && errno == E2BIG);
-    return r == (size_t)-1 ? err_set(e, ERR_INVALID, "a text has characters that ENCODING has not")
+    return r == (size_t)-1 ? err_set(e, ERR_INVALID,
+                                     "a value contains characters that ENCODING cannot represent")
                            : 0;
 }

@@ -323,7 +323,7 @@ static int edit_columns(const cql2_run *q, thrift_cf_def *d)
     if (r < 0)
         return r;
     if (s->kind == CQL2_ADD_COLUMN && old)
-        return refuse_name(q, "Column '%s' is there already in CF '%s'", c->name, s->name);
+        return refuse_name(q, "Column '%s' already exists in CF '%s'", c->name, s->name);
     if (s->kind != CQL2_ADD_COLUMN && !old)
         return refuse_name(q, "Column '%s' was not found in CF '%s'", c->name, s->name);
     if (s->kind == CQL2_ADD_COLUMN)

@@ -81,7 +81,7 @@ int cql2_check_table(const cql2_run *q, const column_view *v)
     if (v->table->n_partition == 1 && v->shape != SHAPE_SUPER)
         return 0;
     return err_set(q->x->rq.err, ERR_INVALID,
-                   "%s has %s: CQL 2 cannot see its rows, use CQL 3 or Thrift's calls",
+                   "%s has %s, which CQL 2 does not support; use CQL 3 or Thrift calls",
                    v->table->name,
                    v->shape == SHAPE_SUPER ? "super columns" : "a key of several columns");
 }

@@ -30,7 +30,7 @@ static int check_usings(const cql2_writing *b)
         if (w->using.has_timestamp && all->has_timestamp)
             return refuse(b, "Timestamp must be set either on BATCH or individual statements");
         if (w->using.has_ttl && w->deletes)
-            return refuse(b, "A DELETE has no TTL");
+            return refuse(b, "A DELETE cannot have a TTL");
     }
     return 0;
 }
@@ -70,7 +70,7 @@ static int increment_of(const cql2_writing *b, const column_view *v, const cql2_
     if (r == 0)
         r = cql2_value(b->q, &s->value, type_native(TYPE_BIGINT), &n);
     if (r == 0 && n.n != 8)
-        r = refuse(b, "A counter changes by 8 bytes");
+        r = refuse(b, "A counter increment must be 8 bytes long");
     if (r == 0)
         c->value = s->op == '+' ? (int64_t)get_be64(n.p) : (int64_t)-get_be64(n.p);
     ret->counter_column = c;

@@ -201,7 +201,8 @@ static void silent_seeds_are_named(env *e, const char *dir)
     char asked[64], refused[128];
     seeking x = {.e = e};
     (void)dir;
-    snprintf(asked, sizeof asked, "Asking the seeds who is there: /127.0.0.1:%u\n", port);
+    snprintf(asked, sizeof asked,
+             "Requesting the cluster's members from the seeds: /127.0.0.1:%u\n", port);
     snprintf(refused, sizeof refused,
              "Unable to gossip with any seeds: no answer from /127.0.0.1:%u", port);
     make(&x.s, e, 1, 1000, 1);

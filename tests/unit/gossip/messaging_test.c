@@ -579,7 +579,7 @@ static void strangers_are_refused(env *e0, const char *dir)
     refuse(e0, &a, &o, "is of cluster \"Another\", this node of \"Test Cluster\"");
     o = options_of("127.0.0.2");
     o.partitioner = PARTITIONER_RANDOM;
-    refuse(e0, &a, &o, "has another partitioner");
+    refuse(e0, &a, &o, "does not use this node's partitioner");
     site_stop(&a);
 }
 

@@ -147,13 +147,13 @@ static void keys(void **state)
     bytes short_part[] = {BYTES("\0\1"), BYTES("two")};
     assert_int_equal(check_row(good_key(), good_clustering(), &e), 0);
     assert_int_equal(check_row(BYTES("\0\0\0\1"), good_clustering(), &e), ERR_CORRUPT);
-    assert_non_null(strstr(e.text, "a partition key is none of table t"));
+    assert_non_null(strstr(e.text, "a partition key does not match table t"));
     assert_int_equal(check_row(partition_key_join(&A, short_part, 2), good_clustering(), &e),
                      ERR_CORRUPT);
     assert_non_null(strstr(e.text, "column k: "));
     assert_int_equal(check_row(good_key(), clustering_of(TYPE_TEXT, BYTES("x")), &e), ERR_CORRUPT);
     assert_int_equal(check_row(good_key(), CLUSTERING_EMPTY, &e), ERR_CORRUPT);
-    assert_non_null(strstr(e.text, "a clustering is none of table t"));
+    assert_non_null(strstr(e.text, "a clustering key does not match table t"));
     assert_int_equal(
         table_check_entry(T, true, PART_DELETION, good_key(), BYTES_EMPTY, BYTES_EMPTY, &A, &e), 0);
 }

@@ -176,7 +176,7 @@ static const struct {
     {TYPE_DURATION, "1h1h", "Invalid duration. The hours are specified multiple times"},
     {TYPE_DURATION, "9223372036854775807d",
      "Invalid duration. The total number of days must be less or equal to 2147483647"},
-    {TYPE_EMPTY, "x", "A value of type empty cannot be made from text"},
+    {TYPE_EMPTY, "x", "A value of type empty cannot be parsed from text"},
 };
 
 static void refused(void **state)

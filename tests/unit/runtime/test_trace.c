@@ -63,7 +63,7 @@ static void many_notes_end_with_a_word(request *rq)
         TRACE(rq, "the same once more");
     trace_take(rq->trace, &e);
     check(e.n > 1000 && e.n < 10000);
-    check(!strcmp(e.p[e.n - 1].activity, "More has happened than a trace keeps"));
+    check(!strcmp(e.p[e.n - 1].activity, "The trace is full; further events are omitted"));
     arena_done(&e.memory);
 }
 

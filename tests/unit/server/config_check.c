@@ -10,10 +10,10 @@ static void contradictions(void **state)
          "c.yaml:2: initial_token: lists 2 tokens, but num_tokens is 3"},
         {"initial_token: x1", "c.yaml:1: initial_token: 'x1' is not a token of Murmur3Partitioner"},
         {"commitlog_sync: batch\ncommitlog_sync_period_in_ms: 10",
-         "c.yaml:2: commitlog_sync_period_in_ms: goes with commitlog_sync: periodic, but that is "
+         "c.yaml:2: commitlog_sync_period_in_ms: requires commitlog_sync: periodic, but that is "
          "batch"},
         {"commitlog_sync_batch_window_in_ms: 5",
-         "c.yaml:1: commitlog_sync_batch_window_in_ms: goes with commitlog_sync: batch, but that "
+         "c.yaml:1: commitlog_sync_batch_window_in_ms: requires commitlog_sync: batch, but that "
          "is periodic"},
         {"commitlog_total_space: 16MiB",
          "c.yaml:1: commitlog_total_space: is less than one commitlog_segment_size"},
@@ -22,14 +22,14 @@ static void contradictions(void **state)
         {"commitlog_directory: /x\nsaved_caches_directory: /x",
          "c.yaml:2: saved_caches_directory: must not be the same as commitlog_directory"},
         {"commitlog_directory: ''", "c.yaml:1: commitlog_directory: names no directory"},
-        {"rpc_port: 9042", "c.yaml:1: rpc_port: 9042 is the native_transport_port, too"},
-        {"storage_port: 7199", "c.yaml:1: storage_port: 7199 is the admin_port, too"},
+        {"rpc_port: 9042", "c.yaml:1: rpc_port: 9042 is also the native_transport_port"},
+        {"storage_port: 7199", "c.yaml:1: storage_port: 7199 is also the admin_port"},
         {"listen_address: 10.0.0.1\nlisten_interface: eth7",
          "c.yaml:2: listen_interface: set this or listen_address, not both"},
         {"listen_interface: eth9",
          "c.yaml:1: listen_interface: there is no network interface 'eth9' with an address"},
         {"listen_address: nowhere.",
-         "c.yaml:1: listen_address: 'nowhere.' is not an address and no known host"},
+         "c.yaml:1: listen_address: 'nowhere.' is neither an IP address nor a known host name"},
         {"listen_address: 0.0.0.0", "c.yaml:1: listen_address: 0.0.0.0 cannot be used here: other "
                                     "nodes must be able to reach it"},
         {"broadcast_address: '::'", "c.yaml:1: broadcast_address: :: cannot be used here: other "

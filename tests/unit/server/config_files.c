@@ -251,12 +251,12 @@ static void archiving_errors(void **state)
 {
     static const char *const cases[][2] = {
         {"\nrestore_point_in_time=2023:02:29 12:00:00\n",
-         ":2: restore_point_in_time: 2023:02:29 12:00:00 is no time of the form"},
-        {"restore_point_in_time=yesterday\n", ":1: restore_point_in_time: yesterday is no time"},
-        {"precision=HOURS\n", ":1: precision: HOURS is none of"},
-        {"archive_command=/bin/true\n", ":1: archive_command: it must say %path"},
-        {"restore_command=cp %from %to\n", ":1: restore_command: restore_directories must say"},
-        {"restore_directories=/backup\n", ":1: restore_directories: restore_command must say"},
+         ":2: restore_point_in_time: 2023:02:29 12:00:00 is not a time of the form"},
+        {"restore_point_in_time=yesterday\n", ":1: restore_point_in_time: yesterday is not a time"},
+        {"precision=HOURS\n", ":1: precision: HOURS is not one of"},
+        {"archive_command=/bin/true\n", ":1: archive_command: it must contain %path"},
+        {"restore_command=cp %from %to\n", ":1: restore_command: restore_directories must list"},
+        {"restore_directories=/backup\n", ":1: restore_directories: restore_command must give"},
     };
     err_info e;
     (void)state;

@@ -203,19 +203,19 @@ static void errors_name_file_line_and_key(void **state)
          "Ec2MultiRegionSnitch, GoogleCloudSnitch, CloudstackSnitch, AlibabaCloudSnitch, "
          "AzureSnitch"},
         {"data_file_directories: /d",
-         "c.yaml:1: data_file_directories: '/d' stands where a list should be"},
+         "c.yaml:1: data_file_directories: found '/d' where a list was expected"},
         {"data_file_directories: [[a]]",
-         "c.yaml:1: data_file_directories: the list holds something that is not a word"},
-        {"rpc_port: [1]", "c.yaml:1: rpc_port: a list stands where a whole number should be"},
-        {"cluster_name: [x]", "c.yaml:1: cluster_name: a list stands where one value should be"},
-        {"cluster_name: {x: y}", "c.yaml:1: cluster_name: a map stands where a value should be"},
-        {"seed_provider: x", "c.yaml:1: seed_provider: a map of keys should stand here"},
+         "c.yaml:1: data_file_directories: the list contains an item that is not a scalar"},
+        {"rpc_port: [1]", "c.yaml:1: rpc_port: found a list where a whole number was expected"},
+        {"cluster_name: [x]", "c.yaml:1: cluster_name: found a list where one value was expected"},
+        {"cluster_name: {x: y}", "c.yaml:1: cluster_name: found a map where a value was expected"},
+        {"seed_provider: x", "c.yaml:1: seed_provider: expected a map of keys"},
         {"cluster_name: \"a\\0b\"", "c.yaml:1: cluster_name: the value holds a NUL character"},
-        {"[a]: b", "c.yaml:1: a key should be a word"},
+        {"[a]: b", "c.yaml:1: a key must be a scalar"},
         {"- a\n- b", "c.yaml:1: lines of the form 'key: value' are expected"},
         {"just words", "c.yaml:1: lines of the form 'key: value' are expected"},
         {"a: 'b", "c.yaml:1: not YAML: found unexpected end of stream"},
-        {"seed_provider:\n\t- a: b", "c.yaml:2: not YAML: a tab; YAML is indented with blanks"},
+        {"seed_provider:\n\t- a: b", "c.yaml:2: not YAML: found a tab; indent YAML with spaces"},
         {"rpc_port: 1\n---\nrpc_port: 2", "c.yaml: holds more than one document"},
     };
     (void)state;
@@ -264,12 +264,12 @@ static void warnings(void **state)
                       "rpc_port: 2\nseed_provider: {class_name: SimpleSeedProvider}\n");
     assert_int_equal(c->warnings.n, 4);
     assert_string_equal(c->warnings.p[0],
-                        "c.yaml:3: rpc_port stands in line 8, too; that one counts");
-    assert_string_equal(c->warnings.p[1],
-                        "c.yaml:5: write_request_timeout_in_ms sets again what "
-                        "write_request_timeout in line 4 has set; this one counts");
+                        "c.yaml:3: rpc_port is also set in line 8, which takes precedence");
+    assert_string_equal(
+        c->warnings.p[1],
+        "c.yaml:5: write_request_timeout_in_ms overrides write_request_timeout in line 4");
     assert_string_equal(c->warnings.p[2],
-                        "c.yaml:7: seed_provider stands in line 9, too; that one counts");
+                        "c.yaml:7: seed_provider is also set in line 9, which takes precedence");
     assert_string_equal(c->warnings.p[3], "c.yaml: has no effect in Ilion: concurrent_writes, "
                                           "inter_dc_tcp_nodelay: false");
     assert_int_equal(c->write_request_timeout_ms, 4000);

@@ -120,7 +120,7 @@ static void test_malformed(void **state)
     check_bad(HEAD "08000100000001",
               "field 'keyspace' of Thrift set_keyspace_args is of type 8, not 11");
     check_bad(HEAD "0b0001000000016b0b0001000000016b00",
-              "field 'keyspace' of Thrift set_keyspace_args comes twice");
+              "field 'keyspace' of Thrift set_keyspace_args occurs twice");
     check_bad(HEAD "0b0001000000016b0077", "1 bytes after the end of Thrift set_keyspace_args");
     check_bad(HEAD "05000200", "there is no Thrift type 5");
     check_bad(HEAD "0f0002050000000100", "Thrift container with elements of type 5");
@@ -170,7 +170,7 @@ static void test_memory_bound(void **state)
     thrift_encode_result(&out, &(thrift_call){.method = THRIFT_METHOD_GET_SLICE}, &reply);
     thrift_reply got;
     assert_int_equal(thrift_decode_reply(buf_view(&out), &mem, &got, &err), ERR_PROTOCOL);
-    assert_string_equal(err.text, "Thrift message that would need too much memory");
+    assert_string_equal(err.text, "Decoding the Thrift message would need too much memory");
 }
 
 static void test_defaults(void **state)

@@ -126,8 +126,9 @@ static void mistakes_are_told(void **state)
     expect_error(a, "foo bar", "Command not found: `foo bar`. Type 'help;' or '?' for help.");
     expect_error(a, "get cf[a", "Syntax error at position 8: ']' expected at the end");
     expect_error(a, "use a b c d", "Syntax error at position 10: the end expected instead of 'd'");
-    expect_error(a, "use 'a", "Syntax error at position 4: a string that does not end");
-    expect_error(a, "get a[b] limit 99999999999", "99999999999 is no number from 1 to 2147483647");
+    expect_error(a, "use 'a", "Syntax error at position 4: unterminated string");
+    expect_error(a, "get a[b] limit 99999999999",
+                 "99999999999 is not a number from 1 to 2147483647");
     expect_error(a, "get a[b][c][d][e]", "Invalid row, super column, or column specification.");
     expect_error(a, "create keyspace a with b = {a:{a:{a:{a:{a:{a:{a:{a:{a:1}}}}}}}}}",
                  "Values are nested too deep");

@@ -61,7 +61,7 @@ static void rows(void **state)
     reads(&usual, "\"a\"b,a\"b\"\n", "1<ab><a\"b\">");
     reads(&doubled, "a\\;\"b\"\"\"\n", "1<a\\><b\">");
     reads(&usual, "", "");
-    reads(&usual, "a\n\"b\n", "1<a>!line 2: a field begins with \" and does not end");
+    reads(&usual, "a\n\"b\n", "1<a>!line 2: a field that begins with \" is not closed");
 }
 
 static void endless_field(void **state)
@@ -277,23 +277,25 @@ static void values_of_people(void **state)
     parses(TYPE_DECIMAL, "-12,50", &german, "-12.50");
     parses(TYPE_INT, " 1.000 ", &german, "1000");
     parses(TYPE_DOUBLE, "1.5", &german,
-           "Failed to parse 1.5 : it is no double; DECIMALSEP and THOUSANDSSEP tell what its "
-           "separators mean");
+           "Failed to parse 1.5 : it is not a valid double; set the separators with DECIMALSEP and "
+           "THOUSANDSSEP");
     parses(TYPE_DATE, "31.12.2024", &german, "2024-12-31");
     parses(TYPE_BOOLEAN, "JA", &german, "true");
     parses(TYPE_TEXT, "-", &german, "null");
     parses(TYPE_INT, "5.0", &plain, "5");
     parses(TYPE_INT, "5.000", &plain,
-           "Failed to parse 5.000 : it is no int; DECIMALSEP and THOUSANDSSEP tell what its "
-           "separators mean");
+           "Failed to parse 5.000 : it is not a valid int; set the separators with DECIMALSEP and "
+           "THOUSANDSSEP");
     parses(TYPE_INT, "", &german, "null");
     parses(TYPE_TEXT, "", &german, "");
     parses(TYPE_BOOLEAN, "1", &plain,
-           "Failed to parse 1 : it is no boolean; BOOLSTYLE names other words, as in "
+           "Failed to parse 1 : it is not a valid boolean; set the accepted words with BOOLSTYLE, "
+           "as in "
            "BOOLSTYLE='yes,no'");
-    parses(TYPE_DATE, "45292", &plain,
-           "Failed to parse 45292 : it is no date; DATETIMEFORMAT names other forms, as in "
-           "DATETIMEFORMAT='%d.%m.%Y'");
+    parses(
+        TYPE_DATE, "45292", &plain,
+        "Failed to parse 45292 : it is not a valid date; set the format with DATETIMEFORMAT, as in "
+        "DATETIMEFORMAT='%d.%m.%Y'");
     arena_done(&memory);
 }
 

@@ -25,7 +25,7 @@ static int read_all(shell *s, bytes text, arena *a, copy_statement *c, copy_targ
     if (r < 0)
         return r;
     if (s->options->client.thrift)
-        return err_set(e, ERR_NOT_SUPPORTED, "COPY needs the binary protocol: leave out --thrift");
+        return err_set(e, ERR_NOT_SUPPORTED, "COPY requires the native protocol; omit --thrift");
     if (!c->keyspace && !s->keyspace)
         return err_set(e, ERR_INVALID, "Not in any keyspace.");
     c->keyspace = c->keyspace ? c->keyspace : s->keyspace;

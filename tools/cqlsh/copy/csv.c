@@ -171,7 +171,7 @@ static int wait_for_more(const csv_reader *r, const cursor *c, bool end, err_inf
 {
     unsigned long long line = r->line + 1;
     if (end)
-        return err_set(e, ERR_INVALID, "line %llu: a field begins with %c and does not end", line,
+        return err_set(e, ERR_INVALID, "line %llu: a field that begins with %c is not closed", line,
                        r->dialect.quote);
     if ((size_t)(c->end - (r->text.p + r->at)) > r->field_max)
         return err_set(e, ERR_INVALID, "line %llu: field larger than field limit (%zu)", line,

@@ -19,7 +19,7 @@ static FILE *open_file(shell *s, const char *name)
         rename(path, arena_printf(&s->arena, "%s%s", path, when));
     FILE *f = fopen(path, "we");
     if (!f)
-        shell_fail(s, "Can't write the rows that fail to '%s': %s", path, strerror(errno));
+        shell_fail(s, "Can't write the failed rows to '%s': %s", path, strerror(errno));
     return f;
 }
 

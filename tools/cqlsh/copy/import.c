@@ -36,7 +36,7 @@ static int map_fields(import *i, err_info *e)
         i->marker_of[f] = m < n ? m : UINT32_MAX;
     }
     return found == n ? 0
-                      : err_set(e, ERR_INVALID, "%s has other columns than the file before it",
+                      : err_set(e, ERR_INVALID, "%s has different columns from the previous file",
                                 i->input.paths[i->input.n_opened - 1]);
 }
 

@@ -161,11 +161,11 @@ static int check_order(const copy_target *t, const csv_row *header, err_info *e)
     }
     if (same == t->n || known != t->n)
         return 0;
-    return err_set(e, ERR_INVALID,
-                   "The header in line %llu names the columns in another order than COPY does; "
-                   "leave them out there, or take the rows as they stand with HEADER=false AND "
-                   "SKIPROWS=%llu",
-                   (unsigned long long)header->line, (unsigned long long)header->line);
+    return err_set(
+        e, ERR_INVALID,
+        "The header in line %llu lists the columns in a different order than the COPY command; "
+        "omit the column list, or ignore the header with HEADER=false AND SKIPROWS=%llu",
+        (unsigned long long)header->line, (unsigned long long)header->line);
 }
 
 /* The first field whose name is no column's, though it should be; NULL: none. */
@@ -198,8 +198,7 @@ static int set_fields(const copy_target *t, const copy_options *o, const csv_row
     if (stranger && by_name)
         return err_set(
             e, ERR_INVALID,
-            "Line %llu names '%.*s', which is no column of %s; SKIPCOLS='%.*s' leaves it "
-            "out",
+            "Line %llu names '%.*s', which is not a column of %s; skip it with SKIPCOLS='%.*s'",
             (unsigned long long)header->line, (int)stranger->n, (const char *)stranger->p, t->table,
             (int)stranger->n, (const char *)stranger->p);
     ret->n = by_name ? header->n : t->n;

@@ -83,7 +83,8 @@ static int set(const copy_option *o, option_kind kind, void *to, err_info *e)
         *(double *)to = strtod(o->value, &end);
     return kind == IGNORED || (*o->value && !*end)
                ? 0
-               : err_set(e, ERR_INVALID, "COPY: '%s' is no number for %s", o->value, o->name);
+               : err_set(e, ERR_INVALID, "COPY: '%s' is not a valid number for %s", o->value,
+                         o->name);
 }
 
 /* From files, options of the other way are passed over; they may stand in [copy]. */

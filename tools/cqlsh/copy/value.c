@@ -23,7 +23,7 @@ static int complain(const type *t, bytes text, const char *hint, err_info *e)
 {
     arena a;
     arena_init(&a, 256);
-    int r = err_set(e, ERR_INVALID, "Failed to parse %.*s : it is no %s%s",
+    int r = err_set(e, ERR_INVALID, "Failed to parse %.*s : it is not a valid %s%s",
                     (int)(text.n < 200 ? text.n : 200), (const char *)text.p, type_cql_name(&a, t),
                     hint);
     arena_done(&a);
@@ -41,7 +41,8 @@ static int parse_boolean(arena *a, const type *t, bytes text, const value_form *
             *ret = arena_copy(a, i ? BYTES_LIT("\1") : BYTES_LIT("\0"));
             return 0;
         }
-    return complain(t, text, "; BOOLSTYLE names other words, as in BOOLSTYLE='yes,no'", e);
+    return complain(t, text, "; set the accepted words with BOOLSTYLE, as in BOOLSTYLE='yes,no'",
+                    e);
 }
 
 bool value_is_number(const type *t)
@@ -80,9 +81,9 @@ static const char *hint_for_number(bytes text)
     for (size_t i = 0; i < text.n; i++)
         digits = digits || (text.p[i] >= '0' && text.p[i] <= '9');
     if (!digits)
-        return "; NULL names what stands for no value, as in NULL='N/A'";
+        return "; set the null marker with NULL, as in NULL='N/A'";
     return memchr(text.p, ',', text.n) || memchr(text.p, '.', text.n)
-               ? "; DECIMALSEP and THOUSANDSSEP tell what its separators mean"
+               ? "; set the separators with DECIMALSEP and THOUSANDSSEP"
                : "";
 }
 
@@ -130,8 +131,8 @@ static int parse_time(arena *a, const type *t, bytes text, const value_form *f, 
     bool number = t->kind == TYPE_DATE && !memchr(text.p, '-', text.n);
     if (!number && type_from_text(a, t, text, ret, NULL) == 0)
         return 0;
-    return complain(t, text, "; DATETIMEFORMAT names other forms, as in DATETIMEFORMAT='%d.%m.%Y'",
-                    e);
+    return complain(t, text,
+                    "; set the format with DATETIMEFORMAT, as in DATETIMEFORMAT='%d.%m.%Y'", e);
 }
 
 static int parse_native(arena *a, const type *t, bytes text, const value_form *f, bytes *ret,

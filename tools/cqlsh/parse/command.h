@@ -11,13 +11,13 @@
 
 /* X(name, word, ends with its line, fewest words after it, most, help) */
 #define COMMANDS(X)                                                                                \
-    X(HELP, "HELP", 1, 0, 8, "HELP [topic ...]: what there is, or about one command")              \
+    X(HELP, "HELP", 1, 0, 8, "HELP [topic ...]: lists the help topics, or explains one")           \
     X(HELP_SIGN, "?", 1, 0, 8, "? [topic ...]: the same as HELP")                                  \
     X(CONSISTENCY, "CONSISTENCY", 1, 0, 1,                                                         \
       "CONSISTENCY [level]: shows or sets the consistency level of statements: ANY, ONE, TWO, "    \
       "THREE,\nQUORUM, ALL, LOCAL_ONE, LOCAL_QUORUM, EACH_QUORUM, SERIAL, LOCAL_SERIAL")           \
     X(SERIAL, "SERIAL", 1, 1, 2,                                                                   \
-      "SERIAL CONSISTENCY [level]: shows or sets the level of conditional statements: SERIAL, "    \
+      "SERIAL CONSISTENCY [level]: shows or sets the level of lightweight transactions: SERIAL, "  \
       "LOCAL_SERIAL")                                                                              \
     X(DESCRIBE, "DESCRIBE", 1, 0, 8,                                                               \
       "DESCRIBE KEYSPACES | TABLES | TYPES | FUNCTIONS | AGGREGATES | CLUSTER | [FULL] SCHEMA\n"   \
@@ -25,22 +25,21 @@
       "    TYPE name | FUNCTION name | AGGREGATE name | name [WITH INTERNALS]: the CQL that "      \
       "makes it")                                                                                  \
     X(DESC, "DESC", 1, 0, 8, "DESC ...: the same as DESCRIBE")                                     \
-    X(EXPAND, "EXPAND", 1, 0, 1, "EXPAND [ON | OFF]: rows as lists of columns")                    \
-    X(PAGING, "PAGING", 1, 0, 1,                                                                   \
-      "PAGING [ON | OFF | rows]: shows or sets how many rows are read at a time")                  \
-    X(TRACING, "TRACING", 1, 0, 1,                                                                 \
-      "TRACING [ON | OFF]: after each statement, what the nodes have done for it")                 \
+    X(EXPAND, "EXPAND", 1, 0, 1,                                                                   \
+      "EXPAND [ON | OFF]: shows each row vertically, one column per line")                         \
+    X(PAGING, "PAGING", 1, 0, 1, "PAGING [ON | OFF | rows]: shows or sets the page size")          \
+    X(TRACING, "TRACING", 1, 0, 1, "TRACING [ON | OFF]: shows a trace after each statement")       \
     X(SOURCE, "SOURCE", 1, 1, 1, "SOURCE 'file': runs the statements of a file")                   \
     X(CAPTURE, "CAPTURE", 1, 0, 1,                                                                 \
-      "CAPTURE ['file' | OFF]: results go to the end of a file instead of the screen")             \
+      "CAPTURE ['file' | OFF]: appends results to a file instead of showing them")                 \
     X(SHOW, "SHOW", 1, 1, 10,                                                                      \
-      "SHOW VERSION | HOST: what the shell is connected to\n"                                      \
+      "SHOW VERSION | HOST: the versions, or the node that the shell is connected to\n"            \
       "SHOW SESSION id: a tracing session\n"                                                       \
-      "SHOW REPLICAS token [keyspace]: the nodes that hold it")                                    \
+      "SHOW REPLICAS token [keyspace]: the replicas of a token")                                   \
     X(LOGIN, "LOGIN", 1, 1, 2,                                                                     \
       "LOGIN user ['password']: another user from now on; the password is asked for if it is "     \
       "not there")                                                                                 \
-    X(HISTORY, "HISTORY", 1, 0, 1, "HISTORY [n]: the last lines that were typed")                  \
+    X(HISTORY, "HISTORY", 1, 0, 1, "HISTORY [n]: shows the most recent input lines")               \
     X(CLEAR, "CLEAR", 1, 0, 0, "CLEAR: clears the screen")                                         \
     X(CLS, "CLS", 1, 0, 0, "CLS: the same as CLEAR")                                               \
     X(EXIT, "EXIT", 1, 0, 0, "EXIT: leaves the shell")                                             \

@@ -80,7 +80,7 @@ cql2_write cql2_insert(cql2_parser *p, cql2_terms names, cql2_terms values)
     if (names.n != values.n)
         cql2_fail(p, "unmatched column names/values");
     else if (names.n == 1)
-        cql2_fail(p, "an INSERT needs at least one column beside the key");
+        cql2_fail(p, "an INSERT needs at least one column besides the key");
     if (p->failed)
         return w;
     w.set.n = names.n - 1;
