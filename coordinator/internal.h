@@ -66,7 +66,3 @@ static inline bool coordinator_is_sampled(const coordinator *c)
 {
     return __builtin_expect(atomic_load_explicit(&c->sampled, memory_order_relaxed), 0);
 }
-
-/* For schema/cleanup.c; see maintenance/auto_snapshot.h. */
-int co_fn coordinator_auto_snapshot(coordinator *c, const char *why, uuid table, const char *name,
-                                    err_info *err);

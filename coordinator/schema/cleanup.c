@@ -2,7 +2,7 @@
 #include "coordinator/schema/cleanup.h"
 
 #include "base/must.h"
-#include "coordinator/internal.h"
+#include "coordinator/maintenance/auto_snapshot.h"
 #include "storage/maintenance/maintenance.h"
 #include "storage/storage.h"
 
