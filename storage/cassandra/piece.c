@@ -85,15 +85,18 @@ cell piece_dead_cell(deletion d)
 
 /* ---- rows ---- */
 
-/* Of what keeps the row alive longest. */
-static liveness longest_life(const row *r)
+/* The latest timestamp and the latest expiry of what lives in the row. What has expired must not
+ * count: it would hide the clustering of an older write that still lives. */
+static liveness longest_life(const row *r, int64_t now_s)
 {
-    liveness l = r->live;
-    for (const cell *c = r->cells; c < r->cells + r->n_cells; c++)
-        if (!(c->flags & CELL_TOMBSTONE) &&
-            (l.timestamp == NO_TIMESTAMP || c->local_s > l.expiry_s ||
-             (c->local_s == l.expiry_s && c->timestamp > l.timestamp)))
-            l = (liveness){c->timestamp, c->ttl_s, c->local_s};
+    liveness l = liveness_is_live(r->live, now_s) ? r->live : LIVENESS_NONE;
+    for (const cell *c = r->cells; c < r->cells + r->n_cells; c++) {
+        if (!cell_is_live(c, now_s))
+            continue;
+        if (l.timestamp == NO_TIMESTAMP || c->local_s > l.expiry_s)
+            l = (liveness){l.timestamp, c->ttl_s, c->local_s};
+        l.timestamp = c->timestamp > l.timestamp ? c->timestamp : l.timestamp;
+    }
     return l;
 }
 
@@ -114,7 +117,7 @@ static void end_row(piece *p)
     settle_row(p, r);
     if (p->table->clustering.exact)
         return;
-    liveness written = longest_life(r);
+    liveness written = longest_life(r, env_now_us(p->data->env) / 1000000);
     if (written.timestamp != NO_TIMESTAMP)
         row_keep_clustering(r, &p->table->clustering, p->values, p->n_values, written, p->arena);
 }
