@@ -279,7 +279,9 @@ class Family:
         if group and rng.random() < 0.4:
             which = None
         elif not group and not self.definition.column_metadata and rng.random() < 0.5:
-            first, last = sorted(rng.sample(self.names, 2), key=self.names.index)
+            # Where two deleted slices meet, Cassandra 2.x may show the deleted column at their common end.
+            ends = self.names[1:4:2] if self.source.release < (3, 0) else rng.sample(self.names, 2)
+            first, last = sorted(ends, key=self.names.index)
             which = t.SlicePredicate(slice_range=t.SliceRange(first, last))
         return t.Mutation(deletion=t.Deletion(self.source.timestamp(), group, which))
 
