@@ -62,6 +62,9 @@ sstabledump_exe = executable('sstabledump', 'sstable/dump_main.c', include_direc
   dependencies: [sstable_tools], install: true, install_dir: program_dir)
 commitlogdump_exe = executable('commitlogdump', 'sstable/log_main.c', include_directories: inc,
   dependencies: [sstable_tools], install: true, install_dir: program_dir)
+subdir('loader')
+more_programs += executable('sstableloader', 'loader/main.c', include_directories: inc,
+  dependencies: [sstableloader], install: true, install_dir: program_dir)
 
 # What scripts/start builds: all but the tests.
 alias_target('programs', commitlogdump_exe, iliond_exe, tls_module, stress_exe, nodetool_exe, cqlsh_exe, cli_exe, sstabledump_exe,
