@@ -181,6 +181,22 @@ int mutation_decode(bytes encoded, arena *a, mutation *ret, err_info *e)
     return 0;
 }
 
+size_t mutation_count_items(bytes encoded)
+{
+    reader r = reader_of(encoded);
+    mutation m;
+    uint8_t flags;
+    rd_u8(&r); /* the version */
+    take_head(&r, &m, &flags);
+    size_t n = flags & MUTATION_STATIC ? 1 + row_count_items(rd_take(&r, rd_be32(&r))) : 0;
+    uint64_t rows = take_count(&r, 6);
+    for (uint64_t i = 0; i < rows; i++) {
+        rd_vbytes(&r);
+        n += row_count_items(rd_take(&r, rd_be32(&r)));
+    }
+    return n + rows + take_count(&r, 14);
+}
+
 void encoded_rows_open(encoded_rows *x, bytes encoded_mutation)
 {
     mutation m;

@@ -45,6 +45,8 @@ void mutation_merge_rows(mutation *m, arena *a);
  * Decoding shares the memory of `encoded`. ERR_CORRUPT. */
 void mutation_encode(const mutation *m, buf *out);
 int mutation_decode(bytes encoded, arena *a, mutation *ret, err_info *e);
+/* How many rows, cells and deletions mutation_decode would allocate, without allocating. */
+size_t mutation_count_items(bytes encoded);
 /* The rows of what mutation_encode wrote, one after the other. */
 typedef struct encoded_rows {
     reader in;

@@ -25,7 +25,7 @@ server_lib = static_library('server',
   'logins.c', 'restore.c', 'snapshot_schema.c', 'state.c',
   'settings.c', 'slow_queries.c', 'native/slow.c',
   'tasks.c', 'topology_file.c', 'tracing.c',
-  'native/clients.c', 'native/connection.c', 'native/events.c', 'native/input.c', 'native/large_answer.c', 'native/login.c', 'native/request.c',
+  'native/clients.c', 'native/connection.c', 'native/events.c', 'native/input.c', 'native/large_answer.c', 'native/load.c', 'native/login.c', 'native/request.c',
   'views/estimates.c', 'views/requests.c', 'views/settings.c', 'views/tables.c', 'views/upkeep.c',
   'views/views.c', audit_sources,
   include_directories: inc, dependencies: [base, config, native, server_thrift, proto_detect, cql, gossip])

@@ -128,6 +128,8 @@ bool row_purge(row *r, int64_t now_s, int64_t gc_before_s, int64_t purge_before_
 /* Encoded form, without the clustering. Decoding shares the encoded memory; ERR_CORRUPT. */
 void row_encode(const row *r, buf *out);
 int row_decode(bytes encoded, arena *a, row *ret, err_info *e);
+/* How many cells and column deletions row_decode would allocate, without allocating. */
+size_t row_count_items(bytes encoded);
 /* Merge on encoded rows: the memtable's and compaction's workhorse. */
 int row_merge_encoded(bytes a, bytes b, arena *room, buf *out, err_info *e);
 void deletion_encode(deletion d, buf *out);

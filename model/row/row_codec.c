@@ -330,3 +330,21 @@ int row_decode(bytes encoded, arena *a, row *ret, err_info *e)
         return err_set(e, ERR_CORRUPT, "malformed row of %zu bytes", encoded.n);
     return 0;
 }
+
+size_t row_count_items(bytes encoded)
+{
+    reader r = reader_of(encoded);
+    row_head h;
+    row_head_decode(&r, &h);
+    if (h.flags & ROW_DELETION)
+        take_deletion(&r, 0);
+    size_t n = h.flags & ROW_COLUMN_DELETIONS ? rd_vint(&r) : 0;
+    if (n > rd_left(&r))
+        return 0;
+    for (size_t i = 0; i < n; i++) {
+        rd_be32(&r);
+        take_deletion(&r, 0);
+    }
+    uint64_t cells = h.flags & ROW_CELLS ? rd_vint(&r) : 0;
+    return n + (cells <= rd_left(&r) ? cells : 0);
+}

@@ -38,6 +38,9 @@ typedef enum native_opcode {
     OP_AUTH_CHALLENGE = 0x0E,
     OP_AUTH_RESPONSE = 0x0F,
     OP_AUTH_SUCCESS = 0x10,
+    OP_LOAD_SCHEMA = 0x1C, /* Ilion's own, for sstableloader (load.h) */
+    OP_LOAD_FAMILY = 0x1D,
+    OP_LOAD = 0x1E,
 } native_opcode;
 
 enum native_flags {
@@ -98,7 +101,7 @@ typedef struct native_batch_entry {
 typedef struct native_request {
     native_opcode opcode;
     native_pairs startup; /* STARTUP */
-    bytes text;           /* QUERY, PREPARE */
+    bytes text;           /* QUERY, PREPARE; LOAD and its kin: the body (load.h) */
     bytes id;             /* EXECUTE */
     bytes metadata_id;    /* EXECUTE of v5: of the result columns that the client knows */
     native_params params; /* QUERY, EXECUTE, BATCH (no values); PREPARE (the keyspace) */

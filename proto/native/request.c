@@ -266,6 +266,11 @@ int native_read_request(const native_header *h, bytes body, arena *a, native_req
     case OP_AUTH_RESPONSE:
         q->token = get_bytes(&r);
         break;
+    case OP_LOAD_SCHEMA:
+    case OP_LOAD_FAMILY:
+    case OP_LOAD:
+        q->text = rd_take(&r, rd_left(&r));
+        break;
     default:
         return err_set(e, ERR_PROTOCOL, "Unknown opcode %d", opcode);
     }

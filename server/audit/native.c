@@ -46,12 +46,19 @@ static bool is_statement(unsigned opcode)
     return opcode == OP_QUERY || opcode == OP_PREPARE || opcode == OP_EXECUTE || opcode == OP_BATCH;
 }
 
+static bool is_load(unsigned opcode)
+{
+    return opcode == OP_LOAD_SCHEMA || opcode == OP_LOAD_FAMILY || opcode == OP_LOAD;
+}
+
 void co_fn audit_native_begin(native_call *r)
 {
     if (is_statement(r->h->opcode))
         begin_statement(r);
     else if (r->h->opcode == OP_AUTH_RESPONSE)
         begin_login(r);
+    else if (is_load(r->h->opcode))
+        begin(r, "");
 }
 
 void audit_native_found(native_call *r, statement *s)
@@ -67,7 +74,7 @@ void co_fn audit_native_end(native_call *r, const char *name, int result)
         return;
     if (!r->audit) { /* it failed before it was decoded, or in the handshake */
         begin(r, "");
-        r->audit->needs_login = is_statement(r->h->opcode);
+        r->audit->needs_login = is_statement(r->h->opcode) || is_load(r->h->opcode);
     }
     if (r->audit->n_actions == 0 && !r->audit->is_batch)
         audit_request_add(r->audit, (audit_action){.text = bytes_str(name ? name : "UNKNOWN"),

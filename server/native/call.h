@@ -24,3 +24,6 @@ void native_record_slow(native_call *r, int64_t began_us, int result) __attribut
 /* The answer to STARTUP where clients have to log in. */
 void native_ask_login(native_call *r);
 int co_fn native_handle_login(native_call *r);
+int co_fn native_handle_load_schema(native_call *r);
+int co_fn native_handle_load_family(native_call *r);
+int co_fn native_handle_load(native_call *r);

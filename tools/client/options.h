@@ -9,6 +9,7 @@ typedef struct client_tls_options {
     bool on, validate;
     const char *certfile;             /* trusted certificates, PEM; NULL: none */
     const char *user_key, *user_cert; /* the client certificate; NULL: none */
+    struct tls_context *context;      /* of runtime/tls/engine.h, instead of the files; or NULL */
 } client_tls_options;
 
 typedef struct client_options {

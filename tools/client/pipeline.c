@@ -81,18 +81,22 @@ static void send_attempt(pipeline *p, slot *s)
     channel_put(&p->client->channel, buf_view(&s->message));
 }
 
-void pipeline_execute(pipeline *p, const native_prepared *statement, const native_params *params,
-                      const pipeline_request *request)
+/* Takes an idle slot and begins its message. */
+static slot *begin_request(pipeline *p, native_opcode opcode)
 {
     uint16_t stream = p->idle[--p->n_idle];
     slot *s = &p->slots[stream];
-    int version = p->client->channel.version;
-    const native_header h = {
-        .version = (uint8_t)version, .opcode = OP_EXECUTE, .stream = (int16_t)stream};
+    const native_header h = {.version = (uint8_t)p->client->channel.version,
+                             .opcode = opcode,
+                             .stream = (int16_t)stream};
     s->message.n = s->source.n = 0;
-    size_t at = native_begin(&s->message, &h);
-    native_put_execute(&s->message, version, statement->id, statement->metadata_id, params);
-    native_end(&s->message, at);
+    native_begin(&s->message, &h);
+    return s;
+}
+
+static void end_request(pipeline *p, slot *s, const pipeline_request *request)
+{
+    native_end(&s->message, 0);
     p->bytes += s->message.n;
     buf_bytes(&s->source, request->source);
     s->request = *request;
@@ -100,6 +104,22 @@ void pipeline_execute(pipeline *p, const native_prepared *statement, const nativ
     s->attempts = 0;
     s->busy = true;
     send_attempt(p, s);
+}
+
+void pipeline_execute(pipeline *p, const native_prepared *statement, const native_params *params,
+                      const pipeline_request *request)
+{
+    slot *s = begin_request(p, OP_EXECUTE);
+    native_put_execute(&s->message, p->client->channel.version, statement->id,
+                       statement->metadata_id, params);
+    end_request(p, s, request);
+}
+
+void pipeline_send(pipeline *p, native_opcode opcode, bytes body, const pipeline_request *request)
+{
+    slot *s = begin_request(p, opcode);
+    buf_bytes(&s->message, body);
+    end_request(p, s, request);
 }
 
 static bool retry(pipeline *p, slot *s)

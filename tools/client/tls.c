@@ -62,7 +62,9 @@ static void use_socket(client_tls *t, int fd)
 int client_tls_open(int fd, const client_tls_options *o, client_tls **ret, err_info *e)
 {
     client_tls *t = xzalloc(sizeof *t);
-    t->context = SSL_CTX_new(TLS_client_method());
+    t->context = o->context ? (SSL_CTX *)o->context : SSL_CTX_new(TLS_client_method());
+    if (o->context)
+        SSL_CTX_up_ref(t->context);
     int r = t->context ? load(t->context, o, e) : fail(e, "TLS");
     if (r < 0) {
         client_tls_close(t);

@@ -1,0 +1,19 @@
+/* meter.h: the progress line on standard error, and the loader's clock. */
+#pragma once
+#include <stdbool.h>
+#include <stdint.h>
+
+typedef struct meter {
+    bool on, terminal, shown;
+    double started_s, printed_s;
+    uint64_t total_bytes;
+    uint64_t skipped_bytes; /* count as done, but not for the rate */
+} meter;
+
+double meter_now_s(void);
+void meter_sleep(double seconds); /* a negative time is fine */
+void meter_start(meter *m, bool on, uint64_t total_bytes);
+/* Prints every second on a terminal, else every ten. read_bytes: without the skipped ones. */
+void meter_update(meter *m, uint64_t read_bytes, uint64_t rows);
+/* Before other output. */
+void meter_clear(meter *m);
