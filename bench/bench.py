@@ -52,8 +52,8 @@ def run(part: Part, plan: Plan, file: str | None) -> bool:
     rows = list(part.measure(plan))
     if not rows:
         return True
-    text = (f"Made by `bench/run` {conditions.text()}{part.method(plan)}\n\n"
-            + report.table(("what", "Ilion", "beside", "ratio", "goal"), rows))
+    text = (f"Measured by `bench/run` {conditions.text()}{part.method(plan)}\n\n"
+            + report.table(("what", "Ilion", "baseline", "ratio", "goal"), rows))
     print(f"## {part.title}\n\n{text}\n", flush=True)
     if part.unfair:
         print(f"Not for publication: {part.unfair}\n", flush=True)

@@ -12,19 +12,19 @@ from side import KEYS, Call, Side, Sides, cassandra, compare, compare_all
 
 SHARE = 0.8  # of Cassandra's own maximum
 ALONE: dict[str, Call] = {
-    "prepared INSERT, 1 in flight (beside: Cassandra)": ("write",),
-    "prepared SELECT, 1 in flight (beside: Cassandra)": ("read",),
-    "prepared INSERT, 32 in flight (beside: Cassandra)": ("write", "-q", 32),
-    "prepared SELECT, 32 in flight (beside: Cassandra)": ("read", "-q", 32),
+    "prepared INSERT, 1 in flight (baseline: Cassandra)": ("write",),
+    "prepared SELECT, 1 in flight (baseline: Cassandra)": ("read",),
+    "prepared INSERT, 32 in flight (baseline: Cassandra)": ("write", "-q", 32),
+    "prepared SELECT, 32 in flight (baseline: Cassandra)": ("read", "-q", 32),
 }
 LATE = f"p99.9 at {100 * SHARE:.0f} % of Cassandra's maximum rate"
 QUORUM = ("-l", "QUORUM")
 RING: dict[str, Call] = {
-    "ring of three, QUORUM INSERT (beside: Cassandra)": ("write", *QUORUM),
-    "ring of three, QUORUM SELECT (beside: Cassandra)": ("read", *QUORUM),
-    "ring of three, UPDATE IF EXISTS (beside: Cassandra)": ("write", *QUORUM, "-i"),
+    "ring of three, QUORUM INSERT (baseline: Cassandra)": ("write", *QUORUM),
+    "ring of three, QUORUM SELECT (baseline: Cassandra)": ("read", *QUORUM),
+    "ring of three, UPDATE IF EXISTS (baseline: Cassandra)": ("write", *QUORUM, "-i"),
 }
-MEMORY = "ring of three, memory after that (beside: Cassandra)"
+MEMORY = "ring of three, memory after that (baseline: Cassandra)"
 
 
 @contextlib.contextmanager

@@ -25,7 +25,7 @@ Speeds = dict[str, float]
 
 
 def names(of: str, times: int) -> dict[str, str]:
-    return {f"storage alone, data of {times} x {of}, {what} (beside: RocksDB)": figure for figure, what in FIGURES.items()}
+    return {f"storage alone, data of {times} x {of}, {what} (baseline: RocksDB)": figure for figure, what in FIGURES.items()}
 
 
 def turn(entries: int, setup: Setup) -> tuple[Speeds, Speeds]:
@@ -73,10 +73,10 @@ def method(setup: Setup, files: str) -> Callable[[Plan], str]:
         f"Medians of {plan.turns} turns, each with new files.")
 
 
-PART = Part("Storage beside RocksDB", [n for times in TIMES for n in names(CACHE, times)], 5, 1,
+PART = Part("Storage engine and RocksDB", [n for times in TIMES for n in names(CACHE, times)], 5, 1,
             method(CACHED, "files are in the page cache"), lambda plan: compare(plan, CACHE, CACHED.cache_mib, CACHED))
-DISK = Part("Storage beside RocksDB, from the disk",
+DISK = Part("Storage engine and RocksDB, reading from disk",
             [*(n for times in TIMES for n in names(MEMORY, times)), *names(LEVELED, 1)], 5, 1,
             method(SCARCE, f"a control group leaves {MEMORY_MIB} MiB for all, the page cache included, which is empty at "
-                   f"first. Data counts the distinct entries before compression; {SCARCE.reads:,} reads. RocksDB compacts by "
-                   "levels; we by size tiers, the default, or where it says so by levels, too"), compare_scarce)
+                   f"first. Data counts the distinct entries before compression; {SCARCE.reads:,} reads. RocksDB uses "
+                   "leveled compaction; Ilion uses size-tiered compaction unless a row says leveled"), compare_scarce)

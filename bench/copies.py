@@ -75,7 +75,7 @@ def main() -> int:
             + report.table(["", "ours", "the original cqlsh", "ratio", "goal"], rows_))
     print(text)
     if args.write:
-        report.write_section(args.write, "Copies between tables and files", text)
+        report.write_section(args.write, "COPY FROM and COPY TO", text)
     return 0
 
 

@@ -21,7 +21,7 @@ STATEMENTS: dict[str, tuple[str, Callable[[], bytes]]] = {
     "prepared INSERT": ("INSERT INTO cores.t (k, v) VALUES (?, ?)", lambda: bind(number(random.randrange(KEYS)), VALUE)),
     "prepared SELECT": ("SELECT v FROM cores.t WHERE k = ?", lambda: bind(number(random.randrange(KEYS)))),
 }
-NODE, NODES = "two cores (beside: one core)", "two nodes with a core each (beside: one)"
+NODE, NODES = "two cores (baseline: one core)", "two nodes with a core each (baseline: one)"
 ROWS = [f"{statement}, {cores}" for cores in (NODE, NODES) for statement in STATEMENTS]
 
 
@@ -88,9 +88,9 @@ def measure(plan: Plan) -> Iterator[Row]:
 
 
 def method(plan: Plan) -> str:
-    return (f". {plan.turns} turns of {plan.seconds:g} s for each of the two; medians. A node has a worker for each of its cores, "
-            "and the clients are on these as well: what they take of them is left out. Two nodes with a core each share "
-            f"nothing but the machine: one node can gain no more. {CONNECTIONS} connections with {IN_FLIGHT} requests in "
+    return (f". {plan.turns} turns of {plan.seconds:g} s for each side; medians. A node has a worker for each of its cores, "
+            "and the clients share these cores; their CPU time is excluded. Two nodes with a core each share "
+            f"only the machine, so they show the upper bound. {CONNECTIONS} connections with {IN_FLIGHT} requests in "
             f"flight on each for each core, {KEYS:,} keys, 100-byte values.")
 
 

@@ -121,8 +121,8 @@ def measure(plan: Plan) -> Iterator[Row]:
 
 
 def method(plan: Plan) -> str:
-    return (f". Processor time of the node for each row, beside is that at one time: {MANY:,} rows in a table, {WIDE:,} in a "
-            f"partition, {FOUND:,} in a result. {plan.turns} turns of {plan.seconds:g} s for each of the two; medians. Values "
+    return (f". The node's CPU time for each row. The baseline has {MANY:,} rows in a table, {WIDE:,} in a "
+            f"partition, {FOUND:,} in a result. {plan.turns} turns of {plan.seconds:g} s for each side; medians. Values "
             "of 100 bytes; many requests in flight; results begin at any row; no block cache.")
 
 

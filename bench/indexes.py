@@ -175,7 +175,7 @@ def main() -> int:
     ours, theirs = (statistics.median(times[k] for times in found) for k in (0, 1))
     _, faster = ratio_of([(b, a) for a, b in found], 1)
     tell(f"Cassandra {real_cassandra.VERSION} takes {theirs * 1000:.2f} ms, {faster}. Not for publication: {COLD_JVM}")
-    text = (f"Made by `bench/run indexes` {about}. {args.rows:,} rows, {EACH} of each value; a query takes "
+    text = (f"Measured by `bench/run indexes` {about}. {args.rows:,} rows, {EACH} of each value; a query takes "
             f"{ours * 1000:.2f} ms (median of {ROUNDS} rounds of {args.queries:,}, one at a time, in turns of {QUERIES}). "
             f"Writes: {CONNECTIONS} connections, a node for each table, flushes and compactions included; medians of "
             f"{ROUNDS} rounds of {TURNS} turns.\n\n"

@@ -15,9 +15,9 @@ from parts import Part, Plan, Row, tell
 from servers import KEYS, Ilion, stress
 
 FEW = 50
-CONNECTIONS = {f"a SELECT, {n:,} connections (beside: {FEW})": n for n in (1000, 10_000)}
+CONNECTIONS = {f"a SELECT, {n:,} connections (baseline: {FEW})": n for n in (1000, 10_000)}
 TABLES = 1000
-MANY_TABLES = f"a SELECT, {TABLES:,} tables (beside: their rows in one)"
+MANY_TABLES = f"a SELECT, {TABLES:,} tables (baseline: their rows in one)"
 DATA_BYTES, FILE_ROWS = 100 * 10**9, 10_000_000
 START = "a start with 100 GB"
 
@@ -108,9 +108,9 @@ def measure(plan: Plan) -> Iterator[Row]:
 
 
 def method(plan: Plan) -> str:
-    return (f". One core; medians of {plan.turns} turns. Processor time of the node in turns of {plan.seconds:g} s, connecting "
-            f"included. The 100 GB are one file of {FILE_ROWS:,} rows of 100 bytes under many names: they come out of the page "
-            "cache, and a disk adds its time for about as many bytes as stay resident.")
+    return (f". One core; medians of {plan.turns} turns. The node's CPU time in turns of {plan.seconds:g} s, connecting "
+            f"included. The 100 GB are one file of {FILE_ROWS:,} rows of 100 bytes under many names: they come from the page "
+            "cache; from a disk, the start would also read about as many bytes as stay resident.")
 
 
 PART = Part("Many connections, many tables, much data", (*CONNECTIONS, MANY_TABLES, START), 5, 3, method, measure)

@@ -148,19 +148,19 @@ def main() -> int:
     rates = [bootstrap(args.rows) for _ in range(args.rounds)]
     ours, copy = (statistics.median(x) for x in zip(*rates))
     ratio = statistics.median(a / b for a, b in rates)
-    rows = [("bootstrap (beside: cp and sync of the same files)", f"{ours:,.0f} MiB/s", f"{copy:,.0f} MiB/s",
+    rows = [("bootstrap (baseline: cp and sync of the same files)", f"{ours:,.0f} MiB/s", f"{copy:,.0f} MiB/s",
              f"{ratio:.2f} x", "", True),
-            latency_row("p99 while a node joins (beside: quiet)",
+            latency_row("p99 while a node joins (baseline: quiet)",
                         [while_joining(args.seconds) for _ in range(args.rounds)]),
-            latency_row("p99 while hints are delivered (beside: quiet)",
+            latency_row("p99 while hints are delivered (baseline: quiet)",
                         [while_hinting(args.seconds) for _ in range(args.rounds)])]
-    text = (f"Made by `bench/run moving` {conditions.text()}; medians of {args.rounds} rounds. {args.rows:,} rows of 1000 "
+    text = (f"Measured by `bench/run moving` {conditions.text()}; medians of {args.rounds} rounds. {args.rows:,} rows of 1000 "
             f"bytes are copied to a new node; latencies at {RATE:,} requests a second, half of them writes, the node on "
             "core 0, the client and the other node on core 1.\n\n"
-            + report.table(("what", "measured", "beside", "ratio", "goal"), rows))
+            + report.table(("what", "measured", "baseline", "ratio", "goal"), rows))
     print(text)
     if args.write:
-        report.write_section(args.write, "Rows that go from node to node", text)
+        report.write_section(args.write, "Streaming and hint delivery", text)
     return 0 if all(r[-1] for r in rows) else 1
 
 

@@ -31,15 +31,15 @@ BESIDE_REDIS = {
     "prepared SELECT, 32 in flight": Comparison("read", 32, "native", 0.8),
     "Thrift insert": Comparison("write", 1, "thrift", 0.5),
     "Thrift get": Comparison("read", 1, "thrift", 0.5),
-    "synced INSERT (batch; beside: appendfsync always)": Comparison("write", 1, "native", 1.5, True),
+    "synced INSERT (batch; baseline: appendfsync always)": Comparison("write", 1, "native", 1.5, True),
 }
 RINGS = {
-    "ring of three, QUORUM INSERT (beside: one node, ONE)": "write",
-    "ring of three, QUORUM SELECT (beside: one node, ONE)": "read",
+    "ring of three, QUORUM INSERT (baseline: one node, ONE)": "write",
+    "ring of three, QUORUM SELECT (baseline: one node, ONE)": "read",
 }
 LIMITS = {
-    "not Ilion: three servers that only pass writes on and answer (beside: one)": "write",
-    "not Ilion: two servers that only pass reads on and answer (beside: one)": "read",
+    "not Ilion: three servers that only pass writes on and answer (baseline: one)": "write",
+    "not Ilion: two servers that only pass reads on and answer (baseline: one)": "read",
 }
 RING_GOAL = 0.7
 START, IDLE = "fork to first acknowledged write", "idle resident memory"
@@ -182,12 +182,11 @@ def method(plan: Plan) -> str:
     if shutil.which("redis-server"):
         said = subprocess.run(["redis-server", "--version"], check=True, capture_output=True, text=True).stdout
         redis = f"; Redis {re.findall(r'v=([0-9.]+)', said)[0]}"
-    return (f"{redis}. {plan.turns} turns of {plan.seconds:g} s for each of the two, one after the other; medians of the "
+    return (f"{redis}. {plan.turns} turns of {plan.seconds:g} s for each side, one after the other; medians of the "
             "rates, and of the turns' ratios. Server on core 0 (one worker), client on core 1; 50 connections, 100-byte "
-            f"values, consistency ONE, commitlog_sync periodic but where it says synced, {KEYS:,} keys loaded first. "
-            "Beside is Redis where nothing else is said, with its append-only file (appendfsync everysec or always); it "
-            "gets the same load from the same client, ilion-stress. The ring's nodes and client share both cores.\n\n"
-            "Absolute figures do not travel between machines; ratios do, roughly.")
+            f"values, consistency ONE, commitlog_sync periodic except in the synced row, {KEYS:,} keys loaded first. "
+            "Unless a row names another, the baseline is Redis with its append-only file (appendfsync everysec or always); it "
+            "gets the same load from the same client, ilion-stress. The ring's nodes and client share both cores.")
 
 
-PART = Part("Speed and size of a node", (*BESIDE_REDIS, *RINGS, *LIMITS, START, IDLE, IDLE_RING), 30, 0.4, method, measure)
+PART = Part("Throughput and memory of a node", (*BESIDE_REDIS, *RINGS, *LIMITS, START, IDLE, IDLE_RING), 30, 0.4, method, measure)

@@ -67,8 +67,8 @@ def main():
     node.close()
     allowed = 1.2 * (args.memtables + args.cache + idle / MIB)
     met = most / MIB <= allowed, load.returncode == 0
-    text = (f"Made by `bench/run overload` {conditions.text()}. {args.connections} connections with {args.depth} "
-            f"requests in flight each write as fast as they can for {args.seconds} s. Allowed are {args.memtables} MiB "
+    text = (f"Measured by `bench/run overload` {conditions.text()}. {args.connections} connections with {args.depth} "
+            f"requests in flight each write as fast as they can for {args.seconds} s. The goal allows {args.memtables} MiB "
             f"of memtables, {args.cache} of cache, {idle / MIB:.0f} of the idle node, and 20 %.\n\n"
             + report.table(("what", "measured", "goal"), [
                 ("greatest resident memory", f"{most / MIB:.0f} MiB", f"{allowed:.0f} MiB", met[0]),

@@ -98,9 +98,9 @@ def main() -> int:
         node.close()
     quiet, busy = (statistics.median(x) / 1000 for x in zip(*latencies))
     ratio = statistics.median(b / q for q, b in latencies)
-    text = (f"Made by `bench/run repair` {conditions.text()}. Three nodes, {KEYS:,} rows of 100 bytes with three copies, "
+    text = (f"Measured by `bench/run repair` {conditions.text()}. Three nodes, {KEYS:,} rows of 100 bytes on three replicas, "
             f"all equal; medians of {args.rounds} rounds. All nodes and the client share the cores; the load is a quarter "
-            f"of the most that they can do, {rate:,}/s at QUORUM.\n\n"
+            f"of their maximum, {rate:,}/s at QUORUM.\n\n"
             + report.table(("what", "measured", "goal"), [
                 ("rows compared by a repair", f"{compared:,.0f}/s", "", True),
                 ("p99 without a repair", f"{quiet:.2f} ms", "", True),

@@ -69,7 +69,7 @@ class Conditions:
     def text(self):
         others, withheld = self.share(self.others_s() - self.others), self.share(withheld_s() - self.withheld)
         return (f"on {time.strftime('%Y-%m-%d')}: Linux {platform.release()}, {file_system()}, {os.cpu_count()} cores, "
-                f"of which other programs took {100 * max(others, 0):.0f} % meanwhile and its host withheld "
+                f"of which other programs used {100 * max(others, 0):.0f} % and the hypervisor withheld "
                 f"{100 * withheld:.0f} %")
 
 

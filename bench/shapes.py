@@ -49,8 +49,8 @@ def measure(plan: Plan) -> Iterator[Row]:
 
 
 def method(plan: Plan) -> str:
-    return (". Processor time of the node; beside is that of a SELECT of one row of 100 bytes by its key. "
-            f"{plan.turns} turns of {plan.seconds:g} s for each of the two; medians. Many requests in flight; no block cache.")
+    return (". The node's CPU time. The baseline is a SELECT of one row of 100 bytes by its key. "
+            f"{plan.turns} turns of {plan.seconds:g} s for each side; medians. Many requests in flight; no block cache.")
 
 
-PART = Part("Reads of other shapes", tuple(SHAPES), 5, 0.3, method, measure)
+PART = Part("Cost of other reads", tuple(SHAPES), 5, 0.3, method, measure)

@@ -86,7 +86,7 @@ def main():
     ratio = statistics.median(b["server_p99"] / q["server_p99"] for b, q in rounds)
     longest = max(b["server_max"] for b, _ in rounds) / 1000
     each = ", ".join(f"{b['server_max'] / 1000:.1f}" for b, _ in rounds)
-    text = (f"Made by `bench/run stalls` {conditions.text()}. A mixed load that keeps half of the node's core busy; "
+    text = (f"Measured by `bench/run stalls` {conditions.text()}. A mixed load that keeps half of the node's core busy; "
             f"latencies count from when a request was due; medians of {args.rounds} rounds of {args.seconds} s. "
             "Server on core 0, client "
             "on core 1. Pauses are those of the whole machine, which its host makes; the percentiles "

@@ -157,7 +157,7 @@ def main():
                      *(f"{per_entry[e]:.0f}" for e in ("ilion", "rocksdb", "leveldb")), "", "", True))
     finally:
         shutil.rmtree(base)
-    text = (f"# The storage engine alone\n\nMade by `bench/run storage` {conditions.text()}. "
+    text = (f"# The storage engine alone\n\nMeasured by `bench/run storage` {conditions.text()}. "
             f"{args.rounds} round(s) of {args.entries:,} entries "
             "(16-byte key, 100-byte value that compresses to half). 64 MiB of memtables, 8 MiB of block cache, the "
             "log on and not synced, bloom filters of 10 bits; Ilion with LZ4 blocks of 4 KiB, the others with "

@@ -14,12 +14,12 @@ from side import KEYS, Call, Side, cassandra, compare_all
 VERSION, PORT = "2.0.8", 9160
 BATCH = ("write", "-b", 100, "-v", 20)
 CALLS: dict[str, Call] = {
-    "Thrift insert (beside: Cassandra)": ("write",),
-    "Thrift get (beside: Cassandra)": ("read",),
+    "Thrift insert (baseline: Cassandra)": ("write",),
+    "Thrift get (baseline: Cassandra)": ("read",),
 }
-LIMIT: dict[str, Call] = {"not Ilion: a server that does nothing but answer (beside: Cassandra's get)": ("read",)}
+LIMIT: dict[str, Call] = {"not Ilion: a server that does nothing but answer (baseline: Cassandra's get)": ("read",)}
 # Last: after them Cassandra compacts, and its gets take many times as long.
-BATCHES: dict[str, Call] = {"Thrift batch_mutate of 100 columns (beside: Cassandra)": BATCH}
+BATCHES: dict[str, Call] = {"Thrift batch_mutate of 100 columns (baseline: Cassandra)": BATCH}
 
 
 class Running:
@@ -63,7 +63,7 @@ def measure(plan: Plan) -> Iterator[Row]:
 
 
 def method(plan: Plan) -> str:
-    return (f"; Apache Cassandra {VERSION}. {plan.turns} turns of {plan.seconds:g} s for each of the two; medians. 50 "
+    return (f"; Apache Cassandra {VERSION}. {plan.turns} turns of {plan.seconds:g} s for each side; medians. 50 "
             f"connections, {KEYS:,} keys. Rates are for each second of processor time that the server takes.")
 
 
