@@ -109,8 +109,8 @@ rpc_port: 9160
 # port is free there.
 # admin_address:
 # DNS names under which the dashboard and the HTTP API may be opened, besides localhost and this
-# machine's host name. /metrics and /health answer under any name.
-# admin_host_names: [db1.example.org]
+# machine's host name, such as [db1.example.org]. /metrics and /health answer under any name.
+# admin_host_names:
 # Whether /metrics has figures for each table, up to 56 series each (docs/monitoring.md).
 # table_metrics_enabled: true
 
