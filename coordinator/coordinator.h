@@ -194,11 +194,11 @@ typedef struct schema_change {
 } schema_change;
 int co_fn coordinate_schema_change(coordinator *c, request *rq, const schema_change *ch);
 /* fn runs on `env` after each new version of the schema or the ring. */
-typedef struct snapshot_watch {
+typedef struct version_watch {
     void (*fn)(void *arg);
     void *arg;
     env *env;
     list link;
-} snapshot_watch;
-void coordinator_watch(coordinator *c, snapshot_watch *w);
-void coordinator_unwatch(coordinator *c, snapshot_watch *w);
+} version_watch;
+void coordinator_watch(coordinator *c, version_watch *w);
+void coordinator_unwatch(coordinator *c, version_watch *w);

@@ -175,8 +175,6 @@ int co_fn cql_create_table(cql *q, request *rq, const table_draft *t);
  * is stored can still be read. */
 int co_fn cql_alter_table(cql *q, request *rq, const table_draft *t);
 int co_fn cql_drop_table(cql *q, request *rq, const char *keyspace, const char *name);
-/* CREATE TABLE text etc. as DESCRIBE shows it. */
-char *cql_describe_table(const table *t, arena *a);
 /* What makes a table into which a snapshot of this one can be loaded: its user types, itself
  * with its id, the columns that were dropped. */
 char *cql_schema_of_snapshot(const table *t, arena *a);

@@ -147,9 +147,8 @@ static ballot take_ballot(reader *r)
 
 static int finish(const reader *r, err_info *err)
 {
-    return r->bad || rd_left(r)
-               ? err_set(err, ERR_CORRUPT, "what was told of a change of the ring is garbled")
-               : 0;
+    return r->bad || rd_left(r) ? err_set(err, ERR_CORRUPT, "received a malformed topology change")
+                                : 0;
 }
 
 void transition_encode(const transition *t, buf *out)

@@ -252,7 +252,7 @@ int env_lock_file(env *e, const char *path, file **ret_file, err_info *err);
  * said, unless it ended with status 0. Once *stop is true it is killed, with what it started. */
 int env_run(env *e, const char *const *argv, const atomic_bool *stop, err_info *err);
 
-/* ---- implementations: runtime/uv/uv.h is not included here; only main and tests choose ---- */
+/* ---- the implementation on libuv (runtime/uv/); only main and tests choose ---- */
 /* N workers on libuv. The first worker is the thread that calls runtime_run. */
 typedef struct runtime runtime;
 typedef struct runtime_options {

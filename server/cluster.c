@@ -418,7 +418,7 @@ static void co_fn meet_others(node *n)
 /* Others may hear of this node from then on. */
 static void start_gossip(node *n)
 {
-    n->schema_watch = (snapshot_watch){.fn = tell_schema, .arg = n, .env = n->home};
+    n->schema_watch = (version_watch){.fn = tell_schema, .arg = n, .env = n->home};
     n->watching = true;
     coordinator_watch(n->coordinator, &n->schema_watch);
     tell_schema(n);
@@ -489,7 +489,7 @@ void co_fn cluster_leave(node *n)
     n->watching = false;
     topology_file_unwatch(n);
     if (n->coordinator)
-        coordinator_end_taking(n->coordinator);
+        streams_cancel(n->coordinator);
     safeguards_leave(n->safeguards);
     if (n->gossiper)
         gossiper_stop(n->gossiper);

@@ -129,8 +129,8 @@ static void check_file_limit(logger *log)
     struct rlimit files;
     if (getrlimit(RLIMIT_NOFILE, &files) == 0 && files.rlim_cur < PLENTY)
         log_warn(log,
-                 "At most %llu files can be open (ulimit -n): with many tables or connections that "
-                 "may not do",
+                 "At most %llu files can be open (ulimit -n), which may be too few for many tables "
+                 "or connections",
                  (unsigned long long)files.rlim_cur);
 }
 

@@ -421,7 +421,7 @@ int co_fn node_drain(node *n, err_info *err)
 void node_end_maintenance(node *n)
 {
     if (n->coordinator)
-        coordinator_end_taking(n->coordinator);
+        streams_cancel(n->coordinator);
     must_be(n, NODE_MAGIC);
     if (n->storage)
         storage_end_maintenance(n->storage);

@@ -69,7 +69,7 @@ typedef struct worker {
     list tasks;      /* requests in flight (tasks.h) */
     list idle_tasks; /* pooled ones */
     unsigned n_idle_tasks;
-    list listeners;      /* connections that registered for events (native/events.h) */
+    list listeners;      /* connections that registered for events (native/events.c) */
     list connections;    /* of struct connection */
     size_t memory_share; /* its part of the shared memory budget */
     buf scratch;         /* compression */
@@ -104,7 +104,7 @@ struct node {
     disk_usage disk;       /* as the others were told; storage_guards.h */
     messaging *messaging;
     gossiper *gossiper;
-    snapshot_watch schema_watch;
+    version_watch schema_watch;
     schema *schema_told; /* what clients and the other nodes know of */
     bool watching;
     bool known;    /* was in the ring before this start, or is now */

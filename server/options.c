@@ -82,9 +82,8 @@ static int parse_word(parsing *p, int letter, err_info *e)
     case ':':
         return err_set(e, ERR_INVALID, "option -%c needs a value", optopt);
     case '?':
-        return optopt ? err_set(e, ERR_INVALID,
-                                "unknown option -%c (iliond -h tells which there are)", optopt)
-                      : err_set(e, ERR_INVALID, "unknown option (iliond -h tells which there are)");
+        return optopt ? err_set(e, ERR_INVALID, "unknown option -%c (see iliond --help)", optopt)
+                      : err_set(e, ERR_INVALID, "unknown option (see iliond --help)");
     default: /* -R -b -H -E: for a JVM and for root */
         return 0;
     }

@@ -4,33 +4,14 @@
 
 #include "base/hash.h"
 #include "base/must.h"
-
-static const table *state_table(const node *n)
-{
-    const table *t = schema_table(n->fixed, "system", "ilion_state");
-    must(t);
-    return t;
-}
+#include "coordinator/cluster/local_state.h"
 
 /* The newest, in the arena; NULL: there was never one. */
 static int co_fn state_find(node *n, const char *key, arena *a, const cell **ret, err_info *err)
 {
     must_be(n, NODE_MAGIC);
-    const table *t = state_table(n);
-    read_command c = {
-        .table = t->id,
-        .partitioner = n->info.partitioner,
-        .key = bytes_str(key),
-        .limit = 1,
-        .partition_limit = 1,
-        .now_s = env_now_us(n->home) / 1000000,
-    };
-    read_result *result;
-    int r = storage_read(n->storage, REQUEST(n->home, a, err), &c, &result);
-    *ret = NULL;
-    if (r == 0 && result->live_rows)
-        *ret = row_find(result->partitions[0].rows[0], table_column(t, BYTES_LIT("value"))->id);
-    return r;
+    local_state from = {n->storage, n->fixed, n->info.partitioner};
+    return local_state_find(&from, REQUEST(n->home, a, err), bytes_str(key), ret);
 }
 
 int co_fn state_get(node *n, const char *key, arena *a, bytes *ret, err_info *err)
@@ -56,7 +37,7 @@ static int co_fn state_write(node *n, const char *key, bytes value, write_way wa
     if (r == 0) {
         if (old && old->timestamp >= now_us)
             now_us = old->timestamp + 1;
-        row_builder_init(&b, state_table(n), &a, &m, &k, now_us);
+        row_builder_init(&b, local_state_table(n->fixed), &a, &m, &k, now_us);
         row_builder_row(&b, NULL);
         row_builder_set(&b, "value", value);
         r = storage_apply(n->storage, REQUEST(n->home, NULL, err), &list, 1, way);

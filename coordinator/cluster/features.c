@@ -22,8 +22,8 @@ static int co_fn check_peer(coordinator *c, request *rq, const endpoint *e, cons
     return r < 0 || messaging_speaks(c->messaging, rq->env, e->address, what->version)
                ? 0
                : err_set(rq->err, ERR_NOT_SUPPORTED,
-                         "%s need all nodes of this release: /%s is of an earlier one", what->name,
-                         e->address);
+                         "%s require all nodes to be upgraded: /%s runs an earlier release",
+                         what->name, e->address);
 }
 
 static int co_fn check_peers(coordinator *c, request *rq, const feature *what)

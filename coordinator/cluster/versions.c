@@ -84,7 +84,7 @@ static void notify_watches(coordinator *c)
 {
     pthread_mutex_lock(&c->versions->lock);
     for (list *l = c->versions->watches.next; l != &c->versions->watches; l = l->next) {
-        snapshot_watch *w = container_of(l, snapshot_watch, link);
+        version_watch *w = container_of(l, version_watch, link);
         env_post(w->env, w->fn, w->arg);
     }
     pthread_mutex_unlock(&c->versions->lock);
@@ -111,14 +111,14 @@ void coordinator_publish_ring(coordinator *c, ring *r)
     notify_watches(c);
 }
 
-void coordinator_watch(coordinator *c, snapshot_watch *w)
+void coordinator_watch(coordinator *c, version_watch *w)
 {
     pthread_mutex_lock(&c->versions->lock);
     list_push(&c->versions->watches, &w->link);
     pthread_mutex_unlock(&c->versions->lock);
 }
 
-void coordinator_unwatch(coordinator *c, snapshot_watch *w)
+void coordinator_unwatch(coordinator *c, version_watch *w)
 {
     pthread_mutex_lock(&c->versions->lock);
     list_remove(&w->link);

@@ -63,7 +63,7 @@ void co_fn build_state_invalidate(coordinator *c, const uuid *id, const char *na
 {
     err_info err = {0};
     if (build_state_put(c, id, BYTES_NULL, &err) < 0)
-        log_error(c->home->log, "%s may miss what is loaded: %s", name, err.text);
+        log_error(c->home->log, "%s may lack the loaded rows: %s", name, err.text);
 }
 
 bool co_fn build_state_reset_outdated(coordinator *c, const index_def *ix)

@@ -314,7 +314,7 @@ static void co_fn build_rounds(void *arg)
             report_status(c, &id, "SUCCESS");
         if (r < 0 && r != ERR_CANCELLED) {
             log_task(c->home->log, "compaction", LOG_ERROR,
-                     "An index or a materialized view cannot be built now: %s", err.text);
+                     "Failed to build an index or a materialized view: %s", err.text);
             co_wait(c->home, &c->builder->wake, env_mono_us(c->home) + AGAIN_US);
         }
     }

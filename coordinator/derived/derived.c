@@ -85,8 +85,8 @@ static void co_fn drop_index(coordinator *c, const table *t, const index_def *ix
     if (r == 0)
         r = storage_drop(c->storage, &ix->id, &err);
     if (r < 0)
-        log_error(c->home->log, "The dropped index %s.%s keeps its files: %s", t->keyspace,
-                  ix->name, err.text);
+        log_error(c->home->log, "Failed to delete the files of the dropped index %s.%s: %s",
+                  t->keyspace, ix->name, err.text);
 }
 
 /* Its rows go like any table's. */
@@ -96,7 +96,7 @@ static void co_fn forget_view(coordinator *c, const table *view)
     build_queue_remove(c, &view->id);
     view_status_write(c, view, NULL);
     if (build_state_put(c, &view->id, BYTES_NULL, &err) < 0)
-        log_warn(c->home->log, "Whether %s was built stays noted: %s", view->name, err.text);
+        log_warn(c->home->log, "Failed to clear the build status of %s: %s", view->name, err.text);
 }
 
 void co_fn derived_after_publish(coordinator *c, const schema *old, const schema *new)

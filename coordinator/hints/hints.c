@@ -67,7 +67,8 @@ static void log_full(hints *h, const endpoint *e)
     atomic_fetch_add(&h->refused, 1);
     if (!atomic_exchange(&h->full, true))
         log_task(h->home->log, "hints", LOG_WARN,
-                 "No hints are kept for /%s: too many wait. What it misses it will get by repair",
+                 "Dropping hints for /%s: too many are waiting to be written. Run a repair to "
+                 "restore the missed writes",
                  e->address);
 }
 
@@ -208,7 +209,7 @@ void co_fn hints_save(hints *h)
 {
     err_info err;
     if (hint_store_flush(h->store, &err) < 0)
-        log_error(h->home->log, "Hints are lost: %s", err.text);
+        log_error(h->home->log, "Hints were lost; run a repair: %s", err.text);
 }
 
 void co_fn hints_note_truncated(hints *h, const uuid *table)

@@ -96,7 +96,7 @@ static void sort_block(delivery *d, request *rq, bytes content)
         const mutation *const *list;
         size_t n = 0;
         if (mutations_decode(h.mutations, rq->arena, &list, &n, rq->err) < 0)
-            log_error(rq->env->log, "A hint cannot be read: it is dropped");
+            log_error(rq->env->log, "Dropping a hint that cannot be decoded");
         for (size_t i = 0; i < n; i++)
             sort_mutation(d, &h, list[i]);
     }
@@ -140,7 +140,7 @@ static int co_fn send_table(delivery *d, request *rq, const mutation *const *ms,
             return r;
         if (r < 0)
             log_task(rq->env->log, "hints", LOG_ERROR,
-                     "A hint is refused by its node and dropped: %s", rq->err->text);
+                     "Dropping a hint that the replica rejected: %s", rq->err->text);
     }
     return 0;
 }
@@ -228,7 +228,7 @@ static void log_end(const delivery *d, int result, const err_info *err)
     logger *log = d->hints->home->log;
     if (result < 0 && !d->to->failing)
         log_task(log, "hints", LOG_WARN,
-                 "Hinted handoff to /%s is interrupted after %llu hints: %s", address,
+                 "Hinted handoff to /%s was interrupted after %llu hints: %s", address,
                  (unsigned long long)d->n, err->text);
     else if (result == 0 && d->n)
         log_task(log, "hints", LOG_INFO, "Finished hinted handoff of %llu hints to endpoint /%s",
@@ -328,7 +328,8 @@ static void co_fn hints_rounds(void *arg)
             err_info err;
             int r = hints_flush_here(h, &err);
             if (r < 0 && !told)
-                log_task(h->home->log, "hints", LOG_ERROR, "Hints stay in memory: %s", err.text);
+                log_task(h->home->log, "hints", LOG_ERROR,
+                         "Failed to write hints; they remain in memory: %s", err.text);
             told = r < 0;
         }
         int64_t next = hints_begin_deliveries(h);
@@ -350,7 +351,7 @@ void hints_start(hints *h)
 {
     h->stopping = false;
     h->running = true;
-    h->watch = (snapshot_watch){.fn = ring_changed, .arg = h, .env = h->home};
+    h->watch = (version_watch){.fn = ring_changed, .arg = h, .env = h->home};
     coordinator_watch(h->c, &h->watch);
     hints_follow_ring(h);
     env_spawn(h->home, hints_rounds, h);

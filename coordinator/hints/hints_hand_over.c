@@ -76,10 +76,10 @@ int co_fn hints_handle(void *arg, request *rq, const message *q, buf *reply)
     uuid host;
     (void)reply;
     if (in.bad || !h)
-        return err_set(rq->err, ERR_PROTOCOL, "hints for nobody");
+        return err_set(rq->err, ERR_PROTOCOL, "the hints name no target node");
     memcpy(host.b, id.p, sizeof host.b);
     for (hint one; hint_next(&in, &one);)
         if (!hint_store_add(h->store, &host, &one))
-            return err_set(rq->err, ERR_OVERLOADED, "too many hints wait already");
+            return err_set(rq->err, ERR_OVERLOADED, "too many hints are pending");
     return hints_flush(h, rq->env, rq->err);
 }

@@ -37,7 +37,7 @@ struct hints {
     vec(char *) disabled; /* data centers */
     vec(hints_absent) absent;
     /* worker 0 */
-    snapshot_watch watch;
+    version_watch watch;
     bool running, stopping;
     co_event wake, ended;
     co_event halt; /* wakes throttled deliveries */

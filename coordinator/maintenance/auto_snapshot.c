@@ -27,8 +27,7 @@ int co_fn coordinator_auto_snapshot(coordinator *c, const char *why, uuid table,
     err_info failure = {0};
     int r = snapshot_take(c->storage, &table, tag, true, &failure);
     if (r == ERR_NO_SPACE) { /* what is to free space must not wait for it */
-        log_warn(c->home->log, "Snapshot %s is without what was in memory only: %s", tag,
-                 failure.text);
+        log_warn(c->home->log, "Snapshot %s lacks the unflushed writes: %s", tag, failure.text);
         r = snapshot_take(c->storage, &table, tag, false, &failure);
     }
     if (r < 0 && err)

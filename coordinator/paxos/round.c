@@ -97,7 +97,7 @@ static int too_few(const proposer *x, const gather *g, const round *out)
     for (unsigned i = 0; i < g->n; i++)
         if (g->replies[i]->code == ERR_NOT_SUPPORTED)
             return err_set(x->rq->err, ERR_NOT_SUPPORTED,
-                           "Conditional statements need a newer release on /%s",
+                           "Lightweight transactions require a newer release on /%s",
                            g->ring->endpoints[g->replies[i]->endpoint].address);
     if (!g->failed)
         return proposer_timeout(x, out->n);

@@ -120,7 +120,7 @@ static int take_data(reading *x, gather_reply *r, read_result **ret)
     read_result *data = arena_new(x->rq->arena, read_result);
     int code = read_result_decode(arena_copy(x->rq->arena, r->body), x->rq->arena, data, &err);
     if (code < 0)
-        log_warn(x->rq->env->log, "/%s answered a read with garbage: %s",
+        log_warn(x->rq->env->log, "/%s sent a malformed read response: %s",
                  r->of->ring->endpoints[r->endpoint].address, err.text);
     *ret = data;
     return code;

@@ -137,7 +137,7 @@ static void say_end(repair_job *j, unsigned failed)
     else if (j->q.preview && !j->total.differences)
         say(j, xprintf("Previewed data was in sync"));
     else if (j->q.preview)
-        say(j, xprintf("Preview complete: %llu parts of a few rows differ",
+        say(j, xprintf("Preview complete: %llu small ranges differ",
                        (unsigned long long)j->total.differences));
     else
         say(j, xprintf("Repair completed successfully"));

@@ -47,9 +47,9 @@ int repair_refused(const repairing *x, uint16_t endpoint, int code, err_info *er
 {
     const char *who = x->part->ring->endpoints[endpoint].address;
     if (code == ERR_NOT_SUPPORTED)
-        return err_set(err, code, "/%s runs a release that cannot be repaired", who);
+        return err_set(err, code, "/%s runs a release that does not support repair", who);
     if (code == ERR_TIMEOUT || code == ERR_CLOSED || code == ERR_REFUSED)
-        return err_set(err, ERR_UNAVAILABLE, "/%s does not answer", who);
+        return err_set(err, ERR_UNAVAILABLE, "/%s does not respond", who);
     return err_set(err, code, "/%s has failed: %s", who, err_text(code));
 }
 
@@ -276,7 +276,7 @@ int co_fn repair_digest(void *arg, request *rq, const message *q, buf *reply)
     merkle_tree asked, own;
     int r = merkle_tree_decode(q->body, rq->arena, &asked, rq->err);
     if (r == 0 && asked.partitioner != c->info->partitioner)
-        r = err_set(rq->err, ERR_PROTOCOL, "digests of another partitioner");
+        r = err_set(rq->err, ERR_PROTOCOL, "the digest request uses a different partitioner");
     if (r == 0 && !schema_table_by_id(current_schema(c, rq->env), &asked.table))
         r = err_set(rq->err, ERR_NOT_FOUND, "this node does not know the table");
     if (r == 0)

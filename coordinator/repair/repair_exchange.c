@@ -197,7 +197,7 @@ int page_position_advance(page_position *at, const read_result *page, err_info *
     if (!page->more)
         return 0;
     if (!page->n_partitions)
-        return err_set(err, ERR_PROTOCOL, "a page without rows that is not the last");
+        return err_set(err, ERR_PROTOCOL, "received an empty page before the last one");
     const partition *last = &page->partitions[page->n_partitions - 1];
     at->key.n = at->clustering.n = 0;
     buf_bytes(&at->key, last->key);

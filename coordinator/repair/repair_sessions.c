@@ -105,8 +105,7 @@ static int find_part(finding *x, err_info *err)
             break;
         return 0;
     }
-    return err_set(err, ERR_INVALID,
-                   "Requested range %s is not contained in one that this node has",
+    return err_set(err, ERR_INVALID, "Requested range %s is not contained in a range of this node",
                    token_range_text(&part, x->ring->partitioner, x->arena));
 }
 

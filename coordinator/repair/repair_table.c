@@ -92,7 +92,7 @@ char *view_sums_text(const view_sums *sums, const table *view, bool preview)
 static const char *why_not_compare(coordinator *c, const repair_part *p, const repair_session *s)
 {
     if (!s->whole || p->pull)
-        return "the repair leaves out replicas";
+        return "the repair excludes some replicas";
     return build_queue_writes_enabled(c, &p->table->id) ? NULL
                                                         : "the build of the view has not begun";
 }

@@ -164,7 +164,8 @@ static int co_fn agree_locked(acceptor *x, verb v)
     key_stripe *held;
     uint64_t hash = key_lock_hash(&x->body.table, x->body.key);
     if (key_lock_take(x->c->promise_locks, x->rq->env, hash, x->rq->deadline, &held) < 0)
-        return err_set(x->rq->err, ERR_TIMEOUT, "others hold the promises of this partition");
+        return err_set(x->rq->err, ERR_TIMEOUT,
+                       "other lightweight transactions hold the lock of this partition");
     int r = v == VERB_PAXOS_PROPOSE ? accept(x) : promise(x);
     key_lock_give(x->rq->env, held);
     return r;
@@ -195,7 +196,7 @@ static int check_replica(const acceptor *x)
     if (code == 0)
         code = plan_make(&p, x->rq, token_of(r->partitioner, x->body.key, room));
     return code == 0 && !p.local
-               ? err_set(x->rq->err, ERR_REFUSED, "this node is no replica of the partition")
+               ? err_set(x->rq->err, ERR_REFUSED, "this node is not a replica of the partition")
                : code;
 }
 

@@ -183,7 +183,7 @@ static int co_fn read_asked(coordinator *c, request *rq, const message *q, read_
 {
     int r = read_command_decode(q->body, rq->arena, ret_cmd, rq->err);
     if (r == 0 && ret_cmd->partitioner != c->info->partitioner)
-        r = err_set(rq->err, ERR_PROTOCOL, "a read with another partitioner");
+        r = err_set(rq->err, ERR_PROTOCOL, "the read request uses a different partitioner");
     if (r < 0)
         return r;
     ret_cmd->max_tombstones = c->tombstones_max;
@@ -255,10 +255,10 @@ int replica_admit(void *arg, request *rq, const message *q)
                    q->verb == VERB_PAXOS_PREPARE || q->verb == VERB_PAXOS_PROPOSE;
     for (unsigned i = 0; of_rows && i < r->n_barred; i++)
         if (!strcmp(r->barred[i], q->peer))
-            return err_set(rq->err, ERR_BOOTSTRAPPING,
-                           "/%s has not heard yet who holds what in the ring", q->peer);
+            return err_set(rq->err, ERR_BOOTSTRAPPING, "/%s has not yet received the current ring",
+                           q->peer);
     return needs_rows(q->verb) && replica_is_withheld(c)
-               ? err_set(rq->err, ERR_BOOTSTRAPPING, "this node has yet to get its rows again")
+               ? err_set(rq->err, ERR_BOOTSTRAPPING, "this node has not yet streamed its data back")
                : 0;
 }
 

@@ -320,7 +320,7 @@ static int co_fn settle_listed(pending_list *x)
     if (x->n)
         settle_all(x);
     return x->late ? err_set(x->rq->err, ERR_TIMEOUT,
-                             "a conditional write is not decided yet, and cannot be finished")
+                             "an in-progress lightweight transaction could not be completed")
                    : 0;
 }
 

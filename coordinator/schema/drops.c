@@ -75,7 +75,7 @@ void drops_unknown(coordinator *c, const uuid *id)
     storage_table_stats x;
     storage_stats(c->storage, id, &x);
     if ((x.sstables || x.memtable_rows) && storage_drop(c->storage, id, &why) < 0)
-        log_error(c->home->log, "A dropped table keeps its files: %s", why.text);
+        log_error(c->home->log, "Failed to delete the files of a dropped table: %s", why.text);
 }
 
 /* ---- ids that come back ---- */
@@ -125,7 +125,7 @@ static void co_fn keep_leaving(drops *d, const leaving_table *t, arena *a)
     const char *keyspace =
         dash ? arena_printf(a, "%.*s", (int)(slash - t->directory), t->directory) : "";
     const char *name = dash ? arena_printf(a, "%.*s", (int)(dash - slash - 1), slash + 1) : "table";
-    log_info(d->coordinator->home->log, "Going on to drop %s.%s", keyspace, name);
+    log_info(d->coordinator->home->log, "Resuming the drop of %s.%s", keyspace, name);
     if (drops_keep(d, t->id, keyspace, name, &why) < 0)
         log_error(d->coordinator->home->log, "%s", why.text);
 }
@@ -146,6 +146,6 @@ void coordinator_finish_drops(coordinator *c)
             keep_leaving(&d, &all[i], &a);
     schema_unref(s);
     if (drops_end(&d, &why) < 0)
-        log_error(c->home->log, "A dropped table keeps its files: %s", why.text);
+        log_error(c->home->log, "Failed to delete the files of a dropped table: %s", why.text);
     arena_done(&a);
 }

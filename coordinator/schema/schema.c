@@ -22,7 +22,7 @@ read_command schema_read_command(const coordinator *c, const request *rq, const 
 
 static void log_aside(void *arg, const char *why)
 {
-    log_warn(((coordinator *)arg)->home->log, "Part of the schema is set aside: %s", why);
+    log_warn(((coordinator *)arg)->home->log, "Ignoring an invalid part of the schema: %s", why);
 }
 
 /* Deletions count: what is made again must be newer. */

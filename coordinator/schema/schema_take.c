@@ -14,7 +14,7 @@ static int check_tables(const coordinator *c, request *rq, const schema_body *b)
         const table *t = schema_table_by_id(s, &b->mutations[i]->table);
         if (!t || strcmp(t->keyspace, "system_schema") != 0)
             return err_set(rq->err, ERR_PROTOCOL,
-                           "schema rows of a table that is not of system_schema");
+                           "received schema rows of a table outside system_schema");
     }
     return 0;
 }
@@ -25,7 +25,8 @@ static int co_fn take_locked(coordinator *c, request *rq, const schema_update *u
     mutations rows = {0};
     if (c->schemas->behind || !uuid_eq(u->rows.version, schema_state(c)) ||
         (u->rows.n && u->timestamp_us <= c->schemas->last_change_us))
-        return err_set(rq->err, ERR_SCHEMA_DISAGREEMENT, "the change is of another schema");
+        return err_set(rq->err, ERR_SCHEMA_DISAGREEMENT,
+                       "the change is based on a different schema version");
     for (size_t i = 0; i < u->rows.n; i++)
         *mutations_add(&rows, rq->arena) = *u->rows.mutations[i];
     return schema_commit(c, rq, &rows, h);

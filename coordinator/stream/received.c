@@ -189,5 +189,5 @@ int received_decode(bytes bytes, received *ret, err_info *err)
     if (!in.bad)
         return 0;
     received_done(ret);
-    return err_set(err, ERR_CORRUPT, "what was taken over is not known any more: it is garbled");
+    return err_set(err, ERR_CORRUPT, "the saved streaming progress is corrupt");
 }

@@ -28,7 +28,8 @@ int stream_check_cancelled(const stream_session *x, err_info *err)
         return err_set(err, ERR_CANCELLED, "This node is stopping");
     if (x->goal != STREAM_GAINS || is_under_way(current_ring(x->c, x->env), x->change))
         return 0;
-    return err_set(err, ERR_CANCELLED, "The change that these ranges were taken over for is over");
+    return err_set(err, ERR_CANCELLED,
+                   "The topology change that these ranges were streamed for has ended");
 }
 
 /* ---- a round: what is missing ---- */
@@ -111,8 +112,7 @@ static void leave_out(stream_session *x, const table *t, const uuid *as, key_ran
     received_add(x->received, as, "", list, (key_range){BYTES_EMPTY, BYTES_NULL});
     range_list_unref(list);
     if (x->left_out != t->in)
-        log_warn(x->env->log, "Rows of %s are left out that only nodes have which are down",
-                 t->keyspace);
+        log_warn(x->env->log, "Skipping ranges of %s: all their replicas are down", t->keyspace);
     x->left_out = t->in;
 }
 
@@ -171,12 +171,12 @@ static unsigned plan_round(stream_session *x)
 
 /* ---- between two lives ---- */
 
-void coordinator_keep_taken(coordinator *c, const taken_keeper *k)
+void streams_set_checkpointer(coordinator *c, const stream_checkpointer *k)
 {
     c->streams->keeper = *k;
 }
 
-int coordinator_recall_taken(coordinator *c, bytes checkpoint, err_info *err)
+int streams_load_checkpoint(coordinator *c, bytes checkpoint, err_info *err)
 {
     reader in = reader_of(checkpoint);
     uint64_t change = rd_be64(&in);
@@ -198,7 +198,7 @@ void co_fn stream_save_progress(stream_session *x, bool now)
     buf_be64(&b, s->received_for);
     received_encode(&s->received, &b);
     if (s->keeper.keep(s->keeper.arg, buf_view(&b), &err) < 0)
-        log_warn(x->env->log, "Cannot write down what has been taken over: %s", err.text);
+        log_warn(x->env->log, "Failed to save the streaming progress: %s", err.text);
     buf_done(&b);
 }
 
@@ -246,7 +246,7 @@ static void co_fn pause_round(stream_session *x)
                  x->why.text);
     else if (x->failures++ % SAY_EVERY == 0)
         log_task(x->env->log, "stream", LOG_WARN,
-                 "Streaming is interrupted and will be retried: %s", x->why.text);
+                 "Streaming was interrupted and will be retried: %s", x->why.text);
     x->why = (err_info){0};
     co_wait(x->env, &x->c->streams->resumed,
             env_mono_us(x->env) + (full ? FULL_PAUSE_US : PAUSE_US));
@@ -259,7 +259,8 @@ static void lose_patience(stream_session *x)
     if (!x->at_us)
         x->at_us = now;
     x->patient = now - x->at_us < PATIENCE_US;
-    err_set(&x->why, ERR_UNAVAILABLE, "replicas are down that have what others may not have");
+    err_set(&x->why, ERR_UNAVAILABLE,
+            "replicas that may hold the only copy of some writes are down");
 }
 
 /* 1: there may be more to do; 0: nothing is missing. */
@@ -300,7 +301,7 @@ static int co_fn run_session(stream_session *x, err_info *err)
     stream_save_progress(x, true); /* a node may end before it has joined, with everything here */
     double s = (double)(env_mono_us(x->env) - start) / 1e6;
     if (r == 0)
-        log_task(x->env->log, "stream", LOG_INFO, "Took over %llu bytes in %.1f s",
+        log_task(x->env->log, "stream", LOG_INFO, "Streamed %llu bytes in %.1f s",
                  (unsigned long long)x->bytes, s);
     else if (r != ERR_CANCELLED)
         log_task(x->env->log, "stream", LOG_WARN, "Streaming failed: %s", err->text);
@@ -346,13 +347,13 @@ streams *streams_free(streams *s)
 
 /* ---- who wants it ---- */
 
-void coordinator_end_taking(coordinator *c)
+void streams_cancel(coordinator *c)
 {
     c->streams->stopping = true;
-    coordinator_resume_taking(c);
+    streams_resume(c);
 }
 
-void coordinator_resume_taking(coordinator *c)
+void streams_resume(coordinator *c)
 {
     co_signal(c->home, &c->streams->resumed);
 }
@@ -367,17 +368,17 @@ static int co_fn take_for(coordinator *c, stream_goal goal, uint64_t change, err
     return run_session(&x, err);
 }
 
-int co_fn coordinator_take_over(coordinator *c, err_info *err)
+int co_fn stream_gained_ranges(coordinator *c, err_info *err)
 {
     return take_for(c, STREAM_GAINS, current_ring(c, c->home)->change.began, err);
 }
 
-int co_fn coordinator_restore(coordinator *c, err_info *err)
+int co_fn stream_lost_ranges(coordinator *c, err_info *err)
 {
     return take_for(c, STREAM_LOST, 0, err);
 }
 
-int co_fn coordinator_learn_decisions(coordinator *c, err_info *err)
+int co_fn stream_paxos_state(coordinator *c, err_info *err)
 {
     received received = {0};
     stream_session x = {
@@ -397,11 +398,11 @@ static bool dc_exists(coordinator *c, const char *dc)
     return found;
 }
 
-int co_fn coordinator_rebuild(coordinator *c, const char *dc, err_info *err)
+int co_fn stream_rebuild(coordinator *c, const char *dc, err_info *err)
 {
     received received = {0};
     if (dc && !dc_exists(c, dc))
-        return err_set(err, ERR_INVALID, "There is no other node in a data center '%s'", dc);
+        return err_set(err, ERR_INVALID, "There is no other node in data center '%s'", dc);
     if (c->streams->rebuilding)
         return err_set(err, ERR_INVALID, "Node is still rebuilding. Check nodetool netstats.");
     c->streams->rebuilding = true;

@@ -15,32 +15,32 @@
 
 /* Streams what this node gains by the current change of the ring (transition.h, ring_gains). A
  * second call for the same change resumes. ERR_CANCELLED: the change is over, or
- * coordinator_end_taking was called; what has arrived may stay. ERR_IO, ERR_NO_SPACE: this node
+ * streams_cancel was called; what has arrived may stay. ERR_IO, ERR_NO_SPACE: this node
  * cannot store it. A joining node retries those until it can. */
-int co_fn coordinator_take_over(coordinator *c, err_info *err);
+int co_fn stream_gained_ranges(coordinator *c, err_info *err);
 
 /* Streams all ranges of a node that has lost its data; it then has every write that a quorum
  * acknowledged. The other nodes must consider it down meanwhile. Errors: as above. */
-int co_fn coordinator_restore(coordinator *c, err_info *err);
+int co_fn stream_lost_ranges(coordinator *c, err_info *err);
 /* Streams only the Paxos state (paxos/paxos.h), from the replicas that are up. */
-int co_fn coordinator_learn_decisions(coordinator *c, err_info *err);
+int co_fn stream_paxos_state(coordinator *c, err_info *err);
 /* Progress is saved periodically through this callback, and loaded before streaming begins, so a
  * restart during the same change resumes. */
-typedef struct taken_keeper {
+typedef struct stream_checkpointer {
     int co_fn (*keep)(void *arg, bytes checkpoint, err_info *err);
     void *arg;
-} taken_keeper;
-void coordinator_keep_taken(coordinator *c, const taken_keeper *k);
-int coordinator_recall_taken(coordinator *c, bytes checkpoint, err_info *err); /* ERR_CORRUPT */
+} stream_checkpointer;
+void streams_set_checkpointer(coordinator *c, const stream_checkpointer *k);
+int streams_load_checkpoint(coordinator *c, bytes checkpoint, err_info *err); /* ERR_CORRUPT */
 /* Retries at once what waits for disk space or for a sender. */
-void coordinator_resume_taking(coordinator *c);
+void streams_resume(coordinator *c);
 
 /* nodetool rebuild: streams all of this node's ranges again, from one data center or the closest
  * (NULL). The node keeps serving. ERR_INVALID: no such data center, or a rebuild is running;
  * ERR_UNAVAILABLE: the other replicas of a range are down; ERR_CANCELLED. */
-int co_fn coordinator_rebuild(coordinator *c, const char *dc, err_info *err);
+int co_fn stream_rebuild(coordinator *c, const char *dc, err_info *err);
 /* Cancels all streaming to this node, and refuses more. */
-void coordinator_end_taking(coordinator *c);
+void streams_cancel(coordinator *c);
 
 /* These enclose a truncation: nothing is published meanwhile, and the table's streams are
  * discarded. */

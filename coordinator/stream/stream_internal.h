@@ -15,7 +15,7 @@ typedef struct streams {
     bool stopping, rebuilding; /* worker 0's, like the next three */
     co_mutex publishing;       /* held while SSTables are published or a table is truncated */
     list tables;               /* that are being received */
-    received received;         /* by coordinator_take_over, so far */
+    received received;         /* by stream_gained_ranges, so far */
     uint64_t received_for;     /* this change (transition.h: began) */
     pthread_mutex_t lock;
     struct {
@@ -23,7 +23,7 @@ typedef struct streams {
         int64_t next_us;              /* when the next page may leave; `lock` */
     } limits[STREAM_LIMITS];
     vec(stream_progress) progress; /* `lock` */
-    taken_keeper keeper;
+    stream_checkpointer keeper;
     int64_t saved_us; /* when `received` was last saved */
     co_event resumed; /* ends the pause between two rounds */
 } streams;

@@ -108,8 +108,8 @@ static void note_page(stream_session *x, stream_job *j, const stream_page *page)
         return;
     x->logged_us = now;
     uint64_t all = j->table->bytes + j->left_bytes;
-    log_info(x->env->log, "Taking over %s from /%s: %llu of about %llu bytes (%u%%)", p.table,
-             p.peer, (unsigned long long)j->table->bytes, (unsigned long long)all,
+    log_info(x->env->log, "Streaming %s from /%s: %llu of about %llu bytes (%u%%)", p.table, p.peer,
+             (unsigned long long)j->table->bytes, (unsigned long long)all,
              all ? (unsigned)(100 * j->table->bytes / all) : 100);
 }
 
@@ -117,7 +117,7 @@ static int check_page(const stream_job *j, const stream_page *p, err_info *err)
 {
     return !p->next.p || bytes_cmp(p->next, buf_view(&j->at)) > 0
                ? 0
-               : err_set(err, ERR_PROTOCOL, "/%s sends the same page again", j->sender->address);
+               : err_set(err, ERR_PROTOCOL, "/%s sent the same page twice", j->sender->address);
 }
 
 static int co_fn ask_page(stream_session *x, stream_job *j, request *rq, stream_page *ret)
@@ -195,7 +195,7 @@ static int co_fn receive_pages(stream_session *x, stream_job *j, intake *in, boo
     *ret_here = false;
     if (x->goal == STREAM_AGAIN && !j->sender->alive)
         r = x->result =
-            err_set(&x->why, ERR_UNAVAILABLE, "/%s, which has rows of %s.%s, is down",
+            err_set(&x->why, ERR_UNAVAILABLE, "/%s, a streaming source for %s.%s, is down",
                     j->sender->address, j->table->table->keyspace, j->table->table->name);
     while (r == 0 && !j->over && !j->table->truncated && x->result == 0) {
         request rq = {.env = x->env, .arena = &a, .err = err};
@@ -270,7 +270,7 @@ static void end_job(stream_session *x, stream_job *j)
     if (t->truncated)
         take_nothing_more(x, t);
     if (!t->failed)
-        log_info(x->env->log, "Took over %s.%s: %llu bytes", t->table->keyspace, t->table->name,
+        log_info(x->env->log, "Streamed %s.%s: %llu bytes", t->table->keyspace, t->table->name,
                  (unsigned long long)t->bytes);
 }
 

@@ -44,7 +44,7 @@ static int co_fn ask_rows(rows_from *x, request *rq, const read_command *cmd, re
     if (r == 0)
         r = read_result_decode(answer, rq->arena, ret, rq->err);
     if (r == 0 && ret->more && !ret->n_partitions)
-        r = err_set(rq->err, ERR_PROTOCOL, "a page without rows that is not the last");
+        r = err_set(rq->err, ERR_PROTOCOL, "received an empty page before the last one");
     return r;
 }
 

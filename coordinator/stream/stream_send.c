@@ -148,7 +148,7 @@ int co_fn stream_send_entries(void *arg, request *rq, const message *q, buf *rep
     exported out = {0};
     int r = stream_order_decode(q->body, rq->arena, &o, rq->err);
     if (r == 0 && o.partitioner != c->info->partitioner)
-        r = err_set(rq->err, ERR_PROTOCOL, "an order with another partitioner");
+        r = err_set(rq->err, ERR_PROTOCOL, "the stream request uses a different partitioner");
     if (r == 0)
         r = uncommitted_settle_hopeful(c, rq, &o.table);
     if (r == 0)
@@ -172,7 +172,7 @@ int co_fn stream_send_rows(void *arg, request *rq, const message *q, buf *reply)
     read_result *page;
     int r = read_command_decode(q->body, rq->arena, &cmd, rq->err);
     if (r == 0 && cmd.partitioner != c->info->partitioner)
-        r = err_set(rq->err, ERR_PROTOCOL, "a read with another partitioner");
+        r = err_set(rq->err, ERR_PROTOCOL, "the read request uses a different partitioner");
     if (r == 0)
         r = truncations_check_read(c, rq, q, &cmd.table);
     if (r == 0)
@@ -197,6 +197,5 @@ int co_fn place_check(void *arg, request *rq, const message *q, buf *reply)
     transition_step want = step == PLACE_JOINS ? STEP_SPREADS : STEP_SETTLES;
     return e && r->change.step == want && !strcmp(e->address, q->peer)
                ? 0
-               : err_set(rq->err, ERR_BOOTSTRAPPING, "/%s is not known as the one that joins",
-                         q->peer);
+               : err_set(rq->err, ERR_BOOTSTRAPPING, "/%s is not known to be joining", q->peer);
 }

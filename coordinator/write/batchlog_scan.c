@@ -52,7 +52,7 @@ static int co_fn visit_partition(batchlog_scan *scan, request *rq, const partiti
     bytes content;
     if (p->key.n != sizeof e.id.b || !batchlog_entry_content(log_table(scan->c), p, &content) ||
         mutations_decode(content, rq->arena, &e.mutations, &e.n, rq->err) < 0) {
-        log_error(rq->env->log, "A batch in system.batches cannot be read: it is given up");
+        log_error(rq->env->log, "Dropping a batch in system.batches that cannot be decoded");
         return remove_key(scan->c, rq, p->key, e.timestamp_us);
     }
     memcpy(e.id.b, p->key.p, sizeof e.id.b);

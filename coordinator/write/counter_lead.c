@@ -127,7 +127,7 @@ static int check_replica(coordinator *c, request *rq, const write_request *w)
     replica_plan plan;
     int code = plan_counter(rq, current_ring(c, rq->env), w, &plan);
     if (code == 0 && !plan.local)
-        code = err_set(rq->err, ERR_REFUSED, "this node is no replica of the counter");
+        code = err_set(rq->err, ERR_REFUSED, "this node is not a replica of the counter");
     return code;
 }
 
@@ -142,7 +142,8 @@ int co_fn counter_handle(void *arg, request *rq, const message *q, buf *reply)
     schema *s = coordinator_schema(c, rq->env);
     const table *t = schema_table_by_id(s, &b.mutation.table);
     if (!t || !table_is_counter(t)) {
-        r = err_set(rq->err, ERR_INVALID, "increments of a table that has no counters here");
+        r = err_set(rq->err, ERR_INVALID,
+                    "received increments for a table that is not a counter table on this node");
     } else {
         const mutation *m = &b.mutation;
         write_request w = {&m, &t->in, 1, b.cl, WRITE_COUNTER};

@@ -339,11 +339,6 @@ char *table_definition(const table *t, unsigned how, arena *a)
     return schema_text_end(&b, a);
 }
 
-char *cql_describe_table(const table *t, arena *a)
-{
-    return table_definition(t, 0, a);
-}
-
 /* Options but what the statement says otherwise. */
 static void put_index_options(buf *b, arena *a, options o)
 {

@@ -3,7 +3,7 @@
 #include <stdlib.h>
 #include <strings.h>
 
-#include "coordinator/schema/cleanup.h"
+#include "coordinator/maintenance/cleanup.h"
 #include "coordinator/stream/stream.h"
 #include "server/admin/internal.h"
 #include "server/membership/bootstrap.h"
@@ -125,7 +125,7 @@ int co_fn admin_rebuild(admin_request *q)
 {
     int r = leaving_check_in_ring(q->node, &q->err);
     if (r == 0)
-        r = coordinator_rebuild(q->node->coordinator, request_param(q, "datacenter"), &q->err);
+        r = stream_rebuild(q->node->coordinator, request_param(q, "datacenter"), &q->err);
     return r < 0 ? r : bootstrap_rebuilt(q->node, &q->err);
 }
 

@@ -86,7 +86,7 @@ int co_fn admin_resume_bootstrap(admin_request *q)
 {
     bool joining = q->node->mode == NODE_JOINING;
     if (joining)
-        coordinator_resume_taking(q->node->coordinator);
+        streams_resume(q->node->coordinator);
     q->json = json_pack("{s:b}", "resumed", joining);
     return 0;
 }

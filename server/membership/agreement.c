@@ -148,9 +148,8 @@ static int check_sense(const node *n, const transition *t, err_info *err)
     bool sense =
         (moves || !come || !come->placed) && (uuid_eq(t->gone, nobody) || (gone && gone->placed));
     ring_unref(r);
-    return sense
-               ? 0
-               : err_set(err, ERR_INVALID, "The ring has changed already: look at nodetool status");
+    return sense ? 0
+                 : err_set(err, ERR_INVALID, "The ring has already changed; check nodetool status");
 }
 
 /* What was promised or accepted is on the disk before it is said. */
@@ -285,7 +284,7 @@ static bool co_fn poll_all(poll *p, bool accept)
 static int co_fn try_once(membership *m, poll *p, const transition *next, err_info *err)
 {
     if (next->epoch != m->book.known.epoch + 1)
-        return err_set(err, ERR_EXISTS, "Another change of the ring was first");
+        return err_set(err, ERR_EXISTS, "Another topology change started first");
     p->vote.known = m->book.known;
     p->vote.value = *next;
     p->vote.ballot = (ballot){p->best.promised.round + 1, m->node->host_id};
@@ -293,14 +292,14 @@ static int co_fn try_once(membership *m, poll *p, const transition *next, err_in
     bool promised = poll_all(p, false);
     if (p->old)
         return err_set(err, ERR_NOT_SUPPORTED,
-                       "The ring cannot change while /%s runs a release that knows nothing of it: "
-                       "upgrade all nodes first",
+                       "The ring cannot change while /%s runs a release without coordinated "
+                       "topology changes; upgrade all nodes first",
                        p->old);
     if (p->wrong)
-        return err_set(err, ERR_INVALID, "The ring has changed already: look at nodetool status");
+        return err_set(err, ERR_INVALID, "The ring has already changed; check nodetool status");
     if (p->best.known.epoch > p->vote.known.epoch) {
         int r = agreement_learn(m, &p->best.known, err);
-        return r < 0 ? r : err_set(err, ERR_EXISTS, "Another change of the ring was first");
+        return r < 0 ? r : err_set(err, ERR_EXISTS, "Another topology change started first");
     }
     if (!promised)
         return 1;
@@ -310,7 +309,7 @@ static int co_fn try_once(membership *m, poll *p, const transition *next, err_in
         return 1;
     bool own = transition_same(&p->vote.value, next);
     int r = agreement_learn(m, &p->vote.value, err);
-    return r < 0 || own ? r : err_set(err, ERR_EXISTS, "Another change of the ring was first");
+    return r < 0 || own ? r : err_set(err, ERR_EXISTS, "Another topology change started first");
 }
 
 static void name_absent(const membership *m, transition *next)
@@ -342,10 +341,10 @@ int co_fn agreement_propose(membership *m, transition *next, err_info *err)
     if (r > 0 && membership_stops(m))
         r = err_set(err, ERR_CANCELLED, "This node is stopping");
     else if (r > 0)
-        r = err_set(err, ERR_UNAVAILABLE,
-                    "The ring cannot change: only %u of its %u nodes answer, and it takes a "
-                    "majority",
-                    p->yes, p->voters);
+        r = err_set(
+            err, ERR_UNAVAILABLE,
+            "The ring cannot change: only %u of its %u nodes respond, and a majority is required",
+            p->yes, p->voters);
     free(p);
     return r;
 }

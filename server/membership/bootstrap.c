@@ -247,10 +247,10 @@ static void co_fn recall_taken(node *n)
     arena_init(&a, 4096);
     int r = state_get(n, "taken", &a, &taken, &err);
     if (r == 0 && taken.n)
-        r = coordinator_recall_taken(n->coordinator, taken, &err);
+        r = streams_load_checkpoint(n->coordinator, taken, &err);
     if (r < 0)
         log_warn(n->home->log, "This node streams all of its ranges again: %s", err.text);
-    coordinator_keep_taken(n->coordinator, &(taken_keeper){keep_taken, n});
+    streams_set_checkpointer(n->coordinator, &(stream_checkpointer){keep_taken, n});
     arena_done(&a);
 }
 
@@ -268,7 +268,7 @@ int co_fn bootstrap_run(node *n, err_info *err)
         return r;
     recall_taken(n);
     log_info(n->home->log, "JOINING: Starting to bootstrap...");
-    r = n->restores ? coordinator_restore(n->coordinator, err) : take_turn(n, err);
+    r = n->restores ? stream_lost_ranges(n->coordinator, err) : take_turn(n, err);
     if (r == ERR_NOT_SUPPORTED && !replaces(n)) {
         log_warn(n->home->log,
                  "This node joins without the data of its ranges, because a node runs a release "
@@ -287,7 +287,7 @@ int co_fn bootstrap_run(node *n, err_info *err)
         return r;
     gossiper_hide(n->gossiper, false);
     coordinator_withhold(n->coordinator, false);
-    coordinator_keep_taken(n->coordinator, &(taken_keeper){0});
+    streams_set_checkpointer(n->coordinator, &(stream_checkpointer){0});
     state_put(n, "taken", BYTES_EMPTY, &(err_info){0});
     log_info(n->home->log, "Bootstrap completed!");
     if (!replaces(n) && !n->restores)

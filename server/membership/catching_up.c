@@ -53,7 +53,7 @@ static void co_fn catch_up(void *arg)
         log_info(n->home->log, "Streaming the ranges that this node gained while it was down");
         r = repair_all(m, &err);
         if (r == 0)
-            r = coordinator_learn_decisions(n->coordinator, &err);
+            r = stream_paxos_state(n->coordinator, &err);
         if (r == 0)
             m->caught_up = until;
         else

@@ -51,9 +51,10 @@ static int check_ring(membership *m, const heard *h)
     bool same = r->change.epoch == h->told.epoch && ring_hash(r) == h->ring_hash;
     bool fit = statuses_fit(gossiper_state(m->node->gossiper), &h->told);
     ring_unref(r);
-    return same && fit ? 0
-                       : err_set(h->err, ERR_BOOTSTRAPPING, "it has yet to hear %s",
-                                 same ? "who has come or left" : "who holds what");
+    return same && fit
+               ? 0
+               : err_set(h->err, ERR_BOOTSTRAPPING, "it has not yet learned %s",
+                         same ? "which nodes joined or left" : "the current token ownership");
 }
 
 static void co_fn hear_at_home(void *arg)
@@ -68,7 +69,7 @@ static void co_fn hear_at_home(void *arg)
     if (h->result == 0)
         h->result = check_ring(m, h);
     if (h->result == 0 && !cluster_keeps_peers(m->node))
-        h->result = err_set(h->err, ERR_BOOTSTRAPPING, "who is in the ring is being written down");
+        h->result = err_set(h->err, ERR_BOOTSTRAPPING, "the peer list is being saved");
     if (h->result == 0)
         wait_for_workers(m->node);
 }
@@ -79,7 +80,7 @@ int co_fn hearing_answer(void *arg, request *rq, const message *q, buf *reply)
     heard h = {.m = m, .err = rq->err};
     (void)reply;
     if (q->body.n < 8)
-        return err_set(rq->err, ERR_PROTOCOL, "a change of the ring that is cut short");
+        return err_set(rq->err, ERR_PROTOCOL, "received a truncated topology change");
     h.ring_hash = get_be64(q->body.p);
     int r = transition_decode(bytes_of(q->body.p + 8, q->body.n - 8), &h.told, rq->err);
     if (r < 0)
@@ -160,7 +161,8 @@ static void note_progress(membership *m, const survey *x)
     for (unsigned i = 0; !e && i < x->ring->n_endpoints; i++)
         e = x->missing[i] ? &x->ring->endpoints[i] : NULL;
     must(e);
-    snprintf(m->progress, sizeof m->progress, "waiting until /%s knows: %s", e->address,
+    snprintf(m->progress, sizeof m->progress,
+             "waiting for /%s to acknowledge the topology change: %s", e->address,
              x->not_yet ? x->why.text : "it is down");
 }
 

@@ -13,7 +13,7 @@ void membership_say(const membership *m, int64_t *say_us)
 {
     if (env_mono_us(m->node->home) < *say_us)
         return;
-    log_info(m->node->home->log, "The ring's change is %s", m->progress);
+    log_info(m->node->home->log, "The topology change is %s", m->progress);
     *say_us += SAY_EVERY_US;
 }
 
@@ -40,7 +40,7 @@ static int co_fn take_step(membership *m, uint64_t began, transition_step step, 
         if (is_same_change(m, began) && is_taken(&next, step))
             return 0;
         if (!is_same_change(m, began) || !transition_runs(&next))
-            return err_set(err, ERR_CANCELLED, "Another node has ended this change of the ring");
+            return err_set(err, ERR_CANCELLED, "Another node has ended this topology change");
         must(step != STEP_SPREADS && (step != STEP_CANCELLED || next.step == STEP_SPREADS));
         next.step = step;
         int r = agreement_propose(m, &next, err);
@@ -147,7 +147,7 @@ static const char *host_address(const node *n, const uuid *host, arena *a)
 {
     ring *r = gossiper_ring(n->gossiper);
     const endpoint *e = ring_host(r, host);
-    const char *address = e ? arena_strdup(a, e->address) : "a node that is not there any more";
+    const char *address = e ? arena_strdup(a, e->address) : "a node that has left";
     ring_unref(r);
     return address;
 }
@@ -160,8 +160,8 @@ static int refuse(const membership *m, err_info *err)
     arena_init(&a, 256);
     const uuid *who = uuid_eq(t->come, nobody) ? &t->gone : &t->come;
     err_set(err, ERR_EXISTS,
-            "The ring is changing already: /%s %s. One change at a time: try again when nodetool "
-            "status shows no node that joins, leaves or moves",
+            "A topology change is already in progress: /%s %s. Retry when nodetool status shows no "
+            "joining, leaving or moving node",
             host_address(m->node, who, &a), transition_verb(t));
     arena_done(&a);
     return ERR_EXISTS;
@@ -178,7 +178,7 @@ static void co_fn wait_for_old_writes(membership *m)
                      ? c->write_request_timeout_ms
                      : c->counter_write_request_timeout_ms;
     int64_t until = env_mono_us(home) + ms * 1000;
-    snprintf(m->progress, sizeof m->progress, "waiting for the writes under way");
+    snprintf(m->progress, sizeof m->progress, "waiting for writes in progress");
     while (!membership_stops(m) && env_mono_us(home) < until)
         env_sleep_us(home, ASK_AGAIN_US);
 }
@@ -190,8 +190,7 @@ static int co_fn spread(membership *m, const transition *t, err_info *err)
         wait_for_old_writes(m);
         r = takers_wait(m, t, err);
     }
-    return r > 0 ? err_set(err, ERR_CANCELLED, "Another node has ended this change of the ring")
-                 : r;
+    return r > 0 ? err_set(err, ERR_CANCELLED, "Another node has ended this topology change") : r;
 }
 
 /* What runs may wait for the very node that is dead, and to go: neither would end. */
@@ -340,14 +339,14 @@ static void co_fn mind(void *arg)
             lost_us = env_mono_us(home);
             grace = grace_us(m);
         } else if (env_mono_us(home) - lost_us >= grace) {
-            log_warn(home->log, "The node that led a change of the ring has gone: ending it");
+            log_warn(home->log, "The coordinator of a topology change is gone; ending the change");
             m->leading = true;
             hearing_inherit(m);
             if (end_change(m, &err) < 0)
-                log_warn(home->log, "A change of the ring cannot be ended yet: %s", err.text);
+                log_warn(home->log, "Cannot end the topology change yet: %s", err.text);
             else if (m->node->left)
-                log_warn(home->log, "This node has left the ring; nodetool decommission ends what "
-                                    "is left to do");
+                log_warn(home->log,
+                         "This node has left the ring; run nodetool decommission to finish");
             m->leading = false;
         }
     }
@@ -364,7 +363,7 @@ static void co_fn learn(void *arg)
     ring *r = gossiper_ring(m->node->gossiper);
     int code = agreement_learn(m, &r->change, &err);
     if (code < 0 && code != ERR_BOOTSTRAPPING)
-        log_warn(m->node->home->log, "Cannot write down how the ring changes: %s", err.text);
+        log_warn(m->node->home->log, "Failed to save the topology change: %s", err.text);
     ring_unref(r);
     must(m->learning);
     m->learning = false;

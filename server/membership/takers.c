@@ -140,9 +140,9 @@ static void co_fn take_over(void *arg)
     membership *m = arg;
     err_info why = {0};
     uint64_t change = m->taking.change;
-    int r = coordinator_take_over(m->node->coordinator, &why);
+    int r = stream_gained_ranges(m->node->coordinator, &why);
     if (r < 0)
-        log_warn(m->node->home->log, "Taking ranges over has ended: %s", why.text);
+        log_warn(m->node->home->log, "Streaming for the topology change has ended: %s", why.text);
     must(m->taking.runs);
     m->taking.done = r == 0 && change == m->taking.change;
     m->taking.why = why;
@@ -156,7 +156,7 @@ static void co_fn answer_at_home(void *arg)
     membership *m = q->m;
     const transition *t = &m->book.known;
     if (membership_stops(m) || t->began != q->change || t->step != STEP_SPREADS) {
-        q->result = err_set(q->err, ERR_BOOTSTRAPPING, "no such change of the ring is known");
+        q->result = err_set(q->err, ERR_BOOTSTRAPPING, "the topology change is unknown");
         return;
     }
     if (m->taking.runs)
@@ -180,7 +180,7 @@ int co_fn takers_answer(void *arg, request *rq, const message *q, buf *reply)
 {
     asked a = {.m = arg, .err = rq->err};
     if (q->body.n != 8)
-        return err_set(rq->err, ERR_PROTOCOL, "a change of the ring that is cut short");
+        return err_set(rq->err, ERR_PROTOCOL, "received a truncated topology change");
     a.change = get_be64(q->body.p);
     env_call(rq->env, a.m->node->home, answer_at_home, &a);
     buf_u8(reply, a.done);
@@ -258,11 +258,11 @@ static int co_fn ask_all(takers *x, err_info *err)
     x->busy = x->down = x->failed = NULL;
     env_each(m->node->home, x->ring->n_endpoints, ASKED_AT_ONCE, ask_taker, x);
     if (x->failed)
-        return err_set(err, x->why.code, "/%s cannot take its ranges over: %s", x->failed->address,
+        return err_set(err, x->why.code, "/%s cannot stream its new ranges: %s", x->failed->address,
                        x->why.text);
     const endpoint *e = x->down ? x->down : x->busy;
     if (e)
-        snprintf(m->progress, sizeof m->progress, "waiting until /%s has taken its ranges over%s",
+        snprintf(m->progress, sizeof m->progress, "waiting for /%s to stream its new ranges%s",
                  e->address, x->down ? "; it is down" : "");
     return x->down ? TAKERS_DOWN : x->busy ? TAKERS_BUSY : TAKERS_DONE;
 }
@@ -295,7 +295,7 @@ static int co_fn wait_for_takers(takers *x, uint64_t epoch, err_info *err)
         if (r == TAKERS_BUSY)
             met_us = env_mono_us(n->home);
         if (env_mono_us(n->home) - met_us > n->config->ring_delay_ms * 1000 && !pass_over(x))
-            return err_set(err, ERR_UNAVAILABLE, "/%s, which is to take ranges over, is down",
+            return err_set(err, ERR_UNAVAILABLE, "/%s, which must stream new ranges, is down",
                            x->down->address);
         env_sleep_us(n->home, ASK_AGAIN_US);
     }

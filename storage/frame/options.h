@@ -6,7 +6,7 @@
 #include "runtime/env.h"
 
 typedef struct storage storage;
-struct compaction_event; /* compaction/compactor.h */
+struct compaction_event; /* compaction/control.h */
 
 typedef enum commitlog_sync { SYNC_PERIODIC, SYNC_BATCH, SYNC_GROUP } commitlog_sync;
 typedef enum failure_policy {

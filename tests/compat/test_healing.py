@@ -119,7 +119,7 @@ def test_a_join(request):
     new.launch()
     wait_for_line(new, 'JOINING: Starting to bootstrap')
     stand_still(ring, new)
-    wait_for_line(new, 'Took over one.t')
+    wait_for_line(new, 'Streamed one.t')
     stand_still(ring, two)
     one.kill()
     assert not new.log_lines('Bootstrap completed')

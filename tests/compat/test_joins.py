@@ -85,7 +85,7 @@ def test_a_node_takes_its_ranges_over(growing):
     new.launch()
     wait_for_line(new, 'JOINING: Starting to bootstrap')
     assert not new.answers(new.native_port)
-    wait_for_line(new, 'Took over one.t')
+    wait_for_line(new, 'Streamed one.t')
     assert re.match(r'Mode: JOINING\nBootstrap\n    /127.0.0.[12]\n        Receiving \d+ files, \d+ bytes total\. Already ',
                     growing.nodetool(new, 'netstats'))
     assert f'/{new.host}\n        Sending ' in ''.join(growing.nodetool(n, 'netstats') for n in growing.nodes[:2])
@@ -99,7 +99,7 @@ def test_a_node_takes_its_ranges_over(growing):
 
 def taken_over(node):
     """The tables, as its log tells."""
-    return {re.search(r'Took over (one\.\w+):', line)[1] for line in node.log_lines('Took over one.')}
+    return {re.search(r'Streamed (one\.\w+):', line)[1] for line in node.log_lines('Streamed one.')}
 
 
 @pytest.mark.parametrize('end, after', [('kill', 'one.t'), ('stop', 'one.t'), ('kill', 'bytes in')])
@@ -107,7 +107,7 @@ def test_a_node_that_ends_while_it_joins_goes_on(growing, end, after):
     """What had come by then need not come again."""
     new = growing.nodes[2]
     new.launch()
-    wait_for_line(new, 'Took over', after)
+    wait_for_line(new, 'Streamed', after)
     getattr(new, end)()
     assert not new.log_lines('Bootstrap completed')
     before = taken_over(new)

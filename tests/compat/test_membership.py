@@ -86,7 +86,7 @@ def test_a_node_leaves():
             wait_for(lambda: first.log_lines('leaves: begins'))
             ring.wait_states({'UN': 2, 'UL': 1}, [first])
             assert 'Mode: LEAVING' in ring.nodetool(third, 'netstats')
-            assert 'The ring is changing already' in refusal(ring, first, 'decommission', '-f')
+            assert 'A topology change is already in progress' in refusal(ring, first, 'decommission', '-f')
             third.kill()
             assert leaving.wait(PATIENCE_S) == 1
             third.start()

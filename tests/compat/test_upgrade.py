@@ -359,7 +359,7 @@ def test_what_earlier_nodes_would_order_otherwise():
                 c.system_add_column_family(t.CfDef('ks', 'ordered', **fields))
                 pytest.skip('the earlier release knows their order')
             except t.InvalidRequestException as e:
-                assert f'/{old.host} is of an earlier one' in e.why
+                assert f'/{old.host} runs an earlier release' in e.why
             old.stop()
             old.path = new.path
             old.start()

@@ -30,63 +30,70 @@
     X(verbose, "v", "verbose", false, "version",                                                   \
       "print Ilion's version also into a pipe or a file")                                          \
     X(tokens, "T", "tokens", false, "info", "show all tokens")                                     \
-    X(ignore, "i", "ignore", false, "tablestats", "all but the tables given")                      \
+    X(ignore, "i", "ignore", false, "tablestats", "exclude the given tables")                      \
     X(resolve_ip, "r", "resolve-ip", false, "status ring describecluster netstats",                \
-      "show names of nodes instead of addresses")                                                  \
-    X(column_family, "cf", "column-family", true, "snapshot", "of one table")                      \
-    X(table, "table", "table", true, "snapshot", "the same")                                       \
-    X(table_list, "kt", "kt-list", true, "snapshot", "of tables, ks.table,ks.table")               \
-    X(table_list_old, "kc", "kc.list", true, "snapshot", "the same")                               \
+      "show host names instead of addresses")                                                      \
+    X(column_family, "cf", "column-family", true, "snapshot", "only this table")                   \
+    X(table, "table", "table", true, "snapshot", "alias of the option above")                      \
+    X(table_list, "kt", "kt-list", true, "snapshot", "only these tables: ks.table,ks.table")       \
+    X(table_list_old, "kc", "kc.list", true, "snapshot", "alias of the option above")              \
     X(ttl, "ttl", "ttl", true, "snapshot", "remove it after this time: 90m, 12h, 7d")              \
-    X(skip_flush, "sf", "skip-flush", false, "snapshot", "without what is in memory")              \
+    X(skip_flush, "sf", "skip-flush", false, "snapshot", "do not flush memtables first")           \
     X(all, "all", "all", false, "clearsnapshot clientstats",                                       \
-      "clearsnapshot: whatever their names; clientstats: each by itself")                          \
-    X(by_protocol, "by-protocol", "by-protocol", false, "clientstats", "who speaks which version") \
-    X(top, "t", "top", true, "tablestats", "so many tables only, the first as -s has them")        \
+      "clearsnapshot: all snapshots; clientstats: list each connection")                           \
+    X(by_protocol, "by-protocol", "by-protocol", false, "clientstats",                             \
+      "list the clients by protocol version")                                                      \
+    X(top, "t", "top", true, "tablestats", "show only this many tables, in the order of -s")       \
     X(tag, "t", "tag", true, "snapshot clearsnapshot", "name of a snapshot")                       \
     X(compact, "c", "compact", false, "tablehistograms proxyhistograms", "in a compact form")      \
     X(format, "F", "format", true, "tablestats tpstats compactionhistory datapaths",               \
       "json or yaml")                                                                              \
     X(human, "H", "human-readable", false, "tablestats netstats compactionstats",                  \
       "sizes in KiB, MiB, GiB, TiB")                                                               \
-    X(full, "full", "full", false, "repair", "it always is")                                       \
-    X(sequential, "seq", "sequential", false, "repair", "one replica after the other")             \
-    X(dc_parallel, "dcpar", "dc-parallel", false, "repair", "one replica of each data center")     \
-    X(preview, "prv", "preview", false, "repair", "only tell whether there is a difference")       \
-    X(pull, "pl", "pull", false, "repair", "change this node only")                                \
-    X(job_threads, "job-threads", "job-threads", true, "repair", "so many tables at a time")       \
-    X(validate, "vd", "validate", false, "repair", "not needed")                                   \
-    X(trace, "tr", "trace", false, "repair", "not needed")                                         \
-    X(optimise_streams, "os", "optimise-streams", false, "repair", "not needed")                   \
-    X(ignore_unreplicated, "iuk", "ignore-unreplicated-keyspaces", false, "repair", "not needed")  \
-    X(skip_paxos, "skip-paxos", "skip-paxos", false, "repair", "not needed")                       \
+    X(full, "full", "full", false, "repair", "full repair; the only kind")                         \
+    X(sequential, "seq", "sequential", false, "repair", "repair one replica at a time")            \
+    X(dc_parallel, "dcpar", "dc-parallel", false, "repair",                                        \
+      "repair one replica of each data center at a time")                                          \
+    X(preview, "prv", "preview", false, "repair", "only report whether replicas differ")           \
+    X(pull, "pl", "pull", false, "repair", "write only to this node")                              \
+    X(job_threads, "job-threads", "job-threads", true, "repair",                                   \
+      "the number of tables to repair at a time")                                                  \
+    X(validate, "vd", "validate", false, "repair", "no effect")                                    \
+    X(trace, "tr", "trace", false, "repair", "no effect")                                          \
+    X(optimise_streams, "os", "optimise-streams", false, "repair", "no effect")                    \
+    X(ignore_unreplicated, "iuk", "ignore-unreplicated-keyspaces", false, "repair", "no effect")   \
+    X(skip_paxos, "skip-paxos", "skip-paxos", false, "repair", "no effect")                        \
     X(session, "session", "session", true, "repair_admin", "the id of a repair")                   \
-    X(primary_range, "pr", "partitioner-range", false, "repair", "the first range only")           \
-    X(parallel, "par", "parallel", false, "repair", "nodes at the same time")                      \
+    X(primary_range, "pr", "partitioner-range", false, "repair",                                   \
+      "only this node's primary ranges")                                                           \
+    X(parallel, "par", "parallel", false, "repair", "repair the replicas in parallel")             \
     X(local, "local", "in-local-dc", false, "repair", "nodes of this data center only")            \
     X(dc, "dc", "in-dc", true, "repair", "nodes of these data centers only")                       \
     X(hosts, "hosts", "in-host", true, "repair", "these nodes only")                               \
-    X(more_hosts, "in-hosts", "in-hosts", true, "repair", "the same")                              \
+    X(more_hosts, "in-hosts", "in-hosts", true, "repair", "alias of the option above")             \
     X(start_token, "st", "start-token", true, "compact repair", "first token")                     \
     X(end_token, "et", "end-token", true, "compact repair", "last token")                          \
     X(all_sstables, "a", "include-all-sstables", false,                                            \
-      "upgradesstables statusautocompaction repair_admin", "all of them")                          \
-    X(extended, "e", "extended-verify", false, "verify import refresh", "the values of rows, too") \
+      "upgradesstables statusautocompaction repair_admin", "include all")                          \
+    X(extended, "e", "extended-verify", false, "verify import refresh",                            \
+      "also validate the values of rows")                                                          \
     X(force, "f", "force", false, "decommission repair verify import refresh",                     \
-      "whatever speaks against it")                                                                \
-    X(quick, "q", "quick", false, "import refresh", "without reading the files through")           \
+      "override the safety checks")                                                                \
+    X(quick, "q", "quick", false, "import refresh", "skip reading the whole files")                \
     X(hex, "hf", "hex-format", false, "getsstables", "the key is in hexadecimal")                  \
     X(granularity, "g", "granularity", true, "garbagecollect", "ROW (the default) or CELL")        \
     X(jobs, "j", "jobs", true,                                                                     \
       "repair scrub upgradesstables cleanup garbagecollect recompress_sstables relocatesstables",  \
-      "one file at a time, whatever is asked; repair: tables")                                     \
-    X(no_snapshot, "ns", "no-snapshot", false, "scrub", "without a snapshot before")               \
-    X(skip_corrupted, "s", "skip-corrupted", false, "scrub", "leave corrupt rows out")             \
-    X(user_defined, "user-defined", "user-defined", false, "compact", "the files given")           \
-    X(compaction_id, "id", "compaction-id", true, "stop", "this one")                              \
-    X(split_output, "s", "split-output", false, "compact", "not into one large file")              \
-    X(capacity, "s", "capacity", true, "profileload", "so many partitions are counted (256)")      \
-    X(top_count, "k", "top-count", true, "profileload", "so many are shown (10)")                  \
+      "no effect: files are processed one at a time; repair: tables at a time")                    \
+    X(no_snapshot, "ns", "no-snapshot", false, "scrub", "do not take a snapshot first")            \
+    X(skip_corrupted, "s", "skip-corrupted", false, "scrub", "skip corrupt rows")                  \
+    X(user_defined, "user-defined", "user-defined", false, "compact",                              \
+      "compact the given SSTables")                                                                \
+    X(compaction_id, "id", "compaction-id", true, "stop", "only the compaction with this id")      \
+    X(split_output, "s", "split-output", false, "compact",                                         \
+      "split the output into several SSTables")                                                    \
+    X(capacity, "s", "capacity", true, "profileload", "the capacity of the sampler (256)")         \
+    X(top_count, "k", "top-count", true, "profileload", "the number of partitions to list (10)")   \
     X(samplers, "a", "samplers", true, "profileload",                                              \
       "READS, WRITES, LOCAL_READ_TIME, WRITE_SIZE, CAS_CONTENTIONS (all)")                         \
     X(category, "c", "category", true, "getguardrailsconfig",                                      \

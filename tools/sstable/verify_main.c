@@ -52,7 +52,7 @@ static bool is_sstable(const char *name)
 static int usage(int status)
 {
     fputs(
-        "usage: sstableverify [-e] [-v] [--commitlog DIR] KEYSPACE TABLE | FILE|DIRECTORY...\n"
+        "usage: sstableverify [-e] [-l] [-v] [--commitlog DIR] KEYSPACE TABLE | FILE|DIRECTORY...\n"
         "\n"
         "  -e  also validate values against their column types\n"
         "  -l  reads each file again with LevelDB's table reader and compares the entries\n"

@@ -7,29 +7,29 @@
 #include "base/version.h"
 #include "tools/stress/stress.h"
 
-static const char usage[] = "usage: ilion-stress write|read|mixed [options]\n"
-                            "  -H HOST        address of a node (127.0.0.1)\n"
-                            "  -P native|native5|thrift|redis   protocol (native: version 4)\n"
-                            "  -p PORT        port (9042; Thrift 9160; Redis 6379)\n"
-                            "  -c N           connections (50)\n"
-                            "  -q N           requests in flight on each (1)\n"
-                            "  -n N           operations; or\n"
-                            "  -d SECONDS     duration (10)\n"
-                            "  -r RATE        open loop at so many operations a second; latency "
-                            "counts from when each was due; keeps a core awake\n"
-                            "  -k N           size of the key space (1000000)\n"
-                            "  -s             keys in sequence instead of at random\n"
-                            "  -v BYTES       size of values (100)\n"
-                            "  -b N           columns that each write sets by one batch_mutate "
-                            "(Thrift; else insert)\n"
-                            "  -m PERCENT     reads in mixed (50)\n"
-                            "  -l LEVEL       consistency level (ONE)\n"
-                            "  -f N           replication factor when the keyspace is made (1)\n"
-                            "  -i             writes are conditional: IF EXISTS\n"
-                            "  -x             make no keyspace and table\n"
-                            "  -w             watch for pauses of the machine itself, and print "
-                            "latencies without them, too (server_...)\n"
-                            "  -Q             no progress lines\n";
+static const char usage[] =
+    "usage: ilion-stress write|read|mixed [options]\n"
+    "  -H HOST        address of a node (127.0.0.1)\n"
+    "  -P native|native5|thrift|redis   protocol (native: version 4)\n"
+    "  -p PORT        port (9042; Thrift 9160; Redis 6379)\n"
+    "  -c N           connections (50)\n"
+    "  -q N           requests in flight on each (1)\n"
+    "  -n N           operations; or\n"
+    "  -d SECONDS     duration (10)\n"
+    "  -r RATE        open loop at this many operations per second; latency counts from when each "
+    "was due; keeps a core awake\n"
+    "  -k N           size of the key space (1000000)\n"
+    "  -s             keys in sequence instead of at random\n"
+    "  -v BYTES       size of values (100)\n"
+    "  -b N           columns that each write sets by one batch_mutate (Thrift; else insert)\n"
+    "  -m PERCENT     reads in mixed (50)\n"
+    "  -l LEVEL       consistency level (ONE)\n"
+    "  -f N           replication factor of a new keyspace (1)\n"
+    "  -i             writes are conditional: IF EXISTS\n"
+    "  -x             do not create the keyspace and the table\n"
+    "  -w             watch for pauses of the machine itself, and print latencies without them, "
+    "too (server_...)\n"
+    "  -Q             no progress lines\n";
 
 typedef struct job {
     stress_options o;
@@ -188,7 +188,7 @@ int main(int argc, char **argv)
             return 0;
         }
     if (parse_kind(argc > 1 ? argv[1] : NULL, &j.o.kind) < 0)
-        return bad("write, read or mixed?", NULL);
+        return bad("specify write, read or mixed", NULL);
     optind = 2;
     while ((c = getopt(argc, argv, "H:P:p:c:q:n:d:r:k:sv:m:l:f:b:ixQw")) >= 0)
         if (parse_option(c, &j.o) < 0)
@@ -196,7 +196,7 @@ int main(int argc, char **argv)
     if (optind < argc)
         return bad("unexpected argument", argv[optind]);
     if (j.o.conditional && j.o.wire->port != stress_native.port)
-        return bad("-i needs the binary protocol", NULL);
+        return bad("-i requires the native protocol", NULL);
     if (!j.o.port)
         j.o.port = j.o.wire->port;
     runtime_options o = {.workers = 1, .io_threads = 1, .long_threads = 1, .log = &log_stderr};

@@ -73,7 +73,7 @@ int co_fn indexes_read(coordinator *c, request *rq, const read_command *cmd, rea
     schema *s = coordinator_schema(c, rq->env);
     index_query q = query_of(c, rq, s, cmd);
     int r = q.index ? index_kind_of(q.index)->read(&q, ret)
-                    : err_set(rq->err, ERR_IO, "The secondary index is not known here");
+                    : err_set(rq->err, ERR_IO, "The secondary index is not known to this node");
     schema_unref(s);
     return r;
 }

@@ -108,8 +108,8 @@ static void command_line_errors(void **state)
     static const struct {
         char *word;
         const char *sentence;
-    } cases[] = {{"-x", "unknown option -x (iliond -h tells which there are)"},
-                 {"--what", "unknown option (iliond -h tells which there are)"},
+    } cases[] = {{"-x", "unknown option -x (see iliond --help)"},
+                 {"--what", "unknown option (see iliond --help)"},
                  {"-p", "option -p needs a value"},
                  {"word", "unexpected argument 'word'"}};
     (void)state;

@@ -1,5 +1,5 @@
 /* cleanup: a node lets go of the keys that are not its own (any more). */
-#include "coordinator/schema/cleanup.h"
+#include "coordinator/maintenance/cleanup.h"
 
 #include "base/must.h"
 #include "coordinator/maintenance/auto_snapshot.h"
