@@ -228,7 +228,7 @@ static bool is_family(making *m)
     if (is_static_compact(t))
         return names != TYPE_TEXT || name->desc || (values != TYPE_BLOB && values != TYPE_COUNTER);
     bool one_part = (t->flags & TABLE_COMPOUND) && !column_at(t, COLUMN_CLUSTERING, 1);
-    return one_part || column_at(t, COLUMN_STATIC, -1);
+    return one_part || names == TYPE_CUSTOM || column_at(t, COLUMN_STATIC, -1);
 }
 
 /* A quoted class is kept as it is, with the order of its parts. */

@@ -187,6 +187,10 @@ def tables(source, n_random):
     def natives(least, most):
         return rng.choices(source.natives, k=rng.randint(least, most))
 
+    def takes_statics(clustering):
+        """Cassandra 2.2 fails to compare a static cell's name if its new types are among the clustering columns."""
+        return clustering and (source.release != (2, 2) or all(NATIVE[kind][0] < (2, 2) for kind in clustering))
+
     frozen = ['frozen<list<int>>' if source.release >= (2, 1) else 'inet'] + ['frozen<place>'] * (source.release >= (3, 0))
     return [
         Table(source, 'every_type', ['int'], ['int'], source.kinds, ['text', 'set<decimal>'], expiring=True),
@@ -201,7 +205,7 @@ def tables(source, n_random):
         Table(source, 'compact_keys', ['int'], ['varint'], [], compact=True),
         Table(source, 'indexed', ['int'], ['int'], ['ascii', 'map<text, bigint>']),
     ] + [Table(source, f'random{i}', natives(1, 2), clustering, rng.choices(source.kinds, k=rng.randint(0, 6)),
-               rng.choices(source.kinds, k=rng.randint(0, 2) if clustering else 0), expiring=i % 2)
+               rng.choices(source.kinds, k=rng.randint(0, 2) if takes_statics(clustering) else 0), expiring=i % 2)
          for i in range(n_random) for clustering in [natives(0, 3)]]
 
 
@@ -303,5 +307,7 @@ def families(source):
                comparator_type='UTF8Type', default_validation_class='AsciiType', key_validation_class='UTF8Type'),
         Family(source, 'Numbered', LONGS, None, [(LONGS[1], 'UTF8Type')], comparator_type='LongType'),
         Family(source, 'Reversed', LONGS[::-1], comparator_type='ReversedType(LongType)'),
+        Family(source, 'Dynamic', [b'\x80s' + composite(word) for word in WORDS],
+               comparator_type='DynamicCompositeType(s=>UTF8Type,l=>LongType)'),
         Family(source, 'Composites', PAIRS, comparator_type='CompositeType(UTF8Type,LongType)'),
     ]

@@ -71,7 +71,7 @@ def write(session, client, call, source, arguments):
         for statement in (s for t in tables for s in t.operations(arguments.operations, statements is rounds[-1])):
             try:
                 session.execute(statement)
-            except (cassandra.InvalidRequest, cassandra.WriteFailure) as e:
+            except cassandra.InvalidRequest as e:
                 print(f'refused: {statement[:200]}: {e}')
         for family in families:
             family.write(client, arguments.operations)
