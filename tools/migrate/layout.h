@@ -1,0 +1,57 @@
+/* layout.h: a table as copy and verify read it from both clusters.
+ *
+ * A row that is read holds the key columns, their token, and each other column followed by what
+ * its side reveals about its write time and TTL.
+ *
+ * Owner: embeds; layout_done(), also after an error.
+ */
+#pragma once
+#include "tools/migrate/migrate.h"
+
+/* What the source reveals about a column's write time and TTL. */
+typedef enum column_times { TIMES_NONE, TIMES_CELL, TIMES_ELEMENTS } column_times;
+
+typedef struct layout_column {
+    const char *name, *quoted;
+    const type *type;
+    bool is_static, descending, multicell;
+    column_times times;
+    unsigned at[SIDES]; /* of its value in a row */
+} layout_column;
+
+typedef struct layout {
+    migration *m;
+    arena arena;
+    const char *name, *quoted, *id; /* with the keyspace; the target's id */
+    layout_column *columns;         /* the key first */
+    unsigned n_partition, n_key, n_columns;
+    bool has_static, has_counters;
+    int32_t default_ttl_s;
+    const char *token, *select[SIDES];
+    unsigned width[SIDES]; /* values in a row */
+    uint64_t rows;         /* read so far */
+    double started_s, printed_s;
+} layout;
+
+/* ERR_INVALID if the two tables have different columns. */
+int layout_init(layout *l, migration *m, const source_table *t, err_info *e);
+void layout_done(layout *l);
+
+/* Lists that are not frozen. On the target, their value is followed by its newest write time. */
+static inline bool layout_is_list(const layout_column *c)
+{
+    return c->multicell && c->type->kind == TYPE_LIST;
+}
+
+/* Where the token range that begins at `from` ends, in RING_PARTS. */
+uint32_t layout_range_end(layout *l, uint32_t from);
+void layout_scan(layout *l, int which, uint32_t from, uint32_t to, cursor *ret);
+/* Reads the first row with these n key values, or with those before a null; ret->row may be NULL.
+ */
+void layout_find(layout *l, int which, const bytes *key, unsigned n, arena *a, cursor *ret);
+/* Counts a row of the range at `from`: limits the rate and prints the progress. */
+void layout_count_row(layout *l, uint32_t from);
+/* "k = 1 AND c = 'a'" */
+void layout_put_key(const layout *l, const bytes *key, unsigned n, buf *out);
+/* A bigint or an int; `absent` for null. */
+int64_t number_of(bytes value, int64_t absent);

@@ -1,0 +1,164 @@
+/* main.c: ilion-migrate. Connects to both clusters, selects the tables and runs a command. */
+#include "base/unicode.h"
+#include "base/version.h"
+#include "tools/migrate/migrate.h"
+
+void migrate_problem(migration *m, const char *fmt, ...)
+{
+    va_list ap;
+    va_start(ap, fmt);
+    unicode_vfprintf(stdout, fmt, ap);
+    va_end(ap);
+    putchar('\n');
+    m->problems++;
+}
+
+static int connect_side(migration *m, int which, bytes *ret_host_id, err_info *e)
+{
+    side *s = &m->sides[which];
+    cursor c;
+    int r = side_connect(s, e);
+    if (r < 0)
+        return r;
+    m->partitioners[which] = "";
+    cursor_open_system(&c, s, "SELECT host_id, partitioner FROM system.local", NULL, NULL,
+                       &m->arena);
+    if (cursor_next(&c)) {
+        const char *name = cursor_text(&c, "partitioner", &m->arena), *dot = strrchr(name, '.');
+        m->partitioners[which] = dot ? dot + 1 : name;
+        *ret_host_id = arena_copy(&m->arena, cursor_value(&c, "host_id", NULL));
+    }
+    return cursor_close(&c, e);
+}
+
+static int refuse_peer(migration *m, bytes source_id, err_info *e)
+{
+    cursor c;
+    bool found = false;
+    cursor_open_system(&c, &m->sides[TARGET], "SELECT host_id FROM system.peers", NULL, NULL,
+                       &m->arena);
+    while (cursor_next(&c))
+        found |= bytes_eq(cursor_value(&c, "host_id", NULL), source_id);
+    int r = cursor_close(&c, e);
+    return found ? err_set(e, ERR_INVALID, "the source and the target are the same cluster") : r;
+}
+
+static int connect_sides(migration *m, err_info *e)
+{
+    bytes ids[SIDES] = {0};
+    int r = 0;
+    for (int i = 0; r == 0 && i < SIDES; i++)
+        r = connect_side(m, i, &ids[i], e);
+    if (r == 0 && bytes_eq(ids[SOURCE], ids[TARGET]))
+        return err_set(e, ERR_INVALID, "the source and the target are the same node");
+    return r < 0 ? r : refuse_peer(m, ids[SOURCE], e);
+}
+
+static bool is_selected(const migration *m, const char *keyspace, const char *name)
+{
+    static const char *const own[] = {"system", "system_auth", "system_distributed",
+                                      "system_schema", "system_traces"};
+    for (size_t i = 0; i < sizeof own / sizeof *own; i++)
+        if (!strcmp(keyspace, own[i]))
+            return false;
+    return options_select(&m->options, keyspace, name);
+}
+
+static int list_keyspaces(migration *m, bool v2, err_info *e)
+{
+    cursor c;
+    cursor_open_system(&c, &m->sides[SOURCE],
+                       v2 ? "SELECT keyspace_name FROM system.schema_keyspaces"
+                          : "SELECT keyspace_name FROM system_schema.keyspaces",
+                       NULL, NULL, &m->arena);
+    while (cursor_next(&c)) {
+        const char *keyspace = cursor_text(&c, "keyspace_name", &m->arena);
+        if (is_selected(m, keyspace, NULL))
+            vec_push(&m->keyspaces, keyspace);
+    }
+    return cursor_close(&c, e);
+}
+
+static int list_tables(migration *m, bool v2, err_info *e)
+{
+    cursor c;
+    cursor_open_system(&c, &m->sides[SOURCE],
+                       v2 ? "SELECT keyspace_name, columnfamily_name AS table_name "
+                            "FROM system.schema_columnfamilies"
+                          : "SELECT keyspace_name, table_name FROM system_schema.tables",
+                       NULL, NULL, &m->arena);
+    while (cursor_next(&c)) {
+        source_table t = {cursor_text(&c, "keyspace_name", &m->arena),
+                          cursor_text(&c, "table_name", &m->arena)};
+        if (is_selected(m, t.keyspace, t.name))
+            vec_push(&m->tables, t);
+    }
+    return cursor_close(&c, e);
+}
+
+static bool exists(const migration *m, const char *name)
+{
+    for (size_t i = 0; i < m->keyspaces.n; i++)
+        if (!strcmp(name, m->keyspaces.p[i]))
+            return true;
+    for (size_t i = 0; i < m->tables.n; i++)
+        if (options_name_covers(name, m->tables.p[i].keyspace, m->tables.p[i].name))
+            return true;
+    return false;
+}
+
+static int select_tables(migration *m, err_info *e)
+{
+    bool v2 = side_version(&m->sides[SOURCE]) < 300;
+    int r = list_keyspaces(m, v2, e);
+    if (r == 0)
+        r = list_tables(m, v2, e);
+    for (int i = 0; r == 0 && i < m->options.n_names; i++)
+        if (!exists(m, m->options.names[i]))
+            r = err_set(e, ERR_INVALID, "the source has no user keyspace or table '%s'",
+                        m->options.names[i]);
+    return r;
+}
+
+static int copy_run(migration *m, err_info *e)
+{
+    int r = 0;
+    for (size_t i = 0; r == 0 && !m->options.no_schema && i < m->keyspaces.n; i++)
+        r = schema_create(m, m->keyspaces.p[i], m->keyspaces.p[i], e);
+    if (r == 0 && !m->options.no_roles)
+        r = roles_copy(m, e);
+    return r < 0 || m->options.no_rows ? r : rows_copy(m, e);
+}
+
+int main(int argc, char **argv)
+{
+    static const struct {
+        int (*run)(migration *m, err_info *e);
+        const char *success;
+    } commands[] = {{check_run, "Found nothing that Ilion does not support."},
+                    {copy_run, "The copy is complete."},
+                    {verify_run, "No differences."}};
+    static migration m;
+    err_info e;
+    version_exit_if_asked("ilion-migrate", argc, argv);
+    signal(SIGPIPE, SIG_IGN);
+    setvbuf(stdout, NULL, _IOLBF, 0);
+    arena_init(&m.arena, 4096);
+    options_parse(&m.options, argc, argv, &m.arena);
+    side_init(&m.sides[SOURCE], "source", &m.options.sides[SOURCE], m.options.cl);
+    side_init(&m.sides[TARGET], "target", &m.options.sides[TARGET], m.options.cl);
+    int r = connect_sides(&m, &e);
+    if (r == 0)
+        r = select_tables(&m, &e);
+    if (r == 0)
+        r = commands[m.options.command].run(&m, &e);
+    if (r < 0)
+        unicode_fprintf(stderr, "ilion-migrate: %s\n", e.text);
+    else if (m.problems)
+        printf("Problems: %llu.\n", (unsigned long long)m.problems);
+    else
+        puts(commands[m.options.command].success);
+    for (int i = 0; i < SIDES; i++)
+        client_done(&m.sides[i].client);
+    return r < 0 || m.problems;
+}

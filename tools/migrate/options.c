@@ -1,0 +1,247 @@
+#include "tools/migrate/options.h"
+
+#include <errno.h>
+#include <getopt.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#include "base/unicode.h"
+
+static const char usage[] =
+    "usage: ilion-migrate check|copy|verify --source HOST --target HOST [OPTION]... "
+    "[KEYSPACE[.TABLE]]...\n"
+    "\n"
+    "Moves a live Cassandra cluster to Ilion over CQL. Without names, it works on all keyspaces\n"
+    "of users. Names are case-sensitive. The exit status is 0 for success, 1 for a finding or a\n"
+    "failure, and 2 for an invalid command line.\n"
+    "\n"
+    "Commands:\n"
+    "  check   list what Ilion does not support; uses a temporary keyspace on the target\n"
+    "  copy    copy the schema, the roles and the rows; run it again to resume\n"
+    "  verify  compare the rows of both clusters and print the keys that differ\n"
+    "\n"
+    "Options:\n"
+    "  --source HOST[:PORT]         a node of the old cluster; the default port is 9042\n"
+    "  --source-username NAME       log in as this role\n"
+    "  --source-password-file FILE  read the password from its first line instead of asking\n"
+    "  --source-ca FILE             use TLS and trust these certificates (PEM)\n"
+    "  --source-cert FILE           the client certificate (PEM)\n"
+    "  --source-key FILE            the key of the client certificate (PEM)\n"
+    "  --target HOST[:PORT]         a node of the Ilion cluster\n"
+    "  --target-username NAME       as for the source\n"
+    "  --target-password-file FILE  as for the source\n"
+    "  --target-ca FILE             as for the source\n"
+    "  --target-cert FILE           as for the source\n"
+    "  --target-key FILE            as for the source\n"
+    "  --consistency LEVEL          of reads and writes (default LOCAL_QUORUM)\n"
+    "  --ranges N                   copy, verify: token ranges for each table (default 256)\n"
+    "  --rate N                     copy, verify: at most N rows a second\n"
+    "  --no-schema                  copy: do not create the schema\n"
+    "  --no-roles                   copy: do not copy roles and grants\n"
+    "  --no-rows                    copy: do not copy rows\n"
+    "  --state FILE                 copy: the progress file (default ilion-migrate.state)\n"
+    "  --values-only                verify: do not compare write times and TTLs\n"
+    "  --max-differences N          verify: leave a table after N differences (default 100)\n"
+    "  --help                       print this text\n"
+    "  --version                    print the version\n";
+
+/* The target's options have the source's letters in upper case. */
+static const struct option long_options[] = {{"source", 1, 0, 'a'},
+                                             {"source-username", 1, 0, 'u'},
+                                             {"source-password-file", 1, 0, 'p'},
+                                             {"source-ca", 1, 0, 't'},
+                                             {"source-cert", 1, 0, 'c'},
+                                             {"source-key", 1, 0, 'k'},
+                                             {"target", 1, 0, 'A'},
+                                             {"target-username", 1, 0, 'U'},
+                                             {"target-password-file", 1, 0, 'P'},
+                                             {"target-ca", 1, 0, 'T'},
+                                             {"target-cert", 1, 0, 'C'},
+                                             {"target-key", 1, 0, 'K'},
+                                             {"consistency", 1, 0, 'l'},
+                                             {"ranges", 1, 0, 'n'},
+                                             {"rate", 1, 0, 'r'},
+                                             {"no-schema", 0, 0, 's'},
+                                             {"no-roles", 0, 0, 'o'},
+                                             {"no-rows", 0, 0, 'w'},
+                                             {"state", 1, 0, 'f'},
+                                             {"values-only", 0, 0, 'v'},
+                                             {"max-differences", 1, 0, 'm'},
+                                             {"help", 0, 0, 'h'},
+                                             {0}};
+
+static const struct {
+    const char *name, *refused; /* letters of options */
+} commands[] = {{"check", "nrsowfvm"}, {"copy", "vm"}, {"verify", "sowf"}};
+
+__attribute__((noreturn, format(printf, 1, 2))) static void refuse(const char *fmt, ...)
+{
+    va_list ap;
+    va_start(ap, fmt);
+    fputs("ilion-migrate: ", stderr);
+    unicode_vfprintf(stderr, fmt, ap);
+    va_end(ap);
+    fputs("\nSee ilion-migrate --help.\n", stderr);
+    exit(2);
+}
+
+static int number(const char *what, const char *text, int max)
+{
+    char *end;
+    long n = strtol(text, &end, 10);
+    if (*end || n < 1 || n > max)
+        refuse("%s must be a number from 1 to %d, not '%s'", what, max, text);
+    return (int)n;
+}
+
+/* HOST, HOST:PORT, an IPv6 address, or [ADDRESS]:PORT. */
+static void set_address(client_options *c, char *text)
+{
+    char *colon = strrchr(text, ':');
+    if (colon && (colon == strchr(text, ':') || colon[-1] == ']')) {
+        *colon = 0;
+        c->port = number("the port", colon + 1, UINT16_MAX);
+    }
+    if (text[0] == '[' && text[strlen(text) - 1] == ']') {
+        text[strlen(text) - 1] = 0;
+        text++;
+    }
+    c->host = text;
+}
+
+static const char *read_password(const char *path, arena *a)
+{
+    char line[1024];
+    FILE *f = fopen(path, "re");
+    if (!f)
+        refuse("cannot open the password file %s: %s", path, strerror(errno));
+    if (!fgets(line, sizeof line, f))
+        refuse("the password file %s is empty or cannot be read", path);
+    fclose(f);
+    return arena_str(a, bytes_of(line, strcspn(line, "\r\n")));
+}
+
+static void set_option(migrate_options *o, int letter, arena *a)
+{
+    client_options *c = &o->sides[letter < 'a' ? TARGET : SOURCE];
+    switch (letter | ('a' - 'A')) {
+    case 'a':
+        set_address(c, arena_strdup(a, optarg));
+        break;
+    case 'u':
+        c->user = optarg;
+        break;
+    case 'p':
+        c->password = read_password(optarg, a);
+        break;
+    case 't':
+        c->tls.on = true;
+        c->tls.certfile = optarg;
+        break;
+    case 'c':
+        c->tls.user_cert = optarg;
+        break;
+    case 'k':
+        c->tls.user_key = optarg;
+        break;
+    case 'l':
+        if (!consistency_from_name(optarg, &o->cl) || consistency_is_serial(o->cl) ||
+            o->cl == CL_ANY)
+            refuse("'%s' is not a consistency level for both reads and writes", optarg);
+        break;
+    case 'n':
+        o->ranges = number("--ranges", optarg, RING_PARTS);
+        break;
+    case 'r':
+        o->rate = number("--rate", optarg, INT32_MAX);
+        break;
+    case 's':
+        o->no_schema = true;
+        break;
+    case 'o':
+        o->no_roles = true;
+        break;
+    case 'w':
+        o->no_rows = true;
+        break;
+    case 'f':
+        o->state_file = optarg;
+        break;
+    case 'v':
+        o->values_only = true;
+        break;
+    default:
+        o->max_differences = number("--max-differences", optarg, INT32_MAX);
+    }
+}
+
+static void complete_side(client_options *c, const char *side, arena *a)
+{
+    if (!c->host)
+        refuse("--%s is required", side);
+    if (c->password && !c->user)
+        refuse("--%s-password-file needs --%s-username", side, side);
+    if (!c->tls.user_cert != !c->tls.user_key || (c->tls.user_cert && !c->tls.on))
+        refuse("a client certificate needs --%s-cert, --%s-key and --%s-ca", side, side, side);
+    if (!c->user || c->password)
+        return;
+    const char *typed = isatty(STDIN_FILENO)
+                            ? getpass(arena_printf(a, "Password of %s on the %s: ", c->user, side))
+                            : NULL;
+    if (!typed)
+        refuse("cannot ask for a password without a terminal; use --%s-password-file", side);
+    c->password = arena_strdup(a, typed);
+}
+
+static migrate_command command_of(const char *word)
+{
+    for (migrate_command c = MIGRATE_CHECK; word && c <= MIGRATE_VERIFY; c++)
+        if (!strcmp(word, commands[c].name))
+            return c;
+    refuse("the command must be check, copy or verify");
+}
+
+void options_parse(migrate_options *o, int argc, char **argv, arena *a)
+{
+    const client_options side = {
+        .port = 9042, .tls.validate = true, .connect_timeout_s = 30, .request_timeout_s = 120};
+    *o = (migrate_options){.sides = {side, side},
+                           .cl = CL_LOCAL_QUORUM,
+                           .ranges = 256,
+                           .max_differences = 100,
+                           .state_file = "ilion-migrate.state"};
+    bool given[sizeof long_options / sizeof *long_options] = {0};
+    for (int letter, i; (letter = getopt_long(argc, argv, "h", long_options, &i)) != -1;) {
+        if (letter == 'h') {
+            fputs(usage, stdout);
+            exit(0);
+        }
+        if (letter == '?')
+            refuse("invalid command line");
+        given[i] = true;
+        set_option(o, letter, a);
+    }
+    o->command = command_of(argv[optind]);
+    for (int i = 0; long_options[i].name; i++)
+        if (given[i] && strchr(commands[o->command].refused, long_options[i].val))
+            refuse("--%s does not apply to %s", long_options[i].name, argv[optind]);
+    o->names = argv + optind + 1;
+    o->n_names = argc - optind - 1;
+    complete_side(&o->sides[SOURCE], "source", a);
+    complete_side(&o->sides[TARGET], "target", a);
+}
+
+bool options_name_covers(const char *name, const char *keyspace, const char *table)
+{
+    size_t n = strcspn(name, ".");
+    return bytes_eq_str(bytes_of(name, n), keyspace) &&
+           (!name[n] || !table || !strcmp(name + n + 1, table));
+}
+
+bool options_select(const migrate_options *o, const char *keyspace, const char *table)
+{
+    for (int i = 0; i < o->n_names; i++)
+        if (options_name_covers(o->names[i], keyspace, table))
+            return true;
+    return o->n_names == 0;
+}

@@ -1,0 +1,173 @@
+/* roles.c: copies roles with their password hashes, memberships and permissions. */
+#include "base/unicode.h"
+#include "tools/migrate/migrate.h"
+
+/* Whether the query finds a row on the target. */
+static int target_has(migration *m, const char *query, const char *first, const char *second,
+                      err_info *e)
+{
+    cursor c;
+    cursor_open_system(&c, &m->sides[TARGET], query, first, second, &m->arena);
+    c.params.cl = m->options.cl;
+    bool found = cursor_next(&c);
+    return cursor_close(&c, e) < 0 ? e->code : found;
+}
+
+static int grant(migration *m, const char *what, const char *role, err_info *e)
+{
+    const char *statement =
+        arena_printf(&m->arena, "GRANT %s TO %s", what, quoted(&m->arena, role, '\''));
+    if (side_execute(&m->sides[TARGET], statement, e) < 0)
+        migrate_problem(m, "Cannot %s: %s", statement, e->text);
+    return client_is_open(&m->sides[TARGET].client) ? 0 : e->code;
+}
+
+static int put_datacenters(migration *m, const char *role, buf *out, err_info *e)
+{
+    arena *a = &m->arena;
+    cursor c;
+    if (side_version(&m->sides[SOURCE]) < 400)
+        return 0;
+    cursor_open_system(&c, &m->sides[SOURCE],
+                       "SELECT dcs FROM system_auth.network_permissions WHERE role = ?", role, NULL,
+                       a);
+    c.params.cl = m->options.cl;
+    const char **dcs = cursor_next(&c) ? cursor_texts(&c, "dcs", a) : NULL;
+    for (size_t i = 0; dcs && dcs[i]; i++)
+        buf_printf(out, "%s%s%s", i ? ", " : " AND ACCESS TO DATACENTERS {",
+                   quoted(a, dcs[i], '\''), dcs[i + 1] ? "" : "}");
+    return cursor_close(&c, e);
+}
+
+static int create_role(migration *m, const cursor *c, const char *role, err_info *e)
+{
+    arena *a = &m->arena;
+    int r = target_has(m, "SELECT role FROM system_auth.roles WHERE role = ?", role, NULL, e);
+    if (r > 0)
+        unicode_fprintf(stdout, "Role %s exists on the target and keeps its password.\n", role);
+    if (r != 0)
+        return r < 0 ? r : 0;
+    const char *hash = cursor_text(c, "salted_hash", a);
+    buf out = {0};
+    buf_printf(&out, "CREATE ROLE %s WITH LOGIN = %s AND SUPERUSER = %s", quoted(a, role, '\''),
+               cursor_flag(c, "can_login") ? "true" : "false",
+               cursor_flag(c, "is_superuser") ? "true" : "false");
+    if (*hash)
+        buf_printf(&out, " AND HASHED PASSWORD = %s", quoted(a, hash, '\''));
+    r = put_datacenters(m, role, &out, e);
+    const char *statement = take_text(a, &out);
+    if (r < 0)
+        return r;
+    if (side_execute(&m->sides[TARGET], statement, e) < 0)
+        migrate_problem(m, "Cannot create role %s: %s", role, e->text);
+    else
+        unicode_fprintf(stdout, "Created role %s.\n", role);
+    return 0;
+}
+
+static int grant_roles(migration *m, const cursor *c, const char *role, err_info *e)
+{
+    int r = 0;
+    for (const char **held = cursor_texts(c, "member_of", &m->arena); r >= 0 && *held; held++) {
+        r = target_has(m, "SELECT role FROM system_auth.role_members WHERE role = ? AND member = ?",
+                       *held, role, e);
+        if (r == 0)
+            r = grant(m, quoted(&m->arena, *held, '\''), role, e);
+    }
+    return r < 0 ? r : 0;
+}
+
+/* From Cassandra's "name[class^class]" or Ilion's "name(type, type)". */
+static const char *function_of(arena *a, const char *keyspace, char *signature)
+{
+    char *classes = strrchr(signature, '[');
+    const type *t;
+    buf types = {0};
+    size_t name = strcspn(signature, "(");
+    if (!classes)
+        return arena_printf(a, "FUNCTION %s%s",
+                            qualified(a, keyspace, arena_str(a, bytes_of(signature, name))),
+                            signature + name);
+    *classes++ = 0;
+    for (char *rest, *p = strtok_r(classes, "^]", &rest); p; p = strtok_r(NULL, "^]", &rest))
+        buf_printf(&types, "%s%s", types.n ? ", " : "",
+                   type_parse_class(a, bytes_str(p), &t, NULL, NULL) == 0 ? type_cql_name(a, t)
+                                                                          : quoted(a, p, '\''));
+    return arena_printf(a, "FUNCTION %s(%s)", qualified(a, keyspace, signature),
+                        take_text(a, &types));
+}
+
+/* A stored resource, such as data/shop/orders, as GRANT names it. NULL: it is unknown. "": it is in
+ * a keyspace that is not copied. */
+static const char *resource_of(migration *m, const char *stored)
+{
+    arena *a = &m->arena;
+    char *rest = arena_strdup(a, stored);
+    const char *root = strsep(&rest, "/");
+    bool data = !strcmp(root, "data");
+    if (!strcmp(root, "roles"))
+        return rest ? arena_printf(a, "ROLE %s", quoted(a, rest, '\'')) : "ALL ROLES";
+    if (!strcmp(root, "mbean"))
+        return rest ? arena_printf(a, "MBEAN %s", quoted(a, rest, '\'')) : "ALL MBEANS";
+    if (!data && strcmp(root, "functions") != 0)
+        return NULL;
+    if (!rest)
+        return data ? "ALL KEYSPACES" : "ALL FUNCTIONS";
+    const char *keyspace = strsep(&rest, "/");
+    if (!options_select(&m->options, keyspace, NULL))
+        return "";
+    if (!rest)
+        return arena_printf(a, "%sKEYSPACE %s", data ? "" : "ALL FUNCTIONS IN ",
+                            quoted(a, keyspace, '"'));
+    if (!data)
+        return function_of(a, keyspace, rest);
+    return strcmp(rest, "*")
+               ? arena_printf(a, "TABLE %s", qualified(a, keyspace, rest))
+               : arena_printf(a, "ALL TABLES IN KEYSPACE %s", quoted(a, keyspace, '"'));
+}
+
+static int grant_permissions(migration *m, const cursor *c, const char *role, err_info *e)
+{
+    arena *a = &m->arena;
+    const char *stored = cursor_text(c, "resource", a), *resource = resource_of(m, stored);
+    int r = 0;
+    if (!resource)
+        migrate_problem(m, "Cannot copy the permissions of %s on %s: unknown resource", role,
+                        stored);
+    for (const char **p = cursor_texts(c, "permissions", a); r == 0 && resource && *resource && *p;
+         p++)
+        r = grant(m, arena_printf(a, "%s ON %s", *p, resource), role, e);
+    return r;
+}
+
+static int for_each_row(migration *m, const char *query,
+                        int (*copy)(migration *m, const cursor *c, const char *role, err_info *e),
+                        err_info *e)
+{
+    cursor c;
+    int r = 0;
+    for (cursor_open(&c, &m->sides[SOURCE], query); r == 0 && cursor_next(&c);)
+        r = copy(m, &c, cursor_text(&c, "role", &m->arena), e);
+    return cursor_close(&c, e) < 0 ? e->code : r;
+}
+
+int roles_copy(migration *m, err_info *e)
+{
+    if (!m->options.sides[SOURCE].user) {
+        puts("Note: roles are not copied, because the source has no login.");
+        return 0;
+    }
+    int r = m->options.sides[TARGET].user
+                ? for_each_row(m, "SELECT * FROM system_auth.roles", create_role, e)
+                : err_set(e, ERR_INVALID, "the target has no login");
+    if (r == 0)
+        r = for_each_row(m, "SELECT * FROM system_auth.roles", grant_roles, e);
+    if (r == 0)
+        r = for_each_row(m, "SELECT * FROM system_auth.role_permissions", grant_permissions, e);
+    if (r < 0)
+        migrate_problem(
+            m,
+            "Cannot copy the roles: %s\nLog in to both clusters as a superuser, or use --no-roles.",
+            e->text);
+    return 0;
+}

@@ -1,0 +1,129 @@
+/* rows.c: copies the tables range by range, and keeps the progress file.
+ *
+ * A line of that file is the id of a target table and the part of the ring up to which it is
+ * copied. Lines are appended, and the last complete one of a table counts.
+ */
+#include <errno.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/unicode.h"
+#include "tools/migrate/writer.h"
+
+static uint32_t saved_position(FILE *state, const char *id)
+{
+    char line[128], *end;
+    uint32_t position = 0;
+    size_t n = strlen(id);
+    for (rewind(state); fgets(line, sizeof line, state);) {
+        if (strncmp(line, id, n) != 0)
+            continue;
+        unsigned long part = strtoul(line + n, &end, 10);
+        if (*end == '\n' && part <= RING_PARTS)
+            position = (uint32_t)part;
+    }
+    return position;
+}
+
+static int copy_range(layout *l, writer *w, uint32_t from, uint32_t to, err_info *e)
+{
+    cursor c;
+    int r = 0;
+    for (layout_scan(l, SOURCE, from, to, &c); r == 0 && cursor_next(&c);) {
+        r = writer_put(w, &c, e);
+        layout_count_row(l, from);
+    }
+    r = cursor_close(&c, e) < 0 ? e->code : r;
+    return r < 0 ? r : writer_flush(w, e);
+}
+
+static void print_notes(const layout *l, uint64_t untimed)
+{
+    for (const layout_column *c = l->columns + l->n_key; c < l->columns + l->n_columns; c++)
+        if (c->times == TIMES_NONE && !l->has_counters)
+            unicode_fprintf(stdout,
+                            "Note: %s.%s: the source does not reveal its write times and TTLs; it "
+                            "gets those of its row's oldest cell.\n",
+                            l->name, c->name);
+        else if (c->times == TIMES_ELEMENTS && (layout_is_list(c) || c->type->kind == TYPE_UDT))
+            unicode_fprintf(
+                stdout, "Note: %s.%s: all its parts get the write time and TTL of the newest.\n",
+                l->name, c->name);
+    if (untimed)
+        unicode_fprintf(stdout,
+                        "Note: %s: %llu rows reveal no write time; they get write time 1 and the "
+                        "table's default TTL.\n",
+                        l->name, (unsigned long long)untimed);
+}
+
+static int copy_table(layout *l, FILE *state, err_info *e)
+{
+    uint32_t from = saved_position(state, l->id);
+    if (from == RING_PARTS) {
+        unicode_fprintf(stdout, "%s: copied by an earlier run.\n", l->name);
+        return 0;
+    }
+    if (from)
+        unicode_fprintf(stdout, "%s: resuming at %u%% of the ring.\n", l->name,
+                        from * 100 / RING_PARTS);
+    writer *w = writer_new(l);
+    int r = writer_connect(w, e);
+    for (uint32_t to; r == 0 && from < RING_PARTS; from = to) {
+        to = layout_range_end(l, from);
+        r = copy_range(l, w, from, to, e);
+        if (r == 0 && (fprintf(state, "%s %u\n", l->id, to) < 0 || fflush(state) != 0))
+            r = err_set_errno(e, errno, "cannot write %s", l->m->options.state_file);
+    }
+    if (r == 0) {
+        unicode_fprintf(stdout, "%s: copied %llu rows.\n", l->name, (unsigned long long)l->rows);
+        print_notes(l, writer_untimed_rows(w));
+    }
+    writer_free(w);
+    return r;
+}
+
+/* The first line keeps another file from being appended to and removed. */
+static int check_state(FILE *state, const char *path, err_info *e)
+{
+    static const char title[] = "ilion-migrate progress\n";
+    char line[sizeof title];
+    if (flock(fileno(state), LOCK_EX | LOCK_NB) < 0)
+        return err_set(e, ERR_IO, "another copy is using %s; choose another --state", path);
+    rewind(state);
+    if (!fgets(line, sizeof line, state))
+        return fputs(title, state) < 0 ? err_set_errno(e, errno, "cannot write %s", path) : 0;
+    if (strcmp(line, title) != 0)
+        return err_set(e, ERR_INVALID, "%s is not a progress file; choose another --state", path);
+    return 0;
+}
+
+int rows_copy(migration *m, err_info *e)
+{
+    const char *path = m->options.state_file;
+    struct stat st;
+    if (stat(path, &st) == 0 && !S_ISREG(st.st_mode))
+        return err_set(e, ERR_INVALID, "%s is not a regular file; choose another --state", path);
+    FILE *state = fopen(path, "a+e");
+    if (!state)
+        return err_set_errno(e, errno, "cannot open the progress file %s (see --state)", path);
+    int r = check_state(state, path, e);
+    bool complete = r == 0;
+    if (r == 0)
+        puts("Note: CQL reveals neither tombstones nor row markers. Deletions are not copied, and "
+             "each row gets a marker with the write time and TTL of its oldest cell.");
+    for (size_t i = 0; r == 0 && i < m->tables.n; i++) {
+        layout l;
+        if (layout_init(&l, m, &m->tables.p[i], e) < 0 || copy_table(&l, state, e) < 0) {
+            migrate_problem(m, "Cannot copy %s: %s", l.name, e->text);
+            complete = false;
+        }
+        layout_done(&l);
+    }
+    if (complete)
+        unlink(path);
+    else if (r == 0)
+        puts("Run the same command again to resume.");
+    fclose(state);
+    return r;
+}

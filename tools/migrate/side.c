@@ -1,0 +1,257 @@
+#include "tools/migrate/side.h"
+
+#include <stdlib.h>
+#include <time.h>
+
+#include "model/row/row.h"
+
+enum { ATTEMPTS = 6, PAGE_BYTES = 2 << 20, PAGE_ROWS_FIRST = 8, PAGE_ROWS_MAX = 2048 };
+
+double monotonic_s(void)
+{
+    struct timespec t;
+    clock_gettime(CLOCK_MONOTONIC, &t);
+    return (double)t.tv_sec + (double)t.tv_nsec / 1e9;
+}
+
+void sleep_s(double seconds)
+{
+    int64_t ns = (int64_t)(seconds * 1e9);
+    if (ns > 0)
+        nanosleep(&(struct timespec){ns / 1000000000, ns % 1000000000}, NULL);
+}
+
+/* ---- connections ---- */
+
+static int name_side(const side *s, int r, err_info *e)
+{
+    if (r >= 0)
+        return 0;
+    const err_info why = *e;
+    return err_set(e, r, "%s: %s", s->name, why.text);
+}
+
+void side_init(side *s, const char *name, const client_options *o, consistency cl)
+{
+    s->name = name;
+    s->cl = cl;
+    client_init(&s->client, o, NULL);
+}
+
+int side_connect(side *s, err_info *e)
+{
+    const client_options *o = s->client.options;
+    err_info why;
+    int r = client_is_open(&s->client) ? 0 : client_connect(&s->client, &why);
+    if (r < 0)
+        return err_set(e, r, "cannot connect to the %s at %s, port %d: %s", s->name, o->host,
+                       o->port, why.text);
+    return 0;
+}
+
+int side_execute(side *s, const char *text, err_info *e)
+{
+    const client_params params = {.cl = s->cl, .serial_cl = CL_SERIAL};
+    client_result result;
+    int r = side_connect(s, e);
+    if (r < 0)
+        return r;
+    return name_side(s, client_query(&s->client, bytes_str(text), &params, &result, e), e);
+}
+
+int side_prepare(side *s, const char *text, unsigned n_markers, arena *a, native_prepared *ret,
+                 err_info *e)
+{
+    int r = side_connect(s, e);
+    if (r < 0)
+        return r;
+    return name_side(s, client_prepare(&s->client, bytes_str(text), n_markers, a, ret, e), e);
+}
+
+int side_version(const side *s)
+{
+    char *end;
+    unsigned long major = strtoul(s->client.release, &end, 10);
+    return (int)(major % 100 * 100 + (*end ? strtoul(end + 1, NULL, 10) % 100 : 0));
+}
+
+/* ---- cursors ---- */
+
+void cursor_open(cursor *c, side *s, const char *text)
+{
+    *c = (cursor){.side = s,
+                  .text = text,
+                  .params = {.cl = s->cl,
+                             .serial_cl = CL_SERIAL,
+                             .page_size = PAGE_ROWS_FIRST,
+                             .timestamp_us = NO_TIMESTAMP}};
+    arena_init(&c->page, 4096);
+}
+
+void cursor_open_system(cursor *c, side *s, const char *text, const char *first, const char *second,
+                        arena *a)
+{
+    cursor_open(c, s, text);
+    c->params.cl = CL_ONE;
+    c->params.values = arena_array(a, bytes, 2);
+    if (first)
+        c->params.values[c->params.n_values++] = bytes_str(first);
+    if (second)
+        c->params.values[c->params.n_values++] = bytes_str(second);
+}
+
+/* Pages grow and shrink so that each has about PAGE_BYTES. */
+static void resize_pages(cursor *c, size_t page_bytes)
+{
+    size_t fit = c->rows.n_rows * PAGE_BYTES / page_bytes, most = 4 * (size_t)c->params.page_size;
+    most = most < PAGE_ROWS_MAX ? most : PAGE_ROWS_MAX;
+    c->params.page_size = (int32_t)(fit < 1 ? 1 : fit < most ? fit : most);
+}
+
+/* Sends the query and decodes a copy of the response in the arena. */
+static int exchange(cursor *c, arena *a, native_response *ret, size_t *ret_bytes, err_info *e)
+{
+    client *node = &c->side->client;
+    native_header h;
+    bytes body;
+    size_t at = channel_begin(&node->channel, OP_QUERY, 0);
+    native_put_query(&node->channel.out, node->channel.version, bytes_str(c->text), &c->params);
+    channel_end(&node->channel, at);
+    c->read_s = monotonic_s();
+    int r = channel_next(&node->channel, socket_deadline(node->options->request_timeout_s), &h,
+                         &body, e);
+    if (r >= 0) {
+        *ret_bytes = body.n;
+        r = native_read_response(&h, arena_copy(a, body), a, ret, e);
+    }
+    if (r < 0)
+        client_close(node);
+    return r;
+}
+
+static int read_page(cursor *c, err_info *e)
+{
+    native_response response;
+    arena page;
+    size_t page_bytes = 1;
+    int r = side_connect(c->side, e);
+    if (r < 0)
+        return r;
+    arena_init(&page, 4096);
+    r = exchange(c, &page, &response, &page_bytes, e);
+    if (r == 0 && response.opcode == OP_ERROR)
+        r = err_set(e, response.error.code, "%s", response.error.text);
+    else if (r == 0 && (response.kind != RESULT_KIND_ROWS || !response.rows.columns))
+        r = err_set(e, ERR_PROTOCOL, "the response to a query has no rows");
+    else if (r == 0 && c->n_columns && response.rows.n_columns != c->n_columns)
+        r = err_set(e, ERR_PROTOCOL, "the response to a query has other columns");
+    if (r < 0) {
+        arena_done(&page);
+        return name_side(c->side, r, e);
+    }
+    arena_done(&c->page);
+    c->page = page;
+    c->rows = response.rows;
+    c->params.paging_state = c->rows.paging_state;
+    c->next = 0;
+    c->started = true;
+    if (c->rows.paging_state.p)
+        resize_pages(c, page_bytes);
+    return 0;
+}
+
+/* Codes 0x1000 to 0x1fff are unavailable, overloaded, timeouts and replica failures. */
+static bool is_transient(const cursor *c)
+{
+    return !client_is_open(&c->side->client) || err_cql_code(c->error.code) >> 12 == 1;
+}
+
+static bool fetch(cursor *c)
+{
+    for (int attempt = 1; read_page(c, &c->error) < 0; attempt++) {
+        if (attempt == ATTEMPTS || !is_transient(c))
+            return false;
+        c->params.page_size = (c->params.page_size + 3) / 4;
+        sleep_s(0.1 * (1 << attempt));
+    }
+    c->error.code = 0;
+    return true;
+}
+
+bool cursor_next(cursor *c)
+{
+    c->row = NULL;
+    while (c->next == c->rows.n_rows)
+        if (c->error.code || (c->started && !c->rows.paging_state.p) || !fetch(c))
+            return false;
+    c->row = c->rows.values + c->next++ * c->rows.n_columns;
+    return true;
+}
+
+int cursor_close(cursor *c, err_info *e)
+{
+    arena_done(&c->page);
+    if (c->error.code)
+        *e = c->error;
+    return c->error.code;
+}
+
+bytes cursor_value(const cursor *c, const char *name, const type **ret_type)
+{
+    for (unsigned i = 0; i < c->rows.n_columns; i++)
+        if (!strcmp(c->rows.columns[i].name, name)) {
+            if (ret_type)
+                *ret_type = c->rows.columns[i].type;
+            return c->row[i];
+        }
+    return BYTES_NULL;
+}
+
+const char *cursor_text(const cursor *c, const char *name, arena *a)
+{
+    bytes value = cursor_value(c, name, NULL);
+    return value.p ? arena_str(a, value) : "";
+}
+
+bool cursor_flag(const cursor *c, const char *name)
+{
+    bytes value = cursor_value(c, name, NULL);
+    return value.n && value.p[0];
+}
+
+const char **cursor_texts(const cursor *c, const char *name, arena *a)
+{
+    const type *t;
+    bytes value = cursor_value(c, name, &t), item;
+    const char **texts = arena_array(a, const char *, value.n / 4 + 1);
+    elements it;
+    if (value.p && type_is_collection(t) && elements_open(t, value, &it, NULL) == 0)
+        for (size_t n = 0; elements_next(&it, &item); n++)
+            texts[n] = arena_str(a, item);
+    return texts;
+}
+
+/* ---- CQL text ---- */
+
+const char *quoted(arena *a, const char *text, char quote)
+{
+    buf out = {0};
+    buf_u8(&out, (uint8_t)quote);
+    for (; *text; text++)
+        for (int n = *text == quote ? 2 : 1; n > 0; n--)
+            buf_u8(&out, (uint8_t)*text);
+    buf_u8(&out, (uint8_t)quote);
+    return take_text(a, &out);
+}
+
+const char *qualified(arena *a, const char *keyspace, const char *name)
+{
+    return arena_printf(a, "%s.%s", quoted(a, keyspace, '"'), quoted(a, name, '"'));
+}
+
+const char *take_text(arena *a, buf *b)
+{
+    const char *text = arena_str(a, buf_view(b));
+    buf_done(b);
+    return text;
+}

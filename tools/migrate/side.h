@@ -1,0 +1,65 @@
+/* side.h: a connection to one of the two clusters, and paged reads from it.
+ *
+ *     cursor c;
+ *     for (cursor_open(&c, side, text); cursor_next(&c);)
+ *         use(c.row);
+ *     r = cursor_close(&c, &e);
+ *
+ * Owner:  both embed. Any number of cursors may be open on a side; each holds one page.
+ * Errors: reads are retried after timeouts and lost connections. Messages name the side.
+ */
+#pragma once
+#include "tools/client/client.h"
+
+typedef struct side {
+    const char *name;
+    client client;
+    consistency cl;
+} side;
+
+typedef struct cursor {
+    side *side;
+    const char *text;
+    native_params params; /* the caller may set values and cl before the first row */
+    unsigned n_columns;   /* the caller may require this many */
+    arena page;
+    native_rows rows;
+    size_t next;
+    bool started;
+    const bytes *row; /* NULL at the end */
+    double read_s;    /* when the page was requested */
+    err_info error;
+} cursor;
+
+double monotonic_s(void);
+void sleep_s(double seconds);
+
+void side_init(side *s, const char *name, const client_options *o, consistency cl);
+int side_connect(side *s, err_info *e); /* unless it is connected */
+/* Runs a statement without a result, once. */
+int side_execute(side *s, const char *text, err_info *e);
+int side_prepare(side *s, const char *text, unsigned n_markers, arena *a, native_prepared *ret,
+                 err_info *e);
+/* The version of Cassandra that the node reports, as 100 * major + minor. */
+int side_version(const side *s);
+
+void cursor_open(cursor *c, side *s, const char *text);
+/* For the node's own tables: reads at ONE, and binds up to two texts; NULL: none. */
+void cursor_open_system(cursor *c, side *s, const char *text, const char *first, const char *second,
+                        arena *a);
+bool cursor_next(cursor *c);
+int cursor_close(cursor *c, err_info *e);
+
+/* Columns of the current row by name. An absent column is null, and a null is "" or false. */
+bytes cursor_value(const cursor *c, const char *name, const type **ret_type);
+const char *cursor_text(const cursor *c, const char *name, arena *a);
+bool cursor_flag(const cursor *c, const char *name);
+/* The items of a collection of texts, followed by NULL. */
+const char **cursor_texts(const cursor *c, const char *name, arena *a);
+
+/* The text between quotes: '"' for a name, '\'' for a string. */
+const char *quoted(arena *a, const char *text, char quote);
+/* "keyspace"."name" */
+const char *qualified(arena *a, const char *keyspace, const char *name);
+/* Moves the buffer's text into the arena. */
+const char *take_text(arena *a, buf *b);
