@@ -41,7 +41,7 @@ static void sweep_file(const sweep *x, const char *path, const char *name)
     bool unnamed = n > tail && strcmp(name + n - tail, SSTABLE_UNNAMED) == 0;
     autofree char *own = xprintf("%.*s", (int)(unnamed ? n - tail : n), name);
     if (sstable_name_is_foreign(name))
-        log_warn(s->env->log, "Ignoring %s: this node does not read SSTables of Apache Cassandra",
+        log_warn(s->env->log, "Ignoring %s: load SSTables of Apache Cassandra with sstableloader",
                  path);
     if (!sstable_name_parse(own, &generation) || manifest_names(s, x->relative, generation))
         return;

@@ -173,6 +173,9 @@ static int co_fn load(admin_request *q, const chosen_table *t, const char *direc
     schema_check f;
     imported x;
     import_options o = {.directory = directory, .quick = request_flag(q, "quick")};
+    o.loader = arena_printf(&q->arena, "sstableloader -d %s -p %d -k %s -tb %s",
+                            q->node->config->broadcast_rpc_address,
+                            (int)q->node->config->native_transport_port, t->keyspace, t->name);
     o.check = schema_check_begin(&f, q->node, &t->id, MATCH_SAME);
     f.advice = "; to load the files anyway, use --force";
     if (request_flag(q, "force")) {

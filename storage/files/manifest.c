@@ -295,8 +295,8 @@ static int begin_fresh(manifest *m, const manifest_identity *own, err_info *err)
     if (s.foreign)
         return err_set(
             err, ERR_CONFIG,
-            "data directory %s holds SSTables of Apache Cassandra, whose format this node "
-            "does not read; give it an empty directory and copy the rows through CQL",
+            "data directory %s holds SSTables of Apache Cassandra; start the node on an empty "
+            "directory, then load them with sstableloader --create-schema",
             m->dir);
     m->now.cluster_name = xstrdup(own->cluster_name);
     m->now.partitioner = own->partitioner;

@@ -46,16 +46,25 @@ static int run_job(load_job *x, void (*job)(void *arg), err_info *err)
 
 /* ---- which ---- */
 
+static void refuse_foreign(load_job *x, const char *directory, const char *name)
+{
+    const char *loader = x->options->loader ? x->options->loader : "sstableloader -d HOST";
+    buf quoted = {0};
+    for (const char *p = directory; *p; p++)
+        buf_bytes(&quoted, *p == '\'' ? BYTES_LIT("'\\''") : bytes_of(p, 1));
+    x->result = err_set(&x->err, ERR_INVALID,
+                        "%s is an SSTable of Apache Cassandra. Load such files into the whole "
+                        "cluster with: %s '%.*s'/*-Data.db",
+                        name, loader, (int)quoted.n, (const char *)quoted.p);
+    buf_done(&quoted);
+}
+
 static void add_name(void *arg, const char *name)
 {
     load_job *x = arg;
     uint64_t generation;
     if (sstable_name_is_foreign(name))
-        x->result =
-            err_set(&x->err, ERR_INVALID,
-                    "%s/%s is an SSTable of Apache Cassandra, whose format this node does not "
-                    "read; copy the rows through CQL",
-                    x->from, name);
+        refuse_foreign(x, x->from, name);
     if (!sstable_name_parse(name, &generation))
         return;
     x->names = arena_grow(x->arena, x->names, x->n, sizeof *x->names);
@@ -95,6 +104,8 @@ static void add_unnamed(void *arg, const char *name)
 {
     load_job *x = arg;
     uint64_t generation;
+    if (x->options->loader && sstable_name_is_foreign(name)) /* at the start they are only logged */
+        refuse_foreign(x, x->to, name);
     if (sstable_name_parse(name, &generation) && !import_is_known(x, generation))
         add_name(x, name);
 }
@@ -112,9 +123,8 @@ static void do_gather(void *arg)
     storage *s = x->storage;
     uint64_t generation;
     autofree char *upload = xprintf("%s/upload", x->table->directory);
-    x->result = env_list(s->env, x->to, add_unnamed, x, NULL) < 0 || !x->n
-                    ? 0
-                    : env_mkdirs(s->env, x->from, &x->err);
+    if (env_list(s->env, x->to, add_unnamed, x, NULL) == 0 && x->n && x->result == 0)
+        x->result = env_mkdirs(s->env, x->from, &x->err);
     if (x->n && x->result == 0) {
         gather_file(x, SNAPSHOT_MANIFEST);
         gather_file(x, SNAPSHOT_SCHEMA);

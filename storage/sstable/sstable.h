@@ -50,7 +50,7 @@ char *sstable_path_of(const char *data_dir, const char *directory,
 void sstable_unlink(env *e, const char *path);
 /* Is this name, without its directory, that of an SSTable? */
 bool sstable_name_parse(const char *name, uint64_t *ret_generation);
-/* Or that of one of Apache Cassandra's, whose format we do not read? */
+/* Or that of one of Apache Cassandra's, which only sstableloader reads? */
 bool sstable_name_is_foreign(const char *name);
 
 /* ---- reading ---- */

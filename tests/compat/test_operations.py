@@ -185,7 +185,7 @@ def test_restore_as_with_cassandra(make_node):
         node.stop()
     told = open(node.output).read()
     assert f'Ignoring the SSTables in {unknown}, which is not a table of this node' in told
-    assert f'{path}/nb-1-big-Data.db is left alone' in told
+    assert f'Ignoring {path}/nb-1-big-Data.db: load' in told
 
 
 def test_import(node, session, keyspace):
