@@ -40,6 +40,21 @@ static int guard_mutation(exec *x, const table *t, const mutation *m)
     return r;
 }
 
+/* Nodes that are down count too: they would get hints. */
+static int check_late_times(cql *q, request *rq)
+{
+    ring *nodes = coordinator_ring(q->c, rq->env);
+    int r = 0;
+    for (unsigned i = 0; i < nodes->n_endpoints && r == 0; i++)
+        if (i != nodes->local && !nodes->endpoints[i].merges_schema) /* the same release */
+            r = err_set(rq->err, ERR_INVALID,
+                        "Expiry and deletion times after 2038-01-19 need all nodes of this "
+                        "release: /%s is of an earlier one. Upgrade it, then load again",
+                        nodes->endpoints[i].address);
+    ring_unref(nodes);
+    return r;
+}
+
 static int co_fn decode(exec *x, const table *t, bytes encoded, mutation *ret)
 {
     request *rq = &x->rq;
@@ -53,6 +68,8 @@ static int co_fn decode(exec *x, const table *t, bytes encoded, mutation *ret)
         return err_set(rq->err, ERR_INVALID, "table %s.%s was created again during the load",
                        t->keyspace, t->name);
     r = mutation_check(t, ret, rq->arena, rq->err);
+    if (r > 0)
+        r = check_late_times(x->q, rq);
     if (r < 0)
         return r;
     mutation_merge_rows(ret, rq->arena);

@@ -44,7 +44,7 @@ static int read_ttl(const modify_plan *p, exec *x, write_params *w)
     if (ttl > MAX_TTL_S)
         return err_set(x->rq.err, ERR_INVALID, "ttl is too large. requested (%lld) maximum (%d)",
                        (long long)ttl, MAX_TTL_S);
-    if (ttl && x->now_s + ttl >= NO_DELETION_TIME)
+    if (ttl && x->now_s + ttl >= LATE_TIME_S)
         return err_set(x->rq.err, ERR_INVALID,
                        "Request on table %s.%s with %sttl of %lld seconds exceeds maximum "
                        "supported expiration date of 2038-01-19T03:14:06+00:00. In order to avoid "
@@ -52,7 +52,7 @@ static int read_ttl(const modify_plan *p, exec *x, write_params *w)
                        p->table->keyspace, p->table->name, p->ttl ? "" : "default ",
                        (long long)ttl);
     w->ttl_s = (int32_t)ttl;
-    w->expiry_s = ttl ? (int32_t)(x->now_s + ttl) : NO_DELETION_TIME;
+    w->expiry_s = ttl ? (uint32_t)(x->now_s + ttl) : NO_DELETION_TIME;
     return 0;
 }
 

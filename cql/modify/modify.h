@@ -107,7 +107,8 @@ typedef struct batch_reads {
 typedef struct write_params {
     exec *x;
     int64_t timestamp;
-    int32_t ttl_s, expiry_s;
+    int32_t ttl_s;
+    uint32_t expiry_s;
     const partition *present; /* when the plan reads or has conditions; NULL: nothing there */
 } write_params;
 /* Runs the operations on static columns, or the others, into the cells of a row that has its

@@ -32,7 +32,9 @@ static bytes cell_info(const term *t, const row_view *v)
         return BYTES_NULL;
     if (t->kind == TERM_WRITETIME)
         return number_value(v->a, c->timestamp, 8);
-    return c->flags & CELL_EXPIRING ? number_value(v->a, c->local_s - v->now_s, 4) : BYTES_NULL;
+    int64_t left_s = (int64_t)c->local_s - v->now_s;
+    return c->flags & CELL_EXPIRING ? number_value(v->a, left_s < INT32_MAX ? left_s : INT32_MAX, 4)
+                                    : BYTES_NULL;
 }
 
 /* A column's value and its parts stay where they are as long as the row does. */

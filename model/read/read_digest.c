@@ -17,7 +17,7 @@ static void digest_cell(buf *out, const cell *c)
     if (c->flags & CELL_TOMBSTONE)
         return;
     buf_be32(out, (uint32_t)c->ttl_s);
-    buf_be32(out, (uint32_t)c->local_s);
+    buf_be32(out, time_stored(c->local_s));
     buf_vbytes(out, c->value);
 }
 
@@ -26,7 +26,7 @@ static void digest_row(buf *out, const row *r)
     buf_vbytes(out, r->clustering);
     buf_be64(out, (uint64_t)r->live.timestamp);
     buf_be32(out, (uint32_t)r->live.ttl_s);
-    buf_be32(out, (uint32_t)r->live.expiry_s);
+    buf_be32(out, time_stored(r->live.expiry_s));
     buf_be64(out, (uint64_t)r->deletion.timestamp);
     buf_vint(out, r->n_column_deletions);
     for (uint32_t i = 0; i < r->n_column_deletions; i++) {

@@ -125,7 +125,7 @@ typedef struct purger {
     int64_t now_s, gc_before_s, before;
 } purger;
 
-static bool purgeable(const purger *p, int64_t timestamp, int32_t local_s)
+static bool purgeable(const purger *p, int64_t timestamp, uint32_t local_s)
 {
     return local_s < p->gc_before_s && timestamp < p->before;
 }
@@ -135,7 +135,7 @@ static bool purgeable(const purger *p, int64_t timestamp, int32_t local_s)
 static void expire(cell *c)
 {
     c->flags = CELL_TOMBSTONE;
-    c->local_s = (int32_t)((uint32_t)c->local_s - (uint32_t)c->ttl_s);
+    c->local_s = c->local_s > (uint32_t)c->ttl_s ? c->local_s - (uint32_t)c->ttl_s : 0;
     c->ttl_s = NO_TTL;
     c->value = BYTES_NULL;
 }

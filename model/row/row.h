@@ -19,9 +19,19 @@
 #include "base/errors.h"
 
 #define NO_TIMESTAMP INT64_MIN
-#define NO_DELETION_TIME INT32_MAX
+#define NO_DELETION_TIME UINT32_MAX
+/* Times from here on, 2038 to 2106, come only from sstableloader. Earlier releases cannot read
+ * them. */
+#define LATE_TIME_S INT32_MAX
 #define NO_TTL 0
 #define MAX_TTL_S 630720000
+
+/* A time as it is stored and sent, and back. "None" has always been stored as 7FFFFFFF, so that
+ * second and NO_DELETION_TIME change places. Exactly the late times have the high bit. */
+static inline uint32_t time_stored(uint32_t s)
+{
+    return (s << 1) == (UINT32_MAX << 1) ? s ^ 1u << 31 : s;
+}
 
 typedef uint32_t column_id;
 column_id column_id_of(bytes name); /* never 0 */
@@ -29,7 +39,7 @@ column_id column_id_of(bytes name); /* never 0 */
 
 typedef struct deletion {
     int64_t timestamp; /* NO_TIMESTAMP: nothing is deleted */
-    int32_t local_s;   /* when it was made, for gc_grace; NO_DELETION_TIME */
+    uint32_t local_s;  /* when it was made, for gc_grace; NO_DELETION_TIME */
 } deletion;
 #define DELETION_NONE ((deletion){NO_TIMESTAMP, NO_DELETION_TIME})
 
@@ -47,7 +57,7 @@ deletion deletion_max(deletion a, deletion b);
 typedef struct liveness {
     int64_t timestamp; /* NO_TIMESTAMP: no marker */
     int32_t ttl_s;     /* NO_TTL */
-    int32_t expiry_s;  /* NO_DELETION_TIME when it never expires */
+    uint32_t expiry_s; /* NO_DELETION_TIME when it never expires */
 } liveness;
 #define LIVENESS_NONE ((liveness){NO_TIMESTAMP, NO_TTL, NO_DELETION_TIME})
 /* A bit in the ttl of a marker: when the marker is dead, so is the row, whatever cells it has,
@@ -68,8 +78,8 @@ enum cell_flags { CELL_TOMBSTONE = 1, CELL_EXPIRING = 2, CELL_COUNTER = 4 };
 typedef struct cell {
     column_id column;
     uint8_t flags;
-    int32_t ttl_s;   /* expiring only */
-    int32_t local_s; /* tombstone: when deleted; expiring: when it expires; else NO_DELETION_TIME */
+    int32_t ttl_s;    /* expiring only */
+    uint32_t local_s; /* tombstone: when deleted; expiring: its expiry; else NO_DELETION_TIME */
     int64_t timestamp;
     bytes path;  /* element of a multi-cell column, byte-comparable: list timeuuid, set/map
                     key, UDT field number (u16); null for simple cells */

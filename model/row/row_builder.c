@@ -54,6 +54,13 @@ static void start_row(row_builder *b, row *r)
     b->cap = 0;
 }
 
+/* The TTL may be a table's gc_grace_seconds, which has no limit. */
+static uint32_t expiry_of(const row_builder *b)
+{
+    int64_t s = (int64_t)b->now_s + b->ttl_s;
+    return s < LATE_TIME_S ? (uint32_t)s : LATE_TIME_S - 1;
+}
+
 void row_builder_row(row_builder *b, const bytes *clustering_values)
 {
     const table *t = b->table;
@@ -65,7 +72,7 @@ void row_builder_row(row_builder *b, const bytes *clustering_values)
     b->row->live.timestamp = b->timestamp;
     if (b->ttl_s) {
         b->row->live.ttl_s = b->ttl_s;
-        b->row->live.expiry_s = b->now_s + b->ttl_s;
+        b->row->live.expiry_s = expiry_of(b);
     }
 }
 
@@ -113,7 +120,7 @@ static void put_cell(row_builder *b, const column *c, bytes path, bytes value)
     } else if (b->ttl_s) {
         x.flags = CELL_EXPIRING;
         x.ttl_s = b->ttl_s;
-        x.local_s = b->now_s + b->ttl_s;
+        x.local_s = expiry_of(b);
     }
     insert_cell(b, x);
 }

@@ -1,12 +1,12 @@
 /* row_codec.c: rows to bytes and back (docs/formats.md, "row").
  *
  *   flags | base | deletion | column deletions | cells       each part as the flags say
- *   base              i64 timestamp; ROW_EXPIRING: vint ttl, i32 expiry
- *   deletion          svint timestamp - base, i32 local deletion time
+ *   base              i64 timestamp; ROW_EXPIRING: vint ttl, u32 expiry
+ *   deletion          svint timestamp - base, u32 local deletion time
  *   column deletions  vint n, then (u32 column, deletion) ascending
  *   cells             vint n, then cells ascending by column and path:
- *     head | u32 column unless the same | svint timestamp - base | vint ttl, i32 expiry
- *     | tombstone: i32 local deletion time | path: vint length, bytes | value: vint length, bytes
+ *     head | u32 column unless the same | svint timestamp - base | vint ttl, u32 expiry
+ *     | tombstone: u32 local deletion time | path: vint length, bytes | value: vint length, bytes
  *
  * The base is the row's marker, or else what stands first: a row written by one statement has one
  * timestamp and one ttl, said once. Encoding is a function of the row: equal rows, equal bytes.
@@ -20,7 +20,7 @@
 void deletion_encode(deletion d, buf *out)
 {
     buf_be64(out, (uint64_t)d.timestamp);
-    buf_be32(out, (uint32_t)d.local_s);
+    buf_be32(out, time_stored(d.local_s));
 }
 
 int deletion_decode(bytes encoded, deletion *ret)
@@ -28,7 +28,7 @@ int deletion_decode(bytes encoded, deletion *ret)
     if (encoded.n != 12)
         return ERR_CORRUPT;
     ret->timestamp = (int64_t)get_be64(encoded.p);
-    ret->local_s = (int32_t)get_be32(encoded.p + 8);
+    ret->local_s = time_stored(get_be32(encoded.p + 8));
     return 0;
 }
 
@@ -43,10 +43,18 @@ static int64_t take_delta(reader *r, int64_t base)
     return (int64_t)((uint64_t)base + (uint64_t)rd_svint(r));
 }
 
-static deletion take_deletion(reader *r, int64_t base)
+static uint32_t take_time(reader *r, uint8_t row_flags)
 {
-    deletion d = {.timestamp = take_delta(r, base)};
-    d.local_s = (int32_t)rd_be32(r);
+    uint32_t s = rd_be32(r);
+    if (__builtin_expect(s < LATE_TIME_S, 1))
+        return s;
+    return s == LATE_TIME_S || (row_flags & ROW_LATE) ? time_stored(s) : 0; /* before 1970 */
+}
+
+static deletion take_deletion(reader *r, const row_head *h)
+{
+    deletion d = {.timestamp = take_delta(r, h->base.timestamp)};
+    d.local_s = take_time(r, h->flags);
     r->bad |= d.timestamp == NO_TIMESTAMP;
     return d;
 }
@@ -107,6 +115,15 @@ static uint8_t *write_be32(uint8_t *p, uint32_t v)
     return p + 4;
 }
 
+static uint8_t *write_time(uint8_t *p, uint32_t s, uint8_t *row_flags)
+{
+    if (__builtin_expect(s >= LATE_TIME_S, 0)) {
+        s = time_stored(s);
+        *row_flags |= s > LATE_TIME_S ? ROW_LATE : 0;
+    }
+    return write_be32(p, s);
+}
+
 static uint8_t *write_delta(uint8_t *p, int64_t timestamp, int64_t base)
 {
     return put_vint(p, zigzag(delta_of(timestamp, base)));
@@ -117,7 +134,8 @@ static uint8_t *write_vbytes(uint8_t *p, bytes b)
     return put_bytes(put_vint(p, b.n), b);
 }
 
-static uint8_t *write_cell(uint8_t *p, const cell *c, uint8_t h, const liveness *base)
+static uint8_t *write_cell(uint8_t *p, const cell *c, uint8_t h, const liveness *base,
+                           uint8_t *row_flags)
 {
     *p++ = h;
     if (!(h & HEAD_SAME_COLUMN))
@@ -125,28 +143,28 @@ static uint8_t *write_cell(uint8_t *p, const cell *c, uint8_t h, const liveness 
     if (h & HEAD_TIMESTAMP)
         p = write_delta(p, c->timestamp, base->timestamp);
     if (h & HEAD_EXPIRY)
-        p = write_be32(put_vint(p, (uint32_t)c->ttl_s), (uint32_t)c->local_s);
+        p = write_time(put_vint(p, (uint32_t)c->ttl_s), c->local_s, row_flags);
     if (h & CELL_TOMBSTONE)
-        p = write_be32(p, (uint32_t)c->local_s);
+        p = write_time(p, c->local_s, row_flags);
     if (h & HEAD_PATH)
         p = write_vbytes(p, c->path);
     return h & (CELL_TOMBSTONE | HEAD_EMPTY) ? p : write_vbytes(p, c->value);
 }
 
-static uint8_t *write_column_deletions(uint8_t *p, const row *r, int64_t base)
+static uint8_t *write_column_deletions(uint8_t *p, const row *r, int64_t base, uint8_t *row_flags)
 {
     p = put_vint(p, r->n_column_deletions);
     for (uint32_t i = 0; i < r->n_column_deletions; i++) {
         const column_deletion *d = &r->column_deletions[i];
         must(i == 0 || d[-1].column < d->column);
         p = write_delta(write_be32(p, d->column), d->deletion.timestamp, base);
-        p = write_be32(p, (uint32_t)d->deletion.local_s);
+        p = write_time(p, d->deletion.local_s, row_flags);
     }
     return p;
 }
 
-/* *ret_uniform: all are as ROW_UNIFORM says. */
-static uint8_t *write_cells(uint8_t *p, const row *r, const liveness *base, bool *ret_uniform)
+/* Clears ROW_UNIFORM unless all are as it says. */
+static uint8_t *write_cells(uint8_t *p, const row *r, const liveness *base, uint8_t *row_flags)
 {
     int plain = base->ttl_s != NO_TTL ? CELL_EXPIRING : 0;
     p = put_vint(p, r->n_cells);
@@ -154,8 +172,9 @@ static uint8_t *write_cells(uint8_t *p, const row *r, const liveness *base, bool
         const cell *c = &r->cells[i], *before = i ? c - 1 : NULL;
         must(!before || cell_order(before, c) < 0);
         uint8_t h = head_of(c, before, base);
-        *ret_uniform &= (h & ~HEAD_EMPTY) == plain;
-        p = write_cell(p, c, h, base);
+        if ((h & ~HEAD_EMPTY) != plain)
+            *row_flags &= (uint8_t)~ROW_UNIFORM;
+        p = write_cell(p, c, h, base, row_flags);
     }
     return p;
 }
@@ -168,8 +187,7 @@ void row_encode(const row *r, buf *out)
     }
     liveness base = row_base(r);
     bool expiring = base.ttl_s != NO_TTL, deletes = !deletion_is_none(r->deletion);
-    bool uniform = !deletes && !r->n_column_deletions;
-    uint8_t flags = ROW_BASE;
+    uint8_t flags = ROW_BASE | (deletes || r->n_column_deletions ? 0 : ROW_UNIFORM);
     flags |= r->live.timestamp != NO_TIMESTAMP ? ROW_MARKER : 0;
     flags |= expiring ? ROW_EXPIRING : 0;
     flags |= deletes ? ROW_DELETION : 0;
@@ -179,15 +197,15 @@ void row_encode(const row *r, buf *out)
     put_be64(p, (uint64_t)base.timestamp);
     p += 8;
     if (expiring)
-        p = write_be32(put_vint(p, (uint32_t)base.ttl_s), (uint32_t)base.expiry_s);
+        p = write_time(put_vint(p, (uint32_t)base.ttl_s), base.expiry_s, &flags);
     if (deletes)
-        p = write_be32(write_delta(p, r->deletion.timestamp, base.timestamp),
-                       (uint32_t)r->deletion.local_s);
+        p = write_time(write_delta(p, r->deletion.timestamp, base.timestamp), r->deletion.local_s,
+                       &flags);
     if (r->n_column_deletions)
-        p = write_column_deletions(p, r, base.timestamp);
+        p = write_column_deletions(p, r, base.timestamp, &flags);
     if (r->n_cells)
-        p = write_cells(p, r, &base, &uniform);
-    *start = flags | (uniform ? ROW_UNIFORM : 0);
+        p = write_cells(p, r, &base, &flags);
+    *start = flags;
     out->n += (size_t)(p - start);
 }
 
@@ -203,7 +221,7 @@ void row_head_decode(reader *r, row_head *ret)
 {
     ret->flags = rd_u8(r);
     ret->base = LIVENESS_NONE;
-    r->bad |= (ret->flags & 0x80) || (!(ret->flags & ROW_BASE) && ret->flags);
+    r->bad |= !(ret->flags & ROW_BASE) && ret->flags;
     if (r->bad || !ret->flags)
         return;
     ret->base.timestamp = (int64_t)rd_be64(r);
@@ -211,7 +229,7 @@ void row_head_decode(reader *r, row_head *ret)
     r->bad |= (ret->flags & ROW_UNIFORM) && (ret->flags & (ROW_DELETION | ROW_COLUMN_DELETIONS));
     if (ret->flags & ROW_EXPIRING) {
         ret->base.ttl_s = take_ttl(r);
-        ret->base.expiry_s = (int32_t)rd_be32(r);
+        ret->base.expiry_s = take_time(r, ret->flags);
     }
 }
 
@@ -237,13 +255,13 @@ static void take_cell(reader *r, const row_head *row, const cell *before, cell *
     c->local_s = NO_DELETION_TIME;
     if (h & HEAD_EXPIRY) {
         c->ttl_s = take_ttl(r);
-        c->local_s = (int32_t)rd_be32(r);
+        c->local_s = take_time(r, row->flags);
     } else if (h & CELL_EXPIRING) {
         r->bad |= !(row->flags & ROW_EXPIRING);
         c->ttl_s = row->base.ttl_s;
         c->local_s = row->base.expiry_s;
     } else if (h & CELL_TOMBSTONE) {
-        c->local_s = (int32_t)rd_be32(r);
+        c->local_s = take_time(r, row->flags);
     }
     c->path = h & HEAD_PATH ? rd_take(r, rd_vint(r)) : BYTES_NULL;
     c->value = BYTES_EMPTY;
@@ -295,7 +313,7 @@ static void take_cells(reader *r, const row_head *h, arena *a, row *ret)
     }
 }
 
-static void take_column_deletions(reader *r, int64_t base, arena *a, row *ret)
+static void take_column_deletions(reader *r, const row_head *h, arena *a, row *ret)
 {
     uint64_t n = rd_vint(r);
     if (r->bad || n > rd_left(r) / 9) {
@@ -307,7 +325,7 @@ static void take_column_deletions(reader *r, int64_t base, arena *a, row *ret)
     for (uint32_t i = 0; i < n && !r->bad; i++) {
         column_deletion *d = &ret->column_deletions[i];
         d->column = rd_be32(r);
-        d->deletion = take_deletion(r, base);
+        d->deletion = take_deletion(r, h);
         r->bad |= i && d[-1].column >= d->column;
     }
 }
@@ -321,9 +339,9 @@ int row_decode(bytes encoded, arena *a, row *ret, err_info *e)
     if (h.flags & ROW_MARKER)
         ret->live = h.base;
     if (h.flags & ROW_DELETION)
-        ret->deletion = take_deletion(&r, h.base.timestamp);
+        ret->deletion = take_deletion(&r, &h);
     if (h.flags & ROW_COLUMN_DELETIONS)
-        take_column_deletions(&r, h.base.timestamp, a, ret);
+        take_column_deletions(&r, &h, a, ret);
     if (h.flags & ROW_CELLS)
         take_cells(&r, &h, a, ret);
     if (r.bad || rd_left(&r))
@@ -337,13 +355,13 @@ size_t row_count_items(bytes encoded)
     row_head h;
     row_head_decode(&r, &h);
     if (h.flags & ROW_DELETION)
-        take_deletion(&r, 0);
+        take_deletion(&r, &h);
     size_t n = h.flags & ROW_COLUMN_DELETIONS ? rd_vint(&r) : 0;
     if (n > rd_left(&r))
         return 0;
     for (size_t i = 0; i < n; i++) {
         rd_be32(&r);
-        take_deletion(&r, 0);
+        take_deletion(&r, &h);
     }
     uint64_t cells = h.flags & ROW_CELLS ? rd_vint(&r) : 0;
     return n + (cells <= rd_left(&r) ? cells : 0);

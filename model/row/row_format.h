@@ -14,6 +14,7 @@ enum row_flags {
     ROW_BASE = 0x20, /* there is a base: everything but an empty row */
     /* No deletions; all cells are simple, live, and have the base's timestamp and expiry. */
     ROW_UNIFORM = 0x40,
+    ROW_LATE = 0x80, /* it has late times (row.h); without, times are signed */
 };
 
 /* A cell's first byte; the low bits are cell_flags. */

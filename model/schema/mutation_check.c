@@ -11,15 +11,16 @@ typedef struct checker {
     err_info *err;
     bytes *values; /* of the clustering that was checked last */
     buf encoded;
+    bool late;
 } checker;
 
-static int refuse(const checker *k, const char *what)
+static int refuse(checker *k, const char *what)
 {
     return err_set(k->err, ERR_INVALID, "Invalid %s for table %s.%s", what, k->table->keyspace,
                    k->table->name);
 }
 
-static int refuse_cell(const checker *k, const char *what, const column *c)
+static int refuse_cell(checker *k, const char *what, const column *c)
 {
     return refuse(k, arena_printf(k->arena, "%s in column %s %s", what, c->name,
                                   type_cql_name(k->arena, c->type)));
@@ -32,24 +33,26 @@ static bool is_value(const type *t, bytes value)
 
 /* ---- times ---- */
 
-static bool is_time(int64_t seconds)
+static bool is_time(checker *k, uint32_t s)
 {
-    return seconds >= 0 && seconds < NO_DELETION_TIME;
+    k->late |= s >= LATE_TIME_S && s != NO_DELETION_TIME;
+    return s != NO_DELETION_TIME;
 }
 
-static bool is_deletion(deletion d)
+static bool is_deletion(checker *k, deletion d)
 {
-    return deletion_is_none(d) ? d.local_s == NO_DELETION_TIME : is_time(d.local_s);
+    return deletion_is_none(d) ? d.local_s == NO_DELETION_TIME : is_time(k, d.local_s);
 }
 
-static bool is_lifetime(const table *t, int32_t ttl_s, int64_t expiry_s)
+static bool is_lifetime(checker *k, int32_t ttl_s, uint32_t expiry_s)
 {
-    return ttl_s == NO_TTL || (ttl_s <= MAX_TTL_S && is_time(expiry_s) && !table_is_counter(t));
+    return ttl_s == NO_TTL ||
+           (ttl_s <= MAX_TTL_S && is_time(k, expiry_s) && !table_is_counter(k->table));
 }
 
 /* ---- keys ---- */
 
-static bool is_partition_key(const checker *k, bytes key)
+static bool is_partition_key(checker *k, bytes key)
 {
     const table *t = k->table;
     bytes *parts = arena_array(k->arena, bytes, t->n_partition);
@@ -104,7 +107,7 @@ static bool are_shards(bytes shards)
 }
 
 /* The key of an element must be the one that its path encodes (row/spelling.h). */
-static bool is_path(const checker *k, const cell *c, const cell_view *v)
+static bool is_path(checker *k, const cell *c, const cell_view *v)
 {
     if (!v->path.p || !is_value(v->path_type, v->path))
         return false;
@@ -113,14 +116,14 @@ static bool is_path(const checker *k, const cell *c, const cell_view *v)
 }
 
 /* A declared column of a super column family has a type of its own. */
-static const type *value_type(const checker *k, const cell_view *v)
+static const type *value_type(checker *k, const cell_view *v)
 {
     const table *pivot = k->table->pivot;
     const column *c = pivot && k->values[1].p ? table_column_of_bytes(pivot, k->values[1]) : NULL;
     return c && c->kind == COLUMN_REGULAR ? c->type : v->type;
 }
 
-static int find_column(const checker *k, column_id id, column_kind kind, const column **ret)
+static int find_column(checker *k, column_id id, column_kind kind, const column **ret)
 {
     *ret = table_column_by_id(k->table, id);
     if (!*ret)
@@ -131,14 +134,15 @@ static int find_column(const checker *k, column_id id, column_kind kind, const c
     return (*ret)->kind == kind ? 0 : refuse_cell(k, "kind of row", *ret);
 }
 
-static int check_cell(const checker *k, const cell *c, column_kind kind)
+static int check_cell(checker *k, const cell *c, column_kind kind)
 {
     const column *col;
     cell_view v;
-    if (c->timestamp == NO_TIMESTAMP || !is_lifetime(k->table, c->ttl_s, c->local_s))
+    if (c->timestamp == NO_TIMESTAMP || !is_lifetime(k, c->ttl_s, c->local_s))
         return refuse(k, "timestamp, TTL or deletion time");
     if (c->column == COLUMN_RAW_CLUSTERING)
-        return kind == COLUMN_REGULAR && !c->path.p && !(c->flags & CELL_COUNTER)
+        return kind == COLUMN_REGULAR && !c->path.p && !(c->flags & CELL_COUNTER) &&
+                       (is_time(k, c->local_s) || !c->flags)
                    ? 0
                    : refuse(k, "clustering");
     int r = find_column(k, c->column, kind, &col);
@@ -146,7 +150,7 @@ static int check_cell(const checker *k, const cell *c, column_kind kind)
         return r;
     if (!cell_view_of(col, c, k->arena, &v) || (v.path_type && !is_path(k, c, &v)))
         return refuse_cell(k, "element", col);
-    if ((c->flags & CELL_TOMBSTONE) && !v.is_spelling && !is_time(c->local_s))
+    if ((c->flags & CELL_TOMBSTONE) && !is_time(k, c->local_s) && !v.is_spelling)
         return refuse_cell(k, "deletion time", col);
     const type *t = v.type ? value_type(k, &v) : NULL;
     bool counter = t && t->kind == TYPE_COUNTER;
@@ -156,7 +160,7 @@ static int check_cell(const checker *k, const cell *c, column_kind kind)
     return 0;
 }
 
-static int check_column_deletions(const checker *k, row *x, column_kind kind)
+static int check_column_deletions(checker *k, row *x, column_kind kind)
 {
     uint32_t kept = 0;
     for (uint32_t i = 0; i < x->n_column_deletions; i++) {
@@ -168,7 +172,7 @@ static int check_column_deletions(const checker *k, row *x, column_kind kind)
         int r = find_column(k, d.column, kind, &col);
         if (r < 0)
             return r;
-        if (!type_is_multicell(col->type) || !is_deletion(d.deletion))
+        if (!type_is_multicell(col->type) || !is_deletion(k, d.deletion))
             return refuse_cell(k, "deletion", col);
         x->column_deletions[kept++] = d;
     }
@@ -180,7 +184,7 @@ static int check_row(checker *k, row *x, column_kind kind)
 {
     if (kind == COLUMN_REGULAR && !is_clustering(k, x))
         return refuse(k, "clustering");
-    if (!is_deletion(x->deletion) || !is_lifetime(k->table, x->live.ttl_s, x->live.expiry_s) ||
+    if (!is_deletion(k, x->deletion) || !is_lifetime(k, x->live.ttl_s, x->live.expiry_s) ||
         (kind == COLUMN_STATIC && x->live.timestamp != NO_TIMESTAMP))
         return refuse(k, "timestamp, TTL or deletion time");
     row_forget_dropped(k->table, x);
@@ -211,11 +215,11 @@ static int check_partition(checker *k, mutation *m)
 {
     if (!is_partition_key(k, m->key))
         return refuse(k, "partition key");
-    if (!is_deletion(m->deletion))
+    if (!is_deletion(k, m->deletion))
         return refuse(k, "partition deletion");
     for (uint32_t i = 0; i < m->n_ranges; i++) {
         const range_tombstone *t = &m->ranges[i];
-        if (deletion_is_none(t->deletion) || !is_deletion(t->deletion) ||
+        if (deletion_is_none(t->deletion) || !is_deletion(k, t->deletion) ||
             bytes_cmp(t->start, t->end) >= 0 || !is_bound(k, t->start) || !is_bound(k, t->end))
             return refuse(k, "range tombstone");
     }
@@ -224,8 +228,8 @@ static int check_partition(checker *k, mutation *m)
 
 int mutation_check(const table *t, mutation *m, arena *a, err_info *err)
 {
-    checker k = {t, a, err, arena_array(a, bytes, t->n_clustering + 2), {0}};
+    checker k = {t, a, err, arena_array(a, bytes, t->n_clustering + 2), {0}, false};
     int r = check_partition(&k, m);
     buf_done(&k.encoded);
-    return r;
+    return r < 0 ? r : k.late;
 }

@@ -8,5 +8,6 @@
 #pragma once
 #include "model/schema/schema.h"
 
-/* Removes from m what belongs to dropped columns. The arena is scratch. */
+/* Removes from m what belongs to dropped columns. The arena is scratch. Returns 1 if m has
+ * late times (row.h), else 0. */
 int mutation_check(const table *t, mutation *m, arena *a, err_info *err);

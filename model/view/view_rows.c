@@ -225,7 +225,7 @@ static void derive_same_key(const source_row *x, const row *before, const row *a
 static int32_t seconds(int64_t timestamp_us)
 {
     int64_t s = timestamp_us / 1000000;
-    return s < 0 ? 0 : s < NO_DELETION_TIME ? (int32_t)s : NO_DELETION_TIME - 1;
+    return s < 0 ? 0 : s < LATE_TIME_S ? (int32_t)s : LATE_TIME_S - 1;
 }
 
 /* The marker hides every earlier write of the value, also those that only other replicas have seen,

@@ -123,8 +123,10 @@ static void get_late_params(reader *r, native_params *p, err_info *e)
     if (p->flags & P_KEYSPACE)
         p->keyspace = get_string(r);
     p->has_now = p->flags & P_NOW;
-    if (p->has_now)
-        p->now_s = (int32_t)rd_be32(r);
+    if (p->has_now) { /* it becomes the time of deletions */
+        int32_t s = (int32_t)rd_be32(r);
+        p->now_s = s < 0 ? 0 : s < LATE_TIME_S ? s : LATE_TIME_S - 1;
+    }
 }
 
 static void get_params(reader *r, int version, arena *a, native_params *p, err_info *e)

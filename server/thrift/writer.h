@@ -30,7 +30,7 @@ static inline cell writer_cell(const column_writer *w, column_id id, const thrif
     return (cell){.column = id,
                   .flags = ttl > 0 ? CELL_EXPIRING : 0,
                   .ttl_s = ttl > 0 ? ttl : NO_TTL,
-                  .local_s = ttl > 0 ? w->now_s + ttl : NO_DELETION_TIME,
+                  .local_s = ttl > 0 ? (uint32_t)(w->now_s + ttl) : NO_DELETION_TIME,
                   .timestamp = c->timestamp,
                   .path = BYTES_NULL,
                   .value = c->value};

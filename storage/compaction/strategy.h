@@ -21,8 +21,8 @@ typedef struct strategy_file {
     bool busy;      /* in a compaction already */
     bool set_aside; /* could not be read: never chosen, but what it holds may be shadowed */
     int64_t min_timestamp, max_timestamp;
-    int32_t max_local_deletion_s; /* when the last thing in it expires; NO_DELETION_TIME: never */
-    double droppable;             /* share of tombstones that gc_grace has released, 0 to 1 */
+    uint32_t max_local_deletion_s; /* when the last thing in it expires; NO_DELETION_TIME: never */
+    double droppable;              /* share of tombstones that gc_grace has released, 0 to 1 */
     int64_t created_s;
     uint64_t reads;    /* since the start: size-tiered prefers hot buckets */
     bytes first, last; /* partitions, as prefixes of storage keys */

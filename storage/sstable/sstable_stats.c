@@ -5,7 +5,9 @@
 #include "model/schema/table_params.h"
 #include "storage/format/entry.h"
 
-enum { STATS_FORMAT = 2 };
+/* Format 3 is 2 with late times (row.h). Only files that have some get it, so that earlier releases
+ * read the others, and do not take these for expired. */
+enum { STATS_FORMAT = 3 };
 
 /* ---- drop times ---- */
 
@@ -27,7 +29,7 @@ static void join_two(drop_times *d)
     d->n--;
 }
 
-void drop_times_add(drop_times *d, int32_t local_s, uint64_t count)
+void drop_times_add(drop_times *d, uint32_t local_s, uint64_t count)
 {
     unsigned lo = 0, n = d->n; /* the first bin that is not before */
     while (n > 0) {
@@ -101,7 +103,7 @@ void stats_builder_init(stats_builder *b, int64_t created_s)
     b->stats.min_timestamp = INT64_MAX;
     b->stats.max_timestamp = INT64_MIN;
     b->stats.min_local_deletion_s = NO_DELETION_TIME;
-    b->stats.max_local_deletion_s = INT32_MIN;
+    b->stats.max_local_deletion_s = 0;
     b->stats.min_ttl_s = INT32_MAX;
     arena_init(&b->room, 4096);
 }
@@ -132,7 +134,7 @@ static void note_timestamps(sstable_stats *s, int64_t ts, unsigned elements)
 }
 
 /* local_s: when it was deleted or dies; NO_DELETION_TIME for what stays. */
-static void note_local(sstable_stats *s, int32_t local_s)
+static void note_local(sstable_stats *s, uint32_t local_s)
 {
     if (local_s > s->max_local_deletion_s)
         s->max_local_deletion_s = local_s;
@@ -367,7 +369,7 @@ static void encode_drops(const drop_times *d, buf *out)
 {
     buf_vint(out, d->n);
     for (unsigned i = 0; i < d->n; i++) {
-        buf_svint(out, d->bins[i].local_s);
+        buf_svint(out, time_stored(d->bins[i].local_s));
         buf_vint(out, d->bins[i].count);
     }
 }
@@ -376,10 +378,11 @@ void stats_builder_encode(stats_builder *b, buf *out)
 {
     sstable_stats *s = &b->stats;
     stats_end_partition(b);
-    buf_vint(out, STATS_FORMAT);
+    bool late = s->drops.n && s->drops.bins[s->drops.n - 1].local_s >= LATE_TIME_S;
+    buf_vint(out, late ? STATS_FORMAT : 2);
     buf_svint(out, s->min_timestamp);
     buf_svint(out, s->max_timestamp);
-    buf_svint(out, s->max_local_deletion_s);
+    buf_svint(out, time_stored(s->max_local_deletion_s));
     buf_u8(out, s->parts);
     buf_vint(out, s->entries);
     buf_vint(out, s->rows);
@@ -389,7 +392,7 @@ void stats_builder_encode(stats_builder *b, buf *out)
     buf_vbytes(out, buf_view(&b->min_key));
     buf_vbytes(out, buf_view(&b->last_key));
     buf_svint(out, s->created_s);
-    buf_svint(out, s->min_local_deletion_s);
+    buf_svint(out, time_stored(s->min_local_deletion_s));
     buf_svint(out, s->max_ttl_s ? s->min_ttl_s : NO_TTL);
     buf_svint(out, s->max_ttl_s);
     buf_vint(out, s->cells);
@@ -407,12 +410,18 @@ void stats_builder_encode(stats_builder *b, buf *out)
         buf_be32(out, s->columns[i]);
 }
 
+static uint32_t decode_time(reader *r)
+{
+    int64_t s = rd_svint(r);
+    return s < 0 ? 0 : time_stored((uint32_t)s);
+}
+
 static void decode_drops(reader *r, drop_times *ret)
 {
     uint64_t n = rd_vint(r);
     r->bad |= n > DROP_BINS;
     for (ret->n = 0; ret->n < n && !r->bad; ret->n++) {
-        int32_t local_s = (int32_t)rd_svint(r);
+        uint32_t local_s = decode_time(r);
         ret->bins[ret->n] = (struct drop_bin){local_s, local_s, rd_vint(r)};
     }
 }
@@ -421,7 +430,7 @@ static void decode_drops(reader *r, drop_times *ret)
 static void decode_rest(reader *r, arena *a, sstable_stats *ret)
 {
     ret->created_s = rd_svint(r);
-    ret->min_local_deletion_s = (int32_t)rd_svint(r);
+    ret->min_local_deletion_s = decode_time(r);
     ret->min_ttl_s = (int32_t)rd_svint(r);
     ret->max_ttl_s = (int32_t)rd_svint(r);
     ret->cells = rd_vint(r);
@@ -452,7 +461,7 @@ int sstable_stats_decode(bytes encoded, arena *a, sstable_stats *ret, err_info *
     memset(ret, 0, sizeof *ret);
     ret->min_timestamp = rd_svint(&r);
     ret->max_timestamp = rd_svint(&r);
-    ret->max_local_deletion_s = (int32_t)rd_svint(&r);
+    ret->max_local_deletion_s = decode_time(&r);
     ret->parts = rd_u8(&r);
     ret->entries = rd_vint(&r);
     ret->rows = rd_vint(&r);

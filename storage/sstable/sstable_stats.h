@@ -18,11 +18,11 @@ enum { DROP_BINS = 100 };
 typedef struct drop_times {
     unsigned n;
     struct drop_bin {
-        int32_t first_s, local_s; /* the first is not kept in files */
+        uint32_t first_s, local_s; /* the first is not kept in files */
         uint64_t count;
     } bins[DROP_BINS + 1]; /* ascending; one in spare */
 } drop_times;
-void drop_times_add(drop_times *d, int32_t local_s, uint64_t count);
+void drop_times_add(drop_times *d, uint32_t local_s, uint64_t count);
 uint64_t drop_times_before(const drop_times *d, int64_t s);
 
 enum {
@@ -37,14 +37,14 @@ enum {
 };
 enum { STATS_COLUMNS = 64 };
 typedef struct sstable_stats {
-    int64_t created_s;                                  /* 0: not known (format 1) */
-    int64_t min_timestamp, max_timestamp;               /* of everything written in it */
-    int32_t min_local_deletion_s, max_local_deletion_s; /* of what was deleted or expires;
-                                                         * NO_DELETION_TIME: nothing was, or
-                                                         * something never dies */
-    int32_t min_ttl_s, max_ttl_s;                       /* of what expires; NO_TTL: nothing does */
-    uint8_t compression;                                /* compression_kind; 0 where not known */
-    uint8_t parts;                                      /* SSTABLE_HAS_* */
+    int64_t created_s;                                   /* 0: not known (format 1) */
+    int64_t min_timestamp, max_timestamp;                /* of everything written in it */
+    uint32_t min_local_deletion_s, max_local_deletion_s; /* of what was deleted or expires;
+                                                          * NO_DELETION_TIME: nothing was, or
+                                                          * something never dies */
+    int32_t min_ttl_s, max_ttl_s;                        /* of what expires; NO_TTL: nothing does */
+    uint8_t compression;                                 /* compression_kind; 0 where not known */
+    uint8_t parts;                                       /* SSTABLE_HAS_* */
     uint64_t entries, rows, cells, tombstones, partitions;
     uint64_t elements;   /* cells, row markers and deletions: what tombstones are a share of */
     uint64_t data_bytes; /* keys and values before compression */

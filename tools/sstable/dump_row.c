@@ -27,12 +27,12 @@ static void put_micros(dump *d, const char *name, int64_t us)
     put_time(d, name, us, 1);
 }
 
-static void put_seconds(dump *d, const char *name, int32_t s)
+static void put_seconds(dump *d, const char *name, int64_t s)
 {
     put_time(d, name, s, 1000000);
 }
 
-static void put_expiry(dump *d, int32_t ttl_s, int32_t expiry_s)
+static void put_expiry(dump *d, int32_t ttl_s, uint32_t expiry_s)
 {
     json_name(&d->j, "ttl");
     json_number(&d->j, ttl_s);

@@ -33,10 +33,10 @@ static void timestamp(tool *t, const showing *o, const char *name, int64_t value
           arena_printf(&t->arena, "%" PRId64, value));
 }
 
-static void deletion_time(tool *t, const char *name, int32_t local_s)
+static void deletion_time(tool *t, const char *name, uint32_t local_s)
 {
     field(name, local_s == NO_DELETION_TIME ? "no tombstones" : date_text(local_s, &t->arena),
-          arena_printf(&t->arena, "%d", local_s));
+          arena_printf(&t->arena, "%u", local_s == NO_DELETION_TIME ? INT32_MAX : local_s));
 }
 
 static void duration(tool *t, const showing *o, const sstable_stats *st)

@@ -31,12 +31,12 @@ static cell plain(int64_t timestamp, const char *value)
                   .value = bytes_str(value)};
 }
 
-static cell tombstone(int64_t timestamp, int32_t local_s)
+static cell tombstone(int64_t timestamp, uint32_t local_s)
 {
     return (cell){.column = 1, .flags = CELL_TOMBSTONE, .timestamp = timestamp, .local_s = local_s};
 }
 
-static cell expiring(int64_t timestamp, int32_t expiry_s, const char *value)
+static cell expiring(int64_t timestamp, uint32_t expiry_s, const char *value)
 {
     return (cell){.column = 1,
                   .flags = CELL_EXPIRING,
@@ -400,6 +400,32 @@ static void test_extremes(void **state)
     assert_true(column_id_of(BYTES_LIT("a")) != column_id_of(BYTES_LIT("b")));
 }
 
+static void test_late_times(void **state)
+{
+    (void)state;
+    static const uint32_t times[] = {0, LATE_TIME_S - 1, LATE_TIME_S, 1u << 31, UINT32_MAX - 1};
+    for (size_t i = 0; i < 2 * (sizeof times / sizeof *times); i++) {
+        uint32_t s = times[i / 2];
+        cell c = i % 2 ? tombstone(1, s) : expiring(1, s, "v");
+        row r = {.live = LIVENESS_NONE, .deletion = DELETION_NONE, .n_cells = 1, .cells = &c}, back;
+        deletion d;
+        buf b = {0};
+        row_encode(&r, &b);
+        assert_int_equal(b.p[0] >> 7, s >= LATE_TIME_S); /* earlier releases refuse this flag */
+        assert_int_equal(row_decode(buf_view(&b), &A, &back, NULL), 0);
+        assert_int_equal(back.cells[0].local_s, s);
+        b.p[0] &= 0x7F; /* they wrote signed times */
+        assert_int_equal(row_decode(buf_view(&b), &A, &back, NULL), 0);
+        assert_int_equal(back.cells[0].local_s, s < LATE_TIME_S ? s : 0);
+        b.n = 0;
+        deletion_encode((deletion){1, s}, &b);
+        assert_true(deletion_decode(buf_view(&b), &d) == 0 && d.local_s == s);
+        buf_done(&b);
+    }
+    check_wins(expiring(1, UINT32_MAX - 1, "v"), expiring(1, 10, "v"));
+    assert_int_equal(time_stored(NO_DELETION_TIME), 0x7FFFFFFF);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -408,7 +434,7 @@ int main(void)
         cmocka_unit_test(test_merge_laws),    cmocka_unit_test(test_purge_then_merge),
         cmocka_unit_test(test_codec),         cmocka_unit_test(test_plain),
         cmocka_unit_test(test_merge_encoded), cmocka_unit_test(test_mutation),
-        cmocka_unit_test(test_extremes),
+        cmocka_unit_test(test_extremes),      cmocka_unit_test(test_late_times),
     };
     arena_init(&A, 65536);
     int r = cmocka_run_group_tests(tests, NULL, NULL);

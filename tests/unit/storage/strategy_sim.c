@@ -41,7 +41,7 @@ static void add_file(sim_table *t, sim_entry *entries, unsigned n, unsigned leve
                            .level = level,
                            .min_timestamp = INT64_MAX,
                            .max_timestamp = INT64_MIN,
-                           .max_local_deletion_s = INT32_MAX,
+                           .max_local_deletion_s = NO_DELETION_TIME,
                            .created_s = t->now_s,
                            .reads = random_below(&t->rng, 100)};
     for (unsigned i = 0; i < n; i++) {

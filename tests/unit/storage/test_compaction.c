@@ -106,7 +106,7 @@ static void put(fixture *f, uint8_t key, int64_t timestamp, int32_t ttl_s, size_
     cell c = {.column = 1,
               .flags = ttl_s ? CELL_EXPIRING : 0,
               .ttl_s = ttl_s,
-              .local_s = ttl_s ? now_s(f) + ttl_s : NO_DELETION_TIME,
+              .local_s = ttl_s ? (uint32_t)(now_s(f) + ttl_s) : NO_DELETION_TIME,
               .timestamp = timestamp,
               .value = bytes_of(value, size)};
     row r = {.live = LIVENESS_NONE, .deletion = DELETION_NONE, .n_cells = 1, .cells = &c};

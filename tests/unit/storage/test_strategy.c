@@ -220,7 +220,7 @@ static strategy_file *file(unsigned level, unsigned entries, const char *first, 
                          .level = level,
                          .min_timestamp = G.n * 100,
                          .max_timestamp = G.n * 100 + 99,
-                         .max_local_deletion_s = INT32_MAX,
+                         .max_local_deletion_s = NO_DELETION_TIME,
                          .first = bytes_str(first),
                          .last = bytes_str(last)};
     return f;
