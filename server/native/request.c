@@ -376,6 +376,9 @@ static const struct handler {
     [OP_REGISTER] = {"REGISTER", handle_register, NEED_LOGIN},
     [OP_BATCH] = {"BATCH", handle_batch, NEED_LOGIN, "Execute batch of CQL3 queries"},
     [OP_AUTH_RESPONSE] = {"AUTH_RESPONSE", native_handle_login, NEED_NOTHING},
+    [OP_LOAD_SCHEMA] = {"LOAD_SCHEMA", native_handle_load_schema, NEED_LOGIN},
+    [OP_LOAD_FAMILY] = {"LOAD_FAMILY", native_handle_load_family, NEED_LOGIN},
+    [OP_LOAD] = {"LOAD", native_handle_load, NEED_LOGIN},
 };
 
 static bool wants_trace(const native_call *r)

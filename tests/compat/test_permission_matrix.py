@@ -18,6 +18,7 @@ import types
 
 import pytest
 
+import loading
 import thrift_client
 from conftest import ROOT, Node, require_program
 from role_client import CONFIG, PASSWORD, UNAUTHORIZED, Refused, RoleClient
@@ -414,6 +415,15 @@ def test_prepared_rows(matrix, row):
 def test_cql2_rows(matrix, over_thrift, row):
     plain = thrift_client.generated()[1].Compression.NONE
     matrix.check(row, lambda role, text: over_thrift(role, lambda client: client.execute_cql_query(text.encode(), plain)))
+
+
+@pytest.mark.parametrize('row', [
+    Row(loading.LOAD_SCHEMA, loading.string('pm'), LOGIN),
+    Row(loading.LOAD_FAMILY, loading.family_body('pm', 'x'), need('CREATE', TABLES), None, 'DROP TABLE IF EXISTS pm.x'),
+    Row(loading.LOAD, loading.load_body('pm', 't'), WRITE),
+], ids=lambda row: hex(row.kind))
+def test_requests_of_sstableloader(matrix, row):
+    matrix.check(row, over_native(matrix, lambda client, body: client.request(row.kind, body)))
 
 
 def test_thrift_rows(matrix, over_thrift):

@@ -1,7 +1,8 @@
 /* CQL statements, prepared and executed by a whole node over protocol version 5.
  *
  * Input: statements, one a line. After the first NUL follow the bytes that bound values, options
- * and changes to paging states are drawn from. Every request must get a well-formed answer that is
+ * and changes to paging states are drawn from. A line "LOAD TABLE" draws a mutation for the bulk
+ * load instead. Every request must get a well-formed answer that is
  * no server error, and error texts must be UTF-8. */
 #include <stdio.h>
 
@@ -9,7 +10,7 @@
 #include "base/unicode.h"
 #include "model/row/row.h"
 #include "proto/native/checked.h"
-#include "proto/native/native.h"
+#include "proto/native/load.h"
 #include "tests/fuzz/live_node.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
@@ -188,6 +189,35 @@ static void co_fn run_statement(live_client *c, bytes text, reader *r)
     }
 }
 
+/* The input has all of the mutation but its version and the table's id. */
+static void co_fn run_load(live_client *c, bytes name, reader *r)
+{
+    native_params p = {.cl = CL_ONE,
+                       .serial_cl = CL_SERIAL,
+                       .n_values = 1,
+                       .values = &name,
+                       .timestamp_us = NO_TIMESTAMP};
+    native_response answer;
+    buf *out = stream_output(c->stream);
+    size_t at = begin(c, OP_QUERY);
+    native_put_query(out, VERSION,
+                     BYTES_LIT("SELECT id FROM system_schema.tables WHERE keyspace_name = 'ks' "
+                               "AND table_name = ?"),
+                     &p);
+    if (!exchange(c, at, &answer) || !answer.rows.n_rows)
+        return;
+    bytes rest = rd_take(r, rd_u8(r));
+    at = begin(c, OP_LOAD);
+    out = stream_output(c->stream);
+    native_put_load_head(out,
+                         &(native_load){.keyspace = "ks", .table = arena_str(&c->arena, name)});
+    buf_be32(out, (uint32_t)(1 + sizeof(uuid) + rest.n));
+    buf_u8(out, 1);
+    buf_bytes(out, answer.rows.values[0]);
+    buf_bytes(out, rest);
+    exchange(c, at, &answer);
+}
+
 /* Takes what precedes the first separator out of *rest. */
 static bytes take_until(bytes *rest, uint8_t separator)
 {
@@ -203,8 +233,13 @@ static void co_fn run(live_client *c)
     reader r = reader_of(rest);
     greet(c);
     must_run(c, "USE ks");
-    for (unsigned i = 0; i < STATEMENTS_MAX && lines.n; i++)
-        run_statement(c, take_until(&lines, '\n'), &r);
+    for (unsigned i = 0; i < STATEMENTS_MAX && lines.n; i++) {
+        bytes line = take_until(&lines, '\n');
+        if (line.n > 5 && !memcmp(line.p, "LOAD ", 5))
+            run_load(c, bytes_from(line, 5), &r);
+        else
+            run_statement(c, line, &r);
+    }
 }
 
 static void co_fn set_up(live_client *c)

@@ -1,0 +1,92 @@
+"""sstableloader beside ilion-stress, which inserts the same rows with 32 in flight, and beside Cassandra's own loader.
+
+A real Cassandra (from Maven) writes the files. Each of Ilion's rounds uses a new node.
+"""
+
+import argparse
+import os
+import pathlib
+import shutil
+import statistics
+import subprocess
+import sys
+import tempfile
+import time
+
+import real_cassandra
+import report
+from make_cassandra_sstables import ADDRESS, JMX, storage_service
+from servers import BUILD, Ilion, stress
+
+LOADER = os.path.join(BUILD, "tools", "sstableloader")
+CQLSH = os.path.join(BUILD, "tools", "cqlsh")
+MEMORY_MIB = 256
+
+
+def timed(command: list[str]) -> tuple[float, float]:
+    """Seconds, and MiB of memory at the peak."""
+    with tempfile.NamedTemporaryFile("r") as peak:
+        began = time.monotonic()
+        subprocess.run(["/usr/bin/time", "-f", "%M", "-o", peak.name, *command], check=True, stdout=subprocess.DEVNULL)
+        return time.monotonic() - began, int(peak.read()) / 1024
+
+
+def insert(address: str, port: int, rows: int) -> float:
+    """Rows a second."""
+    return stress("write", port, ["-H", address, "-n", rows, "-k", rows, "-s", "-c", 4, "-q", 8], False)["ops_per_second"]
+
+
+def with_cassandra(folder: pathlib.Path, rows: int) -> tuple[float, float]:
+    """Fills the folder with a table's files, and loads them into the emptied table."""
+    data = folder.parents[1] / "data"
+    settings = f"data_file_directories: [{data}]\n"
+    with real_cassandra.serving(address=ADDRESS, seed=ADDRESS, options=JMX, settings=settings), storage_service() as call:
+        insert(ADDRESS, real_cassandra.PORT, rows)
+        call("takeSnapshot", "bench", "stress")
+        shutil.copytree(next(data.glob("stress/standard-*/snapshots/bench")), folder)
+        subprocess.run([CQLSH, ADDRESS, str(real_cassandra.PORT), "-e", "TRUNCATE stress.standard"], check=True)
+        real_cassandra.configure(folder.parents[1], ADDRESS, ADDRESS)
+        return timed(real_cassandra.java(real_cassandra.jars(), folder.parents[1], "org.apache.cassandra.tools.BulkLoader",
+                                         "--no-progress", "-d", ADDRESS, "-p", real_cassandra.PORT, "-t", 0, folder))
+
+
+def with_ilion(folder: pathlib.Path, rows: int) -> tuple[float, float, float]:
+    """Rows a second of ilion-stress; seconds and MiB of the loader."""
+    node = Ilion(pinned=False).wait()
+    inserted = insert(node.address, node.native, rows)
+    node.close()
+    node = Ilion(pinned=False).wait()
+    seconds, mib = timed([LOADER, "--no-progress", "--create-schema", "-d", node.address, "-p", str(node.native), str(folder)])
+    node.close()
+    return inserted, seconds, mib
+
+
+def main() -> int:
+    p = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    p.add_argument("--rounds", type=int, default=3)
+    p.add_argument("--rows", type=int, default=2_000_000, help="of 100 bytes")
+    p.add_argument("--write", metavar="FILE", help="also put the table into this file")
+    args = p.parse_args()
+    conditions = report.Conditions()
+    with tempfile.TemporaryDirectory(prefix="ilion-bench-") as home:
+        folder = pathlib.Path(home, "stress", "standard")
+        their_s, their_mib = with_cassandra(folder, args.rows)
+        inserted, seconds, mib = map(statistics.median, zip(*(with_ilion(folder, args.rows) for _ in range(args.rounds))))
+    ours, theirs = args.rows / seconds, args.rows / their_s
+    rows = [("rows loaded (beside: ilion-stress, 32 in flight)", f"{ours:,.0f}/s", f"{inserted:,.0f}/s",
+             f"{ours / inserted:.2f} x", "1 x", ours >= inserted),
+            ("rows loaded (beside: Cassandra's sstableloader into Cassandra)", f"{ours:,.0f}/s", f"{theirs:,.0f}/s",
+             f"{ours / theirs:.2f} x", "", True),
+            ("the loader's memory (beside: Cassandra's)", f"{mib:.0f} MiB", f"{their_mib:.0f} MiB", "", f"{MEMORY_MIB} MiB",
+             mib < MEMORY_MIB)]
+    text = (f"Made by `bench/run loader` {conditions.text()}; medians of {args.rounds} rounds. {args.rows:,} rows of 100 bytes "
+            f"from the files of Cassandra {real_cassandra.VERSION} go to one node. Cassandra's loader runs once; its time "
+            "includes the start of the JVM.\n\n" + report.table(("what", "measured", "beside", "ratio", "goal"), rows))
+    print(text)
+    if args.write:
+        report.write_section(args.write, "sstableloader", text)
+    return 0 if all(r[-1] for r in rows) else 1
+
+
+if __name__ == "__main__":
+    sys.exit(main())
