@@ -1,4 +1,5 @@
 """ilion-migrate, with one Ilion node as the source and another as the target."""
+import re
 import subprocess
 import types
 
@@ -6,6 +7,7 @@ import pytest
 
 import conftest
 import driver
+import test_tls
 from cassandra.auth import PlainTextAuthProvider
 
 AUTH = ('authenticator: PasswordAuthenticator\nauthorizer: CassandraAuthorizer\nauth_bcrypt_cost: 4\n'
@@ -36,7 +38,7 @@ def nodes():
 def pair(nodes, tmp_path, request):
     """Both sessions, with a new keyspace on the source."""
     (old, new), source, target = nodes
-    keyspace = request.node.name[5:45]
+    keyspace = re.sub(r'\W', '_', request.node.name[5:45])
     (tmp_path / 'password').write_text('cassandra\n')
     source.execute(f'CREATE KEYSPACE {keyspace} {REPLICATION}')
 
@@ -72,16 +74,17 @@ def test_cells_keep_their_times(pair):
         '''UPDATE @."Odd" USING TIMESTAMP 30 AND TTL 0 SET s = 'one' WHERE k IN (1, 2) AND j = '' ''',
         '''INSERT INTO @."Odd" (k, j, c) VALUES (1, '', 2)''',
         'CREATE TABLE @.plain (k int PRIMARY KEY, v int) WITH COMPACT STORAGE',
-        'CREATE TABLE @.dense (k int, c int, v int, PRIMARY KEY (k, c)) WITH COMPACT STORAGE',
+        'CREATE TABLE @.dense (k int, c int, d int, v int, PRIMARY KEY (k, c, d)) WITH COMPACT STORAGE',
         'CREATE INDEX by_v ON @.plain (v)',
-        'INSERT INTO @.plain (k, v) VALUES (1, 7)', 'INSERT INTO @.dense (k, c, v) VALUES (1, 2, 3)')
+        'INSERT INTO @.plain (k, v) VALUES (1, 7)', 'INSERT INTO @.dense (k, c, v) VALUES (1, 2, 3)',
+        'INSERT INTO @.dense (k, c, d, v) VALUES (1, 2, 4, 5)')
     output = pair.copy()
     assert 'Odd.m: the source does not reveal' in output and '1 rows reveal no write time' in output
     query = ('SELECT k, c, s, writetime(s), a, writetime(a), ttl(a), writetime("B""b"), m, u.y, f, writetime(f)'
              ' FROM @."Odd"')
     assert pair.target(query) == pair.source(query) and len(pair.target(query)) == 3
     assert 4000 < pair.target('''SELECT ttl("B""b") FROM @."Odd" WHERE k = 1 AND j = '' AND c = 1''')[0][0] <= 5000
-    assert pair.target('SELECT * FROM @.dense') == [(1, 2, 3)]
+    assert pair.target('SELECT * FROM @.dense') == [(1, 2, None, 3), (1, 2, 4, 5)]
     assert pair.target('DESCRIBE KEYSPACE @') == pair.source('DESCRIBE KEYSPACE @')
     assert 'No differences' in pair.run('verify')
 
@@ -187,3 +190,28 @@ def test_mistakes_are_refused(pair, tmp_path):
     assert 'not a progress file' in pair.run('copy', '--no-roles', '--state', 'password', status=1)
     (tmp_path / 'password').write_text('wrong\n')
     assert 'cannot connect to the source' in pair.run('check', status=1)
+
+
+@pytest.mark.parametrize('partitioner', ['RandomPartitioner', 'ByteOrderedPartitioner'])
+def test_ranges_cover_the_ring(pair, make_node, partitioner):
+    sides = [make_node(config=AUTH, partitioner=partitioner) for _ in range(2)]
+    with login(sides[0]) as session:
+        session.execute(f'CREATE KEYSPACE ks {REPLICATION}')
+        session.execute('CREATE TABLE ks.t (k blob PRIMARY KEY)')
+        session.execute('BEGIN UNLOGGED BATCH ' + ''.join(
+            f'INSERT INTO ks.t (k) VALUES (0x{k:04x});' for k in range(0, 65536, 1024)) + 'APPLY BATCH')
+    assert 'copied 64 rows' in pair.copy(sides=sides, names=['ks'])
+    assert 'compared 64 rows, 0 differ' in pair.run('verify', sides=sides, names=['ks'])
+    assert 'same partitioner' in pair.run('verify', sides=(sides[0], pair.new), names=['ks'], status=1)
+
+
+def test_over_tls(pair, make_node, tmp_path):
+    for name in 'node', 'client':
+        test_tls.make_certificate(tmp_path, name)
+    node = make_node(config=AUTH + test_tls.for_clients(tmp_path, 'node.store', require_client_auth='true',
+                                                        truststore=tmp_path / 'client.pem'))
+    client = '--target-cert', 'client.pem', '--target-key', 'client.key'
+    pair.source('CREATE TABLE @.t (k int PRIMARY KEY)', 'INSERT INTO @.t (k) VALUES (1)')
+    assert 'cannot connect to the target' in pair.run('copy', '--target-ca', 'client.pem', *client, status=1,
+                                                      sides=(pair.old, node))
+    assert 'copied 1 rows' in pair.run('copy', '--no-roles', '--target-ca', 'node.pem', *client, sides=(pair.old, node))

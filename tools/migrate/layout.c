@@ -237,7 +237,8 @@ void layout_find(layout *l, int which, const bytes *key, unsigned n, arena *a, c
     ret->n_columns = l->width[which];
     ret->params.n_values = i;
     ret->params.values = (bytes *)key;
-    cursor_next(ret);
+    if (cursor_next(ret) && i < n && ret->row[i].p)
+        ret->row = NULL;
 }
 
 void layout_count_row(layout *l, uint32_t from)

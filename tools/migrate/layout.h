@@ -46,8 +46,8 @@ static inline bool layout_is_list(const layout_column *c)
 /* Where the token range that begins at `from` ends, in RING_PARTS. */
 uint32_t layout_range_end(layout *l, uint32_t from);
 void layout_scan(layout *l, int which, uint32_t from, uint32_t to, cursor *ret);
-/* Reads the first row with these n key values, or with those before a null; ret->row may be NULL.
- */
+/* Reads the first row with these n key values, of which the last may be null. ret->row: NULL if
+ * there is none. */
 void layout_find(layout *l, int which, const bytes *key, unsigned n, arena *a, cursor *ret);
 /* Counts a row of the range at `from`: limits the rate and prints the progress. */
 void layout_count_row(layout *l, uint32_t from);

@@ -136,7 +136,8 @@ static int grant_permissions(migration *m, const cursor *c, const char *role, er
                         stored);
     for (const char **p = cursor_texts(c, "permissions", a); r == 0 && resource && *resource && *p;
          p++)
-        r = grant(m, arena_printf(a, "%s ON %s", *p, resource), role, e);
+        if (!strstr(*p, "MASK")) /* UNMASK, SELECT_MASKED: Ilion has no masked columns */
+            r = grant(m, arena_printf(a, "%s ON %s", *p, resource), role, e);
     return r;
 }
 

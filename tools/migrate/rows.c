@@ -44,11 +44,11 @@ static void print_notes(const layout *l, uint64_t untimed)
         if (c->times == TIMES_NONE && !l->has_counters)
             unicode_fprintf(stdout,
                             "Note: %s.%s: the source does not reveal its write times and TTLs; it "
-                            "gets those of its row's oldest cell.\n",
+                            "gets the oldest write time and the longest TTL in its row.\n",
                             l->name, c->name);
         else if (c->times == TIMES_ELEMENTS && (layout_is_list(c) || c->type->kind == TYPE_UDT))
             unicode_fprintf(
-                stdout, "Note: %s.%s: all its parts get the write time and TTL of the newest.\n",
+                stdout, "Note: %s.%s: all its parts get their newest write time and longest TTL.\n",
                 l->name, c->name);
     if (untimed)
         unicode_fprintf(stdout,
@@ -111,7 +111,7 @@ int rows_copy(migration *m, err_info *e)
     bool complete = r == 0;
     if (r == 0)
         puts("Note: CQL reveals neither tombstones nor row markers. Deletions are not copied, and "
-             "each row gets a marker with the write time and TTL of its oldest cell.");
+             "each row gets a marker with the oldest write time and the longest TTL of its cells.");
     for (size_t i = 0; r == 0 && i < m->tables.n; i++) {
         layout l;
         if (layout_init(&l, m, &m->tables.p[i], e) < 0 || copy_table(&l, state, e) < 0) {

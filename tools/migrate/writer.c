@@ -1,8 +1,9 @@
 /* writer.c: see writer.h.
  *
  * A row takes one statement for each pair of write time and TTL among its cells; the other columns
- * stay unset. The oldest pair is taken for that of the INSERT that made the row. It goes to the row
- * marker and to the columns whose times the source does not reveal.
+ * stay unset. The row marker and the columns whose times the source does not reveal get the
+ * oldest write time, so that newer writes win, and the longest TTL, so that they do not expire
+ * early.
  *
  * Counters and lists are not idempotent, so they are written according to what the target has.
  */
@@ -24,6 +25,7 @@ typedef struct stamp {
 typedef struct part {
     const layout_column **columns;
     unsigned n_columns, n_key;
+    bool is_row, prepared;
     native_prepared insert, update;
 } part;
 
@@ -31,7 +33,8 @@ struct writer {
     layout *table;
     side target;
     pipeline *pipeline;
-    part statics, regular;
+    part statics;
+    part *rows; /* by the length of the key, which a compact table's row may shorten */
     arena scratch;
     buf partition, key; /* of the previous row, encoded; of this one, as text */
     double read_s;      /* of this row */
@@ -82,15 +85,19 @@ static int prepare_part(writer *w, part *p, err_info *e)
     int r = 0;
     if (p->n_columns)
         r = side_prepare(&w->target, update_text(l, p), n, &l->arena, &p->update, e);
-    if (r == 0 && p == &w->regular && !l->has_counters)
+    if (r == 0 && p->is_row && !l->has_counters)
         r = side_prepare(&w->target, insert_text(l, p), n, &l->arena, &p->insert, e);
+    p->prepared |= r == 0;
     return r;
 }
 
 int writer_connect(writer *w, err_info *e)
 {
     int r = prepare_part(w, &w->statics, e);
-    return r < 0 ? r : prepare_part(w, &w->regular, e);
+    for (unsigned n = w->table->n_key; r == 0 && n > 0; n--)
+        if (n == w->table->n_key || w->rows[n].prepared)
+            r = prepare_part(w, &w->rows[n], e);
+    return r;
 }
 
 static int reconnect(void *user, err_info *e)
@@ -119,12 +126,15 @@ writer *writer_new(layout *l)
                                                                       .user = w});
     w->statics = (part){.columns = arena_array(&l->arena, const layout_column *, l->n_columns),
                         .n_key = l->n_partition};
-    w->regular = (part){.columns = arena_array(&l->arena, const layout_column *, l->n_columns),
-                        .n_key = l->n_key};
+    part regular = {.columns = arena_array(&l->arena, const layout_column *, l->n_columns),
+                    .is_row = true};
     for (const layout_column *c = l->columns + l->n_key; c < l->columns + l->n_columns; c++) {
-        part *p = c->is_static ? &w->statics : &w->regular;
+        part *p = c->is_static ? &w->statics : &regular;
         p->columns[p->n_columns++] = c;
     }
+    w->rows = arena_array(&l->arena, part, l->n_key + 1);
+    for (; regular.n_key <= l->n_key; regular.n_key++)
+        w->rows[regular.n_key] = regular;
     return w;
 }
 
@@ -209,6 +219,11 @@ static bool stamps_equal(stamp a, stamp b)
     return a.timestamp == b.timestamp && a.ttl_s == b.ttl_s;
 }
 
+static int64_t longer_ttl(stamp a, stamp b)
+{
+    return !a.ttl_s || !b.ttl_s ? 0 : a.ttl_s > b.ttl_s ? a.ttl_s : b.ttl_s;
+}
+
 /* Reads the lists that WRITETIME and TTL return for a multi-cell column. They may hold nulls. */
 typedef struct element_stamps {
     reader timestamps, ttls;
@@ -234,7 +249,7 @@ static stamp stamps_next(element_stamps *it)
     return stamp_of(next_item(&it->timestamps), next_item(&it->ttls));
 }
 
-/* Of a column that has a value and reveals its times; of elements, those of the newest. */
+/* Of a column that has a value and reveals its times; of elements, the newest and the longest. */
 static stamp column_stamp(const layout_column *c, const bytes *row)
 {
     const bytes *value = row + c->at[SOURCE];
@@ -244,12 +259,13 @@ static stamp column_stamp(const layout_column *c, const bytes *row)
     stamp newest = stamps_next(&it);
     while (!it.timestamps.bad && rd_left(&it.timestamps)) {
         stamp s = stamps_next(&it);
-        newest = s.timestamp > newest.timestamp ? s : newest;
+        newest = (stamp){s.timestamp > newest.timestamp ? s.timestamp : newest.timestamp,
+                         longer_ttl(s, newest)};
     }
     return newest;
 }
 
-/* One for each column, and after them the oldest. */
+/* One for each column, and after them the row's. */
 static stamp *row_stamps(writer *w, const part *p, const bytes *row)
 {
     stamp *stamps = arena_array(&w->scratch, stamp, p->n_columns + 1);
@@ -260,8 +276,11 @@ static stamp *row_stamps(writer *w, const part *p, const bytes *row)
         if (c->times == TIMES_NONE || !row[c->at[SOURCE]].p)
             continue;
         stamps[i] = column_stamp(c, row);
-        if (!known || stamps[i].timestamp < oldest.timestamp)
+        if (!known)
             oldest = stamps[i];
+        if (stamps[i].timestamp < oldest.timestamp)
+            oldest.timestamp = stamps[i].timestamp;
+        oldest.ttl_s = longer_ttl(oldest, stamps[i]);
         known = true;
     }
     for (unsigned i = 0; i <= p->n_columns; i++)
@@ -309,7 +328,7 @@ static void put_cells(writer *w, const part *p, const bytes *row, const stamp *s
             done[i] = true;
         }
     }
-    for (unsigned first = p->n_columns + (p == &w->regular); first-- > 0;) {
+    for (unsigned first = p->n_columns + p->is_row; first-- > 0;) {
         bool inserts = first == p->n_columns;
         if (!inserts && done[first])
             continue;
@@ -370,9 +389,10 @@ static int reconcile(writer *w, const part *p, const bytes *row, err_info *e)
 {
     cursor have, fresh;
     int r = 0;
-    layout_find(w->table, TARGET, row, p->n_key, &w->scratch, &have);
+    unsigned n_key = p->is_row ? w->table->n_key : p->n_key;
+    layout_find(w->table, TARGET, row, n_key, &w->scratch, &have);
     if (have.row && any_pending(w, p, row, have.row)) {
-        layout_find(w->table, SOURCE, row, p->n_key, &w->scratch, &fresh);
+        layout_find(w->table, SOURCE, row, n_key, &w->scratch, &fresh);
         w->read_s = fresh.read_s;
         if (fresh.row)
             put_pending(w, p, fresh.row, have.row);
@@ -395,7 +415,7 @@ static int put_part(writer *w, const part *p, const cursor *source, err_info *e)
     if (r < 0 || w->table->has_counters)
         return r;
     const stamp *stamps = row_stamps(w, p, row);
-    w->untimed += p == &w->regular && stamps[p->n_columns].timestamp == UNKNOWN_TIMESTAMP;
+    w->untimed += p->is_row && stamps[p->n_columns].timestamp == UNKNOWN_TIMESTAMP;
     w->read_s = source->read_s;
     put_cells(w, p, row, stamps);
     return 0;
@@ -419,6 +439,18 @@ static int status(const writer *w, err_info *e)
     return w->failed ? err_set(e, ERR_INVALID, "writes have failed") : 0;
 }
 
+static int put_row(writer *w, const cursor *source, err_info *e)
+{
+    unsigned n = w->table->n_key;
+    while (n > w->table->n_partition && !source->row[n - 1].p)
+        n--;
+    part *p = &w->rows[n];
+    int r = p->prepared ? 0 : writer_flush(w, e);
+    if (r == 0 && !p->prepared)
+        r = prepare_part(w, p, e);
+    return r < 0 ? r : put_part(w, p, source, e);
+}
+
 int writer_put(writer *w, const cursor *source, err_info *e)
 {
     const layout *l = w->table;
@@ -428,7 +460,7 @@ int writer_put(writer *w, const cursor *source, err_info *e)
         r = put_part(w, &w->statics, source, e);
     /* A partition with only static columns is returned as a row with a null clustering. */
     if (r == 0 && (!l->has_static || source->row[l->n_partition].p))
-        r = put_part(w, &w->regular, source, e);
+        r = put_row(w, source, e);
     /* Sends before the scan waits for its next page. */
     if (!w->error.code && (source->next == source->rows.n_rows || l->m->options.rate))
         await(w, false);
