@@ -39,7 +39,7 @@ def pair(nodes, tmp_path, request):
     """Both sessions, with a new keyspace on the source."""
     (old, new), source, target = nodes
     keyspace = re.sub(r'\W', '_', request.node.name[5:45])
-    (tmp_path / 'password').write_text('cassandra\n')
+    (tmp_path / 'password').write_bytes(b'\xef\xbb\xbfcassandra\r\n')
     source.execute(f'CREATE KEYSPACE {keyspace} {REPLICATION}')
 
     def run(*arguments, status=0, names=(keyspace,), sides=(old, new)):

@@ -118,7 +118,8 @@ static const char *read_password(const char *path, arena *a)
     if (!fgets(line, sizeof line, f))
         refuse("the password file %s is empty or cannot be read", path);
     fclose(f);
-    return arena_str(a, bytes_of(line, strcspn(line, "\r\n")));
+    const char *text = strncmp(line, "\xef\xbb\xbf", 3) ? line : line + 3; /* a byte-order mark */
+    return arena_str(a, bytes_of(text, strcspn(text, "\r\n")));
 }
 
 static void set_option(migrate_options *o, int letter, arena *a)

@@ -102,7 +102,12 @@ int writer_connect(writer *w, err_info *e)
 
 static int reconnect(void *user, err_info *e)
 {
-    return writer_connect(user, e);
+    int r = writer_connect(user, e);
+    for (int attempt = 1; r < 0 && attempt < ATTEMPTS; attempt++) {
+        sleep_s(0.1 * (1 << attempt));
+        r = writer_connect(user, e);
+    }
+    return r;
 }
 
 static void failed(void *user, const pipeline_request *request, unsigned attempts, const char *why)
