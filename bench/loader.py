@@ -20,6 +20,7 @@ from servers import BUILD, Ilion, stress
 
 LOADER = os.path.join(BUILD, "tools", "sstableloader")
 CQLSH = os.path.join(BUILD, "tools", "cqlsh")
+DRIVER = "com.datastax.cassandra:cassandra-driver-core:3.11.0:jar:shaded"
 MEMORY_MIB = 256
 
 
@@ -36,6 +37,15 @@ def insert(address: str, port: int, rows: int) -> float:
     return stress("write", port, ["-H", address, "-n", rows, "-k", rows, "-s", "-c", 4, "-q", 8], False)["ops_per_second"]
 
 
+def their_loader(home: pathlib.Path) -> list[str]:
+    """It needs the Java driver, which Cassandra's artifact does not bring along."""
+    subprocess.run(["mvn", "-q", "dependency:copy", f"-Dartifact={DRIVER}", f"-DoutputDirectory={home}"], cwd=home, check=True)
+    real_cassandra.configure(home, ADDRESS, ADDRESS)
+    command: list[str] = real_cassandra.java(real_cassandra.jars(), home, "org.apache.cassandra.tools.BulkLoader")
+    command[command.index("-cp") + 1] += f":{home}/*"
+    return command
+
+
 def with_cassandra(folder: pathlib.Path, rows: int) -> tuple[float, float]:
     """Fills the folder with a table's files, and loads them into the emptied table."""
     data = folder.parents[1] / "data"
@@ -45,9 +55,7 @@ def with_cassandra(folder: pathlib.Path, rows: int) -> tuple[float, float]:
         call("takeSnapshot", "bench", "stress")
         shutil.copytree(next(data.glob("stress/standard-*/snapshots/bench")), folder)
         subprocess.run([CQLSH, ADDRESS, str(real_cassandra.PORT), "-e", "TRUNCATE stress.standard"], check=True)
-        real_cassandra.configure(folder.parents[1], ADDRESS, ADDRESS)
-        return timed(real_cassandra.java(real_cassandra.jars(), folder.parents[1], "org.apache.cassandra.tools.BulkLoader",
-                                         "--no-progress", "-d", ADDRESS, "-p", real_cassandra.PORT, "-t", 0, folder))
+        return timed(their_loader(folder.parents[1]) + ["--no-progress", "-d", ADDRESS, "-t", "0", str(folder)])
 
 
 def with_ilion(folder: pathlib.Path, rows: int) -> tuple[float, float, float]:
@@ -71,7 +79,8 @@ def main() -> int:
     with tempfile.TemporaryDirectory(prefix="ilion-bench-") as home:
         folder = pathlib.Path(home, "stress", "standard")
         their_s, their_mib = with_cassandra(folder, args.rows)
-        inserted, seconds, mib = map(statistics.median, zip(*(with_ilion(folder, args.rows) for _ in range(args.rounds))))
+        rounds = [with_ilion(folder, args.rows) for _ in range(args.rounds)]
+    inserted, seconds, mib = (statistics.median(r[k] for r in rounds) for k in range(3))
     ours, theirs = args.rows / seconds, args.rows / their_s
     rows = [("rows loaded (beside: ilion-stress, 32 in flight)", f"{ours:,.0f}/s", f"{inserted:,.0f}/s",
              f"{ours / inserted:.2f} x", "1 x", ours >= inserted),

@@ -32,6 +32,7 @@ SOURCE = [
     'CREATE TABLE counts (k int PRIMARY KEY, n counter)',
     'CREATE TABLE large (k int PRIMARY KEY, e set<int>)',
     BULK,
+    'CREATE INDEX ON rich (v)',
     *(f"INSERT INTO rich (k, c, s, v, gone, m, e, l, p) VALUES ('{k}', {c}.00, {c}, {c}, 1, {{1.50: 'a'}}, {{7}}, [2, 1], "
       f"{{x: {c}}}) USING TIMESTAMP {10 + c} AND TTL {100000 * (c % 2)}" for k in 'abc' for c in range(6)),
     'UPDATE counts SET n = n + 5 WHERE k = 1',
@@ -114,10 +115,11 @@ def built(session, query):
 
 def test_a_snapshot_loads_twice_into_another_partitioner(node, session, source):
     session.execute('DROP KEYSPACE shop')
-    assert 'Would create table shop.rich' in loading.must_run(node, '--dry-run', '--create-schema', '--snapshot', 'moving', source[0])
+    arguments = '--create-schema', '--snapshot', 'moving', source[0]
+    assert 'Would create table shop.rich' in loading.must_run(node, '--dry-run', *arguments)
     assert not list(session.execute("SELECT * FROM system_schema.keyspaces WHERE keyspace_name = 'shop'"))
     for _ in range(2):
-        loading.must_run(node, '--create-schema', '--snapshot', 'moving', source[0])
+        loading.must_run(node, *arguments)
         assert answers(session) == source[1]
     assert 0 < session.execute("SELECT ttl(v) FROM rich WHERE k = 'c' AND c = 3").one()[0] <= 100000
     assert not list(pathlib.Path(node.dir, 'ilion').iterdir())  # the progress file
