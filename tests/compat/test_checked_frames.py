@@ -75,7 +75,7 @@ BAD = {
     'its header has the checksum': damaged(GOOD, 1),
     'its payload has the checksum': damaged(GOOD, 30),
     'self-contained': checked(query('SELECT')[:20]) + GOOD,
-    'interrupted': checked(query('SELECT')[:20], whole=False) + GOOD,
+    'crosses the boundary': checked(query('SELECT')[:20], whole=False) + GOOD,
     'Invalid message version': checked(wire.query('SELECT v FROM checked.t', version=4)),
     'Request is too big': checked(frame(wire.QUERY, version=5, length=2**30)),
 }

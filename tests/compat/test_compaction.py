@@ -206,7 +206,7 @@ def test_progress_and_stop(node, session, table):
     assert ok(node, 'stop', 'CLEANUP') == '' and ok(node, 'stop', 'VALIDATION') == ''
     assert refused(node, 'stop', 'LAUNDRY') == 'There is no compaction type LAUNDRY\n'
     other = '11111111-2222-1333-8444-555555555555'
-    assert refused(node, 'stop', '-id', other, status=2) == f'No compaction with id {other} runs\n'
+    assert refused(node, 'stop', '-id', other, status=2) == f'No compaction with id {other} is running\n'
     assert ok(node, 'stop', '-id', line.search(text[0])['id']) == ''
     compacting.join(30)
     assert answer[0].returncode == 2 and 'was stopped' in answer[0].stderr, answer

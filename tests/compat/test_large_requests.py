@@ -259,13 +259,21 @@ def test_the_calls_of_a_page_are_limited_together(hurried):
     assert 'user_defined_functions_fail_timeout' in hurried.run(f'SELECT {each(10_000, "f(v)")} FROM t')
 
 
-def test_the_results_of_all_calls_count_against_the_request(hurried):
-    run_all(hurried, [function('f', 'a int', 'text', long_text(22, 'a') + 'return s;'), update('v = 1')])
-    assert hurried.run('SELECT f(v) FROM t') is None
-    assert 'max_request_memory' in hurried.run(f'SELECT {each(100, "f(v)")} FROM t')
-    run_all(hurried, [function('g', 'state text, a int', 'text', long_text(22, 'a') + 'return s;'),
+@pytest.fixture
+def frugal():
+    for node in running('user_defined_functions_fail_timeout: 60s\nmax_request_memory: 64MiB\n'):
+        made = Client(node, timeout_s=60)
+        yield made
+        made.close()
+
+
+def test_the_results_of_all_calls_count_against_the_request(frugal):
+    run_all(frugal, [function('f', 'a int', 'text', long_text(22, 'a') + 'return s;'), update('v = 1')])
+    assert frugal.run('SELECT f(v) FROM t') is None
+    assert 'max_request_memory' in frugal.run(f'SELECT {each(100, "f(v)")} FROM t')
+    run_all(frugal, [function('g', 'state text, a int', 'text', long_text(22, 'a') + 'return s;'),
                       'CREATE AGGREGATE agg(int) SFUNC g STYPE text'])
-    assert 'max_request_memory' in hurried.run(f'SELECT {each(100, "agg(v)")} FROM t')
+    assert 'max_request_memory' in frugal.run(f'SELECT {each(100, "agg(v)")} FROM t')
 
 
 def test_a_slow_function_is_reported(hurried):

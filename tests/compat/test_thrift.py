@@ -595,7 +595,7 @@ def test_a_small_query_that_unfolds_to_much(node, client):
     """What is beyond the limit of a message is not unfolded at all."""
     before = rss_kib(node.process.pid)[1]
     refused(client.execute_cql3_query, zlib.compress(b' ' * (1 << 28), 9), t.Compression.GZIP, ONE,
-            why='The query has more than 15728640 bytes when inflated')
+            why='The query has more than 15728640 bytes when inflated (thrift_framed_transport_size)')
     assert rss_kib(node.process.pid)[1] - before < 64 << 10
     assert cql_rows(client, 'SELECT release_version FROM system.local')
 

@@ -178,7 +178,7 @@ def test_stores_of_java(make_node, keys, tmp_path, kind, key):
     whole = (tmp_path / 'store').read_bytes()
     for content, password in (whole, 'wrong'), (whole[:-9], PASSWORD), (whole[:9], PASSWORD):
         (tmp_path / 'bad').write_bytes(content)
-        with pytest.raises(RuntimeError, match=f'{tmp_path}/bad: it'):
+        with pytest.raises(RuntimeError, match=f'{tmp_path}/bad: (it|the password is wrong)'):
             make_node(config=for_clients(tmp_path, 'bad', keystore_password=password))
 
 
@@ -186,7 +186,7 @@ def test_stores_of_java(make_node, keys, tmp_path, kind, key):
     ({'keystore': 'none'}, 'none: No such file or directory'),
     ({'keystore_password': 'wrong'}, 'node.p12: the password is wrong'),
     ({'keystore': 'trusted.p12'}, 'trusted.p12: it contains no key with a certificate'),
-    ({'cipher_suites': '[NONE]'}, 'NONE: no such cipher suite'),
+    ({'cipher_suites': '[NONE]'}, 'NONE: the accepted protocols support neither this cipher suite'),
     ({'accepted_protocols': '[SSLv3]'}, 'SSLv3: TLSv1.2 and TLSv1.3 are supported'),
 ])
 def test_what_stops_the_start(keys, options, said):

@@ -198,7 +198,7 @@ static void seek(void *arg)
 /* Whoever waits for a start, or finds it failed, reads whom it asks. */
 static void silent_seeds_are_named(env *e, const char *dir)
 {
-    char asked[64], refused[128];
+    char asked[96], refused[128];
     seeking x = {.e = e};
     (void)dir;
     snprintf(asked, sizeof asked,

@@ -42,7 +42,7 @@ static void contradictions(void **state)
          "separate the seeds with commas"},
         {"cluster_name: ''", "c.yaml:1: cluster_name: must not be empty"},
         {"authorizer: org.apache.cassandra.auth.CassandraAuthorizer",
-         "c.yaml:1: authorizer: CassandraAuthorizer needs to know who asks: set authenticator to "
+         "c.yaml:1: authorizer: CassandraAuthorizer requires logins: set authenticator to "
          "PasswordAuthenticator"},
     };
     (void)state;
