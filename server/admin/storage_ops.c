@@ -146,7 +146,8 @@ static int co_fn collect_one(admin_request *q, const chosen_table *t, json_t **r
     bool cells = granularity && strcasecmp(granularity, "CELL") == 0;
     (void)ret;
     if (granularity && !cells && strcasecmp(granularity, "ROW") != 0)
-        return err_set(&q->err, ERR_INVALID, "granularity is ROW or CELL, not '%s'", granularity);
+        return err_set(&q->err, ERR_INVALID, "granularity must be ROW or CELL, not '%s'",
+                       granularity);
     return storage_collect_garbage(q->node->storage, &t->id, cells, &q->err);
 }
 
@@ -200,7 +201,8 @@ int co_fn admin_load(admin_request *q)
     json_t *list = json_array();
     int r = request_tables(q, &tables, &n);
     if (r == 0 && (n != 1 || !request_param(q, "table")))
-        r = err_set(&q->err, ERR_INVALID, "parameters are keyspace and table, of one table");
+        r = err_set(&q->err, ERR_INVALID,
+                    "parameters \"keyspace\" and \"table\" must name one table");
     for (unsigned i = 0; i < q->n_params && r == 0; i++)
         if (strcmp(q->params[i].name, "directory") == 0) {
             r = load(q, tables, q->params[i].value, list);
@@ -230,7 +232,8 @@ int co_fn admin_sstables(admin_request *q)
     storage_paths found;
     bytes key;
     if (!ks || !name || !text)
-        return err_set(&q->err, ERR_INVALID, "parameters are keyspace, table and key");
+        return err_set(&q->err, ERR_INVALID,
+                       "parameters \"keyspace\", \"table\" and \"key\" are required");
     schema *s = coordinator_schema(n->coordinator, n->home);
     const table *t = schema_table(s, ks, name);
     uuid id = t ? t->id : (uuid){{0}};

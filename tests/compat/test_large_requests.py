@@ -272,7 +272,7 @@ def test_the_results_of_all_calls_count_against_the_request(frugal):
     assert frugal.run('SELECT f(v) FROM t') is None
     assert 'max_request_memory' in frugal.run(f'SELECT {each(100, "f(v)")} FROM t')
     run_all(frugal, [function('g', 'state text, a int', 'text', long_text(22, 'a') + 'return s;'),
-                      'CREATE AGGREGATE agg(int) SFUNC g STYPE text'])
+                     'CREATE AGGREGATE agg(int) SFUNC g STYPE text'])
     assert 'max_request_memory' in frugal.run(f'SELECT {each(100, "agg(v)")} FROM t')
 
 

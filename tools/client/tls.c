@@ -120,7 +120,7 @@ int client_tls_handshake(client_tls *t, short *ret_wait, err_info *e)
         return err_set(e, ERR_IO, "the server's certificate is not trusted: %s",
                        X509_verify_cert_error_string(verified));
     if (r < 0 || (r == 0 && !*ret_wait))
-        return err_set(e, ERR_IO, "the server does not speak TLS on this port");
+        return err_set(e, ERR_IO, "the server does not offer TLS on this port");
     return (int)r;
 }
 
