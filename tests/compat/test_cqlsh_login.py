@@ -124,5 +124,5 @@ def test_nothing_travels_in_the_clear(home, certificate):  # noqa: F811
     """A server without TLS hears no password from who asks for it."""
     server = Server()
     r = run(server, '--ssl', '-u', 'me', '-p', 'secret', SSL_VALIDATE='false')
-    assert r.returncode == 1 and 'does not speak TLS' in r.stderr
+    assert r.returncode == 1 and 'does not offer TLS' in r.stderr
     assert not server.logins and b'secret' not in server.seen

@@ -259,7 +259,7 @@ def test_upgrade_and_cleanup_alone(node, session, keyspace):
     assert ok(node, 'upgradesstables', keyspace) == ok(node, 'cleanup', keyspace) == ''
     assert data_files(path) == before
     ok(node, 'upgradesstables', '-a', keyspace, 't')
-    assert 'granularity is ROW or CELL' in refused(node, 'garbagecollect', '-g', 'ALL', keyspace)
+    assert 'granularity must be ROW or CELL' in refused(node, 'garbagecollect', '-g', 'ALL', keyspace)
     assert ok(node, 'garbagecollect', '-g', 'CELL', keyspace, 't') == ''
     assert data_files(path) != before and len(data_files(path)) == 1
     assert numbers(session, 't') == {k: k * k for k in range(9)}
