@@ -342,7 +342,7 @@ static void layouts(void **state)
     stands("sep=|\n1|a|2\n", false, NULL, "| 1: k Name -");
     stands("k,name,v\n", false, "false", ", 0: k Name -");
     stands("name,k,v\na,1,2\n", true, NULL, "The header in line 1 lists the columns i");
-    stands("k,name,Notes,v\n1,a,x,2\n", false, NULL, "Line 1 names 'Notes', which is not a column");
+    stands("k,name,Notes,v\n1,a,x,2\n", false, NULL, "Line 1 names 'Notes', which is not a col");
     stands("k,Who,v\n1,a,2\n", false, NULL, ", 1: k Name -");
     stands("a,1,2\nk,name,v\n", false, NULL, ", 0: k Name -");
 }
