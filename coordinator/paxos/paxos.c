@@ -92,7 +92,7 @@ static int co_fn propose(proposer *x, const proposal *p, round *said)
     return r;
 }
 
-/* Did this proposer make it? Somebody else may finish what it began. */
+/* Whether this proposer made the proposal. Another coordinator may complete its round. */
 static bool is_own(const proposer *x, const proposal *p)
 {
     return uuid_eq(p->origin, x->origin) && !ballot_is_none(x->doubt);

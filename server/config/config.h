@@ -64,7 +64,7 @@ typedef struct config {
     const char *log_file;  /* system.log; NULL: none */
     int log_level;         /* a log_level of base/log.h */
     const char *dc, *rack; /* where the snitch says that this node stands */
-    bool prefer_local;     /* nodes of this data centre are reached by their listen_address */
+    bool prefer_local;     /* nodes of this data center are reached by their listen_address */
     /* commitlog_archiving.properties; NULL: none */
     const char *archive_command, *restore_command;
     config_list restore_directories;
