@@ -392,7 +392,8 @@ static void on_event(uv_poll_t *h, int status, int events)
 {
     sock *s = h->data;
     must_be(s, SOCK_MAGIC);
-    worker_enter(worker_of_sock(s));
+    worker *w = worker_of_sock(s);
+    worker_enter(w);
     if (s->connecting) {
         co_signal_now(&s->writable);
         return;
@@ -410,6 +411,7 @@ static void on_event(uv_poll_t *h, int status, int events)
         discard(s);
     else
         receive(s);
+    worker_count_input(w);
 }
 
 /* ---- closing ---- */

@@ -17,6 +17,8 @@ enum {
     MOVE_EVERY_US = 10000 /* at most: where all cores are busy it is of no use */
 };
 
+enum { INPUTS_PER_TURN = 64 };
+
 static _Thread_local worker *self;
 
 /* ---- clocks and chance ---- */
@@ -199,12 +201,29 @@ void worker_enter(worker *w)
     w->sched.now_us = clock_us(CLOCK_MONOTONIC);
 }
 
-static void turn(worker *w)
+static void run_and_send(worker *w)
 {
-    sched_fire(&w->sched);
+    w->inputs = 0;
     sched_run(&w->sched);
     if (!list_empty(&w->dirty))
         sockets_flush(w);
+}
+
+static void turn(worker *w)
+{
+    sched_fire(&w->sched);
+    run_and_send(w);
+}
+
+/* libuv reports thousands of sockets in one poll. Their answers leave while the kernel's state of
+ * each is still in the CPU's cache, and the first client does not wait for the last. No timer
+ * fires here: what it waits for may be in the rest of the poll. */
+void worker_count_input(worker *w)
+{
+    if (++w->inputs < INPUTS_PER_TURN)
+        return;
+    run_and_send(w);
+    w->fresh = false;
 }
 
 static void on_timer(uv_timer_t *t)

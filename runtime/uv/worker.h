@@ -3,8 +3,9 @@
  * A worker owns a uv_loop and everything on it. Callbacks of the loop call worker_enter first (it
  * refreshes the clock); they resume the coroutine that waits, or make it ready. After the poll
  * (uv_check) and once more before it (uv_prepare, for timers) the turn runs: due timers, ready
- * coroutines, hooks, and then every dirty socket is written. The loop sleeps unless something is
- * ready; an idle worker has no wake-ups at all.
+ * coroutines, hooks, and then every dirty socket is written. Within a poll of many sockets, all
+ * but the timers also runs after every few of them. The loop sleeps unless something is ready; an
+ * idle worker has no wake-ups at all.
  *
  * Thread: a worker belongs to its thread; remote_push and the parked flag are the way in. A sender
  *         writes the loop's eventfd only if the worker is parked in epoll and nobody else did.
@@ -46,6 +47,7 @@ typedef struct worker {
     int64_t timer_set; /* what `timer` is set for, or NO_DEADLINE */
     bool fresh;        /* now_us was read since the last poll */
     bool idling;
+    unsigned inputs; /* sockets that were read since the last turn */
     _Atomic bool parked;
     _Atomic(remote *) remotes; /* newest first */
     atomic_int called_on;      /* the core of the worker that posted last, and 1 */
@@ -97,6 +99,8 @@ static inline worker *worker_of(env *e)
 }
 
 void worker_enter(worker *w);
+/* Ends the callback of a socket that was read. It may run coroutines and send. */
+void worker_count_input(worker *w);
 void remote_push(worker *w, remote *r);
 worker *worker_new(runtime *r, unsigned index);
 void worker_run(worker *w);   /* on its thread, until runtime_stop */

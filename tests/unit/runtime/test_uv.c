@@ -241,6 +241,51 @@ static void write_to_reset(env *e, const char *dir)
     listener_close(l);
 }
 
+enum { CROWD = 300 };
+
+typedef struct crowd {
+    int fds[CROWD];
+    int accepted, served;
+    int answered; /* when the last one was served */
+} crowd;
+
+static void crowd_main(void *arg, stream *s)
+{
+    crowd *c = arg;
+    char byte;
+    c->accepted++;
+    check(stream_wait(s, 1, NO_DEADLINE) == 0);
+    if (++c->served == CROWD)
+        for (int i = 0; i < CROWD; i++)
+            c->answered += recv(c->fds[i], &byte, 1, MSG_PEEK | MSG_DONTWAIT) == 1;
+    send_all(s, stream_input(s).p, 1);
+    stream_close(s);
+}
+
+static void answers_leave_during_a_long_poll(env *e, const char *dir)
+{
+    (void)dir;
+    crowd c = {0};
+    listener *l = listen_on(e, crowd_main, &c);
+    for (int i = 0; i < CROWD; i++) {
+        c.fds[i] = raw_connect(listener_port(l));
+        while (c.accepted <= i)
+            env_yield(e);
+    }
+    for (int i = 0; i < CROWD; i++)
+        check(send(c.fds[i], &(uint8_t){(uint8_t)i}, 1, 0) == 1);
+    while (c.served < CROWD)
+        env_sleep_us(e, 1000);
+    env_sleep_us(e, 1000);
+    check(c.answered > CROWD / 2);
+    for (int i = 0; i < CROWD; i++) {
+        uint8_t answer[2];
+        check(recv(c.fds[i], answer, 2, MSG_WAITALL) == 1 && answer[0] == (uint8_t)i);
+        close(c.fds[i]);
+    }
+    listener_close(l);
+}
+
 static void used_port(env *e0, const char *dir)
 {
     (void)dir;
@@ -459,6 +504,7 @@ static const suite_case uv_cases[] = {
     {"commands", commands},
     {"peer_reset", peer_reset},
     {"write_to_reset", write_to_reset},
+    {"answers_leave_during_a_long_poll", answers_leave_during_a_long_poll},
     {"used_port", used_port},
     {"connect_times_out", connect_times_out},
     {"accept_without_fds", accept_without_fds},
