@@ -175,6 +175,7 @@ static int co_fn receive_page(stream_session *x, stream_job *j, intake *in, requ
     if (r < 0)
         return r;
     *ret_here = true;
+    intake_hurry(in, stream_is_hurried(x->c));
     r = intake_put(in, page.entries, rq->err);
     if (r < 0)
         return r;

@@ -82,6 +82,11 @@ uint64_t coordinator_stream_limit(const coordinator *c, stream_limit which)
     return atomic_load_explicit(&c->streams->limits[which].bytes_per_s, memory_order_relaxed);
 }
 
+bool stream_is_hurried(const coordinator *c)
+{
+    return coordinator_stream_limit(c, STREAM_LIMIT_ALL) == 0;
+}
+
 /* When a page of so many bytes may leave. */
 static int64_t reserve(coordinator *c, stream_limit which, size_t bytes, int64_t now_us)
 {
@@ -152,9 +157,10 @@ int co_fn stream_send_entries(void *arg, request *rq, const message *q, buf *rep
     if (r == 0)
         r = uncommitted_settle_hopeful(c, rq, &o.table);
     if (r == 0)
-        r = storage_export(
-            c->storage, rq,
-            &(export_order){o.table, o.ranges, o.n_ranges, page_bytes(c, o.max_bytes)}, &out);
+        r = storage_export(c->storage, rq,
+                           &(export_order){o.table, o.ranges, o.n_ranges,
+                                           page_bytes(c, o.max_bytes), stream_is_hurried(c)},
+                           &out);
     if (r == 0) {
         stream_throttle(c, rq->env, q->peer, out.page.n);
         note_sent(c, q->peer, &o, &out);

@@ -43,7 +43,7 @@ static void put_entry(export_job *x, bytes key, bytes value)
     x->since_way += out->n - before;
     if (x->since_way >= GIVE_WAY_BYTES) {
         x->since_way = 0;
-        env_give_way(x->storage->env, false);
+        env_give_way(x->storage->env, x->order->hurried);
     }
 }
 

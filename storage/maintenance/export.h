@@ -22,6 +22,7 @@ typedef struct export_order {
     const key_range *ranges; /* sorted, disjoint */
     uint32_t n_ranges;
     uint32_t max_bytes; /* the page ends with the entry that gets there */
+    bool hurried;       /* env_give_way */
 } export_order;
 
 typedef struct exported {

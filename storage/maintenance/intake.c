@@ -15,6 +15,7 @@ struct intake {
     new_file file;
     bytes page; /* of the job under way */
     buf key;    /* the last one that came */
+    bool hurried;
     sstable *fresh;
     int result;
     err_info err;
@@ -27,6 +28,11 @@ intake *intake_new(storage *s, const uuid *table)
     x->storage = s;
     x->table = table_get(s, table);
     return x;
+}
+
+void intake_hurry(intake *x, bool hurried)
+{
+    x->hurried = hurried;
 }
 
 uint64_t intake_bytes(const intake *x)
@@ -70,6 +76,8 @@ static void do_put(void *arg)
     intake *x = arg;
     reader in = reader_of(x->page);
     x->result = begin_file(x);
+    if (x->result == 0)
+        sstable_writer_hurry(x->file.writer, x->hurried);
     while (x->result == 0 && rd_left(&in)) {
         uint64_t shared = rd_vint(&in);
         bytes rest = rd_vbytes(&in), value = rd_vbytes(&in);

@@ -10,13 +10,14 @@
  * Errors:  ERR_CORRUPT: entries that make no sense; ERR_INVALID: the table was dropped; ERR_IO,
  *          ERR_NO_SPACE. After one the file is gone; the intake may be used on from where the last
  *          one was published.
- * Suspend: all but intake_bytes.
+ * Suspend: all but intake_new, intake_hurry and intake_bytes.
  */
 #pragma once
 #include "storage/maintenance/export.h"
 
 typedef struct intake intake;
 intake *intake_new(storage *s, const uuid *table);
+void intake_hurry(intake *x, bool hurried); /* for the next pages; env_give_way */
 int co_fn intake_put(intake *x, bytes page, err_info *err);
 uint64_t intake_bytes(const intake *x); /* in the file that is not published yet */
 int co_fn intake_publish(intake *x, err_info *err);
