@@ -14,6 +14,12 @@ typedef struct compressor {
     unsigned untried;                      /* so many more are stored without one */
 } compressor;
 
+/* Deflate and Zstandard are chosen for small files, the others for fast reads. */
+static inline bool compression_is_dense(compression_kind kind)
+{
+    return kind == COMPRESSION_DEFLATE || kind == COMPRESSION_ZSTD;
+}
+
 void compressor_init(compressor *c, const compression_params *p);
 void compressor_done(compressor *c);
 /* Appends the compressed form if that is shorter, and else the bytes as they are. */

@@ -9,6 +9,7 @@
 enum {
     RUN_ENTRIES = 16,
     RUN_BYTES = 768,
+    DENSE_RUN_FACTOR = 4,
     LENGTHS_MAX = 64, /* what an entry adds to a block besides its key and value */
     SECTION_BLOCKS_MIN = 32,
     SECTION_BYTES_MAX = 64 << 20,
@@ -101,8 +102,9 @@ static void begin_block(paged_builder *b, bytes key, size_t shared)
 /* A seek passes over half a run. Where entries are large, shorter runs cost little space. */
 static bool is_run_full(const paged_builder *b)
 {
-    bool large = b->block.entries.n - b->block.run_at >= RUN_BYTES;
-    return b->block.run >= (large ? RUN_ENTRIES / 2 : RUN_ENTRIES);
+    unsigned factor = compression_is_dense(b->layout.compression.kind) ? DENSE_RUN_FACTOR : 1;
+    bool large = b->block.entries.n - b->block.run_at >= factor * RUN_BYTES;
+    return b->block.run >= factor * (large ? RUN_ENTRIES / 2 : RUN_ENTRIES);
 }
 
 static void begin_run(paged_builder *b)

@@ -53,12 +53,15 @@ static unsigned filter_bits(double fp_chance)
     return (unsigned)(bits < 2 ? 2 : bits > 40 ? 40 : bits);
 }
 
-/* A block is a quarter of the table's chunk length: 4 KiB for Cassandra's default of 16. A point
- * read decompresses one block, so it costs half as much CPU, and the file grows by 2 %. */
+/* An LZ4 block is a quarter of the table's chunk length: 4 KiB for Cassandra's default of 16. A
+ * point read decompresses one block, so it costs half as much CPU, and the file grows by 2 %. The
+ * dense compressors would lose up to 14 %, and get the whole length. */
 static table_layout layout_of(const sstable_write_options *o)
 {
     compression_params p = o->compression;
-    p.chunk_bytes = p.chunk_bytes / 4 < 1024 ? 1024 : p.chunk_bytes / 4;
+    if (o->legacy || !compression_is_dense(p.kind))
+        p.chunk_bytes /= 4;
+    p.chunk_bytes = p.chunk_bytes < 1024 ? 1024 : p.chunk_bytes;
     p.chunk_bytes = p.chunk_bytes < BLOCK_BYTES_MOST ? p.chunk_bytes : BLOCK_BYTES_MOST;
     size_t block_bytes = p.kind >= COMPRESSION_LZ4 ? p.chunk_bytes : BLOCK_BYTES;
     /* With its last entry it mostly fits that much memory; a byte more takes a quarter more. */

@@ -1,7 +1,7 @@
 /* SSTable files by themselves: statistics, sequential reads, files of the format before. */
 #include "runtime/sim/sim.h"
 #include "storage/format/entry.h"
-#include "storage/sstable/sstable.h"
+#include "storage/sstable/sstable_internal.h"
 #include "tests/unit/runtime/suite.h"
 #include "tests/unit/storage/sstable_v1.h"
 
@@ -243,6 +243,35 @@ static void sequential_reads_see_the_same(void **state)
 {
     (void)state;
     on_sim(sequential_main);
+}
+
+static uint32_t count_blocks(env *e_, compression_kind kind, uint32_t chunk_bytes)
+{
+    err_info e = {0};
+    compression_params p = {.kind = kind, .chunk_bytes = chunk_bytes};
+    sstable *t = write_table(e_, &p, NULL);
+    sstable_index *index;
+    ok(sstable_get_index(t, &index, &e));
+    uint32_t n = table_blocks(index->content.table);
+    sstable_unref(t);
+    ok(env_unlink(e_, "/t-Data.ldb", &e));
+    return n;
+}
+
+static void block_lengths_main(void *arg)
+{
+    uint32_t lz4 = count_blocks(arg, COMPRESSION_LZ4, 16 << 10);
+    for (compression_kind kind = COMPRESSION_DEFLATE; kind <= COMPRESSION_ZSTD; kind++) {
+        uint32_t whole = count_blocks(arg, kind, 16 << 10),
+                 quarter = count_blocks(arg, kind, 4 << 10);
+        check(legacy ? whole == lz4 : 3 * whole < lz4 && quarter <= lz4 && quarter > 3 * whole);
+    }
+}
+
+static void dense_compressors_get_whole_chunks(void **state)
+{
+    (void)state;
+    on_sim(block_lengths_main);
 }
 
 /* ---- damage ---- */
@@ -490,6 +519,7 @@ int main(void)
         cmocka_unit_test(statistics),
         cmocka_unit_test(deletions_count),
         cmocka_unit_test(sequential_reads_see_the_same),
+        cmocka_unit_test(dense_compressors_get_whole_chunks),
         cmocka_unit_test(every_flip_is_found_or_harmless),
         cmocka_unit_test(a_footer_that_lies_is_found),
         cmocka_unit_test(a_bad_page_fails_the_reads_of_its_section),
