@@ -267,9 +267,7 @@ static bytes hot_key(const single *x)
 {
     const reading *r = x->reading;
     uint64_t scope[] = {(uintptr_t)r->table, r->view->files << 1 | r->command->with_static};
-    uint8_t *p = arena_alloc(r->arena, sizeof scope + x->key.n);
-    put_bytes(put_bytes(p, bytes_of(scope, sizeof scope)), x->key);
-    return bytes_of(p, sizeof scope + x->key.n);
+    return arena_join(r->arena, bytes_of(scope, sizeof scope), x->key);
 }
 
 static bool found_prelude(const single *x)
