@@ -56,9 +56,7 @@ def run(name: str, part: Part, plan: Plan, file: str | None) -> bool:
         return True
     text = (f"Measured by `bench/run {name}` {conditions.text()}{part.method(plan)}\n\n"
             + report.table(("what", "Ilion", "baseline", "ratio", "goal"), rows))
-    print(f"## {part.title}\n\n{text}\n", flush=True)
-    if file:
-        report.write_section(file, part.title, text)
+    report.publish(part.title, text, file)
     return all(r[-1] for r in rows)
 
 

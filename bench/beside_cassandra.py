@@ -46,7 +46,7 @@ def loaded(plan: Plan, nodes: int = 1, keys: int = KEYS) -> Iterator[Sides]:
 def p99(sides: Sides, plan: Plan, name: str, call: Call) -> Row:
     """Both get half of Cassandra's top rate. Latency counts from when each request was due."""
     with stopped(sides[0].processes):
-        rate = sides[1].ask(*call, "-x", "-d", plan.seconds)["rate"] / 2
+        rate = sides[1].run(plan.seconds, *call)["rate"] / 2
     found = [(ours["p99"] / 1000, theirs["p99"] / 1000) for ours, theirs in compare(sides, plan, *call, "-r", rate)]
     ours_ms, theirs_ms = (statistics.median(column) for column in zip(*found))
     ratio, text = ratio_of(found, 3)
@@ -100,6 +100,6 @@ PART = part("Beside Cassandra", tuple(SINGLE), f"{KEYS:,} keys. {PER_CPU_SECOND}
 RING_PART = part("A ring of three beside Cassandra", tuple(RING),
                  f"{KEYS:,} keys. The nodes and the client share all cores.", measure_ring)
 WORKLOADS = part("YCSB and time series beside Cassandra", (*YCSB, *SERIES),
-                 f"YCSB: {YCSB_ROWS:,} rows of one column, Zipfian keys, compaction running; p99 at half of Cassandra's "
-                 f"top rate. Time series: {SERIES_KEYS:,} partitions that begin with {SERIES_ROWS:,} rows, a TTL and "
-                 f"time-window compaction. {PER_CPU_SECOND}", measure_workloads)
+                 f"YCSB: {YCSB_ROWS:,} rows of one column, Zipfian keys, compaction running, files in the page cache; p99 "
+                 f"at half of Cassandra's top rate. Time series: {SERIES_KEYS:,} partitions that begin with "
+                 f"{SERIES_ROWS:,} rows, a TTL and time-window compaction. {PER_CPU_SECOND}", measure_workloads)

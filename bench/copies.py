@@ -73,9 +73,7 @@ def main() -> int:
               medians["ours", way] >= 10 * medians["original", way]) for way in ("FROM", "TO")]
     text = (f"Rows per second, medians of {args.turns} turns, measured by `bench/run copy` {conditions.text()}.\n\n"
             + report.table(["", "ours", "the original cqlsh", "ratio", "goal"], rows_))
-    print(text)
-    if args.write:
-        report.write_section(args.write, "COPY FROM and COPY TO", text)
+    report.publish("COPY FROM and COPY TO", text, args.write)
     return 0
 
 

@@ -181,9 +181,7 @@ def main() -> int:
             f"Writes: {CONNECTIONS} connections, a node for each table, flushes and compactions included; medians of "
             f"{ROUNDS} rounds of {TURNS} turns.\n\n"
             + report.table(("what", "measured", "goal"), writes))
-    print(text)
-    if args.write:
-        report.write_section(args.write, "Secondary indexes", text)
+    report.publish("Secondary indexes", text, args.write)
     return 0 if all(r[-1] for r in writes) else 1
 
 

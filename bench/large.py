@@ -13,7 +13,7 @@ from collections.abc import Callable, Iterator
 from connection import Connection, Recording, bind, number
 from growth import AT_ONCE, MANY, NODETOOL, Filled, compare_costs, value
 from parts import Part, Plan, Row, at_most, tell
-from servers import KEYS, Ilion, Process, answerer, cpu_s, stress
+from servers import KEYS, Ilion, Process, answerer, cpu_s, pin, stress
 
 FEW, MANY_CONNECTIONS, CONNECTIONS_GOAL = 50, 10_000, 1.3
 CONNECTIONS = f"a SELECT, {MANY_CONNECTIONS:,} connections (baseline: {FEW})"
@@ -46,7 +46,7 @@ def many_connections(plan: Plan) -> Iterator[Row]:
     node = Ilion().wait()
     node.stress("write", 1, 1, load=True)
     with answerer() as (idle, port):
-        subprocess.run(["taskset", "-cp", "0", str(idle.pid)], check=True, stdout=subprocess.DEVNULL)
+        pin(idle)
         servers = {CONNECTIONS: (node.process, node.native, "native"), CONNECTIONS_LIMIT: (idle, port, "redis")}
         for name in plan.of(servers):
             many, few = (with_connections(*servers[name], n, plan.seconds) for n in (MANY_CONNECTIONS, FEW))

@@ -91,9 +91,7 @@ def main() -> int:
     text = (f"Made by `bench/run loader` {conditions.text()}; medians of {args.rounds} rounds. {args.rows:,} rows of 100 bytes "
             f"from the files of Cassandra {real_cassandra.VERSION} go to one node. Cassandra's loader runs once; its time "
             "includes the start of the JVM.\n\n" + report.table(("what", "measured", "beside", "ratio", "goal"), rows))
-    print(text)
-    if args.write:
-        report.write_section(args.write, "sstableloader", text)
+    report.publish("sstableloader", text, args.write)
     return 0 if all(r[-1] for r in rows) else 1
 
 

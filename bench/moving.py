@@ -13,11 +13,12 @@ import sys
 import tempfile
 import time
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Sequence
 from typing import Any
 
 import report
-from servers import Ilion, free_port, stress
+from parts import ratio_of
+from servers import Ilion, free_port, read_files, stress
 
 Settings = dict[str, str]
 Ports = tuple[int, int, int]
@@ -26,6 +27,7 @@ KEYS = 300_000
 RATE = 2000  # requests a second
 HINTS = 100_000
 BOOTSTRAP_GOAL = 0.8
+REST_S, IDLE_SHARE = 5, 0.002
 
 
 class Neighbour(Ilion):
@@ -85,19 +87,38 @@ def copy_s(directories: list[str]) -> tuple[float, int]:
         return time.monotonic() - began, size
 
 
+def wait_until_idle(node: Ilion) -> None:
+    """Until its compactions have ended."""
+    before = 0.0
+    while node.cpu_s() - before > IDLE_SHARE * REST_S:
+        before = node.cpu_s()
+        time.sleep(REST_S)
+
+
+def rest(node: Ilion) -> None:
+    """Gives both measurements the same start: the node's files are cached, nothing is dirty, and a virtual machine has
+    returned freed memory to its host. Fresh pages can cost more than the rest of a copy."""
+    read_files(files_of(node))
+    os.sync()
+    time.sleep(REST_S)
+
+
 def bootstrap(rows: int) -> tuple[float, float]:
     """MiB a second of a new node, and of a copy."""
     first, ports, more = two_nodes(0)
     load(first, "write", ["-n", rows, "-k", rows, "-v", 1000, "-s", "-u"])
     first.stop()
     first.start().wait()  # everything is in files
+    wait_until_idle(first)
+    rest(first)
     second = Neighbour(first, 2, ports, more)
     second.wait_for("Starting to bootstrap")
     began = time.monotonic()
     second.wait_for("Bootstrap completed")
     took = time.monotonic() - began
-    copied, size = copy_s(files_of(first))
     second.close()
+    rest(first)
+    copied, size = copy_s(files_of(first))
     first.close()
     return size / took / 2**20, size / copied / 2**20
 
@@ -132,25 +153,27 @@ def while_hinting(seconds: int) -> tuple[float, float]:
     return busy, quiet
 
 
-def latency_row(name: str, measured: Iterable[tuple[float, float]]) -> tuple[str, str, str, str, str, bool]:
+def latency_row(name: str, measured: Sequence[tuple[float, float]]) -> tuple[str, str, str, str, str, bool]:
     busy, quiet = (statistics.median(x) for x in zip(*measured))
-    ratio = statistics.median(b / q for b, q in measured)
-    return name, f"{busy:.2f} ms", f"{quiet:.2f} ms", f"{ratio:.2f} x", "at most 2 x", ratio <= 2
+    ratio, text = ratio_of(measured)
+    return name, f"{busy:.2f} ms", f"{quiet:.2f} ms", text, "at most 2 x", ratio <= 2
 
 
 def main() -> int:
     p = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    p.add_argument("--rounds", type=int, default=3)
+    p.add_argument("--rounds", type=int, default=5, help="at least 2")
     p.add_argument("--seconds", type=int, default=10)
     p.add_argument("--rows", type=int, default=1_000_000, help="of 1000 bytes, for the bootstrap")
     p.add_argument("--write", metavar="FILE", help="also put the table into this file")
     args = p.parse_args()
+    if args.rounds < 2:
+        p.error("at least two rounds")
     conditions = report.Conditions()
     rates = [bootstrap(args.rows) for _ in range(args.rounds)]
     ours, copy = (statistics.median(x) for x in zip(*rates))
-    ratio = statistics.median(a / b for a, b in rates)
+    ratio, text = ratio_of(rates)
     rows = [("bootstrap (baseline: cp and sync of the same files)", f"{ours:,.0f} MiB/s", f"{copy:,.0f} MiB/s",
-             f"{ratio:.2f} x", f"{BOOTSTRAP_GOAL} x", ratio >= BOOTSTRAP_GOAL),
+             text, f"{BOOTSTRAP_GOAL} x", ratio >= BOOTSTRAP_GOAL),
             latency_row("p99 while a node joins (baseline: quiet)",
                         [while_joining(args.seconds) for _ in range(args.rounds)]),
             latency_row("p99 while hints are delivered (baseline: quiet)",
@@ -159,9 +182,7 @@ def main() -> int:
             f"bytes are copied to a new node; latencies at {RATE:,} requests a second, half of them writes, the node on "
             "core 0, the client and the other node on core 1.\n\n"
             + report.table(("what", "measured", "baseline", "ratio", "goal"), rows))
-    print(text)
-    if args.write:
-        report.write_section(args.write, "Streaming and hint delivery", text)
+    report.publish("Streaming and hint delivery", text, args.write)
     return 0 if all(r[-1] for r in rows) else 1
 
 

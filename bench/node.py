@@ -12,7 +12,7 @@ from typing import NamedTuple
 
 from growth import NODETOOL
 from parts import Part, Plan, Row, at_most, row, tell
-from servers import KEYS, Ilion, Redis, answerer, free_port, in_turns, new_ring, stress
+from servers import KEYS, Ilion, Redis, answerer, free_port, in_turns, new_ring, pin, stress
 
 STARTS = 5
 
@@ -70,7 +70,7 @@ def loaded(c: Comparison) -> Ilion:
 def compare_answerer(c: Comparison, plan: Plan) -> list[tuple[float, float]]:
     node = loaded(c)
     with answerer() as (process, port):
-        subprocess.run(["taskset", "-cp", "0", str(process.pid)], check=True, stdout=subprocess.DEVNULL)
+        pin(process)
         found = in_turns(
             ([node.process], lambda: node.stress(c.kind, 1, plan.seconds, c.wire)),
             ([process], lambda: stress(c.kind, port, ["-P", "redis", "-d", plan.seconds])["ops_per_second"]), plan.turns)

@@ -75,9 +75,7 @@ def main():
                 ("requests that failed", said["failed"], "0", met[1])])
             + f"\n\n{int(said['ops_per_second']):,} writes a second; p50 {int(said['p50_us']) / 1000:.0f} ms, "
             f"p99 {int(said['p99_us']) / 1000:.0f} ms, longest {int(said['max_us']) / 1000:.0f} ms.")
-    print(text)
-    if args.write:
-        report.write_section(args.write, "Memory under overload", text)
+    report.publish("Memory under overload", text, args.write)
     return 0 if all(met) else 1
 
 

@@ -105,9 +105,7 @@ def main() -> int:
                 ("rows compared by a repair", f"{compared:,.0f}/s", "", True),
                 ("p99 without a repair", f"{quiet:.2f} ms", "", True),
                 ("p99 while one runs", f"{busy:.2f} ms, {ratio:.2f} x", "2 x", ratio <= 2)]))
-    print(text)
-    if args.write:
-        report.write_section(args.write, "Repair", text)
+    report.publish("Repair", text, args.write)
     return 0 if ratio <= 2 else 1
 
 

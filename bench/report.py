@@ -1,4 +1,4 @@
-"""Tables of results, and the sections of RESULTS.md: each tool replaces its own."""
+"""Tables of results, and the conditions under which they were measured."""
 
 import os
 import platform
@@ -83,3 +83,10 @@ def write_section(path, title, text):
     else:
         new = old.rstrip() + "\n\n" + section
     open(path, "w").write(new.rstrip() + "\n")
+
+
+def publish(title: str, text: str, path: str | None) -> None:
+    """Prints a benchmark's section, and puts it into the file if one is named."""
+    print(f"## {title}\n\n{text}\n", flush=True)
+    if path:
+        write_section(path, title, text)

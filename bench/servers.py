@@ -2,6 +2,7 @@
 
 import contextlib
 import os
+import pathlib
 import random
 import re
 import shutil
@@ -61,6 +62,19 @@ def stress(kind: str, port: object, more: Iterable[object], pinned: bool = True,
 def cpu_s(process: Process) -> float:
     """Processor time of all its threads, to the nanosecond."""
     return time.clock_gettime(~process.pid << 3 | 2)  # as clock_getcpuclockid() makes them
+
+
+def read_files(directories: Iterable[str | pathlib.Path]) -> None:
+    """Into the page cache: a virtual machine may reclaim pages that were not used for a while."""
+    for path in (p for directory in directories for p in pathlib.Path(directory).rglob("*")):
+        with contextlib.suppress(OSError), open(path, "rb") as f:  # a directory, or compacted meanwhile
+            while f.read(1 << 20):
+                pass
+
+
+def pin(process: Process) -> None:
+    """Moves all its threads to the server's core."""
+    subprocess.run(["taskset", "-acp", SERVER[-1], str(process.pid)], check=True, stdout=subprocess.DEVNULL)
 
 
 @contextlib.contextmanager

@@ -3,16 +3,15 @@
 import contextlib
 import os
 import pathlib
-import subprocess
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import NamedTuple, Self
 
 import cassandra5
 from parts import Plan, Row, row, tell
-from servers import KEYS, Figures, Ilion, Process, cpu_s, in_turns, new_ring, stopped, stress
+from servers import KEYS, Figures, Ilion, Process, cpu_s, in_turns, new_ring, pin, read_files, stopped, stress
 
 LOADS = 3  # at most: some requests time out on a loaded machine
-WARM_UP_S = 10  # of a round
+WARM_UP_S, OUR_ROUNDS = 10, 3  # of a round; Ilion's rounds
 
 Call = tuple[object, ...]  # what ilion-stress is told
 
@@ -27,6 +26,7 @@ class Side(NamedTuple):
     wire: str = "native"
     pinned: bool = False  # the servers have core 0, and the client the other one
     keys: int = KEYS
+    directories: Sequence[pathlib.Path] = ()  # that have the SSTables
 
     def ask(self, kind: object, *more: object) -> Figures:
         """What ilion-stress says, and what was answered in time: in each second, and in each second that a core worked
@@ -36,6 +36,10 @@ class Side(NamedTuple):
                        lenient=True)
         good = max(found["operations"] - found["failed"], 1)
         return {**found, "rate": good / found["seconds"], "by_core": good / (self.cpu_s() - before)}
+
+    def run(self, seconds: float, *call: object) -> Figures:
+        read_files(self.directories)
+        return self.ask(*call, "-x", "-d", seconds)
 
     def cpu_s(self) -> float:
         return sum(map(cpu_s, self.processes))
@@ -54,7 +58,7 @@ class Side(NamedTuple):
 
     def pin(self) -> Self:
         for p in self.processes:
-            subprocess.run(["taskset", "-acp", "0", str(p.pid)], check=True, stdout=subprocess.DEVNULL)
+            pin(p)
         return self._replace(pinned=True)
 
 
@@ -65,14 +69,16 @@ def cassandra(version: str, nodes: int) -> Iterator[Side]:
     addresses = [f"127.0.13.{i + 1}" for i in range(nodes)]
     with contextlib.ExitStack() as ends:
         running = [ends.enter_context(cassandra5.serving(a, addresses[0], options, version)) for a in addresses]
-        yield Side("Cassandra", [c.process for c in running], addresses[0], cassandra5.PORT)
+        yield Side("Cassandra", [c.process for c in running], addresses[0], cassandra5.PORT,
+                   directories=[c.home / "data" for c in running])
 
 
 @contextlib.contextmanager
 def ilion(nodes: int) -> Iterator[Side]:
     running = new_ring() if nodes > 1 else [Ilion(pinned=False).wait()]
     try:
-        yield Side("Ilion", [n.process for n in running], "127.0.0.1", running[0].native)
+        yield Side("Ilion", [n.process for n in running], "127.0.0.1", running[0].native,
+                   directories=[pathlib.Path(n.dir, "data", "data") for n in running])
     finally:
         for n in running:
             n.close()
@@ -82,7 +88,7 @@ Sides = tuple[Side, Side]
 
 
 def compare(sides: Sides, plan: Plan, *call: object) -> list[tuple[Figures, Figures]]:
-    ours, theirs = ((side.processes, lambda side=side: side.ask(*call, "-x", "-d", plan.seconds)) for side in sides)
+    ours, theirs = ((side.processes, lambda side=side: side.run(plan.seconds, *call)) for side in sides)
     found = in_turns(ours, theirs, plan.turns)
     for k, side in enumerate(sides):
         if failed := sum(turn[k]["failed"] for turn in found):
@@ -91,18 +97,19 @@ def compare(sides: Sides, plan: Plan, *call: object) -> list[tuple[Figures, Figu
 
 
 def warm_up(sides: Sides, load: Callable[[Side], Figures]) -> str:
-    """Cassandra runs the load until it is warm, and Ilion for one round. Returns how long Cassandra
-    took, for a row's name."""
+    """Cassandra runs the load until it is warm, and Ilion for a few rounds, in which it ends the compactions
+    of the load before. Returns how long Cassandra took, for a row's name."""
     ours, theirs = sides
     with stopped(ours.processes):
         seconds = cassandra5.warm_up(theirs.name, lambda: load(theirs)["by_core"], theirs.processes[0])
     with stopped(theirs.processes):
-        load(ours)
+        for _ in range(OUR_ROUNDS):
+            load(ours)
     return f"Cassandra warmed for {seconds / 60:.0f} min"
 
 
 def compare_all(sides: Sides, plan: Plan, calls: Mapping[str, Call], figure: str, goal: float) -> Iterator[Row]:
     for name in plan.of(calls):
-        warmed = warm_up(sides, lambda side: side.ask(*calls[name], "-x", "-d", WARM_UP_S))
+        warmed = warm_up(sides, lambda side: side.run(WARM_UP_S, *calls[name]))
         found = compare(sides, plan, *calls[name])
         yield row(f"{name} ({warmed})", [(turn[0][figure], turn[1][figure]) for turn in found], goal, 1)

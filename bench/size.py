@@ -122,9 +122,7 @@ def main() -> int:
             "write timestamps for each table, and compact them into one SSTable. All its components count. Table options "
             f"are the defaults, but for the compressor. The time series has {SENSORS} partitions.\n\n"
             + report.table(("bytes for each row", "Ilion", "Cassandra", "ratio", "goal"), rows))
-    print(text)
-    if args.write:
-        report.write_section(args.write, "Bytes on disk", text)
+    report.publish("Bytes on disk", text, args.write)
     return 0 if all(met or not goal for *_, goal, met in rows) else 1
 
 

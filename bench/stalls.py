@@ -96,9 +96,7 @@ def main():
                            [(*figures("no flushes", quiet), "", True),
                             (*figures(f"{SMALL} MiB", busy), "p99 2 x, no stall over 5 ms", ratio <= 2 and longest <= 5)])
             + f"\n\np99 {ratio:.2f} x that without flushes; longest stall {longest:.1f} ms, in each round: {each} ms.")
-    print(text)
-    if args.write:
-        report.write_section(args.write, "Stalls by flushes and compactions", text)
+    report.publish("Stalls by flushes and compactions", text, args.write)
     return 0 if ratio <= 2 and longest <= 5 else 1
 
 

@@ -187,9 +187,7 @@ def main() -> int:
             "Ilion and hnswlib must reach Cassandra's recall. A build lasts from the first INSERT until all rows are flushed, "
             "compacted and indexed. hnswlib is Debian's build, without AVX; it has floats in memory and reads no rows.\n\n"
             + report.table(("what", "Ilion", "beside", "ratio", "goal"), rows))
-    print(text)
-    if args.write:
-        report.write_section(args.write, "Vector search", text)
+    report.publish("Vector search", text, args.write)
     return 0 if all(r[-1] for r in rows) else 1
 
 
