@@ -492,6 +492,8 @@ static int read_once(reading *r)
     if (read_is_single_row(c)) {
         result = read_single_row(r);
     } else if (c->limit > 0) {
+        if (c->key.p)
+            read_expect_files(r);
         scan_init(&r->scan, c->partitioner, r->arena);
         result = c->key.p ? read_one(r) : read_partitions(r);
         scan_done(&r->scan);
@@ -613,10 +615,8 @@ int read_table(storage *s, storage_table *t, const request *rq, const read_comma
     r.command = c;
     r.arena = rq->arena;
     r.err = rq->err;
-    if (c->key.p) {
+    if (c->key.p)
         r.prefix = key_partition_prefix(c->partitioner, c->key, r.arena);
-        read_expect_files(&r);
-    }
     TRACE(rq, "Merging data from memtables and %u sstables", r.view->n_sstables);
     result = read_unchanged(&r);
     for (unsigned i = 0;

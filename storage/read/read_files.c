@@ -24,7 +24,7 @@ static bool is_left_out(const reading *r, const sstable *t)
     return r->storage->o.disk_failure == POLICY_BEST_EFFORT && sstable_is_unreadable(t);
 }
 
-static bool spans(const reading *r, unsigned i, bytes prefix)
+bool read_file_spans(const reading *r, unsigned i, bytes prefix)
 {
     const key_span *span = &r->view->spans[i];
     return key_head(prefix, 0xff) >= span->first && key_head(prefix, 0) <= span->last &&
@@ -43,7 +43,7 @@ void read_prefetch_files(const reading *r, bytes prefix)
 bool read_file_may_hold(const reading *r, unsigned i, bytes prefix)
 {
     sstable *t = r->view->sstables[i];
-    return spans(r, i, prefix) && !is_left_out(r, t) && sstable_may_contain(t, prefix);
+    return read_file_spans(r, i, prefix) && !is_left_out(r, t) && sstable_may_contain(t, prefix);
 }
 
 bool read_file_has_partition(const reading *r, unsigned i, bytes prefix)
@@ -52,7 +52,7 @@ bool read_file_has_partition(const reading *r, unsigned i, bytes prefix)
     if (r->places)
         return places_have(r->places, i) && has_slices(r->command, sstable_get_stats(t)) &&
                !is_left_out(r, t);
-    return spans(r, i, prefix) && has_slices(r->command, sstable_get_stats(t)) &&
+    return read_file_spans(r, i, prefix) && has_slices(r->command, sstable_get_stats(t)) &&
            !is_left_out(r, t) && sstable_may_contain(t, prefix);
 }
 

@@ -55,13 +55,15 @@ bool co_fn read_file_has_partition(const reading *r, unsigned i, bytes prefix);
 bool read_file_has_range(const reading *r, unsigned i, bytes from, bytes to); /* to may be null */
 /* Before all files are asked one by one. */
 void read_prefetch_files(const reading *r, bytes prefix);
+/* Does the partition lie between the file's least and greatest key? */
+bool read_file_spans(const reading *r, unsigned i, bytes prefix);
 /* Whatever is asked for of the partition. */
 bool co_fn read_file_may_hold(const reading *r, unsigned i, bytes prefix);
 
 /* ---- read_places.c ---- */
 /* The caches know a partition by this. */
 bytes read_cache_key(const reading *r, bytes prefix);
-/* Where places do not pay, all files will be asked: their memory comes while memtables are. */
+/* Prefetches the filters of all files, unless places will say which of them to ask. */
 void read_expect_files(const reading *r);
 /* Sets places, if that pays. */
 void co_fn read_places(reading *r, bytes prefix);

@@ -9,6 +9,8 @@
 #include "base/fifo_cache.h"
 #include "storage/read/read_internal.h"
 
+enum { SMALL_ROW_BYTES = 512 };
+
 bool read_is_single_row(const read_command *c)
 {
     if (!c->key.p || c->n_slices != 1 || c->resume_key.p || c->static_only || c->limit == 0 ||
@@ -246,14 +248,28 @@ static int ask_sstable(single *x, unsigned i)
     return result;
 }
 
+/* A filter costs a cache miss. Statistics cost less, unless a large row must be decoded for them.
+ */
+static bool needs_sstable(single *x, unsigned i)
+{
+    const reading *r = x->reading;
+    const sstable *t = r->view->sstables[i];
+    if (x->value.p && x->value.n <= SMALL_ROW_BYTES && read_file_spans(r, i, x->prefix) &&
+        adds_nothing(x, t))
+        return false;
+    return read_file_has_partition(r, i, x->prefix) && !adds_nothing(x, t);
+}
+
 static int ask_sstables(single *x)
 {
     reading *r = x->reading;
     const table_view *v = r->view;
     int result = 0;
+    if (!x->value.p)
+        read_expect_files(r);
     read_places(r, x->prefix);
     for (unsigned i = 0; i < v->n_sstables && result == 0; i++)
-        if (read_file_has_partition(r, i, x->prefix) && !adds_nothing(x, v->sstables[i]))
+        if (needs_sstable(x, i))
             result = ask_sstable(x, i);
     return result;
 }
