@@ -5,7 +5,7 @@
  */
 #include "storage/memtable/memtable.h"
 
-enum { FIRST_BATCH = 4 };
+enum { FIRST_BATCH = 4, PREFETCH_MAX = 512 };
 
 /* Where a batch begins in a tree. Forward: at the key, or `after` it; backward: before it. Null: at
  * the tree's beginning or end. */
@@ -39,7 +39,8 @@ static void take_values(memtable_iter *it)
 {
     for (memtable_taken *t = it->taken; t < it->taken + it->n; t++) {
         t->value = fragments_of(t->entry);
-        __builtin_prefetch(t->value.newest);
+        prefetch_to_read(t->value.newest,
+                         t->value.size < PREFETCH_MAX ? t->value.size : PREFETCH_MAX);
         __builtin_prefetch(t->value.newest + t->value.size);
     }
 }
