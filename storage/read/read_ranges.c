@@ -130,7 +130,7 @@ int read_ranges_open(range_walk *w)
             in_memory->list = arena_alloc(w->r->arena, MEMTABLE_BATCH * sizeof *in_memory->list);
         } else if (x->head) {
             r = take_head_ranges(w, x, &few);
-        } else if (!x->left_out && sstable_iter_valid(x->it) && is_range_of(w, x->key)) {
+        } else if (x->it && sstable_iter_valid(x->it) && is_range_of(w, x->key)) {
             r = ranges_open_file(w, x, &few);
         }
     }

@@ -17,6 +17,7 @@ void scan_init(scan *s, partitioner p, arena *a)
     s->backward = s->valid = s->sequential = false;
     s->files = 0;
     s->failed = NULL;
+    s->partition = BYTES_NULL;
     s->merged[0] = s->merged[1] = (buf){0};
     arena_init(&s->room, 1024);
 }
@@ -116,6 +117,8 @@ static bool scan_before(const scan *s, const scan_source *a, const scan_source *
     if (a->key_head != b->key_head)
         return (a->key_head < b->key_head) != s->backward;
     int c = bytes_cmp(a->key, b->key);
+    if (c == 0)
+        return a->deferred && !b->deferred; /* it may have this key too */
     return s->backward ? c > 0 : c < 0;
 }
 
@@ -165,10 +168,32 @@ static int merge_values(scan *s, err_info *err)
     return 0;
 }
 
+/* Seeks a source and puts it into the heap. */
+static int scan_enter(scan *s, scan_source *x, err_info *err)
+{
+    x->deferred = false;
+    if (x->table && !x->it) {
+        s->files++;
+        if (!s->sequential)
+            sstable_count_read(x->table);
+    }
+    int r = source_seek(s, x, s->sought, err);
+    if (r < 0)
+        s->failed = x->table;
+    else if (source_settle(x))
+        scan_heap_push(s, x);
+    return r;
+}
+
 /* Takes all sources with the least key from the heap. */
 static int take_current(scan *s, err_info *err)
 {
     s->n_current = 0;
+    while (s->heap_size > 0 && s->heap[0]->deferred) {
+        int r = scan_enter(s, scan_heap_pop(s), err);
+        if (r < 0)
+            return r;
+    }
     s->valid = s->heap_size > 0;
     if (!s->valid)
         return 0;
@@ -181,8 +206,9 @@ static int take_current(scan *s, err_info *err)
     return r == 0 && s->n_current > 1 ? merge_values(s, err) : r;
 }
 
-static void begin_seek(scan *s, bool backward)
+static void begin_seek(scan *s, bytes key, bool backward)
 {
+    s->sought = key;
     s->backward = backward;
     s->heap_size = 0;
     if (!s->heap) {
@@ -191,29 +217,44 @@ static void begin_seek(scan *s, bool backward)
     }
 }
 
-/* Seeks a source and puts it into the heap. */
-static int scan_enter(scan *s, scan_source *x, bytes key, err_info *err)
+/* In the direction of the scan, no entry of the partition in this file precedes the result. Null:
+ * unknown. */
+static bytes bound_of(scan *s, scan_source *x)
+{
+    if (x->bounds[s->backward].p)
+        return x->bounds[s->backward];
+    const sstable_stats *st = sstable_get_stats(x->table);
+    bytes clustering = s->backward ? st->max_clustering : st->min_clustering;
+    if (!clustering.p ||
+        st->parts & (SSTABLE_HAS_DELETIONS | SSTABLE_HAS_RANGES | SSTABLE_HAS_STATICS))
+        return BYTES_NULL;
+    size_t n = s->partition.n + 1 + clustering.n;
+    uint8_t *p = arena_alloc(s->arena, n);
+    *put_bytes(p, s->partition) = PART_ROW;
+    put_bytes(p + s->partition.n + 1, clustering);
+    return x->bounds[s->backward] = bytes_of(p, n);
+}
+
+/* A read of the latest rows of a time series ends before the bounds of most files. */
+static int enter_or_defer(scan *s, scan_source *x, err_info *err)
 {
     if (x->left_out)
         return 0;
-    if (x->table && !x->it) {
-        s->files++;
-        if (!s->sequential)
-            sstable_count_read(x->table);
-    }
-    int r = source_seek(s, x, key, err);
-    if (r < 0)
-        s->failed = x->table;
-    else if (source_settle(x))
-        scan_heap_push(s, x);
-    return r;
+    bytes bound = s->partition.p && x->table && !x->it ? bound_of(s, x) : BYTES_NULL;
+    if (!bound.p || (bytes_cmp(bound, s->sought) < 0) != s->backward)
+        return scan_enter(s, x, err);
+    x->deferred = true;
+    x->key = bound;
+    x->key_head = key_head(bound, 0);
+    scan_heap_push(s, x);
+    return 0;
 }
 
 int scan_seek(scan *s, bytes key, bool backward, err_info *err)
 {
-    begin_seek(s, backward);
+    begin_seek(s, key, backward);
     for (unsigned i = 0; i < s->n; i++) {
-        int r = scan_enter(s, &s->sources[i], key, err);
+        int r = enter_or_defer(s, &s->sources[i], err);
         if (r < 0)
             return r;
     }
@@ -243,12 +284,13 @@ int scan_seek_partition(scan *s, bytes prefix, err_info *err)
 {
     must(!s->sequential);
     deletion newest = DELETION_NONE;
-    begin_seek(s, false);
+    s->partition = prefix;
+    begin_seek(s, prefix, false);
     for (unsigned i = 0; i < s->n; i++) {
         scan_source *x = &s->sources[i];
         unsigned entered = s->heap_size;
         x->left_out = is_covered(x, newest);
-        int r = scan_enter(s, x, prefix, err);
+        int r = enter_or_defer(s, x, err);
         if (r < 0)
             return r;
         if (s->heap_size > entered)

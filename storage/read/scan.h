@@ -21,6 +21,8 @@ typedef struct scan_source {
     const head *head;
     uint32_t head_at;
     bool left_out;
+    bool deferred;   /* not sought yet: `key` is one of: */
+    bytes bounds[2]; /* by the file's statistics, forward and backward; null: not made */
     bytes key;
     uint64_t key_head; /* tells most keys apart */
 } scan_source;
@@ -36,6 +38,8 @@ typedef struct scan {
     bool sequential; /* whole files once, past the block cache; set before the first seek */
     unsigned files;  /* SSTables that were asked */
     bytes key, value;
+    bytes partition; /* the prefix, after scan_seek_partition; else null */
+    bytes sought;    /* by the last seek */
     sstable *failed; /* what an error came from; NULL: from no file */
     buf merged[2];
     arena room; /* for merging */
@@ -50,6 +54,8 @@ void scan_add_head(scan *s, const head *h);
 /* Forward: to the first key >= `key`. Backward: to the last key < `key`. */
 int co_fn scan_seek(scan *s, bytes key, bool backward, err_info *err);
 /* Forward to the first entry of a partition or behind it. Sources must have been added newest
- * first; SSTables with nothing but what the partition's deletion covers take no part any more. */
+ * first; SSTables with nothing but what the partition's deletion covers take no part any more.
+ * From then on the scan is complete only within the partition, and an SSTable is not read before
+ * the scan reaches its clusterings. The prefix and the keys of seeks must outlive the scan. */
 int co_fn scan_seek_partition(scan *s, bytes prefix, err_info *err);
 int co_fn scan_next(scan *s, err_info *err);

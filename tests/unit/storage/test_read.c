@@ -337,6 +337,52 @@ static void what_may_add_is_asked(void **state)
     on_sim(what_may_add_is_asked_main);
 }
 
+/* How many SSTables it takes to read so many rows from one end; they must count up or down. */
+static unsigned files_of_limit(world *w, unsigned limit, bool reversed, unsigned first)
+{
+    read_command c = {.table = TABLE,
+                      .key = bytes_str("k"),
+                      .reversed = reversed,
+                      .limit = limit,
+                      .partition_limit = UINT32_MAX,
+                      .now_s = 1000};
+    read_result *r;
+    unsigned files = files_read(w->s, w->e, &c, &w->a, &r);
+    check(r->n_partitions == 1 && r->partitions->n_rows == limit && r->more);
+    for (unsigned i = 0; i < limit; i++)
+        check(r->partitions->rows[i]->clustering.p[1] == (reversed ? first - i : first + i));
+    return files;
+}
+
+static void limits_leave_files_out_main(void *arg)
+{
+    world w;
+    open_world(&w, arg);
+    for (unsigned i = 10; i < 70; i++) {
+        put_row(&w, i, 1, true);
+        if (i % 10 == 9)
+            flush(&w);
+    }
+    check(files_of_limit(&w, 5, false, 10) == 1);
+    check(files_of_limit(&w, 25, false, 10) == 3);
+    check(files_of_limit(&w, 5, true, 69) == 2); /* the partition's start is read first */
+    for (unsigned i = 1; i < 10; i++)
+        put_row(&w, i, 1, true);
+    check(files_of_limit(&w, 5, false, 1) == 1); /* none at all */
+    put_row(&w, 10, 2, true);                    /* equal to a file's bound */
+    check(files_of_limit(&w, 12, false, 1) == 1);
+    delete_range(&w, 1, 30);
+    flush(&w);
+    check(files_of_limit(&w, 5, false, 31) == 4);
+    close_world(&w);
+}
+
+static void limits_leave_files_out(void **state)
+{
+    (void)state;
+    on_sim(limits_leave_files_out_main);
+}
+
 static void clusterings_leave_files_out(void **state)
 {
     (void)state;
@@ -373,6 +419,7 @@ int main(void)
         cmocka_unit_test(newest_row_is_enough),
         cmocka_unit_test(what_may_add_is_asked),
         cmocka_unit_test(clusterings_leave_files_out),
+        cmocka_unit_test(limits_leave_files_out),
         cmocka_unit_test(partition_deletions_cover_files),
         cmocka_unit_test(tombstones_bound_a_read),
         cmocka_unit_test(ranges_bound_a_read),
