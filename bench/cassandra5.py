@@ -25,6 +25,7 @@ JMX = [f"--add-exports={p}=ALL-UNNAMED" for p in ("java.management.rmi/com.sun.j
                                                   "java.rmi/sun.rmi.registry", "java.rmi/sun.rmi.server")]
 WINDOW, FLAT = 5, 1.02  # rounds of a warm-up; the most by which a window may beat the one before it
 COMPILING = 0.02  # the share of a warm JVM's CPU time that its compilers may take
+WARM_CPU_S = 600  # at least: a JVM's rate has plateaus, and one slow window on a noisy machine looks flat too
 
 
 class Cassandra(NamedTuple):
@@ -68,13 +69,13 @@ def compilers_s(process: Process) -> float:
 
 def warm_up(name: str, rate: Callable[[], float], process: Process) -> float:
     """Repeats a load, which runs for about 10 s and returns its operations per CPU-second, until the rate is flat and
-    the JVM has stopped compiling. Returns the seconds that this took."""
+    the JVM has stopped compiling and has worked for WARM_CPU_S since its start. Returns the seconds that this took."""
     begun, before = time.monotonic(), 0.0
     while True:
         compiled_s, used_s = compilers_s(process), cpu_s(process)
         median = statistics.median(rate() for _ in range(WINDOW))
         compiling = (compilers_s(process) - compiled_s) / (cpu_s(process) - used_s)
         tell(f"warming {name}: {median:,.0f} per CPU-second, {100 * compiling:.1f} % of the CPU time in the compilers")
-        if median <= FLAT * before and compiling <= COMPILING:
+        if median <= FLAT * before and compiling <= COMPILING and cpu_s(process) >= WARM_CPU_S:
             return time.monotonic() - begun
         before = median
