@@ -248,8 +248,8 @@ static int ask_sstable(single *x, unsigned i)
     return result;
 }
 
-/* A filter costs a cache miss. Statistics cost less, unless a large row must be decoded for them.
- */
+/* A bloom filter costs a cache miss. The statistics cost less and are checked first, unless a large
+ * row would have to be decoded for them. */
 static bool needs_sstable(single *x, unsigned i)
 {
     const reading *r = x->reading;

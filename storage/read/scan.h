@@ -21,7 +21,7 @@ typedef struct scan_source {
     const head *head;
     uint32_t head_at;
     bool left_out;
-    bool deferred;   /* not sought yet: `key` is one of: */
+    bool deferred;   /* not sought yet; `key` is a bound */
     bytes bounds[2]; /* by the file's statistics, forward and backward; null: not made */
     bytes key;
     uint64_t key_head; /* tells most keys apart */
@@ -39,7 +39,7 @@ typedef struct scan {
     unsigned files;  /* SSTables that were asked */
     bytes key, value;
     bytes partition; /* the prefix, after scan_seek_partition; else null */
-    bytes sought;    /* by the last seek */
+    bytes sought;    /* the key of the last seek */
     sstable *failed; /* what an error came from; NULL: from no file */
     buf merged[2];
     arena room; /* for merging */
