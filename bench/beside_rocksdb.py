@@ -70,7 +70,7 @@ def method(setup: Setup, files: str) -> Callable[[Plan], str]:
         f". One thread, 16-byte keys, 100-byte values that compress to half, a block cache of {setup.cache_mib} MiB, "
         f"{setup.memtables_mib} MiB of memtables, LZ4, bloom filters of 10 bits, the log on, appended to once for 16 writes "
         f"and not synced; {files}. "
-        f"Medians of {plan.turns} turns, each with new files.")
+        f"Medians of {plan.turns} turns, each with new files. Debian's db_bench is built with assertions, which slow it.")
 
 
 PART = Part("Storage engine and RocksDB", [n for times in TIMES for n in names(CACHE, times)], 5, 1,
