@@ -4,7 +4,7 @@
 #include <stdlib.h>
 
 #include "base/alloc.h"
-#include "base/memory_budget.h"
+#include "base/errors.h"
 #include "base/slabs.h"
 
 enum { KEPT_MAX = 16 };
@@ -26,6 +26,41 @@ void arena_init_chunks(arena *a, size_t first_size, size_t chunk_max)
     *a = (arena){.first_size = first_size < 64 ? 64 : first_size, .chunk_max = chunk_max};
 }
 
+void arena_init_shared(arena *a, size_t first_size)
+{
+    arena_init(a, first_size);
+    a->shared = true;
+}
+
+/* Moves the charge for the chunks to an account, or to none, and takes over its reference. */
+static void move_charge(arena *a, memory_account *to)
+{
+    account_release(a->account, a->used);
+    account_unref(a->account);
+    a->account = to;
+    account_charge(to, a->used);
+}
+
+void arena_share(arena *a)
+{
+    move_charge(a, NULL);
+    a->shared = true;
+}
+
+void arena_open_account(arena *a, memory_budget *budget)
+{
+    move_charge(a, account_new(budget));
+}
+
+/* Counts n more bytes of chunks. The running request pays if no account does yet. */
+static void add_used(arena *a, size_t n)
+{
+    if (!a->account && arena_account(a))
+        move_charge(a, account_ref(account_running));
+    a->used += n;
+    account_charge(a->account, n);
+}
+
 static void chunk_free(arena_chunk *c)
 {
     if (c->slab)
@@ -42,7 +77,7 @@ void arena_done(arena *a)
         chunk_free(c);
     }
     if (a->account)
-        account_release(a->account, a->used);
+        move_charge(a, NULL);
     a->at = a->end = NULL;
     a->used = 0;
 }
@@ -70,13 +105,6 @@ void arena_reset(arena *a)
     a->end = c->data + c->size;
 }
 
-void arena_charge_to(arena *a, memory_account *account)
-{
-    account_release(a->account, a->used);
-    a->account = account;
-    account_charge(account, a->used);
-}
-
 /* Behind the newest chunk, which goes on being filled. */
 void arena_adopt(arena *a, arena *from)
 {
@@ -93,10 +121,10 @@ void arena_adopt(arena *a, arena *from)
         a->at = from->at;
         a->end = from->end;
     }
-    a->used += from->used;
-    account_charge(a->account, from->used);
+    size_t used = from->used;
     from->chunks = NULL;
     arena_done(from);
+    add_used(a, used);
 }
 
 static arena_chunk *chunk_new(const arena *a, size_t all)
@@ -119,9 +147,7 @@ void *arena_alloc_slow(arena *a, size_t n)
     c = chunk_new(a, all);
     c->next = a->chunks;
     a->chunks = c;
-    a->used += c->size;
-    if (a->account)
-        account_charge(a->account, c->size);
+    add_used(a, c->size);
     a->at = c->data + n;
     a->end = c->data + c->size;
     return c->data;
@@ -175,4 +201,12 @@ char *arena_printf(arena *a, const char *fmt, ...)
     char *s = arena_vprintf(a, fmt, ap);
     va_end(ap);
     return s;
+}
+
+const char *arena_add_to_message(arena *a, const char *list, const char *item)
+{
+    const size_t most = sizeof(err_info){0}.text;
+    return strnlen(list, most) == most ? list
+           : *list                     ? arena_printf(a, "%s, %s", list, item)
+                                       : item;
 }

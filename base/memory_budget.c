@@ -7,6 +7,8 @@
 
 enum { CEILING_STEP = 1 << 20 };
 
+_Thread_local memory_account *account_running;
+
 static size_t beyond_allowance(size_t n)
 {
     return n > ACCOUNT_ALLOWANCE ? n - ACCOUNT_ALLOWANCE : 0;
@@ -36,9 +38,8 @@ static bool take_reserve(memory_account *a)
 
 static void return_reserve(memory_account *a)
 {
-    if (!a->has_reserve)
+    if (!a->has_reserve || !atomic_exchange(&a->has_reserve, false))
         return;
-    a->has_reserve = false;
     settle(a);
     atomic_store_explicit(&a->budget->reserve_used, 0, memory_order_relaxed);
     atomic_store(&a->budget->reserve_taken, false);

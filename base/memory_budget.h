@@ -1,8 +1,9 @@
 /* memory_budget.h: how much memory requests may hold, each and together.
  *
- * Every request has an account. Arenas charge their chunks to it, and other buffers are charged by
- * hand. Charging never fails: code asks with account_try before it allocates an amount that input
- * decides, and at intervals in long loops (runtime/request.h has the forms that wait).
+ * Every request has an account, which its coroutine enters with account_enter. Every arena that
+ * grows there charges its chunks to it; other buffers are charged by hand. Charging never fails:
+ * code asks with account_try before it allocates an amount that input decides, and at intervals in
+ * long loops (runtime/request.h has the forms that wait).
  *
  * What is still charged when a request ends is released then.
  *
@@ -19,7 +20,7 @@
  * whole process stays below it, and otherwise waits for that work to finish.
  *
  * Owner:  a budget embeds and outlives its accounts; accounts are reference counted.
- * Thread: any, because a request may hand its arena to another thread while it waits.
+ * Thread: any, because parts of a request may run on several threads at once.
  */
 #pragma once
 #include <stdatomic.h>
@@ -48,11 +49,24 @@ typedef struct memory_account {
     _Atomic size_t shared_all; /* of a connection: with that of its requests */
     _Atomic unsigned waiting;  /* of a connection: its requests that wait for memory */
     _Atomic size_t cleared;    /* what it could hold when the ceiling was last checked */
-    size_t wanted;             /* what it would have held, had account_try not refused last */
-    unsigned refusals;
+    _Atomic size_t wanted;     /* what it would have held, had account_try not refused last */
+    _Atomic unsigned refusals;
     _Atomic unsigned refs;
-    bool has_reserve;
+    atomic_bool has_reserve;
 } memory_account;
+
+/* The account of the request that this thread runs now; NULL during the node's own work. Each
+ * coroutine has its own value and begins with NULL. Work that it waits for in env_call, env_each or
+ * env_offload inherits the value. */
+extern _Thread_local memory_account *account_running;
+
+/* Sets account_running and returns its former value. The caller keeps `a` alive meanwhile. */
+static inline memory_account *account_enter(memory_account *a)
+{
+    memory_account *outer = account_running;
+    account_running = a;
+    return outer;
+}
 
 memory_account *account_new(memory_budget *b);
 /* NULL is fine for both. The last reference returns all that is held. unref returns NULL. */

@@ -151,7 +151,7 @@ int statement_new(cql *q, const request *rq, const char *keyspace, bytes text, s
     must(rq->env && rq->err);
     statement *s = xzalloc(sizeof *s);
     atomic_init(&s->refs, 1);
-    request_arena_init(rq, &s->arena, 4096);
+    arena_init(&s->arena, 4096);
     s->schema = coordinator_schema(q->c, rq->env);
     s->keyspace = arena_strdup(&s->arena, keyspace);
     s->info.keyspace = s->keyspace;
@@ -182,7 +182,7 @@ int statement_new(cql *q, const request *rq, const char *keyspace, bytes text, s
         if (r == 0)
             r = check_metadata(c.markers, c.n_markers, rq->err);
         if (r == 0 && c.table && (s->info.is_select || ast_statement_is_conditional(s->ast)))
-            s->masks = masks_compile(s->schema, c.table, &s->arena);
+            r = masks_compile(&c.rq, s->schema, c.table, &s->masks);
         s->n_functions = c.n_functions;
         s->functions = c.functions;
     }
@@ -190,7 +190,7 @@ int statement_new(cql *q, const request *rq, const char *keyspace, bytes text, s
         statement_unref(s);
         return r;
     }
-    arena_charge_to(&s->arena, NULL); /* it may be shared, but counts until the request ends */
+    arena_share(&s->arena); /* it may be cached, but counts until the request ends */
     account_charge(rq->account, s->arena.used);
     *ret = s;
     return 0;

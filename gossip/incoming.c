@@ -248,7 +248,8 @@ static task *task_get(incoming *c, const internode_frame *f, bytes to)
         l->n_idle_tasks--;
     } else {
         arena_init(&t->arena, TASK_ARENA);
-        t->arena.account = l->m->memory ? account_new(l->m->memory) : NULL;
+        if (l->m->memory)
+            arena_open_account(&t->arena, l->m->memory);
     }
     t->from = c;
     t->frame = *f;
@@ -261,10 +262,9 @@ static task *task_get(incoming *c, const internode_frame *f, bytes to)
 
 static void task_free(task *t)
 {
-    arena_done(&t->arena);
     if (t->arena.account)
         account_leave(t->arena.account);
-    account_unref(t->arena.account);
+    arena_done(&t->arena);
     buf_done(&t->reply);
     free(t);
 }
@@ -387,7 +387,9 @@ static void co_fn task_main(void *arg)
     incoming *c = t->from;
     lane *l = c->lane;
     err_info err = {0};
+    account_enter(t->arena.account);
     int r = call_handler(t, &err);
+    account_enter(NULL);
     if (t->reply.n > ACCOUNT_ALLOWANCE)
         wait_for_reader(t);
     if (!(t->frame.flags & FRAME_ONE_WAY))

@@ -101,7 +101,7 @@ static ring *ring_place(const ring_source *s, bool after)
 {
     must(s->n > 0 && s->n <= RING_NODES_MAX && s->local < s->n);
     ring *r = xzalloc(sizeof *r);
-    arena_init(&r->arena, 4096);
+    arena_init_shared(&r->arena, 4096);
     r->refs = 1;
     r->partitioner = s->partitioner;
     r->local = s->local;

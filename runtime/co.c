@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <sys/mman.h>
 
+#include "base/memory_budget.h"
 #include "base/must.h"
 #include "base/sanitizers.h"
 
@@ -329,7 +330,9 @@ static inline void run(co *c)
     c->resumer = current;
     c->running = true;
     current = c;
+    memory_account *outer = account_enter(c->account);
     enter(c);
+    c->account = account_enter(outer);
     current = c->resumer;
     if (c->done)
         pool_give(c->pool, c);
@@ -341,6 +344,7 @@ void co_start(co_pool *p, struct env *e, void (*fn)(void *arg), void *arg)
     c->env = e;
     c->fn = fn;
     c->arg = arg;
+    c->account = NULL;
     c->done = false;
     run(c);
 }

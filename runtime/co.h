@@ -40,7 +40,8 @@ struct co {
     co_pool *pool;
     void (*fn)(void *arg);
     void *arg;
-    co *resumer; /* who runs on when we suspend; NULL: a plain stack */
+    struct memory_account *account; /* its account_running, while it is suspended */
+    co *resumer;                    /* who runs on when we suspend; NULL: a plain stack */
     bool done, running, splits;
     void *mine, *back; /* saved contexts: ours, and the resumer's */
     char *map;         /* lowest address: the guard page */

@@ -194,12 +194,6 @@ int env_run(env *e, const char *const *argv, const atomic_bool *stop, err_info *
     return e->ops->run(e, argv, stop, err);
 }
 
-void env_offload(env *e, env_pool pool, void (*fn)(void *arg), void *arg)
-{
-    must(co_self() != NULL);
-    e->ops->offload(e, pool, fn, arg);
-}
-
 env *env_here(void)
 {
     co *self = co_self();

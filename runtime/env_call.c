@@ -1,10 +1,31 @@
-/* Work on other coroutines that the caller waits for. */
-#include "runtime/env.h"
+/* Work on other coroutines and threads that the caller waits for. Its arenas are charged to the
+ * caller's account. */
+#include "base/must.h"
+#include "runtime/env_ops.h"
+
+typedef struct work {
+    void (*fn)(void *arg);
+    void *arg;
+    memory_account *account;
+} work;
+
+static void work_run(void *arg)
+{
+    work *w = arg;
+    memory_account *outer = account_enter(w->account);
+    w->fn(w->arg);
+    account_enter(outer);
+}
+
+void env_offload(env *e, env_pool pool, void (*fn)(void *arg), void *arg)
+{
+    must(co_self() != NULL);
+    e->ops->offload(e, pool, work_run, &(work){fn, arg, account_running});
+}
 
 typedef struct call {
     env *from;
-    void (*fn)(void *arg);
-    void *arg;
+    work work;
     bool done;
     co_event back;
 } call;
@@ -19,13 +40,13 @@ static void call_return(void *arg)
 static void co_fn call_run(void *arg)
 {
     call *c = arg;
-    c->fn(c->arg);
+    work_run(&c->work);
     env_post(c->from, call_return, c);
 }
 
 void co_fn env_call(env *from, env *to, void (*fn)(void *arg), void *arg)
 {
-    call c = {.from = from, .fn = fn, .arg = arg};
+    call c = {.from = from, .work = {fn, arg, account_running}};
     co_event_init(&c.back);
     env_post(to, call_run, &c);
     while (!c.done)
@@ -36,6 +57,7 @@ typedef struct crowd {
     void (*fn)(void *arg, unsigned i);
     void *arg;
     env *env;
+    memory_account *account;
     unsigned next, running;
     co_event ended;
 } crowd;
@@ -43,6 +65,7 @@ typedef struct crowd {
 static void co_fn crowd_run(void *arg)
 {
     crowd *c = arg;
+    account_enter(c->account);
     c->fn(c->arg, c->next++);
     c->running--;
     co_signal(c->env, &c->ended);
@@ -51,7 +74,7 @@ static void co_fn crowd_run(void *arg)
 void co_fn env_each(env *e, unsigned n, unsigned at_once, void (*fn)(void *arg, unsigned i),
                     void *arg)
 {
-    crowd c = {.fn = fn, .arg = arg, .env = e};
+    crowd c = {.fn = fn, .arg = arg, .env = e, .account = account_running};
     co_event_init(&c.ended);
     while (c.next < n || c.running) {
         if (c.next < n && c.running < at_once) {

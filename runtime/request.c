@@ -7,15 +7,9 @@ enum {
     COPY_PIECE_BYTES = 1 << 20,
 };
 
-void request_arena_init(const request *rq, arena *a, size_t first_size)
+int request_refuse_too_large(const request *rq)
 {
-    arena_init(a, first_size);
-    a->account = rq->account;
-}
-
-static int refuse_too_large(const request *rq)
-{
-    memory_budget *b = rq->account->budget;
+    memory_budget *b = (rq->account ? rq->account : rq->arena->account)->budget;
     atomic_fetch_add_explicit(&b->refused, 1, memory_order_relaxed);
     return err_set(rq->err, ERR_TOO_LARGE,
                    "The request needs more than %.4g MiB of memory (max_request_memory): read in "
@@ -25,7 +19,7 @@ static int refuse_too_large(const request *rq)
 
 int request_check_size(const request *rq, size_t n)
 {
-    return rq->account && n > rq->account->budget->request_max ? refuse_too_large(rq) : 0;
+    return rq->account && n > rq->account->budget->request_max ? request_refuse_too_large(rq) : 0;
 }
 
 /* Other workers free memory, too, so a waiter polls. */
@@ -55,7 +49,7 @@ static int co_fn wait_for_memory(const request *rq, size_t n)
 int co_fn request_reserve(const request *rq, size_t n)
 {
     if (rq->account && account_exceeds(rq->account, n))
-        return refuse_too_large(rq);
+        return request_refuse_too_large(rq);
     return account_try(rq->account, n) ? 0 : wait_for_memory(rq, n);
 }
 

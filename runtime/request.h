@@ -34,8 +34,6 @@ typedef struct request {
  * hold the node's budget they wait, and fail with ERR_OVERLOADED at the deadline or after a minute.
  */
 
-/* A further arena that is charged to the request; it must be done before the request ends. */
-void request_arena_init(const request *rq, arena *a, size_t first_size);
 /* Call right before allocating n bytes, where input decides n. Allocates nothing itself. */
 int co_fn request_reserve(const request *rq, size_t n);
 /* Call in loops whose length input decides: checks the memory held so far, and yields if that is
@@ -47,3 +45,5 @@ int co_fn request_reserve_refused(const request *rq);
 int co_fn request_copy(const request *rq, bytes from, bytes *ret);
 /* Only checks n against the request's limit: for an answer that is sent in pieces. */
 int request_check_size(const request *rq, size_t n);
+/* The error for a step that stopped because of arena_is_over_limit(rq->arena). */
+int request_refuse_too_large(const request *rq);

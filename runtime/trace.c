@@ -28,7 +28,7 @@ struct trace {
 static void begin_events(trace *t)
 {
     t->events = (trace_events){.session = t->session, .began_us = t->began_us};
-    arena_init(&t->events.memory, 1024);
+    arena_init_shared(&t->events.memory, 1024);
 }
 
 trace *trace_new(tracer *to, env *e, uuid session)

@@ -17,7 +17,7 @@ task *task_new(connection *c, const char *client)
     } else {
         t = xzalloc(sizeof *t);
         arena_init(&t->arena, ARENA_BYTES);
-        t->arena.account = account_new(&w->node->client_memory);
+        arena_open_account(&t->arena, &w->node->client_memory);
         t->worker = w;
     }
     t->connection = c;
@@ -34,7 +34,6 @@ task *task_new(connection *c, const char *client)
 static void task_destroy(task *t)
 {
     arena_done(&t->arena);
-    account_unref(t->arena.account);
     free(t);
 }
 
@@ -43,15 +42,14 @@ static void task_destroy(task *t)
 static void renew_account(task *t)
 {
     memory_account *old = t->arena.account;
-    if (t->arena.used > ACCOUNT_ALLOWANCE)
-        arena_done(&t->arena);
     account_leave(old);
-    if (old->refs == 1) {
+    if (t->arena.used > ACCOUNT_ALLOWANCE) {
+        arena_done(&t->arena);
+    } else if (old->refs == 1) {
         account_release(old, old->held - t->arena.used);
         return;
     }
-    arena_charge_to(&t->arena, account_new(old->budget));
-    account_unref(old);
+    arena_open_account(&t->arena, &t->worker->node->client_memory);
 }
 
 void task_free(task *t)
@@ -59,6 +57,7 @@ void task_free(task *t)
     worker *w = t->worker;
     memory_account *account = t->arena.account;
     must(t->rq.arena == &t->arena && t->rq.err == &t->err);
+    account_enter(NULL);
     tally_add(&w->stats.active, -1);
     list_remove(&t->link);
     arena_reset(&t->arena);

@@ -23,7 +23,7 @@ __attribute__((cold)) static int co_fn read_when_memory_is_free(storage *s, stor
                                                                 read_result **ret)
 {
     request own = *rq;
-    own.account = rq->arena->account;
+    own.account = arena_account(rq->arena);
     int r = ERR_OVERLOADED;
     while (r == ERR_OVERLOADED && own.account) {
         if ((r = request_reserve_refused(&own)) < 0)

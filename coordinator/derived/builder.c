@@ -126,7 +126,8 @@ static int co_fn put_entries(building *b, request *rq, const table *t, const ind
     for (unsigned i = 0; i < rows->n; i++) {
         const mutation *m = &rows->p[i];
         bytes prefix = key_partition_prefix(b->c->info->partitioner, m->key, rq->arena);
-        index_kind_of(ix)->derive(ix, &(index_source){t, prefix, m}, rq->arena, &entries);
+        if (!index_kind_of(ix)->derive(ix, &(index_source){t, prefix, m}, rq->arena, &entries))
+            return request_refuse_too_large(rq);
     }
     if (!entries.n)
         return 0;

@@ -327,7 +327,7 @@ int co_fn coordinate_nearest(coordinator *c, request *rq, const nearest_request 
     x.exact.cmd = x.cmd.rows;
     x.room = arena_array(rq->arena, float, x.cmd.dimension);
     bind_clause(&x);
-    request_arena_init(rq, &x.scratch, 16 << 10);
+    arena_init(&x.scratch, 16 << 10);
     top_rows_init(&x.best, rq, x.cmd.rows.partitioner, q->command->limit);
     r = search_all(&x);
     if (x.exact.finished)

@@ -54,7 +54,7 @@ void top_rows_add(top_rows *t, float score, const partition *p, const row *r)
         arena_done(&t->rows[--t->n]->memory);
     top_row *added = t->rows[t->n] ? t->rows[t->n] : arena_new(t->rq->arena, top_row);
     arena *a = &added->memory;
-    request_arena_init(t->rq, a, 4 << 10);
+    arena_init(a, 4 << 10);
     added->score = score;
     added->prefix = key_partition_prefix(t->partitioner, p->key, a);
     added->row = copy_row(r, a);

@@ -383,7 +383,7 @@ int repair_begin(coordinator *c, const repair_request *q, unsigned *ret_number, 
         return err_set(err, ERR_CANCELLED, "This node is stopping");
     repair_job *j = xzalloc(sizeof *j);
     j->all = all;
-    arena_init(&j->arena, 4096);
+    arena_init_shared(&j->arena, 4096);
     list_push(&all->jobs, &j->link);
     all->n_jobs++;
     j->schema = coordinator_schema(c, c->home);

@@ -61,7 +61,7 @@ void co_fn gathers_drain(coordinator *c)
 gather *gather_new(coordinator *c, const request *rq, ring *r, int64_t deadline)
 {
     arena memory;
-    request_arena_init(rq, &memory, 1024);
+    arena_init(&memory, 1024);
     gather *g = arena_new(&memory, gather);
     g->magic = GATHER_MAGIC;
     g->c = c;
@@ -72,8 +72,7 @@ gather *gather_new(coordinator *c, const request *rq, ring *r, int64_t deadline)
     g->client = rq->client ? arena_strdup(&memory, rq->client) : NULL;
     g->trace = trace_ref(rq->trace);
     co_event_init(&g->changed);
-    request_arena_init(rq, &g->here, 4096);
-    account_ref(rq->account);
+    arena_init(&g->here, 4096);
     g->memory = memory;
     c->gathers[g->env->worker].open++;
     return g;
@@ -93,7 +92,6 @@ static void gather_free(gather *g)
         co_signal(g->env, &w->none_open);
     g->magic = 0;
     arena_done(&memory);
-    account_unref(memory.account);
 }
 
 /* ---- what became of a question ---- */
@@ -204,6 +202,7 @@ static void co_fn answer_here(void *arg)
     buf body = {0};
     request rq = {
         g->env, &g->here, &err, g->deadline, g->client, g->trace, .account = g->memory.account};
+    account_enter(rq.account);
     int code = replica_answer(g->c, &rq, &(message){NULL, r->verb, r->question, g->since_us, g->cl},
                               &r->data, &body);
     if (body.n)
@@ -214,6 +213,7 @@ static void co_fn answer_here(void *arg)
     }
     if (!r->data || g->left) /* the others may take much longer */
         arena_done(&g->here);
+    account_enter(NULL); /* the gather may end now, and its account with it */
     /* Whatever it was, this node is there and has said so. */
     reply_arrived(r, code == ERR_TIMEOUT || code == ERR_CLOSED ? ERR_IO : code);
 }

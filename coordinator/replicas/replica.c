@@ -97,10 +97,11 @@ int co_fn replica_write(coordinator *c, request *rq, const mutation *const *ms, 
         samples_add_writes(c, ms, n);
     const mutation *const *all = ms;
     size_t n_all = n;
-    if (w->has_indexes)
-        c->hooks->add_index_entries(c, rq, &all, &n_all);
-    int r = w->all_logged ? storage_apply(c->storage, rq, all, n_all, WRITE_LOGGED)
-                          : apply_parted(c, rq, all, n_all);
+    int r = w->has_indexes ? c->hooks->add_index_entries(c, rq, &all, &n_all) : 0;
+    if (r < 0)
+        return r;
+    r = w->all_logged ? storage_apply(c->storage, rq, all, n_all, WRITE_LOGGED)
+                      : apply_parted(c, rq, all, n_all);
     if (r == 0 && uncommitted_exist(c))
         paxos_note_commits(c, rq, ms, n);
     return r == 0 && w->has_indexes && w->schemas_seen != schemas ? replica_write(c, rq, ms, n) : r;

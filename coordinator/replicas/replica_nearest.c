@@ -82,7 +82,7 @@ int co_fn replica_find_nearest(coordinator *c, request *rq, const nearest_comman
     int r = uncommitted_settle(c, rq, &cmd->rows.table, cmd->rows.key, cl);
     if (r < 0)
         return r;
-    request_arena_init(rq, &x.scratch, 16 << 10);
+    arena_init(&x.scratch, 16 << 10);
     r = storage_find_nearest(
         c->storage, rq,
         &(vector_query){.table = cmd->rows.table,

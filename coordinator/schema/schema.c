@@ -221,6 +221,8 @@ int co_fn schema_commit(coordinator *c, request *rq, const mutations *rows, cons
 {
     schema *old = coordinator_schema(c, rq->env), *new;
     table_records news = {0};
+    /* A stored change must be published, so the request's memory limit ends here. */
+    memory_account *account = account_enter(NULL);
     table_history_news(&c->schemas->history, h, &news);
     int r = 0;
     if (rows->n || news.n || c->schemas->behind) {
@@ -235,6 +237,7 @@ int co_fn schema_commit(coordinator *c, request *rq, const mutations *rows, cons
             drops_unknown(c, &news.p[i].id);
     vec_done(&news);
     schema_unref(old);
+    account_enter(account);
     return r;
 }
 

@@ -128,10 +128,13 @@ static int co_fn answer(coordinator *c, request *rq, const message *q, buf *repl
     }
 }
 
+/* The size of the schema bounds this work. It is not charged to the peer's request, because nodes
+ * must agree on a schema of any size. */
 static void co_fn answer_at_home(void *arg)
 {
     asked *x = arg;
     arena a;
+    account_enter(NULL);
     arena_init(&a, 16 << 10);
     x->rq.env = x->c->home;
     x->rq.arena = &a;

@@ -155,7 +155,7 @@ int co_fn schema_take_merge(coordinator *c, request *rq, const schema_update *u,
     table_history h = {0};
     request own = *rq;
     arena a;
-    arena_init(&a, 64 << 10);
+    arena_init_shared(&a, 64 << 10); /* no request's limit may keep nodes from agreeing */
     own.arena = &a;
     int r = check_tables(c, rq, &u->rows);
     if (r == 0)

@@ -16,7 +16,7 @@ range_list *range_list_new(key_ranges r)
 {
     range_list *l = xzalloc(sizeof *l);
     l->refs = 1;
-    arena_init(&l->arena, 1024);
+    arena_init_shared(&l->arena, 1024);
     l->ranges = (key_ranges){arena_array(&l->arena, key_range, r.n), r.n};
     for (unsigned i = 0; i < r.n; i++)
         l->ranges.p[i] = (key_range){arena_copy(&l->arena, r.p[i].from),

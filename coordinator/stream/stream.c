@@ -207,7 +207,7 @@ void co_fn stream_save_progress(stream_session *x, bool now)
 static void begin_round(stream_session *x)
 {
     must(!x->jobs.n && !x->busy);
-    arena_init(&x->arena, ROOM_BYTES);
+    arena_init_shared(&x->arena, ROOM_BYTES);
     x->ring = coordinator_ring(x->c, x->env);
     x->schema = coordinator_schema(x->c, x->env);
     x->result = 0;

@@ -53,11 +53,12 @@ static int co_fn keep_rows(rows_from *x, request *rq, const read_command *cmd,
 {
     const read_result nothing = {0};
     mutations ms = {0};
-    int r = 0;
     read_result_diff(cmd, page, &nothing, rq->arena, &ms);
     const mutation *const *list = mutations_list(&ms, rq->arena);
     size_t n = ms.n;
-    indexes_add_entries(x->c, rq, &list, &n);
+    int r = indexes_add_entries(x->c, rq, &list, &n);
+    if (r < 0)
+        return r;
     co_lock(rq->env, &x->c->streams->publishing);
     if (ms.n && !x->table->truncated)
         r = storage_apply(x->c->storage, rq, list, n, WRITE_VOLATILE);

@@ -13,7 +13,7 @@ rights *rights_new(const auth *a, env *e)
     r->refs = 1;
     r->changes = a->changes;
     r->read_us = env_mono_us(e);
-    arena_init(&r->mem, 1024);
+    arena_init_shared(&r->mem, 1024);
     return r;
 }
 
@@ -232,7 +232,7 @@ auth *auth_new(void)
     pthread_mutex_init(&a->lock, NULL);
     list_init(&a->used_users);
     list_init(&a->idle_users);
-    arena_init(&a->cidr.mem, 256);
+    arena_init_shared(&a->cidr.mem, 256);
     hash_queue_init(&a->hashing);
     co_event_init(&a->default_role.stop);
     set_params(a, &(auth_params){.read = CL_LOCAL_QUORUM, .write = CL_EACH_QUORUM});

@@ -146,6 +146,28 @@ static size_t class_name_size(const type *t, const type *changed, bool *ret_fit)
     return size;
 }
 
+static int co_fn reserve(ddl_step *s, size_t n)
+{
+    int r = request_reserve(s->rq, n);
+    if (r == 0)
+        account_resize(s->rq->account, &s->d->reserved_bytes, s->d->reserved_bytes + n);
+    return r;
+}
+
+int co_fn ddl_reserve_constant(ddl_step *s, bytes value)
+{
+    /* As both ends of a range, in hexadecimal, and in the buffers of each encoding on the way. */
+    enum { COPIES = 12 };
+    return reserve(s, COPIES * value.n);
+}
+
+int co_fn ddl_reserve_class_name(ddl_step *s, const type *t)
+{
+    bool vectors_fit = true;
+    return reserve(s,
+                   2 * class_name_size(t, NULL, &vectors_fit)); /* in a buffer and in the arena */
+}
+
 static int check_size(ddl_step *s, const type *t, const type *changed)
 {
     int64_t left = TYPE_BYTES_MAX;
@@ -241,6 +263,7 @@ int co_fn ddl_run(cql *q, request *rq, ddl *d, ddl_fn *fn)
     d->ring = coordinator_ring(q->c, rq->env);
     schema_change ch = {ddl_decide, &r};
     int result = coordinate_schema_change(q->c, rq, &ch);
+    account_resize(rq->account, &d->reserved_bytes, 0);
     ring_unref(d->ring);
     return result;
 }

@@ -1,5 +1,5 @@
 /* ddl.h: schema changes. Each is a `decide` for coordinate_schema_change: it looks at the newest
- * schema, refuses or gives mutations; nothing here suspends but the call that starts it. */
+ * schema, refuses or gives mutations. It suspends only to yield and to wait for memory. */
 #pragma once
 #include "cql/schema/schema.h"
 
@@ -13,6 +13,7 @@ typedef struct ddl {
     const char *keyspace; /* of the session; "" none */
     /* Its permissions are checked again against the newest schema; NULL: none restrict it. */
     const statement *checked;
+    size_t reserved_bytes; /* by ddl_reserve_constant and ddl_reserve_class_name */
     /* What was done, for the answer; change NULL: nothing. */
     const char *change, *target;
     char change_keyspace[64], change_name[SIGNATURE_MAX];
@@ -46,6 +47,10 @@ int ddl_check_writable(const char *ks, err_info *err);
 /* Letters, digits and _, at most 48; of a table as many as its directory's name has room for. */
 bool ddl_name_is_valid(const char *name);
 bool ddl_table_name_is_valid(const char *name);
+/* Charge the request, until the change ends, for what later steps make and cannot refuse: the
+ * stored form of a constant, and the class name of a type. Errors: those of request_reserve. */
+int co_fn ddl_reserve_constant(ddl_step *s, bytes value);
+int co_fn ddl_reserve_class_name(ddl_step *s, const type *t);
 int ddl_type(ddl_step *s, const char *ks, const ast_type *t, const type **ret);
 /* Refuses a type with vectors while a node of an earlier release is in the ring. */
 int ddl_check_vectors(const ddl_step *s, const type *t);

@@ -117,7 +117,8 @@ static int compile_argument(compiler *c, const ast_term *ast, const mask *m, uns
                          "The arguments of a mask cannot call user-defined functions");
 }
 
-/* A native mask is run once, which checks its arguments. */
+/* A native mask is run once, which checks its arguments. Without arguments there is nothing to
+ * check, and the default value of a vector can be very large. */
 static int evaluate_arguments(ddl_step *s, compiler *c, const ast_term *ast, mask *m)
 {
     exec x = {.q = c->q, .rq = c->rq, .now_us = s->now->now_us, .now_s = s->now->now_s};
@@ -127,9 +128,11 @@ static int evaluate_arguments(ddl_step *s, compiler *c, const ast_term *ast, mas
         const term *t;
         if ((r = compile_argument(c, ast, m, i, &t)) == 0)
             r = term_value(t, &x, &args[i]);
+        if (r == 0 && args[i].p)
+            r = ddl_reserve_constant(s, args[i]);
     }
     m->args = args;
-    return r < 0 || m->user ? r : function_apply(m->native, &x, args, &masked);
+    return r < 0 || m->user || m->as.n_args == 1 ? r : function_apply(m->native, &x, args, &masked);
 }
 
 int ddl_set_mask(ddl_step *s, const table_draft *t, const ast_term *ast, column_draft *col)
@@ -178,7 +181,7 @@ int ddl_check_no_masks(const ddl_step *s, const keyspace *ks, const signature *f
     const char *names = "";
     for (unsigned i = 0; i < all.n; i++)
         if (is_masked_by(all.p[i], f, a))
-            names = arena_printf(a, "%s%s%s", names, *names ? ", " : "", all.p[i]->name);
+            names = arena_add_to_message(a, names, all.p[i]->name);
     return *names ? err_set(s->rq->err, ERR_INVALID,
                             "Function '%s.%s' is still referenced by column masks in tables %s",
                             ks->name, f->name, names)

@@ -319,6 +319,11 @@ int ddl_settle_table_id(ddl_step *s, table_draft *t)
 {
     if (!uuid_eq(t->id, (uuid){{0}}))
         return check_id(s, &t->id);
+    for (unsigned i = 0; i < t->n_columns; i++) { /* the id is a hash of their class names */
+        int r = ddl_reserve_class_name(s, t->columns[i].type);
+        if (r < 0)
+            return r;
+    }
     t->id = ddl_new_table_id(s, t);
     table_draft_unify_names(t, s->now->reach.all, s->rq->arena); /* WITH ID keeps what it states */
     return 0;
@@ -360,7 +365,7 @@ static column_id added_id(ddl_step *s, const column_draft *c, const dropped_colu
 {
     if (old)
         return old->id;
-    return s->now->reach.all || s->now->reach.mixed ? 0 : column_id_of_type(c, s->rq->arena);
+    return s->now->reach.all || s->now->reach.mixed ? 0 : column_id_of_type(c);
 }
 
 static int check_added(ddl_step *s, const table *t, const column_draft *c, const char *name,
@@ -487,6 +492,8 @@ static int alter_drop(ddl_step *s, const ast_alter *ast, const table *t, table_d
                            "Cannot drop column %.*s on base table %s with materialized views",
                            (int)name.n, name.p, t->name);
         int r = ddl_check_unindexed(s, t, arena_str(s->rq->arena, name), "Cannot drop");
+        if (r == 0) /* the schema keeps the type of a dropped column written out in full */
+            r = ddl_reserve_class_name(s, c->type);
         if (r < 0)
             return r;
     }

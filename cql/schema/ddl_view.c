@@ -20,13 +20,6 @@ static int refuse(const ddl_step *s, const char *why)
     return err_set(s->rq->err, ERR_INVALID, "%s", why);
 }
 
-static const char *listed(arena *a, const char *names, const char *name)
-{
-    if (names && strlen(names) >= sizeof(err_info){0}.text) /* no message is longer */
-        return names;
-    return names ? arena_printf(a, "%s, %s", names, name) : name;
-}
-
 /* ---- columns ---- */
 
 static bool is_key(const column *c)
@@ -159,18 +152,18 @@ static bool in_key(wanted_view *w, const column *c)
 static int check_key(wanted_view *w)
 {
     arena *a = w->s->rq->arena;
-    const char *missing = NULL, *others = NULL;
+    const char *missing = "", *others = "";
     unsigned n_others = 0;
     for (unsigned i = 0; i < w->base->n_columns; i++) {
         const column *c = &w->base->columns[i];
         if (is_key(c) && !in_key(w, c))
-            missing = listed(a, missing, c->name);
+            missing = arena_add_to_message(a, missing, c->name);
         if (!is_key(c) && in_key(w, c)) {
-            others = listed(a, others, c->name);
+            others = arena_add_to_message(a, others, c->name);
             n_others++;
         }
     }
-    if (missing)
+    if (*missing)
         return err_set(w->s->rq->err, ERR_INVALID,
                        "Cannot create materialized view '%s' without primary key columns %s from "
                        "base table '%s'",
@@ -187,7 +180,7 @@ static int check_key(wanted_view *w)
 
 static int check_restricted(wanted_view *w)
 {
-    const char *free = NULL;
+    const char *free = "";
     map restricted = {.arena = w->s->rq->arena};
     for (uint32_t i = 0; i < w->ast->where.n; i++)
         for (uint32_t k = 0; k < w->ast->where.at[i].columns.n; k++)
@@ -195,13 +188,13 @@ static int check_restricted(wanted_view *w)
     for (unsigned i = 0; i < w->draft.n_columns; i++) {
         const column_draft *c = &w->draft.columns[i];
         if (c->kind != COLUMN_REGULAR && !map_get(&restricted, c->name))
-            free = listed(w->s->rq->arena, free, arena_str(w->s->rq->arena, c->name));
+            free = arena_add_to_message(w->s->rq->arena, free, arena_str(w->s->rq->arena, c->name));
     }
-    return free ? err_set(w->s->rq->err, ERR_INVALID,
-                          "Primary key columns %s must be restricted with 'IS NOT NULL' or "
-                          "otherwise",
-                          free)
-                : 0;
+    return *free ? err_set(w->s->rq->err, ERR_INVALID,
+                           "Primary key columns %s must be restricted with 'IS NOT NULL' or "
+                           "otherwise",
+                           free)
+                 : 0;
 }
 
 static int check_relation(wanted_view *w, const ast_relation *r)
@@ -252,10 +245,10 @@ static int constant(wanted_view *w, const restriction *r, unsigned i, bytes *ret
                        "The WHERE clause of a materialized view can only contain constants and "
                        "native functions of constants");
     int rc = term_value(r->values[i], &x, ret);
-    return rc == 0 && !ret->p
-               ? err_set(w->s->rq->err, ERR_INVALID,
-                         "Invalid null value in condition for column %s", r->columns[0]->name)
-               : rc;
+    if (rc == 0 && !ret->p)
+        return err_set(w->s->rq->err, ERR_INVALID, "Invalid null value in condition for column %s",
+                       r->columns[0]->name);
+    return rc < 0 ? rc : ddl_reserve_constant(w->s, *ret);
 }
 
 /* != and NOT IN: the ranges around the values. Returns their number. */
@@ -491,11 +484,11 @@ int ddl_drop_view(ddl_step *s)
 
 const char *ddl_views_of(const ddl_step *s, const table *t)
 {
-    const char *names = NULL;
+    const char *names = "";
     table_list views = schema_views(s->now->schema, &t->id);
     for (unsigned i = 0; i < views.n; i++)
-        names = listed(s->rq->arena, names, table_text(views.p[i], s->rq->arena));
-    return names;
+        names = arena_add_to_message(s->rq->arena, names, table_text(views.p[i], s->rq->arena));
+    return views.n ? names : NULL;
 }
 
 static bytes renamed(const ast_alter *ast, bytes name)

@@ -96,8 +96,7 @@ static bool resolve(body_parser *p, const call_site *c, overload *ret)
     }
     const char *owner = java_type_name(p->arena, c->owner), *given = "";
     for (unsigned i = 0; i < c->n; i++)
-        given = arena_printf(p->arena, "%s%s%s", given, i ? ", " : "",
-                             java_type_name(p->arena, c->args[i]->type));
+        given = arena_add_to_message(p->arena, given, java_type_name(p->arena, c->args[i]->type));
     if (n)
         body_fail(p, "%s.%s is not applicable for the arguments (%s)", owner, c->name, given);
     else

@@ -179,7 +179,7 @@ static bytes run_call(machine *m, const bytes *args)
 int co_fn script_run(const script *s, exec *x, const bytes *args, bytes *ret)
 {
     arena memory;
-    request_arena_init(&x->rq, &memory, FIRST_MEMORY);
+    arena_init(&memory, FIRST_MEMORY);
     machine m = {.script = s,
                  .x = x,
                  .arena = &memory,

@@ -138,7 +138,7 @@ static int co_fn select_page(selection *s, arena *a)
 static int co_fn select_scratch_page(selection *s)
 {
     arena page;
-    request_arena_init(&s->x->rq, &page, 64 * 1024);
+    arena_init(&page, 64 * 1024);
     int r = select_page(s, &page);
     if (r == 0) {
         s->at.key = selection_keep(s, s->at.key);

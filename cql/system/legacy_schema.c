@@ -50,45 +50,59 @@ void virtual_schema_keyspaces(virtual_rows *v)
 
 /* ---- system.schema_columnfamilies ---- */
 
-static const char *ordered_class(arena *a, const column *c)
+/* Whether the request may allocate n more bytes. Otherwise the read fails. */
+static bool co_fn has_room(virtual_rows *v, size_t n)
 {
-    const char *name = type_class_name(a, c->type);
-    return c->desc ? arena_printf(a, "org.apache.cassandra.db.marshal.ReversedType(%s)", name)
+    if (v->result == 0)
+        v->result = request_reserve(&v->x->rq, n);
+    return v->result == 0;
+}
+
+/* A class name spells out nested user types, so it can be far larger than their definitions. */
+static const char *co_fn class_name(virtual_rows *v, const type *t)
+{
+    return has_room(v, 0) ? type_class_name(v->a, t) : "";
+}
+
+static const char *ordered_class(virtual_rows *v, const column *c)
+{
+    const char *name = class_name(v, c->type);
+    return c->desc ? arena_printf(v->a, "org.apache.cassandra.db.marshal.ReversedType(%s)", name)
                    : name;
 }
 
-static void put_collections(arena *a, const table *t, buf *b)
+static void put_collections(virtual_rows *v, const table *t, buf *b)
 {
     bool any = false;
-    for (unsigned i = 0; i < t->n_columns; i++) {
+    for (unsigned i = 0; i < t->n_columns && has_room(v, 3 * b->n); i++) {
         const column *c = &t->columns[i];
         if (!type_is_multicell(c->type) || !type_is_collection(c->type))
             continue;
         buf_str(b, any ? "," : ",org.apache.cassandra.db.marshal.ColumnToCollectionType(");
         for (size_t k = 0; k < c->name_bytes.n; k++)
             buf_printf(b, "%02x", c->name_bytes.p[k]);
-        buf_printf(b, ":%s", type_class_name(a, c->type));
+        buf_printf(b, ":%s", class_name(v, c->type));
         any = true;
     }
     buf_str(b, any ? ")" : "");
 }
 
 /* The type of cell names, as tables were laid out then. */
-static const char *comparator(arena *a, const table *t)
+static const char *comparator(virtual_rows *v, const table *t)
 {
     bool dense = t->flags & (TABLE_DENSE | TABLE_SUPER);
     if (t->n_clustering == 1 && table_is_compact(t))
-        return ordered_class(a, &t->clustering_columns[0]);
+        return ordered_class(v, &t->clustering_columns[0]);
     buf b = {0};
     buf_str(&b, "org.apache.cassandra.db.marshal.CompositeType(");
-    for (unsigned i = 0; i < t->n_clustering; i++)
-        buf_printf(&b, "%s%s", i ? "," : "", ordered_class(a, &t->clustering_columns[i]));
+    for (unsigned i = 0; i < t->n_clustering && has_room(v, 3 * b.n); i++)
+        buf_printf(&b, "%s%s", i ? "," : "", ordered_class(v, &t->clustering_columns[i]));
     if (!dense) {
         buf_printf(&b, "%sorg.apache.cassandra.db.marshal.UTF8Type", t->n_clustering ? "," : "");
-        put_collections(a, t, &b);
+        put_collections(v, t, &b);
     }
     buf_str(&b, ")");
-    return finish_text(a, &b);
+    return finish_text(v->a, &b);
 }
 
 static const column *compact_value(const table *t)
@@ -99,12 +113,12 @@ static const column *compact_value(const table *t)
     return NULL;
 }
 
-static const char *default_validator(arena *a, const table *t)
+static const char *default_validator(virtual_rows *v, const table *t)
 {
     const column *value = table_is_compact(t) ? compact_value(t) : NULL;
     if (value && value->type->kind != TYPE_EMPTY)
-        return type_class_name(a, value->type);
-    return type_class_name(a, type_native(table_is_counter(t) ? TYPE_COUNTER : TYPE_BLOB));
+        return class_name(v, value->type);
+    return class_name(v, type_native(table_is_counter(t) ? TYPE_COUNTER : TYPE_BLOB));
 }
 
 static const char *legacy_caching(const table *t)
@@ -158,9 +172,9 @@ static void put_columnfamily(virtual_rows *v, const table *t)
     virtual_uuid(v, "cf_id", t->id);
     virtual_text(v, "type", t->flags & TABLE_SUPER ? "Super" : "Standard");
     virtual_int(v, "is_dense", !!(t->flags & TABLE_DENSE));
-    virtual_text(v, "comparator", comparator(v->a, t));
-    virtual_text(v, "key_validator", type_class_name(v->a, t->key_type));
-    virtual_text(v, "default_validator", default_validator(v->a, t));
+    virtual_text(v, "comparator", comparator(v, t));
+    virtual_text(v, "key_validator", class_name(v, t->key_type));
+    virtual_text(v, "default_validator", default_validator(v, t));
     virtual_text(v, "key_aliases", json_names(v->a, t->partition_columns, t->n_partition));
     virtual_text(v, "column_aliases",
                  json_names(v->a, t->clustering_columns, shown ? t->n_clustering : 0));
@@ -173,7 +187,8 @@ static void put_columnfamily(virtual_rows *v, const table *t)
 static void each_table(virtual_rows *v, bool virtuals, void (*fn)(virtual_rows *v, const table *t))
 {
     for (unsigned i = 0; i < v->schema->n_tables; i++)
-        if (!!(v->schema->tables[i]->flags & TABLE_VIRTUAL) == virtuals)
+        if (!!(v->schema->tables[i]->flags & TABLE_VIRTUAL) == virtuals &&
+            virtual_wants(v, v->schema->tables[i]->keyspace))
             fn(v, v->schema->tables[i]);
 }
 
@@ -198,7 +213,7 @@ static void legacy_column(virtual_rows *v, const table *t, const column *c)
         kind = "compact_value";
     virtual_row_text(v, t->keyspace, t->name, c->name);
     virtual_text(v, "type", kind);
-    virtual_text(v, "validator", ordered_class(v->a, c));
+    virtual_text(v, "validator", ordered_class(v, c));
     if (c->kind == COLUMN_CLUSTERING || (c->kind == COLUMN_PARTITION && t->n_partition > 1))
         virtual_int(v, "component_index", c->position);
     else if (!compact && c->kind != COLUMN_PARTITION)
@@ -220,11 +235,11 @@ void virtual_schema_usertypes(virtual_rows *v)
 {
     for (unsigned i = 0; i < v->schema->n_keyspaces; i++) {
         const keyspace *ks = v->schema->keyspaces[i];
-        for (unsigned k = 0; k < ks->n_types; k++) {
+        for (unsigned k = 0; k < ks->n_types && virtual_wants(v, ks->name); k++) {
             const type *t = ks->types[k];
             const char **classes = arena_array(v->a, const char *, t->n_args + 1);
             for (unsigned f = 0; f < t->n_args; f++)
-                classes[f] = type_class_name(v->a, t->args[f]);
+                classes[f] = class_name(v, t->args[f]);
             virtual_row_text(v, ks->name, t->name, NULL);
             virtual_list(v, "field_names", t->fields, t->n_args);
             virtual_list(v, "field_types", classes, t->n_args);

@@ -210,5 +210,5 @@ int co_fn virtual_read(exec *x, const table *t, const read_command *cmd, arena *
     }
     ring_unref(v.ring);
     *ret = r;
-    return 0;
+    return v.result;
 }

@@ -24,6 +24,7 @@ struct virtual_rows {
     const schema *schema;
     mutations ms; /* one for each row */
     row_builder b;
+    int result; /* a provider's error, which fails the read */
 };
 
 /* A new row: partition key values, then clustering values, text or (given) wire values. */

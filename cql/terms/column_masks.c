@@ -78,20 +78,40 @@ mask mask_decode(const keyspace *ks, const type *column_type, const char *call, 
 
 const char *mask_text(const mask *m, arena *a)
 {
-    const char *args = "";
+    buf b = {0};
+    buf_printf(&b, "%s.%s(", ast_ident_text(bytes_str(m->keyspace), a),
+               ast_ident_text(bytes_str(m->as.name), a));
     for (unsigned i = 1; i < m->as.n_args; i++)
-        args = arena_printf(a, "%s%s%s", args, i > 1 ? ", " : "",
-                            type_to_text(a, m->as.args[i], m->args[i], true));
-    return arena_printf(a, "%s.%s(%s)", ast_ident_text(bytes_str(m->keyspace), a),
-                        ast_ident_text(bytes_str(m->as.name), a), args);
+        buf_printf(&b, "%s%s", i > 1 ? ", " : "", type_to_text(a, m->as.args[i], m->args[i], true));
+    buf_str(&b, ")");
+    const char *text = arena_str(a, buf_view(&b));
+    buf_done(&b);
+    return text;
 }
 
 /* ---- evaluation ---- */
 
-const masks *masks_compile(const schema *s, const table *t, arena *a)
+/* Compiles a function once, however many columns it masks. `first` maps it to its first mask. */
+static void compile_user_mask(mask *m, map *first, arena *a)
 {
+    bytes key = bytes_of(&m->user, sizeof m->user);
+    const mask *earlier = map_get(first, key);
+    if (earlier) {
+        m->script = earlier->script;
+        return;
+    }
+    if (script_compile(m->user, a, &m->script, &(err_info){0}) < 0)
+        m->script = NULL;
+    map_put(first, key, m);
+}
+
+int co_fn masks_compile(const request *rq, const schema *s, const table *t, const masks **ret)
+{
+    arena *a = rq->arena;
+    map first = {.arena = a};
+    *ret = NULL;
     if (!masks_owner(s, t)->n_masked)
-        return NULL;
+        return 0;
     masks *all = arena_new(a, masks);
     all->of = arena_array(a, const mask *, t->n_columns);
     for (const column *c = t->columns; c < t->columns + t->n_columns; c++) {
@@ -100,12 +120,16 @@ const masks *masks_compile(const schema *s, const table *t, arena *a)
             continue;
         mask *m = arena_new(a, mask);
         *m = mask_decode(t->in, c->type, call, a);
-        if (m->user && script_compile(m->user, a, &m->script, &(err_info){0}) < 0)
-            m->script = NULL;
+        if (m->user)
+            compile_user_mask(m, &first, a);
+        int r = request_checkpoint(rq);
+        if (r < 0)
+            return r;
         all->of[c->ordinal] = m;
         all->in_key |= c->kind == COLUMN_PARTITION || c->kind == COLUMN_CLUSTERING;
     }
-    return all;
+    *ret = all;
+    return 0;
 }
 
 static int co_fn run_script(const mask *m, exec *x, const bytes *args, bytes *ret)

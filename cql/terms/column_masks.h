@@ -36,8 +36,8 @@ typedef struct masks {
     const mask **of; /* by the column's ordinal; NULL: it is not masked */
     bool in_key;     /* a column of the primary key is masked */
 } masks;
-/* NULL: the table has no masked columns. */
-const masks *masks_compile(const schema *s, const table *t, arena *a);
+/* *ret is NULL if the table has no masked columns. Errors: those of request_checkpoint. */
+int co_fn masks_compile(const request *rq, const schema *s, const table *t, const masks **ret);
 /* Replaces a value of the column as x->masks says, which is set. An error never quotes the value.
  */
 int co_fn masks_apply(exec *x, const column *col, bytes *value);

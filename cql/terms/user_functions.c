@@ -341,7 +341,7 @@ static int feed(const term *t, exec *x, aggregate_state *st, arena *a)
 int feed_user_aggregate(const term *t, exec *x, aggregate_state *st, arena *a)
 {
     arena row, *outer = x->rq.arena;
-    request_arena_init(&x->rq, &row, 960);
+    arena_init(&row, 960);
     x->rq.arena = &row;
     int r = feed(t, x, st, a);
     x->rq.arena = outer;

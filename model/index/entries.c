@@ -407,21 +407,25 @@ static void add_entry(const deriving *d, const row *r, const index_value *v)
         order_entry(m, v, d->arena);
 }
 
-static void derive_row(const deriving *d, const row *r)
+static bool derive_row(const deriving *d, const row *r)
 {
     index_values all = index_values_of(d->from->table, d->ix, d->from->mutation->key, r, d->arena);
-    for (uint32_t i = 0; i < all.n; i++)
+    for (uint32_t i = 0; i < all.n; i++) {
+        if (arena_is_over_limit(d->arena))
+            return false;
         add_entry(d, r, &all.p[i]);
+    }
+    return true;
 }
 
-void index_derive(const index_def *ix, const index_source *from, arena *a, mutations *ret)
+bool index_derive(const index_def *ix, const index_source *from, arena *a, mutations *ret)
 {
     const mutation *m = from->mutation;
     deriving d = {ix, from, a, ret};
     if (!ix->column)
-        return;
-    if (m->static_row)
-        derive_row(&d, m->static_row);
-    for (uint32_t i = 0; i < m->n_rows; i++)
-        derive_row(&d, &m->rows[i]);
+        return true;
+    bool whole = !m->static_row || derive_row(&d, m->static_row);
+    for (uint32_t i = 0; i < m->n_rows && whole; i++)
+        whole = derive_row(&d, &m->rows[i]);
+    return whole;
 }

@@ -71,13 +71,15 @@ bytes index_form(const index_def *ix, bytes key, bytes value, arena *a);
 bytes index_key(bytes form, arena *a);
 
 /* Appends the entries that the mutation makes in one index. Each goes into the log with the
- * mutation before it (mutation.joined). The prefix is key_encode_partition's of the mutation. */
+ * mutation before it (mutation.joined). The prefix is key_encode_partition's of the mutation.
+ * Each entry repeats the row's key, so the entries can be far larger than the mutation. Returns
+ * false, with entries missing, if the arena passed its request's limit. */
 typedef struct index_source {
     const table *table;
     bytes prefix;
     const mutation *mutation;
 } index_source;
-void index_derive(const index_def *ix, const index_source *from, arena *a, mutations *ret);
+bool index_derive(const index_def *ix, const index_source *from, arena *a, mutations *ret);
 
 /* Takes an ordered index's clustering apart. False when malformed. */
 bool index_split(const index_def *ix, bytes clustering, arena *a, bytes *ret_form,

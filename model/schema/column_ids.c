@@ -8,12 +8,15 @@
 
 #include "model/schema/schema_internal.h"
 
-column_id column_id_of_type(const column_draft *c, arena *a)
+column_id column_id_of_type(const column_draft *c)
 {
     buf b = {0};
+    arena a;
+    arena_init(&a, 256);
     buf_vbytes(&b, c->name);
     buf_u8(&b, (uint8_t)c->kind);
-    buf_str(&b, type_class_name(a, c->type));
+    buf_str(&b, type_class_name(&a, c->type));
+    arena_done(&a);
     column_id id = column_id_of(buf_view(&b));
     buf_done(&b);
     return id;

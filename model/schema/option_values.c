@@ -81,11 +81,10 @@ void option_put(option_list *l, const char *name, const char *value)
 
 const char *option_names(arena *a, options o)
 {
-    const char *text = "[";
-    for (unsigned i = 0; i < o.n && strlen(text) < sizeof(err_info){0}.text;
-         i++) /* for a message */
-        text = arena_printf(a, "%s%s%s", text, i ? ", " : "", o.p[i].name);
-    return arena_printf(a, "%s]", text);
+    const char *text = "";
+    for (unsigned i = 0; i < o.n; i++)
+        text = arena_add_to_message(a, text, o.p[i].name);
+    return arena_printf(a, "[%s]", text);
 }
 
 const char *option_class(arena *a, const char *package, const char *name)

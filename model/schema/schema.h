@@ -346,7 +346,7 @@ static inline column_id column_draft_id(const column_draft *c)
 }
 column_draft column_draft_of(const column *c);
 /* An id for a new column that another node may add with another type at the same time. */
-column_id column_id_of_type(const column_draft *c, arena *a);
+column_id column_id_of_type(const column_draft *c);
 typedef struct table_draft {
     uuid id;
     const char *keyspace, *name;

@@ -465,7 +465,7 @@ int schema_build(partitioner p, const schema_rows *rows, const table_draft *virt
     (void)p; /* partitions are sorted by key here, whatever their order on the ring */
     schema_memory *d = xzalloc(sizeof *d);
     atomic_init(&d->refs, 1);
-    arena_init(&d->arena, 1 << 17);
+    arena_init_shared(&d->arena, 1 << 17);
     build b = {.d = d, .arena = &d->arena, .rows = rows, .e = e};
     int err = build_all(&b, virtuals, n_virtuals);
     d->whole_size = d->arena.used;

@@ -155,7 +155,7 @@ int schema_check_change(const schema *s, const mutation *const *ms, size_t n, er
         return ERR_INVALID;
     schema_memory *d = xzalloc(sizeof *d);
     atomic_init(&d->refs, 1);
-    arena_init(&d->arena, 4 << 10);
+    arena_init_shared(&d->arena, 4 << 10);
     schema_rows rows = {.n_tables = SCHEMA_SOURCES};
     err_info why = {0};
     build b = {.d = d, .arena = &d->arena, .rows = &rows, .e = &why};

@@ -49,11 +49,12 @@ int view_conditions_parse(const char *text, arena *a, view_def *ret)
     if (type_from_text(a, type_native(TYPE_BLOB), bytes_str(text), &all, NULL) < 0)
         return ERR_CORRUPT;
     reader r = reader_of(all);
-    view_condition *conditions = arena_array(a, view_condition, all.n + 1); /* each has a byte */
-    ret->conditions = conditions;
+    view_condition *conditions = NULL;
     while (rd_left(&r) && !r.bad) {
+        conditions = arena_grow(a, conditions, ret->n_conditions, sizeof *conditions);
+        ret->conditions = conditions;
         view_condition *c = &conditions[ret->n_conditions++];
-        c->column = rd_vbytes(&r);
+        *c = (view_condition){rd_vbytes(&r)};
         uint64_t n = rd_vint(&r);
         if (r.bad || n > rd_left(&r))
             return ERR_CORRUPT;

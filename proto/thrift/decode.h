@@ -37,7 +37,7 @@ static inline void *decode_take(thrift_decoder *d, size_t n)
 {
     if (__builtin_expect(n > d->budget, 0))
         return decode_too_large(d);
-    if (n > (size_t)(d->arena->end - d->arena->at) && !account_try(d->arena->account, n))
+    if (n > (size_t)(d->arena->end - d->arena->at) && !account_try(arena_account(d->arena), n))
         return decode_no_memory(d);
     d->budget -= n;
     return arena_alloc(d->arena, n);

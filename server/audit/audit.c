@@ -260,7 +260,7 @@ static void co_fn run_writer(void *arg)
 static void set_options(audit_state *s, const audit_options *o)
 {
     arena memory, old = s->options_memory;
-    arena_init(&memory, 512);
+    arena_init_shared(&memory, 512);
     audit_options copy = audit_options_copy(o, &memory);
     pthread_mutex_lock(&s->lock);
     s->options = copy;
@@ -442,7 +442,7 @@ void audit_init(audit_log *l, const config *c, env *home)
         s->blocked[i].env = home->peers[i];
         co_event_init(&s->blocked[i].retry);
     }
-    arena_init(&s->options_memory, 512);
+    arena_init_shared(&s->options_memory, 512);
     s->options = audit_options_configured(c, &s->options_memory);
     co_mutex_init(&s->switching);
     co_mutex_init(&s->writing);

@@ -14,7 +14,7 @@ config *config_new(void)
 {
     config *c = xzalloc(sizeof *c);
     c->magic = CONFIG_MAGIC;
-    arena_init(&c->mem, 8192);
+    arena_init_shared(&c->mem, 8192);
     c->state = arena_new(&c->mem, struct config_state);
     c->state->row = arena_array(&c->mem, struct config_set, config_n_keys);
     c->home = c->conf_dir = ".";

@@ -153,9 +153,11 @@ int co_fn admin_cql(admin_request *q)
     arena memory;
     q->rq.account = account_new(&q->node->client_memory); /* the connection releases it */
     request rq = q->rq;
-    request_arena_init(&rq, &memory, 4096);
+    arena_init(&memory, 4096);
     rq.arena = &memory;
+    memory_account *outer = account_enter(rq.account);
     run(q, &rq, &client, &o);
+    account_enter(outer);
     arena_done(&memory);
     account_leave(q->rq.account);
     return 0;

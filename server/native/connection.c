@@ -155,6 +155,7 @@ static void co_fn run_request(void *arg)
     native_header h;
     memcpy(&h, t->header, sizeof h);
     uint32_t bytes = h.length;
+    account_enter(t->rq.account);
     native_handle(c, &h, t->message, &t->rq);
     task_free(t);
     client_send(&c->base);

@@ -406,7 +406,7 @@ static void co_fn inflate_elsewhere(inflation *x, size_t n)
 {
     const request *rq = x->call->rq;
     arena own;
-    arena_init(&own, 0);
+    arena_init_shared(&own, 0);
     x->arena = &own;
     account_charge(rq->account, n);
     env_offload(rq->env, POOL_IO, inflate_now, x);

@@ -172,6 +172,7 @@ static int co_fn run_message(thrift_session *s, task *t)
 static int co_fn serve_message(thrift_session *s, thrift_transport *transport)
 {
     task *t = task_new(&s->base, s->peer);
+    account_enter(t->rq.account);
     int r = receive_message(s, t, transport);
     if (r == 0 && t->message.p) {
         r = run_message(s, t);

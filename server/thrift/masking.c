@@ -21,8 +21,7 @@ int thrift_find_masks(thrift_context *x, thrift_target *t)
                            "User %s has no UNMASK permission on table %s.%s, whose column %s "
                            "cannot be masked over Thrift; use CQL 3",
                            user_name(x->rq.user), of->keyspace, of->name, c->name);
-    t->masks = masks_compile(t->schema, of, x->rq.arena);
-    return 0;
+    return masks_compile(&x->rq, t->schema, of, &t->masks);
 }
 
 static int co_fn mask_row(exec *e, const thrift_target *t, row *r)
@@ -63,7 +62,7 @@ int thrift_check_comparison(thrift_context *x, const thrift_target *t, bytes col
     const char *names = "";
     for (const column *m = of->columns; m < of->columns + of->n_columns; m++)
         if (m->mask.call && (!c || m == c))
-            names = arena_printf(x->rq.arena, "%s%s%s", names, *names ? ", " : "", m->name);
+            names = arena_add_to_message(x->rq.arena, names, m->name);
     const need compares = need_to_compare(&x->rq, of, names);
     return access_check(x->node->cql, &x->rq, &compares, 1);
 }

@@ -129,8 +129,8 @@ static int co_fn count_row(thrift_context *x, const thrift_target *t, const colu
     column_collector_init(&c, q, cmd.now_s, x->rq.arena);
     c.counting = true;
     if (q->count) {
-        request_arena_init(&x->rq, &pages[0], 16 << 10);
-        request_arena_init(&x->rq, &pages[1], 16 << 10);
+        arena_init(&pages[0], 16 << 10);
+        arena_init(&pages[1], 16 << 10);
         r = count_pages(x, t, &cmd, pages, &c);
         arena_done(&pages[0]);
         arena_done(&pages[1]);

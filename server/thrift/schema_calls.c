@@ -12,12 +12,12 @@ int thrift_call_describe_keyspace(thrift_context *x)
     const thrift_describe_keyspace_args *args = x->call->args;
     schema *s = coordinator_schema(x->node->coordinator, x->rq.env);
     const keyspace *ks = schema_keyspace(s, arena_str(x->rq.arena, args->keyspace));
-    int r = ks ? 0
+    thrift_ks_def def;
+    int r = ks ? ks_def_of(&x->rq, s, ks, &def)
                : err_set(x->rq.err, ERR_NOT_FOUND, "Keyspace %.*s does not exist",
                          (int)args->keyspace.n, (const char *)args->keyspace.p);
     if (r == 0)
-        thrift_answer(x,
-                      &(thrift_describe_keyspace_reply){.success = ks_def_of(s, ks, x->rq.arena)});
+        thrift_answer(x, &(thrift_describe_keyspace_reply){.success = &def});
     schema_unref(s);
     return r;
 }
@@ -27,12 +27,14 @@ int thrift_call_describe_keyspaces(thrift_context *x)
     schema *s = coordinator_schema(x->node->coordinator, x->rq.env);
     thrift_describe_keyspaces_reply reply = {.has_success = true};
     reply.success.v = arena_alloc(x->rq.arena, s->n_keyspaces * sizeof *reply.success.v);
-    for (unsigned i = 0; i < s->n_keyspaces; i++)
+    int r = 0;
+    for (unsigned i = 0; i < s->n_keyspaces && r == 0; i++)
         if (!s->keyspaces[i]->virtual_)
-            reply.success.v[reply.success.n++] = *ks_def_of(s, s->keyspaces[i], x->rq.arena);
-    thrift_answer(x, &reply);
+            r = ks_def_of(&x->rq, s, s->keyspaces[i], &reply.success.v[reply.success.n++]);
+    if (r == 0)
+        thrift_answer(x, &reply);
     schema_unref(s);
-    return 0;
+    return r;
 }
 
 /* ---- changes ---- */

@@ -192,7 +192,7 @@ static chosen *choose_of_table(storage *s, storage_table *t)
     c->storage = s;
     c->table = t;
     c->view = table_files_ref(t);
-    arena_init(&c->arena, 4096);
+    arena_init_shared(&c->arena, 4096);
     strategy_file *files = compactor_files(s, t, c->view, &c->arena);
     if (!ask_strategy(c, files, &x)) {
         table_view_unref(c->view);

@@ -21,6 +21,7 @@ memtable *memtable_new(unsigned n_stripes, unsigned n_streams, memtable_budget *
         short_mutex_init(&m->stripes[i].lock);
     for (unsigned i = 0; i < n_streams; i++) {
         arena_init_chunks(&m->streams[i].arena, FIRST_CHUNK, SLAB_BLOCK);
+        arena_share(&m->streams[i].arena);
         m->streams[i].arena.slabs = budget->slabs;
     }
     return m;
@@ -193,7 +194,7 @@ void memtable_expect(memtable *m, bytes prefix)
 void memtable_scratch_init(memtable_scratch *x, unsigned stream)
 {
     *x = (memtable_scratch){.stream = stream};
-    arena_init(&x->arena, 4096);
+    arena_init_shared(&x->arena, 4096);
 }
 
 void memtable_scratch_done(memtable_scratch *x)

@@ -34,10 +34,8 @@ static bytes single_keep(single *x, bytes value)
 {
     if (__builtin_expect(value.n <= ACCOUNT_ALLOWANCE, 1))
         return arena_copy(x->reading->arena, value);
-    if (!x->large) {
+    if (!x->large)
         x->large = arena_new(x->reading->arena, arena);
-        x->large->account = x->reading->arena->account;
-    }
     return arena_copy(x->large, value);
 }
 

@@ -241,7 +241,7 @@ static sstable_index *index_free(sstable_index *x)
 static int index_open(sstable *t, bool first, sstable_index **ret, err_info *err)
 {
     sstable_index *x = xzalloc(sizeof *x);
-    arena_init(&x->arena, 1024);
+    arena_init_shared(&x->arena, 1024);
     x->content.source = sstable_read_file;
     x->content.arg = t;
     int r = sstable_content_open(&x->content, t, true, err);
@@ -365,8 +365,8 @@ int sstable_open(env *e, const sstable_source *from, sstable **ret, err_info *er
     t->cache = from->cache;
     t->own_pages = from->pages ? NULL : page_cache_new(OWN_PAGES_BYTES, NULL);
     t->pages = from->pages ? from->pages : t->own_pages;
-    arena_init(&t->arena, 1024);
-    arena_init(&t->damage_keys, 1024);
+    arena_init_shared(&t->arena, 1024);
+    arena_init_shared(&t->damage_keys, 1024);
     pthread_mutex_init(&t->damage_lock, NULL);
     pthread_mutex_init(&t->index_lock, NULL);
     int r = open_table(t, err);

@@ -60,7 +60,7 @@ sstable_iter *sstable_iter_new(sstable *t)
 sstable_iter *sstable_iter_new_for(sstable *t, const arena *a)
 {
     sstable_iter *it = sstable_iter_new(t);
-    it->account = a->account;
+    it->account = arena_account(a);
     return it;
 }
 

@@ -324,7 +324,7 @@ int storage_find_nearest(storage *s, const request *rq, const vector_query *q)
         return 0;
     search x = {s, rq, q, graphs_begin_search(t, rq, &q->index), .walk = {rq, node_rank}};
     const table_view *v = x.view.view;
-    request_arena_init(rq, &x.arena, 8192);
+    arena_init(&x.arena, 8192);
     x.offered.arena = &x.arena;
     for (unsigned i = 0; i < v->n_memtables; i++)
         if (!memtable_is_empty(v->memtables[i]))

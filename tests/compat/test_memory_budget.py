@@ -17,7 +17,8 @@ from wire import HELLO, CheckedConnection, Connection, frame
 
 BUDGET_MIB, REQUEST_MIB = 48, 24
 CONFIG = (f'request_memory_budget: {BUDGET_MIB}MiB\nmax_request_memory: {REQUEST_MIB}MiB\n'
-          'memtable_heap_space: 16MiB\nfile_cache_size: 4MiB\nworker_threads: 1\n')
+          'memtable_heap_space: 16MiB\nfile_cache_size: 4MiB\nworker_threads: 1\n'
+          'dynamic_data_masking_enabled: true\nmaterialized_views_enabled: true\n')
 TOO_MUCH = f'more than {REQUEST_MIB} MiB of memory (max_request_memory)'
 PARTITIONS, ROWS = 8, 60  # of 100 KB each
 _, t = generated()
@@ -114,6 +115,68 @@ def test_a_large_type_that_is_selected_many_times(node):
         c.ask('CREATE TYPE m.broad (' + ', '.join(f'field_with_a_long_name_{i} int' for i in range(500)) + ')')
         c.ask('CREATE TABLE m.typed (k int PRIMARY KEY, v frozen<broad>)')
     assert 'to describe' in refused(node, query('SELECT ' + ', '.join(['v'] * 20_000) + ' FROM m.typed'))
+
+
+def default_vector(dimension):
+    return f'mask_default((vector<float, {dimension}>)null)'
+
+
+def listed(n, form):
+    return ', '.join(form.format(i) for i in range(n))
+
+
+def test_default_masks_of_large_vectors_are_not_evaluated_by_ddl(node):
+    with Connection(node) as c:
+        c.ask(f"CREATE TABLE m.masked (k int PRIMARY KEY, {listed(12, 'v{} vector<float, 10000000> MASKED WITH DEFAULT')})")
+        assert c.ask('DESCRIBE TABLE m.masked').count(b'system.mask_default()') == 12
+
+
+def test_constants_of_schema_statements(node):
+    large = default_vector(300_000)
+    with Connection(node) as c:
+        c.ask('CREATE TABLE m.base (k int, c vector<float, 300000>, PRIMARY KEY (k, c))')
+    masked = listed(100, 'v{} vector<float, 300000> MASKED WITH mask_replace(%s)' % large)
+    for statement in (f'CREATE TABLE m.never (k int PRIMARY KEY, {masked})', f'ALTER TABLE m.base ADD ({masked})',
+                      'CREATE MATERIALIZED VIEW m.never AS SELECT * FROM m.base WHERE k IS NOT NULL '
+                      f'AND c IN ({listed(100, large)}) PRIMARY KEY (c, k)'):
+        assert TOO_MUCH in refused(node, query(statement))
+
+
+def test_loading_a_view_takes_memory_in_proportion_to_its_conditions(make_node):
+    node = make_node(config=CONFIG.replace('max_request_memory: 24MiB', 'max_request_memory: 40MiB'))
+    create_schema(node)
+    before = peak_mib(node)
+    with Connection(node) as c:
+        c.ask('CREATE TABLE m.base (k int, c vector<float, 16000>, PRIMARY KEY (k, c))')
+        c.ask('CREATE MATERIALIZED VIEW m.few AS SELECT * FROM m.base WHERE k IS NOT NULL '
+              f'AND c IN ({listed(20, default_vector(16_000))}) PRIMARY KEY (c, k)')
+    node.restart()
+    bounded(node, peak_mib(node) - before < BUDGET_MIB, f'{before} MiB, peak {peak_mib(node)}')
+
+
+def test_types_that_are_large_when_written_out(node):
+    columns = listed(300, 'v{} frozen<level4>')
+    with Connection(node) as c:
+        c.ask("CREATE KEYSPACE deep WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 1}")
+        c.ask('CREATE TYPE deep.level0 (a text, b text)')
+        for level in range(4):
+            c.ask(f"CREATE TYPE deep.level{level + 1} ({listed(8, 'f{} frozen<level%d>' % level)})")
+        c.ask('CREATE TABLE deep.grown (k int PRIMARY KEY)')
+        c.ask(f'ALTER TABLE deep.grown ADD ({columns})')
+        for statement in (f'CREATE TABLE deep.never (k int PRIMARY KEY, {columns})', 'CREATE TABLE deep.never LIKE deep.grown',
+                          f"ALTER TABLE deep.grown DROP ({listed(300, 'v{}')})", 'SELECT * FROM system.schema_columns'):
+            assert TOO_MUCH in refused(node, query(statement))
+        assert b'small' in c.ask("SELECT * FROM system.schema_columns WHERE keyspace_name = 'm'")
+        c.ask('DROP KEYSPACE deep')
+
+
+def test_index_entries_that_repeat_a_long_key(node):
+    with Connection(node) as c:
+        c.ask('CREATE TABLE m.tagged (k blob PRIMARY KEY, tags set<int>)')
+        c.ask('CREATE INDEX ON m.tagged (tags)')
+        insert = 'INSERT INTO m.tagged (k, tags) VALUES (?, {%s})' % listed(5000, '{}')
+        assert TOO_MUCH in refused(node, query(insert, [noise(60_000)]))
+        assert c.ask('SELECT k FROM m.tagged').endswith(bytes(4))  # no rows
 
 
 def test_one_value_written_to_many_rows(node):

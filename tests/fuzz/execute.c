@@ -2,8 +2,8 @@
  *
  * Input: statements, one a line. After the first NUL follow the bytes that bound values, options
  * and changes to paging states are drawn from. A line "LOAD TABLE" draws a mutation for the bulk
- * load instead. Every request must get a well-formed answer that is
- * no server error, and error texts must be UTF-8. */
+ * load instead. Every request must get a well-formed answer that is no server error, and error
+ * texts must be UTF-8. The heap must not grow by more than max_request_memory during a request. */
 #include <stdio.h>
 
 #include "base/must.h"
@@ -11,11 +11,24 @@
 #include "model/row/row.h"
 #include "proto/native/checked.h"
 #include "proto/native/load.h"
+#include "tests/fuzz/heap_meter.h"
 #include "tests/fuzz/live_node.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
 enum { VERSION = 5, STATEMENTS_MAX = 8, PAGES_MAX = 4 };
+enum {
+    REQUEST_MAX = 8 << 20,
+    /* A request notices its limit after its last chunk. The sockets and this client share the heap.
+     */
+    SLACK = 3 << 20,
+    ANSWER_MAX = 128 << 10, /* a larger answer is skipped, so that this client stays small */
+};
+
+static const char CONFIG[] = "materialized_views_enabled: true\n"
+                             "sasi_indexes_enabled: true\n"
+                             "dynamic_data_masking_enabled: true\n"
+                             "max_request_memory: 8MiB\n";
 
 static const char *const schema_and_rows[] = {
     "CREATE KEYSPACE ks WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 1}",
@@ -75,12 +88,18 @@ static void co_fn greet(live_client *c)
     stream_consume(c->stream, NATIVE_HEADER);
 }
 
+/* The body of the next answer; null if it is larger than ANSWER_MAX. */
 static bytes co_fn receive(live_client *c, native_header *ret)
 {
     buf in = {0};
+    size_t skipped = 0;
     while (native_read_header(buf_view(&in), ret, NULL) < 0 ||
-           in.n < NATIVE_HEADER + (size_t)ret->length) {
+           skipped + in.n < NATIVE_HEADER + (size_t)ret->length) {
         checked_frame frame;
+        if (in.n > ANSWER_MAX) {
+            skipped += in.n - NATIVE_HEADER;
+            in.n = NATIVE_HEADER;
+        }
         int r = checked_read(stream_input(c->stream), false, &in, &frame, NULL);
         must(r == 0 || r == ERR_EOF);
         if (r == 0)
@@ -88,12 +107,21 @@ static bytes co_fn receive(live_client *c, native_header *ret)
         else
             live_wait(c, frame.bytes);
     }
-    bytes body = arena_copy(&c->arena, bytes_from(buf_view(&in), NATIVE_HEADER));
+    bytes body =
+        skipped ? BYTES_NULL : arena_copy(&c->arena, bytes_from(buf_view(&in), NATIVE_HEADER));
     buf_done(&in);
     return body;
 }
 
-/* Sends the message that begins at `at`. False: the answer is an error. */
+static void check_peak(void)
+{
+    size_t peak = heap_meter_transient_bytes();
+    if (peak > REQUEST_MAX + SLACK)
+        fprintf(stderr, "a request took %zu bytes; max_request_memory is %d\n", peak, REQUEST_MAX);
+    must(peak <= REQUEST_MAX + SLACK);
+}
+
+/* Sends the message that begins at `at`. False: the answer is an error, or was skipped. */
 static bool co_fn exchange(live_client *c, size_t at, native_response *ret)
 {
     buf scratch = {0};
@@ -101,8 +129,12 @@ static bool co_fn exchange(live_client *c, size_t at, native_response *ret)
     native_end(stream_output(c->stream), at);
     checked_wrap(stream_output(c->stream), at, false, &scratch);
     buf_done(&scratch);
+    heap_meter_start();
     stream_kick(c->stream);
     bytes body = receive(c, &h);
+    check_peak();
+    if (!body.p)
+        return false;
     must(native_read_response(&h, body, &c->arena, ret, NULL) == 0);
     if (h.opcode != OP_ERROR)
         return true;
@@ -251,7 +283,8 @@ static void co_fn set_up(live_client *c)
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-    static const live_target target = {.port = 9042, .set_up = set_up, .run = run};
+    static const live_target target = {
+        .port = 9042, .set_up = set_up, .run = run, .config = CONFIG};
     live_node_run(&target, bytes_of(data, size));
     return 0;
 }

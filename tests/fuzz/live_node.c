@@ -6,6 +6,7 @@
 #include "tests/sim/cluster.h"
 
 enum { INPUTS_MAX = 1000, SCHEMA_CHANGES_MAX = 16, PATIENCE_US = 120 * 1000 * 1000 };
+enum { CLOSE_US = 10000 }; /* until the node has seen the end of a connection */
 
 static struct {
     sim *sim;
@@ -50,6 +51,9 @@ static void co_fn run_input(void *arg)
     }
     live_client c = talk(live.target->run);
     must(sim_member_serves(m) && !m->node->retired);
+    env_sleep_us(c.env, CLOSE_US);
+    /* Otherwise an arena that outlives the request is not marked as shared. */
+    must(m->node->client_memory.shared_used == 0 && !m->node->client_memory.reserve_taken);
     live.schema_changes += c.schema_changes;
     *ret_stopped =
         c.dropped || live.inputs == INPUTS_MAX || live.schema_changes >= SCHEMA_CHANGES_MAX;

@@ -21,8 +21,9 @@ typedef struct index_query {
 
 typedef struct index_kind {
     /* Appends the entries for a mutation of the base table. Writes, streaming and the builder all
-     * call it. Must not suspend. NULL: storage keeps the index with the table's SSTables. */
-    void (*derive)(const index_def *ix, const index_source *from, arena *a, mutations *ret);
+     * call it. Must not suspend. Returns false if the request passed its memory limit. NULL:
+     * storage keeps the index with the table's SSTables. */
+    bool (*derive)(const index_def *ix, const index_source *from, arena *a, mutations *ret);
     /* On a replica: its rows that match now. The index may not be built yet. */
     int co_fn (*read)(const index_query *q, read_result **ret);
     /* On the coordinator, after the replicas' responses differed: corrects their merged rows. */

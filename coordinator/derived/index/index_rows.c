@@ -144,7 +144,7 @@ int co_fn index_list_rows(const index_query *q, index_position after, index_rows
     arena page;
     read_result *found;
     request own = *rq;
-    request_arena_init(rq, &page, 64 << 10);
+    arena_init(&page, 64 << 10);
     own.arena = &page;
     int r = storage_read(q->c->storage, &own, &cmd, &found);
     for (uint32_t i = 0; r == 0 && i < found->n_partitions; i++)

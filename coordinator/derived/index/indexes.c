@@ -22,36 +22,42 @@ const index_def *coordinator_find_index(const schema *s, const uuid *id, const t
 
 /* ---- writes ---- */
 
-static void derive_all(coordinator *c, const request *rq, const mutation *m, mutations *ret)
+/* Appends the entries of a mutation for all indexes of its table. */
+static int derive_all(coordinator *c, const request *rq, const mutation *m, mutations *ret)
 {
     const table *t = schema_table_by_id(current_schema(c, rq->env), &m->table);
     if (!t || !t->n_indexes)
-        return;
+        return 0;
     bytes prefix = key_partition_prefix(c->info->partitioner, m->key, rq->arena);
     for (unsigned i = 0; i < t->n_indexes; i++) {
         const index_def *ix = &t->indexes[i];
         const index_kind *kind = index_kind_of(ix);
-        if (ix->column && kind->derive)
-            kind->derive(ix, &(index_source){t, prefix, m}, rq->arena, ret);
+        if (ix->column && kind->derive &&
+            !kind->derive(ix, &(index_source){t, prefix, m}, rq->arena, ret))
+            return request_refuse_too_large(rq);
     }
+    return 0;
 }
 
-void indexes_add_entries(coordinator *c, const request *rq, const mutation *const **ms, size_t *n)
+int indexes_add_entries(coordinator *c, const request *rq, const mutation *const **ms, size_t *n)
 {
     mutations entries = {0};
     unsigned *ends = arena_array(rq->arena, unsigned, *n); /* of each one's entries */
     for (size_t i = 0; i < *n; i++) {
-        derive_all(c, rq, (*ms)[i], &entries);
+        int r = derive_all(c, rq, (*ms)[i], &entries);
+        if (r < 0)
+            return r;
         ends[i] = entries.n;
     }
     if (!entries.n)
-        return;
+        return 0;
     const mutation **all = arena_array(rq->arena, const mutation *, *n + entries.n), **to = all;
     for (unsigned i = 0, k = 0; i < *n; i++)
         for (*to++ = (*ms)[i]; k < ends[i]; k++)
             *to++ = &entries.p[k];
     *ms = all;
     *n += entries.n;
+    return 0;
 }
 
 /* ---- reads ---- */

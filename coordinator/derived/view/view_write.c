@@ -173,7 +173,8 @@ static int by_clustering(const void *a, const void *b)
     return bytes_cmp((*(const row *const *)a)->clustering, (*(const row *const *)b)->clustering);
 }
 
-static void change_rows(view_write *x, changed_partition *p)
+/* Derives the changes of the views from each row that the mutation writes or deletes. */
+static int co_fn change_rows(view_write *x, changed_partition *p)
 {
     arena *a = x->rq->arena;
     const mutation *m = p->m;
@@ -186,7 +187,8 @@ static void change_rows(view_write *x, changed_partition *p)
     if (p->before)
         p->old_ranges = ranges_normalize(p->before->ranges, p->before->n_ranges,
                                          p->before->deletion, a, &p->n_old_ranges);
-    while (i < n_before || k < m->n_rows) {
+    int r = 0;
+    while ((i < n_before || k < m->n_rows) && (r = request_reserve(x->rq, 0)) == 0) {
         row *before = i < n_before ? p->before->rows[i] : NULL;
         int c = !before         ? 1
                 : k < m->n_rows ? bytes_cmp(before->clustering, written[k]->clustering)
@@ -199,6 +201,7 @@ static void change_rows(view_write *x, changed_partition *p)
         i += c <= 0;
         k = end;
     }
+    return r;
 }
 
 static bool has_views(const schema *s, const mutation *m)
@@ -241,9 +244,7 @@ static int co_fn derive_partition(view_write *x, const mutation *const *ms, size
     mutation all = n > 1 ? joined(ms, n, x->rq->arena) : *ms[0];
     changed_partition p = {schema_table_by_id(x->schema, &all.table), &all};
     int r = read_before(x, &all, &p.before);
-    if (r == 0)
-        change_rows(x, &p);
-    return r;
+    return r < 0 ? r : change_rows(x, &p);
 }
 
 static int co_fn derive_all(view_write *x, const mutation *const *ms, size_t n)

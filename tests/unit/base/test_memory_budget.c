@@ -75,10 +75,12 @@ static void arenas_keep_their_accounts_exact(void **state)
     arena_init(&x, 4096);
     arena_init(&y, 4096);
     arena_alloc(&x, 100000);
-    arena_charge_to(&x, first);
-    arena_charge_to(&y, second);
+    account_enter(first);
     arena_alloc(&x, 300000);
+    account_enter(second);
     arena_alloc(&y, MIB);
+    arena_alloc(&x, MIB);
+    account_enter(NULL);
     assert_int_equal(first->held, x.used);
     assert_int_equal(second->held, y.used);
     arena_adopt(&x, &y);
@@ -89,8 +91,44 @@ static void arenas_keep_their_accounts_exact(void **state)
     arena_done(&x);
     assert_int_equal(first->held, 0);
     assert_int_equal(b.shared_used, 0);
+    assert_int_equal(first->refs + second->refs, 2);
     account_unref(first);
     account_unref(second);
+}
+
+static void shared_arenas_are_not_charged(void **state)
+{
+    (void)state;
+    memory_budget b = {.shared_max = SHARED, .request_max = REQUEST_MAX};
+    memory_account *account = account_new(&b);
+    arena from_the_start, later;
+    arena_init_shared(&from_the_start, 4096);
+    arena_init(&later, 4096);
+    account_enter(account);
+    arena_alloc(&from_the_start, MIB);
+    arena_alloc(&later, MIB);
+    assert_int_equal(account->held, later.used);
+    arena_share(&later);
+    arena_alloc(&later, MIB);
+    assert_int_equal(account->held, 0);
+    account_enter(NULL);
+    account_unref(account);
+    arena_done(&from_the_start);
+    arena_done(&later);
+}
+
+static void an_arena_that_outlives_its_request_keeps_the_account(void **state)
+{
+    (void)state;
+    memory_budget b = {.shared_max = SHARED, .request_max = REQUEST_MAX};
+    arena late;
+    arena_init(&late, 4096);
+    account_enter(account_new(&b));
+    arena_alloc(&late, MIB);
+    account_unref(account_enter(NULL));
+    assert_int_equal(b.shared_used, MIB - ACCOUNT_ALLOWANCE);
+    arena_done(&late);
+    assert_int_equal(b.shared_used, 0);
 }
 
 typedef struct growing {
@@ -155,6 +193,8 @@ int main(void)
         cmocka_unit_test(large_requests_wait_at_the_ceiling),
         cmocka_unit_test(one_connection_leaves_half_to_the_others),
         cmocka_unit_test(arenas_keep_their_accounts_exact),
+        cmocka_unit_test(shared_arenas_are_not_charged),
+        cmocka_unit_test(an_arena_that_outlives_its_request_keeps_the_account),
         cmocka_unit_test(every_request_ends_and_the_budget_holds),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -453,6 +453,41 @@ static void files_shared_sync(env *e0, const char *dir)
     file_close(s.f);
 }
 
+/* ---- memory accounts ---- */
+
+static void grow_arena(void *arg)
+{
+    arena a;
+    arena_init(&a, 64);
+    arena_alloc(&a, 1);
+    *(memory_account **)arg = a.account;
+    arena_done(&a);
+}
+
+static void grow_arena_of_lane(void *arg, unsigned i)
+{
+    env_yield(env_here());
+    grow_arena((memory_account **)arg + i);
+}
+
+static void awaited_work_is_charged_to_the_request(env *e, const char *dir)
+{
+    (void)dir;
+    memory_budget budget = {.shared_max = 1 << 20, .request_max = 1 << 20};
+    memory_account *account = account_new(&budget), *charged[5] = {0}, *spawned = account;
+    account_enter(account);
+    env_each(e, 2, 2, grow_arena_of_lane, charged);
+    env_call(e, e, grow_arena, &charged[2]);
+    env_offload(e, POOL_IO, grow_arena, &charged[3]);
+    env_spawn(e, grow_arena, &spawned);
+    grow_arena(&charged[4]);
+    check(account_enter(NULL) == account);
+    for (size_t i = 0; i < ARRAY_LEN(charged); i++)
+        check(charged[i] == account);
+    check(!spawned && account->held == 0 && account->refs == 1);
+    account_unref(account);
+}
+
 const suite_case common_cases[] = {
     {"ten_thousand_live", ten_thousand_live},
     {"spawn_runs_at_once", spawn_runs_at_once},
@@ -470,5 +505,6 @@ const suite_case common_cases[] = {
     {"files_whole", files_whole},
     {"files_lock", files_lock},
     {"files_shared_sync", files_shared_sync},
+    {"awaited_work_is_charged_to_the_request", awaited_work_is_charged_to_the_request},
 };
 const size_t n_common_cases = ARRAY_LEN(common_cases);
