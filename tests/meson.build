@@ -2,9 +2,6 @@ subdir('unit')
 subdir('fuzz')
 subdir('sim')
 
-# Nodes of the newest release and of this build in one ring.
-test('upgrade-long', find_program('../scripts/test-upgrade'), env: ['BUILD_DIR=' + meson.project_build_root()],
-  suite: 'long', timeout: 3600, is_parallel: false)
 # The deployments in examples/ lose nodes and a region.
 test('deployments-long', find_program('/usr/bin/python3'),
   args: ['-m', 'pytest', '-q', '-rs', '-p', 'no:cacheprovider', files('compat/deployments_long.py')],

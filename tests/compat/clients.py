@@ -221,6 +221,11 @@ def debian_program(name, *packages):
     pytest.fail(f'{name} is in none of {packages}')
 
 
+def cases(names):
+    """Parameters of a test for each client. scripts/test-drivers runs those that need Java or Go."""
+    return [pytest.param(name, marks=[pytest.mark.drivers] if name.startswith(('java', 'gocql')) else []) for name in names]
+
+
 def run_program(command, node, port, stage, **env):
     """What it printed; its stderr, if any, is added to the warnings."""
     done = subprocess.run([*map(str, command), node.host, str(port), stage], timeout=60,

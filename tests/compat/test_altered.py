@@ -45,7 +45,7 @@ PROGRAMS = {
 }
 
 
-@pytest.mark.parametrize('name', PROGRAMS)
+@pytest.mark.parametrize('name', clients.cases(PROGRAMS))
 def test_altered(name, make_node):
     version, program = PROGRAMS[name]
     command, env = program() if program else (None, {})

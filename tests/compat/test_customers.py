@@ -171,7 +171,7 @@ def shows_customers(answer):
     assert answer['warnings'] == []
 
 
-@pytest.mark.parametrize('name', CLIENTS)
+@pytest.mark.parametrize('name', clients.cases(CLIENTS))
 def test_customers(name, make_node):
     client = CLIENTS[name]()
     node = make_node()

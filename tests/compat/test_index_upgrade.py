@@ -1,22 +1,19 @@
-"""An index with options, and the newer operators of WHERE, in a ring of two releases. scripts/test-upgrade sets ILION_EARLIER."""
-import os
-import pathlib
+"""An index with options, and the newer operators of WHERE, in a ring of two releases."""
 import time
 
 import pytest
 
 from conftest import require_program
+from releases import with_release
 from test_ring import Ring
 
 from cassandra import ConsistencyLevel as CL, InvalidRequest  # noqa: E402
 from cassandra.query import SimpleStatement  # noqa: E402
 
-EARLIER = os.environ.get('ILION_EARLIER')
-pytestmark = pytest.mark.skipif(not EARLIER, reason='ILION_EARLIER names no earlier release: run scripts/test-upgrade')
 
-
-def test_index_through_upgrade_and_downgrade():
-    ring, new, earlier = Ring(n=2), require_program(), pathlib.Path(EARLIER)
+@with_release('0.2.0')
+def test_index_through_upgrade_and_downgrade(earlier):
+    ring, new = Ring(n=2), require_program()
     one, two = ring.nodes
     one.path = two.path = earlier
     written = []
@@ -56,9 +53,10 @@ def test_index_through_upgrade_and_downgrade():
         ring.remove()
 
 
-def test_newer_operators_with_an_earlier_replica():
+@with_release('0.2.0')
+def test_newer_operators_with_an_earlier_replica(earlier):
     ring = Ring(n=2)
-    ring.nodes[1].path = pathlib.Path(EARLIER)
+    ring.nodes[1].path = earlier
     try:
         ring.start()
         with ring.cluster(ring.nodes[0]) as cluster:

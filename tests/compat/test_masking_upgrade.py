@@ -1,11 +1,9 @@
-"""Masks, identities and CIDR rules during and after an upgrade. scripts/test-upgrade sets ILION_EARLIER."""
-import os
-import pathlib
-
+"""Masks, identities and CIDR rules during and after an upgrade."""
 import pytest
 
 from admin_client import nodetool
 from conftest import require_program
+from releases import with_release
 from role_client import CONFIG
 from test_masking import ENABLED, Sessions, create_roles, eventually, rows
 from test_ring import SOON_SURE, Ring
@@ -14,14 +12,12 @@ from cassandra import InvalidRequest  # noqa: E402
 from cassandra.policies import WhiteListRoundRobinPolicy  # noqa: E402
 from cassandra.query import SimpleStatement  # noqa: E402
 
-EARLIER = os.environ.get('ILION_EARLIER')
-pytestmark = pytest.mark.skipif(not EARLIER, reason='ILION_EARLIER names no earlier release: run scripts/test-upgrade')
 
-
-def test_features_wait_for_the_upgrade():
+@with_release('0.2.0')
+def test_features_wait_for_the_upgrade(earlier):
     ring = Ring(n=2, config=SOON_SURE + CONFIG + ENABLED)
     old, new = ring.nodes
-    old.path = pathlib.Path(EARLIER)
+    old.path = earlier
     one, two = (Sessions(node, WhiteListRoundRobinPolicy([node.host]), cassandra='cassandra') for node in ring.nodes)
     try:
         old.start()

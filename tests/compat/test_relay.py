@@ -12,6 +12,7 @@ from admin_client import PERMISSIONS, ROOT_LOGIN, ask
 from audit_files import entries_of
 from driver import connected, keyspace_of
 from monitor_client import configure, entry, eventually, get, reasons, relayed, repair
+from releases import with_release
 from test_admin_access import create_role
 from test_old_neighbour import frame, greeting, take_frame, take_greeting, text
 from test_ring import Ring
@@ -21,7 +22,6 @@ from cassandra.auth import PlainTextAuthProvider  # noqa: E402
 OPERATOR, VIEWER = ('operator', 'a'), ('viewer', 'a')
 MANAGEMENT, CALL, FETCH, ANSWER = 113, 0, 1, 2
 REPLY, ERROR = 1, 2
-EARLIER = os.environ.get('ILION_EARLIER')
 
 
 @pytest.fixture(scope='module')
@@ -198,12 +198,12 @@ def test_peers_are_not_believed(nodes):
     assert second.stop() == 0
 
 
-@pytest.mark.skipif(not EARLIER, reason='ILION_EARLIER names no iliond of an earlier release')
-def test_a_node_of_an_earlier_release():
+@with_release('0.2.0')
+def test_a_node_of_an_earlier_release(earlier):
     ring = Ring(2)
     new, old = ring.nodes
     upgraded = new.path
-    new.path = old.path = pathlib.Path(EARLIER)  # only a node that was upgraded can go back
+    new.path = old.path = earlier  # only a node that was upgraded can go back
     try:
         ring.start()
         new.path = upgraded

@@ -210,7 +210,7 @@ ROLLING = {'java': lambda: clients.java_program('Rolling'),
 
 
 @pytest.mark.parametrize('how', ['stop', 'kill'])
-@pytest.mark.parametrize('client', ROLLING)
+@pytest.mark.parametrize('client', clients.cases(ROLLING))
 def test_no_request_of_others_fails_while_all_restart(ring, client, how):
     command, keyspace = ROLLING[client](), f'{client}_{how}'
     with ring.cluster(ring.nodes[0]) as c:

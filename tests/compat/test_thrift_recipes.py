@@ -1,5 +1,7 @@
 """What applications do with the column families of Thrift, through the clients that they were written for:
 schema on start, batches, iteration over rows, wide rows page by page, time series, counters, indexes."""
+import pytest
+
 import clients
 
 
@@ -32,6 +34,7 @@ def test_helenus(make_node):
                                    NODE_PATH=str(home / 'node_modules')) == expected
 
 
+@pytest.mark.drivers
 def test_hector(node):
     got = clients.run_program(clients.java_program('Hector', 'org.hectorclient:hector-core:1.1-4'), node, node.rpc_port, 'all')
     assert got.pop('keys') in (249, 250)  # one was deleted
@@ -40,6 +43,7 @@ def test_hector(node):
         'series': ['opened 10', 'opened 11', 'opened 12'], 'posts': ['3 post 3', '2 post 2'], 'warnings': []}
 
 
+@pytest.mark.drivers
 def test_astyanax(node):
     program = clients.java_program('Astyanax', 'com.netflix.astyanax:astyanax-thrift:1.56.48')
     assert clients.run_program(program, node, node.rpc_port, 'all') == {

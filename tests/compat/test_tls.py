@@ -157,6 +157,7 @@ def test_certificates_are_replaced_while_it_runs(make_node, keys, tmp_path):
         assert before.execute('SELECT key FROM system.local').one().key == 'local'
 
 
+@pytest.mark.drivers
 @pytest.mark.skipif(not shutil.which('keytool'), reason='no Java')
 @pytest.mark.parametrize('kind, key', [('PKCS12', 'EC'), ('JKS', 'EC'), ('JKS', 'RSA')])
 def test_stores_of_java(make_node, keys, tmp_path, kind, key):

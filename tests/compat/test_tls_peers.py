@@ -245,6 +245,7 @@ def test_the_chain_of_a_key_is_not_trusted(make_node, keys):
     assert clients_served(node, keys, 'leaf', 'sibling') == ['leaf', 'sibling']
 
 
+@pytest.mark.drivers
 @pytest.mark.skipif(not shutil.which('keytool'), reason='no Java')
 @pytest.mark.parametrize('kind', ('JKS', 'PKCS12'))
 def test_keytool_marks_what_is_trusted(make_node, keys, tmp_path, kind):

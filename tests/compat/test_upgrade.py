@@ -1,12 +1,8 @@
 """A rolling upgrade: nodes of an earlier release become this build, one after the other, on their own
 data, while clients write and read; and one goes back for a while.
-
-ILION_EARLIER names the earlier iliond, in its build directory; scripts/test-upgrade makes one.
 """
 import contextlib
 import itertools
-import os
-import pathlib
 import random
 import signal
 import subprocess
@@ -16,6 +12,7 @@ import time
 import pytest
 
 from conftest import require_program
+from releases import LATEST, with_release
 from test_hints import own_rows
 from test_membership import CONFIG, ROWS, host_id, make
 from test_ring import PATIENCE_S, Ring
@@ -26,8 +23,6 @@ from cassandra import ConsistencyLevel as CL  # noqa: E402
 from cassandra.query import SimpleStatement  # noqa: E402
 
 t = generated()[1]
-EARLIER = os.environ.get('ILION_EARLIER')
-pytestmark = pytest.mark.skipif(not EARLIER, reason='ILION_EARLIER names no earlier release: run scripts/test-upgrade')
 
 SCHEMA = """\
 CREATE KEYSPACE ks WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 3}
@@ -115,8 +110,8 @@ class Client(threading.Thread):
 class Upgrade:
     """The ring, its clients, and how much was counted and made so far."""
 
-    def __init__(self):
-        self.new, self.earlier = require_program(), pathlib.Path(EARLIER)
+    def __init__(self, earlier):
+        self.new, self.earlier = require_program(), earlier
         self.ring, self.clients, self.cluster = Ring(config=PATIENT), [], None
         self.count = self.tables = 0
         for node in self.ring.nodes:
@@ -278,8 +273,8 @@ class Upgrade:
 
 
 @pytest.fixture
-def upgrade():
-    u = Upgrade()
+def upgrade(earlier):
+    u = Upgrade(earlier)
     try:
         u.begin()
         yield u
@@ -287,6 +282,7 @@ def upgrade():
         u.remove()
 
 
+@with_release(LATEST, '0.2.0')
 def test_rolling_upgrade(upgrade):
     one, two, three = upgrade.ring.nodes
     upgrade.replace(one, upgrade.new)
@@ -301,14 +297,15 @@ def test_rolling_upgrade(upgrade):
     upgrade.end()
 
 
-def test_the_ring_changes_while_it_is_upgraded():
+@with_release(LATEST, '0.2.0')
+def test_the_ring_changes_while_it_is_upgraded(earlier):
     """Nodes of both releases join, leave, die and are removed, led by one of the other release."""
     ring = Ring(n=6, config=CONFIG)
     old, leaves, new, joins, joins_late, replaces = ring.nodes
     for node in ring.nodes:
         node.properties.append('-Dcassandra.ring_delay_ms=5000')
     for node in old, leaves, joins:
-        node.path = pathlib.Path(EARLIER)
+        node.path = earlier
 
     def check(*nodes):
         ring.wait_states({'UN': len(nodes)}, nodes)
@@ -344,22 +341,21 @@ def test_the_ring_changes_while_it_is_upgraded():
         ring.remove()
 
 
-def test_what_earlier_nodes_would_order_otherwise():
+@with_release('0.1.0')
+def test_what_earlier_nodes_would_order_otherwise(earlier):
     """Column families whose names are composites as one value are made when all nodes know their order."""
     fields = dict(column_type='Super', comparator_type='CompositeType(UTF8Type,Int32Type)')
     ring = Ring(n=2)
     new, old = ring.nodes
-    old.path = pathlib.Path(EARLIER)
+    old.path = earlier
     try:
         ring.start()
         with connected(new) as c:
             c.system_add_keyspace(t.KsDef('ks', 'SimpleStrategy', {'replication_factor': '2'}, cf_defs=[]))
             c.set_keyspace('ks')
-            try:
+            with pytest.raises(t.InvalidRequestException) as refused:
                 c.system_add_column_family(t.CfDef('ks', 'ordered', **fields))
-                pytest.skip('the earlier release knows their order')
-            except t.InvalidRequestException as e:
-                assert f'/{old.host} runs an earlier release' in e.why
+            assert f'/{old.host} runs an earlier release' in refused.value.why
             old.stop()
             old.path = new.path
             old.start()

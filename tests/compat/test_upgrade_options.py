@@ -1,20 +1,19 @@
-"""Table options and late expiry in a ring with a node of an earlier release, which ILION_EARLIER names."""
-import pathlib
-
+"""Table options and late expiry in a ring with a node of an earlier release."""
 import pytest
 
 from cassandra import InvalidRequest
 from conftest import require_program
+from releases import with_release
 from test_ring import SOON_SURE, Ring
-from test_upgrade import EARLIER, pytestmark  # noqa: F401
 
 LATE = 'INSERT INTO t (k) VALUES (1) USING TTL 630720000'
 
 
-def test_options_wait_for_the_last_node():
+@with_release('0.2.0')
+def test_options_wait_for_the_last_node(earlier):
     ring = Ring(2, SOON_SURE + 'storage_compatibility_mode: NONE\n')
     new, old = ring.nodes
-    old.path = pathlib.Path(EARLIER)
+    old.path = earlier
     try:
         ring.start()
         with ring.cluster(old) as cluster:

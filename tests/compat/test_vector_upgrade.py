@@ -1,25 +1,22 @@
-"""Vectors in a ring of two releases. scripts/test-upgrade sets ILION_EARLIER."""
-import os
-import pathlib
-
+"""Vectors in a ring of two releases."""
 import pytest
 
 import thrift_client
 from conftest import require_program
+from releases import with_release
 from test_ring import Ring
 
 from cassandra import InvalidRequest
 
-EARLIER = os.environ.get('ILION_EARLIER')
-pytestmark = pytest.mark.skipif(not EARLIER, reason='ILION_EARLIER names no earlier release: run scripts/test-upgrade')
 WITH_VECTORS = ['CREATE TABLE ks.v (k int PRIMARY KEY, v list<vector<float, 2>>)',
                 "ALTER TABLE ks.t ADD v 'VectorType(FloatType, 2)'", 'CREATE TYPE ks.u (v vector<int, 1>)']
 
 
-def test_vectors_wait_for_the_last_node():
+@with_release('0.2.0')
+def test_vectors_wait_for_the_last_node(earlier):
     ring = Ring(n=2)
     new, old = ring.nodes
-    old.path = pathlib.Path(EARLIER)
+    old.path = earlier
     _, t = thrift_client.generated()
     try:
         ring.start()

@@ -18,5 +18,5 @@ test('server-allocation',
 test('server-audit-log',
   executable('server_audit_log', 'audit_log.c', dependencies: [server, runtime_sim, cmocka]), suite: 'unit')
 test('server-history',
-  executable('server_history', 'history.c', dependencies: [monitor, runtime_uv, cmocka]), suite: 'unit',
+  executable('server_history', 'history.c', dependencies: [monitor, runtime_uv, cmocka]), suite: ['unit', 'threads'],
   timeout: 300)

@@ -1,17 +1,17 @@
 test('btree', executable('test_btree', 'test_btree.c', dependencies: [storage, cmocka]), suite: 'unit')
-test('memtable', executable('test_memtable', 'test_memtable.c', dependencies: [storage, cmocka]), suite: 'unit')
+test('memtable', executable('test_memtable', 'test_memtable.c', dependencies: [storage, cmocka]), suite: ['unit', 'threads'])
 test('storage-pressure', executable('test_pressure', 'test_pressure.c',
   dependencies: [storage, runtime_sim, cmocka]), suite: 'unit', timeout: 60)
 test('storage-faults', executable('test_storage_faults', 'test_faults.c', 'small_node.c',
   dependencies: [storage, runtime_sim, cmocka]), suite: 'unit', timeout: 60)
 test('storage-stress', executable('test_storage_stress', 'test_stress.c',
-  dependencies: [storage, runtime_uv, cmocka]), suite: 'unit', timeout: 60)
+  dependencies: [storage, runtime_uv, cmocka]), suite: ['unit', 'threads'], timeout: 60)
 test('sstable', executable('test_sstable', 'test_sstable.c',
   dependencies: [storage, runtime_sim, cmocka]), suite: 'unit')
 test('table', executable('test_table', 'test_table.c', 'leveldb.cc',
   dependencies: [storage, leveldb, cmocka]), suite: 'unit')
 test('paged', executable('test_paged', 'test_paged.c',
-  dependencies: [storage, cmocka]), suite: 'unit', timeout: 60)
+  dependencies: [storage, cmocka]), suite: ['unit', 'threads'], timeout: 60)
 test('chunk-file', executable('test_chunk_file', 'test_chunk_file.c',
   dependencies: [storage, cmocka]), suite: 'unit')
 test('storage-compaction', executable('test_compaction', 'test_compaction.c',

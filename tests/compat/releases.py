@@ -1,0 +1,26 @@
+"""Earlier releases for tests of mixed rings. scripts/test-upgrade builds the releases and runs these tests.
+
+Environment: ILION_EARLIER names an iliond, in its build directory, to use in place of the latest release.
+"""
+import os
+import pathlib
+
+import pytest
+
+from conftest import ROOT
+
+REVISIONS = dict(line.split() for line in (ROOT / 'tests/releases.txt').read_text().splitlines() if line[0] != '#')
+LATEST = list(REVISIONS)[-1]
+
+
+def program(version):
+    built = ROOT / 'build/releases' / REVISIONS[version] / 'build/server/iliond'
+    return pathlib.Path(version == LATEST and os.environ.get('ILION_EARLIER') or built)
+
+
+def with_release(*versions):
+    """Runs a test once for each release, with the path of its iliond as the parameter `earlier`."""
+    def case(version):
+        missing = pytest.mark.skipif(not program(version).is_file(), reason=f'scripts/test-upgrade has not built {version}')
+        return pytest.param(program(version), id=version, marks=[pytest.mark.upgrade, missing])
+    return pytest.mark.parametrize('earlier', [case(version) for version in versions])
