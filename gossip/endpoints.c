@@ -137,6 +137,7 @@ static const token_list *tokens_of(const gossip *g, member *m, arena *a)
 static endpoint_status status_of(const member *m)
 {
     return member_is(m, "BOOT")                                  ? ENDPOINT_JOINING
+           : member_is(m, STATUS_COORDINATOR)                    ? ENDPOINT_COORDINATOR
            : member_is(m, "MOVING")                              ? ENDPOINT_MOVING
            : member_is(m, "LEAVING") || member_is(m, "removing") ? ENDPOINT_LEAVING
                                                                  : ENDPOINT_NORMAL;
@@ -201,11 +202,14 @@ void gossip_transition(const gossip *g, transition *ret)
     }
 }
 
-/* The others were told to go on without it, or it is no member any more; and it may not know. */
+/* Whether the node may route requests by an outdated ring: the change did not wait for it, and it
+ * has not announced the newest step. */
 static bool is_barred(const transition *t, const member *m)
 {
     uuid host = member_uuid(m, STATE_HOST_ID);
-    return (transition_find_absent(t, &host) || member_is_dead(m)) && epoch_of(m) < t->epoch;
+    bool skipped = transition_find_absent(t, &host) || member_is_dead(m) ||
+                   (!m->alive && member_is(m, STATUS_COORDINATOR));
+    return skipped && epoch_of(m) < t->epoch;
 }
 
 static void find_barred(const gossip *g, ring *r)

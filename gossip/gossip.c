@@ -211,10 +211,25 @@ int32_t gossip_shadow_generation(const gossip *g)
     return g->saved_generation;
 }
 
+static bool shadow_is(const gossip *g, const char *status)
+{
+    return !strncmp(g->shadow_status, status, strlen(status));
+}
+
 /* The address of one that has left is free. */
 static bool shadow_has_left(const gossip *g)
 {
-    return !strncmp(g->shadow_status, "LEFT", 4) || !strncmp(g->shadow_status, "removed", 7);
+    return shadow_is(g, "LEFT") || shadow_is(g, "removed");
+}
+
+/* Whether the host that had this address never owned data. A bootstrap that has reached SETTLES
+ * counts as complete, even if the host died before it could announce that. */
+static bool shadow_never_joined(const gossip *g)
+{
+    transition t;
+    gossip_transition(g, &t);
+    bool arrived = t.step >= STEP_SETTLES && uuid_eq(t.come, g->shadow_host_id);
+    return !arrived && (shadow_is(g, "BOOT") || shadow_is(g, STATUS_COORDINATOR));
 }
 
 uuid gossip_shadow_host(const gossip *g, bytes *ret_tokens)
@@ -226,7 +241,7 @@ uuid gossip_shadow_host(const gossip *g, bytes *ret_tokens)
 static bool is_address_taken(const gossip *g, uuid host_id)
 {
     return g->shadow_generation && !is_shadow_of(g, host_id) && !shadow_has_left(g) &&
-           !g->reuse_address;
+           !shadow_never_joined(g) && !g->reuse_address;
 }
 
 bool gossip_displaces_member(const gossip *g)

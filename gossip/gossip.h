@@ -76,6 +76,9 @@ typedef struct data_position {
 /* The CHECKPOINT of a node that could not store its generation. It keeps its previous position. */
 #define CHECKPOINT_UNSAVED "unsaved"
 
+/* The STATUS of a coordinator-only node. Earlier releases treat it as a node without a status. */
+#define STATUS_COORDINATOR "COORDINATOR"
+
 /* What is known of one node. */
 typedef struct member {
     char address[INTERNODE_ADDRESS_MAX + 1];
@@ -192,7 +195,7 @@ void gossip_leave(gossip *g, gossip_output *out);
  */
 void gossip_shadow(gossip *g, gossip_output *out);
 bool gossip_shadow_done(const gossip *g);
-/* What the shadow round told of this node's own address: ERR_EXISTS when another host uses it.
+/* What the shadow round told of this node's own address: ERR_EXISTS when another member uses it.
  * *ret_generation: at least this one is needed (the clock may have gone back). */
 int gossip_shadow_check(const gossip *g, uuid host_id, int32_t *ret_generation, err_info *err);
 

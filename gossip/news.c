@@ -125,11 +125,11 @@ static bool is_other_host(const member *m, const gossip_node *n)
     return told_host_id(n, &told) && !uuid_eq(member_uuid(m, STATE_HOST_ID), told);
 }
 
-/* A newer generation of a live node with another host id is another machine that was given the same
- * address by mistake, not a restart. */
+/* A newer generation of a live token owner with another host id is another machine that was given
+ * the same address by mistake, not a restart. A node without tokens may have been wiped. */
 static bool is_impostor(const member *m, const gossip_node *n)
 {
-    return m->alive && is_other_host(m, n);
+    return m->alive && member_has_tokens(m) && is_other_host(m, n);
 }
 
 bool gossip_contradicts(const gossip *g, const gossip_node *n, arena *a)

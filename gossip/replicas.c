@@ -91,7 +91,8 @@ unsigned ring_replicas(const ring *r, const replication *rep, bytes token, uint1
 {
     if (rep->strategy == STRATEGY_LOCAL || !r->n_tokens) {
         out[0] = (uint16_t)r->local;
-        return 1;
+        return rep->strategy == STRATEGY_LOCAL ||
+               r->endpoints[r->local].status != ENDPOINT_COORDINATOR;
     }
     unsigned first = ring_find(r, token);
     if (rep->strategy == STRATEGY_SIMPLE)

@@ -62,13 +62,18 @@ static void count_dcs(ring *r)
     }
 }
 
+static bool is_member(const endpoint *e)
+{
+    return e && e->status != ENDPOINT_JOINING && e->status != ENDPOINT_COORDINATOR;
+}
+
 static bool is_placed(const endpoint *e, const transition *change, bool after)
 {
     if (change->step != STEP_CANCELLED && uuid_eq(e->host_id, after ? change->come : change->gone))
         return true;
     if (change->step != STEP_CANCELLED && uuid_eq(e->host_id, after ? change->gone : change->come))
         return false;
-    return e->status != ENDPOINT_JOINING;
+    return is_member(e);
 }
 
 static void place_tokens(ring *r, const ring *last)
@@ -211,29 +216,45 @@ static const endpoint *same_node(const ring *r, const endpoint *e, unsigned near
     return NULL;
 }
 
-static bool is_new_to_clients(const endpoint *e)
+static bool is_known_to_clients(const endpoint *e)
 {
-    return !e || !e->served || e->status == ENDPOINT_JOINING;
+    return is_member(e) && e->served;
 }
 
 static bool is_up(const endpoint *e)
 {
-    return e && e->alive && e->serves && e->status != ENDPOINT_JOINING;
+    return is_member(e) && e->alive && e->serves;
+}
+
+static bool has_moved(const endpoint *was, const endpoint *e)
+{
+    if (!is_member(was) || !is_member(e) || was->list == e->list)
+        return false;
+    bool same = was->n_tokens == e->n_tokens;
+    for (unsigned i = 0; i < e->n_tokens && same; i++)
+        same = bytes_eq(was->tokens[i], e->tokens[i]);
+    return !same;
 }
 
 void ring_compare(const ring *before, const ring *now,
                   void (*tell)(void *arg, ring_news news, const endpoint *e), void *arg)
 {
-    for (unsigned i = 0; i < before->n_endpoints; i++)
-        if (!same_node(now, &before->endpoints[i], i))
-            tell(arg, NEWS_REMOVED_NODE, &before->endpoints[i]);
+    for (unsigned i = 0; i < before->n_endpoints; i++) {
+        const endpoint *was = &before->endpoints[i];
+        if (same_node(now, was, i))
+            continue;
+        tell(arg, NEWS_REMOVED_NODE, was);
+        if (is_up(was))
+            tell(arg, NEWS_DOWN, was);
+    }
     for (unsigned i = 0; i < now->n_endpoints; i++) {
         const endpoint *e = &now->endpoints[i], *was = same_node(before, e, i);
-        if (i == now->local)
-            continue;
-        if (is_new_to_clients(was) && !is_new_to_clients(e))
+        bool local = i == now->local;
+        if (is_known_to_clients(e) && !(local ? is_member(was) : is_known_to_clients(was)))
             tell(arg, NEWS_NEW_NODE, e);
-        if (is_up(e) != is_up(was))
+        else if (has_moved(was, e))
+            tell(arg, NEWS_MOVED_NODE, e);
+        if (!local && is_up(e) != is_up(was))
             tell(arg, is_up(e) ? NEWS_UP : NEWS_DOWN, e);
     }
 }

@@ -21,7 +21,8 @@ typedef enum endpoint_status {
     ENDPOINT_NORMAL,
     ENDPOINT_JOINING,
     ENDPOINT_LEAVING,
-    ENDPOINT_MOVING
+    ENDPOINT_MOVING,
+    ENDPOINT_COORDINATOR /* has no tokens, and is in no other node's ring */
 } endpoint_status;
 
 /* By the limits of its own configuration, if it has any. */
@@ -89,7 +90,7 @@ typedef struct ring {
 } ring;
 
 /* Copies the endpoints (deeply). The change decides whether those whom it is about are placed;
- * NULL: there is none. Of the others all are but those that are JOINING. */
+ * NULL: there is none. Of the others all are but those that are JOINING or COORDINATOR. */
 ring *ring_new(partitioner p, const endpoint *endpoints, unsigned n, unsigned local,
                const transition *change);
 /* The same, after another snapshot (NULL: none), with which it shares what it can. */
@@ -109,9 +110,16 @@ const endpoint *ring_host(const ring *r, const uuid *host); /* NULL: it has none
 /* Index in tokens of the first token >= t (wrapping): its owner is the primary replica. */
 unsigned ring_find(const ring *r, bytes token);
 
-/* What clients are to hear of the other nodes when one snapshot follows another. A node is new, and
- * up, when they can connect to it: not before. */
-typedef enum ring_news { NEWS_NEW_NODE, NEWS_REMOVED_NODE, NEWS_UP, NEWS_DOWN } ring_news;
+/* Reports the topology and status events between two snapshots, in Cassandra's order: NEW_NODE
+ * before UP, REMOVED_NODE before DOWN. Another node is new, and up, only when clients can connect
+ * to it. The local node is reported only when it enters the ring or moves. */
+typedef enum ring_news {
+    NEWS_NEW_NODE,
+    NEWS_REMOVED_NODE,
+    NEWS_MOVED_NODE,
+    NEWS_UP,
+    NEWS_DOWN
+} ring_news;
 void ring_compare(const ring *before, const ring *now,
                   void (*tell)(void *arg, ring_news news, const endpoint *e), void *arg);
 

@@ -69,7 +69,8 @@ static void co_fn pull(void *arg)
         char peer[sizeof n->pull.from];
         n->pull.again = false;
         memcpy(peer, n->pull.from, sizeof peer);
-        env_sleep_us(n->home, r < 0 ? PULL_AGAIN_US : PULL_PAUSE_US);
+        if (r < 0 || n->mode != NODE_COORDINATING) /* peers push only to members of the ring */
+            env_sleep_us(n->home, r < 0 ? PULL_AGAIN_US : PULL_PAUSE_US);
         r = n->watching && !same_schema(n, peer) ? pull_from(n, peer) : 0;
         n->pull.again |= r < 0 && n->watching && is_alive(n, peer);
     } while (n->pull.again && n->watching);
@@ -176,13 +177,21 @@ static int co_fn recall_peers(node *n, err_info *err)
 
 /* ---- news ---- */
 
+/* Pushes an event to the registered clients. If a peer announces this node's own client address,
+ * such as localhost, drivers would take the event for one about this node, so it is dropped. */
 static void tell_clients(void *arg, ring_news news, const endpoint *e)
 {
+    const config *c = ((node *)arg)->config;
+    if (strcmp(e->address, c->broadcast_address) != 0 &&
+        !strcmp(e->rpc_address, c->broadcast_rpc_address) &&
+        e->native_port == c->native_transport_port)
+        return;
     static const struct {
         enum native_event kind;
         const char *change;
     } events[] = {[NEWS_NEW_NODE] = {EVENT_TOPOLOGY_CHANGE, "NEW_NODE"},
                   [NEWS_REMOVED_NODE] = {EVENT_TOPOLOGY_CHANGE, "REMOVED_NODE"},
+                  [NEWS_MOVED_NODE] = {EVENT_TOPOLOGY_CHANGE, "MOVED_NODE"},
                   [NEWS_UP] = {EVENT_STATUS_CHANGE, "UP"},
                   [NEWS_DOWN] = {EVENT_STATUS_CHANGE, "DOWN"}};
     events_address(arg, events[news].kind, events[news].change, e->rpc_address, e->native_port);
@@ -439,6 +448,88 @@ static void start_gossip(node *n)
     safeguards_start(n->safeguards);
 }
 
+/* Whether the node must bootstrap. If not, this records that it is a member. */
+static int co_fn decide_bootstrap(node *n, bool *ret_needed, err_info *err)
+{
+    bool needed = bootstrap_is_needed(n);
+    int r = !needed && !n->known ? bootstrap_skip(n, err) : 0;
+    if (r < 0)
+        return r;
+    n->known |= !needed;
+    *ret_needed = needed;
+    return 0;
+}
+
+static int co_fn start_as_member(node *n, err_info *err)
+{
+    bool bootstraps;
+    int r = decide_bootstrap(n, &bootstraps, err);
+    if (r < 0)
+        return r;
+    start_gossip(n);
+    if (!bootstraps)
+        return 0;
+    n->mode = NODE_JOINING;
+    n->joining = true;
+    r = bootstrap_run(n, err);
+    n->joining = false;
+    return r;
+}
+
+/* Keeps the other nodes from using this one as a replica. A member keeps its tokens and appears
+ * down; any other node stays out of their ring. */
+static void stay_out_of_ring(node *n)
+{
+    if (n->known)
+        gossiper_hide(n->gossiper, true);
+    else
+        gossiper_set(n->gossiper, STATE_STATUS, BYTES_LIT(STATUS_COORDINATOR));
+}
+
+static bool is_up_to_date(node *n)
+{
+    return cluster_agrees_on_schema(n) &&
+           membership_newest(n->membership)->epoch >= n->ring->change.epoch;
+}
+
+/* Waits, for at most ring_delay, until the node has the schema and the newest topology change. */
+static int co_fn start_as_coordinator(node *n, err_info *err)
+{
+    int64_t until = env_mono_us(n->home) + n->config->ring_delay_ms * 1000;
+    n->joining = true; /* a stop waits for this coroutine */
+    start_gossip(n);
+    meet_others(n);
+    while (n->watching && !is_up_to_date(n) && env_mono_us(n->home) < until)
+        env_sleep_us(n->home, PULL_PAUSE_US);
+    n->joining = false;
+    return n->watching ? 0 : err_set(err, ERR_CANCELLED, "This node is stopping");
+}
+
+/* The bootstrap of a coordinator-only node, whose gossip already runs. */
+static int co_fn take_ranges(node *n, err_info *err)
+{
+    bool bootstraps = false;
+    gossiper_set_status(n->gossiper, n->host_id, "BOOT");
+    int r = place_allocate(n, err);
+    if (r == 0)
+        r = safeguards_check_tokens(n->safeguards, err);
+    if (r == 0)
+        r = decide_bootstrap(n, &bootstraps, err);
+    return r == 0 && bootstraps ? bootstrap_run(n, err) : r;
+}
+
+int co_fn cluster_enter_ring(node *n, err_info *err)
+{
+    n->joining = true;
+    int r = n->known ? 0 : take_ranges(n, err);
+    n->joining = false;
+    if (n->known)
+        gossiper_hide(n->gossiper, false);
+    else
+        stay_out_of_ring(n);
+    return r;
+}
+
 int co_fn cluster_join(node *n, err_info *err)
 {
     must_be(n, NODE_MAGIC);
@@ -461,29 +552,19 @@ int co_fn cluster_join(node *n, err_info *err)
         r = leaving_check(n, err);
     if (r == 0)
         r = place_take(n, err);
+    if (r == 0 && !n->config->join_ring)
+        stay_out_of_ring(n);
     if (r == 0)
         r = safeguards_admit(n->safeguards, err);
     if (r == 0)
         r = state_set_generation(n, n->generation, err);
-    if (r < 0)
-        return r;
-    bool takes_over = bootstrap_is_needed(n);
-    if (!takes_over && !n->known)
-        r = bootstrap_skip(n, err);
-    if (r < 0)
-        return r;
-    n->known |= !takes_over;
-    start_gossip(n);
-    if (takes_over) {
-        n->mode = NODE_JOINING;
-        n->joining = true;
-        r = bootstrap_run(n, err);
-        n->joining = false;
-    }
+    if (r == 0)
+        r = n->config->join_ring ? start_as_member(n, err) : start_as_coordinator(n, err);
     if (r < 0)
         return r;
     coordinator_start(n->coordinator);
-    meet_others(n);
+    if (n->config->join_ring)
+        meet_others(n);
     return 0;
 }
 
@@ -547,8 +628,6 @@ int co_fn cluster_gossip_on(node *n, err_info *err)
     int32_t now = (int32_t)(env_now_us(n->home) / 1000000);
     if (gossiper_running(n->gossiper))
         return 0;
-    if (n->mode == NODE_STARTING)
-        return err_set(err, ERR_INVALID, "This node has not joined the ring: run nodetool join");
     int r = state_set_generation(n, now > n->generation ? now : n->generation + 1, err);
     if (r < 0)
         return r;

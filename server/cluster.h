@@ -13,8 +13,11 @@ int cluster_open(node *n, const endpoint *self, err_info *err);
 /* Listens on the storage port, asks the seeds who is there, announces this node. A node whose only
  * seed is itself waits for nobody. ERR_ADDRESS_IN_USE, ERR_TIMEOUT (no seed answered a node that
  * was never in the ring), ERR_EXISTS. A node that is new in a ring with data takes over its ranges
- * first (bootstrap.h): ERR_CANCELLED when it is stopped meanwhile. */
+ * first (bootstrap.h): ERR_CANCELLED when it is stopped meanwhile. Without join_ring it stays out
+ * of the ring, and only learns the ring and the schema. */
 int co_fn cluster_join(node *n, err_info *err);
+/* Enters the ring after a cluster_join without join_ring. After an error it is still outside. */
+int co_fn cluster_enter_ring(node *n, err_info *err);
 void co_fn cluster_leave(node *n);
 void co_fn cluster_silence(node *n);
 void co_fn cluster_close(node *n);

@@ -53,7 +53,7 @@ void co_fn compaction_history_note(void *arg, const compaction_event *e)
     if (t && t != history) {
         describe(history, t, e, &a, &m);
         if (storage_apply(n->storage, REQUEST(n->home, NULL, &err), &list, 1, WRITE_LOGGED) < 0 &&
-            n->mode == NODE_NORMAL)
+            node_is_steady(n))
             log_warn(n->home->log, "system." HISTORY ": %s", err.text);
     }
     arena_done(&a);

@@ -137,17 +137,21 @@ static bool co_fn end_connections(node *n, client_door which)
     return true;
 }
 
-bool co_fn node_close_doors(node *n, client_door which)
+bool co_fn node_close_doors_quietly(node *n, client_door which)
 {
     must_be(n, NODE_MAGIC);
-    bool served = n->native_running && (which & DOOR_NATIVE);
     if (which & DOOR_THRIFT)
         close_thrift(n);
     if (which & DOOR_NATIVE)
         close_native(n);
-    bool ended = end_connections(n, which);
-    /* Clients of other nodes hear of it now: a driver does not believe that a node is down which
-     * still answers it. */
+    return end_connections(n, which);
+}
+
+bool co_fn node_close_doors(node *n, client_door which)
+{
+    bool served = n->native_running && (which & DOOR_NATIVE);
+    bool ended = node_close_doors_quietly(n, which);
+    /* Only now, because a driver ignores DOWN for a node that still answers it. */
     if (served && !n->native_running)
         gossiper_set_serving(n->gossiper, false);
     return ended;

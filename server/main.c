@@ -47,7 +47,9 @@ static void co_fn stop(void *arg)
     d->stopping = true;
     daemon_notify("STOPPING=1\nSTATUS=Draining");
     wait_for_start(d);
-    node_end_maintenance(d->node); /* a manual compaction may take hours */
+    node_end_maintenance(d->node);      /* a manual compaction may take hours */
+    if (d->started && d->node->joining) /* ends the request of nodetool join */
+        cluster_leave(d->node);
     admin_quiesce(d->admin);
     node_stop(d->node);
     d->admin = admin_free(d->admin);
@@ -76,13 +78,10 @@ static void co_fn start(void *arg)
     if (r == 0)
         r = admin_start(d->node, stop, d, &d->admin, &err);
     admin_keep_history(d->admin);
-    if (r == 0 && d->config->join_ring) {
+    if (r == 0 && d->config->join_ring)
         daemon_notify("STATUS=Joining the ring; nodetool netstats shows the progress");
+    if (r == 0)
         r = node_join(d->node, &err);
-    } else if (r == 0) {
-        log_info(home->log, "Not joining ring as requested. Use nodetool join to initiate ring "
-                            "joining");
-    }
     d->starting = false;
     if (d->stopping) /* before the node had joined: stop() does the rest */
         return;

@@ -346,20 +346,23 @@ int co_fn node_start(node *n, err_info *err)
     return r;
 }
 
+static void become_normal(node *n)
+{
+    n->mode = NODE_NORMAL;
+    log_info(n->home->log, "Node /%s:%d state jump to NORMAL",
+             n->ring->endpoints[n->ring->local].address, (int)n->config->storage_port);
+}
+
 int co_fn node_join(node *n, err_info *err)
 {
     logger *log = n->home->log;
-    if (n->entered)
-        return err_set(err, ERR_INVALID, "This node has already joined the ring.");
-    n->entered = true;
     int r = cluster_join(n, err);
     if (r == 0)
         r = restore_await_builds(n, err);
-    if (r == 0) {
-        n->mode = NODE_NORMAL;
-        log_info(log, "Node /%s:%d state jump to NORMAL",
-                 n->ring->endpoints[n->ring->local].address, (int)n->config->storage_port);
-    }
+    if (r == 0 && n->config->join_ring)
+        become_normal(n);
+    else if (r == 0)
+        n->mode = NODE_COORDINATING;
     if (r == 0 && node_asks_login(n))
         cql_start_logins(n->cql, n->home);
     if (r == 0 && n->config->start_native_transport)
@@ -370,18 +373,36 @@ int co_fn node_join(node *n, err_info *err)
         return r;
     n->started = true;
     cluster_check_format(n);
+    if (!n->config->join_ring)
+        log_info(log, "Not joining ring as requested. Use nodetool join to initiate ring joining");
     log_info(log, "Startup complete");
     return 0;
 }
 
-/* ---- stop ---- */
+int co_fn node_enter_ring(node *n, err_info *err)
+{
+    if (n->config->join_ring || n->mode == NODE_JOINING || n->mode == NODE_NORMAL)
+        return err_set(err, ERR_INVALID, "This node has already joined the ring.");
+    if (!n->started || n->mode != NODE_COORDINATING)
+        return err_set(err, ERR_INVALID, "A node in %s state cannot join the ring",
+                       node_mode_name(n));
+    if (!gossiper_running(n->gossiper))
+        return err_set(err, ERR_INVALID, "Gossip is not running; run nodetool enablegossip first");
+    n->mode = NODE_JOINING;
+    int r = cluster_enter_ring(n, err);
+    if (n->mode == NODE_JOINING && r == 0)
+        become_normal(n);
+    else if (n->mode == NODE_JOINING)
+        n->mode = NODE_COORDINATING;
+    return r;
+}
 
 /* ---- failing disks ---- */
 
 static void co_fn retire(void *arg)
 {
     node *n = arg;
-    if (n->mode != NODE_NORMAL)
+    if (!node_is_steady(n))
         return;
     log_error(n->home->log, "Stopping gossip and client listeners; the management port stays open");
     node_close_doors(n, DOORS_ALL);
@@ -473,7 +494,7 @@ const char *node_mode_name(const node *n)
         [NODE_NORMAL] = "NORMAL",     [NODE_LEAVING] = "LEAVING",
         [NODE_MOVING] = "MOVING",     [NODE_DECOMMISSIONED] = "DECOMMISSIONED",
         [NODE_DRAINING] = "DRAINING", [NODE_DRAINED] = "DRAINED",
-        [NODE_STOPPING] = "DRAINING",
+        [NODE_STOPPING] = "DRAINING", [NODE_COORDINATING] = "STARTING",
     };
     return modes[n->mode];
 }

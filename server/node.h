@@ -82,6 +82,7 @@ typedef struct worker {
 enum { NODE_MAGIC = 0x4e4f4445 };
 typedef enum node_mode {
     NODE_STARTING,
+    NODE_COORDINATING, /* serves clients, but waits for nodetool join */
     NODE_JOINING,
     NODE_NORMAL,
     NODE_LEAVING,
@@ -110,8 +111,7 @@ struct node {
     bool known;    /* was in the ring before this start, or is now */
     bool left;     /* it was, and has left it for good */
     bool joining;  /* bootstrap_run is at work */
-    bool entered;  /* node_join was called */
-    bool started;  /* and has succeeded */
+    bool started;  /* node_join has succeeded */
     bool restores; /* it has the address, id and tokens of a dead one, and not yet its rows */
     uuid replaces; /* the dead host in whose place it comes; zeros: none */
     struct membership *membership;
@@ -182,6 +182,13 @@ static inline bool node_asks_login(const node *n)
     return strcmp(n->config->authenticator, "AllowAllAuthenticator") != 0;
 }
 
+/* Whether the node has started, and is neither changing its place in the ring nor stopping. */
+static inline bool node_is_steady(const node *n)
+{
+    node_mode mode = n->mode;
+    return mode == NODE_NORMAL || mode == NODE_COORDINATING;
+}
+
 /* As nodetool netstats prints it. */
 const char *node_mode_name(const node *n);
 
@@ -190,9 +197,12 @@ node *node_free(node *n); /* NULL is fine */
 
 /* Opens storage, learns who it is, loads the schema: the management port may be served. */
 int co_fn node_start(node *n, err_info *err);
-/* Then, once: becomes one of the ring, which may take as long as it takes to get its rows, and
- * listens to clients. ERR_INVALID: it was called before. */
+/* Then, once: joins the cluster and listens for clients. With join_ring it enters the ring first,
+ * which includes a bootstrap; without, it only coordinates requests. */
 int co_fn node_join(node *n, err_info *err);
+/* nodetool join: a node that started without join_ring enters the ring, and serves its clients
+ * meanwhile. After a failure it can be called again. ERR_INVALID: the node is in another mode. */
+int co_fn node_enter_ring(node *n, err_info *err);
 /* Long work on SSTables ends, so that nobody waits for it. Before node_stop; does not suspend. */
 void node_end_maintenance(node *n);
 /* Stops listening, ends connections, makes everything durable, closes. */
@@ -206,3 +216,5 @@ int co_fn node_listen_thrift(node *n, err_info *err);
 /* No more clients; those who are there get the answers to what they have asked, and are left; then
  * the other nodes are told. False: some are in the middle of a request that takes long. */
 bool co_fn node_close_doors(node *n, client_door which);
+/* The same without telling the other nodes. */
+bool co_fn node_close_doors_quietly(node *n, client_door which);

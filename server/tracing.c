@@ -156,7 +156,7 @@ static void start_writing(node *n, record *x)
     x->node = n;
     x->env = env_here();
     must(x->env);
-    if (atomic_fetch_add(&n->tracing.writing, 1) < WRITING_MAX && n->mode == NODE_NORMAL) {
+    if (atomic_fetch_add(&n->tracing.writing, 1) < WRITING_MAX && node_is_steady(n)) {
         env_spawn(x->env, write_record, x);
         return;
     }

@@ -144,7 +144,8 @@ static uint64_t layout_hash(const keeper *k, arena *a)
     schema *s = coordinator_schema(k->q->c, k->env);
     ring *r = coordinator_ring(k->q->c, k->env);
     const options o = schema_keyspace(s, "system_auth")->replication;
-    uint64_t hash = k->created_here ? r->n_tokens : 0;
+    /* A coordinator-only node gets its copy when it joins. */
+    uint64_t hash = (k->created_here ? r->n_tokens : 0) + r->endpoints[r->local].placed;
     for (unsigned i = 0; i < o.n; i++)
         hash += hash_fast(bytes_str(arena_printf(a, "%s=%s", o.p[i].name, o.p[i].value)));
     ring_unref(r);

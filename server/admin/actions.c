@@ -44,7 +44,7 @@ static int co_fn switched(admin_request *q, int co_fn (*change)(node *n, err_inf
 
 static int check_normal(node *n, err_info *err)
 {
-    if (n->mode == NODE_NORMAL)
+    if (node_is_steady(n))
         return 0;
     return err_set(err, ERR_INVALID, "The node is drained or stopping; restart it");
 }

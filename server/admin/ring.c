@@ -98,7 +98,7 @@ json_t *clock_skew_json(const endpoint *peer, const clock_skew *skew)
 
 static json_t *node_json(admin_request *q, const view *v, unsigned i, double owns)
 {
-    static const char *const states[] = {"Normal", "Joining", "Leaving", "Moving"};
+    static const char *const states[] = {"Normal", "Joining", "Leaving", "Moving", "Coordinator"};
     const ring *r = v->ring;
     const endpoint *e = &r->endpoints[i];
     char id[UUID_TEXT];

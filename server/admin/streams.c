@@ -77,9 +77,14 @@ int co_fn admin_limit_streams(admin_request *q)
 
 /* ---- joining ---- */
 
+/* The management port opens before the node has met the cluster, so this waits for the start. */
 int co_fn admin_join(admin_request *q)
 {
-    return node_join(q->node, &q->err);
+    enum { POLL_US = 10000 };
+    node *n = q->node;
+    while (!n->config->join_ring && !n->started && !q->admin->stopping)
+        env_sleep_us(n->home, POLL_US);
+    return node_enter_ring(n, &q->err);
 }
 
 int co_fn admin_resume_bootstrap(admin_request *q)

@@ -64,17 +64,19 @@ static int co_fn arrive(node *n, const transition *t, err_info *err)
     return 0;
 }
 
-/* Clients go first: the others forget this node when they hear that it has left. */
+/* Disconnects the clients and announces LEFT. The other nodes must not see the closed port before
+ * that, or their clients would get DOWN before REMOVED_NODE. */
 static int co_fn depart(node *n, err_info *err)
 {
-    node_close_doors(n, DOORS_ALL);
+    node_close_doors_quietly(n, DOORS_ALL);
     int r = state_put(n, "joined", BYTES_LIT("left"), err);
-    if (r < 0)
-        return r;
-    n->known = false;
-    n->left = true;
-    gossiper_set_status(n->gossiper, n->host_id, "LEFT");
-    return 0;
+    if (r == 0) {
+        n->known = false;
+        n->left = true;
+        gossiper_set_status(n->gossiper, n->host_id, "LEFT");
+    }
+    gossiper_set_serving(n->gossiper, false);
+    return r;
 }
 
 /* What it means for this node, before the book says that it is so. */

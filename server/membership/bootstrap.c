@@ -44,13 +44,24 @@ static int co_fn set_unstreamed(node *n, bytes value, err_info *err)
     return r;
 }
 
-/* A new node's schema differs from that of a ring that has tables. */
-static bool others_may_have_rows(const gossip *g, const char *own_schema)
+static bool has_tables(const schema *s)
 {
+    for (unsigned i = 0; i < s->n_keyspaces; i++)
+        if (!keyspace_is_system(s->keyspaces[i]->name) && !s->keyspaces[i]->virtual_)
+            return true;
+    return false;
+}
+
+/* A new node's schema differs from that of a ring that has tables, unless the node has already
+ * pulled them as a coordinator. */
+static bool others_may_have_rows(const gossip *g, const schema *own)
+{
+    char version[UUID_TEXT];
+    uuid_format(own->version, version);
     for (size_t i = 0; i < gossip_size(g); i++) {
         const member *m = gossip_member(g, i);
         if (m != gossip_self(g) && member_is(m, "NORMAL") &&
-            !bytes_eq_str(member_value(m, STATE_SCHEMA), own_schema))
+            (has_tables(own) || !bytes_eq_str(member_value(m, STATE_SCHEMA), version)))
             return true;
     }
     return false;
@@ -58,11 +69,9 @@ static bool others_may_have_rows(const gossip *g, const char *own_schema)
 
 int co_fn bootstrap_skip(node *n, err_info *err)
 {
-    char version[UUID_TEXT];
     schema *s = coordinator_schema(n->coordinator, n->home);
-    uuid_format(s->version, version);
+    bool lacks_rows = others_may_have_rows(gossiper_state(n->gossiper), s);
     schema_unref(s);
-    bool lacks_rows = others_may_have_rows(gossiper_state(n->gossiper), version);
     int r = lacks_rows ? set_unstreamed(n, BYTES_LIT("true"), err) : 0;
     return r < 0 ? r : state_put(n, "joined", BYTES_LIT("1"), err);
 }
@@ -103,14 +112,6 @@ const char *bootstrap_unstreamed_peer(const node *n, arena *a)
 }
 
 /* ---- is there anything to take over? ---- */
-
-static bool has_tables(const schema *s)
-{
-    for (unsigned i = 0; i < s->n_keyspaces; i++)
-        if (!keyspace_is_system(s->keyspaces[i]->name) && !s->keyspaces[i]->virtual_)
-            return true;
-    return false;
-}
 
 /* Somebody is in the ring, and all have the schema of this node, in which there is nothing yet. */
 static bool ring_is_empty(node *n)

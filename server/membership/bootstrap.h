@@ -12,7 +12,7 @@
 
 /* What the node announces at first: JOINING or NORMAL. */
 endpoint_status bootstrap_status(const node *n);
-/* The seeds have told who is there; gossip does not run yet. False: it is NORMAL at once. */
+/* After the shadow round. False: it is NORMAL at once. */
 bool bootstrap_is_needed(node *n);
 /* Returns once the node has its data and is NORMAL. ERR_CANCELLED: it is stopping. */
 int co_fn bootstrap_run(node *n, err_info *err);

@@ -97,8 +97,8 @@ typedef struct survey {
     buf body;
     bool *missing; /* by endpoint: down, or silent */
     unsigned n_missing;
-    const endpoint *not_yet; /* it answers, but goes by something else */
-    err_info why;            /* it does */
+    const char *not_yet; /* the address of a live node that has not acknowledged the step */
+    err_info why;        /* its answer */
 } survey;
 
 static void note_missing(survey *x, unsigned i)
@@ -115,34 +115,53 @@ static bool is_buried(const survey *x, const endpoint *e)
            (transition_buries(t) && uuid_eq(e->host_id, t->gone));
 }
 
+/* Sends the newest record to a node, or to this one if the address is NULL. */
+static int co_fn tell_node(survey *x, const char *address, err_info *err)
+{
+    const node *n = x->m->node;
+    arena a;
+    bytes answer;
+    arena_init(&a, 256);
+    request rq = {.env = n->home, .arena = &a, .err = err};
+    rq.deadline = env_mono_us(n->home) + ASK_TIMEOUT_US;
+    message q = {address, VERB_CHANGE_TELL, buf_view(&x->body)};
+    int r = address ? messaging_ask(n->messaging, &rq, &q, &answer)
+                    : hearing_answer(x->m, &rq, &q, NULL);
+    arena_done(&a);
+    return r;
+}
+
 static void co_fn ask_one(void *arg, unsigned i)
 {
     survey *x = arg;
     const endpoint *e = &x->ring->endpoints[i];
-    env *home = x->m->node->home;
     err_info err = {0};
-    arena a;
-    bytes answer;
-    if (is_buried(x, e)) {
-        note_missing(x, i);
-        return;
-    }
-    arena_init(&a, 256);
-    request rq = {.env = home, .arena = &a, .err = &err};
-    rq.deadline = env_mono_us(home) + ASK_TIMEOUT_US;
-    message q = {e->address, VERB_CHANGE_TELL, buf_view(&x->body)};
-    int r = ERR_REFUSED;
-    if (i == x->ring->local)
-        r = hearing_answer(x->m, &rq, &q, NULL);
-    else if (e->alive)
-        r = messaging_ask(x->m->node->messaging, &rq, &q, &answer);
-    arena_done(&a);
+    bool local = i == x->ring->local;
+    int r = is_buried(x, e) || !(local || e->alive) ? ERR_REFUSED
+                                                    : tell_node(x, local ? NULL : e->address, &err);
     if (r == ERR_REFUSED || r == ERR_TIMEOUT || r == ERR_CLOSED) {
         note_missing(x, i);
     } else if (r < 0) {
-        x->not_yet = e;
+        x->not_yet = e->address;
         x->why = err;
     }
+}
+
+/* Coordinator-only nodes are not in the ring, but route requests by it. Those that are down are not
+ * asked: replicas refuse their requests until they know the step (ring.h, barred). */
+static void co_fn survey_coordinators(survey *x, arena *a)
+{
+    const gossip *g = gossiper_state(x->m->node->gossiper);
+    const char **addresses = arena_array(a, const char *, gossip_size(g));
+    unsigned n = 0;
+    for (size_t i = 0; i < gossip_size(g); i++) {
+        const member *m = gossip_member(g, i);
+        if (m != gossip_self(g) && m->alive && member_is(m, STATUS_COORDINATOR))
+            addresses[n++] = arena_strdup(a, m->address);
+    }
+    for (unsigned i = 0; i < n && !x->not_yet; i++)
+        if (tell_node(x, addresses[i], &x->why) < 0)
+            x->not_yet = addresses[i];
 }
 
 static void survey_all(survey *x, arena *a)
@@ -157,12 +176,12 @@ static void survey_all(survey *x, arena *a)
 
 static void note_progress(membership *m, const survey *x)
 {
-    const endpoint *e = x->not_yet;
-    for (unsigned i = 0; !e && i < x->ring->n_endpoints; i++)
-        e = x->missing[i] ? &x->ring->endpoints[i] : NULL;
-    must(e);
+    const char *address = x->not_yet;
+    for (unsigned i = 0; !address && i < x->ring->n_endpoints; i++)
+        address = x->missing[i] ? x->ring->endpoints[i].address : NULL;
+    must(address);
     snprintf(m->progress, sizeof m->progress,
-             "waiting for /%s to acknowledge the topology change: %s", e->address,
+             "waiting for /%s to acknowledge the topology change: %s", address,
              x->not_yet ? x->why.text : "it is down");
 }
 
@@ -253,6 +272,8 @@ static int co_fn hold_once(membership *m, bool patient, err_info *err)
     survey x = {.m = m};
     arena_init(&a, 1024);
     survey_all(&x, &a);
+    if (patient && !m->forced)
+        survey_coordinators(&x, &a);
     bool waits = patient && !m->forced && !all_absent(m, &x);
     bool without = !waits && x.n_missing <= TRANSITION_ABSENT_MAX &&
                    (m->forced || takers_suffice(m, x.ring, x.missing));

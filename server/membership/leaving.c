@@ -46,10 +46,11 @@ int co_fn leaving_check(node *n, err_info *err)
 
 static int check_mode(const node *n, err_info *err)
 {
-    static const char *const modes[] = {
-        [NODE_STARTING] = "STARTING", [NODE_JOINING] = "JOINING",   [NODE_LEAVING] = "LEAVING",
-        [NODE_MOVING] = "MOVING",     [NODE_DRAINING] = "DRAINING", [NODE_DRAINED] = "DRAINED",
-        [NODE_STOPPING] = "STOPPING", [NODE_NORMAL] = "NORMAL"};
+    static const char *const modes[] = {[NODE_STARTING] = "STARTING",    [NODE_JOINING] = "JOINING",
+                                        [NODE_LEAVING] = "LEAVING",      [NODE_MOVING] = "MOVING",
+                                        [NODE_DRAINING] = "DRAINING",    [NODE_DRAINED] = "DRAINED",
+                                        [NODE_STOPPING] = "STOPPING",    [NODE_NORMAL] = "NORMAL",
+                                        [NODE_COORDINATING] = "STARTING"};
     if (n->mode == NODE_DECOMMISSIONED)
         return err_set(err, ERR_INVALID, "Node was already decommissioned");
     if (n->mode != NODE_NORMAL)
@@ -59,9 +60,16 @@ static int check_mode(const node *n, err_info *err)
     return 0;
 }
 
+/* The other nodes must see the leader of a change as a live node of their ring. */
+static int check_visible(const node *n, err_info *err)
+{
+    bool visible = n->watching && n->mode != NODE_STARTING && n->mode != NODE_COORDINATING;
+    return visible ? 0 : check_mode(n, err);
+}
+
 int leaving_check_in_ring(const node *n, err_info *err)
 {
-    return n->watching && n->mode != NODE_STARTING ? 0 : check_mode(n, err);
+    return n->mode == NODE_COORDINATING && n->known ? 0 : check_visible(n, err);
 }
 
 static int co_fn change(node *n, node_mode meanwhile, const transition *t, err_info *err)
@@ -176,7 +184,7 @@ int co_fn leaving_remove(node *n, const char *host_id, err_info *err)
     transition t = {.kind = TRANSITION_REMOVE};
     if (uuid_parse(bytes_str(host_id), &t.gone) < 0)
         return err_set(err, ERR_INVALID, "Invalid UUID string: %s", host_id);
-    int r = leaving_check_in_ring(n, err);
+    int r = check_visible(n, err);
     if (r == 0)
         r = check_removed(n, t.gone, err);
     return r < 0 ? r : membership_change(n->membership, &t, err);
@@ -184,7 +192,7 @@ int co_fn leaving_remove(node *n, const char *host_id, err_info *err)
 
 int co_fn leaving_force_removal(node *n, err_info *err)
 {
-    int r = leaving_check_in_ring(n, err);
+    int r = check_visible(n, err);
     return r < 0 ? r : membership_force(n->membership, err);
 }
 
@@ -208,7 +216,7 @@ const char *leaving_removal_status(node *n, arena *a)
 int co_fn leaving_assassinate(node *n, const char *address, err_info *err)
 {
     const member *m = gossip_find(gossiper_state(n->gossiper), address);
-    if (leaving_check_in_ring(n, err) < 0)
+    if (check_visible(n, err) < 0)
         return ERR_INVALID;
     if (!m || m == gossip_self(gossiper_state(n->gossiper)))
         return err_set(err, ERR_NOT_FOUND, "No other node /%s is known", address);

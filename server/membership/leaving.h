@@ -27,6 +27,5 @@ int co_fn leaving_assassinate(node *n, const char *address, err_info *err);
 /* To another token, which is text; only a node with one token. */
 int co_fn leaving_move(node *n, const char *token, err_info *err);
 
-/* ERR_INVALID while the node does not know the current ring: it is starting, drained or stopping.
- */
+/* ERR_INVALID while the node is starting, only a coordinator, drained or stopping. */
 int leaving_check_in_ring(const node *n, err_info *err);

@@ -13,6 +13,12 @@ static const char *replaced_address(const config *c)
     return c->replace_address ? c->replace_address : c->replace_address_first_boot;
 }
 
+static int refuse_without_join(err_info *err)
+{
+    return err_set(err, ERR_CONFIG,
+                   "Cannot set both join_ring=false and attempt to replace a node");
+}
+
 static int check_options(const node *n, err_info *err)
 {
     const config *c = n->config;
@@ -25,8 +31,7 @@ static int check_options(const node *n, err_info *err)
                        "guarantees as the expected data may not be present until repair is run: "
                        "leave auto_bootstrap on");
     if (!c->join_ring)
-        return err_set(err, ERR_CONFIG,
-                       "Cannot set both join_ring=false and attempt to replace a node");
+        return refuse_without_join(err);
     if (bootstrap_is_seed(n))
         return err_set(err, ERR_CONFIG,
                        "A seed does not bootstrap, so this node cannot replace %s: remove its "
@@ -194,13 +199,21 @@ int co_fn place_recall(node *n, err_info *err)
     return r < 0 ? r : 0;
 }
 
+int co_fn place_allocate(node *n, err_info *err)
+{
+    const config *c = n->config;
+    return c->initial_token.n || !c->allocate_tokens_factor || c->allocate_tokens_keyspace
+               ? 0
+               : allocate(n, (unsigned)c->allocate_tokens_factor, err);
+}
+
 int co_fn place_take(node *n, err_info *err)
 {
     const config *c = n->config;
     int restores = is_restoring(n, err);
     coordinator_withhold(n->coordinator, n->restores);
     if (restores != 0)
-        return restores < 0 ? restores : 0;
+        return restores < 0 ? restores : c->join_ring ? 0 : refuse_without_join(err);
     if (n->known && c->replace_address)
         return err_set(err, ERR_INVALID,
                        "Cannot replace address with a node that is already bootstrapped");
@@ -212,9 +225,7 @@ int co_fn place_take(node *n, err_info *err)
         ring_unref(r);
         return code;
     }
-    return c->initial_token.n || !c->allocate_tokens_factor || c->allocate_tokens_keyspace
-               ? 0
-               : allocate(n, (unsigned)c->allocate_tokens_factor, err);
+    return c->join_ring ? place_allocate(n, err) : 0;
 }
 
 int co_fn place_confirm(node *n, err_info *err)

@@ -16,6 +16,9 @@ int co_fn place_adopt(node *n, err_info *err);
 /* Once the seeds have told who is there, before anybody hears of this node. ERR_CONFIG,
  * ERR_INVALID: it cannot replace that one. */
 int co_fn place_take(node *n, err_info *err);
+/* Applies allocate_tokens_for_local_replication_factor. place_take does this itself, unless the
+ * node waits for nodetool join. */
+int co_fn place_allocate(node *n, err_info *err);
 /* Once it has met the others and has their schema, before it takes anything over: its tokens are
  * final when this returns. ERR_CONFIG; ERR_INVALID: the one that it replaces is up. */
 int co_fn place_confirm(node *n, err_info *err);

@@ -70,7 +70,7 @@ void safeguards_see_ring(safeguards *s, const ring *now, const ring *before)
 {
     if (s->refusal)
         return;
-    if (s->withholds && now->n_endpoints > 1) {
+    if (s->withholds && gossip_size(gossiper_state(s->node->gossiper)) > 1) {
         s->withholds = false;
         coordinator_withhold(s->node->coordinator, false);
     }
@@ -145,7 +145,7 @@ static void co_fn watch(void *arg)
 void safeguards_start(safeguards *s)
 {
     node *n = s->node;
-    s->withholds = s->is_new && n->ring->n_endpoints == 1;
+    s->withholds = s->is_new && gossip_size(gossiper_state(n->gossiper)) == 1;
     if (s->withholds) /* peers may take it for the host that had its address */
         coordinator_withhold(n->coordinator, true);
     s->checkpoint.tried_us = env_mono_us(n->home);

@@ -29,7 +29,7 @@ static void co_fn refresh(monitor *m)
     bool was_watched = now < m->watched_until_us;
     m->watched_until_us = now + WATCHED_US;
     reports_collect(m);
-    if (node_asks_login(n) && n->mode == NODE_NORMAL && now >= m->default_password.next_us) {
+    if (node_asks_login(n) && node_is_steady(n) && now >= m->default_password.next_us) {
         m->default_password.next_us = NO_DEADLINE;
         monitor_spawn(m, check_password, m);
     }

@@ -204,12 +204,14 @@ static bool is_running(const relay *r, const char *peer, uint64_t ticket)
     return false;
 }
 
-static bool is_member(const ring *r, const char *address)
+/* A node of the ring, or a coordinator-only node. */
+static bool is_member(const node *n, const char *address)
 {
-    for (unsigned i = 0; i < r->n_endpoints; i++)
-        if (strcmp(r->endpoints[i].address, address) == 0)
+    for (unsigned i = 0; i < n->ring->n_endpoints; i++)
+        if (strcmp(n->ring->endpoints[i].address, address) == 0)
             return true;
-    return false;
+    const member *m = gossip_find(gossiper_state(n->gossiper), address);
+    return m && member_is(m, STATUS_COORDINATOR);
 }
 
 int relay_start_job(relay *r, const char *peer, uint64_t ticket, err_info *err)
@@ -219,7 +221,7 @@ int relay_start_job(relay *r, const char *peer, uint64_t ticket, err_info *err)
         return 0;
     if (a->stopping)
         return err_set(err, ERR_OVERLOADED, "it is stopping");
-    if (!is_member(a->node->ring, peer))
+    if (!is_member(a->node, peer))
         return err_set(err, ERR_UNAUTHORIZED, "it does not know %s as a member of the ring", peer);
     if (r->n_jobs == JOBS_MAX)
         return err_set(err, ERR_OVERLOADED, "it is already running %d relayed requests", JOBS_MAX);

@@ -80,7 +80,7 @@ static int co_fn move_table(thrift_context *x, const schema *s, const table *t)
     stored_count n = {.moved = 1};
     thrift_target target = {.schema = (schema *)s, .keyspace = t->in, .cl = CL_QUORUM};
     int r = column_view_of(t, x->rq.arena, &scratch, &target.view, x->rq.err);
-    while (r == 0 && n.moved && x->node->mode == NODE_NORMAL)
+    while (r == 0 && n.moved && node_is_steady(x->node))
         r = stored_declare(x, &target, &n);
     if (r == 0 && !n.moved)
         r = end_table(x, t, n.left > 0);
@@ -109,7 +109,7 @@ static void co_fn move_all(void *arg)
 {
     node *n = arg;
     int r = 1;
-    while (r != 0 && n->mode == NODE_NORMAL) {
+    while (r != 0 && node_is_steady(n)) {
         n->declaring.again = false;
         r = move_next(n);
         if (r < 0)
@@ -124,7 +124,7 @@ static void start(void *arg)
 {
     node *n = arg;
     n->declaring.again = true;
-    if (n->declaring.running || n->mode != NODE_NORMAL)
+    if (n->declaring.running || !node_is_steady(n))
         return;
     n->declaring.running = true;
     env_spawn(n->home, move_all, n);

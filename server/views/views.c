@@ -226,7 +226,8 @@ static const char *status_of(virtual_rows *v, const endpoint *e)
     static const char *const names[] = {[ENDPOINT_NORMAL] = "NORMAL",
                                         [ENDPOINT_JOINING] = "BOOT",
                                         [ENDPOINT_LEAVING] = "LEAVING",
-                                        [ENDPOINT_MOVING] = "MOVING"};
+                                        [ENDPOINT_MOVING] = "MOVING",
+                                        [ENDPOINT_COORDINATOR] = STATUS_COORDINATOR};
     if (!e->n_tokens)
         return names[e->status];
     return arena_printf(v->a, "%s,%s", names[e->status],

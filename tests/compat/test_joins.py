@@ -122,13 +122,23 @@ def test_a_node_that_ends_while_it_joins_goes_on(growing, end, after):
     check(growing)
 
 
+def test_a_node_that_was_wiped_during_its_bootstrap_joins(growing):
+    new = growing.nodes[2]
+    new.launch()
+    wait_for_line(growing.nodes[0], 'joins: begins')
+    lose_disk(new)
+    new.start()
+    growing.wait_states({'UN': 3})
+    check(growing, range(ROWS))
+
+
 def test_a_node_joins_when_it_is_told_to(growing):
     new = growing.nodes[2]
     configure(new, 'allocate_tokens_for_local_replication_factor: 1\n')
     new.properties.append('-Dcassandra.join_ring=false')
     new.launch()
     wait_for_line(new, 'Not joining ring as requested')
-    assert 'Mode: STARTING' in growing.nodetool(new, 'netstats') and not new.answers(new.native_port)
+    assert 'Mode: STARTING' in growing.nodetool(new, 'netstats') and new.answers(new.native_port)
     growing.wait_states({'UN': 2}, growing.nodes[:2])
     growing.nodetool(new, 'join')
     assert new.log_lines('Chose 256 tokens to balance ownership for a replication factor of 1')

@@ -1,6 +1,9 @@
 /* The workload of a ring that grows: two nodes join three, one after the other or both at once,
  * under load and faults; the joining ones die and are cut off, too. Whatever was acknowledged at a
  * level is read by every later read that must meet one of its replicas, whoever they are by then.
+ *
+ * In the workload "coordinators", the first new node starts with join_ring=false. It serves clients
+ * while the second one joins, and then joins itself.
  */
 #include <stdlib.h>
 
@@ -25,6 +28,8 @@ typedef struct joins {
     kv kv;
     nemesis *n;
     unsigned next, joined, busy;
+    void co_fn (*grow)(struct joins *w);
+    sim_cluster served; /* the members that clients connect to */
 } joins;
 
 static env *home_of(const joins *w)
@@ -101,6 +106,45 @@ static void co_fn grow(joins *w)
         nemesis_run(w->n, kv_now(&w->kv) + CHUNK_US);
 }
 
+/* ---- a coordinator-only node ---- */
+
+static void co_fn enter_ring(void *arg)
+{
+    joins *w = arg;
+    sim_member *m = &w->n->c->members[OLD];
+    while (node_enter_ring(m->node, &m->failure) < 0)
+        env_sleep_us(m->node->home, POLL_US);
+    w->joined++;
+}
+
+static void co_fn await_joined(joins *w, unsigned n)
+{
+    int64_t deadline = kv_now(&w->kv) + JOIN_US;
+    sim_member *coordinator = &w->n->c->members[OLD];
+    while (w->joined < n && !w->kv.report->failure[0]) {
+        nemesis_run(w->n, kv_now(&w->kv) + CHUNK_US);
+        if (kv_now(&w->kv) > deadline)
+            report_failure(w->kv.report, "a node does not join: %s", coordinator->failure.text);
+    }
+}
+
+static void co_fn grow_past_coordinator(joins *w)
+{
+    sim_member *m = &w->n->c->members[w->next++];
+    m->config->join_ring = false;
+    if (sim_member_start(m, JOIN_US) < 0) {
+        report_failure(w->kv.report, "the coordinator does not start: %s", m->failure.text);
+        return;
+    }
+    w->kv.c = &w->served;
+    w->served.options.n = OLD + 1;
+    env_spawn(home_of(w), join, w);
+    await_joined(w, 1);
+    sim_say(w->kv.s, "the coordinator %s joins", sim_node_name(m->host));
+    sim_node_run(m->host, enter_ring, w);
+    await_joined(w, NEW);
+}
+
 /* ---- the whole ---- */
 
 static void co_fn read_through_all(joins *w, consistency cl)
@@ -129,6 +173,7 @@ static void co_fn go(void *arg, nemesis *n)
     joins *w = arg;
     w->n = n;
     w->kv.c = n->c;
+    w->served = *n->c;
     n->on_loss = on_loss;
     n->arg = w;
     kv_make_tables(&w->kv, &n->c->members[0]);
@@ -136,7 +181,7 @@ static void co_fn go(void *arg, nemesis *n)
     w->kv.until_us = INT64_MAX;
     kv_start(&w->kv);
     nemesis_run(n, kv_now(&w->kv) + WARM_US);
-    grow(w);
+    w->grow(w);
     w->kv.until_us = kv_now(&w->kv) + AFTER_US;
     while (w->busy)
         env_sleep_us(home_of(w), POLL_US);
@@ -146,7 +191,7 @@ static void co_fn go(void *arg, nemesis *n)
     kv_check(&w->kv, false); /* reads repair who has the rows, not yet who takes them over */
 }
 
-static void co_fn run(sim *s, uint64_t seed, sim_report *report)
+static void co_fn run_growing(sim *s, uint64_t seed, sim_report *report, void (*how)(joins *w))
 {
     joins w = {.kv = {.s = s,
                       .report = report,
@@ -154,13 +199,28 @@ static void co_fn run(sim *s, uint64_t seed, sim_report *report)
                       .shared = true,
                       .request_us = 20000000,
                       .h.copies = 3},
-               .next = OLD};
+               .next = OLD,
+               .grow = how};
     ring_plan p = {
         .nodes = OLD, .late = NEW, .memtable_mib = 3, RING_USUAL_FAULTS, .go = go, .arg = &w};
     p.most_down = 1;
     ring_run(s, seed, &p, report);
     kv_done(&w.kv);
 }
+
+static void co_fn run(sim *s, uint64_t seed, sim_report *report)
+{
+    run_growing(s, seed, report, grow);
+}
+
+static void co_fn run_with_coordinator(sim *s, uint64_t seed, sim_report *report)
+{
+    run_growing(s, seed, report, grow_past_coordinator);
+}
+
+const workload workload_coordinators = {
+    "coordinators", "a coordinator-only node serves while the ring grows, and then joins it",
+    run_with_coordinator};
 
 const workload workload_joins = {
     "joins", "a ring that grows from three nodes to five: no acknowledged write is lost", run};

@@ -24,6 +24,7 @@ sim_workloads = {
   'regions': '2',
   'hints': '60',
   'joins': '16',
+  'coordinators': '4',
   'changes': '30',
   'waits': '2',
   'overtaken': '2',

@@ -38,6 +38,7 @@ extern const workload workload_overtaken;
 extern const workload workload_stragglers;
 extern const workload workload_converge;
 extern const workload workload_joins;
+extern const workload workload_coordinators;
 extern const workload workload_changes;
 extern const workload workload_repairs;
 extern const workload workload_truncations;

@@ -120,9 +120,19 @@ static void put_skew_notes(buf *out, const json_t *nodes)
     }
 }
 
+/* A coordinator-only node reports itself too, but is not part of the ring. */
+static json_t *ring_members(const json_t *nodes)
+{
+    size_t i;
+    json_t *node, *members = json_array();
+    json_array_foreach(nodes, i, node) if (strcmp(field_str(node, "state"), "Coordinator") != 0)
+        json_array_append(members, node);
+    return members;
+}
+
 void format_status(buf *out, const json_t *status)
 {
-    const json_t *nodes = json_object_get(status, "nodes");
+    json_t *nodes = ring_members(json_object_get(status, "nodes"));
     names dcs = datacenters(nodes);
     status_view v = {
         out, field_bool(status, "effective"), count_tokens(nodes) > (long long)dcs.n, {0}};
@@ -136,6 +146,7 @@ void format_status(buf *out, const json_t *status)
     }
     buf_printf(out, "\n%s", v.effective ? "" : note);
     put_skew_notes(out, nodes);
+    json_decref(nodes);
     vec_done(&dcs);
 }
 

@@ -598,6 +598,7 @@ static void hear(void *arg, ring_news news, const endpoint *e)
 {
     static const char *const words[] = {[NEWS_NEW_NODE] = "new",
                                         [NEWS_REMOVED_NODE] = "removed",
+                                        [NEWS_MOVED_NODE] = "moved",
                                         [NEWS_UP] = "up",
                                         [NEWS_DOWN] = "down"};
     char *heard = arg;
