@@ -429,6 +429,48 @@ static void a_shadow_round_finds_an_earlier_life(void **state)
     net_done(&w);
 }
 
+static void a_wiped_joiner_has_lost_data_only_after_its_change_settled(void **state)
+{
+    (void)state;
+    for (transition_step step = STEP_SPREADS; step <= STEP_SETTLES; step++) {
+        net w;
+        int32_t generation;
+        err_info e;
+        start_all(&w, 3, 29);
+        net_start(&w, w.n++, 1000, ENDPOINT_JOINING);
+        tell_step(&w, 1, step);
+        net_run(&w, S(5));
+        net_kill(&w, 3);
+        net_start(&w, 3, 2000, ENDPOINT_JOINING);
+        shadow(&w, 3);
+        assert_int_equal(gossip_shadow_check(w.nodes[3], uuid_random(3, 2), &generation, &e),
+                         step == STEP_SETTLES ? ERR_EXISTS : 0);
+        net_done(&w);
+    }
+}
+
+static void a_coordinator_that_misses_a_change_is_barred(void **state)
+{
+    (void)state;
+    net w;
+    gossip_output out;
+    start_all(&w, 4, 29);
+    gossip_output_init(&out);
+    gossip_set_text(w.nodes[3], STATE_STATUS, STATUS_COORDINATOR, &out);
+    gossip_output_done(&out);
+    tell_step(&w, 1, STEP_CANCELLED);
+    for (unsigned down = 0; down < 2; down++) {
+        net_run(&w, S(25));
+        ring *r = gossip_ring(w.nodes[0]);
+        assert_int_equal(r->n_endpoints, 3);
+        assert_int_equal(r->n_barred, down);
+        ring_unref(r);
+        if (!down)
+            net_kill(&w, 3);
+    }
+    net_done(&w);
+}
+
 static void assert_placed(const gossip *g, unsigned n, unsigned n_alive)
 {
     ring *r = gossip_ring((gossip *)g);
@@ -678,6 +720,8 @@ int main(void)
         cmocka_unit_test(other_hosts_do_not_take_addresses),
         cmocka_unit_test(a_shadow_round_learns_and_tells_nothing),
         cmocka_unit_test(a_shadow_round_finds_an_earlier_life),
+        cmocka_unit_test(a_wiped_joiner_has_lost_data_only_after_its_change_settled),
+        cmocka_unit_test(a_coordinator_that_misses_a_change_is_barred),
         cmocka_unit_test(a_new_life_knows_who_holds_what),
         cmocka_unit_test(a_host_that_moves_leaves_its_old_address),
         cmocka_unit_test(a_recalled_one_that_falls_silent_is_down),
