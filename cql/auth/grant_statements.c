@@ -120,9 +120,6 @@ static int check_grantable(exec *x, const resource *on, unsigned mask)
     if (!on->keyspace || !keyspace_is_system(on->keyspace) ||
         x->q->auth->params.open_system_keyspaces)
         return 0;
-    if (on->root == ON_FUNCTIONS && strcmp(on->keyspace, "system") == 0)
-        return err_set(x->rq.err, ERR_INVALID,
-                       "Altering permissions on builtin functions is not supported");
     const keyspace *ks = schema_keyspace(x->s->schema, on->keyspace);
     if (on->root != ON_DATA || (ks && ks->virtual_) || !(mask & ~(MAY_SELECT | MAY_ALTER)))
         return 0;
@@ -152,6 +149,9 @@ static int co_fn change_grant(exec *x, const ast_grant *ast, bool grants_it)
     int r = grant_resource(x, &on);
     if (r < 0)
         return r;
+    if (on.root == ON_FUNCTIONS && on.keyspace && strcmp(on.keyspace, "system") == 0)
+        return err_set(x->rq.err, ERR_INVALID,
+                       "Altering permissions on builtin functions is not supported");
     grant g = {.role = arena_str(x->rq.arena, ast->role),
                .resource = resource_name(&on, x->rq.arena)};
     unsigned had = 0;

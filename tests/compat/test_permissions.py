@@ -147,6 +147,13 @@ def test_system_keyspaces_take_only_select_and_alter(admin, role):
     assert operator.refusal(PROMOTE) and operator.refusal('ALTER TABLE system_auth.roles ADD x int')
 
 
+@pytest.mark.parametrize('statement', ['GRANT EXECUTE ON {} TO cassandra', 'REVOKE ALL ON {} FROM cassandra'])
+def test_permissions_on_builtin_functions_cannot_change(admin, statement):
+    for resource in 'ALL FUNCTIONS IN KEYSPACE system', 'FUNCTION system.intasblob(int)':
+        with pytest.raises(Refused, match='Altering permissions on builtin functions is not supported'):
+            admin.execute(statement.format(resource))
+
+
 def test_settings_open_system_keyspaces_and_traces():
     with started(CONFIG + 'protect_system_keyspaces: false\nprotect_traces: false\n') as node:
         with RoleClient(node, 'cassandra', 'cassandra') as admin:
