@@ -162,6 +162,9 @@ int type_from_text(arena *a, const type *t, bytes text, bytes *ret_value, err_in
  * collections [..] {..} (..). For DESCRIBE, tools, logs. */
 char *type_to_text(arena *a, const type *t, bytes value, bool quoted);
 void type_print(buf *out, const type *t, bytes value, bool quoted); /* the same; keeps NULs */
+/* Whether the value is valid, except for null elements, which a SELECT clause can produce. Other
+ * values are printed in hexadecimal. */
+bool type_is_printable(const type *t, bytes value);
 
 /* Appends the byte-comparable form. The value is valid (type_validate); null is taken as empty. */
 void type_key_encode(const type *t, bytes value, bool desc, buf *out);

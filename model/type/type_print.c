@@ -205,6 +205,7 @@ static void print_elements(buf *out, const type *t, bytes v)
     elements it;
     bytes item;
     elements_open(t, v, &it, NULL);
+    it.nulls = true;
     buf_u8(out, (uint8_t)brackets(t)[0]);
     for (unsigned i = 0; elements_next(&it, &item); i++) {
         if (i)
@@ -292,9 +293,22 @@ static void print(buf *out, const type *t, bytes v, bool quoted)
         buf_u8(out, '\'');
 }
 
+bool type_is_printable(const type *t, bytes value)
+{
+    elements it;
+    bytes item;
+    if (!value.n || !type_has_elements(t))
+        return type_validate(t, value, NULL) == 0;
+    bool printable = elements_open(t, value, &it, NULL) == 0;
+    it.nulls = true;
+    for (unsigned i = 0; printable && elements_next(&it, &item); i++)
+        printable = type_is_printable(t->args[it.fields ? i : i % t->n_args], item);
+    return printable && !it.bad;
+}
+
 void type_print(buf *out, const type *t, bytes value, bool quoted)
 {
-    if (type_validate(t, value, NULL) < 0)
+    if (!type_is_printable(t, value))
         put_hex(out, value);
     else
         print(out, t, value, quoted);

@@ -1,12 +1,14 @@
 """Other users' text acts neither on a terminal nor in a spreadsheet."""
 import csv
 import itertools
+import json
 import os
 import pty
 import subprocess
 
 import pytest
 
+from admin_client import nodetool
 from conftest import ROOT
 from driver import connected, keyspace_of
 
@@ -59,6 +61,33 @@ def test_cqlsh(node, session, statement):
 @pytest.mark.parametrize('statement', ['describe', 'list t', "describe '\\u001b'"])
 def test_cassandra_cli(node, session, statement):
     check_escaped(on_terminal([CLI, '-h', node.host, '-p', str(node.rpc_port), '-k', 'output'], statement + ';\n'))
+
+
+def test_line_breaks_forge_no_lines(node, session):
+    forged = 'a\nforged\tb'
+    session.execute(f'CREATE TYPE "{forged}" (v int)')
+    session.execute('UPDATE t SET "\x9b\u202e" = %s WHERE k = %s', [forged, forged])
+    outputs = [nodetool(node, 'snapshot', '-t', forged, 'output').stdout, nodetool(node, 'snapshot', '-t', forged, 'output').stderr,
+               nodetool(node, 'listsnapshots').stdout, nodetool(node, 'clearsnapshot', '-t', forged).stdout,
+               copy(node, 'DESCRIBE TYPES').stdout,
+               on_terminal([CLI, '-h', node.host, '-p', str(node.rpc_port), '-k', 'output'], 'list t;\n')]
+    for out in outputs:
+        assert 'a\\nforged\\tb' in out and '\nforged' not in out, out
+
+
+def test_sstable_tools(node, session):
+    assert nodetool(node, 'flush').returncode == 0
+    path = nodetool(node, 'getsstables', 'output', 'plain', EVIL).stdout.strip()
+    metadata, dump = (subprocess.run([CQLSH.parent / tool, path], capture_output=True, text=True, check=True).stdout
+                      for tool in ('sstablemetadata', 'sstabledump'))
+    check_escaped(metadata)
+    assert dump.isascii() and json.loads(dump)[0]['partition']['key'] == [EVIL]
+
+
+def test_cqlsh_shows_null_elements(node, session):
+    session.execute('CREATE TABLE lists (k int PRIMARY KEY, l list<int>)')
+    session.execute('INSERT INTO lists (k, l) VALUES (1, [1, 2])')
+    assert '[null, null]' in copy(node, 'SELECT TTL(l) FROM lists').stdout
 
 
 def copy(node, statement):

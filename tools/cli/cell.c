@@ -1,5 +1,8 @@
 #include "tools/cli/cell.h"
 
+#include <unistd.h>
+
+#include "base/unicode.h"
 #include "tools/cli/assume.h"
 #include "tools/cli/value.h"
 
@@ -59,10 +62,15 @@ int cell_read(cli *c, const family *f, const statement *s, cell_path *ret, err_i
 
 /* ---- to text ---- */
 
+/* A terminal gets line breaks escaped too. Redirected output is exact, for scripts. */
 static void put(cli *c, const char *before, const type *t, bytes value)
 {
+    bytes text = value_to_text(&c->arena, t, value);
     buf_str(&c->out, before);
-    buf_bytes(&c->out, value_to_text(&c->arena, t, value));
+    if (isatty(STDOUT_FILENO))
+        unicode_put_printable(&c->out, text, "");
+    else
+        buf_bytes(&c->out, text);
 }
 
 static void show_column(cli *c, const family *f, const type *name, const thrift_column *column)

@@ -29,8 +29,12 @@ static void put_line(buf *out, const char *before, bytes text, const char *after
 static void put_names(shell *s, const client_result *a, size_t from, size_t to)
 {
     bytes *names = arena_array(&s->arena, bytes, to - from);
-    for (size_t i = from; i < to; i++)
-        names[i - from] = value(a, i, "name");
+    for (size_t i = from; i < to; i++) {
+        buf shown = {0};
+        unicode_put_printable(&shown, value(a, i, "name"), "");
+        names[i - from] = arena_copy(&s->arena, buf_view(&shown));
+        buf_done(&shown);
+    }
     names_put(&s->out, names, to - from, SCREEN_WIDTH);
 }
 

@@ -5,6 +5,7 @@
 
 #include "base/alloc.h"
 #include "base/must.h"
+#include "base/unicode.h"
 
 enum { ANSWER_MAX = 64 << 20, CONNECT_TIMEOUT_S = 10 };
 
@@ -163,6 +164,8 @@ static int answer_code(long status)
         return ERR_INVALID;
     case 404:
         return ERR_NOT_FOUND;
+    case 405:
+        return ERR_PROTOCOL;
     case 501:
         return ERR_NOT_SUPPORTED;
     default:
@@ -184,11 +187,50 @@ static int refused(const node_address *at, long status, const char *why, err_inf
     return err_set(err, answer_code(status), "%s", why);
 }
 
+char *text_printable(bytes text)
+{
+    buf shown = {0};
+    unicode_put_printable(&shown, text, "");
+    char *copy = xprintf("%.*s", (int)shown.n, (const char *)buf_view(&shown).p);
+    buf_done(&shown);
+    return copy;
+}
+
+/* A copy in which no string or key has a control character. Answers hold text that users chose,
+ * such as tags, keys and role names, which must not break or forge a line of the output. */
+static json_t *printable_copy(json_t *from)
+{
+    const char *key;
+    size_t i;
+    json_t *item, *to;
+    if (json_is_string(from)) {
+        char *text autofree =
+            text_printable(bytes_of(json_string_value(from), json_string_length(from)));
+        return json_string(text);
+    }
+    if (json_is_array(from)) {
+        to = json_array();
+        json_array_foreach(from, i, item) json_array_append_new(to, printable_copy(item));
+        return to;
+    }
+    if (!json_is_object(from))
+        return json_incref(from);
+    to = json_object();
+    json_object_foreach(from, key, item)
+    {
+        char *name autofree = text_printable(bytes_str(key));
+        json_object_set_new(to, name, printable_copy(item));
+    }
+    return to;
+}
+
 static int read_answer(const node_address *at, CURL *curl, bytes body, json_t **ret, err_info *err)
 {
     long status = 0;
     curl_easy_getinfo(curl, CURLINFO_RESPONSE_CODE, &status);
-    json_t *json = json_loadb((const char *)body.p, body.n, 0, NULL);
+    json_t *raw = json_loadb((const char *)body.p, body.n, JSON_ALLOW_NUL, NULL);
+    json_t *json = printable_copy(raw);
+    json_decref(raw);
     if (json_is_object(json) && status == 200) {
         *ret = json;
         return 0;

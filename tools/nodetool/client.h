@@ -21,11 +21,14 @@ typedef struct node_address {
     const char *ca_file; /* NULL: the system's certificates */
 } node_address;
 
-/* path: with its query, encoded. The caller owns *ret. */
+/* path: with its query, encoded. The caller owns *ret, whose strings are printable. */
 int http_ask(const node_address *at, const char *method, const char *path, json_t **ret,
              err_info *err);
 /* Whether the port accepts connections. */
 bool http_reachable(const node_address *at);
+
+/* A copy with control characters escaped, line breaks and tabs too. The caller frees it. */
+char *text_printable(bytes text);
 
 /* Appends "name=value", percent-encoded, after '?' or '&'. */
 void query_add(buf *path, const char *name, const char *value);

@@ -39,6 +39,8 @@ static void put_keyspaces(buf *out, const nodetool_options *o)
 /* -kt "ks.t1, ks.t2" */
 static int add_listed(buf *query, const char *list, err_info *err)
 {
+    if (!list[strspn(list, ", ")]) /* no table would mean all */
+        return err_set(err, ERR_INVALID, "The list of tables is empty");
     for (const char *p = list; *p;) {
         size_t n = strcspn(p, ", ");
         autofree char *name = xprintf("%.*s", (int)n, p);
@@ -86,6 +88,7 @@ int run_snapshot(const command *c, session *s, err_info *err)
     autofree char *stamp =
         xprintf("%lld", (long long)now.tv_sec * 1000 + (long long)now.tv_nsec / 1000000);
     const char *tag = o->tag ? o->tag : stamp;
+    autofree char *shown = text_printable(bytes_str(tag));
     buf_str(&query, API "snapshot");
     query_add(&query, "tag", tag);
     if (o->skip_flush)
@@ -99,8 +102,8 @@ int run_snapshot(const command *c, session *s, err_info *err)
         buf_printf(&s->out,
                    "Requested creating snapshot(s) for %.*s with snapshot name [%s] and options "
                    "{skipFlush=%s%s%s}\nSnapshot directory: %s\n",
-                   (int)said.n, buf_view(&said).p, tag, o->skip_flush ? "true" : "false",
-                   o->ttl ? ", ttl=" : "", o->ttl ? o->ttl : "", tag);
+                   (int)said.n, buf_view(&said).p, shown, o->skip_flush ? "true" : "false",
+                   o->ttl ? ", ttl=" : "", o->ttl ? o->ttl : "", shown);
     buf_done(&said);
     buf_done(&query);
     return r;
@@ -123,8 +126,9 @@ int run_clear_snapshot(const command *c, session *s, err_info *err)
     if (r == 0) {
         buf_str(&s->out, "Requested clearing snapshot(s) for ");
         put_keyspaces(&s->out, o);
-        if (o->tag)
-            buf_printf(&s->out, " with snapshot name [%s]\n", o->tag);
+        autofree char *shown = o->tag ? text_printable(bytes_str(o->tag)) : NULL;
+        if (shown)
+            buf_printf(&s->out, " with snapshot name [%s]\n", shown);
         else
             buf_str(&s->out, " with [all snapshots]\n");
     }

@@ -16,10 +16,10 @@ typedef struct showing {
 
 static void field(const char *name, const char *value, const char *comment)
 {
-    printf("%s: %s", name, value);
     if (comment)
-        printf(" (%s)", comment);
-    putchar('\n');
+        tool_print_line(stdout, "%s: %s (%s)", name, value, comment);
+    else
+        tool_print_line(stdout, "%s: %s", name, value);
 }
 
 static void number(tool *t, const char *name, uint64_t n)

@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "base/alloc.h"
+#include "base/unicode.h"
 #include "storage/maintenance/verify.h"
 #include "storage/offline/peek.h"
 #include "storage/storage.h"
@@ -36,7 +37,7 @@ int tool_done(tool *t, int status)
 void tool_complain(const tool *t, const err_info *e)
 {
     fflush(stdout);
-    fprintf(stderr, "%s: %s\n", t->name, e->text);
+    tool_print_line(stderr, "%s: %s", t->name, e->text);
 }
 
 /* ---- progress ---- */
@@ -263,4 +264,19 @@ char *key_text(const target *x, bytes key, arena *a)
                             good ? type_to_text(a, of, parts[i], false) : hex_text(parts[i], a));
     }
     return text;
+}
+
+void tool_print_line(FILE *to, const char *format, ...)
+{
+    arena a;
+    buf shown = {0};
+    va_list arguments;
+    arena_init(&a, 1024);
+    va_start(arguments, format);
+    unicode_put_printable(&shown, bytes_str(arena_vprintf(&a, format, arguments)), "");
+    va_end(arguments);
+    buf_u8(&shown, '\n');
+    fwrite(shown.p, 1, shown.n, to);
+    buf_done(&shown);
+    arena_done(&a);
 }

@@ -9,6 +9,8 @@
  * Errors: printed by tool_complain; main gives the exit status.
  */
 #pragma once
+#include <stdio.h>
+
 #include "base/vec.h"
 #include "model/schema/schema.h"
 #include "runtime/env.h"
@@ -76,3 +78,6 @@ void tool_progress_end(void);
 char *hex_text(bytes b, arena *a);
 /* A partition key as people write it: parts joined by ':'; without a table in hexadecimal. */
 char *key_text(const target *x, bytes key, arena *a);
+/* Prints one line. Control characters are escaped, because keys, names and paths come from users.
+ */
+void tool_print_line(FILE *to, const char *format, ...) __attribute__((format(printf, 2, 3)));

@@ -36,11 +36,12 @@ static int verify(tool *t, const char *path, const verify_options *o, err_info *
     if (r == 0 && o->leveldb && sstable_is_legacy(x.file))
         r = cross_check_leveldb(t->env, x.file, err);
     else if (r == 0 && o->leveldb)
-        fprintf(stderr, "%s: %s: format 2 is not a LevelDB table, so LevelDB did not read it\n",
-                t->name, path);
+        tool_print_line(stderr,
+                        "%s: %s: format 2 is not a LevelDB table, so LevelDB did not read it",
+                        t->name, path);
     if (r == 0 && o->extended && !x.table)
-        fprintf(stderr, "%s: %s: its table is not known, so values were not checked\n", t->name,
-                path);
+        tool_print_line(stderr, "%s: %s: its table is not known, so values were not checked",
+                        t->name, path);
     verification_done(&v);
     target_done(&x);
     return r;
@@ -76,7 +77,7 @@ static int verify_all(tool *t, const tool_paths *files, const verify_options *o)
             tool_complain(t, &err);
             status = 1;
         } else if (o->verbose) {
-            printf("%s is whole\n", files->p[i]);
+            tool_print_line(stdout, "%s is whole", files->p[i]);
         }
     }
     return status;

@@ -66,6 +66,7 @@ static void put_elements(buf *out, const type *t, bytes v, const format_options 
     bool fields = t->kind == TYPE_TUPLE || t->kind == TYPE_UDT;
     buf_u8(out, (uint8_t)brackets[0]);
     elements_open(t, v, &it, NULL);
+    it.nulls = true;
     for (unsigned i = 0; elements_next(&it, &item); i++) {
         if (i)
             buf_str(out, t->kind == TYPE_MAP && i % 2 ? ": " : ", ");
@@ -213,7 +214,7 @@ static table_cell make(arena *a, buf *text, const char *color)
 static bool is_shown(const type *t, bytes v)
 {
     return bytes_is_null(v) || t->kind == TYPE_TEXT || t->kind == TYPE_ASCII ||
-           type_validate(t, v, NULL) == 0;
+           type_is_printable(t, v);
 }
 
 void format_put(buf *out, const type *t, bytes value, const format_options *o)
