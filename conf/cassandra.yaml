@@ -96,6 +96,9 @@ rpc_port: 9160
 # Whether other nodes may relay management requests to this one, as the dashboard does: always, never,
 # or auto (not from other machines if admin_address is a loopback address).
 # admin_relay: auto
+# Accept GET as well as POST for /api/v1/samples, as older scripts and an older nodetool profileload
+# send it. Any web page that a browser on this machine opens can then start a sampling.
+# admin_allow_get_samples: false
 # The dashboard's CQL console. Turn it off if a firewall closes the client ports but not the
 # management port.
 # admin_cql_console_enabled: true

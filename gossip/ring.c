@@ -186,6 +186,14 @@ const endpoint *ring_host(const ring *r, const uuid *host)
     return NULL;
 }
 
+bool ring_has_dc(const ring *r, const char *dc)
+{
+    for (unsigned i = 0; i < r->n_endpoints; i++)
+        if (!strcmp(r->endpoints[i].dc, dc))
+            return true;
+    return false;
+}
+
 bytes ring_bound(const ring *r, unsigned token, arena *a)
 {
     buf b = {0};

@@ -107,6 +107,7 @@ ring *ring_unref(ring *r);
 /* The same for all who agree on who holds what, now and after the change that runs. */
 uint64_t ring_hash(const ring *r);
 const endpoint *ring_host(const ring *r, const uuid *host); /* NULL: it has none */
+bool ring_has_dc(const ring *r, const char *dc);            /* of any node, also a joining one */
 /* Index in tokens of the first token >= t (wrapping): its owner is the primary replica. */
 unsigned ring_find(const ring *r, bytes token);
 

@@ -42,8 +42,8 @@ async function request(path, options) {
   return answer;
 }
 
-export function get(path, params = {}, timeoutMs = TIMEOUT_MS) {
-  return request(path + queryString(params), { signal: AbortSignal.timeout(timeoutMs) });
+export function get(path, params = {}, signal = AbortSignal.timeout(TIMEOUT_MS)) {
+  return request(path + queryString(params), { signal });
 }
 
 // Waits for as long as the operation takes, or until the signal aborts the wait.

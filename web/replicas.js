@@ -7,16 +7,16 @@ import { badge } from './widgets.js';
 
 const PARALLEL = 3; // a browser opens six connections, and the other requests need some
 
-// Sends one GET request to each node that answers. Returns the answers, as {address, answer, atMs},
-// and a note on the other nodes. Throws the first error if no node has answered.
-export async function askNodes(page, path, params, timeoutMs) {
+// Sends one request to each node that answers, with send(path, params). Returns the answers, as
+// {address, answer, atMs}, and a note on the other nodes. Throws the first error if no node has answered.
+export async function askNodes(page, path, params, send = api.get) {
   const { nodes } = await new Promise((resolve) => page.onOverview(resolve, { once: true }));
   const waiting = nodes.filter(isReachable).map((node) => node.address);
   const answers = [], errors = new Map();
   async function work() {
     while (waiting.length && !page.signal.aborted) {
       const address = waiting.shift();
-      await api.get(path, { ...params, node: address }, timeoutMs).then(
+      await send(path, { ...params, node: address }).then(
         (answer) => answers.push({ address, answer, atMs: performance.now() }), (error) => errors.set(address, error));
     }
   }

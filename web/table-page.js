@@ -9,7 +9,6 @@ import { table } from './table.js';
 import { button, card, codeBlock, crumbs, empty, facts, heading, meter, notice } from './widgets.js';
 
 const SAMPLE_MS = 3000;
-const PARTITIONS_TIMEOUT_MS = 120000;
 
 const latency = (title, kind) => ({
   title, numeric: true, minor: true, value: (t) => t[`${kind}_p99_us`],
@@ -34,15 +33,16 @@ function summary(replicas) {
     unreadable > 0 && notice('critical', `${format.plural(unreadable, 'SSTable')} cannot be read. Run nodetool scrub, then repair.`));
 }
 
-// A card whose button asks every node for partitions. rank(answers) returns the content.
-function partitionsCard(page, { title, label, text, path, params, rank }) {
+// A card whose button asks every node for partitions. rank(answers) returns the content. Leaving
+// the page aborts the requests, which ends the work on the nodes.
+function partitionsCard(page, { title, label, text, send, path, params, rank }) {
   const result = h('div.stack', empty(text));
   async function run({ currentTarget }) {
     if (currentTarget.ariaDisabled) return;
     currentTarget.ariaDisabled = 'true'; // `disabled` would lose the focus
     fill(result, empty('Working…'));
     try {
-      const { answers, note } = await askNodes(page, path, params, PARTITIONS_TIMEOUT_MS);
+      const { answers, note } = await askNodes(page, path, params, (...request) => send(...request, page.signal));
       fill(result, rank(answers.map(({ answer }) => answer)), note);
     } catch (error) {
       fill(result, notice('critical', error.message));
@@ -87,11 +87,11 @@ export default function tablePage(page) {
   const content = h('div.stack', { hidden: true }, card('Summary', figures),
     card('Replicas', list, missing, h('small', 'Percentiles cover the time since a node started.')),
     h('div.columns',
-      partitionsCard(page, { title: 'Hot partitions', label: 'Sample', path: 'samples', rank: hotPartitions,
+      partitionsCard(page, { title: 'Hot partitions', label: 'Sample', send: api.post, path: 'samples', rank: hotPartitions,
         params: { ...params, duration_ms: SAMPLE_MS, sampler: ['READS', 'WRITES'] },
         text: `Counts each node’s requests by partition for ${SAMPLE_MS / 1000} seconds.` }),
-      partitionsCard(page, { title: 'Large partitions', label: 'Find', path: 'largepartitions', rank: largePartitions, params,
-        text: 'Searches each node’s SSTables for their largest partitions.' })),
+      partitionsCard(page, { title: 'Large partitions', label: 'Find', send: api.get, path: 'largepartitions',
+        rank: largePartitions, params, text: 'Searches each node’s SSTables for their largest partitions.' })),
     card('Definition', definition));
   page.root.append(heading(crumbs(['keyspaces', 'Keyspaces'], [keyspace, keyspace], name),
     h('a.button', { href: href(['console'], { statement }) }, 'Query'), maintenanceButtons(page, params)), content);

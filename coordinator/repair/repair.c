@@ -368,6 +368,8 @@ static int prepare(repair_job *j, err_info *err)
         return err_set(err, ERR_NOT_FOUND, "Keyspace [%s] does not exist.", j->q.keyspace);
     int r = find_tables(j, ks, err);
     if (r == 0)
+        r = repair_check_names(&j->q, j->ring, err);
+    if (r == 0)
         r = keyspace_replication(ks, &rep, err);
     if (r < 0 || rep->strategy == STRATEGY_LOCAL)
         return r;

@@ -34,11 +34,12 @@ typedef struct repair_request {
     bool primary_range;      /* only where this node is the first replica */
     bytes start, end;        /* tokens: only (start, end]; null: all */
     repair_order order;
-    unsigned threads; /* tables at a time */
-    bool preview;     /* only look */
-    bool pull;        /* write here only */
-    bool force;       /* without those that are down */
-    bool alone;       /* also ranges without other replicas; set for materialized views */
+    unsigned threads;         /* tables at a time */
+    bool preview;             /* only look */
+    bool pull;                /* write here only */
+    bool force;               /* without those that are down */
+    bool alone;               /* also ranges without other replicas; set for materialized views */
+    bool ignore_unreplicated; /* no error if this node does not replicate (start, end] */
 } repair_request;
 
 typedef enum repair_state { REPAIR_RUNNING, REPAIR_DONE, REPAIR_FAILED } repair_state;

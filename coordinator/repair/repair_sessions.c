@@ -91,9 +91,17 @@ static token_range range_of(const ring *r, unsigned i)
     return (token_range){r->tokens[(i + r->n_tokens - 1) % r->n_tokens].token, r->tokens[i].token};
 }
 
+static bool replicates_keyspace(const finding *x)
+{
+    return ring_ownership(x->ring, x->replication, x->ring->local) > 0;
+}
+
+/* The session for a range that the request gives by its tokens. */
 static int find_part(finding *x, err_info *err)
 {
     token_range part = {x->q->start, x->q->end};
+    if (x->q->ignore_unreplicated && !replicates_keyspace(x))
+        return 0;
     for (unsigned i = 0; i < x->ring->n_tokens; i++) {
         token_range range = range_of(x->ring, i);
         repair_session who = {0};
@@ -101,7 +109,7 @@ static int find_part(finding *x, err_info *err)
             continue;
         if (find_replicas(x, range.right, &who))
             add_range(x, &who, part);
-        else if (who.n_others)
+        else if (who.n_others && !x->q->ignore_unreplicated)
             break;
         return 0;
     }
@@ -111,21 +119,27 @@ static int find_part(finding *x, err_info *err)
 
 /* ---- the request ---- */
 
-static int check_names(const finding *x, err_info *err)
+static bool has_address(const ring *r, const char *address)
 {
-    const endpoint *here = &x->ring->endpoints[x->ring->local];
-    if (!has_name(&x->q->dcs, here->dc))
+    for (unsigned i = 0; i < r->n_endpoints; i++)
+        if (!strcmp(r->endpoints[i].address, address))
+            return true;
+    return false;
+}
+
+int repair_check_names(const repair_request *q, const ring *r, err_info *err)
+{
+    const endpoint *here = &r->endpoints[r->local];
+    if (!has_name(&q->dcs, here->dc))
         return err_set(err, ERR_INVALID, "the local data center must be part of the repair");
-    if (!has_name(&x->q->hosts, here->address))
+    if (!has_name(&q->hosts, here->address))
         return err_set(err, ERR_INVALID, "The current host must be part of the repair");
-    for (unsigned i = 0; i < x->q->hosts.n; i++) {
-        unsigned k = 0;
-        while (k < x->ring->n_endpoints &&
-               strcmp(x->ring->endpoints[k].address, x->q->hosts.p[i]) != 0)
-            k++;
-        if (k == x->ring->n_endpoints)
-            return err_set(err, ERR_INVALID, "Unknown host specified %s", x->q->hosts.p[i]);
-    }
+    for (unsigned i = 0; i < q->dcs.n; i++)
+        if (!ring_has_dc(r, q->dcs.p[i]))
+            return err_set(err, ERR_INVALID, "data center(s) [%s] not found", q->dcs.p[i]);
+    for (unsigned i = 0; i < q->hosts.n; i++)
+        if (!has_address(r, q->hosts.p[i]))
+            return err_set(err, ERR_INVALID, "Unknown host specified %s", q->hosts.p[i]);
     return 0;
 }
 
@@ -134,9 +148,8 @@ int repair_find_sessions(request *rq, const repair_request *q, const ring *r,
 {
     finding x = {q, r, rep, rq->arena, ret};
     *ret = (repair_sessions){0};
-    int result = check_names(&x, rq->err);
-    if (result < 0 || q->start.p)
-        return result < 0 ? result : find_part(&x, rq->err);
+    if (q->start.p)
+        return find_part(&x, rq->err);
     for (unsigned i = 0; i < r->n_tokens; i++) {
         repair_session who = {0};
         if (find_replicas(&x, r->tokens[i].token, &who))

@@ -29,3 +29,6 @@ int repair_find_sessions(request *rq, const repair_request *q, const ring *r,
 bool token_range_contains(const token_range *x, const token_range *part);
 /* "(a,b]", as nodetool prints it. */
 const char *token_range_text(const token_range *x, partitioner p, arena *a);
+/* ERR_INVALID: the request names a data center or a host that the ring lacks, or omits this node.
+ */
+int repair_check_names(const repair_request *q, const ring *r, err_info *err);

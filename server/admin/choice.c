@@ -56,6 +56,12 @@ static int choose_keyspace(choice *c, const char *name)
     return 0;
 }
 
+/* A keyspace must exist even if every table names its own. */
+static int check_keyspace(choice *c, const char *name)
+{
+    return schema_keyspace(c->schema, name) ? 0 : no_keyspace(c->q, name);
+}
+
 static int choose_by_params(choice *c, const char *kind, int (*fn)(choice *c, const char *value),
                             bool *ret_any)
 {
@@ -74,8 +80,8 @@ int request_tables(admin_request *q, const chosen_table **ret, unsigned *ret_n)
     choice c = {.q = q, .schema = coordinator_schema(n->coordinator, n->home)};
     bool any = false;
     int r = choose_by_params(&c, "table", choose_named, &any);
-    if (!any)
-        r = choose_by_params(&c, "keyspace", choose_keyspace, &any);
+    if (r == 0)
+        r = choose_by_params(&c, "keyspace", any ? check_keyspace : choose_keyspace, &any);
     for (unsigned i = 0; !any && i < c.schema->n_keyspaces; i++)
         choose_all_of(&c, c.schema->keyspaces[i]);
     chosen_table *copy = arena_array(&q->arena, chosen_table, c.tables.n + 1);

@@ -24,6 +24,8 @@ static void route(admin_request *q)
     q->path = (const char *)path.p;
     if (strlen(q->path) == path.n)
         q->endpoint = endpoint_find(q->http.method, q->path, &allow);
+    if (allow && !q->endpoint && q->node->config->admin_allow_get_samples)
+        q->endpoint = samples_find_by_get(q->http.method, q->path);
     q->allow = q->endpoint ? NULL : allow;
 }
 
@@ -75,6 +77,8 @@ static int co_fn check_caller(admin_request *q)
 
 static int check_route(admin_request *q)
 {
+    if (q->allow && samples_find_by_get(q->http.method, q->path))
+        return samples_refuse_get(q);
     if (q->allow)
         return refuse(q, HTTP_STATUS_METHOD_NOT_ALLOWED, ERR_INVALID, "method not allowed");
     return q->endpoint ? 0 : err_set(&q->err, ERR_NOT_FOUND, "no such path");
@@ -161,9 +165,18 @@ int co_fn admin_dispatch_relayed(admin_request *q, int refusal)
 
 void request_init(admin_request *q, admin *a)
 {
-    *q = (admin_request){.admin = a, .node = a->node};
+    *q = (admin_request){.admin = a, .node = a->node, .awaited_until_us = NO_DEADLINE};
     arena_init(&q->arena, 4096);
     q->rq = *REQUEST(a->home, &q->arena, &q->err);
+}
+
+int request_check_awaited(admin_request *q)
+{
+    if (q->admin->stopping)
+        return err_set(&q->err, ERR_OVERLOADED, "the node is stopping");
+    bool left = q->connection ? stream_has_ended(q->connection->stream)
+                              : env_mono_us(q->admin->home) >= q->awaited_until_us;
+    return left ? err_set(&q->err, ERR_CANCELLED, "The caller has disconnected") : 0;
 }
 
 void request_done(admin_request *q)

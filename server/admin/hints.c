@@ -64,9 +64,21 @@ int co_fn admin_hints(admin_request *q)
 
 /* ---- to act ---- */
 
+/* Hints may still be disabled for a data center that has left the ring. */
+static bool is_datacenter(admin_request *q, const char *dc)
+{
+    const char *const *disabled;
+    bool found = ring_has_dc(q->node->ring, dc);
+    for (unsigned i = hints_disabled(hints_asked(q), &q->arena, &disabled); i-- > 0;)
+        found |= !strcmp(disabled[i], dc);
+    return found;
+}
+
 static int set_enabled(admin_request *q, bool on)
 {
     const char *dc = request_param(q, "datacenter");
+    if (dc && !is_datacenter(q, dc))
+        return err_set(&q->err, ERR_NOT_FOUND, "The cluster has no data center '%s'", dc);
     if (dc)
         hints_set_datacenter(hints_asked(q), dc, on);
     else
@@ -104,27 +116,27 @@ int co_fn admin_limit_hints(admin_request *q)
     return request_set_numbers(q, params, 2);
 }
 
-static int forget_hints_of(admin_request *q, const char *address)
+static int find_host(admin_request *q, const char *address, uuid *ret)
 {
-    ring *r = coordinator_ring(q->node->coordinator, q->node->home);
-    unsigned i = 0;
-    while (i < r->n_endpoints && strcmp(r->endpoints[i].address, address))
-        i++;
-    bool found = i < r->n_endpoints;
-    if (found)
-        hints_forget(hints_asked(q), &r->endpoints[i].host_id);
-    ring_unref(r);
-    return found ? 0
-                 : err_set(&q->err, ERR_NOT_FOUND, "Can't delete hints for unknown address %s",
-                           address);
+    const ring *r = q->node->ring;
+    for (unsigned i = 0; i < r->n_endpoints; i++)
+        if (!strcmp(r->endpoints[i].address, address)) {
+            *ret = r->endpoints[i].host_id;
+            return 0;
+        }
+    return err_set(&q->err, ERR_NOT_FOUND, "Can't delete hints for unknown address %s", address);
 }
 
+/* Deletes nothing unless every address is known. */
 int co_fn admin_truncate_hints(admin_request *q)
 {
+    uuid hosts[ADMIN_PARAMS_MAX];
     int r = 0;
-    if (!request_param(q, "host"))
+    if (!q->n_params)
         hints_forget(hints_asked(q), NULL);
     for (unsigned i = 0; i < q->n_params && r == 0; i++)
-        r = forget_hints_of(q, q->params[i].value);
+        r = find_host(q, q->params[i].value, &hosts[i]);
+    for (unsigned i = 0; i < q->n_params && r == 0; i++)
+        hints_forget(hints_asked(q), &hosts[i]);
     return r;
 }

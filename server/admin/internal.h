@@ -64,6 +64,7 @@ struct admin_request {
     request rq;                     /* the caller's address and role */
     const char *login_name;         /* as the caller gave it; NULL: no login was attempted */
     bool running;                   /* its handler was called */
+    int64_t awaited_until_us;       /* if it was relayed: when its caller counts as gone */
     unsigned n_params;
     admin_param params[ADMIN_PARAMS_MAX];
     arena arena;
@@ -95,6 +96,9 @@ int co_fn admin_dispatch(admin_request *q);
 int co_fn admin_dispatch_relayed(admin_request *q, int refusal);
 void request_init(admin_request *q, admin *a);
 void request_done(admin_request *q);
+/* ERR_CANCELLED if the caller has disconnected, ERR_OVERLOADED if the node is stopping. Long work
+ * whose only result is the answer polls this. Operations that change the node run to their end. */
+int request_check_awaited(admin_request *q);
 
 /* access.c */
 bool access_has_logins(const node *n);
@@ -144,5 +148,11 @@ void memory_usage(uint64_t *ret_resident, uint64_t *ret_total);
  * ':' itself. */
 int request_key(const table *t, const char *text, arena *a, bytes *ret, err_info *err);
 json_t *clock_skew_json(const endpoint *peer, const clock_skew *skew);
+/* samples.c: earlier releases start a sampling with GET. Returns the endpoint for such a request;
+ * NULL for any other. */
+const admin_endpoint *samples_find_by_get(const char *method, const char *path);
+/* Whether a node of an earlier release may relay this GET: it is as short as its dashboard's. */
+bool samples_is_brief(const admin_request *q);
+int samples_refuse_get(admin_request *q);
 /* caches.c */
 json_t *cache_json(const node *n, cache_kind kind);

@@ -88,11 +88,17 @@ static int larger_first(const void *a, const void *b)
     return (x->bytes < y->bytes) - (x->bytes > y->bytes);
 }
 
+static int check_awaited(void *q)
+{
+    return request_check_awaited(q);
+}
+
 static int co_fn list_large_partitions(admin_request *q, const table *t)
 {
     enum { LISTED_MAX = 10 };
     large_partitions found;
-    int r = storage_find_large_partitions(q->node->storage, &q->rq, &t->id, &found);
+    int r =
+        storage_find_large_partitions(q->node->storage, &q->rq, &t->id, check_awaited, q, &found);
     if (r < 0)
         return r;
     if (found.n)

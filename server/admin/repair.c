@@ -17,12 +17,12 @@ static repair_names names_of(admin_request *q, const char *param)
         const char *p = q->params[i].value;
         if (strcmp(q->params[i].name, param) != 0)
             continue;
-        while (*p) {
+        do { /* an empty value is a name too: no names would mean all */
             size_t size = strcspn(p, ",");
             list = arena_grow(&q->arena, list, n, sizeof *list);
             list[n++] = arena_str(&q->arena, bytes_of(p, size));
             p += size + (p[size] == ',');
-        }
+        } while (*p);
     }
     return (repair_names){list, n};
 }
@@ -49,10 +49,22 @@ static int order_param(admin_request *q, repair_order *ret)
                    "parallelism must be parallel, sequential or dc_parallel, not '%s'", name);
 }
 
+/* Restricts the repair to this node's data center. */
+static int keep_local(admin_request *q, repair_names *dcs)
+{
+    const char *const *local = &q->node->config->dc;
+    for (unsigned i = 0; i < dcs->n; i++)
+        if (strcmp(dcs->p[i], *local) != 0)
+            return err_set(&q->err, ERR_INVALID,
+                           "A repair of the local data center cannot include data center '%s'",
+                           dcs->p[i]);
+    *dcs = (repair_names){local, 1};
+    return 0;
+}
+
 static int take_request(admin_request *q, repair_request *ret)
 {
     long threads = 1;
-    node *n = q->node;
     *ret = (repair_request){.keyspace = request_param(q, "keyspace"),
                             .tables = names_of(q, "table"),
                             .dcs = names_of(q, "datacenter"),
@@ -60,15 +72,13 @@ static int take_request(admin_request *q, repair_request *ret)
                             .primary_range = request_flag(q, "primary_range"),
                             .preview = request_flag(q, "preview"),
                             .pull = request_flag(q, "pull"),
-                            .force = request_flag(q, "force")};
+                            .force = request_flag(q, "force"),
+                            .ignore_unreplicated = request_flag(q, "ignore_unreplicated")};
     if (!ret->keyspace)
         return err_set(&q->err, ERR_INVALID, "a repair requires a keyspace");
-    if (request_flag(q, "local")) {
-        const char **dc = arena_array(&q->arena, const char *, 1);
-        dc[0] = n->ring->endpoints[n->ring->local].dc;
-        ret->dcs = (repair_names){dc, 1};
-    }
-    int r = request_number(q, "threads", 1, 4, &threads);
+    int r = request_flag(q, "local") ? keep_local(q, &ret->dcs) : 0;
+    if (r == 0)
+        r = request_number(q, "threads", 1, 4, &threads);
     ret->threads = (unsigned)threads;
     if (r == 0)
         r = order_param(q, &ret->order);

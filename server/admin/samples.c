@@ -1,4 +1,5 @@
 /* samples.c: which partitions are asked for most, counted for a while. */
+#include <stdlib.h>
 #include <strings.h>
 
 #include "base/must.h"
@@ -6,7 +7,7 @@
 #include "server/admin/internal.h"
 #include "server/key_text.h"
 
-enum { CAPACITY_MAX = 65536, DURATION_MAX_MS = 86400000, PAUSE_US = 100000 };
+enum { CAPACITY_MAX = 65536, DURATION_MAX_MS = 86400000, BRIEF_MS = 5000, PAUSE_US = 100000 };
 
 static const char *const names[SAMPLE_KINDS] = {
     [SAMPLE_READS] = "READS",
@@ -111,7 +112,7 @@ int co_fn admin_samples(admin_request *q)
     if (r < 0)
         return r;
     int64_t end = env_mono_us(e) + w.duration_ms * 1000;
-    for (int64_t now; (now = env_mono_us(e)) < end && !q->admin->stopping;)
+    for (int64_t now; (now = env_mono_us(e)) < end && request_check_awaited(q) == 0;)
         env_sleep_us(e, end - now < PAUSE_US ? end - now : PAUSE_US);
     samples_end(c, all);
     schema *s = coordinator_schema(c, e);
@@ -123,4 +124,27 @@ int co_fn admin_samples(admin_request *q)
     }
     schema_unref(s);
     return 0;
+}
+
+/* ---- GET, as earlier releases send it ---- */
+
+const admin_endpoint *samples_find_by_get(const char *method, const char *path)
+{
+    const char *allow;
+    const admin_endpoint *e = strcmp(method, "GET") ? NULL : endpoint_find("POST", path, &allow);
+    return e && e->handler == admin_samples ? e : NULL;
+}
+
+bool samples_is_brief(const admin_request *q)
+{
+    const char *ms = request_param(q, "duration_ms");
+    return ms && strtol(ms, NULL, 10) <= BRIEF_MS;
+}
+
+int samples_refuse_get(admin_request *q)
+{
+    q->status = HTTP_STATUS_METHOD_NOT_ALLOWED;
+    return err_set(&q->err, ERR_INVALID,
+                   "A sampling must be started with POST. Upgrade the client, or set "
+                   "admin_allow_get_samples: true in cassandra.yaml");
 }

@@ -75,23 +75,42 @@ int co_fn admin_snapshot(admin_request *q)
     return r;
 }
 
-/* Keyspaces that were dropped may be named, too. */
+/* Each keyspace must exist, or have left snapshots when it was dropped. */
+static int co_fn check_keyspaces(admin_request *q)
+{
+    snapshot_info *all;
+    size_t n;
+    int r = 0;
+    snapshot_list(q->node->storage, &q->arena, &all, &n);
+    schema *s = coordinator_schema(q->node->coordinator, q->node->home);
+    for (const admin_param *p = q->params; p < q->params + q->n_params && r == 0; p++) {
+        bool found = strcmp(p->name, "keyspace") != 0 || schema_keyspace(s, p->value);
+        for (size_t i = 0; i < n && !found; i++)
+            found = !strcmp(all[i].keyspace, p->value);
+        if (!found)
+            r = err_set(&q->err, ERR_INVALID, "Keyspace [%s] does not exist and has no snapshots.",
+                        p->value);
+    }
+    schema_unref(s);
+    return r;
+}
+
 int co_fn admin_clear_snapshot(admin_request *q)
 {
     storage *s = q->node->storage;
     const char *tag = request_param(q, "tag");
     bool any = false;
-    int r = 0;
     if (!tag && !request_flag(q, "all"))
         return err_set(&q->err, ERR_INVALID, "Specify snapshot name or --all");
     if (tag && request_flag(q, "all"))
         return err_set(&q->err, ERR_INVALID, "Specify only one of snapshot name or --all");
+    int r = request_param(q, "keyspace") ? check_keyspaces(q) : 0;
     for (unsigned i = 0; i < q->n_params && r == 0; i++)
         if (strcmp(q->params[i].name, "keyspace") == 0) {
             r = snapshot_clear(s, q->params[i].value, tag, &q->err);
             any = true;
         }
-    return any ? r : snapshot_clear(s, NULL, tag, &q->err);
+    return any || r < 0 ? r : snapshot_clear(s, NULL, tag, &q->err);
 }
 
 int co_fn admin_enable_backup(admin_request *q)

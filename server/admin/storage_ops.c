@@ -310,7 +310,7 @@ int co_fn admin_rangekeysample(admin_request *q)
     unsigned n, n_tokens = 0;
     bytes *tokens = NULL;
     int r = request_tables(q, &tables, &n);
-    for (unsigned i = 0; i < n && r == 0; i++)
+    for (unsigned i = 0; i < n && r == 0 && (r = request_check_awaited(q)) == 0; i++)
         if (!keyspace_is_local(tables[i].keyspace) &&
             access_may_read(q, tables[i].keyspace, tables[i].name))
             r = sample_table(q, &tables[i].id, &tokens, &n_tokens);

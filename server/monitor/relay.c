@@ -12,7 +12,7 @@ enum { PROBE_US = 1000000 };
 typedef struct call {
     list link;
     admin_request *q;
-    const char *peer;
+    const char *peer, *method;
     uint64_t ticket;
     bool fetched, ended;
     int result;
@@ -39,10 +39,11 @@ static void end_call(call *c, int result)
     co_signal(c->q->admin->home, &c->changed);
 }
 
-static void put_request(const admin_request *q, buf *out)
+static void put_request(const call *c, buf *out)
 {
+    const admin_request *q = c->q;
     const user *u = q->rq.user;
-    buf_vbytes(out, bytes_str(q->endpoint->method));
+    buf_vbytes(out, bytes_str(c->method));
     buf_vbytes(out, bytes_str(q->endpoint->path));
     buf_vbytes(out, bytes_str(q->rq.client ? q->rq.client : ""));
     buf_u8(out, q->connection && address_is_own(stream_peer_ip(q->connection->stream)));
@@ -67,7 +68,7 @@ static int hand_out(call *c, buf *reply, err_info *err)
         return err_set(err, ERR_NOT_FOUND, "the request was already fetched");
     }
     c->fetched = true;
-    put_request(q, reply);
+    put_request(c, reply);
     return 0;
 }
 
@@ -109,7 +110,7 @@ static int take_message(void *arg, const message *m, buf *reply, err_info *err)
     if (in.bad || step > RELAY_ANSWER)
         return err_set(err, ERR_PROTOCOL, "a malformed body: relayed request");
     if (step == RELAY_CALL)
-        return relay_start_job(r, m->peer, ticket, err);
+        return relay_start_job(r, m->peer, ticket, rd_left(&in) && rd_u8(&in), err);
     call *c = find_call(r, m->peer, ticket);
     if (!c || (step == RELAY_ANSWER && !c->fetched))
         return err_set(err, ERR_NOT_FOUND, "no request has this ticket");
@@ -133,6 +134,8 @@ static int co_fn probe(const call *c, int64_t deadline, err_info *err)
     request rq = *REQUEST(c->q->admin->home, &c->q->arena, err);
     rq.deadline = earlier(deadline, env_mono_us(rq.env) + RELAY_START_US);
     relay_put_step(&body, RELAY_CALL, c->ticket);
+    if (c->q->connection && stream_has_ended(c->q->connection->stream))
+        buf_u8(&body, true); /* the caller has left */
     int r = relay_send(&rq, c->q->node, c->peer, buf_view(&body), &ignored);
     buf_done(&body);
     return r;
@@ -182,14 +185,22 @@ static int co_fn await_answer(call *c)
     }
 }
 
-int co_fn relay_call(admin_request *q, const char *address)
+static int co_fn call_with(admin_request *q, const char *address, const char *method)
 {
-    call c = {.q = q, .peer = address, .ticket = env_random(q->admin->home)};
+    call c = {.q = q, .peer = address, .method = method, .ticket = env_random(q->admin->home)};
     co_event_init(&c.changed);
     list_push(&q->admin->relay->calls, &c.link);
     int r = await_answer(&c);
     list_remove(&c.link);
     return r;
+}
+
+/* Earlier releases know a sampling only as a GET. */
+int co_fn relay_call(admin_request *q, const char *address)
+{
+    int r = call_with(q, address, q->endpoint->method);
+    bool knows_only_get = r == ERR_NOT_SUPPORTED && q->endpoint->handler == admin_samples;
+    return knows_only_get ? call_with(q, address, "GET") : r;
 }
 
 /* ---- the parameter ---- */

@@ -47,4 +47,5 @@ int relay_take_target(admin_request *q, const char **ret);
 /* Between relay.c and relay_target.c. */
 int co_fn relay_send(request *rq, const node *n, const char *peer, bytes message, bytes *ret);
 void relay_put_step(buf *out, relay_step step, uint64_t ticket);
-int relay_start_job(relay *r, const char *peer, uint64_t ticket, err_info *err);
+/* Handles RELAY_CALL: starts the job, or notes whether its caller still waits. */
+int relay_start_job(relay *r, const char *peer, uint64_t ticket, bool caller_left, err_info *err);

@@ -20,6 +20,7 @@ typedef struct job {
     uint64_t ticket;
     admin_request q;
     bool collects;        /* the request is one of monitor_endpoint */
+    bool samples_by_get;  /* as a node of an earlier release sends it */
     bool caller_is_local; /* on the serving node's machine */
     bytes role;           /* null: anonymous */
     int64_t role_created;
@@ -66,6 +67,10 @@ static int decode_request(job *j, bytes body)
     j->collects = q->endpoint != NULL;
     if (!j->collects)
         q->endpoint = endpoint_find(arena_str(&q->arena, method), q->path, &allow);
+    if (!q->endpoint) {
+        q->endpoint = samples_find_by_get(arena_str(&q->arena, method), q->path);
+        j->samples_by_get = q->endpoint != NULL;
+    }
     if (!q->endpoint || !(j->collects || endpoint_is_relayed(q->endpoint)))
         return err_set(&q->err, ERR_NOT_SUPPORTED, "The release of this node has no endpoint %s",
                        q->path);
@@ -98,6 +103,8 @@ static int check_policy(job *j)
                        "Node %s accepts no requests through other nodes. Use its own management "
                        "port, or set admin_relay: always there",
                        c->broadcast_address);
+    if (j->samples_by_get && !c->admin_allow_get_samples && !samples_is_brief(q))
+        return samples_refuse_get(q);
     if (needs_direct_call(q))
         return err_set(&q->err, ERR_UNAUTHORIZED,
                        "Changes to the audit log and loads from a directory cannot be relayed. Use "
@@ -194,14 +201,14 @@ static void co_fn job_main(void *arg)
     co_signal(a->home, &a->relay->job_ended);
 }
 
-static bool is_running(const relay *r, const char *peer, uint64_t ticket)
+static job *find_job(const relay *r, const char *peer, uint64_t ticket)
 {
     for (list *i = r->jobs.next; i != &r->jobs; i = i->next) {
-        const job *j = container_of(i, job, link);
+        job *j = container_of(i, job, link);
         if (j->ticket == ticket && strcmp(j->peer, peer) == 0)
-            return true;
+            return j;
     }
-    return false;
+    return NULL;
 }
 
 /* A node of the ring, or a coordinator-only node. */
@@ -214,19 +221,24 @@ static bool is_member(const node *n, const char *address)
     return m && member_is(m, STATUS_COORDINATOR);
 }
 
-int relay_start_job(relay *r, const char *peer, uint64_t ticket, err_info *err)
+int relay_start_job(relay *r, const char *peer, uint64_t ticket, bool caller_left, err_info *err)
 {
     admin *a = r->admin;
-    if (is_running(r, peer, ticket))
+    int64_t awaited_until_us = env_mono_us(a->home) + (caller_left ? 0 : RELAY_CONTACT_US);
+    job *j = find_job(r, peer, ticket);
+    if (j) {
+        j->q.awaited_until_us = awaited_until_us;
         return 0;
+    }
     if (a->stopping)
         return err_set(err, ERR_OVERLOADED, "it is stopping");
     if (!is_member(a->node, peer))
         return err_set(err, ERR_UNAUTHORIZED, "it does not know %s as a member of the ring", peer);
     if (r->n_jobs == JOBS_MAX)
         return err_set(err, ERR_OVERLOADED, "it is already running %d relayed requests", JOBS_MAX);
-    job *j = xzalloc(sizeof *j);
+    j = xzalloc(sizeof *j);
     request_init(&j->q, a);
+    j->q.awaited_until_us = awaited_until_us;
     j->peer = arena_strdup(&j->q.arena, peer);
     j->ticket = ticket;
     list_push(&r->jobs, &j->link);

@@ -92,5 +92,6 @@ typedef struct large_partitions {
     unsigned n;
     large_partition *p;
 } large_partitions;
+/* check is called before each SSTable; its error ends the search. */
 int co_fn storage_find_large_partitions(storage *s, request *rq, const uuid *table,
-                                        large_partitions *ret);
+                                        int (*check)(void *arg), void *arg, large_partitions *ret);

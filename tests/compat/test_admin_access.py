@@ -89,9 +89,9 @@ def test_every_endpoint_against_every_permission(locked, needed):
 
 
 @pytest.mark.parametrize('call, allowed', [
-    ('GET samples?duration_ms=1&keyspace=shop&table=orders', 'shopkeeper etl'),
-    ('GET samples?duration_ms=1&keyspace=shop&table=secrets', 'etl'),
-    ('GET samples?duration_ms=1', 'etl'),
+    ('POST samples?duration_ms=1&keyspace=shop&table=orders', 'shopkeeper etl'),
+    ('POST samples?duration_ms=1&keyspace=shop&table=secrets', 'etl'),
+    ('POST samples?duration_ms=1', 'etl'),
     ('GET sstables?keyspace=shop&table=orders&key=1', 'shopkeeper etl'),
     ('GET sstables?keyspace=shop&table=secrets&table=orders&key=1', 'etl'),
     ('GET largepartitions?keyspace=shop&table=orders', 'shopkeeper etl'),
@@ -116,7 +116,7 @@ def test_samples_of_all_tables_omit_those_that_a_role_may_not_read(locked):
     assert keys['root'] and not keys['etl']
     with concurrent.futures.ThreadPoolExecutor() as pool:
         for role in 'etl', 'root':
-            sampled = pool.submit(ask, locked, 'GET /api/v1/samples?duration_ms=300', (role, 'a'))
+            sampled = pool.submit(ask, locked, 'POST /api/v1/samples?duration_ms=300', (role, 'a'))
             while not sampled.done():
                 status(locked, 'POST /api/v1/auth/forget', 'root')
             assert ('system_auth' in sampled.result().text) == (role == 'root')

@@ -76,6 +76,12 @@ def test_every_type_is_exact_text(plain):
     assert run(plain, select + '2')['rows'] == [[None] * len(VALUES)]
 
 
+def test_selected_collections_may_hold_nulls(plain):
+    run(plain, 'CREATE TABLE ks.nulls (k int PRIMARY KEY, l list<int>, v text)')
+    run(plain, 'INSERT INTO ks.nulls (k, l) VALUES (1, [1, 2])')
+    assert run(plain, 'SELECT TTL(l), (k, TTL(l)) FROM ks.nulls')['rows'] == [['[null, null]', '(1, [null, null])']]
+
+
 def test_kinds_of_results(plain):
     assert run(plain, 'USE ks')['keyspace'] == 'ks'
     assert run(plain, f'CREATE TABLE odd ("{MARKUP}" int PRIMARY KEY)', keyspace='ks')['change'] == 'CREATED TABLE ks.odd'
@@ -114,7 +120,8 @@ def test_tracing(plain):
     ('SELECT * FROM ks.t WHERE k = 1', {'consistency': 'THREE'}, 503, 'THREE'), ('a\0b', {}, 400, ''),
     (LOCAL, {'consistency': 'MOST'}, 400, 'MOST'), (LOCAL, {'serial_consistency': 'ONE'}, 400, 'LOCAL_SERIAL'),
     (LOCAL, {'page_size': 0}, 400, 'page_size'), (LOCAL, {'paging_state': 'xyz'}, 400, 'paging_state'),
-    ('SELECT * FROM ks.t', {'paging_state': '0x0102'}, 400, 'paging'), (LOCAL, {'keyspace': 'k' * 64}, 404, 'does not exist')])
+    ('SELECT * FROM ks.t', {'paging_state': '0x0102'}, 400, 'paging'), (LOCAL, {'keyspace': 'k' * 64}, 404, 'does not exist'),
+    (LOCAL, {'keyspace': 'nosuch'}, 404, 'does not exist')])
 def test_errors(plain, statement, params, status, words):
     answer = attempt(plain, statement, **params)
     assert answer.status == status and words in answer.json['error'], answer.text

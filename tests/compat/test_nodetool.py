@@ -186,6 +186,35 @@ def test_refusals(node):
     assert run('-p', 'x', 'status').returncode == 1
 
 
+def test_ccm_reads_the_version_that_the_node_reports(node):
+    assert get(node, 'version')['release_version'] == (ROOT / '0.version.txt').read_text().strip()
+
+
+@pytest.mark.parametrize('command', [
+    *(f'{command} {names}' for names in ('nosuch', 'system_auth nosuch', 'nosuch system_auth.roles') for command in (
+        'cleanup compact disableautocompaction enableautocompaction flush garbagecollect recompress_sstables '
+        'relocatesstables repair scrub statusautocompaction upgradesstables verify').split()),
+    *(f'{command} nosuch' for command in (
+        'assassinate datapaths describering disablehintsfordc enablehintsfordc netstats rebuild removenode ring '
+        'snapshot status tablestats truncatehints').split()),
+    *(f'{command} system_auth nosuch' for command in (
+        'getcompactionthreshold rebuild_index refresh tablehistograms viewbuildstatus').split()),
+    *(f'{command} system_auth nosuch 1' for command in 'getendpoints getsstables import profileload'.split()),
+    'clearsnapshot --all nosuch', 'datapaths nosuch system_auth.roles', 'snapshot -kt ,', 'snapshot -kt system_auth.nosuch',
+    'repair -dc datacenter1,nosuch system', 'repair -hosts 127.0.0.1,nosuch system', 'setcompactionthreshold nosuch t 4 8'])
+def test_a_name_that_matches_nothing_is_an_error(node, command):
+    done = nodetool(node, *command.split())
+    assert done.returncode != 0 and done.stderr
+
+
+def test_netstats_of_a_host(node):
+    assert 'Mode: NORMAL' in ok(node, 'netstats', node.host)
+
+
+def test_a_setting_allows_sampling_by_get(make_node):
+    assert 'READS' in get(make_node(config='admin_allow_get_samples: true\n'), 'samples?duration_ms=1')
+
+
 def test_settings(node):
     assert ok(node, 'gettimeout', 'read') == 'Current timeout for type read: 5000 ms\n'
     assert ok(node, 'settimeout', 'read', '6000') == ''

@@ -2,6 +2,7 @@
 import contextlib
 import os
 import pathlib
+import select
 import signal
 import socket
 import threading
@@ -107,7 +108,31 @@ def test_figures_are_collected_from_all(nodes):
 
 
 def test_a_request_outlasts_the_time_to_start(nodes):
-    assert relayed(nodes[0], nodes[2], 'GET samples?duration_ms=3500').json
+    assert relayed(nodes[0], nodes[2], 'POST samples?duration_ms=3500').json
+
+
+def test_a_get_starts_no_sampling(nodes):
+    first, _, third = nodes
+    for request in 'GET /api/v1/samples', 'HEAD /api/v1/samples', f'GET /api/v1/samples?node={third.host}':
+        answer = ask(first, request)
+        assert (answer.status, answer.headers['Allow']) == (405, 'POST')
+
+
+@pytest.mark.parametrize('through', [0, 2])
+def test_a_sampling_ends_when_its_caller_leaves(nodes, through):
+    via, third = nodes[through], nodes[2]
+
+    def is_busy():
+        return ask(third, 'POST /api/v1/samples?duration_ms=1').status != 200
+
+    def holds_the_sampler():  # the check itself samples, and may get there first
+        with socket.create_connection((via.host, via.admin_port)) as caller:
+            caller.sendall(f'POST /api/v1/samples?duration_ms=86400000&node={third.host} HTTP/1.1\r\n\r\n'.encode())
+            eventually(lambda: select.select([caller], [], [], 0)[0] or is_busy())
+            return is_busy()
+
+    eventually(holds_the_sampler)
+    eventually(lambda: not is_busy())
 
 
 def test_a_request_that_did_not_start_never_runs(nodes):
@@ -188,7 +213,9 @@ def test_peers_are_not_believed(nodes):
             assert mock.send(body) == REPLY | ERROR
         assert mock.send(bytes([CALL]) + bytes(8), '127.0.0.9') == REPLY | ERROR  # not a member
         assert mock.relay(request_of('report'))[0] == 0
-        for request, why in ((b'', b'malformed'), (request_of(client=''), b'malformed'),
+        assert mock.relay(request_of('/api/v1/samples', params=b'\1' + text('duration_ms') + text('1')))[0] == 0
+        for request, why in ((b'', b'malformed'), (request_of('/api/v1/samples'), b'must be started with POST'),
+                             (request_of(client=''), b'malformed'),
                              (request_of(role='\0'), b'malformed'), (request_of(params=b'\x7f'), b'malformed'),
                              (request_of('/metrics'), b'no endpoint'),
                              (request_of(params=b'\1' + text('node') + text('127.0.0.1')), b'unknown parameter'),

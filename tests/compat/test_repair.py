@@ -148,8 +148,25 @@ def test_refusals(ring):
     assert 'nosuch' in refused(ring, first, 'repair', 'system_traces', 'nosuch').stderr
     for args, why in ((['-dc', 'nosuch'], 'the local data center must be part of the repair'),
                       (['-hosts', ring.nodes[1].host], 'The current host must be part of the repair'),
+                      (['-dc', 'datacenter1', '-dc', 'DC2'], 'data center(s) [DC2] not found'),
+                      (['-dc', ''], 'the local data center must be part of the repair'),
+                      (['-local', '-dc', 'DC2'], "A repair of the local data center cannot include data center 'DC2'"),
                       (['-st', '1'], 'Both a start and an end token must be given')):
         assert refused(ring, first, 'repair', *args, 'system_traces').stderr == why + '\n'
+
+
+def test_a_range_of_a_keyspace_that_is_replicated_elsewhere(ring):
+    first = ring.nodes[0]
+    with ring.cluster(first) as c:
+        session = c.connect()
+        session.execute("CREATE KEYSPACE far WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 1}")
+        session.execute('CREATE TABLE far.t (k int PRIMARY KEY)')
+        owner = c.metadata.token_map.get_replicas('far', c.metadata.token_map.token_class(1))[0]
+        node = next(n for n in ring.nodes if n.host != owner.address)
+        arguments = '-st', '0', '-et', '1', 'far'
+        assert 'is not contained in a range of this node' in refused(ring, node, 'repair', *arguments).stderr
+        assert 'Nothing to repair for (0,1] in far' in ring.nodetool(node, 'repair', '-iuk', *arguments)
+        session.execute('DROP KEYSPACE far')
 
 
 def test_a_replica_that_is_down(ring):

@@ -138,8 +138,6 @@ static int run_formatted(const command *c, session *s, err_info *err)
         o = pools ? tpstats_object(answer) : compactionhistory_object(answer);
         r = format_object(&s->out, o, format, err);
         json_decref(o);
-    } else if (strcmp(c->name, "netstats") == 0) {
-        format_netstats(&s->out, answer, human);
     } else if (strcmp(c->name, "compactionstats") == 0) {
         format_compactionstats(&s->out, answer, human);
     } else {
@@ -147,6 +145,46 @@ static int run_formatted(const command *c, session *s, err_info *err)
     }
     json_decref(answer);
     return r;
+}
+
+/* Copies the address of the node that has this address or, as status -r prints it, this name. */
+static int find_node(session *s, const char *host, char **ret_address, err_info *err)
+{
+    json_t *status, *node;
+    size_t i;
+    char *found = NULL;
+    int r = http_ask(&s->at, "GET", API "status", &status, err);
+    if (r < 0)
+        return r;
+    json_t *nodes = json_object_get(status, "nodes"), *named = json_deep_copy(nodes);
+    for (int pass = 0; pass < 2 && !found; pass++) {
+        if (pass)
+            resolve(named);
+        json_array_foreach(named, i, node) if (!found && !strcmp(field_str(node, "address"), host))
+            found = xstrdup(field_str(json_array_get(nodes, i), "address"));
+    }
+    json_decref(named);
+    json_decref(status);
+    *ret_address = found;
+    return found ? 0 : err_set(err, ERR_INVALID, "The cluster has no node '%s'", host);
+}
+
+static int run_netstats(const command *c, session *s, err_info *err)
+{
+    json_t *answer;
+    char *peer autofree = NULL;
+    int r = s->options->n_args ? find_node(s, s->options->args[0], &peer, err) : 0;
+    if (r == 0)
+        r = http_ask(&s->at, c->method, c->path, &answer, err);
+    if (r < 0)
+        return r;
+    json_t *streams = json_object_get(answer, "streams");
+    for (size_t i = json_array_size(streams); peer && i-- > 0;)
+        if (strcmp(field_str(json_array_get(streams, i), "peer"), peer) != 0)
+            json_array_remove(streams, i);
+    format_netstats(&s->out, answer, s->options->human);
+    json_decref(answer);
+    return 0;
 }
 
 static int run_info(const command *c, session *s, err_info *err)
@@ -427,8 +465,9 @@ static const command commands[] = {
      .format = format_snapshots},
     {"move", NULL, "<token>", "Move this node to a new token; it must have a single token", 1, 1,
      .run = run_move},
-    {"netstats", NULL, "[-H] [host]", "Print streams and messages of the node", 0, 1,
-     GET("netstats"), .run = run_formatted},
+    {"netstats", NULL, "[-H] [host]",
+     "Print the streams and messages of the node; with a host, only the streams to and from it", 0,
+     1, GET("netstats"), .run = run_netstats},
     {"pausehandoff", NULL, "", "Pause the delivery of hints", 0, 0, POST("hints/pause")},
     {"profileload", "toppartitions",
      "[-k number] [-s capacity] [-a samplers] [<keyspace> <table>] [ms]",
@@ -475,7 +514,8 @@ static const command commands[] = {
      POST("ssl/reload")},
     {"reloadtriggers", NULL, "", "No effect: triggers are not supported", 0, 0, .run = run_nothing},
     {"relocatesstables", NULL, "[keyspace] [tables...]",
-     "No effect: a node uses one data directory", 0, -1, .run = run_nothing},
+     "No effect: a node uses one data directory", 0, -1, GET("datapaths"),
+     .params = {"keyspace", "table"}},
     {"removenode", "removetoken", "<status|force|host id>",
      "Remove a dead node and restore its replicas; show the status of a removal, or force it", 1, 1,
      .run = run_removenode},

@@ -35,6 +35,12 @@ static void say(const char *line)
 
 /* ---- one keyspace ---- */
 
+/* Without a token range, a keyspace that the node does not replicate is skipped in any case. */
+static bool ignores_unreplicated(const nodetool_options *o)
+{
+    return o->ignore_unreplicated && o->start_token && o->end_token;
+}
+
 static void put_flags(buf *query, const nodetool_options *o)
 {
     const struct {
@@ -44,6 +50,7 @@ static void put_flags(buf *query, const nodetool_options *o)
                  {o->preview, "preview", "true"},
                  {o->pull, "pull", "true"},
                  {o->force, "force", "true"},
+                 {ignores_unreplicated(o) ? "" : NULL, "ignore_unreplicated", "true"},
                  {o->sequential, "parallelism", "sequential"},
                  {o->dc_parallel, "parallelism", "dc_parallel"},
                  {o->dc, "datacenter", o->dc},
@@ -123,11 +130,15 @@ static int repair_one(session *s, const char *keyspace, err_info *err)
     int r = begin(s, keyspace, &number, err);
     if (r < 0 || number)
         return r < 0 ? r : follow(s, number, err);
-    buf line = {0};
-    buf_printf(&line, "Replication factor is 1. No repair is needed for keyspace '%s'", keyspace);
-    buf_u8(&line, 0);
-    say((const char *)line.p);
-    buf_done(&line);
+    const nodetool_options *o = s->options;
+    char *line autofree =
+        ignores_unreplicated(o)
+            ? xprintf(
+                  "Nothing to repair for (%s,%s] in %s - unreplicated keyspace is ignored since "
+                  "repair was called with --ignore-unreplicated-keyspaces",
+                  o->start_token, o->end_token, keyspace)
+            : xprintf("Replication factor is 1. No repair is needed for keyspace '%s'", keyspace);
+    say(line);
     return 0;
 }
 

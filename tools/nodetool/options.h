@@ -61,7 +61,8 @@
     X(validate, "vd", "validate", false, "repair", "no effect")                                    \
     X(trace, "tr", "trace", false, "repair", "no effect")                                          \
     X(optimise_streams, "os", "optimise-streams", false, "repair", "no effect")                    \
-    X(ignore_unreplicated, "iuk", "ignore-unreplicated-keyspaces", false, "repair", "no effect")   \
+    X(ignore_unreplicated, "iuk", "ignore-unreplicated-keyspaces", false, "repair",                \
+      "with -st and -et: skip keyspaces in which this node lacks the range")                       \
     X(skip_paxos, "skip-paxos", "skip-paxos", false, "repair", "no effect")                        \
     X(session, "session", "session", true, "repair_admin", "the id of a repair")                   \
     X(primary_range, "pr", "partitioner-range", false, "repair",                                   \
