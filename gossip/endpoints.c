@@ -220,6 +220,16 @@ static void find_barred(const gossip *g, ring *r)
             r->barred[r->n_barred++] = arena_strdup(&r->arena, g->members.p[i]->address);
 }
 
+static void find_coordinators(const gossip *g, ring *r)
+{
+    r->coordinators = arena_array(&r->arena, const char *, g->members.n);
+    for (size_t i = 0; i < g->members.n; i++) {
+        const member *m = g->members.p[i];
+        if (m != g->self && m->alive && member_is(m, STATUS_COORDINATOR))
+            r->coordinators[r->n_coordinators++] = arena_strdup(&r->arena, m->address);
+    }
+}
+
 /* ---- the status of others ---- */
 
 /* Several nodes may have spoken for it, none of them knowing what the others said last: what is for
@@ -302,6 +312,7 @@ ring *gossip_ring(gossip *g)
     g->last = ring_ref(r);
     r->generation = ++g->rings;
     find_barred(g, r);
+    find_coordinators(g, r);
     arena_done(&a);
     return r;
 }

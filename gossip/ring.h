@@ -87,6 +87,9 @@ typedef struct ring {
      * they are taken for down. */
     unsigned n_barred;
     const char **barred;
+    /* The addresses of the other live coordinator-only nodes. */
+    unsigned n_coordinators;
+    const char **coordinators;
 } ring;
 
 /* Copies the endpoints (deeply). The change decides whether those whom it is about are placed;

@@ -97,8 +97,8 @@ static int co_fn list_large_partitions(admin_request *q, const table *t)
 {
     enum { LISTED_MAX = 10 };
     large_partitions found;
-    int r =
-        storage_find_large_partitions(q->node->storage, &q->rq, &t->id, check_awaited, q, &found);
+    int r = storage_find_large_partitions(q->node->storage, &q->rq, &t->id,
+                                          (search_check){check_awaited, q}, &found);
     if (r < 0)
         return r;
     if (found.n)

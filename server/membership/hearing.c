@@ -149,19 +149,11 @@ static void co_fn ask_one(void *arg, unsigned i)
 
 /* Coordinator-only nodes are not in the ring, but route requests by it. Those that are down are not
  * asked: replicas refuse their requests until they know the step (ring.h, barred). */
-static void co_fn survey_coordinators(survey *x, arena *a)
+static void co_fn survey_coordinators(survey *x)
 {
-    const gossip *g = gossiper_state(x->m->node->gossiper);
-    const char **addresses = arena_array(a, const char *, gossip_size(g));
-    unsigned n = 0;
-    for (size_t i = 0; i < gossip_size(g); i++) {
-        const member *m = gossip_member(g, i);
-        if (m != gossip_self(g) && m->alive && member_is(m, STATUS_COORDINATOR))
-            addresses[n++] = arena_strdup(a, m->address);
-    }
-    for (unsigned i = 0; i < n && !x->not_yet; i++)
-        if (tell_node(x, addresses[i], &x->why) < 0)
-            x->not_yet = addresses[i];
+    for (unsigned i = 0; i < x->ring->n_coordinators && !x->not_yet; i++)
+        if (tell_node(x, x->ring->coordinators[i], &x->why) < 0)
+            x->not_yet = x->ring->coordinators[i];
 }
 
 static void survey_all(survey *x, arena *a)
@@ -273,7 +265,7 @@ static int co_fn hold_once(membership *m, bool patient, err_info *err)
     arena_init(&a, 1024);
     survey_all(&x, &a);
     if (patient && !m->forced)
-        survey_coordinators(&x, &a);
+        survey_coordinators(&x);
     bool waits = patient && !m->forced && !all_absent(m, &x);
     bool without = !waits && x.n_missing <= TRANSITION_ABSENT_MAX &&
                    (m->forced || takers_suffice(m, x.ring, x.missing));

@@ -208,8 +208,8 @@ static int co_fn probe_file(const storage *s, request *rq, sstable *x, large_par
     return r;
 }
 
-int storage_find_large_partitions(storage *s, request *rq, const uuid *table,
-                                  int (*check)(void *arg), void *arg, large_partitions *ret)
+int storage_find_large_partitions(storage *s, request *rq, const uuid *table, search_check check,
+                                  large_partitions *ret)
 {
     must_be_home(s);
     storage_table *t = table_find(s, table);
@@ -219,7 +219,7 @@ int storage_find_large_partitions(storage *s, request *rq, const uuid *table,
         return 0;
     table_view *v = table_files_ref(t);
     for (unsigned i = 0; i < v->n_sstables && r == 0; i++) {
-        r = check(arg);
+        r = check.fn(check.arg);
         if (r == 0)
             r = probe_file(s, rq, v->sstables[i], ret);
     }

@@ -92,6 +92,10 @@ typedef struct large_partitions {
     unsigned n;
     large_partition *p;
 } large_partitions;
-/* check is called before each SSTable; its error ends the search. */
+/* Called before each SSTable; an error ends the search. */
+typedef struct search_check {
+    int (*fn)(void *arg);
+    void *arg;
+} search_check;
 int co_fn storage_find_large_partitions(storage *s, request *rq, const uuid *table,
-                                        int (*check)(void *arg), void *arg, large_partitions *ret);
+                                        search_check check, large_partitions *ret);
