@@ -15,6 +15,8 @@ bytes column_types_of(const table *t, arena *a);
 typedef enum type_match {
     MATCH_SAME,      /* the same types; user types may have been renamed or have gained fields */
     MATCH_ALTERABLE, /* also the changes that a table's own definition may go through */
+    MATCH_VALUES,    /* values that are validated one by one keep their meaning; blob has none */
+    MATCH_NAMES,     /* no key column or field has its name at another position */
 } type_match;
 /* ERR_INVALID names the first column that differs. */
 int column_types_check(const table *t, bytes list, type_match match, arena *a, err_info *err);

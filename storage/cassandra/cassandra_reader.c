@@ -28,7 +28,7 @@ static bool row_has_local(const row *r)
 /* A damaged file of Cassandra 2.0 is taken to have some: the others alone would count wrong. */
 static bool file_has_local(env *e, const cassandra_file *f, const table *t)
 {
-    cursor *c = cursor_open(e, f, t, CURSOR_KEEP_CONTEXTS);
+    cursor *c = cursor_open(e, f, t, CURSOR_KEEP_CONTEXTS | CURSOR_PEEK);
     arena a;
     arena_init(&a, 4096);
     bool found = c->data.format == FORMAT_J;
@@ -107,6 +107,14 @@ cassandra_reader *cassandra_close(cassandra_reader *r)
     return NULL;
 }
 
+void cassandra_on_refusal(cassandra_reader *r, refusal_handler handler)
+{
+    if (r->cursor)
+        r->cursor->piece.refusals = handler;
+    else
+        counter_merger_on_refusal(r->merger, handler);
+}
+
 static bool is_empty(const mutation *m)
 {
     return deletion_is_none(m->deletion) && !m->static_row && !m->n_rows && !m->n_ranges;
@@ -138,8 +146,8 @@ cassandra_progress cassandra_progress_of(const cassandra_reader *r)
 {
     const cursor *c = r->cursor;
     if (c)
-        return (cassandra_progress){c->data.stored_end, c->partition_at, r->partitions,
-                                    c->piece.rows};
+        return (cassandra_progress){c->data.stored_end, c->partition_at,        r->partitions,
+                                    c->piece.rows,      c->piece.dropped_cells, c->piece.key_cells};
     return (cassandra_progress){counter_merger_bytes(r->merger), r->merged, r->partitions,
                                 r->merged_rows};
 }

@@ -1,5 +1,5 @@
 /* cassandra_schema.c: chooses the sources of the catalog, and the entries that are asked for. */
-#include "storage/cassandra/catalog.h"
+#include "storage/cassandra/source_table.h"
 #include "storage/cassandra/statistics.h"
 
 /* Reads the schema tables of the data directory that a table's folder lies in. */
@@ -87,6 +87,43 @@ int cassandra_schema_read(env *e, const cassandra_files *files, arena *a, cassan
     if (r == 0)
         *ret = catalog_definitions(&c);
     return r;
+}
+
+static const source_table *find_source(catalog *shared, map *searched, const cassandra_file *f)
+{
+    catalog own = {.env = shared->env, .arena = shared->arena, .by_name = {.arena = shared->arena}};
+    const source_table *beside = source_table_of(&own, catalog_read_cql(&own, f));
+    if (beside || !f->table)
+        return beside;
+    const catalog_entry *t = NULL;
+    const char *const snapshots[] = {f->snapshot, NULL};
+    for (size_t i = 0; !t && i < 2; i++) {
+        unsigned first = shared->n;
+        if (read_nearby(shared, f, snapshots[i], searched, NULL) < 0)
+            for (; first < shared->n; first++)
+                shared->entries[first]->unsupported = "its schema tables are damaged";
+        t = catalog_find(shared, CASSANDRA_TABLE, f->keyspace, f->table);
+    }
+    return source_table_of(shared, t);
+}
+
+static bool is_same_table(const cassandra_file *a, const cassandra_file *b)
+{
+    return !strcmp(a->folder, b->folder) &&
+           !strcmp(a->table ? a->table : "", b->table ? b->table : "");
+}
+
+void cassandra_find_sources(env *e, cassandra_files *files, arena *a)
+{
+    catalog shared = {.env = e, .arena = a, .by_name = {.arena = a}};
+    map searched = {.arena = a};
+    for (unsigned i = 0; i < files->n; i++) {
+        cassandra_file *f = &files->p[i];
+        if (i && is_same_table(f, f - 1))
+            f->source = f[-1].source;
+        else if (!cassandra_is_system(f->keyspace))
+            f->source = find_source(&shared, &searched, f);
+    }
 }
 
 bool cassandra_name_by_schema(env *e, cassandra_file *f, arena *a)

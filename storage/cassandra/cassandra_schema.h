@@ -64,6 +64,10 @@ typedef struct cassandra_schema {
 int cassandra_schema_read(env *e, const cassandra_files *files, arena *a, cassandra_schema *ret,
                           err_info *err);
 
+/* Gives each file the definition of the table that wrote it (source_table.h): from its folder's
+ * schema.cql, or else from the schema tables of its data directory, if these can be read. */
+void cassandra_find_sources(env *e, cassandra_files *files, arena *a);
+
 /* For a snapshot that was copied to a folder of another name: gives it the keyspace and table that
  * its schema.cql names. False: there is none. */
 bool cassandra_name_by_schema(env *e, cassandra_file *f, arena *a);

@@ -35,6 +35,14 @@ catalog_column *catalog_add_column(catalog *c, catalog_entry *t, catalog_column 
     return added;
 }
 
+const catalog_column *catalog_column_at(const catalog_entry *t, column_kind kind, int position)
+{
+    for (const catalog_column *c = t->columns; c < t->columns + t->n_columns; c++)
+        if (c->kind == kind && (position < 0 || c->position == position))
+            return c;
+    return NULL;
+}
+
 bool catalog_counts(const catalog_entry *t)
 {
     bool counts = false;

@@ -21,6 +21,7 @@ typedef struct catalog_column {
     bytes name_bytes;   /* differ from the name if Thrift's comparator is no text */
     int64_t dropped_us; /* among the dropped ones */
     const char *mask;   /* what follows MASKED WITH; or NULL */
+    bool has_date_type; /* which `type` calls timestamp; known in 2.x only */
 } catalog_column;
 
 typedef struct catalog_index {
@@ -40,11 +41,13 @@ typedef struct catalog_entry {
     const char *subcomparator; /* a class that counts instead of that map's key type; or NULL */
     const char *base, *where;  /* of a view */
     bool all_columns;
+    const char *id;   /* of a table in schema.cql; or NULL */
     const char *with; /* options, joined by AND; NULL: none */
     const char *unsupported, *note;
     bool guessed;  /* the types of its hidden columns, which schema.cql leaves out */
     bool complete; /* its source has been read to the end */
     bool wanted, done;
+    const type *as_type; /* of a user type, once source_table.c has built it */
 } catalog_entry;
 
 typedef struct catalog {
@@ -61,6 +64,8 @@ catalog_entry *catalog_find(catalog *c, cassandra_object o, const char *keyspace
 catalog_entry *catalog_add(catalog *c, cassandra_object o, const char *keyspace, const char *name);
 catalog_column *catalog_add_column(catalog *c, catalog_entry *t, catalog_column col);
 catalog_column *catalog_find_column(const catalog_entry *t, const char *name); /* or NULL */
+/* Of the primary key by position; a position of -1 finds the first of the kind. Or NULL. */
+const catalog_column *catalog_column_at(const catalog_entry *t, column_kind kind, int position);
 bool catalog_counts(const catalog_entry *t); /* it has a counter */
 void catalog_note(catalog *c, catalog_entry *t, const char *format, ...)
     __attribute__((format(printf, 3, 4)));

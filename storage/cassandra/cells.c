@@ -91,11 +91,13 @@ static void add_cell(cursor *c, const name *x, cell one)
     }
     go_to_row(c, x);
     one.path = x->parts[n + 1];
-    if (x->parts[n].n)
+    if (x->parts[n].n) {
         piece_cell(p, piece_column(p, x->parts[n]), one);
-    else /* a compaction turns a marker that has expired into a tombstone */
-        piece_marker(
-            p, (liveness){one.timestamp, one.flags & CELL_TOMBSTONE ? 1 : one.ttl_s, one.local_s});
+        return;
+    }
+    if (one.value.n)
+        piece_refuse(p, "a cell without a column name has a value");
+    piece_marker_cell(p, one);
 }
 
 /* ---- range tombstones ---- */
@@ -109,23 +111,16 @@ static bool same_parts(const name *a, const name *b, unsigned n)
 }
 
 /* Bounds include a name that equals them. A bound within a row moves outward to the row's edge. */
-static bytes encode_bound(cursor *c, const name *x, bool is_end)
+static range_bound bound_of(const table *t, const name *x, bool is_end)
 {
-    piece *p = &c->piece;
-    const table *t = p->table;
     unsigned n = t->n_clustering;
-    if (x->is_static)
-        return piece_bound(p, NULL, 0, CK_BEFORE);
     if (!x->n || x->n > n)
-        return piece_bound(p, x->parts, x->n ? n : 0, is_end ? CK_AFTER : CK_BEFORE);
+        return (range_bound){x->parts, x->n ? n : 0, is_end ? CK_AFTER : CK_BEFORE};
     bool is_name = is_end && !x->end && table_is_compact(t);
-    if (is_name && x->n < n && !(t->flags & TABLE_SUPER)) { /* longer names come after it */
-        piece_bound(p, x->parts, x->n, CK_END);
-        buf_u8(&p->scratch, 0);
-        return buf_view(&p->scratch);
-    }
-    return piece_bound(p, x->parts, x->n,
-                       x->end > 0 || (is_name && x->n == n) ? CK_AFTER : CK_BEFORE);
+    if (is_name && x->n < n && !(t->flags & TABLE_SUPER)) /* longer names come after it */
+        return (range_bound){x->parts, x->n, CK_END};
+    return (range_bound){x->parts, x->n,
+                         x->end > 0 || (is_name && x->n == n) ? CK_AFTER : CK_BEFORE};
 }
 
 /* A table of CQL's has deletions of whole rows and of whole collections. Where they overlap,
@@ -142,42 +137,29 @@ static bool is_cql_bound(cursor *c, const name *x)
            (!to.column || to.dropped_us != NO_TIMESTAMP || type_is_multicell(to.column->type));
 }
 
-static void delete_declared(piece *p, bytes start, bytes end, deletion d)
-{
-    for (const column *col = p->table->columns; col < p->table->columns + p->table->n_columns;
-         col++) {
-        if (col->kind != COLUMN_STATIC)
-            continue;
-        bytes place = piece_bound(p, &col->name_bytes, 1, CK_END);
-        if (bytes_cmp(start, place) <= 0 && bytes_cmp(place, end) < 0)
-            piece_named_cell(p, &col->name_bytes, 1, piece_dead_cell(d));
-    }
-}
-
 static void add_range(cursor *c, const name *from, const name *to, deletion d)
 {
     piece *p = &c->piece;
     unsigned n = p->table->n_clustering;
     bool cql = !table_is_compact(p->table), whole = from->end <= 0 && to->end > 0;
-    if (!is_cql_bound(c, from) || !is_cql_bound(c, to)) {
-        data_fail(&c->data, ERR_NOT_SUPPORTED,
-                  "a range tombstone ends within a row of table %s.%s, at a cell that is no whole "
-                  "collection",
-                  p->table->keyspace, p->table->name);
+    if (!is_cql_bound(c, from) || !is_cql_bound(c, to) ||
+        (from->is_static && !same_parts(from, to, n)) || from->is_static != to->is_static) {
+        piece_report(p, (refused_row){.clustering = from->parts,
+                                      .n_clustering = from->is_static ? 0
+                                                      : from->n < n   ? from->n
+                                                                      : n,
+                                      .cause = "a range deletion ends within a row, at a cell that "
+                                               "is not a whole collection"});
     } else if (cql && same_parts(from, to, n + 1)) {
         go_to_row(c, from);
-        if (whole)
+        if (whole) /* otherwise both bounds are on one side of the collection */
             piece_delete_column(p, piece_column(p, from->parts[n]), d);
     } else if (cql && same_parts(from, to, n) && (from->n > n || from->end <= 0) &&
                (to->n > n || to->end > 0 || !to->n)) {
         go_to_row(c, from);
         piece_delete_row(p, d);
-    } else {
-        bytes start = arena_copy(&c->item, encode_bound(c, from, false));
-        bytes end = arena_copy(&c->item, encode_bound(c, to, true));
-        piece_delete_range(p, start, end, d);
-        if (table_is_static_compact(p->table))
-            delete_declared(p, start, end, d);
+    } else if (!from->is_static) { /* otherwise both bounds are on one side of the static row */
+        piece_delete_range(p, bound_of(p->table, from, false), bound_of(p->table, to, true), d);
     }
 }
 

@@ -25,6 +25,7 @@ typedef struct input {
 struct counter_merger {
     env *env;
     const table *table;
+    refusal_handler refusals;
     partitioner partitioner;
     unsigned n;
     input *inputs;
@@ -63,6 +64,7 @@ static void advance(counter_merger *x, input *in)
 {
     if (!in->cursor)
         in->cursor = cursor_open(x->env, in->file, x->table, CURSOR_KEEP_CONTEXTS);
+    in->cursor->piece.refusals = x->refusals;
     bool begins = !in->cursor->in_partition, first = !in->cursor->partition_at;
     arena_reset(&in->arena);
     in->taken = 0;
@@ -285,7 +287,8 @@ static void prepare(counter_merger *x, input *in)
 counter_merger *counter_merger_open(env *e, const cassandra_file *files, unsigned n, const table *t)
 {
     counter_merger *x = xzalloc(sizeof *x);
-    *x = (counter_merger){.env = e, .table = t, .inputs = xzalloc(n * sizeof(input))};
+    *x = (counter_merger){
+        .env = e, .table = t, .refusals = refusals_ignored, .inputs = xzalloc(n * sizeof(input))};
     arena_init(&x->statics_arena, 1024);
     while (x->n < n && !x->error.code) {
         input *in = &x->inputs[x->n];
@@ -295,7 +298,13 @@ counter_merger *counter_merger_open(env *e, const cassandra_file *files, unsigne
         if (!in->ended)
             prepare(x, in);
     }
+    x->refusals = (refusal_handler){0}; /* the first pieces are read again */
     return x;
+}
+
+void counter_merger_on_refusal(counter_merger *x, refusal_handler handler)
+{
+    x->refusals = handler;
 }
 
 counter_merger *counter_merger_close(counter_merger *x)

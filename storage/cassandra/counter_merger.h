@@ -7,6 +7,7 @@
 #pragma once
 #include "model/schema/schema.h"
 #include "storage/cassandra/cassandra_files.h"
+#include "storage/cassandra/refused_row.h"
 
 typedef struct counter_merger counter_merger;
 
@@ -14,6 +15,7 @@ typedef struct counter_merger counter_merger;
 counter_merger *counter_merger_open(env *e, const cassandra_file *files, unsigned n,
                                     const table *t);
 counter_merger *counter_merger_close(counter_merger *x); /* NULL is fine; returns NULL */
+void counter_merger_on_refusal(counter_merger *x, refusal_handler handler);
 /* A piece, which may be empty; *ret_last: of its partition. ERR_EOF. */
 int counter_merger_next(counter_merger *x, arena *a, mutation *ret, bool *ret_last, err_info *err);
 uint64_t counter_merger_bytes(const counter_merger *x); /* of the files, read so far */

@@ -6,8 +6,7 @@
  * Owner:  cursor_open / cursor_close. Errors: in `data`, from cursor_open on.
  */
 #pragma once
-#include "storage/cassandra/piece.h"
-#include "storage/cassandra/statistics.h"
+#include "storage/cassandra/piece_ranges.h"
 
 typedef struct cursor {
     data_file data;
@@ -15,12 +14,14 @@ typedef struct cursor {
     statistics statistics;
     arena arena, item; /* for as long as the cursor lives; for one row or cell */
     struct row_parser *rows;
-    buf key, path, range_start;
+    arena range; /* for the start of the open range tombstone */
+    buf key, path;
     bool in_partition;
     uint64_t partition_at; /* in the content: the current partition, or the next */
 } cursor;
 
-enum { CURSOR_LENIENT = 1, CURSOR_KEEP_CONTEXTS = 2 }; /* see piece.h */
+/* See piece.h. CURSOR_PEEK ignores refused rows. */
+enum { CURSOR_LENIENT = 1, CURSOR_KEEP_CONTEXTS = 2, CURSOR_PEEK = 4 };
 cursor *cursor_open(env *e, const cassandra_file *f, const table *t, unsigned flags);
 cursor *cursor_close(cursor *c); /* NULL is fine; returns NULL */
 /* A piece of about `limit` bytes, which may be empty. False at the end, or after an error. */

@@ -91,15 +91,6 @@ static void make_type(making *m)
 
 /* ---- columns ---- */
 
-/* Of the primary key by position; a position of -1 finds the first of the kind. Or NULL. */
-static const catalog_column *column_at(const catalog_entry *t, column_kind kind, int position)
-{
-    for (const catalog_column *c = t->columns; c < t->columns + t->n_columns; c++)
-        if (c->kind == kind && (position < 0 || c->position == position))
-            return c;
-    return NULL;
-}
-
 static bool is_compact(const catalog_entry *t)
 {
     return (t->flags & (TABLE_DENSE | TABLE_SUPER)) || !(t->flags & TABLE_COMPOUND);
@@ -123,10 +114,10 @@ static void put_key_and_options(making *m)
     const catalog_column *c;
     int n = 0;
     buf_str(&m->text, "PRIMARY KEY ((");
-    for (int i = 0; (c = column_at(t, COLUMN_PARTITION, i)); i++)
+    for (int i = 0; (c = catalog_column_at(t, COLUMN_PARTITION, i)); i++)
         buf_printf(&m->text, "%s%s", i ? ", " : "", quoted(m, c->name));
     buf_str(&m->text, ")");
-    for (; !is_static_compact(t) && (c = column_at(t, COLUMN_CLUSTERING, n)); n++)
+    for (; !is_static_compact(t) && (c = catalog_column_at(t, COLUMN_CLUSTERING, n)); n++)
         buf_printf(&m->text, ", %s", quoted(m, c->name));
     buf_str(&m->text, t->object == CASSANDRA_VIEW ? ")" : "))");
     const char *joint = " WITH ";
@@ -135,7 +126,7 @@ static void put_key_and_options(making *m)
         joint = " AND ";
     }
     for (int i = 0; i < n; i++) {
-        c = column_at(t, COLUMN_CLUSTERING, i);
+        c = catalog_column_at(t, COLUMN_CLUSTERING, i);
         buf_printf(&m->text, "%s%s%s %s%s", joint, i ? "" : "CLUSTERING ORDER BY (",
                    quoted(m, c->name), c->desc ? "DESC" : "ASC", i + 1 < n ? "" : ")");
         joint = i + 1 < n ? ", " : " AND ";
@@ -220,8 +211,8 @@ static void make_view(making *m)
 static bool is_family(making *m)
 {
     const catalog_entry *t = m->entry;
-    const catalog_column *name = column_at(t, COLUMN_CLUSTERING, 0);
-    const catalog_column *value = column_at(t, COLUMN_REGULAR, -1);
+    const catalog_column *name = catalog_column_at(t, COLUMN_CLUSTERING, 0);
+    const catalog_column *value = catalog_column_at(t, COLUMN_REGULAR, -1);
     if (!is_compact(t) || !name || !value)
         return false;
     if (t->flags & TABLE_SUPER)
@@ -229,8 +220,8 @@ static bool is_family(making *m)
     type_kind names = type_of(m, name)->kind, values = type_of(m, value)->kind;
     if (is_static_compact(t))
         return names != TYPE_TEXT || name->desc || (values != TYPE_BLOB && values != TYPE_COUNTER);
-    bool one_part = (t->flags & TABLE_COMPOUND) && !column_at(t, COLUMN_CLUSTERING, 1);
-    return one_part || names == TYPE_CUSTOM || column_at(t, COLUMN_STATIC, -1);
+    bool one_part = (t->flags & TABLE_COMPOUND) && !catalog_column_at(t, COLUMN_CLUSTERING, 1);
+    return one_part || names == TYPE_CUSTOM || catalog_column_at(t, COLUMN_STATIC, -1);
 }
 
 /* A quoted class is kept as it is, with the order of its parts. */
@@ -245,9 +236,9 @@ static const char *class_of(making *m, const catalog_column *c)
 
 static const char *class_of_key(making *m, column_kind kind, bool composite)
 {
-    const char *parts = class_of(m, column_at(m->entry, kind, 0));
+    const char *parts = class_of(m, catalog_column_at(m->entry, kind, 0));
     const catalog_column *c;
-    for (int i = 1; composite && (c = column_at(m->entry, kind, i)); i++)
+    for (int i = 1; composite && (c = catalog_column_at(m->entry, kind, i)); i++)
         parts = arena_printf(m->arena, "%s,%s", parts, class_of(m, c));
     return composite ? arena_printf(m->arena, MARSHAL "CompositeType(%s)", parts) : parts;
 }
@@ -275,7 +266,7 @@ static void declare(making *m, cassandra_family *f, const catalog_column *c)
 static void rename_keys(making *m, column_kind kind, int most)
 {
     const catalog_column *c;
-    for (int i = 0; i < most && (c = column_at(m->entry, kind, i)); i++) {
+    for (int i = 0; i < most && (c = catalog_column_at(m->entry, kind, i)); i++) {
         const char *usual = thrift_key_name(m->arena, kind, i);
         if (!strcmp(usual, c->name) || catalog_find_column(m->entry, usual))
             continue;
@@ -312,12 +303,12 @@ static void make_family(making *m)
     bool super = t->flags & TABLE_SUPER;
     cassandra_family *f = arena_new(m->arena, cassandra_family);
     m->def.family = f;
-    f->key_validator = class_of_key(m, COLUMN_PARTITION, column_at(t, COLUMN_PARTITION, 1));
+    f->key_validator = class_of_key(m, COLUMN_PARTITION, catalog_column_at(t, COLUMN_PARTITION, 1));
     f->comparator = class_of_key(m, COLUMN_CLUSTERING, !super && (t->flags & TABLE_COMPOUND));
     if (super)
         describe_super(m, f);
     else
-        f->default_validator = class_of(m, column_at(t, COLUMN_REGULAR, -1));
+        f->default_validator = class_of(m, catalog_column_at(t, COLUMN_REGULAR, -1));
     for (const catalog_column *c = t->columns; c < t->columns + t->n_columns; c++)
         if (c->kind == COLUMN_STATIC)
             declare(m, f, c);
@@ -373,7 +364,7 @@ static void make(making *m)
         end_statement(m);
     } else if (e->object == CASSANDRA_TYPE) {
         make_type(m);
-    } else if (!column_at(e, COLUMN_PARTITION, 0)) {
+    } else if (!catalog_column_at(e, COLUMN_PARTITION, 0)) {
         e->unsupported = "its columns are missing from the schema tables";
     } else if (e->object == CASSANDRA_VIEW) {
         make_view(m);

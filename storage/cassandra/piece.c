@@ -1,10 +1,14 @@
 /* piece.c: see piece.h. */
 #include "storage/cassandra/piece.h"
 
+#include <inttypes.h>
+#include <stdio.h>
+
 #include "model/row/raw_clustering.h"
 #include "model/row/spelling.h"
 #include "model/schema/names.h"
 #include "storage/cassandra/counters.h"
+#include "storage/cassandra/source_table.h"
 
 void piece_init(piece *p, data_file *d, const table *t)
 {
@@ -19,26 +23,60 @@ void piece_done(piece *p)
     arena_done(&p->values_arena);
 }
 
-static bool is_valid(piece *p, const column *c, const type *t, bytes value)
+/* ---- refusals ---- */
+
+void piece_refuse(piece *p, const char *format, ...)
 {
-    err_info why;
-    if (data_ok(p->data) && type_validate(t, value, &why) < 0)
-        data_fail(p->data, ERR_INVALID, "a value does not fit column %s %s of table %s.%s: %s",
-                  c->name, type_cql_name(p->arena, c->type), p->table->keyspace, p->table->name,
-                  why.text);
-    return data_ok(p->data);
+    va_list ap;
+    va_start(ap, format);
+    if (!*p->cause)
+        vsnprintf(p->cause, sizeof p->cause, format, ap);
+    va_end(ap);
 }
 
-void piece_check_key(piece *p, bytes key)
+void piece_report(piece *p, refused_row r)
+{
+    r.path = p->data->source->path;
+    r.table = p->table;
+    r.key = p->m->key;
+    if (!data_ok(p->data))
+        return;
+    if (p->refusals.report)
+        p->refusals.report(p->refusals.arg, &r);
+    else
+        data_fail(p->data, ERR_INVALID, "cannot load %s.%s WHERE %.200s: %s", r.table->keyspace,
+                  r.table->name, refused_row_key(&r, p->arena), r.cause);
+}
+
+static bool fits_column(piece *p, const column *c, const type *t, bytes value, err_info *err)
+{
+    err_info why;
+    return type_validate(t, value, &why) == 0 ||
+           err_set(err, ERR_INVALID, "a value does not fit column %s %s: %s", c->name,
+                   type_cql_name(p->arena, c->type), why.text) == 0;
+}
+
+/* Refuses the place unless the value is valid. */
+static bool check_value(piece *p, const column *c, const type *t, bytes value)
+{
+    err_info why;
+    bool valid = fits_column(p, c, t, value, &why);
+    if (!valid)
+        piece_refuse(p, "%s", why.text);
+    return valid;
+}
+
+bool piece_check_clustering(piece *p, const bytes *values, unsigned n, err_info *why)
 {
     const table *t = p->table;
-    bytes *parts = arena_array(p->arena, bytes, t->n_partition);
-    p->counted = false;
-    if (!key.n || partition_key_split(key, t->n_partition, parts) < 0)
-        data_fail(p->data, ERR_INVALID, "a partition key does not fit table %s.%s", t->keyspace,
-                  t->name);
-    for (unsigned i = 0; i < t->n_partition; i++)
-        is_valid(p, &t->partition_columns[i], t->partition_columns[i].type, parts[i]);
+    if (n > t->n_clustering)
+        data_fail(p->data, ERR_INVALID, "a row has more clustering columns than table %s.%s",
+                  t->keyspace, t->name);
+    bool valid = data_ok(p->data);
+    *why->text = 0;
+    for (unsigned i = 0; i < n && valid; i++)
+        valid = fits_column(p, &t->clustering_columns[i], t->clustering.types[i], values[i], why);
+    return valid;
 }
 
 /* ---- times ---- */
@@ -108,11 +146,33 @@ static void settle_row(piece *p, row *r)
     row_normalize(r);
 }
 
+/* Takes the row of the place out of the mutation and reports it. */
+static void end_refused_row(piece *p, const row *r)
+{
+    refused_row x = {
+        .clustering = p->values, .n_clustering = p->n_values, .row = r, .cause = p->cause};
+    if (p->place.n && !p->n_values) {
+        bytes *values = arena_array(p->arena, bytes, p->table->n_clustering);
+        x.n_clustering =
+            (unsigned)clustering_decode(&p->table->clustering, r->clustering, p->arena, values);
+        x.clustering = values;
+    }
+    piece_report(p, x);
+    if (p->place.n)
+        p->m->n_rows--;
+    else
+        p->m->static_row = NULL;
+    p->rows -= p->counted;
+    p->counted = false;
+}
+
 static void end_row(piece *p)
 {
     row *r = p->row;
     p->row = NULL;
-    if (!r || r == p->m->static_row)
+    if (r && *p->cause)
+        end_refused_row(p, r);
+    if (!r || *p->cause || r == p->m->static_row)
         return;
     settle_row(p, r);
     if (p->table->clustering.exact)
@@ -158,44 +218,71 @@ static row *open_row(piece *p)
     return p->row;
 }
 
-void piece_at_static(piece *p)
+static void leave_place(piece *p)
 {
     end_row(p);
-    p->place.n = 0;
+    p->place.n = p->n_values = 0;
+    p->counted = false;
+    if (!p->key_refused)
+        *p->cause = 0;
 }
 
-bytes piece_bound(piece *p, const bytes *values, unsigned n, uint8_t end)
+void piece_begin_partition(piece *p, deletion d)
 {
     const table *t = p->table;
-    if (n > t->n_clustering)
-        data_fail(p->data, ERR_INVALID, "a row has more clustering columns than table %s.%s",
-                  t->keyspace, t->name);
-    for (unsigned i = 0; i < n && data_ok(p->data); i++)
-        if (values[i].p)
-            is_valid(p, &t->clustering_columns[i], t->clustering.types[i], values[i]);
-    p->scratch.n = 0;
-    if (data_ok(p->data) && end == CK_END)
-        clustering_encode(&t->clustering, values, n, &p->scratch);
-    else if (data_ok(p->data))
-        clustering_encode_bound(&t->clustering, values, n, end, &p->scratch);
-    return buf_view(&p->scratch);
+    bytes *parts = arena_array(p->arena, bytes, t->n_partition);
+    p->key_refused = false;
+    leave_place(p);
+    if (!p->m->key.n || partition_key_split(p->m->key, t->n_partition, parts) < 0)
+        piece_refuse(p, "the partition key does not fit the table");
+    for (unsigned i = 0; i < t->n_partition && !*p->cause; i++)
+        check_value(p, &t->partition_columns[i], t->partition_columns[i].type, parts[i]);
+    p->key_refused = *p->cause;
+    if (!p->key_refused)
+        p->m->deletion = d;
+    else if (!deletion_is_none(d))
+        piece_report(p,
+                     (refused_row){.cause = arena_printf(
+                                       p->arena, "partition deletion at timestamp %" PRId64 ": %s",
+                                       d.timestamp, p->cause)});
+}
+
+void piece_at_static(piece *p)
+{
+    if (p->place.n)
+        leave_place(p);
+}
+
+/* Invalid values have no encoding. This one only tells such places from each other. */
+static void encode_invalid(const bytes *values, unsigned n, buf *out)
+{
+    buf_u8(out, 0xff);
+    for (unsigned i = 0; i < n; i++)
+        buf_nullable(out, values[i]);
 }
 
 void piece_at_row(piece *p, const bytes *values, unsigned n)
 {
+    err_info why;
     while (n && !values[n - 1].p) /* rows of compact tables may have only the first values */
         n--;
-    bytes place = piece_bound(p, values, n, CK_END);
-    if (!data_ok(p->data) || bytes_eq(place, buf_view(&p->place)))
+    bool valid = piece_check_clustering(p, values, n, &why);
+    p->scratch.n = 0;
+    if (valid)
+        clustering_encode(&p->table->clustering, values, n, &p->scratch);
+    else
+        encode_invalid(values, n, &p->scratch);
+    if (!data_ok(p->data) || bytes_eq(buf_view(&p->scratch), buf_view(&p->place)))
         return;
-    piece_at_static(p);
-    buf_bytes(&p->place, place);
-    p->counted = false;
-    if (p->table->clustering.exact)
+    leave_place(p);
+    buf_bytes(&p->place, buf_view(&p->scratch));
+    if (!valid)
+        piece_refuse(p, "%s", why.text);
+    else if (p->table->clustering.exact)
         return;
     arena_reset(&p->values_arena);
     p->values = arena_array(&p->values_arena, bytes, n);
-    for (p->n_values = 0; p->n_values < n; p->n_values++)
+    for (; p->n_values < n; p->n_values++)
         p->values[p->n_values] = arena_copy(&p->values_arena, values[p->n_values]);
 }
 
@@ -203,6 +290,22 @@ void piece_marker(piece *p, liveness l)
 {
     if (l.timestamp != NO_TIMESTAMP && p->place.n)
         open_row(p)->live = l;
+}
+
+static void check_timestamp(piece *p, const cell *c)
+{
+    if (c->timestamp != NO_TIMESTAMP)
+        return;
+    piece_refuse(p, "the timestamp %" PRId64 " is reserved", c->timestamp);
+    open_row(p);
+}
+
+/* A compaction turns a marker that has expired into a tombstone. */
+void piece_marker_cell(piece *p, cell c)
+{
+    check_timestamp(p, &c);
+    if (!p->row || p->row->live.timestamp == NO_TIMESTAMP || c.local_s > p->row->live.expiry_s)
+        piece_marker(p, (liveness){c.timestamp, c.flags & CELL_TOMBSTONE ? 1 : c.ttl_s, c.local_s});
 }
 
 void piece_delete_row(piece *p, deletion d)
@@ -213,32 +316,27 @@ void piece_delete_row(piece *p, deletion d)
     r->deletion = deletion_max(r->deletion, d);
 }
 
-void piece_delete_range(piece *p, bytes start, bytes end, deletion d)
-{
-    mutation *m = p->m;
-    if (deletion_is_none(d) || bytes_cmp(start, end) >= 0)
-        return;
-    m->ranges = arena_grow(p->arena, m->ranges, m->n_ranges, sizeof *m->ranges);
-    m->ranges[m->n_ranges++] =
-        (range_tombstone){arena_copy(p->arena, start), arena_copy(p->arena, end), d};
-    p->size += sizeof *m->ranges + start.n + end.n;
-}
-
 /* ---- cells ---- */
 
+/* The source's drops decide which cells are dead, if they are known; otherwise the table's. */
 destination piece_column(piece *p, bytes name)
 {
     const table *t = p->table;
-    destination to = {table_column_of_bytes(t, name), NO_TIMESTAMP};
+    const source_table *source = p->data->source->source;
+    destination to = {table_column_of_bytes(t, name), NO_TIMESTAMP, NO_TIMESTAMP};
     if (to.column && to.column->kind < COLUMN_STATIC) {
         to.column = NULL;
-        if (p->data->format < FORMAT_M) /* 2.x may keep such cells, and never shows them */
-            return to;
+        to.names_key = p->data->format < FORMAT_M;
     }
     for (unsigned i = 0; i < t->n_dropped; i++)
         if (bytes_eq_str(name, t->dropped[i].name))
-            to.dropped_us = t->dropped[i].dropped_us;
-    if (!to.column && to.dropped_us == NO_TIMESTAMP && !p->lenient)
+            to.dropped_us = to.hidden_us = t->dropped[i].dropped_us;
+    int64_t source_us = source ? source_dropped_us(source, column_id_of(name)) : NO_TIMESTAMP;
+    to.source_dropped = source && (to.column || source_us != NO_TIMESTAMP);
+    if (to.source_dropped)
+        to.dropped_us = source_us;
+    if (!to.column && !to.names_key && !p->lenient && to.hidden_us == NO_TIMESTAMP &&
+        (source_us == NO_TIMESTAMP || source_has_column(source, name)))
         data_fail(
             p->data, ERR_INVALID,
             "table %s.%s has no column %s. Add the column; if it was dropped, add and drop it",
@@ -254,23 +352,27 @@ const column *compact_value(const table *t)
     return c;
 }
 
-/* Whether something of that timestamp is to be added to the place. */
-static bool is_wanted(piece *p, destination to, int64_t timestamp, bool multicell)
+static bool is_dropped(destination to, int64_t timestamp)
 {
-    const column *c = to.column;
-    if (!c || timestamp <= to.dropped_us)
-        return false;
-    if ((c->kind == COLUMN_STATIC) != !p->place.n || type_is_multicell(c->type) != multicell)
-        data_fail(p->data, ERR_INVALID, "a cell does not fit column %s %s%s of table %s.%s",
-                  c->name, type_cql_name(p->arena, c->type),
-                  c->kind == COLUMN_STATIC ? " static" : "", p->table->keyspace, p->table->name);
-    return data_ok(p->data);
+    return to.dropped_us != NO_TIMESTAMP && timestamp <= to.dropped_us;
+}
+
+/* Refuses the place unless the column has cells of this kind. */
+static bool check_kind(piece *p, const column *c, bool multicell)
+{
+    bool fits =
+        (c->kind == COLUMN_STATIC) == !p->place.n && type_is_multicell(c->type) == multicell;
+    if (!fits)
+        piece_refuse(p, "a cell does not fit column %s %s%s", c->name,
+                     type_cql_name(p->arena, c->type), c->kind == COLUMN_STATIC ? " static" : "");
+    return fits;
 }
 
 void piece_delete_column(piece *p, destination to, deletion d)
 {
-    if (!is_wanted(p, to, d.timestamp, true))
+    if (!to.column || deletion_is_none(d) || is_dropped(to, d.timestamp))
         return;
+    check_kind(p, to.column, true);
     row *r = open_row(p);
     column_deletion one = {to.column->id, d};
     r->column_deletions =
@@ -287,13 +389,21 @@ static void add_cell(piece *p, cell c)
     p->size += sizeof c + c.path.n + c.value.n;
 }
 
+/* For the report of a refused row. */
+static void add_raw(piece *p, cell c)
+{
+    c.flags |= CELL_RAW_PATH;
+    c.path = arena_copy(p->arena, c.path);
+    c.value = arena_copy(p->arena, c.value);
+    add_cell(p, c);
+}
+
 static void add_counter(piece *p, const column *col, cell c)
 {
     if (col->type->kind != TYPE_COUNTER || (c.flags & CELL_EXPIRING) ||
         !context_is_valid(c.value)) {
-        data_fail(p->data, ERR_INVALID,
-                  "column %s of table %s.%s and its cell in the file are not both counters",
-                  col->name, p->table->keyspace, p->table->name);
+        piece_refuse(p, "column %s and its cell in the file are not both counters", col->name);
+        add_raw(p, c);
         return;
     }
     c.flags = CELL_COUNTER;
@@ -304,11 +414,13 @@ static void add_counter(piece *p, const column *col, cell c)
 
 static void add_value(piece *p, const column *col, const type *t, cell c)
 {
+    check_timestamp(p, &c);
     if (c.flags & CELL_TOMBSTONE) {
         add_cell(p, c);
     } else if (t->kind == TYPE_COUNTER || (c.flags & CELL_COUNTER)) {
         add_counter(p, col, c);
-    } else if (is_valid(p, col, t, c.value)) {
+    } else {
+        check_value(p, col, t, c.value);
         c.value = arena_copy(p->arena, c.value);
         add_cell(p, c);
     }
@@ -317,7 +429,8 @@ static void add_value(piece *p, const column *col, const type *t, cell c)
 static void add_field(piece *p, const column *col, cell c)
 {
     if (c.path.n != 2 || get_be16(c.path.p) >= col->type->n_args) {
-        data_fail(p->data, ERR_INVALID, "the type of column %s lacks a field", col->name);
+        piece_refuse(p, "the type of column %s lacks a field", col->name);
+        add_raw(p, c);
         return;
     }
     c.path = arena_copy(p->arena, c.path);
@@ -329,8 +442,12 @@ static void add_element(piece *p, const column *col, cell c)
     const type *t = col->type;
     const type *key_type = t->kind == TYPE_LIST ? type_native(TYPE_TIMEUUID) : t->args[0];
     bytes key = c.path;
-    if (!is_valid(p, col, key_type, key))
+    if (t->kind == TYPE_SET && c.value.n)
+        piece_refuse(p, "column %s is a set, but its element in the file has a value", col->name);
+    if (!check_value(p, col, key_type, key) || *p->cause) {
+        add_raw(p, c);
         return;
+    }
     c.path = type_key_form(key_type, key, p->arena);
     bool spelled = c.value.p && path_loses_bytes(key_type, c.path, key, p->arena);
     if (t->kind == TYPE_SET && c.value.p)
@@ -340,12 +457,30 @@ static void add_element(piece *p, const column *col, cell c)
         add_cell(p, spelling_of(&c, key, p->arena));
 }
 
+/* A cell that has no place in the table. It is counted unless the source hides it too. */
+static void leave_out(piece *p, destination to, cell c)
+{
+    bool dropped = is_dropped(to, c.timestamp), live = !(c.flags & CELL_TOMBSTONE);
+    if (to.names_key && !dropped) {
+        piece_marker_cell(p, c);
+        p->key_cells += live;
+    } else {
+        p->dropped_cells += live && !(dropped && to.source_dropped);
+    }
+}
+
 void piece_cell(piece *p, destination to, cell c)
 {
-    if (!is_wanted(p, to, c.timestamp, c.path.p))
+    if (!to.column || is_dropped(to, c.timestamp)) {
+        leave_out(p, to, c);
         return;
+    }
     c.column = to.column->id;
-    if (!c.path.p)
+    if (c.value.p && to.hidden_us != NO_TIMESTAMP && c.timestamp <= to.hidden_us)
+        piece_refuse(p, CAUSE_HIDDEN, to.column->name);
+    if (!check_kind(p, to.column, c.path.p))
+        add_raw(p, c);
+    else if (!c.path.p)
         add_value(p, to.column, to.column->type, c);
     else if (to.column->type->kind == TYPE_UDT)
         add_field(p, to.column, c);
@@ -359,12 +494,12 @@ void piece_named_cell(piece *p, const bytes *name, unsigned n, cell c)
     if (!n || !name[n - 1].p || ((t->flags & TABLE_SUPER) && n != 2))
         data_fail(p->data, ERR_INVALID, "a cell's name does not fit table %s.%s", t->keyspace,
                   t->name);
-    if (!data_ok(p->data) || c.timestamp == NO_TIMESTAMP)
+    if (!data_ok(p->data))
         return;
     const column *declared = table_column_of_bytes(declaring, name[n - 1]);
     if (declared && declared->kind == COLUMN_STATIC) {
         piece_at_static(p);
-        piece_cell(p, (destination){declared, NO_TIMESTAMP}, c);
+        piece_cell(p, (destination){declared, NO_TIMESTAMP, NO_TIMESTAMP}, c);
         return;
     }
     const column *value = compact_value(t);

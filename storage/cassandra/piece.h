@@ -3,34 +3,53 @@
  * The parser names a place (a row, or the static row) and then gives what is in it. Values are
  * validated and copied. The place outlasts a piece, so a row may continue in the next one.
  *
- * Owner:  embeds. Errors: in the data_file.
+ * A row with anything that the table cannot take is refused: it goes to the handler instead of the
+ * mutation. Nothing else is left out but the cells of dropped columns.
+ *
+ * Owner:  embeds. Errors: in the data_file; without a handler, also a refused row.
  */
 #pragma once
 #include "model/schema/schema.h"
 #include "storage/cassandra/data_file.h"
+#include "storage/cassandra/refused_row.h"
+
+/* How the source sorts a clustering column, compared with the table. */
+typedef enum source_order {
+    SORTS_ALIKE,
+    SORTS_UNSIGNED, /* DateType: times before 1970 come last */
+    SORTS_EITHER,   /* a timestamp of 2.x, which may be DateType */
+    SORTS_OTHERWISE,
+} source_order;
+
+enum { CAUSE_MAX = 400 };
 
 typedef struct piece {
     data_file *data;
     const table *table;
-    bool lenient;       /* columns that the table lacks are skipped */
+    refusal_handler refusals;
+    const source_order *orders; /* of each clustering column; NULL: all sort alike */
+    bool lenient;               /* columns that the table lacks are skipped */
     bool keep_contexts; /* counters stay as Cassandra wrote them, and cells in the file's order */
     arena *arena;
     mutation *m;
-    size_t size; /* about the memory that it takes */
-    uint64_t rows;
-    buf place, scratch; /* the encoded clustering; empty for the static row */
-    bool counted;       /* the place is among `rows` */
-    row *row;           /* of the place; NULL until it gets content */
-    arena values_arena; /* the place's values, if the encoding loses bytes of them */
+    size_t size;                             /* about the memory that it takes */
+    uint64_t rows, dropped_cells, key_cells; /* see cassandra_progress */
+    buf place, scratch;                      /* the encoded clustering; empty for the static row */
+    bool counted;                            /* the place is among `rows` */
+    row *row;                                /* of the place; NULL until it gets content */
+    arena values_arena; /* the place's values, if the encoding does not give them back */
     bytes *values;
     unsigned n_values;
+    char cause[CAUSE_MAX]; /* why the place is refused; empty: it is not */
+    bool key_refused;      /* the cause is that of the whole partition */
 } piece;
 
 void piece_init(piece *p, data_file *d, const table *t);
 void piece_done(piece *p);
 void piece_begin(piece *p, bytes key, arena *a, mutation *m);
 void piece_end(piece *p);
-void piece_check_key(piece *p, bytes key);
+/* After piece_begin, in the first piece of a partition. */
+void piece_begin_partition(piece *p, deletion d);
 
 /* From the numbers in the file; `local_s` and `expiry_s` as wide as the format has them. */
 deletion piece_deletion(piece *p, int64_t timestamp, uint32_t local_s);
@@ -42,12 +61,15 @@ static inline liveness piece_lasting(int64_t timestamp)
 cell piece_live_cell(liveness l, bytes value);
 cell piece_dead_cell(deletion d);
 
-/* Where the cells of one of the file's columns go. */
+/* Where the cells of one of the file's columns go. Times are NO_TIMESTAMP without a drop. */
 typedef struct destination {
     const column *column; /* NULL: nowhere */
-    int64_t dropped_us;   /* cells up to this timestamp are left out; NO_TIMESTAMP: none */
+    int64_t dropped_us;   /* cells up to this timestamp are left out */
+    int64_t hidden_us;    /* the table would not show cells up to this one */
+    bool source_dropped;  /* dropped_us is the source's own, so no visible cell is left out */
+    bool names_key;       /* the name is that of a key column, which 2.x keeps but never shows */
 } destination;
-/* Fails if the table has never had such a column. */
+/* Fails if neither the table nor the source's dropped columns have the name. */
 destination piece_column(piece *p, bytes name);
 /* The column that holds the values of a compact table's rows. */
 const column *compact_value(const table *t);
@@ -55,13 +77,18 @@ const column *compact_value(const table *t);
 void piece_at_static(piece *p);
 void piece_at_row(piece *p, const bytes *values, unsigned n);
 void piece_marker(piece *p, liveness l);
+/* A cell of 2.x that only keeps its row alive. The longest-lived one becomes the marker. */
+void piece_marker_cell(piece *p, cell c);
 void piece_delete_row(piece *p, deletion d);
 void piece_delete_column(piece *p, destination to, deletion d);
 /* `c.path` is Cassandra's: an element, a map's key, a list's timeuuid or a field's number. */
 void piece_cell(piece *p, destination to, cell c);
 /* A cell of a compact table, by the parts of its Thrift name. Changes the place. */
 void piece_named_cell(piece *p, const bytes *name, unsigned n, cell c);
+/* Refuses the current place. The first cause counts. */
+void piece_refuse(piece *p, const char *format, ...) __attribute__((cold, format(printf, 2, 3)));
 
-/* The encoded form; `end` is CK_BEFORE, CK_AFTER or CK_END. Valid until the next call. */
-bytes piece_bound(piece *p, const bytes *values, unsigned n, uint8_t end);
-void piece_delete_range(piece *p, bytes start, bytes end, deletion d);
+/* Whether these are valid values of the first clustering columns. */
+bool piece_check_clustering(piece *p, const bytes *values, unsigned n, err_info *why);
+/* Reports a row or a deletion of the current partition. Sets its path, table and key. */
+void piece_report(piece *p, refused_row r);

@@ -1,7 +1,8 @@
 /* rows.c: the partitions of formats ma and later: rows, and markers where range tombstones begin
  * and end. A row is read one cell at a time, since its collections may be of any size. */
-#include "model/type/foreign.h"
+#include "model/type/type_match.h"
 #include "storage/cassandra/cursor.h"
+#include "storage/cassandra/source_table.h"
 
 enum row_flags {
     END_OF_PARTITION = 0x01,
@@ -35,7 +36,8 @@ typedef struct sources {
 typedef struct row_parser {
     sources statics, regulars;
     bool in_doubt;
-    deletion open_range; /* from the cursor's range_start on */
+    deletion open_range; /* from range_start on */
+    range_bound range_start;
     /* The current row: */
     bool in_row, is_static, has_doubtful;
     unsigned flags;
@@ -48,33 +50,26 @@ typedef struct row_parser {
 
 /* ---- the header and the table ---- */
 
-/* User types may have another name and more fields in the table. */
-static bool same_type(const type *from, const type *to, arena *a)
+/* The header has the names that fields had when the file was written. They count only without the
+ * source's schema, which has the current ones. */
+static bool same_type(cursor *c, const type *stored, const column *col)
 {
-    if (foreign_is_composite(to) && type_parse_class(a, bytes_str(to->name), &to, NULL, NULL) < 0)
-        return false;
-    if (from->kind != to->kind)
-        return from->kind == TYPE_ASCII && to->kind == TYPE_TEXT;
-    if (from->kind == TYPE_CUSTOM)
-        return !strcmp(from->name, to->name) || foreign_extends(from, to);
-    bool same = from->kind == TYPE_UDT ? from->n_args <= to->n_args : from->n_args == to->n_args;
-    same &= from->dimension == to->dimension;
-    for (unsigned i = 0; same && i < from->n_args; i++)
-        same = same_type(from->args[i], to->args[i], a);
-    return same;
+    const source_table *schema = c->data.source->source;
+    return type_holds_values(stored, col->type, &c->arena) &&
+           ((schema && source_knows_type(schema, col)) || !type_moves_fields(stored, col->type));
 }
 
 static void refuse_type(cursor *c, const char *what, const type *stored, const type *wanted)
 {
     const table *t = c->piece.table;
-    data_refuse(&c->data, ERR_INVALID, "%s is %s in the file, but %s in table %s.%s", what,
-                type_cql_name(&c->arena, stored), type_cql_name(&c->arena, wanted), t->keyspace,
-                t->name);
+    type_contrast types = type_contrast_of(stored, wanted, &c->arena);
+    data_refuse(&c->data, ERR_INVALID, "%s is %s in the file, but %s in table %s.%s%s", what,
+                types.from, types.to, t->keyspace, t->name, types.fields);
 }
 
 static void check_type(cursor *c, const column *col, const type *stored)
 {
-    if (!same_type(stored, col->type, &c->arena))
+    if (!same_type(c, stored, col))
         refuse_type(c, arena_printf(&c->arena, "column %s", col->name), stored, col->type);
 }
 
@@ -82,8 +77,11 @@ static void check_primary_key(cursor *c)
 {
     const table *t = c->piece.table;
     const statistics *s = &c->statistics;
-    if (!same_type(s->key.type, t->key_type, &c->arena))
+    if (!type_holds_values(s->key.type, t->key_type, &c->arena))
         refuse_type(c, "the partition key", s->key.type, t->key_type);
+    for (unsigned i = 0; i < t->n_partition && data_ok(&c->data); i++)
+        check_type(c, &t->partition_columns[i],
+                   t->n_partition > 1 ? s->key.type->args[i] : s->key.type);
     if (s->clustering.n + !!(t->flags & TABLE_SUPER) != t->n_clustering)
         data_refuse(&c->data, ERR_INVALID,
                     "the file has %u clustering columns, but table %s.%s has %u; compare the "
@@ -131,7 +129,7 @@ static void match_column(cursor *c, source *s, bool is_static)
     }
     if (!col)
         return;
-    s->misfit = !same_type(stored, col->type, &c->arena) ||
+    s->misfit = !same_type(c, stored, col) ||
                 (!s->doubtful && s->multicell != type_is_multicell(col->type));
     if (s->to.dropped_us != NO_TIMESTAMP)
         return;
@@ -255,12 +253,15 @@ static void read_marker(cursor *c)
     }
     read_clustering(c, (unsigned)n);
     uint64_t end = read_sizes(&c->data);
-    bytes bound = piece_bound(&c->piece, r->clustering, (unsigned)n, kinds[kind].side);
+    range_bound bound = {r->clustering, (unsigned)n, kinds[kind].side};
     if (kinds[kind].closes)
-        piece_delete_range(&c->piece, buf_view(&c->range_start), bound, read_deletion(c));
+        piece_delete_range(&c->piece, r->range_start, bound, read_deletion(c));
     r->open_range = kinds[kind].opens ? read_deletion(c) : DELETION_NONE;
-    c->range_start.n = 0;
-    buf_bytes(&c->range_start, bound);
+    arena_reset(&c->range);
+    bytes *kept = arena_array(&c->range, bytes, n);
+    for (unsigned i = 0; i < n; i++)
+        kept[i] = arena_copy(&c->range, r->clustering[i]);
+    r->range_start = (range_bound){kept, bound.n, bound.side};
     check_end(&c->data, end);
 }
 
@@ -290,9 +291,9 @@ static void read_subset(cursor *c, sources all)
 
 static void delete_super_column(cursor *c, deletion d)
 {
-    piece *p = &c->piece;
-    bytes start = arena_copy(&c->item, piece_bound(p, c->rows->clustering, 1, CK_BEFORE));
-    piece_delete_range(p, start, piece_bound(p, c->rows->clustering, 1, CK_AFTER), d);
+    const bytes *name = c->rows->clustering;
+    piece_delete_range(&c->piece, (range_bound){name, 1, CK_BEFORE},
+                       (range_bound){name, 1, CK_AFTER}, d);
 }
 
 static bool in_super_column(const cursor *c)

@@ -222,7 +222,9 @@ static void take_option(parser *p)
     scanner *s = &p->in;
     const char *name = take(s);
     accept(s, "=");
-    if (peek(s) == '{')
+    if (!strcasecmp(name, "id"))
+        p->table->id = take_until(s, ends);
+    else if (peek(s) == '{')
         catalog_set_map_option(p->catalog, p->table, name, take_map(s));
     else
         catalog_set_option(p->catalog, p->table, name,

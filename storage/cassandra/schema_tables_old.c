@@ -5,6 +5,7 @@
 #include "model/schema/option_values.h"
 #include "model/type/type_internal.h"
 #include "storage/cassandra/schema_rows.h"
+#include "storage/cassandra/statistics.h"
 
 /* The user types of 2.x are all frozen. An unknown class stays one, and is refused later. */
 static const char *cql_type(arena *a, const char *class_name, bool *ret_desc)
@@ -169,8 +170,9 @@ static void add_key_columns(const shaping *s, column_kind kind, const char **cla
         const char *type_text = cql_type(a, classes[i], &desc);
         catalog_add_column(
             s->catalog, s->table,
-            (catalog_column){name ? name : thrift_key_name(a, kind, i), type_text, kind, i})
-            ->desc = desc && kind == COLUMN_CLUSTERING;
+            (catalog_column){name ? name : thrift_key_name(a, kind, i), type_text, kind, i,
+                             .desc = desc && kind == COLUMN_CLUSTERING,
+                             .has_date_type = class_has_date_type(bytes_str(classes[i]))});
     }
 }
 

@@ -46,6 +46,12 @@ static int unprefixed_size(const type *t)
     }
 }
 
+bool class_has_date_type(bytes class_name)
+{
+    static const char name[] = MARSHAL "DateType";
+    return class_name.n && memmem(class_name.p, class_name.n, name, strlen(name));
+}
+
 static stored_type take_type(data_file *d, reader *in, arena *a)
 {
     stored_type t = {type_native(TYPE_BLOB)};
@@ -55,6 +61,7 @@ static stored_type take_type(data_file *d, reader *in, arena *a)
         data_refuse(d, ERR_NOT_SUPPORTED, "Statistics.db names a type that is not supported: %.*s",
                     (int)name.n, (const char *)name.p);
     t.size = unprefixed_size(t.type);
+    t.has_date_type = class_has_date_type(name);
     return t;
 }
 

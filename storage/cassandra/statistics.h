@@ -9,7 +9,8 @@
 typedef struct stored_type {
     const type *type;
     bool desc;
-    int size; /* of values that are written without a length; else -1 */
+    bool has_date_type; /* which `type` calls timestamp */
+    int size;           /* of values that are written without a length; else -1 */
 } stored_type;
 
 typedef struct stored_column {
@@ -29,5 +30,8 @@ typedef struct statistics {
     stored_type key;
     stored_columns clustering, statics, regulars; /* clustering columns have no names */
 } statistics;
+
+/* Whether a class is DateType or has it as a part. Unlike timestamp, it sorts as unsigned bytes. */
+bool class_has_date_type(bytes class_name);
 
 void statistics_read(data_file *d, arena *a, statistics *ret);

@@ -164,6 +164,7 @@ static void handle_error(pipeline *p, slot *s, const native_response *response)
             return;
     }
     buf why = {0};
+    s->request.invalid = response->error_code == err_cql_code(ERR_INVALID);
     report_native(&why, response->error_code, &response->error);
     buf_u8(&why, 0);
     fail(p, s, (const char *)why.p);

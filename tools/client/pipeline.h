@@ -23,6 +23,7 @@ typedef struct pipeline_request {
     /* For the failed() callback; the text is copied. */
     bytes source;
     uint64_t position;
+    bool invalid; /* set for the callback: the node answered that the request is invalid */
 } pipeline_request;
 
 typedef struct pipeline_options {

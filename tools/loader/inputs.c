@@ -147,6 +147,8 @@ int inputs_find(env *e, const loader_options *o, cluster *c, arena *a, cassandra
     r = r < 0 ? r : correct_names(e, c, ret->p, ret->n, a, err);
     if (r == 0 && o->create_schema)
         r = correct_names(e, c, ret->folders, ret->n_folders, a, err);
+    if (r == 0)
+        cassandra_find_sources(e, ret, a);
     if (r == 0 && (o->keyspace || o->table))
         r = retarget(o, ret, err);
     if (ret->n)

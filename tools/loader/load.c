@@ -12,7 +12,7 @@
 enum { PIECES_PER_UPDATE = 16 };
 
 typedef struct totals {
-    uint64_t files, bytes, partitions, rows;
+    uint64_t files, bytes, partitions, rows, dropped_cells, key_cells;
 } totals;
 
 typedef struct load {
@@ -23,6 +23,7 @@ typedef struct load {
     cassandra_schema definitions;
     journal journal;
     meter meter;
+    refusals refusals;
     totals done;
     unsigned failures, resumed;
 } load;
@@ -65,13 +66,15 @@ static int name_source(const source *s, const err_info *why, err_info *err)
     return err_set(err, why->code, "%s: %s", s->files->path, why->text);
 }
 
+/* The position does not pass a refused row, so that a resumed load reports that row again. */
 static int checkpoint(load *l, const source *s, uint64_t position, err_info *err)
 {
     err_info why;
     if (l->sender && sender_flush(l->sender, &why) < 0)
         return name_source(s, &why, err);
-    journal_record(&l->journal, &s->key, position);
-    return 0;
+    if (l->refusals.rows == l->refusals.before)
+        journal_record(&l->journal, &s->key, position);
+    return refusals_status(&l->refusals, err);
 }
 
 static int send_piece(load *l, const source *s, arena *a, err_info *err)
@@ -82,13 +85,18 @@ static int send_piece(load *l, const source *s, arena *a, err_info *err)
     int r = s->own ? own_next(s->own, a, &m, err) : cassandra_next(s->cassandra, a, &m, err);
     if (r == 0 && l->sender && sender_add(l->sender, s->table, &m, &why) < 0)
         return name_source(s, &why, err);
-    return r;
+    return r < 0 ? r : refusals_status(&l->refusals, err);
 }
 
 static int send_all(load *l, const source *s, bool resumed, err_info *err)
 {
     arena a;
     arena_init(&a, 64 << 10);
+    refusals_begin_source(&l->refusals, s->files->path);
+    if (s->own)
+        own_on_refusal(s->own, l->refusals.handler);
+    else
+        cassandra_on_refusal(s->cassandra, l->refusals.handler);
     double checkpoint_s = meter_now_s() + CHECKPOINT_S;
     int r = send_piece(l, s, &a, err);
     uint64_t skipped = resumed ? progress_of(s).bytes : 0;
@@ -108,6 +116,8 @@ static int send_all(load *l, const source *s, bool resumed, err_info *err)
     l->done.bytes += s->bytes - skipped;
     l->done.partitions += progress_of(s).partitions;
     l->done.rows += progress_of(s).rows;
+    l->done.dropped_cells += progress_of(s).dropped_cells;
+    l->done.key_cells += progress_of(s).key_cells;
     if (r == ERR_EOF)
         return checkpoint(l, s, JOURNAL_DONE, err);
     if (l->sender) /* what is in flight must not count for the next source */
@@ -206,6 +216,18 @@ static void print_totals(const load *l, const totals *before, bool parsed)
                l->done.partitions - before->partitions, l->done.rows - before->rows);
 }
 
+static void print_notes(const load *l, const totals *before)
+{
+    if (l->done.dropped_cells > before->dropped_cells)
+        printf("Note: %" PRIu64
+               " values were left out because the table has dropped their columns\n",
+               l->done.dropped_cells - before->dropped_cells);
+    if (l->done.key_cells > before->key_cells)
+        printf("Note: %" PRIu64 " cells are named after a key column; as in Cassandra, their rows "
+               "exist and their values cannot be read\n",
+               l->done.key_cells - before->key_cells);
+}
+
 static int load_table(load *l, const cassandra_file *files, unsigned n, err_info *err)
 {
     const schema *s = NULL;
@@ -216,7 +238,7 @@ static int load_table(load *l, const cassandra_file *files, unsigned n, err_info
         return r;
     const table *t = s ? schema_table(s, files->keyspace, files->table) : NULL;
     const cassandra_definition *d = find_definition(l, files);
-    if (t ? t->view != NULL : d && d->object == CASSANDRA_VIEW) {
+    if (t ? t->view && !files->source : d && d->object == CASSANDRA_VIEW) {
         meter_clear(&l->meter);
         printf("Skipped view %s.%s: it is built from its base table\n", files->keyspace,
                files->table);
@@ -226,7 +248,7 @@ static int load_table(load *l, const cassandra_file *files, unsigned n, err_info
     if (!t && s && !(l->options->dry_run && l->options->create_schema && d && !d->unsupported))
         return report_missing(l, files, n);
     const totals before = l->done;
-    const unsigned failures = l->failures;
+    const uint64_t faults = l->failures + l->refusals.rows;
     unsigned step = t && !input_is_own(files) && cassandra_must_merge(l->env, files, n, t) ? n : 1;
     for (unsigned i = 0; i < n && r == 0; i += step)
         r = load_source(l, t, files + i, step, err);
@@ -235,7 +257,8 @@ static int load_table(load *l, const cassandra_file *files, unsigned n, err_info
     meter_clear(&l->meter);
     printf("%s %s.%s: ", l->sender ? "Loaded" : "Would load", files->keyspace, files->table);
     print_totals(l, &before, t);
-    puts(l->failures > failures ? "; INCOMPLETE, see the errors above" : "");
+    puts(l->failures + l->refusals.rows > faults ? "; INCOMPLETE, see the errors above" : "");
+    print_notes(l, &before);
     return 0;
 }
 
@@ -263,6 +286,12 @@ static int load_tables(load *l, const cassandra_files *all, err_info *err)
     meter_clear(&l->meter);
     if (r < 0)
         return r;
+    if (l->refusals.rows && o->refused_file) {
+        err_info why;
+        err_set(&why, ERR_INVALID, "%" PRIu64 " rows were refused; see %s", l->refusals.rows,
+                o->refused_file);
+        report_failure(l, &why);
+    }
     double took_s = meter_now_s() - l->meter.started_s;
     printf("Total: ");
     print_totals(l, &(totals){0}, l->sender);
@@ -293,16 +322,18 @@ int load_run(env *e, const loader_options *o, arena *a, err_info *err)
     cassandra_files all;
     load l = {.env = e, .options = o, .cluster = o->hosts.n ? &c : NULL};
     cluster_init(&c, o, 0);
-    int r = l.cluster ? cluster_connect(&c, err) : 0;
+    int r = refusals_open(&l.refusals, o->refused_file, &l.meter, err);
+    r = r < 0 || !l.cluster ? r : cluster_connect(&c, err);
     r = r < 0 ? r : inputs_find(e, o, l.cluster, a, &all, err);
     r = r < 0 ? r : read_definitions(&l, &all, a, err);
     if (r == 0 && !o->dry_run) {
-        l.sender = sender_new(o);
+        l.sender = sender_new(o, l.refusals.handler);
         journal_open(&l.journal, e, o, a);
     }
     r = r < 0 ? r : load_tables(&l, &all, err);
     journal_close(&l.journal, r == 0);
     sender_free(l.sender);
+    refusals_close(&l.refusals);
     cluster_done(&c);
     return r < 0 ? r : (int)l.failures;
 }

@@ -24,6 +24,7 @@
     X(cl, "-cl", "--consistency", "LEVEL", "of the writes (default: all replicas that are up)")    \
     X(restart, NULL, "--restart", NULL, "do not resume an interrupted load")                       \
     X(progress, NULL, "--progress-file", "FILE", "where to record how far the load is")            \
+    X(refused, NULL, "--refused-rows", "FILE", "go on after a refused row, and append it to FILE") \
     X(quiet, NULL, "--no-progress", NULL, "do not print progress")                                 \
     X(verbose, "-v", "--verbose", NULL, "print each file and each schema statement")               \
     X(debug, NULL, "--debug", NULL, "the same as --verbose")                                       \
@@ -267,6 +268,7 @@ static int interpret(const given *g, arena *a, loader_options *o, err_info *err)
     o->keyspace = g->keyspace;
     o->table = g->table;
     o->progress_file = g->progress;
+    o->refused_file = g->refused;
     o->create_schema = g->create;
     o->dry_run = g->dry_run;
     o->restart = g->restart;

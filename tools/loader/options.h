@@ -20,7 +20,7 @@ typedef struct loader_options {
     unsigned connections_per_host;
     const consistency *cl; /* NULL: every replica that is up */
     double bytes_per_s;    /* 0: no limit */
-    const char *snapshot, *keyspace, *table, *progress_file;
+    const char *snapshot, *keyspace, *table, *progress_file, *refused_file;
     bool create_schema, dry_run, restart, no_progress, verbose;
     config *config; /* of --conf-path */
 } loader_options;

@@ -6,13 +6,18 @@
 #include "model/row/spelling.h"
 #include "model/schema/column_types.h"
 #include "model/schema/mutation_check.h"
+#include "storage/cassandra/source_table.h"
 #include "storage/format/entry.h"
 #include "storage/maintenance/verify.h"
+#include "tools/loader/refusals.h"
 
 enum { VERIFY_STEP_BYTES = 1 << 20 };
 
 struct own_reader {
     const table *table;
+    const source_table *source; /* or NULL */
+    bool from_elsewhere;        /* the source is known to be another table */
+    refusal_handler refusals;
     sstable *file;
     sstable_iter *it;
     partitioner partitioner;
@@ -48,20 +53,24 @@ int own_verify(env *e, const cassandra_file *f, err_info *err)
     return r;
 }
 
-static int misfit(const own_reader *r, const err_info *why, err_info *err)
-{
-    return err_set(err, ERR_INVALID, "%s: %s", sstable_path(r->file), why->text);
-}
-
+/* Fields may have been renamed since the file was written, so the source's schema counts first. */
 static int check_columns(own_reader *r, err_info *err)
 {
     bytes columns;
     err_info why;
     int result = sstable_read_columns(r->file, &r->room, &columns, err);
-    if (result == 0 && columns.n &&
-        column_types_check(r->table, columns, MATCH_SAME, &r->room, &why) < 0)
-        return misfit(r, &why, err);
-    return result;
+    if (result < 0)
+        return result;
+    if (columns.n)
+        result = column_types_check(r->table, columns, MATCH_SAME, &r->room, &why);
+    else if (r->source) /* a file of an earlier release */
+        result = column_types_check(r->table, r->source->columns, MATCH_VALUES, &r->room, &why);
+    if (result == 0 && r->source)
+        result = column_types_check(r->table, r->source->columns, MATCH_NAMES, &r->room, &why);
+    if (result == 0 && (!r->source || r->source->has_unknown))
+        result = column_types_check(r->table, columns.n ? columns : BYTES_EMPTY, MATCH_NAMES,
+                                    &r->room, &why);
+    return result < 0 ? err_set(err, ERR_INVALID, "%s: %s", sstable_path(r->file), why.text) : 0;
 }
 
 static int advance(own_reader *r, err_info *err)
@@ -75,7 +84,11 @@ int own_open(env *e, const cassandra_file *f, const table *t, uint64_t resume, o
              err_info *err)
 {
     own_reader *r = xzalloc(sizeof *r);
+    char id[UUID_TEXT];
+    uuid_format(t->id, id);
     r->table = t;
+    r->source = f->source;
+    r->from_elsewhere = f->source && f->source->entry->id && strcmp(f->source->entry->id, id) != 0;
     arena_init(&r->room, 4096);
     int result = open_file(e, f, &r->file, &r->partitioner, err);
     result = result < 0 ? result : check_columns(r, err);
@@ -101,6 +114,11 @@ own_reader *own_close(own_reader *r)
     arena_done(&r->room);
     free(r);
     return NULL;
+}
+
+void own_on_refusal(own_reader *r, refusal_handler handler)
+{
+    r->refusals = handler;
 }
 
 /* Takes cells from the front of r->rest until the piece is full. Copies them into the arena. */
@@ -174,6 +192,78 @@ static int begin_piece(own_reader *r, arena *a, mutation *m)
     return 0;
 }
 
+static bool source_hides(const own_reader *r, column_id id, int64_t timestamp)
+{
+    return r->source && timestamp <= source_dropped_us(r->source, id);
+}
+
+/* Removes what the source's dropped columns hide, which the table would show again. */
+static void forget_dropped(const own_reader *r, row *x)
+{
+    uint32_t cells = 0, deletions = 0;
+    for (uint32_t i = 0; i < x->n_cells; i++)
+        if (!source_hides(r, x->cells[i].column, x->cells[i].timestamp))
+            x->cells[cells++] = x->cells[i];
+    for (uint32_t i = 0; i < x->n_column_deletions; i++) {
+        column_deletion d = x->column_deletions[i];
+        if (!source_hides(r, d.column, d.deletion.timestamp))
+            x->column_deletions[deletions++] = d;
+    }
+    x->n_cells = cells;
+    x->n_column_deletions = deletions;
+}
+
+/* Counts the values that the table's dropped columns hide. A table that is restored from its own
+ * snapshot is meant to hide them; another table that still has the column is not. */
+static int check_hidden(own_reader *r, const row *x, err_info *why)
+{
+    for (uint32_t i = 0; r->table->n_dropped && i < x->n_cells; i++) {
+        const cell *c = &x->cells[i];
+        const dropped_column *d = table_dropped_by_id(r->table, c->column);
+        const column *col = table_column_by_id(r->table, c->column);
+        if (!d || !c->value.p || (col && c->timestamp > d->dropped_us))
+            continue;
+        if (col && r->from_elsewhere)
+            return err_set(why, ERR_INVALID, CAUSE_HIDDEN, col->name);
+        r->progress.dropped_cells++;
+    }
+    return 0;
+}
+
+static bool check_part(own_reader *r, mutation *part, arena *a)
+{
+    err_info why;
+    row *x = part->n_rows ? part->rows : part->static_row;
+    if (x)
+        forget_dropped(r, x);
+    mutation whole = *part; /* the check may empty it */
+    if ((!x || check_hidden(r, x, &why) == 0) && mutation_check(r->table, part, a, &why) >= 0)
+        return true;
+    r->progress.rows -= whole.n_rows && !r->rest.n_cells;
+    refuse_part(r->refusals, r->table, &whole, why.text);
+    return false;
+}
+
+/* Leaves in m the parts that the table can take. */
+static void keep_fitting(own_reader *r, arena *a, mutation *m)
+{
+    const mutation all = *m;
+    mutation part;
+    m->deletion = DELETION_NONE;
+    m->static_row = NULL;
+    m->n_rows = m->n_ranges = 0;
+    for (uint32_t i = 0; mutation_part(&all, i, &part); i++) {
+        if (!check_part(r, &part, a))
+            continue;
+        m->deletion = deletion_max(m->deletion, part.deletion);
+        m->static_row = part.static_row ? part.static_row : m->static_row;
+        if (part.n_rows)
+            m->rows[m->n_rows++] = *part.rows;
+        if (part.n_ranges)
+            m->ranges[m->n_ranges++] = *part.ranges;
+    }
+}
+
 int own_next(own_reader *r, arena *a, mutation *ret, err_info *err)
 {
     if (!sstable_iter_valid(r->it))
@@ -190,8 +280,8 @@ int own_next(own_reader *r, arena *a, mutation *ret, err_info *err)
     }
     if (result < 0)
         return err_set(err, ERR_CORRUPT, "%s: malformed entry", sstable_path(r->file));
-    err_info why;
-    return mutation_check(r->table, ret, a, &why) < 0 ? misfit(r, &why, err) : 0;
+    keep_fitting(r, a, ret);
+    return 0;
 }
 
 cassandra_progress own_progress_of(const own_reader *r)

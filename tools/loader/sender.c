@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "base/alloc.h"
+#include "base/must.h"
 #include "proto/native/load.h"
 #include "tools/client/pipeline.h"
 #include "tools/loader/meter.h"
@@ -30,16 +31,51 @@ struct sender {
     buf batch, last_key;
     unsigned batched;
     double allowed_at_s;
+    const table *table;
+    refusal_handler refused;
+    vec(buf) invalid; /* batches that are yet to be sent row by row */
+    bool by_rows;     /* they are being sent */
     err_info error;
 };
 
+/* Calls `each` with the parts of the mutations in a batch that this sender has encoded. */
+static void for_each_part(sender *s, bytes batch, const char *why,
+                          void (*each)(sender *s, const mutation *part, const char *why))
+{
+    arena a;
+    native_load load;
+    mutation m, part;
+    arena_init(&a, 4096);
+    must(native_read_load(batch, &a, &load, NULL) == 0);
+    for (unsigned i = 0; i < load.n; i++) {
+        if (mutation_decode(load.mutations[i], &a, &m, NULL) < 0)
+            err_set(&s->error, ERR_INVALID, "a node refuses a partition as malformed");
+        else
+            for (uint32_t k = 0; mutation_part(&m, k, &part); k++)
+                each(s, &part, why);
+    }
+    arena_done(&a);
+}
+
+static void report_part(sender *s, const mutation *part, const char *why)
+{
+    refuse_part(s->refused, s->table, part, why);
+}
+
+/* The position of a request says whether it is a single row. */
 static void on_failure(void *user, const pipeline_request *request, unsigned attempts,
                        const char *why)
 {
     sender *s = ((connection *)user)->sender;
-    (void)request;
-    if (s->error.code == 0)
+    buf copy = {0};
+    if (request->invalid && request->position) {
+        for_each_part(s, request->source, why, report_part);
+    } else if (request->invalid) {
+        buf_bytes(&copy, request->source);
+        vec_push(&s->invalid, copy);
+    } else if (s->error.code == 0) {
         err_set(&s->error, attempts < ATTEMPTS ? ERR_INVALID : ERR_UNAVAILABLE, "%s", why);
+    }
 }
 
 static int reconnect(void *user, err_info *err)
@@ -56,10 +92,11 @@ static int reconnect(void *user, err_info *err)
     return r;
 }
 
-sender *sender_new(const loader_options *o)
+sender *sender_new(const loader_options *o, refusal_handler refused)
 {
     sender *s = xzalloc(sizeof *s);
     s->options = o;
+    s->refused = refused;
     for (; s->n < o->hosts.n * o->connections_per_host && s->n < CONNECTIONS_MAX; s->n++) {
         connection *c = &s->connections[s->n];
         c->sender = s;
@@ -78,6 +115,9 @@ sender *sender_free(sender *s)
         pipeline_free(c->pipeline);
         cluster_done(&c->cluster);
     }
+    for (size_t i = 0; i < s->invalid.n; i++)
+        buf_done(&s->invalid.p[i]);
+    vec_done(&s->invalid);
     buf_done(&s->batch);
     buf_done(&s->last_key);
     free(s);
@@ -112,8 +152,9 @@ static void send_batch(sender *s)
         throttle(s, s->batch.n);
     wait_until(c, IN_FLIGHT - 1);
     if (!s->error.code && (client_is_open(&c->cluster.client) || reconnect(c, &ignored) == 0)) {
-        pipeline_send(c->pipeline, OP_LOAD, buf_view(&s->batch),
-                      &(pipeline_request){.idempotent = true});
+        const pipeline_request request = {
+            .idempotent = true, .source = buf_view(&s->batch), .position = s->by_rows};
+        pipeline_send(c->pipeline, OP_LOAD, request.source, &request);
         c->sent++;
         pipeline_poll(c->pipeline, false, &ignored);
     }
@@ -127,8 +168,9 @@ static int sender_result(const sender *s, err_info *err)
     return s->error.code;
 }
 
-int sender_add(sender *s, const table *t, const mutation *m, err_info *err)
+static void add_mutation(sender *s, const mutation *m)
 {
+    const table *t = s->table;
     bool large = mutation_size(m) > LARGE_BYTES;
     if (s->batched && (large || bytes_eq(m->key, buf_view(&s->last_key))))
         send_batch(s);
@@ -145,17 +187,50 @@ int sender_add(sender *s, const table *t, const mutation *m, err_info *err)
         wait_until(&s->connections[0], 0);
         s->next = 0;
     }
-    if (large || s->batch.n >= BATCH_BYTES || s->batched == LOAD_MUTATIONS_MAX)
+    if (large || s->by_rows || s->batch.n >= BATCH_BYTES || s->batched == LOAD_MUTATIONS_MAX)
         send_batch(s);
-    return sender_result(s, err);
 }
 
-int sender_flush(sender *s, err_info *err)
+static void send_part(sender *s, const mutation *part, const char *why)
+{
+    (void)why;
+    add_mutation(s, part);
+}
+
+static void drain(sender *s)
 {
     if (s->batched)
         send_batch(s);
     for (unsigned i = 0; i < s->n; i++)
         wait_until(&s->connections[i], 0);
+}
+
+/* Waits for all batches, and finds the rows for which a node has called some invalid. */
+static void settle(sender *s)
+{
+    drain(s);
+    s->by_rows = true;
+    while (s->invalid.n) {
+        buf batch = s->invalid.p[--s->invalid.n];
+        for_each_part(s, buf_view(&batch), NULL, send_part);
+        buf_done(&batch);
+    }
+    drain(s);
+    s->by_rows = false;
+}
+
+int sender_add(sender *s, const table *t, const mutation *m, err_info *err)
+{
+    s->table = t;
+    add_mutation(s, m);
+    if (s->invalid.n)
+        settle(s);
+    return sender_result(s, err);
+}
+
+int sender_flush(sender *s, err_info *err)
+{
+    settle(s);
     int r = sender_result(s, err);
     if (is_usable(s))
         s->error.code = 0;

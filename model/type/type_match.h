@@ -1,0 +1,23 @@
+/* type_match.h: whether values keep their meaning when they move to a column of another schema.
+ *
+ * A value of a user type has no field names, only positions. Two user types therefore match by
+ * position, and a name that both have at different positions shows that they mean different things.
+ *
+ * Thread: pure functions. Results live in the arena.
+ */
+#pragma once
+#include "model/type/type.h"
+
+/* Whether each value of `from` is the same value of `to`. User types may have other names and gain
+ * fields, and ascii may become text. Ignores whether the types are frozen. */
+bool type_holds_values(const type *from, const type *to, arena *a);
+/* Whether a user type in `from` has a field that its counterpart has at another position. */
+bool type_moves_fields(const type *from, const type *to);
+
+/* Two types for a message. If they have the same CQL name, `from` and `to` list the fields that
+ * differ: "frozen<addr (..., city text)>". Otherwise `fields` does, as a clause to append; or "".
+ */
+typedef struct type_contrast {
+    const char *from, *to, *fields;
+} type_contrast;
+type_contrast type_contrast_of(const type *from, const type *to, arena *a);
