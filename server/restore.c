@@ -20,15 +20,36 @@ static int check_entry(void *arg, uint8_t part, bytes partition_key, bytes rest,
     return table_check_entry(c->table, c->values, part, partition_key, rest, value, room, err);
 }
 
+/* Files are imported whole, so the table itself must hide what their table had dropped. */
+static int check_drops(const table *t, bytes schema_cql, arena *room, err_info *err)
+{
+    int64_t dropped_us;
+    const column *c = snapshot_schema_revived(schema_cql, t, room, &dropped_us);
+    if (!c)
+        return 0;
+    return err_set(
+        err, ERR_INVALID,
+        "the file's table dropped column %s at timestamp %lld, and table %s.%s would show "
+        "the older values again; sstableloader leaves them out",
+        c->name, (long long)dropped_us, t->keyspace, t->name);
+}
+
+/* A file records the names that fields had when it was written, and they may have been renamed
+ * since. So the names in schema.cql count, and the file's only if it comes from another table. */
 static int check_columns(void *arg, bytes columns, bytes schema_cql, arena *room, err_info *err)
 {
     const schema_check *c = arg;
     err_info why;
-    if (!columns.p && !(c->table->flags & TABLE_SUPER)) /* CQL text does not show their layout */
-        columns = snapshot_schema_columns(schema_cql, room);
-    if (!columns.p)
+    bool is_super = c->table->flags & TABLE_SUPER; /* CQL text does not show their layout */
+    bytes declared = is_super ? BYTES_NULL : snapshot_schema_columns(schema_cql, room);
+    bytes names = declared.p || c->match != MATCH_SAME ? declared : columns;
+    if (!columns.p && !declared.p)
         return 0;
-    int r = column_types_check(c->table, columns, c->match, room, &why);
+    int r = column_types_check(c->table, columns.p ? columns : declared, c->match, room, &why);
+    if (r == 0 && names.p)
+        r = column_types_check(c->table, names, MATCH_NAMES, room, &why);
+    if (r == 0 && declared.p && c->match == MATCH_SAME)
+        r = check_drops(c->table, schema_cql, room, &why);
     return r < 0 ? err_set(err, ERR_CORRUPT, "%s%s", why.text, c->advice) : 1;
 }
 

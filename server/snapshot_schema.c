@@ -1,6 +1,8 @@
 /* snapshot_schema.c: see snapshot_schema.h. */
 #include "server/snapshot_schema.h"
 
+#include <stdlib.h>
+
 #include "cql/parse/ast.h"
 #include "model/schema/column_types.h"
 
@@ -125,4 +127,24 @@ bytes snapshot_schema_columns(bytes text, arena *a)
             add_user_type(&x, s->create_type);
     }
     return BYTES_NULL;
+}
+
+const column *snapshot_schema_revived(bytes text, const table *t, arena *a, int64_t *ret_dropped_us)
+{
+    reader in = reader_of(text);
+    const ast_statement *s;
+    while (rd_left(&in) && cql_parse(take_statement(&in), a, &s, NULL) == 0) {
+        const ast_alter *drop = s->kind == AST_ALTER_TABLE ? s->alter_table : NULL;
+        if (!drop || !drop->timestamp || !drop->names.n)
+            continue;
+        const column *c = table_column(t, drop->names.at[0].name);
+        const dropped_column *here = c ? table_dropped_by_id(t, c->id) : NULL;
+        int64_t dropped_us = strtoll(arena_str(a, drop->timestamp->value), NULL, 10);
+        if (c && c->kind >= COLUMN_STATIC &&
+            (!here || here->dropped_us / 1000 < dropped_us / 1000)) {
+            *ret_dropped_us = dropped_us;
+            return c;
+        }
+    }
+    return NULL;
 }

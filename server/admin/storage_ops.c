@@ -195,6 +195,8 @@ static int co_fn load(admin_request *q, const chosen_table *t, const char *direc
     int r = storage_import(q->node->storage, REQUEST(q->node->home, &q->arena, &q->err), &t->id, &o,
                            &x);
     schema_check_end(&f);
+    if (r == ERR_CORRUPT || r == ERR_CANCELLED) /* of the caller's files, and not a fault here */
+        q->status = r == ERR_CORRUPT ? HTTP_STATUS_UNPROCESSABLE_ENTITY : HTTP_STATUS_CONFLICT;
     if (r == 0)
         json_array_append_new(list, json_pack("{s:s, s:i, s:I}", "directory", x.directory, "files",
                                               (int)x.files, "bytes", (json_int_t)x.bytes));

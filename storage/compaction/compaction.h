@@ -68,6 +68,7 @@ void co_fn compactor_hold(storage *s, storage_table *t);
 void compactor_release(storage *s, storage_table *t);
 /* Likewise, to empty the table: what waits to begin ends at once. */
 void co_fn compactor_begin_clearing(storage *s, storage_table *t);
+bool compactor_is_clearing(const storage_table *t);
 void compactor_end_clearing(storage *s, storage_table *t);
 /* What the strategy sees of a table's files, in the order of v->sstables. */
 strategy_file *compactor_files(storage *s, storage_table *t, const table_view *v, arena *a);

@@ -340,6 +340,11 @@ void compactor_begin_clearing(storage *s, storage_table *t)
     co_lock(s->env, &t->compaction->lock);
 }
 
+bool compactor_is_clearing(const storage_table *t)
+{
+    return t->compaction->clearing > 0;
+}
+
 void compactor_end_clearing(storage *s, storage_table *t)
 {
     must(t->compaction->lock.held && t->compaction->clearing > 0);

@@ -86,8 +86,8 @@ static void do_list_imports(void *arg)
     x->result = x->options->directory ? 0 : env_mkdirs(e, x->from, &x->err);
     int r = x->result == 0 ? env_list(e, x->from, add_name, x, &why) : 0;
     if (r < 0) {
-        x->result = r;
         x->err = why;
+        x->result = x->err.code = r == ERR_IO && x->options->directory ? ERR_NOT_FOUND : r;
     }
     x->schema_cql = read_schema(e, x->from, x->arena);
 }
@@ -154,6 +154,17 @@ static int import_verify_step(void *arg, uint64_t budget_bytes, err_info *err)
     return verification_step(arg, budget_bytes, err);
 }
 
+/* Must be called before a truncation that stopped the check can go on. */
+static int explain_stop(const load_job *x, err_info *err)
+{
+    const char *why = compactor_is_clearing(x->table) ? "because the table was truncated or dropped"
+                                                      : "by nodetool stop or a shutdown";
+    return err_set(err, ERR_CANCELLED,
+                   "The import from %s was stopped %s. No file was loaded; run the command again",
+                   x->from, why);
+}
+
+/* Reads a file through, as a task that nodetool lists and can stop. */
 static int import_verify(load_job *x, sstable *t, err_info *err)
 {
     verification v;
@@ -164,6 +175,8 @@ static int import_verify(load_job *x, sstable *t, err_info *err)
                    .total_bytes = sstable_get_stats(t)->data_bytes};
     file_work_begin(x->storage, &w);
     int r = file_work_run(&w, import_verify_step, &v, err);
+    if (r == ERR_CANCELLED)
+        r = explain_stop(x, err);
     file_work_end(&w);
     verification_done(&v);
     return r;

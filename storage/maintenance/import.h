@@ -6,8 +6,8 @@
  * none is, and where they came from they still are, unless they count.
  *
  * Thread:  worker 0.
- * Errors:  ERR_CORRUPT names the file; ERR_NOT_FOUND: no such directory; ERR_INVALID: the table was
- *          dropped; ERR_CANCELLED; ERR_IO, ERR_NO_SPACE.
+ * Errors:  ERR_CORRUPT names the file; ERR_NOT_FOUND: the directory cannot be listed; ERR_INVALID:
+ *          the table was dropped; ERR_CANCELLED; ERR_IO, ERR_NO_SPACE.
  * Suspend: both functions.
  */
 #pragma once

@@ -163,7 +163,8 @@ MISMATCHES = {
     'k int, c int, name text, PRIMARY KEY (k, c)': 'the primary key has 1 partition and 0 clustering',
     'k int PRIMARY KEY, l list<float>': 'column l is list<int> in the file',
     'k int PRIMARY KEY, l frozen<list<int>>': 'column l is list<int> in the file',
-    'k int PRIMARY KEY, u frozen<narrow>': 'column u is frozen<pair> in the file',
+    'k int PRIMARY KEY, u frozen<narrow>': 'column u is frozen<pair> in the file, but frozen<narrow> in table shop.t6; '
+                                           'compare frozen<pair (..., b int)> with frozen<narrow (..., b float)>',
 }
 
 
