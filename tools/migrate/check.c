@@ -1,10 +1,11 @@
-/* check.c: ilion-migrate check. The target itself judges the schema, in a temporary keyspace. */
+/* check.c: ilion-migrate check. The target itself judges the schema, in a temporary keyspace.
+ * Tables and types that it already has are compared with the source's. */
 #include <strings.h>
 #include <time.h>
 #include <unistd.h>
 
 #include "base/unicode.h"
-#include "tools/migrate/migrate.h"
+#include "tools/migrate/layout.h"
 
 static const struct {
     const char *name, *accepted, *advice;
@@ -59,6 +60,12 @@ static int check_setting(migration *m, const char *name, const char *value, err_
             !is_accepted(value, refused[i].accepted, &m->arena))
             migrate_problem(m, "Setting %s: %s is not supported; %s", name, value,
                             refused[i].advice);
+    if (!strcmp(name, "storage_compatibility_mode") && *value &&
+        strcmp(value, "CASSANDRA_4") != 0 && m->max_expiry_s < INT64_MAX)
+        migrate_problem(m,
+                        "Setting %s is %s on the source, so its rows may expire after 2038-01-19. "
+                        "To copy these, " LATE_EXPIRY_ADVICE,
+                        name, value);
     static const char *const compared[] = {"authenticator", "authorizer", "network_authorizer",
                                            "cidr_authorizer"};
     for (size_t i = 0; i < sizeof compared / sizeof *compared; i++)
@@ -94,7 +101,25 @@ static int check_keyspace(migration *m, const char *keyspace, err_info *e)
     if (side_execute(&m->sides[TARGET],
                      arena_printf(&m->arena, "DROP KEYSPACE IF EXISTS %s", trial), &dropping) < 0)
         migrate_problem(m, "Cannot drop the temporary keyspace %s: %s", trial, dropping.text);
-    return r;
+    return r < 0 ? r : user_types_compare(m, keyspace, e);
+}
+
+/* Reports a table that the target already has, and into which copy would refuse to write. */
+static int check_table(migration *m, const source_table *t, err_info *e)
+{
+    cursor c;
+    layout l;
+    err_info why;
+    cursor_open_system(&c, &m->sides[TARGET],
+                       "SELECT id FROM system_schema.tables "
+                       "WHERE keyspace_name = ? AND table_name = ?",
+                       t->keyspace, t->name, &m->arena);
+    if (cursor_next(&c)) {
+        if (layout_init(&l, m, t, &why) < 0)
+            migrate_problem(m, "Cannot copy %s: %s", l.name, why.text);
+        layout_done(&l);
+    }
+    return cursor_close(&c, e);
 }
 
 int check_run(migration *m, err_info *e)
@@ -107,5 +132,7 @@ int check_run(migration *m, err_info *e)
     int r = 0;
     for (size_t i = 0; r == 0 && i < m->keyspaces.n; i++)
         r = check_keyspace(m, m->keyspaces.p[i], e);
+    for (size_t i = 0; r == 0 && i < m->tables.n; i++)
+        r = check_table(m, &m->tables.p[i], e);
     return r;
 }

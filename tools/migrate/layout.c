@@ -13,125 +13,26 @@ int64_t number_of(bytes value, int64_t absent)
 
 /* ---- columns ---- */
 
-static layout_column *find_column(layout *l, const char *name)
-{
-    for (unsigned i = 0; i < l->n_columns; i++)
-        if (!strcmp(l->columns[i].name, name))
-            return &l->columns[i];
-    return NULL;
-}
-
-static int prepare_select(layout *l, int which, const char *selectors, native_prepared *ret,
-                          err_info *e)
+int layout_prepare(layout *l, int which, const char *selectors, native_prepared *ret, err_info *e)
 {
     const char *text = arena_printf(&l->arena, "SELECT %s FROM %s", selectors, l->quoted);
     return side_prepare(&l->m->sides[which], text, 0, &l->arena, ret, e);
 }
 
-static int read_columns(layout *l, err_info *e)
-{
-    native_prepared all;
-    int r = prepare_select(l, TARGET, "*", &all, e);
-    if (r < 0)
-        return r;
-    l->n_columns = all.n_columns;
-    l->columns = arena_array(&l->arena, layout_column, all.n_columns);
-    for (unsigned i = 0; i < all.n_columns; i++) {
-        const column_spec *c = &all.columns[i];
-        l->columns[i] = (layout_column){
-            .name = c->name, .quoted = quoted(&l->arena, c->name, '"'), .type = c->type};
-        l->has_counters |= c->type->kind == TYPE_COUNTER;
-    }
-    return 0;
-}
-
-/* system_schema also has the hidden columns of compact tables, and calls their others static. */
-static int read_kinds(layout *l, const source_table *t, err_info *e)
-{
-    arena *a = &l->arena;
-    cursor c;
-    cursor_open_system(
-        &c, &l->m->sides[TARGET],
-        "SELECT * FROM system_schema.columns WHERE keyspace_name = ? AND table_name = ?",
-        t->keyspace, t->name, a);
-    while (cursor_next(&c)) {
-        layout_column *col = find_column(l, cursor_text(&c, "column_name", a));
-        const char *kind = cursor_text(&c, "kind", a);
-        if (!col)
-            continue;
-        l->n_partition += !strcmp(kind, "partition_key");
-        l->n_key += !strcmp(kind, "partition_key") || !strcmp(kind, "clustering");
-        col->is_static = !strcmp(kind, "static");
-        col->descending = !strcmp(cursor_text(&c, "clustering_order", a), "desc");
-        col->multicell = (type_is_collection(col->type) || col->type->kind == TYPE_UDT) &&
-                         strncmp(cursor_text(&c, "type", a), "frozen<", 7) != 0;
-    }
-    for (unsigned i = 0; i < l->n_columns; i++) {
-        l->columns[i].is_static &= l->n_key > l->n_partition;
-        l->has_static |= l->columns[i].is_static;
-    }
-    return cursor_close(&c, e);
-}
-
-static int read_options(layout *l, const source_table *t, err_info *e)
-{
-    cursor c;
-    cursor_open_system(&c, &l->m->sides[TARGET],
-                       "SELECT id, default_time_to_live FROM system_schema.tables "
-                       "WHERE keyspace_name = ? AND table_name = ?",
-                       t->keyspace, t->name, &l->arena);
-    if (cursor_next(&c) && cursor_value(&c, "id", NULL).n == sizeof(uuid)) {
-        l->id =
-            type_to_text(&l->arena, type_native(TYPE_UUID), cursor_value(&c, "id", NULL), false);
-        l->default_ttl_s = (int32_t)number_of(cursor_value(&c, "default_time_to_live", NULL), 0);
-    }
-    if (cursor_close(&c, e) < 0)
-        return e->code;
-    return l->id && l->n_partition ? 0 : err_set(e, ERR_INVALID, "it is not a table on the target");
-}
-
-/* Older protocol versions send some types as custom ones, which are not compared. */
-static bool types_match(const type *a, const type *b)
-{
-    if (a->kind == TYPE_CUSTOM || b->kind == TYPE_CUSTOM)
-        return true;
-    bool match = a->kind == b->kind && a->n_args == b->n_args && a->dimension == b->dimension;
-    for (unsigned i = 0; match && i < a->n_args; i++)
-        match = types_match(a->args[i], b->args[i]);
-    return match;
-}
-
-static int compare_columns(layout *l, err_info *e)
-{
-    native_prepared all;
-    int r = prepare_select(l, SOURCE, "*", &all, e);
-    for (unsigned i = 0; r == 0 && i < all.n_columns; i++) {
-        const column_spec *c = &all.columns[i];
-        const layout_column *here = find_column(l, c->name);
-        if (!here || !types_match(c->type, here->type) || (i < l->n_key && here != &l->columns[i]))
-            r = err_set(e, ERR_INVALID,
-                        "column %s is missing on the target, or has another type or key position",
-                        c->name);
-    }
-    if (r == 0 && all.n_columns != l->n_columns)
-        r = err_set(e, ERR_INVALID, "the target has columns that the source lacks");
-    return r;
-}
-
-/* Versions differ in the collections and user types that WRITETIME accepts, so the source is asked.
+/* Versions differ in the collections and user types that WRITETIME accepts, so the side is asked.
  */
-static int probe_times(layout *l, layout_column *c, err_info *e)
+static int probe_times(layout *l, int which, layout_column *c, err_info *e)
 {
     native_prepared p;
     if (!type_is_collection(c->type) && c->type->kind != TYPE_UDT) {
-        c->times = l->has_counters ? TIMES_NONE : TIMES_CELL;
+        c->times[which] = l->has_counters ? TIMES_NONE : TIMES_CELL;
         return 0;
     }
-    int r = prepare_select(l, SOURCE, arena_printf(&l->arena, "writetime(%s)", c->quoted), &p, e);
+    int r = layout_prepare(l, which, arena_printf(&l->arena, "writetime(%s)", c->quoted), &p, e);
     if (r == 0 && p.n_columns == 1 && p.columns[0].type->kind == TYPE_LIST)
-        c->times = TIMES_ELEMENTS;
+        c->times[which] = TIMES_ELEMENTS;
     else if (r == 0 && !c->multicell)
-        c->times = TIMES_CELL;
+        c->times[which] = TIMES_CELL;
     return r == ERR_INVALID ? 0 : r;
 }
 
@@ -187,12 +88,9 @@ static const char *select_of(layout *l, int which)
     for (layout_column *c = l->columns + at++; c < l->columns + l->n_columns; c++) {
         c->at[which] = at++;
         buf_printf(&out, ", %s", c->quoted);
-        if (c->times == TIMES_CELL || (c->times == TIMES_ELEMENTS && which == SOURCE)) {
+        if (c->times[which] != TIMES_NONE) {
             buf_printf(&out, ", writetime(%s), ttl(%s)", c->quoted, c->quoted);
             at += 2;
-        } else if (layout_is_list(c) && which == TARGET) {
-            buf_printf(&out, ", maxwritetime(%s)", c->quoted);
-            at++;
         }
     }
     buf_printf(&out, " FROM %s", l->quoted);
@@ -206,17 +104,12 @@ int layout_init(layout *l, migration *m, const source_table *t, err_info *e)
     arena_init(&l->arena, 4096);
     l->name = arena_printf(&l->arena, "%s.%s", t->keyspace, t->name);
     l->quoted = qualified(&l->arena, t->keyspace, t->name);
-    int r = read_columns(l, e);
-    if (r == 0)
-        r = read_kinds(l, t, e);
-    if (r == 0)
-        r = read_options(l, t, e);
-    if (r == 0)
-        r = compare_columns(l, e);
+    int r = layout_read_columns(l, t, e);
     if (r == 0)
         r = require_unmask(l, t, e);
     for (unsigned i = l->n_key; r == 0 && i < l->n_columns; i++)
-        r = probe_times(l, &l->columns[i], e);
+        for (int which = 0; r == 0 && which < SIDES; which++)
+            r = probe_times(l, which, &l->columns[i], e);
     if (r < 0)
         return r;
     buf key = {0};
@@ -299,9 +192,10 @@ void layout_count_row(layout *l, uint32_t from)
 void layout_put_key(const layout *l, const bytes *key, unsigned n, buf *out)
 {
     for (unsigned i = 0; i < n && key[i].p; i++) {
-        const type *t = l->columns[i].type;
+        buf value = {0};
         buf_printf(out, "%s%s = ", i ? " AND " : "", l->columns[i].name);
-        type_print(out, type_validate(t, key[i], NULL) == 0 ? t : type_native(TYPE_BLOB), key[i],
-                   true);
+        type_print(&value, l->columns[i].type, key[i], true);
+        unicode_put_printable(out, buf_view(&value), "");
+        buf_done(&value);
     }
 }

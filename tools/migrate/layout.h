@@ -8,14 +8,15 @@
 #pragma once
 #include "tools/migrate/migrate.h"
 
-/* What the source reveals about a column's write time and TTL. */
+/* What a side reveals about a column's write time and TTL. */
 typedef enum column_times { TIMES_NONE, TIMES_CELL, TIMES_ELEMENTS } column_times;
 
 typedef struct layout_column {
     const char *name, *quoted;
-    const type *type;
+    const type *type; /* on the target, as are the flags */
     bool is_static, descending, multicell;
-    column_times times;
+    column_times times[SIDES];
+    int64_t dropped_us; /* the target hides cells up to this write time; NO_TIMESTAMP: none */
     unsigned at[SIDES]; /* of its value in a row */
 } layout_column;
 
@@ -26,18 +27,24 @@ typedef struct layout {
     layout_column *columns;         /* the key first */
     unsigned n_partition, n_key, n_columns;
     bool has_static, has_counters;
-    int32_t default_ttl_s;
+    bool is_compact;       /* on the target: a row exists only through its values */
+    int32_t default_ttl_s; /* on the source */
     const char *token, *select[SIDES];
     unsigned width[SIDES]; /* values in a row */
     uint64_t rows;         /* read so far */
+    uint64_t refused;      /* rows, and static columns of partitions */
     double started_s, printed_s;
 } layout;
 
-/* ERR_INVALID if the two tables have different columns. */
+/* ERR_INVALID if the target's table cannot hold the source's rows. */
 int layout_init(layout *l, migration *m, const source_table *t, err_info *e);
 void layout_done(layout *l);
+/* The part of layout_init that reads and compares the two definitions (columns.c). */
+int layout_read_columns(layout *l, const source_table *t, err_info *e);
+/* Prepares SELECT with these selectors on one side. */
+int layout_prepare(layout *l, int which, const char *selectors, native_prepared *ret, err_info *e);
 
-/* Lists that are not frozen. On the target, their value is followed by its newest write time. */
+/* Lists that are not frozen. */
 static inline bool layout_is_list(const layout_column *c)
 {
     return c->multicell && c->type->kind == TYPE_LIST;

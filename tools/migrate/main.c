@@ -1,6 +1,7 @@
 /* main.c: ilion-migrate. Connects to both clusters, selects the tables and runs a command. */
 #include "base/unicode.h"
 #include "base/version.h"
+#include "model/row/row.h"
 #include "tools/migrate/migrate.h"
 
 void migrate_problem(migration *m, const char *fmt, ...)
@@ -43,6 +44,18 @@ static int refuse_peer(migration *m, bytes source_id, err_info *e)
     return found ? err_set(e, ERR_INVALID, "the source and the target are the same cluster") : r;
 }
 
+/* A role may lack the permission to read the setting. The target then judges each write. */
+static int64_t read_max_expiry(migration *m)
+{
+    cursor c;
+    cursor_open_system(&c, &m->sides[TARGET],
+                       "SELECT value FROM system_views.settings WHERE name = ?",
+                       "storage_compatibility_mode", NULL, &m->arena);
+    bool limited = cursor_next(&c) && !strcmp(cursor_text(&c, "value", &m->arena), "CASSANDRA_4");
+    cursor_close(&c, &(err_info){0});
+    return limited ? LATE_TIME_S - 1 : INT64_MAX;
+}
+
 static int connect_sides(migration *m, err_info *e)
 {
     bytes ids[SIDES] = {0};
@@ -51,6 +64,8 @@ static int connect_sides(migration *m, err_info *e)
         r = connect_side(m, i, &ids[i], e);
     if (r == 0 && bytes_eq(ids[SOURCE], ids[TARGET]))
         return err_set(e, ERR_INVALID, "the source and the target are the same node");
+    if (r == 0)
+        m->max_expiry_s = read_max_expiry(m);
     return r < 0 ? r : refuse_peer(m, ids[SOURCE], e);
 }
 
@@ -147,7 +162,9 @@ int main(int argc, char **argv)
     options_parse(&m.options, argc, argv, &m.arena);
     side_init(&m.sides[SOURCE], "source", &m.options.sides[SOURCE], m.options.cl);
     side_init(&m.sides[TARGET], "target", &m.options.sides[TARGET], m.options.cl);
-    int r = connect_sides(&m, &e);
+    int r = refused_file_open(&m.refused, m.options.refused_file, &e);
+    if (r == 0)
+        r = connect_sides(&m, &e);
     if (r == 0)
         r = select_tables(&m, &e);
     if (r == 0)
@@ -156,8 +173,12 @@ int main(int argc, char **argv)
         unicode_fprintf(stderr, "ilion-migrate: %s\n", e.text);
     else if (m.problems)
         printf("Problems: %llu.\n", (unsigned long long)m.problems);
+    else if (m.uncompared)
+        printf("%s %llu rows could not be compared in full.\n", commands[m.options.command].success,
+               (unsigned long long)m.uncompared);
     else
         puts(commands[m.options.command].success);
+    refused_file_close(&m.refused);
     for (int i = 0; i < SIDES; i++)
         client_done(&m.sides[i].client);
     return r < 0 || m.problems;

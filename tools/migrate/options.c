@@ -40,6 +40,7 @@ static const char usage[] =
     "  --no-roles                   copy: do not copy roles and grants\n"
     "  --no-rows                    copy: do not copy rows\n"
     "  --state FILE                 copy: the progress file (default ilion-migrate.state)\n"
+    "  --refused-rows FILE          copy: go on after a refused row, and append it to FILE\n"
     "  --values-only                verify: do not compare write times and TTLs\n"
     "  --max-differences N          verify: leave a table after N differences (default 100)\n"
     "  --help                       print this text\n"
@@ -65,6 +66,7 @@ static const struct option long_options[] = {{"source", 1, 0, 'a'},
                                              {"no-roles", 0, 0, 'o'},
                                              {"no-rows", 0, 0, 'w'},
                                              {"state", 1, 0, 'f'},
+                                             {"refused-rows", 1, 0, 'e'},
                                              {"values-only", 0, 0, 'v'},
                                              {"max-differences", 1, 0, 'm'},
                                              {"help", 0, 0, 'h'},
@@ -72,7 +74,7 @@ static const struct option long_options[] = {{"source", 1, 0, 'a'},
 
 static const struct {
     const char *name, *refused; /* letters of options */
-} commands[] = {{"check", "nrsowfvm"}, {"copy", "vm"}, {"verify", "sowf"}};
+} commands[] = {{"check", "nrsowfevm"}, {"copy", "vm"}, {"verify", "sowfe"}};
 
 __attribute__((noreturn, format(printf, 1, 2))) static void refuse(const char *fmt, ...)
 {
@@ -168,6 +170,9 @@ static void set_option(migrate_options *o, int letter, arena *a)
     case 'f':
         o->state_file = optarg;
         break;
+    case 'e':
+        o->refused_file = optarg;
+        break;
     case 'v':
         o->values_only = true;
         break;
@@ -226,6 +231,8 @@ void options_parse(migrate_options *o, int argc, char **argv, arena *a)
     for (int i = 0; long_options[i].name; i++)
         if (given[i] && strchr(commands[o->command].refused, long_options[i].val))
             refuse("--%s does not apply to %s", long_options[i].name, argv[optind]);
+    if (o->refused_file && o->no_rows)
+        refuse("--refused-rows does not apply with --no-rows");
     o->names = argv + optind + 1;
     o->n_names = argc - optind - 1;
     complete_side(&o->sides[SOURCE], "source", a);

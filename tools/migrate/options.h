@@ -16,7 +16,7 @@ typedef struct migrate_options {
     consistency cl;
     int ranges, rate, max_differences;
     bool no_schema, no_roles, no_rows, values_only;
-    const char *state_file;
+    const char *state_file, *refused_file;
     char **names; /* KEYSPACE or KEYSPACE.TABLE */
     int n_names;
 } migrate_options;

@@ -1,7 +1,8 @@
 /* rows.c: copies the tables range by range, and keeps the progress file.
  *
  * A line of that file is the id of a target table and the part of the ring up to which it is
- * copied. Lines are appended, and the last complete one of a table counts.
+ * copied. Lines are appended, and the last complete one of a table counts. The position does not
+ * pass a refused row, so that a resumed copy reports that row again.
  */
 #include <errno.h>
 #include <sys/file.h>
@@ -38,23 +39,29 @@ static int copy_range(layout *l, writer *w, uint32_t from, uint32_t to, err_info
     return r < 0 ? r : writer_flush(w, e);
 }
 
-static void print_notes(const layout *l, uint64_t untimed)
+static void print_notes(const layout *l, writer_guesses guesses)
 {
     for (const layout_column *c = l->columns + l->n_key; c < l->columns + l->n_columns; c++)
-        if (c->times == TIMES_NONE && !l->has_counters)
+        if (c->times[SOURCE] == TIMES_NONE && !l->has_counters)
             unicode_fprintf(stdout,
                             "Note: %s.%s: the source does not reveal its write times and TTLs; it "
                             "gets the oldest write time and the longest TTL in its row.\n",
                             l->name, c->name);
-        else if (c->times == TIMES_ELEMENTS && (layout_is_list(c) || c->type->kind == TYPE_UDT))
+        else if (c->times[SOURCE] == TIMES_ELEMENTS && !c->multicell)
             unicode_fprintf(
                 stdout, "Note: %s.%s: all its parts get their newest write time and longest TTL.\n",
                 l->name, c->name);
-    if (untimed)
+    if (guesses.untimed)
         unicode_fprintf(stdout,
                         "Note: %s: %llu rows reveal no write time; they get write time 1 and the "
                         "table's default TTL.\n",
-                        l->name, (unsigned long long)untimed);
+                        l->name, (unsigned long long)guesses.untimed);
+    if (guesses.expiring)
+        unicode_fprintf(
+            stdout,
+            "Note: %s: in %llu rows all cells expire; each row ends with its last cell, "
+            "even if the source keeps its key longer.\n",
+            l->name, (unsigned long long)guesses.expiring);
 }
 
 static int copy_table(layout *l, FILE *state, err_info *e)
@@ -72,13 +79,18 @@ static int copy_table(layout *l, FILE *state, err_info *e)
     for (uint32_t to; r == 0 && from < RING_PARTS; from = to) {
         to = layout_range_end(l, from);
         r = copy_range(l, w, from, to, e);
-        if (r == 0 && (fprintf(state, "%s %u\n", l->id, to) < 0 || fflush(state) != 0))
+        if (r == 0 && !l->refused &&
+            (fprintf(state, "%s %u\n", l->id, to) < 0 || fflush(state) != 0))
             r = err_set_errno(e, errno, "cannot write %s", l->m->options.state_file);
     }
-    if (r == 0) {
+    if (r == 0 && l->refused)
+        unicode_fprintf(stdout, "%s: read %llu rows and refused %llu; see %s.\n", l->name,
+                        (unsigned long long)l->rows, (unsigned long long)l->refused,
+                        l->m->refused.path);
+    else if (r == 0)
         unicode_fprintf(stdout, "%s: copied %llu rows.\n", l->name, (unsigned long long)l->rows);
-        print_notes(l, writer_untimed_rows(w));
-    }
+    if (r == 0)
+        print_notes(l, writer_guesses_of(w));
     writer_free(w);
     return r;
 }

@@ -3,14 +3,16 @@
  * The clusters may be under writes, so a difference counts only if reads by key confirm it.
  */
 #include "base/unicode.h"
-#include "tools/migrate/layout.h"
+#include "tools/migrate/stamps.h"
 
-enum { TTL_TOLERANCE_S = 60, CONFIRMATIONS = 4 };
+enum { CONFIRMATIONS = 4 };
 
 typedef struct verifier {
     layout table;
     arena scratch;
     int differences;
+    /* Rows without a difference that could not be compared in full: */
+    uint64_t uncompared, unknown_times, unknown_expiry;
 } verifier;
 
 static int compare_values(const type *t, bytes a, bytes b)
@@ -36,21 +38,64 @@ static int compare_keys(const layout *l, const cursor *source, const bytes *targ
     return order;
 }
 
-/* What differs in a column, or NULL. A user type's value may lack its last null fields. */
+/* Byte for byte, except that a user type's value may lack its last null fields. */
+static bool values_equal(const type *t, bytes a, bytes b)
+{
+    elements x, y;
+    bytes one, other;
+    if (bytes_eq(a, b))
+        return true;
+    if (!a.n || !b.n || !type_has_elements(t) || !type_mentions(t, TYPE_UDT) ||
+        elements_open(t, a, &x, NULL) < 0 || elements_open(t, b, &y, NULL) < 0)
+        return false;
+    for (unsigned i = 0;; i++) {
+        bool more = elements_next(&x, &one);
+        if (more != elements_next(&y, &other) || x.bad || y.bad)
+            return false;
+        if (!more)
+            return true;
+        if (!values_equal(t->args[i % t->n_args], one, other))
+            return false;
+    }
+}
+
+static bool compares_times(const layout *l)
+{
+    return !l->m->options.values_only && !l->has_counters;
+}
+
+/* What differs in a column, or NULL. */
 static const char *column_difference(const layout *l, const layout_column *c, const bytes *source,
                                      const bytes *target)
 {
-    const bytes *a = source + c->at[SOURCE], *b = target + c->at[TARGET];
-    if (type_mentions(c->type, TYPE_UDT) ? compare_values(c->type, *a, *b) : !bytes_eq(*a, *b))
+    bytes value = source[c->at[SOURCE]];
+    if (!values_equal(c->type, value, target[c->at[TARGET]]))
         return "value";
-    if (c->times != TIMES_CELL || l->m->options.values_only)
-        return NULL;
-    if (!bytes_eq(a[1], b[1]))
-        return "write time";
-    bool same = !a[2].p == !b[2].p &&
-                llabs((int32_t)number_of(a[2], 0) - (long long)(int32_t)number_of(b[2], 0)) <=
-                    TTL_TOLERANCE_S;
-    return same ? NULL : "TTL";
+    stamps_verdict times =
+        value.p && compares_times(l) ? stamps_compare(c, source, target) : STAMPS_EQUAL;
+    return times == STAMPS_OTHER_TIME ? "write time" : times == STAMPS_OTHER_TTL ? "TTL" : NULL;
+}
+
+/* Counts a row that shows no difference but may have one. CQL does not reveal when a row marker
+ * expires, which matters unless a cell keeps the row alive for ever. */
+static void count_unknown(verifier *v, const bytes *source, const bytes *target)
+{
+    const layout *l = &v->table;
+    if (!compares_times(l))
+        return;
+    bool has_marker = (!l->has_static || source[l->n_partition].p) &&
+                      (!l->is_compact || l->n_columns == l->n_key);
+    bool times = false, expiry = has_marker;
+    for (const layout_column *c = l->columns + l->n_key; c < l->columns + l->n_columns; c++) {
+        if (!source[c->at[SOURCE]].p)
+            continue;
+        times |= stamps_compare(c, source, target) == STAMPS_UNKNOWN;
+        if (!c->is_static && c->times[SOURCE] != TIMES_NONE)
+            expiry &= stamps_summarize(c, SOURCE, source).whole.ttl_s != 0;
+    }
+    v->unknown_times += times;
+    v->unknown_expiry += expiry;
+    v->uncompared += times || expiry;
 }
 
 static const char *row_difference(verifier *v, const bytes *source, const bytes *target)
@@ -66,22 +111,39 @@ static const char *row_difference(verifier *v, const bytes *source, const bytes 
     return NULL;
 }
 
-static int read_difference(verifier *v, const bytes *key, const char **ret, err_info *e)
+/* The target has no row under a key that is not valid there, and would refuse the query. */
+static bool target_takes_key(const layout *l, const bytes *key)
+{
+    for (unsigned i = 0; i < l->n_key; i++)
+        if (type_validate(l->columns[i].type, key[i], NULL) < 0)
+            return false;
+    return true;
+}
+
+static int read_difference(verifier *v, const bytes *key, bool counts, const char **ret,
+                           err_info *e)
 {
     cursor source, target;
+    if (!target_takes_key(&v->table, key)) {
+        *ret = row_difference(v, key, NULL);
+        return 0;
+    }
     layout_find(&v->table, SOURCE, key, v->table.n_key, &v->scratch, &source);
     layout_find(&v->table, TARGET, key, v->table.n_key, &v->scratch, &target);
     *ret = row_difference(v, source.row, target.row);
+    if (!*ret && counts && source.row)
+        count_unknown(v, source.row, target.row);
     int r = cursor_close(&source, e);
     return cursor_close(&target, e) < 0 ? e->code : r;
 }
 
-static int confirm(verifier *v, const bytes *key, err_info *e)
+/* A row that the scans reach at different times is confirmed twice, and counts for the source. */
+static int confirm(verifier *v, const bytes *key, bool counts, err_info *e)
 {
     const char *difference = NULL;
     for (int i = 0; i < CONFIRMATIONS; i++) {
         sleep_s(0.02 * i * i);
-        int r = read_difference(v, key, &difference, e);
+        int r = read_difference(v, key, counts, &difference, e);
         if (r < 0 || !difference)
             return r;
     }
@@ -105,10 +167,14 @@ static int verify_range(verifier *v, uint32_t from, uint32_t to, err_info *e)
     cursor_next(&target);
     while (r == 0 && (source.row || target.row) && !source.error.code && !target.error.code) {
         int order = !source.row ? 1 : !target.row ? -1 : compare_keys(l, &source, target.row);
+        int before = v->differences;
         arena_reset(&v->scratch);
         if (order || row_difference(v, source.row, target.row))
-            r = confirm(v, order > 0 ? target.row : source.row, e);
-        layout_count_row(l, from);
+            r = confirm(v, order > 0 ? target.row : source.row, order <= 0, e);
+        else
+            count_unknown(v, source.row, target.row);
+        if (order <= 0 || v->differences > before)
+            layout_count_row(l, from);
         if (order <= 0)
             cursor_next(&source);
         if (order >= 0)
@@ -116,6 +182,26 @@ static int verify_range(verifier *v, uint32_t from, uint32_t to, err_info *e)
     }
     r = cursor_close(&source, e) < 0 ? e->code : r;
     return cursor_close(&target, e) < 0 ? e->code : r;
+}
+
+static void print_verdict(const verifier *v)
+{
+    const char *name = v->table.name;
+    unicode_fprintf(stdout, "%s: compared %llu rows, %d differ", name,
+                    (unsigned long long)v->table.rows, v->differences);
+    if (v->uncompared)
+        printf(", %llu could not be compared in full", (unsigned long long)v->uncompared);
+    puts(".");
+    if (v->unknown_expiry)
+        unicode_fprintf(stdout,
+                        "Note: %s: %llu rows have no cell that is known to last, and CQL does not "
+                        "reveal when such a row expires.\n",
+                        name, (unsigned long long)v->unknown_expiry);
+    if (v->unknown_times)
+        unicode_fprintf(stdout,
+                        "Note: %s: in %llu rows, the write times or TTLs of a collection or user "
+                        "type could not be compared.\n",
+                        name, (unsigned long long)v->unknown_times);
 }
 
 static void verify_table(migration *m, const source_table *t)
@@ -131,8 +217,8 @@ static void verify_table(migration *m, const source_table *t)
     if (r < 0)
         migrate_problem(m, "Cannot verify all of %s: %s", v.table.name, e.text);
     else
-        unicode_fprintf(stdout, "%s: compared %llu rows, %d differ.\n", v.table.name,
-                        (unsigned long long)v.table.rows, v.differences);
+        print_verdict(&v);
+    m->uncompared += v.uncompared;
     layout_done(&v.table);
     arena_done(&v.scratch);
 }

@@ -5,20 +5,20 @@
  * oldest write time, so that newer writes win, and the longest TTL, so that they do not expire
  * early.
  *
- * Counters and lists are not idempotent, so they are written according to what the target has.
+ * The elements of a list and the fields of a user type are written one run at a time if their times
+ * differ. Counters and lists are not idempotent, so they are written according to what the target
+ * has.
  */
 #include "tools/migrate/writer.h"
 
+#include <time.h>
+
+#include "base/map.h"
 #include "model/row/row.h"
 #include "tools/client/pipeline.h"
+#include "tools/migrate/refusal.h"
 
-/* Older than any write of an application, so that its deletions win. */
-enum { UNKNOWN_TIMESTAMP = 1, ATTEMPTS = 8, REPORTED_MAX = 10 };
-
-typedef struct stamp {
-    int64_t timestamp;
-    int64_t ttl_s; /* 0: none */
-} stamp;
+enum { ATTEMPTS = 8, REPORTED_MAX = 10 };
 
 /* The static columns of a partition, or the others of a row. Statements bind the TTL, the columns
  * and the key, an INSERT the TTL last; the request carries the timestamp. */
@@ -27,7 +27,22 @@ typedef struct part {
     unsigned n_columns, n_key;
     bool is_row, prepared;
     native_prepared insert, update;
+    native_prepared pieces; /* binds an addition for each list, and each field of each user type */
 } part;
+
+typedef struct change {
+    const native_prepared *statement;
+    const bytes *cells;
+    stamp stamp;
+    bool idempotent;
+} change;
+
+/* A write that the target has called invalid. */
+typedef struct rejection {
+    bytes key; /* as in writer.key */
+    bool statics;
+    const char *why;
+} rejection;
 
 struct writer {
     layout *table;
@@ -36,9 +51,12 @@ struct writer {
     part statics;
     part *rows; /* by the length of the key, which a compact table's row may shorten */
     arena scratch;
-    buf partition, key; /* of the previous row, encoded; of this one, as text */
+    buf partition, key; /* of the previous row, and of this one: buf_nullable of each value */
     double read_s;      /* of this row */
-    uint64_t failed, untimed;
+    uint64_t failed;
+    writer_guesses guesses;
+    vec(rejection) rejections; /* not yet reported */
+    arena rejections_arena;
     err_info error; /* of the pipeline */
 };
 
@@ -47,6 +65,46 @@ struct writer {
 static bool is_merged(const layout_column *c)
 {
     return c->multicell && (c->type->kind == TYPE_SET || c->type->kind == TYPE_MAP);
+}
+
+/* How many values `pieces` binds for a column. */
+static unsigned count_pieces(const layout_column *c)
+{
+    if (!c->multicell || is_merged(c) || c->times[SOURCE] != TIMES_ELEMENTS)
+        return 0;
+    return layout_is_list(c) ? 1 : c->type->n_args;
+}
+
+static unsigned first_piece(const part *p, unsigned column)
+{
+    unsigned n = 0;
+    for (unsigned i = 0; i < column; i++)
+        n += count_pieces(p->columns[i]);
+    return n;
+}
+
+static const char *end_update(layout *l, const part *p, buf *out)
+{
+    for (unsigned i = 0; i < p->n_key; i++)
+        buf_printf(out, " %s %s = ?", i ? "AND" : "WHERE", l->columns[i].quoted);
+    return take_text(&l->arena, out);
+}
+
+static const char *pieces_text(layout *l, const part *p)
+{
+    buf out = {0};
+    const char *before = " ";
+    buf_printf(&out, "UPDATE %s USING TTL ? SET", l->quoted);
+    for (unsigned i = 0; i < p->n_columns; i++) {
+        const layout_column *c = p->columns[i];
+        for (unsigned k = 0; k < count_pieces(c); k++, before = ", ")
+            if (layout_is_list(c))
+                buf_printf(&out, "%s%s = %s + ?", before, c->quoted, c->quoted);
+            else
+                buf_printf(&out, "%s%s.%s = ?", before, c->quoted,
+                           quoted(&l->arena, c->type->fields[k], '"'));
+    }
+    return end_update(l, p, &out);
 }
 
 static const char *update_text(layout *l, const part *p)
@@ -59,9 +117,7 @@ static const char *update_text(layout *l, const part *p)
         buf_printf(&out, "%s %s = %s%s?", i ? "," : "", c->quoted, adds ? c->quoted : "",
                    adds ? " + " : "");
     }
-    for (unsigned i = 0; i < p->n_key; i++)
-        buf_printf(&out, " %s %s = ?", i ? "AND" : "WHERE", l->columns[i].quoted);
-    return take_text(&l->arena, &out);
+    return end_update(l, p, &out);
 }
 
 static const char *insert_text(layout *l, const part *p)
@@ -87,6 +143,10 @@ static int prepare_part(writer *w, part *p, err_info *e)
         r = side_prepare(&w->target, update_text(l, p), n, &l->arena, &p->update, e);
     if (r == 0 && p->is_row && !l->has_counters)
         r = side_prepare(&w->target, insert_text(l, p), n, &l->arena, &p->insert, e);
+    unsigned pieces = first_piece(p, p->n_columns);
+    if (r == 0 && pieces)
+        r = side_prepare(&w->target, pieces_text(l, p), 1 + pieces + p->n_key, &l->arena,
+                         &p->pieces, e);
     p->prepared |= r == 0;
     return r;
 }
@@ -110,13 +170,32 @@ static int reconnect(void *user, err_info *e)
     return r;
 }
 
+/* A value for each key column, of which the last may be null. */
+static bytes *decode_key(writer *w, bytes encoded)
+{
+    bytes *key = arena_array(&w->scratch, bytes, w->table->n_key);
+    reader in = reader_of(encoded);
+    for (unsigned i = 0; rd_left(&in); i++)
+        key[i] = rd_nullable(&in);
+    return key;
+}
+
+/* The position of a request says whether it writes static columns. */
 static void failed(void *user, const pipeline_request *request, unsigned attempts, const char *why)
 {
     writer *w = user;
-    if (w->failed++ < REPORTED_MAX)
-        migrate_problem(w->table->m, "Cannot write %s WHERE %.*s (attempts: %u): %s",
-                        w->table->name, (int)request->source.n, (const char *)request->source.p,
-                        attempts, why);
+    layout *l = w->table;
+    arena *a = &w->rejections_arena;
+    if (request->invalid) {
+        const char *advice = strstr(why, "expiration date") ? "; " LATE_EXPIRY_ADVICE : "";
+        vec_push(&w->rejections, (rejection){arena_copy(a, request->source), request->position,
+                                             arena_printf(a, "%s%s", why, advice)});
+    } else if (w->failed++ < REPORTED_MAX) {
+        buf key = {0};
+        layout_put_key(l, decode_key(w, request->source), l->n_key, &key);
+        migrate_problem(l->m, "Cannot write %s WHERE %s (attempts: %u): %s", l->name,
+                        take_text(&w->scratch, &key), attempts, why);
+    }
 }
 
 writer *writer_new(layout *l)
@@ -124,6 +203,7 @@ writer *writer_new(layout *l)
     writer *w = xzalloc(sizeof *w);
     w->table = l;
     arena_init(&w->scratch, 4096);
+    arena_init(&w->rejections_arena, 1024);
     side_init(&w->target, "target", &l->m->options.sides[TARGET], l->m->options.cl);
     w->pipeline = pipeline_new(&w->target.client, &(pipeline_options){.attempts_max = ATTEMPTS,
                                                                       .reconnect = reconnect,
@@ -148,6 +228,8 @@ writer *writer_free(writer *w)
     pipeline_free(w->pipeline);
     client_done(&w->target.client);
     arena_done(&w->scratch);
+    arena_done(&w->rejections_arena);
+    vec_done(&w->rejections);
     buf_done(&w->partition);
     buf_done(&w->key);
     free(w);
@@ -156,10 +238,10 @@ writer *writer_free(writer *w)
 
 /* ---- requests ---- */
 
-static bytes *unset_values(writer *w, const part *p)
+static bytes *unset_values(writer *w, unsigned n)
 {
-    bytes *values = arena_array(&w->scratch, bytes, p->n_columns);
-    for (unsigned i = 0; i < p->n_columns; i++)
+    bytes *values = arena_array(&w->scratch, bytes, n);
+    for (unsigned i = 0; i < n; i++)
         values[i] = BYTES_UNSET;
     return values;
 }
@@ -171,158 +253,123 @@ static void await(writer *w, bool wait)
         w->error = e;
 }
 
-/* The TTL is reduced by the time since the row was read. */
-static void send_write(writer *w, const part *p, const native_prepared *statement, const bytes *key,
-                       const bytes *cells, stamp s)
+static void await_all(writer *w)
+{
+    while (!w->error.code && !pipeline_is_empty(w->pipeline))
+        await(w, true);
+}
+
+/* Reduces a TTL by the time since the row was read. One that the source has capped at the limit of
+ * 2038 must stay below it, although the clocks differ. */
+static int64_t remaining_ttl_s(const writer *w, int64_t ttl_s)
+{
+    int64_t most_s = w->table->m->max_expiry_s - time(NULL) - TTL_TOLERANCE_S / 4;
+    ttl_s -= (int64_t)(monotonic_s() - w->read_s);
+    return ttl_s < most_s ? ttl_s : most_s;
+}
+
+static void send_change(writer *w, const part *p, const bytes *key, change c)
 {
     while (!w->error.code && pipeline_is_full(w->pipeline))
         await(w, true);
-    int64_t ttl_s = s.ttl_s ? s.ttl_s - (int64_t)(monotonic_s() - w->read_s) : 0;
-    if (w->error.code || (s.ttl_s && ttl_s <= 0))
+    int64_t ttl_s = c.stamp.ttl_s ? remaining_ttl_s(w, c.stamp.ttl_s) : 0;
+    if (w->error.code || (c.stamp.ttl_s && ttl_s <= 0))
         return;
     uint8_t ttl[4];
     put_be32(ttl, (uint32_t)ttl_s);
-    bool counters = w->table->has_counters, idempotent = !counters;
-    bytes *values = arena_array(&w->scratch, bytes, statement->n_markers), *v = values;
-    if (statement == &p->update && !counters)
+    bool has_ttl = !w->table->has_counters, inserts = c.statement == &p->insert;
+    unsigned n = c.statement->n_markers;
+    bytes *values = arena_array(&w->scratch, bytes, n), *v = values;
+    if (has_ttl && !inserts)
         *v++ = bytes_of(ttl, sizeof ttl);
-    for (unsigned i = 0; i < p->n_columns; i++) {
-        *v++ = cells[i];
-        idempotent &= !layout_is_list(p->columns[i]) || bytes_is_unset(cells[i]);
-    }
+    for (unsigned i = 0; i < n - p->n_key - has_ttl; i++)
+        *v++ = c.cells[i];
     for (unsigned i = 0; i < p->n_key; i++)
         *v++ = key[i];
-    if (statement == &p->insert)
+    if (inserts)
         *v = bytes_of(ttl, sizeof ttl);
     const native_params params = {.cl = w->target.cl,
                                   .serial_cl = CL_SERIAL,
-                                  .n_values = statement->n_markers,
+                                  .n_values = n,
                                   .values = values,
-                                  .timestamp_us = s.timestamp};
-    pipeline_execute(w->pipeline, statement, &params,
-                     &(pipeline_request){.idempotent = idempotent, .source = buf_view(&w->key)});
+                                  .timestamp_us = c.stamp.timestamp};
+    pipeline_execute(w->pipeline, c.statement, &params,
+                     &(pipeline_request){c.idempotent, buf_view(&w->key), !p->is_row});
 }
 
 static void send_column(writer *w, const part *p, const bytes *key, unsigned i, bytes value,
                         stamp s)
 {
-    bytes *cells = unset_values(w, p);
+    bytes *cells = unset_values(w, p->n_columns);
     cells[i] = value;
-    send_write(w, p, &p->update, key, cells, s);
+    bool idempotent = !w->table->has_counters && !(layout_is_list(p->columns[i]) && value.p);
+    send_change(w, p, key, (change){&p->update, cells, s, idempotent});
 }
 
 /* ---- write times and TTLs ---- */
 
-static stamp stamp_of(bytes timestamp, bytes ttl)
-{
-    int64_t ttl_s = (int32_t)number_of(ttl, 0);
-    return (stamp){number_of(timestamp, UNKNOWN_TIMESTAMP), ttl.p && ttl_s < 1 ? 1 : ttl_s};
-}
-
-static bool stamps_equal(stamp a, stamp b)
-{
-    return a.timestamp == b.timestamp && a.ttl_s == b.ttl_s;
-}
-
-static int64_t longer_ttl(stamp a, stamp b)
-{
-    return !a.ttl_s || !b.ttl_s ? 0 : a.ttl_s > b.ttl_s ? a.ttl_s : b.ttl_s;
-}
-
-/* Reads the lists that WRITETIME and TTL return for a multi-cell column. They may hold nulls. */
-typedef struct element_stamps {
-    reader timestamps, ttls;
-} element_stamps;
-
-static element_stamps stamps_open(const bytes *value)
-{
-    element_stamps it = {reader_of(value[1].p ? value[1] : BYTES_EMPTY),
-                         reader_of(value[2].p ? value[2] : BYTES_EMPTY)};
-    rd_be32(&it.timestamps);
-    rd_be32(&it.ttls);
-    return it;
-}
-
-static bytes next_item(reader *r)
-{
-    int32_t n = (int32_t)rd_be32(r);
-    return n < 0 ? BYTES_NULL : rd_take(r, (size_t)n);
-}
-
-/* Skips the fields of a user type that are not set, which have no write time. */
-static void stamps_skip_absent(element_stamps *it)
-{
-    while (rd_left(&it->timestamps) >= 4 && (int32_t)get_be32(it->timestamps.p) < 0) {
-        next_item(&it->timestamps);
-        next_item(&it->ttls);
-    }
-}
-
-static stamp stamps_next(element_stamps *it)
-{
-    stamps_skip_absent(it);
-    stamp s = stamp_of(next_item(&it->timestamps), next_item(&it->ttls));
-    stamps_skip_absent(it);
-    return s;
-}
-
-/* Of a column that has a value and reveals its times; of elements, the newest and the longest. */
-static stamp column_stamp(const layout_column *c, const bytes *row)
-{
-    const bytes *value = row + c->at[SOURCE];
-    if (c->times == TIMES_CELL)
-        return stamp_of(value[1], value[2]);
-    element_stamps it = stamps_open(value);
-    stamp newest = stamps_next(&it);
-    while (!it.timestamps.bad && rd_left(&it.timestamps)) {
-        stamp s = stamps_next(&it);
-        newest = (stamp){s.timestamp > newest.timestamp ? s.timestamp : newest.timestamp,
-                         longer_ttl(s, newest)};
-    }
-    return newest;
-}
-
 /* One for each column, and after them the row's. */
 static stamp *row_stamps(writer *w, const part *p, const bytes *row)
 {
-    stamp *stamps = arena_array(&w->scratch, stamp, p->n_columns + 1);
+    stamp *all = arena_array(&w->scratch, stamp, p->n_columns + 1);
     stamp oldest = {UNKNOWN_TIMESTAMP, w->table->default_ttl_s};
     bool known = false;
     for (unsigned i = 0; i < p->n_columns; i++) {
         const layout_column *c = p->columns[i];
-        if (c->times == TIMES_NONE || !row[c->at[SOURCE]].p)
+        if (c->times[SOURCE] == TIMES_NONE || !row[c->at[SOURCE]].p)
             continue;
-        stamps[i] = column_stamp(c, row);
+        all[i] = stamps_summarize(c, SOURCE, row).whole;
         if (!known)
-            oldest = stamps[i];
-        if (stamps[i].timestamp < oldest.timestamp)
-            oldest.timestamp = stamps[i].timestamp;
-        oldest.ttl_s = longer_ttl(oldest, stamps[i]);
+            oldest = all[i];
+        if (all[i].timestamp < oldest.timestamp)
+            oldest.timestamp = all[i].timestamp;
+        oldest.ttl_s = longer_ttl(oldest, all[i]);
         known = true;
     }
     for (unsigned i = 0; i <= p->n_columns; i++)
-        if (i == p->n_columns || p->columns[i]->times == TIMES_NONE)
-            stamps[i] = oldest;
-    return stamps;
+        if (i == p->n_columns || p->columns[i]->times[SOURCE] == TIMES_NONE)
+            all[i] = oldest;
+    return all;
+}
+
+/* Whether a column's value must be written in parts to keep their times. */
+static bool has_several_stamps(const layout_column *c, const bytes *row)
+{
+    return c->multicell && c->times[SOURCE] == TIMES_ELEMENTS &&
+           !stamps_summarize(c, SOURCE, row).uniform;
 }
 
 /* ---- rows ---- */
 
-/* Adds each run of elements that share a stamp. */
-static void put_elements(writer *w, const part *p, const bytes *row, unsigned i)
+/* The order of a list is the order in which its additions arrive, so each waits for the last. */
+static void add_run(writer *w, const part *p, const bytes *key, unsigned i, bytes run, stamp s)
+{
+    if (is_merged(p->columns[i])) {
+        send_column(w, p, key, i, run, s);
+        return;
+    }
+    bytes *cells = unset_values(w, p->pieces.n_markers);
+    cells[first_piece(p, i)] = run;
+    send_change(w, p, key, (change){&p->pieces, cells, s, false});
+    await_all(w);
+}
+
+/* Adds each run of a collection's elements that share a stamp, no earlier than `earliest`. */
+static void put_elements(writer *w, const part *p, const bytes *row, unsigned i, int64_t earliest)
 {
     const type *t = p->columns[i]->type;
-    const bytes *value = row + p->columns[i]->at[SOURCE];
-    element_stamps stamps = stamps_open(value);
-    bytes *run = arena_array(&w->scratch, bytes, value->n / 4 + 2), item, mapped;
+    bytes value = row[p->columns[i]->at[SOURCE]];
+    stamps times = stamps_open(p->columns[i], SOURCE, row);
+    bytes *run = arena_array(&w->scratch, bytes, value.n / 4 + 2), item, mapped;
     size_t n = 0;
     stamp current = {0};
     elements it;
-    for (bool more = elements_open(t, *value, &it, NULL) == 0; more;) {
-        more = elements_next(&it, &item) && (t->kind == TYPE_SET || elements_next(&it, &mapped));
-        stamp s = stamps_next(&stamps);
+    for (bool more = elements_open(t, value, &it, NULL) == 0; more;) {
+        more = elements_next(&it, &item) && (t->kind != TYPE_MAP || elements_next(&it, &mapped));
+        stamp s = stamps_next(&times);
+        s.timestamp = s.timestamp < earliest ? earliest : s.timestamp;
         if (n && (!more || !stamps_equal(s, current))) {
-            send_column(w, p, row, i, elements_build(&w->scratch, t, run, n), current);
+            add_run(w, p, row, i, elements_build(&w->scratch, t, run, n), current);
             n = 0;
         }
         current = s;
@@ -333,62 +380,101 @@ static void put_elements(writer *w, const part *p, const bytes *row, unsigned i)
     }
 }
 
+/* Sets each field of a user type with its own stamp. */
+static void put_fields(writer *w, const part *p, const bytes *row, unsigned i)
+{
+    const layout_column *c = p->columns[i];
+    stamps times = stamps_open(c, SOURCE, row);
+    elements it;
+    bytes field;
+    elements_open(c->type, row[c->at[SOURCE]], &it, NULL);
+    for (unsigned at = first_piece(p, i); elements_next(&it, &field); at++) {
+        if (!field.p)
+            continue;
+        bytes *cells = unset_values(w, p->pieces.n_markers);
+        cells[at] = field;
+        send_change(w, p, row, (change){&p->pieces, cells, stamps_next(&times), true});
+    }
+}
+
 /* All but lists. Sets and maps are added by an UPDATE, because an INSERT writes a tombstone. */
-static void put_cells(writer *w, const part *p, const bytes *row, const stamp *stamps)
+static void put_cells(writer *w, const part *p, const bytes *row, const stamp *times)
 {
     bool *done = arena_array(&w->scratch, bool, p->n_columns);
     for (unsigned i = 0; i < p->n_columns; i++) {
         const layout_column *c = p->columns[i];
         done[i] = !row[c->at[SOURCE]].p || layout_is_list(c);
-        if (!done[i] && is_merged(c) && c->times == TIMES_ELEMENTS) {
-            put_elements(w, p, row, i);
-            done[i] = true;
-        }
+        if (done[i] || !has_several_stamps(c, row))
+            continue;
+        if (is_merged(c))
+            put_elements(w, p, row, i, INT64_MIN);
+        else
+            put_fields(w, p, row, i);
+        done[i] = true;
     }
     for (unsigned first = p->n_columns + p->is_row; first-- > 0;) {
         bool inserts = first == p->n_columns;
         if (!inserts && done[first])
             continue;
-        bytes *cells = unset_values(w, p);
+        bytes *cells = unset_values(w, p->n_columns);
         for (unsigned i = 0; i < p->n_columns; i++)
-            if (!done[i] && stamps_equal(stamps[i], stamps[first]) &&
+            if (!done[i] && stamps_equal(times[i], times[first]) &&
                 !(inserts && is_merged(p->columns[i]))) {
                 cells[i] = row[p->columns[i]->at[SOURCE]];
                 done[i] = true;
             }
-        send_write(w, p, inserts ? &p->insert : &p->update, row, cells, stamps[first]);
+        send_change(w, p, row,
+                    (change){inserts ? &p->insert : &p->update, cells, times[first], true});
     }
 }
 
 /* Whether the target lacks the source's value of a counter or a list. */
 static bool is_pending(const writer *w, const layout_column *c, const bytes *row, const bytes *have)
 {
-    return (w->table->has_counters || layout_is_list(c)) && row[c->at[SOURCE]].p &&
-           !(have && bytes_eq(row[c->at[SOURCE]], have[c->at[TARGET]]));
+    if (!(w->table->has_counters || layout_is_list(c)) || !row[c->at[SOURCE]].p)
+        return false;
+    return !have || !bytes_eq(row[c->at[SOURCE]], have[c->at[TARGET]]) ||
+           stamps_compare(c, row, have) > STAMPS_UNKNOWN;
+}
+
+static void put_counter(writer *w, const part *p, const bytes *row, unsigned i, const bytes *have)
+{
+    const layout_column *c = p->columns[i];
+    uint8_t delta[8];
+    put_be64(delta, (uint64_t)number_of(row[c->at[SOURCE]], 0) -
+                        (uint64_t)(have ? number_of(have[c->at[TARGET]], 0) : 0));
+    send_column(w, p, row, i, bytes_of(delta, sizeof delta), (stamp){NO_TIMESTAMP, 0});
+}
+
+/* The first write time that replaces the target's list; INT64_MIN if it has none. */
+static int64_t time_to_replace(const layout_column *c, const bytes *have)
+{
+    if (!have || !have[c->at[TARGET]].p || c->times[TARGET] == TIMES_NONE)
+        return INT64_MIN;
+    int64_t newest = stamps_summarize(c, TARGET, have).whole.timestamp;
+    return newest + (newest < INT64_MAX);
 }
 
 /* Adds the difference to a counter, and replaces a list that differs. have: the target's row. */
 static void put_pending(writer *w, const part *p, const bytes *row, const bytes *have)
 {
-    const stamp *stamps = row_stamps(w, p, row);
+    const stamp *times = row_stamps(w, p, row);
     for (unsigned i = 0; i < p->n_columns; i++) {
         const layout_column *c = p->columns[i];
         if (!is_pending(w, c, row, have))
             continue;
-        bytes value = row[c->at[SOURCE]];
-        stamp s = stamps[i];
-        uint8_t delta[8];
+        int64_t earliest = time_to_replace(c, have);
         if (w->table->has_counters) {
-            put_be64(delta, (uint64_t)number_of(value, 0) -
-                                (uint64_t)(have ? number_of(have[c->at[TARGET]], 0) : 0));
-            value = bytes_of(delta, sizeof delta);
-            s = (stamp){NO_TIMESTAMP, 0};
-        } else if (have && have[c->at[TARGET]].p) {
-            int64_t newest = number_of(have[c->at[TARGET] + 1], 0);
-            if (newest >= s.timestamp && newest < INT64_MAX)
-                s.timestamp = newest + 1;
+            put_counter(w, p, row, i, have);
+        } else if (has_several_stamps(c, row)) {
+            if (earliest != INT64_MIN) /* an assignment deletes what is older than itself */
+                send_column(w, p, row, i, BYTES_NULL, (stamp){earliest, 0});
+            put_elements(w, p, row, i, earliest);
+        } else {
+            stamp s = {times[i].timestamp < earliest ? earliest : times[i].timestamp,
+                       times[i].ttl_s};
+            send_column(w, p, row, i, row[c->at[SOURCE]], s);
         }
-        send_column(w, p, row, i, value, s);
     }
 }
 
@@ -423,18 +509,25 @@ static int reconcile(writer *w, const part *p, const bytes *row, err_info *e)
 static int put_part(writer *w, const part *p, const cursor *source, err_info *e)
 {
     const bytes *row = source->row;
+    layout *l = w->table;
+    const stamp *times = row_stamps(w, p, row), marker = times[p->n_columns];
+    const char *cause = refusal_cause(l, row, !p->is_row, marker, &w->scratch);
+    if (cause)
+        return refusal_report(l, &(refusal){row, row, !p->is_row, cause}, &w->scratch, e);
     w->key.n = 0;
-    layout_put_key(w->table, row, p->n_key, &w->key);
+    for (unsigned i = 0; i < p->n_key; i++)
+        buf_nullable(&w->key, row[i]);
     int r = 0;
     w->read_s = source->read_s;
     if (any_pending(w, p, row, NULL))
         r = reconcile(w, p, row, e);
-    if (r < 0 || w->table->has_counters)
+    if (r < 0 || l->has_counters)
         return r;
-    const stamp *stamps = row_stamps(w, p, row);
-    w->untimed += p->is_row && stamps[p->n_columns].timestamp == UNKNOWN_TIMESTAMP;
+    bool untimed = marker.timestamp == UNKNOWN_TIMESTAMP;
+    w->guesses.untimed += p->is_row && untimed;
+    w->guesses.expiring += p->is_row && !untimed && marker.ttl_s && !l->is_compact;
     w->read_s = source->read_s;
-    put_cells(w, p, row, stamps);
+    put_cells(w, p, row, times);
     return 0;
 }
 
@@ -445,6 +538,30 @@ static bool starts_partition(writer *w, const bytes *row)
     for (unsigned i = 0; i < w->table->n_partition; i++)
         buf_nullable(&w->partition, row[i]);
     return !bytes_eq(previous, buf_view(&w->partition));
+}
+
+/* The page that had the row may be gone, so the row is read again for the report. */
+static int report_rejection(writer *w, const rejection *x, err_info *e)
+{
+    layout *l = w->table;
+    const bytes *key = decode_key(w, x->key);
+    cursor c;
+    layout_find(l, SOURCE, key, x->statics ? l->n_partition : l->n_key, &w->scratch, &c);
+    int r = refusal_report(l, &(refusal){key, c.row, x->statics, x->why}, &w->scratch, e);
+    return cursor_close(&c, e) < 0 ? e->code : r;
+}
+
+/* Reports each row once, however many of its writes the target has rejected. */
+static int report_rejections(writer *w, err_info *e)
+{
+    map seen = {.arena = &w->rejections_arena};
+    int r = 0;
+    for (size_t i = 0; r == 0 && i < w->rejections.n; i++)
+        if (!map_put(&seen, w->rejections.p[i].key, w))
+            r = report_rejection(w, &w->rejections.p[i], e);
+    w->rejections.n = 0;
+    arena_reset(&w->rejections_arena);
+    return r;
 }
 
 static int status(const writer *w, err_info *e)
@@ -481,17 +598,19 @@ int writer_put(writer *w, const cursor *source, err_info *e)
     /* Sends before the scan waits for its next page. */
     if (!w->error.code && (source->next == source->rows.n_rows || l->m->options.rate))
         await(w, false);
+    if (r == 0 && w->rejections.n)
+        r = writer_flush(w, e);
     return r < 0 ? r : status(w, e);
 }
 
 int writer_flush(writer *w, err_info *e)
 {
-    while (!w->error.code && !pipeline_is_empty(w->pipeline))
-        await(w, true);
-    return status(w, e);
+    await_all(w);
+    int r = report_rejections(w, e);
+    return r < 0 ? r : status(w, e);
 }
 
-uint64_t writer_untimed_rows(const writer *w)
+writer_guesses writer_guesses_of(const writer *w)
 {
-    return w->untimed;
+    return w->guesses;
 }

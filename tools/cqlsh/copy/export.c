@@ -156,19 +156,55 @@ static field_writer *writer_of(const export *x, const type *t, bytes value)
     return value.p && value_is_number(t) ? csv_put_unguarded : csv_put_field;
 }
 
+/* Values of no bytes whose text is that of null, also within collections and user types. */
+static uint64_t count_emptied(const type *t, bytes value)
+{
+    elements it;
+    bytes item;
+    uint64_t n = value.p && !value.n && !value_is_text(t) && t->kind != TYPE_BLOB &&
+                 t->kind != TYPE_CUSTOM && !type_has_elements(t);
+    if (value.n && type_has_elements(t) && elements_open(t, value, &it, NULL) == 0)
+        for (unsigned i = 0; elements_next(&it, &item); i++)
+            n += count_emptied(t->args[i % t->n_args], item);
+    return n;
+}
+
+/* Cassandra stores some text that is not UTF-8. COPY FROM could not read a file that has it. */
+static bool refuse_invalid(export *x, const native_rows *rows, const bytes *values)
+{
+    err_info why;
+    uint32_t at = 0;
+    while (at < rows->n_columns && type_validate(rows->columns[at].type, values[at], &why) == 0)
+        at++;
+    if (at == rows->n_columns)
+        return false;
+    buf key = {0};
+    for (uint32_t i = 0; i < rows->n_columns && i < x->target->n; i++)
+        if (x->target->columns[i]->position >= 0) {
+            buf_printf(&key, " %s %s = ", key.n ? "AND" : "WHERE", rows->columns[i].name);
+            type_print(&key, rows->columns[i].type, values[i], true);
+        }
+    shell_fail(x->shell, "Failed to export the row%s: column %s has an invalid value: %s",
+               arena_str(&x->page, buf_view(&key)), rows->columns[at].name, why.text);
+    buf_done(&key);
+    return true;
+}
+
 static int write_rows(export *x, const native_rows *rows, err_info *e)
 {
     buf field = {0};
     x->text.n = x->ends.n = 0;
     for (size_t row = 0; row < rows->n_rows; row++) {
         size_t from = x->text.n;
+        if (refuse_invalid(x, rows, rows->values + row * rows->n_columns))
+            continue;
         for (uint32_t i = 0; i < rows->n_columns; i++) {
             const type *t = rows->columns[i].type;
             bytes value = rows->values[row * rows->n_columns + i];
             field.n = 0;
             format_put(&field, t, value, &x->form);
             put_field(x, i, buf_view(&field), writer_of(x, t, value));
-            x->emptied += value.p && !field.n && !value_is_text(t);
+            x->emptied += count_emptied(t, value);
         }
         csv_put_end(&x->text, &x->dialect, from, rows->n_columns);
         vec_push(&x->ends, x->text.n);
@@ -202,7 +238,7 @@ static int copy_pages(export *x, err_info *e)
             r = ask(x, e);
         if (r == 0)
             r = write_rows(x, &rows, e);
-        meter_add(&x->meter, r == 0 ? rows.n_rows : 0);
+        meter_add(&x->meter, r == 0 ? x->ends.n : 0);
     }
     return r;
 }

@@ -1,0 +1,86 @@
+/* stamps.c: see stamps.h. */
+#include "tools/migrate/stamps.h"
+
+#include <stdlib.h>
+
+static stamp stamp_of(bytes timestamp, bytes ttl)
+{
+    int64_t ttl_s = (int32_t)number_of(ttl, 0);
+    return (stamp){number_of(timestamp, UNKNOWN_TIMESTAMP), ttl.p && ttl_s < 1 ? 1 : ttl_s};
+}
+
+static bytes next_item(reader *r)
+{
+    int32_t n = (int32_t)rd_be32(r);
+    return n < 0 || r->bad ? BYTES_NULL : rd_take(r, (size_t)n);
+}
+
+/* Skips the fields of a user type that are not set, which have no write time. */
+static bool has_next(stamps *it)
+{
+    while (rd_left(&it->timestamps) >= 4 && (int32_t)get_be32(it->timestamps.p) < 0) {
+        next_item(&it->timestamps);
+        next_item(&it->ttls);
+    }
+    return !it->timestamps.bad && rd_left(&it->timestamps);
+}
+
+/* For a multi-cell column, WRITETIME and TTL return lists, which may hold nulls. */
+stamps stamps_open(const layout_column *c, int which, const bytes *row)
+{
+    const bytes *value = row + c->at[which];
+    stamps it = {reader_of(BYTES_EMPTY), reader_of(BYTES_EMPTY), {UNKNOWN_TIMESTAMP, 0}};
+    if (c->times[which] == TIMES_CELL) {
+        it.last = stamp_of(value[1], value[2]);
+        return it;
+    }
+    it.timestamps = reader_of(value[1].p ? value[1] : BYTES_EMPTY);
+    it.ttls = reader_of(value[2].p ? value[2] : BYTES_EMPTY);
+    rd_be32(&it.timestamps);
+    rd_be32(&it.ttls);
+    return it;
+}
+
+stamp stamps_next(stamps *it)
+{
+    if (has_next(it))
+        it->last = stamp_of(next_item(&it->timestamps), next_item(&it->ttls));
+    return it->last;
+}
+
+stamp_summary stamps_summarize(const layout_column *c, int which, const bytes *row)
+{
+    stamps it = stamps_open(c, which, row);
+    const stamp first = stamps_next(&it);
+    stamp_summary all = {first, first.timestamp, first.ttl_s, true};
+    while (has_next(&it)) {
+        stamp s = stamps_next(&it);
+        all.uniform &= stamps_equal(s, first);
+        all.whole.ttl_s = longer_ttl(s, all.whole);
+        if (s.timestamp > all.whole.timestamp)
+            all.whole.timestamp = s.timestamp;
+        if (s.timestamp < all.oldest_timestamp)
+            all.oldest_timestamp = s.timestamp;
+        if (s.ttl_s > all.longest_ttl_s)
+            all.longest_ttl_s = s.ttl_s;
+    }
+    return all;
+}
+
+stamps_verdict stamps_compare(const layout_column *c, const bytes *source, const bytes *target)
+{
+    if (c->times[SOURCE] == TIMES_NONE || c->times[TARGET] == TIMES_NONE)
+        return STAMPS_UNKNOWN;
+    stamps from = stamps_open(c, SOURCE, source), to = stamps_open(c, TARGET, target);
+    stamps_verdict verdict = STAMPS_EQUAL;
+    do {
+        stamp a = stamps_next(&from), b = stamps_next(&to);
+        if (layout_is_list(c) && a.timestamp < b.timestamp)
+            verdict = STAMPS_UNKNOWN;
+        else if (a.timestamp != b.timestamp)
+            return STAMPS_OTHER_TIME;
+        if (!a.ttl_s != !b.ttl_s || llabs(a.ttl_s - b.ttl_s) > TTL_TOLERANCE_S)
+            return STAMPS_OTHER_TTL;
+    } while (has_next(&from) || has_next(&to));
+    return verdict;
+}

@@ -1,0 +1,49 @@
+/* stamps.h: the write times and TTLs that a row from layout.h reveals for a column.
+ *
+ * The column must have a value, and the side must reveal its times.
+ */
+#pragma once
+#include "tools/migrate/layout.h"
+
+/* Older than any write of an application, so that its deletions win. */
+enum { UNKNOWN_TIMESTAMP = 1 };
+/* Reads take time and clocks differ, so TTLs this close are the same. */
+enum { TTL_TOLERANCE_S = 60 };
+
+typedef struct stamp {
+    int64_t timestamp;
+    int64_t ttl_s; /* 0: none */
+} stamp;
+
+static inline bool stamps_equal(stamp a, stamp b)
+{
+    return a.timestamp == b.timestamp && a.ttl_s == b.ttl_s;
+}
+static inline int64_t longer_ttl(stamp a, stamp b)
+{
+    return !a.ttl_s || !b.ttl_s ? 0 : a.ttl_s > b.ttl_s ? a.ttl_s : b.ttl_s;
+}
+
+/* Gives the stamp of each element, or of each field that is set. A single cell repeats its own. */
+typedef struct stamps {
+    reader timestamps, ttls;
+    stamp last;
+} stamps;
+stamps stamps_open(const layout_column *c, int which, const bytes *row);
+stamp stamps_next(stamps *it);
+
+typedef struct stamp_summary {
+    stamp whole;                             /* the newest write time and the longest life */
+    int64_t oldest_timestamp, longest_ttl_s; /* the latter among those that expire */
+    bool uniform;
+} stamp_summary;
+stamp_summary stamps_summarize(const layout_column *c, int which, const bytes *row);
+
+typedef enum stamps_verdict {
+    STAMPS_EQUAL,
+    STAMPS_UNKNOWN, /* a side does not reveal them, or copy has had to write a list later */
+    STAMPS_OTHER_TIME,
+    STAMPS_OTHER_TTL,
+} stamps_verdict;
+/* Of a column that has the same value on both sides. */
+stamps_verdict stamps_compare(const layout_column *c, const bytes *source, const bytes *target);
