@@ -26,4 +26,8 @@ test('vector-clients-long', find_program('/usr/bin/python3'),
 test('package-long', find_program('/usr/bin/python3'),
   args: ['-m', 'pytest', '-q', '-rs', '-p', 'no:cacheprovider', files('compat/package_long.py')],
   suite: 'long', timeout: 7200, is_parallel: false)
+# Random tables of a real Cassandra, moved by ilion-migrate and by sstableloader.
+test('migration-long', find_program('/usr/bin/python3'),
+  args: ['-m', 'pytest', '-q', '-rs', '-p', 'no:cacheprovider', files('compat/migration_long.py')],
+  suite: 'long', timeout: 3600, is_parallel: false)
 subdir('compat')

@@ -1,5 +1,6 @@
-// Calls operations of a Cassandra's StorageService, for make_cassandra_sstables.py.
-// Argument: the JMX port on 127.0.0.1. Each line of input is an operation and its arguments: one
+// Calls operations of a Cassandra's StorageService, for make_cassandra_sstables.py
+// and migration_long.py.
+// Argument: its JMX address and port. Each line of input is an operation and its arguments: one
 // name, then a list. Each is answered by one line.
 import java.util.*;
 import javax.management.*;
@@ -9,7 +10,7 @@ class Jmx {
     static final String LIST = "[Ljava.lang.String;", TEXT = "java.lang.String";
 
     public static void main(String[] args) throws Exception {
-        var url = new JMXServiceURL("service:jmx:rmi:///jndi/rmi://127.0.0.1:" + args[0] + "/jmxrmi");
+        var url = new JMXServiceURL("service:jmx:rmi:///jndi/rmi://" + args[0] + "/jmxrmi");
         var server = JMXConnectorFactory.connect(url).getMBeanServerConnection();
         var bean = new ObjectName("org.apache.cassandra.db:type=StorageService");
         for (var in = new Scanner(System.in); in.hasNextLine(); System.out.println("done")) {

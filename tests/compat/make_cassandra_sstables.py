@@ -42,15 +42,18 @@ RELEASES = {
     '5.0-oa': ('5.0.9', 'Murmur3', LATEST),
     '5.0-da': ('5.0.9', 'Murmur3', LATEST + 'sstable: {selected_format: bti}\n'),
 }
-JMX = [f'-Dcom.sun.management.jmxremote.{option}' for option in
-       (f'port={JMX_PORT}', 'host=127.0.0.1', 'authenticate=false', 'ssl=false')] + ['-Djava.rmi.server.hostname=127.0.0.1']
+
+
+def jmx_options(address):
+    options = f'port={JMX_PORT}', f'host={address}', 'authenticate=false', 'ssl=false'
+    return [f'-Dcom.sun.management.jmxremote.{option}' for option in options] + [f'-Djava.rmi.server.hostname={address}']
 
 
 @contextlib.contextmanager
-def storage_service():
+def storage_service(address):
     """A function that calls an operation of Cassandra's over JMX."""
-    with subprocess.Popen(['java', '-XX:TieredStopAtLevel=1', HERE / 'cassandra_jmx.java', str(JMX_PORT)], text=True,
-                          stdin=subprocess.PIPE, stdout=subprocess.PIPE) as process:
+    with subprocess.Popen(['java', '-XX:TieredStopAtLevel=1', HERE / 'cassandra_jmx.java', f'{address}:{JMX_PORT}'],
+                          text=True, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as process:
         def call(*words):
             print(*words, file=process.stdin, flush=True)
             assert process.stdout.readline(), words
@@ -104,7 +107,7 @@ def run(release, arguments):
     source = cassandra_tables.Source(release, random.Random(f'{arguments.seed} {arguments.release}'), release >= (5, 0))
     protocol = {(2, 0): 2, (2, 1): 3}.get(release, 4)
     with driver.connected(node, protocol_version=protocol, row_factory=tuple_factory, schema_metadata_enabled=False,
-                          token_metadata_enabled=False) as session, storage_service() as call:
+                          token_metadata_enabled=False) as session, storage_service(ADDRESS) as call:
         session.execute(f"CREATE KEYSPACE {KEYSPACE} WITH replication = "
                         "{'class': 'SimpleStrategy', 'replication_factor': 1}", timeout=300)
         session.set_keyspace(KEYSPACE)
@@ -144,7 +147,7 @@ def main():
     if release >= (4, 0):
         settings += 'enable_materialized_views: true\nflush_compression: table\n'
     with tempfile.TemporaryDirectory(prefix='cassandra-data-') as data:
-        with real_cassandra.serving(version, ADDRESS, ADDRESS, [*real_cassandra.BRIEF, *JMX],
+        with real_cassandra.serving(version, ADDRESS, ADDRESS, [*real_cassandra.BRIEF, *jmx_options(ADDRESS)],
                                     settings=f'{settings}data_file_directories: [{data}]\n') as process:
             answers = json.dumps(run(release, arguments)).encode()
             process.kill()
