@@ -192,7 +192,7 @@ int co_fn messaging_ask(messaging *m, request *rq, const message *q, bytes *ret_
         ;
     if (!a.done) {
         messaging_cancel(&a.wait);
-        lane_of(m, rq->env)->stats.timeouts++;
+        tally_add(&lane_of(m, rq->env)->stats.timeouts, 1);
         return err_set(rq->err, ERR_TIMEOUT, "/%s did not answer %s in time", q->peer,
                        verb_name(q->verb));
     }

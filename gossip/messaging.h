@@ -21,6 +21,7 @@
  */
 #pragma once
 #include "base/map.h"
+#include "base/tally.h"
 #include "proto/internode/internode.h"
 #include "runtime/request.h"
 #include "runtime/tls.h"
@@ -137,20 +138,20 @@ typedef enum message_class {
     MESSAGE_CLASSES
 } message_class;
 typedef struct message_counts {
-    uint64_t waiting; /* now, for a connection */
-    uint64_t sent, dropped;
+    tally waiting; /* now, for a connection */
+    tally sent, dropped;
 } message_counts;
 
 typedef struct messaging_stats {
     /* dropped: nobody to send them to, or too much waits already */
     message_counts requests[MESSAGE_CLASSES], replies[MESSAGE_CLASSES];
-    uint64_t sent, dropped, replies_sent, replies_dropped; /* messaging_sum: of all classes */
-    uint64_t received, replies_received;
-    uint64_t timeouts, refused; /* requests; connections */
+    tally sent, dropped, replies_sent, replies_dropped; /* messaging_sum: of all classes */
+    tally received, replies_received;
+    tally timeouts, refused; /* requests; connections */
     /* now: requests that wait for replies; others' that are worked on; connections to peers */
-    uint64_t pending, replying, connections;
+    tally pending, replying, connections;
 } messaging_stats;
-/* Sums over workers; any thread, roughly. */
+/* Sums over workers; any thread. The counts are not of one instant. */
 void messaging_sum(const messaging *m, messaging_stats *ret);
 
 /* ---- requests by peer; replies are not counted ---- */
