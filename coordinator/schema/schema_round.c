@@ -29,6 +29,13 @@ static bool is_live_peer(const schema_round *r, unsigned i)
     return i != r->ring->local && r->ring->endpoints[i].alive;
 }
 
+/* A coordinator-only node is in its own ring alone, so it neither grants the lock nor counts
+ * toward a majority. */
+static bool is_outside(const schema_round *r)
+{
+    return r->ring->endpoints[r->ring->local].status == ENDPOINT_COORDINATOR;
+}
+
 /* ---- waiting for answers ---- */
 
 static silent_peer *find_silent(const schema_round *r, unsigned i)
@@ -98,7 +105,7 @@ static int next_leader(const schema_round *r, int after)
 {
     int least = -1;
     for (unsigned i = 0; i < r->ring->n_endpoints; i++)
-        if ((i == r->ring->local || r->ring->endpoints[i].alive) &&
+        if ((i == r->ring->local ? !is_outside(r) : r->ring->endpoints[i].alive) &&
             (after < 0 || strcmp(address_of(r, i), address_of(r, (unsigned)after)) > 0) &&
             (least < 0 || strcmp(address_of(r, i), address_of(r, (unsigned)least)) < 0))
             least = (int)i;
@@ -206,10 +213,22 @@ schema_reach schema_round_reach(const schema_round *r)
     unsigned n = r->ring->n_endpoints;
     bool locked = n == 1 || (r->leader >= 0 && now_of(r) < r->lease_end_us);
     return (schema_reach){.all = locked && r->agreed == n,
-                          .majority = r->agreed > n / 2,
+                          .majority = n == 1 || r->agreed - is_outside(r) > (n - is_outside(r)) / 2,
                           .mixed = r->mixed,
                           .alone = n == 1,
                           .history = &r->c->schemas->history};
+}
+
+/* A coordinator-only node that does not answer in time pulls the change when gossip announces it.
+ */
+static void co_fn push_to_coordinators(schema_round *r, bytes change)
+{
+    request own = r->rq;
+    bytes ignored;
+    own.deadline = now_of(r) + ANSWER_US;
+    for (unsigned i = 0; i < r->ring->n_coordinators && now_of(r) < own.deadline; i++)
+        messaging_ask(r->c->messaging, &own,
+                      &(message){r->ring->coordinators[i], VERB_SCHEMA_CHANGE, change}, &ignored);
 }
 
 void co_fn schema_round_push(schema_round *r, const schema_update *u)
@@ -229,6 +248,7 @@ void co_fn schema_round_push(schema_round *r, const schema_update *u)
         else if (is_live_peer(r, i))
             gather_ask(g, (uint16_t)i, VERB_SCHEMA_PUSH, for_earlier);
     await(r, g);
+    push_to_coordinators(r, change);
     gather_leave(g);
 }
 

@@ -73,7 +73,6 @@ def test_a_coordinator_serves_while_the_ring_changes_and_then_joins():
                 assert session.execute('INSERT INTO ks.t (k, v) VALUES (2, 7) IF NOT EXISTS').was_applied
                 assert keys(member, 'SELECT k FROM ks.t WHERE v = 7') == {0, 1, 2}
                 member.execute('CREATE TABLE ks.c (k int PRIMARY KEY, n counter)')
-                wait_for(lambda: 'c' in on_coordinator.metadata.keyspaces['ks'].tables)
                 session.execute('UPDATE ks.c SET n = n + 2 WHERE k = 1')
                 assert member.execute('SELECT n FROM ks.c').one().n == 2
                 assert not list(member.execute('SELECT peer FROM system.peers'))
