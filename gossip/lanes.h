@@ -2,6 +2,7 @@
  * thread: its links to peers and the connections that peers made to it. */
 #pragma once
 #include "base/map.h"
+#include "base/tally.h"
 #include "base/vec.h"
 #include "gossip/messaging.h"
 

@@ -21,7 +21,6 @@
  */
 #pragma once
 #include "base/map.h"
-#include "base/tally.h"
 #include "proto/internode/internode.h"
 #include "runtime/request.h"
 #include "runtime/tls.h"
@@ -138,18 +137,19 @@ typedef enum message_class {
     MESSAGE_CLASSES
 } message_class;
 typedef struct message_counts {
-    tally waiting; /* now, for a connection */
-    tally sent, dropped;
+    _Atomic uint64_t waiting; /* now, for a connection */
+    _Atomic uint64_t sent, dropped;
 } message_counts;
 
 typedef struct messaging_stats {
     /* dropped: nobody to send them to, or too much waits already */
     message_counts requests[MESSAGE_CLASSES], replies[MESSAGE_CLASSES];
-    tally sent, dropped, replies_sent, replies_dropped; /* messaging_sum: of all classes */
-    tally received, replies_received;
-    tally timeouts, refused; /* requests; connections */
+    _Atomic uint64_t sent, dropped, replies_sent,
+        replies_dropped; /* messaging_sum: of all classes */
+    _Atomic uint64_t received, replies_received;
+    _Atomic uint64_t timeouts, refused; /* requests; connections */
     /* now: requests that wait for replies; others' that are worked on; connections to peers */
-    tally pending, replying, connections;
+    _Atomic uint64_t pending, replying, connections;
 } messaging_stats;
 /* Sums over workers; any thread. The counts are not of one instant. */
 void messaging_sum(const messaging *m, messaging_stats *ret);
