@@ -205,10 +205,9 @@ const thrift_cf_def *cf_def_of(const table *t, arena *a)
     return d;
 }
 
-int co_fn ks_def_of(const request *rq, const schema *s, const keyspace *ks, thrift_ks_def *d)
+thrift_ks_def *ks_def_of(const schema *s, const keyspace *ks, arena *a)
 {
-    arena *a = rq->arena;
-    int r = 0;
+    thrift_ks_def *d = arena_alloc(a, sizeof *d);
     *d = thrift_ks_def_default;
     options o = ks->replication;
     const char *class_name = options_get(o, "class");
@@ -222,10 +221,12 @@ int co_fn ks_def_of(const request *rq, const schema *s, const keyspace *ks, thri
             add_pair(&d->strategy_options, o.p[i].name, o.p[i].value);
     table_list tables = keyspace_tables(s, ks);
     d->cf_defs.v = arena_alloc(a, tables.n * sizeof *d->cf_defs.v);
-    for (unsigned i = 0; i < tables.n && (r = request_checkpoint(rq)) == 0; i++) {
+    for (unsigned i = 0; i < tables.n; i++) {
+        if (arena_is_over_limit(a))
+            return NULL;
         const thrift_cf_def *one = cf_def_of(tables.p[i], a);
         if (one)
             d->cf_defs.v[d->cf_defs.n++] = *one;
     }
-    return r;
+    return d;
 }

@@ -9,7 +9,6 @@
 #pragma once
 #include "model/schema/schema.h"
 #include "proto/thrift/thrift.h"
-#include "runtime/request.h"
 
 /* Without an id. before: the table that is changed, or NULL. */
 int cf_def_to_draft(const thrift_cf_def *d, const table *before, arena *a, table_draft *ret,
@@ -26,5 +25,5 @@ const char *cf_class_name(const type *t, arena *a);
 const thrift_cf_def *cf_def_of(const table *t, arena *a);
 
 int ks_def_to_draft(const thrift_ks_def *d, arena *a, keyspace_draft *ret, err_info *e);
-/* Fills d, in the request's arena. Errors: those of request_checkpoint. */
-int co_fn ks_def_of(const request *rq, const schema *s, const keyspace *ks, thrift_ks_def *d);
+/* NULL: the arena passed its request's memory limit. */
+thrift_ks_def *ks_def_of(const schema *s, const keyspace *ks, arena *a);

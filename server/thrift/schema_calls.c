@@ -7,13 +7,22 @@
 #include "server/thrift/declaring.h"
 #include "server/thrift/stored.h"
 
+static int describe(thrift_context *x, const schema *s, const keyspace *ks, thrift_ks_def *ret)
+{
+    const thrift_ks_def *def = ks_def_of(s, ks, x->rq.arena);
+    if (!def)
+        return request_refuse_too_large(&x->rq);
+    *ret = *def;
+    return 0;
+}
+
 int thrift_call_describe_keyspace(thrift_context *x)
 {
     const thrift_describe_keyspace_args *args = x->call->args;
     schema *s = coordinator_schema(x->node->coordinator, x->rq.env);
     const keyspace *ks = schema_keyspace(s, arena_str(x->rq.arena, args->keyspace));
     thrift_ks_def def;
-    int r = ks ? ks_def_of(&x->rq, s, ks, &def)
+    int r = ks ? describe(x, s, ks, &def)
                : err_set(x->rq.err, ERR_NOT_FOUND, "Keyspace %.*s does not exist",
                          (int)args->keyspace.n, (const char *)args->keyspace.p);
     if (r == 0)
@@ -30,7 +39,7 @@ int thrift_call_describe_keyspaces(thrift_context *x)
     int r = 0;
     for (unsigned i = 0; i < s->n_keyspaces && r == 0; i++)
         if (!s->keyspaces[i]->virtual_)
-            r = ks_def_of(&x->rq, s, s->keyspaces[i], &reply.success.v[reply.success.n++]);
+            r = describe(x, s, s->keyspaces[i], &reply.success.v[reply.success.n++]);
     if (r == 0)
         thrift_answer(x, &reply);
     schema_unref(s);
