@@ -76,7 +76,7 @@ static void say(void *arg)
 static void warn_once(incoming *c, int what, const char *text)
 {
     refusal *f = xzalloc(sizeof *f);
-    tally_add(&c->lane->stats.refused, 1);
+    stat_add(&c->lane->stats.refused, 1);
     f->m = c->lane->m;
     f->what = what;
     strncpy(f->ip, stream_peer_ip(c->stream), sizeof f->ip - 1);
@@ -301,7 +301,7 @@ static void put_reply(task *t, int result, err_info *err)
     internode_put_frame(stream_output(s), &f);
     stream_kick(s);
     message_counts *counts = &t->from->lane->stats.replies[class_of(&f)];
-    tally_add(t->from->gone ? &counts->dropped : &counts->sent, 1);
+    stat_add(t->from->gone ? &counts->dropped : &counts->sent, 1);
 }
 
 /* Its session is the coordinator's; what happens here is told by this node. */
@@ -398,7 +398,7 @@ static void co_fn task_main(void *arg)
     (*count_of(c, &t->frame))--;
     c->bytes -= t->frame.body.n;
     task_put(l, t);
-    tally_add(&l->stats.replying, -1);
+    stat_add(&l->stats.replying, -1);
     if (c->in_flight + c->increments == 0 || was_full)
         co_signal(l->env, &c->settled);
 }
@@ -408,7 +408,7 @@ static void start_task(incoming *c, const internode_frame *f, bytes to)
     (*count_of(c, f))++;
     c->bytes += f->body.n;
     volume_add(&c->received, (message_volume){1, f->body.n});
-    tally_add(&c->lane->stats.replying, 1);
+    stat_add(&c->lane->stats.replying, 1);
     env_spawn(c->lane->env, task_main, task_get(c, f, to));
 }
 
@@ -454,7 +454,7 @@ static int64_t take_frames(incoming *c)
                      e.text);
             return r;
         }
-        tally_add(&c->lane->stats.received, 1);
+        stat_add(&c->lane->stats.received, 1);
         stream_consume(c->stream, size);
     }
 }

@@ -2,7 +2,6 @@
  * thread: its links to peers and the connections that peers made to it. */
 #pragma once
 #include "base/map.h"
-#include "base/tally.h"
 #include "base/vec.h"
 #include "gossip/messaging.h"
 
@@ -61,7 +60,7 @@ struct lane {
     bool stopping, sweeping;
     list idle_tasks;
     unsigned n_idle_tasks;
-    messaging_stats stats;
+    messaging_stats stats; /* changed by stat_add only */
 } __attribute__((aligned(64)));
 
 typedef struct handler {
@@ -148,3 +147,14 @@ void co_fn incoming_main(void *arg, stream *s); /* arg: the lane */
 void incoming_shut(lane *l, const char *peer);
 void incoming_done(lane *l);
 void incoming_add_traffic(const lane *l, const map *by_address);
+
+/* A lane's worker changes its statistics, and any thread may read them. */
+static inline void stat_add(uint64_t *stat, int64_t n)
+{
+    __atomic_store_n(stat, *stat + (uint64_t)n, __ATOMIC_RELAXED);
+}
+
+static inline uint64_t stat_read(const uint64_t *stat)
+{
+    return __atomic_load_n(stat, __ATOMIC_RELAXED);
+}

@@ -29,7 +29,7 @@ int link_add_wait(peer_link *p, message_wait *w, err_info *err)
     p->slots.p[slot] = w;
     w->peer = p;
     w->id = ++p->serial << SLOT_BITS | slot;
-    tally_add(&p->lane->stats.pending, 1);
+    stat_add(&p->lane->stats.pending, 1);
     return 0;
 }
 
@@ -42,7 +42,7 @@ void link_remove_wait(message_wait *w)
     must(slot < p->slots.n && p->slots.p[slot] == w);
     p->slots.p[slot] = NULL;
     vec_push(&p->free_slots, slot);
-    tally_add(&p->lane->stats.pending, -1);
+    stat_add(&p->lane->stats.pending, -1);
     w->peer = NULL;
 }
 
@@ -68,7 +68,7 @@ void link_sweep(peer_link *p, int64_t now_us)
         err_info err = {0};
         const char *verb = verb_name(w->verb);
         err_set(&err, ERR_TIMEOUT, "/%s did not answer %s in time", p->address, verb);
-        tally_add(&p->lane->stats.timeouts, 1);
+        stat_add(&p->lane->stats.timeouts, 1);
         p->counts.timeouts++;
         settle(w, ERR_TIMEOUT, BYTES_NULL, &err);
     }
@@ -80,7 +80,7 @@ static void take_reply(peer_link *p, const internode_frame *f)
     err_info err = {0};
     uint32_t slot = (uint32_t)(f->id & (SLOTS_MAX - 1));
     message_wait *w = slot < p->slots.n ? p->slots.p[slot] : NULL;
-    tally_add(&p->lane->stats.replies_received, 1);
+    stat_add(&p->lane->stats.replies_received, 1);
     if (!w || w->id != f->id)
         return;
     if (!(f->flags & FRAME_ERROR)) {
@@ -253,8 +253,8 @@ static void settle_queued(peer_link *p, bool sent)
     p->counts.queued = (message_volume){0};
     for (int i = 0; i < MESSAGE_CLASSES; i++) {
         message_counts *counts = &p->lane->stats.requests[i];
-        tally_add(sent ? &counts->sent : &counts->dropped, (int64_t)p->n_queued[i]);
-        tally_add(&counts->waiting, -(int64_t)p->n_queued[i]);
+        stat_add(sent ? &counts->sent : &counts->dropped, (int64_t)p->n_queued[i]);
+        stat_add(&counts->waiting, -(int64_t)p->n_queued[i]);
         p->n_queued[i] = 0;
     }
 }
@@ -292,9 +292,9 @@ static void link_ended(peer_link *p, const err_info *err)
     p->why = *err;
     drop_queue(p);
     if (was_up)
-        tally_add(&p->lane->stats.connections, -1);
+        stat_add(&p->lane->stats.connections, -1);
     else
-        tally_add(&p->lane->stats.refused, 1);
+        stat_add(&p->lane->stats.refused, 1);
     if (!p->dropped)
         back_off(p);
     p->dropped = false;
@@ -314,7 +314,7 @@ static void co_fn link_main(void *arg)
         p->counts.connects++;
         p->state = LINK_UP;
         p->backoff_us = 0;
-        tally_add(&l->stats.connections, 1);
+        stat_add(&l->stats.connections, 1);
         send_queue(p);
         r = read_replies(p, &err);
     }
@@ -364,9 +364,9 @@ static int put_frame(peer_link *p, const internode_frame *f, err_info *err)
     if (up)
         stream_kick(p->stream);
     if (up)
-        tally_add(&counts->sent, 1);
+        stat_add(&counts->sent, 1);
     else
-        tally_add(&counts->waiting, 1), p->n_queued[class_of(f)]++;
+        stat_add(&counts->waiting, 1), p->n_queued[class_of(f)]++;
     return 0;
 }
 
@@ -377,7 +377,7 @@ int link_send(peer_link *p, const internode_frame *f, err_info *err)
     int r = start_connecting(p, err);
     if (r == 0)
         r = put_frame(p, f, err);
-    tally_add(&p->lane->stats.requests[class_of(f)].dropped, r < 0);
+    stat_add(&p->lane->stats.requests[class_of(f)].dropped, r < 0);
     volume_add(r == ERR_OVERLOADED   ? &p->counts.overloaded
                : r < 0               ? &p->counts.failed
                : p->state == LINK_UP ? &p->counts.sent

@@ -192,7 +192,7 @@ int co_fn messaging_ask(messaging *m, request *rq, const message *q, bytes *ret_
         ;
     if (!a.done) {
         messaging_cancel(&a.wait);
-        tally_add(&lane_of(m, rq->env)->stats.timeouts, 1);
+        stat_add(&lane_of(m, rq->env)->stats.timeouts, 1);
         return err_set(rq->err, ERR_TIMEOUT, "/%s did not answer %s in time", q->peer,
                        verb_name(q->verb));
     }
@@ -393,15 +393,15 @@ messaging *messaging_free(messaging *m)
 static void add_counts(messaging_stats *to, const messaging_stats *s)
 {
     for (int i = 0; i < MESSAGE_CLASSES; i++) {
-        to->requests[i].waiting += s->requests[i].waiting;
-        to->requests[i].sent += s->requests[i].sent;
-        to->requests[i].dropped += s->requests[i].dropped;
-        to->replies[i].sent += s->replies[i].sent;
-        to->replies[i].dropped += s->replies[i].dropped;
-        to->sent += s->requests[i].sent;
-        to->dropped += s->requests[i].dropped;
-        to->replies_sent += s->replies[i].sent;
-        to->replies_dropped += s->replies[i].dropped;
+        to->requests[i].waiting += stat_read(&s->requests[i].waiting);
+        to->requests[i].sent += stat_read(&s->requests[i].sent);
+        to->requests[i].dropped += stat_read(&s->requests[i].dropped);
+        to->replies[i].sent += stat_read(&s->replies[i].sent);
+        to->replies[i].dropped += stat_read(&s->replies[i].dropped);
+        to->sent += stat_read(&s->requests[i].sent);
+        to->dropped += stat_read(&s->requests[i].dropped);
+        to->replies_sent += stat_read(&s->replies[i].sent);
+        to->replies_dropped += stat_read(&s->replies[i].dropped);
     }
 }
 
@@ -411,13 +411,13 @@ void messaging_sum(const messaging *m, messaging_stats *ret)
     for (unsigned i = 0; i < m->n_lanes; i++) {
         const messaging_stats *s = &m->lanes[i].stats;
         add_counts(ret, s);
-        ret->received += s->received;
-        ret->replies_received += s->replies_received;
-        ret->replying += s->replying;
-        ret->timeouts += s->timeouts;
-        ret->refused += s->refused;
-        ret->pending += s->pending;
-        ret->connections += s->connections;
+        ret->received += stat_read(&s->received);
+        ret->replies_received += stat_read(&s->replies_received);
+        ret->replying += stat_read(&s->replying);
+        ret->timeouts += stat_read(&s->timeouts);
+        ret->refused += stat_read(&s->refused);
+        ret->pending += stat_read(&s->pending);
+        ret->connections += stat_read(&s->connections);
     }
 }
 

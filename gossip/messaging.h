@@ -137,19 +137,18 @@ typedef enum message_class {
     MESSAGE_CLASSES
 } message_class;
 typedef struct message_counts {
-    _Atomic uint64_t waiting; /* now, for a connection */
-    _Atomic uint64_t sent, dropped;
+    uint64_t waiting; /* now, for a connection */
+    uint64_t sent, dropped;
 } message_counts;
 
 typedef struct messaging_stats {
     /* dropped: nobody to send them to, or too much waits already */
     message_counts requests[MESSAGE_CLASSES], replies[MESSAGE_CLASSES];
-    _Atomic uint64_t sent, dropped, replies_sent,
-        replies_dropped; /* messaging_sum: of all classes */
-    _Atomic uint64_t received, replies_received;
-    _Atomic uint64_t timeouts, refused; /* requests; connections */
+    uint64_t sent, dropped, replies_sent, replies_dropped; /* messaging_sum: of all classes */
+    uint64_t received, replies_received;
+    uint64_t timeouts, refused; /* requests; connections */
     /* now: requests that wait for replies; others' that are worked on; connections to peers */
-    _Atomic uint64_t pending, replying, connections;
+    uint64_t pending, replying, connections;
 } messaging_stats;
 /* Sums over workers; any thread. The counts are not of one instant. */
 void messaging_sum(const messaging *m, messaging_stats *ret);
