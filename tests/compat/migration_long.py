@@ -233,8 +233,9 @@ def without_nulls(times):
 
 
 def assert_same_rows(sides, schema, renamed, refused):
-    skipped = {key for line in refused for session in (sides.source, sides.target)
-               for key in read(session, schema, renamed, f'WHERE {line["key"]}')}
+    conditions = [line['key'].replace('.000000+', '+') for line in refused]  # older releases take no microseconds
+    skipped = {key for where in conditions for session in (sides.source, sides.target)
+               for key in read(session, schema, renamed, f'WHERE {where}')}
     wanted, found = ({key: row for key, row in read(session, schema, renamed).items() if key not in skipped}
                      for session in (sides.source, sides.target))
     assert found.keys() == wanted.keys()

@@ -23,11 +23,12 @@ def refused_rows(path):
                                            ('street text, city int', 'addr (..., city int)')], ids=['order', 'type'])
 def test_other_fields_are_refused(pair, fields, shown):  # noqa: F811
     pair.source(ADDR, 'CREATE TABLE @.t (k int PRIMARY KEY, v map<int, frozen<addr>>)',
+                'CREATE TABLE @.u (k int PRIMARY KEY, v vector<frozen<addr>, 1>)',
                 "INSERT INTO @.t (k, v) VALUES (1, {1: {street: 's', city: 'c'}})")
     on_target(pair, f'CREATE TYPE @.addr ({fields})')
     assert f'but {shown} on the target' in pair.run('check', status=1)
     for output in pair.copy(status=1), pair.run('verify', status=1), pair.run('check', status=1):
-        assert f'but map<int, {shown}> on the target' in output
+        assert f'but map<int, {shown}> on the target' in output and 'but vector<' in output
     assert pair.target('SELECT * FROM @.t') == []
 
 
@@ -50,7 +51,8 @@ def test_other_kinds_of_columns_are_refused(pair):  # noqa: F811
 
 def test_rows_that_would_change_are_refused(pair, tmp_path):  # noqa: F811
     pair.source('CREATE TABLE @.t (k int PRIMARY KEY, e frozen<set<int>>, v int)', 'INSERT INTO @.t (k, e) VALUES (1, {})',
-                'INSERT INTO @.t (k, v) VALUES (2, 7) USING TIMESTAMP 5', 'INSERT INTO @.t (k, e) VALUES (3, {1})',
+                'INSERT INTO @.t (k, v) VALUES (2, 7) USING TIMESTAMP 5',
+                'INSERT INTO @.t (k, e) VALUES (3, {1}) USING TIMESTAMP 9',
                 'CREATE TABLE @.bare (k text PRIMARY KEY, v int)', "INSERT INTO @.bare (k) VALUES ('a')")
     on_target(pair, 'CREATE TABLE @.t (k int PRIMARY KEY, e set<int>, v int)', 'ALTER TABLE @.t DROP v',
               'ALTER TABLE @.t ADD v int', 'CREATE TABLE @.bare (k text PRIMARY KEY, v int) WITH COMPACT STORAGE')
@@ -60,7 +62,7 @@ def test_rows_that_would_change_are_refused(pair, tmp_path):  # noqa: F811
     assert rows.keys() == {'k = 1', 'k = 2', "k = 'a'"}
     assert 'would be null' in rows['k = 1']['cause'] and 'dropped column v' in rows['k = 2']['cause']
     assert rows['k = 2']['cells'] == [{'column': 'k', 'value': '2'}, {'column': 'v', 'value': '7', 'writetime': 5}]
-    assert pair.target('SELECT k FROM @.t') == [(3,)]
+    assert pair.target('SELECT k, writetime(e) FROM @.t') == [(3, [9])]
 
 
 def test_rows_that_the_target_rejects_are_refused(pair, make_node, tmp_path):  # noqa: F811

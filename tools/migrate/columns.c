@@ -170,10 +170,12 @@ static int compare_kinds(layout *l, const source_table *t, err_info *e)
     cursor_open_system(&c, &l->m->sides[SOURCE],
                        source_is_v2(l)
                            ? "SELECT column_name, type AS kind FROM system.schema_columns" OF_FAMILY
-                           : "SELECT column_name, kind FROM system_schema.columns" OF_TABLE,
+                           : "SELECT column_name, kind, type FROM system_schema.columns" OF_TABLE,
                        t->keyspace, t->name, a);
     while (r == 0 && cursor_next(&c)) {
-        const layout_column *col = find_column(l, cursor_text(&c, "column_name", a));
+        layout_column *col = find_column(l, cursor_text(&c, "column_name", a));
+        if (col)
+            col->frozen_on_source = !strncmp(cursor_text(&c, "type", a), "frozen<", 7);
         const char *kind = kind_on_source(l, cursor_text(&c, "kind", a));
         if (col && strcmp(kind, kind_on_target(l, col)) != 0)
             r = err_set(e, ERR_INVALID, "column %s is %s on the source, but %s on the target",

@@ -23,6 +23,9 @@ int layout_prepare(layout *l, int which, const char *selectors, native_prepared 
  */
 static int probe_times(layout *l, int which, layout_column *c, err_info *e)
 {
+    /* A single time counts only for a column that is one cell on this side. */
+    bool asks_schema = which == SOURCE && side_version(&l->m->sides[SOURCE]) >= 300;
+    bool frozen = asks_schema ? c->frozen_on_source : !c->multicell;
     native_prepared p;
     if (!type_is_collection(c->type) && c->type->kind != TYPE_UDT) {
         c->times[which] = l->has_counters ? TIMES_NONE : TIMES_CELL;
@@ -31,7 +34,7 @@ static int probe_times(layout *l, int which, layout_column *c, err_info *e)
     int r = layout_prepare(l, which, arena_printf(&l->arena, "writetime(%s)", c->quoted), &p, e);
     if (r == 0 && p.n_columns == 1 && p.columns[0].type->kind == TYPE_LIST)
         c->times[which] = TIMES_ELEMENTS;
-    else if (r == 0 && !c->multicell)
+    else if (r == 0 && frozen)
         c->times[which] = TIMES_CELL;
     return r == ERR_INVALID ? 0 : r;
 }

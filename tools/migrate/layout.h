@@ -15,6 +15,7 @@ typedef struct layout_column {
     const char *name, *quoted;
     const type *type; /* on the target, as are the flags */
     bool is_static, descending, multicell;
+    bool frozen_on_source; /* as far as its schema says */
     column_times times[SIDES];
     int64_t dropped_us; /* the target hides cells up to this write time; NO_TIMESTAMP: none */
     unsigned at[SIDES]; /* of its value in a row */
@@ -48,6 +49,12 @@ int layout_prepare(layout *l, int which, const char *selectors, native_prepared 
 static inline bool layout_is_list(const layout_column *c)
 {
     return c->multicell && c->type->kind == TYPE_LIST;
+}
+
+/* Sets and maps that are not frozen. Adding an element twice changes nothing. */
+static inline bool layout_is_merged(const layout_column *c)
+{
+    return c->multicell && (c->type->kind == TYPE_SET || c->type->kind == TYPE_MAP);
 }
 
 /* Where the token range that begins at `from` ends, in RING_PARTS. */

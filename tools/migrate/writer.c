@@ -16,19 +16,10 @@
 #include "base/map.h"
 #include "model/row/row.h"
 #include "tools/client/pipeline.h"
+#include "tools/migrate/part.h"
 #include "tools/migrate/refusal.h"
 
 enum { ATTEMPTS = 8, REPORTED_MAX = 10 };
-
-/* The static columns of a partition, or the others of a row. Statements bind the TTL, the columns
- * and the key, an INSERT the TTL last; the request carries the timestamp. */
-typedef struct part {
-    const layout_column **columns;
-    unsigned n_columns, n_key;
-    bool is_row, prepared;
-    native_prepared insert, update;
-    native_prepared pieces; /* binds an addition for each list, and each field of each user type */
-} part;
 
 typedef struct change {
     const native_prepared *statement;
@@ -60,103 +51,14 @@ struct writer {
     err_info error; /* of the pipeline */
 };
 
-/* ---- statements ---- */
-
-static bool is_merged(const layout_column *c)
-{
-    return c->multicell && (c->type->kind == TYPE_SET || c->type->kind == TYPE_MAP);
-}
-
-/* How many values `pieces` binds for a column. */
-static unsigned count_pieces(const layout_column *c)
-{
-    if (!c->multicell || is_merged(c) || c->times[SOURCE] != TIMES_ELEMENTS)
-        return 0;
-    return layout_is_list(c) ? 1 : c->type->n_args;
-}
-
-static unsigned first_piece(const part *p, unsigned column)
-{
-    unsigned n = 0;
-    for (unsigned i = 0; i < column; i++)
-        n += count_pieces(p->columns[i]);
-    return n;
-}
-
-static const char *end_update(layout *l, const part *p, buf *out)
-{
-    for (unsigned i = 0; i < p->n_key; i++)
-        buf_printf(out, " %s %s = ?", i ? "AND" : "WHERE", l->columns[i].quoted);
-    return take_text(&l->arena, out);
-}
-
-static const char *pieces_text(layout *l, const part *p)
-{
-    buf out = {0};
-    const char *before = " ";
-    buf_printf(&out, "UPDATE %s USING TTL ? SET", l->quoted);
-    for (unsigned i = 0; i < p->n_columns; i++) {
-        const layout_column *c = p->columns[i];
-        for (unsigned k = 0; k < count_pieces(c); k++, before = ", ")
-            if (layout_is_list(c))
-                buf_printf(&out, "%s%s = %s + ?", before, c->quoted, c->quoted);
-            else
-                buf_printf(&out, "%s%s.%s = ?", before, c->quoted,
-                           quoted(&l->arena, c->type->fields[k], '"'));
-    }
-    return end_update(l, p, &out);
-}
-
-static const char *update_text(layout *l, const part *p)
-{
-    buf out = {0};
-    buf_printf(&out, "UPDATE %s%s SET", l->quoted, l->has_counters ? "" : " USING TTL ?");
-    for (unsigned i = 0; i < p->n_columns; i++) {
-        const layout_column *c = p->columns[i];
-        bool adds = l->has_counters || is_merged(c);
-        buf_printf(&out, "%s %s = %s%s?", i ? "," : "", c->quoted, adds ? c->quoted : "",
-                   adds ? " + " : "");
-    }
-    return end_update(l, p, &out);
-}
-
-static const char *insert_text(layout *l, const part *p)
-{
-    buf out = {0};
-    buf_printf(&out, "INSERT INTO %s (", l->quoted);
-    for (unsigned i = 0; i < p->n_columns; i++)
-        buf_printf(&out, "%s, ", p->columns[i]->quoted);
-    for (unsigned i = 0; i < p->n_key; i++)
-        buf_printf(&out, "%s%s", l->columns[i].quoted, i + 1 < p->n_key ? ", " : ") VALUES (?");
-    for (unsigned i = 1; i < p->n_columns + p->n_key; i++)
-        buf_str(&out, ", ?");
-    buf_str(&out, ") USING TTL ?");
-    return take_text(&l->arena, &out);
-}
-
-static int prepare_part(writer *w, part *p, err_info *e)
-{
-    layout *l = w->table;
-    unsigned n = p->n_columns + p->n_key + !l->has_counters;
-    int r = 0;
-    if (p->n_columns)
-        r = side_prepare(&w->target, update_text(l, p), n, &l->arena, &p->update, e);
-    if (r == 0 && p->is_row && !l->has_counters)
-        r = side_prepare(&w->target, insert_text(l, p), n, &l->arena, &p->insert, e);
-    unsigned pieces = first_piece(p, p->n_columns);
-    if (r == 0 && pieces)
-        r = side_prepare(&w->target, pieces_text(l, p), 1 + pieces + p->n_key, &l->arena,
-                         &p->pieces, e);
-    p->prepared |= r == 0;
-    return r;
-}
+/* ---- the connection ---- */
 
 int writer_connect(writer *w, err_info *e)
 {
-    int r = prepare_part(w, &w->statics, e);
+    int r = part_prepare(&w->statics, w->table, &w->target, e);
     for (unsigned n = w->table->n_key; r == 0 && n > 0; n--)
         if (n == w->table->n_key || w->rows[n].prepared)
-            r = prepare_part(w, &w->rows[n], e);
+            r = part_prepare(&w->rows[n], w->table, &w->target, e);
     return r;
 }
 
@@ -344,12 +246,12 @@ static bool has_several_stamps(const layout_column *c, const bytes *row)
 /* The order of a list is the order in which its additions arrive, so each waits for the last. */
 static void add_run(writer *w, const part *p, const bytes *key, unsigned i, bytes run, stamp s)
 {
-    if (is_merged(p->columns[i])) {
+    if (layout_is_merged(p->columns[i])) {
         send_column(w, p, key, i, run, s);
         return;
     }
     bytes *cells = unset_values(w, p->pieces.n_markers);
-    cells[first_piece(p, i)] = run;
+    cells[part_first_piece(p, i)] = run;
     send_change(w, p, key, (change){&p->pieces, cells, s, false});
     await_all(w);
 }
@@ -388,7 +290,7 @@ static void put_fields(writer *w, const part *p, const bytes *row, unsigned i)
     elements it;
     bytes field;
     elements_open(c->type, row[c->at[SOURCE]], &it, NULL);
-    for (unsigned at = first_piece(p, i); elements_next(&it, &field); at++) {
+    for (unsigned at = part_first_piece(p, i); elements_next(&it, &field); at++) {
         if (!field.p)
             continue;
         bytes *cells = unset_values(w, p->pieces.n_markers);
@@ -406,7 +308,7 @@ static void put_cells(writer *w, const part *p, const bytes *row, const stamp *t
         done[i] = !row[c->at[SOURCE]].p || layout_is_list(c);
         if (done[i] || !has_several_stamps(c, row))
             continue;
-        if (is_merged(c))
+        if (layout_is_merged(c))
             put_elements(w, p, row, i, INT64_MIN);
         else
             put_fields(w, p, row, i);
@@ -419,7 +321,7 @@ static void put_cells(writer *w, const part *p, const bytes *row, const stamp *t
         bytes *cells = unset_values(w, p->n_columns);
         for (unsigned i = 0; i < p->n_columns; i++)
             if (!done[i] && stamps_equal(times[i], times[first]) &&
-                !(inserts && is_merged(p->columns[i]))) {
+                !(inserts && layout_is_merged(p->columns[i]))) {
                 cells[i] = row[p->columns[i]->at[SOURCE]];
                 done[i] = true;
             }
@@ -581,7 +483,7 @@ static int put_row(writer *w, const cursor *source, err_info *e)
     part *p = &w->rows[n];
     int r = p->prepared ? 0 : writer_flush(w, e);
     if (r == 0 && !p->prepared)
-        r = prepare_part(w, p, e);
+        r = part_prepare(p, w->table, &w->target, e);
     return r < 0 ? r : put_part(w, p, source, e);
 }
 
