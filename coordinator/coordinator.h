@@ -34,7 +34,7 @@ typedef struct coordinator_options {
     const char *fail_writes_keyspace;  /* its writes fail on this node; NULL: none. Outlives us */
     const struct hints_options *hints; /* hints.h; NULL: none are stored */
     const struct auto_repair_options *repair; /* repair.h; NULL: no automatic repair */
-    uint32_t tombstones_max; /* tombstone_failure_threshold; 0: none. Not for system keyspaces */
+    uint32_t tombstones_max; /* tombstone_failure_threshold; 0: none (read_command.from_client) */
     size_t mutation_max;     /* bytes of a mutation; 0: 16 MiB */
 } coordinator_options;
 
@@ -102,6 +102,8 @@ typedef struct read_request {
 } read_request;
 /* The result lives in the request's arena. */
 int co_fn coordinate_read(coordinator *c, request *rq, const read_request *q, read_result **ret);
+/* For read_command.counting, if the caller has the table at hand. */
+tombstone_rules coordinator_tombstone_rules(const table *t, int64_t now_s, arena *a);
 /* Runs several reads concurrently, and returns the first error. */
 int co_fn coordinate_reads(coordinator *c, request *rq, const read_request *q, unsigned n,
                            read_result **ret);

@@ -122,7 +122,11 @@ static exec exec_of(cql *q, const request *rq, cql_client *cl, const query *o)
 /* Every statement passes here before it runs, also each entry of a batch of the binary protocol. */
 static inline int co_fn check_access(exec *x, const statement *s)
 {
-    return x->q->auth->params.login ? access_check_statement(x, s) : 0;
+    if (!x->q->auth->params.login)
+        return 0;
+    int r = access_check_statement(x, s);
+    x->superuser = r == 0 && x->q->limits.guards && user_is_superuser(&x->rq);
+    return r;
 }
 
 static void count_execution(cql *q, const env *e, bool prepared)

@@ -3,6 +3,7 @@
 #include <math.h>
 #include <stdio.h>
 
+#include "cql/statement/sizes.h"
 #include "server/key_text.h"
 
 typedef struct thresholds {
@@ -74,6 +75,46 @@ static void tell_large(void *arg, const written_partition *p)
     arena_done(&a);
 }
 
+/* guardrail: its name; amount: the value in words. */
+static void log_collection(node *n, const char *guardrail, const thresholds *t, int64_t value,
+                           const char *amount)
+{
+    bool fails;
+    int64_t limit = exceeded(t, value, &fails);
+    if (limit)
+        log_at(n->home->log, fails ? LOG_ERROR : LOG_WARN,
+               "Guardrail %s violated: Detected collection %s, this exceeds the %s threshold of "
+               "%lld.",
+               guardrail, amount, fails ? "failure" : "warning", (long long)limit);
+}
+
+/* A collection may grow past the guardrails by many small writes. */
+static void check_collection(void *arg, const written_partition *p, const cell *first,
+                             uint32_t n_cells)
+{
+    node *n = arg;
+    const config *c = n->config;
+    arena a;
+    arena_init(&a, 1024);
+    schema *s = n->coordinator ? coordinator_newest_schema(n->coordinator) : NULL;
+    const table *t = s ? table_of_file(s, p->path) : NULL;
+    const column *col = t ? table_column_by_id(t, first->column) : NULL;
+    const char *where = col && type_is_collection(col->type) ? partition_text(n, p, &a) : NULL;
+    if (where) {
+        collection_measure m = collection_measure_of(t, first, n_cells, p->created_s, &a);
+        where = arena_printf(&a, "%s in partition %s", col->name, where);
+        log_collection(n, "collection_size",
+                       &(thresholds){c->collection_size_warn_bytes, c->collection_size_fail_bytes},
+                       m.size, arena_printf(&a, "%s of size %lld", where, (long long)m.size));
+        log_collection(n, "items_per_collection",
+                       &(thresholds){c->items_per_collection_warn_threshold,
+                                     c->items_per_collection_fail_threshold},
+                       m.items, arena_printf(&a, "%s with %lld items", where, (long long)m.items));
+    }
+    schema_unref(s);
+    arena_done(&a);
+}
+
 static uint64_t lowest(int64_t a, int64_t b)
 {
     return a > 0 && (b <= 0 || a < b) ? (uint64_t)a : b > 0 ? (uint64_t)b : UINT64_MAX;
@@ -81,8 +122,16 @@ static uint64_t lowest(int64_t a, int64_t b)
 
 partition_watch storage_guards_watch(node *n)
 {
+    enum { CELL_BYTES_MAX = 64 }; /* that a cell counts beyond its stored path and value */
     const config *c = n->config;
+    uint64_t size = lowest(c->collection_size_warn_bytes, c->collection_size_fail_bytes);
+    uint64_t items =
+        lowest(c->items_per_collection_warn_threshold, c->items_per_collection_fail_threshold);
+    uint64_t cells = size / 2 / CELL_BYTES_MAX; /* fewer cannot make up half of that size */
     return (partition_watch){
+        .cells = items < cells ? items : cells,
+        .cell_bytes = size / 2,
+        .collection_fn = size == UINT64_MAX && items == UINT64_MAX ? NULL : check_collection,
         .bytes = lowest(c->partition_size_warn_bytes, c->partition_size_fail_bytes),
         .tombstones =
             lowest(c->partition_tombstones_warn_threshold, c->partition_tombstones_fail_threshold),

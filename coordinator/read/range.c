@@ -132,6 +132,8 @@ static void piece_narrow(range_read *x, piece *p)
         own->resume_key = own->resume_clustering = BYTES_NULL;
         own->resume_partition_rows = 0;
     }
+    if (c->max_tombstones && (x->n_pieces || x->out->range_ended))
+        own->max_tombstones += c->tombstones_before; /* they were met in an earlier piece */
     if (c->limit != UINT32_MAX)
         own->limit = c->limit - x->out->live_rows;
 }
@@ -169,7 +171,11 @@ static void range_append(range_read *x, const read_result *r)
                r->n_partitions * sizeof *r->partitions);
     out->n_partitions += r->n_partitions;
     out->live_rows += r->live_rows;
-    out->tombstones += r->tombstones;
+    uint32_t before = out->range_ended ? x->q->command->tombstones_before : 0;
+    if (r->tombstones >
+        before + out->tombstones) /* each token range has the thresholds to itself */
+        out->tombstones = r->tombstones - before;
+    out->range_ended |= !r->more;
     out->differed |= r->differed;
     out->more = r->more;
     out->partition_finished = r->partition_finished;

@@ -120,6 +120,7 @@ static int co_fn read_wider(coordinator *c, request *rq, const read_request *q, 
     *ret = read_result_merge(asked, &all, 1, rq->arena);
     (*ret)->differed = all->differed;
     (*ret)->took_ns = all->took_ns;
+    (*ret)->range_ended = all->range_ended;
     return 0;
 }
 
@@ -179,12 +180,6 @@ static int co_fn read_planned(coordinator *c, request *rq, const read_request *q
 
 /* ---- one read ---- */
 
-/* Drivers must always be able to read the schema. */
-static bool is_system(const keyspace *ks)
-{
-    return strncmp(ks->name, "system", 6) == 0 && keyspace_is_system(ks->name);
-}
-
 static int co_fn read_checked(coordinator *c, request *rq, const read_request *q, read_result **ret)
 {
     uint32_t max = c->tombstones_max, before = q->command->tombstones_before;
@@ -195,10 +190,12 @@ static int co_fn read_checked(coordinator *c, request *rq, const read_request *q
         r = paxos_before_serial_read(c, rq, q);
     if (r < 0)
         return r;
-    if (!max || is_system(q->keyspace))
+    if (!max || (!q->command->from_client && keyspace_has_no_thresholds(q->keyspace->name)))
         return read_planned(c, rq, q, ret);
     read_command own = *q->command;
     read_request limited = {q->keyspace, &own, q->cl};
+    if (!own.counting.gc_before_s)
+        replica_apply_thresholds(c, rq, &own);
     own.max_tombstones = before < max ? max - before : 1;
     r = read_planned(c, rq, &limited, ret);
     /* Other replicas know only of this one read. */

@@ -135,6 +135,24 @@ void co_fn replica_wait_for_writes(coordinator *c)
 
 /* ---- reading ---- */
 
+tombstone_rules coordinator_tombstone_rules(const table *t, int64_t now_s, arena *a)
+{
+    tombstone_rules rules = {now_s - t->options.gc_grace_s, t->n_dropped};
+    column_deletion *dropped = t->n_dropped ? arena_array(a, column_deletion, t->n_dropped) : NULL;
+    for (unsigned i = 0; i < t->n_dropped; i++)
+        dropped[i] = (column_deletion){t->dropped[i].id, {t->dropped[i].dropped_us, 0}};
+    rules.dropped = dropped;
+    return rules;
+}
+
+void replica_apply_thresholds(coordinator *c, request *rq, read_command *cmd)
+{
+    const table *t = schema_table_by_id(current_schema(c, rq->env), &cmd->table);
+    if (t)
+        cmd->counting = coordinator_tombstone_rules(t, cmd->now_s, rq->arena);
+    cmd->max_tombstones = t && keyspace_has_no_thresholds(t->keyspace) ? 0 : c->tombstones_max;
+}
+
 static void log_failure(coordinator *c, const request *rq, const read_command *cmd, int r)
 {
     const table *t = schema_table_by_id(current_schema(c, rq->env), &cmd->table);
@@ -201,7 +219,9 @@ static int co_fn read_asked(coordinator *c, request *rq, const message *q, read_
         r = err_set(rq->err, ERR_PROTOCOL, "the read request uses a different partitioner");
     if (r < 0)
         return r;
-    ret_cmd->max_tombstones = c->tombstones_max;
+    static const column_filter unknown = {0}; /* count only what every statement would */
+    replica_apply_thresholds(c, rq, ret_cmd);
+    ret_cmd->counting.queried = &unknown;
     return replica_read_decided(c, rq, ret_cmd, q->cl, ret);
 }
 

@@ -48,3 +48,13 @@ static inline digest_kind replica_digest_kind(verb v)
     return v == VERB_READ_DIGEST ? DIGEST_MD5 : DIGEST_XXH128;
 }
 int co_fn replica_handle_digest(void *arg, request *rq, const message *q, buf *reply);
+
+/* Sets what a read counts and where it gives up, by this node's schema and configuration. In a
+ * system keyspace it never gives up: only the coordinator knows whether a client asks. */
+void replica_apply_thresholds(coordinator *c, request *rq, read_command *cmd);
+
+/* The node's own reads of system keyspaces never fail for tombstones. */
+static inline bool keyspace_has_no_thresholds(const char *name)
+{
+    return strncmp(name, "system", 6) == 0 && keyspace_is_system(name);
+}

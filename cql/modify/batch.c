@@ -75,7 +75,7 @@ unsigned batch_key_markers(const batch_plan *p, arena *a, const uint16_t **ret)
 /* ---- merging ---- */
 
 typedef struct gathered {
-    const keyspace *keyspace;
+    const modify_plan *plan; /* of the first statement that changes the partition */
     mutation m;
     uint32_t rows_cap, ranges_cap; /* 0: not ours to grow */
     uint32_t n_statics;
@@ -90,10 +90,10 @@ typedef struct gatherer {
     bool counters;
 } gatherer;
 
-static gathered *add_gathered(gatherer *g, const keyspace *ks, const mutation *m)
+static gathered *add_gathered(gatherer *g, const modify_plan *p, const mutation *m)
 {
     gathered *x = arena_new(g->a, gathered);
-    x->keyspace = ks;
+    x->plan = p;
     x->m = (mutation){.table = m->table, .key = m->key, .deletion = DELETION_NONE};
     if (g->n == g->cap) {
         g->cap = g->cap ? g->cap * 2 : 16;
@@ -105,7 +105,7 @@ static gathered *add_gathered(gatherer *g, const keyspace *ks, const mutation *m
     return g->all[g->n++] = x;
 }
 
-static gathered *find_gathered(gatherer *g, const keyspace *ks, const mutation *m)
+static gathered *find_gathered(gatherer *g, const modify_plan *p, const mutation *m)
 {
     uint8_t *key = arena_alloc(g->a, 16 + m->key.n);
     memcpy(key, m->table.b, 16);
@@ -113,7 +113,7 @@ static gathered *find_gathered(gatherer *g, const keyspace *ks, const mutation *
     gathered *x = map_get(&g->by_key, bytes_of(key, 16 + m->key.n));
     if (x)
         return x;
-    x = add_gathered(g, ks, m);
+    x = add_gathered(g, p, m);
     map_put(&g->by_key, bytes_of(key, 16 + m->key.n), x);
     return x;
 }
@@ -160,9 +160,9 @@ static void gather_ranges(gatherer *g, gathered *at, const mutation *m)
     to->n_ranges = n;
 }
 
-static void gather_mutation(gatherer *g, const keyspace *ks, const mutation *m)
+static void gather_mutation(gatherer *g, const modify_plan *p, const mutation *m)
 {
-    gathered *at = find_gathered(g, ks, m);
+    gathered *at = find_gathered(g, p, m);
     mutation *to = &at->m;
     to->deletion = deletion_max(to->deletion, m->deletion);
     if (m->static_row) {
@@ -182,9 +182,9 @@ static int co_fn gather_entry(gatherer *g, exec *x, const modify_plan *p)
     for (unsigned i = 0; i < ms.n && r == 0; i++) {
         r = pace_check(&x->pace, &x->rq, (ms.p[i].n_rows + ms.p[i].n_ranges) * sizeof(row));
         if (modify_is_counter(p)) /* increments of one key add up, they do not merge */
-            add_gathered(g, modify_keyspace(p), &ms.p[i])->m = ms.p[i];
+            add_gathered(g, p, &ms.p[i])->m = ms.p[i];
         else
-            gather_mutation(g, modify_keyspace(p), &ms.p[i]);
+            gather_mutation(g, p, &ms.p[i]);
     }
     g->counters |= modify_is_counter(p);
     return r;
@@ -206,9 +206,20 @@ static int co_fn write_gathered(gatherer *g, exec *x, write_kind kind)
         mutation_merge_repeats(&g->all[i]->m, g->a);
         pace_yield(&x->pace, (g->all[i]->m.n_rows + g->all[i]->m.n_ranges) * sizeof(row));
         list[i] = &g->all[i]->m;
-        in[i] = g->all[i]->keyspace;
+        in[i] = modify_keyspace(g->all[i]->plan);
     }
     return g->n ? coordinate_write(x->q->c, &x->rq, &w) : 0;
+}
+
+static void merge_statics(gatherer *g)
+{
+    for (unsigned i = 0; i < g->n; i++) {
+        gathered *at = g->all[i];
+        if (at->n_statics > 1)
+            *at->statics = row_merge_all(at->statics, at->n_statics, g->a);
+        if (at->n_statics)
+            at->m.static_row = at->statics;
+    }
 }
 
 static int co_fn gather_entries(gatherer *g, exec *x, const bound_modify *entries, unsigned n)
@@ -223,13 +234,8 @@ static int co_fn gather_entries(gatherer *g, exec *x, const bound_modify *entrie
             r = pace_check(&x->pace, &x->rq, entries[i].plan->n_ops * sizeof(cell));
     }
     x->batch_reads = NULL;
-    for (unsigned i = 0; i < g->n && r == 0; i++) {
-        gathered *at = g->all[i];
-        if (at->n_statics > 1)
-            *at->statics = row_merge_all(at->statics, at->n_statics, g->a);
-        if (at->n_statics)
-            at->m.static_row = at->statics;
-    }
+    if (r == 0)
+        merge_statics(g);
     return r;
 }
 
@@ -274,12 +280,24 @@ int co_fn batch_merge(exec *x, const bound_modify *entries, unsigned n, mutation
     return 0;
 }
 
-static int check_gathered(gatherer *g, exec *x, batch_type type)
+/* The thresholds see the increments of one partition as one mutation, although they are written
+ * one by one. */
+static int co_fn check_gathered(gatherer *g, exec *x, batch_type type)
 {
-    const mutation **all = arena_array(x->rq.arena, const mutation *, g->n + 1);
-    for (unsigned i = 0; i < g->n; i++)
+    gatherer joined = {.a = g->a, .by_key.arena = g->a};
+    if (g->counters) {
+        for (unsigned i = 0; i < g->n; i++)
+            gather_mutation(&joined, g->all[i]->plan, &g->all[i]->m);
+        merge_statics(&joined);
+        g = &joined;
+    }
+    mutation **all = arena_array(x->rq.arena, mutation *, g->n + 1);
+    const table **tables = arena_array(x->rq.arena, const table *, g->n + 1);
+    for (unsigned i = 0; i < g->n; i++) {
         all[i] = &g->all[i]->m;
-    return check_batch(x, type == BATCH_UNLOGGED && !g->counters, all, g->n);
+        tables[i] = modify_table(g->all[i]->plan);
+    }
+    return check_batch(x, type == BATCH_LOGGED, all, tables, g->n);
 }
 
 int co_fn batch_run(exec *x, const bound_batch *b, cql_result *ret)
@@ -299,7 +317,12 @@ int co_fn batch_run(exec *x, const bound_batch *b, cql_result *ret)
 int co_fn execute_batch(exec *x, const batch_plan *p, cql_result *ret)
 {
     int64_t ts;
-    int r = term_int(p->timestamp, x, NO_TIMESTAMP, &ts);
+    bytes given = BYTES_UNSET;
+    int r = p->timestamp ? term_value(p->timestamp, x, &given) : 0;
+    if (r == 0 && !given.p)
+        r = err_set(x->rq.err, ERR_INVALID, "Invalid null value of timestamp");
+    if (r == 0)
+        r = term_int(p->timestamp, x, NO_TIMESTAMP, &ts);
     if (r < 0)
         return r;
     if (ts != NO_TIMESTAMP)

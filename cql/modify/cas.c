@@ -350,6 +350,7 @@ static int co_fn decide(void *arg, read_result *present, int64_t timestamp_us, c
     bool holds = true;
     int r = 0;
     *ret = NULL;
+    warn_of_tombstones(c->x, present->live_rows, present->tombstones);
     take_present(c, present);
     for (unsigned i = 0; i < c->n && r == 0 && holds; i++)
         r = entry_holds(c, i, &holds);

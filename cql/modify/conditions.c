@@ -244,8 +244,7 @@ static int in_list(const condition *c, exec *x, const subject *s, bool *ret)
         return err_set(x->rq.err, ERR_INVALID, "Invalid null list in IN condition");
     *ret = false;
     for (unsigned i = 0; i < n && !*ret && r == 0; i++)
-        if (!bytes_is_unset(items[i]))
-            r = compare_condition(c, x, s, items[i], ret);
+        r = compare_condition(c, x, s, items[i], ret);
     return r;
 }
 

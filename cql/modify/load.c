@@ -2,6 +2,7 @@
 
 #include "coordinator/cluster/features.h"
 #include "cql/auth/access.h"
+#include "cql/auth/auth.h"
 #include "cql/statement/guards.h"
 #include "model/schema/mutation_check.h"
 
@@ -91,7 +92,7 @@ static int co_fn load_table(exec *x, const table *t, const load_request *load)
             return err_set(x->rq.err, ERR_INVALID, "A partition occurs twice in one LOAD message");
         if (deletion_is_none(m->deletion) && !m->static_row && !m->n_rows && !m->n_ranges)
             continue;
-        r = x->q->limits.guards ? guard_mutation(x, t, m) : 0;
+        r = guards_of(x) ? guard_mutation(x, t, m) : 0;
         if (r < 0)
             return r;
         keyspaces[w.n] = t->in;
@@ -110,7 +111,10 @@ int co_fn cql_load(cql *q, request *rq, const load_request *load)
     if (r < 0)
         return r;
     schema *s = coordinator_schema(q->c, rq->env);
-    exec x = {.q = q, .rq = *rq, .now_us = env_now_us(rq->env)};
+    exec x = {.q = q,
+              .rq = *rq,
+              .now_us = env_now_us(rq->env),
+              .superuser = q->limits.guards && user_is_superuser(rq)};
     const table *t;
     r = find_table(s, load, &t, rq->err);
     if (r == 0)

@@ -25,7 +25,7 @@ static int read_timestamp(const modify_plan *p, exec *x, int64_t *ret)
     if (*ret == INT64_MIN)
         return err_set(x->rq.err, ERR_INVALID, "Out of bound timestamp, must be in [%lld, %lld]",
                        (long long)(INT64_MIN + 1), (long long)INT64_MAX);
-    return guard_timestamp(x, p->table, *ret);
+    return x->batch_reads ? 0 : guard_timestamp(x, p->table, *ret); /* as in Cassandra */
 }
 
 static int limit_expiry(const modify_plan *p, exec *x, write_params *w)
@@ -265,6 +265,8 @@ static int co_fn find_present(const modify_plan *p, write_params *w, bytes key)
 {
     read_result *own = NULL;
     int r = p->reads && p->condition == IF_NONE ? read_present(p, w->x, key, &own) : 0;
+    if (r == 0 && own)
+        warn_of_tombstones(w->x, own->live_rows, own->tombstones);
     const read_result *seen = p->condition == IF_NONE ? own : w->x->serial_read;
     w->present = r == 0 && seen && seen->n_partitions ? seen->partitions : NULL;
     if (own && w->present)

@@ -187,6 +187,8 @@ static int remove_elements(filler *f, const column *col, bytes value)
     int r = elements_open(&set, value, &it, f->w->x->rq.err);
     if (r == 0)
         r = expect_cells(f, (size_t)it.left);
+    if (r == 0)
+        r = guard_elements(f->w->x, col, &set, value);
     f->unsorted = true;
     while (r == 0 && elements_next(&it, &item))
         fill_cell(f, col, key_path(f, element, item), BYTES_NULL);
@@ -197,14 +199,14 @@ static int put_entry(filler *f, const operation *op, bytes value)
 {
     bytes key;
     int r = term_value(op->key, f->w->x, &key);
-    if (r < 0)
+    if (r < 0 || (bytes_is_unset(key) && op->column->type->kind == TYPE_SET))
         return r;
     if (!key.p || bytes_is_unset(key))
         return err_set(f->w->x->rq.err, ERR_INVALID, "Invalid %s map key",
                        key.p ? "unset" : "null");
     fill_entry(f, op->column, key, value);
     f->unsorted = true;
-    return 0;
+    return guard_cell(f->w->x, op->column, key);
 }
 
 /* ---- values as they are ---- */
@@ -426,8 +428,10 @@ static int written_value(const write_params *w, const operation *op, bytes *ret)
     int r = term_value(op->value, w->x, ret);
     if (r < 0 || bytes_is_unset(*ret))
         return r;
-    if (op->kind <= OP_PREPEND)
+    if (op->kind < OP_PREPEND)
         return guard_value(w->x, op->column, *ret);
+    if (op->kind == OP_PREPEND) /* Cassandra checks neither the items nor the size */
+        return guard_elements(w->x, op->column, op->column->type, *ret);
     bool is_cell = op->kind == OP_PUT || op->kind == OP_SET_FIELD || op->kind == OP_LIST_PUT;
     return is_cell ? guard_cell(w->x, op->column, *ret) : 0;
 }

@@ -29,6 +29,8 @@ static void next_limits(selection *s)
     uint32_t page = s->x->s->n_functions ? SCRIPT_PAGE_ROWS : INTERNAL_PAGE_ROWS;
     bool internal = filtered || s->p->aggregate || (s->x->s->n_functions && most > page);
     c->limit = internal ? page : most;
+    if (internal || s->tombstones.narrowed)
+        c->limit = thresholds_read_limit(s, c->limit);
     c->partition_limit = counts_itself(s) ? UINT32_MAX : s->at.partition_limit;
     c->max_bytes = INTERNAL_PAGE_BYTES | READ_END_TOLD;
 }
@@ -90,10 +92,13 @@ static int co_fn read_selected(selection *s, arena *a, read_result **ret)
     if (virtual_answers(x, s->p->table))
         return virtual_read(x, s->p->table, c, a, ret);
     int r = select_read(s, a, ret);
-    if (r == 0) {
-        warn_of_tombstones(x, c, *ret);
-        read_command_went_on(c, *ret);
+    while (thresholds_narrow(s, r, r == 0 ? *ret : NULL)) {
+        s->ahead.n = 0;
+        next_limits(s);
+        r = select_read(s, a, ret);
     }
+    if (r == 0)
+        thresholds_count(s, *ret);
     return r;
 }
 
@@ -117,8 +122,7 @@ static int select_take_answer(selection *s, const read_result *res, arena *a)
             return r;
         pass_partition(s, &res->partitions[i], unfinished);
     }
-    if (cursor_advance(&s->at, res))
-        s->cmd.live_before = s->cmd.tombstones_before = 0;
+    thresholds_advance(s, cursor_advance(&s->at, res));
     s->at.stopped = cursor_is_full(&s->at) && !s->at.finished;
     return 0;
 }
@@ -259,12 +263,24 @@ static int co_fn rows_to_json(exec *x, const select_plan *p, cql_result *ret)
     return r;
 }
 
+static bool restricts_partitions(const restrictions *w)
+{
+    bool any = w->has_token || (w->indexed && w->indexed->columns[0]->kind == COLUMN_PARTITION);
+    for (unsigned i = 0; i < w->n_filters; i++)
+        any |= w->filters[i]->columns[0]->kind == COLUMN_PARTITION;
+    return any;
+}
+
+/* As in Cassandra, a token range or a filter on the partition key is enough to avoid the warning.
+ */
 static void warn_aggregate(exec *x, const select_plan *p)
 {
-    if (!p->where.key_single && !(p->table->flags & TABLE_VIRTUAL))
-        exec_warn(x, p->where.key_complete
-                         ? "Aggregation query used on multiple partition keys (IN restriction)"
-                         : "Aggregation query used without partition key");
+    if (p->where.key_single || p->table->flags & TABLE_VIRTUAL)
+        return;
+    if (p->where.key_complete)
+        exec_warn(x, "Aggregation query used on multiple partition keys (IN restriction)");
+    else if (!restricts_partitions(&p->where))
+        exec_warn(x, "Aggregation query used without partition key");
 }
 
 /* Whether to hand out a paging state. As in Cassandra, a full page promises another one, even where
@@ -306,5 +322,7 @@ int co_fn execute_select(exec *x, const select_plan *p, cql_result *ret)
     ret->paging_state = promises_more(&s) ? cursor_state(&s.at, x->rq.arena) : BYTES_NULL;
     if (p->aggregate || p->grouped)
         warn_aggregate(x, p);
+    if (s.tombstones.most && s.cmd.from_client)
+        warn_of_tombstones(x, s.tombstones.live_rows, s.tombstones.most);
     return p->json ? rows_to_json(x, p, ret) : 0;
 }

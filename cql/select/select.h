@@ -36,13 +36,14 @@ struct select_plan {
     unsigned n_columns;
     const column_spec *specs;
     const term *const *columns;
-    unsigned n_slots;        /* aggregates */
-    bool aggregate;          /* all rows become one */
-    bool grouped;            /* GROUP BY: rows of a partition that begin with the same ... */
-    unsigned order_columns;  /* of sort_rows: by the first so many clustering columns */
-    unsigned group_columns;  /* ... values of this many clustering columns become one */
-    const term *group_by;    /* of the last of these; NULL: it is itself */
-    const column_spec *json; /* SELECT JSON: the one column of the result; else NULL */
-    bool plain;              /* every term is a column: the projector does it */
+    unsigned n_slots;             /* aggregates */
+    bool aggregate;               /* all rows become one */
+    bool grouped;                 /* GROUP BY: rows of a partition that begin with the same ... */
+    unsigned order_columns;       /* of sort_rows: by the first so many clustering columns */
+    unsigned group_columns;       /* ... values of this many clustering columns become one */
+    const term *group_by;         /* of the last of these; NULL: it is itself */
+    const column_spec *json;      /* SELECT JSON: the one column of the result; else NULL */
+    bool plain;                   /* every term is a column: the projector does it */
+    const column_filter *queried; /* selected or restricted; NULL: all (tombstone_rules) */
     cell_targets keys, clusterings, cells, statics;
 };

@@ -364,6 +364,49 @@ static void plan_statics(select_plan *p)
     p->wants_statics |= p->static_alone || (p->one_per_partition && table_has_static(t));
 }
 
+static void mark_columns(const term *s, bool *marks)
+{
+    if (s->column)
+        marks[s->column->ordinal] = true;
+    for (unsigned i = 0; i < s->n_items; i++)
+        if (s->items[i])
+            mark_columns(s->items[i], marks);
+}
+
+static int cmp_ids(const void *a, const void *b)
+{
+    column_id x = *(const column_id *)a, y = *(const column_id *)b;
+    return (x > y) - (x < y);
+}
+
+/* The regular and static columns that the statement names. As in Cassandra, a statement that names
+ * none asks for all. */
+static const column_filter *queried_columns(const select_plan *p, arena *a)
+{
+    const table *t = p->table;
+    bool *marks = arena_array(a, bool, t->n_columns);
+    for (unsigned i = 0; i < p->n_columns; i++)
+        mark_columns(p->columns[i], marks);
+    for (unsigned i = 0; i < p->where.n_filters; i++)
+        marks[p->where.filters[i]->columns[0]->ordinal] = true;
+    if (p->where.indexed)
+        marks[p->where.indexed->columns[0]->ordinal] = true;
+    column_id *ids = NULL;
+    uint32_t n = 0;
+    for (const column *c = t->columns; c < t->columns + t->n_columns; c++) {
+        if (!marks[c->ordinal] || (c->kind != COLUMN_REGULAR && c->kind != COLUMN_STATIC))
+            continue;
+        ids = arena_grow(a, ids, n, sizeof *ids);
+        ids[n++] = c->id;
+    }
+    if (!n)
+        return NULL;
+    qsort(ids, n, sizeof *ids, cmp_ids);
+    column_filter *f = arena_new(a, column_filter);
+    *f = (column_filter){n, ids};
+    return f;
+}
+
 static int compile_rows(compiler *c, const ast_select *ast, select_plan *p)
 {
     int r = ann_ordering(ast)
@@ -396,6 +439,7 @@ static int compile_selection(compiler *c, const ast_select *ast, statement *s)
     p->sort_rows &= !p->aggregate; /* one row has no order */
     build_projector(c, p);
     plan_statics(p);
+    p->queried = ast->all || p->table->pivot_of ? NULL : queried_columns(p, c->rq.arena);
     if (ast->json) {
         column_spec *json = arena_new(c->rq.arena, column_spec);
         *json = (column_spec){p->table->keyspace, p->table->name, "[json]", type_native(TYPE_TEXT)};

@@ -28,6 +28,12 @@ typedef struct selection {
     const partition *first;
     bool has_rows;
 
+    struct {
+        uint32_t most, live_rows; /* of the page with the most tombstones */
+        uint32_t page_rows;       /* that an aggregate has taken of its current page */
+        uint32_t narrowed;        /* how many rows a read may take ahead; 0: as many as it wants */
+    } tombstones;
+
     /* What was found. */
     size_t n_rows, cap;
     bytes *values;
@@ -57,3 +63,13 @@ int selection_take(selection *s, const partition *part, bool unfinished, arena *
 bool selection_any_live_row(const partition *part, int64_t now_s);
 /* After the last row: what the open group, or all rows together, make. */
 int selection_end(selection *s);
+
+/* ---- thresholds.c ---- */
+/* The row limit for a read that would like to take `wanted` rows ahead. */
+uint32_t thresholds_read_limit(const selection *s, uint32_t wanted);
+/* After a read that returned `code`. True: repeat it, with the limit that applies now. */
+bool thresholds_narrow(selection *s, int code, const read_result *res);
+/* Counts the result of a read, before its rows are taken. */
+void thresholds_count(selection *s, const read_result *res);
+/* After its rows were taken: a new page, or the next partition of an IN, starts a new count. */
+void thresholds_advance(selection *s, bool next_partition);

@@ -117,19 +117,31 @@ static int read_limits(selection *s)
     return r;
 }
 
-/* Indexes without a key, lists of IN. */
-static int guard_lists(selection *s)
+/* An index without a partition key, and the number of partitions in an IN. */
+static int guard_partitions(selection *s)
 {
     exec *x = s->x;
-    if (!x->q->limits.guards || keyspace_is_system(s->p->table->keyspace))
-        return 0;
     const restrictions *w = &s->p->where;
-    int r = w->index && !w->key_complete ? guard_use(x, GUARD_SCATTERED_INDEX) : 0;
-    if (r == 0)
-        r = guard_amount(x, GUARD_KEYS_IN_SELECT, s->p->table->name, s->at.n_keys);
-    if (r == 0)
-        r = guard_amount(x, GUARD_IN_PRODUCT, "partition key", s->at.n_keys);
-    return r < 0 ? r : guard_amount(x, GUARD_IN_PRODUCT, "clustering key", s->cmd.n_slices);
+    if (!guards_of_read(x, s->p->table->keyspace))
+        return 0;
+    if (w->index && !w->key_complete)
+        return guard_use(x, GUARD_SCATTERED_INDEX);
+    return guard_amount(x, GUARD_KEYS_IN_SELECT, s->p->table->name, s->at.n_keys);
+}
+
+/* As in Cassandra, the page size does not matter if the LIMIT is no greater. */
+static int guard_page_size(selection *s)
+{
+    exec *x = s->x;
+    const select_plan *p = s->p;
+    int64_t page = x->query->page_size;
+    if (!guards_of_read(x, p->table->keyspace) || p->ann_index)
+        return 0;
+    uint32_t limit;
+    int r = read_limit(x, p->limit, &limit);
+    if (r < 0 || (!p->aggregate && !p->grouped && (s->at.finished || limit <= page)))
+        return r;
+    return guard_amount(x, GUARD_PAGE_SIZE, p->table->name, page);
 }
 
 /* A partition without clustering columns is one row, which storage finds without a scan. */
@@ -155,10 +167,10 @@ static int selection_find(selection *s)
         r = err_set(s->x->rq.err, ERR_INVALID,
                     "SERIAL/LOCAL_SERIAL consistency may only be requested for one partition at a "
                     "time");
+    if (r == 0 && s->x->q->limits.guards)
+        r = guard_partitions(s);
     if (r == 0)
         r = restrictions_slices(w, s->x, &all, &s->cmd.n_slices, &s->cmd.slices);
-    if (r == 0)
-        r = guard_lists(s);
     if (r == 0)
         r = resume_selection(s);
     if (r == 0 && all)
@@ -166,6 +178,12 @@ static int selection_find(selection *s)
     if (r == 0)
         s->at.finished = (!all && !s->cmd.n_slices) || (s->at.keys && s->at.key_at == s->at.n_keys);
     return r;
+}
+
+/* Drivers must always be able to read the schema, however many tombstones it has. */
+static bool is_local_system(const char *keyspace)
+{
+    return keyspace[0] == 's' && keyspace_is_local(keyspace);
 }
 
 int selection_begin(selection *s)
@@ -178,9 +196,15 @@ int selection_begin(selection *s)
     s->cmd.static_only = p->one_per_partition && !p->table->n_dropped;
     s->cmd.with_static = p->wants_statics;
     s->cmd.now_s = x->now_s;
+    s->cmd.from_client = x->rq.client && !p->ann_index && !is_local_system(p->table->keyspace);
+    s->cmd.counting = p->ann_index ? TOMBSTONES_UNCOUNTED
+                                   : coordinator_tombstone_rules(p->table, x->now_s, x->rq.arena);
+    s->cmd.counting.queried = p->queried;
     int r = read_limits(s);
     if (r == 0)
         r = selection_find(s);
+    if (r == 0)
+        r = x->q->limits.guards ? guard_page_size(s) : 0;
     if (r == 0)
         r = index_choice_bind(&p->where, x, &s->cmd, &s->at.finished);
     if (r < 0)

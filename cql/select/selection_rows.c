@@ -280,6 +280,7 @@ static int take_selected_row(selection *s, row_view *v, bool *ret_stop)
         r = read_clustering(s, v, room);
     if (r < 0 || (s->n_filters && !filters_match(s->filters, s->n_filters, v)))
         return r;
+    s->tombstones.page_rows += s->p->grouped || s->p->aggregate;
     if (s->p->grouped)
         return take_grouped_row(s, v, ret_stop);
     r = s->p->aggregate ? aggregate_row(s, v) : select_row(s, v);

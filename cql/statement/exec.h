@@ -36,6 +36,7 @@ typedef struct exec {
     unsigned n_warnings;               /* for the client */
     const char *const *warnings;
     bool warned_tombstones, warned_capped;
+    bool superuser; /* guardrails do not apply */
 } exec;
 
 /* The table that a name in the statement means; NULL: there is none. */
@@ -47,6 +48,9 @@ int64_t cql_next_timestamp(cql *q, env *e, unsigned n);
 
 /* ---- warnings and limits (limits.c) ---- */
 void exec_warn(exec *x, const char *text); /* text: of the arena, or static */
-/* Of a batch that is not conditional; each mutation is a partition. ERR_INVALID: too large. */
-int check_batch(exec *x, bool unlogged, const mutation *const *ms, size_t n);
-void warn_of_tombstones(exec *x, const read_command *c, const read_result *res);
+/* Of a batch that is not conditional; each mutation is a partition of one table, whose repeated
+ * rows may be merged. ERR_INVALID: too large. */
+int co_fn check_batch(exec *x, bool logged, mutation *const *ms, const table *const *tables,
+                      size_t n);
+/* Warns the client and the log, once for each statement, if a read met too many tombstones. */
+void warn_of_tombstones(exec *x, uint32_t live, uint32_t met);

@@ -2,6 +2,9 @@
 
 #include <strings.h>
 
+#include "cql/statement/sizes.h"
+#include "model/schema/replication.h"
+
 /* ---- one guardrail ---- */
 
 static int refuse(exec *x, const char *name, const char *text)
@@ -10,9 +13,17 @@ static int refuse(exec *x, const char *name, const char *text)
     return err_set(x->rq.err, ERR_INVALID, "Guardrail %s violated: %s", name, text);
 }
 
+/* A request gets each warning once, and at most WARNINGS_MAX, however many of its statements, rows
+ * or elements cause them. */
 static void warn(exec *x, const char *name, const char *text)
 {
+    enum { WARNINGS_MAX = 100 };
+    if (x->n_warnings >= WARNINGS_MAX)
+        return;
     text = arena_printf(x->rq.arena, "Guardrail %s violated: %s", name, text);
+    for (unsigned i = 0; i < x->n_warnings; i++)
+        if (!strcmp(x->warnings[i], text))
+            return;
     log_warn(x->rq.env->log, "%s", text);
     exec_warn(x, text);
 }
@@ -51,13 +62,13 @@ static int guard_range(exec *x, guard_limit limit, const struct guard_range *r, 
 
 int guard_amount(exec *x, guard_limit limit, const char *what, int64_t value)
 {
-    const guardrails *g = x->q->limits.guards;
+    const guardrails *g = guards_of(x);
     return g ? guard_range(x, limit, &g->limits[limit], what, value) : 0;
 }
 
 int guard_timestamp(exec *x, const table *t, int64_t timestamp_us)
 {
-    const guardrails *g = x->q->limits.guards;
+    const guardrails *g = guards_of(x);
     if (!g)
         return 0;
     const struct guard_range *new = &g->limits[GUARD_NEWEST_WRITE],
@@ -77,7 +88,7 @@ int guard_use(exec *x, guard_feature feature)
         GUARD_FEATURES(X)
 #undef X
     };
-    if (!x->q->limits.guards || !x->q->limits.guards->forbidden[feature])
+    if (!guards_of(x) || !guards_of(x)->forbidden[feature])
         return 0;
     return refuse(x, texts[feature][0],
                   arena_printf(x->rq.arena, "%s is not allowed", texts[feature][1]));
@@ -104,60 +115,91 @@ typedef struct word_guard {
     const guard_words *warned, *disallowed;
 } word_guard;
 
-static int guard_word(exec *x, const word_guard *g, const char *word)
+/* The given words that the list has, sorted and joined; NULL: none. */
+static const char *common_words(arena *a, const guard_words *list, const guard_words *given)
+{
+    const char **found = arena_array(a, const char *, list->n);
+    unsigned n = 0;
+    for (unsigned i = 0; i < given->n && n < list->n; i++) {
+        if (!has_word(list, given->p[i]) || has_word(&(guard_words){found, n}, given->p[i]))
+            continue;
+        unsigned at = n++;
+        for (; at && strcmp(found[at - 1], given->p[i]) > 0; at--)
+            found[at] = found[at - 1];
+        found[at] = given->p[i];
+    }
+    return n ? all_words(a, &(guard_words){found, n}) : NULL;
+}
+
+/* One refusal or one warning names all the words that cause it. */
+static int guard_given(exec *x, const word_guard *g, const guard_words *given)
 {
     arena *a = x->rq.arena;
-    if (has_word(g->disallowed, word))
+    const char *found = common_words(a, g->disallowed, given);
+    if (found)
         return refuse(x, g->name,
                       arena_printf(a,
                                    "Provided values [%s] are not allowed for %s (disallowed "
                                    "values are: [%s])",
-                                   word, g->what, all_words(a, g->disallowed)));
-    if (has_word(g->warned, word))
+                                   found, g->what, all_words(a, g->disallowed)));
+    if ((found = common_words(a, g->warned, given)))
         warn(x, g->name,
              arena_printf(a,
                           "Provided values [%s] are not recommended for %s (warned values are: "
                           "[%s])",
-                          word, g->what, all_words(a, g->warned)));
+                          found, g->what, all_words(a, g->warned)));
     return 0;
 }
 
 /* ---- values ---- */
-
-/* Of one that is not frozen, each element is a cell. */
-static int guard_elements(exec *x, const column *c, elements *it)
-{
-    bytes element;
-    int r = 0;
-    while (r == 0 && elements_next(it, &element))
-        r = guard_cell(x, c, element);
-    return r;
-}
 
 int guard_cell(exec *x, const column *c, bytes value)
 {
     return guard_amount(x, GUARD_VALUE_BYTES, c->name, (int64_t)value.n);
 }
 
+int guard_elements(exec *x, const column *c, const type *t, bytes value)
+{
+    elements it;
+    bytes element;
+    int r = 0;
+    if (!guards_of(x) || !value.p || elements_open(t, value, &it, NULL) < 0)
+        return 0;
+    while (r == 0 && elements_next(&it, &element))
+        r = guard_cell(x, c, element);
+    return r;
+}
+
+/* The size of the cells that a collection of n items becomes, as Cassandra computes it. */
+static int64_t collection_size(const type *t, bytes value, int64_t n)
+{
+    if (t->frozen)
+        return CELL_OVERHEAD_BYTES + (int64_t)value.n;
+    int64_t lengths = 4 + 4 * n * t->n_args;
+    return (int64_t)value.n - lengths +
+           n * (CELL_OVERHEAD_BYTES + (t->kind == TYPE_LIST ? LIST_PATH_BYTES : 0));
+}
+
 int guard_value(exec *x, const column *c, bytes value)
 {
     elements it;
-    if (!x->q->limits.guards || !value.p)
+    const type *t = c->type;
+    if (!guards_of(x) || !value.p)
         return 0;
-    if (!type_is_collection(c->type) || elements_open(c->type, value, &it, NULL) < 0)
-        return guard_cell(x, c, value);
-    int r = guard_amount(x, GUARD_ITEMS, c->name, it.left / (c->type->kind == TYPE_MAP ? 2 : 1));
+    bool counted = type_is_collection(t) && elements_open(t, value, &it, NULL) == 0;
+    int64_t n = counted ? (int64_t)it.left / t->n_args : 0;
+    int r = guard_amount(x, GUARD_ITEMS, c->name, n);
     if (r == 0)
-        r = guard_amount(x, GUARD_COLLECTION_BYTES, c->name, (int64_t)value.n);
-    if (r < 0)
+        r = type_is_multicell(t) ? guard_elements(x, c, t, value) : guard_cell(x, c, value);
+    if (r < 0 || !counted)
         return r;
-    return c->type->frozen ? guard_cell(x, c, value) : guard_elements(x, c, &it);
+    return guard_amount(x, GUARD_COLLECTION_BYTES, c->name, collection_size(t, value, n));
 }
 
 int guard_disks(exec *x, const keyspace *in, bytes key)
 {
     static const char name[] = "replica_disk_usage";
-    if (!x->q->limits.guards || !x->q->limits.guards->disks)
+    if (!guards_of(x) || !guards_of(x)->disks)
         return 0;
     disk_usage fullest = coordinator_fullest_disk(x->q->c, x->rq.env, in, key);
     if (fullest == DISK_FULL)
@@ -169,28 +211,36 @@ int guard_disks(exec *x, const keyspace *in, bytes key)
 
 /* ---- reading and writing ---- */
 
-static int guard_select(exec *x, const ast_select *q)
+const guardrails *guards_of_read(const exec *x, const char *keyspace)
 {
-    const guardrails *g = x->q->limits.guards;
-    const word_guard levels = {"read_consistency_levels", "read consistency levels",
-                               &g->reads_warned, &g->reads_disallowed};
-    int r = q->allow_filtering ? guard_use(x, GUARD_FILTERING) : 0;
-    if (r == 0 && q->group_by.n)
-        r = guard_use(x, GUARD_GROUP_BY);
-    if (r == 0)
-        r = guard_word(x, &levels, consistency_name(x->query->cl));
-    return r < 0 ? r
-                 : guard_amount(x, GUARD_PAGE_SIZE, arena_str(x->rq.arena, q->table.name),
-                                x->query->page_size);
+    const guardrails *g = guards_of(x);
+    return g && (x->rq.user || !keyspace_is_system(keyspace)) ? g : NULL;
 }
 
-static int guard_write(exec *x, const ast_using *using)
+static int guard_select(exec *x, const statement *s)
 {
-    const guardrails *g = x->q->limits.guards;
+    const ast_select *q = s->ast->select;
+    const char *keyspace = ast_keyspace_of(&q->table, s->keyspace, x->rq.arena);
+    const guardrails *g = guards_of_read(x, keyspace);
+    if (!g)
+        return 0;
+    const word_guard levels = {"read_consistency_levels", "read consistency levels",
+                               &g->reads_warned, &g->reads_disallowed};
+    const char *level = consistency_name(x->query->cl);
+    int r = q->group_by.n ? guard_use(x, GUARD_GROUP_BY) : 0;
+    if (r == 0 && q->allow_filtering && !keyspace_is_system(keyspace))
+        r = guard_use(x, GUARD_FILTERING);
+    return r < 0 ? r : guard_given(x, &levels, &(guard_words){&level, 1});
+}
+
+/* Every write has a serial consistency level, whether it uses it or not. */
+static int guard_write_levels(exec *x)
+{
+    const guardrails *g = guards_of(x);
     const word_guard levels = {"write_consistency_levels", "write consistency levels",
                                &g->writes_warned, &g->writes_disallowed};
-    int r = using->timestamp ? guard_use(x, GUARD_TIMESTAMPS) : 0;
-    return r < 0 ? r : guard_word(x, &levels, consistency_name(x->query->cl));
+    const char *given[] = {consistency_name(x->query->cl), consistency_name(x->query->serial_cl)};
+    return guard_given(x, &levels, &(guard_words){given, ARRAY_LEN(given)});
 }
 
 static const ast_using *using_of(const ast_statement *s)
@@ -200,13 +250,14 @@ static const ast_using *using_of(const ast_statement *s)
                                    : &s->delete->using;
 }
 
-static int guard_batch(exec *x, const ast_batch *b)
+/* One statement, or those of a batch. As in Cassandra, a batch's own timestamp is allowed. */
+static int guard_writes(exec *x, const ast_statement *const *all, uint32_t n)
 {
-    int r = guard_write(x, &b->using);
-    for (uint32_t i = 0; i < b->statements.n && r == 0; i++)
-        if (using_of(b->statements.at[i])->timestamp)
+    int r = 0;
+    for (uint32_t i = 0; i < n && r == 0; i++)
+        if (using_of(all[i])->timestamp)
             r = guard_use(x, GUARD_TIMESTAMPS);
-    return r;
+    return r < 0 ? r : guard_write_levels(x);
 }
 
 /* ---- the schema ---- */
@@ -224,18 +275,20 @@ static unsigned count_tables(const schema *s, unsigned *ret_keyspaces)
     return n;
 }
 
-/* A class, or how many copies. */
+/* The strategy and each replication factor. A data center with a factor of 0 does not count. */
 static int guard_replication(exec *x, const char *keyspace, const ast_term *map)
 {
     int r = 0;
     for (uint32_t i = 0; i + 1 < map->items.n && r == 0; i += 2) {
         const char *value = arena_str(x->rq.arena, map->items.at[i + 1]->value);
-        int64_t copies = strtoll(value, NULL, 10);
+        int64_t factor = strtoll(value, NULL, 10);
+        bool counts = factor > 0 || bytes_eq_str(map->items.at[i]->value, "replication_factor");
         strategy class;
         if (strategy_from_name(value, &class) && class == STRATEGY_SIMPLE)
             r = guard_use(x, GUARD_SIMPLE_STRATEGY);
-        else if (copies > 0 && (r = guard_amount(x, GUARD_MOST_COPIES, keyspace, copies)) == 0)
-            r = guard_amount(x, GUARD_LEAST_COPIES, keyspace, copies);
+        else if (counts && !keyspace_is_system(keyspace) &&
+                 (r = guard_amount(x, GUARD_LEAST_COPIES, keyspace, factor)) == 0)
+            r = guard_amount(x, GUARD_MOST_COPIES, keyspace, factor);
     }
     return r;
 }
@@ -244,10 +297,10 @@ static int guard_keyspace(exec *x, const statement *s, const ast_keyspace *k, bo
 {
     unsigned n;
     const char *name = arena_str(x->rq.arena, k->name.name);
+    if (creates == (schema_keyspace(s->schema, name) != NULL)) /* it will change nothing */
+        return 0;
     count_tables(s->schema, &n);
-    int r = creates && !schema_keyspace(s->schema, name)
-                ? guard_amount(x, GUARD_KEYSPACES, name, n + 1)
-                : 0;
+    int r = creates ? guard_amount(x, GUARD_KEYSPACES, name, n + 1) : 0;
     for (uint32_t i = 0; i < k->properties.n && r == 0; i++)
         if (k->properties.at[i].value->kind == AST_MAP)
             r = guard_replication(x, name, k->properties.at[i].value);
@@ -278,23 +331,33 @@ static bool names_windows(exec *x, const ast_term *map)
 
 static int guard_properties(exec *x, const ast_properties *all)
 {
-    const guardrails *g = x->q->limits.guards;
+    const guardrails *g = guards_of(x);
     const word_guard names = {"table_properties", "Table Properties", &g->properties_warned,
                               &g->properties_disallowed};
-    int r = 0;
-    for (uint32_t i = 0; i < all->n && r == 0; i++) {
-        const char *name = arena_str(x->rq.arena, all->at[i].name.name);
-        r = guard_word(x, &names, name);
-        if (r == 0 && strcasecmp(name, "compression") == 0 && turns_off(x, all->at[i].value))
-            r = guard_use(x, GUARD_UNCOMPRESSED);
-    }
-    return r;
+    const char **given = arena_array(x->rq.arena, const char *, all->n);
+    for (uint32_t i = 0; i < all->n; i++)
+        given[i] = arena_str(x->rq.arena, all->at[i].name.name);
+    return guard_given(x, &names, &(guard_words){given, all->n});
 }
 
-/* Rows that never expire, in windows that are to be dropped whole. t: the table so far, or NULL. */
-static int guard_windows(exec *x, const table *t, const ast_properties *all)
+/* Of the table that these options make of t; t NULL: of a new one. */
+static int guard_compression(exec *x, const table *t, const ast_properties *all)
 {
-    const guardrails *g = x->q->limits.guards;
+    compression_params p;
+    bool off = t && compression_params_parse(t->options.compression, &p, NULL) == 0 &&
+               p.kind == COMPRESSION_NONE;
+    for (uint32_t i = 0; i < all->n; i++)
+        if (!strcasecmp(arena_str(x->rq.arena, all->at[i].name.name), "compression"))
+            off = turns_off(x, all->at[i].value);
+    return off ? guard_use(x, GUARD_UNCOMPRESSED) : 0;
+}
+
+/* TimeWindowCompactionStrategy without a default TTL. t: the table so far, or NULL. A change that
+ * names neither option passes. */
+static int guard_windows(exec *x, const table *t, const ast_properties *all, bool creates)
+{
+    const guardrails *g = guards_of(x);
+    bool named = creates;
     compaction_params now;
     bool lives = !t || !t->options.default_time_to_live_s;
     bool windows = t && compaction_params_parse(t->options.compaction, &now, NULL) == 0 &&
@@ -306,8 +369,11 @@ static int guard_windows(exec *x, const table *t, const ast_properties *all)
             lives = strtol(arena_str(x->rq.arena, value->value), NULL, 10) == 0;
         else if (strcasecmp(name, "compaction") == 0)
             windows = names_windows(x, value);
+        else
+            continue;
+        named = true;
     }
-    if (!lives || !windows)
+    if (!named || !lives || !windows)
         return 0;
     if (g->windows_warned && !g->forbidden[GUARD_ENDLESS_WINDOWS])
         warn(x, "zero_ttl_on_twcs",
@@ -356,15 +422,7 @@ static int guard_copied_indexes(exec *x, const table *source)
 /* What CREATE TABLE ... LIKE takes from its source. */
 static int guard_copy(exec *x, const ast_create_table *t, const table *source)
 {
-    compression_params p;
-    bool inherits = true;
-    for (uint32_t i = 0; i < t->properties.n; i++)
-        inherits &= !bytes_eq_str(t->properties.at[i].name.name, "compression");
     int r = table_is_compact(source) ? guard_use(x, GUARD_COMPACT_TABLES) : 0;
-    if (r == 0 && inherits &&
-        compression_params_parse(source->options.compression, &p, NULL) == 0 &&
-        p.kind == COMPRESSION_NONE)
-        r = guard_use(x, GUARD_UNCOMPRESSED);
     for (const column *c = source->columns; c < source->columns + source->n_columns && r == 0; c++)
         r = guard_vectors_in(x, arena_printf(x->rq.arena, "Column %s", c->name), c->type);
     return r == 0 && t->with_indexes && source->n_indexes ? guard_copied_indexes(x, source) : r;
@@ -377,50 +435,87 @@ static int guard_new_table(exec *x, const statement *s, const ast_create_table *
     if (table_named(x, s, &t->name))
         return 0;
     const table *source = t->like.name.p ? table_named(x, s, &t->like) : NULL;
-    int r = source               ? guard_copy(x, t, source)
-            : t->compact_storage ? guard_use(x, GUARD_COMPACT_TABLES)
-                                 : 0;
-    if (r == 0)
-        r = guard_properties(x, &t->properties);
-    if (r == 0)
-        r = guard_windows(x, source, &t->properties);
+    int r = guard_properties(x, &t->properties);
     if (r == 0)
         r = guard_amount(x, GUARD_COLUMNS, name, source ? source->n_select : t->columns.n);
     if (r == 0)
+        r = guard_amount(x, GUARD_TABLES, name, count_tables(s->schema, &keyspaces) + 1);
+    if (r == 0 && (source || t->compact_storage))
+        r = source ? guard_copy(x, t, source) : guard_use(x, GUARD_COMPACT_TABLES);
+    if (r == 0)
+        r = guard_windows(x, source, &t->properties, true);
+    if (r == 0)
         r = guard_vectors(x, "Column", &t->columns);
-    return r < 0 ? r : guard_amount(x, GUARD_TABLES, name, count_tables(s->schema, &keyspaces) + 1);
+    return r < 0 ? r : guard_compression(x, source, &t->properties);
+}
+
+static int guard_table_options(exec *x, const table *t, const ast_properties *all)
+{
+    int r = guard_properties(x, all);
+    if (r == 0)
+        r = guard_windows(x, t, all, false);
+    return r < 0 ? r : guard_compression(x, t, all);
+}
+
+/* ADD IF NOT EXISTS may name columns that the table has. */
+static int guard_added_columns(exec *x, const table *t, const ast_column_defs *added)
+{
+    unsigned n = t->n_select;
+    for (uint32_t i = 0; i < added->n; i++)
+        n += !table_column(t, added->at[i].name.name);
+    int r = guard_vectors(x, "Column", added);
+    if (r == 0)
+        r = guard_use(x, GUARD_ALTER_TABLE);
+    return r < 0 ? r : guard_amount(x, GUARD_COLUMNS, t->name, n);
 }
 
 static int guard_altered_table(exec *x, const statement *s, const ast_alter *a)
 {
     const table *t = table_named(x, s, &a->name);
-    int r = a->what == AST_ALTER_WITH ? guard_properties(x, &a->properties)
+    if (!t || a->what == AST_ALTER_MASK || a->what == AST_ALTER_DROP_COMPACT_STORAGE)
+        return 0;
+    return a->what == AST_ALTER_WITH  ? guard_table_options(x, t, &a->properties)
+           : a->what == AST_ALTER_ADD ? guard_added_columns(x, t, &a->columns)
                                       : guard_use(x, GUARD_ALTER_TABLE);
-    if (r == 0 && t && a->what == AST_ALTER_WITH)
-        r = guard_windows(x, t, &a->properties);
-    if (r < 0 || a->what != AST_ALTER_ADD || !t)
-        return r;
-    r = guard_amount(x, GUARD_COLUMNS, t->name, t->n_select + a->columns.n);
-    return r < 0 ? r : guard_vectors(x, "Column", &a->columns);
+}
+
+static bool keyspace_has_index(const schema *s, const keyspace *ks, const char *name)
+{
+    table_list all = keyspace_tables(s, ks);
+    for (unsigned i = 0; i < all.n; i++)
+        for (unsigned k = 0; k < all.p[i]->n_indexes; k++)
+            if (!strcmp(all.p[i]->indexes[k].name, name))
+                return true;
+    return false;
+}
+
+/* "name on table t" */
+static const char *on_table(exec *x, bytes name, const table *t)
+{
+    return arena_printf(x->rq.arena, "%.*s%son table %s", (int)name.n, name.p ? (char *)name.p : "",
+                        name.n ? " " : "", t->name);
 }
 
 static int guard_new_index(exec *x, const statement *s, const ast_create_index *i)
 {
     const table *t = table_named(x, s, &i->table);
+    bytes name = i->name.name;
     int r = guard_use(x, GUARD_CREATE_INDEX);
-    const char *name = i->name.name.p ? arena_str(x->rq.arena, i->name.name) : "";
-    return r < 0 || !t ? r : guard_amount(x, GUARD_INDEXES, name, t->n_indexes + 1);
+    if (r < 0 || !t ||
+        (name.p && keyspace_has_index(s->schema, t->in, arena_str(x->rq.arena, name))))
+        return r;
+    return guard_amount(x, GUARD_INDEXES, on_table(x, name, t), t->n_indexes + 1);
 }
 
 static int guard_new_view(exec *x, const statement *s, const ast_create_view *v)
 {
     const table *t = table_named(x, s, &v->table);
-    if (x->q->limits.guards->views_forbidden)
-        return err_set(x->rq.err, ERR_INVALID,
-                       "Materialized views are disabled. Enable in cassandra.yaml to use.");
-    return t ? guard_amount(x, GUARD_VIEWS, arena_str(x->rq.arena, v->name.name),
-                            schema_views(s->schema, &t->id).n + 1)
-             : 0;
+    if (!t || table_named(x, s, &v->name))
+        return 0;
+    int r = guard_properties(x, &v->properties);
+    return r < 0 ? r
+                 : guard_amount(x, GUARD_VIEWS, on_table(x, v->name.name, t),
+                                schema_views(s->schema, &t->id).n + 1);
 }
 
 static int guard_altered_type(exec *x, const statement *s, const ast_alter *a)
@@ -429,7 +524,7 @@ static int guard_altered_type(exec *x, const statement *s, const ast_alter *a)
     const char *name = arena_str(x->rq.arena, a->name.name);
     const keyspace *k = schema_keyspace(s->schema, ks);
     const type *t = k ? keyspace_type(k, name) : NULL;
-    if (!t || a->what != AST_ALTER_ADD)
+    if (!t || a->what != AST_ALTER_ADD || type_find_field(t, a->columns.at[0].name.name) >= 0)
         return 0;
     int r = guard_amount(x, GUARD_FIELDS, name, t->n_args + a->columns.n);
     return r < 0 ? r : guard_vectors(x, "Field", &a->columns);
@@ -441,21 +536,22 @@ static int guard_new_type(exec *x, const ast_create_type *t)
     return r < 0 ? r : guard_vectors(x, "Field", &t->fields);
 }
 
-static int guard_use_statement(exec *x)
+/* These two settings are no guardrails in Cassandra: they bind superusers too. */
+static int check_enabled(exec *x, const guardrails *g, ast_kind kind)
 {
-    return x->q->limits.guards->use_forbidden
-               ? err_set(
-                     x->rq.err, ERR_INVALID,
-                     "USE statements prohibited. (see use_statements_enabled in cassandra.yaml)")
-               : 0;
+    if (kind == AST_USE && g->use_forbidden)
+        return err_set(x->rq.err, ERR_INVALID,
+                       "USE statements prohibited. (see use_statements_enabled in cassandra.yaml)");
+    if (kind == AST_CREATE_VIEW && g->views_forbidden)
+        return err_set(x->rq.err, ERR_INVALID,
+                       "Materialized views are disabled. Enable in cassandra.yaml to use.");
+    return 0;
 }
 
 static int guard_schema(exec *x, const statement *s)
 {
     const ast_statement *ast = s->ast;
     switch (ast->kind) {
-    case AST_USE:
-        return guard_use_statement(x);
     case AST_CREATE_KEYSPACE:
         return guard_keyspace(x, s, ast->keyspace, true);
     case AST_ALTER_KEYSPACE:
@@ -473,6 +569,8 @@ static int guard_schema(exec *x, const statement *s)
         return guard_new_index(x, s, ast->create_index);
     case AST_CREATE_VIEW:
         return guard_new_view(x, s, ast->create_view);
+    case AST_ALTER_VIEW:
+        return guard_properties(x, &ast->alter_view->properties);
     case AST_CREATE_TYPE:
         return guard_new_type(x, ast->create_type);
     case AST_ALTER_TYPE:
@@ -482,26 +580,22 @@ static int guard_schema(exec *x, const statement *s)
     }
 }
 
-/* Drivers read the system keyspaces as they must. */
-static bool reads_system(exec *x, const statement *s)
-{
-    bytes ks = s->ast->select->table.keyspace;
-    return keyspace_is_system(ks.p ? arena_str(x->rq.arena, ks) : s->keyspace);
-}
-
 int guard_statement(exec *x, const statement *s)
 {
     if (!x->q->limits.guards)
         return 0;
+    int r = check_enabled(x, x->q->limits.guards, s->ast->kind);
+    if (r < 0 || !guards_of(x))
+        return r;
     switch (s->ast->kind) {
     case AST_SELECT:
-        return reads_system(x, s) ? 0 : guard_select(x, s->ast->select);
+        return guard_select(x, s);
     case AST_INSERT:
     case AST_UPDATE:
     case AST_DELETE:
-        return guard_write(x, using_of(s->ast));
+        return guard_writes(x, &s->ast, 1);
     case AST_BATCH:
-        return guard_batch(x, s->ast->batch);
+        return guard_writes(x, s->ast->batch->statements.at, s->ast->batch->statements.n);
     default:
         return guard_schema(x, s);
     }

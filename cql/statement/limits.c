@@ -5,6 +5,7 @@
 #include "cql/parse/passwords.h"
 #include "cql/statement/exec.h"
 #include "cql/statement/expiry.h"
+#include "cql/statement/sizes.h"
 
 const cql_limits cql_limits_default = {.batch_warn_bytes = 5 << 10,
                                        .batch_fail_bytes = 50 << 10,
@@ -35,39 +36,84 @@ static const char *memory_text(arena *a, int64_t n)
     return arena_printf(a, "%.3f%s", v, units[u]);
 }
 
+/* The partitions of a batch. */
+typedef struct batch_parts {
+    mutation *const *ms;
+    const table *const *tables;
+    size_t n;
+} batch_parts;
+
 /* "[ks.t, ks.u]": each table once. */
-static const char *tables_text(exec *x, const mutation *const *ms, size_t n)
+static const char *tables_text(exec *x, const batch_parts *b)
 {
     const char *text = "[";
     const table *shown[8];
     unsigned n_shown = 0;
-    for (size_t i = 0; i < n && n_shown < ARRAY_LEN(shown); i++) {
+    for (size_t i = 0; i < b->n && n_shown < ARRAY_LEN(shown); i++) {
         bool seen = false;
         for (unsigned k = 0; k < n_shown && !seen; k++)
-            seen = uuid_eq(shown[k]->id, ms[i]->table);
-        const table *t = seen ? NULL : schema_table_by_id(x->s->schema, &ms[i]->table);
-        if (!t)
+            seen = uuid_eq(shown[k]->id, b->tables[i]->id);
+        if (seen)
             continue;
         text = arena_printf(x->rq.arena, "%s%s%s", text, n_shown ? ", " : "",
-                            table_text(t, x->rq.arena));
-        shown[n_shown++] = t;
+                            table_text(b->tables[i], x->rq.arena));
+        shown[n_shown++] = b->tables[i];
     }
     return arena_printf(x->rq.arena, "%s]", text);
 }
 
-static int check_size(exec *x, const mutation *const *ms, size_t n)
+/* Changes to one key in one keyspace are one write, also if they concern several tables. */
+static bool is_one_write(const batch_parts *b)
+{
+    for (size_t i = 1; i < b->n; i++)
+        if (!bytes_eq(b->ms[i]->key, b->ms[0]->key) ||
+            strcmp(b->tables[i]->keyspace, b->tables[0]->keyspace) != 0)
+            return false;
+    return true;
+}
+
+static size_t count_keys(exec *x, const batch_parts *b)
+{
+    map seen = {.arena = x->rq.arena};
+    size_t n = 0;
+    for (size_t i = 0; i < b->n; i++) {
+        n += !map_get(&seen, b->ms[i]->key);
+        map_put(&seen, b->ms[i]->key, b->ms[i]);
+    }
+    return n;
+}
+
+/* merge: count a row that the batch changes several times once. */
+static int64_t co_fn measure_batch(exec *x, const batch_parts *b, bool merge)
+{
+    int64_t size = 0;
+    for (size_t i = 0; i < b->n; i++) {
+        mutation m = *b->ms[i];
+        if (merge)
+            mutation_merge_rows(&m, x->rq.arena);
+        if (merge && m.n_ranges > 1)
+            m.ranges =
+                ranges_normalize(m.ranges, m.n_ranges, DELETION_NONE, x->rq.arena, &m.n_ranges);
+        size_t one = batch_size_of(b->tables[i], &m, x->rq.arena);
+        pace_yield(&x->pace, one);
+        size += (int64_t)one;
+    }
+    return size;
+}
+
+static int co_fn check_size(exec *x, const batch_parts *b)
 {
     const cql_limits *l = &x->q->limits;
-    int64_t size = 0;
-    for (size_t i = 0; i < n; i++)
-        size += (int64_t)mutation_size(ms[i]);
+    int64_t size = measure_batch(x, b, false);
+    if (size > l->batch_warn_bytes || size > l->batch_fail_bytes)
+        size = measure_batch(x, b, true);
     bool fails = size > l->batch_fail_bytes;
     if (!fails && size <= l->batch_warn_bytes)
         return 0;
     int64_t limit = fails ? l->batch_fail_bytes : l->batch_warn_bytes;
     const char *text = arena_printf(
         x->rq.arena, "Batch for %s is of size %s, exceeding specified threshold of %s by %s.%s",
-        tables_text(x, ms, n), memory_text(x->rq.arena, size), memory_text(x->rq.arena, limit),
+        tables_text(x, b), memory_text(x->rq.arena, size), memory_text(x->rq.arena, limit),
         memory_text(x->rq.arena, size - limit), fails ? " (see batch_size_fail_threshold)" : "");
     if (fails) {
         log_error(x->rq.env->log, "%s", text);
@@ -86,21 +132,33 @@ static bool is_due(_Atomic int64_t *last_us, int64_t now_us)
            atomic_compare_exchange_strong(last_us, &last, now_us);
 }
 
-int check_batch(exec *x, bool unlogged, const mutation *const *ms, size_t n)
+static void warn_of_partitions(exec *x, const batch_parts *b)
 {
-    if (n <= 1) /* one partition is one write */
+    size_t most = (size_t)x->q->limits.unlogged_partitions_warn;
+    size_t n = b->n > most ? count_keys(x, b) : 0;
+    if (n <= most)
+        return;
+    const char *tables = tables_text(x, b);
+    const char *text = arena_printf(
+        x->rq.arena,
+        "Unlogged batch covering %zu partitions detected against table%s %s. You should use a "
+        "logged batch for atomicity, or asynchronous writes for performance.",
+        n, strchr(tables, ',') ? "s" : "", tables);
+    if (is_due(&x->q->unlogged_warned_us, env_now_us(x->rq.env)))
+        log_warn(x->rq.env->log, "%s", text);
+    exec_warn(x, text);
+}
+
+int co_fn check_batch(exec *x, bool logged, mutation *const *ms, const table *const *tables,
+                      size_t n)
+{
+    const batch_parts b = {ms, tables, n};
+    if (is_one_write(&b))
         return 0;
-    if (unlogged && n > (size_t)x->q->limits.unlogged_partitions_warn) {
-        const char *text = arena_printf(
-            x->rq.arena,
-            "Unlogged batch covering %zu partitions detected against tables %s. You should use a "
-            "logged batch for atomicity, or asynchronous writes for performance.",
-            n, tables_text(x, ms, n));
-        if (is_due(&x->q->unlogged_warned_us, env_now_us(x->rq.env)))
-            log_warn(x->rq.env->log, "%s", text);
-        exec_warn(x, text);
-    }
-    return check_size(x, ms, n);
+    int r = check_size(x, &b);
+    if (r == 0 && !logged)
+        warn_of_partitions(x, &b);
+    return r;
 }
 
 uint32_t cql_max_expiry_s(cql *q, env *e)
@@ -149,9 +207,8 @@ static const char *tombstones_text(exec *x, uint32_t live, uint32_t met, const c
                         live, met, query);
 }
 
-void warn_of_tombstones(exec *x, const read_command *c, const read_result *res)
+void warn_of_tombstones(exec *x, uint32_t live, uint32_t met)
 {
-    uint32_t met = c->tombstones_before + res->tombstones, live = c->live_before + res->live_rows;
     if (met <= x->q->limits.tombstones_warn || x->warned_tombstones)
         return;
     const char *query = x->s->info.text;

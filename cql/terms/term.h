@@ -156,7 +156,7 @@ bytes aggregate_result(const term *t, const aggregate_state *st, arena *a);
 
 /* Neither null nor unset, else Cassandra's sentence for a condition on that column. */
 int term_key_value(const term *t, exec *x, bytes *ret);
-/* The items of a list that a marker gives to IN, some of which may be null or unset. *ret_list is
+/* The items of a list that a marker gives to IN, some of which may be null. *ret_list is
  * null or unset where there is none. */
 int term_list(const term *t, exec *x, bytes *ret_list, unsigned *ret_n, bytes **ret);
 /* NO value (null, unset): returns `otherwise`. */

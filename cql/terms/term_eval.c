@@ -74,6 +74,9 @@ static int co_fn eval_items(const term *t, exec *x, bytes *out)
             r = pace_check(&x->pace, &x->rq, out[i].n);
         if (r < 0)
             return r;
+        if (bytes_is_unset(out[i]) && t->kind == TERM_COLLECTION && t->type->kind == TYPE_UDT &&
+            type_is_multicell(t->type))
+            out[i] = BYTES_NULL; /* the field is not written */
         if (bytes_is_unset(out[i]))
             return err_set(x->rq.err, ERR_INVALID, "Invalid unset value for %s", t->name);
         size += out[i].n;
@@ -198,6 +201,14 @@ int term_eval(const term *t, exec *x, bytes *ret)
     }
 }
 
+/* Some drivers write a null in a list as an empty value. Cassandra reads it as null unless it is a
+ * string or has parts. */
+static bool empty_means_null(const type *t)
+{
+    return t->kind < TYPE_LIST && t->kind != TYPE_ASCII && t->kind != TYPE_TEXT &&
+           t->kind != TYPE_BLOB;
+}
+
 int term_list(const term *t, exec *x, bytes *ret_list, unsigned *ret_n, bytes **ret)
 {
     must(t->kind == TERM_MARKER && t->marker < x->n_values);
@@ -216,10 +227,11 @@ int term_list(const term *t, exec *x, bytes *ret_list, unsigned *ret_n, bytes **
     *ret = arena_alloc(x->rq.arena, ((size_t)n + 1) * sizeof **ret);
     for (; *ret_n < n; ++*ret_n) {
         int32_t size = (int32_t)rd_be32(&r);
-        bytes item = size >= 0 ? rd_take(&r, (size_t)size) : size == -2 ? BYTES_UNSET : BYTES_NULL;
+        bool null = size < 0 || (size == 0 && empty_means_null(of));
+        bytes item = null ? BYTES_NULL : rd_take(&r, (size_t)size);
         if (r.bad)
             return err_set(x->rq.err, ERR_INVALID, "Not enough bytes to read a list");
-        rc = size >= 0 ? validate_bound(x, of, item) : 0;
+        rc = null ? 0 : validate_bound(x, of, item);
         if (rc == 0 && t->sorts)
             rc = sort_value(x, of, &item);
         if (rc == 0)

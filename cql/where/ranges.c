@@ -1,5 +1,6 @@
 /* Restrictions at execution: partition keys, and clustering values as encoded slices. */
 #include "base/alloc.h"
+#include "cql/statement/guards.h"
 #include "cql/where/restrictions.h"
 
 #define PRODUCT_MAX 65536 /* of IN lists, keys or rows in one statement */
@@ -53,13 +54,16 @@ int restriction_list(const restriction *r, exec *x, unsigned *ret_n, bytes **ret
     int rc = term_list(r->list, x, &list, ret_n, ret);
     if (rc < 0)
         return rc;
-    bool missing = !list.p || bytes_is_unset(list);
+    if (bytes_is_unset(list))
+        return err_set(x->rq.err, ERR_INVALID, "Invalid unset value for column %s",
+                       r->columns[0]->name);
+    bool missing = !list.p;
     for (unsigned i = 0; i < *ret_n && !missing; i++) {
         elements it;
         bytes *item = &(*ret)[i];
         if (r->in_tuples && item->p && elements_open(r->list->type->args[0], *item, &it, NULL) == 0)
             elements_next(&it, item);
-        missing = !item->p || bytes_is_unset(*item);
+        missing = !item->p;
     }
     if (missing)
         return err_set(x->rq.err, ERR_INVALID, "Invalid null value in condition for column %s",
@@ -82,7 +86,8 @@ int restriction_split(const restriction *r, exec *x, bytes value, bytes *ret)
     return rc;
 }
 
-static int restriction_values(const restriction *r, exec *x, unsigned *ret_n, bytes **ret)
+/* The values of = or IN as they were given. */
+static int given_values(const restriction *r, exec *x, unsigned *ret_n, bytes **ret)
 {
     int rc = 0;
     if (r->list) {
@@ -95,8 +100,33 @@ static int restriction_values(const restriction *r, exec *x, unsigned *ret_n, by
             pace_yield(&x->pace, (*ret)[i].n);
         }
     }
+    return rc;
+}
+
+/* Sorted, and each once. */
+static int restriction_values(const restriction *r, exec *x, unsigned *ret_n, bytes **ret)
+{
+    int rc = given_values(r, x, ret_n, ret);
     if (rc == 0 && *ret_n > 1)
         *ret_n = restriction_sort(r, *ret, *ret_n);
+    return rc;
+}
+
+/* The guardrail on the combinations of n restrictions that name partitions or rows. As in
+ * Cassandra, a value that is given twice counts twice. */
+static int guard_product(const restriction *const *all, unsigned n, exec *x, const char *what)
+{
+    int64_t product = 1;
+    int rc = 0;
+    for (unsigned i = 0; i < n && rc == 0 && product && product <= UINT32_MAX / 2; i++) {
+        unsigned count = all[i]->n_values;
+        bytes *values;
+        if (all[i]->list)
+            rc = given_values(all[i], x, &count, &values);
+        product *= count;
+        if (rc == 0 && count > 1)
+            rc = guard_amount(x, GUARD_IN_PRODUCT, what, product);
+    }
     return rc;
 }
 
@@ -166,6 +196,8 @@ int restrictions_keys(const restrictions *r, exec *x, unsigned *ret_n, const byt
             return rc;
     }
     int rc = product_size(x, n, wheels, &total);
+    if (rc == 0 && x->q->limits.guards && guards_of_read(x, t->keyspace))
+        rc = guard_product(r->key, wheels, x, "partition key");
     if (rc < 0)
         return rc;
     bytes *keys = arena_array(x->rq.arena, bytes, total + 1);
@@ -243,6 +275,9 @@ static int prefix_vectors(const restrictions *r, exec *x, unsigned *ret_n, const
             return rc;
     }
     int rc = product_size(x, n, wheels, &total);
+    if (rc == 0 && x->q->limits.guards && width == r->table->n_clustering &&
+        guards_of_read(x, r->table->keyspace))
+        rc = guard_product(r->prefix, wheels, x, "clustering key");
     if (rc == 0 && total > 1)
         rc = request_reserve(&x->rq, (size_t)total * width * sizeof(bytes));
     if (rc < 0)

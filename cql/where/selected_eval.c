@@ -32,6 +32,14 @@ static int co_fn element_of(const term *t, exec *x, bytes value, bytes *ret)
     return r < 0 ? r : pace_check(&x->pace, &x->rq, value.n);
 }
 
+/* *ret stays null if the bound is absent or unset: the slice is open there. */
+static int slice_bound(const term *t, exec *x, bytes *ret)
+{
+    bool unset = t && t->kind == TERM_MARKER && t->marker < x->n_values &&
+                 bytes_is_unset(x->values[t->marker]);
+    return t && !unset ? term_key_value(t, x, ret) : 0;
+}
+
 /* The elements whose keys lie between two terms, both of them included. Of cells none are left
  * where none is found; what is frozen is one value, if an empty one. */
 static int slice_of(const term *t, exec *x, bytes value, bytes *ret)
@@ -40,9 +48,9 @@ static int slice_of(const term *t, exec *x, bytes value, bytes *ret)
     arena *a = x->row->a;
     elements it;
     bytes from = BYTES_NULL, to = BYTES_NULL, k;
-    int r = t->items[1] ? term_key_value(t->items[1], x, &from) : 0;
-    if (r == 0 && t->items[2])
-        r = term_key_value(t->items[2], x, &to);
+    int r = slice_bound(t->items[1], x, &from);
+    if (r == 0)
+        r = slice_bound(t->items[2], x, &to);
     *ret = BYTES_NULL;
     if (r < 0 || !value.p || elements_open(of, value, &it, NULL) < 0)
         return r;

@@ -135,17 +135,21 @@ static int co_fn bind_values(const restriction *r, exec *x, filter *f)
         return rc;
     if (r->list)
         return restriction_list(r, x, &f->n_values, &f->values);
-    f->n_values = r->n_values;
+    f->n_values = 0;
     f->values = arena_array(x->rq.arena, bytes, r->n_values + 1);
     for (unsigned i = 0; i < r->n_values; i++) {
-        rc = term_value(r->values[i], x, &f->values[i]);
+        bytes v;
+        rc = term_value(r->values[i], x, &v);
         if (rc == 0)
-            rc = pace_check(&x->pace, &x->rq, f->values[i].n);
+            rc = pace_check(&x->pace, &x->rq, v.n);
         if (rc < 0)
             return rc;
-        if (!f->values[i].p || bytes_is_unset(f->values[i]))
+        if (bytes_is_unset(v) && r->op == AST_IN && r->n_values > 1) /* it matches nothing */
+            continue;
+        if (!v.p || bytes_is_unset(v))
             return err_set(x->rq.err, ERR_INVALID, "Unsupported %s value for column %s",
-                           f->values[i].p ? "unset" : "null", r->columns[0]->name);
+                           v.p ? "unset" : "null", r->columns[0]->name);
+        f->values[f->n_values++] = v;
     }
     return 0;
 }

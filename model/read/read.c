@@ -248,3 +248,25 @@ const row *partition_find_row(const partition *p, bytes clustering)
                        : NULL;
     return found ? *found : NULL;
 }
+
+/* A read that resumes inside a partition counts its static row and an open range deletion. */
+static uint32_t counted_again(const read_command *c, const partition *p)
+{
+    uint32_t n = p->static_row ? tombstones_of_row(&c->counting, p->static_row, c->now_s) : 0;
+    for (uint32_t i = 0; i < p->n_ranges && p->n_rows; i++) {
+        bytes last = p->rows[p->n_rows - 1]->clustering;
+        if (bytes_cmp(p->ranges[i].start, last) <= 0 && bytes_cmp(last, p->ranges[i].end) < 0)
+            return n + tombstone_counts(&c->counting, p->ranges[i].deletion);
+    }
+    return n;
+}
+
+void read_command_carry_count(read_command *c, const read_result *r)
+{
+    bool inside = r->more && !r->partition_finished && r->n_partitions;
+    uint32_t again = inside ? counted_again(c, &r->partitions[r->n_partitions - 1]) : 0;
+    c->live_before += r->live_rows;
+    c->tombstones_before += r->tombstones > again ? r->tombstones - again : 0;
+    if (r->range_ended)
+        c->live_before = c->tombstones_before = 0;
+}

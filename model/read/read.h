@@ -12,6 +12,7 @@
 #include "base/uuid.h"
 #include "model/key.h"
 #include "model/mutation.h"
+#include "model/read/tombstones.h"
 #include "model/row/row.h"
 
 /* Rows with start <= clustering < end, encoded bounds (key.h). A single row: its encoding, and
@@ -56,7 +57,9 @@ typedef struct read_command {
     int64_t now_s;
     /* Not sent, each replica has its own: give up when so many were met; 0: never. */
     uint32_t max_tombstones;
-    uint32_t tombstones_before, live_before; /* read_command_went_on; not sent */
+    uint32_t tombstones_before, live_before; /* read_command_carry_count; not sent */
+    tombstone_rules counting;                /* not sent; zero: the coordinator sets it */
+    bool from_client; /* the thresholds apply in replicated system keyspaces too; not sent */
     /* Not sent: rows may lack other columns. Only for an answer that is not compared. NULL: all. */
     const column_filter *columns;
     /* Resume: position of the last row returned (partition key, clustering); null = the start. */
@@ -86,22 +89,25 @@ typedef struct read_result {
     uint32_t live_rows;
     bool more;               /* a limit stopped the read: resume from the last row */
     bool partition_finished; /* with more: the last partition has no further rows asked for */
-    uint32_t tombstones;     /* scanned, for the thresholds */
-    bool differed;           /* it was merged from answers that were not alike; not sent */
-    int64_t took_ns;         /* by whoever read it or had it read; not sent */
+    uint32_t tombstones; /* for the thresholds (tombstones.h); of several token ranges, the most */
+    bool range_ended;    /* it reaches the end of a token range; not sent */
+    bool differed;       /* it was merged from answers that were not alike; not sent */
+    int64_t took_ns;     /* by whoever read it or had it read; not sent */
 } read_result;
 
 /* In max_bytes: a digest tells of an answer that ended by its size how it did, for others may have
  * no more behind it, or more. Nodes of earlier releases take it for one byte. */
 enum { READ_END_TOLD = 1 };
 
-/* The request goes on with another read: for its thresholds, what was met since the last
- * READ_PAGE_ROWS live rows counts together. */
+/* The request continues behind r, which has `more`. Its tombstones count toward the thresholds of
+ * the next read, except those that this read meets again. */
+void read_command_carry_count(read_command *c, const read_result *r);
+
+/* The same for a request without pages: the count restarts after READ_PAGE_ROWS live rows. */
 enum { READ_PAGE_ROWS = 5000 };
 static inline void read_command_went_on(read_command *c, const read_result *r)
 {
-    c->live_before += r->live_rows;
-    c->tombstones_before += r->tombstones;
+    read_command_carry_count(c, r);
     if (c->live_before >= READ_PAGE_ROWS)
         c->live_before = c->tombstones_before = 0;
 }

@@ -200,6 +200,8 @@ bool timestamp_parse(bytes text, int64_t *ret_ms)
     int64_t days, ns = 0, offset_s, ms;
     if (!take_date(&r, true, &days))
         return false;
+    if (rd_left(&r) == 1 && *r.p == 'z') /* as in Cassandra, only right after a date */
+        r = reader_of(bytes_str("Z"));
     bool digit_follows = rd_left(&r) > 1 && isdigit(r.p[1]);
     if (r.p < r.end && (*r.p == 'T' || *r.p == ' ') && digit_follows) {
         r.p++;

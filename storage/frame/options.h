@@ -36,16 +36,24 @@ typedef struct cache_options {
     uint64_t keys_to_save;  /* 0: all */
 } cache_options;
 
-/* Somebody who is told of a partition, once it is written, that has more bytes (before compression)
- * or tombstones than these. */
+/* A callback for each partition of a new file that has more bytes (before compression) or
+ * tombstones than the watch allows, and one for each large collection. Any thread, a plain stack.
+ */
 typedef struct written_partition {
     const char *path;
     bytes prefix; /* of its storage keys */
     uint64_t bytes, tombstones;
+    int64_t created_s; /* of the file */
 } written_partition;
+struct cell;
 typedef struct partition_watch {
     uint64_t bytes, tombstones;
-    void (*fn)(void *arg, const written_partition *p); /* any thread, a plain stack; NULL: nobody */
+    void (*fn)(void *arg, const written_partition *p); /* NULL: nothing is watched */
+    /* Gets the n cells of a multi-cell column, if they are more than `cells` or if their paths and
+     * values have more than `cell_bytes`. NULL: collections are not watched. */
+    uint64_t cells, cell_bytes;
+    void (*collection_fn)(void *arg, const written_partition *p, const struct cell *first,
+                          uint32_t n);
     void *arg;
 } partition_watch;
 

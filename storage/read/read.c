@@ -16,7 +16,6 @@
  *
  * A single row by its full key asks the memtables and SSTables one by one, without a scan.
  */
-#include "model/row/spelling.h"
 #include "runtime/trace.h"
 #include "storage/files/unopened.h"
 #include "storage/read/read_ranges.h"
@@ -77,7 +76,13 @@ int read_take_deletion(reading *r, partition *p, bytes value)
     if (deletion_decode(value, &d) < 0)
         return read_corrupt_entry(r, "partition deletion");
     p->deletion = deletion_max(p->deletion, d);
-    return read_met_tombstones(r, 1);
+    r->bytes += sizeof *p + p->key.n;
+    return 0;
+}
+
+static int count_row(reading *r, const row *x)
+{
+    return read_met_tombstones(r, tombstones_of_row(&r->command->counting, x, r->command->now_s));
 }
 
 int read_take_static(reading *r, partition *p, bytes value)
@@ -97,16 +102,21 @@ int read_take_static(reading *r, partition *p, bytes value)
         return 0;
     p->static_row = x;
     r->bytes += value.n;
-    return 0;
+    return count_row(r, x);
 }
 
-static uint32_t tombstones_of(const row *x, int64_t now_s)
+/* Does d leave nothing of the encoded row? No threshold bounds a run of such rows, so this check
+ * keeps no memory. */
+static bool is_covered(bytes value, deletion d)
 {
-    uint32_t n = !deletion_is_none(x->deletion) + x->n_column_deletions;
-    for (uint32_t i = 0; i < x->n_cells; i++)
-        n += !cell_is_live(&x->cells[i], now_s) &&
-             !(i && cell_spells(&x->cells[i], &x->cells[i - 1]));
-    return n;
+    arena scratch;
+    row x;
+    arena_init(&scratch, 512);
+    bool decoded = row_decode(value, &scratch, &x, NULL) == 0;
+    if (decoded)
+        row_apply_deletion(&x, d);
+    arena_done(&scratch);
+    return decoded && row_is_empty(&x);
 }
 
 static int decode_columns(reading *r, bytes value, row *ret)
@@ -125,6 +135,8 @@ int read_take_row(reading *r, partition *p, bytes clustering, bytes value, delet
 {
     if (read_reserve(r, value.n) < 0)
         return ERR_OVERLOADED;
+    if (r->passing_covered && is_covered(value, d))
+        return 0;
     row *x = arena_alloc(r->arena, sizeof *x);
     int result = r->command->columns && deletion_is_none(d)
                      ? decode_columns(r, value, x)
@@ -134,8 +146,9 @@ int read_take_row(reading *r, partition *p, bytes clustering, bytes value, delet
     x->clustering = arena_copy(r->arena, clustering);
     if (!deletion_is_none(d))
         row_apply_deletion(x, d);
-    if (row_is_empty(x))
-        return read_met_tombstones(r, 1);
+    r->passing_covered = row_is_empty(x);
+    if (r->passing_covered)
+        return 0;
     p->rows = arena_grow(r->arena, p->rows, p->n_rows, sizeof *p->rows);
     p->rows[p->n_rows++] = x;
     r->bytes += clustering.n + value.n + 32;
@@ -143,7 +156,7 @@ int read_take_row(reading *r, partition *p, bytes clustering, bytes value, delet
         r->partition_live++;
         r->result->live_rows++;
     }
-    return read_met_tombstones(r, tombstones_of(x, r->command->now_s));
+    return count_row(r, x);
 }
 
 /* ---- limits ---- */
@@ -199,7 +212,7 @@ static int read_prelude(range_walk *w)
 static int read_scanned_row(range_walk *w, bytes clustering)
 {
     deletion d = w->p->deletion;
-    int result = read_ranges_row(w, clustering, &d);
+    int result = w->n ? read_ranges_row(w, clustering, &d) : 0;
     return result < 0 ? result : read_take_row(w->r, w->p, clustering, w->r->scan.value, d);
 }
 
@@ -224,6 +237,7 @@ static int read_scanned_rows(range_walk *w, bytes from, bytes to)
         if (result < 0)
             return result;
     }
+    w->past_limit = r->result->live_rows >= r->command->limit || partition_is_full(r, w->p);
     return read_ranges_end(w);
 }
 
@@ -260,6 +274,7 @@ static int take_slice(range_walk *w, bytes start, bytes end, bytes resume)
     }
     if (!all && bytes_cmp(from, to) >= 0)
         return 0;
+    w->past_limit = r->result->live_rows >= c->limit;
     int result = begin_ranges(w, from, to);
     bool there = all || (!c->reversed && !s->backward && s->valid && bytes_cmp(s->key, from) >= 0);
     if (result == 0 && !there)

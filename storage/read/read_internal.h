@@ -20,6 +20,7 @@ typedef struct reading {
     uint64_t bytes;          /* taken so far */
     uint32_t partition_live; /* live rows of this partition */
     uint32_t resumed_rows;   /* those of it on pages before */
+    bool passing_covered;    /* a deletion covered all of the last row */
     scan scan;               /* of a read that is not of one row; scan_init */
 } reading;
 
@@ -33,7 +34,7 @@ static inline int read_reserve(reading *r, size_t n)
     return account_try(arena_account(r->arena), n) ? 0 : ERR_OVERLOADED;
 }
 int read_corrupt_entry(reading *r, const char *what);
-/* Counts them. ERR_READ_FAILURE: there were too many. */
+/* Counts them (model/read/tombstones.h). ERR_READ_FAILURE: there were too many. */
 int read_met_tombstones(reading *r, uint32_t n);
 
 /* Does the partition lie between the file's least and greatest? */

@@ -5,13 +5,14 @@ enum { FEW = 16 }; /* so many of a file are held rather than walked */
 
 void read_ranges_init(range_walk *w, reading *r, partition *p, bytes prefix)
 {
-    *w = (range_walk){.r = r, .p = p, .prefix = prefix};
+    *w = (range_walk){.r = r, .p = p, .prefix = prefix, .open = DELETION_NONE};
 }
 
 void read_ranges_done(range_walk *w)
 {
     for (uint32_t i = 0; i < w->n; i++)
         sstable_iter_free(w->sources[i].it);
+    buf_done(&w->position);
 }
 
 /* ---- opening ---- */
@@ -141,12 +142,6 @@ int read_ranges_open(range_walk *w)
 
 /* ---- moving ---- */
 
-/* Does the range lie wholly before the clustering, in the order of reading? */
-static bool is_before(const range_walk *w, const range_tombstone *t, bytes clustering)
-{
-    return backward(w) ? bytes_cmp(t->start, clustering) > 0 : bytes_cmp(t->end, clustering) <= 0;
-}
-
 static bool touches_slice(const range_walk *w, const range_tombstone *t)
 {
     return bytes_cmp(t->end, w->from) > 0 && (!w->to.p || bytes_cmp(t->start, w->to) < 0);
@@ -229,6 +224,7 @@ int read_ranges_slice(range_walk *w, bytes from, bytes to)
     w->to = to;
     for (uint32_t i = 0; i < w->n && r == 0; i++) {
         range_source *s = &w->sources[i];
+        s->inside = false;
         if (s->it) {
             r = backward(w) ? seek_file_backward(w, s) : seek_file_forward(w, s);
             continue;
@@ -257,50 +253,91 @@ static int ranges_tell(range_walk *w, range_source *s)
     const range_tombstone *last = s->told ? &p->ranges[s->told - 1] : NULL;
     if (last && bytes_eq(last->start, t.start) && bytes_eq(last->end, t.end))
         return 0; /* by the slice before */
+    if (read_reserve(r, sizeof t + t.start.n + t.end.n) < 0)
+        return ERR_OVERLOADED;
     t.start = arena_copy(r->arena, t.start);
     t.end = arena_copy(r->arena, t.end);
     p->ranges = arena_grow(r->arena, p->ranges, p->n_ranges, sizeof t);
     p->ranges[p->n_ranges++] = t;
     s->told = p->n_ranges;
     r->bytes += t.start.n + t.end.n + 16;
-    return read_met_tombstones(r, 1);
+    return 0;
 }
 
-static int tell_and_next(range_walk *w, range_source *s)
+/* ---- passing bounds ---- */
+
+/* Compares two positions in the order of reading. */
+static int cmp_positions(const range_walk *w, bytes a, bytes b)
 {
-    int r = ranges_tell(w, s);
-    return r < 0 ? r : next(w, s);
+    return backward(w) ? bytes_cmp(b, a) : bytes_cmp(a, b);
+}
+
+static bytes next_bound_of(const range_walk *w, const range_source *s)
+{
+    return s->inside != backward(w) ? s->now.end : s->now.start;
+}
+
+/* The nearest bound of any source, but not before the slice begins. False: none is left. */
+static bool find_next_bound(const range_walk *w, bytes *ret)
+{
+    bool found = false;
+    for (const range_source *s = w->sources; s < w->sources + w->n; s++) {
+        if (s->valid && (!found || cmp_positions(w, next_bound_of(w, s), *ret) < 0))
+            *ret = next_bound_of(w, s);
+        found |= s->valid;
+    }
+    bytes first = backward(w) ? w->to : w->from;
+    if (found && first.p && cmp_positions(w, *ret, first) < 0)
+        *ret = first;
+    return found;
+}
+
+/* Makes d the deletion in effect, and counts the change. */
+static int change_deletion(range_walk *w, deletion d)
+{
+    const tombstone_rules *rules = &w->r->command->counting;
+    deletion before = w->open;
+    w->open = deletion_covers(w->p->deletion, d.timestamp) ? DELETION_NONE : d;
+    bool counts = before.timestamp != w->open.timestamp && !w->past_limit &&
+                  (tombstone_counts(rules, before) || tombstone_counts(rules, w->open));
+    return counts ? read_met_tombstones(w->r, 1) : 0;
+}
+
+/* Moves every source past its bounds up to and including this one. */
+static int pass_bound(range_walk *w, bytes bound)
+{
+    deletion d = DELETION_NONE;
+    w->position.n = 0;
+    buf_bytes(&w->position, bound); /* its source may move on */
+    for (range_source *s = w->sources; s < w->sources + w->n; s++) {
+        while (s->valid && cmp_positions(w, next_bound_of(w, s), buf_view(&w->position)) <= 0) {
+            int r = s->inside ? next(w, s) : ranges_tell(w, s);
+            if (r < 0)
+                return r;
+            s->inside = !s->inside;
+        }
+        if (s->inside)
+            d = deletion_max(d, s->now.deletion);
+    }
+    return change_deletion(w, d);
 }
 
 int read_ranges_row(range_walk *w, bytes clustering, deletion *d)
 {
-    for (uint32_t i = 0; i < w->n; i++) {
-        range_source *s = &w->sources[i];
-        while (s->valid && is_before(w, &s->now, clustering)) {
-            int r = tell_and_next(w, s);
-            if (r < 0)
-                return r;
-        }
-        if (!s->valid || bytes_cmp(s->now.start, clustering) > 0 ||
-            bytes_cmp(s->now.end, clustering) <= 0)
-            continue;
-        int r = ranges_tell(w, s);
-        if (r < 0)
-            return r;
-        *d = deletion_max(*d, s->now.deletion);
-    }
-    return 0;
+    int r = 0;
+    bytes bound = BYTES_NULL;
+    while (r == 0 && find_next_bound(w, &bound) &&
+           (bytes_cmp(bound, clustering) <= 0) != backward(w))
+        r = pass_bound(w, bound);
+    *d = deletion_max(*d, w->open);
+    return r;
 }
 
 int read_ranges_end(range_walk *w)
 {
-    for (uint32_t i = 0; i < w->n; i++) {
-        range_source *s = &w->sources[i];
-        while (s->valid && touches_slice(w, &s->now)) {
-            int r = tell_and_next(w, s);
-            if (r < 0)
-                return r;
-        }
-    }
-    return 0;
+    int r = 0;
+    bytes bound = BYTES_NULL, last = backward(w) ? w->from : w->to;
+    while (r == 0 && find_next_bound(w, &bound) && (!last.p || cmp_positions(w, bound, last) < 0))
+        r = pass_bound(w, bound);
+    return r < 0 ? r : change_deletion(w, DELETION_NONE);
 }

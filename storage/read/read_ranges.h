@@ -6,6 +6,9 @@
  * that resumes in the middle begins there. A range is told once the rows reach it: an answer that
  * ends early has those up to its end.
  *
+ * The cursors pass the bounds of all sources in one order. Each position at which the newest
+ * deletion changes counts as one tombstone, like a marker in Cassandra.
+ *
  * Owner:   embeds; read_ranges_done. Memory is the request's arena.
  * Thread:  one.
  * Suspend: all but init and done.
@@ -19,6 +22,7 @@ typedef struct range_source {
     range_tombstone *list;
     uint32_t n, at;
     bool valid;
+    bool inside; /* the walk has passed the first bound of `now` */
     range_tombstone now;
     uint32_t told; /* of the partition's ranges, the last from here; + 1 */
 } range_source;
@@ -30,6 +34,9 @@ typedef struct range_walk {
     bytes from, to; /* the slice; `to` may be null */
     uint32_t n;
     range_source *sources;
+    deletion open;   /* what the ranges delete at the current position */
+    buf position;    /* a copy of the bound that is being passed */
+    bool past_limit; /* the read has all its rows: further bounds are not counted */
 } range_walk;
 
 void read_ranges_init(range_walk *w, reading *r, partition *p, bytes prefix);

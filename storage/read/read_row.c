@@ -56,18 +56,17 @@ static int merge_into(single *x, uint8_t part, bytes *into, bytes value)
     return result;
 }
 
-/* A range tombstone counts when it covers the row. */
-static int single_take_range(single *x, const range_tombstone *t)
+/* Keeps a range tombstone if it covers the row. */
+static void single_take_range(single *x, const range_tombstone *t)
 {
     reading *r = x->reading;
     partition *p = &x->p;
     bytes row = r->command->slices[0].start;
     if (bytes_cmp(t->start, row) > 0 || bytes_cmp(t->end, row) <= 0)
-        return 0;
+        return;
     p->ranges = arena_grow(r->arena, p->ranges, p->n_ranges, sizeof *t);
     p->ranges[p->n_ranges++] = (range_tombstone){arena_copy(r->arena, t->start),
                                                  arena_copy(r->arena, t->end), t->deletion};
-    return read_met_tombstones(r, 1);
 }
 
 static int take_static(single *x, bytes value)
@@ -118,7 +117,7 @@ static int ask_memtable(single *x, memtable *m)
     if (result == 0 && parts & MEMTABLE_HAS_RANGES &&
         memtable_ranges(m, &(ranges_from){x->prefix, r->command->slices[0].start, false}, &t, 1) ==
             1)
-        result = single_take_range(x, &t);
+        single_take_range(x, &t);
     if (result == 0 && parts & MEMTABLE_HAS_STATICS)
         result = ask_for_static(x, m);
     return result;
@@ -159,7 +158,8 @@ static int take_range_entry(single *x, bytes key, bytes value, bool *ret_behind)
     if (entry_decode_range(rest, value, &t) < 0)
         return read_corrupt_entry(x->reading, "range tombstone");
     *ret_behind = bytes_cmp(t.start, x->reading->command->slices[0].start) > 0;
-    return single_take_range(x, &t);
+    single_take_range(x, &t);
+    return 0;
 }
 
 /* They do not overlap: the last that starts before the row is the only one that may cover it. */
@@ -350,9 +350,10 @@ static void drop_covered_ranges(partition *p)
 static int take_values(single *x)
 {
     reading *r = x->reading;
-    int result = 0;
     drop_covered_ranges(&x->p);
-    if (x->static_value.p)
+    bool in_range = x->p.n_ranges && tombstone_counts(&r->command->counting, covering(x));
+    int result = in_range ? read_met_tombstones(r, 2) : 0; /* it begins and ends at the row */
+    if (result == 0 && x->static_value.p)
         result = read_take_static(r, &x->p, x->static_value);
     if (result == 0 && x->value.p)
         result = read_take_row(r, &x->p, r->command->slices[0].start, x->value, covering(x));

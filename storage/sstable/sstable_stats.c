@@ -2,6 +2,7 @@
 #include "storage/sstable/sstable_stats.h"
 
 #include "model/row/plain.h"
+#include "model/row/spelling.h"
 #include "model/schema/table_params.h"
 #include "storage/format/entry.h"
 
@@ -199,6 +200,30 @@ static void note_kinds(sstable_stats *s, const row *r)
         note_column(s, r->cells[i].column);
 }
 
+/* Unlike a read, this counts the deletion that precedes each assigned collection. */
+static uint64_t count_tombstones(const row *r, int64_t now_s)
+{
+    uint64_t n = !deletion_is_none(r->deletion) + r->n_column_deletions +
+                 (r->live.timestamp != NO_TIMESTAMP && !liveness_is_live(r->live, now_s));
+    for (const cell *c = r->cells; c < r->cells + r->n_cells; c++)
+        n += c->flags && !cell_is_live(c, now_s) && !(c > r->cells && cell_spells(c, c - 1));
+    return n;
+}
+
+static void watch_collections(const stats_builder *b, const sstable_entry *e, const row *r)
+{
+    const partition_watch *w = &b->watch;
+    const written_partition p = {b->path, bytes_of(e->key.p, e->partition_size),
+                                 .created_s = b->stats.created_s};
+    for (const cell *first = r->cells, *end = first + r->n_cells, *c; first < end; first = c) {
+        uint64_t size = 0;
+        for (c = first; c < end && c->column == first->column; c++)
+            size += c->path.n + c->value.n;
+        if (first->path.p && ((uint64_t)(c - first) > w->cells || size > w->cell_bytes))
+            w->collection_fn(w->arg, &p, first, (uint32_t)(c - first));
+    }
+}
+
 static void note_row(stats_builder *b, const row *r)
 {
     sstable_stats *s = &b->stats;
@@ -270,6 +295,9 @@ static int note_stored_row(stats_builder *b, const sstable_entry *e, bool is_sta
         return r;
     const row *decoded = e->decoded ? e->decoded : &x;
     note_row(b, decoded);
+    b->tombstones += count_tombstones(decoded, b->stats.created_s);
+    if (b->watch.collection_fn)
+        watch_collections(b, e, decoded);
     if (!is_static)
         note_kinds(&b->stats, decoded);
     return 0;
@@ -288,10 +316,12 @@ static int note_value(stats_builder *b, const sstable_entry *e, err_info *err)
         if (deletion_decode(e->value, &d) < 0)
             return err_set(err, ERR_CORRUPT, "a partition deletion is malformed");
         note_deletion(s, d);
+        b->tombstones++;
         return 0;
     case PART_RANGE:
         if (entry_decode_range(rest, e->value, &t) < 0)
             return err_set(err, ERR_CORRUPT, "a range tombstone is malformed");
+        b->tombstones += bytes_eq(t.start, buf_view(&b->range_end)) ? 1 : 2; /* its bounds */
         note_range(b, &t);
         return 0;
     case PART_STATIC:
@@ -308,11 +338,10 @@ static int note_value(stats_builder *b, const sstable_entry *e, err_info *err)
 static void tell_watcher(const stats_builder *b)
 {
     const partition_watch *w = &b->watch;
-    uint64_t tombstones = b->stats.tombstones - b->tombstones;
-    if (!w->fn || (b->bytes <= w->bytes && tombstones <= w->tombstones))
+    if (!w->fn || (b->bytes <= w->bytes && b->tombstones <= w->tombstones))
         return;
     w->fn(w->arg, &(written_partition){b->path, bytes_of(b->last_key.p, b->partition_size),
-                                       b->bytes, tombstones});
+                                       b->bytes, b->tombstones, b->stats.created_s});
 }
 
 static void stats_end_partition(stats_builder *b)
@@ -332,8 +361,7 @@ static void stats_end_partition(stats_builder *b)
     estimated_histogram_add(&s->partition_cells, b->cells);
     s->partitions++;
     tell_watcher(b);
-    b->bytes = b->cells = 0;
-    b->tombstones = s->tombstones;
+    b->bytes = b->cells = b->tombstones = 0;
     b->range_end.n = 0;
 }
 

@@ -76,7 +76,7 @@ typedef struct stats_builder {
     size_t partition_size; /* of the prefix in last_key */
     bool in_rows;          /* last_key is a row's */
     uint64_t bytes, cells; /* of the partition in the making */
-    uint64_t tombstones;   /* of those before it */
+    uint64_t tombstones;   /* of that partition, as Cassandra's guardrail counts them */
     partition_watch watch;
     const char *path; /* that the watcher is told */
     arena room;

@@ -7,6 +7,7 @@ import re
 import struct
 import time
 
+import hunt_limits
 from cql_random import SIZES, nested
 from test_random_statements import Reader
 
@@ -85,18 +86,19 @@ def value_differences(name, kind, ours, real):
 class Answer:
     """What a server says to a statement: all pages of it."""
 
-    def __init__(self, kind, columns=(), rows=(), text=''):
+    def __init__(self, kind, columns=(), rows=(), text='', warnings=()):
         self.kind, self.columns, self.rows, self.text = kind, columns, rows, text
-        self.pages = 1
+        self.pages, self.warnings = 1, list(warnings)
 
     def shape(self):
         return self.kind, len(self.columns), len(self.rows)
 
     def differences(self, real):
         """One text for each. A type that either calls custom is any."""
+        found = hunt_limits.differences(self, real)
         if self.shape() != real.shape():
-            return [f'ours {self}\nreal {real}']
-        found = []
+            by_tombstones = math.inf in map(hunt_limits.tombstones, (self, real)) and 'rows' in (self.kind, real.kind)
+            return found[-1:] if by_tombstones else [f'ours {self}\nreal {real}']
         for i, ((name, kind), (real_name, real_kind)) in enumerate(zip(self.columns, real.columns)):
             if name != real_name:
                 found.append(f'name: ours {name} real {real_name}')

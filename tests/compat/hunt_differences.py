@@ -1,14 +1,21 @@
 #!/usr/bin/python3
-"""Sends the same random CQL to a node of ours and to a real Cassandra 5.0, and tells where they differ.
+"""Sends the same random CQL to Ilion and to Cassandra 5.0, and reports where rows, errors or warnings differ.
 
-    python3 tests/compat/hunt_differences.py SEED STATEMENTS [WORKERS]
+    python3 tests/compat/hunt_differences.py SEED STATEMENTS [WORKERS [KIND...]]
 
-By hand, not in scripts/test: the real one comes from its Maven artifact (mvn and Java 17 are needed) and
-takes a minute to start; REAL=ADDRESS uses one that runs already. ILIOND names our program.
-Each 5,000 statements have the next seed, which their keyspace is named by, and can be run again alone.
-What is known to differ, and why, is in differences.txt; what cannot be compared in not_asked.txt. A table
-about which they disagree is not used again, so that one difference is told once, with all that has changed the table.
-The exit status is 1 if there was any that is not known.
+Run it by hand: Cassandra comes from its Maven artifact (mvn and Java 17 are needed). ILIOND names our program.
+The statements come in rounds of these kinds, each with the next seed and a keyspace that is named after it:
+
+    general    anything, on small tables (cql_random.py)
+    rows       tombstones, batches and large values on tables that cross the thresholds (cql_limits.py)
+    edges      null and unset values in every position, and letter case in dates and times
+    schemas    schema statements that cross the thresholds
+    features   the same on servers that forbid every feature that has a guardrail
+
+Both servers run with the lowered limits of hunt_limits.py, and the summary says how often each was crossed.
+REAL=ADDRESS uses a running Cassandra, which needs the same settings, for one of the two configurations.
+differences.txt lists the intended differences, and not_asked.txt what cannot be compared. A table about which the
+servers disagree is not used again. The exit status is 1 if a difference is not listed.
 """
 import collections
 import concurrent.futures
@@ -21,20 +28,21 @@ import re
 import struct
 import sys
 import time
-import types
 
 import conftest
+import cql_limits
 import cql_random
+import hunt_limits
 import real_cassandra
-import wire
 from hunt_answers import Answer, shortened
-from test_random_statements import Reader
+from hunt_server import ORDINARY, SUPERUSER, Server, create_ordinary_role
 
-TIMEOUT_S, PAGES_MAX = 300, 2000
-ROUND = 5000  # statements for each seed and keyspace: Cassandra gets slower with each table and type
-VALUES, PAGE_SIZE, PAGING_STATE, TIMESTAMP = 1, 4, 8, 32
-VERSION, SETTINGS = '5.0.9', 'dynamic_data_masking_enabled: true\n'
-JVM = (*real_cassandra.BRIEF, '-Xms4G', '-Xmx4G', '-XX:+UseParallelGC')
+ROUND = 2500  # statements for each seed and keyspace: Cassandra gets slower with each table and type
+SHARES = {'general': 0.4, 'rows': 0.4, 'edges': 0.14, 'schemas': 0.04, 'features': 0.02}
+SOURCES = {'rows': cql_limits.Rows, 'edges': cql_limits.Edges, 'schemas': cql_limits.Schemas, 'features': cql_limits.Schemas}
+FIRST_TIMESTAMP = 1700000000000000
+VERSION = '5.0.9'
+JVM = (*real_cassandra.BRIEF, '-Dcassandra.superuser_setup_delay_ms=0', '-Xms3G', '-Xmx3G', '-XX:+UseParallelGC')
 FEATURES = {'ANN': ' ANN OF ', 'SAI with several conditions': r'^SELECT.* FROM a\d+ WHERE .* AND ',
             'similarity': 'similarity_.*FROM',
             'functions of numbers': r'\b(abs|exp|log|log10|round)\(', 'functions of collections': r'\b(map|collection)_',
@@ -50,115 +58,56 @@ def patterns_in(name):
     return [(re.compile(pattern, re.S | re.I | re.M), reason) for pattern, reason in pairs]
 
 
-class NamedReader(Reader):
-    """Results with the names of their columns."""
-
-    def columns(self):
-        flags, n, state = self.number('i'), self.number('i'), None
-        if flags & 2:
-            state = self.bytes()
-        if flags & 1 and n:
-            self.string(), self.string()
-        names = []
-        for _ in range(n):
-            if not flags & 1:
-                self.string(), self.string()
-            names.append((self.string(), self.type()))
-        return names, state
+def count_crossings(counts, ours, real):
+    both = {what for what, _ in hunt_limits.notices(ours)} & {what for what, _ in hunt_limits.notices(real)}
+    counts.update(f'crossed: {what}' for what in both if what in hunt_limits.CROSSINGS)
 
 
-class Server:
-    """One connection, and questions that take as many pages as they need."""
+def ask_until_indexed(server, question, answer):
+    """An index of Cassandra is unavailable for a moment after it is built."""
+    deadline = time.monotonic() + 10
+    while 'INDEX_NOT_AVAILABLE' in answer.text and time.monotonic() < deadline:
+        answer = server.ask(*question)
+    return answer
 
-    def __init__(self, address, keyspace):
-        self.address, self.keyspace = address, keyspace
-        self.open()
-        for text in (f'DROP KEYSPACE IF EXISTS {keyspace}',
-                     f"CREATE KEYSPACE {keyspace} WITH replication = {{'class': 'SimpleStrategy', 'replication_factor': 1}} "
-                     'AND durable_writes = false'):  # else Cassandra flushes all tables when it drops one
-            self.ask(text, [], 0, 0)
-        self.ask(f'USE {keyspace}', [], 0, 0)
 
-    def open(self):
-        host, port = self.address
-        node = types.SimpleNamespace(host=host, native_port=port)
-        self.connection = wire.Connection(node, timeout_s=TIMEOUT_S)
+class LimitsHunt:
+    """A round with a source of cql_limits.py."""
 
-    def send(self, text, values, page, timestamp, state=None):
-        flags = (VALUES if values else 0) | (PAGE_SIZE if page else 0) | (PAGING_STATE if state else 0) | TIMESTAMP
-        raw = text.encode('utf-8', 'surrogatepass')
-        body = struct.pack('>I', len(raw)) + raw + struct.pack('>HB', 1, flags)
-        if values:
-            body += struct.pack('>H', len(values)) + b''.join(
-                struct.pack('>i', -1) if v is None else struct.pack('>i', v) if isinstance(v, int)
-                else struct.pack('>i', len(v)) + v for v in values)
-        body += struct.pack('>i', page) if page else b''
-        body += struct.pack('>i', len(state)) + state if state else b''
-        self.connection.send(wire.frame(wire.QUERY, body + struct.pack('>q', timestamp)))
+    def __init__(self, ours, real, seed, kind):
+        self.source = SOURCES[kind](seed)
+        self.questions = iter(self.source)
+        self.servers = [Server(address, f'fz{seed}').create_keyspace() for address in (ours, real)]
+        self.by_role = {SUPERUSER: self.servers, ORDINARY: [Server(address, f'fz{seed}', ORDINARY) for address in (ours, real)]}
+        self.counts, self.known = collections.Counter(), patterns_in('differences.txt')
 
-    def receive(self):
-        """(answer, paging state)."""
-        got = self.connection.answer()
-        if got is None:
-            self.open()
-            return Answer('closed'), None
-        r = NamedReader(got[2])
-        if got[0] == wire.ERROR:
-            return Answer(f"error {r.number('I'):04x}", text=r.string()), None
-        if r.number('i') != 2:
-            return Answer('done'), None
-        columns, state = r.columns()
-        rows = [[r.bytes() for _ in columns] for _ in range(r.number('i'))]
-        return Answer('rows', columns, rows), state
-
-    def answer(self, question):
-        """After send(): the first page, and those that follow."""
-        whole, state = self.receive()
-        while state and whole.kind == 'rows':
-            if whole.pages > PAGES_MAX:
-                return Answer('endless')
-            self.send(*question, state=state)
-            page, state = self.receive()
-            if page.kind != 'rows':
-                return page
-            whole.rows += page.rows
-            whole.pages += 1
-        return whole
-
-    def ask(self, *question):
-        self.send(*question)
-        return self.answer(question)
-
-    def markers_of(self, text):
-        """Their types; none if the statement is wrong."""
-        if '?' not in text and ':n' not in text:
-            return []
-        raw = text.encode('utf-8', 'surrogatepass')
-        self.connection.send(wire.frame(wire.PREPARE, struct.pack('>I', len(raw)) + raw))
-        opcode, _, body = self.connection.answer()
-        if opcode == wire.ERROR:
-            return []
-        r = Reader(body)
-        r.number('i'), r.take(r.number('H'))
-        return r.metadata(prepared=True)[0]
-
-    def indexes_of(self, table):
-        found = self.ask('SELECT index_name FROM system_schema.indexes '
-                         f"WHERE keyspace_name = '{self.keyspace}' AND table_name = '{table}'", [], 0, 0)
-        return [name.decode() for name, in found.rows]
-
-    def wait_for_index(self, name):
-        """Cassandra answers by none before it is built, and says that it is a moment earlier."""
-        built = f"SELECT * FROM system.\"IndexInfo\" WHERE table_name = '{self.keyspace}' AND index_name = '{name.lower()}'"
-        deadline = time.monotonic() + 10
-        while not self.ask(built, [], 0, 0).rows and time.monotonic() < deadline:
-            time.sleep(0.01)
+    def step(self, i):
+        q = next(self.questions)
+        servers = self.by_role[ORDINARY if q.ordinary else SUPERUSER]
+        question = q.text, q.values, q.page, FIRST_TIMESTAMP + 2 * i, q.level
+        for s in servers:
+            s.send(*question)
+        ours, real = [ask_until_indexed(s, question, s.answer(question)) for s in servers]
+        self.counts['statements'] += 1
+        count_crossings(self.counts, ours, real)
+        differences = ours.differences(real)
+        if q.exact and ours.kind == real.kind and ('unset' in ours.text.lower()) != ('unset' in real.text.lower()):
+            differences.append(f'unset: ours {ours.text!r} real {real.text!r}')
+        shown = f'{q.text} {[v.hex() if isinstance(v, bytes) else v for v in q.values]} in pages of {q.page} by {servers[0].role}'
+        for d in differences:
+            reason = next((reason for pattern, reason in self.known if pattern.search(f'{shown}\n{d}')), None)
+            self.counts[f'known: {reason}' if reason else f'DIFFER {ours.kind} / {real.kind}'] += 1
+            if not reason:
+                print(f'{i}: {shown} in {servers[0].keyspace}\n  {shortened(d)}', flush=True)
+        self.source.stale |= ours.kind != real.kind and not q.text.startswith('SELECT')
 
 
 class Hunt:
+    """A general round."""
+
     def __init__(self, ours, real, seed):
         self.source = cql_random.Statements(seed, f'fz{seed}', tidy=True)
-        self.servers = [Server(address, f'fz{seed}') for address in (ours, real)]
+        self.servers = [Server(address, f'fz{seed}').create_keyspace() for address in (ours, real)]
         self.counts = collections.Counter()
         self.known, self.unasked = patterns_in('differences.txt'), patterns_in('not_asked.txt')
         self.past, self.forgotten = [], set()
@@ -196,7 +145,7 @@ class Hunt:
         if not names or not text.startswith('SELECT') or ' ANN OF ' in text:
             return False
         for name in names:
-            real.ask(f'DROP INDEX {name}', [], 0, 0)
+            real.ask(f'DROP INDEX {name}')
         filtered = real.ask(text.removesuffix(' ALLOW FILTERING') + ' ALLOW FILTERING', *question[1:])
         return filtered.kind == 'rows' and all(self.reason_for(text, d) for d in ours.differences(filtered))
 
@@ -207,11 +156,11 @@ class Hunt:
             return False
         (what, table, where, vector, limit), real = asked.groups(), self.servers[1]
         indexes = real.ask(f"SELECT JSON options FROM system_schema.indexes WHERE keyspace_name = '{real.keyspace}' "
-                           f"AND table_name = '{table}'", [], 0, 0)
+                           f"AND table_name = '{table}'")
         options = next(o for o in (json.loads(row[0])['options'] for row in indexes.rows) if o['target'] == 'e')
         score = f"similarity_{options.get('similarity_function', 'cosine').lower()}(e, {vector})"
         columns = ', '.join(name for name, _ in ours.columns) if what == '*' else what
-        every = real.ask(f'SELECT {columns}, {score} FROM {table}{where} ALLOW FILTERING', question[1], 0, 0)
+        every = real.ask(f'SELECT {columns}, {score} FROM {table}{where} ALLOW FILTERING', question[1])
         left = sorted(((struct.unpack('>f', row[-1])[0], row[:-1]) for row in every.rows if row[-1]), key=lambda s: -s[0])
         if every.kind != 'rows' or len(ours.rows) != min(int(limit), len(left)):
             return False
@@ -255,13 +204,15 @@ class Hunt:
         self.counts.update({f'known: {r}' if r else f'DIFFER {ours.kind} / {real.kind}' for r in reasons.values()})
         if unknown:
             self.tell(i, question, unknown)
-        if tainted or reasons and not text.upper().lstrip().startswith('SELECT'):
+        changed = [d for d in reasons if not re.match(r'notice|\w+ tombstones', d)]  # a warning changes no row
+        if tainted or changed and not text.upper().lstrip().startswith('SELECT'):
             self.forget(text)
 
     def count(self, text, ours, real):
         succeed = 'error' not in ours.kind + real.kind
         self.counts['statements'] += 1
         self.counts['both succeed'] += succeed
+        count_crossings(self.counts, ours, real)
         for what, holds in (('by an index', self.source.by_index), ('batches', 'BATCH' in text),
                             ('with conditions', ours.columns and ours.columns[0][0] == '[applied]'),
                             ('in several pages', ours.pages > 1), *((k, re.search(p, text)) for k, p in FEATURES.items())):
@@ -270,10 +221,9 @@ class Hunt:
     def ask_again(self, question, real):
         """Cassandra's answer, if it fails at first for a reason that can be avoided."""
         text, values, page, timestamp = question
-        deadline = time.monotonic() + 10
-        while 'INDEX_NOT_AVAILABLE' in real.text and time.monotonic() < deadline:  # for a moment after it is built
-            real = self.servers[1].ask(*question)
-        if page and text.startswith('SELECT') and ' ANN OF ' not in text and real.kind in ('error 000a', 'error 1300', 'endless'):
+        real = ask_until_indexed(self.servers[1], question, real)
+        if page and text.startswith('SELECT') and ' ANN OF ' not in text and real.kind in ('error 000a', 'error 1300', 'endless') \
+                and not hunt_limits.notices(real):
             self.counts['Cassandra fails on its own paging state, and is asked without paging'] += 1
             return self.servers[1].ask(text, values, 0, timestamp)
         return real
@@ -285,7 +235,7 @@ class Hunt:
         if 'DELETE' in text and any(t.counter for t in self.about(text)):
             return  # what a counter is after it was deleted is nowhere said
         values = [self.source.typed_value(t) for t in self.servers[0].markers_of(text)]
-        question = text, values, self.source.any(0, 0, 1, 2, 5), 1700000000000000 + i
+        question = text, values, self.source.any(0, 0, 1, 2, 5), FIRST_TIMESTAMP + i
         for s in self.servers:
             s.send(*question)
         ours, real = [s.answer(question) for s in self.servers]
@@ -301,28 +251,46 @@ class Hunt:
         self.judge(i, question, ours, real)
 
 
-def hunt(ours, real, seed, n):
-    h = Hunt(ours, real, seed)
+def hunt(ours, real, kind, seed, n):
+    h = Hunt(ours, real, seed) if kind == 'general' else LimitsHunt(ours, real, seed, kind)
     for i in itertools.takewhile(lambda _: h.counts['statements'] < n, itertools.count()):
         h.step(i)
-    print(f'seed {seed}: {n} statements', file=sys.stderr, flush=True)
+    print(f'seed {seed}: {n} statements of kind {kind}', file=sys.stderr, flush=True)
     for s in h.servers:
-        s.ask(f'DROP KEYSPACE {s.keyspace}', [], 0, 0)
+        for name, in s.ask('SELECT keyspace_name FROM system_schema.keyspaces').rows:
+            if re.fullmatch(rf'{s.keyspace}|space\d', name.decode()):
+                s.ask(f'DROP KEYSPACE {name.decode()}')
     return h.counts
 
 
-def main():
-    seed, n, workers = [int(a) for a in (*sys.argv[1:3], *(sys.argv[3:] or ['2']))]
-    node = conftest.Node(conftest.require_program(), config=SETTINGS).start()
+def compare(settings, rounds, workers):
+    """Runs rounds, (kind, seed, statements), on a pair of servers. Those that count keyspaces and tables run alone."""
+    node = conftest.Node(conftest.require_program(), config=settings).start()
     try:
-        with real_cassandra.running(os.environ.get('REAL'), VERSION, SETTINGS + 'num_tokens: 1\n', JVM) as real, \
+        with real_cassandra.running(os.environ.get('REAL'), VERSION, settings + 'num_tokens: 1\n', JVM) as real, \
                 concurrent.futures.ProcessPoolExecutor(workers) as pool:
             ours = node.host, node.native_port
-            rounds = [min(ROUND, n - done) for done in range(0, n, ROUND)]
-            parts = pool.map(functools.partial(hunt, ours, real), itertools.count(seed), rounds)
-            counts = sum(parts, collections.Counter())
+            create_ordinary_role(ours)
+            create_ordinary_role(real)
+            run = functools.partial(hunt, ours, real)
+            alone = [r for r in rounds if SOURCES.get(r[0]) is cql_limits.Schemas]
+            parts = [run(*r) for r in alone] + [f.result() for f in [pool.submit(run, *r) for r in rounds if r not in alone]]
+            return sum(parts, collections.Counter())
     finally:
         node.remove()
+
+
+def main():
+    seed, n, workers = [int(a) for a in (*sys.argv[1:3], *(sys.argv[3:4] or ['2']))]
+    shares = {kind: SHARES[kind] for kind in sys.argv[4:] or SHARES}
+    totals = {kind: round(n * share / sum(shares.values())) for kind, share in shares.items()}
+    seeds, counts = itertools.count(seed), collections.Counter()
+    rounds = [(kind, next(seeds), min(ROUND, total - done)) for kind, total in totals.items() for done in range(0, total, ROUND)]
+    for settings, forbidding in (hunt_limits.LOWERED, False), (hunt_limits.FORBIDDEN, True):
+        chosen = [r for r in rounds if (r[0] == 'features') == forbidding]
+        for first in range(0, len(chosen), workers):  # Cassandra's heap does not last for many rounds
+            counts += compare(settings, chosen[first:first + workers], workers)
+    counts.update({f'NOT crossed: {what}': 0 for what in hunt_limits.CROSSINGS if f'crossed: {what}' not in counts})
     print(*(f'{n:8} {what}' for what, n in sorted(counts.items())), sep='\n')
     return any(what.startswith('DIFFER') for what in counts)
 

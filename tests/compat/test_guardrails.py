@@ -123,6 +123,8 @@ column_value_size_fail_threshold: 10B
 maximum_timestamp_fail_threshold: 1d
 minimum_timestamp_fail_threshold: 1d
 partition_size_warn_threshold: 100B
+items_per_collection_warn_threshold: 3
+collection_size_warn_threshold: 150B
 partition_tombstones_fail_threshold: 2
 use_statements_enabled: false
 zero_ttl_on_twcs_enabled: false
@@ -155,6 +157,10 @@ SIZED = [
     ("SELECT * FROM g.t WHERE b = 'a'", 'Guardrail non_partition_restricted_index_query_enabled violated: '),
     ("SELECT * FROM g.t WHERE a = 'a' AND b = 'a'", None),
     ("DELETE b, c, d FROM g.t WHERE a = 'gone'", None),
+    ("UPDATE g.t SET c = c + ['four'] WHERE a = 'eleven bytes'", None),
+    ('CREATE TABLE g.r (a int, b int, PRIMARY KEY (a, b))', None),
+    ('DELETE FROM g.r WHERE a = 1 AND b > 5', None),
+    ('DELETE FROM g.r WHERE a = 1 AND b < 3', None),
 ]
 
 
@@ -169,7 +175,10 @@ def test_guardrails_of_what_is_stored(make_node):
     for line in (r'partition_size violated: Partition g\.t:eleven bytes on sstable /\S+ has size \d+, '
                  'this exceeds the warning threshold of 100',
                  r'partition_tombstones violated: Partition g\.t:gone on sstable /\S+ has 3 tombstones, '
-                 'this exceeds the failure threshold of 2'):
+                 'this exceeds the failure threshold of 2',
+                 r'partition_tombstones violated: Partition g\.r:1 on sstable /\S+ has 4 tombstones',
+                 r'items_per_collection violated: Detected collection c in partition g\.t:eleven bytes .* with 4 items',
+                 r'collection_size violated: Detected collection c in partition g\.t:eleven bytes .* of size 172,'):
         assert re.search(line, node.log()), node.log()
     node.start()  # the disk may hold one byte, and there are files now
     with wire.Connection(node) as client:

@@ -111,10 +111,14 @@ static partition *scan_partition(index_scan *x, const partition *p)
 }
 
 /* Rows are given without what deletes others: those who differ are asked for all
- * (index_reconcile.c). */
+ * (index_reconcile.c). As in Cassandra, only the tombstones of matching rows count. */
 static void take_row(index_scan *x, const partition *p, row *r)
 {
+    const read_command *c = x->q.cmd;
     partition *own = scan_partition(x, p);
+    if (!own->n_rows && p->static_row)
+        x->out->tombstones += tombstones_of_row(&c->counting, p->static_row, c->now_s);
+    x->out->tombstones += tombstones_of_row(&c->counting, r, c->now_s);
     own->rows = arena_grow(x->q.rq->arena, own->rows, own->n_rows, sizeof *own->rows);
     own->rows[own->n_rows++] = r;
     x->out->live_rows++;
@@ -186,7 +190,6 @@ static void take_named_row(index_scan *x, const index_row *row)
 {
     const read_result *found = row->found;
     const partition *p = found->n_partitions ? &found->partitions[0] : NULL;
-    x->out->tombstones += found->tombstones;
     if (!p)
         return;
     if (p->n_rows && row_is_live(p->rows[0], x->q.cmd->now_s) && scan_matches(x, p, p->rows[0]))
@@ -215,7 +218,6 @@ static int co_fn take_named_partition(index_scan *x, bytes key)
     }
     own.with_static |= x->q.index->column->kind == COLUMN_STATIC;
     int r = storage_read(x->q.c->storage, x->q.rq, &own, &found);
-    x->out->tombstones += r == 0 ? found->tombstones : 0;
     if (r < 0 || !found->n_partitions)
         return r;
     partition *p = &found->partitions[0];
@@ -227,6 +229,7 @@ static int co_fn take_named_partition(index_scan *x, bytes key)
     to->rows = p->rows;
     to->n_rows = p->n_rows;
     x->out->live_rows += found->live_rows;
+    x->out->tombstones += found->tombstones;
     x->out->more = found->more;
     x->out->partition_finished = found->partition_finished;
     return 0;

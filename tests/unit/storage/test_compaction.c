@@ -157,6 +157,8 @@ static seen look(fixture *f)
     read_result *r;
     must_do(storage_read(f->s, REQUEST(f->e, &a, &f->err), &c, &r));
     seen found = {r->live_rows, r->tombstones};
+    for (uint32_t i = 0; i < r->n_partitions; i++) /* which the thresholds do not count */
+        found.tombstones += !deletion_is_none(r->partitions[i].deletion);
     arena_done(&a);
     return found;
 }

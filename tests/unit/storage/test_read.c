@@ -281,9 +281,9 @@ static void ranges_bound_a_read_main(void *arg)
     open_world(&w, arg);
     for (unsigned i = 0; i < 200; i += 2)
         delete_range(&w, i, i);
-    check_bound(&w, 100);
+    check_bound(&w, 200); /* both bounds of each range count */
     flush(&w);
-    check_bound(&w, 100);
+    check_bound(&w, 200);
     close_world(&w);
 }
 
