@@ -187,6 +187,13 @@ def require_program():
     return path
 
 
+@pytest.fixture
+def own_allocator():
+    """For a test that measures a node's memory."""
+    if b'__sanitizer_' in require_program().read_bytes():
+        pytest.skip('sanitizers bring their own allocator')
+
+
 @pytest.fixture(scope='session')
 def node():
     """One node for the whole session; .rpc_port .native_port .stop() .kill() .restart()."""

@@ -36,7 +36,7 @@ def stress(node, kind, wire, operations, *more):
 
 
 @pytest.mark.parametrize('wire', ['native', 'thrift'])
-def test_prepared_paths_allocate_nothing(counted, wire):
+def test_prepared_paths_allocate_nothing(own_allocator, counted, wire):
     stress(counted, 'write', wire, 5000)
     assert counted.allocations() > 100, 'the counter counts nothing'
     for kind in ('write', 'read'):
@@ -61,10 +61,8 @@ def comes_true(condition):
     return False
 
 
-def test_an_idle_node_gives_memory_back(make_node):
+def test_an_idle_node_gives_memory_back(make_node, own_allocator):
     node = make_node()
-    if b'__sanitizer_' in node.path.read_bytes():
-        pytest.skip('sanitizers bring their own allocator')
     assert 'libjemalloc' in pathlib.Path(f'/proc/{node.process.pid}/maps').read_text()
     before = resident_mib(node)
     clients = [socket.create_connection((node.host, node.native_port)) for _ in range(40)]

@@ -156,7 +156,7 @@ def overload(nodes, tolerated=(0x1100, 0x1001)):
         run_load(nodes, load)
 
 
-def test_overload_within_256_mib():
+def test_overload_within_256_mib(own_allocator):
     with memory_group() as group, running(in_group(Node(require_program()), group)) as node:
         assert '32 MiB for memtables, 16 MiB for the block cache and 64 MiB for requests' in open(node.output).read()
         create_schema(node)
@@ -166,7 +166,7 @@ def test_overload_within_256_mib():
         assert node.stop() == 0
 
 
-def test_overload_of_a_cluster_within_256_mib_each():
+def test_overload_of_a_cluster_within_256_mib_each(own_allocator):
     with memory_group() as first, memory_group() as second:
         ports = free_ports(5)
         ring = Ring(0)

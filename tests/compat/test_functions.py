@@ -5,6 +5,7 @@ import pytest
 
 from clients import rss_kib
 from driver import connected, keyspace_of
+from test_bad_input import bounded
 
 from cassandra import FunctionFailure, InvalidRequest  # noqa: E402
 from cassandra.cluster import SimpleStatement  # noqa: E402
@@ -77,7 +78,7 @@ def test_a_state_that_grows(node):
         execute_concurrent_with_args(session, insert, [(i, f'kind {i % 400}') for i in range(4000)])
         _, before = rss_kib(node.process.pid)
         assert session.execute('SELECT kinds(kind) AS n FROM t', timeout=60).one().n == {f'kind {i}': 10 for i in range(400)}
-        assert rss_kib(node.process.pid)[1] < before + (64 << 10)
+        bounded(node, rss_kib(node.process.pid)[1] < before + (64 << 10), 'the states are not freed')
 
 
 def test_kept_and_switched_off(make_node):

@@ -3,7 +3,7 @@
 #include <stddef.h>
 #include <string.h>
 
-#include "base/alloc.h"
+#include "base/arena.h"
 #include "tools/nodetool/commands.h"
 
 typedef struct option_def {
@@ -97,8 +97,9 @@ static int take(char **argv, int argc, int *i, nodetool_options *ret, err_info *
     if (!value && d->has_value)
         return err_set(err, ERR_INVALID, "Missing argument for option: %s", d->brief);
     const char **field = (const char **)((char *)ret + d->field);
-    if (*field && is_list(d)) /* for as long as nodetool runs */
-        value = xprintf("%s,%s", *field, value);
+    static arena joined; /* for as long as nodetool runs */
+    if (*field && is_list(d))
+        value = arena_printf(&joined, "%s,%s", *field, value);
     *field = value ? value : "";
     return 0;
 }

@@ -94,8 +94,10 @@ int main(int argc, char **argv)
     tool t;
     tool_init(&t, "sstableverify");
     int r = tool_options(&t, argc, argv, options, sizeof options / sizeof *options, &args);
-    if (r == 0 && tool_name_table(&t, &args) < 0)
+    if (r == 0 && tool_name_table(&t, &args) < 0) {
+        vec_done(&args);
         return tool_done(&t, 1);
+    }
     for (size_t i = 0; i < args.n && r == 0; i++)
         tool_expand(&t, args.p[i], is_sstable, &files);
     int status = r != 0 || args.n == 0 ? usage(r != 1) : verify_all(&t, &files, &o);
