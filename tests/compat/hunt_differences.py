@@ -256,7 +256,7 @@ def hunt(ours, real, kind, seed, n):
     for i in itertools.takewhile(lambda _: h.counts['statements'] < n, itertools.count()):
         h.step(i)
     print(f'seed {seed}: {n} statements of kind {kind}', file=sys.stderr, flush=True)
-    for s in h.servers:
+    for s in h.servers if SOURCES.get(kind) is cql_limits.Schemas else []:  # the next such round counts keyspaces
         for name, in s.ask('SELECT keyspace_name FROM system_schema.keyspaces').rows:
             if re.fullmatch(rf'{s.keyspace}|space\d', name.decode()):
                 s.ask(f'DROP KEYSPACE {name.decode()}')
