@@ -53,13 +53,15 @@ class Rows(Source):
             yield Question(f'DROP TABLE {self.table}')
 
     def new_table(self):
-        self.kind = self.any('plain', 'plain', 'batched', 'batched', 'legacy', 'sai', 'viewed', 'purged', 'expired', 'dropped', 'flushed', 'partial')
+        self.kind = self.any('plain', 'plain', 'batched', 'batched', 'legacy', 'sai', 'viewed', 'purged', 'expired', 'dropped',
+                             'flushed', 'partial')
         t = self.table = f'{self.kind}{next(self.numbers)}'
         self.columns = self.COLUMNS
         statics = '' if self.kind == 'viewed' else 's set<int> STATIC, t text STATIC, '
         option = {'purged': ' AND gc_grace_seconds = 0', 'flushed': ' AND memtable_flush_period_in_ms = 500'}.get(self.kind, '')
-        yield Question(f'CREATE TABLE {t} (k int, c int, d text, {statics}v int, w text, a set<int>, l list<text>, m map<text, int>, '
-                       f"u place, f frozen<list<int>>, PRIMARY KEY (k, c, d)) WITH CLUSTERING ORDER BY (c {self.any('ASC', 'DESC')}, d ASC){option}")
+        yield Question(f'CREATE TABLE {t} (k int, c int, d text, {statics}v int, w text, a set<int>, l list<text>, '
+                       'm map<text, int>, u place, f frozen<list<int>>, PRIMARY KEY (k, c, d)) '
+                       f"WITH CLUSTERING ORDER BY (c {self.any('ASC', 'DESC')}, d ASC){option}")
         if self.kind in ('legacy', 'sai'):
             yield Question(f'CREATE INDEX {t}_v ON {t} (v)' + (" USING 'sai'" if self.kind == 'sai' else ''))
         if self.kind == 'viewed':
@@ -144,7 +146,8 @@ class Rows(Source):
         order = self.any('', '', ' ORDER BY c DESC', ' ORDER BY c ASC')
         where = self.any('', f' WHERE k = {k}{order}', f' WHERE k = {k}{order}', f' WHERE k = {k} AND c > {c}{order}',
                          f' WHERE k = {k} AND c <= {c}{order}', f' WHERE {self.named_rows()}', f' WHERE token(k) > token({k})',
-                         f" WHERE {self.among('k', 8, range(self.KEYS + 1))}", f" WHERE k = {k} AND {self.among('c', 20, range(24))}",
+                         f" WHERE {self.among('k', 8, range(self.KEYS + 1))}",
+                         f" WHERE k = {k} AND {self.among('c', 20, range(24))}",
                          f' WHERE v = {k % 3}', f' WHERE k = {k} AND v = {k % 3}')
         if self.kind == 'viewed' and self.one_in(2):
             t, where = f'{t}_view', self.any('', f' WHERE v = {k % 3}', f' WHERE v = {k % 3} AND k = {k}')
@@ -152,7 +155,8 @@ class Rows(Source):
         if self.one_in(20) and t == self.table:
             what, where = self.any('DISTINCT k', 'k, count(*)'), self.any('', f' WHERE k = {k}')
             where += ' GROUP BY k, c' * ('count' in what)
-        limits = self.any('', '', '', f' LIMIT {self.any(1, 5, 20, 30, 100)}', ' PER PARTITION LIMIT 3' * ('(' not in what and 'DIS' not in what))
+        limits = self.any('', '', '', f' LIMIT {self.any(1, 5, 20, 30, 100)}',
+                          ' PER PARTITION LIMIT 3' * ('(' not in what and 'DIS' not in what))
         filtering = ' ALLOW FILTERING' * (' v = ' in where and self.kind not in ('legacy', 'sai'))
         return Question(f'SELECT {what} FROM {t}{where}{limits}{filtering}', page=self.any(0, 0, 3, 10, 20, 30, 50, 5000),
                         level=self.any(QUORUM, ALL) if self.one_in(20) else ONE, ordinary=self.one_in(3))
@@ -170,7 +174,8 @@ class Schemas(Source):
             yield Question('CREATE TABLE t0 (k int PRIMARY KEY, x0 int, x1 int, x2 int)')
             for _ in range(120):
                 if not self.stale:
-                    yield Question(self.any(self.schema, self.schema, self.use)(), page=self.any(0, 30, 50), ordinary=not self.one_in(5))
+                    yield Question(self.any(self.schema, self.schema, self.use)(), page=self.any(0, 30, 50),
+                                   ordinary=not self.one_in(5))
             for what, letter in ('MATERIALIZED VIEW', 'w'), ('TABLE', 't'), ('TYPE', 'u'), ('KEYSPACE', 'space'):
                 yield from (Question(f'DROP {what} IF EXISTS {letter}{i}') for i in range(5))
 
@@ -180,7 +185,8 @@ class Schemas(Source):
 
     def options(self):
         return ' AND '.join(self.r.sample((
-            "comment = 'x'", "caching = {'keys': 'ALL'}", 'crc_check_chance = 0.5', 'gc_grace_seconds = 100', 'min_index_interval = 64',
+            "comment = 'x'", "caching = {'keys': 'ALL'}", 'crc_check_chance = 0.5', 'gc_grace_seconds = 100',
+            'min_index_interval = 64',
             "compression = {'enabled': 'false'}", "compaction = {'class': 'TimeWindowCompactionStrategy'}"), self.r.randint(1, 2)))
 
     def replication(self):
@@ -197,8 +203,10 @@ class Schemas(Source):
             table, table, f'CREATE KEYSPACE {fresh}space{n} WITH replication = {self.replication()}',
             f'ALTER KEYSPACE space{n} WITH replication = {self.replication()}', f'ALTER TABLE {t} WITH {self.options()}',
             f'ALTER TABLE {t} ADD {fresh}x{self.r.randrange(9)} {self.type()}', f'CREATE TYPE {fresh}u{n} ({fields(1, 4)})',
-            f'ALTER TYPE u{n} ADD {fresh}x{self.r.randrange(6)} {self.type()}', *[f'CREATE INDEX {fresh}{t}_{column} ON {t} ({column})'] * 2,
-            f'CREATE MATERIALIZED VIEW {fresh}w{n} AS SELECT k, x0 FROM t0 WHERE k IS NOT NULL AND x0 IS NOT NULL PRIMARY KEY (x0, k)' +
+            f'ALTER TYPE u{n} ADD {fresh}x{self.r.randrange(6)} {self.type()}',
+            *[f'CREATE INDEX {fresh}{t}_{column} ON {t} ({column})'] * 2,
+            f'CREATE MATERIALIZED VIEW {fresh}w{n} AS SELECT k, x0 FROM t0 WHERE k IS NOT NULL AND x0 IS NOT NULL '
+            'PRIMARY KEY (x0, k)' +
             self.any('', '', " WITH comment = 'x'"), f"ALTER MATERIALIZED VIEW w{n} WITH comment = 'y'",
             self.any(f'DROP TABLE IF EXISTS {t}', f'DROP KEYSPACE IF EXISTS space{n}', f'ALTER TABLE {t} ALTER x1 DROP MASKED'))
 
@@ -206,8 +214,10 @@ class Schemas(Source):
         row, insert = 'WHERE k = 1 AND c = 1', 'INSERT INTO kept (k, c, l) VALUES (1, 1, [1, 2])'
         return self.any(
             'SELECT * FROM kept WHERE c = 1 ALLOW FILTERING', 'SELECT k FROM kept GROUP BY k', 'SELECT * FROM kept WHERE v = 1',
-            'SELECT * FROM kept WHERE k = 1 AND v = 1', f'{insert} USING TIMESTAMP 1', f'BEGIN BATCH USING TIMESTAMP 1 {insert} APPLY BATCH',
-            f'BEGIN BATCH {insert} USING TIMESTAMP 1 APPLY BATCH', insert, f'UPDATE kept SET l = l - [3] {row}', f'UPDATE kept SET l[0] = 1 {row}',
+            'SELECT * FROM kept WHERE k = 1 AND v = 1', f'{insert} USING TIMESTAMP 1',
+            f'BEGIN BATCH USING TIMESTAMP 1 {insert} APPLY BATCH',
+            f'BEGIN BATCH {insert} USING TIMESTAMP 1 APPLY BATCH', insert, f'UPDATE kept SET l = l - [3] {row}',
+            f'UPDATE kept SET l[0] = 1 {row}',
             "SELECT key FROM system.local WHERE rack = 'none' ALLOW FILTERING", 'SELECT key FROM system.local GROUP BY key',
             "SELECT key FROM system.local WHERE key IN ('a', 'b', 'c')", 'TRUNCATE t4')
 
@@ -222,37 +232,48 @@ class Edges(Source):
     ROW = 'WHERE k = 1 AND c = 1 AND d = 1'
     # Each marker is written ?i, ?l (list or set of int), ?m (map), ?t (tuple), ?T (list of tuples), ?b (bigint) or ?j (JSON).
     STATEMENTS = [f'SELECT * FROM e WHERE {where}' for where in (
-        'k = ?i', 'k IN ?l', 'k IN (?i, ?i)', 'k = 1 AND c IN ?l', 'k = 1 AND c IN (?i, ?i)', 'k = 1 AND c > ?i', 'k = 1 AND (c, d) IN ?T',
-        'k = 1 AND (c, d) = ?t', 'k = 1 AND (c, d) > ?t', 'k = 1 AND (c, d) = (?i, ?i)', 'k = 1 AND (c, d) IN (?t, ?t)', 'k = 1 AND (c, d) < (?i, ?i)',
+        'k = ?i', 'k IN ?l', 'k IN (?i, ?i)', 'k = 1 AND c IN ?l', 'k = 1 AND c IN (?i, ?i)', 'k = 1 AND c > ?i',
+        'k = 1 AND (c, d) IN ?T',
+        'k = 1 AND (c, d) = ?t', 'k = 1 AND (c, d) > ?t', 'k = 1 AND (c, d) = (?i, ?i)', 'k = 1 AND (c, d) IN (?t, ?t)',
+        'k = 1 AND (c, d) < (?i, ?i)',
         'token(k) > ?b', 'token(k) > token(?i)', 'k = 1 LIMIT ?i', 'k = 1 PER PARTITION LIMIT ?i', 'x = ?i',
-        *(f'{w} ALLOW FILTERING' for w in ('v = ?i', 'v > ?i', 'v IN ?l', 'v IN (?i, ?i)', 'd IN ?l', 'd = ?i', 'l CONTAINS ?i', 'm CONTAINS KEY ?i',
-                                           'm[?i] = ?i', 'f = ?l')))] + \
+        *(f'{w} ALLOW FILTERING'
+          for w in ('v = ?i', 'v > ?i', 'v IN ?l', 'v IN (?i, ?i)', 'd IN ?l', 'd = ?i', 'l CONTAINS ?i', 'm CONTAINS KEY ?i',
+                    'm[?i] = ?i', 'f = ?l')))] + \
         [f'SELECT {what} FROM e' for what in ('m[?i]', 'm[?i..?i]', 'a[?i]', '(int) ?i', 'v + (int) ?i')] + \
         [f'UPDATE e SET {what} WHERE k = 1 AND c = 1 AND d = 1' for what in (
-            'v = ?i', 'l = ?l', 'l = l + ?l', 'l = ?l + l', 'l = l - ?l', 'l[?i] = ?i', 'a = ?l', 'a = a + ?l', 'a = a - ?l', 'm = ?m', 'm = m + ?m',
-            'm = m - ?l', 'm[?i] = ?i', 'l = [?i]', 'a = {?i}', 'm = {?i: ?i}', 'f = ?l', 'p = (?i, ?i)', 'p = ?t', 'u = {x: ?i}', 'u.x = ?i', 'u = ?t',
+            'v = ?i', 'l = ?l', 'l = l + ?l', 'l = ?l + l', 'l = l - ?l', 'l[?i] = ?i', 'a = ?l', 'a = a + ?l', 'a = a - ?l',
+            'm = ?m', 'm = m + ?m',
+            'm = m - ?l', 'm[?i] = ?i', 'l = [?i]', 'a = {?i}', 'm = {?i: ?i}', 'f = ?l', 'p = (?i, ?i)', 'p = ?t', 'u = {x: ?i}',
+            'u.x = ?i', 'u = ?t',
             'v = ?i + 1', 'v = blob_as_int(int_as_blob(?i))')] + \
         [f'UPDATE e SET x = 1 WHERE k = {k} AND c = 1 AND d = 1 IF {what}' for k in (2, 3) for what in (
-            'v = ?i', 'v != ?i', 'v < ?i', 'v IN ?l', 'v IN (?i, ?i)', 'l = ?l', 'l IN (?l, ?l)', 'l[?i] = ?i', 'l[0] IN ?l', 'm[?i] = ?i', 'm[1] IN ?l',
-            'm[1] IN (?i, ?i)', 'u.x = ?i', 'u.x IN ?l', 'u = ?t', 'u IN ?T', 'p IN ?T', 'f = ?l', 'a CONTAINS ?i', 'm CONTAINS KEY ?i')] + \
+            'v = ?i', 'v != ?i', 'v < ?i', 'v IN ?l', 'v IN (?i, ?i)', 'l = ?l', 'l IN (?l, ?l)', 'l[?i] = ?i', 'l[0] IN ?l',
+            'm[?i] = ?i', 'm[1] IN ?l',
+            'm[1] IN (?i, ?i)', 'u.x = ?i', 'u.x IN ?l', 'u = ?t', 'u IN ?T', 'p IN ?T', 'f = ?l', 'a CONTAINS ?i',
+            'm CONTAINS KEY ?i')] + \
         [f'DELETE l[?i] FROM e {ROW}', f'DELETE m[?i] FROM e {ROW}', f'DELETE a[?i] FROM e {ROW}', 'DELETE FROM e WHERE k IN ?l',
          'DELETE FROM e WHERE k = 1 AND c > ?i', 'UPDATE e SET v = 1 WHERE k = 1 AND c IN ?l AND d = ?i',
          'INSERT INTO e (k, c, d, v) VALUES (?i, ?i, 1, ?i)', 'INSERT INTO e JSON ?j', f'UPDATE e USING TTL ?i SET v = null {ROW}',
          f'UPDATE e USING TIMESTAMP ?b SET v = 1 {ROW}', f'BEGIN BATCH USING TIMESTAMP ?b UPDATE e SET v = 1 {ROW} APPLY BATCH',
          'UPDATE counts SET n = n + ?b WHERE k = 1']
-    LITERALS = [('timestamp', f"'{day}{zone}'") for day in ('1970-01-02', '2011-02-03T04:05', '2011-02-03 04:05:06.789') for zone in (
+    LITERALS = [('timestamp', f"'{day}{zone}'") for day in ('1970-01-02', '2011-02-03T04:05',
+                                                            '2011-02-03 04:05:06.789') for zone in (
         '', 'Z', ' Z', ' UTC', 'UTC', ' GMT+01:00', ' PST', ' Europe/Paris', ' Pacific Standard Time', '+01:00')] + \
-        [('duration', form % text) for form in ('%s', "'%s'") for text in ('1y2mo3w4d5h6m7s8ms9us', 'P1Y2M3DT4H5M6S', 'P2W', 'P0001-02-03T04:05:06')] + \
+        [('duration', form % text) for form in ('%s', "'%s'") for text in ('1y2mo3w4d5h6m7s8ms9us', 'P1Y2M3DT4H5M6S', 'P2W',
+                                                                           'P0001-02-03T04:05:06')] + \
         [('date', "'2011-02-03'"), ('date', "'2011-02-03Z'"), ('time', "'04:05:06'"), ('time', "'04:05:06Z'")]
 
     def __iter__(self):
         yield Question('CREATE TYPE pair (x int, y int)')
-        yield Question('CREATE TABLE e (k int, c int, d int, v int, x int, l list<int>, a set<int>, m map<int, int>, f frozen<list<int>>, '
+        yield Question('CREATE TABLE e (k int, c int, d int, v int, x int, l list<int>, a set<int>, '
+                       'm map<int, int>, f frozen<list<int>>, '
                        'p tuple<int, int>, u pair, PRIMARY KEY (k, c, d))')
         yield Question('CREATE INDEX e_x ON e (x)')
         yield Question('CREATE TABLE counts (k int PRIMARY KEY, n counter)')
         yield Question('CREATE TABLE times (k int PRIMARY KEY, timestamp timestamp, duration duration, date date, time time)')
-        fill = 'INSERT INTO e (k, c, d, v, x, l, a, m, f, p, u) VALUES (%d, 1, 1, 1, 1, [1, 1], {1}, {1: 1}, [1], (1, 1), {x: 1, y: 1})'
+        fill = ('INSERT INTO e (k, c, d, v, x, l, a, m, f, p, u) '
+                'VALUES (%d, 1, 1, 1, 1, [1, 1], {1}, {1: 1}, [1], (1, 1), {x: 1, y: 1})')
         yield Question(fill % 2)
         yield Question('INSERT INTO e (k, c, d, x) VALUES (3, 1, 1, 1)')
         yield Question(fill % 1)
@@ -285,7 +306,8 @@ class Edges(Source):
         text = self.any(text, text.lower(), text.upper(), ''.join(self.any(c.lower(), c.upper()) for c in text))
         quoted = text.strip("'")
         self.stale = False
-        yield Question(self.any(f'UPDATE times SET {kind} = {text} WHERE k = 1', f'INSERT INTO times JSON \'{{"k": 1, "{kind}": "{quoted}"}}\''))
+        yield Question(self.any(f'UPDATE times SET {kind} = {text} WHERE k = 1',
+                                f'INSERT INTO times JSON \'{{"k": 1, "{kind}": "{quoted}"}}\''))
         if not self.stale:
             yield Question(f'SELECT {kind} FROM times')
         yield Question('DELETE FROM times WHERE k = 1')

@@ -4,7 +4,7 @@ import re
 
 # name: (warning, failure)
 THRESHOLDS = {
-    'keyspaces': (2, 4), 'tables': (3, 5), 'columns_per_table': (4, 6), 'secondary_indexes_per_table': (1, 2),
+    'keyspaces': (2, 3), 'tables': (3, 5), 'columns_per_table': (4, 6), 'secondary_indexes_per_table': (1, 2),
     'materialized_views_per_table': (1, 2), 'fields_per_udt': (2, 3), 'vector_dimensions': (2, 4), 'page_size': (20, 40),
     'partition_keys_in_select': (2, 4), 'in_select_cartesian_product': (3, 8), 'items_per_collection': (3, 6),
     'collection_size': ('120B', '220B'), 'column_value_size': ('30B', '60B'), 'maximum_timestamp': ('1d', '10d'),

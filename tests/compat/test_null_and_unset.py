@@ -13,7 +13,8 @@ ONE = struct.pack('>i', 1)
 def server(node):
     s = Server((node.host, node.native_port), 'null_and_unset', role=None).create_keyspace()
     for text in ('CREATE TYPE pair (x int, y int)',
-                 'CREATE TABLE t (k int, c int, v int, owner int, a set<int>, m map<int, int>, u pair, at timestamp, PRIMARY KEY (k, c))',
+                 'CREATE TABLE t (k int, c int, v int, owner int, a set<int>, m map<int, int>, u pair, at timestamp, '
+                 'PRIMARY KEY (k, c))',
                  'INSERT INTO t (k, c, v, a, m) VALUES (1, 1, 1, {1}, {1: 1, 2: 2})'):
         assert s.ask(text).kind == 'done'
     return s
