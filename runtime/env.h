@@ -261,6 +261,7 @@ typedef struct runtime_options {
     unsigned flush_threads; /* POOL_FLUSH; 0 = 1 */
     unsigned long_threads;  /* POOL_LONG */
     size_t stack_bytes;     /* per coroutine; 0 = 128 KiB */
+    bool skip_syncs;        /* for data that need not survive the machine's crash */
     logger *log;
 } runtime_options;
 runtime *runtime_new_uv(const runtime_options *o);

@@ -14,15 +14,17 @@
 #include "server/log_file.h"
 #include "server/node.h"
 #include "server/options.h"
+#include "server/temporary.h"
 #include "server/version.h"
 
-enum { POLL_US = 10000 };
+enum { POLL_US = 10000, PARENT_POLL_US = 100000 };
 
 typedef struct daemon_process {
     launch_options options;
     config *config;
     log_file *log;
     daemon_link link;
+    temporary temporary;
     runtime *runtime;
     node *node;
     admin *admin;
@@ -67,6 +69,15 @@ static void co_fn on_refusal(void *arg, const err_info *why)
     stop(d);
 }
 
+/* A signal at the parent's death would also come when only its thread that started the node ends.
+ */
+static void co_fn stop_with_parent(daemon_process *d)
+{
+    while (!d->stopping && !temporary_is_orphaned(&d->temporary))
+        env_sleep_us(d->node->home, PARENT_POLL_US);
+    stop(d);
+}
+
 static void co_fn start(void *arg)
 {
     daemon_process *d = arg;
@@ -96,6 +107,10 @@ static void co_fn start(void *arg)
     }
     d->started = true;
     daemon_ready(&d->link);
+    if (d->options.temporary) {
+        temporary_announce(&d->temporary, d->config);
+        stop_with_parent(d);
+    }
 }
 
 static void co_fn on_stop_signal(void *arg, int signo)
@@ -137,8 +152,8 @@ static int run(daemon_process *d, err_info *err)
 {
     const config *c = d->config;
     file_modes_restrict_new(c);
-    int r =
-        log_file_open(c->log_file, (log_level)c->log_level, d->options.foreground, &d->log, err);
+    bool to_stdout = d->options.foreground && !d->options.temporary;
+    int r = log_file_open(c->log_file, (log_level)c->log_level, to_stdout, &d->log, err);
     if (r < 0)
         return r;
     logger *log = log_file_logger(d->log);
@@ -156,6 +171,7 @@ static int run(daemon_process *d, err_info *err)
         .io_threads = (unsigned)c->concurrent_reads < 8 ? (unsigned)c->concurrent_reads : 8,
         .flush_threads = (unsigned)c->memtable_flush_writers,
         .long_threads = (unsigned)c->concurrent_compactors,
+        .skip_syncs = d->options.temporary,
         .log = log,
     };
     d->runtime = runtime_new_uv(&o);
@@ -180,6 +196,7 @@ static void done(daemon_process *d)
     if (d->options.pid_file && !d->failed)
         unlink(d->options.pid_file);
     d->config = config_free(d->config);
+    temporary_close(&d->temporary);
     options_done(&d->options);
 }
 
@@ -187,6 +204,17 @@ static int complain(const char *sentence)
 {
     fprintf(stderr, "iliond: %s\n", sentence);
     return 1;
+}
+
+/* Reads the configuration and becomes the node's process. */
+static int prepare(daemon_process *d, err_info *err)
+{
+    launch_options *o = &d->options;
+    int r = o->temporary ? temporary_open(&d->temporary, &o->source, err) : 0;
+    if (r < 0 || (r = config_load(&o->source, &d->config, err)) < 0)
+        return r;
+    return o->foreground || o->temporary ? daemon_foreground(o->pid_file, &d->link, err)
+                                         : daemonize(o->pid_file, &d->link, err);
 }
 
 int main(int argc, char **argv)
@@ -204,12 +232,11 @@ int main(int argc, char **argv)
         fputs(d.options.help ? options_usage : ILION_RELEASE_VERSION "\n", stdout);
         return 0;
     }
-    if (config_load(&d.options.source, &d.config, &err) < 0)
+    int r = prepare(&d, &err);
+    if (r < 0) {
+        temporary_close(&d.temporary);
         return complain(err.text);
-    int r = d.options.foreground ? daemon_foreground(d.options.pid_file, &d.link, &err)
-                                 : daemonize(d.options.pid_file, &d.link, &err);
-    if (r < 0)
-        return complain(err.text);
+    }
     r = run(&d, &err);
     if (r < 0) {
         daemon_failed(&d.link, err.text);

@@ -10,8 +10,8 @@ subdir('monitor')
 admin = declare_dependency(dependencies: [admin, admin_parts])
 
 # The process: command line, daemon, log. main.c of the daemon starts with these.
-process_lib = static_library('process', 'daemon.c', 'file_modes.c', 'log_file.c', 'options.c',
-  include_directories: inc, dependencies: [base, config])
+process_lib = static_library('process', 'daemon.c', 'file_modes.c', 'log_file.c', 'options.c', 'temporary.c',
+  include_directories: inc, dependencies: [base, config, dependency('jansson')])
 process = declare_dependency(link_with: process_lib, dependencies: [base, config, dependency('threads')],
   include_directories: inc)
 

@@ -8,6 +8,7 @@
 
 const char options_usage[] =
     "usage: iliond [-f] [-p PIDFILE] [-c CONFDIR] [-Dname=value ...]\n"
+    "       iliond --temporary [-Dname=value ...]\n"
     "\n"
     "Starts an Ilion node. Without -f, returns once the node serves clients.\n"
     "\n"
@@ -15,6 +16,8 @@ const char options_usage[] =
     "  -p PIDFILE    write the process id to a file\n"
     "  -c CONFDIR    where cassandra.yaml is (else $CASSANDRA_CONF, else $CASSANDRA_HOME/conf)\n"
     "  -Dname=value  set a property, such as -Dcassandra.rpc_port=9160\n"
+    "  --temporary   run a node for a test, on free ports and in a temporary directory. It\n"
+    "                prints its ports as JSON, and ends with its parent, leaving nothing\n"
     "  -v            print the version of Cassandra that clients see\n"
     "  --version     print Ilion's version\n"
     "  -h, --help    print this help\n"
@@ -24,6 +27,7 @@ const char options_usage[] =
 typedef struct parsing {
     launch_options *o;
     vec(config_property) properties;
+    bool names_conf_dir;
 } parsing;
 
 /* name=value; a name alone has an empty value. */
@@ -64,7 +68,11 @@ static int parse_word(parsing *p, int letter, err_info *e)
     case 'p':
         o->pid_file = optarg;
         return 0;
+    case 'T':
+        o->temporary = true;
+        return 0;
     case 'c':
+        p->names_conf_dir = true;
         o->source.conf_dir = optarg;
         return 0;
     case 'D':
@@ -102,8 +110,10 @@ static void take_properties(launch_options *o)
 
 int options_parse(int argc, char **argv, launch_options *ret, err_info *e)
 {
-    static const struct option longs[] = {
-        {"help", no_argument, NULL, 'h'}, {"version", no_argument, NULL, 'V'}, {0}};
+    static const struct option longs[] = {{"help", no_argument, NULL, 'h'},
+                                          {"version", no_argument, NULL, 'V'},
+                                          {"temporary", no_argument, NULL, 'T'},
+                                          {0}};
     parsing p = {.o = ret};
     int letter, r = 0;
     *ret = (launch_options){.source = {.conf_dir = environment("CASSANDRA_CONF"),
@@ -124,6 +134,11 @@ int options_parse(int argc, char **argv, launch_options *ret, err_info *e)
                p.properties.n * sizeof *p.properties.p);
     vec_done(&p.properties);
     take_properties(ret);
+    if (r == 0 && ret->temporary &&
+        (p.names_conf_dir || config_property_get(&ret->source, "cassandra.config")))
+        r = err_set(
+            e, ERR_INVALID,
+            "--temporary reads no cassandra.yaml; set keys with -Dcassandra.settings.KEY=VALUE");
     return r;
 }
 

@@ -1,6 +1,7 @@
 /* options.h: the command line of iliond, and becoming a daemon.
  *
  *     iliond [-f] [-p PIDFILE] [-c CONFDIR] [-Dname=value ...] [-R] [-v] [-h]
+ *     iliond --temporary [-Dname=value ...]
  *
  * -D options are taken from $JVM_OPTS, $JVM_EXTRA_OPTS and the command line; later ones win.
  * $CASSANDRA_HOME and $CASSANDRA_CONF are read. -R, -b, -H FILE and -E FILE are tolerated.
@@ -19,6 +20,7 @@ typedef struct launch_options {
     config_source source; /* conf_dir, home and properties, for config_load */
     const char *pid_file; /* NULL: none */
     bool foreground, version, help;
+    bool temporary;     /* see temporary.h */
     bool ilion_version; /* --version; -v is the level of Cassandra */
     arena mem;
 } launch_options;

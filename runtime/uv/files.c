@@ -161,8 +161,15 @@ static int write_whole_pages(const posix_file *f, err_info *err)
     return cannot ? 0 : failed(err, errno, "sync", f->base.path); /* fdatasync would not tell */
 }
 
+static bool skips_syncs(env *e)
+{
+    return worker_of(e)->runtime->options.skip_syncs;
+}
+
 int posix_sync(file *f, err_info *err)
 {
+    if (skips_syncs(f->env))
+        return 0;
     int r = write_whole_pages((posix_file *)f, err);
     if (r < 0)
         return r;
@@ -290,7 +297,8 @@ int posix_rmdir(env *e, const char *path, err_info *err)
 
 int posix_sync_dir(env *e, const char *path, err_info *err)
 {
-    (void)e;
+    if (skips_syncs(e))
+        return 0;
     int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (fd < 0)
         return failed(err, errno, "open", path);

@@ -11,9 +11,10 @@ static int check_tokens(config *c, err_info *e)
     size_t n = c->initial_token.n;
     if (n == 0)
         return 0;
-    if (!config_is_set(c, &c->num_tokens))
-        c->num_tokens = (int64_t)n;
     config_where at = config_origin(c, &c->initial_token);
+    /* As in Cassandra, -Dcassandra.initial_token overrides the file's num_tokens. */
+    if (!config_is_set(c, &c->num_tokens) || (!at.file && config_origin(c, &c->num_tokens).file))
+        c->num_tokens = (int64_t)n;
     if ((int64_t)n != c->num_tokens)
         return config_fail(e, &at, "lists %zu tokens, but num_tokens is %d", n, (int)c->num_tokens);
     if (strstr(c->partitioner, "Ordered") || strstr(c->partitioner, "Order"))

@@ -96,6 +96,20 @@ static void one_token_needs_no_num_tokens(void **state)
     config_free(c);
 }
 
+static void a_token_property_overrides_num_tokens(void **state)
+{
+    (void)state;
+    err_info e = {0};
+    config *c = config_new();
+    assert_int_equal(
+        config_parse_yaml(c, "c.yaml", bytes_str("num_tokens: 16\nlisten_address: 127.0.0.1"), &e),
+        0);
+    assert_int_equal(config_set_property(c, "cassandra.initial_token", "0", &e), 0);
+    assert_int_equal(config_finish(c, &(config_source){0}, &e), 0);
+    assert_int_equal(c->num_tokens, 1);
+    config_free(c);
+}
+
 static void properties_set_keys(void **state)
 {
     static const char *const silent[] = {"cassandra.boot_without_jna", "java.library.path",
@@ -125,8 +139,11 @@ static void properties_set_keys(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(contradictions),      cmocka_unit_test(blank_addresses_are_the_hosts_own),
-        cmocka_unit_test(addresses),           cmocka_unit_test(one_token_needs_no_num_tokens),
+        cmocka_unit_test(contradictions),
+        cmocka_unit_test(blank_addresses_are_the_hosts_own),
+        cmocka_unit_test(addresses),
+        cmocka_unit_test(one_token_needs_no_num_tokens),
+        cmocka_unit_test(a_token_property_overrides_num_tokens),
         cmocka_unit_test(properties_set_keys),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
