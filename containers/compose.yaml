@@ -25,17 +25,17 @@ services:
     <<: *node
     build: ..
     ports: ["127.0.0.1:9042:9042", "127.0.0.1:7199:7199"]
-    volumes: ["node1:/var/lib/ilion"]
+    volumes: ["node1:/var/lib/cassandra"]
     networks: {default: {ipv4_address: 172.29.42.11}}
   node2:
     <<: *node
     depends_on: {node1: {condition: service_healthy}}
-    volumes: ["node2:/var/lib/ilion"]
+    volumes: ["node2:/var/lib/cassandra"]
     networks: {default: {ipv4_address: 172.29.42.12}}
   node3:
     <<: *node
     depends_on: {node2: {condition: service_healthy}}
-    volumes: ["node3:/var/lib/ilion"]
+    volumes: ["node3:/var/lib/cassandra"]
     networks: {default: {ipv4_address: 172.29.42.13}}
 
 networks:

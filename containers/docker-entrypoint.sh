@@ -3,8 +3,9 @@
 # $CASSANDRA_CONF and starts the node. Any other command runs unchanged. See docs/containers.md.
 set -euo pipefail
 
-conf=${CASSANDRA_CONF:-/etc/ilion}
-data=${ILION_DATA_DIR:-/var/lib/ilion}
+conf=${CASSANDRA_CONF:-/etc/cassandra}
+data=${ILION_DATA_DIR:-/var/lib/cassandra}
+image_rackdc=/opt/ilion/share/cassandra-rackdc.properties # exists only in the image
 yaml_keys=(broadcast_address broadcast_rpc_address cluster_name endpoint_snitch listen_address
     num_tokens rpc_address start_rpc)
 
@@ -83,6 +84,18 @@ write_rackdc() {
     done
 }
 
+# Images before 0.4.0 defaulted to DC1 and RAC1, and a node with data must keep its names. A marker
+# tells the volumes that began with today's defaults.
+keep_earlier_names() {
+    local marker=$data/.default-names-dc1-rack1 file=$conf/cassandra-rackdc.properties
+    [[ -f $image_rackdc ]] || return 0
+    if [[ ! -e $data/data/MANIFEST ]]; then
+        : >"$marker"
+    elif [[ ! -e $marker ]] && cmp -s "$file" "$image_rackdc"; then
+        printf 'dc=DC1\nrack=RAC1\n' >"$file"
+    fi
+}
+
 configure() {
     local key name given=
     for key in "${yaml_keys[@]}" seeds dc rack; do
@@ -103,12 +116,16 @@ configure() {
 if (($# == 0)) || [[ $1 == -* ]]; then set -- cassandra -f "$@"; fi
 [[ $1 == cassandra ]] || exec "$@"
 
-if [[ $data != /var/lib/cassandra ]] && mountpoint -q /var/lib/cassandra; then
-    fail "a volume is mounted at /var/lib/cassandra, but the data is in $data. Mount it there"
+# Images before 0.4.0 had their volume here.
+if [[ $data == /var/lib/cassandra ]] && grep -q '^[^ ]* /var/lib/ilion[ /]' /proc/mounts; then
+    [[ ! -e $data/data/MANIFEST ]] || fail "volumes are mounted at both $data and /var/lib/ilion. Mount only one"
+    data=/var/lib/ilion
+    export ILION_DATA_DIR=$data
 fi
+keep_earlier_names
 configure
-if ((EUID == 0)) && [[ $conf == /etc/ilion ]]; then
+if ((EUID == 0)) && [[ -f $image_rackdc ]]; then
     # A new volume belongs to root. The launcher then runs the node as the data's owner.
-    find "$data" /var/log/ilion ! -user ilion -exec chown --no-dereference ilion:ilion {} +
+    find "$data" /var/log/cassandra ! -user 999 -exec chown -h 999:999 {} +
 fi
 exec "$@"

@@ -99,7 +99,7 @@ spec:
             allowPrivilegeEscalation: false
             capabilities: {drop: [ALL]}
           volumeMounts:
-            - {name: data, mountPath: /var/lib/ilion}
+            - {name: data, mountPath: /var/lib/cassandra}
   volumeClaimTemplates:
     - metadata:
         name: data

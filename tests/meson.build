@@ -30,4 +30,8 @@ test('package-long', find_program('/usr/bin/python3'),
 test('migration-long', find_program('/usr/bin/python3'),
   args: ['-m', 'pytest', '-q', '-rs', '-p', 'no:cacheprovider', files('compat/migration_long.py')],
   suite: 'long', timeout: 3600, is_parallel: false)
+# The archive in empty roots, the wheel in a virtual environment, and the image under podman.
+test('distribution-long', find_program('/usr/bin/python3'),
+  args: ['-m', 'pytest', '-q', '-rs', '-p', 'no:cacheprovider', files('compat/distribution_long.py')],
+  suite: 'long', timeout: 7200, is_parallel: false)
 subdir('compat')

@@ -76,3 +76,4 @@ alias_target('programs', commitlogdump_exe, iliond_exe, tls_module, stress_exe, 
   sstablemetadata_exe, sstablescrub_exe, sstableverify_exe, more_programs)
 
 subdir('cluster')
+subdir('launcher')

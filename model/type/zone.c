@@ -2,11 +2,12 @@
 
 #include <ctype.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <time.h>
 
+#include "base/alloc.h"
 #include "base/must.h"
 
-#define ZONE_DIRECTORY "/usr/share/zoneinfo/"
 enum { DAY_S = 86400, REGION_BYTES_MAX = 64, FILE_BYTES_MAX = 16384 };
 
 /* ---- names ---- */
@@ -155,13 +156,18 @@ static bool is_region_name(bytes name)
     return name.n && name.n <= REGION_BYTES_MAX && !bytes_eq_str(name, "Factory");
 }
 
+const char *zone_directory(void)
+{
+    const char *dir = getenv("TZDIR");
+    return dir && *dir ? dir : "/usr/share/zoneinfo";
+}
+
 /* Returns the file's size, or 0. */
 static size_t read_region(bytes name, uint8_t ret[FILE_BYTES_MAX])
 {
-    char path[sizeof ZONE_DIRECTORY + REGION_BYTES_MAX];
     if (!is_region_name(name))
         return 0;
-    snprintf(path, sizeof path, ZONE_DIRECTORY "%.*s", (int)name.n, name.p);
+    char *path autofree = xprintf("%s/%.*s", zone_directory(), (int)name.n, name.p);
     FILE *f = fopen(path, "re");
     if (!f)
         return 0;

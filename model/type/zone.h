@@ -9,6 +9,9 @@
 #pragma once
 #include "base/buf.h"
 
+/* Where the tz database is: $TZDIR, as for libc, or the system's directory. */
+const char *zone_directory(void);
+
 /* An abbreviation ("CET"), an English name ("Pacific Time") or a region ("Europe/Paris"). Returns
  * false for any other text. */
 bool zone_offset(bytes name, int64_t local_s, int64_t *ret_offset_s);

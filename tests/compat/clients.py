@@ -154,23 +154,24 @@ POM = """<project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
   <groupId>tests</groupId><artifactId>customers</artifactId><version>1</version>
   <dependencies>
-    <dependency><groupId>{}</groupId><artifactId>{}</artifactId><version>{}</version></dependency>
+    {}
     <dependency><groupId>org.slf4j</groupId><artifactId>slf4j-simple</artifactId>
       <version>1.7.36</version></dependency>
   </dependencies>
 </project>
 """
+DEPENDENCY = '<dependency><groupId>{}</groupId><artifactId>{}</artifactId><version>{}</version></dependency>'
 
 
 @functools.lru_cache(maxsize=None)
-def _java_build(name, artifact):
+def _java_build(name, artifact, *others):
     home = CACHE / 'java' / artifact.split(':')[1]
     source = PROGRAMS / f'{name}.java'
     jars = home / 'jars'
     home.mkdir(parents=True, exist_ok=True)
     reason = None
     if not jars.is_dir():
-        (home / 'pom.xml').write_text(POM.format(*artifact.split(':')))
+        (home / 'pom.xml').write_text(POM.format(''.join(DEPENDENCY.format(*a.split(':')) for a in (artifact, *others))))
         reason = _fetch(['mvn', '-q', '-B', 'dependency:copy-dependencies',
                          f'-DoutputDirectory={jars}'], artifact, cwd=home)
         if reason:
@@ -184,12 +185,12 @@ def _java_build(name, artifact):
     return home, reason
 
 
-def java_program(name, artifact=JAVA_DRIVER):
-    """artifact: the driver, as Maven calls it."""
+def java_program(name, artifact=JAVA_DRIVER, *others):
+    """artifact: the driver, as Maven calls it; others: further artifacts."""
     for tool in ('javac', 'mvn'):
         if not shutil.which(tool):
             pytest.skip(f'{tool} is not installed')
-    home, reason = _java_build(name, artifact)
+    home, reason = _java_build(name, artifact, *others)
     if reason:
         pytest.skip(reason)
     return ['java', '-XX:+UseSerialGC', '-XX:TieredStopAtLevel=1',

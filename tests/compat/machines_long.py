@@ -93,7 +93,7 @@ def site(tmp_path_factory):
     """The root of the machines, and the directory that they share as /srv/shared."""
     work = tmp_path_factory.mktemp('machines')
     base = given('ILION_TEST_ROOT', work / 'base', make_root)
-    dist = given('ILION_TEST_PACKAGES', ROOT / 'dist', lambda _: sh('scripts/package'))
+    dist = given('ILION_TEST_PACKAGES', ROOT / 'dist', lambda _: sh('scripts/package deb'))
     earlier = given('ILION_TEST_EARLIER', work / 'earlier', lambda prefix: sh(
         'mkdir "$2.source"; git archive "$1" | tar -x -C "$2.source"; BUILD_DIR=build "$2.source/scripts/install" "$2"',
         EARLIER, prefix))

@@ -14,7 +14,7 @@ from machines_long import given, pytestmark, sh  # noqa: F401
 
 @pytest.fixture(scope='module')
 def packages():
-    return list(given('ILION_TEST_PACKAGES', ROOT / 'dist', lambda _: sh('scripts/package')).resolve().glob('*.deb'))
+    return list(given('ILION_TEST_PACKAGES', ROOT / 'dist', lambda _: sh('scripts/package deb')).resolve().glob('*.deb'))
 
 
 @pytest.fixture(scope='module')

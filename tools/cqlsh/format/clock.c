@@ -1,18 +1,21 @@
 #include "tools/cqlsh/format/clock.h"
 
 #include <ctype.h>
+#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <time.h>
 #include <unistd.h>
 
+#include "model/type/zone.h"
+
 bool clock_is_zone(const char *name)
 {
-    char path[300];
+    char path[PATH_MAX];
     size_t letters = 0;
     if (!strcmp(name, "UTC") || !strcmp(name, "GMT"))
         return true;
-    snprintf(path, sizeof path, "/usr/share/zoneinfo/%s", name);
+    snprintf(path, sizeof path, "%s/%s", zone_directory(), name);
     if (*name && name[0] != '/' && !strstr(name, "..") && access(path, R_OK) == 0)
         return true;
     while (isalpha((unsigned char)name[letters]))
