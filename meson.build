@@ -4,7 +4,7 @@ project('ilion', 'c',
                     'buildtype=debugoptimized', 'b_pie=false'])
 
 cc = meson.get_compiler('c')
-add_project_arguments('-D_GNU_SOURCE', '-fno-omit-frame-pointer', '-Wstrict-prototypes',
+add_project_arguments('-D_GNU_SOURCE', '-pipe', '-fno-omit-frame-pointer', '-Wstrict-prototypes',
   '-Wmissing-prototypes', '-Wno-missing-field-initializers', language: 'c')
 # Warnings are errors for developers, and for the compiler that CI uses. Another compiler's new
 # warning must not stop a user's release build.
@@ -50,11 +50,16 @@ elif get_option('buildtype') == 'release' and cc.get_id() == 'gcc'
   # Only a plain -flto takes -fno-lto back. Guesses about sizes have been told file by file.
   add_project_arguments('-flto', '-ffat-lto-objects', language: 'c')
   add_project_link_arguments('-fno-lto', language: ['c', 'cpp'])
-  whole_program = declare_dependency(link_args: ['-flto', '-flto=auto', '-Wno-stringop-overflow',
-    '--param=hot-bb-count-ws-permille=999', copying])
+  if get_option('whole_program')
+    whole_program = declare_dependency(link_args: ['-flto', '-flto=auto', '-Wno-stringop-overflow',
+      '-Wno-stringop-overread', '--param=hot-bb-count-ws-permille=999', copying])
+  endif
 elif get_option('buildtype') == 'release' and not get_option('b_lto')
   warning('Building without link-time optimization: use GCC, or configure with -Db_lto=true')
 endif
+
+# For code whose speed nobody notices, or that gains nothing from more: it compiles much faster.
+light_optimization = get_option('optimization') in ['2', '3'] ? ['-O1', '-fno-lto'] : []
 
 inc = include_directories('.')
 # Where programs are installed (install: true, install_dir: program_dir); bin/ has their launchers.

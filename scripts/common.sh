@@ -5,6 +5,9 @@ script=$(readlink -f "$0")
 cd "$(dirname "$script")/.." || exit
 script=${script#"$PWD"/}
 
+# On a miss, ccache reads the compiler's list of headers instead of running the preprocessor again.
+export CCACHE_DEPEND=1
+
 usage() {
     sed -n '2,/^[^#]/s/^# \{0,1\}//p' "$script"
 }

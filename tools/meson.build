@@ -14,7 +14,7 @@ nodetool_lib = static_library('nodetool', 'nodetool/commands.c', 'nodetool/comma
   'nodetool/commands_files.c', 'nodetool/commands_guardrails.c', 'nodetool/commands_repair.c', 'nodetool/commands_samples.c', 'nodetool/commands_settings.c', 'nodetool/commands_snapshot.c', 'nodetool/commands_tables.c', 'nodetool/commands_views.c', 'nodetool/format.c', 'nodetool/format_compactions.c', 'nodetool/format_samples.c',
   'nodetool/format_cidr.c', 'nodetool/format_cluster.c', 'nodetool/format_hints.c', 'nodetool/format_node.c', 'nodetool/format_tables.c', 'nodetool/format_tablestats.c',
   'nodetool/client.c', 'nodetool/missing.c', 'nodetool/options.c', 'nodetool/password.c', 'nodetool/port.c',
-  include_directories: inc, dependencies: [base, curl, jansson])
+  include_directories: inc, dependencies: [base, curl, jansson], c_args: light_optimization)
 nodetool = declare_dependency(link_with: nodetool_lib, dependencies: [base, curl, jansson],
   include_directories: inc)
 nodetool_exe = executable('nodetool', 'nodetool/main.c', include_directories: inc, dependencies: [nodetool],
@@ -45,7 +45,7 @@ more_programs += executable('ilion-migrate', 'migrate/main.c', include_directori
 cli_lib = static_library('cli', 'cli/assume.c', 'cli/attributes.c', 'cli/cell.c', 'cli/cli.c', 'cli/complete.c',
   'cli/composite.c', 'cli/data.c', 'cli/describe.c', 'cli/family.c', 'cli/help.c', 'cli/options.c',
   'cli/parse.c', 'cli/schema.c', 'cli/script.c', 'cli/session.c', 'cli/value.c', 'cli/word.c',
-  include_directories: inc, dependencies: [client, terminal, jansson])
+  include_directories: inc, dependencies: [client, terminal, jansson], c_args: light_optimization)
 cli = declare_dependency(link_with: cli_lib, dependencies: [client, terminal, jansson], include_directories: inc)
 cli_exe = executable('cassandra-cli', 'cli/main.c', include_directories: inc, dependencies: [cli],
   install: true, install_dir: program_dir)

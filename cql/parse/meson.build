@@ -10,8 +10,10 @@ cql_lexer = custom_target('cql_lexer',
 # Generated code: NDEBUG takes the parser's tracing out.
 parser_args = ['-DNDEBUG', '-DYYNOERRORRECOVERY', '-Wno-unused-parameter', '-Wno-unused-variable',
   '-Wno-unused-but-set-variable', '-Wno-unused-function', '-Wno-missing-prototypes',
-  '-Wno-unreachable-code', '-Wno-implicit-fallthrough', '-Wno-sign-compare', '-Wno-type-limits', '-O2']
-cql_generated = static_library('cql_generated', cql_grammar, cql_lexer,
+  '-Wno-unreachable-code', '-Wno-implicit-fallthrough', '-Wno-sign-compare', '-Wno-type-limits']
+cql_lexer_lib = static_library('cql_lexer', cql_grammar[1], cql_lexer,
+  include_directories: inc, dependencies: [base], c_args: [parser_args, light_optimization])
+cql_generated = static_library('cql_generated', cql_grammar, link_with: cql_lexer_lib,
   include_directories: inc, dependencies: [base], c_args: parser_args)
 
 cql_parse_lib = static_library('cql_parse',

@@ -16,6 +16,6 @@ admin_lib = static_library('admin', static_files,
   'actions.c', 'audit.c', 'caches.c', 'cidr.c', 'clients.c', 'cluster.c', 'compactions.c', 'files.c', 'health.c',
   'hints.c', 'keyspaces.c', 'leaving.c', 'metrics.c', 'overview.c', 'repair.c', 'ring.c', 'samples.c',
   'settings.c', 'snapshots.c', 'storage_ops.c', 'streams.c', 'tables.c', 'view_builds.c',
-  include_directories: inc, dependencies: [cql, config, http_parser, jansson, nettle])
+  include_directories: inc, dependencies: [cql, config, http_parser, jansson, nettle], c_args: light_optimization)
 admin = declare_dependency(link_with: admin_lib, include_directories: inc,
   dependencies: [admin_guard, http_parser, jansson, nettle])

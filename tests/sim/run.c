@@ -5,7 +5,8 @@
  *                                         many, each in a process of its own; what failed
  *     run -l                              the workloads
  *
- * The environment's ILION_SIM_SEEDS, if set, is the COUNT of every -n above 1.
+ * The environment's ILION_SIM_SEEDS, if set, is the COUNT of every -n above 1. ILION_SIM_STRIDE
+ * shortens the workloads that try every disk operation.
  *
  * A seeds file has lines "WORKLOAD SEED  what it found"; its seeds come first. Every tenth seed
  * runs twice and must leave the same trace.
@@ -43,6 +44,13 @@ static const workload *const workloads[] = {
     &workload_views,          &workload_view_changes, &workload_batch_changes,
     &workload_shapes,         &workload_full_disks,   &workload_nearest,
     &workload_nearest_changes};
+
+unsigned sim_stride(void)
+{
+    const char *text = getenv("ILION_SIM_STRIDE");
+    unsigned stride = text ? (unsigned)strtoul(text, NULL, 10) : 1;
+    return stride ? stride : 1;
+}
 
 void report_failure(sim_report *r, const char *fmt, ...)
 {

@@ -354,12 +354,13 @@ static void co_fn play_deep_round(shapes *w)
 
 static bool co_fn start_nodes(shapes *w)
 {
-    nemesis n = {.c = w->c};
+    nemesis *n = xmalloc(sizeof *n); /* its coroutines run until the simulation ends */
     err_info err = {0};
+    *n = (nemesis){.c = w->c};
     for (unsigned i = 0; i < w->c->options.n; i++)
         w->c->members[i].config->fail_writes_keyspace = w->refused[i];
-    if (!nemesis_begin(&n))
-        report_failure(w->report, "%s", n.failure);
+    if (!nemesis_begin(n))
+        report_failure(w->report, "%s", n->failure);
     for (unsigned i = 0; i < w->c->options.n && !w->report->failure[0]; i++)
         if (client_open(&w->clients[i], sim_env(w->s), w->c->members[i].address, 9042,
                         SHAPE_REQUEST_US, &err) < 0)

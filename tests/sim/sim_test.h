@@ -57,4 +57,6 @@ extern const workload workload_storage_cut;
 extern const workload workload_storage_fault;
 extern const workload workload_storage_flip;
 
+/* Workloads that try every disk operation try one in so many: ILION_SIM_STRIDE, or 1. */
+unsigned sim_stride(void);
 void report_failure(sim_report *r, const char *fmt, ...) __attribute__((format(printf, 2, 3)));

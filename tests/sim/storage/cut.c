@@ -26,7 +26,7 @@ typedef struct moments {
     const store *of;
     const tenant *tenants;
     vec(moment *) all;
-    unsigned taken;
+    unsigned taken, stride;
 } moments;
 
 typedef struct cut {
@@ -52,11 +52,13 @@ static const char *op_name(sim_op op)
 static void take_moment(void *arg, sim_op op, const char *path)
 {
     moments *m = arg;
+    if (++m->taken % m->stride)
+        return;
     moment *x = xmalloc(sizeof *x);
     x->disk = sim_node_copy_disk(m->of->node);
     for (unsigned i = 0; i < N_TENANT_KINDS; i++)
         tenant_copy(&x->tenants[i], &m->tenants[i], (store *)m->of);
-    snprintf(x->what, sizeof x->what, "%u, before the %s %s", ++m->taken, op_name(op), path);
+    snprintf(x->what, sizeof x->what, "%u, before the %s %s", m->taken, op_name(op), path);
     vec_push(&m->all, x);
 }
 
@@ -165,6 +167,8 @@ static void co_fn run(sim *s, uint64_t seed, sim_report *report)
 {
     cut *c = xzalloc(sizeof *c);
     c->s = s;
+    c->of_work.stride = sim_stride();
+    c->of_first.stride = 1;
     set_options(c, seed);
     for (unsigned i = 0; i < N_TENANT_KINDS; i++)
         tenant_init(&c->tenants[i], &c->work, &menu_busy, (tenant_kind)i, i, seed);

@@ -253,7 +253,7 @@ static void co_fn run(sim *s, uint64_t seed, sim_report *report)
     t->blank = sim_node_copy_disk(t->st.node);
     count_sites(t);
     uint64_t number = seed;
-    for (uint64_t i = seed % SHARE; i < t->sites.n; i += SHARE) {
+    for (uint64_t i = seed % SHARE; i < t->sites.n; i += (uint64_t)SHARE * sim_stride()) {
         const way *ways[6];
         unsigned n = ways_of(t->sites.p[i].op, ways);
         for (unsigned k = 0; k < n; k++)
