@@ -25,6 +25,13 @@ copying = cc.get_supported_arguments('-mmemset-strategy=vector_loop:256:noalign,
 add_project_arguments(copying, language: 'c')
 # A frame that is larger than the page below a coroutine's stack meets it all the same.
 add_project_arguments(cc.get_supported_arguments('-fstack-clash-protection'), language: 'c')
+# arm64 has an unsigned char by default, and fuses multiplications with additions. Results must not
+# depend on the architecture.
+if host_machine.cpu_family() == 'aarch64'
+  add_project_arguments('-fsigned-char', '-ffp-contract=off', language: 'c')
+  # GCC assumes a guard of 64 KiB there; ours is one page.
+  add_project_arguments(cc.get_supported_arguments('--param=stack-clash-protection-guard-size=12'), language: 'c')
+endif
 # Memory that is about to be written is asked for as such: else another core gives it up in two steps.
 add_project_arguments(cc.get_supported_arguments('-mprfchw'), language: 'c')
 

@@ -5,6 +5,10 @@
 #include <nettle/sha2.h>
 #define XXH_INLINE_ALL
 #include <xxhash.h>
+#ifdef __aarch64__
+#include <arm_acle.h>
+#include <sys/auxv.h>
+#endif
 
 static uint64_t rotl(uint64_t x, int r)
 {
@@ -125,12 +129,25 @@ __attribute__((target("sse4.2"))) static uint32_t crc32c_by_instruction(uint32_t
         sum = __builtin_ia32_crc32qi((uint32_t)sum, b.p[i]);
     return (uint32_t)sum;
 }
+#elif defined(__aarch64__)
+__attribute__((target("+crc"))) static uint32_t crc32c_by_instruction(uint32_t crc, bytes b)
+{
+    size_t i = 0;
+    for (; i + 8 <= b.n; i += 8)
+        crc = __crc32cd(crc, le64(b.p + i));
+    for (; i < b.n; i++)
+        crc = __crc32cb(crc, b.p[i]);
+    return crc;
+}
 #endif
 
 uint32_t hash_crc32c(uint32_t crc, bytes b)
 {
 #ifdef __x86_64__
     if (__builtin_cpu_supports("sse4.2"))
+        return ~crc32c_by_instruction(~crc, b);
+#elif defined(__aarch64__)
+    if (getauxval(AT_HWCAP) & HWCAP_CRC32)
         return ~crc32c_by_instruction(~crc, b);
 #endif
     return ~crc32c_by_table(~crc, b);

@@ -1,55 +1,54 @@
 """The self-contained tree of programs, and its archive. tools/launcher/main.c describes the layout."""
 import os
 import pathlib
-import platform
 import shutil
 import tarfile
 import time
 
-from system import LIBRARIES, Bundle, loader_of, output_of
+from system import Bundle, System, loader_of, output_of
 
 ROOT = pathlib.Path(__file__).resolve().parents[1]
 VERSION = (ROOT / 'VERSION').read_text().strip()
-NAME = f'ilion-{VERSION}-linux-{platform.machine()}'
 TOOLS = sorted(path.name for path in (ROOT / 'bin').iterdir() if path.is_symlink() and path.resolve().name == 'tool')
 COMMANDS = ['cassandra', *TOOLS]
 # What the libraries open at run time. The launcher points them here.
-DATA = {'lib/gconv': f'{LIBRARIES}/gconv', 'lib/ossl-modules/legacy.so': f'{LIBRARIES}/ossl-modules/legacy.so',
+DATA = {'lib/gconv': '/usr/lib/{}/gconv', 'lib/ossl-modules/legacy.so': '/usr/lib/{}/ossl-modules/legacy.so',
         'lib/locale/C.utf8': '/usr/lib/locale/C.utf8', 'share/terminfo': '/lib/terminfo', 'share/zoneinfo': '/usr/share/zoneinfo'}
 STATIC_PACKAGES = ['libboost-context1.74-dev', 'libstemmer-dev', 'libxxhash-dev']
 
 
-def copy_stripped(source: pathlib.Path, target: pathlib.Path) -> None:
+def copy_stripped(source: pathlib.Path, target: pathlib.Path, system: System) -> None:
     """Keeps the symbols, which stack traces and profilers need."""
     target.parent.mkdir(parents=True, exist_ok=True)
-    output_of('strip', '--strip-debug', '-o', target, source)
+    output_of(f'{system.triplet}-strip', '--strip-debug', '-o', target, source)
 
 
 def add_programs(build: pathlib.Path, bundle: Bundle) -> None:
-    home = bundle.home
+    home, system = bundle.home, bundle.system
     for program in build / 'server/iliond', *(build / 'tools' / name for name in TOOLS):
-        copy_stripped(program, home / 'libexec/ilion' / program.name)
-        bundle.add(loader_of(program), home / 'lib/loaders' / program.name)
+        copy_stripped(program, home / 'libexec/ilion' / program.name, system)
+        bundle.add(system.path(loader_of(program)), home / 'lib/loaders' / program.name)
         bundle.add_libraries(program)
     for module in build / 'runtime/tls/ilion-tls.so', build / 'tools/launcher/libilion-names.so':
-        copy_stripped(module, home / 'lib' / module.name)
+        copy_stripped(module, home / 'lib' / module.name, system)
         bundle.add_libraries(module)
-    copy_stripped(build / 'tools/launcher/launcher', home / 'libexec/ilion/launcher')
+    copy_stripped(build / 'tools/launcher/launcher', home / 'libexec/ilion/launcher', system)
     (home / 'bin').mkdir()
     for name in COMMANDS:
         (home / 'bin' / name).symlink_to('../libexec/ilion/launcher')
 
 
-def make_tree(build: pathlib.Path, home: pathlib.Path) -> None:
-    bundle = Bundle(home)
+def make_tree(build: pathlib.Path, home: pathlib.Path, system: System) -> None:
+    bundle = Bundle(home, system)
     add_programs(build, bundle)
     for target, source in DATA.items():
-        bundle.add(pathlib.Path(source), home / target)
+        bundle.add(system.path(source.format(system.triplet)), home / target)
     for package in STATIC_PACKAGES:
         bundle.add_license(package)
     shutil.copytree(ROOT / 'conf', home / 'conf', ignore=shutil.ignore_patterns('meson.build'))
     shutil.copytree(ROOT / 'docs', home / 'docs')
-    for name in 'LICENSE', 'README.md', 'CHANGELOG.md':
+    shutil.copy(ROOT / 'debian/ilion.service', home / 'share')
+    for name in 'LICENSE', 'README.md', 'CHANGELOG.md', 'VERSION':
         shutil.copy(ROOT / name, home)
 
 
@@ -62,8 +61,9 @@ def neutral(entry: tarfile.TarInfo) -> tarfile.TarInfo:
     return entry
 
 
-def write_archive(home: pathlib.Path, dist: pathlib.Path) -> pathlib.Path:
-    path = dist / f'{NAME}.tar.gz'
+def write_archive(home: pathlib.Path, dist: pathlib.Path, system: System) -> pathlib.Path:
+    name = f'ilion-{VERSION}-linux-{system.machine}'
+    path = dist / f'{name}.tar.gz'
     with tarfile.open(path, 'w:gz', compresslevel=6) as tar:
-        tar.add(home, NAME, filter=neutral)
+        tar.add(home, name, filter=neutral)
     return path

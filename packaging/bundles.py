@@ -2,16 +2,18 @@
 import pathlib
 import sys
 
-from archive import make_tree, write_archive
+from archive import ROOT, make_tree, write_archive
 from image import make_root, write_image
 from python_wheel import write_wheel
+from system import System
 
 
 def main(build: pathlib.Path, work: pathlib.Path, dist: pathlib.Path, kinds: list[str]) -> None:
     home = work / 'home'
-    make_tree(build, home)
-    if 'archive' in kinds:
-        print(write_archive(home, dist), flush=True)
+    system = System(ROOT / 'build-arm64-root', 'aarch64') if kinds == ['arm64'] else System()
+    make_tree(build, home, system)
+    if 'archive' in kinds or 'arm64' in kinds:
+        print(write_archive(home, dist, system), flush=True)
     if 'wheel' in kinds:
         print(write_wheel(home, work / 'wheel', dist), flush=True)
     if 'image' in kinds:

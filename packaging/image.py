@@ -12,7 +12,7 @@ import tarfile
 from typing import Any
 
 from archive import ROOT, VERSION, neutral
-from system import LIBRARIES, Bundle, loader_of, output_of
+from system import Bundle, System, loader_of, output_of
 
 USER_ID = 999  # as in Cassandra's image
 SHELL_PROGRAMS = ['bash', 'busybox', 'hostname']  # BusyBox provides the other commands
@@ -22,7 +22,7 @@ FILES = {'etc/passwd': 'root:x:0:0:root:/root:/bin/bash\n' + ''.join(
 # Any user may run the node, as OpenShift requires.
 WRITABLE = ['etc/cassandra', 'var/lib/cassandra', 'var/log/cassandra', 'var/lib/ilion', 'tmp']
 LINKS = {'bin': 'usr/bin', 'lib': 'usr/lib', 'etc/ilion': 'cassandra', 'var/log/ilion': 'cassandra', 'opt/cassandra': 'ilion',
-         str(LIBRARIES)[1:]: '/opt/ilion/lib'}
+         f'usr/lib/{System().triplet}': '/opt/ilion/lib'}
 
 
 def add_shell(root: pathlib.Path, bundle: Bundle) -> None:
@@ -44,7 +44,7 @@ def make_root(home: pathlib.Path, root: pathlib.Path) -> None:
     for name in 'etc/cassandra', 'opt/ilion/share':  # the entry point compares the two
         shutil.copy(ROOT / 'containers/cassandra-rackdc.properties', root / name)
     shutil.copy(ROOT / 'containers/docker-entrypoint.sh', root / 'usr/local/bin')
-    add_shell(root, Bundle(root / 'opt/ilion'))
+    add_shell(root, Bundle(root / 'opt/ilion', System()))
     for name, text in FILES.items():
         (root / name).write_text(text)
     for name, target in LINKS.items():

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/mman.h>
+#include <unistd.h>
 
 #include "base/memory_budget.h"
 #include "base/must.h"
@@ -21,7 +22,9 @@
 #include <valgrind/valgrind.h>
 #endif
 
-enum { CO_MAGIC = 0x636f2121, PAGE = 4096 };
+#define PAGE ((size_t)getpagesize()) /* up to 64 KiB on arm64 */
+
+enum { CO_MAGIC = 0x636f2121 };
 /* Frames of instrumented code are several times larger. */
 enum { STACK_FACTOR = WITH_ASAN || WITH_TSAN ? 4 : 1 };
 

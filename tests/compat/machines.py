@@ -50,9 +50,9 @@ def own_cgroup():
     return pathlib.Path(mounts[0], paths[0]) if mounts and paths else None
 
 
-def make_root(path):
+def make_root(path, release='bookworm'):
     subprocess.run(['debootstrap', '--variant=minbase', '--include=systemd,systemd-sysv,dbus,openssh-server,iproute2,sudo,procps',
-                    'bookworm', path], check=True, stdout=subprocess.DEVNULL)
+                    release, path], check=True, stdout=subprocess.DEVNULL)
 
 
 def make_mirror(base, shared, packages):

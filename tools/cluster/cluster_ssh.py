@@ -1,4 +1,4 @@
-"""The nodes of a cluster on other machines: Debian hosts with systemd, reached by the system's ssh.
+"""The nodes of a cluster on other machines: Linux hosts with systemd, reached by the system's ssh.
 
 Scripts for the hosts are constants. Names, paths and addresses reach them as arguments, and secrets as input.
 """
@@ -18,6 +18,7 @@ from typing import Any
 import cluster_file
 from cluster_env import PROGRAM, Failure
 from cluster_layout import Layout, Node
+from cluster_packages import DEB, KINDS, UNINSTALL, Kind, kind_of
 from cluster_ring import Cluster, in_parallel, output_of, took
 
 CONF = pathlib.Path('/etc/ilion')
@@ -34,23 +35,8 @@ WRITE = 'umask 027; set -C; rm -f "$1.new"; cat >"$1.new"; chgrp -h "$2" "$1.new
 FIRST_FILE = '''for directory; do
     [ ! -d "$directory" ] || find -H "$directory" -name lost+found -prune -o ! -type d -print -quit
 done'''
-CHECK_SYSTEM = '''command -v apt-get >/dev/null && [ -d /run/systemd/system ] || {
-    echo 'the host needs Debian or a derivative, with systemd' >&2; exit 1; }'''
 LISTENS = '''if timeout 5 bash -c ': <"/dev/tcp/$1/$2"' - "$1" "$2" 2>/dev/null; then echo yes; fi'''
-APT = '''export DEBIAN_FRONTEND=noninteractive
-rollback=$(! systemctl --quiet is-failed ilion || echo --allow-downgrades)
-apt() { apt-get -qq -y $rollback -o DPkg::Lock::Timeout=300 -o Dpkg::Options::=--force-confold "$@" </dev/null >&2; }
-'''
-# Downloads what the package needs, so that this cannot fail or take long while the node is stopped.
-FETCH = APT + '''mkdir -p /var/cache/ilion-cluster; cd /var/cache/ilion-cluster; cat >ilion.deb
-[ "$(dpkg-deb --field ilion.deb Package)" = ilion ] || { echo 'the package must be the one named ilion' >&2; exit 1; }
-[ -z "$(dpkg --audit)" ] || dpkg --force-confold --configure -a </dev/null >&2
-fetch() { apt install --no-remove --no-install-recommends --reinstall --download-only ./ilion.deb; }
-fetch 2>/dev/null || { apt update; fetch; }'''
-INSTALL = APT + '''apt install --no-remove --no-install-recommends --reinstall /var/cache/ilion-cluster/ilion.deb
-rm -r /var/cache/ilion-cluster
-for directory; do install -d -o ilion -g ilion -m 750 "$directory"; done
-dpkg-query -W -f '${Version}' ilion'''
+OWN_DIRECTORIES = 'for directory; do install -d -o ilion -g ilion -m 750 "$directory"; done'
 START = '''option=JVM_OPTS=-Dcassandra.replace_address_first_boot
 [ -z "$1" ] || printf '%s=%s\\n' "$option" "$1" >>/etc/default/ilion
 since=$(date +%s)
@@ -59,11 +45,9 @@ systemctl --quiet enable --now ilion || {
     journalctl --sync; journalctl -u ilion --since "@$since" -n 15 -o cat --no-pager >&2; exit 1; }
 [ -z "$1" ] || sed -i "/^$option=/d" /etc/default/ilion'''
 # The claim goes last, so that an interrupted run can be repeated.
-ERASE = APT + '''claim=$1; shift
+ERASE = '''claim=$1; shift
 systemctl --quiet disable --now ilion 2>/dev/null || ! systemctl --quiet is-active ilion
-if dpkg-query -W ilion >/dev/null 2>&1; then apt purge ilion; fi
-rm -rf /etc/ilion /var/cache/ilion-cluster
-for directory; do
+''' + UNINSTALL + '''for directory; do
     [ -d "$directory" ] || continue
     find -H "$directory" ! -type d ! -path "$claim" ! -path '*/lost+found/*' -delete
     find -H "$directory" -mindepth 1 -type d ! -name lost+found -delete 2>/dev/null || true  # mount points stay
@@ -86,30 +70,22 @@ def fixed_parts(layout: Layout) -> tuple[object, ...]:
     return layout.nodes, layout.secure, layout.vnodes, directories(layout.settings)
 
 
-def find_package(path: pathlib.Path) -> pathlib.Path:
-    """The file itself, or the newest package of the node in a directory."""
-    if path.is_dir():
-        path = max(path.glob('ilion_*.deb'), key=lambda file: file.stat().st_mtime, default=path / 'ilion_*.deb')
-    if not path.is_file():
-        raise Failure(f'there is no package {path}; build one with scripts/package, or name one with --package')
-    with open(path, 'rb') as file:
-        if not file.read(21) == b'!<arch>\ndebian-binary':
-            raise Failure(f'{path} is not a Debian package')
-    return path
-
-
 class RemoteCluster(Cluster):
     """The cluster's directory has its layout, its secrets, and the package for new nodes."""
 
     defaults = DIRECTORIES
 
     @property
+    def kind(self) -> Kind:
+        return next((kind for kind in KINDS if (self.home / kind.file).exists()), DEB)
+
+    @property
     def package(self) -> pathlib.Path:
-        return self.home / 'ilion.deb'
+        return self.home / self.kind.file
 
     def use_package(self, file: pathlib.Path) -> None:
-        shutil.copyfile(file, self.package.with_suffix('.new'))
-        self.package.with_suffix('.new').replace(self.package)
+        shutil.copyfile(file, self.home / 'ilion.new')
+        (self.home / 'ilion.new').replace(self.home / kind_of(file).file)
 
     def digest(self) -> str:
         return hashlib.sha256(self.package.read_bytes()).hexdigest()
@@ -131,16 +107,16 @@ class RemoteCluster(Cluster):
         return self.ssh(node, 'sh', '-c', AS_ROOT, 'sh', 'sh', '-ec', text, 'sh', *arguments, data=data)
 
     def run(self, node: Node, command: list[str], data: str = '') -> str:
-        return self.script(node, 'exec "$@"', *command, data=data.encode())
+        return self.script(node, 'PATH=$PATH:/usr/local/bin; exec "$@"', *command, data=data.encode())
 
     # ---- Taking a host ----
 
-    def examine(self, node: Node) -> Node:
+    def examine(self, node: Node, kind: Kind) -> Node:
         """Changes nothing. Returns the node with its address; fails unless the host is free or the cluster's own."""
         where = f'{node.name} ({node.machine})'
         connection = self.ssh(node, 'printenv', 'SSH_CONNECTION').split()
         try:
-            self.script(node, CHECK_SYSTEM)
+            self.script(node, kind.check)
         except Failure as e:
             raise Failure(f'{e}\nLog in as root, or as a user who can run sudo without a password.' if 'sudo' in str(e) else str(e))
         address = ipaddress.ip_address(node.address or connection[-2])
@@ -169,7 +145,7 @@ class RemoteCluster(Cluster):
             raise Failure(f'{node.name} ({node.machine}): {CONF}/cassandra.yaml is not valid: {e}') from None
 
     def examine_new(self, node: Node) -> Node:
-        node = self.examine(node)
+        node = self.examine(node, self.kind)
         cluster_file.check_layout(dataclasses.replace(self.layout, nodes=[*self.others(node), node]))
         return node
 
@@ -177,8 +153,9 @@ class RemoteCluster(Cluster):
         started = time.monotonic()
         self.script(node, f'mkdir -p {DATA}; {WRITE}', CLAIM, 'root', data=f'{self.layout.identity}\n'.encode())
         if not self.runs(node):
-            self.script(node, FETCH, data=self.package.read_bytes())
-            version = self.script(node, INSTALL, *directories(self.layout.settings))
+            self.script(node, self.kind.fetch, data=self.package.read_bytes())
+            version = self.script(node, self.kind.install)
+            self.script(node, OWN_DIRECTORIES, *directories(self.layout.settings))
             print(f'{node.name} has ilion {version} installed on {node.machine} ({took(started)})\n', end='', flush=True)
 
     # ---- One node ----
@@ -224,9 +201,9 @@ class RemoteCluster(Cluster):
 
     def upgrade_node(self, node: Node) -> None:
         self.require_claim(node)
-        self.script(node, FETCH, data=self.package.read_bytes())
+        self.script(node, self.kind.fetch, data=self.package.read_bytes())
         self.stop([node])
-        print(f'{node.name} has ilion {self.script(node, INSTALL)} installed', flush=True)
+        print(f'{node.name} has ilion {self.script(node, self.kind.install)} installed', flush=True)
         self.layout.upgraded[node.name] = self.digest()
         self.save()
 
@@ -244,11 +221,12 @@ class RemoteCluster(Cluster):
             raise Failure(f"the directory '{relative[0]}' in cassandra.yaml must be an absolute path")
         layout.identity = earlier.identity or f'{self.name} {secrets.token_hex(16)}'
         examined: dict[str, Node] = {}
-        in_parallel(layout.nodes, lambda node: examined.update({node.machine: self.examine(node)}))
+        in_parallel(layout.nodes, lambda node: examined.update({node.machine: self.examine(node, kind_of(package))}))
         layout.nodes = [examined[node.machine] for node in layout.nodes]
         layout.seeds = [examined[seed].address if seed in examined else seed for seed in layout.seeds]
         cluster_file.check_layout(layout)
-        if earlier.creating and fixed_parts(earlier) != fixed_parts(layout):
+        other_kind = self.package.exists() and self.kind != kind_of(package)
+        if earlier.creating and (fixed_parts(earlier) != fixed_parts(layout) or other_kind):
             raise Failure(f'the first attempt had other nodes, directories or options; run {PROGRAM} destroy {self.name} first')
         self.home.mkdir(mode=0o700, parents=True, exist_ok=True)
         layout.creating = True

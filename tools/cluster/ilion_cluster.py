@@ -28,7 +28,7 @@ Options:
   --vnodes N                      create: the number of tokens of each node (default: 256)
   --hosts HOST,...                create: the machines, as ssh names them
   --secure                        create: set up passwords, and TLS with a certificate authority of the cluster's own
-  --package PATH                  create, upgrade: the Debian package for the hosts, or its directory (default: dist)
+  --package PATH                  create, upgrade: the hosts' Debian package or archive, or its directory (default: dist)
   --pause SECONDS                 upgrade: the time between two nodes, in which clients reconnect (default: 10)
   --host HOST                     add, replace: the machine for the new node
   --address ADDRESS               add, replace: the new node's address, if it is not the one that ssh connects to
@@ -58,8 +58,9 @@ import cluster_report
 from cluster_env import INSTALLED, PROGRAM, ROOT, VERSION_FILE, Failure, clusters_directory
 from cluster_layout import Layout, Node, on_loopback
 from cluster_nodes import LocalCluster
+from cluster_packages import KINDS, Kind, find_package
 from cluster_ring import Cluster
-from cluster_ssh import RemoteCluster, find_package
+from cluster_ssh import RemoteCluster
 
 Options = dict[str, str]
 Command = Callable[[Cluster, list[str], Options], None]
@@ -112,8 +113,8 @@ def machine(option: str, text: str) -> str:
     return text.strip()
 
 
-def package(options: Options) -> pathlib.Path:
-    return find_package(pathlib.Path(options.get('--package') or ('dist' if INSTALLED else ROOT / 'dist')))
+def package(options: Options, kinds: tuple[Kind, ...] = KINDS) -> pathlib.Path:
+    return find_package(pathlib.Path(options.get('--package') or ('dist' if INSTALLED else ROOT / 'dist')), kinds)
 
 
 def refuse_here(options: Options, *names: str) -> None:
@@ -263,7 +264,7 @@ def replace(cluster: Cluster, names: list[str], options: Options) -> None:
 def upgrade(cluster: Cluster, names: list[str], options: Options) -> None:
     nodes, pause_s = cluster.nodes(names) or cluster.layout.nodes, number(options, '--pause', 10, 0, 3600)
     if isinstance(cluster, RemoteCluster):
-        cluster.use_package(package(options))
+        cluster.use_package(package(options, (cluster.kind,)))
     else:
         refuse_here(options, '--package')
         need_programs()
