@@ -87,7 +87,7 @@ def kind_of(path: pathlib.Path) -> Kind:
 def find_package(path: pathlib.Path, kinds: tuple[Kind, ...] = KINDS) -> pathlib.Path:
     """The file itself, or the newest file in a directory of the first kind that it has."""
     if path.is_dir():
-        files = next((found for kind in kinds if (found := list(path.glob(kind.pattern)))), [])
+        files: list[pathlib.Path] = next((found for kind in kinds if (found := list(path.glob(kind.pattern)))), [])
         path = max(files, key=lambda file: file.stat().st_mtime, default=path / kinds[0].pattern)
     if not path.is_file():
         raise Failure(f'there is no package {path}; build one with scripts/package, or name one with --package')
