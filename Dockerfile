@@ -1,4 +1,4 @@
-# The image of a node, built from this source tree; see docs/containers.md.
+# The image of a node, built from this source tree; see docs/start/containers.md.
 FROM debian:12 AS build
 WORKDIR /src
 COPY . .

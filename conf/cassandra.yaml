@@ -1,7 +1,7 @@
-# Ilion configuration; see docs/configuration.md. The keys of Cassandra 2.0 to 5.0 are accepted by
-# their old and new names (read_request_timeout_in_ms: 5000 means read_request_timeout: 5s). Keys
-# that have no effect in Ilion are named in the log. An unknown key stops the start.
-# A key that is commented out shows its default, unless its comment gives another.
+# Ilion configuration; see docs/operate/configuration.md. The keys of Cassandra 2.0 to 5.0 are
+# accepted by their old and new names (read_request_timeout_in_ms: 5000 means read_request_timeout:
+# 5s). Keys that have no effect in Ilion are named in the log. An unknown key stops the start. A key
+# that is commented out shows its default, unless its comment gives another.
 
 # ---- Identity and ring ---------------------------------------------------------------------
 
@@ -26,7 +26,8 @@ initial_token:
 partitioner: org.apache.cassandra.dht.Murmur3Partitioner
 
 # The seeds, which a starting node contacts to discover the cluster. Use the same short list on all
-# nodes. Host names are resolved periodically, and may have several addresses (docs/containers.md).
+# nodes. Host names are resolved periodically, and may have several addresses
+# (docs/operate/topology.md).
 seed_provider:
     - class_name: org.apache.cassandra.locator.SimpleSeedProvider
       parameters:
@@ -40,7 +41,7 @@ seed_provider:
 # The rate limit for the part of that streaming that goes to other data centers.
 # inter_dc_stream_throughput_outbound: 24MiB/s
 
-# How a node learns its data center and rack (docs/data-centers.md): SimpleSnitch (one of each),
+# How a node learns its data center and rack (docs/operate/data-centers.md): SimpleSnitch (one of each),
 # GossipingPropertyFileSnitch (cassandra-rackdc.properties), PropertyFileSnitch
 # (cassandra-topology.properties) or RackInferringSnitch (octets of the address).
 endpoint_snitch: SimpleSnitch
@@ -89,9 +90,9 @@ rpc_port: 9160
 # The management port (HTTP), for nodetool, the dashboard and metrics. JMX_PORT in cassandra-env.sh
 # overrides it.
 # admin_port: 7199
-# With an authenticator, the callers that must log in to the management port (docs/admin.md): never,
-# remote (other machines, except for /metrics and /health), except_monitoring (this machine too) or
-# always.
+# With an authenticator, the callers that must log in to the management port
+# (docs/operate/management-port.md): never, remote (other machines, except for /metrics and /health),
+# except_monitoring (this machine too) or always.
 # admin_login: remote
 # Whether other nodes may relay management requests to this one, as the dashboard does: always, never,
 # or auto (not from other machines if admin_address is a loopback address).
@@ -114,13 +115,13 @@ rpc_port: 9160
 # DNS names under which the dashboard and the HTTP API may be opened, besides localhost and this
 # machine's host name, such as [db1.example.org]. /metrics and /health answer under any name.
 # admin_host_names:
-# Whether /metrics has figures for each table, up to 56 series each (docs/monitoring.md).
+# Whether /metrics has figures for each table, up to 56 series each (docs/operate/monitoring.md).
 # table_metrics_enabled: true
 
 # ---- Client connections --------------------------------------------------------------------
 
-# The memory for all requests together (docs/limits.md). When it is used up, clients wait. Default:
-# a quarter of the node's memory, at most 1GiB.
+# The memory for all requests together (docs/reference/limits.md). When it is used up, clients wait.
+# Default: a quarter of the node's memory, at most 1GiB.
 # request_memory_budget:
 # A request that needs more is refused. Default: 3/4 of the budget, at most 512MiB.
 # max_request_memory:
@@ -180,13 +181,15 @@ rpc_port: 9160
 # Take a snapshot of a table before each compaction. This uses much disk space.
 # snapshot_before_compaction: false
 
-# The response to an I/O error on the data disk (docs/faults.md). With stop, the node stops gossip and
-# the client ports, but still answers nodetool. With die, it exits with status 100. With ignore, the
-# request fails. With best_effort, reads skip unreadable SSTables and may return old data.
-# A corrupt SSTable only fails the request, except with die and stop_paranoid, which acts like stop.
+# The response to an I/O error on the data disk (docs/operate/disk-failures.md). With stop, the node
+# stops gossip and the client ports, but still answers nodetool. With die, it exits with status 100.
+# With ignore, the request fails. With best_effort, reads skip unreadable SSTables and may return old
+# data. A corrupt SSTable only fails the request, except with die and stop_paranoid, which acts like
+# stop.
 # disk_failure_policy: stop
 
-# The response to an I/O error in the commit log: stop, stop_commit, ignore or die (docs/faults.md).
+# The response to an I/O error in the commit log: stop, stop_commit, ignore or die
+# (docs/operate/disk-failures.md).
 # commit_failure_policy: stop
 
 # ---- Commit log ----------------------------------------------------------------------------
@@ -208,8 +211,8 @@ commitlog_sync: periodic
 
 # ---- Repair --------------------------------------------------------------------------------
 
-# Automatic anti-entropy repair (docs/repair.md). Each table is repaired at least once in half of
-# its gc_grace_seconds, or in max_repair_interval if that is shorter. core_share is the fraction of
+# Automatic anti-entropy repair (docs/operate/repair.md). Each table is repaired at least once in half
+# of its gc_grace_seconds, or in max_repair_interval if that is shorter. core_share is the fraction of
 # the time that repair works.
 # auto_repair:
 #     enabled: true
@@ -290,7 +293,7 @@ commitlog_sync: periodic
 # The number of concurrent compactions. Unless this is set, a node with less than 1GiB of memory
 # runs one.
 # concurrent_compactors: 2
-# The rate limit for all compactions together (docs/compaction.md). 0MiB/s means no limit.
+# The rate limit for all compactions together (docs/operate/compaction.md). 0MiB/s means no limit.
 # compaction_throughput: 64MiB/s
 
 # ---- Timeouts ------------------------------------------------------------------------------
@@ -314,7 +317,8 @@ commitlog_sync: periodic
 # ---- Security ------------------------------------------------------------------------------
 
 # AllowAllAuthenticator asks for no password. With PasswordAuthenticator, clients log in
-# (docs/authentication.md). A new cluster has one superuser, cassandra, with the password cassandra.
+# (docs/operate/authentication.md). A new cluster has one superuser, cassandra, with the password
+# cassandra.
 authenticator: AllowAllAuthenticator
 # For logins with client certificates, the value is a map, such as
 # {class_name: MutualTlsAuthenticator, parameters: {validator_class_name: SpiffeCertificateValidator}}
@@ -328,7 +332,7 @@ authenticator: AllowAllAuthenticator
 # {class_name: CassandraCIDRAuthorizer, parameters: {cidr_authorizer_mode: ENFORCE}}
 # cidr_authorizer: AllowAllCIDRAuthorizer
 
-# Whether columns can be given masks (docs/masking.md). Existing masks apply in any case.
+# Whether columns can be given masks (docs/operate/data-masking.md). Existing masks apply in any case.
 # dynamic_data_masking_enabled: false
 
 # The bcrypt cost of new password hashes, and the highest cost that any hash may have.
@@ -338,17 +342,17 @@ authenticator: AllowAllAuthenticator
 # native_transport_max_auth_threads: 4
 # auth_max_pending_hashes: 1024
 
-# With CassandraAuthorizer, a role may do only what was granted to it (docs/permissions.md).
+# With CassandraAuthorizer, a role may do only what was granted to it (docs/operate/permissions.md).
 authorizer: AllowAllAuthorizer
 
 # With false, grants on ALL KEYSPACES also cover system_auth and the other system keyspaces, so a
-# role with MODIFY on ALL KEYSPACES can make itself a superuser. See docs/permissions.md.
+# role with MODIFY on ALL KEYSPACES can make itself a superuser. See docs/operate/permissions.md.
 # protect_system_keyspaces: true
 
 # With false, every role can read the traces of all roles, including the literals in them.
 # protect_traces: true
 
-# Whether CREATE FUNCTION is allowed (docs/functions.md).
+# Whether CREATE FUNCTION is allowed (docs/develop/user-defined-functions.md).
 # user_defined_functions_enabled: true
 
 # A function call that runs longer than these causes a warning, or fails.
@@ -370,7 +374,7 @@ authorizer: AllowAllAuthorizer
 # auth_read_consistency_level: LOCAL_QUORUM
 # auth_write_consistency_level: EACH_QUORUM
 
-# TLS on the client ports (docs/encryption.md). A store can be PKCS #12, JKS or PEM, and a relative
+# TLS on the client ports (docs/operate/tls.md). A store can be PKCS #12, JKS or PEM, and a relative
 # path starts at CASSANDRA_HOME. With optional, clients may also connect without TLS. With
 # require_client_auth, they need a certificate that the truststore trusts.
 # client_encryption_options:
@@ -382,7 +386,7 @@ authorizer: AllowAllAuthorizer
 #     truststore: conf/.truststore
 #     truststore_password: cassandra
 
-# TLS between nodes (docs/encryption.md): none, all, dc (between data centers) or rack (between
+# TLS between nodes (docs/operate/tls.md): none, all, dc (between data centers) or rack (between
 # racks). The truststore must trust every node's certificate. Only "all" with require_client_auth
 # keeps other processes out of the cluster. With require_endpoint_verification, a certificate must
 # match the node's address.
@@ -399,7 +403,7 @@ authorizer: AllowAllAuthorizer
 # How often the node checks its keystores and truststores for changes and reloads them; 0s: never.
 # tls_reload_interval: 10m
 
-# The audit log (docs/audit-log.md), as lines of JSON. Filters are comma-separated lists. The
+# The audit log (docs/operate/audit-log.md), as lines of JSON. Filters are comma-separated lists. The
 # directory is audit/ beside system.log unless it is set.
 # audit_logging_options:
 #     enabled: false
@@ -423,11 +427,11 @@ authorizer: AllowAllAuthorizer
 
 # ---- Compatibility -------------------------------------------------------------------------
 
-# The release of Cassandra that the node reports to clients (docs/clients.md).
+# The release of Cassandra that the node reports to clients (docs/develop/clients.md).
 # release_version: 5.0.9
 
 # With NONE, writes may expire after 2038-01-19 once all nodes are upgraded. Earlier releases
-# cannot read such data (docs/table-options.md).
+# cannot read such data (docs/develop/table-options.md).
 # storage_compatibility_mode: CASSANDRA_4
 
 # What happens to such a write otherwise: REJECT, CAP or CAP_NOWARN.

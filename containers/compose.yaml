@@ -1,4 +1,4 @@
-# Three nodes on one machine; see docs/containers.md.
+# Three nodes on one machine; see docs/start/containers.md.
 #
 #     docker compose -f containers/compose.yaml up -d --build
 name: ilion

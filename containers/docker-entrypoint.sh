@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # The image's entry point: writes the CASSANDRA_* variables into the configuration in
-# $CASSANDRA_CONF and starts the node. Any other command runs unchanged. See docs/containers.md.
+# $CASSANDRA_CONF and starts the node. Any other command runs unchanged. See docs/start/containers.md.
 set -euo pipefail
 
 conf=${CASSANDRA_CONF:-/etc/cassandra}

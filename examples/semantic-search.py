@@ -1,4 +1,4 @@
-"""Semantic search with LangChain's Cassandra vector store on Ilion. See docs/vectors.md.
+"""Semantic search with LangChain's Cassandra vector store on Ilion. See docs/develop/vector-search.md.
 
     pip install langchain-community cassio onnxruntime 'tokenizers>=1' huggingface_hub
     python semantic-search.py "how do I get my money back?" --topic billing

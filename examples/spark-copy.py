@@ -1,6 +1,6 @@
 """Copies one table from Cassandra to Ilion with Spark, keeping write times and TTLs.
 
-The table must exist on both sides. See docs/migration.md.
+The table must exist on both sides. See docs/start/migration.md.
 """
 import argparse
 import functools

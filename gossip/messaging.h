@@ -16,8 +16,8 @@
  * Thread:  start and stop on worker 0; the rest on any worker, with that worker's env.
  * Errors:  of a request: what the handler returned with its sentence; ERR_REFUSED (not reachable)
  * and ERR_OVERLOADED: nothing was sent; ERR_TIMEOUT, ERR_CLOSED (connection lost): it may have been
- * done or not; ERR_NOT_SUPPORTED: the peer does not know the verb. Sources: docs/formats.md,
- * "internode".
+ * done or not; ERR_NOT_SUPPORTED: the peer does not know the verb. Sources:
+ * docs/internals/formats.md, "internode".
  */
 #pragma once
 #include "base/map.h"

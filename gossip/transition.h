@@ -17,7 +17,8 @@
  * each epoch; what a node remembers of it is its book. Who learns of a record tells it to all by
  * gossip; the newest that a node has heard of is true for it.
  *
- * Owner:  plain values. Thread: any. Errors: ERR_CORRUPT. Format: docs/formats.md, "internode".
+ * Owner:  plain values. Thread: any. Errors: ERR_CORRUPT. Format: docs/internals/formats.md,
+ * "internode".
  */
 #pragma once
 #include "base/errors.h"

@@ -1,4 +1,4 @@
-/* key.h: storage keys: one byte string orders everything (docs/formats.md, "keys").
+/* key.h: storage keys: one byte string orders everything (docs/internals/formats.md, "keys").
  *
  *   storage key = token prefix | escaped partition key | part | rest
  *

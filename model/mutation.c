@@ -1,4 +1,4 @@
-/* mutation.c: mutations to bytes and back (docs/formats.md, "mutation").
+/* mutation.c: mutations to bytes and back (docs/internals/formats.md, "mutation").
  *
  *   u8 version | table id (16) | key | flags | deletion (12) | static row | rows | ranges
  *   key, clustering, bounds   vint length, bytes

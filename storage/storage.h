@@ -10,7 +10,7 @@
  * Errors:  ERR_IO, ERR_NO_SPACE (writes are refused, reads go on), ERR_CORRUPT naming file and
  *          offset.
  * Suspend: functions marked co_fn.
- * Formats: docs/formats.md. Layout: <data>/<keyspace>/<table>-<id>/<generation>-Data.ldb,
+ * Formats: docs/internals/formats.md. Layout: <data>/<keyspace>/<table>-<id>/<generation>-Data.ldb,
  *          <data>/MANIFEST, <commitlog>/CommitLog-<n>.log
  */
 #pragma once

@@ -10,11 +10,11 @@ test('deployments-long', find_program('/usr/bin/python3'),
 test('dashboard-long', find_program('/usr/bin/python3'),
   args: ['-m', 'pytest', '-q', '-rs', '-p', 'no:cacheprovider', files('compat/dashboard_long.py')],
   suite: 'long', timeout: 3600, is_parallel: false)
-# docs/deployment.md on bare Debian machines.
+# docs/start/deployment.md on bare Debian machines.
 test('machines-long', find_program('/usr/bin/python3'),
   args: ['-m', 'pytest', '-q', '-rs', '-p', 'no:cacheprovider', files('compat/machines_long.py')],
   suite: 'long', timeout: 7200, is_parallel: false)
-# docs/backup-restore.md with Medusa.
+# docs/operate/backup-restore.md with Medusa.
 test('medusa-long', find_program('/usr/bin/python3'),
   args: ['-m', 'pytest', '-q', '-rs', '-p', 'no:cacheprovider', files('compat/medusa_long.py')],
   suite: 'long', timeout: 3600, is_parallel: false)

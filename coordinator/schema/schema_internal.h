@@ -1,4 +1,5 @@
-/* schema_internal.h: how schema changes are ordered, stored and spread (docs/schema-changes.md).
+/* schema_internal.h: how schema changes are ordered, stored and spread
+ * (docs/develop/schema-changes.md).
  *
  * A statement runs in a round (schema_round.c): its coordinator takes the cluster's schema lock and
  * brings all reachable nodes to one schema, decides, stores the result (schema.c) and sends it to

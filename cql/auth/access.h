@@ -6,7 +6,7 @@
  *
  * Thread: any worker.
  * Errors: ERR_UNAUTHORIZED; errors of reading system_auth if the role's permissions are not cached.
- * Rules:  docs/permissions.md.
+ * Rules:  docs/operate/permissions.md.
  */
 #pragma once
 #include "cql/auth/resource.h"

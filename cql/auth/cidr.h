@@ -1,5 +1,5 @@
 /* cidr.h: named groups of networks, to which the logins of a role can be limited
- * (docs/authentication.md, "Limiting roles to networks").
+ * (docs/operate/authentication.md, "Limiting roles to networks").
  *
  * Owner:  results live in the request's arena.
  * Thread: any worker.

@@ -1,4 +1,4 @@
-/* login.h: how front ends authenticate their clients (docs/authentication.md).
+/* login.h: how front ends authenticate their clients (docs/operate/authentication.md).
  *
  * A `user` is one role as it existed when a client logged in. A role that is dropped and created
  * again is a different user, so old connections never get its rights.

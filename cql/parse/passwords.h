@@ -1,7 +1,7 @@
 /* passwords.h: redaction of statements that are shown to anyone but their sender.
  *
  * Traces, logs, system tables and the audit log all take statement text through these functions.
- * The rules are listed in docs/audit-log.md, "Passwords".
+ * The rules are listed in docs/operate/audit-log.md, "Passwords".
  *
  * Owner:  a result is the argument itself or lives in the arena.
  * Thread: any; pure. Time is linear in the length of the text.

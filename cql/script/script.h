@@ -1,4 +1,5 @@
-/* script.h: bodies of user-defined functions, in a subset of Java (docs/functions.md).
+/* script.h: bodies of user-defined functions, in a subset of Java
+ * (docs/develop/user-defined-functions.md).
  *
  * A body is typed as javac types it, and gives what the JDK gives. What is outside the subset is
  * refused when the function is created. A body reaches nothing but its arguments, and is ended when

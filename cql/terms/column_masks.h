@@ -1,4 +1,5 @@
-/* column_masks.h: masked columns (docs/masking.md): the stored form of a mask, and its evaluation.
+/* column_masks.h: masked columns (docs/operate/data-masking.md): the stored form of a mask, and its
+ * evaluation.
  *
  * A mask is a function whose first argument is the column's value and whose other arguments are
  * constants. Roles without UNMASK get its result in place of the value.

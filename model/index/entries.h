@@ -1,7 +1,8 @@
 /* entries.h: what a secondary index holds of a row.
  *
  * An index is a table of its own that each node keeps beside its replica of the indexed one, in the
- * same storage (docs/formats.md, "index"). An entry is a row of it that has nothing but a marker:
+ * same storage (docs/internals/formats.md, "index"). An entry is a row of it that has nothing but a
+ * marker:
  *
  *   partition key   the indexed value's byte-comparable form, a long one cut (index_key)
  *   clustering      the position of the row that has it: its key in storage, so the entries of a

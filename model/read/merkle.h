@@ -8,7 +8,7 @@
  * A leaf begins where the one before ends. It holds whole partitions, or some rows of one, so that
  * a read command can ask for just that. A range tombstone is in the leaf in which it begins.
  *
- * Owner:  the arena it was made in. Format: docs/formats.md, "digests of leaves".
+ * Owner:  the arena it was made in. Format: docs/internals/formats.md, "digests of leaves".
  */
 #pragma once
 #include "base/arena.h"

@@ -2,7 +2,7 @@
  * and the candidates with which a replica answers it.
  *
  * Owner:  the arena it was made in. Thread: pure functions.
- * Format: docs/formats.md, "nearest command" and "candidates".
+ * Format: docs/internals/formats.md, "nearest command".
  */
 #pragma once
 #include "base/similarity.h"

@@ -1,6 +1,6 @@
 /* read.c: read commands and results to bytes and back.
  *
- * Formats: docs/formats.md, "read command" and "read result".
+ * Formats: docs/internals/formats.md, "read command" and "read result".
  */
 #include "model/read/read.h"
 

@@ -6,7 +6,7 @@
  *
  * Owner:  a row_pattern borrows the bytes of its value.
  * Thread: pure functions.
- * Format: docs/formats.md, "SSTable".
+ * Format: docs/internals/formats.md, "SSTable".
  */
 #pragma once
 #include "base/buf.h"

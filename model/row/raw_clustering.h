@@ -7,7 +7,7 @@
  * it makes no row live (row_is_live), and no reader sees it as a column. Order and equality of rows
  * are the encoding's alone.
  *
- * Thread: pure functions. Format: docs/formats.md, "row".
+ * Thread: pure functions. Format: docs/internals/formats.md, "row".
  */
 #pragma once
 #include "model/key.h"

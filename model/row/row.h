@@ -7,8 +7,8 @@
  * row_merge is pure, commutative, associative and idempotent (storage_semantics: reconcile).
  * Nothing here looks at the clock but functions that take now_s.
  *
- * Encoded rows (docs/formats.md, "row") do not depend on the schema: columns are numbered by
- * column_id, a hash of the name, so that any two nodes that add a column agree.
+ * Encoded rows (docs/internals/formats.md, "row") do not depend on the schema: columns are numbered
+ * by column_id, a hash of the name, so that any two nodes that add a column agree.
  *
  * Units:  timestamps in us since 1970 as clients give them; local deletion time and expiry in s.
  */

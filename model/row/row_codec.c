@@ -1,4 +1,4 @@
-/* row_codec.c: rows to bytes and back (docs/formats.md, "row").
+/* row_codec.c: rows to bytes and back (docs/internals/formats.md, "row").
  *
  *   flags | base | deletion | column deletions | cells       each part as the flags say
  *   base              i64 timestamp; ROW_EXPIRING: vint ttl, u32 expiry

@@ -1,6 +1,6 @@
 /* row_format.h: the encoded row, shared by the codec and the merge of encoded rows.
  *
- * Owner:  private to model/. The format itself: docs/formats.md, "row".
+ * Owner:  private to model/. The format itself: docs/internals/formats.md, "row".
  */
 #pragma once
 #include "model/row/row.h"

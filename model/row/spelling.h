@@ -6,7 +6,7 @@
  * whose path is the element's and then the key's bytes. No form begins with another, so it deletes
  * nothing, and whoever does not look for it passes over it. It ends with its element (row_purge).
  *
- * Thread: pure functions. Format: docs/formats.md, "row".
+ * Thread: pure functions. Format: docs/internals/formats.md, "row".
  */
 #pragma once
 #include "model/row/row.h"

@@ -7,7 +7,7 @@
  *
  * Owner:  reference counted (atomic). schema_unref(NULL) is fine.
  * Thread: immutable, any thread. Snapshots are built one at a time.
- * Shapes of the system_schema tables: facts of Cassandra 4.1 (docs/formats.md, "schema").
+ * Shapes of the system_schema tables: facts of Cassandra 4.1 (docs/internals/formats.md, "schema").
  */
 #pragma once
 #include <stdatomic.h>

@@ -4,7 +4,7 @@
  * After concurrent changes it revives dropped tables, mixes the columns of two tables, or loses
  * one. So the schema that must result is computed from the two definitions of each table id, and
  * the merged rows are corrected where they differ from it. Both nodes compute the same result.
- * docs/schema-changes.md has the rules.
+ * docs/develop/schema-changes.md has the rules.
  *
  * Pure. The mutations share the memory of the snapshots and of the arena.
  */

@@ -1,4 +1,4 @@
-/* schema_rows.c: definitions as mutations of system_schema (docs/formats.md, "schema").
+/* schema_rows.c: definitions as mutations of system_schema (docs/internals/formats.md, "schema").
  *
  * A definition is always written whole, with one timestamp: of two changes at once the later one
  * wins altogether, never a mixture. What the old definition had and the new one has not is deleted

@@ -5,7 +5,7 @@
  * merge to the later of each time, and none is ever forgotten.
  *
  * Owner:  embeds; zero is empty. Thread: one at a time.
- * Format: docs/formats.md, "schema".
+ * Format: docs/internals/formats.md, "schema".
  */
 #pragma once
 #include "base/vec.h"

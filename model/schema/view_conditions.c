@@ -1,5 +1,5 @@
 /* view_conditions.c: which rows a materialized view has, as an extension of its definition
- * (docs/formats.md, "schema").
+ * (docs/internals/formats.md, "schema").
  *
  *   for each: column: vint length, bytes | vint n ranges | ranges: flags, from and to as they say
  */

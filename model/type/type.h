@@ -7,11 +7,11 @@
  * [int] sizes as in protocol v3+). A null is BYTES_NULL, an empty value is legal for the types for
  * which Cassandra allows it (text, blob, and as "empty" for the fixed-size ones).
  *
- * Byte-comparable form (docs/formats.md, "keys"): the encodings of two values of a type compare
- * by memcmp as the values compare by the type; prefix-free, so that encodings concatenate; DESC is
- * the complement of every byte. type_key_decode is the inverse of type_key_encode up to values
- * that compare equal: decimal 1.0 and 1.00, varints with and without padding, all NaNs, booleans
- * other than 0, tuples with and without their last null fields.
+ * Byte-comparable form (docs/internals/formats.md, "keys"): the encodings of two values of a type
+ * compare by memcmp as the values compare by the type; prefix-free, so that encodings concatenate;
+ * DESC is the complement of every byte. type_key_decode is the inverse of type_key_encode up to
+ * values that compare equal: decimal 1.0 and 1.00, varints with and without padding, all NaNs,
+ * booleans other than 0, tuples with and without their last null fields.
  */
 #pragma once
 #include "base/arena.h"

@@ -1,4 +1,4 @@
-/* type_key.c: byte-comparable forms (docs/formats.md, "keys", has every byte).
+/* type_key.c: byte-comparable forms (docs/internals/formats.md, "keys", has every byte).
  *
  * Every form is prefix-free, so forms concatenate and the complement of a form is its descending
  * form. Fixed-size kinds have as many bytes as the value; an empty value is the same number of

@@ -7,7 +7,7 @@
  *
  * Owner:  pure functions; what is read are slices of the input, arrays are the arena's.
  * Errors: ERR_EOF: more input is needed; ERR_PROTOCOL, ERR_CORRUPT (bad CRC), ERR_TOO_LARGE.
- * Format: docs/formats.md, "internode".
+ * Format: docs/internals/formats.md, "internode".
  */
 #pragma once
 #include "base/arena.h"

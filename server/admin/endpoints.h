@@ -7,7 +7,7 @@
 
 #include "runtime/env.h"
 
-/* What a role needs; access.c checks it and docs/admin.md explains it. */
+/* What a role needs; access.c checks it and docs/operate/management-port.md explains it. */
 typedef enum admin_permission {
     ADMIN_UNDECLARED, /* always refused */
     ADMIN_PUBLIC,     /* not even a login: static files, which hold no data */

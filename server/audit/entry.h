@@ -3,7 +3,7 @@
  * Types and categories are Cassandra's, plus SET_OPTION (Thrift) and MANAGEMENT.
  *
  * Thread: any; pure.
- * Format: docs/audit-log.md, "Entries".
+ * Format: docs/operate/audit-log.md, "Entries".
  */
 #pragma once
 #include "base/buf.h"

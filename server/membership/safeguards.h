@@ -2,7 +2,7 @@
  *
  * A node is refused if its address or its tokens belong to another host, if its host id is alive at
  * another address, if its data directory is an older copy, or if it was down for so long that it
- * would bring deleted rows back. Each refusal has an override (docs/troubleshooting.md).
+ * would bring deleted rows back. Each refusal has an override (docs/operate/troubleshooting.md).
  *
  * The checks run before the node announces itself, with the peers that answer. They never wait for
  * a peer that is down. A node that learns of the mistake later exits (node.on_refusal).

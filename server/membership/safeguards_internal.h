@@ -1,4 +1,5 @@
-/* safeguards_internal.h: what the files behind safeguards.h share. Formats: docs/formats.md. */
+/* safeguards_internal.h: what the files behind safeguards.h share. Formats:
+ * docs/internals/formats.md. */
 #pragma once
 #include "server/membership/clock_skew.h"
 #include "server/membership/safeguards.h"

@@ -8,7 +8,7 @@
  *
  * Thread: any, one at a time. The calls block.
  * Errors: ERR_IO with LevelDB's message. The next call opens the database again.
- * Format: docs/formats.md, "dashboard history".
+ * Format: docs/internals/formats.md, "dashboard history".
  */
 #pragma once
 #include "server/monitor/sample.h"

@@ -7,7 +7,7 @@
  * therefore take hours, or close the internode port as a drain does.
  *
  * Owner:  one per management port. Thread: worker 0.
- * Format: docs/formats.md, "relayed requests".
+ * Format: docs/internals/formats.md, "relayed requests".
  */
 #pragma once
 #include "server/admin/internal.h"

@@ -1,6 +1,6 @@
 /* reports.c: a node's report on itself, and the serving node's collection of all reports.
  *
- * Format: docs/formats.md, "relayed requests".
+ * Format: docs/internals/formats.md, "relayed requests".
  */
 #include <stdlib.h>
 

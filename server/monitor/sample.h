@@ -3,7 +3,7 @@
  * Every member of a sample is a sum, so samples of adjacent periods add up without loss. A gauge is
  * summed once for each reading and divided by SAMPLE_READINGS.
  *
- * Pure. Format: docs/formats.md, "dashboard history".
+ * Pure. Format: docs/internals/formats.md, "dashboard history".
  */
 #pragma once
 #include <jansson.h>

@@ -5,8 +5,8 @@
  * overlap and answers may come in another order. All that was answered in one turn of the loop
  * leaves in one write.
  *
- * Bounds:  docs/limits.md. Reading stops while too many requests run, too many answers are unread,
- *          or the next message does not fit the memory budget or the limit on bytes in flight.
+ * Bounds:  docs/reference/limits.md. Reading stops while too many requests run, too many answers
+ * are unread, or the next message does not fit the memory budget or the limit on bytes in flight.
  *          Clients that set THROW_ON_OVERLOAD get an error for the last two instead.
  */
 #pragma once

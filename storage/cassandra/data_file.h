@@ -3,7 +3,7 @@
  * Owner:  embeds; data_close also after a failed data_open.
  * Errors: the first one stays in `error`, with the path and the offset. Reads return zeros and null
  *         after it, so parsers check once for each item.
- * Format: docs/formats.md, "Cassandra's SSTables".
+ * Format: docs/internals/formats.md, "Cassandra's SSTables".
  */
 #pragma once
 #include "model/schema/table_params.h"

@@ -11,7 +11,7 @@
  * Thread:  hint_store_add on any; the rest on worker 0.
  * Errors:  ERR_IO, ERR_NO_SPACE with the file's name.
  * Suspend: functions marked co_fn.
- * Format:  docs/formats.md, "hint segment"; <dir>/<host id>-<segment number>.hints
+ * Format:  docs/internals/formats.md, "hint segment"; <dir>/<host id>-<segment number>.hints
  */
 #pragma once
 #include "runtime/env.h"

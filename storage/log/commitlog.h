@@ -6,7 +6,7 @@
  * what a full disk does not take is not acknowledged. In batch and group mode writers wait for a
  * sync, so the same holds for a failing disk and a power failure. In periodic mode they do not wait
  * for the append into reserved space: if it fails with an I/O error, the writes of that turn are
- * acknowledged, but only in memtables (docs/consistency.md, "Durability").
+ * acknowledged, but only in memtables (docs/develop/consistency.md, "Durability").
  *
  * A segment is discarded when every memtable with something in it is flushed; the storage tells.
  * Its file is deleted, or used again for another segment.
@@ -17,7 +17,7 @@
  *          policy decides (POLICY_IGNORE starts a new segment). ERR_NO_SPACE is different: writes
  *          are refused until what is buffered could be written.
  * Suspend: functions marked co_fn.
- * Format:  docs/formats.md, "commit log".
+ * Format:  docs/internals/formats.md, "commit log".
  */
 #pragma once
 #include <stdatomic.h>

@@ -7,7 +7,7 @@
  *
  * Thread:  worker 0; figures from any.
  * Suspend: caches_save.
- * Format:  docs/formats.md, "saved caches".
+ * Format:  docs/internals/formats.md, "saved caches".
  */
 #pragma once
 #include "base/lru_cache.h"

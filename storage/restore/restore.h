@@ -1,4 +1,4 @@
-/* restore.h: a start that follows a restore from a backup. See docs/backup-restore.md.
+/* restore.h: a start that follows a restore from a backup. See docs/operate/backup-restore.md.
  *
  * Two things count as a restore: table directories that were replaced while the node was stopped
  * (folders.c), and commit log segments that restore_command brings back (archive_plan.c). Both
@@ -7,7 +7,7 @@
  *
  * Thread: worker 0. The functions for the start block on the disk.
  * Errors: ERR_CORRUPT: a restored directory is incomplete or damaged; nothing was changed.
- * Format: docs/formats.md, "Restore".
+ * Format: docs/internals/formats.md, "Restore".
  */
 #pragma once
 #include "base/vec.h"

@@ -8,7 +8,7 @@
  * Thread: a writer belongs to one thread; a chunk_file is immutable.
  * Errors: ERR_CORRUPT tells the offset in the file, the caller adds its name; and those of the
  *         source.
- * Format: docs/formats.md, "SSTable format 1".
+ * Format: docs/internals/formats.md, "SSTable format 1".
  */
 #pragma once
 #include "storage/sstable/compressor.h"

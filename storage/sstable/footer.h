@@ -2,7 +2,7 @@
  *
  * Thread: any.
  * Errors: ERR_CORRUPT names the offset, and the caller adds the file; those of the source.
- * Format: docs/formats.md, "SSTable".
+ * Format: docs/internals/formats.md, "SSTable".
  */
 #pragma once
 #include "base/buf.h"

@@ -5,7 +5,7 @@
  *
  * Owner:  embeds and stays in place; legacy_builder_done frees.
  * Thread: one.
- * Format: docs/formats.md, "SSTable format 1".
+ * Format: docs/internals/formats.md, "SSTable format 1".
  */
 #pragma once
 #include "base/arena.h"

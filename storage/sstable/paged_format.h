@@ -1,4 +1,5 @@
-/* paged_format.h: SSTable format 2, which paged_builder.h writes (docs/formats.md, "SSTable").
+/* paged_format.h: SSTable format 2, which paged_builder.h writes (docs/internals/formats.md,
+ * "SSTable").
  *
  *   file      sections | summary | footer
  *   section   blocks of entries | their page: bloom filter | a record for each block | separators
@@ -25,7 +26,7 @@ enum { ENTRY_BYTES_MAX = 1 << 30, BLOCK_BYTES_MAX = ENTRY_BYTES_MAX + (65 << 20)
 enum { KEY_BITS = 5, KEY_PLAIN = 0, KEY_SAME_ENDING = 31, KEY_ENDING_MAX = 4 };
 
 /* How many of its last bytes a key passes on to the next. Keys of rows end with one constant byte,
- * or with four if the table has no clustering columns (docs/formats.md, "keys"). */
+ * or with four if the table has no clustering columns (docs/internals/formats.md, "keys"). */
 static inline size_t key_ending_bytes(bytes key)
 {
     return key.n >= 4 && get_be32(key.p + key.n - 4) == 0x00013038 ? 4 : key.n > 0;

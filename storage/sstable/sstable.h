@@ -1,4 +1,4 @@
-/* sstable.h: one immutable file of sorted entries (docs/formats.md, "SSTable").
+/* sstable.h: one immutable file of sorted entries (docs/internals/formats.md, "SSTable").
  *
  * In format 2, only a small summary stays in memory; the bloom filter and the block index are
  * paged. Format 1, which earlier releases read, is a LevelDB table whose filter and index are

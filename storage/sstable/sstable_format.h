@@ -1,4 +1,5 @@
-/* sstable_format.h: the keys in a table of format 1 (docs/formats.md, "SSTable format 1"). */
+/* sstable_format.h: the keys in a table of format 1
+ * (docs/internals/formats.md, "SSTable format 1"). */
 #pragma once
 
 enum { SSTABLE_DATA = 0x01, SSTABLE_META = 0x02 };

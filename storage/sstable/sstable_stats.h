@@ -1,7 +1,7 @@
 /* sstable_stats.h: what an SSTable's file tells about its content without being read.
  *
- * Gathered while entries are written, kept under one key of the file (docs/formats.md, "SSTable").
- * Reads leave files out by it, compaction chooses by it, and people look at it.
+ * Gathered while entries are written, kept under one key of the file (docs/internals/formats.md,
+ * "SSTable"). Reads leave files out by it, compaction chooses by it, and people look at it.
  *
  * Thread: a builder belongs to one thread; statistics are immutable.
  * Errors: ERR_CORRUPT: bytes that make no sense, or a format newer than this one.

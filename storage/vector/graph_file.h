@@ -7,7 +7,7 @@
  * Thread:  any.
  * Errors:  ERR_CORRUPT, ERR_EOF, ERR_IO, ERR_NOT_FOUND, ERR_NO_SPACE.
  * Suspend: functions marked co_fn; the others block on the disk.
- * Format:  docs/formats.md, "Vector graph".
+ * Format:  docs/internals/formats.md, "Vector graph".
  */
 #pragma once
 #include "storage/vector/walk.h"

@@ -5,7 +5,7 @@
  *
  * Thread:  storage_find_nearest on any worker; the rest on worker 0.
  * Errors:  those of storage_read and request_checkpoint; ERR_TIMEOUT after the request's deadline.
- * Format:  docs/formats.md, "Vector graph".
+ * Format:  docs/internals/formats.md, "Vector graph".
  */
 #pragma once
 #include "base/similarity.h"

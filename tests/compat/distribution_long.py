@@ -104,7 +104,7 @@ def virtual_environment(path, *packages):
 
 def test_the_manuals_pytest_examples_pass_with_the_wheel(dist, tmp_path):
     programs = virtual_environment(tmp_path / 'venv', newest(dist, 'ilion-*.whl'), 'pytest', 'cassandra-driver')
-    examples = re.findall(r'(?ms)^```python\n# (\w+\.py)\n(.*?)^```', (ROOT / 'docs/testing-applications.md').read_text())
+    examples = re.findall(r'(?ms)^```python\n# (\w+\.py)\n(.*?)^```', (ROOT / 'docs/develop/testing-applications.md').read_text())
     for name, text in examples:
         (tmp_path / name).write_text(text)
     (tmp_path / 'tmp').mkdir()

@@ -1,4 +1,4 @@
-"""sstableloader, and LOAD requests that are built by hand (proto/native/load.h, docs/formats.md)."""
+"""sstableloader, and LOAD requests that are built by hand (proto/native/load.h, docs/internals/formats.md)."""
 import os
 import struct
 import subprocess

@@ -1,4 +1,4 @@
-"""docs/deployment.md, block by block, on bare Debian 12 machines (machines.py). Needs root and half an hour.
+"""docs/start/deployment.md, block by block, on bare Debian 12 machines (machines.py). Needs root and half an hour.
 
 What it would build or download can be given instead:
 
@@ -53,8 +53,8 @@ exec /usr/libexec/ilion/cqlsh "$@"
 '''}
 
 
-def blocks(heading):
-    page = (ROOT / 'docs/deployment.md').read_text()
+def blocks(heading, path='docs/start/deployment.md'):
+    page = (ROOT / path).read_text()
     return re.findall(r'(?ms)^```sh\n(.*?)^```', page.split(f'\n## {heading}\n')[1].split('\n## ')[0])
 
 
@@ -188,7 +188,7 @@ def test_the_life_of_a_secured_cluster(at):
 
     with at.application(f'{CLUSTER}/ca.pem') as application:
         application.may_fail(False)
-        at.run(blocks('Upgrade')[0])
+        at.run(blocks('With ilion-cluster', 'docs/operate/upgrading.md')[0])
     rows = application.check()
     print(application.seen['done'], 'requests during the upgrade')
     version = (ROOT / 'VERSION').read_text().strip()
@@ -331,7 +331,7 @@ END
     with at.application('/srv/shared/ca.pem') as application:
         application.may_fail(False)
         for host in hosts:
-            host.run(blocks('Moving from an installed prefix')[0])
+            host.run(blocks('From an installed prefix to the package', 'docs/operate/upgrading.md')[0])
             wait_for_ring()
     application.check()
     for host in hosts:

@@ -1,4 +1,4 @@
-"""The export path of docs/from-cassandra.md loses nothing in silence."""
+"""The export path of docs/start/csv-migration.md loses nothing in silence."""
 import pytest
 
 import driver

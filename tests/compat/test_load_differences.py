@@ -1,6 +1,6 @@
 """sstableloader and nodetool import with a table that differs from the source, and with rows that it cannot take.
 
-Cassandra's files are written here, without checksums (docs/formats.md); migration_long.py has real ones.
+Cassandra's files are written here, without checksums (docs/internals/formats.md); migration_long.py has real ones.
 """
 import concurrent.futures
 import itertools

@@ -14,8 +14,9 @@ from conftest import ROOT, Node, require_program
 
 PAGES = sorted([*ROOT.glob('*.md'), *ROOT.glob('docs/**/*.md'), ROOT / 'bench/RESULTS.md'])
 EXAMPLES = ['README.md', *(f'docs/{name}.md' for name in (
-    'cql', 'indexes', 'vectors', 'functions', 'native-functions', 'table-options', 'materialized-views', 'compaction', 'cqlsh',
-    'cassandra-cli', 'latency', 'repair'))]
+    'develop/cql-compatibility', 'develop/indexes', 'develop/vector-search', 'develop/user-defined-functions',
+    'reference/native-functions', 'develop/table-options', 'develop/materialized-views', 'operate/compaction',
+    'reference/cqlsh', 'reference/cassandra-cli', 'operate/latency', 'operate/repair'))]
 BLOCK = re.compile(r'(?ms)^ *```([\w-]*)\n(.*?)^ *```$')
 
 
@@ -23,10 +24,13 @@ def prose(page):
     return BLOCK.sub('', page.read_text())
 
 
+def anchor_of(heading):
+    """As GitHub makes it."""
+    return re.sub(r'[^\w -]', '', heading).lower().replace(' ', '-')
+
+
 def anchors(page):
-    """As GitHub makes them of headings."""
-    return {re.sub(r'[^\w -]', '', title).lower().replace(' ', '-')
-            for title in re.findall(r'(?m)^#+ (.*)$', prose(page))}
+    return set(map(anchor_of, re.findall(r'(?m)^#+ (.*)$', prose(page))))
 
 
 def links(page):
@@ -51,6 +55,24 @@ def test_source_paths_exist():
     path = re.compile(rf'`((?:{folders})/[\w./-]+\.(?:[ch]|def|py|js|txt|yaml))`')
     assert not [f'{page.name}: {name}' for page in PAGES if page.name != 'CHANGELOG.md'
                 for name in path.findall(prose(page)) if 'NAME' not in name and not (ROOT / name).exists()]
+
+
+def test_sources_refer_to_pages_that_exist():
+    """A reference is the path of a page. A comma and a heading in double quotes may follow, also on the next line."""
+    reference = re.compile(r'\b(docs/[\w/-]+\.md)(?:,[\s*#]+"([^"\n]+)")?')
+    folders = [path.parent for path in ROOT.glob('*/meson.build')]
+    folders += [ROOT / name for name in 'bench bin conf containers debian examples packaging scripts web'.split()]
+    sources = {path for folder in folders for path in folder.rglob('*') if path.suffix not in ('.md', '.pyc')}
+    found = [(source, ROOT / page, heading) for source in {*sources, ROOT / 'Dockerfile'} if source.is_file()
+             for page, heading in reference.findall(source.read_text(errors='replace'))]
+    assert found
+    assert not [f'{source}: {page} {heading}' for source, page, heading in found
+                if page not in PAGES or heading and anchor_of(heading) not in anchors(page)]
+
+
+def test_pages_are_in_the_five_folders():
+    assert {page.parent for page in ROOT.glob('docs/**/*.md')} == {
+        ROOT / 'docs' / name for name in ('start', 'develop', 'operate', 'reference', 'internals')}
 
 
 def test_configuration_reference_is_current():
@@ -88,7 +110,7 @@ def example_node():
     try:
         node.start()
         run(node, 'sql', "CREATE KEYSPACE shop WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 1};")
-        run_page(node, 'docs/getting-started.md')
+        run_page(node, 'docs/start/getting-started.md')
         yield node
     finally:
         node.remove()
@@ -113,5 +135,5 @@ def test_examples(example_node, page):
 @pytest.mark.parametrize('language', ['python', 'js'])
 def test_client_examples(example_node, language):
     environment = {'NODE_PATH': str(clients.npm('cassandra-driver@4') / 'node_modules')} if language == 'js' else {}
-    program = dict(BLOCK.findall((ROOT / 'docs/clients.md').read_text()))[language]
+    program = dict(BLOCK.findall((ROOT / 'docs/develop/clients.md').read_text()))[language]
     assert run(example_node, language, program, **environment) == '2025-06-01 21\n2025-06-02 24\n'

@@ -123,8 +123,8 @@ def test_released_names_stay(node):
 
 
 def test_documents_name_only_metrics_that_exist():
-    known = set(re.findall(r'(?m)^\| `(\w+)`', (ROOT / 'docs/metrics-reference.md').read_text()))
-    for path in RULES, MONITORING / 'grafana-dashboard.json', ROOT / 'docs/monitoring.md':
+    known = set(re.findall(r'(?m)^\| `(\w+)`', (ROOT / 'docs/reference/metrics.md').read_text()))
+    for path in RULES, MONITORING / 'grafana-dashboard.json', ROOT / 'docs/operate/monitoring.md':
         names = re.findall(r'\b((?:ilion|process)_\w*?[a-z0-9])(?:_bucket|_count|_sum)?\b', path.read_text())
         assert names and not set(names) - known, path
 
@@ -246,7 +246,7 @@ def test_each_alert_fires_for_its_fault_only(tmp_path):
             {'expr': 'count by (alertname) (ALERTS{alertstate="firing"})', 'eval_time': '40m', 'exp_samples': firing}]}
 
     assert list(ALERTS) == re.findall(r'alert: (\w+)', RULES.read_text())
-    assert list(ALERTS) == re.findall(r'`(Ilion\w+)`', (ROOT / 'docs/monitoring.md').read_text())
+    assert list(ALERTS) == re.findall(r'`(Ilion\w+)`', (ROOT / 'docs/operate/monitoring.md').read_text())
     (tmp_path / 'cases.yml').write_text(json.dumps({'rule_files': [str(RULES)], 'tests': list(map(case, [None, *ALERTS]))}))
     done = promtool('test', 'rules', tmp_path / 'cases.yml')
     assert done.returncode == 0, done.stdout

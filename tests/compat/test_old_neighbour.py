@@ -1,5 +1,5 @@
 """A neighbour that speaks nothing but version 1 of the protocol between nodes, byte by byte as
-docs/formats.md, "internode", has it: whatever newer versions there are, it is understood."""
+docs/internals/formats.md, "internode", has it: whatever newer versions there are, it is understood."""
 import contextlib
 import socket
 import struct

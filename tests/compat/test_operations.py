@@ -138,7 +138,7 @@ def test_backups(node, session, keyspace):
 # ---- loading ----
 
 def test_restore(node, session, keyspace):
-    """A snapshot is taken, all is lost, all is there again: as docs/operations.md tells."""
+    """A snapshot is taken, all is lost, all is there again: as docs/operate/backup-restore.md tells."""
     session.execute('CREATE TABLE t (k int PRIMARY KEY, v int)')
     fill(session, 't', 20)
     ok(node, 'snapshot', '-t', 'one', '-cf', 't', keyspace)

@@ -23,7 +23,7 @@ from cassandra.query import SimpleStatement  # noqa: E402
 
 ROWS = set(range(50))
 PARTS = 'data', 'commitlog'
-MANUAL = pathlib.Path(__file__).parents[2] / 'docs' / 'troubleshooting.md'
+MANUAL = pathlib.Path(__file__).parents[2] / 'docs/operate/troubleshooting.md'
 
 
 @pytest.fixture

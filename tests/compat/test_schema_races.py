@@ -1,4 +1,4 @@
-"""Schema changes that race on real nodes (docs/schema-changes.md)."""
+"""Schema changes that race on real nodes (docs/develop/schema-changes.md)."""
 import concurrent.futures
 import contextlib
 import os

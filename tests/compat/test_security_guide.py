@@ -1,4 +1,4 @@
-"""The steps of docs/security.md, run from the page itself."""
+"""The steps of docs/operate/security.md, run from the page itself."""
 import json
 import os
 import pathlib
@@ -10,7 +10,7 @@ from conftest import ROOT, Node, require_program
 
 
 def blocks(page, language):
-    text = ROOT.joinpath('docs', page).read_text()
+    text = ROOT.joinpath('docs/operate', page).read_text()
     return [textwrap.dedent(block) for block in re.findall(rf'```{language}\n(.*?) *```', text, re.S)]
 
 
@@ -27,7 +27,7 @@ def test_from_nothing_to_everything_on():
                               env=dict(os.environ, ADDRESS=node.host, HOME=node.dir))
 
     try:
-        for script in blocks('encryption.md', 'sh')[:2]:
+        for script in blocks('tls.md', 'sh')[:2]:
             assert shell(script).returncode == 0
         node.start()
         done = shell(''.join(blocks('security.md', 'sh')))

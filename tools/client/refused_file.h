@@ -5,7 +5,7 @@
  *     r = refused_file_end(f, &e);
  *
  * Owner:  embeds; refused_file_close(), also if it is zero.
- * Format: one line of JSON is appended for each row; docs/migration.md, "Refused rows".
+ * Format: one line of JSON is appended for each row; docs/start/migration.md, "Refused rows".
  */
 #pragma once
 #include <stdio.h>

@@ -1,4 +1,4 @@
-"""Reads a cluster file, in Ilion's format (docs/clusters.md) or in that of CassAndGo."""
+"""Reads a cluster file, in Ilion's format (docs/reference/ilion-cluster.md) or in that of CassAndGo."""
 import codecs
 import dataclasses
 import difflib

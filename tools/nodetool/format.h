@@ -1,4 +1,5 @@
-/* format.h: from the node's JSON (docs/admin.md) to what nodetool has always printed.
+/* format.h: from the node's JSON (docs/operate/management-port.md) to what nodetool has always
+ * printed.
  *
  * Scripts read these lines, so widths, blanks and spelling are those of Cassandra 4.1's nodetool;
  * cfstats and cfhistograms have the layout of 2.0. Fields that are missing count as 0 or "".

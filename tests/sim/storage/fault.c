@@ -4,7 +4,8 @@
  * is run again for each of them, which fails: once or from then on, with an error, in the middle,
  * or for want of space. Calls may fail, then, but nothing that was acknowledged may be missing or
  * wrong, neither while the node goes on nor after it has lost its power; a node that had no space
- * takes writes again by itself; and the failure policies are asked when docs/faults.md says so.
+ * takes writes again by itself; and the failure policies are asked when
+ * docs/operate/disk-failures.md says so.
  */
 #include <stdio.h>
 
