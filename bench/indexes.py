@@ -30,7 +30,7 @@ QUERIES = 20  # one server's before the other one goes on
 DEPTHS = {1: 20_000, 32: 1_000_000, 512: 1_000_000}
 TABLE_ID = "0b1d6e70-9c1f-4c7e-8a52-6f3c2a90de11"  # names a table's directory
 SECOND_INDEX = "CREATE INDEX ON bench_indexes.indexed (w)"
-SOURCE = pathlib.Path(__file__).with_name("IndexedRows.java")
+SOURCE = pathlib.Path(__file__).parent / "programs" / "IndexedRows.java"
 
 
 class Server:

@@ -1,5 +1,5 @@
 """What a request costs a node when one construct in it is ten times as large, and how long another client of the same
-worker waits meanwhile. The requests are those of tests/compat/large_requests.py.
+worker waits meanwhile. The requests are those of tests/compat/helpers/large_requests.py.
 
     bench/run requests [--times N] [TEXT...]    the cases with TEXT in their names; ILIOND names another program
 """

@@ -121,7 +121,7 @@ def copied_tables() -> None:
 
 def rare_statements() -> None:
     """So that nothing counts as never used."""
-    subprocess.run([sys.executable, os.path.join(ROOT, "tests/compat/test_random_statements.py"), "1", "20000"], check=True,
+    subprocess.run([sys.executable, os.path.join(ROOT, "tests/compat/cql/test_random_statements.py"), "1", "20000"], check=True,
                    env=dict(os.environ, ILIOND=DAEMON), stdout=subprocess.DEVNULL)
 
 

@@ -8,6 +8,9 @@ script=${script#"$PWD"/}
 # On a miss, ccache reads the compiler's list of headers instead of running the preprocessor again.
 export CCACHE_DEPEND=1
 
+# The PYTHONPATH of the programs in bench/.
+bench_modules=bench/helpers:tests/compat:tests/compat/helpers:tests/compat/generators
+
 usage() {
     sed -n '2,/^[^#]/s/^# \{0,1\}//p' "$script"
 }

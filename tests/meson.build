@@ -4,34 +4,34 @@ subdir('sim')
 
 # The deployments in examples/ lose nodes and a region.
 test('deployments-long', find_program('/usr/bin/python3'),
-  args: ['-m', 'pytest', '-q', '-rs', '-p', 'no:cacheprovider', files('compat/deployments_long.py')],
+  args: ['-m', 'pytest', '-q', '-rs', '-p', 'no:cacheprovider', files('compat/long/deployments_long.py')],
   suite: 'long', timeout: 3600, is_parallel: false)
 # The dashboard adds and decommissions a node.
 test('dashboard-long', find_program('/usr/bin/python3'),
-  args: ['-m', 'pytest', '-q', '-rs', '-p', 'no:cacheprovider', files('compat/dashboard_long.py')],
+  args: ['-m', 'pytest', '-q', '-rs', '-p', 'no:cacheprovider', files('compat/long/dashboard_long.py')],
   suite: 'long', timeout: 3600, is_parallel: false)
 # docs/start/deployment.md on bare Debian machines.
 test('machines-long', find_program('/usr/bin/python3'),
-  args: ['-m', 'pytest', '-q', '-rs', '-p', 'no:cacheprovider', files('compat/machines_long.py')],
+  args: ['-m', 'pytest', '-q', '-rs', '-p', 'no:cacheprovider', files('compat/long/machines_long.py')],
   suite: 'long', timeout: 7200, is_parallel: false)
 # docs/operate/backup-restore.md with Medusa.
 test('medusa-long', find_program('/usr/bin/python3'),
-  args: ['-m', 'pytest', '-q', '-rs', '-p', 'no:cacheprovider', files('compat/medusa_long.py')],
+  args: ['-m', 'pytest', '-q', '-rs', '-p', 'no:cacheprovider', files('compat/long/medusa_long.py')],
   suite: 'long', timeout: 3600, is_parallel: false)
 # Vectors through the Java and Python drivers, cassio and LangChain.
 test('vector-clients-long', find_program('/usr/bin/python3'),
-  args: ['-m', 'pytest', '-q', '-rs', '-p', 'no:cacheprovider', files('compat/vector_clients_long.py')],
+  args: ['-m', 'pytest', '-q', '-rs', '-p', 'no:cacheprovider', files('compat/long/vector_clients_long.py')],
   suite: 'long', timeout: 3600, is_parallel: false)
 # The Debian packages under systemd, from installation to purge.
 test('package-long', find_program('/usr/bin/python3'),
-  args: ['-m', 'pytest', '-q', '-rs', '-p', 'no:cacheprovider', files('compat/package_long.py')],
+  args: ['-m', 'pytest', '-q', '-rs', '-p', 'no:cacheprovider', files('compat/long/package_long.py')],
   suite: 'long', timeout: 7200, is_parallel: false)
 # Random tables of a real Cassandra, moved by ilion-migrate and by sstableloader.
 test('migration-long', find_program('/usr/bin/python3'),
-  args: ['-m', 'pytest', '-q', '-rs', '-p', 'no:cacheprovider', files('compat/migration_long.py')],
+  args: ['-m', 'pytest', '-q', '-rs', '-p', 'no:cacheprovider', files('compat/long/migration_long.py')],
   suite: 'long', timeout: 3600, is_parallel: false)
 # The archive in empty roots, the wheel in a virtual environment, and the image under podman.
 test('distribution-long', find_program('/usr/bin/python3'),
-  args: ['-m', 'pytest', '-q', '-rs', '-p', 'no:cacheprovider', files('compat/distribution_long.py')],
+  args: ['-m', 'pytest', '-q', '-rs', '-p', 'no:cacheprovider', files('compat/long/distribution_long.py')],
   suite: 'long', timeout: 7200, is_parallel: false)
 subdir('compat')

@@ -19,7 +19,9 @@ import time
 import pytest
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent))
+HERE = pathlib.Path(__file__).resolve().parent
+# Helpers and tests import each other by bare names, from any folder. clients/ has programs, not modules.
+sys.path[:0] = [str(HERE), *sorted({str(path.parent) for path in HERE.glob('*/*.py')} - {str(HERE / 'clients')})]
 
 CONFIG = """\
 cluster_name: 'Compat'
@@ -43,7 +45,7 @@ seed_provider:
 """
 
 LONGEST = ['test_dashboard.py', 'test_repair.py', 'test_ring.py', 'test_joins.py', 'test_old_data.py',
-           'test_healing.py', 'test_hints.py']
+           'test_interrupted_transfers.py', 'test_hints.py']
 
 
 def pytest_collection_modifyitems(items):

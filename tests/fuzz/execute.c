@@ -11,8 +11,8 @@
 #include "model/row/row.h"
 #include "proto/native/checked.h"
 #include "proto/native/load.h"
-#include "tests/fuzz/heap_meter.h"
-#include "tests/fuzz/live_node.h"
+#include "tests/fuzz/harness/heap_meter.h"
+#include "tests/fuzz/harness/live_node.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -8,7 +8,7 @@
 #include "base/must.h"
 #include "model/consistency.h"
 #include "proto/native/native.h"
-#include "tests/fuzz/live_node.h"
+#include "tests/fuzz/harness/live_node.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -30,7 +30,7 @@ fuzz_targets = {
 
 foreach name, deps : fuzz_targets
   test('fuzz-' + name,
-    executable('fuzz_' + name, name + '.c', 'replay.c', dependencies: [base] + deps),
+    executable('fuzz_' + name, name + '.c', 'harness/replay.c', dependencies: [base] + deps),
     args: [meson.current_source_dir() / 'corpus' / name], suite: 'fuzz')
   if cc.get_id() == 'clang'
     executable('libfuzzer_' + name, name + '.c', dependencies: deps,
@@ -39,13 +39,13 @@ foreach name, deps : fuzz_targets
 endforeach
 
 # Requests that a whole node executes (live_node.h). Fuzz with -dict=tests/fuzz/execute.dict.
-live_node = static_library('live_node', 'live_node.c', '../sim/cluster.c',
+live_node = static_library('live_node', 'harness/live_node.c', '../sim/cluster.c',
   dependencies: [server, runtime_sim])
-heap_meter = declare_dependency(sources: 'heap_meter.c',
+heap_meter = declare_dependency(sources: 'harness/heap_meter.c',
   link_args: '-Wl,--wrap=malloc,--wrap=calloc,--wrap=realloc,--wrap=aligned_alloc,--wrap=free')
 foreach name, deps : {'execute': [heap_meter], 'execute_thrift': [], 'login': []}
   test('fuzz-' + name,
-    executable('fuzz_' + name, name + '.c', 'replay.c', link_with: live_node,
+    executable('fuzz_' + name, name + '.c', 'harness/replay.c', link_with: live_node,
       dependencies: [server, runtime_sim] + deps),
     args: [meson.current_source_dir() / 'corpus' / name, '1000'], suite: 'fuzz', timeout: 120)
   if cc.get_id() == 'clang'
@@ -55,7 +55,7 @@ foreach name, deps : {'execute': [heap_meter], 'execute_thrift': [], 'login': []
   endif
 endforeach
 
-test('fuzz-graph', executable('fuzz_graph', 'graph.c', 'replay.c', dependencies: [storage, runtime_sim]),
+test('fuzz-graph', executable('fuzz_graph', 'graph.c', 'harness/replay.c', dependencies: [storage, runtime_sim]),
   args: [meson.current_source_dir() / 'corpus' / 'graph', '500'], suite: 'fuzz', timeout: 120)
 if cc.get_id() == 'clang'
   executable('libfuzzer_graph', 'graph.c', dependencies: [storage, runtime_sim],

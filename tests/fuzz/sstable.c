@@ -4,7 +4,7 @@
 #include "base/must.h"
 #include "storage/sstable/chunk_file.h"
 #include "storage/sstable/sstable_stats.h"
-#include "tests/fuzz/memory.h"
+#include "tests/fuzz/harness/memory.h"
 
 #include <stdlib.h>
 

@@ -5,7 +5,7 @@
 #include "storage/sstable/paged_builder.h"
 #include "storage/sstable/paged_format.h"
 #include "storage/sstable/table_cursor.h"
-#include "tests/fuzz/memory.h"
+#include "tests/fuzz/harness/memory.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

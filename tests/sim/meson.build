@@ -1,14 +1,25 @@
 # Some seeds of every workload; many more: ILION_SIM_SEEDS=500 meson test --suite sim -t 10, or
 # scripts/sim -w WORKLOAD -n COUNT.
-test('sim-checker', executable('sim_checker_test', 'checker_test.c', 'checker.c',
+test('sim-checker', executable('sim_checker_test', 'test_checker.c', 'checker.c',
   include_directories: inc, dependencies: [base, cmocka]), suite: 'unit')
 
-test('sim-register', executable('sim_register_test', 'register_test.c', 'register.c',
+test('sim-register', executable('sim_register_test', 'test_register.c', 'register.c',
   include_directories: inc, dependencies: [runtime, cmocka]), suite: 'unit')
 
 subdir('storage')
-sim_run = executable('sim_run', 'run.c', 'answers.c', 'batches.c', 'cas.c', 'changes.c', 'checker.c', 'client.c', 'cluster.c', 'converge.c', 'counters.c', 'ddl_races.c', 'decisions.c', 'faults.c', 'heirs.c', 'hints.c', 'idle.c', 'indexes.c', 'joins.c',
-  'kv.c', 'mistakes.c', 'nearest.c', 'overtaken.c', 'question.c', 'quorum.c', 'regions.c', 'register.c', 'repairs.c', 'reshape.c', 'ring.c', 'schema.c', 'single.c', 'story.c', 'stragglers.c', 'truncations.c', 'views.c', 'waits.c', 'shapes.c', 'shapes_cql.c', 'shapes_thrift.c', 'full_disks.c', storage_sim, include_directories: inc, dependencies: [server, native, runtime_sim])
+sim_run = executable('sim_run',
+  'checker.c', 'client.c', 'cluster.c', 'faults.c', 'kv.c', 'question.c', 'register.c', 'reshape.c',
+  'ring.c', 'run.c', 'story.c',
+  'cql/batches.c', 'cql/cas.c', 'cql/counters.c', 'cql/ddl_races.c', 'cql/decisions.c',
+  'cql/heirs.c', 'cql/indexes.c', 'cql/nearest.c', 'cql/schema.c', 'cql/views.c',
+  'membership/changes.c', 'membership/converge.c', 'membership/idle.c', 'membership/joins.c',
+  'membership/mistakes.c', 'membership/overtaken.c', 'membership/stragglers.c',
+  'membership/waits.c',
+  'replication/answers.c', 'replication/full_disks.c', 'replication/hints.c',
+  'replication/quorum.c', 'replication/regions.c', 'replication/repairs.c', 'replication/shapes.c',
+  'replication/shapes_cql.c', 'replication/shapes_thrift.c', 'replication/single.c',
+  'replication/truncations.c',
+  storage_sim, include_directories: inc, dependencies: [server, native, runtime_sim])
 sim_seeds = files('seeds.txt')
 # How many seeds scripts/test draws of each; those in seeds.txt come first.
 sim_workloads = {

@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """Has the original cassandra-cli and ours run the same statements, and shows where they say something else.
 
-    LIB=DIRECTORY python3 tests/compat/compare_cassandra_cli.py ADDRESS [SCRIPT]
+    LIB=DIRECTORY python3 tests/compat/comparisons/compare_cassandra_cli.py ADDRESS [SCRIPT]
 
 By hand, not in scripts/test: DIRECTORY holds the jars of Cassandra 2.0 (cassandra-all and what it needs), which
 wants Java. ADDRESS: a node of theirs or of ours that listens on port 9160. Without SCRIPT: cassandra_cli.txt.
@@ -16,7 +16,7 @@ import sys
 import tempfile
 
 HERE = pathlib.Path(__file__).resolve().parent
-OURS = os.environ.get('CASSANDRA_CLI', str(HERE.parents[1] / 'bin' / 'cassandra-cli'))
+OURS = os.environ.get('CASSANDRA_CLI', str(HERE.parents[2] / 'bin' / 'cassandra-cli'))
 MASKS = [(r'timestamp=\d+', 'timestamp=T'), (r'Elapsed time: .*', 'Elapsed time'),
          (r'[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$', 'ID'), (r'\tat .*\n', '')]
 

@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """Sends the same random CQL to Ilion and to Cassandra 5.0, and reports where rows, errors or warnings differ.
 
-    python3 tests/compat/hunt_differences.py SEED STATEMENTS [WORKERS [KIND...]]
+    python3 tests/compat/comparisons/hunt_differences.py SEED STATEMENTS [WORKERS [KIND...]]
 
 Run it by hand: Cassandra comes from its Maven artifact (mvn and Java 17 are needed). ILIOND names our program.
 The statements come in rounds of these kinds, each with the next seed and a keyspace that is named after it:
@@ -25,9 +25,13 @@ import json
 import os
 import pathlib
 import re
+import runpy
 import struct
 import sys
 import time
+
+if __name__ == '__main__':  # conftest.py puts the helpers on the path
+    runpy.run_path(pathlib.Path(__file__).resolve().parents[1] / 'conftest.py')
 
 import conftest
 import cql_limits

@@ -2,7 +2,7 @@
 """Sends the same random Thrift calls, or CQL 2, to a node of ours and to a real Cassandra 2.0, and tells where
 they differ.
 
-    REAL=ADDRESS python3 tests/compat/hunt_thrift_differences.py calls|cql2 SEED HOW_MANY
+    REAL=ADDRESS python3 tests/compat/comparisons/hunt_thrift_differences.py calls|cql2 SEED HOW_MANY
 
 By hand, not in scripts/test. The real one must run already, with the ByteOrderedPartitioner, and listen on port
 9160; ILIOND names our program. Column families are made once. Each round, and whatever follows a difference,
@@ -11,9 +11,14 @@ KNOWN below.
 """
 import collections
 import os
+import pathlib
 import re
+import runpy
 import sys
 import types
+
+if __name__ == '__main__':  # conftest.py puts the helpers on the path
+    runpy.run_path(pathlib.Path(__file__).resolve().parents[1] / 'conftest.py')
 
 from thrift.protocol.TBinaryProtocol import TBinaryProtocolAccelerated
 from thrift.transport.TTransport import TTransportException

@@ -6,7 +6,7 @@ import pytest
 
 from driver import connected, keyspace_of
 from test_nodetool import ok
-from test_operations import data_files, directory, tool
+from test_offline_tools import data_files, directory, tool
 
 
 @pytest.fixture

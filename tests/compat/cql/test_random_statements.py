@@ -3,15 +3,20 @@ with an error that is not its own fault; it lives on, and so do other connection
 
 A longer hunt, also against a build with sanitizers (ILIOND names the program):
 
-    python3 tests/compat/test_random_statements.py SEED [STATEMENTS [CONNECTIONS]]
+    python3 tests/compat/cql/test_random_statements.py SEED [STATEMENTS [CONNECTIONS]]
 
 With several connections, which ask at once and about the same tables, a seed does not say all.
 """
 import collections
 import concurrent.futures
+import pathlib
 import re
+import runpy
 import struct
 import sys
+
+if __name__ == '__main__':  # conftest.py puts the helpers on the path
+    runpy.run_path(pathlib.Path(__file__).resolve().parents[1] / 'conftest.py')
 
 import pytest
 

@@ -12,7 +12,7 @@ from cassandra.protocol import ConfigurationException, SyntaxException
 from conftest import Node, require_program
 from test_hints import wait_for
 from test_ring import PATIENCE_S
-from test_views import nodetool
+from test_virtual_tables import nodetool
 
 CONFIG = """\
 auto_snapshot_ttl: 30d

@@ -1,6 +1,6 @@
 """BETWEEN, !=, NOT IN and NOT CONTAINS in WHERE. The answers and errors are those of Cassandra 6.0.
 
-For more seeds: WHERE_SEEDS=200 pytest tests/compat/test_where_operators.py
+For more seeds: WHERE_SEEDS=200 pytest tests/compat/cql/test_where_operators.py
 """
 import operator
 import os

@@ -11,11 +11,15 @@ import io
 import json
 import pathlib
 import random
+import runpy
 import subprocess
 import tarfile
 import tempfile
 import time
 import types
+
+if __name__ == '__main__':  # conftest.py puts the helpers on the path
+    runpy.run_path(pathlib.Path(__file__).resolve().parents[1] / 'conftest.py')
 
 import cassandra
 from cassandra.query import tuple_factory
@@ -139,7 +143,7 @@ def main():
     parser.add_argument('--seed', default='1')
     parser.add_argument('--tables', type=int, default=2, help='random ones, besides those of fixed shapes')
     parser.add_argument('--operations', type=int, default=15, help='for each table in each of three rounds')
-    parser.add_argument('--out', type=pathlib.Path, default=HERE / 'cassandra', help='directory of the archive')
+    parser.add_argument('--out', type=pathlib.Path, default=HERE.parent / 'cassandra', help='directory of the archive')
     arguments = parser.parse_args()
     version, partitioner, settings = RELEASES[arguments.release]
     release = real_cassandra.release(version)

@@ -1,16 +1,20 @@
 #!/usr/bin/python3
 """Makes small data directories with the iliond of a release: every kind of thing that a node stores.
 
-    tests/compat/make_old_data.py build/server/iliond NAME
+    tests/compat/generators/make_old_data.py build/server/iliond NAME
 
-writes stored/NAME-*.tar.xz here, and beside each what it holds, as text. Read that: it must be what
+writes ../stored/NAME-*.tar.xz, and beside each what it holds, as text. Read that: it must be what
 old_data.cql has written. test_old_data.py opens them with every later build.
 """
 import pathlib
 import re
+import runpy
 import signal
 import sys
 import time
+
+if __name__ == '__main__':  # conftest.py puts the helpers on the path
+    runpy.run_path(pathlib.Path(__file__).resolve().parents[1] / 'conftest.py')
 
 import stored_data
 import thrift_client
@@ -197,7 +201,7 @@ def main(program, name):
         try:
             maker = Maker(nodes)
             maker.run()
-            maker.finish(HERE / 'stored' / f'{name}-{kind.__name__}')
+            maker.finish(HERE.parent / 'stored' / f'{name}-{kind.__name__}')
         finally:
             for node in nodes:
                 node.remove()

@@ -16,8 +16,8 @@ import subprocess
 import pytest
 
 HERE = pathlib.Path(__file__).resolve().parent
-PROGRAMS = HERE / 'clients'
-CACHE = pathlib.Path(os.environ.get('ILION_CLIENT_CACHE', HERE.parents[1] / 'build' / 'clients'))
+PROGRAMS = HERE.parent / 'clients'
+CACHE = pathlib.Path(os.environ.get('ILION_CLIENT_CACHE', HERE.parents[2] / 'build' / 'clients'))
 FETCH_S = 90
 # For the Python driver's Cluster: its five seconds are too few for a machine that has much to do.
 PATIENT = {'connect_timeout': 60, 'control_connection_timeout': 60}

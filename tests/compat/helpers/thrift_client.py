@@ -10,12 +10,12 @@ import tempfile
 
 import pytest
 
-pytest.importorskip('thrift', reason='python3-thrift is not installed')
+pytest.importorskip('thrift.Thrift', reason='python3-thrift is not installed')
 
 from thrift.protocol.TBinaryProtocol import TBinaryProtocol  # noqa: E402
 from thrift.transport import TSocket, TTransport  # noqa: E402
 
-IDL = pathlib.Path(__file__).resolve().parents[2] / 'proto' / 'thrift' / 'ilion.thrift'
+IDL = pathlib.Path(__file__).resolve().parents[3] / 'proto' / 'thrift' / 'ilion.thrift'
 PACKAGE = 'cassandra_thrift'
 
 

@@ -1,6 +1,6 @@
 """A query that an index answers equals the same query answered by filtering a twin table without indexes.
 
-For more seeds: INDEX_SEEDS=200 pytest tests/compat/test_index_answers.py
+For more seeds: INDEX_SEEDS=200 pytest tests/compat/indexes/test_index_answers.py
 """
 import os
 import random

@@ -1,13 +1,17 @@
 """The options of SAI and SASI indexes, several conditions at once, and indexes that an earlier release built.
 
-    tests/compat/test_index_options.py PROGRAM
+    tests/compat/indexes/test_index_options.py PROGRAM
 
 writes stored/indexes.tar.xz with the iliond of release 0264207.
 """
 import pathlib
 import re
+import runpy
 import sys
 import time
+
+if __name__ == '__main__':  # conftest.py puts the helpers on the path
+    runpy.run_path(pathlib.Path(__file__).resolve().parents[1] / 'conftest.py')
 
 import pytest
 
@@ -25,7 +29,7 @@ STANDARD, WHOLE, DELIMITER = ({'analyzer_class': f'org.apache.cassandra.index.sa
                               for name in ('Standard', 'NonTokenizing', 'Delimiter'))
 STEMS = {**STANDARD, 'tokenization_enable_stemming': 'true', 'tokenization_normalize_lowercase': 'true'}
 NO_CASE = {'case_sensitive': 'false'}
-STORED = pathlib.Path(__file__).parent / 'stored' / 'indexes.tar.xz'
+STORED = pathlib.Path(__file__).parents[1] / 'stored' / 'indexes.tar.xz'
 LONG = 'x' * 2000
 
 # By column: class, options, the values of rows 0, 1, ..., and the rows that conditions find.

@@ -1,7 +1,12 @@
 """Secondary indexes: whatever is written, deleted and restarted, a query by an index gives the rows
 that a look at all rows gives, in their order, page by page."""
+import pathlib
 import random
+import runpy
 import subprocess
+
+if __name__ == '__main__':  # conftest.py puts the helpers on the path
+    runpy.run_path(pathlib.Path(__file__).resolve().parents[1] / 'conftest.py')
 
 import pytest
 

@@ -8,7 +8,7 @@ from cassandra.query import SimpleStatement
 from conftest import Node, require_program
 from test_hints import wait_for
 from test_ring import Ring
-from test_views import nodetool
+from test_virtual_tables import nodetool
 
 SECRET = 'not-to-be-shown'
 CONFIG = 'authenticator: PasswordAuthenticator\nauthorizer: CassandraAuthorizer\nadmin_login: never\n'

@@ -19,7 +19,7 @@ from cassandra.query import tuple_factory
 
 HERE = pathlib.Path(__file__).resolve().parent
 ARCHIVES = {path.name.removesuffix('.tar.xz'): path for path in
-            sorted(pathlib.Path(os.environ.get('CASSANDRA_ARCHIVES', HERE / 'cassandra')).glob('*.tar.xz'))}
+            sorted(pathlib.Path(os.environ.get('CASSANDRA_ARCHIVES', HERE.parent / 'cassandra')).glob('*.tar.xz'))}
 
 
 @pytest.fixture(scope='module')

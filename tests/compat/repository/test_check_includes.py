@@ -5,7 +5,7 @@ import sys
 
 import pytest
 
-CHECK = pathlib.Path(__file__).resolve().parents[2] / 'scripts' / 'check-includes'
+CHECK = pathlib.Path(__file__).resolve().parents[3] / 'scripts' / 'check-includes'
 # A lower and a higher module of each folder with layers.
 MODULES = [('coordinator/replicas', 'coordinator/read'), ('storage/log', 'storage/compaction'),
            ('cql/parse', 'cql/select')]

@@ -1,6 +1,6 @@
 """Real nodes refuse operator mistakes, and the advice and the override of each refusal work.
 
-tests/sim/mistakes.c has the cases that need partitions, skewed clocks or hours of time.
+tests/sim/membership/mistakes.c has the cases that need partitions, skewed clocks or hours of time.
 """
 import os
 import pathlib
@@ -23,7 +23,7 @@ from cassandra.query import SimpleStatement  # noqa: E402
 
 ROWS = set(range(50))
 PARTS = 'data', 'commitlog'
-MANUAL = pathlib.Path(__file__).parents[2] / 'docs/operate/troubleshooting.md'
+MANUAL = pathlib.Path(__file__).parents[3] / 'docs/operate/troubleshooting.md'
 
 
 @pytest.fixture

@@ -8,7 +8,7 @@ read from the sources, so a new one fails here until it has a row.
 To run the CQL 3 rows against a real Cassandra 5.0 with CassandraAuthorizer, user-defined functions
 and materialized views enabled, and the default superuser:
 
-    CASSANDRA=127.0.0.1:9042 python3 -m pytest tests/compat/test_permission_matrix.py -k cql3_rows
+    CASSANDRA=127.0.0.1:9042 python3 -m pytest tests/compat/security/test_permission_matrix.py -k cql3_rows
 """
 import collections
 import os

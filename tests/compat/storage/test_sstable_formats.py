@@ -11,7 +11,7 @@ import pytest
 import stored_data
 from conftest import Node, require_program
 from test_nodetool import TOOL, ok
-from test_operations import directory, tool
+from test_offline_tools import directory, tool
 
 COMPRESSORS = ['LZ4', 'Snappy', 'Deflate', 'Zstd', None]
 CHANGED = 'All nodes are upgraded: new SSTables have format 2'
@@ -22,7 +22,7 @@ def upgraded(kind):
     """With the data of the last release. The other nodes of its ring are down, and not upgraded."""
     node = Node(require_program(), config=stored_data.CONFIG, partitioner=stored_data.PARTITIONERS[kind])
     try:
-        stored_data.unpack(pathlib.Path(__file__).parent / 'stored' / f'0264207-{kind}.tar.xz', node)
+        stored_data.unpack(pathlib.Path(__file__).parents[1] / 'stored' / f'0264207-{kind}.tar.xz', node)
         yield node
     finally:
         node.remove()
@@ -66,7 +66,7 @@ def test_format_1_stays_while_the_ring_has_an_earlier_release(mixed, files):
 
 
 def test_upgradesstables_writes_format_2():
-    text = (pathlib.Path(__file__).parent / 'stored' / '0264207-alone.txt').read_text()
+    text = (pathlib.Path(__file__).parents[1] / 'stored' / '0264207-alone.txt').read_text()
     with upgraded('alone') as node:
         node.start()
         assert 1 in formats(node, 'kept') and CHANGED in node.log()

@@ -15,7 +15,7 @@ import stored_data  # noqa: E402
 from conftest import Node, require_program  # noqa: E402
 from test_nodetool import get, ok  # noqa: E402
 
-STORED = sorted((pathlib.Path(__file__).parent / 'stored').glob('*.txt'))
+STORED = sorted((pathlib.Path(__file__).parents[1] / 'stored').glob('*.txt'))
 WRITTEN_ON = {  # and the lines that are new then
     "INSERT INTO kept.natives (k, m) VALUES (100, 'by a later release')": "k=100 | m='by a later release'",
     "UPDATE kept.collections SET s = s + {5}, m['z'] = 3 WHERE k = 2":

@@ -1,4 +1,4 @@
-#include "tests/fuzz/heap_meter.h"
+#include "tests/fuzz/harness/heap_meter.h"
 
 #include <malloc.h>
 #include <stdint.h>

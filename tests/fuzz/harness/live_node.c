@@ -1,4 +1,4 @@
-#include "tests/fuzz/live_node.h"
+#include "tests/fuzz/harness/live_node.h"
 
 #include <stdio.h>
 

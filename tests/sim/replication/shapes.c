@@ -1,7 +1,7 @@
 /* The workload of read shapes: three replicas, no hints and no repair. Replicas refuse writes and
  * deletions of every kind at random, but never so many that a read could miss one. So every read,
  * of any shape and page size, must give exactly what a naive model gives. */
-#include "tests/sim/shapes.h"
+#include "tests/sim/replication/shapes.h"
 
 #include <stdio.h>
 

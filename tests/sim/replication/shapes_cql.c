@@ -1,7 +1,7 @@
 /* Random SELECT statements, and what the model says that they give. */
 #include <stdio.h>
 
-#include "tests/sim/shapes.h"
+#include "tests/sim/replication/shapes.h"
 
 enum { PAGES_MAX = 4 * SHAPE_KEYS * SHAPE_ROWS, NO_LIMIT = 1000, CONDITIONS_MAX = 2 };
 

@@ -1,7 +1,7 @@
 /* Random Thrift reads, and what the model says that they give. Range calls also return keys
  * without columns; these count as rows of a page, and are left out of the comparison. */
 #include "proto/thrift/thrift.h"
-#include "tests/sim/shapes.h"
+#include "tests/sim/replication/shapes.h"
 
 enum { PORT = 9160, CALLS_MAX = 4 * SHAPE_KEYS * SHAPE_ROWS };
 

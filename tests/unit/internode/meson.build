@@ -1,4 +1,4 @@
-test('internode codec', executable('internode_codec_test', 'codec_test.c', link_with: model_gen,
+test('internode codec', executable('internode_codec_test', 'test_codec.c', link_with: model_gen,
   dependencies: [internode, cmocka]), suite: 'unit')
-test('internode versions', executable('internode_versions_test', 'versions_test.c', 'version3.c',
+test('internode versions', executable('internode_versions_test', 'test_versions.c', 'version3.c',
   dependencies: [internode, gossip, cmocka]), suite: 'unit')

@@ -6,48 +6,48 @@ test('storage-faults', executable('test_storage_faults', 'test_faults.c', 'small
   dependencies: [storage, runtime_sim, cmocka]), suite: 'unit', timeout: 60)
 test('storage-stress', executable('test_storage_stress', 'test_stress.c',
   dependencies: [storage, runtime_uv, cmocka]), suite: ['unit', 'threads'], timeout: 60)
-test('sstable', executable('test_sstable', 'test_sstable.c',
+test('sstable', executable('test_sstable', 'formats/test_sstable.c',
   dependencies: [storage, runtime_sim, cmocka]), suite: 'unit')
-test('table', executable('test_table', 'test_table.c', 'leveldb.cc',
+test('table', executable('test_table', 'formats/test_table.c', 'formats/leveldb.cc',
   dependencies: [storage, leveldb, cmocka]), suite: 'unit')
-test('paged', executable('test_paged', 'test_paged.c',
+test('paged', executable('test_paged', 'formats/test_paged.c',
   dependencies: [storage, cmocka]), suite: ['unit', 'threads'], timeout: 60)
-test('chunk-file', executable('test_chunk_file', 'test_chunk_file.c',
+test('chunk-file', executable('test_chunk_file', 'formats/test_chunk_file.c',
   dependencies: [storage, cmocka]), suite: 'unit')
-test('storage-compaction', executable('test_compaction', 'test_compaction.c',
+test('storage-compaction', executable('test_compaction', 'compaction/test_compaction.c',
   dependencies: [storage, runtime_sim, cmocka]), suite: 'unit', timeout: 60)
-test('strategy', executable('test_strategy', 'test_strategy.c', 'strategy_sim.c',
+test('strategy', executable('test_strategy', 'compaction/test_strategy.c', 'compaction/strategy_sim.c',
   dependencies: [storage, cmocka]), suite: 'unit')
-test('storage-archive', executable('test_storage_archive', 'test_archive.c', 'small_node.c',
+test('storage-archive', executable('test_storage_archive', 'maintenance/test_archive.c', 'small_node.c',
   dependencies: [storage, runtime_sim, cmocka]), suite: 'unit', timeout: 60)
 test('storage-replay', executable('test_storage_replay', 'test_replay.c', 'small_node.c',
   dependencies: [storage, runtime_sim, cmocka]), suite: 'unit', timeout: 60)
-test('storage-snapshot', executable('test_storage_snapshot', 'test_snapshot.c', 'small_node.c',
+test('storage-snapshot', executable('test_storage_snapshot', 'maintenance/test_snapshot.c', 'small_node.c',
   dependencies: [storage, runtime_sim, cmocka]), suite: 'unit', timeout: 60)
 test('storage-damage', executable('test_storage_damage', 'test_damage.c',
   dependencies: [storage, runtime_sim, cmocka]), suite: 'unit')
 test('storage-read', executable('test_storage_read', 'test_read.c',
   dependencies: [storage, runtime_sim, cmocka]), suite: 'unit')
-test('storage-verify', executable('test_storage_verify', 'test_verify.c', 'small_node.c',
+test('storage-verify', executable('test_storage_verify', 'maintenance/test_verify.c', 'small_node.c',
   dependencies: [storage, runtime_sim, cmocka]), suite: 'unit', timeout: 60)
-test('storage-scrub', executable('test_storage_scrub', 'test_scrub.c', 'small_node.c',
+test('storage-scrub', executable('test_storage_scrub', 'maintenance/test_scrub.c', 'small_node.c',
   dependencies: [storage, runtime_sim, cmocka]), suite: 'unit', timeout: 60)
-test('storage-export', executable('test_storage_export', 'test_export.c', 'small_node.c',
+test('storage-export', executable('test_storage_export', 'maintenance/test_export.c', 'small_node.c',
   dependencies: [storage, runtime_sim, cmocka]), suite: 'unit', timeout: 60)
-test('storage-import', executable('test_storage_import', 'test_import.c', 'small_node.c',
+test('storage-import', executable('test_storage_import', 'maintenance/test_import.c', 'small_node.c',
   dependencies: [storage, runtime_sim, cmocka]), suite: 'unit', timeout: 60)
 large = executable('test_large', 'test_large.c', dependencies: [storage, runtime_uv, cmocka])
 test('storage-large', large, suite: 'unit', timeout: 120)
 test('storage-large-long', large, args: ['long'], suite: 'long', timeout: 1800)
 test('storage-hazards', executable('test_storage_hazards', 'test_hazards.c', 'small_node.c',
   dependencies: [storage, runtime_sim, cmocka]), suite: 'unit', timeout: 60)
-test('storage-peek', executable('test_storage_peek', 'test_peek.c', 'small_node.c',
+test('storage-peek', executable('test_storage_peek', 'maintenance/test_peek.c', 'small_node.c',
   dependencies: [storage, runtime_sim, cmocka]), suite: 'unit', timeout: 60)
-test('storage-offline', executable('test_storage_offline', 'test_offline.c', 'small_node.c',
+test('storage-offline', executable('test_storage_offline', 'maintenance/test_offline.c', 'small_node.c',
   dependencies: [storage, runtime_sim, cmocka]), suite: 'unit', timeout: 60)
 test('storage-unopened', executable('test_storage_unopened', 'test_unopened.c', 'small_node.c',
   dependencies: [storage, runtime_sim, cmocka]), suite: 'unit', timeout: 60)
-test('storage-compact-asked', executable('test_storage_compact_asked', 'test_compact_asked.c', 'small_node.c',
+test('storage-compact-asked', executable('test_storage_compact_asked', 'compaction/test_compact_asked.c', 'small_node.c',
   dependencies: [storage, runtime_sim, cmocka]), suite: 'unit', timeout: 60)
 test('storage-caches', executable('test_storage_caches', 'test_caches.c', 'small_node.c',
   dependencies: [storage, runtime_sim, cmocka]), suite: 'unit', timeout: 60)
@@ -57,9 +57,9 @@ twins = files('small_node.c', 'twins.c', '../../sim/storage/rows.c', '../../sim/
   '../../sim/storage/rows_encode.c')
 test('storage-digest', executable('test_storage_digest', 'test_digest.c', twins,
   dependencies: [storage, runtime_sim, cmocka]), suite: 'unit', timeout: 60)
-test('storage-restore', executable('test_storage_restore', 'test_restore.c', 'small_node.c',
+test('storage-restore', executable('test_storage_restore', 'maintenance/test_restore.c', 'small_node.c',
   dependencies: [storage, runtime_sim, cmocka]), suite: 'unit', timeout: 60)
-test('storage-cassandra', executable('test_storage_cassandra', 'test_cassandra.c',
+test('storage-cassandra', executable('test_storage_cassandra', 'formats/test_cassandra.c',
   dependencies: [storage, runtime_sim, cmocka, lz4, deflate]), suite: 'unit', timeout: 60)
 vector_search = executable('test_storage_vector', 'test_vector.c', 'small_node.c',
   dependencies: [storage, runtime_sim, cmocka])

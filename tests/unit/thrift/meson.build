@@ -1,13 +1,13 @@
 test('thrift-roundtrip',
-  executable('thrift_roundtrip_test', 'roundtrip_test.c', 'random_struct.c',
+  executable('thrift_roundtrip_test', 'test_roundtrip.c', 'random_struct.c',
     dependencies: [cmocka, proto_thrift]), suite: 'unit')
 test('thrift-message',
-  executable('thrift_message_test', 'message_test.c', dependencies: [cmocka, proto_thrift]),
+  executable('thrift_message_test', 'test_message.c', dependencies: [cmocka, proto_thrift]),
   suite: 'unit')
 test('detect',
-  executable('detect_test', 'detect_test.c', dependencies: [cmocka, proto_detect]), suite: 'unit')
+  executable('detect_test', 'test_detect.c', dependencies: [cmocka, proto_detect]), suite: 'unit')
 thrift_peer = executable('thrift_peer', 'peer.c', 'random_struct.c', dependencies: [proto_thrift])
 test('thrift-peer', thrift_python,
-  args: [files('peer_test.py'), thrift_peer, thrift_compiler.full_path(),
+  args: [files('test_peer.py'), thrift_peer, thrift_compiler.full_path(),
          files('../../../proto/thrift/ilion.thrift')],
   suite: 'unit')

@@ -1,4 +1,4 @@
-#include "tests/unit/storage/strategy_sim.h"
+#include "tests/unit/storage/compaction/strategy_sim.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -10,7 +10,7 @@
 
 #include <math.h>
 
-#include "tests/unit/storage/strategy_sim.h"
+#include "tests/unit/storage/compaction/strategy_sim.h"
 
 enum { SEEDS = 8 };
 

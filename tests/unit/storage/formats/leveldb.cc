@@ -1,4 +1,4 @@
-#include "tests/unit/storage/leveldb.h"
+#include "tests/unit/storage/formats/leveldb.h"
 
 #include <cstdlib>
 #include <cstring>

@@ -1,5 +1,5 @@
 /* The reader of Cassandra's SSTables on files that are made here: what real releases do not write
- * on demand. tests/compat/test_cassandra_sstables.py has the real ones. */
+ * on demand. tests/compat/migration/test_cassandra_sstables.py has the real ones. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

@@ -5,7 +5,7 @@
 #include "model/row/row.h"
 #include "storage/sstable/paged_builder.h"
 #include "storage/sstable/table_cursor.h"
-#include "tests/fuzz/memory.h"
+#include "tests/fuzz/harness/memory.h"
 #include "tests/unit/runtime/suite.h"
 
 enum { ENTRIES_MAX = 1500, ROUNDS = 50, CELLS_MAX = 4 };

@@ -3,7 +3,7 @@
 #include "storage/format/entry.h"
 #include "storage/sstable/sstable_internal.h"
 #include "tests/unit/runtime/suite.h"
-#include "tests/unit/storage/sstable_v1.h"
+#include "tests/unit/storage/formats/sstable_v1.h"
 
 enum { PARTITIONS = 30, ROWS = 200 };
 

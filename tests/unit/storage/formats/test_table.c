@@ -5,9 +5,9 @@
 #include "storage/sstable/bloom.h"
 #include "storage/sstable/table_builder.h"
 #include "storage/sstable/table_cursor.h"
-#include "tests/fuzz/memory.h"
+#include "tests/fuzz/harness/memory.h"
 #include "tests/unit/runtime/suite.h"
-#include "tests/unit/storage/leveldb.h"
+#include "tests/unit/storage/formats/leveldb.h"
 
 enum { ENTRIES_MAX = 3000, ROUNDS = 40 };
 
