@@ -5,8 +5,8 @@ import json
 import pytest
 
 from driver import connected, keyspace_of
+from table_files import data_files, directory, tool
 from test_nodetool import ok
-from test_offline_tools import data_files, directory, tool
 
 
 @pytest.fixture

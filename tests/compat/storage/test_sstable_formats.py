@@ -10,8 +10,8 @@ import pytest
 
 import stored_data
 from conftest import Node, require_program
+from table_files import directory, tool
 from test_nodetool import TOOL, ok
-from test_offline_tools import directory, tool
 
 COMPRESSORS = ['LZ4', 'Snappy', 'Deflate', 'Zstd', None]
 CHANGED = 'All nodes are upgraded: new SSTables have format 2'

@@ -1,7 +1,7 @@
 """Thrift's column families, as CQL 3 shows them in Cassandra 2.0."""
 import pytest
 
-from test_conditional_writes import connect
+from cql_session import connect
 from thrift_client import connected, generated
 from thrift_random import composite, i32
 

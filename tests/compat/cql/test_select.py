@@ -1,0 +1,69 @@
+"""SELECT: selectors, aggregates, GROUP BY and pages."""
+from cassandra.query import SimpleStatement
+
+import cql_session
+from cql_session import rows
+
+session = cql_session.session
+
+
+def test_group_by_pages(session):
+    session.execute('CREATE TABLE grp (k int, c int, d int, v int, PRIMARY KEY (k, c, d))')
+    insert = session.prepare('INSERT INTO grp (k, c, d, v) VALUES (?, ?, ?, ?)')
+    waiting = [session.execute_async(insert, (k, c, d, c * d))
+               for k in range(4) for c in range(30) for d in range(1 + c % 7)]
+    for w in waiting:
+        w.result()
+    want = [(k, c, 1 + c % 7, sum(c * d for d in range(1 + c % 7)))
+            for k in range(4) for c in range(30)]
+    for size in (1, 7, 100, 5000):
+        found = session.execute(SimpleStatement(
+            'SELECT k, c, count(*), sum(v) FROM grp GROUP BY k, c', fetch_size=size))
+        assert sorted(rows(found)) == want, size
+    few = session.execute(SimpleStatement('SELECT k, count(*) FROM grp GROUP BY k, c LIMIT 50',
+                                          fetch_size=20))
+    assert len(rows(few)) == 50
+
+
+def test_a_full_page_promises_another(session):
+    """Clients count pages: the last is empty when the one before it was full."""
+    session.execute('CREATE TABLE pages (k int, c int, PRIMARY KEY (k, c))')
+    for c in range(6):
+        session.execute(f'INSERT INTO pages (k, c) VALUES (1, {c})')
+
+    def sizes(text, size):
+        result, found = session.execute(SimpleStatement(text, fetch_size=size)), []
+        while True:
+            found.append(len(result.current_rows))
+            if not result.has_more_pages:
+                return found
+            result.fetch_next_page()
+    assert sizes('SELECT * FROM pages', 3) == [3, 3, 0]
+    assert sizes('SELECT * FROM pages WHERE k = 1', 2) == [2, 2, 2, 0]
+    assert sizes('SELECT * FROM pages WHERE k = 1', 4) == [4, 2]
+    assert sizes('SELECT * FROM pages LIMIT 6', 3) == [3, 3]
+    assert sizes('SELECT * FROM pages WHERE k = 1 PER PARTITION LIMIT 4', 2) == [2, 2]
+    assert sizes('SELECT DISTINCT k FROM pages', 1) == [1, 0]
+    assert sizes('SELECT DISTINCT k FROM pages WHERE k = 1', 1) == [1]
+
+
+def test_a_column_beside_an_aggregate_is_that_of_the_first_row(session):
+    session.execute('CREATE TABLE shares (k int, c int, v int, PRIMARY KEY (k, c))')
+    for row in ((1, 1, 10), (1, 2, 20), (2, 1, None), (2, 2, 5)):
+        session.execute('INSERT INTO shares (k, c, v) VALUES (%s, %s, %s)', row)
+    ask = 'SELECT sum(v) / v, (c, max(v)), (k, c) FROM shares WHERE k IN '
+    assert rows(session.execute(ask + '(1, 2) GROUP BY k')) == [(3, (1, 20), (1, 1)), (None, (1, 5), (2, 1))]
+    assert rows(session.execute(ask + '(3)')) == [(None, (None, None), (None, None))]
+
+
+def test_selected_maps_of_columns_and_counters_as_blobs(session):
+    session.execute('CREATE TABLE tallies (k text PRIMARY KEY, n counter)')
+    session.execute("UPDATE tallies SET n = n + 65 WHERE k = 'a'")
+    assert rows(session.execute('SELECT (map<text, bigint>) {k: blobAsBigint(n)} FROM tallies')) == [({'a': 65},)]
+
+
+def test_a_type_stands_before_any_call(session):
+    session.execute('CREATE TABLE hinted (k int PRIMARY KEY, v int)')
+    session.execute('INSERT INTO hinted (k, v) VALUES (1, 2) USING TIMESTAMP 5')
+    ask = 'SELECT (blob) count(*), (bigint) writetime(v), (text) cast(v AS text) FROM hinted'
+    assert rows(session.execute(ask)) == [(bytes(7) + b'\1', 5, '2')]
