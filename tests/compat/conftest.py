@@ -1,6 +1,7 @@
 """A running iliond for tests that speak to it as clients do.
 
 Environment: ILIOND names the program; else build/server/iliond of this tree.
+ILION_TOOLS names the directory of the tools; else build/tools of this tree.
 """
 import contextlib
 import functools
@@ -19,6 +20,7 @@ import time
 import pytest
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
+TOOLS = pathlib.Path(os.environ.get('ILION_TOOLS', ROOT / 'build' / 'tools'))
 HERE = pathlib.Path(__file__).resolve().parent
 # Helpers and tests import each other by bare names, from any folder. clients/ has programs, not modules.
 sys.path[:0] = [str(HERE), *sorted({str(path.parent) for path in HERE.glob('*/*.py')} - {str(HERE / 'clients')})]

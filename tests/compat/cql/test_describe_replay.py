@@ -7,10 +7,10 @@ import subprocess
 import pytest
 
 import thrift_client
-from conftest import ROOT
+from conftest import ROOT, TOOLS
 from driver import connected, keyspace_of
 
-CQLSH, CLI, NODETOOL = (ROOT / 'build' / 'tools' / name for name in ('cqlsh', 'cassandra-cli', 'nodetool'))
+CQLSH, CLI, NODETOOL = (TOOLS / name for name in ('cqlsh', 'cassandra-cli', 'nodetool'))
 pytestmark = pytest.mark.skipif(not CQLSH.is_file(), reason='cqlsh is not built')
 
 KEYWORDS = re.findall(r"'([a-z]+)'(?= \{ return TK_| \| ')", (ROOT / 'cql/parse/lexer.re').read_text())

@@ -9,10 +9,9 @@ import urllib.request
 
 import pytest
 
-from conftest import ROOT, Node, require_program
+from conftest import ROOT, TOOLS, Node, require_program
 from driver import connected
 
-TOOLS = ROOT / 'build' / 'tools'
 TABLE = ''.join(f.read_text() for f in (ROOT / 'server' / 'config').rglob('*.def'))
 SECRET = 'hunter2'
 

@@ -8,10 +8,10 @@ import time
 
 import pytest
 
-from conftest import ROOT
+from conftest import TOOLS
 
 OPERATIONS = 20000
-STRESS = ROOT / 'build' / 'tools' / 'ilion-stress'
+STRESS = TOOLS / 'ilion-stress'
 
 
 @pytest.fixture

@@ -16,7 +16,7 @@ import time
 
 import pytest
 
-from conftest import ROOT
+from conftest import ROOT, TOOLS
 from test_joins import configure
 from test_ring import CL, PATIENCE_S, Ring, SimpleStatement, change_config
 
@@ -75,7 +75,7 @@ def isolated(tmp_path_factory):
     run('ssh-keygen', '-q', '-t', 'ed25519', '-N', '', '-f', home / 'key')
     path = os.environ['PATH']
     os.environ.clear()
-    os.environ.update(ENVIRONMENT, HOME=str(home), PATH=f'{ROOT}/build/tools:{path}')
+    os.environ.update(ENVIRONMENT, HOME=str(home), PATH=f'{TOOLS}:{path}')
     return home
 
 

@@ -19,7 +19,7 @@ import pytest
 import clients
 import thrift_client
 import wire
-from conftest import ROOT, Node, free_ports, require_program
+from conftest import ROOT, TOOLS, Node, free_ports, require_program
 
 cassandra = pytest.importorskip('cassandra', reason='python3-cassandra is not installed')
 from cassandra import ConsistencyLevel as CL  # noqa: E402
@@ -28,7 +28,7 @@ from cassandra.cluster import Cluster, ExecutionProfile, EXEC_PROFILE_DEFAULT, N
 from cassandra.policies import RoundRobinPolicy, WhiteListRoundRobinPolicy  # noqa: E402
 from cassandra.query import SimpleStatement  # noqa: E402
 
-NODETOOL = ROOT / 'build' / 'tools' / 'nodetool'
+NODETOOL = TOOLS / 'nodetool'
 
 
 SOON_SURE = 'phi_convict_threshold: 5\n'

@@ -8,7 +8,7 @@ import pytest
 
 import thrift_client
 import wire
-from conftest import ROOT, free_ports, require_program
+from conftest import TOOLS, free_ports, require_program
 from driver import cluster_of
 from test_ring import RingNode
 
@@ -18,7 +18,7 @@ from cassandra.cluster import NoHostAvailable  # noqa: E402
 from cassandra.policies import WhiteListRoundRobinPolicy  # noqa: E402
 
 CONFIG = 'authenticator: PasswordAuthenticator\nauthorizer: CassandraAuthorizer\n'
-CQLSH, NODETOOL = (ROOT / 'build' / 'tools' / name for name in ('cqlsh', 'nodetool'))
+CQLSH, NODETOOL = (TOOLS / name for name in ('cqlsh', 'nodetool'))
 
 # Who says what, and a part of the answer: None: it is done.
 DENIED = 'User anna has no {} permission on <{}> or any of its parents'

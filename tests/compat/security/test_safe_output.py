@@ -9,10 +9,10 @@ import subprocess
 import pytest
 
 from admin_client import nodetool
-from conftest import ROOT
+from conftest import TOOLS
 from driver import connected, keyspace_of
 
-CQLSH, CLI = (ROOT / 'build' / 'tools' / name for name in ('cqlsh', 'cassandra-cli'))
+CQLSH, CLI = (TOOLS / name for name in ('cqlsh', 'cassandra-cli'))
 pytestmark = pytest.mark.skipif(not CQLSH.is_file(), reason='cqlsh is not built')
 EVIL = '\x1b]0;title\x07\x9b2J\u202e'
 

@@ -10,13 +10,13 @@ import pytest
 
 import thrift_client
 import wire
-from conftest import ROOT, Node, free_ports, require_program
+from conftest import TOOLS, Node, free_ports, require_program
 from driver import connected
 from test_ring import RingNode
 
 from cassandra.cluster import NoHostAvailable  # noqa: E402
 
-CQLSH, NODETOOL = (ROOT / 'build' / 'tools' / name for name in ('cqlsh', 'nodetool'))
+CQLSH, NODETOOL = (TOOLS / name for name in ('cqlsh', 'nodetool'))
 PASSWORD = 'secret'
 
 

@@ -10,7 +10,7 @@ import zlib
 import pytest
 
 from clients import rss_kib
-from conftest import ROOT
+from conftest import TOOLS
 from thrift_client import TTransport, connect, connected, generated
 
 service, t = generated()
@@ -679,7 +679,7 @@ def test_splits(node, client):
     assert client.describe_splits('Ints', lowest, lowest, 10) == [lowest, lowest]
     for i in range(100):
         put(client, b'split%d' % i, 'Ints', column(int_bytes(1), int_bytes(1)))
-    subprocess.run([ROOT / 'build' / 'tools' / 'nodetool', '-p', str(node.admin_port), 'flush'], check=True)
+    subprocess.run([TOOLS / 'nodetool', '-p', str(node.admin_port), 'flush'], check=True)
     splits = client.describe_splits_ex('Ints', lowest, lowest, 10)
     assert 8 <= len(splits) <= 14
     assert [s.start_token for s in splits] + [lowest] == [lowest] + [s.end_token for s in splits]

@@ -1,7 +1,7 @@
 """cassandra-cli against a running node: scripts, pipes and a terminal. What it prints is what the
 shell of Cassandra 2.0 prints.
 
-Environment: CASSANDRA_CLI names the program; else build/tools/cassandra-cli of this tree.
+Environment: CASSANDRA_CLI names the program; else cassandra-cli in ILION_TOOLS.
 """
 import os
 import pathlib
@@ -10,10 +10,10 @@ import subprocess
 
 import pytest
 
-from conftest import ROOT
+from conftest import TOOLS
 from test_cqlsh import Terminal
 
-PROGRAM = pathlib.Path(os.environ.get('CASSANDRA_CLI', ROOT / 'build' / 'tools' / 'cassandra-cli'))
+PROGRAM = pathlib.Path(os.environ.get('CASSANDRA_CLI', TOOLS / 'cassandra-cli'))
 pytestmark = pytest.mark.skipif(not PROGRAM.is_file(), reason='cassandra-cli is not built')
 VERSION = re.compile(r'^[0-9a-f-]{36}\n', re.M)
 

@@ -1,7 +1,7 @@
 """cqlsh against a running node: statements from -e, -f, a pipe and a terminal, over the binary
 protocol on both ports and over Thrift.
 
-Environment: CQLSH names the program; else build/tools/cqlsh of this tree.
+Environment: CQLSH names the program; else cqlsh in ILION_TOOLS.
 """
 import contextlib
 import os
@@ -17,9 +17,9 @@ import time
 
 import pytest
 
-from conftest import ROOT, free_ports
+from conftest import TOOLS, free_ports
 
-PROGRAM = pathlib.Path(os.environ.get('CQLSH', ROOT / 'build' / 'tools' / 'cqlsh'))
+PROGRAM = pathlib.Path(os.environ.get('CQLSH', TOOLS / 'cqlsh'))
 pytestmark = pytest.mark.skipif(not PROGRAM.is_file(), reason='cqlsh is not built')
 
 SESSION = """\
