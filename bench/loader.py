@@ -15,7 +15,7 @@ import time
 
 import real_cassandra
 import report
-from make_cassandra_sstables import ADDRESS, JMX, storage_service
+from make_cassandra_sstables import ADDRESS, jmx_options, storage_service
 from servers import BUILD, Ilion, stress
 
 LOADER = os.path.join(BUILD, "tools", "sstableloader")
@@ -50,7 +50,8 @@ def with_cassandra(folder: pathlib.Path, rows: int) -> tuple[float, float]:
     """Fills the folder with a table's files, and loads them into the emptied table."""
     data = folder.parents[1] / "data"
     settings = f"data_file_directories: [{data}]\n"
-    with real_cassandra.serving(address=ADDRESS, seed=ADDRESS, options=JMX, settings=settings), storage_service() as call:
+    with real_cassandra.serving(address=ADDRESS, seed=ADDRESS, options=jmx_options(ADDRESS), settings=settings), \
+            storage_service(ADDRESS) as call:
         insert(ADDRESS, real_cassandra.PORT, rows)
         call("takeSnapshot", "bench", "stress")
         shutil.copytree(next(data.glob("stress/standard-*/snapshots/bench")), folder)
