@@ -37,7 +37,7 @@ add_project_arguments(cc.get_supported_arguments('-mprfchw'), language: 'c')
 
 # Release builds are laid out by a profile of what nodes do most (scripts/profile). Functions that it does
 # not know, as they are, are built without.
-profile = 'bench/profile-gcc@0@.tar.xz'.format(cc.version().split('.')[0])
+profile = 'pgo/gcc@0@.tar.xz'.format(cc.version().split('.')[0])
 fs = import('fs')
 whole_program = declare_dependency()
 if get_option('b_pgo') == 'generate'
@@ -68,6 +68,11 @@ endif
 # For code whose speed nobody notices, or that gains nothing from more: it compiles much faster.
 light_optimization = get_option('optimization') in ['2', '3'] ? ['-O1', '-fno-lto'] : []
 
+# Generated lexers and grammars: NDEBUG takes the parser's tracing out.
+parser_args = ['-DNDEBUG', '-DYYNOERRORRECOVERY', '-Wno-unused-parameter', '-Wno-unused-variable',
+  '-Wno-unused-but-set-variable', '-Wno-unused-function', '-Wno-missing-prototypes',
+  '-Wno-unreachable-code', '-Wno-implicit-fallthrough', '-Wno-sign-compare', '-Wno-type-limits']
+
 inc = include_directories('.')
 # Where programs are installed (install: true, install_dir: program_dir); bin/ has their launchers.
 program_dir = get_option('libexecdir') / 'ilion'
@@ -93,6 +98,7 @@ endif
 # One static library per folder, linked only to what it may use (ARCHITECTURE.md): a call upwards
 # does not link.
 subdir('base')
+subdir('config')
 subdir('runtime')
 subdir('model')
 subdir('storage')

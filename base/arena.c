@@ -4,8 +4,8 @@
 #include <stdlib.h>
 
 #include "base/alloc.h"
+#include "base/cache/slabs.h"
 #include "base/errors.h"
-#include "base/slabs.h"
 
 enum { KEPT_MAX = 16 };
 

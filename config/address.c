@@ -7,7 +7,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#include "server/config/internal.h"
+#include "config/internal.h"
 
 enum { IP_MAX = INET6_ADDRSTRLEN };
 #define HOST_CHARACTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789.-_:"

@@ -4,8 +4,8 @@
 #include <strings.h>
 #include <time.h>
 
-#include "server/config/internal.h"
-#include "server/config/properties.h"
+#include "config/internal.h"
+#include "config/properties.h"
 
 enum { US_PER_MS = 1000 };
 

@@ -1,4 +1,4 @@
-#include "server/config/cgroup.h"
+#include "config/cgroup.h"
 
 #include <limits.h>
 #include <stdbool.h>

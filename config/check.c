@@ -4,7 +4,7 @@
 #include <strings.h>
 
 #include "base/must.h"
-#include "server/config/internal.h"
+#include "config/internal.h"
 
 static int check_tokens(config *c, err_info *e)
 {

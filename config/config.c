@@ -1,4 +1,4 @@
-#include "server/config/config.h"
+#include "config/config.h"
 
 #include <errno.h>
 #include <stdarg.h>
@@ -8,7 +8,7 @@
 #include "base/alloc.h"
 #include "base/must.h"
 #include "base/unicode.h"
-#include "server/config/internal.h"
+#include "config/internal.h"
 
 config *config_new(void)
 {

@@ -53,7 +53,7 @@ typedef struct config {
 #define REFUSED(name, off, instead)
 #define ALIAS(old, name, bare)
 #define PROPERTY(property, name)
-#include "server/config/config_keys.def"
+#include "config/config_keys.def"
 
     /* Worked out by config_load. */
     const char *home;     /* $CASSANDRA_HOME, else "." */
@@ -121,7 +121,7 @@ typedef struct config_setting {
     const char *property; /* the -D property that set it, or NULL */
 } config_setting;
 bool config_next(const config *c, size_t *i, arena *a, config_setting *ret);
-/* One value of a setting of server/settings.h, checked as in the yaml. ERR_INVALID. */
+/* One value of a setting of server/operations/settings.h, checked as in the yaml. ERR_INVALID. */
 int config_number_parse(const char *name, const char *text, double highest, double *ret,
                         err_info *e);
 const char *config_number_text(const char *name, double number, arena *a);

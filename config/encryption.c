@@ -1,7 +1,7 @@
 /* encryption.c: TLS options that contradict each other, or that have no effect in the absence of
  * another one. */
 #include "base/must.h"
-#include "server/config/internal.h"
+#include "config/internal.h"
 
 #define PEM_FACTORY "PEMBasedSslContextFactory"
 

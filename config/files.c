@@ -10,8 +10,8 @@
 #include "base/buf.h"
 #include "base/log.h"
 #include "base/must.h"
-#include "server/config/internal.h"
-#include "server/config/properties.h"
+#include "config/internal.h"
+#include "config/properties.h"
 
 /* Both become part of the value. They are not removed, because a ring may already know a data
  * center by such a name. */

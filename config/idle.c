@@ -3,7 +3,7 @@
 #include <strings.h>
 
 #include "base/must.h"
-#include "server/config/internal.h"
+#include "config/internal.h"
 
 enum { LINE_BYTES = 1500, NAME_BYTES = 200 };
 

@@ -5,7 +5,7 @@
  * idle.c reports what does not act.
  */
 #pragma once
-#include "server/config/config.h"
+#include "config/config.h"
 
 #define CONFIG_MAGIC 0x636f6e66u
 #define CONFIG_SETTINGS_PREFIX "cassandra.settings." /* -D of a key of the yaml */

@@ -9,7 +9,7 @@
 
 #include "base/must.h"
 #include "base/unicode.h"
-#include "server/config/internal.h"
+#include "config/internal.h"
 
 typedef struct scan {
     config *c;

@@ -5,7 +5,7 @@
 #include <strings.h>
 
 #include "base/must.h"
-#include "server/config/internal.h"
+#include "config/internal.h"
 
 #define ROW(t, h, f, n, d, ...)                                                                    \
     {.name = n, .type = t, .how = h, .offset = f, .def = d, __VA_ARGS__},
@@ -30,7 +30,7 @@
 #define PROPERTY(p, n) ROW(T_PROPERTY, ACTS, 0, p, n)
 
 const config_key config_keys[] = {
-#include "server/config/config_keys.def"
+#include "config/config_keys.def"
 };
 const size_t config_n_keys = ARRAY_LEN(config_keys);
 

@@ -2,8 +2,8 @@
 #include <sched.h>
 #include <unistd.h>
 
-#include "server/config/cgroup.h"
-#include "server/config/internal.h"
+#include "config/cgroup.h"
+#include "config/internal.h"
 
 enum { CORES_MAX = 256, CONNECTIONS_MAX = 30000, CONNECTION_BYTES = 64 << 10 };
 

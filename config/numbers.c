@@ -1,6 +1,6 @@
 /* Single values as numbers and as text, for the settings that can change at run time. */
 #include "base/must.h"
-#include "server/config/internal.h"
+#include "config/internal.h"
 
 /* Settings that have no key, or whose key takes more than a change at run time does. */
 static const config_key run_time_keys[] = {

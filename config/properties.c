@@ -1,4 +1,4 @@
-#include "server/config/properties.h"
+#include "config/properties.h"
 
 #include <arpa/inet.h>
 

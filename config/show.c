@@ -2,7 +2,7 @@
 #include <string.h>
 
 #include "base/must.h"
-#include "server/config/internal.h"
+#include "config/internal.h"
 
 static const char *amount(arena *a, int64_t n, const char *unit)
 {

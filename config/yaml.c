@@ -10,7 +10,7 @@
 #include "base/must.h"
 #include "base/nearest.h"
 #include "base/unicode.h"
-#include "server/config/internal.h"
+#include "config/internal.h"
 
 enum { MAX_DEPTH = 4, MAX_KEYS = 20000, MAX_TEXT = 1 << 20 };
 

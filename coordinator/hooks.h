@@ -6,11 +6,15 @@
 #pragma once
 #include "coordinator/internal.h"
 
+struct message;
 struct open_proposal;
 
 typedef struct coordinator_hooks {
     /* Runs on each worker once it has a new schema version. Must not suspend. */
     void (*schema_changed)(coordinator *c, env *e);
+    /* This node as a Paxos acceptor (paxos/acceptor.h). */
+    int co_fn (*answer_paxos)(void *c, request *rq, const struct message *q, buf *reply);
+    void co_fn (*note_commits)(coordinator *c, request *rq, const mutation *const *ms, size_t n);
     /* Completes a Paxos round that its coordinator abandoned (paxos/paxos.h). */
     int co_fn (*finish_proposal)(coordinator *c, request *rq, const struct open_proposal *p);
 

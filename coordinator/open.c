@@ -11,12 +11,12 @@
 #include "coordinator/hints/hints.h"
 #include "coordinator/hooks.h"
 #include "coordinator/maintenance/truncate.h"
+#include "coordinator/paxos/acceptor.h"
 #include "coordinator/paxos/paxos.h"
 #include "coordinator/read/speculation.h"
 #include "coordinator/repair/repair_internal.h"
 #include "coordinator/repair/repaired.h"
 #include "coordinator/replicas/gather.h"
-#include "coordinator/replicas/promises.h"
 #include "coordinator/replicas/replica.h"
 #include "coordinator/replicas/replica_nearest.h"
 #include "coordinator/replicas/samples.h"
@@ -37,6 +37,8 @@ static void schema_changed(coordinator *c, env *e)
 
 static const coordinator_hooks hooks = {
     .schema_changed = schema_changed,
+    .answer_paxos = paxos_handle,
+    .note_commits = paxos_note_commits,
     .finish_proposal = paxos_finish,
     .add_index_entries = indexes_add_entries,
     .write_with_views = views_write,

@@ -51,7 +51,7 @@ const table_draft *cql_virtual_tables(unsigned *ret_n);
  * request: who answers them (system/virtual.h), with `around` in hand. NULL: a table is empty. */
 typedef struct virtual_rows virtual_rows;
 typedef void co_fn virtual_fn(virtual_rows *v);
-void cql_set_views(cql *q, virtual_fn *(*find)(const char *table), void *around);
+void cql_set_virtual_tables(cql *q, virtual_fn *(*find)(const char *table), void *around);
 
 /* ---- who may do what (cql/auth) ---- */
 typedef struct user user; /* lives as long as the cql; requests name theirs */

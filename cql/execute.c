@@ -1,10 +1,10 @@
 /* Statements run: values bound, the plan walked, a result made that outlives the statement. */
 #include "cql/auth/access_statements.h"
 #include "cql/auth/auth.h"
+#include "cql/java/script.h"
 #include "cql/modify/batch.h"
 #include "cql/prepare.h"
 #include "cql/schema/schema.h"
-#include "cql/script/script.h"
 #include "cql/select/select.h"
 #include "cql/statement/guards.h"
 

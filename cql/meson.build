@@ -1,5 +1,5 @@
 subdir('parse')
-subdir('script')
+subdir('java')
 
 cql_lib = static_library('cql',
   'execute.c', 'prepare.c', 'result.c',
@@ -12,7 +12,7 @@ cql_lib = static_library('cql',
   'modify/modify.c', 'modify/modify_compile.c', 'modify/operations.c', 'modify/write_row.c',
   'schema/ddl.c', 'schema/ddl_function.c', 'schema/ddl_index.c', 'schema/ddl_keyspace.c', 'schema/ddl_mask.c', 'schema/ddl_options.c', 'schema/ddl_table.c',
   'schema/ddl_table_like.c', 'schema/ddl_type.c', 'schema/ddl_view.c', 'schema/describe.c', 'schema/drafts.c', 'schema/owners.c', 'schema/schema_text.c',
-  script_sources,
+  java_sources,
   'select/ann.c', 'select/cursor.c', 'select/select.c', 'select/select_compile.c',
   'select/selection_begin.c', 'select/selection_rows.c', 'select/thresholds.c',
   'statement/guards.c', 'statement/limits.c', 'statement/sizes.c', 'statement/names.c', 'statement/prepared_cache.c',

@@ -14,7 +14,7 @@
 #include "base/uuid.h"
 #include "gossip/token_ring.h"
 #include "gossip/transition.h"
-#include "model/schema/replication.h"
+#include "model/schema/options/replication.h"
 #include "model/token.h"
 
 typedef enum endpoint_status {

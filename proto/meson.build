@@ -6,3 +6,4 @@ proto_detect = declare_dependency(link_with: proto_detect_lib, dependencies: [ba
 subdir('native')
 subdir('thrift')
 subdir('internode')
+subdir('cql2')

@@ -4,7 +4,7 @@
 work=$(mktemp -d -t ilion-test-XXXXXX)
 export ILION_TEST_DIR=$work
 passed=0 failed=0 skipped=0 runs=0
-limit_s=${limit_s:-7200} # of the whole script
+hang_s=${hang_s:-7200} # ends a run that hangs; far above what a slow machine needs
 
 # Tests keep their nodes' pid files under $ILION_TEST_DIR; none may outlive them.
 clean_up() {
@@ -23,12 +23,11 @@ clean_up() {
 trap clean_up EXIT
 trap 'exit 130' INT TERM
 
-# Runs a command within the script's time, but for at least a minute, however long the build took.
-# Sets $output to the file that it printed to, and $status.
+# Runs a command. Sets $output to the file that it printed to, and $status.
 run_limited() { # COMMAND...
-    local left_s=$((limit_s - 30 - SECONDS))
     output=$work/$((++runs)).txt status=0
-    timeout $((left_s > 60 ? left_s : 60)) "$@" >"$output" 2>&1 || status=$?
+    timeout "$hang_s" "$@" >"$output" 2>&1 || status=$?
+    ((status != 124)) || printf '\n%s did not end within %s s\n' "$1" "$hang_s" >>"$output"
 }
 
 # Adds the numbers that the patterns find in a summary. A run that failed counts at least one failure.

@@ -7,15 +7,16 @@
 
 #include "base/allocator.h"
 #include "base/must.h"
+#include "config/config.h"
 #include "server/admin/admin.h"
-#include "server/cluster.h"
-#include "server/config/config.h"
-#include "server/file_modes.h"
-#include "server/log_file.h"
-#include "server/node.h"
-#include "server/options.h"
-#include "server/temporary.h"
-#include "server/version.h"
+#include "server/core/version.h"
+#include "server/membership/cluster.h"
+#include "server/membership/join.h"
+#include "server/open.h"
+#include "server/process/file_modes.h"
+#include "server/process/log_file.h"
+#include "server/process/options.h"
+#include "server/process/temporary.h"
 
 enum { POLL_US = 10000, PARENT_POLL_US = 100000 };
 
@@ -35,8 +36,8 @@ typedef struct daemon_process {
  * not waited for. */
 static void co_fn wait_for_start(daemon_process *d)
 {
-    while (d->starting && d->node->storage && !d->node->joining) {
-        cluster_stop_asking_seeds(d->node);
+    while (d->starting && d->node->storage && !join_is_waiting(d->node)) {
+        join_stop_asking_seeds(d->node);
         env_sleep_us(d->node->home, POLL_US);
     }
 }
@@ -49,9 +50,7 @@ static void co_fn stop(void *arg)
     d->stopping = true;
     daemon_notify("STOPPING=1\nSTATUS=Draining");
     wait_for_start(d);
-    node_end_maintenance(d->node);      /* a manual compaction may take hours */
-    if (d->started && d->node->joining) /* ends the request of nodetool join */
-        cluster_leave(d->node);
+    node_interrupt(d->node); /* or admin_quiesce would wait for it */
     admin_quiesce(d->admin);
     node_stop(d->node);
     d->admin = admin_free(d->admin);
@@ -64,7 +63,7 @@ static void co_fn on_refusal(void *arg, const err_info *why)
     daemon_process *d = arg;
     daemon_failed(&d->link, why->text);
     d->failed = true;
-    while (!d->started && !d->stopping && !d->node->joining)
+    while (!d->started && !d->stopping && !join_is_waiting(d->node))
         env_sleep_us(d->node->home, POLL_US);
     stop(d);
 }
@@ -178,8 +177,7 @@ static int run(daemon_process *d, err_info *err)
     d->node = node_new(c, runtime_env(d->runtime, 0), err);
     if (!d->node)
         return err->code;
-    d->node->on_refusal = on_refusal;
-    d->node->refusal_arg = d;
+    cluster_on_refusal(d->node, on_refusal, d);
     runtime_on_signal(d->runtime, SIGTERM, on_stop_signal, d);
     runtime_on_signal(d->runtime, SIGINT, on_stop_signal, d);
     runtime_on_signal(d->runtime, SIGHUP, on_reopen_signal, d);

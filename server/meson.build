@@ -1,37 +1,59 @@
-subdir('config')
-subdir('thrift')
-subdir('admin')
-subdir('audit')
+# From bottom to top: scripts/check-includes has the layers.
+jansson = dependency('jansson')
 
-# Handlers of the management port that have a folder of their own.
-admin_parts = []
-subdir('console')
-subdir('monitor')
-admin = declare_dependency(dependencies: [admin, admin_parts])
-
-# The process: command line, daemon, log. main.c of the daemon starts with these.
-process_lib = static_library('process', 'daemon.c', 'file_modes.c', 'log_file.c', 'options.c', 'temporary.c',
-  include_directories: inc, dependencies: [base, config, dependency('jansson')])
+process_lib = static_library('process',
+  'process/daemon.c', 'process/file_modes.c', 'process/log_file.c', 'process/options.c', 'process/temporary.c',
+  include_directories: inc, dependencies: [base, config, jansson])
 process = declare_dependency(link_with: process_lib, dependencies: [base, config, dependency('threads')],
   include_directories: inc)
 
-# The node: everything between the sockets and cql/.
+# Thrift's schema and columns are pure functions.
+thrift_columns_lib = static_library('thrift_columns',
+  'thrift/schema/cf_change.c', 'thrift/schema/cf_def.c', 'thrift/schema/cf_draft.c', 'thrift/schema/row_metadata.c',
+  'thrift/columns/cell_names.c', 'thrift/columns/cell_query.c', 'thrift/columns/cell_write.c',
+  'thrift/columns/checks.c', 'thrift/columns/collections.c', 'thrift/columns/column_names.c',
+  'thrift/columns/column_query.c', 'thrift/columns/column_write.c', 'thrift/columns/composite.c',
+  include_directories: inc, dependencies: [model, proto_thrift])
+thrift_columns = declare_dependency(link_with: thrift_columns_lib, dependencies: [model, proto_thrift],
+  include_directories: inc)
+
+server_needs = [base, config, native, thrift_columns, cql2_parse, proto_detect, cql, gossip, zlib]
 server_lib = static_library('server',
-  'membership/agreement.c', 'membership/catching_up.c', 'membership/hearing.c', 'membership/leaving.c', 'membership/membership.c', 'membership/takers.c',
-  'accept.c', 'admission.c', 'client_io.c', 'membership/bootstrap.c', 'cluster.c', 'compaction_history.c', 'encryption.c', 'guardrails.c', 'listen.c', 'node.c', 'pools.c', 'rounds.c', 'key_text.c', 'storage_guards.c',
-  'membership/checkpoint.c', 'membership/clock_skew.c', 'membership/peer_report.c', 'membership/refusals.c', 'membership/safeguards.c', 'membership/start_checks.c',
-  'membership/allocation.c', 'membership/place.c',
-  'metrics/client_errors.c', 'metrics/exposition.c', 'metrics/figures.c', 'metrics/machine.c',
-  'logins.c', 'restore.c', 'snapshot_schema.c', 'state.c',
-  'settings.c', 'slow_queries.c', 'native/slow.c',
-  'tasks.c', 'topology_file.c', 'tracing.c',
-  'native/clients.c', 'native/connection.c', 'native/events.c', 'native/input.c', 'native/large_answer.c', 'native/load.c', 'native/login.c', 'native/request.c',
-  'views/estimates.c', 'views/requests.c', 'views/settings.c', 'views/tables.c', 'views/upkeep.c',
-  'views/indexes.c', 'views/internode.c', 'views/logins.c', 'views/logs.c', 'views/repair_steps.c',
-  'views/views.c', audit_sources,
-  include_directories: inc, dependencies: [base, config, native, server_thrift, proto_detect, cql, gossip])
-server = declare_dependency(link_with: server_lib, include_directories: inc,
-  dependencies: [base, config, native, server_thrift, proto_detect, cql])
+  'core/client_errors.c', 'core/encryption.c', 'core/key_text.c', 'core/lifecycle.c', 'core/state.c',
+  'core/workers.c',
+  'observe/compaction_history.c', 'observe/slow_queries.c', 'observe/storage_guards.c', 'observe/tracing.c',
+  'observe/audit/archiver.c', 'observe/audit/audit.c', 'observe/audit/entry.c', 'observe/audit/files.c',
+  'observe/audit/options.c', 'observe/audit/request.c', 'observe/audit/subject.c',
+  'clients/admission.c', 'clients/client_io.c', 'clients/guardrails.c', 'clients/logins.c', 'clients/tasks.c',
+  'thrift/calls/answer.c', 'thrift/calls/calls.c', 'thrift/calls/cas_call.c', 'thrift/calls/column_moves.c',
+  'thrift/calls/cql2_prepared.c', 'thrift/calls/cql_calls.c', 'thrift/calls/describe.c',
+  'thrift/calls/index_calls.c', 'thrift/calls/inflate.c', 'thrift/calls/masking.c', 'thrift/calls/needs.c',
+  'thrift/calls/range_calls.c', 'thrift/calls/read_calls.c', 'thrift/calls/schema_calls.c',
+  'thrift/calls/session.c', 'thrift/calls/splits.c', 'thrift/calls/stored.c', 'thrift/calls/write_calls.c',
+  'thrift/cql2/answer.c', 'thrift/cql2/calls.c', 'thrift/cql2/schema.c', 'thrift/cql2/select.c',
+  'thrift/cql2/terms.c', 'thrift/cql2/write.c',
+  'thrift/audit.c', 'thrift/connection.c', 'thrift/dispatch.c',
+  'native/audit.c', 'native/clients.c', 'native/connection.c', 'native/events.c', 'native/input.c',
+  'native/large_answer.c', 'native/load.c', 'native/login.c', 'native/request.c', 'native/slow.c',
+  'listen/accept.c', 'listen/listen.c',
+  'membership/acks.c', 'membership/agreement.c', 'membership/allocation.c', 'membership/bootstrap.c',
+  'membership/checkpoint.c', 'membership/clock_skew.c', 'membership/cluster.c', 'membership/join.c',
+  'membership/leaving.c', 'membership/management.c', 'membership/membership.c', 'membership/missed_ranges.c',
+  'membership/peer_list.c', 'membership/peer_report.c', 'membership/place.c', 'membership/refusals.c',
+  'membership/safeguards.c', 'membership/schema_sync.c', 'membership/start_checks.c', 'membership/topology_file.c',
+  'membership/transfers.c',
+  'operations/drain.c', 'operations/restore.c', 'operations/settings.c', 'operations/snapshot_schema.c',
+  'inspect/pools.c',
+  'inspect/metrics/exposition.c', 'inspect/metrics/figures.c', 'inspect/metrics/machine.c',
+  'inspect/virtual_tables/estimates.c', 'inspect/virtual_tables/indexes.c', 'inspect/virtual_tables/internode.c',
+  'inspect/virtual_tables/logins.c', 'inspect/virtual_tables/logs.c', 'inspect/virtual_tables/repair_steps.c',
+  'inspect/virtual_tables/repairs.c', 'inspect/virtual_tables/requests.c', 'inspect/virtual_tables/settings.c',
+  'inspect/virtual_tables/tables.c', 'inspect/virtual_tables/virtual_tables.c',
+  'open.c',
+  include_directories: inc, dependencies: server_needs)
+server = declare_dependency(link_with: server_lib, include_directories: inc, dependencies: server_needs)
+
+subdir('admin')
 
 iliond_exe = executable('iliond', 'main.c', include_directories: inc,
   dependencies: [whole_program, jemalloc, admin, server, process, runtime_uv], install: true, install_dir: program_dir,

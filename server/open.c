@@ -1,4 +1,4 @@
-#include "server/node.h"
+#include "server/open.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -6,45 +6,35 @@
 
 #include "base/alloc.h"
 #include "base/must.h"
+#include "config/cgroup.h"
 #include "coordinator/hints/hints.h"
 #include "coordinator/repair/repair.h"
 #include "coordinator/stream/stream.h"
-#include "server/cluster.h"
-#include "server/compaction_history.h"
-#include "server/config/cgroup.h"
-#include "server/encryption.h"
-#include "server/guardrails.h"
-#include "server/logins.h"
-#include "server/membership/bootstrap.h"
+#include "server/clients/admission.h"
+#include "server/clients/guardrails.h"
+#include "server/clients/logins.h"
+#include "server/clients/tasks.h"
+#include "server/core/encryption.h"
+#include "server/core/state.h"
+#include "server/core/version.h"
+#include "server/inspect/virtual_tables/virtual_tables.h"
+#include "server/listen/listen.h"
+#include "server/membership/cluster.h"
+#include "server/membership/join.h"
 #include "server/native/connection.h"
-#include "server/restore.h"
-#include "server/rounds.h"
-#include "server/state.h"
-#include "server/storage_guards.h"
-#include "server/version.h"
-#include "server/views/views.h"
+#include "server/observe/audit/audit.h"
+#include "server/observe/compaction_history.h"
+#include "server/observe/slow_queries.h"
+#include "server/observe/storage_guards.h"
+#include "server/observe/tracing.h"
+#include "server/operations/restore.h"
+#include "server/operations/settings.h"
+#include "server/thrift/calls/column_moves.h"
 #include "storage/maintenance/maintenance.h"
 #include "storage/read/caches.h"
 #include "storage/storage.h"
 
 enum { KEY_CACHE_BYTES = 8 << 20 }; /* unless said */
-
-void worker_add(worker *w, connection *c, stream *s, client_door d)
-{
-    c->worker = w;
-    c->stream = s;
-    c->door = d;
-    c->closing = !(d == DOOR_NATIVE ? w->native : w->thrift); /* closed just now */
-    list_push(&w->connections, &c->link);
-    tally_add(&w->stats.connections, 1);
-}
-
-void worker_remove(worker *w, connection *c)
-{
-    list_remove(&c->link);
-    c->user = user_unref(c->user);
-    tally_add(&w->stats.connections, -1);
-}
 
 /* ---- storage ---- */
 
@@ -83,7 +73,18 @@ static void co_fn on_import(void *arg, const uuid *table, bool done)
     coordinator_index_import(((node *)arg)->coordinator, table, done);
 }
 
-static void on_failure(void *arg, failure_policy policy, const err_info *why);
+/* Any thread; called again with every request that fails. */
+static void on_failure(void *arg, failure_policy policy, const err_info *why)
+{
+    enum { EXIT_DISK = 100 };
+    node *n = arg;
+    if (policy == POLICY_DIE) {
+        log_error(n->home->log, "A disk has failed and the failure policy is die: %s", why->text);
+        _exit(EXIT_DISK);
+    }
+    char *message autofree = xprintf("A disk has failed: %s", why->text);
+    node_retire(n, message);
+}
 
 static cache_options cache_of(int64_t bytes, int64_t save_period_ms, int64_t keys_to_save)
 {
@@ -155,7 +156,7 @@ static int co_fn open_storage(node *n, err_info *err)
 
 /* ---- start ---- */
 
-static int co_fn make_ring(node *n, err_info *err)
+static int co_fn open_cluster(node *n, err_info *err)
 {
     const config *c = n->config;
     arena a;
@@ -173,11 +174,8 @@ static int co_fn make_ring(node *n, err_info *err)
         .alive = true,
     };
     int r = state_identity(n, &a, &self, err);
-    if (r == 0) {
-        self.status = bootstrap_status(n);
-        n->ring = ring_new(n->info.partitioner, &self, 1, 0, NULL);
+    if (r == 0)
         r = cluster_open(n, &self, err);
-    }
     arena_done(&a);
     return r;
 }
@@ -199,13 +197,13 @@ static void open_cql(node *n)
         .overflow_policy = (overflow_policy)c->expiry_overflow_policy,
         .memtables = c->memtable_configurations.p,
         .n_memtables = c->memtable_configurations.n,
-        .guards = guardrails_configured(c, &n->guardrails),
+        .guards = n->guardrails,
     };
     const auth_params auth = logins_configured(c, n->n_workers);
     n->cql = cql_new(n->coordinator, (size_t)c->prepared_statements_cache_size_bytes);
     cql_set_limits(n->cql, &limits);
     cql_set_auth(n->cql, &auth);
-    cql_set_views(n->cql, view_find, n);
+    cql_set_virtual_tables(n->cql, virtual_table_find, n);
 }
 
 static hints_options hints_configured(const config *c)
@@ -336,21 +334,14 @@ int co_fn node_start(node *n, err_info *err)
     if (r == 0)
         r = encryption_open(n, err);
     if (r == 0)
-        r = audit_start(&n->audit, err);
+        r = audit_start(n->audit, err);
     if (r == 0)
         r = open_storage(n, err);
     if (r == 0)
-        r = make_ring(n, err);
+        r = open_cluster(n, err);
     if (r == 0)
         r = open_coordinator(n, err);
     return r;
-}
-
-static void become_normal(node *n)
-{
-    n->mode = NODE_NORMAL;
-    log_info(n->home->log, "Node /%s:%d state jump to NORMAL",
-             n->ring->endpoints[n->ring->local].address, (int)n->config->storage_port);
 }
 
 int co_fn node_join(node *n, err_info *err)
@@ -359,10 +350,8 @@ int co_fn node_join(node *n, err_info *err)
     int r = cluster_join(n, err);
     if (r == 0)
         r = restore_await_builds(n, err);
-    if (r == 0 && n->config->join_ring)
-        become_normal(n);
-    else if (r == 0)
-        n->mode = NODE_COORDINATING;
+    if (r == 0)
+        r = join_finish(n, err);
     if (r == 0 && node_asks_login(n))
         cql_start_logins(n->cql, n->home);
     if (r == 0 && n->config->start_native_transport)
@@ -371,101 +360,47 @@ int co_fn node_join(node *n, err_info *err)
         r = node_listen_thrift(n, err);
     if (r < 0)
         return r;
-    n->started = true;
-    cluster_check_format(n);
+    cluster_allow_new_format(n);
     if (!n->config->join_ring)
         log_info(log, "Not joining ring as requested. Use nodetool join to initiate ring joining");
     log_info(log, "Startup complete");
     return 0;
 }
 
-int co_fn node_enter_ring(node *n, err_info *err)
-{
-    if (n->config->join_ring || n->mode == NODE_JOINING || n->mode == NODE_NORMAL)
-        return err_set(err, ERR_INVALID, "This node has already joined the ring.");
-    if (!n->started || n->mode != NODE_COORDINATING)
-        return err_set(err, ERR_INVALID, "A node in %s state cannot join the ring",
-                       node_mode_name(n));
-    if (!gossiper_running(n->gossiper))
-        return err_set(err, ERR_INVALID, "Gossip is not running; run nodetool enablegossip first");
-    n->mode = NODE_JOINING;
-    int r = cluster_enter_ring(n, err);
-    if (n->mode == NODE_JOINING && r == 0)
-        become_normal(n);
-    else if (n->mode == NODE_JOINING)
-        n->mode = NODE_COORDINATING;
-    return r;
-}
+/* ---- stop ---- */
 
-/* ---- failing disks ---- */
-
-static void co_fn retire(void *arg)
-{
-    node *n = arg;
-    if (!node_is_steady(n))
-        return;
-    log_error(n->home->log, "Stopping gossip and client listeners; the management port stays open");
-    node_close_doors(n, DOORS_ALL);
-    gossiper_stop(n->gossiper);
-}
-
-void node_retire(node *n)
-{
-    if (!atomic_exchange(&n->retired, true))
-        env_post(n->home, retire, n);
-}
-
-/* Any thread; called again with every request that fails. */
-static void on_failure(void *arg, failure_policy policy, const err_info *why)
-{
-    enum { EXIT_DISK = 100 };
-    node *n = arg;
-    if (policy == POLICY_DIE) {
-        log_error(n->home->log, "A disk has failed and the failure policy is die: %s", why->text);
-        _exit(EXIT_DISK);
-    }
-    if (!atomic_exchange(&n->retired, true)) {
-        log_error(n->home->log, "A disk has failed: %s", why->text);
-        env_post(n->home, retire, n);
-    }
-}
-
-int co_fn node_drain(node *n, err_info *err)
-{
-    must_be(n, NODE_MAGIC);
-    if (n->mode == NODE_DRAINED)
-        return 0;
-    n->mode = NODE_DRAINING;
-    log_info(n->home->log, "DRAINING: starting drain process");
-    node_close_doors(n, DOORS_ALL);
-    audit_flush(&n->audit);
-    tracing_finish(n);
-    cluster_leave(n);
-    cluster_silence(n);
-    int r = storage_drain(n->storage, err);
-    n->mode = r == 0 ? NODE_DRAINED : NODE_NORMAL;
-    if (r == 0)
-        log_info(n->home->log, "DRAINED");
-    return r;
-}
-
-void node_end_maintenance(node *n)
+static void end_maintenance(node *n)
 {
     if (n->coordinator)
         streams_cancel(n->coordinator);
-    must_be(n, NODE_MAGIC);
     if (n->storage)
         storage_end_maintenance(n->storage);
+}
+
+static void begin_stop(node *n)
+{
+    if (!node_is_stopping(n))
+        node_enter(n, node_is_in_cluster(n) ? NODE_STOP_CLIENTS : NODE_STOPPING);
+}
+
+void co_fn node_interrupt(node *n)
+{
+    must_be(n, NODE_MAGIC);
+    end_maintenance(n);
+    if (!n->config->join_ring && node_get_state(n) == NODE_JOINING) {
+        begin_stop(n);
+        cluster_leave(n);
+    }
 }
 
 void co_fn node_stop(node *n)
 {
     must_be(n, NODE_MAGIC);
     err_info err = {0};
-    n->mode = NODE_STOPPING;
+    begin_stop(n);
     encryption_stop(n);
-    node_end_maintenance(n);
-    bool ended = node_close_doors(n, DOORS_ALL);
+    end_maintenance(n);
+    bool ended = node_stop_listeners(n, PORTS_ALL);
     tracing_finish(n);
     cluster_leave(n);
     cluster_silence(n);
@@ -473,8 +408,8 @@ void co_fn node_stop(node *n)
         cql_stop_logins(n->cql, n->home);
     if (n->storage && storage_drain(n->storage, &err) < 0)
         log_error(n->home->log, "%s", err.text);
-    audit_disable(&n->audit); /* last: requests that wait for its queue must not write unlogged */
-    if (!ended) {             /* their coroutines still use the parts; the process ends with them */
+    audit_disable(n->audit); /* last: requests that wait for its queue must not write unlogged */
+    if (!ended) {            /* their coroutines still use the parts; the process ends with them */
         log_warn(n->home->log, "Some connections did not close in time; abandoning their requests");
         return;
     }
@@ -485,19 +420,7 @@ void co_fn node_stop(node *n)
     n->ring = ring_unref(n->ring);
 }
 
-/* ---- life ---- */
-
-const char *node_mode_name(const node *n)
-{
-    static const char *const modes[] = {
-        [NODE_STARTING] = "STARTING", [NODE_JOINING] = "JOINING",
-        [NODE_NORMAL] = "NORMAL",     [NODE_LEAVING] = "LEAVING",
-        [NODE_MOVING] = "MOVING",     [NODE_DECOMMISSIONED] = "DECOMMISSIONED",
-        [NODE_DRAINING] = "DRAINING", [NODE_DRAINED] = "DRAINED",
-        [NODE_STOPPING] = "DRAINING", [NODE_COORDINATING] = "STARTING",
-    };
-    return modes[n->mode];
-}
+/* ---- allocation ---- */
 
 static void init_memory_budgets(node *n)
 {
@@ -513,15 +436,20 @@ node *node_new(const config *c, env *home, err_info *err)
     node *n = xzalloc(sizeof *n);
     n->magic = NODE_MAGIC;
     n->config = c;
-    n->old_protocols = c->native_transport_allow_older_protocols;
     n->home = home;
     n->n_workers = home->workers;
-    admission_init(&n->admission, c, n->n_workers);
     init_memory_budgets(n);
-    co_mutex_init(&n->silencing);
-    tracing_init(n);
-    slow_queries_init(&n->slow_queries, c->slow_query_log_timeout_ms);
-    audit_init(&n->audit, c, home);
+    n->lifecycle = lifecycle_new();
+    n->encryption = encryption_new();
+    n->tracing = tracing_new(n);
+    n->audit = audit_new(c, home);
+    n->slow_queries = slow_queries_new(c->slow_query_log_timeout_ms);
+    n->admission = admission_new(c, n->n_workers);
+    n->column_mover = column_mover_new();
+    n->listeners = listeners_new();
+    n->cluster = cluster_new(n);
+    n->settings = settings_new();
+    n->guardrails = guardrails_new(c);
     n->workers = xzalloc_apart(n->n_workers * sizeof *n->workers);
     for (unsigned i = 0; i < n->n_workers; i++) {
         worker *w = &n->workers[i];
@@ -560,10 +488,17 @@ node *node_free(node *n)
         for (unsigned k = 0; k < RECENT_STATEMENTS; k++)
             statement_unref(n->workers[i].recent[k].statement);
     }
-    admission_done(&n->admission);
-    audit_done(&n->audit);
-    slow_queries_done(&n->slow_queries);
-    encryption_close(n);
+    free(n->guardrails);
+    settings_free(n->settings);
+    cluster_free(n->cluster);
+    listeners_free(n->listeners);
+    column_mover_free(n->column_mover);
+    admission_free(n->admission);
+    slow_queries_free(n->slow_queries);
+    audit_free(n->audit);
+    tracing_free(n->tracing);
+    encryption_free(n->encryption);
+    lifecycle_free(n->lifecycle);
     schema_unref(n->fixed);
     free((char *)n->info.snitch_class);
     free(n->workers);

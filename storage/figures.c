@@ -27,7 +27,7 @@ static void add_sstable(sstable *x, storage_table_stats *ret)
         ret->max_partition_bytes = st->max_partition_bytes;
 }
 
-static void add_sstables(const table_view *v, storage_table_stats *ret)
+static void add_sstables(const table_version *v, storage_table_stats *ret)
 {
     uint64_t data_bytes = 0, compressed = 0, uncompressed = 0;
     ret->sstables = v->n_sstables;
@@ -63,14 +63,14 @@ void storage_stats(storage *s, const uuid *table, storage_table_stats *ret)
     storage_table *t = table_find(s, table);
     if (!t)
         return;
-    table_view *v = table_view_ref(t);
+    table_version *v = table_version_ref(t);
     add_sstables(v, ret);
     ret->unreadable_sstables += unopened_count(t);
     for (unsigned i = 0; i < v->n_memtables; i++) {
         ret->memtable_bytes += atomic_load(&v->memtables[i]->bytes);
         ret->memtable_rows += memtable_rows(v->memtables[i]);
     }
-    table_view_unref(v);
+    table_version_unref(v);
     ret->live_bytes += graphs_count_bytes(t);
     ret->total_bytes = ret->live_bytes;
     ret->memtable_switches = t->switches;
@@ -84,7 +84,7 @@ unsigned storage_list_sstables(storage *s, const uuid *table, arena *a, const ss
     storage_table *t = table_find(s, table);
     if (!t)
         return 0;
-    table_view *v = table_view_ref(t);
+    table_version *v = table_version_ref(t);
     unsigned n = v->n_sstables;
     sstable_figures *all = arena_array(a, sstable_figures, n);
     for (unsigned i = 0; i < n; i++) {
@@ -93,7 +93,7 @@ unsigned storage_list_sstables(storage *s, const uuid *table, arena *a, const ss
         all[i] = (sstable_figures){arena_strdup(a, sstable_path(x)), sstable_size(x), st->rows,
                                    st->min_timestamp, st->max_timestamp};
     }
-    table_view_unref(v);
+    table_version_unref(v);
     *ret = all;
     return n;
 }
@@ -118,23 +118,23 @@ void storage_get_histograms(storage *s, const uuid *table, storage_histograms *r
         return;
     for (unsigned i = 0; i < t->n_users; i++)
         add_histograms(t->users[i].counters, ret);
-    table_view *v = table_view_ref(t);
+    table_version *v = table_version_ref(t);
     for (unsigned i = 0; i < v->n_sstables; i++) {
         const sstable_stats *st = sstable_get_stats(v->sstables[i]);
         estimated_histogram_merge(&ret->partition_bytes, &st->partition_bytes);
         estimated_histogram_merge(&ret->partition_cells, &st->partition_cells);
     }
-    table_view_unref(v);
+    table_version_unref(v);
 }
 
 uint64_t storage_load_bytes(storage *s)
 {
     uint64_t n = 0;
     for (storage_table *t = NULL; (t = table_next(s, t));) {
-        table_view *v = table_view_ref(t);
+        table_version *v = table_version_ref(t);
         for (unsigned i = 0; i < v->n_sstables; i++)
             n += sstable_size(v->sstables[i]);
-        table_view_unref(v);
+        table_version_unref(v);
         n += graphs_count_bytes(t);
     }
     return n;

@@ -2,7 +2,7 @@ threads = dependency('threads')
 
 # From bottom to top: scripts/check-includes holds the order.
 storage_lib = static_library('storage',
-  'frame/background.c', 'frame/directory.c', 'frame/failure.c',
+  'core/background.c', 'core/directory.c', 'core/failure.c',
   'format/entry.c', 'format/hint_segment.c', 'format/manifest_edit.c', 'format/segment.c',
   'sstable/bloom.c', 'sstable/chunk_file.c', 'sstable/number_index.c', 'sstable/sstable.c',
   'sstable/sstable_columns.c',
@@ -22,7 +22,7 @@ storage_lib = static_library('storage',
   'hints/hint_files.c', 'hints/hint_store.c', 'hints/truncations.c',
   'memtable/btree.c', 'memtable/fragments.c', 'memtable/memtable.c', 'memtable/memtable_iter.c', 'memtable/memtable_log.c',
   'memtable/memtable_ranges.c',
-  'table/table.c', 'table/users.c', 'table/view.c',
+  'table/table.c', 'table/users.c', 'table/version.c',
   'files/files.c', 'files/folder.c', 'files/manifest.c', 'files/manifest_state.c', 'files/new_file.c',
   'files/publish.c', 'files/spare.c', 'files/unopened.c',
   'cache/head.c', 'cache/places.c',

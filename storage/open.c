@@ -12,13 +12,13 @@
 
 #include "storage/cache/places.h"
 #include "storage/compaction/compaction.h"
+#include "storage/core/directory.h"
 #include "storage/files/files.h"
 #include "storage/files/publish.h"
 #include "storage/files/spare.h"
 #include "storage/files/unopened.h"
 #include "storage/flush/flush.h"
 #include "storage/flush/pressure.h"
-#include "storage/frame/directory.h"
 #include "storage/log/archive.h"
 #include "storage/log/commitlog.h"
 #include "storage/maintenance/import.h"
@@ -167,7 +167,7 @@ int open_sstables(storage *s, const manifest_table *mt, err_info *err)
         }
     }
     if (r == 0)
-        table_set_view(t, &(view_parts){t->view->memtables, open.p, 1, (unsigned)open.n});
+        table_set_version(t, &(version_parts){t->version->memtables, open.p, 1, (unsigned)open.n});
     for (size_t i = 0; i < open.n; i++)
         sstable_unref(open.p[i]);
     vec_done(&open);
@@ -185,7 +185,7 @@ static int open_tables(storage *s, err_info *err)
         int r = open_sstables(s, mt, err);
         if (r < 0)
             return r;
-        const table_view *v = table_get(s, &mt->id)->view;
+        const table_version *v = table_get(s, &mt->id)->version;
         files += v->n_sstables;
         for (unsigned k = 0; k < v->n_sstables; k++)
             legacy += sstable_is_legacy(v->sstables[k]);

@@ -1,7 +1,7 @@
 /* open.h: what opening a node's storage and looking at one at rest (offline/) share. */
 #pragma once
+#include "storage/core/parts.h"
 #include "storage/files/manifest.h"
-#include "storage/frame/parts.h"
 
 storage *open_new(env *e, const storage_options *o); /* nothing on the disk was looked at yet */
 storage *open_at_rest(env *e, const char *data_dir, manifest *m); /* to look at files; takes m */

@@ -3,12 +3,12 @@
 #include "storage/storage.h"
 
 #include "storage/compaction/compaction.h"
+#include "storage/core/failure.h"
 #include "storage/files/files.h"
 #include "storage/files/folder.h"
 #include "storage/files/publish.h"
 #include "storage/flush/flush.h"
 #include "storage/flush/pressure.h"
-#include "storage/frame/failure.h"
 #include "storage/log/archive.h"
 #include "storage/log/commitlog.h"
 #include "storage/read/caches.h"
@@ -154,7 +154,7 @@ int storage_revive(storage *s, const uuid *table, err_info *err)
         return 0;
     buf edits = {0};
     manifest_edit_revive(&edits, table);
-    bool drop_failed = t->view->n_sstables || t->view->n_memtables > 1;
+    bool drop_failed = t->version->n_sstables || t->version->n_memtables > 1;
     int r = drop_failed ? truncate_table(s, t, true, err) : 0;
     if (r == 0)
         r = publish_edits(s, &edits, err);

@@ -18,7 +18,7 @@
 #include "model/mutation.h"
 #include "model/read/read.h"
 #include "runtime/request.h"
-#include "storage/frame/options.h"
+#include "storage/core/options.h"
 
 /* Opens or makes the directories, refuses a foreign cluster, partitioner or newer format with one
  * clear sentence (nothing touched), replays the commit log. Logs progress through the env. */

@@ -2,7 +2,7 @@
  * goes, what somebody put beside a table's SSTables is noted (maintenance/import.h), and new files
  * get numbers that nothing has. */
 #pragma once
-#include "storage/frame/parts.h"
+#include "storage/core/parts.h"
 
 /* The manifest is open, and no SSTable yet. */
 void sweep_files(storage *s);

@@ -3,18 +3,18 @@
 #include "storage/truncate.h"
 
 #include "storage/compaction/compaction.h"
+#include "storage/core/failure.h"
 #include "storage/files/publish.h"
 #include "storage/files/spare.h"
 #include "storage/files/unopened.h"
 #include "storage/flush/flush.h"
 #include "storage/flush/pressure.h"
-#include "storage/frame/failure.h"
 #include "storage/read/caches.h"
 #include "storage/restore/restore.h"
 #include "storage/vector/graphs.h"
 
-static void truncate_put_edits(storage *s, const storage_table *t, const table_view *v, bool drop,
-                               buf *edits)
+static void truncate_put_edits(storage *s, const storage_table *t, const table_version *v,
+                               bool drop, buf *edits)
 {
     if (v->n_memtables > 1)
         publish_edit_flushed(s, t, v->memtables[1], edits); /* the newest switched: furthest */
@@ -37,12 +37,12 @@ static int co_fn publish_patiently(storage *s, const buf *edits, err_info *err)
     return r;
 }
 
-static void truncate_let_go(storage *s, storage_table *t, const table_view *v)
+static void truncate_let_go(storage *s, storage_table *t, const table_version *v)
 {
     for (unsigned i = 0; i < v->n_sstables; i++)
         sstable_mark_obsolete(v->sstables[i]);
     unopened_remove(s, t);
-    table_set_view(t, &(view_parts){.memtables = v->memtables, .n_memtables = 1});
+    table_set_version(t, &(version_parts){.memtables = v->memtables, .n_memtables = 1});
     caches_forget(s, &t->id);
     graphs_update(s);
     flush_forgive(t);
@@ -60,14 +60,14 @@ int truncate_table(storage *s, storage_table *t, bool drop, err_info *err)
     if (drop)
         table_set_dropped(t);
     flush_switch(s, t);
-    table_view *v = table_view_ref(t);
+    table_version *v = table_version_ref(t);
     truncate_put_edits(s, t, v, drop, &edits);
     int r = publish_patiently(s, &edits, &why);
     if (r == 0)
         truncate_let_go(s, t, v);
     if (r == 0)
         restore_note_truncation(s, t, drop);
-    table_view_release(s, v);
+    table_version_release(s, v);
     flush_unlock(s, t);
     compactor_end_clearing(s, t);
     buf_done(&edits);

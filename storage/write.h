@@ -1,6 +1,6 @@
 /* write.h: what storage_apply needs of each worker. */
 #pragma once
-#include "storage/frame/parts.h"
+#include "storage/core/parts.h"
 
 struct writers *writers_new(const env *e);
 struct writers *writers_free(struct writers *w); /* returns NULL */

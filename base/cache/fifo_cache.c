@@ -1,4 +1,4 @@
-#include "base/fifo_cache.h"
+#include "base/cache/fifo_cache.h"
 
 #include <stdlib.h>
 #include <sys/mman.h>

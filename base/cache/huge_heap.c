@@ -1,5 +1,5 @@
 /* huge_heap.c: an arena of jemalloc's, whose new mappings are advised. See huge_heap.h. */
-#include "base/huge_heap.h"
+#include "base/cache/huge_heap.h"
 
 #include <jemalloc/jemalloc.h>
 #include <pthread.h>

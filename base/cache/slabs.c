@@ -1,4 +1,4 @@
-#include "base/slabs.h"
+#include "base/cache/slabs.h"
 
 #include <stdint.h>
 #include <stdlib.h>

@@ -2,9 +2,9 @@
 #include "coordinator/maintenance/truncate.h"
 #include "coordinator/hints/hints.h"
 #include "coordinator/maintenance/auto_snapshot.h"
+#include "coordinator/paxos/uncommitted.h"
 #include "coordinator/replicas/gather.h"
 #include "coordinator/replicas/truncations.h"
-#include "coordinator/replicas/uncommitted.h"
 #include "coordinator/stream/stream.h"
 #include "coordinator/write/batchlog.h"
 

@@ -1,12 +1,12 @@
 /* Every cell of system.paxos has its ballot's time as its timestamp, so commits merge with the
  * stored state in any order. */
-#include "coordinator/replicas/promises.h"
+#include "coordinator/paxos/acceptor.h"
 
 #include "base/must.h"
 #include "coordinator/cluster/versions.h"
+#include "coordinator/paxos/uncommitted.h"
 #include "coordinator/replicas/key_lock.h"
 #include "coordinator/replicas/replica.h"
-#include "coordinator/replicas/uncommitted.h"
 
 enum { CONTENT_VERSION = 1, REMEMBERED_S = 3 * 3600, RECALL_ROWS = 1000 };
 

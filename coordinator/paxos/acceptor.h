@@ -1,4 +1,4 @@
-/* promises.h: this node as a Paxos acceptor (model/paxos.h). Its state is in system.paxos.
+/* acceptor.h: this node as a Paxos acceptor (model/paxos.h). Its state is in system.paxos.
  *
  * Thread: any worker. Suspend: functions marked co_fn.
  */

@@ -3,8 +3,8 @@
 
 #include "base/must.h"
 #include "coordinator/cluster/versions.h"
+#include "coordinator/paxos/acceptor.h"
 #include "coordinator/paxos/round.h"
-#include "coordinator/replicas/promises.h"
 #include "coordinator/replicas/replica.h"
 #include "runtime/trace.h"
 

@@ -19,7 +19,7 @@
  * Thread: any worker. Suspend: functions marked co_fn.
  */
 #pragma once
-#include "coordinator/replicas/uncommitted.h"
+#include "coordinator/paxos/uncommitted.h"
 #include "coordinator/request/errors.h"
 #include "model/paxos.h"
 

@@ -1,5 +1,5 @@
 /* uncommitted.c: see uncommitted.h. */
-#include "coordinator/replicas/uncommitted.h"
+#include "coordinator/paxos/uncommitted.h"
 
 #include <stdlib.h>
 

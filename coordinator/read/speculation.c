@@ -5,7 +5,7 @@
 
 #include "base/alloc.h"
 #include "coordinator/cluster/versions.h"
-#include "model/schema/retry_policy.h"
+#include "model/schema/options/retry_policy.h"
 
 enum { RENEW_US = 1000000, FADE_US = 60000000 };
 

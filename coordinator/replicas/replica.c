@@ -6,11 +6,10 @@
 #include "base/must.h"
 #include "coordinator/cluster/versions.h"
 #include "coordinator/hooks.h"
-#include "coordinator/replicas/promises.h"
+#include "coordinator/paxos/uncommitted.h"
 #include "coordinator/replicas/replica_nearest.h"
 #include "coordinator/replicas/samples.h"
 #include "coordinator/replicas/truncations.h"
-#include "coordinator/replicas/uncommitted.h"
 #include "model/index/vector_options.h"
 #include "runtime/trace.h"
 
@@ -103,7 +102,7 @@ int co_fn replica_write(coordinator *c, request *rq, const mutation *const *ms, 
     r = w->all_logged ? storage_apply(c->storage, rq, all, n_all, WRITE_LOGGED)
                       : apply_parted(c, rq, all, n_all);
     if (r == 0 && uncommitted_exist(c))
-        paxos_note_commits(c, rq, ms, n);
+        c->hooks->note_commits(c, rq, ms, n);
     return r == 0 && w->has_indexes && w->schemas_seen != schemas ? replica_write(c, rq, ms, n) : r;
 }
 
@@ -235,7 +234,7 @@ int co_fn replica_answer(coordinator *c, request *rq, const message *q, read_res
         return take_mutations(c, rq, q);
     case VERB_PAXOS_PREPARE:
     case VERB_PAXOS_PROPOSE:
-        return paxos_handle(c, rq, q, reply);
+        return c->hooks->answer_paxos(c, rq, q, reply);
     case VERB_NEAREST:
         return replica_handle_nearest(c, rq, q, reply);
     default:

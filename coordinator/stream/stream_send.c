@@ -3,9 +3,9 @@
 #include <stdio.h>
 
 #include "coordinator/cluster/versions.h"
+#include "coordinator/paxos/uncommitted.h"
 #include "coordinator/replicas/replica.h"
 #include "coordinator/replicas/truncations.h"
-#include "coordinator/replicas/uncommitted.h"
 #include "coordinator/stream/stream_internal.h"
 #include "storage/maintenance/export.h"
 

@@ -4,7 +4,7 @@
 
 #include "base/alloc.h"
 #include "coordinator/cluster/versions.h"
-#include "coordinator/replicas/uncommitted.h"
+#include "coordinator/paxos/uncommitted.h"
 #include "coordinator/write/batchlog.h"
 #include "coordinator/write/batchlog_scan.h"
 #include "coordinator/write/delivery.h"

@@ -187,11 +187,6 @@ int co_fn cql_attempt_login(cql *q, request *rq, const login_attempt *attempt, u
     return r;
 }
 
-int co_fn cql_login(cql *q, request *rq, bytes name, bytes password, user **ret)
-{
-    return cql_attempt_login(q, rq, &(login_attempt){.name = name, .password = password}, ret);
-}
-
 /* ---- certificates ---- */
 
 static int co_fn enter_identity(cql *q, request *rq, bytes identity, user **ret)

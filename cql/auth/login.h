@@ -3,7 +3,7 @@
  * A `user` is one role as it existed when a client logged in. A role that is dropped and created
  * again is a different user, so old connections never get its rights.
  *
- * Owner:  a user is reference counted. cql_login returns one reference; the caller releases it with
+ * Owner:  a user is reference counted. A login returns one reference; the caller releases it with
  *         user_unref once no request names the user any more. cql_free frees all users.
  * Thread: any worker.
  */
@@ -12,18 +12,16 @@
 
 typedef struct user user;
 
-/* Checks a name and a password, and logs a failure. A password that was correct before costs one
- * read of system_auth, and keeps working while system_auth is unavailable. Others wait for bcrypt
- * in a queue that is fair between the addresses in rq->client.
- * ERR_BAD_CREDENTIALS: wrong, or cannot be checked. ERR_OVERLOADED: that queue is full. */
-int co_fn cql_login(cql *q, request *rq, bytes name, bytes password, user **ret);
-
-/* The same, for a connection that can try again. */
 typedef struct login_attempt {
     bytes name, password;
     stream *stream;    /* the attempt is dropped from the queue if this ends; may be NULL */
     unsigned failures; /* of the connection so far; fewer go first */
 } login_attempt;
+
+/* Checks a name and a password, and logs a failure. A password that was correct before costs one
+ * read of system_auth, and keeps working while system_auth is unavailable. Others wait for bcrypt
+ * in a queue that is fair between the addresses in rq->client.
+ * ERR_BAD_CREDENTIALS: wrong, or cannot be checked. ERR_OVERLOADED: that queue is full. */
 int co_fn cql_attempt_login(cql *q, request *rq, const login_attempt *attempt, user **ret);
 /* Logs in as the role of the identity in a verified certificate; empty: it has none. */
 int co_fn cql_login_identity(cql *q, request *rq, bytes identity, user **ret);

@@ -1,6 +1,6 @@
 /* Roles, as system_auth.roles has them. */
 #include "cql/auth/auth.h"
-#include "model/schema/replication.h"
+#include "model/schema/options/replication.h"
 
 enum { NAME_BYTES_MAX = 65535 }; /* of a partition key */
 

@@ -1,10 +1,10 @@
-#include "cql/script/classes.h"
+#include "cql/java/classes.h"
 
 #define DRIVER "org.apache.cassandra.cql3.functions.types"
 
 const class_info java_classes[CLASS_COUNT] = {
 #define CLASS(id, package, name, n, flags, ...) {package, name, n, flags, {__VA_ARGS__}},
-#include "cql/script/classes.def"
+#include "cql/java/classes.def"
 #undef CLASS
 };
 
@@ -64,7 +64,7 @@ const java_type *java_class(class_id c)
 {
     static const java_type all[] = {
 #define CLASS(id, ...) {id},
-#include "cql/script/classes.def"
+#include "cql/java/classes.def"
 #undef CLASS
     };
     return &all[c];

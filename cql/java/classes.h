@@ -4,7 +4,7 @@
 
 typedef enum class_id {
 #define CLASS(id, ...) id,
-#include "cql/script/classes.def"
+#include "cql/java/classes.def"
 #undef CLASS
     CLASS_COUNT
 } class_id;

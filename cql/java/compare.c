@@ -1,7 +1,7 @@
 /* equals, hashCode and compareTo of every class. */
 #include <math.h>
 
-#include "cql/script/methods.h"
+#include "cql/java/methods.h"
 #include "model/type/calendar.h"
 
 value value_check(machine *m, value v, class_id to)

@@ -1,6 +1,6 @@
 /* Evaluates expressions. */
-#include "cql/script/methods.h"
-#include "cql/script/tree.h"
+#include "cql/java/methods.h"
+#include "cql/java/tree.h"
 
 static value eval_binary(machine *m, const node *x)
 {

@@ -1,7 +1,7 @@
 /* One call of a function: its arguments and result, exceptions, and limits. */
 #include <stdio.h>
 
-#include "cql/script/tree.h"
+#include "cql/java/tree.h"
 
 enum {
     FIRST_MEMORY = 960,

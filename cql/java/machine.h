@@ -5,8 +5,8 @@
  */
 #pragma once
 #include "base/must.h"
-#include "cql/script/classes.h"
-#include "cql/script/script.h"
+#include "cql/java/classes.h"
+#include "cql/java/script.h"
 
 /* UTF-16. Units never change once they are written, so strings share them. */
 typedef struct utf16 {

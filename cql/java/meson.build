@@ -1,5 +1,8 @@
-script_sources = files('big.c', 'big_text.c', 'calls.c', 'classes.c', 'collections.c', 'compare.c',
-  'containers.c', 'conversions.c', 'dates.c', 'dictionary.c', 'evaluate.c', 'expression.c', 'flow.c', 'letters.c',
-  'lex.c', 'literals.c', 'machine.c', 'methods.c', 'numbers.c', 'operators.c', 'parse.c', 'print.c',
-  'reals.c', 'red_black.c', 'run.c', 'strings.c', 'text.c', 'tuples.c', 'type_names.c',
-  'typing.c', 'values.c')
+java_sources = files(
+  'compiler/calls.c', 'compiler/conversions.c', 'compiler/expression.c', 'compiler/flow.c', 'compiler/lex.c',
+  'compiler/literals.c', 'compiler/parse.c', 'compiler/type_names.c', 'compiler/typing.c',
+  'library/big.c', 'library/big_text.c', 'library/collections.c', 'library/containers.c', 'library/dates.c',
+  'library/dictionary.c', 'library/letters.c', 'library/numbers.c', 'library/reals.c', 'library/red_black.c',
+  'library/text.c', 'library/tuples.c',
+  'classes.c', 'compare.c', 'evaluate.c', 'machine.c', 'methods.c', 'operators.c', 'print.c', 'run.c', 'strings.c',
+  'values.c')

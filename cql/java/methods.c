@@ -1,6 +1,6 @@
 /* The methods that bodies may call. Where a method is listed, so are all its overloads that take
  * the same number of arguments of the subset's types; otherwise a call could mean another one. */
-#include "cql/script/methods.h"
+#include "cql/java/methods.h"
 
 #include <float.h>
 #include <math.h>

@@ -1,6 +1,6 @@
 /* methods.h: the methods of the subset. methods.c lists them; the other files implement them. */
 #pragma once
-#include "cql/script/containers.h"
+#include "cql/java/library/containers.h"
 
 /* The arguments have the types of the method's signature, and are not null unless it has NULLS. */
 typedef struct invocation {

@@ -1,7 +1,7 @@
 /* Operators and conversions of primitive values, for evaluation and for constant expressions. */
 #include <math.h>
 
-#include "cql/script/machine.h"
+#include "cql/java/machine.h"
 
 /* The JDK shares the boxes of small integers. */
 value value_box(machine *m, value primitive)

@@ -1,7 +1,7 @@
 /* toString of every class. */
 #include <stdio.h>
 
-#include "cql/script/methods.h"
+#include "cql/java/methods.h"
 
 static void print(machine *m, value v, utf16 *out);
 

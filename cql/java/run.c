@@ -1,6 +1,6 @@
 /* Executes statements. */
-#include "cql/script/containers.h"
-#include "cql/script/tree.h"
+#include "cql/java/library/containers.h"
+#include "cql/java/tree.h"
 
 /* How a statement completes. F_LEAVE: by return, or because the machine has stopped. */
 typedef enum flow { F_NEXT, F_BREAK, F_CONTINUE, F_LEAVE } flow;

@@ -1,6 +1,6 @@
 /* Strings of UTF-16 units: building them, and converting from and to UTF-8. */
 #include "base/unicode.h"
-#include "cql/script/machine.h"
+#include "cql/java/machine.h"
 
 typedef struct spare {
     uint16_t *start, *end;

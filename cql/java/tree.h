@@ -1,6 +1,6 @@
 /* tree.h: a compiled body. Every expression has a static type, and every conversion is a node. */
 #pragma once
-#include "cql/script/machine.h"
+#include "cql/java/machine.h"
 
 enum { LOCALS_MAX = 500, ARGUMENTS_MAX = 8 };
 

@@ -1,5 +1,5 @@
 /* Java's values from and to CQL's. */
-#include "cql/script/methods.h"
+#include "cql/java/methods.h"
 #include "cql/terms/numbers.h"
 #include "cql/terms/types.h"
 

@@ -22,7 +22,7 @@ typedef struct cas {
     bool with_rows, with_statics;
     const partition *present; /* or NULL */
     const row *statics;       /* live, or NULL */
-    map found;                /* what conditions have computed of these rows (row_view) */
+    map found;                /* what conditions have computed of these rows (row_values) */
 } cas;
 
 static bool is_conditional(const modify_plan *p)
@@ -214,13 +214,13 @@ static int entry_holds(cas *c, unsigned i, bool *ret)
     case IF_COLUMNS:
         break;
     }
-    row_view v = {.table = c->table,
-                  .key = c->key,
-                  .row = row,
-                  .statics = c->statics,
-                  .now_s = c->x->now_s,
-                  .a = c->x->rq.arena,
-                  .cache = &c->found};
+    row_values v = {.table = c->table,
+                    .key = c->key,
+                    .row = row,
+                    .statics = c->statics,
+                    .now_s = c->x->now_s,
+                    .a = c->x->rq.arena,
+                    .cache = &c->found};
     exec_bind(c->x, &c->entries[i]);
     return conditions_hold(p, c->x, &v, ret);
 }
@@ -292,12 +292,12 @@ static int cas_put_row(cas *c, const shown *s, const row *row, bytes *out)
     arena *a = c->x->rq.arena;
     bytes *parts = arena_array(a, bytes, t->n_partition);
     bytes *clustering = arena_array(a, bytes, t->n_clustering + 1);
-    row_view v = {.table = t,
-                  .key = c->key,
-                  .key_parts = parts,
-                  .statics = c->statics,
-                  .now_s = c->x->now_s,
-                  .a = a};
+    row_values v = {.table = t,
+                    .key = c->key,
+                    .key_parts = parts,
+                    .statics = c->statics,
+                    .now_s = c->x->now_s,
+                    .a = a};
     parts[0] = c->key;
     if (t->n_partition > 1 && partition_key_split(c->key, t->n_partition, parts) < 0)
         return err_set(c->x->rq.err, ERR_CORRUPT, "unreadable partition key");
@@ -310,7 +310,7 @@ static int cas_put_row(cas *c, const shown *s, const row *row, bytes *out)
     out[0] = bytes_of("\0", 1);
     int r = 0;
     for (unsigned i = 0; i < s->n && r == 0; i++) {
-        out[i + 1] = row_view_value(&v, s->columns[i]);
+        out[i + 1] = row_values_value(&v, s->columns[i]);
         r = c->x->masks ? masks_apply(c->x, s->columns[i], &out[i + 1]) : 0;
     }
     return r;

@@ -19,7 +19,7 @@ void exec_bind(exec *x, const bound_modify *b);
 /* ---- conditions.c ---- */
 int compile_conditions(compiler *c, const ast_conditions *ast, bool exists, modify_plan *p);
 /* Do the column conditions hold of the row? */
-int conditions_hold(const modify_plan *p, exec *x, const row_view *v, bool *ret);
+int conditions_hold(const modify_plan *p, exec *x, const row_values *v, bool *ret);
 
 /* ---- cas.c ---- */
 /* batch: failures name the rows by their primary key. */

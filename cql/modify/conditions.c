@@ -153,15 +153,15 @@ static int list_index(const condition *c, exec *x, int64_t *ret)
     return 0;
 }
 
-static int present_value(const condition *c, exec *x, const row_view *v, bytes *ret)
+static int present_value(const condition *c, exec *x, const row_values *v, bytes *ret)
 {
     const type *t = c->column->type;
-    bytes whole = row_view_value(v, c->column), key;
+    bytes whole = row_values_value(v, c->column), key;
     int64_t index;
     *ret = whole;
     if (!c->has_field && !c->key)
         return 0;
-    element_index *all = row_view_elements(v, t, whole);
+    element_index *all = row_values_elements(v, t, whole);
     if (c->has_field) {
         *ret = element_index_at(all, c->field);
         return 0;
@@ -198,7 +198,7 @@ static const char *absent_name(const condition *c, bytes v)
 
 /* The value that a condition is about, and its row. */
 typedef struct subject {
-    const row_view *row;
+    const row_values *row;
     bytes value;
 } subject;
 
@@ -223,7 +223,7 @@ static int compare_condition(const condition *c, exec *x, const subject *s, byte
         return 0;
     }
     if (contains) {
-        *ret = element_index_contains(row_view_elements(s->row, c->type, have),
+        *ret = element_index_contains(row_values_elements(s->row, c->type, have),
                                       op == AST_CONTAINS_KEY, want);
         return 0;
     }
@@ -248,7 +248,7 @@ static int in_list(const condition *c, exec *x, const subject *s, bool *ret)
     return r;
 }
 
-static int condition_holds(const condition *c, exec *x, const row_view *v, bool *ret)
+static int condition_holds(const condition *c, exec *x, const row_values *v, bool *ret)
 {
     subject s = {.row = v};
     bytes want;
@@ -270,7 +270,7 @@ static int condition_holds(const condition *c, exec *x, const row_view *v, bool 
     return 0;
 }
 
-int conditions_hold(const modify_plan *p, exec *x, const row_view *v, bool *ret)
+int conditions_hold(const modify_plan *p, exec *x, const row_values *v, bool *ret)
 {
     *ret = true;
     for (unsigned i = 0; i < p->n_conditions && *ret; i++) {

@@ -221,7 +221,8 @@ static int deletion_has_column(const void *id, const void *d)
 static row column_of_row(const row *r, const column *col)
 {
     row part = {.live = LIVENESS_NONE, .deletion = r ? r->deletion : DELETION_NONE};
-    part.cells = (cell *)row_view_cells(&(row_view){.row = r, .statics = r}, col, &part.n_cells);
+    part.cells =
+        (cell *)row_values_cells(&(row_values){.row = r, .statics = r}, col, &part.n_cells);
     if (r && r->n_column_deletions)
         part.column_deletions = bsearch(&col->id, r->column_deletions, r->n_column_deletions,
                                         sizeof *r->column_deletions, deletion_has_column);

@@ -7,10 +7,6 @@ cql_lexer = custom_target('cql_lexer',
   input: 'lexer.re', output: 'lexer.c',
   command: [find_program('re2c'), '--no-debug-info', '-W', '-o', '@OUTPUT@', '@INPUT@'])
 
-# Generated code: NDEBUG takes the parser's tracing out.
-parser_args = ['-DNDEBUG', '-DYYNOERRORRECOVERY', '-Wno-unused-parameter', '-Wno-unused-variable',
-  '-Wno-unused-but-set-variable', '-Wno-unused-function', '-Wno-missing-prototypes',
-  '-Wno-unreachable-code', '-Wno-implicit-fallthrough', '-Wno-sign-compare', '-Wno-type-limits']
 cql_lexer_lib = static_library('cql_lexer', cql_grammar[1], cql_lexer,
   include_directories: inc, dependencies: [base], c_args: [parser_args, light_optimization])
 cql_generated = static_library('cql_generated', cql_grammar, link_with: cql_lexer_lib,

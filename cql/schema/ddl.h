@@ -73,7 +73,6 @@ const char *ddl_views_of(const ddl_step *s, const table *t);
 int ddl_check_no_views(const ddl_step *s, const table *t);
 /* What the table becomes by ALTER TABLE, its views follow. */
 int ddl_alter_views(ddl_step *s, const ast_alter *ast, const table *t, const table_draft *changed);
-column_draft *ddl_column(const table_draft *t, bytes name); /* or NULL */
 /* ERR_EXISTS */
 int ddl_table_exists(ddl_step *s, const char *ks, const char *name);
 /* Does a type mention that user type? */

@@ -1,6 +1,6 @@
 /* CREATE and DROP FUNCTION and AGGREGATE. */
+#include "cql/java/script.h"
 #include "cql/schema/ddl_mask.h"
-#include "cql/script/script.h"
 #include "cql/terms/term.h"
 #include "cql/terms/user_functions.h"
 

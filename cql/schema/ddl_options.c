@@ -2,9 +2,9 @@
 #include "coordinator/cluster/features.h"
 #include "cql/schema/ddl.h"
 #include "cql/terms/json.h"
-#include "model/schema/option_values.h"
-#include "model/schema/retry_policy.h"
-#include "model/schema/table_params.h"
+#include "model/schema/options/option_values.h"
+#include "model/schema/options/retry_policy.h"
+#include "model/schema/options/table_params.h"
 
 typedef enum option_kind {
     OPTION_TEXT,

@@ -16,14 +16,6 @@ int ddl_table_exists(ddl_step *s, const char *ks, const char *name)
     return r;
 }
 
-column_draft *ddl_column(const table_draft *t, bytes name)
-{
-    for (unsigned i = 0; i < t->n_columns; i++)
-        if (bytes_eq(t->columns[i].name, name))
-            return &t->columns[i];
-    return NULL;
-}
-
 /* ---- what must hold of any table (CREATE and Thrift) ---- */
 
 /* Cassandra's own types that are but bytes to us: rows would be in another order than theirs. */

@@ -3,7 +3,7 @@
 #include "cql/schema/ddl.h"
 #include "cql/schema/ddl_mask.h"
 #include "model/index/index_options.h"
-#include "model/schema/option_values.h"
+#include "model/schema/options/option_values.h"
 
 static int find_source(ddl_step *s, const ast_name *like, const table **ret)
 {

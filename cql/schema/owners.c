@@ -1,7 +1,7 @@
 #include "cql/schema/owners.h"
 
 #include "coordinator/coordinator.h"
-#include "model/schema/replication.h"
+#include "model/schema/options/replication.h"
 
 const type *owners_type(arena *a)
 {

@@ -155,7 +155,7 @@ static bool co_fn filter_row(void *arg, const partition *p, const row *r, arena 
     const selection *s = arg;
     const table *t = s->p->table;
     bytes *parts = arena_array(a, bytes, t->n_partition + t->n_clustering);
-    row_view v = {t, p->key, parts, parts + t->n_partition, r, p->static_row, s->x->now_s, a};
+    row_values v = {t, p->key, parts, parts + t->n_partition, r, p->static_row, s->x->now_s, a};
     parts[0] = p->key;
     if ((t->n_partition > 1 && partition_key_split(p->key, t->n_partition, parts) < 0) ||
         (t->n_clustering &&

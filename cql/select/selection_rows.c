@@ -47,7 +47,7 @@ static int co_fn selection_add(selection *s, bytes **ret)
 }
 
 /* Cells and wanted columns are both sorted by id: one walk. */
-static void project_cells(const row_view *v, const row *r, const cell_targets *wanted, bytes *out)
+static void project_cells(const row_values *v, const row *r, const cell_targets *wanted, bytes *out)
 {
     const cell *c = NULL, *end = NULL;
     if (r && r->n_cells)
@@ -61,7 +61,7 @@ static void project_cells(const row_view *v, const row *r, const cell_targets *w
             if (t->multicell && i && t[-1].column == t->column) /* is built once */
                 value = out[t[-1].out];
             else if (t->multicell || (c->flags & CELL_COUNTER))
-                value = row_view_value(v, t->column);
+                value = row_values_value(v, t->column);
             else if (cell_is_live(c, v->now_s))
                 value = c->value;
         }
@@ -69,7 +69,7 @@ static void project_cells(const row_view *v, const row *r, const cell_targets *w
     }
 }
 
-static void project_row(selection *s, const row_view *v, bytes *out)
+static void project_row(selection *s, const row_values *v, bytes *out)
 {
     const select_plan *p = s->p;
     for (unsigned i = 0; i < p->keys.n; i++) {
@@ -87,7 +87,7 @@ static void project_row(selection *s, const row_view *v, bytes *out)
 }
 
 /* Of a row, or at the end (states) of all. What is made lies in the row's memory. */
-static int value_of_row(exec *x, const term *t, const row_view *v, const aggregate_state *states,
+static int value_of_row(exec *x, const term *t, const row_values *v, const aggregate_state *states,
                         bytes *ret)
 {
     arena *own = x->rq.arena;
@@ -101,7 +101,7 @@ static int value_of_row(exec *x, const term *t, const row_view *v, const aggrega
 }
 
 /* The same, to stay: a constant in it may go with its statement. */
-static int selection_value(selection *s, const term *t, const row_view *v,
+static int selection_value(selection *s, const term *t, const row_values *v,
                            const aggregate_state *states, bytes *ret)
 {
     int r = value_of_row(s->x, t, v, states, ret);
@@ -109,7 +109,7 @@ static int selection_value(selection *s, const term *t, const row_view *v,
 }
 
 /* To the aggregates in a term; or, of a group's first row, its value. */
-static int selection_feed(selection *s, unsigned i, const row_view *v, bool first)
+static int selection_feed(selection *s, unsigned i, const row_values *v, bool first)
 {
     exec *x = s->x;
     const term *t = s->p->columns[i];
@@ -123,7 +123,7 @@ static int selection_feed(selection *s, unsigned i, const row_view *v, bool firs
     return r;
 }
 
-static int co_fn select_row(selection *s, const row_view *v)
+static int co_fn select_row(selection *s, const row_values *v)
 {
     const select_plan *p = s->p;
     bytes *out;
@@ -139,7 +139,7 @@ static int co_fn select_row(selection *s, const row_view *v)
     return r;
 }
 
-static int aggregate_row(selection *s, const row_view *v)
+static int aggregate_row(selection *s, const row_values *v)
 {
     for (unsigned i = 0; i < s->p->n_columns; i++) {
         int r = selection_feed(s, i, v, s->n_rows == 0);
@@ -153,7 +153,7 @@ static int aggregate_row(selection *s, const row_view *v)
 /* ---- GROUP BY ---- */
 
 /* What rows of one group have in common: clustering values, or the last made into another. */
-static int group_of(selection *s, const row_view *v, bytes *ret)
+static int group_of(selection *s, const row_values *v, bytes *ret)
 {
     const select_plan *p = s->p;
     unsigned n = p->group_columns;
@@ -180,7 +180,7 @@ static int aggregate_values(selection *s, bool no_row, bytes *out)
     const select_plan *p = s->p;
     arena *a = s->x->rq.arena;
     bytes *parts = arena_array(a, bytes, p->table->n_partition);
-    row_view v = {.table = p->table, .key_parts = parts, .now_s = s->x->now_s, .a = a};
+    row_values v = {.table = p->table, .key_parts = parts, .now_s = s->x->now_s, .a = a};
     for (unsigned i = 0; i < p->n_columns; i++) {
         if (!p->columns[i]->has_aggregate && !no_row)
             continue;
@@ -214,7 +214,7 @@ static int close_group(selection *s)
 }
 
 /* What ORDER BY over several partitions compares of a row. */
-static bytes order_of(selection *s, const row_view *v)
+static bytes order_of(selection *s, const row_values *v)
 {
     bytes order = BYTES_EMPTY;
     if (v->row)
@@ -223,7 +223,7 @@ static bytes order_of(selection *s, const row_view *v)
     return order;
 }
 
-static int group_row(selection *s, const row_view *v, const bytes *group)
+static int group_row(selection *s, const row_values *v, const bytes *group)
 {
     const select_plan *p = s->p;
     bool first = !s->group_open;
@@ -244,7 +244,7 @@ static int group_row(selection *s, const row_view *v, const bytes *group)
 
 /* ---- any row ---- */
 
-static int read_clustering(const selection *s, row_view *v, bytes *room)
+static int read_clustering(const selection *s, row_values *v, bytes *room)
 {
     const table *t = s->p->table;
     v->clustering = NULL;
@@ -259,7 +259,7 @@ static int read_clustering(const selection *s, row_view *v, bytes *room)
 }
 
 /* ret_stop: the row begins a group, and the one before it was the last that is wanted now. */
-static int take_grouped_row(selection *s, const row_view *v, bool *ret_stop)
+static int take_grouped_row(selection *s, const row_values *v, bool *ret_stop)
 {
     bytes *group = arena_array(v->a, bytes, s->p->group_columns + 1);
     int r = group_of(s, v, group);
@@ -272,7 +272,7 @@ static int take_grouped_row(selection *s, const row_view *v, bool *ret_stop)
 }
 
 /* A row that is there: filter, keep, count. ret_stop: see above. */
-static int take_selected_row(selection *s, row_view *v, bool *ret_stop)
+static int take_selected_row(selection *s, row_values *v, bool *ret_stop)
 {
     bytes room[8];
     int r = pace_check(&s->x->pace, &s->x->rq, sizeof(bytes) * s->p->n_columns);
@@ -299,7 +299,7 @@ typedef struct taken {
     bool more; /* that were left for the next page */
 } taken;
 
-static int take_live_rows(selection *s, const partition *part, row_view *v, taken *ret)
+static int take_live_rows(selection *s, const partition *part, row_values *v, taken *ret)
 {
     *ret = (taken){0};
     for (uint32_t i = 0; i < part->n_rows; i++) {
@@ -345,7 +345,7 @@ static int split_key(const selection *s, bytes key, bytes *parts)
 }
 
 /* Rows, or one row for the partition. ended: if there are none here, none follow. */
-static int take_partition_rows(selection *s, const partition *part, row_view *v, bool ended,
+static int take_partition_rows(selection *s, const partition *part, row_values *v, bool ended,
                                bool *ret_more)
 {
     taken rows = {0};
@@ -388,7 +388,7 @@ int selection_take(selection *s, const partition *part, bool unfinished, arena *
         return r;
     if (t->n_dropped)
         partition_forget_dropped(t, part);
-    row_view v = {.table = t, .key = part->key, .key_parts = parts, .now_s = s->x->now_s, .a = a};
+    row_values v = {.table = t, .key = part->key, .key_parts = parts, .now_s = s->x->now_s, .a = a};
     if (!s->p->plain) {
         v.cache = arena_new(a, map);
         v.cache->arena = a;

@@ -20,7 +20,7 @@ typedef struct exec {
     int64_t timestamp_us; /* default write timestamp; NO_TIMESTAMP until asked for */
     const struct read_result *serial_read; /* with conditions: what they were found to hold in */
     /* What a SELECT clause is evaluated for: a row, and at the end the states of all aggregates. */
-    const struct row_view *row;
+    const struct row_values *row;
     const struct aggregate_state *states;
     const struct masks *masks; /* for a role without UNMASK; NULL: values are returned as stored */
     /* INSERT JSON: the object read last, and what it was read of. */

@@ -3,7 +3,7 @@
 #include <strings.h>
 
 #include "cql/statement/sizes.h"
-#include "model/schema/replication.h"
+#include "model/schema/options/replication.h"
 
 /* ---- one guardrail ---- */
 

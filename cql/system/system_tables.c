@@ -368,7 +368,7 @@ const table_draft *cql_virtual_tables(unsigned *ret_n)
     return drafts;
 }
 
-void cql_set_views(cql *q, virtual_fn *(*find)(const char *table), void *around)
+void cql_set_virtual_tables(cql *q, virtual_fn *(*find)(const char *table), void *around)
 {
     q->find_view = find;
     q->around = around;

@@ -1,5 +1,5 @@
 /* The tables of system_views, as Cassandra 5.0 has them. What is in them is told by others
- * (cql_set_views). */
+ * (cql_set_virtual_tables). */
 #include "cql/system/shapes.h"
 
 static const type *const timeuuid_arg[] = {&t_timeuuid};

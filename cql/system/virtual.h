@@ -17,7 +17,7 @@ int co_fn virtual_read(exec *x, const table *t, const read_command *cmd, arena *
 struct virtual_rows {
     exec *x;
     const read_command *command; /* what is asked; rows that are not asked do no harm */
-    void *around;                /* of cql_set_views */
+    void *around;                /* of cql_set_virtual_tables */
     const table *table;
     arena *a;
     ring *ring;
@@ -47,7 +47,7 @@ typedef struct virtual_table {
     const char *keyspace, *name, *comment;
     const column_draft *columns;
     unsigned n;
-    virtual_fn *fn; /* NULL: cql_set_views knows, or it is always empty */
+    virtual_fn *fn; /* NULL: cql_set_virtual_tables knows, or it is always empty */
 } virtual_table;
 enum { VIEWS_MAX = 48 };
 extern const virtual_table virtual_views[]; /* system_views; ends with an empty one */

@@ -2,8 +2,8 @@
 
 #include <strings.h>
 
+#include "cql/java/script.h"
 #include "cql/parse/passwords.h"
-#include "cql/script/script.h"
 
 const table *masks_owner(const schema *s, const table *t)
 {

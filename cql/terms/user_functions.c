@@ -1,6 +1,6 @@
 #include "cql/terms/user_functions.h"
 
-#include "cql/script/script.h"
+#include "cql/java/script.h"
 
 enum { ARGS_MAX = 32 };
 

@@ -12,7 +12,7 @@ static bool is_stored(const term *t)
 
 static element_index *co_fn elements_of(const term *of, exec *x, bytes value)
 {
-    return is_stored(of) && !x->masks ? row_view_elements(x->row, of->type, value)
+    return is_stored(of) && !x->masks ? row_values_elements(x->row, of->type, value)
                                       : element_index_new(of->type, value, x->rq.arena);
 }
 
@@ -72,12 +72,12 @@ static int slice_of(const term *t, exec *x, bytes value, bytes *ret)
 
 int selected_eval(const term *t, exec *x, bytes *ret)
 {
-    const row_view *v = x->row;
+    const row_values *v = x->row;
     bytes part;
     int r;
     switch (t->kind) {
     case TERM_COLUMN:
-        *ret = row_view_value(v, t->column);
+        *ret = row_values_value(v, t->column);
         return x->masks ? masks_apply(x, t->column, ret) : 0;
     case TERM_WRITETIME:
     case TERM_MAXWRITETIME:

@@ -3,7 +3,7 @@
 #include "model/index/entries.h"
 #include "model/row/spelling.h"
 
-const cell *row_view_cells(const row_view *v, const column *col, unsigned *ret_n)
+const cell *row_values_cells(const row_values *v, const column *col, unsigned *ret_n)
 {
     const row *r = col->kind == COLUMN_STATIC ? v->statics : v->row;
     *ret_n = 0;
@@ -78,7 +78,7 @@ typedef struct cached {
 } cached;
 
 /* Returns whether the entry is new. */
-static bool cache_enter(const row_view *v, const void *at, const void *t, cached **ret)
+static bool cache_enter(const row_values *v, const void *at, const void *t, cached **ret)
 {
     cached fresh = {.key = {(uintptr_t)at, (uintptr_t)t}};
     *ret = map_get(v->cache, bytes_of(fresh.key, sizeof fresh.key));
@@ -90,19 +90,19 @@ static bool cache_enter(const row_view *v, const void *at, const void *t, cached
     return true;
 }
 
-static bytes co_fn multicell_column(const row_view *v, const column *col)
+static bytes co_fn multicell_column(const row_values *v, const column *col)
 {
     unsigned n;
     cached *kept = &(cached){0};
     const row *r = col->kind == COLUMN_STATIC ? v->statics : v->row;
     if (v->cache && r && !cache_enter(v, row_find(r, col->id), col->type, &kept))
         return kept->value;
-    const cell *cells = row_view_cells(v, col, &n);
+    const cell *cells = row_values_cells(v, col, &n);
     kept->value = n ? multicell_value(col->type, cells, n, v->now_s, v->a) : BYTES_NULL;
     return kept->value;
 }
 
-element_index *co_fn row_view_elements(const row_view *v, const type *t, bytes value)
+element_index *co_fn row_values_elements(const row_values *v, const type *t, bytes value)
 {
     cached *kept = &(cached){0};
     if (!v->cache || !value.n || cache_enter(v, value.p, t, &kept))
@@ -110,7 +110,7 @@ element_index *co_fn row_view_elements(const row_view *v, const type *t, bytes v
     return kept->index;
 }
 
-bytes co_fn row_view_value(const row_view *v, const column *col)
+bytes co_fn row_values_value(const row_values *v, const column *col)
 {
     if (col->kind == COLUMN_PARTITION)
         return v->key_parts[col->position];
@@ -119,7 +119,7 @@ bytes co_fn row_view_value(const row_view *v, const column *col)
     if (type_is_multicell(col->type))
         return multicell_column(v, col);
     unsigned n;
-    const cell *cells = row_view_cells(v, col, &n);
+    const cell *cells = row_values_cells(v, col, &n);
     if (!n || !cell_is_live(cells, v->now_s))
         return BYTES_NULL;
     return cells->flags & CELL_COUNTER ? counter_value(cells->value, v->a) : cells->value;
@@ -221,11 +221,11 @@ int filters_bind(const restrictions *r, exec *x, filter **ret)
 }
 
 /* The row's values against one wanted value (a tuple when there are several columns). */
-static int compare_columns(const restriction *r, const row_view *v, bytes wanted, bool *ret_null)
+static int compare_columns(const restriction *r, const row_values *v, bytes wanted, bool *ret_null)
 {
     *ret_null = false;
     if (r->n_columns == 1 && !r->map_key) {
-        bytes have = row_view_value(v, r->columns[0]);
+        bytes have = row_values_value(v, r->columns[0]);
         *ret_null = !have.p;
         return have.p ? type_compare(r->columns[0]->type, have, wanted) : 0;
     }
@@ -237,7 +237,7 @@ static int compare_columns(const restriction *r, const row_view *v, bytes wanted
         return 0;
     }
     for (unsigned i = 0; i < r->n_columns && elements_next(&it, &item); i++) {
-        bytes have = row_view_value(v, r->columns[i]);
+        bytes have = row_values_value(v, r->columns[i]);
         *ret_null |= !have.p;
         int c = have.p ? type_compare(r->columns[i]->type, have, item) : 0;
         if (c)
@@ -265,7 +265,7 @@ bool operator_holds(ast_operator op, int c)
 }
 
 /* A comparison with one value; for IN and NOT IN, whether the list has the row's value. */
-static bool co_fn match_values(const filter *f, const row_view *v, pace *pace)
+static bool co_fn match_values(const filter *f, const row_values *v, pace *pace)
 {
     unsigned low = 0, high = f->n_values;
     while (low < high) {
@@ -283,7 +283,7 @@ static bool co_fn match_values(const filter *f, const row_view *v, pace *pace)
     return false;
 }
 
-static text_terms co_fn analyzed_forms(const row_view *v, const index_def *ix, const row *r,
+static text_terms co_fn analyzed_forms(const row_values *v, const index_def *ix, const row *r,
                                        pace *pace)
 {
     cached *kept = &(cached){0};
@@ -317,7 +317,7 @@ static bool has_entry_key(const filter *f, text_terms have, arena *a)
 }
 
 /* [NOT] IN looks for one stored value among many; the others look for one wanted value. */
-static bool co_fn match_by_rules(const filter *f, const row_view *v, pace *pace)
+static bool co_fn match_by_rules(const filter *f, const row_values *v, pace *pace)
 {
     const index_def *ix = f->r->rules;
     bool shared =
@@ -339,7 +339,7 @@ static bool co_fn match_by_rules(const filter *f, const row_view *v, pace *pace)
 }
 
 /* A null matches nothing, not even a negated operator. */
-static bool co_fn filter_match(const filter *f, const row_view *v, pace *pace)
+static bool co_fn filter_match(const filter *f, const row_values *v, pace *pace)
 {
     const restriction *r = f->r;
     const column *col = r->columns[0];
@@ -347,11 +347,11 @@ static bool co_fn filter_match(const filter *f, const row_view *v, pace *pace)
     if (r->rules)
         return match_by_rules(f, v, pace);
     if (r->op == AST_NOT_IN)
-        return row_view_value(v, col).p && !match_values(f, v, pace);
+        return row_values_value(v, col).p && !match_values(f, v, pace);
     if (!contains && !r->map_key)
         return match_values(f, v, pace);
-    bytes whole = row_view_value(v, col);
-    element_index *all = row_view_elements(v, col->type, whole);
+    bytes whole = row_values_value(v, col);
+    element_index *all = row_values_elements(v, col->type, whole);
     if (contains)
         return whole.p && element_index_contains(all, operator_tests_keys(r->op), f->values[0]) !=
                               operator_is_negated(r->op);
@@ -360,11 +360,11 @@ static bool co_fn filter_match(const filter *f, const row_view *v, pace *pace)
     return have.p && operator_holds(r->op, type_compare(col->type->args[1], have, f->values[0]));
 }
 
-bool co_fn filters_match(const filter *f, unsigned n, const row_view *v)
+bool co_fn filters_match(const filter *f, unsigned n, const row_values *v)
 {
     pace pace = {0};
     map cache = {.arena = v->a};
-    row_view own = *v;
+    row_values own = *v;
     if (n > 1 && !own.cache)
         own.cache = &cache;
     for (unsigned i = 0; i < n; i++)

@@ -4,7 +4,7 @@
 #include "cql/where/restrictions.h"
 #include "model/schema/table_entry.h"
 
-typedef struct row_view {
+typedef struct row_values {
     const table *table;
     bytes key;
     const bytes *key_parts;
@@ -16,13 +16,13 @@ typedef struct row_view {
     /* Keeps collections that were put together or indexed, for statements that name them many
      * times. It is valid as long as the rows and `a` are. NULL: nothing is kept. */
     map *cache;
-} row_view;
+} row_values;
 /* Wire value of a column, null when absent. */
-bytes co_fn row_view_value(const row_view *v, const column *col);
+bytes co_fn row_values_value(const row_values *v, const column *col);
 /* The elements of a column's value, or of a part of one. */
-element_index *co_fn row_view_elements(const row_view *v, const type *t, bytes value);
+element_index *co_fn row_values_elements(const row_values *v, const type *t, bytes value);
 /* The live cells of a column; returns how many (dead ones between are skipped by the caller). */
-const cell *row_view_cells(const row_view *v, const column *col, unsigned *ret_n);
+const cell *row_values_cells(const row_values *v, const column *col, unsigned *ret_n);
 /* Prepared filters: values evaluated once per execution. */
 typedef struct filter {
     const restriction *r;
@@ -36,4 +36,4 @@ typedef struct filter {
 bool operator_holds(ast_operator op, int cmp);
 int filter_bind(const restriction *r, exec *x, filter *f);
 int filters_bind(const restrictions *r, exec *x, filter **ret);
-bool co_fn filters_match(const filter *f, unsigned n, const row_view *v);
+bool co_fn filters_match(const filter *f, unsigned n, const row_values *v);

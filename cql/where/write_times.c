@@ -14,7 +14,7 @@ typedef struct covered {
 static int co_fn cover_column(const column *col, exec *x, covered *ret)
 {
     unsigned n;
-    const cell *cells = row_view_cells(x->row, col, &n);
+    const cell *cells = row_values_cells(x->row, col, &n);
     *ret = (covered){arena_array(x->row->a, const cell *, n + 1), 0, n ? cells + n : NULL};
     for (unsigned i = 0; i < n; i++)
         if (cell_is_live(&cells[i], x->row->now_s))
@@ -84,7 +84,7 @@ static int co_fn cover(const term *t, exec *x, covered *ret)
     return 0;
 }
 
-static bytes time_of(const term *t, const row_view *v, const cell *c)
+static bytes time_of(const term *t, const row_values *v, const cell *c)
 {
     if (t->kind != TERM_TTL)
         return number_of_integer(v->a, c->timestamp, TYPE_BIGINT);

@@ -3,7 +3,7 @@
 #include <strings.h>
 #include <unistr.h>
 
-#include "model/schema/option_values.h"
+#include "model/schema/options/option_values.h"
 
 #define ANALYZERS "org.apache.cassandra.index.sasi.analyzer."
 

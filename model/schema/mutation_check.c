@@ -107,7 +107,7 @@ static bool are_shards(bytes shards)
 }
 
 /* The key of an element must be the one that its path encodes (row/spelling.h). */
-static bool is_path(checker *k, const cell *c, const cell_view *v)
+static bool is_path(checker *k, const cell *c, const wire_cell *v)
 {
     if (!v->path.p || !is_value(v->path_type, v->path))
         return false;
@@ -116,7 +116,7 @@ static bool is_path(checker *k, const cell *c, const cell_view *v)
 }
 
 /* A declared column of a super column family has a type of its own. */
-static const type *value_type(checker *k, const cell_view *v)
+static const type *value_type(checker *k, const wire_cell *v)
 {
     const table *pivot = k->table->pivot;
     const column *c = pivot && k->values[1].p ? table_column_of_bytes(pivot, k->values[1]) : NULL;
@@ -137,7 +137,7 @@ static int find_column(checker *k, column_id id, column_kind kind, const column 
 static int check_cell(checker *k, const cell *c, column_kind kind)
 {
     const column *col;
-    cell_view v;
+    wire_cell v;
     if (c->timestamp == NO_TIMESTAMP || !is_lifetime(k, c->ttl_s, c->local_s))
         return refuse(k, "timestamp, TTL or deletion time");
     if (c->column == COLUMN_RAW_CLUSTERING)
@@ -148,7 +148,7 @@ static int check_cell(checker *k, const cell *c, column_kind kind)
     int r = find_column(k, c->column, kind, &col);
     if (r < 0)
         return r;
-    if (!cell_view_of(col, c, k->arena, &v) || (v.path_type && !is_path(k, c, &v)))
+    if (!wire_cell_of(col, c, k->arena, &v) || (v.path_type && !is_path(k, c, &v)))
         return refuse_cell(k, "element", col);
     if ((c->flags & CELL_TOMBSTONE) && !is_time(k, c->local_s) && !v.is_spelling)
         return refuse_cell(k, "deletion time", col);

@@ -10,9 +10,9 @@
 #include "base/alloc.h"
 #include "base/must.h"
 #include "model/schema/dynamic_names.h"
-#include "model/schema/replication.h"
+#include "model/schema/options/replication.h"
+#include "model/schema/options/table_params.h"
 #include "model/schema/schema_build.h"
-#include "model/schema/table_params.h"
 #include "model/type/foreign.h"
 
 const char *const schema_sources[SCHEMA_SOURCES] = {"tables",  "columns",   "dropped_columns",

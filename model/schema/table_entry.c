@@ -3,7 +3,7 @@
 
 /* ---- cells ---- */
 
-static bool take_path(const type *t, const cell *c, arena *a, cell_view *ret)
+static bool take_path(const type *t, const cell *c, arena *a, wire_cell *ret)
 {
     reader r = reader_of(c->path);
     ret->path_type = t;
@@ -11,7 +11,7 @@ static bool take_path(const type *t, const cell *c, arena *a, cell_view *ret)
     return !r.bad && r.p == r.end;
 }
 
-static bool take_field(const type *t, const cell *c, cell_view *ret)
+static bool take_field(const type *t, const cell *c, wire_cell *ret)
 {
     reader r = reader_of(c->path);
     ret->field = rd_be16(&r);
@@ -22,7 +22,7 @@ static bool take_field(const type *t, const cell *c, cell_view *ret)
 }
 
 /* Behind the form of a map's key may stand its spelling (row/spelling.h). */
-static bool take_map_key(const type *t, const cell *c, arena *a, cell_view *ret)
+static bool take_map_key(const type *t, const cell *c, arena *a, wire_cell *ret)
 {
     reader r = reader_of(c->path);
     ret->path_type = t;
@@ -33,7 +33,7 @@ static bool take_map_key(const type *t, const cell *c, arena *a, cell_view *ret)
     return !r.bad && r.p == r.end;
 }
 
-static bool take_element(const type *t, const cell *c, arena *a, cell_view *ret)
+static bool take_element(const type *t, const cell *c, arena *a, wire_cell *ret)
 {
     switch (t->kind) {
     case TYPE_SET:
@@ -55,10 +55,10 @@ static bool take_element(const type *t, const cell *c, arena *a, cell_view *ret)
     }
 }
 
-bool cell_view_of(const column *col, const cell *c, arena *a, cell_view *ret)
+bool wire_cell_of(const column *col, const cell *c, arena *a, wire_cell *ret)
 {
     bool multicell = type_is_multicell(col->type);
-    *ret = (cell_view){.field = -1, .type = col->type, .value = c->value};
+    *ret = (wire_cell){.field = -1, .type = col->type, .value = c->value};
     if (multicell != (c->path.p != NULL))
         return false;
     if (multicell && !take_element(col->type, c, a, ret))
@@ -81,10 +81,10 @@ static int check_value(const column *col, const type *t, bytes value, err_info *
 static int check_cell(const table *t, const cell *c, arena *a, err_info *err)
 {
     const column *col = table_column_by_id(t, c->column);
-    cell_view v;
+    wire_cell v;
     if (!col)
         return 0;
-    if (!cell_view_of(col, c, a, &v))
+    if (!wire_cell_of(col, c, a, &v))
         return err_set(err, ERR_CORRUPT, "column %s is not a %s in the file", col->name,
                        type_cql_name(a, col->type));
     if (c->flags & CELL_COUNTER)

@@ -10,16 +10,16 @@
 #include "model/schema/schema.h"
 
 /* One cell as wire values. */
-typedef struct cell_view {
+typedef struct wire_cell {
     const type *path_type; /* of a collection's element; NULL else */
     bytes path;
     bool is_spelling; /* no element, but the key of one as it was written */
     int field;        /* of a user type; -1 else */
     const type *type; /* of the value; NULL: there is none (a set's element, a tombstone) */
     bytes value;
-} cell_view;
+} wire_cell;
 /* False when the path is not one of such a column. */
-bool cell_view_of(const column *col, const cell *c, arena *a, cell_view *ret);
+bool wire_cell_of(const column *col, const cell *c, arena *a, wire_cell *ret);
 
 /* Does an entry (key.h: part and what follows it in the key) fit the table: the partition key's
  * parts, the clustering's, and with `values` the paths and values of the row's cells? Columns that

@@ -4,7 +4,7 @@
  * left out (FROM, ON).
  */
 %include {
-#include "server/thrift/cql2/parse/parser.h"
+#include "proto/cql2/parser.h"
 
 /* Appends to a list of the tree. */
 #define PUSH(list, ...)                                                                            \

@@ -1,6 +1,6 @@
 /* lexer.re: the tokens of CQL 2 (re2c). */
 #include "grammar.h"
-#include "server/thrift/cql2/parse/parser.h"
+#include "proto/cql2/parser.h"
 
 #pragma GCC diagnostic ignored "-Wunused-variable"
 

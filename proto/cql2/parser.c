@@ -1,4 +1,4 @@
-#include "server/thrift/cql2/parse/parser.h"
+#include "proto/cql2/parser.h"
 
 #include <errno.h>
 #include <stdlib.h>

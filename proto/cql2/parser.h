@@ -1,6 +1,6 @@
 /* parser.h: what grammar.y and parser.c share. */
 #pragma once
-#include "server/thrift/cql2/parse/tree.h"
+#include "proto/cql2/tree.h"
 
 typedef struct cql2_parser {
     arena *arena;

@@ -6,9 +6,8 @@
 
 #include "base/alloc.h"
 #include "base/must.h"
-#include "server/admin/internal.h"
-#include "server/monitor/monitor.h"
-#include "server/monitor/relay.h"
+#include "server/admin/monitor/monitor.h"
+#include "server/admin/port.h"
 
 static int listen_at(admin *a, const char *address, listener **ret, err_info *err)
 {
@@ -76,7 +75,7 @@ int co_fn admin_start(node *n, void (*stop)(void *arg), void *arg, admin **ret, 
     list_init(&a->connections);
     co_event_init(&a->changed);
     co_mutex_init(&a->switching);
-    a->relay = relay_new(a);
+    a->relay = relay_new(a, relay_start_job);
     a->monitor = monitor_new(a);
     gethostname(a->host_name, sizeof a->host_name - 1);
     const char *address = c->admin_address ? c->admin_address : c->listen_address;

@@ -8,7 +8,7 @@
  * Owner:  one per node. Thread: worker 0.
  */
 #pragma once
-#include "server/node.h"
+#include "server/core/node.h"
 
 typedef struct admin admin;
 

@@ -8,7 +8,8 @@
 
 #include "base/hash.h"
 #include "base/must.h"
-#include "server/admin/internal.h"
+#include "server/admin/port.h"
+#include "server/core/encryption.h"
 
 enum {
     INPUT_MAX = 4 << 10, /* read ahead of a request */
@@ -212,7 +213,7 @@ static int co_fn start_tls(admin_connection *c)
     const char *protocol, *cipher;
     err_info why = {0};
     int64_t deadline = connection_await_peer(c);
-    int r = stream_secure(c->stream, a->node->encryption.admin, TLS_ACCEPT_ANY, deadline, &why);
+    int r = stream_secure(c->stream, encryption_of_admin(a->node), TLS_ACCEPT_ANY, deadline, &why);
     if (r < 0)
         log_debug(a->home->log, "Management port: %s", why.text);
     c->secure = r == 0 && stream_is_secure(c->stream, &protocol, &cipher);

@@ -3,10 +3,9 @@
 
 #include "base/must.h"
 #include "cql/auth/login.h"
-#include "server/admin/audit.h"
-#include "server/admin/guard.h"
-#include "server/admin/internal.h"
-#include "server/monitor/relay.h"
+#include "server/admin/http/guard.h"
+#include "server/admin/port.h"
+#include "server/admin/request/audit.h"
 
 enum { RUNNING_MAX = 128 }; /* for each role */
 
@@ -161,27 +160,4 @@ int co_fn admin_dispatch_relayed(admin_request *q, int refusal)
     if (r == 0 && q->admin->stopping)
         r = err_set(&q->err, ERR_OVERLOADED, "the node is stopping");
     return finish(q, r < 0 ? r : run_handler(q));
-}
-
-void request_init(admin_request *q, admin *a)
-{
-    *q = (admin_request){.admin = a, .node = a->node, .awaited_until_us = NO_DEADLINE};
-    arena_init(&q->arena, 4096);
-    q->rq = *REQUEST(a->home, &q->arena, &q->err);
-}
-
-int request_check_awaited(admin_request *q)
-{
-    if (q->admin->stopping)
-        return err_set(&q->err, ERR_OVERLOADED, "the node is stopping");
-    bool left = q->connection ? stream_has_ended(q->connection->stream)
-                              : env_mono_us(q->admin->home) >= q->awaited_until_us;
-    return left ? err_set(&q->err, ERR_CANCELLED, "The caller has disconnected") : 0;
-}
-
-void request_done(admin_request *q)
-{
-    json_decref(q->json);
-    buf_done(&q->text);
-    arena_done(&q->arena);
 }

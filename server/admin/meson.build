@@ -1,21 +1,23 @@
 http_parser = cc.find_library('http_parser', has_headers: 'http_parser.h')
-jansson = dependency('jansson')
-
-admin_guard_lib = static_library('admin_guard', 'guard.c', include_directories: inc)
-admin_guard = declare_dependency(link_with: admin_guard_lib, include_directories: inc)
+leveldb = cc.find_library('leveldb', has_headers: 'leveldb/c.h')
 
 static_files = custom_target('static_files', output: 'static_files.c', depfile: 'static_files.d',
-  command: [import('python').find_installation(), files('embed.py'), '@OUTPUT@', '@DEPFILE@',
+  command: [import('python').find_installation(), files('endpoints/embed.py'), '@OUTPUT@', '@DEPFILE@',
             meson.project_source_root() / 'web'])
 
+admin_needs = [server, http_parser, jansson, nettle, leveldb]
 admin_lib = static_library('admin', static_files,
-  # the port
-  'access.c', 'admin.c', 'choice.c', 'connections.c', 'dispatch.c', 'endpoints.c', 'http.c',
-  'machine.c', 'params.c',
-  # handlers
-  'actions.c', 'audit.c', 'caches.c', 'cidr.c', 'clients.c', 'cluster.c', 'compactions.c', 'files.c', 'health.c',
-  'hints.c', 'keyspaces.c', 'leaving.c', 'metrics.c', 'overview.c', 'repair.c', 'ring.c', 'samples.c',
-  'settings.c', 'snapshots.c', 'storage_ops.c', 'streams.c', 'tables.c', 'view_builds.c',
-  include_directories: inc, dependencies: [cql, config, http_parser, jansson, nettle], c_args: light_optimization)
-admin = declare_dependency(link_with: admin_lib, include_directories: inc,
-  dependencies: [admin_guard, http_parser, jansson, nettle])
+  'http/addresses.c', 'http/guard.c', 'http/http.c',
+  'request/access.c', 'request/audit.c', 'request/choice.c', 'request/params.c', 'request/relay.c',
+  'request/request.c',
+  'endpoints/actions.c', 'endpoints/audit.c', 'endpoints/caches.c', 'endpoints/cidr.c', 'endpoints/clients.c',
+  'endpoints/cluster.c', 'endpoints/compactions.c', 'endpoints/files.c', 'endpoints/health.c', 'endpoints/hints.c',
+  'endpoints/keyspaces.c', 'endpoints/leaving.c', 'endpoints/metrics.c', 'endpoints/overview.c',
+  'endpoints/repair.c', 'endpoints/ring.c', 'endpoints/samples.c', 'endpoints/session.c', 'endpoints/settings.c', 'endpoints/snapshots.c',
+  'endpoints/storage_ops.c', 'endpoints/streams.c', 'endpoints/tables.c', 'endpoints/view_builds.c',
+  'monitor/cluster_health.c', 'monitor/history.c', 'monitor/monitor.c', 'monitor/overview.c', 'monitor/reports.c',
+  'monitor/sample.c', 'monitor/series.c',
+  'console/activity.c', 'console/closed.c', 'console/cql.c', 'console/result.c',
+  'admin.c', 'connections.c', 'dispatch.c', 'relay_target.c', 'routes.c',
+  include_directories: inc, dependencies: admin_needs, c_args: light_optimization)
+admin = declare_dependency(link_with: admin_lib, include_directories: inc, dependencies: admin_needs)

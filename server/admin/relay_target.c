@@ -8,8 +8,8 @@
 #include "base/alloc.h"
 #include "base/must.h"
 #include "cql/auth/login.h"
-#include "server/monitor/monitor.h"
-#include "server/monitor/relay.h"
+#include "server/admin/monitor/monitor.h"
+#include "server/admin/port.h"
 
 enum { JOBS_MAX = 256, RETRY_US = 100000, CLIENT_MAX = 64 };
 enum { ADMIN_RELAY_AUTO, ADMIN_RELAY_ALWAYS, ADMIN_RELAY_NEVER };

@@ -1,13 +1,12 @@
-#include "server/admin/endpoints.h"
-
+/* routes.c: finds the endpoint of a request in the table endpoints/endpoints.def. */
 #include "base/must.h"
-#include "server/admin/internal.h"
+#include "server/admin/port.h"
 
 static const admin_endpoint endpoints[] = {
 #define PARAM(name, description) {name, description},
 #define ENDPOINT(method, path, handler, permission, description, ...)                              \
     {#method, path, handler, ADMIN_##permission, #permission, description, {__VA_ARGS__}},
-#include "server/admin/endpoints.def"
+#include "server/admin/endpoints/endpoints.def"
 #undef ENDPOINT
 #undef PARAM
 };
@@ -35,17 +34,11 @@ const admin_endpoint *endpoint_find(const char *method, const char *path, const 
     return NULL;
 }
 
-bool endpoint_is_relayed(const admin_endpoint *e)
+const admin_endpoint *samples_find_by_get(const char *method, const char *path)
 {
-    return path_matches("/api/v1/*", e->path);
-}
-
-bool endpoint_knows(const admin_endpoint *e, const char *param)
-{
-    for (size_t i = 0; i < ENDPOINT_PARAMS_MAX && e->params[i].name; i++)
-        if (strcmp(e->params[i].name, param) == 0)
-            return true;
-    return false;
+    const char *allow;
+    const admin_endpoint *e = strcmp(method, "GET") ? NULL : endpoint_find("POST", path, &allow);
+    return e && e->handler == admin_samples ? e : NULL;
 }
 
 static json_t *endpoint_json(const admin_endpoint *e)

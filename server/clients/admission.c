@@ -1,8 +1,20 @@
-#include "server/admission.h"
+#include "server/clients/admission.h"
 
+#include <pthread.h>
 #include <stdlib.h>
 
 #include "base/alloc.h"
+#include "base/map.h"
+
+struct admission {
+    pthread_mutex_t lock;
+    int64_t max, max_per_ip; /* per ip: -1 = none */
+    int64_t clients;
+    uint64_t refused;
+    map by_ip; /* textual IP -> admission_ip */
+    request_load requests;
+    atomic_bool old_protocols;
+};
 
 typedef struct admission_ip {
     int64_t clients;
@@ -10,12 +22,15 @@ typedef struct admission_ip {
     char ip[];
 } admission_ip;
 
-void admission_init(admission *a, const config *c, unsigned workers)
+admission *admission_new(const config *c, unsigned workers)
 {
+    admission *a = xmalloc(sizeof *a);
     *a = (admission){.max = c->native_transport_max_concurrent_connections,
-                     .max_per_ip = c->native_transport_max_concurrent_connections_per_ip};
+                     .max_per_ip = c->native_transport_max_concurrent_connections_per_ip,
+                     .old_protocols = c->native_transport_allow_older_protocols};
     pthread_mutex_init(&a->lock, NULL);
     request_load_init(&a->requests, workers);
+    return a;
 }
 
 static void entry_free(admission_ip *e)
@@ -24,7 +39,7 @@ static void entry_free(admission_ip *e)
     free(e);
 }
 
-void admission_done(admission *a)
+admission *admission_free(admission *a)
 {
     const map_slot *s;
     for (size_t i = 0; (s = map_next(&a->by_ip, &i));)
@@ -32,6 +47,8 @@ void admission_done(admission *a)
     map_done(&a->by_ip);
     request_load_done(&a->requests);
     pthread_mutex_destroy(&a->lock);
+    free(a);
+    return NULL;
 }
 
 static admission_ip *entry_of(admission *a, const char *ip)
@@ -86,4 +103,19 @@ request_load *admission_load(admission *a, const char *ip)
     admission_ip *e = entry_of(a, ip);
     pthread_mutex_unlock(&a->lock);
     return &e->requests;
+}
+
+request_load *admission_total_load(admission *a)
+{
+    return &a->requests;
+}
+
+bool admission_allows_old_protocols(const admission *a)
+{
+    return a->old_protocols;
+}
+
+void admission_allow_old_protocols(admission *a, bool allow)
+{
+    a->old_protocols = allow;
 }

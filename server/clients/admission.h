@@ -3,28 +3,24 @@
  *
  * Every connection costs a coroutine's stack, so there is always a bound.
  *
- * Owner:  embeds in the node. Thread: any.
+ * Owner:  the node. Thread: any.
  */
 #pragma once
-#include <pthread.h>
+#include "config/config.h"
+#include "server/clients/request_load.h"
 
-#include "base/map.h"
-#include "server/config/config.h"
-#include "server/request_load.h"
+typedef struct admission admission;
 
-typedef struct admission {
-    pthread_mutex_t lock;
-    int64_t max, max_per_ip; /* per ip: -1 = none */
-    int64_t clients;
-    uint64_t refused;
-    map by_ip; /* textual IP -> admission_ip */
-    request_load requests;
-} admission;
-
-void admission_init(admission *a, const config *c, unsigned workers);
-void admission_done(admission *a);
+admission *admission_new(const config *c, unsigned workers);
+admission *admission_free(admission *a);
 /* False: one too many. ret_refused counts refusals so far, for a log that is not flooded. */
 bool admission_enter(admission *a, const char *ip, uint64_t *ret_refused);
 void admission_leave(admission *a, const char *ip);
 /* Of the requests of an address; until the last connection from there has left. */
 request_load *admission_load(admission *a, const char *ip);
+/* Of the requests of all clients. */
+request_load *admission_total_load(admission *a);
+
+/* Whether clients may use versions of the binary protocol before the newest. */
+bool admission_allows_old_protocols(const admission *a);
+void admission_allow_old_protocols(admission *a, bool allow);

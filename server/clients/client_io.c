@@ -1,4 +1,4 @@
-#include "server/client_io.h"
+#include "server/clients/client_io.h"
 
 enum {
     STALL_BYTES = 256 << 10,
@@ -7,9 +7,9 @@ enum {
     CONNECTION_INPUT = 128 << 10, /* the most that a stream buffers unless it is limited */
 };
 
-void client_io_begin(worker *w, connection *c, stream *s, client_door d)
+void client_io_begin(worker *w, connection *c, stream *s, client_port port)
 {
-    worker_add(w, c, s, d);
+    worker_add(w, c, s, port);
     c->asks_login = node_asks_login(w->node);
     c->account = account_new(&w->node->client_memory);
 }

@@ -8,7 +8,7 @@
  * Errors: those of stream_wait and stream_drain; any of them ends the connection.
  */
 #pragma once
-#include "server/node.h"
+#include "server/core/node.h"
 
 enum {
     BEFORE_LOGIN_MAX = 8 << 10, /* of a message, of buffered input and of unsent answers */
@@ -17,7 +17,7 @@ enum {
 };
 
 /* Around the life of a connection that carries requests; in place of worker_add, worker_remove. */
-void client_io_begin(worker *w, connection *c, stream *s, client_door d);
+void client_io_begin(worker *w, connection *c, stream *s, client_port port);
 void co_fn client_io_end(connection *c);
 
 /* ---- input ---- */

@@ -1,9 +1,11 @@
 /* Guardrails as the configuration has them. */
-#include "server/guardrails.h"
+#include "server/clients/guardrails.h"
 
+#include <stdlib.h>
 #include <string.h>
 
-#include "server/storage_guards.h"
+#include "base/alloc.h"
+#include "server/observe/storage_guards.h"
 
 static guard_words words(const config_list *l)
 {
@@ -66,9 +68,10 @@ static void take_features(const config *c, guardrails *g)
     memcpy(g->forbidden, forbidden, sizeof forbidden);
 }
 
-const guardrails *guardrails_configured(const config *c, guardrails *room)
+guardrails *guardrails_new(const config *c)
 {
-    *room = (guardrails){
+    guardrails *g = xmalloc(sizeof *g);
+    *g = (guardrails){
         .properties_warned = words(&c->table_properties_warned),
         .properties_disallowed = words(&c->table_properties_disallowed),
         .reads_warned = words(&c->read_consistency_levels_warned),
@@ -80,14 +83,17 @@ const guardrails *guardrails_configured(const config *c, guardrails *room)
         .views_forbidden = !c->materialized_views_enabled,
         .disks = storage_guards_disk_wanted(c),
     };
-    take_limits(c, room);
-    take_features(c, room);
-    bool any = room->properties_warned.n || room->properties_disallowed.n || room->reads_warned.n ||
-               room->reads_disallowed.n || room->writes_warned.n || room->writes_disallowed.n ||
-               room->windows_warned || room->use_forbidden || room->views_forbidden || room->disks;
+    take_limits(c, g);
+    take_features(c, g);
+    bool any = g->properties_warned.n || g->properties_disallowed.n || g->reads_warned.n ||
+               g->reads_disallowed.n || g->writes_warned.n || g->writes_disallowed.n ||
+               g->windows_warned || g->use_forbidden || g->views_forbidden || g->disks;
     for (unsigned i = 0; i < GUARD_LIMIT_COUNT; i++)
-        any |= room->limits[i].warn > 0 || room->limits[i].fail > 0;
+        any |= g->limits[i].warn > 0 || g->limits[i].fail > 0;
     for (unsigned i = 0; i < GUARD_FEATURE_COUNT; i++)
-        any |= room->forbidden[i];
-    return any ? room : NULL;
+        any |= g->forbidden[i];
+    if (any)
+        return g;
+    free(g);
+    return NULL;
 }

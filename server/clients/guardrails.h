@@ -1,7 +1,7 @@
 /* guardrails.h: what the configuration forbids clients, for cql_limits. */
 #pragma once
+#include "config/config.h"
 #include "cql/guardrails.h"
-#include "server/config/config.h"
 
-/* Fills room, which borrows from the configuration; NULL when there is no guardrail at all. */
-const guardrails *guardrails_configured(const config *c, guardrails *room);
+/* NULL when there is no guardrail at all. The result borrows from the configuration; free() it. */
+guardrails *guardrails_new(const config *c);

@@ -1,4 +1,4 @@
-#include "server/logins.h"
+#include "server/clients/logins.h"
 
 #include "base/must.h"
 #include "runtime/tls.h"

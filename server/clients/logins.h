@@ -3,12 +3,12 @@
  * Thread: connection_login runs on the connection's worker.
  */
 #pragma once
-#include "server/node.h"
+#include "server/core/node.h"
 
 auth_params logins_configured(const config *c, unsigned workers);
 
 /* False: its certificate decides, and connection_login ignores the name and the password. */
 bool connection_needs_password(const node *n, const connection *c, arena *a);
 /* Sets c->user. A connection has one login in progress at a time, and a limited number of failures
- * in a row. Errors: those of cql_login. */
+ * in a row. Errors: those of cql_attempt_login. */
 int co_fn connection_login(node *n, connection *c, request *rq, bytes name, bytes password);

@@ -1,4 +1,4 @@
-#include "server/tasks.h"
+#include "server/clients/tasks.h"
 
 #include <stdlib.h>
 

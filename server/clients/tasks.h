@@ -6,7 +6,7 @@
  * Thread: the worker's.
  */
 #pragma once
-#include "server/node.h"
+#include "server/core/node.h"
 
 typedef struct task {
     list link; /* worker->tasks, or idle_tasks */

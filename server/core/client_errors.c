@@ -1,4 +1,4 @@
-#include "server/metrics/client_errors.h"
+#include "server/core/client_errors.h"
 
 #include "base/errors.h"
 

@@ -1,13 +1,20 @@
-#include "server/encryption.h"
+#include "server/core/encryption.h"
 
 #include <stdlib.h>
 
 #include "base/alloc.h"
 #include "base/hash.h"
 #include "base/must.h"
-#include "server/config/config.h"
+#include "config/config.h"
 
 enum { HANDSHAKE_US = 10000000, CONTEXTS_MAX = 4 };
+
+struct encryption {
+    tls_options of_clients, of_admin, of_incoming, of_outgoing;
+    tls *clients, *admin, *incoming, *outgoing; /* NULL: no TLS */
+    _Atomic uint64_t failed;                    /* handshakes of clients */
+    struct store_watch *watch;                  /* reloads changed stores; NULL: no TLS at all */
+};
 
 /* ---- options ---- */
 
@@ -207,12 +214,12 @@ static struct store_watch *watch_new(node *n)
 
 int co_fn encryption_reload(node *n, err_info *err)
 {
-    return n->encryption.watch ? reload_stores(n->encryption.watch, true, err) : 0;
+    return n->encryption->watch ? reload_stores(n->encryption->watch, true, err) : 0;
 }
 
 void co_fn encryption_stop(node *n)
 {
-    struct store_watch *w = n->encryption.watch;
+    struct store_watch *w = n->encryption->watch;
     if (!w)
         return;
     w->stopping = true;
@@ -259,7 +266,7 @@ static void warn_of_exposure(const node *n)
                  "Clients can send their passwords to %s unencrypted. Set enabled: true and "
                  "optional: false in client_encryption_options",
                  c->rpc_address);
-    if (n->encryption.clients && c->client_require_client_auth)
+    if (n->encryption->clients && c->client_require_client_auth)
         log_warn(n->home->log, "Clients that do not use TLS need no certificate, because "
                                "client_encryption_options.optional is true");
 }
@@ -268,9 +275,9 @@ static void warn_of_exposure(const node *n)
 
 static int load(node *n, const tls_options *o, tls **ret, err_info *err)
 {
-    if (!n->encryption.watch)
-        n->encryption.watch = watch_new(n);
-    struct store_watch *w = n->encryption.watch;
+    if (!n->encryption->watch)
+        n->encryption->watch = watch_new(n);
+    struct store_watch *w = n->encryption->watch;
     uint32_t checksum = checksum_stores(n->home, o);
     int r = tls_new(n->home, o, ret, err);
     must(w->n < CONTEXTS_MAX);
@@ -282,7 +289,7 @@ static int load(node *n, const tls_options *o, tls **ret, err_info *err)
 /* `optional` alone only offers TLS, so a keystore that is missing does not stop the node. */
 static int load_clients(node *n, err_info *err)
 {
-    struct node_encryption *e = &n->encryption;
+    encryption *e = n->encryption;
     err_info why = {0};
     if (n->config->client_encryption)
         return load(n, &e->of_clients, &e->clients, err);
@@ -297,7 +304,7 @@ static int load_clients(node *n, err_info *err)
 int encryption_open(node *n, err_info *err)
 {
     const config *c = n->config;
-    struct node_encryption *e = &n->encryption;
+    encryption *e = n->encryption;
     bool peers = c->internode_encryption != ENCRYPT_NONE || c->server_encryption_optional;
     e->of_clients = of_clients(c);
     e->of_admin = of_admin(c);
@@ -320,15 +327,25 @@ int encryption_open(node *n, err_info *err)
     return 0;
 }
 
-void encryption_close(node *n)
+encryption *encryption_new(void)
 {
-    struct node_encryption *e = &n->encryption;
-    e->clients = tls_free(e->clients);
-    e->admin = tls_free(e->admin);
-    e->incoming = tls_free(e->incoming);
-    e->outgoing = tls_free(e->outgoing);
+    return xzalloc(sizeof(encryption));
+}
+
+encryption *encryption_free(encryption *e)
+{
+    tls_free(e->clients);
+    tls_free(e->admin);
+    tls_free(e->incoming);
+    tls_free(e->outgoing);
     free(e->watch);
-    e->watch = NULL;
+    free(e);
+    return NULL;
+}
+
+tls *encryption_of_admin(const node *n)
+{
+    return n->encryption->admin;
 }
 
 /* ---- other nodes ---- */
@@ -354,8 +371,8 @@ messaging_tls encryption_of_peers(node *n)
 {
     const config *c = n->config;
     bool all = c->internode_encryption == ENCRYPT_ALL && !c->server_encryption_optional;
-    return (messaging_tls){.incoming = n->encryption.incoming,
-                           .outgoing = n->encryption.outgoing,
+    return (messaging_tls){.incoming = n->encryption->incoming,
+                           .outgoing = n->encryption->outgoing,
                            .accepts = all ? TLS_ACCEPT : TLS_ACCEPT_ANY,
                            .optional = c->server_encryption_optional,
                            .verify_address =
@@ -368,20 +385,20 @@ messaging_tls encryption_of_peers(node *n)
 /* A flood of them does not fill the log. */
 static void tell(worker *w, const char *why)
 {
-    uint64_t failed = atomic_fetch_add(&w->node->encryption.failed, 1) + 1;
+    uint64_t failed = atomic_fetch_add(&w->node->encryption->failed, 1) + 1;
     if (failed <= 16 || (failed & (failed - 1)) == 0)
         log_warn(w->env->log, "A client could not connect by TLS (%llu since the start): %s",
                  (unsigned long long)failed, why);
 }
 
-bool co_fn encryption_greet(worker *w, stream *s, client_door d)
+bool co_fn encryption_greet(worker *w, stream *s, client_port port)
 {
     err_info why = {0};
     connection c = {0}; /* one that a stopping node must end */
-    tls *t = w->node->encryption.clients;
+    tls *t = w->node->encryption->clients;
     if (!t)
         return true;
-    worker_add(w, &c, s, d);
+    worker_add(w, &c, s, port);
     int r = stream_secure(s, t,
                           w->node->config->client_encryption_optional ? TLS_ACCEPT_ANY : TLS_ACCEPT,
                           env_mono_us(w->env) + HANDSHAKE_US, &why);

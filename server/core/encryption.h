@@ -4,16 +4,21 @@
  */
 #pragma once
 #include "gossip/messaging.h"
-#include "server/node.h"
+#include "runtime/tls.h"
+#include "server/core/node.h"
+
+typedef struct encryption encryption;
+encryption *encryption_new(void);
+encryption *encryption_free(encryption *e);
 
 /* Reads keys and certificates, and again whenever a file has changed (tls_reload_interval). Logs
  * what the ports expose. ERR_CONFIG names the file. */
 int encryption_open(node *n, err_info *err);
 /* Ends the periodic reload. */
 void co_fn encryption_stop(node *n);
-void encryption_close(node *n);
 /* Reads them again, for connections to come. A store that fails keeps its old content. */
 int co_fn encryption_reload(node *n, err_info *err);
+tls *encryption_of_admin(const node *n); /* NULL: the management port has no TLS */
 messaging_tls encryption_of_peers(node *n);
 /* A client has connected; false: it goes away again. */
-bool co_fn encryption_greet(worker *w, stream *s, client_door d);
+bool co_fn encryption_greet(worker *w, stream *s, client_port port);

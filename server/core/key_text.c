@@ -1,4 +1,4 @@
-#include "server/key_text.h"
+#include "server/core/key_text.h"
 
 #include "model/key.h"
 

@@ -1,4 +1,4 @@
-#include "server/state.h"
+#include "server/core/state.h"
 
 #include <stdlib.h>
 
@@ -209,7 +209,6 @@ static int co_fn keep_place(node *n, const char *key, bool ignored, arena *a, er
 
 int co_fn state_identity(node *n, arena *a, endpoint *ret, err_info *err)
 {
-    bytes joined;
     int r = tokens(n, a, ret, err); /* first: a configuration that does not fit changes nothing */
     if (r == 0)
         r = keep_place(n, "dc", n->config->ignore_dc, a, err);
@@ -219,10 +218,6 @@ int co_fn state_identity(node *n, arena *a, endpoint *ret, err_info *err)
         r = host_id(n, a, err);
     if (r == 0)
         r = generation(n, a, err);
-    if (r == 0)
-        r = state_get(n, "joined", a, &joined, err);
-    n->left = r == 0 && bytes_eq_str(joined, "left");
-    n->known = r == 0 && joined.n && !n->left;
     ret->host_id = n->host_id;
     ret->generation = n->generation;
     return r;

@@ -1,7 +1,7 @@
 /* state.h: what a node remembers of itself between starts (host id, tokens, generation), as rows
  * of system.ilion_state. */
 #pragma once
-#include "server/node.h"
+#include "server/core/node.h"
 
 /* BYTES_NULL when never written. */
 int co_fn state_get(node *n, const char *key, arena *a, bytes *ret, err_info *err);

@@ -1,23 +1,72 @@
-/* rounds.h: worker 0 visits every worker on its own thread, one after the other.
+/* workers.h: what each worker thread of a node owns: its connections, request pools and counters.
  *
- * For what must be done by the thread that owns a thing: its listeners, its connections.
- *
- * Thread: worker 0 starts a round and waits; each visit runs on its worker.
+ * Thread: the worker's own; counters are read on any thread.
  */
 #pragma once
-#include "server/node.h"
+#include "base/list.h"
+#include "base/tally.h"
+#include "cql/auth/login.h"
+#include "cql/cql.h"
+#include "runtime/env.h"
+#include "server/core/client_errors.h"
 
-typedef struct visit {
-    worker *worker;
-    void (*fn)(struct visit *v);
-    struct round *round;
-} visit;
+typedef struct node node;
 
-typedef struct round {
-    int result; /* of a visit; an error ends the round */
-    err_info *err;
-    void *arg; /* the visitor's */
-} round;
+typedef struct worker_stats {
+    tally native_requests, thrift_requests;
+    tally client_errors[CLIENT_ERROR_KINDS];
+    tally connections; /* open now */
+    tally active;      /* requests in flight */
+} worker_stats;
 
-/* Returns the first error. */
-int co_fn round_run(node *n, void (*fn)(visit *v), round *r);
+/* rpc_port, which also serves the binary protocol, and native_transport_port. */
+typedef enum client_port { PORT_THRIFT = 1, PORT_NATIVE = 2, PORTS_ALL = 3 } client_port;
+
+/* The part of a client connection that all protocols share. */
+typedef struct connection {
+    struct worker *worker;
+    stream *stream;
+    client_port port;
+    list link;              /* worker->connections */
+    bool closing;           /* takes no more requests */
+    bool native;            /* is the head of a native_connection */
+    user *user;             /* NULL: not logged in */
+    unsigned failed_logins; /* since the last successful one */
+    bool logging_in;
+    /* For connections that carry requests (client_io.h). */
+    bool asks_login;
+    bool watched; /* a coroutine follows its unsent answers */
+    size_t unsent_charged;
+    memory_account *account;
+} connection;
+
+enum { RECENT_STATEMENTS = 16, RECENT_USES = 64 };
+typedef struct recent_statement {
+    statement *statement; /* or NULL */
+    unsigned users;       /* requests that hold it without their own reference */
+    unsigned before;      /* statements that had this slot */
+    unsigned uses;        /* since the last lookup in the shared cache, which keeps it there */
+} recent_statement;
+
+typedef struct worker {
+    node *node;
+    env *env;
+    list tasks;      /* requests in flight (tasks.h) */
+    list idle_tasks; /* pooled ones */
+    unsigned n_idle_tasks;
+    list listeners;      /* connections that registered for events (native/events.c) */
+    list connections;    /* of struct connection */
+    size_t memory_share; /* its part of the shared memory budget */
+    buf scratch;         /* compression */
+    /* The statements executed last, by ID. Most requests find theirs here without a lock. */
+    recent_statement recent[RECENT_STATEMENTS];
+    listener *native, *thrift;
+    worker_stats stats;
+} __attribute__((aligned(64))) worker;
+
+/* A front end calls these around the life of a connection, so that a stop can end it. */
+void worker_add(worker *w, connection *c, stream *s, client_port port);
+void worker_remove(worker *w, connection *c);
+
+/* Calls fn on each worker's own thread, one after the other, and waits. Worker 0 only. */
+void co_fn workers_visit(node *n, void (*fn)(worker *w, void *arg), void *arg);

@@ -1,4 +1,4 @@
-#include "server/pools.h"
+#include "server/inspect/pools.h"
 
 #include "base/must.h"
 #include "coordinator/hints/hints.h"

@@ -3,7 +3,7 @@
  * Thread: any.
  */
 #pragma once
-#include "server/node.h"
+#include "server/core/node.h"
 
 /* Requests run on coroutines, not in pools: those that have something like them here carry its
  * numbers, the others stay at zero. */

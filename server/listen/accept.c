@@ -1,8 +1,9 @@
-#include "server/accept.h"
+#include "server/listen/accept.h"
 
 #include "proto/detect.h"
-#include "server/client_io.h"
-#include "server/encryption.h"
+#include "server/clients/admission.h"
+#include "server/clients/client_io.h"
+#include "server/core/encryption.h"
 #include "server/native/connection.h"
 #include "server/thrift/connection.h"
 
@@ -10,7 +11,7 @@
 static bool enter(worker *w, stream *s)
 {
     uint64_t refused;
-    if (admission_enter(&w->node->admission, stream_peer_ip(s), &refused))
+    if (admission_enter(w->node->admission, stream_peer_ip(s), &refused))
         return true;
     if ((refused & (refused - 1)) == 0)
         log_warn(w->env->log, "Too many client connections: refused %s, %llu so far",
@@ -22,9 +23,9 @@ void co_fn accept_native(void *arg, stream *s)
 {
     worker *w = arg;
     if (enter(w, s)) {
-        if (encryption_greet(w, s, DOOR_NATIVE))
-            native_serve(w, s, DOOR_NATIVE);
-        admission_leave(&w->node->admission, stream_peer_ip(s));
+        if (encryption_greet(w, s, PORT_NATIVE))
+            native_serve(w, s, PORT_NATIVE);
+        admission_leave(w->node->admission, stream_peer_ip(s));
     }
     stream_close(s);
 }
@@ -47,7 +48,7 @@ static enum wire_kind co_fn detect(connection *c)
 static enum wire_kind co_fn detect_registered(worker *w, stream *s)
 {
     connection c = {0};
-    worker_add(w, &c, s, DOOR_THRIFT);
+    worker_add(w, &c, s, PORT_THRIFT);
     enum wire_kind kind = detect(&c);
     worker_remove(w, &c);
     return c.closing ? WIRE_KIND_UNKNOWN : kind;
@@ -57,7 +58,7 @@ static void co_fn serve_any(worker *w, stream *s)
 {
     switch (detect_registered(w, s)) {
     case WIRE_KIND_CQL:
-        native_serve(w, s, DOOR_THRIFT);
+        native_serve(w, s, PORT_THRIFT);
         break;
     case WIRE_KIND_THRIFT_FRAMED:
         thrift_serve(w, s, true);
@@ -74,9 +75,9 @@ void co_fn accept_any(void *arg, stream *s)
 {
     worker *w = arg;
     if (enter(w, s)) {
-        if (encryption_greet(w, s, DOOR_THRIFT))
+        if (encryption_greet(w, s, PORT_THRIFT))
             serve_any(w, s);
-        admission_leave(&w->node->admission, stream_peer_ip(s));
+        admission_leave(w->node->admission, stream_peer_ip(s));
     }
     stream_close(s);
 }

@@ -1,6 +1,6 @@
 /* accept.h: what a new connection speaks, and who serves it. */
 #pragma once
-#include "server/node.h"
+#include "server/core/node.h"
 
 /* on_accept of the binary protocol's port; arg: worker. */
 void co_fn accept_native(void *arg, stream *s);

@@ -1,57 +1,72 @@
-/* The doors that clients come in by: a listener of every worker on each port. */
+#include "server/listen/listen.h"
+
+#include <stdlib.h>
+
+#include "base/alloc.h"
 #include "base/must.h"
-#include "server/accept.h"
-#include "server/rounds.h"
+#include "server/listen/accept.h"
 
 enum { END_CONNECTIONS_US = 5000000 };
 
-typedef struct door {
-    uint16_t port;
-    void (*on_accept)(void *arg, stream *s);
-    size_t slot; /* offset of the listener in struct worker */
-} door;
+struct listeners {
+    atomic_uint open; /* of client_port */
+};
 
-static listener **listener_at(worker *w, size_t slot)
+listeners *listeners_new(void)
 {
-    return (listener **)((char *)w + slot);
+    return xzalloc(sizeof(listeners));
 }
 
-static void listen_here(visit *v)
+listeners *listeners_free(listeners *l)
 {
-    worker *w = v->worker;
-    const door *d = v->round->arg;
-    v->round->result = env_listen(w->env, w->node->config->rpc_address, d->port, d->on_accept, w,
-                                  listener_at(w, d->slot), v->round->err);
+    free(l);
+    return NULL;
 }
 
-static void close_here(visit *v)
+bool listeners_are_open(const node *n, client_port ports)
 {
-    listener **l = listener_at(v->worker, ((const door *)v->round->arg)->slot);
-    *l = listener_close(*l);
+    return n->listeners->open & ports;
 }
 
-static int co_fn open_door(node *n, door d, err_info *err)
+static listener **listener_of(worker *w, client_port port)
 {
-    round r = {.arg = &d, .err = err};
-    return round_run(n, listen_here, &r);
+    return port == PORT_NATIVE ? &w->native : &w->thrift;
 }
 
-static void co_fn close_door(node *n, size_t slot)
+/* ---- opening ---- */
+
+typedef struct opening {
+    client_port port;
+    err_info *err;
+    int result;
+} opening;
+
+static void listen_here(worker *w, void *arg)
 {
-    door d = {.slot = slot};
-    round r = {.arg = &d};
-    round_run(n, close_here, &r);
+    opening *o = arg;
+    const config *c = w->node->config;
+    bool native = o->port == PORT_NATIVE;
+    if (o->result == 0)
+        o->result = env_listen(
+            w->env, c->rpc_address, (uint16_t)(native ? c->native_transport_port : c->rpc_port),
+            native ? accept_native : accept_any, w, listener_of(w, o->port), o->err);
+}
+
+static int co_fn open_port(node *n, client_port port, err_info *err)
+{
+    opening o = {port, err};
+    workers_visit(n, listen_here, &o);
+    if (o.result == 0)
+        n->listeners->open |= port;
+    return o.result;
 }
 
 int co_fn node_listen_native(node *n, err_info *err)
 {
-    must_be(n, NODE_MAGIC);
     const config *c = n->config;
-    door d = {(uint16_t)c->native_transport_port, accept_native, offsetof(worker, native)};
-    int r = open_door(n, d, err);
+    int r = open_port(n, PORT_NATIVE, err);
     if (r < 0)
         return r;
-    n->native_running = true;
     gossiper_set_serving(n->gossiper, true);
     log_info(n->home->log, "Starting listening for CQL clients on /%s:%d...", c->rpc_address,
              (int)c->native_transport_port);
@@ -60,13 +75,10 @@ int co_fn node_listen_native(node *n, err_info *err)
 
 int co_fn node_listen_thrift(node *n, err_info *err)
 {
-    must_be(n, NODE_MAGIC);
     const config *c = n->config;
-    door d = {(uint16_t)c->rpc_port, accept_any, offsetof(worker, thrift)};
-    int r = open_door(n, d, err);
+    int r = open_port(n, PORT_THRIFT, err);
     if (r < 0)
         return r;
-    n->thrift_running = true;
     log_info(n->home->log, "Binding thrift service to /%s:%d", c->rpc_address, (int)c->rpc_port);
     log_info(n->home->log, "Using TFramedTransport with a max frame size of %lld bytes.",
              (long long)c->thrift_framed_transport_size_bytes);
@@ -76,83 +88,77 @@ int co_fn node_listen_thrift(node *n, err_info *err)
 
 /* ---- closing ---- */
 
-static void close_native(node *n)
+static void close_here(worker *w, void *arg)
 {
-    if (!n->native_running)
-        return;
-    n->native_running = false;
-    close_door(n, offsetof(worker, native));
-    log_info(n->home->log, "Stop listening for CQL clients");
+    listener **l = listener_of(w, *(const client_port *)arg);
+    *l = listener_close(*l);
 }
 
-static void close_thrift(node *n)
+static void co_fn close_port(node *n, client_port port, const char *message)
 {
-    if (!n->thrift_running)
+    if (!listeners_are_open(n, port))
         return;
-    n->thrift_running = false;
-    close_door(n, offsetof(worker, thrift));
-    log_info(n->home->log, "Stop listening to thrift clients");
+    n->listeners->open &= ~(unsigned)port;
+    workers_visit(n, close_here, &port);
+    log_info(n->home->log, "%s", message);
 }
 
-typedef struct farewell {
-    client_door which;
-    unsigned left;
-} farewell;
+typedef struct disconnection {
+    client_port ports;
+    unsigned remaining;
+} disconnection;
 
-static void shut_here(visit *v)
+static void disconnect_here(worker *w, void *arg)
 {
-    farewell *f = v->round->arg;
-    list *all = &v->worker->connections;
-    for (list *l = all->next; l != all; l = l->next) {
+    disconnection *d = arg;
+    for (list *l = w->connections.next; l != &w->connections; l = l->next) {
         connection *c = container_of(l, connection, link);
-        if (!(c->door & f->which))
+        if (!(c->port & d->ports))
             continue;
-        f->left++;
+        d->remaining++;
         if (!c->closing)
             stream_shut(c->stream);
         c->closing = true;
     }
 }
 
-static void pass_by(visit *v)
+static void do_nothing(worker *w, void *arg)
 {
-    (void)v;
+    (void)w, (void)arg;
 }
 
-static bool co_fn end_connections(node *n, client_door which)
+static bool co_fn end_connections(node *n, client_port ports)
 {
     int64_t deadline = env_mono_us(n->home) + END_CONNECTIONS_US;
-    farewell f = {.which = which};
-    round r = {.arg = &f};
     for (;;) {
-        f.left = 0;
-        round_run(n, shut_here, &r);
-        if (!f.left)
+        disconnection d = {ports};
+        workers_visit(n, disconnect_here, &d);
+        if (!d.remaining)
             break;
         if (env_mono_us(n->home) >= deadline)
             return false;
         env_sleep_us(n->home, 10000);
     }
-    round_run(n, pass_by, &r); /* what they posted to each other has run now */
+    workers_visit(n, do_nothing, NULL); /* runs what the workers have posted to each other */
     return true;
 }
 
-bool co_fn node_close_doors_quietly(node *n, client_door which)
+bool co_fn node_stop_listeners_quietly(node *n, client_port ports)
 {
     must_be(n, NODE_MAGIC);
-    if (which & DOOR_THRIFT)
-        close_thrift(n);
-    if (which & DOOR_NATIVE)
-        close_native(n);
-    return end_connections(n, which);
+    if (ports & PORT_THRIFT)
+        close_port(n, PORT_THRIFT, "Stop listening to thrift clients");
+    if (ports & PORT_NATIVE)
+        close_port(n, PORT_NATIVE, "Stop listening for CQL clients");
+    return end_connections(n, ports);
 }
 
-bool co_fn node_close_doors(node *n, client_door which)
+bool co_fn node_stop_listeners(node *n, client_port ports)
 {
-    bool served = n->native_running && (which & DOOR_NATIVE);
-    bool ended = node_close_doors_quietly(n, which);
+    bool served = listeners_are_open(n, ports & PORT_NATIVE);
+    bool ended = node_stop_listeners_quietly(n, ports);
     /* Only now, because a driver ignores DOWN for a node that still answers it. */
-    if (served && !n->native_running)
+    if (served && !listeners_are_open(n, PORT_NATIVE))
         gossiper_set_serving(n->gossiper, false);
     return ended;
 }

@@ -4,8 +4,8 @@
 #include <string.h>
 
 #include "base/must.h"
-#include "server/cluster.h"
 #include "server/membership/membership_internal.h"
+#include "server/membership/peer_list.h"
 
 /* ---- being told ---- */
 
@@ -57,6 +57,15 @@ static int check_ring(membership *m, const heard *h)
                          same ? "which nodes joined or left" : "the current token ownership");
 }
 
+/* If not, the peers are saved in the background. */
+static bool has_saved_peers(const node *n)
+{
+    ring *r = gossiper_ring(n->gossiper);
+    bool saved = peer_list_save(n->cluster->peer_list, r);
+    ring_unref(r);
+    return saved;
+}
+
 static void co_fn hear_at_home(void *arg)
 {
     heard *h = arg;
@@ -68,7 +77,7 @@ static void co_fn hear_at_home(void *arg)
     h->result = agreement_learn(m, &h->told, h->err);
     if (h->result == 0)
         h->result = check_ring(m, h);
-    if (h->result == 0 && !cluster_keeps_peers(m->node))
+    if (h->result == 0 && !has_saved_peers(m->node))
         h->result = err_set(h->err, ERR_BOOTSTRAPPING, "the peer list is being saved");
     if (h->result == 0)
         wait_for_workers(m->node);

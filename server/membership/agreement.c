@@ -4,8 +4,9 @@
 
 #include "base/alloc.h"
 #include "base/must.h"
+#include "server/core/state.h"
+#include "server/listen/listen.h"
 #include "server/membership/membership_internal.h"
-#include "server/state.h"
 
 enum { TRIES = 40, PAUSE_US = 50000, PAUSE_MORE_US = 400000 };
 
@@ -54,10 +55,9 @@ static int co_fn arrive(node *n, const transition *t, err_info *err)
     bytes token = bytes_of(t->to.b, t->to.n);
     int r = t->to.n ? state_put_tokens(n, &token, 1, err) : 0;
     if (r == 0)
-        r = state_put(n, "joined", BYTES_LIT("1"), err);
+        r = cluster_set_standing(n, STANDING_MEMBER, err);
     if (r < 0)
         return r;
-    n->known = true;
     if (t->to.n)
         gossiper_set_tokens(n->gossiper, &token, 1);
     gossiper_set_status(n->gossiper, n->host_id, "NORMAL");
@@ -68,13 +68,10 @@ static int co_fn arrive(node *n, const transition *t, err_info *err)
  * that, or their clients would get DOWN before REMOVED_NODE. */
 static int co_fn depart(node *n, err_info *err)
 {
-    node_close_doors_quietly(n, DOORS_ALL);
-    int r = state_put(n, "joined", BYTES_LIT("left"), err);
-    if (r == 0) {
-        n->known = false;
-        n->left = true;
+    node_stop_listeners_quietly(n, PORTS_ALL);
+    int r = cluster_set_standing(n, STANDING_LEFT, err);
+    if (r == 0)
         gossiper_set_status(n->gossiper, n->host_id, "LEFT");
-    }
     gossiper_set_serving(n->gossiper, false);
     return r;
 }

@@ -1,11 +1,12 @@
 #include "server/membership/bootstrap.h"
 
 #include "coordinator/stream/stream.h"
-#include "server/cluster.h"
+#include "server/core/state.h"
+#include "server/membership/cluster_internal.h"
 #include "server/membership/membership.h"
 #include "server/membership/place.h"
 #include "server/membership/safeguards.h"
-#include "server/state.h"
+#include "server/membership/schema_sync.h"
 
 enum {
     ASK_AGAIN_US = 200000,
@@ -30,8 +31,9 @@ bool bootstrap_is_seed(const node *n)
 
 endpoint_status bootstrap_status(const node *n)
 {
-    return n->known || bootstrap_is_seed(n) || !n->config->auto_bootstrap ? ENDPOINT_NORMAL
-                                                                          : ENDPOINT_JOINING;
+    return cluster_is_member(n) || bootstrap_is_seed(n) || !n->config->auto_bootstrap
+               ? ENDPOINT_NORMAL
+               : ENDPOINT_JOINING;
 }
 
 /* ---- a node that joined without streaming ---- */
@@ -73,7 +75,7 @@ int co_fn bootstrap_skip(node *n, err_info *err)
     bool lacks_rows = others_may_have_rows(gossiper_state(n->gossiper), s);
     schema_unref(s);
     int r = lacks_rows ? set_unstreamed(n, BYTES_LIT("true"), err) : 0;
-    return r < 0 ? r : state_put(n, "joined", BYTES_LIT("1"), err);
+    return r < 0 ? r : cluster_set_standing(n, STANDING_MEMBER, err);
 }
 
 int co_fn bootstrap_recall(node *n, err_info *err)
@@ -137,17 +139,17 @@ static bool ring_is_empty(node *n)
 static bool replaces(const node *n)
 {
     static const uuid nobody;
-    return !uuid_eq(n->replaces, nobody);
+    return !uuid_eq(n->cluster->replaces, nobody);
 }
 
 /* The ring has it already: the others must not count on it before it has its rows. */
 static bool restores(node *n)
 {
-    if (n->restores) {
+    if (n->cluster->restores) {
         gossiper_hide(n->gossiper, true);
         gossiper_set_status(n->gossiper, n->host_id, "NORMAL");
     }
-    return n->restores;
+    return n->cluster->restores;
 }
 
 bool bootstrap_is_needed(node *n)
@@ -155,7 +157,7 @@ bool bootstrap_is_needed(node *n)
     if (restores(n))
         return true;
     bool empty = ring_is_empty(n) && !replaces(n);
-    if (!n->known && !empty && bootstrap_status(n) == ENDPOINT_NORMAL)
+    if (!cluster_is_member(n) && !empty && bootstrap_status(n) == ENDPOINT_NORMAL)
         log_info(n->home->log,
                  "This node will not auto bootstrap because %s; it has no data for its ranges yet",
                  bootstrap_is_seed(n) ? "it is configured to be a seed node"
@@ -170,21 +172,20 @@ bool bootstrap_is_needed(node *n)
 
 static bool is_stopping(const node *n)
 {
-    return !n->watching;
+    return !node_is_in_cluster(n);
 }
 
 static void co_fn wait_for_schema(node *n)
 {
-    while (!is_stopping(n) && !cluster_agrees_on_schema(n))
+    while (!is_stopping(n) && !schema_sync_agrees(n->cluster->schema_sync))
         env_sleep_us(n->home, ASK_AGAIN_US);
 }
 
 static int co_fn enter_at_once(node *n, err_info *err)
 {
-    int r = state_put(n, "joined", BYTES_LIT("1"), err);
+    int r = cluster_set_standing(n, STANDING_MEMBER, err);
     if (r < 0)
         return r;
-    n->known = true;
     gossiper_set_status(n->gossiper, n->host_id, "NORMAL");
     return 0;
 }
@@ -192,7 +193,7 @@ static int co_fn enter_at_once(node *n, err_info *err)
 /* Its own name has resolved only after another seed answered. */
 static bool turns_out_seed(const node *n)
 {
-    return !replaces(n) && !n->restores && bootstrap_is_seed(n) &&
+    return !replaces(n) && !n->cluster->restores && bootstrap_is_seed(n) &&
            !has_other_member(gossiper_state(n->gossiper));
 }
 
@@ -216,12 +217,12 @@ static int co_fn take_turn(node *n, err_info *err)
 {
     const transition t = {.kind = replaces(n) ? TRANSITION_REPLACE : TRANSITION_JOIN,
                           .come = n->host_id,
-                          .gone = n->replaces};
+                          .gone = n->cluster->replaces};
     int64_t say_us = env_mono_us(n->home);
     for (;;) {
-        int r = safeguards_check_tokens(n->safeguards, err);
+        int r = safeguards_check_tokens(n->cluster->safeguards, err);
         if (r == 0)
-            r = membership_change(n->membership, &t, err);
+            r = membership_change(n->cluster->membership, &t, err);
         bool waits = r == ERR_EXISTS || r == ERR_UNAVAILABLE || r == ERR_CANCELLED;
         if (!waits || is_stopping(n))
             return r;
@@ -261,7 +262,7 @@ int co_fn bootstrap_run(node *n, err_info *err)
 {
     log_info(n->home->log, "JOINING: waiting for ring information");
     wait_for_others(n);
-    if (turns_out_seed(n) || (ring_is_empty(n) && !replaces(n) && !n->restores))
+    if (turns_out_seed(n) || (ring_is_empty(n) && !replaces(n) && !n->cluster->restores))
         return enter_at_once(n, err);
     wait_for_schema(n);
     int r = place_confirm(n, err);
@@ -269,7 +270,7 @@ int co_fn bootstrap_run(node *n, err_info *err)
         return r;
     recall_taken(n);
     log_info(n->home->log, "JOINING: Starting to bootstrap...");
-    r = n->restores ? stream_lost_ranges(n->coordinator, err) : take_turn(n, err);
+    r = n->cluster->restores ? stream_lost_ranges(n->coordinator, err) : take_turn(n, err);
     if (r == ERR_NOT_SUPPORTED && !replaces(n)) {
         log_warn(n->home->log,
                  "This node joins without the data of its ranges, because a node runs a release "
@@ -280,9 +281,9 @@ int co_fn bootstrap_run(node *n, err_info *err)
     }
     if (is_stopping(n))
         return err_set(err, ERR_CANCELLED, "This node was stopped before it had joined the ring");
-    if (r == 0 && n->restores)
+    if (r == 0 && n->cluster->restores)
         r = enter_at_once(n, err);
-    if (r == 0 && n->restores)
+    if (r == 0 && n->cluster->restores)
         r = state_put(n, "restores", BYTES_EMPTY, err);
     if (r < 0)
         return r;
@@ -291,7 +292,7 @@ int co_fn bootstrap_run(node *n, err_info *err)
     streams_set_checkpointer(n->coordinator, &(stream_checkpointer){0});
     state_put(n, "taken", BYTES_EMPTY, &(err_info){0});
     log_info(n->home->log, "Bootstrap completed!");
-    if (!replaces(n) && !n->restores)
+    if (!replaces(n) && !n->cluster->restores)
         log_info(n->home->log,
                  "You can now run nodetool cleanup on the former owners of this node's ranges");
     return 0;

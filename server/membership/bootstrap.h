@@ -8,7 +8,7 @@
  * Thread: worker 0. Between cluster_join and cluster_silence.
  */
 #pragma once
-#include "server/node.h"
+#include "server/core/node.h"
 
 /* What the node announces at first: JOINING or NORMAL. */
 endpoint_status bootstrap_status(const node *n);

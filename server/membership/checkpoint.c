@@ -3,8 +3,8 @@
  *
  * A checkpoint also records for how long this node has run without each peer that is down. Time in
  * which this node was down itself does not count, so a cluster may be switched off for any time. */
+#include "server/core/state.h"
 #include "server/membership/safeguards_internal.h"
-#include "server/state.h"
 #include "storage/storage.h"
 
 enum { BUSY_PERIOD_US = 3000000, IDLE_PERIOD_US = 60000000 };

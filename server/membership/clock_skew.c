@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 
+#include "server/membership/cluster_internal.h"
 #include "server/membership/safeguards_internal.h"
 
 enum { WARN_EVERY_US = 600000000 };
@@ -16,7 +17,7 @@ static clock_sample *find_sample(const safeguards *s, const endpoint *peer)
 
 bool clock_skew_of(const node *n, const endpoint *peer, clock_skew *ret)
 {
-    const clock_sample *x = peer->alive ? find_sample(n->safeguards, peer) : NULL;
+    const clock_sample *x = peer->alive ? find_sample(n->cluster->safeguards, peer) : NULL;
     if (x && x->measured)
         *ret = x->skew;
     return x && x->measured;

@@ -6,7 +6,7 @@
  * Thread: worker 0.
  */
 #pragma once
-#include "server/node.h"
+#include "server/core/node.h"
 
 typedef struct clock_skew {
     int64_t offset_us; /* positive: the peer's clock is ahead */

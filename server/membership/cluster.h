@@ -1,37 +1,48 @@
-/* cluster.h: the node's part in its cluster: messaging, gossip, and what follows from their news.
+/* cluster.h: the node's part in its cluster: messaging, gossip, and the reactions to their news.
  *
- * Worker 0 only. Life: cluster_open (identity is known, nothing is sent), cluster_join (schema is
- * loaded), cluster_leave (others stop sending), cluster_silence (only management requests
- * come, and none if the node is stopping), cluster_close. Each of the last three does nothing when
- * there is nothing to do.
+ * The order is cluster_new, cluster_open (sends nothing), cluster_join (join.h), cluster_leave,
+ * cluster_silence, cluster_close, cluster_free. The last four also accept a node that did not get
+ * through the earlier steps.
+ *
+ * Thread: worker 0, unless it says otherwise.
  */
 #pragma once
-#include "server/node.h"
+#include "server/core/node.h"
 
-/* self is copied. ERR_CONFIG. */
-int cluster_open(node *n, const endpoint *self, err_info *err);
-/* Listens on the storage port, asks the seeds who is there, announces this node. A node whose only
- * seed is itself waits for nobody. ERR_ADDRESS_IN_USE, ERR_TIMEOUT (no seed answered a node that
- * was never in the ring), ERR_EXISTS. A node that is new in a ring with data takes over its ranges
- * first (bootstrap.h): ERR_CANCELLED when it is stopped meanwhile. Without join_ring it stays out
- * of the ring, and only learns the ring and the schema. */
-int co_fn cluster_join(node *n, err_info *err);
-/* Enters the ring after a cluster_join without join_ring. After an error it is still outside. */
-int co_fn cluster_enter_ring(node *n, err_info *err);
+typedef struct cluster cluster;
+
+cluster *cluster_new(node *n);
+cluster *cluster_free(cluster *c);
+
+/* Creates the first ring, messaging and gossip. self: from state_identity; it is copied.
+ * ERR_CONFIG. */
+int co_fn cluster_open(node *n, const endpoint *self, err_info *err);
+/* Ends gossip, so that other nodes stop sending requests. For a node that is leaving, draining or
+ * stopping. */
 void co_fn cluster_leave(node *n);
+/* Closes the internode port and waits for background work. Unless the node is stopping, the port
+ * then opens again for management requests. */
 void co_fn cluster_silence(node *n);
 void co_fn cluster_close(node *n);
 
-/* Is it on the disk who is in the ring? If not, it will be soon. */
-bool cluster_keeps_peers(node *n);
-/* Does every live node have the same schema as this one? If not, it is asked for. */
-bool cluster_agrees_on_schema(node *n);
-
-/* nodetool disablegossip, enablegossip: others take this node for down, and up again. */
+/* nodetool disablegossip and enablegossip: the other nodes mark this one down, and up again. */
 int co_fn cluster_gossip_off(node *n, err_info *err);
 int co_fn cluster_gossip_on(node *n, err_info *err);
+/* Stops gossip and the client listeners, and keeps the management port. Any thread. why: a message
+ * for the log, or NULL. Only the first call acts. */
+void node_retire(node *n, const char *why);
 
-/* Makes a cluster_join that waits for the seeds return ERR_CANCELLED. */
-void co_fn cluster_stop_asking_seeds(node *n);
-/* Allows the new SSTable format once the node has started and all nodes are upgraded. */
-void cluster_check_format(node *n);
+/* Allows the new SSTable format as soon as all nodes are upgraded. Called when the start has
+ * succeeded, so that a release that fails to start can still be rolled back. */
+void cluster_allow_new_format(node *n);
+
+/* Sets what happens if a running node must exit (safeguards.h). By default it retires. */
+typedef void co_fn refusal_fn(void *arg, const err_info *why);
+void cluster_on_refusal(node *n, refusal_fn *fn, void *arg);
+
+/* Sets the handler of other nodes' MANAGEMENT messages, which must not suspend. NULL: the
+ * management port is off. */
+typedef int management_fn(void *arg, const message *m, buf *reply, err_info *err);
+void cluster_on_management(node *n, management_fn *fn, void *arg);
+
+struct membership *cluster_membership(const node *n); /* membership.h */

@@ -2,19 +2,18 @@
 
 #include "coordinator/hints/hints.h"
 #include "coordinator/write/batchlog.h"
-#include "server/cluster.h"
+#include "server/core/state.h"
 #include "server/membership/bootstrap.h"
+#include "server/membership/cluster_internal.h"
 #include "server/membership/membership.h"
-#include "server/state.h"
 
 /* ---- at the start ---- */
 
 static int co_fn begin_anew(node *n, err_info *err)
 {
-    n->known = n->left = false;
     if (!bootstrap_is_seed(n) && n->config->auto_bootstrap)
         gossiper_set_status(n->gossiper, n->host_id, "BOOT");
-    return state_put(n, "joined", BYTES_EMPTY, err);
+    return cluster_set_standing(n, STANDING_NEW, err);
 }
 
 static bool begins_with(const char *text, const char *word)
@@ -26,12 +25,12 @@ int co_fn leaving_check(node *n, err_info *err)
 {
     const char *told = gossip_shadow_status(gossiper_state(n->gossiper));
     bool removed = begins_with(told, "removed") || begins_with(told, "LEFT");
-    if (!n->left && !removed && !n->known && begins_with(told, "NORMAL")) {
-        n->known = true; /* others have ended its joining while it was away */
+    if (!cluster_has_left(n) && !removed && !cluster_is_member(n) && begins_with(told, "NORMAL")) {
+        /* Other nodes have completed its join while it was down. */
         gossiper_set_status(n->gossiper, n->host_id, "NORMAL");
-        return state_put(n, "joined", BYTES_LIT("1"), err);
+        return cluster_set_standing(n, STANDING_MEMBER, err);
     }
-    if (!n->left && !removed)
+    if (!cluster_has_left(n) && !removed)
         return 0;
     if (n->config->override_decommission)
         return begin_anew(n, err);
@@ -46,40 +45,41 @@ int co_fn leaving_check(node *n, err_info *err)
 
 static int check_mode(const node *n, err_info *err)
 {
-    static const char *const modes[] = {[NODE_STARTING] = "STARTING",    [NODE_JOINING] = "JOINING",
-                                        [NODE_LEAVING] = "LEAVING",      [NODE_MOVING] = "MOVING",
-                                        [NODE_DRAINING] = "DRAINING",    [NODE_DRAINED] = "DRAINED",
-                                        [NODE_STOPPING] = "STOPPING",    [NODE_NORMAL] = "NORMAL",
-                                        [NODE_COORDINATING] = "STARTING"};
-    if (n->mode == NODE_DECOMMISSIONED)
+    node_state state = node_get_state(n);
+    if (state == NODE_DECOMMISSIONED)
         return err_set(err, ERR_INVALID, "Node was already decommissioned");
-    if (n->mode != NODE_NORMAL)
+    if (state != NODE_NORMAL)
         return err_set(err, ERR_INVALID,
                        "Node in %s state; wait for status to become normal or restart",
-                       modes[n->mode]);
+                       node_is_stopping(n)          ? "STOPPING"
+                       : state == NODE_DRAIN_FAILED ? "DRAINING"
+                                                    : node_mode_name(n));
     return 0;
 }
 
 /* The other nodes must see the leader of a change as a live node of their ring. */
 static int check_visible(const node *n, err_info *err)
 {
-    bool visible = n->watching && n->mode != NODE_STARTING && n->mode != NODE_COORDINATING;
+    bool visible =
+        node_is_in_cluster(n) && !node_is_starting(n) && node_get_state(n) != NODE_COORDINATING;
     return visible ? 0 : check_mode(n, err);
 }
 
 int leaving_check_in_ring(const node *n, err_info *err)
 {
-    return n->mode == NODE_COORDINATING && n->known ? 0 : check_visible(n, err);
+    return node_get_state(n) == NODE_COORDINATING && cluster_is_member(n) ? 0
+                                                                          : check_visible(n, err);
 }
 
-static int co_fn change(node *n, node_mode meanwhile, const transition *t, err_info *err)
+/* Leads a change of this node's own place. After a success the node is still in that state. */
+static int co_fn change(node *n, node_state meanwhile, const transition *t, err_info *err)
 {
-    n->mode = meanwhile;
+    node_enter(n, meanwhile);
     log_info(n->home->log, "%s: the ring is changing",
              meanwhile == NODE_LEAVING ? "LEAVING" : "MOVING");
-    int r = membership_change(n->membership, t, err);
-    if (n->mode == meanwhile)
-        n->mode = NODE_NORMAL;
+    int r = membership_change(n->cluster->membership, t, err);
+    if (r != 0)
+        node_advance(n, meanwhile, NODE_NORMAL);
     return r;
 }
 
@@ -114,7 +114,7 @@ static int check_copies(const ring *r, const keyspace *ks, err_info *err)
 static int check_leaving(node *n, bool force, err_info *err)
 {
     int r = check_mode(n, err);
-    if (r < 0 || n->left) /* it has left before a crash kept it from ending that */
+    if (r < 0 || cluster_has_left(n)) /* it has left before a crash kept it from ending that */
         return r;
     ring *now = gossiper_ring(n->gossiper);
     schema *s = coordinator_schema(n->coordinator, n->home);
@@ -132,7 +132,6 @@ static int check_leaving(node *n, bool force, err_info *err)
 static void co_fn retreat(node *n)
 {
     err_info err = {0};
-    n->mode = NODE_LEAVING;
     if (batchlog_hand_over(n->coordinator, &err) < 0)
         log_warn(n->home->log, "Logged batches remain on this node, which has left the ring: %s",
                  err.text);
@@ -140,14 +139,15 @@ static void co_fn retreat(node *n)
         log_warn(n->home->log, "Hints remain on this node, which has left the ring: %s", err.text);
     cluster_leave(n);
     cluster_silence(n);
-    n->mode = NODE_DECOMMISSIONED;
+    node_advance(n, NODE_LEFT, NODE_DECOMMISSIONED);
     log_info(n->home->log, "DECOMMISSIONED");
 }
 
 int co_fn leaving_decommission(node *n, bool force, err_info *err)
 {
     int r = check_leaving(n, force, err);
-    if (r == 0 && !n->left) /* now, too: a node that crashes after leaving does not start again */
+    if (r == 0 &&
+        !cluster_has_left(n)) /* now, too: a node that crashes after leaving does not start again */
         r = batchlog_hand_over(n->coordinator, err);
     if (r == 0)
         r = check_mode(n, err);
@@ -187,23 +187,23 @@ int co_fn leaving_remove(node *n, const char *host_id, err_info *err)
     int r = check_visible(n, err);
     if (r == 0)
         r = check_removed(n, t.gone, err);
-    return r < 0 ? r : membership_change(n->membership, &t, err);
+    return r < 0 ? r : membership_change(n->cluster->membership, &t, err);
 }
 
 int co_fn leaving_force_removal(node *n, err_info *err)
 {
     int r = check_visible(n, err);
-    return r < 0 ? r : membership_force(n->membership, err);
+    return r < 0 ? r : membership_force(n->cluster->membership, err);
 }
 
 const char *leaving_removal_status(node *n, arena *a)
 {
-    const transition *t = membership_newest(n->membership);
+    const transition *t = membership_newest(n->cluster->membership);
     if (!transition_runs(t) || t->kind != TRANSITION_REMOVE)
         return "RemovalStatus: No token removals in process.";
     ring *r = gossiper_ring(n->gossiper);
     const endpoint *e = ring_host(r, &t->gone);
-    const char *progress = membership_progress(n->membership);
+    const char *progress = membership_progress(n->cluster->membership);
     const char *text =
         arena_printf(a, "RemovalStatus: Removing token (/%s). %s", e ? e->address : "?",
                      *progress ? progress : "Another node coordinates it.");
@@ -267,6 +267,8 @@ int co_fn leaving_move(node *n, const char *text, err_info *err)
         r = check_token(n, &t, token, &a, err);
     if (r == 0)
         r = change(n, NODE_MOVING, &t, err);
+    if (r == 0)
+        node_advance(n, NODE_MOVING, NODE_NORMAL);
     arena_done(&a);
     return r;
 }

@@ -7,7 +7,7 @@
  * Thread:  worker 0. Suspend: all but leaving_check.
  */
 #pragma once
-#include "server/node.h"
+#include "server/core/node.h"
 
 /* When the seeds have told who is there: may this node be in the ring? ERR_INVALID: it has left it,
  * or was removed, and nobody said cassandra.override_decommission. */

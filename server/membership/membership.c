@@ -83,7 +83,7 @@ static void show_begun(const membership *m, const transition *t)
 /* Of a change that is cancelled: who was to go stays. */
 static bool stays(const membership *m, const ring *r, const endpoint *gone)
 {
-    return gone == &r->endpoints[r->local] ? m->node->known : !gone->alive;
+    return gone == &r->endpoints[r->local] ? cluster_is_member(m->node) : !gone->alive;
 }
 
 /* What a step says of hosts that are dead they cannot say themselves. */
@@ -223,7 +223,7 @@ static bool is_done(const node *n, const transition *what)
 {
     bool comes = uuid_eq(what->come, n->host_id) && what->kind != TRANSITION_MOVE;
     bool leaves = uuid_eq(what->gone, n->host_id) && what->kind == TRANSITION_LEAVE;
-    return (comes && n->known) || (leaves && n->left);
+    return (comes && cluster_is_member(n)) || (leaves && cluster_has_left(n));
 }
 
 /* The last change has to be known by all before the next record replaces it. It may have been this
@@ -344,7 +344,7 @@ static void co_fn mind(void *arg)
             hearing_inherit(m);
             if (end_change(m, &err) < 0)
                 log_warn(home->log, "Cannot end the topology change yet: %s", err.text);
-            else if (m->node->left)
+            else if (cluster_has_left(m->node))
                 log_warn(home->log,
                          "This node has left the ring; run nodetool decommission to finish");
             m->leading = false;

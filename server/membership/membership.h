@@ -10,7 +10,7 @@
  */
 #pragma once
 #include "gossip/transition.h"
-#include "server/node.h"
+#include "server/core/node.h"
 
 typedef struct membership membership;
 

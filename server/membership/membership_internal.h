@@ -1,5 +1,6 @@
 /* membership_internal.h: what membership's files share. */
 #pragma once
+#include "server/membership/cluster_internal.h"
 #include "server/membership/membership.h"
 
 enum {
@@ -33,7 +34,7 @@ struct membership {
 
 static inline bool membership_stops(const membership *m)
 {
-    return !m->node->watching;
+    return !node_is_in_cluster(m->node);
 }
 
 /* What the leader waits for, now and then. */

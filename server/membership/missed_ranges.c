@@ -43,7 +43,7 @@ static void co_fn catch_up(void *arg)
 {
     membership *m = arg;
     const node *n = m->node;
-    while (n->mode == NODE_STARTING && !membership_stops(m))
+    while (node_get_state(n) == NODE_ANNOUNCED)
         env_sleep_us(n->home, POLL_US);
     for (int r = -1; r < 0 && !membership_stops(m);) {
         err_info err = {0};

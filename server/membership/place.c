@@ -1,8 +1,9 @@
 #include "server/membership/place.h"
 
+#include "server/core/state.h"
 #include "server/membership/allocation.h"
 #include "server/membership/bootstrap.h"
-#include "server/state.h"
+#include "server/membership/cluster_internal.h"
 
 enum { MEET_US = 3000000, POLL_US = 50000 };
 
@@ -75,7 +76,7 @@ static int co_fn replace(node *n, const ring *r, err_info *err)
     code = check_replaced(n, found, err);
     if (code < 0)
         return code;
-    n->replaces = found->host_id;
+    n->cluster->replaces = found->host_id;
     log_info(n->home->log, "This node will replace /%s and take over its tokens", found->address);
     return take_tokens(n, found->tokens, found->n_tokens, err);
 }
@@ -83,7 +84,7 @@ static int co_fn replace(node *n, const ring *r, err_info *err)
 bool place_is_own(const node *n)
 {
     const char *address = replaced_address(n->config);
-    return !n->known && address && !strcmp(address, n->config->broadcast_address);
+    return !cluster_is_member(n) && address && !strcmp(address, n->config->broadcast_address);
 }
 
 /* TOKENS, as gossip tells them. */
@@ -128,10 +129,10 @@ static int co_fn check_dead(node *n, err_info *err)
 {
     int64_t until = env_mono_us(n->home) + MEET_US;
     bool alive = false;
-    while (!alive && n->watching && env_mono_us(n->home) < until) {
+    while (!alive && node_is_in_cluster(n) && env_mono_us(n->home) < until) {
         env_sleep_us(n->home, POLL_US);
         ring *r = gossiper_ring(n->gossiper);
-        const endpoint *e = ring_host(r, &n->replaces);
+        const endpoint *e = ring_host(r, &n->cluster->replaces);
         alive = e && e->alive;
         if (alive)
             err_set(err, ERR_INVALID, "Cannot replace a live node: /%s is up", e->address);
@@ -187,15 +188,15 @@ static int co_fn is_restoring(node *n, err_info *err)
     bytes saved;
     arena_init(&a, 64);
     int r = state_get(n, "restores", &a, &saved, err);
-    n->restores = r == 0 && saved.n;
+    n->cluster->restores = r == 0 && saved.n;
     arena_done(&a);
-    return r < 0 ? r : n->restores;
+    return r < 0 ? r : n->cluster->restores;
 }
 
 int co_fn place_recall(node *n, err_info *err)
 {
     int r = is_restoring(n, err);
-    coordinator_withhold(n->coordinator, n->restores || place_is_own(n));
+    coordinator_withhold(n->coordinator, n->cluster->restores || place_is_own(n));
     return r < 0 ? r : 0;
 }
 
@@ -211,13 +212,13 @@ int co_fn place_take(node *n, err_info *err)
 {
     const config *c = n->config;
     int restores = is_restoring(n, err);
-    coordinator_withhold(n->coordinator, n->restores);
+    coordinator_withhold(n->coordinator, n->cluster->restores);
     if (restores != 0)
         return restores < 0 ? restores : c->join_ring ? 0 : refuse_without_join(err);
-    if (n->known && c->replace_address)
+    if (cluster_is_member(n) && c->replace_address)
         return err_set(err, ERR_INVALID,
                        "Cannot replace address with a node that is already bootstrapped");
-    if (n->known)
+    if (cluster_is_member(n))
         return 0;
     if (replaced_address(c) || c->replace_token || c->replace_node) {
         ring *r = gossiper_ring(n->gossiper);
@@ -232,9 +233,9 @@ int co_fn place_confirm(node *n, err_info *err)
 {
     static const uuid nobody;
     const config *c = n->config;
-    if (!uuid_eq(n->replaces, nobody))
+    if (!uuid_eq(n->cluster->replaces, nobody))
         return check_dead(n, err);
-    if (n->restores)
+    if (n->cluster->restores)
         return 0;
     if (!c->allocate_tokens_keyspace || c->initial_token.n)
         return 0;

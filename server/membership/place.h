@@ -5,7 +5,7 @@
  * Thread: worker 0. Suspend: co_fn.
  */
 #pragma once
-#include "server/node.h"
+#include "server/core/node.h"
 
 /* Before others can ask this node: it may still have to get the rows of its place again. */
 int co_fn place_recall(node *n, err_info *err);

@@ -2,8 +2,8 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "server/core/state.h"
 #include "server/membership/safeguards_internal.h"
-#include "server/state.h"
 
 bool refusal_is_overridden(const safeguards *s, refusal_kind kind)
 {

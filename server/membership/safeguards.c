@@ -114,24 +114,24 @@ static void co_fn end_node(safeguards *s)
     err_info err = {0}, why = s->why;
     if (refusal_store(s, &err) < 0)
         log_warn(n->home->log, "Failed to store the refusal: %s", err.text);
-    while (n->mode == NODE_STARTING && n->watching)
+    while (node_get_state(n) == NODE_ANNOUNCED)
         env_sleep_us(n->home, POLL_US);
     s->running = false;
-    if (n->on_refusal)
-        n->on_refusal(n->refusal_arg, &why);
+    if (n->cluster->refusal.fn)
+        n->cluster->refusal.fn(n->cluster->refusal.arg, &why);
     else
-        node_retire(n);
+        node_retire(n, NULL);
 }
 
 static void co_fn watch(void *arg)
 {
     safeguards *s = arg;
     const node *n = s->node;
-    while (n->watching && !s->refusal) {
+    while (node_is_in_cluster(n) && !s->refusal) {
         co_wait(n->home, &s->wake, env_mono_us(n->home) + ROUND_US);
-        if (n->watching && !s->refusal && n->ring->n_endpoints > 1)
+        if (node_is_in_cluster(n) && !s->refusal && n->ring->n_endpoints > 1)
             ask_peers(s);
-        if (n->watching && checkpoint_is_due(s))
+        if (node_is_in_cluster(n) && checkpoint_is_due(s))
             checkpoint_write(s, false);
     }
     if (s->refusal)

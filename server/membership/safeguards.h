@@ -12,7 +12,7 @@
  * Errors:  ERR_INVALID for a refusal, unless stated otherwise.
  */
 #pragma once
-#include "server/node.h"
+#include "server/core/node.h"
 
 typedef struct safeguards safeguards;
 

@@ -2,6 +2,7 @@
  * docs/internals/formats.md. */
 #pragma once
 #include "server/membership/clock_skew.h"
+#include "server/membership/cluster_internal.h"
 #include "server/membership/safeguards.h"
 
 /* The numbers are stored. */

@@ -1,6 +1,6 @@
 /* The checks that a node passes before it announces itself. */
+#include "server/core/state.h"
 #include "server/membership/safeguards_internal.h"
-#include "server/state.h"
 #include "storage/restore/restore.h"
 #include "storage/storage.h"
 
@@ -51,7 +51,7 @@ int co_fn safeguards_check_tokens(safeguards *s, err_info *err)
     node *n = s->node;
     arena a;
     const char *token;
-    if (!s->is_new || n->known || refusal_is_overridden(s, REFUSAL_TOKENS))
+    if (!s->is_new || cluster_is_member(n) || refusal_is_overridden(s, REFUSAL_TOKENS))
         return 0;
     arena_init(&a, 256);
     ring *now = gossiper_ring(n->gossiper);
@@ -224,8 +224,9 @@ int co_fn safeguards_admit(safeguards *s, err_info *err)
     arena a;
     s->generation = n->generation;
     s->is_restored = storage_was_restored(n->storage);
-    s->is_member = n->known && !n->restores && s->position.generation;
-    s->is_new = !n->known && !n->restores && uuid_eq(n->replaces, (uuid){0});
+    s->is_member = cluster_is_member(n) && !n->cluster->restores && s->position.generation;
+    s->is_new =
+        !cluster_is_member(n) && !n->cluster->restores && uuid_eq(n->cluster->replaces, (uuid){0});
     arena_init(&a, 4096);
     int r = refusal_repeat(s, err);
     if (r == 0)

@@ -1,11 +1,34 @@
-#include "server/topology_file.h"
+#include "server/membership/topology_file.h"
 
+#include <stdlib.h>
 #include <strings.h>
 
+#include "base/alloc.h"
 #include "base/hash.h"
-#include "server/config/properties.h"
+#include "config/properties.h"
 
 enum { PERIOD_US = 5000000, FILE_MAX = 1 << 20 };
+
+struct topology_file {
+    node *node;
+    bool running, seen;
+    uint64_t hash; /* of the file as it was last read */
+    co_event stop;
+};
+
+topology_file *topology_file_new(node *n)
+{
+    topology_file *f = xzalloc(sizeof *f);
+    f->node = n;
+    co_event_init(&f->stop);
+    return f;
+}
+
+topology_file *topology_file_free(topology_file *f)
+{
+    free(f);
+    return NULL;
+}
 
 static void compare(node *n, bytes text, const char *path, arena *a)
 {
@@ -25,43 +48,48 @@ static void compare(node *n, bytes text, const char *path, arena *a)
         log_info(n->home->log, "Reloaded %s", path);
 }
 
-static void co_fn look(node *n)
+static void co_fn look(topology_file *f)
 {
+    node *n = f->node;
     arena a;
     bytes text;
     arena_init(&a, 4096);
     const char *path = arena_printf(&a, "%s/cassandra-topology.properties", n->config->conf_dir);
     if (env_read_file(n->home, path, FILE_MAX, &a, &text, NULL) == 0) {
         uint64_t hash = hash_fast(text);
-        if (n->topology_file.seen && hash != n->topology_file.hash)
+        if (f->seen && hash != f->hash)
             compare(n, text, path, &a);
-        n->topology_file.hash = hash;
-        n->topology_file.seen = true;
+        f->hash = hash;
+        f->seen = true;
     }
     arena_done(&a);
 }
 
 static void co_fn watch(void *arg)
 {
-    node *n = arg;
-    while (n->watching) {
-        look(n);
-        co_wait(n->home, &n->topology_file.stop, env_mono_us(n->home) + PERIOD_US);
+    topology_file *f = arg;
+    node *n = f->node;
+    while (node_is_in_cluster(n)) {
+        look(f);
+        co_wait(n->home, &f->stop, env_mono_us(n->home) + PERIOD_US);
     }
-    n->topology_file.running = false;
+    f->running = false;
 }
 
-void topology_file_watch(node *n)
+void topology_file_watch(topology_file *f)
 {
-    if (strcasecmp(n->config->endpoint_snitch, "PropertyFileSnitch") != 0)
-        return;
-    n->topology_file.running = true;
-    co_event_init(&n->topology_file.stop);
-    env_spawn(n->home, watch, n);
+    f->running = strcasecmp(f->node->config->endpoint_snitch, "PropertyFileSnitch") == 0;
+    if (f->running)
+        env_spawn(f->node->home, watch, f);
 }
 
-void topology_file_unwatch(node *n)
+void topology_file_unwatch(topology_file *f)
 {
-    if (n->topology_file.running)
-        co_signal(n->home, &n->topology_file.stop);
+    if (f->running)
+        co_signal(f->node->home, &f->stop);
+}
+
+bool topology_file_is_busy(const topology_file *f)
+{
+    return f->running;
 }

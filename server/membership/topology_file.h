@@ -6,9 +6,14 @@
  * Thread: worker 0.
  */
 #pragma once
-#include "server/node.h"
+#include "server/core/node.h"
 
-/* While the node is in the ring. With another snitch: does nothing. */
-void topology_file_watch(node *n);
-/* The node has left; n->topology_file.running says until when it is needed. */
-void topology_file_unwatch(node *n);
+typedef struct topology_file topology_file;
+
+topology_file *topology_file_new(node *n);
+topology_file *topology_file_free(topology_file *f);
+/* Watches while the node is in the cluster. Does nothing with another snitch. */
+void topology_file_watch(topology_file *f);
+/* The node has left the cluster. The watch is busy until it has noticed. */
+void topology_file_unwatch(topology_file *f);
+bool topology_file_is_busy(const topology_file *f);

@@ -1,4 +1,6 @@
-#include "server/audit/native.h"
+#include "server/native/audit.h"
+
+#include "server/observe/audit/audit.h"
 
 static void co_fn begin(native_call *r, const char *keyspace)
 {
@@ -70,7 +72,7 @@ void audit_native_found(native_call *r, statement *s)
 
 void co_fn audit_native_end(native_call *r, const char *name, int result)
 {
-    if (!r->audit && !audit_is_enabled(&r->c->worker->node->audit))
+    if (!r->audit && !audit_is_enabled(r->c->worker->node->audit))
         return;
     if (!r->audit) { /* it failed before it was decoded, or in the handshake */
         begin(r, "");

@@ -1,10 +1,10 @@
-/* native.h: requests of the binary protocol in the audit log.
+/* audit.h: requests of the binary protocol in the audit log.
  *
  * Thread: the request's worker.
  */
 #pragma once
-#include "server/audit/request.h"
 #include "server/native/call.h"
+#include "server/observe/audit/request.h"
 
 /* For a decoded request that is audited or traced. Sets r->audit, unless the request is a part of
  * the handshake. The handler then reports each prepared statement that it finds, in order. */

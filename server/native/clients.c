@@ -4,8 +4,8 @@
 
 #include "base/must.h"
 #include "base/unicode.h"
+#include "server/core/workers.h"
 #include "server/native/connection.h"
-#include "server/rounds.h"
 
 static native_client client_of(const native_connection *c, arena *a)
 {
@@ -26,10 +26,10 @@ static native_client client_of(const native_connection *c, arena *a)
     return client;
 }
 
-static void list_here(visit *v)
+static void list_here(worker *w, void *arg)
 {
-    native_clients *to = v->round->arg;
-    const list *all = &v->worker->connections;
+    native_clients *to = arg;
+    const list *all = &w->connections;
     for (const list *l = all->next; l != all; l = l->next) {
         const connection *c = container_of(l, connection, link);
         if (!c->native)
@@ -47,8 +47,7 @@ typedef struct listing {
 static void co_fn list_all(void *arg)
 {
     const listing *l = arg;
-    round r = {.arg = l->to};
-    round_run(l->node, list_here, &r);
+    workers_visit(l->node, list_here, l->to);
 }
 
 void co_fn native_list_clients(node *n, env *from, native_clients *to)

@@ -4,7 +4,7 @@
  */
 #pragma once
 #include "proto/native/native.h"
-#include "server/node.h"
+#include "server/core/node.h"
 
 typedef struct native_client {
     const char *address;

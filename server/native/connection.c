@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "base/must.h"
+#include "server/clients/admission.h"
 
 enum {
     REQUESTS_IN_FLIGHT_MAX = 1024,
@@ -80,7 +81,7 @@ static int native_check_header(native_connection *c, const native_header *h)
                     "Invalid or unsupported protocol version (%d); the greatest is %d "
                     "(native_transport_max_negotiable_protocol_version)",
                     h->version, newest);
-    else if (h->version < newest && !c->worker->node->old_protocols)
+    else if (h->version < newest && !admission_allows_old_protocols(c->worker->node->admission))
         r = err_set(e, ERR_PROTOCOL, "Rejecting Protocol %d/v%d < %d/v%d.", h->version, h->version,
                     newest, newest);
     else if (c->version && h->version != c->version)
@@ -109,7 +110,8 @@ static int native_check_header(native_connection *c, const native_header *h)
 
 static void count_bytes(native_connection *c, int64_t bytes)
 {
-    request_load_add(&c->worker->node->admission.requests, c->worker->env->worker, bytes);
+    request_load_add(admission_total_load(c->worker->node->admission), c->worker->env->worker,
+                     bytes);
     request_load_add(c->of_ip, c->worker->env->worker, bytes);
 }
 
@@ -122,7 +124,8 @@ static bool is_overload(const native_connection *c, uint32_t bytes, err_info *e)
     const config *o = c->worker->node->config;
     int64_t max = o->native_transport_max_request_data_in_flight_bytes;
     int64_t max_of_ip = o->native_transport_max_request_data_in_flight_per_ip_bytes;
-    int64_t all = request_load_bytes(&c->worker->node->admission.requests, c->worker->env);
+    int64_t all =
+        request_load_bytes(admission_total_load(c->worker->node->admission), c->worker->env);
     int64_t of_ip = request_load_bytes(c->of_ip, c->worker->env);
     if ((!of_ip || of_ip + bytes <= max_of_ip) && (!all || all + bytes <= max))
         return false;
@@ -289,15 +292,15 @@ static void co_fn native_run(native_connection *c)
     }
 }
 
-void co_fn native_serve(worker *w, stream *s, client_door d)
+void co_fn native_serve(worker *w, stream *s, client_port port)
 {
     native_connection c = {.worker = w, .stream = s, .base = {.native = true}};
     snprintf(c.peer, sizeof c.peer, "%s", stream_peer(s));
-    c.of_ip = admission_load(&w->node->admission, stream_peer_ip(s));
+    c.of_ip = admission_load(w->node->admission, stream_peer_ip(s));
     co_event_init(&c.settled);
     list_init(&c.listening);
     co_event_init(&c.turn);
-    client_io_begin(w, &c.base, s, d);
+    client_io_begin(w, &c.base, s, port);
     native_run(&c);
     list_remove(&c.listening);
     while (c.in_flight)

@@ -12,8 +12,9 @@
 #pragma once
 #include "proto/native/checked.h"
 #include "proto/native/native.h"
-#include "server/client_io.h"
-#include "server/tasks.h"
+#include "server/clients/client_io.h"
+#include "server/clients/request_load.h"
+#include "server/clients/tasks.h"
 
 typedef struct native_connection {
     worker *worker;
@@ -48,7 +49,7 @@ typedef struct native_connection {
 enum native_event { EVENT_TOPOLOGY_CHANGE, EVENT_STATUS_CHANGE, EVENT_SCHEMA_CHANGE };
 
 /* Serves a stream until it ends; does not close it. */
-void co_fn native_serve(worker *w, stream *s, client_door d);
+void co_fn native_serve(worker *w, stream *s, client_port port);
 /* One request: decodes, executes, answers (request.c). */
 void co_fn native_handle(native_connection *c, const native_header *h, bytes body, request *rq);
 /* It has logged in, or need not. */

@@ -2,9 +2,9 @@
 #include "cql/modify/load.h"
 #include "cql/auth/access.h"
 #include "proto/native/load.h"
-#include "server/audit/native.h"
+#include "server/native/audit.h"
 #include "server/native/call.h"
-#include "server/thrift/cf_def.h"
+#include "server/thrift/schema/cf_def.h"
 
 static void audit_as(native_call *r, const char *name, audit_subject subject)
 {

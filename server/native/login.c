@@ -1,5 +1,5 @@
 /* AUTHENTICATE, AUTH_RESPONSE, AUTH_SUCCESS: a connection that has said hello tells who it is. */
-#include "server/logins.h"
+#include "server/clients/logins.h"
 #include "server/native/call.h"
 
 void native_ask_login(native_call *r)

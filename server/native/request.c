@@ -4,8 +4,11 @@
 
 #include "base/must.h"
 #include "cql/auth/access.h"
-#include "server/audit/native.h"
+#include "server/native/audit.h"
 #include "server/native/call.h"
+#include "server/observe/audit/audit.h"
+#include "server/observe/slow_queries.h"
+#include "server/observe/tracing.h"
 
 enum { STARTUP_KEPT_MAX = 4 << 10, INFLATE_HERE_MAX = 1 << 20 };
 
@@ -383,7 +386,7 @@ static const struct handler {
 
 static bool wants_trace(const native_call *r)
 {
-    return r->h->flags & NATIVE_TRACING || tracing_chance(&r->c->worker->node->tracing, r->rq->env);
+    return r->h->flags & NATIVE_TRACING || tracing_draw(r->c->worker->node->tracing, r->rq->env);
 }
 
 typedef struct inflation {
@@ -451,7 +454,7 @@ static int co_fn dispatch(native_call *r, bytes body)
     bool traced = wants_trace(r) && handlers[op].traced;
     if (traced)
         tracing_begin(c->worker->node, r->rq, NULL);
-    if (traced || audit_is_enabled(&c->worker->node->audit))
+    if (traced || audit_is_enabled(c->worker->node->audit))
         audit_native_begin(r);
     if (r->rq->user)
         e = access_check(c->worker->node->cql, r->rq, &(need){.kind = handlers[op].needs}, 1);
@@ -459,7 +462,7 @@ static int co_fn dispatch(native_call *r, bytes body)
         return e;
     int64_t began_us = env_mono_us(r->rq->env);
     e = handlers[op].run(r);
-    if (slow_query_is_due(&c->worker->node->slow_queries, r->rq->env, began_us))
+    if (slow_query_is_due(c->worker->node->slow_queries, r->rq->env, began_us))
         native_record_slow(r, began_us, e);
     return e;
 }

@@ -1,5 +1,6 @@
 /* Describes a slow request of the binary protocol. */
 #include "server/native/call.h"
+#include "server/observe/slow_queries.h"
 
 /* Null: the statement is no longer prepared. */
 static bytes prepared_text(native_call *r, bytes id, slow_request *what)
@@ -38,5 +39,5 @@ void native_record_slow(native_call *r, int64_t began_us, int result)
         what.cql = op == OP_EXECUTE ? prepared_text(r, q->id, &what) : q->text;
     if (!what.call && !what.cql.p)
         what.call = "EXECUTE of a prepared statement";
-    slow_query_record(&r->c->worker->node->slow_queries, r->rq, &what);
+    slow_query_record(r->c->worker->node->slow_queries, r->rq, &what);
 }

@@ -1,4 +1,4 @@
-#include "server/compaction_history.h"
+#include "server/observe/compaction_history.h"
 
 #include <inttypes.h>
 #include <stdlib.h>

@@ -3,7 +3,7 @@
  * Thread: worker 0. Suspends.
  */
 #pragma once
-#include "server/node.h"
+#include "server/core/node.h"
 
 struct compaction_event;
 

@@ -1,19 +1,33 @@
-#include "server/slow_queries.h"
+#include "server/observe/slow_queries.h"
 
+#include <stdlib.h>
+
+#include "base/alloc.h"
 #include "base/log.h"
 #include "base/unicode.h"
 #include "cql/auth/login.h"
 #include "cql/parse/passwords.h"
 
-void slow_queries_init(slow_queries *s, int64_t timeout_ms)
+struct slow_queries {
+    _Atomic int64_t timeout_us; /* INT64_MAX: off */
+    recent list;                /* of slow_query */
+    _Atomic int64_t period;
+    _Atomic uint64_t in_period, total, skipped; /* skipped: since the last line of the log */
+};
+
+slow_queries *slow_queries_new(int64_t timeout_ms)
 {
+    slow_queries *s = xzalloc(sizeof *s);
     recent_init(&s->list);
     slow_queries_set_timeout(s, timeout_ms);
+    return s;
 }
 
-void slow_queries_done(slow_queries *s)
+slow_queries *slow_queries_free(slow_queries *s)
 {
     recent_done(&s->list);
+    free(s);
+    return NULL;
 }
 
 void slow_queries_set_timeout(slow_queries *s, int64_t ms)
@@ -25,6 +39,22 @@ int64_t slow_queries_timeout_ms(const slow_queries *s)
 {
     int64_t us = s->timeout_us;
     return us == INT64_MAX ? 0 : us / 1000;
+}
+
+unsigned slow_queries_list(slow_queries *s, arena *a, const void *ret[RECENT_MAX])
+{
+    return recent_list(&s->list, a, ret);
+}
+
+uint64_t slow_queries_total(const slow_queries *s)
+{
+    return s->total;
+}
+
+bool slow_query_is_due(const slow_queries *s, env *e, int64_t began_us)
+{
+    int64_t timeout_us = atomic_load_explicit(&s->timeout_us, memory_order_relaxed);
+    return __builtin_expect(env_mono_us(e) - began_us > timeout_us, 0);
 }
 
 static bool is_within_rate(slow_queries *s, int64_t now_us)

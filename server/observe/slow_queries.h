@@ -13,12 +13,7 @@
 
 enum { SLOW_QUERIES_BURST = 50, SLOW_QUERIES_PERIOD_US = 5000000 };
 
-typedef struct slow_queries {
-    _Atomic int64_t timeout_us; /* INT64_MAX: off */
-    recent list;                /* of slow_query */
-    _Atomic int64_t period;
-    _Atomic uint64_t in_period, total, skipped; /* skipped: since the last line of the log */
-} slow_queries;
+typedef struct slow_queries slow_queries;
 
 /* Texts are valid UTF-8 and may be empty. */
 typedef struct slow_query {
@@ -38,16 +33,17 @@ typedef struct slow_request {
     int result;
 } slow_request;
 
-void slow_queries_init(slow_queries *s, int64_t timeout_ms);
-void slow_queries_done(slow_queries *s);
+slow_queries *slow_queries_new(int64_t timeout_ms);
+slow_queries *slow_queries_free(slow_queries *s);
 /* 0: off. */
 void slow_queries_set_timeout(slow_queries *s, int64_t ms);
 int64_t slow_queries_timeout_ms(const slow_queries *s);
 
-static inline bool slow_query_is_due(const slow_queries *s, env *e, int64_t began_us)
-{
-    int64_t timeout_us = atomic_load_explicit(&s->timeout_us, memory_order_relaxed);
-    return __builtin_expect(env_mono_us(e) - began_us > timeout_us, 0);
-}
+/* Copies of the recent slow_query entries; returns their number. */
+unsigned slow_queries_list(slow_queries *s, arena *a, const void *ret[RECENT_MAX]);
+/* Since the start, including those that were not recorded. */
+uint64_t slow_queries_total(const slow_queries *s);
+
+bool slow_query_is_due(const slow_queries *s, env *e, int64_t began_us);
 void slow_query_record(slow_queries *s, const request *rq, const slow_request *what)
     __attribute__((cold));

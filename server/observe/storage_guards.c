@@ -1,10 +1,10 @@
-#include "server/storage_guards.h"
+#include "server/observe/storage_guards.h"
 
 #include <math.h>
 #include <stdio.h>
 
 #include "cql/statement/sizes.h"
-#include "server/key_text.h"
+#include "server/core/key_text.h"
 
 typedef struct thresholds {
     int64_t warn, fail; /* 0 or less: none */
@@ -158,19 +158,18 @@ static int64_t used_percent(node *n)
     return (int64_t)ceil(used * 100 / (most > 0 && most < all ? most : all));
 }
 
-disk_usage storage_guards_disk(void *arg)
+disk_usage storage_guards_disk(node *n, disk_usage before)
 {
-    node *n = arg;
     const config *c = n->config;
     const thresholds t = {c->data_disk_usage_warn_percent, c->data_disk_usage_fail_percent};
     bool fails;
     int64_t percent = used_percent(n), limit = exceeded(&t, percent, &fails);
     disk_usage now = fails ? DISK_FULL : limit ? DISK_STUFFED : DISK_SPACIOUS;
-    if (now != n->disk && limit)
+    if (now != before && limit)
         log_at(n->home->log, fails ? LOG_ERROR : LOG_WARN,
                "Guardrail local_data_disk_usage violated: Local data disk usage %lld%%(%s) exceeds "
                "%s threshold of %lld%%%s",
                (long long)percent, fails ? "FULL" : "STUFFED", fails ? "failure" : "warning",
                (long long)limit, fails ? ", will stop accepting writes" : "");
-    return n->disk = now;
+    return now;
 }

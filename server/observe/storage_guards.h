@@ -3,10 +3,10 @@
  * to a full one (cql/statement/guards.h).
  */
 #pragma once
-#include "server/node.h"
+#include "server/core/node.h"
 
 /* Logs the large partitions and collections of new SSTables, by the configuration. */
 partition_watch storage_guards_watch(node *n);
-/* How full the disk is. For gossiper_options; arg: the node. */
 bool storage_guards_disk_wanted(const config *c);
-disk_usage storage_guards_disk(void *arg);
+/* How full the disk is. Logs a violation unless the result is the same as before. */
+disk_usage storage_guards_disk(node *n, disk_usage before);

@@ -1,4 +1,4 @@
-#include "server/tracing.h"
+#include "server/observe/tracing.h"
 
 #include <arpa/inet.h>
 #include <stdlib.h>
@@ -7,12 +7,19 @@
 #include "base/must.h"
 #include "cql/auth/access.h"
 #include "cql/terms/column_masks.h"
-#include "server/node.h"
+#include "server/core/node.h"
 
 enum {
     WRITING_MAX = 256,
     QUERY_MAX = 64 << 10,
     OTHERS_WRITE_US = 50000, /* in which replicas have written theirs */
+};
+
+struct tracing {
+    node *node;
+    tracer tracer;
+    _Atomic double probability;
+    atomic_uint writing; /* records that are not written yet */
 };
 
 /* What one node has to say of one session, on its way into the tables. */
@@ -147,7 +154,7 @@ static void co_fn write_record(void *arg)
         write_rows(x, s, "sessions", put_session);
     schema_unref(s);
     arena_done(&x->events.memory);
-    atomic_fetch_sub(&x->node->tracing.writing, 1);
+    atomic_fetch_sub(&x->node->tracing->writing, 1);
     free(x);
 }
 
@@ -156,11 +163,11 @@ static void start_writing(node *n, record *x)
     x->node = n;
     x->env = env_here();
     must(x->env);
-    if (atomic_fetch_add(&n->tracing.writing, 1) < WRITING_MAX && node_is_steady(n)) {
+    if (atomic_fetch_add(&n->tracing->writing, 1) < WRITING_MAX && node_is_steady(n)) {
         env_spawn(x->env, write_record, x);
         return;
     }
-    atomic_fetch_sub(&n->tracing.writing, 1);
+    atomic_fetch_sub(&n->tracing->writing, 1);
     arena_done(&x->events.memory);
     free(x);
 }
@@ -169,15 +176,31 @@ static void record_events(tracer *t, trace_events *events)
 {
     record *x = xzalloc(sizeof *x);
     x->events = *events;
-    start_writing(container_of(t, node, tracing.tracer), x);
+    start_writing(container_of(t, tracing, tracer)->node, x);
 }
 
 /* ---- requests of clients ---- */
 
+double tracing_get_probability(const tracing *t)
+{
+    return atomic_load_explicit(&t->probability, memory_order_relaxed);
+}
+
+void tracing_set_probability(tracing *t, double probability)
+{
+    t->probability = probability;
+}
+
+bool tracing_draw(const tracing *t, env *e)
+{
+    double p = tracing_get_probability(t);
+    return __builtin_expect(p > 0, 0) && (double)env_random(e) < p * 0x1p64;
+}
+
 void tracing_begin(node *n, request *rq, const uuid *session)
 {
     uuid own = session ? *session : access_new_trace_id(rq);
-    rq->trace = trace_new(&n->tracing.tracer, rq->env, own);
+    rq->trace = trace_new(&n->tracing->tracer, rq->env, own);
 }
 
 static const char *keep_query(node *n, env *e, const char *text, arena *a)
@@ -206,13 +229,27 @@ void tracing_end(node *n, request *rq, const traced_request *what)
 
 /* ---- life ---- */
 
-void tracing_init(node *n)
+tracing *tracing_new(node *n)
 {
-    n->tracing.tracer.record = record_events;
+    tracing *t = xzalloc(sizeof *t);
+    t->node = n;
+    t->tracer.record = record_events;
+    return t;
+}
+
+tracing *tracing_free(tracing *t)
+{
+    free(t);
+    return NULL;
+}
+
+tracer *tracing_tracer(tracing *t)
+{
+    return &t->tracer;
 }
 
 void co_fn tracing_finish(node *n)
 {
-    while (atomic_load(&n->tracing.writing))
+    while (atomic_load(&n->tracing->writing))
         env_sleep_us(n->home, 1000);
 }

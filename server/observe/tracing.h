@@ -14,19 +14,18 @@
 
 struct node;
 
-typedef struct tracing {
-    tracer tracer;              /* of this node; for messaging, too */
-    _Atomic double probability; /* that a request is traced which nobody asked to trace */
-    atomic_uint writing;        /* what waits to be written, or is */
-} tracing;
+typedef struct tracing tracing;
 
-void tracing_init(struct node *n);
+tracing *tracing_new(struct node *n);
+tracing *tracing_free(tracing *t);
+/* For messaging, which traces the requests of other coordinators. */
+tracer *tracing_tracer(tracing *t);
 
-static inline bool tracing_chance(tracing *t, env *e)
-{
-    double p = atomic_load_explicit(&t->probability, memory_order_relaxed);
-    return __builtin_expect(p > 0, 0) && (double)env_random(e) < p * 0x1p64;
-}
+/* The probability that a request is traced although its client did not ask for it. */
+double tracing_get_probability(const tracing *t);
+void tracing_set_probability(tracing *t, double probability);
+/* Returns true with that probability. */
+bool tracing_draw(const tracing *t, env *e);
 
 /* What system_traces.sessions says of it; kept by the caller until tracing_end. */
 typedef struct traced_request {

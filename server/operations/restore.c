@@ -1,11 +1,12 @@
 /* restore.c: see restore.h. */
-#include "server/restore.h"
+#include "server/operations/restore.h"
 
 #include "coordinator/restore.h"
 #include "model/schema/table_entry.h"
 #include "proto/internode/internode.h"
-#include "server/snapshot_schema.h"
-#include "server/state.h"
+#include "server/core/state.h"
+#include "server/membership/join.h"
+#include "server/operations/snapshot_schema.h"
 #include "storage/files/folder.h"
 #include "storage/maintenance/import.h"
 #include "storage/restore/restore.h"
@@ -187,12 +188,9 @@ int restore_await_builds(node *n, err_info *err)
     if (!storage_was_restored(n->storage))
         return 0;
     int64_t until = env_mono_us(n->home) + PATIENCE_US;
-    n->joining = true; /* a stop waits for this coroutine */
-    while (n->watching && !all_built(n) && env_mono_us(n->home) < until)
-        env_sleep_us(n->home, PAUSE_US);
-    n->joining = false;
-    if (!n->watching)
-        return err_set(err, ERR_CANCELLED, "This node is stopping");
+    int r = join_wait_for(n, all_built, PAUSE_US, until, err);
+    if (r < 0)
+        return r;
     if (!all_built(n))
         log_warn(n->home->log,
                  "Indexes and materialized views are still being rebuilt after the restore; "

@@ -5,7 +5,7 @@
  */
 #pragma once
 #include "model/schema/column_types.h"
-#include "server/node.h"
+#include "server/core/node.h"
 #include "storage/maintenance/verify.h"
 
 typedef struct schema_check {

@@ -1,12 +1,18 @@
-#include "server/settings.h"
+#include "server/operations/settings.h"
 
+#include <stdlib.h>
 #include <strings.h>
 
+#include "base/alloc.h"
 #include "base/must.h"
 #include "coordinator/hints/hints.h"
 #include "coordinator/stream/stream.h"
 #include "coordinator/timeouts.h"
-#include "server/node.h"
+#include "server/clients/admission.h"
+#include "server/core/node.h"
+#include "server/observe/audit/audit.h"
+#include "server/observe/slow_queries.h"
+#include "server/observe/tracing.h"
 #include "storage/maintenance/maintenance.h"
 #include "storage/read/caches.h"
 #include "storage/storage.h"
@@ -19,6 +25,27 @@ static const struct {
     SETTINGS(X)
 #undef X
 };
+
+/* Of each setting that was ever set: its value before that. */
+typedef struct setting_origin {
+    bool known;
+    double value;
+} setting_origin;
+
+struct settings {
+    setting_origin origins[SETTINGS_N];
+};
+
+settings *settings_new(void)
+{
+    return xzalloc(sizeof(settings));
+}
+
+settings *settings_free(settings *s)
+{
+    free(s);
+    return NULL;
+}
 
 static const char *const timeout_kinds[] = {
     [SETTING_READ_TIMEOUT] = "read",         [SETTING_RANGE_TIMEOUT] = "range",
@@ -64,7 +91,7 @@ double setting_get(node *n, setting s)
     cache_figures cache;
     switch (s) {
     case SETTING_SLOW_QUERY_TIMEOUT:
-        return (double)slow_queries_timeout_ms(&n->slow_queries);
+        return (double)slow_queries_timeout_ms(n->slow_queries);
     case SETTING_COMPACTORS:
         return storage_concurrent_compactions(n->storage);
     case SETTING_COMPACTION_RATE:
@@ -90,9 +117,9 @@ double setting_get(node *n, setting s)
     case SETTING_BACKUPS:
         return storage_has_backups(n->storage);
     case SETTING_OLD_PROTOCOLS:
-        return n->old_protocols;
+        return admission_allows_old_protocols(n->admission);
     case SETTING_TRACE_PROBABILITY:
-        return n->tracing.probability;
+        return tracing_get_probability(n->tracing);
     case SETTING_LOG_LEVEL:
         return n->home->log ? (int)n->home->log->level : n->config->log_level;
     default:
@@ -121,7 +148,7 @@ static void apply(node *n, setting s, double value)
     int64_t v = (int64_t)value;
     switch (s) {
     case SETTING_SLOW_QUERY_TIMEOUT:
-        slow_queries_set_timeout(&n->slow_queries, v);
+        slow_queries_set_timeout(n->slow_queries, v);
         break;
     case SETTING_COMPACTORS:
         storage_limit_compactions(st, (unsigned)v, storage_compaction_throughput(st));
@@ -151,10 +178,10 @@ static void apply(node *n, setting s, double value)
         storage_set_backups(st, v);
         break;
     case SETTING_OLD_PROTOCOLS:
-        n->old_protocols = v;
+        admission_allow_old_protocols(n->admission, v);
         break;
     case SETTING_TRACE_PROBABILITY:
-        n->tracing.probability = value;
+        tracing_set_probability(n->tracing, value);
         break;
     case SETTING_LOG_LEVEL:
         if (n->home->log)
@@ -170,7 +197,7 @@ static void apply(node *n, setting s, double value)
 
 double setting_initial(node *n, setting s)
 {
-    return n->setting_origins[s].known ? n->setting_origins[s].value : setting_get(n, s);
+    return n->settings->origins[s].known ? n->settings->origins[s].value : setting_get(n, s);
 }
 
 int setting_parse(setting s, const char *text, double *ret, err_info *err)
@@ -182,7 +209,7 @@ void setting_set(node *n, setting s, double value)
 {
     arena a;
     arena_init(&a, 256);
-    n->setting_origins[s] = (setting_origin){true, setting_initial(n, s)};
+    n->settings->origins[s] = (setting_origin){true, setting_initial(n, s)};
     log_info(n->home->log, "Setting %s to %s until the next start", rows[s].name,
              config_number_text(rows[s].name, value, &a));
     apply(n, s, value);
@@ -197,7 +224,7 @@ bool settings_next(node *n, size_t *i, arena *a, config_setting *ret)
     if (s < SETTINGS_N && setting_get(n, s) != setting_initial(n, s))
         ret->value = config_number_text(ret->name, setting_get(n, s), a);
     else if (strcmp(ret->name, "audit_logging_options.enabled") == 0)
-        ret->value = audit_is_enabled(&n->audit) ? "true" : "false";
+        ret->value = audit_is_enabled(n->audit) ? "true" : "false";
     else if (strcmp(ret->name, "seed_provider.parameters.seeds") == 0) /* as resolved now */
         ret->value = seeds_text(gossiper_seeds(n->gossiper), a);
     return true;

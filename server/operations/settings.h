@@ -7,7 +7,7 @@
  * Thread: worker 0, after node_start.
  */
 #pragma once
-#include "server/config/config.h"
+#include "config/config.h"
 
 struct node;
 
@@ -47,11 +47,9 @@ typedef enum setting {
         SETTINGS_N
 } setting;
 
-/* Of each setting that was ever set: its value before that. */
-typedef struct setting_origin {
-    bool known;
-    double value;
-} setting_origin;
+typedef struct settings settings;
+settings *settings_new(void);
+settings *settings_free(settings *s);
 
 const char *setting_name(setting s);
 /* SETTINGS_N: there is no such setting, or it cannot change. */

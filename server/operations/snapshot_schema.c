@@ -1,5 +1,5 @@
 /* snapshot_schema.c: see snapshot_schema.h. */
-#include "server/snapshot_schema.h"
+#include "server/operations/snapshot_schema.h"
 
 #include <stdlib.h>
 

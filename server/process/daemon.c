@@ -19,7 +19,7 @@
 #include <unistd.h>
 
 #include "base/alloc.h"
-#include "server/options.h"
+#include "server/process/options.h"
 
 enum { PATIENCE_MS = 3000 };
 

@@ -1,4 +1,4 @@
-#include "server/file_modes.h"
+#include "server/process/file_modes.h"
 
 #include <dirent.h>
 #include <errno.h>

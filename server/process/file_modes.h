@@ -5,7 +5,7 @@
  */
 #pragma once
 #include "base/log.h"
-#include "server/config/config.h"
+#include "config/config.h"
 
 /* For all files that the process and its commands create from now on. */
 void file_modes_restrict_new(const config *c);

@@ -1,4 +1,4 @@
-#include "server/log_file.h"
+#include "server/process/log_file.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -14,7 +14,7 @@
 
 #include "base/arena.h"
 #include "base/errors.h"
-#include "server/config/config.h"
+#include "config/config.h"
 
 typedef struct launch_options {
     config_source source; /* conf_dir, home and properties, for config_load */

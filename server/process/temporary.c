@@ -1,4 +1,4 @@
-#include "server/temporary.h"
+#include "server/process/temporary.h"
 
 #include <arpa/inet.h>
 #include <errno.h>

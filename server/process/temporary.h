@@ -8,7 +8,7 @@
 #pragma once
 #include <sys/types.h>
 
-#include "server/config/config.h"
+#include "config/config.h"
 
 enum { TEMPORARY_PORTS = 4 };
 

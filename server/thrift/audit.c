@@ -1,4 +1,4 @@
-#include "server/audit/thrift.h"
+#include "server/thrift/audit.h"
 
 #include "base/map.h"
 

@@ -1,12 +1,12 @@
-/* thrift.h: Thrift calls in the audit log.
+/* audit.h: Thrift calls in the audit log.
  *
  * An entry of a call has its method's name and its column family, but no keys or values.
  *
  * Thread: the call's worker.
  */
 #pragma once
-#include "server/audit/request.h"
-#include "server/thrift/calls.h"
+#include "server/observe/audit/request.h"
+#include "server/thrift/calls/calls.h"
 
 /* Adds the actions of a call whose handler has returned or was refused. The handler of a CQL call
  * has set x->query, or has added its prepared statement to r. */

@@ -2,8 +2,9 @@
 
 #include <stdio.h>
 
-#include "server/client_io.h"
-#include "server/thrift/answer.h"
+#include "server/clients/client_io.h"
+#include "server/thrift/calls/answer.h"
+#include "server/thrift/dispatch.h"
 
 enum {
     FRAME_LENGTH = 4,
@@ -191,7 +192,7 @@ void co_fn thrift_serve(worker *w, stream *s, bool framed)
         .framed = framed, .max_bytes = (size_t)w->node->config->thrift_framed_transport_size_bytes};
     connection *c = &session.base;
     snprintf(session.peer, sizeof session.peer, "%s", stream_peer(s));
-    client_io_begin(w, c, s, DOOR_THRIFT);
+    client_io_begin(w, c, s, PORT_THRIFT);
     while (!c->closing && client_wait_for_reader(c, is_trusted(&session)) == 0 &&
            client_wait(c, 1, is_trusted(&session)) == 0 && serve_message(&session, &transport) == 0)
         if (stream_input(s).n) /* calls that were sent ahead do not suspend by themselves */

@@ -7,7 +7,7 @@
  * Bounds: a frame is at most thrift_framed_transport_size_in_mb.
  */
 #pragma once
-#include "server/tasks.h"
+#include "server/clients/tasks.h"
 
 /* Serves a stream until it ends; does not close it. */
 void co_fn thrift_serve(worker *w, stream *s, bool framed);

@@ -3,9 +3,9 @@
  *
  * Nothing ever invalidates a head. It names the files it was made of: those that may hold the
  * partition, by their keys and bloom filters. A file never changes, and no other one gets its
- * number. A read works on a view of the table, its memtables and files at one moment, and uses a
- * head only when just these files may hold the partition in that view: then it says what they would
- * say. The view's memtables are merged with it, as they are with files. Therefore
+ * number. A read works on a version of the table, its memtables and files at one moment, and uses a
+ * head only when just these files may hold the partition in that version: then it says what they
+ * would say. The version's memtables are merged with it, as they are with files. Therefore
  *
  *   - a write is seen: it is in a memtable, or in a file that the head does not name;
  *   - whatever replaces files (flush, compaction, scrub, garbagecollect, import, truncate, ...)
@@ -14,21 +14,21 @@
  *   - entries are kept as they were written: what has expired, and what is deleted by something
  *     newer, is found out by each read, as it is with files.
  *
- * To ask every file's filter costs; so a head remembers for which set of files (table_view.files)
- * it was last found to fit.
+ * To ask every file's filter costs; so a head remembers for which set of files
+ * (table_version.files) it was last found to fit.
  *
  * Owner:  an lru_cache; readers count it up. One block of memory.
  * Thread: any; nothing changes but `fits`.
  */
 #pragma once
-#include "base/lru_cache.h"
+#include "base/cache/lru_cache.h"
 
 typedef struct head {
     cached cached;
     _Atomic uint64_t fits; /* a set of files */
     bool whole;            /* the partition ends with it */
     uint32_t n, live_rows, n_files;
-    const uint64_t *files; /* their numbers, as in a view */
+    const uint64_t *files; /* their numbers, as in a version */
     const uint32_t *edges; /* of key, value, key, ..., 2 n + 1 of them, in: */
     const uint8_t *content;
 } head;

@@ -1,8 +1,8 @@
 /* places.h: what the key cache keeps: which of a table's SSTables may hold a partition.
  *
- * A bit for each file of a view. It is good for views with the same set of files (table_view.files)
- * and for no other, so that nothing ever invalidates it. With it a read asks no bloom filters, nor
- * again a file that a filter named in vain.
+ * A bit for each file of a version. It is good for versions with the same set of files
+ * (table_version.files) and for no other, so that nothing ever invalidates it. With it a read asks
+ * no bloom filters, nor again a file that a filter named in vain.
  *
  * A look into the cache costs as much as some ten filters: with fewer files it is left alone.
  * (bench/cache_bench, a row by its key: 8 files 3.0 us with and without; 20 files 2.9 us instead of
@@ -12,14 +12,14 @@
  * Thread: any; bits are only ever taken away.
  */
 #pragma once
-#include "base/lru_cache.h"
+#include "base/cache/lru_cache.h"
 
 enum { PLACES_FILES_MIN = 12 };
 
 typedef struct places {
     cached cached;
     uint64_t files;         /* the set */
-    _Atomic uint64_t has[]; /* by index in the view, 64 each */
+    _Atomic uint64_t has[]; /* by index in the version, 64 each */
 } places;
 
 /* Without any bit. */

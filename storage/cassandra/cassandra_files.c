@@ -47,12 +47,6 @@ static bool parse_name(const char *name, file_name *ret)
     return !ret->table || !strchr(ret->table, '.'); /* TABLE.INDEX */
 }
 
-bool cassandra_is_data_file(const char *name)
-{
-    file_name parsed;
-    return parse_name(name, &parsed);
-}
-
 bool cassandra_is_system(const char *keyspace)
 {
     static const char *const names[] = {

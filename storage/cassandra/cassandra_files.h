@@ -23,9 +23,6 @@ typedef struct cassandra_files {
     cassandra_file *folders;
 } cassandra_files;
 
-/* Whether a file name is that of a Data.db of Cassandra's, and no index or temporary file. */
-bool cassandra_is_data_file(const char *name);
-
 /* Appends to *list, which starts as zero, the files at or below `path`: a Data.db, a table's
  * folder, a snapshot, a keyspace or a data directory. With `snapshot`, each table gives the files
  * of that snapshot; without, its live files. Indexes, backups and the output of unfinished flushes

@@ -1,10 +1,10 @@
 /* catalog.c: see catalog.h. */
 #include "storage/cassandra/catalog.h"
 
-#include "model/schema/option_values.h"
-#include "model/schema/replication.h"
-#include "model/schema/retry_policy.h"
-#include "model/schema/table_params.h"
+#include "model/schema/options/option_values.h"
+#include "model/schema/options/replication.h"
+#include "model/schema/options/retry_policy.h"
+#include "model/schema/options/table_params.h"
 
 static bytes key_of(catalog *c, cassandra_object o, const char *keyspace, const char *name)
 {

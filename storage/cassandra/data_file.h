@@ -6,7 +6,7 @@
  * Format: docs/internals/formats.md, "Cassandra's SSTables".
  */
 #pragma once
-#include "model/schema/table_params.h"
+#include "model/schema/options/table_params.h"
 #include "storage/cassandra/cassandra_files.h"
 
 /* The formats, by what differs for a sequential reader. */

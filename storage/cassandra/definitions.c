@@ -1,6 +1,6 @@
 /* definitions.c: the entries of a catalog as statements, and as Thrift's column families where CQL
  * has no words for them. Names are always quoted, and types are parsed and printed again. */
-#include "model/schema/option_values.h"
+#include "model/schema/options/option_values.h"
 #include "model/type/type_internal.h"
 #include "storage/cassandra/catalog.h"
 

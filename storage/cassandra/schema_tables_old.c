@@ -2,7 +2,7 @@
  * comparator and validators, and its columns only give names to their parts. */
 #include <stdlib.h>
 
-#include "model/schema/option_values.h"
+#include "model/schema/options/option_values.h"
 #include "model/type/type_internal.h"
 #include "storage/cassandra/schema_rows.h"
 #include "storage/cassandra/statistics.h"

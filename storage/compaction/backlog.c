@@ -18,12 +18,12 @@ static unsigned waiting_files(storage *s, storage_table *t)
 {
     const compaction_params *p = &t->options.compaction;
     unsigned threshold = p->min_threshold > 4 ? p->min_threshold : 4;
-    if (t->view->n_sstables < HURRY_FROM || !t->compaction->configured || t->dropped)
+    if (t->version->n_sstables < HURRY_FROM || !t->compaction->configured || t->dropped)
         return 0;
     arena a;
     arena_init(&a, 4096);
-    const strategy_file *files = compactor_files(s, t, t->view, &a);
-    unsigned n = strategy_waiting(p, files, t->view->n_sstables);
+    const strategy_file *files = compactor_files(s, t, t->version, &a);
+    unsigned n = strategy_waiting(p, files, t->version->n_sstables);
     arena_done(&a);
     return 4 * n / threshold;
 }

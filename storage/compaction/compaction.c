@@ -5,8 +5,8 @@
 
 #include "base/log_history.h"
 #include "storage/compaction/compactor_internal.h"
+#include "storage/core/failure.h"
 #include "storage/files/publish.h"
-#include "storage/frame/failure.h"
 #include "storage/snapshot/snapshot.h"
 
 bool compaction_is_busy(const storage *s, const sstable *x)

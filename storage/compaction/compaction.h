@@ -71,6 +71,6 @@ void co_fn compactor_begin_clearing(storage *s, storage_table *t);
 bool compactor_is_clearing(const storage_table *t);
 void compactor_end_clearing(storage *s, storage_table *t);
 /* What the strategy sees of a table's files, in the order of v->sstables. */
-strategy_file *compactor_files(storage *s, storage_table *t, const table_view *v, arena *a);
+strategy_file *compactor_files(storage *s, storage_table *t, const table_version *v, arena *a);
 /* What a choice among those files means; the plan's list of inputs lies in the arena. */
-compaction_plan compactor_plan(const table_view *v, const strategy_choice *x, arena *a);
+compaction_plan compactor_plan(const table_version *v, const strategy_choice *x, arena *a);

@@ -52,7 +52,7 @@ static int64_t now_s(const storage *s)
     return env_now_us(s->env) / 1000000;
 }
 
-strategy_file *compactor_files(storage *s, storage_table *t, const table_view *v, arena *a)
+strategy_file *compactor_files(storage *s, storage_table *t, const table_version *v, arena *a)
 {
     strategy_file *files = arena_array(a, strategy_file, v->n_sstables);
     int64_t gc_before_s = now_s(s) - t->options.gc_grace_s;
@@ -80,7 +80,7 @@ strategy_file *compactor_files(storage *s, storage_table *t, const table_view *v
 /* Of what is in no file that the strategy sees. */
 static int64_t oldest_elsewhere(const storage_table *t)
 {
-    const table_view *v = t->view;
+    const table_version *v = t->version;
     int64_t least = unopened_any(t) ? INT64_MIN : INT64_MAX;
     for (unsigned i = 0; i < v->n_memtables; i++) {
         int64_t ts = memtable_min_timestamp(v->memtables[i]);
@@ -96,7 +96,7 @@ typedef struct chosen {
     storage_table *table;
     arena arena;
     compaction_plan plan;
-    table_view *view; /* holds the inputs */
+    table_version *version; /* holds the inputs */
 } chosen;
 
 static chosen *chosen_free(chosen *c)
@@ -106,7 +106,7 @@ static chosen *chosen_free(chosen *c)
     return NULL;
 }
 
-compaction_plan compactor_plan(const table_view *v, const strategy_choice *x, arena *a)
+compaction_plan compactor_plan(const table_version *v, const strategy_choice *x, arena *a)
 {
     sstable **inputs = arena_array(a, sstable *, x->n);
     for (unsigned i = 0; i < x->n; i++)
@@ -126,8 +126,8 @@ static compaction_params params_within_memory(const chosen *c)
     const storage_options *o = &c->storage->o;
     compaction_params p = c->table->options.compaction;
     uint64_t largest = 1;
-    for (unsigned i = 0; i < c->view->n_sstables; i++) {
-        uint64_t partition = sstable_get_stats(c->view->sstables[i])->max_partition_bytes;
+    for (unsigned i = 0; i < c->version->n_sstables; i++) {
+        uint64_t partition = sstable_get_stats(c->version->sstables[i])->max_partition_bytes;
         largest = partition > largest ? partition : largest;
     }
     if (!o->compaction_bytes)
@@ -144,7 +144,7 @@ static bool ask_strategy(chosen *c, const strategy_file *files, strategy_choice 
     const storage_table *t = c->table;
     int64_t now = now_s(c->storage);
     strategy_table of = {.files = files,
-                         .n = c->view->n_sstables,
+                         .n = c->version->n_sstables,
                          .now_s = now,
                          .gc_before_s = now - t->options.gc_grace_s,
                          .memtable_min_timestamp = oldest_elsewhere(t)};
@@ -175,7 +175,7 @@ static strategy_choice fit(chosen *c, strategy_file *files, strategy_choice firs
     strategy_choice x = first;
     uint64_t room = file_work_room(c->storage);
     while (!x.expired && !x.move && compactor_size_of(&x, files, &largest) > room) {
-        for (unsigned i = 0; i < c->view->n_sstables; i++)
+        for (unsigned i = 0; i < c->version->n_sstables; i++)
             files[i].busy |= files[i].size > room;
         files[largest].busy = true;
         if (++tries == FIT_TRIES || !ask_strategy(c, files, &x))
@@ -191,15 +191,15 @@ static chosen *choose_of_table(storage *s, storage_table *t)
     strategy_choice x;
     c->storage = s;
     c->table = t;
-    c->view = table_files_ref(t);
+    c->version = table_files_ref(t);
     arena_init_shared(&c->arena, 4096);
-    strategy_file *files = compactor_files(s, t, c->view, &c->arena);
+    strategy_file *files = compactor_files(s, t, c->version, &c->arena);
     if (!ask_strategy(c, files, &x)) {
-        table_view_unref(c->view);
+        table_version_unref(c->version);
         return chosen_free(c);
     }
     x = fit(c, files, x);
-    c->plan = compactor_plan(c->view, &x, &c->arena);
+    c->plan = compactor_plan(c->version, &x, &c->arena);
     return c;
 }
 
@@ -228,7 +228,7 @@ static void run_chosen(void *arg)
     int r = compaction_run(s, c->table, &c->plan, NULL);
     s->compactor->running--;
     c->table->compaction->wanted = r == 0;
-    table_view_release(s, c->view);
+    table_version_release(s, c->version);
     chosen_free(c);
     compactor_choose(s);
 }

@@ -155,11 +155,11 @@ static unsigned pending_of(storage *s, storage_table *t)
     if (!t || !t->compaction->configured)
         return 0;
     arena_init(&a, 4096);
-    table_view *v = table_view_ref(t);
+    table_version *v = table_version_ref(t);
     const strategy_file *files = compactor_files(s, t, v, &a);
     unsigned n = strategy_pending(&t->options.compaction, files, v->n_sstables,
                                   env_now_us(s->env) / 1000000);
-    table_view_unref(v);
+    table_version_unref(v);
     arena_done(&a);
     return n;
 }

@@ -5,7 +5,7 @@
 #pragma once
 #include "base/arena.h"
 #include "model/key.h"
-#include "storage/frame/options.h"
+#include "storage/core/options.h"
 
 /* X(kind, name as nodetool stop takes it, as compactionstats prints it) */
 #define COMPACTION_KINDS(X)                                                                        \

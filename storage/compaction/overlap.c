@@ -39,9 +39,9 @@ void overlap_init(overlap *o, partitioner p, storage_table *t, sstable *const *i
                   unsigned n_inputs)
 {
     must(n_inputs > 0);
-    *o = (overlap){.unknown = unopened_any(t), .view = table_view_ref(t)};
-    for (unsigned i = 0; i < o->view->n_sstables; i++) {
-        sstable *x = o->view->sstables[i];
+    *o = (overlap){.unknown = unopened_any(t), .version = table_version_ref(t)};
+    for (unsigned i = 0; i < o->version->n_sstables; i++) {
+        sstable *x = o->version->sstables[i];
         if (!is_input(x, inputs, n_inputs) && touches_any(p, x, inputs, n_inputs))
             vec_push(&o->others, x);
     }
@@ -49,7 +49,7 @@ void overlap_init(overlap *o, partitioner p, storage_table *t, sstable *const *i
 
 void overlap_done(overlap *o)
 {
-    table_view_unref(o->view);
+    table_version_unref(o->version);
     vec_done(&o->others);
 }
 
@@ -58,8 +58,8 @@ int64_t overlap_min_timestamp(const overlap *o, bytes partition_prefix)
     int64_t least = INT64_MAX;
     if (o->unknown)
         return INT64_MIN;
-    for (unsigned i = 0; i < o->view->n_memtables; i++) {
-        memtable *m = o->view->memtables[i];
+    for (unsigned i = 0; i < o->version->n_memtables; i++) {
+        memtable *m = o->version->memtables[i];
         int64_t ts = memtable_min_timestamp(m);
         if (ts < least && memtable_has_partition(m, partition_prefix))
             least = ts;

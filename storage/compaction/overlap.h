@@ -3,9 +3,8 @@
  * A tombstone may be dropped only when nothing outside of the compaction, in an SSTable or in a
  * memtable, can be older than it: what it deletes would come back.
  *
- * Owner:  embeds; overlap_done releases the view. Made anew for every step of a compaction, since
- *         memtables are flushed meanwhile.
- * Thread: any, one at a time.
+ * Owner:  embeds; overlap_done releases the version. Made anew for every step of a compaction,
+ * since memtables are flushed meanwhile. Thread: any, one at a time.
  */
 #pragma once
 #include "base/vec.h"
@@ -13,8 +12,8 @@
 
 typedef struct overlap {
     bool unknown; /* the table has a file that could not be opened: it may hold anything */
-    table_view *view;
-    vec(sstable *) others; /* of the view: not inputs, and might hold something older */
+    table_version *version;
+    vec(sstable *) others; /* of the version: not inputs, and might hold something older */
 } overlap;
 
 /* The first and the last partition of an SSTable, as prefixes of storage keys. Whether two files

@@ -13,7 +13,7 @@
  * Thread: pure functions; choices live in the arena given.
  */
 #pragma once
-#include "model/schema/table_params.h"
+#include "model/schema/options/table_params.h"
 
 typedef struct strategy_file {
     uint64_t generation, size;

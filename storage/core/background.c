@@ -1,5 +1,5 @@
 /* background.c: see background.h. */
-#include "storage/frame/parts.h"
+#include "storage/core/parts.h"
 
 void background_init(background *b)
 {

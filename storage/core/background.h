@@ -4,7 +4,7 @@
  */
 #pragma once
 #include "runtime/env.h"
-#include "storage/frame/options.h"
+#include "storage/core/options.h"
 
 typedef struct background {
     bool closing;

@@ -1,4 +1,4 @@
-#include "storage/frame/directory.h"
+#include "storage/core/directory.h"
 
 #include <stdlib.h>
 

@@ -1,7 +1,7 @@
 /* failure.c: see failure.h. */
-#include "storage/frame/failure.h"
+#include "storage/core/failure.h"
 
-#include "storage/frame/parts.h"
+#include "storage/core/parts.h"
 
 /* A corrupt block is a matter of one file: the requests that need it fail, and find other replicas.
  * Only die and stop_paranoid take it for the whole disk. best_effort: read_files.c. */

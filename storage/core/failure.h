@@ -3,7 +3,7 @@
  * Thread: any.
  */
 #pragma once
-#include "storage/frame/options.h"
+#include "storage/core/options.h"
 
 /* An SSTable could not be read or written: the policy acts. */
 void failure_note(storage *s, int code, const err_info *why);

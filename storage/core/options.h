@@ -1,7 +1,7 @@
 /* options.h: what a storage is opened with, and what each of its tables wants. */
 #pragma once
 #include "base/uuid.h"
-#include "model/schema/table_params.h"
+#include "model/schema/options/table_params.h"
 #include "model/token.h"
 #include "runtime/env.h"
 

@@ -12,8 +12,8 @@
 #pragma once
 #include "base/alloc.h"
 #include "base/must.h"
-#include "storage/frame/background.h"
-#include "storage/frame/options.h"
+#include "storage/core/background.h"
+#include "storage/core/options.h"
 
 enum { STORAGE_MAGIC = 0x53544f52 };
 

@@ -4,7 +4,7 @@
  * Thread: any; the lock is worker 0's.
  */
 #pragma once
-#include "storage/frame/parts.h"
+#include "storage/core/parts.h"
 #include "storage/sstable/sstable.h"
 
 struct files *files_new(uint64_t cache_bytes);

@@ -5,7 +5,7 @@
  * Thread: a plain stack of any thread, one at a time.
  */
 #pragma once
-#include "storage/frame/parts.h"
+#include "storage/core/parts.h"
 #include "storage/sstable/sstable.h"
 
 typedef struct new_file {

@@ -127,7 +127,7 @@ void publish_directories(storage *s)
     buf_done(&edits);
 }
 
-/* ---- views ---- */
+/* ---- versions ---- */
 
 static bool goes(const file_change *c, const sstable *x)
 {
@@ -137,10 +137,10 @@ static bool goes(const file_change *c, const sstable *x)
     return false;
 }
 
-void publish_view(storage_table *t, const file_change *c)
+void publish_version(storage_table *t, const file_change *c)
 {
     must_be(t, TABLE_MAGIC);
-    table_view *v = table_view_ref(t);
+    table_version *v = table_version_ref(t);
     unsigned n_mems = 0, n_ssts = 0;
     memtable **mems = xmalloc((v->n_memtables + 1) * sizeof *mems);
     sstable **ssts = xmalloc((v->n_sstables + c->n_fresh + 1) * sizeof *ssts);
@@ -152,8 +152,8 @@ void publish_view(storage_table *t, const file_change *c)
             ssts[n_ssts++] = v->sstables[i];
     for (unsigned i = 0; i < c->n_fresh; i++)
         ssts[n_ssts++] = c->fresh[i];
-    table_set_view(t, &(view_parts){mems, ssts, n_mems, n_ssts});
-    table_view_unref(v);
+    table_set_version(t, &(version_parts){mems, ssts, n_mems, n_ssts});
+    table_version_unref(v);
     free(mems);
     free(ssts);
 }
@@ -211,7 +211,7 @@ int publish_files(storage *s, storage_table *t, const file_change *c, err_info *
         return r;
     if (c->n_fresh)
         table_set_directory(t, t->directory, true);
-    publish_view(t, c);
+    publish_version(t, c);
     for (unsigned i = 0; i < c->n_gone; i++)
         sstable_mark_obsolete(c->gone[i]);
     return 0;

@@ -1,10 +1,10 @@
-/* publish.h: what a table consists of changes here: one manifest edit, then one view.
+/* publish.h: what a table consists of changes here: one manifest edit, then one version.
  *
- * After a crash all of a change holds or nothing of it. When the edit fails, the view stays as it
- * was, and fresh files go; but when the edit may be there all the same, they stay on the disk: the
- * next start removes them if it is not.
+ * After a crash all of a change holds or nothing of it. When the edit fails, the version stays as
+ * it was, and fresh files go; but when the edit may be there all the same, they stay on the disk:
+ * the next start removes them if it is not.
  *
- * Thread:  worker 0. Several coroutines may publish for one table at a time: views are made from
+ * Thread:  worker 0. Several coroutines may publish for one table at a time: versions are made from
  *          the one that is current when the edit is durable.
  * Suspend: publish_edits, publish_files.
  */
@@ -15,13 +15,13 @@
 int co_fn publish_edits(storage *s, const buf *edits, err_info *err);
 
 typedef struct file_change {
-    memtable *flushed;                   /* leaves the view; or NULL */
+    memtable *flushed;                   /* leaves the version; or NULL */
     sstable *const *gone, *const *fresh; /* gone: removed from the disk with their last reader */
     unsigned n_gone, n_fresh;
 } file_change;
 int co_fn publish_files(storage *s, storage_table *t, const file_change *c, err_info *err);
-/* The view alone: the manifest says so already. */
-void publish_view(storage_table *t, const file_change *c);
+/* The version alone: the manifest says so already. */
+void publish_version(storage_table *t, const file_change *c);
 
 /* The edit that says what of the log a switched memtable holds. */
 void publish_edit_flushed(storage *s, const storage_table *t, const memtable *m, buf *edits);

@@ -8,7 +8,7 @@
  * Suspend: spare_keep, spare_try_again.
  */
 #pragma once
-#include "storage/frame/parts.h"
+#include "storage/core/parts.h"
 
 void co_fn spare_keep(storage *s);
 /* When there is next to no other space. */

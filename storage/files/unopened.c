@@ -117,7 +117,7 @@ static int unopened_retry_one(storage *s, storage_table *t, manifest_file f, err
         unopened_find(t->unopened, f.generation); /* unless the table was emptied meanwhile */
     if (i < t->unopened->files.n) {
         sstable_set_level(x, f.level);
-        publish_view(t, &(file_change){.fresh = &x, .n_fresh = 1});
+        publish_version(t, &(file_change){.fresh = &x, .n_fresh = 1});
         unopened_forget(t->unopened, i);
         log_info(s->env->log, "%s can be opened again", path);
     }

@@ -2,21 +2,21 @@
  *
  * All of it runs on worker 0, one thing at a time per table (flush_lock):
  *
- *   1. note where the log's streams stand; 2. publish a view with an empty memtable in front;
+ *   1. note where the log's streams stand; 2. publish a version with an empty memtable in front;
  *   3. wait for the writers that chose the old one; 4. write it to a file on another thread; 5. one
- *   manifest edit: the file and the positions; 6. publish a view with the file instead of the
+ *   manifest edit: the file and the positions; 6. publish a version with the file instead of the
  *   memtable; 7. discard the log segments nobody needs any more.
  *
  * A writer chooses its memtable before it appends to the log, so every record up to the noted
  * positions is in the old memtable or in files; and so is, of each stream, what the writers of step
  * 3 appended, which a truncation must not leave to the next replay. When step 4 or 5 fails, the
- * memtable stays in the view, readable, and is tried again later, with growing pauses.
+ * memtable stays in the version, readable, and is tried again later, with growing pauses.
  */
 #include <stdlib.h>
 
+#include "storage/core/failure.h"
 #include "storage/files/publish.h"
 #include "storage/flush/flush_internal.h"
-#include "storage/frame/failure.h"
 #include "storage/log/commitlog.h"
 
 enum { WRITERS_US = 500 };
@@ -102,14 +102,14 @@ static void least_segments(void *arg, uint64_t *ret)
     for (unsigned i = 0; i < n; i++)
         ret[i] = UINT64_MAX;
     for (storage_table *t = NULL; (t = table_next(s, t));) {
-        table_view *v = table_view_ref(t);
+        table_version *v = table_version_ref(t);
         for (unsigned k = 0; k < v->n_memtables; k++)
             for (unsigned i = 0; i < n; i++) {
                 uint64_t first = memtable_first_segment(v->memtables[k], i);
                 if (first && first < ret[i])
                     ret[i] = first;
             }
-        table_view_unref(v);
+        table_version_unref(v);
     }
 }
 
@@ -124,14 +124,14 @@ void flush_discard_log(storage *s)
 
 static bool is_untouched(storage_table *t)
 {
-    const memtable *m = t->view->memtables[0];
+    const memtable *m = t->version->memtables[0];
     return memtable_is_empty(m) && !memtable_needs_log(m) && !table_has_writers(t);
 }
 
 void flush_switch(storage *s, storage_table *t)
 {
     struct table_flushing *f = t->flushing;
-    memtable *old = t->view->memtables[0]; /* only worker 0 changes views */
+    memtable *old = t->version->memtables[0]; /* only worker 0 changes versions */
     must(f->lock.held);
     f->since = env_mono_us(s->env);
     if (is_untouched(t) && !(s->log && f->of_replay))
@@ -222,8 +222,8 @@ static int co_fn flush_memtables(storage *s, storage_table *t, err_info *err)
     int r = 0;
     flush_lock(s, t);
     flush_switch(s, t);
-    while (r == 0 && t->view->n_memtables > 1) {
-        memtable *m = memtable_ref(t->view->memtables[t->view->n_memtables - 1]);
+    while (r == 0 && t->version->n_memtables > 1) {
+        memtable *m = memtable_ref(t->version->memtables[t->version->n_memtables - 1]);
         r = retire_memtable(s, t, m, err);
         env_offload(s->env, POOL_FLUSH, free_memtable, m); /* it has many blocks to give back */
     }

@@ -1,6 +1,6 @@
 /* flush_internal.h: what flushes remember, of the node and of each table. */
 #pragma once
-#include "base/slabs.h"
+#include "base/cache/slabs.h"
 #include "storage/flush/flush.h"
 #include "storage/flush/pressure.h"
 

@@ -24,7 +24,7 @@ static storage_table *largest_active(storage *s)
     storage_table *best = NULL;
     size_t most = 0, most_busy = 0;
     for (storage_table *t = NULL; (t = table_next(s, t));) {
-        size_t n = atomic_load_explicit(&t->view->memtables[0]->bytes, memory_order_relaxed);
+        size_t n = atomic_load_explicit(&t->version->memtables[0]->bytes, memory_order_relaxed);
         if (!is_free(s, t)) {
             most_busy = n > most_busy ? n : most_busy;
         } else if (n > most) {
@@ -39,7 +39,7 @@ static storage_table *largest_active(storage *s)
 static storage_table *table_holding(storage *s, uint64_t id)
 {
     for (storage_table *t = NULL; (t = table_next(s, t));) {
-        const memtable *m = t->view->memtables[0];
+        const memtable *m = t->version->memtables[0];
         for (unsigned k = 0; k < m->n_streams && is_free(s, t); k++) {
             uint64_t first = memtable_first_segment(m, k);
             if (first && first <= id)
@@ -54,7 +54,7 @@ static storage_table *left_behind(storage *s)
 {
     storage_table *t = NULL;
     while ((t = table_next(s, t)))
-        if (t->view->n_memtables > 1 && is_free(s, t))
+        if (t->version->n_memtables > 1 && is_free(s, t))
             break;
     return t;
 }
@@ -118,7 +118,7 @@ static void co_fn flush_one(storage *s, storage_table *t, bool for_memory)
 /* When left_behind() or overdue() would give it. */
 static int64_t due_at(const storage_table *t)
 {
-    int64_t at = t->view->n_memtables > 1 ? 0 : period_end(t);
+    int64_t at = t->version->n_memtables > 1 ? 0 : period_end(t);
     return at > t->flushing->retry_at ? at : t->flushing->retry_at;
 }
 

@@ -76,11 +76,11 @@ uint64_t pressure_used_bytes(const storage *s)
 
 size_t pressure_of_table(storage *s, storage_table *t)
 {
-    table_view *v = table_view_ref(t);
+    table_version *v = table_version_ref(t);
     size_t n = 0;
     for (unsigned i = 0; i < v->n_memtables; i++)
         n += atomic_load_explicit(&v->memtables[i]->bytes, memory_order_relaxed);
-    table_view_leave(s, v);
+    table_version_leave(s, v);
     return n;
 }
 

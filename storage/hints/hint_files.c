@@ -3,7 +3,7 @@
 
 #include "base/must.h"
 #include "runtime/request.h"
-#include "storage/frame/directory.h"
+#include "storage/core/directory.h"
 #include "storage/hints/hint_store_internal.h"
 
 enum {

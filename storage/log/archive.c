@@ -6,7 +6,7 @@
 #include <stdlib.h>
 
 #include "base/vec.h"
-#include "storage/frame/parts.h"
+#include "storage/core/parts.h"
 #include "storage/log/commitlog.h"
 
 enum { RETRY_MAX_S = 60, PATIENCE_US = 10000000, WORDS_MAX = 64, BOUND_MAX = 64 };

@@ -17,7 +17,7 @@
  */
 #pragma once
 #include "runtime/env.h"
-#include "storage/frame/options.h"
+#include "storage/core/options.h"
 
 struct archive *archive_new(void);
 struct archive *archive_free(struct archive *a); /* returns NULL */

@@ -25,8 +25,8 @@
 #include "base/vec.h"
 #include "model/mutation.h"
 #include "runtime/request.h"
+#include "storage/core/options.h"
 #include "storage/format/segment.h"
-#include "storage/frame/options.h"
 
 /* A place in a stream: segment id in the upper half, offset behind a record in the lower. */
 typedef uint64_t log_position;

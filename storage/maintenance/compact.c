@@ -8,7 +8,7 @@
 
 static int compact_all(storage *s, storage_table *t, err_info *err)
 {
-    table_view *v = table_files_ref(t);
+    table_version *v = table_files_ref(t);
     arena a;
     arena_init(&a, 4096);
     strategy_choice *choices;
@@ -20,7 +20,7 @@ static int compact_all(storage *s, storage_table *t, err_info *err)
         r = compaction_run(s, t, &p, err);
     }
     arena_done(&a);
-    table_view_release(s, v);
+    table_version_release(s, v);
     return r;
 }
 
@@ -45,7 +45,7 @@ typedef bool file_filter(const storage *s, const sstable *x, const void *arg);
 static int compact_some(storage *s, storage_table *t, file_filter *wanted, const void *arg,
                         err_info *err)
 {
-    table_view *v = table_files_ref(t);
+    table_version *v = table_files_ref(t);
     const compaction_params *c = &t->options.compaction;
     sstable **inputs = xmalloc((v->n_sstables + 1) * sizeof *inputs);
     compaction_plan p = {.kind = COMPACTION_NORMAL, .inputs = inputs};
@@ -58,7 +58,7 @@ static int compact_some(storage *s, storage_table *t, file_filter *wanted, const
         p.max_output_bytes = c->sstable_bytes;
     int r = p.n_inputs ? compaction_run(s, t, &p, err) : 0;
     free(inputs);
-    table_view_release(s, v);
+    table_version_release(s, v);
     return r;
 }
 
@@ -101,11 +101,11 @@ static bool is_among_paths(const storage *s, const sstable *x, const void *arg)
 
 static bool has_any(const storage *s, storage_table *t, const path_list *l)
 {
-    table_view *v = table_files_ref(t);
+    table_version *v = table_files_ref(t);
     bool found = false;
     for (unsigned i = 0; i < v->n_sstables && !found; i++)
         found = is_among_paths(s, v->sstables[i], l);
-    table_view_unref(v);
+    table_version_unref(v);
     return found;
 }
 

@@ -371,7 +371,7 @@ static bytes least_key(const digesting *x)
     return inside ? bytes_of(from.p, key_partition_length(x->partitioner, from)) : from;
 }
 
-static void digesting_init(digesting *x, const table_view *v, bytes to)
+static void digesting_init(digesting *x, const table_version *v, bytes to)
 {
     bytes from = least_key(x);
     arena_init(&x->partition_room, 4096);
@@ -418,11 +418,11 @@ static int co_fn digest_table(storage *s, request *rq, digesting *x, bytes to)
     x->err = rq->err;
     x->partitioner = s->o.partitioner;
     digest_job j = {.x = x};
-    table_view *v = table_view_ref(t);
+    table_version *v = table_version_ref(t);
     digesting_init(x, v, to);
     env_offload(rq->env, POOL_LONG, do_digest, &j);
     digesting_done(x);
-    table_view_leave(s, v);
+    table_version_leave(s, v);
     return j.result;
 }
 

@@ -11,7 +11,7 @@
 #pragma once
 #include "model/read/merkle.h"
 #include "runtime/request.h"
-#include "storage/frame/options.h"
+#include "storage/core/options.h"
 
 /* Divides what lies from t->from on into leaves of about so many entries, at most so many leaves:
  * they end where the last one ends, or at `to` (a storage key; null: the ring's end). The caller

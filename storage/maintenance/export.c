@@ -1,8 +1,8 @@
 /* export.c: see export.h. */
 #include "storage/maintenance/export.h"
 
+#include "storage/core/failure.h"
 #include "storage/files/unopened.h"
-#include "storage/frame/failure.h"
 #include "storage/read/scan.h"
 #include "storage/table/table.h"
 
@@ -10,7 +10,7 @@ enum { GIVE_WAY_BYTES = 16 << 10 };
 
 typedef struct export_job {
     storage *storage;
-    table_view *view;
+    table_version *version;
     const export_order *order;
     exported *out;
     scan scan;
@@ -79,11 +79,11 @@ static void do_export(void *arg)
     arena sources;
     arena_init(&sources, 4096);
     scan_init(&x->scan, x->storage->o.partitioner, &sources);
-    for (unsigned i = 0; i < x->view->n_memtables; i++)
-        scan_add_memtable(&x->scan, x->view->memtables[i]);
-    for (unsigned i = 0; i < x->view->n_sstables; i++)
-        if (has_some(x->order, x->view->sstables[i]))
-            scan_add_sstable(&x->scan, x->view->sstables[i]);
+    for (unsigned i = 0; i < x->version->n_memtables; i++)
+        scan_add_memtable(&x->scan, x->version->memtables[i]);
+    for (unsigned i = 0; i < x->version->n_sstables; i++)
+        if (has_some(x->order, x->version->sstables[i]))
+            scan_add_sstable(&x->scan, x->version->sstables[i]);
     for (uint32_t i = 0; i < x->order->n_ranges && x->result == 0 && !x->full; i++)
         x->result = export_range(x, &x->order->ranges[i]);
     scan_done(&x->scan);
@@ -101,7 +101,7 @@ static double share_of(uint64_t from, uint64_t to, uint64_t first, uint64_t last
 }
 
 /* As if the keys of each file lay evenly between its first and its last, as tokens do. */
-static double range_bytes(const table_view *v, const key_range *k, uint64_t from)
+static double range_bytes(const table_version *v, const key_range *k, uint64_t from)
 {
     uint64_t to = k->to.p ? key_head(k->to, 0) : UINT64_MAX;
     double n = 0;
@@ -121,7 +121,7 @@ static uint64_t left_bytes(const export_job *x)
         const key_range *k = &x->order->ranges[i];
         uint64_t from = key_head(k->from, 0);
         if (!k->to.p || bytes_cmp(k->to, x->out->next) > 0)
-            n += range_bytes(x->view, k, from > next ? from : next);
+            n += range_bytes(x->version, k, from > next ? from : next);
     }
     return (uint64_t)n;
 }
@@ -143,13 +143,13 @@ int co_fn storage_export(storage *s, request *rq, const export_order *o, exporte
     int r = t ? unopened_check(s, t, rq->err) : 0;
     if (!t || r < 0)
         return r;
-    export_job x = {.storage = s, .view = table_view_ref(t), .order = o, .out = ret};
+    export_job x = {.storage = s, .version = table_version_ref(t), .order = o, .out = ret};
     env_offload(rq->env, POOL_LONG, do_export, &x);
     if (x.result == 0 && x.full) {
         ret->next = next_key(&x, rq->arena);
         ret->left_bytes = left_bytes(&x);
     }
     buf_done(&x.last);
-    table_view_leave(s, x.view);
+    table_version_leave(s, x.version);
     return failure_report(s, x.result, &x.err, rq->err);
 }

@@ -430,11 +430,11 @@ int storage_check_columns(storage *s, const uuid *table, const entry_check *chec
     arena_init(&a, 4096);
     bytes schema_cql =
         read_schema(s->env, arena_printf(&a, "%s/%s", s->o.data_dir, t->directory), &a);
-    table_view *v = table_files_ref(t);
+    table_version *v = table_files_ref(t);
     int r = 0;
     for (unsigned i = 0; i < v->n_sstables && r >= 0; i++)
         r = verify_columns(v->sstables[i], check, schema_cql, err);
-    table_view_release(s, v);
+    table_version_release(s, v);
     arena_done(&a);
     return r < 0 ? r : 0;
 }

@@ -46,7 +46,7 @@ int storage_verify(storage *s, request *rq, const uuid *table, const entry_check
     if (!t)
         return 0;
     ret->files = ret->n_faults = unopened_retry(s, t, rq->arena, &ret->faults);
-    table_view *v = table_files_ref(t);
+    table_version *v = table_files_ref(t);
     int r = 0;
     for (unsigned i = 0; i < v->n_sstables && r != ERR_CANCELLED; i++) {
         err_info why = {0};
@@ -59,7 +59,7 @@ int storage_verify(storage *s, request *rq, const uuid *table, const entry_check
         else if (r < 0)
             add_fault(rq->arena, ret, why.text);
     }
-    table_view_release(s, v);
+    table_version_release(s, v);
     return r == ERR_CANCELLED ? r : 0;
 }
 
@@ -90,7 +90,7 @@ int storage_find_files(storage *s, request *rq, const uuid *table, bytes partiti
     if (!t)
         return 0;
     key_encode_partition(s->o.partitioner, partition_key, &prefix);
-    table_view *v = table_files_ref(t);
+    table_version *v = table_files_ref(t);
     for (unsigned i = 0; i < v->n_sstables && r == 0; i++) {
         bool found;
         r = has_partition(v->sstables[i], buf_view(&prefix), &found, rq->err);
@@ -99,7 +99,7 @@ int storage_find_files(storage *s, request *rq, const uuid *table, bytes partiti
         ret->paths = arena_grow(rq->arena, ret->paths, ret->n, sizeof *ret->paths);
         ret->paths[ret->n++] = arena_strdup(rq->arena, sstable_path(v->sstables[i]));
     }
-    table_view_release(s, v);
+    table_version_release(s, v);
     buf_done(&prefix);
     return r;
 }
@@ -153,10 +153,10 @@ int storage_sample_keys(storage *s, request *rq, const uuid *table, unsigned n, 
     *ret = (storage_keys){0};
     if (!t)
         return 0;
-    table_view *v = table_files_ref(t);
+    table_version *v = table_files_ref(t);
     for (unsigned i = 0; i < v->n_sstables && r == 0; i++)
         r = sample_file(s, rq, v->sstables[i], (n + v->n_sstables - 1) / v->n_sstables, ret);
-    table_view_release(s, v);
+    table_version_release(s, v);
     return r;
 }
 
@@ -217,12 +217,12 @@ int storage_find_large_partitions(storage *s, request *rq, const uuid *table, se
     *ret = (large_partitions){0};
     if (!t)
         return 0;
-    table_view *v = table_files_ref(t);
+    table_version *v = table_files_ref(t);
     for (unsigned i = 0; i < v->n_sstables && r == 0; i++) {
         r = check.fn(check.arg);
         if (r == 0)
             r = probe_file(s, rq, v->sstables[i], ret);
     }
-    table_view_release(s, v);
+    table_version_release(s, v);
     return r;
 }

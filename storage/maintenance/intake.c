@@ -2,11 +2,11 @@
 #include "storage/maintenance/intake.h"
 
 #include "storage/compaction/compaction.h"
+#include "storage/core/failure.h"
 #include "storage/files/new_file.h"
 #include "storage/files/publish.h"
 #include "storage/flush/flush.h"
 #include "storage/flush/pressure.h"
-#include "storage/frame/failure.h"
 
 struct intake {
     storage *storage;

@@ -3,10 +3,10 @@
 #include "storage/maintenance/maintenance.h"
 
 #include "storage/compaction/compaction.h"
+#include "storage/core/failure.h"
 #include "storage/files/files.h"
 #include "storage/files/publish.h"
 #include "storage/files/unopened.h"
-#include "storage/frame/failure.h"
 #include "storage/maintenance/scrub.h"
 
 void storage_set_repaired(storage *s, const uuid *table, int64_t at_s)
@@ -23,7 +23,7 @@ static int rewrite_each(storage *s, storage_table *t, const compaction_plan *lik
                         file_filter *wanted, err_info *err)
 {
     compactor_hold(s, t);
-    table_view *v = table_files_ref(t);
+    table_version *v = table_files_ref(t);
     int r = 0;
     for (unsigned i = 0; i < v->n_sstables && r == 0 && !t->dropped; i++) {
         compaction_plan p = *like;
@@ -33,7 +33,7 @@ static int rewrite_each(storage *s, storage_table *t, const compaction_plan *lik
         if (!sstable_is_suspect(v->sstables[i]) && wanted(t, &p, v->sstables[i]))
             r = compaction_run(s, t, &p, err);
     }
-    table_view_release(s, v);
+    table_version_release(s, v);
     compactor_release(s, t);
     return r;
 }
@@ -127,7 +127,7 @@ static bool may_have_deleted_of(partitioner p, const sstable *other, const sstab
 
 /* What the table has beside the file by now: of what was rewritten before, the new files. Those
  * that cannot be read must not hold up the others. */
-static unsigned others_of(partitioner p, const table_view *v, const sstable *x, sstable **ret)
+static unsigned others_of(partitioner p, const table_version *v, const sstable *x, sstable **ret)
 {
     unsigned n = 0;
     for (unsigned i = 0; i < v->n_sstables; i++)
@@ -139,7 +139,7 @@ static unsigned others_of(partitioner p, const table_view *v, const sstable *x, 
 
 static int collect_from(storage *s, storage_table *t, sstable *x, bool cells, err_info *err)
 {
-    table_view *v = table_files_ref(t);
+    table_version *v = table_files_ref(t);
     sstable **others = xmalloc((v->n_sstables + 1) * sizeof *others);
     compaction_plan p = {.kind = COMPACTION_GARBAGE,
                          .inputs = &x,
@@ -150,7 +150,7 @@ static int collect_from(storage *s, storage_table *t, sstable *x, bool cells, er
                          .shadow_cells = cells};
     int r = compaction_run(s, t, &p, err);
     free(others);
-    table_view_release(s, v);
+    table_version_release(s, v);
     return r;
 }
 
@@ -162,11 +162,11 @@ int storage_collect_garbage(storage *s, const uuid *table, bool cells, err_info 
     if (!t)
         return 0;
     compactor_hold(s, t);
-    table_view *v = table_files_ref(t);
+    table_version *v = table_files_ref(t);
     for (unsigned i = 0; i < v->n_sstables && r == 0 && !t->dropped; i++)
         if (!sstable_is_suspect(v->sstables[i]))
             r = collect_from(s, t, v->sstables[i], cells, err);
-    table_view_release(s, v);
+    table_version_release(s, v);
     compactor_release(s, t);
     return r;
 }
@@ -276,14 +276,14 @@ int storage_scrub(storage *s, const uuid *table, bool strict, storage_scrubbed *
         return 0;
     compactor_hold(s, t);
     r = scrub_unopened(s, t, strict, ret, &why);
-    table_view *v = table_files_ref(t);
+    table_version *v = table_files_ref(t);
     for (unsigned i = 0; i < v->n_sstables && r == 0 && !t->dropped; i++) {
         scrub x;
         scrub_init(&x, s, v->sstables[i], t->directory, &t->options);
         x.strict = strict;
         r = scrub_file(s, t, &x, ret, &why);
     }
-    table_view_release(s, v);
+    table_version_release(s, v);
     compactor_release(s, t);
     return failure_report(s, r, &why, err);
 }

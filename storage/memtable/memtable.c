@@ -1,8 +1,8 @@
 /* memtable.c: see memtable.h. */
 #include "storage/memtable/memtable.h"
 
+#include "base/cache/slabs.h"
 #include "base/must.h"
-#include "base/slabs.h"
 
 enum { MAGIC = 0x4d454d54, FIRST_CHUNK = 2048 };
 enum { AHEAD_BYTES = 256 }; /* of free memory are asked for before they are written */

@@ -47,7 +47,7 @@ static int peek_put(logged *l, const record *rec, uuid table, bytes encoded)
         return 0;
     arena_reset(&l->scratch.arena);
     int r = mutation_decode(encoded, &l->scratch.arena, &m, l->err);
-    memtable *into = table_get(s, &table)->view->memtables[0];
+    memtable *into = table_get(s, &table)->version->memtables[0];
     return r < 0 ? r : memtable_apply(into, s->o.partitioner, &m, &l->scratch, l->err);
 }
 

@@ -1,7 +1,7 @@
 /* caches.c: see caches.h. */
 #include "storage/read/caches.h"
 
-#include "base/fifo_cache.h"
+#include "base/cache/fifo_cache.h"
 #include "base/hash.h"
 #include "storage/read/read_internal.h"
 
@@ -169,13 +169,13 @@ static bool co_fn warm(storage *s, cache_kind kind, bytes key)
         .table = id, .partitioner = s->o.partitioner, .now_s = env_now_us(s->env) / 1000000};
     reading r = {.storage = s,
                  .table = t,
-                 .view = table_view_ref(t),
+                 .version = table_version_ref(t),
                  .counters = table_counters_of(t, s->env->worker),
                  .command = &c,
                  .arena = &a};
     bytes prefix = bytes_of(key.p + sizeof id.b, key.n - sizeof id.b);
     bool warmed = kind == CACHE_ROWS ? read_warm_head(&r, prefix) : read_warm_places(&r, prefix);
-    table_view_leave(s, r.view);
+    table_version_leave(s, r.version);
     arena_done(&a);
     return warmed;
 }

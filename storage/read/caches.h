@@ -10,8 +10,8 @@
  * Format:  docs/internals/formats.md, "saved caches".
  */
 #pragma once
-#include "base/lru_cache.h"
-#include "storage/frame/options.h"
+#include "base/cache/lru_cache.h"
+#include "storage/core/options.h"
 
 void storage_cache_figures(storage *s, cache_kind kind, cache_figures *ret);
 /* Until the next start. 0 bytes: off. */

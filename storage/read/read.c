@@ -1,4 +1,4 @@
-/* read.c: answers a read command out of one table's view.
+/* read.c: answers a read command out of one table's version.
  *
  * A partition's entries lie together: its deletion, range tombstones, static row (the prelude),
  * then rows in clustering order. So each partition is a look at the prelude, then per slice a
@@ -355,7 +355,7 @@ static bool finished_before(const read_command *c)
 
 static void add_sources_of_one(reading *r, bytes prefix)
 {
-    table_view *v = r->view;
+    table_version *v = r->version;
     for (unsigned i = 0; i < v->n_memtables; i++)
         scan_add_memtable(&r->scan, v->memtables[i]);
     if (r->head)
@@ -406,7 +406,7 @@ static int read_one(reading *r)
 
 static void add_files_of_range(reading *r, bytes from, bytes to)
 {
-    table_view *v = r->view;
+    table_version *v = r->version;
     for (unsigned i = 0; i < v->n_sstables; i++)
         if (read_file_has_range(r, i, from, to))
             scan_add_sstable(&r->scan, v->sstables[i]);
@@ -417,7 +417,7 @@ static int read_unchanged(reading *r);
 /* Returns the moments of each; NULL for an empty one, which stays out of the scan. */
 static const uint32_t **add_memtables(reading *r)
 {
-    const table_view *v = r->view;
+    const table_version *v = r->version;
     const uint32_t **all = arena_array(r->arena, const uint32_t *, v->n_memtables);
     for (unsigned i = 0; i < v->n_memtables; i++) {
         if (memtable_is_empty(v->memtables[i]))
@@ -431,8 +431,8 @@ static const uint32_t **add_memtables(reading *r)
 static bool was_written(const reading *r, const uint32_t **moments, bytes prefix)
 {
     bool written = false;
-    for (unsigned i = 0; i < r->view->n_memtables; i++)
-        written |= moments[i] && memtable_moved_on(r->view->memtables[i], moments[i], prefix);
+    for (unsigned i = 0; i < r->version->n_memtables; i++)
+        written |= moments[i] && memtable_moved_on(r->version->memtables[i], moments[i], prefix);
     return written;
 }
 
@@ -445,7 +445,7 @@ static int read_by_key(reading *r, bytes key, bytes prefix)
     own.limit -= out->live_rows;
     if (own.resume_key.p && !bytes_eq(own.resume_key, key))
         own.resume_key = own.resume_clustering = BYTES_NULL;
-    reading one = {r->storage, r->table, r->view, r->counters, &own, r->arena, r->err, prefix};
+    reading one = {r->storage, r->table, r->version, r->counters, &own, r->arena, r->err, prefix};
     int result = read_unchanged(&one);
     if (result < 0)
         return result;
@@ -523,8 +523,8 @@ static int read_once(reading *r)
 static uint64_t moment_of(const reading *r)
 {
     uint64_t sum = 0;
-    for (unsigned i = 0; i < r->view->n_memtables && r->prefix.p; i++)
-        sum += memtable_moment(r->view->memtables[i], r->prefix);
+    for (unsigned i = 0; i < r->version->n_memtables && r->prefix.p; i++)
+        sum += memtable_moment(r->version->memtables[i], r->prefix);
     return sum;
 }
 
@@ -577,17 +577,17 @@ static bool stopped_inside(reading *r, const memtable_window *w)
  * which preceded one in the copy is there, too. */
 static bool read_copy(reading *r, size_t rows_max, int *ret_result)
 {
-    table_view *all = r->view, view = *all;
+    table_version *all = r->version, version = *all;
     const memtable_window asked = window_of(r, rows_max);
     memtable_window w = asked;
-    view.memtables = arena_array(r->arena, memtable *, view.n_memtables);
-    for (unsigned i = 0; i < view.n_memtables; i++)
-        view.memtables[i] = memtable_copy_window(all->memtables[i], r->prefix, &w);
-    r->view = &view;
+    version.memtables = arena_array(r->arena, memtable *, version.n_memtables);
+    for (unsigned i = 0; i < version.n_memtables; i++)
+        version.memtables[i] = memtable_copy_window(all->memtables[i], r->prefix, &w);
+    r->version = &version;
     *ret_result = read_once(r);
-    for (unsigned i = 0; i < view.n_memtables; i++)
-        memtable_unref(view.memtables[i]);
-    r->view = all;
+    for (unsigned i = 0; i < version.n_memtables; i++)
+        memtable_unref(version.memtables[i]);
+    r->version = all;
     bool whole = w.from.p == asked.from.p && w.to.p == asked.to.p;
     return *ret_result < 0 || whole || stopped_inside(r, &w);
 }
@@ -625,17 +625,17 @@ int read_table(storage *s, storage_table *t, const request *rq, const read_comma
     memset(&r, 0, offsetof(reading, scan)); /* which most reads have no use for */
     r.storage = s;
     r.table = t;
-    r.view = table_begin_read(t, rq->env->worker);
+    r.version = table_begin_read(t, rq->env->worker);
     r.counters = table_counters_of(t, rq->env->worker);
     r.command = c;
     r.arena = rq->arena;
     r.err = rq->err;
     if (c->key.p)
         r.prefix = key_partition_prefix(c->partitioner, c->key, r.arena);
-    TRACE(rq, "Merging data from memtables and %u sstables", r.view->n_sstables);
+    TRACE(rq, "Merging data from memtables and %u sstables", r.version->n_sstables);
     result = read_unchanged(&r);
     for (unsigned i = 0;
-         result == ERR_IO && s->o.disk_failure == POLICY_BEST_EFFORT && i < r.view->n_sstables;
+         result == ERR_IO && s->o.disk_failure == POLICY_BEST_EFFORT && i < r.version->n_sstables;
          i++) {
         begin_anew(&r);
         result = read_unchanged(&r);
@@ -643,7 +643,7 @@ int read_table(storage *s, storage_table *t, const request *rq, const read_comma
     if (result == 0)
         *ret = r.result;
     TRACE(rq, "Read %u live and %u tombstoned cells from %u memtables and %u sstables",
-          r.result->live_rows, r.result->tombstones, r.view->n_memtables, r.files);
-    table_end_read(s, t, rq->env->worker, r.view);
+          r.result->live_rows, r.result->tombstones, r.version->n_memtables, r.files);
+    table_end_read(s, t, rq->env->worker, r.version);
     return result;
 }

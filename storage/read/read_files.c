@@ -26,14 +26,14 @@ static bool is_left_out(const reading *r, const sstable *t)
 
 bool read_file_spans(const reading *r, unsigned i, bytes prefix)
 {
-    const key_span *span = &r->view->spans[i];
+    const key_span *span = &r->version->spans[i];
     return key_head(prefix, 0xff) >= span->first && key_head(prefix, 0) <= span->last &&
-           read_in_span(r->view->sstables[i], prefix);
+           read_in_span(r->version->sstables[i], prefix);
 }
 
 void read_prefetch_files(const reading *r, bytes prefix)
 {
-    const table_view *v = r->view;
+    const table_version *v = r->version;
     uint64_t head = key_head(prefix, 0);
     for (unsigned i = 0; i < v->n_sstables; i++)
         if (head >= v->spans[i].first && head <= v->spans[i].last)
@@ -42,13 +42,13 @@ void read_prefetch_files(const reading *r, bytes prefix)
 
 bool read_file_may_hold(const reading *r, unsigned i, bytes prefix)
 {
-    sstable *t = r->view->sstables[i];
+    sstable *t = r->version->sstables[i];
     return read_file_spans(r, i, prefix) && !is_left_out(r, t) && sstable_may_contain(t, prefix);
 }
 
 bool read_file_has_partition(const reading *r, unsigned i, bytes prefix)
 {
-    sstable *t = r->view->sstables[i];
+    sstable *t = r->version->sstables[i];
     if (r->places)
         return places_have(r->places, i) && has_slices(r->command, sstable_get_stats(t)) &&
                !is_left_out(r, t);
@@ -58,7 +58,7 @@ bool read_file_has_partition(const reading *r, unsigned i, bytes prefix)
 
 bool read_file_has_range(const reading *r, unsigned i, bytes from, bytes to)
 {
-    const sstable *t = r->view->sstables[i];
+    const sstable *t = r->version->sstables[i];
     const sstable_stats *st = sstable_get_stats(t);
     return bytes_cmp(st->max_key, from) >= 0 && (!to.p || bytes_cmp(st->min_key, to) < 0) &&
            has_slices(r->command, st) && !is_left_out(r, t);

@@ -4,11 +4,11 @@
 
 enum { RANGES_MAX = 64 }; /* every read decodes them */
 
-/* ---- does it say what the files of this view say? ---- */
+/* ---- does it say what the files of this version say? ---- */
 
 static bool co_fn fits(const reading *r, const head *h, bytes prefix)
 {
-    const table_view *v = r->view;
+    const table_version *v = r->version;
     uint32_t n = 0;
     if (atomic_load_explicit(&h->fits, memory_order_relaxed) == v->files)
         return true;
@@ -88,14 +88,14 @@ static const head *head_finish(const making *m, bytes key, bool whole)
                     .n = (uint32_t)(m->edges.n / 2),
                     .live_rows = m->live_rows,
                     .n_files = (uint32_t)m->files.n,
-                    .fits = m->reading->view->files,
+                    .fits = m->reading->version->files,
                     .whole = whole};
     return head_new(&p);
 }
 
 static const head *co_fn head_make(reading *r, bytes key, bytes prefix, uint32_t rows)
 {
-    const table_view *v = r->view;
+    const table_version *v = r->version;
     lru_cache *c = r->storage->caches[CACHE_ROWS];
     making m = {.reading = r};
     scan_init(&m.scan, r->command->partitioner, r->arena);
@@ -159,7 +159,7 @@ static bool may_answer(const head *h, const read_command *c, size_t prefix_size)
 static uint32_t cached_rows(const reading *r)
 {
     uint32_t rows = atomic_load_explicit(&r->table->cached_rows, memory_order_relaxed);
-    bool on = rows && r->view->n_sstables && lru_cache_is_on(r->storage->caches[CACHE_ROWS]);
+    bool on = rows && r->version->n_sstables && lru_cache_is_on(r->storage->caches[CACHE_ROWS]);
     return on ? rows : 0;
 }
 

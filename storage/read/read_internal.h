@@ -7,7 +7,7 @@
 typedef struct reading {
     storage *storage;
     storage_table *table;
-    table_view *view;
+    table_version *version;
     table_counters *counters; /* this worker's */
     const read_command *command;
     arena *arena;
@@ -51,7 +51,7 @@ static inline bool co_fn read_may_contain(sstable *t, bytes prefix)
     return read_in_span(t, prefix) && sstable_may_contain(t, prefix);
 }
 
-/* ---- read_files.c ---- (of the view's SSTable i) */
+/* ---- read_files.c ---- (of the version's SSTable i) */
 bool co_fn read_file_has_partition(const reading *r, unsigned i, bytes prefix);
 bool read_file_has_range(const reading *r, unsigned i, bytes from, bytes to); /* to may be null */
 /* Before all files are asked one by one. */

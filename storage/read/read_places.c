@@ -14,14 +14,14 @@ bytes read_cache_key(const reading *r, bytes prefix)
 /* Not with few files. */
 static bool pays(const reading *r)
 {
-    return r->view->n_sstables >= r->storage->o.key_cache_min_files &&
+    return r->version->n_sstables >= r->storage->o.key_cache_min_files &&
            lru_cache_is_on(r->storage->caches[CACHE_KEYS]) &&
            atomic_load_explicit(&r->table->cached_keys, memory_order_relaxed);
 }
 
 static places *co_fn places_make(const reading *r, bytes key, bytes prefix)
 {
-    const table_view *v = r->view;
+    const table_version *v = r->version;
     places *p = places_new(key, v->files, v->n_sstables);
     read_prefetch_files(r, prefix);
     for (unsigned i = 0; i < v->n_sstables; i++)
@@ -52,7 +52,7 @@ void read_places(reading *r, bytes prefix)
     lru_cache *c = r->storage->caches[CACHE_KEYS];
     bytes key = read_cache_key(r, prefix);
     r->places = (places *)lru_cache_get(c, key);
-    if (r->places && r->places->files == r->view->files)
+    if (r->places && r->places->files == r->version->files)
         return;
     places_unref(r->places);
     lru_cache_missed(c, key);

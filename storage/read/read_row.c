@@ -6,7 +6,7 @@
  * answer is the same, to the last tombstone. What the row cache has stands for all SSTables, and so
  * does a hot row.
  */
-#include "base/fifo_cache.h"
+#include "base/cache/fifo_cache.h"
 #include "storage/read/read_internal.h"
 
 enum { SMALL_ROW_BYTES = 512 };
@@ -100,7 +100,7 @@ static int ask_for_static(single *x, memtable *m)
     return result == 0 && v.p ? take_static(x, v) : result;
 }
 
-/* What is found lives as long as the view, or the request. */
+/* What is found lives as long as the version, or the request. */
 static int ask_memtable(single *x, memtable *m)
 {
     reading *r = x->reading;
@@ -218,7 +218,7 @@ static bool is_absent(const single *x, uint8_t parts)
 static int ask_sstable(single *x, unsigned i)
 {
     reading *r = x->reading;
-    sstable *t = r->view->sstables[i];
+    sstable *t = r->version->sstables[i];
     sstable_iter *it = sstable_iter_new_for(t, r->arena);
     int result = 0;
     sstable_count_read(t);
@@ -251,7 +251,7 @@ static int ask_sstable(single *x, unsigned i)
 static bool needs_sstable(single *x, unsigned i)
 {
     const reading *r = x->reading;
-    const sstable *t = r->view->sstables[i];
+    const sstable *t = r->version->sstables[i];
     if (x->value.p && x->value.n <= SMALL_ROW_BYTES && read_file_spans(r, i, x->prefix) &&
         adds_nothing(x, t))
         return false;
@@ -261,7 +261,7 @@ static bool needs_sstable(single *x, unsigned i)
 static int ask_sstables(single *x)
 {
     reading *r = x->reading;
-    const table_view *v = r->view;
+    const table_version *v = r->version;
     int result = 0;
     if (!x->value.p)
         read_expect_files(r);
@@ -274,13 +274,13 @@ static int ask_sstables(single *x)
 
 /* ---- hot rows ----
  *
- * A hot row is what all SSTables of a view have for one row, merged. Its key names the set of
+ * A hot row is what all SSTables of a version have for one row, merged. Its key names the set of
  * files, so nothing invalidates it: after a flush or compaction, reads ask for other keys. */
 
 static bytes hot_key(const single *x)
 {
     const reading *r = x->reading;
-    uint64_t scope[] = {(uintptr_t)r->table, r->view->files << 1 | r->command->with_static};
+    uint64_t scope[] = {(uintptr_t)r->table, r->version->files << 1 | r->command->with_static};
     return arena_join(r->arena, bytes_of(scope, sizeof scope), x->key);
 }
 
@@ -294,7 +294,7 @@ static int ask_hot_rows_or_sstables(single *x)
 {
     reading *r = x->reading;
     fifo_cache *c = r->storage->hot_rows;
-    if (!c || !r->view->n_sstables || x->value.p || found_prelude(x))
+    if (!c || !r->version->n_sstables || x->value.p || found_prelude(x))
         return ask_sstables(x);
     bytes key = hot_key(x);
     x->value = fifo_cache_get(c, key, r->arena);
@@ -363,7 +363,7 @@ static int take_values(single *x)
 int read_single_row(reading *r)
 {
     const read_command *c = r->command;
-    table_view *v = r->view;
+    table_version *v = r->version;
     single x = {.reading = r,
                 .p = {.key = c->key, .deletion = DELETION_NONE},
                 .known = {.live = LIVENESS_NONE, .deletion = DELETION_NONE}};

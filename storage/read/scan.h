@@ -3,11 +3,9 @@
  * Entries of the same key are merged (entry.h). The current key and value stay valid until the
  * scan moves.
  *
- * Owner:   embeds; scan_done frees the iterators. Sources are borrowed (a table_view holds them).
- * Thread:  one.
- * Errors:  ERR_CORRUPT, ERR_IO of an SSTable; ERR_EOF of a head: there is more in the files. The
- *          scan cannot go on after one.
- * Suspend: scan_seek and scan_next.
+ * Owner:   embeds; scan_done frees the iterators. Sources are borrowed (a table_version holds
+ * them). Thread:  one. Errors:  ERR_CORRUPT, ERR_IO of an SSTable; ERR_EOF of a head: there is more
+ * in the files. The scan cannot go on after one. Suspend: scan_seek and scan_next.
  */
 #pragma once
 #include "storage/cache/head.h"

@@ -105,7 +105,7 @@ int storage_end_restore(storage *s, err_info *err)
     return r < 0 ? r : env_sync_dir(s->env, s->o.data_dir, err);
 }
 
-static bool has_rows(const table_view *v)
+static bool has_rows(const table_version *v)
 {
     for (unsigned i = 0; i < v->n_memtables; i++)
         if (!memtable_is_empty(v->memtables[i]))
@@ -119,7 +119,7 @@ unsigned storage_tables_with_rows(storage *s, arena *a, const stored_table **ret
     stored_table *list = NULL;
     unsigned n = 0;
     for (storage_table *t = NULL; (t = table_next(s, t));) {
-        if (t->dropped || !has_rows(t->view))
+        if (t->dropped || !has_rows(t->version))
             continue;
         list = arena_grow(a, list, n, sizeof *list);
         list[n++] = (stored_table){t->id, t->directory ? arena_strdup(a, t->directory) : NULL};

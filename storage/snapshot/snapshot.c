@@ -52,7 +52,7 @@ int snapshot_check_tag(const char *tag, err_info *err)
 
 typedef struct take_job {
     storage *storage;
-    table_view *view;
+    table_version *version;
     const char *directory; /* of the table, absolute */
     const char *tag, *schema_cql;
     int64_t now_ms, expires_ms;
@@ -60,7 +60,7 @@ typedef struct take_job {
     err_info err;
 } take_job;
 
-static int link_files(const table_view *v, const char *into, err_info *err)
+static int link_files(const table_version *v, const char *into, err_info *err)
 {
     int r = 0;
     for (unsigned i = 0; i < v->n_sstables && r == 0; i++) {
@@ -72,7 +72,7 @@ static int link_files(const table_view *v, const char *into, err_info *err)
 }
 
 /* Names in it are digits and ours, so nothing needs escaping. */
-static void put_manifest(buf *b, const table_view *v, int64_t now_ms, int64_t expires_ms)
+static void put_manifest(buf *b, const table_version *v, int64_t now_ms, int64_t expires_ms)
 {
     buf_str(b, "{\"files\":[");
     for (unsigned i = 0; i < v->n_sstables; i++)
@@ -91,7 +91,7 @@ static int write_about(env *e, const take_job *j, const char *into, err_info *er
     autofree char *manifest = xprintf("%s/" SNAPSHOT_MANIFEST, into);
     autofree char *schema = xprintf("%s/" SNAPSHOT_SCHEMA, into);
     buf text = {0};
-    put_manifest(&text, j->view, j->now_ms, j->expires_ms);
+    put_manifest(&text, j->version, j->now_ms, j->expires_ms);
     int r = env_write_new(e, manifest, buf_view(&text), err);
     buf_done(&text);
     if (r == 0 && j->schema_cql)
@@ -104,7 +104,7 @@ static int snapshot_fill(const take_job *j, const char *into, err_info *err)
     env *e = j->storage->env;
     int r = env_mkdirs(e, into, err);
     if (r == 0)
-        r = link_files(j->view, into, err);
+        r = link_files(j->version, into, err);
     if (r == 0)
         r = write_about(e, j, into, err);
     return r == 0 ? env_sync_dir(e, into, err) : r;
@@ -132,15 +132,15 @@ static void do_take_snapshot(void *arg)
         env_remove_tree(e, tmp, NULL);
 }
 
-static int take_view(storage *s, storage_table *t, const char *tag, int64_t expires_ms,
-                     err_info *err)
+static int take_version(storage *s, storage_table *t, const char *tag, int64_t expires_ms,
+                        err_info *err)
 {
     arena a;
     arena_init(&a, 4096);
     publish_name_directory(s, t);
     take_job j = {
         .storage = s,
-        .view = table_files_ref(t),
+        .version = table_files_ref(t),
         .directory = arena_printf(&a, "%s/%s", s->o.data_dir, t->directory),
         .tag = tag,
         .schema_cql = s->o.schema_of ? s->o.schema_of(s->o.name_arg, &t->id, &a) : NULL,
@@ -154,7 +154,7 @@ static int take_view(storage *s, storage_table *t, const char *tag, int64_t expi
         env_offload(s->env, POOL_LONG, do_take_snapshot, &j);
     while (j.result == ERR_NO_SPACE && spare_try_again(s, &tries));
     co_unlock(s->env, &s->snapshots->lock);
-    table_view_unref(j.view);
+    table_version_unref(j.version);
     arena_done(&a);
     if (j.result < 0 && err)
         *err = j.err;
@@ -174,7 +174,7 @@ int snapshot_take_with(storage *s, const uuid *table, const snapshot_options *o,
     if (r == 0 && o->flush)
         r = flush_table(s, t, err);
     if (r == 0)
-        r = take_view(s, t, o->tag, o->expires_ms, err);
+        r = take_version(s, t, o->tag, o->expires_ms, err);
     snapshot_note_expiry(s->snapshots, o->expires_ms);
     snapshot_start_expiry(s);
     return r;

@@ -13,7 +13,7 @@
  */
 #pragma once
 #include "base/vec.h"
-#include "storage/frame/options.h"
+#include "storage/core/options.h"
 
 #define SNAPSHOT_MANIFEST "manifest.json"
 #define SNAPSHOT_SCHEMA "schema.cql"

@@ -1,7 +1,7 @@
 /* snapshot_internal.h: what snapshot.c (makes them) and snapshot_list.c (lists and clears them)
  * share. */
 #pragma once
-#include "storage/frame/parts.h"
+#include "storage/core/parts.h"
 #include "storage/snapshot/snapshot.h"
 
 #define SNAPSHOT_DIRECTORY "snapshots"

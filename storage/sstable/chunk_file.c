@@ -4,7 +4,7 @@
 #include <stdlib.h>
 
 #include "base/alloc.h"
-#include "base/huge_heap.h"
+#include "base/cache/huge_heap.h"
 #include "storage/sstable/number_index.h"
 
 enum { CHUNK_MAX = 64 << 20, LENGTH_MAX = 2 * CHUNK_MAX };

@@ -5,7 +5,7 @@
  */
 #pragma once
 #include "base/buf.h"
-#include "model/schema/table_params.h"
+#include "model/schema/options/table_params.h"
 
 typedef struct compressor {
     compression_params params;

@@ -6,7 +6,7 @@
 
 #include "base/alloc.h"
 #include "base/hash.h"
-#include "model/schema/table_params.h"
+#include "model/schema/options/table_params.h"
 
 enum { CHECKED_BYTES = 28 };
 #define MAGIC "ILCHUNKS"

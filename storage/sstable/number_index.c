@@ -4,7 +4,7 @@
 #include <stdlib.h>
 
 #include "base/alloc.h"
-#include "base/huge_heap.h"
+#include "base/cache/huge_heap.h"
 #include "base/prefetch.h"
 
 enum { GROUP = CACHE_LINE / sizeof(uint64_t) };

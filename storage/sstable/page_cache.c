@@ -8,7 +8,7 @@
 #include <stdlib.h>
 
 #include "base/alloc.h"
-#include "base/huge_heap.h"
+#include "base/cache/huge_heap.h"
 #include "base/must.h"
 #include "base/short_mutex.h"
 

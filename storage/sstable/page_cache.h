@@ -10,7 +10,7 @@
  * Thread: any.
  */
 #pragma once
-#include "base/lru_cache.h"
+#include "base/cache/lru_cache.h"
 
 typedef struct page_slot page_slot;
 typedef struct page {

@@ -8,7 +8,7 @@
  * Suspend: whatever may need a page.
  */
 #pragma once
-#include "model/schema/table_params.h"
+#include "model/schema/options/table_params.h"
 #include "storage/sstable/footer.h"
 #include "storage/sstable/page_cache.h"
 

@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "base/huge_heap.h"
+#include "base/cache/huge_heap.h"
 #include "base/must.h"
 #include "model/key.h"
 

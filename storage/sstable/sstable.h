@@ -10,8 +10,8 @@
  * Suspend: seeks and steps of iterators, through file_pread_co (on a plain stack they block).
  */
 #pragma once
-#include "base/lru_cache.h"
-#include "model/schema/table_params.h"
+#include "base/cache/lru_cache.h"
+#include "model/schema/options/table_params.h"
 #include "runtime/env.h"
 #include "storage/sstable/page_cache.h"
 #include "storage/sstable/sstable_stats.h"

@@ -3,7 +3,7 @@
 
 #include "model/row/plain.h"
 #include "model/row/spelling.h"
-#include "model/schema/table_params.h"
+#include "model/schema/options/table_params.h"
 #include "storage/format/entry.h"
 
 /* Format 3 is 2 with late times (row.h). Only files that have some get it, so that earlier releases

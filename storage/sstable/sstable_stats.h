@@ -9,7 +9,7 @@
 #pragma once
 #include "base/estimated_histogram.h"
 #include "model/row/row.h"
-#include "storage/frame/options.h"
+#include "storage/core/options.h"
 
 /* When tombstones were made and expiring cells expire (local time, s): at most DROP_BINS bins. When
  * there are more, two neighbours become one, those that together span the least; a bin counts as

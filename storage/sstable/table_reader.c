@@ -5,7 +5,7 @@
 #include <stdlib.h>
 
 #include "base/alloc.h"
-#include "base/huge_heap.h"
+#include "base/cache/huge_heap.h"
 #include "base/must.h"
 #include "model/key.h"
 #include "storage/sstable/number_index.h"

@@ -9,7 +9,7 @@
  * Suspend: whatever reads.
  */
 #pragma once
-#include "base/lru_cache.h"
+#include "base/cache/lru_cache.h"
 #include "storage/sstable/chunk_file.h"
 #include "storage/sstable/paged_index.h"
 

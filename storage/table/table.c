@@ -27,7 +27,7 @@ static void table_free(const struct tables *all, storage_table *t)
     must_be(t, TABLE_MAGIC);
     all->hooks.freed(t);
     table_users_done(t);
-    table_view_unref(t->view);
+    table_version_unref(t->version);
     free(t->directory);
     t->magic = 0;
     free(t);
@@ -90,7 +90,7 @@ static storage_table *table_new(storage *s, const uuid *id)
     t->cached_keys = t->options.caching.keys;
     table_users_init(t, s->env->workers);
     memtable *m = new_memtable(s);
-    t->view = table_view_new(&(view_parts){.memtables = &m, .n_memtables = 1});
+    t->version = table_version_new(&(version_parts){.memtables = &m, .n_memtables = 1});
     memtable_unref(m);
     s->tables->hooks.made(s, t);
     return t;
@@ -131,11 +131,11 @@ storage_table *table_next(storage *s, storage_table *t)
 
 void table_push_memtable(storage *s, storage_table *t)
 {
-    const table_view *v = t->view; /* only worker 0 changes it */
+    const table_version *v = t->version; /* only worker 0 changes it */
     memtable **mems = xmalloc((v->n_memtables + 1) * sizeof *mems);
     mems[0] = new_memtable(s);
     memcpy(mems + 1, v->memtables, v->n_memtables * sizeof *mems);
-    table_set_view(t, &(view_parts){mems, v->sstables, v->n_memtables + 1, v->n_sstables});
+    table_set_version(t, &(version_parts){mems, v->sstables, v->n_memtables + 1, v->n_sstables});
     memtable_unref(mems[0]);
     free(mems);
 }

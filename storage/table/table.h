@@ -11,16 +11,16 @@
 #pragma once
 #include <pthread.h>
 
-#include "storage/frame/parts.h"
+#include "storage/core/parts.h"
 #include "storage/table/counters.h"
-#include "storage/table/view.h"
+#include "storage/table/version.h"
 
 enum { TABLE_MAGIC = 0x5441424c };
 
 /* What one worker has to do with a table, on cache lines that no other writes to. */
 typedef struct table_user {
     pthread_mutex_t lock;
-    unsigned readers;                 /* of the table's view, which does not count them */
+    unsigned readers;                 /* of the table's version, which does not count them */
     unsigned writers;                 /* to its first memtable, which does not either */
     table_counters *_Atomic counters; /* NULL: none yet */
 } __attribute__((aligned(64))) table_user;
@@ -31,7 +31,7 @@ typedef struct storage_table {
     struct storage_table *next; /* in its hash chain */
     unsigned n_users;
     table_user *users; /* [worker]; their locks guard the next three, which only worker 0 changes */
-    table_view *view;
+    table_version *version;
     storage_table_options options;
     bool dropped;
     bool directory_saved;         /* in the manifest; worker 0 */
@@ -65,8 +65,8 @@ storage_table *table_next(storage *s, storage_table *t);
 
 /* ---- what one request uses ---- */
 /* All that the table consists of, until table_end_read on the same worker. */
-table_view *table_begin_read(storage_table *t, unsigned worker);
-void table_end_read(storage *s, storage_table *t, unsigned worker, table_view *v);
+table_version *table_begin_read(storage_table *t, unsigned worker);
+void table_end_read(storage *s, storage_table *t, unsigned worker, table_version *v);
 /* The memtable that takes writes, until table_end_write by the same; NULL when the table was
  * dropped. A replay has no workers: there it is whoever has that number. */
 memtable *table_begin_write(storage_table *t, unsigned worker);
@@ -76,16 +76,16 @@ bool table_has_writers(storage_table *t); /* to the first memtable */
 table_counters *table_counters_of(storage_table *t, unsigned worker);
 
 /* ---- what it consists of ---- */
-table_view *table_view_ref(storage_table *t);
+table_version *table_version_ref(storage_table *t);
 /* The SSTables alone, for long work, which must not keep memtables from being freed. */
-table_view *table_files_ref(storage_table *t);
-/* Worker 0: gives it up on another thread, for removing files that only this view still had takes
- * as long as the disk likes. */
-void co_fn table_view_release(storage *s, table_view *v);
+table_version *table_files_ref(storage_table *t);
+/* Worker 0: gives it up on another thread, for removing files that only this version still had
+ * takes as long as the disk likes. */
+void co_fn table_version_release(storage *s, table_version *v);
 /* Any worker, which does not wait for that. */
-void table_view_leave(storage *s, table_view *v);
-/* Publishes a view of these in place of the current one. */
-void table_set_view(storage_table *t, const view_parts *p);
+void table_version_leave(storage *s, table_version *v);
+/* Publishes a version of these in place of the current one. */
+void table_set_version(storage_table *t, const version_parts *p);
 /* Puts an empty memtable in front, which takes the writes from now on. */
 void table_push_memtable(storage *s, storage_table *t);
 

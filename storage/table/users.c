@@ -1,9 +1,9 @@
-/* users.c: which view a table has, and who uses it.
+/* users.c: which version a table has, and who uses it.
  *
  * Each worker counts its own readers and writers, on cache lines of its own: whatever all workers
- * write to at each request, they wait for. Whoever holds one user's lock may look at the view, who
- * holds all of them may change it. What was counted then goes to the view and to the memtable that
- * are replaced, and their users leave these like anybody else.
+ * write to at each request, they wait for. Whoever holds one user's lock may look at the version,
+ * who holds all of them may change it. What was counted then goes to the version and to the
+ * memtable that are replaced, and their users leave these like anybody else.
  */
 #include "storage/table/table.h"
 
@@ -41,92 +41,92 @@ void table_unlock(storage_table *t)
 
 /* ---- a reference, for whatever takes long ---- */
 
-table_view *table_view_ref(storage_table *t)
+table_version *table_version_ref(storage_table *t)
 {
     pthread_mutex_lock(&t->users[0].lock);
-    table_view *v = t->view;
+    table_version *v = t->version;
     atomic_fetch_add_explicit(&v->refs, 1, memory_order_relaxed);
     pthread_mutex_unlock(&t->users[0].lock);
     return v;
 }
 
-table_view *table_files_ref(storage_table *t)
+table_version *table_files_ref(storage_table *t)
 {
-    table_view *all = table_view_ref(t);
-    table_view *v =
-        table_view_new(&(view_parts){.sstables = all->sstables, .n_sstables = all->n_sstables});
-    table_view_unref(all);
+    table_version *all = table_version_ref(t);
+    table_version *v = table_version_new(
+        &(version_parts){.sstables = all->sstables, .n_sstables = all->n_sstables});
+    table_version_unref(all);
     return v;
 }
 
-static void do_unref(void *view)
+static void do_unref(void *version)
 {
-    table_view_unref(view);
+    table_version_unref(version);
 }
 
-void table_view_release(storage *s, table_view *v)
+void table_version_release(storage *s, table_version *v)
 {
     must_be_home(s);
     env_offload(s->env, POOL_LONG, do_unref, v);
 }
 
-typedef struct last_view {
+typedef struct last_version {
     storage *storage;
-    table_view *view;
-} last_view;
+    table_version *version;
+} last_version;
 
-static void release_view(void *arg)
+static void release_version(void *arg)
 {
-    const last_view *l = arg;
-    table_view_release(l->storage, l->view);
+    const last_version *l = arg;
+    table_version_release(l->storage, l->version);
 }
 
-static void release_last_view(void *arg)
+static void release_last_version(void *arg)
 {
-    last_view l = *(last_view *)arg;
+    last_version l = *(last_version *)arg;
     free(arg);
-    background_run(l.storage, release_view, &l);
+    background_run(l.storage, release_version, &l);
 }
 
-void table_view_leave(storage *s, table_view *v)
+void table_version_leave(storage *s, table_version *v)
 {
     int refs = atomic_load_explicit(&v->refs, memory_order_relaxed);
     while (refs > 1)
         if (atomic_compare_exchange_weak(&v->refs, &refs, refs - 1))
             return;
-    last_view *l = xmalloc(sizeof *l);
-    *l = (last_view){s, v};
-    env_post(s->env, release_last_view, l);
+    last_version *l = xmalloc(sizeof *l);
+    *l = (last_version){s, v};
+    env_post(s->env, release_last_version, l);
 }
 
 /* ---- one request's use of it ---- */
 
-table_view *table_begin_read(storage_table *t, unsigned worker)
+table_version *table_begin_read(storage_table *t, unsigned worker)
 {
     table_user *u = &t->users[worker];
     pthread_mutex_lock(&u->lock);
-    table_view *v = t->view;
+    table_version *v = t->version;
     u->readers++;
     pthread_mutex_unlock(&u->lock);
     return v;
 }
 
-void table_end_read(storage *s, storage_table *t, unsigned worker, table_view *v)
+void table_end_read(storage *s, storage_table *t, unsigned worker, table_version *v)
 {
     table_user *u = &t->users[worker];
     pthread_mutex_lock(&u->lock);
-    bool counted = t->view == v;
+    bool counted = t->version == v;
     u->readers -= counted;
     pthread_mutex_unlock(&u->lock);
     if (!counted)
-        table_view_leave(s, v);
+        table_version_leave(s, v);
 }
 
 memtable *table_begin_write(storage_table *t, unsigned worker)
 {
     table_user *u = &t->users[worker];
     pthread_mutex_lock(&u->lock);
-    memtable *m = t->dropped ? NULL : t->view->memtables[0];
+    memtable *m = t->dropped ? NULL : t->version->memtables[0];
     u->writers += m != NULL;
     pthread_mutex_unlock(&u->lock);
     return m;
@@ -136,7 +136,7 @@ void table_end_write(storage_table *t, unsigned worker, memtable *m)
 {
     table_user *u = &t->users[worker];
     pthread_mutex_lock(&u->lock);
-    bool counted = t->view->memtables[0] == m;
+    bool counted = t->version->memtables[0] == m;
     u->writers -= counted;
     pthread_mutex_unlock(&u->lock);
     if (!counted)
@@ -166,12 +166,12 @@ table_counters *table_counters_of(storage_table *t, unsigned worker)
 
 /* ---- changing it ---- */
 
-static void hand_users_over(storage_table *t, const table_view *fresh)
+static void hand_users_over(storage_table *t, const table_version *fresh)
 {
-    memtable *old = t->view->memtables[0];
+    memtable *old = t->version->memtables[0];
     for (unsigned i = 0; i < t->n_users; i++) {
         table_user *u = &t->users[i];
-        atomic_fetch_add(&t->view->refs, (int)u->readers);
+        atomic_fetch_add(&t->version->refs, (int)u->readers);
         u->readers = 0;
         if (fresh->memtables[0] == old)
             continue;
@@ -180,16 +180,16 @@ static void hand_users_over(storage_table *t, const table_view *fresh)
     }
 }
 
-void table_set_view(storage_table *t, const view_parts *p)
+void table_set_version(storage_table *t, const version_parts *p)
 {
-    table_view *fresh = table_view_new(p);
+    table_version *fresh = table_version_new(p);
     must_be(t, TABLE_MAGIC);
     must(p->n_memtables > 0); /* one takes the writes */
     table_lock(t);
-    table_view *old = t->view;
+    table_version *old = t->version;
     hand_users_over(t, fresh);
-    fresh->files = old->files + !table_view_has_same_files(fresh, old);
-    t->view = fresh;
+    fresh->files = old->files + !table_version_has_same_files(fresh, old);
+    t->version = fresh;
     table_unlock(t);
-    table_view_unref(old);
+    table_version_unref(old);
 }

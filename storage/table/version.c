@@ -1,5 +1,5 @@
-/* view.c: see view.h. */
-#include "storage/table/view.h"
+/* version.c: see version.h. */
+#include "storage/table/version.h"
 
 #include "base/must.h"
 
@@ -10,10 +10,10 @@ static int by_timestamp(const void *a, const void *b)
     return x > y ? -1 : x < y;
 }
 
-table_view *table_view_new(const view_parts *p)
+table_version *table_version_new(const version_parts *p)
 {
     unsigned n_mems = p->n_memtables, n_ssts = p->n_sstables;
-    table_view *v =
+    table_version *v =
         xmalloc(sizeof *v + n_ssts * sizeof *v->spans + (n_mems + n_ssts) * sizeof(void *));
     v->refs = 1;
     v->n_memtables = n_mems;
@@ -34,7 +34,7 @@ table_view *table_view_new(const view_parts *p)
     return v;
 }
 
-void table_view_unref(table_view *v)
+void table_version_unref(table_version *v)
 {
     int refs = atomic_fetch_sub_explicit(&v->refs, 1, memory_order_acq_rel);
     must(refs > 0);

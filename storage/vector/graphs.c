@@ -230,8 +230,8 @@ static void choose_in_table(storage *s, storage_table *t, choice *best)
 {
     struct table_graphs *g = t->graphs;
     bool complete = true;
-    for (size_t i = 0; i < t->view->n_sstables * g->indexes.n; i++) {
-        sstable *of = t->view->sstables[i / g->indexes.n];
+    for (size_t i = 0; i < t->version->n_sstables * g->indexes.n; i++) {
+        sstable *of = t->version->sstables[i / g->indexes.n];
         const vector_index *index = &g->indexes.p[i % g->indexes.n];
         const slot *x = get_slot(g, sstable_generation(of), index->column);
         uint64_t cost = x->unopened ? 0 : sstable_size(of);
@@ -305,8 +305,8 @@ static void update_table(storage *s, storage_table *t)
 {
     struct table_graphs *g = t->graphs;
     const map_slot *at;
-    for (size_t i = 0; i < t->view->n_sstables * g->indexes.n; i++) {
-        const sstable *of = t->view->sstables[i / g->indexes.n];
+    for (size_t i = 0; i < t->version->n_sstables * g->indexes.n; i++) {
+        const sstable *of = t->version->sstables[i / g->indexes.n];
         const vector_index *index = &g->indexes.p[i % g->indexes.n];
         slot *x = get_slot(g, sstable_generation(of), index->column);
         x->needed = !x->file || graphs_find_file(g, of, index);
@@ -385,11 +385,11 @@ int storage_rebuild_vector_graphs(storage *s, const uuid *table, column_id colum
     storage_table *t = table_find(s, table);
     if (!t || !t->graphs)
         return 0;
-    table_view *v = table_files_ref(t);
+    table_version *v = table_files_ref(t);
     int r = 0;
     for (unsigned i = 0; r == 0 && i < v->n_sstables; i++)
         r = rebuild_graph(s, t, v->sstables[i], column, err);
-    table_view_release(s, v);
+    table_version_release(s, v);
     return r;
 }
 

@@ -25,10 +25,10 @@ int co_fn graphs_publish_files(storage *s, storage_table *t, const file_change *
 uint64_t graphs_count_bytes(storage_table *t); /* on the disk */
 
 /* What a search reads. */
-typedef struct graph_view {
-    table_view *view;
-    graph_file **files; /* [SSTable of the view]; NULL: it has no graph */
-} graph_view;
-graph_view graphs_begin_search(storage_table *t, const request *rq, const vector_index *index);
+typedef struct graph_set {
+    table_version *version;
+    graph_file **files; /* [SSTable of the version]; NULL: it has no graph */
+} graph_set;
+graph_set graphs_begin_search(storage_table *t, const request *rq, const vector_index *index);
 /* scanned: entries that were read from the memtable that takes writes. */
-void graphs_end_search(storage *s, storage_table *t, graph_view *v, uint64_t scanned);
+void graphs_end_search(storage *s, storage_table *t, graph_set *v, uint64_t scanned);

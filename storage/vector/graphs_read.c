@@ -8,16 +8,16 @@ enum { FLUSH_COST_ENTRIES = 1000000, BUILD_COST_SCANS = 256 };
 
 /* ---- searches ---- */
 
-graph_view graphs_begin_search(storage_table *t, const request *rq, const vector_index *index)
+graph_set graphs_begin_search(storage_table *t, const request *rq, const vector_index *index)
 {
     struct table_graphs *g = t->graphs;
-    /* With the view taken under the lock, a compaction cannot remove its graphs in between. */
+    /* With the version taken under the lock, a compaction cannot remove its graphs in between. */
     if (g)
         pthread_mutex_lock(&g->lock);
-    graph_view v = {table_view_ref(t)};
-    v.files = arena_array(rq->arena, graph_file *, v.view->n_sstables);
-    for (unsigned i = 0; g && i < v.view->n_sstables; i++) {
-        graph_file *f = graphs_find_file(g, v.view->sstables[i], index);
+    graph_set v = {table_version_ref(t)};
+    v.files = arena_array(rq->arena, graph_file *, v.version->n_sstables);
+    for (unsigned i = 0; g && i < v.version->n_sstables; i++) {
+        graph_file *f = graphs_find_file(g, v.version->sstables[i], index);
         v.files[i] = f ? graph_file_ref(f) : NULL;
         if (f)
             f->searched_us = env_mono_us(rq->env);
@@ -63,14 +63,14 @@ static void run_update(void *storage)
     graphs_update(storage);
 }
 
-void graphs_end_search(storage *s, storage_table *t, graph_view *v, uint64_t scanned)
+void graphs_end_search(storage *s, storage_table *t, graph_set *v, uint64_t scanned)
 {
     bool missing = false;
-    for (unsigned i = 0; i < v->view->n_sstables; i++) {
+    for (unsigned i = 0; i < v->version->n_sstables; i++) {
         missing |= !v->files[i] || v->files[i]->damaged;
         graph_file_unref(v->files[i]);
     }
-    table_view_leave(s, v->view);
+    table_version_leave(s, v->version);
     if (!t->graphs)
         return;
     if (missing && !atomic_exchange(&t->graphs->hurried, true))
@@ -110,7 +110,7 @@ unsigned storage_list_vector_graphs(storage *s, const uuid *table, arena *a,
     if (!g)
         return 0;
     pthread_mutex_lock(&g->lock);
-    table_view *v = table_view_ref(t);
+    table_version *v = table_version_ref(t);
     unsigned n = v->n_sstables * (unsigned)g->indexes.n;
     vector_graph_info *all = arena_array(a, vector_graph_info, n);
     for (unsigned i = 0; i < n; i++) {
@@ -122,7 +122,7 @@ unsigned storage_list_vector_graphs(storage *s, const uuid *table, arena *a,
             describe_file(f, a, &all[i]);
     }
     pthread_mutex_unlock(&g->lock);
-    table_view_leave(s, v);
+    table_version_leave(s, v);
     *ret = all;
     return n;
 }

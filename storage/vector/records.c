@@ -4,8 +4,8 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
+#include "base/cache/huge_heap.h"
 #include "base/hash.h"
-#include "base/huge_heap.h"
 
 enum { PAGE_BYTES = 32 << 10 };
 

@@ -7,7 +7,7 @@
 #include <math.h>
 
 #include "base/map.h"
-#include "storage/frame/failure.h"
+#include "storage/core/failure.h"
 #include "storage/vector/graphs.h"
 #include "storage/vector/vector_scan.h"
 
@@ -35,7 +35,7 @@ typedef struct search {
     storage *storage;
     const request *rq;
     const vector_query *q;
-    graph_view view;
+    graph_set version;
     vec(source) sources;
     arena arena;
     graph_node *query[2]; /* [has_codes] */
@@ -86,7 +86,7 @@ static int co_fn scan_range(search *x, source *from, vector_scan *v, const key_r
 {
     int r = vector_scan_seek(v, range->from.p ? range->from : BYTES_EMPTY, x->rq->err);
     while (r == 0 && v->scan.valid && is_before_end(v->scan.key, range)) {
-        x->scanned += from->memtable == x->view.view->memtables[0];
+        x->scanned += from->memtable == x->version.version->memtables[0];
         if (v->has_vector)
             offer_entry(x, from, v);
         r = walk_pace(&x->walk);
@@ -323,14 +323,14 @@ int storage_find_nearest(storage *s, const request *rq, const vector_query *q)
     if (!t)
         return 0;
     search x = {s, rq, q, graphs_begin_search(t, rq, &q->index), .walk = {rq, node_rank}};
-    const table_view *v = x.view.view;
+    const table_version *v = x.version.version;
     arena_init(&x.arena, 8192);
     x.offered.arena = &x.arena;
     for (unsigned i = 0; i < v->n_memtables; i++)
         if (!memtable_is_empty(v->memtables[i]))
             vec_push(&x.sources, (source){.memtable = v->memtables[i]});
     for (unsigned i = 0; i < v->n_sstables; i++)
-        add_sstable(&x, v->sstables[i], x.view.files[i]);
+        add_sstable(&x, v->sstables[i], x.version.files[i]);
     int r = 0;
     for (source *from; r == 0 && (from = choose_source(&x));) {
         r = from->taken < from->candidates.n ? take_candidate(&x, from) : widen(&x, from);
@@ -338,6 +338,6 @@ int storage_find_nearest(storage *s, const request *rq, const vector_query *q)
             r = walk_pace(&x.walk);
     }
     search_done(&x);
-    graphs_end_search(s, t, &x.view, x.scanned);
+    graphs_end_search(s, t, &x.version, x.scanned);
     return r;
 }

@@ -12,7 +12,7 @@
 #include "model/key.h"
 #include "model/row/row.h"
 #include "runtime/request.h"
-#include "storage/frame/options.h"
+#include "storage/core/options.h"
 
 /* On a regular or static column of the type vector<float, dimension>. Values of another length, and
  * those that similarity_accepts refuses, are never found. */

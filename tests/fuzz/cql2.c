@@ -2,7 +2,7 @@
  * syntax error. */
 #include "base/hash.h"
 #include "base/must.h"
-#include "server/thrift/cql2/parse/tree.h"
+#include "proto/cql2/tree.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -7,6 +7,7 @@
 
 #include "base/must.h"
 #include "server/admin/admin.h"
+#include "server/open.h"
 #include "tests/sim/cluster.h"
 
 enum { INPUTS_MAX = 500, PORT = 7199, QUIET_US = 200000, START_US = 60000000 };
@@ -82,7 +83,7 @@ static void co_fn open_port(env *e)
 static void co_fn close_port(env *e)
 {
     (void)e;
-    node_end_maintenance(world.cluster->members->node);
+    node_interrupt(world.cluster->members->node);
     world.admin = admin_free(world.admin);
 }
 
@@ -133,8 +134,8 @@ static void co_fn run_input(void *arg)
         run_on(m->host, open_port);
     }
     run_on(is_remote() ? world.remote : sim_home(world.sim), call);
-    must(!m->node->retired);
-    world.spent |= world.inputs == INPUTS_MAX || m->node->mode != NODE_NORMAL;
+    must(!node_is_retired(m->node));
+    world.spent |= world.inputs == INPUTS_MAX || node_get_state(m->node) != NODE_NORMAL;
     if (world.spent) {
         run_on(m->host, close_port);
         sim_member_stop(m);

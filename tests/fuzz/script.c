@@ -1,7 +1,7 @@
 /* Bodies of functions: whatever is taken runs, ends soon, and gives a value of its type. */
 #include <stdlib.h>
 
-#include "cql/script/script.h"
+#include "cql/java/script.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n);
 

@@ -3,8 +3,8 @@
 #include <stdint.h>
 
 #include "base/must.h"
-#include "server/config/config.h"
-#include "server/config/properties.h"
+#include "config/config.h"
+#include "config/properties.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n);
 

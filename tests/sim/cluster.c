@@ -5,6 +5,7 @@
 
 #include "base/alloc.h"
 #include "base/must.h"
+#include "server/open.h"
 
 enum { WORKERS = 2, SEGMENT_BYTES = 64 << 10 };
 

@@ -1,6 +1,6 @@
 /* cluster.h: real nodes on simulated hosts.
  *
- * Each member is server/node.h's node on two workers of its own, with its own disk, address
+ * Each member is server/core/node.h's node on two workers of its own, with its own disk, address
  * (10.0.0.1, 10.0.0.2, ...) and configuration. The test runs on home and starts, kills and stops
  * members from there; clients live on home, too.
  *
@@ -9,7 +9,7 @@
  */
 #pragma once
 #include "runtime/sim/sim.h"
-#include "server/node.h"
+#include "server/core/node.h"
 
 typedef struct sim_member {
     struct sim_cluster *cluster;

@@ -146,7 +146,8 @@ static void co_fn lose_disk(change *c)
 
 static bool has_left(const sim_member *m)
 {
-    return m->node && sim_node_lives(m->host) == m->life && m->node->mode == NODE_DECOMMISSIONED;
+    return m->node && sim_node_lives(m->host) == m->life &&
+           node_get_state(m->node) == NODE_DECOMMISSIONED;
 }
 
 /* Until it has; when it dies it is started again, which is refused once it is done. */

@@ -4,8 +4,8 @@
  */
 #pragma once
 #include "base/vec.h"
+#include "config/config.h"
 #include "model/consistency.h"
-#include "server/config/config.h"
 #include "tools/client/options.h"
 
 typedef struct loader_host {

@@ -31,8 +31,8 @@ static void add_cell(refused_file *f, const table *t, const cell *c, arena *a)
                       .element = c->path,
                       .timestamp = c->timestamp,
                       .expiry_s = c->flags & CELL_EXPIRING ? c->local_s : 0};
-    cell_view v;
-    if (col && !(c->flags & (CELL_RAW_PATH | CELL_COUNTER)) && cell_view_of(col, c, a, &v)) {
+    wire_cell v;
+    if (col && !(c->flags & (CELL_RAW_PATH | CELL_COUNTER)) && wire_cell_of(col, c, a, &v)) {
         if (v.is_spelling)
             return;
         x.type = v.type ? v.type : blob;

@@ -15,7 +15,7 @@ static const struct {
 #define IGNORED(...)
 #define PROPERTY(...)
 #define ALIAS(...)
-#include "server/config/keys/unsupported.def"
+#include "config/keys/unsupported.def"
 };
 
 /* Cassandra 4 joins the names of nested settings with '_', and 5.0 with '.'. */

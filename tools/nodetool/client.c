@@ -74,7 +74,7 @@ static void set_security(CURL *curl, const node_address *at)
     }
 }
 
-/* Without TLS a node refuses DNS names that are not its own (server/admin/guard.h). */
+/* Without TLS a node refuses DNS names that are not its own (server/admin/http/guard.h). */
 static struct curl_slist *headers_for(const node_address *at)
 {
     struct curl_slist *list = curl_slist_append(NULL, "Accept: application/json");

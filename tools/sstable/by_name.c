@@ -2,7 +2,7 @@
  * configured here. See tool.h. */
 #include <stdlib.h>
 
-#include "server/config/config.h"
+#include "config/config.h"
 #include "tools/sstable/tool.h"
 
 /* The first, as the node has it. */

@@ -121,7 +121,7 @@ static void put_column_name(dump *d, const item *i)
     buf_done(&b);
 }
 
-static void put_path(dump *d, const item *i, const cell_view *v)
+static void put_path(dump *d, const item *i, const wire_cell *v)
 {
     const char *text = hex_text(i->cell->path, &d->room);
     if (v->path_type && type_validate(v->path_type, v->path, NULL) == 0)
@@ -134,7 +134,7 @@ static void put_path(dump *d, const item *i, const cell_view *v)
     json_end(&d->j, ']');
 }
 
-static void put_content(dump *d, const cell *c, const cell_view *v)
+static void put_content(dump *d, const cell *c, const wire_cell *v)
 {
     if (c->flags & CELL_TOMBSTONE) {
         json_name(&d->j, "deletion_info");
@@ -156,9 +156,9 @@ static void put_cell(dump *d, const item *i, const row *r)
 {
     const cell *c = i->cell;
     liveness live = r->live;
-    cell_view v = {.field = -1, .value = c->value};
-    if (i->column && !cell_view_of(i->column, c, &d->room, &v))
-        v = (cell_view){.field = -1, .value = c->value};
+    wire_cell v = {.field = -1, .value = c->value};
+    if (i->column && !wire_cell_of(i->column, c, &d->room, &v))
+        v = (wire_cell){.field = -1, .value = c->value};
     if (v.is_spelling)
         return;
     if (v.path_type && i->column->type->kind == TYPE_MAP)

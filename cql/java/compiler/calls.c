@@ -1,6 +1,6 @@
 /* Overload resolution: which method of methods.c a call means, and the type of its result. */
-#include "cql/script/methods.h"
-#include "cql/script/parser.h"
+#include "cql/java/compiler/parser.h"
+#include "cql/java/methods.h"
 
 enum { OVERLOADS_MAX = 16, PARAMETERS_MAX = 3 };
 

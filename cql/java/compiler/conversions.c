@@ -1,5 +1,5 @@
 /* Nodes, and the conversions between types that Java allows in each context. */
-#include "cql/script/parser.h"
+#include "cql/java/compiler/parser.h"
 
 node *body_node(body_parser *p, node_kind kind, unsigned n)
 {

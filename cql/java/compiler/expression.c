@@ -1,6 +1,6 @@
 /* The grammar of expressions. */
-#include "cql/script/methods.h"
-#include "cql/script/parser.h"
+#include "cql/java/compiler/parser.h"
+#include "cql/java/methods.h"
 
 static const struct binary_operator {
     const char *sign;

@@ -1,6 +1,6 @@
 /* Flow analysis: every statement is reachable, the end of the body is not, variables are assigned
  * before they are read, and checked exceptions are caught. */
-#include "cql/script/parser.h"
+#include "cql/java/compiler/parser.h"
 
 /* What is known at a point of the body. Where a point cannot be reached, nothing is unassigned. */
 typedef struct state {

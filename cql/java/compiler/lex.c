@@ -3,7 +3,7 @@
 #include <stdlib.h>
 
 #include "base/unicode.h"
-#include "cql/script/parser.h"
+#include "cql/java/compiler/parser.h"
 
 node *body_fail(body_parser *p, const char *format, ...)
 {

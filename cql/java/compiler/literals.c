@@ -4,8 +4,8 @@
 #include <math.h>
 #include <stdlib.h>
 
-#include "cql/script/methods.h"
-#include "cql/script/parser.h"
+#include "cql/java/compiler/parser.h"
+#include "cql/java/methods.h"
 
 value body_intern(body_parser *p, utf16 s)
 {

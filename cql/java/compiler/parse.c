@@ -1,5 +1,5 @@
 /* The grammar of statements, and a function's body as a whole. */
-#include "cql/script/parser.h"
+#include "cql/java/compiler/parser.h"
 
 enum { BODY_MAX = 64 << 10 };
 

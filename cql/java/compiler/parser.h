@@ -5,7 +5,7 @@
  */
 #pragma once
 #include "base/map.h"
-#include "cql/script/tree.h"
+#include "cql/java/tree.h"
 
 enum { DEPTH_MAX = 30, TREE_DEPTH_MAX = 60 }; /* stacks are small */
 

@@ -1,5 +1,5 @@
 /* Names of variables and types, in bodies and in the signatures of methods.c. */
-#include "cql/script/parser.h"
+#include "cql/java/compiler/parser.h"
 
 const local *body_find_local(const body_parser *p, bytes name)
 {

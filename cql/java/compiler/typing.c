@@ -1,5 +1,5 @@
 /* The types of operators: numeric promotion, and the folding of constant expressions. */
-#include "cql/script/parser.h"
+#include "cql/java/compiler/parser.h"
 
 enum { FOLDED_MAX = 1 << 20 }; /* units; beyond that, strings are concatenated at run time */
 

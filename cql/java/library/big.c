@@ -1,5 +1,5 @@
 /* BigInteger and BigDecimal. GMP does not yield, so operands are bounded. */
-#include "cql/script/big.h"
+#include "cql/java/library/big.h"
 
 #include <math.h>
 #include <stdlib.h>

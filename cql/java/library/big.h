@@ -2,7 +2,7 @@
 #pragma once
 #include <gmp.h>
 
-#include "cql/script/methods.h"
+#include "cql/java/methods.h"
 
 /* unscaled * 10^-scale; a BigInteger has scale 0. The limbs are in the call's arena. */
 typedef struct big {

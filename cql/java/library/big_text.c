@@ -1,5 +1,5 @@
 /* BigInteger and BigDecimal from and to text. */
-#include "cql/script/big.h"
+#include "cql/java/library/big.h"
 
 enum { DIGITS_MAX = 1 << 16 };
 

@@ -1,5 +1,5 @@
 /* Methods of List, Set and Map. */
-#include "cql/script/methods.h"
+#include "cql/java/methods.h"
 
 /* Returns whether the collection has changed. */
 static bool add(machine *m, value to, value element)

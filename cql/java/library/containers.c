@@ -1,5 +1,5 @@
 /* Lists, and iterating and searching in any collection. */
-#include "cql/script/containers.h"
+#include "cql/java/library/containers.h"
 
 static bool sequence_grow(machine *m, sequence *l, size_t cap)
 {

@@ -1,6 +1,6 @@
 /* containers.h: how lists, sets and maps are stored and iterated. */
 #pragma once
-#include "cql/script/machine.h"
+#include "cql/java/machine.h"
 
 typedef struct sequence {
     unsigned n, cap;

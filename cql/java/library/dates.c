@@ -3,7 +3,7 @@
 #include <ctype.h>
 #include <stdio.h>
 
-#include "cql/script/methods.h"
+#include "cql/java/methods.h"
 #include "model/type/calendar.h"
 
 enum { DAY_MS = 86400000 };

@@ -6,7 +6,7 @@
  * new entry follows its parent. A sorted table is a single such bucket, with its chain in key
  * order.
  */
-#include "cql/script/containers.h"
+#include "cql/java/library/containers.h"
 
 enum { CHAIN_MAX = 8, SPLIT_CHAIN_MAX = 6, BUCKETS_FOR_TREES = 64, BUCKETS_MAX = 1 << 30 };
 

@@ -2,7 +2,7 @@
 #include <unicase.h>
 #include <unictype.h>
 
-#include "cql/script/methods.h"
+#include "cql/java/methods.h"
 
 enum { CAPITAL_SIGMA = 0x3a3, FINAL_SIGMA = 0x3c2, MAPPING_MAX = 4 };
 

@@ -3,7 +3,7 @@
 #include <stdlib.h>
 #include <unictype.h>
 
-#include "cql/script/methods.h"
+#include "cql/java/methods.h"
 
 /* intValue and the like */
 METHOD(run_number_value)

@@ -9,7 +9,7 @@
 #include <math.h>
 #include <stdio.h>
 
-#include "cql/script/machine.h"
+#include "cql/java/machine.h"
 
 /* odd * 2^(exponent - bits + 1), from a format with `precision` significant bits */
 typedef struct binary {

@@ -1,6 +1,6 @@
 /* Red-black trees of entries. Their shape shows in the iteration order of a hash table, so a node
  * with two children must be replaced by its successor, not by its predecessor. */
-#include "cql/script/containers.h"
+#include "cql/java/library/containers.h"
 
 static bool is_red(const entry *e)
 {

@@ -2,7 +2,7 @@
  * changes, which == can tell. */
 #include <ctype.h>
 
-#include "cql/script/methods.h"
+#include "cql/java/methods.h"
 
 static value result(machine *m, value of, utf16 s)
 {

@@ -1,8 +1,8 @@
 /* Methods of TupleValue and UDTValue. Fields are kept serialized, so getters and setters copy. */
 #include <ctype.h>
 
-#include "cql/script/methods.h"
-#include "cql/script/tree.h"
+#include "cql/java/methods.h"
+#include "cql/java/tree.h"
 
 value tuple_field(machine *m, const tuple *t, unsigned i)
 {

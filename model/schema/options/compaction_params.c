@@ -6,10 +6,10 @@
 #include <strings.h>
 
 #include "base/must.h"
-#include "model/schema/compaction_unified.h"
-#include "model/schema/option_values.h"
+#include "model/schema/options/compaction_unified.h"
+#include "model/schema/options/option_values.h"
+#include "model/schema/options/table_params.h"
 #include "model/schema/schema_internal.h"
-#include "model/schema/table_params.h"
 
 #define PACKAGE "org.apache.cassandra.db.compaction."
 #define DAY_S (24 * 3600)

@@ -1,5 +1,5 @@
 /* compaction_unified.c: see compaction_unified.h. */
-#include "model/schema/compaction_unified.h"
+#include "model/schema/options/compaction_unified.h"
 
 #include <ctype.h>
 #include <math.h>
@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <strings.h>
 
-#include "model/schema/option_values.h"
+#include "model/schema/options/option_values.h"
 
 #define MIB 1048576.0
 

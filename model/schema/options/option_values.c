@@ -1,5 +1,5 @@
 /* Values of map options: numbers, switches, class names. */
-#include "model/schema/option_values.h"
+#include "model/schema/options/option_values.h"
 
 #include <errno.h>
 #include <math.h>

@@ -1,4 +1,4 @@
-#include "model/schema/replication.h"
+#include "model/schema/options/replication.h"
 
 #include <stdlib.h>
 #include <string.h>

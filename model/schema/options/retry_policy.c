@@ -1,5 +1,5 @@
 /* retry_policy.c: see retry_policy.h. */
-#include "model/schema/retry_policy.h"
+#include "model/schema/options/retry_policy.h"
 
 #include <stdio.h>
 #include <stdlib.h>

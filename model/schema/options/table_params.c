@@ -1,11 +1,11 @@
 /* A table's compression and caching maps. */
-#include "model/schema/table_params.h"
+#include "model/schema/options/table_params.h"
 
 #include <math.h>
 #include <strings.h>
 
 #include "base/must.h"
-#include "model/schema/option_values.h"
+#include "model/schema/options/option_values.h"
 #include "model/schema/schema_internal.h"
 
 /* ---- compression ---- */

@@ -1,7 +1,9 @@
 /* activity.c: background work, slow queries and recent warnings of this node. */
 #include "base/log_history.h"
 #include "base/must.h"
-#include "server/console/closed.h"
+#include "server/admin/console/closed.h"
+#include "server/admin/endpoints/handlers.h"
+#include "server/observe/slow_queries.h"
 
 static json_t *log_list_json(admin_request *q, log_list which)
 {
@@ -59,14 +61,14 @@ static json_t *slow_query_json(const slow_query *s, bool values)
 
 static int list_slow_queries(admin_request *q, bool values)
 {
-    slow_queries *all = &q->node->slow_queries;
+    slow_queries *all = q->node->slow_queries;
     const void *entries[RECENT_MAX];
-    unsigned n = recent_list(&all->list, &q->arena, entries);
+    unsigned n = slow_queries_list(all, &q->arena, entries);
     json_t *list = json_array();
     for (unsigned i = 0; i < n; i++)
         json_array_append_new(list, slow_query_json(entries[i], values));
     q->json = json_pack("{s:I, s:I, s:o}", "timeout_ms", (json_int_t)slow_queries_timeout_ms(all),
-                        "total", (json_int_t)all->total, "queries", list);
+                        "total", (json_int_t)slow_queries_total(all), "queries", list);
     return 0;
 }
 

@@ -1,4 +1,6 @@
-#include "server/console/closed.h"
+#include "server/admin/console/closed.h"
+
+#include "server/admin/endpoints/handlers.h"
 
 /* A role has been allowed to use the management port from where it is. */
 static bool reaches_cql_port(const admin_request *q)

@@ -1,6 +1,6 @@
 /* closed.h: the management port shows table data only to callers that the CQL port would admit. */
 #pragma once
-#include "server/admin/internal.h"
+#include "server/admin/request/request.h"
 
 /* Why the CQL port's address or encryption keeps this caller out, or the operator does; else NULL.
  * Logins and permissions are checked elsewhere. */

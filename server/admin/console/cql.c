@@ -6,10 +6,13 @@
 #include <stdio.h>
 
 #include "cql/parse/passwords.h"
-#include "server/admin/role.h"
-#include "server/audit/request.h"
-#include "server/console/closed.h"
-#include "server/console/result.h"
+#include "server/admin/console/closed.h"
+#include "server/admin/console/result.h"
+#include "server/admin/endpoints/handlers.h"
+#include "server/listen/listen.h"
+#include "server/observe/audit/request.h"
+#include "server/observe/slow_queries.h"
+#include "server/observe/tracing.h"
 
 enum { PAGE_SIZE = 100, PAGE_SIZE_MAX = 5000 };
 
@@ -24,7 +27,7 @@ static int co_fn check_caller(admin_request *q)
     const char *why = console_why_closed(q);
     if (why)
         return err_set(&q->err, ERR_UNAUTHORIZED, "The CQL console is not available: %s", why);
-    if (!q->node->native_running)
+    if (!listeners_are_open(q->node, PORT_NATIVE))
         return err_set(&q->err, ERR_OVERLOADED,
                        "The CQL console is not available: this node does not serve CQL clients "
                        "now. Open the dashboard of another node");
@@ -121,7 +124,7 @@ static void co_fn run(admin_request *q, request *rq, cql_client *client, const q
     cql_result result;
     audit_request *audit = audit_request_begin(n, rq, "http", client->keyspace);
     audit_request_add(audit, (audit_action){.language = AUDIT_CQL3, .text = o->text});
-    if (request_flag(q, "tracing") || tracing_chance(&n->tracing, rq->env))
+    if (request_flag(q, "tracing") || tracing_draw(n->tracing, rq->env))
         tracing_begin(n, rq, NULL);
     int64_t began_us = env_mono_us(rq->env), began_ns = env_tick_ns(rq->env);
     int r = cql_query(n->cql, rq, client, o, &result);
@@ -133,8 +136,8 @@ static void co_fn run(admin_request *q, request *rq, cql_client *client, const q
         TRACE(rq, "%s", audit_request_traced_error(audit, r));
         put_error(q, r);
     }
-    if (slow_query_is_due(&n->slow_queries, rq->env, began_us))
-        slow_query_record(&n->slow_queries, rq,
+    if (slow_query_is_due(n->slow_queries, rq->env, began_us))
+        slow_query_record(n->slow_queries, rq,
                           &(slow_request){"http", consistency_name(o->cl), client->keyspace, NULL,
                                           o->text, began_us, r});
     if (rq->trace)

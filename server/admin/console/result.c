@@ -1,4 +1,4 @@
-#include "server/console/result.h"
+#include "server/admin/console/result.h"
 
 #include "base/unicode.h"
 #include "model/type/json_write.h"

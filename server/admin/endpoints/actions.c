@@ -1,8 +1,11 @@
 /* actions.c: what changes something. */
 #include <stdlib.h>
 
-#include "server/admin/internal.h"
-#include "server/cluster.h"
+#include "server/admin/endpoints/handlers.h"
+#include "server/listen/listen.h"
+#include "server/membership/cluster.h"
+#include "server/operations/drain.h"
+#include "server/operations/settings.h"
 
 /* ---- flush ---- */
 
@@ -52,20 +55,20 @@ static int check_normal(node *n, err_info *err)
 static int co_fn enable_binary(node *n, err_info *err)
 {
     int r = check_normal(n, err);
-    return r < 0 || n->native_running ? r : node_listen_native(n, err);
+    return r < 0 || listeners_are_open(n, PORT_NATIVE) ? r : node_listen_native(n, err);
 }
 
 static int co_fn disable_binary(node *n, err_info *err)
 {
     (void)err;
-    node_close_doors(n, DOOR_NATIVE);
+    node_stop_listeners(n, PORT_NATIVE);
     return 0;
 }
 
 static int co_fn enable_thrift(node *n, err_info *err)
 {
     int r = check_normal(n, err);
-    return r < 0 || n->thrift_running ? r : node_listen_thrift(n, err);
+    return r < 0 || listeners_are_open(n, PORT_THRIFT) ? r : node_listen_thrift(n, err);
 }
 
 static int co_fn enable_gossip(node *n, err_info *err)
@@ -77,7 +80,7 @@ static int co_fn enable_gossip(node *n, err_info *err)
 static int co_fn disable_thrift(node *n, err_info *err)
 {
     (void)err;
-    node_close_doors(n, DOOR_THRIFT);
+    node_stop_listeners(n, PORT_THRIFT);
     return 0;
 }
 

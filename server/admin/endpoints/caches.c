@@ -1,7 +1,8 @@
 /* caches.c: the key cache and the row cache, and what is known of roles. */
 #include "storage/read/caches.h"
 
-#include "server/admin/settings.h"
+#include "server/admin/endpoints/handlers.h"
+#include "server/admin/endpoints/settings.h"
 
 #define MIB_MAX (INT64_C(1) << 24)
 

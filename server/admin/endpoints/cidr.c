@@ -1,7 +1,7 @@
 /* cidr.c: the CIDR groups of the cluster, and this node's figures of CIDR checks. */
 #include "cql/auth/cidr.h"
 
-#include "server/admin/internal.h"
+#include "server/admin/endpoints/handlers.h"
 
 static int no_group(admin_request *q, const char *name)
 {

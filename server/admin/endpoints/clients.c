@@ -1,7 +1,8 @@
 /* clients.c: who is connected by the binary protocol. */
 #include "server/native/clients.h"
-#include "server/admin/internal.h"
-#include "server/encryption.h"
+#include "server/admin/endpoints/handlers.h"
+#include "server/core/encryption.h"
+#include "server/operations/settings.h"
 
 static json_t *client_json(const native_client *c, arena *a)
 {

@@ -1,6 +1,6 @@
 /* cluster.c: what all nodes share: name, schema versions, gossip. */
 #include "base/must.h"
-#include "server/admin/internal.h"
+#include "server/admin/endpoints/handlers.h"
 
 /* ---- describecluster ---- */
 

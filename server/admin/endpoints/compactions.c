@@ -2,8 +2,9 @@
 #include <stdlib.h>
 #include <strings.h>
 
-#include "server/admin/settings.h"
-#include "server/compaction_history.h"
+#include "server/admin/endpoints/handlers.h"
+#include "server/admin/endpoints/settings.h"
+#include "server/observe/compaction_history.h"
 #include "storage/maintenance/maintenance.h"
 
 enum { COMPACTORS_MAX = 1024 };

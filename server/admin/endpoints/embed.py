@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Writes the C table of static files (files.h): embed.py OUTPUT DEPFILE DIRECTORY [FILE...]
 
-The table holds the directory's files and the further ones, each as /web/NAME.
+The table holds the files in and below the directory and the further ones, each as /web/NAME.
 """
 import pathlib
 import sys
@@ -24,11 +24,11 @@ def row(file: pathlib.Path) -> str:
 
 def main() -> None:
     output, depfile, directory, *further = map(pathlib.Path, sys.argv[1:])
-    files = sorted(file for file in directory.iterdir() if file.suffix in TYPES and file.is_file())
+    files = sorted(file for file in directory.rglob('*') if file.suffix in TYPES and file.is_file())
     rows = ''.join(map(row, files + further))
-    output.write_text(f'#include "server/admin/files.h"\n\nconst static_file static_files[] = {{\n{rows}    {{0}}}};\n')
-    # The directory's own time changes when a file is added.
-    inputs = ' '.join(str(path).replace(' ', '\\ ') for path in [directory, *files])
+    output.write_text(f'#include "server/admin/endpoints/files.h"\n\nconst static_file static_files[] = {{\n{rows}    {{0}}}};\n')
+    # A directory's own time changes when a file is added.
+    inputs = ' '.join(str(path).replace(' ', '\\ ') for path in sorted({*files, *(file.parent for file in files)}))
     depfile.write_text(f'{output}: {inputs}\n')
 
 

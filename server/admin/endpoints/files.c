@@ -1,7 +1,7 @@
 /* files.c: serves static files. A path is only compared with the list; it never reaches a disk. */
-#include "server/admin/files.h"
+#include "server/admin/endpoints/files.h"
 
-#include "server/admin/internal.h"
+#include "server/admin/endpoints/handlers.h"
 
 static int no_file(admin_request *q)
 {

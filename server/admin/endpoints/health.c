@@ -1,6 +1,6 @@
 /* health.c: the health check for load balancers and readiness probes. */
-#include "server/admin/internal.h"
-#include "server/metrics/figures.h"
+#include "server/admin/endpoints/handlers.h"
+#include "server/inspect/metrics/figures.h"
 
 int co_fn admin_health(admin_request *q)
 {

@@ -1,7 +1,8 @@
 /* hints.c: what is kept for nodes that were down. */
 #include "coordinator/hints/hints.h"
 
-#include "server/admin/settings.h"
+#include "server/admin/endpoints/handlers.h"
+#include "server/admin/endpoints/settings.h"
 
 enum { KIB = 1024 };
 

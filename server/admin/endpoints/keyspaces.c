@@ -1,8 +1,8 @@
 /* keyspaces.c: keyspaces and tables as the dashboard shows them. */
 #include "cql/schema/schema_text.h"
-#include "server/admin/internal.h"
-#include "server/key_text.h"
-#include "server/metrics/figures.h"
+#include "server/admin/endpoints/handlers.h"
+#include "server/core/key_text.h"
+#include "server/inspect/metrics/figures.h"
 #include "storage/maintenance/maintenance.h"
 
 /* Few figures: the dashboard fetches them for every table from every node. */

@@ -1,7 +1,7 @@
 /* leaving.c: nodes that leave the ring, or move in it. */
 #include "server/membership/leaving.h"
 
-#include "server/admin/internal.h"
+#include "server/admin/endpoints/handlers.h"
 
 static const char *needed(admin_request *q, const char *name)
 {

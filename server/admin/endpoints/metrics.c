@@ -3,10 +3,11 @@
 #include <stdlib.h>
 
 #include "base/must.h"
-#include "server/admin/internal.h"
-#include "server/metrics/exposition.h"
-#include "server/metrics/figures.h"
-#include "server/version.h"
+#include "server/admin/endpoints/handlers.h"
+#include "server/core/version.h"
+#include "server/inspect/metrics/exposition.h"
+#include "server/inspect/metrics/figures.h"
+#include "server/listen/listen.h"
 #include "storage/maintenance/maintenance.h"
 #include "storage/read/caches.h"
 
@@ -224,7 +225,7 @@ static void co_fn put_ilion_table_latency_seconds(scrape *s)
             expose_value(&s->x, t->labels, (double)(value));                                       \
         }                                                                                          \
     }
-#include "server/metrics/metrics.def"
+#include "server/inspect/metrics/metrics.def"
 #undef LABELED
 #undef NODE
 #undef TABLE
@@ -236,7 +237,7 @@ static const struct {
 #define NODE(name, type, value, help) {#name, #type, help, put_##name},
 #define LABELED NODE
 #define TABLE NODE
-#include "server/metrics/metrics.def"
+#include "server/inspect/metrics/metrics.def"
 };
 
 int co_fn admin_metrics(admin_request *q)

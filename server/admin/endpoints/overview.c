@@ -2,10 +2,12 @@
 #include <stdio.h>
 #include <unistd.h>
 
+#include "config/cgroup.h"
 #include "coordinator/hints/hints.h"
-#include "server/admin/internal.h"
-#include "server/config/cgroup.h"
-#include "server/version.h"
+#include "server/admin/endpoints/handlers.h"
+#include "server/core/version.h"
+#include "server/listen/listen.h"
+#include "server/observe/tracing.h"
 #include "storage/maintenance/maintenance.h"
 #include "storage/storage.h"
 
@@ -48,14 +50,15 @@ int co_fn admin_info(admin_request *q)
         " s:f}",
         "log_level", levels[n->home->log ? n->home->log->level : LOG_INFO], "host_id",
         uuid_format(n->host_id, id), "tokens", tokens_of(r, self, &q->arena), "gossip_active",
-        (int)gossiper_running(n->gossiper), "thrift_active", (int)n->thrift_running,
-        "native_active", (int)n->native_running, "backups_active",
+        (int)gossiper_running(n->gossiper), "thrift_active",
+        (int)listeners_are_open(n, PORT_THRIFT), "native_active",
+        (int)listeners_are_open(n, PORT_NATIVE), "backups_active",
         (int)storage_has_backups(n->storage), "load_bytes",
         (json_int_t)storage_load_bytes(n->storage), "generation", (int)n->generation, "uptime_s",
         (json_int_t)((env_now_us(n->home) - n->info.started_us) / 1000000), "memory_bytes",
         (json_int_t)resident, "memory_total_bytes", (json_int_t)total, "datacenter", self->dc,
         "rack", self->rack, "exceptions", 0, "key_cache", cache_json(n, CACHE_KEYS), "row_cache",
-        cache_json(n, CACHE_ROWS), "trace_probability", atomic_load(&n->tracing.probability));
+        cache_json(n, CACHE_ROWS), "trace_probability", tracing_get_probability(n->tracing));
     clock_skew skew;
     const endpoint *peer = clock_skew_largest(n, r, &skew);
     if (peer)

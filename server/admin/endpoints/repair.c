@@ -3,7 +3,7 @@
 
 #include <strings.h>
 
-#include "server/admin/internal.h"
+#include "server/admin/endpoints/handlers.h"
 #include "server/membership/leaving.h"
 
 enum { NEWS_US = 1000000, LOOK_US = 20000 }; /* who follows one waits so long for news */

@@ -4,7 +4,7 @@
  * without a name the one that all of the users' keyspaces have. Else it is the share of the
  * tokens alone.
  */
-#include "server/admin/internal.h"
+#include "server/admin/endpoints/handlers.h"
 
 typedef struct view {
     ring *ring;

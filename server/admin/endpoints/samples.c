@@ -4,8 +4,8 @@
 
 #include "base/must.h"
 #include "coordinator/replicas/samples.h"
-#include "server/admin/internal.h"
-#include "server/key_text.h"
+#include "server/admin/endpoints/handlers.h"
+#include "server/core/key_text.h"
 
 enum { CAPACITY_MAX = 65536, DURATION_MAX_MS = 86400000, BRIEF_MS = 5000, PAUSE_US = 100000 };
 
@@ -127,13 +127,6 @@ int co_fn admin_samples(admin_request *q)
 }
 
 /* ---- GET, as earlier releases send it ---- */
-
-const admin_endpoint *samples_find_by_get(const char *method, const char *path)
-{
-    const char *allow;
-    const admin_endpoint *e = strcmp(method, "GET") ? NULL : endpoint_find("POST", path, &allow);
-    return e && e->handler == admin_samples ? e : NULL;
-}
 
 bool samples_is_brief(const admin_request *q)
 {

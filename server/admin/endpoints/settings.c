@@ -1,10 +1,11 @@
-/* settings.c: the node's settings, and changes to those of server/settings.h. */
-#include "server/admin/settings.h"
+/* settings.c: the node's settings, and changes to those of server/operations/settings.h. */
+#include "server/admin/endpoints/settings.h"
 
 #include <strings.h>
 
 #include "base/must.h"
 #include "base/unicode.h"
+#include "server/admin/endpoints/handlers.h"
 
 int request_set_numbers(admin_request *q, const setting_param *params, size_t n)
 {

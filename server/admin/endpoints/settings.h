@@ -1,7 +1,7 @@
 /* settings.h: for endpoints that change settings by parameters of their own. */
 #pragma once
-#include "server/admin/internal.h"
-#include "server/settings.h"
+#include "server/admin/request/request.h"
+#include "server/operations/settings.h"
 
 typedef struct setting_param {
     const char *name;

@@ -1,6 +1,7 @@
 /* snapshots.c: snapshots and incremental backups. */
 #include "model/type/calendar.h"
-#include "server/admin/internal.h"
+#include "server/admin/endpoints/handlers.h"
+#include "server/operations/settings.h"
 #include "storage/snapshot/snapshot.h"
 #include "storage/storage.h"
 

@@ -5,10 +5,10 @@
 
 #include "coordinator/maintenance/cleanup.h"
 #include "coordinator/stream/stream.h"
-#include "server/admin/internal.h"
+#include "server/admin/endpoints/handlers.h"
 #include "server/membership/bootstrap.h"
 #include "server/membership/leaving.h"
-#include "server/restore.h"
+#include "server/operations/restore.h"
 #include "storage/maintenance/import.h"
 #include "storage/snapshot/snapshot.h"
 #include "storage/storage.h"

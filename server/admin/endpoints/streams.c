@@ -1,6 +1,8 @@
 /* What goes between this node and others. */
 #include "coordinator/stream/stream.h"
-#include "server/admin/settings.h"
+#include "server/admin/endpoints/handlers.h"
+#include "server/admin/endpoints/settings.h"
+#include "server/membership/join.h"
 
 enum { MBIT_PER_S_MAX = 1000000, MBIT_BYTES = 125000 };
 
@@ -82,14 +84,14 @@ int co_fn admin_join(admin_request *q)
 {
     enum { POLL_US = 10000 };
     node *n = q->node;
-    while (!n->config->join_ring && !n->started && !q->admin->stopping)
+    while (!n->config->join_ring && node_is_starting(n) && !q->admin->stopping)
         env_sleep_us(n->home, POLL_US);
     return node_enter_ring(n, &q->err);
 }
 
 int co_fn admin_resume_bootstrap(admin_request *q)
 {
-    bool joining = q->node->mode == NODE_JOINING;
+    bool joining = node_get_state(q->node) == NODE_JOINING;
     if (joining)
         streams_resume(q->node->coordinator);
     q->json = json_pack("{s:b}", "resumed", joining);

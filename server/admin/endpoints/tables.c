@@ -1,8 +1,8 @@
 /* tables.c: counters of tables, as storage keeps them; how far they are repaired. */
 #include <time.h>
 
-#include "server/admin/internal.h"
-#include "server/metrics/figures.h"
+#include "server/admin/endpoints/handlers.h"
+#include "server/inspect/metrics/figures.h"
 #include "storage/maintenance/maintenance.h"
 #include "storage/storage.h"
 

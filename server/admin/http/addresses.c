@@ -1,12 +1,13 @@
-/* machine.c: which addresses belong to this machine.
+/* addresses.c: which addresses belong to this machine.
  *
  * Another machine cannot complete a TCP handshake from one of them, because the replies stay here.
  */
 #include <arpa/inet.h>
 #include <ifaddrs.h>
 #include <netinet/in.h>
+#include <string.h>
 
-#include "server/admin/internal.h"
+#include "server/admin/http/addresses.h"
 
 bool address_is_loopback(const char *ip)
 {

@@ -1,4 +1,4 @@
-#include "server/admin/guard.h"
+#include "server/admin/http/guard.h"
 
 #include <arpa/inet.h>
 #include <string.h>

@@ -1,4 +1,4 @@
-#include "server/admin/http.h"
+#include "server/admin/http/http.h"
 
 #include <ctype.h>
 #include <nettle/base64.h>

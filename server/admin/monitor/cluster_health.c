@@ -1,8 +1,8 @@
-/* verdict.c: whether everything is well with the cluster, and what to do if not. */
+/* cluster_health.c: whether everything is well with the cluster, and what to do if not. */
 #include <math.h>
 
 #include "base/must.h"
-#include "server/monitor/monitor.h"
+#include "server/admin/monitor/monitor.h"
 
 enum { DISK_WARNING_PERCENT = 80, DISK_CRITICAL_PERCENT = 95 };
 enum { DISAGREEMENTS_MIN = 2 }; /* samples; a schema change takes a moment to spread */

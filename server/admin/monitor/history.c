@@ -1,4 +1,4 @@
-#include "server/monitor/history.h"
+#include "server/admin/monitor/history.h"
 
 #include <leveldb/c.h>
 #include <stdlib.h>

@@ -11,7 +11,7 @@
  * Format: docs/internals/formats.md, "dashboard history".
  */
 #pragma once
-#include "server/monitor/sample.h"
+#include "server/admin/monitor/sample.h"
 
 enum { HISTORY_STEP_S = 5, HISTORY_SPAN_MAX_S = 7 * 86400, HISTORY_POINTS_MAX = 1000 };
 

@@ -1,11 +1,11 @@
 /* monitor.c: the monitor's life cycle, and the sampling of this node's figures. */
-#include "server/monitor/monitor.h"
+#include "server/admin/monitor/monitor.h"
 
 #include <stdlib.h>
 
 #include "base/alloc.h"
 #include "base/must.h"
-#include "server/monitor/relay.h"
+#include "server/admin/request/relay.h"
 
 enum { STEP_US = HISTORY_STEP_S * 1000000, EARLY_US = 500000 };
 

@@ -8,8 +8,8 @@
  */
 #pragma once
 #include "base/map.h"
-#include "server/admin/internal.h"
-#include "server/monitor/history.h"
+#include "server/admin/endpoints/handlers.h"
+#include "server/admin/monitor/history.h"
 
 typedef struct monitor {
     admin *admin;

@@ -1,6 +1,6 @@
 /* overview.c: the dashboard's first screen, from what has been collected. */
 #include "cql/auth/login.h"
-#include "server/monitor/monitor.h"
+#include "server/admin/monitor/monitor.h"
 
 enum {
     WATCHED_US = 10000000,  /* after a poll, a page counts as open */

@@ -6,8 +6,8 @@
 
 #include "base/alloc.h"
 #include "coordinator/stream/stream.h"
-#include "server/monitor/monitor.h"
-#include "server/version.h"
+#include "server/admin/monitor/monitor.h"
+#include "server/core/version.h"
 
 enum { ASK_EVERY_US = 1000000, STALE_AFTER_US = 30000000, TEXT_MAX = 256 };
 

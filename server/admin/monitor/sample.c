@@ -1,4 +1,4 @@
-#include "server/monitor/sample.h"
+#include "server/admin/monitor/sample.h"
 
 #include <math.h>
 

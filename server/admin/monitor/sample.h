@@ -8,7 +8,7 @@
 #pragma once
 #include <jansson.h>
 
-#include "server/metrics/figures.h"
+#include "server/inspect/metrics/figures.h"
 
 /* The order is that of the format; new values go at the end. */
 typedef enum sample_value {

@@ -3,7 +3,7 @@
 #include <stdlib.h>
 
 #include "base/alloc.h"
-#include "server/monitor/monitor.h"
+#include "server/admin/monitor/monitor.h"
 
 enum {
     SPAN_MIN_S = 60,

@@ -6,8 +6,7 @@
 
 #include "cql/auth/login.h"
 #include "cql/terms/column_masks.h"
-#include "server/admin/audit.h"
-#include "server/admin/role.h"
+#include "server/admin/request/audit.h"
 
 /* ---- logging in ---- */
 
@@ -136,19 +135,9 @@ int co_fn access_check_node(admin_request *q)
     return check(q, (need){.kind = NEED_UNDECLARED});
 }
 
-/* Why the caller may not act, or null if it may. */
-static json_t *co_fn refusal_json(admin_request *q, permission p)
+json_t *co_fn access_refusal_json(admin_request *q, permission p)
 {
     return check(q, to_act(q, p)) < 0 ? json_string(q->err.text) : json_null();
-}
-
-int co_fn admin_session(admin_request *q)
-{
-    json_t *modify = refusal_json(q, MAY_MODIFY), *execute = refusal_json(q, MAY_EXECUTE);
-    q->json = json_pack(
-        "{s:s?, s:b, s:{s:o?, s:o?}}", "role", q->rq.user ? user_name(q->rq.user) : NULL, "logins",
-        access_has_logins(q->node), "refused", "modify", modify, "execute", execute);
-    return 0;
 }
 
 /* Keys, statements and log lines are shown without masks. NULL: any keyspace or table. */

@@ -6,7 +6,7 @@
  * Thread: worker 0. Nothing suspends.
  */
 #pragma once
-#include "server/admin/internal.h"
+#include "server/admin/request/request.h"
 
 /* The caller has logged in. */
 void admin_audit_login(admin_request *q);

@@ -1,6 +1,6 @@
 /* choice.c: which tables a request is about. */
 #include "base/vec.h"
-#include "server/admin/internal.h"
+#include "server/admin/request/request.h"
 
 typedef struct choice {
     admin_request *q;

@@ -1,6 +1,6 @@
-/* endpoints.h: the table of endpoints (endpoints.def) and the permissions that they declare.
+/* endpoint.h: an endpoint of the management port, and the permission that it declares.
  *
- * Thread: the table is constant; handlers run on worker 0.
+ * Thread: endpoints are constant; handlers run on worker 0.
  */
 #pragma once
 #include <stdbool.h>
@@ -36,12 +36,6 @@ typedef struct admin_endpoint {
     endpoint_param params[ENDPOINT_PARAMS_MAX]; /* others are refused */
 } admin_endpoint;
 
-#define ENDPOINT(method, path, handler, ...) int co_fn handler(admin_request *q);
-#include "server/admin/endpoints.def"
-#undef ENDPOINT
-
-/* NULL: *ret_allow is a method that the path accepts, or NULL if there is no such path. */
-const admin_endpoint *endpoint_find(const char *method, const char *path, const char **ret_allow);
 /* Whether it takes the parameter `node`, and so can run on another node. */
 bool endpoint_is_relayed(const admin_endpoint *e);
 bool endpoint_knows(const admin_endpoint *e, const char *param);

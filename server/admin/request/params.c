@@ -1,7 +1,7 @@
 /* params.c: the parameters of a request. */
 #include <stdlib.h>
 
-#include "server/admin/internal.h"
+#include "server/admin/request/request.h"
 
 /* ---- parsing ---- */
 

@@ -1,11 +1,12 @@
 /* relay.c: the serving node's side of a relayed request. */
-#include "server/monitor/relay.h"
+#include "server/admin/request/relay.h"
 
 #include <stdlib.h>
 
 #include "base/alloc.h"
 #include "base/must.h"
 #include "cql/auth/login.h"
+#include "server/membership/cluster.h"
 
 enum { PROBE_US = 1000000 };
 
@@ -110,7 +111,7 @@ static int take_message(void *arg, const message *m, buf *reply, err_info *err)
     if (in.bad || step > RELAY_ANSWER)
         return err_set(err, ERR_PROTOCOL, "a malformed body: relayed request");
     if (step == RELAY_CALL)
-        return relay_start_job(r, m->peer, ticket, rd_left(&in) && rd_u8(&in), err);
+        return r->start_job(r, m->peer, ticket, rd_left(&in) && rd_u8(&in), err);
     call *c = find_call(r, m->peer, ticket);
     if (!c || (step == RELAY_ANSWER && !c->fetched))
         return err_set(err, ERR_NOT_FOUND, "no request has this ticket");
@@ -199,7 +200,7 @@ static int co_fn call_with(admin_request *q, const char *address, const char *me
 int co_fn relay_call(admin_request *q, const char *address)
 {
     int r = call_with(q, address, q->endpoint->method);
-    bool knows_only_get = r == ERR_NOT_SUPPORTED && q->endpoint->handler == admin_samples;
+    bool knows_only_get = r == ERR_NOT_SUPPORTED && !strcmp(q->endpoint->path, "/api/v1/samples");
     return knows_only_get ? call_with(q, address, "GET") : r;
 }
 
@@ -237,21 +238,21 @@ int relay_take_target(admin_request *q, const char **ret)
 
 /* ---- life cycle ---- */
 
-relay *relay_new(admin *a)
+relay *relay_new(admin *a, relay_job_fn *start_job)
 {
     relay *r = xzalloc(sizeof *r);
     r->admin = a;
+    r->start_job = start_job;
     list_init(&r->calls);
     list_init(&r->jobs);
     co_event_init(&r->job_ended);
-    a->node->management.take = take_message;
-    a->node->management.arg = r;
+    cluster_on_management(a->node, take_message, r);
     return r;
 }
 
 relay *relay_free(relay *r)
 {
-    r->admin->node->management.take = NULL;
+    cluster_on_management(r->admin->node, NULL, NULL);
     free(r);
     return NULL;
 }

@@ -10,7 +10,7 @@
  * Format: docs/internals/formats.md, "relayed requests".
  */
 #pragma once
-#include "server/admin/internal.h"
+#include "server/admin/request/request.h"
 
 enum {
     RELAY_START_US = 3000000,   /* for the target to fetch a request */
@@ -23,17 +23,21 @@ typedef enum relay_step {
     RELAY_ANSWER /* from the target */
 } relay_step;
 
-typedef struct relay {
+typedef struct relay relay;
+/* Handles RELAY_CALL: starts the job, or notes whether its caller still waits. */
+typedef int relay_job_fn(relay *r, const char *peer, uint64_t ticket, bool caller_left,
+                         err_info *err);
+
+struct relay {
     admin *admin;
+    relay_job_fn *start_job;
     list calls; /* of this node, waiting for their answers */
     list jobs;  /* of other nodes, running here */
     unsigned n_jobs;
     co_event job_ended;
-} relay;
+};
 
-relay *relay_new(admin *a);
-/* Returns when the requests of other nodes have ended. The port must be stopping. */
-void co_fn relay_finish_jobs(relay *r);
+relay *relay_new(admin *a, relay_job_fn *start_job);
 relay *relay_free(relay *r);
 
 /* Runs q->endpoint with q->params on the node at that address, as the caller in q->rq. The answer
@@ -47,5 +51,3 @@ int relay_take_target(admin_request *q, const char **ret);
 /* Between relay.c and relay_target.c. */
 int co_fn relay_send(request *rq, const node *n, const char *peer, bytes message, bytes *ret);
 void relay_put_step(buf *out, relay_step step, uint64_t ticket);
-/* Handles RELAY_CALL: starts the job, or notes whether its caller still waits. */
-int relay_start_job(relay *r, const char *peer, uint64_t ticket, bool caller_left, err_info *err);

@@ -1,23 +1,22 @@
-/* internal.h: the parts of the management port.
+/* request.h: a request of the management port, and the port's state that handlers see.
  *
- * Each connection is a coroutine on worker 0 (connections.c). It reads a request (http.h), passes
- * it to admin_dispatch, and sends the JSON tree or the text that the endpoint's handler leaves. A
- * handler that waits, such as a long flush, delays no other connection.
+ * Thread: worker 0.
  */
 #pragma once
 #include <jansson.h>
 
 #include "coordinator/coordinator.h"
-#include "server/admin/admin.h"
-#include "server/admin/endpoints.h"
-#include "server/admin/http.h"
-#include "server/membership/clock_skew.h"
-#include "server/pools.h"
+#include "cql/auth/access.h"
+#include "server/admin/http/addresses.h"
+#include "server/admin/http/http.h"
+#include "server/admin/request/endpoint.h"
+#include "server/core/node.h"
 
 enum { ADMIN_PARAMS_MAX = 64, ADMIN_LISTENERS = 2 };
 /* The values of admin_login. */
 enum { ADMIN_LOGIN_NEVER, ADMIN_LOGIN_REMOTE, ADMIN_LOGIN_EXCEPT_MONITORING, ADMIN_LOGIN_ALWAYS };
 
+typedef struct admin admin;
 struct admin {
     node *node;
     env *home;
@@ -78,22 +77,7 @@ struct admin_request {
     bool stop_process;
 };
 
-/* connections.c */
-void co_fn connection_serve(void *arg, stream *s);
-/* Marks the connection as waiting for its peer, from which point it can be evicted. Returns the
- * deadline of that wait. */
-int64_t connection_await_peer(admin_connection *c);
-/* Handlers that are running for a role; NULL: for anonymous callers. */
-unsigned connections_count_requests(const admin *a, const user *u);
-/* Returns when no request is being dispatched. */
-void co_fn connections_finish_requests(admin *a);
-void co_fn connections_close(admin *a);
-
-/* dispatch.c: takes a request whose head has been read through all checks and its handler. */
-int co_fn admin_dispatch(admin_request *q);
-/* The same for a relayed request, which has its endpoint, parameters and role. refusal: 0, or an
- * error of earlier checks, which is only audited. */
-int co_fn admin_dispatch_relayed(admin_request *q, int refusal);
+/* request.c */
 void request_init(admin_request *q, admin *a);
 void request_done(admin_request *q);
 /* ERR_CANCELLED if the caller has disconnected, ERR_OVERLOADED if the node is stopping. Long work
@@ -104,16 +88,17 @@ int request_check_awaited(admin_request *q);
 bool access_has_logins(const node *n);
 /* Logs the caller in, or finds that this caller needs no login for q->endpoint. */
 int co_fn access_authenticate(admin_request *q);
+/* For handlers that act with a role's permissions on data. With an authenticator, logs in a caller
+ * that admin_login has let pass without a login. ERR_BAD_CREDENTIALS. */
+int co_fn access_require_role(admin_request *q);
 /* The permission on the node; checked before the body is read. */
 int co_fn access_check_node(admin_request *q);
 /* The permissions that depend on parameters, such as those on a table. */
 int co_fn access_check_params(admin_request *q);
+/* Why the caller lacks this permission on the node, or JSON's null if it has it. */
+json_t *co_fn access_refusal_json(admin_request *q, permission p);
 /* For handlers that show data of all tables: ALL KEYSPACES does not cover the system keyspaces. */
 bool access_may_read(const admin_request *q, const char *keyspace, const char *table);
-
-/* machine.c: whether an IP address is a loopback address; or any of this machine's. */
-bool address_is_loopback(const char *ip);
-bool address_is_own(const char *ip);
 
 /* params.c */
 /* Add to q->params, and refuse what the endpoint does not declare. */
@@ -139,20 +124,3 @@ typedef struct chosen_table {
     const char *keyspace, *name;
 } chosen_table;
 int request_tables(admin_request *q, const chosen_table **ret, unsigned *ret_n);
-/* Flushes the entries of a table's indexes. A failure is ignored: they are in the commit log. */
-void co_fn admin_flush_indexes(node *n, const uuid *id);
-
-/* overview.c: the resident size of the process and the machine's memory; zeros when unknown. */
-void memory_usage(uint64_t *ret_resident, uint64_t *ret_total);
-/* ring.c: a partition key as text: one value, or several joined by ':'. The last value may contain
- * ':' itself. */
-int request_key(const table *t, const char *text, arena *a, bytes *ret, err_info *err);
-json_t *clock_skew_json(const endpoint *peer, const clock_skew *skew);
-/* samples.c: earlier releases start a sampling with GET. Returns the endpoint for such a request;
- * NULL for any other. */
-const admin_endpoint *samples_find_by_get(const char *method, const char *path);
-/* Whether a node of an earlier release may relay this GET: it is as short as its dashboard's. */
-bool samples_is_brief(const admin_request *q);
-int samples_refuse_get(admin_request *q);
-/* caches.c */
-json_t *cache_json(const node *n, cache_kind kind);

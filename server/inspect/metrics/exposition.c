@@ -1,4 +1,4 @@
-#include "server/metrics/exposition.h"
+#include "server/inspect/metrics/exposition.h"
 
 #include <math.h>
 

@@ -1,8 +1,9 @@
-#include "server/metrics/figures.h"
+#include "server/inspect/metrics/figures.h"
 
 #include <stdio.h>
 
 #include "coordinator/repair/repair.h"
+#include "server/listen/listen.h"
 #include "storage/maintenance/maintenance.h"
 
 static void add_worker(const worker_stats *s, node_figures *ret)
@@ -100,20 +101,23 @@ void co_fn node_get_repair_figures(node *n, repair_figures *ret)
 
 const char *node_why_not_serving(const node *n)
 {
-    static const char *const by_mode[] = {
+    static const char *const by_state[NODE_STATES] = {
         [NODE_STARTING] = "The node has not joined the ring",
+        [NODE_ANNOUNCED] = "The node has not joined the ring",
         [NODE_JOINING] = "The node is joining the ring",
         [NODE_DECOMMISSIONED] = "The node is decommissioned",
+        [NODE_DRAIN_CLIENTS] = "The node is draining",
         [NODE_DRAINING] = "The node is draining",
         [NODE_DRAINED] = "The node is drained",
+        [NODE_STOP_CLIENTS] = "The node is stopping",
         [NODE_STOPPING] = "The node is stopping",
     };
-    node_mode mode = n->mode;
-    if (n->retired)
+    node_state state = node_get_state(n);
+    if (node_is_retired(n))
         return "The node stopped serving clients after a disk failure";
-    if (by_mode[mode])
-        return by_mode[mode];
-    if (!n->native_running && !n->thrift_running)
+    if (by_state[state])
+        return by_state[state];
+    if (!listeners_are_open(n, PORTS_ALL))
         return "The node is not listening for clients";
     return NULL;
 }

@@ -7,8 +7,8 @@
  */
 #pragma once
 #include "coordinator/hints/hints.h"
-#include "server/metrics/machine.h"
-#include "server/node.h"
+#include "server/core/node.h"
+#include "server/inspect/metrics/machine.h"
 
 typedef struct node_figures {
     uint64_t cql_requests, thrift_requests, active_requests, connections;

@@ -1,4 +1,4 @@
-#include "server/metrics/machine.h"
+#include "server/inspect/metrics/machine.h"
 
 #include <mntent.h>
 #include <stdio.h>

@@ -1,7 +1,7 @@
 /* system.size_estimates and table_estimates: how many partitions of each table this node has in
  * each range that begins with it. Connectors split their scans by these. They are worked out when
  * somebody asks, of what is in SSTables: partitions lie evenly on the ring. */
-#include "server/views/views.h"
+#include "server/inspect/virtual_tables/virtual_tables.h"
 #include "storage/storage.h"
 
 typedef struct owned_range {
@@ -102,13 +102,13 @@ static void put_estimates(virtual_rows *v, const char *type, const owned_ranges 
     }
 }
 
-void view_size_estimates(virtual_rows *v)
+void fill_size_estimates(virtual_rows *v)
 {
     owned_ranges ranges = primary_ranges(v, NULL);
     put_estimates(v, NULL, &ranges);
 }
 
-void view_table_estimates(virtual_rows *v)
+void fill_table_estimates(virtual_rows *v)
 {
     owned_ranges ranges = primary_ranges(v, NULL);
     put_estimates(v, "primary", &ranges);

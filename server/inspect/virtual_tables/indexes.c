@@ -1,8 +1,8 @@
-/* Views of SAI indexes. A vector index has a graph beside each SSTable of its table; any other
- * index has SSTables of its own. */
+/* Virtual tables of SAI indexes. A vector index has a graph beside each SSTable of its table; any
+ * other index has SSTables of its own. */
 #include "model/index/index_options.h"
 #include "model/index/vector_options.h"
-#include "server/views/views.h"
+#include "server/inspect/virtual_tables/virtual_tables.h"
 #include "storage/figures.h"
 #include "storage/vector/vector.h"
 
@@ -43,7 +43,7 @@ static void put_index(virtual_rows *v, const table *t, const index_def *ix)
     virtual_flag(v, "is_string", type_is_text(index_term_type(ix)));
 }
 
-void view_sai_column_indexes(virtual_rows *v)
+void fill_sai_column_indexes(virtual_rows *v)
 {
     each_sai(v, put_index);
 }
@@ -121,12 +121,12 @@ static void put_files_by_segment(virtual_rows *v, const table *t, const index_de
     put_files(v, t, ix, true);
 }
 
-void view_sai_sstable_indexes(virtual_rows *v)
+void fill_sai_sstable_indexes(virtual_rows *v)
 {
     each_sai(v, put_whole_files);
 }
 
-void view_sai_sstable_index_segments(virtual_rows *v)
+void fill_sai_sstable_index_segments(virtual_rows *v)
 {
     each_sai(v, put_files_by_segment);
 }

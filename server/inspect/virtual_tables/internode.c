@@ -1,6 +1,6 @@
 /* The requests that this node exchanges with each peer. */
 #include "gossip/messaging.h"
-#include "server/views/views.h"
+#include "server/inspect/virtual_tables/virtual_tables.h"
 
 static void co_fn each_peer(virtual_rows *v, void (*put)(virtual_rows *v, const peer_traffic *t))
 {
@@ -13,7 +13,7 @@ static void co_fn each_peer(virtual_rows *v, void (*put)(virtual_rows *v, const 
         messaging_add_traffic(node_of(v)->messaging, v->x->rq.env, &traffic);
     for (unsigned i = 0; i < v->ring->n_endpoints; i++) {
         const endpoint *e = &v->ring->endpoints[i];
-        bytes key[] = {virtual_inet_value(v, e->address), view_int_value(v, e->storage_port)};
+        bytes key[] = {virtual_inet_value(v, e->address), virtual_int_value(v, e->storage_port)};
         bytes clustering[] = {bytes_str(e->dc), bytes_str(e->rack)};
         if (i == v->ring->local || !key[0].p)
             continue;
@@ -51,12 +51,12 @@ static void put_outbound(virtual_rows *v, const peer_traffic *t)
     virtual_int(v, "successful_connection_attempts", (int64_t)t->links.connects);
 }
 
-void co_fn view_internode_inbound(virtual_rows *v)
+void co_fn fill_internode_inbound(virtual_rows *v)
 {
     each_peer(v, put_inbound);
 }
 
-void co_fn view_internode_outbound(virtual_rows *v)
+void co_fn fill_internode_outbound(virtual_rows *v)
 {
     each_peer(v, put_outbound);
 }

@@ -1,7 +1,8 @@
-/* Views of authentication: the roles whose passwords and rights are cached, and CIDR checks. */
+/* Virtual tables of authentication: the roles whose passwords and rights are cached, and CIDR
+ * checks. */
 #include "cql/auth/cidr.h"
 #include "cql/auth/users.h"
-#include "server/views/views.h"
+#include "server/inspect/virtual_tables/virtual_tables.h"
 
 static void each_user(virtual_rows *v, void (*put)(virtual_rows *v, const user *u))
 {
@@ -34,29 +35,29 @@ static void put_resources(virtual_rows *v, const user *u)
     }
 }
 
-void view_credentials_cache_keys(virtual_rows *v)
+void fill_credentials_cache_keys(virtual_rows *v)
 {
     each_user(v, put_login);
 }
 
-void view_roles_cache_keys(virtual_rows *v)
+void fill_roles_cache_keys(virtual_rows *v)
 {
     each_user(v, put_role);
 }
 
 /* A role's data centers are cached with its other rights. */
-void view_network_permissions_cache_keys(virtual_rows *v)
+void fill_network_permissions_cache_keys(virtual_rows *v)
 {
     if (v->x->q->auth->params.datacenters)
         each_user(v, put_role);
 }
 
-void view_permissions_cache_keys(virtual_rows *v)
+void fill_permissions_cache_keys(virtual_rows *v)
 {
     each_user(v, put_resources);
 }
 
-void view_cidr_counts(virtual_rows *v)
+void fill_cidr_counts(virtual_rows *v)
 {
     cidr_figures f = cidr_get_figures(v->x->q, v->a);
     for (unsigned i = 0; i < f.n_counts; i++) {
@@ -65,7 +66,7 @@ void view_cidr_counts(virtual_rows *v)
     }
 }
 
-void view_cidr_latencies(virtual_rows *v)
+void fill_cidr_latencies(virtual_rows *v)
 {
     cidr_figures f = cidr_get_figures(v->x->q, v->a);
     for (unsigned i = 0; i < CIDR_LATENCIES; i++) {

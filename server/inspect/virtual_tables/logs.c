@@ -2,7 +2,7 @@
 #include <stdlib.h>
 
 #include "base/log_history.h"
-#include "server/views/views.h"
+#include "server/inspect/virtual_tables/virtual_tables.h"
 
 static int by_time(const void *a, const void *b)
 {
@@ -14,14 +14,14 @@ static void put_entry(virtual_rows *v, const log_entry *e, uint32_t order)
 {
     uint8_t *ms = arena_alloc(v->a, 8);
     put_be64(ms, (uint64_t)(e->at_us / 1000));
-    bytes key = bytes_of(ms, 8), clustering = view_int_value(v, order);
+    bytes key = bytes_of(ms, 8), clustering = virtual_int_value(v, order);
     virtual_row(v, &key, &clustering);
     virtual_text(v, "level", e->level == LOG_WARN ? "WARN" : "ERROR");
     virtual_text(v, "logger", e->file);
     virtual_text(v, "message", e->text);
 }
 
-void view_system_logs(virtual_rows *v)
+void fill_system_logs(virtual_rows *v)
 {
     const logger *log = v->x->rq.env->log;
     if (!log || !log->history)

@@ -3,7 +3,7 @@
 #include <stdlib.h>
 
 #include "coordinator/repair/repair.h"
-#include "server/views/views.h"
+#include "server/inspect/virtual_tables/virtual_tables.h"
 
 typedef void command_fn(virtual_rows *v, const repair_status *r);
 
@@ -35,11 +35,11 @@ static void put_progress(virtual_rows *v, const repair_step *s)
     virtual_flag(v, "completed", s->ended_us);
     virtual_int(v, "duration_millis", (until_us - s->began_us) / 1000);
     virtual_text(v, "failure_cause", s->error);
-    view_time(v, "last_updated_at", until_us / 1000);
-    view_time(v, "state_init_timestamp", s->began_us / 1000);
+    virtual_time(v, "last_updated_at", until_us / 1000);
+    virtual_time(v, "state_init_timestamp", s->began_us / 1000);
     if (s->ended_us)
-        view_time(v, s->error ? "state_failure_timestamp" : "state_success_timestamp",
-                  s->ended_us / 1000);
+        virtual_time(v, s->error ? "state_failure_timestamp" : "state_success_timestamp",
+                     s->ended_us / 1000);
 }
 
 static void put_step(virtual_rows *v, const repair_status *r, const repair_step *s)
@@ -49,7 +49,7 @@ static void put_step(virtual_rows *v, const repair_status *r, const repair_step 
     virtual_text(v, "keyspace_name", r->keyspace);
     virtual_list(v, "ranges", s->ranges.p, s->ranges.n);
     virtual_text(v, "status", !s->ended_us ? "start" : s->error ? "failure" : "success");
-    view_time(v, "state_start_timestamp", s->began_us / 1000);
+    virtual_time(v, "state_start_timestamp", s->began_us / 1000);
 }
 
 static int by_uuid(const void *a, const void *b)
@@ -122,22 +122,22 @@ static void put_participation(virtual_rows *v, const repair_status *r)
     put_job_ids(v, "validations", r, NULL);
 }
 
-void co_fn view_repair_sessions(virtual_rows *v)
+void co_fn fill_repair_sessions(virtual_rows *v)
 {
     each_command(v, put_sessions);
 }
 
-void co_fn view_repair_jobs(virtual_rows *v)
+void co_fn fill_repair_jobs(virtual_rows *v)
 {
     each_command(v, put_jobs);
 }
 
-void co_fn view_repair_validations(virtual_rows *v)
+void co_fn fill_repair_validations(virtual_rows *v)
 {
     each_command(v, put_validations);
 }
 
-void co_fn view_repair_participates(virtual_rows *v)
+void co_fn fill_repair_participates(virtual_rows *v)
 {
     each_command(v, put_participation);
 }

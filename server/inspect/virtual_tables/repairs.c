@@ -2,7 +2,7 @@
 #include "base/hash.h"
 #include "coordinator/repair/repair.h"
 #include "coordinator/stream/stream.h"
-#include "server/views/views.h"
+#include "server/inspect/virtual_tables/virtual_tables.h"
 
 /* ---- repairs ---- */
 
@@ -20,13 +20,13 @@ static void put_repair(virtual_rows *v, const repair_status *r)
     virtual_flag(v, "completed", r->state != REPAIR_RUNNING);
     virtual_int(v, "duration_millis", (until_us - r->began_us) / 1000);
     virtual_text(v, "keyspace_name", arena_strdup(v->a, r->keyspace));
-    view_time(v, "last_updated_at", until_us / 1000);
-    view_time(v, "state_start_timestamp", r->began_us / 1000);
+    virtual_time(v, "last_updated_at", until_us / 1000);
+    virtual_time(v, "state_start_timestamp", r->began_us / 1000);
     virtual_text(v, "status", states[r->state]);
     virtual_text(v, "type", "repair");
     if (r->state == REPAIR_RUNNING)
         return;
-    view_time(v, ends[r->state], r->ended_us / 1000);
+    virtual_time(v, ends[r->state], r->ended_us / 1000);
     virtual_text(v, r->state == REPAIR_DONE ? "success_message" : "failure_cause", last);
 }
 
@@ -40,7 +40,7 @@ static void put_repairs(void *arg)
         put_repair(v, all[i]);
 }
 
-void co_fn view_repairs(virtual_rows *v)
+void co_fn fill_repairs(virtual_rows *v)
 {
     env_call(v->x->rq.env, node_of(v)->home, put_repairs, v);
 }
@@ -68,7 +68,7 @@ static void put_stream(virtual_rows *v, const stream_progress *s)
     virtual_text(v, "status", "start");
 }
 
-void view_streaming(virtual_rows *v)
+void fill_streaming(virtual_rows *v)
 {
     const stream_progress *all;
     unsigned n = coordinator_list_streams(node_of(v)->coordinator, v->a, &all);

@@ -1,13 +1,13 @@
 /* What clients ask: statements in flight, and figures of all so far. */
 #include "cql/terms/column_masks.h"
 #include "proto/native/native.h"
-#include "server/rounds.h"
-#include "server/tasks.h"
-#include "server/views/views.h"
+#include "server/clients/tasks.h"
+#include "server/core/workers.h"
+#include "server/inspect/virtual_tables/virtual_tables.h"
 
 /* ---- figures ---- */
 
-void view_batch_metrics(virtual_rows *v)
+void fill_batch_metrics(virtual_rows *v)
 {
     static const char *const names[] = {[BATCH_LOGGED] = "partitions_per_logged_batch",
                                         [BATCH_UNLOGGED] = "partitions_per_unlogged_batch",
@@ -30,7 +30,7 @@ static void put_figure(virtual_rows *v, const char *name, double value)
     virtual_double(v, "value", value);
 }
 
-void view_cql_metrics(virtual_rows *v)
+void fill_cql_metrics(virtual_rows *v)
 {
     cql_figures f;
     cql_get_figures(node_of(v)->cql, &f);
@@ -75,10 +75,10 @@ static const char *query_text(const schema *s, const task *t, arena *a)
                                   : NULL;
 }
 
-static void list_tasks(visit *v)
+static void list_tasks(worker *w, void *arg)
 {
-    running_queries *to = v->round->arg;
-    const list *all = &v->worker->tasks;
+    running_queries *to = arg;
+    const list *all = &w->tasks;
     unsigned nth = 0;
     for (const list *l = all->next; l != all; l = l->next) {
         const task *t = container_of(l, task, link);
@@ -86,19 +86,18 @@ static void list_tasks(visit *v)
         if (!text)
             continue;
         to->at = arena_grow(to->arena, to->at, to->n, sizeof *to->at);
-        to->at[to->n++] = (running_query){v->worker->env->worker, ++nth,
-                                          env_mono_us(v->worker->env) - t->began_us, text};
+        to->at[to->n++] =
+            (running_query){w->env->worker, ++nth, env_mono_us(w->env) - t->began_us, text};
     }
 }
 
 static void co_fn list_all(void *arg)
 {
     running_queries *q = arg;
-    round r = {.arg = q};
-    round_run(q->node, list_tasks, &r);
+    workers_visit(q->node, list_tasks, q);
 }
 
-void co_fn view_queries(virtual_rows *v)
+void co_fn fill_queries(virtual_rows *v)
 {
     running_queries q = {.node = node_of(v), .schema = v->schema, .arena = v->a};
     env_call(v->x->rq.env, q.node->home, list_all, &q);

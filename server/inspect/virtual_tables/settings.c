@@ -2,7 +2,8 @@
  * system_properties. */
 #include <sys/utsname.h>
 
-#include "server/views/views.h"
+#include "server/inspect/virtual_tables/virtual_tables.h"
+#include "server/operations/settings.h"
 
 static void co_fn list_settings(void *arg)
 {
@@ -14,7 +15,7 @@ static void co_fn list_settings(void *arg)
     }
 }
 
-void co_fn view_settings(virtual_rows *v)
+void co_fn fill_settings(virtual_rows *v)
 {
     env_call(v->x->rq.env, node_of(v)->home, list_settings, v);
 }
@@ -26,7 +27,7 @@ static void put_property(virtual_rows *v, const char *name, const char *value)
 }
 
 /* Only properties that set a key: nothing tells whether the value of another one is a secret. */
-void view_system_properties(virtual_rows *v)
+void fill_system_properties(virtual_rows *v)
 {
     const config *c = node_of(v)->config;
     struct utsname os;

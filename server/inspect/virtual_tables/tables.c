@@ -1,5 +1,5 @@
-/* Views with a row for each table that is stored. */
-#include "server/views/views.h"
+/* Virtual tables with a row for each table that is stored. */
+#include "server/inspect/virtual_tables/virtual_tables.h"
 
 #include <stddef.h>
 
@@ -33,7 +33,7 @@ static void put_disk_usage(virtual_rows *v, const table *t)
     put_mebibytes(v, s.total_bytes);
 }
 
-void view_disk_usage(virtual_rows *v)
+void fill_disk_usage(virtual_rows *v)
 {
     each_stored(v, put_disk_usage);
 }
@@ -45,7 +45,7 @@ static void put_max_partition(virtual_rows *v, const table *t)
     put_mebibytes(v, s.max_partition_bytes);
 }
 
-void view_max_partition_size(virtual_rows *v)
+void fill_max_partition_size(virtual_rows *v)
 {
     each_stored(v, put_max_partition);
 }
@@ -59,7 +59,7 @@ static void put_max_sstable_size(virtual_rows *v, const table *t)
     put_mebibytes(v, max);
 }
 
-void view_max_sstable_size(virtual_rows *v)
+void fill_max_sstable_size(virtual_rows *v)
 {
     each_stored(v, put_max_sstable_size);
 }
@@ -76,7 +76,7 @@ static void put_max_sstable_duration(virtual_rows *v, const table *t)
     virtual_int(v, "max_sstable_duration", max_ms);
 }
 
-void view_max_sstable_duration(virtual_rows *v)
+void fill_max_sstable_duration(virtual_rows *v)
 {
     each_stored(v, put_max_sstable_duration);
 }
@@ -102,13 +102,13 @@ static void co_fn list_snapshots(void *arg)
         virtual_int(v, "size_on_disk", (int64_t)s->bytes);
         virtual_int(v, "true_size", (int64_t)s->true_bytes);
         if (s->created_ms)
-            view_time(v, "created_at", s->created_ms);
+            virtual_time(v, "created_at", s->created_ms);
         if (s->expires_ms)
-            view_time(v, "expires_at", s->expires_ms);
+            virtual_time(v, "expires_at", s->expires_ms);
     }
 }
 
-void co_fn view_snapshots(virtual_rows *v)
+void co_fn fill_snapshots(virtual_rows *v)
 {
     env_call(v->x->rq.env, node_of(v)->home, list_snapshots, v);
 }
@@ -156,7 +156,7 @@ static void put_per_read(virtual_rows *v, const table *t, size_t histogram)
     {                                                                                              \
         put(v, t, what);                                                                           \
     }                                                                                              \
-    void view_##name(virtual_rows *v)                                                              \
+    void fill_##name(virtual_rows *v)                                                              \
     {                                                                                              \
         each_stored(v, put_##name);                                                                \
     }

@@ -1,65 +1,65 @@
 /* Which view answers which table; those of the node as a whole. */
-#include "server/views/views.h"
+#include "server/inspect/virtual_tables/virtual_tables.h"
 
 #include <math.h>
 #include <string.h>
 
 #include "coordinator/hints/hints.h"
+#include "server/inspect/pools.h"
 #include "server/native/clients.h"
-#include "server/pools.h"
 #include "storage/compaction/control.h"
 #include "storage/read/caches.h"
 
-virtual_fn *view_find(const char *table)
+virtual_fn *virtual_table_find(const char *table)
 {
     static const struct {
         const char *table;
         virtual_fn *fn;
     } all[] = {
-        {"batch_metrics", view_batch_metrics},
-        {"caches", view_caches},
-        {"cidr_filtering_metrics_counts", view_cidr_counts},
-        {"cidr_filtering_metrics_latencies", view_cidr_latencies},
-        {"clients", view_clients},
-        {"coordinator_read_latency", view_coordinator_read_latency},
-        {"coordinator_scan_latency", view_coordinator_scan_latency},
-        {"coordinator_write_latency", view_coordinator_write_latency},
-        {"cql_metrics", view_cql_metrics},
-        {"credentials_cache_keys", view_credentials_cache_keys},
-        {"disk_usage", view_disk_usage},
-        {"gossip_info", view_gossip_info},
-        {"internode_inbound", view_internode_inbound},
-        {"internode_outbound", view_internode_outbound},
-        {"local_read_latency", view_local_read_latency},
-        {"local_scan_latency", view_local_scan_latency},
-        {"local_write_latency", view_local_write_latency},
-        {"max_partition_size", view_max_partition_size},
-        {"max_sstable_duration", view_max_sstable_duration},
-        {"max_sstable_size", view_max_sstable_size},
-        {"network_permissions_cache_keys", view_network_permissions_cache_keys},
-        {"pending_hints", view_pending_hints},
-        {"permissions_cache_keys", view_permissions_cache_keys},
-        {"queries", view_queries},
-        {"repair_jobs", view_repair_jobs},
-        {"repair_participates", view_repair_participates},
-        {"repair_sessions", view_repair_sessions},
-        {"repair_validations", view_repair_validations},
-        {"repairs", view_repairs},
-        {"roles_cache_keys", view_roles_cache_keys},
-        {"rows_per_read", view_rows_per_read},
-        {"sai_column_indexes", view_sai_column_indexes},
-        {"sai_sstable_index_segments", view_sai_sstable_index_segments},
-        {"sai_sstable_indexes", view_sai_sstable_indexes},
-        {"settings", view_settings},
-        {"size_estimates", view_size_estimates},
-        {"snapshots", view_snapshots},
-        {"sstable_tasks", view_sstable_tasks},
-        {"streaming", view_streaming},
-        {"system_logs", view_system_logs},
-        {"system_properties", view_system_properties},
-        {"table_estimates", view_table_estimates},
-        {"thread_pools", view_thread_pools},
-        {"tombstones_per_read", view_tombstones_per_read},
+        {"batch_metrics", fill_batch_metrics},
+        {"caches", fill_caches},
+        {"cidr_filtering_metrics_counts", fill_cidr_counts},
+        {"cidr_filtering_metrics_latencies", fill_cidr_latencies},
+        {"clients", fill_clients},
+        {"coordinator_read_latency", fill_coordinator_read_latency},
+        {"coordinator_scan_latency", fill_coordinator_scan_latency},
+        {"coordinator_write_latency", fill_coordinator_write_latency},
+        {"cql_metrics", fill_cql_metrics},
+        {"credentials_cache_keys", fill_credentials_cache_keys},
+        {"disk_usage", fill_disk_usage},
+        {"gossip_info", fill_gossip_info},
+        {"internode_inbound", fill_internode_inbound},
+        {"internode_outbound", fill_internode_outbound},
+        {"local_read_latency", fill_local_read_latency},
+        {"local_scan_latency", fill_local_scan_latency},
+        {"local_write_latency", fill_local_write_latency},
+        {"max_partition_size", fill_max_partition_size},
+        {"max_sstable_duration", fill_max_sstable_duration},
+        {"max_sstable_size", fill_max_sstable_size},
+        {"network_permissions_cache_keys", fill_network_permissions_cache_keys},
+        {"pending_hints", fill_pending_hints},
+        {"permissions_cache_keys", fill_permissions_cache_keys},
+        {"queries", fill_queries},
+        {"repair_jobs", fill_repair_jobs},
+        {"repair_participates", fill_repair_participates},
+        {"repair_sessions", fill_repair_sessions},
+        {"repair_validations", fill_repair_validations},
+        {"repairs", fill_repairs},
+        {"roles_cache_keys", fill_roles_cache_keys},
+        {"rows_per_read", fill_rows_per_read},
+        {"sai_column_indexes", fill_sai_column_indexes},
+        {"sai_sstable_index_segments", fill_sai_sstable_index_segments},
+        {"sai_sstable_indexes", fill_sai_sstable_indexes},
+        {"settings", fill_settings},
+        {"size_estimates", fill_size_estimates},
+        {"snapshots", fill_snapshots},
+        {"sstable_tasks", fill_sstable_tasks},
+        {"streaming", fill_streaming},
+        {"system_logs", fill_system_logs},
+        {"system_properties", fill_system_properties},
+        {"table_estimates", fill_table_estimates},
+        {"thread_pools", fill_thread_pools},
+        {"tombstones_per_read", fill_tombstones_per_read},
     };
     for (size_t i = 0; i < ARRAY_LEN(all); i++)
         if (strcmp(all[i].table, table) == 0)
@@ -83,7 +83,7 @@ static void put_cache(virtual_rows *v, const char *name, const cache_figures *f)
     virtual_int(v, "size_bytes", (int64_t)f->bytes);
 }
 
-void view_caches(virtual_rows *v)
+void fill_caches(virtual_rows *v)
 {
     cache_figures f;
     storage_cache_figures(node_of(v)->storage, CACHE_KEYS, &f);
@@ -94,7 +94,7 @@ void view_caches(virtual_rows *v)
 
 /* ---- clients ---- */
 
-bytes view_int_value(virtual_rows *v, uint32_t n)
+bytes virtual_int_value(virtual_rows *v, uint32_t n)
 {
     uint8_t *p = arena_alloc(v->a, 4);
     put_be32(p, n);
@@ -120,7 +120,7 @@ static void put_options(virtual_rows *v, const native_pairs *options)
 
 static void put_client(virtual_rows *v, const native_client *c)
 {
-    bytes key = virtual_inet_value(v, c->address), port = view_int_value(v, c->port);
+    bytes key = virtual_inet_value(v, c->address), port = virtual_int_value(v, c->port);
     virtual_row(v, &key, &port);
     put_options(v, &c->options);
     virtual_text(v, "connection_stage", c->ready ? "ready" : "established");
@@ -136,7 +136,7 @@ static void put_client(virtual_rows *v, const native_client *c)
     virtual_text(v, "username", c->user);
 }
 
-void co_fn view_clients(virtual_rows *v)
+void co_fn fill_clients(virtual_rows *v)
 {
     native_clients all = {.arena = v->a};
     native_list_clients(node_of(v), v->x->rq.env, &all);
@@ -146,7 +146,7 @@ void co_fn view_clients(virtual_rows *v)
 
 /* ---- work under way ---- */
 
-void view_thread_pools(virtual_rows *v)
+void fill_thread_pools(virtual_rows *v)
 {
     const node_pool *pools;
     unsigned n = node_list_pools(node_of(v), v->a, &pools);
@@ -176,7 +176,7 @@ static void put_task(virtual_rows *v, const table *t, const compaction_status *c
     virtual_text(v, "unit", "bytes");
 }
 
-void view_sstable_tasks(virtual_rows *v)
+void fill_sstable_tasks(virtual_rows *v)
 {
     const compaction_status *running;
     unsigned n = storage_list_compactions(node_of(v)->storage, v->a, &running);
@@ -189,14 +189,14 @@ void view_sstable_tasks(virtual_rows *v)
 
 /* ---- hints ---- */
 
-void view_time(virtual_rows *v, const char *column, int64_t ms)
+void virtual_time(virtual_rows *v, const char *column, int64_t ms)
 {
     uint8_t *p = arena_alloc(v->a, 8);
     put_be64(p, (uint64_t)ms);
     virtual_bytes(v, column, bytes_of(p, 8));
 }
 
-void co_fn view_pending_hints(virtual_rows *v)
+void co_fn fill_pending_hints(virtual_rows *v)
 {
     const hint_owed *owed;
     hints *h = coordinator_hints(node_of(v)->coordinator);
@@ -206,8 +206,8 @@ void co_fn view_pending_hints(virtual_rows *v)
         const endpoint *e = ring_host(v->ring, &owed[i].host);
         virtual_row(v, &key, NULL);
         virtual_int(v, "files", owed[i].files);
-        view_time(v, "oldest", owed[i].oldest_ms);
-        view_time(v, "newest", owed[i].newest_ms);
+        virtual_time(v, "oldest", owed[i].oldest_ms);
+        virtual_time(v, "newest", owed[i].newest_ms);
         if (!e)
             continue;
         virtual_inet(v, "address", e->address);
@@ -237,7 +237,7 @@ static const char *status_of(virtual_rows *v, const endpoint *e)
 static void put_endpoint(virtual_rows *v, const endpoint *e)
 {
     char id[UUID_TEXT];
-    bytes key = virtual_inet_value(v, e->address), port = view_int_value(v, e->storage_port);
+    bytes key = virtual_inet_value(v, e->address), port = virtual_int_value(v, e->storage_port);
     virtual_row(v, &key, &port);
     virtual_text(v, "hostname", e->address);
     virtual_int(v, "generation", e->generation);
@@ -256,7 +256,7 @@ static void put_endpoint(virtual_rows *v, const endpoint *e)
     virtual_text(v, "status_with_port", status_of(v, e));
 }
 
-void view_gossip_info(virtual_rows *v)
+void fill_gossip_info(virtual_rows *v)
 {
     for (unsigned i = 0; i < v->ring->n_endpoints; i++)
         put_endpoint(v, &v->ring->endpoints[i]);

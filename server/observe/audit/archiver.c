@@ -1,9 +1,9 @@
-#include "server/audit/archiver.h"
+#include "server/observe/audit/archiver.h"
 
 #include <stdlib.h>
 
 #include "base/alloc.h"
-#include "server/audit/files.h"
+#include "server/observe/audit/files.h"
 
 #define PATH_MARK "%path"
 

@@ -1,11 +1,11 @@
-#include "server/audit/audit.h"
+#include "server/observe/audit/audit.h"
 
 #include <stdlib.h>
 
 #include "base/alloc.h"
 #include "base/short_mutex.h"
-#include "server/audit/archiver.h"
-#include "server/audit/files.h"
+#include "server/observe/audit/archiver.h"
+#include "server/observe/audit/files.h"
 
 enum {
     TICK_US = 1000000, /* of an idle or failing writer */
@@ -22,7 +22,8 @@ typedef struct waiters {
     bool any; /* under the queue's lock */
 } waiters;
 
-typedef struct audit_state {
+struct audit_log {
+    atomic_bool enabled;
     const config *config;
     env *home;
     char *dir, *host;
@@ -46,20 +47,20 @@ typedef struct audit_state {
     bool failing, writer_runs;
     co_event wake, writer_ended;
     audit_archiver *archiver;
-} audit_state;
+};
 
 /* ---- the queue ---- */
 
-static void report_drops(audit_state *s, env *e, bool at_once)
+static void report_drops(audit_log *l, env *e, bool at_once)
 {
-    pthread_mutex_lock(&s->lock);
-    uint64_t all = s->dropped, recent = all - s->reported;
-    bool due = recent && (at_once || env_mono_us(e) >= s->report_due_us);
+    pthread_mutex_lock(&l->lock);
+    uint64_t all = l->dropped, recent = all - l->reported;
+    bool due = recent && (at_once || env_mono_us(e) >= l->report_due_us);
     if (due) {
-        s->reported = all;
-        s->report_due_us = env_mono_us(e) + REPORT_US;
+        l->reported = all;
+        l->report_due_us = env_mono_us(e) + REPORT_US;
     }
-    pthread_mutex_unlock(&s->lock);
+    pthread_mutex_unlock(&l->lock);
     if (due)
         log_warn(e->log,
                  "Dropped %llu audit log entries (%llu since the start): the disk fails or is too "
@@ -69,50 +70,50 @@ static void report_drops(audit_state *s, env *e, bool at_once)
 
 static void wake_writer(void *arg)
 {
-    audit_state *s = arg;
-    co_signal(s->home, &s->wake);
+    audit_log *l = arg;
+    co_signal(l->home, &l->wake);
 }
 
 /* Under the lock. The last entry may overshoot the limit, so that entries of any size get in. */
-static bool is_full(const audit_state *s, size_t reserve)
+static bool is_full(const audit_log *l, size_t reserve)
 {
-    return s->weight >= (uint64_t)s->options.max_queue_weight + reserve;
+    return l->weight >= (uint64_t)l->options.max_queue_weight + reserve;
 }
 
 /* False: the queue is full, and the caller must wait and try again. */
-static bool offer(audit_state *s, env *e, bytes line, bool may_wait)
+static bool offer(audit_log *l, env *e, bytes line, bool may_wait)
 {
-    pthread_mutex_lock(&s->lock);
-    bool full = s->open && is_full(s, may_wait ? 0 : RESERVE_BYTES);
-    bool waits = full && may_wait && s->options.block, wakes = false;
-    if (s->open && !full) {
-        buf_bytes(&s->queued, line);
-        s->weight += line.n;
-        wakes = s->idle;
-        s->idle = false;
+    pthread_mutex_lock(&l->lock);
+    bool full = l->open && is_full(l, may_wait ? 0 : RESERVE_BYTES);
+    bool waits = full && may_wait && l->options.block, wakes = false;
+    if (l->open && !full) {
+        buf_bytes(&l->queued, line);
+        l->weight += line.n;
+        wakes = l->idle;
+        l->idle = false;
     }
-    s->dropped += full && !waits;
-    pthread_mutex_unlock(&s->lock);
+    l->dropped += full && !waits;
+    pthread_mutex_unlock(&l->lock);
     if (wakes)
-        env_post(s->home, wake_writer, s);
+        env_post(l->home, wake_writer, l);
     if (full && !waits)
-        report_drops(s, e, false);
+        report_drops(l, e, false);
     return !waits;
 }
 
-static bool must_wait(audit_state *s, waiters *w)
+static bool must_wait(audit_log *l, waiters *w)
 {
-    pthread_mutex_lock(&s->lock);
-    bool waits = s->open && s->options.block && is_full(s, 0);
+    pthread_mutex_lock(&l->lock);
+    bool waits = l->open && l->options.block && is_full(l, 0);
     w->any |= waits;
-    pthread_mutex_unlock(&s->lock);
+    pthread_mutex_unlock(&l->lock);
     return waits;
 }
 
 void co_fn audit_wait_for_room(audit_log *l, env *e)
 {
-    waiters *w = &l->state->blocked[e->worker];
-    while (must_wait(l->state, w))
+    waiters *w = &l->blocked[e->worker];
+    while (must_wait(l, w))
         co_wait(e, &w->retry, NO_DEADLINE);
 }
 
@@ -123,32 +124,36 @@ static void signal_waiters(void *arg)
 }
 
 /* After any change that may end a wait for room. */
-static void wake_blocked(audit_state *s)
+static void wake_blocked(audit_log *l)
 {
-    for (waiters *w = s->blocked; w < s->blocked + s->home->workers; w++) {
-        pthread_mutex_lock(&s->lock);
+    for (waiters *w = l->blocked; w < l->blocked + l->home->workers; w++) {
+        pthread_mutex_lock(&l->lock);
         bool any = w->any;
         w->any = false;
-        pthread_mutex_unlock(&s->lock);
+        pthread_mutex_unlock(&l->lock);
         if (any)
             env_post(w->env, signal_waiters, w);
     }
 }
 
+bool audit_is_enabled(const audit_log *l)
+{
+    return __builtin_expect(atomic_load_explicit(&l->enabled, memory_order_relaxed), 0);
+}
+
 bool audit_accepts(audit_log *l, const audit_entry *e)
 {
-    audit_state *s = l->state;
-    pthread_mutex_lock(&s->lock);
-    bool accepted = s->open && audit_options_accept(&s->options, e);
-    pthread_mutex_unlock(&s->lock);
+    pthread_mutex_lock(&l->lock);
+    bool accepted = l->open && audit_options_accept(&l->options, e);
+    pthread_mutex_unlock(&l->lock);
     return accepted;
 }
 
 void co_fn audit_append(audit_log *l, env *e, const audit_entry *entry)
 {
     buf line = {0};
-    audit_entry_format(entry, l->state->host, &line);
-    while (!offer(l->state, e, buf_view(&line), true))
+    audit_entry_format(entry, l->host, &line);
+    while (!offer(l, e, buf_view(&line), true))
         audit_wait_for_room(l, e);
     buf_done(&line);
 }
@@ -156,8 +161,8 @@ void co_fn audit_append(audit_log *l, env *e, const audit_entry *entry)
 void audit_append_now(audit_log *l, env *e, const audit_entry *entry)
 {
     buf line = {0};
-    audit_entry_format(entry, l->state->host, &line);
-    offer(l->state, e, buf_view(&line), false);
+    audit_entry_format(entry, l->host, &line);
+    offer(l, e, buf_view(&line), false);
     buf_done(&line);
 }
 
@@ -177,105 +182,105 @@ static void write_on_pool(void *arg)
     j->result = audit_files_write(j->files, &j->lines, j->sync, &j->err);
 }
 
-static void take_queued(audit_state *s)
+static void take_queued(audit_log *l)
 {
-    pthread_mutex_lock(&s->lock);
-    buf queued = s->queued;
-    s->queued = (buf){0};
-    pthread_mutex_unlock(&s->lock);
-    if (s->taken.n) { /* behind those of a failed write */
-        buf_bytes(&s->taken, buf_view(&queued));
+    pthread_mutex_lock(&l->lock);
+    buf queued = l->queued;
+    l->queued = (buf){0};
+    pthread_mutex_unlock(&l->lock);
+    if (l->taken.n) { /* behind those of a failed write */
+        buf_bytes(&l->taken, buf_view(&queued));
         buf_done(&queued);
     } else {
-        s->taken = queued;
+        l->taken = queued;
     }
 }
 
-static void release_taken(audit_state *s, size_t n)
+static void release_taken(audit_log *l, size_t n)
 {
-    if (n == s->taken.n)
-        buf_done(&s->taken);
+    if (n == l->taken.n)
+        buf_done(&l->taken);
     else
-        buf_shift(&s->taken, n);
-    pthread_mutex_lock(&s->lock);
-    s->weight -= n;
-    pthread_mutex_unlock(&s->lock);
-    wake_blocked(s);
+        buf_shift(&l->taken, n);
+    pthread_mutex_lock(&l->lock);
+    l->weight -= n;
+    pthread_mutex_unlock(&l->lock);
+    wake_blocked(l);
 }
 
-static void note_result(audit_state *s, const write_job *j)
+static void note_result(audit_log *l, const write_job *j)
 {
-    if (j->result < 0 && !s->failing)
-        log_error(s->home->log,
+    if (j->result < 0 && !l->failing)
+        log_error(l->home->log,
                   "Failed to write the audit log: %s. Retrying every second; when the queue is "
                   "full, %s",
-                  j->err.text, s->options.block ? "requests wait" : "entries are dropped");
-    else if (j->result == 0 && s->failing)
-        log_info(s->home->log, "Writing the audit log works again");
-    s->failing = j->result < 0;
+                  j->err.text, l->options.block ? "requests wait" : "entries are dropped");
+    else if (j->result == 0 && l->failing)
+        log_info(l->home->log, "Writing the audit log works again");
+    l->failing = j->result < 0;
 }
 
 /* Returns the bytes written. */
-static size_t co_fn write_queued(audit_state *s, bool sync)
+static size_t co_fn write_queued(audit_log *l, bool sync)
 {
-    co_lock(s->home, &s->writing);
-    take_queued(s);
-    int64_t rolled_us = s->files.rolled_us;
-    write_job j = {.files = &s->files, .lines = buf_view(&s->taken), .sync = sync};
-    env_offload(s->home, POOL_IO, write_on_pool, &j);
-    size_t written = s->taken.n - j.lines.n;
-    release_taken(s, written);
-    note_result(s, &j);
-    if (s->files.rolled_us != rolled_us)
-        audit_archiver_wake(s->archiver);
-    co_unlock(s->home, &s->writing);
+    co_lock(l->home, &l->writing);
+    take_queued(l);
+    int64_t rolled_us = l->files.rolled_us;
+    write_job j = {.files = &l->files, .lines = buf_view(&l->taken), .sync = sync};
+    env_offload(l->home, POOL_IO, write_on_pool, &j);
+    size_t written = l->taken.n - j.lines.n;
+    release_taken(l, written);
+    note_result(l, &j);
+    if (l->files.rolled_us != rolled_us)
+        audit_archiver_wake(l->archiver);
+    co_unlock(l->home, &l->writing);
     return written;
 }
 
-static bool become_idle(audit_state *s)
+static bool become_idle(audit_log *l)
 {
-    pthread_mutex_lock(&s->lock);
-    bool idle = s->idle = s->weight == 0;
-    pthread_mutex_unlock(&s->lock);
+    pthread_mutex_lock(&l->lock);
+    bool idle = l->idle = l->weight == 0;
+    pthread_mutex_unlock(&l->lock);
     return idle;
 }
 
 static void co_fn run_writer(void *arg)
 {
-    audit_state *s = arg;
-    while (s->open) {
-        size_t written = write_queued(s, false);
-        report_drops(s, s->home, false);
-        if (written < GATHER_BYTES && written < (uint64_t)s->options.max_queue_weight / 2)
-            env_sleep_us(s->home, GATHER_US);
-        if (s->open && (s->failing || become_idle(s)))
-            co_wait(s->home, &s->wake, env_mono_us(s->home) + TICK_US);
+    audit_log *l = arg;
+    while (l->open) {
+        size_t written = write_queued(l, false);
+        report_drops(l, l->home, false);
+        if (written < GATHER_BYTES && written < (uint64_t)l->options.max_queue_weight / 2)
+            env_sleep_us(l->home, GATHER_US);
+        if (l->open && (l->failing || become_idle(l)))
+            co_wait(l->home, &l->wake, env_mono_us(l->home) + TICK_US);
     }
-    s->writer_runs = false;
-    co_signal(s->home, &s->writer_ended);
+    l->writer_runs = false;
+    co_signal(l->home, &l->writer_ended);
 }
 
 /* ---- control ---- */
 
-static void set_options(audit_state *s, const audit_options *o)
+static void set_options(audit_log *l, const audit_options *o)
 {
-    arena memory, old = s->options_memory;
+    arena memory, old = l->options_memory;
     arena_init_shared(&memory, 512);
     audit_options copy = audit_options_copy(o, &memory);
-    pthread_mutex_lock(&s->lock);
-    s->options = copy;
-    s->options_memory = memory;
-    pthread_mutex_unlock(&s->lock);
+    pthread_mutex_lock(&l->lock);
+    l->options = copy;
+    l->options_memory = memory;
+    pthread_mutex_unlock(&l->lock);
     arena_done(&old);
 }
 
 static void set_open(audit_log *l, bool open)
 {
-    pthread_mutex_lock(&l->state->lock);
-    l->state->open = open;
-    pthread_mutex_unlock(&l->state->lock);
+    pthread_mutex_lock(&l->lock);
+    l->open = open;
+    pthread_mutex_unlock(&l->lock);
     l->enabled = open;
-    wake_blocked(l->state);
+    wake_blocked(l);
 }
 
 static void open_on_pool(void *arg)
@@ -287,122 +292,118 @@ static void open_on_pool(void *arg)
 }
 
 /* A log that is enabled takes new options even while its disk fails. */
-static int co_fn open_files(audit_state *s, const audit_options *o, err_info *err)
+static int co_fn open_files(audit_log *l, const audit_options *o, err_info *err)
 {
-    write_job j = {.files = &s->files};
-    co_lock(s->home, &s->writing);
-    s->files.roll_us = audit_options_roll_us(o);
-    s->files.max_bytes = (uint64_t)o->max_log_size;
-    s->files.archives = *o->archive_command;
-    if (!s->open)
-        env_offload(s->home, POOL_IO, open_on_pool, &j);
-    co_unlock(s->home, &s->writing);
+    write_job j = {.files = &l->files};
+    co_lock(l->home, &l->writing);
+    l->files.roll_us = audit_options_roll_us(o);
+    l->files.max_bytes = (uint64_t)o->max_log_size;
+    l->files.archives = *o->archive_command;
+    if (!l->open)
+        env_offload(l->home, POOL_IO, open_on_pool, &j);
+    co_unlock(l->home, &l->writing);
     if (j.result < 0)
         return err_set(err, j.result, "audit_logs_dir: %s", j.err.text);
     return 0;
 }
 
-static void log_enabled(const audit_state *s)
+static void log_enabled(const audit_log *l)
 {
-    const audit_options *o = &s->options;
-    log_info(s->home->log,
+    const audit_options *o = &l->options;
+    log_info(l->home->log,
              "Audit log is enabled: %s writes lines of JSON to %s/audit.log for "
              "keyspaces [%s] except [%s], categories [%s] except [%s], users [%s] except [%s]",
-             o->logger, s->dir, o->included_keyspaces, o->excluded_keyspaces,
+             o->logger, l->dir, o->included_keyspaces, o->excluded_keyspaces,
              o->included_categories, o->excluded_categories, o->included_users, o->excluded_users);
 }
 
 static int co_fn switch_on(audit_log *l, const audit_options *o, err_info *err)
 {
-    audit_state *s = l->state;
-    int r = open_files(s, o, err);
+    int r = open_files(l, o, err);
     if (r < 0)
         return r;
-    set_options(s, o);
+    set_options(l, o);
     set_open(l, true);
-    audit_archiver *old = s->archiver;
-    s->archiver = NULL;
+    audit_archiver *old = l->archiver;
+    l->archiver = NULL;
     audit_archiver_stop(old);
-    s->archiver = audit_archiver_start(s->home, s->dir, o->archive_command, o->max_archive_retries);
-    if (!s->writer_runs) {
-        s->writer_runs = true;
-        env_spawn(s->home, run_writer, s);
+    l->archiver = audit_archiver_start(l->home, l->dir, o->archive_command, o->max_archive_retries);
+    if (!l->writer_runs) {
+        l->writer_runs = true;
+        env_spawn(l->home, run_writer, l);
     }
-    log_enabled(s);
+    log_enabled(l);
     return 0;
 }
 
-static void drop_unwritten(audit_state *s)
+static void drop_unwritten(audit_log *l)
 {
     uint64_t lines = 0;
-    for (size_t i = 0; i < s->taken.n; i++)
-        lines += s->taken.p[i] == '\n';
-    release_taken(s, s->taken.n);
-    pthread_mutex_lock(&s->lock);
-    s->dropped += lines;
-    pthread_mutex_unlock(&s->lock);
-    report_drops(s, s->home, true);
+    for (size_t i = 0; i < l->taken.n; i++)
+        lines += l->taken.p[i] == '\n';
+    release_taken(l, l->taken.n);
+    pthread_mutex_lock(&l->lock);
+    l->dropped += lines;
+    pthread_mutex_unlock(&l->lock);
+    report_drops(l, l->home, true);
 }
 
 static void co_fn switch_off(audit_log *l)
 {
-    audit_state *s = l->state;
-    if (!s->open)
+    if (!l->open)
         return;
     set_open(l, false);
-    co_signal(s->home, &s->wake);
-    while (s->writer_runs)
-        co_wait(s->home, &s->writer_ended, NO_DEADLINE);
-    write_queued(s, true);
-    drop_unwritten(s);
-    audit_files_close(&s->files);
-    s->failing = false;
-    s->archiver = audit_archiver_stop(s->archiver);
-    log_info(s->home->log, "Audit log is disabled");
+    co_signal(l->home, &l->wake);
+    while (l->writer_runs)
+        co_wait(l->home, &l->writer_ended, NO_DEADLINE);
+    write_queued(l, true);
+    drop_unwritten(l);
+    audit_files_close(&l->files);
+    l->failing = false;
+    l->archiver = audit_archiver_stop(l->archiver);
+    log_info(l->home->log, "Audit log is disabled");
 }
 
 int co_fn audit_enable(audit_log *l, const audit_options *o, err_info *err)
 {
-    audit_state *s = l->state;
     int r = audit_options_check(o, err);
     if (r < 0)
         return r;
-    co_lock(s->home, &s->switching);
+    co_lock(l->home, &l->switching);
     if (audit_options_name_logger(o, "NoOpAuditLogger")) {
         switch_off(l);
-        set_options(s, o);
-        log_warn(s->home->log, "No audit log is written: the logger is NoOpAuditLogger");
+        set_options(l, o);
+        log_warn(l->home->log, "No audit log is written: the logger is NoOpAuditLogger");
     } else {
         r = switch_on(l, o, err);
     }
-    co_unlock(s->home, &s->switching);
+    co_unlock(l->home, &l->switching);
     return r;
 }
 
 void co_fn audit_disable(audit_log *l)
 {
-    co_lock(l->state->home, &l->state->switching);
+    co_lock(l->home, &l->switching);
     switch_off(l);
-    co_unlock(l->state->home, &l->state->switching);
+    co_unlock(l->home, &l->switching);
 }
 
 void co_fn audit_flush(audit_log *l)
 {
-    audit_state *s = l->state;
-    co_lock(s->home, &s->switching);
-    if (s->open)
-        write_queued(s, true);
-    co_unlock(s->home, &s->switching);
+    co_lock(l->home, &l->switching);
+    if (l->open)
+        write_queued(l, true);
+    co_unlock(l->home, &l->switching);
 }
 
 int co_fn audit_start(audit_log *l, err_info *err)
 {
-    if (!l->state->config->audit_enabled)
+    if (!l->config->audit_enabled)
         return 0;
     arena a;
     err_info why = {0};
     arena_init(&a, 512);
-    audit_options o = audit_options_configured(l->state->config, &a);
+    audit_options o = audit_options_configured(l->config, &a);
     int r = audit_enable(l, &o, &why);
     arena_done(&a);
     return r < 0 ? err_set(err, ERR_CONFIG, "audit_logging_options.%s", why.text) : 0;
@@ -410,11 +411,10 @@ int co_fn audit_start(audit_log *l, err_info *err)
 
 audit_status audit_get_status(audit_log *l, arena *a)
 {
-    audit_state *s = l->state;
-    audit_status status = {.options = audit_options_copy(&s->options, a), .dir = s->dir};
-    pthread_mutex_lock(&s->lock);
-    status.dropped = s->dropped;
-    pthread_mutex_unlock(&s->lock);
+    audit_status status = {.options = audit_options_copy(&l->options, a), .dir = l->dir};
+    pthread_mutex_lock(&l->lock);
+    status.dropped = l->dropped;
+    pthread_mutex_unlock(&l->lock);
     return status;
 }
 
@@ -427,41 +427,39 @@ static char *directory_of(const config *c)
     return c->logdir ? xprintf("%s/audit", c->logdir) : xprintf("%s/logs/audit", c->home);
 }
 
-void audit_init(audit_log *l, const config *c, env *home)
+audit_log *audit_new(const config *c, env *home)
 {
-    audit_state *s = l->state = xzalloc(sizeof *s);
-    s->config = c;
-    s->home = home;
-    s->dir = directory_of(c);
-    s->host = xprintf(strchr(c->broadcast_address, ':') ? "[%s]:%d" : "%s:%d", c->broadcast_address,
+    audit_log *l = xzalloc(sizeof *l);
+    l->config = c;
+    l->home = home;
+    l->dir = directory_of(c);
+    l->host = xprintf(strchr(c->broadcast_address, ':') ? "[%s]:%d" : "%s:%d", c->broadcast_address,
                       (int)c->storage_port);
-    s->files = (audit_files){.env = home, .dir = s->dir};
-    short_mutex_init(&s->lock);
-    s->blocked = xzalloc(home->workers * sizeof *s->blocked);
+    l->files = (audit_files){.env = home, .dir = l->dir};
+    short_mutex_init(&l->lock);
+    l->blocked = xzalloc(home->workers * sizeof *l->blocked);
     for (unsigned i = 0; i < home->workers; i++) {
-        s->blocked[i].env = home->peers[i];
-        co_event_init(&s->blocked[i].retry);
+        l->blocked[i].env = home->peers[i];
+        co_event_init(&l->blocked[i].retry);
     }
-    arena_init_shared(&s->options_memory, 512);
-    s->options = audit_options_configured(c, &s->options_memory);
-    co_mutex_init(&s->switching);
-    co_mutex_init(&s->writing);
-    co_event_init(&s->wake);
-    co_event_init(&s->writer_ended);
+    arena_init_shared(&l->options_memory, 512);
+    l->options = audit_options_configured(c, &l->options_memory);
+    co_mutex_init(&l->switching);
+    co_mutex_init(&l->writing);
+    co_event_init(&l->wake);
+    co_event_init(&l->writer_ended);
+    return l;
 }
 
-void audit_done(audit_log *l)
+audit_log *audit_free(audit_log *l)
 {
-    audit_state *s = l->state;
-    if (!s)
-        return;
-    buf_done(&s->queued); /* a simulated crash leaves these behind */
-    buf_done(&s->taken);
-    arena_done(&s->options_memory);
-    pthread_mutex_destroy(&s->lock);
-    free(s->blocked);
-    free(s->dir);
-    free(s->host);
-    free(s);
-    l->state = NULL;
+    buf_done(&l->queued); /* a simulated crash leaves these behind */
+    buf_done(&l->taken);
+    arena_done(&l->options_memory);
+    pthread_mutex_destroy(&l->lock);
+    free(l->blocked);
+    free(l->dir);
+    free(l->host);
+    free(l);
+    return NULL;
 }

@@ -4,21 +4,18 @@
  * queue to a pool thread, which writes the files (files.h). While writing fails, the entries stay
  * in the queue and the writer retries every second.
  *
- * Owner:   embedded in the node; audit_init and audit_done.
+ * Owner:   the node.
  * Thread:  "Control" on worker 0, "Entries" on any worker.
  * Suspend: only functions marked co_fn.
  */
 #pragma once
 #include "runtime/env.h"
-#include "server/audit/options.h"
+#include "server/observe/audit/options.h"
 
-typedef struct audit_log {
-    atomic_bool enabled;
-    struct audit_state *state;
-} audit_log;
+typedef struct audit_log audit_log;
 
-void audit_init(audit_log *l, const config *c, env *home);
-void audit_done(audit_log *l); /* after audit_disable; zeros are fine */
+audit_log *audit_new(const config *c, env *home);
+audit_log *audit_free(audit_log *l); /* after audit_disable */
 
 /* ---- Control ---- */
 
@@ -41,11 +38,7 @@ audit_status audit_get_status(audit_log *l, arena *a);
 
 /* ---- Entries ---- */
 
-static inline bool audit_is_enabled(const audit_log *l)
-{
-    return __builtin_expect(atomic_load_explicit(&l->enabled, memory_order_relaxed), 0);
-}
-
+bool audit_is_enabled(const audit_log *l);
 /* Whether the log is enabled and the filters accept the entry's type, user and keyspace. */
 bool audit_accepts(audit_log *l, const audit_entry *e);
 /* With `block`, waits while the queue is full. */

@@ -1,4 +1,4 @@
-#include "server/audit/entry.h"
+#include "server/observe/audit/entry.h"
 
 #include <stdlib.h>
 #include <time.h>

@@ -1,4 +1,4 @@
-#include "server/audit/files.h"
+#include "server/observe/audit/files.h"
 
 #include <fnmatch.h>
 #include <stdlib.h>

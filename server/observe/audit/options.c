@@ -1,4 +1,4 @@
-#include "server/audit/options.h"
+#include "server/observe/audit/options.h"
 
 #include <strings.h>
 

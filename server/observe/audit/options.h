@@ -5,8 +5,8 @@
  * Errors: ERR_INVALID, with a message that names the option.
  */
 #pragma once
-#include "server/audit/entry.h"
-#include "server/config/config.h"
+#include "config/config.h"
+#include "server/observe/audit/entry.h"
 
 /* X(name): the options whose values are text, never NULL. Filters are comma-separated lists. */
 #define AUDIT_TEXT_OPTIONS(X)                                                                      \

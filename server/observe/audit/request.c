@@ -1,16 +1,17 @@
-#include "server/audit/request.h"
+#include "server/observe/audit/request.h"
 
 #include "cql/auth/login.h"
 #include "cql/parse/passwords.h"
 #include "cql/statement/statement.h"
 #include "cql/terms/column_masks.h"
+#include "server/observe/audit/audit.h"
 
 audit_request *co_fn audit_request_begin(node *n, const request *rq, const char *protocol,
                                          const char *keyspace)
 {
-    audit_wait_for_room(&n->audit, rq->env); /* first: a USE may change the keyspace meanwhile */
+    audit_wait_for_room(n->audit, rq->env); /* first: a USE may change the keyspace meanwhile */
     audit_request *r = arena_new(rq->arena, audit_request);
-    *r = (audit_request){.log = &n->audit,
+    *r = (audit_request){.log = n->audit,
                          .node = n,
                          .rq = rq,
                          .protocol = protocol,

@@ -7,8 +7,9 @@
  * Thread: the request's worker.
  */
 #pragma once
-#include "server/audit/subject.h"
-#include "server/node.h"
+#include "server/core/node.h"
+#include "server/observe/audit/audit.h"
+#include "server/observe/audit/subject.h"
 
 typedef enum audit_language { AUDIT_CALL, AUDIT_CQL3, AUDIT_CQL2 } audit_language;
 

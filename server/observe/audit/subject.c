@@ -1,4 +1,4 @@
-#include "server/audit/subject.h"
+#include "server/observe/audit/subject.h"
 
 static audit_subject subject_in(audit_type type, bytes keyspace, bytes otherwise, bytes scope)
 {

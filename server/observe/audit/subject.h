@@ -5,8 +5,8 @@
  */
 #pragma once
 #include "cql/parse/ast.h"
-#include "server/audit/entry.h"
-#include "server/thrift/cql2/parse/tree.h"
+#include "proto/cql2/tree.h"
+#include "server/observe/audit/entry.h"
 
 typedef struct audit_subject {
     audit_type type;

@@ -1,6 +1,6 @@
-#include "server/thrift/answer.h"
+#include "server/thrift/calls/answer.h"
 
-#include "server/client_io.h"
+#include "server/clients/client_io.h"
 
 typedef struct large_reply {
     thrift_sink sink; /* first */

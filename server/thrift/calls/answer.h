@@ -5,7 +5,7 @@
  * Thread: the connection's worker.
  */
 #pragma once
-#include "server/thrift/calls.h"
+#include "server/thrift/calls/calls.h"
 
 /* Sends the reply, or an exception if it is larger than a request may be. */
 void co_fn thrift_send_result(thrift_session *s, const request *rq, const thrift_call *call,

@@ -11,9 +11,9 @@
  */
 #pragma once
 #include "proto/thrift/thrift.h"
-#include "server/thrift/columns.h"
-#include "server/thrift/connection.h"
-#include "server/thrift/cql2/kept.h"
+#include "server/clients/tasks.h"
+#include "server/thrift/calls/cql2_prepared.h"
+#include "server/thrift/columns/columns.h"
 
 typedef struct thrift_session {
     worker *worker;
@@ -56,9 +56,6 @@ static inline void thrift_end(const thrift_session *s, buf *out, size_t at)
 /* Appends the reply to the connection's output. reply: thrift_<method>_reply of the call. */
 void thrift_answer(thrift_context *x, const void *reply);
 
-/* Runs a call and appends its answer, whatever happens. */
-void co_fn thrift_run(thrift_session *s, const thrift_call *call, const request *rq);
-
 /* ---- what handlers share ---- */
 int thrift_consistency(thrift_context *x, int32_t number, consistency *ret);
 /* The call's keyspace, or the classic error. */
@@ -73,7 +70,7 @@ typedef struct thrift_target {
     schema *schema;
     const keyspace *keyspace;
     consistency cl;
-    column_view view;
+    column_layout layout;
     const struct masks *masks; /* of its reads (masking.h); NULL: none */
 } thrift_target;
 /* level: the protocol's number. */
@@ -82,7 +79,7 @@ int thrift_open(thrift_context *x, bytes column_family, int32_t level, thrift_ac
 void thrift_close(thrift_target *t);
 /* Finds one more column family in an open target's schema. */
 int thrift_find(thrift_context *x, const schema *s, bytes column_family, thrift_access access,
-                column_view *ret);
+                column_layout *ret);
 /* Working space of the worker; nobody may suspend while using it. */
 static inline buf *thrift_scratch(thrift_context *x)
 {
@@ -100,7 +97,7 @@ thrift_list_bytes thrift_each_once(thrift_context *x, const thrift_list_bytes *k
 int co_fn thrift_read_row(thrift_context *x, const thrift_target *t, const column_query *q,
                           bytes key, column_collector *c);
 /* IndexExpressions: all must hold (index_calls.c). */
-int thrift_check_expressions(const column_view *v, const thrift_list_index_expression *all,
+int thrift_check_expressions(const column_layout *v, const thrift_list_index_expression *all,
                              err_info *err);
 int co_fn thrift_row_matches(thrift_context *x, const thrift_target *t, bytes key,
                              const thrift_list_index_expression *all, bool *ret);

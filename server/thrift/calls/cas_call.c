@@ -1,9 +1,9 @@
 /* cas: writes columns if a row's columns are as expected. */
-#include "server/thrift/calls.h"
-#include "server/thrift/checks.h"
-#include "server/thrift/masking.h"
+#include "server/thrift/calls/calls.h"
+#include "server/thrift/calls/masking.h"
+#include "server/thrift/columns/checks.h"
 
-static int check_cas(thrift_context *x, const column_view *v, const thrift_cas_args *args)
+static int check_cas(thrift_context *x, const column_layout *v, const thrift_cas_args *args)
 {
     int r = thrift_check_key(v, args->key, x->rq.err);
     if (r == 0 && v->shape == SHAPE_SUPER)
@@ -36,7 +36,7 @@ static int co_fn cas_call_present(thrift_context *x, const thrift_target *t,
     if (args->expected.n)
         p = (thrift_slice_predicate){.column_names = {args->expected.n, names},
                                      .has_column_names = true};
-    column_query_init(&q, &t->view, BYTES_NULL, &p);
+    column_query_init(&q, &t->layout, BYTES_NULL, &p);
     return thrift_read_row(x, t, &q, args->key, ret);
 }
 
@@ -50,7 +50,7 @@ static bool is_expected(const thrift_cas_args *args, const column_collector *pre
     return same == args->expected.n && (args->expected.n || !present->out.n);
 }
 
-static const mutation *mutation_of(thrift_context *x, const column_view *v,
+static const mutation *mutation_of(thrift_context *x, const column_layout *v,
                                    const thrift_cas_args *args, int64_t timestamp_us)
 {
     mutation *m = arena_new(x->rq.arena, mutation);
@@ -78,7 +78,7 @@ static int co_fn compare(void *arg, read_result *unused, int64_t timestamp_us, c
     (void)unused;
     int r = cas_call_present(c->x, &c->target, c->args, &c->present);
     *ret = r == 0 && is_expected(c->args, &c->present)
-               ? mutation_of(c->x, &c->target.view, c->args, timestamp_us)
+               ? mutation_of(c->x, &c->target.layout, c->args, timestamp_us)
                : NULL;
     return r;
 }
@@ -90,7 +90,7 @@ static int co_fn compare_and_set(thrift_context *x, const thrift_target *t,
     bool applied;
     comparison c = {x, args, thrift_unmasked(t), {0}};
     c.target.cl = serial;
-    cas_request q = {.table = t->view.table,
+    cas_request q = {.table = t->layout.table,
                      .key = args->key,
                      .serial = serial,
                      .commit = t->cl,
@@ -127,7 +127,7 @@ int thrift_call_cas(thrift_context *x)
         r = thrift_open(x, args->column_family, args->commit_consistency_level, THRIFT_WRITE, &t);
     if (r < 0)
         return r;
-    r = check_cas(x, &t.view, args);
+    r = check_cas(x, &t.layout, args);
     if (r == 0)
         r = thrift_find_masks(x, &t);
     for (size_t i = 0; i < args->expected.n && r == 0; i++)

@@ -1,10 +1,34 @@
-#include "server/thrift/declaring.h"
+#include "server/thrift/calls/column_moves.h"
 
-#include "server/thrift/stored.h"
+#include <stdlib.h>
+
+#include "base/alloc.h"
+#include "server/thrift/calls/stored.h"
 
 enum { AWAIT_US = 2000000, LOOK_US = 5000, AGAIN_US = 1000000 };
 
 static const char left[] = "left"; /* instead of a node: nothing more is to be moved */
+
+struct column_mover {
+    atomic_bool running;
+    bool again; /* a table has got the extension during the current pass */
+};
+
+column_mover *column_mover_new(void)
+{
+    return xzalloc(sizeof(column_mover));
+}
+
+column_mover *column_mover_free(column_mover *m)
+{
+    free(m);
+    return NULL;
+}
+
+bool column_mover_is_busy(const column_mover *m)
+{
+    return m->running;
+}
 
 /* ---- the extension ---- */
 
@@ -25,7 +49,7 @@ static const char *name_of(bytes column, arena *a)
     return type_to_text(a, type_native(TYPE_BLOB), column, false);
 }
 
-void declaring_mark(thrift_context *x, const table *before, table_draft *after)
+void column_moves_mark(thrift_context *x, const table *before, table_draft *after)
 {
     char id[UUID_TEXT];
     arena *a = x->rq.arena;
@@ -79,7 +103,7 @@ static int co_fn move_table(thrift_context *x, const schema *s, const table *t)
     buf scratch = {0};
     stored_count n = {.moved = 1};
     thrift_target target = {.schema = (schema *)s, .keyspace = t->in, .cl = CL_QUORUM};
-    int r = column_view_of(t, x->rq.arena, &scratch, &target.view, x->rq.err);
+    int r = column_layout_of(t, x->rq.arena, &scratch, &target.layout, x->rq.err);
     while (r == 0 && n.moved && node_is_steady(x->node))
         r = stored_declare(x, &target, &n);
     if (r == 0 && !n.moved)
@@ -110,29 +134,29 @@ static void co_fn move_all(void *arg)
     node *n = arg;
     int r = 1;
     while (r != 0 && node_is_steady(n)) {
-        n->declaring.again = false;
+        n->column_mover->again = false;
         r = move_next(n);
         if (r < 0)
             env_sleep_us(n->home, AGAIN_US);
         else if (r == 0)
-            r = n->declaring.again;
+            r = n->column_mover->again;
     }
-    n->declaring.running = false;
+    n->column_mover->running = false;
 }
 
 static void start(void *arg)
 {
     node *n = arg;
-    n->declaring.again = true;
-    if (n->declaring.running || !node_is_steady(n))
+    n->column_mover->again = true;
+    if (n->column_mover->running || !node_is_steady(n))
         return;
-    n->declaring.running = true;
+    n->column_mover->running = true;
     env_spawn(n->home, move_all, n);
 }
 
-void declaring_go_on(node *n, const table *t)
+void column_moves_resume(node *n, const table *t)
 {
-    if (!n->declaring.running && is_ours(n, t))
+    if (!n->column_mover->running && is_ours(n, t))
         env_post(n->home, start, n);
 }
 
@@ -143,11 +167,11 @@ static const table *look_again(thrift_context *x, const char *keyspace, const ch
     *ret = coordinator_schema(x->node->coordinator, x->rq.env);
     const table *t = schema_table(*ret, keyspace, name);
     if (t)
-        declaring_go_on(x->node, t);
+        column_moves_resume(x->node, t);
     return t;
 }
 
-int co_fn declaring_await_column(thrift_context *x, const table *t, const column *c)
+int co_fn column_moves_await_column(thrift_context *x, const table *t, const column *c)
 {
     bool moves = column_moves(t, c->name_bytes, x->rq.arena);
     int64_t until =
@@ -165,7 +189,7 @@ int co_fn declaring_await_column(thrift_context *x, const table *t, const column
     return 0;
 }
 
-void co_fn declaring_await(thrift_context *x, const char *keyspace, const char *table_name)
+void co_fn column_moves_await(thrift_context *x, const char *keyspace, const char *table_name)
 {
     bool moves = true;
     for (int64_t end = env_mono_us(x->rq.env) + AWAIT_US; moves && env_mono_us(x->rq.env) < end;) {

@@ -1,4 +1,4 @@
-#include "server/thrift/cql2/kept.h"
+#include "server/thrift/calls/cql2_prepared.h"
 
 #include "base/alloc.h"
 

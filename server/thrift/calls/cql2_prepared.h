@@ -1,4 +1,4 @@
-/* kept.h: the texts of CQL 2 statements that one connection has prepared.
+/* cql2_prepared.h: the texts of CQL 2 statements that one connection has prepared.
  *
  * Owner:  embeds in the connection's session; cql2_kept_done() releases it.
  * Thread: the connection's. Suspend: never.

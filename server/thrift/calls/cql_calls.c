@@ -1,11 +1,10 @@
 /* CQL 3 over Thrift. */
 #include "base/must.h"
 #include "cql/thrift_ids.h"
-#include "server/audit/request.h"
-#include "server/native/connection.h"
-#include "server/thrift/calls.h"
-#include "server/thrift/collections.h"
-#include "server/thrift/inflate.h"
+#include "server/observe/audit/request.h"
+#include "server/thrift/calls/calls.h"
+#include "server/thrift/calls/inflate.h"
+#include "server/thrift/columns/collections.h"
 
 int thrift_query_text(thrift_context *x, bytes query, int32_t compression, bytes *ret)
 {

@@ -1,5 +1,5 @@
 /* What a client may ask of the cluster: names, ring, versions. */
-#include "server/thrift/calls.h"
+#include "server/thrift/calls/calls.h"
 
 int thrift_call_describe_cluster_name(thrift_context *x)
 {

@@ -3,14 +3,14 @@
  * One of them, an equality on an indexed column, names the keys by its index; the others are tried
  * on each row. The columns asked for are read then. */
 #include "model/index/entries.h"
-#include "server/thrift/calls.h"
-#include "server/thrift/checks.h"
-#include "server/thrift/declaring.h"
-#include "server/thrift/masking.h"
+#include "server/thrift/calls/calls.h"
+#include "server/thrift/calls/column_moves.h"
+#include "server/thrift/calls/masking.h"
+#include "server/thrift/columns/checks.h"
 
 enum { KEYS_AT_ONCE = 256 };
 
-int thrift_check_expressions(const column_view *v, const thrift_list_index_expression *all,
+int thrift_check_expressions(const column_layout *v, const thrift_list_index_expression *all,
                              err_info *err)
 {
     int r = 0;
@@ -29,7 +29,7 @@ int thrift_check_expressions(const column_view *v, const thrift_list_index_expre
 
 /* ---- one row ---- */
 
-static bool expression_holds(const column_view *v, const thrift_index_expression *e, bytes value)
+static bool expression_holds(const column_layout *v, const thrift_index_expression *e, bytes value)
 {
     const type *t = column_value_type(v, e->column_name);
     if (v->moving && type_validate(t, value, NULL) < 0) /* from before it was declared */
@@ -59,12 +59,12 @@ int co_fn thrift_row_matches(thrift_context *x, const thrift_target *t, bytes ke
         thrift_slice_predicate one = {.column_names = {1, &name}, .has_column_names = true};
         column_query q;
         column_collector c;
-        column_query_init(&q, &t->view, BYTES_NULL, &one);
+        column_query_init(&q, &t->layout, BYTES_NULL, &one);
         int r = thrift_read_row(x, &clear, &q, key, &c);
         if (r < 0)
             return r;
         *ret = c.out.n && c.out.v[0].column &&
-               expression_holds(&t->view, &all->v[i], c.out.v[0].column->value);
+               expression_holds(&t->layout, &all->v[i], c.out.v[0].column->value);
     }
     return 0;
 }
@@ -80,10 +80,10 @@ typedef struct indexed_read {
 
 static int find_index(indexed_read *g, const index_def **ret, bytes *ret_value, err_info *err)
 {
-    const table *t = g->target->view.table;
+    const table *t = g->target->layout.table;
     for (size_t i = 0; i < g->clause->expressions.n; i++) {
         const thrift_index_expression *e = &g->clause->expressions.v[i];
-        const column *c = column_named(&g->target->view, e->column_name);
+        const column *c = column_named(&g->target->layout, e->column_name);
         for (unsigned k = 0; c && e->op == THRIFT_INDEX_OPERATOR_EQ && k < t->n_indexes; k++)
             if (t->indexes[k].column == c) {
                 *ret = &t->indexes[k];
@@ -137,12 +137,12 @@ static int co_fn read_indexed(thrift_context *x, indexed_read *g)
     bytes value;
     bool more = true;
     int r = find_index(g, &ix, &value, x->rq.err);
-    if (r == 0 && g->target->view.moving)
-        r = declaring_await_column(x, g->target->view.table, ix->column);
+    if (r == 0 && g->target->layout.moving)
+        r = column_moves_await_column(x, g->target->layout.table, ix->column);
     if (r < 0)
         return r;
     read_command cmd = {
-        .table = g->target->view.table->id,
+        .table = g->target->layout.table->id,
         .partitioner = x->node->info.partitioner,
         .from = start_of(x, g->clause->start_key),
         .static_only = true,
@@ -168,7 +168,7 @@ int co_fn thrift_read_indexed(thrift_context *x, const thrift_target *t, const c
     return r;
 }
 
-static int check_clause(thrift_context *x, const column_view *v,
+static int check_clause(thrift_context *x, const column_layout *v,
                         const thrift_get_indexed_slices_args *args)
 {
     const thrift_index_clause *clause = &args->index_clause;
@@ -193,9 +193,9 @@ int thrift_call_get_indexed_slices(thrift_context *x)
         thrift_open(x, args->column_parent.column_family, args->consistency_level, THRIFT_READ, &t);
     if (r < 0)
         return r;
-    r = check_clause(x, &t.view, args);
+    r = check_clause(x, &t.layout, args);
     if (r == 0) {
-        column_query_init(&q, &t.view, args->column_parent.super_column, &args->column_predicate);
+        column_query_init(&q, &t.layout, args->column_parent.super_column, &args->column_predicate);
         r = thrift_read_indexed(x, &t, &q, &args->index_clause, &reply.success);
     }
     if (r == 0)

@@ -1,4 +1,4 @@
-#include "server/thrift/inflate.h"
+#include "server/thrift/calls/inflate.h"
 
 #include <zlib.h>
 

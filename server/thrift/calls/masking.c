@@ -1,4 +1,4 @@
-#include "server/thrift/masking.h"
+#include "server/thrift/calls/masking.h"
 
 #include "cql/auth/access.h"
 #include "cql/auth/login.h"
@@ -12,7 +12,7 @@ static bool is_maskable(const column *c)
 
 int thrift_find_masks(thrift_context *x, thrift_target *t)
 {
-    const table *of = t->view.table;
+    const table *of = t->layout.table;
     if (!of->n_masked || !access_is_masked(x->node->cql, &x->rq, of))
         return 0;
     for (const column *c = of->columns; c < of->columns + of->n_columns; c++)
@@ -29,7 +29,7 @@ static int co_fn mask_row(exec *e, const thrift_target *t, row *r)
     int code = 0;
     for (uint32_t i = 0; r && i < r->n_cells && code == 0; i++) {
         cell *c = &r->cells[i];
-        const column *col = table_column_by_id(t->view.table, c->column);
+        const column *col = table_column_by_id(t->layout.table, c->column);
         if (!col || !cell_is_live(c, e->now_s))
             continue;
         code = masks_apply(e, col, &c->value);
@@ -41,7 +41,7 @@ static int co_fn mask_row(exec *e, const thrift_target *t, row *r)
 
 int co_fn thrift_apply_masks(thrift_context *x, const thrift_target *t, arena *a, read_result *r)
 {
-    exec e = {.q = x->node->cql, .rq = x->rq, .now_s = (int32_t)t->view.now_s, .masks = t->masks};
+    exec e = {.q = x->node->cql, .rq = x->rq, .now_s = (int32_t)t->layout.now_s, .masks = t->masks};
     int code = 0;
     e.rq.arena = a;
     for (partition *p = r->partitions; p < r->partitions + r->n_partitions && code == 0; p++) {
@@ -55,7 +55,7 @@ int co_fn thrift_apply_masks(thrift_context *x, const thrift_target *t, arena *a
 /* Only a declared column of a static table is known by its name alone. */
 int thrift_check_comparison(thrift_context *x, const thrift_target *t, bytes column_name)
 {
-    const table *of = t->view.table;
+    const table *of = t->layout.table;
     const column *c = table_is_static_compact(of) ? table_column_of_bytes(of, column_name) : NULL;
     if (!t->masks || (table_is_static_compact(of) && !(c && c->mask.call)))
         return 0;

@@ -5,7 +5,7 @@
  * UNMASK.
  */
 #pragma once
-#include "server/thrift/calls.h"
+#include "server/thrift/calls/calls.h"
 
 /* Sets t->masks if the caller gets masked values. ERR_UNAUTHORIZED: they cannot be masked. */
 int thrift_find_masks(thrift_context *x, thrift_target *t);

@@ -1,4 +1,4 @@
-#include "server/thrift/needs.h"
+#include "server/thrift/calls/needs.h"
 
 typedef int declare_fn(thrift_context *x, needs *all);
 

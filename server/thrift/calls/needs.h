@@ -4,7 +4,7 @@
  */
 #pragma once
 #include "cql/auth/access.h"
-#include "server/thrift/calls.h"
+#include "server/thrift/calls/calls.h"
 
 /* Declares the needs of a call that has a handler, and passes them to access_check. */
 int co_fn thrift_check_access(thrift_context *x);

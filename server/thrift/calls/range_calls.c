@@ -6,9 +6,9 @@
  * be such, the keys are read first.
  */
 #include "base/map.h"
-#include "server/thrift/calls.h"
-#include "server/thrift/checks.h"
-#include "server/thrift/masking.h"
+#include "server/thrift/calls/calls.h"
+#include "server/thrift/calls/masking.h"
+#include "server/thrift/columns/checks.h"
 
 enum { RANGE_PAGE_ROWS = 4096 };
 
@@ -232,12 +232,12 @@ static int co_fn read_keys(thrift_context *x, const range_read *g, key_interval 
 {
     size_t missing = g->count - g->out.n;
     read_command cmd = {
-        .table = g->target.view.table->id,
+        .table = g->target.layout.table->id,
         .partitioner = x->node->info.partitioner,
         .from = interval.from,
         .to = interval.to,
         .static_only = true,
-        .with_static = table_has_static(g->target.view.table),
+        .with_static = table_has_static(g->target.layout.table),
         .partition_limit = 1,
         .limit = missing < RANGE_PAGE_ROWS ? (uint32_t)missing : RANGE_PAGE_ROWS,
         .now_s = thrift_now_s(x),
@@ -307,7 +307,7 @@ int co_fn thrift_read_range(thrift_context *x, const thrift_target *t, const col
     return r;
 }
 
-static int check_range_call(thrift_context *x, const column_view *v,
+static int check_range_call(thrift_context *x, const column_layout *v,
                             const thrift_get_range_slices_args *args)
 {
     bytes super = args->column_parent.super_column;
@@ -329,9 +329,9 @@ int thrift_call_get_range_slices(thrift_context *x)
         thrift_open(x, args->column_parent.column_family, args->consistency_level, THRIFT_READ, &t);
     if (r < 0)
         return r;
-    r = check_range_call(x, &t.view, args);
+    r = check_range_call(x, &t.layout, args);
     if (r == 0) {
-        column_query_init(&q, &t.view, args->column_parent.super_column, &args->predicate);
+        column_query_init(&q, &t.layout, args->column_parent.super_column, &args->predicate);
         r = thrift_read_range(x, &t, &q, &args->range, &reply.success);
     }
     if (r == 0)
@@ -349,7 +349,7 @@ static void query_from(range_read *g, bytes start)
     all.start = start;
     all.finish = BYTES_EMPTY;
     all.count = (int32_t)g->budget;
-    column_query_init(&g->query, &g->target.view, BYTES_NULL, &p);
+    column_query_init(&g->query, &g->target.layout, BYTES_NULL, &p);
 }
 
 /* How many columns of a super column there may be, at most left. */
@@ -399,7 +399,7 @@ static int co_fn read_paged(thrift_context *x, range_read *g, const thrift_key_r
     return r;
 }
 
-static int check_paged_call(thrift_context *x, const column_view *v,
+static int check_paged_call(thrift_context *x, const column_layout *v,
                             const thrift_get_paged_slice_args *args)
 {
     const thrift_key_range *range = &args->range;
@@ -421,7 +421,7 @@ int thrift_call_get_paged_slice(thrift_context *x)
     int r = thrift_open(x, args->column_family, args->consistency_level, THRIFT_READ, &g.target);
     if (r < 0)
         return r;
-    r = check_paged_call(x, &g.target.view, args);
+    r = check_paged_call(x, &g.target.layout, args);
     if (r == 0)
         r = read_paged(x, &g, &args->range, args->start_column);
     if (r == 0)

@@ -1,15 +1,15 @@
 /* Reads of rows whose keys are given: get, get_slice, get_count, and those of many keys. */
 #include "base/map.h"
-#include "server/thrift/calls.h"
-#include "server/thrift/checks.h"
-#include "server/thrift/masking.h"
+#include "server/thrift/calls/calls.h"
+#include "server/thrift/calls/masking.h"
+#include "server/thrift/columns/checks.h"
 
 enum { PAGE_ROWS = 1024, PAGE_BYTES = 4 << 20 };
 
 read_command thrift_read_command(thrift_context *x, const column_query *q, bytes key)
 {
     read_command c = {
-        .table = q->view->table->id,
+        .table = q->layout->table->id,
         .partitioner = x->node->info.partitioner,
         .key = key,
         .limit = UINT32_MAX,
@@ -39,7 +39,7 @@ int co_fn thrift_read(thrift_context *x, const thrift_target *t, read_command *c
                  "tombstone_warn_threshold)",
                  cmd->live_before + (*ret)->live_rows,
                  (unsigned long long)before + (*ret)->tombstones, t->keyspace->name,
-                 t->view.table->name);
+                 t->layout.table->name);
     read_command_went_on(cmd, *ret);
     return t->masks ? thrift_apply_masks(x, t, a, *ret) : 0;
 }
@@ -121,7 +121,7 @@ static int co_fn count_row(thrift_context *x, const thrift_target *t, const colu
     column_collector c;
     read_command cmd = thrift_read_command(x, q, key);
     int r = 0;
-    if (q->view->moving) { /* a column may lie in two places, and counts once */
+    if (q->layout->moving) { /* a column may lie in two places, and counts once */
         r = thrift_read_row(x, t, q, key, &c);
         *ret = (int32_t)c.n;
         return r;
@@ -144,7 +144,7 @@ static int co_fn count_row(thrift_context *x, const thrift_target *t, const colu
 static int co_fn get_one(thrift_context *x, const thrift_target *t, const thrift_get_args *args)
 {
     const thrift_column_path *path = &args->column_path;
-    const column_view *v = &t->view;
+    const column_layout *v = &t->layout;
     column_query q;
     column_collector c;
     int r = thrift_check_key(v, args->key, x->rq.err);
@@ -193,7 +193,7 @@ typedef struct slice_call {
 
 static int open_slice(thrift_context *x, slice_call *s)
 {
-    const column_view *v = &s->target.view;
+    const column_layout *v = &s->target.layout;
     bytes super = s->parent->super_column;
     int r = thrift_open(x, s->parent->column_family, s->level, THRIFT_READ, &s->target);
     if (r < 0)
@@ -303,7 +303,7 @@ int thrift_call_multiget_count(thrift_context *x)
 
 /* ---- several slices of one row ---- */
 
-static int check_slices(thrift_context *x, const column_view *v,
+static int check_slices(thrift_context *x, const column_layout *v,
                         const thrift_multi_slice_request *q)
 {
     bytes super = q->column_parent->super_column;
@@ -332,9 +332,9 @@ int thrift_call_get_multi_slice(thrift_context *x)
                         THRIFT_READ, &t);
     if (r < 0)
         return r;
-    r = check_slices(x, &t.view, request);
+    r = check_slices(x, &t.layout, request);
     if (r == 0) {
-        column_query_slices(&q, &t.view, request);
+        column_query_slices(&q, &t.layout, request);
         r = thrift_read_row(x, &t, &q, request->key, &c);
     }
     if (r == 0)

@@ -1,11 +1,10 @@
 /* Keyspaces and column families: describing, making, dropping. */
 #include <strings.h>
 
-#include "server/native/connection.h"
-#include "server/thrift/calls.h"
-#include "server/thrift/cf_def.h"
-#include "server/thrift/declaring.h"
-#include "server/thrift/stored.h"
+#include "server/thrift/calls/calls.h"
+#include "server/thrift/calls/column_moves.h"
+#include "server/thrift/calls/stored.h"
+#include "server/thrift/schema/cf_def.h"
 
 static int describe(thrift_context *x, const schema *s, const keyspace *ks, thrift_ks_def *ret)
 {
@@ -289,8 +288,8 @@ int co_fn thrift_update_table(thrift_context *x, const thrift_cf_def *d)
     if (r == 0) {
         const table *t = schema_table(s, after.keyspace, after.name);
         c.before = (thrift_target){.schema = s, .keyspace = t->in, .cl = CL_QUORUM};
-        r = column_view_of(t, x->rq.arena, thrift_scratch(x), &c.before.view, x->rq.err);
-        declaring_mark(x, t, &after);
+        r = column_layout_of(t, x->rq.arena, thrift_scratch(x), &c.before.layout, x->rq.err);
+        column_moves_mark(x, t, &after);
     }
     if (r == 0)
         r = stored_prepare(x, &c);
@@ -300,7 +299,7 @@ int co_fn thrift_update_table(thrift_context *x, const thrift_cf_def *d)
         r = stored_finish(x, &c);
     schema_unref(s);
     if (r == 0)
-        declaring_await(x, arena_str(x->rq.arena, d->keyspace), arena_str(x->rq.arena, d->name));
+        column_moves_await(x, arena_str(x->rq.arena, d->keyspace), arena_str(x->rq.arena, d->name));
     return r;
 }
 

@@ -2,8 +2,8 @@
 #include <stdio.h>
 
 #include "cql/auth/access.h"
-#include "server/logins.h"
-#include "server/thrift/calls.h"
+#include "server/clients/logins.h"
+#include "server/thrift/calls/calls.h"
 
 static bytes credential(const thrift_login_args *args, const char *name)
 {

@@ -4,7 +4,7 @@
 #include <errno.h>
 #include <inttypes.h>
 
-#include "server/thrift/calls.h"
+#include "server/thrift/calls/calls.h"
 
 enum { SPLITS_MAX = 10000 };
 

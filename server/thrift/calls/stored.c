@@ -1,4 +1,4 @@
-#include "server/thrift/stored.h"
+#include "server/thrift/calls/stored.h"
 
 #include "cql/auth/access.h"
 
@@ -65,9 +65,9 @@ static int co_fn walk(stored_walk *w, read_command *cmd, stored_visit *visit)
 static read_command all_rows(const stored_walk *w)
 {
     return (read_command){
-        .table = w->change->before.view.table->id,
+        .table = w->change->before.layout.table->id,
         .partitioner = w->x->node->info.partitioner,
-        .with_static = w->change->before.view.shape == SHAPE_STATIC,
+        .with_static = w->change->before.layout.shape == SHAPE_STATIC,
         .limit = STORED_PAGE_ROWS,
         .partition_limit = UINT32_MAX,
         .now_s = thrift_now_s(w->x),
@@ -130,7 +130,7 @@ static int check_value(const stored_walk *w, const type *t, bytes value, bytes k
 
 static int check_row(const stored_walk *w, const row *r, bytes key)
 {
-    const table *t = w->change->before.view.table;
+    const table *t = w->change->before.layout.table;
     int e = 0;
     for (uint32_t i = 0; r && i < r->n_cells && e == 0; i++) {
         const column *old = table_column_by_id(t, r->cells[i].column);
@@ -144,7 +144,7 @@ static int check_row(const stored_walk *w, const row *r, bytes key)
 static int co_fn check_partition(stored_walk *w, const partition *p)
 {
     const table_draft *after = w->change->after;
-    int r = after->n_columns && w->change->before.view.table->n_partition == 1
+    int r = after->n_columns && w->change->before.layout.table->n_partition == 1
                 ? check_value(w, first_of_kind(after, COLUMN_PARTITION)->type, p->key, p->key)
                 : 0;
     if (r == 0)
@@ -157,7 +157,7 @@ static int co_fn check_partition(stored_walk *w, const partition *p)
 /* Some type may not take what the old one took. */
 static bool needs_check(const stored_walk *w)
 {
-    const table *t = w->change->before.view.table;
+    const table *t = w->change->before.layout.table;
     for (unsigned i = 0; i < t->n_columns; i++) {
         const column *old = &t->columns[i];
         const column_draft *new = drafted(w, old);
@@ -171,7 +171,7 @@ static bool needs_check(const stored_walk *w)
 
 static void add_moving(stored_walk *w, bytes name, const type *t, bool declared)
 {
-    const column_view *v = &w->change->before.view;
+    const column_layout *v = &w->change->before.layout;
     w->columns[w->n++] = (moving){.name = name,
                                   .clustering = column_encode(v, BYTES_NULL, name),
                                   .type = t,
@@ -183,7 +183,7 @@ static void add_moving(stored_walk *w, bytes name, const type *t, bool declared)
 static void find_forgotten(stored_walk *w)
 {
     const table_draft *after = w->change->after;
-    const table *t = w->change->before.view.table;
+    const table *t = w->change->before.layout.table;
     const type *others = first_of_kind(after, COLUMN_REGULAR)->type;
     w->columns = arena_array(w->x->rq.arena, moving, t->n_columns);
     for (unsigned i = 0; i < t->n_columns; i++) {
@@ -195,7 +195,7 @@ static void find_forgotten(stored_walk *w)
 
 static void find_declared(stored_walk *w)
 {
-    const table *t = w->change->before.view.table;
+    const table *t = w->change->before.layout.table;
     w->columns = arena_array(w->x->rq.arena, moving, t->n_columns);
     for (unsigned i = 0; i < t->n_columns; i++)
         if (t->columns[i].kind == COLUMN_STATIC)
@@ -234,8 +234,8 @@ static void forget(stored_walk *w, const moving *c, cell value)
     r->n_cells = 1;
     r->cells = arena_new(w->rq.arena, cell);
     r->cells[0] = value;
-    r->cells[0].column = w->change->before.view.value->id;
-    column_keep_name(&w->change->before.view, BYTES_NULL, c->name, r,
+    r->cells[0].column = w->change->before.layout.value->id;
+    column_keep_name(&w->change->before.layout, BYTES_NULL, c->name, r,
                      (liveness){value.timestamp, value.ttl_s, value.local_s});
     if (w->ends)
         put_static(w, (cell){.column = c->id,
@@ -249,7 +249,7 @@ static const cell *find_value(const stored_walk *w, const moving *c, const parti
     if (!c->declared)
         return p->static_row ? row_find(p->static_row, c->id) : NULL;
     const row *r = partition_find_row(p, c->clustering);
-    return r ? row_find(r, w->change->before.view.value->id) : NULL;
+    return r ? row_find(r, w->change->before.layout.value->id) : NULL;
 }
 
 /* Into w->move. */
@@ -276,7 +276,7 @@ static int move_cells(stored_walk *w, const partition *p)
 static int co_fn move_partition(stored_walk *w, const partition *p)
 {
     row statics = {.live = LIVENESS_NONE, .deletion = DELETION_NONE};
-    mutation m = {.table = w->change->before.view.table->id,
+    mutation m = {.table = w->change->before.layout.table->id,
                   .key = p->key,
                   .deletion = DELETION_NONE,
                   .static_row = &statics};

@@ -1,13 +1,13 @@
 /* stored.h: what is stored follows a change of a column family's definition.
  *
  * Declared columns lie elsewhere than others (columns.h): one that is forgotten moves before
- * anybody is told, one that is declared in the background (declaring.h). And a value must be one of
- * its new type, for all that reads it counts on that.
+ * anybody is told, one that is declared in the background (column_moves.h). And a value must be one
+ * of its new type, for all that reads it counts on that.
  *
  * Thread: the worker's. Errors: ERR_INVALID, the coordinator's.
  */
 #pragma once
-#include "server/thrift/calls.h"
+#include "server/thrift/calls/calls.h"
 
 typedef struct stored_change {
     thrift_target before;

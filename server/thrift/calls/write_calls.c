@@ -1,6 +1,6 @@
 /* insert, add, remove, batch_mutate, truncate. */
-#include "server/thrift/calls.h"
-#include "server/thrift/checks.h"
+#include "server/thrift/calls/calls.h"
+#include "server/thrift/columns/checks.h"
 
 static int co_fn write_row(thrift_context *x, const thrift_target *t, const mutation *m,
                            write_kind kind)
@@ -11,7 +11,8 @@ static int co_fn write_row(thrift_context *x, const thrift_target *t, const muta
 
 /* ---- one column ---- */
 
-static int check_place(thrift_context *x, const column_view *v, bytes key, bytes super, bytes name)
+static int check_place(thrift_context *x, const column_layout *v, bytes key, bytes super,
+                       bytes name)
 {
     int r = thrift_check_key(v, key, x->rq.err);
     if (r == 0)
@@ -32,11 +33,11 @@ int thrift_call_insert(thrift_context *x)
                         &t);
     if (r < 0)
         return r;
-    r = check_place(x, &t.view, args->key, args->column_parent.super_column, args->column.name);
+    r = check_place(x, &t.layout, args->key, args->column_parent.super_column, args->column.name);
     if (r == 0)
-        r = thrift_check_column(&t.view, &args->column, x->rq.err);
+        r = thrift_check_column(&t.layout, &args->column, x->rq.err);
     if (r == 0) {
-        column_writer_init(&w, &t.view, args->key, &m);
+        column_writer_init(&w, &t.layout, args->key, &m);
         column_write(&w, args->column_parent.super_column, &args->column);
         r = write_row(x, &t, &m, WRITE_SIMPLE);
     }
@@ -57,9 +58,9 @@ int thrift_call_add(thrift_context *x)
                         &t);
     if (r < 0)
         return r;
-    r = check_place(x, &t.view, args->key, super, args->column.name);
+    r = check_place(x, &t.layout, args->key, super, args->column.name);
     if (r == 0) {
-        column_writer_init(&w, &t.view, args->key, &m);
+        column_writer_init(&w, &t.layout, args->key, &m);
         column_count(&w, super, &args->column, env_now_us(x->rq.env));
         r = write_row(x, &t, &m, WRITE_COUNTER);
     }
@@ -88,11 +89,11 @@ static int co_fn remove_at(thrift_context *x, const thrift_remove_args *args, th
     int r = thrift_open(x, path->column_family, args->consistency_level, access, &t);
     if (r < 0)
         return r;
-    r = thrift_check_key(&t.view, args->key, x->rq.err);
+    r = thrift_check_key(&t.layout, args->key, x->rq.err);
     if (r == 0)
-        r = thrift_check_path_or_parent(&t.view, path->super_column, path->column, x->rq.err);
+        r = thrift_check_path_or_parent(&t.layout, path->super_column, path->column, x->rq.err);
     if (r == 0) {
-        column_writer_init(&w, &t.view, args->key, &m);
+        column_writer_init(&w, &t.layout, args->key, &m);
         remove_path(&w, path, args->timestamp);
         r = write_row(x, &t, &m, access == THRIFT_COUNT ? WRITE_COUNTER : WRITE_SIMPLE);
     }
@@ -161,14 +162,14 @@ static void write_deletion(column_writer *w, const thrift_deletion *d, int64_t t
 
 int thrift_build_row(thrift_context *x, column_writer *w, const thrift_list_mutation *list)
 {
-    const column_view *v = w->view;
+    const column_layout *v = w->layout;
     bool counts = table_is_counter(v->table);
     int64_t now_us = env_now_us(x->rq.env); /* counters' deletions are older than the increments */
     int r = thrift_check_key(v, w->mutation->key, x->rq.err);
     column_writer_expect(w, list->n);
     for (size_t i = 0; i < list->n && r == 0; i++) {
         const thrift_mutation *one = &list->v[i];
-        /* The view's scratch buffer is the worker's, and holds nothing between mutations. */
+        /* The layout's scratch buffer is the worker's, and holds nothing between mutations. */
         r = i % 64 == 63 || one->deletion ? request_checkpoint(&x->rq) : 0;
         if (r == 0)
             r = thrift_check_mutation(v, one, x->rq.err);
@@ -198,7 +199,7 @@ static int build_batch(thrift_context *x, const schema *s,
     const mutation **list = arena_array(x->rq.arena, const mutation *, n);
     for (size_t i = 0; i < rows->n && r == 0; i++)
         for (size_t k = 0; k < rows->v[i].value.n && r == 0; k++) {
-            column_view *v = arena_new(x->rq.arena, column_view);
+            column_layout *v = arena_new(x->rq.arena, column_layout);
             column_writer w;
             r = thrift_find(x, s, rows->v[i].value.v[k].key, THRIFT_BATCH, v);
             if (r < 0)

@@ -1,4 +1,4 @@
-#include "server/thrift/cells.h"
+#include "server/thrift/columns/cells.h"
 
 static const column *named_column(const table *t, bytes name)
 {
@@ -7,7 +7,7 @@ static const column *named_column(const table *t, bytes name)
     return of_row && bytes_eq(c->name_bytes, name) ? c : NULL;
 }
 
-bool cell_name_split(const column_view *v, bytes name, cell_name *ret)
+bool cell_name_split(const column_layout *v, bytes name, cell_name *ret)
 {
     unsigned n = v->table->n_clustering;
     *ret = (cell_name){.name = {.parts = arena_array(v->arena, bytes, n + 2)},
@@ -45,7 +45,7 @@ static int check_element(const cell_name *n, bytes column, err_info *e)
     return type_validate(element_type(n->column->type), n->element, e);
 }
 
-static int check_cell(const column_view *v, const cell_name *n, err_info *e)
+static int check_cell(const column_layout *v, const cell_name *n, err_info *e)
 {
     const char *table = v->table->name;
     unsigned expected = v->table->n_clustering + 1;
@@ -66,7 +66,7 @@ static int check_cell(const column_view *v, const cell_name *n, err_info *e)
     return 0;
 }
 
-int cell_check_name(const column_view *v, bytes name, bool bound, err_info *e)
+int cell_check_name(const column_layout *v, bytes name, bool bound, err_info *e)
 {
     cell_name n;
     int r = 0;
@@ -83,7 +83,7 @@ int cell_check_name(const column_view *v, bytes name, bool bound, err_info *e)
     return r;
 }
 
-int cell_check_cut(const column_view *v, bytes start, bytes finish, err_info *e)
+int cell_check_cut(const column_layout *v, bytes start, bytes finish, err_info *e)
 {
     cell_name first = {0}, last = {0};
     if (start.n)
@@ -95,13 +95,13 @@ int cell_check_cut(const column_view *v, bytes start, bytes finish, err_info *e)
                : 0;
 }
 
-const column *cell_column(const column_view *v, bytes name)
+const column *cell_column(const column_layout *v, bytes name)
 {
     cell_name n;
     return cell_name_split(v, name, &n) ? n.column : NULL;
 }
 
-const type *cell_value_type(const column_view *v, bytes name)
+const type *cell_value_type(const column_layout *v, bytes name)
 {
     cell_name n;
     if (!cell_name_split(v, name, &n) || !n.column)
@@ -123,7 +123,7 @@ const type *cell_value_type(const column_view *v, bytes name)
 
 /* ---- places ---- */
 
-void cell_put_place(const column_view *v, bytes column, bytes path)
+void cell_put_place(const column_layout *v, bytes column, bytes path)
 {
     buf_u8(v->scratch, CK_COMPONENT);
     type_key_encode(type_native(TYPE_TEXT), column, false, v->scratch);
@@ -133,7 +133,7 @@ void cell_put_place(const column_view *v, bytes column, bytes path)
     }
 }
 
-static void put_row(const column_view *v, const cell_name *n)
+static void put_row(const column_layout *v, const cell_name *n)
 {
     v->scratch->n = 0;
     if (n->is_static) {
@@ -144,7 +144,7 @@ static void put_row(const column_view *v, const cell_name *n)
     v->scratch->n--; /* its end */
 }
 
-static void put_name(const column_view *v, const cell_name *n)
+static void put_name(const column_layout *v, const cell_name *n)
 {
     put_row(v, n);
     if (n->in_row)
@@ -158,7 +158,7 @@ static void put_name(const column_view *v, const cell_name *n)
         type_key_encode(element_type(n->column->type), n->element, false, v->scratch);
 }
 
-bytes cell_place(const column_view *v, bytes name)
+bytes cell_place(const column_layout *v, bytes name)
 {
     cell_name n;
     cell_name_split(v, name, &n);
@@ -167,7 +167,7 @@ bytes cell_place(const column_view *v, bytes name)
     return column_keep(v);
 }
 
-bytes cell_bound(const column_view *v, bytes name, bool upper)
+bytes cell_bound(const column_layout *v, bytes name, bool upper)
 {
     cell_name n;
     v->scratch->n = 0;
@@ -186,7 +186,7 @@ bytes cell_bound(const column_view *v, bytes name, bool upper)
 }
 
 /* Before or after the row that the name lies in, or where it lies between rows. */
-static bytes row_bound(const column_view *v, bytes name, bool upper)
+static bytes row_bound(const column_layout *v, bytes name, bool upper)
 {
     cell_name n = {0};
     if (name.n)
@@ -198,7 +198,7 @@ static bytes row_bound(const column_view *v, bytes name, bool upper)
     return column_keep(v);
 }
 
-clustering_slice cell_rows(const column_view *v, bytes low, bytes high)
+clustering_slice cell_rows(const column_layout *v, bytes low, bytes high)
 {
     return (clustering_slice){row_bound(v, low, false), row_bound(v, high, true)};
 }

@@ -1,6 +1,6 @@
 #include "model/row/raw_clustering.h"
 #include "model/row/spelling.h"
-#include "server/thrift/cells.h"
+#include "server/thrift/columns/cells.h"
 
 /* A row, or the static one, whose cells become columns. */
 typedef struct cell_walk {
@@ -8,12 +8,12 @@ typedef struct cell_walk {
     const row *row;
     bool is_static;
     bytes *parts;  /* of names: the clustering, and room for two more */
-    size_t prefix; /* of places, in the view's scratch */
+    size_t prefix; /* of places, in the layout's scratch */
 } cell_walk;
 
 static bool is_asked(const cell_walk *w, bytes column, bytes path)
 {
-    const column_view *v = w->c->query->view;
+    const column_layout *v = w->c->query->layout;
     if (w->c->query->whole)
         return true;
     v->scratch->n = w->prefix;
@@ -42,7 +42,7 @@ static bytes name_of(const cell_walk *w, bytes column, const type *t, const cell
         return BYTES_NULL;
     if (value->path.p)
         element = element_of(w, t, value);
-    unsigned n = w->c->query->view->table->n_clustering;
+    unsigned n = w->c->query->layout->table->n_clustering;
     w->parts[n] = column;
     w->parts[n + 1] = element;
     bytes name = composite_join(w->c->arena, w->parts, n + 1 + (element.p != NULL));
@@ -91,7 +91,7 @@ static void take_marker(const cell_walk *w)
 /* Columns in the order of their names; the marker has the empty one. */
 static void take_columns(const cell_walk *w)
 {
-    const table *t = w->c->query->view->table;
+    const table *t = w->c->query->layout->table;
     bool reversed = w->c->query->reversed;
     column_kind kind = w->is_static ? COLUMN_STATIC : COLUMN_REGULAR;
     if (!reversed)
@@ -107,7 +107,7 @@ static void take_columns(const cell_walk *w)
 
 static void take_row(column_collector *c, const row *r, bool is_static)
 {
-    const column_view *v = c->query->view;
+    const column_layout *v = c->query->layout;
     unsigned n = v->table->n_clustering;
     cell_walk w = {.c = c, .row = r, .is_static = is_static};
     w.parts = arena_array(c->arena, bytes, n + 2);

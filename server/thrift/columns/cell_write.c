@@ -1,10 +1,10 @@
 #include "model/row/raw_clustering.h"
 #include "model/row/spelling.h"
-#include "server/thrift/cells.h"
-#include "server/thrift/writer.h"
+#include "server/thrift/columns/cells.h"
+#include "server/thrift/columns/writer.h"
 
 /* The encoded clustering. */
-static bytes place_of_row(const column_view *v, const cell_name *n)
+static bytes place_of_row(const column_layout *v, const cell_name *n)
 {
     v->scratch->n = 0;
     clustering_encode(&v->table->clustering, n->name.parts, n->n_clustering, v->scratch);
@@ -13,17 +13,17 @@ static bytes place_of_row(const column_view *v, const cell_name *n)
 
 static row *row_of(column_writer *w, const cell_name *n)
 {
-    return n->is_static ? writer_static_row(w) : writer_row(w, place_of_row(w->view, n));
+    return n->is_static ? writer_static_row(w) : writer_row(w, place_of_row(w->layout, n));
 }
 
 static void keep_clustering(column_writer *w, const cell_name *n, row *r, liveness written)
 {
     if (!n->is_static)
-        row_keep_clustering(r, &w->view->table->clustering, n->name.parts, n->n_clustering, written,
-                            w->view->arena);
+        row_keep_clustering(r, &w->layout->table->clustering, n->name.parts, n->n_clustering,
+                            written, w->layout->arena);
 }
 
-static bytes path_of(const column_view *v, const cell_name *n)
+static bytes path_of(const column_layout *v, const cell_name *n)
 {
     const type *t = n->column->type;
     if (!n->element.p || t->kind == TYPE_UDT)
@@ -45,19 +45,19 @@ static void keep_key(column_writer *w, const cell_name *n, row *r, const cell *e
 {
     const type *t = n->column->type;
     if (n->element.p && t->kind == TYPE_MAP &&
-        path_loses_bytes(t->args[0], element->path, n->element, w->view->arena))
-        writer_put(w, r, spelling_of(element, n->element, w->view->arena));
+        path_loses_bytes(t->args[0], element->path, n->element, w->layout->arena))
+        writer_put(w, r, spelling_of(element, n->element, w->layout->arena));
 }
 
 void cell_write(column_writer *w, const thrift_column *c)
 {
     cell_name n;
-    cell_name_split(w->view, c->name, &n);
+    cell_name_split(w->layout, c->name, &n);
     row *r = row_of(w, &n);
     cell one = writer_cell(w, n.column ? n.column->id : 0, c);
     liveness written = {c->timestamp, one.ttl_s, one.local_s};
     if (n.column) {
-        one.path = path_of(w->view, &n);
+        one.path = path_of(w->layout, &n);
         one.value = value_of(&n, c->value);
         writer_put(w, r, one);
         keep_key(w, &n, r, &one);
@@ -70,7 +70,7 @@ void cell_write(column_writer *w, const thrift_column *c)
 void cell_count(column_writer *w, bytes name, counter_add add)
 {
     cell_name n;
-    cell_name_split(w->view, name, &n);
+    cell_name_split(w->layout, name, &n);
     if (!n.column)
         return;
     row *r = row_of(w, &n);
@@ -87,11 +87,11 @@ static liveness dead_marker(const column_writer *w, int64_t timestamp)
 void cell_remove(column_writer *w, bytes name, int64_t timestamp)
 {
     cell_name n;
-    cell_name_split(w->view, name, &n);
+    cell_name_split(w->layout, name, &n);
     row *r = row_of(w, &n);
     if (n.column) {
         cell dead = writer_tombstone(w, n.column->id, timestamp);
-        dead.path = path_of(w->view, &n);
+        dead.path = path_of(w->layout, &n);
         writer_put(w, r, dead);
     } else if (!n.is_static) {
         r->live = dead_marker(w, timestamp);
@@ -108,9 +108,9 @@ typedef struct cell_cut {
 
 static bool holds(const cell_cut *s, size_t row, bytes column, bool multicell)
 {
-    buf *b = s->w->view->scratch;
+    buf *b = s->w->layout->scratch;
     b->n = row;
-    cell_put_place(s->w->view, column, BYTES_NULL);
+    cell_put_place(s->w->layout, column, BYTES_NULL);
     buf_u8(b, multicell ? CK_COMPONENT : CK_END); /* where its first element would be */
     return bytes_cmp(s->places.start, buf_view(b)) <= 0 &&
            bytes_cmp(buf_view(b), s->places.end) < 0;
@@ -118,7 +118,7 @@ static bool holds(const cell_cut *s, size_t row, bytes column, bool multicell)
 
 static void remove_column(const cell_cut *s, row *r, const column *c)
 {
-    arena *a = s->w->view->arena;
+    arena *a = s->w->layout->arena;
     if (!type_is_multicell(c->type)) {
         writer_put(s->w, r, writer_tombstone(s->w, c->id, s->timestamp));
         return;
@@ -134,8 +134,8 @@ static void remove_column(const cell_cut *s, row *r, const column *c)
 /* Those of its cells that the slice holds. */
 static void remove_in_row(const cell_cut *s, const cell_name *n)
 {
-    const table *t = s->w->view->table;
-    buf *b = s->w->view->scratch;
+    const table *t = s->w->layout->table;
+    buf *b = s->w->layout->scratch;
     row *r = row_of(s->w, n);
     b->n = 0;
     if (n->is_static)
@@ -161,7 +161,7 @@ static bytes after(bytes kept)
 /* The rows at its ends lose some cells, those between them are gone. */
 void cell_remove_slice(column_writer *w, bytes start, bytes finish, int64_t timestamp)
 {
-    const column_view *v = w->view;
+    const column_layout *v = w->layout;
     cell_cut s = {w, {cell_bound(v, start, false), cell_bound(v, finish, true)}, timestamp};
     clustering_slice rows = cell_rows(v, start, finish);
     cell_name first = {0}, last = {0}, statics = {.is_static = true};

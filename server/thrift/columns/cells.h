@@ -11,8 +11,8 @@
  * Owner, thread, errors: columns.h, whose functions come here.
  */
 #pragma once
-#include "server/thrift/columns.h"
-#include "server/thrift/composite.h"
+#include "server/thrift/columns/columns.h"
+#include "server/thrift/columns/composite.h"
 
 typedef struct cell_name {
     composite name; /* without FF FF */
@@ -23,22 +23,23 @@ typedef struct cell_name {
 } cell_name;
 
 /* False: name.why. */
-bool cell_name_split(const column_view *v, bytes name, cell_name *ret);
+bool cell_name_split(const column_layout *v, bytes name, cell_name *ret);
 
-int cell_check_name(const column_view *v, bytes name, bool bound, err_info *e);
+int cell_check_name(const column_layout *v, bytes name, bool bound, err_info *e);
 /* Of a slice that is to be deleted: no end of it may lie among the elements of a collection. */
-int cell_check_cut(const column_view *v, bytes start, bytes finish, err_info *e);
+int cell_check_cut(const column_layout *v, bytes start, bytes finish, err_info *e);
 /* The CQL column that a cell is of; NULL: the marker. */
-const column *cell_column(const column_view *v, bytes name);
-const type *cell_value_type(const column_view *v, bytes name);
+const column *cell_column(const column_layout *v, bytes name);
+const type *cell_value_type(const column_layout *v, bytes name);
 /* Places: of the cell; of a bound. */
-bytes cell_place(const column_view *v, bytes name);
-bytes cell_bound(const column_view *v, bytes name, bool upper);
+bytes cell_place(const column_layout *v, bytes name);
+bytes cell_bound(const column_layout *v, bytes name, bool upper);
 /* The rows that have cells between two bounds. */
-clustering_slice cell_rows(const column_view *v, bytes low, bytes high);
-/* Adds to the view's scratch, which has the beginning of a place, what one column's cell has more.
+clustering_slice cell_rows(const column_layout *v, bytes low, bytes high);
+/* Adds to the layout's scratch, which has the beginning of a place, what one column's cell has
+ * more.
  */
-void cell_put_place(const column_view *v, bytes column, bytes path);
+void cell_put_place(const column_layout *v, bytes column, bytes path);
 enum { CELL_STATICS = 0x10 };
 
 /* ---- writing ---- */

@@ -1,11 +1,11 @@
-#include "server/thrift/checks.h"
+#include "server/thrift/columns/checks.h"
 
 #include <stdio.h>
 
 #include "model/key.h"
-#include "server/thrift/cells.h"
+#include "server/thrift/columns/cells.h"
 
-int thrift_check_key(const column_view *v, bytes key, err_info *e)
+int thrift_check_key(const column_layout *v, bytes key, err_info *e)
 {
     if (key.n == 0)
         return err_set(e, ERR_INVALID, "Key may not be empty");
@@ -27,19 +27,20 @@ static int check_name_length(const char *what, bytes name, err_info *e)
     return 0;
 }
 
-static int check_super(const column_view *v, bytes super, err_info *e)
+static int check_super(const column_layout *v, bytes super, err_info *e)
 {
     int r = check_name_length("supercolumn", super, e);
     return r < 0 ? r : column_check_name(v, BYTES_NULL, super, false, e);
 }
 
-static int check_name(const column_view *v, bytes super, bytes name, err_info *e)
+static int check_name(const column_layout *v, bytes super, bytes name, err_info *e)
 {
     int r = check_name_length("column", name, e);
     return r < 0 ? r : column_check_name(v, super, name, false, e);
 }
 
-int thrift_check_names(const column_view *v, bytes super, const bytes *names, size_t n, err_info *e)
+int thrift_check_names(const column_layout *v, bytes super, const bytes *names, size_t n,
+                       err_info *e)
 {
     int r = 0;
     for (size_t i = 0; i < n && r == 0; i++)
@@ -47,7 +48,7 @@ int thrift_check_names(const column_view *v, bytes super, const bytes *names, si
     return r;
 }
 
-int thrift_check_parent(const column_view *v, bytes super, err_info *e)
+int thrift_check_parent(const column_layout *v, bytes super, err_info *e)
 {
     if (!super.p)
         return 0;
@@ -57,7 +58,7 @@ int thrift_check_parent(const column_view *v, bytes super, err_info *e)
     return check_super(v, super, e);
 }
 
-int thrift_check_path(const column_view *v, bytes super, bytes column, err_info *e)
+int thrift_check_path(const column_layout *v, bytes super, bytes column, err_info *e)
 {
     const char *cf = v->table->name;
     if (v->shape != SHAPE_SUPER && super.p)
@@ -70,7 +71,7 @@ int thrift_check_path(const column_view *v, bytes super, bytes column, err_info 
     return r < 0 || !column.p ? r : thrift_check_names(v, super, &column, 1, e);
 }
 
-int thrift_check_path_or_parent(const column_view *v, bytes super, bytes column, err_info *e)
+int thrift_check_path_or_parent(const column_layout *v, bytes super, bytes column, err_info *e)
 {
     const char *cf = v->table->name;
     if (v->shape != SHAPE_SUPER && super.p)
@@ -86,7 +87,7 @@ int thrift_check_path_or_parent(const column_view *v, bytes super, bytes column,
 
 /* ---- predicates ---- */
 
-static int check_bound(const column_view *v, bytes super, bytes bound, const char *which,
+static int check_bound(const column_layout *v, bytes super, bytes bound, const char *which,
                        err_info *e)
 {
     if (bound.n > COLUMN_NAME_MAX)
@@ -95,7 +96,8 @@ static int check_bound(const column_view *v, bytes super, bytes bound, const cha
     return bound.n ? column_check_name(v, super, bound, true, e) : 0;
 }
 
-static int check_range(const column_view *v, bytes super, const thrift_slice_range *r, err_info *e)
+static int check_range(const column_layout *v, bytes super, const thrift_slice_range *r,
+                       err_info *e)
 {
     if (r->count < 0)
         return err_set(e, ERR_INVALID, "get_slice requires non-negative count");
@@ -112,7 +114,7 @@ static int check_range(const column_view *v, bytes super, const thrift_slice_ran
     return 0;
 }
 
-int thrift_check_predicate(const column_view *v, bytes super, const thrift_slice_predicate *p,
+int thrift_check_predicate(const column_layout *v, bytes super, const thrift_slice_predicate *p,
                            err_info *e)
 {
     if (!p->has_column_names && !p->slice_range)
@@ -140,7 +142,7 @@ static void show_name(bytes name, char *out, size_t cap)
     out[n] = 0;
 }
 
-static int check_column_value(const column_view *v, const thrift_column *c, err_info *e)
+static int check_column_value(const column_layout *v, const thrift_column *c, err_info *e)
 {
     const type *t = column_value_type(v, c->name);
     if (type_validate_input(t, c->value, NULL) == 0)
@@ -153,7 +155,7 @@ static int check_column_value(const column_view *v, const thrift_column *c, err_
                    v->table->keyspace, v->table->name, name);
 }
 
-int thrift_check_column(const column_view *v, const thrift_column *c, err_info *e)
+int thrift_check_column(const column_layout *v, const thrift_column *c, err_info *e)
 {
     if (c->has_ttl && c->ttl <= 0)
         return err_set(e, ERR_INVALID, "ttl must be positive");
@@ -173,14 +175,15 @@ int thrift_check_column(const column_view *v, const thrift_column *c, err_info *
     return check_column_value(v, c, e);
 }
 
-static int check_new_column(const column_view *v, bytes super, const thrift_column *c, err_info *e)
+static int check_new_column(const column_layout *v, bytes super, const thrift_column *c,
+                            err_info *e)
 {
     bool whole = !super.p && v->shape != SHAPE_SUPER; /* most are: the name is the path */
     int r = whole ? check_name(v, super, c->name, e) : thrift_check_path(v, super, c->name, e);
     return r < 0 ? r : thrift_check_column(v, c, e);
 }
 
-static int check_increments(const column_view *v, const thrift_column_or_super_column *c,
+static int check_increments(const column_layout *v, const thrift_column_or_super_column *c,
                             err_info *e)
 {
     if (c->counter_column)
@@ -192,7 +195,8 @@ static int check_increments(const column_view *v, const thrift_column_or_super_c
     return r;
 }
 
-static int check_addition(const column_view *v, const thrift_column_or_super_column *c, err_info *e)
+static int check_addition(const column_layout *v, const thrift_column_or_super_column *c,
+                          err_info *e)
 {
     int given = !!c->column + !!c->super_column + !!c->counter_column + !!c->counter_super_column;
     if (given != 1)
@@ -213,7 +217,7 @@ static int check_addition(const column_view *v, const thrift_column_or_super_col
     return r;
 }
 
-static int check_deletion(const column_view *v, const thrift_deletion *d, err_info *e)
+static int check_deletion(const column_layout *v, const thrift_deletion *d, err_info *e)
 {
     if (d->super_column.p && v->shape != SHAPE_SUPER)
         return err_set(e, ERR_INVALID,
@@ -236,7 +240,7 @@ static int check_deletion(const column_view *v, const thrift_deletion *d, err_in
     return r;
 }
 
-int thrift_check_mutation(const column_view *v, const thrift_mutation *m, err_info *e)
+int thrift_check_mutation(const column_layout *v, const thrift_mutation *m, err_info *e)
 {
     if (!m->column_or_supercolumn == !m->deletion)
         return err_set(e, ERR_INVALID,

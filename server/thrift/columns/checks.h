@@ -5,21 +5,21 @@
  * Thread:  pure functions. Suspend: never. Errors: ERR_INVALID, ERR_CONFIG of types.
  */
 #pragma once
-#include "server/thrift/columns.h"
+#include "server/thrift/columns/columns.h"
 
-int thrift_check_key(const column_view *v, bytes key, err_info *e);
+int thrift_check_key(const column_layout *v, bytes key, err_info *e);
 /* A parent of columns to be read, or of super columns. */
-int thrift_check_parent(const column_view *v, bytes super, err_info *e);
+int thrift_check_parent(const column_layout *v, bytes super, err_info *e);
 /* Of get: names one column, or one super column. */
-int thrift_check_path(const column_view *v, bytes super, bytes column, err_info *e);
+int thrift_check_path(const column_layout *v, bytes super, bytes column, err_info *e);
 /* Of remove: names a column, a super column or the whole row. */
-int thrift_check_path_or_parent(const column_view *v, bytes super, bytes column, err_info *e);
-int thrift_check_names(const column_view *v, bytes super, const bytes *names, size_t n,
+int thrift_check_path_or_parent(const column_layout *v, bytes super, bytes column, err_info *e);
+int thrift_check_names(const column_layout *v, bytes super, const bytes *names, size_t n,
                        err_info *e);
-int thrift_check_predicate(const column_view *v, bytes super, const thrift_slice_predicate *p,
+int thrift_check_predicate(const column_layout *v, bytes super, const thrift_slice_predicate *p,
                            err_info *e);
 /* Value, timestamp, ttl. */
-int thrift_check_column(const column_view *v, const thrift_column *c, err_info *e);
-int thrift_check_mutation(const column_view *v, const thrift_mutation *m, err_info *e);
+int thrift_check_column(const column_layout *v, const thrift_column *c, err_info *e);
+int thrift_check_mutation(const column_layout *v, const thrift_mutation *m, err_info *e);
 /* Limits of a KeyRange. */
 int thrift_check_key_range(const thrift_key_range *r, err_info *e);

@@ -1,4 +1,4 @@
-#include "server/thrift/collections.h"
+#include "server/thrift/columns/collections.h"
 
 int collection_take(const type *t, bytes sent, arena *a, bytes *ret, err_info *e)
 {

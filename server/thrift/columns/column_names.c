@@ -1,8 +1,8 @@
 /* column_names.c: Thrift's column names <-> encoded clusterings. */
 #include "model/row/raw_clustering.h"
 #include "model/type/foreign.h"
-#include "server/thrift/cells.h"
-#include "server/thrift/row_metadata.h"
+#include "server/thrift/columns/cells.h"
+#include "server/thrift/schema/row_metadata.h"
 
 static column_shape shape_of(const table *t)
 {
@@ -19,18 +19,18 @@ static bool can_be_seen(const table *t, column_shape shape)
            (shape == SHAPE_CELLS || (t->n_regular == 1 && t->n_clustering >= names));
 }
 
-int column_view_of(const table *t, arena *a, buf *scratch, column_view *ret, err_info *e)
+int column_layout_of(const table *t, arena *a, buf *scratch, column_layout *ret, err_info *e)
 {
     column_shape shape = shape_of(t);
     if (!can_be_seen(t, shape))
         return err_set(e, ERR_INVALID,
                        "Table %s.%s is not accessible through Thrift calls; use CQL statements",
                        t->keyspace, t->name);
-    *ret = (column_view){.table = t,
-                         .shape = shape,
-                         .max_expiry_s = NO_DELETION_TIME - 1,
-                         .arena = a,
-                         .scratch = scratch};
+    *ret = (column_layout){.table = t,
+                           .shape = shape,
+                           .max_expiry_s = NO_DELETION_TIME - 1,
+                           .arena = a,
+                           .scratch = scratch};
     ret->composite = shape == SHAPE_CELLS ||
                      (shape == SHAPE_DENSE && (t->n_clustering > 1 || t->flags & TABLE_COMPOUND));
     ret->moving =
@@ -44,18 +44,18 @@ int column_view_of(const table *t, arena *a, buf *scratch, column_view *ret, err
     return 0;
 }
 
-const column *column_find_declared(const column_view *v, bytes name)
+const column *column_find_declared(const column_layout *v, bytes name)
 {
     const column *c = table_column_of_bytes(v->table, name);
     return c && c->kind == COLUMN_STATIC ? c : NULL;
 }
 
-const column *column_named(const column_view *v, bytes name)
+const column *column_named(const column_layout *v, bytes name)
 {
     return v->shape == SHAPE_CELLS ? cell_column(v, name) : column_declared(v, name);
 }
 
-const type *column_value_type(const column_view *v, bytes name)
+const type *column_value_type(const column_layout *v, bytes name)
 {
     if (v->shape == SHAPE_CELLS)
         return cell_value_type(v, name);
@@ -67,7 +67,7 @@ const type *column_value_type(const column_view *v, bytes name)
 /* ---- composites ---- */
 
 /* The parts of a name, after the super column that it is in. */
-static bool split_name(const column_view *v, bytes super, bytes name, composite *ret)
+static bool split_name(const column_layout *v, bytes super, bytes name, composite *ret)
 {
     *ret = (composite){.parts = arena_array(v->arena, bytes, v->table->n_clustering)};
     if (v->composite)
@@ -79,7 +79,7 @@ static bool split_name(const column_view *v, bytes super, bytes name, composite 
     return true;
 }
 
-static int check_composite(const column_view *v, bytes name, bool bound, err_info *e)
+static int check_composite(const column_layout *v, bytes name, bool bound, err_info *e)
 {
     composite s;
     if (!split_name(v, BYTES_NULL, name, &s))
@@ -94,7 +94,7 @@ static int check_composite(const column_view *v, bytes name, bool bound, err_inf
     return 0;
 }
 
-int column_check_name(const column_view *v, bytes super, bytes name, bool bound, err_info *e)
+int column_check_name(const column_layout *v, bytes super, bytes name, bool bound, err_info *e)
 {
     if (v->shape == SHAPE_CELLS)
         return cell_check_name(v, name, bound, e);
@@ -105,7 +105,7 @@ int column_check_name(const column_view *v, bytes super, bytes name, bool bound,
 
 /* ---- encoding ---- */
 
-bytes column_keep(const column_view *v)
+bytes column_keep(const column_layout *v)
 {
     const buf *scratch = v->scratch;
     uint8_t *p = arena_alloc(v->arena, scratch->n + 1);
@@ -113,7 +113,7 @@ bytes column_keep(const column_view *v)
     return bytes_of(p, scratch->n);
 }
 
-bytes column_encode(const column_view *v, bytes super, bytes name)
+bytes column_encode(const column_layout *v, bytes super, bytes name)
 {
     composite s = {.n = 1, .parts = &name}; /* most are */
     if (v->shape == SHAPE_CELLS)
@@ -125,14 +125,14 @@ bytes column_encode(const column_view *v, bytes super, bytes name)
     return column_keep(v);
 }
 
-void column_add_name(const column_view *v, bytes super, bytes name, row *r, liveness written)
+void column_add_name(const column_layout *v, bytes super, bytes name, row *r, liveness written)
 {
     composite s;
     split_name(v, super, name, &s);
     row_keep_clustering(r, &v->table->clustering, s.parts, s.n, written, v->arena);
 }
 
-static bytes encode_bound(const column_view *v, const composite *s, uint8_t end)
+static bytes encode_bound(const column_layout *v, const composite *s, uint8_t end)
 {
     v->scratch->n = 0;
     clustering_encode_bound(&v->table->clustering, s->parts, s->n, end, v->scratch);
@@ -144,7 +144,7 @@ static bytes after(bytes kept)
     return bytes_of(kept.p, kept.n + 1);
 }
 
-bytes column_bound(const column_view *v, bytes super, bytes name, bool upper)
+bytes column_bound(const column_layout *v, bytes super, bytes name, bool upper)
 {
     composite s;
     if (v->shape == SHAPE_CELLS)
@@ -160,7 +160,7 @@ bytes column_bound(const column_view *v, bytes super, bytes name, bool upper)
     return encode_bound(v, &s, past ? CK_AFTER : CK_BEFORE);
 }
 
-clustering_slice column_interval(const column_view *v, bytes super, bytes name)
+clustering_slice column_interval(const column_layout *v, bytes super, bytes name)
 {
     if (v->shape == SHAPE_SUPER && !super.p)
         return (clustering_slice){column_bound(v, super, name, false),
@@ -171,7 +171,7 @@ clustering_slice column_interval(const column_view *v, bytes super, bytes name)
 
 /* ---- decoding ---- */
 
-bool column_name_of(const column_view *v, const row *r, int64_t now_s, arena *a, column_name *ret)
+bool column_name_of(const column_layout *v, const row *r, int64_t now_s, arena *a, column_name *ret)
 {
     unsigned n_types = v->table->n_clustering;
     bytes *values = arena_array(a, bytes, n_types);
@@ -188,7 +188,7 @@ bool column_name_of(const column_view *v, const row *r, int64_t now_s, arena *a,
     return true;
 }
 
-const type *column_name_type(const column_view *v)
+const type *column_name_type(const column_layout *v)
 {
     unsigned n = v->table->n_clustering;
     const type *one = v->table->clustering.types[0];

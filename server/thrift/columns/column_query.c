@@ -1,7 +1,7 @@
 /* column_query.c: a SlicePredicate as a read of rows, and rows as Thrift's columns. */
 #include <stdlib.h>
 
-#include "server/thrift/cells.h"
+#include "server/thrift/columns/cells.h"
 
 /* ---- from predicate to slices ---- */
 
@@ -48,9 +48,9 @@ static void sort_declared(column_query *q)
 /* Rows that the cells from low to high are in. */
 static void add_rows(column_query *q, bytes low, bytes high)
 {
-    if (q->view->shape != SHAPE_CELLS)
+    if (q->layout->shape != SHAPE_CELLS)
         return;
-    clustering_slice rows = cell_rows(q->view, low, high);
+    clustering_slice rows = cell_rows(q->layout, low, high);
     if (bytes_cmp(rows.start, rows.end) < 0)
         q->rows[q->n_rows++] = rows;
 }
@@ -58,17 +58,17 @@ static void add_rows(column_query *q, bytes low, bytes high)
 static void query_names(column_query *q, bytes super, const thrift_list_bytes *names)
 {
     q->count = UINT32_MAX;
-    q->slices = arena_array(q->view->arena, clustering_slice, names->n + 1);
-    q->rows = arena_array(q->view->arena, clustering_slice, names->n);
-    q->declared =
-        arena_array(q->view->arena, declared_name, q->view->shape == SHAPE_STATIC ? names->n : 0);
+    q->slices = arena_array(q->layout->arena, clustering_slice, names->n + 1);
+    q->rows = arena_array(q->layout->arena, clustering_slice, names->n);
+    q->declared = arena_array(q->layout->arena, declared_name,
+                              q->layout->shape == SHAPE_STATIC ? names->n : 0);
     for (size_t i = 0; i < names->n; i++) {
-        const column *declared = column_declared(q->view, names->v[i]);
-        clustering_slice s = column_interval(q->view, super, names->v[i]);
+        const column *declared = column_declared(q->layout, names->v[i]);
+        clustering_slice s = column_interval(q->layout, super, names->v[i]);
         add_rows(q, names->v[i], names->v[i]);
         if (declared)
             q->declared[q->n_declared++] = (declared_name){s.start, declared};
-        if (!declared || q->view->moving)
+        if (!declared || q->layout->moving)
             q->slices[q->n_slices++] = s;
     }
 }
@@ -89,15 +89,15 @@ bool column_query_holds(const column_query *q, bytes place)
 /* The declared columns in the slices, which are sorted and disjoint by now. */
 static void declare_within(column_query *q)
 {
-    const table *t = q->view->table;
-    if (q->view->shape != SHAPE_STATIC)
+    const table *t = q->layout->table;
+    if (q->layout->shape != SHAPE_STATIC)
         return;
-    q->declared = arena_array(q->view->arena, declared_name, t->n_static);
+    q->declared = arena_array(q->layout->arena, declared_name, t->n_static);
     for (unsigned i = 0; i < t->n_columns; i++) {
         const column *c = &t->columns[i];
         if (c->kind != COLUMN_STATIC)
             continue;
-        bytes at = column_encode(q->view, BYTES_NULL, c->name_bytes);
+        bytes at = column_encode(q->layout, BYTES_NULL, c->name_bytes);
         if (column_query_holds(q, at))
             q->declared[q->n_declared++] = (declared_name){at, c};
     }
@@ -107,24 +107,24 @@ static void begin_ranges(column_query *q, bool reversed, int32_t count, size_t n
 {
     q->reversed = reversed;
     q->count = (uint32_t)count;
-    q->slices = arena_array(q->view->arena, clustering_slice, n);
-    q->rows = arena_array(q->view->arena, clustering_slice, n);
+    q->slices = arena_array(q->layout->arena, clustering_slice, n);
+    q->rows = arena_array(q->layout->arena, clustering_slice, n);
 }
 
 static void add_range(column_query *q, bytes super, bytes start, bytes finish)
 {
     bytes low = q->reversed ? finish : start, high = q->reversed ? start : finish;
-    clustering_slice s = {column_bound(q->view, super, low, false),
-                          column_bound(q->view, super, high, true)};
+    clustering_slice s = {column_bound(q->layout, super, low, false),
+                          column_bound(q->layout, super, high, true)};
     add_rows(q, low, high);
     if (bytes_cmp(s.start, s.end) < 0)
         q->slices[q->n_slices++] = s;
 }
 
-void column_query_init(column_query *q, const column_view *v, bytes super,
+void column_query_init(column_query *q, const column_layout *v, bytes super,
                        const thrift_slice_predicate *p)
 {
-    *q = (column_query){.view = v, .supers = v->shape == SHAPE_SUPER && !super.p};
+    *q = (column_query){.layout = v, .supers = v->shape == SHAPE_SUPER && !super.p};
     q->whole = p->slice_range && p->slice_range->count && !p->slice_range->start.n &&
                !p->slice_range->finish.n && !super.p;
     if (p->slice_range) {
@@ -139,10 +139,11 @@ void column_query_init(column_query *q, const column_view *v, bytes super,
     sort_declared(q);
 }
 
-void column_query_slices(column_query *q, const column_view *v, const thrift_multi_slice_request *r)
+void column_query_slices(column_query *q, const column_layout *v,
+                         const thrift_multi_slice_request *r)
 {
     bytes super = r->column_parent->super_column;
-    *q = (column_query){.view = v, .supers = v->shape == SHAPE_SUPER && !super.p};
+    *q = (column_query){.layout = v, .supers = v->shape == SHAPE_SUPER && !super.p};
     begin_ranges(q, r->reversed, r->count, r->column_slices.n);
     for (size_t i = 0; i < r->column_slices.n; i++)
         add_range(q, super, r->column_slices.v[i].start, r->column_slices.v[i].finish);
@@ -160,7 +161,7 @@ static const clustering_slice nothing = {{(const uint8_t *)"\x20", 1},
  * a row besides. */
 static uint32_t rows_wanted(const column_query *q)
 {
-    uint32_t cut = (q->whole ? 0 : 2 * q->n_rows) + (q->view->moving ? q->n_declared : 0);
+    uint32_t cut = (q->whole ? 0 : 2 * q->n_rows) + (q->layout->moving ? q->n_declared : 0);
     return q->supers || q->count > UINT32_MAX - cut ? UINT32_MAX : q->count + cut;
 }
 
@@ -169,7 +170,7 @@ static void apply_to_cells(const column_query *q, read_command *c)
     static const uint8_t past_statics = CELL_STATICS + 1;
     c->n_slices = q->whole ? 0 : q->n_rows ? q->n_rows : 1;
     c->slices = q->n_rows ? q->rows : &nothing;
-    c->with_static = table_has_static(q->view->table) && q->n_slices &&
+    c->with_static = table_has_static(q->layout->table) && q->n_slices &&
                      bytes_cmp(q->slices[0].start, bytes_of(&past_statics, 1)) < 0;
 }
 
@@ -180,7 +181,7 @@ void column_query_apply(const column_query *q, read_command *c)
     c->reversed = q->reversed;
     c->with_static = q->n_declared != 0;
     c->partition_limit = rows_wanted(q);
-    if (q->view->shape == SHAPE_CELLS)
+    if (q->layout->shape == SHAPE_CELLS)
         apply_to_cells(q, c);
 }
 
@@ -287,7 +288,7 @@ static bool emit_in_super(column_collector *c, const column_name *at, const cell
 /* A row that CQL wrote may be there by its marker alone: an empty value, then. */
 static bool column_value(const column_collector *c, const row *r, cell *ret)
 {
-    const cell *value = row_find(r, c->query->view->value->id);
+    const cell *value = row_find(r, c->query->layout->value->id);
     if (value && cell_is_live(value, c->now_s)) {
         *ret = *value;
         return true;
@@ -306,11 +307,11 @@ static bool collect_row(column_collector *c, const row *r)
     if (!column_value(c, r, &value))
         return true;
     bool needs_name = !c->counting || c->query->supers;
-    if (needs_name && !column_name_of(c->query->view, r, c->now_s, c->arena, &at))
+    if (needs_name && !column_name_of(c->query->layout, r, c->now_s, c->arena, &at))
         return true;
-    c->leftover_of = at.name.p ? column_declared(c->query->view, at.name) : NULL;
+    c->leftover_of = at.name.p ? column_declared(c->query->layout, at.name) : NULL;
     c->leftover = value;
-    if (c->leftover_of && !c->query->view->moving)
+    if (c->leftover_of && !c->query->layout->moving)
         return true; /* it has moved since */
     if (c->query->supers)
         return emit_in_super(c, &at, &value);
@@ -323,7 +324,7 @@ static bool collect_row(column_collector *c, const row *r)
 
 bool column_collect(column_collector *c, const partition *p)
 {
-    if (c->query->view->shape == SHAPE_CELLS)
+    if (c->query->layout->shape == SHAPE_CELLS)
         return cell_collect(c, p);
     if (p->static_row)
         c->static_row = p->static_row;
@@ -378,11 +379,11 @@ void column_collector_end(column_collector *c)
 {
     if (c->query->supers && c->query->reversed)
         turn_columns(c);
-    if (c->query->view->shape == SHAPE_CELLS)
+    if (c->query->layout->shape == SHAPE_CELLS)
         cell_collect_end(c);
     else if (!c->query->supers)
         emit_declared_before(c, BYTES_NULL);
-    bool counters = table_is_counter(c->query->view->table) && !c->query->keeps_shards;
+    bool counters = table_is_counter(c->query->layout->table) && !c->query->keeps_shards;
     for (size_t i = 0; counters && i < c->out.n; i++)
         become_counters(c, &c->out.v[i]);
 }

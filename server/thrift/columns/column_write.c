@@ -5,13 +5,13 @@
  */
 #include <stdlib.h>
 
-#include "server/thrift/cells.h"
-#include "server/thrift/writer.h"
+#include "server/thrift/columns/cells.h"
+#include "server/thrift/columns/writer.h"
 
-void column_writer_init(column_writer *w, const column_view *v, bytes key, mutation *m)
+void column_writer_init(column_writer *w, const column_layout *v, bytes key, mutation *m)
 {
     *m = (mutation){.table = v->table->id, .key = key, .deletion = DELETION_NONE};
-    *w = (column_writer){.view = v, .mutation = m, .now_s = (int32_t)v->now_s};
+    *w = (column_writer){.layout = v, .mutation = m, .now_s = (int32_t)v->now_s};
 }
 
 void column_writer_expect(column_writer *w, size_t n)
@@ -19,7 +19,7 @@ void column_writer_expect(column_writer *w, size_t n)
     uint32_t room = 1;
     while (room < n)
         room *= 2;
-    w->mutation->rows = arena_alloc(w->view->arena, room * sizeof *w->mutation->rows);
+    w->mutation->rows = arena_alloc(w->layout->arena, room * sizeof *w->mutation->rows);
     w->room = room;
 }
 
@@ -27,7 +27,7 @@ row *writer_static_row(column_writer *w)
 {
     mutation *m = w->mutation;
     if (!m->static_row) {
-        m->static_row = arena_new(w->view->arena, row);
+        m->static_row = arena_new(w->layout->arena, row);
         m->static_row->live = LIVENESS_NONE;
         m->static_row->deletion = DELETION_NONE;
     }
@@ -46,7 +46,7 @@ cell writer_tombstone(const column_writer *w, column_id id, int64_t timestamp)
 
 void column_write(column_writer *w, bytes super, const thrift_column *c)
 {
-    const column_view *v = w->view;
+    const column_layout *v = w->layout;
     const column *declared = column_declared(v, c->name);
     if (v->shape == SHAPE_CELLS) {
         cell_write(w, c);
@@ -74,7 +74,7 @@ void writer_count(column_writer *w, row *r, column_id id, counter_add add)
                 .local_s = NO_DELETION_TIME,
                 .timestamp = add.timestamp,
                 .path = BYTES_NULL,
-                .value = counter_build(w->view->arena, &sum, 1)};
+                .value = counter_build(w->layout->arena, &sum, 1)};
     if (before)
         *before = one;
     else
@@ -83,9 +83,9 @@ void writer_count(column_writer *w, row *r, column_id id, counter_add add)
 
 void column_count(column_writer *w, bytes super, const thrift_counter_column *c, int64_t timestamp)
 {
-    const column *declared = column_declared(w->view, c->name);
+    const column *declared = column_declared(w->layout, c->name);
     counter_add add = {c->value, timestamp};
-    if (w->view->shape == SHAPE_CELLS) {
+    if (w->layout->shape == SHAPE_CELLS) {
         cell_count(w, c->name, add);
         return;
     }
@@ -93,9 +93,9 @@ void column_count(column_writer *w, bytes super, const thrift_counter_column *c,
         writer_count(w, writer_static_row(w), declared->id, add);
         return;
     }
-    row *r = writer_row(w, column_encode(w->view, super, c->name));
-    writer_count(w, r, w->view->value->id, add);
-    column_keep_name(w->view, super, c->name, r, (liveness){timestamp, NO_TTL, NO_DELETION_TIME});
+    row *r = writer_row(w, column_encode(w->layout, super, c->name));
+    writer_count(w, r, w->layout->value->id, add);
+    column_keep_name(w->layout, super, c->name, r, (liveness){timestamp, NO_TTL, NO_DELETION_TIME});
 }
 
 void column_remove_all(column_writer *w, int64_t timestamp)
@@ -108,23 +108,23 @@ void writer_remove_interval(column_writer *w, clustering_slice s, int64_t timest
     mutation *m = w->mutation;
     if (bytes_cmp(s.start, s.end) >= 0)
         return;
-    m->ranges = arena_grow(w->view->arena, m->ranges, m->n_ranges, sizeof *m->ranges);
+    m->ranges = arena_grow(w->layout->arena, m->ranges, m->n_ranges, sizeof *m->ranges);
     m->ranges[m->n_ranges++] = (range_tombstone){s.start, s.end, (deletion){timestamp, w->now_s}};
 }
 
 void column_remove(column_writer *w, bytes super, bytes name, int64_t timestamp)
 {
-    const column *declared = column_declared(w->view, name);
-    if (w->view->shape == SHAPE_CELLS) {
+    const column *declared = column_declared(w->layout, name);
+    if (w->layout->shape == SHAPE_CELLS) {
         cell_remove(w, name, timestamp);
         return;
     }
     if (declared)
         writer_put(w, writer_static_row(w), writer_tombstone(w, declared->id, timestamp));
-    if (declared && !w->view->moving)
+    if (declared && !w->layout->moving)
         return;
-    clustering_slice s = column_interval(w->view, super, name);
-    if (w->view->shape == SHAPE_SUPER && !super.p)
+    clustering_slice s = column_interval(w->layout, super, name);
+    if (w->layout->shape == SHAPE_SUPER && !super.p)
         writer_remove_interval(w, s, timestamp);
     else
         writer_row(w, s.start)->deletion = (deletion){timestamp, w->now_s};
@@ -133,7 +133,7 @@ void column_remove(column_writer *w, bytes super, bytes name, int64_t timestamp)
 void column_remove_slice(column_writer *w, bytes super, bytes start, bytes finish,
                          int64_t timestamp)
 {
-    const column_view *v = w->view;
+    const column_layout *v = w->layout;
     if (v->shape == SHAPE_CELLS) {
         cell_remove_slice(w, start, finish, timestamp);
         return;
@@ -186,11 +186,11 @@ static void unite_rows(column_writer *w)
 void column_writer_end(column_writer *w)
 {
     mutation *m = w->mutation;
-    if (table_is_counter(w->view->table))
+    if (table_is_counter(w->layout->table))
         unite_rows(w);
     if (m->static_row)
-        row_sort(m->static_row, w->view->arena);
-    for (uint32_t i = 0; w->view->shape == SHAPE_CELLS && i < m->n_rows; i++)
-        row_sort(&m->rows[i], w->view->arena);
-    mutation_merge_repeats(m, w->view->arena);
+        row_sort(m->static_row, w->layout->arena);
+    for (uint32_t i = 0; w->layout->shape == SHAPE_CELLS && i < m->n_rows; i++)
+        row_sort(&m->rows[i], w->layout->arena);
+    mutation_merge_repeats(m, w->layout->arena);
 }

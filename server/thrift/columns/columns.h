@@ -13,7 +13,7 @@
  * Names compare as encoded clusterings do (model/key.h): declared names are encoded, too, wherever
  * they are compared with rows or bounds. A slice of names is so one interval of encoded bytes.
  *
- * Owner:   results live in the view's arena; bytes are borrowed from what was given.
+ * Owner:   results live in the layout's arena; bytes are borrowed from what was given.
  * Thread:  pure functions. Suspend: never.
  * Errors:  ERR_INVALID with the sentences that Thrift clients know.
  */
@@ -24,12 +24,12 @@
 #include "proto/thrift/thrift.h"
 
 enum { COLUMN_NAME_MAX = 65535 };
-/* An extension of tables (declaring.h). */
+/* An extension of tables (column_moves.h). */
 #define COLUMNS_MOVING "moving"
 
 typedef enum column_shape { SHAPE_DENSE, SHAPE_SUPER, SHAPE_STATIC, SHAPE_CELLS } column_shape;
 
-typedef struct column_view {
+typedef struct column_layout {
     const table *table;
     column_shape shape;
     bool composite;      /* names are CompositeType bytes */
@@ -44,33 +44,33 @@ typedef struct column_view {
     uint32_t max_expiry_s;
     int (*expiry_overflow)(void *arg, const table *t, int64_t ttl_s, bool is_default);
     void *arg;
-} column_view;
+} column_layout;
 
 /* ERR_INVALID: Thrift cannot see this table. */
-int column_view_of(const table *t, arena *a, buf *scratch, column_view *ret, err_info *e);
+int column_layout_of(const table *t, arena *a, buf *scratch, column_layout *ret, err_info *e);
 
 /* ---- names ---- */
 /* super: of the super column whose columns are meant; null in tables without, and where super
  * columns themselves are meant. */
 
 /* The declared column of that name in a SHAPE_STATIC table, or NULL. */
-const column *column_find_declared(const column_view *v, bytes name);
-static inline const column *column_declared(const column_view *v, bytes name)
+const column *column_find_declared(const column_layout *v, bytes name);
+static inline const column *column_declared(const column_layout *v, bytes name)
 {
     return v->shape == SHAPE_STATIC ? column_find_declared(v, name) : NULL;
 }
 /* The column of the table that holds the values of such a name; NULL: one that is for all names. */
-const column *column_named(const column_view *v, bytes name);
+const column *column_named(const column_layout *v, bytes name);
 /* Of the values of a column of that name. */
-const type *column_value_type(const column_view *v, bytes name);
+const type *column_value_type(const column_layout *v, bytes name);
 /* Is the name (not empty) one that the comparator takes? A bound may be a part of a composite name,
  * ended as a place before or after what starts with it. */
-int column_check_name(const column_view *v, bytes super, bytes name, bool bound, err_info *e);
+int column_check_name(const column_layout *v, bytes super, bytes name, bool bound, err_info *e);
 /* The encoded clustering of one column (SHAPE_CELLS: its place). The name was checked. */
-bytes column_encode(const column_view *v, bytes super, bytes name);
+bytes column_encode(const column_layout *v, bytes super, bytes name);
 /* Keeps a written row's name where its encoded clustering does not give it back. */
-void column_add_name(const column_view *v, bytes super, bytes name, row *r, liveness written);
-static inline void column_keep_name(const column_view *v, bytes super, bytes name, row *r,
+void column_add_name(const column_layout *v, bytes super, bytes name, row *r, liveness written);
+static inline void column_keep_name(const column_layout *v, bytes super, bytes name, row *r,
                                     liveness written)
 {
     if (!v->table->clustering.exact)
@@ -78,33 +78,34 @@ static inline void column_keep_name(const column_view *v, bytes super, bytes nam
 }
 /* The encoded bound of a slice that starts (upper: ends) with the name, both inclusive; an empty
  * name is the begin or end of all. The name was checked. */
-bytes column_bound(const column_view *v, bytes super, bytes name, bool upper);
+bytes column_bound(const column_layout *v, bytes super, bytes name, bool upper);
 /* The interval that holds what a name means: one column, or a whole super column. */
-clustering_slice column_interval(const column_view *v, bytes super, bytes name);
+clustering_slice column_interval(const column_layout *v, bytes super, bytes name);
 /* The name of a row's column; of a SHAPE_SUPER row also that of its super column. False: the
  * clustering is malformed. */
 typedef struct column_name {
     bytes super, name;
 } column_name;
-bool column_name_of(const column_view *v, const row *r, int64_t now_s, arena *a, column_name *ret);
+bool column_name_of(const column_layout *v, const row *r, int64_t now_s, arena *a,
+                    column_name *ret);
 
 /* What the scratch buffer has, in the arena and followed by a zero byte: x and x\0 hold exactly x.
  */
-bytes column_keep(const column_view *v);
+bytes column_keep(const column_layout *v);
 
 /* The comparator as one type. */
-const type *column_name_type(const column_view *v);
+const type *column_name_type(const column_layout *v);
 
 /* ---- writing ---- */
 /* Fills the mutation of one partition. */
 typedef struct column_writer {
-    const column_view *view;
+    const column_layout *layout;
     mutation *mutation;
     int32_t now_s;
     uint32_t room; /* rows that there is room for; a power of two */
 } column_writer;
 
-void column_writer_init(column_writer *w, const column_view *v, bytes key, mutation *m);
+void column_writer_init(column_writer *w, const column_layout *v, bytes key, mutation *m);
 /* At first: about so many columns are to come. */
 void column_writer_expect(column_writer *w, size_t n);
 /* The column was checked: name, value, timestamp and ttl. */
@@ -131,7 +132,7 @@ typedef struct declared_name {
 
 /* A SlicePredicate, resolved. */
 typedef struct column_query {
-    const column_view *view;
+    const column_layout *layout;
     bool supers; /* the unit is the super column */
     bool whole;  /* every row that is there has some of the columns */
     bool reversed;
@@ -145,10 +146,10 @@ typedef struct column_query {
 } column_query;
 
 /* The predicate was checked (checks.h). */
-void column_query_init(column_query *q, const column_view *v, bytes super,
+void column_query_init(column_query *q, const column_layout *v, bytes super,
                        const thrift_slice_predicate *p);
 /* Of several slices, which may overlap (get_multi_slice). They were checked. */
-void column_query_slices(column_query *q, const column_view *v,
+void column_query_slices(column_query *q, const column_layout *v,
                          const thrift_multi_slice_request *r);
 /* Sets which rows of a partition a command reads, and its limits for one partition. */
 void column_query_apply(const column_query *q, read_command *c);

@@ -1,4 +1,4 @@
-#include "server/thrift/composite.h"
+#include "server/thrift/columns/composite.h"
 
 #include "base/buf.h"
 

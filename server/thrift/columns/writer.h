@@ -3,14 +3,14 @@
  * Owner, thread: columns.h.
  */
 #pragma once
-#include "server/thrift/columns.h"
+#include "server/thrift/columns/columns.h"
 
 /* A row of that clustering, to be filled. column_writer_end makes one of those of a counter. */
 static inline row *writer_row(column_writer *w, bytes clustering)
 {
     mutation *m = w->mutation;
     if (m->n_rows >= w->room)
-        m->rows = arena_grow(w->view->arena, m->rows, m->n_rows, sizeof *m->rows);
+        m->rows = arena_grow(w->layout->arena, m->rows, m->n_rows, sizeof *m->rows);
     row *r = &m->rows[m->n_rows++];
     *r = (row){.clustering = clustering, .live = LIVENESS_NONE, .deletion = DELETION_NONE};
     return r;
@@ -19,15 +19,15 @@ row *writer_static_row(column_writer *w);
 /* Behind the others: column_writer_end sorts them. */
 static inline void writer_put(column_writer *w, row *r, cell c)
 {
-    r->cells = arena_grow(w->view->arena, r->cells, r->n_cells, sizeof *r->cells);
+    r->cells = arena_grow(w->layout->arena, r->cells, r->n_cells, sizeof *r->cells);
     r->cells[r->n_cells++] = c;
 }
 void writer_remove_interval(column_writer *w, clustering_slice s, int64_t timestamp);
 
 static inline cell writer_cell(const column_writer *w, column_id id, const thrift_column *c)
 {
-    int32_t ttl = c->has_ttl ? c->ttl : w->view->table->options.default_time_to_live_s;
-    uint32_t expiry_s = (uint32_t)w->now_s + (uint32_t)ttl, max_s = w->view->max_expiry_s;
+    int32_t ttl = c->has_ttl ? c->ttl : w->layout->table->options.default_time_to_live_s;
+    uint32_t expiry_s = (uint32_t)w->now_s + (uint32_t)ttl, max_s = w->layout->max_expiry_s;
     return (cell){.column = id,
                   .flags = ttl > 0 ? CELL_EXPIRING : 0,
                   .ttl_s = ttl > 0 ? ttl : NO_TTL,

@@ -1,9 +1,9 @@
-#include "server/thrift/cf_def.h"
 #include "server/thrift/cql2/cql2.h"
+#include "server/thrift/schema/cf_def.h"
 
 typedef struct cql2_answer {
     const cql2_run *q;
-    const column_view *view;
+    const column_layout *layout;
     arena *arena;
     thrift_cql_metadata *schema;
     const bytes *names;            /* that were asked for; null where it is the key */
@@ -24,8 +24,8 @@ static bytes short_class(const cql2_answer *a, const type *t)
 
 static bytes comparator_class(const cql2_answer *a)
 {
-    bool reversed = !a->view->composite && a->view->table->clustering_columns[0].desc;
-    return reversed ? BYTES_LIT("ReversedType") : short_class(a, column_name_type(a->view));
+    bool reversed = !a->layout->composite && a->layout->table->clustering_columns[0].desc;
+    return reversed ? BYTES_LIT("ReversedType") : short_class(a, column_name_type(a->layout));
 }
 
 static void describe(const cql2_answer *a, thrift_map_bytes_bytes *m, bytes name, bytes class)
@@ -47,7 +47,7 @@ static void add_key(cql2_answer *a, bytes name, bytes key)
     if (!map_put(&a->typed_names, name, a))
         describe(a, &a->schema->name_types, name, BYTES_LIT("AsciiType"));
     if (!map_put(&a->typed_values, name, a))
-        describe(a, &a->schema->value_types, name, short_class(a, a->view->table->key_type));
+        describe(a, &a->schema->value_types, name, short_class(a, a->layout->table->key_type));
     add_column(a,
                (thrift_column){.name = name, .value = key, .timestamp = -1, .has_timestamp = true});
 }
@@ -55,7 +55,7 @@ static void add_key(cql2_answer *a, bytes name, bytes key)
 /* found NULL: the row has no such column, which the client is told by its name alone. */
 static void add_found(cql2_answer *a, bytes name, const thrift_column_or_super_column *found)
 {
-    const column *declared = column_named(a->view, name);
+    const column *declared = column_named(a->layout, name);
     thrift_column c = {.name = name, .value = BYTES_NULL};
     if (declared && !map_put(&a->typed_values, name, a))
         describe(a, &a->schema->value_types, name, short_class(a, declared->type));
@@ -63,7 +63,7 @@ static void add_found(cql2_answer *a, bytes name, const thrift_column_or_super_c
         c = *found->column;
         c.has_ttl = false;
     }
-    if (found && table_is_counter(a->view->table)) {
+    if (found && table_is_counter(a->layout->table)) {
         uint8_t *total = arena_alloc(a->arena, 8);
         put_be64(total, (uint64_t)counter_total(found->column->value));
         c.value = bytes_of(total, 8);
@@ -104,11 +104,11 @@ static void add_all(cql2_answer *a, const thrift_key_slice *row)
     const cql2_select *s = &a->q->statement->select;
     bool with_key = s->selected == CQL2_STAR && !s->has_first;
     if (with_key && !s->reversed)
-        add_key(a, cql2_key_name(a->view->table), row->key);
+        add_key(a, cql2_key_name(a->layout->table), row->key);
     for (size_t i = 0; i < row->columns.n; i++)
         add_found(a, row->columns.v[i].column->name, &row->columns.v[i]);
     if (with_key && s->reversed)
-        add_key(a, cql2_key_name(a->view->table), row->key);
+        add_key(a, cql2_key_name(a->layout->table), row->key);
 }
 
 static void answer_count(cql2_answer *a, size_t n, thrift_cql_result *ret)
@@ -128,16 +128,16 @@ static const bytes *asked_names(const cql2_answer *a)
     const cql2_terms *terms = &a->q->statement->select.columns;
     bytes *names = arena_array(a->arena, bytes, terms->n);
     for (uint32_t i = 0; i < terms->n; i++)
-        if (!cql2_is_key(a->q, &terms->at[i], a->view->table))
-            cql2_column_name(a->q, &terms->at[i], a->view, &names[i]); /* it was read before */
+        if (!cql2_is_key(a->q, &terms->at[i], a->layout->table))
+            cql2_column_name(a->q, &terms->at[i], a->layout, &names[i]); /* it was read before */
     return names;
 }
 
-int co_fn cql2_answer_rows(const cql2_run *q, const column_view *v, const cql2_rows *rows,
+int co_fn cql2_answer_rows(const cql2_run *q, const column_layout *v, const cql2_rows *rows,
                            thrift_cql_result *ret)
 {
     const cql2_select *s = &q->statement->select;
-    cql2_answer a = {.q = q, .view = v, .arena = q->x->rq.arena};
+    cql2_answer a = {.q = q, .layout = v, .arena = q->x->rq.arena};
     a.typed_names.arena = a.typed_values.arena = a.arena;
     a.schema = arena_new(a.arena, thrift_cql_metadata);
     ret->type = THRIFT_CQL_RESULT_TYPE_ROWS;

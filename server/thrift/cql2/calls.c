@@ -1,7 +1,7 @@
 /* CQL 2 over Thrift: execute_cql_query and its prepared form. */
 #include "cql/thrift_ids.h"
+#include "server/thrift/calls/needs.h"
 #include "server/thrift/cql2/cql2.h"
-#include "server/thrift/needs.h"
 
 /* ---- what statements need ---- */
 

@@ -5,8 +5,8 @@
  * Errors: Cassandra 2.0's messages, where it has one.
  */
 #pragma once
-#include "server/thrift/calls.h"
-#include "server/thrift/cql2/parse/tree.h"
+#include "proto/cql2/tree.h"
+#include "server/thrift/calls/calls.h"
 
 typedef struct cql2_run {
     thrift_context *x;
@@ -29,18 +29,18 @@ int cql2_find_indexed(const cql2_run *q, bytes *ret);
 bytes cql2_term_text(const cql2_run *q, const cql2_term *t);
 int cql2_value(const cql2_run *q, const cql2_term *t, const type *type, bytes *ret);
 /* A column's name; empty for an open end of a range. */
-int cql2_column_name(const cql2_run *q, const cql2_term *t, const column_view *v, bytes *ret);
+int cql2_column_name(const cql2_run *q, const cql2_term *t, const column_layout *v, bytes *ret);
 /* What the key is called: "KEY" unless the column family says otherwise. */
 bytes cql2_key_name(const table *t);
 /* Whether a term names it, in any case. */
 bool cql2_is_key(const cql2_run *q, const cql2_term *t, const table *table);
 /* The keys of KEY = value or KEY IN (...). */
-int cql2_keys_of(const cql2_run *q, const cql2_keys *k, const column_view *v,
+int cql2_keys_of(const cql2_run *q, const cql2_keys *k, const column_layout *v,
                  thrift_list_bytes *ret);
 /* Sets the keyspace that the call is about. */
 void cql2_enter(const cql2_run *q, const cql2_table *t);
 /* CQL 2 knows one key and no super columns. */
-int cql2_check_table(const cql2_run *q, const column_view *v);
+int cql2_check_table(const cql2_run *q, const column_layout *v);
 
 /* ---- answer.c ---- */
 /* Rows as SELECT tells of them: in its order, with the key among the columns where it is asked for.
@@ -49,5 +49,5 @@ typedef struct cql2_rows {
     thrift_list_key_slice list;
     bool by_key; /* the statement gave their keys */
 } cql2_rows;
-int co_fn cql2_answer_rows(const cql2_run *q, const column_view *v, const cql2_rows *rows,
+int co_fn cql2_answer_rows(const cql2_run *q, const column_layout *v, const cql2_rows *rows,
                            thrift_cql_result *ret);

@@ -4,8 +4,8 @@
  * system_update_column_family does. */
 #include <strings.h>
 
-#include "server/thrift/cf_def.h"
 #include "server/thrift/cql2/cql2.h"
+#include "server/thrift/schema/cf_def.h"
 
 static int refuse_name(const cql2_run *q, const char *sentence, bytes name, bytes more)
 {

@@ -3,7 +3,7 @@
  *
  * Keys are given, or a range of them, or an index names them (WHERE column = value). A range holds
  * both its ends: the row at an end that the statement leaves out is taken away afterwards. */
-#include "server/thrift/checks.h"
+#include "server/thrift/columns/checks.h"
 #include "server/thrift/cql2/cql2.h"
 
 typedef struct cql2_reading {
@@ -28,7 +28,7 @@ static int refuse(const cql2_reading *g, const char *why)
 static int take_keys(cql2_reading *g)
 {
     thrift_list_bytes all;
-    int r = cql2_keys_of(g->q, &g->select->keys, &g->target.view, &all);
+    int r = cql2_keys_of(g->q, &g->select->keys, &g->target.layout, &all);
     if (r < 0)
         return r;
     g->keys = thrift_each_once(g->q->x, &all);
@@ -38,9 +38,9 @@ static int take_keys(cql2_reading *g)
 static int take_key_relation(cql2_reading *g, const cql2_relation *r)
 {
     bytes key;
-    int e = cql2_value(g->q, &r->value, g->target.view.table->key_type, &key);
+    int e = cql2_value(g->q, &r->value, g->target.layout.table->key_type, &key);
     if (e == 0)
-        e = thrift_check_key(&g->target.view, key, g->q->x->rq.err);
+        e = thrift_check_key(&g->target.layout, key, g->q->x->rq.err);
     if (e < 0)
         return e;
     if (r->op == CQL2_EQ && g->keys.n)
@@ -66,8 +66,8 @@ static int take_column_relation(cql2_reading *g, const cql2_relation *r)
     };
     thrift_index_expression *e = &g->expressions.v[g->expressions.n++];
     e->op = operators[r->op];
-    int err = cql2_column_name(g->q, &r->name, &g->target.view, &e->column_name);
-    const type *t = column_value_type(&g->target.view, e->column_name);
+    int err = cql2_column_name(g->q, &r->name, &g->target.layout, &e->column_name);
+    const type *t = column_value_type(&g->target.layout, e->column_name);
     return err < 0 ? err : cql2_value(g->q, &r->value, t, &e->value);
 }
 
@@ -88,13 +88,14 @@ static int take_relations(cql2_reading *g)
     g->keys.v = arena_array(g->q->x->rq.arena, bytes, 1);
     g->expressions.v = arena_array(g->q->x->rq.arena, thrift_index_expression, all->n);
     for (uint32_t i = 0; i < all->n; i++) {
-        bool key = cql2_is_key(g->q, &all->at[i].name, g->target.view.table);
+        bool key = cql2_is_key(g->q, &all->at[i].name, g->target.layout.table);
         int r = key ? take_key_relation(g, &all->at[i]) : take_column_relation(g, &all->at[i]);
         if (r < 0)
             return r;
     }
     int r = check_combination(g);
-    return r < 0 ? r : thrift_check_expressions(&g->target.view, &g->expressions, g->q->x->rq.err);
+    return r < 0 ? r
+                 : thrift_check_expressions(&g->target.layout, &g->expressions, g->q->x->rq.err);
 }
 
 /* ---- which columns ---- */
@@ -105,10 +106,10 @@ static int take_names(cql2_reading *g, thrift_slice_predicate *p)
     p->has_column_names = true;
     p->column_names.v = arena_array(g->q->x->rq.arena, bytes, columns->n);
     for (uint32_t i = 0; i < columns->n; i++) {
-        if (cql2_is_key(g->q, &columns->at[i], g->target.view.table))
+        if (cql2_is_key(g->q, &columns->at[i], g->target.layout.table))
             continue;
         bytes *name = &p->column_names.v[p->column_names.n++];
-        int r = cql2_column_name(g->q, &columns->at[i], &g->target.view, name);
+        int r = cql2_column_name(g->q, &columns->at[i], &g->target.layout, name);
         if (r < 0)
             return r;
     }
@@ -130,11 +131,11 @@ static int take_columns(cql2_reading *g)
 {
     const cql2_select *s = g->select;
     if (s->counts) { /* whatever columns they have */
-        column_query_init(&g->query, &g->target.view, BYTES_NULL,
+        column_query_init(&g->query, &g->target.layout, BYTES_NULL,
                           &(thrift_slice_predicate){.has_column_names = true});
         return check_counted(g);
     }
-    const column_view *v = &g->target.view;
+    const column_layout *v = &g->target.layout;
     thrift_slice_range range = {.start = BYTES_EMPTY,
                                 .finish = BYTES_EMPTY,
                                 .reversed = s->reversed,
@@ -239,7 +240,7 @@ int co_fn cql2_select_rows(const cql2_run *q, thrift_cql_result *ret)
         return r;
     if (s->using.has_level)
         g.target.cl = s->using.level;
-    r = cql2_check_table(q, &g.target.view);
+    r = cql2_check_table(q, &g.target.layout);
     if (r == 0)
         r = s->keys.values.n ? take_keys(&g) : take_relations(&g);
     if (r == 0)
@@ -247,7 +248,7 @@ int co_fn cql2_select_rows(const cql2_run *q, thrift_cql_result *ret)
     if (r == 0)
         r = read_rows(&g);
     if (r == 0)
-        r = cql2_answer_rows(q, &g.target.view, &g.rows, ret);
+        r = cql2_answer_rows(q, &g.target.layout, &g.rows, ret);
     thrift_close(&g.target);
     return r;
 }

@@ -1,6 +1,6 @@
 #include <strings.h>
 
-#include "server/thrift/checks.h"
+#include "server/thrift/columns/checks.h"
 #include "server/thrift/cql2/cql2.h"
 
 bytes cql2_term_text(const cql2_run *q, const cql2_term *t)
@@ -35,7 +35,7 @@ int cql2_value(const cql2_run *q, const cql2_term *t, const type *type, bytes *r
     return 0;
 }
 
-int cql2_column_name(const cql2_run *q, const cql2_term *t, const column_view *v, bytes *ret)
+int cql2_column_name(const cql2_run *q, const cql2_term *t, const column_layout *v, bytes *ret)
 {
     if (t->marker >= 0 || t->text.n)
         return cql2_value(q, t, column_name_type(v), ret);
@@ -55,7 +55,7 @@ bool cql2_is_key(const cql2_run *q, const cql2_term *t, const table *table)
     return text.n == name.n && !strncasecmp((const char *)text.p, (const char *)name.p, name.n);
 }
 
-int cql2_keys_of(const cql2_run *q, const cql2_keys *k, const column_view *v,
+int cql2_keys_of(const cql2_run *q, const cql2_keys *k, const column_layout *v,
                  thrift_list_bytes *ret)
 {
     if (!cql2_is_key(q, &k->name, v->table))
@@ -76,7 +76,7 @@ int cql2_keys_of(const cql2_run *q, const cql2_keys *k, const column_view *v,
     return 0;
 }
 
-int cql2_check_table(const cql2_run *q, const column_view *v)
+int cql2_check_table(const cql2_run *q, const column_layout *v)
 {
     if (v->table->n_partition == 1 && v->shape != SHAPE_SUPER)
         return 0;

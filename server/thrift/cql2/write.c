@@ -44,7 +44,7 @@ static int64_t timestamp_of(const cql2_writing *b, const cql2_write *w)
 
 /* ---- what is done to one column ---- */
 
-static int column_of(const cql2_writing *b, const cql2_write *w, const column_view *v,
+static int column_of(const cql2_writing *b, const cql2_write *w, const column_layout *v,
                      const cql2_assignment *s, thrift_column_or_super_column *ret)
 {
     thrift_column *c = arena_new(b->q->x->rq.arena, thrift_column);
@@ -59,7 +59,7 @@ static int column_of(const cql2_writing *b, const cql2_write *w, const column_vi
     return r;
 }
 
-static int increment_of(const cql2_writing *b, const column_view *v, const cql2_assignment *s,
+static int increment_of(const cql2_writing *b, const column_layout *v, const cql2_assignment *s,
                         thrift_column_or_super_column *ret)
 {
     thrift_counter_column *c = arena_new(b->q->x->rq.arena, thrift_counter_column);
@@ -77,7 +77,7 @@ static int increment_of(const cql2_writing *b, const column_view *v, const cql2_
     return r;
 }
 
-static int deletion_of(const cql2_writing *b, const cql2_write *w, const column_view *v,
+static int deletion_of(const cql2_writing *b, const cql2_write *w, const column_layout *v,
                        thrift_mutation *ret)
 {
     arena *a = b->q->x->rq.arena;
@@ -96,7 +96,7 @@ static int deletion_of(const cql2_writing *b, const cql2_write *w, const column_
     return 0;
 }
 
-static int addition_of(const cql2_writing *b, const cql2_write *w, const column_view *v,
+static int addition_of(const cql2_writing *b, const cql2_write *w, const column_layout *v,
                        const cql2_assignment *s, thrift_mutation *ret)
 {
     ret->column_or_supercolumn = arena_new(b->q->x->rq.arena, thrift_column_or_super_column);
@@ -108,7 +108,7 @@ static int addition_of(const cql2_writing *b, const cql2_write *w, const column_
 
 /* ---- rows ---- */
 
-static int changes_of(const cql2_writing *b, const cql2_write *w, const column_view *v,
+static int changes_of(const cql2_writing *b, const cql2_write *w, const column_layout *v,
                       thrift_list_mutation *ret)
 {
     int r = 0;
@@ -130,7 +130,7 @@ static int changes_of(const cql2_writing *b, const cql2_write *w, const column_v
 static int build_write(cql2_writing *b, const cql2_write *w)
 {
     thrift_context *x = b->q->x;
-    column_view *v = arena_new(x->rq.arena, column_view);
+    column_layout *v = arena_new(x->rq.arena, column_layout);
     thrift_list_mutation changes;
     thrift_list_bytes keys;
     cql2_enter(b->q, &w->table);

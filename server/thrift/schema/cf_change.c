@@ -4,7 +4,7 @@
  * clusterings are the same. What columns are called that Thrift does not name (key, column1,
  * value) stays. */
 #include "model/type/foreign.h"
-#include "server/thrift/cf_def.h"
+#include "server/thrift/schema/cf_def.h"
 
 static bool is_counter(const table_draft *d)
 {

@@ -1,11 +1,11 @@
 /* cf_def.c: tables and keyspaces as Thrift describes them. */
-#include "server/thrift/cf_def.h"
+#include "server/thrift/schema/cf_def.h"
 
 #include <stdlib.h>
 #include <strings.h>
 
-#include "model/schema/table_params.h"
-#include "server/thrift/row_metadata.h"
+#include "model/schema/options/table_params.h"
+#include "server/thrift/schema/row_metadata.h"
 
 #define MARSHAL "org.apache.cassandra.db.marshal."
 

@@ -4,11 +4,11 @@
 #include <strings.h>
 
 #include "model/schema/names.h"
-#include "model/schema/replication.h"
-#include "model/schema/table_params.h"
+#include "model/schema/options/replication.h"
+#include "model/schema/options/table_params.h"
 #include "model/type/foreign.h"
-#include "server/thrift/cf_def.h"
-#include "server/thrift/row_metadata.h"
+#include "server/thrift/schema/cf_def.h"
+#include "server/thrift/schema/row_metadata.h"
 
 enum { NAME_MAX_CHARS = 48, PARTS_MAX = 64 };
 

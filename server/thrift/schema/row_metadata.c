@@ -1,4 +1,4 @@
-#include "server/thrift/row_metadata.h"
+#include "server/thrift/schema/row_metadata.h"
 
 #include <stdlib.h>
 

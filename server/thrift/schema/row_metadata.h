@@ -8,7 +8,7 @@
  * Thread: pure functions. Errors: ERR_INVALID, ERR_CONFIG.
  */
 #pragma once
-#include "server/thrift/cf_def.h"
+#include "server/thrift/schema/cf_def.h"
 
 /* Completes the draft of such a table. */
 int row_metadata_take(const thrift_cf_def *d, arena *a, table_draft *ret, err_info *e);

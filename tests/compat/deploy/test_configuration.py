@@ -12,7 +12,7 @@ import pytest
 from conftest import ROOT, TOOLS, Node, require_program
 from driver import connected
 
-TABLE = ''.join(f.read_text() for f in (ROOT / 'server' / 'config').rglob('*.def'))
+TABLE = ''.join(f.read_text() for f in (ROOT / 'config').rglob('*.def'))
 SECRET = 'hunter2'
 
 # The part of Cassandra's cassandra-env.sh that matters here: the branch for remote JMX asks for a login.

@@ -399,7 +399,7 @@ def test_every_cql3_statement_kind_has_a_row():
 
 
 def test_every_cql2_statement_kind_has_a_row():
-    listed = re.search(r'enum cql2_kind \{(.*?)\}', source('server/thrift/cql2/parse/tree.h'), re.S)[1]
+    listed = re.search(r'enum cql2_kind \{(.*?)\}', source('proto/cql2/tree.h'), re.S)[1]
     assert set(re.findall(r'CQL2_(\w+)', listed)) == {row.kind for row in CQL2}
 
 

@@ -50,7 +50,7 @@ static void co_fn run_input(void *arg)
         talk(live.target->set_up);
     }
     live_client c = talk(live.target->run);
-    must(sim_member_serves(m) && !m->node->retired);
+    must(sim_member_serves(m) && !node_is_retired(m->node));
     env_sleep_us(c.env, CLOSE_US);
     /* Otherwise an arena that outlives the request is not marked as shared. */
     must(m->node->client_memory.shared_used == 0 && !m->node->client_memory.reserve_taken);

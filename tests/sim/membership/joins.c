@@ -9,6 +9,7 @@
 
 #include "base/alloc.h"
 
+#include "server/membership/join.h"
 #include "tests/sim/kv.h"
 #include "tests/sim/ring.h"
 

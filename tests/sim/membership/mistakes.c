@@ -41,7 +41,7 @@ static void co_fn expect_retired(story *x, unsigned i, bool retired)
 {
     wait_s(x, 15);
     const node *n = member_of(x, i)->node;
-    if (!n || n->retired != retired)
+    if (!n || node_is_retired(n) != retired)
         report_failure(x->report, "n%u %s", i + 1, retired ? "still serves" : "does not serve");
 }
 

@@ -2,6 +2,7 @@
  * leaves that change alone, and joins after it. */
 #include <stdio.h>
 
+#include "server/membership/cluster.h"
 #include "server/membership/leaving.h"
 #include "server/membership/membership.h"
 #include "tests/sim/story.h"
@@ -25,7 +26,7 @@ static void co_fn begin(story *x)
 
 static bool spreads(const story *x, transition_kind kind)
 {
-    const transition *t = membership_newest(x->c->members[0].node->membership);
+    const transition *t = membership_newest(cluster_membership(x->c->members[0].node));
     return t->step == STEP_SPREADS && t->kind == kind;
 }
 

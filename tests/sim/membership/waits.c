@@ -1,5 +1,6 @@
 /* A node that cannot join while another is dead, which has the only copy of users' rows, waits for
  * it, and leaves the ring in peace. For traces and the like it does not wait. */
+#include "server/membership/cluster.h"
 #include "server/membership/membership.h"
 #include "tests/sim/story.h"
 
@@ -24,7 +25,7 @@ static void co_fn one_waits(story *x)
     sim_member_crash(&x->c->members[DIES], SIM_KILL);
     if (sim_member_start(&x->c->members[WAITS], DEAD_US) != ERR_TIMEOUT)
         report_failure(x->report, "a node joins without the only copy of a range");
-    uint64_t records = membership_newest(x->c->members[0].node->membership)->epoch;
+    uint64_t records = membership_newest(cluster_membership(x->c->members[0].node))->epoch;
     if (records > RECORDS)
         report_failure(x->report, "the ring changed %llu times while a node waited to join it",
                        (unsigned long long)records);

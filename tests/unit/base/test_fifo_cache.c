@@ -5,7 +5,7 @@
 /* cmocka needs the above first */
 #include <cmocka.h>
 
-#include "base/fifo_cache.h"
+#include "base/cache/fifo_cache.h"
 
 enum { KEYS = 3000, TEXT_BYTES = 1 << 16 };
 

@@ -11,7 +11,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/huge_heap.h"
+#include "base/cache/huge_heap.h"
 
 enum { BLOCKS = 8000, BLOCK_BYTES = 4200 };
 

@@ -7,8 +7,8 @@
 #include <stdlib.h>
 
 #include "base/arena.h"
+#include "base/cache/slabs.h"
 #include "base/must.h"
-#include "base/slabs.h"
 
 enum { MOST = 40, STEPS = 2000 };
 

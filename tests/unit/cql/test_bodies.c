@@ -11,7 +11,7 @@
 #include <stdlib.h>
 
 #include "base/must.h"
-#include "cql/script/script.h"
+#include "cql/java/script.h"
 
 enum { ARGUMENTS_MAX = 64 };
 

@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "model/schema/retry_policy.h"
+#include "model/schema/options/retry_policy.h"
 
 static void test_waits(void **state)
 {

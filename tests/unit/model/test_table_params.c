@@ -11,8 +11,8 @@
 
 #include <math.h>
 
-#include "model/schema/option_values.h"
-#include "model/schema/table_params.h"
+#include "model/schema/options/option_values.h"
+#include "model/schema/options/table_params.h"
 
 static const char *Path;
 

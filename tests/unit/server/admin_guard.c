@@ -5,7 +5,7 @@
 /* cmocka needs the above first */
 #include <cmocka.h>
 
-#include "server/admin/guard.h"
+#include "server/admin/http/guard.h"
 
 static void hosts(void **state)
 {

@@ -6,7 +6,7 @@
 #include <cmocka.h>
 
 #include "runtime/sim/sim.h"
-#include "server/audit/audit.h"
+#include "server/observe/audit/audit.h"
 
 #define DIR "/logs/audit"
 #define SECOND INT64_C(1000000)
@@ -16,7 +16,7 @@ typedef struct fixture {
     env *env;
     config *config;
     arena arena;
-    audit_log log;
+    audit_log *log;
     audit_options options;
     unsigned sent; /* entries so far; each has its number as its operation */
     buf messages;  /* of the system log */
@@ -40,14 +40,14 @@ static unsigned count_messages(fixture *f, const char *part)
 static void co_fn enable(fixture *f)
 {
     err_info err = {0};
-    if (audit_enable(&f->log, &f->options, &err) < 0)
+    if (audit_enable(f->log, &f->options, &err) < 0)
         fail_msg("%s", err.text);
 }
 
 static void co_fn send_entries(fixture *f, unsigned n)
 {
     for (; n > 0; n--, f->sent++)
-        audit_append(&f->log, f->env,
+        audit_append(f->log, f->env,
                      &(audit_entry){.operation = arena_printf(&f->arena, "%u", f->sent)});
 }
 
@@ -119,7 +119,7 @@ static void co_fn rolls_when_the_cycle_ends(void *arg)
     send_entries(f, 3);
     env_sleep_us(f->env, 200 * SECOND); /* empty files are not rolled */
     send_entries(f, 2);
-    audit_flush(&f->log);
+    audit_flush(f->log);
     assert_int_equal(read_log(f).files, 2);
     assert_int_equal(read_log(f).entries, 5);
 }
@@ -131,7 +131,7 @@ static void co_fn keeps_the_newest_within_the_size(void *arg)
     enable(f);
     for (unsigned i = 0; i < 20; i++) {
         send_entries(f, 37);
-        audit_flush(&f->log);
+        audit_flush(f->log);
         contents c = read_log(f);
         assert_in_range(c.size, i < 4 ? 0 : 12000, 16000);
         assert_int_equal(c.first + c.entries, f->sent);
@@ -163,7 +163,7 @@ static void co_fn drops_and_counts_without_block(void *arg)
     enable(f);
     send_entries(f, 100);
     env_sleep_us(f->env, 30 * SECOND);
-    uint64_t dropped = audit_get_status(&f->log, &f->arena).dropped;
+    uint64_t dropped = audit_get_status(f->log, &f->arena).dropped;
     assert_in_range(dropped, 90, 99);
     assert_int_equal(read_log(f).entries + dropped, 100);
     assert_int_equal(count_messages(f, "Dropped"), 2);
@@ -178,12 +178,12 @@ static void co_fn disabling_releases_blocked_requests(void *arg)
     sim_fault(f->sim, SIM_EIO, SIM_WRITES, NULL, 1, -1);
     env_spawn(f->env, send_hundred, f);
     env_sleep_us(f->env, 5 * SECOND);
-    audit_append_now(&f->log, f->env, &(audit_entry){.operation = "does not wait"});
+    audit_append_now(f->log, f->env, &(audit_entry){.operation = "does not wait"});
     unsigned queued = f->sent + 1;
-    audit_disable(&f->log);
+    audit_disable(f->log);
     env_sleep_us(f->env, SECOND);
     assert_int_equal(f->sent, 100);
-    assert_int_equal(audit_get_status(&f->log, &f->arena).dropped, queued);
+    assert_int_equal(audit_get_status(f->log, &f->arena).dropped, queued);
 }
 
 static void co_fn survives_any_single_fault(void *arg)
@@ -200,7 +200,7 @@ static void co_fn survives_any_single_fault(void *arg)
         }
         sim_heal(f->sim);
     }
-    audit_flush(&f->log);
+    audit_flush(f->log);
     assert_true(count_messages(f, "works again") > 0);
     assert_int_equal(read_log(f).entries, f->sent);
 }
@@ -213,7 +213,7 @@ static void co_fn removes_the_partial_line_of_a_crash(void *arg)
     assert_int_equal(env_write_new(f->env, DIR "/audit.log", bytes_str(left), NULL), 0);
     enable(f);
     send_entries(f, 1);
-    audit_disable(&f->log);
+    audit_disable(f->log);
     assert_int_equal(read_log(f).entries, 2);
 }
 
@@ -267,7 +267,7 @@ static void co_fn writes_json_for_any_bytes(void *arg)
 
 static void co_fn finish(void *arg)
 {
-    audit_disable(&((fixture *)arg)->log);
+    audit_disable(((fixture *)arg)->log);
     env_sleep_us(((fixture *)arg)->env, SECOND);
 }
 
@@ -280,11 +280,11 @@ static void run_scenario(void **state)
         f.config->broadcast_address = "127.0.0.1";
         arena_init(&f.arena, 4096);
         sim_log(f.sim, LOG_INFO, keep_message, &f);
-        audit_init(&f.log, f.config, f.env);
+        f.log = audit_new(f.config, f.env);
         f.options = audit_options_configured(f.config, &f.arena);
         assert_true(sim_run_main(f.sim, *(void (**)(void *)) * state, &f));
         assert_true(sim_run_main(f.sim, finish, &f));
-        audit_done(&f.log);
+        audit_free(f.log);
         sim_free(f.sim);
         config_free(f.config);
         buf_done(&f.messages);

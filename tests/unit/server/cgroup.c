@@ -12,7 +12,7 @@
 #include <sys/stat.h>
 
 #include "base/alloc.h"
-#include "server/config/cgroup.h"
+#include "config/cgroup.h"
 
 #define V2_MOUNT "29 23 0:26 / /sys/fs/cgroup rw,nosuid shared:4 - cgroup2 cgroup2 rw,nsdelegate\n"
 

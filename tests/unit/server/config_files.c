@@ -8,7 +8,7 @@
 #include "base/arena.h"
 #include "base/buf.h"
 #include "base/log.h"
-#include "server/config/internal.h"
+#include "config/internal.h"
 
 static char dir[64];
 

@@ -3,7 +3,7 @@
 
 #include <stdlib.h>
 
-#include "server/config/internal.h"
+#include "config/internal.h"
 
 /* A value that the row takes, as YAML; NULL where the key takes none. */
 static const char *sample(const config_key *row, const config_key *given, char *out, size_t cap)

@@ -8,7 +8,7 @@
 #include <cmocka.h>
 #include <stdio.h>
 
-#include "server/config/config.h"
+#include "config/config.h"
 
 static inline int test_resolve(void *arg, const char *name, char *ret_ip, size_t cap)
 {

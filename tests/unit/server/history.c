@@ -12,7 +12,7 @@
 
 #include "base/alloc.h"
 #include "base/must.h"
-#include "server/monitor/history.h"
+#include "server/admin/monitor/history.h"
 
 enum { DAY_S = 86400 };
 static const int64_t START_S = 20000LL * DAY_S;

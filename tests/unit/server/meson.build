@@ -5,18 +5,18 @@ foreach name : ['cgroup', 'config_keys', 'config_check', 'config_files', 'proper
     suite: 'unit')
 endforeach
 test('server-thrift-columns',
-  executable('server_thrift_columns', 'thrift_columns.c', dependencies: [thrift_view, cmocka],
+  executable('server_thrift_columns', 'thrift_columns.c', dependencies: [thrift_columns, cmocka],
     include_directories: inc), suite: 'unit')
 test('server-thrift-cells',
-  executable('server_thrift_cells', 'thrift_cells.c', dependencies: [thrift_view, cmocka],
+  executable('server_thrift_cells', 'thrift_cells.c', dependencies: [thrift_columns, cmocka],
     include_directories: inc), suite: 'unit')
 test('server-admin-guard',
-  executable('server_admin_guard', 'admin_guard.c', dependencies: [admin_guard, cmocka]),
+  executable('server_admin_guard', 'admin_guard.c', dependencies: [admin, cmocka]),
   suite: 'unit')
 test('server-allocation',
   executable('server_allocation', 'allocation.c', dependencies: [server, cmocka]), suite: 'unit')
 test('server-audit-log',
   executable('server_audit_log', 'audit_log.c', dependencies: [server, runtime_sim, cmocka]), suite: 'unit')
 test('server-history',
-  executable('server_history', 'history.c', dependencies: [monitor, runtime_uv, cmocka]), suite: ['unit', 'threads'],
+  executable('server_history', 'history.c', dependencies: [admin, runtime_uv, cmocka]), suite: ['unit', 'threads'],
   timeout: 300)

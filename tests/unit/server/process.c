@@ -9,8 +9,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "server/log_file.h"
-#include "server/options.h"
+#include "server/process/log_file.h"
+#include "server/process/options.h"
 
 static char dir[64];
 

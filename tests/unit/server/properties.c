@@ -1,7 +1,7 @@
 /* The properties syntax as people really write it. */
 #include "tests/unit/server/config_test.h"
 
-#include "server/config/properties.h"
+#include "config/properties.h"
 
 static void syntax(void **state)
 {

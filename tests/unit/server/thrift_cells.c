@@ -10,7 +10,7 @@
 
 #include "model/schema/schema_internal.h"
 #include "runtime/random.h"
-#include "server/thrift/cells.h"
+#include "server/thrift/columns/cells.h"
 
 enum { NOW_S = 1000, NAMES = 60 };
 
@@ -18,7 +18,7 @@ typedef struct world {
     random_state rng;
     arena arena;
     buf scratch;
-    column_view view;
+    column_layout layout;
 } world;
 
 static unsigned below(world *w, unsigned n)
@@ -121,19 +121,19 @@ static unsigned write_some(world *w, partition *ret, bytes *places)
     mutation m;
     column_writer writer;
     unsigned n = 0, kept = 0;
-    column_writer_init(&writer, &w->view, BYTES_LIT("k"), &m);
+    column_writer_init(&writer, &w->layout, BYTES_LIT("k"), &m);
     for (unsigned i = 0; i < NAMES; i++) {
         bytes name = random_name(w);
-        if (!name.n || column_check_name(&w->view, BYTES_NULL, name, false, NULL) < 0)
+        if (!name.n || column_check_name(&w->layout, BYTES_NULL, name, false, NULL) < 0)
             continue;
-        const type *t = column_value_type(&w->view, name);
+        const type *t = column_value_type(&w->layout, name);
         thrift_column c = {.name = name, .timestamp = 1, .has_timestamp = true};
         c.value = type_validate(t, BYTES_LIT("abcd"), NULL) < 0 ? BYTES_EMPTY : BYTES_LIT("abcd");
         column_write(&writer, BYTES_NULL, &c);
         cell_name parts;
-        cell_name_split(&w->view, name, &parts);
+        cell_name_split(&w->layout, name, &parts);
         if (parts.column || !parts.is_static) /* static rows have no marker */
-            places[n++] = column_encode(&w->view, BYTES_NULL, name);
+            places[n++] = column_encode(&w->layout, BYTES_NULL, name);
     }
     column_writer_end(&writer);
     *ret = as_stored(w, &m);
@@ -155,14 +155,14 @@ static void read_slice(world *w, const partition *p, const bytes *places, unsign
     unsigned wanted = 0;
     for (unsigned i = 0; i < 2; i++) {
         bytes end = i ? r.start : r.finish;
-        if (end.n && column_check_name(&w->view, BYTES_NULL, end, true, NULL) < 0)
+        if (end.n && column_check_name(&w->layout, BYTES_NULL, end, true, NULL) < 0)
             return;
     }
-    bytes low = column_bound(&w->view, BYTES_NULL, r.reversed ? r.finish : r.start, false);
-    bytes high = column_bound(&w->view, BYTES_NULL, r.reversed ? r.start : r.finish, true);
+    bytes low = column_bound(&w->layout, BYTES_NULL, r.reversed ? r.finish : r.start, false);
+    bytes high = column_bound(&w->layout, BYTES_NULL, r.reversed ? r.start : r.finish, true);
     for (unsigned i = 0; i < n; i++)
         wanted += bytes_cmp(low, places[i]) <= 0 && bytes_cmp(places[i], high) < 0;
-    column_query_init(&q, &w->view, BYTES_NULL, &by);
+    column_query_init(&q, &w->layout, BYTES_NULL, &by);
     column_collector_init(&c, &q, NOW_S, &w->arena);
     partition turned = *p;
     turned.rows = arena_array(&w->arena, row *, p->n_rows + 1);
@@ -172,8 +172,8 @@ static void read_slice(world *w, const partition *p, const bytes *places, unsign
     column_collector_end(&c);
     assert_int_equal(c.out.n, wanted < q.count ? wanted : q.count);
     for (size_t i = 1; i < c.out.n; i++) {
-        bytes before = column_encode(&w->view, BYTES_NULL, c.out.v[i - 1].column->name);
-        bytes after = column_encode(&w->view, BYTES_NULL, c.out.v[i].column->name);
+        bytes before = column_encode(&w->layout, BYTES_NULL, c.out.v[i - 1].column->name);
+        bytes after = column_encode(&w->layout, BYTES_NULL, c.out.v[i].column->name);
         assert_true(r.reversed ? bytes_cmp(before, after) > 0 : bytes_cmp(before, after) < 0);
     }
 }
@@ -184,12 +184,12 @@ static void remove_slice(world *w)
     mutation m;
     column_writer writer;
     bytes start = random_name(w), finish = random_name(w);
-    if ((start.n && column_check_name(&w->view, BYTES_NULL, start, true, NULL) < 0) ||
-        (finish.n && column_check_name(&w->view, BYTES_NULL, finish, true, NULL) < 0))
+    if ((start.n && column_check_name(&w->layout, BYTES_NULL, start, true, NULL) < 0) ||
+        (finish.n && column_check_name(&w->layout, BYTES_NULL, finish, true, NULL) < 0))
         return;
-    if (cell_check_cut(&w->view, start, finish, NULL) < 0)
+    if (cell_check_cut(&w->layout, start, finish, NULL) < 0)
         return;
-    column_writer_init(&writer, &w->view, BYTES_LIT("k"), &m);
+    column_writer_init(&writer, &w->layout, BYTES_LIT("k"), &m);
     column_remove_slice(&writer, BYTES_NULL, start, finish, 2);
     column_writer_end(&writer);
     for (uint32_t i = 0; i < m.n_ranges; i++)
@@ -207,8 +207,8 @@ static void test_random_cells(void **state)
         random_seed(&w.rng, seed);
         arena_init(&w.arena, 1 << 16);
         table *t = make_table(&w.arena);
-        assert_int_equal(column_view_of(t, &w.arena, &w.scratch, &w.view, &e), 0);
-        w.view.now_s = NOW_S;
+        assert_int_equal(column_layout_of(t, &w.arena, &w.scratch, &w.layout, &e), 0);
+        w.layout.now_s = NOW_S;
         unsigned n = write_some(&w, &p, places);
         for (unsigned i = 0; i < 40; i++) {
             read_slice(&w, &p, places, n);

@@ -11,8 +11,8 @@
 
 #include "model/schema/schema_internal.h"
 #include "runtime/random.h"
-#include "server/thrift/cf_def.h"
-#include "server/thrift/checks.h"
+#include "server/thrift/columns/checks.h"
+#include "server/thrift/schema/cf_def.h"
 
 enum { NOW_S = 1000, ROWS_MAX = 4096, COLUMNS_MAX = 512 };
 
@@ -57,7 +57,7 @@ typedef struct world {
     random_state rng;
     arena arena;
     buf scratch;
-    column_view view;
+    column_layout layout;
     row *rows[ROWS_MAX]; /* by clustering */
     unsigned n_rows;
     row *static_row;
@@ -174,7 +174,7 @@ static bytes random_bound(world *w, name_kind k)
 
 static bytes random_super(world *w)
 {
-    return w->view.shape == SHAPE_SUPER ? random_name(w, w->shape->supers, false) : BYTES_NULL;
+    return w->layout.shape == SHAPE_SUPER ? random_name(w, w->shape->supers, false) : BYTES_NULL;
 }
 
 /* ---- rows as storage keeps them ---- */
@@ -248,8 +248,8 @@ static void insert(world *w, column_writer *out)
                            .has_timestamp = true,
                            .ttl = c.ttl,
                            .has_ttl = c.ttl != 0};
-    if (thrift_check_path(&w->view, c.super, c.name, &e) < 0 ||
-        thrift_check_column(&w->view, &given, &e) < 0)
+    if (thrift_check_path(&w->layout, c.super, c.name, &e) < 0 ||
+        thrift_check_column(&w->layout, &given, &e) < 0)
         fail_msg("%s: %s", w->shape->what, e.text);
     column_write(out, c.super, &given);
     plain_put(w, c);
@@ -289,7 +289,7 @@ static void delete_all(world *w, column_writer *out)
 /* Of columns, or of super columns when super is null in a super column family. */
 static bool within(const world *w, const plain *c, bytes super, bytes start, bytes finish)
 {
-    bool supers = w->view.shape == SHAPE_SUPER && !super.p;
+    bool supers = w->layout.shape == SHAPE_SUPER && !super.p;
     name_kind k = supers ? w->shape->supers : w->shape->names;
     bytes name = supers ? c->super : c->name;
     return in_scope(c, super) && (!start.n || compare_name(k, start, name) <= 0) &&
@@ -299,7 +299,7 @@ static bool within(const world *w, const plain *c, bytes super, bytes start, byt
 static void delete_slice(world *w, column_writer *out)
 {
     bytes super = below(w, 2) ? random_super(w) : BYTES_NULL;
-    name_kind k = w->view.shape == SHAPE_SUPER && !super.p ? w->shape->supers : w->shape->names;
+    name_kind k = w->layout.shape == SHAPE_SUPER && !super.p ? w->shape->supers : w->shape->names;
     bytes start = random_bound(w, k), finish = random_bound(w, k);
     column_remove_slice(out, super, start, finish, w->clock);
     for (unsigned i = 0; i < w->n_columns; i++)
@@ -314,8 +314,8 @@ static void change(world *w)
     mutation m;
     column_writer out;
     w->clock++;
-    w->view.now_s = NOW_S;
-    column_writer_init(&out, &w->view, BYTES_LIT("k"), &m);
+    w->layout.now_s = NOW_S;
+    column_writer_init(&out, &w->layout, BYTES_LIT("k"), &m);
     if (below(w, 4))
         for (unsigned n = 1 + below(w, 4); n; n--) {
             insert(w, &out);
@@ -410,7 +410,7 @@ static void turn(plain *p, unsigned n)
 static void turn_all(const world *w, bytes super, plain *p, unsigned n)
 {
     turn(p, n);
-    bool supers = w->view.shape == SHAPE_SUPER && !super.p;
+    bool supers = w->layout.shape == SHAPE_SUPER && !super.p;
     for (unsigned i = 0, end; supers && i < n; i = end) {
         for (end = i; end < n && bytes_eq(p[end].super, p[i].super);)
             end++;
@@ -442,7 +442,7 @@ static bool in_range(world *w, const plain *c, bytes super, void *arg)
 static bool in_names(world *w, const plain *c, bytes super, void *arg)
 {
     const thrift_list_bytes *names = arg;
-    bytes name = w->view.shape == SHAPE_SUPER && !super.p ? c->super : c->name;
+    bytes name = w->layout.shape == SHAPE_SUPER && !super.p ? c->super : c->name;
     for (size_t i = 0; i < names->n; i++)
         if (bytes_eq(names->v[i], name))
             return in_scope(c, super);
@@ -454,14 +454,14 @@ static void check_read(world *w, bytes super, const thrift_slice_predicate *p, c
 {
     column_query q;
     column_collector c, counter;
-    column_query_init(&q, &w->view, super, p);
+    column_query_init(&q, &w->layout, super, p);
     if (q.count == 0)
         return;
     column_collector_init(&c, &q, NOW_S, &w->arena);
     read_pages(w, &q, 1 + below(w, 20), &c);
     check_columns(want, n, &q, &c.out);
     assert_int_equal(c.n, c.out.n);
-    if (w->view.moving) /* then counts are read so */
+    if (w->layout.moving) /* then counts are read so */
         return;
     column_collector_init(&counter, &q, NOW_S, &w->arena);
     counter.counting = true;
@@ -474,14 +474,14 @@ static void read_slice(world *w)
     plain want[COLUMNS_MAX];
     err_info e = {0};
     bytes super = below(w, 2) ? random_super(w) : BYTES_NULL;
-    bool supers = w->view.shape == SHAPE_SUPER && !super.p;
+    bool supers = w->layout.shape == SHAPE_SUPER && !super.p;
     name_kind k = supers ? w->shape->supers : w->shape->names;
     thrift_slice_range r = {random_bound(w, k), random_bound(w, k), below(w, 2), 0};
     r.count = below(w, 3) ? (int32_t)below(w, 8) : 1000;
     thrift_slice_predicate p = {.slice_range = &r};
     bool backwards =
         r.start.n && r.finish.n && compare_name(k, r.start, r.finish) * (r.reversed ? -1 : 1) > 0;
-    if (thrift_check_predicate(&w->view, super, &p, &e) < 0) {
+    if (thrift_check_predicate(&w->layout, super, &p, &e) < 0) {
         assert_true(backwards);
         assert_string_equal(e.text, "range finish must come after start in the order of traversal");
         return;
@@ -496,7 +496,7 @@ static void read_names(world *w)
 {
     plain want[COLUMNS_MAX];
     bytes names[6], super = below(w, 2) ? random_super(w) : BYTES_NULL;
-    bool supers = w->view.shape == SHAPE_SUPER && !super.p;
+    bool supers = w->layout.shape == SHAPE_SUPER && !super.p;
     thrift_slice_predicate p = {.has_column_names = true, .column_names = {below(w, 6), names}};
     for (size_t i = 0; i < p.column_names.n; i++)
         names[i] = random_name(w, supers ? w->shape->supers : w->shape->names, false);
@@ -542,12 +542,12 @@ static void run(const shape *s, uint64_t seed)
     shape first = *s;
     first.declared &= !s->late;
     table *t = make_table(&w->arena, s), *before = make_table(&w->arena, &first);
-    assert_int_equal(column_view_of(before, &w->arena, &w->scratch, &w->view, &e), 0);
+    assert_int_equal(column_layout_of(before, &w->arena, &w->scratch, &w->layout, &e), 0);
     w->static_row = empty_row(w);
     for (unsigned i = 0; i < 150; i++) {
         if (s->late && i == 75) {
-            assert_int_equal(column_view_of(t, &w->arena, &w->scratch, &w->view, &e), 0);
-            w->view.moving = true;
+            assert_int_equal(column_layout_of(t, &w->arena, &w->scratch, &w->layout, &e), 0);
+            w->layout.moving = true;
         }
         change(w);
         read_slice(w);
@@ -717,14 +717,14 @@ static void test_refusals(void **state)
     (void)state;
     arena a;
     buf scratch = {0};
-    column_view std, super, pair;
+    column_layout std, super, pair;
     err_info e = {0};
     arena_init(&a, 1 << 16);
     table *t = make_table(&a, &shapes[2]), *s = make_table(&a, &shapes[7]),
           *c = make_table(&a, &shapes[4]);
-    column_view_of(t, &a, &scratch, &std, &e);
-    column_view_of(s, &a, &scratch, &super, &e);
-    column_view_of(c, &a, &scratch, &pair, &e);
+    column_layout_of(t, &a, &scratch, &std, &e);
+    column_layout_of(s, &a, &scratch, &super, &e);
+    column_layout_of(c, &a, &scratch, &pair, &e);
     bytes four = bytes_of("\0\0\0\1", 4);
     thrift_column ok = {.name = four, .value = four, .has_timestamp = true}, bad = ok;
 

@@ -1,0 +1,25 @@
+/* handlers.h: the handlers that endpoints.def names, and what they share. */
+#pragma once
+#include "server/admin/request/request.h"
+#include "server/inspect/pools.h"
+#include "server/membership/clock_skew.h"
+
+#define ENDPOINT(method, path, handler, ...) int co_fn handler(admin_request *q);
+#include "server/admin/endpoints/endpoints.def"
+#undef ENDPOINT
+
+/* Flushes the entries of a table's indexes. A failure is ignored: they are in the commit log. */
+void co_fn admin_flush_indexes(node *n, const uuid *id);
+
+/* overview.c: the resident size of the process and the machine's memory; zeros when unknown. */
+void memory_usage(uint64_t *ret_resident, uint64_t *ret_total);
+/* ring.c: a partition key as text: one value, or several joined by ':'. The last value may contain
+ * ':' itself. */
+int request_key(const table *t, const char *text, arena *a, bytes *ret, err_info *err);
+json_t *clock_skew_json(const endpoint *peer, const clock_skew *skew);
+/* samples.c: whether a node of an earlier release may relay this sampling by GET, because it is as
+ * short as its dashboard's. */
+bool samples_is_brief(const admin_request *q);
+int samples_refuse_get(admin_request *q);
+/* caches.c */
+json_t *cache_json(const node *n, cache_kind kind);

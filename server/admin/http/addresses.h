@@ -1,0 +1,6 @@
+/* addresses.h: which IP addresses belong to this machine. */
+#pragma once
+#include <stdbool.h>
+
+bool address_is_loopback(const char *ip);
+bool address_is_own(const char *ip);

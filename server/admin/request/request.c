@@ -1,0 +1,37 @@
+#include "server/admin/request/request.h"
+
+bool endpoint_is_relayed(const admin_endpoint *e)
+{
+    return strncmp(e->path, "/api/v1/", strlen("/api/v1/")) == 0;
+}
+
+bool endpoint_knows(const admin_endpoint *e, const char *param)
+{
+    for (size_t i = 0; i < ENDPOINT_PARAMS_MAX && e->params[i].name; i++)
+        if (strcmp(e->params[i].name, param) == 0)
+            return true;
+    return false;
+}
+
+void request_init(admin_request *q, admin *a)
+{
+    *q = (admin_request){.admin = a, .node = a->node, .awaited_until_us = NO_DEADLINE};
+    arena_init(&q->arena, 4096);
+    q->rq = *REQUEST(a->home, &q->arena, &q->err);
+}
+
+int request_check_awaited(admin_request *q)
+{
+    if (q->admin->stopping)
+        return err_set(&q->err, ERR_OVERLOADED, "the node is stopping");
+    bool left = q->connection ? stream_has_ended(q->connection->stream)
+                              : env_mono_us(q->admin->home) >= q->awaited_until_us;
+    return left ? err_set(&q->err, ERR_CANCELLED, "The caller has disconnected") : 0;
+}
+
+void request_done(admin_request *q)
+{
+    json_decref(q->json);
+    buf_done(&q->text);
+    arena_done(&q->arena);
+}

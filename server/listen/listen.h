@@ -1,0 +1,20 @@
+/* listen.h: the client ports. Every worker has a listener on each of them.
+ *
+ * Thread: worker 0; listeners_are_open on any thread.
+ */
+#pragma once
+#include "server/core/node.h"
+
+typedef struct listeners listeners;
+listeners *listeners_new(void);
+listeners *listeners_free(listeners *l);
+
+int co_fn node_listen_native(node *n, err_info *err);
+int co_fn node_listen_thrift(node *n, err_info *err);
+/* Whether any of these ports is open. */
+bool listeners_are_open(const node *n, client_port ports);
+/* Closes the ports, answers the requests in flight, disconnects the clients, and then tells the
+ * other nodes. False: some requests did not end in time. */
+bool co_fn node_stop_listeners(node *n, client_port ports);
+/* The same without telling the other nodes. */
+bool co_fn node_stop_listeners_quietly(node *n, client_port ports);

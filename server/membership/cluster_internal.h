@@ -1,0 +1,54 @@
+/* cluster_internal.h: the state that the files of membership/ share. Worker 0. */
+#pragma once
+#include "server/membership/cluster.h"
+
+/* The node's relation to the ring. Unlike its state (lifecycle.h), this outlasts a restart. */
+typedef enum standing {
+    STANDING_NEW,    /* has not joined yet */
+    STANDING_MEMBER, /* has joined */
+    STANDING_LEFT    /* was decommissioned */
+} standing;
+
+struct cluster {
+    standing standing;
+    uuid replaces; /* the dead host that this node replaces at another address; zeros: none */
+    bool restores; /* it has taken over a dead node's address, ID and tokens, but not its rows */
+
+    struct membership *membership;
+    struct safeguards *safeguards;
+    struct schema_sync *schema_sync;
+    struct peer_list *peer_list;
+    struct topology_file *topology_file;
+
+    bool join_waits;       /* join.h */
+    bool new_format_ready; /* cluster_allow_new_format was called */
+    disk_usage disk;       /* as last announced */
+    co_mutex silencing;
+    struct {
+        refusal_fn *fn;
+        void *arg;
+    } refusal;
+    struct {
+        management_fn *fn;
+        void *arg;
+        bool reachable; /* the internode port has been opened */
+    } management;
+};
+
+static inline bool cluster_is_member(const node *n)
+{
+    return n->cluster->standing == STANDING_MEMBER;
+}
+
+static inline bool cluster_has_left(const node *n)
+{
+    return n->cluster->standing == STANDING_LEFT;
+}
+
+/* Stores the standing, and then changes it. */
+int co_fn cluster_set_standing(node *n, standing s, err_info *err);
+
+/* management.c */
+int co_fn management_handle(void *node, request *rq, const message *q, buf *reply);
+/* Opens the internode port again for management requests alone, if it was open before. */
+void co_fn management_reopen(node *n);

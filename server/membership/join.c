@@ -1,0 +1,281 @@
+#include "server/membership/join.h"
+
+#include "base/must.h"
+#include "server/core/state.h"
+#include "server/membership/bootstrap.h"
+#include "server/membership/cluster_internal.h"
+#include "server/membership/leaving.h"
+#include "server/membership/membership.h"
+#include "server/membership/peer_list.h"
+#include "server/membership/place.h"
+#include "server/membership/safeguards.h"
+#include "server/membership/schema_sync.h"
+#include "server/membership/topology_file.h"
+
+enum {
+    MEMBER_WAITS_US = 2000000, /* for a seed, before a member starts with its saved peers */
+    MEET_OTHERS_US = 1500000,  /* for known peers to come up, so that first requests find them */
+    NAME_WAITS_DELAYS = 4,     /* times ring_delay, for the name of a seed to resolve */
+    CATCH_UP_POLL_US = 200000,
+};
+
+static int cancelled(err_info *err)
+{
+    return err_set(err, ERR_CANCELLED, "This node is stopping");
+}
+
+int co_fn join_wait_for(node *n, bool (*holds)(node *n), int64_t poll_us, int64_t deadline,
+                        err_info *err)
+{
+    n->cluster->join_waits = true;
+    while (node_is_in_cluster(n) && !holds(n) && env_mono_us(n->home) < deadline)
+        env_sleep_us(n->home, poll_us);
+    n->cluster->join_waits = false;
+    return node_is_in_cluster(n) ? 0 : cancelled(err);
+}
+
+bool join_is_waiting(const node *n)
+{
+    return n->cluster->join_waits;
+}
+
+/* ---- the seeds ---- */
+
+/* A node that was in the ring before, or is a seed, may start alone: its seeds may come later. A
+ * new one must not found a second cluster, so of the seeds whose peers do not resolve only the
+ * first may, after a wait. */
+static bool may_start_alone(const node *n, int silence, int64_t waited_us)
+{
+    if (cluster_is_member(n))
+        return true;
+    if (silence == ERR_NOT_FOUND)
+        return seeds_role(gossiper_seeds(n->gossiper), n->config->broadcast_address).first &&
+               waited_us >= n->config->ring_delay_ms * 1000;
+    return silence == ERR_TIMEOUT && bootstrap_is_seed(n);
+}
+
+/* Whether this node is a seed may become known only when a name resolves. */
+static int co_fn wait_for_seeds(node *n, err_info *err)
+{
+    const int64_t delay_us = n->config->ring_delay_ms * 1000, began_us = env_mono_us(n->home);
+    const int64_t step_us =
+        delay_us < MEMBER_WAITS_US && !cluster_is_member(n) && !n->config->is_seed
+            ? delay_us
+            : MEMBER_WAITS_US;
+    for (int64_t resolved_us = began_us;;) {
+        int r = gossiper_shadow(n->gossiper, env_mono_us(n->home) + step_us, err);
+        int64_t now_us = env_mono_us(n->home);
+        if (r != ERR_TIMEOUT && r != ERR_NOT_FOUND && r != ERR_REFUSED)
+            return r;
+        if (may_start_alone(n, r, now_us - began_us)) {
+            log_warn(n->home->log, "%s; starting with the saved peer list", err->text);
+            return 0;
+        }
+        if (r == ERR_NOT_FOUND)
+            resolved_us = now_us;
+        if (r == ERR_REFUSED || now_us - resolved_us >= delay_us ||
+            now_us - began_us >= NAME_WAITS_DELAYS * delay_us)
+            return r;
+    }
+}
+
+static int co_fn ask_seeds(node *n, err_info *err)
+{
+    int r = wait_for_seeds(n, err);
+    if (r == 0 && gossip_displaces_member(gossiper_state(n->gossiper)))
+        return err_set(err, ERR_CONFIG,
+                       "The address /%s belonged to another node of the ring, which has not "
+                       "appeared at a new one. Start that node first, or give this node another "
+                       "address. To start anyway, use -Dcassandra.allow_address_reuse=true",
+                       n->config->broadcast_address);
+    if (r == ERR_EXISTS && place_is_own(n)) {
+        r = place_adopt(n, err);
+        if (r == 0)
+            r = wait_for_seeds(n, err);
+    }
+    n->generation = gossip_self(gossiper_state(n->gossiper))->generation;
+    return r == ERR_EXISTS ? safeguards_refuse_address(n->cluster->safeguards, err) : r;
+}
+
+void co_fn join_stop_asking_seeds(node *n)
+{
+    if (n->gossiper && !node_is_in_cluster(n))
+        gossiper_stop(n->gossiper);
+}
+
+/* ---- the start ---- */
+
+static bool all_met(node *n)
+{
+    ring *r = coordinator_ring(n->coordinator, n->home);
+    bool met = true;
+    for (unsigned i = 0; i < r->n_endpoints; i++)
+        met &= r->endpoints[i].alive;
+    ring_unref(r);
+    return met;
+}
+
+static void co_fn meet_others(node *n)
+{
+    int64_t until = env_mono_us(n->home) + MEET_OTHERS_US;
+    env_yield(n->home);
+    while (!all_met(n) && env_mono_us(n->home) < until)
+        env_sleep_us(n->home, 10000);
+}
+
+/* From now on other nodes may hear of this one. */
+static int announce(node *n, err_info *err)
+{
+    if (!node_advance(n, NODE_STARTING, NODE_ANNOUNCED))
+        return cancelled(err);
+    schema_sync_start(n->cluster->schema_sync);
+    gossiper_start(n->gossiper);
+    topology_file_watch(n->cluster->topology_file);
+    safeguards_start(n->cluster->safeguards);
+    return 0;
+}
+
+/* Whether the node must bootstrap. If not, this records that it is a member. */
+static int co_fn decide_bootstrap(node *n, bool *ret_needed, err_info *err)
+{
+    *ret_needed = bootstrap_is_needed(n);
+    return !*ret_needed && !cluster_is_member(n) ? bootstrap_skip(n, err) : 0;
+}
+
+static int co_fn start_as_member(node *n, err_info *err)
+{
+    bool bootstraps;
+    int r = decide_bootstrap(n, &bootstraps, err);
+    if (r == 0)
+        r = announce(n, err);
+    if (r < 0 || !bootstraps)
+        return r;
+    node_enter(n, NODE_JOINING);
+    n->cluster->join_waits = true;
+    r = bootstrap_run(n, err);
+    n->cluster->join_waits = false;
+    return r;
+}
+
+/* Keeps the other nodes from using this one as a replica. A member keeps its tokens and appears
+ * down; any other node stays out of their ring. */
+static void stay_out_of_ring(node *n)
+{
+    if (cluster_is_member(n))
+        gossiper_hide(n->gossiper, true);
+    else
+        gossiper_set(n->gossiper, STATE_STATUS, BYTES_LIT(STATUS_COORDINATOR));
+}
+
+static bool is_up_to_date(node *n)
+{
+    return schema_sync_agrees(n->cluster->schema_sync) &&
+           membership_newest(n->cluster->membership)->epoch >= n->ring->change.epoch;
+}
+
+/* Waits, for at most ring_delay, until the node has the schema and the newest topology change. */
+static int co_fn start_as_coordinator(node *n, err_info *err)
+{
+    int64_t until = env_mono_us(n->home) + n->config->ring_delay_ms * 1000;
+    int r = announce(n, err);
+    if (r < 0)
+        return r;
+    n->cluster->join_waits = true;
+    meet_others(n);
+    return join_wait_for(n, is_up_to_date, CATCH_UP_POLL_US, until, err);
+}
+
+int co_fn cluster_join(node *n, err_info *err)
+{
+    must_be(n, NODE_MAGIC);
+    coordinator_serve(n->coordinator, n->messaging);
+    int r = peer_list_load(n->cluster->peer_list, err);
+    if (r == 0)
+        r = membership_recall(n->cluster->membership, err);
+    if (r == 0)
+        r = place_recall(n, err);
+    if (r == 0)
+        r = bootstrap_recall(n, err);
+    if (r == 0)
+        r = safeguards_recall(n->cluster->safeguards, err);
+    if (r == 0)
+        r = messaging_start(n->messaging, err);
+    n->cluster->management.reachable = r == 0;
+    if (r == 0)
+        r = ask_seeds(n, err);
+    if (r == 0)
+        r = leaving_check(n, err);
+    if (r == 0)
+        r = place_take(n, err);
+    if (r == 0 && !n->config->join_ring)
+        stay_out_of_ring(n);
+    if (r == 0)
+        r = safeguards_admit(n->cluster->safeguards, err);
+    if (r == 0)
+        r = state_set_generation(n, n->generation, err);
+    if (r == 0)
+        r = n->config->join_ring ? start_as_member(n, err) : start_as_coordinator(n, err);
+    if (r < 0)
+        return r;
+    coordinator_start(n->coordinator);
+    if (n->config->join_ring)
+        meet_others(n);
+    return 0;
+}
+
+static bool become_normal(node *n, node_state from)
+{
+    if (!node_advance(n, from, NODE_NORMAL))
+        return false;
+    log_info(n->home->log, "Node /%s:%d state jump to NORMAL",
+             n->ring->endpoints[n->ring->local].address, (int)n->config->storage_port);
+    return true;
+}
+
+int join_finish(node *n, err_info *err)
+{
+    bool started = n->config->join_ring
+                       ? become_normal(n, NODE_ANNOUNCED) || become_normal(n, NODE_JOINING)
+                       : node_advance(n, NODE_ANNOUNCED, NODE_COORDINATING);
+    return started ? 0 : cancelled(err);
+}
+
+/* ---- nodetool join ---- */
+
+/* The bootstrap of a coordinator-only node, whose gossip already runs. */
+static int co_fn take_ranges(node *n, err_info *err)
+{
+    bool bootstraps = false;
+    gossiper_set_status(n->gossiper, n->host_id, "BOOT");
+    int r = place_allocate(n, err);
+    if (r == 0)
+        r = safeguards_check_tokens(n->cluster->safeguards, err);
+    if (r == 0)
+        r = decide_bootstrap(n, &bootstraps, err);
+    return r == 0 && bootstraps ? bootstrap_run(n, err) : r;
+}
+
+int co_fn node_enter_ring(node *n, err_info *err)
+{
+    node_state state = node_get_state(n);
+    if (n->config->join_ring || state == NODE_JOINING || state == NODE_NORMAL)
+        return err_set(err, ERR_INVALID, "This node has already joined the ring.");
+    if (state != NODE_COORDINATING)
+        return err_set(err, ERR_INVALID, "A node in %s state cannot join the ring",
+                       node_mode_name(n));
+    if (!gossiper_running(n->gossiper))
+        return err_set(err, ERR_INVALID, "Gossip is not running; run nodetool enablegossip first");
+    node_enter(n, NODE_JOINING);
+    n->cluster->join_waits = true;
+    int r = cluster_is_member(n) ? 0 : take_ranges(n, err);
+    n->cluster->join_waits = false;
+    if (cluster_is_member(n))
+        gossiper_hide(n->gossiper, false);
+    else
+        stay_out_of_ring(n);
+    if (r == 0)
+        become_normal(n, NODE_JOINING);
+    else
+        node_advance(n, NODE_JOINING, NODE_COORDINATING);
+    return r;
+}

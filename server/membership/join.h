@@ -1,0 +1,29 @@
+/* join.h: how a starting node finds its cluster and enters the ring.
+ *
+ * Thread: worker 0, after cluster_open and once the schema is loaded.
+ */
+#pragma once
+#include "server/core/node.h"
+
+/* Listens on the storage port, asks the seeds for the ring, and announces this node. A node whose
+ * only seed is itself does not wait. A new node in a ring with data bootstraps first (bootstrap.h).
+ * Without join_ring the node only learns the ring and the schema.
+ *
+ * ERR_ADDRESS_IN_USE, ERR_EXISTS; ERR_TIMEOUT: no seed answered a new node; ERR_CANCELLED: the node
+ * was drained or stopped. */
+int co_fn cluster_join(node *n, err_info *err);
+/* Ends the start with the state NORMAL, or COORDINATING without join_ring. ERR_CANCELLED. */
+int join_finish(node *n, err_info *err);
+/* nodetool join: a node that started without join_ring enters the ring, and serves its clients
+ * meanwhile. It can be called again after a failure. ERR_INVALID: the node is in another state. */
+int co_fn node_enter_ring(node *n, err_info *err);
+
+/* Lets the start wait until a condition holds, but at most until the deadline. ERR_CANCELLED: the
+ * node has left the cluster. */
+int co_fn join_wait_for(node *n, bool (*holds)(node *n), int64_t poll_us, int64_t deadline,
+                        err_info *err);
+/* Whether a join is in a bootstrap or in join_wait_for. cluster_leave cancels those, and
+ * cluster_silence waits for them. */
+bool join_is_waiting(const node *n);
+/* Makes a cluster_join that waits for the seeds return ERR_CANCELLED. */
+void co_fn join_stop_asking_seeds(node *n);

@@ -1,0 +1,24 @@
+/* schema_sync.h: keeps the node's schema in step with the cluster.
+ *
+ * It pulls the schema from a peer that gossips another version. After every change, whichever node
+ * made it, it gossips the new version and sends events to the clients.
+ *
+ * Thread: worker 0.
+ */
+#pragma once
+#include "server/core/node.h"
+
+typedef struct schema_sync schema_sync;
+
+schema_sync *schema_sync_new(node *n);
+schema_sync *schema_sync_free(schema_sync *s);
+/* Announces the current version, and each later one until schema_sync_stop. */
+void schema_sync_start(schema_sync *s);
+void schema_sync_stop(schema_sync *s);
+/* Whether a pull is running. It ends once the node has left the cluster. */
+bool schema_sync_is_busy(const schema_sync *s);
+
+/* Starts a pull unless the peer gossips this node's version. Returns whether it does. */
+bool schema_sync_compare(schema_sync *s, const char *peer);
+/* The same for all live nodes. */
+bool schema_sync_agrees(schema_sync *s);

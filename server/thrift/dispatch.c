@@ -1,0 +1,145 @@
+#include "server/thrift/dispatch.h"
+
+#include "base/must.h"
+#include "server/observe/audit/audit.h"
+#include "server/observe/slow_queries.h"
+#include "server/observe/tracing.h"
+#include "server/thrift/audit.h"
+#include "server/thrift/calls/answer.h"
+#include "server/thrift/calls/needs.h"
+
+static thrift_handler *const handlers[] = {
+#define X(METHOD, name) [THRIFT_METHOD_##METHOD] = thrift_call_##name,
+    THRIFT_HANDLERS(X)
+#undef X
+};
+
+static void thrift_answer_error(thrift_context *x, int code)
+{
+    x->rq.err->code = code;
+    if (!x->rq.err->text[0])
+        err_set(x->rq.err, code, "%s", err_text(code));
+    thrift_send_error(x->session, x->call, x->rq.err);
+}
+
+static void answer_unknown(thrift_context *x)
+{
+    buf *out = stream_output(x->session->stream);
+    size_t at = thrift_begin(x->session, out);
+    thrift_encode_unknown_method(out, x->call);
+    thrift_end(x->session, out, at);
+}
+
+/* ---- tracing ---- */
+
+/* Calls that read or write rows. */
+static const bool is_traced[ARRAY_LEN(handlers)] = {
+    [THRIFT_METHOD_EXECUTE_CQL_QUERY] = true,
+    [THRIFT_METHOD_EXECUTE_PREPARED_CQL_QUERY] = true,
+    [THRIFT_METHOD_EXECUTE_CQL3_QUERY] = true,
+    [THRIFT_METHOD_EXECUTE_PREPARED_CQL3_QUERY] = true,
+    [THRIFT_METHOD_GET] = true,
+    [THRIFT_METHOD_GET_SLICE] = true,
+    [THRIFT_METHOD_GET_COUNT] = true,
+    [THRIFT_METHOD_MULTIGET_SLICE] = true,
+    [THRIFT_METHOD_MULTIGET_COUNT] = true,
+    [THRIFT_METHOD_GET_RANGE_SLICES] = true,
+    [THRIFT_METHOD_GET_INDEXED_SLICES] = true,
+    [THRIFT_METHOD_GET_MULTI_SLICE] = true,
+    [THRIFT_METHOD_GET_PAGED_SLICE] = true,
+    [THRIFT_METHOD_INSERT] = true,
+    [THRIFT_METHOD_ADD] = true,
+    [THRIFT_METHOD_CAS] = true,
+    [THRIFT_METHOD_REMOVE] = true,
+    [THRIFT_METHOD_REMOVE_COUNTER] = true,
+    [THRIFT_METHOD_BATCH_MUTATE] = true,
+    [THRIFT_METHOD_ATOMIC_BATCH_MUTATE] = true,
+    [THRIFT_METHOD_TRUNCATE] = true,
+};
+
+static void begin_trace(thrift_context *x)
+{
+    thrift_session *s = x->session;
+    if (!is_traced[x->call->method])
+        return;
+    if (s->traces_next || tracing_draw(x->node->tracing, x->rq.env))
+        tracing_begin(x->node, &x->rq, s->traces_next ? &s->next_trace : NULL);
+    s->traces_next = false;
+}
+
+static void co_fn thrift_end_trace(thrift_context *x, int result)
+{
+    if (result < 0)
+        TRACE(&x->rq, "%s", audit_request_traced_error(x->audit, result));
+    traced_request what = {.request = thrift_method_name(x->call->method),
+                           .query = audit_request_statement(x->audit)};
+    tracing_end(x->node, &x->rq, &what);
+}
+
+/* ---- slow calls ---- */
+
+/* The audit log's description has the column family or the statement. CQL 2 is not quoted, because
+ * its values can look like names. */
+__attribute__((cold)) static void record_slow(thrift_context *x, int64_t began_us, int result)
+{
+    audit_request described = {.rq = &x->rq};
+    audit_thrift_describe(&described, x);
+    const audit_action *first = described.n_actions ? described.actions : &(audit_action){0};
+    slow_request what = {.protocol = "thrift",
+                         .keyspace = x->keyspace,
+                         .call = thrift_method_name(x->call->method),
+                         .began_us = began_us,
+                         .result = result};
+    if (first->language == AUDIT_CQL3)
+        what.call = NULL, what.cql = first->text;
+    else if (first->subject.scope.n)
+        what.call = arena_printf(x->rq.arena, "%s on %s", what.call,
+                                 arena_str(x->rq.arena, first->subject.scope));
+    slow_query_record(x->node->slow_queries, &x->rq, &what);
+}
+
+/* ---- dispatch ---- */
+
+static int co_fn run_call(thrift_context *x)
+{
+    enum thrift_method method = x->call->method;
+    if ((size_t)method >= ARRAY_LEN(handlers) || !handlers[method])
+        return err_set(x->rq.err, ERR_NOT_SUPPORTED, "%s is not supported yet",
+                       thrift_method_name(method));
+    begin_trace(x);
+    if (x->rq.trace || audit_is_enabled(x->node->audit))
+        x->audit = audit_request_begin(x->node, &x->rq, "thrift", x->keyspace);
+    int r = access_is_checked(x->node->cql) ? thrift_check_access(x) : 0;
+    if (r < 0)
+        return r;
+    int64_t began_us = env_mono_us(x->rq.env);
+    r = handlers[method](x);
+    if (slow_query_is_due(x->node->slow_queries, x->rq.env, began_us) && is_traced[method])
+        record_slow(x, began_us, r);
+    return r;
+}
+
+void co_fn thrift_run(thrift_session *s, const thrift_call *call, const request *rq)
+{
+    must_be(s->worker->node, NODE_MAGIC);
+    thrift_context x = {.session = s,
+                        .node = s->worker->node,
+                        .call = call,
+                        .rq = *rq,
+                        .keyspace = s->client.keyspace};
+    if (call->method == THRIFT_METHOD_UNKNOWN) {
+        answer_unknown(&x);
+        return;
+    }
+    x.rq.user = s->base.user;
+    int r = run_call(&x);
+    if (r < 0)
+        thrift_answer_error(&x, r);
+    if (x.audit) {
+        audit_thrift_describe(x.audit, &x);
+        if (x.rq.trace)
+            thrift_end_trace(&x, r);
+        audit_request_end(x.audit, r);
+    }
+    statement_unref(x.prepared);
+}
