@@ -52,14 +52,22 @@ void coordinator_serve(coordinator *c, messaging *m)
         verb verb;
         message_handler fn;
     } handlers[] = {
-        {VERB_MUTATION, replica_handle_mutations}, {VERB_READ_REPAIR, replica_handle_mutations},
-        {VERB_READ, replica_handle_read},          {VERB_RANGE_READ, replica_handle_read},
-        {VERB_READ_DIGEST, replica_handle_digest}, {VERB_READ_HASH, replica_handle_digest},
-        {VERB_TRUNCATE, truncate_handle},          {VERB_COUNTER_MUTATION, counter_handle},
-        {VERB_PLACE_CHECK, place_check},           {VERB_HINTS_TAKE, hints_handle},
-        {VERB_REPAIR_DIGEST, repair_digest},       {VERB_REPAIRED, repaired_handle},
-        {VERB_STREAM_READ, stream_send_rows},      {VERB_STREAM_ENTRIES, stream_send_entries},
-        {VERB_PAXOS_PREPARE, paxos_handle},        {VERB_PAXOS_PROPOSE, paxos_handle},
+        {VERB_MUTATION, replica_handle_mutations},
+        {VERB_READ_REPAIR, replica_handle_mutations},
+        {VERB_READ, replica_handle_read},
+        {VERB_RANGE_READ, replica_handle_read},
+        {VERB_READ_DIGEST, replica_handle_digest},
+        {VERB_READ_HASH, replica_handle_digest},
+        {VERB_TRUNCATE, truncate_handle},
+        {VERB_COUNTER_MUTATION, counter_handle},
+        {VERB_PLACE_CHECK, stream_handle_place_check},
+        {VERB_HINTS_TAKE, hints_handle},
+        {VERB_REPAIR_DIGEST, repair_digest},
+        {VERB_REPAIRED, repaired_handle},
+        {VERB_STREAM_READ, stream_send_rows},
+        {VERB_STREAM_ENTRIES, stream_send_entries},
+        {VERB_PAXOS_PREPARE, paxos_handle},
+        {VERB_PAXOS_PROPOSE, paxos_handle},
         {VERB_NEAREST, replica_handle_nearest},
     };
     c->messaging = m;

@@ -215,7 +215,7 @@ bool member_has_place(const member *m)
 
 bool member_is_coming(const member *m, const transition *t)
 {
-    return t->step != STEP_CANCELLED && uuid_eq(t->come, member_uuid(m, STATE_HOST_ID));
+    return t->step != STEP_CANCELLED && uuid_eq(t->new_host, member_uuid(m, STATE_HOST_ID));
 }
 
 uuid member_uuid(const member *m, application_state s)

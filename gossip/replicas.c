@@ -104,12 +104,12 @@ unsigned ring_replicas(const ring *r, const replication *rep, bytes token, uint1
 
 const ring *ring_before(const ring *r)
 {
-    return r->change.step == STEP_SETTLES ? r->other : r;
+    return r->change.step == STEP_SWITCHED ? r->other : r;
 }
 
 const ring *ring_after(const ring *r)
 {
-    return r->change.step == STEP_SPREADS ? r->other : r;
+    return r->change.step == STEP_STREAMING ? r->other : r;
 }
 
 bool ring_gains(const ring *r, const replication *rep, bytes token, unsigned endpoint)

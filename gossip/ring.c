@@ -69,9 +69,11 @@ static bool is_member(const endpoint *e)
 
 static bool is_placed(const endpoint *e, const transition *change, bool after)
 {
-    if (change->step != STEP_CANCELLED && uuid_eq(e->host_id, after ? change->come : change->gone))
+    if (change->step != STEP_CANCELLED &&
+        uuid_eq(e->host_id, after ? change->new_host : change->old_host))
         return true;
-    if (change->step != STEP_CANCELLED && uuid_eq(e->host_id, after ? change->gone : change->come))
+    if (change->step != STEP_CANCELLED &&
+        uuid_eq(e->host_id, after ? change->old_host : change->new_host))
         return false;
     return is_member(e);
 }
@@ -82,7 +84,7 @@ static void place_tokens(ring *r, const ring *last)
     for (unsigned i = 0; i < r->n_endpoints; i++)
         lists[i] = r->endpoints[i].placed ? r->endpoints[i].list : NULL;
     for (; last && !r->placed; last = last->other)
-        if (token_ring_is_of(last->placed, lists, r->n_endpoints))
+        if (token_ring_has_lists(last->placed, lists, r->n_endpoints))
             r->placed = token_ring_ref(last->placed);
     if (!r->placed)
         r->placed = token_ring_new(lists, r->n_endpoints);
@@ -127,9 +129,9 @@ ring *ring_next(const ring_source *s)
     static const transition none;
     ring_source own = *s;
     own.change = s->change ? s->change : &none;
-    bool after = own.change->step == STEP_SETTLES || own.change->step == STEP_DONE;
+    bool after = own.change->step == STEP_SWITCHED || own.change->step == STEP_DONE;
     ring *r = ring_place(&own, after);
-    if (transition_runs(own.change))
+    if (transition_is_active(own.change))
         r->other = ring_place(&own, !after);
     return r;
 }

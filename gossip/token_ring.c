@@ -111,7 +111,7 @@ token_ring *token_ring_unref(token_ring *t)
     return NULL;
 }
 
-bool token_ring_is_of(const token_ring *t, token_list *const *lists, unsigned n)
+bool token_ring_has_lists(const token_ring *t, token_list *const *lists, unsigned n)
 {
     return t->n_lists == n && !memcmp(t->lists, lists, n * sizeof *lists);
 }

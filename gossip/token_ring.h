@@ -40,6 +40,6 @@ typedef struct token_ring {
 token_ring *token_ring_new(token_list *const *lists, unsigned n);
 token_ring *token_ring_ref(token_ring *t);
 token_ring *token_ring_unref(token_ring *t); /* returns NULL */
-bool token_ring_is_of(const token_ring *t, token_list *const *lists, unsigned n);
+bool token_ring_has_lists(const token_ring *t, token_list *const *lists, unsigned n);
 /* Index of the first token >= t; n: there is none. */
 unsigned token_ring_find(const token_ring *t, bytes token);

@@ -27,41 +27,42 @@ transition_token transition_token_of(bytes token)
     return t;
 }
 
-bool transition_has_aim(const transition *t, const transition *what)
+bool transition_same_goal(const transition *t, const transition *what)
 {
-    return t->kind == what->kind && uuid_eq(t->come, what->come) && uuid_eq(t->gone, what->gone) &&
-           t->to.n == what->to.n && !memcmp(t->to.b, what->to.b, t->to.n);
+    return t->kind == what->kind && uuid_eq(t->new_host, what->new_host) &&
+           uuid_eq(t->old_host, what->old_host) && t->to.n == what->to.n &&
+           !memcmp(t->to.b, what->to.b, t->to.n);
 }
 
-bool transition_same(const transition *a, const transition *b)
+bool transition_same_step(const transition *a, const transition *b)
 {
-    return a->epoch == b->epoch && a->began == b->began && a->step == b->step &&
-           transition_has_aim(a, b) && uuid_eq(a->leader, b->leader) &&
+    return a->epoch == b->epoch && a->first_epoch == b->first_epoch && a->step == b->step &&
+           transition_same_goal(a, b) && uuid_eq(a->leader, b->leader) &&
            a->generation == b->generation;
 }
 
 /* ---- the book ---- */
 
-int ballot_cmp(const ballot *a, const ballot *b)
+int transition_ballot_cmp(const ballot *a, const ballot *b)
 {
     if (a->round != b->round)
         return a->round < b->round ? -1 : 1;
     return memcmp(a->host.b, b->host.b, sizeof a->host.b);
 }
 
-bool book_learn(transition_book *b, const transition *t)
+bool transition_acceptor_learn(transition_acceptor *b, const transition *t)
 {
     if (t->epoch <= b->known.epoch)
         return false;
-    *b = (transition_book){.known = *t};
+    *b = (transition_acceptor){.known = *t};
     return true;
 }
 
-bool book_vote(transition_book *b, const transition_vote *v)
+bool transition_acceptor_vote(transition_acceptor *b, const transition_vote *v)
 {
-    book_learn(b, &v->known);
+    transition_acceptor_learn(b, &v->known);
     if (v->known.epoch < b->known.epoch || v->value.epoch != b->known.epoch + 1 ||
-        ballot_cmp(&v->ballot, &b->promised) < 0)
+        transition_ballot_cmp(&v->ballot, &b->promised) < 0)
         return false;
     b->promised = v->ballot;
     if (v->accept) {
@@ -95,11 +96,11 @@ static void put_transition(buf *out, const transition *t)
     must(t->n_absent <= TRANSITION_ABSENT_MAX);
     must(t->from.n <= TRANSITION_TOKEN_MAX && t->to.n <= TRANSITION_TOKEN_MAX);
     buf_vint(out, t->epoch);
-    buf_vint(out, t->began);
+    buf_vint(out, t->first_epoch);
     buf_u8(out, (uint8_t)t->step);
     buf_u8(out, (uint8_t)t->kind);
-    put_uuid(out, &t->come);
-    put_uuid(out, &t->gone);
+    put_uuid(out, &t->new_host);
+    put_uuid(out, &t->old_host);
     buf_vbytes(out, bytes_of(t->from.b, t->from.n));
     buf_vbytes(out, bytes_of(t->to.b, t->to.n));
     put_uuid(out, &t->leader);
@@ -107,18 +108,18 @@ static void put_transition(buf *out, const transition *t)
     buf_vint(out, t->n_absent);
     for (unsigned i = 0; i < t->n_absent; i++) {
         put_uuid(out, &t->absent[i].host);
-        buf_u8(out, t->absent[i].owes);
+        buf_u8(out, t->absent[i].must_stream);
     }
 }
 
 static transition take_transition(reader *r)
 {
-    transition t = {.epoch = rd_vint(r), .began = rd_vint(r)};
+    transition t = {.epoch = rd_vint(r), .first_epoch = rd_vint(r)};
     uint8_t step = rd_u8(r), kind = rd_u8(r);
     t.step = (transition_step)step;
     t.kind = (transition_kind)kind;
-    t.come = rd_uuid(r);
-    t.gone = rd_uuid(r);
+    t.new_host = rd_uuid(r);
+    t.old_host = rd_uuid(r);
     take_token(r, &t.from);
     take_token(r, &t.to);
     t.leader = rd_uuid(r);
@@ -127,7 +128,7 @@ static transition take_transition(reader *r)
     r->bad |= step > STEP_DONE || kind > TRANSITION_REPLACE || n > TRANSITION_ABSENT_MAX;
     for (; t.n_absent < n && !r->bad; t.n_absent++) {
         t.absent[t.n_absent].host = rd_uuid(r);
-        t.absent[t.n_absent].owes = rd_u8(r);
+        t.absent[t.n_absent].must_stream = rd_u8(r);
     }
     return t;
 }
@@ -163,7 +164,7 @@ int transition_decode(bytes in, transition *ret, err_info *err)
     return finish(&r, err);
 }
 
-void book_encode(const transition_book *b, buf *out)
+void transition_acceptor_encode(const transition_acceptor *b, buf *out)
 {
     put_transition(out, &b->known);
     put_ballot(out, &b->promised);
@@ -171,7 +172,7 @@ void book_encode(const transition_book *b, buf *out)
     put_transition(out, &b->value);
 }
 
-int book_decode(bytes in, transition_book *ret, err_info *err)
+int transition_acceptor_decode(bytes in, transition_acceptor *ret, err_info *err)
 {
     reader r = reader_of(in);
     ret->known = take_transition(&r);
@@ -181,7 +182,7 @@ int book_decode(bytes in, transition_book *ret, err_info *err)
     return finish(&r, err);
 }
 
-void vote_encode(const transition_vote *v, buf *out)
+void transition_vote_encode(const transition_vote *v, buf *out)
 {
     buf_u8(out, v->accept);
     put_ballot(out, &v->ballot);
@@ -189,7 +190,7 @@ void vote_encode(const transition_vote *v, buf *out)
     put_transition(out, &v->value);
 }
 
-int vote_decode(bytes in, transition_vote *ret, err_info *err)
+int transition_vote_decode(bytes in, transition_vote *ret, err_info *err)
 {
     reader r = reader_of(in);
     ret->accept = rd_u8(&r);

@@ -27,8 +27,8 @@
 
 typedef enum transition_step {
     STEP_CANCELLED, /* or there has never been one */
-    STEP_SPREADS,
-    STEP_SETTLES,
+    STEP_STREAMING,
+    STEP_SWITCHED,
     STEP_DONE
 } transition_step;
 
@@ -48,15 +48,15 @@ typedef struct transition_token {
 
 typedef struct transition_absent {
     uuid host;
-    bool owes; /* to itself: it gained ranges, and has not taken them over */
+    bool must_stream; /* to itself: it gained ranges, and has not taken them over */
 } transition_absent;
 
 typedef struct transition {
-    uint64_t epoch; /* of this step */
-    uint64_t began; /* the epoch of its first step: the same change */
+    uint64_t epoch;       /* of this step */
+    uint64_t first_epoch; /* the epoch of its first step: the same change */
     transition_step step;
     transition_kind kind;
-    uuid come, gone;           /* hosts; zeros: nobody */
+    uuid new_host, old_host;   /* hosts; zeros: nobody */
     transition_token from, to; /* of a host that moves */
     uuid leader;
     int32_t generation; /* of the leader: the life in which it leads */
@@ -68,23 +68,23 @@ typedef struct transition {
 } transition;
 
 transition_token transition_token_of(bytes token); /* of at most TRANSITION_TOKEN_MAX */
-static inline bool transition_runs(const transition *t)
+static inline bool transition_is_active(const transition *t)
 {
-    return t->step == STEP_SPREADS || t->step == STEP_SETTLES;
+    return t->step == STEP_STREAMING || t->step == STEP_SWITCHED;
 }
 /* Who goes by it is dead, and does not come back. */
-static inline bool transition_buries(const transition *t)
+static inline bool transition_removes_dead_node(const transition *t)
 {
     return t->kind == TRANSITION_REMOVE || t->kind == TRANSITION_REPLACE;
 }
 static inline bool transition_moves(const transition *t, const uuid *host)
 {
-    return t->kind == TRANSITION_MOVE && uuid_eq(t->come, *host);
+    return t->kind == TRANSITION_MOVE && uuid_eq(t->new_host, *host);
 }
 /* Do they lead to the same? */
-bool transition_has_aim(const transition *t, const transition *what);
+bool transition_same_goal(const transition *t, const transition *what);
 /* Is it the same step, by the same leader? */
-bool transition_same(const transition *a, const transition *b);
+bool transition_same_step(const transition *a, const transition *b);
 /* NULL: it was there. */
 const transition_absent *transition_find_absent(const transition *t, const uuid *host);
 const char *transition_verb(const transition *t); /* "joins" */
@@ -97,13 +97,13 @@ typedef struct ballot {
     uint64_t round; /* 0: none */
     uuid host;      /* that began it */
 } ballot;
-int ballot_cmp(const ballot *a, const ballot *b);
+int transition_ballot_cmp(const ballot *a, const ballot *b);
 
-typedef struct transition_book {
+typedef struct transition_acceptor {
     transition known; /* the newest that is true; what follows is about the one after it */
     ballot promised, accepted;
     transition value; /* accepted */
-} transition_book;
+} transition_acceptor;
 
 /* First a majority promises to accept nothing of an earlier ballot, and tells what it has accepted;
  * then it accepts what had the highest ballot there, or else what the proposer wants. */
@@ -114,11 +114,11 @@ typedef struct transition_vote {
 } transition_vote;
 
 /* Of a question: the answer is the book afterwards. Did it promise, or accept? */
-bool book_vote(transition_book *b, const transition_vote *v);
+bool transition_acceptor_vote(transition_acceptor *b, const transition_vote *v);
 /* False: it was known. */
-bool book_learn(transition_book *b, const transition *t);
+bool transition_acceptor_learn(transition_acceptor *b, const transition *t);
 
-void book_encode(const transition_book *b, buf *out);
-int book_decode(bytes in, transition_book *ret, err_info *err);
-void vote_encode(const transition_vote *v, buf *out);
-int vote_decode(bytes in, transition_vote *ret, err_info *err);
+void transition_acceptor_encode(const transition_acceptor *b, buf *out);
+int transition_acceptor_decode(bytes in, transition_acceptor *ret, err_info *err);
+void transition_vote_encode(const transition_vote *v, buf *out);
+int transition_vote_decode(bytes in, transition_vote *ret, err_info *err);

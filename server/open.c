@@ -232,7 +232,7 @@ static auto_repair_options repair_configured(const config *c)
                                  .delay_us = c->auto_repair_delay_ms * 1000,
                                  .check_us = c->auto_repair_check_ms * 1000,
                                  .interval_us = c->auto_repair_interval_ms * 1000,
-                                 .rest_times = (unsigned)(1 / c->auto_repair_share + 0.5) - 1};
+                                 .pause_factor = (unsigned)(1 / c->auto_repair_share + 0.5) - 1};
 }
 
 static int co_fn open_coordinator(node *n, err_info *err)

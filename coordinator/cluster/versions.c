@@ -62,7 +62,7 @@ static void delivery_run(void *arg)
         d->c->hooks->schema_changed(d->c, d->to);
     }
     if (d->ring) {
-        proximity_follow(&w->proximity, d->ring);
+        proximity_set_ring(&w->proximity, d->ring);
         ring_unref(w->ring);
         w->ring = d->ring;
         w->ring_known = true;
@@ -138,7 +138,7 @@ versions *versions_new(env *home, const coordinator_options *o)
         w->schema = schema_ref(v->newest);
         w->ring = ring_ref(o->ring);
         w->proximity.options = o->proximity;
-        proximity_follow(&w->proximity, w->ring);
+        proximity_set_ring(&w->proximity, w->ring);
     }
     return v;
 }
@@ -147,7 +147,7 @@ versions *versions_free(versions *v, env *home)
 {
     for (unsigned i = 0; i < home->workers; i++) {
         worker_versions *w = &v->workers[i];
-        proximity_follow(&w->proximity, NULL);
+        proximity_set_ring(&w->proximity, NULL);
         schema_unref(w->schema);
         ring_unref(w->ring);
     }

@@ -20,16 +20,16 @@ static int64_t down_since(const hints *h, const uuid *host, int64_t otherwise)
 }
 
 /* A node that is back is to get what it has missed at once. */
-void hints_follow_ring(hints *h)
+void hints_update_down_nodes(hints *h)
 {
     const ring *r = current_ring(h->c, h->home);
     int64_t now = env_mono_us(h->home);
-    vec(hints_absent) absent = {0};
+    vec(hints_down_node) absent = {0};
     for (unsigned i = 0; i < r->n_endpoints; i++) {
         const endpoint *e = &r->endpoints[i];
         int64_t since = down_since(h, &e->host_id, NO_DEADLINE);
         if (!e->alive)
-            vec_push(&absent, (hints_absent){e->host_id, since < now ? since : now});
+            vec_push(&absent, (hints_down_node){e->host_id, since < now ? since : now});
         else if (since < now)
             h->flush_at = now;
     }
@@ -78,7 +78,7 @@ bool hints_add(gather_reply *r)
     hints *h = g->c->hints;
     const endpoint *e = &g->ring->endpoints[r->endpoint];
     int64_t now = env_mono_us(g->env);
-    bool in_vain = r->state == REPLY_FAILED && hints_is_final(r->code);
+    bool in_vain = r->state == REPLY_FAILED && hints_is_permanent_error(r->code);
     if (r->hinted || !h || in_vain || !is_hint_wanted(h, e, now))
         return r->hinted;
     hint kept = {env_now_us(g->env) - (now - g->begun_us), r->question};

@@ -132,11 +132,11 @@ static int co_fn delivery_send(delivery *d, request *rq, const mutation *const *
 static int co_fn send_table(delivery *d, request *rq, const mutation *const *ms, size_t n)
 {
     int r = delivery_send(d, rq, ms, n);
-    if (!hints_is_final(r))
+    if (!hints_is_permanent_error(r))
         return r;
     for (size_t i = 0; i < n; i++) {
         r = delivery_send(d, rq, &ms[i], 1);
-        if (r < 0 && !hints_is_final(r))
+        if (r < 0 && !hints_is_permanent_error(r))
             return r;
         if (r < 0)
             log_task(rq->env->log, "hints", LOG_ERROR,
@@ -343,7 +343,7 @@ static void co_fn hints_rounds(void *arg)
 static void ring_changed(void *arg)
 {
     hints *h = arg;
-    hints_follow_ring(h);
+    hints_update_down_nodes(h);
     co_signal(h->home, &h->wake);
 }
 
@@ -353,7 +353,7 @@ void hints_start(hints *h)
     h->running = true;
     h->watch = (version_watch){.fn = ring_changed, .arg = h, .env = h->home};
     coordinator_watch(h->c, &h->watch);
-    hints_follow_ring(h);
+    hints_update_down_nodes(h);
     env_spawn(h->home, hints_rounds, h);
 }
 

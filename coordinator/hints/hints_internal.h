@@ -9,10 +9,10 @@
 #include "coordinator/internal.h"
 
 /* A node that is down, and since when. */
-typedef struct hints_absent {
+typedef struct hints_down_node {
     uuid host;
     int64_t since_us; /* env_mono_us */
-} hints_absent;
+} hints_down_node;
 
 /* A node that has hints. */
 typedef struct hints_recipient {
@@ -35,7 +35,7 @@ struct hints {
     pthread_mutex_t lock; /* guards what follows; written on worker 0 only */
     hints_settings settings;
     vec(char *) disabled; /* data centers */
-    vec(hints_absent) absent;
+    vec(hints_down_node) absent;
     /* worker 0 */
     version_watch watch;
     bool running, stopping;
@@ -47,12 +47,12 @@ struct hints {
 };
 
 /* Would the replica refuse the hint again? */
-static inline bool hints_is_final(int code)
+static inline bool hints_is_permanent_error(int code)
 {
     return code == ERR_TOO_LARGE || code == ERR_INVALID || code == ERR_CORRUPT ||
            code == ERR_PROTOCOL || code == ERR_WRITE_FAILURE;
 }
 
 /* Both on worker 0. */
-void hints_follow_ring(hints *h);
+void hints_update_down_nodes(hints *h);
 int co_fn hints_flush_here(hints *h, err_info *err);

@@ -61,7 +61,7 @@ static void co_fn truncate_at_home(void *arg)
 static int co_fn truncate_here(coordinator *c, request *rq, const truncate_body *b)
 {
     truncation x = {c, b->table, b->timestamp_us, rq->err, 0};
-    int r = uncommitted_settle(c, rq, &b->table, BYTES_NULL, CL_ALL);
+    int r = uncommitted_resolve(c, rq, &b->table, BYTES_NULL, CL_ALL);
     if (r < 0)
         return r;
     env_call(rq->env, c->home, truncate_at_home, &x);

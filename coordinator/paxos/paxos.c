@@ -202,7 +202,7 @@ int co_fn proposer_propose(proposer *x, const mutation *m, consistency cl)
         x->doubt = x->ballot;
     if (r == 0)
         return proposer_back_off(x, &said);
-    if (r > 0 && round_is_written(x, &said, cl))
+    if (r > 0 && round_satisfies_commit(x, &said, cl))
         r = commit(x, &p, CL_ANY, true);
     else if (r > 0)
         r = commit(x, &p, cl, false);

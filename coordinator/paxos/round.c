@@ -195,7 +195,7 @@ static bool is_ring_steady(const proposer *x)
     return !x->plan.ring->other && !proposer_is_outdated(x);
 }
 
-bool round_is_written(const proposer *x, const round *said, consistency cl)
+bool round_satisfies_commit(const proposer *x, const round *said, consistency cl)
 {
     uint16_t who[RING_NODES_MAX];
     unsigned n = 0, ignored;

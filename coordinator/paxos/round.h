@@ -28,4 +28,4 @@ bool round_has_quorum(const proposer *x, const round *said);
 int co_fn proposer_back_off(proposer *x, const round *said);
 int proposer_timeout(const proposer *x, unsigned received);
 /* The acceptors hold back reads until the commit. Does that already satisfy a commit at cl? */
-bool round_is_written(const proposer *x, const round *said, consistency cl);
+bool round_satisfies_commit(const proposer *x, const round *said, consistency cl);

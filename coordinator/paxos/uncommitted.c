@@ -339,8 +339,8 @@ static void pass_over(pending_list *x, consistency cl)
     }
 }
 
-int co_fn uncommitted_settle(coordinator *c, request *rq, const uuid *table, bytes key,
-                             consistency cl)
+int co_fn uncommitted_resolve(coordinator *c, request *rq, const uuid *table, bytes key,
+                              consistency cl)
 {
     if (!uncommitted_exist(c))
         return 0;
@@ -351,7 +351,7 @@ int co_fn uncommitted_settle(coordinator *c, request *rq, const uuid *table, byt
     return settle_listed(&x);
 }
 
-int co_fn uncommitted_settle_hopeful(coordinator *c, request *rq, const uuid *table)
+int co_fn uncommitted_resolve_recent(coordinator *c, request *rq, const uuid *table)
 {
     if (!uncommitted_exist(c))
         return 0;
@@ -359,7 +359,7 @@ int co_fn uncommitted_settle_hopeful(coordinator *c, request *rq, const uuid *ta
     return settle_listed(&x);
 }
 
-void co_fn uncommitted_settle_old(coordinator *c, request *rq)
+void co_fn uncommitted_resolve_abandoned(coordinator *c, request *rq)
 {
     if (!uncommitted_exist(c))
         return;

@@ -33,10 +33,10 @@ void co_fn uncommitted_await(coordinator *c, request *rq, const uuid *table, byt
 /* Afterwards each open proposal of the partition (null key: of the table) is either applied here or
  * will never be. ERR_TIMEOUT: not in time. A read at a consistency level that need not see them
  * (plan_meets; ANY: unknown) only waits briefly, so it succeeds without a quorum. */
-int co_fn uncommitted_settle(coordinator *c, request *rq, const uuid *table, bytes key,
-                             consistency cl);
+int co_fn uncommitted_resolve(coordinator *c, request *rq, const uuid *table, bytes key,
+                              consistency cl);
 /* The same before a table is streamed, but without the proposals that have been open for a minute.
  * Their quorum may be lost, and they must not block a change of the ring. */
-int co_fn uncommitted_settle_hopeful(coordinator *c, request *rq, const uuid *table);
+int co_fn uncommitted_resolve_recent(coordinator *c, request *rq, const uuid *table);
 /* Completes the abandoned proposals of all tables. */
-void co_fn uncommitted_settle_old(coordinator *c, request *rq);
+void co_fn uncommitted_resolve_abandoned(coordinator *c, request *rq);

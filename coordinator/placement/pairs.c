@@ -36,8 +36,8 @@ static void find_all(const ring *r, const replication *rep, bytes token, replica
             ret->list[ret->n++] = later[i];
 }
 
-unsigned pair_replicas(const ring *r, const replication *rep, bytes row_token, bytes view_token,
-                       uint16_t *out)
+unsigned pairs_find_view_replicas(const ring *r, const replication *rep, bytes row_token,
+                                  bytes view_token, uint16_t *out)
 {
     replicas rows, views;
     uint16_t self = (uint16_t)r->local;

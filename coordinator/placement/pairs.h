@@ -11,5 +11,5 @@
 /* The endpoints that this node must write to (out has room for RING_NODES_MAX). While ranges move,
  * these are all replicas of the view. There are none if this node is no longer a replica of the
  * row. */
-unsigned pair_replicas(const ring *r, const replication *rep, bytes row_token, bytes view_token,
-                       uint16_t *out);
+unsigned pairs_find_view_replicas(const ring *r, const replication *rep, bytes row_token,
+                                  bytes view_token, uint16_t *out);

@@ -26,7 +26,7 @@ static void take_over(proximity_score *to, const ring *new, const proximity *fro
         }
 }
 
-void proximity_follow(proximity *p, const ring *r)
+void proximity_set_ring(proximity *p, const ring *r)
 {
     proximity_score *scores = r ? xzalloc(r->n_endpoints * sizeof *scores) : NULL;
     if (r && p->ring)

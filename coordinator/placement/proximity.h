@@ -29,7 +29,7 @@ typedef struct proximity {
 } proximity;
 
 /* Call it before the worker releases its previous ring. NULL frees the scores. */
-void proximity_follow(proximity *p, const ring *r);
+void proximity_set_ring(proximity *p, const ring *r);
 /* Records a response time, or how long an endpoint has been silent. */
 void proximity_record(proximity *p, const ring *r, uint16_t endpoint, int64_t us);
 /* Has it recently been very slow to respond? */

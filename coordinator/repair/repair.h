@@ -85,11 +85,12 @@ unsigned repair_cancel(coordinator *c, const uuid *id);
 
 /* How far a table is repaired, of what this node has of it. */
 typedef struct repair_summary {
-    bool replicated;  /* others have copies */
-    double share;     /* of its ranges that were ever repaired, 0 ... 1 */
-    int64_t whole_us; /* since when all of it was equal on all replicas, wall clock; 0: never */
+    bool replicated; /* others have copies */
+    double share;    /* of its ranges that were ever repaired, 0 ... 1 */
+    int64_t
+        repaired_at_us; /* since when all of it was equal on all replicas, wall clock; 0: never */
 } repair_summary;
-int co_fn repair_sum_up(coordinator *c, request *rq, const table *t, repair_summary *ret);
+int co_fn repair_summarize(coordinator *c, request *rq, const table *t, repair_summary *ret);
 
 /* ---- by itself ---- */
 typedef struct auto_repair_options {
@@ -98,5 +99,5 @@ typedef struct auto_repair_options {
     int64_t check_us; /* how often it looks whether something is due */
     int64_t
         interval_us; /* at most between two repairs; half of a table's gc_grace if that is less */
-    unsigned rest_times; /* as long as it has worked, it rests, so many times */
+    unsigned pause_factor; /* as long as it has worked, it rests, so many times */
 } auto_repair_options;

@@ -60,7 +60,7 @@ static void co_fn repair_session_now(auto_round *x, const repair_session *s)
     repair_sums sums = {0};
     repair_part like = {.table = x->table,
                         .ring = x->ring,
-                        .rest_times = x->all->options.rest_times,
+                        .pause_factor = x->all->options.pause_factor,
                         .stop = &x->all->stopping};
     x->all->automatic = x->table;
     int r = s->down ? err_set(&why, ERR_UNAVAILABLE, "/%s is down", s->down)

@@ -34,7 +34,7 @@ typedef struct span {
     span_leaf *leaves;
 } span;
 
-int repair_stopped(const repairing *x, err_info *err)
+int repair_check_stopped(const repairing *x, err_info *err)
 {
     if (x->n_left_out == x->part->n_others) { /* there is nobody to compare with */
         *err = x->unfit;
@@ -43,7 +43,7 @@ int repair_stopped(const repairing *x, err_info *err)
     return *x->part->stop ? err_set(err, ERR_CANCELLED, "The repair was stopped") : 0;
 }
 
-int repair_refused(const repairing *x, uint16_t endpoint, int code, err_info *err)
+int repair_replica_error(const repairing *x, uint16_t endpoint, int code, err_info *err)
 {
     const char *who = x->part->ring->endpoints[endpoint].address;
     if (code == ERR_NOT_SUPPORTED)
@@ -62,12 +62,13 @@ static int take_answer(span *s, unsigned other, const gather_reply *reply)
         repairing *x = s->x;
         x->left_out[other] = true;
         x->n_left_out++;
-        repair_refused(x, reply->endpoint, reply->code, &x->unfit);
+        repair_replica_error(x, reply->endpoint, reply->code, &x->unfit);
         return 0;
     }
     if (reply->state != REPLY_ANSWERED)
-        return repair_refused(s->x, reply->endpoint,
-                              reply->state == REPLY_FAILED ? reply->code : ERR_TIMEOUT, s->rq->err);
+        return repair_replica_error(s->x, reply->endpoint,
+                                    reply->state == REPLY_FAILED ? reply->code : ERR_TIMEOUT,
+                                    s->rq->err);
     int r = merkle_answer_decode(reply->body, &s->tree, s->rq->arena, &found, s->rq->err);
     for (uint32_t i = 0; r == 0 && i < found.n; i++) {
         const merkle_difference *d = &found.p[i];
@@ -209,15 +210,15 @@ static int co_fn divide_span(span *s, bytes to)
     int64_t began_us = env_mono_us(e);
     int r = storage_divide(s->x->c->storage, s->rq, &d, &s->tree);
     int64_t now = env_mono_us(e), took_us = now - began_us;
-    if (s->x->part->rest_times && took_us >= WORTH_A_REST_US)
-        env_sleep_until(e, now + took_us * s->x->part->rest_times);
+    if (s->x->part->pause_factor && took_us >= WORTH_A_REST_US)
+        env_sleep_until(e, now + took_us * s->x->part->pause_factor);
     return r;
 }
 
 static int co_fn compare_span(span *s, bytes to)
 {
     repairing *x = s->x;
-    int r = repair_stopped(x, s->rq->err);
+    int r = repair_check_stopped(x, s->rq->err);
     if (r == 0)
         r = divide_span(s, to);
     if (r < 0)

@@ -23,11 +23,11 @@ typedef struct repair_part {
     unsigned n_others;
     bytes from, to; /* storage keys; to is null: the ring's end */
     repair_order order;
-    bool preview;        /* only look */
-    bool pull;           /* write here only */
-    bool force;          /* rows of views with a replica that is down are no failure */
-    unsigned rest_times; /* as long as it has worked, it rests, so many times; 0: it hurries */
-    const bool *stop;    /* it ends soon after this becomes true */
+    bool preview;          /* only look */
+    bool pull;             /* write here only */
+    bool force;            /* rows of views with a replica that is down are no failure */
+    unsigned pause_factor; /* as long as it has worked, it rests, so many times; 0: it hurries */
+    const bool *stop;      /* it ends soon after this becomes true */
 } repair_part;
 
 /* Of a view against its table. */
@@ -85,9 +85,9 @@ typedef struct repairing {
     err_info unfit; /* which */
     purge_time time;
 } repairing;
-int repair_stopped(const repairing *x, err_info *err); /* ERR_CANCELLED */
+int repair_check_stopped(const repairing *x, err_info *err); /* ERR_CANCELLED */
 /* Why one of the others could not do what it was asked; code: a reply's. */
-int repair_refused(const repairing *x, uint16_t endpoint, int code, err_info *err);
+int repair_replica_error(const repairing *x, uint16_t endpoint, int code, err_info *err);
 /* Reads what lies there (whole partitions, or rows of one) from this node and all that differ, and
  * writes to each what it lacks. */
 int co_fn repair_exchange(repairing *x, bytes from, bytes to, err_info *err);

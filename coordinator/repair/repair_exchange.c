@@ -57,8 +57,8 @@ static void command_of(exchange *e, bytes from, bytes to, arena *a)
 static int take_page(exchange *e, gather_reply *r, err_info *err)
 {
     if (r->state != REPLY_ANSWERED)
-        return repair_refused(e->x, r->endpoint, r->state == REPLY_MISSED ? ERR_TIMEOUT : r->code,
-                              err);
+        return repair_replica_error(e->x, r->endpoint,
+                                    r->state == REPLY_MISSED ? ERR_TIMEOUT : r->code, err);
     read_result *page = arena_new(e->rq->arena, read_result);
     e->readers[e->n] = r->endpoint;
     e->results[e->n++] = page;
@@ -138,7 +138,7 @@ static void co_fn send_page(exchange *e, gather *g, uint16_t endpoint, bytes bod
         snprintf(progress.table, sizeof progress.table, "%s.%s", p->table->keyspace,
                  p->table->name);
         stream_throttle(e->x->c, e->x->env, peer, body.n);
-        stream_note(e->x->c, &progress);
+        stream_add_progress(e->x->c, &progress);
     }
     e->x->sums->bytes += body.n;
     gather_ask(g, endpoint, VERB_READ_REPAIR, body);
@@ -176,10 +176,10 @@ static int co_fn give_pages(exchange *e)
         r = ERR_TIMEOUT;
     for (unsigned i = 0; i < g->n && (r == 0 || r == ERR_TIMEOUT); i++)
         if (g->replies[i]->state != REPLY_ANSWERED)
-            r = repair_refused(e->x, g->replies[i]->endpoint,
-                               g->replies[i]->state == REPLY_FAILED ? g->replies[i]->code
-                                                                    : ERR_TIMEOUT,
-                               e->rq->err);
+            r = repair_replica_error(e->x, g->replies[i]->endpoint,
+                                     g->replies[i]->state == REPLY_FAILED ? g->replies[i]->code
+                                                                          : ERR_TIMEOUT,
+                                     e->rq->err);
     gather_leave(g);
     return r;
 }
@@ -217,7 +217,7 @@ void page_position_done(page_position *at)
 /* 1: there is more. */
 static int co_fn exchange_page(exchange *e, page_position *at)
 {
-    int r = repair_stopped(e->x, e->rq->err);
+    int r = repair_check_stopped(e->x, e->rq->err);
     if (r < 0)
         return r;
     page_position_resume(at, &e->command);

@@ -117,18 +117,18 @@ static int co_fn compute(coordinator *c, request *rq, const table *t, const ring
     result = repaired_load(c, rq, &t->id, &known);
     if (result < 0)
         return result;
-    *ret = (repair_summary){.replicated = true, .whole_us = INT64_MAX};
+    *ret = (repair_summary){.replicated = true, .repaired_at_us = INT64_MAX};
     for (unsigned i = 0; i < all.n; i++)
         for (unsigned k = 0; k < all.list[i].n_ranges; k++) {
             int64_t at = repaired_since(&known, &all.list[i].ranges[k]);
-            ret->whole_us = at < ret->whole_us ? at : ret->whole_us;
+            ret->repaired_at_us = at < ret->repaired_at_us ? at : ret->repaired_at_us;
             repaired += at > 0;
         }
     ret->share = (double)repaired / all.n_ranges;
     return 0;
 }
 
-int co_fn repair_sum_up(coordinator *c, request *rq, const table *t, repair_summary *ret)
+int co_fn repair_summarize(coordinator *c, request *rq, const table *t, repair_summary *ret)
 {
     const replication *rep = t->in->placed;
     uint64_t changes;

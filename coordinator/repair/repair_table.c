@@ -134,8 +134,8 @@ int co_fn repair_table(coordinator *c, const repair_part *like, const repair_ses
         arena a;
         err_info why = {0};
         arena_init(&a, 4096);
-        repaired_note(c, REQUEST(c->home, &a, &why),
-                      &(repaired_news){&part.table->id, part.ring, s, began_us});
+        repaired_record(c, REQUEST(c->home, &a, &why),
+                        &(repaired_update){&part.table->id, part.ring, s, began_us});
         arena_done(&a);
     }
     return r < 0 ? r : 0;

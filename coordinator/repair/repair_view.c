@@ -150,7 +150,7 @@ static int co_fn write_correction(view_check *x, request *rq, bytes key, row *fi
     if (r < 0 || x->part->preview)
         return r;
     delivery_order order = {x->schema, &list, 1, .since_us = x->since_us};
-    return deliver(x->c, rq, &order) == REACHED_ALL
+    return delivery_write(x->c, rq, &order) == REACHED_ALL
                ? 0
                : err_set(rq->err, ERR_WRITE_FAILURE, "A replica did not write a row of the view");
 }
@@ -274,7 +274,7 @@ static void co_fn rest(const view_check *x, int64_t worked_us)
 {
     env *e = x->c->home;
     env_yield(e);
-    for (int64_t us = worked_us * x->part->rest_times; us > 0 && !*x->part->stop; us -= NAP_US)
+    for (int64_t us = worked_us * x->part->pause_factor; us > 0 && !*x->part->stop; us -= NAP_US)
         env_sleep_us(e, us < NAP_US ? us : NAP_US);
 }
 

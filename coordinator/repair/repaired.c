@@ -69,8 +69,8 @@ static void co_fn tell_storage(coordinator *c, request *rq, const table *t)
     compaction_params p;
     repair_summary sum;
     if (t && compaction_params_parse(t->options.compaction, &p, NULL) == 0 &&
-        p.only_repaired_tombstones && repair_sum_up(c, rq, t, &sum) == 0 && sum.whole_us)
-        storage_set_repaired(c->storage, &t->id, sum.whole_us / 1000000 - CLOCKS_S);
+        p.only_repaired_tombstones && repair_summarize(c, rq, t, &sum) == 0 && sum.repaired_at_us)
+        storage_set_repaired(c->storage, &t->id, sum.repaired_at_us / 1000000 - CLOCKS_S);
 }
 
 static int co_fn write_ranges(coordinator *c, request *rq, const repaired_body *b)
@@ -107,7 +107,7 @@ int co_fn repaired_handle(void *arg, request *rq, const message *q, buf *reply)
     return r < 0 ? r : write_ranges(arg, rq, &b);
 }
 
-void co_fn repaired_note(coordinator *c, request *rq, const repaired_news *x)
+void co_fn repaired_record(coordinator *c, request *rq, const repaired_update *x)
 {
     const repair_session *s = x->session;
     repaired_body b = {*x->table, x->at_us, s->n_ranges,

@@ -24,13 +24,13 @@ int co_fn repaired_load(coordinator *c, request *rq, const uuid *table, repaired
 /* 0: never. */
 int64_t repaired_since(const repaired_table *t, const token_range *range);
 /* Notes it here, and tells the session's others, who may miss it. */
-typedef struct repaired_news {
+typedef struct repaired_update {
     const uuid *table;
     ring *ring;
     const repair_session *session;
     int64_t at_us;
-} repaired_news;
-void co_fn repaired_note(coordinator *c, request *rq, const repaired_news *x);
+} repaired_update;
+void co_fn repaired_record(coordinator *c, request *rq, const repaired_update *x);
 /* The handler of REPAIRED. */
 struct message;
 int co_fn repaired_handle(void *arg, request *rq, const struct message *q, buf *reply);

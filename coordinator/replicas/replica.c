@@ -193,7 +193,7 @@ int co_fn replica_read(coordinator *c, request *rq, const read_command *cmd, rea
 int co_fn replica_read_decided(coordinator *c, request *rq, const read_command *cmd, consistency cl,
                                read_result **ret)
 {
-    int r = uncommitted_settle(c, rq, &cmd->table, cmd->key, cl);
+    int r = uncommitted_resolve(c, rq, &cmd->table, cmd->key, cl);
     return r < 0 ? r : replica_read(c, rq, cmd, ret);
 }
 

@@ -79,7 +79,7 @@ int co_fn replica_find_nearest(coordinator *c, request *rq, const nearest_comman
     key_range range = searched_range(cmd, rq->arena);
     if (range.from.p && range.to.p && bytes_cmp(range.from, range.to) >= 0)
         return 0;
-    int r = uncommitted_settle(c, rq, &cmd->rows.table, cmd->rows.key, cl);
+    int r = uncommitted_resolve(c, rq, &cmd->rows.table, cmd->rows.key, cl);
     if (r < 0)
         return r;
     arena_init(&x.scratch, 16 << 10);

@@ -45,7 +45,7 @@ void history_put(const coordinator *c, table_record r, arena *a, mutations *ret)
 }
 
 /* Such a record need not be stored: every start finds it again. */
-void history_follow(coordinator *c, const schema *s)
+void history_sync_with_schema(coordinator *c, const schema *s)
 {
     table_history *h = &c->schemas->history;
     for (unsigned i = 0; i < s->n_tables; i++) {

@@ -72,7 +72,7 @@ static int co_fn schema_load(coordinator *c, request *rq, const schema *from,
                  : schema_build(c->info->partitioner, &rows, c->schemas->virtuals,
                                 c->schemas->n_virtuals, ret, rq->err);
     if (r == 0)
-        history_follow(c, *ret);
+        history_sync_with_schema(c, *ret);
     arena_done(&a);
     return r;
 }

@@ -60,14 +60,14 @@ uuid schema_state(const coordinator *c);
 int co_fn history_load(coordinator *c, request *rq);
 void history_put(const coordinator *c, table_record r, arena *a, mutations *ret);
 /* A table that the schema has although it was dropped, as after a restore, is created again. */
-void history_follow(coordinator *c, const schema *s);
+void history_sync_with_schema(coordinator *c, const schema *s);
 
 /* ---- schema_take.c ---- */
 /* Applies one statement, if this node has the schema that it was decided on.
  * ERR_SCHEMA_DISAGREEMENT: it has not. */
-int co_fn schema_take_change(coordinator *c, request *rq, const schema_update *u);
+int co_fn schema_receive_change(coordinator *c, request *rq, const schema_update *u);
 /* Merges all of another node's schema; `earlier`: any rows from a node of an earlier release. */
-int co_fn schema_take_merge(coordinator *c, request *rq, const schema_update *u, bool earlier);
+int co_fn schema_receive_merge(coordinator *c, request *rq, const schema_update *u, bool earlier);
 
 /* ---- schema_round.c ---- */
 typedef struct schema_round {

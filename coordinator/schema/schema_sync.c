@@ -67,7 +67,7 @@ static int co_fn take_earlier(coordinator *c, request *rq, bytes body)
 {
     schema_update u = {0};
     int r = schema_body_decode(body, rq->arena, &u.rows, rq->err);
-    return r < 0 ? r : schema_take_merge(c, rq, &u, true);
+    return r < 0 ? r : schema_receive_merge(c, rq, &u, true);
 }
 
 int co_fn coordinator_pull_schema(coordinator *c, request *rq, const char *peer)
@@ -85,7 +85,7 @@ int co_fn coordinator_pull_schema(coordinator *c, request *rq, const char *peer)
     }
     if (r == 0)
         r = schema_update_decode(body, rq->arena, &u, rq->err);
-    return r < 0 ? r : schema_take_merge(c, rq, &u, false);
+    return r < 0 ? r : schema_receive_merge(c, rq, &u, false);
 }
 
 static int co_fn take_change(coordinator *c, request *rq, const message *q)
@@ -93,7 +93,7 @@ static int co_fn take_change(coordinator *c, request *rq, const message *q)
     schema_update u;
     int r = schema_update_decode(q->body, rq->arena, &u, rq->err);
     if (r == 0)
-        r = schema_take_change(c, rq, &u);
+        r = schema_receive_change(c, rq, &u);
     return r == ERR_SCHEMA_DISAGREEMENT ? coordinator_pull_schema(c, rq, q->peer) : r;
 }
 

@@ -32,7 +32,7 @@ static int co_fn take_locked(coordinator *c, request *rq, const schema_update *u
     return schema_commit(c, rq, &rows, h);
 }
 
-int co_fn schema_take_change(coordinator *c, request *rq, const schema_update *u)
+int co_fn schema_receive_change(coordinator *c, request *rq, const schema_update *u)
 {
     table_history h = {0};
     int r = check_tables(c, rq, &u->rows);
@@ -150,7 +150,7 @@ static int co_fn merge_locked(coordinator *c, request *rq, const schema_body *b,
     return r;
 }
 
-int co_fn schema_take_merge(coordinator *c, request *rq, const schema_update *u, bool earlier)
+int co_fn schema_receive_merge(coordinator *c, request *rq, const schema_update *u, bool earlier)
 {
     table_history h = {0};
     request own = *rq;

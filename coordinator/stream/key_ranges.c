@@ -27,7 +27,7 @@ static bool is_before(bytes from, bytes to)
     return !to.p || bytes_cmp(from, to) < 0;
 }
 
-key_ranges key_ranges_within(key_ranges r, key_range k, arena *a)
+key_ranges key_ranges_intersect(key_ranges r, key_range k, arena *a)
 {
     key_ranges out = {0};
     for (unsigned i = 0; i < r.n; i++) {
@@ -38,7 +38,7 @@ key_ranges key_ranges_within(key_ranges r, key_range k, arena *a)
     return out;
 }
 
-key_ranges key_ranges_without(key_ranges r, key_ranges gone, arena *a)
+key_ranges key_ranges_subtract(key_ranges r, key_ranges gone, arena *a)
 {
     key_ranges out = {0};
     unsigned g = 0;

@@ -16,7 +16,7 @@ typedef struct key_ranges {
 
 /* Behind all that are there; one that begins where the last ends becomes part of it. */
 void key_ranges_add(key_ranges *r, key_range k, arena *a);
-key_ranges key_ranges_within(key_ranges r, key_range k, arena *a);
-key_ranges key_ranges_without(key_ranges r, key_ranges gone, arena *a);
+key_ranges key_ranges_intersect(key_ranges r, key_range k, arena *a);
+key_ranges key_ranges_subtract(key_ranges r, key_ranges gone, arena *a);
 /* Where about half of the ring's part that they cover is before; null: they cannot be parted. */
 bytes key_ranges_middle(key_ranges r, arena *a);

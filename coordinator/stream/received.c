@@ -92,8 +92,8 @@ key_ranges received_missing(const received *t, const uuid *table, const char *se
         const received_part *x = &t->parts.p[i];
         if (!uuid_eq(x->table, *table) || (*x->sender && strcmp(x->sender, sender) != 0))
             continue;
-        key_ranges here = key_ranges_within(x->list->ranges, (key_range){x->from, x->to}, a);
-        wanted = key_ranges_without(wanted, here, a);
+        key_ranges here = key_ranges_intersect(x->list->ranges, (key_range){x->from, x->to}, a);
+        wanted = key_ranges_subtract(wanted, here, a);
     }
     return wanted;
 }

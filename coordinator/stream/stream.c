@@ -19,14 +19,14 @@ enum {
 
 static bool is_under_way(const ring *r, uint64_t change)
 {
-    return r->change.step == STEP_SPREADS && r->change.began == change;
+    return r->change.step == STEP_STREAMING && r->change.first_epoch == change;
 }
 
 int stream_check_cancelled(const stream_session *x, err_info *err)
 {
     if (x->c->streams->stopping)
         return err_set(err, ERR_CANCELLED, "This node is stopping");
-    if (x->goal != STREAM_GAINS || is_under_way(current_ring(x->c, x->env), x->change))
+    if (x->goal != STREAM_GAINED || is_under_way(current_ring(x->c, x->env), x->change))
         return 0;
     return err_set(err, ERR_CANCELLED,
                    "The topology change that these ranges were streamed for has ended");
@@ -85,7 +85,7 @@ static bool plan_for(stream_session *x, const table *t, const replication *rep, 
 {
     if (p->of && p->optional == is_optional(t) && replication_equal(p->of, rep))
         return false;
-    stream_question q = {x->ring, rep, x->goal, x->dc, x->patient, is_optional(t)};
+    stream_plan_input q = {x->ring, rep, x->goal, x->dc, x->patient, is_optional(t)};
     forget_lists(p);
     p->of = rep;
     p->optional = q.optional;
@@ -234,8 +234,8 @@ static bool may_wait(const stream_session *x)
 {
     const ring *r = x->ring;
     return x->goal == STREAM_LOST ||
-           (x->goal == STREAM_GAINS && r->change.kind != TRANSITION_MOVE &&
-            uuid_eq(r->change.come, r->endpoints[r->local].host_id));
+           (x->goal == STREAM_GAINED && r->change.kind != TRANSITION_MOVE &&
+            uuid_eq(r->change.new_host, r->endpoints[r->local].host_id));
 }
 
 static void co_fn pause_round(stream_session *x)
@@ -370,7 +370,7 @@ static int co_fn take_for(coordinator *c, stream_goal goal, uint64_t change, err
 
 int co_fn stream_gained_ranges(coordinator *c, err_info *err)
 {
-    return take_for(c, STREAM_GAINS, current_ring(c, c->home)->change.began, err);
+    return take_for(c, STREAM_GAINED, current_ring(c, c->home)->change.first_epoch, err);
 }
 
 int co_fn stream_lost_ranges(coordinator *c, err_info *err)
@@ -407,7 +407,7 @@ int co_fn stream_rebuild(coordinator *c, const char *dc, err_info *err)
         return err_set(err, ERR_INVALID, "Node is still rebuilding. Check nodetool netstats.");
     c->streams->rebuilding = true;
     stream_session x = {
-        .c = c, .env = c->home, .goal = STREAM_AGAIN, .dc = dc, .received = &received};
+        .c = c, .env = c->home, .goal = STREAM_REBUILD, .dc = dc, .received = &received};
     int r = run_session(&x, err);
     received_done(&received);
     c->streams->rebuilding = false;

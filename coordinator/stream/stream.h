@@ -51,7 +51,7 @@ void streams_release(coordinator *c);
 struct message;
 int co_fn stream_send_entries(void *arg, request *rq, const struct message *q, buf *reply);
 int co_fn stream_send_rows(void *arg, request *rq, const struct message *q, buf *reply);
-int co_fn place_check(void *arg, request *rq, const struct message *q, buf *reply);
+int co_fn stream_handle_place_check(void *arg, request *rq, const struct message *q, buf *reply);
 
 struct streams *streams_new(void);
 struct streams *streams_free(struct streams *s);

@@ -81,9 +81,9 @@ int co_fn stream_receive_rows(coordinator *c, const char *sender, const stream_t
                               key_ranges r, err_info *err);
 
 /* For nodetool netstats: adds p->bytes and p->left_bytes to the totals of its peer and table. */
-void stream_note(coordinator *c, const stream_progress *p);
+void stream_add_progress(coordinator *c, const stream_progress *p);
 /* This node's limit is off. Streaming then takes no rests on a busy core (env_give_way), which its
  * own pages keep busy. */
-bool stream_is_hurried(const coordinator *c);
+bool stream_is_unthrottled(const coordinator *c);
 /* Waits until so many bytes may leave to that node. */
 void co_fn stream_throttle(coordinator *c, env *e, const char *peer, size_t bytes);

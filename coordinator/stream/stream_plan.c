@@ -62,7 +62,7 @@ static bytes bound_of(const ring *r, bytes token, arena *a)
 /* ---- who gives a range ---- */
 
 typedef struct planning {
-    const stream_question *q;
+    const stream_plan_input *q;
     arena *arena;
     stream_plan plan;
     int source_of[2 * RING_NODES_MAX]; /* 1 + its place in the plan */
@@ -128,7 +128,7 @@ static bool only_gone_is_down(const ring *r, const replicas *now)
 {
     for (unsigned i = 0; i < now->n; i++) {
         const endpoint *e = &r->endpoints[now->list[i]];
-        if (!e->alive && !uuid_eq(e->host_id, r->change.gone))
+        if (!e->alive && !uuid_eq(e->host_id, r->change.old_host))
             return false;
     }
     return true;
@@ -173,11 +173,11 @@ static void ask_predecessor(planning *x, const replicas *now, const replicas *th
 
 static void plan_range(planning *x, bytes token, key_range k)
 {
-    const stream_question *q = x->q;
+    const stream_plan_input *q = x->q;
     replicas now, then;
     now.n = ring_replicas(q->ring, q->replication, token, now.list);
-    if (q->goal != STREAM_GAINS) {
-        if (has(&now, (uint16_t)q->ring->local) && q->goal == STREAM_AGAIN)
+    if (q->goal != STREAM_GAINED) {
+        if (has(&now, (uint16_t)q->ring->local) && q->goal == STREAM_REBUILD)
             ask_any(x, &now, k);
         else if (has(&now, (uint16_t)q->ring->local) && now.n > 1)
             ask_together(x, &now, k);
@@ -188,11 +188,11 @@ static void plan_range(planning *x, bytes token, key_range k)
         ask_predecessor(x, &now, &then, k);
 }
 
-stream_plan stream_plan_make(const stream_question *q, arena *a)
+stream_plan stream_plan_make(const stream_plan_input *q, arena *a)
 {
     planning x = {.q = q, .arena = a};
     ring_token *tokens;
-    unsigned n = all_tokens(q->ring, q->goal == STREAM_GAINS ? q->ring->other : NULL, a, &tokens);
+    unsigned n = all_tokens(q->ring, q->goal == STREAM_GAINED ? q->ring->other : NULL, a, &tokens);
     bytes from = BYTES_EMPTY;
     for (unsigned i = 0; i < n; i++) {
         bytes to = bound_of(q->ring, tokens[i].token, a);

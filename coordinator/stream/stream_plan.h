@@ -13,19 +13,19 @@
 #include "gossip/ring.h"
 
 typedef enum stream_goal {
-    STREAM_GAINS, /* this node's ranges in ring->other that it does not have yet */
-    STREAM_AGAIN, /* all its ranges, from one replica each */
-    STREAM_LOST   /* all its ranges, from all other replicas together */
+    STREAM_GAINED,  /* this node's ranges in ring->other that it does not have yet */
+    STREAM_REBUILD, /* all its ranges, from one replica each */
+    STREAM_LOST     /* all its ranges, from all other replicas together */
 } stream_goal;
 
-typedef struct stream_question {
+typedef struct stream_plan_input {
     const ring *ring;
     const replication *replication;
     stream_goal goal;
     const char *dc; /* AGAIN: from there only; NULL: the closest */
     bool patient;   /* GAINS: wait for a node that is down, unless it is being removed */
     bool optional;  /* never wait: skip the ranges whose replicas are all down */
-} stream_question;
+} stream_plan_input;
 
 /* A sender and its ranges. */
 typedef struct stream_source {
@@ -40,4 +40,4 @@ typedef struct stream_plan {
     key_ranges waiting; /* their senders are down; skipped if `optional` */
 } stream_plan;
 
-stream_plan stream_plan_make(const stream_question *q, arena *a);
+stream_plan stream_plan_make(const stream_plan_input *q, arena *a);

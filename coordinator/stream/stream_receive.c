@@ -67,7 +67,7 @@ void stream_add_job(stream_session *x, stream_table *t, const stream_source *s, 
 
 static key_ranges ranges_left(const stream_job *j, arena *a)
 {
-    return key_ranges_within(j->list->ranges, (key_range){buf_view(&j->at), j->to}, a);
+    return key_ranges_intersect(j->list->ranges, (key_range){buf_view(&j->at), j->to}, a);
 }
 
 /* The second half becomes a job of its own, for a lane that has none. */
@@ -99,7 +99,7 @@ static void note_page(stream_session *x, stream_job *j, const stream_page *page)
     p.left_bytes = page->left_bytes - j->left_bytes;
     snprintf(p.peer, sizeof p.peer, "%s", j->sender->address);
     snprintf(p.table, sizeof p.table, "%s.%s", t->keyspace, t->name);
-    stream_note(x->c, &p);
+    stream_add_progress(x->c, &p);
     j->left_bytes = page->left_bytes;
     j->table->bytes += p.bytes;
     x->bytes += p.bytes;
@@ -175,7 +175,7 @@ static int co_fn receive_page(stream_session *x, stream_job *j, intake *in, requ
     if (r < 0)
         return r;
     *ret_here = true;
-    intake_hurry(in, stream_is_hurried(x->c));
+    intake_hurry(in, stream_is_unthrottled(x->c));
     r = intake_put(in, page.entries, rq->err);
     if (r < 0)
         return r;
@@ -194,7 +194,7 @@ static int co_fn receive_pages(stream_session *x, stream_job *j, intake *in, boo
     arena a;
     arena_init(&a, 64 << 10);
     *ret_here = false;
-    if (x->goal == STREAM_AGAIN && !j->sender->alive)
+    if (x->goal == STREAM_REBUILD && !j->sender->alive)
         r = x->result =
             err_set(&x->why, ERR_UNAVAILABLE, "/%s, a streaming source for %s.%s, is down",
                     j->sender->address, j->table->table->keyspace, j->table->table->name);

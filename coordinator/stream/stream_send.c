@@ -42,7 +42,7 @@ static stream_progress *progress_of(streams *s, const stream_progress *p, int64_
     return spare;
 }
 
-void stream_note(coordinator *c, const stream_progress *p)
+void stream_add_progress(coordinator *c, const stream_progress *p)
 {
     int64_t now = env_mono_us(c->home);
     pthread_mutex_lock(&c->streams->lock);
@@ -82,7 +82,7 @@ uint64_t coordinator_stream_limit(const coordinator *c, stream_limit which)
     return atomic_load_explicit(&c->streams->limits[which].bytes_per_s, memory_order_relaxed);
 }
 
-bool stream_is_hurried(const coordinator *c)
+bool stream_is_unthrottled(const coordinator *c)
 {
     return coordinator_stream_limit(c, STREAM_LIMIT_ALL) == 0;
 }
@@ -143,7 +143,7 @@ static void note_sent(coordinator *c, const char *peer, const stream_order *o, c
     snprintf(p.peer, sizeof p.peer, "%s", peer);
     snprintf(p.table, sizeof p.table, "%s.%s", t ? t->keyspace : "?", t ? t->name : "?");
     schema_unref(s);
-    stream_note(c, &p);
+    stream_add_progress(c, &p);
 }
 
 int co_fn stream_send_entries(void *arg, request *rq, const message *q, buf *reply)
@@ -155,11 +155,11 @@ int co_fn stream_send_entries(void *arg, request *rq, const message *q, buf *rep
     if (r == 0 && o.partitioner != c->info->partitioner)
         r = err_set(rq->err, ERR_PROTOCOL, "the stream request uses a different partitioner");
     if (r == 0)
-        r = uncommitted_settle_hopeful(c, rq, &o.table);
+        r = uncommitted_resolve_recent(c, rq, &o.table);
     if (r == 0)
         r = storage_export(c->storage, rq,
                            &(export_order){o.table, o.ranges, o.n_ranges,
-                                           page_bytes(c, o.max_bytes), stream_is_hurried(c)},
+                                           page_bytes(c, o.max_bytes), stream_is_unthrottled(c)},
                            &out);
     if (r == 0) {
         stream_throttle(c, rq->env, q->peer, out.page.n);
@@ -190,17 +190,17 @@ int co_fn stream_send_rows(void *arg, request *rq, const message *q, buf *reply)
     return 0;
 }
 
-int co_fn place_check(void *arg, request *rq, const message *q, buf *reply)
+int co_fn stream_handle_place_check(void *arg, request *rq, const message *q, buf *reply)
 {
     coordinator *c = arg;
     place_step step;
     const ring *r = current_ring(c, rq->env);
-    const endpoint *e = ring_host(r, &r->change.come);
+    const endpoint *e = ring_host(r, &r->change.new_host);
     (void)reply;
     int code = place_body_decode(q->body, &step, rq->err);
     if (code < 0)
         return code;
-    transition_step want = step == PLACE_JOINS ? STEP_SPREADS : STEP_SETTLES;
+    transition_step want = step == PLACE_JOINS ? STEP_STREAMING : STEP_SWITCHED;
     return e && r->change.step == want && !strcmp(e->address, q->peer)
                ? 0
                : err_set(rq->err, ERR_BOOTSTRAPPING, "/%s is not known to be joining", q->peer);

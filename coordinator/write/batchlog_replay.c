@@ -59,7 +59,7 @@ static bool co_fn write_parts(coordinator *c, request *rq, const batchlog_entry 
     schema *s = coordinator_schema(c, rq->env);
     known_parts known = find_known(c, s, e, rq->arena);
     known.order.all_up = all_up;
-    delivery_reach reach = deliver(c, rq, &known.order);
+    delivery_reach reach = delivery_write(c, rq, &known.order);
     schema_unref(s);
     int64_t age_s = env_now_us(rq->env) / 1000000 - e->timestamp_us / 1000000;
     if (!known.whole && age_s < WAIT_MAX_S)
@@ -114,7 +114,7 @@ static void co_fn finish_proposals(coordinator *c)
     arena a;
     err_info ignored;
     arena_init(&a, 4096);
-    uncommitted_settle_old(c, REQUEST(c->home, &a, &ignored));
+    uncommitted_resolve_abandoned(c, REQUEST(c->home, &a, &ignored));
     arena_done(&a);
 }
 

@@ -80,7 +80,7 @@ static delivery_reach co_fn send_shares(sending *x, gather *g)
     return x->order->hints && store_hints(x, g) ? REACHED_ALL : REACHED_QUORUM;
 }
 
-delivery_reach co_fn deliver(coordinator *c, request *rq, const delivery_order *o)
+delivery_reach co_fn delivery_write(coordinator *c, request *rq, const delivery_order *o)
 {
     delivery_reach reach = REACHED_FEW;
     sending x = {rq, o, coordinator_ring(c, rq->env)};

@@ -18,4 +18,4 @@ typedef struct delivery_order {
 typedef enum delivery_reach { REACHED_FEW, REACHED_QUORUM, REACHED_ALL } delivery_reach;
 
 /* Waits for all live replicas, at most for the write timeout. */
-delivery_reach co_fn deliver(coordinator *c, request *rq, const delivery_order *o);
+delivery_reach co_fn delivery_write(coordinator *c, request *rq, const delivery_order *o);

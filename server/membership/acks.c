@@ -36,10 +36,10 @@ static bool statuses_fit(const gossip *g, const transition *t)
     for (size_t i = 0; i < gossip_size(g); i++) {
         const member *m = gossip_member(g, i);
         uuid host = member_host(m);
-        if (t->step >= STEP_SETTLES && uuid_eq(host, t->come))
+        if (t->step >= STEP_SWITCHED && uuid_eq(host, t->new_host))
             fit &= member_is(m, "NORMAL") &&
                    (!t->to.n || member_has_token(m, bytes_of(t->to.b, t->to.n)));
-        else if (t->step == STEP_DONE && uuid_eq(host, t->gone))
+        else if (t->step == STEP_DONE && uuid_eq(host, t->old_host))
             fit &= member_has_left(m);
     }
     return fit;
@@ -121,7 +121,7 @@ static bool is_buried(const survey *x, const endpoint *e)
 {
     const transition *t = &x->ring->change;
     return uuid_eq(e->host_id, x->m->buried) ||
-           (transition_buries(t) && uuid_eq(e->host_id, t->gone));
+           (transition_removes_dead_node(t) && uuid_eq(e->host_id, t->old_host));
 }
 
 /* Sends the newest record to a node, or to this one if the address is NULL. */
@@ -217,7 +217,7 @@ void hearing_inherit(membership *m)
 bool hearing_take_accepted(membership *m)
 {
     const transition *next = &m->book.value;
-    if (!m->book.accepted.round || next->began != m->book.known.began)
+    if (!m->book.accepted.round || next->first_epoch != m->book.known.first_epoch)
         return false;
     m->n_absent = next->n_absent;
     memcpy(m->absent, next->absent, next->n_absent * sizeof *m->absent);
@@ -236,7 +236,7 @@ void hearing_owes(membership *m, const uuid *host)
 {
     transition_absent *a = add_absent(m, host);
     if (a)
-        a->owes = true;
+        a->must_stream = true;
 }
 
 void hearing_bury(membership *m, const uuid *host)
@@ -248,7 +248,7 @@ void hearing_bury(membership *m, const uuid *host)
 bool hearing_is_owing(membership *m, const uuid *host)
 {
     const transition_absent *a = find_absent(m, host);
-    return a && a->owes;
+    return a && a->must_stream;
 }
 
 static void keep_absent(membership *m, const survey *x)
@@ -258,8 +258,8 @@ static void keep_absent(membership *m, const survey *x)
     for (unsigned i = 0; i < x->ring->n_endpoints && n < TRANSITION_ABSENT_MAX; i++) {
         const uuid *host = &x->ring->endpoints[i].host_id;
         const transition_absent *was = find_absent(m, host);
-        if (x->missing[i] || (was && was->owes))
-            now[n++] = (transition_absent){*host, was && was->owes};
+        if (x->missing[i] || (was && was->must_stream))
+            now[n++] = (transition_absent){*host, was && was->must_stream};
     }
     m->n_absent = n;
     memcpy(m->absent, now, n * sizeof *now);

@@ -12,10 +12,10 @@ enum { TRIES = 40, PAUSE_US = 50000, PAUSE_MORE_US = 400000 };
 
 /* ---- the book ---- */
 
-static int co_fn keep_book(membership *m, const transition_book *b, err_info *err)
+static int co_fn keep_book(membership *m, const transition_acceptor *b, err_info *err)
 {
     buf out = {0};
-    book_encode(b, &out);
+    transition_acceptor_encode(b, &out);
     int r = state_put(m->node, "transitions", buf_view(&out), err);
     buf_done(&out);
     return r;
@@ -36,7 +36,7 @@ int co_fn membership_recall(membership *m, err_info *err)
     arena_init(&a, 4096);
     int r = state_get(m->node, "transitions", &a, &saved, err);
     if (r == 0 && saved.n)
-        r = book_decode(saved, &m->book, err);
+        r = transition_acceptor_decode(saved, &m->book, err);
     arena_done(&a);
     if (r == 0 && m->book.known.epoch)
         tell(m);
@@ -79,9 +79,9 @@ static int co_fn depart(node *n, err_info *err)
 /* What it means for this node, before the book says that it is so. */
 static int co_fn obey(node *n, const transition *t, err_info *err)
 {
-    if (t->step >= STEP_SETTLES && uuid_eq(t->come, n->host_id))
+    if (t->step >= STEP_SWITCHED && uuid_eq(t->new_host, n->host_id))
         return arrive(n, t, err);
-    if (t->step == STEP_DONE && uuid_eq(t->gone, n->host_id))
+    if (t->step == STEP_DONE && uuid_eq(t->old_host, n->host_id))
         return depart(n, err);
     return 0;
 }
@@ -91,7 +91,7 @@ static void say(const node *n, const transition *t)
     static const char *const steps[] = {"is cancelled", "begins", "settles", "is done"};
     static const uuid nobody;
     char id[UUID_TEXT];
-    const uuid *host = uuid_eq(t->come, nobody) ? &t->gone : &t->come;
+    const uuid *host = uuid_eq(t->new_host, nobody) ? &t->old_host : &t->new_host;
     ring *r = gossiper_ring(n->gossiper);
     const endpoint *e = ring_host(r, host);
     log_info(n->home->log, "Ring change %llu: /%s %s: %s", (unsigned long long)t->epoch,
@@ -102,7 +102,7 @@ static void say(const node *n, const transition *t)
 int co_fn agreement_learn(membership *m, const transition *t, err_info *err)
 {
     int r = 0;
-    transition_book next = {.known = *t};
+    transition_acceptor next = {.known = *t};
     must(env_here() == m->node->home);
     co_lock(m->node->home, &m->keeping);
     if (t->epoch > m->book.known.epoch) {
@@ -130,7 +130,7 @@ typedef struct voter {
     const transition_vote *vote;
     err_info *err;
     bool yes;
-    transition_book book; /* afterwards */
+    transition_acceptor book; /* afterwards */
     int result;
 } voter;
 
@@ -139,13 +139,13 @@ typedef struct voter {
 static int check_sense(const node *n, const transition *t, err_info *err)
 {
     static const uuid nobody;
-    if (t->step != STEP_SPREADS)
+    if (t->step != STEP_STREAMING)
         return 0;
     ring *r = gossiper_ring(n->gossiper);
-    const endpoint *come = ring_host(r, &t->come), *gone = ring_host(r, &t->gone);
-    bool moves = transition_moves(t, &t->come);
-    bool sense =
-        (moves || !come || !come->placed) && (uuid_eq(t->gone, nobody) || (gone && gone->placed));
+    const endpoint *come = ring_host(r, &t->new_host), *gone = ring_host(r, &t->old_host);
+    bool moves = transition_moves(t, &t->new_host);
+    bool sense = (moves || !come || !come->placed) &&
+                 (uuid_eq(t->old_host, nobody) || (gone && gone->placed));
     ring_unref(r);
     return sense ? 0
                  : err_set(err, ERR_INVALID, "The ring has already changed; check nodetool status");
@@ -163,10 +163,10 @@ static void co_fn vote_at_home(void *arg)
     if (v->result < 0)
         return;
     co_lock(m->node->home, &m->keeping);
-    transition_book next = m->book;
-    v->yes = book_vote(&next, v->vote);
+    transition_acceptor next = m->book;
+    v->yes = transition_acceptor_vote(&next, v->vote);
     must(next.known.epoch == m->book.known.epoch); /* only agreement_learn advances it */
-    must(ballot_cmp(&next.promised, &m->book.promised) >= 0);
+    must(transition_ballot_cmp(&next.promised, &m->book.promised) >= 0);
     if (v->yes)
         v->result = keep_book(m, &next, v->err);
     if (v->yes && v->result == 0)
@@ -179,7 +179,7 @@ int co_fn agreement_vote(void *arg, request *rq, const message *q, buf *reply)
 {
     membership *m = arg;
     transition_vote vote;
-    int r = vote_decode(q->body, &vote, rq->err);
+    int r = transition_vote_decode(q->body, &vote, rq->err);
     if (r < 0)
         return r;
     voter v = {.m = m, .vote = &vote, .err = rq->err};
@@ -187,7 +187,7 @@ int co_fn agreement_vote(void *arg, request *rq, const message *q, buf *reply)
     if (v.result < 0)
         return v.result;
     buf_u8(reply, v.yes);
-    book_encode(&v.book, reply);
+    transition_acceptor_encode(&v.book, reply);
     return 0;
 }
 
@@ -198,9 +198,9 @@ typedef struct poll {
     ring *ring;
     transition_vote vote;
     unsigned voters, yes;
-    transition_book best; /* known: the newest of all; accepted, value: of the highest ballot */
-    const char *old;      /* in the ring; its release does not vote */
-    bool wrong;           /* the change makes no sense to somebody */
+    transition_acceptor best; /* known: the newest of all; accepted, value: of the highest ballot */
+    const char *old;          /* in the ring; its release does not vote */
+    bool wrong;               /* the change makes no sense to somebody */
 } poll;
 
 static int co_fn ask_voter(poll *p, const endpoint *e, arena *a, bytes *ret)
@@ -210,7 +210,7 @@ static int co_fn ask_voter(poll *p, const endpoint *e, arena *a, bytes *ret)
     err_info err = {0};
     request rq = {.env = n->home, .arena = a, .err = &err};
     rq.deadline = env_mono_us(rq.env) + ASK_TIMEOUT_US;
-    vote_encode(&p->vote, &body);
+    transition_vote_encode(&p->vote, &body);
     message q = {e->address, VERB_CHANGE_VOTE, buf_view(&body)};
     buf answer = {0};
     int r;
@@ -227,17 +227,18 @@ static int co_fn ask_voter(poll *p, const endpoint *e, arena *a, bytes *ret)
 
 static void count_vote(poll *p, bytes answer)
 {
-    transition_book b;
-    if (!answer.n || book_decode(bytes_of(answer.p + 1, answer.n - 1), &b, NULL) < 0)
+    transition_acceptor b;
+    if (!answer.n || transition_acceptor_decode(bytes_of(answer.p + 1, answer.n - 1), &b, NULL) < 0)
         return;
     p->yes += answer.p[0];
     if (b.known.epoch > p->best.known.epoch)
         p->best.known = b.known;
-    if (b.known.epoch == p->vote.known.epoch && ballot_cmp(&b.accepted, &p->best.accepted) > 0) {
+    if (b.known.epoch == p->vote.known.epoch &&
+        transition_ballot_cmp(&b.accepted, &p->best.accepted) > 0) {
         p->best.accepted = b.accepted;
         p->best.value = b.value;
     }
-    if (ballot_cmp(&b.promised, &p->best.promised) > 0)
+    if (transition_ballot_cmp(&b.promised, &p->best.promised) > 0)
         p->best.promised = b.promised;
 }
 
@@ -245,7 +246,7 @@ static void count_vote(poll *p, bytes answer)
 static bool has_vote(const poll *p, const endpoint *e)
 {
     const transition *t = &p->vote.value;
-    bool goes = transition_buries(t) && uuid_eq(t->gone, e->host_id);
+    bool goes = transition_removes_dead_node(t) && uuid_eq(t->old_host, e->host_id);
     return e->placed && e->n_tokens && !goes;
 }
 
@@ -287,7 +288,7 @@ static int co_fn try_once(membership *m, poll *p, const transition *next, err_in
     p->vote.known = m->book.known;
     p->vote.value = *next;
     p->vote.ballot = (ballot){p->best.promised.round + 1, m->node->host_id};
-    p->best = (transition_book){.promised = p->vote.ballot};
+    p->best = (transition_acceptor){.promised = p->vote.ballot};
     bool promised = poll_all(p, false);
     if (p->old)
         return err_set(err, ERR_NOT_SUPPORTED,
@@ -306,7 +307,7 @@ static int co_fn try_once(membership *m, poll *p, const transition *next, err_in
         p->vote.value = p->best.value;
     if (!poll_all(p, true))
         return 1;
-    bool own = transition_same(&p->vote.value, next);
+    bool own = transition_same_step(&p->vote.value, next);
     int r = agreement_learn(m, &p->vote.value, err);
     return r < 0 || own ? r : err_set(err, ERR_EXISTS, "Another topology change started first");
 }
@@ -326,7 +327,7 @@ int co_fn agreement_propose(membership *m, transition *next, err_info *err)
     must(m->leading);
     p->m = m;
     next->epoch = m->book.known.epoch + 1;
-    next->began = next->began ? next->began : next->epoch;
+    next->first_epoch = next->first_epoch ? next->first_epoch : next->epoch;
     next->leader = n->host_id;
     next->generation = n->generation;
     name_absent(m, next);

@@ -216,8 +216,8 @@ static void co_fn wait_for_others(node *n)
 static int co_fn take_turn(node *n, err_info *err)
 {
     const transition t = {.kind = replaces(n) ? TRANSITION_REPLACE : TRANSITION_JOIN,
-                          .come = n->host_id,
-                          .gone = n->cluster->replaces};
+                          .new_host = n->host_id,
+                          .old_host = n->cluster->replaces};
     int64_t say_us = env_mono_us(n->home);
     for (;;) {
         int r = safeguards_check_tokens(n->cluster->safeguards, err);

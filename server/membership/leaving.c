@@ -152,7 +152,7 @@ int co_fn leaving_decommission(node *n, bool force, err_info *err)
     if (r == 0)
         r = check_mode(n, err);
     if (r == 0)
-        r = change(n, NODE_LEAVING, &(transition){.kind = TRANSITION_LEAVE, .gone = n->host_id},
+        r = change(n, NODE_LEAVING, &(transition){.kind = TRANSITION_LEAVE, .old_host = n->host_id},
                    err);
     if (r == 0)
         retreat(n);
@@ -182,11 +182,11 @@ static int check_removed(const node *n, uuid host, err_info *err)
 int co_fn leaving_remove(node *n, const char *host_id, err_info *err)
 {
     transition t = {.kind = TRANSITION_REMOVE};
-    if (uuid_parse(bytes_str(host_id), &t.gone) < 0)
+    if (uuid_parse(bytes_str(host_id), &t.old_host) < 0)
         return err_set(err, ERR_INVALID, "Invalid UUID string: %s", host_id);
     int r = check_visible(n, err);
     if (r == 0)
-        r = check_removed(n, t.gone, err);
+        r = check_removed(n, t.old_host, err);
     return r < 0 ? r : membership_change(n->cluster->membership, &t, err);
 }
 
@@ -199,10 +199,10 @@ int co_fn leaving_force_removal(node *n, err_info *err)
 const char *leaving_removal_status(node *n, arena *a)
 {
     const transition *t = membership_newest(n->cluster->membership);
-    if (!transition_runs(t) || t->kind != TRANSITION_REMOVE)
+    if (!transition_is_active(t) || t->kind != TRANSITION_REMOVE)
         return "RemovalStatus: No token removals in process.";
     ring *r = gossiper_ring(n->gossiper);
-    const endpoint *e = ring_host(r, &t->gone);
+    const endpoint *e = ring_host(r, &t->old_host);
     const char *progress = membership_progress(n->cluster->membership);
     const char *text =
         arena_printf(a, "RemovalStatus: Removing token (/%s). %s", e ? e->address : "?",
@@ -256,7 +256,7 @@ static int check_token(const node *n, transition *t, bytes token, arena *a, err_
 
 int co_fn leaving_move(node *n, const char *text, err_info *err)
 {
-    transition t = {.kind = TRANSITION_MOVE, .come = n->host_id, .gone = n->host_id};
+    transition t = {.kind = TRANSITION_MOVE, .new_host = n->host_id, .old_host = n->host_id};
     arena a;
     bytes token;
     int r = check_mode(n, err);

@@ -21,13 +21,13 @@ void membership_say(const membership *m, int64_t *say_us)
 
 static bool is_same_change(const membership *m, uint64_t began)
 {
-    return m->book.known.began == began;
+    return m->book.known.first_epoch == began;
 }
 
 /* Others may have gone on with it. */
 static bool is_taken(const transition *t, transition_step step)
 {
-    return t->step == step || (t->step >= STEP_SETTLES && t->step >= step);
+    return t->step == step || (t->step >= STEP_SWITCHED && t->step >= step);
 }
 
 /* Of the change that began then. Whoever takes it: it is taken when this returns 0, or it is too
@@ -39,9 +39,9 @@ static int co_fn take_step(membership *m, uint64_t began, transition_step step, 
         transition next = m->book.known;
         if (is_same_change(m, began) && is_taken(&next, step))
             return 0;
-        if (!is_same_change(m, began) || !transition_runs(&next))
+        if (!is_same_change(m, began) || !transition_is_active(&next))
             return err_set(err, ERR_CANCELLED, "Another node has ended this topology change");
-        must(step != STEP_SPREADS && (step != STEP_CANCELLED || next.step == STEP_SPREADS));
+        must(step != STEP_STREAMING && (step != STEP_CANCELLED || next.step == STEP_STREAMING));
         next.step = step;
         int r = agreement_propose(m, &next, err);
         if (r == 0 || membership_stops(m))
@@ -73,11 +73,11 @@ static void show_begun(const membership *m, const transition *t)
 {
     gossiper *g = m->node->gossiper;
     if (t->kind == TRANSITION_LEAVE)
-        gossiper_set_status(g, t->gone, "LEAVING");
+        gossiper_set_status(g, t->old_host, "LEAVING");
     else if (t->kind == TRANSITION_MOVE)
-        gossiper_set_status(g, t->gone, "MOVING");
+        gossiper_set_status(g, t->old_host, "MOVING");
     else if (t->kind == TRANSITION_REMOVE)
-        gossiper_set_status(g, t->gone, "removing");
+        gossiper_set_status(g, t->old_host, "removing");
 }
 
 /* Of a change that is cancelled: who was to go stays. */
@@ -91,14 +91,14 @@ static void speak_for_the_dead(const membership *m, const transition *t)
 {
     gossiper *g = m->node->gossiper;
     ring *r = gossiper_ring(g);
-    const endpoint *come = ring_host(r, &t->come), *gone = ring_host(r, &t->gone);
-    if (t->step >= STEP_SETTLES && come && !come->alive)
-        gossiper_set_status(g, t->come, "NORMAL");
+    const endpoint *come = ring_host(r, &t->new_host), *gone = ring_host(r, &t->old_host);
+    if (t->step >= STEP_SWITCHED && come && !come->alive)
+        gossiper_set_status(g, t->new_host, "NORMAL");
     bool speaks = t->kind == TRANSITION_LEAVE && gone && gone->alive; /* for itself */
     if (t->step == STEP_DONE && gone && gone != come && !speaks)
-        gossiper_set_status(g, t->gone, t->kind == TRANSITION_LEAVE ? "LEFT" : "removed");
+        gossiper_set_status(g, t->old_host, t->kind == TRANSITION_LEAVE ? "LEFT" : "removed");
     if (t->step == STEP_CANCELLED && gone && stays(m, r, gone))
-        gossiper_set_status(g, t->gone, "NORMAL");
+        gossiper_set_status(g, t->old_host, "NORMAL");
     ring_unref(r);
 }
 
@@ -119,9 +119,9 @@ static int co_fn settle(membership *m, uint64_t began, err_info *err)
 static int co_fn end_change(membership *m, err_info *err)
 {
     const transition t = m->book.known;
-    int r = t.step == STEP_SPREADS ? take_step(m, t.began, STEP_CANCELLED, err) : 0;
-    if (r == 0 && is_same_change(m, t.began) && m->book.known.step >= STEP_SETTLES)
-        return settle(m, t.began, err);
+    int r = t.step == STEP_STREAMING ? take_step(m, t.first_epoch, STEP_CANCELLED, err) : 0;
+    if (r == 0 && is_same_change(m, t.first_epoch) && m->book.known.step >= STEP_SWITCHED)
+        return settle(m, t.first_epoch, err);
     if (r == 0)
         speak_for_the_dead(m, &m->book.known);
     return r;
@@ -158,7 +158,7 @@ static int refuse(const membership *m, err_info *err)
     static const uuid nobody;
     arena a;
     arena_init(&a, 256);
-    const uuid *who = uuid_eq(t->come, nobody) ? &t->gone : &t->come;
+    const uuid *who = uuid_eq(t->new_host, nobody) ? &t->old_host : &t->new_host;
     err_set(err, ERR_EXISTS,
             "A topology change is already in progress: /%s %s. Retry when nodetool status shows no "
             "joining, leaving or moving node",
@@ -196,14 +196,14 @@ static int co_fn spread(membership *m, const transition *t, err_info *err)
 /* What runs may wait for the very node that is dead, and to go: neither would end. */
 static bool needs_buried(const membership *m, const transition *what)
 {
-    if (!transition_buries(what) || transition_buries(&m->book.known))
+    if (!transition_removes_dead_node(what) || transition_removes_dead_node(&m->book.known))
         return false;
     arena a;
     arena_init(&a, 256);
     ring *r = gossiper_ring(m->node->gossiper);
     bool *missing = arena_array(&a, bool, r->n_endpoints);
     for (unsigned i = 0; i < r->n_endpoints; i++)
-        missing[i] = uuid_eq(r->endpoints[i].host_id, what->gone);
+        missing[i] = uuid_eq(r->endpoints[i].host_id, what->old_host);
     bool needs = !takers_suffice(m, r, missing);
     ring_unref(r);
     arena_done(&a);
@@ -214,15 +214,15 @@ static bool needs_buried(const membership *m, const transition *what)
 static bool is_resumed(const membership *m, const transition *what)
 {
     const transition *t = &m->book.known;
-    return t->step == STEP_SPREADS && transition_has_aim(t, what) &&
+    return t->step == STEP_STREAMING && transition_same_goal(t, what) &&
            uuid_eq(t->leader, m->node->host_id);
 }
 
 /* From an earlier life of this node, and ended since. */
 static bool is_done(const node *n, const transition *what)
 {
-    bool comes = uuid_eq(what->come, n->host_id) && what->kind != TRANSITION_MOVE;
-    bool leaves = uuid_eq(what->gone, n->host_id) && what->kind == TRANSITION_LEAVE;
+    bool comes = uuid_eq(what->new_host, n->host_id) && what->kind != TRANSITION_MOVE;
+    bool leaves = uuid_eq(what->old_host, n->host_id) && what->kind == TRANSITION_LEAVE;
     return (comes && cluster_is_member(n)) || (leaves && cluster_has_left(n));
 }
 
@@ -231,11 +231,11 @@ static bool is_done(const node *n, const transition *what)
 static int co_fn begin(membership *m, const transition *what, transition *ret, err_info *err)
 {
     int r = 0;
-    if (transition_runs(&m->book.known) && is_led(m) && !needs_buried(m, what))
+    if (transition_is_active(&m->book.known) && is_led(m) && !needs_buried(m, what))
         return refuse(m, err);
     hearing_inherit(m);
-    if (transition_buries(what))
-        hearing_bury(m, &what->gone);
+    if (transition_removes_dead_node(what))
+        hearing_bury(m, &what->old_host);
     bool resumed = is_resumed(m, what);
     if (m->book.known.epoch && !resumed)
         r = end_change(m, err);
@@ -244,9 +244,9 @@ static int co_fn begin(membership *m, const transition *what, transition *ret, e
     if (is_done(m->node, what))
         return 1;
     *ret = resumed ? m->book.known : *what;
-    ret->step = STEP_SPREADS;
+    ret->step = STEP_STREAMING;
     r = agreement_propose(m, ret, err);
-    return r == ERR_EXISTS && transition_runs(&m->book.known) ? refuse(m, err) : r;
+    return r == ERR_EXISTS && transition_is_active(&m->book.known) ? refuse(m, err) : r;
 }
 
 static int co_fn lead(membership *m, const transition *what, err_info *err)
@@ -258,11 +258,11 @@ static int co_fn lead(membership *m, const transition *what, err_info *err)
     show_begun(m, &t);
     r = spread(m, &t, err);
     if (r < 0 && !membership_stops(m))
-        take_step(m, t.began, STEP_CANCELLED, &(err_info){0});
+        take_step(m, t.first_epoch, STEP_CANCELLED, &(err_info){0});
     if (r == 0)
-        r = take_step(m, t.began, STEP_SETTLES, err);
-    if (r == 0 || (is_same_change(m, t.began) && m->book.known.step >= STEP_SETTLES))
-        return settle(m, t.began, err);
+        r = take_step(m, t.first_epoch, STEP_SWITCHED, err);
+    if (r == 0 || (is_same_change(m, t.first_epoch) && m->book.known.step >= STEP_SWITCHED))
+        return settle(m, t.first_epoch, err);
     t.step = STEP_CANCELLED;
     if (!membership_stops(m))
         speak_for_the_dead(m, &t);
@@ -291,7 +291,7 @@ int co_fn membership_change(membership *m, const transition *what, err_info *err
 int co_fn membership_force(membership *m, err_info *err)
 {
     const transition *t = &m->book.known;
-    if (!transition_runs(t) || t->kind != TRANSITION_REMOVE)
+    if (!transition_is_active(t) || t->kind != TRANSITION_REMOVE)
         return err_set(err, ERR_INVALID, "No nodes to force removal on, call 'removenode' first");
     if (m->leading) {
         m->forced = true;
@@ -303,8 +303,8 @@ int co_fn membership_force(membership *m, err_info *err)
         return refuse(m, err);
     m->leading = m->forced = true;
     hearing_inherit(m);
-    const uint64_t began = t->began;
-    int r = t->step == STEP_SPREADS ? take_step(m, began, STEP_SETTLES, err) : 0;
+    const uint64_t began = t->first_epoch;
+    int r = t->step == STEP_STREAMING ? take_step(m, began, STEP_SWITCHED, err) : 0;
     if (r == 0)
         r = settle(m, began, err);
     end_leading(m);
@@ -332,10 +332,10 @@ static void co_fn mind(void *arg)
     membership *m = arg;
     env *home = m->node->home;
     int64_t lost_us = env_mono_us(home), grace = grace_us(m);
-    while (!membership_stops(m) && transition_runs(&m->book.known)) {
+    while (!membership_stops(m) && transition_is_active(&m->book.known)) {
         err_info err = {0};
         env_sleep_us(home, LOST_LEADER_POLL_US);
-        if (m->leading || !transition_runs(&m->book.known) || is_led(m)) {
+        if (m->leading || !transition_is_active(&m->book.known) || is_led(m)) {
             lost_us = env_mono_us(home);
             grace = grace_us(m);
         } else if (env_mono_us(home) - lost_us >= grace) {
@@ -377,7 +377,7 @@ void membership_look(membership *m, const ring *r)
         m->learning = true;
         env_spawn(m->node->home, learn, m);
     }
-    if (transition_runs(&r->change) && !m->minding) {
+    if (transition_is_active(&r->change) && !m->minding) {
         m->minding = true;
         env_spawn(m->node->home, mind, m);
     }

@@ -12,7 +12,7 @@ enum {
 
 struct membership {
     node *node;
-    transition_book book;
+    transition_acceptor book;
     co_mutex keeping; /* held while the book changes and is written */
     bool leading;
     bool forced;  /* without those who are down, and without waiting for who gains */

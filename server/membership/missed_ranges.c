@@ -48,7 +48,7 @@ static void co_fn catch_up(void *arg)
     for (int r = -1; r < 0 && !membership_stops(m);) {
         err_info err = {0};
         ring *now = gossiper_ring(n->gossiper);
-        uint64_t until = now->change.began - (now->change.step == STEP_SPREADS);
+        uint64_t until = now->change.first_epoch - (now->change.step == STEP_STREAMING);
         ring_unref(now);
         log_info(n->home->log, "Streaming the ranges that this node gained while it was down");
         r = repair_all(m, &err);
@@ -72,7 +72,7 @@ static void co_fn catch_up(void *arg)
 int catching_up_check(membership *m, const transition *t, err_info *err)
 {
     const transition_absent *a = transition_find_absent(t, &m->node->host_id);
-    if (!a || !a->owes || m->caught_up >= t->began)
+    if (!a || !a->must_stream || m->caught_up >= t->first_epoch)
         return 0;
     if (!m->catching_up) {
         m->catching_up = true;

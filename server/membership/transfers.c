@@ -91,7 +91,7 @@ typedef struct sufficing {
 static bool is_buried(const sufficing *s, const endpoint *e)
 {
     return uuid_eq(e->host_id, *s->buried) ||
-           (transition_buries(s->change) && uuid_eq(e->host_id, s->change->gone));
+           (transition_removes_dead_node(s->change) && uuid_eq(e->host_id, s->change->old_host));
 }
 
 /* Of a dead node that is removed all the same, what only it had is lost, not what waits. */
@@ -107,7 +107,7 @@ static void check_sources(void *arg, const moving *x)
         others += !goes && s->missing[x->had[i]];
         missing += goes || s->missing[x->had[i]];
     }
-    unsigned most = s->change->step == STEP_SPREADS ? (x->n_had - 1) / 2 : x->n_had / 2;
+    unsigned most = s->change->step == STEP_STREAMING ? (x->n_had - 1) / 2 : x->n_had / 2;
     s->enough &= !others || missing <= most;
 }
 
@@ -155,7 +155,7 @@ static void co_fn answer_at_home(void *arg)
     asked *q = arg;
     membership *m = q->m;
     const transition *t = &m->book.known;
-    if (membership_stops(m) || t->began != q->change || t->step != STEP_SPREADS) {
+    if (membership_stops(m) || t->first_epoch != q->change || t->step != STEP_STREAMING) {
         q->result = err_set(q->err, ERR_BOOTSTRAPPING, "the topology change is unknown");
         return;
     }
@@ -271,7 +271,7 @@ static int co_fn ask_all(takers *x, err_info *err)
  * comes back. That one takes over what it gained before it serves again. */
 static bool pass_over(const takers *x)
 {
-    bool dead = transition_buries(&x->ring->change);
+    bool dead = transition_removes_dead_node(&x->ring->change);
     if (dead)
         hearing_owes(x->m, &x->down->host_id);
     return dead;
@@ -304,8 +304,8 @@ static int co_fn wait_for_takers(takers *x, uint64_t epoch, err_info *err)
 
 int co_fn takers_wait(membership *m, const transition *t, err_info *err)
 {
-    takers x = {.m = m, .change = t->began};
-    must(m->leading && t->step == STEP_SPREADS);
+    takers x = {.m = m, .change = t->first_epoch};
+    must(m->leading && t->step == STEP_STREAMING);
     arena_init(&x.arena, 1024);
     int r = wait_for_takers(&x, t->epoch, err);
     ring_unref(x.ring);

@@ -53,10 +53,11 @@ static void share_out(view_write *x, const table *t, bytes key, const mutations 
         return;
     for (unsigned i = 0; i < changes->n; i++) {
         const mutation *m = &changes->p[i];
-        unsigned n = r->n_endpoints == 1
-                         ? 0
-                         : pair_replicas(r, copies, token_of(r->partitioner, key, room[0]),
-                                         token_of(r->partitioner, m->key, room[1]), who);
+        unsigned n =
+            r->n_endpoints == 1
+                ? 0
+                : pairs_find_view_replicas(r, copies, token_of(r->partitioner, key, room[0]),
+                                           token_of(r->partitioner, m->key, room[1]), who);
         bool here = r->n_endpoints == 1, away = false;
         for (unsigned k = 0; k < n; k++) {
             here |= who[k] == r->local;

@@ -21,7 +21,7 @@ static const char *why_streams_are(coordinator *c, env *e)
                                         [TRANSITION_MOVE] = "Moving",
                                         [TRANSITION_REPLACE] = "Bootstrap"};
     ring *r = coordinator_ring(c, e);
-    const char *why = transition_runs(&r->change) ? names[r->change.kind] : "Rebuild";
+    const char *why = transition_is_active(&r->change) ? names[r->change.kind] : "Rebuild";
     ring_unref(r);
     return why;
 }

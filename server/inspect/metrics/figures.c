@@ -57,17 +57,17 @@ void co_fn node_get_table_repair(node *n, const table *t, table_repair *ret)
     err_info ignored;
     arena a;
     arena_init(&a, 4096);
-    int r = repair_sum_up(n->coordinator, REQUEST(n->home, &a, &ignored), t, &sum);
+    int r = repair_summarize(n->coordinator, REQUEST(n->home, &a, &ignored), t, &sum);
     arena_done(&a);
     *ret = (table_repair){0};
     if (r < 0 || !sum.replicated)
         return;
-    int64_t since_us = sum.whole_us ? sum.whole_us : exists_since_us(n, t);
+    int64_t since_us = sum.repaired_at_us ? sum.repaired_at_us : exists_since_us(n, t);
     int64_t age_s = (env_now_us(n->home) - since_us) / 1000000;
     *ret = (table_repair){
         .replicated = true,
         .share = sum.share,
-        .repaired_us = sum.whole_us,
+        .repaired_us = sum.repaired_at_us,
         .age_s = age_s > 0 ? age_s : 0,
         .overdue = t->options.gc_grace_s && age_s > t->options.gc_grace_s,
     };

@@ -27,7 +27,7 @@ static void co_fn begin(story *x)
 static bool spreads(const story *x, transition_kind kind)
 {
     const transition *t = membership_newest(cluster_membership(x->c->members[0].node));
-    return t->step == STEP_SPREADS && t->kind == kind;
+    return t->step == STEP_STREAMING && t->kind == kind;
 }
 
 static void co_fn await_change(story *x, transition_kind kind)

@@ -93,7 +93,7 @@ static ring *make_growing_ring(transition_step step, arena *a)
                           .tokens = token};
     }
     e[3].status = ENDPOINT_JOINING;
-    transition change = {.step = step, .come = e[3].host_id};
+    transition change = {.step = step, .new_host = e[3].host_id};
     return ring_new(PARTITIONER_MURMUR3, e, 4, 0, &change);
 }
 
@@ -113,7 +113,7 @@ static void both_owners_of_a_moving_range(void **state)
         uint8_t room[TOKEN_FIXED_MAX];
         err_info e = {0};
         arena_init(&a, 1024);
-        ring *r = make_growing_ring(settling ? STEP_SETTLES : STEP_SPREADS, &a);
+        ring *r = make_growing_ring(settling ? STEP_SWITCHED : STEP_STREAMING, &a);
         replica_plan read = {.ring = r, .replication = &rep, .cl = CL_QUORUM}, write = read;
         write.writes = true;
         assert_int_equal(plan_make(&read, REQUEST(NULL, &a, &e), token_of_int(5, room)), 0);

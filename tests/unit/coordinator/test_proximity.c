@@ -38,7 +38,7 @@ static void the_quickest_first(void **state)
     ring *r = make_ring(four, 4), *grown = make_ring(five, 5);
     proximity p = {.options = config};
     int64_t now = 1;
-    proximity_follow(&p, r);
+    proximity_set_ring(&p, r);
     assert_order(&p, r, now, "abcd");
     proximity_record(&p, r, 0, 100);
     proximity_record(&p, r, 1, 105);
@@ -49,14 +49,14 @@ static void the_quickest_first(void **state)
     proximity_record(&p, r, 0, 5000 * MS);
     assert_order(&p, r, now, "abcd");
     assert_order(&p, r, now += UPDATE, "cbad");
-    proximity_follow(&p, grown);
+    proximity_set_ring(&p, grown);
     uint16_t list[] = {0, 2, 3};
     proximity_sort(&p, grown, now += UPDATE, list, 3);
     assert_int_equal(list[0], 3);
     assert_int_equal(list[2], 0);
-    proximity_follow(&p, r);
+    proximity_set_ring(&p, r);
     assert_order(&p, r, now + RESET, "abcd");
-    proximity_follow(&p, NULL);
+    proximity_set_ring(&p, NULL);
     ring_unref(r);
     ring_unref(grown);
 }

@@ -54,11 +54,12 @@ static void ranges_are_cut(void **state)
     };
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++)
         assert_string_equal(
-            text_of(key_ranges_without(ranges(cases[i].all), ranges(cases[i].gone), &A)),
+            text_of(key_ranges_subtract(ranges(cases[i].all), ranges(cases[i].gone), &A)),
             cases[i].left);
     assert_string_equal(text_of(ranges("a-b b-c d-")), "a-c d-");
     assert_string_equal(
-        text_of(key_ranges_within(ranges("a-c e-"), (key_range){S("b"), S("f")}, &A)), "b-c e-f");
+        text_of(key_ranges_intersect(ranges("a-c e-"), (key_range){S("b"), S("f")}, &A)),
+        "b-c e-f");
 }
 
 static void the_middle_parts_what_is_long(void **state)
@@ -111,9 +112,11 @@ typedef struct place {
 static ring *changing_ring(const place *places, unsigned n, transition_kind kind)
 {
     endpoint *e = arena_array(&A, endpoint, n);
-    transition t = {.epoch = 1, .began = 1, .step = STEP_SPREADS, .kind = kind, .come = {{1}}};
+    transition t = {
+        .epoch = 1, .first_epoch = 1, .step = STEP_STREAMING, .kind = kind, .new_host = {{1}}};
     if (kind == TRANSITION_LEAVE) /* it is over, and whoever it was is not there any more */
-        t = (transition){.epoch = 1, .began = 1, .step = STEP_DONE, .gone = {{99}}, .kind = kind};
+        t = (transition){
+            .epoch = 1, .first_epoch = 1, .step = STEP_DONE, .old_host = {{99}}, .kind = kind};
     for (unsigned i = 0; i < n; i++) {
         bytes *token = arena_array(&A, bytes, 1);
         *token = token_of_int(places[i].token, arena_alloc(&A, TOKEN_FIXED_MAX));
@@ -126,12 +129,12 @@ static ring *changing_ring(const place *places, unsigned n, transition_kind kind
                           .tokens = token};
     }
     if (kind == TRANSITION_REPLACE)
-        t.gone = e[n - 1].host_id;
+        t.old_host = e[n - 1].host_id;
     return ring_new(PARTITIONER_MURMUR3, e, n, 0, &t);
 }
 
 /* "1 2*": from node 1 all there is, from node 2 together with others; "?": nobody can give some. */
-static const char *givers_to(stream_question q, ring *r, int copies)
+static const char *givers_to(stream_plan_input q, ring *r, int copies)
 {
     replication rep = {.strategy = STRATEGY_SIMPLE, .factor = copies};
     q.ring = r;
@@ -147,12 +150,12 @@ static const char *givers_to(stream_question q, ring *r, int copies)
 
 static const char *givers(ring *r, int copies, bool patient)
 {
-    return givers_to((stream_question){.goal = STREAM_GAINS, .patient = patient}, r, copies);
+    return givers_to((stream_plan_input){.goal = STREAM_GAINED, .patient = patient}, r, copies);
 }
 
 static const char *givers_for(stream_goal goal, ring *r, int copies, bool patient)
 {
-    return givers_to((stream_question){.goal = goal, .patient = patient}, r, copies);
+    return givers_to((stream_plan_input){.goal = goal, .patient = patient}, r, copies);
 }
 
 static void whose_place_is_taken_gives(void **state)
@@ -181,11 +184,11 @@ static void for_what_is_optional_nobody_waits(void **state)
 {
     (void)state;
     static const place down[] = {{50, true}, {0, true}, {100, false}, {200, true}, {300, true}};
-    stream_question q = {.goal = STREAM_GAINS, .patient = true, .optional = true};
+    stream_plan_input q = {.goal = STREAM_GAINED, .patient = true, .optional = true};
     assert_string_equal(givers_to(q, changing_ring(down, 5, TRANSITION_JOIN), 2), "1* 3");
     assert_string_equal(givers_to(q, changing_ring(down, 5, TRANSITION_JOIN), 1), "?");
     static const place alone[] = {{0, true}, {100, false}, {200, true}};
-    q.goal = STREAM_AGAIN;
+    q.goal = STREAM_REBUILD;
     assert_string_equal(givers_to(q, changing_ring(alone, 3, TRANSITION_LEAVE), 2), "? 2");
 }
 
@@ -194,8 +197,8 @@ static void others_give_again(void **state)
 {
     (void)state;
     static const place all[] = {{0, true}, {100, true}, {200, true}};
-    assert_string_equal(givers_for(STREAM_AGAIN, changing_ring(all, 3, TRANSITION_LEAVE), 3, true),
-                        "1 2");
+    assert_string_equal(
+        givers_for(STREAM_REBUILD, changing_ring(all, 3, TRANSITION_LEAVE), 3, true), "1 2");
     assert_string_equal(givers_for(STREAM_LOST, changing_ring(all, 3, TRANSITION_LEAVE), 3, true),
                         "1* 2*");
     assert_string_equal(givers_for(STREAM_LOST, changing_ring(all, 3, TRANSITION_LEAVE), 1, false),

@@ -100,7 +100,8 @@ static void joining_ones_are_in_the_ring_without_tokens(void **state)
 
 static void tell_step(net *w, uint64_t epoch, transition_step step)
 {
-    const transition t = {.epoch = epoch, .began = 1, .step = step, .come = uuid_random(3, 1)};
+    const transition t = {
+        .epoch = epoch, .first_epoch = 1, .step = step, .new_host = uuid_random(3, 1)};
     buf b = {0};
     gossip_output out;
     transition_encode(&t, &b);
@@ -123,7 +124,7 @@ static void a_silent_one_that_joins_is_forgotten_only_when_that_is_cancelled(voi
     buf kept = {0};
     start_all(&w, 3, 29);
     net_start(&w, w.n++, 1000, ENDPOINT_JOINING);
-    tell_step(&w, 1, STEP_SPREADS);
+    tell_step(&w, 1, STEP_STREAMING);
     net_run(&w, S(5));
     net_kill(&w, 3);
     gossip_save(w.nodes[2], &kept);
@@ -432,7 +433,7 @@ static void a_shadow_round_finds_an_earlier_life(void **state)
 static void a_wiped_joiner_has_lost_data_only_after_its_change_settled(void **state)
 {
     (void)state;
-    for (transition_step step = STEP_SPREADS; step <= STEP_SETTLES; step++) {
+    for (transition_step step = STEP_STREAMING; step <= STEP_SWITCHED; step++) {
         net w;
         int32_t generation;
         err_info e;
@@ -444,7 +445,7 @@ static void a_wiped_joiner_has_lost_data_only_after_its_change_settled(void **st
         net_start(&w, 3, 2000, ENDPOINT_JOINING);
         shadow(&w, 3);
         assert_int_equal(gossip_shadow_check(w.nodes[3], uuid_random(3, 2), &generation, &e),
-                         step == STEP_SETTLES ? ERR_EXISTS : 0);
+                         step == STEP_SWITCHED ? ERR_EXISTS : 0);
         net_done(&w);
     }
 }

@@ -144,12 +144,12 @@ static void a_change_leads_from_one_placement_to_another(void **state)
         const char *before, *after; /* replicas of token 250 */
         unsigned gains;
     } changes[] = {
-        {{.kind = TRANSITION_LEAVE, .gone = third}, "3 0", "0 1", 1},
-        {{.kind = TRANSITION_JOIN, .come = fourth}, "3 0", "3 4", 4},
-        {{.kind = TRANSITION_REPLACE, .come = fourth, .gone = third}, "3 0", "4 0", 4},
+        {{.kind = TRANSITION_LEAVE, .old_host = third}, "3 0", "0 1", 1},
+        {{.kind = TRANSITION_JOIN, .new_host = fourth}, "3 0", "3 4", 4},
+        {{.kind = TRANSITION_REPLACE, .new_host = fourth, .old_host = third}, "3 0", "4 0", 4},
         {{.kind = TRANSITION_MOVE,
-          .come = third,
-          .gone = third,
+          .new_host = third,
+          .old_host = third,
           .from = transition_token_of(token(300, &a)),
           .to = transition_token_of(token(50, &a))},
          "3 0",
@@ -162,9 +162,9 @@ static void a_change_leads_from_one_placement_to_another(void **state)
             transition t = changes[i].change;
             t.step = step;
             ring *r = make_changing_ring(&t, &a);
-            bool after = step >= STEP_SETTLES;
+            bool after = step >= STEP_SWITCHED;
             expect(r, &rep, token(250, &a), after ? changes[i].after : changes[i].before);
-            assert_true(transition_runs(&t) == (r->other != NULL));
+            assert_true(transition_is_active(&t) == (r->other != NULL));
             if (r->other)
                 expect(r->other, &rep, token(250, &a),
                        after ? changes[i].before : changes[i].after);

@@ -26,22 +26,22 @@ static uuid host(unsigned i)
 
 /* The record as the book of somebody who was always there would have it. */
 typedef struct world {
-    transition_book books[NODES];
+    transition_acceptor books[NODES];
     transition true_ones[64]; /* by epoch */
     ballot next[NODES];       /* of a proposer */
 } world;
 
 /* Asks those who can be reached; the highest accepted value in *best. */
-static unsigned ask(world *w, const transition_vote *v, transition_book *best)
+static unsigned ask(world *w, const transition_vote *v, transition_acceptor *best)
 {
     unsigned yes = 0;
     for (unsigned i = 0; i < NODES; i++) {
         if (choose(3) == 0)
             continue;
-        if (!book_vote(&w->books[i], v))
+        if (!transition_acceptor_vote(&w->books[i], v))
             continue;
         yes += choose(4) != 0; /* some answers are lost */
-        if (ballot_cmp(&w->books[i].accepted, &best->accepted) > 0) {
+        if (transition_ballot_cmp(&w->books[i].accepted, &best->accepted) > 0) {
             best->accepted = w->books[i].accepted;
             best->value = w->books[i].value;
         }
@@ -52,9 +52,9 @@ static unsigned ask(world *w, const transition_vote *v, transition_book *best)
 static void propose(world *w, unsigned who)
 {
     transition_vote v = {.known = w->books[who].known};
-    transition_book best = {0};
+    transition_acceptor best = {0};
     v.ballot = (ballot){++w->next[who].round, host(who)};
-    v.value = (transition){.epoch = v.known.epoch + 1, .leader = host(who), .step = STEP_SPREADS};
+    v.value = (transition){.epoch = v.known.epoch + 1, .leader = host(who), .step = STEP_STREAMING};
     if (ask(w, &v, &best) <= NODES / 2)
         return;
     if (best.accepted.round)
@@ -64,9 +64,9 @@ static void propose(world *w, unsigned who)
         return;
     transition *was = &w->true_ones[v.value.epoch];
     if (was->epoch)
-        assert_true(transition_same(was, &v.value));
+        assert_true(transition_same_step(was, &v.value));
     *was = v.value;
-    book_learn(&w->books[who], &v.value);
+    transition_acceptor_learn(&w->books[who], &v.value);
 }
 
 static void one_value_for_each_epoch(void **state)
@@ -84,19 +84,20 @@ static void as_bytes(void **state)
 {
     (void)state;
     transition_vote in = {.accept = true, .ballot = {7, host(1)}}, out;
-    in.known = (transition){.epoch = 9, .began = 8, .step = STEP_SETTLES, .kind = TRANSITION_MOVE};
+    in.known =
+        (transition){.epoch = 9, .first_epoch = 8, .step = STEP_SWITCHED, .kind = TRANSITION_MOVE};
     in.known.to = transition_token_of(BYTES_LIT("token"));
     in.value = (transition){.epoch = 10, .leader = host(2), .generation = 5, .n_absent = 1};
     in.value.absent[0] = (transition_absent){host(0), true};
     buf b = {0};
-    vote_encode(&in, &b);
-    assert_int_equal(vote_decode(buf_view(&b), &out, NULL), 0);
-    assert_true(transition_same(&in.known, &out.known));
-    assert_true(transition_same(&in.value, &out.value));
+    transition_vote_encode(&in, &b);
+    assert_int_equal(transition_vote_decode(buf_view(&b), &out, NULL), 0);
+    assert_true(transition_same_step(&in.known, &out.known));
+    assert_true(transition_same_step(&in.value, &out.value));
     assert_int_equal(out.value.n_absent, 1);
-    assert_true(transition_find_absent(&out.value, &in.value.absent[0].host)->owes);
+    assert_true(transition_find_absent(&out.value, &in.value.absent[0].host)->must_stream);
     for (size_t n = 0; n < b.n; n++)
-        assert_int_equal(vote_decode(bytes_of(b.p, n), &out, NULL), ERR_CORRUPT);
+        assert_int_equal(transition_vote_decode(bytes_of(b.p, n), &out, NULL), ERR_CORRUPT);
     buf_done(&b);
 }
 
@@ -104,15 +105,15 @@ static void as_bytes(void **state)
 static void another_aim_is_another_change(void **state)
 {
     (void)state;
-    const transition t = {.kind = TRANSITION_REMOVE, .gone = {{1}}};
+    const transition t = {.kind = TRANSITION_REMOVE, .old_host = {{1}}};
     const transition later = {
-        .epoch = 7, .kind = TRANSITION_REMOVE, .gone = {{1}}, .leader = {{2}}};
-    const transition other = {.kind = TRANSITION_REMOVE, .gone = {{3}}};
-    const transition moves = {.kind = TRANSITION_MOVE, .gone = {{1}}, .to = {1, {5}}};
-    const transition moves_on = {.kind = TRANSITION_MOVE, .gone = {{1}}, .to = {1, {6}}};
-    assert_true(transition_has_aim(&t, &later));
-    assert_false(transition_has_aim(&t, &other));
-    assert_false(transition_has_aim(&moves, &moves_on));
+        .epoch = 7, .kind = TRANSITION_REMOVE, .old_host = {{1}}, .leader = {{2}}};
+    const transition other = {.kind = TRANSITION_REMOVE, .old_host = {{3}}};
+    const transition moves = {.kind = TRANSITION_MOVE, .old_host = {{1}}, .to = {1, {5}}};
+    const transition moves_on = {.kind = TRANSITION_MOVE, .old_host = {{1}}, .to = {1, {6}}};
+    assert_true(transition_same_goal(&t, &later));
+    assert_false(transition_same_goal(&t, &other));
+    assert_false(transition_same_goal(&moves, &moves_on));
 }
 
 int main(void)

@@ -49,11 +49,11 @@ static transition moving(void)
 {
     return (transition){
         .epoch = 7,
-        .began = 6,
-        .step = STEP_SETTLES,
+        .first_epoch = 6,
+        .step = STEP_SWITCHED,
         .kind = TRANSITION_MOVE,
-        .come = id("who moves......."),
-        .gone = id("who moves......."),
+        .new_host = id("who moves......."),
+        .old_host = id("who moves......."),
         .from = transition_token_of(S("-5")),
         .to = transition_token_of(S("1234")),
         .leader = id("who leads......."),
@@ -70,20 +70,20 @@ static void put_transition(buf *out)
 
 static void put_book(buf *out)
 {
-    transition_book b = {.known = {.epoch = 6, .began = 6, .step = STEP_DONE},
-                         .promised = {9, id("who proposes....")},
-                         .accepted = {8, id("another one.....")},
-                         .value = moving()};
-    book_encode(&b, out);
+    transition_acceptor b = {.known = {.epoch = 6, .first_epoch = 6, .step = STEP_DONE},
+                             .promised = {9, id("who proposes....")},
+                             .accepted = {8, id("another one.....")},
+                             .value = moving()};
+    transition_acceptor_encode(&b, out);
 }
 
 static void put_vote(buf *out)
 {
     transition_vote v = {.accept = true,
                          .ballot = {9, id("who proposes....")},
-                         .known = {.epoch = 6, .began = 6, .step = STEP_DONE},
+                         .known = {.epoch = 6, .first_epoch = 6, .step = STEP_DONE},
                          .value = moving()};
-    vote_encode(&v, out);
+    transition_vote_encode(&v, out);
 }
 
 /* ---- repairs ---- */
@@ -168,8 +168,9 @@ static int again_forward(bytes in, buf *out)
 AGAIN(stream_order, stream_order, stream_order_decode(in, &memory, &t, NULL), stream_order_encode)
 AGAIN(stream_page, stream_page, stream_page_decode(in, &t, NULL), stream_page_encode)
 AGAIN(transition, transition, transition_decode(in, &t, NULL), transition_encode)
-AGAIN(book, transition_book, book_decode(in, &t, NULL), book_encode)
-AGAIN(vote, transition_vote, vote_decode(in, &t, NULL), vote_encode)
+AGAIN(book, transition_acceptor, transition_acceptor_decode(in, &t, NULL),
+      transition_acceptor_encode)
+AGAIN(vote, transition_vote, transition_vote_decode(in, &t, NULL), transition_vote_encode)
 AGAIN(leaves, merkle_tree, merkle_tree_decode(in, &memory, &t, NULL), merkle_tree_encode)
 AGAIN(repaired, repaired_body, repaired_body_decode(in, &memory, &t, NULL), repaired_body_encode)
 AGAIN(paxos, paxos_body, paxos_body_decode(in, &t, NULL), paxos_body_encode)
