@@ -4,7 +4,7 @@
  * A statement runs in a round (schema_round.c): its coordinator takes the cluster's schema lock and
  * brings all reachable nodes to one schema, decides, stores the result (schema.c) and sends it to
  * the others (schema_sync.c). Nodes that were out of reach merge their schemas later
- * (schema_take.c).
+ * (schema_receive.c).
  *
  * Thread: worker 0, except for the handlers of verbs. Suspend: functions marked co_fn.
  */
@@ -62,7 +62,7 @@ void history_put(const coordinator *c, table_record r, arena *a, mutations *ret)
 /* A table that the schema has although it was dropped, as after a restore, is created again. */
 void history_sync_with_schema(coordinator *c, const schema *s);
 
-/* ---- schema_take.c ---- */
+/* ---- schema_receive.c ---- */
 /* Applies one statement, if this node has the schema that it was decided on.
  * ERR_SCHEMA_DISAGREEMENT: it has not. */
 int co_fn schema_receive_change(coordinator *c, request *rq, const schema_update *u);

@@ -1,7 +1,7 @@
 /* modify.h: INSERT, UPDATE and DELETE as plans: which rows (restrictions), and what is done to
  * each (operations, sorted by column so that cells come out in order). */
 #pragma once
-#include "cql/where/view.h"
+#include "cql/where/row_values.h"
 
 int compile_modify(compiler *c, const ast_statement *ast, const modify_plan **ret);
 int co_fn execute_modify(exec *x, const modify_plan *p, cql_result *ret);

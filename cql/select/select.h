@@ -5,7 +5,7 @@
  * sorted by column id, so that a row is projected in one walk over its cells.
  */
 #pragma once
-#include "cql/where/view.h"
+#include "cql/where/row_values.h"
 
 int compile_select(compiler *c, const ast_select *ast, statement *s);
 int co_fn execute_select(exec *x, const select_plan *p, cql_result *ret);

@@ -1,7 +1,7 @@
 #include "cql/where/index_choice.h"
 
 #include "coordinator/derived/index/ordered_index.h"
-#include "cql/where/view.h"
+#include "cql/where/row_values.h"
 #include "model/index/entries.h"
 #include "runtime/trace.h"
 

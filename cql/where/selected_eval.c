@@ -1,7 +1,7 @@
 /* What SELECT makes of a row: values of columns and their parts. */
 #include "cql/terms/column_masks.h"
 #include "cql/terms/user_functions.h"
-#include "cql/where/view.h"
+#include "cql/where/row_values.h"
 
 /* A column's value and its parts stay where they are as long as the row does. */
 static bool is_stored(const term *t)

@@ -1,5 +1,5 @@
 /* writetime, maxwritetime and ttl of a column or of a part of it. */
-#include "cql/where/view.h"
+#include "cql/where/row_values.h"
 
 #include "cql/terms/numbers.h"
 #include "model/row/spelling.h"

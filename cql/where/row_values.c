@@ -1,5 +1,5 @@
 /* Rows as selectors and filters see them: wire values by column, and filters over them. */
-#include "cql/where/view.h"
+#include "cql/where/row_values.h"
 #include "model/index/entries.h"
 #include "model/row/spelling.h"
 

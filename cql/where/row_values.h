@@ -1,4 +1,4 @@
-/* view.h: rows as selectors, conditions and filters see them. */
+/* row_values.h: rows as selectors, conditions and filters see them. */
 #pragma once
 #include "cql/where/element_index.h"
 #include "cql/where/restrictions.h"

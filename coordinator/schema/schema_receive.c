@@ -1,4 +1,4 @@
-/* schema_take.c: what other nodes have changed becomes part of this node's schema. */
+/* schema_receive.c: what other nodes have changed becomes part of this node's schema. */
 #include <stdlib.h>
 
 #include "coordinator/cluster/versions.h"
