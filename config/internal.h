@@ -2,7 +2,7 @@
  *
  * keys.c knows the table and how text becomes a value; yaml.c walks a document; check.c checks
  * what belongs together; address.c asks the host; files.c reads the files beside the yaml;
- * idle.c reports what does not act.
+ * no_effect.c reports what does not act.
  */
 #pragma once
 #include "config/config.h"
@@ -104,7 +104,7 @@ bool config_parse_bool(const char *text, bool *ret);
 /* Index of a word among choices separated by blanks, or -1. ret_at, its place, may be NULL. */
 int config_choice_of(const char *choices, const char *word, const char **ret_at);
 
-/* idle.c */
+/* no_effect.c */
 bool config_is_secret(const char *name); /* its value is never shown */
 const char *config_printable_name(config *c, const char *name);
 void config_note_idle(config *c, const config_where *w);

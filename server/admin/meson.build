@@ -17,7 +17,7 @@ admin_lib = static_library('admin', static_files,
   'endpoints/storage_ops.c', 'endpoints/streams.c', 'endpoints/tables.c', 'endpoints/view_builds.c',
   'monitor/cluster_health.c', 'monitor/history.c', 'monitor/monitor.c', 'monitor/overview.c', 'monitor/reports.c',
   'monitor/sample.c', 'monitor/series.c',
-  'console/activity.c', 'console/closed.c', 'console/cql.c', 'console/result.c',
+  'console/activity.c', 'console/availability.c', 'console/cql.c', 'console/result.c',
   'admin.c', 'connections.c', 'dispatch.c', 'relay_target.c', 'routes.c',
   include_directories: inc, dependencies: admin_needs, c_args: light_optimization)
 admin = declare_dependency(link_with: admin_lib, include_directories: inc, dependencies: admin_needs)

@@ -3,8 +3,8 @@
 #include "coordinator/stream/stream.h"
 #include "server/core/state.h"
 #include "server/membership/cluster_internal.h"
+#include "server/membership/initial_tokens.h"
 #include "server/membership/membership.h"
-#include "server/membership/place.h"
 #include "server/membership/safeguards.h"
 #include "server/membership/schema_sync.h"
 

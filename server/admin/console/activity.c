@@ -1,7 +1,7 @@
 /* activity.c: background work, slow queries and recent warnings of this node. */
 #include "base/log_history.h"
 #include "base/must.h"
-#include "server/admin/console/closed.h"
+#include "server/admin/console/availability.h"
 #include "server/admin/endpoints/handlers.h"
 #include "server/observe/slow_queries.h"
 

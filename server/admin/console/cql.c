@@ -6,7 +6,7 @@
 #include <stdio.h>
 
 #include "cql/parse/passwords.h"
-#include "server/admin/console/closed.h"
+#include "server/admin/console/availability.h"
 #include "server/admin/console/result.h"
 #include "server/admin/endpoints/handlers.h"
 #include "server/listen/listen.h"

@@ -3,7 +3,7 @@
 #include <stdlib.h>
 
 #include "base/alloc.h"
-#include "server/thrift/calls/stored.h"
+#include "server/thrift/calls/data_migration.h"
 
 enum { AWAIT_US = 2000000, LOOK_US = 5000, AGAIN_US = 1000000 };
 

@@ -3,7 +3,7 @@
 
 #include "server/thrift/calls/calls.h"
 #include "server/thrift/calls/column_moves.h"
-#include "server/thrift/calls/stored.h"
+#include "server/thrift/calls/data_migration.h"
 #include "server/thrift/schema/cf_def.h"
 
 static int describe(thrift_context *x, const schema *s, const keyspace *ks, thrift_ks_def *ret)

@@ -1,4 +1,5 @@
-/* closed.h: the management port shows table data only to callers that the CQL port would admit. */
+/* availability.h: the management port shows table data only to callers that the CQL port would
+ * admit. */
 #pragma once
 #include "server/admin/request/request.h"
 

@@ -1,4 +1,4 @@
-/* stored.h: what is stored follows a change of a column family's definition.
+/* data_migration.h: what is stored follows a change of a column family's definition.
  *
  * Declared columns lie elsewhere than others (columns.h): one that is forgotten moves before
  * anybody is told, one that is declared in the background (column_moves.h). And a value must be one

@@ -1,4 +1,4 @@
-#include "server/admin/console/closed.h"
+#include "server/admin/console/availability.h"
 
 #include "server/admin/endpoints/handlers.h"
 

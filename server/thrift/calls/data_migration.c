@@ -1,4 +1,4 @@
-#include "server/thrift/calls/stored.h"
+#include "server/thrift/calls/data_migration.h"
 
 #include "cql/auth/access.h"
 

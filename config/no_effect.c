@@ -1,5 +1,5 @@
-/* idle.c: settings that do not act. Each is named in the log, or stops the start if it asks for a
- * protection. Values of such settings are not logged: any of them may be a secret. */
+/* no_effect.c: settings that do not act. Each is named in the log, or stops the start if it asks
+ * for a protection. Values of such settings are not logged: any of them may be a secret. */
 #include <strings.h>
 
 #include "base/must.h"

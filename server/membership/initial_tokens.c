@@ -1,4 +1,4 @@
-#include "server/membership/place.h"
+#include "server/membership/initial_tokens.h"
 
 #include "server/core/state.h"
 #include "server/membership/allocation.h"

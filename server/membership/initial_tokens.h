@@ -1,6 +1,6 @@
-/* place.h: the place in the ring of a node that is new in it: tokens that were given or drawn by
- * chance (state.h), or chosen for an even spread (allocate_tokens_for_...), or those of a dead node
- * that it replaces (cassandra.replace_address).
+/* initial_tokens.h: the place in the ring of a node that is new in it: tokens that were given or
+ * drawn by chance (state.h), or chosen for an even spread (allocate_tokens_for_...), or those of a
+ * dead node that it replaces (cassandra.replace_address).
  *
  * Thread: worker 0. Suspend: co_fn.
  */
