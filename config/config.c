@@ -100,7 +100,7 @@ int config_set_property(config *c, const char *name, const char *value, err_info
     const config_key *k = config_property_key(name), *row = config_key_resolve(k);
     config_where at = {NULL, 0, name};
     if (!row) {
-        config_note_idle(c, &at);
+        config_note_no_effect(c, &at);
         return 0;
     }
     value = arena_str(&c->mem, unicode_of_file(bytes_str(value), &c->mem, NULL));
@@ -205,10 +205,10 @@ int config_finish(config *c, const config_source *s, err_info *e)
     if (c->memtable_flush_writers == 0) /* Cassandra's word for "choose" */
         c->memtable_flush_writers = 1;
     config_note_later(c);
-    config_warn_idle(c, c->file ? c->file : "defaults", &c->state->idle);
+    config_warn_no_effect(c, c->file ? c->file : "defaults", &c->state->idle);
     int r = config_check(c, e);
     if (r == 0)
-        config_settle_machine(c, h);
+        config_derive_from_machine(c, h);
     if (r == 0)
         r = config_resolve_addresses(c, h, e);
     return r;
@@ -231,7 +231,7 @@ static int load(config *c, const config_source *s, err_info *e)
         r = config_finish(c, s, e);
     if (r == 0)
         r = config_read_files(c, s, e);
-    config_warn_idle(c, "-D", &c->state->idle_properties);
+    config_warn_no_effect(c, "-D", &c->state->idle_properties);
     return r;
 }
 

@@ -18,7 +18,7 @@ static void note_map_unused(config *c, const char *map, const char *why)
         if (!off)
             config_list_add(c, &names, k->name);
     }
-    config_warn_idle(c, why, &names);
+    config_warn_no_effect(c, why, &names);
 }
 
 static void note_unused(config *c, bool unused, const void *field, const char *why)

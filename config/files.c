@@ -49,7 +49,7 @@ void config_warn_other_properties(config *c, const properties *p, const char *pa
         if (config_choice_of(known, key, &at) < 0 || strncmp(at, key, strlen(key)) != 0)
             config_list_add(c, &others, config_printable_name(c, key));
     }
-    config_warn_idle(c, path, &others);
+    config_warn_no_effect(c, path, &others);
 }
 
 /* ---- data center and rack ---- */

@@ -107,9 +107,9 @@ int config_choice_of(const char *choices, const char *word, const char **ret_at)
 /* no_effect.c */
 bool config_is_secret(const char *name); /* its value is never shown */
 const char *config_printable_name(config *c, const char *name);
-void config_note_idle(config *c, const config_where *w);
+void config_note_no_effect(config *c, const config_where *w);
 void config_note_later(config *c); /* the LATER rows that were set */
-void config_warn_idle(config *c, const char *source, const config_list *names);
+void config_warn_no_effect(config *c, const char *source, const config_list *names);
 /* Of a REFUSED row: whether the value asks for nothing; the error for one that does; both. */
 bool config_is_off(const config_key *k, const char *text);
 int config_refuse(const config_key *k, const char *text, const config_where *w, err_info *e);
@@ -119,7 +119,7 @@ int config_set_refused(config *c, const config_key *k, const char *text, const c
 int config_check_encryption(config *c, err_info *e);                        /* encryption.c */
 int config_check_jvm_files(config *c, const config_source *s, err_info *e); /* jvm_files.c */
 int config_resolve_addresses(config *c, const config_host *h, err_info *e); /* address.c */
-void config_settle_machine(config *c, const config_host *h);                /* machine.c */
+void config_derive_from_machine(config *c, const config_host *h);           /* machine.c */
 int config_check(config *c, err_info *e);                                   /* check.c */
 int config_read_files(config *c, const config_source *s, err_info *e);      /* files.c */
 int config_read_archiving(config *c, err_info *e);                          /* archiving.c */

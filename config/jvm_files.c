@@ -162,7 +162,7 @@ static int check_file(config *c, const config_source *source, const char *name, 
     r = scan_text(&s, arena_str(&c->mem, unicode_of_file(text, &c->mem, NULL)));
     if (s.local_jmx && !strcmp(s.local_jmx, "yes") && memmem(text.p, text.n, "LOCAL_JMX", 9))
         config_list_add(c, &s.idle, "LOCAL_JMX (see admin_address)");
-    config_warn_idle(c, s.at.file, &s.idle);
+    config_warn_no_effect(c, s.at.file, &s.idle);
     return r;
 }
 

@@ -380,7 +380,7 @@ int config_value_set(config *c, const config_key *k, const char *bare, const cha
     case T_REFUSED:
         return config_set_refused(c, k, text, w, e);
     default:
-        config_note_idle(c, w);
+        config_note_no_effect(c, w);
         return 0;
     }
 }

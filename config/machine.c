@@ -7,7 +7,7 @@
 
 enum { CORES_MAX = 256, CONNECTIONS_MAX = 30000, CONNECTION_BYTES = 64 << 10 };
 
-static int64_t between(int64_t low, int64_t n, int64_t high)
+static int64_t clamp(int64_t low, int64_t n, int64_t high)
 {
     return n < low ? low : n > high ? high : n;
 }
@@ -24,35 +24,35 @@ static int64_t usable_cores(void)
                                                                : sysconf(_SC_NPROCESSORS_ONLN);
 }
 
-static void settle(int64_t *setting, int64_t value)
+static void set_if_auto(int64_t *setting, int64_t value)
 {
     if (*setting == CONFIG_AUTO)
         *setting = value;
 }
 
-static void settle_caches(config *c, int64_t memory)
+static void derive_caches(config *c, int64_t memory)
 {
-    settle(&c->memtable_heap_space_bytes, between(4 * MIB, memory / 8, 128 * MIB));
-    settle(&c->file_cache_size_bytes,
-           between(at_most(32 * MIB, memory / 16), memory / 32, 192 * MIB));
+    set_if_auto(&c->memtable_heap_space_bytes, clamp(4 * MIB, memory / 8, 128 * MIB));
+    set_if_auto(&c->file_cache_size_bytes,
+                clamp(at_most(32 * MIB, memory / 16), memory / 32, 192 * MIB));
     if (memory < 512 * MIB) /* else the node's default */
-        settle(&c->key_cache_size_bytes, memory / 64);
-    settle(&c->prepared_statements_cache_size_bytes, between(MIB, memory / 64, 10 * MIB));
+        set_if_auto(&c->key_cache_size_bytes, memory / 64);
+    set_if_auto(&c->prepared_statements_cache_size_bytes, clamp(MIB, memory / 64, 10 * MIB));
 }
 
-static void settle_requests(config *c, int64_t memory)
+static void derive_request_limits(config *c, int64_t memory)
 {
-    int64_t budget = between(8 * MIB, memory / 4, 1024 * MIB);
+    int64_t budget = clamp(8 * MIB, memory / 4, 1024 * MIB);
     if (budget < 2 * c->max_request_memory_bytes)
         budget = 2 * c->max_request_memory_bytes;
-    settle(&c->request_memory_budget_bytes, budget);
-    settle(&c->max_request_memory_bytes,
-           at_most(c->request_memory_budget_bytes / 4 * 3, 512 * MIB));
-    settle(&c->native_transport_max_concurrent_connections,
-           between(256, memory / CONNECTION_BYTES, CONNECTIONS_MAX));
+    set_if_auto(&c->request_memory_budget_bytes, budget);
+    set_if_auto(&c->max_request_memory_bytes,
+                at_most(c->request_memory_budget_bytes / 4 * 3, 512 * MIB));
+    set_if_auto(&c->native_transport_max_concurrent_connections,
+                clamp(256, memory / CONNECTION_BYTES, CONNECTIONS_MAX));
     /* A read may hold a value several times: from each SSTable and from each replica. */
-    settle(&c->max_mutation_size_bytes,
-           at_most(c->commitlog_segment_size_bytes / 2, c->max_request_memory_bytes / 6));
+    set_if_auto(&c->max_mutation_size_bytes,
+                at_most(c->commitlog_segment_size_bytes / 2, c->max_request_memory_bytes / 6));
     if (c->max_request_memory_bytes > c->request_memory_budget_bytes / 4 * 3) {
         c->max_request_memory_bytes = c->request_memory_budget_bytes / 4 * 3;
         config_warn(c, "max_request_memory is lowered to 3/4 of request_memory_budget; raise that "
@@ -65,7 +65,7 @@ static void settle_requests(config *c, int64_t memory)
     }
 }
 
-void config_settle_machine(config *c, const config_host *h)
+void config_derive_from_machine(config *c, const config_host *h)
 {
     cgroup_limits group = h->cores && h->memory ? (cgroup_limits){0} : cgroup_read_limits("");
     int64_t cores = h->cores ? h->cores : at_most(usable_cores(), group.cores);
@@ -74,12 +74,12 @@ void config_settle_machine(config *c, const config_host *h)
     if (c->available_processors > 0)
         cores = c->available_processors;
     if (c->worker_threads < 1)
-        c->worker_threads = between(1, cores, CORES_MAX);
+        c->worker_threads = clamp(1, cores, CORES_MAX);
     if (memory < 1024 * MIB && !h->memory)
         c->memory_ceiling_bytes = memory - at_most(memory / 4, 128 * MIB);
     if (memory < 1024 * MIB && !config_is_set(c, &c->concurrent_compactors))
         c->concurrent_compactors = 1;
-    settle_caches(c, memory);
-    settle_requests(c, memory);
-    c->hints_memory_bytes = between(16 * MIB, memory / 16, 32 * MIB);
+    derive_caches(c, memory);
+    derive_request_limits(c, memory);
+    c->hints_memory_bytes = clamp(16 * MIB, memory / 16, 32 * MIB);
 }

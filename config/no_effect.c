@@ -21,7 +21,7 @@ const char *config_printable_name(config *c, const char *name)
                         name[n] ? "..." : "");
 }
 
-void config_note_idle(config *c, const config_where *w)
+void config_note_no_effect(config *c, const config_where *w)
 {
     config_list *l = w->file ? &c->state->idle : &c->state->idle_properties;
     config_list_add(c, l, config_printable_name(c, w->name));
@@ -58,13 +58,13 @@ int config_set_refused(config *c, const config_key *k, const char *text, const c
         return config_refuse(k, text, w, e);
     /* A switch in the position that this node has anyway is obeyed. JMX's switches are not. */
     if (!w->file || !config_parse_bool(text, &on))
-        config_note_idle(c, w);
+        config_note_no_effect(c, w);
     return 0;
 }
 
 /* ---- the log ---- */
 
-void config_warn_idle(config *c, const char *source, const config_list *names)
+void config_warn_no_effect(config *c, const char *source, const config_list *names)
 {
     for (size_t i = 0; i < names->n;) {
         const char *line = names->p[i++];

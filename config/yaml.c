@@ -105,7 +105,7 @@ static void note_ignored(walk *w, const yaml_node_t *value, const config_where *
         }
     }
     if (w->c->state->idle.n == before)
-        config_note_idle(w->c, at);
+        config_note_no_effect(w->c, at);
 }
 
 static int walk_list(walk *w, const config_key *k, const yaml_node_t *n, const config_where *at)

@@ -352,7 +352,7 @@ int co_fn node_join(node *n, err_info *err)
         r = restore_await_builds(n, err);
     if (r == 0)
         r = join_finish(n, err);
-    if (r == 0 && node_asks_login(n))
+    if (r == 0 && node_requires_login(n))
         cql_start_logins(n->cql, n->home);
     if (r == 0 && n->config->start_native_transport)
         r = node_listen_native(n, err);
@@ -403,7 +403,7 @@ void co_fn node_stop(node *n)
     bool ended = node_stop_listeners(n, PORTS_ALL);
     tracing_finish(n);
     cluster_leave(n);
-    cluster_silence(n);
+    cluster_stop_messaging(n);
     if (n->cql)
         cql_stop_logins(n->cql, n->home);
     if (n->storage && storage_drain(n->storage, &err) < 0)

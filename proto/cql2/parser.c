@@ -3,10 +3,10 @@
 #include <errno.h>
 #include <stdlib.h>
 
-void cql2_fail(cql2_parser *p, const char *sentence)
+void cql2_fail(cql2_parser *p, const char *message)
 {
     if (!p->failed)
-        err_set(p->error, ERR_SYNTAX, "%s", sentence);
+        err_set(p->error, ERR_SYNTAX, "%s", message);
     p->failed = true;
 }
 
@@ -93,14 +93,14 @@ cql2_write cql2_insert(cql2_parser *p, cql2_terms names, cql2_terms values)
 int cql2_parse_paced(bytes text, const cql2_pacer *pacer, arena *a, const cql2_statement **ret,
                      err_info *e)
 {
-    uint8_t *kept = arena_alloc(a, text.n + 1); /* the lexer wants a NUL behind it */
+    uint8_t *copy = arena_alloc(a, text.n + 1); /* the lexer wants a NUL behind it */
     if (text.n)
-        memcpy(kept, text.p, text.n);
-    kept[text.n] = 0;
+        memcpy(copy, text.p, text.n);
+    copy[text.n] = 0;
     cql2_parser p = {.arena = a,
                      .error = e,
-                     .text = {kept, text.n},
-                     .at = kept,
+                     .text = {copy, text.n},
+                     .at = copy,
                      .pacer = pacer,
                      .statement = arena_new(a, cql2_statement)};
     cql2_run_grammar(&p);

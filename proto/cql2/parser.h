@@ -19,7 +19,7 @@ int cql2_next_token(cql2_parser *p, bytes *ret_text);
 void cql2_run_grammar(cql2_parser *p);
 
 /* The first failure counts. */
-void cql2_fail(cql2_parser *p, const char *sentence);
+void cql2_fail(cql2_parser *p, const char *message);
 void cql2_unexpected(cql2_parser *p, bytes token);
 
 /* ---- what tokens mean ---- */

@@ -43,7 +43,7 @@ static void listen_at_loopback(admin *a)
 static void warn_if_exposed(const node *n, const char *address)
 {
     const config *c = n->config;
-    if (!node_asks_login(n) || address_is_loopback(address))
+    if (!node_requires_login(n) || address_is_loopback(address))
         return;
     if (!access_has_logins(n))
         log_warn(n->home->log,
@@ -66,7 +66,7 @@ int co_fn admin_start(node *n, void (*stop)(void *arg), void *arg, admin **ret, 
         *ret = NULL;
         return 0;
     }
-    if (c->admin_login > ADMIN_LOGIN_REMOTE && !node_asks_login(n))
+    if (c->admin_login > ADMIN_LOGIN_REMOTE && !node_requires_login(n))
         return err_set(err, ERR_CONFIG,
                        "admin_login requires logins on the management port, but there is no "
                        "authenticator. Set authenticator: PasswordAuthenticator");

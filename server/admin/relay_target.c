@@ -117,7 +117,7 @@ static int identify_caller(job *j)
 {
     admin_request *q = &j->q;
     const node *n = q->node;
-    if (j->role.p && node_asks_login(n)) {
+    if (j->role.p && node_requires_login(n)) {
         q->rq.user = cql_trust_role(n->cql, n->home, j->role, j->role_created);
         return 0;
     }

@@ -10,7 +10,7 @@ enum {
 void client_io_begin(worker *w, connection *c, stream *s, client_port port)
 {
     worker_add(w, c, s, port);
-    c->asks_login = node_asks_login(w->node);
+    c->requires_login = node_requires_login(w->node);
     c->account = account_new(&w->node->client_memory);
 }
 

@@ -12,7 +12,7 @@ static guard_words words(const config_list *l)
     return (guard_words){l->p, (unsigned)l->n};
 }
 
-static void take_limits(const config *c, guardrails *g)
+static void set_limits(const config *c, guardrails *g)
 {
     const struct guard_range limits[GUARD_LIMIT_COUNT] = {
         [GUARD_KEYSPACES] = {c->keyspaces_warn_threshold, c->keyspaces_fail_threshold},
@@ -47,7 +47,7 @@ static void take_limits(const config *c, guardrails *g)
     memcpy(g->limits, limits, sizeof limits);
 }
 
-static void take_features(const config *c, guardrails *g)
+static void set_features(const config *c, guardrails *g)
 {
     const bool forbidden[GUARD_FEATURE_COUNT] = {
         [GUARD_FILTERING] = !c->allow_filtering_enabled,
@@ -83,8 +83,8 @@ guardrails *guardrails_new(const config *c)
         .views_forbidden = !c->materialized_views_enabled,
         .disks = storage_guards_disk_wanted(c),
     };
-    take_limits(c, g);
-    take_features(c, g);
+    set_limits(c, g);
+    set_features(c, g);
     bool any = g->properties_warned.n || g->properties_disallowed.n || g->reads_warned.n ||
                g->reads_disallowed.n || g->writes_warned.n || g->writes_disallowed.n ||
                g->windows_warned || g->use_forbidden || g->views_forbidden || g->disks;

@@ -78,15 +78,15 @@ int co_fn connection_login(node *n, connection *c, request *rq, bytes name, byte
     if (!identity.p && !connection_needs_password(n, c, rq->arena))
         return refuse(n, rq, BYTES_EMPTY, "No certificate present on connection");
     const login_attempt attempt = {name, password, c->stream, c->failed_logins};
-    user *who;
+    user *logged_in;
     c->logging_in = true;
-    int r = identity.p ? cql_login_identity(n->cql, rq, identity, &who)
-                       : cql_attempt_login(n->cql, rq, &attempt, &who);
+    int r = identity.p ? cql_login_identity(n->cql, rq, identity, &logged_in)
+                       : cql_attempt_login(n->cql, rq, &attempt, &logged_in);
     c->logging_in = false;
     c->failed_logins = r < 0 ? c->failed_logins + 1 : 0;
     if (r < 0)
         return r;
     user_unref(c->user);
-    c->user = rq->user = who;
+    c->user = rq->user = logged_in;
     return 0;
 }

@@ -383,7 +383,7 @@ messaging_tls encryption_of_peers(node *n)
 /* ---- clients ---- */
 
 /* A flood of them does not fill the log. */
-static void tell(worker *w, const char *why)
+static void log_failed_handshake(worker *w, const char *why)
 {
     uint64_t failed = atomic_fetch_add(&w->node->encryption->failed, 1) + 1;
     if (failed <= 16 || (failed & (failed - 1)) == 0)
@@ -391,7 +391,7 @@ static void tell(worker *w, const char *why)
                  (unsigned long long)failed, why);
 }
 
-bool co_fn encryption_greet(worker *w, stream *s, client_port port)
+bool co_fn encryption_accept_client(worker *w, stream *s, client_port port)
 {
     err_info why = {0};
     connection c = {0}; /* one that a stopping node must end */
@@ -404,6 +404,6 @@ bool co_fn encryption_greet(worker *w, stream *s, client_port port)
                           env_mono_us(w->env) + HANDSHAKE_US, &why);
     worker_remove(w, &c);
     if (r < 0 && r != ERR_EOF && !c.closing)
-        tell(w, why.text);
+        log_failed_handshake(w, why.text);
     return r == 0 && !c.closing;
 }

@@ -21,4 +21,4 @@ int co_fn encryption_reload(node *n, err_info *err);
 tls *encryption_of_admin(const node *n); /* NULL: the management port has no TLS */
 messaging_tls encryption_of_peers(node *n);
 /* A client has connected; false: it goes away again. */
-bool co_fn encryption_greet(worker *w, stream *s, client_port port);
+bool co_fn encryption_accept_client(worker *w, stream *s, client_port port);

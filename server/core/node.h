@@ -54,7 +54,7 @@ struct node {
 };
 
 /* Whether clients have to log in. */
-static inline bool node_asks_login(const node *n)
+static inline bool node_requires_login(const node *n)
 {
     return strcmp(n->config->authenticator, "AllowAllAuthenticator") != 0;
 }

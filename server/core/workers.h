@@ -34,7 +34,7 @@ typedef struct connection {
     unsigned failed_logins; /* since the last successful one */
     bool logging_in;
     /* For connections that carry requests (client_io.h). */
-    bool asks_login;
+    bool requires_login;
     bool watched; /* a coroutine follows its unsent answers */
     size_t unsent_charged;
     memory_account *account;

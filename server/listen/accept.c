@@ -23,7 +23,7 @@ void co_fn accept_native(void *arg, stream *s)
 {
     worker *w = arg;
     if (enter(w, s)) {
-        if (encryption_greet(w, s, PORT_NATIVE))
+        if (encryption_accept_client(w, s, PORT_NATIVE))
             native_serve(w, s, PORT_NATIVE);
         admission_leave(w->node->admission, stream_peer_ip(s));
     }
@@ -75,7 +75,7 @@ void co_fn accept_any(void *arg, stream *s)
 {
     worker *w = arg;
     if (enter(w, s)) {
-        if (encryption_greet(w, s, PORT_THRIFT))
+        if (encryption_accept_client(w, s, PORT_THRIFT))
             serve_any(w, s);
         admission_leave(w->node->admission, stream_peer_ip(s));
     }

@@ -8,11 +8,11 @@
 #include "server/listen/listen.h"
 #include "server/membership/membership_internal.h"
 
-enum { TRIES = 40, PAUSE_US = 50000, PAUSE_MORE_US = 400000 };
+enum { TRIES = 40, PAUSE_US = 50000, PAUSE_JITTER_US = 400000 };
 
 /* ---- the book ---- */
 
-static int co_fn keep_book(membership *m, const transition_acceptor *b, err_info *err)
+static int co_fn save_acceptor(membership *m, const transition_acceptor *b, err_info *err)
 {
     buf out = {0};
     transition_acceptor_encode(b, &out);
@@ -21,36 +21,36 @@ static int co_fn keep_book(membership *m, const transition_acceptor *b, err_info
     return r;
 }
 
-static void tell(membership *m)
+static void gossip_record(membership *m)
 {
     buf out = {0};
-    transition_encode(&m->book.known, &out);
+    transition_encode(&m->acceptor.known, &out);
     gossiper_set(m->node->gossiper, STATE_TRANSITION, buf_view(&out));
     buf_done(&out);
 }
 
-int co_fn membership_recall(membership *m, err_info *err)
+int co_fn membership_load(membership *m, err_info *err)
 {
     arena a;
     bytes saved;
     arena_init(&a, 4096);
     int r = state_get(m->node, "transitions", &a, &saved, err);
     if (r == 0 && saved.n)
-        r = transition_acceptor_decode(saved, &m->book, err);
+        r = transition_acceptor_decode(saved, &m->acceptor, err);
     arena_done(&a);
-    if (r == 0 && m->book.known.epoch)
-        tell(m);
+    if (r == 0 && m->acceptor.known.epoch)
+        gossip_record(m);
     return r;
 }
 
 const transition *membership_newest(const membership *m)
 {
-    return &m->book.known;
+    return &m->acceptor.known;
 }
 
 /* ---- learning ---- */
 
-static int co_fn arrive(node *n, const transition *t, err_info *err)
+static int co_fn enter_ring(node *n, const transition *t, err_info *err)
 {
     bytes token = bytes_of(t->to.b, t->to.n);
     int r = t->to.n ? state_put_tokens(n, &token, 1, err) : 0;
@@ -66,7 +66,7 @@ static int co_fn arrive(node *n, const transition *t, err_info *err)
 
 /* Disconnects the clients and announces LEFT. The other nodes must not see the closed port before
  * that, or their clients would get DOWN before REMOVED_NODE. */
-static int co_fn depart(node *n, err_info *err)
+static int co_fn leave_ring(node *n, err_info *err)
 {
     node_stop_listeners_quietly(n, PORTS_ALL);
     int r = cluster_set_standing(n, STANDING_LEFT, err);
@@ -77,21 +77,21 @@ static int co_fn depart(node *n, err_info *err)
 }
 
 /* What it means for this node, before the book says that it is so. */
-static int co_fn obey(node *n, const transition *t, err_info *err)
+static int co_fn apply_record(node *n, const transition *t, err_info *err)
 {
     if (t->step >= STEP_SWITCHED && uuid_eq(t->new_host, n->host_id))
-        return arrive(n, t, err);
+        return enter_ring(n, t, err);
     if (t->step == STEP_DONE && uuid_eq(t->old_host, n->host_id))
-        return depart(n, err);
+        return leave_ring(n, err);
     return 0;
 }
 
-static void say(const node *n, const transition *t)
+static void log_record(const node *n, const transition *t)
 {
     static const char *const steps[] = {"is cancelled", "begins", "settles", "is done"};
-    static const uuid nobody;
+    static const uuid no_host;
     char id[UUID_TEXT];
-    const uuid *host = uuid_eq(t->new_host, nobody) ? &t->old_host : &t->new_host;
+    const uuid *host = uuid_eq(t->new_host, no_host) ? &t->old_host : &t->new_host;
     ring *r = gossiper_ring(n->gossiper);
     const endpoint *e = ring_host(r, host);
     log_info(n->home->log, "Ring change %llu: /%s %s: %s", (unsigned long long)t->epoch,
@@ -104,22 +104,22 @@ int co_fn agreement_learn(membership *m, const transition *t, err_info *err)
     int r = 0;
     transition_acceptor next = {.known = *t};
     must(env_here() == m->node->home);
-    co_lock(m->node->home, &m->keeping);
-    if (t->epoch > m->book.known.epoch) {
-        r = catching_up_check(m, t, err);
+    co_lock(m->node->home, &m->acceptor_lock);
+    if (t->epoch > m->acceptor.known.epoch) {
+        r = missed_ranges_check(m, t, err);
         if (r == 0)
-            r = obey(m->node, t, err);
+            r = apply_record(m->node, t, err);
         if (r == 0)
-            r = keep_book(m, &next, err);
+            r = save_acceptor(m, &next, err);
         if (r == 0) {
-            must(next.known.epoch > m->book.known.epoch); /* the lock kept others out */
-            m->book = next;
-            say(m->node, t);
+            must(next.known.epoch > m->acceptor.known.epoch); /* the lock kept others out */
+            m->acceptor = next;
+            log_record(m->node, t);
         }
     }
     if (r == 0)
-        tell(m);
-    co_unlock(m->node->home, &m->keeping);
+        gossip_record(m);
+    co_unlock(m->node->home, &m->acceptor_lock);
     return r;
 }
 
@@ -130,25 +130,26 @@ typedef struct voter {
     const transition_vote *vote;
     err_info *err;
     bool yes;
-    transition_acceptor book; /* afterwards */
+    transition_acceptor acceptor; /* afterwards */
     int result;
 } voter;
 
 /* Others may have finished an earlier try while its leader was away: who is in the ring cannot
  * come, nor can go who is not. */
-static int check_sense(const node *n, const transition *t, err_info *err)
+static int check_applicable(const node *n, const transition *t, err_info *err)
 {
-    static const uuid nobody;
+    static const uuid no_host;
     if (t->step != STEP_STREAMING)
         return 0;
     ring *r = gossiper_ring(n->gossiper);
     const endpoint *come = ring_host(r, &t->new_host), *gone = ring_host(r, &t->old_host);
     bool moves = transition_moves(t, &t->new_host);
-    bool sense = (moves || !come || !come->placed) &&
-                 (uuid_eq(t->old_host, nobody) || (gone && gone->placed));
+    bool applicable = (moves || !come || !come->placed) &&
+                      (uuid_eq(t->old_host, no_host) || (gone && gone->placed));
     ring_unref(r);
-    return sense ? 0
-                 : err_set(err, ERR_INVALID, "The ring has already changed; check nodetool status");
+    return applicable
+               ? 0
+               : err_set(err, ERR_INVALID, "The ring has already changed; check nodetool status");
 }
 
 /* What was promised or accepted is on the disk before it is said. */
@@ -156,26 +157,27 @@ static void co_fn vote_at_home(void *arg)
 {
     voter *v = arg;
     membership *m = v->m;
-    v->result = membership_stops(m) ? err_set(v->err, ERR_BOOTSTRAPPING, "not in the ring yet")
-                                    : agreement_learn(m, &v->vote->known, v->err);
+    v->result = membership_is_stopping(m)
+                    ? err_set(v->err, ERR_BOOTSTRAPPING, "not in the ring yet")
+                    : agreement_learn(m, &v->vote->known, v->err);
     if (v->result == 0)
-        v->result = check_sense(m->node, &v->vote->value, v->err);
+        v->result = check_applicable(m->node, &v->vote->value, v->err);
     if (v->result < 0)
         return;
-    co_lock(m->node->home, &m->keeping);
-    transition_acceptor next = m->book;
+    co_lock(m->node->home, &m->acceptor_lock);
+    transition_acceptor next = m->acceptor;
     v->yes = transition_acceptor_vote(&next, v->vote);
-    must(next.known.epoch == m->book.known.epoch); /* only agreement_learn advances it */
-    must(transition_ballot_cmp(&next.promised, &m->book.promised) >= 0);
+    must(next.known.epoch == m->acceptor.known.epoch); /* only agreement_learn advances it */
+    must(transition_ballot_cmp(&next.promised, &m->acceptor.promised) >= 0);
     if (v->yes)
-        v->result = keep_book(m, &next, v->err);
+        v->result = save_acceptor(m, &next, v->err);
     if (v->yes && v->result == 0)
-        m->book = next;
-    v->book = m->book;
-    co_unlock(m->node->home, &m->keeping);
+        m->acceptor = next;
+    v->acceptor = m->acceptor;
+    co_unlock(m->node->home, &m->acceptor_lock);
 }
 
-int co_fn agreement_vote(void *arg, request *rq, const message *q, buf *reply)
+int co_fn agreement_handle_vote(void *arg, request *rq, const message *q, buf *reply)
 {
     membership *m = arg;
     transition_vote vote;
@@ -187,7 +189,7 @@ int co_fn agreement_vote(void *arg, request *rq, const message *q, buf *reply)
     if (v.result < 0)
         return v.result;
     buf_u8(reply, v.yes);
-    transition_acceptor_encode(&v.book, reply);
+    transition_acceptor_encode(&v.acceptor, reply);
     return 0;
 }
 
@@ -199,8 +201,8 @@ typedef struct poll {
     transition_vote vote;
     unsigned voters, yes;
     transition_acceptor best; /* known: the newest of all; accepted, value: of the highest ballot */
-    const char *old;          /* in the ring; its release does not vote */
-    bool wrong;               /* the change makes no sense to somebody */
+    const char *old_release;  /* in the ring; its release does not vote */
+    bool rejected;            /* the change makes no sense to somebody */
 } poll;
 
 static int co_fn ask_voter(poll *p, const endpoint *e, arena *a, bytes *ret)
@@ -209,13 +211,13 @@ static int co_fn ask_voter(poll *p, const endpoint *e, arena *a, bytes *ret)
     buf body = {0};
     err_info err = {0};
     request rq = {.env = n->home, .arena = a, .err = &err};
-    rq.deadline = env_mono_us(rq.env) + ASK_TIMEOUT_US;
+    rq.deadline = env_mono_us(rq.env) + REQUEST_TIMEOUT_US;
     transition_vote_encode(&p->vote, &body);
     message q = {e->address, VERB_CHANGE_VOTE, buf_view(&body)};
     buf answer = {0};
     int r;
     if (e == &p->ring->endpoints[p->ring->local]) {
-        r = agreement_vote(p->m, &rq, &q, &answer);
+        r = agreement_handle_vote(p->m, &rq, &q, &answer);
         *ret = arena_copy(a, buf_view(&answer));
     } else {
         r = messaging_ask(n->messaging, &rq, &q, ret);
@@ -246,8 +248,8 @@ static void count_vote(poll *p, bytes answer)
 static bool has_vote(const poll *p, const endpoint *e)
 {
     const transition *t = &p->vote.value;
-    bool goes = transition_removes_dead_node(t) && uuid_eq(t->old_host, e->host_id);
-    return e->placed && e->n_tokens && !goes;
+    bool is_removed = transition_removes_dead_node(t) && uuid_eq(t->old_host, e->host_id);
+    return e->placed && e->n_tokens && !is_removed;
 }
 
 static void co_fn poll_one(void *arg, unsigned i)
@@ -266,9 +268,9 @@ static void co_fn poll_one(void *arg, unsigned i)
     if (r == 0)
         count_vote(p, answer);
     else if (r == ERR_NOT_SUPPORTED)
-        p->old = e->address;
+        p->old_release = e->address;
     else if (r == ERR_INVALID)
-        p->wrong = true;
+        p->rejected = true;
     arena_done(&a);
 }
 
@@ -276,26 +278,26 @@ static bool co_fn poll_all(poll *p, bool accept)
 {
     p->vote.accept = accept;
     p->voters = p->yes = 0;
-    env_each(p->m->node->home, p->ring->n_endpoints, ASKED_AT_ONCE, poll_one, p);
+    env_each(p->m->node->home, p->ring->n_endpoints, PARALLEL_REQUESTS, poll_one, p);
     return p->yes > p->voters / 2;
 }
 
 /* 1: that one was in vain. */
 static int co_fn try_once(membership *m, poll *p, const transition *next, err_info *err)
 {
-    if (next->epoch != m->book.known.epoch + 1)
+    if (next->epoch != m->acceptor.known.epoch + 1)
         return err_set(err, ERR_EXISTS, "Another topology change started first");
-    p->vote.known = m->book.known;
+    p->vote.known = m->acceptor.known;
     p->vote.value = *next;
     p->vote.ballot = (ballot){p->best.promised.round + 1, m->node->host_id};
     p->best = (transition_acceptor){.promised = p->vote.ballot};
     bool promised = poll_all(p, false);
-    if (p->old)
+    if (p->old_release)
         return err_set(err, ERR_NOT_SUPPORTED,
                        "The ring cannot change while /%s runs a release without coordinated "
                        "topology changes; upgrade all nodes first",
-                       p->old);
-    if (p->wrong)
+                       p->old_release);
+    if (p->rejected)
         return err_set(err, ERR_INVALID, "The ring has already changed; check nodetool status");
     if (p->best.known.epoch > p->vote.known.epoch) {
         int r = agreement_learn(m, &p->best.known, err);
@@ -312,7 +314,7 @@ static int co_fn try_once(membership *m, poll *p, const transition *next, err_in
     return r < 0 || own ? r : err_set(err, ERR_EXISTS, "Another topology change started first");
 }
 
-static void name_absent(const membership *m, transition *next)
+static void set_absent(const membership *m, transition *next)
 {
     must(m->n_absent <= TRANSITION_ABSENT_MAX);
     next->n_absent = m->n_absent;
@@ -326,19 +328,19 @@ int co_fn agreement_propose(membership *m, transition *next, err_info *err)
     int r = 1;
     must(m->leading);
     p->m = m;
-    next->epoch = m->book.known.epoch + 1;
+    next->epoch = m->acceptor.known.epoch + 1;
     next->first_epoch = next->first_epoch ? next->first_epoch : next->epoch;
     next->leader = n->host_id;
     next->generation = n->generation;
-    name_absent(m, next);
-    for (int i = 0; r > 0 && i < TRIES && !membership_stops(m); i++) {
+    set_absent(m, next);
+    for (int i = 0; r > 0 && i < TRIES && !membership_is_stopping(m); i++) {
         if (i)
-            env_sleep_us(n->home, PAUSE_US + (int64_t)(env_random(n->home) % PAUSE_MORE_US));
+            env_sleep_us(n->home, PAUSE_US + (int64_t)(env_random(n->home) % PAUSE_JITTER_US));
         p->ring = gossiper_ring(n->gossiper);
         r = try_once(m, p, next, err);
         ring_unref(p->ring);
     }
-    if (r > 0 && membership_stops(m))
+    if (r > 0 && membership_is_stopping(m))
         r = err_set(err, ERR_CANCELLED, "This node is stopping");
     else if (r > 0)
         r = err_set(

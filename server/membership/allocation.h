@@ -10,9 +10,9 @@
 #include "gossip/ring.h"
 
 typedef struct allocation {
-    const ring *ring; /* with this node in it, whose tokens do not matter */
-    unsigned copies;  /* of each row in its data centre */
-    unsigned n;       /* tokens wanted */
+    const ring *ring;            /* with this node in it, whose tokens do not matter */
+    unsigned replication_factor; /* of each row in its data centre */
+    unsigned n;                  /* tokens wanted */
     uint64_t seed;
 } allocation;
 

@@ -9,8 +9,8 @@
 #include "server/membership/schema_sync.h"
 
 enum {
-    ASK_AGAIN_US = 200000,
-    SAY_EVERY_US = 30000000,
+    RETRY_US = 200000,
+    LOG_EVERY_US = 30000000,
 };
 
 static bool has_other_member(const gossip *g)
@@ -78,7 +78,7 @@ int co_fn bootstrap_skip(node *n, err_info *err)
     return r < 0 ? r : cluster_set_standing(n, STANDING_MEMBER, err);
 }
 
-int co_fn bootstrap_recall(node *n, err_info *err)
+int co_fn bootstrap_load(node *n, err_info *err)
 {
     arena a;
     bytes saved;
@@ -124,7 +124,7 @@ static bool ring_is_empty(node *n)
     schema *s = coordinator_schema(n->coordinator, n->home);
     uuid_format(s->version, ours);
     /* Some, from a start that did not get far; and roles are rows that no schema tells of. */
-    bool empty = !has_tables(s) && !node_asks_login(n);
+    bool empty = !has_tables(s) && !node_requires_login(n);
     schema_unref(s);
     for (size_t i = 0; i < gossip_size(g); i++) {
         const member *m = gossip_member(g, i);
@@ -138,23 +138,23 @@ static bool ring_is_empty(node *n)
 
 static bool replaces(const node *n)
 {
-    static const uuid nobody;
-    return !uuid_eq(n->cluster->replaces, nobody);
+    static const uuid no_host;
+    return !uuid_eq(n->cluster->replaces, no_host);
 }
 
 /* The ring has it already: the others must not count on it before it has its rows. */
-static bool restores(node *n)
+static bool hide_if_replacing_own_address(node *n)
 {
-    if (n->cluster->restores) {
+    if (n->cluster->same_address_replace) {
         gossiper_hide(n->gossiper, true);
         gossiper_set_status(n->gossiper, n->host_id, "NORMAL");
     }
-    return n->cluster->restores;
+    return n->cluster->same_address_replace;
 }
 
 bool bootstrap_is_needed(node *n)
 {
-    if (restores(n))
+    if (hide_if_replacing_own_address(n))
         return true;
     bool empty = ring_is_empty(n) && !replaces(n);
     if (!cluster_is_member(n) && !empty && bootstrap_status(n) == ENDPOINT_NORMAL)
@@ -178,10 +178,10 @@ static bool is_stopping(const node *n)
 static void co_fn wait_for_schema(node *n)
 {
     while (!is_stopping(n) && !schema_sync_agrees(n->cluster->schema_sync))
-        env_sleep_us(n->home, ASK_AGAIN_US);
+        env_sleep_us(n->home, RETRY_US);
 }
 
-static int co_fn enter_at_once(node *n, err_info *err)
+static int co_fn join_without_streaming(node *n, err_info *err)
 {
     int r = cluster_set_standing(n, STANDING_MEMBER, err);
     if (r < 0)
@@ -191,9 +191,9 @@ static int co_fn enter_at_once(node *n, err_info *err)
 }
 
 /* Its own name has resolved only after another seed answered. */
-static bool turns_out_seed(const node *n)
+static bool is_first_seed(const node *n)
 {
-    return !replaces(n) && !n->cluster->restores && bootstrap_is_seed(n) &&
+    return !replaces(n) && !n->cluster->same_address_replace && bootstrap_is_seed(n) &&
            !has_other_member(gossiper_state(n->gossiper));
 }
 
@@ -201,24 +201,24 @@ static bool turns_out_seed(const node *n)
 static void co_fn wait_for_others(node *n)
 {
     unsigned others = 0;
-    while (!is_stopping(n) && !others && !turns_out_seed(n)) {
+    while (!is_stopping(n) && !others && !is_first_seed(n)) {
         ring *r = gossiper_ring(n->gossiper);
         for (unsigned i = 0; i < r->n_endpoints; i++)
             others += i != r->local && r->endpoints[i].alive &&
                       r->endpoints[i].status != ENDPOINT_JOINING;
         ring_unref(r);
         if (!others)
-            env_sleep_us(n->home, ASK_AGAIN_US);
+            env_sleep_us(n->home, RETRY_US);
     }
 }
 
 /* Others may go first, or too few be up for the ring to change. */
-static int co_fn take_turn(node *n, err_info *err)
+static int co_fn run_topology_change(node *n, err_info *err)
 {
     const transition t = {.kind = replaces(n) ? TRANSITION_REPLACE : TRANSITION_JOIN,
                           .new_host = n->host_id,
                           .old_host = n->cluster->replaces};
-    int64_t say_us = env_mono_us(n->home);
+    int64_t next_log_us = env_mono_us(n->home);
     for (;;) {
         int r = safeguards_check_tokens(n->cluster->safeguards, err);
         if (r == 0)
@@ -226,33 +226,33 @@ static int co_fn take_turn(node *n, err_info *err)
         bool waits = r == ERR_EXISTS || r == ERR_UNAVAILABLE || r == ERR_CANCELLED;
         if (!waits || is_stopping(n))
             return r;
-        if (env_mono_us(n->home) >= say_us) {
+        if (env_mono_us(n->home) >= next_log_us) {
             log_info(n->home->log, "JOINING: waiting: %s", err->text);
-            say_us = env_mono_us(n->home) + SAY_EVERY_US;
+            next_log_us = env_mono_us(n->home) + LOG_EVERY_US;
         }
-        env_sleep_us(n->home, ASK_AGAIN_US + (int64_t)(env_random(n->home) % ASK_AGAIN_US));
+        env_sleep_us(n->home, RETRY_US + (int64_t)(env_random(n->home) % RETRY_US));
     }
 }
 
 /* ---- what has come, for the next life ---- */
 
-static int co_fn keep_taken(void *arg, bytes taken, err_info *err)
+static int co_fn save_stream_checkpoint(void *arg, bytes checkpoint, err_info *err)
 {
-    return state_put(arg, "taken", taken, err);
+    return state_put(arg, "taken", checkpoint, err);
 }
 
-static void co_fn recall_taken(node *n)
+static void co_fn load_stream_checkpoint(node *n)
 {
     err_info err = {0};
-    bytes taken;
+    bytes checkpoint;
     arena a;
     arena_init(&a, 4096);
-    int r = state_get(n, "taken", &a, &taken, &err);
-    if (r == 0 && taken.n)
-        r = streams_load_checkpoint(n->coordinator, taken, &err);
+    int r = state_get(n, "taken", &a, &checkpoint, &err);
+    if (r == 0 && checkpoint.n)
+        r = streams_load_checkpoint(n->coordinator, checkpoint, &err);
     if (r < 0)
         log_warn(n->home->log, "This node streams all of its ranges again: %s", err.text);
-    streams_set_checkpointer(n->coordinator, &(stream_checkpointer){keep_taken, n});
+    streams_set_checkpointer(n->coordinator, &(stream_checkpointer){save_stream_checkpoint, n});
     arena_done(&a);
 }
 
@@ -262,28 +262,29 @@ int co_fn bootstrap_run(node *n, err_info *err)
 {
     log_info(n->home->log, "JOINING: waiting for ring information");
     wait_for_others(n);
-    if (turns_out_seed(n) || (ring_is_empty(n) && !replaces(n) && !n->cluster->restores))
-        return enter_at_once(n, err);
+    if (is_first_seed(n) || (ring_is_empty(n) && !replaces(n) && !n->cluster->same_address_replace))
+        return join_without_streaming(n, err);
     wait_for_schema(n);
-    int r = place_confirm(n, err);
+    int r = initial_tokens_confirm(n, err);
     if (r < 0)
         return r;
-    recall_taken(n);
+    load_stream_checkpoint(n);
     log_info(n->home->log, "JOINING: Starting to bootstrap...");
-    r = n->cluster->restores ? stream_lost_ranges(n->coordinator, err) : take_turn(n, err);
+    r = n->cluster->same_address_replace ? stream_lost_ranges(n->coordinator, err)
+                                         : run_topology_change(n, err);
     if (r == ERR_NOT_SUPPORTED && !replaces(n)) {
         log_warn(n->home->log,
                  "This node joins without the data of its ranges, because a node runs a release "
                  "that cannot stream them: %s, then run nodetool rebuild on this node",
                  err->text);
         r = set_unstreamed(n, BYTES_LIT("true"), err);
-        return r < 0 ? r : enter_at_once(n, err);
+        return r < 0 ? r : join_without_streaming(n, err);
     }
     if (is_stopping(n))
         return err_set(err, ERR_CANCELLED, "This node was stopped before it had joined the ring");
-    if (r == 0 && n->cluster->restores)
-        r = enter_at_once(n, err);
-    if (r == 0 && n->cluster->restores)
+    if (r == 0 && n->cluster->same_address_replace)
+        r = join_without_streaming(n, err);
+    if (r == 0 && n->cluster->same_address_replace)
         r = state_put(n, "restores", BYTES_EMPTY, err);
     if (r < 0)
         return r;
@@ -292,7 +293,7 @@ int co_fn bootstrap_run(node *n, err_info *err)
     streams_set_checkpointer(n->coordinator, &(stream_checkpointer){0});
     state_put(n, "taken", BYTES_EMPTY, &(err_info){0});
     log_info(n->home->log, "Bootstrap completed!");
-    if (!replaces(n) && !n->cluster->restores)
+    if (!replaces(n) && !n->cluster->same_address_replace)
         log_info(n->home->log,
                  "You can now run nodetool cleanup on the former owners of this node's ranges");
     return 0;

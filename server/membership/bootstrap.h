@@ -5,7 +5,7 @@
  * time (membership.h): others wait for their turn. A node that dies before it is in goes on where
  * it stood, if it is back before the others end the change.
  *
- * Thread: worker 0. Between cluster_join and cluster_silence.
+ * Thread: worker 0. Between cluster_join and cluster_stop_messaging.
  */
 #pragma once
 #include "server/core/node.h"
@@ -24,6 +24,6 @@ bool bootstrap_is_seed(const node *n);
 /* A node that enters a ring with tables and does not stream announces that by gossip until it is
  * rebuilt, because its neighbors may hold the only replicas of its rows. */
 int co_fn bootstrap_skip(node *n, err_info *err); /* records that the node has joined */
-int co_fn bootstrap_recall(node *n, err_info *err);
+int co_fn bootstrap_load(node *n, err_info *err);
 int co_fn bootstrap_rebuilt(node *n, err_info *err);
 const char *bootstrap_unstreamed_peer(const node *n, arena *a); /* its address, or NULL */

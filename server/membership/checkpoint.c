@@ -30,7 +30,7 @@ static int decode(safeguards *s, bytes stored, err_info *err)
                   : 0;
 }
 
-int co_fn safeguards_recall(safeguards *s, err_info *err)
+int co_fn safeguards_load(safeguards *s, err_info *err)
 {
     arena a;
     bytes stored;

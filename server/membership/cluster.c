@@ -30,7 +30,7 @@ cluster *cluster_new(node *n)
     c->schema_sync = schema_sync_new(n);
     c->peer_list = peer_list_new(n);
     c->topology_file = topology_file_new(n);
-    co_mutex_init(&c->silencing);
+    co_mutex_init(&c->stopping_messaging);
     return c;
 }
 
@@ -126,7 +126,7 @@ static void take_ring(void *arg, ring *r)
     ring_unref(n->ring);
     n->ring = r;
     check_format(n);
-    membership_look(n->cluster->membership, r);
+    membership_see_ring(n->cluster->membership, r);
 }
 
 static void take_change(void *arg, const gossip_change *c)
@@ -204,7 +204,7 @@ static int open_gossip(node *n, const endpoint *self, err_info *err)
         .phi_convict_threshold = c->phi_convict_threshold,
         .ring_delay_us = c->ring_delay_ms * 1000,
         .first_arrival_us = c->fd_initial_value_ms * 1000,
-        .reuse_address = c->allow_address_reuse && !place_is_own(n),
+        .reuse_address = c->allow_address_reuse && !initial_tokens_replaces_own_address(n),
         .on_ring = take_ring,
         .on_change = take_change,
         .load_bytes = load_bytes,
@@ -255,10 +255,10 @@ static bool is_busy(const node *n)
            column_mover_is_busy(n->column_mover);
 }
 
-void co_fn cluster_silence(node *n)
+void co_fn cluster_stop_messaging(node *n)
 {
     must(!node_is_in_cluster(n));
-    co_lock(n->home, &n->cluster->silencing);
+    co_lock(n->home, &n->cluster->stopping_messaging);
     if (n->messaging)
         messaging_stop(n->messaging);
     if (n->coordinator)
@@ -269,7 +269,7 @@ void co_fn cluster_silence(node *n)
     safeguards_stop(n->cluster->safeguards);
     if (!node_is_stopping(n))
         management_reopen(n);
-    co_unlock(n->home, &n->cluster->silencing);
+    co_unlock(n->home, &n->cluster->stopping_messaging);
 }
 
 void co_fn cluster_close(node *n)

@@ -1,8 +1,8 @@
 /* cluster.h: the node's part in its cluster: messaging, gossip, and the reactions to their news.
  *
  * The order is cluster_new, cluster_open (sends nothing), cluster_join (join.h), cluster_leave,
- * cluster_silence, cluster_close, cluster_free. The last four also accept a node that did not get
- * through the earlier steps.
+ * cluster_stop_messaging, cluster_close, cluster_free. The last four also accept a node that did
+ * not get through the earlier steps.
  *
  * Thread: worker 0, unless it says otherwise.
  */
@@ -22,7 +22,7 @@ int co_fn cluster_open(node *n, const endpoint *self, err_info *err);
 void co_fn cluster_leave(node *n);
 /* Closes the internode port and waits for background work. Unless the node is stopping, the port
  * then opens again for management requests. */
-void co_fn cluster_silence(node *n);
+void co_fn cluster_stop_messaging(node *n);
 void co_fn cluster_close(node *n);
 
 /* nodetool disablegossip and enablegossip: the other nodes mark this one down, and up again. */

@@ -12,7 +12,8 @@ typedef enum standing {
 struct cluster {
     standing standing;
     uuid replaces; /* the dead host that this node replaces at another address; zeros: none */
-    bool restores; /* it has taken over a dead node's address, ID and tokens, but not its rows */
+    bool same_address_replace; /* it has taken over a dead node's address, ID and tokens, but not
+                                  its rows */
 
     struct membership *membership;
     struct safeguards *safeguards;
@@ -23,7 +24,7 @@ struct cluster {
     bool join_waits;       /* join.h */
     bool new_format_ready; /* cluster_allow_new_format was called */
     disk_usage disk;       /* as last announced */
-    co_mutex silencing;
+    co_mutex stopping_messaging;
     struct {
         refusal_fn *fn;
         void *arg;

@@ -5,7 +5,7 @@
 #include "server/membership/bootstrap.h"
 #include "server/membership/cluster_internal.h"
 
-enum { MEET_US = 3000000, POLL_US = 50000 };
+enum { LIVENESS_WAIT_US = 3000000, POLL_US = 50000 };
 
 /* ---- in the place of a dead one ---- */
 
@@ -56,7 +56,7 @@ static int check_replaced(const node *n, const endpoint *e, err_info *err)
     return 0;
 }
 
-static int co_fn take_tokens(node *n, const bytes *tokens, unsigned count, err_info *err)
+static int co_fn set_tokens(node *n, const bytes *tokens, unsigned count, err_info *err)
 {
     int r = state_put_tokens(n, tokens, count, err);
     if (r == 0)
@@ -78,20 +78,20 @@ static int co_fn replace(node *n, const ring *r, err_info *err)
         return code;
     n->cluster->replaces = found->host_id;
     log_info(n->home->log, "This node will replace /%s and take over its tokens", found->address);
-    return take_tokens(n, found->tokens, found->n_tokens, err);
+    return set_tokens(n, found->tokens, found->n_tokens, err);
 }
 
-bool place_is_own(const node *n)
+bool initial_tokens_replaces_own_address(const node *n)
 {
     const char *address = replaced_address(n->config);
     return !cluster_is_member(n) && address && !strcmp(address, n->config->broadcast_address);
 }
 
 /* TOKENS, as gossip tells them. */
-static unsigned read_tokens(bytes told, arena *a, const bytes **ret)
+static unsigned read_tokens(bytes gossiped, arena *a, const bytes **ret)
 {
-    reader r = reader_of(told);
-    bytes *list = arena_array(a, bytes, told.n / 4 + 1);
+    reader r = reader_of(gossiped);
+    bytes *list = arena_array(a, bytes, gossiped.n / 4 + 1);
     unsigned n = 0;
     for (uint32_t size; (size = rd_be32(&r)) && !r.bad;)
         list[n++] = rd_take(&r, size);
@@ -99,20 +99,20 @@ static unsigned read_tokens(bytes told, arena *a, const bytes **ret)
     return r.bad ? 0 : n;
 }
 
-int co_fn place_adopt(node *n, err_info *err)
+int co_fn initial_tokens_adopt_host(node *n, err_info *err)
 {
     arena a;
     const bytes *tokens;
-    bytes told;
-    uuid host = gossip_shadow_host(gossiper_state(n->gossiper), &told);
+    bytes gossiped;
+    uuid host = gossip_shadow_host(gossiper_state(n->gossiper), &gossiped);
     arena_init(&a, 4096);
-    unsigned count = read_tokens(told, &a, &tokens);
+    unsigned count = read_tokens(gossiped, &a, &tokens);
     const endpoint dead = {.address = n->config->broadcast_address, .n_tokens = count};
     int r = check_options(n, err);
     if (r == 0)
         r = check_replaced(n, &dead, err);
     if (r == 0)
-        r = take_tokens(n, tokens, count, err);
+        r = set_tokens(n, tokens, count, err);
     if (r == 0) /* until its rows are here, whatever comes between */
         r = state_put(n, "restores", BYTES_LIT("1"), err);
     if (r == 0)
@@ -127,7 +127,7 @@ int co_fn place_adopt(node *n, err_info *err)
 
 static int co_fn check_dead(node *n, err_info *err)
 {
-    int64_t until = env_mono_us(n->home) + MEET_US;
+    int64_t until = env_mono_us(n->home) + LIVENESS_WAIT_US;
     bool alive = false;
     while (!alive && node_is_in_cluster(n) && env_mono_us(n->home) < until) {
         env_sleep_us(n->home, POLL_US);
@@ -144,36 +144,36 @@ static int co_fn check_dead(node *n, err_info *err)
 /* ---- an even spread ---- */
 
 /* Copies of the keyspace in this data centre; 0: it is not known (yet). */
-static unsigned copies_of(node *n, const char *name)
+static unsigned replication_factor_of(node *n, const char *name)
 {
     const replication *rep;
     schema *s = coordinator_schema(n->coordinator, n->home);
     const keyspace *ks = schema_keyspace(s, name);
     bool placed = ks && keyspace_replication(ks, &rep, NULL) == 0;
-    int copies = !placed ? 0 : rep->n_dcs ? replication_in_dc(rep, n->config->dc) : rep->factor;
+    int factor = !placed ? 0 : rep->n_dcs ? replication_in_dc(rep, n->config->dc) : rep->factor;
     schema_unref(s);
-    return copies > 0 ? (unsigned)copies : 0;
+    return factor > 0 ? (unsigned)factor : 0;
 }
 
 /* Once: others know this node by its tokens, and its rows may be here already. */
-static int co_fn allocate(node *n, unsigned copies, err_info *err)
+static int co_fn allocate(node *n, unsigned factor, err_info *err)
 {
     unsigned count = (unsigned)n->config->num_tokens;
     arena a;
     bytes before;
     arena_init(&a, 4096);
     ring *r = gossiper_ring(n->gossiper);
-    const allocation x = {r, copies, count, env_random(n->home)};
+    const allocation x = {r, factor, count, env_random(n->home)};
     int code = state_get(n, "tokens_for", &a, &before, err);
     const bytes *tokens = code == 0 && !before.p ? allocation_choose(&x, &a) : NULL;
     if (tokens) { /* else keys are in their own order */
         log_info(n->home->log,
                  "Chose %u tokens to balance ownership for a replication factor of %u", count,
-                 copies);
-        code = take_tokens(n, tokens, count, err);
+                 factor);
+        code = set_tokens(n, tokens, count, err);
     }
     if (tokens && code == 0)
-        code = state_put(n, "tokens_for", bytes_of(&(uint8_t){(uint8_t)copies}, 1), err);
+        code = state_put(n, "tokens_for", bytes_of(&(uint8_t){(uint8_t)factor}, 1), err);
     ring_unref(r);
     arena_done(&a);
     return code;
@@ -182,25 +182,26 @@ static int co_fn allocate(node *n, unsigned copies, err_info *err)
 /* ---- both ---- */
 
 /* 1: it is. */
-static int co_fn is_restoring(node *n, err_info *err)
+static int co_fn load_same_address_replace(node *n, err_info *err)
 {
     arena a;
     bytes saved;
     arena_init(&a, 64);
     int r = state_get(n, "restores", &a, &saved, err);
-    n->cluster->restores = r == 0 && saved.n;
+    n->cluster->same_address_replace = r == 0 && saved.n;
     arena_done(&a);
-    return r < 0 ? r : n->cluster->restores;
+    return r < 0 ? r : n->cluster->same_address_replace;
 }
 
-int co_fn place_recall(node *n, err_info *err)
+int co_fn initial_tokens_load_replacement(node *n, err_info *err)
 {
-    int r = is_restoring(n, err);
-    coordinator_withhold(n->coordinator, n->cluster->restores || place_is_own(n));
+    int r = load_same_address_replace(n, err);
+    coordinator_withhold(n->coordinator, n->cluster->same_address_replace ||
+                                             initial_tokens_replaces_own_address(n));
     return r < 0 ? r : 0;
 }
 
-int co_fn place_allocate(node *n, err_info *err)
+int co_fn initial_tokens_allocate(node *n, err_info *err)
 {
     const config *c = n->config;
     return c->initial_token.n || !c->allocate_tokens_factor || c->allocate_tokens_keyspace
@@ -208,13 +209,15 @@ int co_fn place_allocate(node *n, err_info *err)
                : allocate(n, (unsigned)c->allocate_tokens_factor, err);
 }
 
-int co_fn place_take(node *n, err_info *err)
+int co_fn initial_tokens_choose(node *n, err_info *err)
 {
     const config *c = n->config;
-    int restores = is_restoring(n, err);
-    coordinator_withhold(n->coordinator, n->cluster->restores);
-    if (restores != 0)
-        return restores < 0 ? restores : c->join_ring ? 0 : refuse_without_join(err);
+    int same_address_replace = load_same_address_replace(n, err);
+    coordinator_withhold(n->coordinator, n->cluster->same_address_replace);
+    if (same_address_replace != 0)
+        return same_address_replace < 0 ? same_address_replace
+               : c->join_ring           ? 0
+                                        : refuse_without_join(err);
     if (cluster_is_member(n) && c->replace_address)
         return err_set(err, ERR_INVALID,
                        "Cannot replace address with a node that is already bootstrapped");
@@ -226,21 +229,21 @@ int co_fn place_take(node *n, err_info *err)
         ring_unref(r);
         return code;
     }
-    return c->join_ring ? place_allocate(n, err) : 0;
+    return c->join_ring ? initial_tokens_allocate(n, err) : 0;
 }
 
-int co_fn place_confirm(node *n, err_info *err)
+int co_fn initial_tokens_confirm(node *n, err_info *err)
 {
-    static const uuid nobody;
+    static const uuid no_host;
     const config *c = n->config;
-    if (!uuid_eq(n->cluster->replaces, nobody))
+    if (!uuid_eq(n->cluster->replaces, no_host))
         return check_dead(n, err);
-    if (n->cluster->restores)
+    if (n->cluster->same_address_replace)
         return 0;
     if (!c->allocate_tokens_keyspace || c->initial_token.n)
         return 0;
-    unsigned copies = copies_of(n, c->allocate_tokens_keyspace);
-    return copies ? allocate(n, copies, err)
+    unsigned factor = replication_factor_of(n, c->allocate_tokens_keyspace);
+    return factor ? allocate(n, factor, err)
                   : err_set(err, ERR_CONFIG,
                             "allocate_tokens_for_keyspace: there is no keyspace %s with replicas "
                             "in data center %s",

@@ -8,17 +8,17 @@
 #include "server/core/node.h"
 
 /* Before others can ask this node: it may still have to get the rows of its place again. */
-int co_fn place_recall(node *n, err_info *err);
+int co_fn initial_tokens_load_replacement(node *n, err_info *err);
 /* Does this node replace the dead one that had its own address? */
-bool place_is_own(const node *n);
+bool initial_tokens_replaces_own_address(const node *n);
 /* Then it is that host from now on. ERR_CONFIG. */
-int co_fn place_adopt(node *n, err_info *err);
+int co_fn initial_tokens_adopt_host(node *n, err_info *err);
 /* Once the seeds have told who is there, before anybody hears of this node. ERR_CONFIG,
  * ERR_INVALID: it cannot replace that one. */
-int co_fn place_take(node *n, err_info *err);
-/* Applies allocate_tokens_for_local_replication_factor. place_take does this itself, unless the
- * node waits for nodetool join. */
-int co_fn place_allocate(node *n, err_info *err);
+int co_fn initial_tokens_choose(node *n, err_info *err);
+/* Applies allocate_tokens_for_local_replication_factor. initial_tokens_choose does this itself,
+ * unless the node waits for nodetool join. */
+int co_fn initial_tokens_allocate(node *n, err_info *err);
 /* Once it has met the others and has their schema, before it takes anything over: its tokens are
  * final when this returns. ERR_CONFIG; ERR_INVALID: the one that it replaces is up. */
-int co_fn place_confirm(node *n, err_info *err);
+int co_fn initial_tokens_confirm(node *n, err_info *err);

@@ -14,7 +14,7 @@
 
 enum {
     MEMBER_WAITS_US = 2000000, /* for a seed, before a member starts with its saved peers */
-    MEET_OTHERS_US = 1500000,  /* for known peers to come up, so that first requests find them */
+    PEERS_WAIT_US = 1500000,   /* for known peers to come up, so that first requests find them */
     NAME_WAITS_DELAYS = 4,     /* times ring_delay, for the name of a seed to resolve */
     CATCH_UP_POLL_US = 200000,
 };
@@ -44,14 +44,14 @@ bool join_is_waiting(const node *n)
 /* A node that was in the ring before, or is a seed, may start alone: its seeds may come later. A
  * new one must not found a second cluster, so of the seeds whose peers do not resolve only the
  * first may, after a wait. */
-static bool may_start_alone(const node *n, int silence, int64_t waited_us)
+static bool may_start_alone(const node *n, int seed_error, int64_t waited_us)
 {
     if (cluster_is_member(n))
         return true;
-    if (silence == ERR_NOT_FOUND)
+    if (seed_error == ERR_NOT_FOUND)
         return seeds_role(gossiper_seeds(n->gossiper), n->config->broadcast_address).first &&
                waited_us >= n->config->ring_delay_ms * 1000;
-    return silence == ERR_TIMEOUT && bootstrap_is_seed(n);
+    return seed_error == ERR_TIMEOUT && bootstrap_is_seed(n);
 }
 
 /* Whether this node is a seed may become known only when a name resolves. */
@@ -88,8 +88,8 @@ static int co_fn ask_seeds(node *n, err_info *err)
                        "appeared at a new one. Start that node first, or give this node another "
                        "address. To start anyway, use -Dcassandra.allow_address_reuse=true",
                        n->config->broadcast_address);
-    if (r == ERR_EXISTS && place_is_own(n)) {
-        r = place_adopt(n, err);
+    if (r == ERR_EXISTS && initial_tokens_replaces_own_address(n)) {
+        r = initial_tokens_adopt_host(n, err);
         if (r == 0)
             r = wait_for_seeds(n, err);
     }
@@ -105,21 +105,21 @@ void co_fn join_stop_asking_seeds(node *n)
 
 /* ---- the start ---- */
 
-static bool all_met(node *n)
+static bool all_are_alive(node *n)
 {
     ring *r = coordinator_ring(n->coordinator, n->home);
-    bool met = true;
+    bool all_alive = true;
     for (unsigned i = 0; i < r->n_endpoints; i++)
-        met &= r->endpoints[i].alive;
+        all_alive &= r->endpoints[i].alive;
     ring_unref(r);
-    return met;
+    return all_alive;
 }
 
-static void co_fn meet_others(node *n)
+static void co_fn wait_for_peers(node *n)
 {
-    int64_t until = env_mono_us(n->home) + MEET_OTHERS_US;
+    int64_t until = env_mono_us(n->home) + PEERS_WAIT_US;
     env_yield(n->home);
-    while (!all_met(n) && env_mono_us(n->home) < until)
+    while (!all_are_alive(n) && env_mono_us(n->home) < until)
         env_sleep_us(n->home, 10000);
 }
 
@@ -181,7 +181,7 @@ static int co_fn start_as_coordinator(node *n, err_info *err)
     if (r < 0)
         return r;
     n->cluster->join_waits = true;
-    meet_others(n);
+    wait_for_peers(n);
     return join_wait_for(n, is_up_to_date, CATCH_UP_POLL_US, until, err);
 }
 
@@ -191,22 +191,22 @@ int co_fn cluster_join(node *n, err_info *err)
     coordinator_serve(n->coordinator, n->messaging);
     int r = peer_list_load(n->cluster->peer_list, err);
     if (r == 0)
-        r = membership_recall(n->cluster->membership, err);
+        r = membership_load(n->cluster->membership, err);
     if (r == 0)
-        r = place_recall(n, err);
+        r = initial_tokens_load_replacement(n, err);
     if (r == 0)
-        r = bootstrap_recall(n, err);
+        r = bootstrap_load(n, err);
     if (r == 0)
-        r = safeguards_recall(n->cluster->safeguards, err);
+        r = safeguards_load(n->cluster->safeguards, err);
     if (r == 0)
         r = messaging_start(n->messaging, err);
     n->cluster->management.reachable = r == 0;
     if (r == 0)
         r = ask_seeds(n, err);
     if (r == 0)
-        r = leaving_check(n, err);
+        r = leaving_check_rejoin(n, err);
     if (r == 0)
-        r = place_take(n, err);
+        r = initial_tokens_choose(n, err);
     if (r == 0 && !n->config->join_ring)
         stay_out_of_ring(n);
     if (r == 0)
@@ -219,7 +219,7 @@ int co_fn cluster_join(node *n, err_info *err)
         return r;
     coordinator_start(n->coordinator);
     if (n->config->join_ring)
-        meet_others(n);
+        wait_for_peers(n);
     return 0;
 }
 
@@ -243,11 +243,11 @@ int join_finish(node *n, err_info *err)
 /* ---- nodetool join ---- */
 
 /* The bootstrap of a coordinator-only node, whose gossip already runs. */
-static int co_fn take_ranges(node *n, err_info *err)
+static int co_fn bootstrap_coordinator(node *n, err_info *err)
 {
     bool bootstraps = false;
     gossiper_set_status(n->gossiper, n->host_id, "BOOT");
-    int r = place_allocate(n, err);
+    int r = initial_tokens_allocate(n, err);
     if (r == 0)
         r = safeguards_check_tokens(n->cluster->safeguards, err);
     if (r == 0)
@@ -267,7 +267,7 @@ int co_fn node_enter_ring(node *n, err_info *err)
         return err_set(err, ERR_INVALID, "Gossip is not running; run nodetool enablegossip first");
     node_enter(n, NODE_JOINING);
     n->cluster->join_waits = true;
-    int r = cluster_is_member(n) ? 0 : take_ranges(n, err);
+    int r = cluster_is_member(n) ? 0 : bootstrap_coordinator(n, err);
     n->cluster->join_waits = false;
     if (cluster_is_member(n))
         gossiper_hide(n->gossiper, false);

@@ -23,7 +23,7 @@ int co_fn node_enter_ring(node *n, err_info *err);
 int co_fn join_wait_for(node *n, bool (*holds)(node *n), int64_t poll_us, int64_t deadline,
                         err_info *err);
 /* Whether a join is in a bootstrap or in join_wait_for. cluster_leave cancels those, and
- * cluster_silence waits for them. */
+ * cluster_stop_messaging waits for them. */
 bool join_is_waiting(const node *n);
 /* Makes a cluster_join that waits for the seeds return ERR_CANCELLED. */
 void co_fn join_stop_asking_seeds(node *n);

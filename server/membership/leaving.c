@@ -9,7 +9,7 @@
 
 /* ---- at the start ---- */
 
-static int co_fn begin_anew(node *n, err_info *err)
+static int co_fn reset_to_new(node *n, err_info *err)
 {
     if (!bootstrap_is_seed(n) && n->config->auto_bootstrap)
         gossiper_set_status(n->gossiper, n->host_id, "BOOT");
@@ -21,11 +21,12 @@ static bool begins_with(const char *text, const char *word)
     return strncmp(text, word, strlen(word)) == 0;
 }
 
-int co_fn leaving_check(node *n, err_info *err)
+int co_fn leaving_check_rejoin(node *n, err_info *err)
 {
-    const char *told = gossip_shadow_status(gossiper_state(n->gossiper));
-    bool removed = begins_with(told, "removed") || begins_with(told, "LEFT");
-    if (!cluster_has_left(n) && !removed && !cluster_is_member(n) && begins_with(told, "NORMAL")) {
+    const char *status = gossip_shadow_status(gossiper_state(n->gossiper));
+    bool removed = begins_with(status, "removed") || begins_with(status, "LEFT");
+    if (!cluster_has_left(n) && !removed && !cluster_is_member(n) &&
+        begins_with(status, "NORMAL")) {
         /* Other nodes have completed its join while it was down. */
         gossiper_set_status(n->gossiper, n->host_id, "NORMAL");
         return cluster_set_standing(n, STANDING_MEMBER, err);
@@ -33,17 +34,17 @@ int co_fn leaving_check(node *n, err_info *err)
     if (!cluster_has_left(n) && !removed)
         return 0;
     if (n->config->override_decommission)
-        return begin_anew(n, err);
+        return reset_to_new(n, err);
     return err_set(err, ERR_INVALID,
                    "This node was %s and will not rejoin the ring unless "
                    "cassandra.override_decommission=true has been set, or all existing data is "
                    "removed and the node is bootstrapped again",
-                   begins_with(told, "removed") ? "removed from the ring" : "decommissioned");
+                   begins_with(status, "removed") ? "removed from the ring" : "decommissioned");
 }
 
 /* ---- what all have in common ---- */
 
-static int check_mode(const node *n, err_info *err)
+static int check_normal(const node *n, err_info *err)
 {
     node_state state = node_get_state(n);
     if (state == NODE_DECOMMISSIONED)
@@ -62,7 +63,7 @@ static int check_visible(const node *n, err_info *err)
 {
     bool visible =
         node_is_in_cluster(n) && !node_is_starting(n) && node_get_state(n) != NODE_COORDINATING;
-    return visible ? 0 : check_mode(n, err);
+    return visible ? 0 : check_normal(n, err);
 }
 
 int leaving_check_in_ring(const node *n, err_info *err)
@@ -72,14 +73,14 @@ int leaving_check_in_ring(const node *n, err_info *err)
 }
 
 /* Leads a change of this node's own place. After a success the node is still in that state. */
-static int co_fn change(node *n, node_state meanwhile, const transition *t, err_info *err)
+static int co_fn change(node *n, node_state state_during, const transition *t, err_info *err)
 {
-    node_enter(n, meanwhile);
+    node_enter(n, state_during);
     log_info(n->home->log, "%s: the ring is changing",
-             meanwhile == NODE_LEAVING ? "LEAVING" : "MOVING");
+             state_during == NODE_LEAVING ? "LEAVING" : "MOVING");
     int r = membership_change(n->cluster->membership, t, err);
     if (r != 0)
-        node_advance(n, meanwhile, NODE_NORMAL);
+        node_advance(n, state_during, NODE_NORMAL);
     return r;
 }
 
@@ -93,7 +94,7 @@ static unsigned count_placed(const ring *r, const char *dc)
     return n;
 }
 
-static int check_copies(const ring *r, const keyspace *ks, err_info *err)
+static int check_replication_factor(const ring *r, const keyspace *ks, err_info *err)
 {
     const replication *rep;
     const char *dc = r->endpoints[r->local].dc;
@@ -101,19 +102,19 @@ static int check_copies(const ring *r, const keyspace *ks, err_info *err)
         rep->strategy == STRATEGY_LOCAL)
         return 0;
     bool by_dc = rep->strategy == STRATEGY_NETWORK_TOPOLOGY;
-    int copies = by_dc ? replication_in_dc(rep, dc) : replication_total(rep);
+    int factor = by_dc ? replication_in_dc(rep, dc) : replication_total(rep);
     unsigned nodes = count_placed(r, by_dc ? dc : NULL);
-    if ((int)nodes > copies)
+    if ((int)nodes > factor)
         return 0;
     return err_set(err, ERR_INVALID,
                    "Not enough live nodes to maintain replication factor in keyspace %s (RF = %d, "
                    "N = %u). Perform a forceful decommission to ignore.",
-                   ks->name, copies, nodes);
+                   ks->name, factor, nodes);
 }
 
 static int check_leaving(node *n, bool force, err_info *err)
 {
-    int r = check_mode(n, err);
+    int r = check_normal(n, err);
     if (r < 0 || cluster_has_left(n)) /* it has left before a crash kept it from ending that */
         return r;
     ring *now = gossiper_ring(n->gossiper);
@@ -122,14 +123,14 @@ static int check_leaving(node *n, bool force, err_info *err)
         r = err_set(err, ERR_INVALID,
                     "no other normal nodes in the ring; decommission would be pointless");
     for (unsigned i = 0; i < s->n_keyspaces && r == 0 && !force; i++)
-        r = check_copies(now, s->keyspaces[i], err);
+        r = check_replication_factor(now, s->keyspaces[i], err);
     schema_unref(s);
     ring_unref(now);
     return r;
 }
 
 /* Its clients go to the others, which have its data by now. */
-static void co_fn retreat(node *n)
+static void co_fn finish_decommission(node *n)
 {
     err_info err = {0};
     if (batchlog_hand_over(n->coordinator, &err) < 0)
@@ -138,7 +139,7 @@ static void co_fn retreat(node *n)
     if (hints_hand_over(coordinator_hints(n->coordinator), &err) < 0)
         log_warn(n->home->log, "Hints remain on this node, which has left the ring: %s", err.text);
     cluster_leave(n);
-    cluster_silence(n);
+    cluster_stop_messaging(n);
     node_advance(n, NODE_LEFT, NODE_DECOMMISSIONED);
     log_info(n->home->log, "DECOMMISSIONED");
 }
@@ -150,12 +151,12 @@ int co_fn leaving_decommission(node *n, bool force, err_info *err)
         !cluster_has_left(n)) /* now, too: a node that crashes after leaving does not start again */
         r = batchlog_hand_over(n->coordinator, err);
     if (r == 0)
-        r = check_mode(n, err);
+        r = check_normal(n, err);
     if (r == 0)
         r = change(n, NODE_LEAVING, &(transition){.kind = TRANSITION_LEAVE, .old_host = n->host_id},
                    err);
     if (r == 0)
-        retreat(n);
+        finish_decommission(n);
     return r;
 }
 
@@ -259,7 +260,7 @@ int co_fn leaving_move(node *n, const char *text, err_info *err)
     transition t = {.kind = TRANSITION_MOVE, .new_host = n->host_id, .old_host = n->host_id};
     arena a;
     bytes token;
-    int r = check_mode(n, err);
+    int r = check_normal(n, err);
     arena_init(&a, 256);
     if (r == 0)
         r = token_from_text(n->info.partitioner, bytes_str(text), &a, &token, err);

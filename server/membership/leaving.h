@@ -4,14 +4,14 @@
  * Each is one change of the ring (membership.h): refused while another one runs, and all is as
  * before when it fails.
  *
- * Thread:  worker 0. Suspend: all but leaving_check.
+ * Thread:  worker 0. Suspend: all but leaving_check_rejoin.
  */
 #pragma once
 #include "server/core/node.h"
 
 /* When the seeds have told who is there: may this node be in the ring? ERR_INVALID: it has left it,
  * or was removed, and nobody said cassandra.override_decommission. */
-int co_fn leaving_check(node *n, err_info *err);
+int co_fn leaving_check_rejoin(node *n, err_info *err);
 
 /* Hands its ranges and hints to the others; afterwards it runs, but serves nobody. force: also if
  * some keyspace wants more copies than nodes are left. */

@@ -9,46 +9,46 @@
 
 enum { LOST_LEADER_POLL_US = 500000 };
 
-void membership_say(const membership *m, int64_t *say_us)
+void membership_log_progress(const membership *m, int64_t *next_log_us)
 {
-    if (env_mono_us(m->node->home) < *say_us)
+    if (env_mono_us(m->node->home) < *next_log_us)
         return;
     log_info(m->node->home->log, "The topology change is %s", m->progress);
-    *say_us += SAY_EVERY_US;
+    *next_log_us += LOG_EVERY_US;
 }
 
 /* ---- steps ---- */
 
 static bool is_same_change(const membership *m, uint64_t began)
 {
-    return m->book.known.first_epoch == began;
+    return m->acceptor.known.first_epoch == began;
 }
 
 /* Others may have gone on with it. */
-static bool is_taken(const transition *t, transition_step step)
+static bool has_reached_step(const transition *t, transition_step step)
 {
     return t->step == step || (t->step >= STEP_SWITCHED && t->step >= step);
 }
 
 /* Of the change that began then. Whoever takes it: it is taken when this returns 0, or it is too
  * late to cancel. Only the end of the node keeps it from that. */
-static int co_fn take_step(membership *m, uint64_t began, transition_step step, err_info *err)
+static int co_fn advance_to_step(membership *m, uint64_t began, transition_step step, err_info *err)
 {
-    int64_t say_us = env_mono_us(m->node->home) + ASK_TIMEOUT_US;
+    int64_t next_log_us = env_mono_us(m->node->home) + REQUEST_TIMEOUT_US;
     for (;;) {
-        transition next = m->book.known;
-        if (is_same_change(m, began) && is_taken(&next, step))
+        transition next = m->acceptor.known;
+        if (is_same_change(m, began) && has_reached_step(&next, step))
             return 0;
         if (!is_same_change(m, began) || !transition_is_active(&next))
             return err_set(err, ERR_CANCELLED, "Another node has ended this topology change");
         must(step != STEP_STREAMING && (step != STEP_CANCELLED || next.step == STEP_STREAMING));
         next.step = step;
         int r = agreement_propose(m, &next, err);
-        if (r == 0 || membership_stops(m))
+        if (r == 0 || membership_is_stopping(m))
             return r;
         snprintf(m->progress, sizeof m->progress, "waiting: %s", err->text);
-        membership_say(m, &say_us);
-        env_sleep_us(m->node->home, ASK_AGAIN_US);
+        membership_log_progress(m, &next_log_us);
+        env_sleep_us(m->node->home, RETRY_US);
     }
 }
 
@@ -56,20 +56,20 @@ static int co_fn take_step(membership *m, uint64_t began, transition_step step, 
  *
  * The next one may be true already, and known only to a leader who has left the ring by it: that
  * one would be waited for in vain. */
-static int co_fn hold(membership *m, err_info *err)
+static int co_fn wait_for_acks(membership *m, err_info *err)
 {
-    const uint64_t epoch = m->book.known.epoch;
-    while (!hearing_take_accepted(m)) {
-        int r = hearing_hold(m, epoch, err);
-        if (r != ERR_UNAVAILABLE || membership_stops(m))
+    const uint64_t epoch = m->acceptor.known.epoch;
+    while (!acks_use_accepted(m)) {
+        int r = acks_wait(m, epoch, err);
+        if (r != ERR_UNAVAILABLE || membership_is_stopping(m))
             return r;
-        env_sleep_us(m->node->home, ASK_AGAIN_US);
+        env_sleep_us(m->node->home, RETRY_US);
     }
     return 0;
 }
 
 /* For everybody to see while it spreads. */
-static void show_begun(const membership *m, const transition *t)
+static void gossip_begun_status(const membership *m, const transition *t)
 {
     gossiper *g = m->node->gossiper;
     if (t->kind == TRANSITION_LEAVE)
@@ -87,15 +87,15 @@ static bool stays(const membership *m, const ring *r, const endpoint *gone)
 }
 
 /* What a step says of hosts that are dead they cannot say themselves. */
-static void speak_for_the_dead(const membership *m, const transition *t)
+static void gossip_status_of_dead(const membership *m, const transition *t)
 {
     gossiper *g = m->node->gossiper;
     ring *r = gossiper_ring(g);
     const endpoint *come = ring_host(r, &t->new_host), *gone = ring_host(r, &t->old_host);
     if (t->step >= STEP_SWITCHED && come && !come->alive)
         gossiper_set_status(g, t->new_host, "NORMAL");
-    bool speaks = t->kind == TRANSITION_LEAVE && gone && gone->alive; /* for itself */
-    if (t->step == STEP_DONE && gone && gone != come && !speaks)
+    bool announces_itself = t->kind == TRANSITION_LEAVE && gone && gone->alive; /* for itself */
+    if (t->step == STEP_DONE && gone && gone != come && !announces_itself)
         gossiper_set_status(g, t->old_host, t->kind == TRANSITION_LEAVE ? "LEFT" : "removed");
     if (t->step == STEP_CANCELLED && gone && stays(m, r, gone))
         gossiper_set_status(g, t->old_host, "NORMAL");
@@ -107,32 +107,32 @@ static int co_fn settle(membership *m, uint64_t began, err_info *err)
 {
     int r = 1;
     while (r > 0 && is_same_change(m, began)) {
-        const transition t = m->book.known;
-        speak_for_the_dead(m, &t);
-        r = hold(m, err);
+        const transition t = m->acceptor.known;
+        gossip_status_of_dead(m, &t);
+        r = wait_for_acks(m, err);
         if (r == 0 && t.step != STEP_DONE)
-            r = take_step(m, began, STEP_DONE, err) < 0 ? err->code : 1;
+            r = advance_to_step(m, began, STEP_DONE, err) < 0 ? err->code : 1;
     }
     return r < 0 && is_same_change(m, began) ? r : 0;
 }
 
 static int co_fn end_change(membership *m, err_info *err)
 {
-    const transition t = m->book.known;
-    int r = t.step == STEP_STREAMING ? take_step(m, t.first_epoch, STEP_CANCELLED, err) : 0;
-    if (r == 0 && is_same_change(m, t.first_epoch) && m->book.known.step >= STEP_SWITCHED)
+    const transition t = m->acceptor.known;
+    int r = t.step == STEP_STREAMING ? advance_to_step(m, t.first_epoch, STEP_CANCELLED, err) : 0;
+    if (r == 0 && is_same_change(m, t.first_epoch) && m->acceptor.known.step >= STEP_SWITCHED)
         return settle(m, t.first_epoch, err);
     if (r == 0)
-        speak_for_the_dead(m, &m->book.known);
+        gossip_status_of_dead(m, &m->acceptor.known);
     return r;
 }
 
 /* ---- who leads it? ---- */
 
 /* In the life in which it began. */
-static bool is_led(const membership *m)
+static bool has_live_leader(const membership *m)
 {
-    const transition *t = &m->book.known;
+    const transition *t = &m->acceptor.known;
     const node *n = m->node;
     if (uuid_eq(t->leader, n->host_id))
         return m->leading && t->generation == n->generation;
@@ -154,15 +154,15 @@ static const char *host_address(const node *n, const uuid *host, arena *a)
 
 static int refuse(const membership *m, err_info *err)
 {
-    const transition *t = &m->book.known;
-    static const uuid nobody;
+    const transition *t = &m->acceptor.known;
+    static const uuid no_host;
     arena a;
     arena_init(&a, 256);
-    const uuid *who = uuid_eq(t->new_host, nobody) ? &t->old_host : &t->new_host;
+    const uuid *host = uuid_eq(t->new_host, no_host) ? &t->old_host : &t->new_host;
     err_set(err, ERR_EXISTS,
             "A topology change is already in progress: /%s %s. Retry when nodetool status shows no "
             "joining, leaving or moving node",
-            host_address(m->node, who, &a), transition_verb(t));
+            host_address(m->node, host, &a), transition_verb(t));
     arena_done(&a);
     return ERR_EXISTS;
 }
@@ -179,93 +179,94 @@ static void co_fn wait_for_old_writes(membership *m)
                      : c->counter_write_request_timeout_ms;
     int64_t until = env_mono_us(home) + ms * 1000;
     snprintf(m->progress, sizeof m->progress, "waiting for writes in progress");
-    while (!membership_stops(m) && env_mono_us(home) < until)
-        env_sleep_us(home, ASK_AGAIN_US);
+    while (!membership_is_stopping(m) && env_mono_us(home) < until)
+        env_sleep_us(home, RETRY_US);
 }
 
 static int co_fn spread(membership *m, const transition *t, err_info *err)
 {
-    int r = hearing_hold(m, t->epoch, err);
+    int r = acks_wait(m, t->epoch, err);
     if (r == 0) {
         wait_for_old_writes(m);
-        r = takers_wait(m, t, err);
+        r = transfers_wait(m, t, err);
     }
     return r > 0 ? err_set(err, ERR_CANCELLED, "Another node has ended this topology change") : r;
 }
 
 /* What runs may wait for the very node that is dead, and to go: neither would end. */
-static bool needs_buried(const membership *m, const transition *what)
+static bool depends_on_dead_host(const membership *m, const transition *change)
 {
-    if (!transition_removes_dead_node(what) || transition_removes_dead_node(&m->book.known))
+    if (!transition_removes_dead_node(change) || transition_removes_dead_node(&m->acceptor.known))
         return false;
     arena a;
     arena_init(&a, 256);
     ring *r = gossiper_ring(m->node->gossiper);
     bool *missing = arena_array(&a, bool, r->n_endpoints);
     for (unsigned i = 0; i < r->n_endpoints; i++)
-        missing[i] = uuid_eq(r->endpoints[i].host_id, what->old_host);
-    bool needs = !takers_suffice(m, r, missing);
+        missing[i] = uuid_eq(r->endpoints[i].host_id, change->old_host);
+    bool needs = !transfers_have_enough_sources(m, r, missing);
     ring_unref(r);
     arena_done(&a);
     return needs;
 }
 
 /* This node began it and was started anew while it spread: it goes on, with what has come. */
-static bool is_resumed(const membership *m, const transition *what)
+static bool is_resumed(const membership *m, const transition *change)
 {
-    const transition *t = &m->book.known;
-    return t->step == STEP_STREAMING && transition_same_goal(t, what) &&
+    const transition *t = &m->acceptor.known;
+    return t->step == STEP_STREAMING && transition_same_goal(t, change) &&
            uuid_eq(t->leader, m->node->host_id);
 }
 
 /* From an earlier life of this node, and ended since. */
-static bool is_done(const node *n, const transition *what)
+static bool is_done(const node *n, const transition *change)
 {
-    bool comes = uuid_eq(what->new_host, n->host_id) && what->kind != TRANSITION_MOVE;
-    bool leaves = uuid_eq(what->old_host, n->host_id) && what->kind == TRANSITION_LEAVE;
+    bool comes = uuid_eq(change->new_host, n->host_id) && change->kind != TRANSITION_MOVE;
+    bool leaves = uuid_eq(change->old_host, n->host_id) && change->kind == TRANSITION_LEAVE;
     return (comes && cluster_is_member(n)) || (leaves && cluster_has_left(n));
 }
 
 /* The last change has to be known by all before the next record replaces it. It may have been this
  * one: 1. */
-static int co_fn begin(membership *m, const transition *what, transition *ret, err_info *err)
+static int co_fn begin(membership *m, const transition *change, transition *ret, err_info *err)
 {
     int r = 0;
-    if (transition_is_active(&m->book.known) && is_led(m) && !needs_buried(m, what))
+    if (transition_is_active(&m->acceptor.known) && has_live_leader(m) &&
+        !depends_on_dead_host(m, change))
         return refuse(m, err);
-    hearing_inherit(m);
-    if (transition_removes_dead_node(what))
-        hearing_bury(m, &what->old_host);
-    bool resumed = is_resumed(m, what);
-    if (m->book.known.epoch && !resumed)
+    acks_inherit_absent(m);
+    if (transition_removes_dead_node(change))
+        acks_mark_dead(m, &change->old_host);
+    bool resumed = is_resumed(m, change);
+    if (m->acceptor.known.epoch && !resumed)
         r = end_change(m, err);
     if (r < 0)
         return r;
-    if (is_done(m->node, what))
+    if (is_done(m->node, change))
         return 1;
-    *ret = resumed ? m->book.known : *what;
+    *ret = resumed ? m->acceptor.known : *change;
     ret->step = STEP_STREAMING;
     r = agreement_propose(m, ret, err);
-    return r == ERR_EXISTS && transition_is_active(&m->book.known) ? refuse(m, err) : r;
+    return r == ERR_EXISTS && transition_is_active(&m->acceptor.known) ? refuse(m, err) : r;
 }
 
-static int co_fn lead(membership *m, const transition *what, err_info *err)
+static int co_fn lead(membership *m, const transition *change, err_info *err)
 {
     transition t;
-    int r = begin(m, what, &t, err);
+    int r = begin(m, change, &t, err);
     if (r != 0)
         return r < 0 ? r : 0;
-    show_begun(m, &t);
+    gossip_begun_status(m, &t);
     r = spread(m, &t, err);
-    if (r < 0 && !membership_stops(m))
-        take_step(m, t.first_epoch, STEP_CANCELLED, &(err_info){0});
+    if (r < 0 && !membership_is_stopping(m))
+        advance_to_step(m, t.first_epoch, STEP_CANCELLED, &(err_info){0});
     if (r == 0)
-        r = take_step(m, t.first_epoch, STEP_SWITCHED, err);
-    if (r == 0 || (is_same_change(m, t.first_epoch) && m->book.known.step >= STEP_SWITCHED))
+        r = advance_to_step(m, t.first_epoch, STEP_SWITCHED, err);
+    if (r == 0 || (is_same_change(m, t.first_epoch) && m->acceptor.known.step >= STEP_SWITCHED))
         return settle(m, t.first_epoch, err);
     t.step = STEP_CANCELLED;
-    if (!membership_stops(m))
-        speak_for_the_dead(m, &t);
+    if (!membership_is_stopping(m))
+        gossip_status_of_dead(m, &t);
     return r;
 }
 
@@ -273,38 +274,38 @@ static void end_leading(membership *m)
 {
     must(m->leading);
     m->leading = m->forced = false;
-    m->buried = (uuid){0};
+    m->dead_host = (uuid){0};
     m->progress[0] = 0;
 }
 
-int co_fn membership_change(membership *m, const transition *what, err_info *err)
+int co_fn membership_change(membership *m, const transition *change, err_info *err)
 {
     must(env_here() == m->node->home);
     if (m->leading)
         return refuse(m, err);
     m->leading = true;
-    int r = lead(m, what, err);
+    int r = lead(m, change, err);
     end_leading(m);
     return r;
 }
 
 int co_fn membership_force(membership *m, err_info *err)
 {
-    const transition *t = &m->book.known;
+    const transition *t = &m->acceptor.known;
     if (!transition_is_active(t) || t->kind != TRANSITION_REMOVE)
         return err_set(err, ERR_INVALID, "No nodes to force removal on, call 'removenode' first");
     if (m->leading) {
         m->forced = true;
-        while (m->leading && !membership_stops(m))
-            env_sleep_us(m->node->home, ASK_AGAIN_US);
+        while (m->leading && !membership_is_stopping(m))
+            env_sleep_us(m->node->home, RETRY_US);
         return 0;
     }
-    if (is_led(m))
+    if (has_live_leader(m))
         return refuse(m, err);
     m->leading = m->forced = true;
-    hearing_inherit(m);
+    acks_inherit_absent(m);
     const uint64_t began = t->first_epoch;
-    int r = t->step == STEP_STREAMING ? take_step(m, began, STEP_SWITCHED, err) : 0;
+    int r = t->step == STEP_STREAMING ? advance_to_step(m, began, STEP_SWITCHED, err) : 0;
     if (r == 0)
         r = settle(m, began, err);
     end_leading(m);
@@ -322,26 +323,26 @@ const char *membership_progress(const membership *m)
 static int64_t grace_us(const membership *m)
 {
     const node *n = m->node;
-    return uuid_eq(m->book.known.leader, n->host_id)
+    return uuid_eq(m->acceptor.known.leader, n->host_id)
                ? 0
                : n->config->ring_delay_ms * 1000 + (int64_t)(env_random(n->home) % 10000000);
 }
 
-static void co_fn mind(void *arg)
+static void co_fn watch_leader(void *arg)
 {
     membership *m = arg;
     env *home = m->node->home;
     int64_t lost_us = env_mono_us(home), grace = grace_us(m);
-    while (!membership_stops(m) && transition_is_active(&m->book.known)) {
+    while (!membership_is_stopping(m) && transition_is_active(&m->acceptor.known)) {
         err_info err = {0};
         env_sleep_us(home, LOST_LEADER_POLL_US);
-        if (m->leading || !transition_is_active(&m->book.known) || is_led(m)) {
+        if (m->leading || !transition_is_active(&m->acceptor.known) || has_live_leader(m)) {
             lost_us = env_mono_us(home);
             grace = grace_us(m);
         } else if (env_mono_us(home) - lost_us >= grace) {
             log_warn(home->log, "The coordinator of a topology change is gone; ending the change");
             m->leading = true;
-            hearing_inherit(m);
+            acks_inherit_absent(m);
             if (end_change(m, &err) < 0)
                 log_warn(home->log, "Cannot end the topology change yet: %s", err.text);
             else if (cluster_has_left(m->node))
@@ -350,8 +351,8 @@ static void co_fn mind(void *arg)
             m->leading = false;
         }
     }
-    must(m->minding);
-    m->minding = false;
+    must(m->watching);
+    m->watching = false;
 }
 
 /* ---- what gossip brings ---- */
@@ -369,17 +370,17 @@ static void co_fn learn(void *arg)
     m->learning = false;
 }
 
-void membership_look(membership *m, const ring *r)
+void membership_see_ring(membership *m, const ring *r)
 {
-    if (membership_stops(m))
+    if (membership_is_stopping(m))
         return;
-    if (r->change.epoch > m->book.known.epoch && !m->learning) {
+    if (r->change.epoch > m->acceptor.known.epoch && !m->learning) {
         m->learning = true;
         env_spawn(m->node->home, learn, m);
     }
-    if (transition_is_active(&r->change) && !m->minding) {
-        m->minding = true;
-        env_spawn(m->node->home, mind, m);
+    if (transition_is_active(&r->change) && !m->watching) {
+        m->watching = true;
+        env_spawn(m->node->home, watch_leader, m);
     }
 }
 
@@ -390,12 +391,12 @@ membership *membership_new(node *n)
     static const struct {
         verb verb;
         message_handler fn;
-    } handlers[] = {{VERB_CHANGE_VOTE, agreement_vote},
-                    {VERB_CHANGE_TELL, hearing_answer},
-                    {VERB_CHANGE_TAKE, takers_answer}};
+    } handlers[] = {{VERB_CHANGE_VOTE, agreement_handle_vote},
+                    {VERB_CHANGE_TELL, acks_handle},
+                    {VERB_CHANGE_TAKE, transfers_handle}};
     membership *m = xzalloc(sizeof *m);
     m->node = n;
-    co_mutex_init(&m->keeping);
+    co_mutex_init(&m->acceptor_lock);
     for (size_t i = 0; i < ARRAY_LEN(handlers); i++)
         messaging_handle(n->messaging, handlers[i].verb, handlers[i].fn, m);
     return m;
@@ -403,7 +404,7 @@ membership *membership_new(node *n)
 
 void co_fn membership_stop(membership *m)
 {
-    while (m && (m->leading || m->minding || m->learning || m->catching_up || m->taking.runs))
+    while (m && (m->leading || m->watching || m->learning || m->catching_up || m->transfer.runs))
         env_sleep_us(m->node->home, 10000);
 }
 

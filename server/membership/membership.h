@@ -18,11 +18,11 @@ typedef struct membership membership;
 membership *membership_new(node *n);
 membership *membership_free(membership *m); /* NULL is fine; returns NULL */
 /* What this node knew of changes when it ended. */
-int co_fn membership_recall(membership *m, err_info *err);
+int co_fn membership_load(membership *m, err_info *err);
 /* After cluster_leave no change goes on here; waits for those that did. */
 void co_fn membership_stop(membership *m);
 /* A ring with a newer change has come by gossip, or the one that runs may have lost its leader. */
-void membership_look(membership *m, const ring *r);
+void membership_see_ring(membership *m, const ring *r);
 
 /* Leads it from the first step to the last: kind, come, gone, from and to are given. Before
  * anything has changed: ERR_EXISTS, another one runs, or was faster; ERR_NOT_SUPPORTED, somebody's

@@ -5,7 +5,7 @@
 #include "coordinator/stream/stream.h"
 #include "server/membership/membership_internal.h"
 
-enum { POLL_US = 500000, AGAIN_US = 5000000 };
+enum { POLL_US = 500000, REPAIR_RETRY_US = 5000000 };
 
 static int co_fn repair_keyspace(membership *m, const char *name, err_info *err)
 {
@@ -14,7 +14,7 @@ static int co_fn repair_keyspace(membership *m, const char *name, err_info *err)
     repair_status s = {.state = REPAIR_RUNNING};
     const repair_request q = {.keyspace = name, .pull = true, .force = true, .threads = 1};
     int r = repair_begin(n->coordinator, &q, &number, err);
-    while (r == 0 && number && s.state == REPAIR_RUNNING && !membership_stops(m)) {
+    while (r == 0 && number && s.state == REPAIR_RUNNING && !membership_is_stopping(m)) {
         env_sleep_us(n->home, POLL_US);
         r = repair_find(n->coordinator, number, &s, err);
     }
@@ -28,7 +28,7 @@ static int co_fn repair_all(membership *m, err_info *err)
     const node *n = m->node;
     schema *s = coordinator_schema(n->coordinator, n->home);
     int r = 0;
-    for (unsigned i = 0; i < s->n_keyspaces && r == 0 && !membership_stops(m); i++) {
+    for (unsigned i = 0; i < s->n_keyspaces && r == 0 && !membership_is_stopping(m); i++) {
         const replication *rep;
         const keyspace *ks = s->keyspaces[i];
         if (!ks->virtual_ && keyspace_replication(ks, &rep, NULL) == 0 &&
@@ -45,7 +45,7 @@ static void co_fn catch_up(void *arg)
     const node *n = m->node;
     while (node_get_state(n) == NODE_ANNOUNCED)
         env_sleep_us(n->home, POLL_US);
-    for (int r = -1; r < 0 && !membership_stops(m);) {
+    for (int r = -1; r < 0 && !membership_is_stopping(m);) {
         err_info err = {0};
         ring *now = gossiper_ring(n->gossiper);
         uint64_t until = now->change.first_epoch - (now->change.step == STEP_STREAMING);
@@ -61,15 +61,15 @@ static void co_fn catch_up(void *arg)
                 n->home->log,
                 "Failed to stream the ranges that this node gained while it was down; retrying: %s",
                 err.text);
-        env_sleep_us(n->home, r < 0 ? AGAIN_US : 0);
+        env_sleep_us(n->home, r < 0 ? REPAIR_RETRY_US : 0);
     }
     m->catching_up = false;
     ring *now = gossiper_ring(n->gossiper);
-    membership_look(m, now);
+    membership_see_ring(m, now);
     ring_unref(now);
 }
 
-int catching_up_check(membership *m, const transition *t, err_info *err)
+int missed_ranges_check(membership *m, const transition *t, err_info *err)
 {
     const transition_absent *a = transition_find_absent(t, &m->node->host_id);
     if (!a || !a->must_stream || m->caught_up >= t->first_epoch)

@@ -20,13 +20,13 @@ static uuid read_uuid(reader *in)
 
 /* ---- answering ---- */
 
-typedef struct question {
+typedef struct report_request {
     safeguards *s;
     uuid host;
     int32_t generation; /* with which the asker started */
     bool starting;
     buf *reply;
-} question;
+} report_request;
 
 static bool share_a_range(const ring *r, const keyspace *ks, const endpoint *peer)
 {
@@ -50,7 +50,7 @@ static bool holds_user_data(const keyspace *ks)
     return !ks->virtual_ && (!keyspace_is_system(ks->name) || !strcmp(ks->name, "system_auth"));
 }
 
-static void put_overdue_tables(const question *q, const member *m, int64_t absence_s)
+static void put_overdue_tables(const report_request *q, const member *m, int64_t absence_s)
 {
     const node *n = q->s->node;
     int64_t heard_s = (env_now_us(n->home) - (env_mono_us(n->home) - m->updated_us)) / 1000000;
@@ -84,7 +84,7 @@ static data_position position_before(const member *m, int32_t generation)
 
 static void co_fn answer_at_home(void *arg)
 {
-    const question *q = arg;
+    const report_request *q = arg;
     const node *n = q->s->node;
     const gossip *g = gossiper_state(n->gossiper);
     const member *m = gossip_find_host(g, q->host);
@@ -102,10 +102,10 @@ static void co_fn answer_at_home(void *arg)
         put_overdue_tables(q, m, absence_s);
 }
 
-int co_fn peer_report_answer(void *arg, request *rq, const message *m, buf *reply)
+int co_fn peer_report_handle(void *arg, request *rq, const message *m, buf *reply)
 {
     reader in = reader_of(m->body);
-    question q = {.s = arg, .host = read_uuid(&in), .reply = reply};
+    report_request q = {.s = arg, .host = read_uuid(&in), .reply = reply};
     q.generation = (int32_t)rd_be32(&in);
     q.starting = rd_u8(&in);
     if (in.bad)
@@ -116,21 +116,21 @@ int co_fn peer_report_answer(void *arg, request *rq, const message *m, buf *repl
 
 /* ---- asking ---- */
 
-typedef struct survey {
+typedef struct report_round {
     env *env;
     arena *arena;
     int64_t sent_us, deadline;
     unsigned pending;
     co_event progress;
-} survey;
+} report_round;
 
-typedef struct survey_wait {
+typedef struct report_wait {
     message_wait wait; /* first */
-    survey *survey;
+    report_round *report_round;
     peer_report *report;
-} survey_wait;
+} report_wait;
 
-static int decode(const survey *x, bytes body, peer_report *p)
+static int decode(const report_round *x, bytes body, peer_report *p)
 {
     reader in = reader_of(body);
     p->host = read_uuid(&in);
@@ -152,10 +152,10 @@ static int decode(const survey *x, bytes body, peer_report *p)
     return 0;
 }
 
-static void take_reply(message_wait *wait, int result, bytes body, const err_info *err)
+static void on_reply(message_wait *wait, int result, bytes body, const err_info *err)
 {
-    survey_wait *w = (survey_wait *)wait;
-    survey *x = w->survey;
+    report_wait *w = (report_wait *)wait;
+    report_round *x = w->report_round;
     int64_t soon = env_mono_us(x->env) + STRAGGLER_US;
     (void)err;
     w->report->result = result < 0 ? result : decode(x, body, w->report);
@@ -168,8 +168,8 @@ static void take_reply(message_wait *wait, int result, bytes body, const err_inf
 void co_fn peer_reports_ask(safeguards *s, peer_report *reports, unsigned n, arena *a)
 {
     env *home = s->node->home;
-    survey x = {.env = home, .arena = a, .sent_us = env_mono_us(home)};
-    survey_wait *waits = arena_array(a, survey_wait, n + 1);
+    report_round x = {.env = home, .arena = a, .sent_us = env_mono_us(home)};
+    report_wait *waits = arena_array(a, report_wait, n + 1);
     err_info ignored;
     request rq = {.env = home, .err = &ignored, .deadline = x.sent_us + TIMEOUT_US};
     buf body = {0};
@@ -180,7 +180,7 @@ void co_fn peer_reports_ask(safeguards *s, peer_report *reports, unsigned n, are
     buf_u8(&body, !s->running);
     for (unsigned i = 0; i < n; i++) {
         const message q = {reports[i].address, VERB_PEER_REPORT, buf_view(&body)};
-        waits[i] = (survey_wait){.wait.done = take_reply, .survey = &x, .report = &reports[i]};
+        waits[i] = (report_wait){.wait.done = on_reply, .report_round = &x, .report = &reports[i]};
         reports[i].result = ERR_TIMEOUT;
         x.pending += messaging_request(s->node->messaging, &rq, &q, &waits[i].wait) == 0;
     }

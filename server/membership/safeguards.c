@@ -3,7 +3,7 @@
 
 #include "server/membership/safeguards_internal.h"
 
-enum { ROUND_US = 1000000, POLL_US = 10000, ASKED_AT_ONCE = 32 };
+enum { ROUND_US = 1000000, POLL_US = 10000, PARALLEL_REQUESTS = 32 };
 
 /* The caller has written s->why. The background task stops the node. */
 static void refuse(safeguards *s, refusal_kind kind)
@@ -90,9 +90,9 @@ static void watch_position(safeguards *s, const peer_report *report)
 
 static void co_fn ask_peers(safeguards *s)
 {
-    const endpoint *peers[ASKED_AT_ONCE];
+    const endpoint *peers[PARALLEL_REQUESTS];
     ring *r = ring_ref(s->node->ring);
-    unsigned n = clock_skew_choose(s, r, peers, ASKED_AT_ONCE);
+    unsigned n = clock_skew_choose(s, r, peers, PARALLEL_REQUESTS);
     arena a;
     arena_init(&a, 1024);
     peer_report *reports = arena_array(&a, peer_report, n + 1);
@@ -174,7 +174,7 @@ safeguards *safeguards_new(node *n)
     s->node = n;
     co_mutex_init(&s->checkpoint.lock);
     co_event_init(&s->wake);
-    messaging_handle(n->messaging, VERB_PEER_REPORT, peer_report_answer, s);
+    messaging_handle(n->messaging, VERB_PEER_REPORT, peer_report_handle, s);
     return s;
 }
 

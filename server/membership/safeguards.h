@@ -20,7 +20,7 @@ typedef struct safeguards safeguards;
 safeguards *safeguards_new(node *n);
 safeguards *safeguards_free(safeguards *s); /* NULL is fine; returns NULL */
 /* Loads the last checkpoint. Call it before peers can send requests. */
-int co_fn safeguards_recall(safeguards *s, err_info *err);
+int co_fn safeguards_load(safeguards *s, err_info *err);
 /* Runs all checks, after the shadow round and before the node announces itself. */
 int co_fn safeguards_admit(safeguards *s, err_info *err);
 /* Checks a joining node's tokens against the current ring. */

@@ -224,9 +224,10 @@ int co_fn safeguards_admit(safeguards *s, err_info *err)
     arena a;
     s->generation = n->generation;
     s->is_restored = storage_was_restored(n->storage);
-    s->is_member = cluster_is_member(n) && !n->cluster->restores && s->position.generation;
-    s->is_new =
-        !cluster_is_member(n) && !n->cluster->restores && uuid_eq(n->cluster->replaces, (uuid){0});
+    s->is_member =
+        cluster_is_member(n) && !n->cluster->same_address_replace && s->position.generation;
+    s->is_new = !cluster_is_member(n) && !n->cluster->same_address_replace &&
+                uuid_eq(n->cluster->replaces, (uuid){0});
     arena_init(&a, 4096);
     int r = refusal_repeat(s, err);
     if (r == 0)

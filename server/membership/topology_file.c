@@ -48,7 +48,7 @@ static void compare(node *n, bytes text, const char *path, arena *a)
         log_info(n->home->log, "Reloaded %s", path);
 }
 
-static void co_fn look(topology_file *f)
+static void co_fn check_file(topology_file *f)
 {
     node *n = f->node;
     arena a;
@@ -70,7 +70,7 @@ static void co_fn watch(void *arg)
     topology_file *f = arg;
     node *n = f->node;
     while (node_is_in_cluster(n)) {
-        look(f);
+        check_file(f);
         co_wait(n->home, &f->stop, env_mono_us(n->home) + PERIOD_US);
     }
     f->running = false;

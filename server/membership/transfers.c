@@ -8,13 +8,13 @@
 
 /* ---- ranges that move ---- */
 
-typedef struct moving {
+typedef struct moving_range {
     const ring *before, *after;
     const replication *replication;
     bool system; /* traces and the like: no change of the ring waits for them */
-    uint16_t had[RING_NODES_MAX], has[RING_NODES_MAX];
-    unsigned n_had, n_has;
-} moving;
+    uint16_t old_replicas[RING_NODES_MAX], new_replicas[RING_NODES_MAX];
+    unsigned n_old, n_new;
+} moving_range;
 
 static bool contains(const uint16_t *list, unsigned n, uint16_t x)
 {
@@ -25,19 +25,19 @@ static bool contains(const uint16_t *list, unsigned n, uint16_t x)
 }
 
 /* False: nobody gains that range. */
-static bool find_moving(moving *x, bytes token)
+static bool find_moving(moving_range *x, bytes token)
 {
-    x->n_had = ring_replicas(x->before, x->replication, token, x->had);
-    x->n_has = ring_replicas(x->after, x->replication, token, x->has);
-    for (unsigned i = 0; i < x->n_has; i++)
-        if (!contains(x->had, x->n_had, x->has[i]))
+    x->n_old = ring_replicas(x->before, x->replication, token, x->old_replicas);
+    x->n_new = ring_replicas(x->after, x->replication, token, x->new_replicas);
+    for (unsigned i = 0; i < x->n_new; i++)
+        if (!contains(x->old_replicas, x->n_old, x->new_replicas[i]))
             return true;
     return false;
 }
 
 /* Every range of the two placements ends at a token of one of them. */
-static void visit_ring(moving *x, const ring *ends, void (*visit)(void *arg, const moving *x),
-                       void *arg)
+static void visit_ring(moving_range *x, const ring *ends,
+                       void (*visit)(void *arg, const moving_range *x), void *arg)
 {
     for (unsigned i = 0; i < ends->n_tokens; i++)
         if (find_moving(x, ends->tokens[i].token))
@@ -65,11 +65,11 @@ static bool is_repeated(const schema *s, unsigned i, const replication *rep)
     return false;
 }
 
-static void visit_moving(const node *n, const ring *r, void (*visit)(void *arg, const moving *x),
-                         void *arg)
+static void visit_moving(const node *n, const ring *r,
+                         void (*visit)(void *arg, const moving_range *x), void *arg)
 {
     schema *s = coordinator_schema(n->coordinator, n->home);
-    moving x = {.before = ring_before(r), .after = ring_after(r)};
+    moving_range x = {.before = ring_before(r), .after = ring_after(r)};
     for (unsigned i = 0; i < s->n_keyspaces; i++) {
         x.replication = replication_of(s, i);
         x.system = keyspace_is_system(s->keyspaces[i]->name);
@@ -81,104 +81,104 @@ static void visit_moving(const node *n, const ring *r, void (*visit)(void *arg, 
     schema_unref(s);
 }
 
-typedef struct sufficing {
+typedef struct source_check {
     const bool *missing;
     const transition *change;
-    const uuid *buried;
+    const uuid *dead_host;
     bool enough;
-} sufficing;
+} source_check;
 
-static bool is_buried(const sufficing *s, const endpoint *e)
+static bool is_declared_dead(const source_check *s, const endpoint *e)
 {
-    return uuid_eq(e->host_id, *s->buried) ||
+    return uuid_eq(e->host_id, *s->dead_host) ||
            (transition_removes_dead_node(s->change) && uuid_eq(e->host_id, s->change->old_host));
 }
 
 /* Of a dead node that is removed all the same, what only it had is lost, not what waits. */
-static void check_sources(void *arg, const moving *x)
+static void check_sources(void *arg, const moving_range *x)
 {
-    sufficing *s = arg;
+    source_check *s = arg;
     unsigned missing = 0, others = 0;
     if (x->system)
         return;
-    for (unsigned i = 0; i < x->n_had; i++) {
-        const endpoint *e = &x->before->endpoints[x->had[i]];
-        bool goes = is_buried(s, e);
-        others += !goes && s->missing[x->had[i]];
-        missing += goes || s->missing[x->had[i]];
+    for (unsigned i = 0; i < x->n_old; i++) {
+        const endpoint *e = &x->before->endpoints[x->old_replicas[i]];
+        bool is_dead = is_declared_dead(s, e);
+        others += !is_dead && s->missing[x->old_replicas[i]];
+        missing += is_dead || s->missing[x->old_replicas[i]];
     }
-    unsigned most = s->change->step == STEP_STREAMING ? (x->n_had - 1) / 2 : x->n_had / 2;
+    unsigned most = s->change->step == STEP_STREAMING ? (x->n_old - 1) / 2 : x->n_old / 2;
     s->enough &= !others || missing <= most;
 }
 
-bool takers_suffice(const membership *m, const ring *r, const bool *missing)
+bool transfers_have_enough_sources(const membership *m, const ring *r, const bool *missing)
 {
-    sufficing s = {missing, &r->change, &m->buried, true};
+    source_check s = {missing, &r->change, &m->dead_host, true};
     visit_moving(m->node, r, check_sources, &s);
     return s.enough;
 }
 
-static void note_gains(void *arg, const moving *x)
+static void note_gains(void *arg, const moving_range *x)
 {
     bool *gains = arg;
-    for (unsigned i = 0; i < x->n_has; i++)
-        gains[x->has[i]] |= !contains(x->had, x->n_had, x->has[i]);
+    for (unsigned i = 0; i < x->n_new; i++)
+        gains[x->new_replicas[i]] |= !contains(x->old_replicas, x->n_old, x->new_replicas[i]);
 }
 
 /* ---- taking over, when the leader asks ---- */
 
-typedef struct asked {
+typedef struct transfer_request {
     membership *m;
     uint64_t change;
     bool done;
     err_info *err;
     int result;
-} asked;
+} transfer_request;
 
-static void co_fn take_over(void *arg)
+static void co_fn stream_new_ranges(void *arg)
 {
     membership *m = arg;
     err_info why = {0};
-    uint64_t change = m->taking.change;
+    uint64_t change = m->transfer.change;
     int r = stream_gained_ranges(m->node->coordinator, &why);
     if (r < 0)
         log_warn(m->node->home->log, "Streaming for the topology change has ended: %s", why.text);
-    must(m->taking.runs);
-    m->taking.done = r == 0 && change == m->taking.change;
-    m->taking.why = why;
-    m->taking.runs = false;
+    must(m->transfer.runs);
+    m->transfer.done = r == 0 && change == m->transfer.change;
+    m->transfer.why = why;
+    m->transfer.runs = false;
 }
 
 /* Asked again and again until it is done. What has failed is told once, then it begins anew. */
 static void co_fn answer_at_home(void *arg)
 {
-    asked *q = arg;
+    transfer_request *q = arg;
     membership *m = q->m;
-    const transition *t = &m->book.known;
-    if (membership_stops(m) || t->first_epoch != q->change || t->step != STEP_STREAMING) {
+    const transition *t = &m->acceptor.known;
+    if (membership_is_stopping(m) || t->first_epoch != q->change || t->step != STEP_STREAMING) {
         q->result = err_set(q->err, ERR_BOOTSTRAPPING, "the topology change is unknown");
         return;
     }
-    if (m->taking.runs)
+    if (m->transfer.runs)
         return;
-    if (m->taking.change == q->change && m->taking.why.code) {
-        *q->err = m->taking.why;
-        q->result = m->taking.why.code;
-        m->taking.change = 0;
+    if (m->transfer.change == q->change && m->transfer.why.code) {
+        *q->err = m->transfer.why;
+        q->result = m->transfer.why.code;
+        m->transfer.change = 0;
         return;
     }
-    q->done = m->taking.change == q->change && m->taking.done;
+    q->done = m->transfer.change == q->change && m->transfer.done;
     if (q->done)
         return;
-    m->taking.change = q->change;
-    m->taking.why = (err_info){0};
-    m->taking.runs = true;
-    env_spawn(m->node->home, take_over, m);
+    m->transfer.change = q->change;
+    m->transfer.why = (err_info){0};
+    m->transfer.runs = true;
+    env_spawn(m->node->home, stream_new_ranges, m);
 }
 
-int co_fn takers_answer(void *arg, request *rq, const message *q, buf *reply)
+int co_fn transfers_handle(void *arg, request *rq, const message *q, buf *reply)
 {
-    asked a = {.m = arg, .err = rq->err};
+    transfer_request a = {.m = arg, .err = rq->err};
     if (q->body.n != 8)
         return err_set(rq->err, ERR_PROTOCOL, "received a truncated topology change");
     a.change = get_be64(q->body.p);
@@ -189,7 +189,7 @@ int co_fn takers_answer(void *arg, request *rq, const message *q, buf *reply)
 
 /* ---- asking them ---- */
 
-typedef struct takers {
+typedef struct receivers {
     membership *m;
     ring *ring;
     arena arena; /* of gains */
@@ -197,11 +197,11 @@ typedef struct takers {
     uint64_t change;
     const endpoint *busy, *down, *failed;
     err_info why; /* of the one that failed */
-} takers;
+} receivers;
 
-static void co_fn ask_taker(void *arg, unsigned i)
+static void co_fn poll_receiver(void *arg, unsigned i)
 {
-    takers *x = arg;
+    receivers *x = arg;
     const endpoint *e = &x->ring->endpoints[i];
     env *home = x->m->node->home;
     uint8_t body[8];
@@ -209,16 +209,16 @@ static void co_fn ask_taker(void *arg, unsigned i)
     buf here = {0};
     bytes answer = BYTES_NULL;
     err_info err = {0};
-    if (!x->gains[i] || hearing_is_owing(x->m, &e->host_id))
+    if (!x->gains[i] || acks_has_missed_ranges(x->m, &e->host_id))
         return;
     put_be64(body, x->change);
     arena_init(&a, 256);
     request rq = {.env = home, .arena = &a, .err = &err};
-    rq.deadline = env_mono_us(home) + ASK_TIMEOUT_US;
+    rq.deadline = env_mono_us(home) + REQUEST_TIMEOUT_US;
     message q = {e->address, VERB_CHANGE_TAKE, bytes_of(body, sizeof body)};
     int r = ERR_REFUSED;
     if (i == x->ring->local) {
-        r = takers_answer(x->m, &rq, &q, &here);
+        r = transfers_handle(x->m, &rq, &q, &here);
         answer = buf_view(&here);
     } else if (e->alive) {
         r = messaging_ask(x->m->node->messaging, &rq, &q, &answer);
@@ -237,7 +237,7 @@ static void co_fn ask_taker(void *arg, unsigned i)
 }
 
 /* Who they are is reckoned once for a ring. */
-static void find_takers(takers *x)
+static void find_receivers(receivers *x)
 {
     ring *now = gossiper_ring(x->m->node->gossiper);
     ring_unref(x->ring);
@@ -249,14 +249,14 @@ static void find_takers(takers *x)
     visit_moving(x->m->node, now, note_gains, x->gains);
 }
 
-typedef enum takers_state { TAKERS_DONE, TAKERS_BUSY, TAKERS_DOWN } takers_state;
+typedef enum receivers_state { RECEIVERS_DONE, RECEIVERS_BUSY, RECEIVERS_DOWN } receivers_state;
 
-static int co_fn ask_all(takers *x, err_info *err)
+static int co_fn poll_receivers(receivers *x, err_info *err)
 {
     membership *m = x->m;
-    find_takers(x);
+    find_receivers(x);
     x->busy = x->down = x->failed = NULL;
-    env_each(m->node->home, x->ring->n_endpoints, ASKED_AT_ONCE, ask_taker, x);
+    env_each(m->node->home, x->ring->n_endpoints, PARALLEL_REQUESTS, poll_receiver, x);
     if (x->failed)
         return err_set(err, x->why.code, "/%s cannot stream its new ranges: %s", x->failed->address,
                        x->why.text);
@@ -264,50 +264,51 @@ static int co_fn ask_all(takers *x, err_info *err)
     if (e)
         snprintf(m->progress, sizeof m->progress, "waiting for /%s to stream its new ranges%s",
                  e->address, x->down ? "; it is down" : "");
-    return x->down ? TAKERS_DOWN : x->busy ? TAKERS_BUSY : TAKERS_DONE;
+    return x->down ? RECEIVERS_DOWN : x->busy ? RECEIVERS_BUSY : RECEIVERS_DONE;
 }
 
 /* A dead node can go although another one, that gains by it, is dead, too: who knows which of them
  * comes back. That one takes over what it gained before it serves again. */
-static bool pass_over(const takers *x)
+static bool skip_down_receiver(const receivers *x)
 {
     bool dead = transition_removes_dead_node(&x->ring->change);
     if (dead)
-        hearing_owes(x->m, &x->down->host_id);
+        acks_mark_missed_ranges(x->m, &x->down->host_id);
     return dead;
 }
 
 /* One that is down for long ends it. */
-static int co_fn wait_for_takers(takers *x, uint64_t epoch, err_info *err)
+static int co_fn wait_for_receivers(receivers *x, uint64_t epoch, err_info *err)
 {
     const membership *m = x->m;
     const node *n = m->node;
-    int64_t met_us = env_mono_us(n->home), say_us = met_us + SAY_EVERY_US;
+    int64_t all_up_us = env_mono_us(n->home), next_log_us = all_up_us + LOG_EVERY_US;
     while (!m->forced) {
-        if (membership_stops(m))
+        if (membership_is_stopping(m))
             return err_set(err, ERR_CANCELLED, "This node is stopping");
-        if (m->book.known.epoch != epoch)
+        if (m->acceptor.known.epoch != epoch)
             return 1;
-        int r = ask_all(x, err);
+        int r = poll_receivers(x, err);
         if (r <= 0)
             return r;
-        membership_say(m, &say_us);
-        if (r == TAKERS_BUSY)
-            met_us = env_mono_us(n->home);
-        if (env_mono_us(n->home) - met_us > n->config->ring_delay_ms * 1000 && !pass_over(x))
+        membership_log_progress(m, &next_log_us);
+        if (r == RECEIVERS_BUSY)
+            all_up_us = env_mono_us(n->home);
+        if (env_mono_us(n->home) - all_up_us > n->config->ring_delay_ms * 1000 &&
+            !skip_down_receiver(x))
             return err_set(err, ERR_UNAVAILABLE, "/%s, which must stream new ranges, is down",
                            x->down->address);
-        env_sleep_us(n->home, ASK_AGAIN_US);
+        env_sleep_us(n->home, RETRY_US);
     }
     return 0;
 }
 
-int co_fn takers_wait(membership *m, const transition *t, err_info *err)
+int co_fn transfers_wait(membership *m, const transition *t, err_info *err)
 {
-    takers x = {.m = m, .change = t->first_epoch};
+    receivers x = {.m = m, .change = t->first_epoch};
     must(m->leading && t->step == STEP_STREAMING);
     arena_init(&x.arena, 1024);
-    int r = wait_for_takers(&x, t->epoch, err);
+    int r = wait_for_receivers(&x, t->epoch, err);
     ring_unref(x.ring);
     arena_done(&x.arena);
     return r;

@@ -19,10 +19,10 @@ size_t co_fn native_answer(native_call *r, native_opcode opcode, int flags);
  * nothing was sent. */
 int co_fn native_send_large(native_call *r, size_t at, const native_rows *rows, size_t values_size);
 /* Until no large answer is under way. False: the connection broke in the middle of one. */
-bool co_fn native_wait_for_turn(native_connection *c);
+bool co_fn native_wait_for_large_answer(native_connection *c);
 void native_record_slow(native_call *r, int64_t began_us, int result) __attribute__((cold));
 /* The answer to STARTUP where clients have to log in. */
-void native_ask_login(native_call *r);
+void native_request_login(native_call *r);
 int co_fn native_handle_login(native_call *r);
 int co_fn native_handle_load_schema(native_call *r);
 int co_fn native_handle_load_family(native_call *r);

@@ -55,7 +55,7 @@ void co_fn native_handle(native_connection *c, const native_header *h, bytes bod
 /* It has logged in, or need not. */
 static inline bool native_is_trusted(const native_connection *c)
 {
-    return c->ready || !c->base.asks_login;
+    return c->ready || !c->base.requires_login;
 }
 /* Where messages are appended. */
 static inline buf *native_output(native_connection *c)

@@ -102,7 +102,7 @@ int co_fn native_send_large(native_call *r, size_t at, const native_rows *rows, 
         put_be32(message.p + NATIVE_HEADER - 4, (uint32_t)(size - NATIVE_HEADER));
         if (whole)
             compress_whole(c, &message, rows->values, n);
-        if (native_wait_for_turn(c))
+        if (native_wait_for_large_answer(c))
             send_message(c, buf_view(&message), rows->values, whole ? 0 : n);
     }
     account_resize(r->rq->account, &charged, 0);
@@ -110,7 +110,7 @@ int co_fn native_send_large(native_call *r, size_t at, const native_rows *rows, 
     return e;
 }
 
-bool co_fn native_wait_for_turn(native_connection *c)
+bool co_fn native_wait_for_large_answer(native_connection *c)
 {
     while (c->streaming && !c->truncated)
         co_wait(c->worker->env, &c->turn, NO_DEADLINE);

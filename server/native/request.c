@@ -30,7 +30,7 @@ size_t co_fn native_answer(native_call *r, native_opcode opcode, int flags)
                        .opcode = opcode,
                        .stream = r->h->stream};
     if (__builtin_expect(r->c->streaming, 0))
-        native_wait_for_turn(r->c);
+        native_wait_for_large_answer(r->c);
     size_t at = native_begin(native_output(r->c), &h);
     if (__builtin_expect(r->rq->trace != NULL, 0))
         put_tracing_id(r, at);
@@ -111,12 +111,12 @@ static int handle_startup(native_call *r)
         return err_set(r->rq->err, ERR_PROTOCOL, "Missing value CQL_VERSION in STARTUP message");
     }
     c->greeted = true;
-    c->ready = !node_asks_login(c->worker->node);
+    c->ready = !node_requires_login(c->worker->node);
     keep_startup(c, &r->q.startup);
     if (c->ready)
         native_end(native_output(c), native_answer(r, OP_READY, 0));
     else
-        native_ask_login(r);
+        native_request_login(r);
     c->checked = c->version >= 5;
     return 0;
 }

@@ -48,7 +48,7 @@ static const char *partition_text(node *n, const written_partition *p, arena *a)
     return text;
 }
 
-static void tell_large(void *arg, const written_partition *p)
+static void log_large_partition(void *arg, const written_partition *p)
 {
     node *n = arg;
     const config *c = n->config;
@@ -135,7 +135,7 @@ partition_watch storage_guards_watch(node *n)
         .bytes = lowest(c->partition_size_warn_bytes, c->partition_size_fail_bytes),
         .tombstones =
             lowest(c->partition_tombstones_warn_threshold, c->partition_tombstones_fail_threshold),
-        .fn = tell_large,
+        .fn = log_large_partition,
         .arg = n};
 }
 

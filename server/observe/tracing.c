@@ -203,7 +203,7 @@ void tracing_begin(node *n, request *rq, const uuid *session)
     rq->trace = trace_new(&n->tracing->tracer, rq->env, own);
 }
 
-static const char *keep_query(node *n, env *e, const char *text, arena *a)
+static const char *redacted_query(node *n, env *e, const char *text, arena *a)
 {
     if (!text)
         return NULL;
@@ -223,7 +223,7 @@ void tracing_end(node *n, request *rq, const traced_request *what)
     x->coordinated = true;
     x->client = ip_of(a, rq->client);
     x->what = *what;
-    x->what.query = keep_query(n, rq->env, what->query, a);
+    x->what.query = redacted_query(n, rq->env, what->query, a);
     start_writing(n, x);
 }
 

@@ -20,7 +20,7 @@ int co_fn node_drain(node *n, err_info *err)
     audit_flush(n->audit);
     tracing_finish(n);
     cluster_leave(n);
-    cluster_silence(n);
+    cluster_stop_messaging(n);
     int r = storage_drain(n->storage, err);
     node_advance(n, NODE_DRAINING, r == 0 ? NODE_DRAINED : NODE_DRAIN_FAILED);
     if (r == 0)

@@ -15,17 +15,17 @@
 
 /* On a thread for long work. */
 static int check_entry(void *arg, uint8_t part, bytes partition_key, bytes rest, bytes value,
-                       arena *room, err_info *err)
+                       arena *scratch, err_info *err)
 {
     const schema_check *c = arg;
-    return table_check_entry(c->table, c->values, part, partition_key, rest, value, room, err);
+    return table_check_entry(c->table, c->values, part, partition_key, rest, value, scratch, err);
 }
 
 /* Files are imported whole, so the table itself must hide what their table had dropped. */
-static int check_drops(const table *t, bytes schema_cql, arena *room, err_info *err)
+static int check_drops(const table *t, bytes schema_cql, arena *scratch, err_info *err)
 {
     int64_t dropped_us;
-    const column *c = snapshot_schema_revived(schema_cql, t, room, &dropped_us);
+    const column *c = snapshot_schema_revived(schema_cql, t, scratch, &dropped_us);
     if (!c)
         return 0;
     return err_set(
@@ -37,20 +37,20 @@ static int check_drops(const table *t, bytes schema_cql, arena *room, err_info *
 
 /* A file records the names that fields had when it was written, and they may have been renamed
  * since. So the names in schema.cql count, and the file's only if it comes from another table. */
-static int check_columns(void *arg, bytes columns, bytes schema_cql, arena *room, err_info *err)
+static int check_columns(void *arg, bytes columns, bytes schema_cql, arena *scratch, err_info *err)
 {
     const schema_check *c = arg;
     err_info why;
     bool is_super = c->table->flags & TABLE_SUPER; /* CQL text does not show their layout */
-    bytes declared = is_super ? BYTES_NULL : snapshot_schema_columns(schema_cql, room);
+    bytes declared = is_super ? BYTES_NULL : snapshot_schema_columns(schema_cql, scratch);
     bytes names = declared.p || c->match != MATCH_SAME ? declared : columns;
     if (!columns.p && !declared.p)
         return 0;
-    int r = column_types_check(c->table, columns.p ? columns : declared, c->match, room, &why);
+    int r = column_types_check(c->table, columns.p ? columns : declared, c->match, scratch, &why);
     if (r == 0 && names.p)
-        r = column_types_check(c->table, names, MATCH_NAMES, room, &why);
+        r = column_types_check(c->table, names, MATCH_NAMES, scratch, &why);
     if (r == 0 && declared.p && c->match == MATCH_SAME)
-        r = check_drops(c->table, schema_cql, room, &why);
+        r = check_drops(c->table, schema_cql, scratch, &why);
     return r < 0 ? err_set(err, ERR_CORRUPT, "%s%s", why.text, c->advice) : 1;
 }
 
@@ -101,7 +101,7 @@ static bool co_fn has_peers(node *n, arena *a)
     return saved.n && (gossip_body_decode(saved, a, &peers, &ignored) < 0 || peers.n_nodes);
 }
 
-static int co_fn take_restored(node *n, const schema *s, arena *a, err_info *err)
+static int co_fn check_and_rebuild(node *n, const schema *s, arena *a, err_info *err)
 {
     int r = 0;
     for (unsigned i = 0; i < s->n_tables && r == 0; i++)
@@ -153,7 +153,7 @@ int restore_finish(node *n, err_info *err)
     const stored_table *stored = NULL;
     arena a;
     arena_init(&a, 4096);
-    int r = storage_was_restored(n->storage) ? take_restored(n, s, &a, err) : 0;
+    int r = storage_was_restored(n->storage) ? check_and_rebuild(n, s, &a, err) : 0;
     unsigned n_found = r == 0 ? storage_found(n->storage, &a, &found) : 0;
     unsigned n_stored = r == 0 ? storage_tables_with_rows(n->storage, &a, &stored) : 0;
     for (unsigned i = 0; i < n_stored; i++)
@@ -184,10 +184,10 @@ static bool all_built(node *n)
 
 int restore_await_builds(node *n, err_info *err)
 {
-    enum { PATIENCE_US = 10000000, PAUSE_US = 10000 };
+    enum { WAIT_MAX_US = 10000000, PAUSE_US = 10000 };
     if (!storage_was_restored(n->storage))
         return 0;
-    int64_t until = env_mono_us(n->home) + PATIENCE_US;
+    int64_t until = env_mono_us(n->home) + WAIT_MAX_US;
     int r = join_wait_for(n, all_built, PAUSE_US, until, err);
     if (r < 0)
         return r;

@@ -50,7 +50,7 @@ static void add_login(audit_request *r, const thrift_context *x,
     for (size_t i = 0; i < credentials->n && !name.p; i++)
         if (bytes_eq_str(credentials->v[i].key, "username"))
             name = credentials->v[i].value;
-    audit_request_add_login(r, node_asks_login(x->node) ? name : r->user);
+    audit_request_add_login(r, node_requires_login(x->node) ? name : r->user);
 }
 
 /* ---- one row for each method ---- */

@@ -14,7 +14,7 @@ enum {
 
 static bool is_trusted(const thrift_session *s)
 {
-    return s->base.user || !s->base.asks_login;
+    return s->base.user || !s->base.requires_login;
 }
 
 /* ---- receiving ---- */
@@ -198,5 +198,5 @@ void co_fn thrift_serve(worker *w, stream *s, bool framed)
         if (stream_input(s).n) /* calls that were sent ahead do not suspend by themselves */
             env_yield_if_due(w->env);
     client_io_end(c);
-    cql2_kept_done(&session.prepared);
+    cql2_prepared_done(&session.prepared);
 }

@@ -80,8 +80,8 @@ int co_fn admin_slow_queries(admin_request *q)
 /* Values are table data, which a caller without a login gets only where CQL would give it. */
 int co_fn admin_slow_query_values(admin_request *q)
 {
-    const char *why = q->rq.user ? NULL : console_why_closed(q);
-    if (!q->rq.user && node_asks_login(q->node))
+    const char *why = q->rq.user ? NULL : console_unavailable_reason(q);
+    if (!q->rq.user && node_requires_login(q->node))
         return err_set(&q->err, ERR_BAD_CREDENTIALS, "The values of slow queries require a login%s",
                        access_has_logins(q->node) ? "" : ", which admin_login: never rules out");
     if (why)

@@ -13,7 +13,7 @@ static bool reaches_cql_port(const admin_request *q)
            (strcmp(c->rpc_address, "0.0.0.0") == 0 && !strchr(own, ':'));
 }
 
-const char *console_why_closed(const admin_request *q)
+const char *console_unavailable_reason(const admin_request *q)
 {
     const config *c = q->node->config;
     bool secure = q->connection && q->connection->secure;

@@ -5,4 +5,4 @@
 
 /* Why the CQL port's address or encryption keeps this caller out, or the operator does; else NULL.
  * Logins and permissions are checked elsewhere. */
-const char *console_why_closed(const admin_request *q);
+const char *console_unavailable_reason(const admin_request *q);

@@ -24,7 +24,7 @@ static int co_fn check_caller(admin_request *q)
     int r = access_require_role(q);
     if (r < 0)
         return r;
-    const char *why = console_why_closed(q);
+    const char *why = console_unavailable_reason(q);
     if (why)
         return err_set(&q->err, ERR_UNAUTHORIZED, "The CQL console is not available: %s", why);
     if (!listeners_are_open(q->node, PORT_NATIVE))

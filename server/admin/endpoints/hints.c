@@ -6,14 +6,14 @@
 
 enum { KIB = 1024 };
 
-static hints *hints_asked(const admin_request *q)
+static hints *hints_of(const admin_request *q)
 {
     return coordinator_hints(q->node->coordinator);
 }
 
 /* ---- to look ---- */
 
-static const endpoint *owed_endpoint(const ring *r, const uuid *host)
+static const endpoint *endpoint_of_host(const ring *r, const uuid *host)
 {
     for (unsigned i = 0; i < r->n_endpoints; i++)
         if (uuid_eq(r->endpoints[i].host_id, *host))
@@ -22,10 +22,10 @@ static const endpoint *owed_endpoint(const ring *r, const uuid *host)
 }
 
 /* Without a place if it has left the ring. */
-static json_t *owed_json(hints *h, const ring *r, const hint_owed *o)
+static json_t *pending_json(hints *h, const ring *r, const hint_owed *o)
 {
     char id[UUID_TEXT];
-    const endpoint *e = owed_endpoint(r, &o->host);
+    const endpoint *e = endpoint_of_host(r, &o->host);
     json_t *one = json_pack("{s:s, s:i, s:I, s:I, s:I}", "host_id", uuid_format(o->host, id),
                             "files", (int)o->files, "bytes", (json_int_t)o->bytes, "oldest_ms",
                             (json_int_t)o->oldest_ms, "newest_ms", (json_int_t)o->newest_ms);
@@ -43,14 +43,14 @@ static json_t *owed_json(hints *h, const ring *r, const hint_owed *o)
 
 int co_fn admin_hints(admin_request *q)
 {
-    hints *h = hints_asked(q);
-    const hint_owed *owed;
+    hints *h = hints_of(q);
+    const hint_owed *pending;
     const char *const *disabled;
     json_t *nodes = json_array(), *dcs = json_array();
-    unsigned n = hints_list(h, &q->arena, &owed);
+    unsigned n = hints_list(h, &q->arena, &pending);
     ring *r = coordinator_ring(q->node->coordinator, q->node->home);
     for (unsigned i = 0; i < n; i++)
-        json_array_append_new(nodes, owed_json(h, r, &owed[i]));
+        json_array_append_new(nodes, pending_json(h, r, &pending[i]));
     ring_unref(r);
     n = hints_disabled(h, &q->arena, &disabled);
     for (unsigned i = 0; i < n; i++)
@@ -70,7 +70,7 @@ static bool is_datacenter(admin_request *q, const char *dc)
 {
     const char *const *disabled;
     bool found = ring_has_dc(q->node->ring, dc);
-    for (unsigned i = hints_disabled(hints_asked(q), &q->arena, &disabled); i-- > 0;)
+    for (unsigned i = hints_disabled(hints_of(q), &q->arena, &disabled); i-- > 0;)
         found |= !strcmp(disabled[i], dc);
     return found;
 }
@@ -81,7 +81,7 @@ static int set_enabled(admin_request *q, bool on)
     if (dc && !is_datacenter(q, dc))
         return err_set(&q->err, ERR_NOT_FOUND, "The cluster has no data center '%s'", dc);
     if (dc)
-        hints_set_datacenter(hints_asked(q), dc, on);
+        hints_set_datacenter(hints_of(q), dc, on);
     else
         setting_set(q->node, SETTING_HINTS, on);
     return 0;
@@ -134,10 +134,10 @@ int co_fn admin_truncate_hints(admin_request *q)
     uuid hosts[ADMIN_PARAMS_MAX];
     int r = 0;
     if (!q->n_params)
-        hints_forget(hints_asked(q), NULL);
+        hints_forget(hints_of(q), NULL);
     for (unsigned i = 0; i < q->n_params && r == 0; i++)
         r = find_host(q, q->params[i].value, &hosts[i]);
     for (unsigned i = 0; i < q->n_params && r == 0; i++)
-        hints_forget(hints_asked(q), &hosts[i]);
+        hints_forget(hints_of(q), &hosts[i]);
     return r;
 }

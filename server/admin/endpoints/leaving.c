@@ -3,7 +3,7 @@
 
 #include "server/admin/endpoints/handlers.h"
 
-static const char *needed(admin_request *q, const char *name)
+static const char *required_param(admin_request *q, const char *name)
 {
     const char *value = request_param(q, name);
     if (!value)
@@ -24,7 +24,7 @@ int co_fn admin_removal_status(admin_request *q)
 
 int co_fn admin_remove_node(admin_request *q)
 {
-    const char *id = needed(q, "host_id");
+    const char *id = required_param(q, "host_id");
     return id ? leaving_remove(q->node, id, &q->err) : ERR_INVALID;
 }
 
@@ -35,12 +35,12 @@ int co_fn admin_force_removal(admin_request *q)
 
 int co_fn admin_assassinate(admin_request *q)
 {
-    const char *address = needed(q, "address");
+    const char *address = required_param(q, "address");
     return address ? leaving_assassinate(q->node, address, &q->err) : ERR_INVALID;
 }
 
 int co_fn admin_move(admin_request *q)
 {
-    const char *token = needed(q, "token");
+    const char *token = required_param(q, "token");
     return token ? leaving_move(q->node, token, &q->err) : ERR_INVALID;
 }

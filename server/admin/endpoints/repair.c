@@ -6,7 +6,7 @@
 #include "server/admin/endpoints/handlers.h"
 #include "server/membership/leaving.h"
 
-enum { NEWS_US = 1000000, LOOK_US = 20000 }; /* who follows one waits so long for news */
+enum { PROGRESS_WAIT_US = 1000000, POLL_US = 20000 }; /* who follows one waits so long for news */
 
 /* Every value of a parameter, also several in one, separated by commas. */
 static repair_names names_of(admin_request *q, const char *param)
@@ -50,7 +50,7 @@ static int order_param(admin_request *q, repair_order *ret)
 }
 
 /* Restricts the repair to this node's data center. */
-static int keep_local(admin_request *q, repair_names *dcs)
+static int restrict_to_local_dc(admin_request *q, repair_names *dcs)
 {
     const char *const *local = &q->node->config->dc;
     for (unsigned i = 0; i < dcs->n; i++)
@@ -62,7 +62,7 @@ static int keep_local(admin_request *q, repair_names *dcs)
     return 0;
 }
 
-static int take_request(admin_request *q, repair_request *ret)
+static int parse_request(admin_request *q, repair_request *ret)
 {
     long threads = 1;
     *ret = (repair_request){.keyspace = request_param(q, "keyspace"),
@@ -76,7 +76,7 @@ static int take_request(admin_request *q, repair_request *ret)
                             .ignore_unreplicated = request_flag(q, "ignore_unreplicated")};
     if (!ret->keyspace)
         return err_set(&q->err, ERR_INVALID, "a repair requires a keyspace");
-    int r = request_flag(q, "local") ? keep_local(q, &ret->dcs) : 0;
+    int r = request_flag(q, "local") ? restrict_to_local_dc(q, &ret->dcs) : 0;
     if (r == 0)
         r = request_number(q, "threads", 1, 4, &threads);
     ret->threads = (unsigned)threads;
@@ -95,7 +95,7 @@ int co_fn admin_repair(admin_request *q)
 {
     repair_request wanted;
     unsigned number;
-    int r = take_request(q, &wanted);
+    int r = parse_request(q, &wanted);
     if (r == 0)
         r = leaving_check_in_ring(q->node, &q->err);
     if (r == 0)
@@ -128,7 +128,7 @@ int co_fn admin_repair_progress(admin_request *q)
     long number = 0, from = 0;
     repair_status s;
     env *home = q->admin->home;
-    int64_t until = env_mono_us(home) + NEWS_US;
+    int64_t until = env_mono_us(home) + PROGRESS_WAIT_US;
     int r = request_number(q, "number", 1, INT32_MAX, &number);
     if (r == 0)
         r = request_number(q, "from", 0, INT32_MAX, &from);
@@ -136,7 +136,7 @@ int co_fn admin_repair_progress(admin_request *q)
         r = repair_find(q->node->coordinator, (unsigned)number, &s, &q->err);
     while (r == 0 && s.state == REPAIR_RUNNING && s.n_lines <= (unsigned)from &&
            env_mono_us(home) < until && !q->admin->stopping) {
-        env_sleep_us(home, LOOK_US);
+        env_sleep_us(home, POLL_US);
         r = repair_find(q->node->coordinator, (unsigned)number, &s, &q->err);
     }
     if (r == 0)

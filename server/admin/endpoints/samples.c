@@ -17,13 +17,13 @@ static const char *const names[SAMPLE_KINDS] = {
     [SAMPLE_CONTENTIONS] = "CAS_CONTENTIONS",
 };
 
-typedef struct wanted {
+typedef struct sample_options {
     sampling what;
     uuid table;
     long duration_ms, capacity, top;
-} wanted;
+} sample_options;
 
-static int take_kind(admin_request *q, const char *name, unsigned *kinds)
+static int parse_kind(admin_request *q, const char *name, unsigned *kinds)
 {
     for (int i = 0; i < SAMPLE_KINDS; i++)
         if (strcasecmp(names[i], name) == 0) {
@@ -36,7 +36,7 @@ static int take_kind(admin_request *q, const char *name, unsigned *kinds)
                    name);
 }
 
-static int take_table(admin_request *q, wanted *w)
+static int parse_table(admin_request *q, sample_options *w)
 {
     const char *ks = request_param(q, "keyspace"), *name = request_param(q, "table");
     if (!ks && !name)
@@ -55,12 +55,12 @@ static int take_table(admin_request *q, wanted *w)
     return r;
 }
 
-static int take_wishes(admin_request *q, wanted *w)
+static int parse_options(admin_request *q, sample_options *w)
 {
-    int r = take_table(q, w);
+    int r = parse_table(q, w);
     for (unsigned i = 0; i < q->n_params && r == 0; i++)
         if (strcmp(q->params[i].name, "sampler") == 0)
-            r = take_kind(q, q->params[i].value, &w->what.kinds);
+            r = parse_kind(q, q->params[i].value, &w->what.kinds);
     if (!w->what.kinds)
         w->what.kinds = (1u << SAMPLE_KINDS) - 1;
     if (r == 0)
@@ -104,9 +104,9 @@ int co_fn admin_samples(admin_request *q)
 {
     coordinator *c = q->node->coordinator;
     env *e = q->node->home;
-    wanted w = {.duration_ms = 10000, .capacity = 256, .top = 10};
+    sample_options w = {.duration_ms = 10000, .capacity = 256, .top = 10};
     top_counts all[SAMPLE_KINDS];
-    int r = take_wishes(q, &w);
+    int r = parse_options(q, &w);
     if (r == 0)
         r = samples_begin(c, &w.what, &q->err);
     if (r < 0)

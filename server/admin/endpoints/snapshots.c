@@ -34,7 +34,7 @@ static void co_fn flush_definitions(node *n)
 }
 
 /* 0 without the parameter. */
-static int take_expiry(admin_request *q, int64_t *ret_ms)
+static int parse_expiry(admin_request *q, int64_t *ret_ms)
 {
     enum { DAY_MS = 86400000, DAYS_MAX = 36500 };
     const char *ttl = request_param(q, "ttl");
@@ -58,7 +58,7 @@ int co_fn admin_snapshot(admin_request *q)
     int64_t expires_ms = 0;
     if (!tag)
         return err_set(&q->err, ERR_INVALID, "parameter \"tag\" is missing");
-    int r = take_expiry(q, &expires_ms);
+    int r = parse_expiry(q, &expires_ms);
     if (r == 0)
         r = request_tables(q, &tables, &n);
     for (unsigned i = 0; i < n && r == 0; i++) /* all or none, as far as can be told before */

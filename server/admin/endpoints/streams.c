@@ -13,7 +13,7 @@ static json_t *messages_json(uint64_t pending, uint64_t completed, uint64_t drop
 }
 
 /* As Cassandra calls it. */
-static const char *why_streams_are(coordinator *c, env *e)
+static const char *stream_operation(coordinator *c, env *e)
 {
     static const char *const names[] = {[TRANSITION_JOIN] = "Bootstrap",
                                         [TRANSITION_LEAVE] = "Unbootstrap",
@@ -21,9 +21,9 @@ static const char *why_streams_are(coordinator *c, env *e)
                                         [TRANSITION_MOVE] = "Moving",
                                         [TRANSITION_REPLACE] = "Bootstrap"};
     ring *r = coordinator_ring(c, e);
-    const char *why = transition_is_active(&r->change) ? names[r->change.kind] : "Rebuild";
+    const char *operation = transition_is_active(&r->change) ? names[r->change.kind] : "Rebuild";
     ring_unref(r);
-    return why;
+    return operation;
 }
 
 static json_t *streams_json(admin_request *q)
@@ -31,14 +31,14 @@ static json_t *streams_json(admin_request *q)
     const stream_progress *list;
     coordinator *c = q->node->coordinator;
     unsigned n = coordinator_list_streams(c, &q->arena, &list);
-    const char *why = why_streams_are(c, q->node->home);
+    const char *operation = stream_operation(c, q->node->home);
     json_t *all = json_array();
     for (unsigned i = 0; i < n; i++) {
         json_int_t bytes = (json_int_t)list[i].bytes, left = (json_int_t)list[i].left_bytes;
-        json_array_append_new(all, json_pack("{s:s, s:s, s:s, s:b, s:I, s:I}", "description", why,
-                                             "peer", list[i].peer, "table", list[i].table,
-                                             "sending", list[i].sending, "bytes", bytes,
-                                             "total_bytes", bytes + left));
+        json_array_append_new(all, json_pack("{s:s, s:s, s:s, s:b, s:I, s:I}", "description",
+                                             operation, "peer", list[i].peer, "table",
+                                             list[i].table, "sending", list[i].sending, "bytes",
+                                             bytes, "total_bytes", bytes + left));
     }
     return all;
 }

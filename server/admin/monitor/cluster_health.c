@@ -10,14 +10,14 @@ enum { DISAGREEMENTS_MIN = 2 }; /* samples; a schema change takes a moment to sp
 typedef enum level { LEVEL_WARNING, LEVEL_CRITICAL, LEVELS } level;
 static const char *const level_names[] = {"warning", "critical"};
 
-typedef struct verdict {
+typedef struct cluster_health {
     admin_request *q;
     const ring *ring;
     const json_t *nodes;
     json_t *reasons[LEVELS];
-} verdict;
+} cluster_health;
 
-static json_t *add_reason(verdict *v, level l, const char *kind, const char *text,
+static json_t *add_reason(cluster_health *v, level l, const char *kind, const char *text,
                           const char *advice)
 {
     json_t *reason =
@@ -89,7 +89,7 @@ static bool needs_repair(const subject *s)
     return json_integer_value(reported(s, "repair", "overdue_tables")) > 0;
 }
 
-bool verdict_schema_differs(node *n, const endpoint *e)
+bool cluster_health_schema_differs(node *n, const endpoint *e)
 {
     static const uuid unknown;
     schema *s = coordinator_schema(n->coordinator, n->home);
@@ -102,7 +102,7 @@ bool verdict_schema_differs(node *n, const endpoint *e)
 static bool has_other_schema(const subject *s)
 {
     return s->monitor->schema_disagreements >= DISAGREEMENTS_MIN &&
-           verdict_schema_differs(s->monitor->admin->node, s->endpoint);
+           cluster_health_schema_differs(s->monitor->admin->node, s->endpoint);
 }
 
 static bool has_other_clock(const subject *s)
@@ -146,7 +146,7 @@ static const struct check {
      "deleted data back."},
 };
 
-static subject subject_of(const verdict *v, unsigned i)
+static subject subject_of(const cluster_health *v, unsigned i)
 {
     subject s = {v->q->admin->monitor, &v->ring->endpoints[i]};
     s.contact = reports_contact(s.monitor, s.endpoint);
@@ -155,7 +155,7 @@ static subject subject_of(const verdict *v, unsigned i)
     return s;
 }
 
-static void check_nodes(verdict *v, const struct check *c)
+static void check_nodes(cluster_health *v, const struct check *c)
 {
     json_t *found = json_array();
     for (unsigned i = 0; i < v->ring->n_endpoints; i++) {
@@ -214,7 +214,7 @@ static void check_range(const ring *r, const replication *rep, bytes token, doub
 }
 
 /* While all nodes are up, every range has as many replicas as the first. */
-static shortfall co_fn find_shortfall(const verdict *v, const replication *rep)
+static shortfall co_fn find_shortfall(const cluster_health *v, const replication *rep)
 {
     const ring *r = v->ring;
     shortfall s = {0};
@@ -230,7 +230,7 @@ static shortfall co_fn find_shortfall(const verdict *v, const replication *rep)
     return s;
 }
 
-static void report_shortfall(verdict *v, const shortfall *s, json_t *keyspaces)
+static void report_shortfall(cluster_health *v, const shortfall *s, json_t *keyspaces)
 {
     arena *a = &v->q->arena;
     size_t n = json_array_size(keyspaces);
@@ -253,10 +253,10 @@ static void report_shortfall(verdict *v, const shortfall *s, json_t *keyspaces)
 }
 
 /* NULL: clients do not depend on a quorum of the keyspace. */
-static const replication *replication_of(const verdict *v, const keyspace *ks)
+static const replication *replication_of(const cluster_health *v, const keyspace *ks)
 {
     const replication *rep;
-    bool logins = strcmp(ks->name, "system_auth") == 0 && node_asks_login(v->q->node);
+    bool logins = strcmp(ks->name, "system_auth") == 0 && node_requires_login(v->q->node);
     if (ks->virtual_ || (keyspace_is_system(ks->name) && !logins) ||
         keyspace_replication(ks, &rep, NULL) < 0 || rep->strategy == STRATEGY_LOCAL)
         return NULL;
@@ -264,7 +264,7 @@ static const replication *replication_of(const verdict *v, const keyspace *ks)
 }
 
 /* Keyspaces with the same replication share one reason. */
-static void co_fn check_quorums(verdict *v, const schema *s)
+static void co_fn check_quorums(cluster_health *v, const schema *s)
 {
     bool *seen = arena_array(&v->q->arena, bool, s->n_keyspaces);
     for (unsigned i = 0; i < s->n_keyspaces; i++) {
@@ -288,7 +288,7 @@ static void co_fn check_quorums(verdict *v, const schema *s)
 
 /* ---- the verdict ---- */
 
-static const char *summary_of(const verdict *v, const json_t *reasons)
+static const char *summary_of(const cluster_health *v, const json_t *reasons)
 {
     arena *a = &v->q->arena;
     size_t n = json_array_size(reasons);
@@ -304,9 +304,9 @@ static const char *summary_of(const verdict *v, const json_t *reasons)
                         n == 2 ? "problem needs" : "problems need");
 }
 
-json_t *co_fn verdict_json(admin_request *q, const ring *r, const json_t *nodes)
+json_t *co_fn cluster_health_json(admin_request *q, const ring *r, const json_t *nodes)
 {
-    verdict v = {q, r, nodes, {json_array(), json_array()}};
+    cluster_health v = {q, r, nodes, {json_array(), json_array()}};
     schema *s = coordinator_schema(q->node->coordinator, q->node->home);
     check_quorums(&v, s);
     schema_unref(s);

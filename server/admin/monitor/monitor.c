@@ -22,7 +22,7 @@ typedef struct sampler {
 static bool schema_disagrees(node *n)
 {
     for (unsigned i = 0; i < n->ring->n_endpoints; i++)
-        if (verdict_schema_differs(n, &n->ring->endpoints[i]))
+        if (cluster_health_schema_differs(n, &n->ring->endpoints[i]))
             return true;
     return false;
 }
@@ -78,7 +78,7 @@ static bool co_fn await_next_step(monitor *m)
     return !m->admin->stopping;
 }
 
-static void co_fn keep_sampling(void *arg)
+static void co_fn run_sampler(void *arg)
 {
     monitor *m = arg;
     sampler *s autofree = xzalloc(sizeof *s);
@@ -88,7 +88,7 @@ static void co_fn keep_sampling(void *arg)
         take_sample(s);
         store_sample(s);
     }
-    monitor_leave(m);
+    monitor_end_task(m);
 }
 
 void monitor_start_sampling(monitor *m)
@@ -96,7 +96,7 @@ void monitor_start_sampling(monitor *m)
     char *directory autofree =
         xprintf("%s/history", m->admin->node->config->saved_caches_directory);
     m->history = history_new(m->admin->home, directory);
-    monitor_spawn(m, keep_sampling, m);
+    monitor_spawn(m, run_sampler, m);
 }
 
 /* ---- what nodes ask each other ---- */
@@ -104,8 +104,9 @@ void monitor_start_sampling(monitor *m)
 const admin_endpoint *monitor_endpoint(const char *path)
 {
     static const admin_endpoint all[] = {
-        {"GET", MONITOR_REPORT, report_answer},
-        {"GET", MONITOR_SAMPLES, samples_answer, .params = {{"start_s"}, {"step_s"}, {"points"}}},
+        {"GET", MONITOR_REPORT, reports_handle},
+        {"GET", MONITOR_SAMPLES, series_handle_samples,
+         .params = {{"start_s"}, {"step_s"}, {"points"}}},
     };
     for (size_t i = 0; i < ARRAY_LEN(all); i++)
         if (strcmp(all[i].path, path) == 0)
@@ -139,7 +140,7 @@ void monitor_spawn(monitor *m, void co_fn (*fn)(void *arg), void *arg)
     env_post(m->admin->home, fn, arg);
 }
 
-void monitor_leave(monitor *m)
+void monitor_end_task(monitor *m)
 {
     m->running--;
     co_signal(m->admin->home, &m->changed);

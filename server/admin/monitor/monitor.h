@@ -38,9 +38,9 @@ void monitor_start_sampling(monitor *m);
 void co_fn monitor_stop(monitor *m);
 monitor *monitor_free(monitor *m);
 
-/* Runs fn on a coroutine. It must call monitor_leave last. */
+/* Runs fn on a coroutine. It must call monitor_end_task last. */
 void monitor_spawn(monitor *m, void co_fn (*fn)(void *arg), void *arg);
-void monitor_leave(monitor *m);
+void monitor_end_task(monitor *m);
 
 /* The endpoints that nodes call on each other, without a login. Their answers are binary. */
 #define MONITOR_REPORT "report"
@@ -58,7 +58,7 @@ typedef enum contact {
     CONTACT_UNSUPPORTED
 } contact;
 enum { SILENT_AFTER_US = 2000000 };
-int co_fn report_answer(admin_request *q);
+int co_fn reports_handle(admin_request *q);
 /* Asks the nodes for new reports, without waiting. */
 void reports_collect(monitor *m);
 /* Counts the node as silent until its next report. */
@@ -69,10 +69,10 @@ void reports_describe(const monitor *m, const endpoint *e, json_t *into);
 void reports_free(monitor *m);
 
 /* series.c */
-int co_fn samples_answer(admin_request *q);
+int co_fn series_handle_samples(admin_request *q);
 
 /* verdict.c */
 /* Whether a live node has another schema than this one. */
-bool verdict_schema_differs(node *n, const endpoint *e);
+bool cluster_health_schema_differs(node *n, const endpoint *e);
 /* nodes: the overview's, in the order of the ring's endpoints. */
-json_t *co_fn verdict_json(admin_request *q, const ring *r, const json_t *nodes);
+json_t *co_fn cluster_health_json(admin_request *q, const ring *r, const json_t *nodes);

@@ -19,7 +19,7 @@ static void co_fn check_password(void *arg)
     cql_default_password_is_valid(q.node->cql, &q.rq, &m->default_password.valid);
     m->default_password.next_us = env_mono_us(q.rq.env) + PASSWORD_EVERY_US;
     request_done(&q);
-    monitor_leave(m);
+    monitor_end_task(m);
 }
 
 static void co_fn refresh(monitor *m)
@@ -29,7 +29,7 @@ static void co_fn refresh(monitor *m)
     bool was_watched = now < m->watched_until_us;
     m->watched_until_us = now + WATCHED_US;
     reports_collect(m);
-    if (node_asks_login(n) && node_is_steady(n) && now >= m->default_password.next_us) {
+    if (node_requires_login(n) && node_is_steady(n) && now >= m->default_password.next_us) {
         m->default_password.next_us = NO_DEADLINE;
         monitor_spawn(m, check_password, m);
     }
@@ -61,7 +61,7 @@ int co_fn admin_overview(admin_request *q)
         json_t *head = json_pack("{s:s, s:s, s:I, s:o}", "cluster_name", n->info.cluster_name,
                                  "local", r->endpoints[r->local].address, "now_ms",
                                  (json_int_t)(env_now_us(n->home) / 1000), "verdict",
-                                 verdict_json(q, r, nodes));
+                                 cluster_health_json(q, r, nodes));
         json_object_update_new(head, q->json);
         q->json = head;
     }

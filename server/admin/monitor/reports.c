@@ -35,7 +35,7 @@ static void co_fn put_repair(admin_request *q)
     buf_vbytes(&q->text, bytes_str(repair.table));
 }
 
-int co_fn report_answer(admin_request *q)
+int co_fn reports_handle(admin_request *q)
 {
     node *n = q->node;
     const monitor *m = q->admin->monitor;
@@ -148,7 +148,7 @@ static void co_fn ask(void *arg)
     }
     request_done(&q);
     s->asking = false;
-    monitor_leave(s->monitor);
+    monitor_end_task(s->monitor);
 }
 
 static source *source_of(monitor *m, const char *address)

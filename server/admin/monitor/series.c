@@ -9,8 +9,8 @@ enum {
     SPAN_MIN_S = 60,
     POINTS_MIN = 10,
     STORED_AFTER_S = 1, /* after its period, every node has stored a sample */
-    TURN_US = 10000000,
-    ASKED_AT_ONCE = 64,
+    MERGE_WAIT_US = 10000000,
+    PARALLEL_REQUESTS = 64,
 };
 
 /* ---- this node's history ---- */
@@ -27,7 +27,7 @@ static void read_history(void *arg)
     x->result = history_read(x->q->admin->monitor->history, &x->window, &x->q->text, &x->q->err);
 }
 
-int co_fn samples_answer(admin_request *q)
+int co_fn series_handle_samples(admin_request *q)
 {
     monitor *m = q->admin->monitor;
     long start_s = 0, step_s = HISTORY_STEP_S, points = 1;
@@ -151,11 +151,11 @@ static int co_fn run_merge(merge *x)
 {
     admin_request *q = x->q;
     monitor *m = q->admin->monitor;
-    if (co_lock_until(q->rq.env, &m->merging, env_mono_us(q->rq.env) + TURN_US) < 0)
+    if (co_lock_until(q->rq.env, &m->merging, env_mono_us(q->rq.env) + MERGE_WAIT_US) < 0)
         return err_set(&q->err, ERR_OVERLOADED, "Too many requests for history; retry later");
     reports_collect(m); /* finds out when a silent node is back */
     x->points = xzalloc(x->window.points * sizeof *x->points);
-    env_each(q->rq.env, x->n_nodes, ASKED_AT_ONCE, add_node, x);
+    env_each(q->rq.env, x->n_nodes, PARALLEL_REQUESTS, add_node, x);
     q->json = merge_json(x);
     free(x->points);
     co_unlock(q->rq.env, &m->merging);

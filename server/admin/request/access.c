@@ -12,7 +12,7 @@
 
 bool access_has_logins(const node *n)
 {
-    return node_asks_login(n) && n->config->admin_login != ADMIN_LOGIN_NEVER;
+    return node_requires_login(n) && n->config->admin_login != ADMIN_LOGIN_NEVER;
 }
 
 static bool requires_login(const admin_request *q)
@@ -70,7 +70,7 @@ int co_fn access_authenticate(admin_request *q)
 
 int co_fn access_require_role(admin_request *q)
 {
-    if (q->rq.user || !node_asks_login(q->node))
+    if (q->rq.user || !node_requires_login(q->node))
         return 0;
     int r = log_in_by_header(q);
     if (r == 0)

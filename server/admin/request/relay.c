@@ -58,7 +58,7 @@ static void put_request(const call *c, buf *out)
 }
 
 /* A target asks again only if it has forgotten the ticket. */
-static int hand_out(call *c, buf *reply, err_info *err)
+static int handle_fetch(call *c, buf *reply, err_info *err)
 {
     admin_request *q = c->q;
     if (c->fetched) {
@@ -102,7 +102,7 @@ static call *find_call(const relay *r, const char *peer, uint64_t ticket)
     return NULL;
 }
 
-static int take_message(void *arg, const message *m, buf *reply, err_info *err)
+static int handle_message(void *arg, const message *m, buf *reply, err_info *err)
 {
     relay *r = arg;
     reader in = reader_of(m->body);
@@ -116,7 +116,7 @@ static int take_message(void *arg, const message *m, buf *reply, err_info *err)
     if (!c || (step == RELAY_ANSWER && !c->fetched))
         return err_set(err, ERR_NOT_FOUND, "no request has this ticket");
     if (step == RELAY_FETCH)
-        return hand_out(c, reply, err);
+        return handle_fetch(c, reply, err);
     end_call(c, read_answer(c, &in));
     return 0;
 }
@@ -168,19 +168,19 @@ static int give_up(const call *c, int result, const err_info *why)
 static int co_fn await_answer(call *c)
 {
     admin *a = c->q->admin;
-    int64_t heard_us = env_mono_us(a->home), deadline = c->q->rq.deadline;
-    int64_t until = earlier(deadline, heard_us + RELAY_START_US);
+    int64_t contact_us = env_mono_us(a->home), deadline = c->q->rq.deadline;
+    int64_t until = earlier(deadline, contact_us + RELAY_START_US);
     for (;;) {
         err_info why = {0};
         int r = probe(c, until, &why);
         int64_t now = env_mono_us(a->home);
-        heard_us = r == 0 ? now : heard_us;
+        contact_us = r == 0 ? now : contact_us;
         if (!c->ended && (r == 0 || c->fetched))
             co_wait(a->home, &c->changed, earlier(until, now + PROBE_US));
         if (c->ended)
             return c->result;
         if (c->fetched)
-            until = earlier(deadline, heard_us + RELAY_CONTACT_US);
+            until = earlier(deadline, contact_us + RELAY_CONTACT_US);
         if (a->stopping || (r < 0 && !c->fetched) || env_mono_us(a->home) >= until)
             return give_up(c, r, &why);
     }
@@ -246,7 +246,7 @@ relay *relay_new(admin *a, relay_job_fn *start_job)
     list_init(&r->calls);
     list_init(&r->jobs);
     co_event_init(&r->job_ended);
-    cluster_on_management(a->node, take_message, r);
+    cluster_on_management(a->node, handle_message, r);
     return r;
 }
 

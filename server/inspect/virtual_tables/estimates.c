@@ -48,23 +48,23 @@ static owned_ranges primary_ranges(virtual_rows *v, const char *dc)
 }
 
 /* How a node's partitions of a table spread. */
-typedef struct spread {
+typedef struct table_estimate {
     const char *table;
     double partitions; /* on the whole ring, if all of it were like here */
     int64_t mean_bytes;
-} spread;
+} table_estimate;
 
-static spread spread_of(virtual_rows *v, const table *t, double owned)
+static table_estimate estimate_of(virtual_rows *v, const table *t, double owned)
 {
     storage_table_stats s;
     storage_stats(node_of(v)->storage, &t->id, &s);
     double n = (double)s.partitions_estimate;
-    return (spread){t->name, owned > 0 ? n / owned : 0, (int64_t)s.mean_partition_bytes};
+    return (table_estimate){t->name, owned > 0 ? n / owned : 0, (int64_t)s.mean_partition_bytes};
 }
 
 /* type: of a table_estimates row; NULL: of size_estimates. */
 static void put_ranges(virtual_rows *v, const char *keyspace, const char *type,
-                       const owned_ranges *all, const spread *s)
+                       const owned_ranges *all, const table_estimate *s)
 {
     bytes key = bytes_str(keyspace);
     for (unsigned i = 0; i < all->n; i++) {
@@ -78,7 +78,7 @@ static void put_ranges(virtual_rows *v, const char *keyspace, const char *type,
     }
 }
 
-static bool is_spread(const virtual_rows *v, const keyspace *ks, double *ret_owned)
+static bool is_estimated(const virtual_rows *v, const keyspace *ks, double *ret_owned)
 {
     const replication *rep;
     if (ks->virtual_ || !virtual_wants(v, ks->name) || keyspace_replication(ks, &rep, NULL) < 0 ||
@@ -93,11 +93,11 @@ static void put_estimates(virtual_rows *v, const char *type, const owned_ranges 
     const schema *s = v->schema;
     double owned;
     for (unsigned k = 0; k < s->n_keyspaces; k++) {
-        if (!is_spread(v, s->keyspaces[k], &owned))
+        if (!is_estimated(v, s->keyspaces[k], &owned))
             continue;
         for (unsigned i = s->first[k]; i < s->first[k + 1]; i++) {
-            spread of = spread_of(v, s->tables[i], owned);
-            put_ranges(v, s->keyspaces[k]->name, type, ranges, &of);
+            table_estimate estimate = estimate_of(v, s->tables[i], owned);
+            put_ranges(v, s->keyspaces[k]->name, type, ranges, &estimate);
         }
     }
 }

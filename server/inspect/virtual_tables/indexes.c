@@ -52,9 +52,9 @@ void fill_sai_column_indexes(virtual_rows *v)
 
 static void put_token(virtual_rows *v, const char *column, bytes storage_key)
 {
-    uint8_t room[TOKEN_FIXED_MAX];
+    uint8_t buffer[TOKEN_FIXED_MAX];
     partitioner p = v->ring->partitioner;
-    bytes token = token_of(p, key_decode_partition(p, storage_key, v->a), room);
+    bytes token = token_of(p, key_decode_partition(p, storage_key, v->a), buffer);
     virtual_text(v, column, token_to_text(p, token, v->a));
 }
 

@@ -151,7 +151,7 @@ static void put_per_read(virtual_rows *v, const table *t, size_t histogram)
     virtual_double(v, "p99th", (double)estimated_histogram_percentile(h, 0.99));
 }
 
-#define VIEW(name, put, what)                                                                      \
+#define HISTOGRAM_TABLE(name, put, what)                                                           \
     static void put_##name(virtual_rows *v, const table *t)                                        \
     {                                                                                              \
         put(v, t, what);                                                                           \
@@ -160,11 +160,11 @@ static void put_per_read(virtual_rows *v, const table *t, size_t histogram)
     {                                                                                              \
         each_stored(v, put_##name);                                                                \
     }
-VIEW(local_read_latency, put_local, offsetof(storage_histograms, read_us))
-VIEW(local_scan_latency, put_local, offsetof(storage_histograms, scan_us))
-VIEW(local_write_latency, put_local, offsetof(storage_histograms, write_us))
-VIEW(coordinator_read_latency, put_coordinated, REQUEST_READ)
-VIEW(coordinator_scan_latency, put_coordinated, REQUEST_SCAN)
-VIEW(coordinator_write_latency, put_coordinated, REQUEST_WRITE)
-VIEW(rows_per_read, put_per_read, offsetof(storage_histograms, read_rows))
-VIEW(tombstones_per_read, put_per_read, offsetof(storage_histograms, read_tombstones))
+HISTOGRAM_TABLE(local_read_latency, put_local, offsetof(storage_histograms, read_us))
+HISTOGRAM_TABLE(local_scan_latency, put_local, offsetof(storage_histograms, scan_us))
+HISTOGRAM_TABLE(local_write_latency, put_local, offsetof(storage_histograms, write_us))
+HISTOGRAM_TABLE(coordinator_read_latency, put_coordinated, REQUEST_READ)
+HISTOGRAM_TABLE(coordinator_scan_latency, put_coordinated, REQUEST_SCAN)
+HISTOGRAM_TABLE(coordinator_write_latency, put_coordinated, REQUEST_WRITE)
+HISTOGRAM_TABLE(rows_per_read, put_per_read, offsetof(storage_histograms, read_rows))
+HISTOGRAM_TABLE(tombstones_per_read, put_per_read, offsetof(storage_histograms, read_tombstones))

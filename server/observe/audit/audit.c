@@ -110,7 +110,7 @@ static bool must_wait(audit_log *l, waiters *w)
     return waits;
 }
 
-void co_fn audit_wait_for_room(audit_log *l, env *e)
+void co_fn audit_wait_for_space(audit_log *l, env *e)
 {
     waiters *w = &l->blocked[e->worker];
     while (must_wait(l, w))
@@ -154,7 +154,7 @@ void co_fn audit_append(audit_log *l, env *e, const audit_entry *entry)
     buf line = {0};
     audit_entry_format(entry, l->host, &line);
     while (!offer(l, e, buf_view(&line), true))
-        audit_wait_for_room(l, e);
+        audit_wait_for_space(l, e);
     buf_done(&line);
 }
 

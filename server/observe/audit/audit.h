@@ -42,7 +42,7 @@ bool audit_is_enabled(const audit_log *l);
 /* Whether the log is enabled and the filters accept the entry's type, user and keyspace. */
 bool audit_accepts(audit_log *l, const audit_entry *e);
 /* With `block`, waits while the queue is full. */
-void co_fn audit_wait_for_room(audit_log *l, env *e);
+void co_fn audit_wait_for_space(audit_log *l, env *e);
 /* Queues an entry that audit_accepts has accepted. If the queue is full, waits (`block`) or drops
  * the entry. */
 void co_fn audit_append(audit_log *l, env *e, const audit_entry *entry);

@@ -100,7 +100,7 @@ static void delete_rolled(const audit_files *f, const char *path)
 }
 
 /* Deletes the oldest files, until a full audit.log fits beside the rest. */
-static void make_room(const audit_files *f)
+static void delete_oldest(const audit_files *f)
 {
     arena a;
     arena_init(&a, 4096);
@@ -179,7 +179,7 @@ int audit_files_open(audit_files *f, err_info *err)
         r = roll_closed(f, path, err);
     if (r < 0)
         return r;
-    make_room(f);
+    delete_oldest(f);
     r = env_open(f->env, path, FILE_WRITE | FILE_EXCLUSIVE | FILE_PRIVATE, &f->current, err);
     return r < 0 ? r : env_sync_dir(f->env, f->dir, err);
 }
@@ -201,8 +201,8 @@ static int roll(audit_files *f, err_info *err)
 /* The leading lines that fit into the current file. An empty file takes at least one. */
 static size_t fitting_bytes(const audit_files *f, bytes lines)
 {
-    uint64_t room = file_max_bytes(f) > f->size ? file_max_bytes(f) - f->size : 0;
-    const uint8_t *last = memrchr(lines.p, '\n', room < lines.n ? (size_t)room : lines.n);
+    uint64_t space = file_max_bytes(f) > f->size ? file_max_bytes(f) - f->size : 0;
+    const uint8_t *last = memrchr(lines.p, '\n', space < lines.n ? (size_t)space : lines.n);
     if (!last && f->size == 0)
         last = memchr(lines.p, '\n', lines.n);
     return last ? (size_t)(last + 1 - lines.p) : 0;

@@ -9,7 +9,7 @@
 audit_request *co_fn audit_request_begin(node *n, const request *rq, const char *protocol,
                                          const char *keyspace)
 {
-    audit_wait_for_room(n->audit, rq->env); /* first: a USE may change the keyspace meanwhile */
+    audit_wait_for_space(n->audit, rq->env); /* first: a USE may change the keyspace meanwhile */
     audit_request *r = arena_new(rq->arena, audit_request);
     *r = (audit_request){.log = n->audit,
                          .node = n,
@@ -17,7 +17,7 @@ audit_request *co_fn audit_request_begin(node *n, const request *rq, const char 
                          .protocol = protocol,
                          .keyspace = arena_copy(rq->arena, bytes_str(keyspace)),
                          .needs_login = true};
-    if (rq->user || !node_asks_login(n))
+    if (rq->user || !node_requires_login(n))
         r->user = arena_copy(rq->arena, bytes_str(user_name(rq->user)));
     return r;
 }

@@ -18,7 +18,7 @@ void thrift_send_error(thrift_session *s, const thrift_call *call, const err_inf
     tally_add(&s->worker->stats.client_errors[client_error_of(e->code)], 1);
 }
 
-static int give_up(thrift_sink *sink)
+static int fail_too_large(thrift_sink *sink)
 {
     (void)sink;
     return ERR_TOO_LARGE;
@@ -74,8 +74,8 @@ void co_fn thrift_send_result(thrift_session *s, const request *rq, const thrift
 {
     buf *out = stream_output(s->stream);
     size_t before = out->n, at = thrift_begin(s, out);
-    size_t room = account_fits(s->base.account, UNSENT_MAX) ? UNSENT_MAX : ACCOUNT_ALLOWANCE;
-    thrift_sink sink = {out, before + room, give_up};
+    size_t limit = account_fits(s->base.account, UNSENT_MAX) ? UNSENT_MAX : ACCOUNT_ALLOWANCE;
+    thrift_sink sink = {out, before + limit, fail_too_large};
     thrift_encode_result_to(&sink, call, reply);
     if (sink.result == 0) {
         thrift_end(s, out, at);

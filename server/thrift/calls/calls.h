@@ -25,7 +25,7 @@ typedef struct thrift_session {
     int cql_major;     /* of set_cql_version; 0: never called */
     bool traces_next;  /* trace_next_query: the next call that reads or writes */
     uuid next_trace;
-    cql2_kept prepared; /* CQL 2; statements of CQL 3 are the node's */
+    cql2_prepared prepared; /* CQL 2; statements of CQL 3 are the node's */
 } thrift_session;
 
 typedef struct thrift_context {

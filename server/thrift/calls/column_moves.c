@@ -5,7 +5,7 @@
 #include "base/alloc.h"
 #include "server/thrift/calls/data_migration.h"
 
-enum { AWAIT_US = 2000000, LOOK_US = 5000, AGAIN_US = 1000000 };
+enum { AWAIT_US = 2000000, POLL_US = 5000, RETRY_US = 1000000 };
 
 static const char left[] = "left"; /* instead of a node: nothing more is to be moved */
 
@@ -101,11 +101,11 @@ static int co_fn end_table(const thrift_context *x, const table *t, bool some_le
 static int co_fn move_table(thrift_context *x, const schema *s, const table *t)
 {
     buf scratch = {0};
-    stored_count n = {.moved = 1};
+    data_migration_count n = {.moved = 1};
     thrift_target target = {.schema = (schema *)s, .keyspace = t->in, .cl = CL_QUORUM};
     int r = column_layout_of(t, x->rq.arena, &scratch, &target.layout, x->rq.err);
     while (r == 0 && n.moved && node_is_steady(x->node))
-        r = stored_declare(x, &target, &n);
+        r = data_migration_move_declared(x, &target, &n);
     if (r == 0 && !n.moved)
         r = end_table(x, t, n.left > 0);
     buf_done(&scratch);
@@ -137,7 +137,7 @@ static void co_fn move_all(void *arg)
         n->column_mover->again = false;
         r = move_next(n);
         if (r < 0)
-            env_sleep_us(n->home, AGAIN_US);
+            env_sleep_us(n->home, RETRY_US);
         else if (r == 0)
             r = n->column_mover->again;
     }
@@ -161,8 +161,8 @@ void column_moves_resume(node *n, const table *t)
 }
 
 /* The table as it is now; NULL: it is gone. */
-static const table *look_again(thrift_context *x, const char *keyspace, const char *name,
-                               schema **ret)
+static const table *current_table(thrift_context *x, const char *keyspace, const char *name,
+                                  schema **ret)
 {
     *ret = coordinator_schema(x->node->coordinator, x->rq.env);
     const table *t = schema_table(*ret, keyspace, name);
@@ -181,8 +181,8 @@ int co_fn column_moves_await_column(thrift_context *x, const table *t, const col
         if (env_mono_us(x->rq.env) >= until)
             return err_set(x->rq.err, ERR_IO, "The values of column %s are not yet indexed",
                            c->name);
-        env_sleep_us(x->rq.env, LOOK_US);
-        const table *now = look_again(x, t->keyspace, t->name, &s);
+        env_sleep_us(x->rq.env, POLL_US);
+        const table *now = current_table(x, t->keyspace, t->name, &s);
         moves = now && column_moves(now, c->name_bytes, x->rq.arena);
         schema_unref(s);
     }
@@ -194,10 +194,10 @@ void co_fn column_moves_await(thrift_context *x, const char *keyspace, const cha
     bool moves = true;
     for (int64_t end = env_mono_us(x->rq.env) + AWAIT_US; moves && env_mono_us(x->rq.env) < end;) {
         schema *s;
-        const table *t = look_again(x, keyspace, table_name, &s);
+        const table *t = current_table(x, keyspace, table_name, &s);
         moves = t && is_ours(x->node, t);
         schema_unref(s);
         if (moves)
-            env_sleep_us(x->rq.env, LOOK_US);
+            env_sleep_us(x->rq.env, POLL_US);
     }
 }

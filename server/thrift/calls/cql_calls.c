@@ -47,8 +47,8 @@ static thrift_cql_row result_row(thrift_context *x, const cql_result *r, size_t 
     for (unsigned i = 0; i < r->n_columns; i++) {
         columns[i] = thrift_column_default;
         columns[i].name = bytes_str(r->columns[i].name);
-        columns[i].value =
-            collection_give(r->columns[i].type, r->values[row * r->n_columns + i], x->rq.arena);
+        columns[i].value = collection_to_thrift(r->columns[i].type,
+                                                r->values[row * r->n_columns + i], x->rq.arena);
     }
     out.columns.n = r->n_columns;
     out.columns.v = columns;
@@ -152,7 +152,8 @@ static int take_values(thrift_context *x, const statement_info *info, const thri
                        sent->n);
     *ret = arena_array(x->rq.arena, bytes, sent->n);
     for (size_t i = 0; i < sent->n && r == 0; i++)
-        r = collection_take(info->markers[i].type, sent->v[i], x->rq.arena, &(*ret)[i], x->rq.err);
+        r = collection_from_thrift(info->markers[i].type, sent->v[i], x->rq.arena, &(*ret)[i],
+                                   x->rq.err);
     return r;
 }
 

@@ -2,28 +2,28 @@
 
 #include "cql/auth/access.h"
 
-enum { STORED_PAGE_ROWS = 2048, KEYS_AT_ONCE = 256, AT_ONCE = 32 };
+enum { PAGE_ROWS = 2048, KEYS_AT_ONCE = 256, YIELD_EVERY = 32 };
 
 /* A column that is declared on one side only. */
-typedef struct moving {
+typedef struct moving_column {
     bytes name, clustering; /* encoded */
     const type *type;       /* of its values afterwards */
     column_id id;           /* while it is declared */
     bool declared;          /* afterwards */
-} moving;
+} moving_column;
 
-typedef struct stored_walk {
+typedef struct migration_walk {
     thrift_context *x;
-    const stored_change *change;
+    const data_migration *change;
     map drafts; /* the columns of change->after by name */
     size_t n;
-    moving *columns;
-    bool ends; /* the originals go */
-    stored_count count;
+    moving_column *columns;
+    bool deletes_originals; /* the originals go */
+    data_migration_count count;
     request rq;     /* its arena: of the page */
     mutation *move; /* of the partition at hand */
-} stored_walk;
-typedef int co_fn stored_visit(stored_walk *w, const partition *p);
+} migration_walk;
+typedef int co_fn migration_visit(migration_walk *w, const partition *p);
 
 /* ---- walking over all rows ---- */
 
@@ -36,7 +36,7 @@ static void resume(read_command *cmd, const read_result *r)
 }
 
 /* Keeps two pages: the place to go on from lies in the last one. */
-static int co_fn walk(stored_walk *w, read_command *cmd, stored_visit *visit)
+static int co_fn walk(migration_walk *w, read_command *cmd, migration_visit *visit)
 {
     arena pages[2];
     read_result *found;
@@ -50,7 +50,7 @@ static int co_fn walk(stored_walk *w, read_command *cmd, stored_visit *visit)
         r = thrift_read(w->x, &w->change->before, cmd, &pages[at], &found);
         for (uint32_t i = 0; r == 0 && i < found->n_partitions; i++) {
             r = visit(w, &found->partitions[i]);
-            if (i % AT_ONCE == 0)
+            if (i % YIELD_EVERY == 0)
                 env_yield(w->rq.env); /* to those who are being served */
         }
         more = r == 0 && found->more && found->n_partitions;
@@ -62,20 +62,20 @@ static int co_fn walk(stored_walk *w, read_command *cmd, stored_visit *visit)
     return r;
 }
 
-static read_command all_rows(const stored_walk *w)
+static read_command all_rows(const migration_walk *w)
 {
     return (read_command){
         .table = w->change->before.layout.table->id,
         .partitioner = w->x->node->info.partitioner,
         .with_static = w->change->before.layout.shape == SHAPE_STATIC,
-        .limit = STORED_PAGE_ROWS,
+        .limit = PAGE_ROWS,
         .partition_limit = UINT32_MAX,
         .now_s = thrift_now_s(w->x),
     };
 }
 
 /* Sets where the next keys end; null: with the ring. */
-static int co_fn next_keys(const stored_walk *w, bytes from, bytes *ret)
+static int co_fn next_keys(const migration_walk *w, bytes from, bytes *ret)
 {
     arena page;
     read_result *found;
@@ -109,13 +109,13 @@ static const column_draft *first_of_kind(const table_draft *d, column_kind kind)
 }
 
 /* What becomes of the column; NULL: there is none of its name and kind afterwards. */
-static const column_draft *drafted(const stored_walk *w, const column *old)
+static const column_draft *drafted(const migration_walk *w, const column *old)
 {
     const column_draft *new = map_get(&w->drafts, old->name_bytes);
     return new &&new->kind == old->kind ? new : NULL;
 }
 
-static int check_value(const stored_walk *w, const type *t, bytes value, bytes key)
+static int check_value(const migration_walk *w, const type *t, bytes value, bytes key)
 {
     err_info why = {0};
     if (!value.p || type_validate(t, value, &why) == 0)
@@ -128,7 +128,7 @@ static int check_value(const stored_walk *w, const type *t, bytes value, bytes k
                    type_to_text(w->rq.arena, type_native(TYPE_BLOB), key, false) + 2, why.text);
 }
 
-static int check_row(const stored_walk *w, const row *r, bytes key)
+static int check_row(const migration_walk *w, const row *r, bytes key)
 {
     const table *t = w->change->before.layout.table;
     int e = 0;
@@ -141,7 +141,7 @@ static int check_row(const stored_walk *w, const row *r, bytes key)
     return e;
 }
 
-static int co_fn check_partition(stored_walk *w, const partition *p)
+static int co_fn check_partition(migration_walk *w, const partition *p)
 {
     const table_draft *after = w->change->after;
     int r = after->n_columns && w->change->before.layout.table->n_partition == 1
@@ -155,7 +155,7 @@ static int co_fn check_partition(stored_walk *w, const partition *p)
 }
 
 /* Some type may not take what the old one took. */
-static bool needs_check(const stored_walk *w)
+static bool needs_check(const migration_walk *w)
 {
     const table *t = w->change->before.layout.table;
     for (unsigned i = 0; i < t->n_columns; i++) {
@@ -169,23 +169,23 @@ static bool needs_check(const stored_walk *w)
 
 /* ---- columns that move ---- */
 
-static void add_moving(stored_walk *w, bytes name, const type *t, bool declared)
+static void add_moving(migration_walk *w, bytes name, const type *t, bool declared)
 {
     const column_layout *v = &w->change->before.layout;
-    w->columns[w->n++] = (moving){.name = name,
-                                  .clustering = column_encode(v, BYTES_NULL, name),
-                                  .type = t,
-                                  .id = column_id_of(name),
-                                  .declared = declared};
+    w->columns[w->n++] = (moving_column){.name = name,
+                                         .clustering = column_encode(v, BYTES_NULL, name),
+                                         .type = t,
+                                         .id = column_id_of(name),
+                                         .declared = declared};
 }
 
 /* Columns that are no longer declared. */
-static void find_forgotten(stored_walk *w)
+static void find_undeclared(migration_walk *w)
 {
     const table_draft *after = w->change->after;
     const table *t = w->change->before.layout.table;
     const type *others = first_of_kind(after, COLUMN_REGULAR)->type;
-    w->columns = arena_array(w->x->rq.arena, moving, t->n_columns);
+    w->columns = arena_array(w->x->rq.arena, moving_column, t->n_columns);
     for (unsigned i = 0; i < t->n_columns; i++) {
         bytes name = t->columns[i].name_bytes;
         if (t->columns[i].kind == COLUMN_STATIC && !drafted(w, &t->columns[i]))
@@ -193,23 +193,23 @@ static void find_forgotten(stored_walk *w)
     }
 }
 
-static void find_declared(stored_walk *w)
+static void find_declared(migration_walk *w)
 {
     const table *t = w->change->before.layout.table;
-    w->columns = arena_array(w->x->rq.arena, moving, t->n_columns);
+    w->columns = arena_array(w->x->rq.arena, moving_column, t->n_columns);
     for (unsigned i = 0; i < t->n_columns; i++)
         if (t->columns[i].kind == COLUMN_STATIC)
             add_moving(w, t->columns[i].name_bytes, t->columns[i].type, true);
 }
 
-static void put_static(stored_walk *w, cell c)
+static void put_static(migration_walk *w, cell c)
 {
     row *r = w->move->static_row;
     r->cells = arena_grow(w->rq.arena, r->cells, r->n_cells, sizeof c);
     r->cells[r->n_cells++] = c;
 }
 
-static row *put_row(stored_walk *w, bytes clustering)
+static row *put_row(migration_walk *w, bytes clustering)
 {
     mutation *m = w->move;
     m->rows = arena_grow(w->rq.arena, m->rows, m->n_rows, sizeof *m->rows);
@@ -219,7 +219,7 @@ static row *put_row(stored_walk *w, bytes clustering)
 }
 
 /* Out of a row of its own into the static row. */
-static void declare(stored_walk *w, const moving *c, cell value)
+static void move_to_static(migration_walk *w, const moving_column *c, cell value)
 {
     put_row(w, c->clustering)->deletion = (deletion){value.timestamp, (int32_t)thrift_now_s(w->x)};
     value.column = c->id;
@@ -227,7 +227,7 @@ static void declare(stored_walk *w, const moving *c, cell value)
 }
 
 /* The row may have been deleted when the column was declared, at this very timestamp. */
-static void forget(stored_walk *w, const moving *c, cell value)
+static void move_to_row(migration_walk *w, const moving_column *c, cell value)
 {
     int64_t original = value.timestamp++;
     row *r = put_row(w, c->clustering);
@@ -237,14 +237,14 @@ static void forget(stored_walk *w, const moving *c, cell value)
     r->cells[0].column = w->change->before.layout.value->id;
     column_keep_name(&w->change->before.layout, BYTES_NULL, c->name, r,
                      (liveness){value.timestamp, value.ttl_s, value.local_s});
-    if (w->ends)
+    if (w->deletes_originals)
         put_static(w, (cell){.column = c->id,
                              .flags = CELL_TOMBSTONE,
                              .local_s = (int32_t)thrift_now_s(w->x),
                              .timestamp = original});
 }
 
-static const cell *find_value(const stored_walk *w, const moving *c, const partition *p)
+static const cell *find_value(const migration_walk *w, const moving_column *c, const partition *p)
 {
     if (!c->declared)
         return p->static_row ? row_find(p->static_row, c->id) : NULL;
@@ -253,7 +253,7 @@ static const cell *find_value(const stored_walk *w, const moving *c, const parti
 }
 
 /* Into w->move. */
-static int move_cells(stored_walk *w, const partition *p)
+static int move_cells(migration_walk *w, const partition *p)
 {
     for (size_t i = 0; i < w->n; i++) {
         const cell *c = find_value(w, &w->columns[i], p);
@@ -267,13 +267,13 @@ static int move_cells(stored_walk *w, const partition *p)
         int r = declared ? 0 : check_value(w, w->columns[i].type, c->value, p->key);
         if (r < 0)
             return r;
-        (declared ? declare : forget)(w, &w->columns[i], *c);
+        (declared ? move_to_static : move_to_row)(w, &w->columns[i], *c);
         w->count.moved++;
     }
     return 0;
 }
 
-static int co_fn move_partition(stored_walk *w, const partition *p)
+static int co_fn move_partition(migration_walk *w, const partition *p)
 {
     row statics = {.live = LIVENESS_NONE, .deletion = DELETION_NONE};
     mutation m = {.table = w->change->before.layout.table->id,
@@ -297,12 +297,13 @@ static int co_fn move_partition(stored_walk *w, const partition *p)
 
 static int by_clustering(const void *a, const void *b)
 {
-    return bytes_cmp(((const moving *)a)->clustering, ((const moving *)b)->clustering);
+    return bytes_cmp(((const moving_column *)a)->clustering,
+                     ((const moving_column *)b)->clustering);
 }
 
 /* Some keys at a time: what has moved already left tombstones, of which a read may meet but so
  * many, and rows with none of the columns do not fill a page. */
-static int co_fn move_columns(stored_walk *w)
+static int co_fn move_columns(migration_walk *w)
 {
     int r = 0;
     if (!w->n)
@@ -324,30 +325,31 @@ static int co_fn move_columns(stored_walk *w)
     return r;
 }
 
-int co_fn stored_prepare(thrift_context *x, const stored_change *c)
+int co_fn data_migration_prepare(thrift_context *x, const data_migration *c)
 {
-    stored_walk w = {.x = x, .change = c, .rq = x->rq};
+    migration_walk w = {.x = x, .change = c, .rq = x->rq};
     w.drafts = table_draft_names(c->after, x->rq.arena);
     read_command cmd = all_rows(&w);
     int r = needs_check(&w) ? walk(&w, &cmd, check_partition) : 0;
     if (r < 0)
         return r;
-    find_forgotten(&w);
+    find_undeclared(&w);
     return move_columns(&w);
 }
 
-int co_fn stored_finish(thrift_context *x, const stored_change *c)
+int co_fn data_migration_finish(thrift_context *x, const data_migration *c)
 {
-    stored_walk w = {.x = x, .change = c, .rq = x->rq, .ends = true};
+    migration_walk w = {.x = x, .change = c, .rq = x->rq, .deletes_originals = true};
     w.drafts = table_draft_names(c->after, x->rq.arena);
-    find_forgotten(&w);
+    find_undeclared(&w);
     return move_columns(&w);
 }
 
-int co_fn stored_declare(thrift_context *x, const thrift_target *t, stored_count *ret)
+int co_fn data_migration_move_declared(thrift_context *x, const thrift_target *t,
+                                       data_migration_count *ret)
 {
-    stored_change now = {.before = *t};
-    stored_walk w = {.x = x, .change = &now, .rq = x->rq, .ends = true};
+    data_migration now = {.before = *t};
+    migration_walk w = {.x = x, .change = &now, .rq = x->rq, .deletes_originals = true};
     find_declared(&w);
     int r = move_columns(&w);
     *ret = w.count;

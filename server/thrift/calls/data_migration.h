@@ -9,19 +9,20 @@
 #pragma once
 #include "server/thrift/calls/calls.h"
 
-typedef struct stored_change {
+typedef struct data_migration {
     thrift_target before;
     const table_draft *after;
-} stored_change;
+} data_migration;
 
 /* Before the definition changes: refuses what does not fit, copies what moves. Nobody sees copies
  * yet; doing it again changes nothing. */
-int co_fn stored_prepare(thrift_context *x, const stored_change *c);
+int co_fn data_migration_prepare(thrift_context *x, const data_migration *c);
 /* Afterwards: moves what has been written meanwhile, and takes the originals away. */
-int co_fn stored_finish(thrift_context *x, const stored_change *c);
+int co_fn data_migration_finish(thrift_context *x, const data_migration *c);
 
-typedef struct stored_count {
+typedef struct data_migration_count {
     size_t moved, left; /* left: values that do not fit */
-} stored_count;
+} data_migration_count;
 /* Moves what rows have of declared columns to where those lie. */
-int co_fn stored_declare(thrift_context *x, const thrift_target *t, stored_count *ret);
+int co_fn data_migration_move_declared(thrift_context *x, const thrift_target *t,
+                                       data_migration_count *ret);

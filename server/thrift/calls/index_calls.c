@@ -94,7 +94,7 @@ static int find_index(indexed_read *g, const index_def **ret, bytes *ret_value, 
     return err_set(err, ERR_INVALID, "No indexed columns present in index clause with operator EQ");
 }
 
-static int co_fn take_key(thrift_context *x, indexed_read *g, bytes key)
+static int co_fn add_row_if_matching(thrift_context *x, indexed_read *g, bytes key)
 {
     bool matches;
     column_collector row;
@@ -106,7 +106,8 @@ static int co_fn take_key(thrift_context *x, indexed_read *g, bytes key)
     return r;
 }
 
-static int co_fn take_keys(thrift_context *x, indexed_read *g, read_command *cmd, bool *ret_more)
+static int co_fn read_index_page(thrift_context *x, indexed_read *g, read_command *cmd,
+                                 bool *ret_more)
 {
     read_result *found;
     size_t count = (size_t)g->clause->count;
@@ -119,7 +120,7 @@ static int co_fn take_keys(thrift_context *x, indexed_read *g, read_command *cmd
         memcpy(all, g->out.v, g->out.n * sizeof *all);
     g->out.v = all;
     for (uint32_t i = 0; i < found->n_partitions && r == 0 && g->out.n < count; i++)
-        r = take_key(x, g, found->partitions[i].key);
+        r = add_row_if_matching(x, g, found->partitions[i].key);
     *ret_more = found->more && found->n_partitions && g->out.n < count;
     if (found->n_partitions)
         cmd->resume_key = found->partitions[found->n_partitions - 1].key;
@@ -153,7 +154,7 @@ static int co_fn read_indexed(thrift_context *x, indexed_read *g)
         .index = {.id = ix->shared_id, .value = index_form(ix, BYTES_NULL, value, x->rq.arena)},
     };
     while (r == 0 && more)
-        r = take_keys(x, g, &cmd, &more);
+        r = read_index_page(x, g, &cmd, &more);
     return r;
 }
 

@@ -282,7 +282,7 @@ static int changed_table(thrift_context *x, const thrift_cf_def *d, const schema
 int co_fn thrift_update_table(thrift_context *x, const thrift_cf_def *d)
 {
     table_draft after;
-    stored_change c = {.after = &after};
+    data_migration c = {.after = &after};
     schema *s = coordinator_schema(x->node->coordinator, x->rq.env);
     int r = changed_table(x, d, s, &after);
     if (r == 0) {
@@ -292,11 +292,11 @@ int co_fn thrift_update_table(thrift_context *x, const thrift_cf_def *d)
         column_moves_mark(x, t, &after);
     }
     if (r == 0)
-        r = stored_prepare(x, &c);
+        r = data_migration_prepare(x, &c);
     if (r == 0)
         r = cql_alter_table(x->node->cql, &x->rq, &after);
     if (r == 0)
-        r = stored_finish(x, &c);
+        r = data_migration_finish(x, &c);
     schema_unref(s);
     if (r == 0)
         column_moves_await(x, arena_str(x->rq.arena, d->keyspace), arena_str(x->rq.arena, d->name));

@@ -41,7 +41,7 @@ static int co_fn log_in(thrift_context *x)
 
 int thrift_call_login(thrift_context *x)
 {
-    int r = node_asks_login(x->node) ? log_in(x) : 0;
+    int r = node_requires_login(x->node) ? log_in(x) : 0;
     if (r == 0)
         thrift_answer(x, &(thrift_login_reply){0});
     return r;

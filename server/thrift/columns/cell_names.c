@@ -83,7 +83,7 @@ int cell_check_name(const column_layout *v, bytes name, bool bound, err_info *e)
     return r;
 }
 
-int cell_check_cut(const column_layout *v, bytes start, bytes finish, err_info *e)
+int cell_check_slice_deletion(const column_layout *v, bytes start, bytes finish, err_info *e)
 {
     cell_name first = {0}, last = {0};
     if (start.n)
@@ -123,7 +123,7 @@ const type *cell_value_type(const column_layout *v, bytes name)
 
 /* ---- places ---- */
 
-void cell_put_place(const column_layout *v, bytes column, bytes path)
+void cell_put_sort_key(const column_layout *v, bytes column, bytes path)
 {
     buf_u8(v->scratch, CK_COMPONENT);
     type_key_encode(type_native(TYPE_TEXT), column, false, v->scratch);
@@ -148,7 +148,7 @@ static void put_name(const column_layout *v, const cell_name *n)
 {
     put_row(v, n);
     if (n->in_row)
-        cell_put_place(v, n->name.parts[v->table->n_clustering], BYTES_NULL);
+        cell_put_sort_key(v, n->name.parts[v->table->n_clustering], BYTES_NULL);
     if (!n->element.p)
         return;
     buf_u8(v->scratch, CK_COMPONENT);
@@ -158,7 +158,7 @@ static void put_name(const column_layout *v, const cell_name *n)
         type_key_encode(element_type(n->column->type), n->element, false, v->scratch);
 }
 
-bytes cell_place(const column_layout *v, bytes name)
+bytes cell_sort_key(const column_layout *v, bytes name)
 {
     cell_name n;
     cell_name_split(v, name, &n);

@@ -11,13 +11,13 @@ typedef struct cell_walk {
     size_t prefix; /* of places, in the layout's scratch */
 } cell_walk;
 
-static bool is_asked(const cell_walk *w, bytes column, bytes path)
+static bool is_selected(const cell_walk *w, bytes column, bytes path)
 {
     const column_layout *v = w->c->query->layout;
     if (w->c->query->whole)
         return true;
     v->scratch->n = w->prefix;
-    cell_put_place(v, column, path);
+    cell_put_sort_key(v, column, path);
     buf_u8(v->scratch, CK_END);
     return column_query_holds(w->c->query, buf_view(v->scratch));
 }
@@ -56,27 +56,27 @@ static bytes name_of(const cell_walk *w, bytes column, const type *t, const cell
 
 /* ---- cells ---- */
 
-static void take_cell(const cell_walk *w, const column *col, const cell *value)
+static void collect_cell(const cell_walk *w, const column *col, const cell *value)
 {
     cell shown = *value;
-    if (!cell_is_live(value, w->c->now_s) || !is_asked(w, col->name_bytes, value->path))
+    if (!cell_is_live(value, w->c->now_s) || !is_selected(w, col->name_bytes, value->path))
         return;
     if (value->path.p && col->type->kind == TYPE_SET)
         shown.value = BYTES_EMPTY;
     column_collector_add(w->c, name_of(w, col->name_bytes, col->type, value), &shown);
 }
 
-static void take_column(const cell_walk *w, const column *col)
+static void collect_column(const cell_walk *w, const column *col)
 {
     const cell *first = row_find(w->row, col->id);
     uint32_t n = 0;
     while (first && first + n < w->row->cells + w->row->n_cells && first[n].column == col->id)
         n++;
     for (uint32_t i = 0; i < n && !column_collector_is_full(w->c); i++)
-        take_cell(w, col, &first[w->c->query->reversed ? n - 1 - i : i]);
+        collect_cell(w, col, &first[w->c->query->reversed ? n - 1 - i : i]);
 }
 
-static void take_marker(const cell_walk *w)
+static void collect_marker(const cell_walk *w)
 {
     liveness l = w->row->live;
     cell marker = {.timestamp = l.timestamp,
@@ -84,28 +84,28 @@ static void take_marker(const cell_walk *w)
                    .ttl_s = l.ttl_s,
                    .value = BYTES_EMPTY};
     if (liveness_is_live(l, w->c->now_s) && !column_collector_is_full(w->c) &&
-        is_asked(w, BYTES_EMPTY, BYTES_NULL))
+        is_selected(w, BYTES_EMPTY, BYTES_NULL))
         column_collector_add(w->c, name_of(w, BYTES_EMPTY, NULL, &marker), &marker);
 }
 
 /* Columns in the order of their names; the marker has the empty one. */
-static void take_columns(const cell_walk *w)
+static void collect_columns(const cell_walk *w)
 {
     const table *t = w->c->query->layout->table;
     bool reversed = w->c->query->reversed;
     column_kind kind = w->is_static ? COLUMN_STATIC : COLUMN_REGULAR;
     if (!reversed)
-        take_marker(w);
+        collect_marker(w);
     for (unsigned i = 0; i < t->n_columns; i++) {
         const column *col = &t->columns[reversed ? t->n_columns - 1 - i : i];
         if (col->kind == kind)
-            take_column(w, col);
+            collect_column(w, col);
     }
     if (reversed)
-        take_marker(w);
+        collect_marker(w);
 }
 
-static void take_row(column_collector *c, const row *r, bool is_static)
+static void collect_row(column_collector *c, const row *r, bool is_static)
 {
     const column_layout *v = c->query->layout;
     unsigned n = v->table->n_clustering;
@@ -122,7 +122,7 @@ static void take_row(column_collector *c, const row *r, bool is_static)
         buf_bytes(v->scratch, bytes_of(r->clustering.p, r->clustering.n - 1));
     }
     w.prefix = v->scratch->n;
-    take_columns(&w);
+    collect_columns(&w);
 }
 
 bool cell_collect(column_collector *c, const partition *p)
@@ -131,14 +131,14 @@ bool cell_collect(column_collector *c, const partition *p)
     if (first)
         c->static_row = p->static_row;
     if (first && (c->counting || !c->query->reversed)) /* the row may be gone at the end */
-        take_row(c, p->static_row, true);
+        collect_row(c, p->static_row, true);
     for (uint32_t i = 0; i < p->n_rows && !column_collector_is_full(c); i++)
-        take_row(c, p->rows[i], false);
+        collect_row(c, p->rows[i], false);
     return !column_collector_is_full(c);
 }
 
 void cell_collect_end(column_collector *c)
 {
     if (c->static_row && c->query->reversed && !column_collector_is_full(c))
-        take_row(c, c->static_row, true);
+        collect_row(c, c->static_row, true);
 }

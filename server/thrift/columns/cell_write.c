@@ -4,7 +4,7 @@
 #include "server/thrift/columns/writer.h"
 
 /* The encoded clustering. */
-static bytes place_of_row(const column_layout *v, const cell_name *n)
+static bytes encoded_clustering(const column_layout *v, const cell_name *n)
 {
     v->scratch->n = 0;
     clustering_encode(&v->table->clustering, n->name.parts, n->n_clustering, v->scratch);
@@ -13,10 +13,10 @@ static bytes place_of_row(const column_layout *v, const cell_name *n)
 
 static row *row_of(column_writer *w, const cell_name *n)
 {
-    return n->is_static ? writer_static_row(w) : writer_row(w, place_of_row(w->layout, n));
+    return n->is_static ? writer_static_row(w) : writer_row(w, encoded_clustering(w->layout, n));
 }
 
-static void keep_clustering(column_writer *w, const cell_name *n, row *r, liveness written)
+static void store_clustering(column_writer *w, const cell_name *n, row *r, liveness written)
 {
     if (!n->is_static)
         row_keep_clustering(r, &w->layout->table->clustering, n->name.parts, n->n_clustering,
@@ -41,7 +41,7 @@ static bytes value_of(const cell_name *n, bytes value)
 }
 
 /* And a map in a cell beside the element's. */
-static void keep_key(column_writer *w, const cell_name *n, row *r, const cell *element)
+static void store_map_key(column_writer *w, const cell_name *n, row *r, const cell *element)
 {
     const type *t = n->column->type;
     if (n->element.p && t->kind == TYPE_MAP &&
@@ -60,11 +60,11 @@ void cell_write(column_writer *w, const thrift_column *c)
         one.path = path_of(w->layout, &n);
         one.value = value_of(&n, c->value);
         writer_put(w, r, one);
-        keep_key(w, &n, r, &one);
+        store_map_key(w, &n, r, &one);
     } else if (!n.is_static) { /* static rows have no marker */
         r->live = written;
     }
-    keep_clustering(w, &n, r, written);
+    store_clustering(w, &n, r, written);
 }
 
 void cell_count(column_writer *w, bytes name, counter_add add)
@@ -75,7 +75,7 @@ void cell_count(column_writer *w, bytes name, counter_add add)
         return;
     row *r = row_of(w, &n);
     writer_count(w, r, n.column->id, add);
-    keep_clustering(w, &n, r, (liveness){add.timestamp, NO_TTL, NO_DELETION_TIME});
+    store_clustering(w, &n, r, (liveness){add.timestamp, NO_TTL, NO_DELETION_TIME});
 }
 
 /* A marker that has expired: markers have no tombstones. */
@@ -100,23 +100,23 @@ void cell_remove(column_writer *w, bytes name, int64_t timestamp)
 
 /* ---- slices ---- */
 
-typedef struct cell_cut {
+typedef struct slice_deletion {
     column_writer *w;
-    clustering_slice places;
+    clustering_slice sort_keys;
     int64_t timestamp;
-} cell_cut;
+} slice_deletion;
 
-static bool holds(const cell_cut *s, size_t row, bytes column, bool multicell)
+static bool covers(const slice_deletion *s, size_t row, bytes column, bool multicell)
 {
     buf *b = s->w->layout->scratch;
     b->n = row;
-    cell_put_place(s->w->layout, column, BYTES_NULL);
+    cell_put_sort_key(s->w->layout, column, BYTES_NULL);
     buf_u8(b, multicell ? CK_COMPONENT : CK_END); /* where its first element would be */
-    return bytes_cmp(s->places.start, buf_view(b)) <= 0 &&
-           bytes_cmp(buf_view(b), s->places.end) < 0;
+    return bytes_cmp(s->sort_keys.start, buf_view(b)) <= 0 &&
+           bytes_cmp(buf_view(b), s->sort_keys.end) < 0;
 }
 
-static void remove_column(const cell_cut *s, row *r, const column *c)
+static void remove_column(const slice_deletion *s, row *r, const column *c)
 {
     arena *a = s->w->layout->arena;
     if (!type_is_multicell(c->type)) {
@@ -132,7 +132,7 @@ static void remove_column(const cell_cut *s, row *r, const column *c)
 }
 
 /* Those of its cells that the slice holds. */
-static void remove_in_row(const cell_cut *s, const cell_name *n)
+static void remove_in_row(const slice_deletion *s, const cell_name *n)
 {
     const table *t = s->w->layout->table;
     buf *b = s->w->layout->scratch;
@@ -143,12 +143,12 @@ static void remove_in_row(const cell_cut *s, const cell_name *n)
     else
         buf_bytes(b, bytes_of(r->clustering.p, r->clustering.n - 1));
     size_t prefix = b->n;
-    if (!n->is_static && holds(s, prefix, BYTES_EMPTY, false))
+    if (!n->is_static && covers(s, prefix, BYTES_EMPTY, false))
         r->live = dead_marker(s->w, s->timestamp);
     for (unsigned i = 0; i < t->n_columns; i++) {
         const column *c = &t->columns[i];
         if (c->kind == (n->is_static ? COLUMN_STATIC : COLUMN_REGULAR) &&
-            holds(s, prefix, c->name_bytes, type_is_multicell(c->type)))
+            covers(s, prefix, c->name_bytes, type_is_multicell(c->type)))
             remove_column(s, r, c);
     }
 }
@@ -162,7 +162,7 @@ static bytes after(bytes kept)
 void cell_remove_slice(column_writer *w, bytes start, bytes finish, int64_t timestamp)
 {
     const column_layout *v = w->layout;
-    cell_cut s = {w, {cell_bound(v, start, false), cell_bound(v, finish, true)}, timestamp};
+    slice_deletion s = {w, {cell_bound(v, start, false), cell_bound(v, finish, true)}, timestamp};
     clustering_slice rows = cell_rows(v, start, finish);
     cell_name first = {0}, last = {0}, statics = {.is_static = true};
     if (start.n)
@@ -173,11 +173,12 @@ void cell_remove_slice(column_writer *w, bytes start, bytes finish, int64_t time
         remove_in_row(&s, &statics);
     if (first.in_row && !first.is_static) {
         remove_in_row(&s, &first);
-        rows.start = after(place_of_row(v, &first));
+        rows.start = after(encoded_clustering(v, &first));
     }
-    if (last.in_row && !last.is_static && bytes_cmp(rows.start, place_of_row(v, &last)) <= 0) {
+    if (last.in_row && !last.is_static &&
+        bytes_cmp(rows.start, encoded_clustering(v, &last)) <= 0) {
         remove_in_row(&s, &last);
-        rows.end = place_of_row(v, &last);
+        rows.end = encoded_clustering(v, &last);
     }
     writer_remove_interval(w, rows, timestamp);
 }

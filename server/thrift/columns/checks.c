@@ -231,8 +231,8 @@ static int check_deletion(const column_layout *v, const thrift_deletion *d, err_
     else if (r == 0 && d->predicate)
         r = thrift_check_predicate(v, d->super_column, d->predicate, e);
     if (r == 0 && v->shape == SHAPE_CELLS && d->predicate && d->predicate->slice_range)
-        r = cell_check_cut(v, d->predicate->slice_range->start, d->predicate->slice_range->finish,
-                           e);
+        r = cell_check_slice_deletion(v, d->predicate->slice_range->start,
+                                      d->predicate->slice_range->finish, e);
     if (r == 0 && !d->has_timestamp && !table_is_counter(v->table))
         r = err_set(e, ERR_INVALID,
                     "Deletion timestamp is not optional for non commutative column family %s",

@@ -1,6 +1,6 @@
 #include "server/thrift/columns/collections.h"
 
-int collection_take(const type *t, bytes sent, arena *a, bytes *ret, err_info *e)
+int collection_from_thrift(const type *t, bytes sent, arena *a, bytes *ret, err_info *e)
 {
     *ret = sent;
     if (!type_is_collection(t) || !sent.n || elements_lengthen(a, t, sent, ret) == 0)
@@ -17,7 +17,7 @@ static uint8_t *put_item(uint8_t *p, bytes item)
     return p + 2 + item.n;
 }
 
-bytes collection_give(const type *t, bytes value, arena *a)
+bytes collection_to_thrift(const type *t, bytes value, arena *a)
 {
     elements it;
     bytes key, item = BYTES_EMPTY;

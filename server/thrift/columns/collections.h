@@ -9,6 +9,6 @@
 #include "model/type/type.h"
 
 /* Other values stay as they are. ERR_INVALID. */
-int collection_take(const type *t, bytes sent, arena *a, bytes *ret, err_info *e);
+int collection_from_thrift(const type *t, bytes sent, arena *a, bytes *ret, err_info *e);
 /* What 16 bits cannot tell is left out: long elements, and those after the first 65535. */
-bytes collection_give(const type *t, bytes value, arena *a);
+bytes collection_to_thrift(const type *t, bytes value, arena *a);

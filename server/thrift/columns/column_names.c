@@ -12,7 +12,7 @@ static column_shape shape_of(const table *t)
                                         : SHAPE_DENSE;
 }
 
-static bool can_be_seen(const table *t, column_shape shape)
+static bool is_accessible(const table *t, column_shape shape)
 {
     unsigned names = shape == SHAPE_SUPER ? 2 : 1;
     return !(t->flags & TABLE_VIRTUAL) &&
@@ -22,7 +22,7 @@ static bool can_be_seen(const table *t, column_shape shape)
 int column_layout_of(const table *t, arena *a, buf *scratch, column_layout *ret, err_info *e)
 {
     column_shape shape = shape_of(t);
-    if (!can_be_seen(t, shape))
+    if (!is_accessible(t, shape))
         return err_set(e, ERR_INVALID,
                        "Table %s.%s is not accessible through Thrift calls; use CQL statements",
                        t->keyspace, t->name);
@@ -39,7 +39,7 @@ int column_layout_of(const table *t, arena *a, buf *scratch, column_layout *ret,
         if (t->columns[i].kind == COLUMN_REGULAR)
             ret->value = &t->columns[i];
     ret->told = (shape == SHAPE_DENSE || shape == SHAPE_SUPER) && t->options.extensions.n;
-    const type *others = ret->told ? row_metadata_others(t, a) : NULL;
+    const type *others = ret->told ? row_metadata_default_type(t, a) : NULL;
     ret->others = others || !ret->value ? others : ret->value->type;
     return 0;
 }
@@ -117,7 +117,7 @@ bytes column_encode(const column_layout *v, bytes super, bytes name)
 {
     composite s = {.n = 1, .parts = &name}; /* most are */
     if (v->shape == SHAPE_CELLS)
-        return cell_place(v, name);
+        return cell_sort_key(v, name);
     if (v->composite || super.p || !name.n)
         split_name(v, super, name, &s);
     v->scratch->n = 0;

@@ -123,7 +123,7 @@ static void answer_count(cql2_answer *a, size_t n, thrift_cql_result *ret)
     ret->rows.v[ret->rows.n++] = (thrift_cql_row){name, a->columns};
 }
 
-static const bytes *asked_names(const cql2_answer *a)
+static const bytes *selected_names(const cql2_answer *a)
 {
     const cql2_terms *terms = &a->q->statement->select.columns;
     bytes *names = arena_array(a->arena, bytes, terms->n);
@@ -147,7 +147,7 @@ int co_fn cql2_answer_rows(const cql2_run *q, const column_layout *v, const cql2
         answer_count(&a, rows->list.n, ret);
         return 0;
     }
-    a.names = asked_names(&a);
+    a.names = selected_names(&a);
     a.schema->default_name_type = comparator_class(&a);
     a.schema->default_value_type = v->others ? short_class(&a, v->others) : BYTES_LIT("BytesType");
     ret->rows.n = rows->list.n;

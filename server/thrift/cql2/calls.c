@@ -163,7 +163,7 @@ int thrift_call_prepare_cql_query(thrift_context *x)
         return r;
     thrift_cql_prepared_result p = {.item_id = cql_thrift_id(x->node->cql, &x->rq, "", text),
                                     .count = s->n_markers};
-    cql2_keep(&x->session->prepared, p.item_id, text);
+    cql2_prepared_add(&x->session->prepared, p.item_id, text);
     thrift_answer(x, &(thrift_prepare_cql_query_reply){.success = &p});
     return 0;
 }
@@ -175,7 +175,7 @@ int thrift_call_execute_prepared_cql_query(thrift_context *x)
     int r = thrift_check_cql_version(x, 2);
     if (r < 0)
         return r;
-    bytes text = cql2_find(&x->session->prepared, args->item_id);
+    bytes text = cql2_prepared_find(&x->session->prepared, args->item_id);
     if (!text.p)
         return err_set(x->rq.err, ERR_INVALID,
                        "Prepared query with ID %d not found (either the query was not prepared on "

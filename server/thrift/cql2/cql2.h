@@ -38,7 +38,7 @@ bool cql2_is_key(const cql2_run *q, const cql2_term *t, const table *table);
 int cql2_keys_of(const cql2_run *q, const cql2_keys *k, const column_layout *v,
                  thrift_list_bytes *ret);
 /* Sets the keyspace that the call is about. */
-void cql2_enter(const cql2_run *q, const cql2_table *t);
+void cql2_set_keyspace(const cql2_run *q, const cql2_table *t);
 /* CQL 2 knows one key and no super columns. */
 int cql2_check_table(const cql2_run *q, const column_layout *v);
 

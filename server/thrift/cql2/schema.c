@@ -7,11 +7,11 @@
 #include "server/thrift/cql2/cql2.h"
 #include "server/thrift/schema/cf_def.h"
 
-static int refuse_name(const cql2_run *q, const char *sentence, bytes name, bytes more)
+static int refuse_name(const cql2_run *q, const char *message, bytes name, bytes more)
 {
     arena *a = q->x->rq.arena;
     return err_set(q->x->rq.err, ERR_INVALID, "%s",
-                   arena_printf(a, sentence, arena_str(a, name), more.p ? arena_str(a, more) : ""));
+                   arena_printf(a, message, arena_str(a, name), more.p ? arena_str(a, more) : ""));
 }
 
 int co_fn cql2_use(const cql2_run *q, thrift_cql_result *ret)
@@ -23,7 +23,7 @@ int co_fn cql2_use(const cql2_run *q, thrift_cql_result *ret)
 int co_fn cql2_truncate(const cql2_run *q, thrift_cql_result *ret)
 {
     (void)ret;
-    cql2_enter(q, &q->statement->table);
+    cql2_set_keyspace(q, &q->statement->table);
     return thrift_truncate(q->x, q->statement->table.name);
 }
 
@@ -184,7 +184,7 @@ static int set_property(const cql2_run *q, const property *p, bytes value, thrif
                : 0;
 }
 
-static int take_property(const cql2_run *q, const cql2_property *given, thrift_cf_def *d)
+static int parse_property(const cql2_run *q, const cql2_property *given, thrift_cf_def *d)
 {
     bytes compaction = name_in_map(given->name, "compaction_strategy_options");
     bytes compression = name_in_map(given->name, "compression_parameters");
@@ -204,11 +204,11 @@ static int take_property(const cql2_run *q, const cql2_property *given, thrift_c
                        BYTES_NULL);
 }
 
-static int take_properties(const cql2_run *q, thrift_cf_def *d)
+static int parse_properties(const cql2_run *q, thrift_cf_def *d)
 {
     int r = 0;
     for (uint32_t i = 0; i < q->statement->properties.n && r == 0; i++)
-        r = take_property(q, &q->statement->properties.at[i], d);
+        r = parse_property(q, &q->statement->properties.at[i], d);
     return r;
 }
 
@@ -222,7 +222,7 @@ static int name_bytes(const cql2_run *q, bytes text, const thrift_cf_def *d, byt
     return r < 0 ? r : type_from_text(q->x->rq.arena, t, text, ret, q->x->rq.err);
 }
 
-static int take_column(const cql2_run *q, const cql2_column *c, thrift_cf_def *d)
+static int parse_column(const cql2_run *q, const cql2_column *c, thrift_cf_def *d)
 {
     if (c->primary) {
         d->key_validation_class = class_of(q, c->type);
@@ -247,7 +247,7 @@ int co_fn cql2_create_table(const cql2_run *q, thrift_cql_result *ret)
     d.comparator_type = d.default_validation_class = BYTES_LIT("UTF8Type");
     d.has_column_metadata = true;
     d.column_metadata.v = arena_array(q->x->rq.arena, thrift_column_def, s->columns.n);
-    int r = take_properties(q, &d);
+    int r = parse_properties(q, &d);
     for (uint32_t i = 0; i < s->columns.n; i++)
         keys += s->columns.at[i].primary;
     if (r == 0 && keys != 1)
@@ -255,7 +255,7 @@ int co_fn cql2_create_table(const cql2_run *q, thrift_cql_result *ret)
                        keys ? "You may only specify one PRIMARY KEY"
                             : "You must specify a PRIMARY KEY");
     for (uint32_t i = 0; i < s->columns.n && r == 0; i++)
-        r = take_column(q, &s->columns.at[i], &d);
+        r = parse_column(q, &s->columns.at[i], &d);
     return r < 0 ? r : thrift_add_table(q->x, &d);
 }
 
@@ -310,7 +310,7 @@ static int edit_columns(const cql2_run *q, thrift_cf_def *d)
     const cql2_statement *s = q->statement;
     if (s->kind == CQL2_ALTER_TABLE) {
         bytes comparator = d->comparator_type;
-        int r = take_properties(q, d);
+        int r = parse_properties(q, d);
         return r < 0 || bytes_eq(comparator, d->comparator_type)
                    ? r
                    : err_set(q->x->rq.err, ERR_INVALID,

@@ -25,7 +25,7 @@ static int refuse(const cql2_reading *g, const char *why)
 
 /* ---- which rows ---- */
 
-static int take_keys(cql2_reading *g)
+static int parse_keys(cql2_reading *g)
 {
     thrift_list_bytes all;
     int r = cql2_keys_of(g->q, &g->select->keys, &g->target.layout, &all);
@@ -35,7 +35,7 @@ static int take_keys(cql2_reading *g)
     return 0;
 }
 
-static int take_key_relation(cql2_reading *g, const cql2_relation *r)
+static int parse_key_relation(cql2_reading *g, const cql2_relation *r)
 {
     bytes key;
     int e = cql2_value(g->q, &r->value, g->target.layout.table->key_type, &key);
@@ -57,7 +57,7 @@ static int take_key_relation(cql2_reading *g, const cql2_relation *r)
     return 0;
 }
 
-static int take_column_relation(cql2_reading *g, const cql2_relation *r)
+static int parse_column_relation(cql2_reading *g, const cql2_relation *r)
 {
     static const int32_t operators[] = {
         [CQL2_EQ] = THRIFT_INDEX_OPERATOR_EQ,  [CQL2_LT] = THRIFT_INDEX_OPERATOR_LT,
@@ -82,14 +82,14 @@ static int check_combination(const cql2_reading *g)
     return 0;
 }
 
-static int take_relations(cql2_reading *g)
+static int parse_relations(cql2_reading *g)
 {
     const cql2_relations *all = &g->select->relations;
     g->keys.v = arena_array(g->q->x->rq.arena, bytes, 1);
     g->expressions.v = arena_array(g->q->x->rq.arena, thrift_index_expression, all->n);
     for (uint32_t i = 0; i < all->n; i++) {
         bool key = cql2_is_key(g->q, &all->at[i].name, g->target.layout.table);
-        int r = key ? take_key_relation(g, &all->at[i]) : take_column_relation(g, &all->at[i]);
+        int r = key ? parse_key_relation(g, &all->at[i]) : parse_column_relation(g, &all->at[i]);
         if (r < 0)
             return r;
     }
@@ -100,7 +100,7 @@ static int take_relations(cql2_reading *g)
 
 /* ---- which columns ---- */
 
-static int take_names(cql2_reading *g, thrift_slice_predicate *p)
+static int parse_names(cql2_reading *g, thrift_slice_predicate *p)
 {
     const cql2_terms *columns = &g->select->columns;
     p->has_column_names = true;
@@ -127,7 +127,7 @@ static int check_counted(const cql2_reading *g)
                : refuse(g, "Only COUNT(*) and COUNT(1) operations are currently supported.");
 }
 
-static int take_columns(cql2_reading *g)
+static int parse_columns(cql2_reading *g)
 {
     const cql2_select *s = g->select;
     if (s->counts) { /* whatever columns they have */
@@ -143,7 +143,7 @@ static int take_columns(cql2_reading *g)
     thrift_slice_predicate p = {.slice_range = s->selected == CQL2_NAMES ? NULL : &range};
     int r = 0;
     if (s->selected == CQL2_NAMES)
-        r = take_names(g, &p);
+        r = parse_names(g, &p);
     if (s->selected == CQL2_RANGE)
         r = cql2_column_name(g->q, &s->columns.at[0], v, &range.start);
     if (s->selected == CQL2_RANGE && r == 0)
@@ -201,7 +201,7 @@ static int co_fn read_range(cql2_reading *g)
     return thrift_read_range(g->q->x, &g->target, &g->query, &range, &g->rows.list);
 }
 
-static void leave_out_ends(cql2_reading *g)
+static void drop_excluded_bounds(cql2_reading *g)
 {
     thrift_list_key_slice *rows = &g->rows.list;
     if (g->after_from && rows->n && bytes_eq(rows->v[0].key, g->from)) {
@@ -226,7 +226,7 @@ static int co_fn read_rows(cql2_reading *g)
     else
         r = read_range(g);
     if (r == 0)
-        leave_out_ends(g);
+        drop_excluded_bounds(g);
     return r;
 }
 
@@ -234,7 +234,7 @@ int co_fn cql2_select_rows(const cql2_run *q, thrift_cql_result *ret)
 {
     const cql2_select *s = &q->statement->select;
     cql2_reading g = {.q = q, .select = s};
-    cql2_enter(q, &s->table);
+    cql2_set_keyspace(q, &s->table);
     int r = thrift_open(q->x, s->table.name, THRIFT_CONSISTENCY_LEVEL_ONE, THRIFT_READ, &g.target);
     if (r < 0)
         return r;
@@ -242,9 +242,9 @@ int co_fn cql2_select_rows(const cql2_run *q, thrift_cql_result *ret)
         g.target.cl = s->using.level;
     r = cql2_check_table(q, &g.target.layout);
     if (r == 0)
-        r = s->keys.values.n ? take_keys(&g) : take_relations(&g);
+        r = s->keys.values.n ? parse_keys(&g) : parse_relations(&g);
     if (r == 0)
-        r = take_columns(&g);
+        r = parse_columns(&g);
     if (r == 0)
         r = read_rows(&g);
     if (r == 0)

@@ -86,7 +86,7 @@ int cql2_check_table(const cql2_run *q, const column_layout *v)
                    v->shape == SHAPE_SUPER ? "super columns" : "a key of several columns");
 }
 
-void cql2_enter(const cql2_run *q, const cql2_table *t)
+void cql2_set_keyspace(const cql2_run *q, const cql2_table *t)
 {
     if (t->keyspace.p)
         q->x->keyspace = arena_str(q->x->rq.arena, t->keyspace);

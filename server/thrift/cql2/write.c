@@ -133,7 +133,7 @@ static int build_write(cql2_writing *b, const cql2_write *w)
     column_layout *v = arena_new(x->rq.arena, column_layout);
     thrift_list_mutation changes;
     thrift_list_bytes keys;
-    cql2_enter(b->q, &w->table);
+    cql2_set_keyspace(b->q, &w->table);
     int r = thrift_find(x, b->schema, w->table.name, THRIFT_BATCH, v);
     x->keyspace = x->session->client.keyspace;
     if (r == 0)

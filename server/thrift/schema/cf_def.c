@@ -59,7 +59,7 @@ static void describe_columns(const table *t, thrift_cf_def *d, arena *a)
         composite ? composite_class(t, a) : class_of_column(&t->clustering_columns[0], a);
     if (t->flags & TABLE_SUPER)
         d->subcomparator_type = class_of_column(&t->clustering_columns[1], a);
-    const type *others = composite ? row_metadata_others(t, a) : NULL;
+    const type *others = composite ? row_metadata_default_type(t, a) : NULL;
     d->default_validation_class = class_of(others ? others : value->type, false, a);
     d->key_validation_class = class_of(t->key_type, false, a);
     if (t->n_partition == 1)

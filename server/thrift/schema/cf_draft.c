@@ -421,7 +421,7 @@ int cf_def_to_draft(const thrift_cf_def *d, const table *before, arena *a, table
     ret->options.read_repair_chance = 0.1; /* Thrift's own defaults */
     ret->options.speculative_retry = "NEVER";
     if (r == 0 && (ret->flags & (TABLE_SUPER | TABLE_COMPOUND)))
-        r = row_metadata_take(d, a, ret, e);
+        r = row_metadata_from_cf_def(d, a, ret, e);
     if (r == 0 && has_composites(ret))
         add_extension(&ret->options.extensions, (option){SCHEMA_COMPOSITES, "ordered"}, a);
     if (r == 0)

@@ -17,14 +17,14 @@ static const char *key_of(bytes name, arena *a)
     return key;
 }
 
-typedef struct taking {
+typedef struct metadata_parser {
     const type *names, *others; /* others: the values of columns that are not declared */
     bool super, mixed;
     arena *arena;
     err_info *err;
-} taking;
+} metadata_parser;
 
-static int refuse_index(const taking *w)
+static int refuse_index(const metadata_parser *w)
 {
     return w->super ? err_set(w->err, ERR_CONFIG,
                               "Secondary indexes are not supported on super column families")
@@ -33,7 +33,7 @@ static int refuse_index(const taking *w)
                               "family is created");
 }
 
-static int take_one(taking *w, const thrift_column_def *c, option *ret)
+static int parse_column(metadata_parser *w, const thrift_column_def *c, option *ret)
 {
     const type *t;
     if (c->has_index_type)
@@ -61,16 +61,17 @@ static column_draft *value_of(table_draft *t)
     return c;
 }
 
-int row_metadata_take(const thrift_cf_def *d, arena *a, table_draft *ret, err_info *e)
+int row_metadata_from_cf_def(const thrift_cf_def *d, arena *a, table_draft *ret, err_info *e)
 {
     column_draft *value = value_of(ret);
-    taking w = {.others = value->type, .super = ret->flags & TABLE_SUPER, .arena = a, .err = e};
+    metadata_parser w = {
+        .others = value->type, .super = ret->flags & TABLE_SUPER, .arena = a, .err = e};
     bytes names = w.super ? d->subcomparator_type : d->comparator_type;
     option *all = arena_array(a, option, d->column_metadata.n + 1);
     unsigned n = 0;
     int r = type_parse_class(a, names.n ? names : BYTES_LIT("BytesType"), &w.names, NULL, e);
     for (; n < d->column_metadata.n && r == 0; n++)
-        r = take_one(&w, &d->column_metadata.v[n], &all[n]);
+        r = parse_column(&w, &d->column_metadata.v[n], &all[n]);
     if (r == 0 && !w.super && w.mixed) {
         all[n++] = (option){others_key, type_class_name(a, w.others)};
         value->type = type_native(TYPE_BLOB);
@@ -111,7 +112,7 @@ const type *row_metadata_type(const table *t, bytes name, arena *a)
     return type_in(t, key_of(name, a), a);
 }
 
-const type *row_metadata_others(const table *t, arena *a)
+const type *row_metadata_default_type(const table *t, arena *a)
 {
     return type_in(t, others_key, a);
 }

@@ -11,9 +11,9 @@
 #include "server/thrift/schema/cf_def.h"
 
 /* Completes the draft of such a table. */
-int row_metadata_take(const thrift_cf_def *d, arena *a, table_draft *ret, err_info *e);
+int row_metadata_from_cf_def(const thrift_cf_def *d, arena *a, table_draft *ret, err_info *e);
 void row_metadata_describe(const table *t, thrift_cf_def *d, arena *a);
 /* Of the values of columns that are not declared; NULL: as the table says. */
-const type *row_metadata_others(const table *t, arena *a);
+const type *row_metadata_default_type(const table *t, arena *a);
 /* Of the values of a column of that name; NULL: nothing is said of it. */
 const type *row_metadata_type(const table *t, bytes name, arena *a);

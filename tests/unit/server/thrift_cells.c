@@ -187,7 +187,7 @@ static void remove_slice(world *w)
     if ((start.n && column_check_name(&w->layout, BYTES_NULL, start, true, NULL) < 0) ||
         (finish.n && column_check_name(&w->layout, BYTES_NULL, finish, true, NULL) < 0))
         return;
-    if (cell_check_cut(&w->layout, start, finish, NULL) < 0)
+    if (cell_check_slice_deletion(&w->layout, start, finish, NULL) < 0)
         return;
     column_writer_init(&writer, &w->layout, BYTES_LIT("k"), &m);
     column_remove_slice(&writer, BYTES_NULL, start, finish, 2);
