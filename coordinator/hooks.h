@@ -1,7 +1,7 @@
 /* hooks.h: the work that a module leaves to a higher one. open.c fills in this table.
  *
- * No module calls a higher module by name (scripts/check-includes), so these are the only places
- * where control goes up, apart from callbacks that a caller passes with its own call.
+ * No module calls a higher module by name (scripts/check-includes). So these hooks are the only
+ * upward calls, apart from callbacks that a caller passes as arguments.
  */
 #pragma once
 #include "coordinator/internal.h"

@@ -77,7 +77,7 @@ void coordinator_serve(coordinator *c, messaging *m)
         messaging_handle(m, handlers[i].verb, handlers[i].fn, c);
 }
 
-/* ---- from start to stop ---- */
+/* ---- start and stop ---- */
 
 void coordinator_start(coordinator *c)
 {
@@ -100,7 +100,7 @@ void co_fn coordinator_stop(coordinator *c)
         hints_save(c->hints);
 }
 
-/* ---- from open to close ---- */
+/* ---- open and close ---- */
 
 static coordinator *coordinator_new(env *e, const coordinator_options *o)
 {

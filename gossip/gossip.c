@@ -222,7 +222,7 @@ static bool shadow_has_left(const gossip *g)
     return shadow_is(g, "LEFT") || shadow_is(g, "removed");
 }
 
-/* Whether the host that had this address never owned data. A bootstrap that has reached SETTLES
+/* Whether the host that had this address never owned data. A bootstrap that has reached SWITCHED
  * counts as complete, even if the host died before it could announce that. */
 static bool shadow_never_joined(const gossip *g)
 {

@@ -1,4 +1,4 @@
-/* Who holds a token: ring_replicas and what follows from it. */
+/* The replication strategies: which nodes are the replicas of a token, and how much each owns. */
 #include "gossip/ring.h"
 
 static bool contains(const uint16_t *list, unsigned n, uint16_t x)
@@ -20,8 +20,8 @@ static unsigned simple_replicas(const ring *r, int factor, unsigned first, uint1
     return n;
 }
 
-/* OldNetworkTopologyStrategy: the first node, then one of another data centre and one of another
- * rack of its own, whichever comes first on the ring; then the next ones whatever they are. */
+/* OldNetworkTopologyStrategy: the first node on the ring, the next one in another data center, and
+ * the next one in another rack of the same data center. Further replicas follow in ring order. */
 static unsigned old_topology_replicas(const ring *r, int factor, unsigned first, uint16_t *out)
 {
     const endpoint *head = &r->endpoints[r->tokens[first].endpoint];
@@ -45,7 +45,8 @@ static unsigned old_topology_replicas(const ring *r, int factor, unsigned first,
     return n;
 }
 
-/* Without a branch for each: what it finds is all but random. */
+/* Sets *ret_in if x is in the list. The loop has no branches because they would be
+ * unpredictable. */
 static bool is_rack_used(const ring *r, const uint16_t *list, unsigned n, uint16_t x, bool *ret_in)
 {
     bool used = false, in = false;
@@ -57,8 +58,8 @@ static bool is_rack_used(const ring *r, const uint16_t *list, unsigned n, uint16
     return used;
 }
 
-/* One data centre: walk the ring; a node in a rack already used waits until every rack has had its
- * turn (Cassandra's acceptable rack repeats). */
+/* Walks the ring for one data center. A rack is used twice only as often as the replication factor
+ * exceeds the number of racks (Cassandra's acceptable rack repeats). */
 static unsigned dc_replicas(const ring *r, unsigned dc, int factor, unsigned first, uint16_t *out)
 {
     ring_dc all = r->dcs[dc];
@@ -114,10 +115,11 @@ const ring *ring_after(const ring *r)
 
 bool ring_gains(const ring *r, const replication *rep, bytes token, unsigned endpoint)
 {
-    uint16_t now[RING_NODES_MAX], then[RING_NODES_MAX];
-    unsigned n_now = ring_replicas(ring_before(r), rep, token, now);
-    unsigned n_then = ring_replicas(ring_after(r), rep, token, then);
-    return contains(then, n_then, (uint16_t)endpoint) && !contains(now, n_now, (uint16_t)endpoint);
+    uint16_t old_replicas[RING_NODES_MAX], new_replicas[RING_NODES_MAX];
+    unsigned n_old = ring_replicas(ring_before(r), rep, token, old_replicas);
+    unsigned n_new = ring_replicas(ring_after(r), rep, token, new_replicas);
+    return contains(new_replicas, n_new, (uint16_t)endpoint) &&
+           !contains(old_replicas, n_old, (uint16_t)endpoint);
 }
 
 void ring_shares(const ring *r, const replication *rep, double *out)

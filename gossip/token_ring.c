@@ -6,9 +6,9 @@
 #include "base/alloc.h"
 #include "model/key.h"
 
-enum { NEAR = 64 }; /* tokens */
+enum { FIRST_STEP = 64 }; /* tokens */
 
-/* ---- of one endpoint ---- */
+/* ---- the tokens of one endpoint ---- */
 
 static int by_bytes(const void *a, const void *b)
 {
@@ -46,16 +46,16 @@ token_list *token_list_unref(token_list *l)
     return NULL;
 }
 
-/* ---- of all ---- */
+/* ---- the tokens of all endpoints ---- */
 
-typedef struct place {
+typedef struct sort_entry {
     uint64_t head;
     ring_token token;
-} place;
+} sort_entry;
 
 static int by_token(const void *a, const void *b)
 {
-    const place *x = a, *y = b;
+    const sort_entry *x = a, *y = b;
     if (x->head != y->head)
         return x->head < y->head ? -1 : 1;
     return bytes_cmp(x->token.token, y->token.token);
@@ -64,11 +64,11 @@ static int by_token(const void *a, const void *b)
 static void fill(token_ring *t)
 {
     unsigned n = 0;
-    place *all = xmalloc((t->n + 1) * sizeof *all);
+    sort_entry *all = xmalloc((t->n + 1) * sizeof *all);
     for (unsigned i = 0; i < t->n_lists; i++)
         for (unsigned k = 0; t->lists[i] && k < t->lists[i]->n; k++) {
             bytes token = t->lists[i]->tokens[k];
-            all[n++] = (place){key_head(token, 0), {token, (uint16_t)i}};
+            all[n++] = (sort_entry){key_head(token, 0), {token, (uint16_t)i}};
         }
     qsort(all, n, sizeof *all, by_token);
     for (unsigned i = 0; i < n; i++) {
@@ -118,30 +118,30 @@ bool token_ring_has_lists(const token_ring *t, token_list *const *lists, unsigne
 
 /* ---- searching ---- */
 
-typedef struct wanted {
+typedef struct search_key {
     uint64_t head;
     bytes token;
-} wanted;
+} search_key;
 
-static bool stands_before(const token_ring *t, unsigned i, const wanted *w)
+static bool is_before(const token_ring *t, unsigned i, const search_key *w)
 {
     return t->heads[i] < w->head ||
            (t->heads[i] == w->head && bytes_cmp(t->tokens[i].token, w->token) < 0);
 }
 
-/* Tokens are mostly spread evenly, so it is near where it would be then: a search from there on
- * touches little memory. */
+/* Tokens are usually spread evenly, so the search starts at the interpolated position and widens
+ * from there. This touches little memory. */
 unsigned token_ring_find(const token_ring *t, bytes token)
 {
-    wanted w = {key_head(token, 0), token};
+    search_key w = {key_head(token, 0), token};
     unsigned guess = (unsigned)((unsigned __int128)w.head * t->n >> 64), lo = guess, hi = guess;
-    for (unsigned step = NEAR; lo > 0 && !stands_before(t, lo - 1, &w); step *= 2)
+    for (unsigned step = FIRST_STEP; lo > 0 && !is_before(t, lo - 1, &w); step *= 2)
         lo = lo > step ? lo - step : 0;
-    for (unsigned step = NEAR; hi < t->n && stands_before(t, hi, &w); step *= 2)
+    for (unsigned step = FIRST_STEP; hi < t->n && is_before(t, hi, &w); step *= 2)
         hi = t->n - hi > step ? hi + step : t->n;
     while (lo < hi) {
         unsigned mid = lo + (hi - lo) / 2;
-        if (stands_before(t, mid, &w))
+        if (is_before(t, mid, &w))
             lo = mid + 1;
         else
             hi = mid;

@@ -1,7 +1,7 @@
-/* token_ring.h: the tokens of a ring in their order, as long as they are the same.
+/* token_ring.h: the sorted tokens of a ring, shared between its snapshots.
  *
- * Few things that gossip tells change who has which token, so snapshots of the ring share what is
- * large: each endpoint's tokens, and all of them in one order.
+ * Few gossip updates change the tokens, so snapshots of the ring share the large parts: each
+ * endpoint's token list, and the sorted array of all tokens.
  *
  * Owner:  reference counted. Thread: immutable, any.
  */
@@ -14,7 +14,7 @@
 typedef struct token_list {
     atomic_int refs;
     unsigned n;
-    bytes tokens[]; /* sorted; what they are follows */
+    bytes tokens[]; /* sorted; their bytes follow the array */
 } token_list;
 
 /* Copies and sorts them. */
@@ -31,9 +31,9 @@ typedef struct token_ring {
     atomic_int refs;
     unsigned n;
     ring_token *tokens;
-    uint64_t *heads; /* the first eight bytes of each, for the search: all there is, of most */
+    uint64_t *heads; /* each token's first eight bytes, for the search; most tokens have no more */
     unsigned n_lists;
-    token_list *lists[]; /* of each endpoint; NULL: it has no place in this one */
+    token_list *lists[]; /* by endpoint; NULL: it owns no tokens in this ring */
 } token_ring;
 
 /* Takes references to the lists. */
@@ -41,5 +41,5 @@ token_ring *token_ring_new(token_list *const *lists, unsigned n);
 token_ring *token_ring_ref(token_ring *t);
 token_ring *token_ring_unref(token_ring *t); /* returns NULL */
 bool token_ring_has_lists(const token_ring *t, token_list *const *lists, unsigned n);
-/* Index of the first token >= t; n: there is none. */
+/* The index of the first token >= `token`, or t->n if there is none. */
 unsigned token_ring_find(const token_ring *t, bytes token);

@@ -27,11 +27,11 @@ transition_token transition_token_of(bytes token)
     return t;
 }
 
-bool transition_same_goal(const transition *t, const transition *what)
+bool transition_same_goal(const transition *t, const transition *other)
 {
-    return t->kind == what->kind && uuid_eq(t->new_host, what->new_host) &&
-           uuid_eq(t->old_host, what->old_host) && t->to.n == what->to.n &&
-           !memcmp(t->to.b, what->to.b, t->to.n);
+    return t->kind == other->kind && uuid_eq(t->new_host, other->new_host) &&
+           uuid_eq(t->old_host, other->old_host) && t->to.n == other->to.n &&
+           !memcmp(t->to.b, other->to.b, t->to.n);
 }
 
 bool transition_same_step(const transition *a, const transition *b)
@@ -41,7 +41,7 @@ bool transition_same_step(const transition *a, const transition *b)
            a->generation == b->generation;
 }
 
-/* ---- the book ---- */
+/* ---- the acceptor ---- */
 
 int transition_ballot_cmp(const ballot *a, const ballot *b)
 {
@@ -72,14 +72,14 @@ bool transition_acceptor_vote(transition_acceptor *b, const transition_vote *v)
     return true;
 }
 
-/* ---- as bytes ---- */
+/* ---- encoding ---- */
 
 static void put_uuid(buf *out, const uuid *u)
 {
     buf_bytes(out, uuid_bytes(u));
 }
 
-static void take_token(reader *r, transition_token *ret)
+static void read_token(reader *r, transition_token *ret)
 {
     bytes b = rd_vbytes(r);
     r->bad |= b.n > TRANSITION_TOKEN_MAX;
@@ -91,7 +91,7 @@ static void take_token(reader *r, transition_token *ret)
 
 static void put_transition(buf *out, const transition *t)
 {
-    /* Peers and the next start would refuse it. */
+    /* Otherwise peers, and this node after a restart, would reject the record. */
     must(t->step <= STEP_DONE && t->kind <= TRANSITION_REPLACE);
     must(t->n_absent <= TRANSITION_ABSENT_MAX);
     must(t->from.n <= TRANSITION_TOKEN_MAX && t->to.n <= TRANSITION_TOKEN_MAX);
@@ -112,7 +112,7 @@ static void put_transition(buf *out, const transition *t)
     }
 }
 
-static transition take_transition(reader *r)
+static transition read_transition(reader *r)
 {
     transition t = {.epoch = rd_vint(r), .first_epoch = rd_vint(r)};
     uint8_t step = rd_u8(r), kind = rd_u8(r);
@@ -120,8 +120,8 @@ static transition take_transition(reader *r)
     t.kind = (transition_kind)kind;
     t.new_host = rd_uuid(r);
     t.old_host = rd_uuid(r);
-    take_token(r, &t.from);
-    take_token(r, &t.to);
+    read_token(r, &t.from);
+    read_token(r, &t.to);
     t.leader = rd_uuid(r);
     t.generation = (int32_t)rd_be32(r);
     uint64_t n = rd_vint(r);
@@ -139,14 +139,14 @@ static void put_ballot(buf *out, const ballot *b)
     put_uuid(out, &b->host);
 }
 
-static ballot take_ballot(reader *r)
+static ballot read_ballot(reader *r)
 {
     ballot b = {.round = rd_vint(r)};
     b.host = rd_uuid(r);
     return b;
 }
 
-static int finish(const reader *r, err_info *err)
+static int check_decoded(const reader *r, err_info *err)
 {
     return r->bad || rd_left(r) ? err_set(err, ERR_CORRUPT, "received a malformed topology change")
                                 : 0;
@@ -160,8 +160,8 @@ void transition_encode(const transition *t, buf *out)
 int transition_decode(bytes in, transition *ret, err_info *err)
 {
     reader r = reader_of(in);
-    *ret = take_transition(&r);
-    return finish(&r, err);
+    *ret = read_transition(&r);
+    return check_decoded(&r, err);
 }
 
 void transition_acceptor_encode(const transition_acceptor *b, buf *out)
@@ -175,11 +175,11 @@ void transition_acceptor_encode(const transition_acceptor *b, buf *out)
 int transition_acceptor_decode(bytes in, transition_acceptor *ret, err_info *err)
 {
     reader r = reader_of(in);
-    ret->known = take_transition(&r);
-    ret->promised = take_ballot(&r);
-    ret->accepted = take_ballot(&r);
-    ret->value = take_transition(&r);
-    return finish(&r, err);
+    ret->known = read_transition(&r);
+    ret->promised = read_ballot(&r);
+    ret->accepted = read_ballot(&r);
+    ret->value = read_transition(&r);
+    return check_decoded(&r, err);
 }
 
 void transition_vote_encode(const transition_vote *v, buf *out)
@@ -194,8 +194,8 @@ int transition_vote_decode(bytes in, transition_vote *ret, err_info *err)
 {
     reader r = reader_of(in);
     ret->accept = rd_u8(&r);
-    ret->ballot = take_ballot(&r);
-    ret->known = take_transition(&r);
-    ret->value = take_transition(&r);
-    return finish(&r, err);
+    ret->ballot = read_ballot(&r);
+    ret->known = read_transition(&r);
+    ret->value = read_transition(&r);
+    return check_decoded(&r, err);
 }

@@ -1,24 +1,23 @@
-/* transition.h: a change of who holds what, which every node goes through in the same steps.
+/* transition.h: a topology change, which every node applies in the same steps.
  *
- * It leads from one placement to another: `gone` has its tokens in the first only, `come` in the
- * second only; a node that moves is both. Everybody hears of a step before the next is taken, so
- * that each read meets what was acknowledged, whatever step its coordinator and the writer's knew
- * of:
+ * A transition leads from the old placement to the new one. `old_host` owns its tokens only in the
+ * old placement, and `new_host` only in the new one. A node that moves is both. Every node learns
+ * of a step before the next one is taken. So a read sees every acknowledged write, whichever steps
+ * the coordinators of the read and of the write knew.
  *
- *   SPREADS    reads go by the first placement, writes must be good for both, and every node takes
- *              over what it gains
- *   SETTLES    reads go by the second, writes must be good for both
- *   DONE       only the second counts
- *   CANCELLED  (after SPREADS) only the first counts
+ *   STREAMING  Reads use the old placement. Writes must meet their consistency level in both.
+ *              Every node streams the ranges that it gains.
+ *   SWITCHED   Reads use the new placement. Writes must meet their consistency level in both.
+ *   DONE       Only the new placement is used.
+ *   CANCELLED  Only the old placement is used. This step can only follow STREAMING.
  *
- * Each step is a record with the next number (epoch), and is true once a majority of the ring's
- * nodes has accepted it: two nodes that begin a change at the same moment cannot both succeed, and
- * what a leader left behind when it died can be ended by anybody. That is Paxos, an instance for
- * each epoch; what a node remembers of it is its book. Who learns of a record tells it to all by
- * gossip; the newest that a node has heard of is true for it.
+ * Each step is a record with the next number (epoch). It is decided once a majority of the ring's
+ * nodes has accepted it, by one Paxos instance for each epoch. So two nodes that begin a change at
+ * the same time cannot both succeed, and any node can finish the change of a leader that died.
+ * Decided records spread by gossip, and each node follows the newest one that it knows.
  *
- * Owner:  plain values. Thread: any. Errors: ERR_CORRUPT. Format: docs/internals/formats.md,
- * "internode".
+ * Owner:  plain values. Thread: any. Errors: ERR_CORRUPT.
+ * Format: docs/internals/formats.md, "internode".
  */
 #pragma once
 #include "base/errors.h"
@@ -26,7 +25,7 @@
 #include "model/token.h"
 
 typedef enum transition_step {
-    STEP_CANCELLED, /* or there has never been one */
+    STEP_CANCELLED, /* also the state before the first transition */
     STEP_STREAMING,
     STEP_SWITCHED,
     STEP_DONE
@@ -35,9 +34,9 @@ typedef enum transition_step {
 typedef enum transition_kind {
     TRANSITION_JOIN,
     TRANSITION_LEAVE,
-    TRANSITION_REMOVE, /* of a dead node, by another */
+    TRANSITION_REMOVE, /* another node removes a dead node */
     TRANSITION_MOVE,
-    TRANSITION_REPLACE /* a new node has the tokens of a dead one */
+    TRANSITION_REPLACE /* a new node takes the tokens of a dead one */
 } transition_kind;
 
 enum { TRANSITION_TOKEN_MAX = 128, TRANSITION_ABSENT_MAX = 64 };
@@ -48,31 +47,31 @@ typedef struct transition_token {
 
 typedef struct transition_absent {
     uuid host;
-    bool must_stream; /* to itself: it gained ranges, and has not taken them over */
+    bool must_stream; /* it gained ranges and has not streamed them yet */
 } transition_absent;
 
 typedef struct transition {
     uint64_t epoch;       /* of this step */
-    uint64_t first_epoch; /* the epoch of its first step: the same change */
+    uint64_t first_epoch; /* identifies the change in all its steps */
     transition_step step;
     transition_kind kind;
-    uuid new_host, old_host;   /* hosts; zeros: nobody */
-    transition_token from, to; /* of a host that moves */
+    uuid new_host, old_host;   /* host ids; all zeros: none */
+    transition_token from, to; /* the old and the new token of a move */
     uuid leader;
-    int32_t generation; /* of the leader: the life in which it leads */
-    /* Hosts that had not heard of the step before when this one was taken. The others take them for
-     * down, and refuse what they ask as coordinators, until they have; those who owe something take
-     * it over first. */
+    int32_t generation; /* of the leader; a restart ends its leadership */
+    /* The hosts that had not acknowledged the previous step when this one was taken. Until they
+     * have, the other nodes treat them as down and reject the requests that they coordinate. A host
+     * with `must_stream` first streams the ranges that it gained. */
     unsigned n_absent;
     transition_absent absent[TRANSITION_ABSENT_MAX];
 } transition;
 
-transition_token transition_token_of(bytes token); /* of at most TRANSITION_TOKEN_MAX */
+transition_token transition_token_of(bytes token); /* at most TRANSITION_TOKEN_MAX bytes */
 static inline bool transition_is_active(const transition *t)
 {
     return t->step == STEP_STREAMING || t->step == STEP_SWITCHED;
 }
-/* Who goes by it is dead, and does not come back. */
+/* Whether old_host is dead and will not return. */
 static inline bool transition_removes_dead_node(const transition *t)
 {
     return t->kind == TRANSITION_REMOVE || t->kind == TRANSITION_REPLACE;
@@ -81,41 +80,43 @@ static inline bool transition_moves(const transition *t, const uuid *host)
 {
     return t->kind == TRANSITION_MOVE && uuid_eq(t->new_host, *host);
 }
-/* Do they lead to the same? */
-bool transition_same_goal(const transition *t, const transition *what);
-/* Is it the same step, by the same leader? */
+/* Whether both have the same kind, hosts and target token. */
+bool transition_same_goal(const transition *t, const transition *other);
+/* Whether both are the same step of the same change, with the same leader. */
 bool transition_same_step(const transition *a, const transition *b);
-/* NULL: it was there. */
+/* NULL if the host was not absent. */
 const transition_absent *transition_find_absent(const transition *t, const uuid *host);
-const char *transition_verb(const transition *t); /* "joins" */
+const char *transition_verb(const transition *t); /* for messages, such as "joins" */
 
 void transition_encode(const transition *t, buf *out);
 int transition_decode(bytes in, transition *ret, err_info *err);
 
-/* ---- agreeing on the next record ---- */
+/* ---- Paxos for the next record ---- */
 typedef struct ballot {
     uint64_t round; /* 0: none */
-    uuid host;      /* that began it */
+    uuid host;      /* the proposer */
 } ballot;
 int transition_ballot_cmp(const ballot *a, const ballot *b);
 
 typedef struct transition_acceptor {
-    transition known; /* the newest that is true; what follows is about the one after it */
+    transition known; /* the newest decided record; the other members concern the next epoch */
     ballot promised, accepted;
-    transition value; /* accepted */
+    transition value; /* the accepted proposal */
 } transition_acceptor;
 
-/* First a majority promises to accept nothing of an earlier ballot, and tells what it has accepted;
- * then it accepts what had the highest ballot there, or else what the proposer wants. */
+/* A prepare or accept request. First a majority promises to reject earlier ballots, and reports
+ * what it has accepted. The proposer then asks it to accept the reported value with the highest
+ * ballot, or its own value if none was reported. */
 typedef struct transition_vote {
     bool accept;
     ballot ballot;
-    transition known, value; /* the proposer's; value only to be accepted */
+    transition known, value; /* the proposer's newest decided record, and its proposal */
 } transition_vote;
 
-/* Of a question: the answer is the book afterwards. Did it promise, or accept? */
+/* Handles a request, and returns whether the acceptor promised or accepted. The response carries
+ * the updated acceptor state. */
 bool transition_acceptor_vote(transition_acceptor *b, const transition_vote *v);
-/* False: it was known. */
+/* Records a decided step. Returns false if that step or a newer one was already known. */
 bool transition_acceptor_learn(transition_acceptor *b, const transition *t);
 
 void transition_acceptor_encode(const transition_acceptor *b, buf *out);

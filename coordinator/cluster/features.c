@@ -5,7 +5,7 @@
 #include "coordinator/internal.h"
 #include "gossip/messaging.h"
 
-/* The version of the internode protocol that introduced it. */
+/* A feature, and the version of the internode protocol that introduced it. */
 typedef struct feature {
     uint8_t version;
     const char *name;
@@ -66,7 +66,7 @@ int co_fn coordinate_check_composites(coordinator *c, request *rq)
 static const endpoint *find_earlier_release(const ring *r)
 {
     for (unsigned i = 0; i < r->n_endpoints; i++)
-        if (i != r->local && !r->endpoints[i].merges_schema) /* came with this release */
+        if (i != r->local && !r->endpoints[i].merges_schema) /* this release introduced the flag */
             return &r->endpoints[i];
     return NULL;
 }

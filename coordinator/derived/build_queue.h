@@ -8,7 +8,8 @@
 struct build_queue *build_queue_new(void);
 struct build_queue *build_queue_free(struct build_queue *q); /* returns NULL */
 
-/* serves: it is used during the build. One that is queued already is marked to be built again. */
+/* serves: it may be used during the build. If it is already queued, it is marked to be built
+ * again. */
 void build_queue_add(coordinator *c, const uuid *id, bool serves);
 void build_queue_remove(coordinator *c, const uuid *id);
 /* False: the queue is empty. */

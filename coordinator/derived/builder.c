@@ -17,9 +17,9 @@
 
 enum {
     PAGE_BYTES = 256 << 10,
-    PAGES_TO_KEEP = 1024, /* after so many, what was built is made durable */
-    AGAIN_US = 1000000,
-    SOON_US = 10000,
+    CHECKPOINT_PAGES = 1024, /* the progress is saved after this many pages */
+    RETRY_US = 1000000,
+    POLL_US = 10000,
 };
 
 typedef struct builder {
@@ -30,15 +30,15 @@ typedef struct builder {
     index_progress progress;
 } builder;
 
-/* ---- building one ---- */
+/* ---- one build ---- */
 
-/* What is made of a table's rows: one of the two. */
+/* The index or the materialized view to build; only one is set. */
 typedef struct derived {
     const index_def *index;
     const table *view;
 } derived;
 
-/* The table; NULL: nothing can be built. */
+/* Returns the base table; NULL if there is nothing to build. */
 static const table *find_derived(const schema *s, const uuid *id, derived *ret)
 {
     const table *t;
@@ -54,7 +54,7 @@ typedef struct building {
     uuid id;
     key_range range;     /* of the ring; zero: all */
     buf key, clustering; /* of the last row that was indexed; key is empty: none */
-    bool inside;         /* that partition has more */
+    bool inside;         /* that partition has more rows */
     unsigned pages;
     uint64_t done;
 } building;
@@ -187,7 +187,7 @@ static int co_fn build_page(building *b, bool *ret_more, err_info *err)
     *ret_more = false;
     if (t)
         r = build_rows(b, REQUEST(c->home, &a, err), t, &d, ret_more);
-    if (r == 0 && *ret_more && !b->range.from.p && ++b->pages % PAGES_TO_KEEP == 0) {
+    if (r == 0 && *ret_more && !b->range.from.p && ++b->pages % CHECKPOINT_PAGES == 0) {
         r = storage_flush(c->storage, &b->id, err);
         if (r == 0)
             r = build_state_put(c, &b->id, position_encode(b, &a), err);
@@ -225,8 +225,8 @@ static int co_fn index_build_range(coordinator *c, const uuid *id, key_range ran
     return r;
 }
 
-/* What is new waits from before the schema that has it is published (derived_before_publish); what
- * was dropped waits no longer. */
+/* A build is queued before its schema is published (derived_before_publish), so it may have to
+ * wait. The build of something that was dropped is removed from the queue. */
 static bool is_published(coordinator *c, const uuid *id, bool *ret_view)
 {
     derived d;
@@ -237,9 +237,10 @@ static bool is_published(coordinator *c, const uuid *id, bool *ret_view)
     return d.index || d.view;
 }
 
-/* A writer that does not tell a view what it changes must not come after one that does: they wait
- * for each other (view/view_write.c) once all have heard of the view. Nor may it change what was
- * read for the view already. */
+/* Waits for running writes twice. First, until all writers know the view and therefore take its
+ * locks (view/view_write.c), so that a write that skips the view cannot follow one that updates it.
+ * Then, until the writes that skip the view have ended, so that none changes a row that the build
+ * has read. */
 static int co_fn enable_view_writes(coordinator *c, const uuid *view, err_info *err)
 {
     arena a;
@@ -248,7 +249,8 @@ static int co_fn enable_view_writes(coordinator *c, const uuid *view, err_info *
         return 0;
     arena_init(&a, 64);
     replica_wait_for_writes(c);
-    int r = build_state_put(c, view, position_encode(&none, &a), err); /* after a crash, too */
+    /* So that writes stay enabled after a crash. */
+    int r = build_state_put(c, view, position_encode(&none, &a), err);
     if (r == 0) {
         build_queue_enable_writes(c, view);
         replica_wait_for_writes(c);
@@ -288,9 +290,9 @@ static int co_fn build_queued(coordinator *c, const uuid *id, err_info *err)
     return r;
 }
 
-/* ---- rounds ---- */
+/* ---- the background loop ---- */
 
-static void co_fn build_rounds(void *arg)
+static void co_fn build_loop(void *arg)
 {
     coordinator *c = arg;
     while (!c->builder->stopping) {
@@ -303,7 +305,7 @@ static void co_fn build_rounds(void *arg)
         }
         /* Until the ring is known, a view's rows would wait in the batch log. */
         if (!is_published(c, &id, &view) || (view && !current_ring_is_known(c, c->home))) {
-            co_wait(c->home, &c->builder->wake, env_mono_us(c->home) + SOON_US);
+            co_wait(c->home, &c->builder->wake, env_mono_us(c->home) + POLL_US);
             continue;
         }
         int r = view ? enable_view_writes(c, &id, &err) : 0;
@@ -316,7 +318,7 @@ static void co_fn build_rounds(void *arg)
         if (r < 0 && r != ERR_CANCELLED) {
             log_task(c->home->log, "compaction", LOG_ERROR,
                      "Failed to build an index or a materialized view: %s", err.text);
-            co_wait(c->home, &c->builder->wake, env_mono_us(c->home) + AGAIN_US);
+            co_wait(c->home, &c->builder->wake, env_mono_us(c->home) + RETRY_US);
         }
     }
     c->builder->running = false;
@@ -362,7 +364,7 @@ void builder_begin_range(coordinator *c, const table *t)
 
 static void co_fn mark_built(coordinator *c, const table *t)
 {
-    err_info ignored; /* it will be built once more */
+    err_info ignored; /* at worst the index is built again */
     for (unsigned i = 0; i < t->n_indexes; i++)
         if (coordinator_has_built(c, &t->indexes[i]))
             build_state_put(c, &t->indexes[i].id, BYTES_EMPTY, &ignored);
@@ -413,7 +415,7 @@ void builder_start(coordinator *c)
 {
     c->builder->stopping = false;
     c->builder->running = true;
-    env_spawn(c->home, build_rounds, c);
+    env_spawn(c->home, build_loop, c);
 }
 
 void builder_stop(coordinator *c)

@@ -30,16 +30,16 @@ void coordinator_index_import(coordinator *c, const uuid *id, bool done)
     builder_wake(c);
 }
 
-/* ---- the schema changes ---- */
+/* ---- schema changes ---- */
 
-/* The rows of a node that joins come from others, who tell views of them. */
+/* A joining node streams its rows from other nodes, which have already updated the views. */
 static bool is_joining(const coordinator *c)
 {
     const ring *r = current_ring(c, c->home);
     return !r->endpoints[r->local].placed;
 }
 
-/* Unless it was built in an earlier run. */
+/* Does not queue what an earlier run has built. */
 static void co_fn queue_build(coordinator *c, const uuid *id)
 {
     arena a;
@@ -89,7 +89,7 @@ static void co_fn drop_index(coordinator *c, const table *t, const index_def *ix
                   t->keyspace, ix->name, err.text);
 }
 
-/* Its rows go like any table's. */
+/* The view's rows are dropped like those of any table. */
 static void co_fn forget_view(coordinator *c, const table *view)
 {
     err_info err = {0};

@@ -2,7 +2,7 @@
  * (index/) and materialized views (view/).
  *
  * The replica updates them with every write (hooks.h). One builder (builder.h) adds the rows that
- * did not come as writes. These functions tell it about schema changes.
+ * did not arrive as writes. These functions notify it of schema changes.
  *
  * Thread: worker 0.
  */

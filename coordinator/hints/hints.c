@@ -9,39 +9,39 @@
 
 enum { MEMORY_BYTES = 32 << 20 };
 
-/* ---- who is down, and for how long ---- */
+/* ---- nodes that are down ---- */
 
 static int64_t down_since(const hints *h, const uuid *host, int64_t otherwise)
 {
-    for (size_t i = 0; i < h->absent.n; i++)
-        if (uuid_eq(h->absent.p[i].host, *host))
-            return h->absent.p[i].since_us;
+    for (size_t i = 0; i < h->down_nodes.n; i++)
+        if (uuid_eq(h->down_nodes.p[i].host, *host))
+            return h->down_nodes.p[i].since_us;
     return otherwise;
 }
 
-/* A node that is back is to get what it has missed at once. */
+/* Also schedules a flush when a node has come back up, so that it gets all its hints at once. */
 void hints_update_down_nodes(hints *h)
 {
     const ring *r = current_ring(h->c, h->home);
     int64_t now = env_mono_us(h->home);
-    vec(hints_down_node) absent = {0};
+    vec(hints_down_node) down_nodes = {0};
     for (unsigned i = 0; i < r->n_endpoints; i++) {
         const endpoint *e = &r->endpoints[i];
         int64_t since = down_since(h, &e->host_id, NO_DEADLINE);
         if (!e->alive)
-            vec_push(&absent, (hints_down_node){e->host_id, since < now ? since : now});
+            vec_push(&down_nodes, (hints_down_node){e->host_id, since < now ? since : now});
         else if (since < now)
             h->flush_at = now;
     }
     pthread_mutex_lock(&h->lock);
-    free(h->absent.p);
-    h->absent.p = absent.p;
-    h->absent.n = absent.n;
-    h->absent.cap = absent.cap;
+    free(h->down_nodes.p);
+    h->down_nodes.p = down_nodes.p;
+    h->down_nodes.n = down_nodes.n;
+    h->down_nodes.cap = down_nodes.cap;
     pthread_mutex_unlock(&h->lock);
 }
 
-/* ---- keeping ---- */
+/* ---- storing ---- */
 
 static bool is_datacenter_in(const char *dc, const char *const *list, size_t n)
 {
@@ -78,8 +78,8 @@ bool hints_add(gather_reply *r)
     hints *h = g->c->hints;
     const endpoint *e = &g->ring->endpoints[r->endpoint];
     int64_t now = env_mono_us(g->env);
-    bool in_vain = r->state == REPLY_FAILED && hints_is_permanent_error(r->code);
-    if (r->hinted || !h || in_vain || !is_hint_wanted(h, e, now))
+    bool permanent = r->state == REPLY_FAILED && hints_is_permanent_error(r->code);
+    if (r->hinted || !h || permanent || !is_hint_wanted(h, e, now))
         return r->hinted;
     hint kept = {env_now_us(g->env) - (now - g->begun_us), r->question};
     r->hinted = hint_store_add(h->store, &e->host_id, &kept);
@@ -111,7 +111,7 @@ static void plan_flush(hints *h)
         h->flush_at = soon;
 }
 
-static void pressure_rose(void *arg)
+static void handle_pressure(void *arg)
 {
     hints *h = arg;
     plan_flush(h);
@@ -121,10 +121,10 @@ static void pressure_rose(void *arg)
 static void on_pressure(void *arg)
 {
     hints *h = arg;
-    env_post(h->home, pressure_rose, h);
+    env_post(h->home, handle_pressure, h);
 }
 
-/* What cannot be written waits in memory for the next time. */
+/* Hints that cannot be written stay in memory until the next flush. */
 int co_fn hints_flush_here(hints *h, err_info *err)
 {
     int r = hint_store_flush(h->store, err);
@@ -142,17 +142,17 @@ typedef struct flush_call {
     int result;
 } flush_call;
 
-static void co_fn flush_at_home(void *arg)
+static void co_fn flush_on_worker_0(void *arg)
 {
     flush_call *x = arg;
     x->result = hints_flush_here(x->hints, x->err);
-    co_signal(x->hints->home, &x->hints->wake); /* somebody may be there to take them */
+    co_signal(x->hints->home, &x->hints->wake); /* their target may be up */
 }
 
 int co_fn hints_flush(hints *h, env *e, err_info *err)
 {
     flush_call x = {.hints = h, .err = err};
-    env_call(e, h->home, flush_at_home, &x);
+    env_call(e, h->home, flush_on_worker_0, &x);
     return x.result;
 }
 
@@ -199,7 +199,7 @@ hints *hints_close(hints *h)
         free(h->recipients.p[i]);
     vec_done(&h->disabled);
     vec_done(&h->recipients);
-    vec_done(&h->absent);
+    vec_done(&h->down_nodes);
     pthread_mutex_destroy(&h->lock);
     free(h);
     return NULL;
@@ -262,7 +262,7 @@ unsigned hints_disabled(hints *h, arena *a, const char *const **ret)
 unsigned co_fn hints_list(hints *h, arena *a, const hint_owed **ret)
 {
     err_info ignored;
-    hints_flush_here(h, &ignored); /* else it is told of the next time */
+    hints_flush_here(h, &ignored); /* a later flush reports a persistent error */
     return hint_store_list(h->store, a, ret);
 }
 

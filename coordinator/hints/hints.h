@@ -26,22 +26,23 @@ struct gather_reply;
 struct message;
 struct request;
 
-/* What may change while the node runs. */
+/* The settings that can change while the node runs. */
 typedef struct hints_settings {
-    bool enabled;                  /* new hints are stored */
-    bool paused;                   /* none are delivered */
-    int64_t window_ms;             /* none for a node that is down for longer */
-    uint64_t throttle_bytes_per_s; /* of each delivery, shared with the other nodes; 0: no limit */
+    bool enabled;      /* new hints are stored */
+    bool paused;       /* none are delivered */
+    int64_t window_ms; /* no hints are stored for a node that is down for longer */
+    /* Of each delivery, divided among the other nodes; 0: no limit. */
+    uint64_t throttle_bytes_per_s;
 } hints_settings;
 
 typedef struct hints_options {
-    const char *dir;             /* all texts outlive the coordinator */
-    const char *const *only;     /* data centers to store hints for; none: all except */
-    const char *const *disabled; /* these */
+    const char *dir;             /* all strings must outlive the coordinator */
+    const char *const *only;     /* the data centers to store hints for; empty: all */
+    const char *const *disabled; /* the data centers to store no hints for */
     size_t n_only, n_disabled;
     hints_settings settings;
     int64_t flush_period_us;
-    unsigned deliveries;             /* at the same time */
+    unsigned deliveries;             /* the most that run concurrently */
     uint64_t file_bytes, host_bytes; /* see hint_store_options */
     uint64_t memory_bytes;           /* of hints that are not written yet; 0: 32 MiB */
     bool compress;
@@ -49,21 +50,21 @@ typedef struct hints_options {
 
 int co_fn hints_open(struct coordinator *c, const hints_options *o, hints **ret, err_info *err);
 hints *hints_close(hints *h); /* NULL is fine; returns NULL */
-/* Between these, hints are flushed and delivered. Stopping again does nothing. */
+/* Hints are flushed and delivered between these two calls. A second hints_stop does nothing. */
 void hints_start(hints *h);
 void co_fn hints_stop(hints *h);
-void co_fn hints_save(hints *h); /* the last flush, when no more come */
+void co_fn hints_save(hints *h); /* the final flush, after the last hint was added */
 
 /* For decommission: stops deliveries and moves all hints to another node. */
 int co_fn hints_hand_over(hints *h, err_info *err);
-/* The other side: the handler of HINTS_TAKE. */
+/* The receiver's side of a hand-over: the handler of HINTS_TAKE. */
 int co_fn hints_handle(void *arg, struct request *rq, const struct message *q, buf *reply);
 
 /* ---- storing ---- */
 /* Stores the request to this replica as a hint, once. False: hints are off for it, or too many are
  * pending. */
 bool hints_add(struct gather_reply *r);
-/* Does so for every replica that missed or refused the write. Suits gather.settled. */
+/* Stores a hint for every replica that missed or refused the write. Usable as gather.settled. */
 void hints_add_missed(struct gather *g);
 /* Makes the hints that were added so far durable. */
 int co_fn hints_flush(hints *h, env *e, err_info *err);
@@ -74,19 +75,19 @@ void co_fn hints_note_truncated(hints *h, const uuid *table);
 hints_settings hints_get(hints *h);
 void hints_set(hints *h, const hints_settings *s);
 void hints_set_datacenter(hints *h, const char *dc, bool enabled);
-/* Those disabled, in the arena. */
+/* Lists the disabled data centers, in the arena. */
 unsigned hints_disabled(hints *h, arena *a, const char *const **ret);
 /* Flushes, and lists the nodes that have hints. */
 unsigned co_fn hints_list(hints *h, arena *a, const hint_owed **ret);
-void co_fn hints_forget(hints *h, const uuid *host); /* NULL: all */
+void co_fn hints_forget(hints *h, const uuid *host); /* deletes its hints; NULL: of all hosts */
 typedef struct hints_progress {
-    uint64_t done_bytes, total_bytes; /* of files; the total is that of the delivery's start */
+    uint64_t done_bytes, total_bytes; /* of hint files; the total is as of the delivery's start */
 } hints_progress;
-/* Of the running delivery to a node of hints_list; NULL: none is running. */
+/* The progress of the delivery to a node from hints_list; NULL if none is running. */
 const hints_progress *hints_get_progress(hints *h, const uuid *host);
 typedef struct hints_stats {
-    uint64_t kept, refused, delivered; /* hints */
-    uint64_t deliveries;               /* that ended */
-    unsigned delivering, owed;         /* nodes, now */
+    uint64_t kept, refused, delivered; /* numbers of hints */
+    uint64_t deliveries;               /* deliveries that have ended */
+    unsigned delivering, owed;         /* nodes being delivered to, and nodes with hints */
 } hints_stats;
 hints_stats hints_get_stats(hints *h);

@@ -1,9 +1,10 @@
-/* hints_deliver.c: hands hints to those who have missed them. See hints.h.
+/* hints_deliver.c: delivers hints to the replicas that missed the writes. See hints.h.
  *
- * A delivery is one node's: block by block, as they were flushed, a message for each table of it,
- * and only when the one before was applied. It ends when nothing is left, or with the first
- * failure; then it is tried again some time later, or as soon as the node is back, from the block
- * that failed on. */
+ * A delivery sends one node's hints block by block, in the order in which they were flushed. It
+ * sends one message for each table of a block, and waits until that is applied. It ends when no
+ * hints are left, or at the first failure. A failed delivery is retried from the failed block,
+ * after a pause or as soon as the node is up again.
+ */
 #include <stdlib.h>
 
 #include "base/log_history.h"
@@ -15,26 +16,27 @@
 #include "coordinator/write/write.h"
 
 enum {
-    AGAIN_US = 2000000,
-    GONE_US = 60000000, /* a node that the ring has not had for so long has left it */
-    /* What a node has missed in a short time it gets at once; the throttle is for the rest. */
-    FREE_BYTES = 8 << 20,
-    FREE_S = 60 /* of the throttle's rate at most */
+    RETRY_US = 2000000,
+    GONE_US = 60000000, /* a node that is missing from the ring for this long has left */
+    /* The first bytes of a delivery are not throttled, so a node catches up at once after a short
+     * outage. */
+    BURST_BYTES = 8 << 20,
+    BURST_S = 60 /* the burst is at most this many seconds at the throttled rate */
 };
 
 typedef struct delivery {
     hints *hints;
     hints_recipient *to;
-    ring *ring; /* of this block; references */
+    ring *ring; /* references, held for the current block */
     schema *schema;
-    int endpoint; /* of the node in the ring; -1: it has left */
+    int endpoint; /* the target's index in the ring; -1: it has left */
     int64_t begun_us;
-    uint64_t bytes, n; /* sent; hints */
-    /* of this block */
-    int64_t sorted_us; /* wall clock */
+    uint64_t bytes, n; /* bytes sent, and hints read */
+    /* The current block. */
+    int64_t routed_us; /* wall clock */
     vec(const mutation *) own;
-    vec(const mutation *) others; /* for the present replicas */
-    vec(const keyspace *) in;     /* that those are in */
+    vec(const mutation *) others; /* for the current replicas, because the target is not one */
+    vec(const keyspace *) in;     /* the keyspaces of `others` */
 } delivery;
 
 static int hints_find_endpoint(const ring *r, const uuid *host)
@@ -45,7 +47,7 @@ static int hints_find_endpoint(const ring *r, const uuid *host)
     return -1;
 }
 
-/* ---- what of a block is to go where ---- */
+/* ---- routing the mutations of a block ---- */
 
 static bool is_replica(const delivery *d, const keyspace *ks, bytes key)
 {
@@ -61,17 +63,17 @@ static bool is_replica(const delivery *d, const keyspace *ks, bytes key)
     return false;
 }
 
-static bool is_void(const delivery *d, const table *t, const hint *h)
+static bool is_obsolete(const delivery *d, const table *t, const hint *h)
 {
     int64_t age = env_now_us(d->hints->home) - h->begun_us;
     return !t || age > (int64_t)t->options.gc_grace_s * 1000000 ||
            h->begun_us <= hint_store_truncated_us(d->hints->store, &t->id);
 }
 
-static void sort_mutation(delivery *d, const hint *h, const mutation *m)
+static void route_mutation(delivery *d, const hint *h, const mutation *m)
 {
     const table *t = schema_table_by_id(d->schema, &m->table);
-    if (is_void(d, t, h))
+    if (is_obsolete(d, t, h))
         return;
     if (is_replica(d, t->in, m->key)) {
         vec_push(&d->own, m);
@@ -87,10 +89,10 @@ static int by_table(const void *a, const void *b)
     return memcmp((*x)->table.b, (*y)->table.b, sizeof(*x)->table.b);
 }
 
-static void sort_block(delivery *d, request *rq, bytes content)
+static void route_block(delivery *d, request *rq, bytes content)
 {
     reader r = reader_of(content);
-    d->sorted_us = env_now_us(rq->env);
+    d->routed_us = env_now_us(rq->env);
     d->own.n = d->others.n = d->in.n = 0;
     for (hint h; hint_next(&r, &h); d->n++) {
         const mutation *const *list;
@@ -98,20 +100,20 @@ static void sort_block(delivery *d, request *rq, bytes content)
         if (mutations_decode(h.mutations, rq->arena, &list, &n, rq->err) < 0)
             log_error(rq->env->log, "Dropping a hint that cannot be decoded");
         for (size_t i = 0; i < n; i++)
-            sort_mutation(d, &h, list[i]);
+            route_mutation(d, &h, list[i]);
     }
     if (d->own.n)
         qsort(d->own.p, d->own.n, sizeof *d->own.p, by_table);
 }
 
-/* ---- handing over ---- */
+/* ---- sending ---- */
 
-/* All of one table, which may have been truncated since they were sorted. */
+/* Sends mutations of one table, unless it was truncated since they were routed. */
 static int co_fn delivery_send(delivery *d, request *rq, const mutation *const *ms, size_t n)
 {
     const hints *h = d->hints;
     const uuid *table = &ms[0]->table;
-    if (hint_store_truncated_us(h->store, table) >= d->sorted_us)
+    if (hint_store_truncated_us(h->store, table) >= d->routed_us)
         return 0;
     if ((unsigned)d->endpoint == d->ring->local)
         return replica_apply(h->c, rq, ms, n);
@@ -128,7 +130,7 @@ static int co_fn delivery_send(delivery *d, request *rq, const mutation *const *
     return r;
 }
 
-/* One that is refused for good must not hold up the others. */
+/* Drops a mutation that the replica rejects permanently, so that it does not block the others. */
 static int co_fn send_table(delivery *d, request *rq, const mutation *const *ms, size_t n)
 {
     int r = delivery_send(d, rq, ms, n);
@@ -162,13 +164,13 @@ static int co_fn send_others(const delivery *d, request *rq)
     return w.n ? write_replicate(d->hints->c, rq, &w, false) : 0;
 }
 
-static int co_fn delivery_hand_over(delivery *d, request *rq, const hint_batch *b)
+static int co_fn delivery_send_block(delivery *d, request *rq, const hint_batch *b)
 {
     coordinator *c = d->hints->c;
     d->ring = coordinator_ring(c, rq->env);
     d->schema = coordinator_schema(c, rq->env);
     d->endpoint = hints_find_endpoint(d->ring, &d->to->host);
-    sort_block(d, rq, b->content);
+    route_block(d, rq, b->content);
     int r = send_own(d, rq);
     if (r == 0)
         r = send_others(d, rq);
@@ -177,7 +179,7 @@ static int co_fn delivery_hand_over(delivery *d, request *rq, const hint_batch *
     return r;
 }
 
-/* 1: there may be more. */
+/* Returns 1 if there may be more blocks. */
 static int co_fn deliver_block(delivery *d, err_info *err)
 {
     hints *h = d->hints;
@@ -187,7 +189,7 @@ static int co_fn deliver_block(delivery *d, err_info *err)
     request *rq = REQUEST(h->home, &a, err);
     int r = hint_store_next(h->store, &d->to->host, &a, &b, err);
     if (r > 0) {
-        r = delivery_hand_over(d, rq, &b);
+        r = delivery_send_block(d, rq, &b);
         if (r == 0)
             hint_store_delivered(h->store, &d->to->host, &b);
         d->to->progress.done_bytes += r == 0 ? b.end - b.begin : 0;
@@ -199,19 +201,20 @@ static int co_fn deliver_block(delivery *d, err_info *err)
 
 /* ---- a delivery ---- */
 
-static bool is_to_end(const hints *h)
+static bool should_stop(const hints *h)
 {
     return h->stopping || h->settings.paused;
 }
 
-/* Each of the others delivers to the same node, perhaps. */
-static void co_fn keep_to_throttle(const delivery *d)
+/* Divides the rate by the number of other nodes, because they may all deliver to the same
+ * target. */
+static void co_fn throttle(const delivery *d)
 {
     hints *h = d->hints;
     unsigned nodes = current_ring(h->c, h->home)->n_endpoints;
-    while (h->settings.throttle_bytes_per_s && !is_to_end(h)) {
+    while (h->settings.throttle_bytes_per_s && !should_stop(h)) {
         uint64_t rate = h->settings.throttle_bytes_per_s / (nodes > 2 ? nodes - 1 : 1) + 1;
-        uint64_t free = rate * FREE_S < FREE_BYTES ? rate * FREE_S : FREE_BYTES;
+        uint64_t free = rate * BURST_S < BURST_BYTES ? rate * BURST_S : BURST_BYTES;
         int64_t until = d->begun_us;
         if (d->bytes > free)
             until += (int64_t)((double)(d->bytes - free) / (double)rate * 1e6);
@@ -242,10 +245,10 @@ static void co_fn deliver_all(void *arg)
     delivery d = {.hints = h, .to = to, .begun_us = env_mono_us(h->home)};
     err_info err = {0};
     int r = 1;
-    while (r > 0 && !is_to_end(h)) {
+    while (r > 0 && !should_stop(h)) {
         r = deliver_block(&d, &err);
         if (r > 0)
-            keep_to_throttle(&d);
+            throttle(&d);
     }
     log_end(&d, r, &err);
     atomic_fetch_add(&h->delivered, d.n);
@@ -253,7 +256,7 @@ static void co_fn deliver_all(void *arg)
     vec_done(&d.others);
     vec_done(&d.in);
     to->failing = r < 0;
-    to->not_before = r < 0 ? env_mono_us(h->home) + AGAIN_US : 0;
+    to->not_before = r < 0 ? env_mono_us(h->home) + RETRY_US : 0;
     to->busy = false;
     h->delivering--;
     h->deliveries++;
@@ -261,7 +264,7 @@ static void co_fn deliver_all(void *arg)
     co_signal(h->home, &h->ended);
 }
 
-/* ---- who is next ---- */
+/* ---- scheduling deliveries ---- */
 
 static hints_recipient *recipient_of(hints *h, const uuid *host)
 {
@@ -280,7 +283,7 @@ const hints_progress *hints_get_progress(hints *h, const uuid *host)
     return to->busy ? &to->progress : NULL;
 }
 
-/* NO_DEADLINE: not before the ring changes. */
+/* When a delivery to this node may start. NO_DEADLINE: not before the ring changes. */
 static int64_t ready_at(const hints *h, hints_recipient *to)
 {
     const ring *r = current_ring(h->c, h->home);
@@ -294,13 +297,13 @@ static int64_t ready_at(const hints *h, hints_recipient *to)
     return to->gone_at > to->not_before ? to->gone_at : to->not_before;
 }
 
-/* Starts the deliveries that are due, and returns when to look again. */
+/* Starts the deliveries that are due, and returns when to check again. */
 static int64_t hints_begin_deliveries(hints *h)
 {
     int64_t now = env_mono_us(h->home), again = NO_DEADLINE;
     uuid host;
     uint64_t bytes;
-    for (size_t i = 0; hint_store_owes(h->store, i, &host, &bytes) && !is_to_end(h); i++) {
+    for (size_t i = 0; hint_store_owes(h->store, i, &host, &bytes) && !should_stop(h); i++) {
         if (!bytes || h->delivering >= h->o.deliveries)
             continue;
         hints_recipient *to = recipient_of(h, &host);
@@ -319,18 +322,18 @@ static int64_t hints_begin_deliveries(hints *h)
 
 /* ---- the background loop ---- */
 
-static void co_fn hints_rounds(void *arg)
+static void co_fn hints_loop(void *arg)
 {
     hints *h = arg;
-    bool told = false;
+    bool logged = false;
     while (!h->stopping) {
         if (env_mono_us(h->home) >= h->flush_at) {
             err_info err;
             int r = hints_flush_here(h, &err);
-            if (r < 0 && !told)
+            if (r < 0 && !logged)
                 log_task(h->home->log, "hints", LOG_ERROR,
                          "Failed to write hints; they remain in memory: %s", err.text);
-            told = r < 0;
+            logged = r < 0;
         }
         int64_t next = hints_begin_deliveries(h);
         if (!h->stopping)
@@ -354,7 +357,7 @@ void hints_start(hints *h)
     h->watch = (version_watch){.fn = ring_changed, .arg = h, .env = h->home};
     coordinator_watch(h->c, &h->watch);
     hints_update_down_nodes(h);
-    env_spawn(h->home, hints_rounds, h);
+    env_spawn(h->home, hints_loop, h);
 }
 
 void co_fn hints_stop(hints *h)

@@ -5,10 +5,10 @@
 
 enum { HAND_OVER_TIMEOUT_US = 30000000 };
 
-/* ---- handing on ---- */
+/* ---- sending ---- */
 
-/* The nearest that is up. NULL: there is none. */
-static const char *find_heir(const ring *r)
+/* A live member of the ring, preferably in this data center. NULL if there is none. */
+static const char *find_target(const ring *r)
 {
     const endpoint *self = &r->endpoints[r->local], *best = NULL;
     for (unsigned i = 0; i < r->n_endpoints; i++) {
@@ -19,12 +19,12 @@ static const char *find_heir(const ring *r)
     return best ? best->address : NULL;
 }
 
-static int co_fn hand_block(hints *h, request *rq, const uuid *host, bytes content)
+static int co_fn send_block(hints *h, request *rq, const uuid *host, bytes content)
 {
     buf body = {0};
     bytes reply;
     ring *r = coordinator_ring(h->c, rq->env);
-    message q = {find_heir(r), VERB_HINTS_TAKE, BYTES_NULL};
+    message q = {find_target(r), VERB_HINTS_TAKE, BYTES_NULL};
     buf_bytes(&body, uuid_bytes(host));
     buf_bytes(&body, content);
     q.body = buf_view(&body);
@@ -35,8 +35,8 @@ static int co_fn hand_block(hints *h, request *rq, const uuid *host, bytes conte
     return code;
 }
 
-/* 1: there may be more. */
-static int co_fn hand_next(hints *h, const uuid *host, err_info *err)
+/* Returns 1 if there may be more blocks. */
+static int co_fn send_next_block(hints *h, const uuid *host, err_info *err)
 {
     arena a;
     hint_batch b;
@@ -45,7 +45,7 @@ static int co_fn hand_next(hints *h, const uuid *host, err_info *err)
     rq.deadline = env_mono_us(h->home) + HAND_OVER_TIMEOUT_US;
     int r = hint_store_next(h->store, host, &a, &b, err);
     if (r > 0) {
-        int code = hand_block(h, &rq, host, b.content);
+        int code = send_block(h, &rq, host, b.content);
         if (code == 0)
             hint_store_delivered(h->store, host, &b);
         r = code == 0 ? 1 : code;
@@ -61,12 +61,12 @@ int co_fn hints_hand_over(hints *h, err_info *err)
     hints_stop(h);
     int r = hint_store_flush(h->store, err);
     for (size_t i = 0; r == 0 && hint_store_owes(h->store, i, &host, &bytes); i++)
-        while (bytes && (r = hand_next(h, &host, err)) > 0)
+        while (bytes && (r = send_next_block(h, &host, err)) > 0)
             continue;
     return r;
 }
 
-/* ---- taking ---- */
+/* ---- receiving ---- */
 
 int co_fn hints_handle(void *arg, request *rq, const message *q, buf *reply)
 {

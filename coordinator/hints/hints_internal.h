@@ -18,10 +18,10 @@ typedef struct hints_down_node {
 typedef struct hints_recipient {
     hints *hints;
     uuid host;
-    bool busy;          /* being delivered to */
-    bool failing;       /* already logged */
-    int64_t not_before; /* the next try */
-    int64_t gone_at;    /* if the ring does not have it until then, it has left; 0: it is there */
+    bool busy;          /* a delivery is running */
+    bool failing;       /* the last delivery failed, and that was logged */
+    int64_t not_before; /* the earliest time of the next attempt */
+    int64_t gone_at; /* it has left if it is not back in the ring by then; 0: it is in the ring */
     hints_progress progress; /* while busy */
 } hints_recipient;
 
@@ -31,12 +31,12 @@ struct hints {
     hint_store *store;
     hints_options o;
     _Atomic uint64_t kept, refused, delivered, deliveries;
-    atomic_bool full;     /* already logged */
+    atomic_bool full;     /* dropped hints were already logged */
     pthread_mutex_t lock; /* guards what follows; written on worker 0 only */
     hints_settings settings;
     vec(char *) disabled; /* data centers */
-    vec(hints_down_node) absent;
-    /* worker 0 */
+    vec(hints_down_node) down_nodes;
+    /* Worker 0 only. */
     version_watch watch;
     bool running, stopping;
     co_event wake, ended;

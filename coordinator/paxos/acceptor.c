@@ -8,9 +8,9 @@
 #include "coordinator/replicas/key_lock.h"
 #include "coordinator/replicas/replica.h"
 
-enum { CONTENT_VERSION = 1, REMEMBERED_S = 3 * 3600, RECALL_ROWS = 1000 };
+enum { CONTENT_VERSION = 1, STATE_TTL_MIN_S = 3 * 3600, RECOVER_PAGE_ROWS = 1000 };
 
-/* One question about a partition. */
+/* One prepare or propose request for a partition. */
 typedef struct acceptor {
     coordinator *c;
     request *rq;
@@ -25,7 +25,7 @@ static const table *paxos_table(const schema *s)
     return schema_table(s, "system", "paxos");
 }
 
-/* ---- what it remembers ---- */
+/* ---- the stored state ---- */
 
 static uuid ballot_in(const table *t, const row *r, const char *name)
 {
@@ -80,19 +80,19 @@ static int co_fn load_state(acceptor *x)
     return 0;
 }
 
-/* As long as the table's deletions, at least. */
-static int32_t remembered_s(const table *t)
+/* The state is kept at least as long as the table's tombstones. */
+static int32_t state_ttl_s(const table *t)
 {
-    return t->options.gc_grace_s > REMEMBERED_S ? t->options.gc_grace_s : REMEMBERED_S;
+    return t->options.gc_grace_s > STATE_TTL_MIN_S ? t->options.gc_grace_s : STATE_TTL_MIN_S;
 }
 
 static const mutation *begin_row(row_builder *b, request *rq, const paxos_key *k, uuid ballot)
 {
     mutation *m = arena_new(rq->arena, mutation);
     bytes id = uuid_bytes(&k->table->id);
-    row_builder_init(b, k->kept_in, rq->arena, m, &k->key, uuid_unix_us(ballot));
+    row_builder_init(b, k->paxos, rq->arena, m, &k->key, uuid_unix_us(ballot));
     b->now_s = (int32_t)(env_now_us(rq->env) / 1000000);
-    b->ttl_s = remembered_s(k->table);
+    b->ttl_s = state_ttl_s(k->table);
     row_builder_row(b, &id);
     return m;
 }
@@ -115,7 +115,7 @@ const mutation *paxos_commit_row(request *rq, const paxos_key *k, const proposal
     return m;
 }
 
-/* The promise, and what was accepted under it. */
+/* Stores the promise and, if `accepted`, the accepted proposal. */
 static int co_fn store_state(acceptor *x, bool accepted)
 {
     row_builder b;
@@ -131,7 +131,7 @@ static int co_fn store_state(acceptor *x, bool accepted)
     return replica_apply(x->c, x->rq, &m, 1);
 }
 
-/* ---- what it says ---- */
+/* ---- prepare and propose ---- */
 
 static int co_fn promise(acceptor *x)
 {
@@ -145,7 +145,8 @@ static int co_fn promise(acceptor *x)
     return agrees ? store_state(x, false) : 0;
 }
 
-/* Who reads waits from before it is looked at, for meanwhile it may be decided and written. */
+/* Registers the proposal before the state is loaded, so that reads already wait for it: it may be
+ * decided and committed in the meantime. */
 static int co_fn accept(acceptor *x)
 {
     const proposal *p = &x->body.proposal;
@@ -159,7 +160,7 @@ static int co_fn accept(acceptor *x)
     return agrees ? store_state(x, true) : r;
 }
 
-static int co_fn agree_locked(acceptor *x, verb v)
+static int co_fn vote_locked(acceptor *x, verb v)
 {
     key_stripe *held;
     uint64_t hash = key_lock_hash(&x->body.table, x->body.key);
@@ -171,8 +172,8 @@ static int co_fn agree_locked(acceptor *x, verb v)
     return r;
 }
 
-/* After the promise: nothing older is decided from then on that the state does not tell of. */
-static int co_fn read_asked(acceptor *x, buf *out)
+/* Runs after the promise, so the returned state covers every older proposal that can be decided. */
+static int co_fn read_requested(acceptor *x, buf *out)
 {
     read_command cmd;
     read_result *found;
@@ -200,23 +201,25 @@ static int check_replica(const acceptor *x)
                : code;
 }
 
-/* Only whether it agreed is of interest; and that reads wait here until it is committed. */
+/* The proposer needs only the promised ballot, and a flag that this replica holds back reads until
+ * the commit. */
 static void answer_proposal(acceptor *x, buf *result)
 {
     x->state.accepted = x->state.committed = (proposal){0};
     buf_u8(result, true);
 }
 
-static int co_fn answer_known(acceptor *x, verb v, buf *reply)
+static int co_fn answer_for_table(acceptor *x, verb v, buf *reply)
 {
     buf result = {0};
     int r = check_replica(x);
-    if (r == 0 && v == VERB_PAXOS_PREPARE) /* else what is on its way would be finished again */
+    /* Or the proposer would repeat a commit that is in flight. */
+    if (r == 0 && v == VERB_PAXOS_PREPARE)
         uncommitted_await(x->c, x->rq, &x->body.table, x->body.key);
     if (r == 0)
-        r = agree_locked(x, v);
+        r = vote_locked(x, v);
     if (r == 0 && v == VERB_PAXOS_PREPARE)
-        r = read_asked(x, &result);
+        r = read_requested(x, &result);
     if (v == VERB_PAXOS_PROPOSE)
         answer_proposal(x, &result);
     if (r == 0)
@@ -233,13 +236,13 @@ int co_fn paxos_handle(void *arg, request *rq, const message *q, buf *reply)
         return r;
     x.schema = coordinator_schema(x.c, rq->env);
     x.table = schema_table_by_id(x.schema, &x.body.table);
-    r = x.table ? answer_known(&x, q->verb, reply)
+    r = x.table ? answer_for_table(&x, q->verb, reply)
                 : err_set(rq->err, ERR_REFUSED, "this node does not know the table yet");
     schema_unref(x.schema);
     return r;
 }
 
-/* ---- what is open ---- */
+/* ---- uncommitted proposals ---- */
 
 static bool key_of_state(const table *t, const row *r, arena *a, uuid *ret)
 {
@@ -250,8 +253,8 @@ static bool key_of_state(const table *t, const row *r, arena *a, uuid *ret)
     return true;
 }
 
-/* Of a decision the row tells the ballot. */
-static void note_row(coordinator *c, request *rq, const table *t, bytes key, const row *r)
+/* Ends the proposals up to the ballot that this row of system.paxos commits. */
+static void note_commit(coordinator *c, request *rq, const table *t, bytes key, const row *r)
 {
     open_proposal p = {.key = key, .ballot = ballot_in(t, r, "most_recent_commit_at")};
     if (!ballot_is_none(p.ballot) && key_of_state(t, r, rq->arena, &p.table))
@@ -263,10 +266,10 @@ void paxos_note_commits(coordinator *c, request *rq, const mutation *const *ms, 
     const table *t = paxos_table(current_schema(c, rq->env));
     for (size_t i = 0; i < n; i++)
         for (uint32_t k = 0; uuid_eq(ms[i]->table, t->id) && k < ms[i]->n_rows; k++)
-            note_row(c, rq, t, ms[i]->key, &ms[i]->rows[k]);
+            note_commit(c, rq, t, ms[i]->key, &ms[i]->rows[k]);
 }
 
-static void recall_row(coordinator *c, request *rq, const table *t, bytes key, const row *r)
+static void recover_row(coordinator *c, request *rq, const table *t, bytes key, const row *r)
 {
     open_proposal p = {.key = key};
     paxos_state s = {.accepted = proposal_in(t, r, "proposal"),
@@ -277,11 +280,11 @@ static void recall_row(coordinator *c, request *rq, const table *t, bytes key, c
 }
 
 /* Where the last page ended. */
-typedef struct recall_place {
+typedef struct recover_position {
     buf key, clustering;
-} recall_place;
+} recover_position;
 
-static void recall_end(recall_place *at, const read_result *page)
+static void recover_advance(recover_position *at, const read_result *page)
 {
     const partition *last = &page->partitions[page->n_partitions - 1];
     at->key.n = at->clustering.n = 0;
@@ -289,14 +292,14 @@ static void recall_end(recall_place *at, const read_result *page)
     buf_bytes(&at->clustering, last->rows[last->n_rows - 1]->clustering);
 }
 
-/* 1: there is more. */
-static int co_fn recall_page(coordinator *c, request *rq, recall_place *at)
+/* Returns 1 if there are more pages. */
+static int co_fn recover_page(coordinator *c, request *rq, recover_position *at)
 {
     const table *t = paxos_table(current_schema(c, rq->env));
     read_result *page;
     read_command cmd = {.table = t->id,
                         .partitioner = c->info->partitioner,
-                        .limit = RECALL_ROWS,
+                        .limit = RECOVER_PAGE_ROWS,
                         .partition_limit = UINT32_MAX,
                         .now_s = env_now_us(rq->env) / 1000000};
     if (at->key.n) {
@@ -306,20 +309,20 @@ static int co_fn recall_page(coordinator *c, request *rq, recall_place *at)
     int r = replica_read(c, rq, &cmd, &page);
     for (uint32_t i = 0; r == 0 && i < page->n_partitions; i++)
         for (uint32_t k = 0; k < page->partitions[i].n_rows; k++)
-            recall_row(c, rq, t, page->partitions[i].key, page->partitions[i].rows[k]);
+            recover_row(c, rq, t, page->partitions[i].key, page->partitions[i].rows[k]);
     if (r == 0 && page->more)
-        recall_end(at, page);
+        recover_advance(at, page);
     return r < 0 ? r : page->more;
 }
 
 int co_fn paxos_recover(coordinator *c, env *e, err_info *err)
 {
     int r = 1;
-    recall_place at = {0};
+    recover_position at = {0};
     while (r > 0) {
         arena a;
         arena_init(&a, 64 << 10);
-        r = recall_page(c, REQUEST(e, &a, err), &at);
+        r = recover_page(c, REQUEST(e, &a, err), &at);
         arena_done(&a);
     }
     buf_done(&at.key);

@@ -11,7 +11,7 @@
 int co_fn paxos_handle(void *arg, request *rq, const message *q, buf *reply);
 /* The mutation of system.paxos that records a commit, in the arena. */
 typedef struct paxos_key {
-    const table *kept_in, *table; /* system.paxos */
+    const table *paxos, *table; /* system.paxos, and the table written to */
     bytes key;
 } paxos_key;
 const mutation *paxos_commit_row(request *rq, const paxos_key *k, const proposal *p);

@@ -9,7 +9,8 @@
 #include "coordinator/write/write.h"
 
 enum {
-    /* A ballot follows the data's timestamps only so far: it never moves back. */
+    /* A ballot is advanced past the data's timestamps by at most this much, because ballots never
+     * go back. */
     BALLOT_AHEAD_MAX_US = 60000000,
     PAGE_BYTES = 1 << 20
 };
@@ -109,7 +110,7 @@ static int co_fn read_targets(coordinator *c, request *rq, const cas_request *q,
     return r;
 }
 
-/* Decides with a timestamp of at least q->after_us. */
+/* Evaluates the conditions and builds the mutation, with a timestamp of at least q->after_us. */
 static int co_fn decide(coordinator *c, request *rq, const cas_request *q, read_result *present,
                         const mutation **ret)
 {
@@ -134,10 +135,11 @@ static bool is_alone(const coordinator *c, const request *rq)
     return current_ring(c, rq->env)->n_endpoints == 1;
 }
 
-/* ---- a node that is alone: the partition's lock makes it one step ---- */
+/* ---- a single node: the partition lock makes the operation atomic ---- */
 
-/* PAXOS_RETRY: it has got company meanwhile. */
-static int co_fn cas_here(coordinator *c, request *rq, const cas_request *q, bool *ret_applied)
+/* PAXOS_RETRY: another node has joined the ring meanwhile. */
+static int co_fn cas_single_node(coordinator *c, request *rq, const cas_request *q,
+                                 bool *ret_applied)
 {
     const keyspace *in = q->table->in;
     const mutation *m = NULL;
@@ -155,10 +157,11 @@ static int co_fn cas_here(coordinator *c, request *rq, const cas_request *q, boo
     return r < 0 ? r : PAXOS_DECIDED;
 }
 
-/* ---- a ring ---- */
+/* ---- several nodes: Paxos ---- */
 
-/* A read with a limit may need more than one answer of each replica: it comes after the promise. */
-static int co_fn begin_and_read(proposer *x, const cas_request *q, read_result **ret)
+/* A read with a limit may need several responses from each replica, so it follows the prepare phase
+ * instead of being part of it. */
+static int co_fn prepare_and_read(proposer *x, const cas_request *q, read_result **ret)
 {
     bool at_once = q->command && q->command->limit == UINT32_MAX;
     int r = proposer_prepare(x, at_once ? q->command : NULL, ret);
@@ -173,14 +176,14 @@ static int co_fn decide_and_write(proposer *x, const cas_request *q, bool *ret_a
 {
     const mutation *m;
     read_result *present = NULL;
-    int r = begin_and_read(x, q, &present);
+    int r = prepare_and_read(x, q, &present);
     *ret_applied = r == PAXOS_DECIDED;
     if (r != PAXOS_PREPARED)
         return r;
     int64_t ballot_us = uuid_unix_us(x->ballot), newest = newest_in(present);
     if (newest >= ballot_us && newest < ballot_us + BALLOT_AHEAD_MAX_US &&
         env_mono_us(x->rq->env) < x->until_us) {
-        x->least_us = newest + 1;
+        x->min_ballot_us = newest + 1;
         return PAXOS_RETRY;
     }
     cas_request promised = *q;
@@ -193,10 +196,11 @@ static int co_fn decide_and_write(proposer *x, const cas_request *q, bool *ret_a
         return r;
     if (m)
         return proposer_propose(x, m, q->commit);
-    /* What some may have accepted of this proposer must not be finished by anybody once the client
-     * has heard that its condition does not hold. */
-    return ballot_is_none(x->doubt) ? PAXOS_DECIDED
-                                    : proposer_propose(x, NULL, paxos_quorum(x->serial));
+    /* Some replicas may have accepted an earlier proposal of this request. An empty proposal
+     * supersedes it, so that no other proposer completes it after the client was told that the
+     * condition failed. */
+    return ballot_is_none(x->uncertain_ballot) ? PAXOS_DECIDED
+                                               : proposer_propose(x, NULL, paxos_quorum(x->serial));
 }
 
 static int co_fn cas_in_ring(coordinator *c, request *rq, const cas_request *q, bool *ret_applied)
@@ -207,7 +211,7 @@ static int co_fn cas_in_ring(coordinator *c, request *rq, const cas_request *q, 
                   .key = q->key,
                   .serial = q->serial,
                   .until_us = env_mono_us(rq->env) + c->timeouts.cas_us,
-                  .least_us = q->after_us};
+                  .min_ballot_us = q->after_us};
     int r = PAXOS_RETRY;
     while (r == PAXOS_RETRY)
         r = decide_and_write(&x, q, ret_applied);
@@ -215,9 +219,10 @@ static int co_fn cas_in_ring(coordinator *c, request *rq, const cas_request *q, 
     return r < 0 ? r : 0;
 }
 
-/* ---- the whole ---- */
+/* ---- entry point ---- */
 
-static int check_levels(coordinator *c, request *rq, const cas_request *q, unsigned *ret_need)
+static int check_consistency_levels(coordinator *c, request *rq, const cas_request *q,
+                                    unsigned *ret_need)
 {
     uint8_t room[TOKEN_FIXED_MAX];
     replica_plan p = {.ring = current_ring(c, rq->env), .cl = q->serial};
@@ -228,18 +233,18 @@ static int check_levels(coordinator *c, request *rq, const cas_request *q, unsig
     return r < 0 ? r : coordinate_check(c, rq, q->table->in, q->key, q->commit);
 }
 
-static int co_fn cas_in_turn(coordinator *c, request *rq, const cas_request *q, bool *ret_applied)
+static int co_fn cas_with_lock(coordinator *c, request *rq, const cas_request *q, bool *ret_applied)
 {
     unsigned need;
     key_stripe *held;
-    int r = check_levels(c, rq, q, &need);
+    int r = check_consistency_levels(c, rq, q, &need);
     if (r < 0)
         return r;
     int64_t deadline = coordinator_deadline(rq, c->timeouts.cas_us);
     if (key_lock_take(rmw_locks(c), rq->env, key_lock_hash(&q->table->id, q->key), deadline,
                       &held) < 0)
         return paxos_timeout(rq, &(answer_count){q->serial, 0, need, 0}, 0);
-    r = is_alone(c, rq) ? cas_here(c, rq, q, ret_applied) : PAXOS_RETRY;
+    r = is_alone(c, rq) ? cas_single_node(c, rq, q, ret_applied) : PAXOS_RETRY;
     if (r == PAXOS_RETRY)
         r = cas_in_ring(c, rq, q, ret_applied);
     key_lock_give(rq->env, held);
@@ -249,7 +254,7 @@ static int co_fn cas_in_turn(coordinator *c, request *rq, const cas_request *q, 
 int co_fn coordinate_cas(coordinator *c, request *rq, const cas_request *q, bool *ret_applied)
 {
     int64_t start_ns = env_tick_ns(rq->env);
-    int r = cas_in_turn(c, rq, q, ret_applied);
+    int r = cas_with_lock(c, rq, q, ret_applied);
     latency_add(c, rq->env, REQUEST_CAS, (env_tick_ns(rq->env) - start_ns) / 1000);
     return r;
 }

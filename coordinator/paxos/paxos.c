@@ -8,18 +8,18 @@
 #include "coordinator/replicas/replica.h"
 #include "runtime/trace.h"
 
-/* ---- what is decided ---- */
+/* ---- decisions ---- */
 
-/* The newest that anybody has accepted, and the newest of which somebody knows that it is decided;
- * `behind`: somebody does not. */
-typedef struct outlook {
+/* The newest accepted and the newest committed proposal among the responses. `behind`: a replica
+ * lacks that commit. */
+typedef struct quorum_state {
     proposal accepted, committed;
     bool behind;
-} outlook;
+} quorum_state;
 
-static outlook look_at(const round *r)
+static quorum_state merge_states(const round *r)
 {
-    outlook o = {0};
+    quorum_state o = {0};
     for (unsigned i = 0; i < r->n; i++) {
         const paxos_state *s = &r->answers[i].state;
         if (ballot_after(s->accepted.ballot, o.accepted.ballot))
@@ -32,13 +32,13 @@ static outlook look_at(const round *r)
     return o;
 }
 
-static bool is_open(const outlook *o)
+static bool is_open(const quorum_state *o)
 {
     return ballot_after(o->accepted.ballot, o->committed.ballot);
 }
 
-/* It, and what every replica is to remember of it. */
-static int list_decided(proposer *x, const schema *s, const proposal *p, write_request *ret)
+/* The proposal's mutations, and the row of system.paxos that records the commit. */
+static int build_commit(proposer *x, const schema *s, const proposal *p, write_request *ret)
 {
     const mutation *const *list;
     size_t n;
@@ -56,18 +56,19 @@ static int list_decided(proposer *x, const schema *s, const proposal *p, write_r
     return 0;
 }
 
-/* later: nobody waits for it. */
+/* later: do not wait for the replicas. */
 static int co_fn commit(proposer *x, const proposal *p, consistency cl, bool later)
 {
     write_request w;
     schema *s = coordinator_schema(x->c, x->rq->env);
-    int r = list_decided(x, s, p, &w);
+    int r = build_commit(x, s, p, &w);
     w.cl = cl;
     w.later = later;
     if (r == 0)
         r = coordinate_write(x->c, x->rq, &w);
     schema_unref(s);
-    return r == ERR_UNAVAILABLE ? proposer_timeout(x, 0) : r; /* it is decided, which that denies */
+    /* UNAVAILABLE would tell the client that nothing was written, but the proposal is decided. */
+    return r == ERR_UNAVAILABLE ? proposer_timeout(x, 0) : r;
 }
 
 consistency paxos_quorum(consistency serial)
@@ -75,83 +76,85 @@ consistency paxos_quorum(consistency serial)
     return serial == CL_LOCAL_SERIAL ? CL_LOCAL_QUORUM : CL_QUORUM;
 }
 
-/* So that every majority has somebody who knows it. */
+/* Afterwards every quorum includes a replica that has the commit. */
 static int co_fn commit_to_quorum(proposer *x, const proposal *p)
 {
     return commit(x, p, paxos_quorum(x->serial), false);
 }
 
-static int co_fn propose(proposer *x, const proposal *p, round *said)
+static int co_fn propose(proposer *x, const proposal *p, round *responses)
 {
     paxos_body b = {.table = x->table->id, .key = x->key, .proposal = *p};
     must(uuid_eq(p->ballot, x->ballot)); /* the one that a quorum has promised */
     must(!proposer_is_outdated(x));
     TRACE(x->rq, "Proposing");
-    int r = proposer_ask(x, VERB_PAXOS_PROPOSE, &b, said);
-    must(r <= 0 || round_has_quorum(x, said));
+    int r = proposer_ask(x, VERB_PAXOS_PROPOSE, &b, responses);
+    must(r <= 0 || round_has_quorum(x, responses));
     return r;
 }
 
 /* Whether this proposer made the proposal. Another coordinator may complete its round. */
 static bool is_own(const proposer *x, const proposal *p)
 {
-    return uuid_eq(p->origin, x->origin) && !ballot_is_none(x->doubt);
+    return uuid_eq(p->origin, x->origin) && !ballot_is_none(x->uncertain_ballot);
 }
 
-static int co_fn finish_open(proposer *x, const outlook *o)
+static int co_fn finish_open(proposer *x, const quorum_state *o)
 {
     if (proposer_is_outdated(x))
         return PAXOS_RETRY;
     proposal p =
         proposal_after(&o->committed, x->ballot, o->accepted.origin, o->accepted.mutations);
     TRACE(x->rq, "Finishing incomplete paxos round");
-    round said;
-    int r = propose(x, &p, &said);
+    round responses;
+    int r = propose(x, &p, &responses);
     if (r == 0)
-        return proposer_back_off(x, &said);
+        return proposer_back_off(x, &responses);
     if (r > 0)
         r = commit_to_quorum(x, &p);
     return r < 0 ? r : is_own(x, &p) ? PAXOS_DECIDED : PAXOS_RETRY;
 }
 
-/* ---- the two steps ---- */
+/* ---- prepare and propose ---- */
 
-static int merge_reads(proposer *x, const read_command *cmd, const round *said, read_result **ret)
+static int merge_reads(proposer *x, const read_command *cmd, const round *responses,
+                       read_result **ret)
 {
     arena *a = x->rq->arena;
-    const read_result **all = arena_array(a, const read_result *, said->n);
-    for (unsigned i = 0; i < said->n; i++) {
+    const read_result **all = arena_array(a, const read_result *, responses->n);
+    for (unsigned i = 0; i < responses->n; i++) {
         read_result *one = arena_new(a, read_result);
-        int r = read_result_decode(said->answers[i].result, a, one, x->rq->err);
+        int r = read_result_decode(responses->answers[i].result, a, one, x->rq->err);
         if (r < 0)
             return r;
         all[i] = one;
     }
-    *ret = read_result_merge(cmd, all, said->n, a);
+    *ret = read_result_merge(cmd, all, responses->n, a);
     return 0;
 }
 
-/* What this proposer proposed before, and some may have accepted: was it decided, though others
- * have gone on since? */
-static known_fate fate_of_doubt(const proposer *x, const outlook *o)
+/* Some replicas may have accepted an earlier proposal of this proposer. Finds out whether it was
+ * decided, even if other proposals were committed since. */
+static known_fate fate_of_uncertain(const proposer *x, const quorum_state *o)
 {
-    if (ballot_is_none(x->doubt) || !ballot_after(o->committed.ballot, x->doubt))
+    if (ballot_is_none(x->uncertain_ballot) ||
+        !ballot_after(o->committed.ballot, x->uncertain_ballot))
         return is_own(x, &o->committed) ? FATE_DECIDED : FATE_NOT_DECIDED;
-    return proposal_tells(&o->committed, x->doubt, x->origin);
+    return proposal_tells(&o->committed, x->uncertain_ballot, x->origin);
 }
 
-/* What a majority knows that has promised. */
-static int co_fn follow_up(proposer *x, const round *said)
+/* Acts on the state of a quorum that has promised. */
+static int co_fn handle_promises(proposer *x, const round *responses)
 {
-    must(round_has_quorum(x, said));
-    outlook o = look_at(said);
-    known_fate fate = fate_of_doubt(x, &o);
+    must(round_has_quorum(x, responses));
+    quorum_state o = merge_states(responses);
+    known_fate fate = fate_of_uncertain(x, &o);
     if (fate != FATE_NOT_DECIDED)
         return fate == FATE_DECIDED ? PAXOS_DECIDED : proposer_timeout(x, 0);
     if (is_open(&o))
         return finish_open(x, &o);
-    if (ballot_after(o.committed.ballot, x->doubt)) /* nobody can finish it any more */
-        x->doubt = (uuid){0};
+    if (ballot_after(o.committed.ballot, x->uncertain_ballot)) /* it can no longer be completed */
+        x->uncertain_ballot = (uuid){0};
     x->last = o.committed;
     int r = o.behind ? commit_to_quorum(x, &o.committed) : 0;
     return r < 0 ? r : PAXOS_PREPARED;
@@ -169,7 +172,7 @@ static bytes encode_command(const read_command *cmd, arena *a)
 
 int co_fn proposer_prepare(proposer *x, const read_command *cmd, read_result **ret)
 {
-    round said;
+    round responses;
     paxos_body b = {
         .table = x->table->id, .key = x->key, .read = encode_command(cmd, x->rq->arena)};
     int r = PAXOS_RETRY;
@@ -178,18 +181,18 @@ int co_fn proposer_prepare(proposer *x, const read_command *cmd, read_result **r
         b.proposal.ballot = x->ballot = proposer_new_ballot(x);
         if (ballot_is_none(x->origin))
             x->origin = x->ballot;
-        r = proposer_ask(x, VERB_PAXOS_PREPARE, &b, &said);
-        r = r > 0 ? follow_up(x, &said) : r < 0 ? r : proposer_back_off(x, &said);
+        r = proposer_ask(x, VERB_PAXOS_PREPARE, &b, &responses);
+        r = r > 0 ? handle_promises(x, &responses) : r < 0 ? r : proposer_back_off(x, &responses);
     }
     if (r != PAXOS_PREPARED || !cmd)
         return r;
-    int merged = merge_reads(x, cmd, &said, ret);
+    int merged = merge_reads(x, cmd, &responses, ret);
     return merged < 0 ? merged : r;
 }
 
 int co_fn proposer_propose(proposer *x, const mutation *m, consistency cl)
 {
-    round said;
+    round responses;
     buf content = {0};
     if (proposer_is_outdated(x))
         return PAXOS_RETRY;
@@ -197,26 +200,26 @@ int co_fn proposer_propose(proposer *x, const mutation *m, consistency cl)
     proposal p = proposal_after(&x->last, x->ballot, m ? x->origin : x->ballot,
                                 arena_copy(x->rq->arena, buf_view(&content)));
     buf_done(&content);
-    int r = propose(x, &p, &said);
-    if (r == 0 && said.refused < said.asked && ballot_is_none(x->doubt))
-        x->doubt = x->ballot;
+    int r = propose(x, &p, &responses);
+    if (r == 0 && responses.refused < responses.asked && ballot_is_none(x->uncertain_ballot))
+        x->uncertain_ballot = x->ballot;
     if (r == 0)
-        return proposer_back_off(x, &said);
-    if (r > 0 && round_satisfies_commit(x, &said, cl))
+        return proposer_back_off(x, &responses);
+    if (r > 0 && round_satisfies_commit(x, &responses, cl))
         r = commit(x, &p, CL_ANY, true);
     else if (r > 0)
         r = commit(x, &p, cl, false);
     return r < 0 ? r : PAXOS_DECIDED;
 }
 
-/* ---- what others have left ---- */
+/* ---- abandoned proposals ---- */
 
-/* This replica has missed what the others know of. */
+/* Applies the last commit, which this replica has missed. */
 static int co_fn commit_here(proposer *x)
 {
     write_request w;
     schema *s = coordinator_schema(x->c, x->rq->env);
-    int r = list_decided(x, s, &x->last, &w);
+    int r = build_commit(x, s, &x->last, &w);
     if (r == 0 && x->plan.local)
         r = replica_apply(x->c, x->rq, w.mutations, w.n);
     schema_unref(s);
@@ -228,7 +231,7 @@ static int co_fn finish_here(proposer *x, const open_proposal *p)
     int r = proposer_prepare(x, NULL, NULL);
     if (r != PAXOS_PREPARED)
         return r;
-    if (ballot_after(p->ballot, x->last.ballot)) /* no majority has accepted it, and none shall */
+    if (ballot_after(p->ballot, x->last.ballot)) /* not decided: supersede it */
         return proposer_propose(x, NULL, paxos_quorum(x->serial));
     r = commit_here(x);
     return r < 0 ? r : PAXOS_DECIDED;
@@ -243,11 +246,11 @@ int co_fn paxos_finish(coordinator *c, request *rq, const open_proposal *p)
                   .key = p->key,
                   .serial = ballot_is_local(p->ballot) ? CL_LOCAL_SERIAL : CL_SERIAL,
                   .until_us = coordinator_deadline(rq, c->timeouts.cas_us),
-                  .least_us = uuid_unix_us(p->ballot) + 1};
+                  .min_ballot_us = uuid_unix_us(p->ballot) + 1};
     int r = x.table ? PAXOS_RETRY : PAXOS_DECIDED;
     while (r == PAXOS_RETRY)
         r = finish_here(&x, p);
-    if (r >= 0 && (!x.table || !x.plan.local)) /* nobody reads it here */
+    if (r >= 0 && (!x.table || !x.plan.local)) /* this node serves no reads of it */
         uncommitted_end(c, rq, p);
     proposer_done(&x);
     schema_unref(s);
@@ -256,23 +259,23 @@ int co_fn paxos_finish(coordinator *c, request *rq, const open_proposal *p)
 
 /* ---- serial reads ---- */
 
-static int co_fn settle(proposer *x)
+static int co_fn complete_pending(proposer *x)
 {
-    round said;
+    round responses;
     paxos_body b = {.table = x->table->id, .key = x->key};
     int r = proposer_plan(x);
     if (r == 0)
-        r = proposer_ask(x, VERB_PAXOS_PREPARE, &b, &said);
+        r = proposer_ask(x, VERB_PAXOS_PREPARE, &b, &responses);
     if (r <= 0)
         return r;
-    must(round_has_quorum(x, &said));
-    outlook o = look_at(&said);
+    must(round_has_quorum(x, &responses));
+    quorum_state o = merge_states(&responses);
     if (is_open(&o))
         return proposer_prepare(x, NULL, NULL);
     return o.behind ? commit_to_quorum(x, &o.committed) : 0;
 }
 
-/* Clients know such an error as one of a read. */
+/* Clients expect a read error from a serial read. */
 static int as_read_error(int code, err_info *err)
 {
     if (code != ERR_WRITE_TIMEOUT && code != ERR_WRITE_FAILURE)
@@ -292,7 +295,8 @@ int co_fn paxos_before_serial_read(coordinator *c, request *rq, const read_reque
                   .key = q->command->key,
                   .serial = q->cl,
                   .until_us = env_mono_us(rq->env) + c->timeouts.cas_us};
-    int r = x.table ? settle(&x) : 0; /* it is being dropped: nothing will be read */
+    /* No table: it is being dropped, so nothing is read. */
+    int r = x.table ? complete_pending(&x) : 0;
     proposer_done(&x);
     schema_unref(s);
     return r < 0 ? as_read_error(r, rq->err) : 0;

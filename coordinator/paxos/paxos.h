@@ -1,13 +1,13 @@
 /* paxos.h: the Paxos proposer, which decides the next write to a partition with a quorum of its
- * replicas. Lightweight transactions (lwt/cas.c) and serial reads use it.
+ * replicas. Lightweight transactions (cas.c) and serial reads use it.
  *
  * In the prepare phase a quorum promises a new ballot and reads the partition. In the propose phase
  * a quorum accepts the mutation (model/paxos.h), which decides it. The commit is an ordinary write
  * to all replicas, together with a row of system.paxos, so a replica has both or neither.
  *
  * The client need not wait for the commit, because replicas hold back reads of what they have
- * accepted (replicas/uncommitted.h). So two round trips are enough, unless the commit's consistency
- * level needs more replicas than have accepted, the ring is changing, or a replica runs an earlier
+ * accepted (uncommitted.h). So two round trips are enough, unless the commit's consistency level
+ * needs more replicas than have accepted, the ring is changing, or a replica runs an earlier
  * release.
  *
  * A proposer first completes any proposal in progress, and makes sure that a quorum has the last
@@ -29,24 +29,25 @@ typedef struct proposer {
     const table *table;
     bytes key;
     consistency serial;
-    int64_t until_us; /* how long to contend with others */
-    int64_t least_us; /* a ballot's, at least; others' ballots raise it */
+    int64_t until_us;      /* the deadline for retries after contention */
+    int64_t min_ballot_us; /* the earliest time of the next ballot; competing ballots raise it */
     /* State. */
     replica_plan plan;
-    uuid ballot;      /* promised by a quorum */
-    uuid origin;      /* identifies its proposal, even if another proposer completes it */
-    uuid doubt;       /* the first ballot under which a replica may have accepted its proposal */
+    uuid ballot; /* promised by a quorum */
+    uuid origin; /* identifies its proposal, even if another proposer completes it */
+    /* The first ballot under which a replica may have accepted its proposal. */
+    uuid uncertain_ballot;
     proposal last;    /* the previous decision */
-    int64_t begun_us; /* with this ballot */
+    int64_t begun_us; /* when the current ballot was chosen */
     unsigned retries;
 } proposer;
 
-/* Errors: ERR_UNAVAILABLE; ERR_WRITE_TIMEOUT, ERR_WRITE_FAILURE: what was proposed may be decided
- * or not. */
+/* Errors: ERR_UNAVAILABLE. After ERR_WRITE_TIMEOUT or ERR_WRITE_FAILURE it is unknown whether the
+ * proposal was decided. */
 typedef enum paxos_step {
     PAXOS_RETRY,    /* another proposer came first */
     PAXOS_PREPARED, /* a quorum has promised, and nothing older is in progress */
-    PAXOS_DECIDED   /* what was proposed */
+    PAXOS_DECIDED   /* the proposal is decided */
 } paxos_step;
 
 /* PAXOS_PREPARED: *ret has a quorum's merged result of cmd, which has no limit and may be NULL.

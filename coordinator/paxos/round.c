@@ -27,7 +27,7 @@ int proposer_timeout(const proposer *x, unsigned received)
     return paxos_timeout(x->rq, &(answer_count){x->serial, received, x->plan.need, 0}, x->retries);
 }
 
-/* ---- whom it concerns ---- */
+/* ---- replicas ---- */
 
 int proposer_plan(proposer *x)
 {
@@ -38,7 +38,8 @@ int proposer_plan(proposer *x)
     int code = keyspace_replication(x->table->in, &x->plan.replication, x->rq->err);
     if (code == 0)
         code = plan_make(&x->plan, x->rq, token_of(r->partitioner, x->key, room));
-    return code == ERR_UNAVAILABLE && !ballot_is_none(x->doubt) ? proposer_timeout(x, 0) : code;
+    return code == ERR_UNAVAILABLE && !ballot_is_none(x->uncertain_ballot) ? proposer_timeout(x, 0)
+                                                                           : code;
 }
 
 bool proposer_is_outdated(const proposer *x)
@@ -59,23 +60,24 @@ uuid proposer_new_ballot(proposer *x)
     int64_t now = env_now_us(x->rq->env);
     x->begun_us = env_mono_us(x->rq->env);
     bool local = x->serial == CL_LOCAL_SERIAL;
-    if (x->least_us > now) /* which is so of this partition only */
-        return ballot_make(x->least_us++, local, env_random(x->rq->env));
+    if (x->min_ballot_us > now) /* this must not advance the clock that all partitions share */
+        return ballot_make(x->min_ballot_us++, local, env_random(x->rq->env));
     return ballot_make(rmw_tick(x->c, CLOCK_OF_BALLOTS, now), local, env_random(x->rq->env));
 }
 
-/* Where replicas are far, others need longer; and the more there are. */
+/* The pause grows with the duration of a round, since distant replicas make competitors slower, and
+ * with the number of retries, since those indicate more competitors. */
 static uint64_t longest_pause_us(const proposer *x)
 {
     return PAUSE_US + x->retries * (uint64_t)(env_mono_us(x->rq->env) - x->begun_us);
 }
 
-int co_fn proposer_back_off(proposer *x, const round *said)
+int co_fn proposer_back_off(proposer *x, const round *responses)
 {
     env *e = x->rq->env;
     if (env_mono_us(e) >= x->until_us)
         return proposer_timeout(x, 0);
-    if (!said->busy)
+    if (!responses->busy)
         return 0;
     x->retries++;
     if (coordinator_is_sampled(x->c))
@@ -84,15 +86,15 @@ int co_fn proposer_back_off(proposer *x, const round *said)
     return 0;
 }
 
-/* ---- one question to all ---- */
+/* ---- one request to all replicas ---- */
 
-bool round_has_quorum(const proposer *x, const round *said)
+bool round_has_quorum(const proposer *x, const round *responses)
 {
     unsigned counted;
-    return plan_enough(&x->plan, said->who, said->n, &counted);
+    return plan_enough(&x->plan, responses->voters, responses->n, &counted);
 }
 
-static int too_few(const proposer *x, const gather *g, const round *out)
+static int fail_no_quorum(const proposer *x, const gather *g, const round *out)
 {
     for (unsigned i = 0; i < g->n; i++)
         if (g->replies[i]->code == ERR_NOT_SUPPORTED)
@@ -107,7 +109,7 @@ static int too_few(const proposer *x, const gather *g, const round *out)
     return gather_explain(g, x->rq->err);
 }
 
-static void take_answer(proposer *x, const gather_reply *r, uuid ballot, round *out)
+static void process_response(proposer *x, const gather_reply *r, uuid ballot, round *out)
 {
     must(out->n + out->refused < out->asked); /* each replica counts once */
     paxos_answer *a = &out->answers[out->n];
@@ -115,31 +117,31 @@ static void take_answer(proposer *x, const gather_reply *r, uuid ballot, round *
     if (paxos_answer_decode(arena_copy(x->rq->arena, r->body), a, &ignored) < 0)
         return;
     if (ballot_is_none(ballot) || uuid_eq(a->state.promised, ballot)) {
-        out->who[out->n++] = r->endpoint;
+        out->voters[out->n++] = r->endpoint;
         return;
     }
     const paxos_state *s = &a->state;
     bool busy = ballot_after(s->promised, s->committed.ballot);
     int64_t newer = uuid_unix_us(busy ? s->promised : s->committed.ballot) + 1;
-    x->least_us = newer > x->least_us ? newer : x->least_us;
+    x->min_ballot_us = newer > x->min_ballot_us ? newer : x->min_ballot_us;
     out->refused++;
     out->busy |= busy;
 }
 
-/* Could those who have not answered yet make a majority with those who agreed? */
-static bool is_possible(const proposer *x, const gather *g, const round *out)
+/* Whether the replicas that agreed and those that have not responded could still form a quorum. */
+static bool is_quorum_possible(const proposer *x, const gather *g, const round *out)
 {
-    uint16_t who[RING_NODES_MAX];
+    uint16_t voters[RING_NODES_MAX];
     unsigned n = out->n, ignored;
-    memcpy(who, out->who, n * sizeof *who);
+    memcpy(voters, out->voters, n * sizeof *voters);
     for (unsigned i = 0; i < g->n; i++)
         if (g->replies[i]->state == REPLY_PENDING || g->replies[i]->state == REPLY_LOST)
-            who[n++] = g->replies[i]->endpoint;
-    return plan_enough(&x->plan, who, n, &ignored);
+            voters[n++] = g->replies[i]->endpoint;
+    return plan_enough(&x->plan, voters, n, &ignored);
 }
 
-/* A majority is there, and some of it refuse: another round is better than to wait long for the
- * rest, who may be dead. */
+/* Once a quorum has responded and some of it refused, a new round is better than a long wait for
+ * the other replicas, which may be down. */
 static int64_t wait_until(const proposer *x, const gather *g, const round *out)
 {
     int64_t soon = env_mono_us(g->env) + PAUSE_US;
@@ -147,7 +149,7 @@ static int64_t wait_until(const proposer *x, const gather *g, const round *out)
     return refused && soon < g->deadline ? soon : g->deadline;
 }
 
-/* 1: a majority agrees; 0: it does not, for some have promised more to others. */
+/* Returns 1 if a quorum agrees, and 0 if it does not because replicas promised a newer ballot. */
 static int co_fn collect(proposer *x, gather *g, uuid ballot, round *out)
 {
     bool *taken = arena_array(x->rq->arena, bool, g->n);
@@ -156,12 +158,12 @@ static int co_fn collect(proposer *x, gather *g, uuid ballot, round *out)
             if (taken[i] || g->replies[i]->state != REPLY_ANSWERED)
                 continue;
             taken[i] = true;
-            take_answer(x, g->replies[i], ballot, out);
+            process_response(x, g->replies[i], ballot, out);
         }
         if (round_has_quorum(x, out))
             return 1;
-        if (!is_possible(x, g, out) || gather_wait(g, wait_until(x, g, out)) < 0)
-            return out->refused ? 0 : too_few(x, g, out);
+        if (!is_quorum_possible(x, g, out) || gather_wait(g, wait_until(x, g, out)) < 0)
+            return out->refused ? 0 : fail_no_quorum(x, g, out);
     }
 }
 
@@ -178,35 +180,36 @@ int co_fn proposer_ask(proposer *x, verb v, const paxos_body *b, round *out)
     bytes question = gather_keep(g, &body);
     g->retry = true;
     *out = (round){.asked = n,
-                   .who = arena_array(x->rq->arena, uint16_t, n),
+                   .voters = arena_array(x->rq->arena, uint16_t, n),
                    .answers = arena_array(x->rq->arena, paxos_answer, n)};
-    for (unsigned i = n; i-- > 0;) /* this node last: the others work meanwhile */
+    for (unsigned i = n; i-- > 0;) /* this node last, so that the others work meanwhile */
         gather_ask(g, order[i], v, question);
     int r = collect(x, g, b->proposal.ballot, out);
     gather_leave(g);
     return r;
 }
 
-/* ---- what it is worth ---- */
+/* ---- responding before the commit ---- */
 
-/* While ranges change hands, what those have who lose them must be in their rows. */
+/* During a topology change, replicas that lose a range must have applied the commit, so that
+ * streaming finds it in their rows. */
 static bool is_ring_steady(const proposer *x)
 {
     return !x->plan.ring->other && !proposer_is_outdated(x);
 }
 
-bool round_satisfies_commit(const proposer *x, const round *said, consistency cl)
+bool round_satisfies_commit(const proposer *x, const round *responses, consistency cl)
 {
-    uint16_t who[RING_NODES_MAX];
+    uint16_t voters[RING_NODES_MAX];
     unsigned n = 0, ignored;
     const ring *r = x->plan.ring;
     replica_plan p = x->plan;
     const char *dc = r->endpoints[r->local].dc;
     p.cl = cl;
     p.need = plan_need(p.replication, cl, dc);
-    for (unsigned i = 0; i < said->n; i++)
-        if (said->answers[i].result.n) /* else it is of a release that does not wait */
-            who[n++] = said->who[i];
+    for (unsigned i = 0; i < responses->n; i++)
+        if (responses->answers[i].result.n) /* empty: its release does not hold back reads */
+            voters[n++] = responses->voters[i];
     return is_ring_steady(x) && plan_meets_all(p.replication, cl, x->serial, dc) &&
-           plan_enough(&p, who, n, &ignored);
+           plan_enough(&p, voters, n, &ignored);
 }

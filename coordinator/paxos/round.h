@@ -6,11 +6,11 @@
 #include "coordinator/paxos/paxos.h"
 #include "proto/internode/internode.h"
 
-/* `who` and `answers` have the n replicas that agreed. */
+/* `voters` and `answers` list the n replicas that agreed. */
 typedef struct round {
     unsigned asked, n, refused;
     bool busy; /* a replica that refused may be in another proposer's round */
-    uint16_t *who;
+    uint16_t *voters;
     paxos_answer *answers;
 } round;
 
@@ -22,10 +22,10 @@ bool proposer_is_outdated(const proposer *x);
 uuid proposer_new_ballot(proposer *x);
 /* 1: a quorum agrees. 0: it cannot, because replicas have promised a newer ballot. */
 int co_fn proposer_ask(proposer *x, verb v, const paxos_body *b, round *out);
-bool round_has_quorum(const proposer *x, const round *said);
+bool round_has_quorum(const proposer *x, const round *responses);
 /* After contention, sleeps for a random time, unless only this node's clock was behind.
  * ERR_WRITE_TIMEOUT: no time is left. */
-int co_fn proposer_back_off(proposer *x, const round *said);
+int co_fn proposer_back_off(proposer *x, const round *responses);
 int proposer_timeout(const proposer *x, unsigned received);
 /* The acceptors hold back reads until the commit. Does that already satisfy a commit at cl? */
-bool round_satisfies_commit(const proposer *x, const round *said, consistency cl);
+bool round_satisfies_commit(const proposer *x, const round *responses, consistency cl);

@@ -11,25 +11,25 @@
 #include "runtime/trace.h"
 
 enum {
-    PATIENCE_US = 100000, /* with a commit, since its proposal was accepted */
-    AGAIN_US = 50000,
-    OLD_US = 2000000,
-    HOPELESS_US = 60000000,
-    AT_ONCE = 32
+    COMMIT_WAIT_US = 100000, /* how long after the acceptance a commit is expected */
+    RETRY_US = 50000,
+    ABANDONED_US = 2000000,
+    RECENT_US = 60000000,
+    CONCURRENCY = 32
 };
 
-/* One of which something is open. */
+/* A partition with an uncommitted proposal. */
 typedef struct open_partition {
-    bytes name; /* table and key */
+    bytes name; /* the table id, then the key */
     uuid accepted;
-    uuid decided; /* the newest of which this node has heard since */
+    uuid decided; /* the newest ballot known to be committed */
     int64_t since_us;
-    bool finishing; /* somebody does */
+    bool finishing; /* a coroutine is completing the round */
     list waiters;
 } open_partition;
 
 struct uncommitted {
-    _Atomic size_t n; /* most often 0; then nobody takes the lock */
+    _Atomic size_t n; /* usually 0; then reads do not take the lock */
     pthread_mutex_t lock;
     map partitions;
 };
@@ -45,13 +45,13 @@ typedef struct waiter {
     list link;
     env *env;
     co_event woken;
-    bool told;
+    bool notified;
 } waiter;
 
 static void wake_here(void *arg)
 {
     waiter *w = arg;
-    w->told = true;
+    w->notified = true;
     co_signal(w->env, &w->woken);
 }
 
@@ -89,8 +89,8 @@ static bool is_open(const open_partition *p)
     return ballot_after(p->accepted, p->decided);
 }
 
-/* Something has changed. */
-static void partition_look(uncommitted *u, open_partition *p)
+/* Wakes the waiters, and frees the partition if nothing is open or being completed. */
+static void partition_changed(uncommitted *u, open_partition *p)
 {
     wake_all(p);
     if (is_open(p) || p->finishing)
@@ -102,7 +102,7 @@ static void partition_look(uncommitted *u, open_partition *p)
     free(p);
 }
 
-/* ---- what this replica does ---- */
+/* ---- updates by the acceptor ---- */
 
 uuid uncommitted_add(coordinator *c, request *rq, const open_proposal *o)
 {
@@ -129,7 +129,7 @@ void uncommitted_withdraw(coordinator *c, request *rq, const open_proposal *o, u
     open_partition *p = map_get(&u->partitions, name);
     if (p && uuid_eq(p->accepted, o->ballot)) {
         p->accepted = before;
-        partition_look(u, p);
+        partition_changed(u, p);
     }
     pthread_mutex_unlock(&u->lock);
 }
@@ -142,15 +142,15 @@ void uncommitted_end(coordinator *c, request *rq, const open_proposal *o)
     open_partition *p = map_get(&u->partitions, name);
     if (p && ballot_after(o->ballot, p->decided)) {
         p->decided = o->ballot;
-        partition_look(u, p);
+        partition_changed(u, p);
     }
     pthread_mutex_unlock(&u->lock);
 }
 
 /* ---- waiting ---- */
 
-/* Is this proposal still open? Then the waiter stands in line. */
-static bool stand_in_line(uncommitted *u, bytes name, uuid ballot, waiter *w)
+/* Queues the waiter if the proposal is still open, and returns whether it is. */
+static bool enqueue_if_open(uncommitted *u, bytes name, uuid ballot, waiter *w)
 {
     pthread_mutex_lock(&u->lock);
     open_partition *p = map_get(&u->partitions, name);
@@ -161,22 +161,22 @@ static bool stand_in_line(uncommitted *u, bytes name, uuid ballot, waiter *w)
     return open;
 }
 
-/* False: it has been called already. */
-static bool leave_line(uncommitted *u, waiter *w)
+/* Returns false if the waiter was already dequeued; its wake-up is then on the way. */
+static bool dequeue_waiter(uncommitted *u, waiter *w)
 {
     pthread_mutex_lock(&u->lock);
-    bool stood = !list_empty(&w->link);
+    bool was_queued = !list_empty(&w->link);
     list_remove(&w->link);
     pthread_mutex_unlock(&u->lock);
-    return stood;
+    return was_queued;
 }
 
-/* An open proposal, as it was met. */
+/* A copy of an open proposal. */
 typedef struct pending {
     open_proposal proposal;
     bytes name;
     int64_t since_us;
-    bool passed_over; /* when it does not end by itself */
+    bool optional; /* wait briefly for its commit, and do not complete it */
 } pending;
 
 /* ERR_TIMEOUT: it is still open. */
@@ -185,23 +185,23 @@ static int co_fn await_end(uncommitted *u, env *e, const pending *x, int64_t unt
     waiter w = {.env = e};
     list_init(&w.link);
     co_event_init(&w.woken);
-    while (stand_in_line(u, x->name, x->proposal.ballot, &w)) {
-        if (co_wait(e, &w.woken, until) < 0 && leave_line(u, &w))
+    while (enqueue_if_open(u, x->name, x->proposal.ballot, &w)) {
+        if (co_wait(e, &w.woken, until) < 0 && dequeue_waiter(u, &w))
             return ERR_TIMEOUT;
-        while (!w.told)
+        while (!w.notified)
             co_wait(e, &w.woken, NO_DEADLINE);
-        w.told = false;
+        w.notified = false;
     }
     return 0;
 }
 
-/* ---- what is open now ---- */
+/* ---- listing open proposals ---- */
 
 typedef struct pending_list {
     coordinator *c;
     request *rq;
     int64_t deadline;
-    unsigned n, late;
+    unsigned n, timed_out;
     pending *p;
 } pending_list;
 
@@ -230,9 +230,9 @@ static pending_list list_key(coordinator *c, request *rq, const uuid *table, byt
     return x;
 }
 
-/* table: NULL: of all; what was accepted so long ago, at least and at most. */
-static pending_list list_many(coordinator *c, request *rq, const uuid *table, int64_t least_us,
-                              int64_t most_us)
+/* Lists the open proposals of a table (NULL: of all tables) within the given ages. */
+static pending_list list_many(coordinator *c, request *rq, const uuid *table, int64_t min_age_us,
+                              int64_t max_age_us)
 {
     uncommitted *u = c->uncommitted;
     pending_list x = {.c = c, .rq = rq};
@@ -242,18 +242,18 @@ static pending_list list_many(coordinator *c, request *rq, const uuid *table, in
     x.p = arena_array(rq->arena, pending, u->partitions.n);
     for (size_t i = 0; (s = map_next(&u->partitions, &i));) {
         const open_partition *p = s->value;
-        bool meant = !table || !memcmp(p->name.p, table->b, sizeof table->b);
+        bool matches = !table || !memcmp(p->name.p, table->b, sizeof table->b);
         int64_t age_us = now - p->since_us;
-        if (meant && is_open(p) && age_us >= least_us && age_us <= most_us)
+        if (matches && is_open(p) && age_us >= min_age_us && age_us <= max_age_us)
             list_add(&x, p);
     }
     pthread_mutex_unlock(&u->lock);
     return x;
 }
 
-/* ---- finishing ---- */
+/* ---- completing rounds ---- */
 
-/* One at a time: others wait for what comes of it. */
+/* Only one coroutine completes a partition's round. The others wait for the outcome. */
 static bool claim(uncommitted *u, bytes name)
 {
     pthread_mutex_lock(&u->lock);
@@ -265,67 +265,67 @@ static bool claim(uncommitted *u, bytes name)
     return mine;
 }
 
-static void give_up(uncommitted *u, bytes name)
+static void release_claim(uncommitted *u, bytes name)
 {
     pthread_mutex_lock(&u->lock);
     open_partition *p = map_get(&u->partitions, name);
     must(p && p->finishing); /* the claim keeps it in the map */
     p->finishing = false;
-    partition_look(u, p);
+    partition_changed(u, p);
     pthread_mutex_unlock(&u->lock);
 }
 
 static void co_fn finish(const pending_list *x, const pending *p)
 {
-    err_info ignored = {0}; /* it is tried again */
+    err_info ignored = {0}; /* the caller retries */
     request rq = *x->rq;
     rq.err = &ignored;
     rq.deadline = x->deadline;
     if (!claim(x->c->uncommitted, p->name))
         return;
     x->c->hooks->finish_proposal(x->c, &rq, &p->proposal);
-    give_up(x->c->uncommitted, p->name);
+    release_claim(x->c->uncommitted, p->name);
 }
 
-static void co_fn settle_one(void *arg, unsigned i)
+static void co_fn resolve_one(void *arg, unsigned i)
 {
     pending_list *x = arg;
     const pending *p = &x->p[i];
     env *e = x->rq->env;
-    int64_t next = p->since_us + PATIENCE_US;
-    if (p->passed_over) {
+    int64_t next = p->since_us + COMMIT_WAIT_US;
+    if (p->optional) {
         await_end(x->c->uncommitted, e, p, next);
         return;
     }
     while (await_end(x->c->uncommitted, e, p, next < x->deadline ? next : x->deadline) < 0) {
         if (env_mono_us(e) >= x->deadline) {
-            x->late++;
+            x->timed_out++;
             return;
         }
         finish(x, p);
-        next = env_mono_us(e) + AGAIN_US;
+        next = env_mono_us(e) + RETRY_US;
     }
 }
 
-static void co_fn settle_all(pending_list *x)
+static void co_fn resolve_all(pending_list *x)
 {
     x->deadline = coordinator_deadline(x->rq, x->c->timeouts.read_us);
     if (x->n)
         TRACE(x->rq, "Waiting for %u accepted proposals to be committed", x->n);
-    env_each(x->rq->env, x->n, AT_ONCE, settle_one, x);
+    env_each(x->rq->env, x->n, CONCURRENCY, resolve_one, x);
 }
 
-static int co_fn settle_listed(pending_list *x)
+static int co_fn resolve_listed(pending_list *x)
 {
     if (x->n)
-        settle_all(x);
-    return x->late ? err_set(x->rq->err, ERR_TIMEOUT,
-                             "an in-progress lightweight transaction could not be completed")
-                   : 0;
+        resolve_all(x);
+    return x->timed_out ? err_set(x->rq->err, ERR_TIMEOUT,
+                                  "an in-progress lightweight transaction could not be completed")
+                        : 0;
 }
 
-/* Of those that whoever reads at this level need not see. */
-static void pass_over(pending_list *x, consistency cl)
+/* Marks the proposals that a read at this consistency level need not see. */
+static void mark_optional(pending_list *x, consistency cl)
 {
     const ring *r = current_ring(x->c, x->rq->env);
     const char *dc = r->endpoints[r->local].dc;
@@ -334,7 +334,7 @@ static void pass_over(pending_list *x, consistency cl)
         const open_proposal *p = &x->p[i].proposal;
         const table *t = schema_table_by_id(current_schema(x->c, x->rq->env), &p->table);
         consistency serial = ballot_is_local(p->ballot) ? CL_LOCAL_SERIAL : CL_SERIAL;
-        x->p[i].passed_over =
+        x->p[i].optional =
             t && keyspace_replication(t->in, &rep, NULL) == 0 && !plan_meets(rep, cl, serial, dc);
     }
 }
@@ -347,24 +347,24 @@ int co_fn uncommitted_resolve(coordinator *c, request *rq, const uuid *table, by
     pending_list x =
         key.p ? list_key(c, rq, table, key) : list_many(c, rq, table, INT64_MIN, INT64_MAX);
     if (cl != CL_ANY)
-        pass_over(&x, cl);
-    return settle_listed(&x);
+        mark_optional(&x, cl);
+    return resolve_listed(&x);
 }
 
 int co_fn uncommitted_resolve_recent(coordinator *c, request *rq, const uuid *table)
 {
     if (!uncommitted_exist(c))
         return 0;
-    pending_list x = list_many(c, rq, table, INT64_MIN, HOPELESS_US);
-    return settle_listed(&x);
+    pending_list x = list_many(c, rq, table, INT64_MIN, RECENT_US);
+    return resolve_listed(&x);
 }
 
 void co_fn uncommitted_resolve_abandoned(coordinator *c, request *rq)
 {
     if (!uncommitted_exist(c))
         return;
-    pending_list x = list_many(c, rq, NULL, OLD_US, INT64_MAX);
-    settle_listed(&x);
+    pending_list x = list_many(c, rq, NULL, ABANDONED_US, INT64_MAX);
+    resolve_listed(&x);
 }
 
 void co_fn uncommitted_await(coordinator *c, request *rq, const uuid *table, bytes key)
@@ -373,7 +373,7 @@ void co_fn uncommitted_await(coordinator *c, request *rq, const uuid *table, byt
         return;
     pending_list x = list_key(c, rq, table, key);
     if (x.n)
-        await_end(c->uncommitted, rq->env, x.p, x.p->since_us + PATIENCE_US);
+        await_end(c->uncommitted, rq->env, x.p, x.p->since_us + COMMIT_WAIT_US);
 }
 
 /* ---- life cycle ---- */

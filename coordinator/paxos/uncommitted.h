@@ -23,7 +23,7 @@ bool uncommitted_exist(const coordinator *c);
 
 /* Call it before the acceptor reads its state. Returns the ballot that was open before. */
 uuid uncommitted_add(coordinator *c, request *rq, const open_proposal *p);
-/* It was not accepted, or was known to be decided. */
+/* Undoes uncommitted_add: the proposal was not accepted, or was already decided. */
 void uncommitted_withdraw(coordinator *c, request *rq, const open_proposal *p, uuid before);
 /* Ends the partition's proposals up to this ballot. */
 void uncommitted_end(coordinator *c, request *rq, const open_proposal *p);

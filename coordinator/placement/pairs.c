@@ -13,10 +13,10 @@ static bool has(const replicas *all, uint16_t endpoint)
     return false;
 }
 
-/* The next from i on that does not have both. Where copies are counted by data center, pairs are of
- * one. */
-static unsigned next_single(const ring *r, const replication *rep, const replicas *all,
-                            const replicas *others, unsigned i)
+/* The index of the next replica, from i on, that is not also in `others`. With
+ * NetworkTopologyStrategy only replicas in the local data center are paired. */
+static unsigned next_unpaired(const ring *r, const replication *rep, const replicas *all,
+                              const replicas *others, unsigned i)
 {
     bool by_dc = rep->strategy == STRATEGY_NETWORK_TOPOLOGY;
     while (i < all->n && (has(others, all->list[i]) ||
@@ -25,7 +25,7 @@ static unsigned next_single(const ring *r, const replication *rep, const replica
     return i;
 }
 
-/* By both placements, while ranges change hands. */
+/* During a topology change, lists the replicas of both placements. */
 static void find_all(const ring *r, const replication *rep, bytes token, replicas *ret)
 {
     uint16_t later[RING_NODES_MAX];
@@ -48,10 +48,11 @@ unsigned pairs_find_view_replicas(const ring *r, const replication *rep, bytes r
     *out = self;
     if (!r->other && has(&views, self))
         return 1;
-    unsigned i = next_single(r, rep, &rows, &views, 0), k = next_single(r, rep, &views, &rows, 0);
+    unsigned i = next_unpaired(r, rep, &rows, &views, 0),
+             k = next_unpaired(r, rep, &views, &rows, 0);
     while (i < rows.n && k < views.n && rows.list[i] != self) {
-        i = next_single(r, rep, &rows, &views, i + 1);
-        k = next_single(r, rep, &views, &rows, k + 1);
+        i = next_unpaired(r, rep, &rows, &views, i + 1);
+        k = next_unpaired(r, rep, &views, &rows, k + 1);
     }
     if (!r->other && i < rows.n && k < views.n) {
         *out = views.list[k];

@@ -6,13 +6,13 @@
 #include "base/alloc.h"
 
 enum {
-    WEIGHT = 8, /* the newest counts for one in so many */
+    WEIGHT = 8, /* a new sample has the weight 1 / WEIGHT */
     SILENT_US = 200000
 };
 
 /* Both rings have nearly the same endpoints in the same order, so the search begins where the last
  * one ended. */
-static void take_over(proximity_score *to, const ring *new, const proximity *from)
+static void copy_scores(proximity_score *to, const ring *new, const proximity *from)
 {
     unsigned n = from->ring->n_endpoints, at = 0;
     for (unsigned i = 0; i < new->n_endpoints; i++)
@@ -30,7 +30,7 @@ void proximity_set_ring(proximity *p, const ring *r)
 {
     proximity_score *scores = r ? xzalloc(r->n_endpoints * sizeof *scores) : NULL;
     if (r && p->ring)
-        take_over(scores, r, p);
+        copy_scores(scores, r, p);
     free(p->scores);
     p->scores = scores;
     p->ring = r;
@@ -38,7 +38,7 @@ void proximity_set_ring(proximity *p, const ring *r)
 
 void proximity_record(proximity *p, const ring *r, uint16_t endpoint, int64_t us)
 {
-    if (r != p->ring) /* an older one: the next answer will do */
+    if (r != p->ring) /* a sample for an older ring is dropped */
         return;
     float *mean = &p->scores[endpoint].mean_us, took = us > 0 ? (float)us : 1;
     *mean = *mean > 0 ? *mean + (took - *mean) / WEIGHT : took;
@@ -63,8 +63,9 @@ static void proximity_update(proximity *p, int64_t now)
     p->update_us = now + p->options.update_us;
 }
 
-/* Place by place: is somebody much worse than who would stand there in the best order? */
-static void sort_some(const proximity *p, uint16_t *list, unsigned n)
+/* Sorts by score, but only if at some position the replica is worse, by more than the badness
+ * threshold, than the one that sorting would put there. */
+static void sort_if_bad(const proximity *p, uint16_t *list, unsigned n)
 {
     uint16_t best[RING_NODES_MAX];
     bool bad = false;
@@ -91,6 +92,6 @@ void proximity_sort(proximity *p, const ring *r, int64_t now, uint16_t *list, un
         proximity_update(p, now);
     while (near < n && !strcmp(r->endpoints[list[near]].dc, dc))
         near++;
-    sort_some(p, list, near);
-    sort_some(p, list + near, n - near);
+    sort_if_bad(p, list, near);
+    sort_if_bad(p, list + near, n - near);
 }

@@ -18,12 +18,12 @@ typedef struct proximity_options {
 
 typedef struct proximity_score {
     float mean_us;   /* weighted towards the latest; 0: no sample */
-    float ranked_us; /* what it was at the last update */
+    float ranked_us; /* mean_us at the last update */
 } proximity_score;
 
 typedef struct proximity {
     proximity_options options;
-    const ring *ring; /* whose endpoints these are; borrowed, as long as it is the worker's */
+    const ring *ring; /* the worker's current ring, which `scores` is indexed by; borrowed */
     proximity_score *scores;
     int64_t update_us, reset_us; /* when each is due */
 } proximity;

@@ -14,8 +14,8 @@
 #include "runtime/trace.h"
 
 enum {
-    WIDENING = 4,      /* of the number of candidates, from one round to the next */
-    RECALL_FACTOR = 4, /* optimize_for = 'recall' looks for so many times the rows */
+    WIDENING = 4,      /* the factor by which the candidates grow in each round */
+    RECALL_FACTOR = 4, /* optimize_for = 'recall' searches for this multiple of the rows */
     PAGE_ROWS_MIN = 256,
     PAGE_ROWS_MAX = 4096,
     PAGE_BYTES = 4 << 20,
@@ -100,20 +100,20 @@ static int co_fn read_scratch(search *x, const read_command *cmds, unsigned n, r
 
 /* ---- ordinary reads ---- */
 
-static bytes keep_in(buf *b, bytes value)
+static bytes copy_into(buf *b, bytes value)
 {
     b->n = 0;
     buf_bytes(b, value);
     return b->n ? buf_view(b) : BYTES_EMPTY;
 }
 
-static void resume_behind(paged_read *from, const read_result *page)
+static void resume_after(paged_read *from, const read_result *page)
 {
     const partition *last = &page->partitions[page->n_partitions - 1];
     bytes clustering = last->n_rows ? last->rows[last->n_rows - 1]->clustering : BYTES_EMPTY;
-    from->cmd.resume_key = keep_in(&from->key, last->key);
+    from->cmd.resume_key = copy_into(&from->key, last->key);
     from->cmd.resume_clustering =
-        page->partition_finished ? BYTES_NULL : keep_in(&from->clustering, clustering);
+        page->partition_finished ? BYTES_NULL : copy_into(&from->clustering, clustering);
 }
 
 /* Returns how many rows qualified. */
@@ -133,7 +133,7 @@ static int co_fn take_page(search *x, paged_read *from, uint64_t rows)
     from->finished =
         !page->more || !page->n_partitions || (from->cmd.key.p && page->partition_finished);
     if (!from->finished)
-        resume_behind(from, page);
+        resume_after(from, page);
     return n;
 }
 
@@ -174,7 +174,7 @@ static int co_fn take_static(search *x, const candidate *found)
     return r < 0 ? r : n;
 }
 
-/* Of a candidate with so many rows that qualified. */
+/* `rows` is how many of the candidate's rows qualified. */
 static void count_candidate(search *x, int rows)
 {
     x->accepted += rows > 0;
@@ -217,8 +217,8 @@ static bool is_decided(const search *x, float next_score)
     return x->exact.finished || top_rows_beat(&x->best, next_score);
 }
 
-/* Reads some candidates from *at on, side by side: as many as are likely to be needed. */
-static int co_fn take_some(search *x, const candidates *all, uint32_t *at)
+/* Reads candidates from *at on concurrently, as many as are likely to be needed. */
+static int co_fn read_candidates(search *x, const candidates *all, uint32_t *at)
 {
     read_command cmds[READS_AT_ONCE];
     read_result *found[READS_AT_ONCE];
@@ -247,7 +247,7 @@ static int co_fn take_candidates(search *x, const candidates *all)
 {
     int r = 0;
     for (uint32_t at = 0; r == 0 && at < all->n && !is_decided(x, all->p[at].score);) {
-        r = x->cmd.is_static ? take_next_static(x, all, &at) : take_some(x, all, &at);
+        r = x->cmd.is_static ? take_next_static(x, all, &at) : read_candidates(x, all, &at);
         if (r == 0)
             r = keep_pace(x);
     }
@@ -270,7 +270,7 @@ static int co_fn search_ring(search *x, ring_cover *cover)
     }
 }
 
-/* ---- the whole ---- */
+/* ---- entry point ---- */
 
 static int co_fn search_all(search *x)
 {

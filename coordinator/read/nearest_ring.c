@@ -7,7 +7,7 @@
 #include "coordinator/request/errors.h"
 #include "runtime/trace.h"
 
-enum { PATIENCE = 20 }; /* a replica is slow after this part of the time that there is */
+enum { SLOW_DIVISOR = 20 }; /* a replica is slow after this fraction of the timeout */
 
 /* ---- planning ---- */
 
@@ -19,7 +19,8 @@ static int add_plan(ring_cover *cover, request *rq, const replication *rep, byte
     return plan_make(p, rq, token);
 }
 
-/* The range that ends with the n-th token; n_tokens: the one behind the last token. */
+/* Whether the command touches the range that ends at the n-th token (n_tokens: the range after the
+ * last token). */
 static bool touches(const ring *r, unsigned n, const read_command *cmd, arena *a)
 {
     bytes from = n && cmd->to.p ? ring_bound(r, n - 1, a) : BYTES_NULL;
@@ -35,7 +36,7 @@ int ring_cover_plan(ring_cover *cover, request *rq, const keyspace *ks, const re
     int code = keyspace_replication(ks, &rep, rq->err);
     if (code < 0)
         return code;
-    cover->doubted = arena_array(rq->arena, bool, r->n_endpoints);
+    cover->suspect = arena_array(rq->arena, bool, r->n_endpoints);
     if (cmd->key.p || !r->n_tokens)
         return add_plan(cover, rq, rep,
                         cmd->key.p ? token_of(r->partitioner, cmd->key, room) : BYTES_EMPTY);
@@ -60,7 +61,7 @@ bool ring_cover_is_local(const ring_cover *cover)
 
 /* ---- searching ---- */
 
-typedef enum standing { NOT_ASKED, GIVEN_UP, AWAITED, ANSWERED } standing;
+typedef enum replica_status { NOT_ASKED, GIVEN_UP, AWAITED, ANSWERED } replica_status;
 
 typedef struct ring_search {
     coordinator *c;
@@ -69,23 +70,23 @@ typedef struct ring_search {
     uint32_t limit;
     gather *replies;
     bytes question;
-    standing *nodes; /* by endpoint */
+    replica_status *nodes; /* by endpoint */
     ring_candidates found;
 } ring_search;
 
-/* Are the replicas enough that have at least this standing? */
-static bool is_covered(const ring_search *x, const replica_plan *p, standing least,
+/* Whether the replicas with at least this status satisfy the plan. */
+static bool is_covered(const ring_search *x, const replica_plan *p, replica_status least,
                        unsigned *ret_counted)
 {
-    uint16_t who[RING_NODES_MAX];
+    uint16_t matching[RING_NODES_MAX];
     unsigned n = 0;
     for (unsigned i = 0; i < p->n; i++)
         if (x->nodes[p->replicas[i]] >= least)
-            who[n++] = p->replicas[i];
-    return plan_enough(p, who, n, ret_counted);
+            matching[n++] = p->replicas[i];
+    return plan_enough(p, matching, n, ret_counted);
 }
 
-static void ask_enough(ring_search *x, const replica_plan *p, bool doubted)
+static void ask_enough(ring_search *x, const replica_plan *p, bool suspect)
 {
     uint16_t order[RING_NODES_MAX];
     unsigned counted;
@@ -95,7 +96,7 @@ static void ask_enough(ring_search *x, const replica_plan *p, bool doubted)
     unsigned n = plan_read_order(p, order);
     proximity_sort(current_proximity(x->c, e), p->ring, env_mono_us(e), order, n);
     for (unsigned i = 0; i < n && !is_covered(x, p, AWAITED, &counted); i++)
-        if (x->nodes[order[i]] == NOT_ASKED && x->cover->doubted[order[i]] == doubted) {
+        if (x->nodes[order[i]] == NOT_ASKED && x->cover->suspect[order[i]] == suspect) {
             x->nodes[order[i]] = AWAITED;
             gather_ask(x->replies, order[i], VERB_NEAREST, x->question);
         }
@@ -120,18 +121,18 @@ static bool take_candidates(ring_search *x, const gather_reply *r)
     return true;
 }
 
-/* A replica that was given up still counts if it responds. Returns whether a standing changed. */
+/* A replica that was given up on still counts if it responds. Returns whether a status changed. */
 static bool take_replies(ring_search *x, bool overdue)
 {
     bool changed = false;
     for (unsigned i = 0; i < x->replies->n; i++) {
         const gather_reply *r = x->replies->replies[i];
-        standing *node = &x->nodes[r->endpoint], before = *node;
+        replica_status *node = &x->nodes[r->endpoint], before = *node;
         if (before != ANSWERED && r->state == REPLY_ANSWERED && take_candidates(x, r)) {
             *node = ANSWERED;
         } else if (before == AWAITED && (overdue || r->state != REPLY_PENDING)) {
             *node = GIVEN_UP;
-            x->cover->doubted[r->endpoint] = true;
+            x->cover->suspect[r->endpoint] = true;
             if (r->state == REPLY_PENDING)
                 gather_time(r);
         }
@@ -149,7 +150,7 @@ static const replica_plan *first_unanswered(const ring_search *x, unsigned *ret_
     return NULL;
 }
 
-static int too_few(const ring_search *x, const replica_plan *p, unsigned received)
+static int fail_too_few_responses(const ring_search *x, const replica_plan *p, unsigned received)
 {
     answer_count n = {p->cl, received, p->need, x->replies->failed};
     gather_report_failed(x->replies, x->rq);
@@ -161,13 +162,13 @@ static int too_few(const ring_search *x, const replica_plan *p, unsigned receive
 static int co_fn collect(ring_search *x)
 {
     env *e = x->rq->env;
-    int64_t deadline = x->replies->deadline, hurry = env_mono_us(e);
-    int64_t patience = (deadline - hurry) / PATIENCE;
+    int64_t deadline = x->replies->deadline, overdue_at = env_mono_us(e);
+    int64_t slow_us = (deadline - overdue_at) / SLOW_DIVISOR;
     for (;;) {
         unsigned received;
-        bool overdue = env_mono_us(e) >= hurry;
+        bool overdue = env_mono_us(e) >= overdue_at;
         if (overdue)
-            hurry = env_mono_us(e) + patience + 1;
+            overdue_at = env_mono_us(e) + slow_us + 1;
         take_replies(x, overdue);
         const replica_plan *open = first_unanswered(x, &received);
         if (!open)
@@ -179,8 +180,8 @@ static int co_fn collect(ring_search *x)
         if (take_replies(x, false)) /* this node has responded, or sending has failed */
             continue;
         if (env_mono_us(e) >= deadline ||
-            gather_wait(x->replies, hurry < deadline ? hurry : deadline) == ERR_CLOSED)
-            return too_few(x, open, received);
+            gather_wait(x->replies, overdue_at < deadline ? overdue_at : deadline) == ERR_CLOSED)
+            return fail_too_few_responses(x, open, received);
     }
 }
 
@@ -189,7 +190,7 @@ int co_fn ring_cover_search(coordinator *c, request *rq, ring_cover *cover,
 {
     buf body = {0};
     ring_search x = {c, rq, cover, cmd->rows.limit, .found.bound = -INFINITY};
-    x.nodes = arena_array(rq->arena, standing, cover->ring->n_endpoints);
+    x.nodes = arena_array(rq->arena, replica_status, cover->ring->n_endpoints);
     x.replies = gather_new(c, rq, cover->ring, rq->deadline);
     x.replies->retry = true;
     x.replies->cl = cover->cl;

@@ -17,7 +17,7 @@ typedef struct ring_cover {
     consistency cl;
     unsigned n;
     replica_plan *plans; /* of the token ranges that the command touches */
-    bool *doubted;       /* by endpoint: it has been slow, or has failed */
+    bool *suspect;       /* by endpoint: it has been slow, or has failed */
 } ring_cover;
 
 /* Fills in the plans. ERR_UNAVAILABLE. */
@@ -27,8 +27,8 @@ bool ring_cover_is_local(const ring_cover *cover);
 
 typedef struct ring_candidates {
     candidates all; /* the best first; a row may be listed by several replicas */
-    bool more;      /* a replica has filled the limit ... */
-    float bound;    /* ... and what it left out has at most this score */
+    bool more;      /* a replica has reached the limit */
+    float bound;    /* the candidates that it left out have at most this score */
 } ring_candidates;
 
 /* ERR_READ_TIMEOUT at the request's deadline, ERR_READ_FAILURE. */

@@ -7,70 +7,70 @@
 #include "coordinator/cluster/versions.h"
 #include "model/schema/options/retry_policy.h"
 
-enum { RENEW_US = 1000000, FADE_US = 60000000 };
+enum { REFRESH_US = 1000000, DECAY_US = 60000000 };
 
-/* Of one table. */
-typedef struct read_pace {
+/* One worker's read latencies for a table. */
+typedef struct table_latency {
     uuid table;
-    int64_t wait_us; /* found anew at renew_us, by then with what ALTER TABLE has changed */
-    int64_t renew_us, fade_us;
-    estimated_histogram took_us; /* halved now and then, so that the latest count most */
-} read_pace;
+    int64_t wait_us; /* recomputed at refresh_us, which also picks up ALTER TABLE */
+    int64_t refresh_us, decay_us;
+    estimated_histogram took_us; /* halved periodically, so that recent samples count most */
+} table_latency;
 
 typedef struct speculation {
     pthread_mutex_t lock;
-    map retries; /* under the lock */
-    map paces[]; /* by worker */
+    map retries;     /* under the lock */
+    map latencies[]; /* by worker */
 } speculation;
 
-static void pace_fade(read_pace *p)
+static void latency_decay(table_latency *p)
 {
     for (unsigned i = 0; i <= ESTIMATED_BUCKETS; i++)
         p->took_us.counts[i] /= 2;
 }
 
-static void pace_renew(read_pace *p, const schema *s, int64_t now)
+static void latency_refresh(table_latency *p, const schema *s, int64_t now)
 {
     const table *t = schema_table_by_id(s, &p->table);
     retry_policy policy;
     if (t && retry_policy_parse(t->options.speculative_retry, &policy))
         p->wait_us = retry_policy_wait_us(&policy, &p->took_us);
-    p->renew_us = now + RENEW_US;
-    if (now < p->fade_us)
+    p->refresh_us = now + REFRESH_US;
+    if (now < p->decay_us)
         return;
-    pace_fade(p);
-    p->fade_us = now + FADE_US;
+    latency_decay(p);
+    p->decay_us = now + DECAY_US;
 }
 
-static read_pace *pace_of(coordinator *c, const env *e, const uuid *table)
+static table_latency *latency_of(coordinator *c, const env *e, const uuid *table)
 {
-    map *paces = &c->speculation->paces[e->worker];
-    read_pace *p = map_get(paces, bytes_of(table->b, sizeof table->b));
+    map *latencies = &c->speculation->latencies[e->worker];
+    table_latency *p = map_get(latencies, bytes_of(table->b, sizeof table->b));
     if (p)
         return p;
     p = xzalloc(sizeof *p);
     p->table = *table;
     p->wait_us = INT64_MAX;
-    map_put(paces, bytes_of(p->table.b, sizeof p->table.b), p);
+    map_put(latencies, bytes_of(p->table.b, sizeof p->table.b), p);
     return p;
 }
 
 int64_t speculation_wait_us(coordinator *c, env *e, const uuid *table, int64_t lost_us)
 {
-    read_pace *p = pace_of(c, e, table);
+    table_latency *p = latency_of(c, e, table);
     int64_t now = env_mono_us(e);
-    if (now >= p->renew_us)
-        pace_renew(p, current_schema(c, e), now);
+    if (now >= p->refresh_us)
+        latency_refresh(p, current_schema(c, e), now);
     return p->wait_us < lost_us ? p->wait_us : lost_us;
 }
 
 void speculation_record(coordinator *c, env *e, const uuid *table, int64_t us)
 {
-    read_pace *p = pace_of(c, e, table);
+    table_latency *p = latency_of(c, e, table);
     estimated_histogram_add(&p->took_us, us > 0 ? (uint64_t)us : 1);
 }
 
-/* ---- what was asked in vain, or not ---- */
+/* ---- counting retries ---- */
 
 typedef struct retry_count {
     uuid table;
@@ -105,13 +105,13 @@ static void forget_dropped(map *m, const schema *now)
 {
     const map_slot *s;
     for (size_t i = 0; (s = map_next(m, &i));)
-        if (!schema_table_by_id(now, s->value)) /* each begins with its table */
+        if (!schema_table_by_id(now, s->value)) /* each value starts with its table id */
             free(map_del(m, s->key));
 }
 
 void speculation_forget_dropped(coordinator *c, const env *e)
 {
-    forget_dropped(&c->speculation->paces[e->worker], current_schema(c, e));
+    forget_dropped(&c->speculation->latencies[e->worker], current_schema(c, e));
     pthread_mutex_lock(&c->speculation->lock);
     forget_dropped(&c->speculation->retries, current_schema(c, e));
     pthread_mutex_unlock(&c->speculation->lock);
@@ -127,7 +127,7 @@ static void free_all(map *of)
 
 speculation *speculation_new(const env *home)
 {
-    speculation *s = xzalloc_apart(sizeof *s + home->workers * sizeof *s->paces);
+    speculation *s = xzalloc_apart(sizeof *s + home->workers * sizeof *s->latencies);
     pthread_mutex_init(&s->lock, NULL);
     return s;
 }
@@ -135,7 +135,7 @@ speculation *speculation_new(const env *home)
 speculation *speculation_free(speculation *s, const env *home)
 {
     for (unsigned i = 0; i < home->workers; i++)
-        free_all(&s->paces[i]);
+        free_all(&s->latencies[i]);
     free_all(&s->retries);
     pthread_mutex_destroy(&s->lock);
     free(s);

@@ -1,6 +1,6 @@
 /* top_rows.h: keeps copies of the rows with the highest scores. Equal scores are in ring order.
  *
- * Owner: embeds; call top_rows_finish once. Thread: the request's.
+ * Owner: embedded; call top_rows_finish once. Thread: the request's.
  */
 #pragma once
 #include "model/read/read.h"

@@ -11,7 +11,7 @@ enum { JOBS_KEPT = 16, THREADS_MAX = 4 };
 
 /* ---- life cycle ---- */
 
-static void say(repair_job *j, char *line)
+static void add_line(repair_job *j, char *line)
 {
     vec_push(&j->lines, line);
     j->status.lines = j->lines.p;
@@ -45,7 +45,7 @@ static void forget_old(repairs *all)
     }
 }
 
-/* ---- what it says, as Cassandra's nodetool prints it ---- */
+/* ---- output, as Cassandra's nodetool prints it ---- */
 
 static void put_names(buf *out, const char *title, const repair_names *names)
 {
@@ -55,12 +55,12 @@ static void put_names(buf *out, const char *title, const repair_names *names)
     buf_u8(out, ']');
 }
 
-static const char *truth(bool x)
+static const char *bool_text(bool x)
 {
     return x ? "true" : "false";
 }
 
-static void say_begin(repair_job *j)
+static void report_begin(repair_job *j)
 {
     static const char *const orders[] = {"parallel", "sequential", "dc_parallel"};
     const repair_request *q = &j->q;
@@ -70,7 +70,7 @@ static void say_begin(repair_job *j)
     buf_printf(&out,
                "Starting repair command #%u (%s), repairing keyspace %s with repair options "
                "(parallelism: %s, primary range: %s, incremental: false, job threads: %u",
-               j->status.number, id, q->keyspace, orders[q->order], truth(q->primary_range),
+               j->status.number, id, q->keyspace, orders[q->order], bool_text(q->primary_range),
                q->threads);
     put_names(&out, "ColumnFamilies", &q->tables);
     put_names(&out, "dataCenters", &q->dcs);
@@ -79,13 +79,14 @@ static void say_begin(repair_job *j)
                ", previewKind: %s, # of ranges: %u, pull repair: %s, force repair: %s, optimise "
                "streams: false, ignore unreplicated keyspaces: false, repairPaxos: false, "
                "paxosOnly: false)",
-               q->preview ? "ALL" : "NONE", j->sessions.n_ranges, truth(q->pull), truth(q->force));
+               q->preview ? "ALL" : "NONE", j->sessions.n_ranges, bool_text(q->pull),
+               bool_text(q->force));
     buf_u8(&out, 0);
-    say(j, xprintf("%s", (const char *)out.p));
+    add_line(j, xprintf("%s", (const char *)out.p));
     buf_done(&out);
 }
 
-static void say_session(repair_job *j, unsigned i, int result)
+static void report_session(repair_job *j, unsigned i, int result)
 {
     const repair_session *s = &j->sessions.list[i];
     char id[UUID_TEXT];
@@ -98,53 +99,54 @@ static void say_session(repair_job *j, unsigned i, int result)
                    token_range_text(&s->ranges[k], j->ring->partitioner, &a));
     buf_u8(&ranges, 0);
     unsigned progress = (i + 1) * 100 / j->sessions.n;
-    say(j, result == 0 ? xprintf("Repair session %s for range [%s] finished (progress: %u%%)", id,
-                                 (const char *)ranges.p, progress)
-                       : xprintf("Repair session %s for range [%s] failed with error %s (progress: "
-                                 "%u%%)",
-                                 id, (const char *)ranges.p, j->why.text, progress));
+    add_line(j, result == 0
+                    ? xprintf("Repair session %s for range [%s] finished (progress: %u%%)", id,
+                              (const char *)ranges.p, progress)
+                    : xprintf("Repair session %s for range [%s] failed with error %s (progress: "
+                              "%u%%)",
+                              id, (const char *)ranges.p, j->why.text, progress));
     buf_done(&ranges);
     arena_done(&a);
 }
 
-static void say_views(repair_job *j)
+static void report_views(repair_job *j)
 {
     for (unsigned i = 0; i < j->n_tables; i++) {
         if (!j->tables[i]->view)
             continue;
         char *text = view_sums_text(&j->sums[i].view, j->tables[i], j->q.preview);
         log_info(j->all->c->home->log, "%s", text);
-        say(j, text);
+        add_line(j, text);
     }
 }
 
-static void put_part_of_time(buf *out, int64_t n, const char *unit)
+static void put_time_unit(buf *out, int64_t n, const char *unit)
 {
     buf_printf(out, "%s%lld %s%s", out->n ? " " : "", (long long)n, unit, n == 1 ? "" : "s");
 }
 
-static void say_end(repair_job *j, unsigned failed)
+static void report_end(repair_job *j, unsigned failed)
 {
     int64_t s = (j->status.ended_us - j->status.began_us) / 1000000;
     buf took = {0};
     if (s >= 3600)
-        put_part_of_time(&took, s / 3600, "hour");
+        put_time_unit(&took, s / 3600, "hour");
     if (s >= 60)
-        put_part_of_time(&took, s / 60 % 60, "minute");
-    put_part_of_time(&took, s % 60, "second");
+        put_time_unit(&took, s / 60 % 60, "minute");
+    put_time_unit(&took, s % 60, "second");
     buf_u8(&took, 0);
     if (failed)
-        say(j, xprintf("Repair command #%u finished with error", j->status.number));
+        add_line(j, xprintf("Repair command #%u finished with error", j->status.number));
     else if (j->q.preview && !j->total.differences)
-        say(j, xprintf("Previewed data was in sync"));
+        add_line(j, xprintf("Previewed data was in sync"));
     else if (j->q.preview)
-        say(j, xprintf("Preview complete: %llu small ranges differ",
-                       (unsigned long long)j->total.differences));
+        add_line(j, xprintf("Preview complete: %llu small ranges differ",
+                            (unsigned long long)j->total.differences));
     else
-        say(j, xprintf("Repair completed successfully"));
+        add_line(j, xprintf("Repair completed successfully"));
     if (!failed)
-        say(j,
-            xprintf("Repair command #%u finished in %s", j->status.number, (const char *)took.p));
+        add_line(j, xprintf("Repair command #%u finished in %s", j->status.number,
+                            (const char *)took.p));
     buf_done(&took);
 }
 
@@ -182,7 +184,7 @@ static repair_step *begin_session_step(repair_job *j)
     return step;
 }
 
-/* Takes the place of the oldest job that has ended, once the list is full. */
+/* Replaces the oldest job that has ended, once the list is full. */
 static repair_step *begin_job_step(repair_job *j, const table *t)
 {
     repair_status *s = &j->status;
@@ -204,9 +206,9 @@ static void end_step(repair_job *j, repair_step *step, const char *error)
     step->error = error ? arena_strdup(&j->arena, error) : NULL;
 }
 
-/* ---- its work ---- */
+/* ---- running a command ---- */
 
-static void add_up(repair_job *j)
+static void update_totals(repair_job *j)
 {
     j->total = (repair_sums){0};
     for (const repair_sums *s = j->sums; s < j->sums + j->n_tables; s++) {
@@ -224,21 +226,21 @@ static void co_fn run_table(void *arg, unsigned i)
 {
     repair_job *j = arg;
     err_info why = {0};
-    repair_part like = {.table = j->tables[i],
-                        .ring = j->ring,
-                        .order = j->q.order,
-                        .preview = j->q.preview,
-                        .pull = j->q.pull,
-                        .force = j->q.force,
-                        .stop = &j->stop};
+    repair_part base_part = {.table = j->tables[i],
+                             .ring = j->ring,
+                             .order = j->q.order,
+                             .preview = j->q.preview,
+                             .pull = j->q.pull,
+                             .force = j->q.force,
+                             .stop = &j->stop};
     if (j->why.code) {
         repair_history_end_table(j, j->tables[i], &j->why);
         return;
     }
     repair_step *step = begin_job_step(j, j->tables[i]);
-    int r = repair_table(j->all->c, &like, j->session, &j->sums[i], &why);
+    int r = repair_table(j->all->c, &base_part, j->session, &j->sums[i], &why);
     end_step(j, step, r < 0 ? why.text : NULL);
-    add_up(j);
+    update_totals(j);
     j->status.parts_done++;
     if (r < 0 && !j->why.code)
         err_set(&j->why, r, "%s.%s: %s", j->tables[i]->keyspace, j->tables[i]->name, why.text);
@@ -280,13 +282,13 @@ static void co_fn job_main(void *arg)
     repairs *all = j->all;
     err_info last = {0};
     unsigned failed = 0;
-    say_begin(j);
+    report_begin(j);
     repair_history_begin(j);
     for (unsigned i = 0; i < j->sessions.n && !j->stop; i++) {
         int r = run_session(j, i);
         failed += r < 0;
         last = r < 0 ? j->why : last;
-        say_session(j, i, r);
+        report_session(j, i, r);
     }
     j->why = last;
     if (j->stop && !failed) {
@@ -295,8 +297,8 @@ static void co_fn job_main(void *arg)
     }
     repair_history_end(j, failed ? &j->why : NULL);
     j->status.ended_us = env_now_us(all->c->home);
-    say_views(j);
-    say_end(j, failed);
+    report_views(j);
+    report_end(j, failed);
     log_end(j, failed);
     j->status.error = failed ? j->why.text : NULL;
     j->status.state = failed ? REPAIR_FAILED : REPAIR_DONE;
@@ -305,9 +307,9 @@ static void co_fn job_main(void *arg)
     co_signal(all->c->home, &all->ended);
 }
 
-/* ---- beginning ---- */
+/* ---- starting a command ---- */
 
-static repair_names keep_names(arena *a, repair_names names)
+static repair_names copy_names(arena *a, repair_names names)
 {
     const char **copy = arena_array(a, const char *, names.n);
     for (unsigned i = 0; i < names.n; i++)
@@ -315,14 +317,14 @@ static repair_names keep_names(arena *a, repair_names names)
     return (repair_names){copy, names.n};
 }
 
-static void keep_request(repair_job *j, const repair_request *q)
+static void copy_request(repair_job *j, const repair_request *q)
 {
     arena *a = &j->arena;
     j->q = *q;
     j->q.keyspace = arena_strdup(a, q->keyspace);
-    j->q.tables = keep_names(a, q->tables);
-    j->q.dcs = keep_names(a, q->dcs);
-    j->q.hosts = keep_names(a, q->hosts);
+    j->q.tables = copy_names(a, q->tables);
+    j->q.dcs = copy_names(a, q->dcs);
+    j->q.hosts = copy_names(a, q->hosts);
     j->q.start = arena_copy(a, q->start);
     j->q.end = arena_copy(a, q->end);
     j->q.threads = q->threads < 1 ? 1 : q->threads > THREADS_MAX ? THREADS_MAX : q->threads;
@@ -337,7 +339,7 @@ static void add_table(repair_job *j, map *added, const table *t)
     j->q.alone |= t->view != NULL;
 }
 
-/* A table comes with its views, and a view after its table. */
+/* Adds each table with its materialized views, and a view after its base table. */
 static int find_tables(repair_job *j, const keyspace *ks, err_info *err)
 {
     table_list all = keyspace_tables(j->schema, ks);
@@ -390,7 +392,7 @@ int repair_begin(coordinator *c, const repair_request *q, unsigned *ret_number, 
     all->n_jobs++;
     j->schema = coordinator_schema(c, c->home);
     j->ring = coordinator_ring(c, c->home);
-    keep_request(j, q);
+    copy_request(j, q);
     int r = prepare(j, err);
     if (r < 0 || !j->sessions.n || !j->n_tables) {
         job_free(j);
@@ -408,7 +410,7 @@ int repair_begin(coordinator *c, const repair_request *q, unsigned *ret_number, 
     return 0;
 }
 
-/* ---- looking ---- */
+/* ---- status and cancellation ---- */
 
 unsigned repair_list(coordinator *c, arena *a, repair_status *const **ret)
 {
@@ -450,7 +452,7 @@ unsigned repair_cancel(coordinator *c, const uuid *id)
     return n;
 }
 
-/* ---- all of them ---- */
+/* ---- the module ---- */
 
 repairs *repairs_new(coordinator *c, const auto_repair_options *o)
 {

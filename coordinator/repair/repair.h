@@ -1,14 +1,14 @@
-/* repair.h: the replicas of a keyspace made equal, as somebody asked for it or by itself.
+/* repair.h: anti-entropy repair of a keyspace, on the operator's command or automatically.
  *
- * A command takes the ranges that this node is a replica of, sorted by who the others are: each
- * such part is a session, which compares table after table (repair_compare.h). When a range was
- * equal on all its replicas, each of them remembers since when (repaired.h).
+ * A command groups the ranges that this node replicates by their other replicas. Each group is a
+ * session, which compares one table after another (repair_compare.h). When a range is in sync on
+ * all its replicas, each of them records the time (repaired.h).
  *
- * A materialized view is also compared with its table (repair_view.h). A command that names one of
- * the two repairs both.
+ * A materialized view is also compared with its base table (repair_view.h). A command that names
+ * either of them repairs both.
  *
- * By itself, every node repairs the ranges of which it is the first replica, so often that a
- * deletion reaches every replica before any of them may forget it (repair_auto.c).
+ * Every node automatically repairs its primary ranges, often enough that a tombstone reaches every
+ * replica before any of them may purge it (repair_auto.c).
  *
  * Owner:   the coordinator; commands run until coordinator_stop.
  * Thread:  worker 0.
@@ -17,9 +17,9 @@
 #include "coordinator/coordinator.h"
 
 typedef enum repair_order {
-    REPAIR_PARALLEL,   /* all replicas look at the same part at the same time */
-    REPAIR_SEQUENTIAL, /* one after the other */
-    REPAIR_DC_PARALLEL /* one of each data center */
+    REPAIR_PARALLEL,   /* all replicas compute their digests at the same time */
+    REPAIR_SEQUENTIAL, /* one replica at a time */
+    REPAIR_DC_PARALLEL /* one replica of each data center at a time */
 } repair_order;
 
 typedef struct repair_names {
@@ -30,14 +30,14 @@ typedef struct repair_names {
 typedef struct repair_request {
     const char *keyspace;
     repair_names tables;
-    repair_names dcs, hosts; /* whose replicas take part */
+    repair_names dcs, hosts; /* only these replicas take part */
     bool primary_range;      /* only where this node is the first replica */
     bytes start, end;        /* tokens: only (start, end]; null: all */
     repair_order order;
     unsigned threads;         /* tables at a time */
-    bool preview;             /* only look */
-    bool pull;                /* write here only */
-    bool force;               /* without those that are down */
+    bool preview;             /* compare, but do not write */
+    bool pull;                /* write only to this node */
+    bool force;               /* skip the replicas that are down */
     bool alone;               /* also ranges without other replicas; set for materialized views */
     bool ignore_unreplicated; /* no error if this node does not replicate (start, end] */
 } repair_request;
@@ -60,44 +60,45 @@ typedef struct repair_status {
     repair_state state;
     const char *keyspace;
     int64_t began_us, ended_us;           /* wall clock; ended_us is 0 while it runs */
-    uint64_t rows_compared, rows_written; /* this node's; to all together */
+    uint64_t rows_compared, rows_written; /* compared on this node; written to all replicas */
     unsigned parts_done, parts;           /* a part is one table in one session */
     const char *error;                    /* why it failed, or NULL; valid like `lines` */
     unsigned n_lines;
-    char *const *lines; /* what it has said, for people; valid until the caller suspends */
-    /* Valid like `lines`: the steps that have begun; of the jobs, the latest in any order. */
+    char *const *lines; /* the output for the operator; valid until the caller suspends */
+    /* The steps that have begun, valid like `lines`. Only the latest jobs are listed, in any
+     * order. */
     repair_names tables;
     unsigned n_sessions, n_jobs;
     repair_step *sessions, *jobs;
 } repair_status;
 
-/* Begins and returns. *ret_number 0: nobody else has the keyspace's rows, there is nothing to do.
- * ERR_NOT_FOUND: no such keyspace or table; ERR_INVALID. */
+/* Starts a command in the background. *ret_number is 0 if there is nothing to repair because no
+ * other node is a replica. ERR_NOT_FOUND: no such keyspace or table; ERR_INVALID. */
 int repair_begin(coordinator *c, const repair_request *q, unsigned *ret_number, err_info *err);
-/* Those that run, and the last that have ended; in the arena, oldest first. */
+/* Lists the running and the most recently ended commands, oldest first, in the arena. */
 unsigned repair_list(coordinator *c, arena *a, repair_status *const **ret);
 /* ERR_NOT_FOUND. */
 int repair_find(coordinator *c, unsigned number, repair_status *ret, err_info *err);
 /* The table that automatic repair is working on, or NULL; valid until the caller suspends. */
 const table *repair_automatic_table(coordinator *c);
-/* The ones with this id (NULL: all) end soon; returns how many. */
+/* Asks the commands with this id (NULL: all) to stop, and returns their number. */
 unsigned repair_cancel(coordinator *c, const uuid *id);
 
-/* How far a table is repaired, of what this node has of it. */
+/* The repair state of this node's ranges of a table. */
 typedef struct repair_summary {
-    bool replicated; /* others have copies */
-    double share;    /* of its ranges that were ever repaired, 0 ... 1 */
+    bool replicated; /* other nodes are replicas too */
+    double share;    /* the fraction of ranges that were ever repaired */
     int64_t
-        repaired_at_us; /* since when all of it was equal on all replicas, wall clock; 0: never */
+        /* The oldest of the ranges' last repairs, wall clock; 0: one was never repaired. */
+        repaired_at_us;
 } repair_summary;
 int co_fn repair_summarize(coordinator *c, request *rq, const table *t, repair_summary *ret);
 
-/* ---- by itself ---- */
+/* ---- automatic repair ---- */
 typedef struct auto_repair_options {
     bool enabled;
-    int64_t delay_us; /* after the start */
-    int64_t check_us; /* how often it looks whether something is due */
-    int64_t
-        interval_us; /* at most between two repairs; half of a table's gc_grace if that is less */
-    unsigned pause_factor; /* as long as it has worked, it rests, so many times */
+    int64_t delay_us;      /* after the node starts */
+    int64_t check_us;      /* how often to check whether a repair is due */
+    int64_t interval_us;   /* the longest time between repairs; at most half of gc_grace_seconds */
+    unsigned pause_factor; /* pause for this multiple of the time spent working */
 } auto_repair_options;

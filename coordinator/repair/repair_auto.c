@@ -1,7 +1,7 @@
-/* What a node repairs by itself: the ranges of which it is the first replica, each in time for any
- * deletion to reach all replicas before one of them may forget it. Slowly, one after the other.
- * Materialized views are also due after a start and after a ring change: these make them diverge.
- */
+/* Automatic repair of this node's primary ranges. Each is repaired in time for a tombstone to reach
+ * all replicas before one of them may purge it. Sessions run one at a time, with pauses.
+ * Materialized views are also due after a restart and after a topology change, because those can
+ * make a view diverge from its base table. */
 #include <stdlib.h>
 
 #include "base/log_history.h"
@@ -10,7 +10,7 @@
 #include "coordinator/repair/repair_internal.h"
 #include "coordinator/repair/repaired.h"
 
-#define SAY_AGAIN_US 3600000000LL
+#define WARN_PERIOD_US 3600000000LL
 
 typedef struct auto_round {
     repairs *all;
@@ -18,11 +18,11 @@ typedef struct auto_round {
     schema *schema;
     ring *ring;
     const table *table;
-    int64_t next_us; /* when the next one is due, wall clock */
-    int64_t *said_us;
+    int64_t next_us; /* when the next repair is due, wall clock */
+    int64_t *next_warning_us;
 } auto_round;
 
-/* A repair takes its time, and may have to be tried again: it begins early. */
+/* A repair takes time and may need a retry, so it starts after three quarters of the interval. */
 static int64_t interval_of(const auto_round *x)
 {
     int64_t most = x->all->options.interval_us;
@@ -30,8 +30,8 @@ static int64_t interval_of(const auto_round *x)
     return (half_us && half_us < most ? half_us : most) / 4 * 3;
 }
 
-static void tell(auto_round *x, const repair_session *s, const repair_sums *sums, int result,
-                 const err_info *why)
+static void log_result(auto_round *x, const repair_session *s, const repair_sums *sums, int result,
+                       const err_info *why)
 {
     const table *t = x->table;
     int64_t now = env_mono_us(x->env);
@@ -45,9 +45,9 @@ static void tell(auto_round *x, const repair_session *s, const repair_sums *sums
         log_info(x->env->log, "%s", text);
         free(text);
     }
-    if (result == 0 || x->all->stopping || now < *x->said_us)
+    if (result == 0 || x->all->stopping || now < *x->next_warning_us)
         return;
-    *x->said_us = now + SAY_AGAIN_US;
+    *x->next_warning_us = now + WARN_PERIOD_US;
     log_task(x->env->log, "repair", LOG_WARN,
              "Automatic repair of %s.%s failed and will be retried: %s", t->keyspace, t->name,
              why->text);
@@ -58,19 +58,18 @@ static void co_fn repair_session_now(auto_round *x, const repair_session *s)
     coordinator *c = x->all->c;
     err_info why = {0};
     repair_sums sums = {0};
-    repair_part like = {.table = x->table,
-                        .ring = x->ring,
-                        .pause_factor = x->all->options.pause_factor,
-                        .stop = &x->all->stopping};
+    repair_part base_part = {.table = x->table,
+                             .ring = x->ring,
+                             .pause_factor = x->all->options.pause_factor,
+                             .stop = &x->all->stopping};
     x->all->automatic = x->table;
     int r = s->down ? err_set(&why, ERR_UNAVAILABLE, "/%s is down", s->down)
-                    : repair_table(c, &like, s, &sums, &why);
+                    : repair_table(c, &base_part, s, &sums, &why);
     x->all->automatic = NULL;
-    tell(x, s, &sums, r, &why);
+    log_result(x, s, &sums, r, &why);
 }
 
-static void co_fn look_at_session(auto_round *x, const repair_session *s,
-                                  const repaired_table *known)
+static void co_fn check_session(auto_round *x, const repair_session *s, const repaired_table *known)
 {
     int64_t oldest = INT64_MAX, now = env_now_us(x->env);
     for (unsigned i = 0; i < s->n_ranges; i++) {
@@ -85,7 +84,7 @@ static void co_fn look_at_session(auto_round *x, const repair_session *s,
         x->next_us = due;
 }
 
-static void co_fn look_at_table(auto_round *x)
+static void co_fn check_table(auto_round *x)
 {
     const replication *rep;
     repaired_table known;
@@ -103,12 +102,12 @@ static void co_fn look_at_table(auto_round *x)
     if (r == 0 && sessions.n)
         r = repaired_load(x->all->c, rq, &x->table->id, &known);
     for (unsigned i = 0; i < sessions.n && r == 0 && !x->all->stopping; i++)
-        look_at_session(x, &sessions.list[i], &known);
+        check_session(x, &sessions.list[i], &known);
     arena_done(&a);
 }
 
-/* While ranges move, who gains them is given their rows anyway. */
-static void co_fn look_at_all(auto_round *x)
+/* Repairs nothing during a topology change, when ranges are being streamed anyway. */
+static void co_fn check_all_tables(auto_round *x)
 {
     coordinator *c = x->all->c;
     x->schema = coordinator_schema(c, x->env);
@@ -119,7 +118,7 @@ static void co_fn look_at_all(auto_round *x)
     for (unsigned i = 0; i < x->schema->n_tables && !x->ring->other && !x->all->stopping; i++) {
         x->table = x->schema->tables[i];
         if ((x->ring->n_endpoints > 1 || x->table->view) && ring_knows_table(x->ring, x->table))
-            look_at_table(x);
+            check_table(x);
     }
     schema_unref(x->schema);
     ring_unref(x->ring);
@@ -130,13 +129,16 @@ void co_fn repair_auto_loop(void *arg)
     repairs *all = arg;
     const auto_repair_options *o = &all->options;
     env *e = all->c->home;
-    int64_t said_us = 0, until = env_mono_us(e) + o->delay_us;
+    int64_t next_warning_us = 0, until = env_mono_us(e) + o->delay_us;
     while (!all->stopping) {
         if (co_wait(e, &all->wake, o->enabled ? until : NO_DEADLINE) == 0)
             continue;
         int64_t now = env_now_us(e);
-        auto_round x = {.all = all, .env = e, .next_us = now + o->check_us, .said_us = &said_us};
-        look_at_all(&x);
+        auto_round x = {.all = all,
+                        .env = e,
+                        .next_us = now + o->check_us,
+                        .next_warning_us = &next_warning_us};
+        check_all_tables(&x);
         now = env_now_us(e);
         until = env_mono_us(e) + (x.next_us > now + 1000000 ? x.next_us - now : 1000000);
     }

@@ -6,44 +6,44 @@
 #include "storage/maintenance/digest.h"
 
 enum {
-    DIGEST_TIMEOUT_US = 600000000, /* that somebody has died is known sooner */
-    MARGIN_S = 60,                 /* so far may a compaction's clock have been ahead */
+    DIGEST_TIMEOUT_US = 600000000, /* a replica that dies is detected sooner */
+    MARGIN_S = 60,                 /* how far ahead a compaction's clock may have been */
     LEVELS = 2,
-    FEW_ENTRIES = 64, /* are read without looking closer */
-    WORTH_A_REST_US = 2000,
+    FEW_ENTRIES = 64, /* a leaf this small is read without subdividing it */
+    PAUSE_MIN_WORK_US = 2000,
 };
 
-/* How finely: first, and where there is a difference. */
+/* The tree's resolution in the first pass, and within a leaf that differs. */
 static const struct {
     uint32_t leaf_entries, leaves;
 } levels[LEVELS] = {{4096, 64}, {32, 512}};
 
 typedef struct span_leaf {
     bytes from, end;
-    bool differs, missing; /* missing: somebody has nothing there */
-    uint64_t most;         /* entries that any has */
-    bool *whose;           /* of the others: that differ */
+    bool differs, missing; /* missing: a replica has no entries in it */
+    uint64_t max_entries;  /* on any replica */
+    bool *differs_on;      /* by other replica */
 } span_leaf;
 
-/* Some leaves, one after the other, as this node and the others have them. */
+/* Consecutive leaves, and how they compare across the replicas. */
 typedef struct span {
-    repairing *x;
+    repair_context *x;
     unsigned level;
     request *rq;
     merkle_tree tree;
     span_leaf *leaves;
 } span;
 
-int repair_check_stopped(const repairing *x, err_info *err)
+int repair_check_stopped(const repair_context *x, err_info *err)
 {
-    if (x->n_left_out == x->part->n_others) { /* there is nobody to compare with */
-        *err = x->unfit;
+    if (x->n_unsupported == x->part->n_others) { /* no replica is left to compare with */
+        *err = x->unsupported_error;
         return err->code;
     }
     return *x->part->stop ? err_set(err, ERR_CANCELLED, "The repair was stopped") : 0;
 }
 
-int repair_replica_error(const repairing *x, uint16_t endpoint, int code, err_info *err)
+int repair_replica_error(const repair_context *x, uint16_t endpoint, int code, err_info *err)
 {
     const char *who = x->part->ring->endpoints[endpoint].address;
     if (code == ERR_NOT_SUPPORTED)
@@ -53,16 +53,16 @@ int repair_replica_error(const repairing *x, uint16_t endpoint, int code, err_in
     return err_set(err, code, "/%s has failed: %s", who, err_text(code));
 }
 
-/* ---- what the others have ---- */
+/* ---- the digests of the other replicas ---- */
 
-static int take_answer(span *s, unsigned other, const gather_reply *reply)
+static int process_response(span *s, unsigned other, const gather_reply *reply)
 {
     merkle_differences found = {0};
     if (reply->state == REPLY_FAILED && reply->code == ERR_NOT_SUPPORTED) {
-        repairing *x = s->x;
-        x->left_out[other] = true;
-        x->n_left_out++;
-        repair_replica_error(x, reply->endpoint, reply->code, &x->unfit);
+        repair_context *x = s->x;
+        x->unsupported[other] = true;
+        x->n_unsupported++;
+        repair_replica_error(x, reply->endpoint, reply->code, &x->unsupported_error);
         return 0;
     }
     if (reply->state != REPLY_ANSWERED)
@@ -73,15 +73,15 @@ static int take_answer(span *s, unsigned other, const gather_reply *reply)
     for (uint32_t i = 0; r == 0 && i < found.n; i++) {
         const merkle_difference *d = &found.p[i];
         span_leaf *leaf = &s->leaves[d->leaf];
-        leaf->differs = leaf->whose[other] = true;
+        leaf->differs = leaf->differs_on[other] = true;
         leaf->missing |= !d->entries;
-        if (d->entries > leaf->most)
-            leaf->most = d->entries;
+        if (d->entries > leaf->max_entries)
+            leaf->max_entries = d->entries;
     }
     return r;
 }
 
-/* In which round a replica is asked. */
+/* The round in which a replica is asked, by the repair's parallelism. */
 static unsigned round_of(const repair_part *p, unsigned other)
 {
     unsigned before = 0;
@@ -96,17 +96,17 @@ static unsigned round_of(const repair_part *p, unsigned other)
 static int co_fn ask_round(span *s, unsigned round, bytes question)
 {
     const repair_part *p = s->x->part;
-    unsigned *whom = arena_array(s->rq->arena, unsigned, p->n_others);
+    unsigned *targets = arena_array(s->rq->arena, unsigned, p->n_others);
     gather *g = gather_new(s->x->c, s->rq, p->ring, env_mono_us(s->x->env) + DIGEST_TIMEOUT_US);
     int r = 0;
     for (unsigned i = 0; i < p->n_others; i++)
-        if (round_of(p, i) == round && !s->x->left_out[i]) {
-            whom[g->n] = i;
+        if (round_of(p, i) == round && !s->x->unsupported[i]) {
+            targets[g->n] = i;
             gather_ask(g, p->others[i], VERB_REPAIR_DIGEST, question);
         }
     gather_wait_all(g);
     for (unsigned i = 0; i < g->n && r == 0; i++)
-        r = take_answer(s, whom[i], g->replies[i]);
+        r = process_response(s, targets[i], g->replies[i]);
     gather_leave(g);
     return r;
 }
@@ -125,14 +125,15 @@ static int co_fn ask_others(span *s)
     return r;
 }
 
-/* ---- where they differ ---- */
+/* ---- leaves that differ ---- */
 
-static int co_fn compare_range(repairing *x, unsigned level, bytes from, bytes to, err_info *err);
+static int co_fn compare_range(repair_context *x, unsigned level, bytes from, bytes to,
+                               err_info *err);
 
-/* A closer look would not pay. */
-static bool is_few(const span *s, const span_leaf *leaf)
+/* Whether to read the leaf's rows because subdividing it would not pay off. */
+static bool should_exchange(const span *s, const span_leaf *leaf)
 {
-    return s->level + 1 == LEVELS || leaf->missing || leaf->most <= FEW_ENTRIES;
+    return s->level + 1 == LEVELS || leaf->missing || leaf->max_entries <= FEW_ENTRIES;
 }
 
 static bool holds_whole_partitions(const span *s, const span_leaf *leaf)
@@ -141,7 +142,7 @@ static bool holds_whole_partitions(const span *s, const span_leaf *leaf)
     return !merkle_is_inside(p, leaf->from) && !merkle_is_inside(p, leaf->end);
 }
 
-/* Those that follow the first and can be read with it; returns how many in all. */
+/* Counts the leaves from `first` on that can be read together, and sets x->differs for them. */
 static uint32_t join_leaves(span *s, uint32_t first)
 {
     const repair_part *p = s->x->part;
@@ -149,22 +150,22 @@ static uint32_t join_leaves(span *s, uint32_t first)
     memset(s->x->differs, 0, p->n_others * sizeof *s->x->differs);
     for (uint32_t i = first; i < s->tree.n; i++, n++) {
         const span_leaf *leaf = &s->leaves[i];
-        if (n && !(leaf->differs && is_few(s, leaf) && holds_whole_partitions(s, leaf) &&
+        if (n && !(leaf->differs && should_exchange(s, leaf) && holds_whole_partitions(s, leaf) &&
                    holds_whole_partitions(s, leaf - 1)))
             break;
         for (unsigned k = 0; k < p->n_others; k++)
-            s->x->differs[k] |= leaf->whose[k];
+            s->x->differs[k] |= leaf->differs_on[k];
     }
     return n;
 }
 
-static int co_fn make_equal(span *s)
+static int co_fn repair_span(span *s)
 {
     int r = 0;
     for (uint32_t i = 0, n = 1; i < s->tree.n && r == 0; i += n) {
         const span_leaf *leaf = &s->leaves[i];
         n = 1;
-        if (leaf->differs && !is_few(s, leaf)) {
+        if (leaf->differs && !should_exchange(s, leaf)) {
             r = compare_range(s->x, s->level + 1, leaf->from, leaf->end, s->rq->err);
         } else if (leaf->differs) {
             n = join_leaves(s, i);
@@ -176,10 +177,10 @@ static int co_fn make_equal(span *s)
     return r;
 }
 
-/* ---- along the ring ---- */
+/* ---- walking the range ---- */
 
-/* What a compaction might have dropped at some node by now does not count. */
-static purge_time time_of(const repairing *x)
+/* Data that a compaction on any replica may have purged by now does not count as a difference. */
+static purge_time time_of(const repair_context *x)
 {
     int32_t gc_grace_s = x->part->table->options.gc_grace_s;
     int64_t now_s = env_now_us(x->env) / 1000000;
@@ -195,14 +196,15 @@ static void open_leaves(span *s)
         s->leaves[i] = (span_leaf){.from = i ? leaf[-1].end : s->tree.from,
                                    .end = leaf->end,
                                    .missing = !leaf->entries,
-                                   .most = leaf->entries};
-        s->leaves[i].whose = arena_array(s->rq->arena, bool, s->x->part->n_others);
+                                   .max_entries = leaf->entries};
+        s->leaves[i].differs_on = arena_array(s->rq->arena, bool, s->x->part->n_others);
         if (s->level == 0)
             s->x->sums->entries += leaf->entries;
     }
 }
 
-/* Then it rests so many times as long: the others, which have about the same, may do so, too. */
+/* Builds the local tree, then pauses in proportion to the time taken. The other replicas have about
+ * as much data, so this paces them too. */
 static int co_fn divide_span(span *s, bytes to)
 {
     env *e = s->x->env;
@@ -210,14 +212,14 @@ static int co_fn divide_span(span *s, bytes to)
     int64_t began_us = env_mono_us(e);
     int r = storage_divide(s->x->c->storage, s->rq, &d, &s->tree);
     int64_t now = env_mono_us(e), took_us = now - began_us;
-    if (s->x->part->pause_factor && took_us >= WORTH_A_REST_US)
+    if (s->x->part->pause_factor && took_us >= PAUSE_MIN_WORK_US)
         env_sleep_until(e, now + took_us * s->x->part->pause_factor);
     return r;
 }
 
 static int co_fn compare_span(span *s, bytes to)
 {
-    repairing *x = s->x;
+    repair_context *x = s->x;
     int r = repair_check_stopped(x, s->rq->err);
     if (r == 0)
         r = divide_span(s, to);
@@ -225,10 +227,11 @@ static int co_fn compare_span(span *s, bytes to)
         return r;
     open_leaves(s);
     r = ask_others(s);
-    return r < 0 ? r : make_equal(s);
+    return r < 0 ? r : repair_span(s);
 }
 
-static int co_fn compare_range(repairing *x, unsigned level, bytes from, bytes to, err_info *err)
+static int co_fn compare_range(repair_context *x, unsigned level, bytes from, bytes to,
+                               err_info *err)
 {
     arena a;
     buf at = {0};
@@ -258,18 +261,18 @@ static int co_fn compare_range(repairing *x, unsigned level, bytes from, bytes t
 int co_fn repair_compare(coordinator *c, const repair_part *p, repair_sums *sums, err_info *err)
 {
     bool *flags = xzalloc((2 * p->n_others + 1) * sizeof *flags);
-    repairing x = {.c = c, .env = c->home, .part = p, .sums = sums, .differs = flags};
-    x.left_out = flags + p->n_others;
+    repair_context x = {.c = c, .env = c->home, .part = p, .sums = sums, .differs = flags};
+    x.unsupported = flags + p->n_others;
     int r = compare_range(&x, 0, p->from, p->to, err);
     free(flags);
-    if (r == 0 && x.n_left_out) {
-        *err = x.unfit;
+    if (r == 0 && x.n_unsupported) {
+        *err = x.unsupported_error;
         r = err->code;
     }
     return r;
 }
 
-/* ---- what another node asks ---- */
+/* ---- the replica's side ---- */
 
 int co_fn repair_digest(void *arg, request *rq, const message *q, buf *reply)
 {

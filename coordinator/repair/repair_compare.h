@@ -1,12 +1,12 @@
-/* repair_compare.h: makes the replicas of a part of a table equal.
+/* repair_compare.h: brings the replicas of a key range of a table into sync.
  *
- * This node divides what it has into leaves and asks the others for their digests (merkle.h);
- * where these differ it looks closer, and in the end reads the few rows from all who differ, merges
- * them, and writes to each what it lacks. Writes go on meanwhile: at worst one is sent to somebody
- * who was about to get it.
+ * This node divides its data into leaves and compares their digests with the other replicas
+ * (merkle.h). It subdivides the leaves that differ. Then it reads their rows from the replicas that
+ * differ, merges them, and writes to each replica what it lacks. Client writes continue meanwhile:
+ * at worst, repair sends one to a replica that was about to receive it.
  *
- * Deletions that have outlived gc_grace neither count as a difference nor are they given back to
- * those who have purged them, unless they delete something there.
+ * Tombstones older than gc_grace_seconds do not count as a difference. They are not sent to a
+ * replica that has purged them, unless they delete data there.
  *
  * Thread:  worker 0. Suspend: all.
  */
@@ -18,19 +18,19 @@
 
 typedef struct repair_part {
     const table *table;
-    ring *ring;             /* whose endpoints are meant; it has this node as a replica, too */
-    const uint16_t *others; /* replicas */
+    ring *ring;             /* `others` indexes its endpoints; this node is a replica too */
+    const uint16_t *others; /* the other replicas */
     unsigned n_others;
     bytes from, to; /* storage keys; to is null: the ring's end */
     repair_order order;
-    bool preview;          /* only look */
-    bool pull;             /* write here only */
-    bool force;            /* rows of views with a replica that is down are no failure */
-    unsigned pause_factor; /* as long as it has worked, it rests, so many times; 0: it hurries */
-    const bool *stop;      /* it ends soon after this becomes true */
+    bool preview;          /* compare, but do not write */
+    bool pull;             /* write only to this node */
+    bool force;            /* skipping view rows with a down replica is not an error */
+    unsigned pause_factor; /* pause for this multiple of the time spent working; 0: no pauses */
+    const bool *stop;      /* the repair ends soon after this becomes true */
 } repair_part;
 
-/* Of a view against its table. */
+/* The result of comparing a materialized view with its base table. */
 typedef struct view_sums {
     uint64_t rows[VIEW_DIFFERENCES]; /* comparisons, by their result */
     uint64_t skipped;                /* rows with a replica that is down */
@@ -38,66 +38,67 @@ typedef struct view_sums {
 } view_sums;
 
 typedef struct repair_sums {
-    uint64_t entries;     /* compared: this node's */
-    uint64_t differences; /* parts that were not equal: some rows each */
-    uint64_t rows, bytes; /* written, to all together */
+    uint64_t entries;     /* compared on this node */
+    uint64_t differences; /* leaves that differed; each has several rows */
+    uint64_t rows, bytes; /* written to all replicas */
     view_sums view;
 } repair_sums;
 
-/* Adds to *sums also when it fails. ERR_NOT_SUPPORTED: a replica's release does not know how, the
- * others are equal now; ERR_CANCELLED; else one of them could not be asked, or could not read or
- * write: the sentence says which. */
+/* Adds to *sums even if it fails. ERR_NOT_SUPPORTED: a replica's release does not support repair;
+ * the other replicas are now in sync. ERR_CANCELLED. Any other error: a replica did not respond, or
+ * failed to read or write; the message names it. */
 int co_fn repair_compare(coordinator *c, const repair_part *p, repair_sums *sums, err_info *err);
 
-/* All ranges of a session, of one table; `like` says the rest. Who was made whole is told
- * (repaired.h). */
-int co_fn repair_table(coordinator *c, const repair_part *like, const repair_session *s,
+/* Repairs all ranges of a session for one table, with the table and options of `base_part`. After a
+ * complete repair, all replicas record it (repaired.h). */
+int co_fn repair_table(coordinator *c, const repair_part *base_part, const repair_session *s,
                        repair_sums *sums, err_info *err);
 
 /* The handler of REPAIR_DIGEST. Any worker. */
 struct message;
 int co_fn repair_digest(void *arg, request *rq, const struct message *q, buf *reply);
 
-/* For the operator; the caller frees it. */
+/* A summary for the operator; the caller frees it. */
 char *view_sums_text(const view_sums *sums, const table *view, bool preview);
 uint64_t view_sums_differences(const view_sums *sums);
 
-/* ---- inside ---- */
-/* Where a paged read goes on; zero: at the start. */
+/* ---- internal to repair ---- */
+/* Where a paged read resumes; zero: at the start. */
 typedef struct page_position {
     buf key, clustering;
-    bool begun, inside; /* inside: that partition has more */
+    bool begun, inside; /* inside: that partition has more rows */
 } page_position;
 void page_position_resume(const page_position *at, read_command *cmd);
-/* To the end of a merged page. 1: there is more. */
+/* Advances to the end of a merged page. Returns 1 if there are more pages. */
 int page_position_advance(page_position *at, const read_result *page, err_info *err);
 void page_position_done(page_position *at);
 
-/* A repair of one part, and what its pieces share. */
-typedef struct repairing {
+/* The state of the repair of one part. */
+typedef struct repair_context {
     coordinator *c;
     env *env;
     const repair_part *part;
     repair_sums *sums;
-    bool *differs;  /* of the others: from what this node has, in the leaves to be made equal */
-    bool *left_out; /* of the others: whose release does not know how */
-    unsigned n_left_out;
-    err_info unfit; /* which */
+    bool *differs;     /* by other replica: it differs from this node in the current leaves */
+    bool *unsupported; /* by other replica: its release does not support repair */
+    unsigned n_unsupported;
+    err_info unsupported_error; /* names such a replica */
     purge_time time;
-} repairing;
-int repair_check_stopped(const repairing *x, err_info *err); /* ERR_CANCELLED */
-/* Why one of the others could not do what it was asked; code: a reply's. */
-int repair_replica_error(const repairing *x, uint16_t endpoint, int code, err_info *err);
-/* Reads what lies there (whole partitions, or rows of one) from this node and all that differ, and
- * writes to each what it lacks. */
-int co_fn repair_exchange(repairing *x, bytes from, bytes to, err_info *err);
+} repair_context;
+int repair_check_stopped(const repair_context *x, err_info *err); /* ERR_CANCELLED */
+/* Sets the error for a replica whose response has this code. */
+int repair_replica_error(const repair_context *x, uint16_t endpoint, int code, err_info *err);
+/* Reads the range (whole partitions, or rows of one) from this node and from the replicas that
+ * differ, and writes to each replica what it lacks. */
+int co_fn repair_exchange(repair_context *x, bytes from, bytes to, err_info *err);
 
-/* One partition, or some rows of it, as two replicas have it: what `theirs` (NULL: nothing) needs
- * so that all that counts is as in `merged`. False: nothing. */
+/* A partition, or some of its rows: merged from all replicas, and as one replica has it (`theirs`;
+ * NULL: it has nothing). repair_diff builds the mutation that the replica needs to match `merged`,
+ * ignoring purgeable data. It returns false if the replica needs none. */
 typedef struct repair_pair {
     const read_command *command;
     const partition *merged, *theirs;
-    bytes until; /* of rows behind this clustering not all is known yet; null: of none */
+    bytes until; /* rows after this clustering are not fully read yet; null: all are */
     const purge_time *time;
 } repair_pair;
 bool repair_diff(const repair_pair *p, arena *a, mutation *ret);

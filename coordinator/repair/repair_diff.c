@@ -1,16 +1,16 @@
-/* What a replica lacks, as a repair sees it: what outlived its gc_grace need not be anywhere, but
- * where it still deletes something it must be sent all the same. A pure function. */
+/* Computes what a replica lacks. A tombstone older than gc_grace_seconds may be missing from any
+ * replica, but must still be sent where it deletes data. A pure function. */
 #include "coordinator/repair/repair_compare.h"
 
-typedef struct differing {
+typedef struct diff_state {
     const repair_pair *pair;
     arena *arena;
     mutation *m;
-    bool covers; /* a deletion of the partition or of a range deletes rows that they have */
-} differing;
+    bool covers; /* a partition or range tombstone deletes rows that the replica has */
+} diff_state;
 
-/* What counts of a row; NULL: nothing. */
-static const row *settled(differing *x, const row *r)
+/* The row without its purgeable data; NULL if nothing remains. */
+static const row *purged_row(diff_state *x, const row *r)
 {
     if (!r)
         return NULL;
@@ -31,18 +31,18 @@ static bool rows_equal(const row *a, const row *b)
     return same;
 }
 
-/* Theirs with what is sent, is it as it should be? */
-static bool suffices(differing *x, const row *theirs, const row *sent, const row *wanted)
+/* Whether the replica's row, merged with `sent`, equals `wanted`. */
+static bool suffices(diff_state *x, const row *theirs, const row *sent, const row *wanted)
 {
     const row *both = !theirs ? sent : !sent ? theirs : row_merge(theirs, sent, x->arena);
-    return rows_equal(settled(x, both), wanted);
+    return rows_equal(purged_row(x, both), wanted);
 }
 
-/* Both of the same clustering; NULL: they, or all, have none. */
-static const row *row_needed(differing *x, const row *merged, const row *theirs)
+/* The row to send, or NULL. Both rows have the same clustering; either may be NULL if absent. */
+static const row *row_needed(diff_state *x, const row *merged, const row *theirs)
 {
-    const row *wanted = settled(x, merged);
-    if (rows_equal(wanted, settled(x, theirs)))
+    const row *wanted = purged_row(x, merged);
+    if (rows_equal(wanted, purged_row(x, theirs)))
         return NULL;
     if (wanted && suffices(x, theirs, wanted, wanted))
         return wanted;
@@ -60,7 +60,7 @@ static uint32_t rows_known(const repair_pair *p)
     return n;
 }
 
-static void diff_rows(differing *x)
+static void diff_rows(diff_state *x)
 {
     const partition *p = x->pair->merged, *q = x->pair->theirs;
     uint32_t i = 0, j = 0, n_theirs = rows_known(x->pair);
@@ -91,8 +91,9 @@ static bool has_range(const range_tombstone *list, uint32_t n, const range_tombs
     return false;
 }
 
-/* Disjoint, so that it does not matter how each has cut them; only those that count, or all. */
-static range_tombstone *ranges_of(differing *x, const partition *p, bool all, uint32_t *ret_n)
+/* The range tombstones, normalized so that it does not matter how each replica has split them.
+ * Leaves out the purgeable ones unless `all` is set. */
+static range_tombstone *ranges_of(diff_state *x, const partition *p, bool all, uint32_t *ret_n)
 {
     uint32_t n = 0;
     range_tombstone *list =
@@ -104,7 +105,7 @@ static range_tombstone *ranges_of(differing *x, const partition *p, bool all, ui
     return list;
 }
 
-/* How many of the list are missing in the other; they come first. */
+/* Moves the tombstones that `other` lacks to the front of the list, and returns their number. */
 static uint32_t ranges_missing(range_tombstone *list, uint32_t n, const range_tombstone *other,
                                uint32_t n_other)
 {
@@ -115,8 +116,9 @@ static uint32_t ranges_missing(range_tombstone *list, uint32_t n, const range_to
     return missing;
 }
 
-/* What they have too much is hidden by something newer, which need not count any more. */
-static void diff_ranges(differing *x)
+/* A range tombstone that only the replica has is shadowed by a newer one, which may be purgeable
+ * and must then be sent anyway. */
+static void diff_ranges(diff_state *x)
 {
     uint32_t n, n_theirs;
     range_tombstone *list = ranges_of(x, x->pair->merged, false, &n);
@@ -128,7 +130,7 @@ static void diff_ranges(differing *x)
     x->m->n_ranges = ranges_missing(list, n, theirs, n_theirs);
 }
 
-static void diff_deletion(differing *x)
+static void diff_deletion(diff_state *x)
 {
     const partition *theirs = x->pair->theirs;
     const purge_time *t = x->pair->time;
@@ -141,7 +143,7 @@ static void diff_deletion(differing *x)
 
 bool repair_diff(const repair_pair *p, arena *a, mutation *m)
 {
-    differing x = {.pair = p, .arena = a, .m = m};
+    diff_state x = {.pair = p, .arena = a, .m = m};
     *m = (mutation){.table = p->command->table, .key = p->merged->key, .deletion = DELETION_NONE};
     const row *sent =
         row_needed(&x, p->merged->static_row, p->theirs ? p->theirs->static_row : NULL);

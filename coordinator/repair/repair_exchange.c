@@ -1,5 +1,5 @@
-/* Rows of replicas that differ, read from each, merged, and given back to whoever lacks them. Who
- * has what this node has need not be read: he lacks the same. */
+/* Reads rows from the replicas that differ, merges them, and writes to each replica what it lacks.
+ * A replica that matches this node is not read, because it lacks the same rows. */
 #include <stdio.h>
 
 #include "base/must.h"
@@ -13,14 +13,14 @@
 enum { PAGE_BYTES = 256 << 10, PAGE_TIMEOUT_US = 60000000, WRITE_TIMEOUT_US = 30000000 };
 
 typedef struct exchange {
-    repairing *x;
-    request *rq;      /* of a page */
-    int64_t since_us; /* the table's last truncation, when its reading began */
+    repair_context *x;
+    request *rq;      /* for the current page */
+    int64_t since_us; /* the table's last truncation when the page was read */
     read_command command;
     clustering_slice slice;
     gather *replies;
-    /* The answers: this node's, then those of the others that differ; each with whom it stands for.
-     */
+    /* The results and their endpoints: first this node's, then those of the replicas that
+     * differ. */
     const read_result **results;
     uint16_t *readers;
     unsigned n;
@@ -54,7 +54,7 @@ static void command_of(exchange *e, bytes from, bytes to, arena *a)
     e->command.n_slices = 1;
 }
 
-static int take_page(exchange *e, gather_reply *r, err_info *err)
+static int decode_page(exchange *e, gather_reply *r, err_info *err)
 {
     if (r->state != REPLY_ANSWERED)
         return repair_replica_error(e->x, r->endpoint,
@@ -87,7 +87,7 @@ static int co_fn read_pages(exchange *e)
     e->readers[0] = (uint16_t)p->ring->local;
     e->n = 1;
     for (unsigned i = 0; i < e->replies->n && r == 0; i++)
-        r = take_page(e, e->replies->replies[i], e->rq->err);
+        r = decode_page(e, e->replies->replies[i], e->rq->err);
     return r;
 }
 
@@ -111,7 +111,7 @@ static bytes known_until(const read_result *merged, uint32_t i)
     return p->n_rows ? p->rows[p->n_rows - 1]->clustering : BYTES_EMPTY;
 }
 
-/* What the i-th answer lacks. */
+/* The mutations that the i-th result lacks. */
 static void diff_page(exchange *e, unsigned i, mutations *ret)
 {
     uint32_t at = 0;
@@ -125,7 +125,7 @@ static void diff_page(exchange *e, unsigned i, mutations *ret)
     }
 }
 
-/* As slowly as what joining nodes are given, and shown with it. */
+/* Repair writes count against the streaming limits, and appear in the streaming progress. */
 static void co_fn send_page(exchange *e, gather *g, uint16_t endpoint, bytes body)
 {
     const repair_part *p = e->x->part;
@@ -144,8 +144,9 @@ static void co_fn send_page(exchange *e, gather *g, uint16_t endpoint, bytes bod
     gather_ask(g, endpoint, VERB_READ_REPAIR, body);
 }
 
-/* To the one who answered and, if that was this node, to those who have the same. */
-static void co_fn give_page(exchange *e, gather *g, unsigned i)
+/* Writes to the replica of the i-th result. If that is this node, also writes to the replicas that
+ * match it. */
+static void co_fn send_diff(exchange *e, gather *g, unsigned i)
 {
     const repair_part *p = e->x->part;
     mutations ms = {0};
@@ -159,11 +160,11 @@ static void co_fn give_page(exchange *e, gather *g, unsigned i)
     bytes question = gather_keep(g, &body);
     send_page(e, g, e->readers[i], question);
     for (unsigned k = 0; i == 0 && k < p->n_others; k++)
-        if (!e->x->differs[k] && !e->x->left_out[k])
+        if (!e->x->differs[k] && !e->x->unsupported[k])
             send_page(e, g, p->others[k], question);
 }
 
-static int co_fn give_pages(exchange *e)
+static int co_fn send_diffs(exchange *e)
 {
     gather *g =
         gather_new(e->x->c, e->rq, e->x->part->ring, env_mono_us(e->x->env) + WRITE_TIMEOUT_US);
@@ -171,7 +172,7 @@ static int co_fn give_pages(exchange *e)
     g->retry = true;
     g->since_us = e->since_us;
     for (unsigned i = 0; i < e->n; i++)
-        give_page(e, g, i);
+        send_diff(e, g, i);
     if (gather_wait_all(g) == ERR_TIMEOUT)
         r = ERR_TIMEOUT;
     for (unsigned i = 0; i < g->n && (r == 0 || r == ERR_TIMEOUT); i++)
@@ -184,7 +185,7 @@ static int co_fn give_pages(exchange *e)
     return r;
 }
 
-/* ---- page after page ---- */
+/* ---- paging ---- */
 
 void page_position_resume(const page_position *at, read_command *cmd)
 {
@@ -214,7 +215,7 @@ void page_position_done(page_position *at)
     buf_done(&at->clustering);
 }
 
-/* 1: there is more. */
+/* Returns 1 if there are more pages. */
 static int co_fn exchange_page(exchange *e, page_position *at)
 {
     int r = repair_check_stopped(e->x, e->rq->err);
@@ -224,15 +225,15 @@ static int co_fn exchange_page(exchange *e, page_position *at)
     r = read_pages(e);
     if (r == 0) {
         e->merged = read_result_merge(&e->command, e->results, e->n, e->rq->arena);
-        r = give_pages(e);
+        r = send_diffs(e);
     }
     if (r == 0)
         r = page_position_advance(at, e->merged, e->rq->err);
-    gather_leave(e->replies); /* the answers lie in it */
+    gather_leave(e->replies); /* last, because the results point into it */
     return r;
 }
 
-int co_fn repair_exchange(repairing *x, bytes from, bytes to, err_info *err)
+int co_fn repair_exchange(repair_context *x, bytes from, bytes to, err_info *err)
 {
     arena room, page;
     page_position at = {0};

@@ -1,8 +1,8 @@
-/* repair_history.c: repair_history and parent_repair_history, of what somebody asked for. */
+/* repair_history.c: records repair commands in repair_history and parent_repair_history. */
 #include "base/must.h"
 #include "coordinator/repair/repair_internal.h"
 
-/* A row of one of the tables, being filled. */
+/* A row of one of those tables, while it is built. */
 typedef struct entry {
     repair_job *job;
     arena arena;
@@ -148,7 +148,7 @@ static void put_participants(entry *e)
     }
 }
 
-/* Of a session's ranges there is room for one, as in Cassandra: the last. */
+/* The table has columns for only one range. As in Cassandra, it gets the session's last range. */
 static void put_session(entry *e)
 {
     const repair_job *j = e->job;

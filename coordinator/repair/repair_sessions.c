@@ -1,13 +1,13 @@
 /* repair_sessions.c: see repair_sessions.h. */
 #include "coordinator/repair/repair_sessions.h"
 
-typedef struct finding {
+typedef struct session_search {
     const repair_request *q;
     const ring *ring;
     const replication *replication;
     arena *arena;
     repair_sessions *found;
-} finding;
+} session_search;
 
 static bool has_name(const repair_names *names, const char *name)
 {
@@ -17,16 +17,17 @@ static bool has_name(const repair_names *names, const char *name)
     return !names->n;
 }
 
-static bool takes_part(const finding *x, const endpoint *e)
+static bool takes_part(const session_search *x, const endpoint *e)
 {
     return has_name(&x->q->dcs, e->dc) && has_name(&x->q->hosts, e->address);
 }
 
 /* ---- sessions ---- */
 
-/* The replicas of a token that take part, this node first. False: it is none of them, or not the
- * first where it should be. */
-static bool find_replicas(const finding *x, bytes token, repair_session *ret)
+/* Finds the other replicas of a token that take part. Returns false if the range is not to be
+ * repaired: this node is not a replica, is the only one, or is not the first for
+ * `primary_range`. */
+static bool find_replicas(const session_search *x, bytes token, repair_session *ret)
 {
     uint16_t all[RING_NODES_MAX];
     const ring *r = x->ring;
@@ -48,17 +49,17 @@ static bool find_replicas(const finding *x, bytes token, repair_session *ret)
     return here && (ret->n_others || x->q->alone) && !(x->q->primary_range && before);
 }
 
-static void add_range(finding *x, const repair_session *who, token_range range)
+static void add_range(session_search *x, const repair_session *session, token_range range)
 {
     repair_sessions *all = x->found;
     unsigned i = 0;
-    while (i < all->n &&
-           (all->list[i].n_others != who->n_others ||
-            memcmp(all->list[i].others, who->others, who->n_others * sizeof *who->others) != 0))
+    while (i < all->n && (all->list[i].n_others != session->n_others ||
+                          memcmp(all->list[i].others, session->others,
+                                 session->n_others * sizeof *session->others) != 0))
         i++;
     if (i == all->n) {
         all->list = arena_grow(x->arena, all->list, all->n, sizeof *all->list);
-        all->list[all->n++] = *who;
+        all->list[all->n++] = *session;
     }
     repair_session *s = &all->list[i];
     s->ranges = arena_grow(x->arena, s->ranges, s->n_ranges, sizeof range);
@@ -66,9 +67,9 @@ static void add_range(finding *x, const repair_session *who, token_range range)
     all->n_ranges++;
 }
 
-/* ---- a part of a range ---- */
+/* ---- subranges ---- */
 
-/* How far from left, going round: compares two places of the ring. */
+/* Compares two tokens by their clockwise distance from `left`. */
 static int order_from(bytes left, bytes a, bytes b)
 {
     bool a_behind = bytes_cmp(a, left) > 0, b_behind = bytes_cmp(b, left) > 0;
@@ -91,25 +92,25 @@ static token_range range_of(const ring *r, unsigned i)
     return (token_range){r->tokens[(i + r->n_tokens - 1) % r->n_tokens].token, r->tokens[i].token};
 }
 
-static bool replicates_keyspace(const finding *x)
+static bool replicates_keyspace(const session_search *x)
 {
     return ring_ownership(x->ring, x->replication, x->ring->local) > 0;
 }
 
 /* The session for a range that the request gives by its tokens. */
-static int find_part(finding *x, err_info *err)
+static int find_part(session_search *x, err_info *err)
 {
     token_range part = {x->q->start, x->q->end};
     if (x->q->ignore_unreplicated && !replicates_keyspace(x))
         return 0;
     for (unsigned i = 0; i < x->ring->n_tokens; i++) {
         token_range range = range_of(x->ring, i);
-        repair_session who = {0};
+        repair_session session = {0};
         if (!token_range_contains(&range, &part))
             continue;
-        if (find_replicas(x, range.right, &who))
-            add_range(x, &who, part);
-        else if (who.n_others && !x->q->ignore_unreplicated)
+        if (find_replicas(x, range.right, &session))
+            add_range(x, &session, part);
+        else if (session.n_others && !x->q->ignore_unreplicated)
             break;
         return 0;
     }
@@ -146,14 +147,14 @@ int repair_check_names(const repair_request *q, const ring *r, err_info *err)
 int repair_find_sessions(request *rq, const repair_request *q, const ring *r,
                          const replication *rep, repair_sessions *ret)
 {
-    finding x = {q, r, rep, rq->arena, ret};
+    session_search x = {q, r, rep, rq->arena, ret};
     *ret = (repair_sessions){0};
     if (q->start.p)
         return find_part(&x, rq->err);
     for (unsigned i = 0; i < r->n_tokens; i++) {
-        repair_session who = {0};
-        if (find_replicas(&x, r->tokens[i].token, &who))
-            add_range(&x, &who, range_of(r, i));
+        repair_session session = {0};
+        if (find_replicas(&x, r->tokens[i].token, &session))
+            add_range(&x, &session, range_of(r, i));
     }
     return 0;
 }

@@ -1,17 +1,18 @@
-/* repair_sessions.h: which ranges a repair is about, and with whom: a pure function of the ring. */
+/* repair_sessions.h: which ranges a repair covers, and with which replicas. A pure function of the
+ * ring. */
 #pragma once
 #include "coordinator/repair/repair.h"
 
 typedef struct token_range {
-    bytes left, right; /* (left, right], on the ring; equal: all of it */
+    bytes left, right; /* (left, right]; equal: the whole ring */
 } token_range;
 
 /* Ranges with the same replicas. */
 typedef struct repair_session {
-    uint16_t *others; /* that take part; this node does, too */
+    uint16_t *others; /* the replicas that take part, besides this node */
     unsigned n_others;
-    bool whole;       /* these are all replicas */
-    const char *down; /* the address of one that is down; NULL: all are up */
+    bool whole;       /* all replicas take part */
+    const char *down; /* the address of a replica that is down; NULL: all are up */
     unsigned n_ranges;
     token_range *ranges;
 } repair_session;
@@ -21,9 +22,8 @@ typedef struct repair_sessions {
     repair_session *list;
 } repair_sessions;
 
-/* In the request's arena. None: nobody else has a copy. ERR_INVALID: the request leaves out this
- * node, its hosts or data centers do not exist, or its tokens lie in no range that this node has.
- */
+/* The result is in the request's arena, and is empty if no other node is a replica. ERR_INVALID:
+ * the request's tokens do not lie within one range of this node. */
 int repair_find_sessions(request *rq, const repair_request *q, const ring *r,
                          const replication *rep, repair_sessions *ret);
 bool token_range_contains(const token_range *x, const token_range *part);

@@ -1,4 +1,4 @@
-/* repair_summary.c: how far a table is repaired.
+/* repair_summary.c: the repair state of a table.
  *
  * Computing it compares each of the node's ranges with each record, and monitoring asks for every
  * table every few seconds. So a summary is cached until the table's records, its replication or the
@@ -20,8 +20,8 @@ typedef struct cached_summary {
 typedef struct repair_summaries {
     pthread_mutex_t lock; /* guards the rest */
     map by_table;
-    token_ring *placed; /* the tokens that they hold for; a reference */
-    uint64_t changes;   /* of system.ilion_repairs */
+    token_ring *placed; /* the tokens that the summaries are valid for; a reference */
+    uint64_t changes;   /* counts the writes to system.ilion_repairs */
 } repair_summaries;
 
 static uint64_t replication_hash(const keyspace *ks)
@@ -83,7 +83,7 @@ static bool cache_get(coordinator *c, const ring *r, cached_summary *x, uint64_t
     return found;
 }
 
-/* Unless records were written while it was computed. */
+/* Does not cache a summary if records were written while it was computed. */
 static void cache_put(coordinator *c, const ring *r, const cached_summary *x, uint64_t changes)
 {
     schema *newest = coordinator_newest_schema(c);

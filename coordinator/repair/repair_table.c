@@ -1,10 +1,10 @@
-/* The ranges of a session, one after the other. See repair_compare.h. */
+/* Repairs one table over the ranges of a session, one range at a time. See repair_compare.h. */
 #include "coordinator/derived/build_queue.h"
 #include "coordinator/repair/repair_compare.h"
 #include "coordinator/repair/repair_view.h"
 #include "coordinator/repair/repaired.h"
 
-static bytes bound_behind(partitioner p, bytes token, arena *a)
+static bytes bound_after(partitioner p, bytes token, arena *a)
 {
     buf b = {0};
     key_encode_token_bound(p, token, true, &b);
@@ -13,22 +13,22 @@ static bytes bound_behind(partitioner p, bytes token, arena *a)
     return copy;
 }
 
-/* What is done with each range. */
+/* The function that repairs each range. */
 typedef struct range_work {
     coordinator *c;
     int co_fn (*repair)(coordinator *c, const repair_part *p, repair_sums *sums, err_info *err);
 } range_work;
 
-/* The ring's end may lie in it: then it has two parts. */
-static int co_fn repair_range(range_work work, const repair_part *like, const token_range *range,
-                              repair_sums *sums, err_info *err)
+/* A range that wraps around the end of the ring is repaired in two parts. */
+static int co_fn repair_range(range_work work, const repair_part *base_part,
+                              const token_range *range, repair_sums *sums, err_info *err)
 {
     arena a;
-    repair_part first = *like, second = *like;
-    partitioner p = like->ring->partitioner;
+    repair_part first = *base_part, second = *base_part;
+    partitioner p = base_part->ring->partitioner;
     arena_init(&a, 256);
-    first.from = bound_behind(p, range->left, &a);
-    first.to = bound_behind(p, range->right, &a);
+    first.from = bound_after(p, range->left, &a);
+    first.to = bound_after(p, range->right, &a);
     bool wraps = bytes_cmp(first.from, first.to) >= 0;
     second.from = BYTES_EMPTY;
     second.to = first.to;
@@ -41,7 +41,7 @@ static int co_fn repair_range(range_work work, const repair_part *like, const to
     return r;
 }
 
-/* Those that follow each other are one: where every node has every row, all of the ring. */
+/* Merges adjacent ranges. If every node has every row, the result is the whole ring. */
 static token_range join_ranges(const repair_session *s, unsigned first, unsigned *ret_n)
 {
     token_range all = s->ranges[first];
@@ -63,7 +63,7 @@ static int co_fn repair_ranges(range_work work, const repair_part *part, const r
     return r;
 }
 
-/* ---- a view against its table ---- */
+/* ---- comparing a materialized view with its base table ---- */
 
 uint64_t view_sums_differences(const view_sums *sums)
 {
@@ -97,7 +97,7 @@ static const char *why_not_compare(coordinator *c, const repair_part *p, const r
                                                         : "the build of the view has not begun";
 }
 
-/* 1: not all rows were compared. */
+/* Returns 1 if some rows were not compared. */
 static int co_fn compare_view(coordinator *c, const repair_part *p, const repair_session *s,
                               repair_sums *sums, err_info *err)
 {
@@ -116,12 +116,12 @@ static int co_fn compare_view(coordinator *c, const repair_part *p, const repair
                               "replica is down");
 }
 
-/* ---- the whole ---- */
+/* ---- entry point ---- */
 
-int co_fn repair_table(coordinator *c, const repair_part *like, const repair_session *s,
+int co_fn repair_table(coordinator *c, const repair_part *base_part, const repair_session *s,
                        repair_sums *sums, err_info *err)
 {
-    repair_part part = *like;
+    repair_part part = *base_part;
     int64_t began_us = env_now_us(c->home);
     if (!s->n_others && !part.table->view)
         return 0;

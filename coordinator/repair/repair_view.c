@@ -13,7 +13,7 @@ enum {
     PAGE_BYTES = 256 << 10,
     ROWS_AT_ONCE = 32,
     READ_TIMEOUT_US = 60000000,
-    NAP_US = 100000,
+    SLEEP_STEP_US = 100000,
     SKIPPED = 1 /* a replica is down */
 };
 
@@ -27,7 +27,7 @@ typedef struct view_check {
     const repair_part *part;
     view_sums *sums;
     const replication *replication;
-    /* Of the page under way. */
+    /* The current page. */
     schema *schema;
     const table *base, *view;
     bool in_view;     /* else the table is scanned */
@@ -44,7 +44,7 @@ typedef struct replica_list {
     unsigned n;
 } replica_list;
 
-static int take_answer(request *rq, const gather_reply *r, const read_result **ret)
+static int decode_response(request *rq, const gather_reply *r, const read_result **ret)
 {
     if (r->state != REPLY_ANSWERED)
         return err_set(rq->err, r->state == REPLY_FAILED ? r->code : ERR_TIMEOUT,
@@ -54,27 +54,27 @@ static int take_answer(request *rq, const gather_reply *r, const read_result **r
     return read_result_decode(arena_copy(rq->arena, r->body), rq->arena, answer, rq->err);
 }
 
-static int co_fn read_all(view_check *x, request *rq, const read_command *cmd, replica_list who,
+static int co_fn read_all(view_check *x, request *rq, const read_command *cmd, replica_list targets,
                           read_result **ret)
 {
     ring *ring = x->part->ring;
-    const read_result **answers = arena_array(rq->arena, const read_result *, who.n + 1);
+    const read_result **answers = arena_array(rq->arena, const read_result *, targets.n + 1);
     gather *g = gather_new(x->c, rq, ring, env_mono_us(rq->env) + READ_TIMEOUT_US);
     buf body = {0};
     read_result *here = NULL;
     read_command_encode(cmd, &body);
     bytes question = gather_keep(g, &body);
-    for (unsigned i = 0; i < who.n; i++)
-        if (who.p[i] != ring->local)
-            gather_ask(g, who.p[i], VERB_STREAM_READ, question);
-    int r = g->n < who.n ? replica_read(x->c, rq, cmd, &here) : 0;
+    for (unsigned i = 0; i < targets.n; i++)
+        if (targets.p[i] != ring->local)
+            gather_ask(g, targets.p[i], VERB_STREAM_READ, question);
+    int r = g->n < targets.n ? replica_read(x->c, rq, cmd, &here) : 0;
     answers[g->n] = here;
     gather_wait_all(g);
     for (unsigned i = 0; i < g->n && r == 0; i++)
-        r = take_answer(rq, g->replies[i], &answers[i]);
+        r = decode_response(rq, g->replies[i], &answers[i]);
     gather_leave(g);
     if (r == 0)
-        *ret = read_result_merge(cmd, answers, who.n, rq->arena);
+        *ret = read_result_merge(cmd, answers, targets.n, rq->arena);
     return r;
 }
 
@@ -87,7 +87,8 @@ static read_command command_of(const view_check *x, const table *t)
                           .now_s = env_now_us(x->c->home) / 1000000};
 }
 
-/* The row with what deletes it. SKIPPED. */
+/* Reads a row from all replicas, with the tombstones that cover it. Returns SKIPPED if a replica is
+ * down. */
 static int co_fn read_row(view_check *x, request *rq, const table *t, row_key key, row **ret)
 {
     uint8_t room[TOKEN_FIXED_MAX];
@@ -134,7 +135,7 @@ static view_source source_of(const view_check *x, bytes key)
     return (view_source){x->base, x->view, key, env_now_us(x->c->home) / 1000000};
 }
 
-/* What the view should have of a row of the table; NULL: nothing. */
+/* The view row that a base row should produce; NULL if none. */
 static const mutation *derive(const view_source *from, row *r, arena *a)
 {
     mutations wanted = {0};
@@ -155,7 +156,7 @@ static int co_fn write_correction(view_check *x, request *rq, bytes key, row *fi
                : err_set(rq->err, ERR_WRITE_FAILURE, "A replica did not write a row of the view");
 }
 
-/* `have` was read before. */
+/* `have` is the view's row, which must have been read before the base row. */
 static int co_fn compare_with_table(view_check *x, request *rq, scanned_row have, row_key source)
 {
     row *base;
@@ -233,21 +234,21 @@ static unsigned list_live_rows(const read_result *page, int64_t now_s, arena *a,
     return n;
 }
 
-/* The page after *at, which becomes the page's end. 1: there is more. */
+/* Checks the page after *at, and advances *at. Returns 1 if there are more pages. */
 static int co_fn check_page(view_check *x, request *rq, page_position *at)
 {
     const repair_part *p = x->part;
-    uint16_t *who = arena_array(rq->arena, uint16_t, p->n_others + 1);
+    uint16_t *targets = arena_array(rq->arena, uint16_t, p->n_others + 1);
     read_command cmd = command_of(x, x->in_view ? x->view : x->base);
     read_result *page;
     for (unsigned i = 0; i <= p->n_others; i++)
-        who[i] = i < p->n_others ? p->others[i] : (uint16_t)p->ring->local;
+        targets[i] = i < p->n_others ? p->others[i] : (uint16_t)p->ring->local;
     cmd.from = p->from.n ? p->from : BYTES_NULL;
     cmd.to = p->to;
     cmd.max_bytes = PAGE_BYTES;
     page_position_resume(at, &cmd);
     x->since_us = truncations_since(x->c, &x->view->id);
-    int r = read_all(x, rq, &cmd, (replica_list){who, p->n_others + 1}, &page);
+    int r = read_all(x, rq, &cmd, (replica_list){targets, p->n_others + 1}, &page);
     if (r < 0)
         return r;
     unsigned n = list_live_rows(page, cmd.now_s, rq->arena, &x->rows);
@@ -255,7 +256,7 @@ static int co_fn check_page(view_check *x, request *rq, page_position *at)
     return x->result < 0 ? x->result : page_position_advance(at, page, rq->err);
 }
 
-/* By the newest schema; a view that was dropped has no more pages. */
+/* Uses the newest schema. A view that was dropped has no more pages. */
 static int co_fn check_next_page(view_check *x, request *rq, page_position *at)
 {
     if (*x->part->stop)
@@ -270,12 +271,13 @@ static int co_fn check_next_page(view_check *x, request *rq, page_position *at)
     return r;
 }
 
-static void co_fn rest(const view_check *x, int64_t worked_us)
+static void co_fn pause_scan(const view_check *x, int64_t worked_us)
 {
     env *e = x->c->home;
     env_yield(e);
-    for (int64_t us = worked_us * x->part->pause_factor; us > 0 && !*x->part->stop; us -= NAP_US)
-        env_sleep_us(e, us < NAP_US ? us : NAP_US);
+    for (int64_t us = worked_us * x->part->pause_factor; us > 0 && !*x->part->stop;
+         us -= SLEEP_STEP_US)
+        env_sleep_us(e, us < SLEEP_STEP_US ? us : SLEEP_STEP_US);
 }
 
 static int co_fn scan(view_check *x, bool in_view)
@@ -290,7 +292,7 @@ static int co_fn scan(view_check *x, bool in_view)
         int64_t began_us = env_mono_us(e);
         r = check_next_page(x, REQUEST(e, &a, x->err), &at);
         arena_reset(&a);
-        rest(x, env_mono_us(e) - began_us);
+        pause_scan(x, env_mono_us(e) - began_us);
     }
     arena_done(&a);
     page_position_done(&at);

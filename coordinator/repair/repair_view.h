@@ -1,12 +1,12 @@
-/* repair_view.h: makes a materialized view equal to its table.
+/* repair_view.h: brings a materialized view into sync with its base table.
  *
  * Two scans of a token range find the differences. Each row of the view is looked up in the table
  * (orphans, stale values), and each row of the table in the view (missing rows).
  *
- * A view row is written only after a replica has applied the table's row. So whatever the view had
- * when it was read, some replica of the table has afterwards, unless it is lost. A correction is
- * therefore computed from all replicas of the table, read after the view. Rows with a replica that
- * is down are skipped, and nothing is corrected once the ring changes.
+ * A view row is written only after a replica has applied the base row. So once a view row has been
+ * read, some replica has its base row, unless that was lost. A correction is therefore computed
+ * from all replicas of the table, read after the view. Rows with a replica that is down are
+ * skipped, and nothing is corrected once the ring changes.
  *
  * Memory: one page of the scan, and the rows that are looked up concurrently.
  * Thread: worker 0. Suspend: all.

@@ -6,7 +6,7 @@
 #include "proto/internode/repair.h"
 #include "storage/maintenance/maintenance.h"
 
-enum { KEPT_S = 90 * 24 * 3600, TELL_US = 5000000, CLOCKS_S = 60 };
+enum { RECORD_TTL_S = 90 * 24 * 3600, NOTIFY_TIMEOUT_US = 5000000, CLOCK_SKEW_S = 60 };
 
 static const table *repairs_table(const schema *s)
 {
@@ -15,7 +15,7 @@ static const table *repairs_table(const schema *s)
 
 /* ---- reading ---- */
 
-static bool take_range(const table *t, const row *r, partitioner p, arena *a, repaired_range *ret)
+static bool decode_range(const table *t, const row *r, partitioner p, arena *a, repaired_range *ret)
 {
     bytes ends[2];
     const cell *at = row_find(r, table_column(t, BYTES_LIT("repaired_at"))->id);
@@ -45,7 +45,7 @@ int co_fn repaired_load(coordinator *c, request *rq, const uuid *table_id, repai
         ret->ranges = arena_array(rq->arena, repaired_range, all->n_rows);
         for (uint32_t i = 0; i < all->n_rows; i++)
             if (row_is_live(all->rows[i], cmd.now_s))
-                ret->n += take_range(t, all->rows[i], p, rq->arena, &ret->ranges[ret->n]);
+                ret->n += decode_range(t, all->rows[i], p, rq->arena, &ret->ranges[ret->n]);
     }
     schema_unref(s);
     return r;
@@ -62,15 +62,15 @@ int64_t repaired_since(const repaired_table *t, const token_range *range)
 
 /* ---- writing ---- */
 
-/* Where only repaired deletions may be forgotten, storage must know which are: those made before
- * all of the table was equal, by any clock. */
-static void co_fn tell_storage(coordinator *c, request *rq, const table *t)
+/* With only_purge_repaired_tombstones, storage must know which tombstones are repaired: those
+ * written before the whole table was last repaired, less a margin for clock skew. */
+static void co_fn update_storage(coordinator *c, request *rq, const table *t)
 {
     compaction_params p;
     repair_summary sum;
     if (t && compaction_params_parse(t->options.compaction, &p, NULL) == 0 &&
         p.only_repaired_tombstones && repair_summarize(c, rq, t, &sum) == 0 && sum.repaired_at_us)
-        storage_set_repaired(c->storage, &t->id, sum.repaired_at_us / 1000000 - CLOCKS_S);
+        storage_set_repaired(c->storage, &t->id, sum.repaired_at_us / 1000000 - CLOCK_SKEW_S);
 }
 
 static int co_fn write_ranges(coordinator *c, request *rq, const repaired_body *b)
@@ -83,7 +83,7 @@ static int co_fn write_ranges(coordinator *c, request *rq, const repaired_body *
     bytes key = uuid_bytes(&b->table);
     int64_t now_us = env_now_us(rq->env);
     row_builder_init(&row, repairs_table(s), rq->arena, &m, &key, now_us);
-    row.ttl_s = KEPT_S;
+    row.ttl_s = RECORD_TTL_S;
     row.now_s = (int32_t)(now_us / 1000000);
     for (uint32_t i = 0; i < b->n_ranges; i++) {
         const bytes ends[] = {bytes_str(token_to_text(p, b->tokens[2 * i], rq->arena)),
@@ -94,7 +94,7 @@ static int co_fn write_ranges(coordinator *c, request *rq, const repaired_body *
     int r = replica_apply(c, rq, &list, 1);
     repair_summaries_forget(c, &b->table);
     if (r == 0)
-        tell_storage(c, rq, schema_table_by_id(s, &b->table));
+        update_storage(c, rq, schema_table_by_id(s, &b->table));
     schema_unref(s);
     return r;
 }
@@ -118,7 +118,7 @@ void co_fn repaired_record(coordinator *c, request *rq, const repaired_update *x
         b.tokens[2 * i + 1] = s->ranges[i].right;
     }
     repaired_body_encode(&b, &body);
-    gather *g = gather_new(c, rq, x->ring, env_mono_us(rq->env) + TELL_US);
+    gather *g = gather_new(c, rq, x->ring, env_mono_us(rq->env) + NOTIFY_TIMEOUT_US);
     bytes question = gather_keep(g, &body);
     for (unsigned i = 0; i < s->n_others; i++)
         gather_ask(g, s->others[i], VERB_REPAIRED, question);

@@ -1,7 +1,8 @@
-/* repaired.h: since when the ranges that this node has were equal on all their replicas.
+/* repaired.h: when each of this node's ranges was last repaired on all its replicas.
  *
- * Kept in system.ilion_repairs, by each replica for itself: the one that repaired a range tells the
- * others. So a restart forgets nothing, and every node can say how far a table is repaired.
+ * Each replica stores its own records in system.ilion_repairs; the node that repaired a range
+ * notifies the others. So the records survive a restart, and every node can report the repair state
+ * of a table.
  *
  * Thread:  worker 0. Suspend: all but repaired_since.
  */
@@ -19,11 +20,12 @@ typedef struct repaired_table {
     repaired_range *ranges;
 } repaired_table;
 
-/* What is known of a table; in the request's arena. */
+/* Loads a table's records into the request's arena. */
 int co_fn repaired_load(coordinator *c, request *rq, const uuid *table, repaired_table *ret);
-/* 0: never. */
+/* When the last repair that covered the range began; 0: never. */
 int64_t repaired_since(const repaired_table *t, const token_range *range);
-/* Notes it here, and tells the session's others, who may miss it. */
+/* Records a repair on this node, and notifies the session's other replicas, on a best-effort
+ * basis. */
 typedef struct repaired_update {
     const uuid *table;
     ring *ring;

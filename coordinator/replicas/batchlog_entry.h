@@ -13,7 +13,7 @@ typedef struct batchlog_entry {
 
 const table *batchlog_entry_table(const schema *s);
 mutation batchlog_entry_new(const table *t, arena *a, const batchlog_entry *e);
-/* The mutations, encoded. False: it has none. */
+/* Gets the encoded mutations. Returns false if the entry has none. */
 bool batchlog_entry_content(const table *t, const partition *p, bytes *ret);
 /* Deletes an entry; timestamp_us is the entry's. */
 mutation batchlog_entry_removal(const table *t, bytes id, int64_t timestamp_us, int64_t now_us);

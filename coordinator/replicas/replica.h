@@ -49,8 +49,9 @@ static inline digest_kind replica_digest_kind(verb v)
 }
 int co_fn replica_handle_digest(void *arg, request *rq, const message *q, buf *reply);
 
-/* Sets what a read counts and where it gives up, by this node's schema and configuration. In a
- * system keyspace it never gives up: only the coordinator knows whether a client asks. */
+/* Sets a read's tombstone counting and failure threshold from this node's schema and configuration.
+ * A read of a system keyspace never fails here, because only the coordinator knows whether it comes
+ * from a client. */
 void replica_apply_thresholds(coordinator *c, request *rq, read_command *cmd);
 
 /* The node's own reads of system keyspaces never fail for tombstones. */

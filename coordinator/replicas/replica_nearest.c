@@ -33,7 +33,7 @@ static key_range searched_range(const nearest_command *cmd, arena *a)
                        row_bound(prefix, c->slices[c->n_slices - 1].end, a)};
 }
 
-/* False: the command does not select what the storage key names. */
+/* Returns false if the command does not select the row with this storage key. */
 static bool candidate_at(const nearest_command *cmd, bytes key, arena *a, candidate *ret)
 {
     bytes prefix, rest;
@@ -45,7 +45,7 @@ static bool candidate_at(const nearest_command *cmd, bytes key, arena *a, candid
     return cmd->is_static || read_command_selects(&cmd->rows, rest);
 }
 
-/* The index only knows what a memtable or an SSTable has. The merged row decides. */
+/* The index sees only one memtable or SSTable at a time, so the score comes from the merged row. */
 static int co_fn check_candidate(void *arg, bytes key, float *ret_score)
 {
     local_search *x = arg;

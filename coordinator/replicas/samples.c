@@ -8,11 +8,11 @@
 
 typedef struct samples {
     pthread_mutex_t lock; /* guards the rest, and changes of c->sampled */
-    bool taken;           /* somebody samples */
+    bool active;          /* a session is running */
     bool one_table;
     uuid table;
     top_counts of[SAMPLE_KINDS];
-    buf key; /* of the sample that is added */
+    buf key; /* scratch for the key of a new sample */
 } samples;
 
 samples *samples_new(void)
@@ -29,15 +29,15 @@ void samples_free(samples *s)
     free(s);
 }
 
-/* ---- what requests tell ---- */
+/* ---- for requests ---- */
 
-static samples *begin_adding(coordinator *c)
+static samples *lock_samples(coordinator *c)
 {
     pthread_mutex_lock(&c->samples->lock);
     return c->samples;
 }
 
-/* It may have ended since the request looked. */
+/* The session may have ended since the request tested the flag. */
 static bool is_wanted(const coordinator *c, sample_kind kind, const uuid *table)
 {
     const samples *s = c->samples;
@@ -55,7 +55,7 @@ static bytes sample_key(samples *s, const uuid *table, bytes key)
 
 void samples_add_writes(coordinator *c, const mutation *const *ms, size_t n)
 {
-    samples *s = begin_adding(c);
+    samples *s = lock_samples(c);
     for (size_t i = 0; i < n; i++) {
         bytes key = sample_key(s, &ms[i]->table, ms[i]->key);
         if (is_wanted(c, SAMPLE_WRITES, &ms[i]->table))
@@ -68,7 +68,7 @@ void samples_add_writes(coordinator *c, const mutation *const *ms, size_t n)
 
 void samples_add_read(coordinator *c, const read_command *cmd, int64_t took_us)
 {
-    samples *s = begin_adding(c);
+    samples *s = lock_samples(c);
     bytes key = sample_key(s, &cmd->table, cmd->key);
     if (cmd->key.p && is_wanted(c, SAMPLE_READS, &cmd->table))
         top_counts_add(&s->of[SAMPLE_READS], key, 1);
@@ -79,20 +79,20 @@ void samples_add_read(coordinator *c, const read_command *cmd, int64_t took_us)
 
 void samples_add_contention(coordinator *c, const uuid *table, bytes key)
 {
-    samples *s = begin_adding(c);
+    samples *s = lock_samples(c);
     if (is_wanted(c, SAMPLE_CONTENTIONS, table))
         top_counts_add(&s->of[SAMPLE_CONTENTIONS], sample_key(s, table, key), 1);
     pthread_mutex_unlock(&s->lock);
 }
 
-/* ---- who wants to know ---- */
+/* ---- for the operator ---- */
 
 int samples_begin(coordinator *c, const sampling *what, err_info *err)
 {
-    samples *s = begin_adding(c);
-    bool busy = s->taken;
+    samples *s = lock_samples(c);
+    bool busy = s->active;
     if (!busy) {
-        s->taken = true;
+        s->active = true;
         s->one_table = what->table;
         s->table = what->table ? *what->table : (uuid){0};
         for (int i = 0; i < SAMPLE_KINDS; i++)
@@ -105,10 +105,10 @@ int samples_begin(coordinator *c, const sampling *what, err_info *err)
 
 void samples_end(coordinator *c, top_counts ret[SAMPLE_KINDS])
 {
-    samples *s = begin_adding(c);
+    samples *s = lock_samples(c);
     atomic_store(&c->sampled, 0);
     memcpy(ret, s->of, sizeof s->of);
-    s->taken = false;
+    s->active = false;
     pthread_mutex_unlock(&s->lock);
     for (int i = 0; i < SAMPLE_KINDS; i++)
         top_counts_sort(&ret[i]);

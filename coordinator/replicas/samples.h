@@ -8,11 +8,11 @@
 #include "coordinator/coordinator.h"
 
 typedef enum sample_kind {
-    SAMPLE_READS,       /* how often this replica was asked for a partition */
-    SAMPLE_WRITES,      /* how often one was written here */
+    SAMPLE_READS,       /* reads of a partition on this replica */
+    SAMPLE_WRITES,      /* writes to a partition on this replica */
     SAMPLE_CONTENTIONS, /* how often a lightweight transaction met contention */
     SAMPLE_WRITE_SIZE,  /* the largest write, bytes */
-    SAMPLE_READ_TIME,   /* the longest read, microseconds; also of many partitions: no key */
+    SAMPLE_READ_TIME,   /* the longest read, in microseconds; a range read has no key */
     SAMPLE_KINDS
 } sample_kind;
 
@@ -24,16 +24,16 @@ void samples_add_contention(coordinator *c, const uuid *table, bytes key);
 /* ---- for the operator: one session at a time ---- */
 typedef struct sampling {
     const uuid *table; /* NULL: all */
-    unsigned kinds;    /* as bits */
+    unsigned kinds;    /* a bit for each sample_kind */
     size_t capacity;   /* partitions that are counted, of each kind */
 } sampling;
 /* ERR_EXISTS: a session is running. */
 int samples_begin(coordinator *c, const sampling *what, err_info *err);
 /* Ends the session. Each kind is sorted by descending count; free it with top_counts_done. */
 void samples_end(coordinator *c, top_counts ret[SAMPLE_KINDS]);
-/* Decode a count's key. */
+/* These two decode a count's key. */
 uuid sample_table(const top_count *c);
-bytes sample_partition(const top_count *c); /* null: no single one */
+bytes sample_partition(const top_count *c); /* null for a range read */
 
 /* ---- life cycle ---- */
 struct samples *samples_new(void);

@@ -99,8 +99,8 @@ int truncations_check_read(coordinator *c, request *rq, const message *q, const 
 
 int truncations_check_rows(coordinator *c, request *rq, const message *q, const uuid *table)
 {
-    bool handed_on = q->since_us || q->verb == VERB_READ_REPAIR;
-    int64_t since_us = handed_on ? truncations_enforced(c, rq->env, table) : 0;
+    bool forwarded = q->since_us || q->verb == VERB_READ_REPAIR;
+    int64_t since_us = forwarded ? truncations_enforced(c, rq->env, table) : 0;
     if (q->since_us >= since_us)
         return 1;
     return q->since_us ? err_set(rq->err, ERR_TRUNCATE, "the table is being truncated") : 0;

@@ -18,7 +18,7 @@
 struct truncations *truncations_new(void);
 struct truncations *truncations_free(struct truncations *all); /* returns NULL */
 
-/* For a truncation that begins now: newer than the last. */
+/* The time for a truncation that begins now; later than the table's previous one. */
 int64_t truncations_next(coordinator *c, env *e, const uuid *table);
 /* Before and after this node removes the table's rows. */
 void truncations_begin(coordinator *c, env *e, const uuid *table, int64_t time_us);

@@ -12,7 +12,8 @@ typedef struct table_latencies {
     uuid table;
     unsigned refs; /* under the lock, like `us`: one for each map that has it */
     unsigned workers;
-    estimated_histogram *us[]; /* [worker], of each kind of request; NULL: it has not met it */
+    /* By worker, then by kind of request; NULL: the worker has not used it. */
+    estimated_histogram *us[];
 } table_latencies;
 
 typedef struct worker_stats {
@@ -47,7 +48,7 @@ static void record_free(table_latencies *r)
     free(r);
 }
 
-static table_latencies *meet(coordinator *c, unsigned worker, const uuid *table)
+static table_latencies *register_table(coordinator *c, unsigned worker, const uuid *table)
 {
     worker_stats *w = &c->stats->workers[worker];
     pthread_mutex_lock(&c->stats->lock);
@@ -71,7 +72,7 @@ static table_latencies *record_of(coordinator *c, unsigned worker, const uuid *t
     if (!w->latest || !uuid_eq(w->latest->table, *table)) {
         w->latest = record_in(&w->tables, table);
         if (!w->latest)
-            w->latest = meet(c, worker, table);
+            w->latest = register_table(c, worker, table);
     }
     return w->latest;
 }
@@ -130,7 +131,7 @@ uint64_t coordinator_blocking_repairs(const coordinator *c)
 /* ---- life cycle ---- */
 
 /* Releases the records of the tables that the schema lacks; NULL: of all. */
-static void forget(map *m, const schema *now)
+static void release_dropped(map *m, const schema *now)
 {
     const map_slot *s;
     for (size_t i = 0; (s = map_next(m, &i));) {
@@ -149,8 +150,8 @@ void request_stats_forget_dropped(coordinator *c, const env *e)
     schema *newest = coordinator_newest_schema(c);
     pthread_mutex_lock(&c->stats->lock);
     w->latest = NULL;
-    forget(&w->tables, current_schema(c, e));
-    forget(&c->stats->tables, newest);
+    release_dropped(&w->tables, current_schema(c, e));
+    release_dropped(&c->stats->tables, newest);
     pthread_mutex_unlock(&c->stats->lock);
     schema_unref(newest);
 }
@@ -165,10 +166,10 @@ request_stats *request_stats_new(const env *home)
 request_stats *request_stats_free(request_stats *s, const env *home)
 {
     for (unsigned i = 0; i < home->workers; i++) {
-        forget(&s->workers[i].tables, NULL);
+        release_dropped(&s->workers[i].tables, NULL);
         map_done(&s->workers[i].tables);
     }
-    forget(&s->tables, NULL);
+    release_dropped(&s->tables, NULL);
     map_done(&s->tables);
     pthread_mutex_destroy(&s->lock);
     free(s);

@@ -44,7 +44,7 @@ void history_put(const coordinator *c, table_record r, arena *a, mutations *ret)
     buf_done(&value);
 }
 
-/* Such a record need not be stored: every start finds it again. */
+/* The new record need not be stored, because every start derives it again. */
 void history_sync_with_schema(coordinator *c, const schema *s)
 {
     table_history *h = &c->schemas->history;

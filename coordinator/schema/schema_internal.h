@@ -17,7 +17,7 @@ typedef char peer_address[INTERNODE_ADDRESS_MAX + 1];
 
 /* The cluster's lock, as the node that grants it sees it. */
 typedef struct schema_lock {
-    co_mutex queue; /* of those that wait */
+    co_mutex queue; /* orders the waiters */
     co_event released;
     peer_address holder; /* "": free */
     uint64_t ticket;
@@ -48,7 +48,7 @@ typedef struct schema_manager {
 int co_fn schema_commit(coordinator *c, request *rq, const mutations *rows, const table_history *h);
 /* Publishes what a failed schema_commit may have stored. */
 int co_fn schema_catch_up(coordinator *c, request *rq);
-/* For all rows of a local table. */
+/* A command that reads all rows of a local table. */
 read_command schema_read_command(const coordinator *c, const request *rq, const table *t);
 /* Fills in ret->tables: all rows of the schema, or of one table's definition (part). */
 int co_fn schema_read_rows(coordinator *c, request *rq, const schema *s, const schema_part *part,
@@ -59,14 +59,16 @@ uuid schema_state(const coordinator *c);
 /* ---- history.c: the table history in system.ilion_state ---- */
 int co_fn history_load(coordinator *c, request *rq);
 void history_put(const coordinator *c, table_record r, arena *a, mutations *ret);
-/* A table that the schema has although it was dropped, as after a restore, is created again. */
+/* Records a table as created again if the schema has it although the history says that it was
+ * dropped, as after a restore. */
 void history_sync_with_schema(coordinator *c, const schema *s);
 
 /* ---- schema_receive.c ---- */
-/* Applies one statement, if this node has the schema that it was decided on.
- * ERR_SCHEMA_DISAGREEMENT: it has not. */
+/* Applies the change of one statement. ERR_SCHEMA_DISAGREEMENT: it is based on a different schema
+ * than this node's. */
 int co_fn schema_receive_change(coordinator *c, request *rq, const schema_update *u);
-/* Merges all of another node's schema; `earlier`: any rows from a node of an earlier release. */
+/* Merges another node's whole schema. With `earlier`, the rows come from a node of an earlier
+ * release and may be incomplete. */
 int co_fn schema_receive_merge(coordinator *c, request *rq, const schema_update *u, bool earlier);
 
 /* ---- schema_round.c ---- */
@@ -84,7 +86,7 @@ typedef struct schema_round {
 } schema_round;
 /* Never fails: a node that cannot be reached is left out. */
 void co_fn schema_round_begin(schema_round *r, coordinator *c, request *rq);
-/* As of now; `changing` is held. */
+/* The nodes that the round reaches now. `changing` is held. */
 schema_reach schema_round_reach(const schema_round *r);
 /* Sends a change to the live nodes and waits a moment for them. */
 void co_fn schema_round_push(schema_round *r, const schema_update *u);
@@ -92,5 +94,5 @@ void co_fn schema_round_end(schema_round *r);
 
 /* ---- schema_lock.c ---- */
 enum { SCHEMA_LEASE_US = 5000000 };
-/* ERR_OVERLOADED: another node holds it; ask again. */
+/* ERR_OVERLOADED: another node holds the lock; retry. */
 int co_fn schema_lock_serve(coordinator *c, request *rq, const char *peer, schema_lock_body b);

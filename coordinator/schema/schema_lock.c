@@ -40,7 +40,7 @@ int co_fn schema_lock_serve(coordinator *c, request *rq, const char *peer, schem
 {
     enum { WAIT_MAX_US = 1000000 };
     schema_lock *l = &c->schemas->lock;
-    /* A node runs one round at a time: when it asks again, its last one is over. */
+    /* A node runs one round at a time, so a new request means that its previous round has ended. */
     if (strcmp(l->holder, peer) == 0 && (b.acquire || b.ticket == l->ticket))
         release(c, l);
     if (!b.acquire)

@@ -1,4 +1,4 @@
-/* schema_receive.c: what other nodes have changed becomes part of this node's schema. */
+/* schema_receive.c: applies and merges the schema changes of other nodes. */
 #include <stdlib.h>
 
 #include "coordinator/cluster/versions.h"
@@ -6,7 +6,7 @@
 #include "model/read/repair.h"
 #include "model/schema/schema_merge.h"
 
-/* Only rows of system_schema: a peer may not write elsewhere this way. */
+/* A peer may write only to system_schema this way. */
 static int check_tables(const coordinator *c, request *rq, const schema_body *b)
 {
     const schema *s = current_schema(c, c->home);
@@ -19,8 +19,8 @@ static int check_tables(const coordinator *c, request *rq, const schema_body *b)
     return 0;
 }
 
-static int co_fn take_locked(coordinator *c, request *rq, const schema_update *u,
-                             const table_history *h)
+static int co_fn apply_change_locked(coordinator *c, request *rq, const schema_update *u,
+                                     const table_history *h)
 {
     mutations rows = {0};
     if (c->schemas->behind || !uuid_eq(u->rows.version, schema_state(c)) ||
@@ -40,7 +40,7 @@ int co_fn schema_receive_change(coordinator *c, request *rq, const schema_update
         r = table_history_decode(u->history, &h, rq->err);
     co_lock(c->home, &c->schemas->changing);
     if (r == 0)
-        r = take_locked(c, rq, u, &h);
+        r = apply_change_locked(c, rq, u, &h);
     co_unlock(c->home, &c->schemas->changing);
     table_history_done(&h);
     return r;
@@ -67,7 +67,7 @@ static const read_result *result_of(const mutation *m, arena *a)
     return r;
 }
 
-/* What reading one table would give after these mutations. */
+/* The result of reading one table that has only these mutations. */
 static const read_result *rows_written(const read_command *cmd, const schema_body *b, arena *a)
 {
     const read_result **all = arena_array(a, const read_result *, b->n + 1);
@@ -81,7 +81,7 @@ static const read_result *rows_written(const read_command *cmd, const schema_bod
 
 typedef struct merge_rows {
     schema_rows theirs, merged;
-    mutations missing; /* here */
+    mutations missing; /* the rows that this node lacks */
     int64_t newest_us;
 } merge_rows;
 
@@ -123,7 +123,7 @@ static void add_own_history(const coordinator *c, table_history *h)
     vec_done(&own);
 }
 
-/* An earlier release may have sent a part of its rows, which is no schema by itself. */
+/* A node of an earlier release may send only some of its rows, which do not form a valid schema. */
 static int co_fn merge_locked(coordinator *c, request *rq, const schema_body *b, table_history *h,
                               bool earlier)
 {
@@ -155,7 +155,7 @@ int co_fn schema_receive_merge(coordinator *c, request *rq, const schema_update 
     table_history h = {0};
     request own = *rq;
     arena a;
-    arena_init_shared(&a, 64 << 10); /* no request's limit may keep nodes from agreeing */
+    arena_init_shared(&a, 64 << 10); /* a request's memory limit must not prevent agreement */
     own.arena = &a;
     int r = check_tables(c, rq, &u->rows);
     if (r == 0)

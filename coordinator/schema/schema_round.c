@@ -9,7 +9,7 @@
 enum {
     ANSWER_US = 2000000,
     SILENT_ANSWER_US = 200000,
-    SILENT_US = 30000000, /* after that a node gets the full time again */
+    SILENT_US = 30000000, /* then a silent node gets the full timeout again */
     LOCK_WAIT_US = 8000000,
     LOCK_PAUSE_US = 10000,
 };
@@ -31,7 +31,7 @@ static bool is_live_peer(const schema_round *r, unsigned i)
 
 /* A coordinator-only node is in its own ring alone, so it neither grants the lock nor counts
  * toward a majority. */
-static bool is_outside(const schema_round *r)
+static bool is_coordinator_only(const schema_round *r)
 {
     return r->ring->endpoints[r->ring->local].status == ENDPOINT_COORDINATOR;
 }
@@ -50,7 +50,7 @@ static silent_peer *find_silent(const schema_round *r, unsigned i)
     return NULL;
 }
 
-static void note_answer(const schema_round *r, const gather_reply *reply)
+static void record_response(const schema_round *r, const gather_reply *reply)
 {
     silent_peer *known = find_silent(r, reply->endpoint), p = {.until_us = now_of(r) + SILENT_US};
     bool silent = reply->state == REPLY_PENDING || reply->code == ERR_TIMEOUT;
@@ -61,7 +61,7 @@ static void note_answer(const schema_round *r, const gather_reply *reply)
         vec_push(&r->c->schemas->silent, p);
 }
 
-static int64_t patience_us(const schema_round *r, const gather *g)
+static int64_t response_timeout_us(const schema_round *r, const gather *g)
 {
     for (unsigned i = 0; i < g->n; i++)
         if (g->replies[i]->state == REPLY_PENDING && !find_silent(r, g->replies[i]->endpoint))
@@ -69,17 +69,17 @@ static int64_t patience_us(const schema_round *r, const gather *g)
     return SILENT_ANSWER_US;
 }
 
-static gather *begin_asking(const schema_round *r)
+static gather *begin_gather(const schema_round *r)
 {
     return gather_new(r->c, &r->rq, r->ring, now_of(r) + 2 * ANSWER_US);
 }
 
 static void co_fn await(const schema_round *r, gather *g)
 {
-    while (g->pending && gather_wait(g, g->begun_us + patience_us(r, g)) == 0)
+    while (g->pending && gather_wait(g, g->begun_us + response_timeout_us(r, g)) == 0)
         continue;
     for (unsigned i = 0; i < g->n; i++)
-        note_answer(r, g->replies[i]);
+        record_response(r, g->replies[i]);
 }
 
 /* ---- the lock ---- */
@@ -91,7 +91,7 @@ static int co_fn ask_lock(schema_round *r, unsigned leader, bool acquire)
         return schema_lock_serve(r->c, &r->rq, address_of(r, leader), b);
     buf body = {0};
     schema_lock_body_encode(&b, &body);
-    gather *g = begin_asking(r);
+    gather *g = begin_gather(r);
     gather_ask(g, (uint16_t)leader, VERB_SCHEMA_LOCK, gather_keep(g, &body));
     if (acquire)
         await(r, g);
@@ -100,19 +100,19 @@ static int co_fn ask_lock(schema_round *r, unsigned leader, bool acquire)
     return code;
 }
 
-/* The live node with the least address after that of `after`, which may be -1. */
+/* The live node with the lowest address above that of `after` (-1: the lowest of all). */
 static int next_leader(const schema_round *r, int after)
 {
     int least = -1;
     for (unsigned i = 0; i < r->ring->n_endpoints; i++)
-        if ((i == r->ring->local ? !is_outside(r) : r->ring->endpoints[i].alive) &&
+        if ((i == r->ring->local ? !is_coordinator_only(r) : r->ring->endpoints[i].alive) &&
             (after < 0 || strcmp(address_of(r, i), address_of(r, (unsigned)after)) > 0) &&
             (least < 0 || strcmp(address_of(r, i), address_of(r, (unsigned)least)) < 0))
             least = (int)i;
     return least;
 }
 
-/* Gives the nodes that were passed over, which other rounds may use as their leaders. */
+/* Returns how many nodes were skipped. Other rounds may use those as their leaders. */
 static unsigned co_fn take_lock(schema_round *r)
 {
     unsigned passed = 0;
@@ -143,12 +143,12 @@ static bool co_fn pull(schema_round *r, unsigned peer)
     return coordinator_pull_schema(r->c, &own, address_of(r, peer)) == 0;
 }
 
-/* Merges the schemas that differ from this node's. ret_states: of each node that answered and whose
- * schema this node now contains; else zero. */
+/* Merges the schemas that differ from this node's. ret_states gets the schema state of each node
+ * that responded and whose schema this node now contains. Its other entries stay zero. */
 static void co_fn collect(schema_round *r, uuid *ret_states)
 {
     map merged = {.arena = r->rq.arena};
-    gather *g = begin_asking(r);
+    gather *g = begin_gather(r);
     for (unsigned i = 0; i < r->ring->n_endpoints; i++)
         if (is_live_peer(r, i))
             gather_ask(g, (uint16_t)i, VERB_SCHEMA_STATE, BYTES_EMPTY);
@@ -179,13 +179,13 @@ static void co_fn align(schema_round *r)
     schema_update nothing = {.rows.version = schema_state(r->c), .history = BYTES_EMPTY};
     buf body = {0};
     schema_update_encode(&nothing, &body);
-    gather *g = begin_asking(r);
-    bytes question = gather_keep(g, &body);
+    gather *g = begin_gather(r);
+    bytes request_body = gather_keep(g, &body);
     for (unsigned i = 0; i < r->ring->n_endpoints; i++)
         if (uuid_eq(states[i], nothing.rows.version))
             r->agreed++;
         else if (!uuid_eq(states[i], (uuid){{0}}))
-            gather_ask(g, (uint16_t)i, VERB_SCHEMA_CHANGE, question);
+            gather_ask(g, (uint16_t)i, VERB_SCHEMA_CHANGE, request_body);
     await(r, g);
     r->agreed += g->answered;
     gather_leave(g);
@@ -213,7 +213,8 @@ schema_reach schema_round_reach(const schema_round *r)
     unsigned n = r->ring->n_endpoints;
     bool locked = n == 1 || (r->leader >= 0 && now_of(r) < r->lease_end_us);
     return (schema_reach){.all = locked && r->agreed == n,
-                          .majority = n == 1 || r->agreed - is_outside(r) > (n - is_outside(r)) / 2,
+                          .majority = n == 1 || r->agreed - is_coordinator_only(r) >
+                                                    (n - is_coordinator_only(r)) / 2,
                           .mixed = r->mixed,
                           .alone = n == 1,
                           .history = &r->c->schemas->history};
@@ -236,7 +237,7 @@ void co_fn schema_round_push(schema_round *r, const schema_update *u)
     schema_body rows = u->rows;
     buf body = {0};
     rows.version = current_schema(r->c, r->c->home)->version;
-    gather *g = begin_asking(r);
+    gather *g = begin_gather(r);
     schema_update_encode(u, &body);
     bytes change = gather_keep(g, &body);
     if (r->mixed)

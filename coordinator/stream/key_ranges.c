@@ -11,12 +11,12 @@ void key_ranges_add(key_ranges *r, key_range k, arena *a)
     r->p[r->n++] = k;
 }
 
-static bytes later(bytes a, bytes b)
+static bytes later_start(bytes a, bytes b)
 {
     return bytes_cmp(a, b) > 0 ? a : b;
 }
 
-/* Of two ends. */
+/* A null end is the end of the ring. */
 static bytes earlier_end(bytes a, bytes b)
 {
     return !a.p || (b.p && bytes_cmp(b, a) < 0) ? b : a;
@@ -31,25 +31,25 @@ key_ranges key_ranges_intersect(key_ranges r, key_range k, arena *a)
 {
     key_ranges out = {0};
     for (unsigned i = 0; i < r.n; i++) {
-        key_range x = {later(r.p[i].from, k.from), earlier_end(r.p[i].to, k.to)};
+        key_range x = {later_start(r.p[i].from, k.from), earlier_end(r.p[i].to, k.to)};
         if (is_before(x.from, x.to))
             key_ranges_add(&out, x, a);
     }
     return out;
 }
 
-key_ranges key_ranges_subtract(key_ranges r, key_ranges gone, arena *a)
+key_ranges key_ranges_subtract(key_ranges r, key_ranges removed, arena *a)
 {
     key_ranges out = {0};
     unsigned g = 0;
     for (unsigned i = 0; i < r.n; i++) {
         bytes from = r.p[i].from, to = r.p[i].to;
-        while (g < gone.n && !is_before(from, gone.p[g].to))
+        while (g < removed.n && !is_before(from, removed.p[g].to))
             g++;
-        for (unsigned k = g; from.p && k < gone.n && is_before(gone.p[k].from, to); k++) {
-            if (bytes_cmp(from, gone.p[k].from) < 0)
-                key_ranges_add(&out, (key_range){from, gone.p[k].from}, a);
-            from = gone.p[k].to;
+        for (unsigned k = g; from.p && k < removed.n && is_before(removed.p[k].from, to); k++) {
+            if (bytes_cmp(from, removed.p[k].from) < 0)
+                key_ranges_add(&out, (key_range){from, removed.p[k].from}, a);
+            from = removed.p[k].to;
         }
         if (from.p && is_before(from, to))
             key_ranges_add(&out, (key_range){from, to}, a);
@@ -57,7 +57,7 @@ key_ranges key_ranges_subtract(key_ranges r, key_ranges gone, arena *a)
     return out;
 }
 
-/* ---- the middle ---- by the first 8 bytes, a token's or the key's own */
+/* ---- splitting, by the first 8 bytes of the token or key ---- */
 
 static uint64_t range_head_end(const key_range *k)
 {
@@ -78,8 +78,8 @@ bytes key_ranges_middle(key_ranges r, arena *a)
         uint8_t *at = arena_alloc(a, 8);
         put_be64(at, from + half);
         bytes middle = bytes_of(at, 8);
-        bool parts = bytes_cmp(middle, r.p[0].from) > 0 && is_before(middle, r.p[r.n - 1].to);
-        return parts ? middle : BYTES_NULL;
+        bool can_split = bytes_cmp(middle, r.p[0].from) > 0 && is_before(middle, r.p[r.n - 1].to);
+        return can_split ? middle : BYTES_NULL;
     }
     return BYTES_NULL;
 }

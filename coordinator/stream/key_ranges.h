@@ -1,7 +1,6 @@
-/* key_ranges.h: sorted lists of disjoint ranges of storage keys, and what is in one and not in
- * another.
+/* key_ranges.h: set operations on sorted lists of disjoint ranges of storage keys.
  *
- * Pure: results are the arena's and share the bytes of what they were made of.
+ * Pure functions. Results are in the arena and point to the key bytes of the inputs.
  */
 #pragma once
 #include "model/key.h"
@@ -11,12 +10,13 @@ typedef struct key_ranges {
     unsigned n;
 } key_ranges;
 
-/* The ring from end to end. */
+/* The whole ring. */
 #define KEY_RANGE_ALL ((key_range){BYTES_EMPTY, BYTES_NULL})
 
-/* Behind all that are there; one that begins where the last ends becomes part of it. */
+/* Appends k, which must follow all ranges of r. Merges it with the last one if they are
+ * adjacent. */
 void key_ranges_add(key_ranges *r, key_range k, arena *a);
 key_ranges key_ranges_intersect(key_ranges r, key_range k, arena *a);
-key_ranges key_ranges_subtract(key_ranges r, key_ranges gone, arena *a);
-/* Where about half of the ring's part that they cover is before; null: they cannot be parted. */
+key_ranges key_ranges_subtract(key_ranges r, key_ranges removed, arena *a);
+/* A key that splits the ranges into two halves of about equal width; null if there is none. */
 bytes key_ranges_middle(key_ranges r, arena *a);

@@ -42,7 +42,7 @@ range_list *range_list_unref(range_list *l)
 
 /* ---- parts ---- */
 
-static bytes keep_bytes(bytes b)
+static bytes copy_bytes(bytes b)
 {
     if (!b.p)
         return BYTES_NULL;
@@ -64,8 +64,8 @@ void received_done(received *t)
     vec_done(&t->parts);
 }
 
-static bool goes_on(const received_part *x, const uuid *table, const char *sender,
-                    const range_list *list, bytes from)
+static bool is_continued_by(const received_part *x, const uuid *table, const char *sender,
+                            const range_list *list, bytes from)
 {
     return x->list == list && x->to.p && bytes_eq(x->to, from) && uuid_eq(x->table, *table) &&
            !strcmp(x->sender, sender);
@@ -75,14 +75,14 @@ void received_add(received *t, const uuid *table, const char *sender, range_list
 {
     for (size_t i = t->parts.n; i-- > 0;) {
         received_part *x = &t->parts.p[i];
-        if (!goes_on(x, table, sender, list, k.from))
+        if (!is_continued_by(x, table, sender, list, k.from))
             continue;
         free((void *)x->to.p);
-        x->to = keep_bytes(k.to);
+        x->to = copy_bytes(k.to);
         return;
     }
     vec_push(&t->parts, (received_part){*table, xstrdup(sender), range_list_ref(list),
-                                        keep_bytes(k.from), keep_bytes(k.to)});
+                                        copy_bytes(k.from), copy_bytes(k.to)});
 }
 
 key_ranges received_missing(const received *t, const uuid *table, const char *sender,
@@ -92,13 +92,13 @@ key_ranges received_missing(const received *t, const uuid *table, const char *se
         const received_part *x = &t->parts.p[i];
         if (!uuid_eq(x->table, *table) || (*x->sender && strcmp(x->sender, sender) != 0))
             continue;
-        key_ranges here = key_ranges_intersect(x->list->ranges, (key_range){x->from, x->to}, a);
-        wanted = key_ranges_subtract(wanted, here, a);
+        key_ranges arrived = key_ranges_intersect(x->list->ranges, (key_range){x->from, x->to}, a);
+        wanted = key_ranges_subtract(wanted, arrived, a);
     }
     return wanted;
 }
 
-/* ---- between two lives ---- */
+/* ---- encoding ---- */
 
 static void put_range(buf *out, key_range k)
 {
@@ -114,7 +114,7 @@ static key_range read_range(reader *r)
 
 typedef vec(range_list *) range_lists;
 
-static size_t place_of(range_lists *lists, range_list *l)
+static size_t find_or_add_list(range_lists *lists, range_list *l)
 {
     size_t i = 0;
     while (i < lists->n && lists->p[i] != l)
@@ -128,7 +128,7 @@ void received_encode(const received *t, buf *out)
 {
     range_lists lists = {0};
     for (size_t i = 0; i < t->parts.n; i++)
-        place_of(&lists, t->parts.p[i].list);
+        find_or_add_list(&lists, t->parts.p[i].list);
     buf_vint(out, lists.n);
     for (size_t i = 0; i < lists.n; i++) {
         key_ranges r = lists.p[i]->ranges;
@@ -141,7 +141,7 @@ void received_encode(const received *t, buf *out)
         const received_part *x = &t->parts.p[i];
         buf_bytes(out, uuid_bytes(&x->table));
         buf_vbytes(out, bytes_str(x->sender));
-        buf_vint(out, place_of(&lists, x->list));
+        buf_vint(out, find_or_add_list(&lists, x->list));
         put_range(out, (key_range){x->from, x->to});
     }
     vec_done(&lists);

@@ -17,7 +17,7 @@ typedef struct range_list {
     arena arena;
     key_ranges ranges;
 } range_list;
-range_list *range_list_new(key_ranges r); /* copies */
+range_list *range_list_new(key_ranges r); /* copies the ranges */
 range_list *range_list_ref(range_list *l);
 range_list *range_list_unref(range_list *l); /* returns NULL */
 
@@ -25,21 +25,21 @@ typedef struct received_part {
     uuid table;
     char *sender; /* "": complete, from whichever sender */
     range_list *list;
-    bytes from, to; /* of the list, this part; malloc; to null: up to its end */
+    bytes from, to; /* the received part of the list; malloc; null `to`: no bound */
 } received_part;
 
 typedef struct received {
     vec(received_part) parts;
 } received;
 
-void received_done(received *t); /* empty again */
-/* The list's ranges within k are here. */
+void received_done(received *t); /* leaves it empty and usable */
+/* Records that the list's ranges within k have arrived. */
 void received_add(received *t, const uuid *table, const char *sender, range_list *list,
                   key_range k);
-/* The wanted ranges that have not arrived from this sender, nor completely from another. */
+/* The wanted ranges that have arrived neither from this sender nor completely from another. */
 key_ranges received_missing(const received *t, const uuid *table, const char *sender,
                             key_ranges wanted, arena *a);
 
-/* For a restart. ERR_CORRUPT: *ret is empty. */
+/* For resuming after a restart. On ERR_CORRUPT, *ret is empty. */
 void received_encode(const received *t, buf *out);
 int received_decode(bytes in, received *ret, err_info *err);

@@ -5,19 +5,18 @@
 #include "coordinator/cluster/versions.h"
 
 enum {
-    PAUSE_US = 500000,        /* before somebody is asked again */
-    FULL_PAUSE_US = 10000000, /* this node could not keep what came */
-    KEEP_US = 5000000,
-    SAY_EVERY = 60, /* pauses */
-    ROOM_BYTES = 64 << 10,
+    PAUSE_US = 500000,               /* before a sender is retried */
+    LOCAL_ERROR_PAUSE_US = 10000000, /* after this node failed to store received data */
+    CHECKPOINT_PERIOD_US = 5000000,
+    LOG_EVERY = 60, /* retries between two warnings */
+    ARENA_BYTES = 64 << 10,
 };
-#define PATIENCE_US                                                                                \
-    30000000 /* with a replica that is down, before others are asked in its place                  \
-              */
+/* How long to wait for a replica that is down before streaming from the others instead. */
+#define DOWN_WAIT_US 30000000
 
-/* ---- may it go on? ---- */
+/* ---- cancellation ---- */
 
-static bool is_under_way(const ring *r, uint64_t change)
+static bool is_streaming_step(const ring *r, uint64_t change)
 {
     return r->change.step == STEP_STREAMING && r->change.first_epoch == change;
 }
@@ -26,31 +25,31 @@ int stream_check_cancelled(const stream_session *x, err_info *err)
 {
     if (x->c->streams->stopping)
         return err_set(err, ERR_CANCELLED, "This node is stopping");
-    if (x->goal != STREAM_GAINED || is_under_way(current_ring(x->c, x->env), x->change))
+    if (x->goal != STREAM_GAINED || is_streaming_step(current_ring(x->c, x->env), x->change))
         return 0;
     return err_set(err, ERR_CANCELLED,
                    "The topology change that these ranges were streamed for has ended");
 }
 
-/* ---- a round: what is missing ---- */
+/* ---- planning a round ---- */
 
-static bool is_shared(const table *t, const replication **ret)
+static bool is_replicated(const table *t, const replication **ret)
 {
     return !(t->flags & TABLE_VIRTUAL) && keyspace_replication(t->in, ret, NULL) == 0 &&
            (*ret)->strategy != STRATEGY_LOCAL;
 }
 
-static void add_table(stream_session *x, const table *t, const uuid *as, const stream_plan *p,
-                      range_list *const *lists)
+static void add_table(stream_session *x, const table *t, const uuid *progress_id,
+                      const stream_plan *p, range_list *const *lists)
 {
     stream_table *m = arena_new(&x->arena, stream_table);
     m->of = x;
     m->table = t;
-    m->received_as = *as;
+    m->received_as = *progress_id;
     for (unsigned i = 0; i < p->n; i++) {
         const stream_source *s = &p->sources[i];
         const char *sender = x->ring->endpoints[s->sender].address;
-        key_ranges left = received_missing(x->received, as, sender, s->ranges, &x->arena);
+        key_ranges left = received_missing(x->received, progress_id, sender, s->ranges, &x->arena);
         bool all = left.n == s->ranges.n;
         if (left.n)
             stream_add_job(x, m, s, all ? range_list_ref(lists[i]) : range_list_new(left));
@@ -64,29 +63,30 @@ typedef struct round_plan {
     bool optional;
     stream_plan plan;
     range_list **lists;
-    unsigned waiting; /* tables of which something is where nobody is up */
+    unsigned waiting; /* tables with missing ranges whose senders are down */
 } round_plan;
 
-static void forget_lists(round_plan *p)
+static void release_lists(round_plan *p)
 {
     for (unsigned i = 0; i < p->plan.n; i++)
         range_list_unref(p->lists[i]);
     p->plan.n = 0;
 }
 
-/* Traces and the like, of which there are few copies, hold no change of the ring up. */
+/* System keyspaces such as system_traces have few replicas, and must not block a topology
+ * change. */
 static bool is_optional(const table *t)
 {
     return keyspace_is_system(t->keyspace);
 }
 
-/* Tables of keyspaces that are placed alike have one. False: it was there. */
+/* Keyspaces with the same replication share a plan. Returns false if p already was that plan. */
 static bool plan_for(stream_session *x, const table *t, const replication *rep, round_plan *p)
 {
     if (p->of && p->optional == is_optional(t) && replication_equal(p->of, rep))
         return false;
-    stream_plan_input q = {x->ring, rep, x->goal, x->dc, x->patient, is_optional(t)};
-    forget_lists(p);
+    stream_plan_input q = {x->ring, rep, x->goal, x->dc, x->wait_for_down, is_optional(t)};
+    release_lists(p);
     p->of = rep;
     p->optional = q.optional;
     p->plan = stream_plan_make(&q, &x->arena);
@@ -96,60 +96,60 @@ static bool plan_for(stream_session *x, const table *t, const replication *rep, 
     return true;
 }
 
-static bool is_here(const stream_session *x, const uuid *as, key_ranges r)
+static bool is_received(const stream_session *x, const uuid *progress_id, key_ranges r)
 {
     arena a;
     arena_init(&a, 1024);
-    bool here = !received_missing(x->received, as, "", r, &a).n;
+    bool arrived = !received_missing(x->received, progress_id, "", r, &a).n;
     arena_done(&a);
-    return here;
+    return arrived;
 }
 
-/* As if it had come: it is not asked for again. */
-static void leave_out(stream_session *x, const table *t, const uuid *as, key_ranges r)
+/* Marks the ranges as received, so that they are not requested again. */
+static void skip_ranges(stream_session *x, const table *t, const uuid *progress_id, key_ranges r)
 {
     range_list *list = range_list_new(r);
-    received_add(x->received, as, "", list, (key_range){BYTES_EMPTY, BYTES_NULL});
+    received_add(x->received, progress_id, "", list, (key_range){BYTES_EMPTY, BYTES_NULL});
     range_list_unref(list);
-    if (x->left_out != t->in)
+    if (x->last_skipped != t->in)
         log_warn(x->env->log, "Skipping ranges of %s: all their replicas are down", t->keyspace);
-    x->left_out = t->in;
+    x->last_skipped = t->in;
 }
 
-static void plan_table(stream_session *x, const table *t, const uuid *as, round_plan *p)
+static void plan_table(stream_session *x, const table *t, const uuid *progress_id, round_plan *p)
 {
-    add_table(x, t, as, &p->plan, p->lists);
-    bool misses = p->plan.waiting.n && !is_here(x, as, p->plan.waiting);
+    add_table(x, t, progress_id, &p->plan, p->lists);
+    bool misses = p->plan.waiting.n && !is_received(x, progress_id, p->plan.waiting);
     if (misses && p->optional)
-        leave_out(x, t, as, p->plan.waiting);
+        skip_ranges(x, t, progress_id, p->plan.waiting);
     else
         p->waiting += misses;
 }
 
-static bool is_planned(const stream_session *x, const uuid *as)
+static bool is_planned(const stream_session *x, const uuid *progress_id)
 {
     const list *all = &x->c->streams->tables;
     for (list *l = all->next; l != all; l = l->next) {
         const stream_table *t = container_of(l, stream_table, link);
-        if (t->of == x && uuid_eq(t->received_as, *as))
+        if (t->of == x && uuid_eq(t->received_as, *progress_id))
             return true;
     }
     return false;
 }
 
-/* Who gains a range makes promises there in the place of who loses it, and so has to know what that
- * one has promised, accepted and heard to be decided (replicas/promises.h). Every node has one such
- * table; of its rows each placement has others. */
-static void plan_decisions(stream_session *x, round_plan *p)
+/* A node that gains a range replaces the previous replica as a Paxos acceptor, so it needs that
+ * replica's promises, accepted proposals and commits (paxos/acceptor.h). All keyspaces share
+ * system.paxos, so it is streamed once for each replication setting, under an id of its own. */
+static void plan_paxos_state(stream_session *x, round_plan *p)
 {
     buf name = {0};
     buf_printf(&name, "decisions: %d %d %d", p->optional, (int)p->of->strategy, p->of->factor);
     for (unsigned i = 0; i < p->of->n_dcs; i++)
         buf_printf(&name, " %s %d", p->of->dcs[i].dc, p->of->dcs[i].factor);
-    uuid as = uuid_name(buf_view(&name));
+    uuid progress_id = uuid_name(buf_view(&name));
     buf_done(&name);
-    if (!is_planned(x, &as))
-        plan_table(x, schema_table(x->schema, "system", "paxos"), &as, p);
+    if (!is_planned(x, &progress_id))
+        plan_table(x, schema_table(x->schema, "system", "paxos"), &progress_id, p);
 }
 
 static unsigned plan_round(stream_session *x)
@@ -158,22 +158,22 @@ static unsigned plan_round(stream_session *x)
     for (unsigned i = 0; i < x->schema->n_tables; i++) {
         const table *t = x->schema->tables[i];
         const replication *rep;
-        if (!is_shared(t, &rep))
+        if (!is_replicated(t, &rep))
             continue;
         if (plan_for(x, t, rep, &p))
-            plan_decisions(x, &p);
-        if (!x->no_rows)
+            plan_paxos_state(x, &p);
+        if (!x->paxos_only)
             plan_table(x, t, &t->id, &p);
     }
-    forget_lists(&p);
+    release_lists(&p);
     return p.waiting;
 }
 
-/* ---- between two lives ---- */
+/* ---- checkpoints ---- */
 
 void streams_set_checkpointer(coordinator *c, const stream_checkpointer *k)
 {
-    c->streams->keeper = *k;
+    c->streams->checkpointer = *k;
 }
 
 int streams_load_checkpoint(coordinator *c, bytes checkpoint, err_info *err)
@@ -192,12 +192,13 @@ void co_fn stream_save_progress(stream_session *x, bool now)
     int64_t at = env_mono_us(x->env);
     buf b = {0};
     err_info err = {0};
-    if (x->received != &s->received || !s->keeper.keep || (!now && at - s->saved_us < KEEP_US))
+    if (x->received != &s->received || !s->checkpointer.keep ||
+        (!now && at - s->saved_us < CHECKPOINT_PERIOD_US))
         return;
     s->saved_us = at;
     buf_be64(&b, s->received_for);
     received_encode(&s->received, &b);
-    if (s->keeper.keep(s->keeper.arg, buf_view(&b), &err) < 0)
+    if (s->checkpointer.keep(s->checkpointer.arg, buf_view(&b), &err) < 0)
         log_warn(x->env->log, "Failed to save the streaming progress: %s", err.text);
     buf_done(&b);
 }
@@ -207,7 +208,7 @@ void co_fn stream_save_progress(stream_session *x, bool now)
 static void begin_round(stream_session *x)
 {
     must(!x->jobs.n && !x->busy);
-    arena_init_shared(&x->arena, ROOM_BYTES);
+    arena_init_shared(&x->arena, ARENA_BYTES);
     x->ring = coordinator_ring(x->c, x->env);
     x->schema = coordinator_schema(x->c, x->env);
     x->result = 0;
@@ -221,7 +222,7 @@ static void end_round(stream_session *x)
         const stream_table *t = container_of(l, stream_table, link);
         if (t->of != x)
             continue;
-        must(!t->jobs); /* they point into the round's arena */
+        must(!t->jobs); /* jobs point into the round's arena */
         list_remove(l);
     }
     ring_unref(x->ring);
@@ -229,8 +230,9 @@ static void end_round(stream_session *x)
     arena_done(&x->arena);
 }
 
-/* Only one that comes may wait for its own disk: others wait for who hands them something. */
-static bool may_wait(const stream_session *x)
+/* Only a node that joins or has lost its data may wait for its own disk to recover. Any other node
+ * would block the node that leads the change. */
+static bool may_retry_local_error(const stream_session *x)
 {
     const ring *r = x->ring;
     return x->goal == STREAM_LOST ||
@@ -240,52 +242,52 @@ static bool may_wait(const stream_session *x)
 
 static void co_fn pause_round(stream_session *x)
 {
-    bool full = x->result < 0;
-    if (full)
+    bool local_error = x->result < 0;
+    if (local_error)
         log_task(x->env->log, "stream", LOG_ERROR, "Streaming failed and will be retried: %s",
                  x->why.text);
-    else if (x->failures++ % SAY_EVERY == 0)
+    else if (x->failures++ % LOG_EVERY == 0)
         log_task(x->env->log, "stream", LOG_WARN,
                  "Streaming was interrupted and will be retried: %s", x->why.text);
     x->why = (err_info){0};
     co_wait(x->env, &x->c->streams->resumed,
-            env_mono_us(x->env) + (full ? FULL_PAUSE_US : PAUSE_US));
+            env_mono_us(x->env) + (local_error ? LOCAL_ERROR_PAUSE_US : PAUSE_US));
 }
 
-/* Only those who are down have what is missing. */
-static void lose_patience(stream_session *x)
+/* All senders of the missing ranges are down. After DOWN_WAIT_US, other replicas may be used. */
+static void record_senders_down(stream_session *x)
 {
     int64_t now = env_mono_us(x->env);
-    if (!x->at_us)
-        x->at_us = now;
-    x->patient = now - x->at_us < PATIENCE_US;
+    if (!x->all_down_since_us)
+        x->all_down_since_us = now;
+    x->wait_for_down = now - x->all_down_since_us < DOWN_WAIT_US;
     err_set(&x->why, ERR_UNAVAILABLE,
             "replicas that may hold the only copy of some writes are down");
 }
 
-/* 1: there may be more to do; 0: nothing is missing. */
+/* Returns 1 if more may be missing, 0 if nothing is, or an error. */
 static int co_fn run_round(stream_session *x, err_info *err)
 {
     begin_round(x);
     int r = stream_check_cancelled(x, err);
     unsigned waiting = r == 0 ? plan_round(x) : 0;
-    bool asks = x->jobs.n;
-    if (asks) {
-        x->at_us = 0;
+    bool has_jobs = x->jobs.n;
+    if (has_jobs) {
+        x->all_down_since_us = 0;
         stream_run_jobs(x);
     } else if (waiting) {
-        lose_patience(x);
+        record_senders_down(x);
     }
     if (r == 0)
         r = stream_check_cancelled(x, err);
-    if (r == 0 && x->result < 0 && !may_wait(x)) {
+    if (r == 0 && x->result < 0 && !may_retry_local_error(x)) {
         *err = x->why;
         r = x->result;
     }
     if (r == 0 && x->why.text[0])
-        pause_round(x); /* with the tables listed: they may be truncated meanwhile */
+        pause_round(x); /* before end_round, so that a truncation still finds the tables */
     end_round(x);
-    return r < 0 ? r : asks || waiting;
+    return r < 0 ? r : has_jobs || waiting;
 }
 
 static int co_fn run_session(stream_session *x, err_info *err)
@@ -298,7 +300,7 @@ static int co_fn run_session(stream_session *x, err_info *err)
     while (r > 0)
         r = run_round(x, err);
     vec_done(&x->jobs);
-    stream_save_progress(x, true); /* a node may end before it has joined, with everything here */
+    stream_save_progress(x, true); /* the node may stop after streaming and before it has joined */
     double s = (double)(env_mono_us(x->env) - start) / 1e6;
     if (r == 0)
         log_task(x->env->log, "stream", LOG_INFO, "Streamed %llu bytes in %.1f s",
@@ -308,7 +310,7 @@ static int co_fn run_session(stream_session *x, err_info *err)
     return r;
 }
 
-/* ---- while a table is truncated ---- */
+/* ---- truncation ---- */
 
 void co_fn streams_hold(coordinator *c, const uuid *table)
 {
@@ -345,7 +347,7 @@ streams *streams_free(streams *s)
     return NULL;
 }
 
-/* ---- who wants it ---- */
+/* ---- entry points ---- */
 
 void streams_cancel(coordinator *c)
 {
@@ -358,9 +360,10 @@ void streams_resume(coordinator *c)
     co_signal(c->home, &c->streams->resumed);
 }
 
-static int co_fn take_for(coordinator *c, stream_goal goal, uint64_t change, err_info *err)
+static int co_fn stream_resumable(coordinator *c, stream_goal goal, uint64_t change, err_info *err)
 {
-    stream_session x = {.c = c, .env = c->home, .goal = goal, .change = change, .patient = true};
+    stream_session x = {
+        .c = c, .env = c->home, .goal = goal, .change = change, .wait_for_down = true};
     x.received = &c->streams->received;
     if (c->streams->received_for != change)
         received_done(x.received);
@@ -370,19 +373,19 @@ static int co_fn take_for(coordinator *c, stream_goal goal, uint64_t change, err
 
 int co_fn stream_gained_ranges(coordinator *c, err_info *err)
 {
-    return take_for(c, STREAM_GAINED, current_ring(c, c->home)->change.first_epoch, err);
+    return stream_resumable(c, STREAM_GAINED, current_ring(c, c->home)->change.first_epoch, err);
 }
 
 int co_fn stream_lost_ranges(coordinator *c, err_info *err)
 {
-    return take_for(c, STREAM_LOST, 0, err);
+    return stream_resumable(c, STREAM_LOST, 0, err);
 }
 
 int co_fn stream_paxos_state(coordinator *c, err_info *err)
 {
     received received = {0};
     stream_session x = {
-        .c = c, .env = c->home, .goal = STREAM_LOST, .no_rows = true, .received = &received};
+        .c = c, .env = c->home, .goal = STREAM_LOST, .paxos_only = true, .received = &received};
     int r = run_session(&x, err);
     received_done(&received);
     return r;

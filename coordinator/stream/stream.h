@@ -4,8 +4,8 @@
  * and from several nodes at once, and writes them as SSTables. A sender that fails is retried from
  * the last page, and eventually replaced by others (stream_plan.h).
  *
- *   stream.c          plans what is missing, round after round, until nothing is
- *   stream_receive.c  fetches it
+ *   stream.c          plans the missing ranges in rounds, until none are left
+ *   stream_receive.c  fetches them
  *   stream_send.c     the sender's side
  *
  * Thread:  worker 0. Suspend: co_fn.
@@ -13,10 +13,10 @@
 #pragma once
 #include "coordinator/coordinator.h"
 
-/* Streams what this node gains by the current change of the ring (transition.h, ring_gains). A
- * second call for the same change resumes. ERR_CANCELLED: the change is over, or
- * streams_cancel was called; what has arrived may stay. ERR_IO, ERR_NO_SPACE: this node
- * cannot store it. A joining node retries those until it can. */
+/* Streams the ranges that this node gains in the current topology change (transition.h,
+ * ring_gains). A second call for the same change resumes.
+ * ERR_CANCELLED: the change has ended, or streams_cancel was called; received data may remain.
+ * ERR_IO, ERR_NO_SPACE: this node cannot store the data. A joining node retries instead. */
 int co_fn stream_gained_ranges(coordinator *c, err_info *err);
 
 /* Streams all ranges of a node that has lost its data; it then has every write that a quorum
@@ -32,7 +32,7 @@ typedef struct stream_checkpointer {
 } stream_checkpointer;
 void streams_set_checkpointer(coordinator *c, const stream_checkpointer *k);
 int streams_load_checkpoint(coordinator *c, bytes checkpoint, err_info *err); /* ERR_CORRUPT */
-/* Retries at once what waits for disk space or for a sender. */
+/* Ends the pause of a session that waits for disk space or for a sender. */
 void streams_resume(coordinator *c);
 
 /* nodetool rebuild: streams all of this node's ranges again, from one data center or the closest
@@ -42,8 +42,8 @@ int co_fn stream_rebuild(coordinator *c, const char *dc, err_info *err);
 /* Cancels all streaming to this node, and refuses more. */
 void streams_cancel(coordinator *c);
 
-/* These enclose a truncation: nothing is published meanwhile, and the table's streams are
- * discarded. */
+/* Call these before and after a truncation. No streamed SSTable is published in between, and the
+ * table's streams are discarded. */
 void co_fn streams_hold(coordinator *c, const uuid *table);
 void streams_release(coordinator *c);
 
@@ -59,11 +59,11 @@ struct streams *streams_free(struct streams *s);
 /* ---- progress ---- any thread */
 typedef struct stream_progress {
     char peer[64], table[104]; /* "keyspace.table" */
-    bool sending;              /* to the peer; else from it */
+    bool sending;              /* false: receiving */
     uint64_t bytes, left_bytes;
     int64_t last_us;
 } stream_progress;
-/* In the arena. */
+/* The list is in the arena. */
 unsigned coordinator_list_streams(coordinator *c, arena *a, const stream_progress **ret);
 
 /* Outbound limits in bytes per second, for all peers together; 0: no limit. */

@@ -17,7 +17,7 @@ static bool has(const replicas *r, uint16_t x)
     return false;
 }
 
-static void without(replicas *r, const replicas *gone)
+static void subtract(replicas *r, const replicas *gone)
 {
     unsigned n = 0;
     for (unsigned i = 0; i < r->n; i++)
@@ -26,14 +26,14 @@ static void without(replicas *r, const replicas *gone)
     r->n = n;
 }
 
-/* ---- the ring in ranges ---- */
+/* ---- dividing the ring into ranges ---- */
 
 static int by_key(const void *a, const void *b)
 {
     return bytes_cmp(((const ring_token *)a)->token, ((const ring_token *)b)->token);
 }
 
-/* Between two of these nobody's replicas change, by either placement. */
+/* The sorted tokens of both placements. Between two of them, neither placement changes replicas. */
 static unsigned all_tokens(const ring *r, const ring *other, arena *a, ring_token **ret)
 {
     unsigned n = r->n_tokens + (other ? other->n_tokens : 0), kept = 0;
@@ -59,16 +59,16 @@ static bytes bound_of(const ring *r, bytes token, arena *a)
     return copy;
 }
 
-/* ---- who gives a range ---- */
+/* ---- choosing the senders of a range ---- */
 
-typedef struct planning {
+typedef struct planner {
     const stream_plan_input *q;
     arena *arena;
     stream_plan plan;
-    int source_of[2 * RING_NODES_MAX]; /* 1 + its place in the plan */
-} planning;
+    int source_of[2 * RING_NODES_MAX]; /* 1 + the index in plan.sources; 0: none yet */
+} planner;
 
-static void give(planning *x, uint16_t sender, bool whole, key_range k)
+static void assign_range(planner *x, uint16_t sender, bool whole, key_range k)
 {
     must(sender < x->q->ring->n_endpoints && sender != x->q->ring->local);
     int *at = &x->source_of[2 * sender + whole];
@@ -95,7 +95,7 @@ static uint16_t closest(const ring *r, const replicas *list)
     return best;
 }
 
-static void ask_any(planning *x, const replicas *all, key_range k)
+static void assign_closest(planner *x, const replicas *all, key_range k)
 {
     const ring *r = x->q->ring;
     replicas others = {.n = 0};
@@ -107,90 +107,92 @@ static void ask_any(planning *x, const replicas *all, key_range k)
     if (others.n && x->q->optional && !r->endpoints[sender].alive)
         key_ranges_add(&x->plan.waiting, k, x->arena);
     else if (others.n)
-        give(x, sender, true, k);
+        assign_range(x, sender, true, k);
 }
 
-/* Has every majority of the replicas, of all or of one data center (NULL: all), one that is up? */
-static bool majorities_are_up(const ring *r, const replicas *now, const char *dc)
+/* Whether every quorum of the replicas, in one data center or in all (NULL), includes another node
+ * that is up. */
+static bool every_quorum_has_live_replica(const ring *r, const replicas *current, const char *dc)
 {
     unsigned n = 0, up = 0;
-    for (unsigned i = 0; i < now->n; i++) {
-        const endpoint *e = &r->endpoints[now->list[i]];
+    for (unsigned i = 0; i < current->n; i++) {
+        const endpoint *e = &r->endpoints[current->list[i]];
         bool counts = !dc || !strcmp(e->dc, dc);
         n += counts;
-        up += counts && e->alive && now->list[i] != r->local;
+        up += counts && e->alive && current->list[i] != r->local;
     }
     return up >= n - n / 2;
 }
 
-/* Nobody is waited for who is dead for good. */
-static bool only_gone_is_down(const ring *r, const replicas *now)
+/* Streaming does not wait for a node that is being removed or replaced. */
+static bool only_old_host_is_down(const ring *r, const replicas *current)
 {
-    for (unsigned i = 0; i < now->n; i++) {
-        const endpoint *e = &r->endpoints[now->list[i]];
+    for (unsigned i = 0; i < current->n; i++) {
+        const endpoint *e = &r->endpoints[current->list[i]];
         if (!e->alive && !uuid_eq(e->host_id, r->change.old_host))
             return false;
     }
     return true;
 }
 
-static void ask_together(planning *x, const replicas *now, key_range k)
+static void assign_all_live(planner *x, const replicas *current, key_range k)
 {
     const ring *r = x->q->ring;
     bool gone = x->q->goal == STREAM_LOST || r->change.kind == TRANSITION_REPLACE ||
                 r->change.kind == TRANSITION_REMOVE;
-    bool enough =
-        (gone && only_gone_is_down(r, now)) ||
-        (majorities_are_up(r, now, NULL) && majorities_are_up(r, now, r->endpoints[r->local].dc));
-    bool waits = x->q->patient ? !gone || !enough : !gone && !enough;
+    bool enough = (gone && only_old_host_is_down(r, current)) ||
+                  (every_quorum_has_live_replica(r, current, NULL) &&
+                   every_quorum_has_live_replica(r, current, r->endpoints[r->local].dc));
+    bool waits = x->q->wait_for_down ? !gone || !enough : !gone && !enough;
     if (x->q->optional ? !enough : waits)
         key_ranges_add(&x->plan.waiting, k, x->arena);
     if (waits && !x->q->optional)
         return;
-    for (unsigned i = 0; i < now->n; i++)
-        if (r->endpoints[now->list[i]].alive && now->list[i] != r->local)
-            give(x, now->list[i], false, k);
+    for (unsigned i = 0; i < current->n; i++)
+        if (r->endpoints[current->list[i]].alive && current->list[i] != r->local)
+            assign_range(x, current->list[i], false, k);
 }
 
-/* Those who gain it take the places of those who lose it, one by one. */
-static void ask_predecessor(planning *x, const replicas *now, const replicas *then, key_range k)
+/* The n-th replica that gains the range streams from the n-th replica that loses it. */
+static void assign_predecessor(planner *x, const replicas *current, const replicas *future,
+                               key_range k)
 {
     const ring *r = x->q->ring;
-    replicas lose = *now, gain = *then;
-    unsigned place = 0;
-    without(&lose, then);
-    without(&gain, now);
-    while (place < gain.n && gain.list[place] != r->local)
-        place++;
-    if (place == gain.n || !now->n)
+    replicas losing = *current, gaining = *future;
+    unsigned position = 0;
+    subtract(&losing, future);
+    subtract(&gaining, current);
+    while (position < gaining.n && gaining.list[position] != r->local)
+        position++;
+    if (position == gaining.n || !current->n)
         return;
-    uint16_t sender = place < lose.n ? lose.list[place] : closest(r, now);
+    uint16_t sender = position < losing.n ? losing.list[position] : closest(r, current);
     if (r->endpoints[sender].alive)
-        give(x, sender, true, k);
+        assign_range(x, sender, true, k);
     else
-        ask_together(x, now, k);
+        assign_all_live(x, current, k);
 }
 
-static void plan_range(planning *x, bytes token, key_range k)
+static void plan_range(planner *x, bytes token, key_range k)
 {
     const stream_plan_input *q = x->q;
-    replicas now, then;
-    now.n = ring_replicas(q->ring, q->replication, token, now.list);
+    replicas current, future;
+    current.n = ring_replicas(q->ring, q->replication, token, current.list);
     if (q->goal != STREAM_GAINED) {
-        if (has(&now, (uint16_t)q->ring->local) && q->goal == STREAM_REBUILD)
-            ask_any(x, &now, k);
-        else if (has(&now, (uint16_t)q->ring->local) && now.n > 1)
-            ask_together(x, &now, k);
+        if (has(&current, (uint16_t)q->ring->local) && q->goal == STREAM_REBUILD)
+            assign_closest(x, &current, k);
+        else if (has(&current, (uint16_t)q->ring->local) && current.n > 1)
+            assign_all_live(x, &current, k);
         return;
     }
-    then.n = ring_replicas(q->ring->other, q->replication, token, then.list);
+    future.n = ring_replicas(q->ring->other, q->replication, token, future.list);
     if (q->ring->n_tokens)
-        ask_predecessor(x, &now, &then, k);
+        assign_predecessor(x, &current, &future, k);
 }
 
 stream_plan stream_plan_make(const stream_plan_input *q, arena *a)
 {
-    planning x = {.q = q, .arena = a};
+    planner x = {.q = q, .arena = a};
     ring_token *tokens;
     unsigned n = all_tokens(q->ring, q->goal == STREAM_GAINED ? q->ring->other : NULL, a, &tokens);
     bytes from = BYTES_EMPTY;
@@ -199,7 +201,7 @@ stream_plan stream_plan_make(const stream_plan_input *q, arena *a)
         plan_range(&x, tokens[i].token, (key_range){from, to});
         from = to;
     }
-    if (n) /* what lies behind the last token belongs to the first */
+    if (n) /* keys after the last token belong to the first */
         plan_range(&x, tokens[0].token, (key_range){from, BYTES_NULL});
     return x.plan;
 }

@@ -3,8 +3,8 @@
  *
  * A node that gains a range streams it from the replica that loses it, and so has every write that
  * this replica acknowledged. If that replica is down, the others together have every write that a
- * quorum acknowledged, provided that enough of them are up; otherwise they are waited for. A node
- * that is replaced or removed does not return, so the remaining replicas have to do.
+ * quorum acknowledged, provided that enough of them are up; otherwise the node waits for them. A
+ * node that is replaced or removed does not return, so the remaining replicas must suffice.
  *
  * Owner: the arena.
  */
@@ -22,15 +22,15 @@ typedef struct stream_plan_input {
     const ring *ring;
     const replication *replication;
     stream_goal goal;
-    const char *dc; /* AGAIN: from there only; NULL: the closest */
-    bool patient;   /* GAINS: wait for a node that is down, unless it is being removed */
-    bool optional;  /* never wait: skip the ranges whose replicas are all down */
+    const char *dc;     /* STREAM_REBUILD: only this data center; NULL: the closest */
+    bool wait_for_down; /* wait for a down sender, unless it is being removed or replaced */
+    bool optional;      /* never wait: skip the ranges whose replicas are all down */
 } stream_plan_input;
 
 /* A sender and its ranges. */
 typedef struct stream_source {
     uint16_t sender;
-    bool whole; /* it alone is enough; otherwise all senders of a range are needed */
+    bool whole; /* this sender suffices; otherwise all senders of a range are needed */
     key_ranges ranges;
 } stream_source;
 

@@ -16,20 +16,20 @@ enum {
     LANES = 8,
     PAGE_BYTES = 512 << 10,
     FILE_BYTES = 256 << 20,
-    PART_BYTES = 16 << 20, /* what is shorter is not parted */
+    SPLIT_MIN_BYTES = 16 << 20, /* a job with less left is not split */
     PAGE_TIMEOUT_US = 60000000,
-    SAY_EVERY_US = 30000000,
+    LOG_PERIOD_US = 30000000,
 };
 
 struct stream_job {
     stream_table *table;
     const endpoint *sender;
     bool whole;
-    range_list *list; /* of it: */
-    buf kept;         /* up to here it is published */
-    buf at;           /* up to here it has come */
-    bytes to;         /* the round's; null: up to its end */
-    bool over;
+    range_list *list; /* the job fetches these ranges from received_to up to `to` */
+    buf published_to;
+    buf received_to;
+    bytes to; /* in the round's arena; null: no bound */
+    bool finished;
     uint64_t left_bytes;
 };
 
@@ -55,8 +55,8 @@ static stream_job *job_new(stream_table *t, const endpoint *sender, bool whole, 
 static void job_free(stream_job *j)
 {
     range_list_unref(j->list);
-    buf_done(&j->kept);
-    buf_done(&j->at);
+    buf_done(&j->published_to);
+    buf_done(&j->received_to);
     free(j);
 }
 
@@ -67,21 +67,22 @@ void stream_add_job(stream_session *x, stream_table *t, const stream_source *s, 
 
 static key_ranges ranges_left(const stream_job *j, arena *a)
 {
-    return key_ranges_intersect(j->list->ranges, (key_range){buf_view(&j->at), j->to}, a);
+    return key_ranges_intersect(j->list->ranges, (key_range){buf_view(&j->received_to), j->to}, a);
 }
 
-/* The second half becomes a job of its own, for a lane that has none. */
+/* If a lane is idle, moves the second half of the remaining ranges to a new job. */
 static void split_job(stream_session *x, stream_job *j, arena *a)
 {
-    if (x->jobs.n || x->busy == LANES || j->left_bytes < PART_BYTES)
+    if (x->jobs.n || x->busy == LANES || j->left_bytes < SPLIT_MIN_BYTES)
         return;
     bytes middle = key_ranges_middle(ranges_left(j, a), a);
     if (!middle.p)
         return;
-    must(bytes_cmp(buf_view(&j->at), middle) < 0 && (!j->to.p || bytes_cmp(middle, j->to) < 0));
+    must(bytes_cmp(buf_view(&j->received_to), middle) < 0 &&
+         (!j->to.p || bytes_cmp(middle, j->to) < 0));
     stream_job *half = job_new(j->table, j->sender, j->whole, range_list_ref(j->list));
-    put(&half->kept, middle);
-    put(&half->at, middle);
+    put(&half->published_to, middle);
+    put(&half->received_to, middle);
     half->to = j->to;
     half->left_bytes = j->left_bytes / 2;
     j->to = arena_copy(&x->arena, middle);
@@ -92,7 +93,7 @@ static void split_job(stream_session *x, stream_job *j, arena *a)
 
 /* ---- pages ---- */
 
-static void note_page(stream_session *x, stream_job *j, const stream_page *page)
+static void record_page(stream_session *x, stream_job *j, const stream_page *page)
 {
     const table *t = j->table->table;
     stream_progress p = {.bytes = page->entries.n};
@@ -104,7 +105,7 @@ static void note_page(stream_session *x, stream_job *j, const stream_page *page)
     j->table->bytes += p.bytes;
     x->bytes += p.bytes;
     int64_t now = env_mono_us(x->env);
-    if (now - x->logged_us < SAY_EVERY_US)
+    if (now - x->logged_us < LOG_PERIOD_US)
         return;
     x->logged_us = now;
     uint64_t all = j->table->bytes + j->left_bytes;
@@ -115,12 +116,12 @@ static void note_page(stream_session *x, stream_job *j, const stream_page *page)
 
 static int check_page(const stream_job *j, const stream_page *p, err_info *err)
 {
-    return !p->next.p || bytes_cmp(p->next, buf_view(&j->at)) > 0
+    return !p->next.p || bytes_cmp(p->next, buf_view(&j->received_to)) > 0
                ? 0
                : err_set(err, ERR_PROTOCOL, "/%s sent the same page twice", j->sender->address);
 }
 
-static int co_fn ask_page(stream_session *x, stream_job *j, request *rq, stream_page *ret)
+static int co_fn request_page(stream_session *x, stream_job *j, request *rq, stream_page *ret)
 {
     key_ranges left = ranges_left(j, rq->arena);
     stream_order o = {.table = j->table->table->id,
@@ -129,27 +130,27 @@ static int co_fn ask_page(stream_session *x, stream_job *j, request *rq, stream_
                       .n_ranges = left.n,
                       .ranges = left.p,
                       .left_bytes = j->left_bytes};
-    buf question = {0};
-    bytes answer;
-    stream_order_encode(&o, &question);
-    message q = {j->sender->address, VERB_STREAM_ENTRIES, buf_view(&question)};
-    int r = messaging_ask(x->c->messaging, rq, &q, &answer);
-    buf_done(&question);
+    buf body = {0};
+    bytes response;
+    stream_order_encode(&o, &body);
+    message q = {j->sender->address, VERB_STREAM_ENTRIES, buf_view(&body)};
+    int r = messaging_ask(x->c->messaging, rq, &q, &response);
+    buf_done(&body);
     if (r == 0)
-        r = stream_page_decode(answer, ret, rq->err);
+        r = stream_page_decode(response, ret, rq->err);
     return r == 0 ? check_page(j, ret, rq->err) : r;
 }
 
 /* ---- files ---- */
 
-/* A table that was truncated meanwhile has nothing old to take over; what is written since then
- * comes here as well. */
-static int co_fn keep(stream_session *x, stream_job *j, intake *in, err_info *err)
+/* Publishes the received SSTables and records the progress. If the table was truncated meanwhile,
+ * they are discarded: this node receives the later writes directly. */
+static int co_fn publish_received(stream_session *x, stream_job *j, intake *in, err_info *err)
 {
     stream_table *t = j->table;
     int r = 0;
-    key_range k = {buf_view(&j->kept), j->over ? j->to : buf_view(&j->at)};
-    must(bytes_cmp(buf_view(&j->kept), buf_view(&j->at)) <= 0); /* check_page: only forward */
+    key_range k = {buf_view(&j->published_to), j->finished ? j->to : buf_view(&j->received_to)};
+    must(bytes_cmp(buf_view(&j->published_to), buf_view(&j->received_to)) <= 0); /* by check_page */
     builder_begin_range(x->c, t->table);
     co_lock(x->env, &x->c->streams->publishing);
     if (!t->truncated)
@@ -160,51 +161,51 @@ static int co_fn keep(stream_session *x, stream_job *j, intake *in, err_info *er
     int indexed = builder_end_range(x->c, t->table, k, r == 0 ? err : NULL);
     r = r < 0 ? r : indexed;
     if (r == 0)
-        put(&j->kept, buf_view(&j->at));
+        put(&j->published_to, buf_view(&j->received_to));
     stream_save_progress(x, false);
     return r;
 }
 
-/* Where it fails is told by *ret_here: on this node, or with the sender. */
+/* On an error, *ret_local is true if this node failed, and false if the sender did. */
 static int co_fn receive_page(stream_session *x, stream_job *j, intake *in, request *rq,
-                              bool *ret_here)
+                              bool *ret_local)
 {
     stream_page page;
-    *ret_here = false;
-    int r = ask_page(x, j, rq, &page);
+    *ret_local = false;
+    int r = request_page(x, j, rq, &page);
     if (r < 0)
         return r;
-    *ret_here = true;
+    *ret_local = true;
     intake_hurry(in, stream_is_unthrottled(x->c));
     r = intake_put(in, page.entries, rq->err);
     if (r < 0)
         return r;
-    note_page(x, j, &page);
-    j->over = !page.next.p;
-    if (!j->over)
-        put(&j->at, page.next);
+    record_page(x, j, &page);
+    j->finished = !page.next.p;
+    if (!j->finished)
+        put(&j->received_to, page.next);
     split_job(x, j, rq->arena);
-    return intake_bytes(in) < FILE_BYTES ? 0 : keep(x, j, in, rq->err);
+    return intake_bytes(in) < FILE_BYTES ? 0 : publish_received(x, j, in, rq->err);
 }
 
-static int co_fn receive_pages(stream_session *x, stream_job *j, intake *in, bool *ret_here,
+static int co_fn receive_pages(stream_session *x, stream_job *j, intake *in, bool *ret_local,
                                err_info *err)
 {
     int r = 0;
     arena a;
     arena_init(&a, 64 << 10);
-    *ret_here = false;
+    *ret_local = false;
     if (x->goal == STREAM_REBUILD && !j->sender->alive)
         r = x->result =
             err_set(&x->why, ERR_UNAVAILABLE, "/%s, a streaming source for %s.%s, is down",
                     j->sender->address, j->table->table->keyspace, j->table->table->name);
-    while (r == 0 && !j->over && !j->table->truncated && x->result == 0) {
+    while (r == 0 && !j->finished && !j->table->truncated && x->result == 0) {
         request rq = {.env = x->env, .arena = &a, .err = err};
         rq.deadline = env_mono_us(x->env) + PAGE_TIMEOUT_US;
-        *ret_here = false;
+        *ret_local = false;
         r = stream_check_cancelled(x, err);
         if (r == 0)
-            r = receive_page(x, j, in, &rq, ret_here);
+            r = receive_page(x, j, in, &rq, ret_local);
         arena_reset(&a);
     }
     arena_done(&a);
@@ -213,46 +214,46 @@ static int co_fn receive_pages(stream_session *x, stream_job *j, intake *in, boo
 
 /* ---- one job ---- */
 
-/* All that it has in one go, from a node of an earlier release. */
+/* Fetches all remaining ranges from a node of an earlier release. */
 static int co_fn receive_rows(stream_session *x, stream_job *j, err_info *err)
 {
     arena a;
     arena_init(&a, 4096);
     int r = stream_receive_rows(x->c, j->sender->address, j->table, ranges_left(j, &a), err);
     arena_done(&a);
-    j->over = r == 0;
+    j->finished = r == 0;
     return r;
 }
 
-static void fail_job(stream_session *x, stream_job *j, int r, bool here, const err_info *why)
+static void fail_job(stream_session *x, stream_job *j, int r, bool local, const err_info *why)
 {
     const table *t = j->table->table;
     j->table->failed = true;
     if (x->result < 0 || r == ERR_CANCELLED)
         return;
-    if (here && !storage_was_dropped(x->c->storage, &t->id))
+    if (local && !storage_was_dropped(x->c->storage, &t->id))
         x->result = r;
     err_set(&x->why, r, "%s.%s from /%s: %s", t->keyspace, t->name, j->sender->address, why->text);
 }
 
-static void co_fn do_job(stream_session *x, stream_job *j)
+static void co_fn run_job(stream_session *x, stream_job *j)
 {
     err_info why = {0}, late = {0};
-    bool here;
+    bool local;
     intake *in = intake_new(x->c->storage, &j->table->table->id);
-    int r = receive_pages(x, j, in, &here, &why);
-    if (r == ERR_NOT_SUPPORTED && !here)
+    int r = receive_pages(x, j, in, &local, &why);
+    if (r == ERR_NOT_SUPPORTED && !local)
         r = receive_rows(x, j, &why);
     if (r < 0)
-        fail_job(x, j, r, here, &why);
-    if (!here || r == 0) /* what came before a sender failed need not come again */
-        r = keep(x, j, in, &late);
+        fail_job(x, j, r, local, &why);
+    if (!local || r == 0) /* keep the pages that arrived before the sender failed */
+        r = publish_received(x, j, in, &late);
     if (late.code)
         fail_job(x, j, r, true, &late);
     intake_free(in);
 }
 
-static void take_nothing_more(stream_session *x, const stream_table *t)
+static void mark_all_received(stream_session *x, const stream_table *t)
 {
     key_range all = KEY_RANGE_ALL;
     range_list *list = range_list_new((key_ranges){&all, 1});
@@ -264,12 +265,12 @@ static void end_job(stream_session *x, stream_job *j)
 {
     stream_table *t = j->table;
     must(t->jobs && t->of == x);
-    t->failed |= !j->over && !t->truncated;
+    t->failed |= !j->finished && !t->truncated;
     job_free(j);
     if (--t->jobs)
         return;
     if (t->truncated)
-        take_nothing_more(x, t);
+        mark_all_received(x, t);
     if (!t->failed)
         log_info(x->env->log, "Streamed %s.%s: %llu bytes", t->table->keyspace, t->table->name,
                  (unsigned long long)t->bytes);
@@ -289,7 +290,7 @@ static void co_fn lane_run(void *arg, unsigned i)
         stream_job *j = x->jobs.p[--x->jobs.n];
         must(x->busy < LANES);
         x->busy++;
-        do_job(x, j);
+        run_job(x, j);
         end_job(x, j);
         x->busy--;
         co_signal(x->env, &x->changed);

@@ -1,5 +1,5 @@
-/* Rows from a node of a release that does not know STREAM_ENTRIES: page after page of a read
- * (STREAM_READ), written as they are, past the commit log, and flushed at the end. */
+/* Streaming from a node whose release does not support STREAM_ENTRIES. The rows are read page by
+ * page (STREAM_READ), written without the commit log, and flushed at the end. */
 #include "coordinator/derived/index/indexes.h"
 #include "coordinator/stream/stream_internal.h"
 #include "model/read/repair.h"
@@ -7,16 +7,16 @@
 
 enum { ROWS_BYTES = 256 << 10, ROWS_TIMEOUT_US = 60000000 };
 
-typedef struct rows_from {
+typedef struct row_stream {
     coordinator *c;
     const char *sender;
     const stream_table *table;
     key_range range;
-    buf key, clustering; /* of the last row that came */
-    bool began, inside;  /* that partition has more */
-} rows_from;
+    buf key, clustering; /* of the last row received */
+    bool began, inside;  /* inside: that partition has more rows */
+} row_stream;
 
-static read_command rows_command(const rows_from *x)
+static read_command rows_command(const row_stream *x)
 {
     return (read_command){
         .table = x->table->table->id,
@@ -33,23 +33,23 @@ static read_command rows_command(const rows_from *x)
     };
 }
 
-static int co_fn ask_rows(rows_from *x, request *rq, const read_command *cmd, read_result *ret)
+static int co_fn request_rows(row_stream *x, request *rq, const read_command *cmd, read_result *ret)
 {
-    buf question = {0};
-    bytes answer;
-    read_command_encode(cmd, &question);
-    message q = {x->sender, VERB_STREAM_READ, buf_view(&question)};
-    int r = messaging_ask(x->c->messaging, rq, &q, &answer);
-    buf_done(&question);
+    buf body = {0};
+    bytes response;
+    read_command_encode(cmd, &body);
+    message q = {x->sender, VERB_STREAM_READ, buf_view(&body)};
+    int r = messaging_ask(x->c->messaging, rq, &q, &response);
+    buf_done(&body);
     if (r == 0)
-        r = read_result_decode(answer, rq->arena, ret, rq->err);
+        r = read_result_decode(response, rq->arena, ret, rq->err);
     if (r == 0 && ret->more && !ret->n_partitions)
         r = err_set(rq->err, ERR_PROTOCOL, "received an empty page before the last one");
     return r;
 }
 
-static int co_fn keep_rows(rows_from *x, request *rq, const read_command *cmd,
-                           const read_result *page)
+static int co_fn write_rows(row_stream *x, request *rq, const read_command *cmd,
+                            const read_result *page)
 {
     const read_result nothing = {0};
     mutations ms = {0};
@@ -66,7 +66,7 @@ static int co_fn keep_rows(rows_from *x, request *rq, const read_command *cmd,
     return r;
 }
 
-static void rows_advance(rows_from *x, const read_result *page)
+static void rows_advance(row_stream *x, const read_result *page)
 {
     const partition *last = &page->partitions[page->n_partitions - 1];
     x->began = true;
@@ -77,16 +77,16 @@ static void rows_advance(rows_from *x, const read_result *page)
         buf_bytes(&x->clustering, last->rows[last->n_rows - 1]->clustering);
 }
 
-/* 1: there is more. */
-static int co_fn take_some(rows_from *x, arena *a, err_info *err)
+/* Returns 1 if there are more pages. */
+static int co_fn receive_rows_page(row_stream *x, arena *a, err_info *err)
 {
     read_result page;
     request rq = {.env = x->c->home, .arena = a, .err = err};
     rq.deadline = env_mono_us(rq.env) + ROWS_TIMEOUT_US;
     read_command cmd = rows_command(x);
-    int r = ask_rows(x, &rq, &cmd, &page);
+    int r = request_rows(x, &rq, &cmd, &page);
     if (r == 0)
-        r = keep_rows(x, &rq, &cmd, &page);
+        r = write_rows(x, &rq, &cmd, &page);
     if (r < 0 || !page.more)
         return r;
     rows_advance(x, &page);
@@ -96,7 +96,7 @@ static int co_fn take_some(rows_from *x, arena *a, err_info *err)
 int co_fn stream_receive_rows(coordinator *c, const char *sender, const stream_table *t,
                               key_ranges r, err_info *err)
 {
-    rows_from x = {.c = c, .sender = sender, .table = t};
+    row_stream x = {.c = c, .sender = sender, .table = t};
     arena a;
     int code = 0;
     arena_init(&a, 64 << 10);
@@ -105,7 +105,7 @@ int co_fn stream_receive_rows(coordinator *c, const char *sender, const stream_t
         x.began = x.inside = false;
         do {
             code = c->streams->stopping ? err_set(err, ERR_CANCELLED, "This node is stopping")
-                                        : take_some(&x, &a, err);
+                                        : receive_rows_page(&x, &a, err);
             arena_reset(&a);
         } while (code > 0);
     }

@@ -10,12 +10,12 @@
 #include "storage/maintenance/export.h"
 
 enum {
-    RESTING_US = 10000000, /* without a page, it is over */
-    PAGE_US = 2000000,     /* what leaves slowly, leaves in small pages */
+    IDLE_US = 10000000, /* a stream without a page for this long has ended */
+    PAGE_US = 2000000,  /* a low limit makes pages small enough to send in this time */
     PAGE_BYTES_MIN = 16 << 10,
 };
 
-/* ---- how far it is ---- */
+/* ---- progress ---- */
 
 static bool is_same(const stream_progress *a, const stream_progress *b)
 {
@@ -27,10 +27,10 @@ static stream_progress *progress_of(streams *s, const stream_progress *p, int64_
     stream_progress *spare = NULL;
     for (size_t i = 0; i < s->progress.n; i++) {
         stream_progress *x = &s->progress.p[i];
-        bool rests = now_us - x->last_us > RESTING_US;
-        if (is_same(x, p) && !rests)
+        bool idle = now_us - x->last_us > IDLE_US;
+        if (is_same(x, p) && !idle)
             return x;
-        if (rests)
+        if (idle)
             spare = x;
     }
     if (!spare) {
@@ -49,7 +49,7 @@ void stream_add_progress(coordinator *c, const stream_progress *p)
     stream_progress *x = progress_of(c->streams, p, now);
     x->bytes += p->bytes;
     x->left_bytes += p->left_bytes;
-    if ((int64_t)x->left_bytes < 0) /* it began before this node did */
+    if ((int64_t)x->left_bytes < 0) /* the stream began before this node started */
         x->left_bytes = 0;
     x->last_us = now;
     pthread_mutex_unlock(&c->streams->lock);
@@ -62,14 +62,14 @@ unsigned coordinator_list_streams(coordinator *c, arena *a, const stream_progres
     pthread_mutex_lock(&c->streams->lock);
     stream_progress *list = arena_array(a, stream_progress, c->streams->progress.n);
     for (size_t i = 0; i < c->streams->progress.n; i++)
-        if (now - c->streams->progress.p[i].last_us <= RESTING_US)
+        if (now - c->streams->progress.p[i].last_us <= IDLE_US)
             list[n++] = c->streams->progress.p[i];
     pthread_mutex_unlock(&c->streams->lock);
     *ret = list;
     return n;
 }
 
-/* ---- how fast ---- */
+/* ---- throttling ---- */
 
 void coordinator_limit_streams(coordinator *c, stream_limit which, uint64_t bytes_per_s)
 {
@@ -87,7 +87,7 @@ bool stream_is_unthrottled(const coordinator *c)
     return coordinator_stream_limit(c, STREAM_LIMIT_ALL) == 0;
 }
 
-/* When a page of so many bytes may leave. */
+/* Charges the bytes to a limit, and returns when they may be sent. */
 static int64_t reserve(coordinator *c, stream_limit which, size_t bytes, int64_t now_us)
 {
     uint64_t rate = coordinator_stream_limit(c, which);
@@ -101,7 +101,7 @@ static int64_t reserve(coordinator *c, stream_limit which, size_t bytes, int64_t
     return at;
 }
 
-static bool is_elsewhere(coordinator *c, const env *e, const char *peer)
+static bool is_in_other_dc(coordinator *c, const env *e, const char *peer)
 {
     const ring *r = current_ring(c, e);
     for (unsigned i = 0; i < r->n_endpoints; i++)
@@ -113,9 +113,9 @@ static bool is_elsewhere(coordinator *c, const env *e, const char *peer)
 void co_fn stream_throttle(coordinator *c, env *e, const char *peer, size_t bytes)
 {
     int64_t now = env_mono_us(e), at = reserve(c, STREAM_LIMIT_ALL, bytes, now);
-    if (is_elsewhere(c, e, peer)) {
-        int64_t there = reserve(c, STREAM_LIMIT_OTHER_DCS, bytes, now);
-        at = there > at ? there : at;
+    if (is_in_other_dc(c, e, peer)) {
+        int64_t other_dc_at = reserve(c, STREAM_LIMIT_OTHER_DCS, bytes, now);
+        at = other_dc_at > at ? other_dc_at : at;
     }
     env_sleep_until(e, at);
 }
@@ -125,7 +125,8 @@ static uint32_t page_bytes(const coordinator *c, uint32_t wanted)
     uint64_t max = wanted;
     for (stream_limit i = 0; i < STREAM_LIMITS; i++) {
         uint64_t rate = coordinator_stream_limit(c, i);
-        uint64_t most = rate * PAGE_US / 1000000 / 8; /* several are asked for at once */
+        /* The receiver requests several pages at once. */
+        uint64_t most = rate * PAGE_US / 1000000 / 8;
         if (rate && most < max)
             max = most;
     }
@@ -134,7 +135,8 @@ static uint32_t page_bytes(const coordinator *c, uint32_t wanted)
 
 /* ---- pages ---- */
 
-static void note_sent(coordinator *c, const char *peer, const stream_order *o, const exported *page)
+static void record_sent(coordinator *c, const char *peer, const stream_order *o,
+                        const exported *page)
 {
     schema *s = coordinator_newest_schema(c);
     const table *t = schema_table_by_id(s, &o->table);
@@ -163,14 +165,14 @@ int co_fn stream_send_entries(void *arg, request *rq, const message *q, buf *rep
                            &out);
     if (r == 0) {
         stream_throttle(c, rq->env, q->peer, out.page.n);
-        note_sent(c, q->peer, &o, &out);
+        record_sent(c, q->peer, &o, &out);
         stream_page_encode(&(stream_page){out.next, out.left_bytes, buf_view(&out.page)}, reply);
     }
     buf_done(&out.page);
     return r;
 }
 
-/* Decoded: for repairs, and for nodes of a release that knows nothing else. */
+/* Sends decoded rows, for repair and for nodes that do not support STREAM_ENTRIES. */
 int co_fn stream_send_rows(void *arg, request *rq, const message *q, buf *reply)
 {
     coordinator *c = arg;

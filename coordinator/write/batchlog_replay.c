@@ -11,10 +11,11 @@
 
 enum {
     ROUND_US = 10000000,
-    BUSY_ROUND_US = 1000000,  /* while the log has entries */
-    REST_TIMES = 20,          /* at least, for the time that reading the log took */
+    BUSY_ROUND_US = 1000000, /* the pause while the log has entries */
+    PAUSE_FACTOR = 20, /* pause for at least this multiple of the time spent reading the log */
     FULL_ROUND_US = 60000000, /* also retries the entries that wait for a replica that is down */
-    WAIT_MAX_S = 3 * 3600     /* for the last replicas, or for the schema of a table */
+    /* How long an entry waits for the last replicas, or for a table's schema. */
+    WAIT_MAX_S = 3 * 3600
 };
 
 typedef struct batchlog_replay {
@@ -31,7 +32,7 @@ typedef struct replay_round {
 typedef struct known_parts {
     delivery_order order;
     bool whole;         /* the tables of all other parts were dropped */
-    int64_t wait_max_s; /* a deletion could be purged, and a later replay would undo it */
+    int64_t wait_max_s; /* after this, a tombstone could be purged and a replay would undo it */
 } known_parts;
 
 static known_parts find_known(coordinator *c, const schema *s, const batchlog_entry *e, arena *a)
@@ -53,7 +54,7 @@ static known_parts find_known(coordinator *c, const schema *s, const batchlog_en
     return known;
 }
 
-/* True: the entry is not needed any more. */
+/* Returns true if the entry is no longer needed. */
 static bool co_fn write_parts(coordinator *c, request *rq, const batchlog_entry *e, bool all_up)
 {
     schema *s = coordinator_schema(c, rq->env);
@@ -71,8 +72,8 @@ static bool co_fn write_parts(coordinator *c, request *rq, const batchlog_entry 
  * unknown, and replaying it early does no harm. */
 static bool is_abandoned(const coordinator *c, const batchlog_entry *e)
 {
-    int64_t now_us = env_now_us(c->home), patience_us = 2 * c->timeouts.write_us;
-    return e->timestamp_us <= now_us - patience_us || e->timestamp_us >= now_us + patience_us;
+    int64_t now_us = env_now_us(c->home), grace_us = 2 * c->timeouts.write_us;
+    return e->timestamp_us <= now_us - grace_us || e->timestamp_us >= now_us + grace_us;
 }
 
 static bool co_fn replay(coordinator *c, request *rq, batchlog_entry *e, bool full)
@@ -105,7 +106,7 @@ static int64_t co_fn replay_all(coordinator *c, bool full)
     if (!current_ring_is_known(c, c->home))
         return ROUND_US;
     batchlog_scan_run(&scan, &ignored);
-    int64_t pause_us = BUSY_ROUND_US + REST_TIMES * scan.reading_us;
+    int64_t pause_us = BUSY_ROUND_US + PAUSE_FACTOR * scan.reading_us;
     return round.kept && pause_us < ROUND_US ? pause_us : ROUND_US;
 }
 
@@ -118,7 +119,7 @@ static void co_fn finish_proposals(coordinator *c)
     arena_done(&a);
 }
 
-static void co_fn rounds(void *arg)
+static void co_fn replay_loop(void *arg)
 {
     coordinator *c = arg;
     env *e = c->home;
@@ -162,7 +163,7 @@ void batchlog_start(coordinator *c)
 {
     c->batchlog->stopping = false;
     c->batchlog->running = true;
-    env_spawn(c->home, rounds, c);
+    env_spawn(c->home, replay_loop, c);
 }
 
 void co_fn batchlog_stop(coordinator *c)

@@ -77,7 +77,7 @@ static void co_fn visit_one(void *arg, unsigned i)
     arena_done(&a);
 }
 
-/* The page after the key `from`, which becomes the page's last. 1: there is more. */
+/* Visits the page after the key `from`, and advances `from`. Returns 1 if there are more pages. */
 static int co_fn scan_page(batchlog_scan *scan, request *rq, buf *from)
 {
     coordinator *c = scan->c;

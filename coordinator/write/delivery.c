@@ -12,7 +12,7 @@ typedef struct sending {
     gather_reply **reply_of; /* by endpoint */
 } sending;
 
-/* False: nothing is to be sent. */
+/* Returns false if nothing must be sent. */
 static bool plan_shares(sending *x)
 {
     const delivery_order *o = x->order;
@@ -47,15 +47,15 @@ static void send_share(sending *x, gather *g, uint16_t to)
 static bool has_quorum(const sending *x, size_t i)
 {
     uint8_t room[TOKEN_FIXED_MAX];
-    uint16_t who[RING_NODES_MAX];
+    uint16_t acked[RING_NODES_MAX];
     unsigned n = 0, counted;
     replica_plan p = {x->ring, x->plans[i].replication, CL_QUORUM, .writes = true};
     if (plan_make(&p, x->rq, token_of(x->ring->partitioner, x->order->mutations[i]->key, room)) < 0)
         return false;
     for (unsigned k = 0; k < p.n; k++)
         if (x->reply_of[p.replicas[k]]->state == REPLY_ANSWERED)
-            who[n++] = p.replicas[k];
-    return plan_enough(&p, who, n, &counted);
+            acked[n++] = p.replicas[k];
+    return plan_enough(&p, acked, n, &counted);
 }
 
 static bool co_fn store_hints(const sending *x, gather *g)

@@ -23,7 +23,7 @@ typedef struct rights {
 rights *rights_new(const auth *a, env *e);
 rights *rights_unref(rights *r); /* NULL is fine; returns NULL */
 
-/* One worker's view of a user's rights. */
+/* One worker's cached copy of a user's rights. */
 typedef struct worker_rights {
     rights *now;                  /* NULL: this worker has not needed them yet */
     unsigned changes;             /* they are valid for this auth.changes */

@@ -138,7 +138,7 @@ static int co_fn select_page(selection *s, arena *a)
     return r < 0 ? r : select_take_answer(s, res, a);
 }
 
-/* Into memory of its own, which only what is kept outlives. */
+/* Reads a page into a temporary arena. Only what selection_keep has copied outlives the call. */
 static int co_fn select_scratch_page(selection *s)
 {
     arena page;

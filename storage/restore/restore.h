@@ -3,7 +3,8 @@
  * Two things count as a restore: table directories that were replaced while the node was stopped
  * (folders.c), and commit log segments that restore_command brings back (archive_plan.c). Both
  * first list the affected tables in <data>/MANIFEST.restore. The list stays until the layers above
- * have dealt with those tables' indexes and versions, so a start that is interrupted is repeated.
+ * have dealt with those tables' indexes and materialized views, so a start that is interrupted is
+ * repeated.
  *
  * Thread: worker 0. The functions for the start block on the disk.
  * Errors: ERR_CORRUPT: a restored directory is incomplete or damaged; nothing was changed.

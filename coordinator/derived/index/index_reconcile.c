@@ -12,7 +12,7 @@ typedef struct reconciling {
     read_request *reads;
 } reconciling;
 
-/* The candidates of a partition, each a slice. */
+/* Makes the command select the partition's candidate rows, one slice for each. */
 static void name_rows(reconciling *x, const partition *p, read_command *own)
 {
     arena *a = x->rq->arena;
@@ -54,8 +54,8 @@ static bool has_value(const reconciling *x, const partition *p, const row *r)
     return index_row_has(x->table, x->index, p, r, x->q->command, x->rq->arena);
 }
 
-/* How the answer goes on behind a partition. */
-typedef enum sequel { NEXT_PARTITION, ENDS_BEHIND, ENDS_INSIDE } sequel;
+/* Whether the result continues after a partition, ends after it, or ends inside it. */
+typedef enum continuation { NEXT_PARTITION, ENDS_AFTER, ENDS_INSIDE } continuation;
 
 static row *empty_row(const reconciling *x, bytes clustering)
 {
@@ -64,10 +64,11 @@ static row *empty_row(const reconciling *x, bytes clustering)
     return r;
 }
 
-/* Replaces the candidates by those that have the value now. If they had filled the partition's
- * limit and no longer do, rows behind them may take their place: the answer ends with the last
- * candidate, which stays as an empty row for the next read to resume from. */
-static sequel keep_rows(reconciling *x, partition *to, const partition *now, sequel before)
+/* Keeps the candidates that still match. If the candidates had filled the partition's limit and no
+ * longer do, later rows may qualify. The result then ends at the last candidate, which stays as an
+ * empty row for the next read to resume from. */
+static continuation keep_rows(reconciling *x, partition *to, const partition *now,
+                              continuation before)
 {
     const read_command *c = x->q->command;
     uint32_t allowed = read_rows_allowed(c, to->key), n = 0;
@@ -77,7 +78,8 @@ static sequel keep_rows(reconciling *x, partition *to, const partition *now, seq
         if (row_is_live(now->rows[i], c->now_s) && has_value(x, now, now->rows[i]))
             rows[n++] = now->rows[i];
     x->found->live_rows += n;
-    sequel after = end.p && n < allowed && read_stopped_in(c, to, allowed) ? ENDS_INSIDE : before;
+    continuation after =
+        end.p && n < allowed && read_stopped_in(c, to, allowed) ? ENDS_INSIDE : before;
     if (after == ENDS_INSIDE && end.p && (!n || !bytes_eq(rows[n - 1]->clustering, end)))
         rows[n++] = empty_row(x, end);
     *to = (partition){.key = to->key,
@@ -88,9 +90,11 @@ static sequel keep_rows(reconciling *x, partition *to, const partition *now, seq
     return after;
 }
 
-/* The partition has the value as a whole or not at all, so the second read alone decides what the
- * answer has of it and where that ends. A partition key cannot have changed. */
-static sequel keep_partition(reconciling *x, partition *to, const read_result *now, sequel before)
+/* A partition matches as a whole or not at all, so the second read alone decides its rows in the
+ * result and where they end. A partition key cannot have changed, so only a static value is
+ * rechecked. */
+static continuation keep_partition(reconciling *x, partition *to, const read_result *now,
+                                   continuation before)
 {
     const partition *p = now->partitions;
     bool kept =
@@ -99,34 +103,34 @@ static sequel keep_partition(reconciling *x, partition *to, const read_result *n
     x->found->live_rows += kept ? now->live_rows : 0;
     if (kept && now->more && !now->partition_finished)
         return ENDS_INSIDE;
-    return before == NEXT_PARTITION ? before : ENDS_BEHIND;
+    return before == NEXT_PARTITION ? before : ENDS_AFTER;
 }
 
 static void keep_all(reconciling *x, read_result **now)
 {
     static const partition none;
     read_result *found = x->found;
-    sequel last = !found->more                ? NEXT_PARTITION
-                  : found->partition_finished ? ENDS_BEHIND
-                                              : ENDS_INSIDE;
-    sequel after = NEXT_PARTITION;
+    continuation last = !found->more                ? NEXT_PARTITION
+                        : found->partition_finished ? ENDS_AFTER
+                                                    : ENDS_INSIDE;
+    continuation after = NEXT_PARTITION;
     uint32_t n = 0;
     found->live_rows = 0;
     for (uint32_t i = 0; i < found->n_partitions && after == NEXT_PARTITION; i++) {
         partition p = found->partitions[i];
         bool others = i + 1 < found->n_partitions;
-        sequel before = others ? NEXT_PARTITION : last;
+        continuation before = others ? NEXT_PARTITION : last;
         after = index_names_rows(x->index)
                     ? keep_rows(x, &p, now[i]->n_partitions ? now[i]->partitions : &none, before)
                     : keep_partition(x, &p, now[i], before);
         if (after == NEXT_PARTITION && others && found->live_rows >= x->q->command->limit)
-            after = ENDS_BEHIND;
+            after = ENDS_AFTER;
         if (p.n_rows || p.static_row || after != NEXT_PARTITION)
             found->partitions[n++] = p;
     }
     found->n_partitions = n;
     found->more = after != NEXT_PARTITION;
-    found->partition_finished = after == ENDS_BEHIND;
+    found->partition_finished = after == ENDS_AFTER;
 }
 
 static int co_fn read_again(reconciling *x)

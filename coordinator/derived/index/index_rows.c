@@ -5,8 +5,8 @@
 #include "coordinator/derived/index/index_rows.h"
 
 enum {
-    LANES = 16,  /* reads that may wait at a time */
-    SHARE = 4,   /* rows that are worth another one */
+    LANES = 16,  /* concurrent reads */
+    SHARE = 4,   /* rows that justify another lane */
     LISTED = 64, /* rows that index_list_rows reads at a time */
 };
 
@@ -23,7 +23,7 @@ typedef struct rows_read {
     index_row *rows;
     uint32_t n;
     size_t room;
-    _Atomic uint32_t next; /* row that nobody reads yet */
+    _Atomic uint32_t next; /* the next row to read */
     atomic_size_t used;
     unsigned n_lanes;
     lane *lanes;
@@ -67,7 +67,8 @@ static void co_fn lane_read(void *arg)
     }
 }
 
-/* The caller's worker comes last, for it goes through all that need not wait. */
+/* The caller's worker gets its lane last, because that lane runs without yielding through all reads
+ * that need no disk. */
 static void co_fn lane_run(void *arg, unsigned i)
 {
     rows_read *x = arg;

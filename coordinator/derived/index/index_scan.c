@@ -4,9 +4,9 @@
 
 enum {
     ENTRIES_MIN = 16,
-    ENTRIES_MAX = 256, /* looked at together */
-    BEHIND = 9,
-    MEMORY_MAX = 8 << 20, /* an answer ends there, if need be without a row */
+    ENTRIES_MAX = 256, /* read at a time */
+    SUFFIX_BYTES = 9,
+    MEMORY_MAX = 8 << 20, /* a result ends at this size, even without a row */
 };
 
 typedef struct index_scan {
@@ -14,13 +14,13 @@ typedef struct index_scan {
     const entry_source *source;
     index_search search;
     bool by_table; /* the entries cannot answer: every row is a candidate */
-    /* What is asked for lies from `at` to before `end`. Null: from the start, to the end. */
+    /* The positions still to scan are [at, end). Null: no bound. */
     bytes at, end;
     read_result *out;
-    size_t used;         /* of the arena, at first */
-    index_position seen; /* of the last entry; its key is null: none */
-    index_position last; /* that was looked at; likewise */
-    mutations stale;     /* what deletes entries whose value was overwritten */
+    size_t used;         /* the arena's size when the scan began */
+    index_position seen; /* of the last entry read; null key: none */
+    index_position last; /* of the last entry checked; null key: none */
+    mutations stale;     /* deletions of entries whose value was overwritten */
 } index_scan;
 
 /* ---- positions ---- */
@@ -36,23 +36,24 @@ static bytes position_in(index_scan *x, bytes key, int part, bytes rest)
     return p;
 }
 
-/* All entries of a row begin with its position; what follows in them is shorter than this. */
-static bytes position_behind(index_scan *x, bytes key, bytes clustering)
+/* A position after all entries of a row. They begin with the row's position, and the rest of each
+ * is shorter than SUFFIX_BYTES. */
+static bytes position_after(index_scan *x, bytes key, bytes clustering)
 {
-    static const uint8_t high[BEHIND] = {255, 255, 255, 255, 255, 255, 255, 255, 255};
+    static const uint8_t high[SUFFIX_BYTES] = {255, 255, 255, 255, 255, 255, 255, 255, 255};
     if (!clustering.p)
         return position_in(x, key, 0xff, BYTES_EMPTY);
-    uint8_t *p = arena_alloc(x->q.rq->arena, clustering.n + BEHIND);
+    uint8_t *p = arena_alloc(x->q.rq->arena, clustering.n + SUFFIX_BYTES);
     memcpy(p, clustering.p, clustering.n);
-    memcpy(p + clustering.n, high, BEHIND);
-    return position_in(x, key, PART_ROW, bytes_of(p, clustering.n + BEHIND));
+    memcpy(p + clustering.n, high, SUFFIX_BYTES);
+    return position_in(x, key, PART_ROW, bytes_of(p, clustering.n + SUFFIX_BYTES));
 }
 
-/* Before those of a partition, where they have nothing but its key. */
+/* A position before all entries of a partition, including those that have only its key. */
 static bytes position_before(index_scan *x, bytes key)
 {
     bytes at = position_in(x, key, 0, BYTES_EMPTY);
-    return bytes_of(at.p, at.n - 2); /* the key's last byte, too: it ends with 00 01 */
+    return bytes_of(at.p, at.n - 2); /* also without the key's last byte; it ends with 00 01 */
 }
 
 static bool names_rows(const index_scan *x)
@@ -68,21 +69,23 @@ static void scan_bounds(index_scan *x)
     if (c->key.p && names_rows(x) && c->n_slices) {
         x->at = position_in(x, c->key, PART_ROW, c->slices[0].start);
         bytes end = c->slices[c->n_slices - 1].end;
-        end.n -= end.n && !end.p[end.n - 1]; /* of one row: a path's hash follows in its entries */
-        x->end = position_behind(x, c->key, end);
+        /* A one-row slice: its entries continue with a path's hash. */
+        end.n -= end.n && !end.p[end.n - 1];
+        x->end = position_after(x, c->key, end);
     }
     if (!c->resume_key.p)
         return;
     bytes from = !names_rows(x) && c->resume_clustering.p
                      ? position_before(x, c->resume_key)
-                     : position_behind(x, c->resume_key, c->resume_clustering);
+                     : position_after(x, c->resume_key, c->resume_clustering);
     if (!x->at.p || bytes_cmp(from, x->at) > 0)
         x->at = from;
 }
 
-/* ---- what was found ---- */
+/* ---- the result ---- */
 
-/* Never before the first row: the next page begins behind the last one that was looked at. */
+/* Size never ends a page before its first entry, because the next page resumes after the last entry
+ * that was checked. */
 static bool scan_is_full(const index_scan *x)
 {
     const read_command *c = x->q.cmd;
@@ -97,7 +100,7 @@ static uint32_t rows_before(const index_scan *x, bytes key)
     return c->resume_key.p && bytes_eq(c->resume_key, key) ? c->resume_partition_rows : 0;
 }
 
-/* The answer's partition of that key: it is the last one, or new. */
+/* The result's partition with p's key: its last partition, or a new one. */
 static partition *scan_partition(index_scan *x, const partition *p)
 {
     read_result *out = x->out;
@@ -110,8 +113,9 @@ static partition *scan_partition(index_scan *x, const partition *p)
     return own;
 }
 
-/* Rows are given without what deletes others: those who differ are asked for all
- * (index_reconcile.c). As in Cassandra, only the tombstones of matching rows count. */
+/* Rows are returned without partition and range tombstones. If replicas differ, the coordinator
+ * reads the rows again in full (index_reconcile.c). As in Cassandra, only the tombstones of
+ * matching rows count. */
 static void take_row(index_scan *x, const partition *p, row *r)
 {
     const read_command *c = x->q.cmd;
@@ -132,10 +136,10 @@ static bool partition_is_full(const index_scan *x, bytes key)
     return rows_before(x, key) + here >= x->q.cmd->partition_limit;
 }
 
-/* ---- entries without their value ---- */
+/* ---- stale entries ---- */
 
-/* What is there, or deletes it, is as new as the entry: the value will not come back with that
- * timestamp. A row that is merely absent says nothing: it may be on its way. */
+/* Whether the cell or a tombstone is at least as new as the entry, so that the value cannot return
+ * with that timestamp. A row that is merely absent proves nothing: it may still arrive. */
 static bool is_overwritten(const index_scan *x, const partition *p, const index_row *entry)
 {
     const row *r = p->n_rows ? p->rows[0] : NULL;
@@ -167,7 +171,7 @@ static void note_stale(index_scan *x, const partition *p, const index_row *entry
                     .rows = gone};
 }
 
-/* They are met again if this comes to nothing. */
+/* Errors are ignored, because a later scan finds the same entries. */
 static void co_fn drop_stale(index_scan *x)
 {
     err_info ignored;
@@ -204,8 +208,8 @@ static bool key_matches(const index_scan *x, const partition *p)
     return scan_matches(x, p, &any);
 }
 
-/* The whole partition has the value, if it lives. A static value is reported even without rows: the
- * replicas that have those may have missed it. */
+/* The value applies to the whole partition, if that is live. A static value is returned even
+ * without rows, because the replicas that have the rows may have missed it. */
 static int co_fn take_named_partition(index_scan *x, bytes key)
 {
     read_command own = index_base_command(x->q.cmd);
@@ -240,7 +244,7 @@ static int co_fn take_named_partition(index_scan *x, bytes key)
 static int co_fn read_entries(index_scan *x, index_entries *ret)
 {
     uint32_t left = x->q.cmd->limit - x->out->live_rows;
-    left = left > ENTRIES_MIN ? left : ENTRIES_MIN; /* some rows have another value by now */
+    left = left > ENTRIES_MIN ? left : ENTRIES_MIN; /* some entries will be stale */
     entry_range range = {&x->search, {x->at, x->end}, left < ENTRIES_MAX ? left : ENTRIES_MAX};
     *ret = (index_entries){0};
     if (x->end.p && bytes_cmp(x->at.p ? x->at : BYTES_EMPTY, x->end) >= 0)
@@ -248,8 +252,7 @@ static int co_fn read_entries(index_scan *x, index_entries *ret)
     return x->source->read(&x->q, &range, ret);
 }
 
-/* What a page of entries names, without what the slices leave out and what names the row before
- * once more. */
+/* Lists the rows that a page of entries names, without duplicates and rows outside the slices. */
 static int choose_rows(index_scan *x, const index_entries *found, index_rows *ret)
 {
     *ret = (index_rows){.p = arena_array(x->q.rq->arena, index_row, found->n)};
@@ -262,14 +265,14 @@ static int choose_rows(index_scan *x, const index_entries *found, index_rows *re
             return err_set(x->q.rq->err, ERR_CORRUPT, "an entry of index %s is malformed",
                            x->q.index->name);
         row->timestamp = found->p[i].timestamp;
-        x->at = position_behind(x, row->at.key, row->at.clustering);
+        x->at = position_after(x, row->at.key, row->at.clustering);
         x->seen = row->at;
         ret->n += !names_rows(x) || read_command_selects(x->q.cmd, row->at.clustering);
     }
     return 0;
 }
 
-/* From row i on as many as the answer wants. */
+/* Reads as many rows from i on as the result still needs. */
 static int co_fn read_ahead(index_scan *x, index_rows *rows, uint32_t i)
 {
     const read_command *c = x->q.cmd;
@@ -288,8 +291,8 @@ static int co_fn take_named(index_scan *x, index_rows *rows, uint32_t i)
     if (!names_rows(x))
         return take_named_partition(x, row->at.key);
     if (partition_is_full(x, row->at.key)) {
-        bytes behind = position_behind(x, row->at.key, BYTES_NULL);
-        x->at = bytes_cmp(behind, x->at) > 0 ? behind : x->at;
+        bytes after = position_after(x, row->at.key, BYTES_NULL);
+        x->at = bytes_cmp(after, x->at) > 0 ? after : x->at;
         return 0;
     }
     int r = i < rows->read ? 0 : read_ahead(x, rows, i);
@@ -312,8 +315,8 @@ static int co_fn next_candidates(index_scan *x, index_rows *ret, bool *ret_more)
     return r < 0 ? r : choose_rows(x, &found, ret);
 }
 
-/* Some entries; *ret_over: there are no others. */
-static int co_fn scan_step(index_scan *x, bool *ret_over)
+/* Processes one page of entries. Sets *ret_finished if it was the last. */
+static int co_fn scan_step(index_scan *x, bool *ret_finished)
 {
     index_rows rows = {0};
     uint32_t i = 0;
@@ -323,13 +326,12 @@ static int co_fn scan_step(index_scan *x, bool *ret_over)
         r = take_named(x, &rows, i);
     if (i == rows.n)
         x->last = x->seen;
-    *ret_over = r == 0 && !more && i == rows.n;
+    *ret_finished = r == 0 && !more && i == rows.n;
     return r;
 }
 
-/* Whoever goes on does so behind the answer's last row: that is the last one looked at, dead or
- * not.
- */
+/* The next page resumes after the result's last row. So the result must end with the last row that
+ * was checked, as an empty row if it did not match. */
 static void end_early(index_scan *x)
 {
     const partition p = {.key = x->last.key};
@@ -348,18 +350,18 @@ static void end_early(index_scan *x)
 
 static int co_fn scan_all(index_scan *x)
 {
-    bool over = false;
+    bool finished = false;
     int r = 0;
     x->search = index_search_of(x->q.index, &x->q.cmd->index, x->q.rq->arena);
     x->by_table = x->source->can_answer && !x->source->can_answer(&x->q, &x->search);
     scan_bounds(x);
-    while (r == 0 && !over && !x->out->more) {
+    while (r == 0 && !finished && !x->out->more) {
         if (scan_is_full(x)) {
             end_early(x);
             break;
         }
-        r = scan_step(x, &over);
-        if (!over)
+        r = scan_step(x, &finished);
+        if (!finished)
             env_yield(x->q.rq->env);
     }
     return r;

@@ -24,7 +24,7 @@ typedef struct index_entries {
 typedef struct entry_range {
     const index_search *search;
     key_range between;
-    uint32_t wanted; /* a hint: so many are likely to be enough */
+    uint32_t wanted; /* a hint: this many are likely to be enough */
 } entry_range;
 
 typedef struct entry_source {

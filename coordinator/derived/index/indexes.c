@@ -42,7 +42,7 @@ static int derive_all(coordinator *c, const request *rq, const mutation *m, muta
 int indexes_add_entries(coordinator *c, const request *rq, const mutation *const **ms, size_t *n)
 {
     mutations entries = {0};
-    unsigned *ends = arena_array(rq->arena, unsigned, *n); /* of each one's entries */
+    unsigned *ends = arena_array(rq->arena, unsigned, *n); /* where each mutation's entries end */
     for (size_t i = 0; i < *n; i++) {
         int r = derive_all(c, rq, (*ms)[i], &entries);
         if (r < 0)

@@ -9,7 +9,7 @@
 #include "base/must.h"
 #include "coordinator/derived/index/index_scan.h"
 
-enum { KEPT = 8192, PAGE = 2048, SAMPLE = 128 };
+enum { POSITIONS_MAX = 8192, PAGE = 2048, SAMPLE = 128 };
 
 typedef struct value_walk {
     coordinator *c;
@@ -18,13 +18,13 @@ typedef struct value_walk {
     const index_def *index;
     const index_search *search;
     key_range between;
-    uint32_t page;   /* entries that are read at a time; of an equality also those to find */
+    uint32_t page;   /* entries read at a time; for an equality, also how many to find */
     bool sampling;   /* only one page is read */
-    bool long_forms; /* the partition of those is walked */
-    bytes start;     /* values from here on */
-    arena kept;      /* of the positions */
+    bool long_forms; /* the partition of long forms is being walked */
+    bytes start;     /* the lowest value */
+    arena kept;      /* holds the positions */
     vec(index_entry) found;
-    bool more; /* some were let go */
+    bool more; /* some matches were discarded */
 } value_walk;
 
 static int by_position(const void *a, const void *b)
@@ -32,7 +32,7 @@ static int by_position(const void *a, const void *b)
     return bytes_cmp(((const index_entry *)a)->position, ((const index_entry *)b)->position);
 }
 
-/* Leaves the first ones, each once, in memory of their own. */
+/* Keeps the lowest positions, without duplicates, and copies them to a new arena. */
 static void trim_found(value_walk *w)
 {
     arena fresh;
@@ -40,27 +40,27 @@ static void trim_found(value_walk *w)
     if (w->found.n)
         qsort(w->found.p, w->found.n, sizeof *w->found.p, by_position);
     arena_init(&fresh, 64 << 10);
-    for (size_t i = 0; i < w->found.n && n <= KEPT; i++) {
+    for (size_t i = 0; i < w->found.n && n <= POSITIONS_MAX; i++) {
         if (n && bytes_eq(w->found.p[n - 1].position, w->found.p[i].position))
             continue;
         w->found.p[n] = w->found.p[i];
         w->found.p[n].position = arena_copy(&fresh, w->found.p[i].position);
         n++;
     }
-    w->more |= n > KEPT;
-    w->found.n = n > KEPT ? KEPT : n;
+    w->more |= n > POSITIONS_MAX;
+    w->found.n = n > POSITIONS_MAX ? POSITIONS_MAX : n;
     arena_done(&w->kept);
     w->kept = fresh;
 }
 
-/* What all texts with a prefix begin with. */
+/* The bytes that the forms of all texts with the prefix begin with. */
 static bytes prefix_form(const value_walk *w)
 {
     bytes form = index_form(w->index, BYTES_NULL, w->search->terms[0], w->rq->arena);
-    return bytes_of(form.p, form.n - 2); /* without its end, 00 01 */
+    return bytes_of(form.p, form.n - 2); /* without its terminator, 00 01 */
 }
 
-/* Long forms are cut, and so is what they are compared with. */
+/* Long forms are truncated, so the bound is truncated too. */
 static int compare_with(const value_walk *w, bytes form, bytes bound)
 {
     if (w->long_forms && bound.n > INDEX_FORM_MAX)
@@ -68,7 +68,7 @@ static int compare_with(const value_walk *w, bytes form, bytes bound)
     return bytes_cmp(form, bound);
 }
 
-/* Nothing behind it fits. */
+/* Whether neither this form nor any later one can match. */
 static bool is_past(const value_walk *w, bytes form)
 {
     const index_search *s = w->search;
@@ -96,7 +96,7 @@ static bool split_entry(const value_walk *w, bytes clustering, arena *a, bytes *
     return !r.bad;
 }
 
-/* Only its row shows whether a long form matches. */
+/* A long form is kept as a candidate, because only its row shows whether it matches. */
 static int take_value(value_walk *w, const row *r, arena *a, bool *ret_past)
 {
     bytes form, position;
@@ -112,13 +112,13 @@ static int take_value(value_walk *w, const row *r, arena *a, bool *ret_past)
         return 0;
     index_entry e = {arena_copy(&w->kept, position), r->live.timestamp};
     vec_push(&w->found, e);
-    if (w->found.n == 2 * KEPT)
+    if (w->found.n == 2 * POSITIONS_MAX)
         trim_found(w);
     return 0;
 }
 
-/* at: the clustering to go on behind. */
-static int co_fn walk_page(value_walk *w, buf *at, bool *ret_over)
+/* at: the clustering to resume after. */
+static int co_fn walk_page(value_walk *w, buf *at, bool *ret_finished)
 {
     arena a;
     read_result *page;
@@ -140,8 +140,8 @@ static int co_fn walk_page(value_walk *w, buf *at, bool *ret_over)
     const partition *p = r == 0 && page->n_partitions ? &page->partitions[0] : NULL;
     for (uint32_t i = 0; p && i < p->n_rows && r == 0 && !past; i++)
         r = take_value(w, p->rows[i], &a, &past);
-    *ret_over = r < 0 || past || !page->more || !p || !p->n_rows;
-    if (!*ret_over) {
+    *ret_finished = r < 0 || past || !page->more || !p || !p->n_rows;
+    if (!*ret_finished) {
         at->n = 0;
         buf_bytes(at, p->rows[p->n_rows - 1]->clustering);
     }
@@ -151,20 +151,19 @@ static int co_fn walk_page(value_walk *w, buf *at, bool *ret_over)
 
 static int co_fn walk_from(value_walk *w, bytes start)
 {
-    bool over = false;
+    bool finished = false;
     buf at = {0};
     int r = 0;
     w->start = start;
     bool equal = w->search->match == INDEX_EQUAL;
-    buf_bytes(&at, start); /* no entry is as short as a form alone */
-    if (equal &&
-        w->between.from.n) /* without its last byte, it is before an entry that equals it */
+    buf_bytes(&at, start);          /* no entry is as short as a form alone */
+    if (equal && w->between.from.n) /* without its last byte, it sorts before an equal entry */
         buf_bytes(&at, bytes_of(w->between.from.p, w->between.from.n - 1));
-    while (r == 0 && !over) {
-        r = walk_page(w, &at, &over);
-        if (!over && (w->sampling || (equal && w->found.n >= w->page)))
-            over = w->more = true;
-        if (!over)
+    while (r == 0 && !finished) {
+        r = walk_page(w, &at, &finished);
+        if (!finished && (w->sampling || (equal && w->found.n >= w->page)))
+            finished = w->more = true;
+        if (!finished)
             env_yield(w->rq->env);
     }
     buf_done(&at);

@@ -1,4 +1,5 @@
-/* What a write changes in the views of its table. See views.h. */
+/* Computes and writes the updates of materialized views for a write to their base table. See
+ * views.h. */
 #include <stdlib.h>
 
 #include "coordinator/cluster/versions.h"
@@ -18,8 +19,8 @@ typedef struct view_write {
     schema *schema; /* a reference; so is the ring */
     ring *ring;
     bool ring_known;   /* if not, the batch log gets all changes of the views */
-    mutations here;    /* rows of views that this node has */
-    mutations *others; /* by endpoint, those that others have */
+    mutations here;    /* view updates for this node */
+    mutations *others; /* view updates for other nodes, by endpoint */
     mutations all_others;
 } view_write;
 
@@ -36,16 +37,16 @@ static void end(view_write *x)
     ring_unref(x->ring);
 }
 
-/* ---- who has the view's rows ---- */
+/* ---- routing view updates ---- */
 
-static void share_out(view_write *x, const table *t, bytes key, const mutations *changes)
+static void route_changes(view_write *x, const table *t, bytes key, const mutations *changes)
 {
-    const replication *copies;
+    const replication *rep;
     uint8_t room[2][TOKEN_FIXED_MAX];
-    uint16_t who[RING_NODES_MAX];
+    uint16_t targets[RING_NODES_MAX];
     const ring *r = x->ring;
     arena *a = x->rq->arena;
-    if (keyspace_replication(t->in, &copies, NULL) < 0)
+    if (keyspace_replication(t->in, &rep, NULL) < 0)
         return;
     for (unsigned i = 0; i < changes->n && !x->ring_known; i++)
         *mutations_add(&x->all_others, a) = changes->p[i];
@@ -56,14 +57,14 @@ static void share_out(view_write *x, const table *t, bytes key, const mutations 
         unsigned n =
             r->n_endpoints == 1
                 ? 0
-                : pairs_find_view_replicas(r, copies, token_of(r->partitioner, key, room[0]),
-                                           token_of(r->partitioner, m->key, room[1]), who);
+                : pairs_find_view_replicas(r, rep, token_of(r->partitioner, key, room[0]),
+                                           token_of(r->partitioner, m->key, room[1]), targets);
         bool here = r->n_endpoints == 1, away = false;
         for (unsigned k = 0; k < n; k++) {
-            here |= who[k] == r->local;
-            away |= who[k] != r->local;
-            if (who[k] != r->local)
-                *mutations_add(&x->others[who[k]], a) = *m;
+            here |= targets[k] == r->local;
+            away |= targets[k] != r->local;
+            if (targets[k] != r->local)
+                *mutations_add(&x->others[targets[k]], a) = *m;
         }
         if (here)
             *mutations_add(&x->here, a) = *m;
@@ -78,7 +79,7 @@ typedef struct changed_partition {
     const table *table;
     const mutation *m;
     const partition *before; /* NULL: nothing was there */
-    range_tombstone *ranges; /* those that the mutation makes, and those that were there */
+    range_tombstone *ranges; /* the mutation's; old_ranges are the stored ones */
     uint32_t n_ranges, n_old_ranges;
     range_tombstone *old_ranges;
 } changed_partition;
@@ -88,7 +89,7 @@ static int by_start(const void *a, const void *b)
     return bytes_cmp(((const clustering_slice *)a)->start, ((const clustering_slice *)b)->start);
 }
 
-/* All rows that the mutation touches. None: the whole partition. */
+/* Slices for all rows that the mutation touches. No slices mean the whole partition. */
 static unsigned touched(const mutation *m, arena *a, const clustering_slice **ret)
 {
     clustering_slice *s = arena_array(a, clustering_slice, m->n_rows + (size_t)m->n_ranges + 1);
@@ -138,15 +139,16 @@ static void derive_row(view_write *x, const table *t, bytes key, const changed_r
         mutations changes = {0};
         view_source from = {t, views.p[i], key, now_s};
         if (!build_queue_writes_enabled(x->c, &views.p[i]->id))
-            continue; /* its build will tell it */
+            continue; /* its build will add the row */
         view_derive(&from, r->before, r->after, x->rq->arena, &changes);
         for (unsigned k = 0; k < r->n_written; k++)
             view_derive_superseded(&from, r->written[k], r->after, x->rq->arena, &changes);
-        share_out(x, t, key, &changes);
+        route_changes(x, t, key, &changes);
     }
 }
 
-/* The row that was there, if any, and what is written to it: one or more of the mutation's. */
+/* Derives the view updates for one row. `before` is the stored row or NULL, and `written` lists the
+ * mutation's n rows with that clustering. */
 static void change_row(view_write *x, const changed_partition *p, row *before,
                        const row *const *written, unsigned n)
 {
@@ -218,7 +220,7 @@ static int by_partition(const void *a, const void *b)
     return c ? c : bytes_cmp(x->key, y->key);
 }
 
-/* Several mutations of one partition as one. */
+/* Combines several mutations of one partition. */
 static mutation joined(const mutation *const *ms, size_t n, arena *a)
 {
     mutation all = *ms[0];
@@ -250,26 +252,26 @@ static int co_fn derive_partition(view_write *x, const mutation *const *ms, size
 
 static int co_fn derive_all(view_write *x, const mutation *const *ms, size_t n)
 {
-    const mutation **viewed = arena_array(x->rq->arena, const mutation *, n);
-    size_t n_viewed = 0;
+    const mutation **with_views = arena_array(x->rq->arena, const mutation *, n);
+    size_t n_with_views = 0;
     int r = 0;
     for (size_t i = 0; i < n; i++)
         if (has_views(x->schema, ms[i]))
-            viewed[n_viewed++] = ms[i];
-    qsort(viewed, n_viewed, sizeof *viewed, by_partition);
-    for (size_t i = 0, end; i < n_viewed && r == 0; i = end) {
-        for (end = i + 1; end < n_viewed && !by_partition(&viewed[i], &viewed[end]);)
+            with_views[n_with_views++] = ms[i];
+    qsort(with_views, n_with_views, sizeof *with_views, by_partition);
+    for (size_t i = 0, end; i < n_with_views && r == 0; i = end) {
+        for (end = i + 1; end < n_with_views && !by_partition(&with_views[i], &with_views[end]);)
             end++;
-        r = derive_partition(x, viewed + i, end - i);
+        r = derive_partition(x, with_views + i, end - i);
     }
     return r;
 }
 
 /* ---- writing ---- */
 
-/* What is for others goes into the batch log, in the same step. */
-static int co_fn write_here(view_write *x, const mutation *const *ms, size_t n,
-                            batchlog_entry *entry)
+/* The updates for other nodes go into the batch log, atomically with the local write. */
+static int co_fn write_local(view_write *x, const mutation *const *ms, size_t n,
+                             batchlog_entry *entry)
 {
     arena *a = x->rq->arena;
     const mutation **all = arena_array(a, const mutation *, n + x->here.n + 1);
@@ -290,16 +292,17 @@ static int co_fn write_here(view_write *x, const mutation *const *ms, size_t n,
     return n ? replica_write(x->c, x->rq, all, n) : 0;
 }
 
-static void co_fn forget(view_write *x, request *rq, const batchlog_entry *entry)
+static void co_fn remove_batchlog_entry(view_write *x, request *rq, const batchlog_entry *entry)
 {
     mutation m = batchlog_entry_removal(batchlog_entry_table(x->schema), uuid_bytes(&entry->id),
                                         entry->timestamp_us, env_now_us(rq->env));
     const mutation *list = &m;
-    replica_write(x->c, rq, &list, 1); /* else it is written once more */
+    replica_write(x->c, rq, &list, 1); /* if this fails, the entry is replayed */
 }
 
-/* Half of the time is left to whoever waits for this node. */
-static void co_fn write_there(view_write *x, const batchlog_entry *entry)
+/* Waits for half of the write timeout, to leave time for the coordinator that waits for this
+ * node. */
+static void co_fn write_remote(view_write *x, const batchlog_entry *entry)
 {
     err_info ignored;
     request own = *x->rq;
@@ -321,7 +324,7 @@ static void co_fn write_there(view_write *x, const batchlog_entry *entry)
     bool done = g->answered == g->n;
     gather_leave(g);
     if (done)
-        forget(x, &own, entry);
+        remove_batchlog_entry(x, &own, entry);
 }
 
 static int co_fn lock_all(view_write *x, const mutation *const *ms, size_t n, key_locks *ret)
@@ -344,10 +347,10 @@ static int co_fn write_locked(view_write *x, const mutation *const *ms, size_t n
         return err_set(x->rq->err, r, "Other writes to the same partition took too long");
     r = derive_all(x, ms, n);
     if (r == 0)
-        r = write_here(x, ms, n, &entry);
+        r = write_local(x, ms, n, &entry);
     key_lock_give_all(x->rq->env, &locks);
     if (r == 0 && x->all_others.n && x->ring_known)
-        write_there(x, &entry);
+        write_remote(x, &entry);
     return r;
 }
 
@@ -356,10 +359,10 @@ int co_fn views_write(coordinator *c, request *rq, const mutation *const *ms, si
     view_write x;
     arena a;
     request own = *rq;
-    bool viewed = false;
-    for (size_t i = 0; i < n && !viewed; i++)
-        viewed = has_views(current_schema(c, rq->env), ms[i]);
-    if (!viewed)
+    bool with_views = false;
+    for (size_t i = 0; i < n && !with_views; i++)
+        with_views = has_views(current_schema(c, rq->env), ms[i]);
+    if (!with_views)
         return replica_write(c, rq, ms, n);
     arena_init(&a, 16 << 10);
     own.arena = &a;
@@ -390,11 +393,11 @@ int co_fn views_add_rows(coordinator *c, request *rq, const table *view, const m
             view_derive(&(view_source){t, view, m->key, now_s}, NULL, &m->rows[k], rq->arena,
                         &changes);
         }
-        share_out(&x, t, m->key, &changes);
+        route_changes(&x, t, m->key, &changes);
     }
-    int r = write_here(&x, NULL, 0, &entry);
+    int r = write_local(&x, NULL, 0, &entry);
     if (r == 0 && x.all_others.n && x.ring_known)
-        write_there(&x, &entry);
+        write_remote(&x, &entry);
     end(&x);
     return r;
 }

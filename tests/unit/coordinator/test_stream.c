@@ -148,14 +148,15 @@ static const char *givers_to(stream_plan_input q, ring *r, int copies)
     return text;
 }
 
-static const char *givers(ring *r, int copies, bool patient)
+static const char *givers(ring *r, int copies, bool wait_for_down)
 {
-    return givers_to((stream_plan_input){.goal = STREAM_GAINED, .patient = patient}, r, copies);
+    return givers_to((stream_plan_input){.goal = STREAM_GAINED, .wait_for_down = wait_for_down}, r,
+                     copies);
 }
 
-static const char *givers_for(stream_goal goal, ring *r, int copies, bool patient)
+static const char *givers_for(stream_goal goal, ring *r, int copies, bool wait_for_down)
 {
-    return givers_to((stream_plan_input){.goal = goal, .patient = patient}, r, copies);
+    return givers_to((stream_plan_input){.goal = goal, .wait_for_down = wait_for_down}, r, copies);
 }
 
 static void whose_place_is_taken_gives(void **state)
@@ -184,7 +185,7 @@ static void for_what_is_optional_nobody_waits(void **state)
 {
     (void)state;
     static const place down[] = {{50, true}, {0, true}, {100, false}, {200, true}, {300, true}};
-    stream_plan_input q = {.goal = STREAM_GAINED, .patient = true, .optional = true};
+    stream_plan_input q = {.goal = STREAM_GAINED, .wait_for_down = true, .optional = true};
     assert_string_equal(givers_to(q, changing_ring(down, 5, TRANSITION_JOIN), 2), "1* 3");
     assert_string_equal(givers_to(q, changing_ring(down, 5, TRANSITION_JOIN), 1), "?");
     static const place alone[] = {{0, true}, {100, false}, {200, true}};
