@@ -186,7 +186,8 @@ static void measure_allocation(const world *w, const ring *r)
     arena a;
     arena_init(&a, 1 << 20);
     double before = cpu_s();
-    must(allocation_choose(&(allocation){.ring = r, .n = w->n_tokens, .copies = 3}, &a) != NULL);
+    must(allocation_choose(&(allocation){.ring = r, .n = w->n_tokens, .replication_factor = 3},
+                           &a) != NULL);
     printf("choosing the tokens of a node that joins: %.1f s\n", cpu_s() - before);
     arena_done(&a);
 }
