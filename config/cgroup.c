@@ -67,7 +67,7 @@ static bool has_word(const char *list, const char *word)
 
 typedef struct hierarchy {
     const char *root;
-    const char *controller; /* "": the unified one of v2 */
+    const char *controller; /* "": the unified hierarchy of v2 */
     const char *group;      /* of this process, as /proc/self/cgroup names it */
 } hierarchy;
 

@@ -12,8 +12,8 @@ typedef struct cgroup_limits {
     int64_t cores;        /* the CPU quota, rounded up; 0: no limit */
 } cgroup_limits;
 
-/* root: is put before every path; "" for the running system. */
+/* root is the prefix of every path; "" for the running system. */
 cgroup_limits cgroup_read_limits(const char *root);
 
-/* How much of its memory limit this process uses itself; 0 if unknown. Any thread. */
+/* The resident memory of this process; 0 if unknown. Any thread. */
 size_t process_resident_bytes(void);

@@ -1,4 +1,4 @@
-/* internal.h: between the files of server/config.
+/* internal.h: between the files of config/.
  *
  * keys.c knows the table and how text becomes a value; yaml.c walks a document; check.c checks
  * what belongs together; address.c asks the host; files.c reads the files beside the yaml;

@@ -1,8 +1,8 @@
 /* jvm_files.c: -D properties in cassandra-env.sh and in the jvm*.options files.
  *
- * The script is not run: it needs a JVM. Its properties therefore do not act. They are named in the
- * log, and one that asks for a protection stops the start. The only condition that is evaluated is
- * LOCAL_JMX, because the script that Cassandra ships asks for JMX authentication in the branch
+ * The script is not run: it needs a JVM. Its properties therefore have no effect. They are named in
+ * the log, and one that asks for a protection stops the start. The only condition that is evaluated
+ * is LOCAL_JMX, because the script that Cassandra ships asks for JMX authentication in the branch
  * that it does not take. Both branches of any other condition count.
  */
 #include <stdlib.h>
@@ -18,12 +18,12 @@ typedef struct scan {
     config_list idle;
     const char *local_jmx; /* the variable; NULL: unset */
     unsigned depth;        /* of `if` */
-    /* Bit d is of the `if` at depth d. */
+    /* Bit d belongs to the `if` at depth d. */
     uint64_t evaluated, skipped;
     err_info *e;
 } scan;
 
-/* Losing these would lose data or open a port, although the node supports them. */
+/* The node supports these properties, and ignoring them would lose data or open a port. */
 static bool must_act(const char *name, const char *value)
 {
     bool on;

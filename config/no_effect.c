@@ -1,5 +1,5 @@
-/* no_effect.c: settings that do not act. Each is named in the log, or stops the start if it asks
- * for a protection. Values of such settings are not logged: any of them may be a secret. */
+/* no_effect.c: settings that have no effect. Each is named in the log, or stops the start if it
+ * asks for a protection. Their values are not logged, because any of them may be a secret. */
 #include <strings.h>
 
 #include "base/must.h"
@@ -56,7 +56,7 @@ int config_set_refused(config *c, const config_key *k, const char *text, const c
     bool on;
     if (!config_is_off(k, text))
         return config_refuse(k, text, w, e);
-    /* A switch in the position that this node has anyway is obeyed. JMX's switches are not. */
+    /* A switch that is set to this node's fixed behavior is in effect, except for those of JMX. */
     if (!w->file || !config_parse_bool(text, &on))
         config_note_no_effect(c, w);
     return 0;

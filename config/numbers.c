@@ -2,7 +2,7 @@
 #include "base/must.h"
 #include "config/internal.h"
 
-/* Settings that have no key, or whose key takes more than a change at run time does. */
+/* Settings that have no key, or whose key accepts more values than a change at run time does. */
 static const config_key run_time_keys[] = {
     {.name = "hinted_handoff_enabled", .type = T_BOOL},
     {.name = "hinted_handoff_paused", .type = T_BOOL},

@@ -1,4 +1,4 @@
-/* Settings as text, for those who ask what acts. */
+/* The effective settings as text. */
 #include <string.h>
 
 #include "base/must.h"

@@ -1,8 +1,5 @@
-/* grammar.y: CQL 2.0 (lemon).
- *
- * Keywords are names wherever the keyword itself cannot stand; not those that follow what may be
- * left out (FROM, ON).
- */
+/* grammar.y: CQL 2.0 (lemon). A keyword is a name wherever the keyword itself is not valid. FROM
+ * and ON are exceptions, because they follow optional names. */
 %include {
 #include "proto/cql2/parser.h"
 

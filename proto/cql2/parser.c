@@ -10,7 +10,7 @@ void cql2_fail(cql2_parser *p, const char *message)
     p->failed = true;
 }
 
-/* token null: the end of the text. */
+/* A null token is the end of the text. */
 void cql2_unexpected(cql2_parser *p, bytes token)
 {
     int line = token.p ? 1 : 0;
@@ -25,7 +25,7 @@ void cql2_unexpected(cql2_parser *p, bytes token)
                               token.p ? arena_str(p->arena, token) : "<EOF>"));
 }
 
-/* ---- what tokens mean ---- */
+/* ---- values of tokens ---- */
 
 bytes cql2_text(cql2_parser *p, bytes token)
 {
@@ -93,7 +93,7 @@ cql2_write cql2_insert(cql2_parser *p, cql2_terms names, cql2_terms values)
 int cql2_parse_paced(bytes text, const cql2_pacer *pacer, arena *a, const cql2_statement **ret,
                      err_info *e)
 {
-    uint8_t *copy = arena_alloc(a, text.n + 1); /* the lexer wants a NUL behind it */
+    uint8_t *copy = arena_alloc(a, text.n + 1); /* the lexer needs a trailing NUL */
     if (text.n)
         memcpy(copy, text.p, text.n);
     copy[text.n] = 0;

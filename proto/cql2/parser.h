@@ -18,17 +18,17 @@ int cql2_next_token(cql2_parser *p, bytes *ret_text);
 /* Feeds all tokens to the grammar (grammar.y). */
 void cql2_run_grammar(cql2_parser *p);
 
-/* The first failure counts. */
+/* Only the first failure is reported. */
 void cql2_fail(cql2_parser *p, const char *message);
 void cql2_unexpected(cql2_parser *p, bytes token);
 
-/* ---- what tokens mean ---- */
+/* ---- values of tokens ---- */
 bytes cql2_text(cql2_parser *p, bytes token); /* without quotes */
 cql2_term cql2_term_of(cql2_parser *p, bytes token);
 cql2_term cql2_marker(cql2_parser *p);
 int64_t cql2_integer(cql2_parser *p, bytes token);
 consistency cql2_level(cql2_parser *p, bytes token);
-/* name = base -3: the lexer takes the sign for the number's. */
+/* name = base -3: the lexer reads the minus as the sign of the number. */
 cql2_assignment cql2_decrement(cql2_parser *p, cql2_term name, cql2_term base, bytes number);
 /* The first column is the key. */
 cql2_write cql2_insert(cql2_parser *p, cql2_terms names, cql2_terms values);

@@ -1,23 +1,24 @@
-/* tree.h: a statement of CQL 2 as a syntax tree.
+/* tree.h: the syntax tree of a CQL 2 statement.
  *
- * CQL 2 is what Thrift clients spoke before CQL 3 (execute_cql_query): it tells of column families
- * as Thrift's calls do, of rows with a key and named columns. Names and literals keep their text,
- * in the case in which it was typed; what it means, the types of the column family decide.
+ * Thrift clients used CQL 2 (execute_cql_query) before CQL 3. It has Thrift's data model: column
+ * families of rows with a key and named columns. Names and literals keep their text and case. The
+ * column family's types determine their values.
  *
  * Owner:  the tree lives in the arena and points into the text.
- * Thread: pure functions. Errors: ERR_SYNTAX with place and sentence.
+ * Thread: pure functions.
+ * Errors: ERR_SYNTAX, with the position in the message.
  */
 #pragma once
 #include "base/arena.h"
 #include "base/errors.h"
 #include "model/consistency.h"
 
-enum { CQL2_ROWS = 10000, CQL2_COLUMNS = 10000 }; /* where a SELECT does not say how many */
+enum { CQL2_ROWS = 10000, CQL2_COLUMNS = 10000 }; /* default limits of a SELECT */
 
 /* A name or a value: text, or the value bound to a marker. */
 typedef struct cql2_term {
     bytes text;
-    int marker; /* its number from 0 on, or -1 */
+    int marker; /* its index, or -1 */
 } cql2_term;
 typedef struct cql2_terms {
     uint32_t n;
@@ -55,11 +56,11 @@ typedef struct cql2_select {
     cql2_selected selected;
     cql2_terms columns; /* names; the start and end of a range */
     bool counts, reversed, has_first;
-    int64_t first, limit; /* columns of a row, rows */
+    int64_t first, limit; /* limits: columns per row, rows */
     cql2_table table;
     cql2_using using;
     cql2_keys keys;           /* of IN; n = 0: none */
-    cql2_relations relations; /* or these, on the key or on columns */
+    cql2_relations relations; /* otherwise: on the key or on columns */
 } cql2_select;
 
 /* name = value; name = base + value; name = base - value. */
@@ -77,10 +78,10 @@ typedef struct cql2_write {
     bool deletes;
     cql2_table table;
     cql2_using using;
-    cql2_assignments set; /* names only where it deletes; without any: the row */
+    cql2_assignments set; /* a DELETE has only names; none: the whole row */
     cql2_keys keys;
 } cql2_write;
-/* A write by itself is a batch of one, which says nothing of its own. */
+/* A single write is a batch of one (`alone`) without a USING clause of its own. */
 typedef struct cql2_batch {
     bool alone;
     cql2_using using;

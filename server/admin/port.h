@@ -1,4 +1,4 @@
-/* port.h: the way of a request through the management port.
+/* port.h: the path of a request through the management port.
  *
  * Each connection is a coroutine on worker 0 (connections.c). It reads a request (http/http.h),
  * passes it to admin_dispatch, and sends the JSON tree or the text that the endpoint's handler

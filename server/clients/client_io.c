@@ -47,7 +47,8 @@ int64_t client_idle_deadline(const worker *w)
     return ms ? env_mono_us(w->env) + ms * 1000 : NO_DEADLINE;
 }
 
-/* Input that no request has taken yet is on no account, so a crowd reads in small steps. */
+/* Buffered input is charged to no account, so the buffer is small when there are many
+ * connections. */
 int co_fn client_wait(connection *c, size_t n, bool trusted)
 {
     const worker *w = c->worker;

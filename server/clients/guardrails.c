@@ -1,4 +1,4 @@
-/* Guardrails as the configuration has them. */
+/* Builds the guardrails from the configuration. */
 #include "server/clients/guardrails.h"
 
 #include <stdlib.h>

@@ -1,4 +1,4 @@
-/* guardrails.h: what the configuration forbids clients, for cql_limits. */
+/* guardrails.h: the configured guardrails, for cql_limits. */
 #pragma once
 #include "config/config.h"
 #include "cql/guardrails.h"

@@ -350,7 +350,7 @@ tls *encryption_of_admin(const node *n)
 
 /* ---- other nodes ---- */
 
-/* One of which nothing is known yet may be anywhere. */
+/* An unknown peer counts as being in another data center. */
 static bool is_encrypted(void *arg, env *e, const char *peer)
 {
     const node *n = arg;
@@ -382,7 +382,7 @@ messaging_tls encryption_of_peers(node *n)
 
 /* ---- clients ---- */
 
-/* A flood of them does not fill the log. */
+/* Logs the first 16 failures and then every power of two, so that a flood does not fill the log. */
 static void log_failed_handshake(worker *w, const char *why)
 {
     uint64_t failed = atomic_fetch_add(&w->node->encryption->failed, 1) + 1;
@@ -394,7 +394,7 @@ static void log_failed_handshake(worker *w, const char *why)
 bool co_fn encryption_accept_client(worker *w, stream *s, client_port port)
 {
     err_info why = {0};
-    connection c = {0}; /* one that a stopping node must end */
+    connection c = {0}; /* registered so that a stop can close it */
     tls *t = w->node->encryption->clients;
     if (!t)
         return true;

@@ -1,4 +1,5 @@
-/* encryption.h: who is talked to by TLS, as cassandra.yaml says: clients, and other nodes.
+/* encryption.h: TLS for clients, the management port and other nodes, as cassandra.yaml configures
+ * it.
  *
  * Thread: opened and closed on worker 0; the rest on any.
  */
@@ -16,9 +17,9 @@ encryption *encryption_free(encryption *e);
 int encryption_open(node *n, err_info *err);
 /* Ends the periodic reload. */
 void co_fn encryption_stop(node *n);
-/* Reads them again, for connections to come. A store that fails keeps its old content. */
+/* Reloads keys and certificates for new connections. A store that fails keeps its old content. */
 int co_fn encryption_reload(node *n, err_info *err);
 tls *encryption_of_admin(const node *n); /* NULL: the management port has no TLS */
 messaging_tls encryption_of_peers(node *n);
-/* A client has connected; false: it goes away again. */
+/* Runs the TLS handshake of a new client, if TLS is on. False: close the connection. */
 bool co_fn encryption_accept_client(worker *w, stream *s, client_port port);

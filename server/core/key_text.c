@@ -2,7 +2,7 @@
 
 #include "model/key.h"
 
-/* conditions: with the columns' names, and texts quoted. */
+/* conditions: with column names and quoted strings, as in a WHERE clause. */
 static const char *join(arena *a, const table *t, bytes key, bool conditions)
 {
     bytes *parts = arena_array(a, bytes, t->n_partition);

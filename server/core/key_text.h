@@ -1,4 +1,4 @@
-/* key_text.h: partition keys as people read them. */
+/* key_text.h: partition keys as readable text. */
 #pragma once
 #include "model/schema/schema.h"
 

@@ -48,7 +48,7 @@ bool node_advance(node *n, node_state from, node_state to);
 bool node_is_starting(const node *n);
 bool node_is_in_cluster(const node *n);
 bool node_is_stopping(const node *n);
-/* Whether the node has started, and is neither changing its place in the ring nor stopping. */
+/* Whether the node has started, and is neither changing its tokens nor stopping. */
 bool node_is_steady(const node *n);
 /* Cassandra's name for the state, as nodetool netstats prints it. */
 const char *node_mode_name(const node *n);

@@ -44,7 +44,7 @@ enum { RECENT_STATEMENTS = 16, RECENT_USES = 64 };
 typedef struct recent_statement {
     statement *statement; /* or NULL */
     unsigned users;       /* requests that hold it without their own reference */
-    unsigned before;      /* statements that had this slot */
+    unsigned before;      /* how many statements had this slot before */
     unsigned uses;        /* since the last lookup in the shared cache, which keeps it there */
 } recent_statement;
 

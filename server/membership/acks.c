@@ -1,5 +1,6 @@
-/* Does everybody know? Each node is told of the newest record and says whether it goes by it, on
- * all its workers, and has on its disk what it would need to do so after a crash. */
+/* Acknowledgments of a topology change. The leader sends the newest record to every node. A node
+ * acknowledges it once all its workers use the record, and its disk holds what it needs to use the
+ * record after a crash. */
 #include <stdio.h>
 #include <string.h>
 
@@ -7,12 +8,12 @@
 #include "server/membership/membership_internal.h"
 #include "server/membership/peer_list.h"
 
-/* ---- being told ---- */
+/* ---- acknowledging ---- */
 
 typedef struct ack_request {
     membership *m;
     transition record;
-    uint64_t ring_hash; /* of who tells */
+    uint64_t ring_hash; /* of the sender's ring */
     err_info *err;
     int result;
 } ack_request;
@@ -22,14 +23,14 @@ static void no_op(void *arg)
     (void)arg;
 }
 
-/* Rings are handed to the workers in order. */
+/* Workers receive rings in order, so a call that returns shows that the worker has the newest. */
 static void co_fn wait_for_workers(const node *n)
 {
     for (unsigned i = 0; i < n->n_workers; i++)
         env_call(n->home, n->home->peers[i], no_op, NULL);
 }
 
-/* What the record says of them must hold without it, too, for the next one replaces it. */
+/* The gossiped statuses must match the record, because the next record replaces it. */
 static bool statuses_match(const gossip *g, const transition *t)
 {
     bool match = true;
@@ -98,13 +99,13 @@ int co_fn acks_handle(void *arg, request *rq, const message *q, buf *reply)
     return h.result;
 }
 
-/* ---- telling ---- */
+/* ---- requesting acknowledgments ---- */
 
 typedef struct ack_round {
     membership *m;
     ring *ring;
     buf body;
-    bool *missing; /* by endpoint: down, or silent */
+    bool *missing; /* by endpoint: down, or not answering */
     unsigned n_missing;
     const char *lagging; /* the address of a live node that has not acknowledged the step */
     err_info why;        /* its answer */
@@ -116,7 +117,8 @@ static void note_missing(ack_round *x, unsigned i)
     x->n_missing++;
 }
 
-/* Who is dead for good is not asked, and has no say before it has heard. */
+/* A host that is permanently dead is not asked. If it returns, it has no effect until it has
+ * learned the record. */
 static bool is_declared_dead(const ack_round *x, const endpoint *e)
 {
     const transition *t = &x->ring->change;
@@ -158,7 +160,7 @@ static void co_fn request_ack(void *arg, unsigned i)
 }
 
 /* Coordinator-only nodes are not in the ring, but route requests by it. Those that are down are not
- * asked: replicas refuse their requests until they know the step (ring.h, barred). */
+ * asked: replicas refuse their requests until they know the step (ring.h). */
 static void co_fn request_coordinator_acks(ack_round *x)
 {
     for (unsigned i = 0; i < x->ring->n_coordinators && !x->lagging; i++)
@@ -195,7 +197,7 @@ static transition_absent *find_absent(membership *m, const uuid *host)
     return NULL;
 }
 
-/* Everybody who is missing has been waited for already. */
+/* Whether every missing node has already been waited for. */
 static bool all_absent(membership *m, const ack_round *x)
 {
     for (unsigned i = 0; i < x->ring->n_endpoints; i++)
@@ -266,8 +268,8 @@ static void update_absent(membership *m, const ack_round *x)
     memcpy(m->absent, now, n * sizeof *now);
 }
 
-/* 1: ask again. Too many are down only when it has been patient: whoever tries again does not do so
- * all the time, and a removal can be forced meanwhile. */
+/* Returns 1 to try again. Fails for too many down nodes only after ring_delay, so that a caller
+ * that retries does not spin, and the operator can force a removal meanwhile. */
 static int co_fn try_once(membership *m, bool within_ring_delay, err_info *err)
 {
     arena a;

@@ -1,5 +1,5 @@
-/* What is true of the ring's changes: this node's book, and the votes by which the next record is
- * agreed on (transition.h). */
+/* Agreement on topology changes: this node's Paxos acceptor state, and the votes that choose the
+ * next record (transition.h). */
 #include <stdlib.h>
 
 #include "base/alloc.h"
@@ -10,7 +10,7 @@
 
 enum { TRIES = 40, PAUSE_US = 50000, PAUSE_JITTER_US = 400000 };
 
-/* ---- the book ---- */
+/* ---- the acceptor state ---- */
 
 static int co_fn save_acceptor(membership *m, const transition_acceptor *b, err_info *err)
 {
@@ -76,7 +76,7 @@ static int co_fn leave_ring(node *n, err_info *err)
     return r;
 }
 
-/* What it means for this node, before the book says that it is so. */
+/* Applies the record's effect on this node. Runs before the record is saved as known. */
 static int co_fn apply_record(node *n, const transition *t, err_info *err)
 {
     if (t->step >= STEP_SWITCHED && uuid_eq(t->new_host, n->host_id))
@@ -112,7 +112,7 @@ int co_fn agreement_learn(membership *m, const transition *t, err_info *err)
         if (r == 0)
             r = save_acceptor(m, &next, err);
         if (r == 0) {
-            must(next.known.epoch > m->acceptor.known.epoch); /* the lock kept others out */
+            must(next.known.epoch > m->acceptor.known.epoch); /* guaranteed by the lock */
             m->acceptor = next;
             log_record(m->node, t);
         }
@@ -130,12 +130,12 @@ typedef struct voter {
     const transition_vote *vote;
     err_info *err;
     bool yes;
-    transition_acceptor acceptor; /* afterwards */
+    transition_acceptor acceptor; /* after the vote */
     int result;
 } voter;
 
-/* Others may have finished an earlier try while its leader was away: who is in the ring cannot
- * come, nor can go who is not. */
+/* Other nodes may have finished an earlier attempt while its leader was down. A member of the ring
+ * cannot join it, and only a member can leave it. */
 static int check_applicable(const node *n, const transition *t, err_info *err)
 {
     static const uuid no_host;
@@ -152,7 +152,7 @@ static int check_applicable(const node *n, const transition *t, err_info *err)
                : err_set(err, ERR_INVALID, "The ring has already changed; check nodetool status");
 }
 
-/* What was promised or accepted is on the disk before it is said. */
+/* Saves a promise or an acceptance before it is sent. */
 static void co_fn vote_at_home(void *arg)
 {
     voter *v = arg;
@@ -200,9 +200,9 @@ typedef struct poll {
     ring *ring;
     transition_vote vote;
     unsigned voters, yes;
-    transition_acceptor best; /* known: the newest of all; accepted, value: of the highest ballot */
-    const char *old_release;  /* in the ring; its release does not vote */
-    bool rejected;            /* the change makes no sense to somebody */
+    transition_acceptor best; /* newest known record; value of the highest accepted ballot */
+    const char *old_release;  /* a member whose release does not vote */
+    bool rejected;            /* a voter finds the change inapplicable */
 } poll;
 
 static int co_fn ask_voter(poll *p, const endpoint *e, arena *a, bytes *ret)
@@ -244,7 +244,7 @@ static void count_vote(poll *p, bytes answer)
         p->best.promised = b.promised;
 }
 
-/* The nodes of the ring as it is read now. One that is dead, and is to go for that, has no vote. */
+/* The voters are the nodes that own tokens now, except a dead node that the change removes. */
 static bool has_vote(const poll *p, const endpoint *e)
 {
     const transition *t = &p->vote.value;
@@ -282,7 +282,7 @@ static bool co_fn poll_all(poll *p, bool accept)
     return p->yes > p->voters / 2;
 }
 
-/* 1: that one was in vain. */
+/* Returns 1 if the attempt got no majority. */
 static int co_fn try_once(membership *m, poll *p, const transition *next, err_info *err)
 {
     if (next->epoch != m->acceptor.known.epoch + 1)

@@ -4,19 +4,19 @@
 
 enum { TRIES_MAX = 16, EFFORT_MAX = 2000000 };
 
-/* A token by its first 8 bytes, which are in the ring's order. */
+/* A token, represented by its first 8 bytes, which sort in ring order. */
 typedef struct ring_point {
     uint64_t at;
-    unsigned owner; /* endpoint */
+    unsigned owner; /* index of the endpoint */
 } ring_point;
 
 typedef struct trial {
     const allocation *x;
-    uint64_t size, random; /* size: of the ring, less one */
-    bool rack;             /* only of this node's rack */
+    uint64_t size, random; /* size: of the token space, minus one */
+    bool rack;             /* consider only this node's rack */
     unsigned n;
-    ring_point *points; /* of the data centre, ascending; with room for those to come */
-    double *load;       /* by endpoint: of the ring, as first replica */
+    ring_point *points; /* of the data center, ascending; has space for the new tokens */
+    double *load;       /* by endpoint: the size of its primary ranges */
 } trial;
 
 static uint64_t next_random(trial *p)
@@ -27,14 +27,15 @@ static uint64_t next_random(trial *p)
     return z ^ z >> 31;
 }
 
-/* Of the range that ends with a place; that of the only one is the ring. */
+/* The size of the range that ends at point i. A single point owns the whole ring. */
 static uint64_t range_size(const trial *p, unsigned i)
 {
     uint64_t before = p->points[i ? i - 1 : p->n - 1].at;
     return p->n == 1 ? p->size : (p->points[i].at - before) & p->size;
 }
 
-/* With as many racks as copies each rack has one of everything, and is a ring for itself. */
+/* If the number of racks equals the replication factor, each rack holds one replica of every row
+ * and is balanced as a ring of its own. */
 static bool is_allocated_by_rack(const allocation *x)
 {
     const ring *r = x->ring;
@@ -51,7 +52,7 @@ static bool is_allocated_by_rack(const allocation *x)
     return racks == x->replication_factor;
 }
 
-/* Somebody with whom the ranges are to be shared. */
+/* Whether the endpoint competes with this node for ranges. */
 static bool is_neighbor(const trial *p, unsigned i)
 {
     const ring *r = p->x->ring;
@@ -73,7 +74,7 @@ static void load_ring(trial *p, arena *a)
         p->load[p->points[i].owner] += (double)range_size(p, i);
 }
 
-/* The longest range of who has most, more or less. */
+/* Finds the longest range of the most loaded node, with some randomness. */
 static unsigned find_longest(trial *p)
 {
     unsigned best = 0;
@@ -104,7 +105,7 @@ static void split_range(trial *p, double wanted)
     p->points[i] = mine;
 }
 
-/* No two nodes have the same token, in whatever rack they are. */
+/* Tokens must be unique across all racks. */
 static bool is_taken(const ring *r, bytes token)
 {
     unsigned i = r->n_tokens ? ring_find(r, token) : 0;
@@ -140,12 +141,12 @@ static const bytes *try_once(trial *p, arena *a)
         if (p->points[i].owner == p->x->ring->local)
             tokens[k++] = token_at(p, p->points[i].at, a);
     uint64_t first = next_random(p) & p->size;
-    for (; k < n; k++) /* nobody else is there */
+    for (; k < n; k++) /* no other node: space them evenly */
         tokens[k] = token_at(p, (first + k * (p->size / n)) & p->size, a);
     return tokens;
 }
 
-/* What the fullest node would have then, of all copies. */
+/* The largest ownership share that any node would have with these tokens, counting all replicas. */
 static double largest_share(const allocation *x, const bytes *tokens, arena *a)
 {
     const ring *r = x->ring;

@@ -1,20 +1,21 @@
-/* allocation.h: tokens for a new node that leave the ring evenly parted, for a number of copies in
- * its data centre.
+/* allocation.h: chooses tokens for a new node that balance ownership for a replication factor in
+ * its data center.
  *
- * Tries several ways to take from those who have most what each can spare, and keeps the one after
- * which the fullest node has least.
+ * Each trial splits ranges of the most loaded nodes. The result is the trial that leaves the
+ * smallest maximum load.
  *
- * Thread: pure but for chance.
+ * Thread: any. The result depends only on the arguments, including the seed.
  */
 #pragma once
 #include "gossip/ring.h"
 
 typedef struct allocation {
-    const ring *ring;            /* with this node in it, whose tokens do not matter */
-    unsigned replication_factor; /* of each row in its data centre */
+    const ring *ring;            /* includes this node, whose tokens are ignored */
+    unsigned replication_factor; /* in this node's data center */
     unsigned n;                  /* tokens wanted */
     uint64_t seed;
 } allocation;
 
-/* n of them, ascending, in the arena. Only for partitioners whose tokens are numbers: else NULL. */
+/* Returns n tokens in ascending order, in the arena. NULL if the partitioner's tokens are not
+ * numbers. */
 const bytes *allocation_choose(const allocation *x, arena *a);

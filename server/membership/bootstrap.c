@@ -113,9 +113,10 @@ const char *bootstrap_unstreamed_peer(const node *n, arena *a)
     return NULL;
 }
 
-/* ---- is there anything to take over? ---- */
+/* ---- deciding whether to stream ---- */
 
-/* Somebody is in the ring, and all have the schema of this node, in which there is nothing yet. */
+/* Whether the ring has a member, and all nodes have this node's schema, which has no user
+ * tables. */
 static bool ring_is_empty(node *n)
 {
     const gossip *g = gossiper_state(n->gossiper);
@@ -123,7 +124,7 @@ static bool ring_is_empty(node *n)
     unsigned others = 0;
     schema *s = coordinator_schema(n->coordinator, n->home);
     uuid_format(s->version, ours);
-    /* Some, from a start that did not get far; and roles are rows that no schema tells of. */
+    /* An interrupted start may have left tables. Roles are rows that the schema does not reveal. */
     bool empty = !has_tables(s) && !node_requires_login(n);
     schema_unref(s);
     for (size_t i = 0; i < gossip_size(g); i++) {
@@ -142,7 +143,7 @@ static bool replaces(const node *n)
     return !uuid_eq(n->cluster->replaces, no_host);
 }
 
-/* The ring has it already: the others must not count on it before it has its rows. */
+/* The ring already lists this host, so peers must not use it as a replica until it has its rows. */
 static bool hide_if_replacing_own_address(node *n)
 {
     if (n->cluster->same_address_replace) {
@@ -190,14 +191,14 @@ static int co_fn join_without_streaming(node *n, err_info *err)
     return 0;
 }
 
-/* Its own name has resolved only after another seed answered. */
+/* The node's own name in the seed list may resolve only after another seed has answered. */
 static bool is_first_seed(const node *n)
 {
     return !replaces(n) && !n->cluster->same_address_replace && bootstrap_is_seed(n) &&
            !has_other_member(gossiper_state(n->gossiper));
 }
 
-/* A seed that was starting itself may not have known anybody. */
+/* Waits for a live member: a seed that was starting itself may not have known any. */
 static void co_fn wait_for_others(node *n)
 {
     unsigned others = 0;
@@ -212,7 +213,7 @@ static void co_fn wait_for_others(node *n)
     }
 }
 
-/* Others may go first, or too few be up for the ring to change. */
+/* Retries while another change is in progress, or too few nodes are up for the ring to change. */
 static int co_fn run_topology_change(node *n, err_info *err)
 {
     const transition t = {.kind = replaces(n) ? TRANSITION_REPLACE : TRANSITION_JOIN,
@@ -234,7 +235,7 @@ static int co_fn run_topology_change(node *n, err_info *err)
     }
 }
 
-/* ---- what has come, for the next life ---- */
+/* ---- the streaming checkpoint, for resuming after a restart ---- */
 
 static int co_fn save_stream_checkpoint(void *arg, bytes checkpoint, err_info *err)
 {
@@ -256,7 +257,7 @@ static void co_fn load_stream_checkpoint(node *n)
     arena_done(&a);
 }
 
-/* ---- the whole ---- */
+/* ---- the bootstrap ---- */
 
 int co_fn bootstrap_run(node *n, err_info *err)
 {

@@ -1,18 +1,18 @@
-/* bootstrap.h: how a node that was never in the ring gets into it: it takes its ranges over first.
+/* bootstrap.h: a new node streams its ranges and then enters the ring.
  *
- * It joins at once when there is nothing to take over, or it shall not (seeds, auto_bootstrap:
- * false), or somebody in the ring is of a release that cannot give. One change of the ring at a
- * time (membership.h): others wait for their turn. A node that dies before it is in goes on where
- * it stood, if it is back before the others end the change.
+ * It joins without streaming if there is no data, if it is a seed, if auto_bootstrap is false, or
+ * if a member runs a release that cannot stream. Only one topology change runs at a time
+ * (membership.h), so other new nodes wait. A node that crashes during its bootstrap resumes it, if
+ * it restarts before the other nodes cancel the change.
  *
- * Thread: worker 0. Between cluster_join and cluster_stop_messaging.
+ * Thread: worker 0, between cluster_join and cluster_stop_messaging.
  */
 #pragma once
 #include "server/core/node.h"
 
-/* What the node announces at first: JOINING or NORMAL. */
+/* The status that the node announces first: JOINING or NORMAL. */
 endpoint_status bootstrap_status(const node *n);
-/* After the shadow round. False: it is NORMAL at once. */
+/* Call it after the shadow round. False: the node is NORMAL at once. */
 bool bootstrap_is_needed(node *n);
 /* Returns once the node has its data and is NORMAL. ERR_CANCELLED: it is stopping. */
 int co_fn bootstrap_run(node *n, err_info *err);

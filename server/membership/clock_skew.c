@@ -39,7 +39,7 @@ const endpoint *clock_skew_largest(const node *n, const ring *r, clock_skew *ret
 
 /* ---- measuring ---- */
 
-/* Gives the samples the order of the ring's endpoints, and drops those of earlier generations. */
+/* Puts the samples in the order of the ring's endpoints, and drops those of earlier generations. */
 static void follow_ring(safeguards *s, const ring *r)
 {
     bool same = s->clocks.n == r->n_endpoints;

@@ -1,4 +1,4 @@
-/* cluster.h: the node's part in its cluster: messaging, gossip, and the reactions to their news.
+/* cluster.h: the node's part in its cluster: messaging, gossip, and the reactions to gossip events.
  *
  * The order is cluster_new, cluster_open (sends nothing), cluster_join (join.h), cluster_leave,
  * cluster_stop_messaging, cluster_close, cluster_free. The last four also accept a node that did

@@ -12,8 +12,7 @@ typedef enum standing {
 struct cluster {
     standing standing;
     uuid replaces; /* the dead host that this node replaces at another address; zeros: none */
-    bool same_address_replace; /* it has taken over a dead node's address, ID and tokens, but not
-                                  its rows */
+    bool same_address_replace; /* it has a dead node's address, ID and tokens, but no rows */
 
     struct membership *membership;
     struct safeguards *safeguards;

@@ -7,7 +7,7 @@
 
 enum { LIVENESS_WAIT_US = 3000000, POLL_US = 50000 };
 
-/* ---- in the place of a dead one ---- */
+/* ---- replacing a dead node ---- */
 
 static const char *replaced_address(const config *c)
 {
@@ -87,7 +87,7 @@ bool initial_tokens_replaces_own_address(const node *n)
     return !cluster_is_member(n) && address && !strcmp(address, n->config->broadcast_address);
 }
 
-/* TOKENS, as gossip tells them. */
+/* Decodes the gossip value TOKENS. */
 static unsigned read_tokens(bytes gossiped, arena *a, const bytes **ret)
 {
     reader r = reader_of(gossiped);
@@ -113,7 +113,7 @@ int co_fn initial_tokens_adopt_host(node *n, err_info *err)
         r = check_replaced(n, &dead, err);
     if (r == 0)
         r = set_tokens(n, tokens, count, err);
-    if (r == 0) /* until its rows are here, whatever comes between */
+    if (r == 0) /* stays set across restarts until its rows have arrived */
         r = state_put(n, "restores", BYTES_LIT("1"), err);
     if (r == 0)
         r = state_put(n, "host_id", uuid_bytes(&host), err);
@@ -141,9 +141,9 @@ static int co_fn check_dead(node *n, err_info *err)
     return alive ? ERR_INVALID : 0;
 }
 
-/* ---- an even spread ---- */
+/* ---- token allocation ---- */
 
-/* Copies of the keyspace in this data centre; 0: it is not known (yet). */
+/* The keyspace's replication factor in this data center; 0 if the keyspace is not known. */
 static unsigned replication_factor_of(node *n, const char *name)
 {
     const replication *rep;
@@ -155,7 +155,7 @@ static unsigned replication_factor_of(node *n, const char *name)
     return factor > 0 ? (unsigned)factor : 0;
 }
 
-/* Once: others know this node by its tokens, and its rows may be here already. */
+/* Allocates only once: peers may know the node by those tokens, and it may have their rows. */
 static int co_fn allocate(node *n, unsigned factor, err_info *err)
 {
     unsigned count = (unsigned)n->config->num_tokens;
@@ -166,7 +166,7 @@ static int co_fn allocate(node *n, unsigned factor, err_info *err)
     const allocation x = {r, factor, count, env_random(n->home)};
     int code = state_get(n, "tokens_for", &a, &before, err);
     const bytes *tokens = code == 0 && !before.p ? allocation_choose(&x, &a) : NULL;
-    if (tokens) { /* else keys are in their own order */
+    if (tokens) { /* NULL also for an order-preserving partitioner */
         log_info(n->home->log,
                  "Chose %u tokens to balance ownership for a replication factor of %u", count,
                  factor);
@@ -179,9 +179,9 @@ static int co_fn allocate(node *n, unsigned factor, err_info *err)
     return code;
 }
 
-/* ---- both ---- */
+/* ---- choosing the tokens ---- */
 
-/* 1: it is. */
+/* Returns 1 if a replacement at the same address is unfinished. */
 static int co_fn load_same_address_replace(node *n, err_info *err)
 {
     arena a;

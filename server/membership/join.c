@@ -123,7 +123,7 @@ static void co_fn wait_for_peers(node *n)
         env_sleep_us(n->home, 10000);
 }
 
-/* From now on other nodes may hear of this one. */
+/* Makes this node known to the other nodes. */
 static int announce(node *n, err_info *err)
 {
     if (!node_advance(n, NODE_STARTING, NODE_ANNOUNCED))

@@ -42,7 +42,7 @@ int co_fn leaving_check_rejoin(node *n, err_info *err)
                    begins_with(status, "removed") ? "removed from the ring" : "decommissioned");
 }
 
-/* ---- what all have in common ---- */
+/* ---- shared by all operations ---- */
 
 static int check_normal(const node *n, err_info *err)
 {
@@ -72,7 +72,7 @@ int leaving_check_in_ring(const node *n, err_info *err)
                                                                           : check_visible(n, err);
 }
 
-/* Leads a change of this node's own place. After a success the node is still in that state. */
+/* Leads a change of this node's own tokens. After a success the node is still in state_during. */
 static int co_fn change(node *n, node_state state_during, const transition *t, err_info *err)
 {
     node_enter(n, state_during);
@@ -115,7 +115,7 @@ static int check_replication_factor(const ring *r, const keyspace *ks, err_info 
 static int check_leaving(node *n, bool force, err_info *err)
 {
     int r = check_normal(n, err);
-    if (r < 0 || cluster_has_left(n)) /* it has left before a crash kept it from ending that */
+    if (r < 0 || cluster_has_left(n)) /* a crash interrupted it after it left the ring */
         return r;
     ring *now = gossiper_ring(n->gossiper);
     schema *s = coordinator_schema(n->coordinator, n->home);
@@ -129,7 +129,7 @@ static int check_leaving(node *n, bool force, err_info *err)
     return r;
 }
 
-/* Its clients go to the others, which have its data by now. */
+/* Hands over batches and hints, and stops serving. The other nodes have its data by now. */
 static void co_fn finish_decommission(node *n)
 {
     err_info err = {0};
@@ -147,8 +147,7 @@ static void co_fn finish_decommission(node *n)
 int co_fn leaving_decommission(node *n, bool force, err_info *err)
 {
     int r = check_leaving(n, force, err);
-    if (r == 0 &&
-        !cluster_has_left(n)) /* now, too: a node that crashes after leaving does not start again */
+    if (r == 0 && !cluster_has_left(n)) /* early too: after leaving, it cannot restart */
         r = batchlog_hand_over(n->coordinator, err);
     if (r == 0)
         r = check_normal(n, err);

@@ -24,14 +24,14 @@ static bool is_same_change(const membership *m, uint64_t began)
     return m->acceptor.known.first_epoch == began;
 }
 
-/* Others may have gone on with it. */
+/* Whether the change has reached this step. Another node may have advanced it further. */
 static bool has_reached_step(const transition *t, transition_step step)
 {
     return t->step == step || (t->step >= STEP_SWITCHED && t->step >= step);
 }
 
-/* Of the change that began then. Whoever takes it: it is taken when this returns 0, or it is too
- * late to cancel. Only the end of the node keeps it from that. */
+/* Advances the change that began at this epoch. Returns 0 once any node has taken the step, or it
+ * is too late to cancel. Retries until the node stops, or another node ends the change. */
 static int co_fn advance_to_step(membership *m, uint64_t began, transition_step step, err_info *err)
 {
     int64_t next_log_us = env_mono_us(m->node->home) + REQUEST_TIMEOUT_US;
@@ -52,10 +52,11 @@ static int co_fn advance_to_step(membership *m, uint64_t began, transition_step 
     }
 }
 
-/* Until everybody knows the newest step. 1: there is a newer one by now.
+/* Waits until all nodes know the newest step. Returns 1 if a newer record has arrived.
  *
- * The next one may be true already, and known only to a leader who has left the ring by it: that
- * one would be waited for in vain. */
+ * The next step may already be chosen, and known only to a leader that has left the ring by it.
+ * Waiting for that leader would never end.
+ */
 static int co_fn wait_for_acks(membership *m, err_info *err)
 {
     const uint64_t epoch = m->acceptor.known.epoch;
@@ -68,7 +69,7 @@ static int co_fn wait_for_acks(membership *m, err_info *err)
     return 0;
 }
 
-/* For everybody to see while it spreads. */
+/* Sets the status that nodetool shows during streaming. */
 static void gossip_begun_status(const membership *m, const transition *t)
 {
     gossiper *g = m->node->gossiper;
@@ -80,13 +81,13 @@ static void gossip_begun_status(const membership *m, const transition *t)
         gossiper_set_status(g, t->old_host, "removing");
 }
 
-/* Of a change that is cancelled: who was to go stays. */
+/* Whether this node should gossip NORMAL for the host that a cancelled change was to remove. */
 static bool stays(const membership *m, const ring *r, const endpoint *gone)
 {
     return gone == &r->endpoints[r->local] ? cluster_is_member(m->node) : !gone->alive;
 }
 
-/* What a step says of hosts that are dead they cannot say themselves. */
+/* Gossips the status that a step gives to dead hosts, which cannot announce it themselves. */
 static void gossip_status_of_dead(const membership *m, const transition *t)
 {
     gossiper *g = m->node->gossiper;
@@ -94,7 +95,7 @@ static void gossip_status_of_dead(const membership *m, const transition *t)
     const endpoint *come = ring_host(r, &t->new_host), *gone = ring_host(r, &t->old_host);
     if (t->step >= STEP_SWITCHED && come && !come->alive)
         gossiper_set_status(g, t->new_host, "NORMAL");
-    bool announces_itself = t->kind == TRANSITION_LEAVE && gone && gone->alive; /* for itself */
+    bool announces_itself = t->kind == TRANSITION_LEAVE && gone && gone->alive;
     if (t->step == STEP_DONE && gone && gone != come && !announces_itself)
         gossiper_set_status(g, t->old_host, t->kind == TRANSITION_LEAVE ? "LEFT" : "removed");
     if (t->step == STEP_CANCELLED && gone && stays(m, r, gone))
@@ -102,7 +103,8 @@ static void gossip_status_of_dead(const membership *m, const transition *t)
     ring_unref(r);
 }
 
-/* From SETTLES on there is no way back: once another change has followed, this one is done. */
+/* Completes a change, which cannot be cancelled from STEP_SWITCHED on. If another change has
+ * followed it, it is done. */
 static int co_fn settle(membership *m, uint64_t began, err_info *err)
 {
     int r = 1;
@@ -127,9 +129,9 @@ static int co_fn end_change(membership *m, err_info *err)
     return r;
 }
 
-/* ---- who leads it? ---- */
+/* ---- the leader ---- */
 
-/* In the life in which it began. */
+/* Whether the leader is alive, and has not restarted since it proposed the step. */
 static bool has_live_leader(const membership *m)
 {
     const transition *t = &m->acceptor.known;
@@ -169,7 +171,7 @@ static int refuse(const membership *m, err_info *err)
 
 /* ---- leading ---- */
 
-/* Writes that began before everybody knew are over then. */
+/* Waits until writes that began before all nodes knew the change have ended. */
 static void co_fn wait_for_old_writes(membership *m)
 {
     const config *c = m->node->config;
@@ -193,7 +195,8 @@ static int co_fn spread(membership *m, const transition *t, err_info *err)
     return r > 0 ? err_set(err, ERR_CANCELLED, "Another node has ended this topology change") : r;
 }
 
-/* What runs may wait for the very node that is dead, and to go: neither would end. */
+/* Whether the running change needs the dead node that `change` removes. If so, each would wait for
+ * the other forever. */
 static bool depends_on_dead_host(const membership *m, const transition *change)
 {
     if (!transition_removes_dead_node(change) || transition_removes_dead_node(&m->acceptor.known))
@@ -210,7 +213,8 @@ static bool depends_on_dead_host(const membership *m, const transition *change)
     return needs;
 }
 
-/* This node began it and was started anew while it spread: it goes on, with what has come. */
+/* Whether this node began the same change and restarted during streaming. It then resumes with the
+ * data that it has received. */
 static bool is_resumed(const membership *m, const transition *change)
 {
     const transition *t = &m->acceptor.known;
@@ -218,7 +222,7 @@ static bool is_resumed(const membership *m, const transition *change)
            uuid_eq(t->leader, m->node->host_id);
 }
 
-/* From an earlier life of this node, and ended since. */
+/* Whether an earlier run of this node began the change, and it has completed since. */
 static bool is_done(const node *n, const transition *change)
 {
     bool comes = uuid_eq(change->new_host, n->host_id) && change->kind != TRANSITION_MOVE;
@@ -226,8 +230,8 @@ static bool is_done(const node *n, const transition *change)
     return (comes && cluster_is_member(n)) || (leaves && cluster_has_left(n));
 }
 
-/* The last change has to be known by all before the next record replaces it. It may have been this
- * one: 1. */
+/* Ends the previous change, which all nodes must know before a new record replaces it, and proposes
+ * this one. Returns 1 if the previous change was this same one and has completed. */
 static int co_fn begin(membership *m, const transition *change, transition *ret, err_info *err)
 {
     int r = 0;
@@ -319,7 +323,7 @@ const char *membership_progress(const membership *m)
 
 /* ---- changes that have lost their leader ---- */
 
-/* Others may be at it, too: each waits for another time. */
+/* The delay is random, so that several nodes do not take over at the same time. */
 static int64_t grace_us(const membership *m)
 {
     const node *n = m->node;
@@ -355,7 +359,7 @@ static void co_fn watch_leader(void *arg)
     m->watching = false;
 }
 
-/* ---- what gossip brings ---- */
+/* ---- records from gossip ---- */
 
 static void co_fn learn(void *arg)
 {
@@ -384,7 +388,7 @@ void membership_see_ring(membership *m, const ring *r)
     }
 }
 
-/* ---- life ---- */
+/* ---- life cycle ---- */
 
 membership *membership_new(node *n)
 {

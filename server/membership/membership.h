@@ -1,12 +1,12 @@
-/* membership.h: who is in the ring, and how that changes: one change at a time (transition.h).
+/* membership.h: topology changes, which run one at a time (transition.h).
  *
- * Whoever wants a change leads it: membership_change() is the whole story. The others vote, hear of
- * each step, and take over what they gain when they are asked. A change whose leader has died is
- * ended by the others: cancelled if it only spread, finished if it was settling.
+ * The node that requests a change leads it; membership_change() runs all of its steps. The other
+ * nodes vote, acknowledge each step, and stream the ranges that they gain when the leader asks. If
+ * the leader dies, another node ends the change: it cancels one that was still streaming, and
+ * completes one that had switched reads.
  *
- * Owner:   the node, from cluster_open to cluster_close.
- * Thread:  worker 0.
- * Suspend: functions marked co_fn.
+ * Owner: the node, from cluster_open to cluster_close.
+ * Thread: worker 0. Suspend: functions marked co_fn.
  */
 #pragma once
 #include "gossip/transition.h"
@@ -17,23 +17,29 @@ typedef struct membership membership;
 /* Sets the handlers of its verbs. */
 membership *membership_new(node *n);
 membership *membership_free(membership *m); /* NULL is fine; returns NULL */
-/* What this node knew of changes when it ended. */
+/* Loads the acceptor state that the previous run saved. */
 int co_fn membership_load(membership *m, err_info *err);
-/* After cluster_leave no change goes on here; waits for those that did. */
+/* Waits for background work on changes. Call it after cluster_leave, which stops that work. */
 void co_fn membership_stop(membership *m);
-/* A ring with a newer change has come by gossip, or the one that runs may have lost its leader. */
+/* Called for each new ring. Learns a newer record, and watches the leader of a running change. */
 void membership_see_ring(membership *m, const ring *r);
 
-/* Leads it from the first step to the last: kind, come, gone, from and to are given. Before
- * anything has changed: ERR_EXISTS, another one runs, or was faster; ERR_NOT_SUPPORTED, somebody's
- * release does not know of changes; ERR_UNAVAILABLE, too few nodes answer. Later, and then all is
- * as before: ERR_UNAVAILABLE, who is to take something over is down; ERR_CANCELLED, this node stops
- * or somebody else has ended the change; or what taking over has met. The removal of a dead node
- * cancels a change that cannot go on without its rows. */
+/* Leads a change from its first step to its last. The caller sets kind, new_host, old_host, from
+ * and to. The removal of a dead node cancels a change that cannot continue without that node's
+ * rows.
+ *
+ * Errors before the change begins: ERR_EXISTS, another change is running or started first;
+ * ERR_NOT_SUPPORTED, a node's release has no coordinated changes; ERR_UNAVAILABLE, too few nodes
+ * answer.
+ *
+ * Later errors, which leave the ring unchanged: ERR_UNAVAILABLE, a node that must stream is down;
+ * ERR_CANCELLED, this node is stopping or another node has ended the change; errors of streaming.
+ */
 int co_fn membership_change(membership *m, const transition *what, err_info *err);
-/* Ends what another node has left behind when it died, without waiting for those who gain. */
+/* Completes a running removal without waiting for streaming. This node must be its leader, or the
+ * leader must be dead. */
 int co_fn membership_force(membership *m, err_info *err);
-/* The newest that this node knows of. */
+/* The newest record that this node knows. */
 const transition *membership_newest(const membership *m);
-/* What the change that this node leads waits for, a sentence; "": nothing, or it leads none. */
+/* A message that says what the change led by this node is waiting for; "" if there is none. */
 const char *membership_progress(const membership *m);

@@ -1,4 +1,4 @@
-/* membership_internal.h: what membership's files share. */
+/* membership_internal.h: what the files behind membership.h share. */
 #pragma once
 #include "server/membership/cluster_internal.h"
 #include "server/membership/membership.h"
@@ -13,22 +13,22 @@ enum {
 struct membership {
     node *node;
     transition_acceptor acceptor;
-    co_mutex acceptor_lock; /* held while the book changes and is written */
+    co_mutex acceptor_lock; /* held while the acceptor is changed and saved */
     bool leading;
-    bool forced;    /* without those who are down, and without waiting for who gains */
-    uuid dead_host; /* an operator has told that it is dead for good; zeros: nobody */
-    bool watching;  /* somebody watches over the change that runs */
+    bool forced;    /* skip nodes that are down, and do not wait for streaming */
+    uuid dead_host; /* the operator has declared it permanently dead; zeros: none */
+    bool watching;  /* watch_leader is running */
     bool learning;
     char progress[sizeof((err_info *)0)->text + 80];
-    /* Whom the last step was taken without. */
+    /* The hosts that did not acknowledge the last step. */
     unsigned n_absent;
     transition_absent absent[TRANSITION_ABSENT_MAX];
     bool catching_up;
-    uint64_t caught_up; /* with all changes up to the one that began then */
+    uint64_t caught_up; /* first_epoch of the last change whose ranges it has repaired */
     struct {
-        uint64_t change; /* began: that was taken over last, or is now */
+        uint64_t change; /* first_epoch of the current or last transfer */
         bool runs, done;
-        err_info why; /* it failed */
+        err_info why; /* set if it failed */
     } transfer;
 };
 
@@ -37,46 +37,47 @@ static inline bool membership_is_stopping(const membership *m)
     return !node_is_in_cluster(m->node);
 }
 
-/* What the leader waits for, now and then. */
+/* Logs m->progress if *next_log_us has passed, and advances that time. */
 void membership_log_progress(const membership *m, int64_t *next_log_us);
 
-/* ---- agreement.c: what is true ---- */
-/* Remembers it, does what it means for this node, and tells the others. Known already: 0. */
+/* ---- agreement.c: choosing and learning records ---- */
+/* Applies a chosen record to this node, saves it and gossips it. Returns 0 if it is already
+ * known. */
 int co_fn agreement_learn(membership *m, const transition *t, err_info *err);
-/* Makes it the next record: epoch, leader and who is absent are filled in. ERR_EXISTS: another one
- * was there first, and is known now; ERR_NOT_SUPPORTED, ERR_UNAVAILABLE, ERR_CANCELLED. */
+/* Proposes the next record, and fills in its epoch, leader and absent hosts. ERR_EXISTS: another
+ * record was chosen, which this node now knows. ERR_NOT_SUPPORTED, ERR_UNAVAILABLE,
+ * ERR_CANCELLED. */
 int co_fn agreement_propose(membership *m, transition *next, err_info *err);
 int co_fn agreement_handle_vote(void *arg, request *rq, const message *q, buf *reply);
 
-/* ---- hearing.c: does everybody know it? ---- */
-/* Of those that the newest record went without, who has not heard of it since. */
+/* ---- acks.c: acknowledgments of a record ---- */
+/* Sets m->absent to the absent hosts of the newest record that have not learned it since. */
 void acks_inherit_absent(membership *m);
-/* Has this node accepted the next step of the change? Then who proposed it had heard everybody, and
- * those whom it names are the absent. */
+/* Whether this node has accepted the next step of the change. If so, its proposer had all the
+ * acknowledgments, and m->absent becomes that step's list. */
 bool acks_use_accepted(membership *m);
-/* This host is dead for good: nobody waits for it. */
+/* Marks a host as permanently dead, so that no step waits for it. */
 void acks_mark_dead(membership *m, const uuid *host);
-/* This host gains ranges that it cannot take over now. */
+/* Marks a host that gains ranges but cannot stream them now. */
 void acks_mark_missed_ranges(membership *m, const uuid *host);
 bool acks_has_missed_ranges(membership *m, const uuid *host);
-/* Tells all of the newest record, which is this one, and returns when they go by it. Who is down is
- * waited for as long as the ring's delay; then it is absent, and not waited for again. 1: there is
- * a newer record by now; ERR_UNAVAILABLE: too many are down for that; ERR_CANCELLED: this node
- * stops.
- */
+/* Sends the record of this epoch to all nodes, and returns when they use it. Waits up to ring_delay
+ * for a node that is down, then marks it absent and does not wait for it again. Returns 1 if a
+ * newer record has arrived. ERR_UNAVAILABLE: too many nodes are down. ERR_CANCELLED: this node is
+ * stopping. */
 int co_fn acks_wait(membership *m, uint64_t epoch, err_info *err);
 int co_fn acks_handle(void *arg, request *rq, const message *q, buf *reply);
 
-/* ---- catching_up.c: what this node has missed while it was away ---- */
-/* 0: nothing; ERR_BOOTSTRAPPING: it is being taken over, in the background. */
+/* ---- missed_ranges.c: ranges that this node gained while it was down ---- */
+/* Returns 0 if there are none. ERR_BOOTSTRAPPING: they are being repaired in the background. */
 int missed_ranges_check(membership *m, const transition *t, err_info *err);
 
-/* ---- takers.c: who gains what ---- */
-/* Returns when all who gain by this record have taken it over. 1: there is a newer record by now.
- */
+/* ---- transfers.c: streaming the ranges that move ---- */
+/* Waits until all nodes that gain ranges have streamed them. Returns 1 if a newer record has
+ * arrived. */
 int co_fn transfers_wait(membership *m, const transition *t, err_info *err);
 int co_fn transfers_handle(void *arg, request *rq, const message *q, buf *reply);
-/* May the change go on without these endpoints? Of those who had a range that moves, they must not
- * be so many that they could acknowledge writes among themselves; and while it spreads a majority
- * must be there to give it. */
+/* Whether the change may continue without the missing endpoints. Among the old replicas of a moving
+ * range, the missing ones must not form a quorum that could acknowledge writes. During streaming, a
+ * majority must be available as sources. */
 bool transfers_have_enough_sources(const membership *m, const ring *r, const bool *missing);

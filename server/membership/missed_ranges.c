@@ -1,6 +1,6 @@
-/* A node that was away while the ring changed may have gained ranges of which it has no rows. The
- * others take it for down until it says that it knows of the change (transition.h, absent): before
- * that it makes its rows equal to theirs, which are all that live. */
+/* A node that was down while the ring changed may have gained ranges for which it has no rows. Its
+ * peers treat it as down until it acknowledges the change (transition.h, absent). Before it does,
+ * it pulls the rows of the live replicas with a repair. */
 #include "coordinator/repair/repair.h"
 #include "coordinator/stream/stream.h"
 #include "server/membership/membership_internal.h"

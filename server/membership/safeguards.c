@@ -146,7 +146,7 @@ void safeguards_start(safeguards *s)
 {
     node *n = s->node;
     s->withholds = s->is_new && gossip_size(gossiper_state(n->gossiper)) == 1;
-    if (s->withholds) /* peers may take it for the host that had its address */
+    if (s->withholds) /* peers may mistake it for the host that had its address */
         coordinator_withhold(n->coordinator, true);
     s->checkpoint.tried_us = env_mono_us(n->home);
     s->running = true;

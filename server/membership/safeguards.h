@@ -5,7 +5,7 @@
  * would bring deleted rows back. Each refusal has an override (docs/operate/troubleshooting.md).
  *
  * The checks run before the node announces itself, with the peers that answer. They never wait for
- * a peer that is down. A node that learns of the mistake later exits (node.on_refusal).
+ * a peer that is down. A node that learns of the mistake later exits (cluster_on_refusal).
  *
  * Owner:   the node, from cluster_open to cluster_close.
  * Thread:  worker 0.

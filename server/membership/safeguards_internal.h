@@ -14,7 +14,7 @@ typedef enum refusal_kind {
     REFUSAL_STALE = 4
 } refusal_kind;
 
-/* How long this node has run without news of one generation of a host. */
+/* How long this node has run without a heartbeat from one generation of a host. */
 typedef struct absence {
     uuid host;
     int32_t generation;
@@ -58,7 +58,7 @@ struct safeguards {
 bool checkpoint_is_due(const safeguards *s);
 /* A checkpoint that cannot be written is not announced. */
 void co_fn checkpoint_write(safeguards *s, bool last);
-/* For how long this node has run without news of a peer, in this run and in earlier ones. */
+/* How long this node has run without a heartbeat from a peer, in this run and in earlier ones. */
 int64_t checkpoint_absence_s(const safeguards *s, const member *m);
 
 /* ---- peer_report.c: what a peer knows of this node ---- */
@@ -66,7 +66,7 @@ int64_t checkpoint_absence_s(const safeguards *s, const member *m);
 typedef struct overdue_table {
     uuid id;
     int32_t gc_grace_s;
-    int64_t purged_s; /* the latest deletion of the absence that the peer has purged; 0: none */
+    int64_t purged_s; /* the newest tombstone from the absence that the peer purged; 0: none */
 } overdue_table;
 
 typedef struct peer_report {

@@ -1,5 +1,5 @@
-/* Who gains what by a change of the ring, and that they take it over (coordinator/stream/stream.h).
- */
+/* Finds the ranges that a topology change moves, and has their new replicas stream them
+ * (coordinator/stream/stream.h). */
 #include <stdio.h>
 
 #include "base/must.h"
@@ -11,7 +11,7 @@
 typedef struct moving_range {
     const ring *before, *after;
     const replication *replication;
-    bool system; /* traces and the like: no change of the ring waits for them */
+    bool system; /* a system keyspace: a change does not wait for its sources */
     uint16_t old_replicas[RING_NODES_MAX], new_replicas[RING_NODES_MAX];
     unsigned n_old, n_new;
 } moving_range;
@@ -24,7 +24,7 @@ static bool contains(const uint16_t *list, unsigned n, uint16_t x)
     return false;
 }
 
-/* False: nobody gains that range. */
+/* Finds the old and new replicas of a range. False: no node gains it. */
 static bool find_moving(moving_range *x, bytes token)
 {
     x->n_old = ring_replicas(x->before, x->replication, token, x->old_replicas);
@@ -53,7 +53,7 @@ static const replication *replication_of(const schema *s, unsigned i)
     return shared ? rep : NULL;
 }
 
-/* Most keyspaces are placed alike. */
+/* Whether an earlier keyspace has the same replication, as most do. */
 static bool is_repeated(const schema *s, unsigned i, const replication *rep)
 {
     for (unsigned k = 0; k < i; k++) {
@@ -94,7 +94,8 @@ static bool is_declared_dead(const source_check *s, const endpoint *e)
            (transition_removes_dead_node(s->change) && uuid_eq(e->host_id, s->change->old_host));
 }
 
-/* Of a dead node that is removed all the same, what only it had is lost, not what waits. */
+/* A dead node that is being removed never blocks the change by itself: rows that only it had are
+ * lost. */
 static void check_sources(void *arg, const moving_range *x)
 {
     source_check *s = arg;
@@ -125,7 +126,7 @@ static void note_gains(void *arg, const moving_range *x)
         gains[x->new_replicas[i]] |= !contains(x->old_replicas, x->n_old, x->new_replicas[i]);
 }
 
-/* ---- taking over, when the leader asks ---- */
+/* ---- streaming at the leader's request ---- */
 
 typedef struct transfer_request {
     membership *m;
@@ -149,7 +150,8 @@ static void co_fn stream_new_ranges(void *arg)
     m->transfer.runs = false;
 }
 
-/* Asked again and again until it is done. What has failed is told once, then it begins anew. */
+/* The leader polls until the transfer is done. A failure is reported once; the next poll restarts
+ * the transfer. */
 static void co_fn answer_at_home(void *arg)
 {
     transfer_request *q = arg;
@@ -187,7 +189,7 @@ int co_fn transfers_handle(void *arg, request *rq, const message *q, buf *reply)
     return a.result;
 }
 
-/* ---- asking them ---- */
+/* ---- polling the receivers ---- */
 
 typedef struct receivers {
     membership *m;
@@ -196,7 +198,7 @@ typedef struct receivers {
     bool *gains; /* by endpoint of the ring */
     uint64_t change;
     const endpoint *busy, *down, *failed;
-    err_info why; /* of the one that failed */
+    err_info why; /* the error of `failed` */
 } receivers;
 
 static void co_fn poll_receiver(void *arg, unsigned i)
@@ -236,7 +238,7 @@ static void co_fn poll_receiver(void *arg, unsigned i)
     arena_done(&a);
 }
 
-/* Who they are is reckoned once for a ring. */
+/* Recomputes the receivers only when the ring has changed. */
 static void find_receivers(receivers *x)
 {
     ring *now = gossiper_ring(x->m->node->gossiper);
@@ -267,8 +269,8 @@ static int co_fn poll_receivers(receivers *x, err_info *err)
     return x->down ? RECEIVERS_DOWN : x->busy ? RECEIVERS_BUSY : RECEIVERS_DONE;
 }
 
-/* A dead node can go although another one, that gains by it, is dead, too: who knows which of them
- * comes back. That one takes over what it gained before it serves again. */
+/* A dead node can be removed even if a node that gains its ranges is down too, because that one may
+ * never return. If it does, it streams those ranges before it serves again. */
 static bool skip_down_receiver(const receivers *x)
 {
     bool dead = transition_removes_dead_node(&x->ring->change);
@@ -277,7 +279,7 @@ static bool skip_down_receiver(const receivers *x)
     return dead;
 }
 
-/* One that is down for long ends it. */
+/* Fails if a receiver stays down for longer than ring_delay. */
 static int co_fn wait_for_receivers(receivers *x, uint64_t epoch, err_info *err)
 {
     const membership *m = x->m;

@@ -1,4 +1,4 @@
-/* call.h: one request of the binary protocol under way; between request.c and login.c. */
+/* call.h: a request of the binary protocol in progress, shared by request.c and the handlers. */
 #pragma once
 #include "server/native/connection.h"
 
@@ -8,20 +8,19 @@ typedef struct native_call {
     request *rq;
     native_request q;
     struct audit_request *audit; /* NULL: neither audited nor traced */
-    bytes new_metadata_id; /* of an EXECUTE: the client knows other result columns; null: it does
-                              not */
+    bytes new_metadata_id; /* of an EXECUTE whose client has outdated result metadata; else null */
 } native_call;
 
 /* Begins the response in native_output; native_finish ends it. Waits for a large answer that is
  * under way. */
 size_t co_fn native_answer(native_call *r, native_opcode opcode, int flags);
-/* Ends the response that begins at `at` with rows whose values take so many bytes. On an error
- * nothing was sent. */
+/* Ends the response that begins at `at` with these rows. values_size: the bytes of their values. On
+ * an error nothing was sent. */
 int co_fn native_send_large(native_call *r, size_t at, const native_rows *rows, size_t values_size);
-/* Until no large answer is under way. False: the connection broke in the middle of one. */
+/* Waits until no large answer is being sent. False: the connection broke in the middle of one. */
 bool co_fn native_wait_for_large_answer(native_connection *c);
 void native_record_slow(native_call *r, int64_t began_us, int result) __attribute__((cold));
-/* The answer to STARTUP where clients have to log in. */
+/* Answers STARTUP with AUTHENTICATE. */
 void native_request_login(native_call *r);
 int co_fn native_handle_login(native_call *r);
 int co_fn native_handle_load_schema(native_call *r);

@@ -1,4 +1,4 @@
-/* clients.h: who is connected by the binary protocol.
+/* clients.h: the clients that are connected by the binary protocol.
  *
  * Thread: any. Suspend: native_list_clients visits every worker.
  */
@@ -9,11 +9,11 @@
 typedef struct native_client {
     const char *address;
     uint16_t port;
-    int version; /* of the protocol; 0: it has said nothing yet */
+    int version; /* of the protocol; 0: no message yet */
     bool ready;
     const char *keyspace;     /* "": none */
-    const char *user;         /* "anonymous" where nobody logs in */
-    const char *tls, *cipher; /* "TLSv1.3", "TLS_AES_256_GCM_SHA384"; NULL: in the clear */
+    const char *user;         /* "anonymous" without a login */
+    const char *tls, *cipher; /* "TLSv1.3", "TLS_AES_256_GCM_SHA384"; NULL: no TLS */
     uint64_t requests;
     native_pairs options; /* of its STARTUP */
 } native_client;
@@ -25,5 +25,5 @@ typedef struct native_clients {
 } native_clients;
 
 void co_fn native_list_clients(node *n, env *from, native_clients *to);
-/* A startup option, such as DRIVER_NAME; NULL: it has not given it. */
+/* A startup option, such as DRIVER_NAME; NULL if the client did not send it. */
 const char *native_client_option(const native_client *c, const char *name, arena *a);

@@ -1,8 +1,8 @@
-/* What a client has sent, as a row of messages: they stand in the stream as they are, or since the
- * handshake of version 5 come out of checked frames. */
+/* A client's input as a sequence of messages. They come directly from the stream or, after the
+ * handshake of protocol version 5, out of checksummed frames. */
 #include "server/native/connection.h"
 
-enum { KEEP_BYTES = 4 << 10 }; /* of memory, while nothing is there */
+enum { KEEP_BYTES = 4 << 10 }; /* the largest buffer that an idle connection keeps */
 
 bytes native_input(const native_connection *c)
 {

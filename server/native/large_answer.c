@@ -65,7 +65,8 @@ static bool is_compressed_whole(const native_connection *c, size_t size)
     return !c->checked && c->compression != NATIVE_PLAIN && size <= COMPRESSED_MAX;
 }
 
-/* Takes what was begun at `at` out of the output, and adds all of the rows but their values. */
+/* Moves the response that begins at `at` out of the output, and appends the metadata of the
+ * rows. */
 static buf take_head(native_connection *c, size_t at, const native_rows *rows)
 {
     buf *out = native_output(c), head = {0};

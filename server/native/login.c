@@ -1,4 +1,4 @@
-/* AUTHENTICATE, AUTH_RESPONSE, AUTH_SUCCESS: a connection that has said hello tells who it is. */
+/* Logins after STARTUP: AUTHENTICATE, AUTH_RESPONSE and AUTH_SUCCESS. */
 #include "server/clients/logins.h"
 #include "server/native/call.h"
 

@@ -108,7 +108,7 @@ static void write_to_log(slow_queries *s, logger *log, const slow_query *q)
 void slow_query_record(slow_queries *s, const request *rq, const slow_request *what)
 {
     int64_t now_us = env_mono_us(rq->env);
-    if (what->result == ERR_SYNTAX) /* its values cannot be told from its names */
+    if (what->result == ERR_SYNTAX) /* its values cannot be distinguished from its names */
         return;
     s->total++;
     if (!is_within_rate(s, now_us)) {

@@ -10,7 +10,7 @@ typedef struct thresholds {
     int64_t warn, fail; /* 0 or less: none */
 } thresholds;
 
-/* The one that a value is over; 0: none. */
+/* The threshold that the value exceeds; 0 if none. */
 static int64_t exceeded(const thresholds *t, int64_t value, bool *ret_fails)
 {
     *ret_fails = t->fail > 0 && value > t->fail;
@@ -32,7 +32,7 @@ static const table *table_of_file(const schema *s, const char *path)
     return uuid_parse(bytes_str(text), &id) == 0 ? schema_table_by_id(s, &id) : NULL;
 }
 
-/* "ks.t:key on sstable /..."; NULL: it is the system's own. */
+/* "ks.t:key on sstable /..."; NULL for a system table. */
 static const char *partition_text(node *n, const written_partition *p, arena *a)
 {
     bytes key = key_decode_partition(n->info.partitioner, p->prefix, a);
@@ -146,7 +146,7 @@ bool storage_guards_disk_wanted(const config *c)
     return c->data_disk_usage_warn_percent > 0 || c->data_disk_usage_fail_percent > 0;
 }
 
-/* Of what this node may fill: its own files and what is free. */
+/* The used share of the space that this node may fill: its own files plus the free space. */
 static int64_t used_percent(node *n)
 {
     const config *c = n->config;

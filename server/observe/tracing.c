@@ -12,7 +12,7 @@
 enum {
     WRITING_MAX = 256,
     QUERY_MAX = 64 << 10,
-    OTHERS_WRITE_US = 50000, /* in which replicas have written theirs */
+    OTHERS_WRITE_US = 50000, /* time for replicas to write their events */
 };
 
 struct tracing {
@@ -22,12 +22,12 @@ struct tracing {
     atomic_uint writing; /* records that are not written yet */
 };
 
-/* What one node has to say of one session, on its way into the tables. */
+/* One node's events of one session, until they are written. */
 typedef struct record {
     node *node;
     env *env;
-    trace_events events; /* its memory has all that follows, too */
-    bool coordinated;    /* here: `what` and the like are set */
+    trace_events events; /* its arena also holds the strings below */
+    bool coordinated;    /* by this node: the members below are set */
     traced_request what;
     const char *client;
     int64_t duration_us;
@@ -51,7 +51,7 @@ static const char *ip_of(arena *a, const char *ip_port)
     return arena_str(a, bytes_of(from, n - (n && from[n - 1] == ']')));
 }
 
-/* Statements are told as they came, also those that are refused for not being UTF-8. */
+/* Statements are traced as received, including those that were refused as invalid UTF-8. */
 static bytes as_utf8(arena *a, const char *text)
 {
     bytes all = bytes_str(text);
@@ -119,7 +119,7 @@ static void put_session(record *x, const table *t, mutation *m)
 
 /* ---- writing ---- */
 
-/* Nobody is told when it fails: a trace is a help, and its client is long gone. */
+/* A failure is ignored: traces are best effort, and the client already has its answer. */
 static void co_fn write_rows(record *x, const schema *s, const char *name,
                              void (*put)(record *x, const table *t, mutation *m))
 {
@@ -140,7 +140,7 @@ static bool has_others(const record *x)
     return others;
 }
 
-/* The session last: whoever sees that it has ended finds what happened, also on replicas. */
+/* Writes the session last, so that a client that sees it also finds the events of all replicas. */
 static void co_fn write_record(void *arg)
 {
     record *x = arg;
@@ -227,7 +227,7 @@ void tracing_end(node *n, request *rq, const traced_request *what)
     start_writing(n, x);
 }
 
-/* ---- life ---- */
+/* ---- life cycle ---- */
 
 tracing *tracing_new(node *n)
 {

@@ -1,11 +1,11 @@
-/* tracing.h: which requests of clients are traced, and where what they tell is kept.
+/* tracing.h: decides which client requests are traced, and stores the traces.
  *
- * The node that coordinates a traced request writes its row of system_traces.sessions; every node
- * that has a part in it writes what it told itself to system_traces.events. So a replica that is
- * slow, or answers too late, is heard as well. Rows live for trace_type_query_ttl.
+ * The coordinator of a traced request writes its row of system_traces.sessions. Every node that
+ * takes part writes its own events to system_traces.events, so a replica that answers too late
+ * appears as well. Rows expire after trace_type_query_ttl.
  *
- * They are written after the client has its answer, by requests that are not traced themselves.
- * When too many wait to be written, what comes is dropped.
+ * The rows are written after the client has its answer, by requests that are not traced. New traces
+ * are dropped while too many are waiting to be written.
  *
  * Thread: any worker; tracing_finish: worker 0.
  */
@@ -27,7 +27,7 @@ void tracing_set_probability(tracing *t, double probability);
 /* Returns true with that probability. */
 bool tracing_draw(const tracing *t, env *e);
 
-/* What system_traces.sessions says of it; kept by the caller until tracing_end. */
+/* The request's columns in system_traces.sessions. The strings must live until tracing_end. */
 typedef struct traced_request {
     const char *request;                          /* "Execute CQL3 query" */
     const char *query;                            /* its text, or NULL */
@@ -35,9 +35,9 @@ typedef struct traced_request {
     int32_t page_size;                            /* if it is positive */
 } traced_request;
 
-/* From now on the request tells what it does. NULL: a session of its own. */
+/* Starts tracing the request. session NULL: generates a session ID. */
 void tracing_begin(struct node *n, request *rq, const uuid *session);
-/* It has been answered. */
+/* Ends the trace of a request that has been answered, and writes it in the background. */
 void tracing_end(struct node *n, request *rq, const traced_request *what);
-/* The node takes no more requests: waits for what is being written. */
+/* Waits for the traces that are being written. The node must take no more requests. */
 void co_fn tracing_finish(struct node *n);

@@ -1,4 +1,3 @@
-/* restore.c: see restore.h. */
 #include "server/operations/restore.h"
 
 #include "coordinator/restore.h"
@@ -13,7 +12,7 @@
 
 /* ---- files and the schema ---- */
 
-/* On a thread for long work. */
+/* Runs on a pool thread. */
 static int check_entry(void *arg, uint8_t part, bytes partition_key, bytes rest, bytes value,
                        arena *scratch, err_info *err)
 {

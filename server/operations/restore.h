@@ -26,5 +26,5 @@ bytes restore_columns_of(void *node, const uuid *table, arena *a);
  * indexes and views, imports SSTables that were copied into table directories, and warns of rows
  * that belong to no table. ERR_CORRUPT: restored files do not fit their table. */
 int co_fn restore_finish(node *n, err_info *err);
-/* Before clients are let in: gives the rebuilds a few seconds, enough for small tables. */
+/* Waits a few seconds for the rebuilds, enough for small tables. Call it before clients connect. */
 int co_fn restore_await_builds(node *n, err_info *err);

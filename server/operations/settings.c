@@ -26,7 +26,7 @@ static const struct {
 #undef X
 };
 
-/* Of each setting that was ever set: its value before that. */
+/* The value of a setting before its first change. */
 typedef struct setting_origin {
     bool known;
     double value;

@@ -1,4 +1,3 @@
-/* snapshot_schema.c: see snapshot_schema.h. */
 #include "server/operations/snapshot_schema.h"
 
 #include <stdlib.h>

@@ -77,7 +77,7 @@ int co_fn admin_slow_queries(admin_request *q)
     return list_slow_queries(q, false);
 }
 
-/* Values are table data, which a caller without a login gets only where CQL would give it. */
+/* Values are table data, so a caller without a login gets them only if CQL would allow it. */
 int co_fn admin_slow_query_values(admin_request *q)
 {
     const char *why = q->rq.user ? NULL : console_unavailable_reason(q);

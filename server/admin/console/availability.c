@@ -2,7 +2,7 @@
 
 #include "server/admin/endpoints/handlers.h"
 
-/* A role has been allowed to use the management port from where it is. */
+/* Whether the caller could connect to the CQL port. A role that has logged in counts as able to. */
 static bool reaches_cql_port(const admin_request *q)
 {
     const config *c = q->node->config;

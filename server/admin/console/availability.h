@@ -3,6 +3,6 @@
 #pragma once
 #include "server/admin/request/request.h"
 
-/* Why the CQL port's address or encryption keeps this caller out, or the operator does; else NULL.
- * Logins and permissions are checked elsewhere. */
+/* Why the configuration, or the CQL port's address or encryption, excludes this caller; NULL if
+ * nothing does. Logins and permissions are checked elsewhere. */
 const char *console_unavailable_reason(const admin_request *q);

@@ -1,4 +1,4 @@
-/* clients.c: who is connected by the binary protocol. */
+/* clients.c: the clients that are connected by the binary protocol. */
 #include "server/native/clients.h"
 #include "server/admin/endpoints/handlers.h"
 #include "server/core/encryption.h"

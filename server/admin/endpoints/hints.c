@@ -1,4 +1,4 @@
-/* hints.c: what is kept for nodes that were down. */
+/* hints.c: the endpoints for hinted handoff. */
 #include "coordinator/hints/hints.h"
 
 #include "server/admin/endpoints/handlers.h"
@@ -11,7 +11,7 @@ static hints *hints_of(const admin_request *q)
     return coordinator_hints(q->node->coordinator);
 }
 
-/* ---- to look ---- */
+/* ---- listing ---- */
 
 static const endpoint *endpoint_of_host(const ring *r, const uuid *host)
 {
@@ -21,7 +21,7 @@ static const endpoint *endpoint_of_host(const ring *r, const uuid *host)
     return NULL;
 }
 
-/* Without a place if it has left the ring. */
+/* A host that has left the ring has no address, location or status. */
 static json_t *pending_json(hints *h, const ring *r, const hint_owed *o)
 {
     char id[UUID_TEXT];
@@ -63,7 +63,7 @@ int co_fn admin_hints(admin_request *q)
     return 0;
 }
 
-/* ---- to act ---- */
+/* ---- control ---- */
 
 /* Hints may still be disabled for a data center that has left the ring. */
 static bool is_datacenter(admin_request *q, const char *dc)

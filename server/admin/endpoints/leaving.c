@@ -1,4 +1,4 @@
-/* leaving.c: nodes that leave the ring, or move in it. */
+/* leaving.c: the endpoints for decommission, removenode, assassinate and move. */
 #include "server/membership/leaving.h"
 
 #include "server/admin/endpoints/handlers.h"

@@ -251,7 +251,7 @@ int co_fn admin_metrics(admin_request *q)
         expose_metric(&s.x, metrics[i].name, metrics[i].type, metrics[i].help);
         size_t samples = q->text.n;
         metrics[i].put(&s);
-        if (q->text.n == samples) /* it has none */
+        if (q->text.n == samples) /* no samples: drop the header */
             q->text.n = start;
         env_yield_if_due(n->home);
     }

@@ -1,4 +1,4 @@
-/* repair.c: repairs begun, followed and cancelled. */
+/* repair.c: the endpoints that start, follow and cancel repairs. */
 #include "coordinator/repair/repair.h"
 
 #include <strings.h>
@@ -6,9 +6,9 @@
 #include "server/admin/endpoints/handlers.h"
 #include "server/membership/leaving.h"
 
-enum { PROGRESS_WAIT_US = 1000000, POLL_US = 20000 }; /* who follows one waits so long for news */
+enum { PROGRESS_WAIT_US = 1000000, POLL_US = 20000 }; /* of a request for progress */
 
-/* Every value of a parameter, also several in one, separated by commas. */
+/* All values of a parameter. Each may be a comma-separated list. */
 static repair_names names_of(admin_request *q, const char *param)
 {
     const char **list = NULL;
@@ -122,7 +122,7 @@ static json_t *status_json(const repair_status *s, unsigned from_line)
                      "lines", lines);
 }
 
-/* Lines from the given one on; waits a little for the first. */
+/* Returns the progress lines from index `from` on. Waits briefly if there is none yet. */
 int co_fn admin_repair_progress(admin_request *q)
 {
     long number = 0, from = 0;
@@ -144,8 +144,7 @@ int co_fn admin_repair_progress(admin_request *q)
     return r;
 }
 
-/* Also the keyspaces of which there may be copies elsewhere: what a repair of everything is about.
- */
+/* Also lists the keyspaces that are not local, which a repair of all keyspaces covers. */
 int co_fn admin_repairs(admin_request *q)
 {
     node *n = q->node;

@@ -1,4 +1,4 @@
-/* samples.c: which partitions are asked for most, counted for a while. */
+/* samples.c: samples the most frequently used partitions for a period (nodetool toppartitions). */
 #include <stdlib.h>
 #include <strings.h>
 

@@ -117,7 +117,7 @@ int co_fn admin_set_timeout(admin_request *q)
     return r < 0 ? r : admin_timeout(q);
 }
 
-/* Without a level: that of the configuration. */
+/* Without a level, restores the configured one. */
 int co_fn admin_log_level(admin_request *q)
 {
     const char *wanted = request_param(q, "level");

@@ -10,5 +10,5 @@ typedef struct setting_param {
     long unit; /* of the parameter, in the setting's unit */
 } setting_param;
 
-/* Sets those that the request gives. If one is out of bounds, sets none. */
+/* Applies the parameters that the request has. If one is out of bounds, applies none. */
 int request_set_numbers(admin_request *q, const setting_param *params, size_t n);

@@ -61,7 +61,7 @@ int co_fn admin_snapshot(admin_request *q)
     int r = parse_expiry(q, &expires_ms);
     if (r == 0)
         r = request_tables(q, &tables, &n);
-    for (unsigned i = 0; i < n && r == 0; i++) /* all or none, as far as can be told before */
+    for (unsigned i = 0; i < n && r == 0; i++) /* check all first, to avoid a partial snapshot */
         if (snapshot_exists(s, &tables[i].id, tag))
             r = err_set(&q->err, ERR_EXISTS, "Snapshot %s already exists.", tag);
     bool flush = !request_flag(q, "skip_flush");

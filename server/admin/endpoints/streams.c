@@ -1,4 +1,4 @@
-/* What goes between this node and others. */
+/* The endpoints for streams, internode messages and joining. */
 #include "coordinator/stream/stream.h"
 #include "server/admin/endpoints/handlers.h"
 #include "server/admin/endpoints/settings.h"
@@ -12,7 +12,7 @@ static json_t *messages_json(uint64_t pending, uint64_t completed, uint64_t drop
                      (json_int_t)completed, "dropped", (json_int_t)dropped);
 }
 
-/* As Cassandra calls it. */
+/* Cassandra's name for the operation that the streams belong to. */
 static const char *stream_operation(coordinator *c, env *e)
 {
     static const char *const names[] = {[TRANSITION_JOIN] = "Bootstrap",

@@ -1,4 +1,5 @@
-/* How far every node is with a materialized view, out of system_distributed.view_build_status. */
+/* The build status of a materialized view on every node, from
+ * system_distributed.view_build_status. */
 #include "server/admin/endpoints/handlers.h"
 
 static int co_fn read_status(admin_request *q, const schema *s, const table *view,

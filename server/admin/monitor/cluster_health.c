@@ -1,4 +1,4 @@
-/* cluster_health.c: whether everything is well with the cluster, and what to do if not. */
+/* cluster_health.c: the problems of the cluster, with advice for each. */
 #include <math.h>
 
 #include "base/must.h"
@@ -286,7 +286,7 @@ static void co_fn check_quorums(cluster_health *v, const schema *s)
     }
 }
 
-/* ---- the verdict ---- */
+/* ---- the summary ---- */
 
 static const char *summary_of(const cluster_health *v, const json_t *reasons)
 {

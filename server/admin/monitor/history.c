@@ -74,7 +74,7 @@ static bool open_database(history *h, char **why)
     return h->db != NULL;
 }
 
-/* A missing or truncated file is reported as one of the latter two. */
+/* LevelDB reports a missing or truncated file as an I/O error with one of these two texts. */
 static bool is_damage(const char *why)
 {
     return strncmp(why, "IO error", 8) != 0 || strstr(why, "Invalid argument") ||

@@ -1,8 +1,9 @@
 /* monitor.h: what the dashboard knows about the cluster.
  *
  * Each node samples its own figures into its history (monitor.c). While a page polls, the serving
- * node collects a report from every node (reports.c). The overview (overview.c) and its verdict
- * (verdict.c) use only what has been collected; the graphs (series.c) merge the nodes' histories.
+ * node collects a report from every node (reports.c). The overview (overview.c) and its health
+ * summary (cluster_health.c) use only what has been collected; the graphs (series.c) merge the
+ * nodes' histories.
  *
  * Owner:  one per management port. Thread: worker 0.
  */
@@ -71,7 +72,7 @@ void reports_free(monitor *m);
 /* series.c */
 int co_fn series_handle_samples(admin_request *q);
 
-/* verdict.c */
+/* cluster_health.c */
 /* Whether a live node has another schema than this one. */
 bool cluster_health_schema_differs(node *n, const endpoint *e);
 /* nodes: the overview's, in the order of the ring's endpoints. */

@@ -35,7 +35,7 @@ typedef struct sample {
     estimated_histogram read_us, write_us;
 } sample;
 
-/* Of the time between two readings. */
+/* Makes the sample of the time between two readings. */
 void sample_of(const node_figures *before, const node_figures *now, uint64_t ms, sample *ret);
 void sample_add(sample *into, const sample *from);
 void sample_encode(const sample *s, buf *out);

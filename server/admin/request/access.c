@@ -1,4 +1,4 @@
-/* access.c: who must log in to the management port, and what a role may do there.
+/* access.c: which callers must log in to the management port, and what a role may do there.
  *
  * A caller that gives credentials acts as that role, even where no login is required.
  */
@@ -27,7 +27,7 @@ static bool requires_login(const admin_request *q)
 }
 
 /* Logins wait for system_auth, whose replicas may hang. The limit lies above that of the queue for
- * bcrypt, and each address has a few places beyond it, so a flood does not crowd out the others. */
+ * bcrypt, and each address has a few slots beyond it, so a flood does not crowd out the others. */
 static int co_fn log_in(admin_request *q, bytes name, bytes password)
 {
     enum { READING_MAX = 128, ASSURED = 4 };

@@ -45,7 +45,7 @@ typedef struct admin_connection {
     list link;
     uint8_t address_hash;
     bool secure, evicted;
-    bool busy;              /* the node is at work for it; otherwise it waits for the peer */
+    bool busy; /* the node is processing its request; otherwise it waits for the peer */
     admin_request *request; /* being dispatched, or NULL */
 } admin_connection;
 
@@ -112,13 +112,13 @@ bool request_flag(const admin_request *q, const char *name);         /* is it "t
 /* A parameter that is a number in bounds; *ret stays as it is when it is not given. */
 int request_number(admin_request *q, const char *name, long least, long most, long *ret);
 
-/* The sentence for a keyspace or table that is not there. */
+/* Set the error message for a keyspace or table that does not exist. */
 int no_keyspace(admin_request *q, const char *name);
 int no_table(admin_request *q, const char *keyspace, const char *name);
 
-/* choice.c: the tables that the parameters mean: every `table` (a name, or keyspace.name), else all
- * of every `keyspace`, else all. In the request's arena: what is done to them suspends, and the
- * schema may change meanwhile. */
+/* choice.c: the tables that the parameters select: every `table` (a name, or keyspace.name), else
+ * all tables of every `keyspace`, else all tables. They are copied into the request's arena,
+ * because operations on them suspend, and the schema may change meanwhile. */
 typedef struct chosen_table {
     uuid id;
     const char *keyspace, *name;

@@ -4,7 +4,7 @@
 
 #include "base/unicode.h"
 
-/* The bucket of an estimated_histogram at which one of ours ends. */
+/* The bucket of an estimated_histogram at which exposed bucket i ends. */
 static unsigned last_bucket(unsigned i)
 {
     return 8 + 4 * i;

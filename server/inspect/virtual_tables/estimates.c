@@ -1,6 +1,6 @@
-/* system.size_estimates and table_estimates: how many partitions of each table this node has in
- * each range that begins with it. Connectors split their scans by these. They are worked out when
- * somebody asks, of what is in SSTables: partitions lie evenly on the ring. */
+/* system.size_estimates and table_estimates: the partitions of each table in each primary range of
+ * this node. Connectors split their scans by these. They are computed on each query from the
+ * SSTables, assuming that partitions are spread evenly over the ring. */
 #include "server/inspect/virtual_tables/virtual_tables.h"
 #include "storage/storage.h"
 
@@ -22,8 +22,8 @@ static void add_range(virtual_rows *v, bytes left, bytes right, owned_ranges *to
                                     token_share(p, left, right)};
 }
 
-/* Those that end at a token of this node; dc: in the ring of this data centre alone, or NULL. What
- * goes over the ring's end makes two. */
+/* The ranges that end at a token of this node. dc: consider only the tokens of this data center, or
+ * NULL. A range that wraps around is split in two. */
 static owned_ranges primary_ranges(virtual_rows *v, const char *dc)
 {
     const ring *r = v->ring;
@@ -42,15 +42,14 @@ static owned_ranges primary_ranges(virtual_rows *v, const char *dc)
         first = false;
         before = t->token;
     }
-    if (first_is_ours) /* the first token ends what lies behind the last */
+    if (first_is_ours) /* the first token also owns the range after the last */
         add_range(v, before, lowest, &all);
     return all;
 }
 
-/* How a node's partitions of a table spread. */
 typedef struct table_estimate {
     const char *table;
-    double partitions; /* on the whole ring, if all of it were like here */
+    double partitions; /* extrapolated to the whole ring */
     int64_t mean_bytes;
 } table_estimate;
 
@@ -62,7 +61,7 @@ static table_estimate estimate_of(virtual_rows *v, const table *t, double owned)
     return (table_estimate){t->name, owned > 0 ? n / owned : 0, (int64_t)s.mean_partition_bytes};
 }
 
-/* type: of a table_estimates row; NULL: of size_estimates. */
+/* type: the range_type in table_estimates; NULL for size_estimates. */
 static void put_ranges(virtual_rows *v, const char *keyspace, const char *type,
                        const owned_ranges *all, const table_estimate *s)
 {

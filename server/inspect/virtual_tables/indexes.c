@@ -18,7 +18,7 @@ static void each_sai(virtual_rows *v, index_fn *put)
     }
 }
 
-/* path and offset: the clustering columns after the index name, as far as the view has them. */
+/* path and offset: the clustering columns after the index name, if the virtual table has them. */
 static void begin_row(virtual_rows *v, const table *t, const index_def *ix, const char *path,
                       uint64_t offset)
 {

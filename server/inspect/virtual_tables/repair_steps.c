@@ -21,7 +21,7 @@ static void list_at_home(void *arg)
         l->put(l->v, all[i]);
 }
 
-/* The rows copy what they show before worker 0 goes on. */
+/* The rows are built on worker 0, which owns the repairs. */
 static void co_fn each_command(virtual_rows *v, command_fn *put)
 {
     env_call(v->x->rq.env, node_of(v)->home, list_at_home, &(listing){v, put});

@@ -1,4 +1,4 @@
-/* Work between nodes: repairs and streams. */
+/* Virtual tables of repairs and streams. */
 #include "base/hash.h"
 #include "coordinator/repair/repair.h"
 #include "coordinator/stream/stream.h"
@@ -30,7 +30,7 @@ static void put_repair(virtual_rows *v, const repair_status *r)
     virtual_text(v, r->state == REPAIR_DONE ? "success_message" : "failure_cause", last);
 }
 
-/* What they say is theirs: it is copied before worker 0 goes on. */
+/* Runs on worker 0, which owns the repairs, and copies their strings. */
 static void put_repairs(void *arg)
 {
     virtual_rows *v = arg;
@@ -47,7 +47,7 @@ void co_fn fill_repairs(virtual_rows *v)
 
 /* ---- streams ---- */
 
-/* Streams have no ids: one is made of what goes where. */
+/* Streams have no IDs, so this derives one from the peer, the table and the direction. */
 static bytes stream_id(virtual_rows *v, const stream_progress *s)
 {
     const char *name = arena_printf(v->a, "%s %s %d", s->peer, s->table, s->sending);

@@ -1,11 +1,11 @@
-/* What clients ask: statements in flight, and figures of all so far. */
+/* Virtual tables of client requests: statements in flight, and cumulative metrics. */
 #include "cql/terms/column_masks.h"
 #include "proto/native/native.h"
 #include "server/clients/tasks.h"
 #include "server/core/workers.h"
 #include "server/inspect/virtual_tables/virtual_tables.h"
 
-/* ---- figures ---- */
+/* ---- metrics ---- */
 
 void fill_batch_metrics(virtual_rows *v)
 {

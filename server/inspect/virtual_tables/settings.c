@@ -1,5 +1,5 @@
-/* system_views.settings: what acts, from the file, the command line or by default; and
- * system_properties. */
+/* system_views.settings and system_properties: the effective settings, from the file, the command
+ * line or the defaults. */
 #include <sys/utsname.h>
 
 #include "server/inspect/virtual_tables/virtual_tables.h"
@@ -26,7 +26,7 @@ static void put_property(virtual_rows *v, const char *name, const char *value)
     virtual_text(v, "value", value);
 }
 
-/* Only properties that set a key: nothing tells whether the value of another one is a secret. */
+/* Lists only properties that set a known key, because the value of any other may be a secret. */
 void fill_system_properties(virtual_rows *v)
 {
     const config *c = node_of(v)->config;

@@ -20,7 +20,7 @@ static void each_stored(virtual_rows *v, void (*put)(virtual_rows *v, const tabl
     }
 }
 
-/* A part of one counts, as in Cassandra. */
+/* Rounds up, as Cassandra does. */
 static void put_mebibytes(virtual_rows *v, uint64_t n)
 {
     virtual_int(v, "mebibytes", (int64_t)((n + (1u << MIB_BITS) - 1) >> MIB_BITS));
@@ -83,7 +83,7 @@ void fill_max_sstable_duration(virtual_rows *v)
 
 /* ---- snapshots ---- */
 
-/* Tables of one name that were dropped in turn may have snapshots of one tag: they share a row. */
+/* Dropped tables of the same name may have snapshots with the same tag. These share a row. */
 static void co_fn list_snapshots(void *arg)
 {
     virtual_rows *v = arg;

@@ -1,4 +1,4 @@
-/* Which view answers which table; those of the node as a whole. */
+/* The function for each virtual table, and the virtual tables that describe the whole node. */
 #include "server/inspect/virtual_tables/virtual_tables.h"
 
 #include <math.h>
@@ -144,7 +144,7 @@ void co_fn fill_clients(virtual_rows *v)
         put_client(v, &all.at[i]);
 }
 
-/* ---- work under way ---- */
+/* ---- work in progress ---- */
 
 void fill_thread_pools(virtual_rows *v)
 {

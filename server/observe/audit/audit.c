@@ -15,7 +15,7 @@ enum {
     REPORT_US = 10000000,
 };
 
-/* The requests of one worker that wait for room in the queue. */
+/* The requests of one worker that wait for space in the queue. */
 typedef struct waiters {
     env *env;
     co_event retry;
@@ -123,7 +123,7 @@ static void signal_waiters(void *arg)
     co_signal(w->env, &w->retry);
 }
 
-/* After any change that may end a wait for room. */
+/* After any change that may end a wait for space. */
 static void wake_blocked(audit_log *l)
 {
     for (waiters *w = l->blocked; w < l->blocked + l->home->workers; w++) {
@@ -418,7 +418,7 @@ audit_status audit_get_status(audit_log *l, arena *a)
     return status;
 }
 
-/* ---- life ---- */
+/* ---- life cycle ---- */
 
 static char *directory_of(const config *c)
 {

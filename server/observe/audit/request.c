@@ -78,8 +78,8 @@ const char *co_fn audit_request_traced_error(const audit_request *r, int result)
 
 /* ---- entries ---- */
 
-/* The statement of an unprepared request is gone by now, so its text is parsed again. Not a long
- * one that failed: parsing may be what it was refused for. */
+/* The statement of an unprepared request is freed by now, so its text is parsed again. A long
+ * statement that failed is not, because parsing may have caused the failure. */
 static audit_subject subject_of(const audit_request *r, const audit_action *a, int result,
                                 arena *scratch)
 {

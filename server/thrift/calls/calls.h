@@ -4,10 +4,11 @@
  * an error with its sentence in x->err; the dispatcher makes the exception of it. Handlers check no
  * permissions: the dispatcher does, by the method's row in needs.c.
  *
- * Rooms:  session.c (login, keyspace, version), cql_calls.c, describe.c, splits.c, read_calls.c
- * (get, get_slice, ...), range_calls.c (get_range_slices), write_calls.c (insert, add,
- * batch_mutate, ...), cas_call.c, schema_calls.c (describe_keyspace, system_*). Thread: the
- * worker's. Suspend: every handler may.
+ * Files:   session.c (login, keyspace, version), cql_calls.c, describe.c, splits.c, read_calls.c
+ *          (get, get_slice, ...), range_calls.c (get_range_slices), write_calls.c (insert, add,
+ *          batch_mutate, ...), cas_call.c, schema_calls.c (describe_keyspace, system_*).
+ * Thread:  the worker's.
+ * Suspend: every handler may.
  */
 #pragma once
 #include "proto/thrift/thrift.h"

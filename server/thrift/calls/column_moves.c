@@ -7,11 +7,11 @@
 
 enum { AWAIT_US = 2000000, POLL_US = 5000, RETRY_US = 1000000 };
 
-static const char left[] = "left"; /* instead of a node: nothing more is to be moved */
+static const char left[] = "left"; /* in place of a host ID: only invalid values remain */
 
 struct column_mover {
     atomic_bool running;
-    bool again; /* a table has got the extension during the current pass */
+    bool again; /* a table got the extension during the current pass */
 };
 
 column_mover *column_mover_new(void)
@@ -97,7 +97,8 @@ static int co_fn end_table(const thrift_context *x, const table *t, bool some_le
     return cql_alter_table(x->node->cql, &rq, &d);
 }
 
-/* Again until nothing moves: others may have written before they heard of the definition. */
+/* Repeats until nothing moves, because other nodes may have written before they had the new
+ * schema. */
 static int co_fn move_table(thrift_context *x, const schema *s, const table *t)
 {
     buf scratch = {0};
@@ -112,7 +113,7 @@ static int co_fn move_table(thrift_context *x, const schema *s, const table *t)
     return r;
 }
 
-/* 1: there was one. */
+/* Moves the columns of one table. Returns 1 on success, 0 if no table needs it, -1 on an error. */
 static int co_fn move_next(node *n)
 {
     arena a;
@@ -160,7 +161,7 @@ void column_moves_resume(node *n, const table *t)
         env_post(n->home, start, n);
 }
 
-/* The table as it is now; NULL: it is gone. */
+/* Returns the table in the current schema, or NULL if it was dropped. Resumes its move. */
 static const table *current_table(thrift_context *x, const char *keyspace, const char *name,
                                   schema **ret)
 {

@@ -23,7 +23,7 @@ void cql2_prepared_add(cql2_prepared *k, int32_t id, bytes text)
     cql2_text t = {id, text.n, NULL}, *old = find(k, t.id);
     if (old && bytes_eq(bytes_of(old->p, old->n), text))
         return;
-    if (old) /* another of the same number */
+    if (old) /* another text with the same ID */
         evict(k, (size_t)(old - k->texts.p));
     t.p = xmalloc(text.n + 1);
     if (text.n)

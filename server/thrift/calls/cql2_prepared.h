@@ -7,7 +7,7 @@
 #include "base/bytes.h"
 #include "base/vec.h"
 
-/* All texts together; beyond it the oldest are given up. */
+/* The limit for all texts together. Beyond it the oldest are evicted. */
 enum { CQL2_PREPARED_BYTES = 4 << 20 };
 
 typedef struct cql2_text {

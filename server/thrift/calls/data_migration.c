@@ -4,12 +4,12 @@
 
 enum { PAGE_ROWS = 2048, KEYS_AT_ONCE = 256, YIELD_EVERY = 32 };
 
-/* A column that is declared on one side only. */
+/* A column that is declared in only one of the two definitions. */
 typedef struct moving_column {
     bytes name, clustering; /* encoded */
-    const type *type;       /* of its values afterwards */
+    const type *type;       /* of its values in the new definition */
     column_id id;           /* while it is declared */
-    bool declared;          /* afterwards */
+    bool declared;          /* in the new definition */
 } moving_column;
 
 typedef struct migration_walk {
@@ -18,14 +18,14 @@ typedef struct migration_walk {
     map drafts; /* the columns of change->after by name */
     size_t n;
     moving_column *columns;
-    bool deletes_originals; /* the originals go */
+    bool deletes_originals;
     data_migration_count count;
-    request rq;     /* its arena: of the page */
-    mutation *move; /* of the partition at hand */
+    request rq;     /* its arena is that of the current page */
+    mutation *move; /* for the current partition */
 } migration_walk;
 typedef int co_fn migration_visit(migration_walk *w, const partition *p);
 
-/* ---- walking over all rows ---- */
+/* ---- scanning all rows ---- */
 
 static void resume(read_command *cmd, const read_result *r)
 {
@@ -35,7 +35,7 @@ static void resume(read_command *cmd, const read_result *r)
         r->partition_finished || !p->n_rows ? BYTES_NULL : p->rows[p->n_rows - 1]->clustering;
 }
 
-/* Keeps two pages: the place to go on from lies in the last one. */
+/* Alternates between two arenas, because the position to resume from points into the last page. */
 static int co_fn walk(migration_walk *w, read_command *cmd, migration_visit *visit)
 {
     arena pages[2];
@@ -51,7 +51,7 @@ static int co_fn walk(migration_walk *w, read_command *cmd, migration_visit *vis
         for (uint32_t i = 0; r == 0 && i < found->n_partitions; i++) {
             r = visit(w, &found->partitions[i]);
             if (i % YIELD_EVERY == 0)
-                env_yield(w->rq.env); /* to those who are being served */
+                env_yield(w->rq.env); /* let client requests run */
         }
         more = r == 0 && found->more && found->n_partitions;
         if (more)
@@ -74,7 +74,7 @@ static read_command all_rows(const migration_walk *w)
     };
 }
 
-/* Sets where the next keys end; null: with the ring. */
+/* Finds the end of the next batch of keys; null: the end of the ring. */
 static int co_fn next_keys(const migration_walk *w, bytes from, bytes *ret)
 {
     arena page;
@@ -98,7 +98,7 @@ static int co_fn next_keys(const migration_walk *w, bytes from, bytes *ret)
     return r;
 }
 
-/* ---- do values fit? ---- */
+/* ---- validating values ---- */
 
 static const column_draft *first_of_kind(const table_draft *d, column_kind kind)
 {
@@ -108,7 +108,7 @@ static const column_draft *first_of_kind(const table_draft *d, column_kind kind)
     return NULL;
 }
 
-/* What becomes of the column; NULL: there is none of its name and kind afterwards. */
+/* The column in the new definition; NULL if that has none of the same name and kind. */
 static const column_draft *drafted(const migration_walk *w, const column *old)
 {
     const column_draft *new = map_get(&w->drafts, old->name_bytes);
@@ -154,7 +154,7 @@ static int co_fn check_partition(migration_walk *w, const partition *p)
     return r;
 }
 
-/* Some type may not take what the old one took. */
+/* Whether a new type may reject values that the old one accepted. */
 static bool needs_check(const migration_walk *w)
 {
     const table *t = w->change->before.layout.table;
@@ -179,7 +179,6 @@ static void add_moving(migration_walk *w, bytes name, const type *t, bool declar
                                          .declared = declared};
 }
 
-/* Columns that are no longer declared. */
 static void find_undeclared(migration_walk *w)
 {
     const table_draft *after = w->change->after;
@@ -218,7 +217,7 @@ static row *put_row(migration_walk *w, bytes clustering)
     return &m->rows[m->n_rows++];
 }
 
-/* Out of a row of its own into the static row. */
+/* Moves a value from its own row into the static row. */
 static void move_to_static(migration_walk *w, const moving_column *c, cell value)
 {
     put_row(w, c->clustering)->deletion = (deletion){value.timestamp, (int32_t)thrift_now_s(w->x)};
@@ -226,7 +225,8 @@ static void move_to_static(migration_walk *w, const moving_column *c, cell value
     put_static(w, value);
 }
 
-/* The row may have been deleted when the column was declared, at this very timestamp. */
+/* Moves a value from the static row into its own row. The timestamp is raised by one, because
+ * declaring the column may have deleted that row at the original timestamp. */
 static void move_to_row(migration_walk *w, const moving_column *c, cell value)
 {
     int64_t original = value.timestamp++;
@@ -252,7 +252,7 @@ static const cell *find_value(const migration_walk *w, const moving_column *c, c
     return r ? row_find(r, w->change->before.layout.value->id) : NULL;
 }
 
-/* Into w->move. */
+/* Adds the partition's moves to w->move. */
 static int move_cells(migration_walk *w, const partition *p)
 {
     for (size_t i = 0; i < w->n; i++) {
@@ -301,8 +301,8 @@ static int by_clustering(const void *a, const void *b)
                      ((const moving_column *)b)->clustering);
 }
 
-/* Some keys at a time: what has moved already left tombstones, of which a read may meet but so
- * many, and rows with none of the columns do not fill a page. */
+/* Works in batches of keys. Moved values leave tombstones, of which one read may scan only a
+ * limited number, and rows without any of the columns do not fill a page. */
 static int co_fn move_columns(migration_walk *w)
 {
     int r = 0;

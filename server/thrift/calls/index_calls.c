@@ -1,7 +1,9 @@
-/* get_indexed_slices, and what row_filter asks of rows: IndexExpressions.
+/* get_indexed_slices, and the IndexExpressions of row_filter.
  *
- * One of them, an equality on an indexed column, names the keys by its index; the others are tried
- * on each row. The columns asked for are read then. */
+ * One expression, an equality on an indexed column, finds the keys through its index. All
+ * expressions are then tested on each row, and the requested columns are read from the rows that
+ * match.
+ */
 #include "model/index/entries.h"
 #include "server/thrift/calls/calls.h"
 #include "server/thrift/calls/column_moves.h"
@@ -32,7 +34,7 @@ int thrift_check_expressions(const column_layout *v, const thrift_list_index_exp
 static bool expression_holds(const column_layout *v, const thrift_index_expression *e, bytes value)
 {
     const type *t = column_value_type(v, e->column_name);
-    if (v->moving && type_validate(t, value, NULL) < 0) /* from before it was declared */
+    if (v->moving && type_validate(t, value, NULL) < 0) /* written before it was declared */
         return false;
     int c = type_compare(t, value, e->value);
     switch (e->op) {
@@ -69,7 +71,7 @@ int co_fn thrift_row_matches(thrift_context *x, const thrift_target *t, bytes ke
     return 0;
 }
 
-/* ---- keys by the index ---- */
+/* ---- finding keys through the index ---- */
 
 typedef struct indexed_read {
     const thrift_target *target;

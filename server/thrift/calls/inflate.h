@@ -1,10 +1,10 @@
-/* inflate.h: zlib data of a client, which may unfold to anything.
+/* inflate.h: decompresses a client's zlib data, which may expand to any size.
  *
- * Suspend: nothing here does.
+ * Suspend: inflate_text may.
  */
 #pragma once
 #include "runtime/request.h"
 
-/* Into the request's arena. ERR_INVALID: no zlib data, or more than max bytes of text; it is given
- * up as soon as that is known. */
+/* Decompresses into the request's arena. ERR_INVALID: the input is not zlib data, or the text
+ * exceeds max bytes. Decompression stops as soon as either is known. */
 int co_fn inflate_text(request *rq, bytes in, size_t max, bytes *ret);

@@ -29,7 +29,7 @@ bool cell_name_split(const column_layout *v, bytes name, cell_name *ret)
 
 /* ---- checks ---- */
 
-/* Of what names an element; a user type's field is named by its number. */
+/* The type of an element's name. A field of a user type is named by its index. */
 static const type *element_type(const type *t)
 {
     return t->kind == TYPE_LIST  ? type_native(TYPE_TIMEUUID)
@@ -121,7 +121,7 @@ const type *cell_value_type(const column_layout *v, bytes name)
     }
 }
 
-/* ---- places ---- */
+/* ---- sort keys ---- */
 
 void cell_put_sort_key(const column_layout *v, bytes column, bytes path)
 {
@@ -141,7 +141,7 @@ static void put_row(const column_layout *v, const cell_name *n)
         return;
     }
     clustering_encode(&v->table->clustering, n->name.parts, n->n_clustering, v->scratch);
-    v->scratch->n--; /* its end */
+    v->scratch->n--; /* drop the terminator */
 }
 
 static void put_name(const column_layout *v, const cell_name *n)
@@ -180,12 +180,12 @@ bytes cell_bound(const column_layout *v, bytes name, bool upper)
         bytes kept = column_keep(v);
         return bytes_of(kept.p, kept.n + 1);
     }
-    if (name.n || upper) /* else before all, static ones too */
+    if (name.n || upper) /* an open start precedes static cells too */
         buf_u8(v->scratch, (name.n ? n.name.end == 1 : upper) ? CK_AFTER : CK_BEFORE);
     return column_keep(v);
 }
 
-/* Before or after the row that the name lies in, or where it lies between rows. */
+/* The clustering bound before or after the row of this name, or between rows for a prefix. */
 static bytes row_bound(const column_layout *v, bytes name, bool upper)
 {
     cell_name n = {0};

@@ -7,8 +7,8 @@ typedef struct cell_walk {
     column_collector *c;
     const row *row;
     bool is_static;
-    bytes *parts;  /* of names: the clustering, and room for two more */
-    size_t prefix; /* of places, in the layout's scratch */
+    bytes *parts;  /* of a name: the clustering, and space for two more */
+    size_t prefix; /* length of the row's sort key in the layout's scratch */
 } cell_walk;
 
 static bool is_selected(const cell_walk *w, bytes column, bytes path)
@@ -34,7 +34,7 @@ static bytes element_of(const cell_walk *w, const type *t, const cell *value)
     return element_key(t, value, w->row->cells + w->row->n_cells, w->c->arena);
 }
 
-/* Nobody looks at names that are only counted. */
+/* Returns null if the columns are only counted. */
 static bytes name_of(const cell_walk *w, bytes column, const type *t, const cell *value)
 {
     bytes element = BYTES_NULL;
@@ -88,7 +88,7 @@ static void collect_marker(const cell_walk *w)
         column_collector_add(w->c, name_of(w, BYTES_EMPTY, NULL, &marker), &marker);
 }
 
-/* Columns in the order of their names; the marker has the empty one. */
+/* Collects the columns in name order. The row marker has the empty name. */
 static void collect_columns(const cell_walk *w)
 {
     const table *t = w->c->query->layout->table;
@@ -130,7 +130,7 @@ bool cell_collect(column_collector *c, const partition *p)
     bool first = p->static_row && !c->static_row;
     if (first)
         c->static_row = p->static_row;
-    if (first && (c->counting || !c->query->reversed)) /* the row may be gone at the end */
+    if (first && (c->counting || !c->query->reversed)) /* a later page may free the row */
         collect_row(c, p->static_row, true);
     for (uint32_t i = 0; i < p->n_rows && !column_collector_is_full(c); i++)
         collect_row(c, p->rows[i], false);

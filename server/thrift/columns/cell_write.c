@@ -3,7 +3,6 @@
 #include "server/thrift/columns/cells.h"
 #include "server/thrift/columns/writer.h"
 
-/* The encoded clustering. */
 static bytes encoded_clustering(const column_layout *v, const cell_name *n)
 {
     v->scratch->n = 0;
@@ -32,7 +31,7 @@ static bytes path_of(const column_layout *v, const cell_name *n)
                          v->arena);
 }
 
-/* A set keeps an element's bytes beside a path that does not give them back. */
+/* A set stores an element as the cell's value if the path cannot reproduce its bytes. */
 static bytes value_of(const cell_name *n, bytes value)
 {
     const type *t = n->column->type;
@@ -40,7 +39,7 @@ static bytes value_of(const cell_name *n, bytes value)
     return kept ? n->element : value;
 }
 
-/* And a map in a cell beside the element's. */
+/* A map stores such a key in an extra cell. */
 static void store_map_key(column_writer *w, const cell_name *n, row *r, const cell *element)
 {
     const type *t = n->column->type;
@@ -78,7 +77,7 @@ void cell_count(column_writer *w, bytes name, counter_add add)
     store_clustering(w, &n, r, (liveness){add.timestamp, NO_TTL, NO_DELETION_TIME});
 }
 
-/* A marker that has expired: markers have no tombstones. */
+/* Row markers have no tombstones, so a deleted marker is one that has expired. */
 static liveness dead_marker(const column_writer *w, int64_t timestamp)
 {
     return (liveness){timestamp, 1, w->now_s};
@@ -131,7 +130,7 @@ static void remove_column(const slice_deletion *s, row *r, const column *c)
         (column_deletion){c->id, {s->timestamp, s->w->now_s}};
 }
 
-/* Those of its cells that the slice holds. */
+/* Deletes the cells of one row that the slice covers. */
 static void remove_in_row(const slice_deletion *s, const cell_name *n)
 {
     const table *t = s->w->layout->table;
@@ -158,7 +157,7 @@ static bytes after(bytes kept)
     return bytes_of(kept.p, kept.n + 1);
 }
 
-/* The rows at its ends lose some cells, those between them are gone. */
+/* Deletes single cells in the slice's first and last row, and the rows between them whole. */
 void cell_remove_slice(column_writer *w, bytes start, bytes finish, int64_t timestamp)
 {
     const column_layout *v = w->layout;

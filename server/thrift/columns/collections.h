@@ -1,14 +1,14 @@
-/* collections.h: collections as CQL 3 has them over Thrift.
+/* collections.h: the encoding of collections in CQL 3 over Thrift.
  *
- * Its clients know those of the binary protocol's version 2: the number of elements and the length
- * of each are 16 bits. What is inside of an element is as everywhere (model/type/type.h).
+ * Thrift clients use that of binary protocol version 2, in which the element count and each length
+ * have 16 bits. The elements themselves have the usual encoding (model/type/type.h).
  *
  * Thread: pure functions.
  */
 #pragma once
 #include "model/type/type.h"
 
-/* Other values stay as they are. ERR_INVALID. */
+/* Values that are not collections are unchanged. ERR_INVALID. */
 int collection_from_thrift(const type *t, bytes sent, arena *a, bytes *ret, err_info *e);
-/* What 16 bits cannot tell is left out: long elements, and those after the first 65535. */
+/* Omits what 16 bits cannot represent: longer elements, and those after the first 65535. */
 bytes collection_to_thrift(const type *t, bytes value, arena *a);

@@ -66,7 +66,7 @@ const type *column_value_type(const column_layout *v, bytes name)
 
 /* ---- composites ---- */
 
-/* The parts of a name, after the super column that it is in. */
+/* Splits a name into its components. The name of its super column, if any, comes first. */
 static bool split_name(const column_layout *v, bytes super, bytes name, composite *ret)
 {
     *ret = (composite){.parts = arena_array(v->arena, bytes, v->table->n_clustering)};
@@ -115,7 +115,7 @@ bytes column_keep(const column_layout *v)
 
 bytes column_encode(const column_layout *v, bytes super, bytes name)
 {
-    composite s = {.n = 1, .parts = &name}; /* most are */
+    composite s = {.n = 1, .parts = &name}; /* the usual case */
     if (v->shape == SHAPE_CELLS)
         return cell_sort_key(v, name);
     if (v->composite || super.p || !name.n)

@@ -1,8 +1,8 @@
-/* composite.h: bytes of CompositeType: for each component [u16 length][bytes][end]; composite_join
- * (model/key.h) puts names together.
+/* composite.h: splits a CompositeType value. Each component is [u16 length][bytes][end].
+ * composite_join (model/key.h) builds such values.
  *
- * The end of the last component is 0 in a name; in a bound 0xff stands before, and 1 after,
- * everything that starts with the components.
+ * The last end byte is 0 in a name. In a bound, 0xff sorts before and 1 after all names that start
+ * with the components.
  *
  * Thread: pure functions.
  */
@@ -11,10 +11,10 @@
 #include "base/bytes.h"
 
 typedef struct composite {
-    bytes *parts; /* room for as many as there may be */
+    bytes *parts; /* the caller provides space for `max` components */
     unsigned n;
     uint8_t end;     /* 0, 1 or 0xff */
-    const char *why; /* it could not be taken apart, at component n */
+    const char *why; /* the error at component n */
 } composite;
 
 bool composite_split(bytes name, unsigned max, composite *c);

@@ -1,11 +1,11 @@
-/* writer.h: the mutation of one partition in the making, for column_write.c and cell_write.c.
+/* writer.h: builds the mutation of one partition, for column_write.c and cell_write.c.
  *
- * Owner, thread: columns.h.
+ * Owner, thread: as in columns.h.
  */
 #pragma once
 #include "server/thrift/columns/columns.h"
 
-/* A row of that clustering, to be filled. column_writer_end makes one of those of a counter. */
+/* Appends an empty row. column_writer_end merges counter rows that have the same clustering. */
 static inline row *writer_row(column_writer *w, bytes clustering)
 {
     mutation *m = w->mutation;
@@ -16,7 +16,7 @@ static inline row *writer_row(column_writer *w, bytes clustering)
     return r;
 }
 row *writer_static_row(column_writer *w);
-/* Behind the others: column_writer_end sorts them. */
+/* Appends a cell. column_writer_end sorts the cells. */
 static inline void writer_put(column_writer *w, row *r, cell c)
 {
     r->cells = arena_grow(w->layout->arena, r->cells, r->n_cells, sizeof *r->cells);
@@ -39,5 +39,5 @@ static inline cell writer_cell(const column_writer *w, column_id id, const thrif
                   .value = c->value};
 }
 cell writer_tombstone(const column_writer *w, column_id id, int64_t timestamp);
-/* Adds to what the row has of the column already. */
+/* Adds to the row's existing increment of this column, if it has one. */
 void writer_count(column_writer *w, row *r, column_id id, counter_add add);

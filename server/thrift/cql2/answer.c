@@ -6,14 +6,14 @@ typedef struct cql2_answer {
     const column_layout *layout;
     arena *arena;
     thrift_cql_metadata *schema;
-    const bytes *names;            /* that were asked for; null where it is the key */
-    thrift_list_column columns;    /* of the row being made */
+    const bytes *names;            /* the selected columns; null for the key */
+    thrift_list_column columns;    /* of the current row */
     map typed_names, typed_values; /* the names that the schema has already */
 } cql2_answer;
 
 /* ---- types ---- */
 
-/* A class without its package and what it is made of. */
+/* The class name without its package and parameters. */
 static bytes short_class(const cql2_answer *a, const type *t)
 {
     char *name = arena_strdup(a->arena, cf_class_name(t, a->arena));
@@ -52,7 +52,7 @@ static void add_key(cql2_answer *a, bytes name, bytes key)
                (thrift_column){.name = name, .value = key, .timestamp = -1, .has_timestamp = true});
 }
 
-/* found NULL: the row has no such column, which the client is told by its name alone. */
+/* found NULL: the row has no such column, and the client gets only the name. */
 static void add_found(cql2_answer *a, bytes name, const thrift_column_or_super_column *found)
 {
     const column *declared = column_named(a->layout, name);
@@ -82,7 +82,7 @@ static void reverse(thrift_list_column *all)
 
 /* ---- rows ---- */
 
-/* Of a key that was given and has none of the columns, nothing is told but the key. */
+/* For a requested key whose row has none of the columns, only the key is returned. */
 static void add_names(cql2_answer *a, const thrift_key_slice *row, bool by_key)
 {
     const cql2_select *s = &a->q->statement->select;
@@ -129,7 +129,7 @@ static const bytes *selected_names(const cql2_answer *a)
     bytes *names = arena_array(a->arena, bytes, terms->n);
     for (uint32_t i = 0; i < terms->n; i++)
         if (!cql2_is_key(a->q, &terms->at[i], a->layout->table))
-            cql2_column_name(a->q, &terms->at[i], a->layout, &names[i]); /* it was read before */
+            cql2_column_name(a->q, &terms->at[i], a->layout, &names[i]); /* already validated */
     return names;
 }
 

@@ -1,4 +1,4 @@
-/* cql2.h: runs CQL 2 statements (parse/tree.h) as Thrift operations on column families.
+/* cql2.h: runs CQL 2 statements (proto/cql2/tree.h) as Thrift operations on column families.
  *
  * Files:  calls.c has the calls and a connection's prepared statements; terms.c converts names and
  *         values; select.c, answer.c, write.c and schema.c run the statements.
@@ -15,7 +15,7 @@ typedef struct cql2_run {
     bytes indexed;                   /* DROP INDEX: the column family that has the index */
 } cql2_run;
 
-/* One for each kind of statement. ret: what the client gets; it is VOID already. */
+/* Runs one kind of statement. ret is the client's result, preset to VOID. */
 typedef int co_fn cql2_fn(const cql2_run *q, thrift_cql_result *ret);
 cql2_fn cql2_select_rows, cql2_write_batch;
 cql2_fn cql2_use, cql2_truncate, cql2_create_keyspace, cql2_drop_keyspace;
@@ -30,21 +30,20 @@ bytes cql2_term_text(const cql2_run *q, const cql2_term *t);
 int cql2_value(const cql2_run *q, const cql2_term *t, const type *type, bytes *ret);
 /* A column's name; empty for an open end of a range. */
 int cql2_column_name(const cql2_run *q, const cql2_term *t, const column_layout *v, bytes *ret);
-/* What the key is called: "KEY" unless the column family says otherwise. */
+/* The name of the key: "KEY" unless the column family has a key alias. */
 bytes cql2_key_name(const table *t);
-/* Whether a term names it, in any case. */
+/* Whether a term names the key, ignoring case. */
 bool cql2_is_key(const cql2_run *q, const cql2_term *t, const table *table);
 /* The keys of KEY = value or KEY IN (...). */
 int cql2_keys_of(const cql2_run *q, const cql2_keys *k, const column_layout *v,
                  thrift_list_bytes *ret);
-/* Sets the keyspace that the call is about. */
+/* Overrides the call's keyspace if the table name has one. */
 void cql2_set_keyspace(const cql2_run *q, const cql2_table *t);
-/* CQL 2 knows one key and no super columns. */
+/* CQL 2 supports neither composite partition keys nor super columns. */
 int cql2_check_table(const cql2_run *q, const column_layout *v);
 
 /* ---- answer.c ---- */
-/* Rows as SELECT tells of them: in its order, with the key among the columns where it is asked for.
- */
+/* The rows of a SELECT. The result has its order of columns, and the key if it is selected. */
 typedef struct cql2_rows {
     thrift_list_key_slice list;
     bool by_key; /* the statement gave their keys */

@@ -1,7 +1,9 @@
-/* Keyspaces, column families and indexes by CQL 2: as the definitions that system_* calls take.
+/* CQL 2 statements on keyspaces, column families and indexes. They build the definitions that the
+ * system_* calls take.
  *
- * A change describes the column family as describe_keyspace does, edits that, and gives it to what
- * system_update_column_family does. */
+ * A change describes the column family as describe_keyspace does, edits that definition, and
+ * applies it as system_update_column_family does.
+ */
 #include <strings.h>
 
 #include "server/thrift/cql2/cql2.h"
@@ -41,7 +43,7 @@ int co_fn cql2_drop_table(const cql2_run *q, thrift_cql_result *ret)
 
 /* ---- properties ---- */
 
-/* "prefix:name" belongs to a map: its name, else null. */
+/* For a map property "prefix:name", returns the name; otherwise null. */
 static bytes name_in_map(bytes property, const char *prefix)
 {
     size_t n = strlen(prefix);
@@ -83,7 +85,7 @@ int co_fn cql2_create_keyspace(const cql2_run *q, thrift_cql_result *ret)
                : err_set(q->x->rq.err, ERR_INVALID, "missing required argument \"strategy_class\"");
 }
 
-/* "int" or "Int32Type": the class. */
+/* The class name for a type given as "int" or as "Int32Type". */
 static bytes class_of(const cql2_run *q, bytes name)
 {
     const type *t;
@@ -103,7 +105,7 @@ typedef enum property_kind {
 typedef struct property {
     const char *name;
     property_kind kind;
-    size_t at, has; /* in a thrift_cf_def */
+    size_t at, has; /* offsets in a thrift_cf_def */
 } property;
 
 #define TEXT(name, field)                                                                          \
@@ -214,7 +216,7 @@ static int parse_properties(const cql2_run *q, thrift_cf_def *d)
 
 /* ---- column families ---- */
 
-/* The name as the comparator has it. */
+/* Encodes a column name with the comparator's type. */
 static int name_bytes(const cql2_run *q, bytes text, const thrift_cf_def *d, bytes *ret)
 {
     const type *t;

@@ -1,8 +1,9 @@
-/* SELECT of CQL 2: which rows are meant, read as Thrift's calls read them, then as the client of
- * that time wants them.
+/* SELECT in CQL 2: finds the rows and reads them as the Thrift calls do. answer.c builds the
+ * result.
  *
- * Keys are given, or a range of them, or an index names them (WHERE column = value). A range holds
- * both its ends: the row at an end that the statement leaves out is taken away afterwards. */
+ * A statement selects rows by keys, by a key range or by an index (WHERE column = value). A range
+ * read includes both bounds, so a row at an exclusive bound is dropped afterwards.
+ */
 #include "server/thrift/columns/checks.h"
 #include "server/thrift/cql2/cql2.h"
 
@@ -11,7 +12,7 @@ typedef struct cql2_reading {
     const cql2_select *select;
     thrift_target target;
     column_query query;
-    thrift_list_bytes keys; /* by which rows are read, where there are any */
+    thrift_list_bytes keys; /* empty unless the statement names keys */
     bytes from, to;         /* a range of keys; null: open */
     bool after_from, before_to;
     thrift_list_index_expression expressions;
@@ -130,7 +131,7 @@ static int check_counted(const cql2_reading *g)
 static int parse_columns(cql2_reading *g)
 {
     const cql2_select *s = g->select;
-    if (s->counts) { /* whatever columns they have */
+    if (s->counts) { /* regardless of their columns */
         column_query_init(&g->query, &g->target.layout, BYTES_NULL,
                           &(thrift_slice_predicate){.has_column_names = true});
         return check_counted(g);
@@ -173,7 +174,7 @@ static int co_fn read_keys(cql2_reading *g)
     return 0;
 }
 
-/* Rows at the ends that are left out are among those that are read. */
+/* Includes the rows at exclusive bounds, which are read and then dropped. */
 static int32_t row_count(const cql2_reading *g)
 {
     int64_t n = g->select->limit + g->after_from + g->before_to;

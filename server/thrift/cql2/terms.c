@@ -8,8 +8,8 @@ bytes cql2_term_text(const cql2_run *q, const cql2_term *t)
     return t->marker < 0 ? t->text : q->values->v[t->marker];
 }
 
-/* Where a UUID is wanted, a time is one of that time, so that "'2011-01-01'..'2012-01-01'" are
- * columns of that year. */
+/* Converts a date to a time UUID, so that '2011-01-01'..'2012-01-01' selects that year's
+ * columns. */
 static int uuid_of_time(const cql2_run *q, const cql2_term *t, bytes *ret)
 {
     bytes ms;

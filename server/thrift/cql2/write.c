@@ -42,7 +42,7 @@ static int64_t timestamp_of(const cql2_writing *b, const cql2_write *w)
                                            : b->now_us;
 }
 
-/* ---- what is done to one column ---- */
+/* ---- changes to one column ---- */
 
 static int column_of(const cql2_writing *b, const cql2_write *w, const column_layout *v,
                      const cql2_assignment *s, thrift_column_or_super_column *ret)
@@ -116,7 +116,7 @@ static int changes_of(const cql2_writing *b, const cql2_write *w, const column_l
     ret->v = arena_array(b->q->x->rq.arena, thrift_mutation, ret->n);
     if (w->deletes)
         return deletion_of(b, w, v, &ret->v[0]);
-    map seen = {.arena = b->q->x->rq.arena}; /* of a column that is set twice, the last counts */
+    map seen = {.arena = b->q->x->rq.arena}; /* the last assignment to a column wins */
     ret->n = 0;
     for (uint32_t i = w->set.n; i-- && r == 0;) {
         if (!map_put(&seen, cql2_term_text(b->q, &w->set.at[i].name), ret->v))

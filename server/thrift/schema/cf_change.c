@@ -1,8 +1,8 @@
-/* cf_change.c: a column family after system_update_column_family.
+/* cf_change.c: computes a column family's definition after system_update_column_family.
  *
- * Names may get another comparator only if they lie in the same order then, and their encoded
- * clusterings are the same. What columns are called that Thrift does not name (key, column1,
- * value) stays. */
+ * The comparator may change only if the order of names and their encoded clusterings stay the same.
+ * The CQL columns that Thrift does not name (key, column1, value) keep their names.
+ */
 #include "model/type/foreign.h"
 #include "server/thrift/schema/cf_def.h"
 
@@ -19,7 +19,7 @@ static const column *column_at(const table *t, column_kind kind, int position)
     return NULL;
 }
 
-/* Composite names may get more components: those of before are the beginnings of such. */
+/* A composite comparator may gain components. Existing names then become prefixes. */
 static bool has_same_order(const table *t, const table_draft *d)
 {
     unsigned n = 0;
@@ -35,7 +35,7 @@ static bool has_same_order(const table *t, const table_draft *d)
     return n == t->n_clustering || (n > t->n_clustering && table_takes_prefixes(t));
 }
 
-/* Composite names that lie in the order of their bytes (schema.h) go on doing so. */
+/* A table whose composite names sort by their bytes (schema.h) keeps that order. */
 static int keep_order(const table *t, table_draft *d, arena *a, err_info *e)
 {
     int r = 0;
@@ -91,7 +91,7 @@ static void keep_names(const table *t, table_draft *d)
     }
 }
 
-/* An index that goes on keeps its entries: it is the same definition. */
+/* An index that remains keeps its definition, and with it its entries. */
 static void keep_indexes(const table *t, table_draft *d)
 {
     for (unsigned i = 0; i < d->n_indexes; i++)

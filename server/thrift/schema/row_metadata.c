@@ -18,7 +18,7 @@ static const char *key_of(bytes name, arena *a)
 }
 
 typedef struct metadata_parser {
-    const type *names, *others; /* others: the values of columns that are not declared */
+    const type *names, *others; /* others: the value type of undeclared columns */
     bool super, mixed;
     arena *arena;
     err_info *err;
@@ -98,7 +98,7 @@ static int option_has_name(const void *name, const void *o)
     return strcmp(name, ((const option *)o)->name);
 }
 
-/* There is an extension for each declared column; a table has them sorted. */
+/* Each declared column has an extension, and a table's extensions are sorted. */
 static const type *type_in(const table *t, const char *key, arena *a)
 {
     const type *found = NULL;
