@@ -129,7 +129,7 @@ def serving(version=VERSION, address=ADDRESS, seed=ADDRESS, options=BRIEF, data=
             while not listens(address):
                 if process.poll() is not None:
                     raise RuntimeError(pathlib.Path(home, 'log').read_text()[-3000:])
-                time.sleep(1)
+                time.sleep(0.05)
             yield process
         finally:
             process.terminate()

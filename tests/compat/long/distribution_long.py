@@ -3,11 +3,12 @@
 What it would build or download can be given instead:
 
     ILION_TEST_PACKAGES     the directory that scripts/package has written
-    ILION_TEST_TRIXIE       a root of Debian 13, as debootstrap makes it
+    ILION_TEST_TRIXIE       a root of Debian 13, as machines.make_root makes it
 """
 import contextlib
 import json
 import os
+import platform
 import re
 import shutil
 import subprocess
@@ -16,6 +17,7 @@ import pytest
 
 import clients
 from conftest import ROOT, free_ports
+from machines import Machine, make_root, own_cgroup
 from machines_long import given, sh
 from monitor_client import eventually
 
@@ -41,19 +43,31 @@ def newest(dist, pattern):
     return max(dist.glob(pattern), key=lambda path: path.stat().st_mtime)
 
 
-# ---- the archive ----
+@pytest.fixture(scope='module')
+def archive(dist):
+    return newest(dist, f'ilion-*-linux-{platform.machine()}.tar.gz')
 
-@pytest.mark.parametrize('system', ['empty', 'trixie'])
-def test_the_archive_needs_nothing_from_the_system(dist, tmp_path, system):
-    archive, root = newest(dist, 'ilion-*-linux-*.tar.gz'), tmp_path / 'root'
-    assert archive.stat().st_size <= 40e6
-    if system == 'trixie':
-        root = given('ILION_TEST_TRIXIE', root, lambda path: sh('debootstrap --variant=minbase trixie "$1" >/dev/null', path))
-    inside = '/some where: else'
-    home = root / inside[1:]
+
+@pytest.fixture(scope='module')
+def trixie(tmp_path_factory):
+    return given('ILION_TEST_TRIXIE', tmp_path_factory.mktemp('trixie'), lambda path: make_root(path, 'trixie'))
+
+
+def unpack(archive, home):
     shutil.rmtree(home, ignore_errors=True)
     home.mkdir(parents=True)
     run('tar', '-xf', archive, '-C', home, '--strip-components=1')
+    return home
+
+
+# ---- the archive ----
+
+@pytest.mark.parametrize('system', ['empty', 'trixie'])
+def test_the_archive_needs_nothing_from_the_system(archive, tmp_path, system, request):
+    assert archive.stat().st_size <= 40e6
+    root = request.getfixturevalue('trixie') if system == 'trixie' else tmp_path / 'root'
+    inside = '/some where: else'
+    home = unpack(archive, root / inside[1:])
     (root / 'etc').mkdir(exist_ok=True)
     (root / 'etc/hosts').write_text('127.0.0.1 localhost db.test\n')
     run('openssl', 'req', '-x509', '-newkey', 'rsa:2048', '-nodes', '-subj', '/CN=db.test', '-addext', 'subjectAltName=DNS:db.test',
@@ -92,6 +106,87 @@ def test_the_archive_needs_nothing_from_the_system(dist, tmp_path, system):
     for program in (home / 'bin').iterdir():
         assert 'Ilion' in tool(program.name, '--version')
     assert re.search(r'(?m)^libc6 2\.', (home / 'licenses/VERSIONS').read_text())
+
+
+@pytest.mark.skipif(not own_cgroup(), reason='needs cgroup v2')
+def test_ilion_cluster_deploys_the_archive_to_hosts_without_a_package_manager(archive, trixie, tmp_path):
+    shared = tmp_path / 'shared'
+    shared.mkdir()
+    run('ssh-keygen', '-q', '-t', 'ed25519', '-N', '', '-f', shared / 'key')
+    (tmp_path / 'ssh').write_text(f'IdentityFile {shared}/key\nUserKnownHostsFile {shared}/known\nStrictHostKeyChecking accept-new\n')
+    (tmp_path / 'cluster.yaml').write_text(f'hosts: [10.0.0.11, 10.0.0.12]\nssh_config: {tmp_path}/ssh\nvnodes: 8\n')
+    hosts = []
+    with contextlib.ExitStack() as cleanup:
+        for n in 11, 12:
+            hosts.append(Machine(trixie, shared, f'db{n}', f'10.0.0.{n}', hosts[0] if hosts else None))
+            cleanup.callback(hosts[-1].power_off)
+            hosts[-1].boot().run('install -D -m 600 /srv/shared/key.pub /root/.ssh/authorized_keys; rm /usr/bin/{apt,dpkg}*')
+
+        def cluster(*arguments):
+            return run('nsenter', f'--target={hosts[0].init()}', '--net', ROOT / 'scripts/cluster', *arguments,
+                       env=dict(os.environ, ILION_CLUSTERS=str(tmp_path / 'clusters')))
+
+        assert cluster('create', 'shop', '-f', tmp_path / 'cluster.yaml', '--package', archive).count('\nUN ') == 2
+        hosts[0].run('cqlsh 10.0.0.11', data=KEYSPACE % ('DC1', 2) + 'CONSISTENCY ALL;' + JOB)
+        assert hosts[1].run('ps -o user= -C iliond; systemctl is-enabled ilion') == 'ilion\nenabled\n'
+
+        later = unpack(archive, tmp_path / 'later')
+        (later / 'VERSION').write_text('99\n')
+        run('tar', '-czf', tmp_path / 'later.tar.gz', '-C', tmp_path, 'later')
+        assert 'node2 has ilion 99 installed' in cluster('upgrade', 'shop', '--pause=0', '--package', tmp_path / 'later.tar.gz')
+        with pytest.raises(AssertionError, match='refusing a downgrade'):
+            cluster('upgrade', 'shop', '--package', archive)
+        assert 'Zoë' in hosts[1].run('cqlsh 10.0.0.12 -e "CONSISTENCY ALL; SELECT name FROM ks.t"')
+
+        cluster('destroy', 'shop', '--yes')
+        for host in hosts:
+            assert host.run('set +e; find /opt /usr/local/bin /var/lib/ilion /etc/ilion ! -type d 2>/dev/null; pgrep iliond; :') == ''
+
+
+# ---- arm64 ----
+
+def emulated(home, program):
+    """qemu does not follow an exec, so this is the command that the launcher would run."""
+    return ['qemu-aarch64', home / 'lib/loaders' / program, '--library-path', home / 'lib', home / 'libexec/ilion' / program]
+
+
+def test_data_moves_between_architectures(dist, archive, tmp_path):
+    if 'ILION_TEST_PACKAGES' not in os.environ:
+        sh('scripts/package arm64')
+    intel, arm = unpack(archive, tmp_path / 'intel'), unpack(newest(dist, 'ilion-*-aarch64.tar.gz'), tmp_path / 'arm')
+    assert 'Ilion' in run(*emulated(arm, 'iliond'), '--version')
+    programs = {'intel': lambda name: [intel / 'bin' / name.replace('iliond', 'cassandra')], 'arm': lambda name: emulated(arm, name)}
+    cql, thrift, storage, admin = free_ports(4)
+    environment = dict(os.environ, CASSANDRA_HOME=str(intel), CASSANDRA_CONF=str(intel / 'conf'))
+    schema = KEYSPACE % ('datacenter1', 1) + """CREATE TABLE ks.t (k text PRIMARY KEY, n varint, v vector<float, 3>);
+        CREATE INDEX ON ks.t (n) USING 'sai'; CREATE INDEX ON ks.t (v) USING 'sai';"""
+    for turn, machine in enumerate(['intel', 'arm', 'intel']):
+        def ask(statements):
+            return run(*programs[machine]('cqlsh'), '--request-timeout=120', '-e', statements, '127.0.0.1', cql)
+
+        with subprocess.Popen([*programs[machine]('iliond'), '-f', f'-Dcassandra.rpc_port={thrift}',
+                               f'-Dcassandra.native_transport_port={cql}', f'-Dcassandra.storage_port={storage}',
+                               f'-Dcassandra.jmx.local.port={admin}', '-Dcassandra.settings.commitlog_sync=batch'],
+                              env=environment, stdout=subprocess.PIPE, text=True) as node:
+            try:
+                assert any('Startup complete' in line for line in node.stdout)
+                if turn == 0:
+                    ask(schema)
+                ask(f"INSERT INTO ks.t (k, n, v) VALUES ('flushed é{turn}', -{turn}1, [1, {turn}, 0])")
+                run(*programs[machine]('nodetool'), '-p', admin, 'flush')
+                ask(f"INSERT INTO ks.t (k, n, v) VALUES ('logged é{turn}', -{turn}2, [-1, {turn}, 0])")
+                for i in range(turn + 1):
+                    assert f'flushed é{i}' in ask(f'SELECT k FROM ks.t ORDER BY v ANN OF [1, {i}, 0] LIMIT 1')
+                    assert f'flushed é{i}' in ask(f'SELECT k FROM ks.t WHERE n = -{i}1')
+                    assert f'-{10 * i + 2}' in ask(f"SELECT n FROM ks.t WHERE k = 'logged é{i}'")
+                run(*programs[machine]('nodetool'), '-p', admin, 'verify', '-f', '-e', 'ks')
+            finally:
+                node.kill()  # the next node replays the commit log
+                node.communicate()
+
+
+def test_the_unit_tests_pass_under_qemu():
+    sh('scripts/build-arm64 test')
 
 
 # ---- the wheel ----

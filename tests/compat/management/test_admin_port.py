@@ -135,7 +135,7 @@ def test_static_files(node):
         assert ask(node, f'GET {link}').status == 200, link
     for file in (ROOT / 'web').iterdir():
         assert ask(node, f'GET /web/{file.name}').text == file.read_text()
-    assert ask(node, 'GET /web/styles/index.css').headers['Content-Type'] == 'text/css; charset=utf-8'
+    assert ask(node, 'GET /web/index.css').headers['Content-Type'] == 'text/css; charset=utf-8'
     for path in '', '../conf/cassandra.yaml', '%2e%2e/output', '../web/index.html', 'index.html%00.css':
         assert ask(node, f'GET /web/{path}').status == 404, path
 

@@ -80,8 +80,14 @@ def check(ring, keys=range(ROWS + 100)):
             assert {row.s for row in rows if row.k == 1} == {7}
 
 
+def limit_streams(ring, megabits):
+    for node in ring.nodes[:2]:
+        ring.nodetool(node, 'setstreamthroughput', str(megabits))
+
+
 def test_a_node_takes_its_ranges_over(growing):
     new = growing.nodes[2]
+    limit_streams(growing, 1)
     new.launch()
     wait_for_line(new, 'JOINING: Starting to bootstrap')
     assert not new.answers(new.native_port)
@@ -92,6 +98,7 @@ def test_a_node_takes_its_ranges_over(growing):
     with growing.cluster(growing.nodes[0]) as c:  # which goes on meanwhile
         write(c.connect(), range(ROWS, ROWS + 100), CL.ONE, 'one.t')
     assert new.log_lines('Bootstrap completed') == []
+    limit_streams(growing, 0)
     wait_for_line(new, 'Startup complete')
     growing.wait_states({'UN': 3})
     check(growing)
