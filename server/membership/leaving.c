@@ -147,7 +147,8 @@ static void co_fn finish_decommission(node *n)
 int co_fn leaving_decommission(node *n, bool force, err_info *err)
 {
     int r = check_leaving(n, force, err);
-    if (r == 0 && !cluster_has_left(n)) /* early too: after leaving, it cannot restart */
+    /* Also before the change, because a node that crashes after leaving does not start again. */
+    if (r == 0 && !cluster_has_left(n))
         r = batchlog_hand_over(n->coordinator, err);
     if (r == 0)
         r = check_normal(n, err);

@@ -105,7 +105,7 @@ static void gossip_status_of_dead(const membership *m, const transition *t)
 
 /* Completes a change, which cannot be cancelled from STEP_SWITCHED on. If another change has
  * followed it, it is done. */
-static int co_fn settle(membership *m, uint64_t began, err_info *err)
+static int co_fn complete_change(membership *m, uint64_t began, err_info *err)
 {
     int r = 1;
     while (r > 0 && is_same_change(m, began)) {
@@ -123,7 +123,7 @@ static int co_fn end_change(membership *m, err_info *err)
     const transition t = m->acceptor.known;
     int r = t.step == STEP_STREAMING ? advance_to_step(m, t.first_epoch, STEP_CANCELLED, err) : 0;
     if (r == 0 && is_same_change(m, t.first_epoch) && m->acceptor.known.step >= STEP_SWITCHED)
-        return settle(m, t.first_epoch, err);
+        return complete_change(m, t.first_epoch, err);
     if (r == 0)
         gossip_status_of_dead(m, &m->acceptor.known);
     return r;
@@ -185,7 +185,7 @@ static void co_fn wait_for_old_writes(membership *m)
         env_sleep_us(home, RETRY_US);
 }
 
-static int co_fn spread(membership *m, const transition *t, err_info *err)
+static int co_fn run_streaming_step(membership *m, const transition *t, err_info *err)
 {
     int r = acks_wait(m, t->epoch, err);
     if (r == 0) {
@@ -261,13 +261,13 @@ static int co_fn lead(membership *m, const transition *change, err_info *err)
     if (r != 0)
         return r < 0 ? r : 0;
     gossip_begun_status(m, &t);
-    r = spread(m, &t, err);
+    r = run_streaming_step(m, &t, err);
     if (r < 0 && !membership_is_stopping(m))
         advance_to_step(m, t.first_epoch, STEP_CANCELLED, &(err_info){0});
     if (r == 0)
         r = advance_to_step(m, t.first_epoch, STEP_SWITCHED, err);
     if (r == 0 || (is_same_change(m, t.first_epoch) && m->acceptor.known.step >= STEP_SWITCHED))
-        return settle(m, t.first_epoch, err);
+        return complete_change(m, t.first_epoch, err);
     t.step = STEP_CANCELLED;
     if (!membership_is_stopping(m))
         gossip_status_of_dead(m, &t);
@@ -311,7 +311,7 @@ int co_fn membership_force(membership *m, err_info *err)
     const uint64_t began = t->first_epoch;
     int r = t->step == STEP_STREAMING ? advance_to_step(m, began, STEP_SWITCHED, err) : 0;
     if (r == 0)
-        r = settle(m, began, err);
+        r = complete_change(m, began, err);
     end_leading(m);
     return r;
 }

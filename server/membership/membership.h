@@ -35,7 +35,7 @@ void membership_see_ring(membership *m, const ring *r);
  * Later errors, which leave the ring unchanged: ERR_UNAVAILABLE, a node that must stream is down;
  * ERR_CANCELLED, this node is stopping or another node has ended the change; errors of streaming.
  */
-int co_fn membership_change(membership *m, const transition *what, err_info *err);
+int co_fn membership_change(membership *m, const transition *change, err_info *err);
 /* Completes a running removal without waiting for streaming. This node must be its leader, or the
  * leader must be dead. */
 int co_fn membership_force(membership *m, err_info *err);
