@@ -1,7 +1,8 @@
 /* admin.h: the management port: HTTP and JSON for nodetool, dashboards and scrapers.
  *
  * Listens on admin_port (7199; cassandra-env.sh's JMX_PORT) at the listen address and loopback.
- * Access and limits: docs/operate/management-port.md. Endpoints: endpoints.def.
+ * Access and limits: docs/operate/management-port.md. Endpoints: endpoints/endpoints.def.
+ * The way of a request: port.h.
  *
  * Errors: a port in use is ERR_ADDRESS_IN_USE; at loopback, when that is not the listen address, it
  *         is a warning only (nodes on several loopback addresses of one machine).

@@ -5,7 +5,7 @@
  * the leader dies, another node ends the change: it cancels one that was still streaming, and
  * completes one that had switched reads.
  *
- * Owner: the node, from cluster_open to cluster_close.
+ * Owner: the node's cluster, from cluster_open to cluster_close.
  * Thread: worker 0. Suspend: functions marked co_fn.
  */
 #pragma once

@@ -113,7 +113,8 @@ def test_ilion_cluster_deploys_the_archive_to_hosts_without_a_package_manager(ar
     shared = tmp_path / 'shared'
     shared.mkdir()
     run('ssh-keygen', '-q', '-t', 'ed25519', '-N', '', '-f', shared / 'key')
-    (tmp_path / 'ssh').write_text(f'IdentityFile {shared}/key\nUserKnownHostsFile {shared}/known\nStrictHostKeyChecking accept-new\n')
+    (tmp_path / 'ssh').write_text(f'IdentityFile {shared}/key\nUserKnownHostsFile {shared}/known\n'
+                                  'StrictHostKeyChecking accept-new\n')
     (tmp_path / 'cluster.yaml').write_text(f'hosts: [10.0.0.11, 10.0.0.12]\nssh_config: {tmp_path}/ssh\nvnodes: 8\n')
     hosts = []
     with contextlib.ExitStack() as cleanup:
@@ -140,7 +141,7 @@ def test_ilion_cluster_deploys_the_archive_to_hosts_without_a_package_manager(ar
 
         cluster('destroy', 'shop', '--yes')
         for host in hosts:
-            assert host.run('set +e; find /opt /usr/local/bin /var/lib/ilion /etc/ilion ! -type d 2>/dev/null; pgrep iliond; :') == ''
+            assert not host.run('set +e; find /opt /usr/local/bin /{var/lib,etc}/ilion ! -type d 2>/dev/null; pgrep iliond; :')
 
 
 # ---- arm64 ----
@@ -155,7 +156,8 @@ def test_data_moves_between_architectures(dist, archive, tmp_path):
         sh('scripts/package arm64')
     intel, arm = unpack(archive, tmp_path / 'intel'), unpack(newest(dist, 'ilion-*-aarch64.tar.gz'), tmp_path / 'arm')
     assert 'Ilion' in run(*emulated(arm, 'iliond'), '--version')
-    programs = {'intel': lambda name: [intel / 'bin' / name.replace('iliond', 'cassandra')], 'arm': lambda name: emulated(arm, name)}
+    programs = {'intel': lambda name: [intel / 'bin' / name.replace('iliond', 'cassandra')],
+                'arm': lambda name: emulated(arm, name)}
     cql, thrift, storage, admin = free_ports(4)
     environment = dict(os.environ, CASSANDRA_HOME=str(intel), CASSANDRA_CONF=str(intel / 'conf'))
     schema = KEYSPACE % ('datacenter1', 1) + """CREATE TABLE ks.t (k text PRIMARY KEY, n varint, v vector<float, 3>);
