@@ -6,6 +6,10 @@ subdir('sim')
 test('deployments-long', find_program('/usr/bin/python3'),
   args: ['-m', 'pytest', '-q', '-rs', '-p', 'no:cacheprovider', files('compat/long/deployments_long.py')],
   suite: 'long', timeout: 3600, is_parallel: false)
+# A ring stays within its memory limits under overload.
+test('overload-long', find_program('/usr/bin/python3'),
+  args: ['-m', 'pytest', '-q', '-rs', '-p', 'no:cacheprovider', files('compat/long/overload_long.py')],
+  suite: 'long', timeout: 3600, is_parallel: false)
 # The dashboard adds and decommissions a node.
 test('dashboard-long', find_program('/usr/bin/python3'),
   args: ['-m', 'pytest', '-q', '-rs', '-p', 'no:cacheprovider', files('compat/long/dashboard_long.py')],

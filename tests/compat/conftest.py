@@ -46,7 +46,7 @@ seed_provider:
           - seeds: "127.0.0.1"
 """
 
-LONGEST = ['test_dashboard.py', 'test_repair.py', 'test_ring.py', 'test_joins.py', 'test_old_data.py',
+LONGEST = ['test_dashboard.py', 'test_repair.py', 'test_ring.py', 'test_joins.py', 'test_cgroup_limits.py',
            'test_interrupted_transfers.py', 'test_hints.py']
 
 

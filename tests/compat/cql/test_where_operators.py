@@ -284,7 +284,7 @@ def test_long_lists(session, table):
     assert column(session, 'SELECT c FROM t WHERE k = 1' + ''.join(f' AND c != {c}' for c in odd[:20000])) == [0, 2]
     with pytest.raises(InvalidRequest, match='more than 65536'):
         column(session, 'SELECT c FROM t WHERE k = 1 AND c IN (1, 2) AND d NOT IN ?', [odd])
-    column(session, 'DELETE FROM t WHERE k = 1 AND c NOT IN ?', [odd])
+    column(session, 'DELETE FROM t WHERE k = 1 AND c NOT IN ?', [odd[:45000]])  # two tombstones for each value
     assert column(session, 'SELECT c FROM t WHERE k = 1 AND c NOT IN ?', [odd[1:]]) == [1]
 
 

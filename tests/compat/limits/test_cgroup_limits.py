@@ -14,9 +14,8 @@ import time
 import pytest
 
 import wire
-from conftest import Node, free_ports, require_program
+from conftest import Node, require_program
 from memory_load import MIB, BulkConnection, create_schema, noise, peak_mib, query, second_client_is_served
-from test_ring import Ring, RingNode
 from thrift_client import connected, generated
 
 LOAD_S = float(os.environ.get('ILION_OVERLOAD_S', 1.5))
@@ -164,19 +163,3 @@ def test_overload_within_256_mib(own_allocator):
         node.kill()
         node.start().verify()  # the commit log is replayed within the limit, too
         assert node.stop() == 0
-
-
-def test_overload_of_a_cluster_within_256_mib_each(own_allocator):
-    with memory_group() as first, memory_group() as second:
-        ports = free_ports(5)
-        ring = Ring(0)
-        ring.nodes = [in_group(RingNode(require_program(), i + 1, (*ports[:3], ports[3 + i]), ''), group)
-                      for i, group in enumerate((first, second))]
-        try:
-            ring.start()
-            create_schema(ring.nodes[0], replicas=2)
-            overload(ring.nodes, tolerated=(0x1100, 0x1001, 0x1200))
-            ring.nodes[1].kill()  # now every write leaves a hint
-            run_load(ring.nodes[:1], [cql_client(large_writes, (0x1100, 0x1001))] * 48)
-        finally:
-            ring.remove()

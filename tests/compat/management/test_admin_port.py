@@ -133,7 +133,7 @@ def test_static_files(node):
     assert page.headers['X-Content-Type-Options'] == 'nosniff'
     for link in re.findall('href="(.*?)"', page.text):
         assert ask(node, f'GET {link}').status == 200, link
-    for file in (ROOT / 'web').iterdir():
+    for file in (ROOT / 'web').rglob('*.*'):
         assert ask(node, f'GET /web/{file.name}').text == file.read_text()
     assert ask(node, 'GET /web/index.css').headers['Content-Type'] == 'text/css; charset=utf-8'
     for path in '', '../conf/cassandra.yaml', '%2e%2e/output', '../web/index.html', 'index.html%00.css':

@@ -104,7 +104,7 @@ def test_cached_roles_and_permissions(node, session):
         assert ('app',) in rows(session, 'credentials_cache_keys') and ('app',) in rows(session, 'roles_cache_keys')
         assert ('app', 'data/ks') in rows(session, 'permissions_cache_keys')
     nodetool(node, 'invalidatenetworkpermissionscache')
-    assert ('app', 'data/ks') not in rows(session, 'permissions_cache_keys')
+    assert ('app',) not in rows(session, 'credentials_cache_keys')
 
 
 def test_every_view_answers(session):

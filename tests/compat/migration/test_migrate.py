@@ -42,10 +42,10 @@ def pair(nodes, tmp_path, request):
     (tmp_path / 'password').write_bytes(b'\xef\xbb\xbfcassandra\r\n')
     source.execute(f'CREATE KEYSPACE {keyspace} {REPLICATION}')
 
-    def run(*arguments, status=0, names=(keyspace,), sides=(old, new), user='cassandra'):
+    def run(*arguments, status=0, names=(keyspace,), sides=(old, new), user='cassandra', target_user='cassandra'):
         command = [conftest.program().parents[1] / 'tools/ilion-migrate', *arguments, *names]
         for side, node in zip(('--source', '--target'), sides):
-            command += [side, f'{node.host}:{node.native_port}', f'{side}-username', user if node is old else 'cassandra',
+            command += [side, f'{node.host}:{node.native_port}', f'{side}-username', user if node is old else target_user,
                         f'{side}-password-file', 'password']
         if arguments[0] != 'check':
             command += ['--ranges', '4']

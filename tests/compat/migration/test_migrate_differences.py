@@ -67,11 +67,15 @@ def test_rows_that_would_change_are_refused(pair, tmp_path):  # noqa: F811
 
 def test_rows_that_the_target_rejects_are_refused(pair, make_node, tmp_path):  # noqa: F811
     strict = make_node(config=AUTH + 'column_value_size_fail_threshold: 1KiB\n')
+    with login(strict) as session:  # guardrails do not apply to superusers
+        session.execute("CREATE ROLE loader WITH LOGIN = true AND PASSWORD = 'cassandra'")
+        session.execute('GRANT ALL ON ALL KEYSPACES TO loader')
     large = '0x' + '00' * 2000
     pair.source('CREATE TABLE @.t (k int, c int, s blob static, a blob, b blob, PRIMARY KEY (k, c))',
                 f'INSERT INTO @.t (k, c, s, a) VALUES (1, 1, {large}, 0x01)', f'INSERT INTO @.t (k, c, a) VALUES (1, 2, {large})',
                 f'UPDATE @.t SET b = {large} WHERE k = 1 AND c = 2')
-    assert 'refused 2' in pair.run('copy', '--no-roles', '--refused-rows', 'out', status=1, sides=(pair.old, strict))
+    assert 'refused 2' in pair.run('copy', '--no-roles', '--refused-rows', 'out', status=1, sides=(pair.old, strict),
+                                   target_user='loader')
     assert {key: [cell['column'] for cell in row['cells']] for key, row in refused_rows(tmp_path / 'out').items()} == {
         'k = 1': ['k', 's'], 'k = 1 AND c = 2': ['k', 'c', 'a', 'b']}
 

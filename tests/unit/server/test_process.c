@@ -265,7 +265,7 @@ static void lines_and_reopen(void **state)
                             " INFO [main] %d-%*d-%*d %*d:%*d:%*d,%d %31s (line %d) %63[^\n]", &year,
                             &milli, file, &line, text),
                      5);
-    assert_string_equal(file, "process.c");
+    assert_string_equal(file, "test_process.c");
     assert_string_equal(text, "two lines are one");
 
     assert_int_equal(rename(in_dir("logs/a.log"), in_dir("logs/moved.log")), 0);
