@@ -102,7 +102,8 @@ def change_source(rng, schema):
         statements.append('ALTER TYPE addr ADD floor int')
     if rng.random() < 0.3:
         statements += ['ALTER TABLE t DROP v0', 'ALTER TABLE t ADD v0 int']
-    if rng.random() < 0.3 and 'v5' in schema.values:
+    kind = schema.values.get('v5', '')
+    if rng.random() < 0.3 and ('<' in kind or kind in cassandra_tables.NATIVE):  # Cassandra drops no non-frozen user type
         del schema.values['v5']
         statements.append('ALTER TABLE t DROP v5')
     if rng.random() < 0.3:

@@ -9,7 +9,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
+#include <sys/mman.h>
 
 #include "base/cache/huge_heap.h"
 
@@ -31,11 +31,19 @@ static bool is_advised(void *p)
     return advised;
 }
 
+/* A kernel without huge pages refuses the advice, and an emulator drops it. */
+static bool advice_works(void)
+{
+    void *p = mmap(NULL, BLOCK_BYTES, PROT_READ, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+    bool works = madvise(p, BLOCK_BYTES, MADV_HUGEPAGE) == 0 && is_advised(p);
+    munmap(p, BLOCK_BYTES);
+    return works;
+}
+
 static void only_much_is_in_huge_pages(void **state)
 {
     static void *blocks[BLOCKS];
-    bool possible =
-        dlsym(RTLD_DEFAULT, "mallocx") && access("/sys/kernel/mm/transparent_hugepage", F_OK) == 0;
+    bool possible = dlsym(RTLD_DEFAULT, "mallocx") && advice_works();
     (void)state;
     for (int i = 0; i < BLOCKS; i++)
         blocks[i] = memset(huge_heap_alloc(BLOCK_BYTES), i, BLOCK_BYTES);

@@ -486,7 +486,9 @@ static void commands(env *e, const char *dir)
     c = run_it(e, (const char *const[]){"sh", "-c", "kill -TERM $$", NULL});
     check(c.result == ERR_IO && strcmp(c.err.text, "sh was killed by signal 15") == 0);
     c = run_it(e, (const char *const[]){"/no/such/program", NULL});
-    check(c.result == ERR_IO && strstr(c.err.text, "cannot run /no/such/program: No such file"));
+    check(c.result == ERR_IO); /* POSIX allows both of these; the second occurs under qemu */
+    check(strstr(c.err.text, "cannot run /no/such/program: No such file") ||
+          strstr(c.err.text, "/no/such/program ended with status 127"));
     c = run_it(e, (const char *const[]){"sh", "-c", "test $(wc -c) = 0 && test \"$1\" = 'a b'", "x",
                                         "a b", NULL});
     check(c.result == 0); /* nothing to read; words stay whole */

@@ -1,12 +1,14 @@
 #!/usr/bin/python3
-"""peer_test.py PEER THRIFT IDL: our codec against the code that Apache Thrift makes for Python.
+"""test_peer.py PEER THRIFT IDL: our codec against the code that Apache Thrift makes for Python.
 
 Every method's arguments and result, with random values, both ways: what Python writes must come
 back byte for byte and be understood field by field; what we write must mean to Python what it
 means to us.
 """
 import json
+import os
 import random
+import shlex
 import struct
 import subprocess
 import sys
@@ -17,6 +19,7 @@ from thrift.Thrift import TApplicationException, TMessageType, TType
 from thrift.transport.TTransport import TMemoryBuffer
 
 PEER, THRIFT, IDL = sys.argv[1:]
+EMULATOR = shlex.split(os.environ.get('MESON_EXE_WRAPPER', ''))  # of a cross build
 rnd = random.Random(20)
 
 
@@ -120,7 +123,7 @@ def decode(wire, cls):
 
 def peer(args, messages=()):
     data = b''.join(struct.pack('>I', len(m)) + m for m in messages)
-    out = subprocess.run([PEER] + args, input=data, capture_output=True, check=True).stdout
+    out = subprocess.run([*EMULATOR, PEER, *args], input=data, capture_output=True, check=True).stdout
     records, at = [], 0
     while at < len(out):
         n, = struct.unpack_from('>I', out, at)
