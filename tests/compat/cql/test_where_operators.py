@@ -284,8 +284,9 @@ def test_long_lists(session, table):
     assert column(session, 'SELECT c FROM t WHERE k = 1' + ''.join(f' AND c != {c}' for c in odd[:20000])) == [0, 2]
     with pytest.raises(InvalidRequest, match='more than 65536'):
         column(session, 'SELECT c FROM t WHERE k = 1 AND c IN (1, 2) AND d NOT IN ?', [odd])
-    column(session, 'DELETE FROM t WHERE k = 1 AND c NOT IN ?', [odd[:45000]])  # two tombstones for each value
-    assert column(session, 'SELECT c FROM t WHERE k = 1 AND c NOT IN ?', [odd[1:]]) == [1]
+    column(session, 'DELETE FROM t WHERE k = 1 AND c NOT IN ?', [odd[:45000]])
+    # Each deleted slice that is read counts as two tombstones, and 100,000 fail a read.
+    assert column(session, 'SELECT c FROM t WHERE k = 1 AND c NOT IN ?', [odd[1:45000]]) == [1]
 
 
 def test_views(session):
