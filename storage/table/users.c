@@ -1,9 +1,9 @@
 /* users.c: which version a table has, and who uses it.
  *
- * Each worker counts its own readers and writers, on cache lines of its own: whatever all workers
- * write to at each request, they wait for. Whoever holds one user's lock may look at the version,
- * who holds all of them may change it. What was counted then goes to the version and to the
- * memtable that are replaced, and their users leave these like anybody else.
+ * Each worker counts its readers and writers on its own cache lines, because a shared counter would
+ * make the workers wait for each other. Reading the version needs one worker's lock, and replacing
+ * it needs all of them. A replacement moves the counts to the old version and memtable, which their
+ * users then release like any other reference.
  */
 #include "storage/table/table.h"
 
