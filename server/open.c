@@ -82,8 +82,7 @@ static void on_failure(void *arg, failure_policy policy, const err_info *why)
         log_error(n->home->log, "A disk has failed and the failure policy is die: %s", why->text);
         _exit(EXIT_DISK);
     }
-    char *message autofree = xprintf("A disk has failed: %s", why->text);
-    node_retire(n, message);
+    node_retire(n, why);
 }
 
 static cache_options cache_of(int64_t bytes, int64_t save_period_ms, int64_t keys_to_save)

@@ -121,7 +121,8 @@ static void take_ring(void *arg, ring *r)
     node *n = arg;
     coordinator_publish_ring(n->coordinator, r);
     ring_compare(n->ring, r, tell_clients, n);
-    peer_list_save(n->cluster->peer_list, r);
+    if (node_is_in_cluster(n) && !peer_list_is_busy(n->cluster->peer_list))
+        peer_list_save(n->cluster->peer_list, r); /* a running save finds the change itself */
     safeguards_see_ring(n->cluster->safeguards, r, n->ring);
     ring_unref(n->ring);
     n->ring = r;
@@ -293,12 +294,12 @@ static void co_fn retire(void *arg)
     gossiper_stop(n->gossiper);
 }
 
-void node_retire(node *n, const char *why)
+void node_retire(node *n, const err_info *disk_failure)
 {
     if (!node_mark_retired(n))
         return;
-    if (why)
-        log_error(n->home->log, "%s", why);
+    if (disk_failure)
+        log_error(n->home->log, "A disk has failed: %s", disk_failure->text);
     env_post(n->home, retire, n);
 }
 

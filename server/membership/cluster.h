@@ -28,9 +28,9 @@ void co_fn cluster_close(node *n);
 /* nodetool disablegossip and enablegossip: the other nodes mark this one down, and up again. */
 int co_fn cluster_gossip_off(node *n, err_info *err);
 int co_fn cluster_gossip_on(node *n, err_info *err);
-/* Stops gossip and the client listeners, and keeps the management port. Any thread. why: a message
- * for the log, or NULL. Only the first call acts. */
-void node_retire(node *n, const char *why);
+/* Stops gossip and the client listeners, and keeps the management port. Only the first call acts,
+ * and logs disk_failure unless that is NULL. Any thread. */
+void node_retire(node *n, const err_info *disk_failure);
 
 /* Allows the new SSTable format as soon as all nodes are upgraded. Called when the start has
  * succeeded, so that a release that fails to start can still be rolled back. */
