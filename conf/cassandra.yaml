@@ -174,6 +174,33 @@ rpc_port: 9160
 # Remove those snapshots after this time, such as 30d. By default they stay.
 # auto_snapshot_ttl:
 
+# Where nodetool backup stores backups of the whole cluster (docs/operate/backup-restore.md): a
+# directory that all nodes share, or an S3-compatible bucket. Use the same value on every node.
+#   file:///mnt/backups/ilion
+#   s3://bucket/path?region=eu-west-1
+#   s3://bucket/path?endpoint=https://s3.example.org:9000
+# backup_destination:
+
+# When the cluster backs itself up, in UTC: hourly, daily, weekly, an interval such as 6h, or a
+# crontab line such as '30 2 * * *'. By default it does not.
+# backup_schedule:
+
+# How many backups are kept (7), or for how long (30d). By default all are kept.
+# backup_retention:
+
+# Upload the commit log too, for nodetool restore --at. A node finishes and uploads its segments at
+# this interval, which is at most 1m.
+# backup_continuous: false
+# backup_continuous_interval: 30s
+
+# The bucket's access key or credential_process, in the format of ~/.aws/credentials. By default
+# they come from the AWS_* variables of the node's environment, or from ~/.aws.
+# backup_credentials_file:
+
+# A file with a key from `openssl rand -hex 32`, which encrypts and authenticates all backups.
+# Keep a copy elsewhere: without it, they cannot be restored.
+# backup_key_file:
+
 # Hard-link every flushed SSTable into the table's backups/ directory. The node never deletes these
 # links.
 # incremental_backups: false

@@ -243,7 +243,8 @@ int config_check(config *c, err_info *e)
         check_tokens,       check_commitlog_sync,   check_directories,
         check_ports,        check_interfaces,       check_levels,
         check_authorizer,   check_logins,           config_check_encryption,
-        check_certificates, check_admin_host_names, check_release_version};
+        check_certificates, check_admin_host_names, check_release_version,
+        config_check_backup};
     int r = 0;
     for (size_t i = 0; i < sizeof checks / sizeof *checks && r == 0; i++)
         r = checks[i](c, e);

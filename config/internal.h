@@ -117,6 +117,7 @@ int config_set_refused(config *c, const config_key *k, const char *text, const c
                        err_info *e);
 
 int config_check_encryption(config *c, err_info *e);                        /* encryption.c */
+int config_check_backup(config *c, err_info *e);                            /* backup.c */
 int config_check_jvm_files(config *c, const config_source *s, err_info *e); /* jvm_files.c */
 int config_resolve_addresses(config *c, const config_host *h, err_info *e); /* address.c */
 void config_derive_from_machine(config *c, const config_host *h);           /* machine.c */

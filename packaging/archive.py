@@ -29,7 +29,8 @@ def add_programs(build: pathlib.Path, bundle: Bundle) -> None:
         copy_stripped(program, home / 'libexec/ilion' / program.name, system)
         bundle.add(system.path(loader_of(program)), home / 'lib/loaders' / program.name)
         bundle.add_libraries(program)
-    for module in build / 'runtime/tls/ilion-tls.so', build / 'tools/launcher/libilion-names.so':
+    for module in (build / 'runtime/tls/ilion-tls.so', build / 'server/backup/ilion-http.so',
+                   build / 'tools/launcher/libilion-names.so'):
         copy_stripped(module, home / 'lib' / module.name, system)
         bundle.add_libraries(module)
     copy_stripped(build / 'tools/launcher/launcher', home / 'libexec/ilion/launcher', system)

@@ -194,6 +194,13 @@ int env_run(env *e, const char *const *argv, const atomic_bool *stop, err_info *
     return e->ops->run(e, argv, stop, err);
 }
 
+int env_capture(env *e, const char *const *argv, const atomic_bool *stop, buf *output,
+                err_info *err)
+{
+    return e->ops->capture ? e->ops->capture(argv, stop, output, err)
+                           : err_set(err, ERR_NOT_SUPPORTED, "cannot run %s", argv[0]);
+}
+
 env *env_here(void)
 {
     co *self = co_self();

@@ -110,6 +110,7 @@ typedef enum env_pool {
     POOL_LONG,
     POOL_LOGINS,
     POOL_NAMES,
+    POOL_BACKUP, /* waits for a backup's destination */
     POOL_COMMANDS
 } env_pool;
 void co_fn env_offload(env *e, env_pool pool, void (*fn)(void *arg), void *arg);
@@ -251,6 +252,10 @@ int env_lock_file(env *e, const char *path, file **ret_file, err_info *err);
  * its end: a blocking call, for POOL_COMMANDS. It reads nothing. ERR_IO, with the last line it
  * said, unless it ended with status 0. Once *stop is true it is killed, with what it started. */
 int env_run(env *e, const char *const *argv, const atomic_bool *stop, err_info *err);
+/* The same, but appends the first 64 KiB of its standard output to `output`. The error has nothing
+ * that the program wrote. */
+int env_capture(env *e, const char *const *argv, const atomic_bool *stop, buf *output,
+                err_info *err);
 
 /* ---- the implementation on libuv (runtime/uv/); only main and tests choose ---- */
 /* N workers on libuv. The first worker is the thread that calls runtime_run. */

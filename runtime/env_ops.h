@@ -99,6 +99,7 @@ struct env_ops {
     int (*file_fill)(file *f, uint64_t size, err_info *err);
     int (*file_reuse)(file *f, err_info *err);
     int (*run)(env *e, const char *const *argv, const atomic_bool *stop, err_info *err);
+    int (*capture)(const char *const *argv, const atomic_bool *stop, buf *output, err_info *err);
     int (*lock_file)(env *e, const char *path, file **ret_file, err_info *err);
 
     int (*mkdir)(env *e, const char *path, err_info *err); /* one level; there already: 0 */

@@ -17,8 +17,10 @@ thrift_columns_lib = static_library('thrift_columns',
 thrift_columns = declare_dependency(link_with: thrift_columns_lib, dependencies: [model, proto_thrift],
   include_directories: inc)
 
-server_needs = [base, config, native, thrift_columns, cql2_parse, proto_detect, cql, gossip, zlib]
-server_lib = static_library('server',
+subdir('backup')
+
+server_needs = [base, config, native, thrift_columns, cql2_parse, proto_detect, cql, gossip, zlib, jansson, nettle]
+server_lib = static_library('server', backup_sources,
   'core/client_errors.c', 'core/encryption.c', 'core/key_text.c', 'core/lifecycle.c', 'core/state.c',
   'core/workers.c',
   'observe/compaction_history.c', 'observe/slow_queries.c', 'observe/storage_guards.c', 'observe/tracing.c',
@@ -57,4 +59,4 @@ subdir('admin')
 
 iliond_exe = executable('iliond', 'main.c', include_directories: inc,
   dependencies: [whole_program, jemalloc, admin, server, process, runtime_uv], install: true, install_dir: program_dir,
-  build_rpath: '$ORIGIN/../runtime/tls', install_rpath: '$ORIGIN')
+  build_rpath: '$ORIGIN/../runtime/tls:$ORIGIN/backup', install_rpath: '$ORIGIN')

@@ -10,6 +10,7 @@
 #include "coordinator/hints/hints.h"
 #include "coordinator/repair/repair.h"
 #include "coordinator/stream/stream.h"
+#include "server/backup/backup.h"
 #include "server/clients/admission.h"
 #include "server/clients/guardrails.h"
 #include "server/clients/logins.h"
@@ -70,7 +71,9 @@ static const char *schema_of(void *arg, const uuid *id, arena *a)
 
 static void co_fn on_import(void *arg, const uuid *table, bool done)
 {
-    coordinator_index_import(((node *)arg)->coordinator, table, done);
+    node *n = arg;
+    backups_note_import(n->backups, table);
+    coordinator_index_import(n->coordinator, table, done);
 }
 
 /* Any thread; called again with every request that fails. */
@@ -130,7 +133,9 @@ static int co_fn open_storage(node *n, err_info *err)
                       .restore_directories = c->restore_directories.p,
                       .n_restore_directories = (unsigned)c->restore_directories.n,
                       .restore_until = c->restore_until,
-                      .restore_until_us = c->restore_until_us},
+                      .restore_until_us = c->restore_until_us,
+                      .ship = c->backup_continuous ? backups_ship_segment : NULL,
+                      .ship_arg = n},
         .name_of = name_of,
         .schema_of = schema_of,
         .columns_of = restore_columns_of,
@@ -340,6 +345,8 @@ int co_fn node_start(node *n, err_info *err)
         r = open_cluster(n, err);
     if (r == 0)
         r = open_coordinator(n, err);
+    if (r == 0)
+        r = backups_start(n->backups, err);
     return r;
 }
 
@@ -370,6 +377,7 @@ int co_fn node_join(node *n, err_info *err)
 
 static void end_maintenance(node *n)
 {
+    backups_interrupt(n->backups);
     if (n->coordinator)
         streams_cancel(n->coordinator);
     if (n->storage)
@@ -400,6 +408,7 @@ void co_fn node_stop(node *n)
     encryption_stop(n);
     end_maintenance(n);
     bool ended = node_stop_listeners(n, PORTS_ALL);
+    backups_stop(n->backups);
     tracing_finish(n);
     cluster_leave(n);
     cluster_stop_messaging(n);
@@ -407,6 +416,7 @@ void co_fn node_stop(node *n)
         cql_stop_logins(n->cql, n->home);
     if (n->storage && storage_drain(n->storage, &err) < 0)
         log_error(n->home->log, "%s", err.text);
+    backups_close(n->backups);
     audit_disable(n->audit); /* last: requests that wait for its queue must not write unlogged */
     if (!ended) {            /* their coroutines still use the parts; the process ends with them */
         log_warn(n->home->log, "Some connections did not close in time; abandoning their requests");
@@ -448,6 +458,7 @@ node *node_new(const config *c, env *home, err_info *err)
     n->listeners = listeners_new();
     n->cluster = cluster_new(n);
     n->settings = settings_new();
+    n->backups = backups_new(n);
     n->guardrails = guardrails_new(c);
     n->workers = xzalloc_apart(n->n_workers * sizeof *n->workers);
     for (unsigned i = 0; i < n->n_workers; i++) {
@@ -488,6 +499,7 @@ node *node_free(node *n)
             statement_unref(n->workers[i].recent[k].statement);
     }
     free(n->guardrails);
+    backups_free(n->backups);
     settings_free(n->settings);
     cluster_free(n->cluster);
     listeners_free(n->listeners);

@@ -209,7 +209,7 @@ static uint64_t first_segment(const storage *s, const commitlog_replay_result *r
     uint64_t now_s = (uint64_t)env_now_us(s->env) / 1000000;
     if (replayed->max_segment > used)
         used = replayed->max_segment;
-    return s->o.archiving.archive_command && now_s > used ? now_s : used + 1;
+    return archiving_is_on(&s->o.archiving) && now_s > used ? now_s : used + 1;
 }
 
 static int start_log(storage *s, const commitlog_replay_result *replayed, err_info *err)
@@ -225,7 +225,8 @@ static int start_log(storage *s, const commitlog_replay_result *replayed, err_in
         .failure_arg = s->o.failure_arg,
         .on_pressure = on_log_pressure,
         .pressure_arg = s,
-        .archive = s->o.archiving.archive_command,
+        .archive = archiving_is_on(&s->o.archiving),
+        .mark_times = s->o.archiving.ship,
         .on_closed = archive_request,
         .closed_arg = s,
         .first_segment = first_segment(s, replayed),

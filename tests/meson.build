@@ -22,6 +22,10 @@ test('machines-long', find_program('/usr/bin/python3'),
 test('medusa-long', find_program('/usr/bin/python3'),
   args: ['-m', 'pytest', '-q', '-rs', '-p', 'no:cacheprovider', files('compat/long/medusa_long.py')],
   suite: 'long', timeout: 3600, is_parallel: false)
+# Backups and restores among kills, schema changes, compactions and ring changes.
+test('backup-long', find_program('/usr/bin/python3'),
+  args: ['-m', 'pytest', '-q', '-rs', '-p', 'no:cacheprovider', files('compat/long/backup_long.py')],
+  suite: 'long', timeout: 7200, is_parallel: false)
 # Vectors through the Java and Python drivers, cassio and LangChain.
 test('vector-clients-long', find_program('/usr/bin/python3'),
   args: ['-m', 'pytest', '-q', '-rs', '-p', 'no:cacheprovider', files('compat/long/vector_clients_long.py')],

@@ -10,12 +10,12 @@ stress_exe = executable('ilion-stress', 'stress/main.c', include_directories: in
 curl = dependency('libcurl')
 jansson = dependency('jansson')
 nodetool_lib = static_library('nodetool', 'nodetool/commands.c', 'nodetool/commands_clients.c', 'nodetool/commands_compaction.c',
-  'nodetool/commands_audit.c', 'nodetool/commands_membership.c',
+  'nodetool/commands_audit.c', 'nodetool/commands_backup.c', 'nodetool/commands_membership.c',
   'nodetool/commands_files.c', 'nodetool/commands_guardrails.c', 'nodetool/commands_repair.c', 'nodetool/commands_samples.c', 'nodetool/commands_settings.c', 'nodetool/commands_snapshot.c', 'nodetool/commands_tables.c', 'nodetool/commands_views.c', 'nodetool/format.c', 'nodetool/format_compactions.c', 'nodetool/format_samples.c',
   'nodetool/format_cidr.c', 'nodetool/format_cluster.c', 'nodetool/format_hints.c', 'nodetool/format_node.c', 'nodetool/format_tables.c', 'nodetool/format_tablestats.c',
   'nodetool/client.c', 'nodetool/missing.c', 'nodetool/options.c', 'nodetool/password.c', 'nodetool/port.c',
   include_directories: inc, dependencies: [base, curl, jansson], c_args: light_optimization)
-nodetool = declare_dependency(link_with: nodetool_lib, dependencies: [base, curl, jansson],
+nodetool = declare_dependency(link_with: nodetool_lib, dependencies: [base, curl, jansson, dependency('threads')],
   include_directories: inc)
 nodetool_exe = executable('nodetool', 'nodetool/main.c', include_directories: inc, dependencies: [nodetool],
   install: true, install_dir: program_dir)

@@ -9,7 +9,7 @@ import { badge, button, empty, errorText, notice } from './widgets.js';
 
 const PAGES = [
   ['overview', 'Overview'], ['nodes', 'Nodes'], ['keyspaces', 'Keyspaces'],
-  ['activity', 'Activity'], ['console', 'CQL console'], ['settings', 'Settings'],
+  ['activity', 'Activity'], ['backups', 'Backups'], ['console', 'CQL console'], ['settings', 'Settings'],
 ];
 const VERDICTS = { ok: 'Healthy', warning: 'Needs attention', critical: 'Critical' };
 const OVERVIEW_MS = 3000;

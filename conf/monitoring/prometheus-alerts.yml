@@ -107,3 +107,27 @@ groups:
         annotations:
           summary: 'The clocks of {{ $labels.job }} differ by {{ $value | humanizeDuration }}.'
           description: A write can lose to an older one. Check NTP on every machine.
+
+  - name: ilion-backups
+    rules:
+      - alert: IlionBackupFailed
+        expr: max by (job) (ilion_backup_failed) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: 'The last backup of {{ $labels.job }} failed.'
+          description: The dashboard shows the reason. Fix it, and run nodetool backup.
+      - alert: IlionBackupOverdue
+        expr: max by (job) (ilion_backup_overdue) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: 'A backup of {{ $labels.job }} is overdue.'
+          description: Run nodetool backup, which shows what it waits for or why it fails.
+      - alert: IlionContinuousBackupBehind
+        expr: ilion_backup_commitlog_behind > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.instance }} does not upload its commit log.'
+          description: The commit log grows until backup_destination takes it. The node's log has the error.

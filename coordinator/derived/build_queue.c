@@ -53,11 +53,16 @@ bool coordinator_has_built(coordinator *c, const index_def *ix)
     return built;
 }
 
+bool build_queue_has(coordinator *c, const uuid *id)
+{
+    bool queued = lock_and_find(c->build_queue, id);
+    pthread_mutex_unlock(&c->build_queue->lock);
+    return queued;
+}
+
 bool coordinator_has_built_view(coordinator *c, const table *view)
 {
-    bool built = !lock_and_find(c->build_queue, &view->id);
-    pthread_mutex_unlock(&c->build_queue->lock);
-    return built;
+    return !build_queue_has(c, &view->id);
 }
 
 void build_queue_add(coordinator *c, const uuid *id, bool serves)

@@ -12,6 +12,7 @@ struct build_queue *build_queue_free(struct build_queue *q); /* returns NULL */
  * again. */
 void build_queue_add(coordinator *c, const uuid *id, bool serves);
 void build_queue_remove(coordinator *c, const uuid *id);
+bool build_queue_has(coordinator *c, const uuid *id);
 /* False: the queue is empty. */
 bool build_queue_first(coordinator *c, uuid *ret_id);
 /* Clears the mark of build_queue_add, and returns whether it was set. */

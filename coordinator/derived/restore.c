@@ -61,3 +61,14 @@ int coordinator_rebuild_restored(coordinator *c, bool alone, err_info *err)
     schema_unref(s);
     return r == 0 ? storage_sync(c->storage, err) : r;
 }
+
+bool coordinator_is_building(coordinator *c, const schema *s, const table *t)
+{
+    table_list views = schema_views(s, &t->id);
+    bool building = false;
+    for (unsigned i = 0; i < t->n_indexes; i++)
+        building |= build_queue_has(c, &t->indexes[i].id);
+    for (unsigned i = 0; i < views.n; i++)
+        building |= build_queue_has(c, &views.p[i]->id);
+    return building;
+}

@@ -1,6 +1,7 @@
 /* schema_sync.c: the verbs by which nodes exchange schemas. See schema_internal.h. */
 #include "base/must.h"
 #include "coordinator/cluster/versions.h"
+#include "coordinator/restore.h"
 #include "coordinator/schema/schema_internal.h"
 #include "model/read/repair.h"
 
@@ -59,6 +60,11 @@ static int co_fn give(coordinator *c, request *rq, verb v, buf *reply)
     int r = give_locked(c, rq, v, reply);
     co_unlock(c->home, &c->schemas->changing);
     return r;
+}
+
+int co_fn coordinator_dump_schema(coordinator *c, request *rq, buf *out)
+{
+    return give(c, rq, VERB_SCHEMA_PULL, out);
 }
 
 /* ---- taking ---- */

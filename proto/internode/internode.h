@@ -73,7 +73,8 @@ enum {
     X(VERB_SCHEMA_FETCH, 100, "SCHEMA_FETCH")                                                      \
     X(VERB_NEAREST, 104, "VECTOR_SEARCH")                                                          \
     X(VERB_PEER_REPORT, 112, "PEER_REPORT")                                                        \
-    X(VERB_MANAGEMENT, 113, "MANAGEMENT")
+    X(VERB_MANAGEMENT, 113, "MANAGEMENT")                                                          \
+    X(VERB_BACKUP, 120, "BACKUP")
 
 typedef enum verb {
 #define X(name, number, text) name = number,

@@ -5,16 +5,17 @@
 #include <signal.h>
 #include <spawn.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #include "runtime/uv/worker.h"
 
-enum { LOOK_EVERY_MS = 100, KEEP_BYTES = 256 };
+enum { LOOK_EVERY_MS = 100, KEEP_BYTES = 256, CAPTURE_BYTES = 64 << 10 };
 
 /* Signals are as in a shell: pool threads block them all. A process group of its own, so that all
  * of it can be killed. */
-static int spawn(const char *const *argv, int output, pid_t *ret)
+static int spawn(const char *const *argv, int output, int errors, pid_t *ret)
 {
     posix_spawn_file_actions_t files;
     posix_spawnattr_t attr;
@@ -24,7 +25,7 @@ static int spawn(const char *const *argv, int output, pid_t *ret)
     posix_spawn_file_actions_init(&files);
     posix_spawn_file_actions_addopen(&files, 0, "/dev/null", O_RDONLY, 0);
     posix_spawn_file_actions_adddup2(&files, output, 1);
-    posix_spawn_file_actions_adddup2(&files, output, 2);
+    posix_spawn_file_actions_adddup2(&files, errors, 2);
     posix_spawnattr_init(&attr);
     posix_spawnattr_setflags(&attr, POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF |
                                         POSIX_SPAWN_SETPGROUP);
@@ -94,16 +95,16 @@ static int judge(const char *name, int status, const char *line, err_info *err)
                    line);
 }
 
-int posix_run(env *e, const char *const *argv, const atomic_bool *stop, err_info *err)
+/* output -1: standard output goes with standard error, and an error quotes their last line. */
+static int run(const char *const *argv, int output, const atomic_bool *stop, err_info *err)
 {
     int ends[2];
     pid_t child;
     char said[KEEP_BYTES + 1];
     size_t n = 0;
-    (void)e;
     if (pipe2(ends, O_CLOEXEC) < 0)
         return err_set_errno(err, errno, "cannot run %s", argv[0]);
-    int r = spawn(argv, ends[1], &child);
+    int r = spawn(argv, output < 0 ? ends[1] : output, ends[1], &child);
     close(ends[1]);
     if (r != 0) {
         close(ends[0]);
@@ -111,5 +112,23 @@ int posix_run(env *e, const char *const *argv, const atomic_bool *stop, err_info
     }
     int status = wait_for(child, ends[0], stop, said, &n);
     close(ends[0]);
-    return judge(argv[0], status, last_line(said, n), err);
+    return judge(argv[0], status, output < 0 ? last_line(said, n) : "", err);
+}
+
+int posix_run(env *e, const char *const *argv, const atomic_bool *stop, err_info *err)
+{
+    (void)e;
+    return run(argv, -1, stop, err);
+}
+
+int posix_capture(const char *const *argv, const atomic_bool *stop, buf *output, err_info *err)
+{
+    int fd = memfd_create("output", MFD_CLOEXEC);
+    if (fd < 0)
+        return err_set_errno(err, errno, "cannot run %s", argv[0]);
+    int r = run(argv, fd, stop, err);
+    ssize_t n = r == 0 ? pread(fd, buf_reserve(output, CAPTURE_BYTES), CAPTURE_BYTES, 0) : 0;
+    output->n += n > 0 ? (size_t)n : 0;
+    close(fd);
+    return r;
 }

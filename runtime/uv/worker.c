@@ -340,6 +340,7 @@ const struct env_ops uv_ops = {
     .file_fill = posix_fill,
     .file_reuse = posix_reuse,
     .run = posix_run,
+    .capture = posix_capture,
     .resolve = posix_resolve,
     .lock_file = posix_lock_file,
     .mkdir = posix_mkdir,

@@ -160,6 +160,7 @@ int posix_sync(file *f, err_info *err);
 int posix_size(file *f, uint64_t *ret_size, err_info *err);
 int posix_truncate(file *f, uint64_t size, err_info *err);
 int posix_resolve(const char *name, host_addresses *ret, err_info *err);
+int posix_capture(const char *const *argv, const atomic_bool *stop, buf *output, err_info *err);
 int posix_run(env *e, const char *const *argv, const atomic_bool *stop, err_info *err);
 int posix_reserve(file *f, uint64_t size, err_info *err);
 int posix_fill(file *f, uint64_t size, err_info *err);

@@ -50,6 +50,7 @@ struct node {
     struct listeners *listeners;
     struct cluster *cluster;
     struct settings *settings;
+    struct backups *backups;
     guardrails *guardrails;
 };
 

@@ -27,7 +27,16 @@ typedef struct archiving {
     unsigned n_restore_directories;
     int64_t restore_until;    /* of what is replayed, the greatest timestamp; INT64_MAX or 0: any */
     int64_t restore_until_us; /* the same moment on the node's clock; 0: none */
+    /* Continuous backup, or NULL. Copies the first `size` bytes of a finished segment, after the
+     * command has succeeded. Called on worker 0; suspends, and storage_close waits for it. */
+    int (*ship)(void *arg, const char *path, uint64_t size, err_info *err);
+    void *ship_arg;
 } archiving;
+
+static inline bool archiving_is_on(const archiving *a)
+{
+    return a->archive_command || a->ship;
+}
 
 typedef enum cache_kind { CACHE_KEYS, CACHE_ROWS, CACHES_N } cache_kind; /* read/caches.h */
 typedef struct cache_options {

@@ -158,10 +158,30 @@ int segment_next(segment_reader *s, record *ret, err_info *e)
     return 1;
 }
 
+static const uuid time_marks = {"ilion:time stamp"};
+
+void segment_put_time_mark(buf *out, uint64_t segment, uint64_t offset, uint64_t synced,
+                           int64_t now_ms)
+{
+    uint8_t mark[TIME_MARK_BYTES];
+    memcpy(mark + RECORD_HEADER, time_marks.b, sizeof time_marks.b);
+    put_be64(mark + RECORD_HEADER + sizeof time_marks.b, (uint64_t)now_ms);
+    record_frame(mark, segment, offset, TIME_MARK_BYTES - RECORD_HEADER, synced);
+    buf_put(out, mark, sizeof mark);
+}
+
+bool record_time_mark(const record *r, int64_t *ret_ms)
+{
+    if (r->content.n != sizeof *ret_ms || !uuid_eq(r->table, time_marks))
+        return false;
+    *ret_ms = (int64_t)get_be64(r->content.p);
+    return true;
+}
+
 int record_next(const record *r, size_t *at, uuid *ret_table, bytes *ret_mutation, err_info *e)
 {
     reader in = reader_of(bytes_of(r->content.p + *at, r->content.n - *at));
-    if (!rd_left(&in))
+    if (!rd_left(&in) || uuid_eq(r->table, time_marks))
         return 0;
     if (*at == 0 && in.p[0] != RECORD_GROUP) {
         *at = r->content.n;

@@ -6,6 +6,8 @@
  *            body = table id (16) | content
  *   content  an encoded mutation, or u8 0 and several, each after its be32 length: all of them were
  *            written or none. The table id is the first one's
+ *   mark     a record of the table id "ilion:time stamp" with the content be64 milliseconds since
+ *            1970: when the records up to the next mark were written. It has no mutations
  *   end      a record of body length 0, written after the last sync: the segment was finished
  *
  * `synced`: when the record was made, the file was known to be durable up to this offset.
@@ -33,6 +35,7 @@ enum {
     SEGMENT_HEADER = 24,
     RECORD_HEADER = 16,
     RECORD_BODY_MIN = 17,
+    TIME_MARK_BYTES = RECORD_HEADER + 24,
     RECORD_GROUP = 0,                         /* begins the content of several mutations */
     SEGMENT_FILE_MAX = (1 << 30) + (1 << 20), /* whatever commitlog_segment_size says */
 };
@@ -41,6 +44,8 @@ void segment_put_header(buf *out, uint64_t id, uint32_t stream, bool reused);
 /* Fills the RECORD_HEADER bytes before a body that is in place. */
 void record_frame(uint8_t *header, uint64_t segment, uint64_t offset, uint32_t body_size,
                   uint64_t synced);
+void segment_put_time_mark(buf *out, uint64_t segment, uint64_t offset, uint64_t synced,
+                           int64_t now_ms);
 
 typedef struct record {
     uint64_t segment, offset, end; /* end: offset behind it */
@@ -50,6 +55,8 @@ typedef struct record {
 } record;
 /* Its mutations, one after the other: *at is 0 at first. 0: there is no more; ERR_CORRUPT. */
 int record_next(const record *r, size_t *at, uuid *ret_table, bytes *ret_mutation, err_info *e);
+/* False: it is no time mark. */
+bool record_time_mark(const record *r, int64_t *ret_ms);
 
 typedef struct segment_reader {
     bytes file;

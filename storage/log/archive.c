@@ -138,7 +138,10 @@ static int archive_one(storage *s, uint64_t segment, err_info *err)
 {
     autofree char *path = commitlog_path(s->o.commitlog_dir, segment);
     const substitute subs[] = {{"%path", path}, {"%name", strrchr(path, '/') + 1}};
-    int r = run_command(s, s->o.archiving.archive_command, subs, 2, err);
+    const archiving *o = &s->o.archiving;
+    int r = o->archive_command ? run_command(s, o->archive_command, subs, 2, err) : 0;
+    if (r == 0 && o->ship)
+        r = o->ship(o->ship_arg, path, commitlog_segment_bytes(s->log, segment), err);
     if (r == 0)
         r = put_mark(s, segment, err);
     if (r == 0) {
@@ -182,7 +185,7 @@ void archive_start(storage *s, archive_hook *archived)
 {
     must(s->log);
     s->archive->archived = archived;
-    if (s->o.archiving.archive_command)
+    if (archiving_is_on(&s->o.archiving))
         background_spawn(s, run_archiver, s);
 }
 
@@ -204,6 +207,21 @@ uint64_t archive_count(const storage *s)
     return s->archive->n;
 }
 
+int archive_rotate(storage *s, uint64_t *ret_last, err_info *err)
+{
+    must_be_home(s);
+    int r = commitlog_rotate(s->log, s->env, err);
+    if (r == 0)
+        *ret_last = commitlog_last_finished(s->log);
+    return r;
+}
+
+bool archive_has_reached(storage *s, uint64_t segment)
+{
+    uint64_t next = commitlog_unarchived(s->log);
+    return !next || next > segment;
+}
+
 void archive_request(void *arg, env *e)
 {
     env_post(e->peers[0], wake_archiver, arg);
@@ -212,7 +230,7 @@ void archive_request(void *arg, env *e)
 void archive_finish(storage *s)
 {
     must_be_home(s);
-    if (!s->o.archiving.archive_command)
+    if (!archiving_is_on(&s->o.archiving))
         return;
     env_yield(s->env); /* what was finished just now is known */
     uint64_t left;
@@ -220,8 +238,9 @@ void archive_finish(storage *s)
         if (co_wait(s->env, &s->archive->idle, env_mono_us(s->env) + PATIENCE_US) == 0)
             continue;
         log_warn(s->env->log,
-                 "archive_command has been running for %d s; no longer waiting for it, and %" PRIu64
+                 "%s has been running for %d s; no longer waiting for it, and %" PRIu64
                  " commit log segments remain to be archived",
+                 s->o.archiving.archive_command ? "archive_command" : "The continuous backup",
                  PATIENCE_US / 1000000, left);
         return;
     }
@@ -279,7 +298,7 @@ static int restore_one(storage *s, const char *dir, uint64_t id, err_info *err)
         r = j.result;
         why = j.err;
     }
-    if (r == 0 && s->o.archiving.archive_command)
+    if (r == 0 && archiving_is_on(&s->o.archiving))
         r = put_mark(s, id, &why);
     if (r < 0)
         return err_set(err, r, "%s could not be restored to %s: %s", from, to, why.text);

@@ -43,6 +43,10 @@ void archive_start(storage *s, archive_hook *archived);
 
 /* Any worker: a segment is finished. */
 void archive_request(void *storage, env *e);
+/* Finishes the segments that have records. All earlier records are archived once
+ * archive_has_reached(*ret_last). */
+int co_fn archive_rotate(storage *s, uint64_t *ret_last, err_info *err);
+bool archive_has_reached(storage *s, uint64_t segment);
 /* Waits until all finished segments are archived, one of them fails, or one takes too long. */
 void co_fn archive_finish(storage *s);
 /* The storage is closing: kills a command that still runs. */

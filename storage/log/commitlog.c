@@ -177,6 +177,12 @@ int commitlog_end_segments(commitlog *l, env *e, err_info *err)
     return for_each_stream(l, e, log_stream_end_segment, err);
 }
 
+int commitlog_rotate(commitlog *l, env *e, err_info *err)
+{
+    must_be(l, MAGIC);
+    return for_each_stream(l, e, log_stream_rotate, err);
+}
+
 static int close_stream(log_stream *s, err_info *err)
 {
     (void)err;
@@ -297,6 +303,26 @@ static uint64_t least_closed(commitlog *l, bool archived)
             id = l->closed.p[i].id;
     pthread_mutex_unlock(&l->lock);
     return id;
+}
+
+uint64_t commitlog_last_finished(commitlog *l)
+{
+    uint64_t id = 0;
+    pthread_mutex_lock(&l->lock);
+    for (size_t i = 0; i < l->closed.n; i++)
+        id = l->closed.p[i].id > id ? l->closed.p[i].id : id;
+    pthread_mutex_unlock(&l->lock);
+    return id;
+}
+
+uint64_t commitlog_segment_bytes(commitlog *l, uint64_t id)
+{
+    uint64_t size = 0;
+    pthread_mutex_lock(&l->lock);
+    for (size_t i = 0; i < l->closed.n; i++)
+        size = l->closed.p[i].id == id ? l->closed.p[i].size : size;
+    pthread_mutex_unlock(&l->lock);
+    return size;
 }
 
 uint64_t commitlog_oldest(commitlog *l)

@@ -50,6 +50,7 @@ typedef struct commitlog_options {
     void *failure_arg;
     void (*on_pressure)(void *arg, env *e); /* total_bytes exceeded; any worker */
     void *pressure_arg;
+    bool mark_times;                      /* write time marks (segment.h) */
     bool archive;                         /* keep what is not archived */
     void (*on_closed)(void *arg, env *e); /* then: a segment is finished; any worker */
     void *closed_arg;
@@ -105,6 +106,12 @@ void co_fn commitlog_discard(commitlog *l, env *e, void (*needed)(void *arg, uin
 void co_fn commitlog_give_back(commitlog *l, env *e);
 /* Ends the current segments, so that they can be discarded (drain). */
 int co_fn commitlog_end_segments(commitlog *l, env *e, err_info *err);
+/* The same for a log that goes on: the next segments are made first, so that no write waits. */
+int co_fn commitlog_rotate(commitlog *l, env *e, err_info *err);
+/* Greatest id of a finished segment that is still kept, 0 when there is none. */
+uint64_t commitlog_last_finished(commitlog *l);
+/* The used bytes of a finished segment. */
+uint64_t commitlog_segment_bytes(commitlog *l, uint64_t id);
 /* Least id of a finished segment that only flushes are missing for, 0 when there is none. */
 uint64_t commitlog_oldest(commitlog *l);
 uint64_t commitlog_bytes(const commitlog *l);

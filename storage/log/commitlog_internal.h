@@ -46,6 +46,7 @@ typedef struct log_stream {
     uint64_t appended, handed, claimed, synced;
     uint64_t uncounted;          /* not in `log->bytes` yet, which all workers write to */
     uint64_t lost_from, lost_to; /* marks given up under POLICY_IGNORE */
+    int64_t marked_ms;           /* the last time mark */
     _Atomic log_position position;
     env_hook hook;
     list waiters;       /* log_waiter, by mark: for a sync */
@@ -108,6 +109,8 @@ int log_stream_fail(log_stream *s, int code, const err_info *why);
 bool log_stream_lost(const log_stream *s, uint64_t mark, err_info *err);
 /* Ends the current segment, unless it is empty; it waits in `rotated` for a sync. */
 int log_stream_retire_current(log_stream *s, err_info *err);
+/* Makes the next segment, then log_stream_end_segment. */
+int co_fn log_stream_rotate(log_stream *s, err_info *err);
 /* A coroutine counted in `coroutines` ends. */
 void log_stream_left(log_stream *s);
 

@@ -221,6 +221,13 @@ int log_stream_retire_current(log_stream *s, err_info *err)
     return 0;
 }
 
+int log_stream_rotate(log_stream *s, err_info *err)
+{
+    if (s->current && s->current->size > SEGMENT_HEADER && !s->next && !s->preparing)
+        make_next(s);
+    return log_stream_end_segment(s, err);
+}
+
 static int create_next(log_stream *s, err_info *err)
 {
     err_info why;
@@ -315,6 +322,17 @@ static int encode_record(log_stream *s, const logged_write *w, err_info *err)
     return r;
 }
 
+static void mark_time(log_stream *s)
+{
+    int64_t now_ms = env_now_us(s->env) / 1000;
+    if (now_ms == s->marked_ms && s->current->size > SEGMENT_HEADER)
+        return;
+    s->marked_ms = now_ms;
+    segment_put_time_mark(&s->pending, s->current->id, s->current->size, s->current->synced,
+                          now_ms);
+    note_appended(s, TIME_MARK_BYTES);
+}
+
 int log_stream_append(log_stream *s, logged_write *w, err_info *err)
 {
     must(w->n > 0 && !s->stopping);
@@ -322,11 +340,14 @@ int log_stream_append(log_stream *s, logged_write *w, err_info *err)
     s->made = w;
     if (s->pending.p)
         prefetch_to_write(s->pending.p + s->pending.n, AHEAD_BYTES);
+    bool marks = s->log->o.mark_times;
     int r = encode_record(s, w, err);
     if (r == 0)
-        r = make_room(s, s->scratch.n, w->urgent, err);
+        r = make_room(s, s->scratch.n + (marks ? TIME_MARK_BYTES : 0), w->urgent, err);
     if (r < 0)
         return r;
+    if (__builtin_expect(marks, 0))
+        mark_time(s);
     record_frame(s->scratch.p, s->current->id, s->current->size,
                  (uint32_t)(s->scratch.n - RECORD_HEADER), s->current->synced);
     buf_bytes(&s->pending, buf_view(&s->scratch));

@@ -52,7 +52,7 @@ static int co_fn append_truncation(storage *s, bytes edit, err_info *err)
 void restore_note_truncation(storage *s, storage_table *t, bool drop)
 {
     must_be_home(s);
-    if (!s->o.archiving.archive_command || folder_is_index(t->directory))
+    if (!archiving_is_on(&s->o.archiving) || folder_is_index(t->directory))
         return;
     buf edit = {0};
     err_info why = {0};

@@ -180,6 +180,18 @@ int snapshot_take_with(storage *s, const uuid *table, const snapshot_options *o,
     return r;
 }
 
+int snapshot_hold(storage *s, const uuid *table, table_version **ret, err_info *err)
+{
+    must_be_home(s);
+    storage_table *t = table_find(s, table);
+    int r = t ? flush_table(s, t, err) : 0;
+    if (r == 0 && t)
+        r = unopened_check(s, t, err);
+    if (r == 0)
+        *ret = t ? table_files_ref(t) : NULL;
+    return r;
+}
+
 bool snapshot_exists(storage *s, const uuid *table, const char *tag)
 {
     must_be(s, STORAGE_MAGIC);

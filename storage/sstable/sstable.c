@@ -71,6 +71,11 @@ int sstable_read_file(void *arg, uint64_t offset, void *p, size_t n, err_info *e
                    (unsigned long long)offset, why.text);
 }
 
+int sstable_read_bytes(sstable *t, uint64_t offset, void *p, size_t n, err_info *err)
+{
+    return file_pread_co(t->file, p, n, offset, err);
+}
+
 static int read_source(void *arg, uint64_t offset, void *p, size_t n, err_info *err)
 {
     sstable_content *c = arg;

@@ -68,6 +68,8 @@ sstable *sstable_unref(sstable *t); /* NULL is fine; returns NULL */
 void sstable_mark_obsolete(sstable *t);
 /* Gives the file a further name. Blocks on the disk. */
 int sstable_link(const sstable *t, const char *to, err_info *err);
+/* The file's bytes as they are stored. */
+int co_fn sstable_read_bytes(sstable *t, uint64_t offset, void *p, size_t n, err_info *err);
 /* A file that could not be read is left out of compaction until it is repaired. */
 void sstable_set_suspect(sstable *t, bool suspect);
 bool sstable_is_suspect(const sstable *t);

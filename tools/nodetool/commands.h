@@ -32,6 +32,11 @@ int run_set_logging_level(const command *c, session *s, err_info *err);
 int run_nothing(const command *c, session *s, err_info *err);
 /* commands_audit.c */
 int run_enable_audit_log(const command *c, session *s, err_info *err);
+/* commands_backup.c */
+int run_backup(const command *c, session *s, err_info *err);
+int run_verify_backup(const command *c, session *s, err_info *err);
+int run_delete_backup(const command *c, session *s, err_info *err);
+int run_restore(const command *c, session *s, err_info *err);
 /* commands_snapshot.c */
 int run_snapshot(const command *c, session *s, err_info *err);
 int run_clear_snapshot(const command *c, session *s, err_info *err);

@@ -90,3 +90,4 @@ void format_default_rf(buf *out, const json_t *settings);
 void format_gcstats(buf *out, const json_t *info);
 void format_samples(buf *out, const json_t *samples);
 void format_snapshots(buf *out, const json_t *snapshots);
+void format_backups(buf *out, const json_t *backups);

@@ -77,6 +77,8 @@ static const option_def *split(const char *command, const char *name, const char
 static bool is_list(const option_def *d)
 {
     return d->field == offsetof(nodetool_options, dc) ||
+           d->field == offsetof(nodetool_options, keyspace) ||
+           d->field == offsetof(nodetool_options, only_table) ||
            d->field == offsetof(nodetool_options, hosts) ||
            d->field == offsetof(nodetool_options, more_hosts);
 }

@@ -35,6 +35,13 @@
       "show host names instead of addresses")                                                      \
     X(column_family, "cf", "column-family", true, "snapshot", "only this table")                   \
     X(table, "table", "table", true, "snapshot", "alias of the option above")                      \
+    X(name, "name", "name", true, "backup restore verifybackup deletebackup", "the backup's name") \
+    X(keyspace, "ks", "keyspace", true, "restore", "only this keyspace")                           \
+    X(only_table, "table", "table", true, "restore", "only this table: ks.table")                  \
+    X(as, "as", "as", true, "restore", "another name for the keyspace or the table")               \
+    X(at, "at", "at", true, "restore", "the point in time: 2026-03-31T11:55:00Z")                  \
+    X(merge, "merge", "merge", false, "restore", "add the rows to tables that have some")          \
+    X(replace, "replace", "replace", false, "restore", "drop the existing tables first")           \
     X(table_list, "kt", "kt-list", true, "snapshot", "only these tables: ks.table,ks.table")       \
     X(table_list_old, "kc", "kc.list", true, "snapshot", "alias of the option above")              \
     X(ttl, "ttl", "ttl", true, "snapshot", "remove it after this time: 90m, 12h, 7d")              \

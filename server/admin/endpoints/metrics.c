@@ -4,6 +4,7 @@
 
 #include "base/must.h"
 #include "server/admin/endpoints/handlers.h"
+#include "server/backup/backup.h"
 #include "server/core/version.h"
 #include "server/inspect/metrics/exposition.h"
 #include "server/inspect/metrics/figures.h"
@@ -26,6 +27,7 @@ typedef struct scrape {
     ring *ring;
     node_figures figures;
     repair_figures repairs;
+    backup_health backups;
     storage_table_stats tables_sum;
     storage_totals storage;
     compaction_totals compactions;
@@ -84,6 +86,7 @@ static void co_fn collect(scrape *s)
     s->clock_skew_us = (uint64_t)llabs(skew.offset_us);
     memory_usage(&s->resident_bytes, &s->machine_bytes);
     node_get_repair_figures(n, &s->repairs);
+    s->backups = backups_get_health(n->backups);
     if (n->config->table_metrics_enabled)
         collect_tables(s);
 }
@@ -93,6 +96,11 @@ static void co_fn collect(scrape *s)
 static double seconds(uint64_t us)
 {
     return (double)us / 1e6;
+}
+
+static double seconds_of_ms(int64_t ms)
+{
+    return (double)ms / 1e3;
 }
 
 static double busy_seconds(const disk_figures *d)

@@ -3,6 +3,7 @@
 
 #include "base/must.h"
 #include "server/admin/monitor/monitor.h"
+#include "server/backup/backup.h"
 
 enum { DISK_WARNING_PERCENT = 80, DISK_CRITICAL_PERCENT = 95 };
 enum { DISAGREEMENTS_MIN = 2 }; /* samples; a schema change takes a moment to spread */
@@ -89,6 +90,11 @@ static bool needs_repair(const subject *s)
     return json_integer_value(reported(s, "repair", "overdue_tables")) > 0;
 }
 
+static bool has_backup_log_behind(const subject *s)
+{
+    return json_is_true(json_object_get(s->report, "backup_log_behind"));
+}
+
 bool cluster_health_schema_differs(node *n, const endpoint *e)
 {
     static const uuid unknown;
@@ -144,6 +150,10 @@ static const struct check {
      "are overdue for repair",
      "Run a repair on the node. A table that is not repaired within its gc_grace_seconds can get "
      "deleted data back."},
+    {"backup_log_behind", LEVEL_WARNING, has_backup_log_behind,
+     "is behind with its continuous backup", "are behind with their continuous backup",
+     "Read the node's log, and check backup_destination. The commit log grows until it is "
+     "uploaded."},
 };
 
 static subject subject_of(const cluster_health *v, unsigned i)
@@ -286,6 +296,19 @@ static void co_fn check_quorums(cluster_health *v, const schema *s)
     }
 }
 
+/* ---- backups ---- */
+
+static void check_backups(cluster_health *v)
+{
+    backup_health h = backups_get_health(v->q->node->backups);
+    if (h.failure)
+        add_reason(v, LEVEL_WARNING, "backup_failed", "The last backup failed", h.failure);
+    if (h.overdue)
+        add_reason(
+            v, LEVEL_WARNING, "backup_overdue", "A backup is overdue",
+            "Run nodetool backup. It shows the progress, what it waits for, or why it fails.");
+}
+
 /* ---- the summary ---- */
 
 static const char *summary_of(const cluster_health *v, const json_t *reasons)
@@ -312,6 +335,7 @@ json_t *co_fn cluster_health_json(admin_request *q, const ring *r, const json_t 
     schema_unref(s);
     for (size_t i = 0; i < ARRAY_LEN(checks); i++)
         check_nodes(&v, &checks[i]);
+    check_backups(&v);
     if (q->admin->monitor->default_password.valid)
         add_reason(&v, LEVEL_WARNING, "default_password",
                    "The superuser cassandra has the default password",

@@ -7,6 +7,7 @@
 #include "base/alloc.h"
 #include "coordinator/stream/stream.h"
 #include "server/admin/monitor/monitor.h"
+#include "server/backup/backup.h"
 #include "server/core/version.h"
 
 enum { ASK_EVERY_US = 1000000, STALE_AFTER_US = 30000000, TEXT_MAX = 256 };
@@ -52,6 +53,7 @@ int co_fn reports_handle(admin_request *q)
     put_streams(q);
     put_repair(q);
     sample_encode(&m->latest, out);
+    buf_u8(out, backups_get_health(n->backups).log_behind);
     return 0;
 }
 
@@ -114,6 +116,7 @@ static json_t *read_report(bytes body)
     json_object_set_new(report, "streams", read_share(&in));
     json_object_set_new(report, "repair", read_repair(&in));
     json_object_set_new(report, "figures", read_figures(&in));
+    json_object_set_new(report, "backup_log_behind", json_boolean(rd_left(&in) && rd_u8(&in)));
     if (!in.bad)
         return report;
     json_decref(report);

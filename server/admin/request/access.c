@@ -7,6 +7,7 @@
 #include "cql/auth/login.h"
 #include "cql/terms/column_masks.h"
 #include "server/admin/request/audit.h"
+#include "server/backup/backup.h"
 
 /* ---- logging in ---- */
 
@@ -115,6 +116,14 @@ static need to_act(const admin_request *q, permission p)
                      "management port");
 }
 
+/* A grant on ALL MBEANS includes it. */
+static need to_act_on(const admin_request *q, permission p, const char *mbean)
+{
+    need n = to_act(q, p);
+    n.on.name = mbean;
+    return n;
+}
+
 int co_fn access_check_node(admin_request *q)
 {
     switch (q->endpoint->permission) {
@@ -129,6 +138,12 @@ int co_fn access_check_node(admin_request *q)
     case ADMIN_EXECUTE:
     case ADMIN_LOAD_DATA:
         return check(q, to_act(q, MAY_EXECUTE));
+    case ADMIN_BACKUP:
+        return check(q, to_act_on(q, MAY_EXECUTE, "backup"));
+    case ADMIN_DELETE_BACKUP:
+        return check(q, to_act_on(q, MAY_MODIFY, "backup"));
+    case ADMIN_RESTORE:
+        return check(q, to_act_on(q, MAY_EXECUTE, "restore"));
     case ADMIN_UNDECLARED:
         break;
     }
@@ -185,10 +200,31 @@ static int co_fn check_loading(admin_request *q)
     return r;
 }
 
+/* The caller may later read the rows under another name, or in a table without masks. */
+static int co_fn check_restoring(admin_request *q)
+{
+    job_order o;
+    int r = request_restore_order(q, &o);
+    if (r < 0 || !o.keyspace)
+        return r < 0 ? r
+                     : check(q, superuser("Only superusers can restore a whole backup, which "
+                                          "includes the roles. Name a keyspace or a table"));
+    const char *keyspace = o.as_keyspace ? o.as_keyspace : o.keyspace;
+    const char *table = o.as_table ? o.as_table : o.table;
+    const need all[] = {
+        on_table(MAY_SELECT, o.keyspace, o.table), on_table(MAY_UNMASK, o.keyspace, o.table),
+        on_table(MAY_CREATE, keyspace, NULL), on_table(MAY_MODIFY, keyspace, table)};
+    for (size_t i = 0; i < sizeof all / sizeof *all && r == 0; i++)
+        r = check(q, all[i]);
+    return r == 0 && o.mode == RESTORE_REPLACE ? check(q, on_table(MAY_DROP, keyspace, table)) : r;
+}
+
 int co_fn access_check_params(admin_request *q)
 {
     admin_permission p = q->endpoint->permission;
     if (request_param(q, "archive_command")) /* it runs with access to all of the node's files */
         return check(q, superuser("Only superusers can set an archive command"));
+    if (p == ADMIN_RESTORE)
+        return check_restoring(q);
     return p == ADMIN_READ_DATA ? check_reading(q) : p == ADMIN_LOAD_DATA ? check_loading(q) : 0;
 }

@@ -17,6 +17,9 @@ typedef enum admin_permission {
     ADMIN_MODIFY,     /* MODIFY on ALL MBEANS: changes a setting */
     ADMIN_EXECUTE,    /* EXECUTE on ALL MBEANS: runs an operation */
     ADMIN_LOAD_DATA,  /* the same, and MODIFY on the table */
+    ADMIN_BACKUP,     /* EXECUTE on MBEAN 'backup' */
+    ADMIN_DELETE_BACKUP, /* MODIFY on MBEAN 'backup' */
+    ADMIN_RESTORE,       /* EXECUTE on MBEAN 'restore', and permissions on the data */
 } admin_permission;
 
 typedef struct admin_request admin_request;

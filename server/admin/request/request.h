@@ -124,3 +124,7 @@ typedef struct chosen_table {
     const char *keyspace, *name;
 } chosen_table;
 int request_tables(admin_request *q, const chosen_table **ret, unsigned *ret_n);
+
+/* restore_choice.c */
+struct job_order;
+int request_restore_order(admin_request *q, struct job_order *ret);

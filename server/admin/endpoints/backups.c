@@ -1,0 +1,122 @@
+/* backups.c: backups of the whole cluster, and restores. */
+#include "server/admin/endpoints/handlers.h"
+#include "server/admin/request/audit.h"
+#include "server/backup/backup.h"
+
+static json_t *time_json(int64_t ms)
+{
+    return ms && ms != INT64_MAX ? json_integer(ms) : json_null();
+}
+
+/* ---- the destination ---- */
+
+static json_t *backup_json(const catalog_entry *e)
+{
+    const backup_manifest *m = &e->manifest;
+    if (e->unreadable)
+        return json_pack("{s:s, s:s}", "name", m->id.name, "error", e->unreadable);
+    json_t *missing = json_array();
+    for (unsigned i = 0; i < m->n_hosts; i++)
+        if (!m->hosts[i].present)
+            json_array_append_new(missing, json_string(m->hosts[i].address));
+    return json_pack("{s:s, s:s, s:I, s:I, s:i, s:o, s:I, s:I, s:I}", "name", m->id.name, "cluster",
+                     m->cluster_name, "started_ms", (json_int_t)m->id.started_ms, "finished_ms",
+                     (json_int_t)m->finished_ms, "nodes", (int)m->n_hosts, "missing_nodes", missing,
+                     "sstables", (json_int_t)m->files, "bytes", (json_int_t)m->bytes,
+                     "uploaded_bytes", (json_int_t)m->uploaded_bytes);
+}
+
+int co_fn admin_backups(admin_request *q)
+{
+    catalog all;
+    int r = backups_list(q->node->backups, &q->rq, &all);
+    if (r < 0)
+        return r;
+    json_t *list = json_array();
+    for (unsigned i = 0; i < all.n; i++)
+        json_array_append_new(list, backup_json(&all.entries[i]));
+    q->json = json_pack("{s:o}", "backups", list);
+    return 0;
+}
+
+/* ---- jobs ---- */
+
+static json_t *job_json(const job *j)
+{
+    static const char *const kinds[] = {"backup", "restore", "verify", "delete"};
+    job_view v = job_get_view(j);
+    json_t *lines = json_array();
+    for (size_t i = 0; i < v.n_lines; i++)
+        json_array_append_new(lines, json_string(v.lines[i]));
+    return json_pack("{s:I, s:s, s:s?, s:s, s:s?, s:I, s:I, s:I, s:o}", "number",
+                     (json_int_t)v.number, "kind", kinds[v.order->kind], "name", v.name, "state",
+                     v.running ? "running"
+                     : v.error ? "failed"
+                               : "succeeded",
+                     "error", v.error, "started_ms", (json_int_t)v.started_ms, "bytes",
+                     (json_int_t)v.done_bytes, "total_bytes", (json_int_t)v.total_bytes, "lines",
+                     lines);
+}
+
+int co_fn admin_backup_status(admin_request *q)
+{
+    const config *c = q->node->config;
+    backup_health h = backups_get_health(q->node->backups);
+    json_t *jobs = json_array();
+    const job *j;
+    for (size_t i = 0; (j = backups_job_at(q->node->backups, i)); i++)
+        json_array_append_new(jobs, job_json(j));
+    q->json =
+        json_pack("{s:s?, s:s?, s:s?, s:b, s:b, s:o, s:o, s:s?, s:b, s:o, s:b, s:o}", "destination",
+                  c->backup_destination, "schedule", c->backup_schedule, "retention",
+                  c->backup_retention, "continuous", c->backup_continuous, "encrypted",
+                  c->backup_key_file != NULL, "succeeded_ms", time_json(h.succeeded_ms), "next_ms",
+                  time_json(h.next_ms), "failure", h.failure, "overdue", h.overdue, "log_until_ms",
+                  time_json(h.log_until_ms), "log_behind", h.log_behind, "jobs", jobs);
+    return 0;
+}
+
+static int co_fn run_job(admin_request *q, const job_order *order)
+{
+    const char *wait = request_param(q, "wait");
+    job *j;
+    if (wait && strcmp(wait, "true") != 0 && strcmp(wait, "false") != 0)
+        return err_set(&q->err, ERR_INVALID, "wait must be true or false");
+    int r = backups_run(q->node->backups, order, &j, &q->err);
+    if (r < 0)
+        return r;
+    if (!wait || request_flag(q, "wait"))
+        job_wait(j);
+    const char *error = job_get_view(j).error;
+    if (error) {
+        err_set(&q->err, ERR_SERVER, "%s", error);
+        admin_audit_failure(q, ERR_SERVER);
+    }
+    q->json = job_json(j);
+    job_unref(j);
+    return 0;
+}
+
+int co_fn admin_create_backup(admin_request *q)
+{
+    return run_job(q, &(job_order){JOB_BACKUP, request_param(q, "name")});
+}
+
+int co_fn admin_verify_backup(admin_request *q)
+{
+    return run_job(q, &(job_order){JOB_VERIFY, request_param(q, "name")});
+}
+
+int co_fn admin_delete_backup(admin_request *q)
+{
+    const char *name = request_param(q, "name");
+    return name ? run_job(q, &(job_order){JOB_DELETE, name})
+                : err_set(&q->err, ERR_INVALID, "parameter \"name\" is missing");
+}
+
+int co_fn admin_restore_backup(admin_request *q)
+{
+    job_order order;
+    int r = request_restore_order(q, &order);
+    return r < 0 ? r : run_job(q, &order);
+}

@@ -1,0 +1,34 @@
+/* catalog.h: reads the records of backups (records.h) from the destination.
+ *
+ * Thread: these block; call them in a task_fn. Results are in the task's arena.
+ * Errors: those of destination.h.
+ */
+#pragma once
+#include "server/backup/catalog/records.h"
+#include "server/backup/catalog/task.h"
+
+typedef struct catalog_entry {
+    backup_manifest manifest; /* with `unreadable`, only id.name */
+    const char *unreadable;   /* why; NULL: it was read */
+} catalog_entry;
+
+typedef struct catalog {
+    object_listing objects; /* below backups/ */
+    unsigned n;
+    catalog_entry *entries; /* the oldest first */
+} catalog;
+
+/* A task_fn; arg is the catalog. A damaged manifest is no error. */
+int catalog_read(backup_task *t, void *arg);
+const catalog_entry *catalog_find(const catalog *c, const char *name); /* NULL: absent */
+/* Whether this cluster made the backup: one of its hosts is in the ring. */
+bool backup_is_own(const backup_manifest *m, const ring *r);
+
+int catalog_get(backup_task *t, const char *object, bytes *ret);
+int catalog_put(backup_task *t, const char *object, buf *content); /* frees the content */
+/* The error for an object whose checksums are right, but whose content cannot be decoded. */
+int catalog_malformed(backup_task *t, const char *object);
+int catalog_read_manifest(backup_task *t, const char *name, backup_manifest *ret);
+int catalog_read_part(backup_task *t, const backup_id *id, const uuid *host, backup_part *ret);
+/* Checks that the destination has all SSTables of the part, with their sizes. */
+int catalog_check_part(backup_task *t, const backup_part *p);

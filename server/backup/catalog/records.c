@@ -1,0 +1,253 @@
+#include "server/backup/catalog/records.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+
+#include "base/unicode.h"
+
+enum { FORMAT = 1, NAME_MAX_BYTES = 100, UUID_CHARACTERS = UUID_TEXT - 1 };
+#define FOLDER "backups/"
+
+/* ---- names ---- */
+
+int backup_check_name(const char *name, err_info *err)
+{
+    size_t n = strspn(name, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-");
+    if (n && n <= NAME_MAX_BYTES && !name[n] && !strchr(".-", *name))
+        return 0;
+    return err_set(err, ERR_INVALID,
+                   "'%.200s' is not a valid backup name: use 1 to %d letters, digits, '.', '_' and "
+                   "'-', and begin with neither '.' nor '-'",
+                   name, NAME_MAX_BYTES);
+}
+
+const char *manifest_object(const char *name, arena *a)
+{
+    return arena_printf(a, FOLDER "%s/manifest", name);
+}
+
+static const char *object_of(const backup_id *id, const char *ending, arena *a)
+{
+    char leader[UUID_TEXT];
+    return arena_printf(a, FOLDER "%s/%" PRId64 "-%s.%s", id->name, id->started_ms,
+                        uuid_format(id->leader, leader), ending);
+}
+
+const char *schema_object(const backup_id *id, arena *a)
+{
+    return object_of(id, "schema", a);
+}
+
+const char *part_object(const backup_id *id, const uuid *host, arena *a)
+{
+    char text[UUID_TEXT];
+    return object_of(id, uuid_format(*host, text), a);
+}
+
+const char *data_prefix(const uuid *host, arena *a)
+{
+    char text[UUID_TEXT];
+    return arena_printf(a, "data/%s/", uuid_format(*host, text));
+}
+
+const char *data_object(const uuid *host, const uuid *table, const part_file *f, arena *a)
+{
+    char host_text[UUID_TEXT], table_text[UUID_TEXT];
+    return arena_printf(a, "data/%s/%s-%" PRIu64 "-%016" PRIx64, uuid_format(*host, host_text),
+                        uuid_format(*table, table_text), f->generation, f->fingerprint);
+}
+
+static record_kind parse_file_name(const char *file, record_name *x)
+{
+    char *rest;
+    if (strcmp(file, "manifest") == 0)
+        return RECORD_MANIFEST;
+    int64_t started_ms = strtoll(file, &rest, 10);
+    if (started_ms <= 0 || started_ms > TIME_MAX_MS || *rest++ != '-' ||
+        strlen(rest) <= UUID_CHARACTERS || rest[UUID_CHARACTERS] != '.' ||
+        uuid_parse(bytes_of(rest, UUID_CHARACTERS), &x->id.leader) < 0)
+        return RECORD_OTHER;
+    x->id.started_ms = started_ms;
+    rest += UUID_CHARACTERS + 1;
+    if (strcmp(rest, "schema") == 0)
+        return RECORD_SCHEMA;
+    return uuid_parse(bytes_str(rest), &x->host) == 0 ? RECORD_PART : RECORD_OTHER;
+}
+
+record_name record_name_parse(const char *object, arena *a)
+{
+    record_name x = {0};
+    const char *name = strncmp(object, FOLDER, strlen(FOLDER)) == 0 ? object + strlen(FOLDER) : "";
+    const char *slash = strchrnul(name, '/');
+    name = arena_str(a, bytes_of(name, (size_t)(slash - name)));
+    if (!*slash || backup_check_name(name, NULL) < 0)
+        return x;
+    x.id.name = name;
+    x.kind = parse_file_name(slash + 1, &x);
+    return x;
+}
+
+/* ---- fields ---- */
+
+unsigned rd_count(reader *in, size_t item_bytes)
+{
+    uint64_t n = rd_vint(in);
+    in->bad |= n > rd_left(in) / item_bytes;
+    return in->bad ? 0 : (unsigned)n;
+}
+
+const char *rd_text(reader *in, arena *a)
+{
+    bytes text = rd_vbytes(in);
+    in->bad |= text.n && (!unicode_is_valid(text) || memchr(text.p, 0, text.n));
+    return in->bad ? "" : arena_str(a, text);
+}
+
+int64_t rd_time_ms(reader *in)
+{
+    uint64_t ms = rd_vint(in);
+    in->bad |= ms > TIME_MAX_MS;
+    return in->bad ? 0 : (int64_t)ms;
+}
+
+void backup_id_encode(const backup_id *id, buf *out)
+{
+    buf_vbytes(out, bytes_str(id->name));
+    buf_vint(out, (uint64_t)id->started_ms);
+    buf_bytes(out, uuid_bytes(&id->leader));
+}
+
+backup_id backup_id_decode(reader *in, arena *a)
+{
+    backup_id id = {rd_text(in, a)};
+    id.started_ms = rd_time_ms(in);
+    id.leader = rd_uuid(in);
+    in->bad |= backup_check_name(id.name, NULL) < 0;
+    return id;
+}
+
+/* ---- manifests ---- */
+
+void backup_manifest_encode(const backup_manifest *m, buf *out)
+{
+    buf_u8(out, FORMAT);
+    backup_id_encode(&m->id, out);
+    buf_vbytes(out, bytes_str(m->cluster_name));
+    buf_u8(out, (uint8_t)m->partitioner);
+    buf_vint(out, (uint64_t)m->frozen_ms);
+    buf_vint(out, (uint64_t)m->finished_ms);
+    buf_vint(out, m->files);
+    buf_vint(out, m->bytes);
+    buf_vint(out, m->uploaded_bytes);
+    buf_vint(out, m->n_hosts);
+    for (const backup_host *h = m->hosts; h < m->hosts + m->n_hosts; h++) {
+        buf_bytes(out, uuid_bytes(&h->id));
+        buf_vbytes(out, bytes_str(h->address));
+        buf_u8(out, h->present);
+    }
+}
+
+bool backup_manifest_decode(bytes encoded, arena *a, backup_manifest *m)
+{
+    reader in = reader_of(encoded);
+    in.bad |= rd_u8(&in) != FORMAT;
+    m->id = backup_id_decode(&in, a);
+    m->cluster_name = rd_text(&in, a);
+    m->partitioner = rd_u8(&in);
+    m->frozen_ms = rd_time_ms(&in);
+    m->finished_ms = rd_time_ms(&in);
+    m->files = rd_vint(&in) & INT64_MAX;
+    m->bytes = rd_vint(&in) & INT64_MAX;
+    m->uploaded_bytes = rd_vint(&in) & INT64_MAX;
+    m->n_hosts = rd_count(&in, sizeof(uuid));
+    m->hosts = arena_array(a, backup_host, m->n_hosts + 1);
+    for (backup_host *h = m->hosts; h < m->hosts + m->n_hosts; h++) {
+        h->id = rd_uuid(&in);
+        h->address = rd_text(&in, a);
+        h->present = rd_u8(&in);
+    }
+    return !in.bad && m->n_hosts && m->partitioner <= PARTITIONER_BYTE_ORDERED;
+}
+
+/* ---- parts ---- */
+
+static void put_table(const part_table *t, buf *out)
+{
+    buf_bytes(out, uuid_bytes(&t->id));
+    buf_vint(out, t->ranges);
+    buf_svint(out, t->frozen_us);
+    buf_vint(out, t->n_files);
+    for (const part_file *f = t->files; f < t->files + t->n_files; f++) {
+        buf_vint(out, f->generation);
+        buf_vint(out, f->size);
+        buf_be64(out, f->fingerprint);
+        buf_be64(out, f->first);
+        buf_be64(out, f->last);
+    }
+}
+
+void backup_part_encode(const backup_part *p, buf *out)
+{
+    buf_u8(out, FORMAT);
+    buf_vint(out, p->n_lists);
+    for (unsigned i = 0; i < p->n_lists; i++) {
+        buf_vint(out, p->lists[i].n);
+        for (unsigned k = 0; k < p->lists[i].n; k++) {
+            buf_vbytes(out, p->lists[i].p[k].from);
+            buf_nullable(out, p->lists[i].p[k].to);
+        }
+    }
+    buf_vint(out, p->n_tables);
+    for (unsigned i = 0; i < p->n_tables; i++)
+        put_table(&p->tables[i], out);
+}
+
+static key_ranges read_ranges(reader *in, arena *a)
+{
+    key_ranges r = {0};
+    bytes end = BYTES_EMPTY;
+    for (unsigned n = rd_count(in, 2); n && !in->bad; n--) {
+        key_range k = {arena_copy(a, rd_vbytes(in))};
+        k.to = arena_copy(a, rd_nullable(in));
+        in->bad |= !end.p || bytes_cmp(k.from, end) < 0 || (k.to.p && bytes_cmp(k.to, k.from) <= 0);
+        end = k.to;
+        if (!in->bad)
+            key_ranges_add(&r, k, a);
+    }
+    return r;
+}
+
+static void read_table(reader *in, unsigned n_lists, arena *a, part_table *t)
+{
+    t->id = rd_uuid(in);
+    uint64_t list = rd_vint(in);
+    in->bad |= list >= n_lists;
+    t->ranges = (unsigned)list;
+    t->frozen_us = rd_svint(in);
+    t->n_files = rd_count(in, 3 * sizeof(uint64_t));
+    t->files = arena_array(a, part_file, t->n_files + 1);
+    for (part_file *f = t->files; f < t->files + t->n_files; f++) {
+        f->generation = rd_vint(in);
+        f->size = rd_vint(in);
+        f->fingerprint = rd_be64(in);
+        f->first = rd_be64(in);
+        f->last = rd_be64(in);
+    }
+}
+
+bool backup_part_decode(bytes encoded, arena *a, backup_part *p)
+{
+    reader in = reader_of(encoded);
+    in.bad |= rd_u8(&in) != FORMAT;
+    p->n_lists = rd_count(&in, 1);
+    p->lists = NULL;
+    for (unsigned i = 0; i < p->n_lists && !in.bad; i++) {
+        p->lists = arena_grow(a, p->lists, i, sizeof *p->lists);
+        p->lists[i] = read_ranges(&in, a);
+    }
+    p->n_tables = rd_count(&in, sizeof(uuid));
+    p->tables = arena_array(a, part_table, p->n_tables + 1);
+    for (unsigned i = 0; i < p->n_tables; i++)
+        read_table(&in, p->n_lists, a, &p->tables[i]);
+    return !in.bad;
+}

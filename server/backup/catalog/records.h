@@ -1,0 +1,89 @@
+/* records.h: the records that describe a backup, and the names of its objects.
+ *
+ *   backups/<name>/manifest          written last: the backup exists once this does
+ *   backups/<name>/<id>.schema       the schema and the roles
+ *   backups/<name>/<id>.<host id>    a part: the SSTables of one node; written before them
+ *   data/<host id>/<file>            an SSTable, shared by all backups that have it
+ *
+ * Thread: pure; results are in the arena. Decoding returns false for malformed input.
+ * Format: docs/internals/formats.md, "backup".
+ */
+#pragma once
+#include "base/uuid.h"
+#include "coordinator/stream/key_ranges.h"
+
+enum { RECORD_MAX_BYTES = 256 << 20 };
+#define TIME_MAX_MS (INT64_MAX / 2000) /* still a time in microseconds */
+
+/* One attempt at a backup. A name can be used again after a failure or a deletion. */
+typedef struct backup_id {
+    const char *name;
+    int64_t started_ms;
+    uuid leader;
+} backup_id;
+
+typedef struct backup_host {
+    uuid id;
+    const char *address;
+    bool present; /* the backup has its part */
+} backup_host;
+
+typedef struct backup_manifest {
+    backup_id id;
+    const char *cluster_name;
+    partitioner partitioner;
+    int64_t frozen_ms; /* it has no write from after this time */
+    int64_t finished_ms;
+    uint64_t files, bytes, uploaded_bytes;
+    unsigned n_hosts;
+    backup_host *hosts;
+} backup_manifest;
+
+typedef struct part_file {
+    uint64_t generation, size, fingerprint;
+    uint64_t first, last; /* key_head of its least and greatest key */
+} part_file;
+
+typedef struct part_table {
+    uuid id;
+    unsigned ranges;   /* index in the part's lists: the keys of which the node was a replica */
+    int64_t frozen_us; /* when the files were chosen, by the node's clock */
+    unsigned n_files;
+    part_file *files;
+} part_table;
+
+typedef struct backup_part {
+    uuid host; /* from the object's name */
+    unsigned n_lists, n_tables;
+    key_ranges *lists;
+    part_table *tables;
+} backup_part;
+
+int backup_check_name(const char *name, err_info *err); /* ERR_INVALID */
+const char *manifest_object(const char *name, arena *a);
+const char *schema_object(const backup_id *id, arena *a);
+const char *part_object(const backup_id *id, const uuid *host, arena *a);
+const char *data_prefix(const uuid *host, arena *a);
+const char *data_object(const uuid *host, const uuid *table, const part_file *f, arena *a);
+
+typedef enum record_kind { RECORD_OTHER, RECORD_MANIFEST, RECORD_SCHEMA, RECORD_PART } record_kind;
+typedef struct record_name {
+    record_kind kind;
+    backup_id id; /* of a manifest, only the name */
+    uuid host;
+} record_name;
+/* Of an object below backups/. RECORD_OTHER has only id.name, which is NULL if it is invalid. */
+record_name record_name_parse(const char *object, arena *a);
+
+void backup_id_encode(const backup_id *id, buf *out);
+backup_id backup_id_decode(reader *in, arena *a);
+void backup_manifest_encode(const backup_manifest *m, buf *out);
+bool backup_manifest_decode(bytes encoded, arena *a, backup_manifest *ret);
+void backup_part_encode(const backup_part *p, buf *out);
+bool backup_part_decode(bytes encoded, arena *a, backup_part *ret);
+
+/* These set in->bad for malformed input. */
+/* A number of items that follow, each of at least item_bytes. */
+unsigned rd_count(reader *in, size_t item_bytes);
+const char *rd_text(reader *in, arena *a); /* UTF-8 without NUL */
+int64_t rd_time_ms(reader *in);

@@ -1,0 +1,101 @@
+#include "server/backup/catalog/saved_schema.h"
+
+#include "proto/internode/internode.h"
+
+void saved_schema_encode(bytes dump, bytes roles, buf *out)
+{
+    buf_vbytes(out, dump);
+    buf_vbytes(out, roles);
+}
+
+bool saved_schema_decode(bytes encoded, arena *a, saved_schema *ret)
+{
+    reader in = reader_of(encoded);
+    schema_body body;
+    bytes dump = rd_vbytes(&in);
+    *ret = (saved_schema){.roles = rd_vbytes(&in)};
+    if (in.bad || schema_body_decode(dump, a, &body, NULL) < 0)
+        return false;
+    for (size_t i = 0; i < body.n; i++)
+        *mutations_add(&ret->rows, a) = *body.mutations[i];
+    return true;
+}
+
+int saved_schema_read(backup_task *t, const backup_id *id, saved_schema *ret)
+{
+    bytes content;
+    const char *object = schema_object(id, &t->arena);
+    int r = catalog_get(t, object, &content);
+    return r == 0 && !saved_schema_decode(content, &t->arena, ret) ? catalog_malformed(t, object)
+                                                                   : r;
+}
+
+/* ---- definitions ---- */
+
+static void absorb(mutation *into, const mutation *m, arena *a)
+{
+    into->deletion = deletion_max(into->deletion, m->deletion);
+    for (uint32_t i = 0; i < m->n_rows; i++) {
+        into->rows = arena_grow(a, into->rows, into->n_rows, sizeof *m->rows);
+        into->rows[into->n_rows++] = m->rows[i];
+    }
+    for (uint32_t i = 0; i < m->n_ranges; i++) {
+        into->ranges = arena_grow(a, into->ranges, into->n_ranges, sizeof *m->ranges);
+        into->ranges[into->n_ranges++] = m->ranges[i];
+    }
+}
+
+static partition settle(mutation *m, arena *a)
+{
+    uint32_t n_ranges;
+    mutation_merge_rows(m, a);
+    range_tombstone *ranges = ranges_normalize(m->ranges, m->n_ranges, m->deletion, a, &n_ranges);
+    partition p = {m->key, DELETION_NONE, .n_rows = m->n_rows};
+    p.rows = arena_array(a, row *, m->n_rows + 1);
+    for (uint32_t i = 0; i < m->n_rows; i++) {
+        row *x = p.rows[i] = row_copy(&m->rows[i], a);
+        row_normalize(x);
+        row_apply_deletion(x,
+                           deletion_max(m->deletion, ranges_at(ranges, n_ranges, x->clustering)));
+    }
+    return p;
+}
+
+/* What a read of the table would give after the mutations. */
+static read_result *merge_table(const table *t, const mutations *rows, arena *a)
+{
+    map by_key = {.arena = a};
+    for (const mutation *m = rows->p; m < rows->p + rows->n; m++) {
+        if (!uuid_eq(m->table, t->id) || keyspace_is_system(arena_str(a, m->key)))
+            continue;
+        mutation *all = map_get(&by_key, m->key);
+        if (!all) {
+            all = arena_new(a, mutation);
+            *all = (mutation){t->id, m->key, DELETION_NONE};
+            map_put(&by_key, m->key, all);
+        }
+        absorb(all, m, a);
+    }
+    read_result *result = arena_new(a, read_result);
+    const map_slot *slot;
+    for (size_t i = 0; (slot = map_next(&by_key, &i));) {
+        result->partitions =
+            arena_grow(a, result->partitions, result->n_partitions, sizeof(partition));
+        result->partitions[result->n_partitions++] = settle(slot->value, a);
+    }
+    return result;
+}
+
+int saved_schema_build(const schema *fixed, const mutations *rows, arena *a, schema **ret,
+                       err_info *err)
+{
+    schema_rows all = {.n_tables = SCHEMA_SOURCES};
+    err_info why = {0};
+    for (unsigned i = 0; i < SCHEMA_SOURCES; i++) {
+        all.tables[i].table = schema_table(fixed, "system_schema", schema_sources[i]);
+        all.tables[i].result = merge_table(all.tables[i].table, rows, a);
+    }
+    return schema_build(PARTITIONER_MURMUR3, &all, NULL, 0, ret, &why) < 0
+               ? err_set(err, ERR_CORRUPT, "The backup's schema cannot be read: %s", why.text)
+               : 0;
+}

@@ -1,0 +1,49 @@
+/* task.h: what a piece of backup work needs, and its way to the threads that may block.
+ *
+ * Owner:  embeds. Thread: worker 0, or one pool thread while worker 0 waits for it.
+ * Errors: functions that take a task leave their message in task.err.
+ */
+#pragma once
+#include "server/backup/destination/destination.h"
+#include "server/core/node.h"
+
+/* Shared by a task and its lanes. Any thread. */
+typedef struct effort {
+    atomic_bool stop;
+    _Atomic uint64_t done_bytes, total_bytes;
+} effort;
+
+typedef struct backup_task {
+    node *node;
+    effort *effort;
+    destination *destination; /* open while a task_fn runs */
+    arena arena;
+    err_info err;
+} backup_task;
+
+void task_init(backup_task *t, node *n, effort *e);
+void task_done(backup_task *t);
+#define TASK_REQUEST(t) REQUEST((t)->node->home, &(t)->arena, &(t)->err)
+
+/* Runs a blocking function on a pool thread. */
+typedef int task_fn(backup_task *t, void *arg);
+int co_fn task_run(backup_task *t, task_fn *fn, void *arg);
+/* The same for each i below n, a few at a time, until the first error. A lane is a task of its own,
+ * whose arena is reset after each call. */
+typedef int task_item_fn(backup_task *lane, void *arg, size_t i);
+int co_fn task_each(backup_task *t, size_t n, task_item_fn *fn, void *arg);
+
+/* ERR_CANCELLED if the task is to stop. */
+int task_check_stop(backup_task *t);
+/* Counts transferred bytes, and lets the workers have the core. On a pool thread. */
+void task_count(backup_task *t, uint64_t bytes);
+
+static inline int64_t task_now_ms(const backup_task *t)
+{
+    return env_now_us(t->node->home) / 1000;
+}
+
+/* For messages, in the task's arena: "2026-03-31T11:55:00.000Z", "1.5 GiB", a host id. */
+const char *task_time_text(backup_task *t, int64_t ms);
+const char *task_size_text(backup_task *t, uint64_t bytes);
+const char *uuid_text(uuid id, arena *a);

@@ -1,0 +1,199 @@
+#include "server/backup/destination/credentials.h"
+
+#include <ctype.h>
+#include <jansson.h>
+#include <stdlib.h>
+#include <strings.h>
+
+#include "base/unicode.h"
+#include "model/type/calendar.h"
+
+enum { FILE_MAX = 1 << 20, BRACKETS_MAX = 64 };
+#define PROCESS_TIMEOUT_S "60"
+
+const char *s3_variable(const char *name)
+{
+    const char *value = getenv(name);
+    return value && *value ? value : NULL;
+}
+
+/* ---- files ---- */
+
+static char *trim(char *text)
+{
+    while (isspace((unsigned char)*text))
+        text++;
+    for (size_t n = strlen(text); n && isspace((unsigned char)text[n - 1]);)
+        text[--n] = 0;
+    return text;
+}
+
+/* A key has neither spaces nor quotes, so these can only enclose it or begin a comment. */
+static const char *key_of(char *value)
+{
+    char *space = value + strcspn(value, " \t"), *rest = trim(space);
+    if (*rest == '#' || *rest == ';')
+        *space = 0;
+    size_t n = strlen(value);
+    if (n >= 2 && (*value == '"' || *value == '\'') && value[n - 1] == *value) {
+        value[n - 1] = 0;
+        value++;
+    }
+    return *value ? value : NULL;
+}
+
+static void read_setting(char *line, s3_credentials *c)
+{
+    char *value = line + strcspn(line, "=:");
+    if (!*value)
+        return;
+    *value = 0;
+    const char *name = trim(line);
+    value = trim(value + 1);
+    if (strcasecmp(name, "aws_access_key_id") == 0)
+        c->key_id = key_of(value);
+    else if (strcasecmp(name, "aws_secret_access_key") == 0)
+        c->secret = key_of(value);
+    else if (strcasecmp(name, "aws_session_token") == 0)
+        c->token = key_of(value);
+    else if (strcasecmp(name, "credential_process") == 0)
+        c->process = *value ? value : NULL;
+}
+
+static bool is_section_of(char *line, const char *profile)
+{
+    line[strcspn(line, "]")] = 0;
+    char *name = trim(line + 1);
+    return strcmp(strncmp(name, "profile ", 8) == 0 ? trim(name + 8) : name, profile) == 0;
+}
+
+s3_credentials s3_credentials_parse_file(bytes text, const char *profile, arena *a)
+{
+    s3_credentials c = {0};
+    char *rest = arena_str(a, unicode_of_file(text, a, NULL));
+    bool inside = strcmp(profile, "default") == 0;
+    for (char *line; (line = strtok_r(rest, "\r\n", &rest));) {
+        line = trim(line);
+        if (*line == '[')
+            inside = is_section_of(line, profile);
+        else if (inside)
+            read_setting(line, &c);
+    }
+    return c;
+}
+
+static const char *profile_name(void)
+{
+    return s3_variable("AWS_PROFILE") ? s3_variable("AWS_PROFILE") : "default";
+}
+
+static int read_file(env *e, const char *path, arena *a, s3_credentials *ret, err_info *err)
+{
+    bytes text;
+    err_info why = {0};
+    if (env_read_file(e, path, FILE_MAX, a, &text, &why) < 0)
+        return err_set(err, ERR_CONFIG, "Cannot read the credentials: %s", why.text);
+    *ret = s3_credentials_parse_file(text, profile_name(), a);
+    return 0;
+}
+
+/* ---- programs ---- */
+
+static const char *member(const json_t *object, const char *name, arena *a)
+{
+    const char *value = json_string_value(json_object_get(object, name));
+    return value && *value ? arena_strdup(a, value) : NULL;
+}
+
+int s3_credentials_parse_output(bytes text, arena *a, s3_credentials *ret, err_info *err)
+{
+    unsigned brackets = 0; /* Jansson recurses */
+    for (size_t i = 0; i < text.n; i++)
+        brackets += text.p[i] == '[' || text.p[i] == '{';
+    json_t *all =
+        brackets > BRACKETS_MAX ? NULL : json_loadb((const char *)text.p, text.n, 0, NULL);
+    s3_credentials c = {member(all, "AccessKeyId", a), member(all, "SecretAccessKey", a),
+                        member(all, "SessionToken", a)};
+    const char *expiration = member(all, "Expiration", a);
+    json_decref(all);
+    if (!c.key_id || !c.secret)
+        return err_set(err, ERR_CONFIG,
+                       "credential_process did not print a JSON object with AccessKeyId and "
+                       "SecretAccessKey");
+    if (expiration && !timestamp_parse(bytes_str(expiration), &c.expires_ms))
+        c.expires_ms = 0;
+    *ret = c;
+    return 0;
+}
+
+static int run_process(env *e, const atomic_bool *stop, arena *a, s3_credentials *c, err_info *err)
+{
+    const char *argv[] = {"timeout", "-s", "KILL", PROCESS_TIMEOUT_S, "sh", "-c", c->process, NULL};
+    buf output = {0};
+    err_info why = {0};
+    int r = env_capture(e, argv, stop, &output, &why);
+    const char *outcome = strncmp(why.text, "timeout ", 8) == 0 ? why.text + 8 : why.text;
+    r = r < 0 ? err_set(err, ERR_CONFIG, "credential_process failed: %s", outcome)
+              : s3_credentials_parse_output(buf_view(&output), a, c, err);
+    buf_done(&output);
+    return r;
+}
+
+/* ---- the sources, in order ---- */
+
+static bool is_found(const s3_credentials *c)
+{
+    return (c->key_id && c->secret) || c->process;
+}
+
+static int find_default(env *e, arena *a, s3_credentials *c, err_info *err)
+{
+    static const char *const files[][2] = {{"AWS_SHARED_CREDENTIALS_FILE", "credentials"},
+                                           {"AWS_CONFIG_FILE", "config"}};
+    const char *home = s3_variable("HOME");
+    int r = 0;
+    *c = (s3_credentials){s3_variable("AWS_ACCESS_KEY_ID"), s3_variable("AWS_SECRET_ACCESS_KEY"),
+                          s3_variable("AWS_SESSION_TOKEN")};
+    for (size_t i = 0; i < sizeof files / sizeof *files && r == 0 && !is_found(c); i++) {
+        const char *path = s3_variable(files[i][0]);
+        if (path)
+            r = read_file(e, path, a, c, err);
+        else if (home)
+            read_file(e, arena_printf(a, "%s/.aws/%s", home, files[i][1]), a, c, NULL);
+    }
+    if (r == 0 && !is_found(c))
+        r = err_set(err, ERR_CONFIG,
+                    "There are no credentials for the bucket. Set backup_credentials_file, or "
+                    "AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY in the node's environment");
+    return r;
+}
+
+/* They go into HTTP headers. */
+static bool is_printable(const char *text)
+{
+    for (; text && *text; text++)
+        if (*text <= ' ' || *text > '~')
+            return false;
+    return true;
+}
+
+int s3_credentials_load(env *e, const char *file, const atomic_bool *stop, arena *a,
+                        s3_credentials *ret, err_info *err)
+{
+    s3_credentials c = {0};
+    int r = file ? read_file(e, file, a, &c, err) : find_default(e, a, &c, err);
+    if (r == 0 && !is_found(&c))
+        r = err_set(err, ERR_CONFIG,
+                    "%s must have aws_access_key_id and aws_secret_access_key, or "
+                    "credential_process, under [%s]",
+                    file, profile_name());
+    if (r == 0 && !(c.key_id && c.secret))
+        r = run_process(e, stop, a, &c, err);
+    if (r == 0 && !(is_printable(c.key_id) && is_printable(c.secret) && is_printable(c.token)))
+        r = err_set(err, ERR_CONFIG,
+                    "The credentials for the bucket contain a space or a character that is not "
+                    "ASCII");
+    if (r == 0)
+        *ret = c;
+    return r;
+}

@@ -1,0 +1,27 @@
+/* credentials.h: the access key for a bucket, from a file, the environment or a credential_process.
+ *
+ * No other source is tried, so the node never calls a cloud's metadata service.
+ *
+ * Thread: a plain stack of any thread.
+ * Errors: ERR_CONFIG. An error's text never quotes a file or a program's output.
+ */
+#pragma once
+#include "runtime/env.h"
+
+typedef struct s3_credentials {
+    const char *key_id, *secret;
+    const char *token;   /* NULL: none */
+    const char *process; /* a command that prints the above; NULL: none */
+    int64_t expires_ms;  /* since 1970; 0: unknown */
+} s3_credentials;
+
+/* file: backup_credentials_file, or NULL. The strings are in the arena. */
+int s3_credentials_load(env *e, const char *file, const atomic_bool *stop, arena *a,
+                        s3_credentials *ret, err_info *err);
+
+/* A profile of a file in the format of ~/.aws/credentials. What it lacks is NULL. */
+s3_credentials s3_credentials_parse_file(bytes text, const char *profile, arena *a);
+/* The output of a credential_process. */
+int s3_credentials_parse_output(bytes text, arena *a, s3_credentials *ret, err_info *err);
+/* NULL: the variable is unset or empty. */
+const char *s3_variable(const char *name);

@@ -1,0 +1,186 @@
+/* directory.c: a destination that is a directory. An object is a file two levels below it. */
+#include <inttypes.h>
+#include <stdlib.h>
+
+#include "base/alloc.h"
+#include "runtime/secret.h"
+#include "server/backup/destination/driver.h"
+
+enum { BUFFER_BYTES = 256 << 10, OBJECT_DEPTH = 2 };
+
+static char *path_of(const driver *d, const char *name)
+{
+    return xprintf("%s/%s", d->location->directory, name);
+}
+
+static char *to_parent(char *path)
+{
+    *strrchr(path, '/') = 0;
+    return path;
+}
+
+static int copy(const driver *d, const object_source *from, const object_sink *to, err_info *err)
+{
+    autofree uint8_t *buffer = xmalloc(BUFFER_BYTES);
+    int r = 0;
+    for (uint64_t at = 0; at < from->size && r == 0; at += BUFFER_BYTES) {
+        size_t n = from->size - at < BUFFER_BYTES ? from->size - at : BUFFER_BYTES;
+        r = driver_check_stop(d, err);
+        if (r == 0)
+            r = from->read(from->arg, at, buffer, n, err);
+        if (r == 0)
+            r = to->write(to->arg, bytes_of(buffer, n), err);
+    }
+    return r;
+}
+
+/* ---- writing ---- */
+
+static int append(void *arg, bytes piece, err_info *err)
+{
+    return file_append(arg, piece.p, piece.n, err);
+}
+
+static int write_file(const driver *d, const char *path, const object_source *from, err_info *err)
+{
+    file *f;
+    int r = env_open(d->env, path, FILE_WRITE | FILE_CREATE | FILE_EXCLUSIVE, &f, err);
+    if (r < 0)
+        return r;
+    r = copy(d, from, &(object_sink){append, f}, err);
+    if (r == 0)
+        r = file_sync(f, err);
+    file_close(f);
+    return r;
+}
+
+static int make_folder(const driver *d, const char *folder, err_info *err)
+{
+    autofree char *above = xstrdup(folder);
+    if (env_exists(d->env, folder))
+        return 0;
+    int r = env_mkdirs(d->env, folder, err);
+    for (int i = 0; i < OBJECT_DEPTH && r == 0; i++)
+        r = env_sync_dir(d->env, to_parent(above), err);
+    return r;
+}
+
+static int directory_put(driver *d, const char *name, const object_source *from, err_info *err)
+{
+    uint8_t random[8];
+    env_secret(d->env, random, sizeof random);
+    autofree char *path = path_of(d, name), *folder = to_parent(xstrdup(path));
+    autofree char *temporary = xprintf("%s.%016" PRIx64 ".tmp", path, get_be64(random));
+    int r = make_folder(d, folder, err);
+    if (r == 0)
+        r = write_file(d, temporary, from, err);
+    if (r == 0)
+        r = env_rename(d->env, temporary, path, err);
+    if (r < 0)
+        env_unlink(d->env, temporary, NULL);
+    return r < 0 ? r : env_sync_dir(d->env, folder, err);
+}
+
+/* The deletion of a manifest must be durable before the files that it names go. */
+static int directory_remove(driver *d, const char *name, err_info *err)
+{
+    autofree char *path = path_of(d, name);
+    int r = env_unlink(d->env, path, err);
+    if (r == 0)
+        r = env_sync_dir(d->env, to_parent(path), err);
+    if (r == 0)
+        env_rmdir(d->env, path, NULL); /* if it is empty */
+    return r;
+}
+
+/* ---- reading ---- */
+
+static int read_file(void *arg, uint64_t offset, void *p, size_t n, err_info *err)
+{
+    return file_pread(arg, p, n, offset, err);
+}
+
+static int open_file(const driver *d, const char *name, object_source *ret, err_info *err)
+{
+    autofree char *path = path_of(d, name);
+    file *f;
+    int r = env_open(d->env, path, FILE_READ, &f, err);
+    if (r < 0)
+        return r;
+    *ret = (object_source){0, read_file, f};
+    r = file_size(f, &ret->size, err);
+    if (r < 0)
+        file_close(f);
+    return r;
+}
+
+static int directory_get(driver *d, const char *name, const object_sink *to, err_info *err)
+{
+    object_source from;
+    int r = open_file(d, name, &from, err);
+    if (r < 0)
+        return r;
+    r = copy(d, &from, to, err);
+    file_close(from.arg);
+    return r;
+}
+
+/* ---- listing ---- */
+
+typedef struct walk {
+    driver *driver;
+    const char *prefix;
+    arena *arena;
+    object_listing *listing;
+    err_info *err;
+    int result;
+} walk;
+
+static int directory_list(driver *d, const char *prefix, arena *a, object_listing *to,
+                          err_info *err);
+
+static void visit(void *arg, const char *entry)
+{
+    walk *w = arg;
+    object_source file;
+    if (w->result < 0 || *entry == '.')
+        return;
+    bool is_folder = strchr(w->prefix, '/') == strrchr(w->prefix, '/');
+    const char *name = arena_printf(w->arena, "%s%s%s", w->prefix, entry, is_folder ? "/" : "");
+    if (is_folder) {
+        autofree char *path = path_of(w->driver, name);
+        if (env_exists(w->driver->env, path)) /* not a stray file */
+            w->result = directory_list(w->driver, name, w->arena, w->listing, w->err);
+        return;
+    }
+    int r = open_file(w->driver, name, &file, w->err);
+    if (r == 0) {
+        file_close(file.arg);
+        listing_add(w->listing, (object_info){name, file.size}, w->arena);
+    }
+    w->result = r == ERR_NOT_FOUND ? 0 : r; /* another node has renamed or deleted it */
+}
+
+static int directory_list(driver *d, const char *prefix, arena *a, object_listing *to,
+                          err_info *err)
+{
+    autofree char *path = path_of(d, prefix);
+    walk w = {d, prefix, a, to, err};
+    int r = env_list(d->env, path, visit, &w, err);
+    return r == 0 ? w.result : r == ERR_NOT_FOUND ? 0 : r;
+}
+
+static void directory_free(driver *d)
+{
+    free(d);
+}
+
+driver *directory_driver_new(const driver *base)
+{
+    static const driver_ops ops = {directory_put,  directory_get, directory_remove,
+                                   directory_list, NULL,          directory_free};
+    driver *d = xmalloc(sizeof *d);
+    *d = *base;
+    d->ops = &ops;
+    return d;
+}

@@ -1,0 +1,38 @@
+/* driver.h: a kind of destination. It stores bytes as they are; destination.h has the contract. */
+#pragma once
+#include "config/backup.h"
+#include "server/backup/destination/destination.h"
+
+typedef struct driver driver;
+
+typedef struct driver_ops {
+    int (*put)(driver *d, const char *name, const object_source *from, err_info *err);
+    int (*get)(driver *d, const char *name, const object_sink *to, err_info *err);
+    int (*remove)(driver *d, const char *name, err_info *err);
+    /* Adds the objects with listing_add, in any order. */
+    int (*list)(driver *d, const char *prefix, arena *a, object_listing *to, err_info *err);
+    void (*abort_uploads)(driver *d, const char *prefix); /* NULL: they are listed as objects */
+    void (*free)(driver *d);
+} driver_ops;
+
+struct driver {
+    const driver_ops *ops;
+    env *env;
+    const backup_location *location;
+    const atomic_bool *stop;
+};
+
+/* These take all members of `base` but ops. */
+driver *directory_driver_new(const driver *base);
+int s3_driver_open(const driver *base, const char *credentials_file, driver **ret, err_info *err);
+
+static inline void listing_add(object_listing *l, object_info object, arena *a)
+{
+    l->p = arena_grow(a, l->p, l->n, sizeof *l->p);
+    l->p[l->n++] = object;
+}
+
+static inline int driver_check_stop(const driver *d, err_info *err)
+{
+    return atomic_load(d->stop) ? err_set(err, ERR_CANCELLED, "it was stopped") : 0;
+}

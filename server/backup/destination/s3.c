@@ -1,0 +1,180 @@
+/* s3.c: a destination that is a bucket. Content is streamed, so no part is held in memory. */
+#include <stdlib.h>
+
+#include "base/alloc.h"
+#include "server/backup/destination/s3_client.h"
+
+enum { PART_MIN_BYTES = 16 << 20, PARTS_MAX = 10000 };
+
+typedef struct s3_driver {
+    driver base; /* first */
+    s3_client *client;
+} s3_driver;
+
+static int ask(driver *d, const s3_request *q, s3_response *ret, err_info *err)
+{
+    s3_response ignored;
+    return s3_send(((s3_driver *)d)->client, q, ret ? ret : &ignored, err);
+}
+
+static int s3_get(driver *d, const char *name, const object_sink *to, err_info *err)
+{
+    return ask(d, &(s3_request){"GET", name, .to = to}, NULL, err);
+}
+
+static int s3_remove(driver *d, const char *name, err_info *err)
+{
+    return ask(d, &(s3_request){"DELETE", name}, NULL, err);
+}
+
+/* ---- listing ---- */
+
+/* The name of a key in a listing; NULL: the key is not below the prefix that was asked for. */
+static const char *name_in(const driver *d, bytes entry, const char *prefix, arena *a)
+{
+    const char *key = s3_xml_text(entry, "Key", a);
+    size_t n = strlen(d->location->prefix);
+    bool below = strncmp(key, d->location->prefix, n) == 0 &&
+                 strncmp(key + n, prefix, strlen(prefix)) == 0 && !strstr(key + n, "/..");
+    return below ? key + n : NULL;
+}
+
+static const char *prefix_parameter(const driver *d, const char *prefix, arena *a)
+{
+    return s3_escape(arena_printf(a, "%s%s", d->location->prefix, prefix), false, a);
+}
+
+static int s3_list(driver *d, const char *prefix, arena *a, object_listing *to, err_info *err)
+{
+    const char *query = arena_printf(a, "list-type=2&prefix=%s", prefix_parameter(d, prefix, a));
+    for (const char *token = "";;) {
+        s3_response page;
+        s3_request q = {"GET", .query = query};
+        if (*token)
+            q.query =
+                arena_printf(a, "continuation-token=%s&%s", s3_escape(token, false, a), query);
+        int r = ask(d, &q, &page, err);
+        if (r < 0)
+            return r;
+        const char *truncated = s3_xml_text(page.xml, "IsTruncated", a);
+        const char *next = s3_xml_text(page.xml, "NextContinuationToken", a);
+        for (bytes entry; (entry = s3_xml_next(&page.xml, "Contents")).p;) {
+            object_info x = {name_in(d, entry, prefix, a),
+                             strtoull(s3_xml_text(entry, "Size", a), NULL, 10)};
+            if (x.name)
+                listing_add(to, x, a);
+        }
+        if (strcmp(truncated, "false") == 0)
+            return 0;
+        /* A purge must not take an incomplete listing for the whole. */
+        if (!*next || strcmp(next, token) == 0)
+            return err_set(err, ERR_IO, "the endpoint's answer is not a listing of a bucket");
+        token = next;
+    }
+}
+
+/* ---- uploading ---- */
+
+static const char *upload_query(bytes xml, arena *a)
+{
+    return arena_printf(a, "uploadId=%s", s3_escape(s3_xml_text(xml, "UploadId", a), false, a));
+}
+
+static int post(driver *d, const char *name, const char *query, bytes body, s3_response *ret,
+                err_info *err)
+{
+    object_source source = object_source_of_bytes(&body);
+    return ask(d, &(s3_request){"POST", name, query, &source, 0, body.n}, ret, err);
+}
+
+static bool is_stored(driver *d, const char *name, uint64_t size, arena *a)
+{
+    object_listing found = {0};
+    return s3_list(d, name, a, &found, &(err_info){0}) == 0 && found.n &&
+           strcmp(found.p[0].name, name) == 0 && found.p[0].stored_bytes == size;
+}
+
+static int put_parts(driver *d, const char *name, const object_source *from, const char *upload,
+                     arena *a, err_info *err)
+{
+    uint64_t part_bytes = from->size / PARTS_MAX + 1;
+    part_bytes = part_bytes < PART_MIN_BYTES ? PART_MIN_BYTES : part_bytes;
+    buf parts = {0};
+    int r = 0;
+    buf_str(&parts, "<CompleteMultipartUpload>");
+    for (uint64_t at = 0; at < from->size && r == 0; at += part_bytes) {
+        unsigned number = (unsigned)(at / part_bytes) + 1;
+        s3_request q = {"PUT", name, arena_printf(a, "partNumber=%u&%s", number, upload), from, at};
+        s3_response part = {0};
+        q.body_bytes = from->size - at < part_bytes ? from->size - at : part_bytes;
+        r = ask(d, &q, &part, err);
+        buf_printf(&parts, "<Part><PartNumber>%u</PartNumber><ETag>%s</ETag></Part>", number,
+                   part.etag);
+    }
+    buf_str(&parts, "</CompleteMultipartUpload>");
+    if (r == 0) {
+        r = post(d, name, upload, buf_view(&parts), NULL, err);
+        if (r == ERR_NOT_FOUND && is_stored(d, name, from->size, a))
+            r = 0; /* only the first attempt's response was lost */
+    }
+    buf_done(&parts);
+    return r;
+}
+
+static int s3_put(driver *d, const char *name, const object_source *from, err_info *err)
+{
+    s3_response begun;
+    arena a;
+    if (from->size <= PART_MIN_BYTES)
+        return ask(d, &(s3_request){"PUT", name, NULL, from, 0, from->size}, NULL, err);
+    int r = post(d, name, "uploads=", BYTES_EMPTY, &begun, err);
+    if (r < 0)
+        return r;
+    arena_init_shared(&a, 4096);
+    const char *upload = upload_query(begun.xml, &a);
+    r = put_parts(d, name, from, upload, &a, err);
+    if (r < 0)
+        ask(d, &(s3_request){"DELETE", name, upload}, NULL, &(err_info){0});
+    arena_done(&a);
+    return r;
+}
+
+/* One page is enough: the next purge takes the rest. */
+static void s3_abort_uploads(driver *d, const char *prefix)
+{
+    s3_response page;
+    err_info ignored;
+    arena a;
+    arena_init_shared(&a, 4096);
+    const char *query = arena_printf(&a, "prefix=%s&uploads=", prefix_parameter(d, prefix, &a));
+    bool listed = ask(d, &(s3_request){"GET", .query = query}, &page, &ignored) == 0;
+    bytes xml = listed ? arena_copy(&a, page.xml) : BYTES_EMPTY;
+    for (bytes entry; (entry = s3_xml_next(&xml, "Upload")).p;) {
+        const char *name = name_in(d, entry, prefix, &a);
+        if (name)
+            ask(d, &(s3_request){"DELETE", name, upload_query(entry, &a)}, NULL, &ignored);
+    }
+    arena_done(&a);
+}
+
+/* ---- life cycle ---- */
+
+static void s3_free(driver *d)
+{
+    s3_client_close(((s3_driver *)d)->client);
+    free(d);
+}
+
+int s3_driver_open(const driver *base, const char *credentials_file, driver **ret, err_info *err)
+{
+    static const driver_ops ops = {s3_put, s3_get, s3_remove, s3_list, s3_abort_uploads, s3_free};
+    s3_driver *d = xmalloc(sizeof *d);
+    d->base = *base;
+    d->base.ops = &ops;
+    int r = s3_client_open(&d->base, credentials_file, &d->client, err);
+    if (r < 0)
+        free(d);
+    else
+        *ret = &d->base;
+    return r;
+}

@@ -1,0 +1,279 @@
+#include "server/backup/destination/s3_client.h"
+
+#include <ctype.h>
+#include <dlfcn.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#include "base/alloc.h"
+#include "base/list.h"
+#include "base/must.h"
+#include "server/backup/destination/credentials.h"
+#include "server/backup/destination/http_engine.h"
+
+enum {
+    ATTEMPTS = 9, /* their pauses add up to 25 s */
+    FIRST_PAUSE_US = 100000,
+    XML_MAX = 16 << 20,
+    RELOAD_MS = 15 * 60000, /* of credentials */
+    EXPIRY_MARGIN_MS = 5 * 60000,
+};
+
+struct s3_client {
+    const driver *driver;
+    const http_engine *engine;
+    void *session;
+    char *bucket_url, *signature;
+    const char *ca_file, *credentials_file;
+    arena secrets;
+    s3_credentials credentials;
+    int64_t reload_ms; /* when they are read again */
+    buf xml;
+};
+
+/* ---- text ---- */
+
+const char *s3_escape(const char *text, bool is_path, arena *a)
+{
+    char *escaped = arena_alloc(a, 3 * strlen(text) + 1), *to = escaped;
+    for (const unsigned char *p = (const unsigned char *)text; *p; p++)
+        if ((*p < 0x80 && isalnum(*p)) || strchr(is_path ? "-._~/" : "-._~", *p))
+            *to++ = (char)*p;
+        else
+            to += sprintf(to, "%%%02X", *p);
+    *to = 0;
+    return escaped;
+}
+
+bytes s3_xml_next(bytes *xml, const char *name)
+{
+    autofree char *open = xprintf("<%s>", name), *close = xprintf("</%s>", name);
+    const uint8_t *end = xml->p + xml->n, *from = memmem(xml->p, xml->n, open, strlen(open));
+    from = from ? from + strlen(open) : end;
+    const uint8_t *to = memmem(from, (size_t)(end - from), close, strlen(close));
+    if (!to)
+        return BYTES_NULL;
+    *xml = bytes_of(to, (size_t)(end - to));
+    return bytes_of(from, (size_t)(to - from));
+}
+
+const char *s3_xml_text(bytes xml, const char *name, arena *a)
+{
+    static const char *const entities[] = {"&&amp;",  "<&lt;",   ">&gt;", "\"&quot;",
+                                           "\"&#34;", "'&apos;", "'&#39;"};
+    bytes content = s3_xml_next(&xml, name);
+    char *text = arena_str(a, content.p ? content : BYTES_EMPTY), *to = text;
+    for (const char *p = text; *p; to++) {
+        size_t i = *p == '&' ? 0 : ARRAY_LEN(entities);
+        while (i < ARRAY_LEN(entities) && strncmp(p, entities[i] + 1, strlen(entities[i] + 1)))
+            i++;
+        *to = *(i < ARRAY_LEN(entities) ? entities[i] : p);
+        p += i < ARRAY_LEN(entities) ? strlen(entities[i] + 1) : 1;
+    }
+    *to = 0;
+    return text;
+}
+
+/* ---- one attempt ---- */
+
+typedef struct attempt {
+    http_exchange http;
+    s3_client *client;
+    const s3_request *request;
+    uint64_t *delivered; /* to the sink, by all attempts */
+    uint64_t position;   /* in a response that ignored the range */
+    int local_error;     /* of the source or the sink */
+    err_info *err;
+} attempt;
+
+static bool read_body(http_exchange *x, uint64_t offset, void *p, size_t n)
+{
+    attempt *t = container_of(x, attempt, http);
+    const s3_request *q = t->request;
+    t->local_error = q->body->read(q->body->arg, q->body_offset + offset, p, n, t->err);
+    return t->local_error == 0;
+}
+
+static bool write_response(http_exchange *x, bytes piece)
+{
+    attempt *t = container_of(x, attempt, http);
+    const object_sink *to = t->request->to;
+    if (!to || x->status / 100 != 2) {
+        buf_bytes(&t->client->xml, piece);
+        return t->client->xml.n <= XML_MAX;
+    }
+    uint64_t known = x->status == 206 ? 0 : *t->delivered - t->position;
+    t->position += piece.n;
+    if (known >= piece.n)
+        return true;
+    *t->delivered += piece.n - known;
+    t->local_error = to->write(to->arg, bytes_from(piece, known), t->err);
+    return t->local_error == 0;
+}
+
+static void perform(attempt *t, arena *a)
+{
+    s3_client *c = t->client;
+    const s3_request *q = t->request;
+    const char *headers[6] = {"x-amz-content-sha256: UNSIGNED-PAYLOAD", "Expect:"};
+    const char *key = q->name ? arena_printf(a, "/%s%s", c->driver->location->prefix, q->name) : "";
+    size_t n = 2;
+    if (c->credentials.token)
+        headers[n++] = arena_printf(a, "x-amz-security-token: %s", c->credentials.token);
+    if (*t->delivered)
+        headers[n] = arena_printf(a, "Range: bytes=%" PRIu64 "-", *t->delivered);
+    t->http = (http_exchange){
+        .method = q->method,
+        .url = arena_printf(a, "%s%s%s%s", c->bucket_url, s3_escape(key, true, a),
+                            q->query ? "?" : "", q->query ? q->query : ""),
+        .headers = headers,
+        .signature = c->signature,
+        .key_id = c->credentials.key_id,
+        .secret = c->credentials.secret,
+        .ca_file = c->ca_file,
+        .stop = c->driver->stop,
+        .body_bytes = q->body_bytes,
+        .read = q->body ? read_body : NULL,
+        .write = write_response,
+    };
+    c->xml.n = 0;
+    c->engine->perform(c->session, &t->http);
+    t->http.headers = NULL;
+}
+
+/* The completion of a multipart upload can report an error with the status 200. */
+static int judge(attempt *t, arena *a, bool *ret_retry)
+{
+    s3_client *c = t->client;
+    const http_exchange *x = &t->http;
+    bytes xml = buf_view(&c->xml), rest = xml;
+    bool failed = x->status >= 300 || (*x->method == 'P' && s3_xml_next(&rest, "Error").p);
+    *ret_retry = !x->permanent;
+    if (!failed)
+        return *x->error ? err_set(t->err, ERR_IO, "%s: %s", c->bucket_url, x->error) : 0;
+    const char *code = s3_xml_text(xml, "Code", a);
+    bool is_full = x->status == 507 || strstr(code, "Quota") || strstr(code, "StorageFull");
+    bool is_missing = x->status == 404 && strcmp(code, "NoSuchBucket") != 0;
+    *ret_retry = !is_full && x->status != 501 &&
+                 (x->status >= 500 || x->status == 200 || x->status == 408 || x->status == 429 ||
+                  strcmp(code, "RequestTimeout") == 0 || strcmp(code, "IncompleteBody") == 0);
+    return err_set(t->err,
+                   is_full      ? ERR_NO_SPACE
+                   : is_missing ? ERR_NOT_FOUND
+                                : ERR_IO,
+                   "%s answered %ld %.60s: %.300s", c->bucket_url, x->status, code,
+                   s3_xml_text(xml, "Message", a));
+}
+
+/* ---- retries ---- */
+
+static int load_credentials(s3_client *c, err_info *err)
+{
+    int64_t now_ms = env_now_us(c->driver->env) / 1000;
+    if (now_ms < c->reload_ms)
+        return 0;
+    arena_reset(&c->secrets);
+    if (s3_credentials_load(c->driver->env, c->credentials_file, c->driver->stop, &c->secrets,
+                            &c->credentials, err) < 0)
+        return ERR_IO;
+    int64_t expires_ms = c->credentials.expires_ms;
+    c->reload_ms = expires_ms ? expires_ms - EXPIRY_MARGIN_MS : now_ms + RELOAD_MS;
+    return 0;
+}
+
+static void pause_after(const s3_client *c, unsigned attempts)
+{
+    for (unsigned i = 0; i < 1u << (attempts - 1) && !atomic_load(c->driver->stop); i++)
+        usleep(FIRST_PAUSE_US);
+}
+
+static int send_with_retries(s3_client *c, const s3_request *q, arena *a, s3_response *ret,
+                             err_info *err)
+{
+    uint64_t delivered = 0;
+    bool reloaded = false;
+    for (unsigned attempts = 1;; attempts++) {
+        attempt t = {.client = c, .request = q, .delivered = &delivered, .err = err};
+        uint64_t before = delivered;
+        bool retry;
+        int r = load_credentials(c, err);
+        if (r < 0)
+            return r;
+        arena_reset(a);
+        perform(&t, a);
+        if (t.local_error < 0 || driver_check_stop(c->driver, err) < 0)
+            return t.local_error < 0 ? t.local_error : ERR_CANCELLED;
+        r = judge(&t, a, &retry);
+        if (r == 0) {
+            ret->xml = buf_view(&c->xml);
+            memcpy(ret->etag, t.http.etag, sizeof ret->etag);
+            return 0;
+        }
+        if (!retry && !reloaded && (t.http.status == 400 || t.http.status == 403)) {
+            reloaded = retry = true; /* the credentials may have been rotated */
+            c->reload_ms = 0;
+        }
+        attempts = delivered > before ? 1 : attempts;
+        if (!retry || attempts == ATTEMPTS)
+            return r;
+        pause_after(c, attempts);
+    }
+}
+
+int s3_send(s3_client *c, const s3_request *q, s3_response *ret, err_info *err)
+{
+    arena a;
+    arena_init_shared(&a, 4096);
+    int r = send_with_retries(c, q, &a, ret, err);
+    arena_done(&a);
+    return r;
+}
+
+/* ---- life cycle ---- */
+
+static const char *first_of(const char *given, const char *variable, const char *other_variable)
+{
+    return given                   ? given
+           : s3_variable(variable) ? s3_variable(variable)
+                                   : s3_variable(other_variable);
+}
+
+int s3_client_open(const driver *d, const char *credentials_file, s3_client **ret, err_info *err)
+{
+    const backup_location *l = d->location;
+    const char *endpoint = first_of(l->endpoint, "AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL");
+    const char *region = first_of(l->region, "AWS_REGION", "AWS_DEFAULT_REGION");
+    if (endpoint && backup_endpoint_check(endpoint))
+        return err_set(err, ERR_CONFIG, "AWS_ENDPOINT_URL: %s", backup_endpoint_check(endpoint));
+    void *module = dlopen(HTTP_ENGINE_MODULE, RTLD_NOW);
+    const http_engine *engine = module ? dlsym(module, HTTP_ENGINE) : NULL;
+    void *session = engine ? engine->open() : NULL;
+    if (!session)
+        return err_set(err, ERR_CONFIG, "The S3 client cannot be loaded: %s",
+                       engine ? "libcurl failed to start" : dlerror());
+    s3_client *c = xzalloc(sizeof *c);
+    *c = (s3_client){d, engine, session, .credentials_file = credentials_file};
+    region = region ? region : "us-east-1";
+    c->bucket_url = !endpoint
+                        ? xprintf("https://s3.%s.amazonaws.com/%s", region, l->bucket)
+                        : xprintf("%s%s%s", endpoint,
+                                  endpoint[strlen(endpoint) - 1] == '/' ? "" : "/", l->bucket);
+    c->signature = xprintf("aws:amz:%s:s3", region);
+    c->ca_file = first_of(l->ca_file, "AWS_CA_BUNDLE", "SSL_CERT_FILE");
+    arena_init_shared(&c->secrets, 1024);
+    *ret = c;
+    return 0;
+}
+
+s3_client *s3_client_close(s3_client *c)
+{
+    c->engine->close(c->session);
+    arena_done(&c->secrets);
+    buf_done(&c->xml);
+    free(c->bucket_url);
+    free(c->signature);
+    free(c);
+    return NULL;
+}

@@ -1,0 +1,37 @@
+/* s3_client.h: single requests of the S3 protocol, with signatures and retries.
+ *
+ * libcurl 7 signs the URL as it is written, so the caller gives the query in canonical form: sorted
+ * by name, with '=' after every name, and with values from s3_escape.
+ *
+ * Thread: a plain stack of any thread, one at a time; s3_send blocks.
+ * Errors: ERR_NOT_FOUND: no such object or upload; ERR_NO_SPACE; ERR_CANCELLED; ERR_IO; those of a
+ *         source or a sink.
+ */
+#pragma once
+#include "server/backup/destination/driver.h"
+
+typedef struct s3_client s3_client;
+int s3_client_open(const driver *d, const char *credentials_file, s3_client **ret, err_info *err);
+s3_client *s3_client_close(s3_client *c); /* returns NULL */
+
+typedef struct s3_request {
+    const char *method;
+    const char *name;          /* of an object, without the prefix; NULL: the bucket */
+    const char *query;         /* or NULL */
+    const object_source *body; /* or NULL */
+    uint64_t body_offset, body_bytes;
+    const object_sink *to; /* gets each byte of an object once, also across retries; or NULL */
+} s3_request;
+
+typedef struct s3_response {
+    bytes xml; /* without a sink; valid until the next request */
+    char etag[128];
+} s3_response;
+int s3_send(s3_client *c, const s3_request *q, s3_response *ret, err_info *err);
+
+/* Percent-encodes all but the unreserved characters, and the slashes of a path. */
+const char *s3_escape(const char *text, bool is_path, arena *a);
+/* The content of the next element of that name; *xml moves behind it. Null: there is none. */
+bytes s3_xml_next(bytes *xml, const char *name);
+/* The text of the first element of that name; "": there is none. */
+const char *s3_xml_text(bytes xml, const char *name, arena *a);

@@ -1,0 +1,112 @@
+#include "server/backup/jobs/placement.h"
+
+enum { RANGES_NAMED = 8, RANGES_LISTED = 1000 };
+
+uint64_t ring_version(const ring *r)
+{
+    return ring_hash(r) + r->change.epoch;
+}
+
+int ring_check_version(backup_task *t, uint64_t version)
+{
+    return ring_version(t->node->ring) == version
+               ? 0
+               : err_set(&t->err, ERR_SCHEMA_DISAGREEMENT, "the ring has changed");
+}
+
+static bool is_replica(const ring *r, const replication *rep, unsigned token)
+{
+    uint16_t replicas[RING_NODES_MAX];
+    unsigned n = ring_replicas(r, rep, r->tokens[token].token, replicas);
+    while (n && replicas[n - 1] != r->local)
+        n--;
+    return n;
+}
+
+key_ranges ring_local_ranges(const ring *r, const replication *rep, arena *a)
+{
+    key_ranges own = {0};
+    for (unsigned i = 0; r->n_tokens && i <= r->n_tokens; i++)
+        if (is_replica(r, rep, i % r->n_tokens))
+            key_ranges_add(
+                &own, (key_range){i ? ring_bound(r, i - 1, a) : BYTES_EMPTY, ring_bound(r, i, a)},
+                a);
+    return own;
+}
+
+bool keyspace_is_backed_up(const keyspace *ks)
+{
+    return !ks->virtual_ && !keyspace_is_system(ks->name);
+}
+
+bool table_is_backed_up(const table *t)
+{
+    return keyspace_is_backed_up(t->in) && !t->view;
+}
+
+/* ---- coverage ---- */
+
+typedef struct gaps {
+    job *job;
+    bool *lost; /* by endpoint */
+    unsigned n;
+    const char *named; /* the first ones */
+} gaps;
+
+static bool is_covered(const gaps *g, const replication *rep, bytes token)
+{
+    uint16_t replicas[RING_NODES_MAX];
+    unsigned n = ring_replicas(g->job->ring, rep, token, replicas), missing = 0;
+    for (unsigned i = 0; i < n; i++)
+        missing += g->lost[replicas[i]];
+    return !missing || (missing < n && missing <= replication_tolerance(rep));
+}
+
+static void find_gaps(gaps *g, const keyspace *ks)
+{
+    const ring *r = g->job->ring;
+    arena *a = &g->job->task.arena;
+    for (unsigned i = 0; i < r->n_tokens; i++) {
+        if (is_covered(g, ks->placed, r->tokens[i].token) || ++g->n > RANGES_LISTED)
+            continue;
+        bytes before = r->tokens[i ? i - 1 : r->n_tokens - 1].token;
+        const char *range =
+            arena_printf(a, "%s (%s,%s]", ks->name, token_to_text(r->partitioner, before, a),
+                         token_to_text(r->partitioner, r->tokens[i].token, a));
+        if (g->n <= RANGES_NAMED)
+            g->named = arena_add_to_message(a, g->named, range);
+        job_list(g->job, arena_printf(a, "Too few replicas are available for %s", range));
+    }
+}
+
+/* Without logins, system_auth is of no use, and its replication factor is usually 1. */
+static bool must_be_covered(const node *n, const schema *s, const keyspace *ks)
+{
+    if (strcmp(ks->name, "system_auth") == 0)
+        return node_requires_login(n);
+    return keyspace_is_backed_up(ks) && keyspace_tables(s, ks).n;
+}
+
+int job_check_coverage(job *j)
+{
+    backup_task *t = &j->task;
+    const participant *lost = job_find_lost(j);
+    if (!lost)
+        return 0;
+    gaps g = {j, arena_array(&t->arena, bool, j->ring->n_endpoints), .named = ""};
+    const char *nodes = "";
+    for (const participant *p = lost; p < j->nodes + j->n; p++) {
+        g.lost[p->endpoint - j->ring->endpoints] = p->lost;
+        nodes = p->lost ? arena_add_to_message(&t->arena, nodes, p->lost) : nodes;
+    }
+    schema *s = coordinator_schema(t->node->coordinator, t->node->home);
+    for (unsigned i = 0; i < s->n_keyspaces; i++)
+        if (s->keyspaces[i]->placed && must_be_covered(t->node, s, s->keyspaces[i]))
+            find_gaps(&g, s->keyspaces[i]);
+    schema_unref(s);
+    if (!g.n)
+        return 0;
+    return err_set(&t->err, ERR_UNAVAILABLE,
+                   "%.300s, so %u ranges may lack writes that were acknowledged at QUORUM: %s%s",
+                   nodes, g.n, g.named, g.n > RANGES_NAMED ? ", ..." : "");
+}

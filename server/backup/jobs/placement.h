@@ -1,0 +1,23 @@
+/* placement.h: which keys a node holds, and whether the nodes of a job hold enough replicas.
+ *
+ * Thread: worker 0.
+ */
+#pragma once
+#include "server/backup/jobs/job.h"
+
+/* The same on all nodes that place reads in the same way. */
+uint64_t ring_version(const ring *r);
+/* ERR_SCHEMA_DISAGREEMENT: this node's ring has another version. */
+int ring_check_version(backup_task *t, uint64_t version);
+/* The keys of which this node is a replica. */
+key_ranges ring_local_ranges(const ring *r, const replication *rep, arena *a);
+/* How many replicas may be missing, so that the others have every write at QUORUM. */
+static inline unsigned replication_tolerance(const replication *rep)
+{
+    return (unsigned)replication_total(rep) / 2;
+}
+/* Whether a backup copies the SSTables of this keyspace, and of this table. */
+bool keyspace_is_backed_up(const keyspace *ks);
+bool table_is_backed_up(const table *t);
+/* ERR_UNAVAILABLE names the ranges whose writes at QUORUM may be only on lost nodes. */
+int job_check_coverage(job *j);

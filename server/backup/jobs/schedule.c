@@ -1,0 +1,151 @@
+/* schedule.c: when the next backup is due, which node starts it, and whether backups are healthy.
+ *
+ * Every node follows the schedule. The live node with the lowest address goes first, and the others
+ * wait for their turn. A job checks the destination under its claims, so a backup that is due runs
+ * once even if two nodes start it.
+ */
+#include <stdio.h>
+
+#include "base/unicode.h"
+#include "config/backup.h"
+#include "server/backup/jobs/internal.h"
+#include "server/core/state.h"
+
+enum { TURN_MS = 10000, RETRY_MS = 300000, GRACE_MIN_MS = 30000 };
+#define OUTCOME_KEY "backup"
+
+static int64_t now_ms(const backups *b)
+{
+    return env_now_us(b->node->home) / 1000;
+}
+
+/* ---- the outcome ---- */
+
+void outcome_note_success(backups *b, int64_t started_ms)
+{
+    outcome *o = &b->outcome;
+    o->unsaved |= started_ms > o->succeeded_ms;
+    o->succeeded_ms = started_ms > o->succeeded_ms ? started_ms : o->succeeded_ms;
+}
+
+static void set_failure(outcome *o, int64_t failed_ms, bytes message)
+{
+    o->failed_ms = failed_ms;
+    o->failure[unicode_fit(o->failure, sizeof o->failure - 1, message)] = 0;
+    o->unsaved = true;
+}
+
+void outcome_note_failure(backups *b, const char *message)
+{
+    set_failure(&b->outcome, now_ms(b), bytes_str(message));
+}
+
+void outcome_encode(const backups *b, buf *out)
+{
+    buf_vint(out, (uint64_t)b->outcome.succeeded_ms);
+    buf_vint(out, (uint64_t)b->outcome.failed_ms);
+    buf_vbytes(out, bytes_str(b->outcome.failure));
+}
+
+void outcome_merge(backups *b, reader *in)
+{
+    int64_t succeeded_ms = rd_time_ms(in), failed_ms = rd_time_ms(in);
+    bytes failure = rd_vbytes(in);
+    if (in->bad)
+        return;
+    outcome_note_success(b, succeeded_ms);
+    if (failed_ms > b->outcome.failed_ms)
+        set_failure(&b->outcome, failed_ms, failure);
+}
+
+void co_fn outcome_load(backups *b)
+{
+    arena a;
+    bytes saved;
+    arena_init(&a, 2048);
+    if (state_get(b->node, OUTCOME_KEY, &a, &saved, &(err_info){0}) == 0 && saved.p) {
+        reader in = reader_of(saved);
+        outcome_merge(b, &in);
+    }
+    b->outcome.unsaved = false;
+    arena_done(&a);
+}
+
+void co_fn outcome_save(backups *b)
+{
+    buf encoded = {0};
+    if (!b->outcome.unsaved)
+        return;
+    b->outcome.unsaved = false;
+    outcome_encode(b, &encoded);
+    if (state_put(b->node, OUTCOME_KEY, buf_view(&encoded), &(err_info){0}) < 0)
+        b->outcome.unsaved = true;
+    buf_done(&encoded);
+}
+
+/* ---- the schedule ---- */
+
+static const backup_schedule *schedule_of(const backups *b)
+{
+    const backup_settings *s = b->node->config->backup;
+    return s ? s->schedule : NULL;
+}
+
+static int64_t due_ms(const backups *b)
+{
+    int64_t last_ms = b->outcome.succeeded_ms;
+    return backup_schedule_next(schedule_of(b), last_ms ? last_ms : b->node->first_start_us / 1000);
+}
+
+bool schedule_is_due(const backups *b)
+{
+    return schedule_of(b) && now_ms(b) >= due_ms(b);
+}
+
+/* After a failure, the next attempt waits for a while or for the next scheduled time. */
+static int64_t next_attempt_ms(const backups *b)
+{
+    int64_t due = due_ms(b), failed = b->outcome.failed_ms;
+    int64_t retry = backup_schedule_next(schedule_of(b), failed);
+    retry = retry < failed + RETRY_MS ? retry : failed + RETRY_MS;
+    return failed >= due ? retry : due;
+}
+
+bool schedule_is_my_turn(const backups *b)
+{
+    const ring *r = b->node->ring;
+    int64_t wait_ms = 0;
+    if (!schedule_is_due(b) || node_get_state(b->node) != NODE_NORMAL ||
+        member_is_claimed(b->member))
+        return false;
+    for (const endpoint *e = r->endpoints; e < r->endpoints + r->n_endpoints; e++)
+        if (e->alive && e->placed && strcmp(e->address, r->endpoints[r->local].address) < 0)
+            wait_ms += TURN_MS;
+    return now_ms(b) - wait_ms >= next_attempt_ms(b);
+}
+
+/* ---- health ---- */
+
+/* A backup has half the time until the one after it. */
+static bool is_overdue(const backups *b)
+{
+    if (!schedule_of(b)) /* the commit logs are of no use without a backup */
+        return b->node->config->backup_continuous && !b->outcome.succeeded_ms;
+    int64_t due = due_ms(b);
+    if (now_ms(b) - GRACE_MIN_MS < due)
+        return false;
+    return now_ms(b) - due > (backup_schedule_next(schedule_of(b), due) - due) / 2;
+}
+
+backup_health backups_get_health(const backups *b)
+{
+    const outcome *o = &b->outcome;
+    backup_health h = {
+        .succeeded_ms = o->succeeded_ms,
+        .next_ms = schedule_of(b) ? next_attempt_ms(b) : 0,
+        .failure = o->failed_ms > o->succeeded_ms ? o->failure : NULL,
+        .overdue = is_overdue(b),
+    };
+    shipper_get_health(b->shipper, &h);
+    return h;
+}

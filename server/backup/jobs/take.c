@@ -1,0 +1,193 @@
+/* take.c: the leader's side of a backup. */
+#include <time.h>
+
+#include "coordinator/restore.h"
+#include "server/backup/catalog/saved_schema.h"
+#include "server/backup/jobs/internal.h"
+#include "server/backup/jobs/placement.h"
+#include "server/backup/jobs/roles.h"
+
+enum { RING_ATTEMPTS = 30, RING_PAUSE_US = 500000, SKIPPED = 1 };
+
+typedef struct taking {
+    job *job;
+    backup_manifest manifest;
+    buf schema; /* its object */
+} taking;
+
+/* ---- before the upload ---- */
+
+static const char *default_name(backup_task *t, const catalog *c)
+{
+    struct tm tm;
+    char stem[32];
+    strftime(stem, sizeof stem, "%Y%m%d-%H%M%S", gmtime_r(&(time_t){task_now_ms(t) / 1000}, &tm));
+    const char *name = arena_strdup(&t->arena, stem);
+    for (unsigned i = 2; catalog_find(c, name); i++)
+        name = arena_printf(&t->arena, "%s-%u", stem, i);
+    return name;
+}
+
+/* SKIPPED: another node has taken the scheduled backup. */
+static int co_fn choose_name(job *j)
+{
+    backup_task *t = &j->task;
+    catalog c;
+    int r = task_run(t, catalog_read, &c);
+    if (r < 0)
+        return r;
+    for (unsigned i = 0; i < c.n; i++)
+        if (backup_is_own(&c.entries[i].manifest, j->ring))
+            outcome_note_success(t->node->backups, c.entries[i].manifest.id.started_ms);
+    if (j->order.scheduled && !schedule_is_due(t->node->backups))
+        return SKIPPED;
+    if (j->order.name && catalog_find(&c, j->order.name))
+        return err_set(&t->err, ERR_EXISTS,
+                       "a backup of this name already exists. Choose another name");
+    job_set_name(j, j->order.name ? j->order.name : default_name(t, &c));
+    return 0;
+}
+
+static int change_nothing(void *arg, request *rq, const schema_moment *now, mutations *ret)
+{
+    (void)arg, (void)rq, (void)now, (void)ret;
+    return 0;
+}
+
+/* Every schema change first brings all live nodes to one schema. */
+static int co_fn align_schemas(backup_task *t)
+{
+    return coordinate_schema_change(t->node->coordinator, TASK_REQUEST(t),
+                                    &(schema_change){change_nothing});
+}
+
+static int co_fn hold_files(taking *x)
+{
+    job *j = x->job;
+    backup_task *t = &j->task;
+    buf args = {0};
+    int r = job_claim(j);
+    if (r != 0 || (r = choose_name(j)) != 0)
+        return r;
+    x->manifest.id = (backup_id){j->name, task_now_ms(t), t->node->host_id};
+    if ((r = align_schemas(t)) < 0 || (r = job_check_coverage(j)) < 0)
+        return r;
+    buf_be64(&args, ring_version(j->ring));
+    return job_run_step(j, STEP_HOLD, &args);
+}
+
+/* The schema is read after the files were chosen, so it describes all that they hold. */
+static int co_fn read_definitions(taking *x)
+{
+    backup_task *t = &x->job->task;
+    buf dump = {0}, roles = {0};
+    int r = align_schemas(t);
+    if (r == 0)
+        r = coordinator_dump_schema(t->node->coordinator, TASK_REQUEST(t), &dump);
+    if (r == 0 && (r = roles_save(t, &roles)) < 0 && !node_requires_login(t->node)) {
+        job_say(x->job, "The backup has no roles: %s", t->err.text);
+        roles.n = 0;
+        r = 0;
+    }
+    saved_schema_encode(buf_view(&dump), buf_view(&roles), &x->schema);
+    x->manifest.frozen_ms = task_now_ms(t);
+    buf_done(&dump);
+    buf_done(&roles);
+    return r;
+}
+
+static int write_definitions(backup_task *t, void *arg)
+{
+    taking *x = arg;
+    return catalog_put(t, schema_object(&x->manifest.id, &t->arena), &x->schema);
+}
+
+/* ---- after the upload ---- */
+
+static void describe(taking *x)
+{
+    job *j = x->job;
+    backup_manifest *m = &x->manifest;
+    m->cluster_name = j->task.node->config->cluster_name;
+    m->partitioner = j->ring->partitioner;
+    m->hosts = arena_array(&j->task.arena, backup_host, j->n);
+    for (const participant *p = j->nodes; p < j->nodes + j->n; p++) {
+        reader totals = reader_of(p->lost ? BYTES_EMPTY : p->answer);
+        m->hosts[m->n_hosts++] =
+            (backup_host){p->endpoint->host_id, p->endpoint->address, !p->lost};
+        m->files += rd_vint(&totals);
+        m->bytes += rd_vint(&totals);
+        m->uploaded_bytes += rd_vint(&totals);
+        if (p->lost)
+            job_say(j, "Other replicas cover the ranges of a missing node: %s", p->lost);
+    }
+}
+
+static int check_host(backup_task *lane, void *arg, size_t i)
+{
+    const backup_manifest *m = arg;
+    const backup_host *h = &m->hosts[i];
+    backup_part part;
+    if (!h->present)
+        return 0;
+    int r = catalog_read_part(lane, &m->id, &h->id, &part);
+    if (r == 0)
+        return catalog_check_part(lane, &part);
+    if (r != ERR_NOT_FOUND && r != ERR_CONFIG)
+        return r;
+    return err_set(&lane->err, r,
+                   "this node cannot read what node %s has uploaded. All nodes need the same "
+                   "backup_key_file and backup_destination, and a directory must be shared: %s",
+                   h->address, arena_strdup(&lane->arena, lane->err.text));
+}
+
+static int write_manifest(backup_task *t, void *arg)
+{
+    backup_manifest *m = arg;
+    buf encoded = {0};
+    m->finished_ms = task_now_ms(t);
+    backup_manifest_encode(m, &encoded);
+    return catalog_put(t, manifest_object(m->id.name, &t->arena), &encoded);
+}
+
+static int co_fn upload_files(taking *x)
+{
+    job *j = x->job;
+    backup_task *t = &j->task;
+    buf args = {0};
+    job_say(j, "Backing up the cluster as %s", j->name);
+    int r = read_definitions(x);
+    if (r < 0 || (r = task_run(t, write_definitions, x)) < 0)
+        return r;
+    backup_id_encode(&x->manifest.id, &args);
+    if ((r = job_run_step(j, STEP_UPLOAD, &args)) < 0 || (r = job_check_coverage(j)) < 0)
+        return r;
+    describe(x);
+    r = task_each(t, x->manifest.n_hosts, check_host, &x->manifest);
+    return r < 0 ? r : task_run(t, write_manifest, &x->manifest);
+}
+
+int co_fn lead_backup(job *j)
+{
+    backup_task *t = &j->task;
+    taking x = {j};
+    int r = hold_files(&x);
+    for (int i = 1; r == ERR_SCHEMA_DISAGREEMENT && i < RING_ATTEMPTS; i++) {
+        env_sleep_us(t->node->home, RING_PAUSE_US);
+        r = hold_files(&x);
+    }
+    if (r == 0)
+        r = upload_files(&x);
+    buf_done(&x.schema);
+    if (r != 0)
+        return r == SKIPPED ? 0 : r;
+    outcome_note_success(t->node->backups, x.manifest.id.started_ms);
+    job_say(j, "Backup %s is complete: %llu SSTables with %s, of which %s were new", j->name,
+            (unsigned long long)x.manifest.files, task_size_text(t, x.manifest.bytes),
+            task_size_text(t, x.manifest.uploaded_bytes));
+    if (purge(j, NULL) < 0) {
+        log_warn(t->node->home->log, "The purge after backup %s failed: %s", j->name, t->err.text);
+        job_list(j, arena_printf(&t->arena, "The purge of older backups failed: %s", t->err.text));
+    }
+    return 0;
+}

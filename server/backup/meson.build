@@ -1,0 +1,13 @@
+# Only a node with a bucket loads libcurl (destination/http_engine.h).
+shared_module('ilion-http', 'destination/http_engine.c', name_prefix: '', include_directories: inc,
+  dependencies: [dependency('libcurl'), dependency('threads')], install: true, install_dir: program_dir)
+
+backup_sources = files(
+  'destination/credentials.c', 'destination/destination.c', 'destination/directory.c', 'destination/s3.c',
+  'destination/s3_client.c', 'destination/seal.c',
+  'catalog/catalog.c', 'catalog/records.c', 'catalog/saved_schema.c', 'catalog/shipped_log.c', 'catalog/task.c',
+  'jobs/job.c', 'jobs/member.c', 'jobs/placement.c', 'jobs/purge.c', 'jobs/roles.c', 'jobs/schedule.c',
+  'jobs/shipper.c', 'jobs/take.c', 'jobs/upload.c', 'jobs/verify.c',
+  'restore/definitions.c', 'restore/fetch.c', 'restore/lead.c', 'restore/load.c', 'restore/order.c',
+  'restore/plan.c', 'restore/replay.c',
+  'backup.c')

@@ -1,0 +1,146 @@
+/* lead.c: the leader's side of a restore.
+ *
+ * Every node first downloads and checks its files. Only then is the restore marked as begun, and
+ * the cluster changed. The mark lets the same command continue over the tables that it has filled.
+ */
+#include "server/backup/jobs/roles.h"
+#include "server/backup/restore/plan.h"
+
+static int check_all_present(job *j)
+{
+    const participant *lost = job_find_lost(j);
+    return lost ? err_set(&j->task.err, ERR_UNAVAILABLE, "%s, and a restore needs all nodes",
+                          lost->lost)
+                : 0;
+}
+
+static int co_fn run_step(restore_plan *p, step_kind kind)
+{
+    restore_order order = p->order;
+    buf args = {0};
+    if (kind != STEP_FETCH)
+        order.replay = (replay_plan){order.replay.at_ms};
+    restore_order_encode(&order, &args);
+    int r = job_run_step(p->job, kind, &args);
+    return r < 0 ? r : check_all_present(p->job);
+}
+
+/* ---- before anything is changed ---- */
+
+static int refuse_rows(restore_plan *p)
+{
+    backup_task *t = &p->job->task;
+    const char *names = "";
+    unsigned n = 0;
+    for (const restore_target *x = p->order.targets; x < p->order.targets + p->order.n; x++)
+        if (x->had_rows && n++ < 5)
+            names = arena_add_to_message(&t->arena, names,
+                                         arena_printf(&t->arena, "%s.%s", x->keyspace, x->name));
+    if (!n)
+        return 0;
+    return err_set(
+        &t->err, ERR_EXISTS,
+        "existing data would be changed, because %s%s already %s rows. Use --merge to "
+        "add the backup's rows, --replace to drop the existing ones, or --as for another "
+        "name",
+        names, n > 5 ? " and other tables" : "", n == 1 ? "has" : "have");
+}
+
+static int co_fn check_targets(restore_plan *p, bool *ret_resumes)
+{
+    job *j = p->job;
+    int r = definitions_find(p);
+    if (r < 0 || (r = run_step(p, STEP_INSPECT)) < 0)
+        return r;
+    *ret_resumes = false;
+    for (unsigned i = 0; i < j->n; i++) {
+        reader answer = reader_of(j->nodes[i].answer);
+        *ret_resumes |= rd_u8(&answer);
+        for (unsigned k = 0; k < p->order.n; k++)
+            p->order.targets[k].had_rows |= rd_u8(&answer);
+    }
+    if (p->order.mode == RESTORE_REFUSE && !*ret_resumes && (r = refuse_rows(p)) < 0)
+        return r;
+    return definitions_check(p);
+}
+
+static int co_fn prepare(restore_plan *p, bool *ret_resumes)
+{
+    job *j = p->job;
+    int r = job_claim(j);
+    if (r < 0 || (r = check_all_present(j)) < 0)
+        return r;
+    if (j->ring->other || !j->n)
+        return err_set(&j->task.err, ERR_UNAVAILABLE,
+                       "a node is joining, leaving or moving. Wait until that has ended");
+    if ((r = restore_plan_make(p)) < 0 || (r = check_targets(p, ret_resumes)) < 0)
+        return r;
+    job_say(j, "%s the restore of backup %s: downloading and checking %u table%s",
+            *ret_resumes ? "Resuming" : "Starting", j->name, p->order.n,
+            p->order.n == 1 ? "" : "s");
+    r = run_step(p, STEP_FETCH);
+    return r < 0 ? r : check_targets(p, ret_resumes); /* the download may have taken hours */
+}
+
+/* ---- the changes ---- */
+
+/* A build only adds rows, and the merged ones may have moved or deleted some. */
+static int co_fn empty_merged_views(restore_plan *p)
+{
+    backup_task *t = &p->job->task;
+    schema *s = coordinator_schema(t->node->coordinator, t->node->home);
+    int r = 0;
+    for (const restore_target *x = p->order.targets; x < p->order.targets + p->order.n; x++) {
+        table_list views = x->had_rows ? schema_views(s, &x->id) : (table_list){0};
+        for (unsigned i = 0; i < views.n && r == 0; i++)
+            r = coordinate_truncate(t->node->coordinator, TASK_REQUEST(t), views.p[i]);
+    }
+    schema_unref(s);
+    return r;
+}
+
+static int co_fn restore_roles(restore_plan *p)
+{
+    job *j = p->job;
+    unsigned written;
+    if (j->order.keyspace || !p->saved.roles.n)
+        return 0;
+    int r = roles_restore(&j->task, p->saved.roles, j->order.mode == RESTORE_REPLACE, &written);
+    if (r == 0 && written)
+        job_say(j, "Restored %u role%s", written, written == 1 ? "" : "s");
+    return r;
+}
+
+static int co_fn apply(restore_plan *p)
+{
+    job *j = p->job;
+    job_say(j, "Creating the tables and loading their SSTables");
+    int r = run_step(p, STEP_BEGIN);
+    if (r < 0 || (r = definitions_apply(p)) < 0 || (r = run_step(p, STEP_LOAD)) < 0 ||
+        (r = empty_merged_views(p)) < 0)
+        return r;
+    job_say(j, "Building indexes and materialized views");
+    if ((r = run_step(p, STEP_BUILD)) < 0 || (r = restore_roles(p)) < 0)
+        return r;
+    return run_step(p, STEP_CLEAN);
+}
+
+int co_fn lead_restore(job *j)
+{
+    backup_task *t = &j->task;
+    restore_plan p = {j};
+    bool resumes = false;
+    int r = prepare(&p, &resumes);
+    bool changed = resumes || r == 0;
+    if (r == 0)
+        r = apply(&p);
+    schema_unref(p.source);
+    if (r < 0)
+        return err_set(&t->err, r, "%.900s. %s", arena_strdup(&t->arena, t->err.text),
+                       changed ? "Run the same command again to resume" : "Nothing was changed");
+    job_say(j, "The restore of backup %s is complete", j->name);
+    if (t->node->config->backup_continuous)
+        job_list(j, "The commit logs lack the restored rows. Take a backup now, so that later "
+                    "points in time can be restored");
+    return 0;
+}

@@ -1,0 +1,173 @@
+/* load.c: a node's other steps of a restore. Each can be repeated: loading the same SSTables twice
+ * changes nothing, also for counters, whose shards merge by their clocks. */
+#include <inttypes.h>
+
+#include "coordinator/restore.h"
+#include "cql/auth/login.h"
+#include "server/backup/jobs/member.h"
+#include "server/backup/jobs/placement.h"
+#include "server/backup/restore/order.h"
+#include "storage/maintenance/import.h"
+
+enum { POLL_US = 20000, SCHEMA_WAIT_US = 60000000 };
+
+/* ---- the mark of a restore that has begun ---- */
+
+typedef struct mark {
+    const restore_order *order;
+    bool found;
+} mark;
+
+static const char *mark_path(backup_task *t, const restore_order *o)
+{
+    return arena_printf(&t->arena, "%s/%016" PRIx64, staging_path(t, "begun"), o->id);
+}
+
+static int read_mark(backup_task *t, void *arg)
+{
+    mark *m = arg;
+    bytes mode;
+    m->found =
+        env_read_file(t->node->home, mark_path(t, m->order), 1, &t->arena, &mode, NULL) == 0 &&
+        mode.n && mode.p[0] == m->order->mode;
+    return 0;
+}
+
+static int write_mark(backup_task *t, void *arg)
+{
+    const restore_order *o = arg;
+    env *e = t->node->home;
+    int r = env_mkdirs(e, staging_path(t, "begun"), &t->err);
+    if (r == 0)
+        r = env_sync_dir(e, staging_path(t, ""), &t->err);
+    if (r == 0)
+        r = env_sync_dir(e, staging_path(t, ".."), &t->err);
+    return r < 0 ? r
+                 : env_write_file(e, mark_path(t, o), bytes_of(&(uint8_t){o->mode}, 1), &t->err);
+}
+
+static int remove_all(backup_task *t, void *arg)
+{
+    env *e = t->node->home;
+    int r = env_remove_tree(e, staging_path(t, "files"), &t->err);
+    if (r == 0 && env_unlink(e, mark_path(t, arg), NULL) == 0)
+        r = env_sync_dir(e, staging_path(t, "begun"), &t->err);
+    env_rmdir(e, staging_path(t, "begun"), NULL);
+    env_rmdir(e, staging_path(t, ""), NULL);
+    return r;
+}
+
+/* The answer has a byte for the mark, and one for each table that says whether it has rows. */
+int co_fn step_inspect(backup_task *t, reader *args, buf *answer)
+{
+    restore_order o;
+    mark m = {&o};
+    int r = restore_order_read(t, args, &o);
+    if (r < 0 || (r = task_run(t, read_mark, &m)) < 0)
+        return r;
+    buf_u8(answer, m.found);
+    for (unsigned i = 0; i < o.n; i++) {
+        storage_table_stats stats;
+        storage_stats(t->node->storage, &o.targets[i].id, &stats);
+        buf_u8(answer, stats.sstables || stats.memtable_rows || stats.unreadable_sstables);
+    }
+    return 0;
+}
+
+int co_fn step_begin(backup_task *t, reader *args, buf *answer)
+{
+    restore_order o;
+    (void)answer;
+    int r = restore_order_read(t, args, &o);
+    return r < 0 ? r : task_run(t, write_mark, &o);
+}
+
+int co_fn step_clean(backup_task *t, reader *args, buf *answer)
+{
+    restore_order o;
+    (void)answer;
+    cql_forget_rights(t->node->cql);
+    int r = restore_order_read(t, args, &o);
+    return r < 0 ? r : task_run(t, remove_all, &o);
+}
+
+/* ---- loading ---- */
+
+/* 1: this node does not know the table yet. */
+static int check_definition(backup_task *t, const restore_target *x)
+{
+    replication planned;
+    schema *s = coordinator_schema(t->node->coordinator, t->node->home);
+    const table *known = schema_table_by_id(s, &x->id);
+    int r = !known ? 1 : replication_parse(&x->replication, &planned, &t->err);
+    if (r == 0 && !(known->in->placed && replication_equal(known->in->placed, &planned)))
+        r = err_set(&t->err, ERR_INVALID, "the replication of keyspace %s has changed",
+                    x->keyspace);
+    schema_unref(s);
+    return r;
+}
+
+static int co_fn await_definition(backup_task *t, const restore_target *x)
+{
+    env *e = t->node->home;
+    int64_t deadline = env_mono_us(e) + SCHEMA_WAIT_US;
+    int r;
+    while ((r = check_definition(t, x)) > 0 && (r = task_check_stop(t)) == 0) {
+        if (storage_was_dropped(t->node->storage, &x->id) || env_mono_us(e) > deadline)
+            return err_set(&t->err, ERR_INVALID, "its schema lacks table %s.%s", x->keyspace,
+                           x->name);
+        env_sleep_us(e, POLL_US);
+    }
+    return r;
+}
+
+int co_fn step_load(backup_task *t, reader *args, buf *answer)
+{
+    restore_order o;
+    (void)answer;
+    int r = restore_order_read(t, args, &o);
+    for (unsigned i = 0; r == 0 && i < o.n; i++) {
+        const restore_target *x = &o.targets[i];
+        imported done;
+        if ((r = task_check_stop(t)) == 0 && (r = await_definition(t, x)) == 0)
+            r = storage_import(t->node->storage, TASK_REQUEST(t), &x->id,
+                               &(import_options){x->directory, .quick = true}, &done);
+    }
+    return r < 0 ? r : ring_check_version(t, o.ring_version);
+}
+
+/* ---- indexes and views ---- */
+
+static bool has_views(backup_task *t, const uuid *id)
+{
+    schema *s = coordinator_schema(t->node->coordinator, t->node->home);
+    bool found = schema_views(s, id).n;
+    schema_unref(s);
+    return found;
+}
+
+static bool is_building(backup_task *t, const uuid *id)
+{
+    schema *s = coordinator_schema(t->node->coordinator, t->node->home);
+    const table *known = schema_table_by_id(s, id);
+    bool building = known && coordinator_is_building(t->node->coordinator, s, known);
+    schema_unref(s);
+    return building;
+}
+
+/* The import has queued the builds, but the leader has since emptied the views of merged tables. */
+int co_fn step_build(backup_task *t, reader *args, buf *answer)
+{
+    restore_order o;
+    (void)answer;
+    int r = restore_order_read(t, args, &o);
+    for (unsigned i = 0; r == 0 && i < o.n; i++)
+        if (o.targets[i].had_rows && has_views(t, &o.targets[i].id)) {
+            coordinator_index_import(t->node->coordinator, &o.targets[i].id, false);
+            coordinator_index_import(t->node->coordinator, &o.targets[i].id, true);
+        }
+    for (unsigned i = 0; r == 0 && i < o.n; i++)
+        while (is_building(t, &o.targets[i].id) && (r = task_check_stop(t)) == 0)
+            env_sleep_us(t->node->home, POLL_US);
+    return r;
+}

@@ -1,0 +1,38 @@
+/* order.h: what the leader of a restore gives to every step, and where a node keeps its files.
+ *
+ *   <data>/.restore/files/<hash>/   the SSTables of one table, checked and cut to the node's ranges
+ *   <data>/.restore/begun/<id>      this restore has begun to change the cluster; holds its mode
+ *
+ * Both outlast a restart, so that the same command resumes. Thread: pure.
+ */
+#pragma once
+#include "server/backup/backup.h"
+#include "server/backup/restore/replay.h"
+
+typedef struct restore_target {
+    uuid source;
+    uuid id; /* in this cluster; zeros: it does not exist yet */
+    const char *keyspace, *name;
+    options replication, compression;
+    bool had_rows;
+    /* On a node, from restore_order_read. */
+    key_ranges ranges;     /* of which it is a replica */
+    const char *directory; /* of the staged SSTables */
+} restore_target;
+
+typedef struct restore_order {
+    uint64_t id; /* the same when the command is repeated */
+    restore_mode mode;
+    uint64_t ring_version;
+    backup_id backup;
+    replay_plan replay;
+    unsigned n;
+    restore_target *targets;
+} restore_order;
+
+void restore_order_encode(const restore_order *o, buf *out);
+/* Reads a step's arguments, and checks the ring's version. */
+int restore_order_read(backup_task *t, reader *args, restore_order *ret);
+
+/* A folder below .restore/. */
+const char *staging_path(backup_task *t, const char *folder);

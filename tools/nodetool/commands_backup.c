@@ -1,0 +1,227 @@
+/* commands_backup.c: backup, restore and their companions.
+ *
+ * One request runs the job and waits for its end, and a thread asks for the progress meanwhile. So
+ * the result arrives even if a restore replaces the caller's password.
+ */
+#include <pthread.h>
+#include <stdatomic.h>
+#include <stdio.h>
+#include <string.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "base/arena.h"
+#include "base/unicode.h"
+#include "tools/nodetool/commands.h"
+#include "tools/nodetool/format.h"
+
+#define API "/api/v1/backups"
+
+enum { TICK_US = 10000, POLL_TICKS = 50, PROGRESS_POLLS = 4 };
+
+/* ---- progress ---- */
+
+typedef struct follower {
+    const session *session;
+    const char *kind;
+    atomic_bool ended;
+    long long number; /* of the job whose lines were printed */
+    size_t printed;
+    long long shown_bytes;
+} follower;
+
+static void print_new_lines(follower *f, const json_t *job)
+{
+    const json_t *lines = json_object_get(job, "lines");
+    if (field_int(job, "number") != f->number)
+        f->printed = 0;
+    f->number = field_int(job, "number");
+    for (; f->printed < json_array_size(lines); f->printed++) {
+        const char *line = json_string_value(json_array_get(lines, f->printed));
+        unicode_fprintf(stdout, "%s\n", line ? line : "");
+    }
+    fflush(stdout);
+}
+
+static void print_progress(follower *f, const json_t *job)
+{
+    char done_text[32], total_text[32];
+    long long done = field_int(job, "bytes"), total = field_int(job, "total_bytes");
+    if (!total || done == f->shown_bytes)
+        return;
+    f->shown_bytes = done;
+    format_size((double)done, done_text);
+    format_size((double)total, total_text);
+    printf("  %s of %s (%d%%)\n", done_text, total_text,
+           (int)(100.0 * (double)done / (double)total));
+    fflush(stdout);
+}
+
+static void poll_once(follower *f, bool with_progress)
+{
+    json_t *status, *job;
+    size_t i;
+    if (http_ask(&f->session->at, "GET", API "/status", &status, &(err_info){0}) < 0)
+        return;
+    json_array_foreach(json_object_get(status, "jobs"), i, job)
+    {
+        if (strcmp(field_str(job, "state"), "running") != 0 ||
+            strcmp(field_str(job, "kind"), f->kind) != 0 ||
+            (f->number && field_int(job, "number") != f->number))
+            continue;
+        print_new_lines(f, job);
+        if (with_progress)
+            print_progress(f, job);
+    }
+    json_decref(status);
+}
+
+static void *follow(void *arg)
+{
+    follower *f = arg;
+    for (unsigned ticks = 1; !f->ended; ticks++) {
+        usleep(TICK_US);
+        if (ticks % POLL_TICKS == 0 && !f->ended)
+            poll_once(f, ticks / POLL_TICKS % PROGRESS_POLLS == 1);
+    }
+    return NULL;
+}
+
+static int run_job(session *s, const char *kind, buf *query, err_info *err)
+{
+    follower f = {s, kind};
+    pthread_t thread;
+    json_t *job;
+    bool follows = pthread_create(&thread, NULL, follow, &f) == 0;
+    int r = session_ask(s, "POST", query, &job, err);
+    f.ended = true;
+    if (follows)
+        pthread_join(thread, NULL);
+    if (r < 0)
+        return r;
+    print_new_lines(&f, job);
+    if (strcmp(field_str(job, "state"), "succeeded") != 0)
+        r = err_set(err, ERR_SERVER, "%s", field_str(job, "error"));
+    json_decref(job);
+    return r;
+}
+
+/* ---- commands ---- */
+
+static void add_given(buf *query, const char *name, const char *value)
+{
+    if (value)
+        query_add(query, name, value);
+}
+
+/* The name is an argument, or the value of --name. */
+static int begin_query(const session *s, const char *path, buf *query, err_info *err)
+{
+    const nodetool_options *o = s->options;
+    if (o->n_args && o->name)
+        return err_set(err, ERR_INVALID, "Give the backup's name only once");
+    buf_printf(query, API "/%s", path);
+    add_given(query, "name", o->n_args ? o->args[0] : o->name);
+    return 0;
+}
+
+static int run_named(session *s, const char *path, const char *kind, err_info *err)
+{
+    buf query = {0};
+    int r = begin_query(s, path, &query, err);
+    return r < 0 ? r : run_job(s, kind, &query, err);
+}
+
+int run_backup(const command *c, session *s, err_info *err)
+{
+    (void)c;
+    return run_named(s, "create", "backup", err);
+}
+
+int run_verify_backup(const command *c, session *s, err_info *err)
+{
+    (void)c;
+    return run_named(s, "verify", "verify", err);
+}
+
+int run_delete_backup(const command *c, session *s, err_info *err)
+{
+    (void)c;
+    return run_named(s, "delete", "delete", err);
+}
+
+int run_restore(const command *c, session *s, err_info *err)
+{
+    const nodetool_options *o = s->options;
+    buf query = {0};
+    (void)c;
+    if (o->merge && o->replace)
+        return err_set(err, ERR_INVALID, "Give either --merge or --replace");
+    if ((o->keyspace && strchr(o->keyspace, ',')) || (o->only_table && strchr(o->only_table, ',')))
+        return err_set(err, ERR_INVALID, "A restore takes one keyspace or one table");
+    int r = begin_query(s, "restore", &query, err);
+    if (r < 0)
+        return r;
+    add_given(&query, "keyspace", o->keyspace);
+    add_given(&query, "table", o->only_table);
+    add_given(&query, "as", o->as);
+    add_given(&query, "at", o->at);
+    add_given(&query, "mode", o->merge ? "merge" : o->replace ? "replace" : NULL);
+    return run_job(s, "restore", &query, err);
+}
+
+/* ---- listbackups ---- */
+
+static const char *time_text(long long ms, arena *a)
+{
+    struct tm tm;
+    char text[32] = "";
+    if (gmtime_r(&(time_t){ms / 1000}, &tm))
+        strftime(text, sizeof text, "%Y-%m-%dT%H:%M:%SZ", &tm);
+    return arena_strdup(a, text);
+}
+
+static const char *size_text(const json_t *backup, const char *field, arena *a)
+{
+    char text[32];
+    format_size(field_real(backup, field), text);
+    return arena_strdup(a, text);
+}
+
+void format_backups(buf *out, const json_t *answer)
+{
+    static const char *const heads[] = {"Name",     "Started", "Finished", "Nodes",
+                                        "SSTables", "Size",    "Uploaded", "Cluster"};
+    enum { COLUMNS = sizeof heads / sizeof *heads };
+    const json_t *all = json_object_get(answer, "backups"), *b;
+    size_t i, rows = 1;
+    arena a;
+    arena_init(&a, 4096);
+    const char **cells = arena_array(&a, const char *, (json_array_size(all) + 1) * COLUMNS);
+    memcpy(cells, heads, sizeof heads);
+    json_array_foreach(all, i, b)
+    {
+        long long nodes = field_int(b, "nodes");
+        long long missing = (long long)json_array_size(json_object_get(b, "missing_nodes"));
+        const char *row[COLUMNS] = {field_str(b, "name"),
+                                    time_text(field_int(b, "started_ms"), &a),
+                                    time_text(field_int(b, "finished_ms"), &a),
+                                    arena_printf(&a, "%lld/%lld", nodes - missing, nodes),
+                                    arena_printf(&a, "%lld", field_int(b, "sstables")),
+                                    size_text(b, "bytes", &a),
+                                    size_text(b, "uploaded_bytes", &a),
+                                    field_str(b, "cluster")};
+        if (!*field_str(b, "error"))
+            memcpy(cells + rows++ * COLUMNS, row, sizeof row);
+    }
+    if (rows > 1)
+        format_table(out, cells, rows, COLUMNS);
+    json_array_foreach(all, i, b)
+    {
+        if (*field_str(b, "error"))
+            buf_printf(out, "%s cannot be read: %s\n", field_str(b, "name"), field_str(b, "error"));
+    }
+    if (!json_array_size(all))
+        buf_str(out, "There are no backups\n");
+    arena_done(&a);
+}
