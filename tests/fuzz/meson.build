@@ -26,6 +26,7 @@ fuzz_targets = {
   'manifest': [storage, runtime_sim],
   'cassandra': [storage, runtime_sim],
   'keystore': [tls_stores],
+  'backup': [server, runtime_sim],
 }
 
 foreach name, deps : fuzz_targets

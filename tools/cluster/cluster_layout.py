@@ -39,6 +39,7 @@ class Layout:
     round_trips_s: list[tuple[str, str, float]] = dataclasses.field(default_factory=list)
     vnodes: int = 256
     settings: dict[str, Any] = dataclasses.field(default_factory=dict)
+    backup_files: dict[str, str] = dataclasses.field(default_factory=dict)  # credentials and key, for every node
     secure: bool = False
     ssh_config: str = ''
     notes: list[str] = dataclasses.field(default_factory=list)  # about keys of the file that have no effect

@@ -48,6 +48,17 @@ def print_latencies(cluster: Cluster) -> None:
             print(f'    {min(map(int, line.split())) / 1000:7.2f} ms  {label}')
 
 
+def print_backups(cluster: Cluster) -> None:
+    settings = cluster.layout.settings
+    if not settings.get('backup_destination'):
+        return
+    print(f'\nBackups go to {settings["backup_destination"]}, schedule: {settings.get("backup_schedule", "none")}')
+    try:
+        cluster.nodetool(cluster.layout.nodes[0], 'listbackups')
+    except Failure as e:
+        print(f'The destination cannot be read: {e}')
+
+
 def print_how_to_connect(cluster: Cluster) -> None:
     name, layout, security = cluster.name, cluster.layout, cluster.security
     first, last = layout.nodes[0], layout.nodes[-1]

@@ -12,6 +12,7 @@ import sys
 import time
 from collections.abc import Callable
 
+import cluster_backup
 import cluster_config
 from cluster_env import PROGRAM, Failure
 from cluster_layout import Host, Layout, Node
@@ -170,7 +171,8 @@ class Cluster(abc.ABC):
     def make_node(self, node: Node) -> None:
         self.prepare(node)
         settings = self.defaults | cluster_config.node_settings(self.name, self.layout, node)
-        files = cluster_config.node_files(self.layout, node)
+        settings |= cluster_backup.file_settings(self.layout, self.conf(node))
+        files = cluster_config.node_files(self.layout, node) | self.layout.backup_files
         if self.layout.secure:
             settings |= self.security.settings(self.conf(node))
             files |= self.security.node_files(self.names_of(node))

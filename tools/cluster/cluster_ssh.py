@@ -15,6 +15,7 @@ import time
 import urllib.parse
 from typing import Any
 
+import cluster_backup
 import cluster_file
 from cluster_env import PROGRAM, Failure
 from cluster_layout import Layout, Node
@@ -37,6 +38,7 @@ FIRST_FILE = '''for directory; do
 done'''
 LISTENS = '''if timeout 5 bash -c ': <"/dev/tcp/$1/$2"' - "$1" "$2" 2>/dev/null; then echo yes; fi'''
 OWN_DIRECTORIES = 'for directory; do install -d -o ilion -g ilion -m 750 "$directory"; done'
+BACKUP_DIRECTORIES = 'for directory; do [ -d "$directory" ] || install -d -o ilion -g ilion -m 750 "$directory"; done'
 START = '''option=JVM_OPTS=-Dcassandra.replace_address_first_boot
 [ -z "$1" ] || printf '%s=%s\\n' "$option" "$1" >>/etc/default/ilion
 since=$(date +%s)
@@ -156,6 +158,7 @@ class RemoteCluster(Cluster):
             self.script(node, self.kind.fetch, data=self.package.read_bytes())
             version = self.script(node, self.kind.install)
             self.script(node, OWN_DIRECTORIES, *directories(self.layout.settings))
+            self.script(node, BACKUP_DIRECTORIES, *cluster_backup.directories(self.layout))
             print(f'{node.name} has ilion {version} installed on {node.machine} ({took(started)})\n', end='', flush=True)
 
     # ---- One node ----

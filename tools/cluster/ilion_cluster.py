@@ -28,6 +28,12 @@ Options:
   --vnodes N                      create: the number of tokens of each node (default: 256)
   --hosts HOST,...                create: the machines, as ssh names them
   --secure                        create: set up passwords, and TLS with a certificate authority of the cluster's own
+  --backup-destination URL        create: where backups go, a directory or s3://BUCKET/PATH?endpoint=URL&region=NAME
+  --backup-schedule WHEN          create: hourly, daily, weekly, an interval such as 6h, or a crontab line
+  --backup-retention N|AGE        create: keep so many backups, or those up to an age such as 30d (default: all)
+  --backup-continuous             create: upload the commit logs too, for nodetool restore --at
+  --backup-credentials FILE       create: the bucket's credentials, for all nodes (default: from the AWS_* variables)
+  --backup-key FILE               create: the key that encrypts the backups, for all nodes
   --package PATH                  create, upgrade: the hosts' Debian package or archive, or its directory (default: dist)
   --pause SECONDS                 upgrade: the time between two nodes, in which clients reconnect (default: 10)
   --host HOST                     add, replace: the machine for the new node
@@ -53,6 +59,7 @@ import sys
 from collections.abc import Callable
 from typing import NoReturn
 
+import cluster_backup
 import cluster_file
 import cluster_report
 from cluster_env import INSTALLED, PROGRAM, ROOT, VERSION_FILE, Failure, clusters_directory
@@ -150,6 +157,7 @@ def plan(name: str, options: Options) -> Layout:
     cluster_file.check_layout(layout)
     layout.vnodes = number(options, '--vnodes', layout.vnodes, 1, 1536)
     layout.secure |= '--secure' in options
+    cluster_backup.plan(layout, options)
     if layout.secure and (keys := layout.settings.keys() & {'authenticator', 'initial_superuser_password'}):
         raise Failure(f'a secured cluster sets {min(keys)} itself; remove it from the file')
     return layout
@@ -179,6 +187,7 @@ def create(home: pathlib.Path, options: Options) -> None:
     if layout.datacenters:
         cluster_report.print_latencies(cluster)
     print(cluster.status(), end='')
+    cluster_report.print_backups(cluster)
     cluster_report.print_how_to_connect(cluster)
 
 
@@ -305,7 +314,7 @@ def destroy(cluster: Cluster, names: list[str], options: Options) -> None:
 
 # The function, the least and the most arguments after NAME, and the options.
 COMMANDS: dict[str, tuple[Command | None, int, int, list[str]]] = {
-    'create': (None, 0, 0, ['file=', 'nodes=', 'vnodes=', 'hosts=', 'secure', 'package=']),
+    'create': (None, 0, 0, ['file=', 'nodes=', 'vnodes=', 'hosts=', 'secure', 'package=', *cluster_backup.OPTIONS]),
     'status': (status, 0, 0, []),
     'start': (start, 0, ANY, []),
     'stop': (stop, 0, ANY, []),

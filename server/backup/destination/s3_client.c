@@ -117,9 +117,9 @@ static void perform(attempt *t, arena *a)
 {
     s3_client *c = t->client;
     const s3_request *q = t->request;
-    const char *headers[6] = {"x-amz-content-sha256: UNSIGNED-PAYLOAD", "Expect:"};
+    const char *headers[4] = {"x-amz-content-sha256: UNSIGNED-PAYLOAD"};
     const char *key = q->name ? arena_printf(a, "/%s%s", c->driver->location->prefix, q->name) : "";
-    size_t n = 2;
+    size_t n = 1;
     if (c->credentials.token)
         headers[n++] = arena_printf(a, "x-amz-security-token: %s", c->credentials.token);
     if (*t->delivered)

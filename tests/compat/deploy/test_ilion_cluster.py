@@ -14,6 +14,7 @@ import tempfile
 import pytest
 
 from conftest import ROOT, free_ports, require_program
+from monitor_client import eventually
 
 yaml = pytest.importorskip('yaml', reason='python3-yaml is not installed')
 sys.path.insert(0, str(ROOT / 'tools/cluster'))
@@ -74,6 +75,8 @@ def read(tmp_path, text, name='MultiDC', hosts=()):
     ('create demo --hosts a,a', 1, 'both have the host a'),
     ('create demo --hosts a', 1, 'there is no package dist'),
     ('create demo --hosts a --package ssh', 1, 'is not a Debian package'),
+    ('create demo --backup-schedule daily', 1, 'needs --backup-destination'),
+    ('create demo --hosts a --backup-destination here', 1, 'absolute path'),
     ('status demo', 1, "there is no cluster 'demo'"),
 ])
 def test_command_line(tool, arguments, status, text):
@@ -193,3 +196,18 @@ def test_a_secured_cassandgo_cluster(tool, tmp_path):
     assert tool('stop', 'Two', '3')[0] == 0
     status, output = tool('upgrade', 'Two', '1')
     assert status == 1 and 'start node3' in output
+
+
+def test_backups_need_only_options(tool, tmp_path):
+    require_program()
+    ports = dict(zip(('storage_port', 'admin_port', 'native_transport_port', 'rpc_port'), free_ports(4)))
+    (tmp_path / 'cassandgo.yaml').write_text(json.dumps({'Two': [{'region': 'eu', 'nodes': 2}], 'cassandra.yaml': ports}))
+    (tmp_path / 'key').write_text('0123456789abcdef' * 4)
+    status, output = tool('create', 'Two', '--vnodes', '4', '--backup-destination', 'my backups', '--backup-schedule', '1s',
+                          '--backup-retention', '2', '--backup-key', 'key')
+    assert status == 0 and 'schedule: 1s' in output and 'cannot be read' not in output, output
+    listing = [ROOT / 'bin/nodetool', '-h', '127.1.0.2', '-p', str(ports['admin_port']), 'listbackups']
+    eventually(lambda: ' 2/2 ' in subprocess.check_output(listing, text=True))
+    assert tool('destroy', 'Two')[0] == 0
+    manifests = list(tmp_path.glob('my backups/backups/*/manifest'))
+    assert manifests and not any(b'127.1.0.1' in manifest.read_bytes() for manifest in manifests)

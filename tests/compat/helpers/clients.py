@@ -4,6 +4,7 @@ Fetched things live under build/clients (or $ILION_CLIENT_CACHE). A client that 
 makes its tests skip with the reason, never pass. A client program takes HOST PORT STAGE and
 prints one JSON document, which tests judge.
 """
+import fcntl
 import functools
 import json
 import logging
@@ -220,6 +221,22 @@ def debian_program(name, *packages):
         if (home / 'usr/bin' / name).is_file():
             return home / 'usr/bin' / name
     pytest.fail(f'{name} is in none of {packages}')
+
+
+def conda_program(name, package):
+    """The installed program, or that of a package of conda-forge."""
+    if installed := shutil.which(name):
+        return installed
+    home = CACHE / 'conda' / package
+    if not shutil.which('micromamba'):
+        pytest.skip(f'neither {name} nor micromamba is installed')
+    home.parent.mkdir(parents=True, exist_ok=True)
+    with open(f'{home}.lock', 'w') as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        command = ['micromamba', 'create', '-y', '-q', '-p', str(home), '-c', 'conda-forge', package]
+        if not (home / 'bin' / name).is_file() and (reason := _fetch(command, package)):
+            pytest.skip(reason)
+    return home / 'bin' / name
 
 
 def cases(names):

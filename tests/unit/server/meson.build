@@ -17,6 +17,8 @@ test('server-allocation',
   executable('server_allocation', 'test_allocation.c', dependencies: [server, cmocka]), suite: 'unit')
 test('server-lifecycle',
   executable('server_lifecycle', 'test_lifecycle.c', dependencies: [server, runtime_sim, cmocka]), suite: 'unit')
+test('server-backup',
+  executable('server_backup', 'test_backup.c', dependencies: [server, runtime_sim, cmocka]), suite: 'unit')
 test('server-audit-log',
   executable('server_audit_log', 'test_audit_log.c', dependencies: [server, runtime_sim, cmocka]), suite: 'unit')
 test('server-history',

@@ -1,0 +1,149 @@
+"""Roles, permissions, the audit log, encryption and the settings of backups."""
+import contextlib
+import os
+import pathlib
+
+import pytest
+
+from admin_client import PERMISSIONS, ROOT_LOGIN, ask
+from audit_files import entries_of
+from backup_clusters import flipped, objects, started
+from conftest import require_program
+from monitor_client import eventually
+from test_audit import ENABLED
+from test_full_disk import CrampedNode
+
+from cassandra import Unauthorized  # noqa: E402
+
+SECURED = PERMISSIONS + 'dynamic_data_masking_enabled: true\nuser_defined_functions_enabled: true\n'
+ODD_ROLE = '''../o'dd "ròle"'''
+DATA = '''CREATE KEYSPACE "Ks" WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 1};
+    CREATE TABLE "Ks"."T" (k int PRIMARY KEY, v text); INSERT INTO "Ks"."T" (k, v) VALUES (1, 'a private value')'''
+
+
+@pytest.fixture(scope='module')
+def secured(tmp_path_factory):
+    """A node with roles and masks, and its backup `b`."""
+    directory = tmp_path_factory.mktemp('backups')
+    with started(1, directory.as_uri(), SECURED + ENABLED) as cluster:
+        cluster.directory = directory
+        cluster.execute(DATA)
+        cluster.session.execute('CREATE FUNCTION "Ks".hide (v text) CALLED ON NULL INPUT RETURNS text LANGUAGE java '
+                                'AS $$ return "hidden"; $$')
+        odd = ODD_ROLE.replace("'", "''")
+        cluster.execute(f'''ALTER TABLE "Ks"."T" ALTER v MASKED WITH "Ks".hide(); CREATE ROLE readers;
+            GRANT SELECT ON KEYSPACE "Ks" TO readers; CREATE ROLE '{odd}' WITH PASSWORD = 'a' AND LOGIN = true;
+            GRANT readers TO '{odd}'; ALTER ROLE cassandra WITH PASSWORD = 'changed';
+            CREATE ROLE operator WITH PASSWORD = 'a' AND LOGIN = true''')
+        cluster.tool('backup', '--name', 'b')
+        yield cluster
+
+
+def test_roles_permissions_and_masks_are_restored(secured):
+    with started(1, secured.directory.as_uri(), SECURED) as target:
+        target.execute("CREATE ROLE operator WITH PASSWORD = 'kept' AND LOGIN = true")
+        assert 'Restored 3 roles' in target.tool('-u', 'cassandra', '-pw', 'cassandra', 'restore', 'b')
+        reader = target.connect((ODD_ROLE, 'a'))
+        assert reader.execute('SELECT v FROM "Ks"."T"').one().v == 'hidden'
+        with pytest.raises(Unauthorized):
+            reader.execute('TRUNCATE "Ks"."T"')
+        assert target.execute('SELECT v FROM "Ks"."T"') == [('a private value',)]
+        logins = [ROOT_LOGIN, ('cassandra', 'changed'), ('operator', 'kept'), ('operator', 'a')]
+        assert [ask(target.nodes[0], 'GET /health', login).status for login in logins] == [401, 200, 200, 401]
+
+        target.execute('DROP KEYSPACE "Ks"; DROP ROLE readers')
+        target.tool('restore', 'b', '--replace')
+        assert target.rows('LIST ALL PERMISSIONS OF readers') == secured.rows('LIST ALL PERMISSIONS OF readers')
+        assert [ask(target.nodes[0], 'GET /health', login).status for login in logins] == [401, 200, 401, 200]
+
+        target.execute('DROP KEYSPACE "Ks"; CREATE ROLE other WITH PASSWORD = \'a\' AND LOGIN = true; GRANT SELECT ON ALL KEYSPACES TO other')
+        target.tool('restore', 'b', '--table', 'Ks.T', '--as', 'elsewhere.t')
+        assert target.connect(('other', 'a')).execute('SELECT v FROM elsewhere.t').one().v == 'hidden'
+
+
+def test_each_operation_has_its_permission(secured):
+    def status(request):
+        return ask(secured.nodes[0], f'POST /api/v1/backups/{request}', ('operator', 'a')).status
+
+    copy = 'restore?name=b&table=Ks.T&as=copy'
+    for grant, request in [("EXECUTE ON MBEAN 'backup'", 'create?name=own'), ("MODIFY ON MBEAN 'backup'", 'delete?name=own')]:
+        assert status(request) == 403
+        secured.execute(f'GRANT {grant} TO operator')
+        assert status(request) == 200 and ask(secured.nodes[0], 'POST /api/v1/flush', ('operator', 'a')).status == 403
+    grants = ["EXECUTE ON MBEAN 'restore'", 'SELECT ON "Ks"."T"', 'UNMASK ON "Ks"."T"', 'CREATE ON KEYSPACE "Ks"', 'MODIFY ON KEYSPACE "Ks"']
+    secured.execute(';'.join(f'GRANT {grant} TO operator' for grant in grants))
+    for grant in grants:
+        secured.execute(f'REVOKE {grant} FROM operator')
+        assert status(copy) == 403, grant
+        secured.execute(f'GRANT {grant} TO operator')
+    assert [status(copy), status(f'{copy}&mode=replace'), status('restore?name=b&mode=merge')] == [200, 403, 403]
+    assert status(f'{copy}&table=Ks.other') == status(f'{copy}&destination=file:///tmp') == 400
+    assert secured.execute('SELECT k FROM "Ks".copy') == [(1,)] and status(copy) == 200
+
+    def audited():
+        return {(e['type'], e['operation'].split(';')[0]) for e in entries_of(secured.nodes[0]) if e['user'] == 'operator'}
+    restore = 'POST /api/v1/backups/restore name=b table=Ks.T as=copy'
+    eventually(lambda: ('REQUEST_FAILURE', restore) in audited())  # the second time, the table had rows
+    assert {('MANAGEMENT', 'POST /api/v1/backups/create name=own'), ('MANAGEMENT', restore), ('UNAUTHORIZED_ATTEMPT', restore)} <= audited()
+
+
+def test_encryption(secured, tmp_path):
+    key, directory = tmp_path / 'key', tmp_path / 'backups'
+    old, new = os.urandom(32).hex(), os.urandom(32).hex()
+    key.write_text(old + '\n')
+    assert any(b'a private value' in path.read_bytes() for path in objects(secured.directory))
+    with started(1, directory.as_uri(), f'backup_key_file: {key}\nbackup_continuous: true\n') as cluster:
+        cluster.execute(DATA)
+        cluster.tool('backup', '--name', 'old')
+        key.write_text(new)
+        for command in ('restore', 'old', '--replace'), ('verifybackup', 'old'):
+            assert 'a key that is not in backup_key_file' in cluster.refusal(*command)
+        assert 'old cannot be read' in cluster.tool('listbackups')
+        assert 'no SSTables are deleted while backup old cannot be read' in cluster.tool('backup', '--name', 'new')
+
+        key.write_text(f'# rotated\r\n{new}\r\n{old}\r\n', encoding='utf-16')
+        for name in 'old', 'new':
+            cluster.tool('restore', name, '--replace')
+            assert cluster.execute('SELECT v FROM "Ks"."T"') == [('a private value',)]
+        with flipped(objects(directory, 'backups/new/*.schema')[0]):
+            assert 'is damaged' in cluster.refusal('restore', 'new', '--replace')
+        (directory / 'backups/b').symlink_to(secured.directory / 'backups/b')
+        assert 'is not encrypted' in cluster.refusal('restore', 'b', '--replace')
+        (directory / 'backups/b').unlink()
+    assert objects(directory, 'log/*/0*')
+    assert not any(word in path.read_bytes() for path in objects(directory) for word in (b'private', b'Compat', b'system'))
+
+
+def test_a_full_directory(tmp_path):
+    """It lies on the node's own small file system."""
+    with contextlib.ExitStack() as stack:
+        node = CrampedNode(require_program())
+        stack.callback(node.remove)
+        mount = pathlib.Path(node.dir)
+        yaml = mount / 'conf/cassandra.yaml'
+        yaml.write_text(yaml.read_text().replace(node.dir, str(tmp_path)) + f'backup_destination: file://{mount}/backups\n')
+        node.mount(stack)
+        node.start()
+        assert ask(node, 'POST /api/v1/backups/create?name=first').json['state'] == 'succeeded'
+        node.fill()
+        assert 'No space left on device' in ask(node, 'POST /api/v1/backups/create?name=second').json['error']
+        assert [backup['name'] for backup in ask(node, 'GET /api/v1/backups').json['backups']] == ['first']
+        (node.disk / 'filler').unlink()
+        assert ask(node, 'POST /api/v1/backups/create?name=second').json['state'] == 'succeeded'
+
+
+@pytest.mark.parametrize('config, problem', [
+    ('backup_destination: /mnt/backups', 'file:///DIRECTORY'), ('backup_destination: s3://id:hunter2@bucket', 'credentials in'),
+    ('backup_destination: s3://bucket?secret=hunter2', 'Credentials belong in'), ('backup_schedule: daily', 'requires backup_destination'),
+    ('backup_destination: s3://bucket?endpoint=http://id:hunter2@127.0.0.1', 'the endpoint must'),
+    ('backup_destination: file:///none\nbackup_schedule: often', 'crontab'), ('backup_destination: file:///none\nbackup_retention: 0', 'number'),
+    ('backup_destination: file:///none\nbackup_key_file: /dev/null', 'has no key'),
+    ('backup_destination: file:///none\nbackup_continuous_interval: 2m', 'backup_continuous_interval')])
+def test_a_wrong_setting_stops_the_start(make_node, config, problem):
+    with pytest.raises(RuntimeError, match=problem) as refusal:
+        make_node(config=config + '\n')
+    assert 'hunter2' not in str(refusal.value)
+
+
+def test_a_node_loads_libcurl_only_for_a_bucket(secured):
+    assert 'libcurl' not in pathlib.Path(f'/proc/{secured.nodes[0].process.pid}/maps').read_text()

@@ -1,0 +1,89 @@
+"""Schedules and retention, and what watches them."""
+import re
+import time
+
+from admin_client import ask
+from backup_clusters import CONTINUOUS, moment, objects, started
+from monitor_client import eventually, reasons
+from test_ring import change_config
+
+pytest_plugins = ['browser']
+TABLE = '''CREATE KEYSPACE ks WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 2};
+    CREATE TABLE ks.t (k int PRIMARY KEY)'''
+
+
+def test_the_cluster_follows_its_schedule(tmp_path):
+    with started(2, tmp_path.as_uri(), 'backup_schedule: 1s\nbackup_retention: 2\n') as cluster:
+        cluster.execute(f'{TABLE}; INSERT INTO ks.t (k) VALUES (1)')
+        truncated = eventually(lambda: objects(tmp_path, 'data/*/*'))
+        cluster.execute('TRUNCATE ks.t; INSERT INTO ks.t (k) VALUES (2)')
+        eventually(lambda: not any(path.exists() for path in truncated))
+        cluster.nodes[0].stop()
+        eventually(lambda: any(backup['missing_nodes'] for backup in cluster.backups(1).values()))  # the other takes over
+        cluster.nodes[1].stop()
+        for node in cluster.nodes:
+            change_config(node, 'backup_schedule: 1s\n', '')
+        cluster.restart(0, 1)
+        assert len(cluster.backups()) in (2, 3)  # the last one may have been stopped before its purge
+        started_s = [backup['started_ms'] // 1000 for backup in cluster.backups().values()]
+        assert len(set(started_s)) == len(started_s)
+        for name in cluster.backups():
+            cluster.tool('restore', name, '--replace')
+            assert cluster.execute('SELECT * FROM ks.t') == [(2,)]
+
+
+def test_retention_by_age_spares_the_newest_and_other_clusters(tmp_path):
+    with started(1, tmp_path.as_uri()) as other, started(1, tmp_path.as_uri(), 'backup_retention: 1s\n') as cluster:
+        other.execute(TABLE.replace('2', '1') + '; INSERT INTO ks.t (k) VALUES (1)')
+        other.tool('backup', '--name', 'other')
+        cluster.tool('backup', '--name', 'old')
+        time.sleep(1.1)
+        cluster.tool('backup', '--name', 'dropped')
+        assert list(cluster.backups()) == ['other', 'dropped']
+        (tmp_path / 'backups/README').touch()
+        time.sleep(1.1)
+        cluster.tool('verifybackup', 'other')
+        assert cluster.tool('deletebackup', 'other') and list(cluster.backups()) == ['dropped'] and not objects(tmp_path, 'data/*/*')
+
+
+def test_a_directory_that_is_not_shared(tmp_path):
+    with started(2, f'{tmp_path.as_uri()}/one') as cluster:
+        change_config(cluster.nodes[1], '/one', '/two')
+        cluster.restart(1)
+        assert 'a directory must be shared' in cluster.refusal('backup') and not cluster.backups()
+
+
+def test_a_pause_of_continuous_backup(tmp_path):
+    with started(1, tmp_path.as_uri(), CONTINUOUS + 'commitlog_sync: batch\n') as cluster:
+        cluster.execute(TABLE.replace('2', '1'))
+        assert 'backup_overdue' in reasons(cluster.nodes[0]) and '\nilion_backup_overdue 1\n' in ask(cluster.nodes[0], 'GET /metrics').text
+        cluster.tool('backup', '--name', 'first')
+        assert not reasons(cluster.nodes[0]).keys() & {'backup_overdue', 'backup_log_behind'}
+        for k, (old, new) in enumerate([('true', 'false'), ('false', 'true')]):
+            change_config(cluster.nodes[0], f'backup_continuous: {old}', f'backup_continuous: {new}')
+            cluster.restart(0)
+            cluster.execute(f'INSERT INTO ks.t (k) VALUES ({k})')
+        assert 'without a pause' in cluster.refusal('restore', '--at', moment(), '--replace')
+        cluster.tool('backup')
+        cluster.execute('INSERT INTO ks.t (k) VALUES (2)')
+        at = moment()
+    assert sum(path.stat().st_size for path in objects(tmp_path, 'log/*/*')) < 1 << 20  # without the segments' zeros
+    with started(1, tmp_path.as_uri()) as target:  # the node uploaded the rest when it stopped
+        target.tool('restore', '--at', at)
+        assert target.rows('SELECT * FROM ks.t') == [(0,), (1,), (2,)]
+
+
+def test_the_dashboard_lists_backups_and_starts_one(browser, tmp_path):
+    with started(1, tmp_path.as_uri(), 'backup_schedule: 30 2 29 2 *\n') as cluster:
+        cluster.tool('backup', '--name', 'earlier')
+        page = browser.open(cluster.nodes[0], 'backups')
+        listed = page.getByRole('region', name='Backups in the destination')
+        listed.getByText('earlier').waitFor()
+        for name, problem in ('../x', 'not a valid backup name'), ('clicked', None):
+            if problem:
+                page.getByRole('button', name='Back up now').click()
+            page.getByLabel('Name').fill(name)
+            page.getByRole('button', name='Back up', exact=True).click()
+            (page.getByText(re.compile(problem)) if problem else listed.getByText(name)).waitFor()
+        assert list(cluster.backups()) == ['earlier', 'clicked']
+        browser.close_pages()

@@ -1,0 +1,224 @@
+/* The pure parts of backups: settings, sealed objects, and the choice of commit log segments. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stdlib.h>
+#include <time.h>
+
+#include <cmocka.h>
+
+#include "base/must.h"
+#include "config/backup.h"
+#include "server/backup/catalog/shipped_log.h"
+#include "server/backup/destination/seal.h"
+
+#define KEY_A "0123456789abcdef0123456789abcdef"
+#define KEY_B "fedcba9876543210fedcba9876543210"
+enum { CHUNK = 256 << 10, HEADER = 32, TAG = 16 };
+
+/* ---- settings ---- */
+
+static int64_t time_ms(const char *text)
+{
+    struct tm t = {0};
+    assert_non_null(strptime(text, "%Y-%m-%d %H:%M", &t));
+    return (int64_t)timegm(&t) * 1000;
+}
+
+static void schedules_name_their_next_time(void **state)
+{
+    static const char *const cases[][3] = {
+        {"hourly", "2026-03-31 11:00", "2026-03-31 12:00"},
+        {"@daily", "2026-12-31 23:59", "2027-01-01 00:00"},
+        {"weekly", "2026-03-31 11:00", "2026-04-05 00:00"},
+        {"6h", "2026-03-31 11:00", "2026-03-31 12:00"},
+        {"30 2 * * *", "2026-03-31 02:30", "2026-04-01 02:30"},
+        {"*/20 9-17 * * 1-5", "2026-04-03 17:40", "2026-04-06 09:00"},
+        {"0 0 * * 7", "2026-03-31 11:00", "2026-04-05 00:00"},
+        {"0 0 15 * 4", "2026-03-31 11:00", "2026-04-02 00:00"}, /* either day field */
+        {"0 0 29 2 *", "2026-03-31 11:00", "2028-02-29 00:00"},
+    };
+    static const char *const refused[] = {
+        "", "0s", "often", "* * * *", "* * * * * *", "60 * * * *", "*/0 * * * *", "0 0 30 2 *"};
+    backup_schedule s;
+    (void)state;
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+        assert_null(backup_schedule_parse(cases[i][0], &s));
+        assert_int_equal(backup_schedule_next(&s, time_ms(cases[i][1])), time_ms(cases[i][2]));
+    }
+    for (size_t i = 0; i < ARRAY_LEN(refused); i++)
+        assert_non_null(backup_schedule_parse(refused[i], &s));
+}
+
+static void locations_have_no_credentials_and_no_way_up(void **state)
+{
+    static const char *const refused[] = {
+        "/backups",        "file://backups",      "file:///",
+        "s3://",           "s3://key:secret@b",   "s3://b/a/../c",
+        "s3://b?secret=1", "s3://b?region=a%0Ab", "s3://b?endpoint=http://key:secret@host"};
+    arena a = {0};
+    backup_location l;
+    (void)state;
+    assert_null(backup_location_parse("file:///my%20backups/", &a, &l));
+    assert_string_equal(l.directory, "/my backups");
+    assert_null(backup_location_parse("s3://b//x/y?region=r&endpoint=http://[::1]:9000", &a, &l));
+    assert_string_equal(l.prefix, "x/y/");
+    assert_string_equal(l.endpoint, "http://[::1]:9000");
+    for (size_t i = 0; i < ARRAY_LEN(refused); i++)
+        assert_non_null(backup_location_parse(refused[i], &a, &l));
+    arena_done(&a);
+}
+
+/* ---- sealed objects ---- */
+
+static seal_keys keys_of(const char *file)
+{
+    arena a = {0};
+    seal_keys k = {0};
+    if (file)
+        assert_int_equal(seal_keys_parse(bytes_str(file), &a, &k, NULL), 0);
+    arena_done(&a);
+    return k;
+}
+
+/* Backwards and in odd pieces, as the retries of an upload may read it. */
+static bytes seal(const char *key_file, bytes content, arena *a)
+{
+    seal_keys k = keys_of(key_file);
+    object_source plain = object_source_of_bytes(&content), stored;
+    sealer *s = sealer_new(&k, "name", (uint8_t[SEAL_SALT_BYTES]){1}, &plain, &stored);
+    uint8_t *p = arena_array(a, uint8_t, stored.size);
+    for (size_t end = stored.size, n; end; end -= n) {
+        n = end < 200001 ? end : 200001;
+        assert_int_equal(stored.read(stored.arg, end - n, p + end - n, n, NULL), 0);
+    }
+    sealer_free(s);
+    return bytes_of(p, stored.size);
+}
+
+static int expect_piece(void *arg, bytes piece, err_info *err)
+{
+    bytes *rest = arg;
+    (void)err;
+    assert_true(piece.n <= rest->n);
+    assert_memory_equal(piece.p, rest->p, piece.n);
+    *rest = bytes_from(*rest, piece.n);
+    return 0;
+}
+
+/* Fails the test if anything but the content comes out. */
+static int unseal(const char *key_file, const char *name, bytes stored, bytes content)
+{
+    seal_keys k = keys_of(key_file);
+    object_sink sink = {expect_piece, &content};
+    unsealer *u = unsealer_new(&k, name, &sink);
+    int r = unsealer_write(u, stored, NULL);
+    r = r < 0 ? r : unsealer_finish(u, NULL);
+    unsealer_free(u);
+    assert_true(r < 0 || content.n == 0);
+    return r;
+}
+
+static void check_damage(const char *key_file, bytes stored, bytes content)
+{
+    const size_t places[] = {0, 5, 20, HEADER, stored.n / 2, stored.n - TAG, stored.n - 1};
+    for (size_t i = 0; i < ARRAY_LEN(places); i++) {
+        uint8_t *p = (uint8_t *)stored.p + places[i];
+        assert_true(unseal(key_file, "name", bytes_of(stored.p, places[i]), content) < 0);
+        *p ^= 1;
+        assert_true(unseal(key_file, "name", stored, content) < 0);
+        *p ^= 1;
+    }
+    assert_int_equal(unseal(key_file, "other name", stored, content), ERR_CORRUPT);
+}
+
+static void sealed_objects_open_only_unchanged(void **state)
+{
+    static const size_t sizes[] = {0, 1, CHUNK - 1, CHUNK, CHUNK + 1, 2 * CHUNK};
+    arena a = {0};
+    uint8_t *p = arena_array(&a, uint8_t, 2 * CHUNK);
+    (void)state;
+    for (size_t i = 0; i < 2 * CHUNK; i++)
+        p[i] = (uint8_t)(i % 251);
+    for (size_t i = 0; i < 2 * ARRAY_LEN(sizes); i++) {
+        const char *key_file = i % 2 ? KEY_A : NULL;
+        bytes content = bytes_of(p, sizes[i / 2]), stored = seal(key_file, content, &a);
+        assert_int_equal(unseal(key_file, "name", stored, content), 0);
+        check_damage(key_file, stored, content);
+    }
+    arena_done(&a);
+}
+
+static void the_first_key_encrypts_and_all_decrypt(void **state)
+{
+    arena a = {0};
+    bytes content = BYTES_LIT("a secret row"), stored = seal(KEY_A "\r\n" KEY_B, content, &a);
+    (void)state;
+    assert_null(memmem(stored.p, stored.n, content.p, content.n));
+    assert_int_equal(unseal("# new\n" KEY_B "\n " KEY_A " \n", "name", stored, content), 0);
+    assert_int_equal(unseal(KEY_B, "name", stored, content), ERR_CONFIG);
+    assert_int_equal(unseal(NULL, "name", stored, content), ERR_CONFIG);
+    assert_int_equal(unseal(KEY_A, "name", seal(NULL, content, &a), content), ERR_CONFIG);
+    arena_done(&a);
+}
+
+/* ---- commit logs ---- */
+
+enum { MINUTE = 60000, START = 100 * MINUTE };
+
+static void a_replay_takes_the_segments_between_the_backup_and_the_time(void **state)
+{
+    log_object objects[6];
+    for (int64_t i = 0; i < 6; i++)
+        objects[i] = (log_object){(uint64_t)i + 1, START + (i - 3) * 10 * MINUTE,
+                                  START + (i - 2) * 10 * MINUTE};
+    host_log log = {.status.next = 7, .n = 6, .objects = objects};
+    backup_id id = {"b", START};
+    backup_task t = {0};
+    unsigned first, end;
+    (void)state;
+    assert_int_equal(host_log_select(&t, &log, &id, START + 5 * MINUTE, &first, &end), 0);
+    assert_true(first == 2 && end == 4);
+    objects[4] = objects[5];
+    log.n = 5;
+    assert_int_equal(host_log_select(&t, &log, &id, START + 25 * MINUTE, &first, &end),
+                     ERR_CORRUPT);
+    assert_non_null(strstr(t.err.text, "/000000000005-*"));
+    log.n = 4;
+    assert_int_equal(host_log_select(&t, &log, &id, START + 25 * MINUTE, &first, &end),
+                     ERR_CORRUPT);
+    arena_done(&t.arena);
+}
+
+static void the_log_ends_where_too_many_nodes_are_missing(void **state)
+{
+    uuid ids[3] = {{{1}}, {{2}}, {{3}}};
+    backup_host hosts[3];
+    host_log logs[3];
+    for (int i = 0; i < 3; i++) {
+        hosts[i] = (backup_host){ids[i]};
+        logs[i] = (host_log){ids[i], {START - 1, START + 10 * (i + 1), 1, 3, ids}};
+    }
+    backup_manifest m = {{"b", START}, .n_hosts = 3, .hosts = hosts};
+    cluster_log log = {3, logs};
+    (void)state;
+    assert_int_equal(cluster_log_end(&log, &m, 0), START + 10);
+    assert_int_equal(cluster_log_end(&log, &m, 1), START + 20);
+    logs[2].status.members = ids + 1; /* the first node has left the ring */
+    logs[2].status.n_members = 2;
+    assert_int_equal(cluster_log_end(&log, &m, 0), START + 20);
+    logs[1].status.since_ms = START + 1; /* the second began after the backup */
+    assert_int_equal(cluster_log_end(&log, &m, 0), 0);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(schedules_name_their_next_time),
+        cmocka_unit_test(locations_have_no_credentials_and_no_way_up),
+        cmocka_unit_test(sealed_objects_open_only_unchanged),
+        cmocka_unit_test(the_first_key_encrypts_and_all_decrypt),
+        cmocka_unit_test(a_replay_takes_the_segments_between_the_backup_and_the_time),
+        cmocka_unit_test(the_log_ends_where_too_many_nodes_are_missing),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
