@@ -18,7 +18,7 @@ test('dashboard-long', find_program('/usr/bin/python3'),
 test('machines-long', find_program('/usr/bin/python3'),
   args: ['-m', 'pytest', '-q', '-rs', '-p', 'no:cacheprovider', files('compat/long/machines_long.py')],
   suite: 'long', timeout: 7200, is_parallel: false)
-# docs/operate/backup-restore.md with Medusa.
+# docs/operate/medusa.md.
 test('medusa-long', find_program('/usr/bin/python3'),
   args: ['-m', 'pytest', '-q', '-rs', '-p', 'no:cacheprovider', files('compat/long/medusa_long.py')],
   suite: 'long', timeout: 3600, is_parallel: false)

@@ -1,4 +1,4 @@
-/* restore.h: a start that follows a restore from a backup. See docs/operate/backup-restore.md.
+/* restore.h: a start that follows a restore from a backup. See docs/operate/snapshots.md.
  *
  * Two things count as a restore: table directories that were replaced while the node was stopped
  * (folders.c), and commit log segments that restore_command brings back (archive_plan.c). Both

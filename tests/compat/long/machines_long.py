@@ -5,9 +5,6 @@ What it would build or download can be given instead:
     ILION_TEST_ROOT         a root as machines.make_root makes it
     ILION_TEST_PACKAGES     the directory that scripts/package has written
     ILION_TEST_EARLIER      the prefix that scripts/install of the earlier release has written
-    ILION_TEST_MEDUSA       a virtual environment of /usr/bin/python3 with cassandra-medusa
-
-The machines cannot reach PyPI, so they get a copy of that environment in place of the page's pip command.
 """
 import contextlib
 import json
@@ -39,7 +36,7 @@ EARLIER_FILES = {
         '[Service]\nType=forking\nRuntimeDirectory=ilion\nPIDFile=/run/ilion/pid\nExecStart=\nExecStart=/usr/libexec/ilion/start\n',
     'usr/libexec/ilion/start': '''#!/bin/sh -e
 cp /etc/ilion/*.properties /run/ilion
-sed -E '/^(initial_superuser_password|admin_login|admin_encryption_options):/d' /etc/ilion/cassandra.yaml >/run/ilion/cassandra.yaml
+sed -E '/^(initial_superuser_password|admin_login|admin_encryption_options|backup_.*):/d' /etc/ilion/cassandra.yaml >/run/ilion/cassandra.yaml
 CASSANDRA_CONF=/run/ilion exec cassandra -p /run/ilion/pid
 ''',
     'usr/bin/nodetool': '''#!/bin/bash
@@ -97,18 +94,15 @@ def site(tmp_path_factory):
     earlier = given('ILION_TEST_EARLIER', work / 'earlier', lambda prefix: sh(
         'mkdir "$2.source"; git archive "$1" | tar -x -C "$2.source"; BUILD_DIR=build "$2.source/scripts/install" "$2"',
         EARLIER, prefix))
-    medusa = given('ILION_TEST_MEDUSA', work / 'medusa', lambda path: sh(
-        '/usr/bin/python3 -m venv "$1"; "$1/bin/pip" install --quiet cassandra-medusa', path))
     shared = work / 'shared'
     (shared / 'backup').mkdir(parents=True)
     shutil.copytree(dist, shared / 'dist')
     shutil.copytree(earlier, shared / 'earlier', symlinks=True)
-    shutil.copytree(medusa / 'lib', shared / 'medusa-lib')
     [package], [tool] = (shared / 'dist').glob('ilion_*.deb'), (shared / 'dist').glob('ilion-cluster_*.deb')
     repackage(package, shared / 'earlier.deb', '0.2.0', EARLIER_FILES, earlier)
     repackage(package, shared / 'broken.deb', '98', {'usr/libexec/ilion/iliond': '#!/bin/sh\necho a broken release\nexit 1\n'})
     repackage(package, shared / 'later.deb', '99', {})
-    make_mirror(base, shared, [package, tool, EARLIER_LIBRARIES, 'python3-venv', 'curl'])
+    make_mirror(base, shared, [package, tool, EARLIER_LIBRARIES, 'curl'])
     subprocess.run(['ssh-keygen', '-q', '-t', 'ed25519', '-N', '', '-f', shared / 'key'], check=True)
     yield base, shared
     shutil.rmtree(work)
@@ -170,14 +164,6 @@ def states(status):
     return dict((address, state) for state, address in re.findall(r'(?m)^([UD][NLJM]) +(\S+)', status))
 
 
-def set_up_medusa(host, address):
-    install = blocks('Install Medusa')[0].replace('/opt/medusa/bin/pip install cassandra-medusa', '''
-        rm -r /opt/medusa/lib; ln -s /srv/shared/medusa-lib /opt/medusa/lib
-        printf '#!/opt/medusa/bin/python\\nfrom medusa.medusacli import cli\\ncli()\\n' >/opt/medusa/bin/medusa
-        chmod +x /opt/medusa/bin/medusa''')
-    host.run(f'ADDRESS={address}\n{install}{blocks("Configure backups")[1]}')
-
-
 def test_the_life_of_a_secured_cluster(at):
     hosts = [at.host(address) for address in ADDRESSES]
     created = at.run(blocks('Create the cluster')[1].replace('--package dist', '--package /srv/shared/earlier.deb'))
@@ -204,26 +190,17 @@ def test_the_life_of_a_secured_cluster(at):
         found = {str(row['k']): row['v'] for row in map(json.loads, re.findall('{.*}', output))}
         assert found == {key: least for key, (least, _) in rows.items()}
 
-    at.run(blocks('Configure backups')[0])
-    for host in hosts:
-        set_up_medusa(host, host.address)
-        backups = host.run('export AWS_EC2_METADATA_DISABLED=true\n' + blocks('Back up')[0])
-    [backup] = os.listdir(at.shared / 'backup/shop/index/backup_index')
-    assert 'Incomplete' not in backups
+    back_up = blocks('Back up')[0]
+    assert re.search(r'(?m)^first .* 3/3 ', at.run(back_up))
 
     hosts[2].power_off()
     at.wait_for_ring(HEALTHY | {'10.0.0.13': 'DN'})
     hosts[2] = at.host('10.0.0.14')
     at.run(blocks('Replace a lost node')[0])
     check_rows('10.0.0.14')
-    set_up_medusa(hosts[2], '10.0.0.13')
 
     at.run(f'{CQLSH} 10.0.0.11 -e "TRUNCATE shop.t; INSERT INTO shop.t (k, v) VALUES (-1, -1)"')
-    stop, restore = blocks('Restore')
-    at.run(stop)
-    for host in hosts:
-        print(host.run(f'export AWS_EC2_METADATA_DISABLED=true BACKUP={backup}\n{restore}')[-1000:])
-    at.wait_for_ring(dict.fromkeys(['10.0.0.11', '10.0.0.12', '10.0.0.14'], 'UN'))
+    at.run(back_up.splitlines(True)[0] + blocks('Restore')[0])
     check_rows('10.0.0.11')
 
     assert 'nothing was deleted' in at.fail(blocks('Destroy the cluster')[0], data='yes\n')

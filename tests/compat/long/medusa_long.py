@@ -1,4 +1,4 @@
-"""cassandra-medusa backs up and restores a ring, with the medusa.ini of docs/operate/backup-restore.md.
+"""cassandra-medusa backs up and restores a ring, with the medusa.ini of docs/operate/medusa.md.
 
 Needs root, and `medusa`, `minio` and `sshd` in PATH. Everything runs in a network namespace that has only a loopback
 interface. Each node has a mount namespace in which its directory is NODE, so that one command line fits all nodes.
@@ -23,7 +23,7 @@ from test_ring import CL, PATIENCE_S, Ring, SimpleStatement, change_config
 from cassandra.auth import PlainTextAuthProvider
 
 NODE = '/run/node'
-INI, S3_INI = re.findall(r'(?s)```ini\n(.*?)```', (ROOT / 'docs/operate/backup-restore.md').read_text())
+INI, S3_INI = re.findall(r'(?s)```ini\n(.*?)```', (ROOT / 'docs/operate/medusa.md').read_text())
 KEY, SECRET = 'test-key', 'test-secret'
 ENVIRONMENT = {'AWS_EC2_METADATA_DISABLED': 'true', 'MINIO_ROOT_USER': KEY, 'MINIO_ROOT_PASSWORD': SECRET,
                'MINIO_UPDATE': 'off', 'MINIO_BROWSER': 'off'}

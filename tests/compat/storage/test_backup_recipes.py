@@ -1,4 +1,4 @@
-"""The shell blocks of docs/operate/backup-restore.md, run as they stand; and what they must refuse."""
+"""The shell blocks of docs/operate/snapshots.md, run as they stand; and what they must refuse."""
 import datetime
 import os
 import pathlib
@@ -14,7 +14,7 @@ import wire
 from conftest import ROOT, Node, require_program
 from test_ring import Ring
 
-PAGE = (ROOT / 'docs/operate/backup-restore.md').read_text()
+PAGE = (ROOT / 'docs/operate/snapshots.md').read_text()
 BLOCKS = {section.partition('\n')[0]: re.findall(r'(?s)```sh\n(.*?)```', section)
           for section in re.split(r'(?m)^## ', PAGE)[1:]}
 KEYSPACE = "CREATE KEYSPACE shop WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 1};"

@@ -89,7 +89,7 @@ def test_backups(node, session, keyspace):
 
 
 def test_restore(node, session, keyspace):
-    """A snapshot is taken, all is lost, all is there again: as docs/operate/backup-restore.md tells."""
+    """A snapshot is taken, all is lost, all is there again: as docs/operate/snapshots.md tells."""
     session.execute('CREATE TABLE t (k int PRIMARY KEY, v int)')
     fill(session, 't', 20)
     ok(node, 'snapshot', '-t', 'one', '-cf', 't', keyspace)
