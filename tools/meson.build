@@ -1,5 +1,5 @@
 stress_lib = static_library('stress', 'stress/histogram.c', 'stress/native.c', 'stress/pauses.c',
-  'stress/redis.c', 'stress/run.c', 'stress/thrift.c', 'stress/zipfian.c', include_directories: inc,
+  'stress/redis.c', 'stress/run.c', 'stress/statements.c', 'stress/thrift.c', 'stress/zipfian.c', include_directories: inc,
   dependencies: [runtime_uv, native, proto_thrift, libm])
 stress = declare_dependency(link_with: stress_lib, dependencies: [runtime_uv, native, proto_thrift],
   include_directories: inc)

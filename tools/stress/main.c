@@ -8,11 +8,16 @@
 #include "base/version.h"
 #include "tools/stress/stress.h"
 
+enum { HOSTS_MAX = 1024 };
+
 static const char usage[] =
-    "usage: ilion-stress write|read|mixed|scan|series [options]\n"
+    "usage: ilion-stress write|read|mixed|scan|series|counter|collections|batch [options]\n"
     "  scan           reads 1 to 100 rows from a key on, and inserts new keys\n"
-    "  series         appends to one partition for each key, and reads its latest 100 rows\n"
-    "  -H HOST        address of a node (127.0.0.1)\n"
+    "  series         appends to one partition for each key, and reads its latest rows\n"
+    "  counter        increments and reads one counter for each key\n"
+    "  collections    writes and reads rows with five collections of five elements\n"
+    "  batch          writes several rows of a partition in one batch, and reads them\n"
+    "  -H HOST,...    addresses of nodes; connections are spread over them (127.0.0.1)\n"
     "  -P native|native5|thrift|redis   protocol (native: version 4)\n"
     "  -p PORT        port (9042; Thrift 9160; Redis 6379)\n"
     "  -c N           connections (50)\n"
@@ -26,11 +31,13 @@ static const char usage[] =
     "  -z             keys follow YCSB's Zipfian distribution\n"
     "  -u             each write has another value (else each connection repeats one)\n"
     "  -v BYTES       size of values (100)\n"
-    "  -b N           columns that each write sets by one batch_mutate (Thrift; else insert)\n"
-    "  -m PERCENT     reads in mixed, scan and series (50)\n"
+    "  -b N           columns that each write sets by one batch_mutate (Thrift; else insert), or "
+    "statements of a batch (10)\n"
+    "  -R N           rows that a read of a series returns (100)\n"
+    "  -m PERCENT     reads in every load but write and read (50)\n"
     "  -l LEVEL       consistency level (ONE)\n"
     "  -f N           replication factor of a new keyspace (1)\n"
-    "  -i             writes are conditional: IF EXISTS\n"
+    "  -i             writes are conditional: IF EXISTS, in a batch on its first statement\n"
     "  -x             do not create the keyspace and the table\n"
     "  -w             watch for pauses of the machine itself, and print latencies without them, "
     "too (server_...)\n"
@@ -57,7 +64,8 @@ static int bad(const char *what, const char *value)
 
 static int parse_kind(const char *word, stress_kind *ret)
 {
-    static const char *const names[] = {"write", "read", "mixed", "scan", "series"};
+    static const char *const names[] = {"write",  "read",    "mixed",       "scan",
+                                        "series", "counter", "collections", "batch"};
     for (unsigned i = 0; i < ARRAY_LEN(names); i++)
         if (word && !strcmp(word, names[i])) {
             *ret = (stress_kind)i;
@@ -85,7 +93,7 @@ static int parse_count(int c, stress_options *o)
         double least, most;
     } bounds[] = {{'p', 1, 65535},   {'c', 1, 100000}, {'q', 1, 32767}, {'n', 1, 1e15},
                   {'d', 0.001, 1e9}, {'r', 0, 1e9},    {'k', 1, 1e15},  {'v', 0, 16 << 20},
-                  {'m', 0, 100},     {'f', 1, 1000},   {'b', 1, 10000}};
+                  {'m', 0, 100},     {'f', 1, 1000},   {'b', 1, 10000}, {'R', 1, 1e6}};
     double v = 0;
     for (size_t i = 0; i < sizeof bounds / sizeof *bounds; i++)
         if (bounds[i].option == c && parse_number(optarg, bounds[i].least, bounds[i].most, &v) < 0)
@@ -124,6 +132,9 @@ static int parse_count(int c, stress_options *o)
     case 'b':
         o->columns = (unsigned)v;
         return 0;
+    case 'R':
+        o->rows = (unsigned)v;
+        return 0;
     }
     return -1;
 }
@@ -140,12 +151,19 @@ static int find_wire(const char *name, const stress_wire **ret)
     return -1;
 }
 
+/* Splits the list in place. */
+static int parse_hosts(char *list, stress_options *o)
+{
+    for (o->n_hosts = 0; list && o->n_hosts < HOSTS_MAX;)
+        o->hosts[o->n_hosts++] = strsep(&list, ",");
+    return list ? -1 : 0;
+}
+
 static int parse_option(int c, stress_options *o)
 {
     switch (c) {
     case 'H':
-        o->host = optarg;
-        return 0;
+        return parse_hosts(optarg, o);
     case 'P':
         return find_wire(optarg, &o->wire);
     case 's':
@@ -178,10 +196,31 @@ static int parse_option(int c, stress_options *o)
     }
 }
 
+/* Why these options do not go together, or NULL. */
+static const char *find_conflict(const stress_options *o)
+{
+    bool native = o->wire->port == stress_native.port;
+    if (o->conditional && !native)
+        return "-i requires the native protocol";
+    if (o->kind > STRESS_SERIES && !native)
+        return "counter, collections and batch require the native protocol";
+    if (o->kind > STRESS_MIXED && !native)
+        return "scan and series require the native protocol";
+    if (o->conditional && o->kind == STRESS_SERIES)
+        return "-i does not apply to series";
+    if (o->conditional && (o->kind == STRESS_COUNTER || o->kind == STRESS_COLLECTIONS))
+        return "-i does not apply to counter and collections";
+    if (o->rows && o->kind != STRESS_SERIES)
+        return "-R applies only to series";
+    return o->sequential && o->zipfian ? "-s and -z exclude each other" : NULL;
+}
+
 int main(int argc, char **argv)
 {
     version_exit_if_asked("ilion-stress", argc, argv);
-    job j = {.o = {.host = "127.0.0.1",
+    const char *hosts[HOSTS_MAX] = {"127.0.0.1"};
+    job j = {.o = {.hosts = hosts,
+                   .n_hosts = 1,
                    .connections = 50,
                    .in_flight = 1,
                    .seconds = 10,
@@ -199,21 +238,17 @@ int main(int argc, char **argv)
             return 0;
         }
     if (parse_kind(argc > 1 ? argv[1] : NULL, &j.o.kind) < 0)
-        return bad("specify write, read, mixed, scan or series", NULL);
+        return bad("specify write, read, mixed, scan, series, counter, collections or batch", NULL);
     optind = 2;
-    while ((c = getopt(argc, argv, "H:P:p:c:q:n:d:r:k:sv:m:l:f:b:ixQwzu")) >= 0)
+    while ((c = getopt(argc, argv, "H:P:p:c:q:n:d:r:k:sv:m:l:f:b:R:ixQwzu")) >= 0)
         if (parse_option(c, &j.o) < 0)
             return bad("not understood", optarg);
     if (optind < argc)
         return bad("unexpected argument", argv[optind]);
-    if (j.o.conditional && j.o.wire->port != stress_native.port)
-        return bad("-i requires the native protocol", NULL);
-    if (j.o.kind > STRESS_MIXED && j.o.wire->port != stress_native.port)
-        return bad("scan and series require the native protocol", NULL);
-    if (j.o.conditional && j.o.kind == STRESS_SERIES)
-        return bad("-i does not apply to series", NULL);
-    if (j.o.sequential && j.o.zipfian)
-        return bad("-s and -z exclude each other", NULL);
+    if (find_conflict(&j.o))
+        return bad(find_conflict(&j.o), NULL);
+    if (!j.o.rows)
+        j.o.rows = 100;
     if (!j.o.port)
         j.o.port = j.o.wire->port;
     runtime_options o = {.workers = 1, .io_threads = 1, .long_threads = 1, .log = &log_stderr};

@@ -2,35 +2,7 @@
 #include "proto/native/native.h"
 #include "model/row/row.h"
 #include "proto/native/checked.h"
-#include "tools/stress/stress.h"
-
-enum { SCAN_ROWS_MAX = 100 };
-
-/* A write binds the value, the key and, in a series, the time. A read binds the key and, in a scan,
- * the limit. */
-typedef struct statements {
-    const char *table, *write, *read;
-} statements;
-
-static statements statements_of(const stress_options *o)
-{
-    if (o->kind == STRESS_SERIES)
-        return (statements){
-            "CREATE TABLE IF NOT EXISTS stress.series (key text, at bigint, value blob, "
-            "PRIMARY KEY (key, at)) WITH CLUSTERING ORDER BY (at DESC) AND "
-            "default_time_to_live = 1800 AND compaction = {'class': "
-            "'TimeWindowCompactionStrategy', 'compaction_window_unit': 'MINUTES', "
-            "'compaction_window_size': 1}",
-            "INSERT INTO stress.series (value, key, at) VALUES (?, ?, ?)",
-            "SELECT at, value FROM stress.series WHERE key = ? LIMIT 100"};
-    return (statements){
-        "CREATE TABLE IF NOT EXISTS stress.standard (key text PRIMARY KEY, value blob)",
-        o->conditional ? "UPDATE stress.standard SET value = ? WHERE key = ? IF EXISTS"
-                       : "INSERT INTO stress.standard (value, key) VALUES (?, ?)",
-        o->kind == STRESS_SCAN
-            ? "SELECT key, value FROM stress.standard WHERE token(key) >= token(?) LIMIT ?"
-            : "SELECT value FROM stress.standard WHERE key = ?"};
-}
+#include "tools/stress/statements.h"
 
 static native_params params(const stress_connection *c, bytes *values, unsigned n)
 {
@@ -160,7 +132,7 @@ static int co_fn setup(stress_run *run, stress_connection *c, err_info *e)
     if (code == 0)
         code = ask(c, OP_QUERY, bytes_str(ks), &r, e);
     if (code == 0)
-        code = ask(c, OP_QUERY, bytes_str(statements_of(run->o).table), &r, e);
+        code = ask(c, OP_QUERY, bytes_str(statements_of(run->o, &c->arena).table), &r, e);
     return code;
 }
 
@@ -182,44 +154,28 @@ static int co_fn prepare(stress_connection *c, bytes text, bool write, err_info 
 static int co_fn open_connection(stress_connection *c, err_info *e)
 {
     native_response r;
+    statements both = statements_of(c->run->o, &c->arena);
     int code = ask(c, OP_STARTUP, BYTES_NULL, &r, e);
     if (code == 0)
-        code = prepare(c, bytes_str(statements_of(c->run->o).write), true, e);
+        code = prepare(c, bytes_str(both.write), true, e);
     if (code == 0)
-        code = prepare(c, bytes_str(statements_of(c->run->o).read), false, e);
+        code = prepare(c, bytes_str(both.read), false, e);
     return code;
-}
-
-/* The value that follows the key; null if the statement has none. */
-static bytes last_value(stress_run *r, bool write, uint8_t out[8])
-{
-    if (r->o->kind == STRESS_SERIES && write) {
-        int64_t now_us = env_now_us(r->env);
-        r->last_append_us = now_us > r->last_append_us ? now_us : r->last_append_us + 1;
-        put_be64(out, (uint64_t)r->last_append_us);
-        return bytes_of(out, 8);
-    }
-    if (r->o->kind == STRESS_SCAN && !write) {
-        put_be32(out, (uint32_t)(1 + env_random(r->env) % SCAN_ROWS_MAX));
-        return bytes_of(out, 4);
-    }
-    return BYTES_NULL;
 }
 
 static void put(stress_connection *c, bool write, uint64_t key, uint16_t tag)
 {
-    uint8_t text[STRESS_KEY], last[8];
+    bytes *values;
+    unsigned n = statements_bind(c, write, key, &values);
     int version = version_of(c);
     buf *out = stream_output(c->stream);
     native_header h = {.version = (uint8_t)version, .opcode = OP_EXECUTE, .stream = (int16_t)tag};
     size_t at = native_begin(out, &h);
-    stress_key(key, text);
-    bytes values[3] = {bytes_of(c->value, c->run->o->value_bytes), bytes_of(text, sizeof text),
-                       last_value(c->run, write, last)};
-    native_params p = params(c, write ? values : values + 1, (write ? 2 : 1) + (values[2].n > 0));
+    native_params p = params(c, values, n);
     native_put_execute(out, version, bytes_of(write ? c->write_id : c->read_id, 16),
                        bytes_of(c->columns_id[write], 16), &p);
     finish(c, at);
+    arena_reset(&c->arena);
 }
 
 static int take(stress_connection *c, bytes in, size_t *ret_used, uint16_t *ret_tag,

@@ -26,7 +26,7 @@ static void put(stress_connection *c, bool write, uint64_t key, uint16_t tag)
     buf_put(out, text, STRESS_KEY);
     if (write) {
         buf_printf(out, "\r\n$%zu\r\n", c->run->o->value_bytes);
-        buf_put(out, c->value, c->run->o->value_bytes);
+        buf_bytes(out, stress_value(c));
     }
     buf_str(out, "\r\n");
 }

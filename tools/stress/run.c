@@ -34,6 +34,12 @@ static const uint8_t *next_value(stress_run *r)
     return r->values + env_random(r->env) % STRESS_VALUE_POOL;
 }
 
+bytes stress_value(const stress_connection *c)
+{
+    const stress_options *o = c->run->o;
+    return bytes_of(o->distinct_values ? next_value(c->run) : c->value, o->value_bytes);
+}
+
 static bool is_write(stress_run *r)
 {
     if (r->o->kind >= STRESS_MIXED)
@@ -54,8 +60,6 @@ static void send_one(stress_connection *c, int64_t due_us)
     c->order[c->order_tail++ % c->run->o->in_flight] = tag;
     c->in_flight++;
     bool write = is_write(c->run);
-    if (write && c->run->o->distinct_values)
-        c->value = next_value(c->run);
     c->run->o->wire->put(c, write, next_key(c->run, write), tag);
     c->run->sent++;
 }
@@ -186,8 +190,8 @@ static void connection_done(stress_connection *c)
 static int co_fn connection_connect(stress_connection *c, err_info *e)
 {
     const stress_options *o = c->run->o;
-    return env_connect(c->run->env, o->host, o->port, env_mono_us(c->run->env) + 10000000,
-                       &c->stream, e);
+    return env_connect(c->run->env, o->hosts[c->index % o->n_hosts], o->port,
+                       env_mono_us(c->run->env) + 10000000, &c->stream, e);
 }
 
 static void co_fn run_connection(void *arg)

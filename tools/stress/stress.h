@@ -19,6 +19,9 @@ typedef enum stress_kind {
     STRESS_MIXED,
     STRESS_SCAN,   /* short range scans and inserts of new keys: YCSB's workload E */
     STRESS_SERIES, /* appends to wide partitions and reads of their latest rows */
+    STRESS_COUNTER,
+    STRESS_COLLECTIONS, /* rows with five collections */
+    STRESS_BATCH,       /* batches on one partition, and reads of all its rows */
 } stress_kind;
 
 enum { STRESS_VALUE_POOL = 1 << 20 }; /* bytes of text from which distinct values are cut */
@@ -27,7 +30,8 @@ typedef struct stress_wire stress_wire;
 
 typedef struct stress_options {
     stress_kind kind;
-    const char *host;
+    const char **hosts; /* connections go to them in turn */
+    unsigned n_hosts;
     uint16_t port;
     unsigned connections, in_flight;
     uint64_t operations;  /* 0: by duration */
@@ -37,7 +41,8 @@ typedef struct stress_options {
     bool zipfian;         /* random keys are skewed */
     size_t value_bytes;
     bool distinct_values; /* else each connection always writes the same value */
-    unsigned columns;     /* that a write sets at once, and makes one request for (Thrift) */
+    unsigned columns;     /* of a batch_mutate, or the statements of a batch; 0: not given */
+    unsigned rows;        /* that a read of a series returns */
     consistency cl;
     unsigned read_percent; /* of the kinds that read and write */
     bool conditional;      /* writes have IF EXISTS */
@@ -68,8 +73,8 @@ typedef struct stress_connection {
     bool checked;              /* native5: since the handshake */
     buf unwrapped;             /* messages out of checked frames, and how much of it is done with */
     size_t taken;
-    const uint8_t *value; /* of the next write; in the run's pool */
-    arena arena;          /* reset for every answer */
+    const uint8_t *value; /* of its writes, unless they are distinct; in the run's pool */
+    arena arena;          /* reset after every request and answer */
     bool done;
 } stress_connection;
 
@@ -105,6 +110,8 @@ struct stress_wire {
 
 extern const stress_wire stress_native, stress_native5, stress_thrift, stress_redis;
 
+/* The value for the next cell that a connection writes. */
+bytes stress_value(const stress_connection *c);
 /* The tag of the oldest request, for wires whose answers have none and come in order. */
 uint16_t stress_oldest(stress_connection *c);
 

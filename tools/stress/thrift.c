@@ -81,7 +81,7 @@ static thrift_column column_of(const stress_connection *c, bytes name)
 {
     thrift_column one = thrift_column_default;
     one.name = name;
-    one.value = bytes_of(c->value, c->run->o->value_bytes);
+    one.value = stress_value(c);
     one.has_timestamp = true;
     one.timestamp = env_now_us(c->run->env);
     return one;

@@ -40,6 +40,20 @@ def test_scan_inserts_only_new_keys(node, session):
     assert session.execute('SELECT count(*) FROM stress.standard').one()[0] == 300
 
 
-@pytest.mark.parametrize('words', [('scan', '-P', 'thrift'), ('series', '-i'), ('read', '-s', '-z')])
+def test_counters_collections_and_batches(node, session):
+    for kind in 'counter', 'collections':
+        assert stress(node, kind, '-m', 0, '-s', '-n', 30, '-k', 10, '-v', 3).returncode == 0
+    assert [r.n for r in session.execute('SELECT n FROM stress.counters')] == [3] * 10
+    rows = session.execute('SELECT s1, s2, l, m1, m2 FROM stress.collections')
+    assert [[len(c) for c in row] for row in rows] == [[5] * 5] * 10
+    assert stress(node, 'batch', '-m', 0, '-s', '-n', 2, '-k', 2, '-b', 3).returncode == 0
+    assert stress(node, 'batch', '-m', 0, '-s', '-n', 4, '-k', 4, '-i').returncode == 0  # two of these exist
+    assert [r.item for r in session.execute('SELECT item FROM stress.batches')] == [*range(10)] * 2
+    for kind in 'counter', 'collections', 'batch':
+        assert stress(node, kind, '-m', 100, '-n', 20, '-k', 10).returncode == 0
+
+
+@pytest.mark.parametrize('words', [('scan', '-P', 'thrift'), ('series', '-i'), ('read', '-s', '-z'), ('counter', '-i'),
+                                   ('batch', '-P', 'thrift'), ('read', '-R', 5)])
 def test_options_that_cannot_apply_are_refused(node, words):
     assert stress(node, *words).returncode == 2
