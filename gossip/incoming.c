@@ -434,10 +434,10 @@ static int start_forwarded(incoming *c, internode_frame *f, err_info *e)
  * an error that ends the connection. */
 static int64_t take_frames(incoming *c)
 {
+    err_info e = {0};
     for (;;) {
         internode_frame f;
         size_t size;
-        err_info e = {0};
         if (!has_room(c) || stream_unsent(c->stream) > UNSENT_MAX || c->lane->stopping)
             return INTERNODE_HEADER;
         int r = internode_read_frame(stream_input(c->stream), &f, &size, &e);

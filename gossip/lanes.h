@@ -9,11 +9,18 @@ enum {
     SLOTS_MAX = 1 << 20, /* requests waiting for one peer */
     SAID_MAX = 16,
     IDLE_TASKS_MAX = 64,
+    RECENT_LINKS = 31,
 };
 
 typedef struct lane lane;
 
 typedef enum link_state { LINK_IDLE, LINK_CONNECTING, LINK_UP } link_state;
+
+/* The deadline is here so that a sweep need not touch the waits. */
+typedef struct wait_slot {
+    message_wait *wait; /* NULL: the slot is free */
+    int64_t deadline;
+} wait_slot;
 
 /* To one peer, for one purpose. Never freed before the lane. */
 typedef struct peer_link {
@@ -28,7 +35,7 @@ typedef struct peer_link {
     buf queue;       /* frames, while connecting */
     unsigned n_queued[MESSAGE_CLASSES];
     link_counts counts;
-    vec(message_wait *) slots; /* by the low bits of the id */
+    vec(wait_slot) slots; /* by the low bits of the id */
     vec(uint32_t) free_slots;
     uint64_t serial;
     int64_t retry_us; /* not before */
@@ -50,7 +57,8 @@ struct lane {
     messaging *m;
     env *env;
     map links;
-    list incoming; /* of struct incoming */
+    peer_link *recent[RECENT_LINKS]; /* by where the caller had the address; saves hashing it */
+    list incoming;                   /* of struct incoming */
     unsigned n_incoming;
     list greeting; /* those of them before the end of their handshake, the oldest first */
     unsigned n_greeting;
@@ -129,7 +137,7 @@ void links_add_traffic(const lane *l, const map *by_address);
 peer_link *link_get(lane *l, const char *peer, internode_purpose purpose);
 /* Queues or sends a frame; connects when needed. */
 int link_send(peer_link *p, const internode_frame *f, err_info *err);
-int link_add_wait(peer_link *p, message_wait *w, err_info *err);
+int link_add_wait(peer_link *p, message_wait *w, int64_t deadline, err_info *err);
 void link_remove_wait(message_wait *w);
 /* Connection and waits end; what follows connects anew. */
 void link_drop(peer_link *p);

@@ -15,7 +15,7 @@ enum {
 
 /* ---- replies that are waited for ---- */
 
-int link_add_wait(peer_link *p, message_wait *w, err_info *err)
+int link_add_wait(peer_link *p, message_wait *w, int64_t deadline, err_info *err)
 {
     uint32_t slot;
     if (p->free_slots.n) {
@@ -24,9 +24,9 @@ int link_add_wait(peer_link *p, message_wait *w, err_info *err)
         if (p->slots.n == SLOTS_MAX)
             return err_set(err, ERR_OVERLOADED, "too many requests to /%s are pending", p->address);
         slot = (uint32_t)p->slots.n;
-        vec_push(&p->slots, NULL);
+        vec_push(&p->slots, (wait_slot){0});
     }
-    p->slots.p[slot] = w;
+    p->slots.p[slot] = (wait_slot){w, deadline};
     w->peer = p;
     w->id = ++p->serial << SLOT_BITS | slot;
     stat_add(&p->lane->stats.pending, 1);
@@ -39,8 +39,8 @@ void link_remove_wait(message_wait *w)
     uint32_t slot = (uint32_t)(w->id & (SLOTS_MAX - 1));
     if (!p)
         return;
-    must(slot < p->slots.n && p->slots.p[slot] == w);
-    p->slots.p[slot] = NULL;
+    must(slot < p->slots.n && p->slots.p[slot].wait == w);
+    p->slots.p[slot].wait = NULL;
     vec_push(&p->free_slots, slot);
     stat_add(&p->lane->stats.pending, -1);
     w->peer = NULL;
@@ -55,15 +55,15 @@ static void settle(message_wait *w, int result, bytes body, const err_info *err)
 static void fail_waits(peer_link *p, const err_info *err)
 {
     for (size_t i = 0; i < p->slots.n; i++)
-        if (p->slots.p[i])
-            settle(p->slots.p[i], err->code, BYTES_NULL, err);
+        if (p->slots.p[i].wait)
+            settle(p->slots.p[i].wait, err->code, BYTES_NULL, err);
 }
 
 void link_sweep(peer_link *p, int64_t now_us)
 {
     for (size_t i = 0; i < p->slots.n; i++) {
-        message_wait *w = p->slots.p[i];
-        if (!w || w->deadline > now_us)
+        message_wait *w = p->slots.p[i].wait;
+        if (!w || p->slots.p[i].deadline > now_us)
             continue;
         err_info err = {0};
         const char *verb = verb_name(w->verb);
@@ -74,22 +74,26 @@ void link_sweep(peer_link *p, int64_t now_us)
     }
 }
 
-/* A reply to a request that nobody waits for any more is nothing bad. */
-static void take_reply(peer_link *p, const internode_frame *f)
+static void settle_with_error(const peer_link *p, message_wait *w, bytes body)
 {
     err_info err = {0};
+    if (error_body_decode(body, &err, &err) < 0)
+        err_set(&err, ERR_SERVER, "/%s sent a malformed error response", p->address);
+    settle(w, err.code, BYTES_NULL, &err);
+}
+
+/* Ignores the reply to a request that was cancelled or has timed out. */
+static void take_reply(peer_link *p, const internode_frame *f)
+{
     uint32_t slot = (uint32_t)(f->id & (SLOTS_MAX - 1));
-    message_wait *w = slot < p->slots.n ? p->slots.p[slot] : NULL;
+    message_wait *w = slot < p->slots.n ? p->slots.p[slot].wait : NULL;
     stat_add(&p->lane->stats.replies_received, 1);
     if (!w || w->id != f->id)
         return;
-    if (!(f->flags & FRAME_ERROR)) {
+    if (f->flags & FRAME_ERROR)
+        settle_with_error(p, w, f->body);
+    else
         settle(w, 0, f->body, NULL);
-        return;
-    }
-    if (error_body_decode(f->body, &err, &err) < 0)
-        err_set(&err, ERR_SERVER, "/%s sent a malformed error response", p->address);
-    settle(w, err.code, BYTES_NULL, &err);
 }
 
 /* ---- a connection ---- */
@@ -454,7 +458,7 @@ void links_add_traffic(const lane *l, const map *by_address)
 
 /* ---- life ---- */
 
-peer_link *link_get(lane *l, const char *peer, internode_purpose purpose)
+static peer_link *find_or_add(lane *l, const char *peer, internode_purpose purpose)
 {
     if (strlen(peer) > INTERNODE_ADDRESS_MAX)
         return NULL;
@@ -468,6 +472,15 @@ peer_link *link_get(lane *l, const char *peer, internode_purpose purpose)
     p->address = p->name + 1;
     map_put(&l->links, bytes_str(p->name), p);
     return p;
+}
+
+/* NULL: the address is too long. */
+peer_link *link_get(lane *l, const char *peer, internode_purpose purpose)
+{
+    peer_link **recent = &l->recent[(uintptr_t)peer % RECENT_LINKS];
+    if (!*recent || (*recent)->purpose != purpose || strcmp((*recent)->address, peer) != 0)
+        *recent = find_or_add(l, peer, purpose);
+    return *recent;
 }
 
 void link_free(peer_link *p)

@@ -50,9 +50,8 @@ int messaging_send(messaging *m, request *rq, const message *q)
 
 static int begin_wait(peer_link *p, const request *rq, verb v, message_wait *w)
 {
-    w->deadline = rq->deadline;
     w->verb = v;
-    return link_add_wait(p, w, rq->err);
+    return link_add_wait(p, w, rq->deadline, rq->err);
 }
 
 static int send_request(messaging *m, request *rq, const message *q, message_wait *w)

@@ -101,7 +101,6 @@ struct message_wait {
     /* private */
     struct peer_link *peer;
     uint64_t id;
-    int64_t deadline;
     verb verb;
 };
 int messaging_request(messaging *m, request *rq, const message *q, message_wait *w);

@@ -457,6 +457,7 @@ node *node_new(const config *c, env *home, err_info *err)
         w->memory_share = n->client_memory.shared_max / n->n_workers;
         list_init(&w->tasks);
         list_init(&w->idle_tasks);
+        co_mutex_init(&w->next_burst);
         list_init(&w->listeners);
         list_init(&w->connections);
     }

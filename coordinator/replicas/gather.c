@@ -11,6 +11,10 @@
 
 enum {
     GATHER_MAGIC = 0x47415448,
+    /* jemalloc allocates these sizes 16 at a time, and powers of two of such a size nearly one by
+     * one. That matters because a burst of requests exceeds its thread cache. */
+    MEMORY_BYTES = 1280,
+    HERE_BYTES = 1792,
     AGAIN_US = 100000,
     PATIENCE = 10 /* with who is to pass a question on: this part of the time that there is */
 };
@@ -61,7 +65,7 @@ void co_fn gathers_drain(coordinator *c)
 gather *gather_new(coordinator *c, const request *rq, ring *r, int64_t deadline)
 {
     arena memory;
-    arena_init(&memory, 1024);
+    arena_init(&memory, MEMORY_BYTES);
     gather *g = arena_new(&memory, gather);
     g->magic = GATHER_MAGIC;
     g->c = c;
@@ -72,7 +76,7 @@ gather *gather_new(coordinator *c, const request *rq, ring *r, int64_t deadline)
     g->client = rq->client ? arena_strdup(&memory, rq->client) : NULL;
     g->trace = trace_ref(rq->trace);
     co_event_init(&g->changed);
-    arena_init(&g->here, 4096);
+    arena_init(&g->here, HERE_BYTES);
     g->memory = memory;
     c->gathers[g->env->worker].open++;
     return g;

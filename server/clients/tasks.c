@@ -5,7 +5,7 @@
 #include "base/alloc.h"
 #include "base/must.h"
 
-enum { IDLE_MAX = 64, ARENA_BYTES = 4 << 10 };
+enum { IDLE_MAX = 3 * BURST_REQUESTS, ARENA_BYTES = 4 << 10 };
 
 task *task_new(connection *c, const char *client)
 {
@@ -80,4 +80,14 @@ void tasks_done(worker *w)
     while ((l = list_pop(&w->idle_tasks)))
         task_destroy(container_of(l, task, link));
     w->n_idle_tasks = 0;
+}
+
+void co_fn tasks_wait_for_next_burst(worker *w)
+{
+    co_lock(w->env, &w->next_burst);
+    if (tasks_burst_is_full(w)) {
+        env_yield(w->env);
+        w->suspended = 0;
+    }
+    co_unlock(w->env, &w->next_burst);
 }

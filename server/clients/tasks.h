@@ -25,3 +25,18 @@ task *task_new(connection *c, const char *client);
 void task_free(task *t);
 /* Frees pooled tasks. */
 void tasks_done(worker *w);
+
+/* ---- bursts ----
+ * A request that waits for replicas keeps a stack and arenas, and thousands of them exceed the
+ * CPU's caches. So a worker starts requests in bursts. When BURST_REQUESTS of them have suspended,
+ * it sends their messages and takes the responses that have arrived before it starts more. It does
+ * not wait for responses, so distant replicas still get as many requests as their latency calls
+ * for. */
+enum { BURST_REQUESTS = 64 };
+
+static inline bool tasks_burst_is_full(const worker *w)
+{
+    return w->suspended >= BURST_REQUESTS;
+}
+/* Connections go on in the order of their arrival. */
+void co_fn tasks_wait_for_next_burst(worker *w);

@@ -54,6 +54,8 @@ typedef struct worker {
     list tasks;      /* requests in flight (tasks.h) */
     list idle_tasks; /* pooled ones */
     unsigned n_idle_tasks;
+    unsigned suspended;  /* requests that have begun to wait in the current burst (tasks.h) */
+    co_mutex next_burst; /* the connections that wait for the next one, in order */
     list listeners;      /* connections that registered for events (native/events.c) */
     list connections;    /* of struct connection */
     size_t memory_share; /* its part of the shared memory budget */

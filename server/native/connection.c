@@ -168,16 +168,19 @@ static void co_fn run_request(void *arg)
     co_signal(c->worker->env, &c->settled);
 }
 
+/* Runs the request until it ends or suspends. */
 static void start_request(native_connection *c, const native_header *h, task *t, bytes body)
 {
     _Static_assert(sizeof *h <= sizeof t->header, "a header fits a task");
     memcpy(t->header, h, sizeof *h);
     t->message = body;
-    c->in_flight++;
+    unsigned before = c->in_flight++;
     c->requests++;
     count_bytes(c, h->length);
     tally_add(&c->worker->stats.native_requests, 1);
     env_spawn(c->worker->env, run_request, t);
+    if (c->in_flight > before)
+        c->worker->suspended++;
 }
 
 /* The whole message at the beginning of the input. ERR_OVERLOADED: it has to wait for others. */
@@ -250,6 +253,10 @@ static int64_t judge_message(native_connection *c, bytes in, native_header *ret)
 static int64_t co_fn native_take_messages(native_connection *c)
 {
     for (unsigned taken = 1; !c->base.closing && has_room(c); taken++) {
+        if (tasks_burst_is_full(c->worker)) {
+            tasks_wait_for_next_burst(c->worker);
+            continue;
+        }
         native_header h;
         int64_t need = client_wait_for_reader(&c->base, native_is_trusted(c));
         if (need < 0)
