@@ -10,6 +10,7 @@ enum { COMPRESSED_MAX = 8 << 20 };
 typedef struct piece_writer {
     native_connection *c;
     buf piece;
+    size_t piece_max;
     int result;
 } piece_writer;
 
@@ -27,7 +28,7 @@ static void co_fn send_piece(piece_writer *w)
 
 static void co_fn put_in_pieces(piece_writer *w, bytes b)
 {
-    size_t most = w->c->checked ? CHECKED_PAYLOAD_MAX : ANSWER_PIECE;
+    size_t most = w->piece_max;
     for (size_t at = 0, n; at < b.n && w->result == 0; at += n) {
         n = most - w->piece.n < b.n - at ? most - w->piece.n : b.n - at;
         buf_put(&w->piece, b.p + at, n);
@@ -36,17 +37,28 @@ static void co_fn put_in_pieces(piece_writer *w, bytes b)
     }
 }
 
+static void co_fn put_value(piece_writer *w, bytes value)
+{
+    uint32_t length = value.p ? (uint32_t)value.n : UINT32_MAX;
+    uint8_t encoded[4];
+    if (w->piece.n + sizeof encoded + value.n < w->piece_max) { /* nearly all fit into the piece */
+        buf_be32(&w->piece, length);
+        buf_bytes(&w->piece, value);
+        return;
+    }
+    put_be32(encoded, length);
+    put_in_pieces(w, bytes_of(encoded, sizeof encoded));
+    put_in_pieces(w, value);
+}
+
 static void co_fn send_message(native_connection *c, bytes head, const bytes *values, size_t n)
 {
-    piece_writer w = {.c = c};
+    piece_writer w = {.c = c, .piece_max = c->checked ? CHECKED_PAYLOAD_MAX : ANSWER_PIECE};
+    buf_reserve(&w.piece, w.piece_max);
     c->streaming = true;
     put_in_pieces(&w, head);
-    for (size_t i = 0; i < n && w.result == 0; i++) {
-        uint8_t length[4];
-        put_be32(length, values[i].p ? (uint32_t)values[i].n : UINT32_MAX);
-        put_in_pieces(&w, bytes_of(length, sizeof length));
-        put_in_pieces(&w, values[i]);
-    }
+    for (size_t i = 0; i < n && w.result == 0; i++)
+        put_value(&w, values[i]);
     if (w.result == 0 && w.piece.n)
         send_piece(&w);
     buf_done(&w.piece);
