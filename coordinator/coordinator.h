@@ -169,10 +169,12 @@ typedef struct cas_request {
     const table *table;
     bytes key;
     const read_command *command; /* what the conditions read; NULL: nothing */
+    bool reads_more;             /* `decide` reads other rows by itself */
     consistency serial, commit;
     int64_t after_us; /* what is written has at least this timestamp */
     /* Returns the mutation, with this timestamp, or NULL if the condition does not hold. Called
-     * again after contention. The arena is the request's. */
+     * again after contention, and maybe on another request's coroutine of the same worker. The
+     * arena is this request's. */
     int co_fn (*decide)(void *arg, read_result *present, int64_t timestamp_us,
                         const mutation **ret);
     void *arg;

@@ -36,11 +36,14 @@ struct coordinator {
     struct gathers *gathers;
     struct truncations *truncations;
     struct uncommitted *uncommitted;
-    struct key_lock *promise_locks;
+    struct acceptors *acceptors;
+    struct commit_watches *commit_watches;
     struct samples *samples;
 
     struct request_stats *stats; /* request paths */
     struct rmw *rmw;
+    struct cas_queues *cas_queues;
+    struct turns *turns;
     struct hints *hints; /* NULL: no hints are stored */
     struct batchlog_replay *batchlog;
     struct speculation *speculation;

@@ -12,7 +12,9 @@
 #include "coordinator/hooks.h"
 #include "coordinator/maintenance/truncate.h"
 #include "coordinator/paxos/acceptor.h"
+#include "coordinator/paxos/group.h"
 #include "coordinator/paxos/paxos.h"
+#include "coordinator/paxos/turns.h"
 #include "coordinator/read/speculation.h"
 #include "coordinator/repair/repair_internal.h"
 #include "coordinator/repair/repaired.h"
@@ -38,6 +40,7 @@ static void schema_changed(coordinator *c, env *e)
 static const coordinator_hooks hooks = {
     .schema_changed = schema_changed,
     .answer_paxos = paxos_handle,
+    .answer_turn = turn_handle,
     .note_commits = paxos_note_commits,
     .finish_proposal = paxos_finish,
     .add_index_entries = indexes_add_entries,
@@ -68,6 +71,7 @@ void coordinator_serve(coordinator *c, messaging *m)
         {VERB_STREAM_ENTRIES, stream_send_entries},
         {VERB_PAXOS_PREPARE, paxos_handle},
         {VERB_PAXOS_PROPOSE, paxos_handle},
+        {VERB_PAXOS_TURN, turn_handle},
         {VERB_NEAREST, replica_handle_nearest},
     };
     c->messaging = m;
@@ -131,10 +135,13 @@ static void create_modules(coordinator *c, const coordinator_options *o)
     c->gathers = gathers_new(e);
     c->truncations = truncations_new();
     c->uncommitted = uncommitted_new();
-    c->promise_locks = key_lock_new(e);
+    c->acceptors = acceptors_new(e, current_schema(c, e));
+    c->commit_watches = commit_watches_new();
     c->samples = samples_new();
     c->stats = request_stats_new(e);
     c->rmw = rmw_new(e);
+    c->cas_queues = cas_queues_new(e);
+    c->turns = turns_new();
     c->batchlog = batchlog_replay_new();
     c->speculation = speculation_new(e);
     c->build_queue = build_queue_new();
@@ -179,10 +186,13 @@ coordinator *coordinator_close(coordinator *c)
     speculation_free(c->speculation, e);
     batchlog_replay_free(c->batchlog);
     hints_close(c->hints);
+    turns_free(c->turns);
+    cas_queues_free(c->cas_queues);
     rmw_free(c->rmw, e);
     request_stats_free(c->stats, e);
     samples_free(c->samples);
-    key_lock_free(c->promise_locks, e);
+    commit_watches_free(c->commit_watches);
+    acceptors_free(c->acceptors, e);
     uncommitted_free(c->uncommitted);
     truncations_free(c->truncations);
     gathers_free(c->gathers, e);

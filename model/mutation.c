@@ -108,6 +108,29 @@ void mutation_merge_repeats(mutation *m, arena *a)
         m->ranges = ranges_normalize(m->ranges, m->n_ranges, DELETION_NONE, a, &m->n_ranges);
 }
 
+mutation *mutation_merge(const mutation *const *ms, size_t n, arena *a)
+{
+    mutation *all = arena_new(a, mutation);
+    *all = (mutation){.table = ms[0]->table, .key = ms[0]->key, .deletion = DELETION_NONE};
+    for (size_t i = 0; i < n; i++) {
+        const mutation *m = ms[i];
+        all->deletion = deletion_max(all->deletion, m->deletion);
+        if (m->static_row)
+            all->static_row =
+                all->static_row ? row_merge(all->static_row, m->static_row, a) : m->static_row;
+        for (uint32_t k = 0; k < m->n_rows; k++) {
+            all->rows = arena_grow(a, all->rows, all->n_rows, sizeof *all->rows);
+            all->rows[all->n_rows++] = m->rows[k];
+        }
+        for (uint32_t k = 0; k < m->n_ranges; k++) {
+            all->ranges = arena_grow(a, all->ranges, all->n_ranges, sizeof *all->ranges);
+            all->ranges[all->n_ranges++] = m->ranges[k];
+        }
+    }
+    mutation_merge_rows(all, a);
+    return all;
+}
+
 void mutation_encode(const mutation *m, buf *out)
 {
     uint8_t flags = deletion_is_none(m->deletion) ? 0 : MUTATION_DELETION;

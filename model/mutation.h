@@ -40,6 +40,8 @@ typedef struct mutation {
 void mutation_merge_repeats(mutation *m, arena *a);
 /* The same for rows only, however few there are. */
 void mutation_merge_rows(mutation *m, arena *a);
+/* One mutation with the effect of n > 0 on the same partition. It shares their values. */
+mutation *mutation_merge(const mutation *const *ms, size_t n, arena *a);
 
 /* Appends / reads the versioned serialized form (commit log records, internode messages).
  * Decoding shares the memory of `encoded`. ERR_CORRUPT. */

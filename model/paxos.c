@@ -56,6 +56,7 @@ known_fate proposal_tells(const proposal *later, uuid ballot, uuid origin)
 
 void proposal_encode(const proposal *p, buf *out)
 {
+    buf_reserve(out, sizeof *p + p->mutations.n);
     buf_bytes(out, uuid_bytes(&p->ballot));
     buf_bytes(out, uuid_bytes(&p->origin));
     for (unsigned i = 0; i < DECISIONS_BEFORE; i++) {

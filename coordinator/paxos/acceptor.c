@@ -2,8 +2,12 @@
  * stored state in any order. */
 #include "coordinator/paxos/acceptor.h"
 
+#include <stdlib.h>
+
+#include "base/alloc.h"
 #include "base/must.h"
 #include "coordinator/cluster/versions.h"
+#include "coordinator/paxos/commit_watch.h"
 #include "coordinator/paxos/uncommitted.h"
 #include "coordinator/replicas/key_lock.h"
 #include "coordinator/replicas/replica.h"
@@ -20,31 +24,74 @@ typedef struct acceptor {
     paxos_state state;
 } acceptor;
 
-static const table *paxos_table(const schema *s)
+/* The columns of system.paxos that hold one proposal. */
+typedef struct proposal_columns {
+    const column *content, *ballot, *version;
+} proposal_columns;
+
+typedef struct acceptors {
+    key_lock *locks;
+    schema *schema; /* a reference, for the following */
+    const table *paxos;
+    const column *promised;
+    proposal_columns accepted, committed;
+} acceptors;
+
+static const column *column_of(const acceptors *all, const char *name)
 {
-    return schema_table(s, "system", "paxos");
+    return table_column(all->paxos, bytes_str(name));
+}
+
+acceptors *acceptors_new(env *home, schema *s)
+{
+    acceptors *all = xzalloc(sizeof *all);
+    all->locks = key_lock_new(home);
+    all->schema = schema_ref(s);
+    all->paxos = schema_table(s, "system", "paxos");
+    all->promised = column_of(all, "in_progress_ballot");
+    all->accepted =
+        (proposal_columns){column_of(all, "proposal"), column_of(all, "proposal_ballot"),
+                           column_of(all, "proposal_version")};
+    all->committed = (proposal_columns){column_of(all, "most_recent_commit"),
+                                        column_of(all, "most_recent_commit_at"),
+                                        column_of(all, "most_recent_commit_version")};
+    return all;
+}
+
+acceptors *co_fn acceptors_free(acceptors *all, env *home)
+{
+    key_lock_free(all->locks, home);
+    schema_unref(all->schema);
+    free(all);
+    return NULL;
 }
 
 /* ---- the stored state ---- */
 
-static uuid ballot_in(const table *t, const row *r, const char *name)
+static uuid ballot_in(const row *r, const column *col)
 {
     uuid u = {0};
-    const cell *c = row_find(r, table_column(t, bytes_str(name))->id);
+    const cell *c = row_find(r, col->id);
     if (c && c->value.n == sizeof u.b)
         memcpy(u.b, c->value.p, sizeof u.b);
     return u;
 }
 
-static proposal proposal_in(const table *t, const row *r, const char *name)
+static void read_proposal(const row *r, const column *col, proposal *ret)
 {
-    proposal p = {0};
-    const cell *c = row_find(r, table_column(t, bytes_str(name))->id);
-    if (c && c->value.n) {
-        reader content = reader_of(c->value);
-        proposal_decode(&content, &p);
-    }
-    return p;
+    const cell *c = row_find(r, col->id);
+    if (!c || !c->value.n)
+        return;
+    reader content = reader_of(c->value);
+    proposal_decode(&content, ret);
+}
+
+/* The state must be zero. */
+static void read_state(const acceptors *all, const row *r, paxos_state *state)
+{
+    state->promised = ballot_in(r, all->promised);
+    read_proposal(r, all->accepted.content, &state->accepted);
+    read_proposal(r, all->committed.content, &state->committed);
 }
 
 static clustering_slice slice_of_table(const table *t, const uuid *id, arena *a)
@@ -59,7 +106,7 @@ static clustering_slice slice_of_table(const table *t, const uuid *id, arena *a)
 
 static int co_fn load_state(acceptor *x)
 {
-    const table *t = paxos_table(x->schema);
+    const table *t = x->c->acceptors->paxos;
     clustering_slice one = slice_of_table(t, &x->body.table, x->rq->arena);
     read_command cmd = {.table = t->id,
                         .partitioner = x->c->info->partitioner,
@@ -71,13 +118,9 @@ static int co_fn load_state(acceptor *x)
                         .now_s = env_now_us(x->rq->env) / 1000000};
     read_result *found;
     int r = replica_read(x->c, x->rq, &cmd, &found);
-    if (r < 0 || !found->n_partitions || !found->partitions[0].n_rows)
-        return r;
-    const row *state = found->partitions[0].rows[0];
-    x->state.promised = ballot_in(t, state, "in_progress_ballot");
-    x->state.accepted = proposal_in(t, state, "proposal");
-    x->state.committed = proposal_in(t, state, "most_recent_commit");
-    return 0;
+    if (r == 0 && found->n_partitions && found->partitions[0].n_rows)
+        read_state(x->c->acceptors, found->partitions[0].rows[0], &x->state);
+    return r;
 }
 
 /* The state is kept at least as long as the table's tombstones. */
@@ -86,49 +129,51 @@ static int32_t state_ttl_s(const table *t)
     return t->options.gc_grace_s > STATE_TTL_MIN_S ? t->options.gc_grace_s : STATE_TTL_MIN_S;
 }
 
-static const mutation *begin_row(row_builder *b, request *rq, const paxos_key *k, uuid ballot)
-{
-    mutation *m = arena_new(rq->arena, mutation);
-    bytes id = uuid_bytes(&k->table->id);
-    row_builder_init(b, k->paxos, rq->arena, m, &k->key, uuid_unix_us(ballot));
-    b->now_s = (int32_t)(env_now_us(rq->env) / 1000000);
-    b->ttl_s = state_ttl_s(k->table);
-    row_builder_row(b, &id);
-    return m;
-}
-
-static void set_proposal(row_builder *b, const proposal *p, const char *column)
-{
-    buf content = {0};
-    proposal_encode(p, &content);
-    row_builder_set(b, column, arena_copy(b->arena, buf_view(&content)));
-    buf_done(&content);
-}
-
-const mutation *paxos_commit_row(request *rq, const paxos_key *k, const proposal *p)
+/* Starts the row of system.paxos for a partition of t. Its cells have the ballot's time. */
+static row_builder begin_row(const acceptors *all, request *rq, const table *t, bytes key,
+                             uuid ballot)
 {
     row_builder b;
-    const mutation *m = begin_row(&b, rq, k, p->ballot);
-    set_proposal(&b, p, "most_recent_commit");
-    row_builder_set(&b, "most_recent_commit_at", arena_copy(rq->arena, uuid_bytes(&p->ballot)));
-    row_builder_set_int(&b, "most_recent_commit_version", CONTENT_VERSION);
-    return m;
+    bytes id = uuid_bytes(&t->id);
+    row_builder_init(&b, all->paxos, rq->arena, arena_new(rq->arena, mutation), &key,
+                     uuid_unix_us(ballot));
+    b.now_s = (int32_t)(env_now_us(rq->env) / 1000000);
+    b.ttl_s = state_ttl_s(t);
+    row_builder_row(&b, &id);
+    return b;
+}
+
+static void set_proposal(row_builder *b, const proposal_columns *to, const proposal *p)
+{
+    static const uint8_t version[4] = {[3] = CONTENT_VERSION};
+    buf content = {0};
+    proposal_encode(p, &content);
+    row_builder_set_column(b, to->content, arena_copy(b->arena, buf_view(&content)));
+    buf_done(&content);
+    row_builder_set_column(b, to->ballot, arena_copy(b->arena, uuid_bytes(&p->ballot)));
+    row_builder_set_column(b, to->version, bytes_of(version, sizeof version));
+}
+
+/* Deletes the proposals that were accepted up to its ballot, which halves the row. */
+const mutation *paxos_commit_row(coordinator *c, request *rq, const table *t, bytes key,
+                                 const proposal *p)
+{
+    row_builder b = begin_row(c->acceptors, rq, t, key, p->ballot);
+    set_proposal(&b, &c->acceptors->committed, p);
+    row_builder_set_column(&b, c->acceptors->accepted.content, BYTES_NULL);
+    return b.m;
 }
 
 /* Stores the promise and, if `accepted`, the accepted proposal. */
 static int co_fn store_state(acceptor *x, bool accepted)
 {
-    row_builder b;
+    const acceptors *all = x->c->acceptors;
     const paxos_state *s = &x->state;
-    paxos_key k = {paxos_table(x->schema), x->table, x->body.key};
-    const mutation *m = begin_row(&b, x->rq, &k, s->promised);
-    row_builder_set(&b, "in_progress_ballot", uuid_bytes(&s->promised));
-    if (accepted) {
-        set_proposal(&b, &s->accepted, "proposal");
-        row_builder_set(&b, "proposal_ballot", uuid_bytes(&s->accepted.ballot));
-        row_builder_set_int(&b, "proposal_version", CONTENT_VERSION);
-    }
-    return replica_apply(x->c, x->rq, &m, 1);
+    row_builder b = begin_row(all, x->rq, x->table, x->body.key, s->promised);
+    row_builder_set_column(&b, all->promised, uuid_bytes(&s->promised));
+    if (accepted)
+        set_proposal(&b, &all->accepted, &s->accepted);
+    return replica_apply(x->c, x->rq, &(const mutation *){b.m}, 1);
 }
 
 /* ---- prepare and propose ---- */
@@ -164,7 +209,7 @@ static int co_fn vote_locked(acceptor *x, verb v)
 {
     key_stripe *held;
     uint64_t hash = key_lock_hash(&x->body.table, x->body.key);
-    if (key_lock_take(x->c->promise_locks, x->rq->env, hash, x->rq->deadline, &held) < 0)
+    if (key_lock_take(x->c->acceptors->locks, x->rq->env, hash, x->rq->deadline, &held) < 0)
         return err_set(x->rq->err, ERR_TIMEOUT,
                        "other lightweight transactions hold the lock of this partition");
     int r = v == VERB_PAXOS_PROPOSE ? accept(x) : promise(x);
@@ -222,6 +267,8 @@ static int co_fn answer_for_table(acceptor *x, verb v, buf *reply)
         r = read_requested(x, &result);
     if (v == VERB_PAXOS_PROPOSE)
         answer_proposal(x, &result);
+    if (!paxos_is_open(&x->state)) /* no proposer needs it, and it may be large */
+        x->state.accepted = (proposal){0};
     if (r == 0)
         paxos_answer_encode(&(paxos_answer){x->state, buf_view(&result)}, reply);
     buf_done(&result);
@@ -256,14 +303,18 @@ static bool key_of_state(const table *t, const row *r, arena *a, uuid *ret)
 /* Ends the proposals up to the ballot that this row of system.paxos commits. */
 static void note_commit(coordinator *c, request *rq, const table *t, bytes key, const row *r)
 {
-    open_proposal p = {.key = key, .ballot = ballot_in(t, r, "most_recent_commit_at")};
-    if (!ballot_is_none(p.ballot) && key_of_state(t, r, rq->arena, &p.table))
-        uncommitted_end(c, rq, &p);
+    open_proposal p = {.key = key, .ballot = ballot_in(r, c->acceptors->committed.ballot)};
+    const cell *content = row_find(r, c->acceptors->committed.content->id);
+    if (ballot_is_none(p.ballot) || !key_of_state(t, r, rq->arena, &p.table))
+        return;
+    if (content)
+        commit_watches_note(c, &p.table, key, content->value);
+    uncommitted_end(c, rq, &p);
 }
 
 void paxos_note_commits(coordinator *c, request *rq, const mutation *const *ms, size_t n)
 {
-    const table *t = paxos_table(current_schema(c, rq->env));
+    const table *t = c->acceptors->paxos;
     for (size_t i = 0; i < n; i++)
         for (uint32_t k = 0; uuid_eq(ms[i]->table, t->id) && k < ms[i]->n_rows; k++)
             note_commit(c, rq, t, ms[i]->key, &ms[i]->rows[k]);
@@ -272,8 +323,8 @@ void paxos_note_commits(coordinator *c, request *rq, const mutation *const *ms, 
 static void recover_row(coordinator *c, request *rq, const table *t, bytes key, const row *r)
 {
     open_proposal p = {.key = key};
-    paxos_state s = {.accepted = proposal_in(t, r, "proposal"),
-                     .committed = proposal_in(t, r, "most_recent_commit")};
+    paxos_state s = {0};
+    read_state(c->acceptors, r, &s);
     p.ballot = s.accepted.ballot;
     if (paxos_is_open(&s) && key_of_state(t, r, rq->arena, &p.table))
         uncommitted_add(c, rq, &p);
@@ -295,7 +346,7 @@ static void recover_advance(recover_position *at, const read_result *page)
 /* Returns 1 if there are more pages. */
 static int co_fn recover_page(coordinator *c, request *rq, recover_position *at)
 {
-    const table *t = paxos_table(current_schema(c, rq->env));
+    const table *t = c->acceptors->paxos;
     read_result *page;
     read_command cmd = {.table = t->id,
                         .partitioner = c->info->partitioner,

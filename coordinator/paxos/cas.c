@@ -2,7 +2,9 @@
 #include <stdlib.h>
 
 #include "coordinator/cluster/versions.h"
+#include "coordinator/paxos/group.h"
 #include "coordinator/paxos/paxos.h"
+#include "coordinator/paxos/turns.h"
 #include "coordinator/replicas/replica.h"
 #include "coordinator/request/rmw.h"
 #include "coordinator/request/stats.h"
@@ -12,7 +14,10 @@ enum {
     /* A ballot is advanced past the data's timestamps by at most this much, because ballots never
      * go back. */
     BALLOT_AHEAD_MAX_US = 60000000,
-    PAGE_BYTES = 1 << 20
+    PAGE_BYTES = 1 << 20,
+    /* A group takes no more mutations beyond these sizes, of its proposal and of its leader. */
+    GROUP_MUTATION_BYTES = 256 << 10,
+    GROUP_ARENA_BYTES = 4 << 20,
 };
 
 /* ---- the timestamp ----
@@ -48,22 +53,13 @@ static bool has_read_targets(const cas_request *q, const mutation *m)
 
 static void slice_targets(const mutation *m, arena *a, read_command *cmd)
 {
-    const deletion any = {.timestamp = 0, .local_s = 0};
-    range_tombstone *all = arena_array(a, range_tombstone, m->n_rows + m->n_ranges + 1);
-    uint32_t n = 0;
-    for (uint32_t i = 0; i < m->n_rows; i++) {
-        clustering_slice s = slice_of_row(m->rows[i].clustering, a);
-        all[n++] = (range_tombstone){s.start, s.end, any};
-    }
+    clustering_slice *all = arena_array(a, clustering_slice, m->n_rows + m->n_ranges);
+    for (uint32_t i = 0; i < m->n_rows; i++)
+        all[i] = slice_of_row(m->rows[i].clustering, a);
     for (uint32_t i = 0; i < m->n_ranges; i++)
-        all[n++] = (range_tombstone){m->ranges[i].start, m->ranges[i].end, any};
-    all = ranges_normalize(all, n, DELETION_NONE, a, &n);
-    clustering_slice *slices = arena_array(a, clustering_slice, n + 1);
-    for (uint32_t i = 0; i < n; i++)
-        slices[i] = (clustering_slice){all[i].start, all[i].end};
-    cmd->slices = slices;
-    cmd->n_slices = n;
-    cmd->static_only = n == 0;
+        all[m->n_rows + i] = (clustering_slice){m->ranges[i].start, m->ranges[i].end};
+    read_command_set_slices(cmd, all, m->n_rows + m->n_ranges, a);
+    cmd->static_only = cmd->n_slices == 0;
 }
 
 /* Raises *newest to the timestamps of one page. 1: the command now asks for the next page. */
@@ -161,62 +157,114 @@ static int co_fn cas_single_node(coordinator *c, request *rq, const cas_request 
 
 /* A read with a limit may need several responses from each replica, so it follows the prepare phase
  * instead of being part of it. */
-static int co_fn prepare_and_read(proposer *x, const cas_request *q, read_result **ret)
+static int co_fn prepare_and_read(proposer *x, const read_command *cmd, read_result **ret)
 {
-    bool at_once = q->command && q->command->limit == UINT32_MAX;
-    int r = proposer_prepare(x, at_once ? q->command : NULL, ret);
-    if (r != PAXOS_PREPARED || at_once || !q->command)
+    bool at_once = cmd && cmd->limit == UINT32_MAX;
+    int r = proposer_prepare(x, at_once ? cmd : NULL, ret);
+    if (r != PAXOS_PREPARED || at_once || !cmd)
         return r;
-    read_request after = {q->table->in, q->command, paxos_quorum(q->serial)};
+    read_request after = {x->table->in, cmd, paxos_quorum(x->serial)};
     int read = coordinate_read(x->c, x->rq, &after, ret);
     return read < 0 ? read : r;
 }
 
-static int co_fn decide_and_write(proposer *x, const cas_request *q, bool *ret_applied)
+/* Returns the member's mutation; NULL if its condition does not hold, or if it has failed. */
+static const mutation *co_fn decide_member(coordinator *c, const cas_group *g, cas_member *m,
+                                           read_result *rows, int64_t after_us)
 {
-    const mutation *m;
-    read_result *present = NULL;
-    int r = prepare_and_read(x, q, &present);
-    *ret_applied = r == PAXOS_DECIDED;
+    const mutation *own = NULL;
+    cas_request promised = *m->q;
+    promised.after_us = after_us;
+    memory_account *leader = account_enter(m->rq->account);
+    read_result *present = g->command == m->q->command ? rows : group_rows_of(m, rows);
+    m->result = decide(c, m->rq, &promised, present, &own);
+    if (m->result == 0 && own)
+        m->result = write_check_size(c, m->rq, &own, 1);
+    account_enter(leader);
+    m->applied = m->result == 0 && own;
+    return m->applied ? own : NULL;
+}
+
+/* Decides the members in order, with ascending timestamps. NULL: none of them writes. */
+static const mutation *co_fn decide_group(proposer *x, cas_group *g, read_result *rows)
+{
+    arena *a = x->rq->arena;
+    const mutation **all = arena_array(a, const mutation *, g->n);
+    int64_t after_us = uuid_unix_us(x->ballot);
+    size_t n = 0, size = 0;
+    for (unsigned i = 0; i < g->n; i++) {
+        const mutation *m = decide_member(x->c, g, g->members[i], rows, after_us);
+        if (!m)
+            continue;
+        size += mutation_size(m);
+        if (n && size > GROUP_MUTATION_BYTES) {
+            group_shorten(g, i);
+            break;
+        }
+        all[n++] = m;
+        int64_t last_us = mutation_timestamps(m).max;
+        if (last_us == INT64_MAX || a->used > GROUP_ARENA_BYTES)
+            group_shorten(g, i + 1);
+        if (i + 1 < g->n) {
+            after_us = last_us < after_us ? after_us : last_us + 1;
+            rows = group_rows_after(g, rows, m);
+        }
+    }
+    return n == 0 ? NULL : n == 1 ? all[0] : mutation_merge(all, n, a);
+}
+
+/* One attempt. While another proposer may yet complete an earlier proposal of the group, the
+ * members keep the outcomes of that one. */
+static int co_fn decide_and_write(proposer *x, cas_group *g)
+{
+    read_result *rows = NULL;
+    int r = prepare_and_read(x, g->command, &rows);
     if (r != PAXOS_PREPARED)
         return r;
-    int64_t ballot_us = uuid_unix_us(x->ballot), newest = newest_in(present);
+    if (!ballot_is_none(x->uncertain_ballot))
+        return proposer_withdraw(x);
+    int64_t ballot_us = uuid_unix_us(x->ballot), newest = newest_in(rows);
     if (newest >= ballot_us && newest < ballot_us + BALLOT_AHEAD_MAX_US &&
         env_mono_us(x->rq->env) < x->until_us) {
         x->min_ballot_us = newest + 1;
         return PAXOS_RETRY;
     }
-    cas_request promised = *q;
-    promised.after_us = ballot_us;
-    r = decide(x->c, x->rq, &promised, present, &m);
-    if (r == 0 && m)
-        r = write_check_size(x->c, x->rq, &m, 1);
-    *ret_applied = r == 0 && m;
-    if (r < 0)
-        return r;
-    if (m)
-        return proposer_propose(x, m, q->commit);
-    /* Some replicas may have accepted an earlier proposal of this request. An empty proposal
-     * supersedes it, so that no other proposer completes it after the client was told that the
-     * condition failed. */
-    return ballot_is_none(x->uncertain_ballot) ? PAXOS_DECIDED
-                                               : proposer_propose(x, NULL, paxos_quorum(x->serial));
+    const mutation *m = decide_group(x, g, rows);
+    g->proposed |= m != NULL;
+    return m ? proposer_propose(x, m, g->members[0]->q->commit) : PAXOS_DECIDED;
 }
 
-static int co_fn cas_in_ring(coordinator *c, request *rq, const cas_request *q, bool *ret_applied)
+static int co_fn run_group(proposer *x, cas_group *g)
 {
+    int r = PAXOS_RETRY;
+    for (unsigned i = 0; i < g->n; i++)
+        if (g->members[i]->q->after_us > x->min_ballot_us)
+            x->min_ballot_us = g->members[i]->q->after_us;
+    while (r == PAXOS_RETRY)
+        r = decide_and_write(x, g);
+    return r < 0 ? r : 0;
+}
+
+/* Runs the leader, and the transactions that have arrived by the time of its turn. */
+static void co_fn cas_in_ring(coordinator *c, cas_member *leader)
+{
+    const cas_request *q = leader->q;
     proposer x = {.c = c,
-                  .rq = rq,
+                  .rq = leader->rq,
                   .table = q->table,
                   .key = q->key,
                   .serial = q->serial,
-                  .until_us = env_mono_us(rq->env) + c->timeouts.cas_us,
-                  .min_ballot_us = q->after_us};
-    int r = PAXOS_RETRY;
-    while (r == PAXOS_RETRY)
-        r = decide_and_write(&x, q, ret_applied);
+                  .until_us = env_mono_us(leader->rq->env) + c->timeouts.cas_us};
+    turn_await(&x);
+    cas_group g = group_form(c, leader);
+    int r = run_group(&x, &g);
+    if (r < 0 && r != ERR_WRITE_TIMEOUT && !g.proposed && g.command != q->command) {
+        group_shorten(&g, 1); /* the rows of all may have been too large for one read */
+        g.command = q->command;
+        r = run_group(&x, &g);
+    }
     proposer_done(&x);
-    return r < 0 ? r : 0;
+    group_end(&g, r);
 }
 
 /* ---- entry point ---- */
@@ -233,22 +281,36 @@ static int check_consistency_levels(coordinator *c, request *rq, const cas_reque
     return r < 0 ? r : coordinate_check(c, rq, q->table->in, q->key, q->commit);
 }
 
+static void co_fn run_locked(coordinator *c, cas_member *m)
+{
+    int r = is_alone(c, m->rq) ? cas_single_node(c, m->rq, m->q, &m->applied) : PAXOS_RETRY;
+    if (r == PAXOS_RETRY)
+        cas_in_ring(c, m);
+    else
+        m->result = r < 0 ? r : 0;
+}
+
+/* While it waits for the partition's lock, the lock's holder may decide it. */
 static int co_fn cas_with_lock(coordinator *c, request *rq, const cas_request *q, bool *ret_applied)
 {
     unsigned need;
-    key_stripe *held;
+    key_stripe *held = NULL;
+    cas_member m = {rq, q};
     int r = check_consistency_levels(c, rq, q, &need);
     if (r < 0)
         return r;
-    int64_t deadline = coordinator_deadline(rq, c->timeouts.cas_us);
-    if (key_lock_take(rmw_locks(c), rq->env, key_lock_hash(&q->table->id, q->key), deadline,
-                      &held) < 0)
+    member_enqueue(c, &m);
+    key_lock_take(rmw_locks(c), rq->env, key_lock_hash(&q->table->id, q->key),
+                  coordinator_deadline(rq, c->timeouts.cas_us), &held);
+    member_dequeue(&m);
+    if (m.state != MEMBER_DONE && !held)
         return paxos_timeout(rq, &(answer_count){q->serial, 0, need, 0}, 0);
-    r = is_alone(c, rq) ? cas_single_node(c, rq, q, ret_applied) : PAXOS_RETRY;
-    if (r == PAXOS_RETRY)
-        r = cas_in_ring(c, rq, q, ret_applied);
-    key_lock_give(rq->env, held);
-    return r < 0 ? r : 0;
+    if (m.state != MEMBER_DONE)
+        run_locked(c, &m);
+    if (held)
+        key_lock_give(rq->env, held);
+    *ret_applied = m.applied;
+    return m.result;
 }
 
 int co_fn coordinate_cas(coordinator *c, request *rq, const cas_request *q, bool *ret_applied)

@@ -5,6 +5,7 @@
 #include "coordinator/cluster/versions.h"
 #include "coordinator/paxos/acceptor.h"
 #include "coordinator/paxos/round.h"
+#include "coordinator/paxos/turns.h"
 #include "coordinator/replicas/replica.h"
 #include "runtime/trace.h"
 
@@ -38,7 +39,7 @@ static bool is_open(const quorum_state *o)
 }
 
 /* The proposal's mutations, and the row of system.paxos that records the commit. */
-static int build_commit(proposer *x, const schema *s, const proposal *p, write_request *ret)
+static int build_commit(proposer *x, const proposal *p, write_request *ret)
 {
     const mutation *const *list;
     size_t n;
@@ -48,8 +49,7 @@ static int build_commit(proposer *x, const schema *s, const proposal *p, write_r
     const mutation **all = arena_array(x->rq->arena, const mutation *, n + 1);
     const keyspace **in = arena_array(x->rq->arena, const keyspace *, n + 1);
     memcpy(all, list, n * sizeof *all);
-    all[n] = paxos_commit_row(
-        x->rq, &(paxos_key){schema_table(s, "system", "paxos"), x->table, x->key}, p);
+    all[n] = paxos_commit_row(x->c, x->rq, x->table, x->key, p);
     for (size_t i = 0; i <= n; i++)
         in[i] = x->table->in;
     *ret = (write_request){all, in, n + 1, CL_ANY, WRITE_SIMPLE};
@@ -60,13 +60,11 @@ static int build_commit(proposer *x, const schema *s, const proposal *p, write_r
 static int co_fn commit(proposer *x, const proposal *p, consistency cl, bool later)
 {
     write_request w;
-    schema *s = coordinator_schema(x->c, x->rq->env);
-    int r = build_commit(x, s, p, &w);
+    int r = build_commit(x, p, &w);
     w.cl = cl;
     w.later = later;
     if (r == 0)
         r = coordinate_write(x->c, x->rq, &w);
-    schema_unref(s);
     /* UNAVAILABLE would tell the client that nothing was written, but the proposal is decided. */
     return r == ERR_UNAVAILABLE ? proposer_timeout(x, 0) : r;
 }
@@ -133,14 +131,23 @@ static int merge_reads(proposer *x, const read_command *cmd, const round *respon
     return 0;
 }
 
+/* From the choice of the ballot on, because competitors may overtake its prepare phase. */
+static void watch_ballot(proposer *x)
+{
+    commit_watch_end(&x->watch);
+    x->watch = (commit_watch){x->table->id, x->key, x->ballot, x->origin};
+    commit_watch_begin(x->c, &x->watch);
+}
+
 /* Some replicas may have accepted an earlier proposal of this proposer. Finds out whether it was
  * decided, even if other proposals were committed since. */
-static known_fate fate_of_uncertain(const proposer *x, const quorum_state *o)
+static known_fate co_fn fate_of_uncertain(const proposer *x, const quorum_state *o)
 {
     if (ballot_is_none(x->uncertain_ballot) ||
         !ballot_after(o->committed.ballot, x->uncertain_ballot))
         return is_own(x, &o->committed) ? FATE_DECIDED : FATE_NOT_DECIDED;
-    return proposal_tells(&o->committed, x->uncertain_ballot, x->origin);
+    known_fate fate = proposal_tells(&o->committed, x->uncertain_ballot, x->origin);
+    return fate == FATE_UNKNOWN && x->plan.local ? commit_watch_await(&x->watch, x->rq->env) : fate;
 }
 
 /* Acts on the state of a quorum that has promised. */
@@ -153,8 +160,11 @@ static int co_fn handle_promises(proposer *x, const round *responses)
         return fate == FATE_DECIDED ? PAXOS_DECIDED : proposer_timeout(x, 0);
     if (is_open(&o))
         return finish_open(x, &o);
-    if (ballot_after(o.committed.ballot, x->uncertain_ballot)) /* it can no longer be completed */
+    if (!ballot_is_none(x->uncertain_ballot) &&
+        ballot_after(o.committed.ballot, x->uncertain_ballot)) { /* it can no longer be completed */
         x->uncertain_ballot = (uuid){0};
+        watch_ballot(x);
+    }
     x->last = o.committed;
     int r = o.behind ? commit_to_quorum(x, &o.committed) : 0;
     return r < 0 ? r : PAXOS_PREPARED;
@@ -181,6 +191,8 @@ int co_fn proposer_prepare(proposer *x, const read_command *cmd, read_result **r
         b.proposal.ballot = x->ballot = proposer_new_ballot(x);
         if (ballot_is_none(x->origin))
             x->origin = x->ballot;
+        if (ballot_is_none(x->uncertain_ballot))
+            watch_ballot(x);
         r = proposer_ask(x, VERB_PAXOS_PREPARE, &b, &responses);
         r = r > 0 ? handle_promises(x, &responses) : r < 0 ? r : proposer_back_off(x, &responses);
     }
@@ -212,17 +224,23 @@ int co_fn proposer_propose(proposer *x, const mutation *m, consistency cl)
     return r < 0 ? r : PAXOS_DECIDED;
 }
 
+int co_fn proposer_withdraw(proposer *x)
+{
+    int r = proposer_propose(x, NULL, paxos_quorum(x->serial));
+    if (r == PAXOS_DECIDED)
+        x->uncertain_ballot = (uuid){0};
+    return r < 0 ? r : PAXOS_RETRY;
+}
+
 /* ---- abandoned proposals ---- */
 
 /* Applies the last commit, which this replica has missed. */
 static int co_fn commit_here(proposer *x)
 {
     write_request w;
-    schema *s = coordinator_schema(x->c, x->rq->env);
-    int r = build_commit(x, s, &x->last, &w);
+    int r = build_commit(x, &x->last, &w);
     if (r == 0 && x->plan.local)
         r = replica_apply(x->c, x->rq, w.mutations, w.n);
-    schema_unref(s);
     return r;
 }
 
@@ -270,8 +288,10 @@ static int co_fn complete_pending(proposer *x)
         return r;
     must(round_has_quorum(x, &responses));
     quorum_state o = merge_states(&responses);
-    if (is_open(&o))
+    if (is_open(&o)) {
+        turn_await(x);
         return proposer_prepare(x, NULL, NULL);
+    }
     return o.behind ? commit_to_quorum(x, &o.committed) : 0;
 }
 

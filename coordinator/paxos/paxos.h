@@ -13,15 +13,27 @@
  * A proposer first completes any proposal in progress, and makes sure that a quorum has the last
  * commit. So it always sees the last decision, and a failed coordinator leaves nothing half done.
  *
+ * Under contention, a round decides several transactions (group.h), and proposers take turns
+ * (turns.h).
+ *
  * While the ring changes, a quorum must be one of both the old and the new replicas. A new replica
  * streams the Paxos state of its ranges with their rows (stream/stream.h).
  *
  * Thread: any worker. Suspend: functions marked co_fn.
  */
 #pragma once
+#include "coordinator/paxos/commit_watch.h"
 #include "coordinator/paxos/uncommitted.h"
 #include "coordinator/request/errors.h"
 #include "model/paxos.h"
+
+/* See turns.h. */
+typedef struct proposer_turn {
+    ring *ring; /* a reference; NULL: the proposer has not asked */
+    uint16_t arbiter;
+    uint64_t ticket;
+    bool held;
+} proposer_turn;
 
 typedef struct proposer {
     coordinator *c;
@@ -37,9 +49,11 @@ typedef struct proposer {
     uuid origin; /* identifies its proposal, even if another proposer completes it */
     /* The first ballot under which a replica may have accepted its proposal. */
     uuid uncertain_ballot;
-    proposal last;    /* the previous decision */
-    int64_t begun_us; /* when the current ballot was chosen */
+    commit_watch watch; /* of that proposal */
+    proposal last;      /* the previous decision */
+    int64_t begun_us;   /* when the current ballot was chosen */
     unsigned retries;
+    proposer_turn turn;
 } proposer;
 
 /* Errors: ERR_UNAVAILABLE. After ERR_WRITE_TIMEOUT or ERR_WRITE_FAILURE it is unknown whether the
@@ -56,6 +70,10 @@ int co_fn proposer_prepare(proposer *x, const read_command *cmd, read_result **r
 /* PAXOS_DECIDED, after a commit at cl; or PAXOS_RETRY. A NULL mutation is an empty proposal, which
  * supersedes the earlier ones. */
 int co_fn proposer_propose(proposer *x, const mutation *m, consistency cl);
+/* After PAXOS_PREPARED with an uncertain ballot: decides an empty proposal, so that no other
+ * proposer can complete this one's earlier proposal. PAXOS_RETRY, whether it succeeds or is
+ * preempted. */
+int co_fn proposer_withdraw(proposer *x);
 void proposer_done(proposer *x);
 
 /* Before a serial read: completes the proposal in progress, and gets the last commit to a quorum.

@@ -3,11 +3,12 @@
 
 #include "base/must.h"
 #include "coordinator/cluster/versions.h"
+#include "coordinator/paxos/turns.h"
 #include "coordinator/replicas/gather.h"
 #include "coordinator/replicas/samples.h"
 #include "coordinator/request/rmw.h"
 
-enum { PAUSE_US = 100000 };
+enum { PAUSE_US = 100000, RETRIES_WITHOUT_PAUSE = 4 };
 
 /* ---- errors ---- */
 
@@ -32,7 +33,7 @@ int proposer_timeout(const proposer *x, unsigned received)
 int proposer_plan(proposer *x)
 {
     uint8_t room[TOKEN_FIXED_MAX];
-    proposer_done(x);
+    ring_unref(x->plan.ring);
     ring *r = coordinator_ring(x->c, x->rq->env);
     x->plan = (replica_plan){.ring = r, .cl = x->serial, .writes = true};
     int code = keyspace_replication(x->table->in, &x->plan.replication, x->rq->err);
@@ -50,6 +51,8 @@ bool proposer_is_outdated(const proposer *x)
 
 void proposer_done(proposer *x)
 {
+    commit_watch_end(&x->watch);
+    turn_release(x);
     x->plan.ring = ring_unref(x->plan.ring);
 }
 
@@ -72,6 +75,8 @@ static uint64_t longest_pause_us(const proposer *x)
     return PAUSE_US + x->retries * (uint64_t)(env_mono_us(x->rq->env) - x->begun_us);
 }
 
+/* The holder of the turn retries at once. That preempts a competitor who has not noticed the
+ * contention yet, so that it asks for turns too. */
 int co_fn proposer_back_off(proposer *x, const round *responses)
 {
     env *e = x->rq->env;
@@ -82,7 +87,11 @@ int co_fn proposer_back_off(proposer *x, const round *responses)
     x->retries++;
     if (coordinator_is_sampled(x->c))
         samples_add_contention(x->c, &x->table->id, x->key);
-    env_sleep_us(e, (int64_t)(env_random(e) % longest_pause_us(x)));
+    uint64_t pause_us = env_random(e) % longest_pause_us(x);
+    turn_note_contention(x);
+    turn_await(x);
+    if (!x->turn.held || x->retries > RETRIES_WITHOUT_PAUSE)
+        env_sleep_us(e, (int64_t)pause_us);
     return 0;
 }
 

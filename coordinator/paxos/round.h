@@ -23,8 +23,8 @@ uuid proposer_new_ballot(proposer *x);
 /* 1: a quorum agrees. 0: it cannot, because replicas have promised a newer ballot. */
 int co_fn proposer_ask(proposer *x, verb v, const paxos_body *b, round *out);
 bool round_has_quorum(const proposer *x, const round *responses);
-/* After contention, sleeps for a random time, unless only this node's clock was behind.
- * ERR_WRITE_TIMEOUT: no time is left. */
+/* After contention, waits for the partition's turn or for a random time, unless only this node's
+ * clock was behind. ERR_WRITE_TIMEOUT: no time is left. */
 int co_fn proposer_back_off(proposer *x, const round *responses);
 int proposer_timeout(const proposer *x, unsigned received);
 /* The acceptors hold back reads until the commit. Does that already satisfy a commit at cl? */

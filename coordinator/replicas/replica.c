@@ -235,6 +235,8 @@ int co_fn replica_answer(coordinator *c, request *rq, const message *q, read_res
     case VERB_PAXOS_PREPARE:
     case VERB_PAXOS_PROPOSE:
         return c->hooks->answer_paxos(c, rq, q, reply);
+    case VERB_PAXOS_TURN:
+        return c->hooks->answer_turn(c, rq, q, reply);
     case VERB_NEAREST:
         return replica_handle_nearest(c, rq, q, reply);
     default:

@@ -20,6 +20,7 @@ typedef struct cas {
     bytes key;
     bytes *clusterings; /* by entry: of the row that it is about; null: the static row */
     bool with_rows, with_statics;
+    bool reads_lists;         /* an entry without a condition reads its rows */
     const partition *present; /* or NULL */
     const row *statics;       /* live, or NULL */
     map found;                /* what conditions have computed of these rows (row_values) */
@@ -75,6 +76,7 @@ static int place_entry(cas *c, unsigned i)
                        "Batch with conditions cannot span multiple partitions");
     c->key = i ? c->key
                : arena_copy(x->rq.arena, key); /* shown in the answer, it outlives the statement */
+    c->reads_lists |= p->reads && !is_conditional(p);
     if (!is_conditional(p) && p->target != TARGET_ROWS)
         return 0;
     c->with_statics |= p->n_static_ops || p->if_statics || !p->if_row;
@@ -376,6 +378,7 @@ int co_fn cas_run(exec *x, const bound_modify *entries, unsigned n, bool batch, 
     cas_request q = {.table = c.table,
                      .key = c.key,
                      .command = &cmd,
+                     .reads_more = c.reads_lists,
                      .serial = x->query->serial_cl,
                      .commit = x->query->cl,
                      .after_us =

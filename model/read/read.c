@@ -26,6 +26,18 @@ clustering_slice slice_of_row(bytes clustering, arena *a)
     return (clustering_slice){bytes_of(end, clustering.n), bytes_of(end, clustering.n + 1)};
 }
 
+void read_command_set_slices(read_command *c, const clustering_slice *ranges, uint32_t n, arena *a)
+{
+    range_tombstone *alike = arena_array(a, range_tombstone, n);
+    for (uint32_t i = 0; i < n; i++)
+        alike[i] = (range_tombstone){ranges[i].start, ranges[i].end};
+    alike = ranges_normalize(alike, n, DELETION_NONE, a, &c->n_slices);
+    clustering_slice *slices = arena_array(a, clustering_slice, c->n_slices);
+    for (uint32_t i = 0; i < c->n_slices; i++)
+        slices[i] = (clustering_slice){alike[i].start, alike[i].end};
+    c->slices = slices;
+}
+
 bool read_command_selects(const read_command *c, bytes clustering)
 {
     uint32_t low = 0, high = c->n_slices;

@@ -39,27 +39,29 @@ typedef struct index_clause {
     bytes to;          /* INDEX_RANGE: exclusive; null: there is no end */
 } index_clause;
 
+/* Every read copies one. The order of the members keeps it within 256 bytes, which memcpy copies
+ * without a loop. */
 typedef struct read_command {
     uuid table;
-    partitioner partitioner;
     /* One partition: key set. A range: key null, from (inclusive) and to (exclusive) in storage
      * keys' order; null = the ring's end. */
     bytes key;
     bytes from, to;
+    partitioner partitioner;
     uint32_t n_slices; /* sorted, disjoint; 0 = all rows. Never reversed here */
     const clustering_slice *slices;
-    bool reversed;            /* rows of a partition in descending order */
-    bool static_only;         /* DISTINCT: the first live thing tells that a partition exists */
-    bool with_static;         /* the table has static columns and they matter */
-    uint32_t limit;           /* live rows in all; UINT32_MAX = none */
+    bool reversed;    /* rows of a partition in descending order */
+    bool static_only; /* DISTINCT: the first live thing tells that a partition exists */
+    bool with_static; /* the table has static columns and they matter */
+    bool from_client; /* the thresholds apply in replicated system keyspaces too; not sent */
+    uint32_t limit;   /* live rows in all; UINT32_MAX = none */
     uint32_t partition_limit; /* live rows per partition */
-    uint64_t max_bytes;       /* stop a page after about this much; 0 = none. READ_END_TOLD */
-    int64_t now_s;
     /* Not sent, each replica has its own: give up when so many were met; 0: never. */
     uint32_t max_tombstones;
+    uint64_t max_bytes; /* stop a page after about this much; 0 = none. READ_END_TOLD */
+    int64_t now_s;
     uint32_t tombstones_before, live_before; /* read_command_carry_count; not sent */
     tombstone_rules counting;                /* not sent; zero: the coordinator sets it */
-    bool from_client; /* the thresholds apply in replicated system keyspaces too; not sent */
     /* Not sent: rows may lack other columns. Only for an answer that is not compared. NULL: all. */
     const column_filter *columns;
     /* Resume: position of the last row returned (partition key, clustering); null = the start. */
@@ -68,6 +70,8 @@ typedef struct read_command {
     uint32_t resume_partition_rows; /* rows of that partition already returned */
     index_clause index;             /* not reversed then */
 } read_command;
+/* Sets the slices to what the ranges cover together. They may overlap, and be in any order. */
+void read_command_set_slices(read_command *c, const clustering_slice *ranges, uint32_t n, arena *a);
 /* Is the row within the slices? */
 bool read_command_selects(const read_command *c, bytes clustering);
 

@@ -125,9 +125,14 @@ static void put_cell(row_builder *b, const column *c, bytes path, bytes value)
     insert_cell(b, x);
 }
 
+void row_builder_set_column(row_builder *b, const column *c, bytes value)
+{
+    put_cell(b, c, BYTES_NULL, value);
+}
+
 void row_builder_set(row_builder *b, const char *name, bytes value)
 {
-    put_cell(b, settable(b, name, false), BYTES_NULL, value);
+    row_builder_set_column(b, settable(b, name, false), value);
 }
 
 void row_builder_add(row_builder *b, const char *name, bytes key, bytes value)

@@ -478,6 +478,7 @@ void row_builder_init(row_builder *b, const table *t, arena *a, mutation *m,
 void row_builder_row(row_builder *b, const bytes *clustering_values); /* a new row with marker */
 void row_builder_set(row_builder *b, const char *column,
                      bytes value); /* simple or frozen; null = tombstone */
+void row_builder_set_column(row_builder *b, const column *c, bytes value); /* without a lookup */
 /* An entry of a map or an element of a set (value empty) that is not frozen. */
 void row_builder_add(row_builder *b, const char *column, bytes key, bytes value);
 void row_builder_set_text(row_builder *b, const char *column, const char *text);

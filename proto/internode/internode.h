@@ -22,12 +22,13 @@
 
 enum {
     INTERNODE_VERSION_MIN = 1,
-    INTERNODE_VERSION_MAX = 7,        /* from 2 on, frames have a context */
+    INTERNODE_VERSION_MAX = 8,        /* from 2 on, frames have a context */
     INTERNODE_VERSION_FORWARD = 3,    /* the first with this verb */
     INTERNODE_VERSION_COMPOSITES = 4, /* the first whose nodes order such names in tables */
     INTERNODE_VERSION_VIEWS = 5, /* the first whose nodes have materialized views and functions */
     INTERNODE_VERSION_READ_HASH = 6, /* the first with this verb */
     INTERNODE_VERSION_7 = 7,         /* the first with the verbs from 96 on */
+    INTERNODE_VERSION_TURNS = 8,     /* the first with PAXOS_TURN */
     INTERNODE_HEADER = 28,           /* of a frame */
     INTERNODE_GREETING = 16,         /* fixed part of hello and answer */
     INTERNODE_GREETING_MAX = 4096,   /* their body */
@@ -67,6 +68,7 @@ enum {
     X(VERB_REPAIRED, 81, "REPAIRED")                                                               \
     X(VERB_PAXOS_PREPARE, 90, "PAXOS_PREPARE")                                                     \
     X(VERB_PAXOS_PROPOSE, 91, "PAXOS_PROPOSE")                                                     \
+    X(VERB_PAXOS_TURN, 92, "PAXOS_TURN")                                                           \
     X(VERB_SCHEMA_LOCK, 96, "SCHEMA_LOCK")                                                         \
     X(VERB_SCHEMA_STATE, 97, "SCHEMA_STATE")                                                       \
     X(VERB_SCHEMA_CHANGE, 98, "SCHEMA_CHANGE")                                                     \
@@ -304,6 +306,16 @@ typedef struct paxos_answer {
 } paxos_answer;
 void paxos_answer_encode(const paxos_answer *a, buf *out);
 int paxos_answer_decode(bytes in, paxos_answer *ret, err_info *e);
+
+/* PAXOS_TURN: asks for a partition's turn, or releases it. The reply is one byte: 1 if another node
+ * held it last. */
+typedef struct turn_body {
+    uint64_t partition, node; /* hashes */
+    uint64_t ticket;          /* the same in the request and the release; not 0 */
+    uint32_t lease_us;        /* 0: release */
+} turn_body;
+void turn_body_encode(const turn_body *b, buf *out);
+int turn_body_decode(bytes in, turn_body *ret, err_info *e);
 
 /* Reply of READ_DIGEST (MD5) and READ_HASH (XXH128). */
 void digest_body_encode(const uint8_t digest[16], buf *out);

@@ -1,4 +1,4 @@
-/* Bodies of PAXOS_PREPARE and PAXOS_PROPOSE. */
+/* Bodies of PAXOS_PREPARE, PAXOS_PROPOSE and PAXOS_TURN. */
 #include "proto/internode/internode.h"
 
 void paxos_body_encode(const paxos_body *b, buf *out)
@@ -31,4 +31,22 @@ int paxos_answer_decode(bytes in, paxos_answer *ret, err_info *e)
     paxos_state_decode(&r, &ret->state);
     ret->result = rd_vbytes(&r);
     return r.bad || rd_left(&r) ? err_set(e, ERR_CORRUPT, "a malformed body: promise") : 0;
+}
+
+void turn_body_encode(const turn_body *b, buf *out)
+{
+    buf_be64(out, b->partition);
+    buf_be64(out, b->node);
+    buf_be64(out, b->ticket);
+    buf_be32(out, b->lease_us);
+}
+
+int turn_body_decode(bytes in, turn_body *ret, err_info *e)
+{
+    reader r = reader_of(in);
+    ret->partition = rd_be64(&r);
+    ret->node = rd_be64(&r);
+    ret->ticket = rd_be64(&r);
+    ret->lease_us = rd_be32(&r);
+    return r.bad || rd_left(&r) ? err_set(e, ERR_CORRUPT, "a malformed body: turn") : 0;
 }

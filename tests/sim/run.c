@@ -30,20 +30,20 @@
 enum { CPU_LIMIT_S = WITH_ASAN || WITH_TSAN ? 3000 : 300, AGAIN = 10, TURNS_MAX = 2000000 };
 
 static const workload *const workloads[] = {
-    &workload_single,         &workload_quorum,       &workload_quorum4,
-    &workload_schema,         &workload_ddl_races,    &workload_converge,
-    &workload_counters,       &workload_indexes,      &workload_batches,
-    &workload_hints,          &workload_cas,          &workload_cas_changes,
-    &workload_cas_regions,    &workload_cas_alone,    &workload_joins,
-    &workload_coordinators,   &workload_changes,      &workload_answers,
-    &workload_regions,        &workload_repairs,      &workload_waits,
-    &workload_idle,           &workload_mistakes,     &workload_storage_model,
-    &workload_storage_crash,  &workload_storage_cut,  &workload_storage_fault,
-    &workload_storage_flip,   &workload_truncations,  &workload_overtaken,
-    &workload_decisions,      &workload_heirs,        &workload_stragglers,
-    &workload_views,          &workload_view_changes, &workload_batch_changes,
-    &workload_shapes,         &workload_full_disks,   &workload_nearest,
-    &workload_nearest_changes};
+    &workload_single,       &workload_quorum,        &workload_quorum4,
+    &workload_schema,       &workload_ddl_races,     &workload_converge,
+    &workload_counters,     &workload_indexes,       &workload_batches,
+    &workload_hints,        &workload_cas,           &workload_cas_crowds,
+    &workload_crowds,       &workload_cas_changes,   &workload_cas_regions,
+    &workload_cas_alone,    &workload_joins,         &workload_coordinators,
+    &workload_changes,      &workload_answers,       &workload_regions,
+    &workload_repairs,      &workload_waits,         &workload_idle,
+    &workload_mistakes,     &workload_storage_model, &workload_storage_crash,
+    &workload_storage_cut,  &workload_storage_fault, &workload_storage_flip,
+    &workload_truncations,  &workload_overtaken,     &workload_decisions,
+    &workload_heirs,        &workload_stragglers,    &workload_views,
+    &workload_view_changes, &workload_batch_changes, &workload_shapes,
+    &workload_full_disks,   &workload_nearest,       &workload_nearest_changes};
 
 unsigned sim_stride(void)
 {

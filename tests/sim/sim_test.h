@@ -25,6 +25,8 @@ extern const workload workload_ddl_races;
 extern const workload workload_counters;
 extern const workload workload_batches;
 extern const workload workload_cas;
+extern const workload workload_cas_crowds;
+extern const workload workload_crowds;
 extern const workload workload_cas_changes;
 extern const workload workload_cas_regions;
 extern const workload workload_cas_alone;

@@ -19,6 +19,8 @@ typedef struct story {
     uint32_t first_value; /* of the last rows, when it is an int */
 } story;
 
+/* Starts all members, and creates the keyspace ks with three replicas and a table in it. */
+void co_fn story_begin(story *x, const char *create_table);
 int co_fn story_say(story *x, unsigned member, consistency cl, const char *text);
 /* The format may name the key, an int, twice. */
 int co_fn story_say_key(story *x, unsigned member, consistency cl, const char *format, int key);

@@ -4,6 +4,7 @@ import contextlib
 import pytest
 
 import thrift_client
+from test_hints import wait_for
 from test_ring import SOON_SURE, Ring, a_ring
 
 cassandra = pytest.importorskip('cassandra', reason='python3-cassandra is not installed')
@@ -110,3 +111,50 @@ def test_thrift_cas(ring):
         refused = cas([], [now])
         assert not refused.success and [c.value for c in refused.current_values] == [b'1']
         assert cas([was], [now]).success
+
+
+def at_once(session, texts):
+    """The outcome of each: its first row, or its exception."""
+    futures = [session.execute_async(SimpleStatement(text, consistency_level=CL.QUORUM)) for text in texts]
+    outcomes = []
+    for future in futures:
+        try:
+            outcomes.append(future.result().one())
+        except cassandra.InvalidRequest as e:
+            outcomes.append(e)
+    return outcomes
+
+
+def test_statements_that_share_a_round_keep_their_own_outcomes():
+    """With an index and a view, an invalid statement, mutations that are too large to share, and lists that are read."""
+    with a_ring() as ring, ring.cluster(ring.nodes[0]) as cluster:
+        session = cluster.connect()
+        session.execute("CREATE KEYSPACE cas WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 3}")
+        session.execute('CREATE TABLE cas.t (k int, c int, v int, l list<int>, big text, PRIMARY KEY (k, c))')
+        session.execute('CREATE INDEX ON cas.t (v)')
+        session.execute('CREATE MATERIALIZED VIEW cas.by_v AS SELECT k, c, v FROM cas.t '
+                        'WHERE k IS NOT NULL AND c IS NOT NULL AND v IS NOT NULL PRIMARY KEY (v, k, c)')
+
+        def rows(text):
+            return [tuple(row) for row in session.execute(SimpleStatement(text, consistency_level=CL.ALL))]
+
+        claims = at_once(session, [f"INSERT INTO cas.t (k, c, v, big) VALUES (0, {n % 4}, {n}, '{'x' * 100_000}') "
+                                   'IF NOT EXISTS' for n in range(40)])
+        winners = sorted((n % 4, n) for n, row in enumerate(claims) if row.applied)
+        assert [c for c, _ in winners] == [0, 1, 2, 3]
+        assert all((row.c, row.v) == winners[n % 4] for n, row in enumerate(claims) if not row.applied)
+
+        changes = at_once(session, ['UPDATE cas.t SET l[100] = 0 WHERE k = 0 AND c = 0 IF EXISTS' if n % 5 == 0 else
+                                    f'UPDATE cas.t SET l = l + [{n}], v = {100 + n} WHERE k = 0 AND c = 0 IF EXISTS'
+                                    for n in range(40)])
+        assert [n for n, row in enumerate(changes) if isinstance(row, Exception)] == list(range(0, 40, 5))
+        (v, appended), = rows('SELECT v, l FROM cas.t WHERE k = 0 AND c = 0')
+        assert sorted(appended) == [n for n in range(40) if n % 5] and v == 100 + appended[-1]
+        assert rows(f'SELECT c FROM cas.t WHERE v = {v}') == [(0,)]
+        expected = sorted([(0, v), *winners[1:]])
+        wait_for(lambda: sorted(rows('SELECT c, v FROM cas.by_v')) == expected)
+
+        pops = at_once(session, ['BEGIN BATCH UPDATE cas.t SET v = 1 WHERE k = 0 AND c = 1 IF EXISTS; '
+                                 'DELETE l[0] FROM cas.t WHERE k = 0 AND c = 0 APPLY BATCH'] * 10)
+        assert all(row.applied for row in pops)
+        assert rows('SELECT l FROM cas.t WHERE k = 0 AND c = 0') == [(appended[10:],)]

@@ -4,7 +4,7 @@
  * QUORUM, of one register or of all, are part of that order like those at SERIAL. Now and then a
  * node joins meanwhile; or the ring changes in all ways that there are (reshape.h); or there are
  * two data centres, and each has a register of its own, besides one that is for both; or a node is
- * alone at first. */
+ * alone at first; or many clients crowd one register, so that rounds decide them in groups. */
 #include <stdio.h>
 
 #include "base/vec.h"
@@ -15,6 +15,8 @@
 enum {
     REGISTERS = 3,
     CLIENTS = 5,
+    CROWD = 10,
+    CROWD_RUN_US = 3000000,
     RUN_US = 10000000,
     REQUEST_US = 20000000,
     SETTLE_US = 90000000,
@@ -34,6 +36,7 @@ typedef struct registers {
     bool joins;         /* one more node, now */
     reshape *changes;   /* NULL: no others */
     bool regions;       /* two; register 0 is for both */
+    bool crowded;       /* CROWD clients change register 0, most of them through one node */
     const char *copies; /* the keyspace's replication; NULL: three */
     int64_t rest_us;
     int64_t until_us; /* 0: they may not all know the table yet */
@@ -167,6 +170,8 @@ static sim_member *any_member(const registers *w, unsigned k)
 {
     if (is_local(w, k)) /* members are in one region and the other by turns */
         return &w->c->members[2 * sim_choose(w->s, w->nodes / 2) + k - 1];
+    if (w->crowded && sim_choose(w->s, 4))
+        return &w->c->members[now(w) / CHUNK_US % w->nodes];
     sim_member *m;
     unsigned tries = w->changes ? w->nodes : 1;
     do
@@ -192,7 +197,7 @@ static void co_fn changer_main(void *arg)
 {
     registers *w = arg;
     while (now(w) < w->until_us && !w->report->failure[0]) {
-        unsigned k = (unsigned)sim_choose(w->s, REGISTERS);
+        unsigned k = w->crowded ? 0 : (unsigned)sim_choose(w->s, REGISTERS);
         register_op o = draw(w, k);
         bool serial = o.kind == REGISTER_READ && sim_choose(w->s, 2);
         if (go_on(w, k, o, serial ? CL_SERIAL : CL_QUORUM)) /* its commit may be on its way */
@@ -318,11 +323,11 @@ static void co_fn go(void *arg, nemesis *n)
     make_table(w);
     read_all(w); /* all know the table */
     w->until_us = INT64_MAX;
-    w->running = CLIENTS;
-    for (unsigned i = 0; i < CLIENTS; i++)
+    unsigned clients = w->running = w->crowded ? CROWD : CLIENTS;
+    for (unsigned i = 0; i < clients; i++)
         env_spawn(sim_env(w->s), changer_main, w);
     change_ring(w, n);
-    w->until_us = now(w) + RUN_US;
+    w->until_us = now(w) + (w->crowded ? CROWD_RUN_US : RUN_US);
     nemesis_haunt(n, w->until_us, &w->running, w->report);
     read_all(w);
     check(w);
@@ -343,6 +348,14 @@ static void co_fn run(sim *s, uint64_t seed, sim_report *report)
         .s = s, .report = report, .nodes = 3 + (unsigned)sim_choose(s, 3), .rest_us = REST_US};
     w.joins = sim_choose(s, 4) == 0;
     ring_plan p = {.nodes = w.nodes, .late = w.joins, RING_USUAL_FAULTS};
+    run_ring(s, seed, &w, &p);
+}
+
+static void co_fn run_crowds(sim *s, uint64_t seed, sim_report *report)
+{
+    registers w = {.s = s, .report = report, .nodes = 3, .crowded = true, .rest_us = REST_US};
+    w.nodes += (unsigned)sim_choose(s, 2);
+    ring_plan p = {.nodes = w.nodes, RING_USUAL_FAULTS};
     run_ring(s, seed, &w, &p);
 }
 
@@ -381,6 +394,8 @@ static void co_fn run_alone(sim *s, uint64_t seed, sim_report *report)
 
 const workload workload_cas = {
     "cas", "a ring of three to five: conditional statements happen in one order", run};
+const workload workload_cas_crowds = {
+    "cas-crowds", "conditional statements happen in one order when they share rounds", run_crowds};
 const workload workload_cas_changes = {
     "cas-changes", "conditional statements happen in one order, whoever joins, leaves or moves",
     run_changes};

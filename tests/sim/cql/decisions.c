@@ -25,12 +25,7 @@ static void co_fn connect_first(story *x)
 
 static void co_fn begin(story *x)
 {
-    for (unsigned i = 0; i < NODES && !x->report->failure[0]; i++)
-        if (sim_member_start(&x->c->members[i], START_US) < 0)
-            report_failure(x->report, "n%u: %s", i + 1, x->c->members[i].failure.text);
-    story_must(x, "CREATE KEYSPACE ks WITH replication = "
-                  "{'class': 'SimpleStrategy', 'replication_factor': 3}");
-    story_must(x, "CREATE TABLE ks.t (k int PRIMARY KEY, v int)");
+    story_begin(x, "CREATE TABLE ks.t (k int PRIMARY KEY, v int)");
     story_await(x, 2, CL_ALL, "SELECT v FROM ks.t", 0);
     connect_first(x);
     for (unsigned i = 0; i < NODES; i++)
