@@ -92,6 +92,8 @@ static int co_fn read_selected(selection *s, arena *a, read_result **ret)
     if (virtual_answers(x, s->p->table))
         return virtual_read(x, s->p->table, c, a, ret);
     int r = select_read(s, a, ret);
+    if (r == 0 && !(*ret)->tombstones && !(*ret)->more && !c->tombstones_before)
+        return 0; /* nothing to count */
     while (thresholds_narrow(s, r, r == 0 ? *ret : NULL)) {
         s->ahead.n = 0;
         next_limits(s);

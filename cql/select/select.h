@@ -44,6 +44,7 @@ struct select_plan {
     const term *group_by;         /* of the last of these; NULL: it is itself */
     const column_spec *json;      /* SELECT JSON: the one column of the result; else NULL */
     bool plain;                   /* every term is a column: the projector does it */
+    bool has_thresholds;          /* the tombstone thresholds apply to a client's read */
     const column_filter *queried; /* selected or restricted; NULL: all (tombstone_rules) */
     cell_targets keys, clusterings, cells, statics;
 };

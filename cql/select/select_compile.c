@@ -439,6 +439,8 @@ static int compile_selection(compiler *c, const ast_select *ast, statement *s)
     p->sort_rows &= !p->aggregate; /* one row has no order */
     build_projector(c, p);
     plan_statics(p);
+    /* Drivers must always be able to read the schema, however many tombstones it has. */
+    p->has_thresholds = !p->ann_index && !keyspace_is_local(p->table->keyspace);
     p->queried = ast->all || p->table->pivot_of ? NULL : queried_columns(p, c->rq.arena);
     if (ast->json) {
         column_spec *json = arena_new(c->rq.arena, column_spec);

@@ -180,12 +180,6 @@ static int selection_find(selection *s)
     return r;
 }
 
-/* Drivers must always be able to read the schema, however many tombstones it has. */
-static bool is_local_system(const char *keyspace)
-{
-    return keyspace[0] == 's' && keyspace_is_local(keyspace);
-}
-
 int selection_begin(selection *s)
 {
     exec *x = s->x;
@@ -196,7 +190,7 @@ int selection_begin(selection *s)
     s->cmd.static_only = p->one_per_partition && !p->table->n_dropped;
     s->cmd.with_static = p->wants_statics;
     s->cmd.now_s = x->now_s;
-    s->cmd.from_client = x->rq.client && !p->ann_index && !is_local_system(p->table->keyspace);
+    s->cmd.from_client = x->rq.client && p->has_thresholds;
     s->cmd.counting = p->ann_index ? TOMBSTONES_UNCOUNTED
                                    : coordinator_tombstone_rules(p->table, x->now_s, x->rq.arena);
     s->cmd.counting.queried = p->queried;
