@@ -6,7 +6,7 @@ enum { POLL_US = 100000, START_US = 60000000 };
 
 void co_fn story_begin(story *x, const char *create_table)
 {
-    for (unsigned i = 0; i < x->c->n && !x->report->failure[0]; i++)
+    for (unsigned i = 0; i < x->c->options.n && !x->report->failure[0]; i++)
         if (sim_member_start(&x->c->members[i], START_US) < 0)
             report_failure(x->report, "n%u: %s", i + 1, x->c->members[i].failure.text);
     story_must(x, "CREATE KEYSPACE ks WITH replication = "
