@@ -1,5 +1,5 @@
 """Ilion beside a warm Apache Cassandra from its Maven artifact (needs java and mvn): single requests on one node and on a
-ring, YCSB's mixes on 20 million rows, and a time series."""
+ring, YCSB's mixes on 20 million rows, a time series, counters, collections and large pages."""
 
 import contextlib
 import os
@@ -9,7 +9,7 @@ from collections.abc import Callable, Iterator, Sequence
 
 from parts import Part, Plan, Row, ratio_of, tell
 from servers import KEYS, stopped
-from side import Call, Sides, cassandra, compare, compare_all, ilion
+from side import Call, Sides, cassandra, compare, compare_all, ilion, warm_up_all
 
 SINGLE: dict[str, Call] = {
     "prepared SELECT, 1 in flight": ("read",),
@@ -18,10 +18,19 @@ SINGLE: dict[str, Call] = {
     "prepared INSERT, 32 in flight": ("write", "-q", 32),
 }
 QUORUM = ("-l", "QUORUM")
+BATCH_KEYS = 2000
+BATCHES = ("batch", "-k", BATCH_KEYS, "-v", 1024, "-m", 0)
 RING: dict[str, Call] = {
-    "QUORUM INSERT": ("write", *QUORUM),
-    "QUORUM SELECT": ("read", *QUORUM),
-    "UPDATE IF EXISTS": ("write", *QUORUM, "-i"),
+    "QUORUM INSERT, 32 in flight": ("write", *QUORUM, "-q", 32),
+    "QUORUM SELECT, 32 in flight": ("read", *QUORUM, "-q", 32),
+    "QUORUM YCSB A, 50 % updates": ("mixed", *QUORUM, "-z", "-m", 50),
+    "conditional batches, 10 statements with 1 KiB each": (*BATCHES, *QUORUM, "-i"),
+}
+PAGE_KEYS, PAGE_ROWS, ELEMENT_BYTES = 40, 5000, 10
+SHAPES: dict[str, Call] = {
+    "counter increments, 32 in flight": ("counter", "-m", 0, "-q", 32),
+    "rows with five collections, half of them reads, 32 in flight": ("collections", "-v", ELEMENT_BYTES, "-q", 32),
+    f"pages of {PAGE_ROWS:,} rows": ("series", "-k", PAGE_KEYS, "-R", PAGE_ROWS, "-m", 100),
 }
 MEMORY = "resident memory afterwards"
 YCSB_ROWS, YCSB_GOAL, P99_GOAL = 20_000_000, 6, 0.2
@@ -42,7 +51,7 @@ def loaded(plan: Plan, nodes: int = 1, keys: int = KEYS) -> Iterator[Sides]:
         for side, other in sides, sides[::-1]:
             with stopped(other.processes):
                 side.load()
-        yield sides if nodes > 1 else (sides[0].pin(), sides[1].pin())
+        yield sides[0].pin(), sides[1].pin()
 
 
 def p99(sides: Sides, plan: Plan, name: str, call: Call) -> Iterator[Row]:
@@ -72,9 +81,28 @@ def measure_single(plan: Plan) -> Iterator[Row]:
         yield from compare_all(sides, plan, SINGLE, "by_core", 0)
 
 
+def load_both(sides: Sides, *call: object) -> None:
+    for side, other in sides, sides[::-1]:
+        with stopped(other.processes):
+            side.load(*call)
+
+
 def measure_ring(plan: Plan) -> Iterator[Row]:
     with loaded(plan, nodes=3) as sides:
-        yield from compare_all(sides, plan, RING, "rate", 0)
+        load_both(sides, *BATCHES, "-n", BATCH_KEYS, "-q", 1)
+        warm_up_all(sides, [RING[name] for name in plan.of(RING)])
+        for name in plan.of(RING):
+            yield from compare_all(sides, plan, {name: RING[name]}, "by_core", 0)
+            yield from p99(sides, plan, name, RING[name])
+
+
+def measure_shapes(plan: Plan) -> Iterator[Row]:
+    with loaded(plan) as sides:
+        load_both(sides, "counter")
+        load_both(sides, "collections", "-v", ELEMENT_BYTES)
+        load_both(sides, "series", "-k", PAGE_KEYS, "-n", PAGE_KEYS * PAGE_ROWS)
+        warm_up_all(sides, [SHAPES[name] for name in plan.of(SHAPES)])
+        yield from compare_all(sides, plan, SHAPES, "by_core", 0)
 
 
 def measure_workloads(plan: Plan) -> Iterator[Row]:
@@ -83,9 +111,7 @@ def measure_workloads(plan: Plan) -> Iterator[Row]:
             yield from compare_all(sides, plan, {name: YCSB[name]}, "by_core", YCSB_GOAL)
             yield from p99(sides, plan, name, YCSB[name])
         if plan.of(SERIES):
-            for side, other in sides, sides[::-1]:
-                with stopped(other.processes):
-                    side.ask("series", "-k", SERIES_KEYS, "-m", 0, "-n", SERIES_ROWS, "-q", 8)
+            load_both(sides, "series", "-k", SERIES_KEYS, "-n", SERIES_ROWS)
             yield from compare_all(sides, plan, SERIES, "by_core", SERIES_GOAL)
         yield memory(sides)
 
@@ -105,7 +131,12 @@ def part(title: str, names: Sequence[str], load: str, measure: Callable[[Plan], 
 PER_CPU_SECOND = "Rates are per CPU-second of the server, which has one core."
 PART = part("Beside Cassandra", tuple(SINGLE), f"{KEYS:,} keys. {PER_CPU_SECOND}", measure_single)
 RING_PART = part("A ring of three beside Cassandra", tuple(RING),
-                 f"{KEYS:,} keys. The nodes and the client share all cores.", measure_ring)
+                 f"{KEYS:,} keys, and {BATCH_KEYS:,} partitions for batches; Paxos v2. The connections are spread over "
+                 "three nodes, which share one core. Rates are per CPU-second of all three; p99 at half of Cassandra's "
+                 "top rate.", measure_ring)
+SHAPES_PART = part("Counters, collections and pages beside Cassandra", tuple(SHAPES),
+                   f"{KEYS:,} keys; collections of five elements of {ELEMENT_BYTES} bytes; {PAGE_KEYS} partitions for "
+                   f"pages. {PER_CPU_SECOND}", measure_shapes)
 WORKLOADS = part("YCSB and time series beside Cassandra", (*YCSB, *SERIES),
                  f"YCSB: {YCSB_ROWS:,} rows of one column, Zipfian keys, compaction running, files in the page cache; p99 "
                  f"at half of Cassandra's top rate. Time series: {SERIES_KEYS:,} partitions that begin with "

@@ -1,15 +1,15 @@
-"""The storage engine alone beside RocksDB's db_bench, with the same cache and the same compression: with files that are
+"""The storage engine alone beside RocksDB, with the same cache and the same compression: with files that are
 in the page cache, and with too little memory for that."""
 
 import math
 import pathlib
-import shutil
 import tempfile
 from collections.abc import Callable, Iterator, Sequence
 
+import conda
 import memory
 from parts import Part, Plan, Row, row, tell
-from storage import Setup, ours, rocksdb
+from storage import Setup, run_engine
 
 ENTRY_BYTES = 116
 DISTINCT = 1 - 1 / math.e  # of as many random writes as there are keys
@@ -38,15 +38,14 @@ def turn(entries: int, setup: Setup) -> tuple[Speeds, Speeds]:
             return f"{base}/{name}"
 
         for figure in FIGURES:
-            found[0].update(ours("ilion", entries, 1, directory("ilion"), [figure], "lz4", setup)[0])
-            found[1].update(rocksdb(entries, 1, directory("rocksdb"), [figure], "lz4", setup))
+            for engine, speeds in zip(("ilion", "rocksdb"), found):
+                speeds.update(run_engine(engine, entries, 1, directory(engine), [figure], "lz4", setup)[0])
     tell("  ".join(f"{f}: {found[0][f]:,.0f}/s and {found[1][f]:,.0f}/s" for f in FIGURES))
     return found
 
 
 def compare(plan: Plan, of: str, written_mib: float, setup: Setup, sizes: Sequence[int] = TIMES) -> Iterator[Row]:
-    if not shutil.which("db_bench"):
-        tell("skipped: the storage beside RocksDB, whose db_bench is not there")
+    if not conda.install(conda.ROCKSDB):
         return
     for times in sizes:
         figures = names(of, times)
@@ -70,7 +69,7 @@ def method(setup: Setup, files: str) -> Callable[[Plan], str]:
         f". One thread, 16-byte keys, 100-byte values that compress to half, a block cache of {setup.cache_mib} MiB, "
         f"{setup.memtables_mib} MiB of memtables, LZ4, bloom filters of 10 bits, the log on, appended to once for 16 writes "
         f"and not synced; {files}. "
-        f"Medians of {plan.turns} turns, each with new files. Debian's db_bench is built with assertions, which slow it.")
+        f"Medians of {plan.turns} turns, each with new files. RocksDB {conda.version(conda.ROCKSDB)} is a release build.")
 
 
 PART = Part("Storage engine and RocksDB", [n for times in TIMES for n in names(CACHE, times)], 5, 1,

@@ -1,5 +1,8 @@
 leveldb = cc.find_library('leveldb')
-executable('storage_bench', 'programs/storage_bench.c', dependencies: [jemalloc, storage, runtime_uv, leveldb])
+executable('storage_bench', 'programs/storage_bench.c', 'programs/storage_load.c',
+  dependencies: [jemalloc, storage, runtime_uv])
+executable('peer_bench', 'programs/peer_bench.c', 'programs/storage_load.c', include_directories: inc,
+  dependencies: [jemalloc, leveldb, dependency('threads')])
 executable('cache_bench', 'programs/cache_bench.c', dependencies: [jemalloc, storage, runtime_uv])
 executable('ring_bench', 'programs/ring_bench.c', '../server/membership/allocation.c',
   include_directories: inc, dependencies: [gossip])

@@ -1,7 +1,6 @@
-"""A node beside redis-server, a ring of three beside one node, and what a start and an idle node take."""
+"""A node beside Valkey, a ring of three beside one node, and what a start and an idle node take."""
 
-import re
-import shutil
+import pathlib
 import socket
 import statistics
 import struct
@@ -10,9 +9,10 @@ import time
 from collections.abc import Iterator
 from typing import NamedTuple
 
+import conda
 from growth import NODETOOL
-from parts import Part, Plan, Row, at_most, row, tell
-from servers import KEYS, Ilion, Redis, answerer, free_port, in_turns, new_ring, pin, stress
+from parts import Part, Plan, Row, at_most, row
+from servers import KEYS, Ilion, Valkey, answerer, free_port, in_turns, new_ring, pin, stress
 
 STARTS = 5
 
@@ -26,7 +26,7 @@ class Comparison(NamedTuple):
     sstables: int = 0  # that hold the rows; 0: the memtable does
 
 
-BESIDE_REDIS = {
+BESIDE_VALKEY = {
     "prepared INSERT, 1 in flight": Comparison("write", 1, "native", 1.0),
     "prepared SELECT, 1 in flight": Comparison("read", 1, "native", 1.0),
     "prepared INSERT, 32 in flight": Comparison("write", 32, "native", 0.8),
@@ -78,14 +78,14 @@ def compare_answerer(c: Comparison, plan: Plan) -> list[tuple[float, float]]:
     return found
 
 
-def compare(c: Comparison, plan: Plan) -> list[tuple[float, float]]:
-    """A node beside Redis, both with the keys loaded."""
-    redis = Redis(c.synced)
-    redis.stress("write", 16, 1, ["-n", KEYS, "-s"])
+def compare(c: Comparison, prefix: pathlib.Path, plan: Plan) -> list[tuple[float, float]]:
+    """A node beside Valkey, both with the keys loaded."""
+    valkey = Valkey(prefix, c.synced)
+    valkey.stress("write", 16, 1, ["-n", KEYS, "-s"])
     node = loaded(c)
     found = in_turns(([node.process], lambda: node.stress(c.kind, c.depth, plan.seconds, c.wire)),
-                     ([redis.process], lambda: redis.stress(c.kind, c.depth, plan.seconds)), plan.turns)
-    redis.close()
+                     ([valkey.process], lambda: valkey.stress(c.kind, c.depth, plan.seconds)), plan.turns)
+    valkey.close()
     node.close()
     return found
 
@@ -192,12 +192,9 @@ def start_and_idle() -> Iterator[Row]:
 # ---- all ----
 
 def measure(plan: Plan) -> Iterator[Row]:
-    beside_redis = plan.of(BESIDE_REDIS)
-    if beside_redis and not shutil.which("redis-server"):
-        tell("skipped: what stands beside Redis, which is not there")
-        beside_redis = []
-    for name in beside_redis:
-        yield row(name, compare(BESIDE_REDIS[name], plan), BESIDE_REDIS[name].goal)
+    if plan.of(BESIDE_VALKEY) and (prefix := conda.install(conda.VALKEY)):
+        for name in plan.of(BESIDE_VALKEY):
+            yield row(name, compare(BESIDE_VALKEY[name], prefix, plan), BESIDE_VALKEY[name].goal)
     for name in plan.of(BESIDE_ANSWERER):
         yield row(name, compare_answerer(BESIDE_ANSWERER[name], plan), BESIDE_ANSWERER[name].goal)
     for name in plan.of(RINGS):
@@ -211,16 +208,13 @@ def measure(plan: Plan) -> Iterator[Row]:
 
 
 def method(plan: Plan) -> str:
-    redis = ""
-    if shutil.which("redis-server"):
-        said = subprocess.run(["redis-server", "--version"], check=True, capture_output=True, text=True).stdout
-        redis = f"; Redis {re.findall(r'v=([0-9.]+)', said)[0]}"
-    return (f"{redis}. {plan.turns} turns of {plan.seconds:g} s for each side, one after the other; medians of the "
+    return (f"; Valkey {conda.version(conda.VALKEY)}. {plan.turns} turns of {plan.seconds:g} s for each side, "
+            "one after the other; medians of the "
             "rates, and of the turns' ratios. Server on core 0 (one worker), client on core 1; 50 connections, 100-byte "
             f"values, consistency ONE, commitlog_sync periodic except in the synced row, {KEYS:,} keys loaded first. "
-            "Unless a row names another, the baseline is Redis with its append-only file (appendfsync everysec or always); it "
+            "Unless a row names another, the baseline is Valkey with its append-only file (appendfsync everysec or always); it "
             "gets the same load from the same client, ilion-stress. The ring's nodes and client share both cores.")
 
 
-PART = Part("Throughput and memory of a node", (*BESIDE_REDIS, *BESIDE_ANSWERER, *RINGS, *LIMITS, START, IDLE, IDLE_RING),
+PART = Part("Throughput and memory of a node", (*BESIDE_VALKEY, *BESIDE_ANSWERER, *RINGS, *LIMITS, START, IDLE, IDLE_RING),
             30, 0.4, method, measure)

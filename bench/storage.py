@@ -1,10 +1,11 @@
-"""The storage engine alone beside RocksDB's db_bench and LevelDB's C API, on the same entries, in one run.
+"""The storage engine alone beside RocksDB and LevelDB, on the same entries, in one run.
 
 16-byte keys, 100-byte values that compress to half, random writes with the log on (not synced), random
 reads out of files in the page cache, a full scan; one thread and two. Only ratios of one run count.
 """
 
 import argparse
+import functools
 import os
 import re
 import shutil
@@ -15,12 +16,11 @@ import tempfile
 from collections.abc import Sequence
 from typing import NamedTuple
 
+import conda
 import report
-from servers import BUILD
+from servers import BUILD, ROOT
 
-BENCH = os.path.join(BUILD, "bench/storage_bench")
-OPERATIONS = {"fill": "fillrandom", "read": "readrandom", "scan": "readseq"}
-BATCH = 16  # writes that share an append to the log, as OPS_PER_TURN in storage_bench.c
+BATCH = 16  # writes that share an append to the log, as OPS_PER_TURN in storage_load.h
 GOALS = {"fill": 1.0, "read": 0.8, "scan": 1.0}
 READS = 1_000_000  # at most: more tell nothing new
 TURNS = 3  # reads and scans take turns on what was filled: a slow minute of the machine meets all engines
@@ -39,33 +39,26 @@ class Setup(NamedTuple):
 USUAL = Setup()
 
 
-def ours(engine, entries, threads, directory, operations, compression="lz4", setup=USUAL):
-    """Operations per second and operations by name, and what the files held at the end."""
-    out = subprocess.run([*setup.command, BENCH, "-c", compression, "-r", str(min(entries, setup.reads)),
-                          "-m", str(setup.cache_mib), "-w", str(setup.memtables_mib), *["-l"] * setup.leveled, engine,
+@functools.cache
+def program(engine: str) -> str:
+    """RocksDB's is compiled here, because the build does not depend on it."""
+    path = os.path.join(BUILD, "bench", {"ilion": "storage_bench", "leveldb": "peer_bench"}.get(engine, "rocksdb_bench"))
+    if engine == "rocksdb":
+        prefix = conda.install(conda.ROCKSDB) or sys.exit(1)
+        subprocess.run(["cc", "-O2", "-DROCKSDB", "-I.", f"-I{prefix}/include", "bench/programs/peer_bench.c",
+                        "bench/programs/storage_load.c", "-o", path, "-Wl,--no-as-needed", "-ljemalloc", f"-L{prefix}/lib",
+                        f"-Wl,--disable-new-dtags,-rpath,{prefix}/lib", "-lrocksdb", "-pthread"], check=True, cwd=ROOT)
+    return path
+
+
+def run_engine(engine, entries, threads, directory, operations, compression="lz4", setup=USUAL):
+    """Operations per second and operations by name, and what Ilion's files held at the end."""
+    out = subprocess.run([*setup.command, program(engine), "-c", compression, "-r", str(min(entries, setup.reads)),
+                          "-m", str(setup.cache_mib), "-w", str(setup.memtables_mib), *["-l"] * setup.leveled,
                           str(entries), str(threads), directory, *operations], check=True, capture_output=True, text=True).stdout
     found = re.findall(r"(\w+) ops_per_second (\d+) ops (\d+)", out)
     files = re.findall(r"files (\d+) bytes (\d+) compacted_bytes (\d+) entry_bytes (\d+)", out)
     return {m[0]: float(m[1]) for m in found}, {m[0]: int(m[2]) for m in found}, [int(x) for x in files[-1]] if files else None
-
-
-def rocksdb(entries, threads, directory, operations, compression="snappy", setup=USUAL):
-    """db_bench with a block cache and a memtable as large as ours; readseq with one thread, as our scan."""
-    speeds = {}
-    for name in operations:
-        benchmark = OPERATIONS[name]
-        n = 1 if name == "scan" else threads
-        each = (min(entries, setup.reads) if name == "read" else entries) // n
-        out = subprocess.run(
-            [*setup.command, "db_bench", f"--benchmarks={benchmark}{',flush,waitforcompaction' if name == 'fill' else ''}",
-             f"--num={entries}", f"--reads={each}", f"--writes={each}", f"--threads={n}", f"--db={directory}",
-             f"--use_existing_db={int(name != 'fill')}", "--compression_ratio=0.5", "--bloom_bits=10",
-             f"--compression_type={compression}", f"--write_buffer_size={setup.memtables_mib << 20}",
-             f"--cache_size={setup.cache_mib << 20}", "--value_size=100", "--key_size=16",
-             f"--batch_size={BATCH if name == 'fill' else 1}"],
-            check=True, capture_output=True, text=True)
-        speeds[name] = float(re.search(rf"{benchmark}\s+:.*?(\d+) ops/sec", out.stdout)[1])
-    return speeds
 
 
 def one_round(entries, threads, base):
@@ -73,10 +66,7 @@ def one_round(entries, threads, base):
     directories = {engine: os.path.join(base, engine) for engine in turns}
 
     def run(engine, operations):
-        if engine == "rocksdb":
-            speeds, files = rocksdb(entries, threads, directories[engine], operations), None
-        else:
-            speeds, _, files = ours(engine, entries, threads, directories[engine], operations)
+        speeds, _, files = run_engine(engine, entries, threads, directories[engine], operations)
         print(f"{threads} threads, {engine}: " + ", ".join(f"{k} {v:,.0f}/s" for k, v in speeds.items()),
               file=sys.stderr, flush=True)
         return speeds, files
@@ -103,14 +93,9 @@ def table_bytes(directory):
 
 
 def space_of(engine, entries, directory):
-    """Entries and bytes of files that a full compaction left, without compression."""
-    if engine == "rocksdb":
-        subprocess.run(["db_bench", "--benchmarks=fillseq,compact,waitforcompaction", f"--num={entries}",
-                        f"--db={directory}", "--compression_type=none", "--bloom_bits=10", "--value_size=100",
-                        "--key_size=16"], check=True, capture_output=True)
-        return entries, table_bytes(directory), None
+    """Entries and bytes of files that compactions left, without compression."""
     wanted = ["fill", "fill", "delete", "compact", "scan"] if engine == "ilion" else ["fill", "scan"]
-    _, counts, files = ours(engine, entries, 1, directory, wanted, "none")
+    _, counts, files = run_engine(engine, entries, 1, directory, wanted, "none")
     return counts["scan"], table_bytes(directory), files
 
 
@@ -162,8 +147,8 @@ def main():
             f"{args.rounds} round(s) of {args.entries:,} entries "
             "(16-byte key, 100-byte value that compresses to half). 64 MiB of memtables, 8 MiB of block cache, the "
             f"log on, appended to once for {BATCH} writes and not synced, "
-            "bloom filters of 10 bits; Ilion with LZ4 blocks of 4 KiB, the others with "
-            f"Snappy blocks of 4 KiB, as they come. Medians of {TURNS} turns of "
+            "bloom filters of 10 bits, blocks of 4 KiB with LZ4, or with Snappy for LevelDB. "
+            f"Medians of {TURNS} turns of "
             f"{min(args.entries, READS):,} reads and a scan each, out of files in the page cache.\n\n"
             + report.table(("what", "Ilion", "RocksDB", "LevelDB", "ours / RocksDB", "goal"), rows) + "\n")
     print(text)

@@ -43,6 +43,10 @@ def workloads() -> None:
     node.stress("write", 8, 1, load=True, more=("-u",))
     for kind, *more in ("read",), ("mixed", "-z"), ("scan", "-z", "-m", "95"), ("series", "-k", "1000", "-m", "10"):
         node.stress(kind, 4, 2 * SECONDS, more=("-u", *more))
+    for kind in "counter", "collections":
+        node.stress(kind, 32, SECONDS, more=("-u", "-v", 10, "-k", 20_000))
+    node.stress("series", 8, 1, more=("-m", 0, "-k", 4, "-n", 20_000))
+    node.stress("series", 1, SECONDS, more=("-m", 100, "-k", 4, "-R", 5000))
     node.close()
 
 
@@ -84,8 +88,10 @@ def ring() -> None:
     nodes = new_ring()
     quorum = ("-l", "QUORUM", "-f", "3")
     nodes[0].stress("write", 1, 1, load=True, more=quorum)
-    for kind, more in ("read", ()), ("write", ()), ("write", ("-i",)):
-        nodes[0].stress(kind, 1, 2 * SECONDS, more=(*quorum, "-x", *more))
+    nodes[0].stress("batch", 1, SECONDS, more=(*quorum, "-m", 0, "-k", 100))
+    for kind, depth, more in (("read", 1, ""), ("read", 32, ""), ("write", 1, ""), ("write", 32, ""), ("write", 1, "-i"),
+                              ("write", 1, "-i -k 1"), ("batch", 1, "-i -k 100 -m 0")):
+        nodes[0].stress(kind, depth, 2 * SECONDS, more=(*quorum, "-x", *more.split()))
     for node in nodes:
         node.close()
 
@@ -104,7 +110,7 @@ def new_node() -> None:
 
 def storage_alone() -> None:
     with tempfile.TemporaryDirectory() as folder:
-        storage.ours("ilion", 20 * ROWS, 1, folder, ["fill", "read", "scan"])
+        storage.run_engine("ilion", 20 * ROWS, 1, folder, ["fill", "read", "scan"])
 
 
 def copied_tables() -> None:

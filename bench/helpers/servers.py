@@ -1,4 +1,4 @@
-"""Nodes and Redis as the benchmarks start them, and the client that they share."""
+"""Nodes and Valkey as the benchmarks start them, and the client that they share."""
 
 import contextlib
 import os
@@ -72,9 +72,11 @@ def read_files(directories: Iterable[str | pathlib.Path]) -> None:
                 pass
 
 
-def pin(process: Process) -> None:
-    """Moves all its threads to the server's core."""
-    subprocess.run(["taskset", "-acp", SERVER[-1], str(process.pid)], check=True, stdout=subprocess.DEVNULL)
+def pin(process: Process, cores: str = SERVER[-1]) -> None:
+    """Moves all its threads to these cores. taskset fails if one of them ends meanwhile, so it gets three tries."""
+    command = ["taskset", "-acp", cores, str(process.pid)]
+    if all(subprocess.run(command, stdout=subprocess.DEVNULL).returncode for _ in range(3)):
+        sys.exit(f"bench: cannot move process {process.pid} to cores {cores}")
 
 
 @contextlib.contextmanager
@@ -155,15 +157,15 @@ class Ilion:
         return stress(kind, port, [*options, *amount, *more], self.pinned)["ops_per_second"]
 
 
-class Redis:
+class Valkey:
     """With its append-only file, which it syncs each second; or, like commitlog_sync batch, before it answers."""
 
-    def __init__(self, synced: bool = False) -> None:
+    def __init__(self, prefix: pathlib.Path, synced: bool = False) -> None:
         self.dir = tempfile.mkdtemp(prefix="ilion-bench-")
         self.port = free_port()
         log = ["--appendonly", "yes", "--appendfsync", "always" if synced else "everysec"]
         self.process = subprocess.Popen(
-            [*SERVER, "redis-server", "--port", str(self.port), "--save", "", "--dir", self.dir, *log],
+            [*SERVER, prefix / "bin/valkey-server", "--port", str(self.port), "--save", "", "--dir", self.dir, *log],
             stdout=subprocess.DEVNULL)
         time.sleep(0.5)
 

@@ -21,12 +21,13 @@ class Side(NamedTuple):
 
     name: str
     processes: Sequence[Process]
-    host: str
+    host: str  # the addresses that the client connects to, separated by commas
     port: int
     wire: str = "native"
     pinned: bool = False  # the servers have core 0, and the client the other one
     keys: int = KEYS
     directories: Sequence[pathlib.Path] = ()  # that have the SSTables
+    nodes: Sequence[Ilion] = ()  # of Ilion
 
     def ask(self, kind: object, *more: object) -> Figures:
         """What ilion-stress says, and what was answered in time: in each second, and in each second that a core worked
@@ -49,10 +50,12 @@ class Side(NamedTuple):
                     for p in self.processes)
         return pages * os.sysconf("SC_PAGE_SIZE") / 2**20
 
-    def load(self) -> None:
+    def load(self, kind: object = "write", *more: object) -> None:
+        """Writes each key once, unless `more` has another -n."""
         for _ in range(LOADS):
-            failed = self.ask("write", "-f", len(self.processes), "-l", "ALL", "-n", self.keys, "-s", "-q", 8)["failed"]
-            tell(f"{self.name} has {self.keys:,} keys, {failed:.0f} requests failed")
+            found = self.ask(kind, "-f", len(self.processes), "-l", "ALL", "-n", self.keys, "-s", "-q", 8, "-m", 0, *more)
+            failed = found["failed"]
+            tell(f"{self.name} has taken {found['operations']:,.0f} writes, of which {failed:.0f} failed")
             if not failed:
                 break
 
@@ -60,6 +63,17 @@ class Side(NamedTuple):
         for p in self.processes:
             pin(p)
         return self._replace(pinned=True)
+
+    @contextlib.contextmanager
+    def on_all_cores(self) -> Iterator[Self]:
+        """For the warm-up of a pinned ring, whose nodes would take three times as long as one."""
+        if len(self.processes) == 1:
+            yield self
+            return
+        for p in self.processes:
+            pin(p, ",".join(map(str, os.sched_getaffinity(0))))
+        yield self._replace(pinned=False)
+        self.pin()
 
 
 @contextlib.contextmanager
@@ -69,7 +83,7 @@ def cassandra(version: str, nodes: int) -> Iterator[Side]:
     addresses = [f"127.0.13.{i + 1}" for i in range(nodes)]
     with contextlib.ExitStack() as ends:
         running = [ends.enter_context(cassandra5.serving(a, addresses[0], options, version)) for a in addresses]
-        yield Side("Cassandra", [c.process for c in running], addresses[0], cassandra5.PORT,
+        yield Side("Cassandra", [c.process for c in running], ",".join(addresses), cassandra5.PORT,
                    directories=[c.home / "data" for c in running])
 
 
@@ -77,8 +91,8 @@ def cassandra(version: str, nodes: int) -> Iterator[Side]:
 def ilion(nodes: int) -> Iterator[Side]:
     running = new_ring() if nodes > 1 else [Ilion(pinned=False).wait()]
     try:
-        yield Side("Ilion", [n.process for n in running], "127.0.0.1", running[0].native,
-                   directories=[pathlib.Path(n.dir, "data", "data") for n in running])
+        yield Side("Ilion", [n.process for n in running], ",".join(n.address for n in running), running[0].native,
+                   directories=[pathlib.Path(n.dir, "data", "data") for n in running], nodes=running)
     finally:
         for n in running:
             n.close()
@@ -100,12 +114,21 @@ def warm_up(sides: Sides, load: Callable[[Side], Figures]) -> str:
     """Cassandra runs the load until it is warm, and Ilion for a few rounds, in which it ends the compactions
     of the load before. Returns how long Cassandra took, for a row's name."""
     ours, theirs = sides
-    with stopped(ours.processes):
-        seconds = cassandra5.warm_up(theirs.name, lambda: load(theirs)["by_core"], theirs.processes[0])
+    with stopped(ours.processes), theirs.on_all_cores() as warming:
+        seconds = cassandra5.warm_up(theirs.name, lambda: load(warming)["by_core"], theirs.processes[0])
     with stopped(theirs.processes):
         for _ in range(OUR_ROUNDS):
             load(ours)
     return f"Cassandra warmed for {seconds / 60:.0f} min"
+
+
+def warm_up_all(sides: Sides, calls: Sequence[Call]) -> None:
+    """Cassandra spends its minimal warm-up on all the loads in turn, so that each needs little more afterwards."""
+    ours, theirs = sides
+    with stopped(ours.processes), theirs.on_all_cores() as warming:
+        while (used_s := min(map(cpu_s, theirs.processes))) < cassandra5.WARM_CPU_S:
+            rates = ", ".join(f"{warming.run(WARM_UP_S, *call)['by_core']:,.0f}" for call in calls)
+            tell(f"warming {theirs.name}, {used_s:.0f} of {cassandra5.WARM_CPU_S} CPU-seconds: {rates} per CPU-second")
 
 
 def compare_all(sides: Sides, plan: Plan, calls: Mapping[str, Call], figure: str, goal: float) -> Iterator[Row]:
