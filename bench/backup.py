@@ -31,7 +31,7 @@ class Site:
         self.directory, self.admin, self.keys = directory, free_port(), int(gigabytes * 1e9 / VALUE_BYTES)
         self.node = Ilion(pinned=False, more={"admin_port": self.admin, "auto_snapshot": "false",
                                               "backup_destination": (directory / "backups").as_uri()}).wait()
-        self.files = pathlib.Path(self.node.dir, "data/stress")
+        self.files = pathlib.Path(self.node.dir, "data/data/stress")
 
     def load(self, kind: str, *more: object) -> dict[str, float]:
         return stress(kind, self.node.native, ["-k", self.keys, "-v", VALUE_BYTES, "-u", *more], pinned=False)

@@ -6,7 +6,7 @@
 #include "runtime/secret.h"
 #include "server/backup/destination/driver.h"
 
-enum { BUFFER_BYTES = 256 << 10, OBJECT_DEPTH = 2 };
+enum { BUFFER_BYTES = 64 << 10, OBJECT_DEPTH = 2 };
 
 static char *path_of(const driver *d, const char *name)
 {

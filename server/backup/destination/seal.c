@@ -15,7 +15,7 @@ enum {
     KEY_ID_AT = 6,
     SALT_AT = 14,
     HEADER_BYTES = SALT_AT + SEAL_SALT_BYTES,
-    CHUNK_BYTES = 256 << 10,
+    CHUNK_BYTES = 64 << 10, /* a thread yields between chunks */
     TAG_BYTES = 16,
     STORED_CHUNK_BYTES = CHUNK_BYTES + TAG_BYTES,
     SECRET_MIN_BYTES = 32,

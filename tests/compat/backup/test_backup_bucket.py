@@ -16,7 +16,7 @@ from buckets import KEY_ID, SECRET, VARIABLES
 from monitor_client import eventually, reasons
 
 pytest_plugins = ['buckets']
-pytestmark = pytest.mark.minio
+pytestmark = pytest.mark.backups
 KEYSPACE = "CREATE KEYSPACE ks WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 1}"
 BLOBS = f'{KEYSPACE}; CREATE TABLE ks.t (k int PRIMARY KEY, v blob)'
 

@@ -13,7 +13,7 @@
 
 #define KEY_A "0123456789abcdef0123456789abcdef"
 #define KEY_B "fedcba9876543210fedcba9876543210"
-enum { CHUNK = 256 << 10, HEADER = 32, TAG = 16 };
+enum { CHUNK = 64 << 10, HEADER = 32, TAG = 16 };
 
 /* ---- settings ---- */
 
@@ -88,7 +88,7 @@ static bytes seal(const char *key_file, bytes content, arena *a)
     sealer *s = sealer_new(&k, "name", (uint8_t[SEAL_SALT_BYTES]){1}, &plain, &stored);
     uint8_t *p = arena_array(a, uint8_t, stored.size);
     for (size_t end = stored.size, n; end; end -= n) {
-        n = end < 200001 ? end : 200001;
+        n = end < 50001 ? end : 50001;
         assert_int_equal(stored.read(stored.arg, end - n, p + end - n, n, NULL), 0);
     }
     sealer_free(s);
