@@ -56,6 +56,7 @@ def test_three_nodes_into_one(source, target):
     target.nodes[0].verify()
 
 
+@pytest.mark.backups
 def test_a_keyspace_and_a_table_under_other_names(source):
     cluster = source.cluster
     cluster.tool('restore', 'first', '--keyspace', 'shop', '--as', 'copy', node=2)
@@ -208,6 +209,7 @@ def test_only_new_files_are_uploaded(source):
     cluster.tool('verifybackup', 'before')
 
 
+@pytest.mark.backups
 def test_a_node_down(source, target):
     """The two nodes that are up for the backup each lack a write that the third has."""
     cluster = source.cluster

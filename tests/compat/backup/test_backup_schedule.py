@@ -1,13 +1,18 @@
-"""Schedules and retention, and what watches them."""
+"""Schedules and retention, what watches them, and the manual's commands. scripts/test-backup runs these tests."""
 import re
+import shlex
 import time
+
+import pytest
 
 from admin_client import ask
 from backup_clusters import CONTINUOUS, moment, objects, started
+from conftest import ROOT
 from monitor_client import eventually, reasons
 from test_ring import change_config
 
 pytest_plugins = ['browser']
+pytestmark = pytest.mark.backups
 TABLE = '''CREATE KEYSPACE ks WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 2};
     CREATE TABLE ks.t (k int PRIMARY KEY)'''
 
@@ -87,3 +92,19 @@ def test_the_dashboard_lists_backups_and_starts_one(browser, tmp_path):
             (page.getByText(re.compile(problem)) if problem else listed.getByText(name)).waitFor()
         assert list(cluster.backups()) == ['earlier', 'clicked']
         browser.close_pages()
+
+
+def test_the_commands_of_the_manual(tmp_path):
+    page = (ROOT / 'docs/operate/backup-restore.md').read_text()
+    *first, point_in_time = re.findall('(?m)^nodetool (.*)', page)
+    settings = re.search(r'(?s)```yaml\nbackup_destination: \S+\n(.*?)```', page)[1]
+    with started(1, tmp_path.as_uri(), settings + 'backup_continuous: true\n') as cluster:
+        cluster.execute(TABLE.replace('2', '1').replace('ks.t', 'shop.orders').replace(' ks ', ' shop '))
+        cluster.execute('INSERT INTO shop.orders (k) VALUES (1)')
+        for command in first:
+            cluster.tool(*shlex.split(command))
+        cluster.execute('INSERT INTO shop.orders (k) VALUES (2)')
+        at = moment()
+        cluster.execute('TRUNCATE shop.orders')
+        cluster.tool(*shlex.split(point_in_time.replace('$TIME', at)))
+        assert cluster.rows('SELECT k FROM shop.orders_monday') == [(1,)] and cluster.rows('SELECT k FROM shop.orders') == [(1,), (2,)]
