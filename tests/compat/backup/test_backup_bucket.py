@@ -5,6 +5,7 @@ import json
 import os
 import pathlib
 import re
+import ssl
 import subprocess
 import threading
 
@@ -156,6 +157,22 @@ def test_sources_of_credentials(bucket, tmp_path):
         assert 'There are no credentials' in cluster.refusal('listbackups') and not bucket.requests
     with started(1, 's3://missing', environment=VARIABLES | {'AWS_ENDPOINT_URL': f'http://127.0.0.1:{bucket.server_port}'}) as cluster:
         assert 'NoSuchBucket' in cluster.refusal('backup')
+
+
+def test_tls_and_a_session_token(bucket, tmp_path):
+    certificate = tmp_path / 'certificate.pem'
+    subprocess.run(['openssl', 'req', '-x509', '-newkey', 'ed25519', '-nodes', '-subj', '/CN=bucket', '-addext',
+                    'subjectAltName=IP:127.0.0.1', '-keyout', tmp_path / 'key.pem', '-out', certificate], check=True)
+    bucket.tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    bucket.tls.load_cert_chain(certificate, tmp_path / 'key.pem')
+    url = bucket.url.replace('http:', 'https:')
+    with on(url) as cluster:
+        assert 'certificate' in cluster.refusal('backup') and not bucket.requests
+    with started(1, f'{url}&ca_file={certificate}', environment=bucket.minio.temporary_credentials()) as cluster:
+        rows = add_blobs(cluster, 2)
+        cluster.tool('backup', '--name', 'b')
+        cluster.tool('restore', 'b', '--table', 'ks.t', '--as', 'copy')
+        assert blobs(cluster, 'ks.copy') == rows
 
 
 def test_the_commit_log_waits_for_the_bucket(bucket):

@@ -44,6 +44,11 @@ class Minio:
             found += page
         return found
 
+    def temporary_credentials(self):
+        xml = self.ask('POST', '', '--aws-sigv4', 'aws:amz:us-east-1:sts', '-d', 'Action=AssumeRole&Version=2011-06-15').decode()
+        names = {'AWS_ACCESS_KEY_ID': 'AccessKeyId', 'AWS_SECRET_ACCESS_KEY': 'SecretAccessKey', 'AWS_SESSION_TOKEN': 'SessionToken'}
+        return {variable: re.search(f'<{name}>(.*?)<', xml)[1] for variable, name in names.items()}
+
     def set_quota(self, bucket, size):
         body = json.dumps({'quota': size, 'size': size, 'quotatype': 'hard'})
         self.ask('PUT', f'minio/admin/v3/set-bucket-quota?bucket={bucket}', '-d', body,
@@ -86,6 +91,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
 
 class Bucket(http.server.ThreadingHTTPServer):
     """A new bucket behind the proxy. fault(request) may return '503', 'cut request', 'cut response' or 'lose response'."""
+    tls = None  # an SSLContext
 
     def __init__(self, minio):
         super().__init__(('127.0.0.1', free_ports(1)[0]), Handler)
@@ -93,6 +99,10 @@ class Bucket(http.server.ThreadingHTTPServer):
         self.url = f's3://{self.name}/some/path?endpoint=http://127.0.0.1:{self.server_port}&region=us-east-1'
         self.direct_url = f's3://{self.name}?endpoint=http://127.0.0.1:{minio.port}'
         minio.ask('PUT', self.name)
+
+    def get_request(self):
+        connection, address = super().get_request()
+        return self.tls.wrap_socket(connection, server_side=True) if self.tls else connection, address
 
     def handle_error(self, *_):
         """Killed nodes reset their connections."""
