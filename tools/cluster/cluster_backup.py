@@ -40,7 +40,9 @@ def plan(layout: Layout, options: dict[str, str]) -> None:
     given = [option for option in options if option.startswith('--backup-')]
     if given and 'backup_destination' not in settings:
         raise Failure(f'{given[0]} needs --backup-destination')
-    settings |= {f'backup_{name}': options[f'--backup-{name}'] for name in ('schedule', 'retention') if f'--backup-{name}' in options}
+    for name in 'schedule', 'retention':
+        if f'--backup-{name}' in options:
+            settings[f'backup_{name}'] = options[f'--backup-{name}']
     if '--backup-continuous' in options:
         settings['backup_continuous'] = True
     for option, name, setting in FILES:

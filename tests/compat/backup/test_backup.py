@@ -77,7 +77,8 @@ def test_one_table_brings_only_what_it_needs(source, target):
 def test_existing_rows_need_merge_or_replace(source, target):
     target.tool('restore', 'first')
     target.execute('''TRUNCATE shop.orders; INSERT INTO shop.orders (customer, id, total) VALUES (100, 1, 3);
-        INSERT INTO shop.orders (customer, id, total) VALUES (0, 0, 50) USING TIMESTAMP 1; CREATE TABLE shop.newer (k int PRIMARY KEY)''')
+        INSERT INTO shop.orders (customer, id, total) VALUES (0, 0, 50) USING TIMESTAMP 1;
+        CREATE TABLE shop.newer (k int PRIMARY KEY)''')
     before = target.shop()
     assert re.search('shop.orders.* already have rows.*Nothing was changed', target.refusal('restore', 'first'))
     assert target.shop() == before

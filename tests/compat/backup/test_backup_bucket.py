@@ -135,7 +135,8 @@ def test_a_damaged_object_and_a_wrong_key(bucket, tmp_path):
 
 def test_sources_of_credentials(bucket, tmp_path):
     file, output = tmp_path / 'credentials', tmp_path / 'output'
-    output.write_text(json.dumps({'Version': 1, 'AccessKeyId': KEY_ID, 'SecretAccessKey': SECRET, 'Expiration': '2099-01-01T00:00:00Z'}))
+    output.write_text(json.dumps({'Version': 1, 'AccessKeyId': KEY_ID, 'SecretAccessKey': SECRET,
+                                  'Expiration': '2099-01-01T00:00:00Z'}))
     keys = f'aws_access_key_id = {KEY_ID}\naws_secret_access_key = {SECRET}\n'
     with started(1, bucket.url, f'backup_credentials_file: {file}\naudit_logging_options: {{enabled: true}}\n') as cluster:
         said = []
@@ -143,7 +144,8 @@ def test_sources_of_credentials(bucket, tmp_path):
                               (f'[default]\ncredential_process = cat "{output}"\n', None),
                               (f'[default]\ncredential_process = cat {output}; cat {output} >&2; exit 3\n', 'status 3'),
                               (f'[default]\ncredential_process = echo {SECRET}\n', 'did not print a JSON object'),
-                              (f'[other]\n{keys}', 'under [default]'), (keys.replace(SECRET, SECRET + 'x'), 'SignatureDoesNotMatch')]:
+                              (f'[other]\n{keys}', 'under [default]'),
+                              (keys.replace(SECRET, SECRET + 'x'), 'SignatureDoesNotMatch')]:
             file.write_text(text)
             said.append(cluster.refusal('backup') if problem else cluster.tool('backup'))
             assert (problem or 'is complete') in said[-1]
@@ -155,7 +157,8 @@ def test_sources_of_credentials(bucket, tmp_path):
     with started(1, bucket.url) as cluster:
         del bucket.requests[:]
         assert 'There are no credentials' in cluster.refusal('listbackups') and not bucket.requests
-    with started(1, 's3://missing', environment=VARIABLES | {'AWS_ENDPOINT_URL': f'http://127.0.0.1:{bucket.server_port}'}) as cluster:
+    with started(1, 's3://missing',
+                 environment=VARIABLES | {'AWS_ENDPOINT_URL': f'http://127.0.0.1:{bucket.server_port}'}) as cluster:
         assert 'NoSuchBucket' in cluster.refusal('backup')
 
 

@@ -56,7 +56,8 @@ def test_roles_permissions_and_masks_are_restored(secured):
         assert target.rows('LIST ALL PERMISSIONS OF readers') == secured.rows('LIST ALL PERMISSIONS OF readers')
         assert [ask(target.nodes[0], 'GET /health', login).status for login in logins] == [401, 200, 401, 200]
 
-        target.execute('DROP KEYSPACE "Ks"; CREATE ROLE other WITH PASSWORD = \'a\' AND LOGIN = true; GRANT SELECT ON ALL KEYSPACES TO other')
+        target.execute('''DROP KEYSPACE "Ks"; CREATE ROLE other WITH PASSWORD = 'a' AND LOGIN = true;
+            GRANT SELECT ON ALL KEYSPACES TO other''')
         target.tool('restore', 'b', '--table', 'Ks.T', '--as', 'elsewhere.t')
         assert target.connect(('other', 'a')).execute('SELECT v FROM elsewhere.t').one().v == 'hidden'
 
@@ -70,7 +71,8 @@ def test_each_operation_has_its_permission(secured):
         assert status(request) == 403
         secured.execute(f'GRANT {grant} TO operator')
         assert status(request) == 200 and ask(secured.nodes[0], 'POST /api/v1/flush', ('operator', 'a')).status == 403
-    grants = ["EXECUTE ON MBEAN 'restore'", 'SELECT ON "Ks"."T"', 'UNMASK ON "Ks"."T"', 'CREATE ON KEYSPACE "Ks"', 'MODIFY ON KEYSPACE "Ks"']
+    grants = ["EXECUTE ON MBEAN 'restore'", 'SELECT ON "Ks"."T"', 'UNMASK ON "Ks"."T"', 'CREATE ON KEYSPACE "Ks"',
+              'MODIFY ON KEYSPACE "Ks"']
     secured.execute(';'.join(f'GRANT {grant} TO operator' for grant in grants))
     for grant in grants:
         secured.execute(f'REVOKE {grant} FROM operator')
@@ -84,7 +86,8 @@ def test_each_operation_has_its_permission(secured):
         return {(e['type'], e['operation'].split(';')[0]) for e in entries_of(secured.nodes[0]) if e['user'] == 'operator'}
     restore = 'POST /api/v1/backups/restore name=b table=Ks.T as=copy'
     eventually(lambda: ('REQUEST_FAILURE', restore) in audited())  # the second time, the table had rows
-    assert {('MANAGEMENT', 'POST /api/v1/backups/create name=own'), ('MANAGEMENT', restore), ('UNAUTHORIZED_ATTEMPT', restore)} <= audited()
+    assert {('MANAGEMENT', 'POST /api/v1/backups/create name=own'), ('MANAGEMENT', restore),
+            ('UNAUTHORIZED_ATTEMPT', restore)} <= audited()
 
 
 def test_encryption(secured, tmp_path):
@@ -134,9 +137,11 @@ def test_a_full_directory(tmp_path):
 
 @pytest.mark.parametrize('config, problem', [
     ('backup_destination: /mnt/backups', 'file:///DIRECTORY'), ('backup_destination: s3://id:hunter2@bucket', 'credentials in'),
-    ('backup_destination: s3://bucket?secret=hunter2', 'Credentials belong in'), ('backup_schedule: daily', 'requires backup_destination'),
+    ('backup_destination: s3://bucket?secret=hunter2', 'Credentials belong in'),
+    ('backup_schedule: daily', 'requires backup_destination'),
     ('backup_destination: s3://bucket?endpoint=http://id:hunter2@127.0.0.1', 'the endpoint must'),
-    ('backup_destination: file:///none\nbackup_schedule: often', 'crontab'), ('backup_destination: file:///none\nbackup_retention: 0', 'number'),
+    ('backup_destination: file:///none\nbackup_schedule: often', 'crontab'),
+    ('backup_destination: file:///none\nbackup_retention: 0', 'number'),
     ('backup_destination: file:///none\nbackup_key_file: /dev/null', 'has no key'),
     ('backup_destination: file:///none\nbackup_continuous_interval: 2m', 'backup_continuous_interval')])
 def test_a_wrong_setting_stops_the_start(make_node, config, problem):

@@ -48,7 +48,8 @@ def test_retention_by_age_spares_the_newest_and_other_clusters(tmp_path):
         (tmp_path / 'backups/README').touch()
         time.sleep(1.1)
         cluster.tool('verifybackup', 'other')
-        assert cluster.tool('deletebackup', 'other') and list(cluster.backups()) == ['dropped'] and not objects(tmp_path, 'data/*/*')
+        cluster.tool('deletebackup', 'other')
+        assert list(cluster.backups()) == ['dropped'] and not objects(tmp_path, 'data/*/*')
 
 
 def test_a_directory_that_is_not_shared(tmp_path):
@@ -61,7 +62,8 @@ def test_a_directory_that_is_not_shared(tmp_path):
 def test_a_pause_of_continuous_backup(tmp_path):
     with started(1, tmp_path.as_uri(), CONTINUOUS + 'commitlog_sync: batch\n') as cluster:
         cluster.execute(TABLE.replace('2', '1'))
-        assert 'backup_overdue' in reasons(cluster.nodes[0]) and '\nilion_backup_overdue 1\n' in ask(cluster.nodes[0], 'GET /metrics').text
+        assert 'backup_overdue' in reasons(cluster.nodes[0])
+        assert '\nilion_backup_overdue 1\n' in ask(cluster.nodes[0], 'GET /metrics').text
         cluster.tool('backup', '--name', 'first')
         assert not reasons(cluster.nodes[0]).keys() & {'backup_overdue', 'backup_log_behind'}
         for k, (old, new) in enumerate([('true', 'false'), ('false', 'true')]):
@@ -107,4 +109,5 @@ def test_the_commands_of_the_manual(tmp_path):
         at = moment()
         cluster.execute('TRUNCATE shop.orders')
         cluster.tool(*shlex.split(point_in_time.replace('$TIME', at)))
-        assert cluster.rows('SELECT k FROM shop.orders_monday') == [(1,)] and cluster.rows('SELECT k FROM shop.orders') == [(1,), (2,)]
+        assert cluster.rows('SELECT k FROM shop.orders_monday') == [(1,)]
+        assert cluster.rows('SELECT k FROM shop.orders') == [(1,), (2,)]

@@ -46,7 +46,8 @@ class Minio:
 
     def temporary_credentials(self):
         xml = self.ask('POST', '', '--aws-sigv4', 'aws:amz:us-east-1:sts', '-d', 'Action=AssumeRole&Version=2011-06-15').decode()
-        names = {'AWS_ACCESS_KEY_ID': 'AccessKeyId', 'AWS_SECRET_ACCESS_KEY': 'SecretAccessKey', 'AWS_SESSION_TOKEN': 'SessionToken'}
+        names = {'AWS_ACCESS_KEY_ID': 'AccessKeyId', 'AWS_SECRET_ACCESS_KEY': 'SecretAccessKey',
+                 'AWS_SESSION_TOKEN': 'SessionToken'}
         return {variable: re.search(f'<{name}>(.*?)<', xml)[1] for variable, name in names.items()}
 
     def set_quota(self, bucket, size):

@@ -83,7 +83,8 @@ class Race:
     def change_schema(self):
         n = next(self.numbers)
         for statement in (f'CREATE TABLE ks.u{n} (k int PRIMARY KEY)', f'INSERT INTO ks.u{n} (k) VALUES (1)',
-                          f'ALTER TABLE ks.t ADD c{n} int', f'TRUNCATE ks.u{n}', f'ALTER TABLE ks.t DROP c{n}', f'DROP TABLE ks.u{n}'):
+                          f'ALTER TABLE ks.t ADD c{n} int', f'TRUNCATE ks.u{n}', f'ALTER TABLE ks.t DROP c{n}',
+                          f'DROP TABLE ks.u{n}'):
             try:
                 self.session.execute(quorum(statement))
             except Exception:
@@ -132,7 +133,8 @@ def check_backup(target, model, backup):
 
 
 def test_every_listed_backup_restores_to_the_model(tmp_path):
-    cluster, model, checked = BackupCluster(4, tmp_path.as_uri(), CONTINUOUS + 'backup_retention: 8\nbackup_schedule: 3s\n'), Model(), {}
+    cluster = BackupCluster(4, tmp_path.as_uri(), CONTINUOUS + 'backup_retention: 8\nbackup_schedule: 3s\n')
+    model, checked = Model(), {}
     try:
         for node in cluster.nodes[:3]:
             node.start()
@@ -163,7 +165,7 @@ def test_every_listed_backup_restores_to_the_model(tmp_path):
                 at_ms = race.random.randrange(backup['finished_ms'], max(backup['finished_ms'], int(model.sent_ms[-1])) + 1)
                 at = datetime.datetime.fromtimestamp(at_ms / 1000, datetime.timezone.utc).isoformat(timespec='milliseconds')
                 model.check(restore(target, backup['name'], '--at', at), at_ms, at_ms)
-        print(f'{len(model.sent_ms)} writes, {race.ring_changes} ring changes, {sum(checked.values())} backups checked during the race')
+        print(f'{len(model.sent_ms)} writes, {race.ring_changes} ring changes, {sum(checked.values())} backups checked meanwhile')
     finally:
         cluster.disconnect()
         cluster.remove()

@@ -36,7 +36,8 @@ EARLIER_FILES = {
         '[Service]\nType=forking\nRuntimeDirectory=ilion\nPIDFile=/run/ilion/pid\nExecStart=\nExecStart=/usr/libexec/ilion/start\n',
     'usr/libexec/ilion/start': '''#!/bin/sh -e
 cp /etc/ilion/*.properties /run/ilion
-sed -E '/^(initial_superuser_password|admin_login|admin_encryption_options|backup_.*):/d' /etc/ilion/cassandra.yaml >/run/ilion/cassandra.yaml
+sed -E '/^(initial_superuser_password|admin_login|admin_encryption_options|backup_.*):/d' \\
+    /etc/ilion/cassandra.yaml >/run/ilion/cassandra.yaml
 CASSANDRA_CONF=/run/ilion exec cassandra -p /run/ilion/pid
 ''',
     'usr/bin/nodetool': '''#!/bin/bash
