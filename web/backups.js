@@ -26,7 +26,7 @@ function statusCard(status) {
       ['Schedule', status.schedule ?? 'None'],
       status.schedule && ['Next backup', format.time(status.next_ms)],
       ['Retention', status.retention ?? 'Keep all'],
-      ['Commit log uploaded to', status.continuous ? format.time(status.log_until_ms) : 'Off'],
+      ['Commit log until', status.continuous ? format.time(status.log_until_ms) : 'Off'],
       ['Encryption', status.encrypted ? 'On' : 'Off'],
     ]));
 }
@@ -41,7 +41,7 @@ function jobsTable() {
     { title: 'Started', value: (job) => job.started_ms, show: format.time },
     { title: 'Job', value: (job) => `${KINDS[job.kind]} ${job.name ?? ''}` },
     { title: 'Progress', show: progress },
-    { title: 'Message', show: (job) => job.error ?? job.lines.at(-1), minor: true },
+    { title: 'Message', show: (job) => h('div.wrap', job.error ?? job.lines.at(-1)), minor: true },
   ], { none: 'This node has led no backup or restore since it started.' });
 }
 

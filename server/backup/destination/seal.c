@@ -1,6 +1,7 @@
 #include "server/backup/destination/seal.h"
 
 #include <ctype.h>
+#include <inttypes.h>
 #include <nettle/gcm.h>
 #include <nettle/hmac.h>
 #include <nettle/memops.h>
@@ -265,8 +266,9 @@ static int open_chunk(unsealer *u, err_info *err)
     size_t n = u->n - TAG_BYTES;
     cipher_run(&u->cipher, false, u->number, u->chunk, n, tag);
     if (!memeql_sec(tag, u->chunk + n, TAG_BYTES))
-        return err_set(err, ERR_CORRUPT, "is damaged: the checksum of the chunk at %llu is wrong",
-                       (unsigned long long)(HEADER_BYTES + u->number * STORED_CHUNK_BYTES));
+        return err_set(err, ERR_CORRUPT,
+                       "is damaged: the checksum of the chunk at %" PRIu64 " is wrong",
+                       HEADER_BYTES + u->number * STORED_CHUNK_BYTES);
     u->number++;
     u->n = 0;
     return n ? u->content.write(u->content.arg, bytes_of(u->chunk, n), err) : 0;

@@ -182,9 +182,9 @@ int co_fn lead_backup(job *j)
     if (r != 0)
         return r == SKIPPED ? 0 : r;
     outcome_note_success(t->node->backups, x.manifest.id.started_ms);
-    job_say(j, "Backup %s is complete: %llu SSTables with %s, of which %s were new", j->name,
-            (unsigned long long)x.manifest.files, task_size_text(t, x.manifest.bytes),
-            task_size_text(t, x.manifest.uploaded_bytes));
+    job_say(j, "Backup %s is complete: %llu SSTable%s with %s, of which %s were new", j->name,
+            (unsigned long long)x.manifest.files, x.manifest.files == 1 ? "" : "s",
+            task_size_text(t, x.manifest.bytes), task_size_text(t, x.manifest.uploaded_bytes));
     if (purge(j, NULL) < 0) {
         log_warn(t->node->home->log, "The purge after backup %s failed: %s", j->name, t->err.text);
         job_list(j, arena_printf(&t->arena, "The purge of older backups failed: %s", t->err.text));

@@ -143,9 +143,10 @@ static int report(job *j, const verifying *v)
     if (faults)
         return err_set(&j->task.err, ERR_CORRUPT, "%zu objects cannot be used. The first: %s",
                        faults, first);
-    job_say(j, "Backup %s is intact: %llu SSTables with %s, and %u commit log segments", j->name,
-            (unsigned long long)v->manifest.files, task_size_text(&j->task, v->manifest.bytes),
-            v->n_segments);
+    job_say(j, "Backup %s is intact: %llu SSTable%s with %s, and %u commit log segment%s", j->name,
+            (unsigned long long)v->manifest.files, v->manifest.files == 1 ? "" : "s",
+            task_size_text(&j->task, v->manifest.bytes), v->n_segments,
+            v->n_segments == 1 ? "" : "s");
     return 0;
 }
 
