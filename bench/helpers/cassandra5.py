@@ -54,18 +54,29 @@ def serving(address: str = ADDRESS, seed: str = ADDRESS, options: Sequence[str] 
     port = free_port()
     with real_cassandra.serving(version, address, seed, (*JVM, *JMX, f"-Dcassandra.jmx.local.port={port}", *options),
                                 settings=SETTINGS * version.startswith("5.")) as process:
+        favor_compilers(process)
         home = next(a.partition("=")[2] for a in process.args if a.startswith("-Dcassandra.storagedir="))
         yield Cassandra(process, address, pathlib.Path(home), port)
 
 
-def compilers_s(process: Process) -> float:
-    """The CPU time of a JVM's compiler threads."""
-    ticks = 0
+def compilers(process: Process) -> Iterator[tuple[int, float]]:
+    """The id and the CPU time of each compiler thread of a JVM."""
     for stat in pathlib.Path(f"/proc/{process.pid}/task").glob("*/stat"):
         with contextlib.suppress(OSError):
             name, _, fields = stat.read_text().rpartition(")")
-            ticks += sum(map(int, fields.split()[11:13])) if "CompilerThre" in name else 0
-    return ticks / os.sysconf("SC_CLK_TCK")
+            if "CompilerThre" in name:
+                yield int(stat.parent.name), sum(map(int, fields.split()[11:13])) / os.sysconf("SC_CLK_TCK")
+
+
+def compilers_s(process: Process) -> float:
+    return sum(seconds for _, seconds in compilers(process))
+
+
+def favor_compilers(process: Process) -> None:
+    """Among hundreds of busy threads on two cores, they would take hours to finish. Only root may do this."""
+    for thread, _ in compilers(process):
+        with contextlib.suppress(OSError):
+            os.setpriority(os.PRIO_PROCESS, thread, -19)
 
 
 def warm_up(name: str, rate: Callable[[], float], process: Process) -> float:

@@ -51,9 +51,11 @@ class Side(NamedTuple):
         return pages * os.sysconf("SC_PAGE_SIZE") / 2**20
 
     def load(self, kind: object = "write", *more: object) -> None:
-        """Writes each key once, unless `more` has another -n."""
+        """Writes each key once, unless `more` has another -n. It uses one node, because Cassandra's others learn of a new
+        table only later."""
+        first = self._replace(host=self.host.partition(",")[0])
         for _ in range(LOADS):
-            found = self.ask(kind, "-f", len(self.processes), "-l", "ALL", "-n", self.keys, "-s", "-q", 8, "-m", 0, *more)
+            found = first.ask(kind, "-f", len(self.processes), "-l", "ALL", "-n", self.keys, "-s", "-q", 8, "-m", 0, *more)
             failed = found["failed"]
             tell(f"{self.name} has taken {found['operations']:,.0f} writes, of which {failed:.0f} failed")
             if not failed:
