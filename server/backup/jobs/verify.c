@@ -78,7 +78,7 @@ static int add_part(backup_task *t, verifying *v, const uuid *host)
     return r;
 }
 
-/* A log that was begun anew after the backup does not belong to it. */
+/* A log that was restarted after the backup does not belong to it. */
 static int add_log(backup_task *t, verifying *v, const host_log *l)
 {
     unsigned first = 0, end = 0;
