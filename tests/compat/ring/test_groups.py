@@ -4,7 +4,7 @@ import re
 
 import pytest
 
-from releases import LATEST, with_release
+from releases import with_release
 from test_hints import own_rows, write
 from test_membership import CONFIG, ROWS, begin, host_id, make, refusal, wait_for
 from test_ring import PATIENCE_S, SOON_SURE, Ring
@@ -137,7 +137,7 @@ def test_the_messages_name_the_way_out_after_losing_a_majority():
         assert own_rows(ring, first, 'ks.t') == set(range(ROWS))
 
 
-@with_release(LATEST)
+@with_release('0.3.0')
 def test_an_earlier_release_joins_after_a_group_and_then_changes_have_one_node(earlier):
     with a_ring(1, 6, factor=1) as ring:
         first, old = ring.nodes[0], ring.nodes[3]

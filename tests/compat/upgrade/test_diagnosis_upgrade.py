@@ -3,11 +3,11 @@ from admin_client import nodetool
 from console_client import get
 from load import Client
 from monitor_client import eventually
-from releases import LATEST, with_release
+from releases import with_release
 from test_ring import Ring
 
 
-@with_release(LATEST)
+@with_release('0.3.0')
 def test_a_ring_of_two_releases_is_diagnosed_by_its_new_nodes(earlier):
     ring = Ring(config='tombstone_warn_threshold: 5\n')
     old, new, _ = ring.nodes
