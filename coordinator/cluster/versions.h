@@ -41,6 +41,15 @@ static inline ring *current_ring(const coordinator *c, const env *e)
     return c->versions->workers[e->worker].ring;
 }
 
+/* Whether a ring change has taken a step since `epoch`. Replies to a request that was planned
+ * before the step prove nothing: replicas refuse a node that has missed a step only until it
+ * announces the new epoch, and its old requests may arrive after that. So check this after the
+ * replies. */
+static inline bool ring_changed_since(const coordinator *c, const env *e, uint64_t epoch)
+{
+    return current_ring(c, e)->change.epoch != epoch;
+}
+
 /* False from the start of the node until gossip has reported its peers. */
 static inline bool current_ring_is_known(const coordinator *c, const env *e)
 {

@@ -1,5 +1,6 @@
 /* TRUNCATE: on every node, all of which must be up. */
 #include "coordinator/maintenance/truncate.h"
+#include "coordinator/cluster/versions.h"
 #include "coordinator/hints/hints.h"
 #include "coordinator/maintenance/auto_snapshot.h"
 #include "coordinator/paxos/acceptor.h"
@@ -84,6 +85,18 @@ static int all_alive(const ring *r, err_info *err)
     return alive == r->n_endpoints ? 0 : plan_unavailable(CL_ALL, r->n_endpoints, alive, err);
 }
 
+/* A node that joined while this one was paused has rows, but is not in the ring that was asked. */
+static int check_none_joined(coordinator *c, request *rq, const ring *asked)
+{
+    const ring *now = current_ring(c, rq->env);
+    for (const endpoint *e = now->endpoints; e < now->endpoints + now->n_endpoints; e++)
+        if (e->placed && !ring_host(asked, &e->host_id))
+            return err_set(rq->err, ERR_TRUNCATE,
+                           "Truncate failed: /%s has joined the ring meanwhile. Run it again",
+                           e->address);
+    return 0;
+}
+
 static int co_fn truncate_everywhere(coordinator *c, request *rq, ring *r, const truncate_body *b)
 {
     buf body = {0};
@@ -100,7 +113,7 @@ static int co_fn truncate_everywhere(coordinator *c, request *rq, ring *r, const
         code = err_set(rq->err, ERR_TRUNCATE, "Truncate failed: %u of %u nodes answered",
                        g->answered + 1, r->n_endpoints);
     gather_leave(g);
-    return code;
+    return code < 0 ? code : check_none_joined(c, rq, r);
 }
 
 static int co_fn truncate_table(coordinator *c, request *rq, const table *t)

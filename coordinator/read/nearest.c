@@ -272,16 +272,21 @@ static int co_fn search_ring(search *x, ring_cover *cover)
 
 /* ---- entry point ---- */
 
+/* Searches again if the ring changes meanwhile: the new replicas may know other candidates. */
 static int co_fn search_all(search *x)
 {
     int r = x->cmd.rows.key.p ? take_page(x, &x->exact, PAGE_ROWS_MIN) : 0;
     if (r < 0 || x->exact.finished)
         return r < 0 ? r : 0;
-    ring_cover cover = {coordinator_ring(x->c, x->rq->env), x->q->cl};
-    r = ring_cover_plan(&cover, x->rq, x->q->table->in, &x->cmd.rows);
-    if (r == 0)
-        r = ring_cover_is_local(&cover) ? search_here(x) : search_ring(x, &cover);
-    ring_unref(cover.ring);
+    uint64_t epoch;
+    do {
+        ring_cover cover = {coordinator_ring(x->c, x->rq->env), x->q->cl};
+        epoch = cover.ring->change.epoch;
+        r = ring_cover_plan(&cover, x->rq, x->q->table->in, &x->cmd.rows);
+        if (r == 0)
+            r = ring_cover_is_local(&cover) ? search_here(x) : search_ring(x, &cover);
+        ring_unref(cover.ring);
+    } while (r == 0 && ring_changed_since(x->c, x->rq->env, epoch));
     return r;
 }
 

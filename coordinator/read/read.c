@@ -7,7 +7,8 @@
 #include "coordinator/replicas/replica.h"
 #include "coordinator/request/stats.h"
 
-enum { NO_MEMORY = 1 }; /* for the replicas' answers: the read is repeated when there is */
+/* Why a read must be repeated. */
+enum { NO_MEMORY = 1, RING_CHANGED };
 enum { WIDENING = 8, WIDER_MAX = 4096 }; /* rows beyond its limits that a short read asks for */
 
 static int too_many_tombstones(coordinator *c, request *rq, consistency cl)
@@ -36,13 +37,17 @@ static int co_fn read_only_here(coordinator *c, request *rq, const read_request 
     return r == ERR_READ_FAILURE ? too_many_tombstones(c, rq, q->cl) : r;
 }
 
-/* Of several replicas; x NULL: a range of the ring. */
+/* Reads from several replicas: x's partition, or a token range if x is NULL. Returns NO_MEMORY if
+ * their responses did not fit, and RING_CHANGED if they may no longer be the replicas. */
 static int co_fn read_of_others(coordinator *c, request *rq, const read_request *q,
                                 const replicated_read *x, read_result **ret)
 {
     int64_t start_ns = env_tick_ns(rq->env);
     unsigned refusals = rq->account ? rq->account->refusals : 0;
+    uint64_t epoch = current_ring(c, rq->env)->change.epoch;
     int r = x ? read_replicated(c, rq, x, ret) : read_ring_range(c, rq, q, ret);
+    if (r == 0 && ring_changed_since(c, rq->env, epoch))
+        return RING_CHANGED;
     if (r == 0)
         (*ret)->took_ns = env_tick_ns(rq->env) - start_ns;
     return r < 0 && rq->account && rq->account->refusals != refusals ? NO_MEMORY : r;
@@ -71,13 +76,12 @@ __attribute__((always_inline)) static inline int co_fn read_replicas(coordinator
                                    : read_of_others(c, rq, q, &x, ret);
 }
 
-__attribute__((cold, noinline)) static int co_fn read_when_memory_is_free(coordinator *c,
-                                                                          request *rq,
-                                                                          const read_request *q,
-                                                                          read_result **ret)
+/* Repeats a read that ended with r, NO_MEMORY or RING_CHANGED, until it succeeds or fails. */
+__attribute__((cold, noinline)) static int co_fn read_again(coordinator *c, request *rq,
+                                                            const read_request *q, int r,
+                                                            read_result **ret)
 {
-    int r = NO_MEMORY;
-    while (r == NO_MEMORY && (r = request_reserve_refused(rq)) == 0)
+    while (r == RING_CHANGED || (r == NO_MEMORY && (r = request_reserve_refused(rq)) == 0))
         r = read_replicas(c, rq, q, ret);
     return r;
 }
@@ -87,8 +91,8 @@ __attribute__((always_inline)) static inline int co_fn read_settled(coordinator 
                                                                     read_result **ret)
 {
     int r = read_replicas(c, rq, q, ret);
-    if (r == NO_MEMORY)
-        r = read_when_memory_is_free(c, rq, q, ret);
+    if (r > 0)
+        r = read_again(c, rq, q, r, ret);
     return r == 0 && q->command->index.value.p && (*ret)->differed
                ? c->hooks->reconcile_index_read(c, rq, q, ret)
                : r;

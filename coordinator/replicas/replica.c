@@ -308,29 +308,26 @@ int co_fn replica_handle_digest(void *arg, request *rq, const message *q, buf *r
 
 /* ---- admission ---- */
 
-static bool needs_rows(verb v)
+static bool is_barred(const ring *r, const char *peer)
 {
-    return v == VERB_READ || v == VERB_READ_DIGEST || v == VERB_READ_HASH || v == VERB_RANGE_READ ||
-           v == VERB_COUNTER_MUTATION || v == VERB_STREAM_READ || v == VERB_STREAM_ENTRIES ||
-           v == VERB_REPAIR_DIGEST || v == VERB_PAXOS_PREPARE || v == VERB_PAXOS_PROPOSE ||
-           v == VERB_NEAREST || v == VERB_STREAM_SIZE || v == VERB_STREAM_SECTIONS;
+    for (unsigned i = 0; i < r->n_barred; i++)
+        if (!strcmp(r->barred[i], peer))
+            return true;
+    return false;
 }
 
-/* A coordinator that may work by an older ring (ring.h, barred) must not find enough replicas. */
+/* A coordinator that may route by an outdated ring must not find enough replicas, and a replica
+ * that lacks its data must not answer from it. */
 int replica_admit(void *arg, request *rq, const message *q)
 {
     coordinator *c = arg;
-    const ring *r = current_ring(c, rq->env);
-    bool of_rows = (q->verb >= VERB_MUTATION && q->verb <= VERB_COUNTER_MUTATION) ||
-                   q->verb == VERB_PAXOS_PREPARE || q->verb == VERB_PAXOS_PROPOSE ||
-                   q->verb == VERB_NEAREST;
-    if (of_rows || q->verb == VERB_READ_HASH)
+    const verb_info *v = verb_describe(q->verb);
+    if (v->work == WORK_READ || v->work == WORK_WRITE)
         coordinator_note_request(c);
-    for (unsigned i = 0; of_rows && i < r->n_barred; i++)
-        if (!strcmp(r->barred[i], q->peer))
-            return err_set(rq->err, ERR_BOOTSTRAPPING, "/%s has not yet received the current ring",
-                           q->peer);
-    return needs_rows(q->verb) && replica_is_withheld(c)
+    if (v->sender != FROM_ANY_RING && is_barred(current_ring(c, rq->env), q->peer))
+        return err_set(rq->err, ERR_BOOTSTRAPPING, "/%s has not yet received the current ring",
+                       q->peer);
+    return (v->work == WORK_READ || v->work == WORK_STREAM) && replica_is_withheld(c)
                ? err_set(rq->err, ERR_BOOTSTRAPPING, "this node has not yet streamed its data back")
                : 0;
 }

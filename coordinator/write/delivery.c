@@ -1,5 +1,6 @@
 #include "coordinator/write/delivery.h"
 
+#include "coordinator/cluster/versions.h"
 #include "coordinator/hints/hints.h"
 #include "coordinator/replicas/gather.h"
 
@@ -80,7 +81,7 @@ static delivery_reach co_fn send_shares(sending *x, gather *g)
     return x->order->hints && store_hints(x, g) ? REACHED_ALL : REACHED_QUORUM;
 }
 
-delivery_reach co_fn delivery_write(coordinator *c, request *rq, const delivery_order *o)
+static delivery_reach co_fn deliver(coordinator *c, request *rq, const delivery_order *o)
 {
     delivery_reach reach = REACHED_FEW;
     sending x = {rq, o, coordinator_ring(c, rq->env)};
@@ -94,5 +95,16 @@ delivery_reach co_fn delivery_write(coordinator *c, request *rq, const delivery_
         gather_leave(g);
     }
     ring_unref(x.ring);
+    return reach;
+}
+
+delivery_reach co_fn delivery_write(coordinator *c, request *rq, const delivery_order *o)
+{
+    uint64_t epoch;
+    delivery_reach reach;
+    do {
+        epoch = current_ring(c, rq->env)->change.epoch;
+        reach = deliver(c, rq, o);
+    } while (reach != REACHED_FEW && ring_changed_since(c, rq->env, epoch));
     return reach;
 }

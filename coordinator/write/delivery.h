@@ -17,5 +17,6 @@ typedef struct delivery_order {
 /* Which replicas have acknowledged each of the mutations. */
 typedef enum delivery_reach { REACHED_FEW, REACHED_QUORUM, REACHED_ALL } delivery_reach;
 
-/* Waits for all live replicas, at most for the write timeout. */
+/* Waits for all live replicas, at most for the write timeout. Repeats the write if the ring has
+ * changed meanwhile. */
 delivery_reach co_fn delivery_write(coordinator *c, request *rq, const delivery_order *o);

@@ -293,12 +293,12 @@ static int plan_again(outgoing *x)
     return plan_all(x, &only_here);
 }
 
-/* Nodes that gain ranges wait one write timeout for the writes that were planned without them. A
- * write that USING TIMEOUT has let run longer is sent again if the ring has changed. */
+/* Sends a write again if the ring has changed while it ran. Nodes that gain ranges wait only one
+ * write timeout for the writes that were planned without them, and not at all for a paused node. */
 static int co_fn send_to_new_ring(outgoing *x)
 {
     int r = 0;
-    while (r == 0 && current_ring(x->c, x->rq->env)->change.epoch != x->ring->change.epoch) {
+    while (r == 0 && ring_changed_since(x->c, x->rq->env, x->ring->change.epoch)) {
         x->whole = BYTES_NULL;
         r = plan_again(x) < 0 ? write_overdue(x) : send_and_wait(x, false);
     }
@@ -374,7 +374,7 @@ int co_fn write_replicate(coordinator *c, request *rq, const write_request *w, b
     r = w->atomic                            ? write_atomic(&x)
         : w->kind == WRITE_BATCH && w->n > 1 ? write_logged(&x)
                                              : send_and_wait(&x, done_here);
-    if (r == 0 && rq->has_timeout)
+    if (r == 0)
         r = send_to_new_ring(&x);
     ring_unref(x.ring);
     return r;

@@ -14,17 +14,15 @@ enum {
     AT_CRC = 24
 };
 
-const char *verb_name(unsigned v)
+const verb_info *verb_describe(unsigned v)
 {
-    switch (v) {
-#define X(name, number, text)                                                                      \
-    case name:                                                                                     \
-        return text;
+    static const verb_info unknown = {NULL, WORK_CONTROL, FROM_CURRENT_RING};
+    static const verb_info known[VERBS] = {
+#define X(name, number, text, work, sender) [name] = {text, work, sender},
         INTERNODE_VERBS(X)
 #undef X
-    default:
-        return NULL;
-    }
+    };
+    return v < VERBS && known[v].name ? &known[v] : &unknown;
 }
 
 /* ---- the context ---- items: kind, length, bytes. Those of an unknown kind are passed over. */

@@ -38,60 +38,84 @@ enum {
     INTERNODE_ADDRESS_MAX = 45, /* a textual IP */
 };
 
-/* ---- verbs ----
- * X(name, number on the wire, what logs and traces call it). Numbers are never reused; 64 and up
- * came after the first release: nodes of that do not know them. */
+/* ---- verbs ---- */
+
+/* What the receiver of a verb does. */
+typedef enum verb_work {
+    WORK_CONTROL, /* touches no rows of a client's request */
+    WORK_WRITE,   /* stores rows for a client's request */
+    WORK_READ,    /* depends on its stored rows, for a client's request */
+    WORK_STREAM   /* reads its stored rows in bulk */
+} verb_work;
+
+/* Which nodes may send a verb. A node that has missed a ring change (gossip/ring.h, barred) would
+ * count the wrong replicas, so it may send only the verbs by which it catches up, and those whose
+ * meaning does not depend on who owns a token. */
+typedef enum verb_sender { FROM_CURRENT_RING, FROM_ANY_RING } verb_sender;
+
+/* X(name, number on the wire, name in logs and traces, verb_work, verb_sender). Numbers are never
+ * reused. The first release does not know those from 64 on. */
 #define INTERNODE_VERBS(X)                                                                         \
-    X(VERB_GOSSIP_SYN, 1, "GOSSIP_DIGEST_SYN")                                                     \
-    X(VERB_GOSSIP_ACK, 2, "GOSSIP_DIGEST_ACK")                                                     \
-    X(VERB_GOSSIP_ACK2, 3, "GOSSIP_DIGEST_ACK2")                                                   \
-    X(VERB_GOSSIP_SHUTDOWN, 4, "GOSSIP_SHUTDOWN")                                                  \
-    X(VERB_ECHO, 5, "ECHO")                                                                        \
-    X(VERB_MUTATION, 16, "MUTATION")                                                               \
-    X(VERB_READ_REPAIR, 17, "READ_REPAIR")                                                         \
-    X(VERB_READ, 18, "READ")                                                                       \
-    X(VERB_READ_DIGEST, 19, "READ_DIGEST")                                                         \
-    X(VERB_RANGE_READ, 20, "RANGE_SLICE")                                                          \
-    X(VERB_TRUNCATE, 21, "TRUNCATE")                                                               \
-    X(VERB_COUNTER_MUTATION, 22, "COUNTER_MUTATION")                                               \
-    X(VERB_PARTITION_RATE, 23, "PARTITION_RATE")                                                   \
-    X(VERB_SCHEMA_PUSH, 32, "DEFINITIONS_UPDATE")                                                  \
-    X(VERB_SCHEMA_PULL, 33, "MIGRATION_REQUEST")                                                   \
-    X(VERB_PLACE_CHECK, 64, "PLACE_CHECK")                                                         \
-    X(VERB_STREAM_READ, 65, "STREAM_READ")                                                         \
-    X(VERB_FORWARD, 66, "FORWARD")                                                                 \
-    X(VERB_STREAM_ENTRIES, 67, "STREAM_ENTRIES")                                                   \
-    X(VERB_READ_HASH, 68, "READ_DIGEST")                                                           \
-    X(VERB_STREAM_SIZE, 69, "STREAM_SIZE")                                                         \
-    X(VERB_STREAM_SECTIONS, 70, "STREAM_SECTIONS")                                                 \
-    X(VERB_CHANGE_VOTE, 72, "CHANGE_VOTE")                                                         \
-    X(VERB_CHANGE_TELL, 73, "CHANGE_TELL")                                                         \
-    X(VERB_CHANGE_TAKE, 74, "CHANGE_TAKE")                                                         \
-    X(VERB_HINTS_TAKE, 75, "HINTS_TAKE")                                                           \
-    X(VERB_TOKENS_CLAIM, 76, "TOKENS_CLAIM")                                                       \
-    X(VERB_REPAIR_DIGEST, 80, "VALIDATION")                                                        \
-    X(VERB_REPAIRED, 81, "REPAIRED")                                                               \
-    X(VERB_PAXOS_PREPARE, 90, "PAXOS_PREPARE")                                                     \
-    X(VERB_PAXOS_PROPOSE, 91, "PAXOS_PROPOSE")                                                     \
-    X(VERB_PAXOS_TURN, 92, "PAXOS_TURN")                                                           \
-    X(VERB_TRANSACTION_PAUSE, 93, "TRANSACTION_PAUSE")                                             \
-    X(VERB_SCHEMA_LOCK, 96, "SCHEMA_LOCK")                                                         \
-    X(VERB_SCHEMA_STATE, 97, "SCHEMA_STATE")                                                       \
-    X(VERB_SCHEMA_CHANGE, 98, "SCHEMA_CHANGE")                                                     \
-    X(VERB_SCHEMA_FETCH, 100, "SCHEMA_FETCH")                                                      \
-    X(VERB_NEAREST, 104, "VECTOR_SEARCH")                                                          \
-    X(VERB_PEER_REPORT, 112, "PEER_REPORT")                                                        \
-    X(VERB_MANAGEMENT, 113, "MANAGEMENT")                                                          \
-    X(VERB_BACKUP, 120, "BACKUP")
+    X(VERB_GOSSIP_SYN, 1, "GOSSIP_DIGEST_SYN", WORK_CONTROL, FROM_ANY_RING)                        \
+    X(VERB_GOSSIP_ACK, 2, "GOSSIP_DIGEST_ACK", WORK_CONTROL, FROM_ANY_RING)                        \
+    X(VERB_GOSSIP_ACK2, 3, "GOSSIP_DIGEST_ACK2", WORK_CONTROL, FROM_ANY_RING)                      \
+    X(VERB_GOSSIP_SHUTDOWN, 4, "GOSSIP_SHUTDOWN", WORK_CONTROL, FROM_ANY_RING)                     \
+    X(VERB_ECHO, 5, "ECHO", WORK_CONTROL, FROM_ANY_RING)                                           \
+    X(VERB_MUTATION, 16, "MUTATION", WORK_WRITE, FROM_CURRENT_RING)                                \
+    X(VERB_READ_REPAIR, 17, "READ_REPAIR", WORK_WRITE, FROM_CURRENT_RING)                          \
+    X(VERB_READ, 18, "READ", WORK_READ, FROM_CURRENT_RING)                                         \
+    X(VERB_READ_DIGEST, 19, "READ_DIGEST", WORK_READ, FROM_CURRENT_RING)                           \
+    X(VERB_RANGE_READ, 20, "RANGE_SLICE", WORK_READ, FROM_CURRENT_RING)                            \
+    X(VERB_TRUNCATE, 21, "TRUNCATE", WORK_WRITE, FROM_CURRENT_RING)                                \
+    X(VERB_COUNTER_MUTATION, 22, "COUNTER_MUTATION", WORK_READ, FROM_CURRENT_RING)                 \
+    X(VERB_PARTITION_RATE, 23, "PARTITION_RATE", WORK_CONTROL, FROM_CURRENT_RING)                  \
+    X(VERB_SCHEMA_PUSH, 32, "DEFINITIONS_UPDATE", WORK_CONTROL, FROM_ANY_RING)                     \
+    X(VERB_SCHEMA_PULL, 33, "MIGRATION_REQUEST", WORK_CONTROL, FROM_ANY_RING)                      \
+    X(VERB_PLACE_CHECK, 64, "PLACE_CHECK", WORK_CONTROL, FROM_ANY_RING)                            \
+    X(VERB_STREAM_READ, 65, "STREAM_READ", WORK_STREAM, FROM_ANY_RING)                             \
+    X(VERB_FORWARD, 66, "FORWARD", WORK_CONTROL, FROM_CURRENT_RING)                                \
+    X(VERB_STREAM_ENTRIES, 67, "STREAM_ENTRIES", WORK_STREAM, FROM_ANY_RING)                       \
+    X(VERB_READ_HASH, 68, "READ_DIGEST", WORK_READ, FROM_CURRENT_RING)                             \
+    X(VERB_STREAM_SIZE, 69, "STREAM_SIZE", WORK_STREAM, FROM_ANY_RING)                             \
+    X(VERB_STREAM_SECTIONS, 70, "STREAM_SECTIONS", WORK_STREAM, FROM_ANY_RING)                     \
+    X(VERB_CHANGE_VOTE, 72, "CHANGE_VOTE", WORK_CONTROL, FROM_ANY_RING)                            \
+    X(VERB_CHANGE_TELL, 73, "CHANGE_TELL", WORK_CONTROL, FROM_ANY_RING)                            \
+    X(VERB_CHANGE_TAKE, 74, "CHANGE_TAKE", WORK_CONTROL, FROM_ANY_RING)                            \
+    X(VERB_HINTS_TAKE, 75, "HINTS_TAKE", WORK_CONTROL, FROM_ANY_RING)                              \
+    X(VERB_TOKENS_CLAIM, 76, "TOKENS_CLAIM", WORK_CONTROL, FROM_ANY_RING)                          \
+    X(VERB_REPAIR_DIGEST, 80, "VALIDATION", WORK_STREAM, FROM_ANY_RING)                            \
+    X(VERB_REPAIRED, 81, "REPAIRED", WORK_CONTROL, FROM_CURRENT_RING)                              \
+    X(VERB_PAXOS_PREPARE, 90, "PAXOS_PREPARE", WORK_READ, FROM_CURRENT_RING)                       \
+    X(VERB_PAXOS_PROPOSE, 91, "PAXOS_PROPOSE", WORK_READ, FROM_CURRENT_RING)                       \
+    X(VERB_PAXOS_TURN, 92, "PAXOS_TURN", WORK_CONTROL, FROM_CURRENT_RING)                          \
+    X(VERB_TRANSACTION_PAUSE, 93, "TRANSACTION_PAUSE", WORK_CONTROL, FROM_CURRENT_RING)            \
+    X(VERB_SCHEMA_LOCK, 96, "SCHEMA_LOCK", WORK_CONTROL, FROM_ANY_RING)                            \
+    X(VERB_SCHEMA_STATE, 97, "SCHEMA_STATE", WORK_CONTROL, FROM_ANY_RING)                          \
+    X(VERB_SCHEMA_CHANGE, 98, "SCHEMA_CHANGE", WORK_CONTROL, FROM_ANY_RING)                        \
+    X(VERB_SCHEMA_FETCH, 100, "SCHEMA_FETCH", WORK_CONTROL, FROM_ANY_RING)                         \
+    X(VERB_NEAREST, 104, "VECTOR_SEARCH", WORK_READ, FROM_CURRENT_RING)                            \
+    X(VERB_PEER_REPORT, 112, "PEER_REPORT", WORK_CONTROL, FROM_ANY_RING)                           \
+    X(VERB_MANAGEMENT, 113, "MANAGEMENT", WORK_CONTROL, FROM_ANY_RING)                             \
+    X(VERB_BACKUP, 120, "BACKUP", WORK_CONTROL, FROM_CURRENT_RING)
 
 typedef enum verb {
-#define X(name, number, text) name = number,
+#define X(name, number, ...) name = number,
     INTERNODE_VERBS(X)
 #undef X
         VERBS = 128 /* room of tables by verb */
 } verb;
-/* "MUTATION"; "verb 77" is not known: NULL. */
-const char *verb_name(unsigned v);
+
+typedef struct verb_info {
+    const char *name;
+    verb_work work;
+    verb_sender sender;
+} verb_info;
+/* An unknown verb has no name, and is accepted only from the current ring. */
+const verb_info *verb_describe(unsigned v);
+static inline const char *verb_name(unsigned v)
+{
+    return verb_describe(v)->name;
+}
 
 /* ---- handshake ---- */
 typedef enum internode_purpose {
@@ -101,10 +125,7 @@ typedef enum internode_purpose {
 } internode_purpose;
 static inline internode_purpose verb_purpose(verb v)
 {
-    return v == VERB_STREAM_READ || v == VERB_STREAM_ENTRIES || v == VERB_STREAM_SIZE ||
-                   v == VERB_STREAM_SECTIONS || v == VERB_REPAIR_DIGEST
-               ? PURPOSE_STREAM
-               : PURPOSE_MESSAGES;
+    return verb_describe(v)->work == WORK_STREAM ? PURPOSE_STREAM : PURPOSE_MESSAGES;
 }
 
 typedef struct internode_hello {

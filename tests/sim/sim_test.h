@@ -41,6 +41,7 @@ extern const workload workload_regions;
 extern const workload workload_waits;
 extern const workload workload_overtaken;
 extern const workload workload_stragglers;
+extern const workload workload_sleepers;
 extern const workload workload_converge;
 extern const workload workload_joins;
 extern const workload workload_coordinators;

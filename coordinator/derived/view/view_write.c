@@ -301,7 +301,7 @@ static void co_fn remove_batchlog_entry(view_write *x, request *rq, const batchl
 }
 
 /* Waits for half of the write timeout, to leave time for the coordinator that waits for this
- * node. */
+ * node. The batch log replays the updates unless all current view replicas have acknowledged. */
 static void co_fn write_remote(view_write *x, const batchlog_entry *entry)
 {
     err_info ignored;
@@ -321,7 +321,7 @@ static void co_fn write_remote(view_write *x, const batchlog_entry *entry)
             gather_miss(g, (uint16_t)i, VERB_MUTATION, share);
     }
     gather_wait_all(g);
-    bool done = g->answered == g->n;
+    bool done = g->answered == g->n && !ring_changed_since(x->c, own.env, x->ring->change.epoch);
     gather_leave(g);
     if (done)
         remove_batchlog_entry(x, &own, entry);

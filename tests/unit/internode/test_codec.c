@@ -242,6 +242,19 @@ static void small_bodies(void **state)
     buf_done(&out);
 }
 
+/* The table of verbs does not compile without a verb's sender; this checks what it may say. */
+static void an_outdated_ring_may_not_read_or_write(void **state)
+{
+    (void)state;
+    for (unsigned v = 0; v <= UINT16_MAX; v++) {
+        const verb_info *info = verb_describe(v);
+        if (!info->name || info->work == WORK_READ || info->work == WORK_WRITE)
+            assert_int_equal(info->sender, FROM_CURRENT_RING);
+    }
+    assert_int_equal(verb_describe(VERB_READ_HASH)->work, WORK_READ);
+    assert_int_equal(verb_describe(VERB_GOSSIP_SYN)->sender, FROM_ANY_RING);
+}
+
 static void a_forward_round_trips(void **state)
 {
     (void)state;
@@ -279,6 +292,7 @@ int main(void)
         cmocka_unit_test(mutations_round_trip),
         cmocka_unit_test(errors_round_trip),
         cmocka_unit_test(small_bodies),
+        cmocka_unit_test(an_outdated_ring_may_not_read_or_write),
         cmocka_unit_test(a_forward_round_trips),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
