@@ -1,7 +1,7 @@
 project('ilion', 'c',
   version: files('VERSION'), license: 'Apache-2.0', meson_version: '>=1.0',
   default_options: ['c_std=gnu17', 'warning_level=2', 'werror=true',
-                    'buildtype=debugoptimized', 'b_pie=false'])
+                    'buildtype=debugoptimized', 'b_pie=true'])
 
 cc = meson.get_compiler('c')
 add_project_arguments('-D_GNU_SOURCE', '-pipe', '-fno-omit-frame-pointer', '-Wstrict-prototypes',
@@ -25,6 +25,15 @@ copying = cc.get_supported_arguments('-mmemset-strategy=vector_loop:256:noalign,
 add_project_arguments(copying, language: 'c')
 # A frame that is larger than the page below a coroutine's stack meets it all the same.
 add_project_arguments(cc.get_supported_arguments('-fstack-clash-protection'), language: 'c')
+# Hardening of optimized builds. Sanitizers check more, and _FORTIFY_SOURCE would hide calls from them.
+add_project_link_arguments(cc.get_supported_link_arguments('-Wl,-z,relro', '-Wl,-z,now', '-Wl,-z,noexecstack'),
+  language: ['c', 'cpp'])
+if get_option('optimization') not in ['0', 'plain'] and get_option('b_sanitize') == 'none'
+  add_project_arguments('-fstack-protector-strong', language: ['c', 'cpp'])
+  if cc.get_define('_FORTIFY_SOURCE', args: '-O2') == ''  # a distribution may ask for a higher level
+    add_project_arguments('-D_FORTIFY_SOURCE=2', language: ['c', 'cpp'])
+  endif
+endif
 # arm64 has an unsigned char by default, and fuses multiplications with additions. Results must not
 # depend on the architecture.
 if host_machine.cpu_family() == 'aarch64'
