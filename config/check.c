@@ -207,6 +207,16 @@ static int check_certificates(config *c, err_info *e)
     return 0;
 }
 
+static int check_admin_login(config *c, err_info *e)
+{
+    if (!c->admin_port || c->admin_login <= ADMIN_LOGIN_REMOTE ||
+        strcmp(c->authenticator, "AllowAllAuthenticator") != 0)
+        return 0;
+    return err_set(e, ERR_CONFIG,
+                   "admin_login requires logins on the management port, but there is no "
+                   "authenticator. Set authenticator: PasswordAuthenticator");
+}
+
 /* Anything but a plain DNS name would never equal a request's Host. */
 static int check_admin_host_names(config *c, err_info *e)
 {
@@ -240,11 +250,11 @@ static int check_release_version(config *c, err_info *e)
 int config_check(config *c, err_info *e)
 {
     static int (*const checks[])(config *, err_info *) = {
-        check_tokens,       check_commitlog_sync,   check_directories,
-        check_ports,        check_interfaces,       config_check_levels,
-        check_authorizer,   check_logins,           config_check_encryption,
-        check_certificates, check_admin_host_names, check_release_version,
-        config_check_backup};
+        check_tokens,        check_commitlog_sync,   check_directories,
+        check_ports,         check_interfaces,       config_check_levels,
+        check_authorizer,    check_logins,           config_check_encryption,
+        check_certificates,  check_admin_host_names, check_release_version,
+        config_check_backup, check_admin_login};
     int r = 0;
     for (size_t i = 0; i < sizeof checks / sizeof *checks && r == 0; i++)
         r = checks[i](c, e);

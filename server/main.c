@@ -14,6 +14,7 @@
 #include "server/membership/cluster.h"
 #include "server/membership/join.h"
 #include "server/open.h"
+#include "server/operations/preflight.h"
 #include "server/process/file_modes.h"
 #include "server/process/log_file.h"
 #include "server/process/options.h"
@@ -89,7 +90,11 @@ static void co_fn start(void *arg)
     env *home = runtime_env(d->runtime, 0);
     daemon_notify("STATUS=Opening the data files and replaying the commit log");
     d->starting = true;
-    int r = node_start(d->node, &err);
+    int r = preflight_check(home, d->config, NULL, &err);
+    if (d->stopping)
+        return;
+    if (r == 0)
+        r = node_start(d->node, &err);
     if (r == 0)
         r = admin_start(d->node, stop, d, &d->admin, &err);
     admin_keep_history(d->admin);
@@ -214,24 +219,45 @@ static int complain(const char *sentence)
     return 1;
 }
 
-static int check_config(const launch_options *o)
+static int read_config(daemon_process *d, err_info *err)
 {
-    config *c;
+    launch_options *o = &d->options;
+    int r = o->temporary ? temporary_open(&d->temporary, &o->source, err) : 0;
+    return r < 0 ? r : config_load(&o->source, &d->config, err);
+}
+
+/* A node may be running with this configuration, so its ports may be in use. */
+static void co_fn check_start(void *arg)
+{
+    daemon_process *d = arg;
     err_info err = {0};
-    if (config_load(&o->source, &c, &err) < 0)
-        return complain(err.text);
-    for (size_t i = 0; i < c->warnings.n; i++)
-        printf("warning: %s\n", c->warnings.p[i]);
-    config_free(c);
-    return 0;
+    if (preflight_check(runtime_env(d->runtime, 0), d->config, d->config, &err) < 0)
+        d->failed = complain(err.text);
+    runtime_stop(d->runtime);
+}
+
+static int check_config(daemon_process *d)
+{
+    err_info err = {0};
+    d->options.pid_file = NULL; /* it may be that of the running node */
+    if (read_config(d, &err) < 0) {
+        d->failed = complain(err.text);
+    } else {
+        for (size_t i = 0; i < d->config->warnings.n; i++)
+            printf("warning: %s\n", d->config->warnings.p[i]);
+        d->runtime = runtime_new_uv(&(runtime_options){.workers = 1, .log = &log_stderr});
+        runtime_run(d->runtime, check_start, d);
+    }
+    done(d);
+    return d->failed;
 }
 
 /* Reads the configuration and becomes the node's process. */
 static int prepare(daemon_process *d, err_info *err)
 {
     launch_options *o = &d->options;
-    int r = o->temporary ? temporary_open(&d->temporary, &o->source, err) : 0;
-    if (r < 0 || (r = config_load(&o->source, &d->config, err)) < 0)
+    int r = read_config(d, err);
+    if (r < 0)
         return r;
     bool stays = daemon_take_restart_mark() || o->foreground || o->temporary;
     return stays ? daemon_foreground(o->pid_file, &d->link, err)
@@ -254,7 +280,7 @@ int main(int argc, char **argv)
         return 0;
     }
     if (d.options.check_config)
-        return check_config(&d.options);
+        return check_config(&d);
     /* Read now, because an upgrade may replace the file while the node runs. */
     char *program autofree = realpath("/proc/self/exe", NULL);
     int r = prepare(&d, &err);

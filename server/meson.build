@@ -19,7 +19,8 @@ thrift_columns = declare_dependency(link_with: thrift_columns_lib, dependencies:
 
 subdir('backup')
 
-server_needs = [base, config, native, thrift_columns, cql2_parse, proto_detect, cql, gossip, zlib, jansson, nettle]
+server_needs = [base, config, process, native, thrift_columns, cql2_parse, proto_detect, cql, gossip, zlib,
+  jansson, nettle]
 server_lib = static_library('server', backup_sources,
   'core/client_errors.c', 'core/encryption.c', 'core/key_text.c', 'core/lifecycle.c', 'core/state.c',
   'core/workers.c',
@@ -48,7 +49,7 @@ server_lib = static_library('server', backup_sources,
   'membership/peer_list.c', 'membership/peer_report.c', 'membership/initial_tokens.c', 'membership/refusals.c',
   'membership/safeguards.c', 'membership/schema_sync.c', 'membership/start_checks.c', 'membership/topology_file.c',
   'membership/transfers.c',
-  'operations/drain.c', 'operations/kept_settings.c',
+  'operations/drain.c', 'operations/kept_settings.c', 'operations/preflight.c',
   'operations/restore.c', 'operations/settings.c', 'operations/snapshot_schema.c',
   'inspect/pools.c', 'inspect/top_partitions.c',
   'inspect/virtual_tables/diagnosis.c',
@@ -64,5 +65,5 @@ server = declare_dependency(link_with: server_lib, include_directories: inc, dep
 subdir('admin')
 
 iliond_exe = executable('iliond', 'main.c', include_directories: inc,
-  dependencies: [whole_program, jemalloc, admin, server, process, runtime_uv], install: true, install_dir: program_dir,
+  dependencies: [whole_program, jemalloc, admin, server, runtime_uv], install: true, install_dir: program_dir,
   build_rpath: '$ORIGIN/../runtime/tls:$ORIGIN/backup', install_rpath: '$ORIGIN')

@@ -299,33 +299,6 @@ static int co_fn open_coordinator(node *n, err_info *err)
     return r;
 }
 
-/* Ports are tried before anything on the disk is touched: a start that must fail leaves no trace.
- */
-static int co_fn try_ports(node *n, err_info *err)
-{
-    const config *c = n->config;
-    const struct {
-        const char *address;
-        int64_t port;
-        bool wanted;
-    } ports[] = {
-        {c->rpc_address, c->native_transport_port, c->start_native_transport},
-        {c->rpc_address, c->rpc_port, c->start_rpc},
-        {c->listen_address, c->storage_port, true},
-        {c->listen_address, c->admin_port, true},
-    };
-    for (size_t i = 0; i < sizeof ports / sizeof *ports; i++) {
-        listener *l = NULL;
-        if (!ports[i].wanted || !ports[i].port)
-            continue;
-        int r = env_listen(n->home, ports[i].address, (uint16_t)ports[i].port, NULL, NULL, &l, err);
-        if (r < 0)
-            return r;
-        listener_close(l);
-    }
-    return 0;
-}
-
 static void log_resources(const node *n)
 {
     const config *c = n->config;
@@ -346,9 +319,7 @@ int co_fn node_start(node *n, err_info *err)
     log_info(log, "Thrift API version: %s", n->info.thrift_version);
     log_info(log, "CQL supported versions: %s (default: %s)", n->info.cql_version,
              n->info.cql_version);
-    int r = try_ports(n, err);
-    if (r == 0)
-        r = encryption_open(n, err);
+    int r = encryption_open(n, err);
     if (r == 0)
         r = audit_start(n->audit, err);
     if (r == 0)
@@ -360,7 +331,7 @@ int co_fn node_start(node *n, err_info *err)
     if (r == 0)
         r = kept_settings_load(n, err);
     if (r == 0)
-        r = backups_start(n->backups, err);
+        backups_start(n->backups);
     return r;
 }
 

@@ -1,7 +1,7 @@
 /* open.h: puts the modules of a node together, starts them and stops them.
  *
- * The order is node_new, node_start, node_join, node_stop, node_free. A stop may come at any time
- * after node_new.
+ * The order is node_new, node_start (after preflight_check), node_join, node_stop, node_free. A
+ * stop may come at any time after node_new.
  *
  * Owner:  main or a test, which calls node_free after the runtime has ended.
  * Thread: worker 0.

@@ -68,10 +68,6 @@ int co_fn admin_start(node *n, void (*stop)(void *arg), void *arg, admin **ret, 
         *ret = NULL;
         return 0;
     }
-    if (c->admin_login > ADMIN_LOGIN_REMOTE && !node_requires_login(n))
-        return err_set(err, ERR_CONFIG,
-                       "admin_login requires logins on the management port, but there is no "
-                       "authenticator. Set authenticator: PasswordAuthenticator");
     admin *a = xzalloc(sizeof *a);
     *a = (admin){.node = n, .home = n->home, .stop = stop, .stop_arg = arg};
     list_init(&a->connections);

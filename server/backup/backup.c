@@ -242,38 +242,16 @@ static int co_fn handle_call(void *arg, request *rq, const message *q, buf *repl
     return c.result;
 }
 
-static int do_nothing(backup_task *t, void *arg)
-{
-    (void)t, (void)arg;
-    return 0;
-}
-
-/* Opening the destination reads the key file. */
-static int co_fn check_settings(backups *b, err_info *err)
-{
-    backup_task t;
-    task_init(&t, b->node, &b->listing);
-    int r = task_run(&t, do_nothing, NULL);
-    if (r < 0)
-        *err = t.err;
-    task_done(&t);
-    return r;
-}
-
-int co_fn backups_start(backups *b, err_info *err)
+void co_fn backups_start(backups *b)
 {
     node *n = b->node;
     messaging_handle(n->messaging, VERB_BACKUP, handle_call, b);
-    int r = n->config->backup ? check_settings(b, err) : 0;
-    if (r < 0)
-        return r;
     shipper_start(n);
     if (!n->config->backup)
-        return 0;
+        return;
     outcome_load(b);
     b->started = true;
     backups_spawn(b, keep_ticking, b);
-    return 0;
 }
 
 void backups_interrupt(backups *b)

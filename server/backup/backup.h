@@ -14,8 +14,8 @@ typedef struct backups backups;
 
 backups *backups_new(node *n);
 backups *backups_free(backups *b); /* returns NULL */
-/* After the coordinator has opened. ERR_CONFIG: the key file is unusable. */
-int co_fn backups_start(backups *b, err_info *err);
+/* After the coordinator has opened. */
+void co_fn backups_start(backups *b);
 /* Stops jobs and steps for good, without waiting. */
 void backups_interrupt(backups *b);
 /* The same, and waits. The commit log is still uploaded. */

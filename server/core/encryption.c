@@ -294,6 +294,7 @@ int encryption_check(env *home, const config *c, err_info *err)
     int r = 0;
     configure(c, all);
     for (context *x = all; x < all + CONTEXTS && r == 0; x++) {
+        x->options.quiet = true;
         r = x->required ? tls_new(home, &x->options, &x->tls, err) : 0;
         tls_free(x->tls);
     }

@@ -113,36 +113,49 @@ static int by_bytes(const void *a, const void *b)
     return bytes_cmp(*(const bytes *)a, *(const bytes *)b);
 }
 
-/* initial_token: a list in the configuration. */
-static int configured_tokens(node *n, arena *a, bytes *tokens, err_info *err)
+/* Parses initial_token into sorted tokens. */
+static int configured_tokens(const config *c, partitioner p, arena *a, bytes **ret, err_info *err)
 {
-    const config_list *given = &n->config->initial_token;
-    int r = 0;
-    for (size_t i = 0; i < given->n && r == 0; i++)
-        r = token_from_text(n->info.partitioner, bytes_str(given->p[i]), a, &tokens[i], err);
-    return r;
-}
-
-static int choose_tokens(node *n, arena *a, bytes **ret, unsigned *ret_n, err_info *err)
-{
-    bool given = n->config->initial_token.n;
-    unsigned count =
-        (unsigned)(given ? (int64_t)n->config->initial_token.n : n->config->num_tokens);
-    bytes *tokens = arena_array(a, bytes, count);
-    int r = given ? configured_tokens(n, a, tokens, err) : 0;
-    for (unsigned i = 0; i < count && !given; i++)
-        tokens[i] = token_random(n->info.partitioner, env_random(n->home), env_random(n->home), a);
-    if (r < 0)
-        return r;
-    qsort(tokens, count, sizeof *tokens, by_bytes);
-    for (unsigned i = 1; i < count && given && !n->config->allow_duplicate_tokens; i++)
+    const config_list *given = &c->initial_token;
+    bytes *tokens = arena_array(a, bytes, given->n + 1);
+    for (size_t i = 0; i < given->n; i++) {
+        int r = token_from_text(p, bytes_str(given->p[i]), a, &tokens[i], err);
+        if (r < 0)
+            return r;
+    }
+    qsort(tokens, given->n, sizeof *tokens, by_bytes);
+    for (size_t i = 1; i < given->n && !c->allow_duplicate_tokens; i++)
         if (bytes_eq(tokens[i - 1], tokens[i]))
             return err_set(err, ERR_CONFIG,
                            "initial_token lists the token %s twice. List each token once, or start "
                            "with -Dcassandra.allow_duplicate_tokens=true",
-                           token_to_text(n->info.partitioner, tokens[i], a));
+                           token_to_text(p, tokens[i], a));
     *ret = tokens;
-    *ret_n = count;
+    return 0;
+}
+
+int state_check_initial_tokens(const config *c, partitioner p, err_info *err)
+{
+    arena a;
+    bytes *tokens;
+    arena_init(&a, 4096);
+    int r = configured_tokens(c, p, &a, &tokens, err);
+    arena_done(&a);
+    return r;
+}
+
+/* The tokens of a first start: those of initial_token, or random ones. */
+static int choose_tokens(node *n, arena *a, bytes **ret, unsigned *ret_n, err_info *err)
+{
+    const config *c = n->config;
+    *ret_n = (unsigned)(c->initial_token.n ? (int64_t)c->initial_token.n : c->num_tokens);
+    if (c->initial_token.n)
+        return configured_tokens(c, n->info.partitioner, a, ret, err);
+    bytes *tokens = arena_array(a, bytes, *ret_n);
+    for (unsigned i = 0; i < *ret_n; i++)
+        tokens[i] = token_random(n->info.partitioner, env_random(n->home), env_random(n->home), a);
+    qsort(tokens, *ret_n, sizeof *tokens, by_bytes);
+    *ret = tokens;
     return 0;
 }
 
@@ -178,7 +191,7 @@ int co_fn state_put_tokens(node *n, const bytes *tokens, unsigned count, err_inf
 
 static int co_fn tokens(node *n, arena *a, endpoint *ret, err_info *err)
 {
-    bytes v, *list;
+    bytes v, *list = NULL;
     int r = state_get(n, "tokens", a, &v, err);
     if (r < 0)
         return r;

@@ -11,6 +11,8 @@
 int co_fn state_get(node *n, const char *key, arena *a, bytes *ret, err_info *err);
 int co_fn state_put(node *n, const char *key, bytes value, err_info *err);
 int co_fn state_put_tokens(node *n, const bytes *tokens, unsigned count, err_info *err);
+/* Fails as state_identity would with this initial_token at a first start. */
+int state_check_initial_tokens(const config *c, partitioner p, err_info *err);
 /* Reads, or chooses and stores, host id, tokens and generation; gives this node's endpoint. */
 int co_fn state_identity(node *n, arena *a, endpoint *ret, err_info *err);
 /* The generation that this data directory announced last; 0: none. */

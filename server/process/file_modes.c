@@ -3,6 +3,7 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <libgen.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -70,4 +71,35 @@ void file_modes_restrict_existing(const config *c, logger *log)
     restrict_path(c->saved_caches_directory, log);
     if (c->log_file)
         restrict_logs(c->log_file, log);
+}
+
+/* Returns the errno that creating or writing the file or directory would give, or 0. */
+static int write_error(const char *path, bool directory)
+{
+    struct stat st;
+    if (stat(path, &st) == 0) {
+        if (S_ISDIR(st.st_mode) != directory)
+            return directory ? ENOTDIR : EISDIR;
+        return eaccess(path, directory ? R_OK | W_OK | X_OK : W_OK) == 0 ? 0 : errno;
+    }
+    int missing = errno;
+    char *copy autofree = xstrdup(path);
+    const char *parent = dirname(copy);
+    if (missing != ENOENT || lstat(path, &st) == 0 || !strcmp(parent, path))
+        return missing;
+    if (stat(parent, &st) != 0)
+        return write_error(parent, true);
+    return eaccess(parent, W_OK | X_OK) == 0 ? 0 : errno;
+}
+
+int file_modes_check_directory(const char *path, err_info *err)
+{
+    int err_no = write_error(path, true);
+    return err_no ? err_set_errno(err, err_no, "cannot write to directory %s", path) : 0;
+}
+
+int file_modes_check_file(const char *path, err_info *err)
+{
+    int err_no = write_error(path, false);
+    return err_no ? err_set_errno(err, err_no, "cannot write %s", path) : 0;
 }

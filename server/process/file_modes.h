@@ -1,7 +1,7 @@
 /* file_modes.h: keeps other users of the machine out of the node's files, unless
  * world_readable_files is set. The group keeps read access, for backup tools.
  *
- * Thread: main, before there are others.
+ * Thread: main, before there are others; the checks on any.
  */
 #pragma once
 #include "base/log.h"
@@ -11,3 +11,7 @@
 void file_modes_restrict_new(const config *c);
 /* For the directories and logs that exist. Logs what it changes, and what it cannot change. */
 void file_modes_restrict_existing(const config *c, logger *log);
+
+/* Whether this process could write there, after creating what is missing. They create nothing. */
+int file_modes_check_directory(const char *path, err_info *err);
+int file_modes_check_file(const char *path, err_info *err);

@@ -18,7 +18,7 @@ const char options_usage[] =
     "  -Dname=value  set a property, such as -Dcassandra.rpc_port=9160\n"
     "  --temporary   run a node for a test, on free ports and in a temporary directory. It\n"
     "                prints its ports as JSON, and ends with its parent, leaving nothing\n"
-    "  --check-config  read the configuration, print its warnings or its error, and exit\n"
+    "  --check-config  check that a node can start with the configuration, and exit\n"
     "  -v            print the version of Cassandra that clients see\n"
     "  --version     print Ilion's version\n"
     "  -h, --help    print this help\n"

@@ -314,7 +314,8 @@ static int sync_unchanged(manifest *m, err_info *err)
     return r < 0 ? r : env_sync_dir(m->env, m->dir, err);
 }
 
-static int open_locked(manifest *m, const manifest_identity *own, err_info *err)
+/* Reads the manifest and compares its identity, or begins one if the directory has none. */
+static int load(manifest *m, const manifest_identity *own, err_info *err)
 {
     arena a;
     bytes content;
@@ -330,6 +331,12 @@ static int open_locked(manifest *m, const manifest_identity *own, err_info *err)
         r = begin_fresh(m, own, err);
     }
     arena_done(&a);
+    return r;
+}
+
+static int open_locked(manifest *m, const manifest_identity *own, err_info *err)
+{
+    int r = load(m, own, err);
     if (r < 0)
         return r;
     r = rewrite_manifest(m, err);
@@ -368,6 +375,17 @@ int manifest_open(env *e, const char *data_dir, const manifest_identity *own, ma
         manifest_close(m);
     else
         *ret = m;
+    return r;
+}
+
+int manifest_check(env *e, const char *data_dir, const manifest_identity *own, bool *ret_fresh,
+                   err_info *err)
+{
+    manifest *m = manifest_new(e, data_dir);
+    int r = load(m, own, err);
+    if (r == 0)
+        *ret_fresh = !env_exists(e, m->path);
+    manifest_close(m);
     return r;
 }
 

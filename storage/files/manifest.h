@@ -39,6 +39,10 @@ typedef struct manifest_identity {
  * other than those restored from snapshots. */
 int manifest_open(env *e, const char *data_dir, const manifest_identity *own, manifest **ret,
                   err_info *err);
+/* Fails as manifest_open would, but takes no lock and writes nothing. *ret_fresh: there is no
+ * manifest yet. */
+int manifest_check(env *e, const char *data_dir, const manifest_identity *own, bool *ret_fresh,
+                   err_info *err);
 /* Only looks: no lock, nothing written; it cannot be appended to. A node may be writing it. */
 int manifest_peek(env *e, const char *data_dir, manifest **ret, err_info *err);
 manifest *manifest_close(manifest *m); /* NULL is fine; returns NULL */

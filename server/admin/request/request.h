@@ -13,8 +13,6 @@
 #include "server/core/node.h"
 
 enum { ADMIN_PARAMS_MAX = 64, ADMIN_LISTENERS = 2 };
-/* The values of admin_login. */
-enum { ADMIN_LOGIN_NEVER, ADMIN_LOGIN_REMOTE, ADMIN_LOGIN_EXCEPT_MONITORING, ADMIN_LOGIN_ALWAYS };
 
 typedef enum restart_phase { RESTART_NONE, RESTART_CHECKING, RESTART_DECIDED } restart_phase;
 

@@ -1,6 +1,8 @@
 /* one_node.c: a node checks that it may restart, and asks main to do so. */
+#include <sys/stat.h>
+
 #include "server/admin/restart/restart.h"
-#include "server/core/encryption.h"
+#include "server/operations/preflight.h"
 
 const char **restart_list_nodes(admin_request *q, unsigned *ret_n)
 {
@@ -30,18 +32,30 @@ static void try_config(void *arg)
     t->result = config_load(t->source, &t->loaded, &t->err);
 }
 
-/* Refuses what only a start would find wrong: a change of the node's identity, or its TLS files. */
-static int check_against_running(const node *n, const config *next, err_info *err)
+static bool is_same_directory(const char *a, const char *b)
 {
-    const config *c = n->config;
-    const char *changed = strcmp(next->cluster_name, c->cluster_name) != 0 ? "cluster_name"
-                          : strcmp(next->partitioner, c->partitioner) != 0 ? "partitioner"
-                          : next->num_tokens != c->num_tokens              ? "num_tokens"
-                          : strcmp(next->dc, c->dc) != 0                   ? "data center"
-                          : strcmp(next->rack, c->rack) != 0               ? "rack"
-                                                                           : NULL;
+    struct stat x, y;
+    return stat(a, &x) == 0 && stat(b, &y) == 0 && x.st_dev == y.st_dev && x.st_ino == y.st_ino;
+}
+
+/* Names a setting that must equal what the node has stored, and does not; NULL: there is none. */
+static const char *changed_identity(const config *c, const config *next)
+{
+    return strcmp(next->cluster_name, c->cluster_name) != 0 ? "cluster_name"
+           : strcmp(next->partitioner, c->partitioner) != 0 ? "partitioner"
+           : next->num_tokens != c->num_tokens              ? "num_tokens"
+           : strcmp(next->dc, c->dc) != 0                   ? "data center"
+           : strcmp(next->rack, c->rack) != 0               ? "rack"
+           : !is_same_directory(next->data_file_directories.p[0], c->data_file_directories.p[0])
+               ? "data directory"
+               : NULL;
+}
+
+static int co_fn check_against_running(const node *n, const config *next, err_info *err)
+{
+    const char *changed = changed_identity(n->config, next);
     return changed ? err_set(err, ERR_CONFIG, "its %s has changed", changed)
-                   : encryption_check(n->home, next, err);
+                   : preflight_check(n->home, next, n->config, err);
 }
 
 /* The process keeps its command line, and some options are good for one start only. */

@@ -6,6 +6,7 @@
 #include "base/short_mutex.h"
 #include "server/observe/audit/archiver.h"
 #include "server/observe/audit/files.h"
+#include "server/process/file_modes.h"
 
 enum {
     TICK_US = 1000000, /* of an idle or failing writer */
@@ -425,6 +426,25 @@ static char *directory_of(const config *c)
     if (c->audit_logs_dir && *c->audit_logs_dir)
         return xstrdup(c->audit_logs_dir);
     return c->logdir ? xprintf("%s/audit", c->logdir) : xprintf("%s/logs/audit", c->home);
+}
+
+int audit_check(const config *c, err_info *err)
+{
+    if (!c->audit_enabled)
+        return 0;
+    arena a;
+    err_info why = {0};
+    char *dir autofree = directory_of(c);
+    arena_init(&a, 512);
+    audit_options o = audit_options_configured(c, &a);
+    int r = audit_options_check(&o, &why);
+    if (r < 0)
+        r = err_set(err, ERR_CONFIG, "audit_logging_options.%s", why.text);
+    else if (!audit_options_name_logger(&o, "NoOpAuditLogger") &&
+             file_modes_check_directory(dir, &why) < 0)
+        r = err_set(err, ERR_CONFIG, "audit_logging_options.audit_logs_dir: %s", why.text);
+    arena_done(&a);
+    return r;
 }
 
 audit_log *audit_new(const config *c, env *home)

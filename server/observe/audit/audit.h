@@ -19,6 +19,8 @@ audit_log *audit_free(audit_log *l); /* after audit_disable */
 
 /* ---- Control ---- */
 
+/* Fails as audit_start would with this configuration, but creates nothing. Any thread. */
+int audit_check(const config *c, err_info *err);
 /* Enables the log if the configuration says so. An error must stop the start of the node. */
 int co_fn audit_start(audit_log *l, err_info *err);
 /* Copies the options. If the log is enabled already, they replace the current ones. On failure
