@@ -8,10 +8,13 @@
 #include "cql/statement/guards.h"
 #include "cql/statement/transact.h"
 
-/* The row of a LET; NULL: there is none. */
+/* What a LET has read. */
 typedef struct let_row {
-    const bytes *stored;
-    const bytes *shown; /* with the masks that apply to the role */
+    const bytes *values; /* with the masks that apply to the role; NULL: there is no row */
+    /* The selectors of masked columns that the role may compare, and their unmasked results. */
+    unsigned n_compared;
+    const term **compared;
+    const bytes *unmasked;
 } let_row;
 
 typedef struct execution {
@@ -20,6 +23,7 @@ typedef struct execution {
     bound_modify *writes;
     let_row *rows;
     bytes *references;
+    int *compared_at; /* by reference: its index in let_row.compared, or -1 */
     cql_result *result;
 } execution;
 
@@ -27,8 +31,8 @@ typedef struct execution {
 
 static const struct masks *masks_of(const exec *x, const statement *part)
 {
-    bool masked =
-        part->masks && access_is_checked(x->q) && access_is_masked(x->q, &x->rq, part->table);
+    bool masked = part->masks && access_is_checked(x->q) &&
+                  access_is_masked(x->q, &x->rq, access_owner(part->schema, part->table));
     return masked ? part->masks : NULL;
 }
 
@@ -41,10 +45,30 @@ static int co_fn run_select(exec *x, const statement *part, const struct masks *
     return r < 0 ? r : request_checkpoint(&x->rq);
 }
 
-static int co_fn read_let(exec *x, const statement *part, let_row *ret)
+/* The one place where selectors get the stored values of a role without UNMASK. It runs only those
+ * whose use has passed the permission check, and their errors lose the message. */
+static int co_fn read_compared(exec *x, const statement *part, let_row *let)
 {
     cql_result rows;
-    const struct masks *m = masks_of(x, part);
+    select_plan plan = *part->select;
+    plan.plain = false;
+    plan.n_columns = let->n_compared;
+    plan.columns = let->compared;
+    int r = execute_select(x, &plan, &rows);
+    if (r < 0) {
+        snprintf(x->rq.err->text, sizeof x->rq.err->text,
+                 "A LET failed on a masked column of %s.%s: %s. Run the transaction as a role with "
+                 "UNMASK to see why",
+                 part->table->keyspace, part->table->name, err_text(r));
+        return r;
+    }
+    let->unmasked = rows.n_rows ? rows.values : NULL;
+    return request_checkpoint(&x->rq);
+}
+
+static int co_fn read_let(exec *x, const statement *part, let_row *let)
+{
+    cql_result rows;
     int64_t limit = 1;
     int r = part->select->where.row_exact || part->select->one_per_partition
                 ? 0
@@ -52,11 +76,28 @@ static int co_fn read_let(exec *x, const statement *part, let_row *ret)
     if (r == 0 && limit != 1)
         return err_set(x->rq.err, ERR_INVALID, "The LIMIT of a LET assignment must be 1");
     if (r == 0)
-        r = run_select(x, part, NULL, &rows);
-    ret->stored = ret->shown = r == 0 && rows.n_rows ? rows.values : NULL;
-    if (ret->stored && m && (r = run_select(x, part, m, &rows)) == 0)
-        ret->shown = rows.n_rows ? rows.values : NULL;
-    return r;
+        r = run_select(x, part, masks_of(x, part), &rows);
+    let->values = r == 0 && rows.n_rows ? rows.values : NULL;
+    let->unmasked = NULL;
+    return let->values && let->n_compared ? read_compared(x, part, let) : r;
+}
+
+/* A returned reference is masked. Any other use of a masked column needs a permission
+ * (access_statements.c), and gets the stored value. */
+static void find_compared(exec *x, execution *e)
+{
+    const transaction_plan *p = e->p;
+    for (unsigned i = 0; i < p->references.n; i++) {
+        const reference *ref = &p->references.at[i];
+        const statement *part = &p->parts[ref->let];
+        let_row *let = &e->rows[ref->let];
+        e->compared_at[i] = -1;
+        if (ref->use == USE_RETURNED || !masks_of(x, part) || !reference_is_masked(p, ref))
+            continue;
+        let->compared = arena_grow(x->rq.arena, let->compared, let->n_compared, sizeof(term *));
+        let->compared[let->n_compared] = part->select->columns[ref->column];
+        e->compared_at[i] = (int)let->n_compared++;
+    }
 }
 
 /* ---- references ---- */
@@ -85,8 +126,9 @@ static int co_fn evaluate_references(exec *x, execution *e)
     for (unsigned i = 0; i < all->n && r == 0; i++) {
         const reference *ref = &all->at[i];
         const let_row *let = &e->rows[ref->let];
-        const bytes *row = ref->use == USE_RETURNED ? let->shown : let->stored;
-        e->references[i] = row ? row[ref->column] : BYTES_NULL;
+        const int at = e->compared_at[i];
+        const bytes *row = at < 0 ? let->values : let->unmasked;
+        e->references[i] = row ? row[at < 0 ? ref->column : (unsigned)at] : BYTES_NULL;
         for (unsigned k = 0; k < ref->n_steps && r == 0; k++)
             r = take_step(x, &ref->steps[k], &e->references[i]);
     }
@@ -99,7 +141,7 @@ static int co_fn evaluate_references(exec *x, execution *e)
 static int co_fn test_holds(exec *x, const execution *e, const transaction_test *t, bool *ret)
 {
     if (!t->value) {
-        bool is_null = t->of_row ? !e->rows[t->index].stored : !e->references[t->index].p;
+        bool is_null = t->of_row ? !e->rows[t->index].values : !e->references[t->index].p;
         *ret = is_null == (t->op == AST_EQ);
         return 0;
     }
@@ -169,7 +211,9 @@ static execution execution_of(exec *x, const transaction_plan *p, cql_result *re
                    arena_array(a, bound_modify, p->n_parts - p->n_reads + 1),
                    arena_array(a, let_row, p->n_lets + 1),
                    arena_array(a, bytes, p->references.n + 1),
+                   arena_array(a, int, p->references.n + 1),
                    ret};
+    find_compared(x, &e);
     for (unsigned i = p->n_reads; i < p->n_parts; i++)
         e.writes[i - p->n_reads] = (bound_modify){p->parts[i].modify, x->s, x->values, x->n_values};
     return e;

@@ -111,6 +111,11 @@ bool access_has(const cql *q, const request *rq, permission p, const resource *o
     return false;
 }
 
+const table *access_owner(const schema *s, const table *t)
+{
+    return schema_cdc_base(s, masks_owner(s, t));
+}
+
 bool access_is_masked(const cql *q, const request *rq, const table *t)
 {
     return t->n_masked &&
@@ -119,7 +124,7 @@ bool access_is_masked(const cql *q, const request *rq, const table *t)
 
 bool access_shows_keys(const cql *q, const request *rq, const schema *s, const table *t)
 {
-    const table *owner = masks_owner(s, t);
+    const table *owner = access_owner(s, t);
     return access_has(q, rq, MAY_SELECT, &(resource){ON_DATA, owner->keyspace, owner->name}) &&
            !access_is_masked(q, rq, owner);
 }

@@ -39,8 +39,10 @@ bool access_is_restricted(const cql *q, const request *rq);
  * access_check has passed the request. */
 bool access_has(const cql *q, const request *rq, permission p, const resource *on);
 
-/* Whether the user gets the masks of a table, which is not a view, in place of its values. Valid as
- * access_has is. */
+/* The table whose grants count for t: the base table of a view or of a CDC log, or t itself. */
+const table *access_owner(const schema *s, const table *t);
+/* Whether the user gets the masks of an access_owner in place of its values. Valid as access_has
+ * is. */
 bool access_is_masked(const cql *q, const request *rq, const table *t);
 /* Whether the user may read a table or a view without masks, and so may see its partition keys.
  * Valid as access_has is. */

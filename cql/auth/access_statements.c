@@ -120,7 +120,7 @@ static void note_conditions(comparisons *c, const ast_statement *ast)
 static int need_for_masks(declaration *d, const table *t)
 {
     const table *owner = masks_owner(d->s->schema, t);
-    const table *granted_on = schema_cdc_base(d->s->schema, owner); /* a log has masks of its own */
+    const table *granted_on = access_owner(d->s->schema, t); /* a log has masks of its own */
     if (!access_is_masked(d->x->q, &d->x->rq, granted_on))
         return 0;
     d->x->masks = d->s->masks;
@@ -177,15 +177,22 @@ static int declare_select(declaration *d)
     return own ? need_login(d) : need_to_read(d, d->s->select->table);
 }
 
-/* Whether a sum violates a constraint shows something of the stored value. */
-static void need_for_checked_sums(declaration *d, const modify_plan *p)
+/* `+=` and `-=` compute with the stored value. Whether the result violates a constraint shows
+ * something of it, and appended text can move it out from under its mask. */
+static void need_for_sums(declaration *d, const modify_plan *p)
 {
     for (const operation *op = p->ops; p->extends && op < p->ops + p->n_ops; op++) {
-        if ((op->kind != OP_PLUS && op->kind != OP_MINUS) || !op->column->constraints)
+        const column *c = op->column;
+        if (op->kind != OP_PLUS && op->kind != OP_MINUS)
             continue;
-        need_on_data(d, MAY_SELECT, p->table);
-        if (op->column->mask.call && access_is_masked(d->x->q, &d->x->rq, p->table))
-            needs_add(&d->needs, need_to_compare(&d->x->rq, p->table, op->column->name));
+        if (c->constraints)
+            need_on_data(d, MAY_SELECT, p->table);
+        if (!c->mask.call || !access_is_masked(d->x->q, &d->x->rq, p->table))
+            continue;
+        if (c->constraints)
+            needs_add(&d->needs, need_to_compare(&d->x->rq, p->table, c->name));
+        if (mask_may_uncover(p->table, c, d->needs.arena))
+            need_on_data(d, MAY_UNMASK, p->table);
     }
 }
 
@@ -196,7 +203,7 @@ static int need_to_write(declaration *d, const ast_name *name)
         d->s->info.is_batchable ? modify_table(d->s->modify) : table_named(d->x, d->s, name);
     need_on_data(d, MAY_MODIFY, t);
     if (d->s->info.is_batchable)
-        need_for_checked_sums(d, d->s->modify);
+        need_for_sums(d, d->s->modify);
     return ast_statement_is_conditional(d->ast) ? need_to_read(d, t) : 0;
 }
 
@@ -224,14 +231,14 @@ static int declare_batch(declaration *d)
     for (uint32_t i = 0; i < entries->n && r == 0; i++)
         r = declare_kind(d, entries->at[i]);
     for (uint32_t i = 0; i < d->s->batch->n; i++)
-        need_for_checked_sums(d, d->s->batch->entries[i]);
+        need_for_sums(d, d->s->batch->entries[i]);
     return r;
 }
 
 /* A condition shows something of a masked value, and a copy shows all of it. */
 static void need_for_reference(declaration *d, const transaction_plan *p, const reference *ref)
 {
-    const table *t = p->parts[ref->let].table;
+    const table *t = access_owner(d->s->schema, p->parts[ref->let].table);
     if (ref->use == USE_RETURNED || !access_is_masked(d->x->q, &d->x->rq, t) ||
         !reference_is_masked(p, ref))
         return;
@@ -436,11 +443,22 @@ static void need_to_run_calls(declaration *d)
     }
 }
 
+/* Replacing a function changes the mask of each column that it masks. */
+static int need_to_replace(declaration *d, const keyspace *ks, const signature *as)
+{
+    const table_list all = keyspace_tables(d->schema, ks);
+    need_on_function(d, MAY_ALTER, ks->name, as);
+    for (unsigned i = 0; i < all.n; i++)
+        if (masks_use_function(all.p[i], as, d->needs.arena))
+            need_on_data(d, MAY_ALTER, all.p[i]);
+    return 0;
+}
+
 static int need_to_define(declaration *d, const char *ks_name, const signature *as, bool or_replace)
 {
     const keyspace *ks = schema_keyspace(d->schema, ks_name);
     if (or_replace && ks && (keyspace_function(ks, as) || keyspace_aggregate(ks, as)))
-        return need_on_function(d, MAY_ALTER, ks_name, as);
+        return need_to_replace(d, ks, as);
     return need_on(d, MAY_CREATE, (resource){ON_FUNCTIONS, ks_name, NULL});
 }
 

@@ -164,23 +164,13 @@ int ddl_check_masking(const ddl_step *s, const table_draft *t)
     return coordinator_require_0_3(s->d->q->c, s->rq, "Masked columns");
 }
 
-static bool is_masked_by(const table *t, const signature *f, arena *a)
-{
-    for (const column *c = t->columns; t->n_masked && c < t->columns + t->n_columns; c++) {
-        const mask m = c->mask.call ? mask_decode(t->in, c->type, c->mask.call, a) : (mask){0};
-        if (m.user && signature_equal(&m.as, f))
-            return true;
-    }
-    return false;
-}
-
 int ddl_check_no_masks(const ddl_step *s, const keyspace *ks, const signature *f)
 {
     arena *a = s->rq->arena;
     const table_list all = keyspace_tables(s->now->schema, ks);
     const char *names = "";
     for (unsigned i = 0; i < all.n; i++)
-        if (is_masked_by(all.p[i], f, a))
+        if (masks_use_function(all.p[i], f, a))
             names = arena_add_to_message(a, names, all.p[i]->name);
     return *names ? err_set(s->rq->err, ERR_INVALID,
                             "Function '%s.%s' is still referenced by column masks in tables %s",

@@ -14,7 +14,7 @@ const table *masks_owner(const schema *s, const table *t)
 const char *masks_find(const schema *s, const table *t, bytes column_name)
 {
     const table *owner = masks_owner(s, t);
-    const column *c = owner->n_masked ? table_column(owner, column_name) : NULL;
+    const column *c = owner->n_masked ? table_column_of_bytes(owner, column_name) : NULL;
     return c ? c->mask.call : NULL;
 }
 
@@ -87,6 +87,22 @@ const char *mask_text(const mask *m, arena *a)
     const char *text = arena_str(a, buf_view(&b));
     buf_done(&b);
     return text;
+}
+
+bool masks_use_function(const table *t, const signature *f, arena *a)
+{
+    for (const column *c = t->columns; t->n_masked && c < t->columns + t->n_columns; c++) {
+        const mask m = c->mask.call ? mask_decode(t->in, c->type, c->mask.call, a) : (mask){0};
+        if (m.user && signature_equal(&m.as, f))
+            return true;
+    }
+    return false;
+}
+
+bool mask_may_uncover(const table *t, const column *c, arena *a)
+{
+    const mask m = mask_decode(t->in, c->type, c->mask.call, a);
+    return !m.native || strcmp(m.as.name, "mask_outer") == 0;
 }
 
 /* ---- evaluation ---- */

@@ -31,6 +31,11 @@ const char *mask_encode(const mask *m, arena *a);
 mask mask_decode(const keyspace *ks, const type *column_type, const char *call, arena *a);
 /* "system.mask_inner(1, null)" */
 const char *mask_text(const mask *m, arena *a);
+/* Whether the user-defined function masks a column of t. */
+bool masks_use_function(const table *t, const signature *f, arena *a);
+/* Whether adding to the value of a masked column can make its mask show what it hid before.
+ * mask_outer hides only the last characters, and a user-defined mask may do the same. */
+bool mask_may_uncover(const table *t, const column *c, arena *a);
 
 /* The masks of one table, ready to run. */
 typedef struct masks {

@@ -5,7 +5,6 @@
 #include "cql/auth/access.h"
 
 #include "cql/auth/login.h"
-#include "cql/terms/column_masks.h"
 #include "server/admin/request/audit.h"
 #include "server/backup/backup.h"
 
@@ -156,26 +155,31 @@ json_t *co_fn access_refusal_json(admin_request *q, permission p)
 }
 
 /* Keys, statements and log lines are shown without masks. NULL: any keyspace or table. */
-static int co_fn check_masks(admin_request *q, const char *keyspace, const char *name)
+static int co_fn check_masks(admin_request *q, const schema *s, const char *keyspace,
+                             const char *name)
 {
-    schema *s = coordinator_schema(q->node->coordinator, q->rq.env);
     int r = 0;
     for (unsigned i = 0; i < s->n_tables && r == 0; i++) {
-        const table *t = s->tables[i], *owner = masks_owner(s, t);
+        const table *t = s->tables[i], *owner = access_owner(s, t);
         if (owner->n_masked && (!keyspace || strcmp(keyspace, t->keyspace) == 0) &&
             (!name || strcmp(name, t->name) == 0))
             r = check(q, on_table(MAY_UNMASK, owner->keyspace, owner->name));
     }
-    schema_unref(s);
     return r;
 }
 
+/* As in CQL, a view or a CDC log needs the permissions on its base table. */
 static int co_fn check_reading(admin_request *q)
 {
     const char *keyspace = request_param(q, "keyspace");
-    const char *table = keyspace ? request_param(q, "table") : NULL;
-    int r = check(q, on_table(MAY_SELECT, keyspace, table));
-    return r < 0 ? r : check_masks(q, keyspace, table);
+    const char *name = keyspace ? request_param(q, "table") : NULL;
+    schema *s = coordinator_schema(q->node->coordinator, q->rq.env);
+    const table *t = name ? schema_table(s, keyspace, name) : NULL;
+    int r = check(q, on_table(MAY_SELECT, keyspace, t ? access_owner(s, t)->name : name));
+    if (r == 0)
+        r = check_masks(q, s, keyspace, name);
+    schema_unref(s);
+    return r;
 }
 
 bool access_may_read(const admin_request *q, const char *keyspace, const char *table)

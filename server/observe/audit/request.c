@@ -61,16 +61,22 @@ const char *co_fn audit_request_error(const audit_request *r, int result)
     return *r->rq->err->text ? r->rq->err->text : err_text(result);
 }
 
-const char *co_fn audit_request_traced_error(const audit_request *r, int result)
+static bool mentions_masks(const audit_request *r, bytes text)
 {
     schema *s = coordinator_schema(r->node->coordinator, r->rq->env);
+    bool found = masks_are_mentioned(s, text);
+    schema_unref(s);
+    return found;
+}
+
+const char *co_fn audit_request_traced_error(const audit_request *r, int result)
+{
     bool masked = false;
     for (uint32_t i = 0; i < r->n_actions && result != ERR_UNAUTHORIZED && !masked; i++) {
         const audit_action *a = &r->actions[i];
-        masked = masks_are_mentioned(s, a->language == AUDIT_CALL ? a->subject.scope : a->text);
+        masked = mentions_masks(r, a->language == AUDIT_CALL ? a->subject.scope : a->text);
         env_yield_if_due(r->rq->env);
     }
-    schema_unref(s);
     return masked ? arena_printf(r->rq->arena, "%s (the message may quote a masked value)",
                                  err_text(result))
                   : audit_request_error(r, result);
@@ -135,10 +141,14 @@ static const char *text_of(bytes text, arena *scratch)
     return (const char *)copy;
 }
 
+/* The values of CQL 2 can look like names, so they cannot be removed from a statement. */
 const char *audit_request_statement(const audit_request *r)
 {
-    bool has_one = !r->is_batch && r->n_actions == 1 && r->actions->language != AUDIT_CALL;
-    return has_one ? text_of(r->actions->text, r->rq->arena) : NULL;
+    const audit_action *a = !r->is_batch && r->n_actions == 1 ? r->actions : NULL;
+    if (!a || a->language == AUDIT_CALL ||
+        (a->language == AUDIT_CQL2 && mentions_masks(r, a->text)))
+        return NULL;
+    return text_of(a->text, r->rq->arena);
 }
 
 static void set_operation(audit_entry *e, const audit_action *a, arena *scratch)

@@ -44,7 +44,8 @@ void audit_request_add_prepared(audit_request *r, statement *s);
 /* A login as `name`, which is null if the client gave none. */
 void audit_request_add_login(audit_request *r, bytes name);
 
-/* The text of its only statement as the client sent it, up to AUDIT_OPERATION_MAX; else NULL. */
+/* For a trace: the text of its only statement as the client sent it, up to AUDIT_OPERATION_MAX.
+ * NULL: it has none or several, or it is CQL 2 that may refer to a masked table. */
 const char *audit_request_statement(const audit_request *r);
 /* The message of the failed request, or a general one if that may quote a password. */
 const char *co_fn audit_request_error(const audit_request *r, int result);
