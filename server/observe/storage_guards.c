@@ -46,6 +46,17 @@ static const char *partition_text(node *n, const written_partition *p, arena *a)
     return text;
 }
 
+const char *storage_guards_without_key(const log_entry *e, arena *a)
+{
+    const char *name = strcmp(e->file, __FILE_NAME__) == 0 ? strstr(e->text, "artition ") : NULL;
+    const char *key = name ? strchr(name, ':') : NULL, *rest = "";
+    if (!key)
+        return e->text;
+    for (const char *at = key; (at = strstr(at, " on sstable ")); at++)
+        rest = at;
+    return arena_printf(a, "%.*s:?%s", (int)(key - e->text), e->text, rest);
+}
+
 static void log_large_partition(void *arg, const written_partition *p)
 {
     node *n = arg;
