@@ -2,7 +2,9 @@
 #include <stdlib.h>
 
 #include "base/log_history.h"
+#include "cql/auth/access.h"
 #include "server/inspect/virtual_tables/virtual_tables.h"
+#include "server/observe/storage_guards.h"
 
 static int by_time(const void *a, const void *b)
 {
@@ -10,7 +12,19 @@ static int by_time(const void *a, const void *b)
     return (x->at_us > y->at_us) - (x->at_us < y->at_us);
 }
 
-static void put_entry(virtual_rows *v, const log_entry *e, uint32_t order)
+/* A warning can name a partition of any table. */
+static bool shows_all_keys(const virtual_rows *v)
+{
+    for (unsigned i = 0; i < v->schema->n_tables; i++) {
+        const table *t = v->schema->tables[i];
+        if (!keyspace_is_system(t->keyspace) &&
+            !access_shows_keys(v->x->q, &v->x->rq, v->schema, t))
+            return false;
+    }
+    return true;
+}
+
+static void put_entry(virtual_rows *v, const log_entry *e, uint32_t order, bool with_key)
 {
     uint8_t *ms = arena_alloc(v->a, 8);
     put_be64(ms, (uint64_t)(e->at_us / 1000));
@@ -18,7 +32,7 @@ static void put_entry(virtual_rows *v, const log_entry *e, uint32_t order)
     virtual_row(v, &key, &clustering);
     virtual_text(v, "level", e->level == LOG_WARN ? "WARN" : "ERROR");
     virtual_text(v, "logger", e->file);
-    virtual_text(v, "message", e->text);
+    virtual_text(v, "message", with_key ? e->text : storage_guards_without_key(e, v->a));
 }
 
 void fill_system_logs(virtual_rows *v)
@@ -30,11 +44,12 @@ void fill_system_logs(virtual_rows *v)
     unsigned n = recent_list(&log->history->lists[LOG_WARNINGS], v->a, all);
     n += recent_list(&log->history->lists[LOG_ERRORS], v->a, all + n);
     qsort(all, n, sizeof *all, by_time);
+    const bool with_keys = shows_all_keys(v);
     int64_t last_ms = 0;
     for (unsigned i = 0, order = 0; i < n; i++) {
         const log_entry *e = all[i];
         order = e->at_us / 1000 == last_ms ? order + 1 : 0;
         last_ms = e->at_us / 1000;
-        put_entry(v, e, order);
+        put_entry(v, e, order, with_keys);
     }
 }
