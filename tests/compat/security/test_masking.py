@@ -2,6 +2,7 @@
 import pathlib
 import struct
 import time
+from uuid import UUID
 
 import pytest
 
@@ -418,3 +419,116 @@ def test_transactions(db):
     run(db.searcher, compare)
     run(db.trusted, copy)
     assert rows(db.reader, 'SELECT plain FROM tx WHERE k IN (2, 3)') == [('p',), ('secret',)]
+
+
+@pytest.mark.parametrize('selector', ['mask_hash(v, v)', 'blob_as_int(text_as_blob(v))', 'number(v)', 'picky(v)'])
+def test_errors_of_a_let_have_no_stored_value(db, selector):
+    admin = db.cassandra
+    for name, value in ('number', '"" + Integer.parseInt(a)'), ('picky', 'a.contains("*") ? a : "" + Long.parseLong(a)'):
+        admin.execute(f"CREATE FUNCTION IF NOT EXISTS ks.{name}(a text) {JAVA} 'return {value};'")
+    admin.execute('CREATE TABLE IF NOT EXISTS ks.lets (k int PRIMARY KEY, v text MASKED WITH DEFAULT, i int) '
+                  "WITH transactional_mode = 'full'")
+    admin.execute("INSERT INTO ks.lets (k, v) VALUES (1, 'secret')")
+
+    def shows_secret(session, body):
+        let = f'LET a = (SELECT {selector} AS x FROM lets WHERE k = 1);'
+        try:
+            answer = rows(session, f'BEGIN TRANSACTION {let} {body} COMMIT TRANSACTION')
+        except (InvalidRequest, FunctionFailure, Unauthorized) as error:
+            answer = error
+        return 'secret' in str(answer) or b'secret'.hex() in str(answer)
+
+    write = 'UPDATE lets SET i = 1 WHERE k = 2;'
+    for body in 'SELECT a.x;', write, f'IF a IS NOT NULL THEN {write} END IF', f'IF a.x IS NOT NULL THEN {write} END IF':
+        assert [shows_secret(session, body) for session in (db.reader, db.searcher, db.trusted)] == [False, False, True], body
+
+
+def test_conditions_compare_stored_values_and_results_are_masked(db):
+    db.cassandra.execute('CREATE TABLE ks.pairs (k int PRIMARY KEY, v text MASKED WITH DEFAULT, '
+                         "m map<int, int> MASKED WITH mask_null(), i int) WITH transactional_mode = 'full'")
+    db.cassandra.execute("INSERT INTO ks.pairs (k, v, m, i) VALUES (1, 'secret', {1: 2}, 0)")
+    for i, (guess, applies) in enumerate([('****', False), ('secret', True)], 1):
+        assert rows(db.searcher, f'''BEGIN TRANSACTION
+            LET a = (SELECT * FROM pairs WHERE k = 1); LET b = (SELECT v FROM pairs WHERE k = 2);
+            SELECT a.v, a.m[1], b.v;
+            IF a.m[1] = 2 AND a.i = 0 AND b.v IS NULL AND a.v = '{guess}' THEN UPDATE pairs SET i = {i} WHERE k = 1; END IF
+            COMMIT TRANSACTION''') == [('****', None, None)]
+        assert rows(db.searcher, 'SELECT i FROM pairs') == [(i * applies,)]
+
+
+def test_appending_does_not_uncover_a_value(db):
+    db.cassandra.execute('CREATE TABLE ks.tails (k int PRIMARY KEY, o text MASKED WITH mask_outer(0, 6), '
+                         "u text MASKED WITH same(), v text MASKED WITH mask_inner(1, 1)) WITH transactional_mode = 'full'")
+    db.cassandra.execute("INSERT INTO ks.tails (k, o, v) VALUES (1, 'secret', 'secret')")
+    for form in '{} IF EXISTS', 'BEGIN BATCH {} IF EXISTS; APPLY BATCH', 'BEGIN TRANSACTION {}; COMMIT TRANSACTION':
+        for column in 'ou':
+            with pytest.raises(Unauthorized, match='no UNMASK permission'):
+                db.searcher.execute(form.format(f"UPDATE tails SET {column} += '123456' WHERE k = 1"))
+    db.reader.execute("UPDATE tails SET v += '1' WHERE k = 1 IF EXISTS")
+    db.trusted.execute("UPDATE tails SET o += '1' WHERE k = 1 IF EXISTS")
+    assert rows(db.reader, 'SELECT o, v FROM tails') == [('s******', 's*****1')]
+
+
+def test_replacing_a_mask_function_needs_alter_on_its_tables(db):
+    admin = db.cassandra
+    admin.execute(f"CREATE FUNCTION ks.hide(a text) {JAVA} 'return \"?\";'")
+    admin.execute("CREATE ROLE author WITH LOGIN = true AND PASSWORD = 'a'")
+    admin.execute('GRANT ALTER ON ALL FUNCTIONS IN KEYSPACE ks TO author')
+    replace = f"CREATE OR REPLACE FUNCTION hide(a text) {JAVA} 'return a;'"
+    db.author.execute(replace)
+    admin.execute("CREATE TABLE ks.hidden (k int PRIMARY KEY, v text MASKED WITH hide()) WITH cdc = {'enabled': true}")
+    with pytest.raises(Unauthorized, match='no ALTER permission on <table ks.hidden>'):
+        db.author.execute(replace)
+    admin.execute('GRANT ALTER ON ks.hidden TO author')
+    db.author.execute(replace)
+
+
+def test_a_column_named_like_the_text_of_another_is_masked(db):
+    _, t = thrift_client.generated()
+    with thrift_client.connected(db.node) as client:
+        client.login(t.AuthenticationRequest({'username': 'cassandra', 'password': 'a'}))
+        client.set_keyspace('ks')
+        columns = [t.ColumnDef(name, 'UTF8Type') for name in (struct.pack('>i', 1234), b'1234')]
+        client.system_add_column_family(t.CfDef('ks', 'twins', comparator_type='Int32Type', column_metadata=columns))
+    db.cassandra.execute('ALTER TABLE ks.twins ALTER "825373492" MASKED WITH DEFAULT')
+    db.cassandra.execute('''INSERT INTO ks.twins (key, "1234", "825373492") VALUES (0x01, 'plain', 'secret')''')
+    assert rows(db.reader, 'SELECT "1234", "825373492" FROM twins') == [('plain', '****')]
+
+
+def test_system_logs_show_keys_only_to_roles_that_read_all_tables(make_node):
+    node = make_node(config=CONFIG + 'partition_size_warn_threshold: 1B\n')
+    with RoleClient(node, 'cassandra') as admin:
+        admin.create_login('monitor')
+        for statement in ("CREATE KEYSPACE ks WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 1}",
+                          'CREATE TABLE ks.t (k text PRIMARY KEY)', "INSERT INTO ks.t (k) VALUES ('a: on sstable secret')",
+                          'GRANT SELECT ON KEYSPACE system_views TO monitor'):
+            admin.execute(statement)
+        assert console_client.post(node, 'flush', ('cassandra', 'a'), keyspace='ks').status == 200
+        with RoleClient(node, 'monitor') as monitor:
+            shown = monitor.execute('SELECT message FROM system_views.system_logs')
+            assert b'Partition ks.t:? on sstable /' in shown and b'secret' not in shown
+            admin.execute('GRANT SELECT ON KEYSPACE ks TO monitor')
+            assert b'secret' in monitor.execute('SELECT message FROM system_views.system_logs')
+
+
+def test_keys_of_a_view_need_select_on_its_table(db):
+    admin = db.cassandra
+    admin.execute('CREATE TABLE ks.closed (k int PRIMARY KEY, v text)')
+    admin.execute('CREATE MATERIALIZED VIEW ks.opened AS SELECT * FROM closed WHERE k IS NOT NULL AND v IS NOT NULL '
+                  'PRIMARY KEY (v, k)')
+    admin.execute("CREATE ROLE watcher WITH LOGIN = true AND PASSWORD = 'a'")
+    admin.execute('GRANT SELECT ON ALL MBEANS TO watcher')
+    for table, status in ('opened', 403), ('closed', 200):
+        admin.execute(f'GRANT SELECT ON ks.{table} TO watcher')
+        assert ask(db.node, 'GET /api/v1/largepartitions?keyspace=ks&table=opened', ('watcher', 'a')).status == status
+
+
+def test_traces_omit_cql2_on_a_masked_table(db):
+    _, t = thrift_client.generated()
+    with thrift_client.connected(db.node) as client:
+        client.login(t.AuthenticationRequest({'username': 'trusted', 'password': 'a'}))
+        client.set_keyspace('ks')
+        session = client.trace_next_query()
+        client.execute_cql_query(b"UPDATE cf SET v = secret WHERE KEY = 'a'", t.Compression.NONE)
+    trace = eventually(lambda: rows(db.cassandra, f'SELECT * FROM system_traces.sessions WHERE session_id = {UUID(bytes=session)}'))
+    assert 'execute_cql_query' in str(trace) and 'secret' not in str(trace)
