@@ -8,6 +8,7 @@
 #include "coordinator/derived/index/index_kind.h"
 #include "coordinator/schema/drops.h"
 #include "coordinator/schema/schema_internal.h"
+#include "model/schema/schema_merge.h"
 
 read_command schema_read_command(const coordinator *c, const request *rq, const table *t)
 {
@@ -128,6 +129,37 @@ static void set_tables(coordinator *c, const schema *old, const schema *new)
 
 /* ---- storing and publishing ---- */
 
+static const char *identifier(arena *a, const char *name)
+{
+    return type_cql_name(a, &(type){.kind = TYPE_UDT, .name = name});
+}
+
+/* Views and CDC logs follow their base tables, so they need no statement of their own. */
+static void warn_of_renamed_types(const coordinator *c, const table *t, arena *a)
+{
+    for (unsigned i = 0; i < t->n_columns && !t->view && !table_is_cdc_log(t); i++) {
+        const column *col = &t->columns[i];
+        const type *declared = merge_declared_type(a, col->type);
+        if (declared != col->type)
+            log_warn(c->home->log,
+                     "A schema merge renamed the type of a column to %s. When all nodes are "
+                     "upgraded, restore it with: ALTER TABLE %s.%s ALTER %s TYPE %s;",
+                     type_cql_name(a, col->type), identifier(a, t->keyspace),
+                     identifier(a, t->name), identifier(a, col->name), type_cql_name(a, declared));
+    }
+}
+
+static void check_types(const coordinator *c, const schema *s)
+{
+    arena a;
+    arena_init(&a, 4 << 10);
+    for (unsigned i = 0; i < s->n_tables; i++) {
+        warn_of_renamed_types(c, s->tables[i], &a);
+        arena_reset(&a);
+    }
+    arena_done(&a);
+}
+
 int co_fn schema_manager_load(coordinator *c, err_info *err)
 {
     request *rq = REQUEST(c->home, NULL, err);
@@ -138,6 +170,7 @@ int co_fn schema_manager_load(coordinator *c, err_info *err)
     schema_unref(fixed);
     if (r < 0)
         return r;
+    check_types(c, loaded);
     drops_revive(c, loaded);
     derived_before_publish(c, NULL, loaded);
     versions_publish_schema(c, c->home, loaded);

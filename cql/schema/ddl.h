@@ -103,6 +103,13 @@ int table_check(const ddl_step *s, const table_draft *t);
 int ddl_set_constraints(ddl_step *s, const table_draft *t, const ast_constraints *ast,
                         column_draft *col);
 
+/* ---- ddl_renamed_types.c ---- */
+/* ALTER c TYPE, which is supported only where a schema merge has renamed a user type. d is the
+ * draft of t. ERR_INVALID. */
+int ddl_restore_column_type(ddl_step *s, const ast_column_def *def, const table *t, table_draft *d);
+/* For ALTER TYPE: warns the client if the keyspace has a renamed copy of the type. */
+void ddl_warn_of_renamed_type(ddl_step *s, const keyspace *ks, const char *name);
+
 /* ---- ddl_transactional.c ---- */
 /* ERR_INVALID: a table of this kind cannot have a transactional_mode. */
 int ddl_check_mode(const ddl_step *s, const table_draft *t);

@@ -4,6 +4,7 @@
 #include "coordinator/cluster/features.h"
 #include "cql/auth/auth.h"
 #include "cql/terms/column_masks.h"
+#include "model/type/type_match.h"
 
 /* ---- which function is meant ---- */
 
@@ -162,6 +163,12 @@ int ddl_check_masking(const ddl_step *s, const table_draft *t)
     if (t->flags & TABLE_SUPER)
         return err_set(s->rq->err, ERR_INVALID, "Cannot mask columns of a super column family");
     return coordinator_require_0_3(s->d->q->c, s->rq, "Masked columns");
+}
+
+bool ddl_mask_takes(const ddl_step *s, const table *t, const column *c, const type *to)
+{
+    const mask m = c->mask.call ? mask_decode(t->in, to, c->mask.call, s->rq->arena) : (mask){0};
+    return !m.user || type_has_same_structure(m.as.args[0], to);
 }
 
 int ddl_check_no_masks(const ddl_step *s, const keyspace *ks, const signature *f)

@@ -8,5 +8,7 @@ int ddl_set_mask(ddl_step *s, const table_draft *t, const ast_term *ast, column_
 int ddl_check_masking(const ddl_step *s, const table_draft *t);
 /* For a new table whose columns are copied from another one, with their masks. */
 int ddl_check_copied_masks(const ddl_step *s, const table_draft *t);
+/* Whether the mask of column c, if it has one, also fits a column of that type. */
+bool ddl_mask_takes(const ddl_step *s, const table *t, const column *c, const type *to);
 /* For DROP FUNCTION: no column is masked by it. */
 int ddl_check_no_masks(const ddl_step *s, const keyspace *ks, const signature *f);

@@ -446,9 +446,15 @@ static int alter_add(ddl_step *s, const ast_alter *ast, const table *t, table_dr
     return 0;
 }
 
+/* earlier: the previous drop of the column, or NULL. */
+static unsigned count_rewinds(const dropped_column *earlier, int64_t when_us)
+{
+    return earlier ? earlier->rewinds + (when_us / 1000 <= earlier->dropped_us / 1000) : 0;
+}
+
 /* Moves the columns that are not in `kept` to the dropped ones, where they replace earlier entries
  * of their names. */
-static void move_dropped(ddl_step *s, table_draft *d, const map *kept, int64_t when)
+static void move_dropped(ddl_step *s, const table *t, table_draft *d, const map *kept, int64_t when)
 {
     arena *a = s->rq->arena;
     dropped_column *all = arena_array(a, dropped_column, d->n_dropped + d->n_columns - kept->n);
@@ -461,8 +467,13 @@ static void move_dropped(ddl_step *s, table_draft *d, const map *kept, int64_t w
             continue;
         }
         map_put(&fresh, c.name, &all[n]);
-        all[n++] = (dropped_column){arena_str(a, c.name), type_without_names(a, c.type),
-                                    column_draft_id(&c), when, c.kind == COLUMN_STATIC};
+        column_id id = column_draft_id(&c);
+        all[n++] = (dropped_column){arena_str(a, c.name),
+                                    type_without_names(a, c.type),
+                                    id,
+                                    when,
+                                    c.kind == COLUMN_STATIC,
+                                    count_rewinds(table_dropped_by_id(t, id), when)};
     }
     for (unsigned i = 0; i < d->n_dropped; i++)
         if (!map_get(&fresh, bytes_str(d->dropped[i].name)))
@@ -506,7 +517,7 @@ static int alter_drop(ddl_step *s, const ast_alter *ast, const table *t, table_d
         if (r < 0)
             return r;
     }
-    move_dropped(s, d, &kept, when);
+    move_dropped(s, t, d, &kept, when);
     return 0;
 }
 
@@ -592,7 +603,7 @@ static int alter_draft(ddl_step *s, const ast_alter *ast, const table *t, table_
     case AST_ALTER_WITH:
         return alter_options(s, ast, t, d);
     case AST_ALTER_TYPE_OF:
-        return err_set(s->rq->err, ERR_INVALID, "Altering column types is no longer supported");
+        return ddl_restore_column_type(s, ast->columns.at, t, d);
     default:
         return drop_compact(s, t, d);
     }

@@ -4,6 +4,7 @@
 #include "cql/schema/ddl_mask.h"
 #include "model/index/index_options.h"
 #include "model/schema/options/option_values.h"
+#include "model/type/type_match.h"
 
 static int find_source(ddl_step *s, const ast_name *like, const table **ret)
 {
@@ -34,12 +35,12 @@ static void collect_user_types(const type *t, map *found)
         collect_user_types(t->args[i], found);
 }
 
-static bool has_same_fields(const type *x, const type *y, arena *a)
+static bool has_same_fields(const type *x, const type *y)
 {
     bool same = x->n_args == y->n_args;
     for (unsigned i = 0; i < x->n_args && same; i++)
-        same = !strcmp(x->fields[i], y->fields[i]) &&
-               !strcmp(type_cql_name(a, x->args[i]), type_cql_name(a, y->args[i]));
+        same =
+            !strcmp(x->fields[i], y->fields[i]) && type_is_same_declaration(x->args[i], y->args[i]);
     return same;
 }
 
@@ -58,7 +59,7 @@ static int check_user_types(ddl_step *s, const table *source, const keyspace *ta
             continue;
         if (!there)
             missing.p[missing.n++] = (option){udt->name, ""};
-        else if (!has_same_fields(udt, there, a))
+        else if (!has_same_fields(udt, there))
             return err_set(s->rq->err, ERR_INVALID,
                            "Target keyspace '%s' has same UDT name '%s' as source keyspace '%s' "
                            "but with different structure.",

@@ -224,6 +224,7 @@ int ddl_alter_type(ddl_step *s)
         (r = ddl_check_type_size(s, ks, t)) < 0)
         return r;
     schema_put_type(s->now->schema, ks->name, t, s->now->timestamp_us, s->rq->arena, s->out);
+    ddl_warn_of_renamed_type(s, ks, name);
     ddl_report(s, "UPDATED", "TYPE", ks->name, name);
     return 0;
 }

@@ -556,15 +556,26 @@ static int rename_columns(ddl_step *s, const ast_alter *ast, const table *view, 
     return r;
 }
 
+/* Adds the new columns of table t to a view, without their masks and constraints. */
 static void add_columns(ddl_step *s, const table *t, const table_draft *changed, table_draft *d)
 {
     column_draft *all = arena_array(s->rq->arena, column_draft, d->n_columns + changed->n_columns);
     memcpy(all, d->columns, d->n_columns * sizeof *all);
     d->columns = all;
-    for (unsigned i = 0; i < changed->n_columns; i++)
-        if (changed->columns[i].kind == COLUMN_REGULAR &&
-            !table_column(t, changed->columns[i].name))
-            all[d->n_columns++] = changed->columns[i];
+    for (const column_draft *c = changed->columns; c < changed->columns + changed->n_columns; c++)
+        if (c->kind == COLUMN_REGULAR && !table_column(t, c->name))
+            all[d->n_columns++] =
+                (column_draft){c->name, c->type, COLUMN_REGULAR, -1, .own_id = c->own_id};
+}
+
+/* False: the view does not have the column. */
+static bool follow_type(const column *c, const table_draft *changed, const table *view,
+                        table_draft *d)
+{
+    const column *own = table_column_of_bytes(view, c->name_bytes);
+    if (own)
+        d->columns[own->ordinal].type = changed->columns[c->ordinal].type;
+    return own;
 }
 
 int ddl_alter_views(ddl_step *s, const ast_alter *ast, const table *t, const table_draft *changed)
@@ -578,7 +589,8 @@ int ddl_alter_views(ddl_step *s, const ast_alter *ast, const table *t, const tab
             r = rename_columns(s, ast, views.p[i], &d);
         else if (ast->what == AST_ALTER_ADD && d.view->all_columns)
             add_columns(s, t, changed, &d);
-        else
+        else if (ast->what != AST_ALTER_TYPE_OF ||
+                 !follow_type(table_column(t, ast->columns.at->name.name), changed, views.p[i], &d))
             continue;
         schema_put_table(s->now->schema, &d, views.p[i], s->now->timestamp_us, s->now->now_s,
                          s->rq->arena, s->out);

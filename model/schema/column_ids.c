@@ -35,7 +35,8 @@ bool option_is_column_mask(const option *o)
 static bool is_of_column(const option *o)
 {
     return option_is_column_id(o) || option_is_column_mask(o) ||
-           strncmp(o->name, SCHEMA_COLUMN_CHECKS, strlen(SCHEMA_COLUMN_CHECKS)) == 0;
+           strncmp(o->name, SCHEMA_COLUMN_CHECKS, strlen(SCHEMA_COLUMN_CHECKS)) == 0 ||
+           strncmp(o->name, SCHEMA_DROP_REWINDS, strlen(SCHEMA_DROP_REWINDS)) == 0;
 }
 
 static const char *extension_name(const char *prefix, bytes column, arena *a)
@@ -60,10 +61,10 @@ static const char *stored_checks(const map *all, bytes column, arena *a)
 }
 
 /* 0: there is none. */
-static column_id stored_id(const map *ids, bytes column, arena *a)
+static uint32_t stored_number(const map *all, const char *prefix, bytes column, arena *a)
 {
-    const option *o = map_get(ids, bytes_str(extension_name(SCHEMA_COLUMN_ID, column, a)));
-    return o ? (column_id)strtoul(o->value, NULL, 10) : 0;
+    const option *o = map_get(all, bytes_str(extension_name(prefix, column, a)));
+    return o ? (uint32_t)strtoul(o->value, NULL, 10) : 0;
 }
 
 void table_draft_read_ids(table_draft *d, arena *a)
@@ -74,12 +75,14 @@ void table_draft_read_ids(table_draft *d, arena *a)
         if (is_of_column(&all.p[i]))
             map_put(&ids, bytes_str(all.p[i].name), (void *)&all.p[i]);
     for (unsigned i = 0; ids.n && i < d->n_columns; i++) {
-        d->columns[i].own_id = stored_id(&ids, d->columns[i].name, a);
+        d->columns[i].own_id = stored_number(&ids, SCHEMA_COLUMN_ID, d->columns[i].name, a);
         d->columns[i].checks = stored_checks(&ids, d->columns[i].name, a);
         d->columns[i].mask = stored_mask(&ids, d->columns[i].name, a);
     }
     for (unsigned i = 0; ids.n && i < d->n_dropped; i++) {
-        column_id id = stored_id(&ids, bytes_str(d->dropped[i].name), a);
+        bytes name = bytes_str(d->dropped[i].name);
+        column_id id = stored_number(&ids, SCHEMA_COLUMN_ID, name, a);
+        d->dropped[i].rewinds = stored_number(&ids, SCHEMA_DROP_REWINDS, name, a);
         d->dropped[i].id = id ? id : d->dropped[i].id;
     }
 }
@@ -111,7 +114,7 @@ void table_draft_write_ids(table_draft *d, arena *a)
 {
     options old = d->options.extensions;
     id_list l = {
-        a, {.arena = a}, arena_array(a, option, old.n + 3 * d->n_columns + d->n_dropped), 0};
+        a, {.arena = a}, arena_array(a, option, old.n + 3 * d->n_columns + 2 * d->n_dropped), 0};
     for (unsigned i = 0; i < old.n; i++)
         if (!is_of_column(&old.p[i]))
             l.p[l.n++] = old.p[i];
@@ -122,7 +125,12 @@ void table_draft_write_ids(table_draft *d, arena *a)
             l.p[l.n++] = (option){extension_name(SCHEMA_COLUMN_CHECKS, d->columns[i].name, a),
                                   d->columns[i].checks};
     }
-    for (unsigned i = 0; i < d->n_dropped; i++)
-        add_id(&l, bytes_str(d->dropped[i].name), d->dropped[i].id);
+    for (unsigned i = 0; i < d->n_dropped; i++) {
+        const dropped_column *c = &d->dropped[i];
+        add_id(&l, bytes_str(c->name), c->id);
+        if (c->rewinds)
+            l.p[l.n++] = (option){extension_name(SCHEMA_DROP_REWINDS, bytes_str(c->name), a),
+                                  arena_printf(a, "%u", c->rewinds)};
+    }
     d->options.extensions = (options){l.n, l.p};
 }

@@ -67,6 +67,9 @@ typedef struct dropped_column {
     column_id id;
     int64_t dropped_us;
     bool is_static;
+    /* How many drops of the column had a time no later than the drop before them, as USING
+     * TIMESTAMP allows. A schema merge orders drops by this count, and then by their times. */
+    unsigned rewinds;
 } dropped_column;
 
 /* What of a column is indexed. */
@@ -188,6 +191,10 @@ bool option_is_column_mask(const option *o);
 
 /* Extensions for columns with constraints: this and the name; the value is column.checks. */
 #define SCHEMA_COLUMN_CHECKS "check:"
+
+/* Extensions for dropped columns: this and the name; the value is dropped_column.rewinds, if any.
+ */
+#define SCHEMA_DROP_REWINDS "rewinds:"
 
 /* Which rows of its table a materialized view has: those whose column, of the primary key, lies in
  * one of the ranges. */

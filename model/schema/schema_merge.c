@@ -6,6 +6,7 @@
 
 #include "model/cdc/log_table.h"
 #include "model/schema/schema_merge_internal.h"
+#include "model/type/type_match.h"
 
 #define CONFLICT "_conflict_"
 enum { NUMBER_DIGITS = 8, SUFFIX = sizeof CONFLICT - 1 + NUMBER_DIGITS, STEM_MAX = 200 };
@@ -29,6 +30,14 @@ void merge_report(merging *m, const char *format, ...)
 bool merge_is_conflict_name(bytes name)
 {
     return name.n >= SUFFIX && memcmp(name.p + name.n - SUFFIX, CONFLICT, strlen(CONFLICT)) == 0;
+}
+
+bytes merge_original_name(const char *name)
+{
+    bytes stem = bytes_str(name);
+    while (merge_is_conflict_name(stem))
+        stem.n -= SUFFIX;
+    return stem;
 }
 
 const char *merge_conflict_name(arena *a, const char *name, uint32_t number)
@@ -96,7 +105,11 @@ static merged_tables collect_all(merging *m)
     collect(m, in->theirs, false, &all);
     collect(m, in->merged, true, &all);
     for (merged_table *t = all.p; t < all.p + all.n; t++) {
-        t->created_us = table_history_get(in->history, &t->newer->id).created_us;
+        table_record record = table_history_get(in->history, &t->newer->id);
+        if (t->older && t->older->written_us < record.dropped_us &&
+            t->newer->written_us > record.dropped_us)
+            t->older = NULL; /* it defines a dropped table whose id was used again */
+        t->created_us = record.created_us;
         t->by_rows = schema_table_by_id(in->merged, &t->newer->id);
     }
     qsort(all.p, all.n, sizeof *all.p, by_creation);
@@ -128,15 +141,18 @@ static void decide(merging *m, merged_table *t)
         merge_definitions(m, t);
 }
 
-static bool is_base_column(merging *m, const map *base, const column_draft *c)
+static bool is_base_column(const map *base, const column_draft *c)
 {
     const column_draft *of = map_get(base, c->name);
     return of && column_draft_id(of) == column_draft_id(c) &&
-           strcmp(type_cql_name(m->arena, of->type), type_cql_name(m->arena, c->type)) == 0;
+           type_is_same_declaration(of->type, c->type);
 }
 
+/* The masks and constraints of the base table stay there. Those that earlier releases copied to a
+ * view have no effect, and are left as they are. */
 static void select_all_columns(merging *m, table_draft *view, const table_draft *base)
 {
+    map before = table_draft_names(view, m->arena);
     column_draft *all = arena_array(m->arena, column_draft, view->n_columns + base->n_columns);
     unsigned n = 0;
     for (unsigned i = 0; i < view->n_columns; i++)
@@ -145,9 +161,14 @@ static void select_all_columns(merging *m, table_draft *view, const table_draft 
     view->columns = all;
     view->n_columns = n;
     map keys = table_draft_names(view, m->arena);
-    for (unsigned i = 0; i < base->n_columns; i++)
-        if (base->columns[i].kind == COLUMN_REGULAR && !map_get(&keys, base->columns[i].name))
-            all[view->n_columns++] = base->columns[i];
+    for (unsigned i = 0; i < base->n_columns; i++) {
+        column_draft c = base->columns[i];
+        const column_draft *own = map_get(&before, c.name);
+        c.mask = own ? own->mask : (column_mask){0};
+        c.checks = own ? own->checks : NULL;
+        if (c.kind == COLUMN_REGULAR && !map_get(&keys, c.name))
+            all[view->n_columns++] = c;
+    }
 }
 
 static bool fit_view(merging *m, table_draft *view, const table_draft *base)
@@ -157,7 +178,7 @@ static bool fit_view(merging *m, table_draft *view, const table_draft *base)
     if (view->view->all_columns)
         select_all_columns(m, view, base);
     for (unsigned i = 0; i < view->n_columns && fits; i++)
-        fits = is_base_column(m, &columns, &view->columns[i]);
+        fits = is_base_column(&columns, &view->columns[i]);
     return fits && schema_check_table(view, NULL) == 0;
 }
 

@@ -24,3 +24,9 @@ typedef struct schema_merge {
 /* Appends the corrections to edit->out. They use edit->timestamp, which must be later than all rows
  * and records, and the microsecond after it. */
 void schema_merge_correct(const schema_merge *m, const schema_edit *edit);
+
+/* A name without the suffixes that conflicts have added to it. */
+bytes merge_original_name(const char *name);
+/* A column's type with the original names of its user types, to print it; t itself if no merge has
+ * renamed any of them. */
+const type *merge_declared_type(arena *a, const type *t);

@@ -32,7 +32,7 @@ const index_def *merge_find_index(const table *t, const char *name); /* t may be
 /* Fills in t->draft. */
 void merge_definitions(merging *m, merged_table *t);
 /* A type under which values of both read right: blob where they differ. */
-const type *merge_two_types(arena *a, const type *newer, const type *older);
+const type *merge_two_types(merging *m, const type *newer, const type *older);
 /* The type as the merged schema can name it; user types that it lacks are written. exact: a user
  * type with more fields will not do. */
 const type *merge_adopt_type(merging *m, const type *t, bool exact);

@@ -17,6 +17,11 @@ static bool rows_have_column(const merged_table *t, const column *c)
     return t->by_rows && table_column_of_bytes(t->by_rows, c->name_bytes);
 }
 
+static bool is_later_drop(const dropped_column *a, const dropped_column *b)
+{
+    return a->rewinds != b->rewinds ? a->rewinds > b->rewinds : a->dropped_us > b->dropped_us;
+}
+
 /* Whether a column of `own` is not dropped by `other`. Thrift removes the columns of compact tables
  * without an entry in dropped_columns; there only the rows' tombstones show it. */
 static bool column_survives(const merged_table *t, const table *own, const table *other,
@@ -24,7 +29,7 @@ static bool column_survives(const merged_table *t, const table *own, const table
 {
     const dropped_column *here = table_dropped_by_id(own, c->id);
     const dropped_column *there = table_dropped_by_id(other, c->id);
-    if (there && (!here || there->dropped_us > here->dropped_us))
+    if (there && (!here || is_later_drop(there, here)))
         return false;
     if (table_column_by_id(other, c->id))
         return true;
@@ -56,7 +61,7 @@ static void add_column(merging *m, merged_table *t, const column *c, const colum
     /* Thrift may change the validators of a compact table. */
     bool may_change = table_is_compact(t->newer) || table_is_compact(t->older);
     if (twin && !may_change)
-        d.type = merge_two_types(m->arena, c->type, twin->type);
+        d.type = merge_two_types(m, c->type, twin->type);
     if (twin)
         d.mask = later_mask(c->mask, twin->mask);
     if (twin && !is_key(c->kind) && merge_is_conflict_name(twin->name_bytes)) {
@@ -147,7 +152,7 @@ static void merge_dropped(merging *m, merged_table *t)
     d->n_dropped = 0;
     for (unsigned i = 0; i < newer->n_dropped; i++) {
         const dropped_column *own = &newer->dropped[i], *twin = table_dropped_by_id(older, own->id);
-        add_dropped(m, d, &names, twin && twin->dropped_us > own->dropped_us ? *twin : *own);
+        add_dropped(m, d, &names, twin && is_later_drop(twin, own) ? *twin : *own);
     }
     for (unsigned i = 0; i < older->n_dropped; i++)
         if (!table_dropped_by_id(newer, older->dropped[i].id))

@@ -1,6 +1,8 @@
 /* schema_merge_types.c: columns keep the user types that their values were written with, also when
  * a concurrent change dropped or redefined those. See schema_merge.h. */
 #include "model/schema/schema_merge_internal.h"
+#include "model/type/type_internal.h"
+#include "model/type/type_match.h"
 
 static bool is_same_family(const type *a, const type *b)
 {
@@ -11,29 +13,6 @@ static bool is_same_family(const type *a, const type *b)
            (a->kind != TYPE_CUSTOM || strcmp(a->name, b->name) == 0);
 }
 
-const type *merge_two_types(arena *a, const type *newer, const type *older)
-{
-    if (!is_same_family(newer, older))
-        return type_native(TYPE_BLOB);
-    if (!newer->n_args)
-        return newer;
-    const type *longer = older->n_args > newer->n_args ? older : newer;
-    type *both = arena_new(a, type);
-    const type **args = arena_array(a, const type *, longer->n_args);
-    for (unsigned i = 0; i < longer->n_args; i++)
-        args[i] = i < newer->n_args && i < older->n_args
-                      ? merge_two_types(a, newer->args[i], older->args[i])
-                      : longer->args[i];
-    *both = *longer;
-    both->args = args;
-    if (both->kind == TYPE_UDT)
-        both->name = merge_is_conflict_name(bytes_str(older->name)) &&
-                             !merge_is_conflict_name(bytes_str(newer->name))
-                         ? older->name
-                         : newer->name;
-    return both;
-}
-
 static const type *find_udt(merging *m, const type *t)
 {
     const type *written = map_get(&m->types, build_pair(m->arena, t->keyspace, bytes_str(t->name)));
@@ -41,14 +20,48 @@ static const type *find_udt(merging *m, const type *t)
     return written || !ks ? written : keyspace_type(ks, t->name);
 }
 
-/* Fields are found by position, so their names do not matter. */
+/* Whether values of the user type t can be read under a definition. Fields are found by position,
+ * so their names do not matter. The fields of a frozen type are frozen too, whatever its definition
+ * says. */
 static bool reads_as(merging *m, const type *t, const type *defined, bool exact)
 {
     bool same = exact ? t->n_args == defined->n_args : t->n_args <= defined->n_args;
     for (unsigned i = 0; i < t->n_args && same; i++)
-        same = strcmp(type_cql_name(m->arena, t->args[i]),
-                      type_cql_name(m->arena, defined->args[i])) == 0;
+        same = type_is_same_declaration(
+            t->args[i], t->frozen ? type_freeze(m->arena, defined->args[i]) : defined->args[i]);
     return same;
+}
+
+/* Names the user type that holds the values of both sides. A name from an earlier conflict stays,
+ * unless the newer definition has returned to a type that fits. */
+static void name_udt(merging *m, type *both, const char *newer, const char *older)
+{
+    both->name = newer;
+    if (!merge_is_conflict_name(bytes_str(older)) || merge_is_conflict_name(bytes_str(newer)))
+        return;
+    const type *defined = find_udt(m, both);
+    if (!defined || !reads_as(m, both, defined, false))
+        both->name = older;
+}
+
+const type *merge_two_types(merging *m, const type *newer, const type *older)
+{
+    if (!is_same_family(newer, older))
+        return type_native(TYPE_BLOB);
+    if (!newer->n_args)
+        return newer;
+    const type *longer = older->n_args > newer->n_args ? older : newer;
+    type *both = arena_new(m->arena, type);
+    const type **args = arena_array(m->arena, const type *, longer->n_args);
+    for (unsigned i = 0; i < longer->n_args; i++)
+        args[i] = i < newer->n_args && i < older->n_args
+                      ? merge_two_types(m, newer->args[i], older->args[i])
+                      : longer->args[i];
+    *both = *longer;
+    both->args = args;
+    if (both->kind == TYPE_UDT)
+        name_udt(m, both, newer->name, older->name);
+    return both;
 }
 
 static void adopt_udt(merging *m, type *t, bool exact)
@@ -69,7 +82,8 @@ static void adopt_udt(merging *m, type *t, bool exact)
 
 const type *merge_adopt_type(merging *m, const type *t, bool exact)
 {
-    if (!type_mentions(t, TYPE_UDT))
+    /* A composite is stored by its class name, which includes the fields of its user types. */
+    if (t->kind == TYPE_COMPOSITE || !type_mentions(t, TYPE_UDT))
         return t;
     type *adopted = arena_new(m->arena, type);
     const type **args = arena_array(m->arena, const type *, t->n_args);
@@ -80,4 +94,21 @@ const type *merge_adopt_type(merging *m, const type *t, bool exact)
     if (t->kind == TYPE_UDT)
         adopt_udt(m, adopted, exact);
     return adopted;
+}
+
+const type *merge_declared_type(arena *a, const type *t)
+{
+    if (!type_mentions(t, TYPE_UDT))
+        return t;
+    type declared = *t;
+    const type **args = arena_array(a, const type *, t->n_args);
+    bool renamed = t->kind == TYPE_UDT && merge_is_conflict_name(bytes_str(t->name));
+    if (renamed)
+        declared.name = arena_str(a, merge_original_name(t->name));
+    for (unsigned i = 0; i < t->n_args; i++) {
+        args[i] = t->kind == TYPE_UDT ? t->args[i] : merge_declared_type(a, t->args[i]);
+        renamed |= args[i] != t->args[i];
+    }
+    declared.args = args;
+    return renamed ? memcpy(arena_new(a, type), &declared, sizeof declared) : t;
 }

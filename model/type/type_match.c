@@ -4,6 +4,23 @@
 #include "model/type/foreign.h"
 #include "model/type/type_internal.h"
 
+bool type_has_same_structure(const type *a, const type *b)
+{
+    if (a->kind != b->kind || a->dimension != b->dimension)
+        return false;
+    if (a->kind == TYPE_UDT || a->kind == TYPE_CUSTOM)
+        return !strcmp(a->name, b->name);
+    bool same = a->n_args == b->n_args;
+    for (unsigned i = 0; same && i < a->n_args; i++)
+        same = type_has_same_structure(a->args[i], b->args[i]);
+    return same;
+}
+
+bool type_is_same_declaration(const type *a, const type *b)
+{
+    return type_is_multicell(a) == type_is_multicell(b) && type_has_same_structure(a, b);
+}
+
 /* Older protocol versions and Thrift's comparators give some types only as class names. */
 static const type *resolve_class(const type *t, arena *a)
 {

@@ -8,6 +8,10 @@
 #pragma once
 #include "model/type/type.h"
 
+/* Whether two types are equal apart from frozen<>. User types are compared by name alone. */
+bool type_has_same_structure(const type *a, const type *b);
+/* The same, but the outermost frozen<> counts. Everything inside it is one value either way. */
+bool type_is_same_declaration(const type *a, const type *b);
 /* Whether each value of `from` is the same value of `to`. User types may have other names and gain
  * fields, and ascii may become text. Ignores whether the types are frozen. */
 bool type_holds_values(const type *from, const type *to, arena *a);

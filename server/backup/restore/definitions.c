@@ -6,6 +6,7 @@
 #include "cql/schema/ddl.h"
 #include "model/cdc/log_table.h"
 #include "model/schema/column_types.h"
+#include "model/type/type_match.h"
 #include "server/backup/restore/plan.h"
 
 static const table *source_of(const restore_plan *p, const restore_target *x)
@@ -70,10 +71,10 @@ int definitions_find(restore_plan *p)
 }
 
 /* Fields may have been renamed or added since. */
-static bool has_same_fields(const type *x, const type *y, arena *a)
+static bool has_same_fields(const type *x, const type *y)
 {
     for (unsigned i = 0; i < x->n_args && i < y->n_args; i++)
-        if (strcmp(type_cql_name(a, x->args[i]), type_cql_name(a, y->args[i])) != 0)
+        if (!type_is_same_declaration(x->args[i], y->args[i]))
             return false;
     return true;
 }
@@ -84,7 +85,7 @@ static int check_types(restore_plan *p, const keyspace *source, const keyspace *
     const table *only = only_table(p);
     for (unsigned i = 0; existing && i < source->n_types; i++) {
         const type *udt = source->types[i], *here = keyspace_type(existing, udt->name);
-        if (here && is_type_wanted(only, udt) && !has_same_fields(udt, here, &t->arena))
+        if (here && is_type_wanted(only, udt) && !has_same_fields(udt, here))
             return err_set(&t->err, ERR_INVALID,
                            "type %s.%s has other fields than in the backup. Drop it, or restore "
                            "into another keyspace with --as",

@@ -32,3 +32,5 @@ test('cql-normalize', executable('cql_normalize_test', 'test_normalize.c', depen
   suite: 'unit')
 test('cql-bodies', executable('cql_bodies_test', 'test_bodies.c', dependencies: [cql, runtime_sim]),
   args: [files('bodies.txt')], suite: 'unit')
+test('cql-schema-merge', executable('cql_schema_merge_test', 'test_schema_merge.c', dependencies: cql_node_dep),
+  args: [files('schema_grammar.txt')], suite: 'unit', timeout: 120)

@@ -1,0 +1,207 @@
+/* A merge without conflicts changes nothing, whatever the schema.
+ *
+ * One node runs random statements (schema_grammar.txt) and merges its own earlier schemas. A second
+ * node merges some of these schemas, as one that misses changes would. Neither may correct a row.
+ *
+ * Environment: ILION_SCHEMA_SEEDS is the number of seeds, ILION_SCHEMA_SEED the first. */
+#include "tests/unit/cql/node.h"
+
+#include "coordinator/cluster/versions.h"
+#include "coordinator/restore.h"
+#include "coordinator/schema/schema_internal.h"
+#include "cql/auth/auth.h"
+
+enum { SEEDS = 6, CHANGES = 250, MERGE_EVERY = 4 };
+
+#define REPLICATION " WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 1}"
+
+typedef struct rule {
+    unsigned n;
+    const char **alternatives;
+} rule;
+
+typedef struct history {
+    uint64_t seed;
+    arena arena;
+    map rules;
+    buf statements;              /* that were accepted, for the report of a failure */
+    vec(schema_update) versions; /* after each of them, as a peer would fetch it */
+} history;
+
+static const char *grammar_path;
+
+/* ---- random statements ---- */
+
+static void add_alternative(rule *r, const char *line, arena *a)
+{
+    bool weighted = line[0] && line[1] == '*';
+    const char *text = arena_strdup(a, weighted ? line + 3 : line);
+    for (int copies = weighted ? line[0] - '0' : 1; copies > 0; copies--) {
+        r->alternatives = arena_grow(a, r->alternatives, r->n, sizeof *r->alternatives);
+        r->alternatives[r->n++] = strcmp(text, "-") ? text : "";
+    }
+}
+
+static map read_grammar(arena *a)
+{
+    map rules = {.arena = a};
+    rule *current = NULL;
+    char line[1024];
+    FILE *f = fopen(grammar_path, "r");
+    assert_non_null(f);
+    while (fgets(line, sizeof line, f)) {
+        line[strcspn(line, "\n")] = 0;
+        if (*line == ' ' && current)
+            add_alternative(current, line + strspn(line, " "), a);
+        else if (*line && *line != '#')
+            map_put(&rules, bytes_str(arena_strdup(a, line)), current = arena_new(a, rule));
+    }
+    fclose(f);
+    return rules;
+}
+
+/* bound: the expansions of @name so far. */
+static char *expand(test_node *n, history *h, bytes name, map *bound)
+{
+    const rule *r = map_get(&h->rules, name);
+    buf out = {0};
+    assert_non_null(r);
+    for (const char *p = r->alternatives[sim_choose(n->sim, r->n)]; *p; p++) {
+        if (*p != '$' && *p != '@') {
+            buf_u8(&out, (uint8_t)*p);
+            continue;
+        }
+        bytes inner = bytes_of(p + 1, strspn(p + 1, "abcdefghijklmnopqrstuvwxyz_"));
+        char *text = *p == '@' ? map_get(bound, inner) : NULL;
+        text = text ? text : expand(n, h, inner, bound);
+        if (*p == '@')
+            map_put(bound, inner, text);
+        buf_str(&out, text);
+        p += inner.n;
+    }
+    char *text = arena_str(&h->arena, buf_view(&out));
+    buf_done(&out);
+    return text;
+}
+
+/* ---- versions of the schema ---- */
+
+static schema_update fetch(test_node *n, arena *a)
+{
+    schema_update u = {.timestamp_us = n->c->schemas->last_change_us};
+    request *rq = REQUEST(n->e, a, &(err_info){0});
+    buf rows = {0}, records = {0};
+    assert_int_equal(coordinator_dump_schema(n->c, rq, &rows), 0);
+    assert_int_equal(schema_body_decode(arena_copy(a, buf_view(&rows)), a, &u.rows, NULL), 0);
+    table_history_encode(&n->c->schemas->history, &records);
+    u.history = arena_copy(a, buf_view(&records));
+    u.rows.version = schema_state(n->c);
+    buf_done(&records);
+    buf_done(&rows);
+    return u;
+}
+
+static void execute(test_node *n, history *h, const char *text)
+{
+    cql_result result;
+    err_info err = {0};
+    query q = node_query(text);
+    int r = cql_query(n->q, REQUEST(n->e, &h->arena, &err), &n->client, &q, &result);
+    if (r < 0 || result.kind != RESULT_SCHEMA_CHANGE)
+        return;
+    buf_printf(&h->statements, "%zu: %s\n", h->versions.n, text);
+    vec_push(&h->versions, fetch(n, &h->arena));
+}
+
+static void change(test_node *n, history *h)
+{
+    char *text = expand(n, h, BYTES_LIT("change"), &(map){.arena = &h->arena});
+    for (char *end; (end = strstr(text, " ;; ")); text = end + strlen(" ;; ")) {
+        *end = 0;
+        execute(n, h, text);
+    }
+    execute(n, h, text);
+}
+
+static void report(test_node *n, const history *h, size_t ours, size_t theirs, int64_t newest_us)
+{
+    const schema *s = current_schema(n->c, n->e);
+    fwrite(h->statements.p, 1, h->statements.n, stderr);
+    for (unsigned i = 0; i < s->n_tables; i++)
+        if (s->tables[i]->written_us > newest_us)
+            fprintf(stderr, "The merge rewrote table %s\n", s->tables[i]->name);
+    fail_msg("Seed %llu: merging version %zu into version %zu changed the schema",
+             (unsigned long long)h->seed, theirs, ours);
+}
+
+/* The result must be the later version. A correction is newer than both, so it shows even if it
+ * changes no value. */
+static void merge(test_node *n, const history *h, size_t ours, size_t theirs)
+{
+    const schema_update *u = &h->versions.p[theirs];
+    const int64_t *last_us = &n->c->schemas->last_change_us;
+    int64_t newest_us = *last_us > u->timestamp_us ? *last_us : u->timestamp_us;
+    arena a;
+    arena_init(&a, 4096);
+    assert_int_equal(schema_receive_merge(n->c, REQUEST(n->e, &a, &(err_info){0}), u, false), 0);
+    arena_done(&a);
+    if (*last_us > newest_us ||
+        !uuid_eq(schema_state(n->c), h->versions.p[ours > theirs ? ours : theirs].rows.version))
+        report(n, h, ours, theirs, newest_us);
+}
+
+/* ---- the two nodes ---- */
+
+static void run_changes(test_node *n, void *arg)
+{
+    history *h = arg;
+    n->q->auth->params.masking = true;
+    for (unsigned i = 0; i < CHANGES; i++) {
+        if (sim_choose(n->sim, 2 * CHANGES) == 0)
+            execute(n, h, "DROP KEYSPACE ks");
+        execute(n, h, "CREATE KEYSPACE IF NOT EXISTS ks" REPLICATION);
+        change(n, h);
+        size_t last = h->versions.n - 1;
+        if (sim_choose(n->sim, MERGE_EVERY) == 0)
+            merge(n, h, last, last - sim_choose(n->sim, 1 + sim_choose(n->sim, last + 1)));
+    }
+    assert_true(h->versions.n > CHANGES / 10);
+}
+
+static void miss_changes(test_node *n, void *arg)
+{
+    const history *h = arg;
+    for (size_t at = 0, next = 0; next < h->versions.n; next += 1 + sim_choose(n->sim, 20)) {
+        merge(n, h, at, next);
+        at = next;
+    }
+}
+
+static uint64_t setting(const char *name, uint64_t otherwise)
+{
+    const char *text = getenv(name);
+    return text ? strtoull(text, NULL, 10) : otherwise;
+}
+
+static void test_merge_without_conflicts(void **state)
+{
+    (void)state;
+    uint64_t first = setting("ILION_SCHEMA_SEED", 1);
+    for (uint64_t seed = first; seed < first + setting("ILION_SCHEMA_SEEDS", SEEDS); seed++) {
+        history h = {.seed = seed};
+        arena_init_shared(&h.arena, 64 << 10);
+        h.rules = read_grammar(&h.arena);
+        node_run(seed, run_changes, &h);
+        node_run(seed, miss_changes, &h);
+        vec_done(&h.versions);
+        buf_done(&h.statements);
+        arena_done(&h.arena);
+    }
+}
+
+int main(int argc, char **argv)
+{
+    const struct CMUnitTest tests[] = {cmocka_unit_test(test_merge_without_conflicts)};
+    grammar_path = argv[1];
+    return argc == 2 ? cmocka_run_group_tests(tests, NULL, NULL) : 2;
+}
