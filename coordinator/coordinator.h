@@ -70,8 +70,9 @@ void coordinator_withhold(coordinator *c, bool on);
  * Worker 0. Stop after messaging_stop; a second call does nothing. */
 void coordinator_start(coordinator *c);
 void co_fn coordinator_stop(coordinator *c);
-/* Merges the schema of a peer that announced a different version. */
-int co_fn coordinator_pull_schema(coordinator *c, request *rq, const char *peer);
+/* For a peer that announced another version: merges its schema if the difference lasts. Worker 0.
+ */
+int co_fn coordinator_reconcile_schema(coordinator *c, request *rq, const char *peer);
 
 /* ---- data ---- Each step has its own timeout, or the request's deadline if that is sooner. ----
  */

@@ -40,6 +40,7 @@ typedef struct schema_manager {
     bool behind;            /* rows were written that the published schema may lack */
     int64_t last_change_us; /* the newest timestamp in the schema */
     table_history history;
+    uint64_t merges; /* of other nodes' schemas, since the start */
 } schema_manager;
 
 /* ---- schema.c; `changing` is held ---- */
@@ -70,6 +71,10 @@ int co_fn schema_receive_change(coordinator *c, request *rq, const schema_update
 /* Merges another node's whole schema. With `earlier`, the rows come from a node of an earlier
  * release and may be incomplete. */
 int co_fn schema_receive_merge(coordinator *c, request *rq, const schema_update *u, bool earlier);
+
+/* ---- schema_sync.c ---- */
+/* Fetches the schema of a peer and merges it. */
+int co_fn coordinator_pull_schema(coordinator *c, request *rq, const char *peer);
 
 /* ---- schema_round.c ---- */
 typedef struct schema_round {

@@ -130,6 +130,7 @@ static int co_fn merge_locked(coordinator *c, request *rq, const schema_body *b,
     schema *ours = coordinator_schema(c, c->home), *theirs = NULL, *merged = NULL;
     partitioner p = c->info->partitioner;
     merge_rows x;
+    c->schemas->merges++;
     int r = read_both(c, rq, ours, b, &x);
     if (r == 0)
         r = schema_build(p, &x.merged, NULL, 0, &merged, rq->err);

@@ -5,7 +5,10 @@
 #include "coordinator/schema/schema_internal.h"
 #include "model/read/repair.h"
 
-enum { PULL_WAIT_US = 10000000 };
+enum {
+    PULL_WAIT_US = 10000000,
+    PUSH_WAIT_US = 200000, /* a change that is under way takes less than this to reach all nodes */
+};
 
 /* ---- giving ---- */
 
@@ -92,6 +95,42 @@ int co_fn coordinator_pull_schema(coordinator *c, request *rq, const char *peer)
     if (r == 0)
         r = schema_update_decode(body, rq->arena, &u, rq->err);
     return r < 0 ? r : schema_receive_merge(c, rq, &u, false);
+}
+
+static int co_fn ask_state(coordinator *c, request *rq, const char *peer, uuid *ret)
+{
+    bytes body;
+    schema_update u;
+    request own = *rq;
+    own.deadline = coordinator_deadline(rq, PULL_WAIT_US);
+    int r =
+        messaging_ask(c->messaging, &own, &(message){peer, VERB_SCHEMA_STATE, BYTES_EMPTY}, &body);
+    if (r == 0 && (r = schema_update_decode(body, rq->arena, &u, rq->err)) == 0)
+        *ret = u.rows.version;
+    return r;
+}
+
+/* Gossip lags behind, so the peer is asked for its current state. A difference can still be a
+ * change that is under way, to either node. It lasts if both states stay the same during a pause.
+ * If only the peer's state changes twice, the changes do not reach this node. */
+int co_fn coordinator_reconcile_schema(coordinator *c, request *rq, const char *peer)
+{
+    uuid ours = {{0}}, theirs = {{0}};
+    for (unsigned pauses = 0;; env_sleep_us(c->home, PUSH_WAIT_US)) {
+        uuid our_last = ours, their_last = theirs;
+        int r = ask_state(c, rq, peer, &theirs);
+        if (r == ERR_NOT_SUPPORTED) { /* a release without states */
+            env_sleep_us(c->home, PUSH_WAIT_US);
+            break;
+        }
+        ours = schema_state(c);
+        if (r < 0 || uuid_eq(ours, theirs))
+            return r;
+        pauses = uuid_eq(ours, our_last) ? pauses + 1 : 0;
+        if (pauses >= (uuid_eq(theirs, their_last) ? 1U : 2U))
+            break;
+    }
+    return coordinator_pull_schema(c, rq, peer);
 }
 
 static int co_fn take_change(coordinator *c, request *rq, const message *q)

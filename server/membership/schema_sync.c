@@ -6,10 +6,7 @@
 #include "base/alloc.h"
 #include "server/native/connection.h"
 
-enum {
-    PULL_PAUSE_US = 200000,  /* a push may be under way */
-    PULL_AGAIN_US = 2000000, /* after a pull that failed */
-};
+enum { PULL_AGAIN_US = 2000000 }; /* after a pull that failed */
 
 struct schema_sync {
     node *node;
@@ -52,7 +49,7 @@ static int co_fn pull_from(node *n, const char *peer)
     err_info err = {0};
     arena a;
     arena_init(&a, 16 << 10);
-    int r = coordinator_pull_schema(n->coordinator, REQUEST(n->home, &a, &err), peer);
+    int r = coordinator_reconcile_schema(n->coordinator, REQUEST(n->home, &a, &err), peer);
     if (r < 0)
         log_warn(n->home->log, "Failed to pull the schema from /%s: %s", peer, err.text);
     arena_done(&a);
@@ -76,8 +73,8 @@ static void co_fn pull(void *arg)
         char peer[sizeof s->pull_from];
         s->pull_again = false;
         memcpy(peer, s->pull_from, sizeof peer);
-        if (r < 0 || node_get_state(n) != NODE_COORDINATING) /* peers push only to members */
-            env_sleep_us(n->home, r < 0 ? PULL_AGAIN_US : PULL_PAUSE_US);
+        if (r < 0)
+            env_sleep_us(n->home, PULL_AGAIN_US);
         r = node_is_in_cluster(n) && !has_same_version(n, peer) ? pull_from(n, peer) : 0;
         s->pull_again |= r < 0 && node_is_in_cluster(n) && is_alive(n, peer);
     } while (s->pull_again && node_is_in_cluster(n));

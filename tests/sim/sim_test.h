@@ -22,6 +22,7 @@ extern const workload workload_quorum;
 extern const workload workload_quorum4;
 extern const workload workload_schema;
 extern const workload workload_ddl_races;
+extern const workload workload_migrations;
 extern const workload workload_counters;
 extern const workload workload_batches;
 extern const workload workload_cdc, workload_cdc_changes, workload_ddl_races_cdc;
