@@ -175,7 +175,8 @@ static bool has_its_column(const map *columns, const index_def *ix)
     return !ix->column || (c && column_draft_id(c) == ix->column->id);
 }
 
-/* An index is built again when a node has entries of another column under its name. */
+/* An index is built again when a node has entries of another column under its id, of which the
+ * time of creation is a part. */
 static void add_index(merged_table *t, const map *columns, const index_def *a, const index_def *b)
 {
     const index_def *by_rows = merge_find_index(t->by_rows, a->name);
@@ -183,7 +184,8 @@ static void add_index(merged_table *t, const map *columns, const index_def *a, c
     if ((!b && !by_rows) || (!a_fits && !b_fits))
         return;
     index_def ix = !a_fits || (b_fits && b->created_us > a->created_us) ? *b : *a;
-    if (!by_rows || by_rows->created_us != ix.created_us || !a_fits || (b && !b_fits))
+    bool shares_id = b && !b_fits && b->created_us == ix.created_us;
+    if (!by_rows || by_rows->created_us != ix.created_us || !a_fits || shares_id)
         ix.created_us = 0;
     t->draft.indexes[t->draft.n_indexes++] = ix;
 }
