@@ -15,6 +15,7 @@ typedef struct ring_plan {
     bool one_token;   /* for each, so that nodes can move; else maybe more */
     unsigned memtable_mib; /* budget, at most; 0: 1 */
     const char *config;    /* more lines of it; NULL: none */
+    unsigned period_ms;    /* of commitlog_sync: periodic; 0: batch or group */
     unsigned kinds;        /* of 1 << fault_kind */
     int64_t gap_us, length_us;
     unsigned most_down;

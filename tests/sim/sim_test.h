@@ -34,6 +34,8 @@ extern const workload workload_cas_regions;
 extern const workload workload_cas_alone;
 extern const workload workload_appends, workload_appends_changes, workload_round_trips;
 extern const workload workload_transfers, workload_transfers_changes, workload_transfers_crowds;
+extern const workload workload_appends_blackouts, workload_transfers_blackouts;
+extern const workload workload_batch_blackout, workload_pauses, workload_pruning;
 extern const workload workload_decisions;
 extern const workload workload_heirs;
 extern const workload workload_hints;

@@ -13,6 +13,8 @@ enum {
     DISTANCE_US = 20000,
     CALM_DISTANCE_US = 1000,
     REST_US = 300000, /* of a client between two statements, at most */
+    BLACKOUT_US = 3000000,
+    PERIOD_MS = 2000,
     MODE_US = 4000000,
     STALL_US = 600000
 };
@@ -115,6 +117,8 @@ static void co_fn make_tables(transactions *w)
                  w->replication);
         must_run(w, text);
     }
+    if (w->kind == RING_BLACKOUT && sim_choose(w->s, 4) == 0)
+        must_run(w, "ALTER KEYSPACE other WITH durable_writes = false");
     must_run(w, "CREATE TABLE sim.a (k int PRIMARY KEY, n int, l list<int>) "
                 "WITH transactional_mode = 'full'");
     must_run(w, "CREATE TABLE other.b (k int, c int, n int, l list<int>, PRIMARY KEY (k, c)) "
@@ -193,6 +197,21 @@ static void co_fn stall_nodes(void *arg)
     w->running--;
 }
 
+static void co_fn cut_power(void *arg)
+{
+    transactions *w = arg;
+    for (rest(w, BLACKOUT_US); goes_on(w); rest(w, BLACKOUT_US)) {
+        for (unsigned i = 0; i < w->nodes; i++) {
+            sim_member *m = &w->c->members[i];
+            if (!sim_member_serves(m))
+                continue;
+            sim_member_excuse(m, 0);
+            sim_member_crash(m, SIM_LOSE_UNSYNCED);
+        }
+    }
+    w->running--;
+}
+
 static void set_distances(transactions *w)
 {
     uint64_t most_us = w->kind == RING_CALM ? CALM_DISTANCE_US : 1 + sim_choose(w->s, DISTANCE_US);
@@ -216,13 +235,15 @@ static void co_fn go(void *arg, nemesis *n)
     make_tables(w);
     read_through_all(w);
     w->until_us = INT64_MAX;
-    w->running = clients + changes_modes + stalls;
+    w->running = clients + changes_modes + stalls + (w->kind == RING_BLACKOUT);
     for (unsigned i = 0; i < clients; i++)
         env_spawn(sim_env(w->s), client_main, w);
     if (changes_modes)
         env_spawn(sim_env(w->s), change_modes, w);
     if (stalls)
         env_spawn(sim_env(w->s), stall_nodes, w);
+    if (w->kind == RING_BLACKOUT)
+        env_spawn(sim_env(w->s), cut_power, w);
     if (w->kind == RING_CHANGING) {
         w->nodes = RESHAPE_ALL;
         reshape_ring(&w->changes);
@@ -257,8 +278,13 @@ void co_fn transactions_run(transactions *w, uint64_t seed, ring_kind kind)
     w->kind = kind;
     w->changes = (reshape){.s = w->s, .report = w->report};
     w->replication = "{'class': 'SimpleStrategy', 'replication_factor': 3}";
-    if (kind == RING_FAULTY)
+    if (kind == RING_FAULTY || kind == RING_BLACKOUT)
         draw_faulty_ring(w, &p);
+    if (kind == RING_BLACKOUT) {
+        p.period_ms = 1 + (unsigned)sim_choose(w->s, PERIOD_MS);
+        p.kinds = 1u << FAULT_POWER | 1u << FAULT_SLOW | 1u << FAULT_RESET;
+        p.length_us = 300000;
+    }
     if (kind == RING_CHANGING) {
         w->changes.waves = sim_choose(w->s, 4) == 0;
         p.nodes = w->changes.waves ? RESHAPE_ALL / 2 : RESHAPE_OLD;

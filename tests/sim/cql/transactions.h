@@ -14,6 +14,7 @@
 typedef enum ring_kind {
     RING_FAULTY,   /* of one to six nodes, in one data center or in two */
     RING_CHANGING, /* also nodes join, leave and move */
+    RING_BLACKOUT, /* commitlog_sync is periodic, and all nodes lose power at once */
     RING_CALM      /* no faults but many clients, so no request may fail */
 } ring_kind;
 

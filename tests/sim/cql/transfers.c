@@ -70,6 +70,11 @@ static void co_fn run_crowds(sim *s, uint64_t seed, sim_report *report)
     transactions_run(&(transactions){s, report, step, read_all}, seed, RING_CALM);
 }
 
+static void co_fn run_blackouts(sim *s, uint64_t seed, sim_report *report)
+{
+    transactions_run(&(transactions){s, report, step, read_all}, seed, RING_BLACKOUT);
+}
+
 const workload workload_transfers = {"transfers", "transfers between accounts keep the total", run};
 const workload workload_transfers_changes = {
     "transfers-changes", "transfers between accounts keep the total while the ring changes",
@@ -77,3 +82,5 @@ const workload workload_transfers_changes = {
 const workload workload_transfers_crowds = {
     "transfers-crowds", "many clients transfer between few accounts, and none times out",
     run_crowds};
+const workload workload_transfers_blackouts = {
+    "transfers-blackouts", "transfers keep the total when all nodes lose power", run_blackouts};
