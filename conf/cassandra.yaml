@@ -239,6 +239,11 @@ commitlog_sync: periodic
 # commitlog_sync_batch_window: 2ms
 # commitlog_sync_group_window: 15ms
 
+# Writes to tables with a transactional_mode, and their Paxos state, are synced before they are
+# acknowledged, whatever commitlog_sync and durable_writes say. With false they follow those
+# settings, and a power failure can leave a transaction half applied.
+# commitlog_sync_transactions: true
+
 # The size of a commit log segment. A write may be at most half as large.
 # commitlog_segment_size: 32MiB
 

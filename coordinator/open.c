@@ -50,6 +50,7 @@ static const coordinator_hooks hooks = {
     .answer_paxos = paxos_handle,
     .answer_turn = turn_handle,
     .note_commits = paxos_note_commits,
+    .needs_sync = paxos_needs_sync,
     .finish_proposal = paxos_finish,
     .write_in_transaction = transaction_write,
     .write_captured = capture_write,
@@ -147,7 +148,7 @@ static void create_modules(coordinator *c, const coordinator_options *o)
 {
     env *e = c->home;
     c->versions = versions_new(e, o);
-    c->replica = replica_new(e, current_schema(c, e), o->fail_writes_keyspace);
+    c->replica = replica_new(e, current_schema(c, e), o);
     c->gathers = gathers_new(e);
     c->truncations = truncations_new();
     c->uncommitted = uncommitted_new();

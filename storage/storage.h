@@ -33,6 +33,7 @@ void storage_set_table(storage *s, const uuid *table, const storage_table_option
 /* How a write becomes durable. */
 typedef enum write_way {
     WRITE_LOGGED,
+    WRITE_SYNCED,  /* logged, and synced before it is acknowledged, whatever the sync mode is */
     WRITE_URGENT,  /* logged; a few small rows that must get through on a full disk, for they may
                     * free space: definitions */
     WRITE_VOLATILE /* without the commit log (durable_writes = false) */
@@ -43,6 +44,8 @@ typedef enum write_way {
  * `joined` mutation, which is derived from another, is then skipped). */
 int co_fn storage_apply(storage *s, request *rq, const mutation *const *ms, size_t n,
                         write_way way);
+/* The size of the largest mutation that the commit log takes, apart from 64 KiB for its key. */
+size_t storage_mutation_max(const storage *s);
 /* How many of them this worker holds up, for flushes or compactions are behind. */
 unsigned storage_held_writes(const storage *s, const env *e);
 /* Answers a read from local data. The result lives in the request's arena. */

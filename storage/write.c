@@ -177,9 +177,10 @@ static int put_all(storage *s, const request *rq, const mutation *const *ms, siz
 }
 
 static int co_fn apply_logged(storage *s, const request *rq, const mutation *const *ms, size_t n,
-                              bool urgent)
+                              write_way way)
 {
-    logged_write w = {.mutations = ms, .n = n, .urgent = urgent};
+    logged_write w = {
+        .mutations = ms, .n = n, .urgent = way == WRITE_URGENT, .synced = way == WRITE_SYNCED};
     int r = commitlog_begin(s->log, rq, &w);
     if (r < 0 || n == 0)
         return r;
@@ -227,8 +228,12 @@ int co_fn storage_apply(storage *s, request *rq, const mutation *const *ms, size
         r = err_set(rq->err, ERR_CLOSED, "the node was drained and accepts no more writes");
     if (r < 0)
         return r;
-    return way == WRITE_VOLATILE ? apply_volatile(s, rq, ms, n)
-                                 : apply_logged(s, rq, ms, n, way == WRITE_URGENT);
+    return way == WRITE_VOLATILE ? apply_volatile(s, rq, ms, n) : apply_logged(s, rq, ms, n, way);
+}
+
+size_t storage_mutation_max(const storage *s)
+{
+    return s->o.segment_bytes / 2;
 }
 
 unsigned storage_held_writes(const storage *s, const env *e)

@@ -372,6 +372,35 @@ void paxos_note_commits(coordinator *c, request *rq, const mutation *const *ms, 
             note_commit(c, rq, t, ms[i]->key, &ms[i]->rows[k]);
 }
 
+/* A table that is not known here yet may be transactional. */
+static bool may_be_transactional(const schema *s, const uuid *id)
+{
+    const table *t = schema_table_by_id(s, id);
+    return !t || table_is_transactional(schema_cdc_base(s, t));
+}
+
+bool paxos_needs_sync(coordinator *c, const request *rq, const mutation *const *ms, size_t n)
+{
+    const schema *s = current_schema(c, rq->env);
+    const table *paxos = c->acceptors->paxos;
+    for (size_t i = 0; i < n; i++) {
+        uuid id = ms[i]->table;
+        if (uuid_eq(id, paxos->id) &&
+            (!ms[i]->n_rows || !key_of_state(paxos, ms[i]->rows, rq->arena, &id)))
+            return true;
+        if (!ms[i]->joined && may_be_transactional(s, &id))
+            return true;
+    }
+    return false;
+}
+
+const mutation *paxos_sync_marker(const coordinator *c, arena *a, bytes key)
+{
+    mutation *m = arena_new(a, mutation);
+    *m = (mutation){.table = c->acceptors->paxos->id, .key = key, .deletion = DELETION_NONE};
+    return m;
+}
+
 static void recover_row(coordinator *c, request *rq, const table *t, bytes key, const row *r)
 {
     open_proposal p = {.key = key};

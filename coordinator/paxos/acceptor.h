@@ -18,6 +18,12 @@ const mutation *paxos_commit_row(coordinator *c, request *rq, const table *t, by
                                  const proposal *p);
 /* After these mutations were applied: wakes the readers that wait for the commits among them. */
 void paxos_note_commits(coordinator *c, request *rq, const mutation *const *ms, size_t n);
+/* Whether a transaction may depend on this write: it changes a transactional table, its CDC log or
+ * its Paxos state, or has a sync marker. */
+bool paxos_needs_sync(coordinator *c, const request *rq, const mutation *const *ms, size_t n);
+/* An empty mutation of system.paxos. It makes a write to the same replicas count as part of a
+ * transaction. In the arena. */
+const mutation *paxos_sync_marker(const coordinator *c, arena *a, bytes key);
 /* Before a table is truncated: its earlier commits are no longer repeated. */
 void co_fn paxos_note_truncation(coordinator *c, request *rq, const table *t, int64_t time_us);
 /* At startup: finds those truncations, and the proposals that were accepted and not committed

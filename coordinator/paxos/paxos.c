@@ -152,15 +152,20 @@ int co_fn paxos_write_others(proposer *x, bytes others, consistency cl)
     if (r < 0)
         return r;
     schema *s = coordinator_schema(x->c, x->rq->env);
-    const mutation **kept = arena_array(x->rq->arena, const mutation *, n + 1);
-    const keyspace **in = arena_array(x->rq->arena, const keyspace *, n + 1);
+    const mutation **kept = arena_array(x->rq->arena, const mutation *, 2 * n + 1);
+    const keyspace **in = arena_array(x->rq->arena, const keyspace *, 2 * n + 1);
     write_request w = {kept, in, 0, cl, WRITE_CAS, .captured = true};
     for (size_t i = 0; i < n && r == 0; i++) {
         const table *t;
         r = find_table(x, s, &list[i]->table, &t);
+        if (!t)
+            continue;
         kept[w.n] = list[i];
-        if (t)
-            in[w.n++] = t->in;
+        in[w.n++] = t->in;
+        if (table_is_transactional(schema_cdc_base(s, t)))
+            continue;
+        kept[w.n] = paxos_sync_marker(x->c, x->rq->arena, list[i]->key);
+        in[w.n++] = t->in;
     }
     if (r == 0 && w.n)
         r = coordinate_write(x->c, x->rq, &w);

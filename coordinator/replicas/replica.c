@@ -20,7 +20,8 @@ enum { LOOK_US = 1000 };
 
 typedef struct replica_worker {
     /* Computed from the worker's schema. */
-    bool all_logged; /* every keyspace uses the commit log and accepts writes */
+    bool all_logged; /* every write is accepted, and is WRITE_LOGGED */
+    bool syncs;      /* the writes of some table are WRITE_SYNCED */
     bool has_indexes, has_views;
     bool checks_writes; /* some table has an index or a constraint */
     unsigned schemas_seen;
@@ -31,6 +32,7 @@ typedef struct replica_worker {
 
 typedef struct replica {
     const char *fail_writes_keyspace;
+    bool sync_transactions;
     atomic_bool withheld; /* coordinator_withhold */
     replica_worker workers[];
 } replica;
@@ -69,28 +71,29 @@ int co_fn replica_check_write(coordinator *c, request *rq, const mutation *const
     return r;
 }
 
-/* Some keyspace does without the commit log, or refuses writes. The logged ones go first: their
- * failure leaves nothing behind. */
+/* For a schema in which a keyspace bypasses the commit log or refuses writes, or a table's writes
+ * are synced. The logged mutations go first, so that their failure leaves nothing behind. */
 static int co_fn apply_parted(coordinator *c, request *rq, const mutation *const *ms, size_t n)
 {
     const schema *s = current_schema(c, rq->env);
     const mutation **logged = arena_array(rq->arena, const mutation *, 2 * n);
     const mutation **others = logged + n;
     const keyspace *ks = NULL;
+    bool synced = c->replica->workers[rq->env->worker].syncs && c->hooks->needs_sync(c, rq, ms, n);
     size_t n_logged = 0, n_others = 0;
     int r = 0;
     for (size_t i = 0; i < n && r == 0; i++) {
         const keyspace *own = keyspace_of(s, ms[i]);
         if (own || !ms[i]->joined) /* an index's entry goes with the mutation before it */
             ks = own;
-        if (!ks || ks->durable_writes)
+        if (synced || !ks || ks->durable_writes)
             logged[n_logged++] = ms[i];
         else
             others[n_others++] = ms[i];
         r = check_refused(c, s, ms[i], rq->err);
     }
     if (r == 0 && n_logged)
-        r = storage_apply(c->storage, rq, logged, n_logged, WRITE_LOGGED);
+        r = storage_apply(c->storage, rq, logged, n_logged, synced ? WRITE_SYNCED : WRITE_LOGGED);
     if (r == 0 && n_others)
         r = storage_apply(c->storage, rq, others, n_others, WRITE_VOLATILE);
     return r;
@@ -346,7 +349,10 @@ void coordinator_withhold(coordinator *c, bool on)
 
 static void inspect_schema(const replica *r, replica_worker *w, const schema *s)
 {
-    w->all_logged = !r->fail_writes_keyspace;
+    w->syncs = false;
+    for (unsigned i = 0; i < s->n_tables && r->sync_transactions && !w->syncs; i++)
+        w->syncs = table_is_transactional(s->tables[i]);
+    w->all_logged = !r->fail_writes_keyspace && !w->syncs;
     for (unsigned i = 0; i < s->n_keyspaces; i++)
         w->all_logged &= s->keyspaces[i]->durable_writes;
     w->has_indexes = false;
@@ -364,10 +370,11 @@ void replica_schema_changed(coordinator *c, const env *e)
     inspect_schema(c->replica, &c->replica->workers[e->worker], current_schema(c, e));
 }
 
-replica *replica_new(const env *home, const schema *first, const char *fail_writes_keyspace)
+replica *replica_new(const env *home, const schema *first, const coordinator_options *o)
 {
     replica *r = xzalloc_apart(sizeof *r + home->workers * sizeof *r->workers);
-    r->fail_writes_keyspace = fail_writes_keyspace;
+    r->fail_writes_keyspace = o->fail_writes_keyspace;
+    r->sync_transactions = o->sync_transactions;
     for (unsigned i = 0; i < home->workers; i++)
         inspect_schema(r, &r->workers[i], first);
     return r;

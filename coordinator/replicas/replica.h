@@ -9,7 +9,7 @@
 #include "coordinator/internal.h"
 #include "gossip/messaging.h"
 
-struct replica *replica_new(const env *home, const schema *first, const char *fail_writes_keyspace);
+struct replica *replica_new(const env *home, const schema *first, const coordinator_options *o);
 struct replica *replica_free(struct replica *r); /* returns NULL */
 /* After a schema change, on each worker. */
 void replica_schema_changed(coordinator *c, const env *e);
@@ -19,7 +19,8 @@ void replica_schema_changed(coordinator *c, const env *e);
 int co_fn replica_check_write(coordinator *c, request *rq, const mutation *const *ms, size_t n,
                               bool copied);
 /* Writes atomically, with the updates of indexes and materialized views. Keyspaces with
- * durable_writes = false bypass the commit log. */
+ * durable_writes = false bypass the commit log. The writes of transactions are logged and synced in
+ * any case, unless commitlog_sync_transactions is off. */
 int co_fn replica_apply(coordinator *c, request *rq, const mutation *const *ms, size_t n);
 /* The same without materialized views, for their own writes. */
 int co_fn replica_write(coordinator *c, request *rq, const mutation *const *ms, size_t n);

@@ -72,6 +72,7 @@ typedef struct logged_write {
     size_t n;
     bool urgent; /* a few small records that must get through on a full disk; each segment keeps
                   * some room for them */
+    bool synced; /* it waits for a sync in periodic mode too */
     struct log_stream *stream; /* the worker's */
     uint64_t mark;             /* how far the stream went with it */
     log_position end;          /* where it ends */

@@ -177,8 +177,7 @@ static void sync_gather(log_stream *s)
 
 static int sync_once(log_stream *s, err_info *err)
 {
-    if (s->log->o.sync != SYNC_PERIODIC)
-        sync_gather(s);
+    sync_gather(s);
     int r = end_rotated(s, err);
     if (r < 0)
         return r;

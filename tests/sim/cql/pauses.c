@@ -50,10 +50,10 @@ static void co_fn run(sim *s, uint64_t seed, sim_report *report)
         .n = NODES, .memtable_mib = 1, .num_tokens = 4, .ring = true, .sync_ms = 1000};
     story x = {.s = s, .c = sim_cluster_new(s, &o), .report = report};
     background b[2] = {{x, statements[seed % (sizeof statements / sizeof *statements)], NULL, true},
-                      {x,
-                       "BEGIN TRANSACTION UPDATE other.t SET v = 2 WHERE k = 1; "
-                       "UPDATE ks.t SET v = 2 WHERE k = 1; COMMIT TRANSACTION",
-                       &b[0].running, true}};
+                       {x,
+                        "BEGIN TRANSACTION UPDATE other.t SET v = 2 WHERE k = 1; "
+                        "UPDATE ks.t SET v = 2 WHERE k = 1; COMMIT TRANSACTION",
+                        &b[0].running, true}};
     story_begin(&x,
                 "CREATE TABLE ks.t (k int PRIMARY KEY, v int) WITH transactional_mode = 'full'");
     story_must(&x, "CREATE KEYSPACE other WITH replication = "
@@ -66,7 +66,7 @@ static void co_fn run(sim *s, uint64_t seed, sim_report *report)
     env_spawn(sim_env(s), use_both, &b[1]);
     while (b[0].running || b[1].running) {
         must_succeed(&x, 0, "SELECT v FROM other.t WHERE k = 1");
-        must_succeed(&x, 1, "UPDATE other.t SET v += 1 WHERE k IN (1, 2)");
+        must_succeed(&x, 1, "UPDATE other.t SET v = 1 WHERE k IN (1, 2)");
         env_sleep_us(sim_env(s), REST_US);
     }
     sim_node_pause(x.c->members[NODES - 1].host, false);
