@@ -272,6 +272,7 @@ static int co_fn open_coordinator(node *n, err_info *err)
         .tombstones_warn = warn < UINT32_MAX ? (uint32_t)warn : 0,
         .mutation_max = (size_t)c->max_mutation_size_bytes,
         .auto_snapshot = c->auto_snapshot,
+        .sync_transactions = c->commitlog_sync_transactions,
         .auto_snapshot_ttl_ms = c->auto_snapshot_ttl_ms,
         .fail_writes_keyspace = c->fail_writes_keyspace,
         .hints = &hints,
