@@ -23,6 +23,8 @@ typedef struct coordinator_hooks {
     /* Runs a write as a transaction if it changes a transactional table
      * (transaction/transaction.h). 1: it changes none. */
     int co_fn (*write_in_transaction)(coordinator *c, request *rq, const write_request *w);
+    /* See transaction/pause.h. */
+    bool (*is_paused)(coordinator *c, env *e, const uuid *table);
 
     /* A write that may be to a table with CDC (cdc/capture.h). */
     int co_fn (*write_captured)(coordinator *c, request *rq, const write_request *w);

@@ -53,6 +53,7 @@ static const coordinator_hooks hooks = {
     .needs_sync = paxos_needs_sync,
     .finish_proposal = paxos_finish,
     .write_in_transaction = transaction_write,
+    .is_paused = transactions_are_paused,
     .write_captured = capture_write,
     .add_index_entries = indexes_add_entries,
     .write_with_views = views_write,

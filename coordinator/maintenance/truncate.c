@@ -119,7 +119,7 @@ static int co_fn truncate_everywhere(coordinator *c, request *rq, ring *r, const
 static int co_fn truncate_table(coordinator *c, request *rq, const table *t)
 {
     ring *r = coordinator_ring(c, rq->env);
-    transaction_pause pause = {0};
+    transaction_pause pause = {.table = t->id};
     int code = all_alive(r, rq->err);
     if (code == 0 && table_is_transactional(t))
         code = transactions_pause(c, rq, true, &pause);

@@ -7,6 +7,7 @@
 #include "base/alloc.h"
 #include "base/must.h"
 #include "coordinator/cluster/versions.h"
+#include "coordinator/hooks.h"
 #include "coordinator/paxos/commit_watch.h"
 #include "coordinator/paxos/uncommitted.h"
 #include "coordinator/replicas/key_lock.h"
@@ -231,13 +232,26 @@ static int co_fn promise(acceptor *x)
     return agrees ? store_state(x, false) : 0;
 }
 
-/* While transactions are paused, a decision is accepted only from a proposer that completes it. */
+static bool writes_paused_table(const acceptor *x, bytes others)
+{
+    const mutation *const *list;
+    size_t n = 0;
+    err_info ignored;
+    bool paused = x->c->hooks->is_paused(x->c, x->rq->env, &x->body.table) ||
+                  mutations_decode(others, x->rq->arena, &list, &n, &ignored) < 0;
+    for (size_t i = 0; !paused && i < n; i++)
+        paused = x->c->hooks->is_paused(x->c, x->rq->env, &list[i]->table);
+    return paused;
+}
+
+/* A decision that writes a paused table is accepted only from a proposer that completes it. */
 static bool is_held_by_pause(const acceptor *x)
 {
     const proposal *p = &x->body.proposal;
     proposal_content content = proposal_content_of(p);
     return content.role == ROLE_DECISION && uuid_eq(content.home_ballot, p->ballot) &&
-           env_mono_us(x->rq->env) < x->c->paused_until_us;
+           env_mono_us(x->rq->env) < x->c->paused_until_us &&
+           writes_paused_table(x, content.others);
 }
 
 /* Registers the proposal before the state is loaded, so that reads already wait for it: it may be

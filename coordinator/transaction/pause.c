@@ -10,12 +10,22 @@
 enum {
     STEP_US = 3000000, /* for a node's own work, so that it reports a failure in time */
     RESPONSE_US = 5000000,
-    POLL_US = 5000
+    POLL_US = 5000,
+    PAUSE_WHOLE_KEYSPACE = 1 /* in pause_body.mode of PAUSE_BEGIN */
 };
+
+static const uuid ALL_TABLES;
+
+/* A pause has one for each of its tables. */
+typedef struct lease {
+    uint64_t ticket;
+    int64_t until_us;
+    uuid table;
+} lease;
 
 typedef struct pauses {
     pthread_mutex_t lock;
-    vec(transaction_pause) held;
+    vec(lease) held;
 } pauses;
 
 pauses *pauses_new(void)
@@ -40,22 +50,55 @@ bool transactions_are_used(const coordinator *c)
 
 /* ---- each node ---- */
 
-static void set_lease(coordinator *c, env *e, uint64_t ticket, bool held)
+/* The lock is held. A node that does not know the keyspace's tables yet pauses all tables. */
+static void add_leases(pauses *all, const schema *s, const pause_body *b, int64_t until_us)
+{
+    bool whole_keyspace = b->mode == PAUSE_WHOLE_KEYSPACE;
+    const table *t = schema_table_by_id(s, &b->table);
+    if (!whole_keyspace || !t) {
+        vec_push(&all->held, (lease){b->ticket, until_us, whole_keyspace ? ALL_TABLES : b->table});
+        return;
+    }
+    table_list tables = keyspace_tables(s, t->in);
+    for (unsigned i = 0; i < tables.n; i++)
+        vec_push(&all->held, (lease){b->ticket, until_us, tables.p[i]->id});
+}
+
+/* Begins or ends a pause on this node. */
+static void set_lease(coordinator *c, env *e, const pause_body *b)
 {
     pauses *all = c->pauses;
     int64_t now_us = env_mono_us(e), until_us = 0;
     pthread_mutex_lock(&all->lock);
     for (size_t i = all->held.n; i-- > 0;)
-        if (all->held.p[i].ticket == ticket || all->held.p[i].until_us <= now_us)
+        if (all->held.p[i].ticket == b->ticket || all->held.p[i].until_us <= now_us)
             all->held.p[i] = all->held.p[--all->held.n];
-    if (held)
-        vec_push(&all->held, (transaction_pause){ticket, now_us + PAUSE_LEASE_US});
+    if (b->action == PAUSE_BEGIN)
+        add_leases(all, current_schema(c, e), b, now_us + PAUSE_LEASE_US);
     for (size_t i = 0; i < all->held.n; i++)
         until_us = all->held.p[i].until_us > until_us ? all->held.p[i].until_us : until_us;
     c->paused_until_us = until_us;
     pthread_mutex_unlock(&all->lock);
 }
 
+bool transactions_are_paused(coordinator *c, env *e, const uuid *table)
+{
+    pauses *all = c->pauses;
+    int64_t now_us = env_mono_us(e);
+    bool paused = false;
+    if (now_us >= c->paused_until_us)
+        return false;
+    pthread_mutex_lock(&all->lock);
+    for (size_t i = 0; i < all->held.n && !paused; i++) {
+        const lease *l = &all->held.p[i];
+        paused =
+            now_us < l->until_us && (uuid_eq(l->table, ALL_TABLES) || uuid_eq(l->table, *table));
+    }
+    pthread_mutex_unlock(&all->lock);
+    return paused;
+}
+
+/* A decision that writes a paused table may be stored in a partition of any other. */
 static int co_fn complete_accepted(coordinator *c, request *rq)
 {
     int r = 0;
@@ -87,7 +130,7 @@ static int co_fn act_here(coordinator *c, const request *rq, const pause_body *b
     request own = *rq;
     own.deadline = coordinator_deadline(rq, STEP_US);
     if (b->action != PAUSE_AWAIT_MODE)
-        set_lease(c, rq->env, b->ticket, b->action == PAUSE_BEGIN);
+        set_lease(c, rq->env, b);
     int r = b->action == PAUSE_BEGIN        ? complete_accepted(c, &own)
             : b->action == PAUSE_AWAIT_MODE ? await_mode(c, &own, b)
                                             : 0;
@@ -139,16 +182,15 @@ static int co_fn collect(request *rq, gather *g, int here, bool all)
     return r;
 }
 
-int co_fn transactions_pause(coordinator *c, request *rq, bool all, transaction_pause *ret)
+int co_fn transactions_pause(coordinator *c, request *rq, bool all, transaction_pause *p)
 {
-    transaction_pause p = {env_random(rq->env) | 1, env_mono_us(rq->env) + PAUSE_LEASE_US};
-    pause_body b = {PAUSE_BEGIN, p.ticket};
+    p->ticket = env_random(rq->env) | 1;
+    p->until_us = env_mono_us(rq->env) + PAUSE_LEASE_US;
+    pause_body b = {PAUSE_BEGIN, p->ticket, p->table, p->whole_keyspace ? PAUSE_WHOLE_KEYSPACE : 0};
     gather *g = ask_peers(c, rq, &b);
     int r = collect(rq, g, act_here(c, rq, &b), all);
     if (r < 0)
-        transactions_resume(c, rq, &p);
-    else
-        *ret = p;
+        transactions_resume(c, rq, p);
     return r;
 }
 
@@ -167,8 +209,9 @@ bool co_fn transactions_resume(coordinator *c, request *rq, transaction_pause *p
         return true;
     request own = *rq;
     own.deadline = NO_DEADLINE;
-    set_lease(c, rq->env, p->ticket, false);
-    gather_leave(ask_peers(c, &own, &(pause_body){PAUSE_END, p->ticket}));
+    pause_body b = {PAUSE_END, p->ticket};
+    set_lease(c, rq->env, &b);
+    gather_leave(ask_peers(c, &own, &b));
     p->ticket = 0;
     return env_mono_us(rq->env) < p->until_us;
 }

@@ -2,8 +2,9 @@
  *
  * TRUNCATE, DROP, a change of transactional_mode and a backup act on the nodes one by one. A
  * transaction must be wholly before or after them. So each node first stops accepting new
- * decisions, and completes those that it has accepted. Transactions wait at their coordinators
- * meanwhile. A node resumes by itself after PAUSE_LEASE_US.
+ * decisions that write the affected tables, and completes those that it has accepted. The
+ * transactions that use those tables wait at their coordinators meanwhile; the others go on. A node
+ * resumes by itself after PAUSE_LEASE_US.
  *
  * Owner:  one `pauses` for each node; a pause is its caller's.
  * Thread: any worker. Suspend: functions marked co_fn.
@@ -14,6 +15,10 @@
 enum { PAUSE_LEASE_US = 10000000 };
 
 typedef struct transaction_pause {
+    /* The affected tables, which the caller sets. A node of release 0.4.0 pauses all tables. */
+    uuid table;          /* zeros: all tables */
+    bool whole_keyspace; /* all tables in that table's keyspace */
+    /* State. */
     uint64_t ticket; /* 0: not paused */
     int64_t until_us;
 } transaction_pause;
@@ -22,7 +27,9 @@ typedef struct transaction_pause {
 bool transactions_are_used(const coordinator *c);
 /* Pauses the nodes that respond; with `all`, every node must. ERR_UNAVAILABLE: a node is missing or
  * could not complete a transaction, and nothing is paused. */
-int co_fn transactions_pause(coordinator *c, request *rq, bool all, transaction_pause *ret);
+int co_fn transactions_pause(coordinator *c, request *rq, bool all, transaction_pause *p);
+/* Is the table paused on this node? */
+bool transactions_are_paused(coordinator *c, env *e, const uuid *table);
 /* During a pause, after a schema change: waits until every node knows the table's mode, and has
  * finished the writes that it began without it. ERR_UNAVAILABLE. */
 int co_fn transactions_await_mode(coordinator *c, request *rq, const uuid *table,

@@ -6,6 +6,7 @@
 #include "coordinator/request/rate_limiter.h"
 #include "coordinator/request/rmw.h"
 #include "coordinator/request/stats.h"
+#include "coordinator/transaction/pause.h"
 #include "coordinator/transaction/transaction_internal.h"
 #include "runtime/trace.h"
 
@@ -65,18 +66,32 @@ static void co_fn back_off(transaction *t, int64_t attempt_us)
 }
 
 /* See pause.h. */
+static bool is_paused(const transaction *t)
+{
+    if (now_us(t) >= t->c->paused_until_us)
+        return false;
+    for (unsigned i = 0; i < t->n; i++)
+        if (transactions_are_paused(t->c, t->rq->env, &t->all[i]->proposer.table->id))
+            return true;
+    return false;
+}
+
+/* Holds no turn and no partition lock meanwhile, because transactions that go on need them. */
 static int co_fn await_pause(transaction *t)
 {
-    while (now_us(t) < t->c->paused_until_us && now_us(t) < t->until_us)
+    for (unsigned i = 0; i < t->n; i++)
+        turn_release(&t->all[i]->proposer);
+    while (is_paused(t) && now_us(t) < t->until_us)
         env_sleep_us(t->rq->env, POLL_US);
     return now_us(t) < t->until_us ? 0 : time_out(t);
 }
 
+/* PAXOS_RETRY: a pause has begun, or no time is left. */
 static int co_fn run_attempts(transaction *t)
 {
     int r = PAXOS_RETRY;
     take_turns(t);
-    while (r == PAXOS_RETRY && (r = await_pause(t)) == 0) {
+    while (r == PAXOS_RETRY && !is_paused(t) && now_us(t) < t->until_us) {
         int64_t begun_us = now_us(t);
         r = transaction_attempt(t);
         if (r == PAXOS_RETRY)
@@ -170,7 +185,7 @@ int co_fn transaction_run(transaction *t, const transaction_request *q)
     for (unsigned i = 0; q->read_only && i < OBSERVATIONS && r == PAXOS_RETRY; i++)
         r = transaction_attempt(t);
     t->observes = false;
-    if (r == PAXOS_RETRY)
+    while (r == PAXOS_RETRY && (r = await_pause(t)) == 0)
         r = run_queued(t);
     r = r < 0 ? explain(t, r) : 0;
     for (unsigned i = 0; i < t->n; i++)

@@ -13,8 +13,10 @@ int ddl_check_mode(const ddl_step *s, const table_draft *t)
                : 0;
 }
 
-static int require_pause(ddl_step *s)
+static int require_pause(ddl_step *s, const table *t, bool whole_keyspace)
 {
+    s->d->pause.table = t->id;
+    s->d->pause.whole_keyspace = whole_keyspace;
     s->d->wants_pause = !s->d->pause.ticket;
     return s->d->wants_pause ? ERR_CANCELLED : 0;
 }
@@ -23,7 +25,7 @@ int ddl_change_mode(ddl_step *s, const table *t, transactional_mode to)
 {
     s->d->raised = t->id;
     s->d->new_mode = to > t->options.transactional_mode ? to : TRANSACTIONAL_OFF;
-    return to == t->options.transactional_mode ? 0 : require_pause(s);
+    return to == t->options.transactional_mode ? 0 : require_pause(s, t, false);
 }
 
 int ddl_pause_to_drop(ddl_step *s, const char *ks, const table *t)
@@ -33,7 +35,7 @@ int ddl_pause_to_drop(ddl_step *s, const char *ks, const table *t)
         t ? (table_list){.p = &t, .n = 1} : keyspace_tables(in, schema_keyspace(in, ks));
     for (unsigned i = 0; i < all.n; i++)
         if (table_is_transactional(all.p[i]))
-            return require_pause(s);
+            return require_pause(s, all.p[i], !t);
     return 0;
 }
 

@@ -74,7 +74,7 @@ static int co_fn run_hold_step(job *j)
 static int co_fn hold_between_transactions(job *j)
 {
     backup_task *t = &j->task;
-    transaction_pause pause;
+    transaction_pause pause = {0};
     int r = transactions_pause(t->node->coordinator, TASK_REQUEST(t), false, &pause);
     if (r < 0)
         return r;
