@@ -324,6 +324,11 @@ commitlog_sync: periodic
 # The cache of prepared statements. Default: 1/64 of the node's memory, at most 10MiB.
 # prepared_statements_cache_size:
 
+# The size of the schema, with the compiled patterns of its constraints. A statement that would
+# enlarge it beyond this is refused; a larger schema still opens. Default: 1/16 of the node's memory,
+# between 16MiB and 256MiB.
+# max_schema_memory:
+
 # ---- Threads -------------------------------------------------------------------------------
 
 # Threads that serve requests. Default: one per core that the CPU affinity and quota allow.

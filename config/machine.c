@@ -81,5 +81,6 @@ void config_derive_from_machine(config *c, const config_host *h)
         c->concurrent_compactors = 1;
     derive_caches(c, memory);
     derive_request_limits(c, memory);
+    set_if_auto(&c->max_schema_memory_bytes, clamp(16 * MIB, memory / 16, 256 * MIB));
     c->hints_memory_bytes = clamp(16 * MIB, memory / 16, 32 * MIB);
 }

@@ -271,6 +271,7 @@ static int co_fn open_coordinator(node *n, err_info *err)
         .tombstones_max = threshold < UINT32_MAX ? (uint32_t)threshold + 1 : 0,
         .tombstones_warn = warn < UINT32_MAX ? (uint32_t)warn : 0,
         .mutation_max = (size_t)c->max_mutation_size_bytes,
+        .schema_max = (size_t)c->max_schema_memory_bytes,
         .auto_snapshot = c->auto_snapshot,
         .sync_transactions = c->commitlog_sync_transactions,
         .auto_snapshot_ttl_ms = c->auto_snapshot_ttl_ms,
