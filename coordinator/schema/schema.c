@@ -6,6 +6,7 @@
 #include "coordinator/cluster/versions.h"
 #include "coordinator/derived/derived.h"
 #include "coordinator/derived/index/index_kind.h"
+#include "coordinator/schema/budget.h"
 #include "coordinator/schema/drops.h"
 #include "coordinator/schema/schema_internal.h"
 #include "model/schema/schema_merge.h"
@@ -315,6 +316,8 @@ static int co_fn change_locked(change_call *x, const schema_round *round, schema
                        schema_round_reach(round)};
     int r = x->change->decide(x->change->arg, &x->rq, &m, &ms);
     schema_body rows = {schema_state(c), mutations_list(&ms, a), ms.n};
+    if (r == 0 && ms.n)
+        r = schema_budget_check(c, &x->rq, old, &ms);
     if (r == 0 && ms.n)
         r = schema_check_change(old, rows.mutations, ms.n, x->rq.err);
     if (r == 0 && ms.n) {

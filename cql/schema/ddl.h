@@ -1,6 +1,7 @@
 /* ddl.h: schema changes. Each is a `decide` for coordinate_schema_change: it looks at the newest
  * schema, refuses or gives mutations. It suspends only to yield and to wait for memory. */
 #pragma once
+#include "coordinator/schema/budget.h"
 #include "coordinator/transaction/pause.h"
 #include "cql/schema/schema.h"
 #include "model/cdc/log_table.h"
@@ -33,6 +34,7 @@ typedef struct ddl_step {
     request *rq;
     const schema_moment *now;
     mutations *out;
+    pattern_total patterns;
 } ddl_step;
 
 typedef int ddl_fn(ddl_step *s);

@@ -227,6 +227,7 @@ int view_conditions_parse(const char *text, arena *a, view_def *ret);
 /* Of the digests of rows of system_schema, whatever their order. */
 typedef struct rows_sum {
     uint64_t a, b;
+    size_t bytes; /* of the same rows (schema_size.h) */
 } rows_sum;
 
 typedef struct table {

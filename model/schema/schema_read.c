@@ -5,6 +5,7 @@
 #include "base/hash.h"
 #include "base/must.h"
 #include "model/schema/schema_internal.h"
+#include "model/schema/schema_size.h"
 #include "model/type/type_internal.h"
 
 /* Schema rows never expire; any time tells live from deleted. */
@@ -172,4 +173,5 @@ void rows_sum_add(rows_sum *sum, const schema_row *r)
     buf_done(&b);
     sum->a += get_be64(md5);
     sum->b += get_be64(md5 + 8);
+    sum->bytes += schema_row_bytes(r->table, r->row);
 }
