@@ -229,31 +229,41 @@ typedef struct sort_item {
     const bytes *values;
 } sort_item;
 
-/* Rows that ORDER BY does not tell apart stay as they were read: by key, then clustering. */
-static int cmp_items(const void *a, const void *b, void *reversed)
+typedef struct sorting {
+    selection *s;
+    int result;
+} sorting;
+
+/* Rows that ORDER BY does not tell apart stay as they were read: by key, then clustering. After an
+ * error that holds for all rows, which ends the sort quickly. */
+static int co_fn cmp_items(const void *a, const void *b, void *arg)
 {
     const sort_item *x = a, *y = b;
-    int c = bytes_cmp(x->order, y->order);
+    sorting *o = arg;
+    if (o->result == 0)
+        o->result = pace_check(&o->s->x->pace, &o->s->x->rq, x->order.n / 8);
+    int c = o->result == 0 ? bytes_cmp(x->order, y->order) : 0;
     if (c)
-        return *(const bool *)reversed ? -c : c;
+        return o->s->p->reversed ? -c : c;
     return (x->values > y->values) - (x->values < y->values);
 }
 
 /* ORDER BY over several partitions. */
-static void sort_result(selection *s)
+static int co_fn sort_result(selection *s)
 {
     unsigned width = s->p->n_columns;
     sort_item *items = arena_array(s->x->rq.arena, sort_item, s->n_rows + 1);
     bytes *out = arena_array(s->x->rq.arena, bytes, s->n_rows * width + 1);
     for (size_t i = 0; i < s->n_rows; i++)
         items[i] = (sort_item){s->order[i], s->values + i * width};
-    bool reversed = s->p->reversed;
-    qsort_r(items, s->n_rows, sizeof *items, cmp_items, &reversed);
+    sorting o = {s, 0};
+    qsort_r(items, s->n_rows, sizeof *items, cmp_items, &o);
     for (size_t i = 0; i < s->n_rows; i++)
         memcpy(out + i * width, items[i].values, width * sizeof *out);
     s->values = out;
     if (s->n_rows > s->at.limit_left)
         s->n_rows = s->at.limit_left;
+    return o.result;
 }
 
 /* Each row becomes one object. */
@@ -276,9 +286,9 @@ static int co_fn rows_to_json(exec *x, const select_plan *p, cql_result *ret)
     bytes *out = arena_array(x->rq.arena, bytes, ret->n_rows + 1);
     int r = 0;
     for (size_t i = 0; i < ret->n_rows && r == 0; i++) {
-        if (i)
-            env_yield_if_due(x->rq.env);
         r = row_to_json(x, p, ret->values + i * p->n_columns, &out[i]);
+        if (r == 0)
+            r = pace_check(&x->pace, &x->rq, 16 * out[i].n);
     }
     ret->n_columns = 1;
     ret->columns = p->json;
@@ -380,10 +390,10 @@ int co_fn execute_select(exec *x, const select_plan *p, cql_result *ret)
         r = selection_end(&s);
     if (r == 0 && p->sort_rows)
         r = request_reserve(&x->rq, s.n_rows * (sizeof(sort_item) + p->n_columns * sizeof(bytes)));
+    if (r == 0 && p->sort_rows)
+        r = sort_result(&s);
     if (r < 0)
         return r;
-    if (p->sort_rows)
-        sort_result(&s);
     ret->kind = RESULT_ROWS;
     ret->n_columns = p->n_columns;
     ret->columns = p->specs;

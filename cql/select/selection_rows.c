@@ -275,7 +275,8 @@ static int take_grouped_row(selection *s, const row_values *v, bool *ret_stop)
 static int take_selected_row(selection *s, row_values *v, bool *ret_stop)
 {
     bytes room[8];
-    int r = pace_check(&s->x->pace, &s->x->rq, sizeof(bytes) * s->p->n_columns);
+    int r = pace_check(&s->x->pace, &s->x->rq,
+                       sizeof(bytes) * s->p->n_columns + (size_t)PACE_STEP_BYTES * s->n_filters);
     if (r == 0)
         r = read_clustering(s, v, room);
     if (r < 0 || (s->n_filters && !filters_match(s->filters, s->n_filters, v)))

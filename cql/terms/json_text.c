@@ -8,8 +8,7 @@ static int co_fn charge_text(json_writer *w)
     int r = request_reserve(t->rq, needed - t->charged);
     if (r == 0)
         account_resize(t->rq->account, &t->charged, needed);
-    env_yield_if_due(t->rq->env);
-    return r;
+    return r < 0 ? r : request_checkpoint(t->rq);
 }
 
 void json_text_begin(json_text *t, const request *rq)
