@@ -115,6 +115,14 @@ void pipeline_execute(pipeline *p, const native_prepared *statement, const nativ
     end_request(p, s, request);
 }
 
+void pipeline_query(pipeline *p, bytes text, const native_params *params,
+                    const pipeline_request *request)
+{
+    slot *s = begin_request(p, OP_QUERY);
+    native_put_query(&s->message, p->client->channel.version, text, params);
+    end_request(p, s, request);
+}
+
 void pipeline_send(pipeline *p, native_opcode opcode, bytes body, const pipeline_request *request)
 {
     slot *s = begin_request(p, opcode);

@@ -44,6 +44,9 @@ uint64_t pipeline_completed(const pipeline *p);
 /* Queues a request; pipeline_poll() sends it. The pipeline must not be full. */
 void pipeline_execute(pipeline *p, const native_prepared *statement, const native_params *params,
                       const pipeline_request *request);
+/* The same for a statement that is not prepared. */
+void pipeline_query(pipeline *p, bytes text, const native_params *params,
+                    const pipeline_request *request);
 /* The same for any other request. Its body must not depend on the protocol version. */
 void pipeline_send(pipeline *p, native_opcode opcode, bytes body, const pipeline_request *request);
 /* Handles the responses that have arrived; wait: at least one. An error means that reconnecting

@@ -188,3 +188,13 @@ def test_node_that_restarts(make_node, home, tmp_path):  # noqa: F811
         assert '1000 rows ' in out, (out, err)
     assert sorted((tmp_path / 'y.csv').read_text().split(), key=lambda row: int(row.split(',')[0])) == [
         f'{i},{i}' for i in range(1000)]
+
+
+def test_null_in_a_checked_column(run):
+    out = run("""CREATE TABLE c (k int, c int, s int STATIC CHECK s > 0, v int CHECK v > 0, PRIMARY KEY (k, c));
+        INSERT INTO c (k, c) VALUES (1, 2);
+        COPY c TO 'c.csv';
+        INSERT INTO c (k, c, s, v) VALUES (1, 2, 3, 4);
+        COPY c FROM 'c.csv';
+        COPY c TO STDOUT;""")
+    assert '1,2,,' in out.splitlines()

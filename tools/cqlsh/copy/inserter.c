@@ -31,13 +31,18 @@ static void put_assignments(buf *out, const inserter *i, bool key)
     }
 }
 
+static void put_table(buf *out, const inserter *i)
+{
+    copy_put_name(out, i->target->keyspace);
+    buf_str(out, ".");
+    copy_put_name(out, i->target->table);
+}
+
 static void write_statement(inserter *i)
 {
     buf text = {0};
     buf_str(&text, i->counters ? "UPDATE " : "INSERT INTO ");
-    copy_put_name(&text, i->target->keyspace);
-    buf_str(&text, ".");
-    copy_put_name(&text, i->target->table);
+    put_table(&text, i);
     if (i->counters) {
         buf_str(&text, " SET ");
         put_assignments(&text, i, false);
@@ -100,6 +105,58 @@ int inserter_prepare(inserter *i, const copy_column *const *fields, uint32_t n, 
     return prepare(i, e);
 }
 
+/* A column with constraints cannot be assigned null, but it can be deleted. */
+static bool needs_deletion(const inserter *i, const bytes *values, uint32_t m)
+{
+    return i->markers[m]->checked && !values[m].p;
+}
+
+/* Appends a DELETE of those static or regular columns, if there are any, and the values of its key.
+ */
+static void put_deletion(const inserter *i, const bytes *values, bool statics, buf *text,
+                         native_params *p)
+{
+    bool first = true;
+    for (uint32_t m = 0; m < i->n; m++) {
+        if (!needs_deletion(i, values, m) || i->markers[m]->is_static != statics)
+            continue;
+        buf_str(text, first ? " DELETE " : ", ");
+        copy_put_name(text, i->markers[m]->name);
+        p->values[m] = BYTES_UNSET;
+        first = false;
+    }
+    if (first)
+        return;
+    buf_str(text, " FROM ");
+    put_table(text, i);
+    first = true;
+    for (uint32_t m = 0; m < i->n; m++) {
+        if (i->markers[m]->position < 0 || (statics && !i->markers[m]->partition))
+            continue;
+        buf_str(text, first ? " WHERE " : " AND ");
+        copy_put_name(text, i->markers[m]->name);
+        buf_str(text, " = ?");
+        p->values[p->n_values++] = values[m];
+        first = false;
+    }
+}
+
+/* One batch leaves those columns unset in the INSERT and deletes them, as a null would. */
+static void send_with_deletions(inserter *i, native_params p, const pipeline_request *row)
+{
+    const bytes *values = p.values;
+    buf text = {0};
+    p.values = memcpy(xmalloc(3 * sizeof *values * i->n), values, sizeof *values * i->n);
+    buf_str(&text, "BEGIN UNLOGGED BATCH ");
+    buf_bytes(&text, i->statement);
+    put_deletion(i, values, true, &text, &p);
+    put_deletion(i, values, false, &text, &p);
+    buf_str(&text, " APPLY BATCH");
+    pipeline_query(i->pipeline, buf_view(&text), &p, row);
+    buf_done(&text);
+    free(p.values);
+}
+
 void inserter_send(inserter *i, bytes *values, bytes raw, uint64_t line)
 {
     const native_params p = {.cl = i->shell->cl,
@@ -108,7 +165,13 @@ void inserter_send(inserter *i, bytes *values, bytes raw, uint64_t line)
                              .values = values,
                              .timestamp_us = NO_TIMESTAMP};
     const pipeline_request row = {.idempotent = !i->counters, .source = raw, .position = line};
-    pipeline_execute(i->pipeline, &i->prepared, &p, &row);
+    uint32_t m = 0;
+    while (m < i->n && !needs_deletion(i, values, m))
+        m++;
+    if (m < i->n)
+        send_with_deletions(i, p, &row);
+    else
+        pipeline_execute(i->pipeline, &i->prepared, &p, &row);
 }
 
 static int reconnect(void *user, err_info *e)

@@ -2,6 +2,9 @@
 
 #include <stdlib.h>
 
+#include "base/must.h"
+#include "model/schema/schema.h"
+
 void copy_put_name(buf *out, const char *name)
 {
     buf_u8(out, '"');
@@ -74,26 +77,38 @@ static int ask_schema(shell *s, const char *select, const copy_target *t, client
     return r;
 }
 
-/* COMPACT STORAGE without clustering columns. The schema calls its columns static, and lists a
- * clustering and a regular column that CQL hides. */
-static int ask_static_compact(shell *s, const copy_target *t, bool *ret, err_info *e)
+typedef struct table_traits {
+    /* COMPACT STORAGE without clustering columns. The schema calls its columns static, and lists a
+     * clustering and a regular column that CQL hides. */
+    bool static_compact;
+    map extensions; /* by name */
+} table_traits;
+
+static int ask_traits(shell *s, const copy_target *t, arena *a, table_traits *ret, err_info *e)
 {
     static const char *const others[] = {"compound", "dense", "super"};
     client_result answer;
-    int r = ask_schema(s, "SELECT flags FROM system_schema.tables", t, &answer, e);
-    *ret = r == 0 && answer.rows.n_rows;
-    for (size_t i = 0; *ret && i < sizeof others / sizeof *others; i++) {
-        bytes flags = answer.rows.values[0];
-        *ret = !flags.n || !memmem(flags.p, flags.n, others[i], strlen(others[i]));
-    }
-    return r;
+    int r = ask_schema(s, "SELECT flags, extensions FROM system_schema.tables", t, &answer, e);
+    *ret = (table_traits){.extensions.arena = a};
+    if (r < 0 || !answer.rows.n_rows)
+        return r;
+    bytes flags = answer.rows.values[0], all = arena_copy(a, answer.rows.values[1]), name, value;
+    ret->static_compact = true;
+    for (size_t i = 0; flags.n && i < ARRAY_LEN(others); i++)
+        ret->static_compact &= !memmem(flags.p, flags.n, others[i], strlen(others[i]));
+    elements it;
+    const type *blob = type_native(TYPE_BLOB);
+    if (all.n && elements_open(type_map(a, blob, blob, true), all, &it, NULL) == 0)
+        while (elements_next(&it, &name) && elements_next(&it, &value))
+            map_put(&ret->extensions, name, ret);
+    return 0;
 }
 
 static int read_columns(shell *s, arena *a, copy_target *t, err_info *e)
 {
     client_result answer;
-    bool static_compact;
-    int r = ask_static_compact(s, t, &static_compact, e);
+    table_traits traits;
+    int r = ask_traits(s, t, a, &traits, e);
     if (r == 0)
         r = ask_schema(s, "SELECT column_name, kind, position, type FROM system_schema.columns", t,
                        &answer, e);
@@ -104,12 +119,16 @@ static int read_columns(shell *s, arena *a, copy_target *t, err_info *e)
         const bytes *row = &answer.rows.values[4 * i];
         bool partition = bytes_eq_str(row[1], "partition_key"),
              key = partition || bytes_eq_str(row[1], "clustering");
-        if (bytes_eq_str(row[3], "empty") ||
-            (static_compact && !partition && !bytes_eq_str(row[1], "static")))
+        bool is_static = bytes_eq_str(row[1], "static");
+        if (bytes_eq_str(row[3], "empty") || (traits.static_compact && !partition && !is_static))
             continue;
-        t->all[t->n_all++] =
-            (copy_column){arena_str(a, row[0]), key && row[2].n == 4 ? (int)get_be32(row[2].p) : -1,
-                          partition, bytes_eq_str(row[3], "counter")};
+        bytes checks = arena_join(a, BYTES_LIT(SCHEMA_COLUMN_CHECKS), row[0]);
+        t->all[t->n_all++] = (copy_column){arena_str(a, row[0]),
+                                           key && row[2].n == 4 ? (int)get_be32(row[2].p) : -1,
+                                           partition,
+                                           bytes_eq_str(row[3], "counter"),
+                                           is_static,
+                                           map_get(&traits.extensions, checks) != NULL};
     }
     qsort(t->all, t->n_all, sizeof *t->all, compare);
     return t->n_all ? 0 : not_found(s, t, e);

@@ -9,7 +9,8 @@
 typedef struct copy_column {
     const char *name;
     int position; /* in the primary key; -1: not of it */
-    bool partition, counter;
+    bool partition, counter, is_static;
+    bool checked; /* it has constraints */
 } copy_column;
 
 typedef struct copy_target {
