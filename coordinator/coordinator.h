@@ -38,6 +38,7 @@ typedef struct coordinator_options {
     uint32_t tombstones_max;  /* tombstone_failure_threshold; 0: none (read_command.from_client) */
     uint32_t tombstones_warn; /* tombstone_warn_threshold (replicas/traffic.h); 0: none */
     size_t mutation_max;      /* bytes of a mutation; 0: 16 MiB */
+    size_t schema_max;        /* max_schema_memory (schema/budget.h); 0: none */
 } coordinator_options;
 
 /* Loads the schema from storage. */

@@ -62,6 +62,7 @@ struct coordinator {
 
     struct streams *streams; /* upkeep */
     struct schema_manager *schemas;
+    struct schema_budget *schema_budget;
     struct repairs *repairs;
     struct repair_summaries *repair_summaries;
 };

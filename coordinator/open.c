@@ -28,6 +28,7 @@
 #include "coordinator/request/rate_limiter.h"
 #include "coordinator/request/rmw.h"
 #include "coordinator/request/stats.h"
+#include "coordinator/schema/budget.h"
 #include "coordinator/schema/schema_manager.h"
 #include "coordinator/stream/stream.h"
 #include "coordinator/transaction/pause.h"
@@ -170,6 +171,7 @@ static void create_modules(coordinator *c, const coordinator_options *o)
     c->builder = builder_new();
     c->streams = streams_new();
     c->schemas = schema_manager_new(o);
+    c->schema_budget = schema_budget_new(o->schema_max);
     c->repairs = repairs_new(c, o->repair);
     c->repair_summaries = repair_summaries_new();
 }
@@ -200,6 +202,7 @@ coordinator *coordinator_close(coordinator *c)
     repair_summaries_free(c->repair_summaries);
     repairs_free(c->repairs);
     schema_manager_free(c->schemas);
+    schema_budget_free(c->schema_budget);
     streams_free(c->streams);
     builder_free(c->builder);
     key_lock_free(c->view_locks, e);

@@ -1,8 +1,10 @@
 /* Statements run: values bound, the plan walked, a result made that outlives the statement. */
+#include "coordinator/timeouts.h"
 #include "cql/auth/access_statements.h"
 #include "cql/auth/auth.h"
 #include "cql/java/script.h"
 #include "cql/modify/batch.h"
+#include "cql/modify/transaction_plan.h"
 #include "cql/prepare.h"
 #include "cql/schema/schema.h"
 #include "cql/select/select.h"
@@ -86,20 +88,45 @@ static int execute_use(exec *x, const ast_ident *name, cql_result *ret)
     return 0;
 }
 
+static void limit_statement(exec *x, limited_request kind)
+{
+    coordinator_limit_request(x->q->c, &x->rq, kind);
+}
+
+/* Gives the ERR_TIMEOUT of a checkpoint the form that drivers know. No replica has seen the write,
+ * so its type is never BATCH, which would promise that the batch log completes it. */
+__attribute__((cold)) static int report_timeout(const exec *x, bool serial)
+{
+    err_info *e = x->rq.err;
+    const request_limit *limit = x->rq.work ? &x->rq.work->limit : NULL;
+    if (!limit || !limit->timeout_us)
+        return ERR_TIMEOUT;
+    e->consistency = (int)(serial ? x->query->serial_cl : x->query->cl);
+    e->received = 0;
+    e->block_for = 1;
+    e->write_type = serial ? "CAS" : "SIMPLE";
+    return e->code = limit->only_reads ? ERR_READ_TIMEOUT : ERR_WRITE_TIMEOUT;
+}
+
 static int co_fn execute_plan(exec *x, cql_result *ret)
 {
     const statement *s = x->s;
     ret->kind = RESULT_VOID;
     switch (s->ast->kind) {
     case AST_SELECT:
+        limit_statement(x, s->select->where.key_complete ? LIMITED_READ : LIMITED_SCAN);
         return s->masks ? execute_masked_select(x, ret) : execute_select(x, s->select, ret);
     case AST_INSERT:
     case AST_UPDATE:
     case AST_DELETE:
+        limit_statement(x, LIMITED_WRITE);
         return execute_modify(x, s->modify, ret);
     case AST_BATCH:
+        limit_statement(x, LIMITED_WRITE);
         return execute_batch(x, s->batch, ret);
     case AST_TRANSACTION:
+        limit_statement(x, s->transaction->n_parts == s->transaction->n_reads ? LIMITED_READ
+                                                                              : LIMITED_WRITE);
         return execute_transaction(x, s->transaction, ret);
     case AST_USE:
         return execute_use(x, s->ast->use, ret);
@@ -164,6 +191,10 @@ int co_fn cql_execute(cql *q, request *rq, cql_client *cl, const query *o, cql_r
         r = exec_apply_timeouts(&x, x.s);
     if (r == 0)
         r = execute_plan(&x, ret);
+    if (r == ERR_TIMEOUT) {
+        const ast_statement *ast = o->statement->ast;
+        r = report_timeout(&x, ast->kind == AST_TRANSACTION || ast_statement_is_conditional(ast));
+    }
     if (x.slow_function)
         script_warn_slow(&x);
     ret->n_warnings = x.n_warnings;
@@ -258,8 +289,11 @@ int co_fn cql_batch(cql *q, request *rq, cql_client *cl, const batch *b, cql_res
             r = pace_check(&x.pace, rq, 16 * b->entries[i].text.n);
     }
     bound_batch entries = {b->type, content.conditional != 0, (unsigned)n, bound};
+    limit_statement(&x, LIMITED_WRITE);
     if (r == 0)
         r = batch_run(&x, &entries, ret);
+    if (r == ERR_TIMEOUT)
+        r = report_timeout(&x, entries.conditional);
     if (x.slow_function)
         script_warn_slow(&x);
     ret->n_warnings = x.n_warnings;

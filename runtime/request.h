@@ -15,13 +15,34 @@ struct statement_shape;
 struct trace;
 struct user;
 
-/* What a client's request has cost so far, for the statistics of its statement. */
+/* What lets request_checkpoint end a read, or a write that has not been sent to any replica.
+ *
+ * A step is the computation between two reads of the request, such as the evaluation of a write or
+ * the filtering of one page. Only the time that the request itself runs counts for it. */
+typedef struct request_limit {
+    /* Set by the front end. Whether the client's input has ended; NULL: that is not known. */
+    bool (*has_left)(const void *connection);
+    const void *connection;
+    /* Set by coordinator_limit_request. */
+    int64_t timeout_us; /* of one step; 0: the request is never ended */
+    bool only_reads;
+    /* The state of request_checkpoint. */
+    bool has_ended;      /* has_left was true */
+    unsigned iterations; /* of the event loop, in which there was a checkpoint */
+    int64_t first_ns, last_ns, iteration_us;
+    uint64_t progress; /* of the reads when the step began */
+    int64_t step_ns;
+    int64_t grace_ns; /* what remains after has_ended */
+} request_limit;
+
+/* What a client's request has cost so far, for the statistics of its statement and its limit. */
 typedef struct request_work {
     const struct statement_shape *shape; /* what it runs (cql/cql.h); NULL: not known */
     uint64_t rows_returned;
     /* Of each read, what the replica that returned the data went through. */
     uint64_t rows_scanned, tombstones, sstables;
     int64_t ns; /* in the coordinator's reads and writes */
+    request_limit limit;
 } request_work;
 
 typedef struct request {
@@ -49,8 +70,18 @@ typedef struct request {
 /* Call right before allocating n bytes, where input decides n. Allocates nothing itself. */
 int co_fn request_reserve(const request *rq, size_t n);
 /* Call in loops whose length input decides: checks the memory held so far, and yields if that is
- * due (env_yield_if_due). It reads the clock, so loops with tiny steps call it on every 256th. */
+ * due (env_yield_if_due). It reads the clock, so loops with tiny steps call it on every 256th.
+ * ERR_TIMEOUT: the request has a request_limit, and its time is over or its client has left. */
 int co_fn request_checkpoint(const request *rq);
+/* The same without ERR_TIMEOUT: for code that may run after a write was decided, or on another
+ * thread. */
+int co_fn request_yield(const request *rq);
+/* Time that has a limit of its own, as that of user-defined functions, is no part of a step. */
+static inline void request_discount(const request *rq, int64_t ns)
+{
+    if (rq->work)
+        rq->work->limit.step_ns -= ns;
+}
 /* After a step that cannot wait was refused by account_try: waits until it can be repeated. */
 int co_fn request_reserve_refused(const request *rq);
 /* arena_copy for a value of any size: reserves, and yields between pieces. Null stays null. */

@@ -85,7 +85,7 @@ static int co_fn derive(coordinator *c, request *rq, const write_request *w, cha
     from->random = env_random(rq->env);
     from->max_bytes = rq->arena->used + MEMORY_PER_MUTATION_BYTE * c->mutation_max;
     r = changes_to_log(from, rq->arena, ret, rq->err);
-    return r < 0 ? r : request_checkpoint(rq);
+    return r < 0 ? r : request_yield(rq);
 }
 
 /* Appends the log mutations to the arrays of `log`, which have room for w->n more. */

@@ -31,3 +31,13 @@ bool coordinator_set_timeout(coordinator *c, const char *kind, int64_t timeout_u
         atomic_store(t, timeout_us);
     return t != NULL;
 }
+
+void coordinator_limit_request(coordinator *c, const request *rq, limited_request kind)
+{
+    if (!rq->work)
+        return;
+    rq->work->limit.only_reads = kind != LIMITED_WRITE;
+    rq->work->limit.timeout_us = kind == LIMITED_WRITE  ? c->timeouts.write_us
+                                 : kind == LIMITED_READ ? c->timeouts.read_us
+                                                        : c->timeouts.range_us;
+}

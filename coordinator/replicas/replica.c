@@ -28,12 +28,14 @@ typedef struct replica_worker {
     /* For replica_wait_for_writes. */
     unsigned epoch;     /* of the writes that begin now: 0 or 1 */
     unsigned writes[2]; /* running, by epoch */
+    pattern_cache patterns;
 } __attribute__((aligned(64))) replica_worker;
 
 typedef struct replica {
     const char *fail_writes_keyspace;
     bool sync_transactions;
     atomic_bool withheld; /* coordinator_withhold */
+    unsigned n_workers;
     replica_worker workers[];
 } replica;
 
@@ -65,7 +67,7 @@ int co_fn replica_check_write(coordinator *c, request *rq, const mutation *const
         const table *t = schema_table_by_id(s, &ms[i]->table);
         r = t ? vector_indexes_check_mutation(t, ms[i], rq->arena, rq->err) : 0;
         if (r == 0 && t && t->n_checked && !copied)
-            r = row_checks_run(rq, t, ms[i]);
+            r = row_checks_run(rq, &c->replica->workers[rq->env->worker].patterns, t, ms[i]);
     }
     schema_unref(s);
     return r;
@@ -375,13 +377,18 @@ replica *replica_new(const env *home, const schema *first, const coordinator_opt
     replica *r = xzalloc_apart(sizeof *r + home->workers * sizeof *r->workers);
     r->fail_writes_keyspace = o->fail_writes_keyspace;
     r->sync_transactions = o->sync_transactions;
-    for (unsigned i = 0; i < home->workers; i++)
+    r->n_workers = home->workers;
+    for (unsigned i = 0; i < home->workers; i++) {
+        pattern_cache_init(&r->workers[i].patterns);
         inspect_schema(r, &r->workers[i], first);
+    }
     return r;
 }
 
 replica *replica_free(replica *r)
 {
+    for (unsigned i = 0; r && i < r->n_workers; i++)
+        pattern_cache_done(&r->workers[i].patterns);
     free(r);
     return NULL;
 }

@@ -93,6 +93,7 @@ static void count_time(machine *m)
     exec *x = m->x;
     int64_t spent_ns = machine_clock_ns(m) - m->since_ns;
     m->used_ns += spent_ns;
+    request_discount(&x->rq, spent_ns);
     x->script_ns += spent_ns;
     if (spent_ns)
         check_time(m);
@@ -107,8 +108,9 @@ static void pause_for(machine *m, size_t size)
 {
     if (!m->ended)
         count_time(m);
-    env_yield_if_due(m->x->rq.env);
-    if (!m->ended && request_reserve(&m->x->rq, size) < 0)
+    if (m->ended)
+        env_yield_if_due(m->x->rq.env);
+    else if (request_checkpoint(&m->x->rq) < 0 || request_reserve(&m->x->rq, size) < 0)
         m->stopped = m->ended = true;
     m->work = 0;
     m->since_ns = machine_clock_ns(m);

@@ -4,7 +4,6 @@
 #include "coordinator/cluster/features.h"
 #include "cql/schema/ddl.h"
 #include "model/schema/constraints.h"
-#include "model/type/regexp.h"
 
 enum { CONSTRAINTS_MAX = 64, OPERAND_MAX = 1024 };
 
@@ -47,8 +46,8 @@ static bool takes_type(constraint_kind kind, type_kind t)
     return kind == CHECK_NOT_NULL || (kind != CHECK_VALUE && (t == TYPE_TEXT || t == TYPE_ASCII));
 }
 
-static int read_operand(ddl_step *s, const ast_constraint *ast, const column_draft *col,
-                        constraint *c)
+static int co_fn read_operand(ddl_step *s, const ast_constraint *ast, const column_draft *col,
+                              constraint *c)
 {
     static const constraint_op ops[] = {[AST_EQ] = IS_EQ, [AST_LT] = IS_LT, [AST_LE] = IS_LE,
                                         [AST_GT] = IS_GT, [AST_GE] = IS_GE, [AST_NE] = IS_NE};
@@ -67,13 +66,13 @@ static int read_operand(ddl_step *s, const ast_constraint *ast, const column_dra
         return refuse(
             s, "REGEXP constraint of relation '%s' is not supported. Only these are: [=, !=]",
             ast_operator_text(ast->op));
-    if (c->kind == CHECK_REGEXP && !regexp_compile(c->operand, a))
+    if (c->kind == CHECK_REGEXP && !schema_budget_add_pattern(s->d->q->c, c->operand, &s->patterns))
         return refuse(s, "String '%s' is not a valid regular expression", arena_str(a, text));
     return 0;
 }
 
-static int read_constraint(ddl_step *s, const ast_constraint *ast, const column_draft *col,
-                           constraint *ret)
+static int co_fn read_constraint(ddl_step *s, const ast_constraint *ast, const column_draft *col,
+                                 constraint *ret)
 {
     int r = find_kind(s, ast, col, ret);
     if (r < 0)
@@ -88,25 +87,32 @@ static int read_constraint(ddl_step *s, const ast_constraint *ast, const column_
     return ast->value ? read_operand(s, ast, col, ret) : 0;
 }
 
+static const char *pair_text(ddl_step *s, const column_draft *col, const constraint *x,
+                             const constraint *y)
+{
+    arena *a = s->rq->arena;
+    const char *name = name_of(s, col);
+    return arena_printf(a, "%s %s, %s %s", name, constraint_comparison_text(x, col->type, a), name,
+                        constraint_comparison_text(y, col->type, a));
+}
+
 /* Of two constraints of one kind. */
 static int check_pair(ddl_step *s, const column_draft *col, const constraint *x,
                       const constraint *y)
 {
-    arena *a = s->rq->arena;
-    const char *name = name_of(s, col), *kind = constraint_kind_name(x->kind);
+    const char *kind = constraint_kind_name(x->kind);
     if (x->op == y->op && (x->op != IS_NE || bytes_eq(x->operand, y->operand)))
-        return refuse(s, "There are duplicate constraint definitions on column '%s': [%s]", name,
-                      kind);
+        return refuse(s, "There are duplicate constraint definitions on column '%s': [%s]",
+                      name_of(s, col), kind);
     int order = type_compare(constraint_operand_type(x->kind, col->type), y->operand, x->operand);
     bool unequal = x->op == IS_NE || y->op == IS_NE, same_side = (x->op < IS_GT) == (y->op < IS_GT);
-    const char *both =
-        arena_printf(a, "%s %s, %s %s", name, constraint_comparison_text(x, col->type, a), name,
-                     constraint_comparison_text(y, col->type, a));
     if (x->op == IS_EQ || y->op == IS_EQ || (same_side && !unequal))
-        return refuse(s, "Constraints combination of %s is not supported: %s", kind, both);
+        return refuse(s, "Constraints combination of %s is not supported: %s", kind,
+                      pair_text(s, col, x, y));
     return unequal || (constraint_op_holds(x->op, order) && constraint_op_holds(y->op, -order))
                ? 0
-               : refuse(s, "Constraints of %s are not satisfiable: %s", kind, both);
+               : refuse(s, "Constraints of %s are not satisfiable: %s", kind,
+                        pair_text(s, col, x, y));
 }
 
 int ddl_set_constraints(ddl_step *s, const table_draft *t, const ast_constraints *ast,
@@ -127,8 +133,14 @@ int ddl_set_constraints(ddl_step *s, const table_draft *t, const ast_constraints
                       CONSTRAINTS_MAX);
     constraint *all = arena_array(a, constraint, ast->n);
     int r = coordinator_require_upgraded(s->d->q->c, s->rq, "Constraints");
+    size_t earlier = s->patterns.bytes; /* those of one column may replace larger ones */
     for (unsigned i = 0; i < ast->n && r == 0; i++) {
-        r = read_constraint(s, &ast->at[i], col, &all[i]);
+        r = schema_budget_check_patterns(
+            s->d->q->c, &(pattern_total){earlier, s->patterns.compile_ns}, s->rq->err);
+        if (r == 0)
+            r = request_checkpoint(s->rq);
+        if (r == 0)
+            r = read_constraint(s, &ast->at[i], col, &all[i]);
         for (unsigned k = 0; k < i && r == 0; k++)
             r = all[k].kind == all[i].kind ? check_pair(s, col, &all[k], &all[i]) : 0;
     }

@@ -1,7 +1,5 @@
 #include "model/schema/constraints.h"
 
-#include "model/type/regexp.h"
-
 const char *constraint_kind_name(constraint_kind kind)
 {
     static const char *const names[CHECK_KINDS] = {"scalar", "LENGTH", "OCTET_LENGTH",
@@ -40,20 +38,24 @@ static const char *constraint_text(const constraint *c, const type *t, const cha
 
 const char *constraints_text(const column *c, const char *name, arena *a)
 {
-    const char *text = "";
+    buf b = {0};
     for (const constraint *k = c->constraints; k; k = k->next)
-        text = arena_printf(a, "%s%s%s", text, *text ? " AND " : "",
-                            constraint_text(k, c->type, name, a));
+        buf_printf(&b, "%s%s", b.n ? " AND " : "", constraint_text(k, c->type, name, a));
+    const char *text = arena_str(a, buf_view(&b));
+    buf_done(&b);
     return text;
 }
 
 const char *constraints_encode(const constraint *all, unsigned n, arena *a)
 {
+    static const char digits[] = "0123456789abcdef";
     buf b = {0};
     for (const constraint *c = all; c < all + n; c++) {
         buf_printf(&b, "%d%d", c->kind, c->op);
-        for (size_t i = 0; i < c->operand.n; i++)
-            buf_printf(&b, "%02x", c->operand.p[i]);
+        for (size_t i = 0; i < c->operand.n; i++) {
+            buf_u8(&b, (uint8_t)digits[c->operand.p[i] >> 4]);
+            buf_u8(&b, (uint8_t)digits[c->operand.p[i] & 15]);
+        }
         buf_u8(&b, ';');
     }
     const char *stored = arena_str(a, buf_view(&b));
@@ -74,7 +76,6 @@ const constraint *constraints_decode(const char *stored, arena *a)
             break;
         c->kind = (constraint_kind)kind;
         c->op = (constraint_op)op;
-        c->regexp = kind == CHECK_REGEXP ? regexp_compile(c->operand, a) : NULL;
         *link = c;
         link = &c->next;
     }

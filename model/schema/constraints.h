@@ -30,8 +30,7 @@ typedef enum constraint_op {
 typedef struct constraint {
     constraint_kind kind;
     constraint_op op;
-    bytes operand;               /* a value of constraint_operand_type */
-    const struct regexp *regexp; /* of a decoded CHECK_REGEXP; NULL: it does not compile */
+    bytes operand; /* a value of constraint_operand_type */
     const struct constraint *next;
 } constraint;
 
@@ -45,5 +44,6 @@ const char *constraint_comparison_text(const constraint *c, const type *of_colum
 const char *constraints_text(const column *c, const char *name, arena *a);
 
 const char *constraints_encode(const constraint *all, unsigned n, arena *a);
-/* NULL for NULL. Ends at the first one that is malformed. */
+/* NULL for NULL. Ends at the first one that is malformed. Patterns are not compiled, so the
+ * memory is proportional to the text. */
 const constraint *constraints_decode(const char *stored, arena *a);

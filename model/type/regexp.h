@@ -1,16 +1,16 @@
 /* regexp.h: regular expressions that must match a whole UTF-8 text, by PCRE2.
  *
- * Thread: any; a compiled expression is immutable, and lives in its arena.
+ * Thread: any; a compiled expression is immutable, and may be copied to any arena.
  */
 #pragma once
 #include "base/arena.h"
 #include "base/errors.h"
 
-typedef struct regexp regexp;
-const regexp *regexp_compile(bytes pattern, arena *a); /* NULL: it is not valid */
+/* Null: it is not valid. A short pattern can give 64 KiB, or take half a second. */
+bytes regexp_compile(bytes pattern, arena *a);
 
-/* Called before each step of a match. It may suspend; an error from it ends the match. */
+/* Called between the steps of a match. It may suspend; an error from it ends the match. */
 typedef int regexp_checkpoint(const void *arg);
 /* 1 or 0: it matches or not. ERR_TOO_LARGE: it needs more than a million steps and 16 for each byte
  * of the text, or more than 16 MiB for backtracking. */
-int regexp_match(const regexp *x, bytes text, regexp_checkpoint *checkpoint, const void *arg);
+int regexp_match(bytes compiled, bytes text, regexp_checkpoint *checkpoint, const void *arg);

@@ -242,7 +242,7 @@ static cql_client *client_of(native_call *r)
  * prepared statement. The first returns the time of the start. */
 static inline int64_t begin_statement(native_call *r)
 {
-    r->work = (request_work){0};
+    r->work = (request_work){.limit = {client_has_left, &r->c->base}};
     r->rq->work = &r->work;
     return env_mono_us(r->rq->env);
 }

@@ -1,6 +1,8 @@
 #include "server/thrift/dispatch.h"
 
 #include "base/must.h"
+#include "coordinator/timeouts.h"
+#include "server/clients/client_io.h"
 #include "server/observe/audit/audit.h"
 #include "server/observe/slow_queries.h"
 #include "server/observe/statement_stats.h"
@@ -103,6 +105,37 @@ __attribute__((cold)) static void record_slow(thrift_context *x, int64_t began_u
 
 /* ---- dispatch ---- */
 
+/* A call that carries a statement gets its limit when the statement's kind is known. */
+static void limit_call(thrift_context *x)
+{
+    switch (x->call->method) {
+    case THRIFT_METHOD_GET:
+    case THRIFT_METHOD_GET_SLICE:
+    case THRIFT_METHOD_GET_COUNT:
+    case THRIFT_METHOD_MULTIGET_SLICE:
+    case THRIFT_METHOD_MULTIGET_COUNT:
+    case THRIFT_METHOD_GET_MULTI_SLICE:
+        coordinator_limit_request(x->node->coordinator, &x->rq, LIMITED_READ);
+        break;
+    case THRIFT_METHOD_GET_RANGE_SLICES:
+    case THRIFT_METHOD_GET_INDEXED_SLICES:
+    case THRIFT_METHOD_GET_PAGED_SLICE:
+        coordinator_limit_request(x->node->coordinator, &x->rq, LIMITED_SCAN);
+        break;
+    case THRIFT_METHOD_INSERT:
+    case THRIFT_METHOD_ADD:
+    case THRIFT_METHOD_CAS:
+    case THRIFT_METHOD_REMOVE:
+    case THRIFT_METHOD_REMOVE_COUNTER:
+    case THRIFT_METHOD_BATCH_MUTATE:
+    case THRIFT_METHOD_ATOMIC_BATCH_MUTATE:
+        coordinator_limit_request(x->node->coordinator, &x->rq, LIMITED_WRITE);
+        break;
+    default:
+        break;
+    }
+}
+
 static int co_fn run_call(thrift_context *x)
 {
     enum thrift_method method = x->call->method;
@@ -115,8 +148,9 @@ static int co_fn run_call(thrift_context *x)
     int r = access_is_checked(x->node->cql) ? thrift_check_access(x) : 0;
     if (r < 0)
         return r;
-    request_work work = {0};
+    request_work work = {.limit = {client_has_left, &x->session->base}};
     x->rq.work = &work;
+    limit_call(x);
     int64_t began_us = env_mono_us(x->rq.env);
     r = handlers[method](x);
     thrift_note_shape(x, NULL, THRIFT_READ);

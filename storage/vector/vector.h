@@ -4,7 +4,7 @@
  * SSTables whose graph is missing or damaged, are scanned, so no row depends on a build.
  *
  * Thread:  storage_find_nearest on any worker; the rest on worker 0.
- * Errors:  those of storage_read and request_checkpoint; ERR_TIMEOUT after the request's deadline.
+ * Errors:  those of storage_read and request_yield; ERR_TIMEOUT after the request's deadline.
  * Format:  docs/internals/formats.md, "Vector graph".
  */
 #pragma once

@@ -21,7 +21,7 @@ int walk_pace(walk *w)
         return 0;
     if (env_mono_us(w->rq->env) > w->rq->deadline)
         return err_set(w->rq->err, ERR_TIMEOUT, "The vector search did not finish in time");
-    return request_checkpoint(w->rq);
+    return request_yield(w->rq);
 }
 
 int walk_get(walk *w, uint32_t id, const graph_node **ret)

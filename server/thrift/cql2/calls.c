@@ -1,4 +1,5 @@
 /* CQL 2 over Thrift: execute_cql_query and its prepared form. */
+#include "coordinator/timeouts.h"
 #include "cql/thrift_ids.h"
 #include "server/thrift/calls/needs.h"
 #include "server/thrift/cql2/cql2.h"
@@ -107,6 +108,9 @@ static int co_fn check_and_run(cql2_run *q, thrift_cql_result *ret)
     int r = kind->declare ? kind->declare(q, &all) : 0;
     if (r == 0)
         r = access_check(q->x->node->cql, &q->x->rq, all.at, all.n);
+    if (q->statement->kind == CQL2_SELECT || q->statement->kind == CQL2_BATCH)
+        coordinator_limit_request(q->x->node->coordinator, &q->x->rq,
+                                  q->statement->kind == CQL2_BATCH ? LIMITED_WRITE : LIMITED_SCAN);
     return r < 0 ? r : kind->run(q, ret);
 }
 

@@ -1,12 +1,13 @@
 """CHECK and NOT NULL."""
 import json
+import pathlib
 import random
 
 import pytest
 
 import driver
 import thrift_client
-from cassandra import InvalidRequest
+from cassandra import InvalidRequest, WriteTimeout
 
 COLUMNS = ["k int CHECK k > 0", "c int CHECK c != 0", "b blob CHECK OCTET_LENGTH() = 2", "d date CHECK d > '2020-01-01'",
            "j text CHECK JSON", "r text CHECK REGEXP() = '(a+)+''b'", "t text CHECK LENGTH() < 4",
@@ -109,3 +110,53 @@ def test_thrift(node, session):
                      lambda: client.execute_cql_query(b"UPDATE old SET v = 'ab' WHERE KEY = 'k'", types.Compression.NONE)):
             with pytest.raises(types.InvalidRequestException, match='length of 2'):
                 call()
+
+
+def test_nothing_outlives_a_not_null_value(node, session):
+    session.execute('CREATE TABLE o (k int, c int, v int NOT NULL, w int, PRIMARY KEY (k, c))')
+    batch = ('BEGIN BATCH UPDATE o USING %s SET v = 1 WHERE k = 1 AND c = 1 %s '
+             'UPDATE o USING TIMESTAMP 30 SET w = 1 WHERE k = 1 AND c = 1 APPLY BATCH')
+    for where in 'k = 1', 'k = 1 AND c > 0', 'k = 1 AND c = 1':
+        refused(session, batch % ('TIMESTAMP 10', f'DELETE FROM o USING TIMESTAMP 20 WHERE {where}'), "'v' has to be")
+    refused(session, batch % ('TIMESTAMP 30 AND TTL 100', ''), 'longest TTL')
+    session.execute(batch % ('TIMESTAMP 30', ''))
+    session.execute('CREATE TABLE declared (key text PRIMARY KEY, v text NOT NULL) WITH COMPACT STORAGE')
+    types = thrift_client.generated()[1]
+    with thrift_client.connected(node, 'checks') as client:
+        with pytest.raises(types.InvalidRequestException, match="'v' has to be specified"):
+            client.insert(b'k', types.ColumnParent('declared'), types.Column(b'other', b'a', 1), 1)
+
+
+@pytest.mark.parametrize('ending, why', [(' USING TIMEOUT 100ms', 'only 0 responses'), ('', 'computed for more'),
+                                         (' IF NOT EXISTS USING TIMEOUT 100ms', 'only 0 responses')])
+def test_a_long_match_times_out(session, ending, why):
+    session.execute(r"CREATE TABLE IF NOT EXISTS slow (k int PRIMARY KEY, v text CHECK REGEXP() = '(?:\p{L}{60000}|.)*+')")
+    value = ('a' * 59000 + '0') * 20
+    with pytest.raises(WriteTimeout, match=why):
+        session.execute(f"INSERT INTO slow (k, v) VALUES (1, '{value}'){ending}", timeout=120)
+    assert not list(session.execute('SELECT k FROM slow'))
+
+
+def test_schema_budget(make_node):
+    def table(name, n):
+        checks = ' AND '.join(f"REGEXP() != '(?:ab){{{1500 + i}}}'" for i in range(64))
+        return f'CREATE TABLE {name} (k int PRIMARY KEY, {", ".join(f"c{i} text CHECK {checks}" for i in range(n))})'
+
+    node = make_node(config='max_schema_memory: 8MiB\n')
+    with driver.connected(node) as s:
+        driver.keyspace_of(s, 'budget')
+        refused(s, table('huge', 200), 'max_schema_memory')
+        s.execute(table('t', 2))
+        refused(s, 'CREATE TABLE again LIKE t', 'max_schema_memory')
+    node.stop()
+    config = pathlib.Path(node.dir, 'conf/cassandra.yaml')
+    config.write_text(config.read_text().replace('max_schema_memory: 8MiB', 'max_schema_memory: 64KiB'))
+    node.start()
+    with driver.connected(node) as s:
+        s.execute('USE budget')
+        refused(s, f"INSERT INTO t (k, c0) VALUES (1, '{'ab' * 1563}')", 'does match')
+        refused(s, 'ALTER TABLE t ADD more int', 'max_schema_memory')
+        for text in ('ALTER TABLE t DROP c0', 'ALTER TABLE t WITH gc_grace_seconds = 5',
+                     'ALTER KEYSPACE budget WITH durable_writes = false', 'ALTER TABLE t ALTER c1 DROP CHECK',
+                     'DROP TABLE t', 'CREATE TABLE small (k int PRIMARY KEY)'):
+            s.execute(text)
