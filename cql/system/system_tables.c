@@ -4,6 +4,7 @@
 #include "base/version.h"
 #include "cql/system/shapes.h"
 #include "cql/terms/column_masks.h"
+#include "model/cdc/cdc_options.h"
 
 static const column_draft local[] = {P("key", t_text),
                                      R("bootstrapped", t_text),
@@ -140,6 +141,8 @@ static const column_draft cdc_streams[] = {P("time", t_timestamp), C("range_end"
                                            R("streams", t_set_blob)};
 static const column_draft scylla_keyspaces[] = {P("keyspace_name", t_text),
                                                 R("initial_tablets", t_int)};
+static const column_draft scylla_tables[] = {P("keyspace_name", t_text), C("table_name", t_text, 0),
+                                             R("cdc", t_map_text), R("partitioner", t_text)};
 static const column_draft v_keyspaces[] = {P("keyspace_name", t_text)};
 static const column_draft v_tables[] = {P("keyspace_name", t_text), C("table_name", t_text, 0),
                                         R("comment", t_text)};
@@ -313,6 +316,25 @@ static void provide_column_masks(virtual_rows *v)
             put_masks(v, v->schema->tables[i]);
 }
 
+/* Only tables with CDC have a property here. The partitioner is null even for their logs, which
+ * are placed like any other table. */
+static void provide_scylla_tables(virtual_rows *v)
+{
+    for (unsigned i = 0; i < v->schema->n_tables; i++) {
+        const table *t = v->schema->tables[i];
+        if (!t->options.capture.enabled || !virtual_wants(v, t->keyspace))
+            continue;
+        const options cdc = cdc_options_map(&t->options.capture, v->a);
+        const char **items = arena_array(v->a, const char *, 2 * cdc.n);
+        for (unsigned k = 0; k < cdc.n; k++) {
+            items[2 * k] = cdc.p[k].name;
+            items[2 * k + 1] = cdc.p[k].value;
+        }
+        virtual_row_text(v, t->keyspace, t->name, NULL);
+        virtual_list(v, "cdc", items, 2 * cdc.n);
+    }
+}
+
 /* ---- the list of them ---- */
 
 #define SYSTEM(n, cols, fn) VIRTUAL_TABLE("system", n, "", cols, fn)
@@ -340,6 +362,8 @@ static const virtual_table virtuals[] = {
                   provide_column_masks),
     VIRTUAL_TABLE("system_schema", "scylla_keyspaces", "empty, for readers of CDC logs",
                   scylla_keyspaces, NULL),
+    VIRTUAL_TABLE("system_schema", "scylla_tables", "table options, for ScyllaDB's drivers",
+                  scylla_tables, provide_scylla_tables),
     VIRTUAL_TABLE("system_distributed", "cdc_generation_timestamps",
                   "the generation of CDC streams", cdc_generations, virtual_cdc_generations),
     VIRTUAL_TABLE("system_distributed", "cdc_streams_descriptions_v2", "the CDC streams",

@@ -141,7 +141,9 @@ void native_put_error(buf *out, int version, const err_info *e);
 /* ScyllaDB's own error for ERR_RATE_LIMITED, if the client has named this option in STARTUP. */
 #define NATIVE_RATE_LIMIT_OPTION "SCYLLA_RATE_LIMIT_ERROR"
 void native_put_rate_limit_error(buf *out, const err_info *e);
-void native_put_supported(buf *out, const char *cql_version);
+/* rate_limit_error: offers NATIVE_RATE_LIMIT_OPTION. ScyllaDB's drivers then take the node for
+ * ScyllaDB: they add USING TIMEOUT to their own queries, and read system_schema.scylla_tables. */
+void native_put_supported(buf *out, const char *cql_version, bool rate_limit_error);
 enum {
     RESULT_KIND_VOID = 1,
     RESULT_KIND_ROWS,

@@ -328,12 +328,11 @@ void native_put_rate_limit_error(buf *out, const err_info *e)
     buf_u8(out, 1); /* rejected by the coordinator */
 }
 
-/* Drivers recognize ScyllaDB by SCYLLA_SHARD and its like, which are not among these. */
-void native_put_supported(buf *out, const char *cql_version)
+void native_put_supported(buf *out, const char *cql_version, bool rate_limit_error)
 {
     static const char *const compressions[] = {"snappy", "lz4"};
     static const char *const versions[] = {"3/v3", "4/v4", "5/v5"};
-    buf_be16(out, 4);
+    buf_be16(out, 3 + rate_limit_error);
     native_put_text(out, "COMPRESSION");
     native_put_string_list(out, 2, compressions);
     native_put_text(out, "CQL_VERSION");
@@ -341,6 +340,8 @@ void native_put_supported(buf *out, const char *cql_version)
     native_put_string_list(out, 2, (const char *[]){cql_version, "3.4.6"});
     native_put_text(out, "PROTOCOL_VERSIONS");
     native_put_string_list(out, 3, versions);
+    if (!rate_limit_error)
+        return;
     native_put_text(out, NATIVE_RATE_LIMIT_OPTION);
     native_put_string_list(out, 1, (const char *[]){"ERROR_CODE=61440"});
 }

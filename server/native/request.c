@@ -124,10 +124,24 @@ static int handle_startup(native_call *r)
     return 0;
 }
 
+/* A driver that takes one node for ScyllaDB sends ScyllaDB's queries to the others too, which
+ * releases before 0.4.0 refuse. It also ignores system.peers_v2, and so assumes that all nodes have
+ * one native port. */
+static bool can_pass_for_scylla(native_call *r)
+{
+    ring *now = coordinator_ring(r->c->worker->node->coordinator, r->rq->env);
+    bool can = ring_is_upgraded(now);
+    for (unsigned i = 0; i < now->n_endpoints && can; i++)
+        can = now->endpoints[i].native_port == now->endpoints[now->local].native_port;
+    ring_unref(now);
+    return can;
+}
+
 static int handle_options(native_call *r)
 {
     size_t at = native_answer(r, OP_SUPPORTED, 0);
-    native_put_supported(native_output(r->c), r->c->worker->node->info.cql_version);
+    native_put_supported(native_output(r->c), r->c->worker->node->info.cql_version,
+                         can_pass_for_scylla(r));
     native_finish(r->c, at);
     return 0;
 }
