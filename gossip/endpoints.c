@@ -71,7 +71,7 @@ void gossip_set_endpoint(gossip *g, const endpoint *self, gossip_output *out)
                  {STATE_RELEASE_VERSION, self->release_version},
                  {STATE_INTERNAL_IP, self->listen_address},
                  {STATE_RPC_ADDRESS, self->rpc_address},
-                 {STATE_NET_VERSION, "9"},
+                 {STATE_NET_VERSION, "10"},
                  {STATE_SEVERITY, "0.0"}};
     for (size_t i = 0; i < ARRAY_LEN(texts); i++)
         if (texts[i].text)
@@ -167,6 +167,7 @@ static bool endpoint_of(const gossip *g, member *m, arena *a, endpoint *ret)
         .release_version = text_of(m, STATE_RELEASE_VERSION, NULL, a),
         .merges_schema = strtol(text_of(m, STATE_NET_VERSION, "0", a), NULL, 10) >= 8,
         .upgraded = strtol(text_of(m, STATE_NET_VERSION, "0", a), NULL, 10) >= 9,
+        .runs_0_5 = strtol(text_of(m, STATE_NET_VERSION, "0", a), NULL, 10) >= 10,
         .alive = m->alive,
         .serves = member_serves(m),
         .served = m->served,

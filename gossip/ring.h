@@ -38,6 +38,7 @@ typedef struct endpoint {
     const char *release_version;
     bool merges_schema; /* speaks internode version 7; known also while it is down */
     bool upgraded;      /* runs this release, with internode version 8; likewise */
+    bool runs_0_5;      /* or a later release; likewise */
     bool alive;
     bool serves; /* says that CQL clients can connect to it */
     bool served; /* has said so at some time since this node knows it */

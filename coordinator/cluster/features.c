@@ -62,14 +62,15 @@ int co_fn coordinate_check_composites(coordinator *c, request *rq)
                    "Super column families and declared columns with composite names"});
 }
 
-typedef enum release { RELEASE_0_3, RELEASE_THIS } release;
+typedef enum release { RELEASE_0_3, RELEASE_THIS, RELEASE_0_5 } release;
 
 /* Members that are down count too: they get the schema and their hints when they return. */
 static const endpoint *find_earlier(const ring *r, release least)
 {
     for (unsigned i = 0; i < r->n_endpoints; i++) {
         const endpoint *e = &r->endpoints[i];
-        if (i != r->local && !(least == RELEASE_THIS ? e->upgraded : e->merges_schema))
+        const bool runs[] = {e->merges_schema, e->upgraded, e->runs_0_5};
+        if (i != r->local && !runs[least])
             return e;
     }
     return NULL;
@@ -113,4 +114,9 @@ bool coordinator_runs_0_3(coordinator *c, env *e)
 int coordinator_require_0_3(coordinator *c, request *rq, const char *features)
 {
     return require(c, rq, RELEASE_0_3, features);
+}
+
+bool coordinator_runs_0_5(coordinator *c, env *e)
+{
+    return all_run(c, e, RELEASE_0_5);
 }

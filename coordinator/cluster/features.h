@@ -15,3 +15,6 @@ int coordinator_require_upgraded(coordinator *c, request *rq, const char *featur
 /* The same for what release 0.3.0 introduced. */
 bool coordinator_runs_0_3(coordinator *c, env *e);
 int coordinator_require_0_3(coordinator *c, request *rq, const char *features);
+
+/* Do all members run release 0.5.0 or later? */
+bool coordinator_runs_0_5(coordinator *c, env *e);
