@@ -14,6 +14,7 @@
 #include "base/estimated_histogram.h"
 #include "coordinator/coordinator.h"
 #include "cql/guardrails.h"
+#include "cql/statement/unprepared_ids.h"
 #include "model/consistency.h"
 #include "runtime/request.h"
 
@@ -85,11 +86,9 @@ void cql_set_auth_caches(cql *q, const auth_params *p);
 
 /* What a connection remembers between statements. */
 typedef struct cql_client {
-    char keyspace[64];       /* "" = none; USE sets it */
-    uint64_t unprepared[16]; /* the first bytes of the last ids that it was told are unknown */
+    char keyspace[64];          /* "" = none; USE sets it */
+    unprepared_ids *unprepared; /* NULL: its protocol has no such error */
 } cql_client;
-/* It will prepare that statement again, and expect the same id. */
-void cql_client_note_unprepared(cql_client *cl, bytes id);
 
 typedef enum shape_kind {
     SHAPE_READ,
@@ -114,7 +113,7 @@ typedef struct statement_shape {
 void statement_shape_identify(statement_shape *s);
 
 typedef struct statement_info {
-    uint8_t id[16];              /* MD5 of keyspace and text, as drivers see it */
+    uint8_t id[16];              /* as drivers see it (choose_id) */
     const char *text, *keyspace; /* keyspace: that it was prepared in ("" none) */
     unsigned n_markers;
     const column_spec *markers;

@@ -3,6 +3,7 @@
 #include "base/alloc.h"
 #include "base/hash.h"
 #include "base/unicode.h"
+#include "coordinator/cluster/features.h"
 #include "cql/auth/auth.h"
 #include "cql/modify/batch.h"
 #include "cql/modify/transaction_plan.h"
@@ -256,50 +257,82 @@ static bool keep_statement(cql *q, statement *s)
     return prepared_cache_put(q->by_id, prepared_id(s), s);
 }
 
-static bool was_unprepared(const cql_client *cl, const uint8_t *id)
+static bool names_its_keyspaces(const ast_statement *ast);
+
+static bool all_name_their_keyspaces(const ast_statements *all)
 {
-    bool found = false;
-    for (size_t i = 0; i < ARRAY_LEN(cl->unprepared); i++)
-        found |= cl->unprepared[i] == get_be64(id);
-    return found;
+    bool named = true;
+    for (uint32_t i = 0; i < all->n && named; i++)
+        named = names_its_keyspaces(all->at[i]);
+    return named;
 }
 
-void cql_client_note_unprepared(cql_client *cl, bytes id)
+/* Is it about rows, and does it mean the same in every keyspace? Its types and functions are looked
+ * up in the keyspaces of its tables. */
+static bool names_its_keyspaces(const ast_statement *ast)
 {
-    if (id.n < 8 || was_unprepared(cl, id.p))
-        return;
-    memmove(cl->unprepared + 1, cl->unprepared, sizeof cl->unprepared - sizeof *cl->unprepared);
-    cl->unprepared[0] = get_be64(id.p);
-}
-
-/* Is it about rows, and means the same in every keyspace? */
-static bool names_its_keyspaces(cql *q, const request *rq, const statement *s)
-{
-    statement *alone;
-    request quiet = *rq;
-    quiet.err = &(err_info){0};
-    bool of_rows = s->info.is_select || s->info.is_batchable || s->ast->kind == AST_BATCH ||
-                   s->ast->kind == AST_TRANSACTION;
-    if (!of_rows || statement_new(q, &quiet, "", s->ast->text, &alone) < 0)
+    switch (ast->kind) {
+    case AST_SELECT:
+        return ast->select->table.keyspace.p;
+    case AST_INSERT:
+        return ast->insert->table.keyspace.p;
+    case AST_UPDATE:
+        return ast->update->table.keyspace.p;
+    case AST_DELETE:
+        return ast->delete->table.keyspace.p;
+    case AST_TRUNCATE:
+        return ast->truncate->keyspace.p;
+    case AST_BATCH:
+        return all_name_their_keyspaces(&ast->batch->statements);
+    case AST_TRANSACTION:
+        for (uint32_t i = 0; i < ast->transaction->lets.n; i++)
+            if (!names_its_keyspaces(ast->transaction->lets.at[i].select))
+                return false;
+        return (!ast->transaction->select || names_its_keyspaces(ast->transaction->select)) &&
+               all_name_their_keyspaces(&ast->transaction->writes);
+    default:
         return false;
-    statement_unref(alone);
-    return true;
+    }
 }
 
-/* A client that prepares a statement again after a USE gets the id that it knows it by. Cassandra
- * leaves the keyspace out of the id of such a one; here that would change the ids that clients hold
- * while nodes are upgraded. */
-static void choose_id(cql *q, const request *rq, const cql_client *cl, statement *s)
+/* The keyspace whose id for this statement the client was last told is unknown; else `otherwise`.
+ * Overwrites the statement's id. */
+static const char *co_fn expected_keyspace(const unprepared_ids *told, statement *s,
+                                           const char *otherwise)
 {
-    make_id(s, s->keyspace);
-    if (!cl->unprepared[0] || was_unprepared(cl, s->info.id) || !names_its_keyspaces(q, rq, s))
-        return;
-    for (unsigned i = 0; i <= s->schema->n_keyspaces; i++) {
-        make_id(s, i ? s->schema->keyspaces[i - 1]->name : "");
-        if (was_unprepared(cl, s->info.id))
-            return;
+    const char *expected = otherwise;
+    unsigned latest = 0;
+    pace pace = {0};
+    for (unsigned i = 0; i < s->schema->n_keyspaces + 2 && latest < told->n; i++) {
+        const char *keyspace = i == 0   ? ""
+                               : i == 1 ? s->keyspace
+                                        : s->schema->keyspaces[i - 2]->name;
+        make_id(s, keyspace);
+        const unsigned rank = unprepared_ids_rank(told, prepared_id(s));
+        if (rank > latest) {
+            latest = rank;
+            expected = keyspace;
+        }
+        pace_yield(&pace, s->ast->text.n);
     }
-    make_id(s, s->keyspace);
+    return expected;
+}
+
+/* As in Cassandra, the session's keyspace is not part of the id of a statement that names its own.
+ * Releases before 0.5.0 include it. So does this node while one of them is in the ring, because
+ * some drivers compare the ids of all nodes, and for a client that prepares such an id again. */
+static void co_fn choose_id(cql *q, const request *rq, unprepared_ids *told, statement *s)
+{
+    const char *keyspace = s->keyspace;
+    if (names_its_keyspaces(s->ast)) {
+        if (coordinator_runs_0_5(q->c, rq->env))
+            keyspace = "";
+        if (told)
+            keyspace = expected_keyspace(told, s, keyspace);
+    }
+    make_id(s, keyspace);
+    if (told)
+        unprepared_ids_remove(told, prepared_id(s));
 }
 
 int cql_prepare(cql *q, request *rq, const cql_client *cl, bytes text, statement **ret)
@@ -310,7 +343,7 @@ int cql_prepare(cql *q, request *rq, const cql_client *cl, bytes text, statement
     int r = statement_new(q, rq, cl->keyspace, text, &s);
     if (r < 0)
         return r;
-    choose_id(q, rq, cl, s);
+    choose_id(q, rq, cl->unprepared, s);
     if (!keep_statement(q, s)) { /* an MD5 collision */
         make_strong_id(s, s->keyspace);
         keep_statement(q, s);

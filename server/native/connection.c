@@ -305,6 +305,7 @@ void co_fn native_serve(worker *w, stream *s, client_port port)
     native_connection c = {.worker = w, .stream = s, .base = {.native = true}};
     snprintf(c.peer, sizeof c.peer, "%s", stream_peer(s));
     c.of_ip = admission_load(w->node->admission, stream_peer_ip(s));
+    c.client.unprepared = &c.unprepared;
     co_event_init(&c.settled);
     list_init(&c.listening);
     co_event_init(&c.turn);
@@ -317,4 +318,5 @@ void co_fn native_serve(worker *w, stream *s, client_port port)
     buf_done(&c.deferred);
     buf_done(&c.unwrapped);
     buf_done(&c.startup);
+    unprepared_ids_done(&c.unprepared);
 }

@@ -36,6 +36,7 @@ typedef struct native_connection {
     co_event turn;   /* it has ended */
     native_compression compression;
     cql_client client;
+    unprepared_ids unprepared;
     buf startup;       /* the body of its STARTUP */
     uint64_t requests; /* so far */
     char peer[64];     /* "ip:port" */

@@ -248,6 +248,7 @@ static cql_client *client_of(native_call *r)
     if (!keyspace.p)
         return &r->c->client;
     cql_client *c = arena_new(r->rq->arena, cql_client);
+    c->unprepared = r->c->client.unprepared;
     snprintf(c->keyspace, sizeof c->keyspace, "%.*s", (int)keyspace.n, (const char *)keyspace.p);
     return c;
 }
@@ -509,8 +510,7 @@ __attribute__((cold)) static void answer_error(native_call *r)
     buf *out = native_output(r->c);
     const err_info *err = r->rq->err;
     if (err->code == ERR_UNPREPARED)
-        cql_client_note_unprepared(&r->c->client,
-                                   bytes_of(err->statement_id, err->statement_id_bytes));
+        unprepared_ids_add(&r->c->unprepared, bytes_of(err->statement_id, err->statement_id_bytes));
     if (err->code == ERR_RATE_LIMITED && r->c->knows_rate_limit_error)
         native_put_rate_limit_error(out, err);
     else
