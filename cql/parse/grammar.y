@@ -39,6 +39,7 @@ static void report_syntax_error(yyParser *yypParser, int token, bytes text);
 %token CHECK TIMEOUT.
 %token COMMIT END LET THEN TRANSACTION.
 %token BYPASS CACHE.
+%token AS_KEYWORD MARKER_COLON. /* AS and COLON where a name or a map key cannot be meant */
 %token QUOTED STRING INTEGER FLOAT BLOB UUID DURATION DURATION_WORD TTL_FN EXPR.
 %token LP RP LB RB LC RC COMMA SEMI COLON DOT RANGE QMARK EQ NE LT LE GT GE PLUSEQ MINUSEQ.
 %fallback IDENT
@@ -69,6 +70,9 @@ semis ::= semis SEMI.
 
 ident(A) ::= IDENT(T).   { A = parser_ident(p, T); }
 ident(A) ::= QUOTED(T).  { A = parser_quoted(p, T); }
+
+as ::= AS.
+as ::= AS_KEYWORD.
 
 %type name {ast_name}
 name(A) ::= ident(N).              { A = parser_name(NO_IDENT, N); }
@@ -134,6 +138,9 @@ literal(A) ::= marker(A).
 %type marker {const ast_term *}
 marker(A) ::= QMARK(T).          { A = parser_marker(p, T, BYTES_NULL); }
 marker(A) ::= COLON(C) ident(N). { A = parser_marker(p, span(C, N.raw), N.name); }
+marker(A) ::= hinted_marker(A).
+%type hinted_marker {const ast_term *}
+hinted_marker(A) ::= MARKER_COLON(C) ident(N). { A = parser_marker(p, span(C, N.raw), N.name); }
 
 %type int_value {const ast_term *}
 int_value(A) ::= INTEGER(T). { A = parser_literal(p, AST_INTEGER, T); }
@@ -170,7 +177,7 @@ simple(A) ::= LP(B) named_type(Y) RP simple(T). {
 simple(A) ::= LP(B) named_type(Y) RP MINUS(M) simple(T). {
     A = parser_typed(p, AST_TYPE_HINT, Y, parser_negative(p, M, T), span(B, T->raw));
 }
-simple(A) ::= CAST(B) LP term(T) AS named_type(Y) RP(E). {
+simple(A) ::= CAST(B) LP term(T) as named_type(Y) RP(E). {
     A = parser_typed(p, AST_CAST, Y, T, span(B, E));
 }
 simple(A) ::= ident(F) LP opt_terms(T) RP(E). {
@@ -236,10 +243,7 @@ sel_base(A) ::= LC(B) RC(E). {
 }
 sel_base(A) ::= LC(B) sels(T) RC(E).        { A = parser_items(p, AST_SET, T, span(B, E)); }
 sel_base(A) ::= LC(B) sel_entries(T) RC(E). { A = parser_select_map(p, T, span(B, E)); }
-sel_base(A) ::= LP(B) generic_type(Y) RP sel_hinted(T). {
-    A = parser_typed(p, AST_TYPE_HINT, Y, T, span(B, T->raw));
-}
-sel_base(A) ::= sel_parens(Y) sel_hinted_by_name(T). { A = parser_hint(p, Y, T); }
+sel_base(A) ::= sel_hint(A).
 sel_base(A) ::= ident(K) DOT ident(F). {
     A = parser_field(p, parser_column(p, K), F);
 }
@@ -281,9 +285,15 @@ sel_call(A) ::= MAXWRITETIME(B) LP sel(T) RP(E). {
     A = parser_unary(p, AST_MAXWRITETIME, T, span(B, E));
 }
 sel_call(A) ::= TTL_FN(B) LP sel(T) RP(E).       { A = parser_unary(p, AST_TTL, T, span(B, E)); }
-sel_call(A) ::= CAST(B) LP sel(T) AS named_type(Y) RP(E). {
+sel_call(A) ::= CAST(B) LP sel(T) as named_type(Y) RP(E). {
     A = parser_typed(p, AST_CAST, Y, T, span(B, E));
 }
+
+%type sel_hint {const ast_term *}
+sel_hint(A) ::= LP(B) generic_type(Y) RP sel_hinted(T). {
+    A = parser_typed(p, AST_TYPE_HINT, Y, T, span(B, T->raw));
+}
+sel_hint(A) ::= sel_parens(Y) sel_hinted_by_name(T). { A = parser_hint(p, Y, T); }
 
 /* What may follow a type in parentheses. A bare `(name)` could be a column as well: then '[' and
  * '-' belong to the column. */
@@ -294,7 +304,9 @@ sel_hinted(A) ::= LB(B) opt_sels(T) RB(E). { A = parser_items(p, AST_LIST, T, sp
 sel_hinted_by_name(A) ::= constant(A).
 sel_hinted_by_name(A) ::= NULL(T).  { A = parser_literal(p, AST_NULL, T); }
 sel_hinted_by_name(A) ::= QMARK(T). { A = parser_marker(p, T, BYTES_NULL); }
+sel_hinted_by_name(A) ::= hinted_marker(A).
 sel_hinted_by_name(A) ::= sel_parens(A).
+sel_hinted_by_name(A) ::= sel_hint(A).
 sel_hinted_by_name(A) ::= LC(B) RC(E). { A = parser_items(p, AST_MAP, (ast_terms){0}, span(B, E)); }
 sel_hinted_by_name(A) ::= LC(B) sels(T) RC(E). {
     A = parser_items(p, AST_SET, T, span(B, E));
@@ -315,7 +327,7 @@ sub(A) ::= RANGE term(T).          { A.from = NULL; A.to = T; A.slice = true; }
 
 %type selector {ast_selector}
 selector(A) ::= sel(T).             { A = (ast_selector){T, NO_IDENT}; }
-selector(A) ::= sel(T) AS ident(N). { A = (ast_selector){T, N}; }
+selector(A) ::= sel(T) as ident(N). { A = (ast_selector){T, N}; }
 %type selectors {ast_selectors}
 %type select_list {ast_selectors}
 selectors(A) ::= selector(S).                    { A = (ast_selectors){0}; push(p, &A, S); }
@@ -1307,6 +1319,7 @@ static bool is_optional(int token)
     case TK_COMMA: case TK_DOT: case TK_LB: case TK_PLUS: case TK_MINUS: case TK_STAR:
     case TK_SLASH: case TK_PERCENT: case TK_AND: case TK_AS: case TK_USING: case TK_IF:
     case TK_SEMI: case TK_RANGE: case TK_STATIC: case TK_MASKED: case TK_LIKE:
+    case TK_AS_KEYWORD: case TK_MARKER_COLON:
         return true;
     default:
         return false;

@@ -310,10 +310,20 @@ static bool is_comparison(int token)
            token == TK_GE || token == TK_IN || token == TK_LB || token == TK_DOT;
 }
 
+static bool is_name(int token)
+{
+    return token == TK_IDENT || token == TK_QUOTED || token == TK_DURATION_WORD ||
+           is_unreserved(token);
+}
+
 /* These words are names or keywords by what follows them. */
 static int settle_token(parser *p, int token)
 {
     switch (token) {
+    case TK_AS: /* `(a) AS x` has an alias; `(int) as` and `(int) as AS x` select a column */
+        return p->last_token == TK_RP && peek_token(p) != TK_AS && is_name(peek_token(p))
+                   ? TK_AS_KEYWORD
+                   : token;
     case TK_COUNT:
     case TK_WRITETIME:
     case TK_MAXWRITETIME:
@@ -363,9 +373,13 @@ int parser_next(parser *p, bytes *ret_text)
     } else {
         token = checked_next(p, ret_text);
     }
-    if (!is_unreserved(token))
-        return token;
-    return settle_token(p, token);
+    if (is_unreserved(token))
+        token = settle_token(p, token);
+    else if (token == TK_COLON && p->last_token == TK_RP && !p->open_braces)
+        token = TK_MARKER_COLON; /* `(int) :x`; but `{(a): x}` is a map */
+    p->open_braces += (token == TK_LC) - (token == TK_RC);
+    p->last_token = token;
+    return token;
 }
 
 /* ---- entry ---- */

@@ -52,6 +52,8 @@ typedef struct parser {
         bytes text;
     } recent[4]; /* the last tokens of the lexer, by n_tokens modulo 4 */
     unsigned n_tokens;
+    int last_token;  /* that the grammar was given */
+    int open_braces; /* up to that token */
     ast_list(bytes) markers;
     ast_statement *statement;
     parser_options *options;      /* of the WITH being read */
