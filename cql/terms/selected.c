@@ -14,6 +14,8 @@ const term *term_of_column(compiler *c, const column *col)
 
 static bool takes_its_type(const ast_term *t)
 {
+    if (t->kind == AST_TUPLE && t->items.n == 1) /* mere parentheses */
+        return takes_its_type(t->items.at[0]);
     return t->kind <= AST_UDT;
 }
 
