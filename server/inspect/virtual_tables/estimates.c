@@ -22,25 +22,30 @@ static void add_range(virtual_rows *v, bytes left, bytes right, owned_ranges *to
                                     token_share(p, left, right)};
 }
 
-/* The ranges that end at a token of this node. dc: consider only the tokens of this data center, or
- * NULL. A range that wraps around is split in two. */
-static owned_ranges primary_ranges(virtual_rows *v, const char *dc)
+/* The ranges whose first replica is this node, by a keyspace's replication. Without one: the ranges
+ * that end at a token of this node, in the ring of its data center's tokens. A range that wraps
+ * around is split in two. */
+static owned_ranges co_fn primary_ranges(virtual_rows *v, const replication *rep)
 {
     const ring *r = v->ring;
     bytes lowest = token_minimum(r->partitioner), before = lowest;
     owned_ranges all = {0};
-    bool last_is_ours = false, first_is_ours = false, first = true;
+    bool first_is_ours = false, first = true;
     for (unsigned i = 0; i < r->n_tokens; i++) {
         const ring_token *t = &r->tokens[i];
-        if (dc && strcmp(r->endpoints[t->endpoint].dc, dc))
+        if (!rep && strcmp(r->endpoints[t->endpoint].dc, r->endpoints[r->local].dc))
             continue;
-        last_is_ours = t->endpoint == r->local;
-        if (last_is_ours)
+        uint16_t replicas[RING_NODES_MAX];
+        const bool is_ours =
+            rep ? ring_replicas(r, rep, t->token, replicas) && replicas[0] == r->local
+                : t->endpoint == r->local;
+        if (is_ours)
             add_range(v, before, t->token, &all);
         if (first)
-            first_is_ours = last_is_ours;
+            first_is_ours = is_ours;
         first = false;
         before = t->token;
+        pace_yield(&v->x->pace, 0);
     }
     if (first_is_ours) /* the first token also owns the range after the last */
         add_range(v, before, lowest, &all);
@@ -77,40 +82,35 @@ static void put_ranges(virtual_rows *v, const char *keyspace, const char *type,
     }
 }
 
-static bool is_estimated(const virtual_rows *v, const keyspace *ks, double *ret_owned)
-{
-    const replication *rep;
-    if (ks->virtual_ || !virtual_wants(v, ks->name) || keyspace_replication(ks, &rep, NULL) < 0 ||
-        rep->strategy == STRATEGY_LOCAL)
-        return false;
-    *ret_owned = ring_ownership(v->ring, rep, v->ring->local);
-    return true;
-}
-
-static void put_estimates(virtual_rows *v, const char *type, const owned_ranges *ranges)
+/* local: the primary ranges within the data center, for table_estimates; NULL for size_estimates.
+ */
+static void co_fn put_estimates(virtual_rows *v, const owned_ranges *local)
 {
     const schema *s = v->schema;
-    double owned;
     for (unsigned k = 0; k < s->n_keyspaces; k++) {
-        if (!is_estimated(v, s->keyspaces[k], &owned))
+        const keyspace *ks = s->keyspaces[k];
+        const replication *rep;
+        if (ks->virtual_ || !virtual_wants(v, ks->name) ||
+            keyspace_replication(ks, &rep, NULL) < 0 || rep->strategy == STRATEGY_LOCAL)
             continue;
+        const double owned = ring_ownership(v->ring, rep, v->ring->local);
+        const owned_ranges primary = primary_ranges(v, rep);
         for (unsigned i = s->first[k]; i < s->first[k + 1]; i++) {
             table_estimate estimate = estimate_of(v, s->tables[i], owned);
-            put_ranges(v, s->keyspaces[k]->name, type, ranges, &estimate);
+            put_ranges(v, ks->name, local ? "primary" : NULL, &primary, &estimate);
+            if (local)
+                put_ranges(v, ks->name, "local_primary", local, &estimate);
         }
     }
 }
 
-void fill_size_estimates(virtual_rows *v)
+void co_fn fill_size_estimates(virtual_rows *v)
 {
-    owned_ranges ranges = primary_ranges(v, NULL);
-    put_estimates(v, NULL, &ranges);
+    put_estimates(v, NULL);
 }
 
-void fill_table_estimates(virtual_rows *v)
+void co_fn fill_table_estimates(virtual_rows *v)
 {
-    owned_ranges ranges = primary_ranges(v, NULL);
-    put_estimates(v, "primary", &ranges);
-    ranges = primary_ranges(v, v->ring->endpoints[v->ring->local].dc);
-    put_estimates(v, "local_primary", &ranges);
+    const owned_ranges local = primary_ranges(v, NULL);
+    put_estimates(v, &local);
 }
