@@ -23,6 +23,8 @@ typedef struct statement statement;
 
 cql *cql_new(coordinator *c, size_t prepared_cache_bytes);
 cql *cql_free(cql *q);
+/* Discards what clients wrote to system.size_estimates and system.table_estimates. */
+void cql_refresh_size_estimates(cql *q);
 /* What becomes of a write that would expire after the last time that can be stored. */
 typedef enum overflow_policy { OVERFLOW_REJECT, OVERFLOW_CAP, OVERFLOW_CAP_NOWARN } overflow_policy;
 /* Over a warning's threshold the client (cql_result.warnings) and the log hear of it; over a

@@ -10,6 +10,7 @@
 #include "cql/select/select.h"
 #include "cql/statement/guards.h"
 #include "cql/statement/shape.h"
+#include "cql/system/written_rows.h"
 #include "cql/terms/timeout.h"
 #include "cql/transaction.h"
 
@@ -131,7 +132,9 @@ static int co_fn execute_plan(exec *x, cql_result *ret)
     case AST_USE:
         return execute_use(x, s->ast->use, ret);
     case AST_TRUNCATE:
-        return coordinate_truncate(x->q->c, &x->rq, s->truncate);
+        return s->truncate->flags & TABLE_VIRTUAL
+                   ? written_rows_truncate(x, s->truncate)
+                   : coordinate_truncate(x->q->c, &x->rq, s->truncate);
     case AST_DESCRIBE:
         return execute_describe(x, s->ast->describe, ret);
     default:

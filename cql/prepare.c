@@ -10,6 +10,7 @@
 #include "cql/schema/ddl.h"
 #include "cql/select/select.h"
 #include "cql/statement/shape.h"
+#include "cql/system/written_rows.h"
 #include "cql/terms/column_masks.h"
 #include "cql/terms/timeout.h"
 #include "cql/thrift_ids.h"
@@ -24,6 +25,7 @@ cql *cql_new(coordinator *c, size_t prepared_cache_bytes)
     cql *q = xzalloc_apart(sizeof *q);
     q->c = c;
     q->auth = auth_new();
+    q->written = written_rows_new();
     q->limits = cql_limits_default;
     q->by_id = prepared_cache_new(prepared_cache_bytes);
     q->by_thrift_id = prepared_cache_new(prepared_cache_bytes / 2);
@@ -37,6 +39,7 @@ cql *cql_free(cql *q)
     prepared_cache_free(q->by_id);
     prepared_cache_free(q->by_thrift_id);
     auth_free(q->auth);
+    written_rows_free(q->written);
     free(q);
     return NULL;
 }

@@ -2,6 +2,7 @@
 #include "cql/modify/batch.h"
 
 #include "cql/statement/transact.h"
+#include "cql/system/written_rows.h"
 
 int batch_content_add(batch_content *content, const modify_plan *p, err_info *err)
 {
@@ -11,6 +12,10 @@ int batch_content_add(batch_content *content, const modify_plan *p, err_info *er
     else
         content->others++;
     content->conditional += modify_is_conditional(p);
+    content->virtuals += (p->table->flags & TABLE_VIRTUAL) != 0;
+    if (content->virtuals && content->virtuals != content->others)
+        return err_set(err, ERR_INVALID,
+                       "Mutations for virtual and regular tables cannot exist in the same batch");
     if (type == BATCH_COUNTER && content->others)
         return err_set(err, ERR_INVALID, "Cannot include non-counter statement in a counter batch");
     if (content->counters && content->others)
@@ -202,6 +207,8 @@ static int co_fn write_gathered(gatherer *g, exec *x, write_kind kind)
         list[i] = &g->all[i]->m;
         in[i] = modify_keyspace(g->all[i]->plan);
     }
+    if (g->n && g->all[0]->plan->table->flags & TABLE_VIRTUAL)
+        return written_rows_add(x, &w);
     return g->n ? coordinate_write(x->q->c, &x->rq, &w) : 0;
 }
 

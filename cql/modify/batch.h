@@ -19,7 +19,7 @@ unsigned batch_key_markers(const batch_plan *p, arena *a, const uint16_t **ret);
 typedef struct batch_content {
     batch_type type;
     bool has_timestamp; /* the batch itself */
-    unsigned counters, others, conditional;
+    unsigned counters, others, conditional, virtuals;
 } batch_content;
 int batch_content_add(batch_content *content, const modify_plan *p, err_info *err);
 

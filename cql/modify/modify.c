@@ -4,6 +4,7 @@
 #include "cql/statement/expiry.h"
 #include "cql/statement/guards.h"
 #include "cql/statement/transact.h"
+#include "cql/system/written_rows.h"
 #include "cql/where/pivot.h"
 #include "model/row/raw_clustering.h"
 
@@ -428,5 +429,6 @@ int co_fn execute_modify(exec *x, const modify_plan *p, cql_result *ret)
     w.keyspaces = in;
     w.n = ms.n;
     w.kind = table_is_counter(p->table) ? WRITE_COUNTER : WRITE_SIMPLE;
-    return coordinate_write(x->q->c, &x->rq, &w);
+    return p->table->flags & TABLE_VIRTUAL ? written_rows_add(x, &w)
+                                           : coordinate_write(x->q->c, &x->rq, &w);
 }

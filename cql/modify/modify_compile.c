@@ -72,7 +72,8 @@ static void plan_finish(modify_plan *p)
         drop_repeated_deletions(p);
     p->plain = p->where.key_single && p->target == TARGET_ROWS && !p->n_static_ops &&
                (p->where.row_exact || p->table->n_clustering == 0);
-    p->plain &= p->condition == IF_NONE && !p->table->pivot_of;
+    p->plain &=
+        p->condition == IF_NONE && !p->table->pivot_of && !(p->table->flags & TABLE_VIRTUAL);
     p->if_row = p->target == TARGET_ROWS || p->if_regulars ||
                 (p->table->n_clustering == 0 && !table_is_static_compact(p->table));
     for (unsigned i = 0; i < p->n_ops; i++)
@@ -404,6 +405,9 @@ int compile_modify(compiler *c, const ast_statement *ast, const modify_plan **re
     int r = compile_change(c, ast, ret);
     if (r < 0 && c->as_stored)
         r = compile_change(c, ast, ret);
+    if (r == 0 && (*ret)->condition != IF_NONE && (*ret)->table->flags & TABLE_VIRTUAL)
+        return err_set(c->rq.err, ERR_INVALID,
+                       "Conditional updates are not supported by virtual tables");
     return r < 0 ? r : check_pivot(c, *ret);
 }
 

@@ -1,6 +1,7 @@
 /* Names in statements, looked up in the schema snapshot. */
 #include "cql/statement/compiler.h"
 #include "cql/statement/exec.h"
+#include "cql/system/written_rows.h"
 #include "model/cdc/log_table.h"
 
 const char *table_text(const table *t, arena *a)
@@ -34,7 +35,7 @@ int compile_table(compiler *c, const ast_name *name, const table **ret)
 int compile_writable_table(compiler *c, const ast_name *name, const table **ret)
 {
     int r = compile_table(c, name, ret);
-    if (r < 0)
+    if (r < 0 || written_rows_accepts(*ret))
         return r;
     if (keyspace_is_local((*ret)->keyspace) || ((*ret)->flags & TABLE_VIRTUAL))
         return err_set(c->rq.err, ERR_UNAUTHORIZED, "%s keyspace is not user-modifiable.",

@@ -36,7 +36,8 @@ struct cql {
     estimated_histogram batch_partitions[BATCH_COUNTER + 1]; /* shared */
     cql_limits limits;
     virtual_fn *(*find_view)(const char *table);
-    void *around;                       /* for what it finds */
+    void *around; /* for what it finds */
+    struct written_rows *written;
     _Atomic int64_t unlogged_warned_us; /* when the log was last told of a wide unlogged batch */
     _Atomic int64_t capped_warned_us;   /* likewise, of a capped expiry */
     _Atomic int64_t last_timestamp_us __attribute__((aligned(64))); /* all write to it */

@@ -1,6 +1,7 @@
 /* Reads of virtual tables: rows from a provider, in ring order, cut to what was asked. */
 #include "cql/system/virtual.h"
 #include "base/alloc.h"
+#include "cql/system/written_rows.h"
 
 /* ---- building ---- */
 
@@ -197,6 +198,7 @@ int co_fn virtual_read(exec *x, const table *t, const read_command *cmd, arena *
     v.ring = coordinator_ring(x->q->c, x->rq.env);
     if (fn)
         fn(&v);
+    written_rows_merge(&v);
     unsigned n = pick_rows(&v, cmd, &rows);
     read_result *r = arena_new(a, read_result);
     r->partitions = arena_array(a, partition, n + 1);

@@ -37,6 +37,12 @@ int co_fn admin_forget_auth(admin_request *q)
     return 0;
 }
 
+int co_fn admin_refresh_estimates(admin_request *q)
+{
+    cql_refresh_size_estimates(q->node->cql);
+    return 0;
+}
+
 /* There is no counter cache. */
 int co_fn admin_cache_capacity(admin_request *q)
 {

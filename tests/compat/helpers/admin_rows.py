@@ -32,7 +32,7 @@ ROWS = {
         compaction/stop decommission drain flush garbagecollect gossip/disable gossip/enable hints/truncate join
         keycache/clear load move rebuild rebuild_index recompress removenode removenode/force repair
         repair/cancel rowcache/clear scrub snapshot snapshot/clear ssl/reload stop thrift/disable thrift/enable
-        compact/force seeds/reload upgradesstables verify'''),
+        compact/force estimates/refresh seeds/reload upgradesstables verify'''),
 }
 
 
