@@ -22,33 +22,38 @@ static void add_range(virtual_rows *v, bytes left, bytes right, owned_ranges *to
                                     token_share(p, left, right)};
 }
 
-/* The ranges whose first replica is this node, by a keyspace's replication. Without one: the ranges
- * that end at a token of this node, in the ring of its data center's tokens. A range that wraps
- * around is split in two. */
-static owned_ranges co_fn primary_ranges(virtual_rows *v, const replication *rep)
+static bool holds_replicas(const replication *rep, const endpoint *e)
+{
+    return (rep->strategy == STRATEGY_NETWORK_TOPOLOGY ? replication_in_dc(rep, e->dc)
+                                                       : rep->factor) > 0;
+}
+
+/* The ranges whose first replica, going clockwise, is this node. rep NULL: the ranges that end at a
+ * token of this node, in the ring of its data center's tokens. A range that wraps around is split
+ * in two. */
+static owned_ranges primary_ranges(virtual_rows *v, const replication *rep)
 {
     const ring *r = v->ring;
     bytes lowest = token_minimum(r->partitioner), before = lowest;
     owned_ranges all = {0};
-    bool first_is_ours = false, first = true;
+    bool first_is_ours = false;
+    unsigned next = 0; /* the first token whose range has no owner yet */
     for (unsigned i = 0; i < r->n_tokens; i++) {
-        const ring_token *t = &r->tokens[i];
-        if (!rep && strcmp(r->endpoints[t->endpoint].dc, r->endpoints[r->local].dc))
+        const endpoint *e = &r->endpoints[r->tokens[i].endpoint];
+        if (rep ? !holds_replicas(rep, e) : strcmp(e->dc, r->endpoints[r->local].dc) != 0)
             continue;
-        uint16_t replicas[RING_NODES_MAX];
-        const bool is_ours =
-            rep ? ring_replicas(r, rep, t->token, replicas) && replicas[0] == r->local
-                : t->endpoint == r->local;
-        if (is_ours)
-            add_range(v, before, t->token, &all);
-        if (first)
+        const bool is_ours = r->tokens[i].endpoint == r->local;
+        if (next == 0)
             first_is_ours = is_ours;
-        first = false;
-        before = t->token;
-        pace_yield(&v->x->pace, 0);
+        for (next = rep ? next : i; next <= i; before = r->tokens[next++].token)
+            if (is_ours)
+                add_range(v, before, r->tokens[next].token, &all);
     }
-    if (first_is_ours) /* the first token also owns the range after the last */
-        add_range(v, before, lowest, &all);
+    if (!first_is_ours)
+        return all;
+    for (; rep && next < r->n_tokens; before = r->tokens[next++].token)
+        add_range(v, before, r->tokens[next].token, &all);
+    add_range(v, before, lowest, &all);
     return all;
 }
 
@@ -84,7 +89,7 @@ static void put_ranges(virtual_rows *v, const char *keyspace, const char *type,
 
 /* local: the primary ranges within the data center, for table_estimates; NULL for size_estimates.
  */
-static void co_fn put_estimates(virtual_rows *v, const owned_ranges *local)
+static void put_estimates(virtual_rows *v, const owned_ranges *local)
 {
     const schema *s = v->schema;
     for (unsigned k = 0; k < s->n_keyspaces; k++) {
@@ -104,12 +109,12 @@ static void co_fn put_estimates(virtual_rows *v, const owned_ranges *local)
     }
 }
 
-void co_fn fill_size_estimates(virtual_rows *v)
+void fill_size_estimates(virtual_rows *v)
 {
     put_estimates(v, NULL);
 }
 
-void co_fn fill_table_estimates(virtual_rows *v)
+void fill_table_estimates(virtual_rows *v)
 {
     const owned_ranges local = primary_ranges(v, NULL);
     put_estimates(v, &local);

@@ -1,4 +1,7 @@
 """SELECT: selectors, aggregates, GROUP BY and pages."""
+import pytest
+from cassandra import InvalidRequest
+from cassandra.protocol import SyntaxException
 from cassandra.query import SimpleStatement
 
 import cql_session
@@ -67,3 +70,31 @@ def test_a_type_stands_before_any_call(session):
     session.execute('INSERT INTO hinted (k, v) VALUES (1, 2) USING TIMESTAMP 5')
     ask = 'SELECT (blob) count(*), (bigint) writetime(v), (text) cast(v AS text) FROM hinted'
     assert rows(session.execute(ask)) == [(bytes(7) + b'\1', 5, '2')]
+
+
+def test_parentheses_in_selectors(session):
+    session.execute('CREATE TABLE nested (k int PRIMARY KEY, a int, b int, "as" int)')
+    session.execute('INSERT INTO nested (k, a, b, as) VALUES ((1), (1 + 1), -(2 - 5), (int) (4))')
+    for selector, value in [('(a + b)', 5), ('(a)', 2), ('((a))', 2), ('(a, b)', (2, 3)), ('2 * (a + b)', 10), ('-(a + b)', -5),
+                            ('(-a)', -2), ('a - (b - a)', 1), ('(int)(a + b)', 5), ('(int)(int)1', 1), ('(int)as', 4),
+                            ('(tuple<int>)(a)', (2,)), ('(tuple<int>)(tuple<int>)(a)', (2,)), ('cast((a + b) as text)', '5'),
+                            ('system.abs((a - b))', 1), ('(system.max(a) + system.min(b))', 5), ('(map<int, int>){(a): b}', {2: 3})]:
+        for alias, name in ('', selector), (' AS x', 'x'), (' AS "X"', 'X'), (' as key', 'key'):
+            found = session.execute(f'SELECT {selector}{alias} FROM nested')
+            assert (found.column_names, rows(found)) == ([name], [(value,)])
+    assert session.execute('SELECT max(a) AS as FROM nested').column_names == ['as']
+    assert rows(session.execute('SELECT JSON (a + b) AS x, (a) AS y FROM nested')) == [('{"x": 5, "y": 2}',)]
+    hinted = session.prepare('SELECT (int) :x AS x, (a + (int) :y) AS y, (list<int>) :z FROM nested WHERE k = (int) :k')
+    assert rows(session.execute(hinted, {'x': 7, 'y': 8, 'z': [9], 'k': 1})) == [(7, 10, [9])]
+    with pytest.raises(InvalidRequest, match='Undefined column name nope'):
+        session.execute('SELECT (a + nope) AS x FROM nested')
+
+
+@pytest.mark.parametrize('before, after', [('(', ')'), ('(int)', ''), ('-(', ')'), ('abs((', '))'), ('(int) (', ' + 0)')])
+def test_parentheses_have_a_bounded_depth(session, before, after):
+    def select(depth):
+        return rows(session.execute(f'SELECT {before * depth} (int) 1 {after * depth} AS x FROM system.local'))
+
+    assert select(12) == [(1,)]
+    with pytest.raises(SyntaxException, match='nested too deeply'):
+        select(10000)

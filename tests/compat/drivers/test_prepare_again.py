@@ -1,10 +1,20 @@
 """A driver prepares a statement again after the node has forgotten it."""
+import hashlib
+import struct
+
 import pytest
+from cassandra.policies import ConstantReconnectionPolicy
 
 import cql_session
+import wire
+from conftest import require_program
 from cql_session import rows
+from monitor_client import eventually
+from releases import with_release
+from test_ring import Ring, make_table
 
 session = cql_session.session
+UNPREPARED = b'\0\0\x25\0'
 
 
 def test_a_statement_is_prepared_again_under_its_id_after_use(session):
@@ -26,3 +36,137 @@ def test_a_statement_is_prepared_again_under_its_id_after_use(session):
     with pytest.raises(Exception, match='ID mismatch|keyspace'):  # it would mean another table
         session.execute(bare, [1])
     assert bare.query_id not in listed()
+
+
+def md5(keyspace, text):
+    return hashlib.md5((keyspace + text).encode()).digest()
+
+
+def string(text, size='H'):
+    return struct.pack('>' + size, len(text)) + text.encode()
+
+
+def prepare(connection, text):
+    connection.send(wire.frame(wire.PREPARE, string(text, 'I')))
+    opcode, _, body = connection.answer()
+    assert opcode == wire.RESULT, body
+    return body[6:22]
+
+
+def is_known(connection, statement_id):
+    connection.send(wire.frame(wire.EXECUTE, b'\0\x10' + statement_id + b'\0\1\0'))
+    opcode, _, body = connection.answer()
+    assert opcode == wire.RESULT or body[:4] == UNPREPARED, body
+    return opcode == wire.RESULT
+
+
+@pytest.mark.parametrize('version', [4, 5])
+def test_one_id_whatever_use_came_between(node, session, version):
+    session.execute(f'CREATE TABLE used{version} (p int PRIMARY KEY, v int)')
+    session.execute(f'INSERT INTO used{version} (p, v) VALUES (1, 2)')
+    text = f'SELECT v FROM more.used{version} WHERE p = ?'
+    with cql_session.connect(node, version) as cluster:
+        s = cluster.connect()
+        statements = [s.prepare(text)]
+        s.execute('USE more')
+        statements.append(s.prepare(text))
+        s.execute('USE system')
+        for added in 'ab':
+            s.execute(f'ALTER TABLE more.used{version} ADD {added} int')
+            assert [rows(s.execute(statement, [1])) for statement in statements] == [[(2,)]] * 2
+            statements.reverse()
+    assert {statement.query_id for statement in statements} == {md5('', text)}
+
+
+def test_the_keyspace_is_part_of_the_id_only_where_it_matters(session):
+    session.execute("CREATE TABLE ids (k int PRIMARY KEY) WITH transactional_mode = 'full'")
+    write, read = 'INSERT INTO {}ids (k) VALUES (1)', 'SELECT * FROM {}ids WHERE k = 1'
+    for form in [read, write, 'DELETE FROM {}ids WHERE k = 1', 'TRUNCATE {}ids',
+                 f'BEGIN BATCH {write.format("more.")}; {write} APPLY BATCH',
+                 f'BEGIN TRANSACTION LET a = ({read}); {write.format("more.")}; COMMIT TRANSACTION',
+                 f'BEGIN TRANSACTION {read}; COMMIT TRANSACTION', f'BEGIN TRANSACTION {write}; COMMIT TRANSACTION']:
+        assert session.prepare(form.format('more.')).query_id == md5('', form.format('more.'))
+        assert session.prepare(form.format('')).query_id == md5('more', form.format(''))
+    assert session.prepare('DROP TABLE more.ids').query_id == md5('more', 'DROP TABLE more.ids')
+
+
+def test_ids_of_earlier_releases_are_given_to_the_client_that_holds_them(node, session):
+    """They include the session's keyspace. A driver prepares once for each error, with many requests in flight."""
+    texts = [f'SELECT key FROM system.local LIMIT {n}' for n in range(1, 201)]
+    with wire.Connection(node) as c, wire.Connection(node) as other:
+        assert not any(is_known(c, md5('more', text)) for text in texts * 2)
+        assert prepare(other, texts[0]) == md5('', texts[0])
+        assert [prepare(c, text) for text in texts * 2] == [md5('more', text) for text in texts * 2]
+        assert all(is_known(other, md5('more', text)) for text in texts)
+        assert [prepare(c, text) for text in texts] == [md5('', text) for text in texts]
+
+
+def test_the_latest_unknown_id_is_given_first(node, session):
+    text = 'SELECT rack FROM system.local LIMIT 7'
+    held = [md5(keyspace, text) for keyspace in ('more', '', 'system')]
+    with wire.Connection(node) as c:
+        assert not any(is_known(c, statement_id) for statement_id in held)
+        assert [prepare(c, text) for _ in held] == held[::-1]
+
+
+def test_a_connection_remembers_a_limited_number_of_unknown_ids(node, session):
+    texts = [f'SELECT tokens FROM system.local LIMIT {n}' for n in range(1, 1026)]
+    with wire.Connection(node) as c:
+        assert not any(is_known(c, md5('more', text)) for text in texts)
+        assert [prepare(c, text) for text in texts[:2]] == [md5('', texts[0]), md5('more', texts[1])]
+
+
+def test_an_earlier_id_for_a_request_that_carries_a_keyspace(node, session):
+    text = 'SELECT host_id FROM system.local LIMIT 7'
+    with wire.CheckedConnection(node) as c:
+        c.send(wire.checked(wire.frame(wire.EXECUTE, (b'\0\x10' + md5('more', text)) * 2 + b'\0\1' + bytes(4), version=5)))
+        assert c.answer()[2][:4] == UNPREPARED
+        c.send(wire.checked(wire.frame(wire.PREPARE, string(text, 'I') + b'\0\0\0\1' + string('more'), version=5)))
+        assert c.answer()[2][6:22] == md5('more', text)
+
+
+@with_release('0.3.0', '0.4.0')
+def test_ids_across_a_rolling_upgrade(earlier):
+    text = 'SELECT v FROM ks.t WHERE k = 1'
+    ring = Ring(2)
+
+    def ids():
+        """Of each node. Some drivers fail unless they are equal."""
+        found = set()
+        for node in ring.nodes:
+            with wire.Connection(node) as c:
+                c.ask('USE ks')
+                found.add(prepare(c, text))
+        return found
+
+    def run_everywhere(statements):
+        for host in cluster.metadata.all_hosts():
+            eventually(lambda: host.is_up and host in s.get_pool_state())
+            for statement in statements:
+                assert rows(s.execute(statement, host=host)) == [(2,)]
+
+    try:
+        for node in ring.nodes:
+            node.path = earlier
+        ring.start()
+        with ring.cluster(reconnection_policy=ConstantReconnectionPolicy(0.2, None), idle_heartbeat_interval=1) as cluster:
+            s = cluster.connect()
+            make_table(s)
+            s.execute('INSERT INTO ks.t (k, v) VALUES (1, 2)')
+            s.set_keyspace('ks')
+            held = [s.prepare(text)]
+            for node in ring.nodes:
+                assert ids() == {md5('ks', text)}
+                node.stop()
+                eventually(lambda: not cluster.metadata.get_host(node.host).is_up)
+                node.path = require_program()
+                node.start()
+                ring.wait_states({'UN': 2})
+                run_everywhere(held)
+            eventually(lambda: ids() == {md5('', text)})
+            held.append(s.prepare(text))
+            s.execute('USE system')
+            s.execute('ALTER TABLE ks.t ADD w int')
+            run_everywhere(held)
+    finally:
+        ring.remove()

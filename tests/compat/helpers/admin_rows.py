@@ -20,7 +20,7 @@ ROWS = {
         gossipinfo hints histograms history info latencies netstats overview rangekeysample reference removenode
         repair repaired repairs ring settings snapshots sstables status tablehistory tables timeout tpstats version
         viewbuilds samples/jobs''')
-    | api('POST', 'samples'),
+    | api('POST', 'estimates/refresh samples'),
     'MODIFY': api('POST', '''
         audit/disable audit/enable
         backup/disable backup/enable binary/old/disable binary/old/enable cache/capacity cache/save
@@ -32,7 +32,7 @@ ROWS = {
         compaction/stop decommission drain flush garbagecollect gossip/disable gossip/enable hints/truncate join
         keycache/clear load move rebuild rebuild_index recompress removenode removenode/force repair
         repair/cancel rowcache/clear scrub snapshot snapshot/clear ssl/reload stop thrift/disable thrift/enable
-        compact/force estimates/refresh seeds/reload upgradesstables verify'''),
+        compact/force seeds/reload upgradesstables verify'''),
 }
 
 

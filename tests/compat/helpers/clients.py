@@ -105,6 +105,7 @@ def python2_program(name, package):
 # The package of Debian 12, found under DEBIAN_GO; the newest of the old name; that of the new name.
 GOCQL = ('debian', 'github.com/gocql/gocql@v1.7.0',
          'github.com/apache/cassandra-gocql-driver/v2@v2.1.2')
+SCYLLA_GOCQL = 'github.com/scylladb/gocql@v1.18.3'  # replaces the module of the old name
 DEBIAN_GO = pathlib.Path('/usr/share/gocode')
 
 
@@ -131,8 +132,11 @@ def _go_build(name, driver):
     else:
         (home / 'go.mod').write_text('module customers\n\ngo 1.19\n')
         env = dict(os.environ, GOFLAGS='-mod=mod -buildvcs=false', GOTOOLCHAIN='local')
+    if driver == SCYLLA_GOCQL:
+        package = 'github.com/gocql/gocql'
+        (home / 'go.mod').write_text(f"module customers\n\ngo 1.25.0\n\nreplace {package} => {driver.replace('@', ' ')}\n")
     (home / 'main.go').write_text(_go_source(source.read_text(), package))
-    reason = driver != 'debian' and _fetch(['go', 'get', driver], driver, cwd=home, env=env)
+    reason = driver != 'debian' and _fetch(['go', 'get', package if driver == SCYLLA_GOCQL else driver], driver, cwd=home, env=env)
     if not reason:
         subprocess.run(['go', 'build', '-o', str(binary), 'main.go'], check=True, cwd=home,
                        env=env)
@@ -144,6 +148,8 @@ def go_program(name, driver):
         pytest.skip('go is not installed')
     if driver == 'debian' and not (DEBIAN_GO / 'src/github.com/gocql/gocql').is_dir():
         pytest.skip('golang-github-gocql-gocql-dev is not installed')
+    if driver == SCYLLA_GOCQL and int(re.search(rb'go1\.(\d+)', subprocess.check_output(['go', 'version']))[1]) < 25:
+        pytest.skip('Go 1.25 is not installed')
     binary, reason = _go_build(name, driver)
     if reason:
         pytest.skip(reason)
@@ -151,15 +157,17 @@ def go_program(name, driver):
 
 
 def rust_program(name):
-    """Built without optimization from the folder of that name."""
+    """Built without optimization. All programs are in one package, so its crates are built once."""
     if not shutil.which('cargo'):
         pytest.skip('cargo is not installed')
-    home = CACHE / 'rust' / name
-    shutil.copytree(PROGRAMS / name, home, dirs_exist_ok=True)
-    reason = _fetch(['cargo', 'fetch'], f'The crates of {name}', cwd=home)
-    if reason:
-        pytest.skip(reason)
-    subprocess.run(['cargo', 'build', '--offline', '--quiet'], check=True, cwd=home)
+    home = CACHE / 'rust' / 'clients'
+    home.mkdir(parents=True, exist_ok=True)
+    with open(f'{home}.lock', 'w') as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        shutil.copytree(PROGRAMS / 'rust', home, dirs_exist_ok=True)
+        if reason := _fetch(['cargo', 'fetch'], f'The crates of {name}', cwd=home):
+            pytest.skip(reason)
+        subprocess.run(['cargo', 'build', '--offline', '--quiet'], check=True, cwd=home)
     return home / 'target' / 'debug' / name
 
 

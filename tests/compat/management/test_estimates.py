@@ -1,0 +1,97 @@
+"""system.size_estimates and table_estimates: replication, and writes of clients."""
+import pathlib
+
+import pytest
+from cassandra import InvalidRequest, Unauthorized
+from cassandra.query import BatchStatement
+
+import cql_session
+from cql_session import rows
+from test_ring import Ring, change_config
+from test_virtual_tables import RING, nodetool
+
+session = cql_session.session
+INSERT = ('INSERT INTO system.size_estimates (keyspace_name, table_name, range_start, range_end, partitions_count) '
+          "VALUES ('%s', '%s', '1', '2', %s)")
+
+
+@pytest.mark.rings
+def test_primary_ranges_follow_replication():
+    replications = {'only_dc1': "'NetworkTopologyStrategy', 'dc1': 1", 'both': "'NetworkTopologyStrategy', 'dc1': 1, 'dc2': 1",
+                    'zero_in_dc1': "'NetworkTopologyStrategy', 'dc1': 0, 'dc2': 1", 'simple': "'SimpleStrategy', 'replication_factor': 2"}
+    ring, shares = Ring(2), {}
+    try:
+        for number, node in enumerate(ring.nodes, 1):
+            change_config(node, 'num_tokens: 256', 'num_tokens: 8\nendpoint_snitch: GossipingPropertyFileSnitch')
+            pathlib.Path(node.dir, 'conf', 'cassandra-rackdc.properties').write_text(f'dc=dc{number}\nrack=r\n')
+        ring.start()
+        for node in ring.nodes:
+            with ring.cluster(node) as cluster:
+                s = cluster.connect()
+                for name, replication in replications.items():
+                    s.execute(f"CREATE KEYSPACE IF NOT EXISTS {name} WITH replication = {{'class': {replication}}}")
+                    s.execute(f'CREATE TABLE IF NOT EXISTS {name}.t (k int PRIMARY KEY)')
+                    ask = f"SELECT range_start, range_end FROM system.%s WHERE keyspace_name = '{name}' AND table_name = 't'"
+                    primary, local = (rows(s.execute(ask % 'table_estimates' + f" AND range_type = '{kind}'"))
+                                      for kind in ('primary', 'local_primary'))
+                    assert rows(s.execute(ask % 'size_estimates')) == primary
+                    assert sum((int(end) - int(start)) % RING for start, end in local) == RING
+                    shares.setdefault(name, []).append(sum((int(end) - int(start)) % RING for start, end in primary))
+    finally:
+        ring.remove()
+    assert shares['only_dc1'] == [RING, 0] and shares['zero_in_dc1'] == [0, RING]
+    assert shares['both'] == shares['simple'] and sum(shares['both']) == RING and all(shares['both'])
+
+
+@pytest.fixture
+def counts(node, session):
+    """The values of partitions_count for a keyspace and table."""
+    session.execute('CREATE TABLE IF NOT EXISTS estimated (k int PRIMARY KEY)')
+    yield lambda keyspace, table, of='size_estimates': sorted(count for count, in session.execute(
+        f"SELECT partitions_count FROM system.{of} WHERE keyspace_name = '{keyspace}' AND table_name = '{table}'"))
+    nodetool(node, 'refreshsizeestimates')
+
+
+def test_writes_last_until_a_refresh(node, session, counts):
+    computed = counts('more', 'estimated')
+    session.execute(INSERT % ('more', 'estimated', 7))
+    assert computed and counts('more', 'estimated') == computed + [7]
+    session.execute("UPDATE system.size_estimates SET partitions_count = 8 WHERE keyspace_name = 'more' AND "
+                    "table_name = 'estimated' AND range_start = '1' AND range_end = '2'")
+    assert counts('more', 'estimated') == computed + [8]
+    session.execute("DELETE FROM system.size_estimates WHERE keyspace_name = 'more' AND table_name = 'estimated'")
+    assert counts('more', 'estimated') == []
+
+    batch, insert = BatchStatement(), session.prepare(INSERT % ('other', 't', '?'))
+    batch.add(insert, [5])
+    batch.add(INSERT % ('more', 'estimated', 6))
+    session.execute(batch)
+    assert (counts('other', 't'), counts('more', 'estimated')) == ([5], [6])
+    session.execute("DELETE FROM system.size_estimates WHERE keyspace_name = 'other'")
+    assert (counts('other', 't'), counts('more', 'estimated')) == ([], [6])
+
+    session.execute("INSERT INTO system.table_estimates (keyspace_name, table_name, range_type, range_start, range_end, "
+                    "partitions_count) VALUES ('more', 'estimated', 'primary', '1', '2', 9)")
+    session.execute('TRUNCATE system.size_estimates')
+    assert rows(session.execute('SELECT * FROM system.size_estimates')) == []
+    assert counts('more', 'estimated', 'table_estimates') == computed * 2 + [9]
+    nodetool(node, 'refreshsizeestimates')
+    assert (counts('more', 'estimated'), counts('more', 'estimated', 'table_estimates')) == (computed, computed * 2)
+
+
+def test_writes_that_are_refused(session, counts):
+    insert = INSERT % ('other', 't', 1)
+    for text, message in [(insert + ' IF NOT EXISTS', 'not supported by virtual tables'),
+                          (f'BEGIN BATCH {insert}; INSERT INTO estimated (k) VALUES (1) APPLY BATCH', 'same batch'),
+                          (f'BEGIN BATCH INSERT INTO estimated (k) VALUES (1); {insert} APPLY BATCH', 'same batch'),
+                          (f'BEGIN TRANSACTION {insert}; COMMIT TRANSACTION', '(?i)transaction')]:
+        with pytest.raises(InvalidRequest, match=message):
+            session.execute(text)
+    with pytest.raises(Unauthorized, match='not user-modifiable'):
+        session.execute('DROP TABLE system.size_estimates')
+    with pytest.raises(InvalidRequest, match='exceed 1 MiB'):
+        for i in range(40):
+            session.execute(INSERT % ('other', 't' * 30000, i))
+    assert counts('other', 't') == [] and counts('other', 't' * 30000) == [i - 1]
+    session.execute('TRUNCATE system.size_estimates')
+    session.execute(INSERT % ('other', 't' * 30000, 1))
