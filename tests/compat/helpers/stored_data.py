@@ -98,12 +98,13 @@ def keys_of(node, keyspace, table):
     return [k for k in range(30) if ok(node, 'getendpoints', keyspace, table, str(k)).split() == [node.host]]
 
 
-def pack(node, path):
-    def anonymous(member):
-        member.uid = member.gid = 0
-        member.uname = member.gname = ''
-        return member
+def anonymous(member):
+    member.uid = member.gid = 0
+    member.uname = member.gname = ''
+    return member
 
+
+def pack(node, path):
     with tarfile.open(path, 'w:xz', preset=9) as archive:
         for part in PARTS:
             if os.path.exists(f'{node.dir}/{part}'):
