@@ -21,7 +21,7 @@ admin_lib = static_library('admin', static_files,
   'monitor/readiness.c', 'monitor/sample.c', 'monitor/series.c',
   'monitor/causes.c', 'monitor/findings.c', 'monitor/ownership.c', 'monitor/saturation.c', 'monitor/self_check.c',
   'monitor/symptom.c',
-  'restart/one_node.c', 'restart/rolling.c',
+  'restart/one_node.c', 'restart/preflight.c', 'restart/rolling.c',
   'console/activity.c', 'console/availability.c', 'console/cql.c', 'console/result.c',
   'admin.c', 'connections.c', 'dispatch.c', 'relay_target.c', 'routes.c',
   include_directories: inc, dependencies: admin_needs, c_args: light_optimization)

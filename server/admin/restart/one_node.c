@@ -1,8 +1,8 @@
 /* one_node.c: a node checks that it may restart, and asks main to do so. */
 #include <sys/stat.h>
 
+#include "server/admin/restart/preflight.h"
 #include "server/admin/restart/restart.h"
-#include "server/operations/preflight.h"
 
 const char **restart_list_nodes(admin_request *q, unsigned *ret_n)
 {

@@ -1,4 +1,4 @@
-#include "server/operations/preflight.h"
+#include "server/admin/restart/preflight.h"
 
 #include "base/must.h"
 #include "server/backup/destination/destination.h"
