@@ -1,5 +1,5 @@
 # Only a node with a bucket loads libcurl (destination/http_engine.h).
-shared_module('ilion-http', 'destination/http_engine.c', name_prefix: '', include_directories: inc,
+http_module = shared_module('ilion-http', 'destination/http_engine.c', name_prefix: '', include_directories: inc,
   dependencies: [dependency('libcurl'), dependency('threads')], install: true, install_dir: program_dir)
 
 backup_sources = files(
