@@ -37,7 +37,7 @@ typedef struct endpoint {
     uuid host_id, schema_version;
     const char *release_version;
     bool merges_schema; /* speaks internode version 7; known also while it is down */
-    bool upgraded;      /* runs this release, with internode version 8; likewise */
+    bool upgraded;      /* runs 0.4.0 or later; likewise */
     bool runs_0_5;      /* or a later release; likewise */
     bool alive;
     bool serves; /* says that CQL clients can connect to it */
@@ -114,7 +114,7 @@ uint64_t ring_hash(const ring *r);
 const endpoint *ring_host(const ring *r, const uuid *host); /* NULL: it has none */
 bool ring_has_dc(const ring *r, const char *dc);            /* of any node, also a joining one */
 const bytes *ring_common_token(const endpoint *a, const endpoint *b); /* NULL: there is none */
-/* Whether all other nodes run this release, also those that are down or joining. */
+/* Whether all other nodes run 0.4.0 or later, also those that are down or joining. */
 bool ring_is_upgraded(const ring *r);
 /* Index in tokens of the first token >= t (wrapping): its owner is the primary replica. */
 unsigned ring_find(const ring *r, bytes token);

@@ -6,7 +6,7 @@
 
 #include "coordinator/coordinator.h"
 
-/* Do all members of the ring, up or down, run this release? */
+/* Do all members of the ring, up or down, run 0.4.0 or later? */
 bool coordinator_is_upgraded(coordinator *c, env *e);
 /* ERR_NOT_SUPPORTED if not. `features` is a plural noun that starts the message, such as "Vector
  * columns". */
