@@ -130,5 +130,5 @@ if cmocka.found()
 endif
 
 doc_dir = get_option('datadir') / 'doc' / 'ilion'
-install_data('LICENSE', 'README.md', 'CHANGELOG.md', '0.version.txt', install_dir: doc_dir)
+install_data('LICENSE', 'README.md', 'CHANGELOG.md', 'SECURITY.md', '0.version.txt', install_dir: doc_dir)
 install_subdir('docs', install_dir: doc_dir)

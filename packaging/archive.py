@@ -49,7 +49,7 @@ def make_tree(build: pathlib.Path, home: pathlib.Path, system: System) -> None:
     shutil.copytree(ROOT / 'conf', home / 'conf', ignore=shutil.ignore_patterns('meson.build'))
     shutil.copytree(ROOT / 'docs', home / 'docs')
     shutil.copy(ROOT / 'debian/ilion.service', home / 'share')
-    for name in 'LICENSE', 'README.md', 'CHANGELOG.md', 'VERSION':
+    for name in 'LICENSE', 'README.md', 'CHANGELOG.md', 'SECURITY.md', 'VERSION':
         shutil.copy(ROOT / name, home)
 
 

@@ -47,7 +47,8 @@ def write(cluster, step):
     ids = range(4 * step, 4 * step + 4)
     for i in ids:
         cluster.execute(f'''INSERT INTO bank.accounts (id, balance) VALUES ({i}, 100);
-            INSERT INTO bank.owners (id, name, pin, home, tags) VALUES ({i}, 'Owner {i}', '{i:04}', {{city: 'Troy', zip: {i}}}, {{'a'}});
+            INSERT INTO bank.owners (id, name, pin, home, tags)
+                VALUES ({i}, 'Owner {i}', '{i:04}', {{city: 'Troy', zip: {i}}}, {{'a'}});
             INSERT INTO bank.notes (id, n, note) VALUES ({i % 2}, {i}, '[{i}]');
             INSERT INTO bank.cities (id, name, place) VALUES ({i}, 'City {i % 3}', [1, {i}]);
             UPDATE bank.visits SET n = n + {i} WHERE id = {i % 3}''')
