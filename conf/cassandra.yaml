@@ -399,6 +399,10 @@ authorizer: AllowAllAuthorizer
 # With false, every role can read the traces of all roles, including the literals in them.
 # protect_traces: true
 
+# With false, a role can learn masked values and the keys of tables that it may not read, for
+# example by appending to a masked column. docs/operate/permissions.md lists the ways.
+# protect_indirect_reads: true
+
 # Whether CREATE FUNCTION is allowed (docs/develop/user-defined-functions.md).
 # user_defined_functions_enabled: true
 
