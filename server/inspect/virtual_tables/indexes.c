@@ -1,5 +1,6 @@
 /* Virtual tables of SAI indexes. A vector index has a graph beside each SSTable of its table; any
  * other index has SSTables of its own. */
+#include "cql/auth/access.h"
 #include "model/index/index_options.h"
 #include "model/index/vector_options.h"
 #include "server/inspect/virtual_tables/virtual_tables.h"
@@ -50,8 +51,12 @@ void fill_sai_column_indexes(virtual_rows *v)
 
 /* ---- files and their segments ---- */
 
-static void put_token(virtual_rows *v, const char *column, bytes storage_key)
+/* A token is its key, or confirms a guess of it. It is null for a role that may not see the key. */
+static void put_token(virtual_rows *v, const table *t, const char *column, bytes storage_key)
 {
+    if (node_of(v)->config->protect_indirect_reads &&
+        !access_shows_keys(v->x->q, &v->x->rq, v->schema, t))
+        return;
     uint8_t buffer[TOKEN_FIXED_MAX];
     partitioner p = v->ring->partitioner;
     bytes token = token_of(p, key_decode_partition(p, storage_key, v->a), buffer);
@@ -74,8 +79,8 @@ static void put_graph(virtual_rows *v, const table *t, const index_def *ix,
     virtual_text(v, "format_version", arena_printf(v->a, "%u", g->version));
     virtual_int(v, "min_row_id", 0);
     virtual_int(v, "max_row_id", (int64_t)g->vectors - 1);
-    put_token(v, "start_token", g->segments[0].first_key);
-    put_token(v, "end_token", g->segments[g->n_segments - 1].last_key);
+    put_token(v, t, "start_token", g->segments[0].first_key);
+    put_token(v, t, "end_token", g->segments[g->n_segments - 1].last_key);
 }
 
 static void put_segments(virtual_rows *v, const table *t, const index_def *ix,
@@ -86,8 +91,8 @@ static void put_segments(virtual_rows *v, const table *t, const index_def *ix,
         virtual_int(v, "cell_count", (int64_t)s->vectors);
         virtual_int(v, "min_sstable_row_id", (int64_t)s->first_vector);
         virtual_int(v, "max_sstable_row_id", (int64_t)(s->first_vector + s->vectors) - 1);
-        put_token(v, "start_token", s->first_key);
-        put_token(v, "end_token", s->last_key);
+        put_token(v, t, "start_token", s->first_key);
+        put_token(v, t, "end_token", s->last_key);
     }
 }
 

@@ -44,7 +44,7 @@ void fill_system_logs(virtual_rows *v)
     unsigned n = recent_list(&log->history->lists[LOG_WARNINGS], v->a, all);
     n += recent_list(&log->history->lists[LOG_ERRORS], v->a, all + n);
     qsort(all, n, sizeof *all, by_time);
-    const bool with_keys = shows_all_keys(v);
+    const bool with_keys = !node_of(v)->config->protect_indirect_reads || shows_all_keys(v);
     int64_t last_ms = 0;
     for (unsigned i = 0, order = 0; i < n; i++) {
         const log_entry *e = all[i];
