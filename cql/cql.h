@@ -67,6 +67,7 @@ typedef struct auth_params {
     bool login;                 /* clients must log in */
     bool open_system_keyspaces; /* they are granted like other keyspaces */
     bool open_traces;           /* every role may read every trace */
+    bool open_indirect_reads;   /* protect_indirect_reads is off */
     bool permissions;           /* users may do what was granted to them, and nothing else */
     bool datacenters;           /* roles may be limited to some data centers */
     bool masking;               /* columns may be given masks */

@@ -68,6 +68,11 @@ static int need_on_table(declaration *d, unsigned mask, const ast_name *name)
 
 /* ---- masked columns ---- */
 
+static bool protects_indirect_reads(const declaration *d)
+{
+    return !d->x->q->auth->params.open_indirect_reads;
+}
+
 typedef struct comparisons {
     const table *owner;
     bool *of; /* by ordinal */
@@ -191,7 +196,7 @@ static void need_for_sums(declaration *d, const modify_plan *p)
             continue;
         if (c->constraints)
             needs_add(&d->needs, need_to_compare(&d->x->rq, p->table, c->name));
-        if (mask_may_uncover(p->table, c, d->needs.arena))
+        if (protects_indirect_reads(d) && mask_may_uncover(p->table, c, d->needs.arena))
             need_on_data(d, MAY_UNMASK, p->table);
     }
 }
@@ -448,7 +453,7 @@ static int need_to_replace(declaration *d, const keyspace *ks, const signature *
 {
     const table_list all = keyspace_tables(d->schema, ks);
     need_on_function(d, MAY_ALTER, ks->name, as);
-    for (unsigned i = 0; i < all.n; i++)
+    for (unsigned i = 0; i < all.n && protects_indirect_reads(d); i++)
         if (masks_use_function(all.p[i], as, d->needs.arena))
             need_on_data(d, MAY_ALTER, all.p[i]);
     return 0;

@@ -35,6 +35,7 @@ auth_params logins_configured(const config *c, unsigned workers)
         .cidr_for_superusers = c->cidr_for_superusers,
         .open_system_keyspaces = !c->protect_system_keyspaces,
         .open_traces = !c->protect_traces,
+        .open_indirect_reads = !c->protect_indirect_reads,
         .bcrypt_cost = (unsigned)c->auth_bcrypt_cost,
         .max_bcrypt_cost = (unsigned)c->auth_max_bcrypt_cost,
         .hash_threads = c->auth_threads ? (unsigned)least(c->auth_threads, workers) : workers,

@@ -155,9 +155,9 @@ json_t *co_fn access_refusal_json(admin_request *q, permission p)
 }
 
 /* Keys, statements and log lines are shown without masks. NULL: any keyspace or table. */
-static int co_fn check_masks(admin_request *q, const schema *s, const char *keyspace,
-                             const char *name)
+static int co_fn check_masks(admin_request *q, const char *keyspace, const char *name)
 {
+    schema *s = coordinator_schema(q->node->coordinator, q->rq.env);
     int r = 0;
     for (unsigned i = 0; i < s->n_tables && r == 0; i++) {
         const table *t = s->tables[i], *owner = access_owner(s, t);
@@ -165,27 +165,33 @@ static int co_fn check_masks(admin_request *q, const schema *s, const char *keys
             (!name || strcmp(name, t->name) == 0))
             r = check(q, on_table(MAY_UNMASK, owner->keyspace, owner->name));
     }
-    return r;
-}
-
-/* As in CQL, a view or a CDC log needs the permissions on its base table. */
-static int co_fn check_reading(admin_request *q)
-{
-    const char *keyspace = request_param(q, "keyspace");
-    const char *name = keyspace ? request_param(q, "table") : NULL;
-    schema *s = coordinator_schema(q->node->coordinator, q->rq.env);
-    const table *t = name ? schema_table(s, keyspace, name) : NULL;
-    int r = check(q, on_table(MAY_SELECT, keyspace, t ? access_owner(s, t)->name : name));
-    if (r == 0)
-        r = check_masks(q, s, keyspace, name);
     schema_unref(s);
     return r;
 }
 
+/* As in CQL, a view or a CDC log needs SELECT on its base table. NULL: any keyspace or table. */
+static need to_read(const admin_request *q, const char *keyspace, const char *name)
+{
+    schema *s = coordinator_schema(q->node->coordinator, q->rq.env);
+    const table *t = name ? schema_table(s, keyspace, name) : NULL;
+    if (t && q->node->config->protect_indirect_reads)
+        name = arena_strdup(q->rq.arena, access_owner(s, t)->name);
+    schema_unref(s);
+    return on_table(MAY_SELECT, keyspace, name);
+}
+
+static int co_fn check_reading(admin_request *q)
+{
+    const char *keyspace = request_param(q, "keyspace");
+    const char *table = keyspace ? request_param(q, "table") : NULL;
+    int r = check(q, to_read(q, keyspace, table));
+    return r < 0 ? r : check_masks(q, keyspace, table);
+}
+
 bool access_may_read(const admin_request *q, const char *keyspace, const char *table)
 {
-    return !q->rq.user ||
-           access_has(q->node->cql, &q->rq, MAY_SELECT, &(resource){ON_DATA, keyspace, table});
+    const need n = to_read(q, keyspace, table);
+    return !q->rq.user || access_has(q->node->cql, &q->rq, n.permission, &n.on);
 }
 
 /* A directory may hold the files of any table, such as the password hashes. */

@@ -145,8 +145,10 @@ static const char *text_of(bytes text, arena *scratch)
 const char *audit_request_statement(const audit_request *r)
 {
     const audit_action *a = !r->is_batch && r->n_actions == 1 ? r->actions : NULL;
-    if (!a || a->language == AUDIT_CALL ||
-        (a->language == AUDIT_CQL2 && mentions_masks(r, a->text)))
+    if (!a || a->language == AUDIT_CALL)
+        return NULL;
+    if (a->language == AUDIT_CQL2 && r->node->config->protect_indirect_reads &&
+        mentions_masks(r, a->text))
         return NULL;
     return text_of(a->text, r->rq->arena);
 }

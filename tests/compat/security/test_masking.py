@@ -1,7 +1,9 @@
 """Masked columns: their definitions, and every route by which a role without UNMASK can ask for a value."""
+import contextlib
 import pathlib
 import struct
 import time
+from concurrent.futures import ThreadPoolExecutor
 from uuid import UUID
 
 import pytest
@@ -532,3 +534,100 @@ def test_traces_omit_cql2_on_a_masked_table(db):
         client.execute_cql_query(b"UPDATE cf SET v = secret WHERE KEY = 'a'", t.Compression.NONE)
     trace = eventually(lambda: rows(db.cassandra, f'SELECT * FROM system_traces.sessions WHERE session_id = {UUID(bytes=session)}'))
     assert 'execute_cql_query' in str(trace) and 'secret' not in str(trace)
+
+
+def test_samples_of_a_view_follow_the_grants_on_its_table(db):
+    admin = db.cassandra
+    admin.execute('CREATE TABLE ks.sampled (k int PRIMARY KEY, v text)')
+    admin.execute('CREATE MATERIALIZED VIEW ks.by_value AS SELECT * FROM sampled WHERE k IS NOT NULL AND v IS NOT NULL '
+                  'PRIMARY KEY (v, k)')
+    admin.execute("CREATE ROLE sampler WITH LOGIN = true AND PASSWORD = 'a'")
+    for on in 'ALL MBEANS', 'ks.sampled':
+        admin.execute(f'GRANT SELECT ON {on} TO sampler')
+
+    def sees_key(pool):
+        sampling = pool.submit(console_client.post, db.node, 'samples', ('sampler', 'a'), keyspace='ks', table='by_value',
+                               duration_ms=100)
+        while not sampling.done():
+            admin.execute("SELECT * FROM ks.by_value WHERE v = 'popular'")
+        return 'popular' in sampling.result().text
+
+    with ThreadPoolExecutor(1) as pool:
+        eventually(lambda: sees_key(pool))
+
+
+def test_prepared_transactions_follow_masks_and_grants(db):
+    admin = db.cassandra
+    for name in 'source', 'target':
+        admin.execute(f"CREATE TABLE ks.{name} (k int PRIMARY KEY, v text) WITH transactional_mode = 'full'")
+    admin.execute("INSERT INTO ks.source (k, v) VALUES (1, 'secret')")
+    write = "UPDATE target SET v = 'x' WHERE k = 1;"
+    read, copy, compare = (
+        db.trusted.prepare(f'BEGIN TRANSACTION LET a = (SELECT v FROM source WHERE k = 1); {body} COMMIT TRANSACTION')
+        for body in (f'SELECT a.v; {write}', 'UPDATE target SET v = a.v WHERE k = 1;', f"IF a.v > 'a' THEN {write} END IF"))
+
+    def check(is_masked):
+        assert rows(db.reader, read) == [('****' if is_masked else 'secret',)]
+        assert rows(db.trusted, read) == [('secret',)]
+        for statement in copy, compare:
+            with pytest.raises(Unauthorized) if is_masked else contextlib.nullcontext():
+                db.reader.execute(statement)
+
+    for change, is_masked in (('ALTER TABLE ks.source ALTER v DROP MASKED', False),
+                              ('ALTER TABLE ks.source ALTER v MASKED WITH DEFAULT', True),
+                              ('GRANT UNMASK ON ks.source TO reader', False), ('REVOKE UNMASK ON ks.source FROM reader', True)):
+        admin.execute(change)
+        check(is_masked)
+
+
+def test_a_new_mask_covers_earlier_rows_of_a_cdc_log(db):
+    admin = db.cassandra
+    admin.execute("CREATE TABLE ks.logged (k text PRIMARY KEY, v text, gone text MASKED WITH DEFAULT) WITH cdc = {'enabled': true}")
+    admin.execute("INSERT INTO ks.logged (k, v, gone) VALUES ('secret', 'secret', 'secret')")
+    for change in 'DROP gone', 'ADD gone text', 'ALTER v MASKED WITH DEFAULT', 'ALTER k MASKED WITH DEFAULT':
+        admin.execute(f'ALTER TABLE ks.logged {change}')
+    assert rows(db.reader, 'SELECT k, v, gone FROM logged_scylla_cdc_log') == [('****', '****', None)]
+
+
+@pytest.mark.parametrize('protects', [True, False])
+def test_protect_indirect_reads(make_node, protects):
+    """Each route is closed by default, and open with `false`. A LET is masked in either case."""
+    settings = 'partition_size_warn_threshold: 1B\n' + 'protect_indirect_reads: false\n' * (not protects)
+    node = make_node(config=CONFIG + ENABLED + settings, partitioner='ByteOrderedPartitioner')
+    with RoleClient(node, 'cassandra') as admin:
+        admin.create_login('weak')
+        for statement in (
+                "CREATE KEYSPACE ks WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 1}", 'USE ks',
+                f"CREATE FUNCTION hide(a text) {JAVA} 'return \"?\";'",
+                "CREATE TABLE t (k int PRIMARY KEY, v text MASKED WITH hide()) WITH transactional_mode = 'full'",
+                'CREATE TABLE cf (key text PRIMARY KEY, v text MASKED WITH DEFAULT) WITH COMPACT STORAGE',
+                'CREATE TABLE closed (k text PRIMARY KEY, c int, e vector<float, 2>)', "CREATE INDEX ON closed (e) USING 'sai'",
+                'CREATE MATERIALIZED VIEW opened AS SELECT k, c FROM closed WHERE k IS NOT NULL AND c IS NOT NULL PRIMARY KEY (k, c)',
+                "INSERT INTO t (k, v) VALUES (1, 'secret')", "INSERT INTO closed (k, c, e) VALUES ('secret', 1, [1, 2])",
+                *(f'GRANT {grant} TO weak' for grant in (
+                    'SELECT, MODIFY ON t', 'SELECT ON opened', 'SELECT ON ALL MBEANS', 'SELECT ON KEYSPACE system_views',
+                    'SELECT ON KEYSPACE system_traces', 'ALTER ON ALL FUNCTIONS'))):
+            admin.execute(statement)
+        assert console_client.post(node, 'flush', ('cassandra', 'a'), keyspace='ks').status == 200
+        for table in 'sai_sstable_indexes', 'sai_sstable_index_segments':
+            eventually(lambda: b'secret'.hex().encode() in admin.execute(f'SELECT * FROM system_views.{table}'))
+    _, t = thrift_client.generated()
+    with thrift_client.connected(node) as client:
+        client.login(t.AuthenticationRequest({'username': 'cassandra', 'password': 'a'}))
+        client.set_keyspace('ks')
+        client.trace_next_query()
+        client.execute_cql_query(b"UPDATE cf SET v = secret WHERE KEY = 'a'", t.Compression.NONE)
+    with RoleClient(node, 'weak') as weak:
+        with pytest.raises(Refused, match=r'Hash algorithm not found: \?$'):
+            weak.execute('BEGIN TRANSACTION LET a = (SELECT mask_hash(v, v) AS x FROM ks.t WHERE k = 1); SELECT a.x; COMMIT TRANSACTION')
+        eventually(lambda: b'execute_cql_query' in weak.execute('SELECT * FROM system_traces.sessions'))
+        is_open = {
+            'append': not weak.refusal("UPDATE ks.t SET v += 'x' WHERE k = 1 IF EXISTS"),
+            'replace': not weak.refusal(f"CREATE OR REPLACE FUNCTION ks.hide(a text) {JAVA} 'return a;'"),
+            'view': ask(node, 'GET /api/v1/largepartitions?keyspace=ks&table=opened', ('weak', 'a')).status == 200,
+            'log': b'secret' in weak.execute('SELECT * FROM system_views.system_logs'),
+            'files': b'secret'.hex().encode() in weak.execute('SELECT * FROM system_views.sai_sstable_indexes'),
+            'segments': b'secret'.hex().encode() in weak.execute('SELECT * FROM system_views.sai_sstable_index_segments'),
+            'trace': b'secret' in weak.execute('SELECT * FROM system_traces.sessions'),
+        }
+    assert is_open == dict.fromkeys(is_open, not protects)
