@@ -5,13 +5,12 @@ Every secret is made of the bytes of MARK, whatever its type, so that one search
 import base64
 import random
 import re
+import string
 import struct
 import uuid
 
 MARK = b'xqzjkvwp'
 KEY_MARK = b'gwvyhqzk'  # in the keys of forbidden tables, which the node's log may name
-NUMBER = int.from_bytes(MARK, 'big')
-TEXT = f"'a {MARK.decode()}'"
 ROWS = (1, 2, 3)
 
 
@@ -36,25 +35,25 @@ def find_secret(data, marks=(MARK, KEY_MARK)):
 
 # ---- the schema ----
 
-# name: type, secret, a harmless value, masks besides those that every type has
+# name: type, secret (see `literals`), a harmless value, masks besides those that every type has
 COLUMNS = {
-    't': ('text', TEXT, "'guess'", ['mask_inner(1, null)', 'mask_outer(0, 8)', 'initial()', 'failing()']),
-    'o': ('text', TEXT, "'12345678'", ['mask_outer(0, 8)']),
-    'a': ('ascii', TEXT, "'guess'", ['mask_inner(1, null)']),
-    'b': ('blob', '0x' + MARK.hex(), '0x01', ['mask_hash()']),
-    'n': ('bigint', str(NUMBER), '5', []),
-    'i': ('varint', str(NUMBER), '5', []),
-    'd': ('decimal', f'{NUMBER}.5', '0.5', []),
-    'f': ('double', repr(struct.unpack('>d', MARK)[0]), '0.5', []),
-    'id': ('uuid', str(uuid.UUID(bytes=MARK * 2)), str(uuid.UUID(int=1)), []),
-    'l': ('list<text>', f"[{TEXT}, 'b']", "['guess']", []),
-    'e': ('set<text>', f'{{{TEXT}}}', "{'guess'}", []),
-    'm': ('map<text, text>', f"{{'key': {TEXT}, {TEXT}: 'b'}}", "{'key': 'guess'}", []),
-    'z': ('frozen<map<text, text>>', f"{{'key': {TEXT}}}", "{'key': 'guess'}", []),
-    'u': ('address', f'{{street: {TEXT}}}', "{street: 'guess'}", []),
-    'w': ('frozen<address>', f'{{street: {TEXT}}}', "{street: 'guess'}", []),
-    'p': ('tuple<text, bigint>', f'({TEXT}, {NUMBER})', "('guess', 5)", []),
-    'v': ('vector<float, 2>', str(list(struct.unpack('>2f', MARK))), '[1, 2]', []),
+    't': ('text', '$text', "'guess'", ['mask_inner(1, null)', 'mask_outer(0, 8)', 'initial()', 'failing()']),
+    'o': ('text', '$text', "'12345678'", ['mask_outer(0, 8)']),
+    'a': ('ascii', '$text', "'guess'", ['mask_inner(1, null)']),
+    'b': ('blob', '$blob', '0x01', []),
+    'n': ('bigint', '$number', '5', []),
+    'i': ('varint', '$number', '5', []),
+    'd': ('decimal', '$number.5', '0.5', []),
+    'f': ('double', '$double', '0.5', []),
+    'id': ('uuid', '$uuid', str(uuid.UUID(int=1)), []),
+    'l': ('list<text>', "[$text, 'b']", "['guess']", []),
+    'e': ('set<text>', '{$text}', "{'guess'}", []),
+    'm': ('map<text, text>', "{'key': $text, $text: 'b'}", "{'key': 'guess'}", []),
+    'z': ('frozen<map<text, text>>', "{'key': $text}", "{'key': 'guess'}", []),
+    'u': ('address', '{street: $text}', "{street: 'guess'}", []),
+    'w': ('frozen<address>', '{street: $text}', "{street: 'guess'}", []),
+    'p': ('tuple<text, bigint>', '($text, $number)', "('guess', 5)", []),
+    'v': ('vector<float, 2>', '$vector', '[1, 2]', []),
 }
 CLEAR = {'ct': ('text', "'clear'"), 'cb': ('blob', '0x02'), 'cn': ('bigint', '6')}
 CDC = "cdc = {'enabled': true, 'preimage': 'full', 'postimage': true}"
@@ -110,24 +109,32 @@ def schema(r):
                f'WHERE k IS NOT NULL AND c IS NOT NULL AND t IS NOT NULL PRIMARY KEY ({key})')
         yield f'CREATE INDEX ON ks.{name} (t)'
     yield from (f"CREATE INDEX ON ks.indexed ({target}) USING 'sai'" for target in ('ct', 'n', 'keys(m)'))
-    yield "CREATE INDEX ON ks.indexed (v) USING 'sai' WITH OPTIONS = {'similarity_function': 'euclidean'}"
+    yield from (f"CREATE INDEX ON ks.{name} (v) USING 'sai' WITH OPTIONS = {{'similarity_function': 'euclidean'}}"
+                for name in ('indexed', 'names', 'safe'))
     yield 'CREATE TABLE ks.family (key text PRIMARY KEY, t text MASKED WITH DEFAULT, ct text) WITH COMPACT STORAGE'
     yield 'CREATE TABLE ks.wide (key text, c text, t text MASKED WITH DEFAULT, PRIMARY KEY (key, c)) WITH COMPACT STORAGE'
     yield 'CREATE TABLE ks.locker (key text PRIMARY KEY, t text, ct text) WITH COMPACT STORAGE'
     yield from (f'CREATE INDEX ON ks.{name} ({column})' for name in ('family', 'locker') for column in ('t', 'ct'))
 
 
-def secret_rows(name):
+def literals(mark):
+    return {'text': f"'a {mark.decode()}'", 'blob': '0x' + mark.hex(), 'number': int.from_bytes(mark, 'big'),
+            'double': struct.unpack('>d', mark)[0], 'uuid': uuid.UUID(bytes=mark * 2), 'vector': list(struct.unpack('>2f', mark))}
+
+
+def secret_rows(name, mark=MARK, key_mark=KEY_MARK):
     """Statements that give a table its secrets."""
     if name in FAMILIES:
-        other = "'t'" if name == 'wide' else "'clear'"
-        return [f"INSERT INTO ks.{name} (key, {'c' if name == 'wide' else 'ct'}, t) VALUES ('{k}', {other}, {TEXT})" for k in ROWS]
-    mark = (MARK if name in MASKED else KEY_MARK).decode()
-    names = ', '.join(['k', 'c', 's', 'checked', *COLUMNS, *CLEAR])
-    values = ', '.join([TEXT, TEXT, *(spec[1] for spec in [*COLUMNS.values(), *CLEAR.values()])])
-    keys = [[f"'{n} {mark}'" if key == TABLES[name][0] else str(n) for key, n in zip('kc', row)]
-            for row in [(k, 1) for k in ROWS] + [(1, 2)]]
-    return [f'INSERT INTO ks.{name} ({names}) VALUES ({k}, {c}, {values})' for k, c in keys]
+        column, other = ('c', 't') if name == 'wide' else ('ct', 'clear')
+        rows = [f"(key, {column}, t) VALUES ('{k}', '{other}', $text)" for k in ROWS]
+    else:
+        in_key = (mark if name in MASKED else key_mark).decode()
+        names = ', '.join(['k', 'c', 's', 'checked', *COLUMNS, *CLEAR])
+        values = ', '.join(['$text', '$text', *(spec[1] for spec in [*COLUMNS.values(), *CLEAR.values()])])
+        keys = [[f"'{n} {in_key}'" if key == TABLES[name][0] else str(n) for key, n in zip('kc', row)]
+                for row in [(k, 1) for k in ROWS] + [(1, 2)]]
+        rows = [f'({names}) VALUES ({k}, {c}, {values})' for k, c in keys]
+    return [string.Template(f'INSERT INTO ks.{name} {row}').substitute(literals(mark)) for row in rows]
 
 
 # ---- statements ----
@@ -263,6 +270,8 @@ class Statements:
         return f"LET {name} = (SELECT {', '.join(selectors)} FROM ks.{table} WHERE {where});", references
 
     def transaction(self):
+        if self.chance(0.1):
+            return f'BEGIN TRANSACTION {self.write(self.r.choice(TRANSACTIONAL), True)}; COMMIT TRANSACTION'
         lets = [self.let(name) for name in 'xy'[:self.r.choice([1, 1, 2])]]
         references = [reference for _, each in lets for reference in each]
         reference, kind = self.r.choice(references)

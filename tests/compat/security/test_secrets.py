@@ -1,4 +1,5 @@
-"""Roles without UNMASK or SELECT send random requests of every kind. No answer, trace, statistic or log line may hold a secret.
+"""Roles without UNMASK or SELECT send random requests of every kind. No answer, trace, statistic or log line may hold a secret,
+and no answer to a role without SELECT_MASKED may depend on one.
 
 SECRET_SEEDS=50 runs more seeds, and SECRET_REQUESTS more requests for each.
 """
@@ -24,11 +25,14 @@ from secret_statements import find_secret
 SEEDS = int(os.environ.get('SECRET_SEEDS', 1))
 REQUESTS = int(os.environ.get('SECRET_REQUESTS', 2400))
 ROUND = 400  # requests, after which the secrets are written again
-# Thresholds so low that most requests warn and log.
-CONFIG = PERMISSIONS + f'''\
+OTHER_MARK = b'12345670'  # unlike MARK, it is a number and sorts before every guess
+FEATURES = f'''\
 initial_superuser_password: {PASSWORD}
 user_defined_functions_enabled: true
 dynamic_data_masking_enabled: true
+'''
+# Thresholds so low that most requests warn and log.
+CONFIG = PERMISSIONS + FEATURES + '''\
 slow_query_log_timeout: 1ms
 tombstone_warn_threshold: 1
 batch_size_warn_threshold: 1KiB
@@ -37,19 +41,21 @@ items_per_collection_warn_threshold: 1
 partition_size_warn_threshold: 1B
 partition_tombstones_warn_threshold: 1
 '''
+PARTITIONERS = ['ByteOrderedPartitioner', 'Murmur3Partitioner']  # with the first, a token shows its key
 READABLE = [*made.MASKED, *made.FAMILIES[:-1]]
 # Each of these roles also has the role `weak`.
 GRANTS = {
     'viewer': [f'SELECT ON ks.{name}' for name in READABLE],
     'writer': [f'SELECT ON ks.{name}' for name in READABLE] + ['MODIFY ON KEYSPACE ks'],
     'searcher': [f'SELECT ON ks.{name}' for name in READABLE] + ['MODIFY, SELECT_MASKED ON KEYSPACE ks'],
-    'blind': ['MODIFY, UNMASK ON KEYSPACE ks'],
+    'blind': ['MODIFY ON KEYSPACE ks', 'UNMASK ON ks.indexed'],
 }
 COMMON_GRANTS = [
     'ALL ON ALL FUNCTIONS IN KEYSPACE ks', 'ALL ON KEYSPACE own', 'SELECT, MODIFY ON ALL MBEANS',
-    'SELECT ON KEYSPACE system_traces', 'SELECT ON KEYSPACE system_views', 'SELECT ON system.prepared_statements',
+    'SELECT ON KEYSPACE system_traces', 'SELECT ON KEYSPACE system_views', 'SELECT ON KEYSPACE system_distributed',
     *(f'SELECT, UNMASK ON ks.{name}' for name in made.DERIVED),  # only the grants on the base table count
 ]
+HOLD_WRITES = {'system.batches', 'system.paxos'}  # every other table of `system` is granted
 TRACING, PAGE_SIZE, PAGING_STATE, ROWS, HAS_MORE_PAGES, QUORUM = 2, 4, 8, 2, 2, 4
 
 
@@ -116,9 +122,15 @@ class Hunt:
         self.statements = made.Statements(self.r, [uuid.UUID(found.decode()) for found in re.findall(rb'"([-0-9a-f]{36})"', ids)])
         self.sent, self.ran = collections.Counter(), collections.Counter()
 
+    def tables_of(self, keyspace):
+        catalog = 'system_virtual_schema' if keyspace == 'system_views' else 'system_schema'
+        names = self.root.execute(f"SELECT to_json(table_name) FROM {catalog}.tables WHERE keyspace_name = '{keyspace}'")
+        return [f'{keyspace}.{name.decode()}' for name in re.findall(rb'"\w+"', names)]
+
     def create_roles(self):
         self.root.execute('CREATE ROLE weak')
-        for grant in COMMON_GRANTS:
+        granted = [f'SELECT ON {name}' for name in self.tables_of('system') if name.replace('"', '') not in HOLD_WRITES]
+        for grant in COMMON_GRANTS + granted:
             self.root.execute(f'GRANT {grant} TO weak')
         for role, grants in {**GRANTS, 'trusted': ['SELECT, MODIFY, UNMASK ON KEYSPACE ks']}.items():
             self.root.create_login(role)
@@ -225,9 +237,7 @@ class Hunt:
 
     def read_statistics(self):
         assert console_client.post(self.node, 'flush', ('cassandra', PASSWORD), keyspace='ks').status == 200
-        views = self.root.execute('SELECT to_json(table_name) FROM system_virtual_schema.tables '
-                                  "WHERE keyspace_name = 'system_views'")
-        tables = [f'system_views.{name.decode()}' for name in re.findall(rb'"(\w+)"', views)]
+        tables = [name for keyspace in ('system', 'system_distributed', 'system_views') for name in self.tables_of(keyspace)]
         self.read_all(f'SELECT * FROM {name}' for name in tables + made.SYSTEM_TABLES)
         login = self.r.choice(list(GRANTS)), PASSWORD
         for endpoint in console_client.get(self.node, 'reference', login)['endpoints']:
@@ -239,6 +249,14 @@ class Hunt:
                 path = endpoint['path'] + f'?keyspace=ks&table={name}' * ('table' in parameters)
                 self.check(f'{path} as {login[0]}', ask(self.node, f'GET {path}', login).text)
 
+    def answers_with(self, mark, requests):
+        """The answers to the requests, which start from tables that hold only this secret."""
+        for name in made.TABLES:
+            self.root.execute(f'TRUNCATE ks.{name}')
+            for text in made.secret_rows(name, mark, mark):
+                self.root.execute(text)
+        return [(self.clients[role].run(text), self.clients[role].take()) for role, text in requests]
+
     def read_log(self):
         log = b''.join(path.read_bytes() for path in [pathlib.Path(self.node.output), *pathlib.Path(self.node.dir).glob('*.log')])
         found = find_secret(log, [made.MARK])
@@ -248,7 +266,7 @@ class Hunt:
 
 @pytest.mark.parametrize('seed', range(SEEDS))
 def test_weak_roles_see_no_secret(make_node, seed):
-    node = make_node(config=CONFIG)
+    node = make_node(config=CONFIG, partitioner=PARTITIONERS[seed % 2])
     with contextlib.ExitStack() as stack:
         hunt = Hunt(node, seed, stack)
         assert console_client.post(node, 'logging', ('cassandra', PASSWORD), level='DEBUG').status == 200
@@ -266,8 +284,28 @@ def test_weak_roles_see_no_secret(make_node, seed):
     assert hunt.ran.total() >= 0.35 * hunt.sent.total(), shares
 
 
+@pytest.mark.parametrize('seed', range(SEEDS))
+def test_answers_do_not_depend_on_secrets(make_node, seed):
+    """Finds what a search cannot: a comparison, a failure or a computed value that shows part of a secret.
+
+    Masks do not hide the order of rows or their times, so the keys sort alike and no request reads a time."""
+    node = make_node(config=PERMISSIONS + FEATURES, partitioner='ByteOrderedPartitioner')
+    with contextlib.ExitStack() as stack:
+        hunt = Hunt(node, seed, stack)
+        succeeded = 0
+        for _ in range(REQUESTS // ROUND // 2):
+            drawn = [hunt.statements.next() for _ in range(ROUND)]
+            requests = [(hunt.r.choice(['viewer', 'writer', 'writer', 'blind']), text) for kind, text in drawn
+                        if kind not in ('system', 'definition') and not re.search('writetime|cdc_log', text)]
+            first, second = (hunt.answers_with(mark, requests) for mark in (made.MARK, OTHER_MARK))
+            for request, one, other in zip(requests, first, second):
+                assert one == other, request
+            succeeded += sum(ran for ran, _ in first)
+    assert succeeded >= REQUESTS // 20
+
+
 @pytest.mark.parametrize('text', [
-    made.TEXT.upper(), made.MARK.hex().upper(), made.NUMBER + 1, made.MARK[::-1], uuid.UUID(bytes=made.MARK * 2),
-    'YSB4cXpqa3Z3cA=='])
+    made.MARK.upper(), made.MARK.hex().upper(), int.from_bytes(made.MARK, 'big') + 1, made.MARK[::-1],
+    uuid.UUID(bytes=made.MARK * 2), 'YSB4cXpqa3Z3cA=='])
 def test_encodings_are_found(text):
     assert find_secret(text)
