@@ -602,7 +602,8 @@ def test_protect_indirect_reads(make_node, protects):
                 "CREATE TABLE t (k int PRIMARY KEY, v text MASKED WITH hide()) WITH transactional_mode = 'full'",
                 'CREATE TABLE cf (key text PRIMARY KEY, v text MASKED WITH DEFAULT) WITH COMPACT STORAGE',
                 'CREATE TABLE closed (k text PRIMARY KEY, c int, e vector<float, 2>)', "CREATE INDEX ON closed (e) USING 'sai'",
-                'CREATE MATERIALIZED VIEW opened AS SELECT k, c FROM closed WHERE k IS NOT NULL AND c IS NOT NULL PRIMARY KEY (k, c)',
+                'CREATE MATERIALIZED VIEW opened AS SELECT k, c FROM closed WHERE k IS NOT NULL AND c IS NOT NULL '
+                'PRIMARY KEY (k, c)',
                 "INSERT INTO t (k, v) VALUES (1, 'secret')", "INSERT INTO closed (k, c, e) VALUES ('secret', 1, [1, 2])",
                 *(f'GRANT {grant} TO weak' for grant in (
                     'SELECT, MODIFY ON t', 'SELECT ON opened', 'SELECT ON ALL MBEANS', 'SELECT ON KEYSPACE system_views',
@@ -619,7 +620,8 @@ def test_protect_indirect_reads(make_node, protects):
         client.execute_cql_query(b"UPDATE cf SET v = secret WHERE KEY = 'a'", t.Compression.NONE)
     with RoleClient(node, 'weak') as weak:
         with pytest.raises(Refused, match=r'Hash algorithm not found: \?$'):
-            weak.execute('BEGIN TRANSACTION LET a = (SELECT mask_hash(v, v) AS x FROM ks.t WHERE k = 1); SELECT a.x; COMMIT TRANSACTION')
+            weak.execute('BEGIN TRANSACTION LET a = (SELECT mask_hash(v, v) AS x FROM ks.t WHERE k = 1); '
+                         'SELECT a.x; COMMIT TRANSACTION')
         eventually(lambda: b'execute_cql_query' in weak.execute('SELECT * FROM system_traces.sessions'))
         is_open = {
             'append': not weak.refusal("UPDATE ks.t SET v += 'x' WHERE k = 1 IF EXISTS"),
