@@ -164,6 +164,18 @@ void checked_put_part(buf *out, bytes part, bool lz4)
     out->n += PLAIN_HEADER + part.n + TRAILER;
 }
 
+void checked_put_empty(buf *out, bool lz4)
+{
+    if (lz4) {
+        put_lz4_frame(out, BYTES_EMPTY, true);
+        return;
+    }
+    uint8_t *frame = buf_reserve(out, PLAIN_HEADER + TRAILER);
+    put_header(frame, 1 << 17, PLAIN_HEADER);
+    put_trailer(frame + PLAIN_HEADER, 0);
+    out->n += PLAIN_HEADER + TRAILER;
+}
+
 void checked_wrap(buf *out, size_t at, bool lz4, buf *scratch)
 {
     must(out->n > at);

@@ -26,5 +26,7 @@ typedef struct checked_frame {
 int checked_read(bytes in, bool lz4, buf *messages, checked_frame *ret, err_info *e);
 /* Appends a frame with a part of a message, of at most CHECKED_PAYLOAD_MAX bytes. */
 void checked_put_part(buf *out, bytes part, bool lz4);
+/* Appends a self-contained frame without messages. */
+void checked_put_empty(buf *out, bool lz4);
 /* Wraps the message that begins at `at` and ends with the buffer. */
 void checked_wrap(buf *out, size_t at, bool lz4, buf *scratch);
