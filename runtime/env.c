@@ -22,6 +22,11 @@ int64_t env_tick_ns(env *e)
     return e->ops->tick_ns ? e->ops->tick_ns(e) : e->ops->mono_us(e) * 1000;
 }
 
+int64_t env_cpu_ns(env *e)
+{
+    return e->ops->cpu_ns ? e->ops->cpu_ns() : 0;
+}
+
 void env_give_way(env *e, bool hurried)
 {
     if (e->ops->give_way)
@@ -313,6 +318,17 @@ const char *stream_peer_ip(stream *s)
 bool stream_has_ended(stream *s)
 {
     return s->env->ops->stream_has_ended(s);
+}
+
+bool stream_is_broken(stream *s)
+{
+    return s->env->ops->stream_is_broken && s->env->ops->stream_is_broken(s);
+}
+
+void stream_send_ahead(stream *s, uint8_t first)
+{
+    if (s->env->ops->stream_send_ahead)
+        s->env->ops->stream_send_ahead(s, first);
 }
 
 void stream_shut(stream *s)

@@ -51,6 +51,7 @@ int64_t env_now_us(env *e);  /* wall clock, since 1970 */
 int64_t env_mono_us(env *e); /* never runs back; read once per loop turn, so cheap and coarse: a
                               * computation does not see its own time pass */
 int64_t env_tick_ns(env *e); /* asks the clock each time: to measure how long something took */
+int64_t env_cpu_ns(env *e);  /* the processor time of the calling thread; costs a system call */
 uint64_t env_random(env *e);
 
 /* ---- coroutines ---- */
@@ -184,6 +185,12 @@ const char *stream_peer(stream *s); /* "ip:port" */
 const char *stream_peer_ip(stream *s);
 /* Whether no more input will arrive: the peer closed, the stream broke, or it was shut. */
 bool stream_has_ended(stream *s);
+/* Whether the peer can no longer receive. After its input has ended, it may still be reading: its
+ * system tells otherwise in reply to the next output, or by itself after about a minute. */
+bool stream_is_broken(stream *s);
+/* Sends the first byte of the next output now, unless other output waits or that byte was sent
+ * already. The caller later appends that output whole. */
+void stream_send_ahead(stream *s, uint8_t first);
 /* Wakes whoever waits on it with ERR_CLOSED; for another coroutine than the owner. */
 void stream_shut(stream *s);
 /* Sends what is queued as far as it goes within five seconds, then frees; does not suspend.

@@ -55,6 +55,7 @@ struct env_ops {
     int64_t (*now_us)(env *e);
     int64_t (*mono_us)(env *e);
     int64_t (*tick_ns)(env *e); /* NULL: no time passes within a turn */
+    int64_t (*cpu_ns)(void);    /* NULL: computing takes no time */
     uint64_t (*random)(env *e);
     uint64_t (*secret)(void); /* NULL: `random` will do */
     void (*post)(env *to, void (*fn)(void *arg), void *arg);
@@ -74,6 +75,8 @@ struct env_ops {
     void (*stream_kick)(stream *s);
     int (*stream_drain)(stream *s, size_t below, int64_t deadline);
     bool (*stream_has_ended)(stream *s);
+    bool (*stream_is_broken)(stream *s); /* NULL, for the next too: it is not known */
+    void (*stream_send_ahead)(stream *s, uint8_t first);
     void (*stream_shut)(stream *s);
     void (*stream_close)(stream *s);
 

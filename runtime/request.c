@@ -5,9 +5,9 @@ enum {
     POLL_MAX_US = 16000,
     WAIT_MAX_US = 60000000,
     COPY_PIECE_BYTES = 1 << 20,
+    SAMPLE_NS = 20000000,
     GRACE_NS = 500000000,
-    HALF_CLOSE_NS = 100000000,
-    HALF_CLOSE_ITERATIONS = 16,
+    ALLOWANCE_NS_PER_BYTE = 60, /* about a second for 16 MiB */
 };
 
 int request_refuse_too_large(const request *rq)
@@ -69,50 +69,36 @@ int co_fn request_yield(const request *rq)
     return request_reserve(rq, 0);
 }
 
-/* The end of input looks the same whether the client has gone, has sent a write without waiting for
- * its answer, or has closed only its sending side. So the request goes on for a while: long enough
- * for any ordinary write, and for a whole timeout if the input ended right behind a read. */
-static int64_t grace_of(const request_limit *l, int64_t now_ns)
+/* Adds the time that the request has run to its step. The thread's processor time bounds that, so a
+ * busy or paused machine does not shorten the step's limit. */
+static void take_sample(const request *rq, request_limit *l)
 {
-    bool at_once = now_ns - l->first_ns < HALF_CLOSE_NS || l->iterations < HALF_CLOSE_ITERATIONS;
-    return l->only_reads && at_once ? l->timeout_us * 1000 : GRACE_NS;
-}
-
-/* Adds the time since the last checkpoint, if the request has not been suspended meanwhile. */
-static void count_time(const request *rq, int64_t now_ns)
-{
-    request_work *w = rq->work;
-    request_limit *l = &w->limit;
+    const request_work *w = rq->work;
     uint64_t progress = (uint64_t)w->ns + w->rows_scanned + w->tombstones;
-    if (!l->iterations) {
-        l->first_ns = l->last_ns = now_ns;
-        l->iterations = 1;
-    }
-    int64_t passed_ns = now_ns - l->last_ns;
-    int64_t own_ns = env_mono_us(rq->env) == l->iteration_us ? passed_ns : 0;
-    l->step_ns = progress == l->progress ? l->step_ns + own_ns : 0;
+    int64_t cpu_ns = env_cpu_ns(rq->env), used_ns = cpu_ns - l->cpu_ns;
+    if (l->samples++ && progress == l->progress)
+        l->step_ns += l->ran_ns < 0 ? 0 : l->ran_ns < used_ns ? l->ran_ns : used_ns;
+    else
+        l->step_ns = 0;
     l->progress = progress;
-    if (l->has_ended) {
-        l->grace_ns -= l->only_reads ? passed_ns : own_ns;
-    } else if (l->has_left && l->has_left(l->connection)) {
-        l->has_ended = true;
-        l->grace_ns = grace_of(l, now_ns);
-    }
+    l->cpu_ns = cpu_ns;
+    l->ran_ns = 0;
 }
 
+/* Work in proportion to the request's size is bounded by its memory, and gets time of its own. An
+ * ordinary write is applied even if its client did not wait for the answer. */
 static int check_limit(const request *rq, const request_limit *l)
 {
-    if (rq->has_timeout && env_mono_us(rq->env) >= rq->deadline)
-        return err_set(rq->err, ERR_TIMEOUT, "Operation timed out - received only 0 responses.");
-    if (!rq->has_timeout && l->step_ns / 1000 > l->timeout_us)
+    int64_t allowance_ns = rq->account ? (int64_t)rq->account->held * ALLOWANCE_NS_PER_BYTE : 0;
+    if (!rq->has_timeout && (l->step_ns - allowance_ns) / 1000 > l->timeout_us)
         return err_set(rq->err, ERR_TIMEOUT,
                        "Operation timed out - the coordinator computed for more than %lld ms. "
                        "Simplify the request, or give it more time with USING TIMEOUT.",
                        (long long)l->timeout_us / 1000);
-    if (l->grace_ns < 0)
+    int64_t spent_ns = l->only_reads ? (int64_t)l->samples * SAMPLE_NS : l->step_ns - allowance_ns;
+    if (spent_ns > GRACE_NS && l->has_left && l->has_left(l->connection))
         return err_set(rq->err, ERR_TIMEOUT,
-                       "Operation timed out - the client has closed the connection. Keep it open "
-                       "until the answer arrives.");
+                       "Operation timed out - the client has closed the connection.");
     return 0;
 }
 
@@ -121,19 +107,23 @@ int co_fn request_checkpoint(const request *rq)
     request_limit *l = rq->work ? &rq->work->limit : NULL;
     if (!l || !l->timeout_us)
         return request_yield(rq);
+    if (rq->has_timeout && env_mono_us(rq->env) >= rq->deadline)
+        return err_set(rq->err, ERR_TIMEOUT, "Operation timed out - received only 0 responses.");
+    int r = 0;
     int64_t now_ns = env_tick_ns(rq->env);
-    count_time(rq, now_ns);
-    int r = check_limit(rq, l);
+    if (!l->sampled_ns)
+        l->sampled_ns = now_ns;
+    else if (env_mono_us(rq->env) == l->iteration_us) /* it was not suspended meanwhile */
+        l->ran_ns += now_ns - l->resumed_ns;
+    if (now_ns - l->sampled_ns >= SAMPLE_NS) {
+        l->sampled_ns = now_ns;
+        take_sample(rq, l);
+        r = check_limit(rq, l);
+    }
     if (r == 0)
         r = request_yield(rq);
-    if (env_mono_us(rq->env) != l->iteration_us) {
-        int64_t resumed_ns = env_tick_ns(rq->env);
-        l->grace_ns -= l->has_ended && l->only_reads ? resumed_ns - now_ns : 0;
-        now_ns = resumed_ns;
-        l->iteration_us = env_mono_us(rq->env);
-        l->iterations++;
-    }
-    l->last_ns = now_ns;
+    l->resumed_ns = env_tick_ns(rq->env);
+    l->iteration_us = env_mono_us(rq->env);
     return r;
 }
 

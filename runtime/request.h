@@ -18,21 +18,21 @@ struct user;
 /* What lets request_checkpoint end a read, or a write that has not been sent to any replica.
  *
  * A step is the computation between two reads of the request, such as the evaluation of a write or
- * the filtering of one page. Only the time that the request itself runs counts for it. */
+ * the filtering of one page. Only the request's own processor time counts for it. */
 typedef struct request_limit {
-    /* Set by the front end. Whether the client's input has ended; NULL: that is not known. */
-    bool (*has_left)(const void *connection);
-    const void *connection;
+    /* Set by the front end: whether the client can no longer get an answer. NULL: not known. */
+    bool (*has_left)(void *connection);
+    void *connection;
     /* Set by coordinator_limit_request. */
     int64_t timeout_us; /* of one step; 0: the request is never ended */
     bool only_reads;
-    /* The state of request_checkpoint. */
-    bool has_ended;      /* has_left was true */
-    unsigned iterations; /* of the event loop, in which there was a checkpoint */
-    int64_t first_ns, last_ns, iteration_us;
-    uint64_t progress; /* of the reads when the step began */
+    /* The state of request_checkpoint, which samples the processor time now and then. */
+    unsigned samples;
+    int64_t resumed_ns, iteration_us; /* when the last checkpoint returned */
+    int64_t sampled_ns, cpu_ns;       /* the clocks at the last sample */
+    int64_t ran_ns;                   /* how long the request has run since then */
     int64_t step_ns;
-    int64_t grace_ns; /* what remains after has_ended */
+    uint64_t progress; /* of the reads when the step began */
 } request_limit;
 
 /* What a client's request has cost so far, for the statistics of its statement and its limit. */
@@ -80,7 +80,13 @@ int co_fn request_yield(const request *rq);
 static inline void request_discount(const request *rq, int64_t ns)
 {
     if (rq->work)
-        rq->work->limit.step_ns -= ns;
+        rq->work->limit.ran_ns -= ns;
+}
+/* Processor time that another thread has spent for the request is part of its step. */
+static inline void request_charge_time(const request *rq, int64_t ns)
+{
+    if (rq->work)
+        rq->work->limit.step_ns += ns;
 }
 /* After a step that cannot wait was refused by account_try: waits until it can be repeated. */
 int co_fn request_reserve_refused(const request *rq);

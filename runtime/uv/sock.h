@@ -16,6 +16,7 @@ typedef struct sock {
     int error;       /* errno of the first failure */
     bool connecting; /* whatever happens to it, `writable` is signalled */
     bool eof, shut, closing, gone, dirty, finished, in_shared, swept;
+    bool ahead;  /* the first byte of the next output was sent already */
     size_t need; /* the reader waits for so many bytes */
     co *reader;
     co_event readable, writable;

@@ -15,6 +15,7 @@
 #include <errno.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
+#include <poll.h>
 #include <stdlib.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -22,7 +23,7 @@
 #include "base/alloc.h"
 #include "runtime/uv/sock.h"
 
-enum { LINGER_US = 5000000, SWEEP_US = 5000000, KEEP_MAX = 128 * 1024 };
+enum { LINGER_US = 5000000, SWEEP_US = 5000000, KEEP_MAX = 128 * 1024, KEEPALIVE_S = 5 };
 
 static void on_event(uv_poll_t *h, int status, int events);
 static void on_sweep(sched_timer *t);
@@ -219,6 +220,10 @@ static void flush(sock *s)
 {
     stream *b = &s->base;
     size_t before = stream_unsent(b);
+    if (s->ahead && before) {
+        s->ahead = false;
+        b->out_at++;
+    }
     while (b->out_at < b->out.n && !s->error) {
         ssize_t k = send_some(s, b->out.p + b->out_at, b->out.n - b->out_at);
         if (k >= 0)
@@ -241,6 +246,13 @@ static void flush(sock *s)
     sock_watch(s, s->watching & ~UV_WRITABLE);
     if (s->closing)
         finish(s);
+}
+
+void uv_stream_send_ahead(stream *base, uint8_t first)
+{
+    sock *s = (sock *)base;
+    if (!s->ahead && !s->error && !stream_unsent(base))
+        s->ahead = send_some(s, &first, 1) == 1;
 }
 
 void sockets_flush(worker *w)
@@ -422,6 +434,18 @@ bool uv_stream_has_ended(stream *base)
 {
     const sock *s = (sock *)base;
     return s->shut || s->error || s->eof;
+}
+
+/* The event loop does not watch a socket after its end of input. The peer's system answers
+ * keepalive probes with a reset once it has forgotten a socket that was closed. */
+bool uv_stream_is_broken(stream *base)
+{
+    const sock *s = (sock *)base;
+    struct pollfd state = {.fd = s->fd};
+    if (s->error || !s->eof)
+        return s->error;
+    setsockopt(s->fd, IPPROTO_TCP, TCP_KEEPIDLE, &(int){KEEPALIVE_S}, sizeof(int));
+    return poll(&state, 1, 0) > 0;
 }
 
 void uv_stream_shut(stream *base)

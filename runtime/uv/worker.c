@@ -53,6 +53,11 @@ static int64_t tick_ns(env *e)
     return clock_ns(CLOCK_MONOTONIC);
 }
 
+static int64_t cpu_ns(void)
+{
+    return clock_ns(CLOCK_THREAD_CPUTIME_ID);
+}
+
 static uint64_t seed(void)
 {
     uint64_t v;
@@ -307,6 +312,7 @@ const struct env_ops uv_ops = {
     .now_us = now_us,
     .mono_us = mono_us,
     .tick_ns = tick_ns,
+    .cpu_ns = cpu_ns,
     .random = random_u64,
     .secret = seed,
     .post = post,
@@ -320,6 +326,8 @@ const struct env_ops uv_ops = {
     .stream_kick = uv_stream_kick,
     .stream_drain = uv_stream_drain,
     .stream_has_ended = uv_stream_has_ended,
+    .stream_is_broken = uv_stream_is_broken,
+    .stream_send_ahead = uv_stream_send_ahead,
     .stream_shut = uv_stream_shut,
     .stream_close = uv_stream_close,
     .tls_new = uv_tls_new,

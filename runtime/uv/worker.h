@@ -124,6 +124,8 @@ void uv_stream_take_output(stream *s);
 void uv_stream_kick(stream *s);
 int uv_stream_drain(stream *s, size_t below, int64_t deadline);
 bool uv_stream_has_ended(stream *s);
+bool uv_stream_is_broken(stream *s);
+void uv_stream_send_ahead(stream *s, uint8_t first);
 void uv_stream_shut(stream *s);
 void uv_stream_close(stream *s);
 /* tls.c */

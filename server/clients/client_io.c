@@ -41,12 +41,6 @@ static bool is_stalled(const connection *c, transfer *t, uint64_t moved, const c
 
 /* ---- input ---- */
 
-bool client_has_left(const void *arg)
-{
-    const connection *c = arg;
-    return !c->closing && stream_has_ended(c->stream);
-}
-
 int64_t client_idle_deadline(const worker *w)
 {
     int64_t ms = w->node->config->native_transport_idle_timeout_ms;

@@ -21,8 +21,6 @@ void client_io_begin(worker *w, connection *c, stream *s, client_port port);
 void co_fn client_io_end(connection *c);
 
 /* ---- input ---- */
-/* For request_limit. False if the node itself ends the connection: its requests are to finish. */
-bool client_has_left(const void *arg);
 int64_t client_idle_deadline(const worker *w);
 /* Waits for n bytes of input, up to the idle timeout. `trusted`: it has logged in, or need not. */
 int co_fn client_wait(connection *c, size_t n, bool trusted);

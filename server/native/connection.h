@@ -32,6 +32,7 @@ typedef struct native_connection {
     bool receiving;  /* a large message has begun, and its parts are taken as they come */
     bool streaming;  /* a large answer is under way (large_answer.c) */
     bool truncated;  /* and broke off: nothing more is sent */
+    bool probed;     /* its input has ended, and it was sent output to see if it still reads */
     buf deferred;    /* messages that follow it */
     co_event turn;   /* it has ended */
     native_compression compression;

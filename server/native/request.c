@@ -253,11 +253,27 @@ static cql_client *client_of(native_call *r)
     return c;
 }
 
+/* A client whose input has ended may still wait for its answers. Only output shows whether it does,
+ * so it gets what changes no message: the version byte of the next one, or an empty frame. */
+static bool has_left(void *arg)
+{
+    native_connection *c = arg;
+    if (stream_has_ended(c->stream) && !c->streaming && !c->probed) {
+        if (c->checked)
+            checked_put_empty(stream_output(c->stream), c->compression == NATIVE_LZ4);
+        else
+            stream_send_ahead(c->stream, (uint8_t)(c->version | 0x80));
+        stream_kick(c->stream);
+        c->probed = true;
+    }
+    return stream_is_broken(c->stream);
+}
+
 /* These two surround a statement. The second needs its shape, so it precedes the release of a
  * prepared statement. The first returns the time of the start. */
 static inline int64_t begin_statement(native_call *r)
 {
-    r->work = (request_work){.limit = {client_has_left, &r->c->base}};
+    r->work = (request_work){.limit = {has_left, r->c}};
     r->rq->work = &r->work;
     return env_mono_us(r->rq->env);
 }

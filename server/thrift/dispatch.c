@@ -2,7 +2,6 @@
 
 #include "base/must.h"
 #include "coordinator/timeouts.h"
-#include "server/clients/client_io.h"
 #include "server/observe/audit/audit.h"
 #include "server/observe/slow_queries.h"
 #include "server/observe/statement_stats.h"
@@ -105,6 +104,12 @@ __attribute__((cold)) static void record_slow(thrift_context *x, int64_t began_u
 
 /* ---- dispatch ---- */
 
+/* No part of an answer is known in advance, so a client that has closed cannot be probed. */
+static bool has_left(void *s)
+{
+    return stream_is_broken(s);
+}
+
 /* A call that carries a statement gets its limit when the statement's kind is known. */
 static void limit_call(thrift_context *x)
 {
@@ -148,7 +153,7 @@ static int co_fn run_call(thrift_context *x)
     int r = access_is_checked(x->node->cql) ? thrift_check_access(x) : 0;
     if (r < 0)
         return r;
-    request_work work = {.limit = {client_has_left, &x->session->base}};
+    request_work work = {.limit = {has_left, x->session->stream}};
     x->rq.work = &work;
     limit_call(x);
     int64_t began_us = env_mono_us(x->rq.env);
