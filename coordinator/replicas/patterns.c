@@ -14,9 +14,9 @@ typedef struct compilation {
 static void compile_now(void *arg)
 {
     compilation *x = arg;
-    int64_t began_ns = env_tick_ns(x->env);
+    int64_t began_ns = env_cpu_ns(x->env);
     x->compiled = regexp_compile(x->text, &x->arena);
-    x->took_ns = env_tick_ns(x->env) - began_ns;
+    x->took_ns = env_cpu_ns(x->env) - began_ns;
 }
 
 /* On another thread, because the compiler cannot yield. The caller frees x->arena. */
@@ -48,10 +48,11 @@ void pattern_cache_done(pattern_cache *c)
 }
 
 /* A full cache starts over. Its users have copies. */
-static const bytes *co_fn add(pattern_cache *c, env *e, bytes text)
+static const bytes *co_fn add(pattern_cache *c, const request *rq, bytes text)
 {
-    compilation x = {e, text};
+    compilation x = {rq->env, text};
     compile(&x);
+    request_charge_time(rq, x.took_ns);
     if (c->arena.used > CACHE_BYTES) {
         arena_done(&c->arena);
         c->by_text = (map){.arena = &c->arena};
@@ -63,15 +64,15 @@ static const bytes *co_fn add(pattern_cache *c, env *e, bytes text)
     return kept;
 }
 
-bytes co_fn pattern_cache_get(pattern_cache *c, env *e, bytes text, arena *a)
+bytes co_fn pattern_cache_get(pattern_cache *c, const request *rq, bytes text, arena *a)
 {
     text = text.n ? text : BYTES_EMPTY;
     const bytes *kept = map_get(&c->by_text, text);
     if (kept)
         return arena_copy(a, *kept);
-    co_lock(e, &c->compiling); /* concurrent writes compile it once, and take one thread */
+    co_lock(rq->env, &c->compiling); /* concurrent writes compile it once, and take one thread */
     kept = map_get(&c->by_text, text);
-    bytes copy = arena_copy(a, *(kept ? kept : add(c, e, text)));
-    co_unlock(e, &c->compiling);
+    bytes copy = arena_copy(a, *(kept ? kept : add(c, rq, text)));
+    co_unlock(rq->env, &c->compiling);
     return copy;
 }

@@ -19,10 +19,10 @@ typedef struct pattern_cache {
 void pattern_cache_init(pattern_cache *c);
 void pattern_cache_done(pattern_cache *c);
 /* A copy of the compiled pattern in `a`; null: it is not valid. */
-bytes co_fn pattern_cache_get(pattern_cache *c, env *e, bytes text, arena *a);
+bytes co_fn pattern_cache_get(pattern_cache *c, const request *rq, bytes text, arena *a);
 
 typedef struct pattern_cost {
-    size_t bytes; /* 0: it is not valid */
-    int64_t compile_ns;
+    size_t bytes;       /* 0: it is not valid */
+    int64_t compile_ns; /* processor time */
 } pattern_cost;
 pattern_cost co_fn pattern_measure(env *e, bytes text);

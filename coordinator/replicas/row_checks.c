@@ -57,8 +57,8 @@ static int co_fn check_regexp(checker *x, const constraint *k, const column *c, 
     const request *rq = x->rq;
     arena a;
     arena_init(&a, 1024);
-    bytes compiled = pattern_cache_get(x->patterns, rq->env, k->operand, &a);
-    int r = compiled.p ? regexp_match(compiled, v, checkpoint, rq) : ERR_TOO_LARGE;
+    bytes compiled = pattern_cache_get(x->patterns, rq, k->operand, &a);
+    int r = compiled.p ? regexp_match(k->operand, compiled, v, checkpoint, rq) : ERR_TOO_LARGE;
     arena_done(&a);
     x->unchecked += compiled.n + CHECKPOINT_BYTES / 16;
     if (r == ERR_TOO_LARGE)
@@ -167,8 +167,10 @@ static lifetime lifetime_of_row(const row *w)
     return all;
 }
 
-/* v: the column's cell, or NULL. others: what must not outlive it. */
-static int check_not_null(const request *rq, const column *c, const cell *v, lifetime others)
+/* v: the column's cell, or NULL. others: what must not outlive it. deleted: what the mutation
+ * deletes of its row. */
+static int check_not_null(const request *rq, const column *c, const cell *v, lifetime others,
+                          deletion deleted)
 {
     if (v && v->flags & CELL_TOMBSTONE)
         return err_set(rq->err, ERR_INVALID, "Column '%s' can not be set to null.", c->name);
@@ -177,12 +179,13 @@ static int check_not_null(const request *rq, const column *c, const cell *v, lif
     if (!v)
         return err_set(rq->err, ERR_INVALID,
                        "Column '%s' has to be specified as part of this query.", c->name);
-    if (v->timestamp < others.timestamp)
-        return err_set(
-            rq->err, ERR_INVALID,
-            "Column '%s' has to be specified with the newest timestamp of its row, %lld: "
-            "it is NOT NULL, and a deletion could remove it alone.",
-            c->name, (long long)others.timestamp);
+    if (deletion_covers(deleted, others.timestamp))
+        return 0;
+    if (deletion_covers(deleted, v->timestamp))
+        return err_set(rq->err, ERR_INVALID,
+                       "Column '%s' has to be specified with a timestamp after %lld: it is NOT "
+                       "NULL, and a deletion in this request removes it but not its row.",
+                       c->name, (long long)deleted.timestamp);
     if (lifetime_of_cell(v).expiry_s < others.expiry_s)
         return err_set(rq->err, ERR_INVALID,
                        "Column '%s' has to be specified with the longest TTL of its row: it is NOT "
@@ -192,7 +195,8 @@ static int check_not_null(const request *rq, const column *c, const cell *v, lif
 }
 
 /* The static or the regular columns, against a row that may be NULL. */
-static int co_fn check_cells(checker *x, column_kind kind, const row *w, lifetime others)
+static int co_fn check_cells(checker *x, column_kind kind, const row *w, lifetime others,
+                             deletion deleted)
 {
     const table *t = x->table;
     int r = spend(x, t->n_columns);
@@ -203,7 +207,7 @@ static int co_fn check_cells(checker *x, column_kind kind, const row *w, lifetim
         if (v && !(v->flags & CELL_TOMBSTONE))
             r = check_value(x, c, v->value);
         if (r == 0 && is_not_null(c))
-            r = check_not_null(x->rq, c, v, others);
+            r = check_not_null(x->rq, c, v, others, deleted);
     }
     return r;
 }
@@ -220,17 +224,23 @@ int co_fn row_checks_run(const request *rq, pattern_cache *patterns, const table
     int r = 0;
     if (!table_is_counter(t))
         mutation_merge_rows(&merged, rq->arena);
+    uint32_t n_ranges = 0;
+    const range_tombstone *ranges =
+        m->n_ranges ? ranges_normalize(m->ranges, m->n_ranges, m->deletion, rq->arena, &n_ranges)
+                    : NULL;
     for (uint32_t i = 0; i < merged.n_rows && r == 0; i++) {
         const row *w = &merged.rows[i];
         lifetime own = lifetime_of_row(w);
         all = lifetime_max(all, own);
-        r = check_cells(&x, COLUMN_REGULAR, w, own);
+        deletion deleted = deletion_max(deletion_max(m->deletion, w->deletion),
+                                        ranges_at(ranges, n_ranges, w->clustering));
+        r = check_cells(&x, COLUMN_REGULAR, w, own, deleted);
         if (r == 0 && own.writes)
             r = check_key(&x, t->clustering_columns, key,
                           clustering_decode(&t->clustering, w->clustering, rq->arena, key));
     }
     if (r == 0)
-        r = check_cells(&x, COLUMN_STATIC, m->static_row, all);
+        r = check_cells(&x, COLUMN_STATIC, m->static_row, all, m->deletion);
     if (r == 0 && all.writes && partition_key_split(m->key, t->n_partition, key) >= 0)
         r = check_key(&x, t->partition_columns, key, (int)t->n_partition);
     return r;

@@ -3,8 +3,8 @@
  * Nothing is read, so a write to a row must have every NOT NULL column. Deletions pass, except that
  * of a NOT NULL column alone. CQL itself refuses a null that is assigned to a checked column.
  *
- * Nothing in a row may be newer than its NOT NULL values, or expire later. So a deletion that
- * covers one of them, in this mutation or in any other, also covers all that was written with it.
+ * A mutation must not itself leave such a column null: nothing in a row may expire after its NOT
+ * NULL values, or survive a deletion of the same mutation that covers one of them.
  *
  * Errors: ERR_INVALID, and those of request_checkpoint.
  */

@@ -12,5 +12,6 @@ bytes regexp_compile(bytes pattern, arena *a);
 /* Called between the steps of a match. It may suspend; an error from it ends the match. */
 typedef int regexp_checkpoint(const void *arg);
 /* 1 or 0: it matches or not. ERR_TOO_LARGE: it needs more than a million steps and 16 for each byte
- * of the text, or more than 16 MiB for backtracking. */
-int regexp_match(bytes compiled, bytes text, regexp_checkpoint *checkpoint, const void *arg);
+ * of the text, more than 16 MiB for backtracking, or about a second between two checkpoints. */
+int regexp_match(bytes pattern, bytes compiled, bytes text, regexp_checkpoint *checkpoint,
+                 const void *arg);

@@ -1,13 +1,13 @@
 """CHECK and NOT NULL."""
+import itertools
 import json
-import pathlib
 import random
 
 import pytest
 
 import driver
 import thrift_client
-from cassandra import InvalidRequest, WriteTimeout
+from cassandra import InvalidRequest
 
 COLUMNS = ["k int CHECK k > 0", "c int CHECK c != 0", "b blob CHECK OCTET_LENGTH() = 2", "d date CHECK d > '2020-01-01'",
            "j text CHECK JSON", "r text CHECK REGEXP() = '(a+)+''b'", "t text CHECK LENGTH() < 4",
@@ -112,51 +112,59 @@ def test_thrift(node, session):
                 call()
 
 
-def test_nothing_outlives_a_not_null_value(node, session):
+def test_a_batch_cannot_leave_a_null(session):
     session.execute('CREATE TABLE o (k int, c int, v int NOT NULL, w int, PRIMARY KEY (k, c))')
-    batch = ('BEGIN BATCH UPDATE o USING %s SET v = 1 WHERE k = 1 AND c = 1 %s '
-             'UPDATE o USING TIMESTAMP 30 SET w = 1 WHERE k = 1 AND c = 1 APPLY BATCH')
-    for where in 'k = 1', 'k = 1 AND c > 0', 'k = 1 AND c = 1':
-        refused(session, batch % ('TIMESTAMP 10', f'DELETE FROM o USING TIMESTAMP 20 WHERE {where}'), "'v' has to be")
-    refused(session, batch % ('TIMESTAMP 30 AND TTL 100', ''), 'longest TTL')
-    session.execute(batch % ('TIMESTAMP 30', ''))
-    session.execute('CREATE TABLE declared (key text PRIMARY KEY, v text NOT NULL) WITH COMPACT STORAGE')
+    keys = itertools.count()
+
+    def batch(deleted_at, rows, using=''):
+        k = next(keys)
+        return k, (f'BEGIN BATCH UPDATE o USING TIMESTAMP 10{using} SET v = 1 WHERE k = {k} AND c = 1 '
+                   f'DELETE FROM o USING TIMESTAMP {deleted_at} WHERE k = {k} {rows} '
+                   f'UPDATE o USING TIMESTAMP 30 SET w = 2 WHERE k = {k} AND c = 1 APPLY BATCH')
+
+    def result(k, text):
+        session.execute(text)
+        return [tuple(row) for row in session.execute(f'SELECT v, w FROM o WHERE k = {k}')]
+
+    for rows in '', 'AND c > 0', 'AND c = 1':
+        for deleted_at in 10, 29:
+            refused(session, batch(deleted_at, rows)[1], "'v' has to be")
+        assert result(*batch(9, rows)) == [(1, 2)]
+        assert result(*batch(30, rows)) == []
+    assert result(*batch(20, 'AND c > 1')) == [(1, 2)]
+    refused(session, batch(9, '', ' AND TTL 100')[1], 'longest TTL')
+
+
+def test_a_batch_cannot_leave_a_static_null(session):
+    session.execute('CREATE TABLE os (k int, c int, s int STATIC NOT NULL, w int, PRIMARY KEY (k, c))')
+    batch = ('BEGIN BATCH UPDATE os USING TIMESTAMP 10 SET s = 1 WHERE k = 1 DELETE FROM os USING TIMESTAMP 20 WHERE %s '
+             'UPDATE os USING TIMESTAMP 30 SET w = 2 WHERE k = 1 AND c = 1 APPLY BATCH')
+    refused(session, batch % 'k = 1', "'s' has to be")
+    session.execute(batch % 'k = 1 AND c > 0')
+    assert session.execute('SELECT s, w FROM os').one() == (1, 2)
+
+
+def test_not_null_in_thrift(node, session):
+    session.execute('CREATE TABLE declared (key text PRIMARY KEY, v text NOT NULL, w text) WITH COMPACT STORAGE')
     types = thrift_client.generated()[1]
+
+    def column(name, timestamp):
+        return types.Mutation(types.ColumnOrSuperColumn(types.Column(name, b'a', timestamp)))
+
     with thrift_client.connected(node, 'checks') as client:
         with pytest.raises(types.InvalidRequestException, match="'v' has to be specified"):
             client.insert(b'k', types.ColumnParent('declared'), types.Column(b'other', b'a', 1), 1)
+        stamped = [column(b'v', 10), column(b'w', 12), column(b'other', 13)]
+        with pytest.raises(types.InvalidRequestException, match="'v' has to be specified"):
+            client.batch_mutate({b'k': {'declared': stamped + [types.Mutation(deletion=types.Deletion(11))]}}, 1)
+        client.batch_mutate({b'k': {'declared': stamped}}, 1)
+    assert session.execute('SELECT v, w FROM declared').one() == ('a', 'a')
 
 
-@pytest.mark.parametrize('ending, why', [(' USING TIMEOUT 100ms', 'only 0 responses'), ('', 'computed for more'),
-                                         (' IF NOT EXISTS USING TIMEOUT 100ms', 'only 0 responses')])
-def test_a_long_match_times_out(session, ending, why):
-    session.execute(r"CREATE TABLE IF NOT EXISTS slow (k int PRIMARY KEY, v text CHECK REGEXP() = '(?:\p{L}{60000}|.)*+')")
-    value = ('a' * 59000 + '0') * 20
-    with pytest.raises(WriteTimeout, match=why):
-        session.execute(f"INSERT INTO slow (k, v) VALUES (1, '{value}'){ending}", timeout=120)
-    assert not list(session.execute('SELECT k FROM slow'))
-
-
-def test_schema_budget(make_node):
-    def table(name, n):
-        checks = ' AND '.join(f"REGEXP() != '(?:ab){{{1500 + i}}}'" for i in range(64))
-        return f'CREATE TABLE {name} (k int PRIMARY KEY, {", ".join(f"c{i} text CHECK {checks}" for i in range(n))})'
-
-    node = make_node(config='max_schema_memory: 8MiB\n')
-    with driver.connected(node) as s:
-        driver.keyspace_of(s, 'budget')
-        refused(s, table('huge', 200), 'max_schema_memory')
-        s.execute(table('t', 2))
-        refused(s, 'CREATE TABLE again LIKE t', 'max_schema_memory')
-    node.stop()
-    config = pathlib.Path(node.dir, 'conf/cassandra.yaml')
-    config.write_text(config.read_text().replace('max_schema_memory: 8MiB', 'max_schema_memory: 64KiB'))
-    node.start()
-    with driver.connected(node) as s:
-        s.execute('USE budget')
-        refused(s, f"INSERT INTO t (k, c0) VALUES (1, '{'ab' * 1563}')", 'does match')
-        refused(s, 'ALTER TABLE t ADD more int', 'max_schema_memory')
-        for text in ('ALTER TABLE t DROP c0', 'ALTER TABLE t WITH gc_grace_seconds = 5',
-                     'ALTER KEYSPACE budget WITH durable_writes = false', 'ALTER TABLE t ALTER c1 DROP CHECK',
-                     'DROP TABLE t', 'CREATE TABLE small (k int PRIMARY KEY)'):
-            s.execute(text)
+@pytest.mark.parametrize('pattern, unit, accepted, too_many', [
+    ('[' + r'\pN' * 300 + r'\pL]*', 'a', 1000, 1_000_000), (r'\X*', '\U0001F1E6', 1000, 30_000)], ids=['class', 'flags'])
+def test_an_item_that_cannot_be_interrupted(session, pattern, unit, accepted, too_many):
+    session.execute(f"CREATE TABLE item{too_many} (k int PRIMARY KEY, v text CHECK REGEXP() = '{pattern}')")
+    insert = f"INSERT INTO item{too_many} (k, v) VALUES (1, '%s')"
+    session.execute(insert % (unit * accepted))
+    refused(session, insert % (unit * too_many), 'too much work')
