@@ -46,16 +46,33 @@ cql *cql_free(cql *q)
 
 /* ---- statements ---- */
 
-static void make_columns_id(statement *s)
+static void put_specs(buf *b, const column_spec *specs, unsigned n, arena *a)
 {
+    for (unsigned i = 0; i < n; i++) {
+        buf_vbytes(b, bytes_str(specs[i].name));
+        buf_vbytes(b, bytes_str(type_class_name(a, specs[i].type)));
+    }
+}
+
+/* Clients encode values and read rows by what PREPARE told them. When that no longer holds, they
+ * must prepare again. Drivers also expect that whenever the table has other columns. */
+static void make_digests(statement *s)
+{
+    const table *t = statement_table(s);
     buf b = {0};
     arena a;
     arena_init(&a, 1024);
-    for (unsigned i = 0; i < s->info.n_columns; i++) {
-        buf_vbytes(&b, bytes_str(s->info.columns[i].name));
-        buf_vbytes(&b, bytes_str(type_class_name(&a, s->info.columns[i].type)));
-    }
+    put_specs(&b, s->info.columns, s->info.n_columns, &a);
     hash_md5(buf_view(&b), s->info.columns_id);
+    buf_be32(&b, s->info.n_columns);
+    put_specs(&b, s->info.markers, s->info.n_markers, &a);
+    if (t)
+        buf_put(&b, &t->id, sizeof t->id);
+    for (unsigned i = 0; t && i < t->n_columns; i++) {
+        buf_vbytes(&b, t->columns[i].name_bytes);
+        buf_vbytes(&b, bytes_str(type_cql_name(&a, t->columns[i].type)));
+    }
+    hash_md5(buf_view(&b), s->promised);
     arena_done(&a);
     buf_done(&b);
 }
@@ -256,7 +273,7 @@ static void make_id(statement *s, const char *keyspace)
 /* False: its id belongs to another text. */
 static bool keep_statement(cql *q, statement *s)
 {
-    make_columns_id(s);
+    make_digests(s);
     return prepared_cache_put(q->by_id, prepared_id(s), s);
 }
 
@@ -396,38 +413,11 @@ static int unprepared(err_info *err, bytes id)
     return r;
 }
 
-static bool same_specs(unsigned na, const column_spec *a, unsigned nb, const column_spec *b)
-{
-    bool same = na == nb;
-    for (unsigned i = 0; i < na && same; i++)
-        same = !strcmp(a[i].name, b[i].name) && type_equal(a[i].type, b[i].type);
-    return same;
-}
-
-static bool same_columns(const table *a, const table *b)
-{
-    bool same = uuid_eq(a->id, b->id) && a->n_columns == b->n_columns;
-    for (unsigned i = 0; i < a->n_columns && same; i++)
-        same = bytes_eq(a->columns[i].name_bytes, b->columns[i].name_bytes) &&
-               type_equal(a->columns[i].type, b->columns[i].type);
-    return same;
-}
-
-/* Clients encode values and read rows by what PREPARE told them: when that holds no more they are
- * sent back to PREPARE. So they are, as drivers expect, whenever the table has other columns. */
-static bool same_for_clients(const statement *a, const statement *b)
-{
-    const statement_info *x = &a->info, *y = &b->info;
-    return same_specs(x->n_markers, x->markers, y->n_markers, y->markers) &&
-           same_specs(x->n_columns, x->columns, y->n_columns, y->columns) &&
-           (!statement_table(a) || same_columns(statement_table(a), statement_table(b)));
-}
-
 /* The schema has changed since. Takes the reference. */
 static int find_anew(cql *q, request *rq, bytes id, statement *was, statement **ret)
 {
     int r = statement_refresh(q, rq, statement_ref(was), ret);
-    if (r < 0 || (*ret != was && !same_for_clients(was, *ret))) {
+    if (r < 0 || (*ret != was && memcmp(was->promised, (*ret)->promised, sizeof was->promised))) {
         prepared_cache_drop(q->by_id, id);
         *ret = statement_unref(*ret);
         r = unprepared(rq->err, id);

@@ -31,7 +31,8 @@ typedef struct shard {
 } shard;
 
 struct prepared_cache {
-    size_t shard_max; /* bytes */
+    size_t shard_max;               /* bytes */
+    _Atomic(const schema *) schema; /* of the last statement that was put; only compared */
     shard shards[SHARDS];
 };
 
@@ -107,8 +108,27 @@ static void entry_add(prepared_cache *c, shard *sh, bytes id, statement *s)
         entry_drop(sh, container_of(sh->lru.next, entry, link));
 }
 
+/* Each statement could otherwise keep another version of the schema in memory. */
+static void release_other_schemas(prepared_cache *c, const schema *current)
+{
+    for (shard *sh = c->shards; sh < c->shards + SHARDS; sh++) {
+        pthread_mutex_lock(&sh->lock);
+        for (list *l = sh->lru.next; l != &sh->lru; l = l->next) {
+            entry *en = container_of(l, entry, link);
+            statement *old = en->s;
+            if (old->schema && old->schema != current) {
+                en->s = statement_without_plan(old);
+                statement_unref(old);
+            }
+        }
+        pthread_mutex_unlock(&sh->lock);
+    }
+}
+
 bool prepared_cache_put(prepared_cache *c, bytes id, statement *s)
 {
+    if (atomic_exchange(&c->schema, s->schema) != s->schema)
+        release_other_schemas(c, s->schema);
     shard *sh = cache_shard(c, id);
     pthread_mutex_lock(&sh->lock);
     entry *old = map_get(&sh->by_id, id);

@@ -1,4 +1,5 @@
 /* References to statements, and the timestamps that they write with. */
+#include "base/alloc.h"
 #include "cql/statement/compiler.h"
 #include "cql/statement/exec.h"
 
@@ -34,6 +35,27 @@ statement *statement_unref(statement *s)
     arena_done(&s->arena);
     free(s);
     return NULL;
+}
+
+statement *statement_without_plan(const statement *s)
+{
+    statement *copy = xzalloc(sizeof *copy);
+    arena *a = &copy->arena;
+    atomic_init(&copy->refs, 1);
+    arena_init_shared(a, 1024);
+    copy->info.text = arena_str(a, s->ast->text);
+    copy->info.keyspace = copy->keyspace = arena_strdup(a, s->keyspace);
+    memcpy(copy->info.id, s->info.id, sizeof s->info.id);
+    memcpy(copy->promised, s->promised, sizeof s->promised);
+    ast_statement *ast = arena_new(a, ast_statement);
+    *ast = (ast_statement){.kind = s->ast->kind, .text = bytes_of(copy->info.text, s->ast->text.n)};
+    copy->ast = ast;
+    if (s->table) {
+        table *t = arena_new(a, table);
+        *t = (table){.id = s->table->id, .flags = s->table->flags};
+        copy->table = t;
+    }
+    return copy;
 }
 
 int64_t cql_next_timestamp(cql *q, env *e, unsigned n)

@@ -52,10 +52,11 @@ typedef struct function_use {
 struct statement {
     atomic_int refs;
     arena arena;
-    schema *schema; /* the snapshot it was analysed against */
+    schema *schema; /* the snapshot it was analysed against; NULL: see statement_without_plan */
     const ast_statement *ast;
     const char *keyspace; /* that unqualified names meant; "" none */
     statement_info info;
+    uint8_t promised[16]; /* of a prepared one: a digest of what clients know of its columns */
     const table *table;
     const struct masks *masks; /* of the table whose values it can return; NULL: none */
     bool aggregates_by_key;    /* SHAPE_AGGREGATE */
@@ -71,6 +72,10 @@ struct statement {
     };
 };
 
+/* A copy that holds no schema: only what statement_refresh needs to analyse it again. Its table has
+ * only an id and flags. */
+statement *statement_without_plan(const statement *s);
+
 /* Of a SELECT, INSERT, UPDATE or DELETE; else NULL. */
 static inline const table *statement_table(const statement *s)
 {
@@ -85,7 +90,7 @@ prepared_cache *prepared_cache_free(prepared_cache *c);
 /* A reference, or NULL. */
 statement *prepared_cache_get(prepared_cache *c, bytes id);
 /* Takes its own reference, and replaces a statement of the same text. False: another text has this
- * id, which is at most 16 bytes long. */
+ * id, which is at most 16 bytes long. Statements of other schemas lose their plans. */
 bool prepared_cache_put(prepared_cache *c, bytes id, statement *s);
 /* Reserves a 32-bit id for the text with this fingerprint, also beyond the eviction of its
  * statement. False: another text has reserved it. */
