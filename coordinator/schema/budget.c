@@ -203,10 +203,10 @@ static int co_fn add_replaced(measure *m, const schema *old, const mutation *of,
     return 0;
 }
 
-/* How much the schema may grow. */
-static size_t co_fn free_bytes(coordinator *c, request *rq, const schema *s)
+/* How much the schema may grow until it has `max_bytes`. */
+static size_t co_fn free_bytes(coordinator *c, request *rq, const schema *s, size_t max_bytes)
 {
-    measure m = {c, rq, c->schema_budget->max_bytes, {schema_bytes(s)}};
+    measure m = {c, rq, max_bytes, {schema_bytes(s)}};
     for (unsigned i = 0; i < s->n_tables && !is_enough(&m); i++)
         add_patterns_of_table(&m, s->tables[i]);
     return is_enough(&m) ? 0 : m.enough - m.total.bytes;
@@ -223,17 +223,20 @@ static bool only_deletes(const mutations *ms)
 
 int co_fn schema_budget_check(coordinator *c, request *rq, const schema *old, const mutations *ms)
 {
+    size_t max_bytes = c->schema_budget->max_bytes;
     if (!rq->client || only_deletes(ms))
         return 0;
     measure replaced = {c, rq, SIZE_MAX};
     int r = measure_rows(&replaced, old, ms, add_replaced);
-    if (r < 0)
-        return r;
-    /* A dropped column stays in the schema with its type written out in full, so it can grow. */
-    size_t allowed = replaced.total.bytes + free_bytes(c, rq, old);
-    measure written = {c, rq, allowed + DROPPED_COLUMN_BYTES * replaced.columns};
-    r = measure_rows(&written, old, ms, add_written);
-    if (written.columns < replaced.columns)
-        allowed += DROPPED_COLUMN_BYTES * (replaced.columns - written.columns);
+    measure written = {
+        c, rq, replaced.total.bytes + 2 * max_bytes + DROPPED_COLUMN_BYTES * replaced.columns};
+    if (r == 0)
+        r = measure_rows(&written, old, ms, add_written);
+    /* A dropped column stays in the schema with its user types written out in full, so DROP can
+     * enlarge the schema. It has an allowance, and as much again as the budget. */
+    size_t dropped = replaced.columns > written.columns ? replaced.columns - written.columns : 0;
+    size_t allowed = replaced.total.bytes + DROPPED_COLUMN_BYTES * dropped;
+    if (r == 0 && written.total.bytes > allowed)
+        allowed += free_bytes(c, rq, old, dropped ? 2 * max_bytes : max_bytes);
     return r < 0 || written.total.bytes <= allowed ? r : refuse(c->schema_budget, rq->err);
 }
