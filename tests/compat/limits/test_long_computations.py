@@ -31,7 +31,8 @@ def client():
         for step in (f"CREATE TABLE slow (k int PRIMARY KEY, v {SLOW}) WITH transactional_mode = 'mixed_reads'",
                      f'CREATE TABLE old (key text PRIMARY KEY, v {SLOW}) WITH COMPACT STORAGE',
                      function('spin', 'a int', 'int', 'int s = 0; for (int i = 0; i < 200000; i++) s += i; return s;'),
-                     *(bound(f'INSERT INTO t (k, c, i, x) VALUES (0, {c}, ?, ?)', b'\x17' * 15000, b'a' * 30000) for c in range(300)),
+                     *(bound(f'INSERT INTO t (k, c, i, x) VALUES (0, {c}, ?, ?)', b'\x17' * 15000, b'a' * 30000)
+                       for c in range(300)),
                      bound('INSERT INTO t (k, c, i, l) VALUES (1, 0, ?, ?)', b'\x17' * 250000, integers(1000))):
             assert made.run(step) is None
         yield made
@@ -70,7 +71,8 @@ def assert_goes_idle(node):
     INSERT + ' USING TIMEOUT 50ms', INSERT + ' IF NOT EXISTS USING TIMEOUT 50ms',
     f'BEGIN BATCH USING TIMEOUT 50ms {INSERT} APPLY BATCH', INSERT, f'BEGIN TRANSACTION {INSERT}; COMMIT TRANSACTION',
     batch_frame(1, INSERT),
-    bound(f'UPDATE t USING TIMEOUT 50ms SET ds = {{{each(3000, "(decimal) :a / (decimal) :a")}}} {ROW}', decimal(30000, 3), names='a'),
+    bound(f'UPDATE t USING TIMEOUT 50ms SET ds = {{{each(3000, "(decimal) :a / (decimal) :a")}}} {ROW}',
+          decimal(30000, 3), names='a'),
 ], ids=['insert', 'conditional', 'batch', 'configured', 'transaction', 'batch frame', 'arithmetic'])
 def test_a_write_times_out(client, statement):
     assert error_of(client, statement)[0] == WRITE_TIMEOUT
@@ -90,7 +92,8 @@ def test_thrift_times_out(client):
     value = types.Column(b'v', ENDLESS.encode(), 1)
     with thrift_client.connected(client.node, 'ks', timeout_s=120) as c:
         for call in (lambda: c.insert(b'k', types.ColumnParent('old'), value, 1),
-                     lambda: c.execute_cql_query(f"UPDATE old SET v = '{ENDLESS}' WHERE KEY = 'k'".encode(), types.Compression.NONE),
+                     lambda: c.execute_cql_query(f"UPDATE old SET v = '{ENDLESS}' WHERE KEY = 'k'".encode(),
+                                                 types.Compression.NONE),
                      lambda: c.execute_cql3_query(f'{INSERT} USING TIMEOUT 50ms'.encode(), types.Compression.NONE, 1)):
             with pytest.raises(types.TimedOutException):
                 call()

@@ -44,7 +44,8 @@ def test_patterns_count(make_node):
 def test_a_schema_above_the_budget_opens_and_shrinks(make_node):
     client = Client(make_node(config=f'dynamic_data_masking_enabled: true\n{TOO_LARGE}: 16MiB\n'))
     run_all(client, checked_table('p', 2), 'CREATE TYPE u (a int, b text)', function('f', 'a int', 'int', 'return a;'),
-            "CREATE TABLE m (k int PRIMARY KEY, a text MASKED WITH DEFAULT, b frozen<u>, c int, d int) WITH cdc = {'enabled': true}",
+            "CREATE TABLE m (k int PRIMARY KEY, a text MASKED WITH DEFAULT, b frozen<u>, c int, d int) "
+            "WITH cdc = {'enabled': true}",
             'CREATE INDEX one ON m (c)', 'CREATE INDEX other ON m (d)',
             'CREATE MATERIALIZED VIEW v AS SELECT * FROM two WHERE k IS NOT NULL AND a IS NOT NULL AND b IS NOT NULL '
             'PRIMARY KEY (a, k, b)')
