@@ -3,9 +3,11 @@ import pathlib
 
 import pytest
 
+import thrift_client
 import wire
-from clients import rss_kib
-from large_requests import CONFIG, Client, each, function, sized, table
+from large_requests import Client, each, function, sized, table
+from test_metrics import eventually
+from test_ring import Ring
 
 TOO_LARGE = 'max_schema_memory'
 
@@ -79,15 +81,38 @@ def prepare(client, text):
     return wire.frame(wire.EXECUTE, body[4:22] + b'\0\1\0')
 
 
-@pytest.mark.usefixtures('own_allocator')
-def test_prepared_statements_keep_no_old_schemas(make_node):
-    client = Client(make_node(config=CONFIG + 'memtable_heap_space: 4MiB\n'))
-    run_all(client, table(1), 'CREATE TABLE large (k int PRIMARY KEY)')
-    before = rss_kib(client.node.process.pid)[0]
-    prepared = []
-    for i in range(60):
-        run_all(client, f"ALTER TABLE large WITH comment = '{i}{'x' * 2_000_000}'")
-        prepared.append(prepare(client, f'SELECT c0 FROM w WHERE k = {i}'))
-    assert rss_kib(client.node.process.pid)[0] - before < 80 << 10
-    run_all(client, *prepared[1:], 'ALTER TABLE w ADD more int')
-    assert 'not found' in client.run(prepared[0])
+def test_prepared_statements_outlive_their_schemas(make_node):
+    client = Client(make_node())
+    run_all(client, table(1))
+    plain = thrift_client.generated()[1].Compression.NONE
+    prepared, ids = [], []
+    with thrift_client.connected(client.node, 'ks') as thrift:
+        for i in range(5):
+            run_all(client, f"ALTER TABLE w WITH comment = '{i}'")
+            text = f'SELECT c0 FROM w WHERE k = {i}'
+            prepared.append(prepare(client, text))
+            ids.append(thrift.prepare_cql3_query(text.encode(), plain).itemId)
+        assert b'WHERE k = 0' in client.connection.ask('SELECT query_string FROM system.prepared_statements')
+        run_all(client, *prepared[1:], 'ALTER TABLE w ADD more int')
+        assert 'not found' in client.run(prepared[0])
+        assert all(thrift.execute_prepared_cql3_query(one, [], 1).rows == [] for one in ids)
+
+
+@pytest.mark.rings
+def test_a_peer_takes_a_schema_above_its_budget():
+    ring = Ring(2)
+    with open(pathlib.Path(ring.nodes[1].dir, 'conf/cassandra.yaml'), 'a') as config:
+        config.write(f'{TOO_LARGE}: 64KiB\n')
+    try:
+        ring.start()
+        client = Client(ring.nodes[0])
+        run_all(client, checked_table('pushed', 1))
+        ring.nodes[1].stop()
+        run_all(client, checked_table('missed', 1))
+        client.node = ring.nodes[1].start()
+        reconnect(client)
+        for name in 'pushed', 'missed':
+            eventually(lambda: 'does match' in client.run(f"INSERT INTO {name} (k, c0) VALUES (1, '{'ab' * 1500}')"))
+        assert TOO_LARGE in client.run(table(1))
+    finally:
+        ring.remove()

@@ -116,6 +116,30 @@ static int find(test_node *n, const statement *s)
     return r;
 }
 
+/* Each cached statement could otherwise keep its own version of the schema. */
+static void in_old_schema(test_node *n, void *arg)
+{
+    arena a;
+    cql_result r;
+    (void)arg;
+    arena_init(&a, 4096);
+    make_table(n, &a);
+    schema *old = coordinator_schema(n->c, n->e);
+    statement_unref(prepare(n, "SELECT a FROM t"));
+    node_ok(n, &a, "CREATE TABLE other (k int PRIMARY KEY)", &r);
+    int refs = atomic_load(&old->refs);
+    statement_unref(prepare(n, "SELECT b FROM t"));
+    assert_int_equal(atomic_load(&old->refs), refs - 1);
+    schema_unref(old);
+    arena_done(&a);
+}
+
+static void test_old_schema(void **state)
+{
+    (void)state;
+    node_run(1, in_old_schema, NULL);
+}
+
 /* What PREPARE told holds no more: the client has to prepare again, and once is enough. */
 static void in_alter(test_node *n, void *arg)
 {
@@ -511,10 +535,11 @@ static void test_clocks_apart(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_prepare),   cmocka_unit_test(test_alter),
-        cmocka_unit_test(test_batch),     cmocka_unit_test(test_paging),
-        cmocka_unit_test(test_describe),  cmocka_unit_test(test_contention),
-        cmocka_unit_test(test_no_copies), cmocka_unit_test(test_clocks_apart),
+        cmocka_unit_test(test_prepare),    cmocka_unit_test(test_alter),
+        cmocka_unit_test(test_batch),      cmocka_unit_test(test_paging),
+        cmocka_unit_test(test_describe),   cmocka_unit_test(test_contention),
+        cmocka_unit_test(test_no_copies),  cmocka_unit_test(test_clocks_apart),
+        cmocka_unit_test(test_old_schema),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
