@@ -416,6 +416,8 @@ static kinds kinds_of(compiler *c, const ast_term *t)
         !term_is_user_call(c, t))
         return kinds_of_call(c, t);
     type = term_type(c, t);
+    if (type && c->selecting && type_is_multicell(type)) /* a selector sees it as one value */
+        return (kinds){.weak = T(TYPE_BLOB)};
     if (type)
         return kinds_of_type(type);
     return term_is_call(t) ? (kinds){ALL, 0} : (kinds){0, 0};

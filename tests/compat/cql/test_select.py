@@ -75,7 +75,8 @@ def test_a_type_stands_before_any_call(session):
 def test_parentheses_in_selectors(session):
     session.execute('CREATE TABLE nested (k int PRIMARY KEY, a int, b int, "as" int)')
     session.execute('INSERT INTO nested (k, a, b, as) VALUES ((1), (1 + 1), -(2 - 5), (int) (4))')
-    for selector, value in [('(a + b)', 5), ('(a)', 2), ('((a))', 2), ('(a, b)', (2, 3)), ('2 * (a + b)', 10), ('-(a + b)', -5),
+    for selector, value in [('(a + b)', 5), ('(a)', 2), ('((a))', 2), ('(a, b)', (2, 3)),
+                            ('2 * (a + b)', 10), ('-(a + b)', -5),
                             ('(-a)', -2), ('a - (b - a)', 1), ('(int)(a + b)', 5), ('(int)(int)1', 1), ('(int)as', 4),
                             ('(tuple<int>)(a)', (2,)), ('(tuple<int>)(tuple<int>)(a)', (2,)), ('cast((a + b) as text)', '5'),
                             ('system.abs((a - b))', 1), ('(system.max(a) + system.min(b))', 5), ('(map<int, int>){(a): b}', {2: 3})]:
@@ -98,3 +99,14 @@ def test_parentheses_have_a_bounded_depth(session, before, after):
     assert select(12) == [(1,)]
     with pytest.raises(SyntaxException, match='nested too deeply'):
         select(10000)
+
+
+def test_a_collection_that_is_not_frozen_can_be_read_as_a_blob(session):
+    session.execute('CREATE TYPE IF NOT EXISTS single (a int)')
+    session.execute('CREATE TABLE serialized (k int PRIMARY KEY, s set<int>, u single)')
+    session.execute('INSERT INTO serialized (k, s, u) VALUES (1, {7}, {a: 7})')
+    session.execute('INSERT INTO serialized (k) VALUES (2)')
+    seven = bytes.fromhex('00000004 00000007')
+    for selector in '(blob) {}', 'varintAsBlob(blobAsVarint({}))':
+        found = session.execute(f"SELECT {selector.format('s')}, {selector.format('u')} FROM serialized WHERE k IN (1, 2)")
+        assert rows(found) == [(b'\0\0\0\1' + seven, seven), (None, None)]
