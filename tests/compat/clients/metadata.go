@@ -23,13 +23,12 @@ func must[T any](value T, err error) T {
 func main() {
 	cluster := gocql.NewCluster(os.Args[1])
 	cluster.Port = must(strconv.Atoi(os.Args[2]))
-	cluster.Keyspace = "shop"
 	cluster.Timeout, cluster.ConnectTimeout = time.Minute, time.Minute
 	cluster.ReadTimeout, cluster.WriteTimeout = time.Minute, time.Minute
 	cluster.PoolConfig.HostSelectionPolicy = gocql.TokenAwareHostPolicy(gocql.RoundRobinHostPolicy())
 	session := must(cluster.CreateSession())
 	defer session.Close()
-	must(0, session.Query("CREATE TABLE later (k int PRIMARY KEY)").Exec())
+	must(0, session.Query("CREATE TABLE shop.later (k int PRIMARY KEY)").Exec())
 	// The driver reads this table by itself, once the event of its creation has arrived.
 	for deadline := time.Now().Add(time.Minute); ; time.Sleep(100 * time.Millisecond) {
 		_, err := session.TableMetadata("shop", "later")
@@ -56,15 +55,9 @@ func main() {
 	for name, index := range shop.Indexes {
 		fmt.Println("index", name, index.TableName)
 	}
-	for name := range shop.Functions {
-		fmt.Println("function", name)
-	}
-	for name := range shop.Aggregates {
-		fmt.Println("aggregate", name)
-	}
 
 	var limited *gocql.RequestErrRateLimitReached
-	if err := session.Query("SELECT k FROM limited WHERE k = ?", 1).Exec(); !errors.As(err, &limited) {
+	if err := session.Query("SELECT k FROM shop.limited WHERE k = ?", 1).Exec(); !errors.As(err, &limited) {
 		log.Fatal("not a rate limit error: ", err)
 	}
 	fmt.Println("rate limit reached")
