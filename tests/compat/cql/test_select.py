@@ -79,7 +79,8 @@ def test_parentheses_in_selectors(session):
                             ('2 * (a + b)', 10), ('-(a + b)', -5),
                             ('(-a)', -2), ('a - (b - a)', 1), ('(int)(a + b)', 5), ('(int)(int)1', 1), ('(int)as', 4),
                             ('(tuple<int>)(a)', (2,)), ('(tuple<int>)(tuple<int>)(a)', (2,)), ('cast((a + b) as text)', '5'),
-                            ('system.abs((a - b))', 1), ('(system.max(a) + system.min(b))', 5), ('(map<int, int>){(a): b}', {2: 3})]:
+                            ('system.abs((a - b))', 1), ('(system.max(a) + system.min(b))', 5),
+                            ('(map<int, int>){(a): b}', {2: 3})]:
         for alias, name in ('', selector), (' AS x', 'x'), (' AS "X"', 'X'), (' as key', 'key'):
             found = session.execute(f'SELECT {selector}{alias} FROM nested')
             assert (found.column_names, rows(found)) == ([name], [(value,)])

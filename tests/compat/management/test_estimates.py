@@ -1,12 +1,14 @@
 """system.size_estimates and table_estimates: replication, and writes of clients."""
 import pathlib
+import random
 
 import pytest
 from cassandra import InvalidRequest, Unauthorized
-from cassandra.query import BatchStatement
+from cassandra.query import BatchStatement, SimpleStatement
 
 import cql_session
 from cql_session import rows
+from role_client import CONFIG, RoleClient
 from test_ring import Ring, change_config
 from test_virtual_tables import RING, nodetool
 
@@ -18,7 +20,8 @@ INSERT = ('INSERT INTO system.size_estimates (keyspace_name, table_name, range_s
 @pytest.mark.rings
 def test_primary_ranges_follow_replication():
     replications = {'only_dc1': "'NetworkTopologyStrategy', 'dc1': 1", 'both': "'NetworkTopologyStrategy', 'dc1': 1, 'dc2': 1",
-                    'zero_in_dc1': "'NetworkTopologyStrategy', 'dc1': 0, 'dc2': 1", 'simple': "'SimpleStrategy', 'replication_factor': 2"}
+                    'zero_in_dc1': "'NetworkTopologyStrategy', 'dc1': 0, 'dc2': 1",
+                    'simple': "'SimpleStrategy', 'replication_factor': 2"}
     ring, shares = Ring(2), {}
     try:
         for number, node in enumerate(ring.nodes, 1):
@@ -95,3 +98,47 @@ def test_writes_that_are_refused(session, counts):
     assert counts('other', 't') == [] and counts('other', 't' * 30000) == [i - 1]
     session.execute('TRUNCATE system.size_estimates')
     session.execute(INSERT % ('other', 't' * 30000, 1))
+
+
+def test_writes_need_the_permission_to_modify_system_tables(make_node):
+    node, insert = make_node(config=CONFIG), INSERT % ('other', 't', 1)
+    with RoleClient(node, 'cassandra', 'cassandra') as admin:
+        admin.create_login('writer')
+        admin.execute('GRANT ALL ON ALL KEYSPACES TO writer')
+        with RoleClient(node, 'writer') as writer:
+            for text in (insert, f'BEGIN BATCH {insert} APPLY BATCH', 'TRUNCATE system.table_estimates',
+                         "DELETE FROM system.size_estimates WHERE keyspace_name = 'other'"):
+                assert 'no MODIFY permission' in writer.refusal(text)
+                admin.execute(text)
+
+
+def test_random_writes_act_as_on_a_stored_table(session, counts):
+    """Four threads write to their own partitions, with few timestamps so that writes tie."""
+    session.execute('CREATE TABLE model (keyspace_name text, table_name text, range_start text, range_end text, '
+                    'mean_partition_size bigint, partitions_count bigint, '
+                    'PRIMARY KEY (keyspace_name, table_name, range_start, range_end))')
+
+    def run(number):
+        rng = random.Random(number)
+        for _ in range(60):
+            key = f"keyspace_name IN ('a{number}', 'b{number}')"
+            table, start, end = (rng.choice(["''", "'a'", 'blobAsText(0x00)']) for _ in range(3))
+            row = f'{key} AND table_name = {table} AND range_start IN ({start}, {end}, {start}) AND range_end = {end}'
+            using = f'USING TIMESTAMP {rng.choice([-2 ** 63 + 1, -1, 0, 1, 2, 3, 4])}'
+            value = rng.choice(['null', '-1', '7', 'blobAsBigint(0x)'])
+            writes = [f'UPDATE {{0}} {using} AND TTL {rng.choice([0, 9999])} SET partitions_count = {value} WHERE {row}',
+                      f'INSERT INTO {{0}} (keyspace_name, table_name, range_start, range_end, mean_partition_size) '
+                      f"VALUES ('a{number}', {table}, {start}, {end}, {value}) {using}"] * 3 + [
+                f'DELETE FROM {{0}} {using} WHERE {row}', f'DELETE partitions_count FROM {{0}} {using} WHERE {row}',
+                f'DELETE FROM {{0}} {using} WHERE {key} AND table_name > {table} AND table_name <= {start}',
+                f'DELETE FROM {{0}} {using} WHERE {key} AND table_name = {table} AND (range_start, range_end) < ({start}, {end})']
+            write = rng.choice([rng.choice(writes), f"BEGIN UNLOGGED BATCH {'; '.join(rng.sample(writes, 3))} APPLY BATCH"])
+            read = (f"SELECT toJson(range_start), range_end, toJson(mean_partition_size), writetime(partitions_count) "
+                    f"FROM {{0}} WHERE keyspace_name = 'a{number}' ORDER BY table_name {rng.choice(['ASC', 'DESC'])}")
+            found = []
+            for name in 'system.size_estimates', 'model':
+                session.execute(write.format(name))
+                found.append(rows(session.execute(SimpleStatement(read.format(name), fetch_size=5))))
+            assert found[0] == found[1], write
+
+    cql_session.in_threads(4, run)
