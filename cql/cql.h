@@ -14,7 +14,6 @@
 #include "base/estimated_histogram.h"
 #include "coordinator/coordinator.h"
 #include "cql/guardrails.h"
-#include "cql/statement/unprepared_ids.h"
 #include "model/consistency.h"
 #include "runtime/request.h"
 
@@ -89,8 +88,8 @@ void cql_set_auth_caches(cql *q, const auth_params *p);
 
 /* What a connection remembers between statements. */
 typedef struct cql_client {
-    char keyspace[64];          /* "" = none; USE sets it */
-    unprepared_ids *unprepared; /* NULL: its protocol has no such error */
+    char keyspace[64];                 /* "" = none; USE sets it */
+    struct unprepared_ids *unprepared; /* NULL: its protocol has no such error */
 } cql_client;
 
 typedef enum shape_kind {

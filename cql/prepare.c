@@ -10,6 +10,7 @@
 #include "cql/schema/ddl.h"
 #include "cql/select/select.h"
 #include "cql/statement/shape.h"
+#include "cql/statement/unprepared_ids.h"
 #include "cql/system/written_rows.h"
 #include "cql/terms/column_masks.h"
 #include "cql/terms/timeout.h"

@@ -1,7 +1,6 @@
 /* Names in statements, looked up in the schema snapshot. */
 #include "cql/statement/compiler.h"
 #include "cql/statement/exec.h"
-#include "cql/system/written_rows.h"
 #include "model/cdc/log_table.h"
 
 const char *table_text(const table *t, arena *a)
@@ -32,10 +31,16 @@ int compile_table(compiler *c, const ast_name *name, const table **ret)
     return 0;
 }
 
+bool table_is_estimates(const table *t)
+{
+    return t->flags & TABLE_VIRTUAL && strcmp(t->keyspace, "system") == 0 &&
+           (strcmp(t->name, "size_estimates") == 0 || strcmp(t->name, "table_estimates") == 0);
+}
+
 int compile_writable_table(compiler *c, const ast_name *name, const table **ret)
 {
     int r = compile_table(c, name, ret);
-    if (r < 0 || written_rows_accepts(*ret))
+    if (r < 0 || table_is_estimates(*ret))
         return r;
     if (keyspace_is_local((*ret)->keyspace) || ((*ret)->flags & TABLE_VIRTUAL))
         return err_set(c->rq.err, ERR_UNAUTHORIZED, "%s keyspace is not user-modifiable.",

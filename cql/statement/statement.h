@@ -83,6 +83,8 @@ static inline const table *statement_table(const statement *s)
 }
 /* "ks.t" for messages. */
 const char *table_text(const table *t, arena *a);
+/* Is it system.size_estimates or system.table_estimates, the virtual tables that take writes? */
+bool table_is_estimates(const table *t);
 
 /* ---- kept statements (prepared_cache.c) ---- */
 prepared_cache *prepared_cache_new(size_t bytes_max);

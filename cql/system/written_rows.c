@@ -9,7 +9,7 @@ enum { LOG_MAX_MIB = 1, KEPT_US = 300 * 1000 * 1000 };
 struct written_rows {
     pthread_mutex_t lock;
     buf log;               /* encoded mutations, each as vbytes */
-    bool truncated[2];     /* by table_number */
+    bool truncated[2];     /* size_estimates, table_estimates */
     int64_t last_write_us; /* env_mono_us */
 };
 
@@ -30,17 +30,9 @@ written_rows *written_rows_free(written_rows *w)
     return NULL;
 }
 
-/* -1: the table takes no writes. */
-static int table_number(const table *t)
+static bool *truncated_flag(written_rows *w, const table *t)
 {
-    if (!(t->flags & TABLE_VIRTUAL) || strcmp(t->keyspace, "system"))
-        return -1;
-    return !strcmp(t->name, "size_estimates") ? 0 : !strcmp(t->name, "table_estimates") ? 1 : -1;
-}
-
-bool written_rows_accepts(const table *t)
-{
-    return table_number(t) >= 0;
+    return &w->truncated[strcmp(t->name, "table_estimates") == 0];
 }
 
 static void forget(written_rows *w)
@@ -109,7 +101,7 @@ static mutation next_mutation(reader *log, arena *a, bytes *ret_encoded)
 
 int written_rows_truncate(exec *x, const table *t)
 {
-    must(written_rows_accepts(t));
+    must(table_is_estimates(t));
     written_rows *w = lock_current(x);
     buf others = {0};
     bytes encoded;
@@ -118,7 +110,7 @@ int written_rows_truncate(exec *x, const table *t)
             buf_vbytes(&others, encoded);
     buf_done(&w->log);
     w->log = others;
-    w->truncated[table_number(t)] = true;
+    *truncated_flag(w, t) = true;
     unlock_after_write(x, w);
     return 0;
 }
@@ -150,11 +142,11 @@ static void add_live_rows(virtual_rows *v, const mutation *m)
 
 void written_rows_merge(virtual_rows *v)
 {
-    if (!written_rows_accepts(v->table))
+    if (!table_is_estimates(v->table))
         return;
     written_rows *w = lock_current(v->x);
     reader log = reader_of(arena_copy(v->a, buf_view(&w->log)));
-    if (w->truncated[table_number(v->table)])
+    if (*truncated_flag(w, v->table))
         v->ms = (mutations){0};
     pthread_mutex_unlock(&w->lock);
     if (!rd_left(&log))

@@ -14,9 +14,7 @@ typedef struct written_rows written_rows;
 written_rows *written_rows_new(void);
 written_rows *written_rows_free(written_rows *w);
 
-/* Is it a virtual table that clients may write to? */
-bool written_rows_accepts(const table *t);
-/* The mutations are of such tables. ERR_INVALID: they do not fit, and nothing was written. */
+/* The mutations are of the two tables. ERR_INVALID: they do not fit, and nothing was written. */
 int written_rows_add(exec *x, const write_request *request);
 /* Removes the computed rows too. Returns 0. */
 int written_rows_truncate(exec *x, const table *t);

@@ -10,6 +10,7 @@
  *          Clients that set THROW_ON_OVERLOAD get an error for the last two instead.
  */
 #pragma once
+#include "cql/statement/unprepared_ids.h"
 #include "proto/native/checked.h"
 #include "proto/native/native.h"
 #include "server/clients/client_io.h"
