@@ -13,7 +13,7 @@ SCHEMA = """
     CREATE TYPE shop.address (city text, phones list<text>)
     CREATE TABLE shop.users (id int PRIMARY KEY, name text, home frozen<address>, tags map<text, frozen<tuple<int, text>>>)
     CREATE INDEX by_home ON shop.users (home)
-    CREATE MATERIALIZED VIEW shop.by_name AS SELECT * FROM shop.users WHERE name > '' AND id IS NOT NULL PRIMARY KEY (name, id)
+    CREATE MATERIALIZED VIEW shop.by_name AS SELECT * FROM users WHERE name IS NOT NULL AND id IS NOT NULL PRIMARY KEY (name, id)
     CREATE TABLE shop.parcels (id int PRIMARY KEY, state text) WITH cdc = {'enabled': true, 'ttl': 600}
     CREATE TABLE shop.limited (k int PRIMARY KEY) WITH per_partition_rate_limit = {'max_reads_per_second': 0}
     CREATE FUNCTION shop.plus(a int, b int) CALLED ON NULL INPUT RETURNS int LANGUAGE java AS 'return a + b;'

@@ -142,3 +142,18 @@ def test_random_writes_act_as_on_a_stored_table(session, counts):
             assert found[0] == found[1], write
 
     cql_session.in_threads(4, run)
+
+
+def test_extreme_writes_leave_the_table_readable(session, counts):
+    names = 'keyspace_name, table_name, range_start, range_end'
+    insert = session.prepare(f'INSERT INTO system.size_estimates ({names}) VALUES (?, ?, ?, ?) USING TIMESTAMP ? AND TTL ?')
+    for place in range(4):
+        for odd in None, 'x' * 65536:
+            with pytest.raises(InvalidRequest):
+                session.execute(insert, ['other', 't', '1', '2'][:place] + [odd] + ['1'] * (3 - place) + [1, 0])
+    for values in ['', 't', '1', '2', 1, 0], ['other', 't', '1', '2', -2 ** 63, 0], ['other', 't', '1', '2', 1, 2 ** 31 - 1]:
+        with pytest.raises(InvalidRequest):
+            session.execute(insert, values)
+    session.execute(insert, ['x' * 65535, '\0' * 60000, '', '', 2 ** 63 - 1, 9999])
+    session.execute("DELETE FROM system.size_estimates WHERE keyspace_name IN ()")
+    assert ('x' * 65535, '\0' * 60000) in rows(session.execute('SELECT keyspace_name, table_name FROM system.size_estimates'))
