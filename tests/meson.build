@@ -34,6 +34,10 @@ test('backup-long', find_program('/usr/bin/python3'),
 test('vector-clients-long', find_program('/usr/bin/python3'),
   args: ['-m', 'pytest', '-q', '-rs', '-p', 'no:cacheprovider', files('compat/long/vector_clients_long.py')],
   suite: 'long', timeout: 3600, is_parallel: false)
+# examples/spark-copy.py under Spark.
+test('spark-long', find_program('/usr/bin/python3'),
+  args: ['-m', 'pytest', '-q', '-rs', '-p', 'no:cacheprovider', files('compat/long/spark_long.py')],
+  suite: 'long', timeout: 3600, is_parallel: false)
 # The Debian packages under systemd, from installation to purge.
 test('package-long', find_program('/usr/bin/python3'),
   args: ['-m', 'pytest', '-q', '-rs', '-p', 'no:cacheprovider', files('compat/long/package_long.py')],
