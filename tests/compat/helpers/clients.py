@@ -117,6 +117,12 @@ def _go_source(text, package):
     return text.replace('github.com/gocql/gocql', package)
 
 
+def _recent_go():
+    """Go 1.25 or later, which Debian 12 lacks."""
+    minor = int(re.search(rb'go1\.(\d+)', subprocess.check_output(['go', 'version']))[1])
+    return 'go' if minor >= 25 else _conda_install('go', 'go-nocgo')
+
+
 @functools.lru_cache(maxsize=None)
 def _go_build(name, driver):
     home = CACHE / 'go' / f"{name}-{driver.replace('/', '_')}"  # several are built at once, each from a main.go
@@ -125,7 +131,7 @@ def _go_build(name, driver):
     if binary.is_file() and binary.stat().st_mtime > source.stat().st_mtime:
         return binary, None
     home.mkdir(parents=True, exist_ok=True)
-    package = driver.partition('@')[0]
+    go, package, module = 'go', driver.partition('@')[0], driver
     if driver == 'debian':
         package = 'github.com/gocql/gocql'
         env = dict(os.environ, GO111MODULE='off', GOPATH=str(DEBIAN_GO), GOFLAGS='')
@@ -133,12 +139,13 @@ def _go_build(name, driver):
         (home / 'go.mod').write_text('module customers\n\ngo 1.19\n')
         env = dict(os.environ, GOFLAGS='-mod=mod -buildvcs=false', GOTOOLCHAIN='local')
     if driver == SCYLLA_GOCQL:
-        package = 'github.com/gocql/gocql'
+        go = _recent_go()
+        package = module = 'github.com/gocql/gocql'
         (home / 'go.mod').write_text(f"module customers\n\ngo 1.25.0\n\nreplace {package} => {driver.replace('@', ' ')}\n")
     (home / 'main.go').write_text(_go_source(source.read_text(), package))
-    reason = driver != 'debian' and _fetch(['go', 'get', package if driver == SCYLLA_GOCQL else driver], driver, cwd=home, env=env)
+    reason = driver != 'debian' and _fetch([go, 'get', module], driver, cwd=home, env=env)
     if not reason:
-        subprocess.run(['go', 'build', '-o', str(binary), 'main.go'], check=True, cwd=home,
+        subprocess.run([go, 'build', '-o', str(binary), 'main.go'], check=True, cwd=home,
                        env=env)
     return binary, reason
 
@@ -148,8 +155,6 @@ def go_program(name, driver):
         pytest.skip('go is not installed')
     if driver == 'debian' and not (DEBIAN_GO / 'src/github.com/gocql/gocql').is_dir():
         pytest.skip('golang-github-gocql-gocql-dev is not installed')
-    if driver == SCYLLA_GOCQL and int(re.search(rb'go1\.(\d+)', subprocess.check_output(['go', 'version']))[1]) < 25:
-        pytest.skip('Go 1.25 is not installed')
     binary, reason = _go_build(name, driver)
     if reason:
         pytest.skip(reason)
@@ -246,8 +251,10 @@ def debian_program(name, *packages):
 
 def conda_program(name, package):
     """The installed program, or that of a package of conda-forge."""
-    if installed := shutil.which(name):
-        return installed
+    return shutil.which(name) or _conda_install(name, package)
+
+
+def _conda_install(name, package):
     home = CACHE / 'conda' / package
     if not shutil.which('micromamba'):
         pytest.skip(f'neither {name} nor micromamba is installed')
