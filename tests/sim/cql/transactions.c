@@ -197,10 +197,11 @@ static void co_fn stall_nodes(void *arg)
     w->running--;
 }
 
+/* The nemesis starts the nodes again, until it is over. */
 static void co_fn cut_power(void *arg)
 {
     transactions *w = arg;
-    for (rest(w, BLACKOUT_US); goes_on(w); rest(w, BLACKOUT_US)) {
+    for (rest(w, BLACKOUT_US); goes_on(w) && !w->nemesis->over; rest(w, BLACKOUT_US)) {
         for (unsigned i = 0; i < w->nodes; i++) {
             sim_member *m = &w->c->members[i];
             if (!sim_member_serves(m))
@@ -229,6 +230,7 @@ static void co_fn go(void *arg, nemesis *n)
     bool stalls = w->kind != RING_CALM && sim_choose(w->s, 3);
     unsigned clients = w->kind == RING_CALM ? CROWD : CLIENTS;
     w->c = n->c;
+    w->nemesis = n;
     if (w->kind == RING_CHANGING)
         reshape_begin(&w->changes, n);
     set_distances(w);

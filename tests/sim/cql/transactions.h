@@ -28,6 +28,7 @@ typedef struct transactions {
     /* Private. */
     ring_kind kind;
     sim_cluster *c;
+    const nemesis *nemesis;
     reshape changes;
     const char *replication;
     unsigned nodes, running;
