@@ -8,6 +8,7 @@ import subprocess
 import sys
 import threading
 import time
+from concurrent.futures import ThreadPoolExecutor, wait
 
 import pytest
 
@@ -298,3 +299,30 @@ def test_a_replica_that_missed_commits_does_not_undo_truncate(mode, writes):
             assert not list(session.execute(read))
         session.execute('INSERT INTO bank.accounts (k, n) VALUES (1, 2)')
         assert cluster.rows('SELECT k, n FROM bank.accounts') == [(1, 2)]
+
+
+def test_a_hung_node_holds_up_only_the_tables_that_are_changed(tmp_path):
+    statements = ['TRUNCATE idle.a', 'DROP TABLE idle.b', 'DROP KEYSPACE gone',
+                  "ALTER TABLE idle.c WITH transactional_mode = 'off'"]
+    ring = Ring(config=f'phi_convict_threshold: 16\nbackup_destination: "{tmp_path.as_uri()}"\n')
+    try:
+        ring.start()
+        with ring.cluster(ring.nodes[0], schema_metadata_enabled=False) as cluster, ThreadPoolExecutor(5) as pool:
+            session = session_without_retries(cluster)
+            create(session)
+            for keyspace in 'idle', 'gone':
+                session.execute(f"CREATE KEYSPACE {keyspace} WITH replication = "
+                                "{'class': 'SimpleStrategy', 'replication_factor': 3}")
+            for table in 'idle.a', 'idle.b', 'idle.c', 'gone.d':
+                session.execute(f"CREATE TABLE {table} (k int PRIMARY KEY) WITH transactional_mode = 'full'")
+            ring.nodes[2].signal(signal.SIGSTOP)
+            try:
+                with running(session, [transfer, check_total]):
+                    pool.submit(ring.nodetool, ring.nodes[0], 'backup')
+                    changes = [pool.submit(session.execute, statement) for statement in statements]
+                    assert isinstance(changes[0].exception(), Unavailable)
+                    wait(changes)
+            finally:
+                ring.nodes[2].signal(signal.SIGCONT)
+    finally:
+        ring.remove()
