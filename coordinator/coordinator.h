@@ -101,6 +101,8 @@ typedef struct write_request {
     /* Of change data capture (cdc/capture.h). */
     bool captured; /* its log rows are taken care of */
     bool atomic;   /* it includes them, so all of it or none must be written in the end */
+    /* It commits Paxos proposals, which are pruned once all replicas have it (paxos/prune.h). */
+    bool commits;
 } write_request;
 int co_fn coordinate_write(coordinator *c, request *rq, const write_request *w);
 bytes counter_increment(arena *a, int64_t n);

@@ -16,6 +16,10 @@ typedef struct coordinator_hooks {
     int co_fn (*answer_paxos)(void *c, request *rq, const struct message *q, buf *reply);
     void co_fn (*note_commits)(coordinator *c, request *rq, const mutation *const *ms, size_t n);
     bool (*needs_sync)(coordinator *c, const request *rq, const mutation *const *ms, size_t n);
+    void (*count_unsynced)(coordinator *c, const request *rq, const mutation *const *ms, size_t n,
+                           int change);
+    /* Queues mutations that prune commits (paxos/prune.h). */
+    void (*queue_prunes)(coordinator *c, bytes prunes);
     /* This node as the arbiter of turns (paxos/turns.h). */
     int co_fn (*answer_turn)(void *c, request *rq, const struct message *q, buf *reply);
     /* Completes a Paxos round that its coordinator abandoned (paxos/paxos.h). */

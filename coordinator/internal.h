@@ -42,6 +42,7 @@ struct coordinator {
     struct truncations *truncations;
     struct uncommitted *uncommitted;
     struct acceptors *acceptors;
+    struct paxos_checkpoint *paxos_checkpoint;
     struct commit_watches *commit_watches;
     struct samples *samples;
     struct traffic *traffic;
@@ -51,6 +52,8 @@ struct coordinator {
     struct rmw *rmw;
     struct cas_queues *cas_queues;
     struct turns *turns;
+    struct pruner *pruner;
+    struct sweeper *sweeper;
     struct pauses *pauses;
     struct hints *hints; /* NULL: no hints are stored */
     struct batchlog_replay *batchlog;

@@ -13,8 +13,11 @@
 #include "coordinator/hooks.h"
 #include "coordinator/maintenance/truncate.h"
 #include "coordinator/paxos/acceptor.h"
+#include "coordinator/paxos/checkpoint.h"
 #include "coordinator/paxos/group.h"
 #include "coordinator/paxos/paxos.h"
+#include "coordinator/paxos/prune.h"
+#include "coordinator/paxos/sweep.h"
 #include "coordinator/paxos/turns.h"
 #include "coordinator/read/speculation.h"
 #include "coordinator/repair/repair_internal.h"
@@ -44,6 +47,7 @@ static void schema_changed(coordinator *c, env *e)
     speculation_forget_dropped(c, e);
     transactions_schema_changed(c, e);
     traffic_forget_dropped(c);
+    sweeper_request(c);
 }
 
 static const coordinator_hooks hooks = {
@@ -52,6 +56,8 @@ static const coordinator_hooks hooks = {
     .answer_turn = turn_handle,
     .note_commits = paxos_note_commits,
     .needs_sync = paxos_needs_sync,
+    .count_unsynced = paxos_count_unsynced,
+    .queue_prunes = pruner_queue,
     .finish_proposal = paxos_finish,
     .write_in_transaction = transaction_write,
     .is_paused = transactions_are_paused,
@@ -103,6 +109,8 @@ void coordinator_serve(coordinator *c, messaging *m)
 void coordinator_start(coordinator *c)
 {
     batchlog_start(c);
+    pruner_start(c);
+    sweeper_start(c);
     builder_start(c);
     if (c->hints)
         hints_start(c->hints);
@@ -114,6 +122,8 @@ void co_fn coordinator_stop(coordinator *c)
     repairs_stop(c);
     streams_stop(c);
     batchlog_stop(c);
+    sweeper_stop(c);
+    pruner_stop(c);
     builder_stop(c);
     if (c->hints)
         hints_stop(c->hints);
@@ -155,6 +165,7 @@ static void create_modules(coordinator *c, const coordinator_options *o)
     c->truncations = truncations_new();
     c->uncommitted = uncommitted_new();
     c->acceptors = acceptors_new(e, current_schema(c, e));
+    c->paxos_checkpoint = paxos_checkpoint_new();
     c->commit_watches = commit_watches_new();
     c->samples = samples_new();
     c->traffic = traffic_new(e);
@@ -163,6 +174,8 @@ static void create_modules(coordinator *c, const coordinator_options *o)
     c->rmw = rmw_new(e);
     c->cas_queues = cas_queues_new(e);
     c->turns = turns_new();
+    c->pruner = pruner_new();
+    c->sweeper = sweeper_new();
     c->pauses = pauses_new();
     c->batchlog = batchlog_replay_new();
     c->speculation = speculation_new(e);
@@ -211,6 +224,8 @@ coordinator *coordinator_close(coordinator *c)
     batchlog_replay_free(c->batchlog);
     hints_close(c->hints);
     pauses_free(c->pauses);
+    sweeper_free(c->sweeper);
+    pruner_free(c->pruner);
     turns_free(c->turns);
     cas_queues_free(c->cas_queues);
     rmw_free(c->rmw, e);
@@ -219,6 +234,7 @@ coordinator *coordinator_close(coordinator *c)
     samples_free(c->samples);
     traffic_free(c->traffic);
     commit_watches_free(c->commit_watches);
+    paxos_checkpoint_free(c->paxos_checkpoint);
     acceptors_free(c->acceptors, e);
     uncommitted_free(c->uncommitted);
     truncations_free(c->truncations);

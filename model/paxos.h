@@ -52,6 +52,11 @@ typedef struct proposal_content {
 bytes proposal_content_encode(const proposal_content *content, arena *a);
 /* What is malformed counts as plain, and its list fails to decode. */
 proposal_content proposal_content_of(const proposal *p);
+/* False for an empty proposal, and for a commit that was pruned. */
+static inline bool proposal_has_mutations(const proposal *p)
+{
+    return p->mutations.n > 1;
+}
 
 typedef struct paxos_state {
     uuid promised;      /* nothing older is agreed to */

@@ -50,6 +50,12 @@ static inline bool ring_changed_since(const coordinator *c, const env *e, uint64
     return current_ring(c, e)->change.epoch != epoch;
 }
 
+/* Whether no ring change was under way in `planned`, and none has begun since. */
+static inline bool ring_is_steady_since(const coordinator *c, const env *e, const ring *planned)
+{
+    return !planned->other && !ring_changed_since(c, e, planned->change.epoch);
+}
+
 /* False from the start of the node until gossip has reported its peers. */
 static inline bool current_ring_is_known(const coordinator *c, const env *e)
 {

@@ -4,6 +4,7 @@
 #include "coordinator/hints/hints.h"
 #include "coordinator/maintenance/auto_snapshot.h"
 #include "coordinator/paxos/acceptor.h"
+#include "coordinator/paxos/sweep.h"
 #include "coordinator/paxos/uncommitted.h"
 #include "coordinator/replicas/gather.h"
 #include "coordinator/replicas/truncations.h"
@@ -74,6 +75,7 @@ static int co_fn truncate_here(coordinator *c, request *rq, const truncate_body 
     if (r < 0)
         return r;
     env_call(rq->env, c->home, truncate_at_home, &x);
+    sweeper_request(c);
     return x.result;
 }
 

@@ -8,6 +8,7 @@
 #include "base/must.h"
 #include "coordinator/cluster/versions.h"
 #include "coordinator/hooks.h"
+#include "coordinator/paxos/checkpoint.h"
 #include "coordinator/paxos/commit_watch.h"
 #include "coordinator/paxos/uncommitted.h"
 #include "coordinator/replicas/key_lock.h"
@@ -18,7 +19,10 @@ enum {
     CONTENT_VERSION = 1,
     STATE_TTL_MIN_S = 3 * 3600,
     TRANSACTIONAL_TTL_MIN_S = 10 * 24 * 3600,
-    RECOVER_PAGE_ROWS = 1000
+    PAGE_ROWS = 1000,
+    PAGE_BYTES = 1 << 20,
+    UNSYNCED_STRIPES = 4096,
+    SYNC_POLL_US = 500
 };
 
 static const uuid NO_TABLE;
@@ -44,6 +48,7 @@ typedef struct acceptors {
     const table *paxos;
     const column *promised;
     proposal_columns accepted, committed;
+    atomic_int unsynced[UNSYNCED_STRIPES]; /* commits, by the hash of their partitions */
 } acceptors;
 
 static const column *column_of(const acceptors *all, const char *name)
@@ -128,24 +133,50 @@ static void apply_truncation(acceptor *x)
         s->promised = ballot_make(floor_us, false, 0);
 }
 
-static int co_fn load_state(acceptor *x)
+/* Reads one row of system.paxos. The state must be zero. */
+static int co_fn read_row(coordinator *c, request *rq, bytes key, const uuid *id,
+                          paxos_state *state)
 {
-    const table *t = x->c->acceptors->paxos;
-    clustering_slice one = slice_of_table(t, &x->body.table, x->rq->arena);
+    const table *t = c->acceptors->paxos;
+    clustering_slice one = slice_of_table(t, id, rq->arena);
     read_command cmd = {.table = t->id,
-                        .partitioner = x->c->info->partitioner,
-                        .key = x->body.key,
+                        .partitioner = c->info->partitioner,
+                        .key = key,
                         .n_slices = 1,
                         .slices = &one,
                         .limit = 1,
                         .partition_limit = 1,
-                        .now_s = env_now_us(x->rq->env) / 1000000};
+                        .now_s = env_now_us(rq->env) / 1000000};
     read_result *found;
-    int r = replica_read(x->c, x->rq, &cmd, &found);
+    int r = replica_read(c, rq, &cmd, &found);
     if (r == 0 && found->n_partitions && found->partitions[0].n_rows)
-        read_state(x->c->acceptors, found->partitions[0].rows[0], &x->state);
-    apply_truncation(x);
+        read_state(c->acceptors, found->partitions[0].rows[0], state);
     return r;
+}
+
+static atomic_int *unsynced_of(const coordinator *c, const uuid *table, bytes key)
+{
+    return &c->acceptors->unsynced[key_lock_hash(table, key) % UNSYNCED_STRIPES];
+}
+
+/* A commit counts only once it is durable: the next proposal replaces the accepted copy of its
+ * mutations, and other replicas prune theirs. */
+static int co_fn await_synced(const acceptor *x)
+{
+    const atomic_int *unsynced = unsynced_of(x->c, &x->body.table, x->body.key);
+    while (atomic_load(unsynced)) {
+        if (env_mono_us(x->rq->env) >= x->rq->deadline)
+            return err_set(x->rq->err, ERR_TIMEOUT, "the commit log was not synced in time");
+        env_sleep_us(x->rq->env, SYNC_POLL_US);
+    }
+    return 0;
+}
+
+static int co_fn load_state(acceptor *x)
+{
+    int r = read_row(x->c, x->rq, x->body.key, &x->body.table, &x->state);
+    apply_truncation(x);
+    return r < 0 ? r : await_synced(x);
 }
 
 /* The state is kept at least as long as the table's tombstones. A decision that expired
@@ -167,7 +198,8 @@ static row_builder begin_row(const acceptors *all, request *rq, const table *t, 
     row_builder_init(&b, all->paxos, rq->arena, arena_new(rq->arena, mutation), &key,
                      uuid_unix_us(ballot));
     b.now_s = (int32_t)(env_now_us(rq->env) / 1000000);
-    b.ttl_s = state_ttl_s(t);
+    int32_t most_s = LATE_TIME_S - 2 - b.now_s; /* see paxos_prune_row */
+    b.ttl_s = most_s > 0 && most_s < state_ttl_s(t) ? most_s : state_ttl_s(t);
     row_builder_row(&b, &id);
     return b;
 }
@@ -200,9 +232,12 @@ static int co_fn store_state(acceptor *x, bool accepted)
     const paxos_state *s = &x->state;
     row_builder b = begin_row(all, x->rq, x->table, x->body.key, s->promised);
     row_builder_set_column(&b, all->promised, uuid_bytes(&s->promised));
-    if (accepted)
+    const mutation *ms[2] = {b.m};
+    if (accepted) {
         set_proposal(&b, &all->accepted, &s->accepted);
-    return replica_apply(x->c, x->rq, &(const mutation *){b.m}, 1);
+        ms[1] = paxos_checkpoint_void(x->c, x->rq, s->accepted.ballot);
+    }
+    return replica_apply(x->c, x->rq, ms, ms[1] ? 2 : 1);
 }
 
 /* A failed write is only logged, because TRUNCATE must work on a full disk. */
@@ -415,70 +450,191 @@ const mutation *paxos_sync_marker(const coordinator *c, arena *a, bytes key)
     return m;
 }
 
-static void recover_row(coordinator *c, request *rq, const table *t, bytes key, const row *r)
+void paxos_count_unsynced(coordinator *c, const request *rq, const mutation *const *ms, size_t n,
+                          int change)
 {
-    open_proposal p = {.key = key};
-    paxos_state s = {0};
-    read_state(c->acceptors, r, &s);
-    p.ballot = s.accepted.ballot;
-    bool may_be_truncation = ballot_is_none(s.committed.ballot) && key.n == sizeof p.table.b;
-    if ((!paxos_is_open(&s) && !may_be_truncation) || !key_of_state(t, r, rq->arena, &p.table))
-        return;
-    if (paxos_is_open(&s)) {
-        uncommitted_add(c, rq, &p);
-    } else if (uuid_eq(p.table, NO_TABLE)) {
-        memcpy(p.table.b, key.p, key.n);
-        truncations_raise_ballot_floor(c, &p.table, uuid_unix_us(s.promised));
-    }
+    const acceptors *all = c->acceptors;
+    uuid id;
+    for (size_t i = 0; i < n; i++)
+        for (uint32_t k = 0; uuid_eq(ms[i]->table, all->paxos->id) && k < ms[i]->n_rows; k++)
+            if (row_find(&ms[i]->rows[k], all->committed.ballot->id) &&
+                key_of_state(all->paxos, &ms[i]->rows[k], rq->arena, &id))
+                atomic_fetch_add(unsynced_of(c, &id, ms[i]->key), change);
 }
 
-/* Where the last page ended. */
-typedef struct recover_position {
-    buf key, clustering;
-} recover_position;
+/* ---- pruning ---- */
 
-static void recover_advance(recover_position *at, const read_result *page)
+const uuid *paxos_table_id(const coordinator *c)
+{
+    return &c->acceptors->paxos->id;
+}
+
+bool paxos_table_of(const coordinator *c, arena *a, const row *r, uuid *ret)
+{
+    return key_of_state(c->acceptors->paxos, r, a, ret);
+}
+
+/* A mutation with an empty row in the place of r. */
+static mutation *mutation_at(const acceptors *all, arena *a, bytes key, const row *r)
+{
+    mutation *m = arena_new(a, mutation);
+    *m = (mutation){all->paxos->id, key, DELETION_NONE, .n_rows = 1, .rows = arena_new(a, row)};
+    *m->rows = (row){r->clustering, LIVENESS_NONE, DELETION_NONE};
+    return m;
+}
+
+/* The pruned cell keeps its timestamp, so that it loses to the next commit, which may be one
+ * microsecond later. It replaces the full cell because it expires one second after it. */
+const mutation *paxos_prune_row(const coordinator *c, arena *a, bytes key, const row *r)
+{
+    const column *content = c->acceptors->committed.content;
+    const cell *full = row_find(r, content->id);
+    proposal p = {0};
+    read_proposal(r, content, &p);
+    if (!proposal_has_mutations(&p) || full->local_s >= LATE_TIME_S - 1)
+        return NULL;
+    buf encoded = {0};
+    p.mutations = BYTES_LIT("\0");
+    proposal_encode(&p, &encoded);
+    mutation *m = mutation_at(c->acceptors, a, key, r);
+    cell *pruned = m->rows->cells = arena_new(a, cell);
+    m->rows->n_cells = 1;
+    *pruned = *full;
+    pruned->local_s++;
+    pruned->value = arena_copy(a, buf_view(&encoded));
+    buf_done(&encoded);
+    return m;
+}
+
+const mutation *paxos_delete_row(const coordinator *c, const request *rq, bytes key, const row *r)
+{
+    timestamp_span span = {INT64_MAX, INT64_MIN};
+    mutation *m = mutation_at(c->acceptors, rq->arena, key, r);
+    timestamp_span_add_row(&span, r);
+    m->rows->deletion = (deletion){span.max, (uint32_t)(env_now_us(rq->env) / 1000000)};
+    return m;
+}
+
+void paxos_encode_prunes(const coordinator *c, arena *a, const write_request *w, buf *out)
+{
+    buf one = {0};
+    for (size_t i = 0; i < w->n; i++) {
+        const mutation *m = w->mutations[i];
+        if (!uuid_eq(m->table, *paxos_table_id(c)) || !(m = paxos_prune_row(c, a, m->key, m->rows)))
+            continue;
+        one.n = 0;
+        mutation_encode(m, &one);
+        buf_vbytes(out, buf_view(&one));
+    }
+    buf_done(&one);
+}
+
+/* ---- scanning ---- */
+
+static void advance(paxos_scan *scan, const read_result *page)
 {
     const partition *last = &page->partitions[page->n_partitions - 1];
-    at->key.n = at->clustering.n = 0;
-    buf_bytes(&at->key, last->key);
-    buf_bytes(&at->clustering, last->rows[last->n_rows - 1]->clustering);
+    scan->key.n = scan->clustering.n = 0;
+    buf_bytes(&scan->key, last->key);
+    if (last->n_rows)
+        buf_bytes(&scan->clustering, last->rows[last->n_rows - 1]->clustering);
 }
 
-/* Returns 1 if there are more pages. */
-static int co_fn recover_page(coordinator *c, request *rq, recover_position *at)
+static void add_stored(const coordinator *c, arena *a, const partition *p, stored_states *page)
 {
-    const table *t = c->acceptors->paxos;
-    read_result *page;
-    read_command cmd = {.table = t->id,
-                        .partitioner = c->info->partitioner,
-                        .limit = RECOVER_PAGE_ROWS,
-                        .partition_limit = UINT32_MAX,
-                        .now_s = env_now_us(rq->env) / 1000000};
-    if (at->key.n) {
-        cmd.resume_key = buf_view(&at->key);
-        cmd.resume_clustering = buf_view(&at->clustering);
+    for (uint32_t i = 0; i < p->n_rows; i++) {
+        stored_state s = {.key = p->key, .row = p->rows[i]};
+        if (!paxos_table_of(c, a, s.row, &s.table))
+            continue;
+        if (uuid_eq(s.table, NO_TABLE) && s.key.n == sizeof s.table.b)
+            memcpy(s.table.b, s.key.p, s.key.n);
+        read_state(c->acceptors, s.row, &s.state);
+        page->p = arena_grow(a, page->p, page->n, sizeof s);
+        page->p[page->n++] = s;
     }
+}
+
+int co_fn paxos_scan_next(coordinator *c, request *rq, paxos_scan *scan, stored_states *ret)
+{
+    read_result *page;
+    read_command cmd = {.table = *paxos_table_id(c),
+                        .partitioner = c->info->partitioner,
+                        .limit = PAGE_ROWS,
+                        .partition_limit = UINT32_MAX,
+                        .max_bytes = PAGE_BYTES,
+                        .now_s = env_now_us(rq->env) / 1000000,
+                        .resume_key = scan->key.n ? buf_view(&scan->key) : BYTES_NULL,
+                        .resume_clustering =
+                            scan->clustering.n ? buf_view(&scan->clustering) : BYTES_NULL,
+                        .written_since_us = scan->since_us};
     int r = replica_read(c, rq, &cmd, &page);
-    for (uint32_t i = 0; r == 0 && i < page->n_partitions; i++)
-        for (uint32_t k = 0; k < page->partitions[i].n_rows; k++)
-            recover_row(c, rq, t, page->partitions[i].key, page->partitions[i].rows[k]);
-    if (r == 0 && page->more)
-        recover_advance(at, page);
-    return r < 0 ? r : page->more;
+    if (r < 0)
+        return r;
+    *ret = (stored_states){0};
+    for (uint32_t i = 0; i < page->n_partitions; i++)
+        add_stored(c, rq->arena, &page->partitions[i], ret);
+    if (page->more)
+        advance(scan, page);
+    return page->more;
+}
+
+void paxos_scan_done(paxos_scan *scan)
+{
+    buf_done(&scan->key);
+    buf_done(&scan->clustering);
+}
+
+/* ---- startup ---- */
+
+static int co_fn recover_truncations(coordinator *c, request *rq)
+{
+    int r = 0;
+    schema *s = coordinator_schema(c, rq->env);
+    for (unsigned i = 0; i < s->n_tables && r == 0; i++) {
+        paxos_state state = {0};
+        r = read_row(c, rq, uuid_bytes(&s->tables[i]->id), &NO_TABLE, &state);
+        if (!ballot_is_none(state.promised))
+            truncations_raise_ballot_floor(c, &s->tables[i]->id, uuid_unix_us(state.promised));
+        arena_reset(rq->arena);
+    }
+    schema_unref(s);
+    return r;
+}
+
+/* A proposal from before the checkpoint may look open, because its commit is in a skipped file. */
+static int co_fn recover_proposals(coordinator *c, request *rq)
+{
+    paxos_scan scan = {0};
+    int r = paxos_checkpoint_load(c, rq, &scan.since_us);
+    for (bool more = r == 0; more; more = r > 0) {
+        stored_states page = {0};
+        arena_reset(rq->arena);
+        r = paxos_scan_next(c, rq, &scan, &page);
+        for (unsigned i = 0; i < page.n; i++) {
+            const stored_state *s = &page.p[i];
+            open_proposal p = {s->table, s->key, s->state.accepted.ballot};
+            if (paxos_is_open(&s->state) && uuid_unix_us(p.ballot) >= scan.since_us)
+                uncommitted_add(c, rq, &p);
+        }
+    }
+    paxos_scan_done(&scan);
+    return r;
+}
+
+uint64_t paxos_activity(const coordinator *c)
+{
+    storage_table_stats stats;
+    storage_stats(c->storage, paxos_table_id(c), &stats);
+    return stats.writes + stats.live_bytes + stats.memtable_rows;
 }
 
 int co_fn paxos_recover(coordinator *c, env *e, err_info *err)
 {
-    int r = 1;
-    recover_position at = {0};
-    while (r > 0) {
-        arena a;
-        arena_init(&a, 64 << 10);
-        r = recover_page(c, REQUEST(e, &a, err), &at);
-        arena_done(&a);
-    }
-    buf_done(&at.key);
-    buf_done(&at.clustering);
+    arena a;
+    arena_init(&a, 64 << 10);
+    int r = recover_proposals(c, REQUEST(e, &a, err));
+    if (r == 0 && paxos_activity(c))
+        r = recover_truncations(c, REQUEST(e, &a, err));
+    arena_done(&a);
     return r;
 }

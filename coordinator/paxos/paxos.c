@@ -100,6 +100,7 @@ static int co_fn commit(proposer *x, const proposal *p, consistency cl, bool lat
     int r = build_commit(x, p, &w);
     w.cl = cl;
     w.later = later;
+    w.commits = true;
     if (r == 0)
         r = coordinate_write(x->c, x->rq, &w);
     /* UNAVAILABLE would tell the client that nothing was written, but the proposal is decided. */

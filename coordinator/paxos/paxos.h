@@ -14,6 +14,8 @@
  * commit. So it always sees the last decision, and a failed coordinator leaves nothing half done.
  * That includes the locks and decisions of transactions (proposal_role).
  *
+ * Once all replicas have a commit, its copy in system.paxos is pruned (prune.h).
+ *
  * Under contention, a round decides several transactions (group.h), and proposers take turns
  * (turns.h).
  *

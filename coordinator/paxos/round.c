@@ -210,7 +210,7 @@ int co_fn proposer_ask(proposer *x, verb v, const paxos_body *b, round *out)
  * streaming finds it in their rows. */
 static bool is_ring_steady(const proposer *x)
 {
-    return !x->plan.ring->other && !proposer_is_outdated(x);
+    return ring_is_steady_since(x->c, x->rq->env, x->plan.ring);
 }
 
 bool round_satisfies_commit(const proposer *x, const round *responses, consistency cl)

@@ -22,6 +22,8 @@ enum {
 typedef struct open_partition {
     bytes name; /* the table id, then the key */
     uuid accepted;
+    /* The oldest accepted ballot. It may still be the stored one while `accepted` is written. */
+    int64_t first_us;
     uuid decided; /* the newest ballot known to be committed */
     int64_t since_us;
     bool finishing; /* a coroutine is completing the round */
@@ -78,6 +80,7 @@ static open_partition *partition_new(uncommitted *u, bytes name)
     open_partition *p = xzalloc(sizeof *p + name.n);
     memcpy(p + 1, name.p, name.n);
     p->name = bytes_of(p + 1, name.n);
+    p->first_us = INT64_MAX;
     list_init(&p->waiters);
     map_put(&u->partitions, p->name, p);
     atomic_fetch_add(&u->n, 1);
@@ -113,6 +116,8 @@ uuid uncommitted_add(coordinator *c, request *rq, const open_proposal *o)
     if (!p)
         p = partition_new(u, name);
     uuid before = p->accepted;
+    if (uuid_unix_us(o->ballot) < p->first_us)
+        p->first_us = uuid_unix_us(o->ballot);
     if (ballot_after(o->ballot, before)) {
         p->accepted = o->ballot;
         p->since_us = env_mono_us(rq->env);
@@ -145,6 +150,20 @@ void uncommitted_end(coordinator *c, request *rq, const open_proposal *o)
         partition_changed(u, p);
     }
     pthread_mutex_unlock(&u->lock);
+}
+
+int64_t uncommitted_oldest_us(coordinator *c)
+{
+    uncommitted *u = c->uncommitted;
+    int64_t oldest_us = INT64_MAX;
+    const map_slot *s;
+    pthread_mutex_lock(&u->lock);
+    for (size_t i = 0; (s = map_next(&u->partitions, &i));) {
+        const open_partition *p = s->value;
+        oldest_us = p->first_us < oldest_us ? p->first_us : oldest_us;
+    }
+    pthread_mutex_unlock(&u->lock);
+    return oldest_us;
 }
 
 /* ---- waiting ---- */

@@ -27,6 +27,8 @@ uuid uncommitted_add(coordinator *c, request *rq, const open_proposal *p);
 void uncommitted_withdraw(coordinator *c, request *rq, const open_proposal *p, uuid before);
 /* Ends the partition's proposals up to this ballot. */
 void uncommitted_end(coordinator *c, request *rq, const open_proposal *p);
+/* No open proposal has an older ballot. INT64_MAX: none is open. */
+int64_t uncommitted_oldest_us(coordinator *c);
 
 /* Waits briefly for a commit, and does not complete the round. */
 void co_fn uncommitted_await(coordinator *c, request *rq, const uuid *table, bytes key);

@@ -73,6 +73,15 @@ int co_fn replica_check_write(coordinator *c, request *rq, const mutation *const
     return r;
 }
 
+/* A write is readable before its sync has ended, so the acceptor must know of it meanwhile. */
+static int co_fn apply_synced(coordinator *c, request *rq, const mutation *const *ms, size_t n)
+{
+    c->hooks->count_unsynced(c, rq, ms, n, 1);
+    int r = storage_apply(c->storage, rq, ms, n, WRITE_SYNCED);
+    c->hooks->count_unsynced(c, rq, ms, n, -1);
+    return r;
+}
+
 /* For a schema in which a keyspace bypasses the commit log or refuses writes, or a table's writes
  * are synced. The logged mutations go first, so that their failure leaves nothing behind. */
 static int co_fn apply_parted(coordinator *c, request *rq, const mutation *const *ms, size_t n)
@@ -95,7 +104,8 @@ static int co_fn apply_parted(coordinator *c, request *rq, const mutation *const
         r = check_refused(c, s, ms[i], rq->err);
     }
     if (r == 0 && n_logged)
-        r = storage_apply(c->storage, rq, logged, n_logged, synced ? WRITE_SYNCED : WRITE_LOGGED);
+        r = synced ? apply_synced(c, rq, logged, n_logged)
+                   : storage_apply(c->storage, rq, logged, n_logged, WRITE_LOGGED);
     if (r == 0 && n_others)
         r = storage_apply(c->storage, rq, others, n_others, WRITE_VOLATILE);
     return r;

@@ -254,9 +254,14 @@ static int co_fn commit_all(transaction *t, request *rq, bool waits)
         if (waits && p->mutation && one.n < 2)
             add_mutation(&l, p, p->mutation);
     }
-    write_request w = {
-        l.mutations,     l.keyspaces,     l.n, waits ? t->q->commit : CL_ANY, WRITE_CAS,
-        .later = !waits, .captured = true};
+    write_request w = {l.mutations,
+                       l.keyspaces,
+                       l.n,
+                       waits ? t->q->commit : CL_ANY,
+                       WRITE_CAS,
+                       .later = !waits,
+                       .captured = true,
+                       .commits = true};
     int r = l.n ? coordinate_write(t->c, rq, &w) : 0;
     return r == ERR_UNAVAILABLE ? paxos_timeout(rq, &(answer_count){w.cl, 0, 1, 0}, t->retries) : r;
 }

@@ -6,6 +6,7 @@
 #include "coordinator/cluster/versions.h"
 #include "coordinator/hints/hints.h"
 #include "coordinator/hooks.h"
+#include "coordinator/paxos/acceptor.h"
 #include "coordinator/replicas/gather.h"
 #include "coordinator/replicas/replica.h"
 #include "coordinator/request/rate_limiter.h"
@@ -240,6 +241,30 @@ static void hint_unless_refused(gather *g)
         hints_add_missed(g);
 }
 
+/* During a ring change, a new replica may be missing from those that have answered. */
+static void hint_or_prune(gather *g)
+{
+    hints_add_missed(g);
+    if (g->answered == g->n && ring_is_steady_since(g->c, g->env, g->ring))
+        g->c->hooks->queue_prunes(g->c, g->note);
+}
+
+static void prune_when_settled(const outgoing *x)
+{
+    buf prunes = {0};
+    paxos_encode_prunes(x->c, x->rq->arena, x->w, &prunes);
+    x->replies->note = gather_keep(x->replies, &prunes);
+    x->replies->settled = hint_or_prune;
+}
+
+static void prune_now(const outgoing *x)
+{
+    buf prunes = {0};
+    paxos_encode_prunes(x->c, x->rq->arena, x->w, &prunes);
+    x->c->hooks->queue_prunes(x->c, buf_view(&prunes));
+    buf_done(&prunes);
+}
+
 static int co_fn send_and_wait(outgoing *x, bool done_here)
 {
     bool decided = done_here || x->w->kind == WRITE_CAS; /* it has taken effect already */
@@ -251,6 +276,8 @@ static int co_fn send_and_wait(outgoing *x, bool done_here)
                             x->rq->has_timeout && x->deadline < usual ? usual : x->deadline);
     x->replies->retry = true;
     x->replies->settled = decided ? hints_add_missed : hint_unless_refused;
+    if (x->w->commits)
+        prune_when_settled(x);
     send_all(x, done_here);
     if (x->replies->missed) /* those known to be down, before the client hears anything */
         hints_add_missed(x->replies);
@@ -267,6 +294,8 @@ static int co_fn write_only_here(const outgoing *x)
 {
     const write_request *w = x->w;
     int r = replica_apply(x->c, x->rq, w->mutations, w->n);
+    if (w->commits && r == 0)
+        prune_now(x);
     if (r != ERR_WRITE_FAILURE)
         return r;
     x->rq->err->write_type = write_kind_name(w->kind);

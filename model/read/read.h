@@ -69,6 +69,8 @@ typedef struct read_command {
     bytes resume_clustering;        /* null with resume_key set: that partition is finished */
     uint32_t resume_partition_rows; /* rows of that partition already returned */
     index_clause index;             /* not reversed then */
+    /* Not sent: a range read may skip the SSTables that have only older timestamps. 0: none. */
+    int64_t written_since_us;
 } read_command;
 /* Sets the slices to what the ranges cover together. They may overlap, and be in any order. */
 void read_command_set_slices(read_command *c, const clustering_slice *ranges, uint32_t n, arena *a);

@@ -60,6 +60,8 @@ bool read_file_has_range(const reading *r, unsigned i, bytes from, bytes to)
 {
     const sstable *t = r->version->sstables[i];
     const sstable_stats *st = sstable_get_stats(t);
+    if (r->command->written_since_us && st->max_timestamp < r->command->written_since_us)
+        return false;
     return bytes_cmp(st->max_key, from) >= 0 && (!to.p || bytes_cmp(st->min_key, to) < 0) &&
            has_slices(r->command, st) && !is_left_out(r, t);
 }

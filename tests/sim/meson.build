@@ -73,7 +73,7 @@ sim_workloads = {
   'pauses': '8',
   'pruning': '4',
   'round-trips': '1',
-  'decisions': '4',
+  'decisions': '12',
   'heirs': '4',
   'shapes': '36',
   'full-disks': '6',

@@ -6,7 +6,7 @@
 #include "gossip/messaging.h"
 #include "tests/sim/story.h"
 
-enum { NODES = 3, START_US = 60000000, APART_US = 100000 };
+enum { NODES = 3, START_US = 60000000, APART_US = 100000, CHECKPOINTS_US = 25000000 };
 
 static messaging_stats stats_of(const sim_member *m)
 {
@@ -107,9 +107,29 @@ static void co_fn nobody_hears(story *x)
     sim_member_crash(&x->c->members[0], SIM_KILL);
 }
 
-static void co_fn others_are_back(story *x)
+/* The next ballots are older than the checkpoints of the others (paxos/checkpoint.h). */
+static void co_fn first_falls_behind(story *x)
 {
+    env_sleep_us(sim_env(x->s), CHECKPOINTS_US);
+    sim_node_skew(x->c->members[0].host, -CHECKPOINTS_US);
+}
+
+/* They write checkpoints and SSTables while the proposals are open. */
+static void co_fn others_stop_apart(story *x)
+{
+    sim_member *m = x->c->members;
+    sim_cut(m[1].host, m[2].host, true);
+    env_sleep_us(sim_env(x->s), CHECKPOINTS_US);
     for (unsigned i = 1; i < NODES; i++)
+        sim_member_stop(&m[i]);
+    sim_cut(m[1].host, m[2].host, false);
+}
+
+static void co_fn others_are_back(story *x, bool orderly)
+{
+    if (orderly)
+        others_stop_apart(x);
+    for (unsigned i = 1; i < NODES && !orderly; i++)
         sim_member_crash(&x->c->members[i], SIM_KILL);
     for (unsigned i = 1; i < NODES; i++)
         if (sim_member_start(&x->c->members[i], START_US) < 0)
@@ -150,10 +170,12 @@ static void co_fn run(sim *s, uint64_t seed, sim_report *report)
         two_trips(&x);
     if (!report->failure[0])
         early_birds(&x);
+    if (!report->failure[0] && seed / 4 % 2)
+        first_falls_behind(&x);
     if (!report->failure[0])
         nobody_hears(&x);
     if (!report->failure[0] && seed % 4 < 2)
-        others_are_back(&x);
+        others_are_back(&x, seed / 8 % 2);
     if (!report->failure[0] && seed % 4 == 3)
         one_is_left(&x);
     else if (!report->failure[0])

@@ -62,27 +62,30 @@ static void co_fn restart(story *x, unsigned member)
         story_await(x, i, CL_ALL, "SELECT v FROM ks.t WHERE k = -1", 0);
 }
 
-/* There are no hints, so the last node still lacks the commits when it is back. */
 static void co_fn write_without_last(story *x, int value, bool conditional)
 {
     sim_member_crash(&x->c->members[NODES - 1], SIM_KILL);
     write_all(x, value, conditional);
     env_sleep_us(sim_env(x->s), SWEEPS_US);
-    restart(x, NODES - 1);
-    env_sleep_us(sim_env(x->s), SWEEPS_US);
     if (stored_on(x, 1).mutations != KEYS)
         report_failure(x->report, "mutations were pruned that a replica lacks");
+    restart(x, NODES - 1);
 }
 
-/* The serial reads repeat the commits for the last node. */
-static void co_fn read_without_first(story *x, uint32_t value)
+/* There are no hints and no reads of these keys, so only a repeated commit has brought the rows. */
+static void co_fn expect_on_last(story *x, unsigned rows, uint32_t value)
 {
-    sim_member_crash(&x->c->members[0], SIM_KILL);
-    for (int k = 0; k < KEYS; k++)
-        if (story_say_key(x, NODES - 1, CL_SERIAL, "SELECT v FROM ks.t WHERE k = %d", k) < 0 ||
-            x->first_value != value)
-            report_failure(x->report, "a serial read of %d did not return %u", k, value);
-    restart(x, 0);
+    for (unsigned i = 0; i < NODES - 1; i++)
+        sim_member_crash(&x->c->members[i], SIM_KILL);
+    story_await(x, NODES - 1, CL_ONE, "SELECT v FROM ks.t", 0);
+    if (!x->report->failure[0] && x->last.rows.n_rows != rows)
+        report_failure(x->report, "the last node has %zu rows", x->last.rows.n_rows);
+    for (unsigned i = 0; !x->report->failure[0] && i < rows; i++)
+        if (get_be32(x->last.rows.values[i].p) != value)
+            report_failure(x->report, "the last node lacks a commit that was pruned");
+    if (sim_member_start(&x->c->members[0], START_US) < 0)
+        report_failure(x->report, "n1: %s", x->c->members[0].failure.text);
+    restart(x, 1);
 }
 
 static void co_fn run(sim *s, uint64_t seed, sim_report *report)
@@ -98,16 +101,22 @@ static void co_fn run(sim *s, uint64_t seed, sim_report *report)
     story_begin(&x, "CREATE TABLE ks.t (k int PRIMARY KEY, v int, pad text)");
     story_await(&x, 0, CL_ALL, "SELECT v FROM ks.t", 0);
     if (!conditional)
-        story_must(&x, "ALTER TABLE ks.t WITH transactional_mode = 'full'");
+        story_must(&x, "ALTER TABLE ks.t WITH transactional_mode = 'mixed_reads'");
     write_all(&x, 1, conditional);
     await_pruned(&x, "with all replicas up", SOON_US, KEYS);
     write_without_last(&x, 2, conditional);
-    read_without_first(&x, 2);
-    await_pruned(&x, "after all replicas have caught up", SWEEPS_US, KEYS);
+    await_pruned(&x, "after a replica has returned", SWEEPS_US, KEYS);
+    expect_on_last(&x, KEYS, 2);
+    story_must(&x, "ALTER TABLE ks.t WITH gc_grace_seconds = 0");
     write_without_last(&x, 3, conditional);
+    env_sleep_us(sim_env(s), SWEEPS_US);
+    if (stored_on(&x, 1).mutations != KEYS)
+        report_failure(report, "commits were repeated or pruned after gc_grace_seconds");
     if (seed / 2 % 2) {
+        story_must(&x, "ALTER TABLE ks.t WITH gc_grace_seconds = 864000");
         story_must(&x, "TRUNCATE ks.t");
         await_pruned(&x, "after TRUNCATE", SWEEPS_US, KEYS + 1);
+        expect_on_last(&x, 0, 0);
     }
     story_must(&x, "DROP TABLE ks.t");
     await_pruned(&x, "after DROP", SWEEPS_US, 0);

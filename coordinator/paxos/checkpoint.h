@@ -1,0 +1,25 @@
+/* checkpoint.h: spares a start most of system.paxos.
+ *
+ * A start must find the proposals that were accepted and not committed (uncommitted.h). The
+ * checkpoint is a time before which there is no such ballot. Cells have their ballots' times, so
+ * the start skips the SSTables that are older.
+ *
+ * The checkpoint is a row of system.ilion_state. Its timestamp is its horizon: the time up to which
+ * it has considered the proposals. An acceptor that later accepts a ballot from before the horizon
+ * deletes the row in the same write. Until the next checkpoint, a start then reads all SSTables.
+ *
+ * Owner: one for each node. Thread: worker 0, except paxos_checkpoint_void.
+ */
+#pragma once
+#include "coordinator/internal.h"
+
+struct paxos_checkpoint *paxos_checkpoint_new(void);
+struct paxos_checkpoint *paxos_checkpoint_free(struct paxos_checkpoint *k); /* returns NULL */
+
+/* At startup. *ret_us is 0 if there is no checkpoint. */
+int co_fn paxos_checkpoint_load(coordinator *c, request *rq, int64_t *ret_us);
+/* One caller at a time. After an error the previous checkpoint still holds. */
+int co_fn paxos_checkpoint_save(coordinator *c, request *rq, int64_t horizon_us);
+/* The mutation that must be written with a proposal of this ballot, or NULL. Call it after
+ * uncommitted_add. */
+const mutation *paxos_checkpoint_void(coordinator *c, const request *rq, uuid ballot);

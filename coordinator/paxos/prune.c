@@ -1,0 +1,162 @@
+/* prune.c: see prune.h. */
+#include "coordinator/paxos/prune.h"
+
+#include <stdlib.h>
+
+#include "base/alloc.h"
+#include "base/must.h"
+#include "coordinator/cluster/versions.h"
+#include "coordinator/paxos/acceptor.h"
+#include "coordinator/paxos/checkpoint.h"
+#include "coordinator/write/write.h"
+
+enum {
+    QUEUE_BYTES = 4 << 20,
+    BATCH_MUTATIONS = 256,
+    BUSY_US = 100000, /* between two looks at the queue */
+    IDLE_US = 1000000,
+    CHECKPOINT_US = 10000000,
+    /* A horizon is this far in the past, so that ballots on their way rarely void it. */
+    HORIZON_AGE_US = 5000000
+};
+
+typedef struct pruner {
+    pthread_mutex_t lock; /* guards the queue */
+    buf queue;
+    bool running, stopping;
+    co_event wake, ended;
+    uint64_t activity; /* of system.paxos, at the last checkpoint */
+    bool behind;       /* that checkpoint's horizon may precede some writes */
+} pruner;
+
+pruner *pruner_new(void)
+{
+    pruner *p = xzalloc(sizeof *p);
+    pthread_mutex_init(&p->lock, NULL);
+    co_event_init(&p->wake);
+    co_event_init(&p->ended);
+    return p;
+}
+
+pruner *pruner_free(pruner *p)
+{
+    buf_done(&p->queue);
+    pthread_mutex_destroy(&p->lock);
+    free(p);
+    return NULL;
+}
+
+/* ---- the queue ---- */
+
+void pruner_queue(coordinator *c, bytes prunes)
+{
+    pruner *p = c->pruner;
+    pthread_mutex_lock(&p->lock);
+    if (prunes.n && p->queue.n < QUEUE_BYTES)
+        buf_bytes(&p->queue, prunes);
+    pthread_mutex_unlock(&p->lock);
+}
+
+static buf take_queue(pruner *p)
+{
+    pthread_mutex_lock(&p->lock);
+    buf all = p->queue;
+    p->queue = (buf){0};
+    pthread_mutex_unlock(&p->lock);
+    return all;
+}
+
+/* Each mutation goes to the replicas of the partition whose state it prunes. */
+static int co_fn send_batch(coordinator *c, request *rq, reader *queue)
+{
+    const mutation **list = arena_array(rq->arena, const mutation *, BATCH_MUTATIONS);
+    const keyspace **in = arena_array(rq->arena, const keyspace *, BATCH_MUTATIONS);
+    write_request w = {list, in, 0, CL_ONE, WRITE_SIMPLE};
+    schema *s = coordinator_schema(c, rq->env);
+    while (rd_left(queue) && w.n < BATCH_MUTATIONS) {
+        uuid id;
+        mutation *m = arena_new(rq->arena, mutation);
+        must(mutation_decode(rd_vbytes(queue), rq->arena, m, NULL) == 0);
+        must(paxos_table_of(c, rq->arena, m->rows, &id));
+        const table *t = schema_table_by_id(s, &id);
+        if (!t)
+            continue;
+        list[w.n] = m;
+        in[w.n++] = t->in;
+    }
+    int r = write_replicate(c, rq, &w, false);
+    schema_unref(s);
+    return r;
+}
+
+/* Returns whether the queue had anything. After an error the rest is left to the sweeps. */
+static bool co_fn send_queue(coordinator *c, request *rq)
+{
+    buf all = take_queue(c->pruner);
+    reader queue = reader_of(buf_view(&all));
+    bool any = all.n != 0;
+    while (rd_left(&queue) && !c->pruner->stopping && send_batch(c, rq, &queue) == 0) {
+        arena_reset(rq->arena);
+        env_yield(rq->env);
+    }
+    buf_done(&all);
+    return any;
+}
+
+/* ---- the loop ---- */
+
+static void co_fn renew_checkpoint(coordinator *c, request *rq, int64_t horizon_age_us)
+{
+    pruner *p = c->pruner;
+    uint64_t activity = paxos_activity(c);
+    bool changed = activity != p->activity;
+    if (!changed && !p->behind)
+        return;
+    p->activity = activity;
+    p->behind = paxos_checkpoint_save(c, rq, env_now_us(rq->env) - horizon_age_us) < 0 || changed;
+}
+
+static void co_fn prune_loop(void *arg)
+{
+    coordinator *c = arg;
+    pruner *p = c->pruner;
+    env *e = c->home;
+    int64_t pause_us = IDLE_US, checkpoint_us = env_mono_us(e) + CHECKPOINT_US;
+    while (!p->stopping) {
+        arena a;
+        err_info ignored = {0};
+        co_wait(e, &p->wake, env_mono_us(e) + pause_us);
+        arena_init(&a, 64 << 10);
+        pause_us = send_queue(c, REQUEST(e, &a, &ignored)) ? BUSY_US : IDLE_US;
+        if (env_mono_us(e) >= checkpoint_us) {
+            renew_checkpoint(c, REQUEST(e, &a, &ignored), HORIZON_AGE_US);
+            checkpoint_us = env_mono_us(e) + CHECKPOINT_US;
+        }
+        arena_done(&a);
+    }
+    p->running = false;
+    co_signal(e, &p->ended);
+}
+
+void pruner_start(coordinator *c)
+{
+    c->pruner->stopping = false;
+    c->pruner->running = true;
+    env_spawn(c->home, prune_loop, c);
+}
+
+void co_fn pruner_stop(coordinator *c)
+{
+    pruner *p = c->pruner;
+    arena a;
+    err_info ignored = {0};
+    if (!p->running)
+        return;
+    p->stopping = true;
+    co_signal(c->home, &p->wake);
+    while (p->running)
+        co_wait(c->home, &p->ended, NO_DEADLINE);
+    arena_init(&a, 1024);
+    renew_checkpoint(c, REQUEST(c->home, &a, &ignored), 0);
+    arena_done(&a);
+}
