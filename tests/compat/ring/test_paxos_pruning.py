@@ -89,21 +89,26 @@ def test_values_are_pruned_and_a_drop_removes_the_rest():
 
 
 @with_release('0.4.0')
-def test_the_state_of_an_earlier_release_is_pruned(earlier):
+@pytest.mark.parametrize('dropped', [False, True])
+def test_the_state_of_an_earlier_release_is_pruned(earlier, dropped):
     with ring_of(earlier) as ring:
         node, = ring.nodes
         rows = fill(ring, 'full', INSERT)
+        if dropped:
+            execute(ring, node, 'DROP KEYSPACE ks')
+            node.restart()
         node.stop()
         unpruned = paxos_bytes(node)
         assert unpruned > ROWS * VALUE_BYTES
         node.path = require_program()
         node.start()
-        eventually(lambda: paxos_bytes(node) < unpruned / 4)
-        assert_rows(ring, rows)
+        eventually(lambda: paxos_bytes(node) < (ROWS if dropped else unpruned / 4))
+        if not dropped:
+            assert_rows(ring, rows)
 
 
 @with_release('0.4.0')
-@pytest.mark.parametrize('mode, insert', [('full', INSERT), ('off', f'{INSERT} IF NOT EXISTS')])
+@pytest.mark.parametrize('mode, insert', [('full', INSERT), ('off', f'{INSERT} IF NOT EXISTS')], ids=['full', 'off'])
 def test_pruning_in_a_ring_of_two_releases(earlier, mode, insert):
     with ring_of(require_program(), require_program(), earlier) as ring:
         rows = fill(ring, mode, insert)

@@ -317,11 +317,12 @@ def test_a_hung_node_holds_up_only_the_tables_that_are_changed(tmp_path):
                 session.execute(f"CREATE TABLE {table} (k int PRIMARY KEY) WITH transactional_mode = 'full'")
             ring.nodes[2].signal(signal.SIGSTOP)
             try:
-                with running(session, [transfer, check_total]):
-                    pool.submit(ring.nodetool, ring.nodes[0], 'backup')
-                    changes = [pool.submit(session.execute, statement) for statement in statements]
-                    assert isinstance(changes[0].exception(), Unavailable)
-                    wait(changes)
+                pool.submit(ring.nodetool, ring.nodes[0], 'backup')
+                changes = [pool.submit(session.execute, statement) for statement in statements]
+                while wait(changes, timeout=0.05).not_done:
+                    transfer(session)
+                    check_total(session)
+                assert isinstance(changes[0].exception(), Unavailable)
             finally:
                 ring.nodes[2].signal(signal.SIGCONT)
     finally:
