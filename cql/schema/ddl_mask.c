@@ -8,19 +8,12 @@
 
 /* ---- which function is meant ---- */
 
-/* A function takes a frozen value like one that is not. */
-static bool is_same_type(const type *a, const type *b)
-{
-    type other = *b;
-    other.frozen = a->frozen;
-    return type_equal(a, &other);
-}
-
+/* exact: the function's argument must be frozen if and only if the column is. */
 static fit function_fits(compiler *c, const ast_term *ast, const type *column_type,
-                         const signature *s)
+                         const signature *s, bool exact)
 {
     if (!bytes_eq_str(ast->function->name, s->name) || s->n_args != ast->items.n + 1 ||
-        !is_same_type(s->args[0], column_type))
+        !(exact ? type_is_same_declaration : type_has_same_structure)(s->args[0], column_type))
         return FIT_NO;
     fit all = FIT_EXACT;
     for (unsigned i = 1; i < s->n_args; i++) {
@@ -31,13 +24,14 @@ static fit function_fits(compiler *c, const ast_term *ast, const type *column_ty
 }
 
 /* Leaves m->user NULL if no function fits. */
-static int find_user_mask(compiler *c, const ast_term *ast, const type *column_type, mask *m)
+static int find_user_mask(compiler *c, const ast_term *ast, const type *column_type, bool exact,
+                          mask *m)
 {
     const keyspace *ks = schema_keyspace(c->schema, c->keyspace);
     unsigned n = 0;
     fit best = FIT_WEAK;
     for (unsigned i = 0; i < ks->n_functions; i++) {
-        fit one = function_fits(c, ast, column_type, &ks->functions[i]->as);
+        fit one = function_fits(c, ast, column_type, &ks->functions[i]->as, exact);
         if (one < best)
             continue;
         n = one == best ? n + 1 : 1;
@@ -77,7 +71,10 @@ static int find_mask(compiler *c, const ast_term *ast, const column_draft *col, 
         return err_set(c->rq.err, ERR_INVALID,
                        "Masking function %s doesn't belong to the same keyspace as the table",
                        text);
-    int r = bytes_eq_str(ks, "system") ? 0 : find_user_mask(c, ast, col->type, m);
+    const bool user = !bytes_eq_str(ks, "system");
+    int r = user ? find_user_mask(c, ast, col->type, true, m) : 0;
+    if (r == 0 && user && !m->user)
+        r = find_user_mask(c, ast, col->type, false, m);
     return r < 0 || m->user ? r
                             : err_set(c->rq.err, ERR_INVALID,
                                       "Unable to find masking function for %.*s, no declared "
@@ -91,7 +88,7 @@ static int check_result(compiler *c, const ast_term *ast, const column_draft *co
 {
     arena *a = c->rq.arena;
     const type *returns = m->user ? m->user->returns : m->native->returns;
-    if (is_same_type(returns, col->type))
+    if (type_has_same_structure(returns, col->type))
         return 0;
     return err_set(c->rq.err, ERR_INVALID,
                    "Masking function %s return type is %s. This is different to the type of the "

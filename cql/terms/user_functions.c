@@ -1,6 +1,7 @@
 #include "cql/terms/user_functions.h"
 
 #include "cql/java/script.h"
+#include "model/type/type_internal.h"
 
 enum { ARGS_MAX = 32 };
 
@@ -53,22 +54,23 @@ const ast_term *user_call_named(compiler *c, const ast_term *t)
     return copy;
 }
 
-/* To a function a frozen value is as good as another one. */
-static fit argument_fits(compiler *c, const ast_term *t, const type *want)
+/* An argument fits whether it is frozen or not. deep: its fields may be frozen too, as are the
+ * collections in a frozen user type. */
+static fit argument_fits(compiler *c, const ast_term *t, const type *want, bool deep)
 {
-    type other = *want;
     fit fit = term_fits(c, t, want);
+    if (fit != FIT_NO || (!type_is_collection(want) && want->kind != TYPE_UDT))
+        return fit;
+    type other = deep ? *type_freeze(c->rq.arena, want) : *want;
     other.frozen = !want->frozen;
-    return fit != FIT_NO || (!type_is_collection(want) && want->kind != TYPE_UDT)
-               ? fit
-               : term_fits(c, t, &other);
+    return term_fits(c, t, &other);
 }
 
-static fit arguments_fit(compiler *c, const ast_term *t, const signature *s)
+static fit arguments_fit(compiler *c, const ast_term *t, const signature *s, bool deep)
 {
     fit all = s->n_args == t->items.n ? FIT_EXACT : FIT_NO;
     for (unsigned i = 0; i < s->n_args && all != FIT_NO; i++) {
-        fit one = argument_fits(c, t->items.at[i], s->args[i]);
+        fit one = argument_fits(c, t->items.at[i], s->args[i], deep);
         all = one < all ? one : all;
     }
     return all;
@@ -81,10 +83,10 @@ typedef struct meant {
     unsigned n;
 } meant;
 
-static void consider(compiler *c, const ast_term *t, meant *m, const meant *one)
+static void consider(compiler *c, const ast_term *t, bool deep, meant *m, const meant *one)
 {
     const signature *s = one->function ? &one->function->as : &one->aggregate->as;
-    fit fit = has_name(s, t) ? arguments_fit(c, t, s) : FIT_NO;
+    fit fit = has_name(s, t) ? arguments_fit(c, t, s, deep) : FIT_NO;
     if (fit == FIT_NO || m->n == UINT32_MAX)
         return;
     unsigned n = m->n + 1;
@@ -92,14 +94,14 @@ static void consider(compiler *c, const ast_term *t, meant *m, const meant *one)
     m->n = fit == FIT_EXACT ? UINT32_MAX : n;
 }
 
-static meant choose(compiler *c, const ast_term *t)
+static meant choose(compiler *c, const ast_term *t, bool deep)
 {
     meant m = {0};
     const keyspace *ks = keyspace_of(c, t);
     for (unsigned i = 0; ks && i < ks->n_functions; i++)
-        consider(c, t, &m, &(meant){.function = ks->functions[i]});
+        consider(c, t, deep, &m, &(meant){.function = ks->functions[i]});
     for (unsigned i = 0; ks && i < ks->n_aggregates; i++)
-        consider(c, t, &m, &(meant){.aggregate = ks->aggregates[i]});
+        consider(c, t, deep, &m, &(meant){.aggregate = ks->aggregates[i]});
     return m.n == 1 || m.n == UINT32_MAX ? m : (meant){.n = m.n};
 }
 
@@ -117,7 +119,9 @@ static meant resolve(compiler *c, const ast_term *t)
     resolved *known = map_get(&c->calls, bytes_of(fresh.key, sizeof fresh.key));
     if (known)
         return known->meant;
-    fresh.meant = choose(c, t);
+    fresh.meant = choose(c, t, false);
+    if (!fresh.meant.n) /* an overload that takes the frozen type comes first */
+        fresh.meant = choose(c, t, true);
     known = arena_new(c->rq.arena, resolved);
     *known = fresh;
     c->calls.arena = c->rq.arena;
@@ -269,7 +273,8 @@ int compile_user_call(compiler *c, const ast_term *t, const type *to, const term
                        "Aggregation function are not supported in the where clause");
     const type *returns = m.function ? m.function->returns : m.aggregate->returns;
     note_use(c, t, m.function ? &m.function->as : &m.aggregate->as);
-    if (!c->selecting && !type_is_value_compatible(returns, to))
+    if (!c->selecting &&
+        !type_is_value_compatible(to->frozen ? type_freeze(c->rq.arena, returns) : returns, to))
         return err_set(c->rq.err, ERR_INVALID,
                        "Type error: cannot assign result of function %.*s (type %s) to type %s",
                        (int)t->function->name.n, t->function->name.p,

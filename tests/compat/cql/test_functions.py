@@ -93,3 +93,25 @@ def test_kept_and_switched_off(make_node):
         assert session.execute('SELECT fk.one() AS one FROM system.local').one().one == 1
         with pytest.raises(InvalidRequest, match='User-defined functions are disabled in cassandra.yaml'):
             session.execute("CREATE FUNCTION fk.two() CALLED ON NULL INPUT RETURNS int LANGUAGE java AS 'return 2;'")
+
+
+def test_a_frozen_user_type_with_a_collection_fits_a_function(make_node):
+    """The collection is frozen in the column's type, but not in the function's."""
+    with connected(make_node(config='dynamic_data_masking_enabled: true\n')) as session:
+        keyspace_of(session, 'fu')
+        session.execute('CREATE TYPE address (city text, phones list<text>)')
+        session.execute('CREATE TABLE t (k frozen<address> PRIMARY KEY, v frozen<address>, l frozen<list<int>>)')
+        for kind in 'address', 'list<int>':
+            session.execute(f"CREATE FUNCTION same(a {kind}) CALLED ON NULL INPUT RETURNS {kind} LANGUAGE java AS 'return a;'")
+        session.execute("INSERT INTO t (k, v, l) VALUES (same({city: 'Oslo', phones: ['1']}), same({phones: ['2']}), same([3]))")
+        row = session.execute("SELECT same(v), same(l) FROM t WHERE k = {city: 'Oslo', phones: ['1']}").one()
+        assert tuple(row) == ((None, ['2']), [3])
+        with pytest.raises(InvalidRequest, match='Type error'):
+            session.execute('UPDATE t SET v = same([3]) WHERE k = {city: null}')
+        session.execute('ALTER TABLE t ALTER v MASKED WITH same()')
+        assert 'MASKED WITH fu.same()' in session.execute('DESCRIBE TABLE t').one().create_statement
+
+        session.execute("CREATE FUNCTION same(a frozen<address>) CALLED ON NULL INPUT RETURNS address LANGUAGE java AS 'return null;'")
+        assert session.execute('SELECT same(v) FROM t').one()[0] is None
+        session.execute('ALTER TABLE t ALTER v MASKED WITH same()')
+        session.execute('DROP FUNCTION same(address)')
