@@ -159,14 +159,28 @@ static void report_replication(job *j, const planned_keyspace *k)
     job_say(j, "Keyspace %s gets the replication {%s} to fit this cluster", k->name, factors);
 }
 
+/* Compares signatures as their rows do, by the names of the types. A user type may be in another
+ * keyspace than in the backup, or have other fields. */
+static bool has_signature(const keyspace *ks, const signature *s, arena *a)
+{
+    const char *text = signature_text(s, a);
+    for (unsigned i = 0; ks && i < ks->n_functions + ks->n_aggregates; i++) {
+        const signature *other =
+            i < ks->n_functions ? &ks->functions[i]->as : &ks->aggregates[i - ks->n_functions]->as;
+        if (strcmp(other->name, s->name) == 0 && strcmp(signature_text(other, a), text) == 0)
+            return true;
+    }
+    return false;
+}
+
 static void put_functions(const schema_edit *e, const planned_keyspace *k, const keyspace *kept)
 {
     const keyspace *source = k->source;
     for (unsigned i = 0; i < source->n_functions; i++)
-        if (!kept || !keyspace_function(kept, &source->functions[i]->as))
+        if (!has_signature(kept, &source->functions[i]->as, e->arena))
             schema_put_function(e, k->name, source->functions[i]);
     for (unsigned i = 0; i < source->n_aggregates; i++)
-        if (!kept || !keyspace_aggregate(kept, &source->aggregates[i]->as))
+        if (!has_signature(kept, &source->aggregates[i]->as, e->arena))
             schema_put_aggregate(e, k->name, source->aggregates[i]);
 }
 

@@ -74,6 +74,18 @@ def test_one_table_brings_only_what_it_needs(source, target):
     assert not target.rows('SELECT * FROM system_schema.types')
 
 
+def test_an_existing_function_stays_after_its_type_has_grown(source, target):
+    function = "CREATE OR REPLACE FUNCTION grown.f(a u) CALLED ON NULL INPUT RETURNS int LANGUAGE java AS 'return %d;'"
+    target.execute(f'CREATE KEYSPACE grown {SIMPLE % 1}; CREATE TYPE grown.u (a int); CREATE TABLE grown.t (k int PRIMARY KEY)')
+    target.session.execute(function % 1)
+    target.tool('backup', '--name', 'function')
+    target.session.execute(function % 2)
+    target.execute('ALTER TYPE grown.u ADD b int')
+    target.tool('restore', 'function')
+    target.tool('deletebackup', 'function')
+    assert target.rows("SELECT body FROM system_schema.functions WHERE keyspace_name = 'grown'") == [('return 2;',)]
+
+
 def test_existing_rows_need_merge_or_replace(source, target):
     target.tool('restore', 'first')
     target.execute('''TRUNCATE shop.orders; INSERT INTO shop.orders (customer, id, total) VALUES (100, 1, 3);
