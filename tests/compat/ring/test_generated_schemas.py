@@ -4,21 +4,22 @@ Environment: ILION_SCHEMA_SEEDS is the number of seeds, ILION_SCHEMA_SEED the fi
 """
 import contextlib
 import os
+import random
 import re
 
 import pytest
 
-import wire
 from backup_clusters import BackupCluster, started
-from monitor_client import eventually
-from random_schemas import RULES, statements
+from conftest import ROOT
+from random_schemas import CONFIG, accepted, await_agreement, describe, expansions, statements
 
 pytestmark = pytest.mark.rings
 
 FIRST = int(os.environ.get('ILION_SCHEMA_SEED', 1))
 SEEDS = range(FIRST, FIRST + int(os.environ.get('ILION_SCHEMA_SEEDS', 1)))
 KEYSPACES = [f'ks{i}' for i in range(4)]
-CONFIG = 'dynamic_data_masking_enabled: true\nauto_snapshot: false\n'
+OPTIONS = expansions('option') + expansions('capture')
+KINDS = ['CREATE TYPE', 'CREATE FUNCTION', 'CREATE AGGREGATE', 'MATERIALIZED VIEW', ' INDEX ', 'MASKED WITH', ' CHECK ', 'frozen<u']
 REPLICATION = "WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 1}"
 
 
@@ -26,19 +27,14 @@ def draw(seed, phase, changes):
     return [text for keyspace in KEYSPACES for text in statements(f'{seed} {phase} {keyspace}', keyspace, changes)]
 
 
-def accepted(node, texts):
-    """Runs the statements, and returns those that succeed."""
-    def succeeds(text):
-        connection.send(wire.query(text))
-        return connection.answer()[0] == wire.RESULT
-    with wire.Connection(node) as connection:
-        return [text for text in texts if succeeds(text)]
-
-
-def describe(cluster, node=0, how=' WITH INTERNALS'):
-    with contextlib.closing(cluster.clients):
-        session = cluster.connect(node=cluster.nodes[node])
-        return [row.create_statement for row in session.execute('DESCRIBE SCHEMA' + how)]
+def set_options(node, seed, phase):
+    """Gives every value of every option to a table of its own; in each phase to another one."""
+    options = random.Random(f'{seed} {phase}').sample(OPTIONS, len(OPTIONS))
+    form = 'CREATE TABLE options.t{} (k int PRIMARY KEY) WITH {}' if phase == 'alone' else 'ALTER TABLE options.t{} WITH {}'
+    texts = [form.format(*numbered) for numbered in enumerate(options)]
+    done = accepted(node, texts)
+    assert done == texts or phase != 'alone'  # some options exclude each other
+    return done
 
 
 def without_column_ids(schema):
@@ -47,8 +43,7 @@ def without_column_ids(schema):
 
 
 def assert_everywhere(ring, expected):
-    ring.wait_states({'UN': len(ring.nodes)})
-    eventually(lambda: len(re.findall(r'(?m)^\s+[0-9a-f-]{36}: ', ring.tool('describecluster'))) == 1)
+    await_agreement(ring)
     for i, node in enumerate(ring.nodes):
         assert not node.log_lines('Concurrent schema changes conflict') + node.log_lines('invalid part of the schema')
         assert describe(ring, i) == expected
@@ -62,9 +57,9 @@ def test_the_schema_stays_the_same(seed, tmp_path):
         stack.callback(ring.remove)
         lone = stack.enter_context(started(1, tmp_path.as_uri(), CONFIG))  # never merges a schema
         first.start()
-        done = accepted(first, [f'CREATE KEYSPACE {name} {REPLICATION}' for name in KEYSPACES] + draw(seed, 'alone', 120))
+        done = accepted(first, [f'CREATE KEYSPACE {name} {REPLICATION}' for name in [*KEYSPACES, 'options']])
+        done += accepted(first, draw(seed, 'alone', 120)) + set_options(first, seed, 'alone')
         expected = describe(ring)
-        assert len(expected) > 5 * len(KEYSPACES)
 
         second.start()
         assert_everywhere(ring, expected)
@@ -78,20 +73,18 @@ def test_the_schema_stays_the_same(seed, tmp_path):
 
         second.stop()
         ring.wait_states({'UN': 1, 'DN': 1}, [first])
-        assert accepted(first, draw(seed, 'missed', 60))
+        assert accepted(first, draw(seed, 'missed', 60)) and set_options(first, seed, 'missed')
         expected = describe(ring)
+        assert [kind for kind in KINDS if kind not in ''.join(expected)] == []
         second.start()
         assert_everywhere(ring, expected)
 
         ring.tool('backup', '--name', 'generated')
-        accepted(lone.nodes[0], [f'DROP KEYSPACE {name}' for name in KEYSPACES])
+        accepted(lone.nodes[0], [f'DROP KEYSPACE {name}' for name in [*KEYSPACES, 'options']])
         lone.tool('restore', 'generated')
         assert describe(lone, how='') == describe(ring, how='')
 
 
-def test_the_grammar_has_every_table_option(make_node):
-    with wire.Connection(make_node()) as connection:
-        connection.ask(f'CREATE KEYSPACE ks {REPLICATION}')
-        connection.ask("CREATE TABLE ks.t (k int PRIMARY KEY) WITH transactional_mode = 'full'")
-        shown = set(re.findall(r'(?:WITH|AND) (\w+) = ', connection.ask('DESCRIBE TABLE ks.t').decode(errors='replace')))
-    assert 'comment' in shown and shown <= {text.split()[0] for text in RULES['option'] + RULES['capture']}
+def test_the_grammar_has_every_table_option():
+    source = (ROOT / 'cql/schema/ddl_options.c').read_text()
+    assert set(re.findall(r'\{"(\w+)", OPTION_(?!OBSOLETE)', source)) == {text.split()[0] for text in OPTIONS}
