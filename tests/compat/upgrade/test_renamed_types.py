@@ -1,12 +1,16 @@
-"""User types that the schema merge of an earlier release renamed (docs/develop/schema-changes.md)."""
+"""User types that the schema merge of an earlier release renamed (docs/develop/schema-changes.md).
+
+Environment: ILION_SCHEMA_SEED is the seed of the generated schema.
+"""
 import contextlib
+import os
 import re
 
 import pytest
 
 from backup_clusters import BackupCluster
 from conftest import require_program
-from monitor_client import eventually
+from random_schemas import CONFIG, accepted, await_agreement, describe, statements
 from releases import with_release
 
 from cassandra import InvalidRequest  # noqa: E402
@@ -34,11 +38,6 @@ def copies(ring):
     return [name for name, in ring.rows("SELECT type_name FROM system_schema.types WHERE keyspace_name = 'ks'") if '_conflict_' in name]
 
 
-def await_agreement(ring):
-    ring.wait_states({'UN': 2})
-    eventually(lambda: len(re.findall(r'(?m)^\s+[0-9a-f-]{36}: ', ring.tool('describecluster'))) == 1)
-
-
 def miss_a_change(ring, table):
     ring.nodes[1].stop()
     ring.execute(f'CREATE TABLE ks.{table} (k int PRIMARY KEY)')
@@ -58,8 +57,8 @@ def logged_statements(ring):
 
 
 @contextlib.contextmanager
-def ring_of(programs, schema):
-    ring = BackupCluster(2, None)
+def ring_of(programs, schema, destination=None, config=''):
+    ring = BackupCluster(2, destination, config)
     try:
         for node, program in zip(ring.nodes, programs):
             node.path = program
@@ -138,12 +137,53 @@ def test_types_that_were_altered_afterwards(earlier):
 
 
 @with_release('0.4.0')
-def test_a_ring_agrees_with_a_node_that_still_renames(earlier):
-    with ring_of([require_program(), earlier], SCHEMA) as ring:
+def test_a_ring_agrees_with_a_node_that_still_renames(earlier, tmp_path):
+    with ring_of([require_program(), earlier], SCHEMA, tmp_path.as_uri()) as ring:
         rows = [ring.rows(query) for query in QUERIES]
         for table in 'other', 'another':
             miss_a_change(ring, table)
             assert len(copies(ring)) == 2 and [ring.rows(query) for query in QUERIES] == rows
+        with pytest.raises(InvalidRequest, match='earlier release'):
+            ring.execute('ALTER TABLE ks.t ALTER home TYPE frozen<address>')
         upgrade(ring)
+        ring.tool('backup', '--name', 'renamed')
         ring.execute(';'.join(logged_statements(ring)))
         assert '_conflict_' not in str(column_types(ring)) and [ring.rows(query) for query in QUERIES] == rows
+
+        ring.execute('TRUNCATE ks.t')
+        ring.tool('restore', 'renamed')
+        assert '_conflict_' not in str(column_types(ring)) and [ring.rows(query) for query in QUERIES] == rows
+
+
+@with_release('0.3.0', '0.4.0')
+def test_a_rolling_upgrade_renames_nothing(earlier):
+    with ring_of([earlier] * 2, SCHEMA) as ring:
+        await_agreement(ring)
+        before = column_types(ring)
+        for i, node in enumerate(ring.nodes):
+            node.path = require_program()
+            ring.restart(i)
+            await_agreement(ring)
+        assert column_types(ring) == before
+
+
+@with_release('0.4.0')
+def test_a_generated_schema_is_restored_whole(earlier):
+    seed = os.environ.get('ILION_SCHEMA_SEED', 1)
+    with ring_of([earlier] * 2, SCHEMA, config=CONFIG) as ring:
+        ring.nodes[1].stop()
+        ring.wait_states({'UN': 1, 'DN': 1}, ring.nodes[:1])
+        ring.execute('DROP KEYSPACE ks')
+        for name in 'ks', 'ks1', 'ks2':
+            ring.execute(f"CREATE KEYSPACE {name} WITH replication = {{'class': 'SimpleStrategy', 'replication_factor': 1}}")
+            accepted(ring.nodes[0], [text for text in statements(f'{seed} {name}', name, 200) if '_conflict_' not in text])
+        declared = describe(ring, how='')
+        ring.nodes[1].start()
+        await_agreement(ring)
+        assert describe(ring, how='') != declared
+
+        upgrade(ring)
+        assert accepted(ring.nodes[1], logged_statements(ring)) == logged_statements(ring)
+        drops = [f'DROP TYPE {name}' for name in re.findall(r'CREATE TYPE (.*_conflict_.*) \(', '\n'.join(describe(ring)))][::-1]
+        assert accepted(ring.nodes[0], drops) == drops
+        assert describe(ring, how='') == declared
