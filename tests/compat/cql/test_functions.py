@@ -111,7 +111,8 @@ def test_a_frozen_user_type_with_a_collection_fits_a_function(make_node):
         session.execute('ALTER TABLE t ALTER v MASKED WITH same()')
         assert 'MASKED WITH fu.same()' in session.execute('DESCRIBE TABLE t').one().create_statement
 
-        session.execute("CREATE FUNCTION same(a frozen<address>) CALLED ON NULL INPUT RETURNS address LANGUAGE java AS 'return null;'")
+        session.execute("CREATE FUNCTION same(a frozen<address>) CALLED ON NULL INPUT RETURNS address "
+                        "LANGUAGE java AS 'return null;'")
         assert session.execute('SELECT same(v) FROM t').one()[0] is None
         session.execute('ALTER TABLE t ALTER v MASKED WITH same()')
         session.execute('DROP FUNCTION same(address)')

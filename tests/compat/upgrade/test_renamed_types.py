@@ -35,7 +35,8 @@ def column_types(ring):
 
 
 def copies(ring):
-    return [name for name, in ring.rows("SELECT type_name FROM system_schema.types WHERE keyspace_name = 'ks'") if '_conflict_' in name]
+    names = ring.rows("SELECT type_name FROM system_schema.types WHERE keyspace_name = 'ks'")
+    return [name for name, in names if '_conflict_' in name]
 
 
 def miss_a_change(ring, table):
@@ -100,14 +101,16 @@ def test_the_logged_statements_restore_the_schema(earlier):
 @with_release('0.4.0')
 def test_types_that_were_altered_afterwards(earlier):
     schema = SCHEMA + f'''; CREATE TABLE ks.keyed (k frozen<address> PRIMARY KEY); INSERT INTO ks.keyed (k) VALUES ({HOME});
-        CREATE TYPE ks.item (tags set<text>); CREATE TABLE ks.items (k int PRIMARY KEY, a frozen<item>) WITH cdc = {{'enabled': true}};
+        CREATE TYPE ks.item (tags set<text>);
+        CREATE TABLE ks.items (k int PRIMARY KEY, a frozen<item>) WITH cdc = {{'enabled': true}};
         CREATE TYPE ks.note (tags set<text>); CREATE TABLE ks.notes (k int PRIMARY KEY, a frozen<note>)'''
     with ring_of([earlier] * 2, schema) as ring:
         miss_a_change(ring, 'other')
         copy = {name.split('_')[0]: name for name in copies(ring)}
         ring.execute(f'''ALTER TYPE ks.address ADD zip int;
             ALTER TYPE ks.{copy['item']} ADD n int; INSERT INTO ks.items (k, a) VALUES (1, {{n: 5}});
-            ALTER TYPE ks.note ADD year int; ALTER TYPE ks.{copy['note']} ADD page int; INSERT INTO ks.notes (k, a) VALUES (1, {{page: 6}})''')
+            ALTER TYPE ks.note ADD year int; ALTER TYPE ks.{copy['note']} ADD page int;
+            INSERT INTO ks.notes (k, a) VALUES (1, {{page: 6}})''')
         upgrade(ring)
 
         def refused(statement, why):
