@@ -118,7 +118,8 @@ static void send_event(void *arg, const char *change, const char *target, const 
     events_schema_change(arg, change, target, keyspace, name);
 }
 
-/* A notification that was posted before schema_sync_stop may still arrive. */
+/* Runs after every change of the schema or the ring. A notification that was posted before
+ * schema_sync_stop may still arrive. */
 static void announce(void *arg)
 {
     schema_sync *s = arg;
@@ -131,6 +132,10 @@ static void announce(void *arg)
         schema_diff(s->announced, now, send_event, n);
     schema_unref(s->announced);
     s->announced = now;
+    /* A delayed change can take this node to a version that its peers have left behind. Their own
+     * version then stays the same, so gossip reports nothing. */
+    if (!s->pulling && node_is_in_cluster(n))
+        schema_sync_agrees(s);
 }
 
 void schema_sync_start(schema_sync *s)

@@ -1,7 +1,7 @@
 /* One client runs migrations with nested user types on a healthy ring, one statement after the
  * other and through any node. The nodes need no schema merge for that, although gossip reports
  * outdated versions all the time. A node that then misses some migrations merges them, and no type
- * gets another name. */
+ * gets another name. At last a node learns of a table that another has already dropped. */
 #include <stdio.h>
 
 #include "base/must.h"
@@ -55,6 +55,36 @@ static void check_types(story *x, unsigned expected)
     }
 }
 
+static bool co_fn start(story *x, sim_member *m)
+{
+    if (sim_member_start(m, STORY_PATIENCE_US) < 0)
+        report_failure(x->report, "a node does not start: %s", m->failure.text);
+    env_sleep_us(sim_env(x->s), SETTLE_US);
+    return !x->report->failure[0];
+}
+
+/* The last node misses a CREATE and its DROP, so it has the first node's version. Then it merges
+ * the schema of a node that has missed only the DROP. The first node's version does not change. */
+static void co_fn learn_of_dropped_table(story *x)
+{
+    sim_member *first = &x->c->members[0], *stale = first + 1, *last = first + 2;
+    sim_member_stop(last);
+    story_must(x, "CREATE TABLE ks.brief (k int PRIMARY KEY)");
+    sim_member_stop(stale);
+    story_must(x, "DROP TABLE ks.brief");
+    if (!start(x, last))
+        return;
+    sim_cut(first->host, stale->host, true);
+    if (!start(x, stale))
+        return;
+    env_sleep_us(sim_env(x->s), STORY_PATIENCE_US);
+    schema *s = coordinator_newest_schema(last->node->coordinator);
+    if (schema_table(s, "ks", "brief"))
+        report_failure(x->report, "the last node keeps a dropped table");
+    schema_unref(s);
+    sim_cut(first->host, stale->host, false);
+}
+
 static void co_fn run(sim *s, uint64_t seed, sim_report *report)
 {
     sim_cluster_options o = {
@@ -85,11 +115,9 @@ static void co_fn run(sim *s, uint64_t seed, sim_report *report)
     sim_member_stop(last);
     for (unsigned i = 1; i <= MISSED; i++)
         migrate(&x, MIGRATIONS + i, NODES - 1);
-    if (sim_member_start(last, STORY_PATIENCE_US) < 0) {
-        report_failure(report, "the last node does not start: %s", last->failure.text);
-    } else {
-        env_sleep_us(sim_env(s), SETTLE_US);
+    if (start(&x, last)) {
         check_types(&x, 1 + MIGRATIONS + MISSED);
+        learn_of_dropped_table(&x);
     }
     story_end(&x);
 }
