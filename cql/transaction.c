@@ -7,6 +7,7 @@
 #include "cql/select/select.h"
 #include "cql/statement/guards.h"
 #include "cql/statement/transact.h"
+#include "cql/where/row_values.h"
 
 /* What a LET has read. */
 typedef struct let_row {
@@ -112,7 +113,8 @@ static int co_fn take_step(exec *x, const reference_step *step, bytes *value)
     if (step->key && (!key.p || bytes_is_unset(key) || (by_index && key.n != 4)))
         return err_set(x->rq.err, ERR_INVALID, "Invalid null or unset value for %s",
                        step->key->name);
-    element_index *all = element_index_new(step->of, *value, x->rq.arena);
+    row_values shared = {.a = x->rq.arena, .cache = x->row_cache};
+    element_index *all = row_values_elements(&shared, step->of, *value);
     *value = !step->key ? element_index_at(all, step->field)
              : by_index ? element_index_at(all, get_be32(key.p))
                         : element_index_get(all, key);
@@ -247,9 +249,11 @@ int co_fn execute_transaction(exec *x, const transaction_plan *p, cql_result *re
     unpaged.paging_state = BYTES_NULL;
     x->query = &unpaged;
     x->references = e.references;
+    x->row_cache = &(map){.arena = x->rq.arena};
     x->masks = NULL;
     r = exec_transact(x, &(transact){add_partitions, evaluate, &e, p->n_parts == p->n_reads});
     x->query = given;
+    x->row_cache = NULL;
     x->s = e.whole;
     return r == 0 && p->n_returned ? return_references(x, &e, ret) : r;
 }

@@ -2,6 +2,7 @@
 #include <stdlib.h>
 
 #include "coordinator/transaction/transaction_internal.h"
+#include "model/schema/table_entry.h"
 
 /* ---- naming ---- */
 
@@ -70,20 +71,23 @@ void participant_plan_read(transaction *t, participant *p)
     read_command_set_slices(p->command, p->named, p->n_named, t->rq->arena);
 }
 
-static void note_timestamps(transaction *t, const read_result *rows)
+/* Notes the timestamps of rows that were read, and removes the cells of dropped columns. */
+static void take_rows(transaction *t, const participant *p, const read_result *rows)
 {
     int64_t newest_us = read_result_newest(rows);
     if (newest_us > t->newest_us)
         t->newest_us = newest_us;
+    if (rows->n_partitions)
+        partition_forget_dropped(p->proposer.table, rows->partitions);
 }
 
-static int co_fn read_from_quorum(transaction *t, request *rq, const read_request *q,
-                                  read_result **ret)
+static int co_fn read_from_quorum(transaction *t, const participant *p, request *rq,
+                                  const read_command *cmd, read_result **ret)
 {
     t->read_later = true;
-    int r = coordinate_read(t->c, rq, q, ret);
+    int r = coordinate_read(t->c, rq, &(read_request){p->proposer.table->in, cmd, CL_QUORUM}, ret);
     if (r == 0)
-        note_timestamps(t, *ret);
+        take_rows(t, p, *ret);
     return r;
 }
 
@@ -95,12 +99,11 @@ int co_fn participant_begin(transaction *t, participant *p)
                            : proposer_prepare(x, p->command, &p->rows);
     if (step != PAXOS_PREPARED || !p->command)
         return step;
-    if (p->rows) {
-        note_timestamps(t, p->rows);
-        return step;
-    }
-    int r =
-        read_from_quorum(t, &p->rq, &(read_request){x->table->in, p->command, CL_QUORUM}, &p->rows);
+    int r = 0;
+    if (p->rows)
+        take_rows(t, p, p->rows);
+    else
+        r = read_from_quorum(t, p, &p->rq, p->command, &p->rows);
     return r < 0 ? r : step;
 }
 
@@ -125,6 +128,27 @@ static bool has_rows_for(const participant *p, const read_command *cmd)
            (cmd->n_slices == 1 && contains_slice(p->command, cmd->slices[0]));
 }
 
+/* The one row that cmd selects, and the static row. They are shared rather than copied, so that a
+ * statement's cost does not depend on what the other statements read. Range deletions are left out,
+ * because they were applied to the rows. */
+static read_result *select_row(const participant *p, const read_command *cmd, arena *a)
+{
+    read_result *out = arena_new(a, read_result);
+    if (!p->rows->n_partitions)
+        return out;
+    const partition *all = p->rows->partitions;
+    partition *part = arena_new(a, partition);
+    *part = (partition){all->key, all->deletion, cmd->with_static ? all->static_row : NULL};
+    part->rows = arena_new(a, row *);
+    *part->rows = (row *)partition_find_row(
+        all, p->proposer.table->n_clustering ? cmd->slices[0].start : CLUSTERING_EMPTY);
+    part->n_rows = *part->rows != NULL;
+    out->n_partitions = part->n_rows || part->static_row;
+    out->partitions = part;
+    out->live_rows = part->n_rows && row_is_live(*part->rows, cmd->now_s);
+    return out;
+}
+
 int co_fn transaction_read(transaction *t, request *rq, const read_command *cmd, read_result **ret)
 {
     participant *p = transaction_find(t, &cmd->table, cmd->key);
@@ -134,9 +158,7 @@ int co_fn transaction_read(transaction *t, request *rq, const read_command *cmd,
             "The partition key of a SELECT on a table with a transactional_mode must not "
             "change between evaluations, as now() and uuid() do. Bind its value instead");
     if (!has_rows_for(p, cmd))
-        return read_from_quorum(t, rq, &(read_request){p->proposer.table->in, cmd, CL_QUORUM}, ret);
-    read_result part = p->rows->n_partitions ? partition_select(cmd, p->rows->partitions, rq->arena)
-                                             : (read_result){0};
-    *ret = read_result_merge(cmd, &(const read_result *){&part}, 1, rq->arena);
+        return read_from_quorum(t, p, rq, cmd, ret);
+    *ret = select_row(p, cmd, rq->arena);
     return 0;
 }

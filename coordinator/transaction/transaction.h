@@ -38,7 +38,7 @@ typedef struct transaction_request {
 int co_fn transaction_run(transaction *t, const transaction_request *q);
 
 /* For `evaluate`: reads a partition that was named. The result is in rq's arena or the
- * transaction's. */
+ * transaction's, and has no cells of dropped columns. Reads share rows, so do not change them. */
 int co_fn transaction_read(transaction *t, request *rq, const read_command *cmd, read_result **ret);
 
 /* Whether a read of a partition at this consistency level must be ordered with transactions. */

@@ -226,7 +226,7 @@ static void merge_statics(gatherer *g)
 static int co_fn gather_entries(gatherer *g, exec *x, const bound_modify *entries, unsigned n)
 {
     int r = 0;
-    batch_reads reads = {.results.arena = g->a, .lists.arena = g->a};
+    batch_reads reads = {.results.arena = g->a, .statics.arena = g->a, .lists.arena = g->a};
     x->batch_reads = &reads;
     for (unsigned i = 0; i < n && r == 0; i++) {
         exec_bind(x, &entries[i]);

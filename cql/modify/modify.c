@@ -234,21 +234,55 @@ static consistency level_to_read_at(const exec *x)
     return x->query->cl == CL_ANY || x->query->cl == CL_EACH_QUORUM ? CL_QUORUM : x->query->cl;
 }
 
-static int co_fn read_rows(exec *x, const read_request *q, read_result **ret)
+/* The result has no cells of dropped columns. */
+static int co_fn read_rows(const modify_plan *p, exec *x, const read_command *cmd,
+                           read_result **ret)
 {
-    return x->transaction ? transaction_read(x->transaction, &x->rq, q->command, ret)
-                          : coordinate_read(x->q->c, &x->rq, q, ret);
+    if (x->transaction)
+        return transaction_read(x->transaction, &x->rq, cmd, ret);
+    int r = coordinate_read(x->q->c, &x->rq, &(read_request){p->keyspace, cmd, level_to_read_at(x)},
+                            ret);
+    if (r == 0 && (*ret)->n_partitions)
+        partition_forget_dropped(p->table, (*ret)->partitions);
+    return r;
 }
 
-static int co_fn read_once(exec *x, const read_request *q, read_result **ret)
+/* The statements of a batch read a partition's static row only once, because it may be large. */
+static int co_fn read_sharing_static(const modify_plan *p, exec *x, const read_command *cmd,
+                                     read_result **ret)
+{
+    if (!cmd->with_static || cmd->static_only)
+        return read_rows(p, x, cmd, ret);
+    bytes name = arena_join(x->rq.arena, uuid_bytes(&cmd->table), cmd->key);
+    row *known = map_get(&x->batch_reads->statics, name);
+    read_command rest = *cmd;
+    rest.with_static = !known;
+    int r = read_rows(p, x, &rest, ret);
+    if (r < 0)
+        return r;
+    read_result *found = *ret;
+    if (known && !found->n_partitions) {
+        found->n_partitions = 1;
+        found->partitions = arena_new(x->rq.arena, partition);
+        *found->partitions = (partition){cmd->key, DELETION_NONE};
+    }
+    if (known)
+        found->partitions->static_row = known;
+    else if (found->n_partitions && found->partitions->static_row)
+        map_put(&x->batch_reads->statics, name, found->partitions->static_row);
+    return 0;
+}
+
+static int co_fn read_once(const modify_plan *p, exec *x, const read_command *cmd,
+                           read_result **ret)
 {
     if (!x->batch_reads)
-        return read_rows(x, q, ret);
+        return read_rows(p, x, cmd, ret);
     buf key = {0};
-    read_command_encode(q->command, &key);
+    read_command_encode(cmd, &key);
     *ret = map_get(&x->batch_reads->results, buf_view(&key));
     int r = 0;
-    if (!*ret && (r = read_rows(x, q, ret)) == 0)
+    if (!*ret && (r = read_sharing_static(p, x, cmd, ret)) == 0)
         map_put(&x->batch_reads->results, arena_copy(x->rq.arena, buf_view(&key)), *ret);
     buf_done(&key);
     return r;
@@ -271,7 +305,7 @@ static int co_fn read_present(const modify_plan *p, exec *x, bytes key, read_res
     if (r < 0)
         return r;
     cmd.static_only = !all && !cmd.n_slices;
-    return read_once(x, &(read_request){p->keyspace, &cmd, level_to_read_at(x)}, ret);
+    return read_once(p, x, &cmd, ret);
 }
 
 /* A statement with conditions changes what they have seen. */
@@ -284,8 +318,6 @@ static int co_fn find_present(const modify_plan *p, write_params *w, bytes key)
         warn_of_tombstones(w->x, own->live_rows, own->tombstones);
     const read_result *seen = p->condition == IF_NONE ? own : w->x->serial_read;
     w->present = r == 0 && seen && seen->n_partitions ? seen->partitions : NULL;
-    if (own && w->present)
-        partition_forget_dropped(p->table, own->partitions);
     return r;
 }
 

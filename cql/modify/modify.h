@@ -102,6 +102,7 @@ int compile_deletion(compiler *c, const ast_deletion *d, modify_plan *p);
  */
 typedef struct batch_reads {
     map results; /* by the encoded read command */
+    map statics; /* the static row by table id and partition key */
     map lists;   /* list_state by the address of the list's first cell */
 } batch_reads;
 

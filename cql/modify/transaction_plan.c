@@ -68,6 +68,7 @@ static int compile_let(compiler *c, const ast_let *ast, statement *part)
     const select_plan *p = part->select;
     if (p->json)
         return refuse(c, part, "No SELECT JSON allowed in a LET assignment");
+    references_add_columns(c->references, (unsigned)(part - c->references->lets), c->rq.arena);
     bool one_row = p->where.row_exact || p->one_per_partition || may_be_one(p->limit);
     return p->where.key_single && one_row
                ? 0
@@ -174,7 +175,7 @@ static transaction_plan *plan_new(compiler *c, const ast_transaction *ast, const
     p->n_reads = p->n_lets + (ast->select != NULL);
     p->n_parts = p->n_reads + ast->writes.n;
     p->parts = arena_array(c->rq.arena, statement, p->n_parts + 1);
-    p->references = (references){p->parts, {.arena = c->rq.arena}};
+    p->references = (references){p->parts, {.arena = c->rq.arena}, {.arena = c->rq.arena}};
     p->n_returned = ast->returned.n;
     p->n_tests = ast->tests.n;
     p->tests = arena_array(c->rq.arena, transaction_test, p->n_tests + 1);

@@ -52,6 +52,11 @@ static void project_cells(const row_values *v, const row *r, const cell_targets 
     const cell *c = NULL, *end = NULL;
     if (r && r->n_cells)
         c = r->cells, end = c + r->n_cells;
+    if (v->cache) { /* many LETs may read this row, so none walks through its collections */
+        for (unsigned i = 0; i < wanted->n; i++)
+            out[wanted->at[i].out] = row_values_value(v, wanted->at[i].column);
+        return;
+    }
     for (unsigned i = 0; i < wanted->n; i++) {
         const cell_target *t = &wanted->at[i];
         while (c < end && c->column < t->column->id)
@@ -387,10 +392,11 @@ int selection_take(selection *s, const partition *part, bool unfinished, arena *
     int r = split_key(s, part->key, parts);
     if (r < 0)
         return r;
-    if (t->n_dropped)
+    if (t->n_dropped && !s->x->transaction)
         partition_forget_dropped(t, part);
     row_values v = {.table = t, .key = part->key, .key_parts = parts, .now_s = s->x->now_s, .a = a};
-    if (!s->p->plain) {
+    v.cache = s->scratch ? NULL : s->x->row_cache;
+    if (!s->p->plain && !v.cache) {
         v.cache = arena_new(a, map);
         v.cache->arena = a;
     }

@@ -27,9 +27,10 @@ typedef struct exec {
     const struct term *json_source;
     const bytes *json_bound, *json_values;
     pace pace;
-    struct batch_reads *batch_reads;   /* while a batch is evaluated (modify.h); else NULL */
-    struct transaction *transaction;   /* that reads belong to (transact.h); else NULL */
-    const bytes *references;           /* of a transaction: their values (terms/references.h) */
+    struct batch_reads *batch_reads; /* while a batch is evaluated (modify.h); else NULL */
+    struct transaction *transaction; /* that reads belong to (transact.h); else NULL */
+    const bytes *references;         /* of a transaction: their values (terms/references.h) */
+    map *row_cache; /* of a transaction, whose statements share rows (row_values.h); else NULL */
     const struct partition_keys *keys; /* of a write in a transaction (modify.h); else NULL */
     uint32_t list_elements;            /* that a serial write has added so far */
     /* What users' functions have taken for this page: time, and steps while the clock stood still.

@@ -2,6 +2,20 @@
 
 #include "model/type/type_match.h"
 
+static bytes column_key(unsigned let, bytes name, arena *a)
+{
+    return arena_join(a, bytes_of(&let, sizeof let), name);
+}
+
+/* Backward, so that the first of several columns with one name remains. */
+void references_add_columns(references *all, unsigned let, arena *a)
+{
+    const statement_info *info = &all->lets[let].info;
+    for (unsigned i = info->n_columns; i-- > 0;)
+        map_put(&all->column_by_name, column_key(let, bytes_str(info->columns[i].name), a),
+                (void *)&info->columns[i]);
+}
+
 int compile_let_name(compiler *c, const ast_term *ast, unsigned *ret)
 {
     const statement *let = map_get(&c->references->let_by_name, ast->value);
@@ -17,15 +31,14 @@ static int resolve_column(compiler *c, const ast_term *ast, reference *ret)
     int r = compile_let_name(c, ast->items.at[0], &ret->let);
     if (r < 0)
         return r;
-    const statement_info *let = &c->references->lets[ret->let].info;
-    while (ret->column < let->n_columns &&
-           !bytes_eq_str(ast->value, let->columns[ret->column].name))
-        ret->column++;
-    if (ret->column == let->n_columns)
+    const column_spec *found =
+        map_get(&c->references->column_by_name, column_key(ret->let, ast->value, c->rq.arena));
+    if (!found)
         return err_set(c->rq.err, ERR_INVALID, "%s references a column not included in the select",
                        ast_selected_text(ast, c->rq.arena));
-    ret->spec = let->columns[ret->column];
-    return pace_check(&c->pace, &c->rq, ret->column);
+    ret->column = (unsigned)(found - c->references->lets[ret->let].info.columns);
+    ret->spec = *found;
+    return pace_check(&c->pace, &c->rq, 0);
 }
 
 static int resolve_field(compiler *c, const ast_term *ast, reference_step *step, const type **ret)

@@ -29,10 +29,13 @@ typedef struct reference {
 typedef struct references {
     const statement *lets; /* SELECT statements */
     map let_by_name;
+    map column_by_name; /* column_spec by the index of a LET and a name */
     unsigned n;
     reference *at;
 } references;
 
+/* Makes the columns of a compiled LET available to references. */
+void references_add_columns(references *all, unsigned let, arena *a);
 /* The index of the LET that an AST_COLUMN names. */
 int compile_let_name(compiler *c, const ast_term *ast, unsigned *ret);
 /* Adds it to c->references, and returns its index. */
