@@ -9,6 +9,8 @@
 #include "cql/statement/transact.h"
 #include "cql/where/row_values.h"
 
+enum { COLUMN_SPEC_BYTES = 128 /* of a result's metadata, besides the column's name */ };
+
 /* What a LET has read. */
 typedef struct let_row {
     const bytes *values; /* with the masks that apply to the role; NULL: there is no row */
@@ -187,6 +189,31 @@ static int add_partitions(exec *x, void *arg)
     return r < 0 ? r : batch_add_partitions(x, e->writes, p->n_parts - p->n_reads);
 }
 
+/* A value may be a constant of the statement, which the result outlives. */
+static int co_fn return_references(exec *x, const execution *e)
+{
+    int r = 0;
+    for (unsigned i = 0; i < e->p->n_returned && r == 0; i++)
+        r = request_copy(&x->rq, e->references[i], &e->references[i]);
+    *e->result = (cql_result){.kind = RESULT_ROWS,
+                              .n_columns = e->p->n_returned,
+                              .columns = e->whole->info.columns,
+                              .n_rows = 1,
+                              .values = e->references};
+    return r;
+}
+
+/* A result that is too large to send must be refused before the writes are applied. */
+static int check_result_size(exec *x, const cql_result *result)
+{
+    size_t size = 0;
+    for (size_t i = 0; i < result->n_rows * result->n_columns; i++)
+        size += sizeof(int32_t) + result->values[i].n;
+    for (unsigned i = 0; i < result->n_columns; i++)
+        size += COLUMN_SPEC_BYTES + strlen(result->columns[i].name);
+    return request_check_size(&x->rq, size);
+}
+
 static int co_fn evaluate(exec *x, void *arg, mutations *ret)
 {
     execution *e = arg;
@@ -200,6 +227,10 @@ static int co_fn evaluate(exec *x, void *arg, mutations *ret)
     x->s = e->whole;
     if (r == 0)
         r = evaluate_references(x, e);
+    if (r == 0 && p->n_returned)
+        r = return_references(x, e);
+    if (r == 0 && (p->n_returned || p->n_reads > p->n_lets))
+        r = check_result_size(x, e->result);
     if (r == 0)
         r = tests_hold(x, e, &holds);
     return r < 0 || !holds ? r : batch_mutations(x, e->writes, p->n_parts - p->n_reads, ret);
@@ -219,20 +250,6 @@ static execution execution_of(exec *x, const transaction_plan *p, cql_result *re
     for (unsigned i = p->n_reads; i < p->n_parts; i++)
         e.writes[i - p->n_reads] = (bound_modify){p->parts[i].modify, x->s, x->values, x->n_values};
     return e;
-}
-
-/* A value may be a constant of the statement, which the result outlives. */
-static int co_fn return_references(exec *x, const execution *e, cql_result *ret)
-{
-    int r = 0;
-    for (unsigned i = 0; i < e->p->n_returned && r == 0; i++)
-        r = request_copy(&x->rq, e->references[i], &e->references[i]);
-    *ret = (cql_result){.kind = RESULT_ROWS,
-                        .n_columns = e->p->n_returned,
-                        .columns = e->whole->info.columns,
-                        .n_rows = 1,
-                        .values = e->references};
-    return r;
 }
 
 int co_fn execute_transaction(exec *x, const transaction_plan *p, cql_result *ret)
@@ -255,5 +272,5 @@ int co_fn execute_transaction(exec *x, const transaction_plan *p, cql_result *re
     x->query = given;
     x->row_cache = NULL;
     x->s = e.whole;
-    return r == 0 && p->n_returned ? return_references(x, &e, ret) : r;
+    return r;
 }
