@@ -19,6 +19,10 @@
  * memory is tight, a budget therefore has a ceiling: a request grows by a further MiB only if the
  * whole process stays below it, and otherwise waits for that work to finish.
  *
+ * A Paxos proposal that replicas may have accepted must be completed, by whichever request meets
+ * it. So the limit of an account is extended for that work (account_extend). It still waits for the
+ * reserve and the ceiling.
+ *
  * Owner:  a budget embeds and outlives its accounts; accounts are reference counted.
  * Thread: any, because parts of a request may run on several threads at once.
  */
@@ -28,7 +32,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-enum { ACCOUNT_ALLOWANCE = 32 << 10 };
+enum { ACCOUNT_ALLOWANCE = 32 << 10, ACCOUNT_EXTENSION = 4 /* times request_max */ };
 
 typedef struct memory_budget {
     size_t shared_max, request_max; /* the reserve is request_max */
@@ -51,6 +55,7 @@ typedef struct memory_account {
     _Atomic size_t cleared;    /* what it could hold when the ceiling was last checked */
     _Atomic size_t wanted;     /* what it would have held, had account_try not refused last */
     _Atomic unsigned refusals;
+    _Atomic unsigned extensions;
     _Atomic unsigned refs;
     atomic_bool has_reserve;
 } memory_account;
@@ -85,7 +90,20 @@ void account_resize(memory_account *a, size_t *charged, size_t n);
 bool account_fits(const memory_account *a, size_t n);
 static inline bool account_exceeds(const memory_account *a, size_t n)
 {
-    return n > a->budget->request_max || a->held > a->budget->request_max - n;
+    size_t limit = a->budget->request_max * (a->extensions ? ACCOUNT_EXTENSION : 1);
+    return n > limit || a->held > limit - n;
+}
+/* Extends the account's limit until account_retract, or else until the request ends. The calls
+ * nest. NULL is fine for both. */
+static inline void account_extend(memory_account *a)
+{
+    if (a)
+        a->extensions++;
+}
+static inline void account_retract(memory_account *a)
+{
+    if (a)
+        a->extensions--;
 }
 bool account_try_large(memory_account *a, size_t n);
 /* Whether n more bytes may be allocated now. Takes the reserve if that is necessary and it is free.

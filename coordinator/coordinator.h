@@ -94,7 +94,8 @@ typedef struct write_request {
     size_t n;
     consistency cl;
     write_kind kind;
-    bool later; /* return without waiting for the replicas */
+    bool later;   /* return without waiting for the replicas */
+    bool decided; /* by Paxos, so it is too late to refuse it for its size */
     /* Rows that were stored or decided before, as in a bulk load or a Paxos commit. No rate limit
      * applies, and they do not become a transaction. */
     bool copied;

@@ -274,7 +274,7 @@ static void task_free(task *t)
 static void task_put(lane *l, task *t)
 {
     const memory_account *a = t->arena.account;
-    bool holds_budget = a && (a->shared || a->has_reserve || a->refs > 1);
+    bool holds_budget = a && (a->shared || a->has_reserve || a->extensions || a->refs > 1);
     if (holds_budget || l->n_idle_tasks >= IDLE_TASKS_MAX || t->arena.used > TASK_KEEP ||
         t->reply.cap > TASK_KEEP) {
         task_free(t);

@@ -35,6 +35,7 @@ typedef struct acceptor {
     const table *table;
     paxos_body body;
     paxos_state state;
+    bool proposer_merges_rows; /* of all promises, as releases before 0.4.0 do */
 } acceptor;
 
 /* The columns of system.paxos that hold one proposal. */
@@ -355,6 +356,21 @@ static void answer_proposal(acceptor *x, buf *result)
     buf_u8(result, true);
 }
 
+/* Leaves out the mutations that the proposer cannot use, because they may be large. Returns whether
+ * it may use the rows. If this replica has an open proposal, the proposer either completes it or
+ * gets a later commit from another replica. An observer always gets the commit as it is stored. */
+static bool trim_promise(acceptor *x)
+{
+    paxos_state *s = &x->state;
+    uuid ballot = x->body.proposal.ballot;
+    bool observes = ballot_is_none(ballot), refused = !observes && !uuid_eq(s->promised, ballot);
+    if (observes || refused)
+        s->accepted.mutations = BYTES_EMPTY;
+    if (refused || (!observes && paxos_is_open(s)))
+        s->committed.mutations = BYTES_EMPTY;
+    return !refused && (!paxos_is_open(s) || x->proposer_merges_rows);
+}
+
 static int co_fn answer_for_table(acceptor *x, verb v, buf *reply)
 {
     buf result = {0};
@@ -364,7 +380,7 @@ static int co_fn answer_for_table(acceptor *x, verb v, buf *reply)
         uncommitted_await(x->c, x->rq, &x->body.table, x->body.key);
     if (r == 0)
         r = vote_locked(x, v);
-    if (r == 0 && v == VERB_PAXOS_PREPARE)
+    if (r == 0 && v == VERB_PAXOS_PREPARE && trim_promise(x))
         r = read_requested(x, &result);
     if (v == VERB_PAXOS_PROPOSE)
         answer_proposal(x, &result);
@@ -379,13 +395,16 @@ static int co_fn answer_for_table(acceptor *x, verb v, buf *reply)
 int co_fn paxos_handle(void *arg, request *rq, const message *q, buf *reply)
 {
     acceptor x = {.c = arg, .rq = rq};
+    x.proposer_merges_rows = q->peer && q->version < INTERNODE_VERSION_TURNS;
     int r = paxos_body_decode(q->body, &x.body, rq->err);
     if (r < 0)
         return r;
     x.schema = coordinator_schema(x.c, rq->env);
     x.table = schema_table_by_id(x.schema, &x.body.table);
+    account_extend(rq->account); /* the stored state may hold two large proposals */
     r = x.table ? answer_for_table(&x, q->verb, reply)
                 : err_set(rq->err, ERR_REFUSED, "this node does not know the table yet");
+    account_retract(rq->account);
     schema_unref(x.schema);
     return r;
 }

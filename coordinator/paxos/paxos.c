@@ -4,9 +4,11 @@
 #include "base/must.h"
 #include "coordinator/cluster/versions.h"
 #include "coordinator/paxos/acceptor.h"
+#include "coordinator/paxos/admission.h"
 #include "coordinator/paxos/round.h"
 #include "coordinator/paxos/turns.h"
 #include "coordinator/replicas/replica.h"
+#include "coordinator/request/rmw.h"
 #include "coordinator/request/stats.h"
 #include "model/cdc/streams.h"
 #include "runtime/trace.h"
@@ -50,7 +52,8 @@ static int build_write(proposer *x, const proposal *p, bool logs, write_request 
         return r;
     const mutation **all = arena_array(x->rq->arena, const mutation *, n + 1);
     const keyspace **in = arena_array(x->rq->arena, const keyspace *, n + 1);
-    *ret = (write_request){all, in, 0, CL_ANY, WRITE_SIMPLE, .copied = true, .captured = true};
+    *ret = (write_request){
+        all, in, 0, CL_ANY, WRITE_SIMPLE, .decided = true, .copied = true, .captured = true};
     for (size_t i = 0; i < n; i++)
         if ((!uuid_eq(list[i]->table, x->table->id) && cdc_is_stream(list[i]->key)) == logs)
             all[ret->n++] = list[i];
@@ -97,14 +100,16 @@ int proposer_build_commit(proposer *x, write_request *ret)
 static int co_fn commit(proposer *x, const proposal *p, consistency cl, bool later)
 {
     write_request w;
+    account_extend(x->rq->account);
     int r = build_commit(x, p, &w);
     w.cl = cl;
     w.later = later;
     w.commits = true;
     if (r == 0)
         r = coordinate_write(x->c, x->rq, &w);
-    /* UNAVAILABLE would tell the client that nothing was written, but the proposal is decided. */
-    return r == ERR_UNAVAILABLE ? proposer_timeout(x, 0) : r;
+    /* These would tell the client that nothing was written, but the proposal is decided. */
+    bool misleads = r == ERR_UNAVAILABLE || r == ERR_TOO_LARGE || r == ERR_OVERLOADED;
+    return misleads ? proposer_timeout(x, 0) : r;
 }
 
 consistency paxos_quorum(consistency serial)
@@ -124,6 +129,7 @@ static int co_fn propose(proposer *x, const proposal *p, round *responses)
     must(uuid_eq(p->ballot, x->ballot)); /* the one that a quorum has promised */
     must(!proposer_is_outdated(x));
     TRACE(x->rq, "Proposing");
+    account_extend(x->rq->account);
     int r = proposer_ask(x, VERB_PAXOS_PROPOSE, &b, responses);
     must(r <= 0 || round_has_quorum(x, responses));
     int logged = r > 0 ? write_log_rows(x, p) : 0;
@@ -155,7 +161,7 @@ int co_fn paxos_write_others(proposer *x, bytes others, consistency cl)
     schema *s = coordinator_schema(x->c, x->rq->env);
     const mutation **kept = arena_array(x->rq->arena, const mutation *, 2 * n + 1);
     const keyspace **in = arena_array(x->rq->arena, const keyspace *, 2 * n + 1);
-    write_request w = {kept, in, 0, cl, WRITE_CAS, .captured = true};
+    write_request w = {kept, in, 0, cl, WRITE_CAS, .decided = true, .captured = true};
     for (size_t i = 0; i < n && r == 0; i++) {
         const table *t;
         r = find_table(x, s, &list[i]->table, &t);
@@ -176,9 +182,16 @@ int co_fn paxos_write_others(proposer *x, bytes others, consistency cl)
 
 /* Afterwards the transaction of a lock is either written to all its partitions, or can never be
  * decided: its home partition has decided something under a later ballot. That may be another lock,
- * which stays, so that this never recurses. */
+ * which stays, so that this never recurses.
+ *
+ * The locks of one transaction take turns. Otherwise each would fetch and propose its decision,
+ * which may be large, at the same time. */
 static int co_fn settle_home(const proposer *x, const proposal_content *lock)
 {
+    key_stripe *held;
+    uint64_t hash = key_lock_hash(&lock->home_table, lock->home_key);
+    if (key_lock_take(rmw_recovery_locks(x->c), x->rq->env, hash, x->until_us, &held) < 0)
+        return proposer_timeout(x, 0);
     schema *s = coordinator_schema(x->c, x->rq->env);
     proposer home = {.c = x->c,
                      .rq = x->rq,
@@ -194,6 +207,7 @@ static int co_fn settle_home(const proposer *x, const proposal_content *lock)
             r = proposer_propose(&home, NULL, 0, CL_QUORUM);
     }
     proposer_done(&home);
+    key_lock_give(x->rq->env, held);
     schema_unref(s);
     return r < 0 ? r : 0;
 }
@@ -247,8 +261,8 @@ static int take_rows(proposer *x, const read_command *cmd, const round *response
         return PAXOS_PREPARED;
     read_result *rows = arena_new(x->rq->arena, read_result);
     int r = read_result_decode(first, x->rq->arena, rows, x->rq->err);
-    if (r < 0)
-        return r;
+    if (r < 0 || rows->more)
+        return r < 0 ? r : PAXOS_PREPARED;
     *ret = read_result_merge(cmd, &(const read_result *){rows}, 1, x->rq->arena);
     work_add_read(x->rq, *ret);
     return PAXOS_PREPARED;
@@ -293,12 +307,17 @@ static int co_fn handle_promises(proposer *x, const round *responses)
     return r < 0 ? r : PAXOS_PREPARED;
 }
 
-static bytes encode_command(const read_command *cmd, arena *a)
+/* Every replica sends the rows with its promise, so they may take only a part of the request's
+ * memory. If there are more, the caller reads them as it does when replicas differ. */
+static bytes encode_command(const read_command *cmd, const request *rq)
 {
     buf out = {0};
+    read_command bounded = cmd ? *cmd : (read_command){0};
+    if (rq->account)
+        bounded.max_bytes = rq->account->budget->request_max / 4;
     if (cmd)
-        read_command_encode(cmd, &out);
-    bytes kept = arena_copy(a, buf_view(&out));
+        read_command_encode(&bounded, &out);
+    bytes kept = arena_copy(rq->arena, buf_view(&out));
     buf_done(&out);
     return kept;
 }
@@ -306,8 +325,7 @@ static bytes encode_command(const read_command *cmd, arena *a)
 int co_fn proposer_prepare(proposer *x, const read_command *cmd, read_result **ret)
 {
     round responses;
-    paxos_body b = {
-        .table = x->table->id, .key = x->key, .read = encode_command(cmd, x->rq->arena)};
+    paxos_body b = {.table = x->table->id, .key = x->key, .read = encode_command(cmd, x->rq)};
     int r = PAXOS_RETRY;
     while (r == PAXOS_RETRY && (r = proposer_plan(x)) == 0) {
         TRACE(x->rq, "Preparing");
@@ -319,14 +337,15 @@ int co_fn proposer_prepare(proposer *x, const read_command *cmd, read_result **r
         r = proposer_ask(x, VERB_PAXOS_PREPARE, &b, &responses);
         r = r > 0 ? handle_promises(x, &responses) : r < 0 ? r : proposer_back_off(x, &responses);
     }
+    if (!x->keeps_last)
+        proposer_forget_promises(x);
     return r == PAXOS_PREPARED && cmd ? take_rows(x, cmd, &responses, ret) : r;
 }
 
 int co_fn proposer_observe(proposer *x, const read_command *cmd, read_result **ret)
 {
     round responses;
-    paxos_body b = {
-        .table = x->table->id, .key = x->key, .read = encode_command(cmd, x->rq->arena)};
+    paxos_body b = {.table = x->table->id, .key = x->key, .read = encode_command(cmd, x->rq)};
     int r = proposer_plan(x);
     if (r == 0)
         r = proposer_ask(x, VERB_PAXOS_PREPARE, &b, &responses);
@@ -339,6 +358,7 @@ int co_fn proposer_observe(proposer *x, const read_command *cmd, read_result **r
     x->last = o.committed;
     if (o.behind && (r = commit_to_quorum(x, &o.committed)) < 0)
         return r;
+    proposer_forget_promises(x);
     return cmd ? take_rows(x, cmd, &responses, ret) : PAXOS_PREPARED;
 }
 
@@ -374,7 +394,9 @@ int co_fn proposer_propose(proposer *x, const mutation *const *ms, size_t n, con
 {
     bool held_back = false;
     proposal_content plain = {ROLE_PLAIN, paxos_encode_mutations(ms, n, x->rq->arena)};
-    int r = proposer_decide(x, &plain, cl, &held_back);
+    int r = n ? proposer_admit(x, &plain, ms, n) : 0;
+    if (r == 0)
+        r = proposer_decide(x, &plain, cl, &held_back);
     if (r != PAXOS_DECIDED)
         return r;
     r = commit(x, &x->decided, held_back ? CL_ANY : cl, held_back);
@@ -421,7 +443,8 @@ int co_fn paxos_finish(coordinator *c, request *rq, const open_proposal *p)
                   .key = p->key,
                   .serial = ballot_is_local(p->ballot) ? CL_LOCAL_SERIAL : CL_SERIAL,
                   .until_us = coordinator_client_deadline(rq, c->timeouts.cas_us),
-                  .min_ballot_us = uuid_unix_us(p->ballot) + 1};
+                  .min_ballot_us = uuid_unix_us(p->ballot) + 1,
+                  .keeps_last = true};
     int r = x.table ? PAXOS_RETRY : PAXOS_DECIDED;
     while (r == PAXOS_RETRY)
         r = finish_here(&x, p);

@@ -48,14 +48,16 @@ typedef struct proposer {
     int64_t min_ballot_us; /* the earliest time of the next ballot; competing ballots raise it */
     bool caller_backs_off; /* contention ends a call with PAXOS_PREEMPTED */
     bool leaves_locks;     /* a lock in progress is decided but not committed: PAXOS_DECIDED */
+    bool keeps_last;       /* the mutations of `last` are needed after the prepare phase */
     /* State. */
+    arena proposals; /* the mutations in the latest promises, which may be large */
     replica_plan plan;
     uuid ballot; /* promised by a quorum */
     uuid origin; /* identifies its proposal, even if another proposer completes it */
     /* The first ballot under which a replica may have accepted its proposal. */
     uuid uncertain_ballot;
     commit_watch watch; /* of that proposal */
-    proposal last;      /* the previous decision */
+    proposal last;      /* the previous decision; see keeps_last */
     proposal decided;   /* by proposer_decide */
     int64_t begun_us;   /* when the current ballot was chosen */
     unsigned retries;
@@ -72,8 +74,8 @@ typedef enum paxos_step {
 } paxos_step;
 
 /* PAXOS_PREPARED: *ret has a quorum's result of cmd, which has no limit and may be NULL. *ret is
- * NULL if the replicas differed; a read at QUORUM then finds the rows, and repairs them.
- * PAXOS_DECIDED: another proposer has completed this one's earlier proposal. */
+ * NULL if the replicas differed or the rows are large; a read at QUORUM then finds and repairs
+ * them. PAXOS_DECIDED: another proposer has completed this one's earlier proposal. */
 int co_fn proposer_prepare(proposer *x, const read_command *cmd, read_result **ret);
 /* The same without a ballot, so it stores nothing and preempts no proposer. PAXOS_RETRY: a proposal
  * is in progress. */

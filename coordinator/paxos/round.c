@@ -8,7 +8,7 @@
 #include "coordinator/replicas/traffic.h"
 #include "coordinator/request/rmw.h"
 
-enum { PAUSE_US = 100000, RETRIES_WITHOUT_PAUSE = 4 };
+enum { PAUSE_US = 100000, RETRIES_WITHOUT_PAUSE = 4, SMALL_BYTES = 1024 };
 
 /* ---- errors ---- */
 
@@ -49,9 +49,16 @@ bool proposer_is_outdated(const proposer *x)
     return now->change.epoch != x->plan.ring->change.epoch;
 }
 
+void proposer_forget_promises(proposer *x)
+{
+    x->last.mutations = BYTES_NULL;
+    arena_done(&x->proposals);
+}
+
 void proposer_done(proposer *x)
 {
     commit_watch_end(&x->watch);
+    proposer_forget_promises(x);
     turn_release(x);
     x->plan.ring = ring_unref(x->plan.ring);
 }
@@ -124,14 +131,32 @@ static int fail_no_quorum(const proposer *x, const gather *g, const round *out)
     return gather_explain(g, x->rq->err);
 }
 
+/* Copies what the newest answer borrows from its message. Replicas mostly answer alike, so it
+ * shares the copies of the first answer if it can. */
+static void keep_answer(proposer *x, round *out)
+{
+    paxos_answer *a = &out->answers[out->n];
+    const paxos_answer *first = out->n ? out->answers : &(paxos_answer){0};
+    bytes *parts[] = {&a->state.accepted.mutations, &a->state.committed.mutations, &a->result};
+    bytes known[] = {first->state.accepted.mutations, first->state.committed.mutations,
+                     first->result};
+    for (unsigned i = 0; i < ARRAY_LEN(parts); i++) {
+        bool lasts = parts[i] == &a->result || parts[i]->n <= SMALL_BYTES;
+        *parts[i] = known[i].p && bytes_eq(known[i], *parts[i])
+                        ? known[i]
+                        : arena_copy(lasts ? x->rq->arena : &x->proposals, *parts[i]);
+    }
+}
+
 static void process_response(proposer *x, const gather_reply *r, uuid ballot, round *out)
 {
     must(out->n + out->refused < out->asked); /* each replica counts once */
     paxos_answer *a = &out->answers[out->n];
     err_info ignored;
-    if (paxos_answer_decode(arena_copy(x->rq->arena, r->body), a, &ignored) < 0)
+    if (paxos_answer_decode(r->body, a, &ignored) < 0)
         return;
     if (ballot_is_none(ballot) || uuid_eq(a->state.promised, ballot)) {
+        keep_answer(x, out);
         out->voters[out->n++] = r->endpoint;
         return;
     }
@@ -191,6 +216,8 @@ int co_fn proposer_ask(proposer *x, verb v, const paxos_body *b, round *out)
     buf body = {0};
     gather *g =
         gather_new(x->c, x->rq, x->plan.ring, coordinator_deadline(x->rq, x->c->timeouts.write_us));
+    if (v == VERB_PAXOS_PREPARE)
+        proposer_forget_promises(x);
     paxos_body_encode(b, &body);
     bytes question = gather_keep(g, &body);
     g->retry = true;

@@ -22,6 +22,8 @@ bool proposer_is_outdated(const proposer *x);
 uuid proposer_new_ballot(proposer *x);
 /* 1: a quorum agrees. 0: it cannot, because replicas have promised a newer ballot. */
 int co_fn proposer_ask(proposer *x, verb v, const paxos_body *b, round *out);
+/* Frees the mutations that came with the promises, including those of x->last. */
+void proposer_forget_promises(proposer *x);
 bool round_has_quorum(const proposer *x, const round *responses);
 /* Records that a competitor came first, so that this node asks for turns. */
 void proposer_note_contention(proposer *x);

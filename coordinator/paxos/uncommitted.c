@@ -302,7 +302,11 @@ static void co_fn finish(const pending_list *x, const pending *p)
     rq.deadline = x->deadline;
     if (!claim(x->c->uncommitted, p->name))
         return;
+    arena scratch; /* the proposal may be large, and this may be repeated */
+    arena_init(&scratch, 4096);
+    rq.arena = &scratch;
     x->c->hooks->finish_proposal(x->c, &rq, &p->proposal);
+    arena_done(&scratch);
     release_claim(x->c->uncommitted, p->name);
 }
 

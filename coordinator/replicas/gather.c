@@ -186,6 +186,19 @@ static bool has_room_for(const gather_reply *r, bytes body)
     return !rows || account_try(r->of->memory.account, 2 * body.n);
 }
 
+/* A slow replica keeps the gather alive, but must not keep the memory of the other promises. */
+static void keep_body(gather_reply *r, bytes body)
+{
+    gather *g = r->of;
+    if (r->verb != VERB_PAXOS_PREPARE || body.n <= ACCOUNT_ALLOWANCE) {
+        r->body = arena_copy(&g->memory, body);
+    } else if (!g->left) {
+        memory_account *outer = account_enter(g->memory.account);
+        r->body = arena_copy(&g->large, body);
+        account_enter(outer);
+    }
+}
+
 static void on_reply(message_wait *w, int result, bytes body, const err_info *err)
 {
     gather_reply *r = container_of(w, gather_reply, wait);
@@ -195,7 +208,7 @@ static void on_reply(message_wait *w, int result, bytes body, const err_info *er
     if (result == 0 && !r->of->left && !has_room_for(r, body))
         result = ERR_OVERLOADED;
     if (result == 0 && !r->of->left)
-        r->body = arena_copy(&r->of->memory, body);
+        keep_body(r, body);
     reply_arrived(r, result);
 }
 
@@ -237,7 +250,8 @@ static void co_fn answer_here(void *arg)
     int code = replica_answer(g->c, &rq, &(message){NULL, r->verb, r->question, g->since_us, g->cl},
                               &r->data, &body);
     if (body.n)
-        r->body = gather_keep(g, &body);
+        keep_body(r, buf_view(&body));
+    buf_done(&body);
     if (code < 0) {
         g->why_here = arena_new(&g->memory, err_info);
         *g->why_here = err;
@@ -419,6 +433,8 @@ void gather_leave(gather *g)
         return;
     must_be(g, GATHER_MAGIC);
     g->left = true;
+    if (g->large.chunks)
+        arena_done(&g->large);
     for (unsigned i = 0; i < g->n; i++)
         if (g->replies[i]->state == REPLY_LOST)
             reply_settle(g->replies[i], REPLY_MISSED);

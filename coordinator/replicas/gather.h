@@ -62,6 +62,7 @@ typedef struct gather {
     unsigned n, cap, pending, lost, answered, failed, missed;
     gather_reply **replies; /* in the order asked */
     arena memory; /* of all of this, itself included; holds a reference to the request's account */
+    arena large;  /* of large responses to Paxos, until the caller leaves */
     arena here;   /* of this node's answer */
     err_info *why_here; /* why this node failed, if it did */
 } gather;

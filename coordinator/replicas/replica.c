@@ -243,6 +243,18 @@ int co_fn replica_read_decided(coordinator *c, request *rq, const read_command *
 
 /* ---- what coordinators ask ---- */
 
+/* Whether Paxos has decided the write. A commit includes a row of system.paxos. */
+static bool is_decided(const schema *s, const mutation *const *ms, size_t n)
+{
+    for (size_t i = 0; i < n; i++) {
+        const table *t = schema_table_by_id(s, &ms[i]->table);
+        if (t && (table_is_transactional(t) ||
+                  (!strcmp(t->name, "paxos") && !strcmp(t->keyspace, "system"))))
+            return true;
+    }
+    return false;
+}
+
 static int co_fn take_mutations(coordinator *c, request *rq, const message *q)
 {
     const mutation *const *list;
@@ -250,6 +262,9 @@ static int co_fn take_mutations(coordinator *c, request *rq, const message *q)
     int r = mutations_decode(q->body, rq->arena, &list, &n, rq->err);
     if (r < 0 || n == 0)
         return r;
+    const replica_worker *w = &c->replica->workers[rq->env->worker];
+    if ((w->has_indexes || w->has_views) && is_decided(current_schema(c, rq->env), list, n))
+        account_extend(rq->account); /* for the entries and updates that it derives */
     r = truncations_check_rows(c, rq, q, &list[0]->table);
     return r > 0 ? replica_apply(c, rq, list, n) : r;
 }

@@ -3,6 +3,7 @@
 #include "base/must.h"
 #include "coordinator/cdc/capture.h"
 #include "coordinator/cluster/versions.h"
+#include "coordinator/paxos/admission.h"
 #include "coordinator/paxos/round.h"
 #include "coordinator/paxos/targets.h"
 #include "coordinator/replicas/replica.h"
@@ -69,9 +70,9 @@ static int co_fn check_mutations(transaction *t, const mutations *ms)
         return err_set(
             t->rq->err, ERR_TOO_LARGE,
             "The mutations of a transaction have %zu bytes, more than the maximum of %zu "
-            "(max_mutation_size)",
+            "(max_mutation_size). Split it into smaller ones",
             size, t->c->mutation_max);
-    int r = request_reserve(t->rq, 3 * size); /* its lists, and the proposal */
+    int r = request_reserve(t->rq, size); /* to encode them */
     return r < 0 ? r
                  : replica_check_write(t->c, t->rq, mutations_list(ms, t->rq->arena), ms->n, false);
 }
@@ -162,35 +163,40 @@ static int co_fn take_lock(transaction *t, participant *p)
     return step;
 }
 
-static int co_fn take_locks(transaction *t)
+static int co_fn take_locks(transaction *t, const proposal_content *decision)
 {
-    const proposer *home = &t->home->proposer;
-    t->lock = (proposal_content){.role = ROLE_LOCK,
-                                 .own = paxos_encode_mutations(NULL, 0, t->rq->arena),
-                                 .home_table = home->table->id,
-                                 .home_key = home->key,
-                                 .home_ballot = home->ballot};
+    t->lock = *decision;
+    t->lock.role = ROLE_LOCK;
+    t->lock.own = paxos_encode_mutations(NULL, 0, t->rq->arena);
+    t->lock.others = BYTES_EMPTY;
     if (t->n > 1)
         TRACE(t->rq, "Locking %u partitions of the transaction", t->n - 1);
     return run_phase(t, take_lock, PAXOS_DECIDED);
 }
 
-/* The rows of CDC logs count as other partitions, so they reach a quorum before the commit. */
-static proposal_content build_decision(const transaction *t, const write_request *log)
+/* Fails if the decision is too large. The rows of CDC logs count as other partitions, so they reach
+ * a quorum before the commit. */
+static int co_fn build_decision(transaction *t, const write_request *log, proposal_content *ret)
 {
     arena *a = t->rq->arena;
-    const mutation **others = arena_array(a, const mutation *, t->n + log->n);
-    proposal_content decision = t->lock;
+    const proposer *home = &t->home->proposer;
+    const mutation **all = arena_array(a, const mutation *, t->n + log->n);
     size_t n = 0;
+    all[n++] = t->home->mutation;
     for (unsigned i = 0; i < t->n; i++)
         if (t->all[i] != t->home && t->all[i]->mutation)
-            others[n++] = t->all[i]->mutation;
+            all[n++] = t->all[i]->mutation;
     for (size_t i = 0; i < log->n; i++)
-        others[n++] = log->mutations[i];
-    decision.role = n ? ROLE_DECISION : ROLE_PLAIN;
-    decision.own = paxos_encode_mutations(&t->home->mutation, 1, a);
-    decision.others = n ? paxos_encode_mutations(others, n, a) : BYTES_EMPTY;
-    return decision;
+        all[n++] = log->mutations[i];
+    *ret = (proposal_content){.role = n > 1 ? ROLE_DECISION : ROLE_PLAIN,
+                              .own = paxos_encode_mutations(all, 1, a),
+                              .others =
+                                  n > 1 ? paxos_encode_mutations(all + 1, n - 1, a) : BYTES_EMPTY,
+                              .home_table = home->table->id,
+                              .home_key = home->key,
+                              .home_ballot = home->ballot};
+    int r = proposer_admit(home, ret, all, n);
+    return r < 0 ? fail_with(t, t->home, r) : 0;
 }
 
 /* Some replicas may have accepted the decision. PAXOS_DECIDED: it has been committed since.
@@ -260,6 +266,7 @@ static int co_fn commit_all(transaction *t, request *rq, bool waits)
                        waits ? t->q->commit : CL_ANY,
                        WRITE_CAS,
                        .later = !waits,
+                       .decided = true,
                        .captured = true,
                        .commits = true};
     int r = l.n ? coordinate_write(t->c, rq, &w) : 0;
@@ -294,14 +301,13 @@ static int co_fn apply(transaction *t)
 {
     bool waits = false;
     write_request log = {0};
+    proposal_content decision;
     int r = capture_mutations(t, &log);
-    if (r < 0)
+    if (r < 0 || (r = build_decision(t, &log, &decision)) < 0)
         return r;
-    r = take_locks(t);
-    if (r == PAXOS_DECIDED) {
-        proposal_content decision = build_decision(t, &log);
+    r = take_locks(t, &decision);
+    if (r == PAXOS_DECIDED)
         r = decide(t, &decision);
-    }
     if (t->outcome == NOT_APPLIED)
         release_locks(t);
     if (r != PAXOS_DECIDED)

@@ -455,7 +455,7 @@ int co_fn coordinate_write(coordinator *c, request *rq, const write_request *w)
             return done;
     }
     int64_t start_ns = env_tick_ns(rq->env);
-    int r = rq->account ? write_check_size(c, rq, w->mutations, w->n) : 0;
+    int r = rq->account && !w->decided ? write_check_size(c, rq, w->mutations, w->n) : 0;
     if (r == 0 && w->kind != WRITE_CAS) /* that was checked before it was decided */
         r = replica_check_write(c, rq, w->mutations, w->n, w->copied);
     if (r == 0 && c->limits_writes && w->kind != WRITE_CAS && !w->copied)
