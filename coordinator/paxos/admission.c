@@ -1,6 +1,7 @@
 /* admission.c: see admission.h. */
 #include "coordinator/paxos/admission.h"
 
+#include "coordinator/cluster/versions.h"
 #include "coordinator/hooks.h"
 
 enum {
@@ -22,14 +23,29 @@ static int refuse(const proposer *x, size_t size, size_t max, const char *limit)
                    size, max, limit);
 }
 
-/* Replicas derive the entries of indexes when they apply the commit. */
-static int check_index_entries(const proposer *x, const mutation *const *ms, size_t n)
+static bool has_indexes(const schema *s, const mutation *const *ms, size_t n)
+{
+    for (size_t i = 0; i < n; i++) {
+        const table *t = schema_table_by_id(s, &ms[i]->table);
+        if (t && t->n_indexes)
+            return true;
+    }
+    return false;
+}
+
+/* Checks what the request holds, with the index entries that replicas will derive from the commit,
+ * against the usual limit. An earlier attempt may have extended it. */
+static int check_memory(const proposer *x, const mutation *const *ms, size_t n)
 {
     arena entries;
     request rq = *x->rq;
     arena_init(&entries, 1024);
     rq.arena = &entries;
-    int r = x->c->hooks->add_index_entries(x->c, &rq, &ms, &n);
+    int r = has_indexes(current_schema(x->c, rq.env), ms, n)
+                ? x->c->hooks->add_index_entries(x->c, &rq, &ms, &n)
+                : 0;
+    if (r == 0)
+        r = request_check_size(&rq, rq.account->held);
     arena_done(&entries);
     return r;
 }
@@ -48,10 +64,7 @@ int co_fn proposer_admit(const proposer *x, const proposal_content *content,
     size_t memory_max = account->budget->request_max / MEMORY_PARTS;
     if (size > memory_max)
         return refuse(x, size, memory_max, "a third of max_request_memory");
-    /* An earlier attempt may have extended the limit. */
-    int r = request_check_size(x->rq, account->held);
-    if (r == 0)
-        r = check_index_entries(x, ms, n);
+    int r = check_memory(x, ms, n);
     if (r < 0)
         return r;
     account_extend(account);

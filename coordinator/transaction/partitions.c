@@ -117,7 +117,8 @@ static int by_start(const void *a, const void *b)
 static bool contains_slice(const read_command *cmd, clustering_slice wanted)
 {
     const clustering_slice *s = bsearch(&wanted, cmd->slices, cmd->n_slices, sizeof *s, by_start);
-    return s && wanted.end.p && bytes_cmp(wanted.end, s->end) <= 0;
+    return s && wanted.end.p && bytes_cmp(wanted.start, wanted.end) < 0 &&
+           bytes_cmp(wanted.end, s->end) <= 0;
 }
 
 static bool has_rows_for(const participant *p, const read_command *cmd)

@@ -395,7 +395,7 @@ int selection_take(selection *s, const partition *part, bool unfinished, arena *
     if (t->n_dropped && !s->x->transaction)
         partition_forget_dropped(t, part);
     row_values v = {.table = t, .key = part->key, .key_parts = parts, .now_s = s->x->now_s, .a = a};
-    v.cache = s->scratch ? NULL : s->x->row_cache;
+    v.cache = a == s->x->rq.arena ? s->x->row_cache : NULL; /* not for a scratch page */
     if (!s->p->plain && !v.cache) {
         v.cache = arena_new(a, map);
         v.cache->arena = a;

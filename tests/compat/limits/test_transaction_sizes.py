@@ -102,9 +102,12 @@ def holds(conditions):
     (transaction(each(N, 'UPDATE t SET n += 6 ' + ROW)), 'n'),
     (transaction(each(N, 'UPDATE t SET n -= -6, s[{i}] = 0 ' + ROW)), 'n'),
     (transaction(each(N, 'LET a{i} = (SELECT n FROM t WHERE p = 0 AND c = {i});') + holds(each(N, 'a{i}.n = 1 AND '))), 'n'),
-    (transaction(each(N, 'LET a{i} = (SELECT l, s FROM t WHERE p = 0 AND c = 0);') + holds(each(N, 'a{i}.s[{i}] = {i} AND '))), 'n'),
-    (transaction(each(N, 'LET a{i} = (SELECT m[{i}] AS x FROM t WHERE p = 0 AND c = 0);') + holds(each(N, 'a{i}.x = {i} AND '))), 'n'),
-    (transaction('LET a0 = (SELECT l, m FROM t WHERE p = 0 AND c = 0);' + holds(each(N, 'a0.l[{i}] = {i} AND a0.m[{i}] = {i} AND '))), 'n'),
+    (transaction(each(N, 'LET a{i} = (SELECT l, s FROM t WHERE p = 0 AND c = 0);') +
+                 holds(each(N, 'a{i}.s[{i}] = {i} AND '))), 'n'),
+    (transaction(each(N, 'LET a{i} = (SELECT m[{i}] AS x FROM t WHERE p = 0 AND c = 0);') +
+                 holds(each(N, 'a{i}.x = {i} AND '))), 'n'),
+    (transaction('LET a0 = (SELECT l, m FROM t WHERE p = 0 AND c = 0);' +
+                 holds(each(N, 'a0.l[{i}] = {i} AND a0.m[{i}] = {i} AND '))), 'n'),
     (batch(each(N, 'UPDATE t SET l = l + [7] ' + ROW)), 'l'),
     (batch(each(N, 'UPDATE t SET l[0] = 7 ' + ROW)), 'l'),
     (batch('UPDATE t SET n = 2 WHERE p = 0 AND c = 0 IF n = 1;' + each(N, 'UPDATE t SET s[{i}] = 7, l[0] = 7 ' + ROW)), 'n, s'),
