@@ -6,6 +6,7 @@
 #include "gossip/messaging.h"
 #include "tests/sim/story.h"
 
+enum { QUIET_US = 1000000 };
 enum { NODES = 3, START_US = 60000000, APART_US = 100000, CHECKPOINTS_US = 25000000 };
 
 static messaging_stats stats_of(const sim_member *m)
@@ -28,6 +29,8 @@ static void co_fn begin(story *x)
     story_begin(x, "CREATE TABLE ks.t (k int PRIMARY KEY, v int)");
     story_await(x, 2, CL_ALL, "SELECT v FROM ks.t", 0);
     connect_first(x);
+    /* The nodes compare their schemas after a change, and two_trips would count those replies. */
+    env_sleep_us(sim_env(x->s), QUIET_US);
     for (unsigned i = 0; i < NODES; i++)
         for (unsigned k = 0; k < NODES; k++)
             if (i != k)
