@@ -36,7 +36,7 @@ def growing():
             session.execute('INSERT INTO one.wide (k, s) VALUES (1, 7)')
             wide = session.prepare('INSERT INTO one.wide (k, c, v) VALUES (?, ?, ?)')
             for i in range(600):
-                session.execute(wide, (i % 6, i, 'x' * 10000))
+                session.execute(wide, (i % 30, i, 'x' * 10000))  # enough partitions that some move
         yield r
     finally:
         r.remove()

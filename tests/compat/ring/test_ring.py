@@ -291,6 +291,7 @@ def test_all_waits_for_a_node_that_comes_back():
         s = c.connect()
         make_table(s)
         for text in ('INSERT INTO ks.t (k, v) VALUES (1, 1)', 'SELECT v FROM ks.t WHERE k = 1'):
+            ring.wait_states({'UN': 3}, ring.nodes[:1])  # a restarted node answers before it is marked up
             ring.nodes[2].kill()
             asked = s.execute_async(SimpleStatement(text, consistency_level=CL.ALL))
             ring.nodes[2].start()
