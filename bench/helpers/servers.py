@@ -191,9 +191,9 @@ def answerer(*peers: int) -> Iterator[tuple[Process, int]]:
             process.kill()
 
 
-def new_ring() -> list[Ilion]:
+def new_ring(more: Mapping[str, object] | None = None) -> list[Ilion]:
     ports = (free_port(), free_port(), free_port())
-    return [Ilion(f"127.0.0.{i}", ports, pinned=False).wait() for i in (1, 2, 3)]
+    return [Ilion(f"127.0.0.{i}", ports, pinned=False, more=more).wait() for i in (1, 2, 3)]
 
 
 T = TypeVar("T")

@@ -90,8 +90,8 @@ def cassandra(version: str, nodes: int) -> Iterator[Side]:
 
 
 @contextlib.contextmanager
-def ilion(nodes: int) -> Iterator[Side]:
-    running = new_ring() if nodes > 1 else [Ilion(pinned=False).wait()]
+def ilion(nodes: int, settings: dict[str, object] | None = None) -> Iterator[Side]:
+    running = new_ring(settings) if nodes > 1 else [Ilion(pinned=False, more=settings).wait()]
     try:
         yield Side("Ilion", [n.process for n in running], ",".join(n.address for n in running), running[0].native,
                    directories=[pathlib.Path(n.dir, "data", "data") for n in running], nodes=running)
