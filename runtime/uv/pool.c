@@ -27,6 +27,9 @@ struct pool {
     pool_job *first, **last;
     size_t queued;
     bool closing;
+    /* The thread that left last, if any. The next one that leaves joins it, or pool_free does. */
+    bool has_ended;
+    pthread_t ended;
 };
 
 pool *pool_new(const char *name, unsigned max_threads, int nice)
@@ -79,9 +82,15 @@ static void *thread_main(void *arg)
         j->run(j);
         pthread_mutex_lock(&p->lock);
     }
+    bool joins = p->has_ended;
+    pthread_t previous = p->ended;
+    p->has_ended = true;
+    p->ended = pthread_self();
     p->threads--;
     pthread_cond_signal(&p->gone);
     pthread_mutex_unlock(&p->lock);
+    if (joins)
+        pthread_join(previous, NULL);
     return NULL;
 }
 
@@ -93,7 +102,6 @@ static int start_thread(pool *p)
     sigset_t all, before;
     pthread_attr_init(&attr);
     pthread_attr_setstacksize(&attr, THREAD_STACK_BYTES);
-    pthread_attr_setdetachstate(&attr, PTHREAD_CREATE_DETACHED);
     sigfillset(&all);
     pthread_sigmask(SIG_SETMASK, &all, &before);
     int r = pthread_create(&t, &attr, thread_main, p);
@@ -131,6 +139,8 @@ pool *pool_free(pool *p)
     while (p->threads)
         pthread_cond_wait(&p->gone, &p->lock);
     pthread_mutex_unlock(&p->lock);
+    if (p->has_ended)
+        pthread_join(p->ended, NULL);
     pthread_mutex_destroy(&p->lock);
     pthread_cond_destroy(&p->work);
     pthread_cond_destroy(&p->gone);

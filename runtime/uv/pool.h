@@ -2,7 +2,8 @@
  *
  * Threads start when there is work and none is idle, and leave after some seconds without work.
  *
- * Owner:  pool_free() waits until all submitted work is done.
+ * Owner:  pool_free() waits until all submitted work is done and the threads have ended, so that
+ *         the destructors of their thread-local state do not race with exit().
  * Thread: pool_submit from any.
  */
 #pragma once

@@ -7,3 +7,5 @@ test('runtime_sim', executable('test_runtime_sim', 'common.c', 'sockets.c', 'tes
   include_directories: inc, dependencies: [runtime_sim, cmocka]), suite: 'unit')
 test('runtime_trace', executable('test_runtime_trace', 'test_trace.c',
   include_directories: inc, dependencies: [runtime_sim, cmocka]), suite: 'unit')
+test('runtime_pool', executable('test_runtime_pool', 'test_pool.c',
+  include_directories: inc, dependencies: [runtime_uv, cmocka]), suite: ['unit', 'threads'])
