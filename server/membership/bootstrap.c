@@ -176,9 +176,22 @@ static bool is_stopping(const node *n)
     return !node_is_in_cluster(n);
 }
 
+static bool has_live_member(node *n)
+{
+    ring *r = gossiper_ring(n->gossiper);
+    bool found = false;
+    for (unsigned i = 0; i < r->n_endpoints && !found; i++)
+        found =
+            i != r->local && r->endpoints[i].alive && r->endpoints[i].status != ENDPOINT_JOINING;
+    ring_unref(r);
+    return found;
+}
+
+/* Agreement counts only with a live member. Otherwise a node without the schema would find nothing
+ * to stream, and join without its data. */
 static void co_fn wait_for_schema(node *n)
 {
-    while (!is_stopping(n) && !schema_sync_agrees(n->cluster->schema_sync))
+    while (!is_stopping(n) && !(schema_sync_agrees(n->cluster->schema_sync) && has_live_member(n)))
         env_sleep_us(n->home, RETRY_US);
 }
 
@@ -201,16 +214,8 @@ static bool is_first_seed(const node *n)
 /* Waits for a live member: a seed that was starting itself may not have known any. */
 static void co_fn wait_for_others(node *n)
 {
-    unsigned others = 0;
-    while (!is_stopping(n) && !others && !is_first_seed(n)) {
-        ring *r = gossiper_ring(n->gossiper);
-        for (unsigned i = 0; i < r->n_endpoints; i++)
-            others += i != r->local && r->endpoints[i].alive &&
-                      r->endpoints[i].status != ENDPOINT_JOINING;
-        ring_unref(r);
-        if (!others)
-            env_sleep_us(n->home, RETRY_US);
-    }
+    while (!is_stopping(n) && !is_first_seed(n) && !has_live_member(n))
+        env_sleep_us(n->home, RETRY_US);
 }
 
 /* Retries while another change is in progress, or too few nodes are up for the ring to change. */
