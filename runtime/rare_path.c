@@ -1,0 +1,3 @@
+#include "runtime/rare_path.h"
+
+bool (*rare_path_hook)(const rare_path *p);

@@ -1,0 +1,70 @@
+#include "runtime/sim/surprises.h"
+
+#include <stdatomic.h>
+#include <sys/mman.h>
+
+#include "base/hash.h"
+#include "base/must.h"
+#include "runtime/random.h"
+
+/* The linker defines these. They are weak, because a program may have no rare path. */
+extern const rare_path first_path[] __asm__("__start_rare_paths") __attribute__((weak));
+extern const rare_path paths_end[] __asm__("__stop_rare_paths") __attribute__((weak));
+
+static struct {
+    _Atomic uint64_t *hits;
+    bool surprising;
+    uint64_t seed;
+    random_state random;
+} state;
+
+const rare_path *rare_paths_list(size_t *ret_n)
+{
+    *ret_n = (size_t)(paths_end - first_path);
+    return first_path;
+}
+
+/* A run has one surprise in four, which then happens once in 4, 16 or 64 times. The choice depends
+ * on the text, because the order of the paths differs between builds. */
+static bool happens(const rare_path *p)
+{
+    const uint64_t parts[] = {state.seed, hash_fast(bytes_str(p->text))};
+    uint64_t choice = hash_fast(bytes_of(parts, sizeof parts)) % 12;
+    return state.surprising && choice < 3 && random_below(&state.random, 4u << 2 * choice) == 0;
+}
+
+static bool meet(const rare_path *p)
+{
+    if (p->is_surprise && !happens(p))
+        return false;
+    state.hits[p - first_path]++;
+    return true;
+}
+
+void rare_paths_count(void)
+{
+    size_t n;
+    rare_paths_list(&n);
+    state.hits = mmap(NULL, (n + 1) * sizeof *state.hits, PROT_READ | PROT_WRITE,
+                      MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+    must(state.hits != MAP_FAILED);
+    rare_path_hook = meet;
+}
+
+uint64_t rare_path_hits(const rare_path *p)
+{
+    return state.hits[p - first_path];
+}
+
+void surprises_start(uint64_t seed)
+{
+    must(state.hits);
+    state.surprising = true;
+    state.seed = seed;
+    random_seed(&state.random, seed);
+}
+
+void surprises_stop(void)
+{
+    state.surprising = false;
+}

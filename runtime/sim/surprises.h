@@ -1,0 +1,23 @@
+/* surprises.h: the simulator's side of runtime/rare_path.h.
+ *
+ * A seed enables some of the surprises, each with its own probability. They draw from their own
+ * random numbers, so a mark changes no run.
+ *
+ * Owner:  the process. Thread: one.
+ */
+#pragma once
+#include <stddef.h>
+#include <stdint.h>
+
+#include "runtime/rare_path.h"
+
+/* All surprises and marks of the program. */
+const rare_path *rare_paths_list(size_t *ret_n);
+/* Starts counting. The counts are shared with the processes that are forked afterwards. */
+void rare_paths_count(void);
+/* How often a mark was reached, or a surprise happened. */
+uint64_t rare_path_hits(const rare_path *p);
+
+/* Both need rare_paths_count. */
+void surprises_start(uint64_t seed);
+void surprises_stop(void);
