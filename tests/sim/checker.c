@@ -18,7 +18,7 @@ static void forget(operation *o, const loss *l)
         o->forgotten_us = l->now_us;
 }
 
-size_t history_add(history *h, const operation *o)
+size_t history_record(history *h, const operation *o)
 {
     must(o->end_us >= o->begin_us && o->copies > 0 && o->copies <= h->copies);
     vec_push(&h->ops, *o);

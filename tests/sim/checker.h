@@ -58,7 +58,7 @@ typedef struct history {
 void history_done(history *h);
 /* One that ended, or a write that begins (end_us: UNANSWERED). Returns its index, for history_end.
  */
-size_t history_add(history *h, const operation *o);
+size_t history_record(history *h, const operation *o);
 /* The write was acknowledged. */
 void history_end(history *h, size_t op, int64_t now_us);
 void history_forget(history *h, const loss *l);

@@ -5,6 +5,9 @@
 
 #include "base/alloc.h"
 #include "base/must.h"
+#include "server/admin/admin.h"
+#include "server/membership/cluster.h"
+#include "server/membership/join.h"
 #include "server/open.h"
 
 enum { WORKERS = 2, SEGMENT_BYTES = 64 << 10 };
@@ -21,6 +24,16 @@ static int no_interface(void *arg, const char *name, bool ipv6, char *ret_ip, si
 {
     (void)arg, (void)name, (void)ipv6, (void)ret_ip, (void)cap;
     return ERR_NOT_FOUND;
+}
+
+static unsigned region_of(const sim_cluster_options *o, unsigned member)
+{
+    return o->region_of ? o->region_of[member] : o->regions ? member % o->regions : 0;
+}
+
+static unsigned workers_of(const sim_cluster_options *o)
+{
+    return o->workers ? o->workers : WORKERS;
 }
 
 static char *yaml_of(const sim_cluster_options *o, const sim_member *m)
@@ -57,7 +70,7 @@ static char *yaml_of(const sim_cluster_options *o, const sim_member *m)
 static config *configure(const sim_cluster_options *o, const sim_member *m)
 {
     const config_host host = {
-        .resolve = resolve, .interface = no_interface, .name = "sim", .cores = WORKERS};
+        .resolve = resolve, .interface = no_interface, .name = "sim", .cores = workers_of(o)};
     const config_source source = {.host = &host};
     err_info e = {0};
     char *yaml autofree = yaml_of(o, m);
@@ -71,8 +84,8 @@ static config *configure(const sim_cluster_options *o, const sim_member *m)
     }
     /* Less than a user may say, so that a short run sees many begin, and a full disk refuse one. */
     c->commitlog_segment_size_bytes = SEGMENT_BYTES;
-    if (o->regions) /* as RackInferringSnitch has it */
-        c->dc = arena_printf(&c->mem, "%u", m->index % o->regions);
+    if (o->regions || o->region_of) /* as RackInferringSnitch has it */
+        c->dc = arena_printf(&c->mem, "%u", region_of(o, m->index));
     return c;
 }
 
@@ -85,12 +98,11 @@ sim_cluster *sim_cluster_new(sim *s, const sim_cluster_options *o)
     for (unsigned i = 0; i < o->n; i++) {
         sim_member *m = &c->members[i];
         char *name autofree = xprintf("n%u", i + 1);
-        snprintf(m->address, sizeof m->address, "10.%u.0.%u", o->regions ? i % o->regions : 0,
-                 i + 1);
+        snprintf(m->address, sizeof m->address, "10.%u.0.%u", region_of(o, i), i + 1);
         m->cluster = c;
         m->index = i;
         m->host = sim_node_add(s, name, m->address);
-        sim_node_set_workers(m->host, WORKERS);
+        sim_node_set_workers(m->host, workers_of(o));
         m->config = configure(o, m);
         m->excused_us = -1;
         sim_member_heal(m);
@@ -109,14 +121,49 @@ sim_cluster *sim_cluster_free(sim_cluster *c)
 
 /* ---- life ---- */
 
+/* This and start_main follow server/main.c. */
+static void co_fn stop_main(void *arg)
+{
+    sim_member *m = arg;
+    node *n = m->process;
+    m->stopping = true;
+    while (m->starting && !join_is_waiting(n)) {
+        join_stop_asking_seeds(n);
+        env_sleep_us(n->home, 10000);
+    }
+    node_interrupt(n);
+    admin_quiesce(m->admin);
+    node_stop(n);
+    m->admin = admin_free(m->admin);
+    if (m->node && !n->storage) /* else a request that hangs still uses it */
+        m->node = m->process = node_free(n);
+    m->stopped = true;
+}
+
+static void co_fn on_refusal(void *arg, const err_info *why)
+{
+    sim_member *m = arg;
+    m->failure = *why;
+    m->failed = true;
+}
+
 static void co_fn start_main(void *arg)
 {
     sim_member *m = arg;
-    node *n = node_new(m->config, sim_node_env(m->host), &m->failure);
-    if (!n || node_start(n, &m->failure) < 0 || node_join(n, &m->failure) < 0) {
-        m->failed = true;
+    bool management = m->cluster->options.management;
+    node *n = m->process = node_new(m->config, sim_node_env(m->host), &m->failure);
+    if (n && management)
+        cluster_on_refusal(n, on_refusal, m);
+    m->starting = true;
+    int r = n ? node_start(n, &m->failure) : ERR_CONFIG;
+    if (r == 0 && management)
+        r = admin_start(n, stop_main, m, &m->admin, &m->failure);
+    if (r == 0)
+        r = node_join(n, &m->failure);
+    m->starting = false;
+    m->failed |= r < 0;
+    if (r < 0 || m->stopping)
         return;
-    }
     m->node = n;
     m->serving = true;
 }
@@ -138,7 +185,8 @@ int co_fn sim_member_start(sim_member *m, int64_t timeout_us)
     sim_node_boot(m->host);
     m->life = sim_node_lives(m->host);
     m->serving = m->failed = m->stopping = m->stopped = false;
-    m->node = NULL;
+    m->node = m->process = NULL;
+    m->admin = NULL;
     m->killed = 0;
     m->failure = (err_info){0};
     sim_node_run(m->host, start_main, m);
@@ -172,19 +220,10 @@ void sim_member_crash(sim_member *m, unsigned how)
     sim_node_crash(m->host, how);
 }
 
-static void co_fn stop_main(void *arg)
-{
-    sim_member *m = arg;
-    node_stop(m->node);
-    if (!m->node->storage) /* else a request that hangs still uses it */
-        m->node = node_free(m->node);
-    m->stopped = true;
-}
-
 void co_fn sim_member_stop(sim_member *m)
 {
     env *home = sim_env(m->cluster->sim);
-    if (!sim_member_serves(m))
+    if (!alive(m) || m->stopping || (!m->serving && !m->admin))
         return;
     m->stopping = true;
     unsigned life = sim_node_lives(m->host); /* it may die meanwhile, and be started again */

@@ -1,6 +1,6 @@
 /* cluster.h: real nodes on simulated hosts.
  *
- * Each member is server/core/node.h's node on two workers of its own, with its own disk, address
+ * Each member is server/core/node.h's node on workers of its own, with its own disk, address
  * (10.0.0.1, 10.0.0.2, ...) and configuration. The test runs on home and starts, kills and stops
  * members from there; clients live on home, too.
  *
@@ -17,9 +17,11 @@ typedef struct sim_member {
     sim_node *host;
     char address[32];
     config *config;
-    node *node;
-    unsigned life; /* of the host, in which the node was started */
-    bool serving, failed, stopping, stopped;
+    node *node;          /* once it has joined */
+    node *process;       /* the same from the start on */
+    struct admin *admin; /* NULL: the management port is not open */
+    unsigned life;       /* of the host, in which the node was started */
+    bool starting, serving, failed, stopping, stopped;
     unsigned killed;    /* crashes of this life by sim_member_crash */
     bool attacked;      /* faults.c */
     bool disk_full;     /* takes no writes now; faults.c */
@@ -37,7 +39,10 @@ typedef struct sim_cluster_options {
     const char *config; /* more lines of it; NULL: none */
     bool ring;          /* one cluster: all know the first as seed */
     unsigned regions; /* data centres "0", "1", ...: the second number of addresses; 0: only one */
-    bool no_reserve;  /* file systems that cannot set space aside: a full disk is felt at once */
+    const unsigned *region_of; /* each member's data center, in place of `regions` */
+    unsigned workers;          /* 0: two */
+    bool management;           /* members open the management port */
+    bool no_reserve; /* file systems that cannot set space aside: a full disk is felt at once */
 } sim_cluster_options;
 
 typedef struct sim_cluster {
@@ -56,7 +61,7 @@ int co_fn sim_member_start(sim_member *m, int64_t timeout_us);
 void sim_member_crash(sim_member *m, unsigned how);
 /* Its disk has no more faults, but for what it cannot do. */
 void sim_member_heal(sim_member *m);
-/* An orderly end. */
+/* Stops it as SIGTERM does. With a management port, it may still be joining. */
 void co_fn sim_member_stop(sim_member *m);
 /* Its next life is at another address. It must not run. */
 void sim_member_move(sim_member *m, const char *address);

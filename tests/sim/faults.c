@@ -267,13 +267,18 @@ typedef struct attack {
     fault_kind kind;
 } attack;
 
+void co_fn nemesis_attack(nemesis *n, sim_member *m, fault_kind kind)
+{
+    sim_say(n->c->sim, "fault: %s of %s", faults[kind].name, sim_node_name(m->host));
+    faults[kind].run(n, m);
+    sim_say(n->c->sim, "fault over: %s of %s", faults[kind].name, sim_node_name(m->host));
+}
+
 static void co_fn run_attack(void *arg)
 {
     attack a = *(attack *)arg;
     free(arg);
-    sim_say(a.n->c->sim, "fault: %s of %s", faults[a.kind].name, sim_node_name(a.m->host));
-    faults[a.kind].run(a.n, a.m);
-    sim_say(a.n->c->sim, "fault over: %s of %s", faults[a.kind].name, sim_node_name(a.m->host));
+    nemesis_attack(a.n, a.m, a.kind);
     a.m->attacked = false;
     a.n->busy--;
 }

@@ -47,6 +47,8 @@ typedef struct nemesis {
 
 /* All members serve, or n->failure. */
 bool co_fn nemesis_begin(nemesis *n);
+/* One fault, from its beginning to its end. It needs no nemesis_begin. */
+void co_fn nemesis_attack(nemesis *n, sim_member *m, fault_kind kind);
 /* Faults until then. */
 void co_fn nemesis_run(nemesis *n, int64_t until_us);
 /* No more faults; all members serve again, or n->failure. */

@@ -9,11 +9,13 @@ test('sim-register', executable('sim_register_test', 'test_register.c', 'registe
 test('sim-serial', executable('sim_serial_test', 'test_serial.c', 'serial.c',
   include_directories: inc, dependencies: [base, cmocka]), suite: 'unit')
 
+subdir('everything')
 subdir('storage')
 sim_run = executable('sim_run',
   'ballast.c',
   'checker.c', 'client.c', 'cluster.c', 'faults.c', 'kv.c', 'question.c', 'register.c', 'reshape.c',
-  'ring.c', 'run.c', 'serial.c', 'story.c',
+  'ring.c', 'serial.c', 'sim_test.c', 'story.c',
+  'runner/known.c', 'runner/main.c', 'runner/search.c', 'runner/shrink.c', 'runner/trial.c',
   'cql/appends.c', 'cql/round_trips.c', 'cql/transactions.c', 'cql/transfers.c',
   'cql/batches.c', 'cql/cas.c', 'cql/counters.c', 'cql/crowds.c', 'cql/ddl_races.c',
   'cql/batch_blackout.c', 'cql/capture.c', 'cql/migrations.c', 'cql/pauses.c', 'cql/pruning.c',
@@ -25,7 +27,7 @@ sim_run = executable('sim_run',
   'replication/quorum.c', 'replication/regions.c', 'replication/repairs.c', 'replication/shapes.c',
   'replication/shapes_cql.c', 'replication/shapes_thrift.c', 'replication/single.c',
   'replication/truncations.c',
-  storage_sim, include_directories: inc, dependencies: [server, native, runtime_sim])
+  everything_sim, storage_sim, include_directories: inc, dependencies: [admin, server, native, runtime_sim])
 sim_seeds = files('seeds.txt')
 # How many seeds scripts/test draws of each; those in seeds.txt come first.
 sim_workloads = {

@@ -196,7 +196,7 @@ static void begin(question *q, history *h)
     q->first_op = h->ops.n;
     for (int row = q->with_static ? -1 : q->from; row < q->to; row = row < 0 ? q->from : row + 1) {
         operation o = operation_of(q, partition + (uint32_t)(row + 1), q->version, UNANSWERED);
-        history_add(h, &o);
+        history_record(h, &o);
     }
     q->n_ops = h->ops.n - q->first_op;
 }
@@ -287,7 +287,7 @@ static void saw(page *p, uint32_t key, int64_t version)
     operation o = operation_of(p->q, key, version, p->now_us);
     if (!version && p->q->place < p->q->open)
         o.begin_us = p->q->before_us;
-    history_add(p->h, &o);
+    history_record(p->h, &o);
 }
 
 /* Nothing was there from the place that was reached up to `to`. A static value before rows is told

@@ -24,12 +24,12 @@ static history history_of(const step *s, size_t n)
 {
     history h = {.copies = 1};
     for (size_t i = 0; i < n; i++)
-        history_add(&h, &(operation){.kind = s[i].kind,
-                                     .key = 1,
-                                     .copies = 1,
-                                     .version = s[i].version,
-                                     .begin_us = s[i].begin_us,
-                                     .end_us = s[i].end_us < 0 ? UNANSWERED : s[i].end_us});
+        history_record(&h, &(operation){.kind = s[i].kind,
+                                        .key = 1,
+                                        .copies = 1,
+                                        .version = s[i].version,
+                                        .begin_us = s[i].begin_us,
+                                        .end_us = s[i].end_us < 0 ? UNANSWERED : s[i].end_us});
     return h;
 }
 
@@ -109,10 +109,10 @@ static void forgetting(void **state)
     assert_int_equal(history_check(&h, true, &f), HISTORY_LOST);
     history_forget(&h, &(loss){1, 2, false, 15, 30}); /* what was answered after 15 died at 30 */
     assert_int_equal(history_check(&h, true, &f), HISTORY_HOLDS);
-    history_add(&h, &(operation){R, 1, 1, 7, 29, 31, 0}); /* died on its way */
-    history_add(&h, &(operation){R, 1, 1, 5, 42, 43, 0});
+    history_record(&h, &(operation){R, 1, 1, 7, 29, 31, 0}); /* died on its way */
+    history_record(&h, &(operation){R, 1, 1, 5, 42, 43, 0});
     assert_int_equal(history_check(&h, true, &f), HISTORY_HOLDS);
-    history_add(&h, &(operation){R, 1, 1, 0, 50, 51, 0}); /* 5 was not forgotten */
+    history_record(&h, &(operation){R, 1, 1, 0, 50, 51, 0}); /* 5 was not forgotten */
     assert_int_equal(history_check(&h, true, &f), HISTORY_LOST);
     assert_int_equal(f.bound.version, 5);
     history_done(&h);
@@ -126,8 +126,8 @@ static void copies(void **state)
         for (unsigned read = 1; read <= 3; read++) {
             finding f;
             history h = {.copies = 3};
-            history_add(&h, &(operation){W, 1, written, 7, 1, 2, 0});
-            history_add(&h, &(operation){R, 1, read, 0, 3, 4, 0});
+            history_record(&h, &(operation){W, 1, written, 7, 1, 2, 0});
+            history_record(&h, &(operation){R, 1, read, 0, 3, 4, 0});
             assert_int_equal(history_check(&h, true, &f),
                              written + read > 3 ? HISTORY_LOST : HISTORY_HOLDS);
             history_done(&h);
@@ -158,7 +158,7 @@ static verdict register_run(uint64_t seed, bool faulty)
         if (kind == R)
             o.version = shown[key];
         if (kind != R || known)
-            history_add(&h, &o);
+            history_record(&h, &o);
         now = end;
     }
     verdict v = history_check(&h, true, &f);

@@ -1,0 +1,40 @@
+#include "tests/sim/everything/actions/actions.h"
+
+bool host_is_spare(const host *h)
+{
+    return h->role == HOST_SPARE && !h->reserved && !h->attacked;
+}
+
+bool host_is_free_member(const host *h)
+{
+    return h->role == HOST_MEMBER && !h->reserved && host_serves(h);
+}
+
+bool host_has_port(const host *h)
+{
+    return host_is_alive(h) && h->member->admin;
+}
+
+static bool any_change_is_at(world *w, transition_step at)
+{
+    EACH_HOST (w, h)
+        if (host_serves(h) && host_ring(h)->change.step == at)
+            return true;
+    return false;
+}
+
+/* The time after the switch is short, so a random moment would seldom hit it. */
+void co_fn step_await_moment(step *s)
+{
+    world *w = s->world;
+    bool aims_at_switch = dice_one_in(&s->dice, 4);
+    int64_t delay_us = dice_one_in(&s->dice, 2) ? dice_duration(&s->dice, SECOND / 100, 16 * SECOND)
+                                                : (int64_t)dice_below(&s->dice, 16 * SECOND);
+    if (!aims_at_switch || !w->ring_changes.running) {
+        world_sleep(w, delay_us);
+        return;
+    }
+    for (int64_t until_us = world_now(w) + 30 * SECOND;
+         w->ring_changes.running && !any_change_is_at(w, STEP_SWITCHED) && world_now(w) < until_us;)
+        world_sleep(w, 2000);
+}

@@ -1,0 +1,23 @@
+/* actions.h: the kinds of steps. Each table ends with an empty action.
+ *
+ * A step does nothing if the manual does not allow it in the cluster's present state.
+ */
+#pragma once
+#include "tests/sim/everything/world.h"
+
+extern const action fault_actions[], topology_actions[], replication_actions[],
+    maintenance_actions[];
+
+/* For step_pick_host. */
+bool host_is_spare(const host *h);
+bool host_is_free_member(const host *h); /* it serves, and no procedure is about it */
+bool host_has_port(const host *h);       /* its management port is open; it may be joining */
+
+/* Waits for a random while, or until a ring change streams or switches. */
+void co_fn step_await_moment(step *s);
+/* Adds this spare host to the ring. False: the operator has given up. */
+bool co_fn topology_join(step *s, host *h);
+/* Repeats a rebuild until it succeeds. */
+void co_fn maintenance_rebuild(step *s, host *h, const char *parameters);
+/* Runs a command on each member that serves, one after the other. */
+void co_fn maintenance_run_everywhere(step *s, const char *command);

@@ -1,0 +1,212 @@
+/* faults.c: what goes wrong. A fault lasts between 60 ms and a minute, so it is often longer than
+ * the timeouts, the failure detector's patience and ring_delay. */
+#include "tests/sim/faults.h"
+
+#include "base/must.h"
+#include "tests/sim/everything/actions/actions.h"
+
+typedef void co_fn attack_fn(step *s, host *h, int64_t us);
+
+static int64_t draw_length(step *s)
+{
+    return dice_duration(&s->dice, dice_one_in(&s->dice, 2) ? 8 * SECOND : SECOND / 16,
+                         64 * SECOND);
+}
+
+static double seconds(int64_t us)
+{
+    return (double)us / SECOND;
+}
+
+static bool is_open_to_attack(const host *h)
+{
+    return !h->attacked && h->enabled && host_is_alive(h);
+}
+
+static void co_fn attack(step *s, attack_fn *fn)
+{
+    host *h = step_pick_host(s, is_open_to_attack);
+    if (!h)
+        return;
+    h->attacked = true;
+    s->world->report->faults++;
+    fn(s, h, draw_length(s));
+    h->attacked = false;
+}
+
+/* ---- processes ---- */
+
+static void crash(host *h, unsigned how, int64_t us)
+{
+    world *w = h->world;
+    h->down_until_us = world_now(w) + us;
+    w->power_us = how & SIM_LOSE_UNSYNCED ? world_now(w) : w->power_us;
+    sim_member_crash(h->member, how);
+}
+
+static void co_fn kill_host(step *s, host *h, int64_t us)
+{
+    static const unsigned ways[] = {SIM_KILL, SIM_HANG, SIM_LOSE_UNSYNCED, SIM_POWER};
+    unsigned how = ways[dice_below(&s->dice, s->world->syncs_writes ? 4 : 2)];
+    step_say(s, "%s %s, and is %s for %.1f s", h->name,
+             how & SIM_LOSE_UNSYNCED ? "loses power" : "is killed",
+             how & SIM_HANG ? "silent" : "down", seconds(us));
+    crash(h, how, us);
+    world_sleep(s->world, us);
+}
+
+static void co_fn crash_all(step *s)
+{
+    world *w = s->world;
+    int64_t us = draw_length(s);
+    bool power = w->syncs_writes && dice_one_in(&s->dice, 2);
+    step_say(s, "all nodes %s, and are down for %.1f s", power ? "lose power" : "are killed",
+             seconds(us));
+    w->report->faults++;
+    world_note(w, "blackout");
+    EACH_HOST (w, h)
+        crash(h, power ? SIM_LOSE_UNSYNCED : SIM_KILL, us + (int64_t)dice_below(&s->dice, SECOND));
+    world_sleep(w, us + SECOND);
+}
+
+static void co_fn pause_host(step *s, host *h, int64_t us)
+{
+    step_say(s, "%s is paused for %.1f s", h->name, seconds(us));
+    world_note(s->world, "pause");
+    sim_node_pause(h->member->host, true);
+    world_sleep(s->world, us);
+    sim_node_pause(h->member->host, false);
+}
+
+/* ---- the network ---- */
+
+/* Cuts may overlap. Clients reach all nodes. */
+static void change_cuts(world *w, unsigned from_hosts, unsigned to_hosts, int by)
+{
+    for (unsigned a = 0; a < HOSTS; a++)
+        for (unsigned b = 0; b < HOSTS; b++)
+            if (a != b && from_hosts >> a & 1 && to_hosts >> b & 1)
+                sim_link_get(w->hosts[a].member->host, w->hosts[b].member->host)->cut =
+                    (w->cuts[a][b] += (unsigned)by) > 0;
+}
+
+static const char *name_hosts(const world *w, unsigned hosts, buf *out)
+{
+    for (unsigned i = 0; i < HOSTS; i++)
+        if (hosts >> i & 1)
+            buf_printf(out, " %s", w->hosts[i].name);
+    buf_u8(out, 0);
+    return (const char *)out->p;
+}
+
+/* It isolates the host, cuts some of its links, or splits the cluster. */
+static void co_fn cut_links(step *s, host *h, int64_t us)
+{
+    world *w = s->world;
+    unsigned all = (1u << HOSTS) - 1, some = (unsigned)dice_below(&s->dice, all);
+    unsigned shape = (unsigned)dice_below(&s->dice, 4),
+             direction = (unsigned)dice_below(&s->dice, 6);
+    unsigned near = 1u << h->member->index | (shape == 0 ? some : 0);
+    unsigned far = (shape == 1 ? some : all) & ~near;
+    buf near_names = {0}, far_names = {0};
+    step_say(s, "for %.1f s,%s cannot %s%s", seconds(us), name_hosts(w, near, &near_names),
+             direction == 0   ? "send to"
+             : direction == 1 ? "receive from"
+                              : "reach",
+             name_hosts(w, far, &far_names));
+    world_note(w, "cut");
+    for (int by = 1; by >= -1; by -= 2) {
+        change_cuts(w, direction == 1 ? 0 : near, far, by);
+        change_cuts(w, direction == 0 ? 0 : far, near, by);
+        world_sleep(w, by > 0 ? us : 0);
+    }
+    buf_done(&near_names);
+    buf_done(&far_names);
+}
+
+/* ---- those of the other workloads ---- */
+
+static void co_fn degrade(step *s, host *h, int64_t us)
+{
+    static const fault_kind kinds[] = {FAULT_RESET, FAULT_SLOW, FAULT_BAD_LINKS};
+    nemesis n = {s->world->cluster, .length_us = us / 2};
+    nemesis_attack(&n, h->member, kinds[dice_below(&s->dice, ARRAY_LEN(kinds))]);
+}
+
+static void co_fn skew_clock(step *s, host *h, int64_t us)
+{
+    int64_t skew_us = (int64_t)dice_below(&s->dice, 20 * SECOND) - 10 * SECOND;
+    step_say(s, "the clock of %s is off by %.1f s for %.1f s", h->name, seconds(skew_us),
+             seconds(us));
+    world_note(s->world, "skew");
+    sim_node_skew(h->member->host, skew_us);
+    world_sleep(s->world, us);
+    sim_node_skew(h->member->host, 0);
+}
+
+/* ---- disks ---- */
+
+static void co_fn fill_disk(step *s, host *h, int64_t us)
+{
+    uint64_t bytes = dice_one_in(&s->dice, 2) ? 0 : dice_below(&s->dice, 100000);
+    step_say(s, "%s has %u free bytes for %.1f s", h->name, (unsigned)bytes, seconds(us));
+    world_note(s->world, "full-disk");
+    sim_node_disk_space(h->member->host, bytes);
+    world_sleep(s->world, us);
+    sim_node_disk_space(h->member->host, UINT64_MAX);
+}
+
+/* By default an I/O error stops the node's service, and the operator restarts it. */
+static void co_fn fail_disk(step *s, host *h, int64_t us)
+{
+    static const char *const paths[] = {"/var/",    "commitlog", "data",
+                                        "MANIFEST", "system",    "hints"};
+    static const sim_op ops[] = {SIM_ANY, SIM_WRITES, SIM_SYNC, SIM_NAMES, SIM_APPEND, SIM_READ};
+    static const sim_fault_kind kinds[] = {SIM_EIO, SIM_EIO, SIM_TORN, SIM_CRASH};
+    world *w = s->world;
+    sim_fault_kind kind = kinds[dice_below(&s->dice, ARRAY_LEN(kinds))];
+    const char *path = paths[dice_below(&s->dice, ARRAY_LEN(paths))];
+    sim_op op = kind == SIM_TORN ? SIM_APPEND : ops[dice_below(&s->dice, ARRAY_LEN(ops))];
+    uint64_t nth = (uint64_t)dice_duration(&s->dice, 1, 128);
+    bool lasts = kind == SIM_EIO && dice_one_in(&s->dice, 2);
+    if (!w->syncs_writes)
+        return;
+    step_say(s, "for %.1f s, %s %s disk operation %u in %s", seconds(us), h->name,
+             kind == SIM_CRASH ? "loses power at"
+             : lasts           ? "gets I/O errors from"
+                               : "fails",
+             (unsigned)nth, path);
+    world_note(w, "disk-error");
+    w->power_us = NEVER;
+    sim_node_fault(h->member->host, kind, op, path, nth, lasts ? -1 : 0);
+    world_sleep(w, us);
+    sim_member_heal(h->member);
+    w->power_us = world_now(w);
+    if (host_is_alive(h) && node_is_retired(h->member->process)) {
+        step_say(s, "%s has stopped serving, and is restarted", h->name);
+        sim_member_crash(h->member, SIM_KILL);
+    }
+}
+
+#define ATTACK(name)                                                                               \
+    static void co_fn run_##name(step *s)                                                          \
+    {                                                                                              \
+        attack(s, name);                                                                           \
+    }
+ATTACK(kill_host)
+ATTACK(pause_host)
+ATTACK(cut_links)
+ATTACK(degrade)
+ATTACK(skew_clock)
+ATTACK(fill_disk)
+ATTACK(fail_disk)
+
+const action fault_actions[] = {{"crash", 6, run_kill_host, true},
+                                {"blackout", 2, crash_all, true},
+                                {"pause", 6, run_pause_host, true},
+                                {"cut", 4, run_cut_links, true},
+                                {"degrade", 2, run_degrade, true},
+                                {"skew", 1, run_skew_clock, true},
+                                {"full-disk", 2, run_fill_disk, true},
+                                {"disk-error", 3, run_fail_disk, true},
+                                {0}};

@@ -1,0 +1,279 @@
+/* topology.c: the ring changes of docs/operate/topology.md. */
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "tests/sim/everything/actions/actions.h"
+#include "tests/sim/everything/nodetool.h"
+
+static void begin_change(host *h)
+{
+    h->reserved = true;
+    h->world->ring_changes.running++;
+}
+
+static void end_change(host *h)
+{
+    h->reserved = false;
+    activity_end(h->world, &h->world->ring_changes);
+}
+
+/* Whether a member has it as a normal node, as `nodetool status` shows. */
+static bool is_in_ring(const host *h)
+{
+    EACH_HOST (h->world, other) {
+        const ring *r = other != h && host_serves(other) ? host_ring(other) : NULL;
+        for (unsigned i = 0; r && i < r->n_endpoints; i++)
+            if (r->endpoints[i].placed && !strcmp(r->endpoints[i].address, h->member->address))
+                return true;
+    }
+    return false;
+}
+
+/* Until the others have ended a change whose node was killed. */
+static void co_fn await_outcome(world *w)
+{
+    world_sleep(w, 3 * SECOND);
+    AWAIT(w, world_schema_agrees(w) && world_ring_is_calm(w));
+}
+
+/* ---- joining ---- */
+
+/* The host keeps what it has streamed, unless it is wiped. False: it is not in the ring. */
+static bool co_fn interrupt_join(step *s, host *h)
+{
+    step_await_moment(s);
+    if (host_serves(h))
+        return true;
+    step_say(s, "the operator gives up the join, and kills %s", h->name);
+    host_kill(h);
+    await_outcome(s->world);
+    h->enabled = is_in_ring(h);
+    if (!h->enabled && dice_one_in(&s->dice, 2))
+        host_wipe(h);
+    return h->enabled;
+}
+
+bool co_fn topology_join(step *s, host *h)
+{
+    step_say(s, "%s joins data center %u", h->name, h->dc);
+    world_note(s->world, "join");
+    begin_change(h);
+    host_install(h);
+    bool joins = !s->gives_up || interrupt_join(s, h);
+    AWAIT(s->world, !joins || host_serves(h));
+    h->role = joins ? HOST_MEMBER : HOST_SPARE;
+    step_say(s, "%s has %s", h->name, joins ? "joined" : "not joined");
+    end_change(h);
+    return joins;
+}
+
+static void co_fn join(step *s)
+{
+    host *h = step_pick_host(s, host_is_spare);
+    if (h)
+        topology_join(s, h);
+}
+
+/* Then the operator does what the log advises. */
+static void co_fn join_without_streaming(step *s)
+{
+    world *w = s->world;
+    host *h = step_pick_host(s, host_is_spare);
+    if (!h || w->losing_data || w->ring_changes.running)
+        return;
+    host_wipe(h);
+    w->losing_data = h->reserved = true;
+    world_note(w, "unstreamed");
+    EACH_SPACE (w, k) {
+        if (space_replicas(k) == 1 || k->owes_repair)
+            world_note(w, "unstreamed-only-replica");
+        space_begin_disturbance(w, k, true);
+    }
+    step_say(s, "%s is configured not to bootstrap", h->name);
+    h->member->config->auto_bootstrap = s->gives_up = false;
+    topology_join(s, h);
+    h->reserved = true;
+    w->lost_us = world_now(w);
+    maintenance_rebuild(s, h, "");
+    maintenance_run_everywhere(s, "cleanup");
+    h->reserved = false;
+    EACH_SPACE (w, k)
+        space_end_disturbance(w, k);
+    EACH_SPACE (w, k)
+        space_repair(w, k);
+    w->losing_data = false;
+}
+
+/* ---- leaving ---- */
+
+static bool may_leave(const host *h)
+{
+    world *w = h->world;
+    EACH_SPACE (w, k)
+        if (k->disturbances || (k->by_dc ? world_count_members(w, h->dc) <= k->factors[h->dc]
+                                         : world_count_members(w, DCS) <= k->factors[0]))
+            return false;
+    return host_is_free_member(h);
+}
+
+static bool has_left(const host *h)
+{
+    return h->has_left ||
+           (host_is_alive(h) && node_get_state(h->member->process) == NODE_DECOMMISSIONED);
+}
+
+static void co_fn retire_host(step *s, host *h)
+{
+    world *w = s->world;
+    step_say(s, "%s has left the ring", h->name);
+    h->enabled = false;
+    sim_member_stop(h->member);
+    AWAIT(w, !h->attacked && !is_in_ring(h));
+    host_wipe(h);
+}
+
+typedef struct interruption {
+    step *step;
+    host *host;
+    bool is_over;
+} interruption;
+
+static void co_fn interrupt_main(void *arg)
+{
+    interruption *i = arg;
+    step_await_moment(i->step);
+    step_say(i->step, "the operator gives up, and kills %s, which restarts", i->host->name);
+    sim_member_crash(i->host->member, SIM_KILL);
+    i->is_over = true;
+}
+
+/* Starts a command, kills the node while it may be running, and waits for what comes of it. */
+static void co_fn run_half_way(step *s, host *h, const char *command)
+{
+    interruption i = {s, h};
+    env_spawn(s->world->env, interrupt_main, &i);
+    nodetool_run(h, "%s", command);
+    AWAIT(s->world, i.is_over);
+    await_outcome(s->world);
+}
+
+static void co_fn decommission(step *s)
+{
+    world *w = s->world;
+    host *h = step_pick_host(s, may_leave);
+    if (!h)
+        return;
+    step_say(s, "decommission on %s", h->name);
+    world_note(w, "decommission");
+    begin_change(h);
+    h->role = HOST_LEAVING;
+    if (s->gives_up)
+        run_half_way(s, h, "decommission?force=true");
+    while (!s->gives_up && !nodetool_run(h, "decommission?force=true") && !has_left(h))
+        world_sleep(w, 3 * SECOND);
+    if (s->gives_up && is_in_ring(h)) {
+        step_say(s, "%s stays in the ring", h->name);
+        h->role = HOST_MEMBER;
+    } else {
+        retire_host(s, h);
+    }
+    end_change(h);
+}
+
+static void co_fn move(step *s)
+{
+    world *w = s->world;
+    char command[64];
+    host *h = step_pick_host(s, host_is_free_member);
+    if (!h || w->cluster->options.num_tokens > 1)
+        return;
+    world_note(w, "move");
+    begin_change(h);
+    for (bool done = false; !done; world_sleep(w, done ? 0 : 3 * SECOND)) {
+        snprintf(command, sizeof command, "move?token=%" PRId64, (int64_t)random_next(&s->dice));
+        step_say(s, "%s on %s", command, h->name);
+        if (s->gives_up)
+            run_half_way(s, h, command);
+        done = s->gives_up || nodetool_run(h, "%s", command);
+    }
+    step_say(s, "the move of %s is over", h->name);
+    end_change(h);
+}
+
+/* ---- dead nodes ---- */
+
+static void lose_host(step *s, host *h, const char *remedy)
+{
+    world *w = s->world;
+    step_say(s, "%s dies for good, and is %s", h->name, remedy);
+    world_note(w, remedy);
+    begin_change(h);
+    host_kill(h);
+    h->role = HOST_LEAVING;
+    w->losing_data = true;
+    w->lost_us = world_now(w);
+}
+
+static bool is_serving_member(const host *h)
+{
+    return h->role == HOST_MEMBER && host_serves(h);
+}
+
+static void co_fn remove_dead(step *s)
+{
+    world *w = s->world;
+    char id[UUID_TEXT];
+    host *h = step_pick_host(s, may_leave);
+    if (!h || !world_tolerates_loss(w))
+        return;
+    uuid_format(h->member->node->host_id, id);
+    lose_host(s, h, "removed");
+    for (bool removed = false; !removed;) {
+        world_sleep(w, 3 * SECOND);
+        host *via = step_pick_host(s, is_serving_member);
+        removed = via && (nodetool_run(via, "removenode?host_id=%s", id) ||
+                          (world_schema_agrees(w) && world_ring_is_calm(w) && !is_in_ring(h)));
+    }
+    w->losing_data = false;
+    retire_host(s, h);
+    end_change(h);
+}
+
+static host *find_spare_in(world *w, unsigned dc)
+{
+    EACH_HOST (w, h)
+        if (host_is_spare(h) && h->dc == dc)
+            return h;
+    return NULL;
+}
+
+static void co_fn replace_dead(step *s)
+{
+    world *w = s->world;
+    host *dead = step_pick_host(s, host_is_free_member);
+    if (!dead || dead->attacked || !world_tolerates_loss(w))
+        return;
+    host *spare = find_spare_in(w, dead->dc), *h = spare && dice_one_in(&s->dice, 2) ? spare : dead;
+    lose_host(s, dead, "replaced");
+    h->reserved = true;
+    world_sleep(w, dice_duration(&s->dice, SECOND / 4, 32 * SECOND));
+    step_say(s, "%s starts with an empty disk to replace %s", h->name, dead->name);
+    host_wipe(h);
+    h->member->config->replace_address_first_boot = dead->member->address;
+    host_install(h);
+    AWAIT(w, host_serves(h));
+    step_say(s, "%s has replaced %s", h->name, dead->name);
+    h->role = HOST_MEMBER;
+    h->reserved = w->losing_data = false;
+    if (h != dead)
+        retire_host(s, dead);
+    end_change(dead);
+}
+
+const action topology_actions[] = {{"join", 8, join},
+                                   {"unstreamed-join", 1, join_without_streaming},
+                                   {"decommission", 6, decommission},
+                                   {"move", 3, move},
+                                   {"removenode", 5, remove_dead},
+                                   {"replace", 4, replace_dead},
+                                   {0}};

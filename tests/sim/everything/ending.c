@@ -1,0 +1,199 @@
+/* ending.c: what must hold once the faults have stopped. */
+#include <stdio.h>
+
+#include "runtime/sim/surprises.h"
+#include "tests/sim/everything/driver.h"
+#include "tests/sim/everything/nodetool.h"
+
+#define CLIENTS_STAY_US (40 * SECOND)
+#define PATIENCE_US (600 * SECOND)
+#define STOP_US (120 * SECOND)
+
+typedef struct ending {
+    world *world;
+    /* What the run is waiting for, and until when. */
+    const char *symptom, *subject;
+    int64_t deadline_us;
+    char blind_verdict[200]; /* it is reported last, so that it hides no other failure */
+} ending;
+
+/* ---- everything ends ---- */
+
+static void describe_rings(world *w)
+{
+    static const char *const statuses[] = {"N", "J", "L", "M", "C"};
+    static const char *const steps[] = {"cancelled", "streaming", "switched", "done"};
+    EACH_HOST (w, h) {
+        const ring *r = host_ring(h);
+        buf b = {0};
+        for (unsigned i = 0; r && i < r->n_endpoints; i++)
+            buf_printf(&b, " %s %c%s", r->endpoints[i].address, r->endpoints[i].alive ? 'U' : 'D',
+                       statuses[r->endpoints[i].status]);
+        if (r)
+            sim_say(w->sim, "%s is %s; its change %u is %s; it sees%.*s", h->name,
+                    node_mode_name(h->member->process), (unsigned)r->change.epoch,
+                    steps[r->change.step], (int)b.n, (const char *)b.p);
+        buf_done(&b);
+    }
+}
+
+static void co_fn watch_deadline(void *arg)
+{
+    ending *e = arg;
+    world *w = e->world;
+    AWAIT(w, world_now(w) > e->deadline_us);
+    describe_rings(w);
+    for (const step *s = w->steps; s < w->steps + w->n_steps; s++)
+        if (s->running)
+            sim_say(w->sim, "the step %s has not ended: %s", s->action->name, s->doing);
+    world_fail(w, e->symptom, "without any fault, this does not happen: %s", e->subject);
+}
+
+static void expect(ending *e, const char *symptom, int64_t us, const char *subject)
+{
+    e->symptom = symptom;
+    e->subject = subject;
+    e->deadline_us = world_now(e->world) + us;
+}
+
+static bool steps_have_ended(const world *w)
+{
+    for (const step *s = w->steps; s < w->steps + w->n_steps; s++)
+        if (s->running)
+            return false;
+    return true;
+}
+
+static void co_fn settle(ending *e)
+{
+    world *w = e->world;
+    AWAIT(w, !w->faults.running);
+    sim_say(w->sim, "no more faults");
+    expect(e, "stuck", PATIENCE_US, "all operations end");
+    int64_t until_us = world_now(w) + CLIENTS_STAY_US;
+    world_sleep(w, 3 * SECOND);
+    AWAIT(w, steps_have_ended(w) || world_now(w) > until_us);
+    w->clients_run = false;
+    surprises_stop();
+    AWAIT(w, steps_have_ended(w));
+    for (const used_feature *u = w->features; u < w->features + w->n_features; u++)
+        AWAIT(w, !u->requests);
+    expect(e, "stuck", PATIENCE_US, "all members are up, and agree on the ring and the schema");
+    AWAIT(w, world_members_are_up(w) && world_ring_is_calm(w) && world_schema_agrees(w));
+}
+
+/* ---- the data ---- */
+
+static void co_fn inspect_all(world *w, consistency cl, host *via, bool is_repaired)
+{
+    for (const used_feature *u = w->features; u < w->features + w->n_features; u++)
+        if (u->feature->inspect && space_promises(u->space, world_now(w) + 1))
+            u->feature->inspect(w, u->space, &(inspection){u->space->name, cl, via, is_repaired});
+}
+
+static void co_fn check_data(ending *e)
+{
+    world *w = e->world;
+    expect(e, "stuck", PATIENCE_US, "the data is read, and a repair succeeds");
+    inspect_all(w, CL_QUORUM, NULL, false);
+    EACH_SPACE (w, k)
+        space_repair(w, k);
+    world_sleep(w, 1);
+    inspect_all(w, CL_ALL, NULL, true);
+    EACH_HOST (w, h)
+        if (h->role == HOST_MEMBER)
+            inspect_all(w, CL_ONE, h, true);
+    for (const used_feature *u = w->features; u < w->features + w->n_features; u++) {
+        expect(e, "stuck", PATIENCE_US, u->feature->name);
+        if (u->feature->finish)
+            u->feature->finish(w, u->space);
+    }
+}
+
+/* ---- the verdict ---- */
+
+static host *first_serving(world *w)
+{
+    EACH_HOST (w, h)
+        if (host_serves(h))
+            return h;
+    return NULL;
+}
+
+/* Random tokens are uneven, and a table without gc_grace_seconds is always overdue. */
+static bool is_healthy(const json_t *verdict)
+{
+    size_t i;
+    const json_t *reason;
+    json_array_foreach(json_object_get(verdict, "reasons"), i, reason)
+    {
+        const char *kind = json_text_of(reason, "kind");
+        if (strcmp(kind, "uneven_ownership") != 0 && strcmp(kind, "repair_overdue") != 0)
+            return false;
+    }
+    return true;
+}
+
+/* Whether it gets that verdict within a minute. ret_summary is the last one. */
+static bool co_fn verdict_becomes(world *w, bool healthy, char ret_summary[200])
+{
+    for (int64_t until_us = world_now(w) + 60 * SECOND; world_now(w) < until_us;
+         world_sleep(w, 2 * SECOND)) {
+        json_auto_t *overview = nodetool_get(first_serving(w), "overview");
+        const json_t *verdict = json_object_get(overview, "verdict");
+        snprintf(ret_summary, 200, "%s", json_text_of(verdict, "summary"));
+        if (verdict && is_healthy(verdict) == healthy)
+            return true;
+    }
+    return false;
+}
+
+static void co_fn check_owed_verdict(ending *e)
+{
+    char summary[200];
+    EACH_SPACE (e->world, k)
+        if (k->promised_us == NEVER && !verdict_becomes(e->world, false, summary))
+            snprintf(e->blind_verdict, sizeof e->blind_verdict,
+                     "the verdict is \"%.100s\" while replicas of %s wait for their data", summary,
+                     k->name);
+}
+
+static void co_fn check_verdict(world *w, bool healthy)
+{
+    char summary[200];
+    if (!verdict_becomes(w, healthy, summary))
+        world_fail(w, "wrong-verdict", "the verdict is \"%s\" while %s", summary,
+                   healthy ? "all is well" : "a node is down");
+}
+
+static void co_fn stop_all(ending *e)
+{
+    world *w = e->world;
+    bool is_first = true;
+    EACH_HOST (w, h) {
+        if (h->role != HOST_MEMBER)
+            continue;
+        sim_say(w->sim, "%s is stopped", h->name);
+        expect(e, "does-not-stop", STOP_US, "a node stops");
+        h->enabled = false;
+        sim_member_stop(h->member);
+        expect(e, "stuck", PATIENCE_US, "the verdict is read");
+        if (is_first && first_serving(w))
+            check_verdict(w, false);
+        is_first = false;
+    }
+}
+
+void co_fn ending_run(world *w)
+{
+    static ending e;
+    e = (ending){w, .deadline_us = NEVER};
+    env_spawn(w->env, watch_deadline, &e);
+    settle(&e);
+    check_owed_verdict(&e);
+    check_data(&e);
+    check_verdict(w, true);
+    stop_all(&e);
+    if (e.blind_verdict[0])
+        world_fail(w, "blind-verdict", "%s", e.blind_verdict);
+}

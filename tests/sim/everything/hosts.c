@@ -1,0 +1,109 @@
+/* hosts.c: each host's service manager, and what an operator does when a node refuses to start. */
+#include "base/must.h"
+#include "storage/storage.h"
+#include "tests/sim/everything/world.h"
+
+bool host_is_alive(const host *h)
+{
+    return h->member->process && sim_node_lives(h->member->host) == h->member->life;
+}
+
+bool host_serves(const host *h)
+{
+    const sim_member *m = h->member;
+    return sim_member_serves(m) && !m->failed && node_is_in_cluster(m->node) &&
+           !node_is_retired(m->node);
+}
+
+const ring *host_ring(const host *h)
+{
+    return host_is_alive(h) ? h->member->process->ring : NULL;
+}
+
+/* ---- starting ---- */
+
+/* Configuration management keeps each node's seeds current. */
+static void name_seeds(host *h)
+{
+    config *c = h->member->config;
+    c->seeds = (config_list){.p = arena_array(&c->mem, const char *, HOSTS)};
+    EACH_HOST (h->world, other)
+        if (other == h ? c->is_seed : other->role == HOST_MEMBER)
+            c->seeds.p[c->seeds.n++] = other->member->address;
+}
+
+/* Follows the manual. The overrides are for one start. */
+static void handle_refusal(host *h)
+{
+    config *c = h->member->config;
+    const err_info *why = &h->member->failure;
+    sim_say(h->world->sim, "%s exits: %s", h->name, why->text);
+    if (strstr(why->text, "down for longer than gc_grace_seconds"))
+        c->allow_stale_data = true;
+    else if (why->code == ERR_CORRUPT && h->world->losing_data)
+        c->disk_failure_policy = POLICY_IGNORE;
+    else if (strstr(why->text, "will not rejoin the ring") && h->role == HOST_LEAVING)
+        h->has_left = true;
+}
+
+static void co_fn run_process(host *h)
+{
+    sim_member *m = h->member;
+    name_seeds(h);
+    if (sim_member_start(m, NEVER / 2) == 0) {
+        m->config->allow_stale_data = false;
+        m->config->disk_failure_policy = POLICY_STOP;
+    }
+    AWAIT(h->world, sim_node_lives(m->host) != m->life || (m->failed && !m->stopping));
+    if (sim_node_lives(m->host) != m->life)
+        return;
+    handle_refusal(h);
+    sim_member_stop(m);
+    if (sim_node_lives(m->host) == m->life)
+        sim_member_crash(m, SIM_KILL);
+    world_sleep(h->world, 2 * SECOND);
+}
+
+static void co_fn manage_service(void *arg)
+{
+    host *h = arg;
+    for (;;) {
+        AWAIT(h->world, h->enabled && !h->has_left && world_now(h->world) >= h->down_until_us);
+        run_process(h);
+    }
+}
+
+void hosts_start(world *w)
+{
+    w->empty_disk = sim_node_copy_disk(w->hosts[0].member->host);
+    EACH_HOST (w, h) {
+        h->enabled = h->member->config->is_seed = h->role == HOST_MEMBER;
+        env_spawn(w->env, manage_service, h);
+    }
+}
+
+/* ---- what operators do with a host ---- */
+
+void host_install(host *h)
+{
+    h->role = HOST_JOINING;
+    h->enabled = true;
+}
+
+void host_kill(host *h)
+{
+    h->enabled = false;
+    sim_member_crash(h->member, SIM_KILL);
+}
+
+void host_wipe(host *h)
+{
+    config *c = h->member->config;
+    host_kill(h);
+    sim_node_restore_disk(h->member->host, h->world->empty_disk);
+    c->is_seed = false;
+    c->auto_bootstrap = true;
+    c->replace_address_first_boot = NULL;
+    h->role = HOST_SPARE;
+    h->has_left = false;
+}

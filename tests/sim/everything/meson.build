@@ -1,0 +1,12 @@
+everything_sim = files(
+  'driver.c', 'ending.c', 'everything.c', 'hosts.c', 'nodetool.c', 'plan.c', 'spaces.c', 'world.c',
+  'actions/actions.c', 'actions/faults.c', 'actions/maintenance.c', 'actions/replication.c',
+  'actions/topology.c',
+  'features/conditions.c',
+  'features/counters.c',
+  'features/features.c',
+  'features/lists.c',
+  'features/purges.c',
+  'features/rows.c',
+  'features/transfers.c',
+)

@@ -1,0 +1,163 @@
+#include "tests/sim/everything/world.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+
+#include "base/must.h"
+
+int64_t world_now(const world *w)
+{
+    return env_mono_us(w->env);
+}
+
+void co_fn world_sleep(const world *w, int64_t us)
+{
+    env_sleep_us(w->env, us);
+}
+
+unsigned world_choose(const world *w, unsigned n)
+{
+    return (unsigned)sim_choose(w->sim, n);
+}
+
+void world_note(world *w, const char *word)
+{
+    report_circumstance(w->report, word);
+}
+
+_Noreturn void co_fn world_fail(world *w, const char *symptom, const char *fmt, ...)
+{
+    va_list ap;
+    sim_report *r = w->report;
+    if (!r->failure[0]) {
+        snprintf(r->symptom, sizeof r->symptom, "%s", symptom);
+        va_start(ap, fmt);
+        vsnprintf(r->failure, sizeof r->failure, fmt, ap);
+        va_end(ap);
+    }
+    sim_stop(w->sim);
+    for (;;)
+        world_sleep(w, SECOND);
+}
+
+void activity_end(const world *w, struct activity *a)
+{
+    must(a->running);
+    a->running--;
+    a->ended_us = world_now(w);
+}
+
+bool activity_ran_since(const struct activity *a, int64_t since_us)
+{
+    return a->running || a->ended_us >= since_us;
+}
+
+/* ---- steps ---- */
+
+uint64_t dice_below(random_state *dice, uint64_t n)
+{
+    return random_below(dice, n);
+}
+
+bool dice_one_in(random_state *dice, uint64_t n)
+{
+    return dice_below(dice, n) == 0;
+}
+
+int64_t dice_duration(random_state *dice, int64_t least_us, int64_t most_us)
+{
+    int doublings = 63 - __builtin_clzll((uint64_t)(most_us / least_us));
+    int64_t us = most_us >> (1 + dice_below(dice, (uint64_t)doublings));
+    return us + (int64_t)dice_below(dice, (uint64_t)us);
+}
+
+void step_say(step *s, const char *fmt, ...)
+{
+    va_list ap;
+    va_start(ap, fmt);
+    vsnprintf(s->doing, sizeof s->doing, fmt, ap);
+    va_end(ap);
+    sim_say(s->world->sim, "%s", s->doing);
+}
+
+/* It ranks all hosts first, so the choice stays the same if other steps are left out. */
+host *step_pick_host(step *s, bool (*fits)(const host *h))
+{
+    world *w = s->world;
+    host *best = NULL;
+    uint64_t best_rank = 0;
+    bool keeps_focus = dice_one_in(&s->dice, 3);
+    EACH_HOST (w, h) {
+        uint64_t rank = dice_below(&s->dice, 1000) + (keeps_focus && h == w->in_focus ? 1000 : 0);
+        if (fits(h) && rank >= best_rank) {
+            best = h;
+            best_rank = rank;
+        }
+    }
+    w->in_focus = best ? best : w->in_focus;
+    return best;
+}
+
+/* ---- the cluster ---- */
+
+unsigned world_count_members(world *w, unsigned dc)
+{
+    unsigned n = 0;
+    EACH_HOST (w, h)
+        n += h->role == HOST_MEMBER && (dc == DCS || h->dc == dc);
+    return n;
+}
+
+bool world_tolerates_loss(world *w)
+{
+    EACH_SPACE (w, k)
+        if (k->owes_repair || space_replicas(k) < 2)
+            return false;
+    return !w->losing_data;
+}
+
+bool world_ring_is_calm(world *w)
+{
+    const ring *first = NULL;
+    EACH_HOST (w, h) {
+        if (!host_serves(h))
+            continue;
+        const ring *r = host_ring(h);
+        first = first ? first : r;
+        if (transition_is_active(&r->change) || ring_hash(r) != ring_hash(first))
+            return false;
+    }
+    return first != NULL;
+}
+
+bool world_schema_agrees(world *w)
+{
+    const uuid *first = NULL;
+    EACH_HOST (w, h) {
+        if (h->role != HOST_MEMBER)
+            continue;
+        if (!host_serves(h))
+            return false;
+        const ring *r = host_ring(h);
+        const uuid *version = &r->endpoints[r->local].schema_version;
+        first = first ? first : version;
+        if (!uuid_eq(*first, *version))
+            return false;
+    }
+    return true;
+}
+
+bool world_members_are_up(world *w)
+{
+    EACH_HOST (w, h) {
+        if (h->role != HOST_MEMBER)
+            continue;
+        const ring *r = host_serves(h) ? host_ring(h) : NULL;
+        if (!r || r->n_endpoints != world_count_members(w, DCS))
+            return false;
+        for (const endpoint *e = r->endpoints; e < r->endpoints + r->n_endpoints; e++)
+            if (!e->alive || e->status != ENDPOINT_NORMAL)
+                return false;
+    }
+    return true;
+}
