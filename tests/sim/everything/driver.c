@@ -148,8 +148,10 @@ static query_outcome co_fn judge_error(world *w, const sim_query *q, const char 
     int code = q->error.code;
     bool disk_has_failed = report_has_circumstance(w->report, "disk-error") ||
                            report_has_circumstance(w->report, "corruption");
+    /* A node that skips the bootstrap serves before it has the schema. */
+    bool may_lack_schema = !q->via->member->config->auto_bootstrap && w->losing_data;
     if (code == ERR_PROTOCOL || code == ERR_SYNTAX || (code == ERR_SERVER && !disk_has_failed) ||
-        (is_refusal(code) && !q->may_be_invalid))
+        (is_refusal(code) && !q->may_be_invalid && !may_lack_schema))
         world_fail(w, "bad-answer", "%s answers \"%s\" to %s", q->via->name, q->error.text, text);
     return is_refusal(code) || code == ERR_UNAVAILABLE || code == ERR_REFUSED ||
                    strstr(q->error.text, "was not applied")

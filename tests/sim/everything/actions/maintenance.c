@@ -190,8 +190,12 @@ static void co_fn corrupt(step *s)
     world_sleep(w, dice_duration(&s->dice, 8 * SECOND, 64 * SECOND));
     space_begin_disturbance(w, k, true);
     step_say(s, "scrub of %s on %s, and a repair", k->name, h->name);
-    while (!nodetool_run(h, "scrub?keyspace=%s", k->name))
+    while (!nodetool_run(h, "scrub?keyspace=%s", k->name)) {
+        if (host_serves(h)) /* a file that no longer opens is given up after a restart */
+            sim_member_stop(h->member);
         world_sleep(w, 3 * SECOND);
+        AWAIT(w, host_serves(h));
+    }
     w->lost_us = w->scrubbed_us = world_now(w);
     space_end_disturbance(w, k);
     space_repair(w, k);

@@ -94,6 +94,7 @@ static void co_fn join_without_streaming(step *s)
     topology_join(s, h);
     h->reserved = true;
     w->lost_us = world_now(w);
+    AWAIT(w, world_schema_agrees(w));
     maintenance_rebuild(s, h, "");
     maintenance_run_everywhere(s, "cleanup");
     h->reserved = false;
