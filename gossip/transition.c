@@ -95,6 +95,7 @@ bool transition_acceptor_vote(transition_acceptor *b, const transition_vote *v)
     if (v->known.epoch < b->known.epoch || v->value.epoch != b->known.epoch + 1 ||
         transition_ballot_cmp(&v->ballot, &b->promised) < 0)
         return false;
+    must(b->known.epoch == v->known.epoch); /* both mean the same Paxos instance */
     b->promised = v->ballot;
     if (v->accept) {
         b->accepted = v->ballot;

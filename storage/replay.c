@@ -11,6 +11,7 @@
 
 #include <stdlib.h>
 
+#include "runtime/rare_path.h"
 #include "storage/files/manifest.h"
 #include "storage/flush/pressure.h"
 #include "storage/log/archive.h"
@@ -54,8 +55,10 @@ static int replay_mutation(log_replay *p, unsigned lane, const record *rec, cons
     mutation m;
     const manifest_table *saved = map_get(&p->saved, uuid_bytes(&l->table));
     if (uuid_eq(l->table, restore_truncations) ||
-        (saved && manifest_covers(saved, rec->stream, rec->segment, rec->end)))
+        (saved && manifest_covers(saved, rec->stream, rec->segment, rec->end))) {
+        REACHED("replay skips a mutation that was flushed");
         return 0;
+    }
     arena_reset(room);
     int r = mutation_decode(l->mutation, room, &m, err);
     if (r < 0)

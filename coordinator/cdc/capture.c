@@ -7,6 +7,7 @@
 #include "model/cdc/changes.h"
 #include "model/cdc/log_row.h"
 #include "model/cdc/streams.h"
+#include "runtime/rare_path.h"
 
 enum { REWRITES_MAX = 3, MEMORY_PER_MUTATION_BYTE = 16 };
 
@@ -142,6 +143,7 @@ static bool is_late(const write_request *log, int64_t now_us)
 /* Unavailable would tell the client that nothing was written. */
 static int unconfirmed(request *rq, const write_request *log)
 {
+    REACHED("a change cannot be confirmed in the CDC log");
     rq->err->write_type = write_kind_name(log->kind);
     return coordinator_timeout(rq->err, ERR_WRITE_TIMEOUT, &(answer_count){log->cl, 0, 1, 0});
 }
@@ -160,6 +162,7 @@ int co_fn capture_confirm(coordinator *c, request *rq, const write_request *log)
     for (unsigned i = 0; r == 0 && is_late(&last, env_now_us(rq->env)); i++) {
         if (i == REWRITES_MAX)
             return unconfirmed(rq, log);
+        REACHED("a late change is written to the CDC log again");
         const mutation **later = arena_array(rq->arena, const mutation *, log->n);
         for (size_t k = 0; k < log->n; k++)
             later[k] = log_postpone(log->mutations[k], env_now_us(rq->env), rq->arena);

@@ -13,6 +13,7 @@
 #include "coordinator/derived/view/views.h"
 #include "coordinator/replicas/replica.h"
 #include "model/read/repair.h"
+#include "runtime/rare_path.h"
 #include "storage/storage.h"
 
 enum {
@@ -159,7 +160,9 @@ static int co_fn build_rows(building *b, request *rq, const table *t, const deri
                         .with_static = true,
                         .limit = UINT32_MAX,
                         .partition_limit = UINT32_MAX,
-                        .max_bytes = PAGE_BYTES,
+                        .max_bytes = SURPRISE("an index or a view is built from a small page")
+                                         ? SURPRISE_BYTES
+                                         : PAGE_BYTES,
                         .now_s = env_now_us(rq->env) / 1000000,
                         .resume_key = b->key.n ? buf_view(&b->key) : BYTES_NULL,
                         .resume_clustering = b->inside ? buf_view(&b->clustering) : BYTES_NULL};

@@ -14,6 +14,7 @@
 #include "coordinator/replicas/replica.h"
 #include "coordinator/replicas/truncations.h"
 #include "coordinator/write/write.h"
+#include "runtime/rare_path.h"
 
 enum {
     RETRY_US = 2000000,
@@ -74,11 +75,14 @@ static bool is_obsolete(const delivery *d, const table *t, const hint *h)
 static void route_mutation(delivery *d, const hint *h, const mutation *m)
 {
     const table *t = schema_table_by_id(d->schema, &m->table);
-    if (is_obsolete(d, t, h))
+    if (is_obsolete(d, t, h)) {
+        REACHED("an obsolete hint is dropped");
         return;
+    }
     if (is_replica(d, t->in, m->key)) {
         vec_push(&d->own, m);
     } else {
+        REACHED("a hint goes to the current replicas instead of its target");
         vec_push(&d->others, m);
         vec_push(&d->in, t->in);
     }
@@ -191,6 +195,8 @@ static int co_fn deliver_block(delivery *d, err_info *err)
     int r = hint_store_next(h->store, &d->to->host, &a, &b, err);
     if (r > 0) {
         r = delivery_send_block(d, rq, &b);
+        if (r == 0 && SURPRISE("a block of hints is delivered twice"))
+            r = err_set(err, ERR_TIMEOUT, "the acknowledgment was lost");
         if (r == 0)
             hint_store_delivered(h->store, &d->to->host, &b);
         d->to->progress.done_bytes += r == 0 ? b.end - b.begin : 0;
@@ -256,6 +262,8 @@ static void co_fn deliver_all(void *arg)
     vec_done(&d.own);
     vec_done(&d.others);
     vec_done(&d.in);
+    if (r < 0)
+        REACHED("a delivery of hints is interrupted");
     to->failing = r < 0;
     to->not_before = r < 0 ? env_mono_us(h->home) + RETRY_US : 0;
     to->busy = false;
@@ -328,7 +336,7 @@ static void co_fn hints_loop(void *arg)
     hints *h = arg;
     bool logged = false;
     while (!h->stopping) {
-        if (env_mono_us(h->home) >= h->flush_at) {
+        if (env_mono_us(h->home) >= h->flush_at || SURPRISE("hints are flushed early")) {
             err_info err;
             int r = hints_flush_here(h, &err);
             if (r < 0 && !logged)

@@ -1,4 +1,5 @@
 /* Lightweight transactions: read, check the conditions and write, atomically for one partition. */
+#include "base/must.h"
 #include "coordinator/cdc/capture.h"
 #include "coordinator/cluster/versions.h"
 #include "coordinator/paxos/group.h"
@@ -12,6 +13,7 @@
 #include "coordinator/request/rmw.h"
 #include "coordinator/request/stats.h"
 #include "coordinator/write/write.h"
+#include "runtime/rare_path.h"
 
 enum {
     /* A ballot is advanced past the data's timestamps by at most this much, because ballots never
@@ -123,7 +125,8 @@ static size_t co_fn decide_group(proposer *x, cas_group *g, read_result *rows, c
         }
         all[n++] = m;
         int64_t last_us = mutation_timestamps(m).max;
-        if (last_us == INT64_MAX || a->used > GROUP_ARENA_BYTES)
+        if (last_us == INT64_MAX || a->used > GROUP_ARENA_BYTES ||
+            SURPRISE("a group of conditional writes is cut short"))
             group_shorten(g, i + 1);
         if (i + 1 < g->n) {
             after_us = last_us < after_us ? after_us : last_us + 1;
@@ -136,6 +139,9 @@ static size_t co_fn decide_group(proposer *x, cas_group *g, read_result *rows, c
 /* Proposes the members' mutations as one. The CDC log has the change of each. */
 static int co_fn propose_group(proposer *x, cas_group *g, const mutation **all, size_t n)
 {
+    must(ballot_is_none(x->uncertain_ballot)); /* or both proposals could be applied */
+    if (n > 1)
+        REACHED("one proposal carries several conditional writes");
     const mutation *both[2] = {n == 1 ? all[0] : mutation_merge(all, n, x->rq->arena)};
     consistency commit = g->members[0]->q->commit;
     if (schema_may_capture(current_schema(x->c, x->rq->env), &x->table->id)) {
@@ -163,6 +169,7 @@ static int co_fn decide_and_write(proposer *x, cas_group *g)
     int64_t ballot_us = uuid_unix_us(x->ballot), newest = newest_in(rows);
     if (newest >= ballot_us && newest < ballot_us + BALLOT_AHEAD_MAX_US &&
         env_mono_us(x->rq->env) < x->until_us) {
+        REACHED("a ballot is raised above the timestamps of the data");
         x->min_ballot_us = newest + 1;
         return PAXOS_RETRY;
     }

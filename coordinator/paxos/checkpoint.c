@@ -7,6 +7,7 @@
 #include "coordinator/cluster/local_state.h"
 #include "coordinator/cluster/versions.h"
 #include "coordinator/paxos/uncommitted.h"
+#include "runtime/rare_path.h"
 
 #define KEY BYTES_LIT("paxos_checkpoint")
 
@@ -62,6 +63,7 @@ const mutation *paxos_checkpoint_void(coordinator *c, const request *rq, uuid ba
     int64_t horizon_us = c->paxos_checkpoint->horizon_us;
     if (uuid_unix_us(ballot) >= horizon_us)
         return NULL;
+    REACHED("an old ballot voids the Paxos checkpoint");
     mutation *m = arena_new(rq->arena, mutation);
     *m = local_state_mutation(current_schema(c, rq->env), KEY, BYTES_NULL, horizon_us, rq->arena);
     return m;

@@ -6,6 +6,7 @@
 #include "base/alloc.h"
 #include "base/must.h"
 #include "coordinator/replicas/key_lock.h"
+#include "runtime/rare_path.h"
 
 enum {
     QUEUES = 64,    /* of each worker, by the partition's hash */
@@ -91,7 +92,8 @@ cas_group group_form(coordinator *c, cas_member *leader)
 {
     arena *a = leader->rq->arena;
     list *queue = queue_of(c, leader);
-    bool alone = list_empty(queue) || !can_share_round(leader);
+    bool alone = list_empty(queue) || !can_share_round(leader) ||
+                 SURPRISE("waiting conditional writes are not grouped");
     cas_group g = {1, arena_array(a, cas_member *, alone ? 1 : GROUP_MAX), leader->q->command};
     g.members[0] = leader;
     for (list *l = queue->next; !alone && l != queue && g.n < GROUP_MAX;) {
@@ -100,6 +102,7 @@ cas_group group_form(coordinator *c, cas_member *leader)
         if (!are_compatible(leader->q, m->q))
             continue;
         list_remove(&m->link);
+        must(m->state == MEMBER_WAITING);
         m->state = MEMBER_TAKEN;
         g.members[g.n++] = m;
     }
@@ -128,6 +131,7 @@ void group_end(cas_group *g, int result)
         group_shorten(g, 1);
     for (unsigned i = 0; i < g->n; i++) {
         cas_member *m = g->members[i];
+        must(i == 0 || m->state == MEMBER_TAKEN); /* it has not run in another group */
         if (result < 0 && i > 0)
             *m->rq->err = *why;
         m->result = result < 0 ? result : m->result;

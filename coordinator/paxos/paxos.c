@@ -11,6 +11,7 @@
 #include "coordinator/request/rmw.h"
 #include "coordinator/request/stats.h"
 #include "model/cdc/streams.h"
+#include "runtime/rare_path.h"
 #include "runtime/trace.h"
 
 /* ---- decisions ---- */
@@ -188,6 +189,7 @@ int co_fn paxos_write_others(proposer *x, bytes others, consistency cl)
  * which may be large, at the same time. */
 static int co_fn settle_home(const proposer *x, const proposal_content *lock)
 {
+    must(!x->leaves_locks); /* recovery does not recurse */
     key_stripe *held;
     uint64_t hash = key_lock_hash(&lock->home_table, lock->home_key);
     if (key_lock_take(rmw_recovery_locks(x->c), x->rq->env, hash, x->until_us, &held) < 0)
@@ -202,9 +204,12 @@ static int co_fn settle_home(const proposer *x, const proposal_content *lock)
                      .leaves_locks = true};
     int r = find_table(x, s, &lock->home_table, &home.table);
     while (r == PAXOS_RETRY && home.table) {
+        REACHED("the home partition of a lock is settled");
         r = proposer_prepare(&home, NULL, NULL);
-        if (r == PAXOS_PREPARED && ballot_after(lock->home_ballot, home.last.ballot))
+        if (r == PAXOS_PREPARED && ballot_after(lock->home_ballot, home.last.ballot)) {
+            REACHED("recovery aborts an undecided transaction");
             r = proposer_propose(&home, NULL, 0, CL_QUORUM);
+        }
     }
     proposer_done(&home);
     key_lock_give(x->rq->env, held);
@@ -220,6 +225,8 @@ static int co_fn fulfill_role(proposer *x, const proposal_content *content)
     TRACE(x->rq, "Recovering an interrupted transaction");
     request_stats_count_transaction(x->c, x->rq->env, TRANSACTION_RECOVERED);
     turn_note_contention(x); /* its coordinator may only be slow */
+    if (content->role == ROLE_DECISION)
+        REACHED("recovery completes a decided transaction");
     return content->role == ROLE_LOCK ? settle_home(x, content)
                                       : paxos_write_others(x, content->others, CL_QUORUM);
 }
@@ -234,12 +241,15 @@ static int co_fn finish_open(proposer *x, const quorum_state *o)
         proposal_after(&o->committed, x->ballot, o->accepted.origin, o->accepted.mutations);
     proposal_content content = proposal_content_of(&p);
     TRACE(x->rq, "Finishing incomplete paxos round");
+    REACHED("a proposer completes a proposal in progress");
     round responses;
     int r = propose(x, &p, &responses);
     if (r == 0)
         return proposer_back_off(x, &responses);
-    if (r > 0 && content.role == ROLE_LOCK && x->leaves_locks)
+    if (r > 0 && content.role == ROLE_LOCK && x->leaves_locks) {
+        REACHED("a home partition holds the lock of another transaction");
         return PAXOS_DECIDED;
+    }
     if (r > 0)
         r = fulfill_role(x, &content);
     if (r == 0)
@@ -257,7 +267,7 @@ static int take_rows(proposer *x, const read_command *cmd, const round *response
     *ret = NULL;
     for (unsigned i = 1; i < responses->n; i++)
         alike &= bytes_eq(responses->answers[i].result, first);
-    if (!alike)
+    if (!alike || SURPRISE("the rows that come with the promises are read again"))
         return PAXOS_PREPARED;
     read_result *rows = arena_new(x->rq->arena, read_result);
     int r = read_result_decode(first, x->rq->arena, rows, x->rq->err);
@@ -284,6 +294,7 @@ static known_fate co_fn fate_of_uncertain(const proposer *x, const quorum_state 
         !ballot_after(o->committed.ballot, x->uncertain_ballot))
         return is_own(x, &o->committed) ? FATE_DECIDED : FATE_NOT_DECIDED;
     known_fate fate = proposal_tells(&o->committed, x->uncertain_ballot, x->origin);
+    REACHED("a later commit has overtaken an uncertain proposal");
     return fate == FATE_UNKNOWN && x->plan.local ? commit_watch_await(&x->watch, x->rq->env) : fate;
 }
 
@@ -293,6 +304,8 @@ static int co_fn handle_promises(proposer *x, const round *responses)
     must(round_has_quorum(x, responses));
     quorum_state o = merge_states(responses);
     known_fate fate = fate_of_uncertain(x, &o);
+    if (fate == FATE_DECIDED)
+        REACHED("a proposer learns that its proposal was decided");
     if (fate != FATE_NOT_DECIDED)
         return fate == FATE_DECIDED ? PAXOS_DECIDED : proposer_timeout(x, 0);
     if (is_open(&o))
@@ -303,6 +316,8 @@ static int co_fn handle_promises(proposer *x, const round *responses)
         watch_ballot(x);
     }
     x->last = o.committed;
+    if (o.behind)
+        REACHED("a proposer repeats a commit that a replica has missed");
     int r = o.behind ? commit_to_quorum(x, &o.committed) : 0;
     return r < 0 ? r : PAXOS_PREPARED;
 }
@@ -375,7 +390,8 @@ int co_fn proposer_decide(proposer *x, const proposal_content *content, consiste
                           bool *ret_held_back)
 {
     round responses;
-    if (proposer_is_outdated(x))
+    SURPRISE_DELAY("a proposer is slow to propose", x->rq->env, 50000);
+    if (proposer_is_outdated(x) || SURPRISE("a proposer prepares again instead of proposing"))
         return PAXOS_RETRY;
     bytes encoded = proposal_content_encode(content, x->rq->arena);
     bool is_empty = encoded.n == 1;
@@ -386,7 +402,8 @@ int co_fn proposer_decide(proposer *x, const proposal_content *content, consiste
     if (r <= 0)
         return r < 0 ? r : proposer_back_off(x, &responses);
     x->decided = p;
-    *ret_held_back = round_satisfies_commit(x, &responses, cl);
+    *ret_held_back =
+        round_satisfies_commit(x, &responses, cl) && !SURPRISE("a proposer waits for its commit");
     return PAXOS_DECIDED;
 }
 
@@ -399,12 +416,15 @@ int co_fn proposer_propose(proposer *x, const mutation *const *ms, size_t n, con
         r = proposer_decide(x, &plain, cl, &held_back);
     if (r != PAXOS_DECIDED)
         return r;
+    SURPRISE_DELAY("a proposer is slow to commit", x->rq->env, 200000);
     r = commit(x, &x->decided, held_back ? CL_ANY : cl, held_back);
     return r < 0 ? r : PAXOS_DECIDED;
 }
 
 int co_fn proposer_withdraw(proposer *x)
 {
+    must(!ballot_is_none(x->uncertain_ballot));
+    REACHED("a proposer withdraws an uncertain proposal");
     int r = proposer_propose(x, NULL, 0, paxos_quorum(x->serial));
     if (r == PAXOS_DECIDED)
         x->uncertain_ballot = (uuid){0};
@@ -428,8 +448,11 @@ static int co_fn finish_here(proposer *x, const open_proposal *p)
     int r = proposer_prepare(x, NULL, NULL);
     if (r != PAXOS_PREPARED)
         return r;
-    if (ballot_after(p->ballot, x->last.ballot)) /* not decided: supersede it */
+    if (ballot_after(p->ballot, x->last.ballot)) { /* not decided: supersede it */
+        REACHED("a replica supersedes an abandoned proposal");
         return proposer_propose(x, NULL, 0, paxos_quorum(x->serial));
+    }
+    REACHED("a replica applies a commit that it has missed");
     r = commit_here(x);
     return r < 0 ? r : PAXOS_DECIDED;
 }

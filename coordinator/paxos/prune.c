@@ -9,6 +9,7 @@
 #include "coordinator/paxos/acceptor.h"
 #include "coordinator/paxos/checkpoint.h"
 #include "coordinator/write/write.h"
+#include "runtime/rare_path.h"
 
 enum {
     QUEUE_BYTES = 4 << 20,
@@ -52,7 +53,8 @@ void pruner_queue(coordinator *c, bytes prunes)
 {
     pruner *p = c->pruner;
     pthread_mutex_lock(&p->lock);
-    if (prunes.n && p->queue.n < QUEUE_BYTES)
+    if (prunes.n && p->queue.n < QUEUE_BYTES &&
+        !SURPRISE("a commit is left for the sweep to prune"))
         buf_bytes(&p->queue, prunes);
     pthread_mutex_unlock(&p->lock);
 }

@@ -7,6 +7,7 @@
 #include "coordinator/replicas/gather.h"
 #include "coordinator/replicas/traffic.h"
 #include "coordinator/request/rmw.h"
+#include "runtime/rare_path.h"
 
 enum { PAUSE_US = 100000, RETRIES_WITHOUT_PAUSE = 4, SMALL_BYTES = 1024 };
 
@@ -101,6 +102,7 @@ int co_fn proposer_back_off(proposer *x, const round *responses)
     proposer_note_contention(x);
     if (x->caller_backs_off)
         return PAXOS_PREEMPTED;
+    REACHED("a proposer backs off after contention");
     uint64_t pause_us = env_random(e) % longest_pause_us(x);
     turn_await(x);
     if (!x->turn.held || x->retries > RETRIES_WITHOUT_PAUSE)
@@ -226,7 +228,8 @@ int co_fn proposer_ask(proposer *x, verb v, const paxos_body *b, round *out)
                    .answers = arena_array(x->rq->arena, paxos_answer, n)};
     for (unsigned i = n; i-- > 0;) /* this node last, so that the others work meanwhile */
         gather_ask(g, order[i], v, question);
-    int r = collect(x, g, b->proposal.ballot, out);
+    int r = SURPRISE("a Paxos round times out early") ? fail_no_quorum(x, g, out)
+                                                      : collect(x, g, b->proposal.ballot, out);
     gather_leave(g);
     return r;
 }

@@ -10,6 +10,7 @@
 #include "coordinator/replicas/gather.h"
 #include "coordinator/replicas/replica.h"
 #include "coordinator/replicas/truncations.h"
+#include "runtime/rare_path.h"
 #include "storage/maintenance/maintenance.h"
 
 enum {
@@ -140,6 +141,7 @@ static bool co_fn repeat_commit(inquiry *q)
     int64_t age_us = env_now_us(x->rq->env) - uuid_unix_us(x->decided.ballot);
     if (age_us / 1000000 >= x->table->options.gc_grace_s || proposer_build_commit(x, &w) < 0)
         return false;
+    REACHED("a sweep repeats a commit");
     mutations_encode(w.mutations, w.n, &body);
     gather *g = ask(q, q->lacking, q->n_lacking, VERB_MUTATION, &body);
     bool applied = g->answered == g->n;
@@ -193,6 +195,7 @@ static void co_fn sweep_row(void *arg, unsigned i)
         return;
     const table *t = schema_table_by_id(x->schema, &s->table);
     if (!t && storage_was_dropped(c->storage, &s->table)) {
+        REACHED("a sweep deletes the Paxos state of a dropped table");
         add_removal(x, s, paxos_delete_row(c, x->rq, s->key, s->row));
         return;
     }

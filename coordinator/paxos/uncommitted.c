@@ -8,6 +8,7 @@
 #include "coordinator/cluster/versions.h"
 #include "coordinator/hooks.h"
 #include "model/paxos.h"
+#include "runtime/rare_path.h"
 #include "runtime/trace.h"
 
 enum {
@@ -320,8 +321,11 @@ static void co_fn resolve_one(void *arg, unsigned i)
         await_end(x->c->uncommitted, e, p, next);
         return;
     }
+    if (SURPRISE("a replica completes a proposal without waiting for its commit"))
+        next = p->since_us;
     while (await_end(x->c->uncommitted, e, p, next < x->deadline ? next : x->deadline) < 0) {
         if (env_mono_us(e) >= x->deadline) {
+            REACHED("an open proposal cannot be completed in time");
             x->timed_out++;
             return;
         }

@@ -3,6 +3,7 @@
  * to be needed are read side by side. */
 #include "base/must.h"
 #include "coordinator/read/read.h"
+#include "runtime/rare_path.h"
 #include "runtime/trace.h"
 
 typedef struct piece {
@@ -190,7 +191,9 @@ static bool range_is_full(const range_read *x)
 static bool range_is_large(const range_read *x)
 {
     uint64_t most = x->q->command->max_bytes;
-    return most && x->out->n_partitions && x->rq->arena->used - x->used_before >= 2 * most;
+    return most && x->out->n_partitions &&
+           (x->rq->arena->used - x->used_before >= 2 * most ||
+            SURPRISE("a scan returns before it has read all token ranges"));
 }
 
 /* As many as the rows found so far let expect to be needed; at first one, then a few. */
@@ -217,6 +220,7 @@ static int co_fn piece_take(range_read *x, unsigned i)
     piece *p = &x->pieces[i];
     uint32_t limit = x->q->command->limit, left = limit - x->out->live_rows;
     if (i < x->failed_at && limit != UINT32_MAX && p->result->live_rows > left) {
+        REACHED("a token range is read again with a lower limit");
         p->command.limit = left;
         piece_read(x, i);
     }

@@ -6,6 +6,7 @@
 #include "coordinator/paxos/paxos.h"
 #include "coordinator/replicas/replica.h"
 #include "coordinator/request/stats.h"
+#include "runtime/rare_path.h"
 
 /* Why a read must be repeated. */
 enum { NO_MEMORY = 1, RING_CHANGED };
@@ -46,8 +47,10 @@ static int co_fn read_of_others(coordinator *c, request *rq, const read_request 
     unsigned refusals = rq->account ? rq->account->refusals : 0;
     uint64_t epoch = current_ring(c, rq->env)->change.epoch;
     int r = x ? read_replicated(c, rq, x, ret) : read_ring_range(c, rq, q, ret);
-    if (r == 0 && ring_changed_since(c, rq->env, epoch))
+    if (r == 0 && ring_changed_since(c, rq->env, epoch)) {
+        REACHED("a read is repeated because the ring has changed");
         return RING_CHANGED;
+    }
     if (r == 0)
         (*ret)->took_ns = env_tick_ns(rq->env) - start_ns;
     return r < 0 && rq->account && rq->account->refusals != refusals ? NO_MEMORY : r;
@@ -120,6 +123,7 @@ static int co_fn read_wider(coordinator *c, request *rq, const read_request *q, 
     int r = 0;
     for (uint32_t extra = WIDENING; r == 0 && extra <= WIDER_MAX && is_short(*ret);
          extra *= WIDENING) {
+        REACHED("a short read is repeated with wider limits");
         wide.limit = widen(asked->limit, extra);
         wide.partition_limit = widen(asked->partition_limit, extra);
         r = read_settled(c, rq, &(read_request){q->keyspace, &wide, q->cl}, ret);

@@ -17,6 +17,7 @@
 #include "coordinator/replicas/replica.h"
 #include "coordinator/request/stats.h"
 #include "model/read/repair.h"
+#include "runtime/rare_path.h"
 #include "runtime/trace.h"
 
 typedef struct read_answer {
@@ -276,6 +277,7 @@ static void repair_one(reading *x, gather *g, const read_answer *a, const read_r
     if (!ms.n)
         return;
     mutations_encode(mutations_list(&ms, x->rq->arena), ms.n, &body);
+    REACHED("a read repairs a replica");
     gather_ask(g, a->endpoint, VERB_READ_REPAIR, gather_keep(g, &body));
 }
 
@@ -381,6 +383,8 @@ static int co_fn read_from_replicas(reading *x)
     int64_t wait = (left < usual ? left : usual) / 20;
     if (c->key.p)
         wait = speculation_wait_us(x->c, e, &c->table, wait);
+    if (SURPRISE("a read speculates at once"))
+        wait = 1;
     x->answers = arena_array(x->rq->arena, read_answer, x->n_order + 1);
     ask_first(x, wait ? first : first + 1);
     int r = reading_collect(x, wait ? now + wait : deadline);
@@ -394,7 +398,7 @@ static int co_fn read_and_compare(reading *x, read_result **ret)
     int r = read_from_replicas(x);
     if (r < 0)
         return r;
-    if (x->n_answers > 1 && !all_agree(x))
+    if (x->n_answers > 1 && (!all_agree(x) || SURPRISE("equal responses are reconciled")))
         return reading_reconcile(x, ret);
     *ret = first_data(x);
     if (x->n_answers > 1)
@@ -424,6 +428,7 @@ static bool prepare_again(reading *x, int64_t deadline)
     if (x->last && !choose_order(x, true))
         return false;
     TRACE(x->rq, "Read repair failed: retrying with other replicas");
+    REACHED("a read starts again without a replica that it cannot repair");
     x->again = false;
     x->n_answers = x->failures = 0;
     *x->rq->err = (err_info){0};

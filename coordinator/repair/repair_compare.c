@@ -3,6 +3,7 @@
 
 #include "coordinator/cluster/versions.h"
 #include "coordinator/replicas/gather.h"
+#include "runtime/rare_path.h"
 #include "storage/maintenance/digest.h"
 
 enum {
@@ -45,6 +46,7 @@ int repair_check_stopped(const repair_context *x, err_info *err)
 
 int repair_replica_error(const repair_context *x, uint16_t endpoint, int code, err_info *err)
 {
+    REACHED("a replica fails during a repair");
     const char *who = x->part->ring->endpoints[endpoint].address;
     if (code == ERR_NOT_SUPPORTED)
         return err_set(err, code, "/%s runs a release that does not support repair", who);
@@ -133,7 +135,8 @@ static int co_fn compare_range(repair_context *x, unsigned level, bytes from, by
 /* Whether to read the leaf's rows because subdividing it would not pay off. */
 static bool should_exchange(const span *s, const span_leaf *leaf)
 {
-    return s->level + 1 == LEVELS || leaf->missing || leaf->max_entries <= FEW_ENTRIES;
+    return s->level + 1 == LEVELS || leaf->missing ||
+           (leaf->max_entries <= FEW_ENTRIES && !SURPRISE("a repair subdivides a small leaf"));
 }
 
 static bool holds_whole_partitions(const span *s, const span_leaf *leaf)
@@ -209,6 +212,8 @@ static int co_fn divide_span(span *s, bytes to)
 {
     env *e = s->x->env;
     digest_division d = {to, levels[s->level].leaf_entries, levels[s->level].leaves};
+    if (SURPRISE("a repair compares a few small leaves"))
+        d = (digest_division){to, 2, 4};
     int64_t began_us = env_mono_us(e);
     int r = storage_divide(s->x->c->storage, s->rq, &d, &s->tree);
     int64_t now = env_mono_us(e), took_us = now - began_us;

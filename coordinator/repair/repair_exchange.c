@@ -9,6 +9,7 @@
 #include "coordinator/replicas/truncations.h"
 #include "coordinator/stream/stream_internal.h"
 #include "model/read/merkle.h"
+#include "runtime/rare_path.h"
 
 enum { PAGE_BYTES = 256 << 10, PAGE_TIMEOUT_US = 60000000, WRITE_TIMEOUT_US = 30000000 };
 
@@ -34,17 +35,19 @@ static void command_of(exchange *e, bytes from, bytes to, arena *a)
     const repair_part *p = e->x->part;
     partitioner partitioner = p->ring->partitioner;
     bool starts = merkle_is_inside(partitioner, from), ends = merkle_is_inside(partitioner, to);
-    e->command = (read_command){.table = p->table->id,
-                                .partitioner = partitioner,
-                                .with_static = !starts,
-                                .limit = UINT32_MAX,
-                                .partition_limit = UINT32_MAX,
-                                .max_bytes = PAGE_BYTES};
+    e->command = (read_command){
+        .table = p->table->id,
+        .partitioner = partitioner,
+        .with_static = !starts,
+        .limit = UINT32_MAX,
+        .partition_limit = UINT32_MAX,
+        .max_bytes = SURPRISE("a repair exchanges small pages") ? SURPRISE_BYTES : PAGE_BYTES};
     if (!starts && !ends) {
         e->command.from = from;
         e->command.to = to;
         return;
     }
+    REACHED("a repair exchanges a part of a partition");
     bytes key = starts ? from : to;
     size_t n = key_partition_length(partitioner, key) + 1;
     e->slice.start = starts ? bytes_of(from.p + n, from.n - n) : BYTES_EMPTY;

@@ -8,6 +8,7 @@
 #include "coordinator/cluster/versions.h"
 #include "coordinator/replicas/replica.h"
 #include "coordinator/replicas/traffic.h"
+#include "runtime/rare_path.h"
 #include "runtime/trace.h"
 
 enum {
@@ -203,6 +204,8 @@ static void on_reply(message_wait *w, int result, bytes body, const err_info *er
 {
     gather_reply *r = container_of(w, gather_reply, wait);
     (void)err;
+    if (result == 0 && r->of->retry && SURPRISE("the reply to an idempotent request is lost"))
+        result = ERR_CLOSED;
     if (result == 0)
         TRACE(r->of, "Processing response from /%s", address_of(r->of, r->endpoint));
     if (result == 0 && !r->of->left && !has_room_for(r, body))
@@ -377,6 +380,7 @@ bytes gather_keep(gather *g, buf *question)
 static void ask_again(gather *g)
 {
     g->lost = 0;
+    REACHED("a lost request is sent again");
     for (unsigned i = 0; i < g->n; i++)
         if (g->replies[i]->state == REPLY_LOST)
             reply_send(g->replies[i]);

@@ -5,6 +5,7 @@
 #include "coordinator/schema/schema_internal.h"
 #include "model/read/repair.h"
 #include "model/schema/schema_merge.h"
+#include "runtime/rare_path.h"
 
 /* A peer may write only to system_schema this way. */
 static int check_tables(const coordinator *c, request *rq, const schema_body *b)
@@ -24,7 +25,8 @@ static int co_fn apply_change_locked(coordinator *c, request *rq, const schema_u
 {
     mutations rows = {0};
     if (c->schemas->behind || !uuid_eq(u->rows.version, schema_state(c)) ||
-        (u->rows.n && u->timestamp_us <= c->schemas->last_change_us))
+        (u->rows.n && u->timestamp_us <= c->schemas->last_change_us) ||
+        SURPRISE("a schema change is fetched and merged instead of applied"))
         return err_set(rq->err, ERR_SCHEMA_DISAGREEMENT,
                        "the change is based on a different schema version");
     for (size_t i = 0; i < u->rows.n; i++)
@@ -111,6 +113,7 @@ static int co_fn read_both(coordinator *c, request *rq, const schema *s, const s
 
 static void report_conflict(void *arg, const char *conflict)
 {
+    REACHED("concurrent schema changes conflict");
     log_warn(((coordinator *)arg)->home->log, "Concurrent schema changes conflict: %s", conflict);
 }
 
@@ -130,6 +133,7 @@ static int co_fn merge_locked(coordinator *c, request *rq, const schema_body *b,
     schema *ours = coordinator_schema(c, c->home), *theirs = NULL, *merged = NULL;
     partitioner p = c->info->partitioner;
     merge_rows x;
+    REACHED("two schemas are merged");
     c->schemas->merges++;
     int r = read_both(c, rq, ours, b, &x);
     if (r == 0)

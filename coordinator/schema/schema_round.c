@@ -4,6 +4,7 @@
 #include "coordinator/cluster/versions.h"
 #include "coordinator/replicas/gather.h"
 #include "coordinator/schema/schema_internal.h"
+#include "runtime/rare_path.h"
 
 /* A node that is slow must not hold up the statement for long: it merges later. */
 enum {
@@ -128,6 +129,7 @@ static unsigned co_fn take_lock(schema_round *r)
         } else {
             ask_lock(r, (unsigned)leader, false); /* it may grant the lock later */
             leader = next_leader(r, leader);
+            REACHED("a schema change skips the node that grants the lock");
             passed++;
         }
     }
@@ -236,6 +238,7 @@ void co_fn schema_round_push(schema_round *r, const schema_update *u)
 {
     schema_body rows = u->rows;
     buf body = {0};
+    SURPRISE_DELAY("a schema change is slow to reach the other nodes", r->c->home, 500000);
     rows.version = current_schema(r->c, r->c->home)->version;
     gather *g = begin_gather(r);
     schema_update_encode(u, &body);

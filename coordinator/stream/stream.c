@@ -3,6 +3,7 @@
 
 #include "base/must.h"
 #include "coordinator/cluster/versions.h"
+#include "runtime/rare_path.h"
 
 enum {
     PAUSE_US = 500000,               /* before a sender is retried */
@@ -27,6 +28,7 @@ int stream_check_cancelled(const stream_session *x, err_info *err)
         return err_set(err, ERR_CANCELLED, "This node is stopping");
     if (x->goal != STREAM_GAINED || is_streaming_step(current_ring(x->c, x->env), x->change))
         return 0;
+    REACHED("a stream ends because its ring change has ended");
     return err_set(err, ERR_CANCELLED,
                    "The topology change that these ranges were streamed for has ended");
 }
@@ -182,8 +184,10 @@ int streams_load_checkpoint(coordinator *c, bytes checkpoint, err_info *err)
     reader in = reader_of(checkpoint);
     uint64_t change = rd_be64(&in);
     int r = received_decode(rd_take(&in, rd_left(&in)), &c->streams->received, err);
-    if (r == 0)
+    if (r == 0) {
+        REACHED("a node loads the progress of an interrupted stream");
         c->streams->received_for = change;
+    }
     return r;
 }
 
@@ -194,7 +198,8 @@ void co_fn stream_save_progress(stream_session *x, bool now)
     buf b = {0};
     err_info err = {0};
     if (x->received != &s->received || !s->checkpointer.keep ||
-        (!now && at - s->saved_us < CHECKPOINT_PERIOD_US))
+        (!now && at - s->saved_us < CHECKPOINT_PERIOD_US &&
+         !SURPRISE("the progress of a stream is saved early")))
         return;
     s->saved_us = at;
     buf_be64(&b, s->received_for);
@@ -244,6 +249,7 @@ static bool may_retry_local_error(const stream_session *x)
 static void co_fn pause_round(stream_session *x)
 {
     bool local_error = x->result < 0;
+    REACHED("an interrupted stream is retried");
     if (local_error)
         log_task(x->env->log, "stream", LOG_ERROR, "Streaming failed and will be retried: %s",
                  x->why.text);
@@ -261,6 +267,7 @@ static void record_senders_down(stream_session *x)
     int64_t now = env_mono_us(x->env);
     if (!x->all_down_since_us)
         x->all_down_since_us = now;
+    REACHED("all senders of a streamed range are down");
     x->wait_for_down = now - x->all_down_since_us < DOWN_WAIT_US;
     err_set(&x->why, ERR_UNAVAILABLE,
             "replicas that may hold the only copy of some writes are down");

@@ -7,6 +7,7 @@
  */
 #include "coordinator/cluster/versions.h"
 #include "coordinator/stream/stream_internal.h"
+#include "runtime/rare_path.h"
 
 enum {
     PAGE_BYTES = 512 << 10,
@@ -80,6 +81,8 @@ static uint64_t within_limits(const coordinator *c, double seconds, uint64_t mos
 
 uint64_t stream_window_bytes(const coordinator *c, uint64_t left_bytes)
 {
+    if (SURPRISE("a stream window is small"))
+        return SURPRISE_BYTES;
     uint64_t usual = within_limits(c, WINDOW_S, WINDOW_BYTES);
     return usual > left_bytes / WINDOWS_MAX ? usual : left_bytes / WINDOWS_MAX;
 }
@@ -91,6 +94,8 @@ uint32_t stream_wanted_bytes(bool yields)
 
 uint32_t stream_page_bytes(const coordinator *c, const stream_turn *t, uint32_t wanted)
 {
+    if (SURPRISE("a stream page is small"))
+        return SURPRISE_BYTES;
     uint32_t most = stream_wanted_bytes(t->yields);
     uint64_t n = within_limits(c, PAGE_US / 1e6 / STREAM_LANES, wanted < most ? wanted : most);
     return n < PAGE_BYTES_MIN ? PAGE_BYTES_MIN : (uint32_t)n;
@@ -130,6 +135,7 @@ static void co_fn begin_turn(void *arg)
     t->yields = stream_yields(c);
     if (!t->yields)
         return;
+    REACHED("a stream yields to requests");
     co_lock(c->home, &p->turn);
     if (p->next_us > env_mono_us(c->home))
         env_sleep_until(c->home, p->next_us);

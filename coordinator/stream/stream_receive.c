@@ -11,6 +11,7 @@
 #include "coordinator/derived/builder.h"
 #include "coordinator/replicas/truncations.h"
 #include "coordinator/stream/stream_internal.h"
+#include "runtime/rare_path.h"
 #include "storage/maintenance/intake.h"
 #include "storage/storage.h"
 
@@ -79,7 +80,8 @@ static key_ranges ranges_left(const stream_job *j, arena *a)
 /* If a lane is idle, moves the second half of the remaining ranges to a new job. */
 static void split_job(stream_session *x, stream_job *j, arena *a)
 {
-    if (x->busy + x->jobs.n >= STREAM_LANES || j->left_bytes < SPLIT_MIN_BYTES)
+    if (x->busy + x->jobs.n >= STREAM_LANES ||
+        (j->left_bytes < SPLIT_MIN_BYTES && !SURPRISE("a small stream job is split")))
         return;
     bytes middle = key_ranges_middle(ranges_left(j, a), a);
     if (!middle.p)
@@ -184,7 +186,8 @@ static int co_fn choose_method(stream_session *x, stream_job *j, request *rq)
         r = stream_size_decode(response, &size, rq->err);
     if (r < 0)
         return r == ERR_NOT_SUPPORTED ? 0 : r;
-    if (size.has_sections && storage_takes_windows(x->c->storage))
+    if (size.has_sections && storage_takes_windows(x->c->storage) &&
+        !SURPRISE("entries are streamed instead of SSTable sections"))
         j->method = METHOD_SECTIONS;
     record_progress(x, j, 0, size.bytes);
     return 0;
@@ -246,7 +249,8 @@ static int co_fn receive_entries(stream_session *x, stream_job *j, intake *in, r
     record_progress(x, j, page.entries.n, page.left_bytes);
     advance_to(j, page.next);
     split_job(x, j, rq->arena);
-    return intake_bytes(in) < FILE_BYTES ? 0 : publish_received(x, j, in, rq->err);
+    bool full = intake_bytes(in) >= FILE_BYTES || SURPRISE("streamed entries are published early");
+    return full ? publish_received(x, j, in, rq->err) : 0;
 }
 
 static int co_fn receive_sections(stream_session *x, stream_job *j, intake *in, request *rq,
@@ -375,8 +379,10 @@ static void end_job(stream_session *x, stream_job *j)
     job_free(j);
     if (--t->jobs)
         return;
-    if (t->truncated)
+    if (t->truncated) {
+        REACHED("a table is truncated while it is streamed");
         mark_all_received(x, t);
+    }
     if (t->failed)
         return;
     log_info(x->env->log, "Streamed %s.%s: %llu bytes", t->table->keyspace, t->table->name,

@@ -8,6 +8,7 @@
  */
 #include "base/must.h"
 #include "coordinator/stream/stream_internal.h"
+#include "runtime/rare_path.h"
 #include "storage/maintenance/export_window.h"
 
 enum {
@@ -197,7 +198,7 @@ static void co_fn serve_page(void *arg)
     x->result = w->window ? 0 : open_snapshot(x, w);
     if (x->result == 0)
         x->result = read_page(x, w);
-    put_window(w, x->result > 0);
+    put_window(w, x->result > 0 && !SURPRISE("a sender closes a stream window early"));
 }
 
 int co_fn stream_send_sections(void *arg, request *rq, const message *q, buf *reply)

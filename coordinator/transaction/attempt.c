@@ -8,6 +8,7 @@
 #include "coordinator/paxos/targets.h"
 #include "coordinator/replicas/replica.h"
 #include "coordinator/transaction/transaction_internal.h"
+#include "runtime/rare_path.h"
 #include "runtime/trace.h"
 
 enum { AT_ONCE = 64 };
@@ -136,6 +137,7 @@ static int co_fn check_unchanged(transaction *t, participant *p)
     int step = proposer_observe(&p->proposer, NULL, NULL);
     if (step < 0 || (step == PAXOS_PREPARED && uuid_eq(p->proposer.last.ballot, before)))
         return step;
+    REACHED("a partition changes during a transaction without writes");
     if (t->observes)
         return PAXOS_RETRY;
     proposer_note_contention(&p->proposer);
@@ -205,6 +207,7 @@ static int co_fn learn_fate(proposer *home)
 {
     int r = PAXOS_RETRY;
     home->caller_backs_off = false;
+    REACHED("a coordinator must learn the fate of its decision");
     while (r >= 0 && r != PAXOS_DECIDED && !ballot_is_none(home->uncertain_ballot)) {
         r = proposer_prepare(home, NULL, NULL);
         if (r == PAXOS_PREPARED && !ballot_is_none(home->uncertain_ballot))
@@ -213,10 +216,21 @@ static int co_fn learn_fate(proposer *home)
     return r < 0 || r == PAXOS_DECIDED ? r : PAXOS_PREEMPTED;
 }
 
+static bool holds_all_locks(const transaction *t)
+{
+    for (unsigned i = 0; i < t->n; i++)
+        if (t->all[i] != t->home && !t->all[i]->locked)
+            return false;
+    return true;
+}
+
 /* Sets the outcome. After PAXOS_DECIDED the other partitions' mutations are at a quorum. */
 static int co_fn decide(transaction *t, const proposal_content *decision)
 {
     participant *home = t->home;
+    must(holds_all_locks(t));
+    must(uuid_eq(home->proposer.ballot, decision->home_ballot)); /* the one that the locks name */
+    SURPRISE_DELAY("a transaction is slow to decide", t->rq->env, 200000);
     TRACE(t->rq, "Deciding the transaction");
     int r = proposer_decide(&home->proposer, decision, t->q->commit, &home->held_back);
     home->locked = r == PAXOS_DECIDED;
@@ -224,6 +238,7 @@ static int co_fn decide(transaction *t, const proposal_content *decision)
         r = learn_fate(&home->proposer);
     t->outcome = r < 0 ? MAYBE_APPLIED : r == PAXOS_DECIDED ? APPLIED : NOT_APPLIED;
     home->step = r;
+    SURPRISE_DELAY("a decided transaction is slow to write", t->rq->env, 200000);
     if (home->locked && decision->role == ROLE_DECISION)
         r = paxos_write_others(&home->proposer, decision->others, CL_QUORUM);
     return r < 0 ? fail_with(t, home, r) : t->outcome == APPLIED ? PAXOS_DECIDED : PAXOS_RETRY;
@@ -247,6 +262,7 @@ static void add_mutation(commit_list *l, const participant *p, const mutation *m
  * mutations, because the client's consistency level asks for more than a quorum has. */
 static int co_fn commit_all(transaction *t, request *rq, bool waits)
 {
+    must(t->outcome != MAYBE_APPLIED); /* a lock is committed only after its home is settled */
     commit_list l = {arena_array(rq->arena, const mutation *, 2 * (size_t)t->n),
                      arena_array(rq->arena, const keyspace *, 2 * (size_t)t->n)};
     for (unsigned i = 0; i < t->n; i++) {
@@ -276,6 +292,7 @@ static int co_fn commit_all(transaction *t, request *rq, bool waits)
 /* If that fails, the next request that meets a lock releases it. */
 static void co_fn release_locks(transaction *t)
 {
+    must(t->outcome == NOT_APPLIED && !t->home->locked);
     err_info ignored;
     request quiet = *t->rq;
     quiet.err = &ignored;
@@ -299,6 +316,7 @@ static int co_fn capture_mutations(transaction *t, write_request *ret)
 
 static int co_fn apply(transaction *t)
 {
+    must(!t->observes && t->home->mutation);
     bool waits = false;
     write_request log = {0};
     proposal_content decision;
@@ -308,7 +326,7 @@ static int co_fn apply(transaction *t)
     r = take_locks(t, &decision);
     if (r == PAXOS_DECIDED)
         r = decide(t, &decision);
-    if (t->outcome == NOT_APPLIED)
+    if (t->outcome == NOT_APPLIED && !SURPRISE("a failed attempt does not release its locks"))
         release_locks(t);
     if (r != PAXOS_DECIDED)
         return r;
@@ -338,6 +356,7 @@ static void reset(transaction *t)
 
 int co_fn transaction_attempt(transaction *t)
 {
+    must(t->outcome == NOT_APPLIED); /* or it could be applied twice */
     reset(t);
     int r = run_phase(t, participant_begin, PAXOS_PREPARED);
     if (r != PAXOS_PREPARED)

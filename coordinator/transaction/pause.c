@@ -6,6 +6,7 @@
 #include "coordinator/cluster/versions.h"
 #include "coordinator/paxos/uncommitted.h"
 #include "coordinator/replicas/gather.h"
+#include "runtime/rare_path.h"
 
 enum {
     STEP_US = 3000000, /* for a node's own work, so that it reports a failure in time */
@@ -189,8 +190,10 @@ int co_fn transactions_pause(coordinator *c, request *rq, bool all, transaction_
     pause_body b = {PAUSE_BEGIN, p->ticket, p->table, p->whole_keyspace ? PAUSE_WHOLE_KEYSPACE : 0};
     gather *g = ask_peers(c, rq, &b);
     int r = collect(rq, g, act_here(c, rq, &b), all);
-    if (r < 0)
+    if (r < 0) {
+        REACHED("a pause of transactions fails");
         transactions_resume(c, rq, p);
+    }
     return r;
 }
 

@@ -8,6 +8,7 @@
 #include "coordinator/request/stats.h"
 #include "coordinator/transaction/pause.h"
 #include "coordinator/transaction/transaction_internal.h"
+#include "runtime/rare_path.h"
 #include "runtime/trace.h"
 
 enum {
@@ -55,6 +56,7 @@ static void co_fn back_off(transaction *t, int64_t attempt_us)
     env *e = t->rq->env;
     TRACE(t->rq, "Retrying the transaction after a conflict");
     request_stats_count_transaction(t->c, e, TRANSACTION_RETRIED);
+    REACHED("a transaction is retried after a conflict");
     t->retries++;
     if (lacks_turn(t))
         take_turns(t);
@@ -81,8 +83,10 @@ static int co_fn await_pause(transaction *t)
 {
     for (unsigned i = 0; i < t->n; i++)
         turn_release(&t->all[i]->proposer);
-    while (is_paused(t) && now_us(t) < t->until_us)
+    while (is_paused(t) && now_us(t) < t->until_us) {
+        REACHED("a transaction waits for a pause to end");
         env_sleep_us(t->rq->env, POLL_US);
+    }
     return now_us(t) < t->until_us ? 0 : time_out(t);
 }
 

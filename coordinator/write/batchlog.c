@@ -5,6 +5,7 @@
 #include "coordinator/replicas/gather.h"
 #include "coordinator/request/errors.h"
 #include "coordinator/write/batchlog_scan.h"
+#include "runtime/rare_path.h"
 
 enum { COPIES = 2, HAND_OVER_TIMEOUT_US = 60000000, HAND_OVER_RETRY_US = 200000 };
 
@@ -46,6 +47,7 @@ static bytes encode_entry(gather *g, request *rq, const batchlog_entry *e)
 
 static int log_timeout(request *rq, unsigned received, unsigned need)
 {
+    REACHED("too few nodes store a logged batch");
     rq->err->write_type = "BATCH_LOG";
     consistency cl = need > 1 ? CL_TWO : CL_ONE;
     return coordinator_timeout(rq->err, ERR_WRITE_TIMEOUT, &(answer_count){cl, received, need, 0});
@@ -143,6 +145,7 @@ static int co_fn pass_on(coordinator *c, request *rq, batchlog_entry e)
 
 static int co_fn hand_over_entry(batchlog_scan *scan, request *rq, batchlog_entry *e)
 {
+    REACHED("a leaving node hands over a logged batch");
     int r = pass_on(scan->c, rq, *e);
     if (r == 0)
         batchlog_remove(scan->c, rq, e); /* else it is written twice */

@@ -8,6 +8,7 @@
 #include "coordinator/write/batchlog.h"
 #include "coordinator/write/batchlog_scan.h"
 #include "coordinator/write/delivery.h"
+#include "runtime/rare_path.h"
 
 enum {
     ROUND_US = 10000000,
@@ -80,11 +81,15 @@ static bool is_abandoned(const coordinator *c, const batchlog_entry *e)
 static bool co_fn replay(coordinator *c, request *rq, batchlog_entry *e, bool full)
 {
     bool first = !batchlog_is_claimed(e);
-    if (first && !is_abandoned(c, e))
+    if (first && !is_abandoned(c, e) && !SURPRISE("a logged batch is replayed early"))
         return false;
     e->timestamp_us += first;
     if (first && batchlog_put(c, rq, e) < 0)
         return false;
+    if (first)
+        REACHED("a logged batch is replayed");
+    else
+        REACHED("the replay of a logged batch is repeated");
     return write_parts(c, rq, e, !first && !full) && batchlog_remove(c, rq, e) == 0;
 }
 

@@ -2,6 +2,7 @@
 
 #include "coordinator/cluster/versions.h"
 #include "coordinator/replicas/replica.h"
+#include "runtime/rare_path.h"
 
 enum { PAGE_BATCHES = 100, PAGE_BYTES = 1 << 20 };
 
@@ -84,7 +85,8 @@ static int co_fn scan_page(batchlog_scan *scan, request *rq, buf *from)
     log_page page = {scan, .err = rq->err};
     read_command cmd = {.table = log_table(c)->id,
                         .partitioner = c->info->partitioner,
-                        .limit = PAGE_BATCHES,
+                        .limit =
+                            SURPRISE("a page of the batch log has one entry") ? 1 : PAGE_BATCHES,
                         .partition_limit = 1,
                         .max_bytes = PAGE_BYTES,
                         .now_s = env_now_us(rq->env) / 1000000,

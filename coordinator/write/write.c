@@ -13,6 +13,7 @@
 #include "coordinator/request/stats.h"
 #include "coordinator/write/batchlog.h"
 #include "coordinator/write/counter.h"
+#include "runtime/rare_path.h"
 #include "runtime/trace.h"
 
 enum {
@@ -274,6 +275,8 @@ static int co_fn send_and_wait(outgoing *x, bool done_here)
     /* A client's impatience is no reason to store hints. */
     x->replies = gather_new(x->c, x->rq, x->ring,
                             x->rq->has_timeout && x->deadline < usual ? usual : x->deadline);
+    if (SURPRISE("a write times out early"))
+        x->deadline = env_mono_us(x->rq->env);
     x->replies->retry = true;
     x->replies->settled = decided ? hints_add_missed : hint_unless_refused;
     if (x->w->commits)
@@ -328,6 +331,7 @@ static int co_fn send_to_new_ring(outgoing *x)
 {
     int r = 0;
     while (r == 0 && ring_changed_since(x->c, x->rq->env, x->ring->change.epoch)) {
+        REACHED("a write is sent again because the ring has changed");
         x->whole = BYTES_NULL;
         r = plan_again(x) < 0 ? write_overdue(x) : send_and_wait(x, false);
     }
@@ -380,8 +384,10 @@ static int co_fn write_atomic(outgoing *x)
     if (x->w->kind == WRITE_BATCH || !has_same_replicas(x))
         return write_logged(x);
     int r = send_and_wait(x, false);
-    if (r == ERR_WRITE_TIMEOUT)
+    if (r == ERR_WRITE_TIMEOUT) {
+        REACHED("a write with CDC rows enters the batch log after a timeout");
         batchlog_store_here(x->c, x->rq, x->w);
+    }
     return r;
 }
 

@@ -7,6 +7,7 @@
 #include "cql/terms/json_text.h"
 #include "cql/where/partitions.h"
 #include "cql/where/pivot.h"
+#include "runtime/rare_path.h"
 
 #define INTERNAL_PAGE_ROWS 5000 /* aggregates and filters read this much at a time */
 #define SCRIPT_PAGE_ROWS 500    /* the same where users' functions are called */
@@ -35,6 +36,8 @@ static void next_limits(selection *s)
         c->limit = thresholds_read_limit(s, c->limit);
     c->partition_limit = counts_itself(s) ? UINT32_MAX : s->at.partition_limit;
     c->max_bytes = INTERNAL_PAGE_BYTES | READ_END_TOLD;
+    if (!s->at.keys && SURPRISE("replicas answer a scan with a small page"))
+        c->max_bytes = SURPRISE_BYTES | READ_END_TOLD;
 }
 
 /* Counts the keys from the cursor's up to `end` against the table's rate limit, each only once. */
@@ -181,7 +184,9 @@ static bool page_is_large(const selection *s)
     const request *rq = &s->x->rq;
     size_t most = rq->account ? rq->account->budget->request_max / 8 : PAGE_MAX_BYTES;
     bool pages = s->x->query->page_size > 0 && !s->p->aggregate && !s->p->sort_rows;
-    return pages && s->n_rows && rq->arena->used > (most < PAGE_MAX_BYTES ? most : PAGE_MAX_BYTES);
+    return pages && s->n_rows &&
+           (rq->arena->used > (most < PAGE_MAX_BYTES ? most : PAGE_MAX_BYTES) ||
+            SURPRISE("a page for a client ends early"));
 }
 
 static bool reads_on(const selection *s)

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/must.h"
+#include "runtime/rare_path.h"
 #include "server/membership/membership_internal.h"
 #include "server/membership/peer_list.h"
 
@@ -195,6 +196,7 @@ static bool all_absent(membership *m, const ack_round *x)
 
 void acks_inherit_absent(membership *m)
 {
+    must(m->leading);
     const transition *t = &m->acceptor.known;
     const gossip *g = gossiper_state(m->node->gossiper);
     m->n_absent = 0;
@@ -223,6 +225,7 @@ static transition_absent *add_absent(membership *m, const uuid *host)
 
 void acks_mark_missed_ranges(membership *m, const uuid *host)
 {
+    REACHED("a removal goes on without a node that gains ranges");
     transition_absent *a = add_absent(m, host);
     if (a)
         a->must_stream = true;
@@ -251,6 +254,7 @@ bool acks_has_missed_ranges(membership *m, const uuid *host)
 /* A node may miss all records of the change in which it joined, and then learns that here. */
 static void update_absent(membership *m, const ack_round *x)
 {
+    must(!x->lagging && x->n_missing <= TRANSITION_ABSENT_MAX); /* no node is overlooked */
     const transition *t = &m->acceptor.known;
     transition_absent now[TRANSITION_ABSENT_MAX];
     unsigned n = 0;

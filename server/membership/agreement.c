@@ -4,6 +4,7 @@
 
 #include "base/alloc.h"
 #include "base/must.h"
+#include "runtime/rare_path.h"
 #include "server/core/state.h"
 #include "server/listen/listen.h"
 #include "server/membership/auto_cleanup.h"
@@ -15,6 +16,7 @@ enum { TRIES = 40, PAUSE_US = 50000, PAUSE_JITTER_US = 400000 };
 
 static int co_fn save_acceptor(membership *m, const transition_acceptor *b, err_info *err)
 {
+    must(m->acceptor_lock.held);
     buf out = {0};
     transition_acceptor_encode(b, &out);
     int r = state_put(m->node, "transitions", buf_view(&out), err);
@@ -181,6 +183,7 @@ static void co_fn vote_at_home(void *arg)
     v->yes = transition_acceptor_vote(&next, v->vote);
     must(next.known.epoch == m->acceptor.known.epoch); /* only agreement_learn advances it */
     must(transition_ballot_cmp(&next.promised, &m->acceptor.promised) >= 0);
+    must(!v->yes || transition_ballot_cmp(&next.promised, &v->vote->ballot) == 0);
     if (v->yes)
         v->result = save_acceptor(m, &next, v->err);
     if (v->yes && v->result == 0)
@@ -347,8 +350,11 @@ static int co_fn try_once(membership *m, poll *p, const transition *next, err_in
     }
     if (!promised)
         return 1;
-    if (p->best.accepted.round)
+    if (p->best.accepted.round) {
+        REACHED("a proposer adopts an accepted step of a ring change");
         p->vote.value = p->best.value;
+    }
+    SURPRISE_DELAY("a step of a ring change is slow to be accepted", m->node->home, 1000000);
     if (!poll_all(p, true))
         return 1;
     bool own = transition_same_step(&p->vote.value, next);
@@ -389,8 +395,10 @@ int co_fn agreement_propose(membership *m, transition *next, err_info *err)
     next->generation = n->generation;
     set_absent(m, next);
     for (int i = 0; r > 0 && i < TRIES && !membership_is_stopping(m); i++) {
-        if (i)
+        if (i) {
+            REACHED("a vote on a ring change is repeated");
             env_sleep_us(n->home, PAUSE_US + (int64_t)(env_random(n->home) % PAUSE_JITTER_US));
+        }
         p->ring = gossiper_ring(n->gossiper);
         r = try_once(m, p, next, err);
         ring_unref(p->ring);
@@ -401,6 +409,7 @@ int co_fn agreement_propose(membership *m, transition *next, err_info *err)
         r = err_set(err, ERR_CANCELLED, "This node is stopping");
     else if (r > 0)
         r = lacks_majority(p, next, err);
+    must(r < 0 || m->acceptor.known.epoch >= next->epoch); /* saved before it is acted on */
     free(p);
     return r;
 }

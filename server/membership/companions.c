@@ -3,6 +3,7 @@
  * streaming. If it loses a companion before the switch, it cancels the change, and the remaining
  * nodes begin another. */
 #include "base/must.h"
+#include "runtime/rare_path.h"
 #include "server/membership/membership_internal.h"
 
 /* ---- intents ---- */
@@ -175,6 +176,7 @@ int companions_check(membership *m, err_info *err)
         m->companions_up_us = now_us;
     if (!lost && now_us - m->companions_up_us <= m->node->config->ring_delay_ms * 1000)
         return 0;
+    REACHED("a ring change loses one of its nodes");
     log_warn(m->node->home->log,
              "A node that %s in the same topology change has failed; starting again without it",
              transition_verb(t));

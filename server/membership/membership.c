@@ -5,6 +5,7 @@
 
 #include "base/alloc.h"
 #include "base/must.h"
+#include "runtime/rare_path.h"
 #include "server/membership/membership_internal.h"
 
 enum {
@@ -37,14 +38,20 @@ static bool has_reached_step(const transition *t, transition_step step)
  * is too late to cancel. Retries until the node stops, or another node ends the change. */
 static int co_fn advance_to_step(membership *m, uint64_t began, transition_step step, err_info *err)
 {
+    must(m->leading);
+    SURPRISE_DELAY("a ring change is slow to take its next step", m->node->home, 3000000);
     int64_t next_log_us = env_mono_us(m->node->home) + REQUEST_TIMEOUT_US;
     for (;;) {
         transition next = m->acceptor.known;
         if (is_same_change(m, began) && has_reached_step(&next, step))
             return 0;
-        if (!is_same_change(m, began) || !transition_is_active(&next))
+        if (!is_same_change(m, began) || !transition_is_active(&next)) {
+            REACHED("a leader finds that another node has ended its ring change");
             return err_set(err, ERR_CANCELLED, "Another node has ended this topology change");
+        }
         must(step != STEP_STREAMING && (step != STEP_CANCELLED || next.step == STEP_STREAMING));
+        if (step == STEP_CANCELLED)
+            REACHED("a ring change is cancelled");
         next.step = step;
         int r = agreement_propose(m, &next, err);
         if (r == 0 || membership_is_stopping(m))
@@ -88,6 +95,7 @@ static int co_fn complete_change(membership *m, uint64_t began, err_info *err)
 
 int co_fn membership_end_change(membership *m, err_info *err)
 {
+    must(m->leading);
     const transition t = m->acceptor.known;
     int r = t.step == STEP_STREAMING ? advance_to_step(m, t.first_epoch, STEP_CANCELLED, err) : 0;
     if (r == 0 && is_same_change(m, t.first_epoch) && m->acceptor.known.step >= STEP_SWITCHED)
@@ -123,6 +131,7 @@ static const char *host_address(const node *n, const uuid *host, arena *a)
 
 static int refuse(const membership *m, err_info *err)
 {
+    REACHED("a ring change is refused because another is in progress");
     const transition *t = &m->acceptor.known;
     arena a;
     arena_init(&a, 256);
@@ -166,9 +175,12 @@ static int co_fn run_streaming_step(membership *m, transition *t, bool gathers, 
     int r = acks_wait(m, t->epoch, err);
     if (r == 0 && m->acceptor.known.epoch == t->epoch) {
         *t = m->acceptor.known;
-        if (acks_have_new_absent(m))
+        if (acks_have_new_absent(m)) {
+            REACHED("a ring change goes on without an absent node");
             return 1;
+        }
         if (wait_for_old_writes(m, t, gathers) && m->acceptor.known.epoch == t->epoch) {
+            REACHED("a ring change restarts with more nodes");
             t->first_epoch = 0;
             return 1;
         }
@@ -249,6 +261,8 @@ static int co_fn begin(membership *m, const transition *change, transition *ret,
         return r;
     *ret = resumed ? m->acceptor.known : *change;
     ret->step = STEP_STREAMING;
+    if (resumed)
+        REACHED("a restarted leader resumes its ring change");
     if (!resumed)
         companions_add(m, ret);
     r = agreement_propose(m, ret, err);
@@ -292,6 +306,7 @@ static void co_fn follow(membership *m, const transition *change)
     node *n = m->node;
     if (!is_companion(m, change))
         return;
+    REACHED("a node joins or leaves in the change of another");
     statuses_begin(m, change->kind, &n->host_id);
     while (is_companion(m, change) && !membership_is_stopping(m) && !n->cluster->expelled)
         env_sleep_us(n->home, RETRY_US);

@@ -1,8 +1,10 @@
 /* A node that was down while the ring changed may have gained ranges for which it has no rows. Its
  * peers treat it as down until it acknowledges the change (transition.h, absent). Before it does,
  * it pulls the rows of the live replicas with a repair. */
+#include "base/must.h"
 #include "coordinator/repair/repair.h"
 #include "coordinator/stream/stream.h"
+#include "runtime/rare_path.h"
 #include "server/membership/membership_internal.h"
 
 enum { POLL_US = 500000, REPAIR_RETRY_US = 5000000 };
@@ -51,6 +53,7 @@ static void co_fn catch_up(void *arg)
         uint64_t until = now->change.first_epoch - (now->change.step == STEP_STREAMING);
         ring_unref(now);
         log_info(n->home->log, "Streaming the ranges that this node gained while it was down");
+        REACHED("a node fetches the ranges that it gained while it was down");
         r = repair_all(m, &err);
         if (r == 0)
             r = stream_paxos_state(n->coordinator, &err);
@@ -63,6 +66,7 @@ static void co_fn catch_up(void *arg)
                 err.text);
         env_sleep_us(n->home, r < 0 ? REPAIR_RETRY_US : 0);
     }
+    must(m->catching_up);
     m->catching_up = false;
     ring *now = gossiper_ring(n->gossiper);
     membership_see_ring(m, now);

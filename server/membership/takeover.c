@@ -1,6 +1,7 @@
 /* Background work on the records of other nodes: learning them from gossip, and taking over where
  * no leader is left to act. */
 #include "base/must.h"
+#include "runtime/rare_path.h"
 #include "server/membership/membership_internal.h"
 
 enum { LOST_LEADER_POLL_US = 500000 };
@@ -29,6 +30,7 @@ static void co_fn watch_leader(void *arg)
             lost_us = env_mono_us(home);
             grace = grace_us(m);
         } else if (env_mono_us(home) - lost_us >= grace) {
+            REACHED("a node takes over a ring change that has lost its leader");
             log_warn(home->log, "The coordinator of a topology change is gone; ending the change");
             m->leading = true;
             acks_inherit_absent(m);

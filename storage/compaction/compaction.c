@@ -4,6 +4,7 @@
 #include <inttypes.h>
 
 #include "base/log_history.h"
+#include "runtime/rare_path.h"
 #include "storage/compaction/compactor_internal.h"
 #include "storage/core/failure.h"
 #include "storage/files/publish.h"
@@ -63,6 +64,7 @@ static void compaction_tell(compaction *c, int64_t began_us)
 static void compaction_note_failure(compaction *c, int result, const err_info *why)
 {
     storage *s = c->work.storage;
+    REACHED("a compaction fails");
     s->compactor->totals.failed++;
     log_task(s->env->log, "compaction", LOG_ERROR, "%s of %s failed: %s",
              compaction_kind_text(c->plan->kind), c->work.table->directory, why->text);
@@ -96,6 +98,7 @@ static int compaction_rewrite(compaction *c, err_info *err)
         r = file_work_run(&c->work, compaction_step, c, err);
     if (r < 0)
         return r;
+    must(p->expired || (w->started && !w->open && !w->out.writer)); /* all input was rewritten */
     file_change change = {.gone = p->inputs,
                           .n_gone = p->n_inputs,
                           .fresh = w->outputs.p,

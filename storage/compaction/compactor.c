@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 
+#include "runtime/rare_path.h"
 #include "storage/compaction/backlog.h"
 #include "storage/compaction/compactor_internal.h"
 #include "storage/compaction/overlap.h"
@@ -148,6 +149,8 @@ static compaction_params params_within_memory(const chosen *c)
     const storage_options *o = &c->storage->o;
     compaction_params p = c->table->options.compaction;
     uint64_t largest = 1;
+    if (SURPRISE("a compaction starts with few SSTables"))
+        p.min_threshold = 2;
     for (unsigned i = 0; i < c->version->n_sstables; i++) {
         uint64_t partition = sstable_get_stats(c->version->sstables[i])->max_partition_bytes;
         largest = partition > largest ? partition : largest;

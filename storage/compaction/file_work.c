@@ -3,6 +3,7 @@
 
 #include <inttypes.h>
 
+#include "runtime/rare_path.h"
 #include "storage/compaction/compactor_internal.h"
 
 enum { STEP_BYTES = 1 << 20, PAUSE_MIN_US = 1000 };
@@ -114,7 +115,9 @@ typedef struct step_job {
 static void do_step(void *arg)
 {
     step_job *j = arg;
-    j->result = j->step(j->arg, STEP_BYTES, &j->err);
+    uint64_t budget_bytes =
+        SURPRISE("a compaction takes a small step") ? SURPRISE_BYTES : STEP_BYTES;
+    j->result = j->step(j->arg, budget_bytes, &j->err);
 }
 
 int file_work_run(file_work *w, file_work_step *step, void *arg, err_info *err)
@@ -127,6 +130,9 @@ int file_work_run(file_work *w, file_work_step *step, void *arg, err_info *err)
         if (j.result == 1)
             keep_to_limit(w, done - before);
         before = done;
+        bool is_background = w->kind == COMPACTION_NORMAL && !w->table->compaction->lock.held;
+        if (is_background && SURPRISE("a background compaction is stopped"))
+            w->stop = true;
     }
     if (j.result < 0 && err)
         *err = j.err;

@@ -2,6 +2,7 @@
 #include "storage/compaction/rewrite.h"
 
 #include "base/must.h"
+#include "runtime/rare_path.h"
 #include "storage/compaction/backlog.h"
 
 /* ---- life ---- */
@@ -84,6 +85,7 @@ static int64_t gc_before_s(const rewrite *w)
 
 static int64_t purge_before(rewrite *w)
 {
+    must(w->outside && w->open); /* the other files are known only during a step */
     if (!w->purge_known)
         w->purge_before = overlap_min_timestamp(w->outside, buf_view(&w->prefix));
     w->purge_known = true;
@@ -93,8 +95,13 @@ static int64_t purge_before(rewrite *w)
 /* The table remembers the latest tombstone that goes: a replica that was down has missed it. */
 static bool may_go(rewrite *w, deletion d)
 {
-    if (d.local_s >= gc_before_s(w) || d.timestamp >= purge_before(w))
+    if (d.local_s >= gc_before_s(w))
         return false;
+    if (d.timestamp >= purge_before(w)) {
+        REACHED("an old tombstone stays because it may cover data in another file");
+        return false;
+    }
+    REACHED("a tombstone is purged");
     int64_t latest = atomic_load(&w->table->purged_s);
     while (latest < d.local_s &&
            !atomic_compare_exchange_weak(&w->table->purged_s, &latest, d.local_s))
@@ -175,6 +182,7 @@ static int rewrite_take_deletion(rewrite *w, bytes value, err_info *err)
 
 static int rewrite_take_row(rewrite *w, bytes key, bytes value, err_info *err)
 {
+    must(w->kept && w->prelude_written); /* the deletions that cover the row are known */
     size_t n = w->prefix.n;
     row x;
     int r = row_decode(value, &w->room, &x, err);

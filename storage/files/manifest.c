@@ -5,6 +5,7 @@
 
 #include "base/hash.h"
 #include "base/must.h"
+#include "runtime/rare_path.h"
 #include "storage/files/folder.h"
 #include "storage/sstable/sstable.h"
 
@@ -149,6 +150,7 @@ static int manifest_parse(manifest *m, bytes file, err_info *err)
                 return corrupt(m, at, "an edit that this version does not support", err);
             continue;
         }
+        REACHED("the manifest has a torn record");
         uint64_t next = manifest_find_record(file, at);
         if (!next)
             break;
@@ -220,7 +222,8 @@ int manifest_append(manifest *m, bytes edits, bool *ret_doubtful, err_info *err)
     must_be(m, MAGIC);
     must(m->lock && edits.n > 0);
     *ret_doubtful = false;
-    if (m->broken || is_long(m)) { /* nothing is tried again on a file whose write or sync failed */
+    /* nothing is tried again on a file whose write or sync failed */
+    if (m->broken || is_long(m) || SURPRISE("the manifest is rewritten early")) {
         int r = rewrite_manifest(m, err);
         if (r < 0)
             return r;

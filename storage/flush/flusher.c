@@ -6,6 +6,7 @@
 #include <inttypes.h>
 
 #include "base/log_history.h"
+#include "runtime/rare_path.h"
 #include "storage/flush/flush_internal.h"
 #include "storage/log/commitlog.h"
 
@@ -75,12 +76,18 @@ static storage_table *overdue(storage *s)
     return t;
 }
 
+/* Asked when a write wakes the flushers, and again when they choose a table. */
+static bool is_due_early(void)
+{
+    return SURPRISE("a memtable is flushed early");
+}
+
 /* The log's wants and memory's share the time, so that neither waits for all of the other: as long
  * as the last flush for memory took, the log has its turn. */
 static storage_table *next_to_flush(storage *s, bool *ret_for_memory)
 {
     storage_table *t = NULL;
-    bool memory = pressure_is_due(&s->flushing->pressure);
+    bool memory = pressure_is_due(&s->flushing->pressure) || is_due_early();
     bool log_turn = env_mono_us(s->env) < s->flushing->flusher.log_turn_end;
     if ((!memory || log_turn) && s->log && commitlog_is_over(s->log)) {
         uint64_t oldest = commitlog_oldest(s->log);
@@ -106,6 +113,7 @@ static void co_fn flush_one(storage *s, storage_table *t, bool for_memory)
         f->log_turn_end = now + (now - began);
     if (r == 0)
         return;
+    REACHED("a failed flush is retried");
     int64_t pause_s = of->retry_pause_s ? 2 * of->retry_pause_s : 1;
     of->retry_pause_s = pause_s < RETRY_MAX_S ? pause_s : RETRY_MAX_S;
     of->retry_at = now + of->retry_pause_s * 1000000;
@@ -195,6 +203,6 @@ void flusher_request(storage *s, env *e)
 void flusher_check(storage *s, env *e)
 {
     const pressure *p = &s->flushing->pressure;
-    if (pressure_used(p) > p->flush_at && pressure_is_due(p))
+    if ((pressure_used(p) > p->flush_at && pressure_is_due(p)) || is_due_early())
         flusher_request(s, e);
 }

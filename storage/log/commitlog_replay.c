@@ -3,6 +3,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "runtime/rare_path.h"
 #include "storage/log/commitlog.h"
 
 enum { SLICE_BYTES = 4 << 20, TELL_EVERY_US = 2000000 };
@@ -180,6 +181,7 @@ static int sync_in_place(const lane *l, err_info *err)
  * seem to write it. What lies behind its records is left out. */
 static int make_durable(const lane *l, err_info *err)
 {
+    REACHED("replay finds a commit log segment that was not closed");
     int r = env_write_file(l->replay->env, l->path, bytes_of(l->content.p, l->reader.end), err);
     return r == ERR_NO_SPACE ? sync_in_place(l, err) : r;
 }

@@ -5,6 +5,7 @@
  */
 #include "base/must.h"
 #include "base/prefetch.h"
+#include "runtime/rare_path.h"
 #include "storage/log/commitlog_internal.h"
 
 enum {
@@ -87,6 +88,7 @@ int log_stream_fail(log_stream *s, int code, const err_info *why)
     commitlog *l = s->log;
     if (s->failed)
         return s->failed;
+    REACHED("the commit log cannot be written");
     log_error(s->env->log, "Commit log: %s", why->text);
     if (l->o.policy == POLICY_IGNORE) {
         give_up_segments(s);
@@ -149,6 +151,7 @@ static void run_out_of_space(log_stream *s, const err_info *why)
     if (s->waits_for_space)
         return;
     log_error(s->env->log, "Commit log: %s; writes are refused until there is space", why->text);
+    REACHED("the commit log runs out of space");
     s->waits_for_space = true;
     atomic_fetch_add(&s->log->full, 1);
     s->coroutines++;
@@ -271,7 +274,8 @@ static int make_room(log_stream *s, size_t n, bool urgent, err_info *err)
     log_segment *g = s->current;
     uint64_t limit = s->log->o.segment_bytes;
     bool fits = g && (g->size == SEGMENT_HEADER || g->size + n + RECORD_HEADER <= limit);
-    if (!fits) {
+    if (!fits || (g->size > limit / 256 && g->size > SEGMENT_HEADER &&
+                  SURPRISE("a commit log segment ends early"))) {
         int r = rotate(s, err);
         if (r == ERR_NO_SPACE && urgent && fits_spare(s, n))
             return 0;

@@ -11,6 +11,7 @@
 #include "base/cache/huge_heap.h"
 #include "base/must.h"
 #include "base/short_mutex.h"
+#include "runtime/rare_path.h"
 
 enum { STEPS = 64 }; /* in which the block cache is resized */
 
@@ -117,6 +118,8 @@ static void evict(page_cache *c)
 {
     uint64_t share = c->charged < c->budget ? (c->budget - c->charged) / 4 * 3 : 0;
     uint64_t most = share > c->min_bytes ? share : c->min_bytes;
+    if (SURPRISE("all index pages are evicted"))
+        most = 0;
     for (uint64_t left = 2 * c->pages; left > 0 && c->bytes > most; left--) {
         page *p = container_of(list_pop(&c->clock), page, link);
         if (try_to_evict(p))

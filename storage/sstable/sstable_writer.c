@@ -5,6 +5,7 @@
 #include <math.h>
 
 #include "base/must.h"
+#include "runtime/rare_path.h"
 #include "storage/sstable/block_run.h"
 #include "storage/sstable/legacy_builder.h"
 #include "storage/sstable/paged_format.h"
@@ -68,6 +69,8 @@ static table_layout layout_of(const sstable_write_options *o)
     p.chunk_bytes = p.chunk_bytes < 1024 ? 1024 : p.chunk_bytes;
     p.chunk_bytes = p.chunk_bytes < BLOCK_BYTES_MOST ? p.chunk_bytes : BLOCK_BYTES_MOST;
     size_t block_bytes = p.kind >= COMPRESSION_LZ4 ? p.chunk_bytes : BLOCK_BYTES;
+    if (SURPRISE("an SSTable has tiny blocks and index pages"))
+        return (table_layout){p, SURPRISE_BYTES, SURPRISE_BYTES, filter_bits(o->bloom_fp_chance)};
     /* With its last entry it mostly fits that much memory; a byte more takes a quarter more. */
     return (table_layout){p, block_bytes - block_bytes / 16, PAGE_BYTES - PAGE_BYTES / 16,
                           filter_bits(o->bloom_fp_chance)};

@@ -8,6 +8,7 @@
 #include "base/cache/huge_heap.h"
 #include "base/must.h"
 #include "model/key.h"
+#include "runtime/rare_path.h"
 #include "storage/sstable/number_index.h"
 #include "storage/sstable/table_format.h"
 
@@ -299,7 +300,8 @@ block *table_cached_block(const table_reader *t, uint32_t i)
         __builtin_prefetch(t->offsets + i);
     if (in->chunks)
         chunk_file_prefetch(in->chunks, i);
-    cached *found = in->cache ? lru_cache_get(in->cache, bytes_of(id, sizeof id)) : NULL;
+    bool looks = in->cache && !SURPRISE("the block cache misses");
+    cached *found = looks ? lru_cache_get(in->cache, bytes_of(id, sizeof id)) : NULL;
     return found ? container_of(found, block, cached) : NULL;
 }
 

@@ -1,6 +1,7 @@
 #include "server/backup/jobs/job.h"
 
 #include "base/unicode.h"
+#include "runtime/rare_path.h"
 #include "server/backup/jobs/internal.h"
 #include "server/backup/jobs/placement.h"
 #include "server/observe/audit/audit.h"
@@ -155,6 +156,7 @@ static bool is_up(const job *j, const participant *p)
 
 static void lose(job *j, participant *p, const char *why)
 {
+    REACHED("a backup job loses a node");
     p->lost =
         arena_printf(&j->task.arena, "node %s is unavailable (%s)", p->endpoint->address, why);
     p->done_bytes = p->total_bytes = 0;
@@ -172,6 +174,8 @@ static int co_fn call(job *j, participant *p, bytes body, arena *a, bytes *ret, 
             break;
         }
         int r = call_once(j, p, body, &rq, ret);
+        if (r == 0 && SURPRISE("a call of a backup job is sent twice"))
+            continue;
         bool passing = r == ERR_REFUSED || r == ERR_CLOSED || r == ERR_OVERLOADED;
         if (j->effort.stop || (r == ERR_CANCELLED && p == j->self))
             return err_set(err, ERR_CANCELLED, "it is starting, draining or stopping");
@@ -240,8 +244,10 @@ static int co_fn claim_node(job *j, participant *p)
         arena_reset(&a);
         r = call(j, p, buf_view(&body), &a, &busy, &why);
         p->claimed = r == 0 && !p->lost && !busy.n;
-        if (r == 0 && !p->lost && busy.n && !told)
+        if (r == 0 && !p->lost && busy.n && !told) {
+            REACHED("a backup job waits for another");
             job_say(j, "Waiting for %.*s", (int)busy.n, (const char *)busy.p);
+        }
     }
     arena_done(&a);
     buf_done(&body);
@@ -347,6 +353,7 @@ static void co_fn run_step_at(void *arg, unsigned i)
 
 int co_fn job_run_step(job *j, step_kind kind, buf *args)
 {
+    SURPRISE_DELAY("a backup or a restore is slow to take its next step", home_of(j), 2000000);
     step_run s = {j, begin_call(j, CALL_RUN)};
     buf_vint(&s.call, ++j->step);
     buf_u8(&s.call, kind);

@@ -5,7 +5,9 @@
  * for nodes that have left the ring. A part without a manifest stays while its backup may be
  * running, and a manifest that cannot be read keeps all that has its name.
  */
+#include "base/must.h"
 #include "config/backup.h"
+#include "runtime/rare_path.h"
 #include "server/backup/catalog/shipped_log.h"
 #include "server/backup/jobs/internal.h"
 
@@ -101,10 +103,14 @@ static int delete_expired(backup_task *t, purging *p)
         p->has_unreadable |= p->catalog.entries[i].unreadable != NULL;
         if (!backup_is_own(m, p->job->ring))
             continue;
-        if (!has_expired(t, m, newer++))
+        if (!has_expired(t, m, newer++)) {
             p->oldest = m;
-        else if ((r = object_remove(t->destination, manifest_object(m->id.name, &t->arena),
-                                    &t->err)) == 0)
+            continue;
+        }
+        must(p->oldest); /* a newer backup is kept */
+        REACHED("a backup expires");
+        r = object_remove(t->destination, manifest_object(m->id.name, &t->arena), &t->err);
+        if (r == 0)
             map_put(&p->deleted, bytes_str(m->id.name), p);
     }
     return r;
@@ -139,6 +145,14 @@ static bool is_dead(const backup_task *t, const purging *p, const record_name *x
     return !may_be_running(t, p->job, &x->id);
 }
 
+/* Whether the record belongs to a backup that is still listed. */
+static bool is_listed(const purging *p, const record_name *x)
+{
+    const catalog_entry *e = catalog_find(&p->catalog, x->id.name);
+    return e && !map_get(&p->deleted, bytes_str(x->id.name)) &&
+           (e->unreadable || is_in_manifest(x, &e->manifest));
+}
+
 /* A departed node's parts go last, so that an interrupted purge finds the node again. */
 static int delete_records(backup_task *t, const purging *p)
 {
@@ -151,12 +165,18 @@ static int delete_records(backup_task *t, const purging *p)
         *x = record_name_parse(all->p[i].name, &t->arena);
         if (!is_dead(t, p, x))
             continue;
+        must(x->kind != RECORD_MANIFEST && !is_listed(p, x));
+        if (!map_get(&p->deleted, bytes_str(x->id.name)))
+            REACHED("a purge deletes a record of an unfinished backup");
         map_put(&dead, bytes_str(all->p[i].name), x);
         if (x->kind == RECORD_PART && !ring_host(p->job->ring, &x->host))
             map_put(&departed, uuid_bytes(&x->host), &x->host);
     }
-    for (size_t i = 0; r == 0 && (slot = map_next(&departed, &i));)
+    for (size_t i = 0; r == 0 && (slot = map_next(&departed, &i));) {
+        must(!ring_host(p->job->ring, slot->value)); /* a member may be uploading */
+        REACHED("a purge deletes the SSTables of a departed node");
         r = collect(t, slot->value, &dead);
+    }
     for (size_t i = 0; r == 0 && (slot = map_next(&dead, &i));)
         r = object_remove(t->destination, (const char *)slot->key.p, &t->err);
     return r;
@@ -186,6 +206,9 @@ static int purge_as_leader(backup_task *t, void *arg)
 
 int co_fn purge(job *j, const char *deleted)
 {
+    must(j->ring);
+    for (unsigned i = 0; i < j->n; i++)
+        must(j->nodes[i].claimed || j->nodes[i].lost); /* may_be_running relies on it */
     purging p = {j, .deleted.arena = &j->task.arena};
     if (deleted)
         map_put(&p.deleted, bytes_str(deleted), &p);

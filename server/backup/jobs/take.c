@@ -3,6 +3,7 @@
 
 #include "coordinator/restore.h"
 #include "coordinator/transaction/pause.h"
+#include "runtime/rare_path.h"
 #include "server/backup/catalog/saved_schema.h"
 #include "server/backup/jobs/internal.h"
 #include "server/backup/jobs/placement.h"
@@ -74,6 +75,7 @@ static int co_fn run_hold_step(job *j)
 static int co_fn hold_between_transactions(job *j)
 {
     backup_task *t = &j->task;
+    REACHED("a backup pauses transactions");
     transaction_pause pause = {0};
     int r = transactions_pause(t->node->coordinator, TASK_REQUEST(t), false, &pause);
     if (r < 0)
@@ -200,6 +202,7 @@ int co_fn lead_backup(job *j)
     taking x = {j};
     int r = hold_files(&x);
     for (int i = 1; r == ERR_SCHEMA_DISAGREEMENT && i < RING_ATTEMPTS; i++) {
+        REACHED("a backup starts again because the nodes disagree");
         env_sleep_us(t->node->home, RING_PAUSE_US);
         r = hold_files(&x);
     }

@@ -3,6 +3,7 @@
  * Every node first downloads and checks its files. Only then is the restore marked as begun, and
  * the cluster changed. The mark lets the same command continue over the tables that it has filled.
  */
+#include "runtime/rare_path.h"
 #include "server/backup/jobs/roles.h"
 #include "server/backup/restore/plan.h"
 
@@ -131,6 +132,8 @@ int co_fn lead_restore(job *j)
     restore_plan p = {j};
     bool resumes = false;
     int r = prepare(&p, &resumes);
+    if (resumes)
+        REACHED("an interrupted restore is resumed");
     bool changed = resumes || r == 0;
     if (r == 0)
         r = apply(&p);
