@@ -9,3 +9,5 @@ test('runtime_trace', executable('test_runtime_trace', 'test_trace.c',
   include_directories: inc, dependencies: [runtime_sim, cmocka]), suite: 'unit')
 test('runtime_pool', executable('test_runtime_pool', 'test_pool.c',
   include_directories: inc, dependencies: [runtime_uv, cmocka]), suite: ['unit', 'threads'])
+test('runtime_surprises', executable('test_runtime_surprises', 'test_surprises.c',
+  include_directories: inc, dependencies: [runtime_sim, cmocka]), suite: 'unit')
