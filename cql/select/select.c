@@ -189,6 +189,15 @@ static bool page_is_large(const selection *s)
             SURPRISE("a page for a client ends early"));
 }
 
+/* The next page could not continue an open group, so that group becomes the last of this page. */
+static void end_page_early(selection *s)
+{
+    if (s->group_open)
+        s->at.page_left = 1;
+    else
+        s->at.stopped = true;
+}
+
 static bool reads_on(const selection *s)
 {
     return !s->at.finished && !s->at.stopped && !cursor_is_full(&s->at);
@@ -218,7 +227,8 @@ static int co_fn select_pages(selection *s)
     while (r == 0 && reads_on(s)) {
         r = s->scratch ? select_scratch_page(s) : select_page(s, s->x->rq.arena);
         if (r == 0 && reads_on(s)) {
-            s->at.stopped = page_is_large(s);
+            if (page_is_large(s))
+                end_page_early(s);
             r = request_checkpoint(&s->x->rq);
         }
         s->x->script_steps = 0;
