@@ -386,7 +386,8 @@ int selection_take(selection *s, const partition *part, bool unfinished, arena *
         cursor_enter(&s->at, part->key);
         s->has_rows = false;
     }
-    if (!continued || !s->first || s->scratch || !s->has_rows)
+    /* An index read may end in a partition without a live row, and then omits its static row. */
+    if (!continued || !s->first || s->scratch || !selection_any_live_row(s->first, s->x->now_s))
         s->first = part;
     s->has_rows |= s->at.partition_rows > 0;
     int r = split_key(s, part->key, parts);

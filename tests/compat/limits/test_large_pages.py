@@ -21,3 +21,17 @@ def test_group_by_keeps_the_open_group(make_node):
             result = session.execute(SimpleStatement(text, fetch_size=1000))
             assert result.has_more_pages
             assert sorted(row[:3] for row in result) == [(k, c, ROWS) for k, c in groups]
+
+
+def test_index_read_keeps_the_static_value(make_node):
+    """The second page starts with a read that ends after 4 MiB of rows that no longer match."""
+    with connected(make_node()) as session:
+        keyspace_of(session, 'pages')
+        session.execute('CREATE TABLE t (k int, c int, s int STATIC, n int, v blob, PRIMARY KEY (k, c))')
+        session.execute('CREATE INDEX ON t (n)')
+        insert = session.prepare('INSERT INTO t (k, c, s, n, v) VALUES (0, ?, 7, 1, ?)')
+        for c in range(42):
+            session.execute(insert, (c, bytes(250_000)))
+        session.execute(f'UPDATE t SET n = 2 WHERE k = 0 AND c IN {tuple(range(1, 41))}')
+        rows = session.execute(SimpleStatement('SELECT c, s FROM t WHERE n = 1', fetch_size=1))
+        assert [tuple(row) for row in rows] == [(0, 7), (41, 7)]
