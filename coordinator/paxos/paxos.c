@@ -397,7 +397,7 @@ int co_fn proposer_decide(proposer *x, const proposal_content *content, consiste
     bool is_empty = encoded.n == 1;
     proposal p = proposal_after(&x->last, x->ballot, is_empty ? x->ballot : x->origin, encoded);
     int r = propose(x, &p, &responses);
-    if (r == 0 && responses.refused < responses.asked && ballot_is_none(x->uncertain_ballot))
+    if (r == 0 && !responses.none_accepted && ballot_is_none(x->uncertain_ballot))
         x->uncertain_ballot = x->ballot;
     if (r <= 0)
         return r < 0 ? r : proposer_back_off(x, &responses);

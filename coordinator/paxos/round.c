@@ -230,6 +230,7 @@ int co_fn proposer_ask(proposer *x, verb v, const paxos_body *b, round *out)
         gather_ask(g, order[i], v, question);
     int r = SURPRISE("a Paxos round times out early") ? fail_no_quorum(x, g, out)
                                                       : collect(x, g, b->proposal.ballot, out);
+    out->none_accepted = out->refused == n && !g->repeated;
     gather_leave(g);
     return r;
 }

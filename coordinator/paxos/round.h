@@ -10,6 +10,9 @@
 typedef struct round {
     unsigned asked, n, refused;
     bool busy; /* a replica that refused may be in another proposer's round */
+    /* All have refused the first request. A replica can refuse a repeated one that it had accepted.
+     */
+    bool none_accepted;
     uint16_t *voters;
     paxos_answer *answers;
 } round;

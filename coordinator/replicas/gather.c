@@ -380,6 +380,7 @@ bytes gather_keep(gather *g, buf *question)
 static void ask_again(gather *g)
 {
     g->lost = 0;
+    g->repeated = true;
     REACHED("a lost request is sent again");
     for (unsigned i = 0; i < g->n; i++)
         if (g->replies[i]->state == REPLY_LOST)
@@ -396,6 +397,7 @@ static void ask_directly(gather *g)
             continue;
         messaging_cancel(&r->wait);
         r->through = NULL;
+        g->repeated = true;
         reply_send(r);
     }
 }

@@ -54,6 +54,7 @@ typedef struct gather {
     consistency cl;                    /* likewise; ANY at first */
     void (*settled)(struct gather *g); /* NULL at first; must not suspend */
     bytes note;                        /* for `settled`, in the gather's memory; null at first */
+    bool repeated;                     /* a replica may have got its request twice */
     bool left;                         /* the caller has left */
     int64_t retry_until_us; /* a long USING TIMEOUT must not delay a drain for a dead node */
     int64_t again_us;       /* when the lost ones are retried */
