@@ -113,7 +113,8 @@ bool world_tolerates_loss(world *w)
     EACH_SPACE (w, k)
         if (k->owes_repair || space_replicas(k) < 2)
             return false;
-    return !w->losing_data;
+    /* A running change needs a majority to end. */
+    return !w->losing_data && (world_count_members(w, DCS) > 2 || !w->ring_changes.running);
 }
 
 bool world_ring_is_calm(world *w)
