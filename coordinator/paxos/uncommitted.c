@@ -25,8 +25,10 @@ typedef struct open_partition {
     uuid accepted;
     /* The oldest accepted ballot. It may still be the stored one while `accepted` is written. */
     int64_t first_us;
-    uuid decided; /* the newest ballot known to be committed */
-    int64_t since_us;
+    uuid decided;     /* the newest ballot known to be committed */
+    int64_t since_us; /* when `accepted` arrived */
+    /* When it opened, or had its last commit. Each failed recovery of a lock renews since_us. */
+    int64_t progress_us;
     bool finishing; /* a coroutine is completing the round */
     list waiters;
 } open_partition;
@@ -117,6 +119,8 @@ uuid uncommitted_add(coordinator *c, request *rq, const open_proposal *o)
     if (!p)
         p = partition_new(u, name);
     uuid before = p->accepted;
+    if (!is_open(p))
+        p->progress_us = env_mono_us(rq->env);
     if (uuid_unix_us(o->ballot) < p->first_us)
         p->first_us = uuid_unix_us(o->ballot);
     if (ballot_after(o->ballot, before)) {
@@ -148,6 +152,7 @@ void uncommitted_end(coordinator *c, request *rq, const open_proposal *o)
     open_partition *p = map_get(&u->partitions, name);
     if (p && ballot_after(o->ballot, p->decided)) {
         p->decided = o->ballot;
+        p->progress_us = env_mono_us(rq->env);
         partition_changed(u, p);
     }
     pthread_mutex_unlock(&u->lock);
@@ -250,9 +255,10 @@ static pending_list list_key(coordinator *c, request *rq, const uuid *table, byt
     return x;
 }
 
-/* Lists the open proposals of a table (NULL: of all tables) within the given ages. */
+/* Lists the open proposals of a table (NULL: of all tables) that are old enough, and whose
+ * partition has not been stalled for longer than max_stall_us. */
 static pending_list list_many(coordinator *c, request *rq, const uuid *table, int64_t min_age_us,
-                              int64_t max_age_us)
+                              int64_t max_stall_us)
 {
     uncommitted *u = c->uncommitted;
     pending_list x = {.c = c, .rq = rq};
@@ -263,8 +269,8 @@ static pending_list list_many(coordinator *c, request *rq, const uuid *table, in
     for (size_t i = 0; (s = map_next(&u->partitions, &i));) {
         const open_partition *p = s->value;
         bool matches = !table || !memcmp(p->name.p, table->b, sizeof table->b);
-        int64_t age_us = now - p->since_us;
-        if (matches && is_open(p) && age_us >= min_age_us && age_us <= max_age_us)
+        if (matches && is_open(p) && now - p->since_us >= min_age_us &&
+            now - p->progress_us <= max_stall_us)
             list_add(&x, p);
     }
     pthread_mutex_unlock(&u->lock);
