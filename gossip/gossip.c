@@ -81,6 +81,8 @@ static void check_members(gossip *g, int64_t now_us, gossip_output *out)
             continue;
         if (arrival_window_suspect(&m->arrivals, now_us, g->phi_convict_threshold))
             member_down(m, out);
+        if (!m->updated_us && member_has_left(m)) /* it was loaded from the saved peer list */
+            m->updated_us = now_us;
         int64_t silent = now_us - m->updated_us;
         bool fat_client =
             !member_is_dead(m) && !member_has_tokens(m) && !member_is_coming(m, &change);

@@ -2,6 +2,8 @@
 #include "base/must.h"
 #include "gossip/members.h"
 
+/* Members that have left are saved too. Otherwise a node that has missed a departure would bring
+ * the departed node back after a restart of all others. */
 void gossip_save(const gossip *g, buf *out)
 {
     arena a;
@@ -9,7 +11,7 @@ void gossip_save(const gossip *g, buf *out)
     gossip_body b = {.nodes = arena_array(&a, gossip_node, g->members.n)};
     for (size_t i = 0; i < g->members.n; i++) {
         const member *m = g->members.p[i];
-        if (m != g->self && member_has_place(m))
+        if (m != g->self && (member_has_place(m) || member_has_left(m)))
             b.nodes[b.n_nodes++] = member_since(m, -1, &a);
     }
     gossip_body_encode(&b, out);
@@ -18,7 +20,7 @@ void gossip_save(const gossip *g, buf *out)
 
 static void recall(gossip *g, const gossip_node *n, const char *address)
 {
-    if (members_find(g, address) == g->self)
+    if (members_find(g, address) == g->self && !told_has_left(n))
         told_host_id(n, &g->displaced);
     member *m = members_find(g, address) ? NULL : members_add(g, address);
     if (!m)

@@ -233,12 +233,16 @@ static void remember_status(gossip *g, bytes status)
     g->shadow_status[n] = 0;
 }
 
-static bool is_expelled(const gossip *g, const gossip_node *n)
+bool told_has_left(const gossip_node *n)
 {
     bytes status = told_value(n, STATE_STATUS);
-    bool gone = (status.n >= 7 && !memcmp(status.p, "removed", 7)) ||
-                (status.n >= 4 && !memcmp(status.p, "LEFT", 4));
-    return gone && !member_is_dead(g->self);
+    return (status.n >= 7 && !memcmp(status.p, "removed", 7)) ||
+           (status.n >= 4 && !memcmp(status.p, "LEFT", 4));
+}
+
+static bool is_expelled(const gossip *g, const gossip_node *n)
+{
+    return told_has_left(n) && !member_is_dead(g->self);
 }
 
 void gossip_remember_self(gossip *g, const gossip_node *n)

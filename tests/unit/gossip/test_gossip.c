@@ -512,6 +512,38 @@ static void a_new_life_knows_who_holds_what(void **state)
     buf_done(&kept);
 }
 
+/* Node 2 misses the removal of node 3, and then all nodes restart. */
+static void a_removal_survives_a_restart_of_all_nodes(void **state)
+{
+    (void)state;
+    net w;
+    gossip_output out;
+    buf kept[3] = {{0}};
+    start_all(&w, 4, 61);
+    net_run(&w, S(5));
+    net_kill(&w, 3);
+    gossip_save(w.nodes[2], &kept[2]);
+    net_kill(&w, 2);
+    gossip_output_init(&out);
+    gossip_set_status(w.nodes[0], uuid_random(3, 1), "removed", 0, &out);
+    gossip_output_done(&out);
+    net_run(&w, S(5));
+    for (unsigned i = 0; i < 2; i++) {
+        gossip_save(w.nodes[i], &kept[i]);
+        net_kill(&w, i);
+    }
+    w.now_us += 30 * S(86400.0); /* the monotonic clock counts the machine's uptime */
+    for (unsigned i = 0; i < 3; i++) {
+        net_start(&w, i, 2000, ENDPOINT_NORMAL);
+        assert_int_equal(gossip_recall(w.nodes[i], buf_view(&kept[i]), NULL), 0);
+        buf_done(&kept[i]);
+    }
+    net_run(&w, S(300));
+    for (unsigned i = 0; i < 3; i++)
+        assert_placed(w.nodes[i], 3, 3);
+    net_done(&w);
+}
+
 static unsigned holders(const net *w, unsigned viewer, unsigned host)
 {
     ring *r = gossip_ring(w->nodes[viewer]);
@@ -724,6 +756,7 @@ int main(void)
         cmocka_unit_test(a_wiped_joiner_has_lost_data_only_after_its_change_settled),
         cmocka_unit_test(a_coordinator_that_misses_a_change_is_barred),
         cmocka_unit_test(a_new_life_knows_who_holds_what),
+        cmocka_unit_test(a_removal_survives_a_restart_of_all_nodes),
         cmocka_unit_test(a_host_that_moves_leaves_its_old_address),
         cmocka_unit_test(a_recalled_one_that_falls_silent_is_down),
         cmocka_unit_test(clients_hear_of_a_node_when_it_serves),
