@@ -207,15 +207,9 @@ static bool depends_on_dead_host(const membership *m, const transition *change)
 {
     if (!transition_removes_dead_node(change) || transition_removes_dead_node(&m->acceptor.known))
         return false;
-    arena a;
-    arena_init(&a, 256);
     ring *r = gossiper_ring(m->node->gossiper);
-    bool *missing = arena_array(&a, bool, r->n_endpoints);
-    for (unsigned i = 0; i < r->n_endpoints; i++)
-        missing[i] = uuid_eq(r->endpoints[i].host_id, change->old_host);
-    bool needs = !transfers_have_enough_sources(m, r, missing);
+    bool needs = transfers_depend_on(m, r, &change->old_host);
     ring_unref(r);
-    arena_done(&a);
     return needs;
 }
 

@@ -113,3 +113,6 @@ int co_fn transfers_handle(void *arg, request *rq, const message *q, buf *reply)
  * range, the missing ones must not form a quorum that could acknowledge writes. During streaming, a
  * majority must be available as sources. */
 bool transfers_have_enough_sources(const membership *m, const ring *r, const bool *missing);
+/* Whether the change cannot end without this host. A receiver also waits for the only replica in
+ * its data center, which alone may have a write at LOCAL_QUORUM. */
+bool transfers_depend_on(const membership *m, const ring *r, const uuid *host);

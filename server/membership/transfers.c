@@ -119,6 +119,42 @@ bool transfers_have_enough_sources(const membership *m, const ring *r, const boo
     return s.enough;
 }
 
+typedef struct dependence {
+    const uuid *host;
+    bool exists;
+} dependence;
+
+/* The number of the range's old replicas in a data center. */
+static unsigned count_old_replicas(const moving_range *x, const char *dc)
+{
+    unsigned n = 0;
+    for (unsigned i = 0; i < x->n_old; i++)
+        n += !strcmp(x->before->endpoints[x->old_replicas[i]].dc, dc);
+    return n;
+}
+
+static void check_local_source(void *arg, const moving_range *x)
+{
+    dependence *d = arg;
+    const endpoint *e = ring_host(x->before, d->host);
+    if (x->system || !e || count_old_replicas(x, e->dc) != 1 ||
+        !contains(x->old_replicas, x->n_old, (uint16_t)(e - x->before->endpoints)))
+        return;
+    for (unsigned i = 0; i < x->n_new; i++)
+        d->exists |= !contains(x->old_replicas, x->n_old, x->new_replicas[i]) &&
+                     !strcmp(x->after->endpoints[x->new_replicas[i]].dc, e->dc);
+}
+
+bool transfers_depend_on(const membership *m, const ring *r, const uuid *host)
+{
+    dependence d = {host};
+    bool missing[RING_NODES_MAX];
+    for (unsigned i = 0; i < r->n_endpoints; i++)
+        missing[i] = uuid_eq(r->endpoints[i].host_id, *host);
+    visit_moving(m->node, r, check_local_source, &d);
+    return d.exists || !transfers_have_enough_sources(m, r, missing);
+}
+
 static void note_gains(void *arg, const moving_range *x)
 {
     bool *gains = arg;
