@@ -22,6 +22,8 @@ static void co_fn found_cluster(world *w, plan *p)
         const used_feature *u = &w->features[i];
         AWAIT(w, world_schema_agrees(w));
         sim_say(w->sim, "the feature %s is in %s", u->feature->name, u->space->name);
+        if (u->feature->uses_paxos)
+            world_note(w, "paxos");
         if (u->feature->create)
             u->feature->create(w, u->space, &p->table_dice[i]);
     }
@@ -64,8 +66,8 @@ static void co_fn watch_ring(void *arg)
             const ring *r = host_serves(h) ? host_ring(h) : NULL;
             if (r && r->change.epoch && r->change.step == STEP_CANCELLED)
                 world_note(w, "cancelled-change");
-            if (r && r->n_barred)
-                world_note(w, "missed-change");
+            for (unsigned i = 0; r && i < r->change.n_absent; i++)
+                world_note(w, r->change.absent[i].must_stream ? "missed-ranges" : "missed-change");
         }
 }
 
