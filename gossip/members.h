@@ -7,10 +7,12 @@ enum { GOSSIP_MAGIC = 0x474f5353, STATUS_MAX = 256 };
 
 #define DEAD_STAYS_US (259200LL * 1000000) /* three days, as in Cassandra */
 
-/* A forgotten address: what others still tell of it is not believed for a while. */
+/* A forgotten address. All news of it is ignored until until_us, and old news for DEAD_STAYS_US. */
 typedef struct quarantined {
     char address[INTERNODE_ADDRESS_MAX + 1];
     int64_t until_us;
+    bool has_ended;             /* until_us has passed */
+    int32_t generation, newest; /* its last known version; generation 0: it owned tokens */
 } quarantined;
 
 struct gossip {

@@ -39,6 +39,8 @@ void members_forget(gossip *g, member *m, const char *why, int64_t now_us, gossi
 {
     quarantined q = {.until_us = now_us + 2 * g->ring_delay_us};
     strcpy(q.address, m->address);
+    q.generation = member_has_tokens(m) ? 0 : m->generation;
+    q.newest = m->newest;
     vec_push(&g->removed, q);
     member_down(m, out);
     out_change(out, CHANGE_REMOVED, m);
@@ -49,16 +51,20 @@ void members_forget(gossip *g, member *m, const char *why, int64_t now_us, gossi
 bool members_quarantined(const gossip *g, const char *address)
 {
     for (size_t i = 0; i < g->removed.n; i++)
-        if (!strcmp(g->removed.p[i].address, address))
+        if (!g->removed.p[i].has_ended && !strcmp(g->removed.p[i].address, address))
             return true;
     return false;
 }
 
 void members_end_quarantines(gossip *g, int64_t now_us)
 {
-    for (size_t i = g->removed.n; i-- > 0;)
-        if (now_us >= g->removed.p[i].until_us)
-            g->removed.p[i] = g->removed.p[--g->removed.n];
+    for (size_t i = g->removed.n; i-- > 0;) {
+        quarantined *q = &g->removed.p[i];
+        q->has_ended = now_us >= q->until_us;
+        if (q->has_ended &&
+            (now_us >= q->until_us + DEAD_STAYS_US || g->removed.n > RING_NODES_MAX))
+            *q = g->removed.p[--g->removed.n];
+    }
 }
 
 /* ---- believing what others tell ---- */
@@ -270,6 +276,32 @@ static void told_of_self(gossip *g, const gossip_node *n, gossip_output *out)
     }
 }
 
+static int32_t told_newest(const gossip_node *n)
+{
+    int32_t newest = n->heartbeat;
+    for (uint32_t i = 0; i < n->n_values; i++)
+        newest = n->values[i].version > newest ? n->values[i].version : newest;
+    return newest;
+}
+
+/* Whether this node has already forgotten that state. Nodes forget at different times, and would
+ * otherwise teach it to each other for ever. A ring change may still name the host. */
+static bool was_forgotten(const gossip *g, const char *address, const gossip_node *n)
+{
+    uuid host;
+    transition t;
+    bool found = false;
+    for (size_t i = 0; i < g->removed.n; i++) {
+        const quarantined *q = &g->removed.p[i];
+        found |= !strcmp(q->address, address) && q->generation == n->generation &&
+                 q->newest >= told_newest(n);
+    }
+    if (!found || !told_host_id(n, &host))
+        return false;
+    gossip_transition(g, &t);
+    return t.step == STEP_CANCELLED || !transition_adds(&t, &host);
+}
+
 void gossip_believe(gossip *g, const gossip_node *n, int64_t now_us, gossip_output *out)
 {
     const char *address = arena_str(&out->arena, n->address);
@@ -278,7 +310,7 @@ void gossip_believe(gossip *g, const gossip_node *n, int64_t now_us, gossip_outp
         told_of_self(g, n, out);
         return;
     }
-    if (members_quarantined(g, address))
+    if (members_quarantined(g, address) || (!m && was_forgotten(g, address, n)))
         return;
     /* A first word must be whole: what is left out here would never be asked for again. */
     if ((!m || n->generation > m->generation) && !told_host_id(n, &(uuid){0}))

@@ -143,6 +143,30 @@ static void a_silent_one_that_joins_is_forgotten_only_when_that_is_cancelled(voi
     buf_done(&kept);
 }
 
+/* The nodes hear of it at different times, so one still knows it when another's quarantine ends. */
+static void a_failed_joiner_is_not_passed_around_for_ever(void **state)
+{
+    (void)state;
+    net w;
+    start_all(&w, 5, 31);
+    net_start(&w, w.n++, 1000, ENDPOINT_JOINING);
+    net_run(&w, S(5));
+    net_kill(&w, 5);
+    for (unsigned i = 1; i < 5; i++) {
+        net_run(&w, S(20));
+        net_kill(&w, i);
+        net_start(&w, i, 2000, ENDPOINT_NORMAL);
+    }
+    net_run(&w, S(100));
+    for (unsigned seconds = 0; seconds < 100; seconds++, net_run(&w, S(1)))
+        for (unsigned i = 0; i < 5; i++)
+            assert_false(is_known(&w, i, 5));
+    net_start(&w, 5, 2000, ENDPOINT_JOINING);
+    net_run(&w, S(5));
+    assert_true(is_known(&w, 0, 5));
+    net_done(&w);
+}
+
 /* ---- failing ---- */
 
 static void a_killed_node_is_down_after_18_seconds(void **state)
@@ -755,6 +779,7 @@ int main(void)
         cmocka_unit_test(a_shadow_round_finds_an_earlier_life),
         cmocka_unit_test(a_wiped_joiner_has_lost_data_only_after_its_change_settled),
         cmocka_unit_test(a_coordinator_that_misses_a_change_is_barred),
+        cmocka_unit_test(a_failed_joiner_is_not_passed_around_for_ever),
         cmocka_unit_test(a_new_life_knows_who_holds_what),
         cmocka_unit_test(a_removal_survives_a_restart_of_all_nodes),
         cmocka_unit_test(a_host_that_moves_leaves_its_old_address),
