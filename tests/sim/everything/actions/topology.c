@@ -29,11 +29,12 @@ static bool is_in_ring(const host *h)
     return false;
 }
 
-/* Until the others have ended a change whose node was killed. */
-static void co_fn await_outcome(world *w)
+/* Waits until the others have ended a change whose node was killed. False: not by then. */
+static bool co_fn await_outcome(world *w, int64_t until_us)
 {
     world_sleep(w, 3 * SECOND);
-    AWAIT(w, world_schema_agrees(w) && world_ring_is_calm(w));
+    AWAIT(w, (world_schema_agrees(w) && world_ring_is_calm(w)) || world_now(w) > until_us);
+    return world_now(w) <= until_us;
 }
 
 /* ---- joining ---- */
@@ -46,8 +47,8 @@ static bool co_fn interrupt_join(step *s, host *h)
         return true;
     step_say(s, "the operator gives up the join, and kills %s", h->name);
     host_kill(h);
-    await_outcome(s->world);
-    h->enabled = is_in_ring(h);
+    /* The others may lack a majority without it. */
+    h->enabled = !await_outcome(s->world, world_now(s->world) + 120 * SECOND) || is_in_ring(h);
     if (!h->enabled && dice_one_in(&s->dice, 2))
         host_wipe(h);
     return h->enabled;
@@ -155,7 +156,7 @@ static void co_fn run_half_way(step *s, host *h, const char *command)
     env_spawn(s->world->env, interrupt_main, &i);
     nodetool_run(h, "%s", command);
     AWAIT(s->world, i.is_over);
-    await_outcome(s->world);
+    await_outcome(s->world, NEVER);
 }
 
 static void co_fn decommission(step *s)
