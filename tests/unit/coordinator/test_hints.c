@@ -104,6 +104,37 @@ static void co_fn long_away(test_node *n, void *arg)
     arena_done(&a);
 }
 
+/* Hints that are delivered after GONE_US, to a table with the given gc_grace_seconds. */
+static void co_fn deliver_late(test_node *n, void *arg)
+{
+    const int grace_s = *(const int *)arg;
+    arena a;
+    cql_result result;
+    hints *h = coordinator_hints(n->c);
+    arena_init(&a, 4096);
+    begin(n, &a);
+    publish(n, ring_ref(n->ring));
+    node_ok(n, &a, arena_printf(&a, "ALTER TABLE ks.t WITH gc_grace_seconds = %d", grace_s),
+            &result);
+    publish(n, with_another(n->ring, &a));
+    for (int k = 0; k < ROWS; k++)
+        must(write_row(n, &a, k, CL_ANY) == 0);
+    uint64_t hinted = hints_get_stats(h).kept;
+    publish(n, ring_ref(n->ring));
+    env_sleep_us(n->e, GONE_US);
+    must(hinted > 0 && hints_get_stats(h).owed == 0);
+    must(count_rows(n, &a) == (grace_s > GONE_US / 1000000 ? ROWS : ROWS - hinted));
+    coordinator_stop(n->c);
+    arena_done(&a);
+}
+
+static void hints_expire_after_gc_grace_seconds(void **state)
+{
+    (void)state;
+    node_run(1, deliver_late, &(int){50});
+    node_run(1, deliver_late, &(int){80});
+}
+
 static void hints_of_a_node_that_was_down_too_long(void **state)
 {
     (void)state;
@@ -120,6 +151,7 @@ static void hints_of_a_node_that_leaves(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(hints_of_a_node_that_leaves),
+                                       cmocka_unit_test(hints_expire_after_gc_grace_seconds),
                                        cmocka_unit_test(hints_of_a_node_that_was_down_too_long)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -22,6 +22,8 @@ test('storage-archive', executable('test_storage_archive', 'maintenance/test_arc
   dependencies: [storage, runtime_sim, cmocka]), suite: 'unit', timeout: 60)
 test('storage-replay', executable('test_storage_replay', 'test_replay.c', 'small_node.c',
   dependencies: [storage, runtime_sim, cmocka]), suite: 'unit', timeout: 60)
+test('storage-group-commit', executable('test_storage_group_commit', 'test_group_commit.c', 'small_node.c',
+  dependencies: [storage, runtime_sim, cmocka]), suite: 'unit')
 test('storage-snapshot', executable('test_storage_snapshot', 'maintenance/test_snapshot.c', 'small_node.c',
   dependencies: [storage, runtime_sim, cmocka]), suite: 'unit', timeout: 60)
 test('storage-damage', executable('test_storage_damage', 'test_damage.c',

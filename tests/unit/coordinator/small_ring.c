@@ -1,0 +1,128 @@
+#include "tests/unit/coordinator/small_ring.h"
+
+#include "coordinator/coordinator.h"
+
+enum { STARTED = 3, PATIENCE_US = 60000000, POLL_MS = 100, SELECT_TRIES = 300 };
+
+/* The memory of a killed node is not freed. */
+const char *__asan_default_options(void);
+const char *__asan_default_options(void)
+{
+    return "detect_leaks=0";
+}
+
+void co_fn small_ring_sleep_ms(small_ring *r, int64_t ms)
+{
+    env_sleep_us(sim_env(r->sim), ms * 1000);
+}
+
+void co_fn small_ring_start(small_ring *r, unsigned member)
+{
+    check(sim_member_start(&r->members[member], PATIENCE_US) == 0);
+}
+
+/* ---- statements ---- */
+
+static void disconnect(small_ring *r)
+{
+    if (r->client.s)
+        client_close(&r->client);
+    r->client = (client){0};
+}
+
+int co_fn small_ring_query(small_ring *r, unsigned member, consistency cl, const char *text)
+{
+    disconnect(r);
+    return client_run(&r->client, sim_env(r->sim), r->members[member].address, text, cl,
+                      PATIENCE_US, &r->last);
+}
+
+size_t co_fn small_ring_select(small_ring *r, unsigned member, consistency cl, const char *text)
+{
+    for (unsigned i = 0; small_ring_query(r, member, cl, text) < 0; i++) {
+        check(i < SELECT_TRIES);
+        small_ring_sleep_ms(r, POLL_MS);
+    }
+    return r->last.rows.n_rows;
+}
+
+int32_t small_ring_int(const small_ring *r, size_t i)
+{
+    check(r->last.rows.n_rows && r->last.rows.values[i].n == sizeof(int32_t));
+    return (int32_t)get_be32(r->last.rows.values[i].p);
+}
+
+/* ---- calls ---- */
+
+typedef struct member_call {
+    node *node;
+    member_fn *fn;
+    const void *arg;
+    int result;
+    bool done;
+} member_call;
+
+static void co_fn call_main(void *arg)
+{
+    member_call *x = arg;
+    arena a;
+    err_info err = {0};
+    arena_init(&a, 4096);
+    request *rq = REQUEST(x->node->home, &a, &err);
+    schema *s = coordinator_schema(x->node->coordinator, rq->env);
+    rq->deadline = env_mono_us(rq->env) + PATIENCE_US;
+    x->result = x->fn(x->node->coordinator, rq, schema_table(s, "ks", "t"), x->arg);
+    schema_unref(s);
+    arena_done(&a);
+    x->done = true;
+}
+
+int co_fn small_ring_call(small_ring *r, unsigned member, member_fn *fn, const void *arg)
+{
+    member_call x = {r->members[member].node, fn, arg};
+    sim_node_run(r->members[member].host, call_main, &x);
+    while (!x.done)
+        small_ring_sleep_ms(r, 1);
+    return x.result;
+}
+
+/* ---- a test ---- */
+
+typedef struct ring_test {
+    small_ring ring;
+    void co_fn (*test)(small_ring *r);
+} ring_test;
+
+static void co_fn test_main(void *arg)
+{
+    ring_test *x = arg;
+    small_ring *r = &x->ring;
+    for (unsigned i = 0; i < STARTED; i++)
+        small_ring_start(r, i);
+    check(small_ring_query(r, 0, CL_ONE,
+                           "CREATE KEYSPACE ks WITH replication = "
+                           "{'class': 'SimpleStrategy', 'replication_factor': 3}") == 0);
+    check(small_ring_query(r, 0, CL_ONE,
+                           "CREATE TABLE ks.t (k int, c int, v int, PRIMARY KEY (k, c))") == 0);
+    for (unsigned i = 0; i < STARTED; i++)
+        small_ring_select(r, i, CL_ALL, "SELECT * FROM ks.t");
+    x->test(r);
+    disconnect(r);
+}
+
+void small_ring_run(const char *config, void co_fn (*test)(small_ring *r))
+{
+    sim_cluster_options o = {.n = STARTED + 1,
+                             .sync = COMMITLOG_BATCH,
+                             .sync_ms = 2,
+                             .memtable_mib = 8,
+                             .num_tokens = 4,
+                             .config = config,
+                             .ring = true};
+    sim *s = sim_new(1);
+    sim_cluster *c = sim_cluster_new(s, &o);
+    ring_test x = {{s, c->members}, test};
+    assert_true(sim_run_main(s, test_main, &x));
+    sim_free(s);
+    sim_cluster_free(c);
+}

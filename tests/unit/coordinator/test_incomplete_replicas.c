@@ -1,0 +1,155 @@
+/* Replicas that do not have all their rows yet: after an outage, a lost disk or a ring change. */
+#include "coordinator/maintenance/cleanup.h"
+#include "tests/unit/coordinator/small_ring.h"
+
+enum {
+    OUTAGE_MS = 60000, /* the failure detector notices it */
+    REPLAY_MS = 90000  /* longer than a full round of the batch log */
+};
+
+static void co_fn replay_a_batch_after_an_outage(small_ring *r)
+{
+    sim_member_crash(&r->members[2], SIM_HANG);
+    check(small_ring_query(r, 0, CL_ALL,
+                           "BEGIN BATCH INSERT INTO ks.t (k, c) VALUES (1, 0); "
+                           "INSERT INTO ks.t (k, c) VALUES (2, 0); APPLY BATCH") ==
+          ERR_WRITE_TIMEOUT);
+    small_ring_sleep_ms(r, REPLAY_MS);
+    check(small_ring_select(r, 0, CL_QUORUM, "SELECT k FROM ks.t") == 2);
+    small_ring_start(r, 2);
+    small_ring_sleep_ms(r, REPLAY_MS);
+    for (unsigned i = 0; i < 2; i++) {
+        check(small_ring_select(r, i, CL_ONE, "SELECT id FROM system.batches") == 0);
+        sim_member_crash(&r->members[i], SIM_KILL);
+    }
+    check(small_ring_select(r, 2, CL_ONE, "SELECT k FROM ks.t") == 2);
+}
+
+static int withhold(coordinator *c, request *rq, const table *t, const void *on)
+{
+    (void)rq, (void)t;
+    coordinator_withhold(c, *(const bool *)on);
+    return 0;
+}
+
+/* The coordinator takes the node for an ordinary replica, as it does if a replacement at the same
+ * address starts before the failure detector has noticed anything. */
+static void co_fn read_beside_a_replacement(small_ring *r)
+{
+    static const char *const reads[] = {"SELECT v FROM ks.t WHERE k = 1", "SELECT v FROM ks.t"};
+    sim_member_crash(&r->members[2], SIM_KILL);
+    small_ring_call(r, 1, withhold, &(bool){true});
+    check(small_ring_query(r, 0, CL_QUORUM, "INSERT INTO ks.t (k, c) VALUES (1, 0)") == 0);
+    for (size_t i = 0; i < ARRAY_LEN(reads); i++)
+        check(small_ring_query(r, 0, CL_QUORUM, reads[i]) < 0);
+    small_ring_call(r, 1, withhold, &(bool){false});
+    for (size_t i = 0; i < ARRAY_LEN(reads); i++)
+        check(small_ring_select(r, 0, CL_QUORUM, reads[i]) == 1);
+}
+
+static void isolate_replacement(small_ring *r, bool cut)
+{
+    for (unsigned i = 0; i < 2; i++)
+        sim_cut(r->members[i].host, r->members[2].host, cut);
+}
+
+static void note_first_peer(void *arg, int64_t mono_us, const char *node, log_level level,
+                            const char *text)
+{
+    (void)mono_us, (void)level;
+    *(bool *)arg |= strcmp(node, "n3") == 0 && strstr(text, "is now UP");
+}
+
+/* The replacement is cut off after it has seen a peer, and before it has the schema. */
+static void co_fn replace_during_a_partition(small_ring *r)
+{
+    static bool has_peer;
+    sim_member *m = &r->members[2];
+    sim_disk *empty = sim_node_copy_disk(r->members[3].host);
+    check(small_ring_query(r, 0, CL_ALL, "INSERT INTO ks.t (k, c) VALUES (1, 0)") == 0);
+    sim_member_crash(m, SIM_KILL);
+    sim_node_restore_disk(m->host, empty);
+    sim_disk_free(empty);
+    small_ring_sleep_ms(r, OUTAGE_MS);
+    m->config->replace_address_first_boot = m->address;
+    sim_log(r->sim, LOG_INFO, note_first_peer, &has_peer);
+    check(sim_member_start(m, 0) == ERR_TIMEOUT); /* it goes on starting */
+    for (unsigned i = 0; !has_peer; i++) {
+        check(i < OUTAGE_MS);
+        small_ring_sleep_ms(r, 1);
+    }
+    isolate_replacement(r, true);
+    small_ring_sleep_ms(r, OUTAGE_MS);
+    check(!m->serving && !m->failed);
+    isolate_replacement(r, false);
+    small_ring_sleep_ms(r, 2 * OUTAGE_MS);
+    for (unsigned i = 0; i < 2; i++)
+        sim_member_crash(&r->members[i], SIM_KILL);
+    check(small_ring_select(r, 2, CL_ONE, "SELECT k FROM ks.t") == 1);
+}
+
+static int ranges_move(coordinator *c, request *rq, const table *t, const void *arg)
+{
+    (void)t, (void)arg;
+    ring *now = coordinator_ring(c, rq->env);
+    bool moving = now->other != NULL;
+    ring_unref(now);
+    return moving;
+}
+
+static int co_fn clean_up(coordinator *c, request *rq, const table *t, const void *arg)
+{
+    (void)arg;
+    return cleanup_table(c, rq, &t->id, NULL);
+}
+
+static void co_fn await_moving(small_ring *r, bool moving)
+{
+    for (unsigned i = 0; small_ring_call(r, 0, ranges_move, NULL) != moving; i++) {
+        check(i < 10000);
+        small_ring_sleep_ms(r, 10);
+    }
+}
+
+static void co_fn clean_up_during_a_join(small_ring *r)
+{
+    check(sim_member_start(&r->members[3], 0) == ERR_TIMEOUT); /* it goes on joining */
+    await_moving(r, true);
+    check(small_ring_call(r, 0, clean_up, NULL) == ERR_INVALID);
+    await_moving(r, false);
+    check(small_ring_call(r, 0, clean_up, NULL) == 0);
+}
+
+static void without_hints_a_batch_waits_for_its_last_replica(void **state)
+{
+    (void)state;
+    small_ring_run("hinted_handoff_enabled: false\n", replay_a_batch_after_an_outage);
+}
+
+static void a_replica_without_its_data_takes_writes_but_no_reads(void **state)
+{
+    (void)state;
+    small_ring_run(NULL, read_beside_a_replacement);
+}
+
+static void a_replacement_without_live_peers_waits_for_the_schema(void **state)
+{
+    (void)state;
+    small_ring_run(NULL, replace_during_a_partition);
+}
+
+static void cleanup_is_refused_while_ranges_move(void **state)
+{
+    (void)state;
+    small_ring_run(NULL, clean_up_during_a_join);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(without_hints_a_batch_waits_for_its_last_replica),
+        cmocka_unit_test(a_replica_without_its_data_takes_writes_but_no_reads),
+        cmocka_unit_test(a_replacement_without_live_peers_waits_for_the_schema),
+        cmocka_unit_test(cleanup_is_refused_while_ranges_move)};
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

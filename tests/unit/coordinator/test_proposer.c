@@ -1,0 +1,164 @@
+/* A Paxos proposer meets what failed proposers have left, and shares rounds with other clients. */
+#include "coordinator/paxos/acceptor.h"
+#include "coordinator/paxos/paxos.h"
+#include "coordinator/replicas/replica.h"
+#include "tests/unit/coordinator/small_ring.h"
+
+/* ---- rounds that were interrupted ---- */
+
+/* A proposal that sets v in the row (k, 0). */
+typedef struct past_proposal {
+    int32_t k, v;
+    int64_t ballot_us;
+} past_proposal;
+
+static past_proposal co_fn next_proposal(small_ring *r, int32_t k, int32_t v)
+{
+    small_ring_sleep_ms(r, 1);
+    return (past_proposal){k, v, env_now_us(sim_env(r->sim))};
+}
+
+static bytes int_value(arena *a, int32_t n)
+{
+    uint8_t encoded[sizeof n];
+    put_be32(encoded, (uint32_t)n);
+    return arena_copy(a, bytes_of(encoded, sizeof encoded));
+}
+
+static const mutation *mutation_of(const past_proposal *p, const table *t, arena *a)
+{
+    row_builder b;
+    bytes key = int_value(a, p->k), clustering = int_value(a, 0);
+    row_builder_init(&b, t, a, arena_new(a, mutation), &key, p->ballot_us);
+    row_builder_row(&b, &clustering);
+    row_builder_set_int(&b, "v", p->v);
+    return b.m;
+}
+
+static proposal proposal_of(const past_proposal *p, const mutation *m, arena *a)
+{
+    uuid ballot = ballot_make(p->ballot_us, false, 0);
+    return proposal_after(&(proposal){0}, ballot, ballot, paxos_encode_mutations(&m, 1, a));
+}
+
+static int co_fn accept_here(coordinator *c, request *rq, const table *t, const void *arg)
+{
+    const mutation *m = mutation_of(arg, t, rq->arena);
+    buf body = {0}, reply = {0};
+    paxos_body_encode(&(paxos_body){t->id, m->key, proposal_of(arg, m, rq->arena)}, &body);
+    int r = paxos_handle(c, rq, &(message){NULL, VERB_PAXOS_PROPOSE, buf_view(&body)}, &reply);
+    buf_done(&body);
+    buf_done(&reply);
+    return r;
+}
+
+static int co_fn commit_here(coordinator *c, request *rq, const table *t, const void *arg)
+{
+    const mutation *m = mutation_of(arg, t, rq->arena);
+    proposal p = proposal_of(arg, m, rq->arena);
+    return replica_apply(c, rq, (const mutation *[]){m, paxos_commit_row(c, rq, t, m->key, &p)}, 2);
+}
+
+/* In partition k, node k has accepted a proposal that lost to one that the other two accepted. So
+ * the loser comes first among the promises for one partition, and last for the other. */
+static void co_fn complete_the_highest_ballot(small_ring *r)
+{
+    for (int32_t k = 0; k < 2; k++) {
+        past_proposal lost = next_proposal(r, k, 1), decided = next_proposal(r, k, 2);
+        for (int32_t i = 0; i < 3; i++)
+            check(small_ring_call(r, (unsigned)i, accept_here, i == k ? &lost : &decided) == 0);
+    }
+    sim_member_crash(&r->members[2], SIM_KILL);
+    check(small_ring_select(r, 0, CL_SERIAL, "SELECT v FROM ks.t WHERE k = 0") == 1);
+    check(small_ring_int(r, 0) == 2);
+    check(small_ring_select(r, 0, CL_SERIAL, "SELECT v FROM ks.t WHERE k = 1") == 1);
+    check(small_ring_int(r, 0) == 2);
+}
+
+/* The next proposal concerns another row, so no read repair spreads the first one. */
+static void co_fn repeat_a_commit_that_one_replica_has(small_ring *r)
+{
+    past_proposal decided = next_proposal(r, 0, 1);
+    check(small_ring_call(r, 0, accept_here, &decided) == 0);
+    check(small_ring_call(r, 2, accept_here, &decided) == 0);
+    check(small_ring_call(r, 0, commit_here, &decided) == 0);
+    sim_member_crash(&r->members[2], SIM_KILL);
+    check(small_ring_query(r, 0, CL_QUORUM,
+                           "INSERT INTO ks.t (k, c, v) VALUES (0, 1, 2) IF NOT EXISTS") == 0);
+    sim_member_crash(&r->members[0], SIM_KILL);
+    small_ring_start(r, 2);
+    check(small_ring_select(r, 1, CL_SERIAL, "SELECT v FROM ks.t WHERE k = 0") == 2);
+}
+
+/* ---- shared rounds ---- */
+
+/* A worker has 64 queues, so several of these partitions have the same one. */
+enum { PARTITIONS = 40, RIVALS = 6, LINK_US = 5000 };
+
+typedef struct contest {
+    small_ring *ring;
+    int32_t started, finished;
+    unsigned winners[PARTITIONS];
+    int32_t winning_value[PARTITIONS];
+} contest;
+
+static void co_fn claim_row(void *arg)
+{
+    contest *x = arg;
+    int32_t v = x->started++, k = v % PARTITIONS;
+    client c = {0};
+    native_response result;
+    autofree char *text =
+        xprintf("INSERT INTO ks.t (k, c, v) VALUES (%d, 0, %d) IF NOT EXISTS", k, v);
+    check(client_run(&c, sim_env(x->ring->sim), x->ring->members[0].address, text, CL_QUORUM,
+                     60000000, &result) == 0);
+    if (result.rows.values[0].p[0]) {
+        x->winners[k]++;
+        x->winning_value[k] = v;
+    }
+    client_close(&c);
+    x->finished++;
+}
+
+static void co_fn share_rounds_within_a_partition(small_ring *r)
+{
+    contest x = {r};
+    for (unsigned i = 1; i < 3; i++)
+        sim_link_get(r->members[0].host, r->members[i].host)->delay_us = LINK_US;
+    for (unsigned i = 0; i < PARTITIONS * RIVALS; i++)
+        env_spawn(sim_env(r->sim), claim_row, &x);
+    while (x.finished < PARTITIONS * RIVALS)
+        small_ring_sleep_ms(r, 10);
+    check(small_ring_select(r, 0, CL_ALL, "SELECT k, v FROM ks.t") == PARTITIONS);
+    for (size_t i = 0; i < PARTITIONS; i++) {
+        int32_t k = small_ring_int(r, 2 * i);
+        check(x.winners[k] == 1 && x.winning_value[k] == small_ring_int(r, 2 * i + 1));
+    }
+}
+
+static void the_highest_accepted_ballot_is_completed(void **state)
+{
+    (void)state;
+    small_ring_run(NULL, complete_the_highest_ballot);
+}
+
+static void a_commit_reaches_a_quorum_before_the_next_proposal(void **state)
+{
+    (void)state;
+    small_ring_run("hinted_handoff_enabled: false\n", repeat_a_commit_that_one_replica_has);
+}
+
+static void each_partition_has_its_own_winner(void **state)
+{
+    (void)state;
+    small_ring_run(NULL, share_rounds_within_a_partition);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(the_highest_accepted_ballot_is_completed),
+        cmocka_unit_test(a_commit_reaches_a_quorum_before_the_next_proposal),
+        cmocka_unit_test(each_partition_has_its_own_winner)};
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,58 @@
+/* Which sync of the commit log acknowledges a write. A real sync need not cover what is written
+ * while it runs, but a simulated one does. So this test counts syncs instead of cutting the power.
+ */
+#include "tests/unit/storage/small_node.h"
+
+enum { SLOW_DISK = 1000, LATER_US = 1000 };
+
+typedef struct writers {
+    node node;
+    unsigned syncs; /* of the commit log, counted when they end */
+    bool first_done;
+} writers;
+
+static void count_sync(void *arg, sim_op op, const char *path)
+{
+    writers *w = arg;
+    (void)op;
+    w->syncs += strstr(path, w->node.o.commitlog_dir) != NULL;
+}
+
+static void co_fn write_first(void *arg)
+{
+    writers *w = arg;
+    check(write_row(&w->node, &TABLE, 1) == 0);
+    w->first_done = true;
+}
+
+static void co_fn write_during_a_sync(void *arg)
+{
+    writers *w = arg;
+    node *n = &w->node;
+    open_main(n);
+    check(n->result == 0 && write_row(n, &TABLE, 0) == 0); /* the segment exists now */
+    sim_node_slow(sim_home(n->sim), 1, SLOW_DISK);
+    sim_node_watch(sim_home(n->sim), SIM_SYNC, count_sync, w);
+    env_spawn(n->e, write_first, w);
+    env_sleep_us(n->e, LATER_US);
+    check(!w->first_done && w->syncs == 0);
+    check(write_row(n, &TABLE, 2) == 0);
+    check(w->first_done && w->syncs == 2);
+    close_main(n);
+}
+
+static void a_write_during_a_sync_waits_for_the_next(void **state)
+{
+    (void)state;
+    writers w = {0};
+    node_init(&w.node, 1);
+    w.node.o.segment_bytes = 1 << 20;
+    assert_true(sim_run_main(w.node.sim, write_during_a_sync, &w));
+    sim_free(w.node.sim);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {cmocka_unit_test(a_write_during_a_sync_waits_for_the_next)};
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
