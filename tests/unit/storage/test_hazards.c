@@ -33,15 +33,20 @@ static void set_table(node *n, bool enabled)
 }
 
 /* The partition of rows i, i + 5, ... */
-static void delete_partition(node *n, int i)
+static void delete_partition_at(node *n, int i, int64_t timestamp)
 {
     uint8_t key = (uint8_t)(i % 5);
     mutation m = {.table = TABLE,
                   .key = bytes_of(&key, 1),
-                  .deletion = {2, (int32_t)(env_now_us(n->e) / 1000000)}};
+                  .deletion = {timestamp, (int32_t)(env_now_us(n->e) / 1000000)}};
     const mutation *p = &m;
     check(storage_apply(n->s, REQUEST(n->e, NULL, &n->err), &p, 1, WRITE_LOGGED) == 0);
     pass(n, 2);
+}
+
+static void delete_partition(node *n, int i)
+{
+    delete_partition_at(n, i, 2);
 }
 
 static void run_seeds(void (*fn)(void *arg), unsigned seeds)
@@ -85,6 +90,20 @@ static void rewrite_beside_rows(void *arg)
     close_main(n);
 }
 
+/* A deletion wins against a row with the same timestamp. */
+static void rewrite_beside_rows_as_old(void *arg)
+{
+    node *n = arg;
+    begin(n, false);
+    check(write_row(n, &TABLE, 3) == 0);
+    flush(n);
+    delete_partition_at(n, 3, 1);
+    flush(n);
+    check(storage_upgrade(n->s, &TABLE, true, &n->err) == 0);
+    check(files(n) == 2 && count_row(n, &TABLE, 3) == 0);
+    close_main(n);
+}
+
 static void expire_beside_rows(void *arg)
 {
     node *n = arg;
@@ -103,6 +122,7 @@ static void deletions_beside_rows(void **state)
 {
     (void)state;
     run_seeds(rewrite_beside_rows, 1);
+    run_seeds(rewrite_beside_rows_as_old, 1);
     run_seeds(expire_beside_rows, 1);
 }
 
