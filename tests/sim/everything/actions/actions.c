@@ -23,6 +23,21 @@ static bool any_change_is_at(world *w, transition_step at)
     return false;
 }
 
+static bool any_transaction_runs(world *w)
+{
+    EACH_SPACE (w, k)
+        if (k->transactions)
+            return true;
+    return false;
+}
+
+/* It looks less often than a transaction lasts, so that all phases of one are equally likely. */
+static void co_fn await_transaction(world *w)
+{
+    for (unsigned i = 0; i < 100 && !any_transaction_runs(w); i++)
+        world_sleep(w, SECOND / 64);
+}
+
 /* The time after the switch is short, so a random moment would seldom hit it. */
 void co_fn step_await_moment(step *s)
 {
@@ -32,6 +47,8 @@ void co_fn step_await_moment(step *s)
                                                 : (int64_t)dice_below(&s->dice, 16 * SECOND);
     if (!aims_at_switch || !w->ring_changes.running) {
         world_sleep(w, delay_us);
+        if (!dice_one_in(&s->dice, 3))
+            await_transaction(w);
         return;
     }
     for (int64_t until_us = world_now(w) + 30 * SECOND;

@@ -13,7 +13,7 @@ bool host_is_spare(const host *h);
 bool host_is_free_member(const host *h); /* it serves, and no procedure is about it */
 bool host_has_port(const host *h);       /* its management port is open; it may be joining */
 
-/* Waits for a random while, or until a ring change streams or switches. */
+/* Waits for a random while, and often until a ring change switches or a transaction runs. */
 void co_fn step_await_moment(step *s);
 /* Adds this spare host to the ring. False: the operator has given up. */
 bool co_fn topology_join(step *s, host *h);

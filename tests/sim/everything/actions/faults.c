@@ -58,7 +58,8 @@ static void co_fn kill_host(step *s, host *h, int64_t us)
 static void co_fn crash_all(step *s)
 {
     world *w = s->world;
-    int64_t us = draw_length(s);
+    bool is_long = dice_one_in(&s->dice, 2); /* machines take a while to boot */
+    int64_t us = is_long ? dice_duration(&s->dice, 32 * SECOND, 64 * SECOND) : draw_length(s);
     bool power = w->syncs_writes && dice_one_in(&s->dice, 2);
     step_say(s, "all nodes %s, and are down for %.1f s", power ? "lose power" : "are killed",
              seconds(us));
