@@ -95,6 +95,9 @@ static void offload(env *e, env_pool pool, void (*fn)(void *arg), void *arg)
         us *= 10;
     sched_timer_set(e->sched, &o.timer, sim_now(n->sim) + us);
     co_suspend();
+    /* What happens until the caller learns of the result is not covered by it, such as a write
+     * after a sync. */
+    env_sleep_us(e, (int64_t)sim_choose(n->sim, (uint64_t)us / 2));
 }
 
 static int run(env *e, const char *const *argv, const atomic_bool *stop, err_info *err)

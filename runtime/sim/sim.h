@@ -15,15 +15,14 @@
  *       blocks of zeros.
  *       After a failed sync the data that it should have written is lost for good; every file open
  *       then fails to sync once, and later syncs succeed, as on Linux.
- * Offload: the work runs inline after a random virtual delay; posts run in the next turn, those to
- *       another worker a random while later, in order.
- * Network: what TCP gives. Bytes of a live connection arrive in order and once, in pieces of any
- *       size, delayed as the link between the two nodes says; a lost segment is a delay of its
- *       connection, a cut link a stall that ends some time after the cut (retransmissions back
- *       off), or an error after 15 minutes. A connection dies by close, by reset, or with a node.
- *       Connections are independent of each other: what one delays, another may overtake.
- *       A one-way cut stalls the data of its direction; acknowledgements are not modelled.
- *       Input moves after the turn in which it was first seen, so that who keeps a slice of it
+ * Offload: the work runs inline between two random virtual delays; posts run in the next turn,
+ * those to another worker a random while later, in order. Network: what TCP gives. Bytes of a live
+ * connection arrive in order and once, in pieces of any size, delayed as the link between the two
+ * nodes says; a lost segment is a delay of its connection, a cut link a stall that ends some time
+ * after the cut (retransmissions back off), or an error after 15 minutes. A connection dies by
+ * close, by reset, or with a node. Connections are independent of each other: what one delays,
+ * another may overtake. A one-way cut stalls the data of its direction; acknowledgements are not
+ * modelled. Input moves after the turn in which it was first seen, so that who keeps a slice of it
  *       across a suspension is found out.
  *
  * Owner:  sim_free() releases all that the simulation gave; a crash releases the node's sockets,
