@@ -36,13 +36,24 @@ enum { DICE_CLUSTER = 64, DICE_CONFIG, DICE_STEPS, DICE_ACTIONS };
     ((const unsigned[]){                                                                           \
         __VA_ARGS__})[dice_below(dice, ARRAY_LEN(((const unsigned[]){__VA_ARGS__})))]
 
+/* What a run is mostly about: the percentage of each group of actions that it uses. */
+typedef struct theme {
+    unsigned faults, topology, factors, dcs, maintenance;
+} theme;
+
+static const theme themes[] = {{70, 70, 20, 20, 70}, {35, 35, 10, 10, 35}, {70, 20, 0, 0, 35},
+                               {35, 70, 0, 0, 20},   {35, 35, 0, 0, 20},   {20, 35, 0, 0, 70},
+                               {20, 20, 0, 0, 20},   {70, 0, 0, 0, 20},    {10, 45, 100, 0, 10},
+                               {15, 10, 0, 90, 10}};
+
 /* ---- the cluster ---- */
 
-static void draw_hosts(world *w, random_state *dice)
+static void draw_hosts(world *w, const theme *t, random_state *dice)
 {
     unsigned founders = ONE_OF(dice, 1, 2, 3, 3, 3, 4, 4, 4, 4, 5, 5, 6);
-    w->n_dcs = ONE_OF(dice, 1, 1, 2);
-    bool founds_both = w->n_dcs == 2 && dice_one_in(dice, 2);
+    bool adds_dc = dice_below(dice, 100) < t->dcs;
+    w->n_dcs = dice_one_in(dice, 4) || adds_dc ? 2 : 1;
+    bool founds_both = !dice_one_in(dice, 4) && w->n_dcs == 2 && !adds_dc;
     for (unsigned i = 0; i < HOSTS; i++) {
         bool is_second = i < founders ? founds_both && i % 2 : w->n_dcs == 2 && i % 4;
         w->hosts[i] = (host){w, .dc = is_second, .role = i < founders ? HOST_MEMBER : HOST_SPARE};
@@ -82,6 +93,7 @@ static void draw_config(world *w, random_state *dice, buf *yaml)
     buf_printf(yaml, "write_request_timeout: %ums\n", ONE_OF(dice, 500, 2000, 2000, 10000));
     buf_printf(yaml, "read_request_timeout: %ums\n", ONE_OF(dice, 500, 5000, 5000));
     buf_printf(yaml, "stream_throughput_outbound: %uKiB/s\n", ONE_OF(dice, 0, 4, 16));
+    buf_printf(yaml, "phi_convict_threshold: %u\n", ONE_OF(dice, 5, 8));
     buf_printf(yaml, "row_cache_size: %uMiB\n", ONE_OF(dice, 0, 1));
     buf_printf(yaml, "auto_cleanup: %s\n", dice_one_in(dice, 6) ? "false" : "true");
     buf_printf(yaml, "dynamic_snitch: %s\n", dice_one_in(dice, 4) ? "false" : "true");
@@ -146,7 +158,7 @@ static void draw_features(world *w, uint64_t seed, plan *p, buf *yaml, actions *
         draw_actions(&dice, f->actions, 85, to);
         if (!takes_part(w, PART_FEATURES + i))
             continue;
-        w->features[w->n_features] = (used_feature){w, f, &w->spaces[dice_one_in(&dice, 4)]};
+        w->features[w->n_features] = (used_feature){w, f, &w->spaces[dice_one_in(&dice, 6)]};
         if (f->configure)
             f->configure(w, &dice, yaml);
         p->table_dice[w->n_features++] = dice;
@@ -162,19 +174,22 @@ static bool needs_omitted_feature(const world *w, const action *a)
     return false;
 }
 
-static void draw_steps(world *w, uint64_t seed, actions *from)
+static void draw_steps(world *w, uint64_t seed, const theme *t, actions *from)
 {
     random_state dice = dice_for(seed, DICE_ACTIONS);
-    draw_actions(&dice, fault_actions, ONE_OF(&dice, 20, 35, 70), from);
-    draw_actions(&dice, topology_actions, ONE_OF(&dice, 20, 35, 70), from);
-    draw_actions(&dice, replication_actions, ONE_OF(&dice, 0, 0, 60), from);
-    draw_actions(&dice, maintenance_actions, ONE_OF(&dice, 20, 35, 70), from);
+    draw_actions(&dice, fault_actions, t->faults, from);
+    draw_actions(&dice, topology_actions, t->topology, from);
+    draw_actions(&dice, factor_actions, t->factors, from);
+    draw_actions(&dice, dc_actions, t->dcs, from);
+    draw_actions(&dice, maintenance_actions, t->maintenance, from);
     dice = dice_for(seed, DICE_STEPS);
     unsigned n = ONE_OF(&dice, 6, 10, 14, 20, STEPS_MAX),
              give_up_one_in = ONE_OF(&dice, 2, 4, 1000);
     for (unsigned i = 0; i < n && from->n; i++) {
         step s = {w, from->p[dice_below(&dice, from->n)], dice_for(seed, PART_STEPS + i),
                   dice_one_in(&dice, give_up_one_in)};
+        if (i == 0 && dice_one_in(&dice, 2))
+            s.action = &action_lapse;
         if (takes_part(w, PART_STEPS + i) && !needs_omitted_feature(w, s.action))
             w->steps[w->n_steps++] = s;
     }
@@ -186,12 +201,13 @@ void plan_draw(world *w, uint64_t seed, plan *ret)
     actions enabled = {0};
     random_state cluster = dice_for(seed, DICE_CLUSTER), settings = dice_for(seed, DICE_CONFIG);
     ret->has_surprises = !dice_one_in(&cluster, 4) && takes_part(w, PART_SURPRISES);
-    draw_hosts(w, &cluster);
+    const theme *t = &themes[dice_below(&cluster, ARRAY_LEN(themes))];
+    draw_hosts(w, t, &cluster);
     draw_spaces(w, &cluster);
     draw_config(w, &settings, &yaml);
     draw_features(w, seed, ret, &yaml, &enabled);
     buf_u8(&yaml, 0);
     make_cluster(w, &cluster, (const char *)yaml.p);
-    draw_steps(w, seed, &enabled);
+    draw_steps(w, seed, t, &enabled);
     vec_done(&enabled);
 }

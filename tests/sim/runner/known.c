@@ -38,7 +38,7 @@ static bool matches(known_failure copy, const sim_report *r)
 {
     char *rest = copy.circumstances;
     for (char *words; (words = strsep(&rest, " "));)
-        if (words[0] && !has_any(r, words))
+        if (words[0] && (words[0] == '!' ? has_any(r, words + 1) : !has_any(r, words)))
             return false;
     return has_any(r, copy.symptoms);
 }

@@ -38,20 +38,29 @@ static void co_fn await_transaction(world *w)
         world_sleep(w, SECOND / 64);
 }
 
-/* The time after the switch is short, so a random moment would seldom hit it. */
+static void co_fn await_change(world *w, transition_step at)
+{
+    for (int64_t until_us = world_now(w) + 40 * SECOND;
+         w->ring_changes.running && !any_change_is_at(w, at) && world_now(w) < until_us;)
+        world_sleep(w, 5000);
+}
+
+/* A random moment would seldom hit the short steps of a ring change. */
 void co_fn step_await_moment(step *s)
 {
     world *w = s->world;
-    bool aims_at_switch = dice_one_in(&s->dice, 4);
+    uint64_t aim = dice_below(&s->dice, 5);
     int64_t delay_us = dice_one_in(&s->dice, 2) ? dice_duration(&s->dice, SECOND / 100, 16 * SECOND)
                                                 : (int64_t)dice_below(&s->dice, 16 * SECOND);
-    if (!aims_at_switch || !w->ring_changes.running) {
-        world_sleep(w, delay_us);
-        if (!dice_one_in(&s->dice, 3))
-            await_transaction(w);
+    if (aim == 0 && w->ring_changes.running) {
+        await_change(w, STEP_SWITCHED);
         return;
     }
-    for (int64_t until_us = world_now(w) + 30 * SECOND;
-         w->ring_changes.running && !any_change_is_at(w, STEP_SWITCHED) && world_now(w) < until_us;)
-        world_sleep(w, 2000);
+    if (aim <= 2 && w->ring_changes.running) {
+        await_change(w, STEP_STREAMING);
+        delay_us /= 2;
+    }
+    world_sleep(w, delay_us);
+    if (!dice_one_in(&s->dice, 3))
+        await_transaction(w);
 }

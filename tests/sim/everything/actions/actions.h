@@ -5,15 +5,19 @@
 #pragma once
 #include "tests/sim/everything/world.h"
 
-extern const action fault_actions[], topology_actions[], replication_actions[],
+extern const action fault_actions[], topology_actions[], factor_actions[], dc_actions[],
     maintenance_actions[];
+
+/* A node misses some writes, and gets no hints. Many runs begin with it. */
+extern const action action_lapse;
 
 /* For step_pick_host. */
 bool host_is_spare(const host *h);
 bool host_is_free_member(const host *h); /* it serves, and no procedure is about it */
 bool host_has_port(const host *h);       /* its management port is open; it may be joining */
 
-/* Waits for a random while, and often until a ring change switches or a transaction runs. */
+/* Waits for a random while, and often until a ring change streams or switches, or a transaction
+ * runs. */
 void co_fn step_await_moment(step *s);
 /* Adds this spare host to the ring. False: the operator has given up. */
 bool co_fn topology_join(step *s, host *h);

@@ -13,6 +13,8 @@ void co_fn maintenance_run_everywhere(step *s, const char *command)
     EACH_HOST (s->world, h)
         if (host_has_port(h))
             nodetool_run(h, "%s", command);
+    if (!strcmp(command, "cleanup") && !s->world->ring_changes.running)
+        world_note(s->world, "cleanup");
 }
 
 static bool co_fn try_rebuild(step *s, host *h, const char *parameters)
@@ -66,10 +68,8 @@ static void co_fn run_command(step *s)
 /* Beside a node that has not streamed, the manual warns against it. */
 static void co_fn cleanup(step *s)
 {
-    if (s->world->losing_data)
-        return;
-    world_note(s->world, "cleanup");
-    maintenance_run_everywhere(s, "cleanup");
+    if (!s->world->losing_data)
+        maintenance_run_everywhere(s, "cleanup");
 }
 
 static void co_fn rebuild(step *s)
@@ -131,6 +131,23 @@ static void co_fn restart(step *s)
     h->down_until_us = world_now(s->world) + dice_duration(&s->dice, SECOND / 4, 32 * SECOND);
     sim_member_stop(h->member);
 }
+
+static void co_fn lapse(step *s)
+{
+    world *w = s->world;
+    host *h = step_pick_host(s, host_is_free_member);
+    if (!h)
+        return;
+    step_say(s, "%s is down for 3 s, and its hints are deleted", h->name);
+    h->down_until_us = world_now(w) + 3 * SECOND;
+    sim_member_stop(h->member);
+    world_sleep(w, 2 * SECOND);
+    EACH_HOST (w, other)
+        if (host_serves(other))
+            nodetool_run(other, "hints/truncate");
+}
+
+const action action_lapse = {"lapse", .run = lapse};
 
 /* ---- corruption ---- */
 

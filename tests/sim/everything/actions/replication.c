@@ -4,7 +4,7 @@
 
 static space *pick_space(step *s)
 {
-    return &s->world->spaces[dice_one_in(&s->dice, 4)];
+    return &s->world->spaces[dice_one_in(&s->dice, 6)];
 }
 
 /* It waits for the nodes that are down, as a careful operator does. */
@@ -55,7 +55,7 @@ static void co_fn add_dc(step *s)
 {
     world *w = s->world;
     space *k = pick_space(s);
-    bool repairs = !s->gives_up;
+    bool repairs = dice_one_in(&s->dice, 3);
     s->gives_up = false;
     for (uint64_t n = 1 + dice_below(&s->dice, 2); k->by_dc && world_count_members(w, 1) < n;) {
         host *h = step_pick_host(s, is_spare_in_second_dc);
@@ -93,5 +93,5 @@ static void co_fn drop_dc(step *s)
     space_repair(w, k);
 }
 
-const action replication_actions[] = {
-    {"change-factor", 5, change_factor}, {"add-dc", 3, add_dc}, {"drop-dc", 1, drop_dc}, {0}};
+const action factor_actions[] = {{"change-factor", 10, change_factor}, {0}};
+const action dc_actions[] = {{"add-dc", 6, add_dc}, {"drop-dc", 3, drop_dc}, {0}};

@@ -142,5 +142,5 @@ static void co_fn create(world *w, space *k, random_state *dice)
 }
 
 const feature feature_purges = {
-    "purges",          55, .create = create, .request = send_request, .gap_us = SECOND / 4,
+    "purges",          60, .create = create, .request = send_request, .gap_us = SECOND / 4,
     .inspect = inspect};

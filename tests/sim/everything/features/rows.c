@@ -1,7 +1,8 @@
 /* rows.c: clients overwrite and delete a few rows at all consistency levels, and read them.
  *
  * Each write has its own timestamp, which is also its value. A read must see a row's newest write
- * among those that were acknowledged before it began, at a level that overlaps its own. */
+ * among those that were acknowledged before it began, at a level that overlaps its own.
+ * The writes move on through the partitions, so that later ones do not soon hide a lost one. */
 #include <inttypes.h>
 #include <stdio.h>
 
@@ -9,7 +10,8 @@
 #include "base/vec.h"
 #include "tests/sim/everything/features/features.h"
 
-enum { PARTITIONS = 16, ROWS = 4 };
+enum { PARTITIONS = 64, HOT_PARTITIONS = 6, ROWS = 3 };
+#define BIT(partition) (UINT64_C(1) << (partition))
 
 /* The reads that must see a write. */
 enum {
@@ -23,7 +25,8 @@ typedef struct event {
     int64_t version;
     bool deletes, is_read; /* a read at QUORUM binds later ones as a write does */
     bool was_refused;
-    unsigned partitions, rows; /* a bit for each */
+    uint64_t partitions; /* a bit for each */
+    unsigned rows;       /* likewise */
     consistency cl;
     const host *via;
     unsigned seen_by;
@@ -31,14 +34,29 @@ typedef struct event {
 } event;
 
 static vec(event) events;
+static vec(size_t) events_of[PARTITIONS]; /* their indexes */
+static bool repairs_reads;
+
+static size_t add_event(const event *e)
+{
+    for (unsigned p = 0; p < PARTITIONS; p++)
+        if (e->partitions & BIT(p))
+            vec_push(&events_of[p], events.n);
+    vec_push(&events, *e);
+    return events.n - 1;
+}
 
 static void co_fn create(world *w, space *k, random_state *dice)
 {
     char options[TABLE_OPTIONS_TEXT];
     QUERY(q, CL_ONE);
+    repairs_reads = dice_one_in(dice, 2);
     query_insist(
-        w, &q, "CREATE TABLE IF NOT EXISTS %s.rows (k int, c int, v bigint, PRIMARY KEY (k, c)) %s",
-        k->name, draw_table_options(dice, options, sizeof options));
+        w, &q,
+        "CREATE TABLE IF NOT EXISTS %s.rows (k int, c int, v bigint, PRIMARY KEY (k, c)) %s "
+        "AND read_repair = '%s'",
+        k->name, draw_table_options(dice, options, sizeof options),
+        repairs_reads ? "BLOCKING" : "NONE");
 }
 
 /* ---- consistency levels ---- */
@@ -93,18 +111,15 @@ static bool binds(const world *w, const event *e, const sim_query *read)
 
 /* ---- checking ---- */
 
-static bool touches(const event *e, unsigned p, unsigned c)
-{
-    return e->partitions >> p & 1 && e->rows >> c & 1;
-}
-
 /* Whether a write that had begun explains what the read saw, and is not older than `least`. */
 static bool is_explained(const sim_query *read, unsigned p, unsigned c, int64_t seen, int64_t least)
 {
-    for (const event *e = events.p; e < events.p + events.n; e++)
-        if (touches(e, p, c) && !e->is_read && !e->was_refused && e->begin_us <= read->end_us &&
+    for (size_t n = 0; n < events_of[p].n; n++) {
+        const event *e = &events.p[events_of[p].p[n]];
+        if (e->rows >> c & 1 && !e->is_read && !e->was_refused && e->begin_us <= read->end_us &&
             e->version >= least && (e->deletes ? !seen : e->version == seen))
             return true;
+    }
     return !seen && !least;
 }
 
@@ -112,9 +127,11 @@ static void co_fn check_row(world *w, const sim_query *read, const inspection *i
                             unsigned c, int64_t seen)
 {
     const event *bound = NULL;
-    for (const event *e = events.p; e < events.p + events.n; e++)
-        if (touches(e, p, c) && binds(w, e, read) && (!bound || e->version > bound->version))
+    for (size_t n = 0; n < events_of[p].n; n++) {
+        const event *e = &events.p[events_of[p].p[n]];
+        if (e->rows >> c & 1 && binds(w, e, read) && (!bound || e->version > bound->version))
             bound = e;
+    }
     if (!is_explained(read, p, c, seen, 0))
         world_fail(w, i && i->to_us ? "wrong-restore" : "invented-value",
                    "row (%u, %u) of rows is %" PRId64 ", which no write explains", p, c, seen);
@@ -131,7 +148,7 @@ static void co_fn check_row(world *w, const sim_query *read, const inspection *i
                    (double)bound->begin_us / SECOND, (double)bound->end_us / SECOND);
 }
 
-static void co_fn check(world *w, const sim_query *read, const inspection *i, unsigned partitions)
+static void co_fn check(world *w, const sim_query *read, const inspection *i, uint64_t partitions)
 {
     int64_t seen[PARTITIONS][ROWS] = {0};
     for (size_t r = 0; r < read->rows.n_rows; r++) {
@@ -144,10 +161,9 @@ static void co_fn check(world *w, const sim_query *read, const inspection *i, un
     for (unsigned p = 0; p < PARTITIONS; p++)
         for (unsigned c = 0; partitions >> p & 1 && c < ROWS; c++) {
             check_row(w, read, i, p, c, seen[p][c]);
-            if (!i && seen[p][c] && read->cl == CL_QUORUM && partitions == 1u << p)
-                vec_push(&events,
-                         (event){seen[p][c], false, true, false, 1u << p, 1u << c, read->cl,
-                                 read->via, BY_QUORUM, read->begin_us, read->end_us});
+            if (!i && repairs_reads && seen[p][c] && read->cl == CL_QUORUM && partitions == BIT(p))
+                add_event(&(event){seen[p][c], false, true, false, BIT(p), 1u << c, read->cl,
+                                   read->via, BY_QUORUM, read->begin_us, read->end_us});
         }
 }
 
@@ -157,22 +173,28 @@ static void co_fn inspect(world *w, const space *k, const inspection *i)
     QUERY(q, i->cl, i->via);
     query_insist(w, &q, "SELECT k, c, v FROM %s.rows", i->keyspace);
     query_date_copy(&q, i);
-    check(w, &q, i, (1u << PARTITIONS) - 1);
+    check(w, &q, i, UINT64_MAX);
 }
 
 /* ---- clients ---- */
 
+static unsigned hot_partition(const world *w)
+{
+    return ((unsigned)(world_now(w) / (2 * SECOND)) + world_choose(w, HOT_PARTITIONS)) % PARTITIONS;
+}
+
 static void co_fn read_rows(world *w, const space *k)
 {
     QUERY(q, draw_level(w, k, false),
-          .page_size = world_choose(w, 3) ? 0 : 1 + (int)world_choose(w, 30));
-    unsigned p = world_choose(w, PARTITIONS), other = world_choose(w, PARTITIONS);
-    unsigned shape = world_choose(w, 10), partitions = 1u << p;
+          .page_size = world_choose(w, 3) ? 0 : 1 + (int)world_choose(w, 100));
+    unsigned p = world_choose(w, 3) ? hot_partition(w) : world_choose(w, PARTITIONS);
+    unsigned other = world_choose(w, PARTITIONS), shape = world_choose(w, 12);
+    uint64_t partitions = BIT(p);
     char where[64] = "";
     if (shape == 0) {
-        partitions = (1u << PARTITIONS) - 1;
+        partitions = UINT64_MAX;
     } else if (shape == 1) {
-        partitions |= 1u << other;
+        partitions |= BIT(other);
         snprintf(where, sizeof where, "WHERE k IN (%u, %u)", p, other);
     } else {
         snprintf(where, sizeof where, "WHERE k = %u%s", p, shape == 2 ? " ORDER BY c DESC" : "");
@@ -207,13 +229,12 @@ static void co_fn write_rows(world *w, const space *k)
     unsigned first = world_choose(w, ROWS);
     e.rows = world_choose(w, 2) ? 1u << first : (1u << ROWS) - (1u << first);
     for (unsigned n = world_choose(w, 5) ? 1 : 3; n; n--)
-        e.partitions |= 1u << world_choose(w, PARTITIONS);
+        e.partitions |= BIT(hot_partition(w));
     buf text = {0};
     for (unsigned p = 0; p < PARTITIONS; p++)
         if (e.partitions >> p & 1)
             put_write(k, &e, p, &text);
-    size_t at = events.n;
-    vec_push(&events, e);
+    size_t at = add_event(&e);
     QUERY(q, draw_level(w, k, true));
     query_run(w, &q, "BEGIN %s BATCH USING TIMESTAMP %" PRId64 "%.*s APPLY BATCH",
               world_choose(w, 3) ? "" : "UNLOGGED", e.version, (int)text.n, (const char *)text.p);
