@@ -39,7 +39,7 @@ static void co_fn change_factor(step *s)
     space_end_disturbance(w, k);
     if (s->gives_up)
         return;
-    if (factor < before)
+    if (factor < before && dice_one_in(&s->dice, 4))
         maintenance_run_everywhere(s, "cleanup");
     step_say(s, "repair of %s on all nodes", k->name);
     space_repair(w, k);

@@ -191,12 +191,14 @@ static void co_fn move(step *s)
         return;
     world_note(w, "move");
     begin_change(h);
-    for (bool done = false; !done; world_sleep(w, done ? 0 : 3 * SECOND)) {
+    for (unsigned tries = 0;; tries++, world_sleep(w, 3 * SECOND)) {
         snprintf(command, sizeof command, "move?token=%" PRId64, (int64_t)random_next(&s->dice));
-        step_say(s, "%s on %s", command, h->name);
+        if (!tries)
+            step_say(s, "%s on %s", command, h->name);
         if (s->gives_up)
             run_half_way(s, h, command);
-        done = s->gives_up || nodetool_run(h, "%s", command);
+        if (s->gives_up || nodetool_run(h, "%s", command))
+            break;
     }
     step_say(s, "the move of %s is over", h->name);
     end_change(h);

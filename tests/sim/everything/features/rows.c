@@ -167,13 +167,20 @@ static void co_fn check(world *w, const sim_query *read, const inspection *i, ui
         }
 }
 
-static void co_fn inspect(world *w, const space *k, const inspection *i)
+static void co_fn inspect_at(world *w, const inspection *i, consistency cl, host *via)
 {
-    (void)k;
-    QUERY(q, i->cl, i->via);
+    QUERY(q, cl, via);
     query_insist(w, &q, "SELECT k, c, v FROM %s.rows", i->keyspace);
     query_date_copy(&q, i);
     check(w, &q, i, UINT64_MAX);
+}
+
+static void co_fn inspect(world *w, const space *k, const inspection *i)
+{
+    EACH_HOST (w, h)
+        if (!i->is_repaired && !i->to_us && h->role == HOST_MEMBER && k->by_dc && k->factors[h->dc])
+            inspect_at(w, i, CL_LOCAL_QUORUM, h);
+    inspect_at(w, i, i->cl, i->via);
 }
 
 /* ---- clients ---- */
