@@ -14,7 +14,6 @@ typedef struct ending {
     /* What the run is waiting for, and until when. */
     const char *symptom, *subject;
     int64_t deadline_us;
-    char blind_verdict[200]; /* it is reported last, so that it hides no other failure */
 } ending;
 
 /* ---- everything ends ---- */
@@ -148,14 +147,14 @@ static bool co_fn verdict_becomes(world *w, bool healthy, char ret_summary[200])
     return false;
 }
 
-static void co_fn check_owed_verdict(ending *e)
+static void co_fn check_owed_verdict(world *w)
 {
     char summary[200];
-    EACH_SPACE (e->world, k)
-        if (k->promised_us == NEVER && !verdict_becomes(e->world, false, summary))
-            snprintf(e->blind_verdict, sizeof e->blind_verdict,
-                     "the verdict is \"%.100s\" while replicas of %s wait for their data", summary,
-                     k->name);
+    EACH_SPACE (w, k)
+        if (k->promised_us == NEVER && !verdict_becomes(w, false, summary))
+            world_fail_last(w, "blind-verdict",
+                            "the verdict is \"%s\" while replicas of %s wait for their data",
+                            summary, k->name);
 }
 
 static void co_fn check_verdict(world *w, bool healthy)
@@ -190,10 +189,10 @@ void co_fn ending_run(world *w)
     e = (ending){w, .deadline_us = NEVER};
     env_spawn(w->env, watch_deadline, &e);
     settle(&e);
-    check_owed_verdict(&e);
+    check_owed_verdict(w);
     check_data(&e);
     check_verdict(w, true);
     stop_all(&e);
-    if (e.blind_verdict[0])
-        world_fail(w, "blind-verdict", "%s", e.blind_verdict);
+    if (w->last_symptom)
+        world_fail(w, w->last_symptom, "%s", w->last_failure);
 }

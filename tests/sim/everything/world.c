@@ -40,6 +40,17 @@ _Noreturn void co_fn world_fail(world *w, const char *symptom, const char *fmt, 
         world_sleep(w, SECOND);
 }
 
+void world_fail_last(world *w, const char *symptom, const char *fmt, ...)
+{
+    va_list ap;
+    if (w->last_symptom)
+        return;
+    w->last_symptom = symptom;
+    va_start(ap, fmt);
+    vsnprintf(w->last_failure, sizeof w->last_failure, fmt, ap);
+    va_end(ap);
+}
+
 void activity_end(const world *w, struct activity *a)
 {
     must(a->running);
