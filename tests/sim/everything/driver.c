@@ -107,7 +107,8 @@ static session *session_of(host *h)
     return s;
 }
 
-static void co_fn session_call(host *h, const char *text, const native_params *p, call *c)
+static void co_fn session_call(host *h, const char *text, const native_params *p,
+                               int64_t timeout_us, call *c)
 {
     session *s = session_of(h);
     buf *out = s->stream ? stream_output(s->stream) : &s->unsent;
@@ -121,7 +122,7 @@ static void co_fn session_call(host *h, const char *text, const native_params *p
     co_event_init(&c->ended);
     list_push(&s->calls, &c->link);
     c->result = ERR_TIMEOUT;
-    co_wait(h->world->env, &c->ended, world_now(h->world) + TIMEOUT_US);
+    co_wait(h->world->env, &c->ended, world_now(h->world) + timeout_us);
     if (c->result == ERR_TIMEOUT)
         list_remove(&c->link);
 }
@@ -177,7 +178,7 @@ static int co_fn fetch_page(sim_query *q, const char *text)
     native_params p = client_params(q->cl);
     p.page_size = q->page_size ? q->page_size : -1;
     p.paging_state = q->rows.paging_state;
-    session_call(q->via, text, &p, &c);
+    session_call(q->via, text, &p, q->timeout_us ? q->timeout_us : TIMEOUT_US, &c);
     if (c.result < 0)
         return err_set(&q->error, c.result, "%s", err_text(c.result));
     if (c.response.opcode == OP_ERROR)
@@ -189,12 +190,9 @@ static int co_fn fetch_page(sim_query *q, const char *text)
 static bool co_fn run_text(world *w, sim_query *q, const char *text)
 {
     query_done(q);
-    *q = (sim_query){q->cl,
-                     q->via ? q->via : any_host(w),
-                     q->page_size,
-                     q->may_be_invalid,
-                     .begin_us = world_now(w),
-                     .has_run = true};
+    *q =
+        (sim_query){q->cl,         q->via ? q->via : any_host(w), q->page_size,   q->may_be_invalid,
+                    q->timeout_us, .begin_us = world_now(w),      .has_run = true};
     arena_init(&q->arena, 4096);
     int r;
     do
