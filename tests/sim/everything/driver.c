@@ -119,6 +119,7 @@ static void co_fn session_call(host *h, const char *text, const native_params *p
     native_end(out, at);
     if (s->stream)
         stream_kick(s->stream);
+    co_signal(h->world->env, &h->request_sent);
     co_event_init(&c->ended);
     list_push(&s->calls, &c->link);
     c->result = ERR_TIMEOUT;

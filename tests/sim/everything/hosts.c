@@ -78,6 +78,7 @@ void hosts_start(world *w)
     w->empty_disk = sim_node_copy_disk(w->hosts[0].member->host);
     EACH_HOST (w, h) {
         h->enabled = h->member->config->is_seed = h->role == HOST_MEMBER;
+        co_event_init(&h->request_sent);
         env_spawn(w->env, manage_service, h);
     }
 }

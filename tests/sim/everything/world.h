@@ -36,6 +36,7 @@ typedef struct host {
     bool reserved;         /* an operator's procedure is about it */
     bool attacked;         /* a fault is going on */
     struct session *session;
+    co_event request_sent; /* by a client to it */
 } host;
 
 void hosts_start(world *w);

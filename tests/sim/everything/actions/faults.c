@@ -79,6 +79,18 @@ static void co_fn pause_host(step *s, host *h, int64_t us)
     sim_node_pause(h->member->host, false);
 }
 
+/* A request takes a millisecond, so a pause at a random moment would seldom interrupt one. */
+static void co_fn stutter(step *s, host *h, int64_t us)
+{
+    world *w = s->world;
+    for (int64_t until_us = world_now(w) + us; co_wait(w->env, &h->request_sent, until_us) == 0;) {
+        world_sleep(w, dice_duration(&s->dice, 128, dice_one_in(&s->dice, 2) ? 1024 : 16384));
+        if (host_is_alive(h))
+            pause_host(s, h, dice_duration(&s->dice, 2 * SECOND, 8 * SECOND));
+        world_sleep(w, SECOND / 10); /* it works off the requests that have queued up */
+    }
+}
+
 /* ---- the network ---- */
 
 /* Cuts may overlap. Clients reach all nodes. */
@@ -196,18 +208,16 @@ static void co_fn fail_disk(step *s, host *h, int64_t us)
     }
 ATTACK(kill_host)
 ATTACK(pause_host)
+ATTACK(stutter)
 ATTACK(cut_links)
 ATTACK(degrade)
 ATTACK(skew_clock)
 ATTACK(fill_disk)
 ATTACK(fail_disk)
 
-const action fault_actions[] = {{"crash", 6, run_kill_host, true},
-                                {"blackout", 2, crash_all, true},
-                                {"pause", 6, run_pause_host, true},
-                                {"cut", 4, run_cut_links, true},
-                                {"degrade", 2, run_degrade, true},
-                                {"skew", 1, run_skew_clock, true},
-                                {"full-disk", 2, run_fill_disk, true},
-                                {"disk-error", 3, run_fail_disk, true},
-                                {0}};
+const action fault_actions[] = {
+    {"crash", 6, run_kill_host, true},      {"blackout", 2, crash_all, true},
+    {"pause", 6, run_pause_host, true},     {"stutter", 4, run_stutter, true},
+    {"cut", 4, run_cut_links, true},        {"degrade", 2, run_degrade, true},
+    {"skew", 1, run_skew_clock, true},      {"full-disk", 2, run_fill_disk, true},
+    {"disk-error", 3, run_fail_disk, true}, {0}};
