@@ -50,14 +50,14 @@ static int hints_find_endpoint(const ring *r, const uuid *host)
 
 /* ---- routing the mutations of a block ---- */
 
-static bool is_replica(const delivery *d, const keyspace *ks, bytes key)
+static bool is_replica(const delivery *d, const ring *r, const keyspace *ks, bytes key)
 {
     const replication *rep;
     uint16_t found[RING_NODES_MAX];
     uint8_t token[TOKEN_FIXED_MAX];
     if (d->endpoint < 0 || keyspace_replication(ks, &rep, NULL) < 0)
         return false;
-    unsigned n = ring_replicas(d->ring, rep, token_of(d->ring->partitioner, key, token), found);
+    unsigned n = ring_replicas(r, rep, token_of(r->partitioner, key, token), found);
     for (unsigned i = 0; i < n; i++)
         if (found[i] == d->endpoint)
             return true;
@@ -79,9 +79,12 @@ static void route_mutation(delivery *d, const hint *h, const mutation *m)
         REACHED("an obsolete hint is dropped");
         return;
     }
-    if (is_replica(d, t->in, m->key)) {
+    /* During a ring change, a write to the current replicas also goes to those of the other
+     * placement. A target among these must answer first, or that write stores the hint again. */
+    bool is_current = is_replica(d, d->ring, t->in, m->key);
+    if (is_current || (d->ring->other && is_replica(d, d->ring->other, t->in, m->key)))
         vec_push(&d->own, m);
-    } else {
+    if (!is_current) {
         REACHED("a hint goes to the current replicas instead of its target");
         vec_push(&d->others, m);
         vec_push(&d->in, t->in);

@@ -2,6 +2,7 @@
 #include "coordinator/hints/hints.h"
 
 #include "base/must.h"
+#include "gossip/messaging.h"
 #include "tests/unit/cql/node.h"
 
 enum { ROWS = 40, GONE_US = 70000000, WINDOW_MS = 10800000 };
@@ -135,6 +136,54 @@ static void hints_expire_after_gc_grace_seconds(void **state)
     node_run(1, deliver_late, &(int){80});
 }
 
+/* The other node gains or loses its ranges. It is dead, but gossip has not noticed that yet. */
+static ring *with_unreachable(const ring *alone, transition change, arena *a)
+{
+    ring *steady = with_another(alone, a);
+    endpoint both[2] = {steady->endpoints[0], steady->endpoints[1]};
+    bool joins = change.kind == TRANSITION_JOIN;
+    both[1].alive = true;
+    both[1].status = joins ? ENDPOINT_JOINING : ENDPOINT_LEAVING;
+    *(joins ? &change.new_host : &change.old_host) = both[1].host_id;
+    ring *r = ring_new(PARTITIONER_MURMUR3, both, 2, 0, &change);
+    ring_unref(steady);
+    return r;
+}
+
+/* Delivering its hints must not store them again, which would go on without a pause. */
+static void co_fn pending(test_node *n, void *arg)
+{
+    arena a;
+    hints *h = coordinator_hints(n->c);
+    messaging *m = messaging_new(n->e, &(messaging_options){.cluster_name = "test",
+                                                            .partitioner = PARTITIONER_MURMUR3,
+                                                            .listen_address = "127.0.0.1",
+                                                            .broadcast_address = "127.0.0.1",
+                                                            .storage_port = 7000});
+    coordinator_serve(n->c, m);
+    must(messaging_start(m, &(err_info){0}) == 0);
+    arena_init(&a, 4096);
+    begin(n, &a);
+    for (int k = 0; k < ROWS; k++)
+        must(write_row(n, &a, k, CL_ANY) == 0);
+    uint64_t kept = hints_get_stats(h).kept;
+    publish(n, with_unreachable(n->ring, *(const transition *)arg, &a));
+    for (int i = 0; i < 3000; i++, env_sleep_us(n->e, 10000))
+        must(kept && hints_get_stats(h).kept == kept);
+    must(hints_get_stats(h).owed == 1);
+    messaging_stop(m);
+    coordinator_stop(n->c);
+    messaging_free(m);
+    arena_done(&a);
+}
+
+static void hints_of_an_unreachable_node_in_a_ring_change(void **state)
+{
+    (void)state;
+    node_run(1, pending, &(transition){1, 1, STEP_STREAMING, TRANSITION_JOIN});
+    node_run(1, pending, &(transition){2, 1, STEP_SWITCHED, TRANSITION_LEAVE});
+}
+
 static void hints_of_a_node_that_was_down_too_long(void **state)
 {
     (void)state;
@@ -150,8 +199,10 @@ static void hints_of_a_node_that_leaves(void **state)
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(hints_of_a_node_that_leaves),
-                                       cmocka_unit_test(hints_expire_after_gc_grace_seconds),
-                                       cmocka_unit_test(hints_of_a_node_that_was_down_too_long)};
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(hints_of_a_node_that_leaves),
+        cmocka_unit_test(hints_expire_after_gc_grace_seconds),
+        cmocka_unit_test(hints_of_an_unreachable_node_in_a_ring_change),
+        cmocka_unit_test(hints_of_a_node_that_was_down_too_long)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
