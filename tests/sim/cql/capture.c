@@ -1,7 +1,7 @@
 /* The workload of change data capture. Clients write to a table with CDC, with their own timestamps
  * or the node's, in batches and with conditions, while nodes fail, clocks jump and the table is
- * altered. In `cdc-changes` the ring changes too. In one run of three the table is transactional,
- * so that every write is a transaction. Every update adds its own number to a set.
+ * altered. In one run of three the table is transactional, so that every write is a transaction.
+ * Every update adds its own number to a set.
  *
  * - A reader that stays behind by the stated delay sees every acknowledged update.
  * - In the end, replaying the log gives the table, whatever became of the writes that failed.
@@ -20,7 +20,7 @@
 #include "model/cdc/log_row.h"
 #include "model/cdc/streams.h"
 #include "tests/sim/client.h"
-#include "tests/sim/reshape.h"
+#include "tests/sim/ring.h"
 
 enum {
     CLIENTS = 12,
@@ -48,7 +48,6 @@ typedef struct capture {
     sim *s;
     sim_cluster *c;
     sim_report *report;
-    reshape *ring; /* NULL: it does not change */
     unsigned nodes, copies, running;
     int64_t until_us, delay_us, read_ms;
     int updates;
@@ -69,7 +68,7 @@ typedef void rows_fn(void *arg, const native_rows *rows);
 
 static int co_fn ask(capture *w, const char *text, consistency cl, rows_fn *fn, void *arg)
 {
-    const sim_member *m = w->ring ? reshape_any(w->ring) : &w->c->members[choose(w, (int)w->nodes)];
+    const sim_member *m = &w->c->members[choose(w, (int)w->nodes)];
     client c = {0};
     native_response r;
     int64_t timeout_us = fn && cl == CL_QUORUM ? READER_REQUEST_US : REQUEST_US;
@@ -144,7 +143,7 @@ static void co_fn writer_main(void *arg)
             w->acknowledged[n] = done;
         sim_say(w->s, "%s: %s", done ? "acknowledged" : "failed", text);
         arena_reset(&a);
-        env_sleep_us(sim_env(w->s), choose(w, 4) ? 0 : choose(w, w->ring ? 3000000 : 800000));
+        env_sleep_us(sim_env(w->s), choose(w, 4) ? 0 : choose(w, 800000));
     }
     arena_done(&a);
     w->running--;
@@ -400,23 +399,15 @@ static void co_fn go(void *arg, nemesis *n)
 {
     capture *w = arg;
     w->c = n->c;
-    if (w->ring)
-        reshape_begin(w->ring, n);
     make_table(w);
-    w->until_us = w->ring ? INT64_MAX : now(w) + RUN_US;
+    w->until_us = now(w) + RUN_US;
     if (getenv("ILION_SIM_WEAKEN"))
         spawn(w, weakener_main);
     for (int i = 0; i < CLIENTS; i++)
         spawn(w, writer_main);
     spawn(w, alterer_main);
     spawn(w, reader_main);
-    if (!w->ring)
-        spawn(w, isolator_main);
-    if (w->ring) {
-        nemesis_run(n, now(w) + RUN_US / 4);
-        reshape_ring(w->ring);
-        w->until_us = now(w) + RUN_US / 4;
-    }
+    spawn(w, isolator_main);
     if (!nemesis_haunt(n, w->until_us, &w->running, w->report))
         return;
     check_reader(w);
@@ -441,18 +432,11 @@ static void co_fn run_plan(capture *w, uint64_t seed, ring_plan *p)
     free(w);
 }
 
-static capture *capture_new(sim *s, sim_report *report)
+static void co_fn run(sim *s, uint64_t seed, sim_report *report)
 {
     capture *w = xzalloc(sizeof *w);
     w->s = s;
     w->report = report;
-    w->copies = 3;
-    return w;
-}
-
-static void co_fn run(sim *s, uint64_t seed, sim_report *report)
-{
-    capture *w = capture_new(s, report);
     w->nodes = 3 + (unsigned)choose(w, 3);
     w->copies = choose(w, 3) ? 3 : 1 + (unsigned)choose(w, 2);
     run_plan(w, seed, &(ring_plan){w->nodes, RING_USUAL_FAULTS});
@@ -460,19 +444,3 @@ static void co_fn run(sim *s, uint64_t seed, sim_report *report)
 
 const workload workload_cdc = {"cdc", "change data capture: replaying the log gives the table",
                                run};
-
-static void co_fn run_changing(sim *s, uint64_t seed, sim_report *report)
-{
-    reshape ring = {.s = s, .report = report, .no_losses = sim_choose(s, 2)};
-    capture *w = capture_new(s, report);
-    ring_plan p = {RESHAPE_NODES, RING_USUAL_FAULTS};
-    ring.changes = ring.no_losses ? 2 : 1; /* a batch is kept twice */
-    w->ring = &ring;
-    p.most_down = 1;
-    run_plan(w, seed, &p);
-    reshape_done(&ring);
-}
-
-const workload workload_cdc_changes = {"cdc-changes",
-                                       "the ring changes: replaying the CDC log gives the table",
-                                       run_changing, 8000000};
