@@ -1,5 +1,7 @@
 #include "tests/sim/everything/actions/actions.h"
 
+#include "coordinator/stream/stream.h"
+
 bool host_is_spare(const host *h)
 {
     return h->role == HOST_SPARE && !h->reserved && !h->attacked;
@@ -45,6 +47,26 @@ static void co_fn await_change(world *w, transition_step at)
         world_sleep(w, 5000);
 }
 
+static bool any_data_is_streamed(world *w)
+{
+    bool found = false;
+    arena a;
+    const stream_progress *streams;
+    arena_init(&a, 1024);
+    EACH_HOST (w, h)
+        found |=
+            host_serves(h) && coordinator_list_streams(h->member->node->coordinator, &a, &streams);
+    arena_done(&a);
+    return found;
+}
+
+void co_fn world_await_stream(world *w, int64_t most_us)
+{
+    int64_t until_us = world_now(w) + most_us;
+    while (!(w->ring_changes.running && any_data_is_streamed(w)) && world_now(w) < until_us)
+        world_sleep(w, 20000);
+}
+
 /* A random moment would seldom hit the short steps of a ring change. */
 void co_fn step_await_moment(step *s)
 {
@@ -56,9 +78,12 @@ void co_fn step_await_moment(step *s)
         await_change(w, STEP_SWITCHED);
         return;
     }
-    if (aim <= 2 && w->ring_changes.running) {
+    if (aim == 1 && w->ring_changes.running) {
         await_change(w, STEP_STREAMING);
         delay_us /= 2;
+    } else if (aim == 2 && w->ring_changes.running) {
+        world_await_stream(w, 30 * SECOND);
+        delay_us /= 8;
     }
     world_sleep(w, delay_us);
     if (!dice_one_in(&s->dice, 3))

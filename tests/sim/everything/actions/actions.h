@@ -19,6 +19,8 @@ bool host_has_port(const host *h);       /* its management port is open; it may 
 /* Waits for a random while, and often until a ring change streams or switches, or a transaction
  * runs. */
 void co_fn step_await_moment(step *s);
+/* Waits until a ring change sends data. */
+void co_fn world_await_stream(world *w, int64_t most_us);
 /* Adds this spare host to the ring. False: the operator has given up. */
 bool co_fn topology_join(step *s, host *h);
 /* Repeats a rebuild until it succeeds. */

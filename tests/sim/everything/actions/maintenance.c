@@ -138,10 +138,10 @@ static void co_fn lapse(step *s)
     host *h = step_pick_host(s, host_is_free_member);
     if (!h)
         return;
-    step_say(s, "%s is down for 3 s, and its hints are deleted", h->name);
-    h->down_until_us = world_now(w) + 3 * SECOND;
+    step_say(s, "%s is down for 6 s, and its hints are deleted", h->name);
+    h->down_until_us = world_now(w) + 6 * SECOND;
     sim_member_stop(h->member);
-    world_sleep(w, 2 * SECOND);
+    world_sleep(w, 5 * SECOND);
     EACH_HOST (w, other)
         if (host_serves(other))
             nodetool_run(other, "hints/truncate");

@@ -36,6 +36,11 @@ static void co_fn change_factor(step *s)
         factor > world_count_members(w, k->by_dc ? dc : DCS))
         return;
     alter(s, k, dc, factor);
+    if (factor > before && dice_one_in(&s->dice, 2)) { /* the operator regrets the load */
+        world_await_stream(w, 40 * SECOND);
+        space_end_disturbance(w, k);
+        alter(s, k, dc, before);
+    }
     space_end_disturbance(w, k);
     if (s->gives_up)
         return;

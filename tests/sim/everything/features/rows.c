@@ -2,7 +2,7 @@
  *
  * Each write has its own timestamp, which is also its value. A read must see a row's newest write
  * among those that were acknowledged before it began, at a level that overlaps its own.
- * The writes move on through the partitions, so that later ones do not soon hide a lost one. */
+ * Most writes move on through the partitions, so that later ones do not soon hide a lost one. */
 #include <inttypes.h>
 #include <stdio.h>
 
@@ -185,16 +185,18 @@ static void co_fn inspect(world *w, const space *k, const inspection *i)
 
 /* ---- clients ---- */
 
-static unsigned hot_partition(const world *w)
+static unsigned draw_partition(const world *w)
 {
-    return ((unsigned)(world_now(w) / (2 * SECOND)) + world_choose(w, HOT_PARTITIONS)) % PARTITIONS;
+    unsigned first_hot = (unsigned)(world_now(w) / (2 * SECOND));
+    return (first_hot + world_choose(w, world_choose(w, 3) ? HOT_PARTITIONS : PARTITIONS)) %
+           PARTITIONS;
 }
 
 static void co_fn read_rows(world *w, const space *k)
 {
     QUERY(q, draw_level(w, k, false),
           .page_size = world_choose(w, 3) ? 0 : 1 + (int)world_choose(w, 100));
-    unsigned p = world_choose(w, 3) ? hot_partition(w) : world_choose(w, PARTITIONS);
+    unsigned p = draw_partition(w);
     unsigned other = world_choose(w, PARTITIONS), shape = world_choose(w, 12);
     uint64_t partitions = BIT(p);
     char where[64] = "";
@@ -236,7 +238,7 @@ static void co_fn write_rows(world *w, const space *k)
     unsigned first = world_choose(w, ROWS);
     e.rows = world_choose(w, 2) ? 1u << first : (1u << ROWS) - (1u << first);
     for (unsigned n = world_choose(w, 5) ? 1 : 3; n; n--)
-        e.partitions |= BIT(hot_partition(w));
+        e.partitions |= BIT(draw_partition(w));
     buf text = {0};
     for (unsigned p = 0; p < PARTITIONS; p++)
         if (e.partitions >> p & 1)
