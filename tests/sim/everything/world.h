@@ -127,6 +127,7 @@ typedef struct feature {
     void co_fn (*request)(world *w, space *k);
     int64_t gap_us;
     bool uses_paxos; /* its requests count as transactions of the keyspace */
+    bool changes_tables; /* otherwise it has at most one table, which bears its name */
     /* Compares its tables with its model. */
     void co_fn (*inspect)(world *w, const space *k, const inspection *i);
     /* Its last check, after the cluster was repaired and inspected. */
