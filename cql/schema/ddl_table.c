@@ -74,8 +74,18 @@ static bool nests_multicell(const type *t)
     return false;
 }
 
-static int check_columns(const table_draft *t, err_info *err)
+/* ALTER TYPE can add a collection to the type of a column that exists, as in Cassandra. A table
+ * with a stated id is created again, as by a snapshot's schema.cql. */
+static bool is_new_column(const ddl_step *s, const table_draft *t, const column_draft *c)
 {
+    const table *old = t->view ? schema_table_by_id(s->now->schema, &t->view->base_id)
+                               : schema_table(s->now->schema, t->keyspace, t->name);
+    return old ? !table_column_of_bytes(old, c->name) : uuid_eq(t->id, (uuid){{0}});
+}
+
+static int check_columns(const ddl_step *s, const table_draft *t)
+{
+    err_info *err = s->rq->err;
     unsigned counters = 0, plain = 0, clustering = 0;
     bool compact = (t->flags & (TABLE_DENSE | TABLE_SUPER)) || !(t->flags & TABLE_COMPOUND);
     for (unsigned i = 0; i < t->n_columns; i++)
@@ -88,7 +98,7 @@ static int check_columns(const table_draft *t, err_info *err)
                 return r;
             continue;
         }
-        if (nests_multicell(c->type))
+        if (nests_multicell(c->type) && is_new_column(s, t, c))
             return err_set(err, ERR_INVALID,
                            "Non-frozen UDTs with nested non-frozen collections are not supported");
         if (compact && type_is_multicell(c->type))
@@ -147,7 +157,7 @@ int table_check(const ddl_step *s, const table_draft *t)
     if (r == 0)
         r = ddl_check_mode(s, t);
     if (r == 0)
-        r = check_columns(t, err);
+        r = check_columns(s, t);
     for (unsigned i = 0; i < t->n_columns && r == 0; i++) /* Thrift's do not pass ddl_type */
         r = ddl_check_vectors(s, t->columns[i].type);
     if (r == 0)
