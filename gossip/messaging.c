@@ -132,7 +132,7 @@ static int send_forward(peer_link *p, request *rq, const message *q, const messa
     for (unsigned i = 1; i < n; i++)
         b.copies[i - 1] = (forward_copy){bytes_str(to[i].peer), to[i].wait->id};
     forward_body_encode(&b, &body);
-    internode_frame f = frame_of(rq, &(message){to[0].peer, q->verb, buf_view(&body)});
+    internode_frame f = frame_of(rq, &(message){to[0].peer, q->verb, buf_view(&body), q->since_us});
     for (unsigned i = 1; i < n; i++)
         TRACE(rq, "Asking /%s to forward the %s message to /%s", to[0].peer, verb_name(q->verb),
               to[i].peer);

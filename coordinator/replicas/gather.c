@@ -8,6 +8,7 @@
 #include "coordinator/cluster/versions.h"
 #include "coordinator/replicas/replica.h"
 #include "coordinator/replicas/traffic.h"
+#include "coordinator/replicas/truncations.h"
 #include "runtime/rare_path.h"
 #include "runtime/trace.h"
 
@@ -164,6 +165,16 @@ void gather_time(const gather_reply *r)
                      env_mono_us(g->env) - r->asked_us);
 }
 
+static bool is_new_write(const gather_reply *r)
+{
+    return r->verb == VERB_MUTATION && !r->of->since_us;
+}
+
+static int64_t since_of(const gather_reply *r)
+{
+    return is_new_write(r) ? truncations_now(r->of->c, r->of->env) : r->of->since_us;
+}
+
 static void reply_arrived(gather_reply *r, int code)
 {
     gather *g = r->of;
@@ -173,7 +184,9 @@ static void reply_arrived(gather_reply *r, int code)
         gather_time(r);
     if ((code == 0 || code == ERR_TIMEOUT) && (g->timed || r->verb == VERB_MUTATION))
         traffic_count_response(g->c, g->env, g->ring, r->endpoint, r->asked_us);
-    reply_settle(r, state_after(g, code));
+    /* A write that its client still waits for may follow the truncation that has overtaken it. */
+    bool is_overtaken = code == ERR_TRUNCATE && is_new_write(r);
+    reply_settle(r, state_after(g, is_overtaken ? ERR_REFUSED : code));
     if (!g->left)
         co_signal(g->env, &g->changed);
     else if (!g->pending)
@@ -277,7 +290,7 @@ static void reply_send(gather_reply *r)
         return;
     }
     request rq = {g->env, &g->memory, &err, g->deadline, g->client, g->trace};
-    message q = {address_of(g, r->endpoint), r->verb, r->question, g->since_us, g->cl};
+    message q = {address_of(g, r->endpoint), r->verb, r->question, since_of(r), g->cl};
     int code = messaging_request(g->c->messaging, &rq, &q, &r->wait);
     if (code < 0) /* also what waits to be sent to it may be too much, for now */
         reply_settle(r, state_after(g, code == ERR_OVERLOADED ? ERR_REFUSED : code));
@@ -333,7 +346,7 @@ static void send_through(gather *g, gather_reply **r, unsigned n)
 {
     err_info err;
     request rq = {g->env, &g->memory, &err, g->deadline, g->client, g->trace};
-    message q = {NULL, r[0]->verb, r[0]->question};
+    message q = {NULL, r[0]->verb, r[0]->question, since_of(r[0])};
     message_copy *to = arena_array(&g->memory, message_copy, n);
     for (unsigned i = 0; i < n; i++) {
         to[i] = (message_copy){address_of(g, r[i]->endpoint), &r[i]->wait};

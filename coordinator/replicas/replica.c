@@ -265,8 +265,10 @@ static int co_fn take_mutations(coordinator *c, request *rq, const message *q)
     const replica_worker *w = &c->replica->workers[rq->env->worker];
     if ((w->has_indexes || w->has_views) && is_decided(current_schema(c, rq->env), list, n))
         account_extend(rq->account); /* for the entries and updates that it derives */
-    r = truncations_check_rows(c, rq, q, &list[0]->table);
-    return r > 0 ? replica_apply(c, rq, list, n) : r;
+    for (size_t i = 0; i < n; i++)
+        if ((r = truncations_check_rows(c, rq, q, &list[i]->table)) <= 0)
+            return r;
+    return replica_apply(c, rq, list, n);
 }
 
 static int co_fn read_asked(coordinator *c, request *rq, const message *q, read_command *ret_cmd,

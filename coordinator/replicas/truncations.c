@@ -1,5 +1,6 @@
 #include "coordinator/replicas/truncations.h"
 
+#include <stdatomic.h>
 #include <stdlib.h>
 
 #include "base/alloc.h"
@@ -15,6 +16,7 @@ typedef struct truncated_table {
 typedef struct truncations {
     pthread_mutex_t lock;
     vec(truncated_table) tables;
+    _Atomic int64_t latest_us; /* begun_us of any table; writes read it without the lock */
 } truncations;
 
 truncations *truncations_new(void)
@@ -48,6 +50,12 @@ int64_t truncations_since(coordinator *c, const uuid *table)
     int64_t since_us = t ? t->since_us : c->info->started_us;
     pthread_mutex_unlock(&c->truncations->lock);
     return since_us;
+}
+
+int64_t truncations_now(coordinator *c, env *e)
+{
+    int64_t now = env_now_us(e), latest = atomic_load(&c->truncations->latest_us);
+    return now > latest ? now : latest;
 }
 
 int64_t truncations_next(coordinator *c, env *e, const uuid *table)
@@ -92,6 +100,8 @@ void truncations_begin(coordinator *c, env *e, const uuid *table, int64_t time_u
     truncated_table *t = find_or_add(c, table);
     if (t->begun_us < time_us)
         t->begun_us = time_us;
+    if (atomic_load(&c->truncations->latest_us) < time_us)
+        atomic_store(&c->truncations->latest_us, time_us);
     t->until_us = env_mono_us(e) + 2 * c->timeouts.truncate_us;
     pthread_mutex_unlock(&c->truncations->lock);
 }
@@ -124,9 +134,9 @@ int truncations_check_read(coordinator *c, request *rq, const message *q, const 
 
 int truncations_check_rows(coordinator *c, request *rq, const message *q, const uuid *table)
 {
-    bool forwarded = q->since_us || q->verb == VERB_READ_REPAIR;
-    int64_t since_us = forwarded ? truncations_enforced(c, rq->env, table) : 0;
-    if (q->since_us >= since_us)
+    bool is_checked = q->since_us || q->verb == VERB_READ_REPAIR;
+    if (!is_checked || q->since_us >= atomic_load(&c->truncations->latest_us) ||
+        q->since_us >= truncations_enforced(c, rq->env, table))
         return 1;
     return q->since_us ? err_set(rq->err, ERR_TRUNCATE, "the table is being truncated") : 0;
 }

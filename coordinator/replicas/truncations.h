@@ -6,6 +6,9 @@
  * replica refuses rows from before its own last truncation (ERR_TRUNCATE: retry later), and gives
  * none to a peer that knows a newer one. Read repairs state no time, and are ignored for a while.
  *
+ * A client's write can reach a slow replica long after a quorum has acknowledged it. So it states
+ * when it was sent, and a replica refuses it in the same way.
+ *
  * A node enforces this for twice the truncate timeout. By then either all nodes have truncated, or
  * the statement has failed and the replicas must converge again.
  *
@@ -25,6 +28,8 @@ void truncations_begin(coordinator *c, env *e, const uuid *table, int64_t time_u
 void truncations_end(coordinator *c, const uuid *table, int64_t time_us);
 /* For message.since_us of rows: the last truncation here, or this node's start. */
 int64_t truncations_since(coordinator *c, const uuid *table);
+/* For message.since_us of a new write: now, or this node's last truncation if that is later. */
+int64_t truncations_now(coordinator *c, env *e);
 /* For message.since_us of a read: the truncation that this node enforces; 0: none. */
 int64_t truncations_enforced(coordinator *c, env *e, const uuid *table);
 

@@ -1,6 +1,7 @@
 /* A table is truncated while a node that was down is given what it has missed: by hints, by repairs
  * and by reads. The nodes do it one after the other, so that one who has not yet may hand its rows
- * to one who has; none may be back when it is over. */
+ * to one who has; none may be back when it is over. Neither may a write that was on its way to a
+ * replica. */
 #include <stdio.h>
 
 #include "coordinator/repair/repair.h"
@@ -103,6 +104,18 @@ static void co_fn truncate(truncation_run *w)
         env_sleep_us(sim_env(w->x.s), DELAY_US);
 }
 
+/* The third node gets an acknowledged write only after the truncation. */
+static void co_fn overtake_write(truncation_run *w)
+{
+    sim_link *delayed = sim_link_get(w->x.c->members[0].host, w->x.c->members[2].host);
+    story_await(&w->x, 0, CL_ALL, "INSERT INTO ks.t (k, v) VALUES (0, 0)", 0);
+    delayed->cut = true;
+    story_await(&w->x, 0, CL_QUORUM, "INSERT INTO ks.t (k, v) VALUES (1, 1)", 0);
+    story_await(&w->x, 1, CL_ONE, "TRUNCATE ks.t", 0);
+    delayed->cut = false;
+    env_sleep_us(sim_env(w->x.s), SETTLE_US);
+}
+
 /* At ONE a node that has the rows asks nobody else. */
 static void co_fn look(truncation_run *w)
 {
@@ -125,6 +138,8 @@ static void co_fn run(sim *s, uint64_t seed, sim_report *report)
                              .config = seed % 2 ? "hinted_handoff_enabled: false\n" : NULL};
     truncation_run w = {.x = {.s = s, .c = sim_cluster_new(s, &o), .report = report}};
     begin(&w);
+    overtake_write(&w);
+    look(&w);
     for (unsigned i = 0; i < ROUNDS && !report->failure[0]; i++) {
         miss_rows(&w);
         truncate(&w);
