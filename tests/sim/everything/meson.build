@@ -9,5 +9,7 @@ everything_sim = files(
   'features/lists.c',
   'features/purges.c',
   'features/rows.c',
+  'features/schema/contents.c', 'features/schema/descriptions.c', 'features/schema/schema.c',
+  'features/schema/statements.c', 'features/schema/types.c',
   'features/transfers.c',
 )
