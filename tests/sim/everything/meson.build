@@ -5,6 +5,7 @@ everything_sim = files(
   'features/cdc/cdc.c', 'features/cdc/clients.c', 'features/cdc/consumer.c', 'features/cdc/delivery.c',
   'features/conditions.c',
   'features/counters.c',
+  'features/derived.c',
   'features/features.c',
   'features/lists.c',
   'features/purges.c',
