@@ -62,14 +62,15 @@ int indexes_add_entries(coordinator *c, const request *rq, const mutation *const
 
 /* ---- reads ---- */
 
-/* The result's index is NULL if this node does not know it or cannot serve it. */
+/* The result's index is NULL if this node does not know it or cannot serve it. The coordinator may
+ * know another kind of index by the same name, if that was dropped and created again. */
 static index_query query_of(coordinator *c, request *rq, const schema *s, const read_command *cmd)
 {
     index_query q = {c, rq, cmd, schema_table_by_id(s, &cmd->table)};
     for (unsigned i = 0; q.table && i < q.table->n_indexes; i++) {
         const index_def *ix = &q.table->indexes[i];
         if (uuid_eq(ix->shared_id, cmd->index.id)) {
-            q.index = ix->column ? ix : NULL;
+            q.index = ix->column && (ix->ordered || cmd->index.match == INDEX_EQUAL) ? ix : NULL;
             break;
         }
     }

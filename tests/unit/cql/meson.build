@@ -9,6 +9,8 @@ test('cql-script', executable('cql_script_test', 'test_script.c', dependencies: 
   args: [files('scripts/compact.txt', 'scripts/condition_edges.txt', 'scripts/conditions.txt', 'scripts/counters.txt', 'scripts/customers.txt', 'scripts/functions.txt', 'scripts/group.txt', 'scripts/json.txt', 'scripts/literals.txt', 'scripts/numbers.txt', 'scripts/options.txt', 'scripts/pages.txt', 'scripts/reference.txt', 'scripts/refusals.txt', 'scripts/rows.txt', 'scripts/schema.txt', 'scripts/terms.txt')], suite: 'unit', timeout: 60)
 test('cql-select', executable('cql_select_test', 'test_select.c', dependencies: cql_node_dep),
   suite: 'unit', timeout: 60)
+test('cql-index-kinds', executable('cql_index_kinds_test', 'test_index_kinds.c', dependencies: cql_node_dep),
+  suite: 'unit')
 test('cql-execute', executable('cql_execute_test', 'test_execute.c', dependencies: cql_node_dep),
   suite: 'unit', timeout: 60)
 cql_mutate = executable('cql_mutate_test', 'test_mutate.c', dependencies: cql_node_dep)
