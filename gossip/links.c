@@ -324,8 +324,8 @@ static void co_fn link_main(void *arg)
     }
     if (!err.code)
         err_set(&err, r, "the connection to /%s failed", p->address);
-    if (p->state != LINK_UP)
-        err.code = ERR_REFUSED; /* whatever it was: nothing of ours was sent */
+    /* Whatever ended it, callers need to know only whether their requests may have been sent. */
+    err.code = p->state == LINK_UP ? ERR_CLOSED : ERR_REFUSED;
     stream *s = p->stream;
     link_ended(p, &err);
     if (s)
