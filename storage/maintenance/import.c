@@ -125,6 +125,8 @@ static void do_gather(void *arg)
     autofree char *upload = xprintf("%s/upload", x->table->directory);
     if (env_list(s->env, x->to, add_unnamed, x, NULL) == 0 && x->n && x->result == 0)
         x->result = env_mkdirs(s->env, x->from, &x->err);
+    if (x->n && x->result == 0) /* or a power failure could lose upload/ with the files in it */
+        x->result = env_sync_dir(s->env, x->to, &x->err);
     if (x->n && x->result == 0) {
         gather_file(x, SNAPSHOT_MANIFEST);
         gather_file(x, SNAPSHOT_SCHEMA);
