@@ -258,7 +258,7 @@ static void sweep_snapshot(void *arg, const char *tag)
     autofree char *path = xprintf("%s/%s", x->path, tag);
     if (!snapshot_is_unfinished(tag)) {
         env_list(x->env, path, note_generation, x, NULL);
-        snapshot_note_expiry(x->snapshots, snapshot_time_ms(x->env, path, SNAPSHOT_EXPIRES));
+        snapshot_note_expiry(x->snapshots, snapshot_expiry_ms(x->env, path));
         return;
     }
     log_info(x->env->log, "Removing %s, an unfinished snapshot", path);

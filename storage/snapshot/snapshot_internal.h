@@ -9,8 +9,8 @@
 
 bool snapshot_is_unfinished(const char *name);
 int snapshot_check_tag(const char *tag, err_info *err);
-/* A time of a snapshot's manifest.json, by its key in double quotes; 0: none. */
-int64_t snapshot_time_ms(env *e, const char *directory, const char *key);
+/* When a snapshot expires; 0: never. If the disk fails to read that: when to read it again. */
+int64_t snapshot_expiry_ms(env *e, const char *directory);
 #define SNAPSHOT_CREATED "\"created_at\""
 #define SNAPSHOT_EXPIRES "\"expires_at\""
 /* Remembers when a snapshot expires; 0: never. */

@@ -99,8 +99,8 @@ static void measure_file(void *arg, const char *name)
         m->of->true_bytes += size;
 }
 
-/* The manifest may be of ours or of any other layout. */
-int64_t snapshot_time_ms(env *e, const char *directory, const char *key)
+/* A time in a manifest.json of any layout, by its key in double quotes. 0: it has none. */
+static int64_t read_time_ms(env *e, const char *directory, const char *key, int64_t unreadable_ms)
 {
     autofree char *path = xprintf("%s/" SNAPSHOT_MANIFEST, directory);
     arena a;
@@ -115,7 +115,17 @@ int64_t snapshot_time_ms(env *e, const char *directory, const char *key)
     }
     bool found = at && *at == '"' && timestamp_parse(bytes_of(at + 1, strcspn(at + 1, "\"")), &ms);
     arena_done(&a);
-    return found ? ms : 0;
+    return found ? ms : r == ERR_IO || r == ERR_NO_SPACE ? unreadable_ms : 0;
+}
+
+static int64_t snapshot_time_ms(env *e, const char *directory, const char *key)
+{
+    return read_time_ms(e, directory, key, 0);
+}
+
+int64_t snapshot_expiry_ms(env *e, const char *directory)
+{
+    return read_time_ms(e, directory, SNAPSHOT_EXPIRES, env_now_us(e) / 1000 + EXPIRY_RETRY_MS);
 }
 
 bool snapshot_read_files(env *e, const char *directory, generation_list *list)
@@ -303,7 +313,7 @@ static bool has_expired(clear_job *j, const char *snapshots, const char *tag)
 {
     env *e = j->storage->env;
     autofree char *path = xprintf("%s/%s", snapshots, tag);
-    int64_t ms = snapshot_time_ms(e, path, SNAPSHOT_EXPIRES);
+    int64_t ms = snapshot_expiry_ms(e, path);
     bool expired = ms && ms <= j->expired_by_ms;
     if (expired)
         log_info(e->log, "Removing the expired snapshot %s", path);
