@@ -182,11 +182,12 @@ static void add_folder(search *s, const char *folder, unsigned depth)
 
 /* A transaction log has lines like ADD:[PATH/nb-7-big-,0,8][checksum]. Until its COMMIT line the
  * added files are unfinished; after it the removed ones are obsolete. */
-static void read_transaction(search *s, const char *path, map *skipped)
+static int read_transaction(search *s, const char *path, map *skipped)
 {
     bytes content;
-    if (env_read_file(s->env, path, LOG_BYTES_MAX, s->arena, &content, NULL) < 0)
-        return; /* it has just ended */
+    int r = env_read_file(s->env, path, LOG_BYTES_MAX, s->arena, &content, s->err);
+    if (r < 0)
+        return r == ERR_NOT_FOUND ? 0 : r; /* not found: the transaction has just ended */
     char *rest = arena_str(s->arena, content);
     const char *verb = strcasestr(rest, "COMMIT:[") ? "REMOVE:[" : "ADD:[";
     while (rest) {
@@ -198,6 +199,7 @@ static void read_transaction(search *s, const char *path, map *skipped)
         n -= n && stem[n - 1] == '-';
         map_put(skipped, bytes_str(arena_printf(s->arena, "%.*s%s", n, stem, data_suffix)), s);
     }
+    return 0;
 }
 
 static void ignore_name(void *arg, const char *name)
@@ -223,9 +225,9 @@ static int search_folder(search *s, const char *folder, unsigned depth)
     map skipped = {.arena = s->arena};
     int r = env_list(s->env, folder, add_name, &all, s->err);
     add_folder(s, folder, depth);
-    for (uint32_t i = 0; i < all.n; i++)
+    for (uint32_t i = 0; i < all.n && r == 0; i++)
         if (strstr(all.p[i], "_txn_") && ends_with(all.p[i], ".log"))
-            read_transaction(s, arena_printf(s->arena, "%s/%s", folder, all.p[i]), &skipped);
+            r = read_transaction(s, arena_printf(s->arena, "%s/%s", folder, all.p[i]), &skipped);
     for (uint32_t i = 0; i < all.n && r == 0; i++) {
         const char *name = all.p[i];
         if (name[0] == '.' || !strcmp(name, "lost+found") || map_get(&skipped, bytes_str(name)))

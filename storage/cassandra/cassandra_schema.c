@@ -44,6 +44,8 @@ static void correct_guess(catalog *c, catalog_entry *t, const cassandra_file *f)
             col->desc = names.desc;
         }
     }
+    if (d.error.code == ERR_IO)
+        c->unreadable = d.error;
     data_close(&d);
 }
 
@@ -84,6 +86,8 @@ int cassandra_schema_read(env *e, const cassandra_files *files, arena *a, cassan
         for (unsigned i = 0; i < files->n_folders && r == 0; i++)
             r = want_table(&c, &files->folders[i], from, &searched, err);
     }
+    if (r == 0 && c.unreadable.code)
+        r = err_set(err, c.unreadable.code, "%s", c.unreadable.text);
     if (r == 0)
         *ret = catalog_definitions(&c);
     return r;

@@ -59,6 +59,7 @@ typedef struct catalog {
     unsigned n;
     catalog_entry **entries;
     map by_name;
+    err_info unreadable; /* the disk failed to read a definition; code 0: it did not */
 } catalog;
 
 /* Views are found as tables. A keyspace has its own name twice. */

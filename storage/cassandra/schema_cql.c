@@ -336,7 +336,11 @@ catalog_entry *catalog_read_cql(catalog *c, const cassandra_file *folder)
 {
     bytes text;
     const char *path = arena_printf(c->arena, "%s/schema.cql", folder->folder);
-    if (env_read_file(c->env, path, SCHEMA_BYTES_MAX, c->arena, &text, NULL) < 0)
+    err_info why;
+    int r = env_read_file(c->env, path, SCHEMA_BYTES_MAX, c->arena, &text, &why);
+    if (r == ERR_IO)
+        c->unreadable = why;
+    if (r < 0)
         return NULL;
     const char *start = arena_str(c->arena, text);
     parser p = {{c->arena, start}, c, folder, start};
