@@ -69,3 +69,16 @@ vector_search = executable('test_storage_vector', 'test_vector.c', 'small_node.c
   dependencies: [storage, runtime_sim, cmocka])
 test('storage-vector', vector_search, suite: 'unit', timeout: 300)
 test('storage-vector-long', vector_search, args: ['long'], suite: 'long', timeout: 1800)
+sweeps = static_library('storage_sweeps', 'small_node.c', 'sweeps/scene.c', 'sweeps/queries.c', 'sweeps/changes.c',
+  'sweeps/logs.c', '../../sim/storage/rows.c', '../../sim/storage/rows_draw.c', '../../sim/storage/rows_encode.c',
+  dependencies: [storage, runtime_sim, cmocka])
+foreach name : ['disk_faults', 'malformed', 'damaged_files']
+  test('storage-' + name.replace('_', '-'), executable('test_storage_' + name, 'sweeps/test_' + name + '.c',
+    link_whole: sweeps, dependencies: [storage, runtime_sim, cmocka]), suite: 'unit', timeout: 120)
+endforeach
+cassandra_seeds = []
+foreach name : ['jb-counters', 'ka-schema', 'me-mixed', 'nb-viewed', 'oa-indexed']
+  cassandra_seeds += files('../../fuzz/corpus/cassandra' / name)
+endforeach
+test('storage-cassandra-faults', executable('test_storage_cassandra_faults', 'formats/test_cassandra_faults.c',
+  dependencies: [storage, runtime_sim, cmocka]), args: cassandra_seeds, suite: 'unit')
