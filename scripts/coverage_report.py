@@ -111,11 +111,13 @@ def main() -> None:
     parser.add_argument('paths', nargs='*', type=os.path.relpath)
     parser.add_argument('--untaken', action='store_true')
     options = parser.parse_intermixed_args()
-    files = read_counts(options.build, options.paths or FOLDERS)
+    files = read_counts(options.build.resolve(), options.paths or FOLDERS)
     if options.untaken:
         print_untaken(files)
+    elif options.paths:
+        print_table(files, str)
     else:
-        print_table(files, str if options.paths else folder_of)
+        print_table(files, folder_of)
 
 
 if __name__ == '__main__':

@@ -19,7 +19,7 @@ void __wrap__exit(int status)
 static void dump_and_die(int signo)
 {
     (void)signo;
-    __gcov_dump();
+    __gcov_dump(); /* NOLINT(bugprone-signal-handler) */
     raise(SIGKILL);
 }
 

@@ -69,7 +69,7 @@ static gossip_node healthy_stranger(const net *w, arena *a)
                      .values = arena_array(a, gossip_value, GOSSIP_STATES_MAX)};
     buf encoded = {0};
     transition_encode(&change, &encoded);
-    for (uint8_t s = 0; s < GOSSIP_STATES_MAX; s++) {
+    for (unsigned s = 0; s < GOSSIP_STATES_MAX; s++) {
         bytes v = s == STATE_HOST_ID      ? BYTES_LIT(STRANGER_ID)
                   : s == STATE_TOKENS     ? BYTES_LIT("\0\0\0\10tokentok\0\0\0\0")
                   : s == STATE_TRANSITION ? arena_copy(a, buf_view(&encoded))
@@ -77,7 +77,7 @@ static gossip_node healthy_stranger(const net *w, arena *a)
                   : s == STATE_DISK_USAGE ? BYTES_LIT("STUFFED")
                                           : member_value(model, s);
         if (application_state_name(s) && v.p)
-            n.values[n.n_values++] = (gossip_value){s, 1, v};
+            n.values[n.n_values++] = (gossip_value){(uint8_t)s, 1, v};
     }
     buf_done(&encoded);
     return n;
