@@ -41,6 +41,12 @@ static int co_fn repair_all(membership *m, err_info *err)
     return r;
 }
 
+/* The first_epoch of the last change whose ranges are read by this record's placement. */
+static uint64_t last_switched(const transition *t)
+{
+    return t->first_epoch - (t->step == STEP_STREAMING);
+}
+
 static void co_fn catch_up(void *arg)
 {
     membership *m = arg;
@@ -50,7 +56,7 @@ static void co_fn catch_up(void *arg)
     for (int r = -1; r < 0 && !membership_is_stopping(m);) {
         err_info err = {0};
         ring *now = gossiper_ring(n->gossiper);
-        uint64_t until = now->change.first_epoch - (now->change.step == STEP_STREAMING);
+        uint64_t until = last_switched(&now->change);
         ring_unref(now);
         log_info(n->home->log, "Streaming the ranges that this node gained while it was down");
         REACHED("a node fetches the ranges that it gained while it was down");
@@ -76,7 +82,7 @@ static void co_fn catch_up(void *arg)
 int missed_ranges_check(membership *m, const transition *t, err_info *err)
 {
     const transition_absent *a = transition_find_absent(t, &m->node->host_id);
-    if (!a || !a->must_stream || m->caught_up >= t->first_epoch)
+    if (!a || !a->must_stream || m->caught_up >= last_switched(t))
         return 0;
     if (!m->catching_up) {
         m->catching_up = true;

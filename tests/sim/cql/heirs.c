@@ -11,6 +11,7 @@ enum {
     KEYS = 12,
     START_US = 60000000,
     JOIN_US = 300000000,
+    JOIN_BEGINS_US = 4000000,
     AHEAD_US = 1000000000,
     FORGOTTEN_US = 15000000, /* then nobody sends again what he has not heard */
     POLL_US = 100000
@@ -106,7 +107,22 @@ static void place_in_order(sim_cluster *c)
     }
 }
 
-static void co_fn lose_one(heirs *w)
+/* The node must catch up and be up before that change ends. */
+static void co_fn return_during_join(heirs *w)
+{
+    sim_member *m = w->x.c->members, *joiner = &m[RING];
+    sim_member_start(joiner, JOIN_BEGINS_US);
+    sim_node_pause(joiner->host, true);
+    start(w, AWAY, START_US);
+    env_sleep_us(sim_env(w->x.s), FORGOTTEN_US);
+    const ring *r = m[w->first].node->ring;
+    if (r->change.step != STEP_STREAMING || !ring_host(r, &m[AWAY].node->host_id)->alive)
+        report_failure(w->x.report, "n%u is not up while n%u joins", AWAY + 1, RING + 1);
+    sim_member_crash(joiner, SIM_KILL);
+    env_sleep_us(sim_env(w->x.s), START_US); /* the others cancel the join */
+}
+
+static void co_fn lose_one(heirs *w, bool meets_join)
 {
     sim_member *m = w->x.c->members;
     removal r = {.by = m[w->first].node, .result = 1};
@@ -119,7 +135,10 @@ static void co_fn lose_one(heirs *w)
         env_sleep_us(sim_env(w->x.s), POLL_US);
     if (r.result < 0)
         report_failure(w->x.report, "n%u is not removed: %s", GOES + 1, r.err.text);
-    start(w, AWAY, START_US);
+    if (meets_join)
+        return_during_join(w);
+    else
+        start(w, AWAY, START_US);
     story_await(&w->x, w->next, CL_ALL, "SELECT v FROM ks.t", 0);
 }
 
@@ -127,7 +146,7 @@ static void co_fn lose_one(heirs *w)
 
 static heirs make(sim *s, sim_report *report, bool joins)
 {
-    sim_cluster_options o = {.n = joins ? 4 : RING,
+    sim_cluster_options o = {.n = joins ? 4 : RING + 1,
                              .sync = COMMITLOG_BATCH,
                              .sync_ms = 2,
                              .memtable_mib = 1,
@@ -147,12 +166,12 @@ static void co_fn run(sim *s, uint64_t seed, sim_report *report)
     bool joins = seed % 2;
     sim_shuffle(s, seed / 2 % 2);
     heirs w = make(s, report, joins);
-    begin(&w, joins ? w.nodes - 1 : w.nodes);
+    begin(&w, w.nodes - 1);
     decide_first(&w);
     if (joins)
         start(&w, w.nodes - 1, JOIN_US);
     else if (!report->failure[0])
-        lose_one(&w);
+        lose_one(&w, seed % 4 == 0);
     if (!report->failure[0])
         decide_next(&w);
     story_end(&w.x);
