@@ -9,7 +9,8 @@
 typedef struct sim_file {
     file base; /* first */
     inode *node;
-    disk *disk;
+    disk *disk;   /* of the node that has opened it */
+    disk *holder; /* the same, or home's if the file is shared */
     unsigned generation;
     unsigned errors_seen;
     bool writes, locks;
@@ -19,6 +20,15 @@ typedef struct sim_file {
 static disk *disk_of(env *e)
 {
     return node_of(e)->disk;
+}
+
+/* The disk that has the path's names and space. */
+static disk *holder_of(env *e, const char *path)
+{
+    sim *s = node_of(e)->sim;
+    size_t n = s->shared ? strlen(s->shared) : 0;
+    bool is_shared = n && strncmp(path, s->shared, n) == 0 && (!path[n] || path[n] == '/');
+    return is_shared ? sim_home(s)->disk : disk_of(e);
 }
 
 static int failed(err_info *err, int err_no, const char *verb, const char *path)
@@ -45,10 +55,10 @@ static int meet(disk *d, sim_op op, const char *path, const fault **ret_fault)
     return !f ? 0 : f->kind == SIM_EIO ? EIO : f->kind == SIM_ENOSPC ? ENOSPC : 0;
 }
 
-static int begin(disk *d, sim_op op, const char *verb, const char *path, err_info *err)
+static int begin(env *e, sim_op op, const char *verb, const char *path, err_info *err)
 {
     const fault *f;
-    int err_no = meet(d, op, path, &f);
+    int err_no = meet(disk_of(e), op, path, &f);
     return err_no ? failed(err, err_no, verb, path) : 0;
 }
 
@@ -61,6 +71,7 @@ static file *file_new(env *e, const char *path, inode *node, int flags)
     co_event_init(&f->base.synced);
     f->node = inode_ref(node);
     f->disk = disk_of(e);
+    f->holder = holder_of(e, path);
     f->generation = f->disk->generation;
     f->errors_seen = node->errors;
     f->writes = flags & FILE_WRITE;
@@ -113,8 +124,8 @@ static void truncate_to(disk *d, inode *f, size_t n)
 
 int disk_open(env *e, const char *path, int flags, file **ret_file, err_info *err)
 {
-    disk *d = disk_of(e);
-    int r = begin(d, SIM_OPEN, "open", path, err);
+    disk *d = holder_of(e, path);
+    int r = begin(e, SIM_OPEN, "open", path, err);
     if (r < 0)
         return r;
     inode *node = tree_find(d, path);
@@ -173,7 +184,7 @@ static int file_begin(sim_file *f, sim_op op, const char *verb, const fault **re
 int disk_append(file *base, const void *p, size_t n, err_info *err)
 {
     sim_file *f = (sim_file *)base;
-    disk *d = f->disk;
+    disk *d = f->holder;
     const fault *met = NULL;
     must(f->writes);
     int r = file_begin(f, SIM_APPEND, "write", &met, err);
@@ -259,14 +270,14 @@ int disk_truncate(file *base, uint64_t size, err_info *err)
     int r = file_begin(f, SIM_TRUNCATE, "truncate", &met, err);
     if (r < 0)
         return r;
-    truncate_to(f->disk, f->node, size);
+    truncate_to(f->holder, f->node, size);
     return 0;
 }
 
 int disk_reserve(file *base, uint64_t size, err_info *err)
 {
     sim_file *f = (sim_file *)base;
-    disk *d = f->disk;
+    disk *d = f->holder;
     const fault *met = NULL;
     size_t before = space_of(f->node);
     must(f->writes);
@@ -323,9 +334,9 @@ int disk_reuse(file *base, err_info *err)
 
 int disk_mkdir(env *e, const char *path, err_info *err)
 {
-    disk *d = disk_of(e);
+    disk *d = holder_of(e, path);
     const char *name;
-    int r = begin(d, SIM_NAMES, "make directory", path, err);
+    int r = begin(e, SIM_NAMES, "make directory", path, err);
     if (r < 0)
         return r;
     inode *there = tree_find(d, path), *dir = tree_parent(d, path, &name);
@@ -341,11 +352,13 @@ int disk_mkdir(env *e, const char *path, err_info *err)
 
 int disk_rename(env *e, const char *from, const char *to, err_info *err)
 {
-    disk *d = disk_of(e);
+    disk *d = holder_of(e, from);
     const char *old_name, *new_name;
-    int r = begin(d, SIM_NAMES, "rename", from, err);
+    int r = begin(e, SIM_NAMES, "rename", from, err);
     if (r < 0)
         return r;
+    if (holder_of(e, to) != d)
+        return failed(err, EXDEV, "rename", from);
     inode *node = tree_find(d, from), *over = tree_find(d, to);
     inode *dir = tree_parent(d, from, &old_name), *to_dir = tree_parent(d, to, &new_name);
     if (!node || !to_dir || !*old_name || !*new_name)
@@ -360,11 +373,13 @@ int disk_rename(env *e, const char *from, const char *to, err_info *err)
 
 int disk_link(env *e, const char *from, const char *to, err_info *err)
 {
-    disk *d = disk_of(e);
+    disk *d = holder_of(e, from);
     const char *name;
-    int r = begin(d, SIM_NAMES, "link", from, err);
+    int r = begin(e, SIM_NAMES, "link", from, err);
     if (r < 0)
         return r;
+    if (holder_of(e, to) != d)
+        return failed(err, EXDEV, "link", from);
     inode *node = tree_find(d, from), *dir = tree_parent(d, to, &name);
     if (!node || node->is_dir || !dir)
         return failed(err, ENOENT, "link", from);
@@ -376,9 +391,9 @@ int disk_link(env *e, const char *from, const char *to, err_info *err)
 
 static int remove_name(env *e, const char *path, bool is_dir, const char *verb, err_info *err)
 {
-    disk *d = disk_of(e);
+    disk *d = holder_of(e, path);
     const char *name;
-    int r = begin(d, SIM_NAMES, verb, path, err);
+    int r = begin(e, SIM_NAMES, verb, path, err);
     if (r < 0)
         return r;
     inode *node = tree_find(d, path), *dir = tree_parent(d, path, &name);
@@ -406,8 +421,8 @@ int disk_rmdir(env *e, const char *path, err_info *err)
 
 int disk_sync_dir(env *e, const char *path, err_info *err)
 {
-    disk *d = disk_of(e);
-    int r = begin(d, SIM_SYNC_DIR, "sync", path, err);
+    disk *d = holder_of(e, path);
+    int r = begin(e, SIM_SYNC_DIR, "sync", path, err);
     if (r < 0)
         return r;
     inode *dir = tree_find(d, path);
@@ -419,15 +434,15 @@ int disk_sync_dir(env *e, const char *path, err_info *err)
 
 bool disk_exists(env *e, const char *path)
 {
-    return !node_of(e)->down && tree_find(disk_of(e), path);
+    return !node_of(e)->down && tree_find(holder_of(e, path), path);
 }
 
 int disk_list(env *e, const char *path, void (*fn)(void *arg, const char *name), void *arg,
               err_info *err)
 {
-    disk *d = disk_of(e);
-    inode *dir = d->node->down ? NULL : tree_find(d, path);
-    if (d->node->down)
+    disk *d = holder_of(e, path);
+    inode *dir = tree_find(d, path);
+    if (node_of(e)->down)
         return failed(err, EIO, "list", path);
     if (!dir || !dir->is_dir)
         return failed(err, ENOENT, "list", path);
@@ -444,7 +459,7 @@ int disk_list(env *e, const char *path, void (*fn)(void *arg, const char *name),
 
 int disk_free_space(env *e, const char *path, uint64_t *ret_bytes, err_info *err)
 {
-    disk *d = disk_of(e);
+    disk *d = holder_of(e, path);
     if (!tree_find(d, path))
         return failed(err, ENOENT, "stat", path);
     *ret_bytes = d->free_bytes;

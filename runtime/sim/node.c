@@ -198,6 +198,12 @@ void world_turn(sim_worker *w)
         world_forget(n);
 }
 
+void sim_share(sim *s, const char *path)
+{
+    s->shared = path;
+    must(env_mkdirs(sim_env(s), path, NULL) == 0);
+}
+
 /* ---- faults of the disk ---- */
 
 void sim_node_fault(sim_node *n, sim_fault_kind kind, unsigned ops, const char *path, uint64_t nth,

@@ -96,6 +96,11 @@ void sim_node_slow(sim_node *n, int64_t turn_us, unsigned offload_factor);
 /* Coroutines that are ready at the same time run in any order, not in the order of readiness. */
 void sim_shuffle(sim *s, bool on);
 
+/* From now on, every node has home's directory at this absolute path, as with a network file
+ * system. Its files and free space are home's, so they outlast a node's power failure and its disk.
+ * An operation meets the faults of the node that does it. The path is not copied. */
+void sim_share(sim *s, const char *path);
+
 /* ---- other programs ---- */
 /* What env_run does on every node; without, there are none. */
 void sim_on_run(sim *s, int (*fn)(void *arg, env *e, const char *const *argv, err_info *err),

@@ -425,6 +425,61 @@ static void who_dies_does_nothing_more(void **state)
     sim_free(s);
 }
 
+/* ---- a shared directory ---- */
+
+static int append_to(env *e, const char *path)
+{
+    file *f;
+    int r = env_open(e, path, FILE_WRITE | FILE_CREATE, &f, NULL);
+    if (r < 0)
+        return r;
+    r = file_append(f, "abc", 3, NULL);
+    file_close(f);
+    return r;
+}
+
+static void shared_files_outlast_a_node(void **state)
+{
+    (void)state;
+    sim *s = sim_new(1);
+    sim_node *a = sim_node_add(s, "a", "10.0.0.1");
+    env *writer = sim_node_env(a), *other = sim_node_env(sim_node_add(s, "b", "10.0.0.2"));
+    sim_disk *empty = sim_node_copy_disk(a);
+    file *f;
+    char content[3];
+    sim_share(s, "/mnt/all");
+    check(env_mkdirs(writer, "/mnt/all/x", NULL) == 0);
+    check(append_to(writer, "/mnt/all/x/f") == 0 && append_to(writer, "/mnt/allotted") == 0);
+    check(env_exists(other, "/mnt/all/x/f") && !env_exists(other, "/mnt/allotted"));
+    check(env_rename(writer, "/mnt/allotted", "/mnt/all/g", NULL) < 0);
+    check(env_open(writer, "/mnt/all/x/f", FILE_WRITE, &f, NULL) == 0);
+    sim_node_crash(a, SIM_POWER);
+    check(file_append(f, "d", 1, NULL) == ERR_IO);
+    sim_node_restore_disk(a, empty);
+    check(env_open(writer, "/mnt/all/x/f", FILE_READ, &f, NULL) == 0);
+    check(file_pread(f, content, 3, 0, NULL) == 0 && memcmp(content, "abc", 3) == 0);
+    file_close(f);
+    sim_disk_free(empty);
+    sim_free(s);
+}
+
+static void shared_files_have_the_space_of_home_and_the_faults_of_a_node(void **state)
+{
+    (void)state;
+    sim *s = sim_new(1);
+    sim_node *a = sim_node_add(s, "a", "10.0.0.1"), *b = sim_node_add(s, "b", "10.0.0.2");
+    sim_share(s, "/all");
+    sim_node_fault(a, SIM_EIO, SIM_APPEND, "/all", 1, -1);
+    sim_node_disk_space(b, 0);
+    check(append_to(sim_node_env(a), "/all/f") == ERR_IO);
+    check(append_to(sim_node_env(b), "/all/f") == 0);
+    sim_disk_space(s, 0);
+    sim_node_disk_space(b, UINT64_MAX);
+    check(append_to(sim_node_env(b), "/all/f") == ERR_NO_SPACE);
+    check(append_to(sim_node_env(b), "/own") == 0);
+    sim_free(s);
+}
+
 int main(void)
 {
     struct CMUnitTest t[64];
@@ -443,6 +498,8 @@ int main(void)
         cmocka_unit_test(crash_ends_all),
         cmocka_unit_test(copies_tell_what_is_durable),
         cmocka_unit_test(who_dies_does_nothing_more),
+        cmocka_unit_test(shared_files_outlast_a_node),
+        cmocka_unit_test(shared_files_have_the_space_of_home_and_the_faults_of_a_node),
     };
     for (size_t i = 0; i < n_socket_cases; i++)
         t[n++] =
