@@ -232,6 +232,7 @@ void co_fn query_insist(world *w, sim_query *q, const char *fmt, ...)
     va_end(ap);
     host *via = q->via;
     for (int64_t until_us = world_now(w) + PATIENCE_US; !run_text(w, q, text); q->via = via) {
+        until_us = w->faults.running || w->clients_run ? world_now(w) + PATIENCE_US : until_us;
         if (world_now(w) > until_us)
             world_fail(w, "unavailable", "%.200s keeps failing at %s; %s answers: %s", text,
                        consistency_name(q->cl), q->via->name, q->error.text);

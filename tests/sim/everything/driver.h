@@ -31,7 +31,7 @@ void query_done(sim_query *q);
 /* True: QUERY_DONE. */
 bool co_fn query_run(world *w, sim_query *q, const char *fmt, ...)
     __attribute__((format(printf, 3, 4)));
-/* Repeats it until it succeeds. The run fails if that takes two minutes. */
+/* Repeats it until it succeeds. The run fails after two minutes without faults and surprises. */
 void co_fn query_insist(world *w, sim_query *q, const char *fmt, ...)
     __attribute__((format(printf, 3, 4)));
 

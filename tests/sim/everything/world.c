@@ -25,6 +25,16 @@ void world_note(world *w, const char *word)
     report_circumstance(w->report, word);
 }
 
+void world_forget_note(world *w, const char *word)
+{
+    char all[sizeof w->report->circumstances], *rest;
+    memcpy(all, w->report->circumstances, sizeof all);
+    w->report->circumstances[0] = 0;
+    for (char *kept = strtok_r(all, " ", &rest); kept; kept = strtok_r(NULL, " ", &rest))
+        if (strcmp(kept, word) != 0)
+            world_note(w, kept);
+}
+
 _Noreturn void co_fn world_fail(world *w, const char *symptom, const char *fmt, ...)
 {
     va_list ap;
@@ -125,7 +135,8 @@ bool world_tolerates_loss(world *w)
         if (k->owes_repair || space_replicas(k) < 2)
             return false;
     /* A running change needs a majority to end. */
-    return !w->losing_data && (world_count_members(w, DCS) > 2 || !w->ring_changes.running);
+    return !w->losing_data && !w->inspects_copy &&
+           (world_count_members(w, DCS) > 2 || !w->ring_changes.running);
 }
 
 bool world_ring_is_calm(world *w)

@@ -160,6 +160,7 @@ struct world {
     bool auto_repairs; /* so a repair can run at any time */
     bool trusts_alter; /* the operator expects a change of replication to keep all guarantees */
     bool clients_run;
+    bool inspects_copy; /* of a restore; no node may leave or lose its data meanwhile */
     host *in_focus; /* of the last step */
     unsigned cuts[HOSTS][HOSTS];
     bool losing_data;    /* one replica's data is gone, and not replaced yet */
@@ -187,6 +188,8 @@ void co_fn world_sleep(const world *w, int64_t us);
 unsigned world_choose(const world *w, unsigned n);
 /* Notes a circumstance that known-failures.txt may name. */
 void world_note(world *w, const char *word);
+/* Withdraws one that was about a single check. */
+void world_forget_note(world *w, const char *word);
 /* Ends the run. The symptom is one word. */
 _Noreturn void co_fn world_fail(world *w, const char *symptom, const char *fmt, ...)
     __attribute__((format(printf, 3, 4)));

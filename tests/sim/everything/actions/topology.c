@@ -80,7 +80,7 @@ static void co_fn join_without_streaming(step *s)
 {
     world *w = s->world;
     host *h = step_pick_host(s, host_is_spare);
-    if (!h || w->losing_data || w->ring_changes.running)
+    if (!h || w->losing_data || w->inspects_copy || w->ring_changes.running)
         return;
     host_wipe(h);
     w->losing_data = h->reserved = true;
@@ -115,7 +115,7 @@ static bool may_leave(const host *h)
         if (k->disturbances || (k->by_dc ? world_count_members(w, h->dc) <= k->factors[h->dc]
                                          : world_count_members(w, DCS) <= k->factors[0]))
             return false;
-    return host_is_free_member(h);
+    return host_is_free_member(h) && !w->inspects_copy;
 }
 
 static bool has_left(const host *h)

@@ -86,10 +86,14 @@ static void co_fn send_request(world *w, space *k)
     }
     char *text autofree = statement_of(&o, k->name, world_choose(w, 2));
     QUERY(q, world_choose(w, 2) ? CL_ONE : CL_QUORUM);
+    size_t at = history.n;
+    vec_push(&history, o); /* a copy may have it before the answer comes */
+    for (unsigned key = 0; key < SERIAL_KEYS; key++)
+        history.p[at].keys[key].read = false;
     query_run(w, &q, "%s", text);
     take_answer(&q, &o);
-    sim_say_detail(w->sim, "that was transaction %zu", history.n);
-    vec_push(&history, o);
+    sim_say_detail(w->sim, "that was transaction %zu", at);
+    history.p[at] = o;
 }
 
 /* The reading of a copy counts as a transaction at the time of its backup. */
@@ -106,9 +110,11 @@ static void co_fn inspect(world *w, const space *k, const inspection *i)
     query_date_copy(&q, i);
     take_answer(&q, &o);
     vec_push(&history, o);
-    if (!serial_check(history.p, history.n, why, sizeof why))
-        world_fail(w, i->to_us ? "half-restored-transaction" : "not-serializable", "lists: %s",
+    if (!serial_check(history.p, history.n, why, sizeof why)) {
+        bool is_copy_wrong = i->to_us && serial_check(history.p, history.n - 1, (char[1]){0}, 1);
+        world_fail(w, is_copy_wrong ? "half-restored-transaction" : "not-serializable", "lists: %s",
                    why);
+    }
     history.n -= i->to_us != 0;
 }
 
