@@ -121,7 +121,10 @@ inode *tree_find(disk *d, const char *path)
     if (!dir || !*last)
         return dir;
     char *name autofree = plain(last);
-    return entries_find(&dir->now, name);
+    if (strcmp(name, "..") != 0)
+        return entries_find(&dir->now, name);
+    char *below autofree = xprintf("%.*s", (int)(last - path), path);
+    return tree_parent(d, below, &last);
 }
 
 /* ---- changes ---- */

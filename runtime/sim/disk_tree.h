@@ -64,7 +64,7 @@ void inode_unref(inode *i);
 void inode_read_under(const inode *i, size_t at, uint8_t *ret, size_t n);
 
 inode *entries_find(const entries *s, const char *name);
-/* The inode of a path, or NULL. */
+/* The inode of a path, or NULL. Only its last name may be "..". */
 inode *tree_find(disk *d, const char *path);
 /* The directory that has, or would have, the last name of a path; NULL: there is none. ret_name
  * points into path. "" names the root itself. */

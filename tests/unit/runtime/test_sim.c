@@ -425,6 +425,19 @@ static void who_dies_does_nothing_more(void **state)
     sim_free(s);
 }
 
+static void two_dots_name_the_parent(void **state)
+{
+    (void)state;
+    sim *s = sim_new(1);
+    env *e = sim_env(s);
+    check(env_mkdirs(e, "/a/b/c", NULL) == 0 && env_sync_dir(e, "/a/b/c/..", NULL) == 0);
+    check(env_sync_dir(e, "/a/..", NULL) == 0 && env_sync_dir(e, "/a/b/..", NULL) == 0);
+    check(env_sync_dir(e, "/a/missing/..", NULL) == ERR_NOT_FOUND);
+    sim_crash(s);
+    check(env_exists(e, "/a/b/c"));
+    sim_free(s);
+}
+
 /* ---- a shared directory ---- */
 
 static int append_to(env *e, const char *path)
@@ -498,6 +511,7 @@ int main(void)
         cmocka_unit_test(crash_ends_all),
         cmocka_unit_test(copies_tell_what_is_durable),
         cmocka_unit_test(who_dies_does_nothing_more),
+        cmocka_unit_test(two_dots_name_the_parent),
         cmocka_unit_test(shared_files_outlast_a_node),
         cmocka_unit_test(shared_files_have_the_space_of_home_and_the_faults_of_a_node),
     };
