@@ -158,7 +158,6 @@ static int delete_records(backup_task *t, const purging *p)
 {
     const object_listing *all = &p->catalog.objects;
     map dead = {.arena = &t->arena}, departed = {.arena = &t->arena};
-    const map_slot *slot;
     int r = 0;
     for (unsigned i = 0; i < all->n; i++) {
         record_name *x = arena_new(&t->arena, record_name);
@@ -169,16 +168,18 @@ static int delete_records(backup_task *t, const purging *p)
         if (!map_get(&p->deleted, bytes_str(x->id.name)))
             REACHED("a purge deletes a record of an unfinished backup");
         map_put(&dead, bytes_str(all->p[i].name), x);
-        if (x->kind == RECORD_PART && !ring_host(p->job->ring, &x->host))
-            map_put(&departed, uuid_bytes(&x->host), &x->host);
     }
-    for (size_t i = 0; r == 0 && (slot = map_next(&departed, &i));) {
-        must(!ring_host(p->job->ring, slot->value)); /* a member may be uploading */
+    for (unsigned i = 0; r == 0 && i < all->n; i++) {
+        record_name *x = map_get(&dead, bytes_str(all->p[i].name));
+        if (!x || x->kind != RECORD_PART || ring_host(p->job->ring, &x->host) ||
+            map_put(&departed, uuid_bytes(&x->host), x))
+            continue;
         REACHED("a purge deletes the SSTables of a departed node");
-        r = collect(t, slot->value, &dead);
+        r = collect(t, &x->host, &dead);
     }
-    for (size_t i = 0; r == 0 && (slot = map_next(&dead, &i));)
-        r = object_remove(t->destination, (const char *)slot->key.p, &t->err);
+    for (unsigned i = 0; r == 0 && i < all->n; i++)
+        if (map_get(&dead, bytes_str(all->p[i].name)))
+            r = object_remove(t->destination, all->p[i].name, &t->err);
     return r;
 }
 
