@@ -15,9 +15,10 @@ typedef struct shipper {
     atomic_bool closing;
     unsigned running; /* coroutines */
     co_event changed;
-    co_mutex lock; /* of the task and `next` */
+    co_mutex lock; /* of the task, `host` and `next` */
     effort effort;
     backup_task task;
+    uuid host;     /* whose log it continues */
     uint64_t next; /* the number of the next segment; 0 until the destination was listed */
     int64_t since_ms;
     _Atomic int64_t until_ms; /* of the last status */
@@ -48,12 +49,15 @@ shipper *shipper_free(shipper *s)
 
 /* ---- uploads ---- */
 
+/* A replacement at the same address adopts the host id of the dead node while it runs. */
 static int find_next_number(backup_task *t, shipper *s)
 {
     host_log log;
-    if (s->next)
+    if (s->next && uuid_eq(s->host, s->node->host_id))
         return 0;
-    int r = host_log_read(t, &s->node->host_id, &log);
+    s->host = s->node->host_id;
+    s->next = 0;
+    int r = host_log_read(t, &s->host, &log);
     if (r < 0)
         return r;
     uint64_t next = log.n ? log.objects[log.n - 1].number + 1 : 1;
@@ -99,7 +103,7 @@ static int upload_segment(backup_task *t, void *arg)
     log_object o = {s->next, s->until_ms, task_now_ms(t)};
     r = file_size(f, &size, &t->err); /* it is shorter after a failed write */
     if (r == 0)
-        r = object_put(t->destination, log_object_name(&t->node->host_id, &o, &t->arena),
+        r = object_put(t->destination, log_object_name(&s->host, &o, &t->arena),
                        &(object_source){size < u->size ? size : u->size, read_segment, f}, &t->err);
     file_close(f);
     s->next += r == 0;
@@ -134,7 +138,7 @@ static int upload_status(backup_task *t, void *arg)
     if (r < 0 || u->status.until_ms <= s->until_ms)
         return r;
     u->status.next = s->next;
-    r = log_status_write(t, &t->node->host_id, &u->status);
+    r = log_status_write(t, &s->host, &u->status);
     if (r == 0)
         s->until_ms = u->status.until_ms;
     return r;

@@ -11,6 +11,7 @@ from backup_clusters import CONTINUOUS, moment, objects, started
 from conftest import ROOT
 from monitor_client import eventually, reasons
 from test_audit import ENABLED
+from test_joins import lose_disk
 from test_ring import change_config
 
 pytest_plugins = ['browser']
@@ -84,6 +85,34 @@ def test_a_pause_of_continuous_backup(tmp_path):
     with started(1, tmp_path.as_uri()) as target:  # the node uploaded the rest when it stopped
         target.tool('restore', '--at', at)
         assert target.rows('SELECT * FROM ks.t') == [(0,), (1,), (2,)]
+
+
+def test_a_replacement_at_the_same_address_continues_the_commit_log(tmp_path):
+    """It uploads the segments of an interrupted start before it adopts the host id of the dead node."""
+    with started(2, tmp_path.as_uri(), CONTINUOUS) as cluster:
+        seed, lost = cluster.nodes
+        cluster.execute(TABLE)
+        cluster.tool('backup')
+        for key in range(10):
+            cluster.execute(f'INSERT INTO ks.t (k) VALUES ({key})')
+            cluster.uploaded_moment(1)
+        lose_disk(lost)
+        cluster.disconnect()
+        seed.stop()
+        lost.properties.append(f'-Dcassandra.replace_address_first_boot={lost.host}')
+        lost.launch()
+        eventually(lambda: lost.answers(lost.admin_port))
+        lost.kill()
+        lost.launch()
+        eventually(lambda: len({path.parent for path in objects(tmp_path, 'log/*/0*[0-9]')}) == 3)
+        seed.start()
+        eventually(lambda: lost.answers(lost.native_port))
+        cluster.wait_states({'UN': 2})
+        at = cluster.uploaded_moment(0, 1)
+        numbers = [(path.parent, path.name.split('-')[0]) for path in objects(tmp_path, 'log/*/0*[0-9]')]
+        assert len(numbers) == len(set(numbers))
+        cluster.tool('restore', '--at', at, '--table', 'ks.t', '--as', 'ks.copy')
+        assert cluster.rows('SELECT k FROM ks.copy') == [(key,) for key in range(10)]
 
 
 def test_the_dashboard_lists_backups_and_starts_one(browser, tmp_path):
