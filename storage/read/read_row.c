@@ -280,7 +280,7 @@ static int ask_sstables(single *x)
 static bytes hot_key(const single *x)
 {
     const reading *r = x->reading;
-    uint64_t scope[] = {(uintptr_t)r->table, r->version->files << 1 | r->command->with_static};
+    uint64_t scope[] = {r->table->number, r->version->files << 1 | r->command->with_static};
     return arena_join(r->arena, bytes_of(scope, sizeof scope), x->key);
 }
 

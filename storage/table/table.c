@@ -8,6 +8,7 @@ enum { TABLE_BUCKETS = 1024, STRIPES_MAX = 16 };
 struct tables {
     storage_table *_Atomic buckets[TABLE_BUCKETS];
     pthread_mutex_t add_lock;
+    unsigned last_number; /* under add_lock */
     memtable_budget *budget;
     table_hooks hooks;
 };
@@ -85,6 +86,7 @@ static storage_table *table_new(storage *s, const uuid *id)
 {
     storage_table *t = xzalloc(sizeof *t);
     t->magic = TABLE_MAGIC;
+    t->number = ++s->tables->last_number;
     t->id = *id;
     t->options = storage_table_defaults();
     t->cached_keys = t->options.caching.keys;

@@ -27,6 +27,7 @@ typedef struct table_user {
 
 typedef struct storage_table {
     unsigned magic;
+    unsigned number; /* for cache keys, where an address would differ from run to run */
     uuid id;
     struct storage_table *next; /* in its hash chain */
     unsigned n_users;
