@@ -67,7 +67,7 @@ struct sim {
     sim_worker *turn_of; /* who runs */
     vec(sim_node *) nodes;
     vec(sim_worker *) workers; /* of all nodes */
-    const char *shared; /* the directory of home that all nodes see; NULL: none */
+    const char *shared;        /* the directory of home that all nodes see; NULL: none */
     list connections;
     uint64_t next_connection;
     sim_stats stats;

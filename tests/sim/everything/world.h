@@ -126,7 +126,7 @@ typedef struct feature {
     /* One client's request. They start gap_us apart on average, and overlap. */
     void co_fn (*request)(world *w, space *k);
     int64_t gap_us;
-    bool uses_paxos; /* its requests count as transactions of the keyspace */
+    bool uses_paxos;     /* its requests count as transactions of the keyspace */
     bool changes_tables; /* otherwise it has at most one table, which bears its name */
     /* Compares its tables with its model. */
     void co_fn (*inspect)(world *w, const space *k, const inspection *i);
@@ -161,7 +161,7 @@ struct world {
     bool trusts_alter; /* the operator expects a change of replication to keep all guarantees */
     bool clients_run;
     bool inspects_copy; /* of a restore; no node may leave or lose its data meanwhile */
-    host *in_focus; /* of the last step */
+    host *in_focus;     /* of the last step */
     unsigned cuts[HOSTS][HOSTS];
     bool losing_data;    /* one replica's data is gone, and not replaced yet */
     int64_t lost_us;     /* the last such loss; earlier writes below QUORUM may be gone */

@@ -1,0 +1,98 @@
+/* backups.h: what the parts of the feature `backups` share.
+ *
+ * It has no table. It restores the tables of the other features under another name, and lets their
+ * models judge the copy. All times are those of world_now.
+ */
+#pragma once
+#include "tests/sim/everything/features/features.h"
+
+/* ---- what has happened (past.c) ---- */
+
+typedef enum condition {
+    PAST_TROUBLE,    /* a fault is going on, or a member does not serve */
+    PAST_SHRINKING,  /* a node leaves, or a replica's data is lost */
+    PAST_CORRUPTION, /* a node has a corrupt SSTable */
+    PAST_EXCUSE,     /* the first keyspace promises nothing; the others follow */
+    PAST_ABSENCE = PAST_EXCUSE + SPACES, /* the first host is no member; the others follow */
+    PAST_CONDITIONS = PAST_ABSENCE + HOSTS
+} condition;
+
+void past_start(world *w);
+/* Whether the condition has held at some time of this period. */
+bool past_had(world *w, condition c, int64_t from_us, int64_t to_us);
+/* How long the trouble has lasted that was going on at that time; 0: there was none. */
+int64_t past_trouble_us(int64_t from_us, int64_t to_us);
+/* A moment in this period, often during trouble. */
+int64_t past_draw_moment(random_state *dice, int64_t from_us, int64_t to_us);
+/* When all tables had been created and filled; NEVER: not yet. */
+int64_t past_ready_us(void);
+/* How far a time that a node has written down may be from the true one. */
+int64_t past_clock_error_us(const world *w);
+
+/* ---- commands (commands.c) ---- */
+
+enum { BACKUP_NAME = 32 };
+
+typedef struct command {
+    bool has_answer;
+    char backup[BACKUP_NAME]; /* that the job has used */
+    char error[600];
+} command;
+
+/* Runs a job on any node until it has ended, and says whether it has succeeded. If the step gives
+ * up, it kills a node meanwhile, and does not give up again. */
+bool co_fn command_run(step *s, command *ret, const char *fmt, ...)
+    __attribute__((format(printf, 3, 4)));
+
+/* ---- the list of backups (inventory.c) ---- */
+
+typedef struct backup {
+    char name[BACKUP_NAME];
+    int64_t from_us, to_us; /* it began and ended within this period */
+    int64_t complete_us;    /* since when it is known to exist; NEVER: it is not */
+    int64_t gone_us;        /* since when it is known not to */
+    bool is_dated;          /* a listing has shown its times */
+    bool may_be_deleted;
+} backup;
+
+/* Neither is set if all backups are kept. */
+void inventory_set_retention(unsigned count, int64_t age_us);
+/* Lists the backups on any node, and checks the list. False: the command has failed. */
+bool co_fn inventory_list(step *s);
+/* The backups of the last listing, the oldest first. NULL: there are fewer. */
+backup *inventory_at(size_t i);
+size_t inventory_count(void);
+backup *inventory_find(const char *name); /* NULL: it was never seen */
+/* With `repeats`, it tries the same name once more after a failure. */
+bool co_fn inventory_take(step *s, command *ret, bool repeats);
+bool co_fn inventory_delete(step *s, command *ret, backup *b);
+
+/* ---- restored copies (copies.c) ---- */
+
+typedef struct source {
+    const space *space;
+    const used_feature *only; /* NULL: all tables of the keyspace */
+    const backup *backup;     /* NULL: the node chooses it by the point in time */
+    int64_t at_us;            /* 0: the backup itself */
+} source;
+
+/* Describes all that was restored into a copy. */
+typedef struct content {
+    int64_t from_us, to_us;
+    bool is_excused, has_corruption, is_recent, is_in_outage, spans_departure;
+} content;
+
+typedef struct copy {
+    char keyspace[16];
+    int64_t begin_us; /* of its first restore */
+    bool is_complete;
+    bool is_reused; /* it may have tables that its last source lacks */
+    content content;
+} copy;
+
+copy copy_new(const world *w);
+/* mode: "", "merge" or "replace". A copy that is complete is inspected. */
+bool co_fn copy_restore(step *s, command *ret, copy *c, const source *from, const char *mode);
+void co_fn copy_drop(world *w, const copy *c);
+/* Whether the backup may have a file that was corrupt on its node. */
+bool backup_has_corruption(world *w, const backup *b);

@@ -1,0 +1,135 @@
+/* copies.c: a restore makes a keyspace of its own, which the models of its tables then inspect. */
+#include <stdio.h>
+#include <time.h>
+
+#include "tests/sim/everything/features/backups/backups.h"
+
+/* The logs of this period after a point in time may have the rest of its transactions. */
+#define LAG_US (30 * SECOND)
+
+copy copy_new(const world *w)
+{
+    static unsigned last_number;
+    copy c = {.begin_us = world_now(w)};
+    snprintf(c.keyspace, sizeof c.keyspace, "copy%u", ++last_number);
+    return c;
+}
+
+void co_fn copy_drop(world *w, const copy *c)
+{
+    QUERY(q, CL_ONE);
+    for (; !query_run(w, &q, "DROP KEYSPACE IF EXISTS %s", c->keyspace); q.via = NULL)
+        world_sleep(w, SECOND);
+}
+
+bool backup_has_corruption(world *w, const backup *b)
+{
+    return past_had(w, PAST_CORRUPTION, b->from_us, b->to_us);
+}
+
+/* ---- what a copy must have ---- */
+
+/* A merge keeps the rows whose tombstones were purged between its two sources. So the models accept
+ * anything between the older and the newer source. */
+static void add_source(world *w, content *c, const source *from, const backup *base,
+                       int64_t begin_us)
+{
+    int64_t error_us = past_clock_error_us(w), ready_us = past_ready_us();
+    int64_t from_us = from->at_us ? from->at_us - error_us : base->from_us;
+    int64_t to_us = from->at_us ? from->at_us + error_us : base->to_us;
+    condition excuse = PAST_EXCUSE + (from->space - w->spaces);
+    c->from_us = c->to_us && c->from_us < from_us ? c->from_us : from_us;
+    c->to_us = c->to_us > to_us ? c->to_us : to_us;
+    c->is_excused |= from_us < ready_us || past_had(w, excuse, from_us, to_us) ||
+                     past_had(w, excuse, base->from_us, base->to_us);
+    c->has_corruption |= backup_has_corruption(w, base);
+    c->is_recent |= from->at_us && begin_us < to_us + LAG_US;
+    c->is_in_outage |= from->at_us && past_trouble_us(from_us, to_us) > LAG_US / 2;
+    c->spans_departure |= from->at_us && past_had(w, PAST_SHRINKING, base->from_us, begin_us);
+}
+
+/* These circumstances must not explain the failure of another copy. */
+static void describe(world *w, const content *c, void (*note_or_forget)(world *w, const char *word))
+{
+    if (c->has_corruption)
+        note_or_forget(w, "corruption-in-backup");
+    if (c->is_recent)
+        note_or_forget(w, "at-recent-time");
+    if (c->is_in_outage)
+        note_or_forget(w, "at-time-of-outage");
+    if (c->spans_departure)
+        note_or_forget(w, "departure-since-backup");
+}
+
+static bool can_inspect(const used_feature *u, const copy *c, const source *from)
+{
+    return u->feature->inspect && u->space == from->space && (!from->only || from->only == u) &&
+           !(u->feature->changes_tables && c->is_reused);
+}
+
+/* The operator neither repairs a copy nor adapts its replication, so it promises nothing once a
+ * node has left. */
+static void co_fn inspect(step *s, const copy *c, const source *from)
+{
+    world *w = s->world;
+    AWAIT(w, !w->inspects_copy);
+    if (c->content.is_excused || past_had(w, PAST_SHRINKING, c->begin_us, world_now(w)))
+        return;
+    step_say(s, "%s is compared with %s between %.3f and %.3f s", c->keyspace, from->space->name,
+             (double)c->content.from_us / SECOND, (double)c->content.to_us / SECOND);
+    w->inspects_copy = true;
+    describe(w, &c->content, world_note);
+    inspection i = {c->keyspace, dice_one_in(&s->dice, 2) ? CL_ONE : CL_QUORUM,
+                    .from_us = c->content.from_us, .to_us = c->content.to_us};
+    for (const used_feature *u = w->features; u < w->features + w->n_features; u++)
+        if (can_inspect(u, c, from))
+            u->feature->inspect(w, u->space, &i);
+    describe(w, &c->content, world_forget_note);
+    w->inspects_copy = false;
+}
+
+/* ---- restoring ---- */
+
+static void put_time(const world *w, int64_t us, buf *out)
+{
+    int64_t ms = (env_now_us(w->env) - world_now(w) + us) / 1000;
+    struct tm tm;
+    char text[32];
+    strftime(text, sizeof text, "%Y-%m-%dT%H:%M:%S", gmtime_r(&(time_t){ms / 1000}, &tm));
+    buf_printf(out, "&at=%s.%03dZ", text, (int)(ms % 1000));
+}
+
+static bool co_fn run_restore(step *s, command *ret, const copy *c, const source *from,
+                              const char *mode)
+{
+    buf b = {0};
+    buf_printf(&b, "keyspace=%s&as=%s", from->space->name, c->keyspace);
+    if (from->only)
+        buf_printf(&b, ".%s&table=%s", from->only->feature->name, from->only->feature->name);
+    if (from->backup)
+        buf_printf(&b, "&name=%s", from->backup->name);
+    if (from->at_us)
+        put_time(s->world, from->at_us, &b);
+    if (*mode)
+        buf_printf(&b, "&mode=%s", mode);
+    bool succeeded = command_run(s, ret, "restore?%.*s", (int)b.n, (const char *)b.p);
+    buf_done(&b);
+    return succeeded;
+}
+
+bool co_fn copy_restore(step *s, command *ret, copy *c, const source *from, const char *mode)
+{
+    int64_t begin_us = world_now(s->world);
+    c->is_complete = run_restore(s, ret, c, from, mode);
+    if (!c->is_complete)
+        return false;
+    if (strcmp(mode, "replace") == 0)
+        c->content = (content){0};
+    const backup *base = inventory_find(ret->backup);
+    if (base && base->is_dated)
+        add_source(s->world, &c->content, from, base, begin_us);
+    else /* the node has chosen a backup that the last listing did not have */
+        c->content.is_excused = true;
+    inspect(s, c, from);
+    return true;
+}
