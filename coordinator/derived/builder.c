@@ -357,12 +357,15 @@ static unsigned ranges_open(const coordinator *c, const uuid *table)
     return n;
 }
 
-void builder_begin_range(coordinator *c, const table *t)
+void builder_begin_range(coordinator *c, const uuid *id)
 {
-    for (unsigned i = 0; i < t->n_indexes && !ranges_open(c, &t->id); i++)
+    schema *s = coordinator_schema(c, c->home);
+    const table *t = schema_table_by_id(s, id);
+    for (unsigned i = 0; t && i < t->n_indexes && !ranges_open(c, id); i++)
         if (t->indexes[i].column)
             build_state_invalidate(c, &t->indexes[i].id, t->indexes[i].name);
-    vec_push(&c->builder->receiving, t->id);
+    vec_push(&c->builder->receiving, *id);
+    schema_unref(s);
 }
 
 static void co_fn mark_built(coordinator *c, const table *t)
@@ -373,20 +376,23 @@ static void co_fn mark_built(coordinator *c, const table *t)
             build_state_put(c, &t->indexes[i].id, BYTES_EMPTY, &ignored);
 }
 
-int builder_end_range(coordinator *c, const table *t, key_range k, err_info *err)
+int builder_end_range(coordinator *c, const uuid *id, key_range k, err_info *err)
 {
     err_info why;
     int r = 0;
-    for (unsigned i = 0; i < t->n_indexes && r == 0; i++)
+    schema *s = coordinator_schema(c, c->home);
+    const table *t = schema_table_by_id(s, id);
+    for (unsigned i = 0; t && i < t->n_indexes && r == 0; i++)
         if (t->indexes[i].column)
             r = index_build_range(c, &t->indexes[i].id, k, err ? err : &why);
-    must(ranges_open(c, &t->id));
+    must(ranges_open(c, id));
     size_t at = 0;
-    while (!uuid_eq(c->builder->receiving.p[at], t->id))
+    while (!uuid_eq(c->builder->receiving.p[at], *id))
         at++;
     c->builder->receiving.p[at] = c->builder->receiving.p[--c->builder->receiving.n];
-    if (r == 0 && !ranges_open(c, &t->id))
+    if (r == 0 && t && !ranges_open(c, id))
         mark_built(c, t);
+    schema_unref(s);
     return r;
 }
 

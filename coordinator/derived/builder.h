@@ -16,7 +16,8 @@ void co_fn builder_stop(coordinator *c);
 /* After something was added to the queue. */
 void builder_wake(coordinator *c);
 
-/* These two enclose the publication of streamed SSTables; the second indexes their range. A node
- * that crashes in between rebuilds the table's indexes. err may be NULL. */
-void co_fn builder_begin_range(coordinator *c, const table *t);
-int co_fn builder_end_range(coordinator *c, const table *t, key_range k, err_info *err);
+/* These two enclose the publication of streamed SSTables; the second indexes their range, also for
+ * an index that is newer than the stream. A node that crashes in between rebuilds the table's
+ * indexes. err may be NULL. */
+void co_fn builder_begin_range(coordinator *c, const uuid *table);
+int co_fn builder_end_range(coordinator *c, const uuid *table, key_range k, err_info *err);

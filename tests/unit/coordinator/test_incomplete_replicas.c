@@ -1,5 +1,9 @@
 /* Replicas that do not have all their rows yet: after an outage, a lost disk or a ring change. */
+#include <stdio.h>
+
 #include "coordinator/maintenance/cleanup.h"
+#include "coordinator/stream/stream.h"
+#include "server/membership/leaving.h"
 #include "tests/unit/coordinator/small_ring.h"
 
 enum {
@@ -120,6 +124,38 @@ static void co_fn clean_up_during_a_join(small_ring *r)
     check(small_ring_call(r, 0, clean_up, NULL) == 0);
 }
 
+static void co_fn decommission(void *node)
+{
+    check(leaving_decommission(node, true, &(err_info){0}) == 0);
+}
+
+/* Streaming begins 5 s after the change. Some rows arrive after the index was built. */
+static void co_fn create_an_index_during_a_stream(small_ring *r)
+{
+    enum { ROWS = 100, BYTES_PER_S = 512 };
+    char insert[80];
+    small_ring_start(r, 3);
+    for (unsigned k = 0; k < ROWS; k++) {
+        snprintf(insert, sizeof insert, "INSERT INTO ks.t (k, c, v) VALUES (%u, 0, 1)", k);
+        check(small_ring_query(r, 0, CL_ALL, insert) == 0);
+    }
+    node *leaving = r->members[2].node;
+    coordinator_limit_streams(leaving->coordinator, STREAM_LIMIT_ALL, BYTES_PER_S);
+    sim_node_run(r->members[2].host, decommission, leaving);
+    await_moving(r, true);
+    small_ring_sleep_ms(r, 5500);
+    check(small_ring_query(r, 0, CL_ONE, "CREATE INDEX ON ks.t (v)") == 0);
+    await_moving(r, false);
+    for (unsigned i = 0; i < 4; i++)
+        check(i == 2 || small_ring_select(r, i, CL_ONE, "SELECT k FROM ks.t WHERE v = 1") == ROWS);
+}
+
+static void an_index_created_during_a_stream_has_the_streamed_rows(void **state)
+{
+    (void)state;
+    small_ring_run(NULL, create_an_index_during_a_stream);
+}
+
 static void without_hints_a_batch_waits_for_its_last_replica(void **state)
 {
     (void)state;
@@ -150,6 +186,7 @@ int main(void)
         cmocka_unit_test(without_hints_a_batch_waits_for_its_last_replica),
         cmocka_unit_test(a_replica_without_its_data_takes_writes_but_no_reads),
         cmocka_unit_test(a_replacement_without_live_peers_waits_for_the_schema),
+        cmocka_unit_test(an_index_created_during_a_stream_has_the_streamed_rows),
         cmocka_unit_test(cleanup_is_refused_while_ranges_move)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
