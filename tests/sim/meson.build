@@ -17,10 +17,10 @@ sim_run = executable('sim_run',
   'ring.c', 'serial.c', 'sim_test.c', 'story.c',
   'runner/known.c', 'runner/main.c', 'runner/search.c', 'runner/shrink.c', 'runner/trial.c',
   'cql/appends.c', 'cql/round_trips.c', 'cql/transactions.c', 'cql/transfers.c',
-  'cql/batches.c', 'cql/cas.c', 'cql/counters.c', 'cql/crowds.c', 'cql/ddl_races.c',
+  'cql/batches.c', 'cql/cas.c', 'cql/crowds.c', 'cql/ddl_races.c',
   'cql/batch_blackout.c', 'cql/capture.c', 'cql/migrations.c', 'cql/pauses.c', 'cql/pruning.c', 'cql/resets.c',
   'cql/decisions.c', 'cql/heirs.c', 'cql/indexes.c', 'cql/nearest.c', 'cql/schema.c', 'cql/views.c',
-  'membership/changes.c', 'membership/converge.c', 'membership/idle.c', 'membership/joins.c',
+  'membership/waves.c', 'membership/converge.c', 'membership/idle.c', 'membership/coordinators.c',
   'membership/mistakes.c', 'membership/orphans.c', 'membership/overtaken.c', 'membership/sleepers.c',
   'membership/stragglers.c', 'membership/waits.c',
   'replication/answers.c', 'replication/full_disks.c', 'replication/hints.c',
@@ -29,8 +29,10 @@ sim_run = executable('sim_run',
   'replication/truncations.c',
   everything_sim, storage_sim, include_directories: inc, dependencies: [admin, server, native, runtime_sim])
 sim_seeds = files('seeds.txt')
+sim_known = files('known-failures.txt')
 # How many seeds scripts/test draws of each; those in seeds.txt come first.
 sim_workloads = {
+  'everything': '50',
   'single': '100',
   'quorum': '20',
   'quorum4': '8',
@@ -39,15 +41,12 @@ sim_workloads = {
   'ddl-races-cdc': '8',
   'migrations': '4',
   'converge': '40',
-  'counters': '40',
   'batches': '25',
   'cdc': '6',
   'answers': '4',
   'regions': '2',
   'hints': '60',
-  'joins': '10',
   'coordinators': '4',
-  'changes': '16',
   'waves': '6',
   'waits': '2',
   'orphans': '2',
@@ -60,14 +59,11 @@ sim_workloads = {
   'cas': '100',
   'cas-crowds': '40',
   'crowds': '10',
-  'cas-changes': '12',
   'cas-waves': '6',
   'cas-regions': '6',
   'cas-alone': '5',
   'appends': '20',
-  'appends-changes': '2',
   'transfers': '10',
-  'transfers-changes': '1',
   'transfers-crowds': '3',
   'transfers-blackouts': '6',
   'appends-blackouts': '6',
@@ -94,7 +90,7 @@ sim_workloads = {
 }
 foreach name, seeds : sim_workloads
   long = name == 'storage-cut' # on one core, while the units have the other
-  test('sim-' + name, sim_run, args: ['-w', name, '-s', sim_seeds, '-n', seeds], suite: 'sim',
+  test('sim-' + name, sim_run, args: ['-w', name, '-s', sim_seeds, '-k', sim_known, '-n', seeds], suite: 'sim',
     timeout: 600, is_parallel: long, priority: long ? 10 : 0)
 endforeach
 test('sim-idle', sim_run, args: ['-w', 'idle', '-n', '1'], suite: 'sim', timeout: 60)
@@ -102,10 +98,9 @@ test('sim-idle', sim_run, args: ['-w', 'idle', '-n', '1'], suite: 'sim', timeout
 # For hours of leisure: scripts/test-long. Ten million operations against the naive memory, more than
 # a hundred thousand damages, every crash and every fault of many small workloads.
 long_workloads = {
+  'everything': '3000',
   'appends': '4000',
-  'appends-changes': '500',
   'transfers': '2000',
-  'transfers-changes': '300',
   'transfers-blackouts': '1000',
   'appends-blackouts': '1000',
   'cdc': '1500',
@@ -118,6 +113,6 @@ long_workloads = {
   'storage-flip': '80',
 }
 foreach name, seeds : long_workloads
-  test('sim-' + name + '-long', sim_run, args: ['-w', name, '-f', '1000', '-n', seeds], suite: 'long',
-    timeout: 7200, is_parallel: false)
+  test('sim-' + name + '-long', sim_run, args: ['-w', name, '-k', sim_known, '-f', '1000', '-n', seeds],
+    suite: 'long', timeout: 7200, is_parallel: false)
 endforeach

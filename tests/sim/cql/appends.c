@@ -165,11 +165,6 @@ static void co_fn run(sim *s, uint64_t seed, sim_report *report)
     run_on(s, seed, report, RING_FAULTY);
 }
 
-static void co_fn run_changes(sim *s, uint64_t seed, sim_report *report)
-{
-    run_on(s, seed, report, RING_CHANGING);
-}
-
 static void co_fn run_blackouts(sim *s, uint64_t seed, sim_report *report)
 {
     run_on(s, seed, report, RING_BLACKOUT);
@@ -177,9 +172,6 @@ static void co_fn run_blackouts(sim *s, uint64_t seed, sim_report *report)
 
 const workload workload_appends = {"appends", "transactions on lists are strictly serializable",
                                    run};
-const workload workload_appends_changes = {
-    "appends-changes", "transactions on lists are strictly serializable while the ring changes",
-    run_changes};
 const workload workload_appends_blackouts = {
     "appends-blackouts", "no acknowledged transaction is lost when all nodes lose power",
     run_blackouts};

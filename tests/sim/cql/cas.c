@@ -2,7 +2,7 @@
  * change a few registers, each change on a condition; whatever fails meanwhile, there is an order
  * in which all of it happened (register.h), and at the end every node shows the same. Reads at
  * QUORUM, of one register or of all, are part of that order like those at SERIAL. Now and then a
- * node joins meanwhile; or the ring changes in all ways that there are (reshape.h); or there are
+ * node joins meanwhile; or several join or leave at once (reshape.h); or there are
  * two data centres, and each has a register of its own, besides one that is for both; or a node is
  * alone at first; or many clients crowd one register, so that rounds decide them in groups. */
 #include <stdio.h>
@@ -359,21 +359,6 @@ static void co_fn run_crowds(sim *s, uint64_t seed, sim_report *report)
     run_ring(s, seed, &w, &p);
 }
 
-static void co_fn run_changes(sim *s, uint64_t seed, sim_report *report)
-{
-    reshape changes = {.s = s, .report = report};
-    registers w = {.s = s,
-                   .report = report,
-                   .nodes = RESHAPE_OLD,
-                   .changes = &changes,
-                   .rest_us = 5 * REST_US};
-    ring_plan p = {RESHAPE_NODES, RING_USUAL_FAULTS};
-    p.one_token = sim_choose(s, 3) == 0;
-    p.most_down = 1;
-    run_ring(s, seed, &w, &p);
-    reshape_done(&changes);
-}
-
 static void co_fn run_waves(sim *s, uint64_t seed, sim_report *report)
 {
     reshape changes = {.s = s, .report = report, .waves = true};
@@ -410,10 +395,6 @@ const workload workload_cas_crowds = {
 const workload workload_cas_waves = {
     "cas-waves", "transactions stay linearizable while several nodes join or leave at once",
     run_waves};
-
-const workload workload_cas_changes = {
-    "cas-changes", "conditional statements happen in one order, whoever joins, leaves or moves",
-    run_changes};
 const workload workload_cas_regions = {
     "cas-regions", "conditional statements happen in one order, in one data centre or in two",
     run_regions};

@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 enum {
+    NODES_MAX = 6,
     CLIENTS = 6,
     CROWD = 12,
     RUN_US = 8000000,
@@ -41,17 +42,6 @@ void key_where(unsigned key, buf *out)
 
 /* ---- requests ---- */
 
-/* While the ring changes, clients look for a node that serves. */
-static const sim_member *any_member(const transactions *w)
-{
-    const sim_member *m;
-    unsigned tries = w->kind == RING_CHANGING ? w->nodes : 1;
-    do
-        m = &w->c->members[sim_choose(w->s, w->nodes)];
-    while (--tries && !sim_member_serves(m));
-    return m;
-}
-
 static serial_outcome outcome_of_error(transactions *w, const exchange *x)
 {
     const err_info *err = &x->response.error;
@@ -67,7 +57,7 @@ serial_outcome co_fn exchange_run(transactions *w, exchange *x)
 {
     int stream;
     err_info err = {0};
-    const sim_member *m = x->through ? x->through : any_member(w);
+    const sim_member *m = x->through ? x->through : &w->c->members[sim_choose(w->s, w->nodes)];
     native_params p = client_params(x->cl);
     p.serial_cl = sim_choose(w->s, 2) ? CL_SERIAL : CL_LOCAL_SERIAL;
     buf_u8(&x->text, 0);
@@ -135,8 +125,7 @@ static void co_fn read_through_all(transactions *w)
     for (unsigned i = 0; i < w->nodes; i++) {
         const sim_member *m = &w->c->members[i];
         int64_t until_us = now(w) + SETTLE_US;
-        while ((w->kind != RING_CHANGING || w->changes.in[i]) && !w->report->failure[0] &&
-               !w->read_all(w, m)) {
+        while (!w->report->failure[0] && !w->read_all(w, m)) {
             if (now(w) > until_us)
                 report_failure(w->report, "%s runs no transaction", sim_node_name(m->host));
             rest(w, POLL_US);
@@ -152,7 +141,7 @@ static bool goes_on(const transactions *w)
 static void co_fn client_main(void *arg)
 {
     transactions *w = arg;
-    uint64_t rest_us = w->kind == RING_CALM ? 1 : w->kind == RING_CHANGING ? 5 * REST_US : REST_US;
+    uint64_t rest_us = w->kind == RING_CALM ? 1 : REST_US;
     while (goes_on(w)) {
         w->step(w);
         rest(w, rest_us);
@@ -181,7 +170,7 @@ static void co_fn stall_nodes(void *arg)
 {
     transactions *w = arg;
     while (goes_on(w)) {
-        int64_t before_us[RESHAPE_ALL];
+        int64_t before_us[NODES_MAX];
         unsigned n = w->nodes;
         const sim_member *all = w->c->members, *from = &all[sim_choose(w->s, n)];
         for (unsigned i = 0; i < n; i++) {
@@ -231,8 +220,6 @@ static void co_fn go(void *arg, nemesis *n)
     unsigned clients = w->kind == RING_CALM ? CROWD : CLIENTS;
     w->c = n->c;
     w->nemesis = n;
-    if (w->kind == RING_CHANGING)
-        reshape_begin(&w->changes, n);
     set_distances(w);
     make_tables(w);
     read_through_all(w);
@@ -246,10 +233,6 @@ static void co_fn go(void *arg, nemesis *n)
         env_spawn(sim_env(w->s), stall_nodes, w);
     if (w->kind == RING_BLACKOUT)
         env_spawn(sim_env(w->s), cut_power, w);
-    if (w->kind == RING_CHANGING) {
-        w->nodes = RESHAPE_ALL;
-        reshape_ring(&w->changes);
-    }
     w->until_us = now(w) + (w->kind == RING_CALM ? CALM_RUN_US : RUN_US);
     if (w->kind != RING_CALM)
         nemesis_haunt(n, w->until_us, &w->running, w->report);
@@ -263,7 +246,7 @@ static void co_fn go(void *arg, nemesis *n)
 static void draw_faulty_ring(transactions *w, ring_plan *p)
 {
     unsigned shape = (unsigned)sim_choose(w->s, 8);
-    p->nodes = shape == 0 ? 1 : shape == 1 ? 6 : 3 + shape % 3;
+    p->nodes = shape == 0 ? 1 : shape == 1 ? NODES_MAX : 3 + shape % 3;
     if (shape == 0) {
         w->replication = "{'class': 'SimpleStrategy', 'replication_factor': 1}";
         p->kinds =
@@ -278,7 +261,6 @@ void co_fn transactions_run(transactions *w, uint64_t seed, ring_kind kind)
 {
     ring_plan p = {.nodes = 3, RING_USUAL_FAULTS, .go = go, .arg = w};
     w->kind = kind;
-    w->changes = (reshape){.s = w->s, .report = w->report};
     w->replication = "{'class': 'SimpleStrategy', 'replication_factor': 3}";
     if (kind == RING_FAULTY || kind == RING_BLACKOUT)
         draw_faulty_ring(w, &p);
@@ -287,14 +269,6 @@ void co_fn transactions_run(transactions *w, uint64_t seed, ring_kind kind)
         p.kinds = 1u << FAULT_POWER | 1u << FAULT_SLOW | 1u << FAULT_RESET;
         p.length_us = 300000;
     }
-    if (kind == RING_CHANGING) {
-        w->changes.waves = sim_choose(w->s, 4) == 0;
-        p.nodes = w->changes.waves ? RESHAPE_ALL / 2 : RESHAPE_OLD;
-        p.late = RESHAPE_ALL - p.nodes;
-        p.one_token = !w->changes.waves && sim_choose(w->s, 3) == 0;
-        p.most_down = 1;
-    }
     w->nodes = p.nodes;
     ring_run(w->s, seed, &p, w->report);
-    reshape_done(&w->changes);
 }

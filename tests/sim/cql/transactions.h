@@ -8,12 +8,11 @@
  */
 #pragma once
 #include "tests/sim/client.h"
-#include "tests/sim/reshape.h"
+#include "tests/sim/ring.h"
 #include "tests/sim/serial.h"
 
 typedef enum ring_kind {
     RING_FAULTY,   /* of one to six nodes, in one data center or in two */
-    RING_CHANGING, /* also nodes join, leave and move */
     RING_BLACKOUT, /* commitlog_sync is periodic, and all nodes lose power at once */
     RING_CALM      /* no faults but many clients, so no request may fail */
 } ring_kind;
@@ -29,7 +28,6 @@ typedef struct transactions {
     ring_kind kind;
     sim_cluster *c;
     const nemesis *nemesis;
-    reshape changes;
     const char *replication;
     unsigned nodes, running;
     int64_t until_us; /* 0: the clients have not begun */

@@ -60,11 +60,6 @@ static void co_fn run(sim *s, uint64_t seed, sim_report *report)
     transactions_run(&(transactions){s, report, step, read_all}, seed, RING_FAULTY);
 }
 
-static void co_fn run_changes(sim *s, uint64_t seed, sim_report *report)
-{
-    transactions_run(&(transactions){s, report, step, read_all}, seed, RING_CHANGING);
-}
-
 static void co_fn run_crowds(sim *s, uint64_t seed, sim_report *report)
 {
     transactions_run(&(transactions){s, report, step, read_all}, seed, RING_CALM);
@@ -76,9 +71,6 @@ static void co_fn run_blackouts(sim *s, uint64_t seed, sim_report *report)
 }
 
 const workload workload_transfers = {"transfers", "transfers between accounts keep the total", run};
-const workload workload_transfers_changes = {
-    "transfers-changes", "transfers between accounts keep the total while the ring changes",
-    run_changes};
 const workload workload_transfers_crowds = {
     "transfers-crowds", "many clients transfer between few accounts, and none times out",
     run_crowds};

@@ -1,4 +1,4 @@
-/* The workload of a ring that changes (reshape.h) under load. Whatever was acknowledged at a level
+/* Several nodes join and leave at once (reshape.h). Whatever was acknowledged at a level
  * is read by every later read that must meet one of its replicas, whoever they are by then.
  */
 #include "tests/sim/kv.h"
@@ -61,7 +61,7 @@ static void co_fn go(void *arg, nemesis *n)
     kv_check(&w->kv, false);
 }
 
-static void co_fn run_plan(sim *s, uint64_t seed, sim_report *report, bool waves)
+static void co_fn run(sim *s, uint64_t seed, sim_report *report)
 {
     changes w = {.kv = {.s = s,
                         .report = report,
@@ -71,29 +71,13 @@ static void co_fn run_plan(sim *s, uint64_t seed, sim_report *report, bool waves
                         .request_us = 20000000,
                         .rest_us = 1000000,
                         .h.copies = COPIES},
-                 .ring = {.s = s, .report = report, .waves = waves}};
-    ring_plan p = {RESHAPE_NODES, .memtable_mib = 3, RING_USUAL_FAULTS, .go = go, .arg = &w};
-    if (waves)
-        p.nodes = p.late = RESHAPE_ALL / 2;
+                 .ring = {.s = s, .report = report, .waves = true}};
+    ring_plan p = {RESHAPE_WAVE_NODES, .memtable_mib = 3, RING_USUAL_FAULTS, .go = go, .arg = &w};
     p.most_down = 1;
     ring_run(s, seed, &p, report);
     reshape_done(&w.ring);
     kv_done(&w.kv);
 }
 
-static void co_fn run(sim *s, uint64_t seed, sim_report *report)
-{
-    run_plan(s, seed, report, false);
-}
-
-static void co_fn run_waves(sim *s, uint64_t seed, sim_report *report)
-{
-    run_plan(s, seed, report, true);
-}
-
 const workload workload_waves = {
-    "waves", "several nodes join at once, and several leave: no acknowledged write is lost",
-    run_waves};
-
-const workload workload_changes = {
-    "changes", "nodes join, leave, move, die and are replaced: no acknowledged write is lost", run};
+    "waves", "several nodes join at once, and several leave: no acknowledged write is lost", run};

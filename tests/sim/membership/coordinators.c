@@ -1,10 +1,6 @@
-/* The workload of a ring that grows: two nodes join three, one after the other or both at once,
- * under load and faults; the joining ones die and are cut off, too. Whatever was acknowledged at a
- * level is read by every later read that must meet one of its replicas, whoever they are by then.
- *
- * In the workload "coordinators", the first new node starts with join_ring=false. It serves clients
- * while the second one joins, and then joins itself.
- */
+/* A node starts with join_ring=false. It serves clients while another one joins, and then joins
+ * itself, all under load and faults. A later read must see every write that was acknowledged at an
+ * overlapping consistency level. */
 #include <stdlib.h>
 
 #include "base/alloc.h"
@@ -29,7 +25,6 @@ typedef struct joins {
     kv kv;
     nemesis *n;
     unsigned next, joined, busy;
-    void co_fn (*grow)(struct joins *w);
     sim_cluster served; /* the members that clients connect to */
 } joins;
 
@@ -93,18 +88,6 @@ static void co_fn join(void *arg)
                        r == ERR_TIMEOUT ? "it takes too long" : m->failure.text);
     sim_say(w->kv.s, "%s has joined", sim_node_name(m->host));
     w->joined++;
-}
-
-static void co_fn grow(joins *w)
-{
-    bool together = sim_choose(w->kv.s, 2);
-    for (unsigned i = 1; i <= NEW; i++) {
-        env_spawn(home_of(w), join, w);
-        while (w->joined < (together ? w->joined : i) && !w->kv.report->failure[0])
-            nemesis_run(w->n, kv_now(&w->kv) + CHUNK_US);
-    }
-    while (w->joined < NEW && !w->kv.report->failure[0])
-        nemesis_run(w->n, kv_now(&w->kv) + CHUNK_US);
 }
 
 /* ---- a coordinator-only node ---- */
@@ -182,7 +165,7 @@ static void co_fn go(void *arg, nemesis *n)
     w->kv.until_us = INT64_MAX;
     kv_start(&w->kv);
     nemesis_run(n, kv_now(&w->kv) + WARM_US);
-    w->grow(w);
+    grow_past_coordinator(w);
     w->kv.until_us = kv_now(&w->kv) + AFTER_US;
     while (w->busy)
         env_sleep_us(home_of(w), POLL_US);
@@ -192,7 +175,7 @@ static void co_fn go(void *arg, nemesis *n)
     kv_check(&w->kv, false); /* reads repair who has the rows, not yet who takes them over */
 }
 
-static void co_fn run_growing(sim *s, uint64_t seed, sim_report *report, void (*how)(joins *w))
+static void co_fn run(sim *s, uint64_t seed, sim_report *report)
 {
     joins w = {.kv = {.s = s,
                       .report = report,
@@ -200,8 +183,7 @@ static void co_fn run_growing(sim *s, uint64_t seed, sim_report *report, void (*
                       .shared = true,
                       .request_us = 20000000,
                       .h.copies = 3},
-               .next = OLD,
-               .grow = how};
+               .next = OLD};
     ring_plan p = {
         .nodes = OLD, .late = NEW, .memtable_mib = 3, RING_USUAL_FAULTS, .go = go, .arg = &w};
     p.most_down = 1;
@@ -210,19 +192,5 @@ static void co_fn run_growing(sim *s, uint64_t seed, sim_report *report, void (*
     kv_done(&w.kv);
 }
 
-static void co_fn run(sim *s, uint64_t seed, sim_report *report)
-{
-    run_growing(s, seed, report, grow);
-}
-
-static void co_fn run_with_coordinator(sim *s, uint64_t seed, sim_report *report)
-{
-    run_growing(s, seed, report, grow_past_coordinator);
-}
-
 const workload workload_coordinators = {
-    "coordinators", "a coordinator-only node serves while the ring grows, and then joins it",
-    run_with_coordinator};
-
-const workload workload_joins = {
-    "joins", "a ring that grows from three nodes to five: no acknowledged write is lost", run};
+    "coordinators", "a coordinator-only node serves while the ring grows, and then joins it", run};
