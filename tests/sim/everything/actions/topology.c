@@ -37,6 +37,12 @@ static bool co_fn await_outcome(world *w, int64_t until_us)
     return world_now(w) <= until_us;
 }
 
+/* A command that was repeated at once could keep a needed removal from ever starting. */
+static void co_fn back_off(step *s)
+{
+    world_sleep(s->world, dice_duration(&s->dice, 2 * SECOND, 32 * SECOND));
+}
+
 /* ---- joining ---- */
 
 /* The host keeps what it has streamed, unless it is wiped. False: it is not in the ring. */
@@ -172,7 +178,7 @@ static void co_fn decommission(step *s)
     if (s->gives_up)
         run_half_way(s, h, "decommission?force=true");
     while (!s->gives_up && !nodetool_run(h, "decommission?force=true") && !has_left(h))
-        world_sleep(w, 3 * SECOND);
+        back_off(s);
     if (s->gives_up && is_in_ring(h)) {
         step_say(s, "%s stays in the ring", h->name);
         h->role = HOST_MEMBER;
@@ -191,7 +197,7 @@ static void co_fn move(step *s)
         return;
     world_note(w, "move");
     begin_change(h);
-    for (unsigned tries = 0;; tries++, world_sleep(w, 3 * SECOND)) {
+    for (unsigned tries = 0;; tries++, back_off(s)) {
         snprintf(command, sizeof command, "move?token=%" PRId64, (int64_t)random_next(&s->dice));
         if (!tries)
             step_say(s, "%s on %s", command, h->name);
