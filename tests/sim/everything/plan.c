@@ -44,7 +44,7 @@ typedef struct theme {
 static const theme themes[] = {{70, 70, 20, 20, 70}, {35, 35, 10, 10, 35}, {70, 20, 0, 0, 35},
                                {35, 70, 0, 0, 20},   {35, 35, 0, 0, 20},   {20, 35, 0, 0, 70},
                                {20, 20, 0, 0, 20},   {70, 0, 0, 0, 20},    {10, 60, 100, 0, 10},
-                               {10, 60, 100, 0, 10}, {15, 10, 0, 90, 10}};
+                               {10, 60, 100, 0, 10}, {15, 10, 0, 90, 10},  {15, 10, 0, 90, 10}};
 
 /* ---- the cluster ---- */
 
@@ -188,7 +188,7 @@ static void draw_steps(world *w, uint64_t seed, const theme *t, actions *from)
     for (unsigned i = 0; i < n && from->n; i++) {
         step s = {w, from->p[dice_below(&dice, from->n)], dice_for(seed, PART_STEPS + i),
                   dice_one_in(&dice, give_up_one_in)};
-        if (i == 0 && dice_one_in(&dice, 2))
+        if (i == 0 && !dice_one_in(&dice, 3))
             s.action = &action_lapse;
         if (takes_part(w, PART_STEPS + i) && !needs_omitted_feature(w, s.action))
             w->steps[w->n_steps++] = s;
