@@ -54,11 +54,16 @@ static void co_fn delete_row(world *w, const space *k)
 
 /* ---- checking ---- */
 
+/* Whether a missing row could still be rescued, after automatic cleanup has had its time. */
 static bool co_fn is_on_any_node(world *w, const space *k, size_t key)
 {
+    w->clients_run = false;
+    world_sleep(w, 20 * SECOND);
     EACH_HOST (w, h) {
-        if (!host_serves(h) || !nodetool_run(h, "flush?keyspace=%s", k->name))
+        if (h->role == HOST_SPARE)
             continue;
+        if (!nodetool_run(h, "flush?keyspace=%s", k->name))
+            return true;
         json_auto_t *answer =
             nodetool_get(h, "sstables?keyspace=%s&table=purges&key=%zu", k->name, key);
         if (json_array_size(json_object_get(answer, "sstables")))
@@ -80,7 +85,7 @@ static void co_fn check_row(world *w, const space *k, const sim_query *read, con
                    (double)l.deleted_us / SECOND);
     }
     if (!is_there && l.inserted_us < read->begin_us && l.deleting_us > read->end_us) {
-        if (i && i->is_repaired && !i->to_us && !is_on_any_node(w, k, key))
+        if (!(i && i->to_us) && !is_on_any_node(w, k, key))
             world_note(w, "on-no-node");
         world_fail(w, symptom_of_missing(i),
                    "row %zu of purges is missing at %s through %s at %.3f s; it was inserted at "
