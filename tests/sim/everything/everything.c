@@ -86,7 +86,7 @@ static void co_fn step_main(void *arg)
 /* A step that has found nothing to do is followed at once. */
 static void co_fn run_steps(world *w)
 {
-    for (step *s = w->steps; s < w->steps + w->n_steps; s++) {
+    for (step *s = w->steps; s < w->steps + w->n_steps && w->clients_run; s++) {
         step pacer = {w, .dice = s->dice};
         random_next(&s->dice);
         env_spawn(w->env, step_main, s);

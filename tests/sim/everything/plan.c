@@ -66,7 +66,7 @@ static unsigned draw_factor(random_state *dice, unsigned nodes)
     return factor < nodes ? factor : nodes;
 }
 
-static void draw_spaces(world *w, random_state *dice)
+static void draw_spaces(world *w, const theme *t, random_state *dice)
 {
     static const char *const names[SPACES] = {"first", "second"};
     for (unsigned i = 0; i < SPACES; i++) {
@@ -74,6 +74,8 @@ static void draw_spaces(world *w, random_state *dice)
         *k = (space){names[i], w->n_dcs == 2 ? !dice_one_in(dice, 5) : dice_one_in(dice, 3)};
         k->factors[0] = draw_factor(dice, world_count_members(w, k->by_dc ? 0 : DCS));
         k->factors[1] = k->by_dc ? draw_factor(dice, world_count_members(w, 1)) : 0;
+        if (dice_below(dice, 200) < t->factors) /* there is room to raise it */
+            k->factors[0] = 1;
         if (i && !dice_one_in(dice, 3))
             *k = (space){names[i], k[-1].by_dc, {k[-1].factors[0], k[-1].factors[1]}};
     }
@@ -97,6 +99,17 @@ static void draw_config(world *w, random_state *dice, buf *yaml)
     buf_printf(yaml, "row_cache_size: %uMiB\n", ONE_OF(dice, 0, 1));
     buf_printf(yaml, "auto_cleanup: %s\n", dice_one_in(dice, 6) ? "false" : "true");
     buf_printf(yaml, "dynamic_snitch: %s\n", dice_one_in(dice, 4) ? "false" : "true");
+}
+
+/* On a slow network, most faults meet requests in flight. */
+static void draw_distances(world *w, random_state *dice)
+{
+    unsigned most_us = ONE_OF(dice, 100, 2000, 20000, 20000);
+    EACH_HOST (w, from)
+        EACH_HOST (w, to)
+            if (from != to)
+                sim_link_get(from->member->host, to->member->host)->delay_us =
+                    (int64_t)dice_below(dice, most_us);
 }
 
 static void make_cluster(world *w, random_state *dice, const char *yaml)
@@ -203,11 +216,12 @@ void plan_draw(world *w, uint64_t seed, plan *ret)
     ret->has_surprises = !dice_one_in(&cluster, 4) && takes_part(w, PART_SURPRISES);
     const theme *t = &themes[dice_below(&cluster, ARRAY_LEN(themes))];
     draw_hosts(w, t, &cluster);
-    draw_spaces(w, &cluster);
+    draw_spaces(w, t, &cluster);
     draw_config(w, &settings, &yaml);
     draw_features(w, seed, ret, &yaml, &enabled);
     buf_u8(&yaml, 0);
     make_cluster(w, &cluster, (const char *)yaml.p);
+    draw_distances(w, &cluster);
     draw_steps(w, seed, t, &enabled);
     vec_done(&enabled);
 }

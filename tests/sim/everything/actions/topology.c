@@ -86,7 +86,8 @@ static void co_fn join_without_streaming(step *s)
 {
     world *w = s->world;
     host *h = step_pick_host(s, host_is_spare);
-    if (!h || w->losing_data || w->inspects_copy || w->ring_changes.running)
+    if (!h || !dice_one_in(&s->dice, 4) || w->losing_data || w->inspects_copy ||
+        w->ring_changes.running)
         return;
     host_wipe(h);
     w->losing_data = h->reserved = true;

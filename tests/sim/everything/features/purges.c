@@ -58,7 +58,9 @@ static void co_fn delete_row(world *w, const space *k)
 static bool co_fn is_on_any_node(world *w, const space *k, size_t key)
 {
     w->clients_run = false;
-    world_sleep(w, 20 * SECOND);
+    int64_t until_us = world_now(w) + 120 * SECOND;
+    AWAIT(w, !w->ring_changes.running || world_now(w) > until_us);
+    world_sleep(w, 15 * SECOND);
     EACH_HOST (w, h) {
         if (h->role == HOST_SPARE)
             continue;
@@ -132,7 +134,7 @@ static void co_fn send_request(world *w, space *k)
 /* A read repair could bring a row back like any repair. */
 static void co_fn create(world *w, space *k, random_state *dice)
 {
-    static const unsigned graces_s[] = {0, 0, 2, 10};
+    static const unsigned graces_s[] = {0, 2, 10, 864000};
     char options[TABLE_OPTIONS_TEXT];
     unsigned grace_s = graces_s[dice_below(dice, 4)];
     QUERY(q, CL_ONE);
