@@ -8,7 +8,7 @@
 
 #include "base/alloc.h"
 
-enum { VARIANTS = 4, RUNS_MAX = 400 };
+enum { VARIANTS = 8, RUNS_MAX = 600 };
 
 typedef struct shrinker {
     trial best;

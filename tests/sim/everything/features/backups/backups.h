@@ -79,7 +79,7 @@ typedef struct source {
 /* Describes all that was restored into a copy. */
 typedef struct content {
     int64_t from_us, to_us;
-    bool is_excused, has_corruption, is_recent, is_in_outage, spans_departure;
+    bool is_excused, has_corruption, is_at_time, is_recent, is_in_outage, spans_departure;
 } content;
 
 typedef struct copy {

@@ -43,6 +43,7 @@ static void add_source(world *w, content *c, const source *from, const backup *b
     c->is_excused |= from_us < ready_us || past_had(w, excuse, from_us, to_us) ||
                      past_had(w, excuse, base->from_us, base->to_us);
     c->has_corruption |= backup_has_corruption(w, base);
+    c->is_at_time |= from->at_us != 0;
     c->is_recent |= from->at_us && begin_us < to_us + LAG_US;
     c->is_in_outage |= from->at_us && past_trouble_us(from_us, to_us) > LAG_US / 2;
     c->spans_departure |= from->at_us && past_had(w, PAST_SHRINKING, base->from_us, begin_us);
@@ -53,6 +54,8 @@ static void describe(world *w, const content *c, void (*note_or_forget)(world *w
 {
     if (c->has_corruption)
         note_or_forget(w, "corruption-in-backup");
+    if (c->is_at_time)
+        note_or_forget(w, "point-in-time");
     if (c->is_recent)
         note_or_forget(w, "at-recent-time");
     if (c->is_in_outage)
