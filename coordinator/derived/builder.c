@@ -271,6 +271,21 @@ static void co_fn report_status(coordinator *c, const uuid *id, const char *stat
     schema_unref(s);
 }
 
+/* An import can ask for another build at any time, also while the end of this one is stored. */
+static int co_fn finish_build(coordinator *c, const uuid *id, err_info *err)
+{
+    if (!build_queue_take_again(c, id)) {
+        int r = build_state_put(c, id, BYTES_EMPTY, err);
+        if (r < 0)
+            return r;
+        if (!build_queue_take_again(c, id)) {
+            build_queue_remove(c, id);
+            return 0;
+        }
+    }
+    return build_state_put(c, id, BYTES_NULL, err);
+}
+
 static int co_fn build_queued(coordinator *c, const uuid *id, err_info *err)
 {
     building b = {.c = c, .id = *id};
@@ -283,11 +298,8 @@ static int co_fn build_queued(coordinator *c, const uuid *id, err_info *err)
         position_decode(&b, saved);
         r = build_all(&b, err);
     }
-    bool again = build_queue_take_again(c, id);
     if (r == 0)
-        r = build_state_put(c, id, again ? BYTES_NULL : BYTES_EMPTY, err);
-    if (r == 0 && !again)
-        build_queue_remove(c, id);
+        r = finish_build(c, id, err);
     building_done(&b);
     arena_done(&a);
     return r;
