@@ -9,6 +9,9 @@ test('sim-register', executable('sim_register_test', 'test_register.c', 'registe
 test('sim-serial', executable('sim_serial_test', 'test_serial.c', 'serial.c',
   include_directories: inc, dependencies: [base, cmocka]), suite: 'unit')
 
+test('sim-known', executable('sim_known_test', 'runner/test_known.c', 'runner/known.c', 'sim_test.c',
+  include_directories: inc, dependencies: [base, cmocka]), suite: 'unit')
+
 subdir('everything')
 subdir('storage')
 sim_run = executable('sim_run',

@@ -25,11 +25,16 @@ void known_read(const char *path, known_failures *all)
     fclose(f);
 }
 
+static bool has_symptom(const sim_report *r, const char *word)
+{
+    return strcmp(word, r->symptom) == 0;
+}
+
 /* Whether the report has one of the comma-separated words. */
-static bool has_any(const sim_report *r, char *words)
+static bool has_any(const sim_report *r, char *words, bool (*has)(const sim_report *, const char *))
 {
     for (const char *word; (word = strsep(&words, ","));)
-        if (strcmp(word, r->symptom) == 0 || report_has_circumstance(r, word))
+        if (has(r, word))
             return true;
     return false;
 }
@@ -37,10 +42,13 @@ static bool has_any(const sim_report *r, char *words)
 static bool matches(known_failure copy, const sim_report *r)
 {
     char *rest = copy.circumstances;
-    for (char *words; (words = strsep(&rest, " "));)
-        if (words[0] && (words[0] == '!' ? has_any(r, words + 1) : !has_any(r, words)))
+    for (char *group; (group = strsep(&rest, " "));) {
+        bool excludes = group[0] == '!';
+        if (group[0] && strcmp(group, "*") != 0 &&
+            has_any(r, group + excludes, report_has_circumstance) == excludes)
             return false;
-    return has_any(r, copy.symptoms);
+    }
+    return has_any(r, copy.symptoms, has_symptom);
 }
 
 known_failure *known_match(const known_failures *all, const sim_report *r)
