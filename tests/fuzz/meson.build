@@ -42,17 +42,17 @@ endforeach
 
 # Requests that a whole node executes (live_node.h). Fuzz with -dict=tests/fuzz/execute.dict.
 live_node = static_library('live_node', 'harness/live_node.c', '../sim/cluster.c',
-  dependencies: [server, runtime_sim])
+  dependencies: [admin, server, runtime_sim])
 heap_meter = declare_dependency(sources: 'harness/heap_meter.c',
   link_args: '-Wl,--wrap=malloc,--wrap=calloc,--wrap=realloc,--wrap=aligned_alloc,--wrap=free')
 foreach name, deps : {'execute': [heap_meter], 'execute_thrift': [], 'login': []}
   test('fuzz-' + name,
     executable('fuzz_' + name, name + '.c', 'harness/replay.c', link_with: live_node,
-      dependencies: [server, runtime_sim] + deps),
+      dependencies: [admin, server, runtime_sim] + deps),
     args: [meson.current_source_dir() / 'corpus' / name, '1000'], suite: 'fuzz', timeout: 120)
   if cc.get_id() == 'clang'
     executable('libfuzzer_' + name, name + '.c', link_with: live_node,
-      dependencies: [server, runtime_sim] + deps, link_args: '-fsanitize=fuzzer',
+      dependencies: [admin, server, runtime_sim] + deps, link_args: '-fsanitize=fuzzer',
       build_by_default: false)
   endif
 endforeach
