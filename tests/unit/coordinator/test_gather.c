@@ -2,6 +2,7 @@
 #include "coordinator/cluster/versions.h"
 #include "coordinator/replicas/gather.h"
 #include "coordinator/replicas/traffic.h"
+#include "coordinator/replicas/truncations.h"
 #include "runtime/sim/sim.h"
 #include "tests/unit/runtime/suite.h"
 
@@ -198,6 +199,7 @@ static void all_seeds(void **state)
         w->at[2].answer = ERR_IO;
         w->ring = (ring){.refs = 1, .n_endpoints = NODES, .endpoints = w->endpoints};
         w->c.traffic = traffic_new(sim_node_env(w->at[0].node));
+        w->c.truncations = truncations_new();
         w->c.gathers = gathers_new(sim_node_env(w->at[0].node));
         w->c.versions = xzalloc_apart(sizeof(versions) + sizeof(worker_versions));
         sim_run(w->s, story, w);
