@@ -7,7 +7,7 @@ import time
 
 import pytest
 
-from test_hints import own_rows, write
+from test_hints import own_rows, wait_for_rows, write
 from test_ring import PATIENCE_S, SOON_SURE, Ring
 
 cassandra = pytest.importorskip('cassandra', reason='python3-cassandra is not installed')
@@ -126,6 +126,7 @@ def test_a_node_that_ends_while_it_joins_goes_on(growing, end, after):
     if (end, after) != ('kill', 'one.t'):
         assert 'one.t' in before and taken_over(new) == {'one.t', 'one.wide'} - before
     growing.wait_states({'UN': 3})
+    wait_for_rows(growing, new, set(range(ROWS + 100)), 'one.t')  # it gets the writes at ANY as hints
     check(growing)
 
 
