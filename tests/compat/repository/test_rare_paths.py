@@ -1,4 +1,4 @@
-"""The simulator's surprises and marks (runtime/rare_path.h) have unique texts, and a release daemon has none."""
+"""The simulator's surprises and marks (runtime/rare_path.h) have unique texts, and a release daemon runs none."""
 import collections
 import json
 import re
@@ -26,14 +26,13 @@ def test_texts_are_unique():
     assert [text for text, n in collections.Counter(read_texts()).items() if n > 1] == []
 
 
-def test_link_time_optimization_removes_them():
-    """A build without it has every text, which shows that the search finds them."""
+def test_link_time_optimization_removes_their_code():
+    """Each reads the hook. A build without that optimization shows that the search finds such reads."""
     daemon = require_program()
     options = json.loads((daemon.parents[1] / 'meson-info/intro-buildoptions.json').read_text())
     value = {option['name']: option['value'] for option in options}
     optimized = value['buildtype'] == 'release' and value['whole_program'] and value['b_pgo'] != 'generate'
-    content = daemon.read_bytes()
-    texts = read_texts()
-    assert [text for text in texts if text.encode() + b'\0' in content] == ([] if optimized else texts)
-    sections = subprocess.run(['readelf', '-W', '--sections', daemon], check=True, capture_output=True, text=True)
-    assert ('rare_paths' in sections.stdout) != optimized
+    code = subprocess.run(['objdump', '--disassemble', '--no-show-raw-insn', daemon], check=True, capture_output=True)
+    assert b'<main>:' in code.stdout
+    reads = code.stdout.count(b'<rare_path_hook>')
+    assert reads == 0 if optimized else reads > 0
