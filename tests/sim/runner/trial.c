@@ -86,8 +86,8 @@ void trial_run(const trial *t, trial_output output, outcome *ret)
     sim_limit(r.s, t->workload->turns_max ? t->workload->turns_max : TURNS_MAX);
     if (!sim_run_main(r.s, run_main, &r))
         fail(r.report, "endless",
-             sim_ran_away(r.s) ? "its events run away: it goes on and on"
-                               : "nothing can go on: somebody waits for ever");
+             sim_ran_away(r.s) ? "the run exceeds its limit of events"
+                               : "deadlock: no event is left");
     ret->trace = sim_trace(r.s);
     ret->virtual_us = env_mono_us(sim_env(r.s));
     ret->stats = sim_get_stats(r.s);
