@@ -20,8 +20,6 @@ static sim_cluster *draw_cluster(sim *s, uint64_t seed, const ring_plan *p)
     if (p->memtable_mib)
         o.memtable_mib = 1 + (unsigned)sim_choose(s, p->memtable_mib);
     o.num_tokens = 1 + (unsigned)sim_choose(s, 16);
-    if (p->one_token)
-        o.num_tokens = 1;
     o.no_reserve = sim_choose(s, 2);
     sim_shuffle(s, seed % 2);
     sim_cluster *c = sim_cluster_new(s, &o);

@@ -12,7 +12,6 @@ typedef struct ring_plan {
     unsigned late;    /* more, which the workload starts; faults and clients leave them alone */
     bool ballast;     /* ballast.h */
     unsigned regions; /* as in sim_cluster_options */
-    bool one_token;   /* for each, so that nodes can move; else maybe more */
     unsigned memtable_mib; /* budget, at most; 0: 1 */
     const char *config;    /* more lines of it; NULL: none */
     unsigned period_ms;    /* of commitlog_sync: periodic; 0: batch or group */
