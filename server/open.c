@@ -357,6 +357,7 @@ int co_fn node_join(node *n, err_info *err)
     if (!n->config->join_ring)
         log_info(log, "Not joining ring as requested. Use nodetool join to initiate ring joining");
     log_info(log, "Startup complete");
+    cluster_retire_if_due(n);
     return 0;
 }
 

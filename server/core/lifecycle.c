@@ -97,6 +97,12 @@ bool node_is_steady(const node *n)
     return s == NODE_NORMAL || s == NODE_COORDINATING || s == NODE_DRAIN_FAILED;
 }
 
+bool node_is_changing(const node *n)
+{
+    node_state s = node_get_state(n);
+    return node_is_starting(n) || s == NODE_JOINING || s == NODE_MOVING || s == NODE_LEAVING;
+}
+
 const char *node_mode_name(const node *n)
 {
     return states[node_get_state(n)].mode;

@@ -50,6 +50,8 @@ bool node_is_in_cluster(const node *n);
 bool node_is_stopping(const node *n);
 /* Whether the node has started, and is neither changing its tokens nor stopping. */
 bool node_is_steady(const node *n);
+/* Whether the node is starting or changing its tokens, after which it will be steady or gone. */
+bool node_is_changing(const node *n);
 /* Cassandra's name for the state, as nodetool netstats prints it. */
 const char *node_mode_name(const node *n);
 

@@ -293,10 +293,14 @@ void co_fn cluster_close(node *n)
 
 /* ---- gossip of a running node ---- */
 
+/* The node's start and its ring changes need gossip to end, so gossip stops after them. */
 static void co_fn retire(void *arg)
 {
     node *n = arg;
-    if (!node_is_steady(n))
+    n->cluster->retirement_is_due = !node_is_steady(n);
+    if (node_get_state(n) == NODE_MOVING || node_get_state(n) == NODE_LEAVING)
+        node_stop_listeners(n, PORTS_ALL);
+    if (n->cluster->retirement_is_due)
         return;
     log_error(n->home->log, "Stopping gossip and client listeners; the management port stays open");
     node_stop_listeners(n, PORTS_ALL);
@@ -312,11 +316,21 @@ void node_retire(node *n, const err_info *disk_failure)
     env_post(n->home, retire, n);
 }
 
+void co_fn cluster_retire_if_due(node *n)
+{
+    if (n->cluster->retirement_is_due)
+        retire(n);
+}
+
 int co_fn cluster_gossip_off(node *n, err_info *err)
 {
-    (void)err;
-    if (gossiper_running(n->gossiper))
-        log_warn(n->home->log, "Stopping gossip by operator request");
+    if (!gossiper_running(n->gossiper))
+        return 0;
+    if (node_is_changing(n))
+        return err_set(err, ERR_INVALID,
+                       "Unable to stop gossip because the node is not in the normal state. Try to "
+                       "stop the node instead.");
+    log_warn(n->home->log, "Stopping gossip by operator request");
     gossiper_stop(n->gossiper);
     return 0;
 }

@@ -25,12 +25,15 @@ void co_fn cluster_leave(node *n);
 void co_fn cluster_stop_messaging(node *n);
 void co_fn cluster_close(node *n);
 
-/* nodetool disablegossip and enablegossip: the other nodes mark this one down, and up again. */
+/* nodetool disablegossip and enablegossip: the other nodes mark this one down, and up again.
+ * Gossip cannot be stopped during the node's start or ring change (ERR_INVALID). */
 int co_fn cluster_gossip_off(node *n, err_info *err);
 int co_fn cluster_gossip_on(node *n, err_info *err);
 /* Stops gossip and the client listeners, and keeps the management port. Only the first call acts,
  * and logs disk_failure unless that is NULL. Any thread. */
 void node_retire(node *n, const err_info *disk_failure);
+/* Completes a retirement that had to wait for the end of the node's start or ring change. */
+void co_fn cluster_retire_if_due(node *n);
 
 /* Allows the new SSTable format as soon as all nodes are upgraded. Called when the start has
  * succeeded, so that a release that fails to start can still be rolled back. */

@@ -25,7 +25,8 @@ struct cluster {
     bool expelled;         /* gossip says that this node has left the ring, or was removed */
     bool join_waits;       /* join.h */
     bool new_format_ready; /* cluster_allow_new_format was called */
-    disk_usage disk;       /* as last announced */
+    bool retirement_is_due;
+    disk_usage disk; /* as last announced */
     co_mutex stopping_messaging;
     struct {
         refusal_fn *fn;

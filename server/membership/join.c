@@ -282,5 +282,6 @@ int co_fn node_enter_ring(node *n, err_info *err)
         become_normal(n, NODE_JOINING);
     else
         node_advance(n, NODE_JOINING, NODE_COORDINATING);
+    cluster_retire_if_due(n);
     return r;
 }

@@ -115,6 +115,7 @@ static int co_fn leave(node *n, bool force, err_info *err)
     membership_set_intent(m, INTENT_NONE);
     if (r < 0)
         node_advance(n, NODE_LEAVING, NODE_NORMAL);
+    cluster_retire_if_due(n);
     return r;
 }
 
@@ -260,6 +261,7 @@ int co_fn leaving_move(node *n, const char *text, err_info *err)
         log_info(n->home->log, "MOVING: the ring is changing");
         r = membership_change(n->cluster->membership, &t, err);
         node_advance(n, NODE_MOVING, NODE_NORMAL);
+        cluster_retire_if_due(n);
     }
     arena_done(&a);
     return r;

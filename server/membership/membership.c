@@ -322,6 +322,8 @@ int co_fn membership_change(membership *m, const transition *change, err_info *e
     follow(m, change);
     if (membership_is_stopping(m))
         return err_set(err, ERR_CANCELLED, "This node is stopping");
+    if (!gossiper_running(m->node->gossiper))
+        return err_set(err, ERR_INVALID, "Gossip is not running; run nodetool enablegossip first");
     if (m->leading)
         return refuse(m, err);
     m->leading = true;

@@ -49,6 +49,9 @@ static int check_normal(node *n, err_info *err)
 {
     if (node_is_steady(n))
         return 0;
+    if (node_is_changing(n))
+        return err_set(err, ERR_INVALID, "Node in %s state; wait for status to become normal",
+                       node_mode_name(n));
     return err_set(err, ERR_INVALID, "The node is drained or stopping; restart it");
 }
 
