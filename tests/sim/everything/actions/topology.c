@@ -57,6 +57,8 @@ static bool co_fn interrupt_join(step *s, host *h)
     h->enabled = !await_outcome(s->world, world_now(s->world) + 120 * SECOND) || is_in_ring(h);
     if (!h->enabled && dice_one_in(&s->dice, 2))
         host_wipe(h);
+    else if (!h->enabled)
+        world_note(s->world, "kept-failed-join");
     return h->enabled;
 }
 
@@ -182,6 +184,7 @@ static void co_fn decommission(step *s)
         back_off(s);
     if (s->gives_up && is_in_ring(h)) {
         step_say(s, "%s stays in the ring", h->name);
+        world_note(w, "failed-decommission");
         h->role = HOST_MEMBER;
     } else {
         retire_host(s, h);

@@ -24,7 +24,8 @@ static bool has_held_since(world *w, condition c, int64_t us)
 {
     switch (c) {
     case PAST_TROUBLE:
-        return activity_ran_since(&w->faults, us) || any_host_is(w, HOST_MEMBER, true);
+        return activity_ran_since(&w->faults, us) || any_host_is(w, HOST_MEMBER, true) ||
+               any_host_is(w, HOST_LEAVING, true);
     case PAST_SHRINKING:
         return w->losing_data || any_host_is(w, HOST_LEAVING, false);
     case PAST_CORRUPTION:
