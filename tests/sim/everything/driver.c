@@ -267,6 +267,12 @@ void query_date_copy(sim_query *q, const inspection *i)
     q->end_us = i->to_us;
 }
 
+void note_missing_decision(world *w, const inspection *i, int64_t acknowledged_us)
+{
+    if (i && i->to_us && i->from_us - acknowledged_us < SECOND / 4)
+        world_note(w, "just-decided");
+}
+
 const char *symptom_of_missing(const inspection *i)
 {
     return i && i->to_us ? "wrong-restore" : i && i->is_repaired ? "lost-write" : "stale-read";
