@@ -18,7 +18,7 @@ struct gossiper {
     seeds *seeds;
     uuid host_id;
     uint16_t storage_port; /* everybody's; log lines name it */
-    bool running, shadowing, asking_logged;
+    bool running, shadowing, asking_logged, needs_member;
     bool hidden;        /* answers no ECHO */
     bool minor_changed; /* since the last snapshot */
     ring *newest;
@@ -175,6 +175,11 @@ typedef struct arrival {
     uint8_t body[];
 } arrival;
 
+static bool has_answer(const gossiper *g)
+{
+    return gossip_shadow_done(g->gossip) && (!g->needs_member || gossip_size(g->gossip) > 1);
+}
+
 static void take_arrival(void *arg)
 {
     arrival *a = arg;
@@ -190,7 +195,7 @@ static void take_arrival(void *arg)
     if (gossip_receive(g->gossip, &m, env_mono_us(g->env), &out, &err) < 0)
         log_warn(g->env->log, "Ignored %s from /%s: %s", verb_name(a->verb), a->from, err.text);
     carry_out(g, &out);
-    if (gossip_shadow_done(g->gossip))
+    if (has_answer(g))
         co_signal(g->env, &g->answered);
     free(a);
 }
@@ -404,13 +409,13 @@ static void log_asking(gossiper *g)
 static int co_fn wait_for_seed(gossiper *g, int64_t deadline, err_info *err)
 {
     char *const *addresses;
-    while (!gossip_shadow_done(g->gossip) || !seeds_looked_up(g->seeds)) {
+    while (!has_answer(g) || !seeds_looked_up(g->seeds)) {
         int64_t now = env_mono_us(g->env);
         size_t others = gossip_seeds(g->gossip, &addresses);
         bool resolved = !seeds_unresolved(g->seeds);
         if (resolved && !others)
             return 0;
-        if (now >= deadline && gossip_shadow_done(g->gossip))
+        if (now >= deadline && has_answer(g))
             break;
         if (now >= deadline || (resolved && count_rejections(g, NULL) == others))
             return explain_silence(g, err);
@@ -422,6 +427,11 @@ static int co_fn wait_for_seed(gossiper *g, int64_t deadline, err_info *err)
             return err_set(err, ERR_CANCELLED, "This node was stopped while it asked the seeds");
     }
     return check_identity(g, err);
+}
+
+void gossiper_need_member(gossiper *g, bool needs)
+{
+    g->needs_member = needs;
 }
 
 int co_fn gossiper_shadow(gossiper *g, int64_t deadline, err_info *err)

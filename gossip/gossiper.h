@@ -49,6 +49,9 @@ int gossiper_recall(gossiper *g, bytes saved, err_info *err);
  * another host uses this address. ERR_REFUSED: the seeds are up and reject this node.
  * ERR_NOT_FOUND: at the deadline a seed's name has no address. ERR_CANCELLED: gossiper_stop. */
 int co_fn gossiper_shadow(gossiper *g, int64_t deadline, err_info *err);
+/* A seed that is starting itself answers without naming a member. With `needs`, gossiper_shadow
+ * does not count such an answer. */
+void gossiper_need_member(gossiper *g, bool needs);
 /* Before gossiper_start: this node is who had its address before, a host that is dead. */
 void gossiper_adopt(gossiper *g, uuid host);
 /* Before gossiper_start: the node starts with this newer generation. */

@@ -64,6 +64,9 @@ static int co_fn wait_for_seeds(node *n, err_info *err)
             ? delay_us
             : MEMBER_WAITS_US;
     for (int64_t resolved_us = began_us;;) {
+        /* A bootstrap waits for a member later. Without one, the node would found a second ring. */
+        gossiper_need_member(n->gossiper, !cluster_is_member(n) && !n->config->auto_bootstrap &&
+                                              !bootstrap_is_seed(n));
         int r = gossiper_shadow(n->gossiper, env_mono_us(n->home) + step_us, err);
         int64_t now_us = env_mono_us(n->home);
         if (r != ERR_TIMEOUT && r != ERR_NOT_FOUND && r != ERR_REFUSED)
@@ -137,6 +140,24 @@ static int announce(node *n, err_info *err)
     return 0;
 }
 
+static bool is_up_to_date(node *n)
+{
+    return schema_sync_agrees(n->cluster->schema_sync) &&
+           membership_newest(n->cluster->membership)->epoch >= n->ring->change.epoch;
+}
+
+/* For a node that serves without a bootstrap. It waits, for at most ring_delay, until it has the
+ * schema and the newest topology change. */
+static int co_fn announce_and_catch_up(node *n, err_info *err)
+{
+    int64_t until = env_mono_us(n->home) + n->config->ring_delay_ms * 1000;
+    int r = announce(n, err);
+    if (r < 0)
+        return r;
+    wait_for_peers(n);
+    return join_wait_for(n, is_up_to_date, CATCH_UP_POLL_US, until, err);
+}
+
 /* Whether the node must bootstrap. If not, this records that it is a member. */
 static int co_fn decide_bootstrap(node *n, bool *ret_needed, err_info *err)
 {
@@ -146,10 +167,10 @@ static int co_fn decide_bootstrap(node *n, bool *ret_needed, err_info *err)
 
 static int co_fn start_as_member(node *n, err_info *err)
 {
-    bool bootstraps;
+    bool bootstraps, is_new = !cluster_is_member(n);
     int r = decide_bootstrap(n, &bootstraps, err);
     if (r == 0)
-        r = announce(n, err);
+        r = is_new && !bootstraps ? announce_and_catch_up(n, err) : announce(n, err);
     if (r < 0 || !bootstraps)
         return r;
     node_enter(n, NODE_JOINING);
@@ -167,24 +188,6 @@ static void stay_out_of_ring(node *n)
         gossiper_hide(n->gossiper, true);
     else
         gossiper_set(n->gossiper, STATE_STATUS, BYTES_LIT(STATUS_COORDINATOR));
-}
-
-static bool is_up_to_date(node *n)
-{
-    return schema_sync_agrees(n->cluster->schema_sync) &&
-           membership_newest(n->cluster->membership)->epoch >= n->ring->change.epoch;
-}
-
-/* Waits, for at most ring_delay, until the node has the schema and the newest topology change. */
-static int co_fn start_as_coordinator(node *n, err_info *err)
-{
-    int64_t until = env_mono_us(n->home) + n->config->ring_delay_ms * 1000;
-    int r = announce(n, err);
-    if (r < 0)
-        return r;
-    n->cluster->join_waits = true;
-    wait_for_peers(n);
-    return join_wait_for(n, is_up_to_date, CATCH_UP_POLL_US, until, err);
 }
 
 int co_fn cluster_join(node *n, err_info *err)
@@ -218,7 +221,7 @@ int co_fn cluster_join(node *n, err_info *err)
     if (r == 0)
         r = state_set_generation(n, n->generation, err);
     if (r == 0)
-        r = n->config->join_ring ? start_as_member(n, err) : start_as_coordinator(n, err);
+        r = n->config->join_ring ? start_as_member(n, err) : announce_and_catch_up(n, err);
     if (r < 0)
         return r;
     coordinator_start(n->coordinator);

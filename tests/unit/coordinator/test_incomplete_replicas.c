@@ -150,6 +150,25 @@ static void co_fn create_an_index_during_a_stream(small_ring *r)
         check(i == 2 || small_ring_select(r, i, CL_ONE, "SELECT k FROM ks.t WHERE v = 1") == ROWS);
 }
 
+/* The first seed restarts, and waits for the second, which is down. */
+static void co_fn skip_bootstrap_while_seeds_start(small_ring *r)
+{
+    for (unsigned i = 0; i < 3; i++)
+        sim_member_crash(&r->members[i], SIM_KILL);
+    check(sim_member_start(&r->members[0], 0) == ERR_TIMEOUT);
+    small_ring_sleep_ms(r, 500);
+    r->members[3].config->auto_bootstrap = false;
+    small_ring_start(r, 3);
+    check(r->members[3].node->ring->n_endpoints == 4);
+    check(small_ring_query(r, 3, CL_ONE, "DESCRIBE TABLE ks.t") == 0);
+}
+
+static void a_node_without_bootstrap_waits_for_the_ring_and_the_schema(void **state)
+{
+    (void)state;
+    small_ring_run(NULL, skip_bootstrap_while_seeds_start);
+}
+
 static void an_index_created_during_a_stream_has_the_streamed_rows(void **state)
 {
     (void)state;
@@ -186,6 +205,7 @@ int main(void)
         cmocka_unit_test(without_hints_a_batch_waits_for_its_last_replica),
         cmocka_unit_test(a_replica_without_its_data_takes_writes_but_no_reads),
         cmocka_unit_test(a_replacement_without_live_peers_waits_for_the_schema),
+        cmocka_unit_test(a_node_without_bootstrap_waits_for_the_ring_and_the_schema),
         cmocka_unit_test(an_index_created_during_a_stream_has_the_streamed_rows),
         cmocka_unit_test(cleanup_is_refused_while_ranges_move)};
     return cmocka_run_group_tests(tests, NULL, NULL);
