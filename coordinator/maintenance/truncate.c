@@ -99,6 +99,29 @@ static int check_none_joined(coordinator *c, request *rq, const ring *asked)
     return 0;
 }
 
+/* Appends the ids of the hosts that a running ring change adds. They get writes already. */
+static void put_arrivals(coordinator *c, env *e, buf *out)
+{
+    const transition *t = &current_ring(c, e)->change;
+    for (unsigned i = 0; transition_is_active(t) && i <= t->n_companions; i++)
+        if (transition_adds(t, transition_host(t, i)))
+            buf_bytes(out, uuid_bytes(transition_host(t, i)));
+}
+
+/* Another node may know of a joining node before this one does. */
+static int check_arrivals(request *rq, const gather *g)
+{
+    for (unsigned i = 0; i < g->n; i++)
+        for (reader in = reader_of(g->replies[i]->body); rd_left(&in) >= sizeof(uuid);) {
+            uuid host = rd_uuid(&in);
+            if (!ring_host(g->ring, &host))
+                return err_set(rq->err, ERR_TRUNCATE,
+                               "Truncate failed: this node has not seen a joining node yet. Run it "
+                               "again");
+        }
+    return 0;
+}
+
 static int co_fn truncate_everywhere(coordinator *c, request *rq, ring *r, const truncate_body *b)
 {
     buf body = {0};
@@ -114,6 +137,8 @@ static int co_fn truncate_everywhere(coordinator *c, request *rq, ring *r, const
     if (code == ERR_TIMEOUT || (code == 0 && g->answered < g->n))
         code = err_set(rq->err, ERR_TRUNCATE, "Truncate failed: %u of %u nodes answered",
                        g->answered + 1, r->n_endpoints);
+    if (code == 0)
+        code = check_arrivals(rq, g);
     gather_leave(g);
     return code < 0 ? code : check_none_joined(c, rq, r);
 }
@@ -150,7 +175,9 @@ int co_fn coordinate_truncate(coordinator *c, request *rq, const table *t)
 int co_fn truncate_handle(void *arg, request *rq, const message *q, buf *reply)
 {
     truncate_body b;
-    (void)reply;
     int r = truncate_body_decode(q->body, &b, rq->err);
-    return r < 0 ? r : truncate_here(arg, rq, &b);
+    if (r == 0)
+        r = truncate_here(arg, rq, &b);
+    put_arrivals(arg, rq->env, reply);
+    return r;
 }

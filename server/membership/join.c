@@ -194,7 +194,8 @@ int co_fn cluster_join(node *n, err_info *err)
 {
     must_be(n, NODE_MAGIC);
     coordinator_serve(n->coordinator, n->messaging);
-    int r = peer_list_load(n->cluster->peer_list, err);
+    /* The list of a node that never joined may name members that have left long ago. */
+    int r = n->cluster->standing == STANDING_NEW ? 0 : peer_list_load(n->cluster->peer_list, err);
     if (r == 0)
         r = membership_load(n->cluster->membership, err);
     if (r == 0)
