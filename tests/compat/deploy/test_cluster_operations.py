@@ -1,21 +1,17 @@
 """ilion-cluster on running clusters of this machine: add, remove, restart, set, nodetool and renew, also interrupted."""
-import contextlib
-import json
-import os
 import re
 import shlex
 import signal
 import socket
 import ssl
-import subprocess
 import sys
 import types
 
 import pytest
 
 from admin_client import ask
-from conftest import ROOT, free_ports, require_program
-from deployment import install_tool
+from conftest import ROOT, free_ports
+from deployment import Tool
 from monitor_client import eventually
 
 pytest.importorskip('yaml', reason='python3-yaml is not installed')
@@ -24,56 +20,6 @@ from cluster_layout import on_loopback  # noqa: E402
 from cluster_nodes import LocalCluster  # noqa: E402
 
 pytestmark = pytest.mark.rings
-
-
-class Tool:
-    """Acts on the cluster `demo`, whose nodes use free ports."""
-
-    def __init__(self, directory):
-        require_program()
-        self.directory, self.program, self.home = directory, install_tool(directory), directory / 'clusters/demo'
-        self.ports = dict(zip(('storage_port', 'admin_port', 'native_transport_port', 'rpc_port'), free_ports(4)))
-
-    def launch(self, verb, *arguments):
-        return subprocess.Popen([self.program, verb, 'demo', *arguments], cwd=self.directory, text=True, stdin=subprocess.DEVNULL,
-                                env=dict(os.environ, ILION_CLUSTERS=str(self.home.parent)), stdout=subprocess.PIPE,
-                                stderr=subprocess.STDOUT)
-
-    def __call__(self, *arguments, status=0):
-        with self.launch(*arguments) as process:
-            output = process.stdout.read()
-        assert process.returncode == status and 'Traceback' not in output, output
-        return output
-
-    @contextlib.contextmanager
-    def interrupted(self, text, how, *arguments):
-        """The body runs once the command has printed the text. Then the command gets the signal."""
-        with self.launch(*arguments) as process:
-            try:
-                seen = ''
-                while text not in seen:
-                    seen += process.stdout.readline() or pytest.fail(seen)
-                yield
-            finally:
-                process.send_signal(how)
-
-    def describe(self, nodes):
-        (self.directory / 'cassandgo.yaml').write_text(
-            json.dumps({'demo': [{'region': 'eu', 'nodes': nodes}], 'cassandra.yaml': self.ports | {'auth_bcrypt_cost': 4}}))
-
-    def cql(self, address, statements):
-        login = ['--cqlshrc', self.home / 'cqlshrc'] if (self.home / 'cqlshrc').exists() else []
-        return subprocess.check_output([ROOT / 'bin/cqlsh', *login, '--request-timeout', '60', address,
-                                        str(self.ports['native_transport_port']), '-e', statements], text=True)
-
-    def replication(self, address, keyspace):
-        return re.search('{.*}', self.cql(address, f'DESCRIBE ONLY KEYSPACE {keyspace}'))[0]
-
-    def files(self, name):
-        return [path.read_text() for path in sorted(self.home.glob(f'node*/{name}'))]
-
-    def starts(self):
-        return [log.count('Startup complete') for log in self.files('logs/system.log')]
 
 
 @pytest.fixture

@@ -1,13 +1,15 @@
-"""A cluster of scripts/cluster in a network of its own, and clients in it that watch what fails."""
+"""Clusters of ilion-cluster, on loopback or in a network of their own, and clients that watch what fails."""
+import contextlib
 import json
 import os
+import re
 import shutil
 import subprocess
 import time
 
 import pytest
 
-from conftest import ROOT
+from conftest import ROOT, free_ports, require_program
 
 PATIENCE_S = 120
 LOAD = ['/usr/bin/python3', ROOT / 'tests/compat/clients/loss.py']
@@ -20,6 +22,56 @@ def install_tool(prefix):
     (prefix / 'share/ilion/conf').symlink_to(ROOT / 'conf')
     (prefix / 'bin').symlink_to(ROOT / 'bin')
     return prefix / 'share/ilion/cluster/ilion_cluster.py'
+
+
+class Tool:
+    """Acts on the cluster `demo`, whose nodes use free ports."""
+
+    def __init__(self, directory):
+        require_program()
+        self.directory, self.program, self.home = directory, install_tool(directory), directory / 'clusters/demo'
+        self.ports = dict(zip(('storage_port', 'admin_port', 'native_transport_port', 'rpc_port'), free_ports(4)))
+
+    def launch(self, verb, *arguments):
+        return subprocess.Popen([self.program, verb, 'demo', *arguments], cwd=self.directory, text=True, stdin=subprocess.DEVNULL,
+                                env=dict(os.environ, ILION_CLUSTERS=str(self.home.parent)), stdout=subprocess.PIPE,
+                                stderr=subprocess.STDOUT)
+
+    def __call__(self, *arguments, status=0):
+        with self.launch(*arguments) as process:
+            output = process.stdout.read()
+        assert process.returncode == status and 'Traceback' not in output, output
+        return output
+
+    @contextlib.contextmanager
+    def interrupted(self, text, how, *arguments):
+        """The body runs once the command has printed the text. Then the command gets the signal."""
+        with self.launch(*arguments) as process:
+            try:
+                seen = ''
+                while text not in seen:
+                    seen += process.stdout.readline() or pytest.fail(seen)
+                yield
+            finally:
+                process.send_signal(how)
+
+    def describe(self, nodes):
+        (self.directory / 'cassandgo.yaml').write_text(
+            json.dumps({'demo': [{'region': 'eu', 'nodes': nodes}], 'cassandra.yaml': self.ports | {'auth_bcrypt_cost': 4}}))
+
+    def cql(self, address, statements):
+        login = ['--cqlshrc', self.home / 'cqlshrc'] if (self.home / 'cqlshrc').exists() else []
+        return subprocess.check_output([ROOT / 'bin/cqlsh', *login, '--request-timeout', '60', address,
+                                        str(self.ports['native_transport_port']), '-e', statements], text=True)
+
+    def replication(self, address, keyspace):
+        return re.search('{.*}', self.cql(address, f'DESCRIBE ONLY KEYSPACE {keyspace}'))[0]
+
+    def files(self, name):
+        return [path.read_text() for path in sorted(self.home.glob(f'node*/{name}'))]
+
+    def starts(self):
+        return [log.count('Startup complete') for log in self.files('logs/system.log')]
 
 
 def check_created(status, errors):
