@@ -431,3 +431,8 @@ int co_fn stream_rebuild(coordinator *c, const rebuild_scope *scope, err_info *e
     c->streams->rebuilding = false;
     return r;
 }
+
+bool stream_is_rebuilding(const coordinator *c)
+{
+    return c->streams->rebuilding;
+}

@@ -43,6 +43,7 @@ void streams_resume(coordinator *c);
  * running; ERR_UNAVAILABLE: the other replicas of a range are down; ERR_CANCELLED. */
 struct rebuild_scope;
 int co_fn stream_rebuild(coordinator *c, const struct rebuild_scope *scope, err_info *err);
+bool stream_is_rebuilding(const coordinator *c);
 /* Cancels all streaming to this node, and refuses more. */
 void streams_cancel(coordinator *c);
 /* Releases the SSTables that peers are streaming from this node. */

@@ -66,6 +66,7 @@ int co_fn admin_netstats(admin_request *q)
         0, "mismatch_blocking", (json_int_t)coordinator_blocking_repairs(c), "mismatch_background",
         0, "commands", messages_json(m.pending, m.sent, m.dropped), "responses",
         messages_json(m.replying, m.replies_sent, m.replies_dropped));
+    json_object_set_new(q->json, "rebuilding", json_boolean(stream_is_rebuilding(c)));
     json_object_set_new(q->json, "large_messages", class_json(&m, MESSAGE_LARGE));
     json_object_set_new(q->json, "small_messages", class_json(&m, MESSAGE_SMALL));
     json_object_set_new(q->json, "gossip_messages", class_json(&m, MESSAGE_GOSSIP));
