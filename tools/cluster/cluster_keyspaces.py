@@ -1,8 +1,7 @@
 """The replication of keyspaces while nodes come and go. The tool alters the system keyspaces, and never the user's."""
 import collections
-import json
-import re
 from collections.abc import Iterable
+from http import HTTPStatus
 
 from cluster_env import PROGRAM, Failure, warn
 from cluster_layout import Node
@@ -19,15 +18,29 @@ def count(members: Iterable[Member]) -> Counts:
 
 
 def read(cluster: Cluster, node: Node) -> Keyspaces:
-    """Empty if the user has set up logins or TLS, for which the tool has no credentials."""
-    try:
-        output = cluster.cql(node, 'PAGING OFF;', 'SELECT JSON keyspace_name, replication FROM system_schema.keyspaces;')
-    except Failure:
-        if cluster.layout.secure:
-            raise
-        return {}
-    rows = [json.loads(text.replace('\\\\', '\\')) for text in re.findall(r'(?m)^ *(\{.*\}) *$', output)]  # cqlsh doubles them
-    return {row['keyspace_name']: row['replication'] for row in rows if not row['replication']['class'].endswith('LocalStrategy')}
+    """The keyspaces that are replicated between nodes."""
+    if answer := cluster.ask(node, 'GET keyspaces', tolerate=(HTTPStatus.NOT_FOUND,)):
+        keyspaces = {keyspace['name']: keyspace['replication'] for keyspace in answer['keyspaces']}
+    elif encoded := cluster.ask(node, 'GET cluster').get('keyspaces'):
+        keyspaces = {name: decode_replication(text) for name, text in encoded.items()}
+    else:
+        raise Failure(f'{node.name} runs a release that cannot list its keyspaces; upgrade it first')
+    return {name: replication for name, replication in keyspaces.items() if not replication['class'].endswith('LocalStrategy')}
+
+
+def decode_replication(text: str) -> Replication:
+    """Release 0.2.0 has only this form: NetworkTopologyStrategy {east=3, west=2}."""
+    strategy, _, options = text.removesuffix('}').partition(' {')
+    return {'class': strategy} | dict(option.rpartition('=')[::2] for option in options.split(', ') if option)
+
+
+def can_alter(cluster: Cluster, node: Node) -> bool:
+    """False if the user has set up logins or mandatory TLS, for which the tool has no credentials."""
+    if cluster.layout.secure:
+        return True
+    settings = cluster.ask(node, 'GET settings')
+    needs_tls = settings['client_encryption_options.enabled'] == 'true' and settings['client_encryption_options.optional'] != 'true'
+    return settings['authenticator'].endswith('AllowAllAuthenticator') and not needs_tls
 
 
 def is_by_datacenter(replication: Replication) -> bool:
@@ -61,7 +74,7 @@ def adapt_system(cluster: Cluster, nodes: list[Node], counts: Counts, datacenter
 
     nodes: members that run, beginning with one that has the roles. convert: also those that have SimpleStrategy.
     """
-    if not (cluster.layout.secure or len(cluster.layout.datacenters) > 1):
+    if not (cluster.layout.secure or len(cluster.layout.datacenters) > 1) or not can_alter(cluster, nodes[0]):
         return
     repair_altered(cluster, nodes)
     for name, replication in read(cluster, nodes[0]).items():
@@ -78,7 +91,7 @@ def adapt_system(cluster: Cluster, nodes: list[Node], counts: Counts, datacenter
             if name != 'system_traces' and any(factor > current.get(dc, 0) for dc, factor in step.items()):
                 cluster.layout.unrepaired.append(name)
                 cluster.save()
-            cluster.cql(nodes[0], alter_statement(name, step))
+            cluster.execute(nodes[0], alter_statement(name, step))
             print(f'{name} has the replicas {", ".join(f"{dc}: {factor}" for dc, factor in sorted(step.items()))}', flush=True)
             repair_altered(cluster, nodes)
             current = step
@@ -95,9 +108,6 @@ def warn_of_simple_strategy(cluster: Cluster, node: Node) -> None:
 
 def advice_for_new(cluster: Cluster, keyspaces: Keyspaces, counts: Counts, datacenter: str, rebuild: str) -> str:
     """The statements that give a new data center replicas. rebuild: the command that fills them."""
-    if not keyspaces:
-        return (f'The tool cannot log in to CQL, so it has altered no keyspace. Give {", ".join(SYSTEM_REPLICAS)} and your own '
-                f'keyspaces replicas in {datacenter} with ALTER KEYSPACE, and then run:\n    {rebuild}')
     statements, conversions = [], []
     for name, replication in of_user(keyspaces).items():
         current = factors(replication)

@@ -86,6 +86,9 @@ class Layout:
     def port(self, name: str) -> str:
         return str(self.settings.get(name, PORTS[name]))
 
+    def admin_address(self, node: Node) -> str:
+        return str(self.settings.get('admin_address') or node.address)
+
     def one_way_s(self, a: str, b: str) -> float:
         return next((time / 2 for *ends, time in self.round_trips_s if {a, b} == set(ends)), 0)
 

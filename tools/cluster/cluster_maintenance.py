@@ -1,5 +1,4 @@
 """Work on all nodes that needs no restart: nodetool, and the renewal of certificates."""
-import contextlib
 import datetime
 import re
 import sys
@@ -48,15 +47,18 @@ def nodetool(cluster: Cluster, nodes: list[Node], arguments: list[str]) -> None:
 
 # ---- Certificates ----
 
-def first_expiry(cluster: Cluster, nodes: list[Node]) -> datetime.datetime:
-    """Of the CA and of those nodes that can be reached."""
+def first_expiry(cluster: Cluster, nodes: list[Node]) -> tuple[datetime.datetime, str]:
+    """When the first certificate of the CA and the nodes expires, and why any could not be read."""
     times = [expiry(cluster.security.ca.read_text())]
+    errors = []
 
     def read(node: Node) -> None:
-        with contextlib.suppress(Failure):  # the key stays on its machine
+        try:  # the key stays on its machine
             times.append(expiry(cluster.run(node, ['sed', '-n', '/BEGIN CERT/,/END CERT/p', str(cluster.conf(node) / 'node.pem')])))
+        except Failure as e:
+            errors.append(str(e))
     in_parallel(nodes, read)
-    return min(times)
+    return min(times), '\n'.join(errors)
 
 
 def days_until(time: datetime.datetime) -> int:
@@ -64,8 +66,10 @@ def days_until(time: datetime.datetime) -> int:
 
 
 def warn_of_expiry(cluster: Cluster, nodes: list[Node]) -> None:
-    if cluster.layout.secure and cluster.security.ca.exists() and days_until(time := first_expiry(cluster, nodes)) < WARNING_DAYS:
-        warn(f'a certificate is valid only until {time:%Y-%m-%d}; run {PROGRAM} renew {cluster.name}')
+    if cluster.layout.secure and cluster.security.ca.exists():
+        time, _ = first_expiry(cluster, nodes)
+        if days_until(time) < WARNING_DAYS:
+            warn(f'a certificate is valid only until {time:%Y-%m-%d}; run {PROGRAM} renew {cluster.name}')
 
 
 def renew(cluster: Cluster, days: int, within_days: int | None) -> None:
@@ -73,8 +77,12 @@ def renew(cluster: Cluster, days: int, within_days: int | None) -> None:
     if not cluster.layout.secure:
         raise Failure(f"'{cluster.name}' was created without --secure, and has no certificates of this tool")
     security, nodes, steps = cluster.security, cluster.layout.nodes, cluster.resume(f'renew {days}')
-    if within_days is not None and days_until(time := first_expiry(cluster, nodes)) >= within_days and not steps.has_begun():
-        return print(f'all certificates are valid until {time:%Y-%m-%d}; none was renewed')
+    if within_days is not None and not steps.has_begun():
+        time, errors = first_expiry(cluster, nodes)
+        if days_until(time) >= within_days:
+            if errors:
+                raise Failure(f'{errors}\nNot all certificates could be read. The others are valid until {time:%Y-%m-%d}.')
+            return print(f'all certificates are valid until {time:%Y-%m-%d}; none was renewed')
     if days_until(old := expiry(security.ca.read_text())) < days - 1:
         security.renew_ca(cluster.name, max(days, VALID_DAYS))
         print(f'renewed {security.ca}; clients need it before their copy expires on {old:%Y-%m-%d}', flush=True)
@@ -84,7 +92,7 @@ def renew(cluster: Cluster, days: int, within_days: int | None) -> None:
         cluster.install_certificates(node, files)
         if cluster.runs(node):
             try:
-                cluster.nodetool(node, 'reloadssl')
+                cluster.ask(node, 'POST ssl/reload')
             except Failure as e:
                 raise Failure(f'{e}\n{node.name} has the new certificate, and loads it within tls_reload_interval or at its '
                               'next start') from None

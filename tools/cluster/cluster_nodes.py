@@ -5,6 +5,7 @@ import pathlib
 import shutil
 import subprocess
 import time
+from typing import Any
 
 import cluster_network
 from cluster_env import DEFAULT_CONF, PROGRAM, ROOT, Failure, write_private
@@ -45,8 +46,8 @@ class LocalCluster(Cluster):
 
     # ---- One node ----
 
-    def run(self, node: Node, command: list[str], data: str = '', shown: bool = False) -> str:
-        return output_of(node.name, call([*self.inside(node), *command], data.encode(), shown=shown))
+    def run(self, node: Node, command: list[str], data: str = '', **how: Any) -> str:
+        return output_of(node.name, call([*self.inside(node), *command], data.encode(), **how))
 
     def conf(self, node: Node) -> pathlib.Path:
         return self.home / node.name / 'conf'

@@ -7,6 +7,7 @@ import threading
 import time
 from collections.abc import Callable, Sequence
 from pathlib import Path
+from typing import TypeVar
 
 from cluster_env import Failure
 from cluster_layout import Node
@@ -14,6 +15,7 @@ from cluster_layout import Node
 PATIENCE_S = 120
 FIRST_REPORT_S, REPORT_S = 2, 5
 Done = subprocess.CompletedProcess[bytes]
+Result = TypeVar('Result')
 
 interrupted = threading.Event()  # only the main thread gets signals; this ends the steps of the others
 
@@ -28,14 +30,18 @@ def pause(seconds: float) -> None:
 
 
 def call(command: Sequence[str | Path], data: bytes = b'', timeout_s: float = float('inf'), shown: bool = False,
-         env: dict[str, str] | None = None) -> Done:
-    """shown: the output goes to the tool's own. It uses files, because a daemon that is starting keeps a pipe open."""
+         env: dict[str, str] | None = None, channel: int | None = None) -> Done:
+    """Runs a command. Its input and output are files, because a daemon that is starting keeps a pipe open.
+
+    shown: the output goes to the tool's own. channel: a file descriptor that replaces both input and output.
+    """
     end = time.monotonic() + timeout_s
     with tempfile.TemporaryFile() as source, tempfile.TemporaryFile() as output, tempfile.TemporaryFile() as errors:
         source.write(data)
         source.seek(0)
         pause(0)
-        process = subprocess.Popen(command, stdin=source, stdout=None if shown else output, stderr=errors, env=env)
+        process = subprocess.Popen(command, stdin=channel or source, stdout=channel or (None if shown else output),
+                                   stderr=errors, env=env)
         try:
             while process.poll() is None and time.monotonic() < end:
                 pause(0.01)
@@ -88,14 +94,14 @@ def in_parallel(nodes: list[Node], step: Callable[[Node], str | None], progress:
         raise Failure('\n'.join(map(str, errors)))
 
 
-def retry(attempt: Callable[[], object]) -> None:
-    end = time.monotonic() + PATIENCE_S
+def retry(attempt: Callable[[], Result], may_pass: Callable[[Failure], bool] = lambda _: True,
+          patience_s: float = PATIENCE_S) -> Result:
+    end = time.monotonic() + patience_s
     while True:
         try:
-            attempt()
-            return
-        except Failure:
-            if time.monotonic() > end:
+            return attempt()
+        except Failure as e:
+            if time.monotonic() > end or not may_pass(e):
                 raise
         pause(0.2)
 

@@ -83,7 +83,7 @@ def print_how_to_connect(cluster: Cluster) -> None:
             print(f'    {"" if INSTALLED else "bin/"}{command}')
     if layout.secure:
         print(f'The password of {SUPERUSER} is in {security.passwords}. Clients must trust {security.ca}.')
-    host = str(layout.settings.get('admin_address') or first.address)
+    host = layout.admin_address(first)
     url = f'{"https" if layout.secure else "http"}://{f"[{host}]" if ":" in host else host}:{admin}/'
     print(f'Dashboard, on every node:            {url}{" (inside their network)" if layout.own_network else ""}')
     print(f'See what the others do without one:  {PROGRAM} stop {name} {len(layout.nodes)}')

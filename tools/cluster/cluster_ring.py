@@ -3,14 +3,18 @@ import abc
 import collections
 import contextlib
 import dataclasses
+import functools
 import ipaddress
 import pathlib
 import re
 import time
 from collections.abc import Callable
+from http import HTTPStatus
+from typing import Any
 
 import cluster_backup
 import cluster_config
+import cluster_http
 from cluster_env import Failure
 from cluster_layout import Host, Layout, Node
 from cluster_process import in_parallel, pause, retry, took
@@ -32,21 +36,15 @@ SSL_CERTFILE=$0 cqlsh --cqlshrc /dev/null --credentials "$file" --ssl --request-
 
 @dataclasses.dataclass(frozen=True)
 class Member:
-    """A line of nodetool status."""
-    state: str
+    """A node as the ring sees it."""
+    state: str  # the initials of its status and its state, such as UN for up and normal
     host_id: str
     datacenter: str
 
 
-def parse_status(text: str) -> dict[str, Member]:
-    """By address."""
-    members, datacenter = {}, ''
-    for line in text.splitlines():
-        if line.startswith('Datacenter: '):
-            datacenter = line.removeprefix('Datacenter: ')
-        elif found := re.match(r'([UD?][NLJM]) +(\S+) .*?([0-9a-f]{8}-[0-9a-f-]{27})', line):
-            members[str(ipaddress.ip_address(found[2]))] = Member(found[1], found[3], datacenter)
-    return members
+def not_normal(nodes: list[Node], members: dict[str, Member]) -> str:
+    """The names of the nodes that are not up and normal."""
+    return ', '.join(node.name for node in nodes if node.address not in members or members[node.address].state != 'UN')
 
 
 def alter_statement(keyspace: str, factors: dict[str, int]) -> str:
@@ -68,8 +66,8 @@ class Cluster(abc.ABC):
     # ---- What depends on where the nodes run ----
 
     @abc.abstractmethod
-    def run(self, node: Node, command: list[str], data: str = '', shown: bool = False) -> str:
-        """The output of a command on the node's machine, unless it is shown. Secrets go into data, which is its input."""
+    def run(self, node: Node, command: list[str], data: str = '', **how: Any) -> str:
+        """The output of a command on the node's machine. Secrets go into data, which is its input. how: the arguments of call."""
 
     @abc.abstractmethod
     def conf(self, node: Node) -> pathlib.Path:
@@ -157,24 +155,37 @@ class Cluster(abc.ABC):
         """Without those that an unfinished command adds."""
         return [node for node in self.layout.nodes if node.name not in self.layout.joining]
 
-    def nodetool(self, node: Node, *arguments: str, login: Login | None = None, shown: bool = False) -> str:
-        command = ['nodetool', '-h', str(self.layout.settings.get('admin_address') or node.address),
-                   '-p', self.layout.port('admin_port')]
+    def ask(self, node: Node, request: str, tolerate: tuple[int, ...] = (), login: Login | None = None) -> cluster_http.Json:
+        """The management port's answer to a request such as 'GET status'. It is empty for the tolerated HTTP statuses."""
+        relay = [*cluster_http.RELAY, self.layout.admin_address(node), self.layout.port('admin_port')]
+        encrypt = functools.partial(self.security.encrypt, node.address) if self.layout.secure else None
+        try:
+            return cluster_http.send(node.name, lambda channel: self.run(node, relay, channel=channel), request, encrypt,
+                                     login or (self.security.login(SUPERUSER) if self.layout.secure else None))
+        except cluster_http.Refusal as e:
+            if e.http_status not in tolerate:
+                raise
+        return {}
+
+    def nodetool(self, node: Node, *arguments: str, shown: bool = False) -> str:
+        """For long operations, and for reports that the user reads. The tool uses only the exit status."""
+        command = ['nodetool', '-h', self.layout.admin_address(node), '-p', self.layout.port('admin_port')]
         if arguments in (('status',), ('netstats',)):  # a node that hangs must not make the tool hang
             command = ['timeout', '--verbose', '60', *command]
         if not self.layout.secure:
             return self.run(node, [*command, *arguments], shown=shown)
-        role, password = login or self.security.login(SUPERUSER)
+        role, password = self.security.login(SUPERUSER)
         command += ['--ssl-ca', str(self.conf(node) / 'ca.pem'), '-u', role]
-        return self.run(node, [*command, *arguments], password + '\n', shown)
+        return self.run(node, [*command, *arguments], password + '\n', shown=shown)
 
-    def cql(self, node: Node, *statements: str, login: Login | None = None) -> str:
+    def execute(self, node: Node, *statements: str, login: Login | None = None) -> None:
+        """Uses cqlsh, because a node can disable CQL on its management port."""
         place = [node.address, self.layout.port('native_transport_port')]
-        if not self.layout.secure:
-            return self.run(node, ['cqlsh', '--cqlshrc', '/dev/null', '--request-timeout', '60', *place],
-                            '\n'.join([*statements, '']))
-        return self.run(node, ['sh', '-c', CQLSH, str(self.conf(node) / 'ca.pem'), *place],
-                        '\n'.join([*(login or self.security.login(SUPERUSER)), *statements, '']))
+        if self.layout.secure:
+            self.run(node, ['sh', '-c', CQLSH, str(self.conf(node) / 'ca.pem'), *place],
+                     '\n'.join([*(login or self.security.login(SUPERUSER)), *statements, '']))
+        else:
+            self.run(node, ['cqlsh', '--cqlshrc', '/dev/null', '--request-timeout', '60', *place], '\n'.join([*statements, '']))
 
     def configure(self, node: Node, settings: dict[str, object], files: dict[str, str]) -> None:
         self.write_conf(node, files | {'cassandra.yaml': cluster_config.set_keys(self.read_yaml(node), settings)})
@@ -238,33 +249,37 @@ class Cluster(abc.ABC):
                 errors.append(str(e))
         raise Failure('\n'.join(errors))
 
-    def status(self, nodes: list[Node] | None = None) -> str:
+    def status(self) -> str:
         """nodetool status of the first node that runs."""
-        return self.nodetool(self.first_running(nodes or self.layout.nodes), 'status')
+        return self.nodetool(self.first_running(self.layout.nodes), 'status')
+
+    def members_seen_by(self, node: Node, login: Login | None = None) -> dict[str, Member]:
+        """By address."""
+        return {str(ipaddress.ip_address(entry['address'])):
+                Member(entry['status'][0] + entry['state'][0], entry['host_id'], entry['datacenter'])
+                for entry in self.ask(node, 'GET status', login=login)['nodes']}
 
     def members(self, nodes: list[Node]) -> dict[str, Member]:
-        return parse_status(self.status(nodes))
+        """As the first of these nodes that runs sees them."""
+        return self.members_seen_by(self.first_running(nodes or self.layout.nodes))
 
     def await_normal(self, nodes: list[Node]) -> dict[str, Member]:
         """Returns the members, once a node that was there before sees these up and normal."""
-        def check() -> None:
+        def check() -> dict[str, Member]:
             members = self.members(self.others(*nodes))
-            if late := [node.name for node in nodes if node.address not in members or members[node.address].state != 'UN']:
-                raise Failure(f'the ring does not have {", ".join(late)} up and normal')
-        retry(check)
-        return self.members(self.others(*nodes))
-
-    def check_health(self, nodes: list[Node], login: Login | None = None) -> None:
-        """Each of the nodes must see all of them up and normal."""
-        def check(node: Node) -> None:
-            status = self.nodetool(node, 'status', login=login)
-            up = [address for address, member in parse_status(status).items() if member.state == 'UN']
-            if missing := [other.name for other in nodes if other.address not in up]:
-                raise Failure(f'{node.name} does not see {", ".join(missing)} up and normal\n{status}')
-        in_parallel(nodes, check)
+            if late := not_normal(nodes, members):
+                raise Failure(f'the ring does not have {late} up and normal')
+            return members
+        return retry(check)
 
     def wait_for_health(self, nodes: list[Node], login: Login | None = None) -> None:
-        retry(lambda: self.check_health(nodes, login))
+        """Until each of the nodes sees all of them up and normal."""
+        def check(node: Node) -> None:
+            members = self.members_seen_by(node, login)
+            if missing := not_normal(nodes, members):
+                raise Failure('\n'.join([f'{node.name} does not see {missing} up and normal',
+                                         *(f'{member.state}  {address}' for address, member in members.items())]))
+        retry(lambda: in_parallel(nodes, check))
 
     def bring_up(self) -> None:
         if self.layout.secure:
@@ -280,16 +295,13 @@ class Cluster(abc.ABC):
     def create_superuser(self) -> None:
         started, node = time.monotonic(), self.layout.nodes[0]
         superuser, first = self.security.login(SUPERUSER), self.security.login('cassandra')
-        try:
-            self.cql(node)
-        except Failure:
+        if not retry(lambda: self.ask(node, 'GET version', tolerate=(HTTPStatus.UNAUTHORIZED,))):
             self.wait_for_health(self.layout.nodes, first)
-            members = parse_status(self.nodetool(node, 'status', login=first)).values()
-            counts = collections.Counter(member.datacenter for member in members)
-            self.cql(node, alter_statement('system_auth', {name: min(count, AUTH_REPLICAS) for name, count in counts.items()}),
-                     f"CREATE ROLE IF NOT EXISTS {SUPERUSER} WITH PASSWORD = '{superuser[1]}' "
-                     'AND LOGIN = true AND SUPERUSER = true;', login=first)
+            counts = collections.Counter(member.datacenter for member in self.members_seen_by(node, first).values())
+            self.execute(node, alter_statement('system_auth', {name: min(count, AUTH_REPLICAS) for name, count in counts.items()}),
+                         f"CREATE ROLE IF NOT EXISTS {SUPERUSER} WITH PASSWORD = '{superuser[1]}' "
+                         'AND LOGIN = true AND SUPERUSER = true;', login=first)
         self.wait_for_health(self.layout.nodes)
-        self.cql(node, 'DROP ROLE IF EXISTS cassandra;')
+        self.execute(node, 'DROP ROLE IF EXISTS cassandra;')
         self.nodetool(node, 'repair', 'system_auth')
         print(f'created the superuser {SUPERUSER} and replicated system_auth ({took(started)})', flush=True)

@@ -1,21 +1,46 @@
-"""Restarts nodes one at a time, each while all others are up: the common part of restart, upgrade and set."""
+"""Restarts nodes one at a time, each while all others are up: the common part of restart, upgrade and set.
+
+A node that restarts on request first checks that it would start again, and that no other operation is in the way. So the tool
+stops and starts a process itself only for an upgrade, or if the node is down or runs a release before 0.4.0.
+"""
+import contextlib
 import time
+from http import HTTPStatus
 
 from cluster_env import PROGRAM, Failure
+from cluster_http import Refusal
 from cluster_layout import Node
-from cluster_process import pause, took
+from cluster_process import pause, retry, took
 from cluster_ring import Cluster
+from cluster_steps import DONE, Steps
 
 STOPPING, STARTING = 'stopping', 'starting'
+STEPS = {'restarting': STOPPING, 'failed': STOPPING, 'done': DONE}  # by a node's state in GET cluster/restart
+RESTART_S = 600  # how long a node may take to restart itself
 
 
 class NotBack(Failure):
-    """A node was stopped, and did not return to the ring."""
+    """A node did not return to the ring, or has found that it would not."""
 
-    def __init__(self, message: str, node: Node):
+    def __init__(self, message: str, node: Node, cause: Failure):
         super().__init__(message)
-        self.node = node
+        self.node, self.cause = node, cause
 
+
+def is_refusal(error: Failure, status: HTTPStatus) -> bool:
+    return isinstance(error, Refusal) and error.http_status == status
+
+
+def restarts_itself(cluster: Cluster, node: Node) -> bool:
+    return bool(cluster.ask(node, 'GET cluster/restart', tolerate=(HTTPStatus.NOT_FOUND,)))
+
+
+def request_restart(cluster: Cluster, node: Node, request: str) -> None:
+    """Waits for obstacles that may pass, such as another operation."""
+    retry(lambda: cluster.ask(node, request), lambda error: is_refusal(error, HTTPStatus.CONFLICT))
+
+
+# ---- Led by the tool ----
 
 class Restart:
     """Subclasses change the node while it is stopped."""
@@ -35,7 +60,23 @@ class Restart:
         return ''
 
     def stop(self, node: Node) -> None:
-        self.cluster.stop([node])
+        """Ends the node's present run. A node that restarts itself may be starting again on return."""
+        cluster = self.cluster
+        if not retry(lambda: cluster.runs(node) and restarts_itself(cluster, node)):
+            return cluster.stop([node])
+        generation = cluster.ask(node, 'GET info')['generation']
+        request_restart(cluster, node, 'POST restart')
+        with contextlib.suppress(Failure):  # a node that is stopping does not answer
+            while cluster.ask(node, 'GET info')['generation'] == generation:
+                pause(0.1)
+
+    def start(self, node: Node) -> None:
+        """Waits for a node that restarts itself. If its process ends instead, launch reports why it cannot start."""
+        def check() -> None:
+            if self.cluster.runs(node) and (mode := self.cluster.ask(node, 'GET netstats')['mode']) != 'NORMAL':
+                raise Failure(f'{node.name} is in mode {mode}')
+        retry(check, patience_s=RESTART_S)
+        self.cluster.launch(node, self.start_timeout_s)
 
     def complete(self, node: Node) -> None:
         """The node is back, or was skipped."""
@@ -70,11 +111,12 @@ class Restart:
                     steps.record(node, STOPPING)
                     self.stop(node)
                     steps.record(node, STARTING)
-                cluster.launch(node, self.start_timeout_s)
+                self.start(node)
                 cluster.wait_for_health(cluster.layout.nodes)
             except Failure as e:
                 message = f'{e}\nThe {self.noun} stopped at {node.name}. Fix the cause and run it again.'
-                raise NotBack(message, node) if steps.get(node) == STARTING else Failure(message) from None
+                cannot_start = steps.get(node) == STARTING or is_refusal(e, HTTPStatus.BAD_REQUEST)
+                raise NotBack(message, node, e) if cannot_start else Failure(message) from None
             self.complete(node)
             steps.record(node)
             print(f'{node.name} {self.result} and healthy ({took(started)})', flush=True)
@@ -95,3 +137,56 @@ class Upgrade(Restart):
 
     def stop(self, node: Node) -> None:
         self.cluster.upgrade_node(node)
+
+
+# ---- Led by a node ----
+
+def can_lead(cluster: Cluster, leader: Node) -> bool:
+    """Whether all nodes run, have the rolling restart, and accept the leader's relayed requests."""
+    unable = HTTPStatus.NOT_FOUND, HTTPStatus.NOT_IMPLEMENTED, HTTPStatus.FORBIDDEN
+    return all(map(cluster.runs, cluster.layout.nodes)) and all(
+        cluster.ask(leader, f'GET cluster/restart?node={node.address}', tolerate=unable) for node in cluster.layout.nodes)
+
+
+def follow(cluster: Cluster, leader: Node, steps: Steps) -> str:
+    """Prints and records the progress of the leader's rolling restart. Returns why it has ended early, or nothing."""
+    started = dict.fromkeys(cluster.layout.nodes, time.monotonic())
+    while True:
+        run = retry(lambda: cluster.ask(leader, 'GET cluster/restart'), lambda _: cluster.has_process(leader), RESTART_S)
+        states = {entry['address']: entry['state'] for entry in run.get('nodes', [])}
+        for node in cluster.layout.nodes:
+            if not (step := STEPS.get(states.get(node.address, ''))):
+                started[node] = time.monotonic()
+            elif step != steps.get(node):
+                steps.record(node, step)
+                if step == DONE:
+                    print(f'{node.name} {Restart.result} and healthy ({took(started[node])})', flush=True)
+        if run['state'] != 'running':
+            return '' if run['state'] == 'completed' else run.get('error') or 'The rolling restart was cancelled'
+        pause(0.5)
+
+
+def restart(cluster: Cluster, nodes: list[Node], pause_s: int) -> None:
+    """The last node leads a restart of all nodes, if it can. The tool leads any other, and the rest of one that ended early."""
+    own, leader = Restart(cluster), cluster.layout.nodes[-1]
+    steps, led = cluster.resume(own.task(nodes)), cluster.resume(f'{own.task(nodes)} led by {leader.name}')
+    if nodes == cluster.layout.nodes and not (steps.has_begun() or led.has_begun()) and retry(lambda: can_lead(cluster, leader)):
+        request_restart(cluster, leader, f'POST cluster/restart?pause_s={pause_s}')
+        led.record(leader)
+    if not (led.has_begun() and cluster.runs(leader)):
+        led.finish()
+        return own.run(nodes, pause_s)
+    for node in filter(steps.is_done, nodes):
+        print(f'{node.name} was done by the earlier run', flush=True)
+    try:
+        error = follow(cluster, leader, steps)
+    except (KeyboardInterrupt, SystemExit):
+        with contextlib.suppress(Failure):  # the next run follows a restart that could not be cancelled
+            cluster.ask(leader, 'POST cluster/restart/cancel')
+            led.finish()
+        raise
+    led.finish()
+    if error:
+        raise Failure(f'{error}\nThe restart stopped. Fix the cause and run it again.')
+    cluster.wait_for_health(nodes)
+    steps.finish()

@@ -3,6 +3,7 @@ import datetime
 import ipaddress
 import pathlib
 import secrets
+import socket
 import ssl
 import subprocess
 from typing import Any
@@ -66,6 +67,12 @@ class Security:
             if len(words) == 2 and words[0] == role:
                 return role, words[1]
         raise Failure(f"{self.passwords} has no line '{role} PASSWORD'")
+
+    def encrypt(self, address: str, channel: socket.socket) -> socket.socket:
+        """Starts TLS with the node at this address, and verifies its certificate."""
+        context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+        context.load_verify_locations(self.ca)
+        return context.wrap_socket(channel, server_hostname=address)
 
     def node_files(self, names: list[str], days: int = VALID_DAYS) -> dict[str, str]:
         """names: the addresses and host names at which the node is reached."""

@@ -2,6 +2,7 @@
 import importlib
 import json
 import re
+from http import HTTPStatus
 from typing import Any
 
 import cluster_config
@@ -9,7 +10,7 @@ from cluster_env import Failure, warn
 from cluster_layout import Node
 from cluster_process import in_parallel
 from cluster_ring import Cluster
-from cluster_rolling import NotBack, Restart
+from cluster_rolling import NotBack, Restart, restarts_itself
 
 Settings = dict[str, Any]
 CANDIDATE = 'cassandra.yaml.check'
@@ -82,7 +83,7 @@ def check(cluster: Cluster, settings: Settings) -> None:
         try:
             output = cluster.run(node, ['sh', '-c', CHECK, 'sh', str(cluster.conf(node)), CANDIDATE])
         except Failure as e:
-            if 'unknown option' in str(e):
+            if cluster.runs(node) and not restarts_itself(cluster, node):  # release 0.4.0 brought both
                 raise Failure(f'{node.name} runs a release that cannot check settings; upgrade it first') from None
             errors.setdefault(str(e).rpartition(CANDIDATE)[2], str(e).replace(CANDIDATE, 'cassandra.yaml'))
             return
@@ -144,12 +145,8 @@ def undo(cluster: Cluster, pause_s: int, failed: Node | None = None) -> None:
 def forget_kept(cluster: Cluster, node: Node, settings: Settings) -> None:
     """A value that the dashboard has kept would override the file."""
     for key in settings:
-        try:
-            cluster.nodetool(node, 'forgetsetting', key)
+        if cluster.ask(node, f'POST settings/forget?name={key}', tolerate=(HTTPStatus.NOT_FOUND,)):
             print(f'{node.name} has forgotten its kept value of {key}\n', end='', flush=True)
-        except Failure as e:
-            if 'is not a kept setting' not in str(e):
-                raise
 
 
 def change(cluster: Cluster, settings: Settings, pause_s: int) -> None:
@@ -166,13 +163,12 @@ def change(cluster: Cluster, settings: Settings, pause_s: int) -> None:
     try:
         Change(cluster).run(layout.nodes, pause_s)
     except NotBack as e:
-        cause = str(e).rpartition('\n')[0]
         print(f'{e.node.name} did not return; undoing the change', flush=True)
         try:
             undo(cluster, pause_s, e.node)
         except Failure as second:
-            raise Failure(f'{cause}\nThe change could not be undone completely; the next set continues that.\n{second}') from None
-        raise Failure(f'{cause}\n{e.node.name} did not return with the new settings, so the change was undone on all nodes.')
+            raise Failure(f'{e.cause}\nThe change could not be undone completely; the next set continues that.\n{second}') from None
+        raise Failure(f'{e.cause}\n{e.node.name} did not return with the new settings, so the change was undone on all nodes.')
     layout.settings = {key: value for key, value in cluster_config.overlay(layout.settings, settings).items() if value is not None}
     layout.changing, layout.earlier_yaml = {}, {}
     cluster.save()

@@ -108,8 +108,8 @@ class RemoteCluster(Cluster):
     def script(self, node: Node, text: str, *arguments: str, **how: Any) -> str:
         return self.ssh(node, 'sh', '-c', AS_ROOT, 'sh', 'sh', '-ec', text, 'sh', *arguments, **how)
 
-    def run(self, node: Node, command: list[str], data: str = '', shown: bool = False) -> str:
-        return self.script(node, 'PATH=$PATH:/usr/local/bin; exec "$@"', *command, data=data.encode(), shown=shown)
+    def run(self, node: Node, command: list[str], data: str = '', **how: Any) -> str:
+        return self.script(node, 'PATH=$PATH:/usr/local/bin; exec "$@"', *command, data=data.encode(), **how)
 
     # ---- Taking a host ----
 

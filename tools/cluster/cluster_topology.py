@@ -2,7 +2,6 @@
 import contextlib
 import dataclasses
 import functools
-import re
 import shlex
 import time
 
@@ -16,15 +15,14 @@ from cluster_process import in_parallel, pause, took
 from cluster_ring import Cluster, Member
 
 SEEDS_PER_DATACENTER = 2
-STREAMS = re.compile(r'(Receiving|Sending) \d+ files, (\d+) bytes total\. Already \w+ \d+ files \S+, (\d+) bytes total')
 
 
 def progress(cluster: Cluster, activity: str, node: Node) -> str:
     try:
-        streams = STREAMS.findall(cluster.nodetool(node, 'netstats'))
-    except Failure:
+        streams = cluster.ask(node, 'GET netstats')['streams']
+    except Failure:  # a new node has not opened its port yet
         return activity
-    total, done = (sum(int(stream[i]) for stream in streams) for i in (1, 2))
+    total, done = (sum(stream[key] for stream in streams) for key in ('total_bytes', 'bytes'))
     if not total:
         return f'{activity}, no stream is running'
     unit, size = ('KiB', 2**10) if total < 2**20 else ('MiB', 2**20)
@@ -107,19 +105,20 @@ def discard_failed(cluster: Cluster, nodes: list[Node]) -> None:
         forget(cluster, failed)
 
 
+def is_rebuilding(cluster: Cluster, node: Node) -> bool:
+    """Before release 0.5.0, only the streams that the node receives show it."""
+    stats = cluster.ask(node, 'GET netstats')
+    return bool(stats.get('rebuilding', any(not stream['sending'] for stream in stats['streams'])))
+
+
 def rebuild(cluster: Cluster, nodes: list[Node], source: str) -> None:
     steps = cluster.resume('rebuild')
 
     def rebuild_node(node: Node) -> str:
         started = time.monotonic()
-        while True:
-            try:
-                cluster.nodetool(node, 'rebuild', '--', source)
-                break
-            except Failure as e:
-                if 'still rebuilding' not in str(e):  # for an interrupted run
-                    raise
+        while is_rebuilding(cluster, node):  # for an interrupted run
             pause(1)
+        cluster.nodetool(node, 'rebuild', '--', source)
         steps.record(node)
         return f'{node.name} is rebuilt from {source} ({took(started)})'
     in_parallel([node for node in nodes if not steps.is_done(node)], rebuild_node,
@@ -134,6 +133,10 @@ def complete_datacenter(cluster: Cluster, nodes: list[Node], members: dict[str, 
     rebuild(cluster, nodes, source)
     layout.seeds += [node.address for node in nodes[:SEEDS_PER_DATACENTER] if node.address not in layout.seeds]
     command = f'{PROGRAM} ' + shlex.join(['nodetool', cluster.name, '--on', layout.new_datacenter, 'rebuild', source])
+    if not cluster_keyspaces.can_alter(cluster, first):
+        return ('The tool cannot log in to CQL, so it has altered no keyspace. '
+                f'Give {", ".join(cluster_keyspaces.SYSTEM_REPLICAS)} and your own keyspaces replicas in {layout.new_datacenter} '
+                f'with ALTER KEYSPACE, and then run:\n    {command}')
     return cluster_keyspaces.advice_for_new(cluster, cluster_keyspaces.read(cluster, first),
                                             cluster_keyspaces.count(members.values()), layout.new_datacenter, command)
 

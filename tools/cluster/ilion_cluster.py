@@ -74,6 +74,7 @@ import cluster_file
 import cluster_maintenance
 import cluster_placement
 import cluster_report
+import cluster_rolling
 import cluster_settings
 import cluster_topology
 from cluster_env import INSTALLED, PROGRAM, ROOT, VERSION_FILE, Failure, clusters_directory
@@ -81,8 +82,7 @@ from cluster_layout import Layout, Node, on_loopback
 from cluster_lock import locked
 from cluster_nodes import LocalCluster
 from cluster_packages import KINDS, Kind, find_package
-from cluster_ring import Cluster, parse_status
-from cluster_rolling import Restart, Upgrade
+from cluster_ring import Cluster
 from cluster_security import VALID_DAYS
 from cluster_ssh import RemoteCluster
 
@@ -235,8 +235,9 @@ def stop(cluster: Cluster, names: list[str], options: Options) -> None:
 def status(cluster: Cluster, names: list[str], options: Options) -> None:
     members = {}
     try:
-        print(text := cluster.status(), end='', flush=True)
-        members = parse_status(text)
+        print(cluster.status(), end='', flush=True)
+        if cluster.layout.secure:
+            members = cluster.members(cluster.layout.nodes)
     finally:  # an expired certificate may be why it failed
         cluster_maintenance.warn_of_expiry(cluster, [node for node in cluster.layout.nodes if not node.machine or (
             node.address in members and members[node.address].state[0] == 'U')])
@@ -303,7 +304,7 @@ def replace(cluster: Cluster, names: list[str], options: Options) -> None:
 
 
 def restart(cluster: Cluster, names: list[str], options: Options) -> None:
-    Restart(cluster).run(cluster.nodes(names) or cluster.layout.nodes, pause_s(options))
+    cluster_rolling.restart(cluster, cluster.nodes(names) or cluster.layout.nodes, pause_s(options))
 
 
 def upgrade(cluster: Cluster, names: list[str], options: Options) -> None:
@@ -313,7 +314,7 @@ def upgrade(cluster: Cluster, names: list[str], options: Options) -> None:
     else:
         refuse_here(options, '--package')
         need_programs()
-    Upgrade(cluster).run(nodes, pause)
+    cluster_rolling.Upgrade(cluster).run(nodes, pause)
 
 
 def set_settings(cluster: Cluster, assignments: list[str], options: Options) -> None:

@@ -1,4 +1,5 @@
 """ilion-cluster on running clusters of this machine: add, remove, restart, set, nodetool and renew, also interrupted."""
+import concurrent.futures
 import re
 import shlex
 import signal
@@ -16,7 +17,8 @@ from monitor_client import eventually
 
 pytest.importorskip('yaml', reason='python3-yaml is not installed')
 sys.path.insert(0, str(ROOT / 'tools/cluster'))
-from cluster_layout import on_loopback  # noqa: E402
+import cluster_topology  # noqa: E402
+from cluster_layout import Layout, on_loopback  # noqa: E402
 from cluster_nodes import LocalCluster  # noqa: E402
 
 pytestmark = pytest.mark.rings
@@ -29,16 +31,23 @@ def tool(tmp_path):
     tool('destroy')
 
 
+def request(tool, address, text):
+    answer = ask(types.SimpleNamespace(host=address, admin_port=tool.ports['admin_port']), text.replace(' ', ' /api/v1/'))
+    assert answer.status == 200, answer
+    return answer.json
+
+
 def test_restart_set_and_nodetool(tool):
     tool.describe(2)
     with tool.interrupted('node1 runs on', signal.SIGKILL, 'create'):
         pass
     assert len(re.findall(r'(?m)^UN .* 16 ', tool('create'))) == 2
-    with tool.interrupted('node1 is restarted', signal.SIGKILL, 'restart', '--pause', '3600'):
+    with tool.interrupted('node1 is restarted', signal.SIGTERM, 'restart', '--pause', '3600'):
         for command in 'restart', 'stop', 'destroy', 'add':
             assert 'another run is acting on it (ilion-cluster restart, process ' in tool(command, status=1)
         assert 'is locked' in tool('nodetool', 'flush', status=1)
         assert tool('status').count('\nUN ') == 2 and tool('nodetool', 'status').count('\nUN ') == 4
+    eventually(lambda: request(tool, '127.1.0.2', 'GET cluster/restart')['state'] == 'cancelled')
     assert 'node1 was done by the earlier run' in tool('restart', '--pause', '0')
     assert tool.starts() == [2, 2]
 
@@ -51,8 +60,7 @@ def test_restart_set_and_nodetool(tool):
         assert 'undone on all nodes' in tool('set', f'native_transport_port={port}', '--pause', '0', status=1)
     assert tool.files('conf/cassandra.yaml') == before and tool.starts() == [4, 3]
 
-    second = types.SimpleNamespace(host='127.1.0.2', admin_port=tool.ports['admin_port'])
-    assert ask(second, 'POST /api/v1/settings/set?name=read_request_timeout&value=9s&keep=true').status == 200
+    request(tool, '127.1.0.2', 'POST settings/set?name=read_request_timeout&value=9s&keep=true')
     with tool.interrupted('node1 has the new settings', signal.SIGINT, 'set', 'read_request_timeout=7s', '--pause', '3600'):
         pass
     assert 'node2 has forgotten its kept value' in tool('set', 'read_request_timeout=7s', '--pause', '0')
@@ -63,6 +71,69 @@ def test_restart_set_and_nodetool(tool):
     assert 'these are down: node1' in tool('restart', status=1) and 'start node1' in tool('restart', '2', status=1)
     output = tool('nodetool', 'gettimeout', 'read', status=1)
     assert '7000 ms' in output and 'failed on node1\n' in output and tool.starts() == [5, 4]
+
+
+def test_a_node_leads_the_restart_and_outlasts_the_tool(tool):
+    tool.describe(2)
+    tool('create')
+    processes = tool.files('ilion.pid')
+    with tool.interrupted('node1 is restarted', signal.SIGKILL, 'restart', '--pause', '2'):
+        pass
+    output = tool('restart')
+    assert 'node1 was done by the earlier run' in output and 'node2 is restarted and healthy' in output
+    assert request(tool, '127.1.0.2', 'GET cluster/restart')['state'] == 'completed'
+    eventually(lambda: tool.starts() == [2, 2])
+    assert tool.files('ilion.pid') == processes
+
+
+@pytest.mark.parametrize('settings', [{}, {'admin_relay': 'never'}], ids=['led by a node', 'led by the tool'])
+def test_restart_stops_no_node_that_would_not_start(tool, settings):
+    tool.describe(2, settings)
+    tool('create')
+    file = tool.home / 'node1/conf/cassandra.yaml'
+    valid = file.read_text()
+    file.write_text(valid + 'read_request_timeot: 7s\n')
+    for nodes in [], [], ['1']:
+        assert 'would not start again' in tool('restart', *nodes, '--pause', '0', status=1)
+    assert tool.starts() == [1, 1] and tool('status').count('\nUN ') == 2
+    file.write_text(valid)
+    assert tool('restart', '--pause', '0').count('is restarted and healthy') == 2 and tool.starts() == [2, 2]
+    tool('stop', '1')
+    assert 'node1 is restarted and healthy' in tool('restart', '1') and tool.starts() == [3, 2]
+
+
+def test_keyspaces_are_checked_without_a_login_to_cql(tool):
+    tool.describe(1)
+    tool('create')
+    tool.cql('127.1.0.1', "CREATE KEYSPACE shop WITH replication = {'class': 'NetworkTopologyStrategy', 'eu': 1}")
+    tool('set', 'authenticator=PasswordAuthenticator')
+    assert 'The tool cannot log in to CQL, so it has altered no keyspace' in tool('add', 'us', '--count', '1')
+    refusal = tool('remove', 'eu', status=1)
+    assert 'keyspace shop (RF = 1, N = 0)' in refusal and 'No node was removed' in refusal
+    assert tool('status').count('\nUN ') == 2
+
+
+def test_add_waits_for_the_rebuild_of_an_interrupted_run(tool):
+    tool.describe(1)
+    tool('create')
+    tool('add', 'us', '--count', '1')
+    tool.cql('127.1.0.1', "CREATE KEYSPACE shop WITH replication = {'class': 'NetworkTopologyStrategy', 'eu': 1, 'us': 1};"
+                          'CREATE TABLE shop.t (k int PRIMARY KEY)')
+    cluster = LocalCluster(tool.home, Layout.load(tool.home / 'cluster.json'))
+    new = cluster.layout.nodes[1]
+    assert not cluster_topology.is_rebuilding(cluster, new)
+    with concurrent.futures.ThreadPoolExecutor(2) as pool, pytest.MonkeyPatch.context() as patch:
+        patch.setenv('PATH', f'{ROOT}/bin', prepend=':')
+        tool('pause', '1')  # the source, so that the first rebuild lasts
+        try:
+            first = pool.submit(request, tool, new.address, 'POST rebuild?datacenter=eu')
+            eventually(lambda: cluster_topology.is_rebuilding(cluster, new))
+            second = pool.submit(cluster_topology.rebuild, cluster, [new], 'eu')
+            assert not concurrent.futures.wait([first, second], 1, concurrent.futures.FIRST_COMPLETED).done
+        finally:
+            tool('resume', '1')
+        first.result()
+        second.result()
 
 
 def test_a_plain_cluster_gains_nodes_and_a_data_center(tool):
@@ -126,11 +197,17 @@ def test_a_secured_cluster_grows_renews_and_shrinks(tool):
             return ssl.cert_time_to_seconds(connection.getpeercert()['notAfter'])
     first = certificate()
     assert 'none was renewed' in tool('renew', '--within', '90') and 'warning' not in tool('status')
+    key = tool.home / 'node3/conf/node.pem'
+    key.rename(key.with_suffix('.away'))
+    assert 'Not all certificates could be read' in tool('renew', '--within', '90', status=1)
+    key.with_suffix('.away').rename(key)
     tool('renew', '--days', '5')
     assert certificate() < first and 'run ilion-cluster renew demo' in tool('status')
     assert 'clients need it' in tool('renew', '--within', '90', '--days', '5000')
     assert certificate() > first and 'warning' not in tool('status') and tool.starts() == [1, 1, 1, 1]
 
+    assert tool('restart', '--pause', '0').count('is restarted and healthy') == 4
+    eventually(lambda: tool.starts() == [2, 2, 2, 2])
     tool('remove', 'us', '2', '3')
     assert tool.replication('127.1.0.1', 'system_auth').endswith("Strategy', 'eu': '1'}")
     assert tool('status').count('\nUN ') == 1 and len(tool.starts()) == 1

@@ -2,6 +2,7 @@
 
 machines_long.py tests it on real hosts.
 """
+import http.server
 import json
 import os
 import pathlib
@@ -9,6 +10,7 @@ import shlex
 import subprocess
 import sys
 import tempfile
+import threading
 
 import pytest
 
@@ -23,6 +25,8 @@ import cluster_file  # noqa: E402
 import cluster_keyspaces  # noqa: E402
 import cluster_placement  # noqa: E402
 import cluster_settings  # noqa: E402
+from cluster_layout import Layout, Node  # noqa: E402
+from cluster_ssh import RemoteCluster  # noqa: E402
 
 CASSANDGO = (ROOT / 'examples/cassandgo.yaml').read_text()
 
@@ -219,6 +223,65 @@ def test_advice_quotes_names():
     assert [line.strip() for line in advice.splitlines() if 'ALTER' in line] == [
         f"""ALTER KEYSPACE "{name}" WITH replication = {{'class': 'NetworkTopologyStrategy', 'A': 3, 'it''s': 2}};"""
         for name in ('Shop', 'table')]
+
+
+@pytest.fixture
+def host(tmp_path, monkeypatch):
+    """A cluster of one host, whose management port is bound to loopback and sends `answers`. Its ssh runs commands here."""
+    answers = {}
+
+    class Port(http.server.BaseHTTPRequestHandler):
+        def do_GET(self):
+            status, body = answers.get(self.path.removeprefix('/api/v1/'), (404, '{"error": "no such path"}'))
+            if status:
+                self.send_response(status)
+                self.end_headers()
+            self.wfile.write(body.encode())
+
+    for name, script in {'ssh': 'for command; do :; done; exec sh -c "$command"', 'sudo': 'shift; exec "$@"'}.items():
+        (tmp_path / name).write_text(f'#!/bin/sh\n{script}\n')
+        (tmp_path / name).chmod(0o755)
+    monkeypatch.setenv('PATH', str(tmp_path), prepend=':')
+    with http.server.HTTPServer(('127.0.0.1', 0), Port) as server:
+        threading.Thread(target=server.serve_forever, args=(0.01,)).start()
+        node = Node('node1', '127.0.0.2', machine='db1')
+        settings = {'admin_address': '127.0.0.1', 'admin_port': server.server_port, 'native_transport_port': free_ports(1)[0]}
+        yield RemoteCluster(tmp_path, Layout(nodes=[node], settings=settings)), node, answers
+        server.shutdown()
+
+
+@pytest.mark.parametrize('route, answer', [
+    ('keyspaces', {'keyspaces': [{'name': 'system', 'replication': {'class': 'LocalStrategy'}},
+                                 {'name': 'shop', 'replication': {'class': 'NetworkTopologyStrategy', 'a=b': '3', 'c': '1'}}]}),
+    ('cluster', {'keyspaces': {'system': 'LocalStrategy {}', 'shop': 'NetworkTopologyStrategy {a=b=3, c=1}'}}),
+], ids=['since 0.3.0', '0.2.0'])
+def test_keyspaces_are_read_over_ssh(host, route, answer):
+    cluster, node, answers = host
+    answers[route] = 200, json.dumps(answer)
+    assert cluster_keyspaces.read(cluster, node) == {'shop': {'class': 'NetworkTopologyStrategy', 'a=b': '3', 'c': '1'}}
+
+
+@pytest.mark.parametrize('answer, message', [
+    ((503, '{"error": "the node is stopping"}'), 'node1: the node is stopping'),
+    ((401, '{"error": "a password is required"}'), 'node1: a password is required'),
+    ((200, '{"keyspaces": ['), 'GET keyspaces failed on the management port'),
+    ((200, '[]'), 'GET keyspaces failed on the management port'),
+    ((None, ''), 'GET keyspaces failed on the management port'),
+    ((None, 'SSH-2.0\r\n'), 'GET keyspaces failed on the management port'),
+    ((404, '{"error": "no such path"}'), 'upgrade it first'),
+])
+def test_a_failure_is_not_taken_for_no_keyspaces(host, answer, message):
+    cluster, node, answers = host
+    answers.update(keyspaces=answer, cluster=(200, '{"name": "as in 0.1.0"}'))
+    with pytest.raises(cluster_file.Failure, match=message):
+        cluster_keyspaces.read(cluster, node)
+
+
+def test_a_closed_management_port_is_reported(host):
+    cluster, node, _ = host
+    [cluster.layout.settings['admin_port']] = free_ports(1)
+    with pytest.raises(cluster_file.Failure, match=r'node1 \(db1\): .*Connection refused'):
+        cluster_keyspaces.read(cluster, node)
 
 
 def test_a_secured_cassandgo_cluster(tool, tmp_path):

@@ -55,9 +55,10 @@ class Tool:
             finally:
                 process.send_signal(how)
 
-    def describe(self, nodes):
+    def describe(self, nodes, settings=None):
+        settings = self.ports | {'auth_bcrypt_cost': 4} | (settings or {})
         (self.directory / 'cassandgo.yaml').write_text(
-            json.dumps({'demo': [{'region': 'eu', 'nodes': nodes}], 'cassandra.yaml': self.ports | {'auth_bcrypt_cost': 4}}))
+            json.dumps({'demo': [{'region': 'eu', 'nodes': nodes}], 'cassandra.yaml': settings}))
 
     def cql(self, address, statements):
         login = ['--cqlshrc', self.home / 'cqlshrc'] if (self.home / 'cqlshrc').exists() else []

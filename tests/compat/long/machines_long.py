@@ -4,7 +4,8 @@ What it would build or download can be given instead:
 
     ILION_TEST_ROOT         a root as machines.make_root makes it
     ILION_TEST_PACKAGES     the directory that scripts/package has written
-    ILION_TEST_EARLIER      the prefix that scripts/install of the earlier release has written
+    ILION_TEST_EARLIER      the prefix that scripts/install of release 0.2.0 has written
+    ILION_TEST_PACKAGED     the same of release 0.3.0
 """
 import contextlib
 import json
@@ -22,32 +23,21 @@ from machines import Machine, make_mirror, make_root, own_cgroup, wait_for
 
 pytestmark = pytest.mark.skipif(os.geteuid() != 0 or not own_cgroup() or not shutil.which('debootstrap'),
                                 reason='needs root, cgroup v2 and debootstrap')
-EARLIER = '0264207'
+EARLIER, PACKAGED = '0264207', '2202a503'  # 0.2.0, and 0.3.0, the first with a package and --secure
 EARLIER_LIBRARIES = 'libmicrohttpd12'
 ADDRESSES = ['10.0.0.11', '10.0.0.12', '10.0.0.13']
 HEALTHY = dict.fromkeys(ADDRESSES, 'UN')
 CLUSTER = '/home/admin/.local/share/ilion/clusters/shop'
 CQLSH = f'cqlsh --cqlshrc {CLUSTER}/cqlshrc'
 
-# The earlier release has no package, so its programs go into today's. These scripts stand in for what it lacks:
-# sd_notify, a login and TLS on the management port, and a first password other than `cassandra`.
-EARLIER_FILES = {
+# The programs of the packaged release go into today's package. This script hides the settings that it does not know.
+PACKAGED_FILES = {
     'lib/systemd/system/ilion.service.d/earlier.conf':
-        '[Service]\nType=forking\nRuntimeDirectory=ilion\nPIDFile=/run/ilion/pid\nExecStart=\nExecStart=/usr/libexec/ilion/start\n',
+        '[Service]\nRuntimeDirectory=ilion\nExecStart=\nExecStart=/usr/libexec/ilion/start\n',
     'usr/libexec/ilion/start': '''#!/bin/sh -e
 cp /etc/ilion/*.properties /run/ilion
-sed -E '/^(initial_superuser_password|admin_login|admin_encryption_options|backup_.*):/d' \\
-    /etc/ilion/cassandra.yaml >/run/ilion/cassandra.yaml
-CASSANDRA_CONF=/run/ilion exec cassandra -p /run/ilion/pid
-''',
-    'usr/bin/nodetool': '''#!/bin/bash
-arguments=()
-while (($#)); do if [ "$1" = --ssl-ca ]; then shift; else arguments+=("$1"); fi; shift; done
-exec /usr/libexec/ilion/nodetool "${arguments[@]}"
-''',
-    'usr/bin/cqlsh': '''#!/bin/sh
-if [ "$3" = --credentials ] && grep -qx 'username = cassandra' "$4"; then set -- -u cassandra -p cassandra "$@"; fi
-exec /usr/libexec/ilion/cqlsh "$@"
+sed '/^backup_.*:/d' /etc/ilion/cassandra.yaml >/run/ilion/cassandra.yaml
+CASSANDRA_CONF=/run/ilion exec cassandra -f
 '''}
 
 
@@ -64,6 +54,11 @@ def given(name, default, make):
 
 def sh(script, *arguments):
     subprocess.run(['bash', '-euc', script, 'bash', *arguments], check=True, cwd=ROOT, stdin=subprocess.DEVNULL)
+
+
+def install(revision, prefix):
+    sh('mkdir "$2.source"; git archive "$1" | tar -x -C "$2.source"; BUILD_DIR=build "$2.source/scripts/install" "$2"',
+       revision, prefix)
 
 
 def repackage(package, target, version, files, programs=None):
@@ -92,15 +87,14 @@ def site(tmp_path_factory):
     work = tmp_path_factory.mktemp('machines')
     base = given('ILION_TEST_ROOT', work / 'base', make_root)
     dist = given('ILION_TEST_PACKAGES', ROOT / 'dist', lambda _: sh('scripts/package deb'))
-    earlier = given('ILION_TEST_EARLIER', work / 'earlier', lambda prefix: sh(
-        'mkdir "$2.source"; git archive "$1" | tar -x -C "$2.source"; BUILD_DIR=build "$2.source/scripts/install" "$2"',
-        EARLIER, prefix))
+    earlier = given('ILION_TEST_EARLIER', work / 'earlier', lambda prefix: install(EARLIER, prefix))
+    packaged = given('ILION_TEST_PACKAGED', work / 'packaged', lambda prefix: install(PACKAGED, prefix))
     shared = work / 'shared'
     (shared / 'backup').mkdir(parents=True)
     shutil.copytree(dist, shared / 'dist')
     shutil.copytree(earlier, shared / 'earlier', symlinks=True)
     [package], [tool] = (shared / 'dist').glob('ilion_*.deb'), (shared / 'dist').glob('ilion-cluster_*.deb')
-    repackage(package, shared / 'earlier.deb', '0.2.0', EARLIER_FILES, earlier)
+    repackage(package, shared / 'earlier.deb', '0.3.0', PACKAGED_FILES, packaged)
     repackage(package, shared / 'broken.deb', '98', {'usr/libexec/ilion/iliond': '#!/bin/sh\necho a broken release\nexit 1\n'})
     repackage(package, shared / 'later.deb', '99', {})
     make_mirror(base, shared, [package, tool, EARLIER_LIBRARIES, 'curl'])
@@ -171,7 +165,7 @@ def test_the_life_of_a_secured_cluster(at):
     assert states(created) == HEALTHY and 'https://10.0.0.11:7199/' in created
     assert 'to rack c from rack a in DC1' in created
     at.run(blocks('Connect an application')[0] + f'{CQLSH} 10.0.0.11 -e "CREATE TABLE shop.t (k int PRIMARY KEY, v int)"')
-    assert all('Ilion' not in host.run('cassandra -v') for host in hosts)
+    assert all('(Ilion) 0.3.0' in host.run('cassandra --version') for host in hosts)
 
     with at.application(f'{CLUSTER}/ca.pem') as application:
         application.may_fail(False)
