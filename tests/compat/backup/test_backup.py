@@ -72,6 +72,11 @@ def test_one_table_brings_only_what_it_needs(source, target):
     target.tool('restore', 'first', '--table', 'shop.visits')
     assert target.rows("SELECT table_name FROM system_schema.tables WHERE keyspace_name = 'shop'") == [('visits',)]
     assert not target.rows('SELECT * FROM system_schema.types')
+    assert target.rows('SELECT * FROM shop.visits') == source.shop['SELECT * FROM {}.visits'] != []
+    target.tool('restore', 'first', '--table', 'shop.orders')
+    assert target.rows('SELECT type_name FROM system_schema.types') == [('address',)]
+    assert target.rows('SELECT * FROM shop.orders') == source.shop['SELECT * FROM {}.orders']
+    assert target.rows("SELECT table_name FROM system_schema.tables WHERE keyspace_name = 'shop'") == [('orders',), ('visits',)]
 
 
 def test_an_existing_function_stays_after_its_type_has_grown(source, target):
@@ -84,6 +89,7 @@ def test_an_existing_function_stays_after_its_type_has_grown(source, target):
     target.tool('restore', 'function')
     target.tool('deletebackup', 'function')
     assert target.rows("SELECT body FROM system_schema.functions WHERE keyspace_name = 'grown'") == [('return 2;',)]
+    assert target.rows('SELECT field_names FROM system_schema.types') == [(['a', 'b'],)]
 
 
 def test_existing_rows_need_merge_or_replace(source, target):
@@ -111,6 +117,7 @@ def test_existing_rows_need_merge_or_replace(source, target):
 def test_an_empty_table_must_fit(source, target, columns, problem):
     target.execute(f'CREATE KEYSPACE shop {SIMPLE % 1}; CREATE TABLE shop.changed ({columns})')
     assert problem in target.refusal('restore', 'first', '--table', 'shop.changed')
+    assert target.rows('SELECT * FROM shop.changed') == []
 
 
 def test_an_interrupted_restore_resumes(source, target):

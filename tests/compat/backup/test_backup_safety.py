@@ -133,6 +133,8 @@ def test_a_full_directory(tmp_path):
         assert [backup['name'] for backup in ask(node, 'GET /api/v1/backups').json['backups']] == ['first']
         (node.disk / 'filler').unlink()
         assert ask(node, 'POST /api/v1/backups/create?name=second').json['state'] == 'succeeded'
+        for name in 'first', 'second':
+            assert ask(node, f'POST /api/v1/backups/verify?name={name}').json['state'] == 'succeeded'
 
 
 @pytest.mark.parametrize('config, problem', [

@@ -217,8 +217,11 @@ def test_a_key_can_take_the_name_of_a_dropped_column(node, session):
 
 
 def test_an_empty_map_does_not_drop_the_log(session):
+    t = Table(session, 'k int PRIMARY KEY')
+    t.run('INSERT INTO @ (k) VALUES (1)')
     with pytest.raises(ConfigurationException, match="must include 'enabled'"):
-        Table(session, 'k int PRIMARY KEY').run('ALTER TABLE @ WITH cdc = {}')
+        t.run('ALTER TABLE @ WITH cdc = {}')
+    assert t.logged('INSERT INTO @ (k) VALUES (2)') == [(INSERT, {'k': 1}), (INSERT, {'k': 2})]
 
 
 def test_the_log_follows_its_table(session):
@@ -250,6 +253,8 @@ def test_writes_succeed_while_cdc_is_switched(session):
             t.run(f"ALTER TABLE @ WITH cdc = {{'enabled': {on}}}")
         for write in writes:
             write.result()
+    assert sorted((row['k'], row['v']) for row in t.run('SELECT k, v FROM @')) == [(k, 1) for k in range(200)]
+    assert not t.definition(t.log)
 
 
 def test_streams(session):

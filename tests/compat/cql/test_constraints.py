@@ -41,7 +41,10 @@ def test_values(session, column, good, bad, why):
                  f'BEGIN BATCH INSERT INTO t (k, c) VALUES (2, 2) {update} APPLY BATCH'):
         refused(session, text % bad, why)
     assert not list(session.execute('SELECT * FROM t WHERE k = 2'))
+    is_good = f'SELECT k FROM t WHERE k = 1 AND c = 1 AND {column} = {good} ALLOW FILTERING'
+    assert list(session.execute(is_good)) == [(1,)]
     session.execute(f'DELETE {column} FROM t WHERE k = 1 AND c = 1')
+    assert not list(session.execute(is_good))
 
 
 def test_keys_and_insert_json(session):
@@ -50,6 +53,7 @@ def test_keys_and_insert_json(session):
     refused(session, """INSERT INTO t JSON '{"k": 1, "c": 1, "v": 0}' DEFAULT UNSET""", 'v > 0')
     session.execute('DELETE FROM t WHERE k = 0 AND c = 0')
     session.execute("""INSERT INTO t JSON '{"k": 1, "c": 1}' DEFAULT UNSET""")
+    assert list(session.execute('SELECT k, c, v FROM t WHERE k IN (0, 1)')) == [(1, 1, None)]
 
 
 def test_json_as_python_reads_it(session):
@@ -62,10 +66,11 @@ def test_json_as_python_reads_it(session):
         try:
             json.loads(text := ''.join(text))
         except ValueError:
-            with pytest.raises(InvalidRequest):
+            with pytest.raises(InvalidRequest, match='not a valid JSON'):
                 session.execute(insert, [text])
         else:
             session.execute(insert, [text])
+            assert session.execute('SELECT j FROM t WHERE k = 1 AND c = 1').one() == (text,)
 
 
 def test_not_null(session):
@@ -76,7 +81,9 @@ def test_not_null(session):
     refused(session, 'UPDATE n SET s = 1, w = 1 WHERE k = 1 AND c = 1', "'v' has to be specified")
     refused(session, "INSERT INTO n (k, c, v) VALUES (1, 1, 'a')", "'s' has to be specified")
     refused(session, 'DELETE v FROM n WHERE k = 1 AND c = 1', "'v' can not be set to null")
+    assert list(session.execute('SELECT c, s, v, w FROM n')) == [(1, 2, '', None)]
     session.execute('DELETE FROM n WHERE k = 1 AND c = 1')
+    assert list(session.execute('SELECT c, s, v, w FROM n')) == [(None, 2, None, None)]
 
 
 def test_schema(session):
@@ -110,6 +117,7 @@ def test_thrift(node, session):
                      lambda: client.execute_cql_query(b"UPDATE old SET v = 'ab' WHERE KEY = 'k'", types.Compression.NONE)):
             with pytest.raises(types.InvalidRequestException, match='length of 2'):
                 call()
+    assert list(session.execute('SELECT key, v FROM old')) == [('k', 'a')]
 
 
 def test_a_batch_cannot_leave_a_null(session):
@@ -168,3 +176,4 @@ def test_an_item_that_cannot_be_interrupted(session, pattern, unit, accepted, to
     insert = f"INSERT INTO item{too_many} (k, v) VALUES (1, '%s')"
     session.execute(insert % (unit * accepted))
     refused(session, insert % (unit * too_many), 'too much work')
+    assert session.execute(f'SELECT v FROM item{too_many}').one() == (unit * accepted,)

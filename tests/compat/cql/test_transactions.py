@@ -220,10 +220,14 @@ def test_the_table_option(s):
     assert "transactional_mode = 'mixed_reads'\n    AND transactional_migration_from = 'none'\n    AND speculative_retry" in text
     s.execute(text.replace('txn.modes', 'txn.again'))
     run(s, 'INSERT INTO modes (k) VALUES (1); INSERT INTO again (k) VALUES (1);')
-    for statement in 'TRUNCATE again', 'DROP TABLE again', "ALTER TABLE modes WITH transactional_mode = 'off'":
+    assert rows(s.execute('SELECT k FROM again')) == [(1,)]
+    s.execute('TRUNCATE again')
+    assert rows(s.execute('SELECT k FROM again WHERE k = 1')) == []
+    for statement in 'DROP TABLE again', "ALTER TABLE modes WITH transactional_mode = 'off'":
         s.execute(statement)
     with pytest.raises(InvalidRequest, match='disabled on table'):
-        run(s, 'INSERT INTO modes (k) VALUES (1);')
+        run(s, 'INSERT INTO modes (k) VALUES (2);')
+    assert rows(s.execute('SELECT k FROM modes')) == [(1,)]
     with pytest.raises(ConfigurationException, match="use 'off', 'mixed_reads' or 'full'"):
         s.execute("ALTER TABLE modes WITH transactional_mode = 'on'")
     with pytest.raises(InvalidRequest, match='on a table with counters'):
@@ -252,7 +256,9 @@ def test_constraints(s):
     s.execute('INSERT INTO checked (k, v) VALUES (1, 5)')
     with pytest.raises(InvalidRequest, match='does not satisfy value constraint'):
         run(s, 'UPDATE a SET v += 6 WHERE k = 2; UPDATE checked SET v -= 6 WHERE k = 1;')
-    assert balances(s) == [(1, 100), (2, 0)]
+    assert balances(s) == [(1, 100), (2, 0)] and rows(s.execute('SELECT v FROM checked')) == [(5,)]
+    run(s, 'UPDATE a SET v += 5 WHERE k = 2; UPDATE checked SET v -= 5 WHERE k = 1;')
+    assert balances(s) == [(1, 100), (2, 5)] and rows(s.execute('SELECT v FROM checked')) == [(0,)]
 
 
 def test_a_read_sees_lightweight_transactions_in_their_order(s):
@@ -270,6 +276,7 @@ def test_a_read_sees_lightweight_transactions_in_their_order(s):
                 s.execute(write, (v, 0))
                 s.execute(write, (v, 255))
     in_threads(2, work)
+    assert dict(rows(s.execute(read))) == dict.fromkeys(range(256), 0) | {0: 199, 255: 199}
 
 
 def test_the_limit_of_a_let_can_be_bound(s):
