@@ -15,7 +15,7 @@ static bool parse_boolean(const char *text, bool *ret)
     return *ret || option_is_boolean(text) || !strcmp(text, "0");
 }
 
-/* Returns what the value should be; NULL: it is valid. */
+/* Returns NULL, or for an invalid value a description of the valid ones. */
 static const char *parse_value(const option *o, cdc_options *to)
 {
     int64_t ttl_s;
@@ -122,7 +122,7 @@ static bool decode_map(bytes value, arena *a, cdc_options *to)
     return !in.bad && cdc_options_parse((options){KEYS, pairs}, to, NULL) == 0;
 }
 
-/* The zero byte sets it apart from any text. */
+/* Begins with a zero byte, so that it cannot be mistaken for an extension that holds text. */
 static bytes encode_id(const uuid *id, arena *a)
 {
     return arena_join(a, BYTES_LIT("\0"), uuid_bytes(id));

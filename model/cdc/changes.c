@@ -11,7 +11,7 @@
 
 enum { SKEW_MAX_US = 5000000 };
 
-/* The deletions of more than one row. */
+/* Partition and range deletions. */
 typedef struct wide_deletions {
     deletion partition;
     const range_tombstone *ranges; /* normalized */
@@ -46,7 +46,8 @@ static void begin_row(logger *x, cdc_operation operation, const row *r)
     log_begin_row(&x->w, operation);
 }
 
-/* Besides prefixes, Thrift bounds ranges by a row, or by a row and a zero byte for "after it". */
+/* Logs one end of a range deletion. A CQL bound is a clustering prefix. A Thrift bound can also be
+ * a whole clustering, followed by a zero byte if it lies after that row. */
 static void log_bound(logger *x, bytes bound, bool is_start)
 {
     const table *t = x->w.base;
@@ -204,8 +205,8 @@ static void each_row(logger *x, deltas change, void (*fn)(logger *, deltas))
 /* ---- changes ---- */
 
 /* The cdc$time of a change. A timestamp from a skewed clock is clamped, which keeps that client's
- * writes in order. Any other distant one is replaced. The result is later than the change before,
- * so that the changes of one write have the order of their timestamps. */
+ * writes in order. One beyond SKEW_MAX_US is replaced by now. The result is later than that of the
+ * previous change, so that the changes of one write are in the order of their timestamps. */
 static int64_t time_of(const logger *x, int64_t timestamp)
 {
     int64_t now_us = x->from->now_us, least = now_us - CDC_CLOSE_US, most = now_us + CDC_CLOSE_US;

@@ -16,6 +16,6 @@ typedef struct change_source {
     size_t max_bytes; /* of the arena; the result is incomplete beyond that */
 } change_source;
 
-/* A change has its timestamp as cdc$time if that is close to now_us, and else now_us. The result
+/* The cdc$time of a change is its timestamp, limited to within CDC_CLOSE_US of now_us. The result
  * has no rows if nothing is changed. ERR_INVALID: a key or a bound is malformed. ERR_TOO_LARGE. */
 int changes_to_log(const change_source *from, arena *a, mutation *ret, err_info *err);

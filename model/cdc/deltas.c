@@ -13,7 +13,8 @@ typedef struct splitter {
     deltas all;
 } splitter;
 
-/* The marker, a cell or the deletion of a collection. */
+/* The smallest part of a row with its own timestamp: the row marker, a cell, or the deletion of a
+ * collection. */
 typedef struct atom {
     int64_t timestamp;
     int32_t ttl_s;
@@ -29,7 +30,8 @@ static delta *add_delta(splitter *x, delta_kind kind, int64_t timestamp, const r
     return d;
 }
 
-/* A bulk load brings cells that were written long ago: for them, the time that is left. */
+/* The TTL to log: the original one for a new cell, and the remaining time for an old one, such as a
+ * bulk load sends. */
 static int32_t ttl_left(const splitter *x, int32_t ttl_s, uint32_t expiry_s)
 {
     int64_t left_s = (int64_t)expiry_s - x->now_s;
@@ -43,7 +45,7 @@ static uint32_t list_atoms(const splitter *x, const row *r, atom *out)
         const cell *c = &r->cells[i];
         if (c->column == COLUMN_RAW_CLUSTERING)
             continue;
-        if (!cell_spells(c, &r->cells[element])) /* a spelling stays with its element */
+        if (!cell_spells(c, &r->cells[element])) /* a key's spelling is logged with its element */
             element = i;
         c = &r->cells[element];
         out[n++] = (atom){c->timestamp,

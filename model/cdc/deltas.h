@@ -1,6 +1,7 @@
 /* deltas.h: a mutation, split into the parts that one row of the log can describe.
  *
- * A log row has one timestamp, one TTL and one operation. The deltas of one timestamp are a change.
+ * A log row has one timestamp, one TTL and one operation. All deltas with the same timestamp form
+ * one change.
  *
  * Owner: the arena; deltas share the mutation's values. Thread: pure functions.
  */

@@ -44,7 +44,8 @@ static row *last_row(const log_writer *w)
     return &w->out->rows[w->out->n_rows - 1];
 }
 
-/* A null is no cell, so the log has no tombstones. Longer rows are sorted when the change ends. */
+/* Skips a null value, so the log has no tombstones. Keeps up to SORTED_CELLS cells in order; a
+ * longer row is sorted when the change ends. */
 static void put_cell(log_writer *w, column_id id, bytes value)
 {
     row *r = last_row(w);

@@ -60,7 +60,8 @@ static void add_own_columns(table_draft *log)
     add_column(log, PREFIX "end_of_batch", type_native(TYPE_BOOLEAN), CDC_END_OF_BATCH);
 }
 
-/* A mask is a function of a whole collection, so it cannot be applied to a change of one. */
+/* Adds the log's columns for a regular or static column. A collection's mask needs the whole value
+ * and the log has only the changed elements, so the log masks such a column with null. */
 static void add_value_columns(table_draft *log, const column_draft *c, const char *name, arena *a)
 {
     column_id id = column_draft_id(c);
@@ -100,8 +101,8 @@ static int add_base_columns(table_draft *log, const table_draft *base, arena *a,
     return 0;
 }
 
-/* So that a column that is added again does not show the changes of the former one. A key column
- * that was renamed to a dropped name keeps its values. */
+/* Records the base's dropped columns in the log, so that a column that is added again does not show
+ * the changes of the former one. A key column renamed to a dropped name keeps its values. */
 static void add_dropped(table_draft *log, const table_draft *base, arena *a)
 {
     const type *blob = type_native(TYPE_BLOB);
@@ -187,7 +188,7 @@ int cdc_log_draft(const table_draft *base, arena *a, table_draft *ret, err_info 
     return 0;
 }
 
-/* It depends on the id of the base, and differs from those of its earlier logs. */
+/* Derives an id from that of the base table. It differs from those of the earlier logs. */
 static uuid new_log_id(const schema_edit *e, const table_history *h, const table_draft *base)
 {
     char id[UUID_TEXT];

@@ -8,7 +8,7 @@
 enum { ID_BYTES = 16, SLICE_SHIFT = 56, ID_VERSION = 1, GROUP_SHIFT = 4, NONCE_SHIFT = 26 };
 #define SIGN_BIT (UINT64_C(1) << 63)
 
-static uint8_t ids[CDC_STREAMS][ID_BYTES]; /* constant once they are found */
+static uint8_t ids[CDC_STREAMS][ID_BYTES]; /* computed once, at the first use */
 static pthread_once_t ids_found = PTHREAD_ONCE_INIT;
 
 static unsigned slice_of(uint64_t token)

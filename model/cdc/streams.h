@@ -12,8 +12,8 @@
 
 enum {
     CDC_STREAMS = 256,
-    CDC_GROUP_STREAMS = 16, /* readers query so many together */
-    CDC_CLOSE_US = 500000,  /* a timestamp so close to the clock becomes the cdc$time */
+    CDC_GROUP_STREAMS = 16, /* readers query this many streams together */
+    CDC_CLOSE_US = 500000,  /* a timestamp this close to the clock becomes the cdc$time */
     /* A write is acknowledged only if its log rows were stored within this time of their cdc$time.
      */
     CDC_LATE_US = 2000000,

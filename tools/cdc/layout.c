@@ -62,11 +62,11 @@ int layout_of(const native_rows *page, const map *base_columns, bool of_log, are
         layout_column *c = &l.columns[l.n++];
         const base_column *base = map_get(base_columns, bytes_str(page->columns[i].name));
         *c = column_at(page, &names, i, a);
-        /* Keys that CQL hides come last. */
+        /* system_schema.columns omits hidden key columns. They are sorted last. */
         c->base = base ? *base : (base_column){of_log && c->deleted < 0, .position = INT16_MAX};
         c->base.is_list &= of_log && c->type->kind == TYPE_MAP;
         if (c->deleted_elements >= 0 && page->columns[c->deleted_elements].type->kind != TYPE_SET)
-            c->deleted_elements = -1; /* that is cdc$deleted_ of a column named elements_X */
+            c->deleted_elements = -1; /* it is the deletion flag of a column elements_X */
         l.n_partition += c->base.in_partition_key;
         l.n_key += c->base.is_key;
     }

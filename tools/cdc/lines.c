@@ -70,7 +70,7 @@ static bool has_member(const row_printer *p, const layout_column *c, part which)
     }
 }
 
-/* The log has a list as a map from the elements' ids. */
+/* Prints a list, which the log stores as a map from element ids to values. */
 static void put_list(const row_printer *p, const type *map, bytes value)
 {
     elements it;
@@ -84,7 +84,7 @@ static void put_list(const row_printer *p, const type *map, bytes value)
     buf_u8(p->out, ']');
 }
 
-/* The names of a user type's fields, and else the keys. */
+/* Prints the removed elements: field names for a user type, and keys for a collection. */
 static void put_removed(const row_printer *p, const layout_column *c)
 {
     const type *t = c->type, *key = t->kind == TYPE_UDT ? type_native(TYPE_SMALLINT) : t->args[0];
@@ -102,7 +102,7 @@ static void put_removed(const row_printer *p, const layout_column *c)
     buf_u8(p->out, ']');
 }
 
-/* The members of the columns [from, to). Returns their number. */
+/* Prints the columns [from, to) as a JSON object. Returns the number of its members. */
 static unsigned put_object(const row_printer *p, unsigned from, unsigned to, part which)
 {
     unsigned n = 0;
@@ -123,7 +123,7 @@ static unsigned put_object(const row_printer *p, unsigned from, unsigned to, par
     return n;
 }
 
-/* Nothing, if the object would be empty. */
+/* Prints a labeled object, unless it would be empty. */
 static void put_part(const row_printer *p, const char *label, part which)
 {
     size_t before = p->out->n;
@@ -256,7 +256,7 @@ static void hold_row(lines *x, const row_printer *p, cdc_operation operation)
         begin_line(p, "delete_range", key);
         put_bound(p, "start", operation == CDC_START_INCLUSIVE);
         vec_push(&x->held, ((held_line){take(p)}));
-    } else if (x->held.n) { /* the row before has the start */
+    } else if (x->held.n) { /* the previous row has the start of the range */
         held_line *h = &x->held.p[x->held.n - 1];
         put_bound(p, "end", operation == CDC_END_INCLUSIVE);
         h->text = arena_join(p->arena, h->text, take(p));

@@ -17,7 +17,7 @@
 enum {
     BUSY_PAUSE_MS = 250,
     IDLE_PAUSE_MS = 1000,
-    /* Windows grow and shrink, so that a checkpoint follows about so many rows. */
+    /* The length of a window adapts, so that a checkpoint is saved after about this many rows. */
     WINDOW_ROWS = 100000,
     WINDOW_MIN_MS = 2000,
     WINDOW_MAX_MS = 3600000,
@@ -126,7 +126,7 @@ static int report_lost(follower *f, const char *what, err_info *e)
     return ERR_INVALID;
 }
 
-/* The rows after the position were written with the TTL of that time, or the present one. */
+/* Whether unread rows may have expired, by the log's TTL at the position or by its present one. */
 static bool has_expired(const follower *f)
 {
     int64_t now_ms = f->status.now_ms + mono_ms() - f->status_mono_ms;
@@ -154,7 +154,7 @@ static int take_oldest(void *arg, const native_rows *page, err_info *e)
     return 0;
 }
 
-/* The bound spares the nodes a scan of the rows that have expired. */
+/* Moves the position to the log's oldest row. The query's lower bound skips expired rows. */
 static int find_oldest(follower *f, err_info *e)
 {
     int64_t since_ms = f->at.ttl_s ? f->status.now_ms - 1000 * (int64_t)f->at.ttl_s : 0;
@@ -168,7 +168,8 @@ static int find_oldest(follower *f, err_info *e)
                        e);
 }
 
-/* After the delay, the table has every acknowledged write that the log has before the position. */
+/* Waits for the delay first, so that the table has every acknowledged write that was logged before
+ * the position. */
 static int print_snapshot(follower *f, err_info *e)
 {
     source_pause_ms(&f->source, f->o.delay_ms);
@@ -221,7 +222,7 @@ static int64_t next_window_ms(int64_t window_ms, uint64_t rows)
 static int follow(follower *f, err_info *e)
 {
     int64_t window_ms = WINDOW_MIN_MS;
-    /* A change that was made before the start may have a time that is a little later. */
+    /* A change made before this run can have a cdc$time up to CDC_CLOSE_US ahead of the clock. */
     int64_t last_ms = f->o.once ? f->status.now_ms + CDC_CLOSE_US / 1000 + 1 : INT64_MAX;
     int r;
     while ((r = update_status(f, e)) == 0 && (r = check_continuity(f, e)) == 0) {

@@ -49,7 +49,7 @@ static const struct option long_options[] = {
     {"cert", 1, 0, 'c'},       {"key", 1, 0, 'k'},
     {"help", 0, 0, 'h'},       {0}};
 
-/* What is needed only until the options are complete. */
+/* State that is needed only while the command line is parsed. */
 typedef struct given {
     follow_options *o;
     arena *arena;
@@ -77,7 +77,7 @@ static double number(const char *option, double least, double most)
     return n;
 }
 
-/* from NULL: --snapshot. */
+/* Handles --from, or --snapshot if `from` is NULL. */
 static void set_start(given *g, const char *from)
 {
     bytes ms = BYTES_NULL;

@@ -83,7 +83,8 @@ static int write_failed(int code, err_info *e)
     return err_set_errno(e, code, "cannot write to the standard output");
 }
 
-/* A pipe takes up to PIPE_BUF bytes whole or not at all, so a crash tears no shorter line. */
+/* How many bytes to write next. A pipe accepts up to PIPE_BUF bytes atomically, so a crash cannot
+ * truncate a line that is shorter than that. */
 static size_t next_piece(const output *o, bytes rest)
 {
     const uint8_t *end = o->is_pipe && rest.n > PIPE_BUF ? memrchr(rest.p, '\n', PIPE_BUF) : NULL;
@@ -131,7 +132,8 @@ static int save_if_safe(output *o, marked_checkpoint *m, err_info *e)
     return checkpoint_save(o->path, &m->at, e);
 }
 
-/* The oldest is kept for a reader that never quite catches up. */
+/* Saves the newest checkpoint if its lines are safe, and else the oldest unsaved one. So the
+ * checkpoint advances even if a pipe's reader always lags behind. */
 static int save_any(output *o, err_info *e)
 {
     int r = save_if_safe(o, &o->newest, e);

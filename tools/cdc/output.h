@@ -40,7 +40,8 @@ typedef struct output {
 void output_init(output *o, const char *path, const volatile sig_atomic_t *interrupted);
 void output_done(output *o);
 int output_flush(output *o, err_info *e);
-/* The lines so far are all those before the checkpoint. It is saved now or by a later call. */
+/* Declares that all lines before this checkpoint have been appended. This call or a later one saves
+ * the checkpoint. */
 int output_mark(output *o, const checkpoint *at, err_info *e);
 /* Waits a few seconds for the pipe's reader, to save the last checkpoint. */
 int output_finish(output *o, err_info *e);

@@ -39,7 +39,7 @@ typedef struct log_status {
 /* ERR_NOT_FOUND: the table does not exist or has no CDC. */
 int source_status(source *s, log_status *ret, err_info *e);
 
-/* What the columns of a log do not say about those of its table. */
+/* The properties of a base table's column that the log's own columns do not show. */
 typedef struct base_column {
     bool is_key, in_partition_key, is_list, is_static;
     int position;
