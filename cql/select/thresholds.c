@@ -13,14 +13,14 @@ static uint32_t least(uint32_t a, uint32_t b)
     return a < b ? a : b;
 }
 
-/* The rows in a page of an aggregate; UINT32_MAX: the statement has no pages of its own. */
+/* The rows in each internal page of an aggregate or a GROUP BY; UINT32_MAX: it is not paged. */
 static uint32_t aggregate_page_rows(const selection *s)
 {
     bool paged = (s->p->aggregate || s->p->grouped) && s->x->query->page_size > 0;
     return paged ? (uint32_t)s->x->query->page_size : UINT32_MAX;
 }
 
-/* How many more rows the current page takes at least, if they exist. */
+/* The number of rows that the current page is sure to need, if that many exist. */
 static uint32_t rows_needed(const selection *s)
 {
     const cursor *at = &s->at;
@@ -32,7 +32,7 @@ static uint32_t rows_needed(const selection *s)
     return least(n, at->partition_limit);
 }
 
-/* Does the read go on in partitions that have reached PER PARTITION LIMIT? */
+/* Whether the read fetches more rows of each partition than PER PARTITION LIMIT returns. */
 static bool ignores_partition_limit(const selection *s)
 {
     return s->cmd.partition_limit > s->at.partition_limit;
@@ -55,8 +55,10 @@ uint32_t thresholds_read_limit(const selection *s, uint32_t wanted)
 bool thresholds_narrow(selection *s, int code, const read_result *res)
 {
     uint64_t warn = s->x->q->limits.tombstones_warn, most = s->tombstones.most;
-    /* Once the warning is certain, only its count could be too high. An aggregate can afford the
-     * exact count; a filter would have to read row by row. */
+    /* If an earlier read has passed the warning threshold, the client gets the warning anyway, and
+     * tombstones that were read ahead only inflate the count in it. An aggregate without filters
+     * still repeats the read, to report the exact count. For other statements that would mean
+     * reading one row at a time. */
     bool exact = most <= warn || (s->p->aggregate && !s->n_filters);
     bool passed = code == 0 ? exact && s->cmd.tombstones_before + res->tombstones >
                                            (most > warn ? most : warn)
