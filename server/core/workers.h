@@ -35,17 +35,18 @@ typedef struct connection {
     bool logging_in;
     /* For connections that carry requests (client_io.h). */
     bool requires_login;
-    bool watched; /* a coroutine follows its unsent answers */
+    bool watched; /* a coroutine monitors its unsent responses */
     size_t unsent_charged;
     memory_account *account;
 } connection;
 
 enum { RECENT_STATEMENTS = 16, RECENT_USES = 64 };
+/* A slot in a worker's cache of prepared statements (native/request.c). */
 typedef struct recent_statement {
     statement *statement; /* or NULL */
-    unsigned users;       /* requests that hold it without their own reference */
-    unsigned before;      /* how many statements had this slot before */
-    unsigned uses;        /* since the last lookup in the shared cache, which keeps it there */
+    unsigned users;       /* running requests that borrow the slot's reference */
+    unsigned before;      /* counts replacements, so that a request can detect one */
+    unsigned uses;        /* hits; at RECENT_USES, it is refreshed in the shared cache */
 } recent_statement;
 
 typedef struct worker {
@@ -66,7 +67,7 @@ typedef struct worker {
     worker_stats stats;
 } __attribute__((aligned(64))) worker;
 
-/* A front end calls these around the life of a connection, so that a stop can end it. */
+/* A front end registers each connection while it is open, so that a stop can close it. */
 void worker_add(worker *w, connection *c, stream *s, client_port port);
 void worker_remove(worker *w, connection *c);
 
