@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "base/alloc.h"
+#include "base/arena.h"
 
 const uint8_t bytes_unset_mark[1] = {0};
 
@@ -12,6 +13,20 @@ void buf_done(buf *b)
 {
     free(b->p);
     *b = (buf){0};
+}
+
+bytes buf_finish(buf *b, arena *a)
+{
+    bytes content = arena_copy(a, buf_view(b));
+    buf_done(b);
+    return content;
+}
+
+char *buf_finish_str(buf *b, arena *a)
+{
+    char *content = arena_str(a, buf_view(b));
+    buf_done(b);
+    return content;
 }
 
 void buf_grow(buf *b, size_t more)

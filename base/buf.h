@@ -13,7 +13,12 @@ typedef struct buf {
     size_t n, cap;
 } buf;
 
+struct arena;
+
 void buf_done(buf *b);
+/* buf_done, which returns a copy of the content in the arena: never null, or NUL-terminated. */
+bytes buf_finish(buf *b, struct arena *a);
+char *buf_finish_str(buf *b, struct arena *a);
 void buf_grow(buf *b, size_t more);
 
 static inline uint8_t *buf_reserve(buf *b, size_t more)

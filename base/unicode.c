@@ -168,9 +168,7 @@ bytes unicode_of_file(bytes text, arena *a, bool *ret_guessed)
     else
         buf_bytes(&out, text);
     put_plain_blanks(&out);
-    bytes copy = arena_copy(a, buf_view(&out));
-    buf_done(&out);
-    return copy;
+    return buf_finish(&out, a);
 }
 
 void unicode_fit_string(char *out, size_t size, const char *text)

@@ -115,9 +115,7 @@ static const char *take_text(cursor *c, arena *a, bool key)
         }
     }
     out.n = used;
-    const char *text = arena_str(a, buf_view(&out));
-    buf_done(&out);
-    return text;
+    return buf_finish_str(&out, a);
 }
 
 static property take_property(cursor *c, arena *a)

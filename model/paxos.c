@@ -66,9 +66,7 @@ bytes proposal_content_encode(const proposal_content *content, arena *a)
     buf_bytes(&out, uuid_bytes(&content->home_table));
     buf_vbytes(&out, content->home_key);
     buf_bytes(&out, uuid_bytes(&content->home_ballot));
-    bytes kept = arena_copy(a, buf_view(&out));
-    buf_done(&out);
-    return kept;
+    return buf_finish(&out, a);
 }
 
 proposal_content proposal_content_of(const proposal *p)

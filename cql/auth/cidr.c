@@ -106,9 +106,7 @@ const char *cidr_groups_text(const cidr_groups *all, arena *a)
     buf b = {0};
     for (unsigned i = 0; i < all->n; i++)
         buf_printf(&b, "%s%s", i ? ", " : "", all->at[i].name);
-    const char *text = arena_printf(a, "[%s]", arena_str(a, buf_view(&b)));
-    buf_done(&b);
-    return text;
+    return arena_printf(a, "[%s]", buf_finish_str(&b, a));
 }
 
 /* ---- stored groups ---- */

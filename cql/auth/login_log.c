@@ -13,9 +13,7 @@ const char *login_name_text(bytes name, arena *a)
     buf text = {0};
     unicode_put_printable(&text, bytes_of(name.p, n), "");
     buf_str(&text, n < name.n ? "..." : "");
-    const char *copy = text.n ? arena_str(a, buf_view(&text)) : "";
-    buf_done(&text);
-    return copy;
+    return buf_finish_str(&text, a);
 }
 
 static bool takes_line(login_log *l, unsigned bucket, int64_t now_us)

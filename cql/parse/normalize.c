@@ -95,7 +95,5 @@ const char *cql_normalize(bytes text, arena *a)
         n.out.n = n.out.n < NORMALIZED_MAX ? n.out.n : NORMALIZED_MAX;
         buf_str(&n.out, " ...");
     }
-    const char *normal = n.out.n ? arena_str(a, buf_view(&n.out)) : "";
-    buf_done(&n.out);
-    return normal;
+    return buf_finish_str(&n.out, a);
 }

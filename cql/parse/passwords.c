@@ -152,9 +152,7 @@ static void copy_gap(scanner *s, const char *for_comments)
 
 static const char *scanner_finish(scanner *s, arena *a)
 {
-    const char *text = s->out.n ? arena_str(a, buf_view(&s->out)) : "";
-    buf_done(&s->out);
-    return text;
+    return buf_finish_str(&s->out, a);
 }
 
 static bool is_literal(int kind)

@@ -225,9 +225,7 @@ static void print_type(printer *p, const ast_type *t)
 
 static const char *print_end(printer *p)
 {
-    const char *text = arena_str(p->a, buf_view(&p->b));
-    buf_done(&p->b);
-    return text;
+    return buf_finish_str(&p->b, p->a);
 }
 
 const char *ast_term_text(const ast_term *t, arena *a)

@@ -122,8 +122,7 @@ static int refuse_targets(const ddl_step *s, const ast_create_index *ast, const 
         buf_str(&names, i ? ", " : "");
         buf_bytes(&names, ast->targets.at[i].column.name);
     }
-    const char *list = arena_str(s->rq->arena, buf_view(&names));
-    buf_done(&names);
+    const char *list = buf_finish_str(&names, s->rq->arena);
     return err_set(s->rq->err, ERR_INVALID,
                    "A %s index cannot be created over multiple columns: %s",
                    index_options_are_sai(w->options) ? "storage-attached" : "SASI", list);

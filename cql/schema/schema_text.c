@@ -223,13 +223,6 @@ static void put_order(buf *b, arena *a, const table *t)
     buf_str(b, ")\n    AND ");
 }
 
-static char *schema_text_end(buf *b, arena *a)
-{
-    char *s = arena_str(a, buf_view(b));
-    buf_done(b);
-    return s;
-}
-
 /* What cannot be made stands in a comment, as in Cassandra. */
 static char *virtual_comment(const char *what, const char *name, const char *text, arena *a)
 {
@@ -272,7 +265,7 @@ const char *relations_text(const ast_relations *all, arena *a)
     buf b = {0};
     for (uint32_t i = 0; i < all->n; i++)
         buf_printf(&b, "%s%s", i ? " AND " : "", ast_relation_text(&all->at[i], a));
-    return schema_text_end(&b, a);
+    return buf_finish_str(&b, a);
 }
 
 /* NULL: it is not just a WHERE clause, as we print one. */
@@ -310,7 +303,7 @@ const char *view_where_text(const table *t, arena *a)
         if (c)
             put_condition(&b, a, c, on);
     }
-    return schema_text_end(&b, a);
+    return buf_finish_str(&b, a);
 }
 
 /* What is not just a term is taken for one string. */
@@ -347,7 +340,7 @@ char *view_definition(const table *t, unsigned how, arena *a)
     if (t->n_clustering)
         put_order(&b, a, t);
     put_options(&b, a, t);
-    return schema_text_end(&b, a);
+    return buf_finish_str(&b, a);
 }
 
 char *table_definition(const table *t, unsigned how, arena *a)
@@ -360,7 +353,7 @@ char *table_definition(const table *t, unsigned how, arena *a)
     text_columns(&b, a, t, how & DEFINITION_DROPPED);
     if (virtual) {
         buf_str(&b, ");");
-        return virtual_comment("Table", table_text(t, a), schema_text_end(&b, a), a);
+        return virtual_comment("Table", table_text(t, a), buf_finish_str(&b, a), a);
     }
     buf_str(&b, ") WITH ");
     if (how & DEFINITION_ID)
@@ -372,7 +365,7 @@ char *table_definition(const table *t, unsigned how, arena *a)
     put_options(&b, a, t);
     if (how & DEFINITION_DROPPED)
         put_drops(&b, a, t);
-    return schema_text_end(&b, a);
+    return buf_finish_str(&b, a);
 }
 
 /* Options but what the statement says otherwise. */
@@ -422,7 +415,7 @@ char *index_definition(const table *t, const index_def *ix, unsigned how, arena 
         put_index_options(&b, a, ix->options);
     }
     buf_str(&b, ";");
-    return schema_text_end(&b, a);
+    return buf_finish_str(&b, a);
 }
 
 char *type_definition(const type *t, unsigned how, arena *a)
@@ -435,7 +428,7 @@ char *type_definition(const type *t, unsigned how, arena *a)
         buf_printf(&b, "%s\n    %s %s", i ? "," : "", schema_text_ident(a, t->fields[i]),
                    type_cql_name(a, t->args[i]));
     buf_str(&b, "\n);");
-    return schema_text_end(&b, a);
+    return buf_finish_str(&b, a);
 }
 
 /* Tuples are frozen without saying so. */
@@ -475,7 +468,7 @@ char *function_definition(const char *keyspace, const function_def *f, arena *a)
     buf_printf(&b, "\n    %s ON NULL INPUT\n    RETURNS %s\n    LANGUAGE %s\n    AS %s;",
                f->called_on_null ? "CALLED" : "RETURNS NULL", argument_type(a, f->returns),
                schema_text_ident(a, f->language), body_text(f->body, a));
-    return schema_text_end(&b, a);
+    return buf_finish_str(&b, a);
 }
 
 char *aggregate_definition(const char *keyspace, const aggregate_def *g, arena *a)
@@ -490,7 +483,7 @@ char *aggregate_definition(const char *keyspace, const aggregate_def *g, arena *
     if (g->initial)
         buf_printf(&b, "\n    INITCOND %s", initial_text(g->initial, a));
     buf_str(&b, ";");
-    return schema_text_end(&b, a);
+    return buf_finish_str(&b, a);
 }
 
 unsigned types_in_order(const keyspace *ks, arena *a, const type ***ret)
@@ -523,7 +516,7 @@ char *keyspace_definition(const keyspace *ks, arena *a)
     buf_printf(&b, "CREATE KEYSPACE %s WITH replication = ", schema_text_ident(a, ks->name));
     put_replication(&b, a, ks->replication);
     buf_printf(&b, "  AND durable_writes = %s;", ks->durable_writes ? "true" : "false");
-    return schema_text_end(&b, a);
+    return buf_finish_str(&b, a);
 }
 
 /* ---- of a snapshot ---- */
@@ -560,5 +553,5 @@ char *cql_schema_of_snapshot(const table *t, arena *a)
     buf_printf(&b, "%s\n", table_definition(t, how, a));
     for (unsigned i = 0; i < t->n_indexes; i++)
         buf_printf(&b, "%s\n", index_definition(t, &t->indexes[i], DEFINITION_IF_NOT_EXISTS, a));
-    return schema_text_end(&b, a);
+    return buf_finish_str(&b, a);
 }

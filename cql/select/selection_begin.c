@@ -39,8 +39,7 @@ static int selection_token_bound(selection *s, const term *t, bool after, bool u
         return 0;
     buf b = {0};
     key_encode_token_bound(s->cmd.partitioner, token, after, &b);
-    *ret = arena_copy(x->rq.arena, buf_view(&b));
-    buf_done(&b);
+    *ret = buf_finish(&b, x->rq.arena);
     return 0;
 }
 

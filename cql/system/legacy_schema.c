@@ -5,13 +5,6 @@
 
 /* ---- JSON texts as Cassandra 2 wrote them ---- */
 
-static const char *finish_text(arena *a, buf *b)
-{
-    const char *text = arena_str(a, buf_view(b));
-    buf_done(b);
-    return text;
-}
-
 static const char *json_options(arena *a, options o, const char *without)
 {
     buf b = {0};
@@ -20,7 +13,7 @@ static const char *json_options(arena *a, options o, const char *without)
         if (strcmp(o.p[i].name, without) != 0)
             buf_printf(&b, "%s\"%s\":\"%s\"", b.n > 1 ? "," : "", o.p[i].name, o.p[i].value);
     buf_str(&b, "}");
-    return finish_text(a, &b);
+    return buf_finish_str(&b, a);
 }
 
 static const char *json_names(arena *a, const column *cols, unsigned n)
@@ -30,7 +23,7 @@ static const char *json_names(arena *a, const column *cols, unsigned n)
     for (unsigned i = 0; i < n; i++)
         buf_printf(&b, "%s\"%s\"", i ? "," : "", cols[i].name);
     buf_str(&b, "]");
-    return finish_text(a, &b);
+    return buf_finish_str(&b, a);
 }
 
 /* ---- system.schema_keyspaces ---- */
@@ -102,7 +95,7 @@ static const char *comparator(virtual_rows *v, const table *t)
         put_collections(v, t, &b);
     }
     buf_str(&b, ")");
-    return finish_text(v->a, &b);
+    return buf_finish_str(&b, v->a);
 }
 
 static const column *compact_value(const table *t)

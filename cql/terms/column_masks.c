@@ -84,9 +84,7 @@ const char *mask_text(const mask *m, arena *a)
     for (unsigned i = 1; i < m->as.n_args; i++)
         buf_printf(&b, "%s%s", i > 1 ? ", " : "", type_to_text(a, m->as.args[i], m->args[i], true));
     buf_str(&b, ")");
-    const char *text = arena_str(a, buf_view(&b));
-    buf_done(&b);
-    return text;
+    return buf_finish_str(&b, a);
 }
 
 bool masks_use_function(const table *t, const signature *f, arena *a)

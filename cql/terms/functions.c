@@ -266,8 +266,7 @@ static int run_print(const function *f, exec *x, const bytes *args, bytes *ret)
     }
     buf text = {0};
     timestamp_print_iso(&text, (int64_t)get_be64(args[0].p), 'T');
-    *ret = arena_copy(x->rq.arena, buf_view(&text));
-    buf_done(&text);
+    *ret = buf_finish(&text, x->rq.arena);
     return 0;
 }
 

@@ -110,8 +110,7 @@ static int co_fn take_string(json *j, bytes *ret)
         else
             buf_u8(&b, ch);
     }
-    *ret = b.n ? arena_copy(j->a, buf_view(&b)) : BYTES_EMPTY;
-    buf_done(&b);
+    *ret = buf_finish(&b, j->a);
     return good ? 0 : json_malformed(j);
 }
 

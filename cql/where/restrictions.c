@@ -165,8 +165,7 @@ static int tuple_relation(where *w, const ast_relation *rel, restriction *r)
         fields[i] = cols[i]->name;
         buf_printf(&names, "%s%s%s", i ? "," : "(", cols[i]->name, i + 1 < n ? "" : ")");
     }
-    const char *name = arena_str(c->rq.arena, buf_view(&names));
-    buf_done(&names);
+    const char *name = buf_finish_str(&names, c->rq.arena);
     int rc = set_values(c, rel, tuple, name, r);
     if (rc == 0 && n == 1)
         open_tuples(c, r);

@@ -104,9 +104,7 @@ static bytes encode_map(options map, arena *a)
         put_count(&out, strlen(text));
         buf_str(&out, text);
     }
-    bytes kept = arena_copy(a, buf_view(&out));
-    buf_done(&out);
-    return kept;
+    return buf_finish(&out, a);
 }
 
 static bool decode_map(bytes value, arena *a, cdc_options *to)

@@ -25,9 +25,7 @@ static bytes encode_clustering(const bytes values[2], arena *a)
     const type *types[2];
     buf out = {0};
     clustering_encode(log_clustering(types, &(clustering_type){0}), values, 2, &out);
-    bytes kept = arena_copy(a, buf_view(&out));
-    buf_done(&out);
-    return kept;
+    return buf_finish(&out, a);
 }
 
 /* ---- rows and cells ---- */

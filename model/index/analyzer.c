@@ -31,13 +31,6 @@ static bytes take_text(uint8_t *p, size_t n, arena *a)
     return text;
 }
 
-static bytes take_buffer(buf *b, arena *a)
-{
-    bytes text = b->n ? arena_copy(a, buf_view(b)) : BYTES_EMPTY;
-    buf_done(b);
-    return text;
-}
-
 static bytes compose(bytes text, arena *a)
 {
     size_t n = 0;
@@ -94,7 +87,7 @@ static bytes to_ascii(bytes text, arena *a)
         out.n = before;
         unicode_put(&out, c);
     }
-    return take_buffer(&out, a);
+    return buf_finish(&out, a);
 }
 
 /* Upper case comes first because some letters, such as sigma, have two lower-case forms. */
@@ -106,7 +99,7 @@ static bytes fold_lower(bytes text, arena *a)
         i += (size_t)u8_mbtouc(&c, text.p + i, text.n - i);
         unicode_put(&out, uc_tolower(uc_toupper(c)));
     }
-    return take_buffer(&out, a);
+    return buf_finish(&out, a);
 }
 
 static bytes fold_upper(bytes text, arena *a)

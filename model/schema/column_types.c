@@ -16,9 +16,7 @@ bytes column_types_of(const table *t, arena *a)
     buf list = {0};
     for (unsigned i = 0; i < t->n_columns; i++)
         column_types_add(&list, &t->columns[i], a);
-    bytes copy = arena_copy(a, buf_view(&list));
-    buf_done(&list);
-    return copy;
+    return buf_finish(&list, a);
 }
 
 static bool is_same(const type *from, const type *to)

@@ -41,9 +41,7 @@ const char *constraints_text(const column *c, const char *name, arena *a)
     buf b = {0};
     for (const constraint *k = c->constraints; k; k = k->next)
         buf_printf(&b, "%s%s", b.n ? " AND " : "", constraint_text(k, c->type, name, a));
-    const char *text = arena_str(a, buf_view(&b));
-    buf_done(&b);
-    return text;
+    return buf_finish_str(&b, a);
 }
 
 const char *constraints_encode(const constraint *all, unsigned n, arena *a)
@@ -58,9 +56,7 @@ const char *constraints_encode(const constraint *all, unsigned n, arena *a)
         }
         buf_u8(&b, ';');
     }
-    const char *stored = arena_str(a, buf_view(&b));
-    buf_done(&b);
-    return stored;
+    return buf_finish_str(&b, a);
 }
 
 const constraint *constraints_decode(const char *stored, arena *a)

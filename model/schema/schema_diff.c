@@ -14,9 +14,7 @@ static bytes encoded(diff *d, const mutations *ms)
     buf b = {0};
     for (unsigned i = 0; i < ms->n; i++)
         mutation_encode(&ms->p[i], &b);
-    bytes copy = arena_copy(d->arena, buf_view(&b));
-    buf_done(&b);
-    return copy;
+    return buf_finish(&b, d->arena);
 }
 
 static bytes table_rows(diff *d, const table *t)

@@ -30,9 +30,7 @@ char *signature_text(const signature *s, arena *a)
     for (unsigned i = 0; i < s->n_args; i++)
         buf_printf(&b, "%s%s", i ? ", " : "", function_type_name(a, s->args[i]));
     buf_str(&b, ")");
-    char *text = arena_str(a, buf_view(&b));
-    buf_done(&b);
-    return text;
+    return buf_finish_str(&b, a);
 }
 
 const function_def *keyspace_function(const keyspace *ks, const signature *s)

@@ -296,9 +296,7 @@ static bytes rows_of(merging *m, table_draft d)
     schema_put_table(m->edit.schema, &d, NULL, 0, 0, m->arena, &ms);
     for (unsigned i = 0; i < ms.n; i++)
         mutation_encode(&ms.p[i], &b);
-    bytes copy = arena_copy(m->arena, buf_view(&b));
-    buf_done(&b);
-    return copy;
+    return buf_finish(&b, m->arena);
 }
 
 static void delete_name(merging *m, const char *keyspace, const char *name)

@@ -31,9 +31,7 @@ static bool first_named(const schema *s, const mutation *m, arena *a, schema_par
     clustering_encode_bound(&t->clustering, values, 1, CK_AFTER, &end);
     ret->in = schema_keyspace(s, arena_str(a, m->key));
     ret->name = arena_str(a, values[0]);
-    ret->rows = (clustering_slice){arena_copy(a, buf_view(&start)), arena_copy(a, buf_view(&end))};
-    buf_done(&start);
-    buf_done(&end);
+    ret->rows = (clustering_slice){buf_finish(&start, a), buf_finish(&end, a)};
     return ret->in && !keyspace_is_system(ret->in->name);
 }
 

@@ -62,8 +62,7 @@ int type_composite_from_text(arena *a, const type *t, bytes text, bytes *ret, er
         else
             r = put_component(&b, a, t->args[i], part, e);
     }
-    *ret = b.n ? arena_copy(a, buf_view(&b)) : BYTES_EMPTY;
-    buf_done(&b);
+    *ret = buf_finish(&b, a);
     return r;
 }
 

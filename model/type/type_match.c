@@ -112,9 +112,7 @@ static const char *name_against(arena *a, const type *t, const type *other)
 {
     buf out = {0};
     put_against(&out, t, other, a);
-    const char *name = arena_str(a, buf_view(&out));
-    buf_done(&out);
-    return name;
+    return buf_finish_str(&out, a);
 }
 
 type_contrast type_contrast_of(const type *from, const type *to, arena *a)

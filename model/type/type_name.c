@@ -3,13 +3,6 @@
 #include "model/type/type.h"
 #include "model/type/type_internal.h"
 
-static const char *keep(arena *a, buf *b)
-{
-    char *s = arena_str(a, buf_view(b));
-    buf_done(b);
-    return s;
-}
-
 /* Words that mean another type without quotes. */
 static const char TYPE_WORDS[] =
     " ascii bigint blob boolean counter date decimal double duration empty float inet int list map"
@@ -124,19 +117,19 @@ const char *type_cql_name(arena *a, const type *t)
         return type_infos[t->kind].cql;
     buf b = {0};
     put_cql(&b, t, true);
-    return keep(a, &b);
+    return buf_finish_str(&b, a);
 }
 
 const char *type_signature_name(arena *a, const type *t)
 {
     buf b = {0};
     put_cql(&b, t, false);
-    return keep(a, &b);
+    return buf_finish_str(&b, a);
 }
 
 const char *type_class_name(arena *a, const type *t)
 {
     buf b = {0};
     put_class(&b, t, false);
-    return keep(a, &b);
+    return buf_finish_str(&b, a);
 }

@@ -318,7 +318,5 @@ char *type_to_text(arena *a, const type *t, bytes value, bool quoted)
 {
     buf b = {0};
     type_print(&b, t, value, quoted);
-    char *s = arena_str(a, buf_view(&b));
-    buf_done(&b);
-    return s;
+    return buf_finish_str(&b, a);
 }

@@ -318,8 +318,7 @@ static int duration_from(arena *a, bytes text, bytes *ret, err_info *e)
         return strchr(wrong, '%') ? complain(e, wrong, text) : err_set(e, ERR_INVALID, "%s", wrong);
     buf b = {0};
     duration_write(&b, d);
-    *ret = arena_copy(a, buf_view(&b));
-    buf_done(&b);
+    *ret = buf_finish(&b, a);
     return 0;
 }
 

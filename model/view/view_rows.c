@@ -45,8 +45,7 @@ static bool find_place(const source_row *x, bytes other, view_place *ret)
     ret->key = partition_key_join(x->a, values, v->n_partition);
     ret->values = values + v->n_partition;
     clustering_encode(&v->clustering, ret->values, v->n_clustering, &clustering);
-    ret->clustering = arena_copy(x->a, buf_view(&clustering));
-    buf_done(&clustering);
+    ret->clustering = buf_finish(&clustering, x->a);
     return ret->key.n <= PARTITION_KEY_MAX;
 }
 
@@ -330,8 +329,6 @@ bool view_find_source(const view_source *in_view, const row *r, arena *a, row_ke
         values[i] = have[c->position + (c->kind == COLUMN_CLUSTERING ? v->n_partition : 0)];
     }
     clustering_encode(&t->clustering, values + t->n_partition, t->n_clustering, &clustering);
-    *ret = (row_key){partition_key_join(a, values, t->n_partition),
-                     arena_copy(a, buf_view(&clustering))};
-    buf_done(&clustering);
+    *ret = (row_key){partition_key_join(a, values, t->n_partition), buf_finish(&clustering, a)};
     return true;
 }

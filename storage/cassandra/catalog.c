@@ -91,9 +91,7 @@ const char *cql_map(arena *a, options o)
     for (unsigned i = 0; i < o.n; i++)
         buf_printf(&b, "%s%s: %s", i ? ", " : "", cql_quoted(a, o.p[i].name, '\''),
                    cql_quoted(a, o.p[i].value, '\''));
-    const char *text = arena_printf(a, "{%s}", arena_str(a, buf_view(&b)));
-    buf_done(&b);
-    return text;
+    return arena_printf(a, "{%s}", buf_finish_str(&b, a));
 }
 
 /* ---- options ---- */

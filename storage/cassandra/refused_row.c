@@ -33,8 +33,7 @@ const char *refused_row_key(const refused_row *r, arena *a)
     put_conditions(&out, t->clustering_columns, r->clustering, r->n_clustering);
     buf printable = {0};
     unicode_put_printable(&printable, buf_view(&out), "");
-    const char *text = arena_str(a, buf_view(&printable));
-    buf_done(&printable);
+    const char *text = buf_finish_str(&printable, a);
     buf_done(&out);
     return text;
 }

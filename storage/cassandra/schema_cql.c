@@ -55,9 +55,7 @@ static char *take(scanner *s)
     buf b = {0};
     for (s->at++; *s->at && (*s->at != first || *++s->at == first); s->at++)
         buf_u8(&b, (uint8_t)*s->at);
-    char *text = arena_str(s->arena, buf_view(&b));
-    buf_done(&b);
-    return text;
+    return buf_finish_str(&b, s->arena);
 }
 
 /* The text up to one of these signs or words outside of brackets and quotes. */

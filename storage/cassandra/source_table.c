@@ -69,8 +69,7 @@ const source_table *source_table_of(catalog *c, const catalog_entry *e)
     for (unsigned i = 0; i < e->n_columns; i++)
         if (e->columns[i].kind >= COLUMN_STATIC)
             add_column(&x, s, &e->columns[i], &list);
-    s->columns = arena_copy(c->arena, buf_view(&list));
-    buf_done(&list);
+    s->columns = buf_finish(&list, c->arena);
     return s;
 }
 

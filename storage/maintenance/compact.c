@@ -138,8 +138,7 @@ int storage_compact_partitions(storage *s, request *rq, const uuid *table, stora
     for (unsigned i = 0; i < keys.n; i++) {
         buf prefix = {0};
         key_encode_partition(s->o.partitioner, keys.keys[i], &prefix);
-        prefixes.keys[i] = arena_copy(rq->arena, buf_view(&prefix));
-        buf_done(&prefix);
+        prefixes.keys[i] = buf_finish(&prefix, rq->arena);
     }
     file_choice choice = {
         may_have_partition,

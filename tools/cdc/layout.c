@@ -16,9 +16,7 @@ static bytes label_of(const char *name, arena *a)
     buf out = {0};
     json_write_string(&out, bytes_str(name));
     buf_str(&out, ": ");
-    bytes kept = arena_copy(a, buf_view(&out));
-    buf_done(&out);
-    return kept;
+    return buf_finish(&out, a);
 }
 
 static int by_place(const void *first, const void *second)

@@ -99,9 +99,7 @@ static const char *select_streams(const follow_options *o, arena *a)
         type_print(&b, type_native(TYPE_BLOB), cdc_stream_id(i), false);
         buf_u8(&b, i + 1 < CDC_STREAMS ? ',' : ')');
     }
-    const char *text = arena_str(a, buf_view(&b));
-    buf_done(&b);
-    return text;
+    return buf_finish_str(&b, a);
 }
 
 /* ---- lost changes ---- */

@@ -19,9 +19,7 @@ static bytes make_key(arena *a, bytes keyspace, bytes family, assumed what, byte
     buf_u8(&key, 0xff);
     buf_u8(&key, (uint8_t)what);
     buf_bytes(&key, column);
-    bytes copy = arena_copy(a, buf_view(&key));
-    buf_done(&key);
-    return copy;
+    return buf_finish(&key, a);
 }
 
 const type *assume_type(cli *c, const thrift_cf_def *of, assumed what, bytes column,

@@ -105,8 +105,7 @@ int composite_from_text(arena *a, const type *t, bytes text, bytes *ret, err_inf
         if (r == 0)
             r = read_part(&out, a, part_type, part, e);
     }
-    *ret = arena_copy(a, buf_view(&out));
-    buf_done(&out);
+    *ret = buf_finish(&out, a);
     return r;
 }
 

@@ -385,8 +385,7 @@ static int topic(parser *p, statement *s)
         buf_str(&words, words.n ? " " : "");
         buf_bytes(&words, p->word.text);
     }
-    s->name = arena_copy(p->a, buf_view(&words));
-    buf_done(&words);
+    s->name = buf_finish(&words, p->a);
     return 0;
 }
 

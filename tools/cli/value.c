@@ -144,9 +144,7 @@ static bytes decimal_to_text(arena *a, const type *t, bytes v)
         buf_u8(&out, '0');
     buf_put(&out, d.d + whole, d.n - whole);
     digits_done(&d);
-    bytes text = arena_copy(a, buf_view(&out));
-    buf_done(&out);
-    return text;
+    return buf_finish(&out, a);
 }
 
 bytes value_to_text(arena *a, const type *t, bytes v)

@@ -158,9 +158,7 @@ bytes word_value(arena *a, word w)
         else
             buf_u8(&out, s.p[at++]);
     }
-    bytes value = arena_copy(a, buf_view(&out));
-    buf_done(&out);
-    return value;
+    return buf_finish(&out, a);
 }
 
 /* ---- statements ---- */

@@ -32,8 +32,7 @@ static void put_names(shell *s, const client_result *a, size_t from, size_t to)
     for (size_t i = from; i < to; i++) {
         buf shown = {0};
         unicode_put_printable(&shown, value(a, i, "name"), "");
-        names[i - from] = arena_copy(&s->arena, buf_view(&shown));
-        buf_done(&shown);
+        names[i - from] = buf_finish(&shown, &s->arena);
     }
     names_put(&s->out, names, to - from, SCREEN_WIDTH);
 }

@@ -98,7 +98,7 @@ static const char *select_of(layout *l, int which)
     }
     buf_printf(&out, " FROM %s", l->quoted);
     l->width[which] = at;
-    return take_text(&l->arena, &out);
+    return buf_finish_str(&out, &l->arena);
 }
 
 int layout_init(layout *l, migration *m, const source_table *t, err_info *e)
@@ -118,7 +118,7 @@ int layout_init(layout *l, migration *m, const source_table *t, err_info *e)
     buf key = {0};
     for (unsigned i = 0; i < l->n_partition; i++)
         buf_printf(&key, "%s%s", i ? ", " : "", l->columns[i].quoted);
-    l->token = arena_printf(&l->arena, "token(%s)", take_text(&l->arena, &key));
+    l->token = arena_printf(&l->arena, "token(%s)", buf_finish_str(&key, &l->arena));
     for (int which = 0; which < SIDES; which++)
         l->select[which] = select_of(l, which);
     return 0;
@@ -158,7 +158,7 @@ void layout_scan(layout *l, int which, uint32_t from, uint32_t to, cursor *ret)
         buf_printf(&out, " WHERE %s > %s", l->token, token_at(l, from, a));
     if (to < RING_PARTS)
         buf_printf(&out, " %s %s <= %s", from ? "AND" : "WHERE", l->token, token_at(l, to, a));
-    cursor_open(ret, &l->m->sides[which], take_text(a, &out));
+    cursor_open(ret, &l->m->sides[which], buf_finish_str(&out, a));
     ret->n_columns = l->width[which];
 }
 
@@ -170,7 +170,7 @@ void layout_find(layout *l, int which, const bytes *key, unsigned n, arena *a, c
     for (; i < n && key[i].p; i++)
         buf_printf(&out, " %s %s = ?", i ? "AND" : "WHERE", l->columns[i].quoted);
     buf_str(&out, " LIMIT 1");
-    cursor_open(ret, &l->m->sides[which], take_text(a, &out));
+    cursor_open(ret, &l->m->sides[which], buf_finish_str(&out, a));
     ret->n_columns = l->width[which];
     ret->params.n_values = i;
     ret->params.values = (bytes *)key;

@@ -21,7 +21,7 @@ static const char *end_update(layout *l, const part *p, buf *out)
 {
     for (unsigned i = 0; i < p->n_key; i++)
         buf_printf(out, " %s %s = ?", i ? "AND" : "WHERE", l->columns[i].quoted);
-    return take_text(&l->arena, out);
+    return buf_finish_str(out, &l->arena);
 }
 
 static const char *pieces_text(layout *l, const part *p)
@@ -65,7 +65,7 @@ static const char *insert_text(layout *l, const part *p)
     for (unsigned i = 1; i < p->n_columns + p->n_key; i++)
         buf_str(&out, ", ?");
     buf_str(&out, ") USING TTL ?");
-    return take_text(&l->arena, &out);
+    return buf_finish_str(&out, &l->arena);
 }
 
 int part_prepare(part *p, layout *l, side *target, err_info *e)

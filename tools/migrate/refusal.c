@@ -99,7 +99,7 @@ int refusal_report(layout *l, const refusal *r, arena *a, err_info *e)
     unsigned n_key = key_length(l, r->statics);
     buf text = {0};
     layout_put_key(l, r->key, n_key, &text);
-    const char *key = take_text(a, &text);
+    const char *key = buf_finish_str(&text, a);
     if (l->refused++ < PRINTED_MAX)
         migrate_problem(l->m, "Cannot write %s WHERE %s: %s", l->name, key, r->cause);
     if (!f->file)

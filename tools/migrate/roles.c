@@ -56,7 +56,7 @@ static int create_role(migration *m, const cursor *c, const char *role, err_info
     if (*hash)
         buf_printf(&out, " AND HASHED PASSWORD = %s", quoted(a, hash, '\''));
     r = put_datacenters(m, role, &out, e);
-    const char *statement = take_text(a, &out);
+    const char *statement = buf_finish_str(&out, a);
     if (r < 0)
         return r;
     if (side_execute(&m->sides[TARGET], statement, e) < 0)
@@ -95,7 +95,7 @@ static const char *function_of(arena *a, const char *keyspace, char *signature)
                    type_parse_class(a, bytes_str(p), &t, NULL, NULL) == 0 ? type_cql_name(a, t)
                                                                           : quoted(a, p, '\''));
     return arena_printf(a, "FUNCTION %s(%s)", qualified(a, keyspace, signature),
-                        take_text(a, &types));
+                        buf_finish_str(&types, a));
 }
 
 /* A stored resource, such as data/shop/orders, as GRANT names it. NULL: it is unknown. "": it is in

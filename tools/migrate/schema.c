@@ -8,7 +8,7 @@ static const char *statement_of(const char *described, arena *a)
     buf out = {0};
     if (!strncmp(described, "CREATE ", 7))
         return described;
-    return omitted_table_put(&out, bytes_str(described)) ? take_text(a, &out) : NULL;
+    return omitted_table_put(&out, bytes_str(described)) ? buf_finish_str(&out, a) : NULL;
 }
 
 static int describe(migration *m, const char *keyspace, definitions *ret, err_info *e)
@@ -53,7 +53,7 @@ static const char *rewrite(const definition *d, const char *keyspace, const char
             literal = p;
         p += n;
     }
-    return take_text(a, &out);
+    return buf_finish_str(&out, a);
 }
 
 /* Removes the definitions that it creates. The last pass reports the others. */

@@ -106,7 +106,7 @@ static void put_index(builder *b)
                qualified(b->arena, b->keyspace, text(b, "table_name")), target);
     if (class)
         buf_printf(&b->out, " USING %s WITH OPTIONS = {%s}", quoted(b->arena, class, '\''),
-                   take_text(b->arena, &with));
+                   buf_finish_str(&with, b->arena));
     buf_done(&with);
 }
 
@@ -153,7 +153,7 @@ static const char *names_of(builder *b, const declared_list *list, const char *k
     for (const declared *d = list->p; d < list->p + list->n; d++)
         if (!kind || !strcmp(d->kind, kind))
             buf_printf(&out, "%s%s %s", out.n ? ", " : "", d->name, order ? d->order : "");
-    return take_text(b->arena, &out);
+    return buf_finish_str(&out, b->arena);
 }
 
 static void put_key_and_options(builder *b, const declared_list *list, const char *between)
@@ -234,8 +234,8 @@ int schema_read_v3(migration *m, const char *keyspace, definitions *ret, err_inf
         for (cursor_open_system(&b.row, b.source, query, keyspace, NULL, a); cursor_next(&b.row);) {
             b.name = text(&b, arena_printf(a, "%s_name", kinds[i].kind));
             kinds[i].put(&b);
-            vec_push(ret,
-                     (definition){kinds[i].kind, b.name, b.out.n ? take_text(a, &b.out) : NULL});
+            vec_push(ret, (definition){kinds[i].kind, b.name,
+                                       b.out.n ? buf_finish_str(&b.out, a) : NULL});
         }
         r = cursor_close(&b.row, e);
     }

@@ -241,17 +241,10 @@ const char *quoted(arena *a, const char *text, char quote)
         for (int n = *text == quote ? 2 : 1; n > 0; n--)
             buf_u8(&out, (uint8_t)*text);
     buf_u8(&out, (uint8_t)quote);
-    return take_text(a, &out);
+    return buf_finish_str(&out, a);
 }
 
 const char *qualified(arena *a, const char *keyspace, const char *name)
 {
     return arena_printf(a, "%s.%s", quoted(a, keyspace, '"'), quoted(a, name, '"'));
-}
-
-const char *take_text(arena *a, buf *b)
-{
-    const char *text = arena_str(a, buf_view(b));
-    buf_done(b);
-    return text;
 }

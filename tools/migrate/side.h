@@ -61,5 +61,3 @@ const char **cursor_texts(const cursor *c, const char *name, arena *a);
 const char *quoted(arena *a, const char *text, char quote);
 /* "keyspace"."name" */
 const char *qualified(arena *a, const char *keyspace, const char *name);
-/* Moves the buffer's text into the arena. */
-const char *take_text(arena *a, buf *b);

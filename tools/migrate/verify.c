@@ -149,8 +149,8 @@ static int confirm(verifier *v, const bytes *key, bool counts, err_info *e)
     }
     buf text = {0};
     layout_put_key(&v->table, key, v->table.n_key, &text);
-    migrate_problem(v->table.m, "%s WHERE %s: %s", v->table.name, take_text(&v->scratch, &text),
-                    difference);
+    migrate_problem(v->table.m, "%s WHERE %s: %s", v->table.name,
+                    buf_finish_str(&text, &v->scratch), difference);
     if (++v->differences == v->table.m->options.max_differences)
         return err_set(e, ERR_INVALID, "stopped at --max-differences");
     return 0;

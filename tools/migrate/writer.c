@@ -96,7 +96,7 @@ static void failed(void *user, const pipeline_request *request, unsigned attempt
         buf key = {0};
         layout_put_key(l, decode_key(w, request->source), l->n_key, &key);
         migrate_problem(l->m, "Cannot write %s WHERE %s (attempts: %u): %s", l->name,
-                        take_text(&w->scratch, &key), attempts, why);
+                        buf_finish_str(&key, &w->scratch), attempts, why);
     }
 }
 

@@ -112,8 +112,7 @@ static void summarize_table(const json_t *t, const char *row[SUMMARY_COLUMNS], a
     row[1] = field_str(t, "table");
     row[2] = arena_printf(a, "%lld", oldest);
     row[3] = arena_printf(a, "%lld", newest);
-    row[4] = arena_str(a, buf_view(&detail));
-    buf_done(&detail);
+    row[4] = buf_finish_str(&detail, a);
 }
 
 static void put_summary(buf *out, const json_t *tables, size_t columns)

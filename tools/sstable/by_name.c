@@ -38,8 +38,7 @@ static int find_directory(tool *t, const char *keyspace, const char *name, const
     buf_printf(&path, "%s/%s/%s-", data_dir, keyspace, name);
     for (size_t i = 0; i < sizeof found->id.b; i++)
         buf_printf(&path, "%02x", found->id.b[i]);
-    *ret = arena_str(&t->arena, buf_view(&path));
-    buf_done(&path);
+    *ret = buf_finish_str(&path, &t->arena);
     return 0;
 }
 

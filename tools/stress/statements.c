@@ -17,9 +17,7 @@ static const char *batch_text(const stress_options *o, arena *a)
         buf_printf(&text, "UPDATE stress.batches SET value = ? WHERE key = ? AND item = %u%s; ", i,
                    i == 0 && o->conditional ? " IF EXISTS" : "");
     buf_str(&text, "APPLY BATCH");
-    const char *kept = arena_str(a, buf_view(&text));
-    buf_done(&text);
-    return kept;
+    return buf_finish_str(&text, a);
 }
 
 statements statements_of(const stress_options *o, arena *a)

@@ -95,8 +95,7 @@ static int token_bound(admin_request *q, const char *name, bool after, bytes *re
         return r;
     buf b = {0};
     key_encode_token_bound(p, token, after, &b);
-    *ret = arena_copy(&q->arena, buf_view(&b));
-    buf_done(&b);
+    *ret = buf_finish(&b, &q->arena);
     return 0;
 }
 

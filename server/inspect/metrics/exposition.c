@@ -39,9 +39,7 @@ const char *expose_label(exposition *x, const char *labels, const char *name, co
         buf_u8(&b, *p == '\n' ? 'n' : *p < 0x80 || valid ? *p : '?');
     }
     buf_u8(&b, '"');
-    const char *text = arena_str(x->arena, buf_view(&b));
-    buf_done(&b);
-    return text;
+    return buf_finish_str(&b, x->arena);
 }
 
 static void put_sample(exposition *x, const char *suffix, const char *labels, double value)

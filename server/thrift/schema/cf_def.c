@@ -41,9 +41,7 @@ static bytes composite_class(const table *t, arena *a)
         buf_bytes(&b, class_of_column(&t->clustering_columns[i], a));
     }
     buf_str(&b, ")");
-    bytes text = bytes_str(arena_str(a, buf_view(&b)));
-    buf_done(&b);
-    return text;
+    return bytes_str(buf_finish_str(&b, a));
 }
 
 static void describe_columns(const table *t, thrift_cf_def *d, arena *a)

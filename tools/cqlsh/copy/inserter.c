@@ -58,8 +58,7 @@ static void write_statement(inserter *i)
         if (i->options->ttl_s >= 0)
             buf_printf(&text, " USING TTL %lld", (long long)i->options->ttl_s);
     }
-    i->statement = arena_copy(i->arena, buf_view(&text));
-    buf_done(&text);
+    i->statement = buf_finish(&text, i->arena);
 }
 
 /* Counters stand before the key in an UPDATE, and so do their markers. */

@@ -204,9 +204,8 @@ static void put(buf *out, const type *t, bytes v, bool inner, const format_optio
 
 static table_cell make(arena *a, buf *text, const char *color)
 {
-    table_cell c = {.text = arena_copy(a, buf_view(text)), .color = color};
+    table_cell c = {.text = buf_finish(text, a), .color = color};
     c.width = text_width(c.text);
-    buf_done(text);
     return c;
 }
 
