@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "base/alloc.h"
+#include "base/buf.h"
 #include "base/cache/slabs.h"
 #include "base/errors.h"
 
@@ -167,6 +168,27 @@ bytes arena_join(arena *a, bytes first, bytes second)
     uint8_t *p = arena_alloc(a, first.n + second.n);
     put_bytes(put_bytes(p, first), second);
     return bytes_of(p, first.n + second.n);
+}
+
+bytes arena_be(arena *a, uint64_t v, size_t size)
+{
+    uint8_t *p = arena_alloc(a, 8);
+    put_be64(p, v);
+    return bytes_of(p + 8 - size, size);
+}
+
+bytes arena_double(arena *a, double v)
+{
+    uint64_t bits;
+    memcpy(&bits, &v, sizeof bits);
+    return arena_be(a, bits, sizeof bits);
+}
+
+bytes arena_float(arena *a, float v)
+{
+    uint32_t bits;
+    memcpy(&bits, &v, sizeof bits);
+    return arena_be(a, bits, sizeof bits);
 }
 
 char *arena_str(arena *a, bytes b)

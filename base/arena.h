@@ -89,6 +89,10 @@ static inline void *arena_grow(arena *a, void *p, uint32_t n, size_t size)
 /* Copies; null stays null. */
 bytes arena_copy(arena *a, bytes b);
 bytes arena_join(arena *a, bytes first, bytes second);
+/* Big-endian values, as CQL serializes numbers. size: the lowest 1 to 8 bytes of v. */
+bytes arena_be(arena *a, uint64_t v, size_t size);
+bytes arena_double(arena *a, double v);
+bytes arena_float(arena *a, float v);
 /* NUL-terminated copies. */
 char *arena_str(arena *a, bytes b);
 char *arena_strdup(arena *a, const char *s);

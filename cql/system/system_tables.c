@@ -212,9 +212,7 @@ static void provide_peers_v2(virtual_rows *v)
     for (unsigned i = 0; i < v->ring->n_endpoints; i++) {
         const endpoint *e = &v->ring->endpoints[i];
         bytes key = virtual_inet_value(v, e->address);
-        uint8_t *port = arena_alloc(v->a, 4);
-        put_be32(port, e->storage_port);
-        bytes clustering = bytes_of(port, 4);
+        bytes clustering = arena_be(v->a, e->storage_port, 4);
         if (i == v->ring->local || !key.p)
             continue;
         virtual_row(v, &key, &clustering);

@@ -49,11 +49,7 @@ bool virtual_wants(const virtual_rows *v, const char *key)
 
 void virtual_double(virtual_rows *v, const char *column, double d)
 {
-    uint64_t u;
-    uint8_t *p = arena_alloc(v->a, 8);
-    memcpy(&u, &d, 8);
-    put_be64(p, u);
-    virtual_bytes(v, column, bytes_of(p, 8));
+    virtual_bytes(v, column, arena_double(v->a, d));
 }
 
 void virtual_uuid(virtual_rows *v, const char *column, uuid u)

@@ -44,9 +44,7 @@ static const char *finish(arena *a, number x, bytes *ret)
 
 static bytes integer_of(arena *a, int64_t v)
 {
-    uint8_t *p = arena_alloc(a, 8);
-    put_be64(p, (uint64_t)v);
-    return bigint_trim(bytes_of(p, 8));
+    return bigint_trim(arena_be(a, v, 8));
 }
 
 static bool is_zero(bytes n)

@@ -73,27 +73,15 @@ double number_real(bytes v)
     return d;
 }
 
-static bytes last_bytes(arena *a, uint64_t v, unsigned n)
-{
-    uint8_t room[8];
-    put_be64(room, v);
-    return arena_copy(a, bytes_of(room + 8 - n, n));
-}
-
 bytes number_of_integer(arena *a, int64_t v, type_kind k)
 {
-    return k == TYPE_VARINT ? bigint_trim(last_bytes(a, (uint64_t)v, 8))
-                            : last_bytes(a, (uint64_t)v, number_size(k));
+    return k == TYPE_VARINT ? bigint_trim(arena_be(a, (uint64_t)v, 8))
+                            : arena_be(a, (uint64_t)v, number_size(k));
 }
 
 bytes number_of_real(arena *a, double d, type_kind k)
 {
-    uint64_t u;
-    uint32_t w;
-    float f = (float)d;
-    memcpy(&u, &d, 8);
-    memcpy(&w, &f, 4);
-    return k == TYPE_DOUBLE ? last_bytes(a, u, 8) : last_bytes(a, w, 4);
+    return k == TYPE_DOUBLE ? arena_double(a, d) : arena_float(a, (float)d);
 }
 
 /* ---- conversion ---- */

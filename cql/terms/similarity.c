@@ -29,11 +29,7 @@ static int run_similarity(similarity kind, const function *f, exec *x, const byt
     if (undefined)
         return err_set(x->rq.err, ERR_INVALID,
                        "Function system.%s doesn't support all-zero vectors.", f->name);
-    uint32_t bits;
-    uint8_t *value = arena_alloc(x->rq.arena, sizeof bits);
-    memcpy(&bits, &score, sizeof bits);
-    put_be32(value, bits);
-    *ret = bytes_of(value, sizeof bits);
+    *ret = arena_float(x->rq.arena, score);
     return 0;
 }
 

@@ -73,9 +73,7 @@ static int blob_literal(compiler *c, bytes hex, bytes *ret)
 
 static bytes now_value(compiler *c)
 {
-    uint8_t *p = arena_alloc(c->rq.arena, 8);
-    put_be64(p, (uint64_t)(env_now_us(c->rq.env) / 1000));
-    return bytes_of(p, 8);
+    return arena_be(c->rq.arena, env_now_us(c->rq.env) / 1000, 8);
 }
 
 /* Text stays in the syntax tree. */

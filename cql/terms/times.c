@@ -9,13 +9,6 @@
 #define UUID_EPOCH_MS UINT64_C(12219292800000) /* from 1582-10-15 to 1970 */
 #define DATE_ZERO UINT32_C(0x80000000)         /* the date type counts days from here */
 
-static bytes int64_value(arena *a, int64_t v)
-{
-    uint8_t *p = arena_alloc(a, 8);
-    put_be64(p, (uint64_t)v);
-    return bytes_of(p, 8);
-}
-
 static int64_t whole_days(int64_t ms)
 {
     return ms >= 0 ? ms / DAY_MS : -((DAY_MS - 1 - ms) / DAY_MS);
@@ -47,11 +40,9 @@ static int64_t ms_of(type_kind kind, bytes v)
 static bytes value_of_ms(arena *a, type_kind kind, int64_t ms)
 {
     if (kind != TYPE_DATE)
-        return int64_value(a, ms);
+        return arena_be(a, ms, 8);
     int64_t seconds = ms / 1000 - (ms % 1000 < 0);
-    uint8_t *p = arena_alloc(a, 4);
-    put_be32(p, (uint32_t)(seconds / (DAY_MS / 1000) + (int64_t)DATE_ZERO));
-    return bytes_of(p, 4);
+    return arena_be(a, seconds / (DAY_MS / 1000) + (int64_t)DATE_ZERO, 4);
 }
 
 /* Of an empty value there is no time. */
@@ -84,7 +75,7 @@ int run_current(const function *f, exec *x, const bytes *args, bytes *ret)
 {
     (void)args;
     if (f->result == TYPE_TIME)
-        *ret = int64_value(x->rq.arena, (x->now_us % (DAY_MS * 1000)) * 1000);
+        *ret = arena_be(x->rq.arena, (x->now_us % (DAY_MS * 1000)) * 1000, 8);
     else
         *ret = value_of_ms(x->rq.arena, f->result, x->now_us / 1000);
     return 0;
@@ -237,6 +228,6 @@ int run_floor_time(const function *f, exec *x, const bytes *args, bytes *ret)
     int r = check_floor(f, x, args[1], d);
     int64_t ns = (int64_t)get_be64(args[0].p);
     if (r == 0)
-        *ret = int64_value(x->rq.arena, d.nanoseconds ? ns - ns % d.nanoseconds : ns);
+        *ret = arena_be(x->rq.arena, d.nanoseconds ? ns - ns % d.nanoseconds : ns, 8);
     return r;
 }

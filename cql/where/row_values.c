@@ -63,9 +63,7 @@ static bytes co_fn multicell_value(const type *t, const cell *cells, unsigned n,
 
 static bytes counter_value(bytes shards, arena *a)
 {
-    uint8_t *p = arena_alloc(a, 8);
-    put_be64(p, (uint64_t)counter_total(shards));
-    return bytes_of(p, 8);
+    return arena_be(a, counter_total(shards), 8);
 }
 
 /* ---- the cache: by a column's first cell its value, and by a value its index ---- */

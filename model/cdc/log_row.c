@@ -30,13 +30,6 @@ static bytes encode_clustering(const bytes values[2], arena *a)
 
 /* ---- rows and cells ---- */
 
-static bytes bigint_value(int64_t n, arena *a)
-{
-    uint8_t *p = arena_alloc(a, 8);
-    put_be64(p, (uint64_t)n);
-    return bytes_of(p, 8);
-}
-
 static row *last_row(const log_writer *w)
 {
     return &w->out->rows[w->out->n_rows - 1];
@@ -66,7 +59,7 @@ void log_begin_change(log_writer *w, int64_t time_us, uint64_t random, int64_t t
 {
     w->time = uuid_time(time_us, 0, random);
     w->time_us = time_us;
-    w->timestamp = bigint_value(timestamp, w->arena);
+    w->timestamp = arena_be(w->arena, timestamp, 8);
     w->n_rows = 0;
 }
 
@@ -103,7 +96,7 @@ void log_begin_row(log_writer *w, cdc_operation operation)
 
 void log_put_ttl(log_writer *w, int32_t ttl_s)
 {
-    put_cell(w, CDC_TTL, bigint_value(ttl_s, w->arena));
+    put_cell(w, CDC_TTL, arena_be(w->arena, ttl_s, 8));
 }
 
 void log_put_deleted(log_writer *w, const column *c)

@@ -151,7 +151,5 @@ void row_builder_set_int(row_builder *b, const char *name, int64_t v)
 {
     size_t size = type_infos[settable(b, name, false)->type->kind].size;
     must(size > 0 && size <= 8);
-    uint8_t *p = arena_alloc(b->arena, 8);
-    put_be64(p, (uint64_t)v);
-    row_builder_set(b, name, bytes_of(p + 8 - size, size));
+    row_builder_set(b, name, arena_be(b->arena, v, size));
 }

@@ -100,11 +100,7 @@ static void set_extensions(row_builder *b, options texts, const cdc_options *cap
 
 static void set_double(row_builder *b, const char *name, double v)
 {
-    uint64_t bits;
-    uint8_t *p = arena_alloc(b->arena, 8);
-    memcpy(&bits, &v, 8);
-    put_be64(p, bits);
-    row_builder_set(b, name, bytes_of(p, 8));
+    row_builder_set(b, name, arena_double(b->arena, v));
 }
 
 /* Without a value: a tombstone if there may be an old one, or nothing. */

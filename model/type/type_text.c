@@ -40,14 +40,6 @@ static int complain(err_info *e, const char *sentence, bytes text)
 }
 #pragma GCC diagnostic pop
 
-static bytes make_be(arena *a, uint64_t v, size_t n)
-{
-    uint8_t room[8], *p = arena_alloc(a, n);
-    put_be64(room, v);
-    memcpy(p, room + 8 - n, n);
-    return bytes_of(p, n);
-}
-
 /* Sign and digits; false when there is anything else. */
 static bool split_integer(bytes text, bool *ret_negative, bytes *ret_digits)
 {
@@ -89,7 +81,7 @@ static bool integer_from(arena *a, size_t size, bytes text, bytes *ret)
     int64_t v, limit = size == 8 ? INT64_MAX : (1LL << (8 * size - 1)) - 1;
     if (!parse_i64(text, &v) || v > limit || v < -limit - 1)
         return false;
-    *ret = make_be(a, (uint64_t)v, size);
+    *ret = arena_be(a, (uint64_t)v, size);
     return true;
 }
 
@@ -167,10 +159,10 @@ static bool floating_from(arena *a, size_t size, bytes text, bytes *ret)
         return false;
     if (size == 8) {
         memcpy(&bits, &d, 8);
-        *ret = make_be(a, double_canonical(bits), 8);
+        *ret = arena_be(a, double_canonical(bits), 8);
     } else {
         memcpy(&half, &f, 4);
-        *ret = make_be(a, float_canonical(half), 4);
+        *ret = arena_be(a, float_canonical(half), 4);
     }
     return true;
 }
@@ -180,7 +172,7 @@ static bool boolean_from(arena *a, bytes text, bytes *ret)
     bool is_true = text.n == 4 && strncasecmp((const char *)text.p, "true", 4) == 0;
     if (!is_true && !(text.n == 5 && strncasecmp((const char *)text.p, "false", 5) == 0))
         return false;
-    *ret = make_be(a, is_true, 1);
+    *ret = arena_be(a, is_true, 1);
     return true;
 }
 
@@ -271,7 +263,7 @@ static int timestamp_from(arena *a, bytes text, bytes *ret, err_info *e)
     } else if (!timestamp_parse(text, &ms)) {
         return complain(e, sentences[TYPE_TIMESTAMP], text);
     }
-    *ret = make_be(a, (uint64_t)ms, 8);
+    *ret = arena_be(a, (uint64_t)ms, 8);
     return 0;
 }
 
@@ -293,7 +285,7 @@ static int date_from(arena *a, bytes text, bytes *ret, err_info *e)
     } else {
         days += 1LL << 31;
     }
-    *ret = make_be(a, (uint64_t)days, 4);
+    *ret = arena_be(a, (uint64_t)days, 4);
     return 0;
 }
 
@@ -306,7 +298,7 @@ static int time_from(arena *a, bytes text, bytes *ret, err_info *e)
     } else if (!time_parse(text, &ns)) {
         return complain(e, sentences[TYPE_TIME], text);
     }
-    *ret = make_be(a, (uint64_t)ns, 8);
+    *ret = arena_be(a, (uint64_t)ns, 8);
     return 0;
 }
 

@@ -1,4 +1,5 @@
 /* describe.c: what there is: keyspaces, column families, the cluster. */
+#include "model/schema/options/option_values.h"
 #include "tools/cli/family.h"
 #include "tools/cli/run.h"
 #include "tools/cli/value.h"
@@ -115,9 +116,9 @@ static void put_settings(cli *c, const thrift_cf_def *def)
     buf_printf(out, "      Compaction min/max thresholds: %d/%d\n", def->min_compaction_threshold,
                def->max_compaction_threshold);
     buf_printf(out, "      Read repair chance: %s\n",
-               value_of_double(&c->arena, def->read_repair_chance));
+               option_real_text(&c->arena, def->read_repair_chance));
     buf_printf(out, "      DC Local Read repair chance: %s\n",
-               value_of_double(&c->arena, def->dclocal_read_repair_chance));
+               option_real_text(&c->arena, def->dclocal_read_repair_chance));
     buf_printf(out, "      Populate IO Cache on flush: %s\n",
                def->populate_io_cache_on_flush ? "true" : "false");
     buf_printf(out, "      Replicate on write: %s\n", def->replicate_on_write ? "true" : "false");
@@ -125,7 +126,7 @@ static void put_settings(cli *c, const thrift_cf_def *def)
     buf_printf(out, "      Default time to live: %d\n", def->default_time_to_live);
     buf_printf(out, "      Bloom Filter FP chance: %s\n",
                def->has_bloom_filter_fp_chance
-                   ? value_of_double(&c->arena, def->bloom_filter_fp_chance)
+                   ? option_real_text(&c->arena, def->bloom_filter_fp_chance)
                    : "default");
     if (def->has_index_interval)
         buf_printf(out, "      Index interval: %d\n", def->index_interval);

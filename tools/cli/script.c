@@ -2,6 +2,7 @@
 #include <ctype.h>
 
 #include "base/unicode.h"
+#include "model/schema/options/option_values.h"
 #include "tools/cli/attributes.h"
 #include "tools/cli/family.h"
 #include "tools/cli/run.h"
@@ -124,7 +125,7 @@ static void show_attribute(cli *c, const attribute *a, const thrift_cf_def *def)
         break;
     case ATTRIBUTE_NUMBER:
     case ATTRIBUTE_CHANCE:
-        buf_str(&c->out, value_of_double(&c->arena, *(const double *)field));
+        buf_str(&c->out, option_real_text(&c->arena, *(const double *)field));
         break;
     case ATTRIBUTE_OPTIONS:
         show_options(&c->out, field);

@@ -162,12 +162,3 @@ bytes value_to_text(arena *a, const type *t, bytes v)
         return v;
     return bytes_str(type_to_text(a, t, v, false));
 }
-
-const char *value_of_double(arena *a, double d)
-{
-    uint64_t bits;
-    uint8_t value[8];
-    memcpy(&bits, &d, sizeof bits);
-    put_be64(value, bits);
-    return type_to_text(a, type_native(TYPE_DOUBLE), bytes_of(value, 8), false);
-}

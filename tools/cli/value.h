@@ -21,5 +21,3 @@ int value_from_text(arena *a, const type *t, bytes text, bytes *ret, err_info *e
 bool value_make(arena *a, const type *t, bytes *ret);
 /* Values that are not of the type show their bytes. */
 bytes value_to_text(arena *a, const type *t, bytes value);
-/* As Java writes it: 0.1, 1.0E-5. */
-const char *value_of_double(arena *a, double d);

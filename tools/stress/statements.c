@@ -73,20 +73,13 @@ statements statements_of(const stress_options *o, arena *a)
 
 /* ---- values ---- */
 
-static bytes integer(arena *a, uint64_t n, size_t size)
-{
-    uint8_t *p = arena_alloc(a, 8);
-    put_be64(p, n);
-    return bytes_of(p + 8 - size, size);
-}
-
 /* Later than that of every earlier append. */
 static bytes append_time(stress_connection *c)
 {
     stress_run *r = c->run;
     int64_t now_us = env_now_us(r->env);
     r->last_append_us = now_us > r->last_append_us ? now_us : r->last_append_us + 1;
-    return integer(&c->arena, (uint64_t)r->last_append_us, 8);
+    return arena_be(&c->arena, (uint64_t)r->last_append_us, 8);
 }
 
 static uint8_t *put_element(uint8_t *at, bytes element)
@@ -157,6 +150,6 @@ unsigned statements_bind(stress_connection *c, bool write, uint64_t key, bytes *
     values[0] = bytes_of(text, STRESS_KEY);
     if (o->kind != STRESS_SCAN)
         return 1;
-    values[1] = integer(&c->arena, 1 + env_random(c->run->env) % SCAN_ROWS_MAX, 4);
+    values[1] = arena_be(&c->arena, 1 + env_random(c->run->env) % SCAN_ROWS_MAX, 4);
     return 2;
 }

@@ -46,11 +46,7 @@ bool option_real(const char *text, double *ret)
 
 const char *option_real_text(arena *a, double d)
 {
-    uint64_t bits;
-    uint8_t value[8];
-    memcpy(&bits, &d, 8);
-    put_be64(value, bits);
-    return type_to_text(a, type_native(TYPE_DOUBLE), bytes_of(value, 8), false);
+    return type_to_text(a, type_native(TYPE_DOUBLE), arena_double(a, d), false);
 }
 
 bool option_is_true(const char *text)

@@ -50,7 +50,7 @@ static void co_fn put_partitions(virtual_rows *v, const table *t)
         for (unsigned i = 0; i < top.n[l]; i++) {
             bytes key = bytes_str(t->keyspace);
             bytes clustering[] = {bytes_str(t->name), bytes_str(partition_list_name(l)),
-                                  virtual_int_value(v, i + 1)};
+                                  arena_be(v->a, i + 1, 4)};
             virtual_row(v, &key, clustering);
             virtual_text(v, "partition_key", top.of[l][i].key);
             virtual_int(v, "amount", (int64_t)top.of[l][i].amount);

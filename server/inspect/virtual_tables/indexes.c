@@ -23,12 +23,10 @@ static void each_sai(virtual_rows *v, index_fn *put)
 static void begin_row(virtual_rows *v, const table *t, const index_def *ix, const char *path,
                       uint64_t offset)
 {
-    uint8_t number[8];
-    put_be64(number, offset);
     const char *slash = strrchr(path, '/');
     bytes key = bytes_str(t->keyspace);
     bytes clustering[] = {bytes_str(ix->name), bytes_str(slash ? slash + 1 : path),
-                          bytes_of(number, sizeof number)};
+                          arena_be(v->a, offset, 8)};
     virtual_row(v, &key, clustering);
     virtual_text(v, "table_name", t->name);
     virtual_text(v, "column_name", ix->column->name);

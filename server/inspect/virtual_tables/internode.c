@@ -13,7 +13,7 @@ static void co_fn each_peer(virtual_rows *v, void (*put)(virtual_rows *v, const 
         messaging_add_traffic(node_of(v)->messaging, v->x->rq.env, &traffic);
     for (unsigned i = 0; i < v->ring->n_endpoints; i++) {
         const endpoint *e = &v->ring->endpoints[i];
-        bytes key[] = {virtual_inet_value(v, e->address), virtual_int_value(v, e->storage_port)};
+        bytes key[] = {virtual_inet_value(v, e->address), arena_be(v->a, e->storage_port, 4)};
         bytes clustering[] = {bytes_str(e->dc), bytes_str(e->rack)};
         if (i == v->ring->local || !key[0].p)
             continue;

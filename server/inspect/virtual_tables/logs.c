@@ -26,9 +26,7 @@ static bool shows_all_keys(const virtual_rows *v)
 
 static void put_entry(virtual_rows *v, const log_entry *e, uint32_t order, bool with_key)
 {
-    uint8_t *ms = arena_alloc(v->a, 8);
-    put_be64(ms, (uint64_t)(e->at_us / 1000));
-    bytes key = bytes_of(ms, 8), clustering = virtual_int_value(v, order);
+    bytes key = arena_be(v->a, e->at_us / 1000, 8), clustering = arena_be(v->a, order, 4);
     virtual_row(v, &key, &clustering);
     virtual_text(v, "level", e->level == LOG_WARN ? "WARN" : "ERROR");
     virtual_text(v, "logger", e->file);

@@ -96,13 +96,6 @@ void fill_caches(virtual_rows *v)
 
 /* ---- clients ---- */
 
-bytes virtual_int_value(virtual_rows *v, uint32_t n)
-{
-    uint8_t *p = arena_alloc(v->a, 4);
-    put_be32(p, n);
-    return bytes_of(p, 4);
-}
-
 static int cmp_names(const void *a, const void *b)
 {
     return bytes_cmp(*(const bytes *)a, *(const bytes *)b);
@@ -122,7 +115,7 @@ static void put_options(virtual_rows *v, const native_pairs *options)
 
 static void put_client(virtual_rows *v, const native_client *c)
 {
-    bytes key = virtual_inet_value(v, c->address), port = virtual_int_value(v, c->port);
+    bytes key = virtual_inet_value(v, c->address), port = arena_be(v->a, c->port, 4);
     virtual_row(v, &key, &port);
     put_options(v, &c->options);
     virtual_text(v, "connection_stage", c->ready ? "ready" : "established");
@@ -193,9 +186,7 @@ void fill_sstable_tasks(virtual_rows *v)
 
 void virtual_time(virtual_rows *v, const char *column, int64_t ms)
 {
-    uint8_t *p = arena_alloc(v->a, 8);
-    put_be64(p, (uint64_t)ms);
-    virtual_bytes(v, column, bytes_of(p, 8));
+    virtual_bytes(v, column, arena_be(v->a, ms, 8));
 }
 
 void co_fn fill_pending_hints(virtual_rows *v)
@@ -239,7 +230,7 @@ static const char *status_of(virtual_rows *v, const endpoint *e)
 static void put_endpoint(virtual_rows *v, const endpoint *e)
 {
     char id[UUID_TEXT];
-    bytes key = virtual_inet_value(v, e->address), port = virtual_int_value(v, e->storage_port);
+    bytes key = virtual_inet_value(v, e->address), port = arena_be(v->a, e->storage_port, 4);
     virtual_row(v, &key, &port);
     virtual_text(v, "hostname", e->address);
     virtual_int(v, "generation", e->generation);

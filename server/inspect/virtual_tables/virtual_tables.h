@@ -16,7 +16,6 @@ static inline node *node_of(const virtual_rows *v)
 }
 
 void virtual_time(virtual_rows *v, const char *column, int64_t ms); /* a timestamp */
-bytes virtual_int_value(virtual_rows *v, uint32_t n);
 
 virtual_fn fill_caches, fill_clients, fill_gossip_info, fill_pending_hints, fill_settings,
     fill_snapshots, fill_sstable_tasks, fill_system_logs, fill_system_properties, fill_thread_pools;

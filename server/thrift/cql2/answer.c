@@ -63,11 +63,8 @@ static void add_found(cql2_answer *a, bytes name, const thrift_column_or_super_c
         c = *found->column;
         c.has_ttl = false;
     }
-    if (found && table_is_counter(a->layout->table)) {
-        uint8_t *total = arena_alloc(a->arena, 8);
-        put_be64(total, (uint64_t)counter_total(found->column->value));
-        c.value = bytes_of(total, 8);
-    }
+    if (found && table_is_counter(a->layout->table))
+        c.value = arena_be(a->arena, counter_total(found->column->value), 8);
     add_column(a, c);
 }
 
@@ -114,11 +111,9 @@ static void add_all(cql2_answer *a, const thrift_key_slice *row)
 static void answer_count(cql2_answer *a, size_t n, thrift_cql_result *ret)
 {
     static const bytes name = {(const uint8_t *)"count", 5};
-    uint8_t *total = arena_alloc(a->arena, 8);
-    put_be64(total, n);
     a->schema->default_name_type = BYTES_LIT("AsciiType");
     a->schema->default_value_type = BYTES_LIT("LongType");
-    add_column(a, (thrift_column){.name = name, .value = bytes_of(total, 8)});
+    add_column(a, (thrift_column){.name = name, .value = arena_be(a->arena, n, 8)});
     ret->rows.v = arena_new(a->arena, thrift_cql_row);
     ret->rows.v[ret->rows.n++] = (thrift_cql_row){name, a->columns};
 }

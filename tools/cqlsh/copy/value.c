@@ -103,14 +103,6 @@ static int parse_number(arena *a, const type *t, bytes text, const value_form *f
     return complain(t, text, hint_for_number(text), e);
 }
 
-static bytes make_be(arena *a, uint64_t v, size_t n)
-{
-    uint8_t room[8], *p = arena_alloc(a, n);
-    put_be64(room, v);
-    memcpy(p, room + 8 - n, n);
-    return bytes_of(p, n);
-}
-
 static bool parse_named_form(arena *a, const type *t, bytes text, const char *form, bytes *ret)
 {
     const char *s = arena_str(a, text);
@@ -118,7 +110,7 @@ static bool parse_named_form(arena *a, const type *t, bytes text, const char *fo
     bool date = t->kind == TYPE_DATE;
     if (!(date ? clock_read_date(s, form, &v) : clock_read(s, form, &v)))
         return false;
-    *ret = make_be(a, date ? (uint64_t)(v + (1LL << 31)) : (uint64_t)v, date ? 4 : 8);
+    *ret = arena_be(a, date ? (uint64_t)(v + (1LL << 31)) : (uint64_t)v, date ? 4 : 8);
     return true;
 }
 
