@@ -87,3 +87,18 @@ bytes rd_nullable(reader *r)
     uint64_t n = rd_vint(r);
     return n ? rd_take(r, n - 1) : BYTES_NULL;
 }
+
+double get_real(bytes v)
+{
+    double d = 0;
+    float f;
+    if (v.n == 8) {
+        uint64_t u = get_be64(v.p);
+        memcpy(&d, &u, 8);
+    } else if (v.n == 4) {
+        uint32_t u = get_be32(v.p);
+        memcpy(&f, &u, 4);
+        d = f;
+    }
+    return d;
+}

@@ -93,6 +93,18 @@ static inline uint32_t get_le32(const uint8_t *p)
     return __builtin_bswap32(get_be32(p));
 }
 
+/* Big-endian two's complement. Empty is 0; of more than 8 bytes the last 8 count. */
+static inline int64_t get_signed(bytes v)
+{
+    int64_t n = v.n && (v.p[0] & 0x80) ? -1 : 0;
+    for (size_t i = 0; i < v.n; i++)
+        n = (int64_t)((uint64_t)n << 8 | v.p[i]);
+    return n;
+}
+
+/* A big-endian double or float, by its size. Any other size is 0. */
+double get_real(bytes v);
+
 /* How many bytes both begin with. */
 static inline size_t bytes_common(bytes a, bytes b)
 {

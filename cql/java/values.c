@@ -62,10 +62,9 @@ value value_of_cql(machine *m, const type *t, bytes v)
     if (script_is_null(t, v))
         return NIL;
     if (class_is_box(id))
-        return value_box(m,
-                         class_is_real(id)
-                             ? value_real(id, number_real(v))
-                             : value_integer(id, id == C_BOOLEAN ? *v.p != 0 : number_integer(v)));
+        return value_box(m, class_is_real(id)
+                                ? value_real(id, get_real(v))
+                                : value_integer(id, id == C_BOOLEAN ? *v.p != 0 : get_signed(v)));
     switch (id) {
     case C_STRING:
         return v.n && utf16_add_utf8(m, &s, v) ? value_string(m, s) : value_constant(S_EMPTY);
@@ -73,7 +72,7 @@ value value_of_cql(machine *m, const type *t, bytes v)
     case C_BIG_DECIMAL:
         return big_of_cql(m, id, v);
     case C_DATE:
-        return value_fresh(m, value_integer(id, number_integer(v)));
+        return value_fresh(m, value_integer(id, get_signed(v)));
     case C_LOCAL_DATE:
         return value_fresh(m, value_integer(id, get_be32(v.p) - EPOCH_DAY));
     case C_TUPLE:

@@ -62,9 +62,9 @@ static int add_number(const term *t, exec *x, aggregate_state *st, bytes v, aren
         return pace_check(&x->pace, &x->rq, sum.n * 16);
     }
     if (number_is_real(k))
-        add_real(st, number_real(v));
+        add_real(st, get_real(v));
     else
-        st->sum += number_integer(v);
+        st->sum += get_signed(v);
     return 0;
 }
 

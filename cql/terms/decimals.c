@@ -247,14 +247,6 @@ bytes decimal_round(arena *a, bytes x)
 
 enum { FIXED_PLACES = 60, RESULT_DIGITS = 32 };
 
-static int64_t int64_of(bytes n)
-{
-    int64_t v = (int8_t)n.p[0];
-    for (size_t i = 1; i < n.n; i++)
-        v = v * 256 + n.p[i];
-    return v;
-}
-
 static bytes power_of_ten(arena *a, int64_t n)
 {
     return bigint_shift10(a, BYTES_LIT("\1"), (uint32_t)n);
@@ -309,7 +301,7 @@ const char *decimal_exp(arena *a, bytes x, bytes *ret)
     bytes r, fixed = whole_digits < -FIXED_PLACES ? BYTES_LIT("\0")
                      : n.scale > FIXED_PLACES     ? without_digits(a, n, n.scale - FIXED_PLACES).n
                                                   : extended(a, n, FIXED_PLACES).n;
-    int64_t k = int64_of(bigint_divide(a, fixed, fixed_log_of_ten(a), &r));
+    int64_t k = get_signed(bigint_divide(a, fixed, fixed_log_of_ten(a), &r));
     return finish_significant(a, (number){FIXED_PLACES - k, exp_series(a, r)}, ret);
 }
 

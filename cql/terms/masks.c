@@ -88,7 +88,7 @@ static size_t count_characters(bytes text)
 /* Null and negative counts are 0. */
 static size_t count_of(bytes v)
 {
-    return number_integer(v) < 0 ? 0 : (size_t)number_integer(v);
+    return get_signed(v) < 0 ? 0 : (size_t)get_signed(v);
 }
 
 static int padding_of(const function *f, exec *x, const bytes *args, bytes *ret)

@@ -9,7 +9,7 @@
 static bytes round_real(type_kind k, bytes v, arena *a)
 {
     type_kind whole = k == TYPE_FLOAT ? TYPE_INT : TYPE_BIGINT;
-    double d = number_real(v), below = floor(d);
+    double d = get_real(v), below = floor(d);
     v = number_of_real(a, d - below >= 0.5 ? below + 1 : below, TYPE_DOUBLE);
     return number_convert(whole, number_convert(TYPE_DOUBLE, v, whole, a), k, a);
 }
@@ -66,7 +66,7 @@ static int evaluate(const function *f, exec *x, bytes v, formula by, bytes *ret)
     if (v.n && number_is_big(k)) {
         why = of_big(by.big, k, v, a, ret);
     } else if (v.n) {
-        double result = by.real(number_real(number_convert(k, v, TYPE_DOUBLE, a)));
+        double result = by.real(get_real(number_convert(k, v, TYPE_DOUBLE, a)));
         /* The C library's NaN may have a sign; Java's has none. */
         v = number_of_real(a, isnan(result) ? NAN : result, TYPE_DOUBLE);
         *ret = number_convert(TYPE_DOUBLE, v, k, a);

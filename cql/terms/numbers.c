@@ -50,29 +50,6 @@ type_kind number_result(type_kind l, type_kind r)
 
 /* ---- in and out ---- */
 
-int64_t number_integer(bytes v)
-{
-    int64_t n = v.n && (v.p[0] & 0x80) ? -1 : 0;
-    for (size_t i = 0; i < v.n; i++)
-        n = (int64_t)((uint64_t)n << 8 | v.p[i]);
-    return n;
-}
-
-double number_real(bytes v)
-{
-    double d = 0;
-    float f;
-    if (v.n == 8) {
-        uint64_t u = get_be64(v.p);
-        memcpy(&d, &u, 8);
-    } else if (v.n == 4) {
-        uint32_t u = get_be32(v.p);
-        memcpy(&f, &u, 4);
-        d = f;
-    }
-    return d;
-}
-
 bytes number_of_integer(arena *a, int64_t v, type_kind k)
 {
     return k == TYPE_VARINT ? bigint_trim(arena_be(a, (uint64_t)v, 8))
@@ -116,10 +93,10 @@ static bytes to_decimal(type_kind from, bytes v, arena *a)
 static double to_real(type_kind from, bytes v, arena *a)
 {
     if (number_is_real(from))
-        return number_real(v);
+        return get_real(v);
     if (number_is_big(from))
         return strtod(type_to_text(a, type_native(from), v, false), NULL);
-    return (double)number_integer(v);
+    return (double)get_signed(v);
 }
 
 bytes number_convert(type_kind from, bytes v, type_kind to, arena *a)
@@ -131,15 +108,15 @@ bytes number_convert(type_kind from, bytes v, type_kind to, arena *a)
     if (number_is_real(to))
         return number_of_real(a, to_real(from, v, a), to);
     if (number_is_real(from))
-        return number_of_integer(a, integer_of_real(number_real(v), to), to);
-    return number_of_integer(a, number_integer(from == TYPE_DECIMAL ? decimal_whole(a, v) : v), to);
+        return number_of_integer(a, integer_of_real(get_real(v), to), to);
+    return number_of_integer(a, get_signed(from == TYPE_DECIMAL ? decimal_whole(a, v) : v), to);
 }
 
 /* ---- operations ---- */
 
 static const char *operate_integers(const number_operation *o, arena *a, bytes *ret)
 {
-    int64_t l = number_integer(o->operands[0]), r = number_integer(o->operands[1]);
+    int64_t l = get_signed(o->operands[0]), r = get_signed(o->operands[1]);
     uint64_t x = (uint64_t)l, y = (uint64_t)r, v;
     if ((o->op == '/' || o->op == '%') && r == 0)
         return "/ by zero";
@@ -252,9 +229,9 @@ const char *number_operate(const number_operation *o, arena *a, bytes *ret)
 const char *number_negate(type_kind k, bytes v, arena *a, bytes *ret)
 {
     if (number_is_real(k))
-        *ret = number_of_real(a, -number_real(v), k);
+        *ret = number_of_real(a, -get_real(v), k);
     else if (!number_is_big(k))
-        *ret = number_of_integer(a, (int64_t)(0 - (uint64_t)number_integer(v)), k);
+        *ret = number_of_integer(a, (int64_t)(0 - (uint64_t)get_signed(v)), k);
     else if (v.n > NUMBER_OPERAND_BYTES_MAX)
         return "the number has too many digits";
     else

@@ -16,9 +16,7 @@ bool number_is_real(type_kind k); /* float, double */
 type_kind number_result(type_kind left, type_kind right);
 
 /* Values that are neither big nor real, and those that are real. */
-int64_t number_integer(bytes v);
 bytes number_of_integer(arena *a, int64_t v, type_kind k);
-double number_real(bytes v);
 bytes number_of_real(arena *a, double d, type_kind k);
 
 /* As Java narrows and widens; null for a NaN or infinite decimal. */

@@ -73,7 +73,7 @@ static type_kind integer_kind(arena *a, bytes text)
     bytes v;
     if (type_from_text(a, type_native(TYPE_BIGINT), text, &v, NULL) < 0)
         return TYPE_VARINT;
-    return number_integer(v) == (int32_t)number_integer(v) ? TYPE_INT : TYPE_BIGINT;
+    return get_signed(v) == (int32_t)get_signed(v) ? TYPE_INT : TYPE_BIGINT;
 }
 
 /* A double if it says all that the text does. */

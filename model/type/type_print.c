@@ -39,14 +39,6 @@ static void put_text(buf *out, bytes v, bool quoted)
     buf_u8(out, '\'');
 }
 
-static int64_t get_signed(bytes v)
-{
-    int64_t n = (int8_t)v.p[0];
-    for (size_t i = 1; i < v.n; i++)
-        n = (int64_t)((uint64_t)n << 8 | v.p[i]);
-    return n;
-}
-
 /* "[-]d.ddde+xx" in Java's way: from 0.001 up to 10 million plain, else "d.ddE-x". */
 static void put_digits(buf *out, const char *s)
 {
@@ -90,21 +82,6 @@ static void put_floating(buf *out, double d, bool single)
             break;
     }
     put_digits(out, s);
-}
-
-static void print_floating(buf *out, bytes v)
-{
-    if (v.n == 4) {
-        uint32_t bits = get_be32(v.p);
-        float f;
-        memcpy(&f, &bits, 4);
-        put_floating(out, f, true);
-        return;
-    }
-    uint64_t bits = get_be64(v.p);
-    double d;
-    memcpy(&d, &bits, 8);
-    put_floating(out, d, false);
 }
 
 static void print_varint(buf *out, bytes v)
@@ -235,7 +212,7 @@ static void print_native(buf *out, const type *t, bytes v)
         return;
     case TYPE_FLOAT:
     case TYPE_DOUBLE:
-        print_floating(out, v);
+        put_floating(out, get_real(v), v.n == 4);
         return;
     case TYPE_BOOLEAN:
         buf_str(out, v.p[0] ? "true" : "false");

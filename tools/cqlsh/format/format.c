@@ -43,15 +43,9 @@ static void put_hex(buf *out, bytes v)
 
 static void put_floating(buf *out, bytes v, const format_options *o)
 {
-    float f;
-    double d;
     number_form form = {v.n == 4 ? o->float_digits : o->double_digits, v.n == 4, o->decimal,
                         o->thousands};
-    uint32_t bits32 = v.n == 4 ? get_be32(v.p) : 0;
-    uint64_t bits64 = v.n == 8 ? get_be64(v.p) : 0;
-    memcpy(&f, &bits32, sizeof f);
-    memcpy(&d, &bits64, sizeof d);
-    number_put(out, v.n == 4 ? f : d, &form);
+    number_put(out, get_real(v), &form);
 }
 
 static void put(buf *out, const type *t, bytes v, bool inner, const format_options *o);
@@ -98,9 +92,7 @@ static void put_integer(buf *out, bytes v, const format_options *o)
 {
     char text[24];
     const number_form form = {.thousands = o->thousands};
-    int64_t n = (int8_t)v.p[0];
-    for (size_t i = 1; i < v.n; i++)
-        n = (int64_t)((uint64_t)n << 8 | v.p[i]);
+    int64_t n = get_signed(v);
     number_put_digits(
         out, bytes_of(text, (size_t)snprintf(text, sizeof text, "%lld", (long long)n)), &form);
 }
