@@ -26,14 +26,6 @@ bytes decimal_unscaled(bytes decimal)
     return bigint_trim(bytes_of(decimal.p + 4, decimal.n > 4 ? decimal.n - 4 : 0));
 }
 
-bytes decimal_of(arena *a, int32_t scale, bytes unscaled)
-{
-    uint8_t *p = arena_alloc(a, 4 + unscaled.n);
-    put_be32(p, (uint32_t)scale);
-    memcpy(p + 4, unscaled.p, unscaled.n);
-    return bytes_of(p, 4 + unscaled.n);
-}
-
 static const char *finish(arena *a, number x, bytes *ret)
 {
     if (x.scale > INT32_MAX || x.scale < INT32_MIN)

@@ -9,7 +9,6 @@
 
 #define DECIMAL_DIGITS_MAX 10000 /* of a result; what is beyond is rounded */
 
-bytes decimal_of(arena *a, int32_t scale, bytes unscaled);
 int32_t decimal_scale(bytes decimal);
 bytes decimal_unscaled(bytes decimal);
 bytes decimal_negate(arena *a, bytes x);

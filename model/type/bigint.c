@@ -336,3 +336,11 @@ int decimal_compare(bytes a, bytes b)
     digits_done(&y.digits);
     return c;
 }
+
+bytes decimal_of(arena *a, int32_t scale, bytes unscaled)
+{
+    uint8_t *p = arena_alloc(a, 4 + unscaled.n);
+    put_be32(p, (uint32_t)scale);
+    memcpy(p + 4, unscaled.p, unscaled.n);
+    return bytes_of(p, 4 + unscaled.n);
+}

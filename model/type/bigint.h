@@ -34,6 +34,7 @@ bytes bigint_multiply(arena *a, bytes x, bytes y);
 bytes bigint_divide(arena *a, bytes x, bytes by, bytes *ret_left);
 /* Order of values of type decimal: [int scale][integer]. */
 int decimal_compare(bytes a, bytes b);
+bytes decimal_of(arena *a, int32_t scale, bytes unscaled);
 
 /* A decimal as +-0.d1d2d3... * 10^exponent with d1 and the last digit not 0; zero has no digits. */
 typedef struct decimal {

@@ -352,14 +352,6 @@ static bytes get_varint(source *s)
     return bytes_of(p, n);
 }
 
-static bytes make_decimal(arena *a, int32_t scale, bytes unscaled)
-{
-    uint8_t *p = arena_alloc(a, 4 + unscaled.n);
-    put_be32(p, (uint32_t)scale);
-    memcpy(p + 4, unscaled.p, unscaled.n);
-    return bytes_of(p, 4 + unscaled.n);
-}
-
 /* The digits up to the end mark; returns how many, 0: malformed. */
 static size_t get_digits(source *s, uint8_t flip, char **ret)
 {
@@ -390,7 +382,7 @@ static bytes get_decimal(source *s)
     if (head == DECIMAL_EMPTY)
         return BYTES_EMPTY;
     if (head == DECIMAL_ZERO)
-        return make_decimal(s->a, 0, bytes_of("\0", 1));
+        return decimal_of(s->a, 0, bytes_of("\0", 1));
     if (head != DECIMAL_POSITIVE && head != DECIMAL_NEGATIVE)
         return bad(s);
     uint8_t flip = head == DECIMAL_NEGATIVE ? (uint8_t)~s->flip : s->flip;
@@ -408,8 +400,8 @@ static bytes get_decimal(source *s)
         n += zeros;
         scale = INT32_MIN;
     }
-    return make_decimal(s->a, (int32_t)scale,
-                        bigint_from_digits(s->a, d, n, head == DECIMAL_NEGATIVE));
+    return decimal_of(s->a, (int32_t)scale,
+                      bigint_from_digits(s->a, d, n, head == DECIMAL_NEGATIVE));
 }
 
 static bytes decode(const type *t, source *s);

@@ -120,11 +120,7 @@ static bool decimal_from(arena *a, bytes text, bytes *ret)
         return false;
     if (__builtin_sub_overflow(scale, exponent, &scale) || scale != (int32_t)scale)
         return false;
-    bytes unscaled = bigint_from_digits(a, d, n, negative);
-    uint8_t *p = arena_alloc(a, 4 + unscaled.n);
-    put_be32(p, (uint32_t)(int32_t)scale);
-    memcpy(p + 4, unscaled.p, unscaled.n);
-    *ret = bytes_of(p, 4 + unscaled.n);
+    *ret = decimal_of(a, (int32_t)scale, bigint_from_digits(a, d, n, negative));
     return true;
 }
 
