@@ -5,6 +5,7 @@
 #include "base/buf.h"
 #include "base/errors.h"
 #include "base/hash.h"
+#include "base/hex.h"
 
 /* 100 ns intervals between 1582-10-15 and 1970-01-01. */
 static const uint64_t GREGORIAN = 0x01b21dd213814000ULL;
@@ -20,13 +21,6 @@ char *uuid_format(uuid u, char out[UUID_TEXT])
     return out;
 }
 
-static int hex(uint8_t c)
-{
-    return c >= '0' && c <= '9'                 ? c - '0'
-           : (c | 32) >= 'a' && (c | 32) <= 'f' ? (c | 32) - 'a' + 10
-                                                : -1;
-}
-
 int uuid_parse(bytes text, uuid *ret)
 {
     uuid u;
@@ -36,7 +30,7 @@ int uuid_parse(bytes text, uuid *ret)
     for (int i = 0; i < 16; i++) {
         if ((at == 8 || at == 13 || at == 18 || at == 23) && text.p[at++] != '-')
             return ERR_INVALID;
-        int hi = hex(text.p[at]), lo = hex(text.p[at + 1]);
+        int hi = hex_digit(text.p[at]), lo = hex_digit(text.p[at + 1]);
         if (hi < 0 || lo < 0)
             return ERR_INVALID;
         u.b[i] = (uint8_t)(hi << 4 | lo);

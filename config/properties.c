@@ -2,6 +2,7 @@
 
 #include <arpa/inet.h>
 
+#include "base/hex.h"
 #include "base/unicode.h"
 #include "base/vec.h"
 
@@ -33,14 +34,6 @@ static void skip_blanks(cursor *c)
 {
     while (c->p < c->end && is_blank(*c->p))
         c->p++;
-}
-
-static int hex_digit(uint8_t c)
-{
-    if (c >= '0' && c <= '9')
-        return c - '0';
-    c |= 0x20;
-    return c >= 'a' && c <= 'f' ? c - 'a' + 10 : -1;
 }
 
 /* The four digits after \u; false when they are not there. */

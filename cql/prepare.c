@@ -2,6 +2,7 @@
 #include "cql/prepare.h"
 #include "base/alloc.h"
 #include "base/hash.h"
+#include "base/hex.h"
 #include "base/unicode.h"
 #include "coordinator/cluster/features.h"
 #include "cql/auth/auth.h"
@@ -399,9 +400,8 @@ int statement_refresh(cql *q, const request *rq, statement *s, statement **ret)
 
 static int unprepared(err_info *err, bytes id)
 {
-    char hex[40] = "";
-    for (size_t i = 0; i < id.n && i < 16; i++)
-        snprintf(hex + 2 * i, 3, "%02x", id.p[i]);
+    char hex[40];
+    hex_format(bytes_of(id.p, id.n < 16 ? id.n : 16), hex);
     int r = err_set(err, ERR_UNPREPARED,
                     "Prepared query with ID %s not found (either the query was not prepared on "
                     "this host (maybe the host has been restarted?) or you have prepared too many "

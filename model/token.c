@@ -2,6 +2,7 @@
 
 #include "base/buf.h"
 #include "base/hash.h"
+#include "base/hex.h"
 #include "base/must.h"
 #include "model/type/bigint.h"
 #include "model/type/type_internal.h"
@@ -87,17 +88,6 @@ bytes token_of(partitioner p, bytes key, uint8_t room[TOKEN_FIXED_MAX])
     return p == PARTITIONER_RANDOM ? random_token(key, room) : key;
 }
 
-static char *hex_text(bytes b, arena *a)
-{
-    char *s = arena_alloc(a, 2 * b.n + 1);
-    for (size_t i = 0; i < b.n; i++) {
-        s[2 * i] = "0123456789abcdef"[b.p[i] >> 4];
-        s[2 * i + 1] = "0123456789abcdef"[b.p[i] & 15];
-    }
-    s[2 * b.n] = 0;
-    return s;
-}
-
 /* A token of Random as an integer: the top bit may be set (2^127), it is no sign. */
 static bytes random_integer(bytes token, arena *a)
 {
@@ -114,7 +104,7 @@ char *token_to_text(partitioner p, bytes token, arena *a)
     if (p == PARTITIONER_MURMUR3)
         return arena_printf(a, "%lld", (long long)token_to_int(token));
     if (p == PARTITIONER_BYTE_ORDERED)
-        return hex_text(token, a);
+        return hex_text(a, "", token);
     digits d;
     digits_init(&d, random_integer(token, a));
     char *s = arena_printf(a, "%s%.*s", d.negative ? "-" : "", (int)d.n, d.n ? d.d : "");
@@ -156,25 +146,15 @@ static int random_of_integer(arena *a, bytes integer, bytes *ret)
     return 0;
 }
 
-/* Of an odd number of digits the first byte has but one. */
-static int parse_hex(arena *a, bytes text, bytes *ret)
-{
-    size_t odd = text.n % 2;
-    uint8_t *p = arena_zalloc(a, text.n / 2 + 1);
-    for (size_t i = 0; i < text.n; i++) {
-        int v = hex_digit(text.p[i]);
-        if (v < 0)
-            return ERR_INVALID;
-        p[(i + odd) / 2] = (uint8_t)(p[(i + odd) / 2] << 4 | v);
-    }
-    *ret = bytes_of(p, text.n / 2 + odd);
-    return 0;
-}
-
 int token_from_text(partitioner p, bytes text, arena *a, bytes *ret, err_info *e)
 {
-    if (p == PARTITIONER_BYTE_ORDERED)
-        return parse_hex(a, text, ret) < 0 ? bad_token(p, text, e) : 0;
+    if (p == PARTITIONER_BYTE_ORDERED) {
+        bytes token = hex_parse(a, text);
+        if (!token.p)
+            return bad_token(p, text, e);
+        *ret = token;
+        return 0;
+    }
     bool negative = text.n && text.p[0] == '-';
     size_t sign = negative || (text.n && text.p[0] == '+'), n = text.n - sign;
     const char *d = (const char *)text.p + sign;

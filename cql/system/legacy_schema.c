@@ -1,5 +1,6 @@
 /* The schema as tables: of Cassandra 2 (system.schema_*), and of the virtual tables themselves. */
 #include "base/alloc.h"
+#include "base/hex.h"
 #include "cql/system/virtual.h"
 #include "model/schema/names.h"
 
@@ -72,8 +73,7 @@ static void put_collections(virtual_rows *v, const table *t, buf *b)
         if (!type_is_multicell(c->type) || !type_is_collection(c->type))
             continue;
         buf_str(b, any ? "," : ",org.apache.cassandra.db.marshal.ColumnToCollectionType(");
-        for (size_t k = 0; k < c->name_bytes.n; k++)
-            buf_printf(b, "%02x", c->name_bytes.p[k]);
+        hex_put(b, "", c->name_bytes);
         buf_printf(b, ":%s", class_name(v, c->type));
         any = true;
     }

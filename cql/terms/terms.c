@@ -2,6 +2,7 @@
 #include <stdlib.h>
 #include <strings.h>
 
+#include "base/hex.h"
 #include "cql/terms/references.h"
 #include "cql/terms/term.h"
 #include "cql/terms/types.h"
@@ -49,13 +50,6 @@ static int compile_marker(compiler *c, const ast_term *ast, const type *type, co
     return 0;
 }
 
-static int hex_value(uint8_t ch)
-{
-    if (ch >= '0' && ch <= '9')
-        return ch - '0';
-    return (ch | 0x20) - 'a' + 10;
-}
-
 static int blob_literal(compiler *c, bytes hex, bytes *ret)
 {
     if (hex.n & 1)
@@ -63,7 +57,7 @@ static int blob_literal(compiler *c, bytes hex, bytes *ret)
                        hex.p);
     uint8_t *p = arena_alloc(c->rq.arena, hex.n / 2 + 1);
     for (size_t i = 0; i < hex.n / 2; i++) {
-        p[i] = (uint8_t)(hex_value(hex.p[2 * i]) << 4 | hex_value(hex.p[2 * i + 1]));
+        p[i] = (uint8_t)(hex_digit(hex.p[2 * i]) << 4 | hex_digit(hex.p[2 * i + 1]));
         if (i % 4096 == 0)
             pace_yield(&c->pace, 4096);
     }

@@ -1,6 +1,6 @@
 /* schema_names.c: what CQL calls columns whose names Thrift's clients chose. */
-#include <stdio.h>
 
+#include "base/hex.h"
 #include "model/schema/schema_internal.h"
 #include "model/type/foreign.h"
 
@@ -9,12 +9,7 @@ const char *column_text(arena *a, bytes name)
     bool is_text = type_validate(type_native(TYPE_TEXT), name, NULL) == 0;
     for (size_t i = 0; i < name.n; i++)
         is_text &= name.p[i] >= ' ';
-    if (is_text)
-        return arena_str(a, name);
-    char *hex = arena_alloc(a, 2 * name.n + 3), *at = hex + sprintf(hex, "0x"); /* as a blob */
-    for (size_t i = 0; i < name.n; i++)
-        at += sprintf(at, "%02x", name.p[i]);
-    return hex;
+    return is_text ? arena_str(a, name) : hex_text(a, "0x", name);
 }
 
 const type *draft_comparator(const table_draft *d, arena *a)

@@ -2,6 +2,7 @@
 #include <ctype.h>
 
 #include "base/buf.h"
+#include "base/hex.h"
 #include "model/type/foreign.h"
 #include "model/type/type.h"
 #include "model/type/type_internal.h"
@@ -26,17 +27,8 @@ static bytes word(type_parser *p)
 /* A name in hexadecimal; NULL: it is none. */
 static char *hex_word(type_parser *p)
 {
-    bytes w = word(p);
-    char *s = arena_zalloc(p->a, w.n / 2 + 1);
-    if (w.n % 2)
-        return NULL;
-    for (size_t i = 0; i < w.n; i++) {
-        int v = hex_digit(w.p[i]);
-        if (v < 0)
-            return NULL;
-        s[i / 2] = (char)(s[i / 2] << 4 | v);
-    }
-    return memchr(s, 0, w.n / 2) ? NULL : s;
+    bytes w = word(p), name = hex_parse(p->a, w);
+    return w.n % 2 || !name.p || memchr(name.p, 0, name.n) ? NULL : arena_str(p->a, name);
 }
 
 static int parse(type_parser *p, unsigned depth, const type **ret, bool *ret_reversed);

@@ -87,14 +87,6 @@ static inline const uint8_t *key_find_escape(const uint8_t *at, const uint8_t *e
 }
 bytes key_get_escaped(reader *r, uint8_t flip, arena *a); /* flip FF: complemented */
 
-/* -1: no hexadecimal digit */
-static inline int hex_digit(uint8_t c)
-{
-    return c >= '0' && c <= '9'                 ? c - '0'
-           : (c | 32) >= 'a' && (c | 32) <= 'f' ? (c | 32) - 'a' + 10
-                                                : -1;
-}
-
 /* NaNs are one value, so they have one form. */
 static inline uint32_t float_canonical(uint32_t bits)
 {

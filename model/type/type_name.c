@@ -1,5 +1,6 @@
 /* type_name.c: a type's names: CQL ("frozen<list<int>>") and class. */
 #include "base/buf.h"
+#include "base/hex.h"
 #include "model/type/type.h"
 #include "model/type/type_internal.h"
 
@@ -73,12 +74,6 @@ static void put_cql(buf *b, const type *t, bool quote_reserved)
         buf_u8(b, '>');
 }
 
-static void put_hex(buf *b, const char *s)
-{
-    for (; *s; s++)
-        buf_printf(b, "%02x", (uint8_t)*s);
-}
-
 /* Inside FrozenType(...) nothing is marked again, except in a vector, which freezes nothing. */
 static void put_class(buf *b, const type *t, bool in_frozen)
 {
@@ -93,12 +88,12 @@ static void put_class(buf *b, const type *t, bool in_frozen)
     buf_str(b, type_infos[t->kind].class_name);
     if (t->kind == TYPE_UDT) {
         buf_printf(b, "(%s,", t->keyspace);
-        put_hex(b, t->name);
+        hex_put(b, "", bytes_str(t->name));
     }
     for (unsigned i = 0; i < t->n_args; i++) {
         buf_u8(b, i || t->kind == TYPE_UDT ? ',' : '(');
         if (t->kind == TYPE_UDT) {
-            put_hex(b, t->fields[i]);
+            hex_put(b, "", bytes_str(t->fields[i]));
             buf_u8(b, ':');
         }
         put_class(b, t->args[i], (in_frozen || t->frozen) && t->kind != TYPE_VECTOR);

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/hex.h"
 #include "base/uuid.h"
 #include "model/type/bigint.h"
 #include "model/type/calendar.h"
@@ -12,17 +13,6 @@
 
 /* Integers longer than this are shown as bytes: their digits take quadratic time. */
 enum { PRINTED_INTEGER_MAX = 32768 };
-
-static void put_hex(buf *out, bytes v)
-{
-    buf_str(out, "0x");
-    uint8_t *p = buf_reserve(out, 2 * v.n);
-    for (size_t i = 0; i < v.n; i++) {
-        *p++ = (uint8_t) "0123456789abcdef"[v.p[i] >> 4];
-        *p++ = (uint8_t) "0123456789abcdef"[v.p[i] & 15];
-    }
-    out->n += 2 * v.n;
-}
 
 static void put_text(buf *out, bytes v, bool quoted)
 {
@@ -87,7 +77,7 @@ static void put_floating(buf *out, double d, bool single)
 static void print_varint(buf *out, bytes v)
 {
     if (v.n > PRINTED_INTEGER_MAX) {
-        put_hex(out, v);
+        hex_put(out, "0x", v);
         return;
     }
     digits d;
@@ -102,7 +92,7 @@ static void print_varint(buf *out, bytes v)
 static void print_decimal(buf *out, bytes v)
 {
     if (v.n > PRINTED_INTEGER_MAX) {
-        put_hex(out, v);
+        hex_put(out, "0x", v);
         return;
     }
     int64_t scale = (int32_t)get_be32(v.p);
@@ -243,7 +233,7 @@ static void print_native(buf *out, const type *t, bytes v)
         print_duration(out, v);
         return;
     default:
-        put_hex(out, v);
+        hex_put(out, "0x", v);
     }
 }
 
@@ -286,7 +276,7 @@ bool type_is_printable(const type *t, bytes value)
 void type_print(buf *out, const type *t, bytes value, bool quoted)
 {
     if (!type_is_printable(t, value))
-        put_hex(out, value);
+        hex_put(out, "0x", value);
     else
         print(out, t, value, quoted);
 }

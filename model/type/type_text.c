@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <strings.h>
 
+#include "base/hex.h"
 #include "base/uuid.h"
 #include "model/type/bigint.h"
 #include "model/type/calendar.h"
@@ -175,16 +176,11 @@ static bool boolean_from(arena *a, bytes text, bytes *ret)
 static bool blob_from(arena *a, bytes text, bytes *ret)
 {
     size_t prefix = text.n >= 2 && text.p[0] == '0' && (text.p[1] | 32) == 'x' ? 2 : 0;
-    size_t n = text.n - prefix;
-    uint8_t *p = arena_zalloc(a, n / 2 + 1);
-    for (size_t i = 0; i < n; i++) {
-        int v = hex_digit(text.p[prefix + i]);
-        if (v < 0)
-            return false;
-        p[i / 2] = (uint8_t)(p[i / 2] << 4 | v);
-    }
-    *ret = bytes_of(p, n / 2);
-    return n % 2 == 0;
+    bytes value = hex_parse(a, bytes_from(text, prefix));
+    if (!value.p || text.n % 2)
+        return false;
+    *ret = value;
+    return true;
 }
 
 /* Up to four numbers, of which the last fills the bytes that are left: 127.1 is 127.0.0.1. All are

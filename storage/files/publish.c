@@ -3,8 +3,8 @@
 
 #include <ctype.h>
 #include <limits.h>
-#include <stdio.h>
 
+#include "base/hex.h"
 #include "storage/files/files.h"
 #include "storage/log/commitlog.h"
 
@@ -86,18 +86,12 @@ static char *named_directory(storage *s, const storage_table *t, const char *id)
     return path;
 }
 
-static void id_text(const storage_table *t, char *ret)
-{
-    for (int i = 0; i < 16; i++)
-        snprintf(ret + 2 * i, 3, "%02x", t->id.b[i]);
-}
-
 void publish_name_directory(storage *s, storage_table *t)
 {
     char id[33];
     if (t->directory)
         return;
-    id_text(t, id);
+    hex_format(uuid_bytes(&t->id), id);
     char *path = named_directory(s, t, id);
     table_set_directory(t, path ? path : xprintf("unnamed/table-%s", id), false);
 }
@@ -111,7 +105,7 @@ void publish_directories(storage *s)
     for (storage_table *t = NULL; (t = table_next(s, t));) {
         if (t->directory_saved || t->dropped)
             continue;
-        id_text(t, id);
+        hex_format(uuid_bytes(&t->id), id);
         if (!t->directory)
             table_set_directory(t, named_directory(s, t, id), false);
         if (!t->directory)

@@ -1,6 +1,7 @@
 /* snapshot_list.c: all snapshots of a node: what they take, and their end. See snapshot.h. */
 #include <stdio.h>
 
+#include "base/hex.h"
 #include "base/must.h"
 #include "model/type/calendar.h"
 #include "storage/files/spare.h"
@@ -272,8 +273,8 @@ uint64_t snapshot_space_bytes(const storage *s, const uuid *table)
     const table_spaces *all = &s->snapshots->spaces;
     char id[ID_SUFFIX] = "";
     uint64_t sum = 0;
-    for (size_t i = 0; table && i < sizeof table->b; i++)
-        snprintf(id + 2 * i, 3, "%02x", table->b[i]);
+    if (table)
+        hex_format(uuid_bytes(table), id);
     for (size_t i = 0; i < all->n; i++)
         sum += !table || !strcmp(all->p[i].id, id) ? all->p[i].bytes : 0;
     return sum;

@@ -5,6 +5,7 @@
 #include <time.h>
 
 #include "base/buf.h"
+#include "base/hex.h"
 #include "base/must.h"
 #include "base/uuid.h"
 #include "model/type/bigint.h"
@@ -103,16 +104,6 @@ bool value_make(arena *a, const type *t, bytes *ret)
 
 /* ---- to text ---- */
 
-static bytes bytes_to_text(arena *a, bytes v)
-{
-    char *s = arena_alloc(a, 2 * v.n), *to = s;
-    for (size_t i = 0; i < v.n; i++) {
-        *to++ = "0123456789abcdef"[v.p[i] >> 4];
-        *to++ = "0123456789abcdef"[v.p[i] & 15];
-    }
-    return bytes_of(s, 2 * v.n);
-}
-
 static bytes timestamp_to_text(arena *a, bytes v)
 {
     char text[64];
@@ -153,7 +144,7 @@ bytes value_to_text(arena *a, const type *t, bytes v)
     if (composite_is(t))
         return composite_to_text(a, t, v);
     if (t->kind == TYPE_BLOB || t->kind == TYPE_CUSTOM || type_validate(t, v, NULL) < 0)
-        return bytes_to_text(a, v);
+        return bytes_str(hex_text(a, "", v));
     if (t->kind == TYPE_TIMESTAMP && v.n)
         return timestamp_to_text(a, v);
     if (t->kind == TYPE_DECIMAL && v.n)

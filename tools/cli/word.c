@@ -3,6 +3,7 @@
 #include <ctype.h>
 #include <strings.h>
 
+#include "base/hex.h"
 #include "base/unicode.h"
 
 static bool starts(bytes text, size_t at, const char *with)
@@ -99,11 +100,6 @@ bool word_is(word w, const char *text)
 
 /* ---- what a string means ---- */
 
-static int hex_value(uint8_t c)
-{
-    return isdigit(c) ? c - '0' : isxdigit(c) ? (c | 32) - 'a' + 10 : -1;
-}
-
 /* The four digits behind \u; -1: none. */
 static int32_t code_unit(bytes s, size_t at)
 {
@@ -111,7 +107,7 @@ static int32_t code_unit(bytes s, size_t at)
     if (s.n < 6 || at > s.n - 6 || s.p[at] != '\\' || s.p[at + 1] != 'u')
         return -1;
     for (size_t i = at + 2; i < at + 6; i++) {
-        int digit = hex_value(s.p[i]);
+        int digit = hex_digit(s.p[i]);
         if (digit < 0)
             return -1;
         unit = unit << 4 | digit;

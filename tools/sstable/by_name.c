@@ -2,6 +2,7 @@
  * configured here. See tool.h. */
 #include <stdlib.h>
 
+#include "base/hex.h"
 #include "config/config.h"
 #include "tools/sstable/tool.h"
 
@@ -34,11 +35,8 @@ static int find_directory(tool *t, const char *keyspace, const char *name, const
     if (!found)
         return err_set(err, ERR_NOT_FOUND, "Unknown keyspace/table %s.%s (in %s)", keyspace, name,
                        data_dir);
-    buf path = {0};
-    buf_printf(&path, "%s/%s/%s-", data_dir, keyspace, name);
-    for (size_t i = 0; i < sizeof found->id.b; i++)
-        buf_printf(&path, "%02x", found->id.b[i]);
-    *ret = buf_finish_str(&path, &t->arena);
+    const char *id = hex_text(&t->arena, "", uuid_bytes(&found->id));
+    *ret = arena_printf(&t->arena, "%s/%s/%s-%s", data_dir, keyspace, name, id);
     return 0;
 }
 

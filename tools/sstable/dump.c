@@ -1,6 +1,7 @@
 /* dump.c: see dump.h. */
 #include <string.h>
 
+#include "base/hex.h"
 #include "storage/format/entry.h"
 #include "tools/sstable/dump_internal.h"
 
@@ -19,7 +20,7 @@ static void put_key(dump *d, bytes key)
         const type *of = t ? t->partition_columns[i].type : NULL;
         bool good = of && type_validate(of, parts[i], NULL) == 0;
         json_text(&d->j, good ? type_to_text(&d->partition_room, of, parts[i], false)
-                              : hex_text(parts[i], &d->partition_room));
+                              : hex_text(&d->partition_room, "0x", parts[i]));
     }
     json_end(&d->j, ']');
 }

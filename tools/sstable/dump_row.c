@@ -1,6 +1,7 @@
 /* dump_row.c: rows, cells and times as JSON. */
 #include <stdlib.h>
 
+#include "base/hex.h"
 #include "model/row/spelling.h"
 #include "model/schema/table_entry.h"
 #include "model/type/calendar.h"
@@ -59,7 +60,7 @@ static void put_value(dump *d, const type *t, bytes value)
     if (t && type_validate(t, value, NULL) == 0)
         json_write(&b, t, value, &d->room);
     else
-        json_write_string(&b, bytes_str(hex_text(value, &d->room)));
+        json_write_string(&b, bytes_str(hex_text(&d->room, "0x", value)));
     json_raw(&d->j, buf_view(&b));
     buf_done(&b);
 }
@@ -74,7 +75,7 @@ void dump_clustering(dump *d, bytes encoded)
     json_name(&d->j, "clustering");
     json_begin(&d->j, '[', true);
     if (!t || n < 0)
-        json_text(&d->j, hex_text(encoded, &d->room));
+        json_text(&d->j, hex_text(&d->room, "0x", encoded));
     for (int i = 0; t && n >= 0 && i < (int)t->n_clustering; i++) {
         if (i >= n)
             json_text(&d->j, "*");
@@ -123,7 +124,7 @@ static void put_column_name(dump *d, const item *i)
 
 static void put_path(dump *d, const item *i, const wire_cell *v)
 {
-    const char *text = hex_text(i->cell->path, &d->room);
+    const char *text = hex_text(&d->room, "0x", i->cell->path);
     if (v->path_type && type_validate(v->path_type, v->path, NULL) == 0)
         text = type_to_text(&d->room, v->path_type, v->path, false);
     else if (v->field >= 0)

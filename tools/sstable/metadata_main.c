@@ -5,6 +5,7 @@
 #include <string.h>
 #include <time.h>
 
+#include "base/hex.h"
 #include "tools/sstable/histogram.h"
 
 typedef struct showing {
@@ -88,7 +89,7 @@ static const char *clustering_text(tool *t, const target *x, bytes bound)
     int n = of ? clustering_decode(&of->clustering, bound, &t->arena, values) : -1;
     const char *text = "";
     if (n < 0)
-        return hex_text(bound, &t->arena);
+        return hex_text(&t->arena, "0x", bound);
     for (int i = 0; i < n; i++) {
         const type *kind = of->clustering_columns[i].type;
         bool good = values[i].p && type_validate(kind, values[i], NULL) == 0;

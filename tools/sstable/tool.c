@@ -9,7 +9,9 @@
 #include <unistd.h>
 
 #include "base/alloc.h"
+#include "base/hex.h"
 #include "base/unicode.h"
+#include "storage/files/folder.h"
 #include "storage/maintenance/verify.h"
 #include "storage/offline/peek.h"
 #include "storage/storage.h"
@@ -173,12 +175,8 @@ static const table *find_table(tool *t, const place *p)
 {
     size_t n = strlen(p->directory);
     uuid id;
-    if (!t->schema || n <= ID_TEXT + 1)
+    if (!t->schema || !folder_table_id(p->directory, &id))
         return NULL;
-    const char *hex = p->directory + n - ID_TEXT;
-    for (size_t i = 0; i < 16; i++)
-        if (sscanf(hex + 2 * i, "%2hhx", &id.b[i]) != 1)
-            return NULL;
     const table *found = schema_table_by_id(t->schema, &id);
     return found ? found
                  : schema_table(t->schema, p->keyspace,
@@ -238,30 +236,22 @@ void target_done(target *x)
 
 /* ---- text ---- */
 
-char *hex_text(bytes b, arena *a)
-{
-    char *text = arena_alloc(a, 2 * b.n + 3);
-    strcpy(text, "0x");
-    for (size_t i = 0; i < b.n; i++)
-        sprintf(text + 2 + 2 * i, "%02x", b.p[i]);
-    return text;
-}
-
 char *key_text(const target *x, bytes key, arena *a)
 {
     const table *t = x->table;
     if (!t)
-        return hex_text(key, a);
+        return hex_text(a, "0x", key);
     bytes *parts = arena_array(a, bytes, t->n_partition);
     parts[0] = key;
     if (t->n_partition > 1 && partition_key_split(key, t->n_partition, parts) < 0)
-        return hex_text(key, a);
+        return hex_text(a, "0x", key);
     char *text = arena_strdup(a, "");
     for (unsigned i = 0; i < t->n_partition; i++) {
         const type *of = t->partition_columns[i].type;
         bool good = type_validate(of, parts[i], NULL) == 0;
-        text = arena_printf(a, "%s%s%s", text, i ? ":" : "",
-                            good ? type_to_text(a, of, parts[i], false) : hex_text(parts[i], a));
+        text =
+            arena_printf(a, "%s%s%s", text, i ? ":" : "",
+                         good ? type_to_text(a, of, parts[i], false) : hex_text(a, "0x", parts[i]));
     }
     return text;
 }

@@ -74,8 +74,6 @@ void target_done(target *x);
 void tool_progress(const tool *t, const char *what, uint64_t done, uint64_t total);
 void tool_progress_end(void);
 
-/* What is stored, in hexadecimal. */
-char *hex_text(bytes b, arena *a);
 /* A partition key as people write it: parts joined by ':'; without a table in hexadecimal. */
 char *key_text(const target *x, bytes key, arena *a);
 /* Prints one line. Control characters are escaped, because keys, names and paths come from users.

@@ -2,20 +2,9 @@
 
 #include <stdlib.h>
 
-static const char prefix[] = SCHEMA_SUPER_COLUMN, others_key[] = "validator";
+#include "base/hex.h"
 
-static const char *key_of(bytes name, arena *a)
-{
-    static const char digits[] = "0123456789abcdef";
-    char *key = arena_alloc(a, sizeof prefix + 2 * name.n), *at = key + sizeof prefix - 1;
-    memcpy(key, prefix, sizeof prefix);
-    for (size_t i = 0; i < name.n; i++) {
-        *at++ = digits[name.p[i] >> 4];
-        *at++ = digits[name.p[i] & 15];
-    }
-    *at = 0;
-    return key;
-}
+static const char prefix[] = SCHEMA_SUPER_COLUMN, others_key[] = "validator";
 
 typedef struct metadata_parser {
     const type *names, *others; /* others: the value type of undeclared columns */
@@ -49,7 +38,7 @@ static int parse_column(metadata_parser *w, const thrift_column_def *c, option *
         return err_set(w->err, ERR_CONFIG,
                        "Cannot mix counter and non-counter columns in a column family");
     w->mixed |= !type_equal(t, w->others);
-    *ret = (option){key_of(c->name, w->arena), type_class_name(w->arena, t)};
+    *ret = (option){hex_text(w->arena, prefix, c->name), type_class_name(w->arena, t)};
     return 0;
 }
 
@@ -109,7 +98,7 @@ static const type *type_in(const table *t, const char *key, arena *a)
 
 const type *row_metadata_type(const table *t, bytes name, arena *a)
 {
-    return type_in(t, key_of(name, a), a);
+    return type_in(t, hex_text(a, prefix, name), a);
 }
 
 const type *row_metadata_default_type(const table *t, arena *a)

@@ -3,6 +3,8 @@
 #include <arpa/inet.h>
 #include <stdio.h>
 
+#include "base/hex.h"
+
 #define RED "\033[0;1;31m"
 #define GREEN "\033[0;1;32m"
 #define YELLOW "\033[0;1;33m"
@@ -28,16 +30,6 @@ static const char *color_of(const type *t)
         return BLUE;
     default:
         return GREEN;
-    }
-}
-
-static void put_hex(buf *out, bytes v)
-{
-    static const char digits[] = "0123456789abcdef";
-    buf_str(out, "0x");
-    for (size_t i = 0; i < v.n; i++) {
-        buf_u8(out, (uint8_t)digits[v.p[i] >> 4]);
-        buf_u8(out, (uint8_t)digits[v.p[i] & 15]);
     }
 }
 
@@ -121,7 +113,7 @@ static void put_native(buf *out, const type *t, bytes v, const format_options *o
     case TYPE_BLOB:
     case TYPE_CUSTOM:
     case TYPE_COMPOSITE:
-        put_hex(out, v);
+        hex_put(out, "0x", v);
         break;
     case TYPE_BOOLEAN:
         buf_str(out, o->truth[!!v.p[0]] ? o->truth[!!v.p[0]] : v.p[0] ? "True" : "False");
@@ -213,7 +205,7 @@ void format_put(buf *out, const type *t, bytes value, const format_options *o)
     if (is_shown(t, value))
         put(out, t, value, false, o);
     else
-        put_hex(out, value);
+        hex_put(out, "0x", value);
 }
 
 table_cell format_value(arena *a, const type *t, bytes value, const format_options *o)

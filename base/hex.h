@@ -1,0 +1,19 @@
+/* hex.h: bytes as hexadecimal digits, which are written in lower case and read in either. */
+#pragma once
+#include "base/arena.h"
+#include "base/buf.h"
+
+/* The value of a digit; -1 for any other character. */
+static inline int hex_digit(uint8_t c)
+{
+    return c >= '0' && c <= '9'                 ? c - '0'
+           : (c | 32) >= 'a' && (c | 32) <= 'f' ? (c | 32) - 'a' + 10
+                                                : -1;
+}
+
+/* Writes 2 * b.n digits and a NUL. Returns out. */
+char *hex_format(bytes b, char *out);
+void hex_put(buf *out, const char *prefix, bytes b);
+char *hex_text(arena *a, const char *prefix, bytes b);
+/* Of an odd number of digits, the first byte has only one. Null if a character is no digit. */
+bytes hex_parse(arena *a, bytes text);
