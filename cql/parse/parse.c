@@ -4,6 +4,7 @@
  * users' eyes know them: "line 1:9 mismatched input 'FRO' expecting K_FROM (SELECT * [FRO]...)".
  */
 #include "base/must.h"
+#include "base/text.h"
 #include "cql/parse/parser.h"
 #include "grammar.h"
 
@@ -225,16 +226,9 @@ const char *ast_ident_text(bytes name, arena *a)
 {
     if (!needs_quotes(name))
         return arena_str(a, name);
-    char *quoted = arena_alloc(a, name.n * 2 + 3), *at = quoted;
-    *at++ = '"';
-    for (size_t i = 0; i < name.n; i++) {
-        if (name.p[i] == '"')
-            *at++ = '"';
-        *at++ = (char)name.p[i];
-    }
-    *at++ = '"';
-    *at = 0;
-    return quoted;
+    buf quoted = {0};
+    text_put_quoted(&quoted, name, '"');
+    return buf_finish_str(&quoted, a);
 }
 
 /* ---- tokens ---- */

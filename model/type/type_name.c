@@ -1,6 +1,7 @@
 /* type_name.c: a type's names: CQL ("frozen<list<int>>") and class. */
 #include "base/buf.h"
 #include "base/hex.h"
+#include "base/text.h"
 #include "model/type/type.h"
 #include "model/type/type_internal.h"
 
@@ -31,17 +32,10 @@ static void put_identifier(buf *b, const char *s, bool quote_reserved)
 {
     size_t plain = strspn(s, "abcdefghijklmnopqrstuvwxyz0123456789_");
     if (*s >= 'a' && !s[plain] && !is_among(s, TYPE_WORDS) &&
-        !(quote_reserved && is_among(s, RESERVED_WORDS))) {
+        !(quote_reserved && is_among(s, RESERVED_WORDS)))
         buf_str(b, s);
-        return;
-    }
-    buf_u8(b, '"');
-    for (; *s; s++) {
-        if (*s == '"')
-            buf_u8(b, '"');
-        buf_u8(b, (uint8_t)*s);
-    }
-    buf_u8(b, '"');
+    else
+        text_put_quoted(b, bytes_str(s), '"');
 }
 
 static void put_class(buf *b, const type *t, bool in_frozen);

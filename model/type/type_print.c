@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "base/hex.h"
+#include "base/text.h"
 #include "base/uuid.h"
 #include "model/type/bigint.h"
 #include "model/type/calendar.h"
@@ -16,17 +17,10 @@ enum { PRINTED_INTEGER_MAX = 32768 };
 
 static void put_text(buf *out, bytes v, bool quoted)
 {
-    if (!quoted) {
+    if (quoted)
+        text_put_quoted(out, v, '\'');
+    else
         buf_bytes(out, v);
-        return;
-    }
-    buf_u8(out, '\'');
-    for (size_t i = 0; i < v.n; i++) {
-        if (v.p[i] == '\'')
-            buf_u8(out, '\'');
-        buf_u8(out, v.p[i]);
-    }
-    buf_u8(out, '\'');
 }
 
 /* "[-]d.ddde+xx" in Java's way: from 0.001 up to 10 million plain, else "d.ddE-x". */

@@ -1,6 +1,7 @@
 /* catalog.c: see catalog.h. */
 #include "storage/cassandra/catalog.h"
 
+#include "base/text.h"
 #include "model/schema/options/option_values.h"
 #include "model/schema/options/replication.h"
 #include "model/schema/options/retry_policy.h"
@@ -74,23 +75,12 @@ const char *thrift_key_name(arena *a, column_kind kind, int position)
     return key && !position ? "key" : arena_printf(a, "%s%d", key ? "key" : "column", position + 1);
 }
 
-const char *cql_quoted(arena *a, const char *text, char quote)
-{
-    char *start = arena_alloc(a, 2 * strlen(text) + 3), *at = start;
-    for (*at++ = quote; *text; *at++ = *text++)
-        if (*text == quote)
-            *at++ = quote;
-    *at++ = quote;
-    *at = 0;
-    return start;
-}
-
 const char *cql_map(arena *a, options o)
 {
     buf b = {0};
     for (unsigned i = 0; i < o.n; i++)
-        buf_printf(&b, "%s%s: %s", i ? ", " : "", cql_quoted(a, o.p[i].name, '\''),
-                   cql_quoted(a, o.p[i].value, '\''));
+        buf_printf(&b, "%s%s: %s", i ? ", " : "", text_quote(a, o.p[i].name, '\''),
+                   text_quote(a, o.p[i].value, '\''));
     return arena_printf(a, "{%s}", buf_finish_str(&b, a));
 }
 
@@ -139,13 +129,13 @@ void catalog_set_option(catalog *c, catalog_entry *t, const char *name, const ch
             add_option(c, t, name, value);
     } else if (is_among(name, texts) ||
                (is_among(name, policies) && retry_policy_parse(value, &policy))) {
-        add_option(c, t, name, cql_quoted(c->arena, value, '\''));
+        add_option(c, t, name, text_quote(c->arena, value, '\''));
     } else if (!strcmp(name, "durable_writes")) {
         add_option(c, t, name, option_is_true(value) ? "true" : "false");
     } else if (is_among(name, switches) && !option_is_true(value)) {
         add_option(c, t, name, "false");
     } else if (!strcmp(name, "transactional_mode") && strcmp(value, "off") != 0) {
-        add_extension(c, t, name, cql_quoted(c->arena, value, '\''));
+        add_extension(c, t, name, text_quote(c->arena, value, '\''));
     } else if (!strcmp(name, "cdc") && option_is_true(value)) {
         catalog_note(
             c, t, "cdc = true is left out. For change data capture, set cdc = {'enabled': true}");

@@ -79,7 +79,6 @@ void catalog_set_map_option(catalog *c, catalog_entry *t, const char *name, opti
 
 /* What Thrift's column families call a key column: key, key2, column1. */
 const char *thrift_key_name(arena *a, column_kind kind, int position);
-const char *cql_quoted(arena *a, const char *text, char quote);
 const char *cql_map(arena *a, options o);
 
 /* ---- the sources ---- */

@@ -1,5 +1,6 @@
 /* definitions.c: the entries of a catalog as statements, and as Thrift's column families where CQL
  * has no words for them. Names are always quoted, and types are parsed and printed again. */
+#include "base/text.h"
 #include "model/schema/options/option_values.h"
 #include "model/type/type_internal.h"
 #include "storage/cassandra/catalog.h"
@@ -25,7 +26,7 @@ static void define(writer *w, catalog_entry *e);
 
 static const char *quoted(making *m, const char *name)
 {
-    return cql_quoted(m->arena, name, '"');
+    return text_quote(m->arena, name, '"');
 }
 
 static const char *qualified(making *m, const char *name)
@@ -363,7 +364,7 @@ static void make_index(making *m, const catalog_index *x)
         if (strcmp(o->name, "class_name") && strcmp(o->name, "target"))
             option_put(&own, o->name, o->value);
     if (class_name)
-        buf_printf(&m->text, " USING %s", cql_quoted(m->arena, class_name, '\''));
+        buf_printf(&m->text, " USING %s", text_quote(m->arena, class_name, '\''));
     if (own.n)
         buf_printf(&m->text, " WITH OPTIONS = %s", cql_map(m->arena, (options){own.n, own.p}));
     end_statement(m);

@@ -1,4 +1,5 @@
 /* schema_tables.c: the catalog from system_schema, which Cassandra has since 3.0. */
+#include "base/text.h"
 #include "storage/cassandra/schema_rows.h"
 
 static void add_keyspace(catalog *c, const record *r)
@@ -107,8 +108,8 @@ static const char *mask_call(arena *a, const record *r)
             return NULL;
         list = arena_printf(a, "%s%s%s", list, i ? ", " : "", one);
     }
-    return arena_printf(a, "%s.%s(%s)", cql_quoted(a, record_text(r, "function_keyspace", ""), '"'),
-                        cql_quoted(a, record_text(r, "function_name", ""), '"'), list);
+    return arena_printf(a, "%s.%s(%s)", text_quote(a, record_text(r, "function_keyspace", ""), '"'),
+                        text_quote(a, record_text(r, "function_name", ""), '"'), list);
 }
 
 static void add_mask(catalog *c, const record *r)

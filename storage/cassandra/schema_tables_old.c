@@ -2,6 +2,7 @@
  * comparator and validators, and its columns only give names to their parts. */
 #include <stdlib.h>
 
+#include "base/text.h"
 #include "model/schema/options/option_values.h"
 #include "model/type/type_internal.h"
 #include "storage/cassandra/schema_rows.h"
@@ -13,11 +14,11 @@ static const char *cql_type(arena *a, const char *class_name, bool *ret_desc)
     const type *t;
     bool desc;
     if (type_parse_class(a, bytes_str(class_name), &t, &desc, NULL) < 0)
-        return cql_quoted(a, class_name, '\'');
+        return text_quote(a, class_name, '\'');
     if (ret_desc)
         *ret_desc = desc;
     if (t->kind == TYPE_COMPOSITE && !desc) /* its parts may be reversed */
-        return cql_quoted(a, class_name, '\'');
+        return text_quote(a, class_name, '\'');
     return type_cql_name(a, t->kind == TYPE_UDT ? type_freeze(a, t) : t);
 }
 
@@ -116,7 +117,7 @@ static bool is_frozen_collection(const char *type_text)
 static void add_index(catalog *c, const record *r, catalog_entry *t, const char *type_text)
 {
     options given = options_of_text(c->arena, record_text(r, "index_options", ""));
-    const char *name = cql_quoted(c->arena, r->key[1], '"');
+    const char *name = text_quote(c->arena, r->key[1], '"');
     const char *part = options_get(given, "index_keys")              ? "keys"
                        : options_get(given, "index_keys_and_values") ? "entries"
                        : is_frozen_collection(type_text)             ? "full"

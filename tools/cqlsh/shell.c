@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include "base/alloc.h"
+#include "base/text.h"
 #include "base/unicode.h"
 #include "tools/client/report.h"
 #include "tools/cqlsh/parse/limit.h"
@@ -116,10 +117,8 @@ int shell_use(shell *s, err_info *e)
     buf text = {0};
     client_params params = {.cl = CL_ONE};
     client_result a;
-    buf_str(&text, "USE \"");
-    for (const char *p = s->keyspace; *p; p++)
-        buf_put(&text, *p == '"' ? "\"\"" : p, *p == '"' ? 2 : 1);
-    buf_str(&text, "\"");
+    buf_str(&text, "USE ");
+    text_put_quoted(&text, bytes_str(s->keyspace), '"');
     int r = client_query(&s->client, buf_view(&text), &params, &a, e);
     buf_done(&text);
     return r;

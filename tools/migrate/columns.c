@@ -1,5 +1,6 @@
 /* columns.c: reads a table's definition from both clusters, and refuses a target in which rows
  * would mean something else. */
+#include "base/text.h"
 #include "model/row/row.h"
 #include "model/type/type_match.h"
 #include "tools/migrate/layout.h"
@@ -28,7 +29,7 @@ static int read_columns(layout *l, err_info *e)
     for (unsigned i = 0; i < all.n_columns; i++) {
         const column_spec *c = &all.columns[i];
         l->columns[i] = (layout_column){.name = c->name,
-                                        .quoted = quoted(&l->arena, c->name, '"'),
+                                        .quoted = text_quote(&l->arena, c->name, '"'),
                                         .type = c->type,
                                         .dropped_us = NO_TIMESTAMP};
         l->has_counters |= c->type->kind == TYPE_COUNTER;

@@ -1,5 +1,6 @@
 #include "tools/migrate/layout.h"
 
+#include "base/text.h"
 #include "base/unicode.h"
 
 enum { PROGRESS_INTERVAL_S = 5 };
@@ -58,13 +59,13 @@ static int require_unmask(layout *l, const source_table *t, err_info *e)
     const char *user = l->m->options.sides[SOURCE].user;
     if (!user)
         return 0;
-    const char *role = quoted(a, user, '\'');
+    const char *role = text_quote(a, user, '\'');
     int r = source_has_row(
         l,
         arena_printf(
             a,
             "SELECT * FROM system_schema.column_masks WHERE keyspace_name = %s AND table_name = %s",
-            quoted(a, t->keyspace, '\''), quoted(a, t->name, '\'')),
+            text_quote(a, t->keyspace, '\''), text_quote(a, t->name, '\'')),
         NULL, e);
     if (r <= 0)
         return r == ERR_INVALID ? 0 : r; /* before Cassandra 5.0 */

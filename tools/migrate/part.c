@@ -1,6 +1,8 @@
 /* part.c: see part.h. */
 #include "tools/migrate/part.h"
 
+#include "base/text.h"
+
 /* How many values `pieces` binds for a column. */
 static unsigned count_pieces(const layout_column *c)
 {
@@ -36,7 +38,7 @@ static const char *pieces_text(layout *l, const part *p)
                 buf_printf(&out, "%s%s = %s + ?", before, c->quoted, c->quoted);
             else
                 buf_printf(&out, "%s%s.%s = ?", before, c->quoted,
-                           quoted(&l->arena, c->type->fields[k], '"'));
+                           text_quote(&l->arena, c->type->fields[k], '"'));
     }
     return end_update(l, p, &out);
 }

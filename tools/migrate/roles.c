@@ -1,5 +1,6 @@
 /* roles.c: copies roles with their password hashes, memberships and permissions. */
 #include "base/must.h"
+#include "base/text.h"
 #include "base/unicode.h"
 #include "tools/migrate/migrate.h"
 
@@ -17,7 +18,7 @@ static int target_has(migration *m, const char *query, const char *first, const 
 static int grant(migration *m, const char *what, const char *role, err_info *e)
 {
     const char *statement =
-        arena_printf(&m->arena, "GRANT %s TO %s", what, quoted(&m->arena, role, '\''));
+        arena_printf(&m->arena, "GRANT %s TO %s", what, text_quote(&m->arena, role, '\''));
     if (side_execute(&m->sides[TARGET], statement, e) < 0)
         migrate_problem(m, "Cannot %s: %s", statement, e->text);
     return client_is_open(&m->sides[TARGET].client) ? 0 : e->code;
@@ -36,7 +37,7 @@ static int put_datacenters(migration *m, const char *role, buf *out, err_info *e
     const char **dcs = cursor_next(&c) ? cursor_texts(&c, "dcs", a) : NULL;
     for (size_t i = 0; dcs && dcs[i]; i++)
         buf_printf(out, "%s%s%s", i ? ", " : " AND ACCESS TO DATACENTERS {",
-                   quoted(a, dcs[i], '\''), dcs[i + 1] ? "" : "}");
+                   text_quote(a, dcs[i], '\''), dcs[i + 1] ? "" : "}");
     return cursor_close(&c, e);
 }
 
@@ -50,11 +51,11 @@ static int create_role(migration *m, const cursor *c, const char *role, err_info
         return r < 0 ? r : 0;
     const char *hash = cursor_text(c, "salted_hash", a);
     buf out = {0};
-    buf_printf(&out, "CREATE ROLE %s WITH LOGIN = %s AND SUPERUSER = %s", quoted(a, role, '\''),
+    buf_printf(&out, "CREATE ROLE %s WITH LOGIN = %s AND SUPERUSER = %s", text_quote(a, role, '\''),
                cursor_flag(c, "can_login") ? "true" : "false",
                cursor_flag(c, "is_superuser") ? "true" : "false");
     if (*hash)
-        buf_printf(&out, " AND HASHED PASSWORD = %s", quoted(a, hash, '\''));
+        buf_printf(&out, " AND HASHED PASSWORD = %s", text_quote(a, hash, '\''));
     r = put_datacenters(m, role, &out, e);
     const char *statement = buf_finish_str(&out, a);
     if (r < 0)
@@ -73,7 +74,7 @@ static int grant_roles(migration *m, const cursor *c, const char *role, err_info
         r = target_has(m, "SELECT role FROM system_auth.role_members WHERE role = ? AND member = ?",
                        *held, role, e);
         if (r == 0)
-            r = grant(m, quoted(&m->arena, *held, '\''), role, e);
+            r = grant(m, text_quote(&m->arena, *held, '\''), role, e);
     }
     return r < 0 ? r : 0;
 }
@@ -93,7 +94,7 @@ static const char *function_of(arena *a, const char *keyspace, char *signature)
     for (char *rest, *p = strtok_r(classes, "^]", &rest); p; p = strtok_r(NULL, "^]", &rest))
         buf_printf(&types, "%s%s", types.n ? ", " : "",
                    type_parse_class(a, bytes_str(p), &t, NULL, NULL) == 0 ? type_cql_name(a, t)
-                                                                          : quoted(a, p, '\''));
+                                                                          : text_quote(a, p, '\''));
     return arena_printf(a, "FUNCTION %s(%s)", qualified(a, keyspace, signature),
                         buf_finish_str(&types, a));
 }
@@ -107,9 +108,9 @@ static const char *resource_of(migration *m, const char *stored)
     const char *root = strsep(&rest, "/");
     bool data = !strcmp(root, "data");
     if (!strcmp(root, "roles"))
-        return rest ? arena_printf(a, "ROLE %s", quoted(a, rest, '\'')) : "ALL ROLES";
+        return rest ? arena_printf(a, "ROLE %s", text_quote(a, rest, '\'')) : "ALL ROLES";
     if (!strcmp(root, "mbean"))
-        return rest ? arena_printf(a, "MBEAN %s", quoted(a, rest, '\'')) : "ALL MBEANS";
+        return rest ? arena_printf(a, "MBEAN %s", text_quote(a, rest, '\'')) : "ALL MBEANS";
     if (!data && strcmp(root, "functions") != 0)
         return NULL;
     if (!rest)
@@ -119,12 +120,12 @@ static const char *resource_of(migration *m, const char *stored)
         return "";
     if (!rest)
         return arena_printf(a, "%sKEYSPACE %s", data ? "" : "ALL FUNCTIONS IN ",
-                            quoted(a, keyspace, '"'));
+                            text_quote(a, keyspace, '"'));
     if (!data)
         return function_of(a, keyspace, rest);
     return strcmp(rest, "*")
                ? arena_printf(a, "TABLE %s", qualified(a, keyspace, rest))
-               : arena_printf(a, "ALL TABLES IN KEYSPACE %s", quoted(a, keyspace, '"'));
+               : arena_printf(a, "ALL TABLES IN KEYSPACE %s", text_quote(a, keyspace, '"'));
 }
 
 static int grant_permissions(migration *m, const cursor *c, const char *role, err_info *e)
@@ -151,7 +152,7 @@ static int copy_auth_table(migration *m, const char *name, err_info *e)
     while (r == 0 && cursor_next(&c))
         r = side_execute(&m->sides[TARGET],
                          arena_printf(a, "INSERT INTO system_auth.%s JSON %s", name,
-                                      quoted(a, cursor_text(&c, "[json]", a), '\'')),
+                                      text_quote(a, cursor_text(&c, "[json]", a), '\'')),
                          e);
     return cursor_close(&c, e) < 0 ? e->code : r;
 }

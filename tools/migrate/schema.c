@@ -1,4 +1,5 @@
 /* schema.c: creates a keyspace of the source on the target. */
+#include "base/text.h"
 #include "base/unicode.h"
 #include "tools/cqlsh/parse/omitted.h"
 #include "tools/migrate/migrate.h"
@@ -16,7 +17,7 @@ static int describe(migration *m, const char *keyspace, definitions *ret, err_in
     arena *a = &m->arena;
     cursor c;
     cursor_open_system(&c, &m->sides[SOURCE],
-                       arena_printf(a, "DESCRIBE KEYSPACE %s", quoted(a, keyspace, '"')), NULL,
+                       arena_printf(a, "DESCRIBE KEYSPACE %s", text_quote(a, keyspace, '"')), NULL,
                        NULL, a);
     while (cursor_next(&c))
         vec_push(ret, (definition){cursor_text(&c, "type", a), cursor_text(&c, "name", a),
@@ -48,7 +49,7 @@ static const char *rewrite(const definition *d, const char *keyspace, const char
             buf_str(&out, "IF NOT EXISTS ");
         size_t n = !words && p < literal ? keyspace_at(p + 1, keyspace, next) : 0;
         if (n)
-            buf_str(&out, quoted(a, into, '"'));
+            buf_str(&out, text_quote(a, into, '"'));
         if (n && next == ' ')
             literal = p;
         p += n;
@@ -129,8 +130,8 @@ static int adopt_replication(migration *m, const char *keyspace, definition *d, 
     bytes replication = cursor_next(&c) ? cursor_value(&c, "replication", &t) : BYTES_NULL;
     if (replication.p && type_validate(t, replication, NULL) == 0)
         d->statement =
-            arena_printf(a, "CREATE KEYSPACE %s WITH replication = %s", quoted(a, keyspace, '"'),
-                         type_to_text(a, t, replication, true));
+            arena_printf(a, "CREATE KEYSPACE %s WITH replication = %s",
+                         text_quote(a, keyspace, '"'), type_to_text(a, t, replication, true));
     return cursor_close(&c, e);
 }
 

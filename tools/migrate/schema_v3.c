@@ -1,4 +1,5 @@
 /* schema_v3.c: builds CREATE statements from the system_schema tables of Cassandra 3. */
+#include "base/text.h"
 #include "tools/migrate/migrate.h"
 
 typedef struct builder {
@@ -22,7 +23,7 @@ static const char *text(builder *b, const char *name)
 
 static const char *identifier(builder *b, const char *name)
 {
-    return quoted(b->arena, text(b, name), '"');
+    return text_quote(b->arena, text(b, name), '"');
 }
 
 static const char *full_name(builder *b)
@@ -52,13 +53,14 @@ static void put_fields(builder *b, const char *names, const char *types)
                **t = cursor_texts(&b->row, types, b->arena);
     buf_str(&b->out, " (");
     for (size_t i = 0; t[i]; i++)
-        buf_printf(&b->out, "%s%s %s", i ? ", " : "", *n ? quoted(b->arena, *n++, '"') : "", t[i]);
+        buf_printf(&b->out, "%s%s %s", i ? ", " : "", *n ? text_quote(b->arena, *n++, '"') : "",
+                   t[i]);
     buf_str(&b->out, ")");
 }
 
 static void put_keyspace(builder *b)
 {
-    buf_printf(&b->out, "CREATE KEYSPACE %s WITH ", quoted(b->arena, b->name, '"'));
+    buf_printf(&b->out, "CREATE KEYSPACE %s WITH ", text_quote(b->arena, b->name, '"'));
     put_options(b, (const char *const[]){"replication", "durable_writes", NULL});
 }
 
@@ -75,7 +77,7 @@ static void put_function(builder *b)
     buf_printf(&b->out, " %s ON NULL INPUT RETURNS %s LANGUAGE %s AS %s",
                cursor_flag(&b->row, "called_on_null_input") ? "CALLED" : "RETURNS NULL",
                text(b, "return_type"), text(b, "language"),
-               quoted(b->arena, text(b, "body"), '\''));
+               text_quote(b->arena, text(b, "body"), '\''));
 }
 
 static void put_aggregate(builder *b)
@@ -99,13 +101,13 @@ static void put_index(builder *b)
         else if (!strcmp(o[0], "class_name"))
             class = o[1];
         else
-            buf_printf(&with, "%s%s: %s", with.n ? ", " : "", quoted(b->arena, o[0], '\''),
-                       quoted(b->arena, o[1], '\''));
+            buf_printf(&with, "%s%s: %s", with.n ? ", " : "", text_quote(b->arena, o[0], '\''),
+                       text_quote(b->arena, o[1], '\''));
     buf_printf(&b->out, "CREATE %sINDEX %s ON %s (%s)", class ? "CUSTOM " : "",
-               quoted(b->arena, b->name, '"'),
+               text_quote(b->arena, b->name, '"'),
                qualified(b->arena, b->keyspace, text(b, "table_name")), target);
     if (class)
-        buf_printf(&b->out, " USING %s WITH OPTIONS = {%s}", quoted(b->arena, class, '\''),
+        buf_printf(&b->out, " USING %s WITH OPTIONS = {%s}", text_quote(b->arena, class, '\''),
                    buf_finish_str(&with, b->arena));
     buf_done(&with);
 }
@@ -131,8 +133,9 @@ static declared_list read_columns(builder *b, bool static_compact)
         b->keyspace, b->name, a);
     while (cursor_next(&c)) {
         bytes position = cursor_value(&c, "position", NULL);
-        declared d = {quoted(a, cursor_text(&c, "column_name", a), '"'), cursor_text(&c, "kind", a),
-                      cursor_text(&c, "type", a), cursor_text(&c, "clustering_order", a),
+        declared d = {text_quote(a, cursor_text(&c, "column_name", a), '"'),
+                      cursor_text(&c, "kind", a), cursor_text(&c, "type", a),
+                      cursor_text(&c, "clustering_order", a),
                       position.n == 4 ? get_be32(position.p) : 0};
         if (static_compact && !strcmp(d.kind, "static"))
             d.kind = "regular";

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <time.h>
 
+#include "base/text.h"
 #include "model/row/row.h"
 
 enum { ATTEMPTS = 6, PAGE_BYTES = 2 << 20, PAGE_ROWS_FIRST = 8, PAGE_ROWS_MAX = 2048 };
@@ -233,18 +234,7 @@ const char **cursor_texts(const cursor *c, const char *name, arena *a)
 
 /* ---- CQL text ---- */
 
-const char *quoted(arena *a, const char *text, char quote)
-{
-    buf out = {0};
-    buf_u8(&out, (uint8_t)quote);
-    for (; *text; text++)
-        for (int n = *text == quote ? 2 : 1; n > 0; n--)
-            buf_u8(&out, (uint8_t)*text);
-    buf_u8(&out, (uint8_t)quote);
-    return buf_finish_str(&out, a);
-}
-
 const char *qualified(arena *a, const char *keyspace, const char *name)
 {
-    return arena_printf(a, "%s.%s", quoted(a, keyspace, '"'), quoted(a, name, '"'));
+    return arena_printf(a, "%s.%s", text_quote(a, keyspace, '"'), text_quote(a, name, '"'));
 }

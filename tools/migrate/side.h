@@ -57,7 +57,5 @@ bool cursor_flag(const cursor *c, const char *name);
 /* The items of a collection of texts, followed by NULL. */
 const char **cursor_texts(const cursor *c, const char *name, arena *a);
 
-/* The text between quotes: '"' for a name, '\'' for a string. */
-const char *quoted(arena *a, const char *text, char quote);
 /* "keyspace"."name" */
 const char *qualified(arena *a, const char *keyspace, const char *name);

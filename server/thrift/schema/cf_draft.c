@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <strings.h>
 
+#include "base/text.h"
 #include "model/schema/names.h"
 #include "model/schema/options/replication.h"
 #include "model/schema/options/table_params.h"
@@ -132,16 +133,8 @@ static void add_draft(table_draft *d, column_draft c)
 /* As in CQL, which quotes what is not a plain word. */
 static const char *index_target_of(const char *column, arena *a)
 {
-    buf b = {0};
-    bool plain = *column >= 'a' && *column <= 'z';
-    for (const char *c = column; *c; c++) {
-        plain &= (*c >= 'a' && *c <= 'z') || (*c >= '0' && *c <= '9') || *c == '_';
-        buf_str(&b, *c == '"' ? "\"" : "");
-        buf_u8(&b, (uint8_t)*c);
-    }
-    char *text = arena_printf(a, plain ? "%.*s" : "\"%.*s\"", (int)b.n, (const char *)b.p);
-    buf_done(&b);
-    return text;
+    size_t plain = strspn(column, "abcdefghijklmnopqrstuvwxyz0123456789_");
+    return *column >= 'a' && !column[plain] ? arena_strdup(a, column) : text_quote(a, column, '"');
 }
 
 static bool has_index(const index_def *all, unsigned n, const char *name)

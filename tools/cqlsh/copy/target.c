@@ -3,17 +3,12 @@
 #include <stdlib.h>
 
 #include "base/must.h"
+#include "base/text.h"
 #include "model/schema/schema.h"
 
 void copy_put_name(buf *out, const char *name)
 {
-    buf_u8(out, '"');
-    for (; *name; name++) {
-        if (*name == '"')
-            buf_u8(out, '"');
-        buf_u8(out, (uint8_t)*name);
-    }
-    buf_u8(out, '"');
+    text_put_quoted(out, bytes_str(name), '"');
 }
 
 void copy_put_names(buf *out, const copy_column *const *columns, uint32_t n)
@@ -35,17 +30,6 @@ static int compare(const void *x, const void *y)
     return a->position != b->position ? a->position - b->position : strcmp(a->name, b->name);
 }
 
-static void put_literal(buf *out, const char *text)
-{
-    buf_u8(out, '\'');
-    for (; *text; text++) {
-        if (*text == '\'')
-            buf_u8(out, '\'');
-        buf_u8(out, (uint8_t)*text);
-    }
-    buf_u8(out, '\'');
-}
-
 /* Why a table has no columns. */
 static int not_found(shell *s, const copy_target *t, err_info *e)
 {
@@ -53,7 +37,7 @@ static int not_found(shell *s, const copy_target *t, err_info *e)
     client_result answer;
     const client_params params = {.cl = CL_ONE};
     buf_str(&text, "SELECT keyspace_name FROM system_schema.keyspaces WHERE keyspace_name = ");
-    put_literal(&text, t->keyspace);
+    text_put_quoted(&text, bytes_str(t->keyspace), '\'');
     int r = shell_query(s, buf_view(&text), &params, &answer, e, false);
     buf_done(&text);
     if (r < 0)
@@ -69,9 +53,9 @@ static int ask_schema(shell *s, const char *select, const copy_target *t, client
     buf text = {0};
     const client_params params = {.cl = CL_ONE};
     buf_printf(&text, "%s WHERE keyspace_name = ", select);
-    put_literal(&text, t->keyspace);
+    text_put_quoted(&text, bytes_str(t->keyspace), '\'');
     buf_str(&text, " AND table_name = ");
-    put_literal(&text, t->table);
+    text_put_quoted(&text, bytes_str(t->table), '\'');
     int r = shell_query(s, buf_view(&text), &params, ret, e, false);
     buf_done(&text);
     return r;

@@ -1,0 +1,19 @@
+#include "base/text.h"
+
+void text_put_quoted(buf *out, bytes text, char quote)
+{
+    buf_u8(out, (uint8_t)quote);
+    for (size_t i = 0; i < text.n; i++) {
+        if (text.p[i] == quote)
+            buf_u8(out, (uint8_t)quote);
+        buf_u8(out, text.p[i]);
+    }
+    buf_u8(out, (uint8_t)quote);
+}
+
+char *text_quote(arena *a, const char *text, char quote)
+{
+    buf out = {0};
+    text_put_quoted(&out, bytes_str(text), quote);
+    return buf_finish_str(&out, a);
+}

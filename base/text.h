@@ -1,0 +1,8 @@
+/* text.h: small operations on ASCII and UTF-8 text. */
+#pragma once
+#include "base/arena.h"
+#include "base/buf.h"
+
+/* The text between quotes, with the quotes in it doubled: '"' for a CQL name, '\'' for a string. */
+void text_put_quoted(buf *out, bytes text, char quote);
+char *text_quote(arena *a, const char *text, char quote);
