@@ -8,6 +8,7 @@
 #include <stddef.h>
 #include <stdint.h>
 #include <string.h>
+#include <strings.h>
 
 typedef struct bytes {
     const uint8_t *p;
@@ -72,6 +73,17 @@ static inline int bytes_cmp(bytes a, bytes b)
 static inline bool bytes_eq_str(bytes a, const char *s)
 {
     return bytes_eq(a, bytes_str(s));
+}
+
+/* Equal but for the case of ASCII letters. Null equals empty. */
+static inline bool bytes_eq_nocase(bytes a, bytes b)
+{
+    return a.n == b.n && (a.n == 0 || strncasecmp((const char *)a.p, (const char *)b.p, a.n) == 0);
+}
+
+static inline bool bytes_eq_str_nocase(bytes a, const char *s)
+{
+    return bytes_eq_nocase(a, bytes_str(s));
 }
 
 /* Two moves of `each` bytes, which may overlap, cover up to twice as many. */

@@ -20,11 +20,6 @@ static bool starts_with(bytes text, const char *word)
     return text.n >= n && strncasecmp((const char *)text.p, word, n) == 0;
 }
 
-static bool is_word(bytes text, const char *word)
-{
-    return text.n == strlen(word) && starts_with(text, word);
-}
-
 /* The text from the first occurrence of a lower-case word on, in any case. Null: there is none. */
 static bytes find_word(bytes text, const char *word)
 {
@@ -61,8 +56,8 @@ static bool is_mistyped_password(bytes word)
 
 static bool names_password(bytes word)
 {
-    return find_word(word, "passw").p || find_word(word, "salted_hash").p || is_word(word, "pwd") ||
-           is_mistyped_password(word);
+    return find_word(word, "passw").p || find_word(word, "salted_hash").p ||
+           bytes_eq_str_nocase(word, "pwd") || is_mistyped_password(word);
 }
 
 static bool has_bcrypt_hash(bytes text)
@@ -78,10 +73,11 @@ static bool mentions_password(bytes text)
 {
     bytes rest = text, before = BYTES_EMPTY;
     for (bytes word; (word = take_word(&rest)).n; before = word) {
-        bool defines = is_word(before, "create") || is_word(before, "alter");
-        if (names_password(word) || is_word(word, "system_auth") ||
-            (defines && (is_word(word, "role") || is_word(word, "user"))) ||
-            (is_word(before, "roles") && is_word(word, "json")))
+        bool defines =
+            bytes_eq_str_nocase(before, "create") || bytes_eq_str_nocase(before, "alter");
+        if (names_password(word) || bytes_eq_str_nocase(word, "system_auth") ||
+            (defines && (bytes_eq_str_nocase(word, "role") || bytes_eq_str_nocase(word, "user"))) ||
+            (bytes_eq_str_nocase(before, "roles") && bytes_eq_str_nocase(word, "json")))
             return true;
     }
     return has_bcrypt_hash(text);
@@ -210,9 +206,9 @@ static bool names_secret_column(const char *text, bool writes)
         takes_values |= s.kind == TK_WHERE;
         if (takes_values && names_password(name))
             return true;
-        if (writes && (is_word(name, "system_auth") || (roles && s.kind == TK_JSON)))
+        if (writes && (bytes_eq_str_nocase(name, "system_auth") || (roles && s.kind == TK_JSON)))
             return true;
-        roles = is_word(name, "roles");
+        roles = bytes_eq_str_nocase(name, "roles");
     }
     return false;
 }

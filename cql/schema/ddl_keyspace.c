@@ -33,9 +33,9 @@ int ddl_map_options(ddl_step *s, const char *property, const ast_term *t, option
 
 int ddl_boolean(ddl_step *s, const char *property, const ast_term *t, bool *ret)
 {
-    if (strncasecmp((const char *)t->value.p, "true", t->value.n) == 0 && t->value.n == 4)
+    if (bytes_eq_str_nocase(t->value, "true"))
         *ret = true;
-    else if (strncasecmp((const char *)t->value.p, "false", t->value.n) == 0 && t->value.n == 5)
+    else if (bytes_eq_str_nocase(t->value, "false"))
         *ret = false;
     else
         return err_set(s->rq->err, ERR_SYNTAX,

@@ -1,7 +1,5 @@
 #include "cql/terms/column_masks.h"
 
-#include <strings.h>
-
 #include "cql/java/script.h"
 #include "cql/parse/passwords.h"
 
@@ -188,11 +186,10 @@ static bool is_word_byte(uint8_t c)
 
 static bool has_word(bytes text, const char *word)
 {
-    const size_t n = strlen(word);
     for (size_t from = 0, to = 0; from < text.n; from = ++to) {
         while (to < text.n && is_word_byte(text.p[to]))
             to++;
-        if (to - from == n && strncasecmp((const char *)text.p + from, word, n) == 0)
+        if (bytes_eq_str_nocase(bytes_of(text.p + from, to - from), word))
             return true;
     }
     return false;

@@ -1,8 +1,6 @@
 /* The signatures: named functions, operators, casts; and those that change no time. */
 #include "cql/terms/functions.h"
 
-#include <strings.h>
-
 #include "cql/terms/numbers.h"
 #include "model/type/calendar.h"
 
@@ -84,11 +82,6 @@ static const function functions[] = {
     BLOBS(TYPE_VARINT, "varint"),
 };
 
-bool function_name_is(bytes name, const char *s)
-{
-    return strlen(s) == name.n && strncasecmp((const char *)name.p, s, name.n) == 0;
-}
-
 const type *function_cast_target(bytes name)
 {
     static const struct {
@@ -109,7 +102,7 @@ const type *function_cast_target(bytes name)
 static bool find_listed(bytes name, unsigned nth, function *ret)
 {
     for (size_t i = 0; i < ARRAY_LEN(functions); i++) {
-        if (!function_name_is(name, functions[i].name) || nth--)
+        if (!bytes_eq_str_nocase(name, functions[i].name) || nth--)
             continue;
         *ret = functions[i];
         return true;
@@ -156,7 +149,7 @@ aggregate_kind aggregate_find(bytes name)
         {"sum", AGG_SUM},     {"avg", AGG_AVG}, {"count_rows", AGG_COUNT_ROWS},
     };
     for (size_t i = 0; i < ARRAY_LEN(aggregates); i++)
-        if (function_name_is(name, aggregates[i].name))
+        if (bytes_eq_str_nocase(name, aggregates[i].name))
             return aggregates[i].kind;
     return AGG_NONE;
 }

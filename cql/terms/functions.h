@@ -27,8 +27,6 @@ bool function_operator(char op, unsigned nth, function *ret);
 bool function_negation(unsigned nth, function *ret);
 bool function_cast(type_kind to, unsigned nth, function *ret);
 
-/* Whether `name` is `s` in any case of letters. */
-bool function_name_is(bytes name, const char *s);
 /* The target of cast_as_<type>; NULL: it is another name. */
 const type *function_cast_target(bytes name);
 /* A native function of Cassandra 4.1. Users may have given their functions the later names. */

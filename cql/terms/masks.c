@@ -170,7 +170,7 @@ static const struct nettle_hash *find_hash(bytes name)
         {"SHA3-512", &nettle_sha3_512},
     };
     for (size_t i = 0; i < ARRAY_LEN(all); i++)
-        if (function_name_is(name, all[i].name))
+        if (bytes_eq_str_nocase(name, all[i].name))
             return all[i].hash;
     return NULL;
 }

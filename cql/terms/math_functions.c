@@ -100,7 +100,7 @@ bool function_math(bytes name, unsigned nth, function *ret)
                {"log10", run_log10},
                {"round", run_round}};
     for (size_t i = 0; i < ARRAY_LEN(all) && nth < NUMBER_TYPES; i++) {
-        if (!function_name_is(name, all[i].name))
+        if (!bytes_eq_str_nocase(name, all[i].name))
             continue;
         *ret = (function){all[i].name, 0, number_types[nth], 1, {number_types[nth]}, all[i].run};
         return true;

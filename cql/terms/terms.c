@@ -1,6 +1,5 @@
 /* Terms: literals, markers, collections and calls, from syntax to a value of a known type. */
 #include <stdlib.h>
-#include <strings.h>
 
 #include "base/hex.h"
 #include "cql/terms/references.h"
@@ -81,8 +80,7 @@ static int literal_value(compiler *c, const ast_term *ast, const type *type, con
     int r = pace_check(&c->pace, &c->rq, ast->value.n);
     if (r < 0)
         return r;
-    if (type->kind == TYPE_TIMESTAMP && ast->value.n == 3 &&
-        strncasecmp((const char *)ast->value.p, "now", 3) == 0)
+    if (type->kind == TYPE_TIMESTAMP && bytes_eq_str_nocase(ast->value, "now"))
         *ret = now_value(c);
     else if (ast->kind == AST_BLOB)
         r = blob_literal(c, ast->value, ret);

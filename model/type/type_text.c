@@ -166,8 +166,8 @@ static bool floating_from(arena *a, size_t size, bytes text, bytes *ret)
 
 static bool boolean_from(arena *a, bytes text, bytes *ret)
 {
-    bool is_true = text.n == 4 && strncasecmp((const char *)text.p, "true", 4) == 0;
-    if (!is_true && !(text.n == 5 && strncasecmp((const char *)text.p, "false", 5) == 0))
+    bool is_true = bytes_eq_str_nocase(text, "true");
+    if (!is_true && !bytes_eq_str_nocase(text, "false"))
         return false;
     *ret = arena_be(a, is_true, 1);
     return true;

@@ -1,6 +1,5 @@
 /* Requests of the binary protocol: from a decoded message through cql/ to a response. */
 #include <stdio.h>
-#include <strings.h>
 
 #include "base/must.h"
 #include "cql/auth/access.h"
@@ -40,20 +39,15 @@ size_t co_fn native_answer(native_call *r, native_opcode opcode, int flags)
 
 /* ---- the handshake ---- */
 
-static bool says(bytes given, const char *word)
-{
-    return given.n == strlen(word) && !strncasecmp((const char *)given.p, word, given.n);
-}
-
 static int agree_compression(native_connection *c, bytes name, err_info *e)
 {
-    if (says(name, "lz4"))
+    if (bytes_eq_str_nocase(name, "lz4"))
         c->compression = NATIVE_LZ4;
-    else if (says(name, "snappy") && c->version >= 5)
+    else if (bytes_eq_str_nocase(name, "snappy") && c->version >= 5)
         return err_set(e, ERR_PROTOCOL, "Snappy compression is not supported in protocol V5");
-    else if (says(name, "snappy"))
+    else if (bytes_eq_str_nocase(name, "snappy"))
         c->compression = NATIVE_SNAPPY;
-    else if (name.n && !says(name, "none"))
+    else if (name.n && !bytes_eq_str_nocase(name, "none"))
         return err_set(e, ERR_PROTOCOL, "Unknown compression algorithm: %.*s", (int)name.n, name.p);
     return 0;
 }
@@ -99,7 +93,7 @@ static int handle_startup(native_call *r)
             int e = check_cql_version(value, r->rq->err);
             if (e < 0)
                 return e;
-        } else if (says(name, "COMPRESSION")) {
+        } else if (bytes_eq_str_nocase(name, "COMPRESSION")) {
             int e = agree_compression(c, value, r->rq->err);
             if (e < 0)
                 return e;

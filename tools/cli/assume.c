@@ -1,7 +1,6 @@
 #include "tools/cli/assume.h"
 
 #include <jansson.h>
-#include <strings.h>
 
 #include "base/alloc.h"
 #include "tools/cli/family.h"
@@ -49,8 +48,7 @@ static const char *const element_names[] = {"KEYS", "COMPARATOR", "SUB_COMPARATO
 static int find_element(bytes name)
 {
     for (int i = 0; i < ASSUMED_COLUMN; i++)
-        if (name.n == strlen(element_names[i]) &&
-            !strncasecmp((const char *)name.p, element_names[i], name.n))
+        if (bytes_eq_str_nocase(name, element_names[i]))
             return i;
     return -1;
 }

@@ -51,11 +51,6 @@ static const char *const former[] = {
     "key_cache_save_period", "key_cache_size",        "memtable_flush_after",
     "memtable_operations",   "memtable_throughput",   "merge_shards_chance"};
 
-static bool named(const tree_pair *p, const char *name)
-{
-    return p->name.n == strlen(name) && !strncasecmp((const char *)p->name.p, name, p->name.n);
-}
-
 static int refuse(cli *c, const tree_pair *p, const char *what, err_info *e)
 {
     return err_set(e, ERR_INVALID, "%s: '%s' is not a valid %s.", arena_str(&c->arena, p->name),
@@ -143,15 +138,15 @@ static int read_column(cli *c, const type *names, const tree *from, thrift_colum
     int r = 0;
     for (uint32_t i = 0; i < from->n && r == 0; i++) {
         const tree_pair *p = &from->pairs[i];
-        if (named(p, "column_name"))
+        if (bytes_eq_str_nocase(p->name, "column_name"))
             r = cell_term(c, &(term){.text = p->value.text}, names, &ret->name, e);
-        else if (named(p, "validation_class"))
+        else if (bytes_eq_str_nocase(p->name, "validation_class"))
             ret->validation_class = p->value.text;
-        else if (named(p, "index_type"))
+        else if (bytes_eq_str_nocase(p->name, "index_type"))
             r = read_index_type(c, p, ret, e);
-        else if (named(p, "index_name"))
+        else if (bytes_eq_str_nocase(p->name, "index_name"))
             ret->index_name = p->value.text;
-        else if (named(p, "index_options"))
+        else if (bytes_eq_str_nocase(p->name, "index_options"))
             r = read_options(c, p, &ret->index_options, e);
         else
             r = err_set(e, ERR_INVALID, "Unsupported column_metadata pair given => %s: %s",
@@ -209,10 +204,10 @@ static int set(cli *c, const attribute *a, const tree_pair *p, thrift_cf_def *de
 static int set_named(cli *c, const tree_pair *p, thrift_cf_def *def, err_info *e)
 {
     for (size_t i = 0; i < n_attributes; i++)
-        if (named(p, attributes[i].name))
+        if (bytes_eq_str_nocase(p->name, attributes[i].name))
             return set(c, &attributes[i], p, def, e);
     for (size_t i = 0; i < sizeof former / sizeof *former; i++)
-        if (named(p, former[i])) {
+        if (bytes_eq_str_nocase(p->name, former[i])) {
             cli_notice(c, "Notice: %s no longer has any effect.", former[i]);
             return 0;
         }
@@ -226,7 +221,7 @@ int attributes_of_family(cli *c, const statement *s, thrift_cf_def *def, err_inf
     int r = 0;
     for (int metadata = 0; metadata < 2; metadata++)
         for (uint32_t i = 0; i < s->n_attributes && r == 0; i++)
-            if (named(&s->attributes[i], "column_metadata") == metadata)
+            if (bytes_eq_str_nocase(s->attributes[i].name, "column_metadata") == metadata)
                 r = set_named(c, &s->attributes[i], def, e);
     return r;
 }
@@ -325,16 +320,16 @@ int attributes_of_keyspace(cli *c, const statement *s, thrift_ks_def *def, err_i
     int r = 0;
     for (uint32_t i = 0; i < s->n_attributes && r == 0; i++) {
         const tree_pair *p = &s->attributes[i];
-        if (named(p, "placement_strategy")) {
+        if (bytes_eq_str_nocase(p->name, "placement_strategy")) {
             def->strategy_class = p->value.text;
-        } else if (named(p, "strategy_options")) {
+        } else if (bytes_eq_str_nocase(p->name, "strategy_options")) {
             r = read_options(c, p, &def->strategy_options, e);
             told = true;
             def->has_strategy_options = true;
-        } else if (named(p, "durable_writes")) {
+        } else if (bytes_eq_str_nocase(p->name, "durable_writes")) {
             r = read_flag(c, p, &def->durable_writes, e);
             def->has_durable_writes = true;
-        } else if (named(p, "replication_factor")) {
+        } else if (bytes_eq_str_nocase(p->name, "replication_factor")) {
             replicas = p->value.text;
         } else {
             r = err_set(e, ERR_INVALID, "A keyspace has no attribute '%s'.",

@@ -1,7 +1,6 @@
 #include "tools/cli/family.h"
 
 #include <stdlib.h>
-#include <strings.h>
 
 #include "tools/cli/assume.h"
 
@@ -9,8 +8,7 @@
 
 static int same(bytes a, bytes b)
 {
-    return bytes_eq(a, b) ? 2
-                          : a.n == b.n && !strncasecmp((const char *)a.p, (const char *)b.p, a.n);
+    return bytes_eq(a, b) ? 2 : bytes_eq_nocase(a, b);
 }
 
 /* One of n structs of that size that begin with their name at `at`: the same name, else the only

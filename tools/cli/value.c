@@ -1,6 +1,5 @@
 #include "tools/cli/value.h"
 
-#include <strings.h>
 #include <sys/random.h>
 #include <time.h>
 
@@ -37,8 +36,7 @@ const char *value_functions(arena *a)
 static const type *find_function(bytes name)
 {
     for (size_t i = 0; i < N_FUNCTIONS; i++)
-        if (name.n == strlen(functions[i].name) &&
-            !strncasecmp((const char *)name.p, functions[i].name, name.n))
+        if (bytes_eq_str_nocase(name, functions[i].name))
             return type_native(functions[i].kind);
     return NULL;
 }

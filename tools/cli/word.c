@@ -1,7 +1,6 @@
 #include "tools/cli/word.h"
 
 #include <ctype.h>
-#include <strings.h>
 
 #include "base/hex.h"
 #include "base/unicode.h"
@@ -94,8 +93,7 @@ word word_next(bytes text, size_t *at)
 
 bool word_is(word w, const char *text)
 {
-    return (w.kind == WORD_NAME || w.kind == WORD_SIGN) && w.text.n == strlen(text) &&
-           strncasecmp((const char *)w.text.p, text, w.text.n) == 0;
+    return (w.kind == WORD_NAME || w.kind == WORD_SIGN) && bytes_eq_str_nocase(w.text, text);
 }
 
 /* ---- what a string means ---- */

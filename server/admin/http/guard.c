@@ -4,6 +4,8 @@
 #include <string.h>
 #include <strings.h>
 
+#include "base/bytes.h"
+
 enum { NAME_MAX_BYTES = 255 };
 
 static bool is_port(const char *p)
@@ -34,9 +36,9 @@ bool guard_host_allowed(const char *host, const char *own_name)
         return false;
     if (is_ip(AF_INET, host, n))
         return true;
-    if (n == 9 && strncasecmp(host, "localhost", 9) == 0)
-        return true;
-    return own_name && n == strlen(own_name) && strncasecmp(host, own_name, n) == 0;
+    bytes name = bytes_of(host, n);
+    return bytes_eq_str_nocase(name, "localhost") ||
+           (own_name && bytes_eq_str_nocase(name, own_name));
 }
 
 static bool is_own_origin(const guard_headers *h)

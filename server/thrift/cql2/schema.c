@@ -199,8 +199,7 @@ static int parse_property(const cql2_run *q, const cql2_property *given, thrift_
     if (compaction.p || compression.p)
         return 0;
     for (size_t i = 0; i < sizeof properties / sizeof *properties; i++)
-        if (given->name.n == strlen(properties[i].name) &&
-            !strncasecmp((const char *)given->name.p, properties[i].name, given->name.n))
+        if (bytes_eq_str_nocase(given->name, properties[i].name))
             return set_property(q, &properties[i], given->value, d);
     return refuse_name(q, "%s is not a valid keyword argument for CREATE COLUMNFAMILY", given->name,
                        BYTES_NULL);

@@ -51,8 +51,7 @@ bytes cql2_key_name(const table *t)
 
 bool cql2_is_key(const cql2_run *q, const cql2_term *t, const table *table)
 {
-    bytes name = cql2_key_name(table), text = cql2_term_text(q, t);
-    return text.n == name.n && !strncasecmp((const char *)text.p, (const char *)name.p, name.n);
+    return bytes_eq_nocase(cql2_term_text(q, t), cql2_key_name(table));
 }
 
 int cql2_keys_of(const cql2_run *q, const cql2_keys *k, const column_layout *v,

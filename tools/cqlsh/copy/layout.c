@@ -54,8 +54,7 @@ static const copy_column *find_column(const copy_target *t, bytes name)
 {
     const copy_column *exact = copy_target_find(t, name);
     for (uint32_t i = 0; i < t->n_all && !exact; i++)
-        if (strlen(t->all[i].name) == name.n &&
-            !strncasecmp(t->all[i].name, (const char *)name.p, name.n))
+        if (bytes_eq_str_nocase(name, t->all[i].name))
             exact = &t->all[i];
     return exact;
 }
@@ -65,7 +64,7 @@ static bool is_listed(const char *list, bytes name)
     while (*list) {
         list += strspn(list, " ,");
         size_t n = strcspn(list, ",");
-        if (n == name.n && !strncasecmp(list, (const char *)name.p, n))
+        if (bytes_eq_nocase(bytes_of(list, n), name))
             return true;
         list += n;
     }

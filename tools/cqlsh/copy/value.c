@@ -1,7 +1,5 @@
 #include "tools/cqlsh/copy/value.h"
 
-#include <strings.h>
-
 #include "base/vec.h"
 #include "tools/cqlsh/format/clock.h"
 
@@ -36,8 +34,7 @@ static int parse_boolean(arena *a, const type *t, bytes text, const value_form *
                          err_info *e)
 {
     for (int i = 0; i < 2; i++)
-        if (strlen(f->truth[i]) == text.n &&
-            !strncasecmp(f->truth[i], (const char *)text.p, text.n)) {
+        if (bytes_eq_str_nocase(text, f->truth[i])) {
             *ret = arena_copy(a, i ? BYTES_LIT("\1") : BYTES_LIT("\0"));
             return 0;
         }

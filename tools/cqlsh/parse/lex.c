@@ -1,7 +1,5 @@
 #include "tools/cqlsh/parse/lex.h"
 
-#include <strings.h>
-
 static bool is_space(uint8_t c)
 {
     return c == ' ' || c == '\t' || c == '\r' || c == '\f' || c == '\v';
@@ -91,7 +89,5 @@ bool lex_next_word(bytes text, size_t *at, lex_token *ret)
 
 bool lex_is(const lex_token *t, const char *word)
 {
-    size_t n = strlen(word);
-    return (t->kind == LEX_WORD || t->kind == LEX_SYMBOL) && t->text.n == n &&
-           !strncasecmp((const char *)t->text.p, word, n);
+    return (t->kind == LEX_WORD || t->kind == LEX_SYMBOL) && bytes_eq_str_nocase(t->text, word);
 }
