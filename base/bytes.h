@@ -70,6 +70,12 @@ static inline int bytes_cmp(bytes a, bytes b)
     return (int)!!a.p - (int)!!b.p;
 }
 
+/* bytes_cmp for qsort and bsearch. */
+static inline int bytes_order(const void *a, const void *b)
+{
+    return bytes_cmp(*(const bytes *)a, *(const bytes *)b);
+}
+
 static inline bool bytes_eq_str(bytes a, const char *s)
 {
     return bytes_eq(a, bytes_str(s));

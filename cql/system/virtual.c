@@ -70,11 +70,6 @@ void virtual_inet(virtual_rows *v, const char *column, const char *address)
     virtual_bytes(v, column, virtual_inet_value(v, address));
 }
 
-static int cmp_bytes(const void *a, const void *b)
-{
-    return bytes_cmp(*(const bytes *)a, *(const bytes *)b);
-}
-
 void virtual_list(virtual_rows *v, const char *column, const char *const *items, unsigned n)
 {
     const type *t = table_column(v->table, bytes_str(column))->type;
@@ -82,7 +77,7 @@ void virtual_list(virtual_rows *v, const char *column, const char *const *items,
     for (unsigned i = 0; i < n; i++)
         values[i] = arena_copy(v->a, bytes_str(items[i]));
     if (t->kind == TYPE_SET)
-        qsort(values, n, sizeof *values, cmp_bytes);
+        qsort(values, n, sizeof *values, bytes_order);
     virtual_bytes(v, column, elements_build(v->a, t, values, n));
 }
 

@@ -297,11 +297,6 @@ static text_terms co_fn analyzed_forms(const row_values *v, const index_def *ix,
     return *forms;
 }
 
-static int cmp_forms(const void *a, const void *b)
-{
-    return bytes_cmp(*(const bytes *)a, *(const bytes *)b);
-}
-
 /* Is one of the forms of a map's entries that of the filter's key? */
 static bool has_entry_key(const filter *f, text_terms have, arena *a)
 {
@@ -331,8 +326,8 @@ static bool co_fn match_by_rules(const filter *f, const row_values *v, pace *pac
     if (!have.n || (op == AST_NE && f->r->map_key && !has_entry_key(f, have, v->a)))
         return false;
     bool found = op == AST_IN || op == AST_NOT_IN
-                     ? bsearch(have.p, f->forms, f->n_values, sizeof *f->forms, cmp_forms)
-                     : bsearch(f->forms, have.p, have.n, sizeof *have.p, cmp_forms);
+                     ? bsearch(have.p, f->forms, f->n_values, sizeof *f->forms, bytes_order)
+                     : bsearch(f->forms, have.p, have.n, sizeof *have.p, bytes_order);
     return found != operator_is_negated(op);
 }
 

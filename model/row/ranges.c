@@ -52,11 +52,6 @@ static int by_start(const void *a, const void *b)
     return bytes_cmp(x->start, y->start);
 }
 
-static int by_bytes(const void *a, const void *b)
-{
-    return bytes_cmp(*(const bytes *)a, *(const bytes *)b);
-}
-
 static void emit(range_tombstone *out, uint32_t *n, bytes start, bytes end, deletion d)
 {
     range_tombstone *last = *n ? &out[*n - 1] : NULL;
@@ -87,7 +82,7 @@ range_tombstone *ranges_normalize(const range_tombstone *ranges, uint32_t n, del
         sorted[kept++] = r;
     }
     qsort(sorted, kept, sizeof *sorted, by_start);
-    qsort(points, 2 * (size_t)kept, sizeof *points, by_bytes);
+    qsort(points, 2 * (size_t)kept, sizeof *points, bytes_order);
     for (uint32_t i = 0; i + 1 < 2 * kept; i++) {
         while (at < kept && bytes_cmp(sorted[at]->start, points[i]) <= 0)
             heap_push(&s, sorted[at++]);

@@ -31,11 +31,6 @@ static void put_list(shell *s, const char *title, const bytes *names, size_t n)
     names_put(&s->out, names, n, SCREEN_WIDTH);
 }
 
-static int compare(const void *a, const void *b)
-{
-    return bytes_cmp(*(const bytes *)a, *(const bytes *)b);
-}
-
 static void list_topics(shell *s)
 {
     bytes commands[COMMAND_CQL], names[N_TOPICS];
@@ -43,7 +38,7 @@ static void list_topics(shell *s)
     for (command c = 0; c < COMMAND_CQL; c++)
         if (c != COMMAND_HELP_SIGN && c != COMMAND_QUIT)
             commands[n++] = bytes_str(command_word(c));
-    qsort(commands, n, sizeof *commands, compare);
+    qsort(commands, n, sizeof *commands, bytes_order);
     for (size_t i = 0; i < N_TOPICS; i++)
         names[i] = bytes_str(topics[i].name);
     put_list(s, "Documented shell commands:", commands, n);

@@ -297,11 +297,6 @@ int co_fn admin_datapaths(admin_request *q)
 
 enum { SAMPLES = 64 }; /* of each table, about */
 
-static int by_token(const void *p, const void *q)
-{
-    return bytes_cmp(*(const bytes *)p, *(const bytes *)q);
-}
-
 static int co_fn sample_table(admin_request *q, const uuid *id, bytes **tokens, unsigned *n)
 {
     node *nd = q->node;
@@ -331,7 +326,7 @@ int co_fn admin_rangekeysample(admin_request *q)
     if (r < 0)
         return r;
     if (n_tokens)
-        qsort(tokens, n_tokens, sizeof *tokens, by_token);
+        qsort(tokens, n_tokens, sizeof *tokens, bytes_order);
     json_t *list = json_array();
     for (unsigned i = 0; i < n_tokens; i++)
         json_array_append_new(

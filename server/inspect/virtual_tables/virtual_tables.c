@@ -96,11 +96,6 @@ void fill_caches(virtual_rows *v)
 
 /* ---- clients ---- */
 
-static int cmp_names(const void *a, const void *b)
-{
-    return bytes_cmp(*(const bytes *)a, *(const bytes *)b);
-}
-
 static void put_options(virtual_rows *v, const native_pairs *options)
 {
     const type *t = table_column(v->table, BYTES_LIT("client_options"))->type;
@@ -109,7 +104,7 @@ static void put_options(virtual_rows *v, const native_pairs *options)
         both[2 * i] = options->names[i];
         both[2 * i + 1] = options->values[i];
     }
-    qsort(both, options->n, 2 * sizeof *both, cmp_names);
+    qsort(both, options->n, 2 * sizeof *both, bytes_order);
     virtual_bytes(v, "client_options", elements_build(v->a, t, both, 2 * options->n));
 }
 
