@@ -17,3 +17,13 @@ char *text_quote(arena *a, const char *text, char quote)
     text_put_quoted(&out, bytes_str(text), quote);
     return buf_finish_str(&out, a);
 }
+
+bytes text_trim(bytes text, const char *blanks)
+{
+    size_t n = strlen(blanks);
+    while (text.n && memchr(blanks, text.p[0], n))
+        text = bytes_from(text, 1);
+    while (text.n && memchr(blanks, text.p[text.n - 1], n))
+        text.n--;
+    return text;
+}

@@ -6,3 +6,5 @@
 /* The text between quotes, with the quotes in it doubled: '"' for a CQL name, '\'' for a string. */
 void text_put_quoted(buf *out, bytes text, char quote);
 char *text_quote(arena *a, const char *text, char quote);
+/* Without any of the characters `blanks` at either end. */
+bytes text_trim(bytes text, const char *blanks);

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "base/alloc.h"
+#include "base/text.h"
 #include "tools/cqlsh/complete.h"
 #include "tools/cqlsh/parse/split.h"
 #include "tools/terminal/home.h"
@@ -29,10 +30,7 @@ static const char *make_prompt(session *x)
 
 static bool is_blank(bytes s)
 {
-    size_t n = 0;
-    while (n < s.n && (s.p[n] == ' ' || s.p[n] == '\t'))
-        n++;
-    return n == s.n;
+    return text_trim(s, " \t").n == 0;
 }
 
 /* The statement may have begun some lines ago. */

@@ -42,21 +42,12 @@ typedef struct parts {
     bool composite;
 } parts;
 
-static bytes trimmed(bytes b)
-{
-    while (b.n && isspace(b.p[0]))
-        b = bytes_of(b.p + 1, b.n - 1);
-    while (b.n && isspace(b.p[b.n - 1]))
-        b.n--;
-    return b;
-}
-
 /* The text between the parentheses of CompositeType(...); null for other classes. */
 static bytes composite_arguments(bytes text)
 {
     static const char full[] = "org.apache.cassandra.db.marshal.CompositeType(";
     static const char brief[] = "CompositeType(";
-    text = trimmed(text);
+    text = text_trim(text, " \t\n\v\f\r");
     size_t skip = 0;
     if (text.n >= sizeof full && !memcmp(text.p, full, sizeof full - 1))
         skip = sizeof full - 1;
@@ -77,7 +68,7 @@ static bytes next_argument(bytes *rest)
     bytes one = bytes_of(rest->p, n);
     size_t used = n < rest->n ? n + 1 : n;
     *rest = bytes_of(rest->p + used, rest->n - used);
-    return trimmed(one);
+    return text_trim(one, " \t\n\v\f\r");
 }
 
 static int parse_parts(arena *a, bytes text, parts *ret, err_info *e)

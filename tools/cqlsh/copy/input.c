@@ -6,6 +6,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/text.h"
 #include "tools/cqlsh/files.h"
 
 enum { PIECE = 256 << 10 };
@@ -175,9 +176,7 @@ void input_done(input *in)
 
 static bool is_blank(bytes s)
 {
-    while (s.n && (s.p[0] == ' ' || s.p[0] == '\t'))
-        s = bytes_of(s.p + 1, s.n - 1);
-    return s.n == 0;
+    return text_trim(s, " \t").n == 0;
 }
 
 /* Lines of nothing but separators are what spreadsheets make of empty ones. */

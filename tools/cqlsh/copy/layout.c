@@ -3,6 +3,8 @@
 #include <stdlib.h>
 #include <strings.h>
 
+#include "base/text.h"
+
 enum { LOOKED_AT = 32 };
 
 typedef struct sample {
@@ -14,15 +16,6 @@ typedef struct sample {
     csv_row rows[LOOKED_AT];
 } sample;
 
-static bytes trim(bytes s)
-{
-    while (s.n && (s.p[s.n - 1] == ' ' || s.p[s.n - 1] == '\t'))
-        s.n--;
-    while (s.n && (s.p[0] == ' ' || s.p[0] == '\t'))
-        s.p++, s.n--;
-    return s;
-}
-
 /* The first rows as they are with this delimiter. */
 static void take_sample(const csv_reader *from, bool end, char delimiter, sample *s)
 {
@@ -33,7 +26,7 @@ static void take_sample(const csv_reader *from, bool end, char delimiter, sample
         csv_row *row = &s->rows[s->n];
         bytes *fields = arena_array(s->a, bytes, row->n);
         for (uint32_t i = 0; i < row->n; i++)
-            fields[i] = trim(arena_copy(s->a, row->fields[i]));
+            fields[i] = text_trim(arena_copy(s->a, row->fields[i]), " \t");
         row->fields = fields;
     }
     r.text = (buf){0};
