@@ -27,3 +27,9 @@ bytes text_trim(bytes text, const char *blanks)
         text.n--;
     return text;
 }
+
+const char *text_short_class(const char *name)
+{
+    const char *dot = strrchr(name, '.');
+    return dot ? dot + 1 : name;
+}

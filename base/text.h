@@ -8,3 +8,5 @@ void text_put_quoted(buf *out, bytes text, char quote);
 char *text_quote(arena *a, const char *text, char quote);
 /* Without any of the characters `blanks` at either end. */
 bytes text_trim(bytes text, const char *blanks);
+/* A Java class name without its package. */
+const char *text_short_class(const char *name);

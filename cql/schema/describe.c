@@ -1,4 +1,5 @@
 /* DESCRIBE: definitions as rows. */
+#include "base/text.h"
 #include "cql/schema/ddl.h"
 #include "cql/schema/owners.h"
 #include "cql/schema/schema_text.h"
@@ -270,17 +271,11 @@ static int describe_schema(description *d)
     return 0;
 }
 
-static const char *short_class(const char *name)
-{
-    const char *dot = strrchr(name, '.');
-    return dot ? dot + 1 : name;
-}
-
 static int describe_cluster(description *d)
 {
     const node_info *info = coordinator_info(d->x->q->c);
-    describe_add_row(d, info->cluster_name, short_class(partitioner_class(info->partitioner)),
-                     short_class(info->snitch_class), "");
+    describe_add_row(d, info->cluster_name, text_short_class(partitioner_class(info->partitioner)),
+                     text_short_class(info->snitch_class), "");
     if (d->width == 4)
         d->values[3] = owners_of(d->x, owners_keyspace(d->x->s->schema, d->x->client->keyspace));
     return 0;

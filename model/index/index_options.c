@@ -3,23 +3,18 @@
 #include <strings.h>
 #include <unistr.h>
 
+#include "base/text.h"
 #include "model/schema/options/option_values.h"
 
 #define ANALYZERS "org.apache.cassandra.index.sasi.analyzer."
 
 /* ---- reading ---- */
 
-static const char *short_name(const char *class)
-{
-    const char *dot = strrchr(class, '.');
-    return dot ? dot + 1 : class;
-}
-
 bool index_options_are_sai(options o)
 {
     const char *class = options_get(o, "class_name");
     return class &&
-           (!strcasecmp(class, "sai") || !strcmp(short_name(class), "StorageAttachedIndex"));
+           (!strcasecmp(class, "sai") || !strcmp(text_short_class(class), "StorageAttachedIndex"));
 }
 
 static bool is_set(const index_def *ix, const char *name, const char *value)
@@ -31,7 +26,7 @@ static bool is_set(const index_def *ix, const char *name, const char *value)
 static bool names_analyzer(const index_def *ix, const char *name)
 {
     const char *class = options_get(ix->options, "analyzer_class");
-    return class && !strcmp(short_name(class), name);
+    return class && !strcmp(text_short_class(class), name);
 }
 
 static bool has_text(const index_def *ix)

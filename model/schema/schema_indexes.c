@@ -3,6 +3,7 @@
 #include <strings.h>
 
 #include "base/must.h"
+#include "base/text.h"
 #include "model/index/index_options.h"
 #include "model/schema/schema_internal.h"
 
@@ -78,8 +79,7 @@ static uuid id_of(const table *t, const index_def *d, int64_t created_us, const 
 /* The last part of a class name, or the name that SAI has in CREATE INDEX. */
 static bool is_class(const char *name, const char *class, const char *alias)
 {
-    const char *dot = name ? strrchr(name, '.') : NULL;
-    return name && (!strcmp(dot ? dot + 1 : name, class) || !strcasecmp(name, alias));
+    return name && (!strcmp(text_short_class(name), class) || !strcasecmp(name, alias));
 }
 
 bool index_class_is_known(const char *name)

@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "base/text.h"
 #include "model/type/type_internal.h"
 
 static const char lexical[] = MARSHAL "LexicalUUIDType";
@@ -194,8 +195,7 @@ static void put_class(const type *t, arena *a, buf *out)
 {
     char *name = arena_strdup(a, type_class_name(a, t));
     name[strcspn(name, "(")] = 0;
-    const char *dot = strrchr(name, '.');
-    key_put_escaped(bytes_str(dot ? dot + 1 : name), out);
+    key_put_escaped(bytes_str(text_short_class(name)), out);
 }
 
 /* The class name without any package. */

@@ -4,6 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/text.h"
+
 const char cli_usage[] =
     "Usage: cassandra-cli [options]\n"
     "\n"
@@ -74,8 +76,7 @@ static int set_port(const char *s, int *ret, err_info *e)
 
 static int set_transport(const char *class, cli_options *o, err_info *e)
 {
-    const char *name = strrchr(class, '.');
-    name = name ? name + 1 : class;
+    const char *name = text_short_class(class);
     o->tls.on = strcmp(name, "SSLTransportFactory") == 0;
     if (o->tls.on || !strcmp(name, "TFramedTransportFactory"))
         return 0;

@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "base/must.h"
+#include "base/text.h"
 #include "runtime/tls/engine.h"
 
 #define NO_STREAMING "Ilion loads over the native port (--port), not the storage port"
@@ -235,8 +236,7 @@ static int parse_tls(const given *g, arena *a, loader_options *o, err_info *err)
 
 static int parse_login(const given *g, arena *a, loader_options *o, err_info *err)
 {
-    const char *dot = g->provider ? strrchr(g->provider, '.') : NULL;
-    if (g->provider && strcmp(dot ? dot + 1 : g->provider, "PlainTextAuthProvider") != 0)
+    if (g->provider && strcmp(text_short_class(g->provider), "PlainTextAuthProvider") != 0)
         return err_set(err, ERR_INVALID,
                        "--auth-provider: only PlainTextAuthProvider is supported");
     o->client.user = g->user;

@@ -4,6 +4,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "base/text.h"
 #include "base/unicode.h"
 #include "tools/migrate/layout.h"
 
@@ -29,8 +30,7 @@ static bool is_setting(const char *name, const char *key)
 /* Without the package and the parameters of a class. */
 static const char *short_value(const char *value, arena *a)
 {
-    char *copy = arena_str(a, bytes_of(value, strcspn(value, "{"))), *dot = strrchr(copy, '.');
-    return dot ? dot + 1 : copy;
+    return text_short_class(arena_str(a, bytes_of(value, strcspn(value, "{"))));
 }
 
 static bool is_accepted(const char *value, const char *accepted, arena *a)

@@ -1,4 +1,5 @@
 /* main.c: ilion-migrate. Connects to both clusters, selects the tables and runs a command. */
+#include "base/text.h"
 #include "base/unicode.h"
 #include "base/version.h"
 #include "model/row/row.h"
@@ -25,8 +26,7 @@ static int connect_side(migration *m, int which, bytes *ret_host_id, err_info *e
     cursor_open_system(&c, s, "SELECT host_id, partitioner FROM system.local", NULL, NULL,
                        &m->arena);
     if (cursor_next(&c)) {
-        const char *name = cursor_text(&c, "partitioner", &m->arena), *dot = strrchr(name, '.');
-        m->partitioners[which] = dot ? dot + 1 : name;
+        m->partitioners[which] = text_short_class(cursor_text(&c, "partitioner", &m->arena));
         *ret_host_id = arena_copy(&m->arena, cursor_value(&c, "host_id", NULL));
     }
     return cursor_close(&c, e);

@@ -1,5 +1,6 @@
 /* cluster.c: what all nodes share: name, schema versions, gossip. */
 #include "base/must.h"
+#include "base/text.h"
 #include "server/admin/endpoints/handlers.h"
 
 /* ---- describecluster ---- */
@@ -25,8 +26,8 @@ static const char *version_of(const ring *r, unsigned i, const schema *s, char r
 /* "SimpleStrategy {replication_factor=1}" */
 static const char *replication_text(const keyspace *ks, arena *a)
 {
-    const char *class = options_get(ks->replication, "class"), *dot = strrchr(class, '.');
-    const char *text = arena_printf(a, "%s {", dot ? dot + 1 : class);
+    const char *class = options_get(ks->replication, "class");
+    const char *text = arena_printf(a, "%s {", text_short_class(class));
     unsigned shown = 0;
     for (unsigned i = 0; i < ks->replication.n; i++) {
         const option *o = &ks->replication.p[i];

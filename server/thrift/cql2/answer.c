@@ -1,3 +1,4 @@
+#include "base/text.h"
 #include "server/thrift/cql2/cql2.h"
 #include "server/thrift/schema/cf_def.h"
 
@@ -18,8 +19,7 @@ static bytes short_class(const cql2_answer *a, const type *t)
 {
     char *name = arena_strdup(a->arena, cf_class_name(t, a->arena));
     name[strcspn(name, "(")] = 0;
-    const char *dot = strrchr(name, '.');
-    return bytes_str(dot ? dot + 1 : name);
+    return bytes_str(text_short_class(name));
 }
 
 static bytes comparator_class(const cql2_answer *a)
