@@ -1,5 +1,7 @@
 #include "base/text.h"
 
+#include <stdlib.h>
+
 void text_put_quoted(buf *out, bytes text, char quote)
 {
     buf_u8(out, (uint8_t)quote);
@@ -32,4 +34,14 @@ const char *text_short_class(const char *name)
 {
     const char *dot = strrchr(name, '.');
     return dot ? dot + 1 : name;
+}
+
+bool text_to_int(const char *text, int least, int most, int *ret)
+{
+    char *end;
+    long long n = strtoll(text, &end, 10);
+    if (end == text || *end || n < least || n > most)
+        return false;
+    *ret = (int)n;
+    return true;
 }

@@ -10,3 +10,5 @@ char *text_quote(arena *a, const char *text, char quote);
 bytes text_trim(bytes text, const char *blanks);
 /* A Java class name without its package. */
 const char *text_short_class(const char *name);
+/* Whether all of the text is a decimal number, as strtol reads it, from least to most. */
+bool text_to_int(const char *text, int least, int most, int *ret);

@@ -1,9 +1,9 @@
 #include "tools/cli/attributes.h"
 
-#include <errno.h>
 #include <stdlib.h>
 #include <strings.h>
 
+#include "base/text.h"
 #include "tools/cli/cell.h"
 #include "tools/cli/value.h"
 
@@ -70,17 +70,12 @@ static int read_flag(cli *c, const tree_pair *p, bool *ret, err_info *e)
 
 static int read_integer(cli *c, const tree_pair *p, int32_t least, int32_t *ret, err_info *e)
 {
-    const char *s = arena_str(&c->arena, p->value.text);
-    char *end;
-    errno = 0;
-    long n = strtol(s, &end, 10);
-    if (!*s || *end || errno || n < least || n > INT32_MAX)
+    if (!text_to_int(arena_str(&c->arena, p->value.text), least, INT32_MAX, ret))
         return refuse(c, p,
                       least > 0 ? "integer above 0 (compaction is turned off by "
                                   "compaction_strategy_options = {enabled : false})"
                                 : "integer",
                       e);
-    *ret = (int32_t)n;
     return 0;
 }
 

@@ -1,7 +1,6 @@
 #include "tools/cli/options.h"
 
 #include <getopt.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/text.h"
@@ -66,11 +65,8 @@ static const struct option long_options[] = {
 
 static int set_port(const char *s, int *ret, err_info *e)
 {
-    char *end;
-    long n = strtol(s, &end, 10);
-    if (!*s || *end || n < 1 || n > 65535)
+    if (!text_to_int(s, 1, 65535, ret))
         return err_set(e, ERR_INVALID, "'%s' is not a valid port (1 to 65535).", s);
-    *ret = (int)n;
     return 0;
 }
 

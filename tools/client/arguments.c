@@ -3,18 +3,17 @@
 
 #include <errno.h>
 #include <stdio.h>
-#include <stdlib.h>
+
+#include "base/text.h"
 
 int client_parse_address(client_options *c, char *text, err_info *e)
 {
-    char *colon = strrchr(text, ':'), *end;
+    char *colon = strrchr(text, ':');
     if (colon && (colon == strchr(text, ':') || colon[-1] == ']')) {
         *colon = 0;
-        long port = strtol(colon + 1, &end, 10);
-        if (*end || port < 1 || port > UINT16_MAX)
+        if (!text_to_int(colon + 1, 1, UINT16_MAX, &c->port))
             return err_set(e, ERR_INVALID, "the port must be a number from 1 to %d, not '%s'",
                            UINT16_MAX, colon + 1);
-        c->port = (int)port;
     }
     if (text[0] == '[' && text[strlen(text) - 1] == ']') {
         text[strlen(text) - 1] = 0;

@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "base/alloc.h"
+#include "base/text.h"
 #include "tools/cqlsh/copy/copy.h"
 #include "tools/cqlsh/files.h"
 #include "tools/cqlsh/script.h"
@@ -68,9 +69,8 @@ static void paging(shell *s, const command_line *c)
 {
     const char *word = c->n ? c->words[0] : NULL;
     if (!set_switch(s, "PAGING", word, &s->paging)) {
-        char *end;
-        long n = strtol(word, &end, 10);
-        if (*end || n < 1 || n > 1000000) {
+        int n;
+        if (!text_to_int(word, 1, 1000000, &n)) {
             shell_fail(s, "Improper PAGING command.");
             return;
         }

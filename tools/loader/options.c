@@ -2,7 +2,6 @@
 
 #include <errno.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <strings.h>
 #include <unistd.h>
 
@@ -114,15 +113,13 @@ static int take_option(char **argv, int *at, arena *a, given *g, err_info *err)
     return err_set(err, ERR_INVALID, "unknown option %s; see --help", word);
 }
 
-static int parse_number(const char *name, const char *text, long least, long most, int *ret,
+/* Leaves *ret as it is if the option is absent. */
+static int parse_number(const char *name, const char *text, int least, int most, int *ret,
                         err_info *err)
 {
-    char *end;
-    long n = text ? strtol(text, &end, 10) : *ret;
-    if (text && (end == text || *end || n < least || n > most))
-        return err_set(err, ERR_INVALID, "%s must be a number from %ld to %ld, not '%s'", name,
-                       least, most, text);
-    *ret = (int)n;
+    if (text && !text_to_int(text, least, most, ret))
+        return err_set(err, ERR_INVALID, "%s must be a number from %d to %d, not '%s'", name, least,
+                       most, text);
     return 0;
 }
 

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "base/text.h"
 #include "base/unicode.h"
 #include "tools/client/arguments.h"
 
@@ -89,11 +90,10 @@ __attribute__((noreturn, format(printf, 1, 2))) static void refuse(const char *f
 
 static int number(const char *what, const char *text, int max)
 {
-    char *end;
-    long n = strtol(text, &end, 10);
-    if (*end || n < 1 || n > max)
+    int n;
+    if (!text_to_int(text, 1, max, &n))
         refuse("%s must be a number from 1 to %d, not '%s'", what, max, text);
-    return (int)n;
+    return n;
 }
 
 static void set_option(migrate_options *o, int letter, arena *a)

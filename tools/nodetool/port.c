@@ -5,12 +5,12 @@
 #include <string.h>
 
 #include "base/alloc.h"
+#include "base/text.h"
 
 int port_of_text(const char *text)
 {
-    char *end;
-    long port = strtol(text, &end, 10);
-    return *text && *end == 0 && port > 0 && port <= 65535 ? (int)port : 0;
+    int port;
+    return text_to_int(text, 1, 65535, &port) ? port : 0;
 }
 
 int port_of_script(const char *text)

@@ -1,7 +1,8 @@
 #include "model/schema/options/replication.h"
 
-#include <stdlib.h>
 #include <string.h>
+
+#include "base/text.h"
 
 #define PACKAGE "org.apache.cassandra.locator."
 
@@ -30,13 +31,12 @@ bool strategy_from_name(const char *name, strategy *ret)
 
 static int parse_factor(const char *text, int *ret, err_info *e)
 {
-    char *end;
-    long v = strtol(text, &end, 10);
-    if (end == text || *end || v > 100000 || v < -100000)
+    int v;
+    if (!text_to_int(text, -100000, 100000, &v))
         return err_set(e, ERR_CONFIG, "Replication factor must be numeric; found %s", text);
     if (v < 0)
         return err_set(e, ERR_CONFIG, "Replication factor must be non-negative; found %s", text);
-    *ret = (int)v;
+    *ret = v;
     return 0;
 }
 

@@ -5,6 +5,8 @@
 #include <stdlib.h>
 #include <strings.h>
 
+#include "base/text.h"
+
 const options_shell options_shell_default = {.client = CLIENT_OPTIONS_DEFAULT,
                                              .trace_wait_s = 10,
                                              .complete_key = "^I",
@@ -91,15 +93,11 @@ static const struct option long_options[] = {
     {"insecure-password-without-warning", no_argument, NULL, O_QUIET},
     {NULL, 0, NULL, 0}};
 
-int options_parse_number(const char *what, const char *s, long least, long most, int *ret,
+int options_parse_number(const char *what, const char *s, int least, int most, int *ret,
                          err_info *e)
 {
-    char *end;
-    long n = strtol(s, &end, 10);
-    if (!*s || *end || n < least || n > most)
-        return err_set(e, ERR_INVALID, "'%s' is not a valid %s (%ld to %ld).", s, what, least,
-                       most);
-    *ret = (int)n;
+    if (!text_to_int(s, least, most, ret))
+        return err_set(e, ERR_INVALID, "'%s' is not a valid %s (%d to %d).", s, what, least, most);
     return 0;
 }
 

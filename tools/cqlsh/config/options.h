@@ -39,6 +39,6 @@ int options_read_environment(options_shell *o, const char *(*get)(const char *na
 int options_read_arguments(int argc, char **argv, options_shell *o, err_info *e);
 
 /* ---- for the files of this folder ---- */
-int options_parse_number(const char *what, const char *s, long least, long most, int *ret,
+int options_parse_number(const char *what, const char *s, int least, int most, int *ret,
                          err_info *e);
 int options_parse_seconds(const char *what, const char *s, double *ret, err_info *e);
