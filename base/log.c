@@ -5,20 +5,14 @@
 #include <stdio.h>
 #include <time.h>
 
+#include "base/clock.h"
 #include "base/log_history.h"
 #include "base/unicode.h"
-
-static int64_t wall_clock_us(void)
-{
-    struct timespec t;
-    clock_gettime(CLOCK_REALTIME, &t);
-    return t.tv_sec * 1000000LL + t.tv_nsec / 1000;
-}
 
 static void keep(log_history *h, const char *task, log_level level, const char *file,
                  const char *text)
 {
-    log_entry e = {wall_clock_us(), level, task, file};
+    log_entry e = {clock_wall_us(), level, task, file};
     size_t n = unicode_fit(e.text, sizeof e.text - 1, bytes_str(text));
     size_t size = offsetof(log_entry, text) + n + 1;
     if (level >= LOG_WARN)
@@ -85,7 +79,7 @@ static void write_stderr(logger *l, log_level level, const char *file, int line,
 {
     char out[2304];
     (void)l;
-    log_format(out, sizeof out, level, "main", wall_clock_us(), file, line, text);
+    log_format(out, sizeof out, level, "main", clock_wall_us(), file, line, text);
     fputs(out, stderr);
 }
 

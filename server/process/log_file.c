@@ -7,10 +7,10 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <time.h>
 #include <unistd.h>
 
 #include "base/alloc.h"
+#include "base/clock.h"
 #include "base/log_history.h"
 #include "base/must.h"
 
@@ -85,11 +85,9 @@ static void write_all(int fd, const char *p, int n)
 static void write_line(logger *base, log_level level, const char *file, int line, const char *text)
 {
     log_file *l = container_of(base, log_file, base);
-    struct timespec t;
     char out[LINE_MAX_BYTES], name[32];
-    clock_gettime(CLOCK_REALTIME, &t);
-    int n = log_format(out, sizeof out, level, thread_name(name, sizeof name),
-                       t.tv_sec * 1000000LL + t.tv_nsec / 1000, file, line, text);
+    int n = log_format(out, sizeof out, level, thread_name(name, sizeof name), clock_wall_us(),
+                       file, line, text);
     pthread_mutex_lock(&l->lock);
     if (l->fd >= 0) {
         write_all(l->fd, out, n);

@@ -6,6 +6,7 @@
 #include <inttypes.h>
 #include <time.h>
 
+#include "base/clock.h"
 #include "base/unicode.h"
 #include "base/version.h"
 #include "model/cdc/log_table.h"
@@ -43,13 +44,6 @@ typedef struct follower {
 } follower;
 
 static volatile sig_atomic_t interrupted;
-
-static int64_t mono_ms(void)
-{
-    struct timespec t;
-    clock_gettime(CLOCK_MONOTONIC, &t);
-    return t.tv_sec * 1000 + t.tv_nsec / 1000000;
-}
 
 /* ---- reading ---- */
 
@@ -106,7 +100,7 @@ static const char *select_streams(const follow_options *o, arena *a)
 
 static int update_status(follower *f, err_info *e)
 {
-    f->status_mono_ms = mono_ms();
+    f->status_mono_ms = clock_mono_us() / 1000;
     return source_status(&f->source, &f->status, e);
 }
 
@@ -127,7 +121,7 @@ static int report_lost(follower *f, const char *what, err_info *e)
 /* Whether unread rows may have expired, by the log's TTL at the position or by its present one. */
 static bool has_expired(const follower *f)
 {
-    int64_t now_ms = f->status.now_ms + mono_ms() - f->status_mono_ms;
+    int64_t now_ms = f->status.now_ms + clock_mono_us() / 1000 - f->status_mono_ms;
     int64_t age_s = now_ms / 1000 - f->at.position_ms / 1000;
     int32_t then_s = f->at.ttl_s, ttl_s = f->status.options.ttl_s;
     return (then_s && age_s >= then_s) || (ttl_s && age_s >= ttl_s);

@@ -1,8 +1,7 @@
 /* source.c: see source.h. */
 #include "tools/cdc/source.h"
 
-#include <time.h>
-
+#include "base/clock.h"
 #include "base/unicode.h"
 #include "model/cdc/cdc_options.h"
 
@@ -21,10 +20,8 @@ void source_done(source *s)
 
 void source_pause_ms(const source *s, int64_t ms)
 {
-    for (; ms > 0 && !*s->interrupted; ms -= SLEEP_MS) {
-        int64_t step_ms = ms < SLEEP_MS ? ms : SLEEP_MS;
-        nanosleep(&(struct timespec){step_ms / 1000, step_ms % 1000 * 1000000}, NULL);
-    }
+    for (; ms > 0 && !*s->interrupted; ms -= SLEEP_MS)
+        clock_sleep_s((double)(ms < SLEEP_MS ? ms : SLEEP_MS) / 1000);
 }
 
 /* ---- queries ---- */

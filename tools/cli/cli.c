@@ -1,9 +1,9 @@
 #include "tools/cli/cli.h"
 
 #include <stdio.h>
-#include <time.h>
 #include <unistd.h>
 
+#include "base/clock.h"
 #include "base/unicode.h"
 #include "tools/cli/family.h"
 #include "tools/cli/run.h"
@@ -53,17 +53,10 @@ void cli_notice(cli *c, const char *fmt, ...)
     va_end(ap);
 }
 
-int64_t cli_clock_us(void)
-{
-    struct timespec t;
-    clock_gettime(CLOCK_MONOTONIC, &t);
-    return t.tv_sec * 1000000LL + t.tv_nsec / 1000;
-}
-
 /* Up to ten milliseconds with as many digits as there are, two at most. */
 void cli_elapsed(cli *c, int64_t since_us)
 {
-    int64_t us = cli_clock_us() - since_us, hundredths = (us + 5) / 10;
+    int64_t us = clock_mono_us() - since_us, hundredths = (us + 5) / 10;
     if (us >= 10000)
         buf_printf(&c->out, "Elapsed time: %lld msec(s).\n", (long long)(us + 500) / 1000);
     else if (hundredths % 10)

@@ -43,6 +43,5 @@ int cli_log_in(cli *c, err_info *e); /* as c->to.user */
 int cli_use(cli *c, bytes keyspace, err_info *e);
 /* A notice for the user, on stderr. */
 void cli_notice(cli *c, const char *fmt, ...) __attribute__((format(printf, 2, 3)));
-int64_t cli_clock_us(void);
 /* "Elapsed time: ..." since then. */
 void cli_elapsed(cli *c, int64_t since_us);

@@ -1,17 +1,10 @@
 /* data.c: rows and columns: get, set, incr, decr, del, count, list, truncate. */
-#include <time.h>
 
+#include "base/clock.h"
 #include "tools/cli/assume.h"
 #include "tools/cli/cell.h"
 #include "tools/cli/run.h"
 #include "tools/cli/value.h"
-
-static int64_t now_us(void)
-{
-    struct timespec t;
-    clock_gettime(CLOCK_REALTIME, &t);
-    return t.tv_sec * 1000000LL + t.tv_nsec / 1000;
-}
 
 static int find(cli *c, const statement *s, family *ret_family, cell_path *ret_cell, err_info *e)
 {
@@ -113,7 +106,7 @@ static int get_path(cli *c, const statement *s, err_info *e)
 
 int run_get(cli *c, const statement *s, err_info *e)
 {
-    int64_t since = cli_clock_us();
+    int64_t since = clock_mono_us();
     int r = s->n_conditions ? get_where(c, s, e) : get_path(c, s, e);
     if (r == 0)
         cli_elapsed(c, since);
@@ -142,7 +135,7 @@ int run_list(cli *c, const statement *s, err_info *e)
 {
     enum { LIMIT = 100 };
     family f;
-    int64_t since = cli_clock_us();
+    int64_t since = clock_mono_us();
     thrift_key_range keys = thrift_key_range_default;
     keys.start_key = keys.end_key = BYTES_EMPTY;
     keys.count = s->limit < 0 ? LIMIT : s->limit;
@@ -190,7 +183,7 @@ int run_set(cli *c, const statement *s, err_info *e)
 {
     family f;
     cell_path at;
-    int64_t since = cli_clock_us();
+    int64_t since = clock_mono_us();
     thrift_insert_args args = {.consistency_level = c->level};
     int r = find_column(c, s, &f, &at, e);
     if (r == 0)
@@ -200,7 +193,7 @@ int run_set(cli *c, const statement *s, err_info *e)
     args.key = at.key;
     args.column_parent = parent_of(&f, &at);
     args.column.name = at.column;
-    args.column.timestamp = now_us();
+    args.column.timestamp = clock_wall_us();
     args.column.has_timestamp = true;
     args.column.ttl = s->ttl;
     args.column.has_ttl = s->ttl >= 0;
@@ -230,7 +223,7 @@ int run_incr(cli *c, const statement *s, err_info *e)
 static int remove_path(cli *c, const family *f, const cell_path *at, err_info *e)
 {
     thrift_remove_counter_args counter = {at->key, path_of(f, at), c->level};
-    thrift_remove_args other = {at->key, path_of(f, at), now_us(), c->level};
+    thrift_remove_args other = {at->key, path_of(f, at), clock_wall_us(), c->level};
     const void *reply = f->counter ? cli_call(c, THRIFT_METHOD_REMOVE_COUNTER, &counter, e)
                                    : cli_call(c, THRIFT_METHOD_REMOVE, &other, e);
     return reply ? 0 : e->code;
@@ -240,7 +233,7 @@ int run_del(cli *c, const statement *s, err_info *e)
 {
     family f;
     cell_path at;
-    int64_t since = cli_clock_us();
+    int64_t since = clock_mono_us();
     int r = find(c, s, &f, &at, e);
     if (r == 0)
         r = remove_path(c, &f, &at, e);

@@ -4,6 +4,7 @@
 #include <time.h>
 
 #include "base/buf.h"
+#include "base/clock.h"
 #include "base/hex.h"
 #include "base/must.h"
 #include "base/uuid.h"
@@ -104,13 +105,9 @@ bool value_make(arena *a, const type *t, bytes *ret)
 
 static bytes timestamp_to_text(arena *a, bytes v)
 {
-    char text[64];
-    struct tm tm;
     int64_t ms = (int64_t)get_be64(v.p);
-    time_t s = (time_t)(ms / 1000 - (ms % 1000 < 0));
-    if (!localtime_r(&s, &tm) || !strftime(text, sizeof text, "%Y-%m-%d %H:%M:%S%z", &tm))
-        return bytes_str(arena_printf(a, "%lld", (long long)ms));
-    return bytes_str(arena_strdup(a, text));
+    const char *text = clock_local_text(a, "%Y-%m-%d %H:%M:%S%z", ms / 1000 - (ms % 1000 < 0));
+    return bytes_str(*text ? text : arena_printf(a, "%lld", (long long)ms));
 }
 
 /* With all its digits: 1E+3 is 1000. Those of a huge scale have too many to be shown so. */

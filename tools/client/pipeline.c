@@ -1,9 +1,9 @@
 #include "tools/client/pipeline.h"
 
 #include <stdlib.h>
-#include <time.h>
 
 #include "base/alloc.h"
+#include "base/clock.h"
 #include "tools/client/report.h"
 
 enum {
@@ -167,7 +167,7 @@ static bool is_transient(uint16_t code)
 static void handle_error(pipeline *p, slot *s, const native_response *response)
 {
     if (is_transient(response->error_code)) {
-        nanosleep(&(struct timespec){.tv_nsec = BACKOFF_MS * 1000000L}, NULL);
+        clock_sleep_s(BACKOFF_MS / 1e3);
         if (retry(p, s))
             return;
     }

@@ -13,16 +13,11 @@
 #include <time.h>
 #include <unistd.h>
 
-static int64_t now_ms(void)
-{
-    struct timespec t;
-    clock_gettime(CLOCK_MONOTONIC, &t);
-    return t.tv_sec * 1000LL + t.tv_nsec / 1000000;
-}
+#include "base/clock.h"
 
 int64_t socket_deadline(double timeout_s)
 {
-    return now_ms() + (int64_t)(timeout_s * 1000);
+    return clock_mono_us() / 1000 + (int64_t)(timeout_s * 1000);
 }
 
 void socket_done(socket_tcp *s)
@@ -39,7 +34,7 @@ int socket_wait(socket_tcp *s, short events, int64_t deadline, err_info *e)
     sigemptyset(&signals);
     for (;;) {
         struct pollfd p = {.fd = s->fd, .events = events};
-        int64_t left = deadline - now_ms();
+        int64_t left = deadline - clock_mono_us() / 1000;
         if (s->interrupted && *s->interrupted)
             return err_set(e, ERR_CLOSED, "interrupted");
         struct timespec wait = {left / 1000, left % 1000 * 1000000};

@@ -1,6 +1,7 @@
 /* trace.c: what the nodes have told of a traced statement. */
 #include <time.h>
 
+#include "base/clock.h"
 #include "base/uuid.h"
 #include "tools/cqlsh/shell.h"
 
@@ -37,10 +38,7 @@ typedef struct listing {
 
 static bytes time_text(arena *a, int64_t us)
 {
-    char second[32];
-    struct tm t;
-    time_t s = (time_t)(us / 1000000);
-    strftime(second, sizeof second, "%Y-%m-%d %H:%M:%S", gmtime_r(&s, &t));
+    const char *second = clock_utc_text(a, "%Y-%m-%d %H:%M:%S", us / 1000000);
     return bytes_str(arena_printf(a, "%s.%06d", second, (int)(us % 1000000)));
 }
 

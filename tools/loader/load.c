@@ -2,6 +2,7 @@
 
 #include <inttypes.h>
 
+#include "base/clock.h"
 #include "tools/loader/create.h"
 #include "tools/loader/journal.h"
 #include "tools/loader/meter.h"
@@ -97,7 +98,7 @@ static int send_all(load *l, const source *s, bool resumed, err_info *err)
         own_on_refusal(s->own, l->refusals.handler);
     else
         cassandra_on_refusal(s->cassandra, l->refusals.handler);
-    double checkpoint_s = meter_now_s() + CHECKPOINT_S;
+    double checkpoint_s = clock_mono_s() + CHECKPOINT_S;
     int r = send_piece(l, s, &a, err);
     uint64_t skipped = resumed ? progress_of(s).bytes : 0;
     l->meter.skipped_bytes += skipped;
@@ -105,9 +106,9 @@ static int send_all(load *l, const source *s, bool resumed, err_info *err)
         if (n % PIECES_PER_UPDATE == 0 || a.used > (64 << 10)) {
             cassandra_progress p = progress_of(s);
             meter_update(&l->meter, l->done.bytes + p.bytes - skipped, l->done.rows + p.rows);
-            if (meter_now_s() >= checkpoint_s) {
+            if (clock_mono_s() >= checkpoint_s) {
                 r = checkpoint(l, s, p.resume, err);
-                checkpoint_s = meter_now_s() + CHECKPOINT_S;
+                checkpoint_s = clock_mono_s() + CHECKPOINT_S;
             }
         }
         r = r < 0 ? r : send_piece(l, s, &a, err);
@@ -293,7 +294,7 @@ static int load_tables(load *l, const cassandra_files *all, err_info *err)
                 o->refused_file);
         report_failure(l, &why);
     }
-    double took_s = meter_now_s() - l->meter.started_s;
+    double took_s = clock_mono_s() - l->meter.started_s;
     printf("Total: ");
     print_totals(l, &(totals){0}, l->sender);
     printf(" in %.1f s (%.2f MiB/s); %u error%s\n", took_s,

@@ -2,33 +2,20 @@
 
 #include <inttypes.h>
 #include <stdio.h>
-#include <time.h>
 #include <unistd.h>
 
-double meter_now_s(void)
-{
-    struct timespec t;
-    clock_gettime(CLOCK_MONOTONIC, &t);
-    return (double)t.tv_sec + (double)t.tv_nsec / 1e9;
-}
-
-void meter_sleep(double seconds)
-{
-    time_t whole = (time_t)seconds;
-    if (seconds > 0)
-        nanosleep(&(struct timespec){whole, (long)((seconds - (double)whole) * 1e9)}, NULL);
-}
+#include "base/clock.h"
 
 void meter_start(meter *m, bool on, uint64_t total_bytes)
 {
     *m = (meter){.on = on, .terminal = isatty(STDERR_FILENO), .total_bytes = total_bytes};
-    m->started_s = meter_now_s();
+    m->started_s = clock_mono_s();
     m->printed_s = m->started_s - (m->terminal ? 0 : 9);
 }
 
 void meter_update(meter *m, uint64_t read_bytes, uint64_t rows)
 {
-    double now_s = meter_now_s(), took_s = now_s - m->started_s;
+    double now_s = clock_mono_s(), took_s = now_s - m->started_s;
     if (!m->on || !read_bytes || now_s - m->printed_s < (m->terminal ? 1 : 10))
         return;
     double total = (double)m->total_bytes, done = (double)(read_bytes + m->skipped_bytes);

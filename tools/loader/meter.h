@@ -1,4 +1,4 @@
-/* meter.h: the progress line on standard error, and the loader's clock. */
+/* meter.h: the progress line on standard error. */
 #pragma once
 #include <stdbool.h>
 #include <stdint.h>
@@ -10,8 +10,6 @@ typedef struct meter {
     uint64_t skipped_bytes; /* count as done, but not for the rate */
 } meter;
 
-double meter_now_s(void);
-void meter_sleep(double seconds); /* a negative time is fine */
 void meter_start(meter *m, bool on, uint64_t total_bytes);
 /* Prints every second on a terminal, else every ten. read_bytes: without the skipped ones. */
 void meter_update(meter *m, uint64_t read_bytes, uint64_t rows);

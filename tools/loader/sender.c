@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "base/alloc.h"
+#include "base/clock.h"
 #include "base/must.h"
 #include "proto/native/load.h"
 #include "tools/client/pipeline.h"
@@ -81,12 +82,12 @@ static void on_failure(void *user, const pipeline_request *request, unsigned att
 static int reconnect(void *user, err_info *err)
 {
     connection *c = user;
-    double until_s = meter_now_s() + RECONNECT_S;
+    double until_s = clock_mono_s() + RECONNECT_S;
     int r;
     c->cluster.host++;
     while ((r = cluster_connect(&c->cluster, err)) < 0 && r != ERR_BAD_CREDENTIALS &&
-           meter_now_s() < until_s)
-        meter_sleep(0.5);
+           clock_mono_s() < until_s)
+        clock_sleep_s(0.5);
     if (r < 0)
         err_set(&c->sender->error, ERR_UNAVAILABLE, "%s", err->text);
     return r;
@@ -138,10 +139,10 @@ static void wait_until(connection *c, uint64_t in_flight)
 
 static void throttle(sender *s, size_t n)
 {
-    double now_s = meter_now_s();
+    double now_s = clock_mono_s();
     s->allowed_at_s = (s->allowed_at_s > now_s - 0.1 ? s->allowed_at_s : now_s - 0.1) +
                       (double)n / s->options->bytes_per_s;
-    meter_sleep(s->allowed_at_s - now_s);
+    clock_sleep_s(s->allowed_at_s - now_s);
 }
 
 static void send_batch(sender *s)

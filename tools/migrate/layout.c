@@ -1,5 +1,6 @@
 #include "tools/migrate/layout.h"
 
+#include "base/clock.h"
 #include "base/text.h"
 #include "base/unicode.h"
 
@@ -104,7 +105,7 @@ static const char *select_of(layout *l, int which)
 
 int layout_init(layout *l, migration *m, const source_table *t, err_info *e)
 {
-    *l = (layout){.m = m, .started_s = monotonic_s(), .printed_s = monotonic_s()};
+    *l = (layout){.m = m, .started_s = clock_mono_s(), .printed_s = clock_mono_s()};
     arena_init(&l->arena, 4096);
     l->name = arena_printf(&l->arena, "%s.%s", t->keyspace, t->name);
     l->quoted = qualified(&l->arena, t->keyspace, t->name);
@@ -181,10 +182,10 @@ void layout_find(layout *l, int which, const bytes *key, unsigned n, arena *a, c
 
 void layout_count_row(layout *l, uint32_t from)
 {
-    double now_s = monotonic_s();
+    double now_s = clock_mono_s();
     l->rows++;
     if (l->m->options.rate)
-        sleep_s(l->started_s + (double)l->rows / l->m->options.rate - now_s);
+        clock_sleep_s(l->started_s + (double)l->rows / l->m->options.rate - now_s);
     if (now_s - l->printed_s < PROGRESS_INTERVAL_S)
         return;
     l->printed_s = now_s;

@@ -1,26 +1,12 @@
 #include "tools/migrate/side.h"
 
 #include <stdlib.h>
-#include <time.h>
 
+#include "base/clock.h"
 #include "base/text.h"
 #include "model/row/row.h"
 
 enum { ATTEMPTS = 6, PAGE_BYTES = 2 << 20, PAGE_ROWS_FIRST = 8, PAGE_ROWS_MAX = 2048 };
-
-double monotonic_s(void)
-{
-    struct timespec t;
-    clock_gettime(CLOCK_MONOTONIC, &t);
-    return (double)t.tv_sec + (double)t.tv_nsec / 1e9;
-}
-
-void sleep_s(double seconds)
-{
-    int64_t ns = (int64_t)(seconds * 1e9);
-    if (ns > 0)
-        nanosleep(&(struct timespec){ns / 1000000000, ns % 1000000000}, NULL);
-}
 
 /* ---- connections ---- */
 
@@ -118,7 +104,7 @@ static int exchange(cursor *c, arena *a, native_response *ret, size_t *ret_bytes
     size_t at = channel_begin(&node->channel, OP_QUERY, 0);
     native_put_query(&node->channel.out, node->channel.version, bytes_str(c->text), &c->params);
     channel_end(&node->channel, at);
-    c->read_s = monotonic_s();
+    c->read_s = clock_mono_s();
     int r = channel_next(&node->channel, socket_deadline(node->options->request_timeout_s), &h,
                          &body, e);
     if (r >= 0) {
@@ -173,7 +159,7 @@ static bool fetch(cursor *c)
         if (attempt == ATTEMPTS || !is_transient(c))
             return false;
         c->params.page_size = (c->params.page_size + 3) / 4;
-        sleep_s(0.1 * (1 << attempt));
+        clock_sleep_s(0.1 * (1 << attempt));
     }
     c->error.code = 0;
     return true;

@@ -31,9 +31,6 @@ typedef struct cursor {
     err_info error;
 } cursor;
 
-double monotonic_s(void);
-void sleep_s(double seconds);
-
 void side_init(side *s, const char *name, const client_options *o, consistency cl);
 int side_connect(side *s, err_info *e); /* unless it is connected */
 /* Runs a statement without a result, once. */

@@ -2,6 +2,7 @@
  *
  * The clusters may be under writes, so a difference counts only if reads by key confirm it.
  */
+#include "base/clock.h"
 #include "base/unicode.h"
 #include "tools/migrate/stamps.h"
 
@@ -142,7 +143,7 @@ static int confirm(verifier *v, const bytes *key, bool counts, err_info *e)
 {
     const char *difference = NULL;
     for (int i = 0; i < CONFIRMATIONS; i++) {
-        sleep_s(0.02 * i * i);
+        clock_sleep_s(0.02 * i * i);
         int r = read_difference(v, key, counts, &difference, e);
         if (r < 0 || !difference)
             return r;

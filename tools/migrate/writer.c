@@ -13,6 +13,7 @@
 
 #include <time.h>
 
+#include "base/clock.h"
 #include "base/map.h"
 #include "model/row/row.h"
 #include "tools/client/pipeline.h"
@@ -66,7 +67,7 @@ static int reconnect(void *user, err_info *e)
 {
     int r = writer_connect(user, e);
     for (int attempt = 1; r < 0 && attempt < ATTEMPTS; attempt++) {
-        sleep_s(0.1 * (1 << attempt));
+        clock_sleep_s(0.1 * (1 << attempt));
         r = writer_connect(user, e);
     }
     return r;
@@ -166,7 +167,7 @@ static void await_all(writer *w)
 static int64_t remaining_ttl_s(const writer *w, int64_t ttl_s)
 {
     int64_t most_s = w->table->m->max_expiry_s - time(NULL) - TTL_TOLERANCE_S / 4;
-    ttl_s -= (int64_t)(monotonic_s() - w->read_s);
+    ttl_s -= (int64_t)(clock_mono_s() - w->read_s);
     return ttl_s < most_s ? ttl_s : most_s;
 }
 

@@ -3,10 +3,10 @@
 #include <stdio.h>
 #include <string.h>
 #include <strings.h>
-#include <time.h>
 #include <unistd.h>
 
 #include "base/alloc.h"
+#include "base/clock.h"
 #include "tools/nodetool/format.h"
 #include "tools/nodetool/port.h"
 
@@ -187,10 +187,9 @@ static int run_version(const command *c, session *s, err_info *err)
 static int run_stop(const command *c, session *s, err_info *err)
 {
     enum { TRIES = 6000 }; /* ten minutes: all memtables are flushed first */
-    const struct timespec pause = {.tv_nsec = 100000000};
     int r = run_plain(c, s, err);
     for (int i = 0; r == 0 && i < TRIES && http_reachable(&s->at); i++)
-        nanosleep(&pause, NULL);
+        clock_sleep_s(0.1);
     if (r == 0)
         buf_str(&s->out, "Cassandra has shutdown.\n");
     return r;

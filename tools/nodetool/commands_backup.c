@@ -7,10 +7,10 @@
 #include <stdatomic.h>
 #include <stdio.h>
 #include <string.h>
-#include <time.h>
 #include <unistd.h>
 
 #include "base/arena.h"
+#include "base/clock.h"
 #include "base/unicode.h"
 #include "tools/nodetool/commands.h"
 #include "tools/nodetool/format.h"
@@ -174,11 +174,7 @@ int run_restore(const command *c, session *s, err_info *err)
 
 static const char *time_text(long long ms, arena *a)
 {
-    struct tm tm;
-    char text[32] = "";
-    if (gmtime_r(&(time_t){ms / 1000}, &tm))
-        strftime(text, sizeof text, "%Y-%m-%dT%H:%M:%SZ", &tm);
-    return arena_strdup(a, text);
+    return clock_utc_text(a, "%Y-%m-%dT%H:%M:%SZ", ms / 1000);
 }
 
 static const char *size_text(const json_t *backup, const char *field, arena *a)

@@ -4,6 +4,7 @@
 #include <time.h>
 
 #include "base/alloc.h"
+#include "base/clock.h"
 #include "tools/nodetool/commands.h"
 #include "tools/nodetool/format.h"
 
@@ -71,12 +72,9 @@ static int add_tables(buf *query, buf *said, const nodetool_options *o, err_info
 int run_snapshot(const command *c, session *s, err_info *err)
 {
     const nodetool_options *o = s->options;
-    struct timespec now;
     buf query = {0}, said = {0};
     (void)c;
-    clock_gettime(CLOCK_REALTIME, &now);
-    autofree char *stamp =
-        xprintf("%lld", (long long)now.tv_sec * 1000 + (long long)now.tv_nsec / 1000000);
+    autofree char *stamp = xprintf("%lld", (long long)clock_wall_us() / 1000);
     const char *tag = o->tag ? o->tag : stamp;
     autofree char *shown = text_printable(bytes_str(tag));
     buf_str(&query, API "snapshot");

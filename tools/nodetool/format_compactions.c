@@ -4,6 +4,7 @@
 #include <time.h>
 
 #include "base/arena.h"
+#include "base/clock.h"
 #include "tools/nodetool/format.h"
 
 #define MIB (1024.0 * 1024)
@@ -119,11 +120,8 @@ void format_compaction_tasks(buf *out, const json_t *compactionstats, bool human
 /* "2014-05-06T10:29:53.123", of this machine's time zone. */
 static const char *local_time(long long ms, arena *a)
 {
-    time_t s = (time_t)(ms / 1000);
-    struct tm tm;
-    char text[40];
-    strftime(text, sizeof text, "%Y-%m-%dT%H:%M:%S", localtime_r(&s, &tm));
-    return arena_printf(a, "%s.%03d", text, (int)(ms % 1000));
+    const char *second = clock_local_text(a, "%Y-%m-%dT%H:%M:%S", ms / 1000);
+    return arena_printf(a, "%s.%03d", second, (int)(ms % 1000));
 }
 
 static const struct {

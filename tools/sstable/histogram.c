@@ -4,7 +4,8 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
-#include <time.h>
+
+#include "base/clock.h"
 
 enum { BAR = 30, POINTS = ESTIMATED_BUCKETS + 1 };
 
@@ -19,12 +20,7 @@ typedef const char *text_fn(int64_t at, arena *a);
 
 const char *date_text(int64_t s, arena *a)
 {
-    time_t time = (time_t)s;
-    struct tm tm;
-    char text[40] = "";
-    if (gmtime_r(&time, &tm))
-        strftime(text, sizeof text, "%m/%d/%Y %H:%M:%S", &tm);
-    return arena_strdup(a, text);
+    return clock_utc_text(a, "%m/%d/%Y %H:%M:%S", s);
 }
 
 const char *span_text(int64_t s, arena *a)

@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "base/alloc.h"
+#include "base/clock.h"
 #include "base/vec.h"
 
 enum {
@@ -67,13 +68,6 @@ struct pauses {
     watcher watchers[];
 };
 
-static int64_t now_us(void)
-{
-    struct timespec t;
-    clock_gettime(CLOCK_MONOTONIC, &t);
-    return (int64_t)t.tv_sec * 1000000 + t.tv_nsec / 1000;
-}
-
 static void note(pauses *p, standstill late)
 {
     pthread_mutex_lock(&p->lock);
@@ -90,9 +84,9 @@ static void *watch(void *arg)
     CPU_SET(w->core, &core);
     sched_setaffinity(0, sizeof core, &core); /* refused: then it watches some other core */
     while (!w->all->ends) {
-        int64_t due = now_us() + SLEEP_US;
+        int64_t due = clock_mono_us() + SLEEP_US;
         nanosleep(&(struct timespec){.tv_nsec = SLEEP_US * 1000}, NULL);
-        int64_t woke = now_us();
+        int64_t woke = clock_mono_us();
         if (woke - due > LATE_US)
             note(w->all, (standstill){due, woke});
     }

@@ -1,10 +1,10 @@
 #include "tools/cqlsh/copy/copy.h"
 
-#include <time.h>
+#include "base/clock.h"
 
 int copy_reconnect(shell *s, const copy_options *o, err_info *e)
 {
-    struct timespec pause = {.tv_nsec = 500000000};
+    double pause_s = 0.5;
     int r = ERR_CLOSED;
     client_close(&s->client);
     for (int64_t n = 0; r < 0 && n < o->attempts_max; n++) {
@@ -12,8 +12,8 @@ int copy_reconnect(shell *s, const copy_options *o, err_info *e)
             return err_set(e, ERR_CLOSED, "interrupted");
         r = shell_connect(s, e);
         if (r < 0)
-            nanosleep(&pause, NULL);
-        pause = (struct timespec){.tv_sec = pause.tv_sec ? 2 * pause.tv_sec : 1};
+            clock_sleep_s(pause_s);
+        pause_s *= 2;
     }
     return r;
 }

@@ -1,6 +1,7 @@
 /* import.c: COPY FROM: rows of files into values, and on to the inserter. */
 #include <time.h>
 
+#include "base/clock.h"
 #include "tools/cqlsh/copy/copy.h"
 #include "tools/cqlsh/copy/input.h"
 #include "tools/cqlsh/copy/inserter.h"
@@ -108,11 +109,9 @@ static void keep_to_rate(const import *i)
 {
     double ahead_s = 0;
     if (i->options->rows_per_s > 0)
-        ahead_s =
-            (double)i->sent / (double)i->options->rows_per_s - (meter_now() - i->meter.started_s);
-    if (ahead_s > 0)
-        nanosleep(&(struct timespec){(time_t)ahead_s, (long)((ahead_s - (long)ahead_s) * 1e9)},
-                  NULL);
+        ahead_s = (double)i->sent / (double)i->options->rows_per_s -
+                  (clock_mono_s() - i->meter.started_s);
+    clock_sleep_s(ahead_s);
 }
 
 static int take_answers(import *i, bool wait, err_info *e)

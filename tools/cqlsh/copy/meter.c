@@ -1,18 +1,12 @@
 #include "tools/cqlsh/copy/meter.h"
 
-#include <time.h>
 #include <unistd.h>
 
-double meter_now(void)
-{
-    struct timespec t;
-    clock_gettime(CLOCK_MONOTONIC, &t);
-    return (double)t.tv_sec + (double)t.tv_nsec / 1e9;
-}
+#include "base/clock.h"
 
 void meter_start(meter *m, FILE *to, double every_s, const char *rate_file)
 {
-    *m = (meter){.to = to, .every_s = every_s, .rate_file = rate_file, .started_s = meter_now()};
+    *m = (meter){.to = to, .every_s = every_s, .rate_file = rate_file, .started_s = clock_mono_s()};
     m->told_s = m->started_s;
     if (rate_file && *rate_file)
         unlink(rate_file);
@@ -41,14 +35,14 @@ static void tell(meter *m, double now)
 void meter_add(meter *m, uint64_t rows)
 {
     m->rows += rows;
-    double now = meter_now();
+    double now = clock_mono_s();
     if (now - m->told_s >= m->every_s)
         tell(m, now);
 }
 
 double meter_end(meter *m)
 {
-    double now = meter_now();
+    double now = clock_mono_s();
     tell(m, now);
     return now - m->started_s;
 }

@@ -17,4 +17,3 @@ void meter_add(meter *m, uint64_t rows);
 double meter_end(meter *m);
 /* "2 minutes and 3.456 seconds" */
 void meter_put_time(buf *out, double seconds);
-double meter_now(void);

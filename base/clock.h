@@ -1,0 +1,13 @@
+/* clock.h: the machine's clocks, for the tools and the log. A node uses those of runtime/env.h. */
+#pragma once
+#include "base/arena.h"
+
+int64_t clock_wall_us(void); /* since 1970 */
+int64_t clock_mono_us(void);
+double clock_mono_s(void);
+/* A signal ends it early. A negative time is fine. */
+void clock_sleep_s(double seconds);
+
+/* Seconds since 1970 in a format of strftime; "" if they are out of its range. */
+const char *clock_utc_text(arena *a, const char *format, int64_t seconds);
+const char *clock_local_text(arena *a, const char *format, int64_t seconds);
