@@ -36,13 +36,33 @@ size_t unicode_next(bytes s, uint32_t *ret)
     return more + 1;
 }
 
+size_t unicode_valid_length(bytes s)
+{
+    size_t i = 0, len = 1;
+    uint32_t c;
+    while (i < s.n && len) {
+        uint64_t eight;
+        if (s.n - i >= 8 && (memcpy(&eight, s.p + i, 8), !(eight & 0x8080808080808080))) {
+            i += 8;
+        } else {
+            len = unicode_next(bytes_from(s, i), &c);
+            i += len;
+        }
+    }
+    return i;
+}
+
 bool unicode_is_valid(bytes s)
 {
-    uint32_t c;
-    for (size_t i = 0, n; i < s.n; i += n)
-        if ((n = unicode_next(bytes_from(s, i), &c)) == 0)
-            return false;
-    return true;
+    return unicode_valid_length(s) == s.n;
+}
+
+bool unicode_is_ascii(bytes s)
+{
+    uint8_t all = 0;
+    for (size_t i = 0; i < s.n; i++)
+        all |= s.p[i];
+    return all < 0x80;
 }
 
 bool unicode_is_control(uint32_t c)

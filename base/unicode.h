@@ -10,7 +10,10 @@ struct arena;
 /* Decodes the first character of s, which is not empty. Returns its length, or 0 if it is invalid.
  */
 size_t unicode_next(bytes s, uint32_t *ret);
+/* How many bytes at its beginning are whole, valid characters. */
+size_t unicode_valid_length(bytes s);
 bool unicode_is_valid(bytes s);
+bool unicode_is_ascii(bytes s);
 /* Characters that act on a terminal: C0, DEL, C1, line separators and bidirectional overrides. */
 bool unicode_is_control(uint32_t character);
 

@@ -3,6 +3,7 @@
 #include <ctype.h>
 #include <errno.h>
 
+#include "base/unicode.h"
 #include "cql/terms/types.h"
 
 typedef struct json {
@@ -42,19 +43,6 @@ static bool json_take(json *j, int ch)
 
 /* ---- strings ---- */
 
-static void put_utf8(buf *b, uint32_t c)
-{
-    static const uint8_t first[] = {0, 0, 0xc0, 0xe0, 0xf0};
-    unsigned n = c < 0x80 ? 1 : c < 0x800 ? 2 : c < 0x10000 ? 3 : 4;
-    if (n == 1) {
-        buf_u8(b, (uint8_t)c);
-        return;
-    }
-    buf_u8(b, (uint8_t)(first[n] | c >> (6 * (n - 1))));
-    for (unsigned i = n - 1; i-- > 0;)
-        buf_u8(b, (uint8_t)(0x80 | (c >> (6 * i) & 0x3f)));
-}
-
 static bool take_hex(json *j, uint32_t *ret)
 {
     bytes h = rd_take(&j->r, 4);
@@ -87,7 +75,7 @@ static bool take_escape(json *j, buf *b)
     } else if (c >= 0xdc00 && c < 0xe000) {
         return false;
     }
-    put_utf8(b, c);
+    unicode_put(b, c);
     return true;
 }
 

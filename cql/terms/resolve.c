@@ -5,6 +5,7 @@
  */
 #include <ctype.h>
 
+#include "base/unicode.h"
 #include "cql/terms/numbers.h"
 #include "cql/terms/term.h"
 #include "cql/terms/types.h"
@@ -59,14 +60,6 @@ bool term_literal_fits(const ast_term *t, const type *to)
     return !type_has_elements(to) || to->kind == TYPE_TUPLE; /* a type that is but bytes to us */
 }
 
-static bool is_ascii(bytes text)
-{
-    size_t i = 0;
-    while (i < text.n && text.p[i] < 0x80)
-        i++;
-    return i == text.n;
-}
-
 /* The narrowest type of an integer literal. */
 static type_kind integer_kind(arena *a, bytes text)
 {
@@ -92,7 +85,7 @@ static kinds kinds_of_literal(compiler *c, const ast_term *t)
 {
     kinds k = {literals[t->kind].types, 0};
     if (t->kind == AST_STRING)
-        k.exact = is_ascii(t->value) ? T(TYPE_ASCII) : T(TYPE_TEXT);
+        k.exact = unicode_is_ascii(t->value) ? T(TYPE_ASCII) : T(TYPE_TEXT);
     else if (t->kind == AST_INTEGER)
         k.exact = T(integer_kind(c->rq.arena, t->value));
     else if (t->kind == AST_FLOAT)

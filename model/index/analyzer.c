@@ -14,14 +14,6 @@
 
 /* ---- characters ---- */
 
-static bool is_ascii(bytes text)
-{
-    uint8_t all = 0;
-    for (size_t i = 0; i < text.n; i++)
-        all |= text.p[i];
-    return all < 0x80;
-}
-
 /* Moves a result of libunistring into the arena. */
 static bytes take_text(uint8_t *p, size_t n, arena *a)
 {
@@ -111,7 +103,7 @@ static bytes fold_upper(bytes text, arena *a)
 
 bytes analyzer_normalize(const analyzer *an, bytes text, arena *a)
 {
-    bool ascii = is_ascii(text);
+    bool ascii = unicode_is_ascii(text);
     if (!ascii && !unicode_is_valid(text))
         return text;
     if (!ascii && an->composes)

@@ -7,23 +7,6 @@
 
 #include "base/unicode.h"
 
-/* How much of it is whole characters. */
-static size_t utf8_valid(bytes s)
-{
-    size_t i = 0, len = 1;
-    uint32_t c;
-    while (i < s.n && len) {
-        uint64_t eight;
-        if (s.n - i >= 8 && (memcpy(&eight, s.p + i, 8), !(eight & 0x8080808080808080))) {
-            i += 8;
-        } else {
-            len = unicode_next(bytes_from(s, i), &c);
-            i += len;
-        }
-    }
-    return i;
-}
-
 /* ---- names ---- */
 
 static bool is_utf8(const char *name)
@@ -112,7 +95,7 @@ static void count_lines(decoder *d, bytes text)
 static int take_utf8(decoder *d, bool end, buf *out, err_info *e)
 {
     bytes in = buf_view(&d->held);
-    size_t n = utf8_valid(in);
+    size_t n = unicode_valid_length(in);
     count_lines(d, bytes_of(in.p, n));
     buf_put(out, in.p, n);
     if (in.n - n >= 4 || (end && n < in.n))
