@@ -161,13 +161,8 @@ static int write_prelude(rewrite *w, err_info *err)
 
 static int rewrite_take_range(rewrite *w, bytes rest, bytes value, err_info *err)
 {
-    range_tombstone t;
-    if (entry_decode_range(rest, value, &t) < 0)
+    if (entry_collect_range(rest, value, &w->partition_room, &w->ranges, &w->n_ranges) < 0)
         return err_set(err, ERR_CORRUPT, "a stored range tombstone is malformed");
-    t.start = arena_copy(&w->partition_room, t.start);
-    t.end = arena_copy(&w->partition_room, t.end);
-    w->ranges = arena_grow(&w->partition_room, w->ranges, w->n_ranges, sizeof t);
-    w->ranges[w->n_ranges++] = t;
     return 0;
 }
 

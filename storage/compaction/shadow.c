@@ -34,18 +34,6 @@ static bool may_have(const shadow *h, bytes prefix)
     return false;
 }
 
-static int shadow_take_range(shadow *h, bytes rest, bytes value)
-{
-    range_tombstone t;
-    if (entry_decode_range(rest, value, &t) < 0)
-        return ERR_CORRUPT;
-    t.start = arena_copy(&h->partition_room, t.start);
-    t.end = arena_copy(&h->partition_room, t.end);
-    h->ranges = arena_grow(&h->partition_room, h->ranges, h->n_ranges, sizeof t);
-    h->ranges[h->n_ranges++] = t;
-    return 0;
-}
-
 /* What cannot be understood is the fault of one of those that hold it. */
 static int shadow_malformed(shadow *h, err_info *err)
 {
@@ -63,7 +51,8 @@ static int shadow_take_prelude(shadow *h, bytes prefix, err_info *err)
         uint8_t part = entry_part(h->scan.partitioner, h->scan.key, &at, &rest);
         if (!bytes_eq(at, prefix) || (part != PART_DELETION && part != PART_RANGE))
             break;
-        r = part == PART_RANGE ? shadow_take_range(h, rest, h->scan.value)
+        r = part == PART_RANGE ? entry_collect_range(rest, h->scan.value, &h->partition_room,
+                                                     &h->ranges, &h->n_ranges)
                                : deletion_decode(h->scan.value, &h->deletion);
         if (r < 0)
             return shadow_malformed(h, err);

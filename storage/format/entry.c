@@ -82,6 +82,18 @@ int entry_decode_range(bytes rest, bytes value, range_tombstone *ret)
     return 0;
 }
 
+int entry_collect_range(bytes rest, bytes value, arena *a, range_tombstone **list, uint32_t *n)
+{
+    range_tombstone t;
+    if (entry_decode_range(rest, value, &t) < 0)
+        return ERR_CORRUPT;
+    t.start = arena_copy(a, t.start);
+    t.end = arena_copy(a, t.end);
+    *list = arena_grow(a, *list, *n, sizeof t);
+    (*list)[(*n)++] = t;
+    return 0;
+}
+
 static bytes range_key(arena *a, bytes prefix, bytes at, bytes suffix)
 {
     uint8_t *p = arena_alloc(a, prefix.n + 1 + at.n + suffix.n);

@@ -34,6 +34,8 @@ int entry_merge(uint8_t part, bytes a, bytes b, const merge_room *r);
 /* Appends part and bounds to the key (behind the partition prefix), and the value. */
 void entry_encode_range(const range_tombstone *t, buf *key, buf *value);
 int entry_decode_range(bytes rest, bytes value, range_tombstone *ret);
+/* Decodes it into the arena, and appends it to a list that grows there (arena_grow). */
+int entry_collect_range(bytes rest, bytes value, arena *a, range_tombstone **list, uint32_t *n);
 /* To look for a partition's range tombstones by a position: less than or equal to the key of any
  * that starts there or behind it. */
 bytes entry_range_key(arena *a, bytes partition_prefix, bytes at);

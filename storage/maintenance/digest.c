@@ -96,13 +96,8 @@ static void partition_open(digesting *x, bytes prefix)
 
 static int take_range(digesting *x, bytes rest)
 {
-    range_tombstone t;
-    if (entry_decode_range(rest, x->scan.value, &t) < 0)
+    if (entry_collect_range(rest, x->scan.value, &x->partition_room, &x->ranges, &x->n_ranges) < 0)
         return err_set(x->err, ERR_CORRUPT, "a stored range tombstone is malformed");
-    t.start = arena_copy(&x->partition_room, t.start);
-    t.end = arena_copy(&x->partition_room, t.end);
-    x->ranges = arena_grow(&x->partition_room, x->ranges, x->n_ranges, sizeof t);
-    x->ranges[x->n_ranges++] = t;
     return 0;
 }
 

@@ -164,18 +164,6 @@ void dump_end_partition(dump *d)
 
 /* ---- entries ---- */
 
-static int take_range(dump *d, bytes rest, bytes value)
-{
-    range_tombstone t;
-    if (entry_decode_range(rest, value, &t) < 0)
-        return ERR_CORRUPT;
-    t.start = arena_copy(&d->partition_room, t.start);
-    t.end = arena_copy(&d->partition_room, t.end);
-    d->ranges = arena_grow(&d->partition_room, d->ranges, d->n_ranges, sizeof t);
-    d->ranges[d->n_ranges++] = t;
-    return 0;
-}
-
 static int take_row(dump *d, uint8_t part, bytes rest, bytes value)
 {
     row r;
@@ -204,7 +192,7 @@ int dump_entry(dump *d, bytes key, bytes value)
     if (r == 0 && part == PART_DELETION)
         r = deletion_decode(value, &d->deletion);
     else if (r == 0 && part == PART_RANGE)
-        r = take_range(d, rest, value);
+        r = entry_collect_range(rest, value, &d->partition_room, &d->ranges, &d->n_ranges);
     else if (r == 0)
         r = take_row(d, part, rest, value);
     arena_reset(&d->room);
