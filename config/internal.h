@@ -87,7 +87,6 @@ int config_value_set_list(config *c, const config_key *k, const config_list *ite
                           const config_where *w, err_info *e);
 /* A field as text, as config_next gives it. show.c */
 const char *config_value_text(const config *c, const config_key *k, arena *a);
-bool config_value_equal(const config_key *k, const config *a, const config *b);
 void config_mark(config *c, const config_key *k, const config_where *w);
 bool config_is_set(const config *c, const void *field);
 /* The place that set a field, for config_fail. */

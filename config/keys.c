@@ -384,39 +384,3 @@ int config_value_set(config *c, const config_key *k, const char *bare, const cha
         return 0;
     }
 }
-
-static bool str_equal(const char *a, const char *b)
-{
-    return a && b ? strcmp(a, b) == 0 : a == b;
-}
-
-bool config_value_equal(const config_key *k, const config *a, const config *b)
-{
-    const char *pa = (const char *)a + k->offset, *pb = (const char *)b + k->offset;
-    switch (k->type) {
-    case T_BOOL:
-        return *(const bool *)pa == *(const bool *)pb;
-    case T_INT:
-    case T_MS:
-    case T_BYTES:
-    case T_RATE:
-        return *(const int64_t *)pa == *(const int64_t *)pb;
-    case T_REAL:
-        return *(const double *)pa == *(const double *)pb;
-    case T_ENUM:
-        return *(const int *)pa == *(const int *)pb;
-    case T_STR:
-    case T_CLASS:
-        return str_equal(*(char *const *)pa, *(char *const *)pb);
-    case T_LIST:
-    case T_CSV: {
-        const config_list *la = (const config_list *)pa, *lb = (const config_list *)pb;
-        for (size_t i = 0; i < la->n && i < lb->n; i++)
-            if (!str_equal(la->p[i], lb->p[i]))
-                return false;
-        return la->n == lb->n;
-    }
-    default:
-        return true;
-    }
-}
