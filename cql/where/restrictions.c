@@ -674,7 +674,6 @@ static int place_filters(where *w, restrictions *ret)
         if (ret->until)
             filters[ret->n_filters++] = ret->until;
     }
-    ret->needs_filtering = ret->n_filters != 0;
     if (!ret->key_complete && ret->has_clustering && !w->allow_filtering && !ret->index)
         return err_set(w->c->rq.err, ERR_INVALID, FILTERING);
     return 0;

@@ -71,7 +71,6 @@ typedef struct restrictions {
     bool has_clustering; /* any clustering restriction */
     unsigned n_filters;
     const restriction *const *filters;
-    bool needs_filtering;
     bool filters_statics_only;
     const index_def *index;     /* finds the rows for ... */
     const restriction *indexed; /* ... this one; or NULL */
