@@ -13,19 +13,11 @@ static hints *hints_of(const admin_request *q)
 
 /* ---- listing ---- */
 
-static const endpoint *endpoint_of_host(const ring *r, const uuid *host)
-{
-    for (unsigned i = 0; i < r->n_endpoints; i++)
-        if (uuid_eq(r->endpoints[i].host_id, *host))
-            return &r->endpoints[i];
-    return NULL;
-}
-
 /* A host that has left the ring has no address, location or status. */
 static json_t *pending_json(hints *h, const ring *r, const hint_owed *o)
 {
     char id[UUID_TEXT];
-    const endpoint *e = endpoint_of_host(r, &o->host);
+    const endpoint *e = ring_host(r, &o->host);
     json_t *one = json_pack("{s:s, s:i, s:I, s:I, s:I}", "host_id", uuid_format(o->host, id),
                             "files", (int)o->files, "bytes", (json_int_t)o->bytes, "oldest_ms",
                             (json_int_t)o->oldest_ms, "newest_ms", (json_int_t)o->newest_ms);
