@@ -31,25 +31,11 @@ static int wrong(const parser *p, err_info *e)
                    (const char *)p->next.text.p);
 }
 
-/* Quotes taken off, doubled ones within made one; other names in small letters, as in CQL. */
-static char *unquote(parser *p, const lex_token *t)
-{
-    char *s = arena_str(p->a, t->text), *to = s, quote = *s;
-    if (quote != '\'' && quote != '"')
-        return s;
-    for (const char *from = s + 1; *from && !(from[0] == quote && from[1] != quote); from++) {
-        from += *from == quote;
-        *to++ = *from;
-    }
-    *to = 0;
-    return s;
-}
-
 static int take_name(parser *p, const char **ret, err_info *e)
 {
     if (!p->more || (p->next.kind != LEX_WORD && p->next.kind != LEX_NAME))
         return wrong(p, e);
-    char *name = unquote(p, &p->next);
+    char *name = lex_unquote(&p->next, p->a);
     for (char *c = name; p->next.kind == LEX_WORD && *c; c++)
         *c = *c >= 'A' && *c <= 'Z' ? (char)(*c | 32) : *c;
     *ret = name;
@@ -89,7 +75,7 @@ static int take_file(parser *p, copy_statement *s, err_info *e)
         return 0;
     if (!p->more || p->next.kind != LEX_STRING)
         return wrong(p, e);
-    s->file = unquote(p, &p->next);
+    s->file = lex_unquote(&p->next, p->a);
     advance(p);
     return 0;
 }
@@ -100,7 +86,7 @@ static int take_value(parser *p, const char **ret, err_info *e)
     if (!p->more || lex_is(&p->next, ";"))
         return wrong(p, e);
     if (p->next.kind != LEX_SYMBOL && p->next.kind != LEX_WORD) {
-        *ret = unquote(p, &p->next);
+        *ret = lex_unquote(&p->next, p->a);
         advance(p);
         return 0;
     }

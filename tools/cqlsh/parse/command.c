@@ -47,15 +47,8 @@ bool command_is_own(const lex_token *first)
 
 static char *word_of(arena *a, const lex_token *t)
 {
-    char *s = arena_str(a, t->text), *to = s;
-    if (t->kind != LEX_STRING || s[0] != '\'')
-        return s;
-    for (const char *from = s + 1; *from && !(from[0] == '\'' && from[1] != '\''); from++) {
-        from += *from == '\'';
-        *to++ = *from;
-    }
-    *to = 0;
-    return s;
+    return t->kind == LEX_STRING && t->text.p[0] == '\'' ? lex_unquote(t, a)
+                                                         : arena_str(a, t->text);
 }
 
 static unsigned count_words(bytes text)

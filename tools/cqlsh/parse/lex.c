@@ -91,3 +91,16 @@ bool lex_is(const lex_token *t, const char *word)
 {
     return (t->kind == LEX_WORD || t->kind == LEX_SYMBOL) && bytes_eq_str_nocase(t->text, word);
 }
+
+char *lex_unquote(const lex_token *t, arena *a)
+{
+    char *s = arena_str(a, t->text), *to = s, quote = *s;
+    if (quote != '\'' && quote != '"')
+        return s;
+    for (const char *from = s + 1; *from && !(from[0] == quote && from[1] != quote); from++) {
+        from += *from == quote;
+        *to++ = *from;
+    }
+    *to = 0;
+    return s;
+}

@@ -8,6 +8,7 @@
  * Errors: none; a token that the text's end cuts off is marked open.
  */
 #pragma once
+#include "base/arena.h"
 #include "base/bytes.h"
 
 typedef enum lex_kind {
@@ -32,3 +33,5 @@ bool lex_next(bytes text, size_t *at, lex_token *ret);
 bool lex_next_word(bytes text, size_t *at, lex_token *ret);
 /* Is it this word (given in capitals), in any case? */
 bool lex_is(const lex_token *t, const char *word);
+/* A copy of its text, without the quotes around it and with doubled quotes made single. */
+char *lex_unquote(const lex_token *t, arena *a);
