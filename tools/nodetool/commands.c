@@ -18,7 +18,7 @@ struct command {
     const char *method, *path;
     const char *params[3]; /* names of the arguments in the query; the last one repeats */
     void (*format)(buf *out, const json_t *answer);
-    int (*run)(const command *c, session *s, err_info *err); /* NULL: ask, format */
+    int (*run)(session *s, err_info *err); /* NULL: ask, format */
 };
 
 int session_ask(session *s, const char *method, buf *query, json_t **ret, err_info *err)
@@ -40,30 +40,31 @@ int session_post(session *s, buf *query, err_info *err)
 
 /* ---- the plain way: ask, format ---- */
 
-static int ask(const command *c, session *s, const char *method, const char *path, json_t **ret,
-               err_info *err)
+/* Sends the request of the command's row, with the arguments as its parameters. */
+static int ask(session *s, json_t **ret, err_info *err)
 {
+    const command *c = s->command;
     buf query = {0};
     const nodetool_options *o = s->options;
-    buf_str(&query, path);
+    buf_str(&query, c->path);
     for (int i = 0, k = 0; i < o->n_args && c->params[k]; i++) {
         query_add(&query, c->params[k], o->args[i]);
         k += k < 2 && c->params[k + 1];
     }
     buf_u8(&query, 0);
-    int r = http_ask(&s->at, method, (const char *)query.p, ret, err);
+    int r = http_ask(&s->at, c->method, (const char *)query.p, ret, err);
     buf_done(&query);
     return r;
 }
 
-static int run_plain(const command *c, session *s, err_info *err)
+static int run_plain(session *s, err_info *err)
 {
     json_t *answer;
-    int r = ask(c, s, c->method, c->path, &answer, err);
+    int r = ask(s, &answer, err);
     if (r < 0)
         return r;
-    if (c->format)
-        c->format(&s->out, answer);
+    if (s->command->format)
+        s->command->format(&s->out, answer);
     json_decref(answer);
     return 0;
 }
@@ -71,24 +72,23 @@ static int run_plain(const command *c, session *s, err_info *err)
 /* ---- the others ---- */
 
 /* The same, for answers that name nodes. */
-static int run_nodes(const command *c, session *s, err_info *err)
+static int run_nodes(session *s, err_info *err)
 {
     json_t *answer;
-    int r = ask(c, s, c->method, c->path, &answer, err);
+    int r = ask(s, &answer, err);
     if (r < 0)
         return r;
     r = session_name_nodes(s, answer, err);
     if (r == 0)
-        c->format(&s->out, answer);
+        s->command->format(&s->out, answer);
     json_decref(answer);
     return r;
 }
 
-static int run_describe_cluster(const command *c, session *s, err_info *err)
+static int run_describe_cluster(session *s, err_info *err)
 {
     json_t *cluster, *status;
     int r = http_ask(&s->at, "GET", API "cluster", &cluster, err);
-    (void)c;
     if (r < 0)
         return r;
     r = session_name_nodes(s, cluster, err);
@@ -103,20 +103,20 @@ static int run_describe_cluster(const command *c, session *s, err_info *err)
 }
 
 /* -F: the answer as an object; else a text for people, with -H in larger units. */
-static int run_formatted(const command *c, session *s, err_info *err)
+static int run_formatted(session *s, err_info *err)
 {
     const char *format = s->options->format;
     bool human = s->options->human;
     json_t *answer, *o;
-    int r = ask(c, s, c->method, c->path, &answer, err);
+    int r = ask(s, &answer, err);
     if (r < 0)
         return r;
-    bool pools = strcmp(c->name, "tpstats") == 0;
+    bool pools = strcmp(s->command->name, "tpstats") == 0;
     if (format) {
         o = pools ? tpstats_object(answer) : compactionhistory_object(answer);
         r = format_object(&s->out, o, format, err);
         json_decref(o);
-    } else if (strcmp(c->name, "compactionstats") == 0) {
+    } else if (strcmp(s->command->name, "compactionstats") == 0) {
         (s->options->vtable ? format_compaction_tasks : format_compactionstats)(&s->out, answer,
                                                                                 human);
     } else {
@@ -126,13 +126,13 @@ static int run_formatted(const command *c, session *s, err_info *err)
     return r;
 }
 
-static int run_netstats(const command *c, session *s, err_info *err)
+static int run_netstats(session *s, err_info *err)
 {
     json_t *answer;
     char *peer autofree = NULL;
     int r = s->options->n_args ? session_find_node(s, s->options->args[0], &peer, err) : 0;
     if (r == 0)
-        r = http_ask(&s->at, c->method, c->path, &answer, err);
+        r = ask(s, &answer, err);
     if (r < 0)
         return r;
     json_t *streams = json_object_get(answer, "streams");
@@ -146,10 +146,10 @@ static int run_netstats(const command *c, session *s, err_info *err)
     return r;
 }
 
-static int run_info(const command *c, session *s, err_info *err)
+static int run_info(session *s, err_info *err)
 {
     json_t *answer;
-    int r = ask(c, s, c->method, c->path, &answer, err);
+    int r = ask(s, &answer, err);
     if (r < 0)
         return r;
     format_info(&s->out, answer, s->options->tokens);
@@ -158,22 +158,22 @@ static int run_info(const command *c, session *s, err_info *err)
 }
 
 /* statusbinary and the like: one field of info, named in `params`, which an info does not take. */
-static int run_running(const command *c, session *s, err_info *err)
+static int run_running(session *s, err_info *err)
 {
     json_t *answer;
-    int r = http_ask(&s->at, c->method, c->path, &answer, err);
+    int r = ask(s, &answer, err);
     if (r < 0)
         return r;
-    format_running(&s->out, answer, c->params[0]);
+    format_running(&s->out, answer, s->command->params[0]);
     json_decref(answer);
     return 0;
 }
 
 /* Scripts expect Cassandra's single line. */
-static int run_version(const command *c, session *s, err_info *err)
+static int run_version(session *s, err_info *err)
 {
     json_t *answer;
-    int r = http_ask(&s->at, c->method, c->path, &answer, err);
+    int r = ask(s, &answer, err);
     if (r < 0)
         return r;
     format_version(&s->out, answer);
@@ -184,10 +184,10 @@ static int run_version(const command *c, session *s, err_info *err)
 }
 
 /* The node closes its port when everything is on disk. */
-static int run_stop(const command *c, session *s, err_info *err)
+static int run_stop(session *s, err_info *err)
 {
     enum { TRIES = 6000 }; /* ten minutes: all memtables are flushed first */
-    int r = run_plain(c, s, err);
+    int r = run_plain(s, err);
     for (int i = 0; r == 0 && i < TRIES && http_reachable(&s->at); i++)
         clock_sleep_s(0.1);
     if (r == 0)
@@ -195,10 +195,10 @@ static int run_stop(const command *c, session *s, err_info *err)
     return r;
 }
 
-static int run_help(const command *c, session *s, err_info *err)
+static int run_help(session *s, err_info *err)
 {
     const nodetool_options *o = s->options;
-    (void)c, (void)err;
+    (void)err;
     const command *about = o->n_args ? command_find(o->args[0]) : NULL;
     const char *why = o->n_args ? command_why_missing(o->args[0]) : NULL;
     if (about)
@@ -724,15 +724,16 @@ const command *command_find(const char *name)
     return NULL;
 }
 
-int command_run(const command *c, session *s, err_info *err)
+int command_run(session *s, err_info *err)
 {
+    const command *c = s->command;
     int n = s->options->n_args;
     if (n < c->min_args)
         return err_set(err, ERR_INVALID, "%s needs %s", c->name, c->args);
     if (c->max_args >= 0 && n > c->max_args)
         return err_set(err, ERR_INVALID, "%s takes %s", c->name,
                        *c->args ? c->args : "no arguments");
-    return (c->run ? c->run : run_plain)(c, s, err);
+    return (c->run ? c->run : run_plain)(s, err);
 }
 
 bool command_has(const char *names, const char *name)

@@ -5,7 +5,11 @@
 #include "tools/nodetool/client.h"
 #include "tools/nodetool/options.h"
 
+typedef struct command command;
+
+/* One run of a command. */
 typedef struct session {
+    const command *command;
     const nodetool_options *options;
     node_address at;
     buf out;         /* for stdout */
@@ -23,8 +27,6 @@ int session_name_nodes(session *s, json_t *answer, err_info *err);
 /* Copies the address of the node that has this address or, as status -r prints it, this name. */
 int session_find_node(session *s, const char *host, char **ret_address, err_info *err);
 
-typedef struct command command;
-
 /* By name or alias, in any case; NULL: none. */
 const command *command_find(const char *name);
 /* Why there is no such command, which Cassandra's nodetool has; NULL: nobody has it. */
@@ -38,76 +40,76 @@ bool command_has(const char *names, const char *command);
 /* What somebody may have meant. */
 void commands_near(nearest *n);
 void commands_missing_near(nearest *n);
-int command_run(const command *c, session *s, err_info *err);
+int command_run(session *s, err_info *err);
 /* commands_settings.c */
-int run_get_timeout(const command *c, session *s, err_info *err);
-int run_set_logging_level(const command *c, session *s, err_info *err);
-int run_set_default_rf(const command *c, session *s, err_info *err);
-int run_reload_seeds(const command *c, session *s, err_info *err);
-int run_disable_binary(const command *c, session *s, err_info *err);
-int run_nothing(const command *c, session *s, err_info *err);
+int run_get_timeout(session *s, err_info *err);
+int run_set_logging_level(session *s, err_info *err);
+int run_set_default_rf(session *s, err_info *err);
+int run_reload_seeds(session *s, err_info *err);
+int run_disable_binary(session *s, err_info *err);
+int run_nothing(session *s, err_info *err);
 /* commands_throughput.c */
-int run_get_stream_limit(const command *c, session *s, err_info *err);
-int run_set_stream_limit(const command *c, session *s, err_info *err);
-int run_get_compaction_limit(const command *c, session *s, err_info *err);
+int run_get_stream_limit(session *s, err_info *err);
+int run_set_stream_limit(session *s, err_info *err);
+int run_get_compaction_limit(session *s, err_info *err);
 /* commands_auto_repair.c */
-int run_auto_repair_status(const command *c, session *s, err_info *err);
-int run_get_auto_repair_config(const command *c, session *s, err_info *err);
-int run_set_auto_repair_config(const command *c, session *s, err_info *err);
+int run_auto_repair_status(session *s, err_info *err);
+int run_get_auto_repair_config(session *s, err_info *err);
+int run_set_auto_repair_config(session *s, err_info *err);
 /* commands_auth_caches.c */
-int run_get_auth_cache_config(const command *c, session *s, err_info *err);
-int run_set_auth_cache_config(const command *c, session *s, err_info *err);
+int run_get_auth_cache_config(session *s, err_info *err);
+int run_set_auth_cache_config(session *s, err_info *err);
 /* commands_audit.c */
-int run_enable_audit_log(const command *c, session *s, err_info *err);
+int run_enable_audit_log(session *s, err_info *err);
 /* commands_backup.c */
-int run_backup(const command *c, session *s, err_info *err);
-int run_verify_backup(const command *c, session *s, err_info *err);
-int run_delete_backup(const command *c, session *s, err_info *err);
-int run_restore(const command *c, session *s, err_info *err);
+int run_backup(session *s, err_info *err);
+int run_verify_backup(session *s, err_info *err);
+int run_delete_backup(session *s, err_info *err);
+int run_restore(session *s, err_info *err);
 /* commands_diagnose.c */
-int run_diagnose(const command *c, session *s, err_info *err);
+int run_diagnose(session *s, err_info *err);
 /* commands_snapshot.c */
-int run_snapshot(const command *c, session *s, err_info *err);
-int run_clear_snapshot(const command *c, session *s, err_info *err);
-int run_list_snapshots(const command *c, session *s, err_info *err);
+int run_snapshot(session *s, err_info *err);
+int run_clear_snapshot(session *s, err_info *err);
+int run_list_snapshots(session *s, err_info *err);
 /* commands_files.c */
-int run_verify(const command *c, session *s, err_info *err);
-int run_scrub(const command *c, session *s, err_info *err);
-int run_collect_garbage(const command *c, session *s, err_info *err);
-int run_upgrade(const command *c, session *s, err_info *err);
-int run_refresh(const command *c, session *s, err_info *err);
-int run_import(const command *c, session *s, err_info *err);
-int run_get_sstables(const command *c, session *s, err_info *err);
-int run_datapaths(const command *c, session *s, err_info *err);
+int run_verify(session *s, err_info *err);
+int run_scrub(session *s, err_info *err);
+int run_collect_garbage(session *s, err_info *err);
+int run_upgrade(session *s, err_info *err);
+int run_refresh(session *s, err_info *err);
+int run_import(session *s, err_info *err);
+int run_get_sstables(session *s, err_info *err);
+int run_datapaths(session *s, err_info *err);
 /* commands_repair.c */
-int run_repair(const command *c, session *s, err_info *err);
+int run_repair(session *s, err_info *err);
 /* commands_repair_admin.c */
-int run_repair_admin(const command *c, session *s, err_info *err);
+int run_repair_admin(session *s, err_info *err);
 /* commands_tables.c */
-int run_tables(const command *c, session *s, err_info *err);
-int run_histograms(const command *c, session *s, err_info *err);
+int run_tables(session *s, err_info *err);
+int run_histograms(session *s, err_info *err);
 /* commands_views.c */
-int run_view_build_status(const command *c, session *s, err_info *err);
+int run_view_build_status(session *s, err_info *err);
 /* commands_guardrails.c */
-int run_get_guardrails(const command *c, session *s, err_info *err);
-int run_set_guardrails(const command *c, session *s, err_info *err);
+int run_get_guardrails(session *s, err_info *err);
+int run_set_guardrails(session *s, err_info *err);
 /* commands_samples.c */
-int run_profile_load(const command *c, session *s, err_info *err);
+int run_profile_load(session *s, err_info *err);
 /* commands_clients.c */
-int run_client_stats(const command *c, session *s, err_info *err);
+int run_client_stats(session *s, err_info *err);
 /* commands_compaction.c */
-int run_compact(const command *c, session *s, err_info *err);
-int run_force_compact(const command *c, session *s, err_info *err);
-int run_stop_compaction(const command *c, session *s, err_info *err);
-int run_set_compaction_threshold(const command *c, session *s, err_info *err);
-int run_status_auto_compaction(const command *c, session *s, err_info *err);
+int run_compact(session *s, err_info *err);
+int run_force_compact(session *s, err_info *err);
+int run_stop_compaction(session *s, err_info *err);
+int run_set_compaction_threshold(session *s, err_info *err);
+int run_status_auto_compaction(session *s, err_info *err);
 
 /* commands_membership.c */
-int run_decommission(const command *c, session *s, err_info *err);
-int run_removenode(const command *c, session *s, err_info *err);
-int run_move(const command *c, session *s, err_info *err);
-int run_rebuild(const command *c, session *s, err_info *err);
-int run_bootstrap(const command *c, session *s, err_info *err);
+int run_decommission(session *s, err_info *err);
+int run_removenode(session *s, err_info *err);
+int run_move(session *s, err_info *err);
+int run_rebuild(session *s, err_info *err);
+int run_bootstrap(session *s, err_info *err);
 
 /* Usage and list of commands; of one command. */
 void commands_help(buf *out);

@@ -3,7 +3,7 @@
 #include "tools/nodetool/commands.h"
 #include "tools/nodetool/format.h"
 
-int run_enable_audit_log(const command *c, session *s, err_info *err)
+int run_enable_audit_log(session *s, err_info *err)
 {
     const nodetool_options *o = s->options;
     const char *const params[][2] = {
@@ -23,7 +23,6 @@ int run_enable_audit_log(const command *c, session *s, err_info *err)
     };
     json_t *answer;
     buf query = {0};
-    (void)c;
     buf_str(&query, "/api/v1/audit/enable");
     for (size_t i = 0; i < ARRAY_LEN(params); i++)
         if (params[i][1])

@@ -34,11 +34,10 @@ static long long number_of(const json_t *settings, const char *name)
     return name ? strtoll(field_str(settings, name), NULL, 10) : 0;
 }
 
-int run_get_auth_cache_config(const command *c, session *s, err_info *err)
+int run_get_auth_cache_config(session *s, err_info *err)
 {
     const auth_cache *cache = find_cache(s->options->cache_name, err);
     json_t *settings;
-    (void)c;
     int r = cache ? http_ask(&s->at, "GET", "/api/v1/settings", &settings, err) : ERR_INVALID;
     if (r < 0)
         return r;
@@ -52,12 +51,11 @@ int run_get_auth_cache_config(const command *c, session *s, err_info *err)
     return 0;
 }
 
-int run_set_auth_cache_config(const command *c, session *s, err_info *err)
+int run_set_auth_cache_config(session *s, err_info *err)
 {
     const nodetool_options *o = s->options;
     const auth_cache *cache = find_cache(o->cache_name, err);
     int r = 0;
-    (void)c;
     if (!cache)
         return ERR_INVALID;
     if (!o->validity_period && !o->update_interval && !o->max_entries && !o->disable_active_update)

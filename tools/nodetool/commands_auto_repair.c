@@ -57,12 +57,11 @@ static int add_repairing_hosts(session *s, buf *ids, err_info *err)
     return 0;
 }
 
-int run_auto_repair_status(const command *c, session *s, err_info *err)
+int run_auto_repair_status(session *s, err_info *err)
 {
     json_t *settings;
     bool full;
     buf ids = {0};
-    (void)c;
     int r = parse_type(s->options->repair_type, &full, err);
     if (r == 0)
         r = http_ask(&s->at, "GET", API "settings", &settings, err);
@@ -118,10 +117,9 @@ static void put_config(buf *out, const json_t *settings)
                  "configuration for repair_type: preview_repaired\n\tenabled: false\n");
 }
 
-int run_get_auto_repair_config(const command *c, session *s, err_info *err)
+int run_get_auto_repair_config(session *s, err_info *err)
 {
     json_t *settings;
-    (void)c;
     int r = http_ask(&s->at, "GET", API "settings", &settings, err);
     if (r < 0)
         return r;
@@ -147,12 +145,11 @@ static const char *setting_of(const char *name)
     return NULL;
 }
 
-int run_set_auto_repair_config(const command *c, session *s, err_info *err)
+int run_set_auto_repair_config(session *s, err_info *err)
 {
     const nodetool_options *o = s->options;
     const char *setting = setting_of(o->args[0]);
     bool full;
-    (void)c;
     int r = parse_type(o->repair_type, &full, err);
     if (r < 0)
         return r;

@@ -132,29 +132,25 @@ static int run_named(session *s, const char *path, const char *kind, err_info *e
     return r < 0 ? r : run_job(s, kind, &query, err);
 }
 
-int run_backup(const command *c, session *s, err_info *err)
+int run_backup(session *s, err_info *err)
 {
-    (void)c;
     return run_named(s, "create", "backup", err);
 }
 
-int run_verify_backup(const command *c, session *s, err_info *err)
+int run_verify_backup(session *s, err_info *err)
 {
-    (void)c;
     return run_named(s, "verify", "verify", err);
 }
 
-int run_delete_backup(const command *c, session *s, err_info *err)
+int run_delete_backup(session *s, err_info *err)
 {
-    (void)c;
     return run_named(s, "delete", "delete", err);
 }
 
-int run_restore(const command *c, session *s, err_info *err)
+int run_restore(session *s, err_info *err)
 {
     const nodetool_options *o = s->options;
     buf query = {0};
-    (void)c;
     if (o->merge && o->replace)
         return err_set(err, ERR_INVALID, "Give either --merge or --replace");
     if ((o->keyspace && strchr(o->keyspace, ',')) || (o->only_table && strchr(o->only_table, ',')))

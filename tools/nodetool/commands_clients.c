@@ -124,11 +124,10 @@ static void put_clients(buf *out, const nodetool_options *o, const json_t *clien
         put_users(out, clients);
 }
 
-int run_client_stats(const command *c, session *s, err_info *err)
+int run_client_stats(session *s, err_info *err)
 {
     json_t *answer;
     arena a;
-    (void)c;
     int r = http_ask(&s->at, "GET", "/api/v1/clients", &answer, err);
     if (r < 0)
         return r;

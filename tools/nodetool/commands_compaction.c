@@ -32,13 +32,12 @@ static int compact_files(session *s, err_info *err)
     return session_post(s, &query, err);
 }
 
-int run_compact(const command *c, session *s, err_info *err)
+int run_compact(session *s, err_info *err)
 {
     const nodetool_options *o = s->options;
     bool tokens = o->start_token || o->end_token || o->partition;
     bool split = o->split_output;
     buf query = {0};
-    (void)c;
     if (split && (o->user_defined || tokens))
         return err_set(err, ERR_INVALID,
                        "Invalid option combination: Can not use split-output here");
@@ -62,12 +61,11 @@ int run_compact(const command *c, session *s, err_info *err)
     return session_post(s, &query, err);
 }
 
-int run_force_compact(const command *c, session *s, err_info *err)
+int run_force_compact(session *s, err_info *err)
 {
     enum { KEYS_MAX = 60 }; /* a request has at most 64 parameters */
     const nodetool_options *o = s->options;
     int r = 0;
-    (void)c;
     for (int first = 2; first < o->n_args && r == 0; first += KEYS_MAX) {
         buf query = {0};
         buf_str(&query, API "compact/force");
@@ -80,11 +78,10 @@ int run_force_compact(const command *c, session *s, err_info *err)
     return r;
 }
 
-int run_stop_compaction(const command *c, session *s, err_info *err)
+int run_stop_compaction(session *s, err_info *err)
 {
     const nodetool_options *o = s->options;
     buf query = {0};
-    (void)c;
     buf_str(&query, API "compaction/stop");
     if (o->n_args)
         query_add(&query, "type", o->args[0]);
@@ -102,12 +99,11 @@ static bool is_number(const char *text, long *ret)
     return end != text && !*end;
 }
 
-int run_set_compaction_threshold(const command *c, session *s, err_info *err)
+int run_set_compaction_threshold(session *s, err_info *err)
 {
     const char **args = s->options->args;
     long min, max;
     buf query = {0};
-    (void)c;
     if (!is_number(args[2], &min) || !is_number(args[3], &max) || min < 0 || max < 0)
         return err_set(err, ERR_INVALID, "Thresholds must be positive integers");
     if (min > max)
@@ -164,12 +160,11 @@ static int pick_tables(const nodetool_options *o, json_t *keyspaces, err_info *e
     return 0;
 }
 
-int run_status_auto_compaction(const command *c, session *s, err_info *err)
+int run_status_auto_compaction(session *s, err_info *err)
 {
     const nodetool_options *o = s->options;
     buf query = {0};
     json_t *answer;
-    (void)c;
     buf_str(&query, API "tables");
     if (o->n_args)
         query_add(&query, "keyspace", o->args[0]);

@@ -32,10 +32,9 @@ static void put_reason(buf *out, const json_t *reason)
     put_field(out, "What to do:", reason, "advice");
 }
 
-int run_diagnose(const command *c, session *s, err_info *err)
+int run_diagnose(session *s, err_info *err)
 {
     json_t *answer;
-    (void)c;
     int r = http_ask(&s->at, "GET", "/api/v1/diagnosis", &answer, err);
     if (r < 0)
         return r;

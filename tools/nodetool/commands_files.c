@@ -33,7 +33,7 @@ static void begin(buf *query, const char *path, const nodetool_options *o)
 
 /* ---- verify ---- */
 
-int run_verify(const command *c, session *s, err_info *err)
+int run_verify(session *s, err_info *err)
 {
     const nodetool_options *o = s->options;
     const flag flags[] = {{o->extended, "extended"},
@@ -44,7 +44,6 @@ int run_verify(const command *c, session *s, err_info *err)
     buf query = {0};
     json_t *answer, *table, *fault;
     size_t i, k, files = 0, faults = 0;
-    (void)c;
     begin(&query, API "verify", o);
     int r = act(s, &query, flags, sizeof flags / sizeof *flags, &answer, err);
     if (r < 0)
@@ -88,14 +87,13 @@ static void put_scrubbed(buf *out, const json_t *t)
                    late);
 }
 
-int run_scrub(const command *c, session *s, err_info *err)
+int run_scrub(session *s, err_info *err)
 {
     const nodetool_options *o = s->options;
     const flag flags[] = {{o->no_snapshot, "no_snapshot"}, {o->skip_corrupted, "skip_corrupted"}};
     buf query = {0};
     json_t *answer, *table;
     size_t i;
-    (void)c;
     begin(&query, API "scrub", o);
     int r = act(s, &query, flags, 2, &answer, err);
     if (r < 0)
@@ -107,11 +105,10 @@ int run_scrub(const command *c, session *s, err_info *err)
 
 /* ---- upgradesstables, garbagecollect ---- */
 
-int run_collect_garbage(const command *c, session *s, err_info *err)
+int run_collect_garbage(session *s, err_info *err)
 {
     buf query = {0};
     json_t *answer;
-    (void)c;
     begin(&query, API "garbagecollect", s->options);
     if (s->options->granularity)
         query_add(&query, "granularity", s->options->granularity);
@@ -121,13 +118,12 @@ int run_collect_garbage(const command *c, session *s, err_info *err)
     return r;
 }
 
-int run_upgrade(const command *c, session *s, err_info *err)
+int run_upgrade(session *s, err_info *err)
 {
     const nodetool_options *o = s->options;
     const flag flags[] = {{o->all_sstables, "all"}};
     buf query = {0};
     json_t *answer;
-    (void)c;
     begin(&query, API "upgradesstables", o);
     if (o->max_timestamp)
         query_add(&query, "max_timestamp", o->max_timestamp);
@@ -158,19 +154,17 @@ static int load(session *s, buf *query, err_info *err)
     return 0;
 }
 
-int run_refresh(const command *c, session *s, err_info *err)
+int run_refresh(session *s, err_info *err)
 {
     buf query = {0};
-    (void)c;
     begin(&query, API "load", s->options);
     return load(s, &query, err);
 }
 
-int run_import(const command *c, session *s, err_info *err)
+int run_import(session *s, err_info *err)
 {
     const nodetool_options *o = s->options;
     buf query = {0};
-    (void)c;
     buf_str(&query, API "load");
     query_add(&query, "keyspace", o->args[0]);
     query_add(&query, "table", o->args[1]);
@@ -181,13 +175,12 @@ int run_import(const command *c, session *s, err_info *err)
 
 /* ---- getsstables ---- */
 
-int run_get_sstables(const command *c, session *s, err_info *err)
+int run_get_sstables(session *s, err_info *err)
 {
     const nodetool_options *o = s->options;
     buf query = {0};
     json_t *answer, *path;
     size_t i;
-    (void)c;
     begin(&query, API "sstables", &(nodetool_options){.args = o->args, .n_args = 2});
     query_add(&query, "key", o->args[2]);
     if (o->hex)
@@ -246,12 +239,11 @@ static json_t *datapaths_object(const json_t *datapaths)
 }
 
 /* Of keyspaces, and of keyspace.tables. */
-int run_datapaths(const command *c, session *s, err_info *err)
+int run_datapaths(session *s, err_info *err)
 {
     const nodetool_options *o = s->options;
     buf query = {0};
     json_t *answer;
-    (void)c;
     buf_str(&query, API "datapaths");
     for (int i = 0; i < o->n_args; i++)
         query_add(&query, strchr(o->args[i], '.') ? "table" : "keyspace", o->args[i]);

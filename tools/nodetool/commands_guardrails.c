@@ -114,10 +114,9 @@ static int put_table(session *s, const json_t *settings, err_info *err)
     return r;
 }
 
-int run_get_guardrails(const command *c, session *s, err_info *err)
+int run_get_guardrails(session *s, err_info *err)
 {
     json_t *settings;
-    (void)c;
     int r = http_ask(&s->at, "GET", "/api/v1/settings", &settings, err);
     if (r == 0) {
         r = put_table(s, settings, err);
@@ -142,13 +141,12 @@ static void add_change(buf *query, const char *name, const char *value)
     query_add(query, "value", value);
 }
 
-int run_set_guardrails(const command *c, session *s, err_info *err)
+int run_set_guardrails(session *s, err_info *err)
 {
     const nodetool_options *o = s->options;
     const char *name = o->args[0];
     int stem = threshold_stem(name);
     buf query = {0}, value = {0};
-    (void)c;
     if (stem && o->n_args != 3)
         return err_set(err, ERR_INVALID, "%s is expecting 2 argument values. Getting %d instead.",
                        name, o->n_args - 1);

@@ -15,9 +15,8 @@ static int post(session *s, const char *path, const char *param, const char *val
     return session_post(s, &query, err);
 }
 
-int run_decommission(const command *c, session *s, err_info *err)
+int run_decommission(session *s, err_info *err)
 {
-    (void)c;
     return post(s, API "decommission", "force", s->options->force ? "true" : NULL, err);
 }
 
@@ -32,10 +31,9 @@ static int removal_status(session *s, err_info *err)
     return 0;
 }
 
-int run_removenode(const command *c, session *s, err_info *err)
+int run_removenode(session *s, err_info *err)
 {
     const char *what = s->options->args[0];
-    (void)c;
     if (!strcmp(what, "status"))
         return removal_status(s, err);
     if (!strcmp(what, "force"))
@@ -44,14 +42,13 @@ int run_removenode(const command *c, session *s, err_info *err)
 }
 
 /* Cassandra's wants a backslash before a minus. */
-int run_move(const command *c, session *s, err_info *err)
+int run_move(session *s, err_info *err)
 {
     const char *token = s->options->args[0];
-    (void)c;
     return post(s, API "move", "token", token + strspn(token, "\\"), err);
 }
 
-int run_rebuild(const command *c, session *s, err_info *err)
+int run_rebuild(session *s, err_info *err)
 {
     const nodetool_options *o = s->options;
     const char *const params[][2] = {{"datacenter", o->n_args ? o->args[0] : NULL},
@@ -60,7 +57,6 @@ int run_rebuild(const command *c, session *s, err_info *err)
                                      {"source", o->sources},
                                      {"exclude_local_dc", o->exclude_local_dc ? "true" : NULL}};
     buf query = {0};
-    (void)c;
     buf_str(&query, API "rebuild");
     for (size_t i = 0; i < sizeof params / sizeof *params; i++)
         if (params[i][1])
@@ -68,10 +64,9 @@ int run_rebuild(const command *c, session *s, err_info *err)
     return session_post(s, &query, err);
 }
 
-int run_bootstrap(const command *c, session *s, err_info *err)
+int run_bootstrap(session *s, err_info *err)
 {
     json_t *answer;
-    (void)c;
     if (strcmp(s->options->args[0], "resume") != 0)
         return err_set(err, ERR_INVALID, "nodetool bootstrap supports only: resume");
     int r = http_ask(&s->at, "POST", API "bootstrap/resume", &answer, err);

@@ -164,10 +164,9 @@ static int repair_all(session *s, err_info *err)
     return result;
 }
 
-int run_repair(const command *c, session *s, err_info *err)
+int run_repair(session *s, err_info *err)
 {
     struct sigaction act = {.sa_handler = on_interrupt, .sa_flags = SA_RESTART};
-    (void)c;
     if (s->options->trace)
         say("Repairs are not traced; system_distributed.repair_history records their sessions");
     sigaction(SIGINT, &act, NULL);

@@ -154,12 +154,11 @@ static int summarize(session *s, err_info *err)
     return 0;
 }
 
-int run_repair_admin(const command *c, session *s, err_info *err)
+int run_repair_admin(session *s, err_info *err)
 {
     const nodetool_options *o = s->options;
     const char *what = o->n_args ? o->args[0] : "list";
     const char *id = o->session ? o->session : o->n_args == 2 ? o->args[1] : NULL;
-    (void)c;
     if (!strcasecmp(what, "summarize-repaired"))
         return summarize(s, err);
     if (!strcasecmp(what, "list") && o->n_args <= 2)

@@ -58,12 +58,11 @@ static int check_counts(const nodetool_options *o, err_info *err)
                : 0;
 }
 
-int run_profile_load(const command *c, session *s, err_info *err)
+int run_profile_load(session *s, err_info *err)
 {
     const nodetool_options *o = s->options;
     json_t *answer;
     buf query = {0};
-    (void)c;
     int r = check_counts(o, err);
     if (r < 0)
         return r;

@@ -22,10 +22,9 @@ static int ask_with(session *s, const char *method, const char *path, const char
     return r;
 }
 
-int run_get_timeout(const command *c, session *s, err_info *err)
+int run_get_timeout(session *s, err_info *err)
 {
     json_t *answer;
-    (void)c;
     int r = ask_with(s, "GET", API "timeout", (const char *const[]){"type", NULL}, &answer, err);
     if (r < 0)
         return r;
@@ -36,12 +35,11 @@ int run_get_timeout(const command *c, session *s, err_info *err)
 }
 
 /* setlogginglevel [class] [level]: there is one logger, whatever class is named. */
-int run_set_logging_level(const command *c, session *s, err_info *err)
+int run_set_logging_level(session *s, err_info *err)
 {
     const nodetool_options *o = s->options;
     json_t *answer;
     buf query = {0};
-    (void)c;
     buf_str(&query, API "logging");
     if (o->n_args == 2)
         query_add(&query, "level", o->args[1]);
@@ -62,16 +60,14 @@ int session_set(session *s, const char *setting, const char *value, err_info *er
     return session_post(s, &query, err);
 }
 
-int run_set_default_rf(const command *c, session *s, err_info *err)
+int run_set_default_rf(session *s, err_info *err)
 {
-    (void)c;
     return session_set(s, "default_keyspace_rf", s->options->args[0], err);
 }
 
-int run_disable_binary(const command *c, session *s, err_info *err)
+int run_disable_binary(session *s, err_info *err)
 {
     buf query = {0};
-    (void)c;
     buf_str(&query, s->options->at_once ? API "binary/disable?force=true" : API "binary/disable");
     return session_post(s, &query, err);
 }
@@ -100,11 +96,10 @@ void format_seeds(buf *out, const json_t *settings)
     put_seeds(out, "Current list of seed node IPs", settings);
 }
 
-int run_reload_seeds(const command *c, session *s, err_info *err)
+int run_reload_seeds(session *s, err_info *err)
 {
     json_t *settings;
     buf query = {0};
-    (void)c;
     buf_str(&query, API "seeds/reload");
     int r = session_post(s, &query, err);
     if (r == 0)
@@ -132,10 +127,9 @@ void format_gcstats(buf *out, const json_t *info)
 }
 
 /* What the command wants is so already. */
-int run_nothing(const command *c, session *s, err_info *err)
+int run_nothing(session *s, err_info *err)
 {
     json_t *answer;
-    (void)c;
     int r = http_ask(&s->at, "GET", API "version", &answer, err);
     if (r == 0)
         json_decref(answer);

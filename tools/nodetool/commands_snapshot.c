@@ -69,11 +69,10 @@ static int add_tables(buf *query, buf *said, const nodetool_options *o, err_info
     return 0;
 }
 
-int run_snapshot(const command *c, session *s, err_info *err)
+int run_snapshot(session *s, err_info *err)
 {
     const nodetool_options *o = s->options;
     buf query = {0}, said = {0};
-    (void)c;
     autofree char *stamp = xprintf("%lld", (long long)clock_wall_us() / 1000);
     const char *tag = o->tag ? o->tag : stamp;
     autofree char *shown = text_printable(bytes_str(tag));
@@ -115,12 +114,11 @@ static void put_cleared(buf *out, const nodetool_options *o, const json_t *answe
     buf_str(out, "\n");
 }
 
-int run_clear_snapshot(const command *c, session *s, err_info *err)
+int run_clear_snapshot(session *s, err_info *err)
 {
     const nodetool_options *o = s->options;
     buf query = {0};
     json_t *answer;
-    (void)c;
     buf_str(&query, API "snapshot/clear");
     if (o->tag)
         query_add(&query, "tag", o->tag);
@@ -200,10 +198,9 @@ static void put_snapshots(buf *out, const json_t *list, bool ephemeral)
     free(cells);
 }
 
-int run_list_snapshots(const command *c, session *s, err_info *err)
+int run_list_snapshots(session *s, err_info *err)
 {
     json_t *answer;
-    (void)c;
     int r = http_ask(&s->at, "GET", API "snapshots", &answer, err);
     if (r < 0)
         return r;

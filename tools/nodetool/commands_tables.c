@@ -111,10 +111,9 @@ static void add_location_check(json_t *keyspaces)
         json_object_set_new(t, "in_correct_location", json_true());
 }
 
-int run_tables(const command *c, session *s, err_info *err)
+int run_tables(session *s, err_info *err)
 {
     json_t *answer;
-    (void)c;
     int r = http_ask(&s->at, "GET", "/api/v1/tables", &answer, err);
     if (r < 0)
         return r;
@@ -166,10 +165,9 @@ static int put_all_histograms(session *s, err_info *err)
     return r;
 }
 
-int run_histograms(const command *c, session *s, err_info *err)
+int run_histograms(session *s, err_info *err)
 {
     const char *const *args = s->options->args;
-    (void)c;
     if (s->options->n_args == 0)
         return put_all_histograms(s, err);
     if (s->options->n_args == 2)

@@ -26,12 +26,11 @@ static void put_precise_limit(buf *out, const nodetool_options *o, const json_t 
         buf_str(out, "unlimited\n");
 }
 
-int run_get_stream_limit(const command *c, session *s, err_info *err)
+int run_get_stream_limit(session *s, err_info *err)
 {
     const nodetool_options *o = s->options;
     int flags = !!o->precise_mbit + !!o->mib + !!o->entire_sstable;
     json_t *answer;
-    (void)c;
     if (flags > 1)
         return err_set(err, ERR_INVALID, "You cannot use more than one flag with this command");
     int r = http_ask(&s->at, "GET", API "netstats", &answer, err);
@@ -46,13 +45,12 @@ int run_get_stream_limit(const command *c, session *s, err_info *err)
     return 0;
 }
 
-int run_set_stream_limit(const command *c, session *s, err_info *err)
+int run_set_stream_limit(session *s, err_info *err)
 {
     static const char *const params[2][2] = {{"mbit_per_s", "mib_per_s"},
                                              {"inter_dc_mbit_per_s", "inter_dc_mib_per_s"}};
     const nodetool_options *o = s->options;
     buf query = {0};
-    (void)c;
     if (o->mib && o->entire_sstable)
         return err_set(err, ERR_INVALID, "You cannot use -e and -m at the same time");
     buf_str(&query, API "streams/limit");
@@ -60,11 +58,10 @@ int run_set_stream_limit(const command *c, session *s, err_info *err)
     return session_post(s, &query, err);
 }
 
-int run_get_compaction_limit(const command *c, session *s, err_info *err)
+int run_get_compaction_limit(session *s, err_info *err)
 {
     json_t *answer;
     char number[40];
-    (void)c;
     int r = http_ask(&s->at, "GET", API "compactionstats", &answer, err);
     if (r < 0)
         return r;

@@ -29,7 +29,7 @@ static int put_nodes(buf *out, const json_t *nodes)
 }
 
 /* keyspace view, or keyspace.view */
-int run_view_build_status(const command *c, session *s, err_info *err)
+int run_view_build_status(session *s, err_info *err)
 {
     const nodetool_options *o = s->options;
     size_t n = strcspn(o->args[0], ".");
@@ -38,7 +38,6 @@ int run_view_build_status(const command *c, session *s, err_info *err)
         xprintf("%.*s", o->n_args == 2 ? (int)strlen(o->args[0]) : (int)n, o->args[0]);
     buf query = {0};
     json_t *answer;
-    (void)c;
     if (!*view)
         return err_set(err, ERR_INVALID,
                        "viewbuildstatus requires keyspace and view name arguments");

@@ -106,14 +106,14 @@ static void print_output(bytes text)
 static int run(const command *c, const nodetool_options *o)
 {
     err_info err = {0};
-    session s = {o, address_of(o), {0}};
+    session s = {c, o, address_of(o)};
     char *password autofree = NULL;
     if (!s.at.port)
         return complain("Port must be a number from 1 to 65535");
     if (c != command_find("help") && password_get(o, &password, &err) < 0)
         return complain(err.text);
     s.at.password = password;
-    int r = command_run(c, &s, &err);
+    int r = command_run(&s, &err);
     print_output(buf_view(&s.out));
     buf_done(&s.out);
     if (r == ERR_NOT_SUPPORTED)
