@@ -62,7 +62,7 @@ int session_name_nodes(session *s, json_t *answer, err_info *err)
     json_t *status;
     if (!s->options->resolve_ip && !s->options->print_port)
         return 0;
-    int r = http_ask(&s->at, "GET", "/api/v1/status", &status, err);
+    int r = http_ask(&s->at, "GET", API "status", &status, err);
     if (r < 0)
         return r;
     json_t *labels = labels_of(json_object_get(status, "nodes"), s->options);
@@ -77,7 +77,7 @@ int session_find_node(session *s, const char *host, char **ret_address, err_info
     json_t *status, *node;
     size_t i;
     char *found = NULL, name[NI_MAXHOST];
-    int r = http_ask(&s->at, "GET", "/api/v1/status", &status, err);
+    int r = http_ask(&s->at, "GET", API "status", &status, err);
     if (r < 0)
         return r;
     for (int by_name = 0; by_name < 2; by_name++)

@@ -9,14 +9,34 @@
 
 enum { ANSWER_MAX = 64 << 20, CONNECT_TIMEOUT_S = 10 };
 
+buf query_new(const char *path)
+{
+    buf query = {0};
+    buf_str(&query, path);
+    return query;
+}
+
 void query_add(buf *path, const char *name, const char *value)
 {
+    if (!value)
+        return;
     bytes before = buf_view(path);
     char *escaped = curl_easy_escape(NULL, value, 0);
     must(escaped);
     buf_printf(path, "%c%s=%s", before.n && memchr(before.p, '?', before.n) ? '&' : '?', name,
                escaped);
     curl_free(escaped);
+}
+
+void query_add_flag(buf *path, const char *name, bool given)
+{
+    query_add(path, name, given ? "true" : NULL);
+}
+
+void query_add_tables(buf *path, const char *const *args, int n_args)
+{
+    for (int i = 0; i < n_args; i++)
+        query_add(path, i ? "table" : "keyspace", args[i]);
 }
 
 void query_add_file(buf *path, const char *name, const char *file)
@@ -107,7 +127,7 @@ static int broke(const node_address *at, int code, const char *why, err_info *er
 /* A port of another protocol closes every request without an answer, a node that dies only one. */
 static bool closes_every_request(const node_address *at)
 {
-    CURL *curl = transfer_new(at, at->tls, "/api/v1/version");
+    CURL *curl = transfer_new(at, at->tls, API "version");
     set_security(curl, at);
     curl_easy_setopt(curl, CURLOPT_NOBODY, 1L);
     curl_easy_setopt(curl, CURLOPT_TIMEOUT, (long)CONNECT_TIMEOUT_S);

@@ -13,6 +13,8 @@
 #include "base/buf.h"
 #include "base/errors.h"
 
+#define API "/api/v1/"
+
 typedef struct node_address {
     const char *host;
     int port;
@@ -30,7 +32,13 @@ bool http_reachable(const node_address *at);
 /* A copy with control characters escaped, line breaks and tabs too. The caller frees it. */
 char *text_printable(bytes text);
 
-/* Appends "name=value", percent-encoded, after '?' or '&'. */
+/* A query is a path with parameters. The caller owns the buffer. */
+buf query_new(const char *path);
+/* Appends "name=value", percent-encoded, after '?' or '&'; nothing if the value is NULL. */
 void query_add(buf *path, const char *name, const char *value);
+/* Appends "name=true" if the flag was given. */
+void query_add_flag(buf *path, const char *name, bool given);
+/* Appends the arguments "keyspace table...". */
+void query_add_tables(buf *path, const char *const *args, int n_args);
 /* The same for a file on the node. A relative name is made absolute if the file exists here. */
 void query_add_file(buf *path, const char *name, const char *file);

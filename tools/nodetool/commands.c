@@ -10,8 +10,6 @@
 #include "tools/nodetool/format.h"
 #include "tools/nodetool/port.h"
 
-#define API "/api/v1/"
-
 struct command {
     const char *name, *alias, *args, *what;
     int min_args, max_args; /* -1: any number */
@@ -44,17 +42,13 @@ int session_post(session *s, buf *query, err_info *err)
 static int ask(session *s, json_t **ret, err_info *err)
 {
     const command *c = s->command;
-    buf query = {0};
     const nodetool_options *o = s->options;
-    buf_str(&query, c->path);
+    buf query = query_new(c->path);
     for (int i = 0, k = 0; i < o->n_args && c->params[k]; i++) {
         query_add(&query, c->params[k], o->args[i]);
         k += k < 2 && c->params[k + 1];
     }
-    buf_u8(&query, 0);
-    int r = http_ask(&s->at, c->method, (const char *)query.p, ret, err);
-    buf_done(&query);
-    return r;
+    return session_ask(s, c->method, &query, ret, err);
 }
 
 static int run_plain(session *s, err_info *err)

@@ -6,31 +6,21 @@
 int run_enable_audit_log(session *s, err_info *err)
 {
     const nodetool_options *o = s->options;
-    const char *const params[][2] = {
-        {"logger", o->logger},
-        {"included_keyspaces", o->included_keyspaces},
-        {"excluded_keyspaces", o->excluded_keyspaces},
-        {"included_categories", o->included_categories},
-        {"excluded_categories", o->excluded_categories},
-        {"included_users", o->included_users},
-        {"excluded_users", o->excluded_users},
-        {"roll_cycle", o->roll_cycle},
-        {"block", o->blocking},
-        {"max_queue_weight", o->max_queue_weight},
-        {"max_log_size", o->max_log_size},
-        {"archive_command", o->archive_command},
-        {"max_archive_retries", o->max_archive_retries},
-    };
-    json_t *answer;
-    buf query = {0};
-    buf_str(&query, "/api/v1/audit/enable");
-    for (size_t i = 0; i < ARRAY_LEN(params); i++)
-        if (params[i][1])
-            query_add(&query, params[i][0], params[i][1]);
-    int r = session_ask(s, "POST", &query, &answer, err);
-    if (r == 0)
-        json_decref(answer);
-    return r;
+    buf query = query_new(API "audit/enable");
+    query_add(&query, "logger", o->logger);
+    query_add(&query, "included_keyspaces", o->included_keyspaces);
+    query_add(&query, "excluded_keyspaces", o->excluded_keyspaces);
+    query_add(&query, "included_categories", o->included_categories);
+    query_add(&query, "excluded_categories", o->excluded_categories);
+    query_add(&query, "included_users", o->included_users);
+    query_add(&query, "excluded_users", o->excluded_users);
+    query_add(&query, "roll_cycle", o->roll_cycle);
+    query_add(&query, "block", o->blocking);
+    query_add(&query, "max_queue_weight", o->max_queue_weight);
+    query_add(&query, "max_log_size", o->max_log_size);
+    query_add(&query, "archive_command", o->archive_command);
+    query_add(&query, "max_archive_retries", o->max_archive_retries);
+    return session_post(s, &query, err);
 }
 
 /* Cassandra's rows, in its order. */

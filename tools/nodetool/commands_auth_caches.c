@@ -38,7 +38,7 @@ int run_get_auth_cache_config(session *s, err_info *err)
 {
     const auth_cache *cache = find_cache(s->options->cache_name, err);
     json_t *settings;
-    int r = cache ? http_ask(&s->at, "GET", "/api/v1/settings", &settings, err) : ERR_INVALID;
+    int r = cache ? http_ask(&s->at, "GET", API "settings", &settings, err) : ERR_INVALID;
     if (r < 0)
         return r;
     long long validity = number_of(settings, cache->validity),

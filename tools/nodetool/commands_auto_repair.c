@@ -11,7 +11,6 @@
 #include "tools/nodetool/commands.h"
 #include "tools/nodetool/format.h"
 
-#define API "/api/v1/"
 #define NOT_ENABLED "Auto-repair is not enabled\n"
 
 static int parse_type(const char *type, bool *ret_full, err_info *err)
@@ -27,10 +26,9 @@ static int parse_type(const char *type, bool *ret_full, err_info *err)
 
 static bool is_repairing(session *s, const char *address)
 {
-    buf query = {0};
     json_t *answer;
     err_info why = {0};
-    buf_str(&query, API "repairs");
+    buf query = query_new(API "repairs");
     query_add(&query, "node", address);
     if (session_ask(s, "GET", &query, &answer, &why) < 0) {
         unicode_fprintf(stderr, "Cannot ask %s: %s\n", address, why.text);

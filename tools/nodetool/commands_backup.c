@@ -15,8 +15,6 @@
 #include "tools/nodetool/commands.h"
 #include "tools/nodetool/format.h"
 
-#define API "/api/v1/backups"
-
 enum { TICK_US = 10000, POLL_TICKS = 50, PROGRESS_POLLS = 4 };
 
 /* ---- progress ---- */
@@ -61,7 +59,7 @@ static void poll_once(follower *f, bool with_progress)
 {
     json_t *status, *job;
     size_t i;
-    if (http_ask(&f->session->at, "GET", API "/status", &status, &(err_info){0}) < 0)
+    if (http_ask(&f->session->at, "GET", API "backups/status", &status, &(err_info){0}) < 0)
         return;
     json_array_foreach(json_object_get(status, "jobs"), i, job)
     {
@@ -108,20 +106,14 @@ static int run_job(session *s, const char *kind, buf *query, err_info *err)
 
 /* ---- commands ---- */
 
-static void add_given(buf *query, const char *name, const char *value)
-{
-    if (value)
-        query_add(query, name, value);
-}
-
 /* The name is an argument, or the value of --name. */
 static int begin_query(const session *s, const char *path, buf *query, err_info *err)
 {
     const nodetool_options *o = s->options;
     if (o->n_args && o->name)
         return err_set(err, ERR_INVALID, "Give the backup's name only once");
-    buf_printf(query, API "/%s", path);
-    add_given(query, "name", o->n_args ? o->args[0] : o->name);
+    buf_printf(query, API "backups/%s", path);
+    query_add(query, "name", o->n_args ? o->args[0] : o->name);
     return 0;
 }
 
@@ -158,11 +150,11 @@ int run_restore(session *s, err_info *err)
     int r = begin_query(s, "restore", &query, err);
     if (r < 0)
         return r;
-    add_given(&query, "keyspace", o->keyspace);
-    add_given(&query, "table", o->only_table);
-    add_given(&query, "as", o->as);
-    add_given(&query, "at", o->at);
-    add_given(&query, "mode", o->merge ? "merge" : o->replace ? "replace" : NULL);
+    query_add(&query, "keyspace", o->keyspace);
+    query_add(&query, "table", o->only_table);
+    query_add(&query, "as", o->as);
+    query_add(&query, "at", o->at);
+    query_add(&query, "mode", o->merge ? "merge" : o->replace ? "replace" : NULL);
     return run_job(s, "restore", &query, err);
 }
 

@@ -128,7 +128,7 @@ int run_client_stats(session *s, err_info *err)
 {
     json_t *answer;
     arena a;
-    int r = http_ask(&s->at, "GET", "/api/v1/clients", &answer, err);
+    int r = http_ask(&s->at, "GET", API "clients", &answer, err);
     if (r < 0)
         return r;
     const json_t *clients = json_object_get(answer, "clients");

@@ -6,8 +6,6 @@
 #include "tools/nodetool/commands.h"
 #include "tools/nodetool/format.h"
 
-#define API "/api/v1/"
-
 /* ---- compact, stop ---- */
 
 /* One argument may name several, as JMX clients have them: a,b. */
@@ -25,8 +23,7 @@ static void add_files(buf *query, const char *names)
 static int compact_files(session *s, err_info *err)
 {
     const nodetool_options *o = s->options;
-    buf query = {0};
-    buf_str(&query, API "compact/files");
+    buf query = query_new(API "compact/files");
     for (int i = 0; i < o->n_args; i++)
         add_files(&query, o->args[i]);
     return session_post(s, &query, err);
@@ -37,7 +34,6 @@ int run_compact(session *s, err_info *err)
     const nodetool_options *o = s->options;
     bool tokens = o->start_token || o->end_token || o->partition;
     bool split = o->split_output;
-    buf query = {0};
     if (split && (o->user_defined || tokens))
         return err_set(err, ERR_INVALID,
                        "Invalid option combination: Can not use split-output here");
@@ -47,17 +43,12 @@ int run_compact(session *s, err_info *err)
                        "user-defined");
     if (o->user_defined)
         return compact_files(s, err);
-    buf_str(&query, API "compact");
-    if (o->start_token)
-        query_add(&query, "start_token", o->start_token);
-    if (o->end_token)
-        query_add(&query, "end_token", o->end_token);
-    if (o->partition)
-        query_add(&query, "key", o->partition);
-    if (split)
-        query_add(&query, "split_output", "true");
-    for (int i = 0; i < o->n_args; i++)
-        query_add(&query, i ? "table" : "keyspace", o->args[i]);
+    buf query = query_new(API "compact");
+    query_add(&query, "start_token", o->start_token);
+    query_add(&query, "end_token", o->end_token);
+    query_add(&query, "key", o->partition);
+    query_add_flag(&query, "split_output", split);
+    query_add_tables(&query, o->args, o->n_args);
     return session_post(s, &query, err);
 }
 
@@ -67,10 +58,8 @@ int run_force_compact(session *s, err_info *err)
     const nodetool_options *o = s->options;
     int r = 0;
     for (int first = 2; first < o->n_args && r == 0; first += KEYS_MAX) {
-        buf query = {0};
-        buf_str(&query, API "compact/force");
-        query_add(&query, "keyspace", o->args[0]);
-        query_add(&query, "table", o->args[1]);
+        buf query = query_new(API "compact/force");
+        query_add_tables(&query, o->args, 2);
         for (int i = first; i < o->n_args && i < first + KEYS_MAX; i++)
             query_add(&query, "key", o->args[i]);
         r = session_post(s, &query, err);
@@ -81,12 +70,10 @@ int run_force_compact(session *s, err_info *err)
 int run_stop_compaction(session *s, err_info *err)
 {
     const nodetool_options *o = s->options;
-    buf query = {0};
-    buf_str(&query, API "compaction/stop");
+    buf query = query_new(API "compaction/stop");
     if (o->n_args)
         query_add(&query, "type", o->args[0]);
-    if (o->compaction_id)
-        query_add(&query, "id", o->compaction_id);
+    query_add(&query, "id", o->compaction_id);
     return session_post(s, &query, err);
 }
 
@@ -103,16 +90,14 @@ int run_set_compaction_threshold(session *s, err_info *err)
 {
     const char **args = s->options->args;
     long min, max;
-    buf query = {0};
     if (!is_number(args[2], &min) || !is_number(args[3], &max) || min < 0 || max < 0)
         return err_set(err, ERR_INVALID, "Thresholds must be positive integers");
     if (min > max)
         return err_set(err, ERR_INVALID, "Min threshold cannot be greater than max.");
     if (min < 2)
         return err_set(err, ERR_INVALID, "Min threshold must be at least 2");
-    buf_str(&query, API "compaction/threshold");
-    query_add(&query, "keyspace", args[0]);
-    query_add(&query, "table", args[1]);
+    buf query = query_new(API "compaction/threshold");
+    query_add_tables(&query, args, 2);
     query_add(&query, "min", args[2]);
     query_add(&query, "max", args[3]);
     return session_post(s, &query, err);
@@ -163,9 +148,8 @@ static int pick_tables(const nodetool_options *o, json_t *keyspaces, err_info *e
 int run_status_auto_compaction(session *s, err_info *err)
 {
     const nodetool_options *o = s->options;
-    buf query = {0};
     json_t *answer;
-    buf_str(&query, API "tables");
+    buf query = query_new(API "tables");
     if (o->n_args)
         query_add(&query, "keyspace", o->args[0]);
     int r = session_ask(s, "GET", &query, &answer, err);

@@ -4,31 +4,12 @@
 #include "tools/nodetool/commands.h"
 #include "tools/nodetool/format.h"
 
-#define API "/api/v1/"
-
-/* A flag of the command line and the parameter that it becomes. */
-typedef struct flag {
-    const char *given, *param;
-} flag;
-
-/* Posts keyspace and tables, of the arguments, and the flags; frees the query. */
-static int act(session *s, buf *query, const flag *flags, size_t n_flags, json_t **ret,
-               err_info *err)
+/* A query for the keyspace and the tables that the arguments name. */
+static buf query_of_tables(const char *path, const nodetool_options *o)
 {
-    for (size_t i = 0; i < n_flags; i++)
-        if (flags[i].given)
-            query_add(query, flags[i].param, "true");
-    buf_u8(query, 0);
-    int r = http_ask(&s->at, "POST", (const char *)query->p, ret, err);
-    buf_done(query);
-    return r;
-}
-
-static void begin(buf *query, const char *path, const nodetool_options *o)
-{
-    buf_str(query, path);
-    for (int i = 0; i < o->n_args; i++)
-        query_add(query, i ? "table" : "keyspace", o->args[i]);
+    buf query = query_new(path);
+    query_add_tables(&query, o->args, o->n_args);
+    return query;
 }
 
 /* ---- verify ---- */
@@ -36,16 +17,15 @@ static void begin(buf *query, const char *path, const nodetool_options *o)
 int run_verify(session *s, err_info *err)
 {
     const nodetool_options *o = s->options;
-    const flag flags[] = {{o->extended, "extended"},
-                          {o->quick_check, "quick"},
-                          {o->check_version, "check_version"},
-                          {o->check_tokens, "check_tokens"},
-                          {o->failure_policy, "failure_policy"}};
-    buf query = {0};
     json_t *answer, *table, *fault;
     size_t i, k, files = 0, faults = 0;
-    begin(&query, API "verify", o);
-    int r = act(s, &query, flags, sizeof flags / sizeof *flags, &answer, err);
+    buf query = query_of_tables(API "verify", o);
+    query_add_flag(&query, "extended", o->extended);
+    query_add_flag(&query, "quick", o->quick_check);
+    query_add_flag(&query, "check_version", o->check_version);
+    query_add_flag(&query, "check_tokens", o->check_tokens);
+    query_add_flag(&query, "failure_policy", o->failure_policy);
+    int r = session_ask(s, "POST", &query, &answer, err);
     if (r < 0)
         return r;
     json_array_foreach(json_object_get(answer, "tables"), i, table)
@@ -90,12 +70,12 @@ static void put_scrubbed(buf *out, const json_t *t)
 int run_scrub(session *s, err_info *err)
 {
     const nodetool_options *o = s->options;
-    const flag flags[] = {{o->no_snapshot, "no_snapshot"}, {o->skip_corrupted, "skip_corrupted"}};
-    buf query = {0};
     json_t *answer, *table;
     size_t i;
-    begin(&query, API "scrub", o);
-    int r = act(s, &query, flags, 2, &answer, err);
+    buf query = query_of_tables(API "scrub", o);
+    query_add_flag(&query, "no_snapshot", o->no_snapshot);
+    query_add_flag(&query, "skip_corrupted", o->skip_corrupted);
+    int r = session_ask(s, "POST", &query, &answer, err);
     if (r < 0)
         return r;
     json_array_foreach(json_object_get(answer, "tables"), i, table) put_scrubbed(&s->out, table);
@@ -107,30 +87,17 @@ int run_scrub(session *s, err_info *err)
 
 int run_collect_garbage(session *s, err_info *err)
 {
-    buf query = {0};
-    json_t *answer;
-    begin(&query, API "garbagecollect", s->options);
-    if (s->options->granularity)
-        query_add(&query, "granularity", s->options->granularity);
-    int r = act(s, &query, NULL, 0, &answer, err);
-    if (r == 0)
-        json_decref(answer);
-    return r;
+    buf query = query_of_tables(API "garbagecollect", s->options);
+    query_add(&query, "granularity", s->options->granularity);
+    return session_post(s, &query, err);
 }
 
 int run_upgrade(session *s, err_info *err)
 {
-    const nodetool_options *o = s->options;
-    const flag flags[] = {{o->all_sstables, "all"}};
-    buf query = {0};
-    json_t *answer;
-    begin(&query, API "upgradesstables", o);
-    if (o->max_timestamp)
-        query_add(&query, "max_timestamp", o->max_timestamp);
-    int r = act(s, &query, flags, 1, &answer, err);
-    if (r == 0)
-        json_decref(answer);
-    return r;
+    buf query = query_of_tables(API "upgradesstables", s->options);
+    query_add(&query, "max_timestamp", s->options->max_timestamp);
+    query_add_flag(&query, "all", s->options->all_sstables);
+    return session_post(s, &query, err);
 }
 
 /* ---- refresh, import ---- */
@@ -138,13 +105,13 @@ int run_upgrade(session *s, err_info *err)
 static int load(session *s, buf *query, err_info *err)
 {
     const nodetool_options *o = s->options;
-    const flag flags[] = {{o->extended, "extended"},
-                          {o->quick ? o->quick : o->no_verify, "quick"},
-                          {o->force, "force"},
-                          {o->copy_data, "copy"}};
     json_t *answer, *one;
     size_t i;
-    int r = act(s, query, flags, sizeof flags / sizeof *flags, &answer, err);
+    query_add_flag(query, "extended", o->extended);
+    query_add_flag(query, "quick", o->quick || o->no_verify);
+    query_add_flag(query, "force", o->force);
+    query_add_flag(query, "copy", o->copy_data);
+    int r = session_ask(s, "POST", query, &answer, err);
     if (r < 0)
         return r;
     json_array_foreach(json_object_get(answer, "loaded"), i, one)
@@ -156,18 +123,15 @@ static int load(session *s, buf *query, err_info *err)
 
 int run_refresh(session *s, err_info *err)
 {
-    buf query = {0};
-    begin(&query, API "load", s->options);
+    buf query = query_of_tables(API "load", s->options);
     return load(s, &query, err);
 }
 
 int run_import(session *s, err_info *err)
 {
     const nodetool_options *o = s->options;
-    buf query = {0};
-    buf_str(&query, API "load");
-    query_add(&query, "keyspace", o->args[0]);
-    query_add(&query, "table", o->args[1]);
+    buf query = query_new(API "load");
+    query_add_tables(&query, o->args, 2);
     for (int i = 2; i < o->n_args; i++)
         query_add_file(&query, "directory", o->args[i]);
     return load(s, &query, err);
@@ -178,16 +142,13 @@ int run_import(session *s, err_info *err)
 int run_get_sstables(session *s, err_info *err)
 {
     const nodetool_options *o = s->options;
-    buf query = {0};
     json_t *answer, *path;
     size_t i;
-    begin(&query, API "sstables", &(nodetool_options){.args = o->args, .n_args = 2});
+    buf query = query_new(API "sstables");
+    query_add_tables(&query, o->args, 2);
     query_add(&query, "key", o->args[2]);
-    if (o->hex)
-        query_add(&query, "hex", "true");
-    buf_u8(&query, 0);
-    int r = http_ask(&s->at, "GET", (const char *)query.p, &answer, err);
-    buf_done(&query);
+    query_add_flag(&query, "hex", o->hex);
+    int r = session_ask(s, "GET", &query, &answer, err);
     if (r < 0)
         return r;
     const json_t *levels = o->show_levels ? json_object_get(answer, "levels") : NULL;
@@ -242,14 +203,11 @@ static json_t *datapaths_object(const json_t *datapaths)
 int run_datapaths(session *s, err_info *err)
 {
     const nodetool_options *o = s->options;
-    buf query = {0};
     json_t *answer;
-    buf_str(&query, API "datapaths");
+    buf query = query_new(API "datapaths");
     for (int i = 0; i < o->n_args; i++)
         query_add(&query, strchr(o->args[i], '.') ? "table" : "keyspace", o->args[i]);
-    buf_u8(&query, 0);
-    int r = http_ask(&s->at, "GET", (const char *)query.p, &answer, err);
-    buf_done(&query);
+    int r = session_ask(s, "GET", &query, &answer, err);
     if (r < 0)
         return r;
     json_t *object = o->format ? datapaths_object(answer) : NULL;

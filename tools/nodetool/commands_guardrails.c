@@ -117,7 +117,7 @@ static int put_table(session *s, const json_t *settings, err_info *err)
 int run_get_guardrails(session *s, err_info *err)
 {
     json_t *settings;
-    int r = http_ask(&s->at, "GET", "/api/v1/settings", &settings, err);
+    int r = http_ask(&s->at, "GET", API "settings", &settings, err);
     if (r == 0) {
         r = put_table(s, settings, err);
         json_decref(settings);
@@ -146,11 +146,11 @@ int run_set_guardrails(session *s, err_info *err)
     const nodetool_options *o = s->options;
     const char *name = o->args[0];
     int stem = threshold_stem(name);
-    buf query = {0}, value = {0};
+    buf value = {0};
     if (stem && o->n_args != 3)
         return err_set(err, ERR_INVALID, "%s is expecting 2 argument values. Getting %d instead.",
                        name, o->n_args - 1);
-    buf_str(&query, "/api/v1/guardrails/set");
+    buf query = query_new(API "guardrails/set");
     if (stem) {
         char *fail autofree = xprintf("%.*s_fail_threshold", stem, name);
         char *warn autofree = xprintf("%.*s_warn_threshold", stem, name);

@@ -4,14 +4,10 @@
 #include "tools/nodetool/commands.h"
 #include "tools/nodetool/format.h"
 
-#define API "/api/v1/"
-
 static int post(session *s, const char *path, const char *param, const char *value, err_info *err)
 {
-    buf query = {0};
-    buf_str(&query, path);
-    if (value)
-        query_add(&query, param, value);
+    buf query = query_new(path);
+    query_add(&query, param, value);
     return session_post(s, &query, err);
 }
 
@@ -51,16 +47,12 @@ int run_move(session *s, err_info *err)
 int run_rebuild(session *s, err_info *err)
 {
     const nodetool_options *o = s->options;
-    const char *const params[][2] = {{"datacenter", o->n_args ? o->args[0] : NULL},
-                                     {"keyspace", o->keyspace},
-                                     {"tokens", o->token_ranges},
-                                     {"source", o->sources},
-                                     {"exclude_local_dc", o->exclude_local_dc ? "true" : NULL}};
-    buf query = {0};
-    buf_str(&query, API "rebuild");
-    for (size_t i = 0; i < sizeof params / sizeof *params; i++)
-        if (params[i][1])
-            query_add(&query, params[i][0], params[i][1]);
+    buf query = query_new(API "rebuild");
+    query_add(&query, "datacenter", o->n_args ? o->args[0] : NULL);
+    query_add(&query, "keyspace", o->keyspace);
+    query_add(&query, "tokens", o->token_ranges);
+    query_add(&query, "source", o->sources);
+    query_add_flag(&query, "exclude_local_dc", o->exclude_local_dc);
     return session_post(s, &query, err);
 }
 

@@ -10,8 +10,6 @@
 #include "tools/nodetool/commands.h"
 #include "tools/nodetool/format.h"
 
-#define API "/api/v1/"
-
 static volatile sig_atomic_t interrupted;
 
 static void on_interrupt(int signo)
@@ -42,33 +40,27 @@ static bool ignores_unreplicated(const nodetool_options *o)
 
 static void put_flags(buf *query, const nodetool_options *o)
 {
-    const struct {
-        const char *given, *param, *value;
-    } flags[] = {{o->primary_range, "primary_range", "true"},
-                 {o->local, "local", "true"},
-                 {o->preview ? o->preview : o->validate, "preview", "true"},
-                 {o->pull, "pull", "true"},
-                 {o->force, "force", "true"},
-                 {ignores_unreplicated(o) ? "" : NULL, "ignore_unreplicated", "true"},
-                 {o->sequential, "parallelism", "sequential"},
-                 {o->dc_parallel, "parallelism", "dc_parallel"},
-                 {o->dc, "datacenter", o->dc},
-                 {o->hosts, "host", o->hosts},
-                 {o->more_hosts, "host", o->more_hosts},
-                 {o->start_token, "start_token", o->start_token},
-                 {o->end_token, "end_token", o->end_token},
-                 {o->jobs, "threads", o->jobs},
-                 {o->job_threads, "threads", o->job_threads}};
-    for (size_t i = 0; i < sizeof flags / sizeof *flags; i++)
-        if (flags[i].given)
-            query_add(query, flags[i].param, flags[i].value);
+    query_add_flag(query, "primary_range", o->primary_range);
+    query_add_flag(query, "local", o->local);
+    query_add_flag(query, "preview", o->preview || o->validate);
+    query_add_flag(query, "pull", o->pull);
+    query_add_flag(query, "force", o->force);
+    query_add_flag(query, "ignore_unreplicated", ignores_unreplicated(o));
+    query_add(query, "parallelism", o->sequential ? "sequential" : NULL);
+    query_add(query, "parallelism", o->dc_parallel ? "dc_parallel" : NULL);
+    query_add(query, "datacenter", o->dc);
+    query_add(query, "host", o->hosts);
+    query_add(query, "host", o->more_hosts);
+    query_add(query, "start_token", o->start_token);
+    query_add(query, "end_token", o->end_token);
+    query_add(query, "threads", o->jobs);
+    query_add(query, "threads", o->job_threads);
 }
 
 static int begin(session *s, const char *keyspace, long long *ret_number, err_info *err)
 {
-    buf query = {0};
     json_t *answer;
-    buf_str(&query, API "repair");
+    buf query = query_new(API "repair");
     query_add(&query, "keyspace", keyspace);
     for (int i = 1; i < s->options->n_args; i++)
         query_add(&query, "table", s->options->args[i]);
@@ -83,9 +75,8 @@ static int begin(session *s, const char *keyspace, long long *ret_number, err_in
 
 static void cancel(session *s, const char *id)
 {
-    buf query = {0};
     json_t *answer;
-    buf_str(&query, API "repair/cancel");
+    buf query = query_new(API "repair/cancel");
     query_add(&query, "id", id);
     if (session_ask(s, "POST", &query, &answer, NULL) == 0)
         json_decref(answer);

@@ -8,15 +8,12 @@
 #include "tools/nodetool/commands.h"
 #include "tools/nodetool/format.h"
 
-#define API "/api/v1/"
-
-static void begin_query(buf *query, const char *path, const nodetool_options *o)
+static buf query_of_range(const char *path, const nodetool_options *o)
 {
-    buf_str(query, path);
-    if (o->start_token)
-        query_add(query, "start_token", o->start_token);
-    if (o->end_token)
-        query_add(query, "end_token", o->end_token);
+    buf query = query_new(path);
+    query_add(&query, "start_token", o->start_token);
+    query_add(&query, "end_token", o->end_token);
+    return query;
 }
 
 static int list(session *s, err_info *err)
@@ -24,8 +21,7 @@ static int list(session *s, err_info *err)
     enum { COLUMNS = 4 };
     json_t *answer, *one;
     size_t i, n = COLUMNS;
-    buf query = {0};
-    begin_query(&query, API "repairs", s->options);
+    buf query = query_of_range(API "repairs", s->options);
     int r = session_ask(s, "GET", &query, &answer, err);
     if (r < 0)
         return r;
@@ -62,11 +58,9 @@ static int list(session *s, err_info *err)
 /* address: NULL for the node that nodetool is connected to. */
 static int cancel_on(session *s, const char *address, const char *id, err_info *err)
 {
-    buf query = {0};
-    buf_str(&query, API "repair/cancel");
+    buf query = query_new(API "repair/cancel");
     query_add(&query, "id", id);
-    if (address)
-        query_add(&query, "node", address);
+    query_add(&query, "node", address);
     return session_post(s, &query, err);
 }
 
@@ -137,11 +131,9 @@ static void put_summary(buf *out, const json_t *tables, size_t columns)
 static int summarize(session *s, err_info *err)
 {
     const nodetool_options *o = s->options;
-    buf query = {0};
     json_t *answer;
-    begin_query(&query, API "repaired", o);
-    for (int i = 1; i < o->n_args; i++)
-        query_add(&query, i > 1 ? "table" : "keyspace", o->args[i]);
+    buf query = query_of_range(API "repaired", o);
+    query_add_tables(&query, o->args + 1, o->n_args - 1);
     int r = session_ask(s, "GET", &query, &answer, err);
     if (r < 0)
         return r;

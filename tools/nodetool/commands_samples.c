@@ -29,7 +29,7 @@ static int list_jobs(session *s, err_info *err)
 {
     json_t *answer, *job;
     size_t i;
-    int r = http_ask(&s->at, "GET", "/api/v1/samples/jobs", &answer, err);
+    int r = http_ask(&s->at, "GET", API "samples/jobs", &answer, err);
     if (r < 0)
         return r;
     const json_t *jobs = json_object_get(answer, "jobs");
@@ -43,8 +43,7 @@ static int list_jobs(session *s, err_info *err)
 
 static int stop_job(session *s, err_info *err)
 {
-    buf query = {0};
-    buf_str(&query, "/api/v1/samples/stop");
+    buf query = query_new(API "samples/stop");
     add_table(&query, s->options);
     return session_post(s, &query, err);
 }
@@ -62,17 +61,14 @@ int run_profile_load(session *s, err_info *err)
 {
     const nodetool_options *o = s->options;
     json_t *answer;
-    buf query = {0};
     int r = check_counts(o, err);
     if (r < 0)
         return r;
     if (o->stop_job || (o->list_jobs && !o->interval))
         return o->stop_job ? stop_job(s, err) : list_jobs(s, err);
-    buf_str(&query, o->interval ? "/api/v1/samples/schedule" : "/api/v1/samples");
-    if (o->capacity)
-        query_add(&query, "capacity", o->capacity);
-    if (o->top_count)
-        query_add(&query, "top", o->top_count);
+    buf query = query_new(o->interval ? API "samples/schedule" : API "samples");
+    query_add(&query, "capacity", o->capacity);
+    query_add(&query, "top", o->top_count);
     if (o->samplers)
         add_samplers(&query, o->samplers);
     add_table(&query, o);

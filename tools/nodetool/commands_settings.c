@@ -6,26 +6,12 @@
 #include "tools/nodetool/commands.h"
 #include "tools/nodetool/format.h"
 
-#define API "/api/v1/"
-
-static int ask_with(session *s, const char *method, const char *path, const char *const *params,
-                    json_t **ret, err_info *err)
-{
-    const nodetool_options *o = s->options;
-    buf query = {0};
-    buf_str(&query, path);
-    for (int i = 0; i < o->n_args && params[i]; i++)
-        query_add(&query, params[i], o->args[i]);
-    buf_u8(&query, 0);
-    int r = http_ask(&s->at, method, (const char *)query.p, ret, err);
-    buf_done(&query);
-    return r;
-}
-
 int run_get_timeout(session *s, err_info *err)
 {
     json_t *answer;
-    int r = ask_with(s, "GET", API "timeout", (const char *const[]){"type", NULL}, &answer, err);
+    buf query = query_new(API "timeout");
+    query_add(&query, "type", s->options->args[0]);
+    int r = session_ask(s, "GET", &query, &answer, err);
     if (r < 0)
         return r;
     buf_printf(&s->out, "Current timeout for type %s: %lld ms\n", field_str(answer, "type"),
@@ -37,24 +23,14 @@ int run_get_timeout(session *s, err_info *err)
 /* setlogginglevel [class] [level]: there is one logger, whatever class is named. */
 int run_set_logging_level(session *s, err_info *err)
 {
-    const nodetool_options *o = s->options;
-    json_t *answer;
-    buf query = {0};
-    buf_str(&query, API "logging");
-    if (o->n_args == 2)
-        query_add(&query, "level", o->args[1]);
-    buf_u8(&query, 0);
-    int r = http_ask(&s->at, "POST", (const char *)query.p, &answer, err);
-    buf_done(&query);
-    if (r == 0)
-        json_decref(answer);
-    return r;
+    buf query = query_new(API "logging");
+    query_add(&query, "level", s->options->n_args == 2 ? s->options->args[1] : NULL);
+    return session_post(s, &query, err);
 }
 
 int session_set(session *s, const char *setting, const char *value, err_info *err)
 {
-    buf query = {0};
-    buf_str(&query, API "settings/set");
+    buf query = query_new(API "settings/set");
     query_add(&query, "name", setting);
     query_add(&query, "value", value);
     return session_post(s, &query, err);
@@ -67,8 +43,8 @@ int run_set_default_rf(session *s, err_info *err)
 
 int run_disable_binary(session *s, err_info *err)
 {
-    buf query = {0};
-    buf_str(&query, s->options->at_once ? API "binary/disable?force=true" : API "binary/disable");
+    buf query = query_new(API "binary/disable");
+    query_add_flag(&query, "force", s->options->at_once);
     return session_post(s, &query, err);
 }
 
@@ -99,8 +75,7 @@ void format_seeds(buf *out, const json_t *settings)
 int run_reload_seeds(session *s, err_info *err)
 {
     json_t *settings;
-    buf query = {0};
-    buf_str(&query, API "seeds/reload");
+    buf query = query_new(API "seeds/reload");
     int r = session_post(s, &query, err);
     if (r == 0)
         r = http_ask(&s->at, "GET", API "settings", &settings, err);

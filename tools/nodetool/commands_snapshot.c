@@ -8,8 +8,6 @@
 #include "tools/nodetool/commands.h"
 #include "tools/nodetool/format.h"
 
-#define API "/api/v1/"
-
 static void add_keyspaces(buf *query, const nodetool_options *o)
 {
     for (int i = 0; i < o->n_args; i++)
@@ -64,24 +62,21 @@ static int add_tables(buf *query, buf *said, const nodetool_options *o, err_info
             "keyspace");
     put_keyspaces(said, o);
     add_keyspaces(query, o);
-    if (table)
-        query_add(query, "table", table);
+    query_add(query, "table", table);
     return 0;
 }
 
 int run_snapshot(session *s, err_info *err)
 {
     const nodetool_options *o = s->options;
-    buf query = {0}, said = {0};
+    buf said = {0};
     autofree char *stamp = xprintf("%lld", (long long)clock_wall_us() / 1000);
     const char *tag = o->tag ? o->tag : stamp;
     autofree char *shown = text_printable(bytes_str(tag));
-    buf_str(&query, API "snapshot");
+    buf query = query_new(API "snapshot");
     query_add(&query, "tag", tag);
-    if (o->skip_flush)
-        query_add(&query, "skip_flush", "true");
-    if (o->ttl)
-        query_add(&query, "ttl", o->ttl);
+    query_add_flag(&query, "skip_flush", o->skip_flush);
+    query_add(&query, "ttl", o->ttl);
     int r = add_tables(&query, &said, o, err);
     if (r == 0)
         r = session_post(s, &query, err);
@@ -117,17 +112,12 @@ static void put_cleared(buf *out, const nodetool_options *o, const json_t *answe
 int run_clear_snapshot(session *s, err_info *err)
 {
     const nodetool_options *o = s->options;
-    buf query = {0};
     json_t *answer;
-    buf_str(&query, API "snapshot/clear");
-    if (o->tag)
-        query_add(&query, "tag", o->tag);
-    if (o->all)
-        query_add(&query, "all", "true");
-    if (o->older_than)
-        query_add(&query, "older_than", o->older_than);
-    if (o->older_than_timestamp)
-        query_add(&query, "older_than_timestamp", o->older_than_timestamp);
+    buf query = query_new(API "snapshot/clear");
+    query_add(&query, "tag", o->tag);
+    query_add_flag(&query, "all", o->all);
+    query_add(&query, "older_than", o->older_than);
+    query_add(&query, "older_than_timestamp", o->older_than_timestamp);
     add_keyspaces(&query, o);
     int r = session_ask(s, "POST", &query, &answer, err);
     if (r < 0)

@@ -114,7 +114,7 @@ static void add_location_check(json_t *keyspaces)
 int run_tables(session *s, err_info *err)
 {
     json_t *answer;
-    int r = http_ask(&s->at, "GET", "/api/v1/tables", &answer, err);
+    int r = http_ask(&s->at, "GET", API "tables", &answer, err);
     if (r < 0)
         return r;
     json_t *keyspaces = json_object_get(answer, "keyspaces");
@@ -133,14 +133,11 @@ int run_tables(session *s, err_info *err)
 
 static int put_histograms(session *s, const char *ks, const char *table, err_info *err)
 {
-    buf path = {0};
     json_t *answer;
-    buf_str(&path, "/api/v1/histograms");
+    buf path = query_new(API "histograms");
     query_add(&path, "keyspace", ks);
     query_add(&path, "table", table);
-    buf_u8(&path, 0);
-    int r = http_ask(&s->at, "GET", (const char *)path.p, &answer, err);
-    buf_done(&path);
+    int r = session_ask(s, "GET", &path, &answer, err);
     if (r < 0)
         return r;
     if (strcasecmp(s->options->command, "cfhistograms") != 0)
@@ -155,7 +152,7 @@ static int put_all_histograms(session *s, err_info *err)
 {
     json_t *answer, *ks, *t;
     size_t i, k;
-    int r = http_ask(&s->at, "GET", "/api/v1/tables", &answer, err);
+    int r = http_ask(&s->at, "GET", API "tables", &answer, err);
     if (r < 0)
         return r;
     json_array_foreach(json_object_get(answer, "keyspaces"), i, ks)

@@ -2,8 +2,6 @@
 #include "tools/nodetool/commands.h"
 #include "tools/nodetool/format.h"
 
-#define API "/api/v1/"
-
 enum { MBIT_BYTES = 125000, MIB_BYTES = 1 << 20 };
 
 static bool is_inter_dc(const nodetool_options *o)
@@ -50,10 +48,9 @@ int run_set_stream_limit(session *s, err_info *err)
     static const char *const params[2][2] = {{"mbit_per_s", "mib_per_s"},
                                              {"inter_dc_mbit_per_s", "inter_dc_mib_per_s"}};
     const nodetool_options *o = s->options;
-    buf query = {0};
     if (o->mib && o->entire_sstable)
         return err_set(err, ERR_INVALID, "You cannot use -e and -m at the same time");
-    buf_str(&query, API "streams/limit");
+    buf query = query_new(API "streams/limit");
     query_add(&query, params[is_inter_dc(o)][o->mib || o->entire_sstable], o->args[0]);
     return session_post(s, &query, err);
 }

@@ -5,8 +5,6 @@
 #include "tools/nodetool/commands.h"
 #include "tools/nodetool/format.h"
 
-#define API "/api/v1/"
-
 static int put_nodes(buf *out, const json_t *nodes)
 {
     enum { COLUMNS = 2 };
@@ -36,12 +34,11 @@ int run_view_build_status(session *s, err_info *err)
     const char *view = o->n_args == 2 ? o->args[1] : o->args[0][n] ? o->args[0] + n + 1 : "";
     char *keyspace autofree =
         xprintf("%.*s", o->n_args == 2 ? (int)strlen(o->args[0]) : (int)n, o->args[0]);
-    buf query = {0};
     json_t *answer;
     if (!*view)
         return err_set(err, ERR_INVALID,
                        "viewbuildstatus requires keyspace and view name arguments");
-    buf_str(&query, API "viewbuilds");
+    buf query = query_new(API "viewbuilds");
     query_add(&query, "keyspace", keyspace);
     query_add(&query, "view", view);
     int r = session_ask(s, "GET", &query, &answer, err);
