@@ -62,13 +62,12 @@ int session_name_nodes(session *s, json_t *answer, err_info *err)
     json_t *status;
     if (!s->options->resolve_ip && !s->options->print_port)
         return 0;
-    int r = http_ask(&s->at, "GET", API "status", &status, err);
+    int r = session_get(s, API "status", &status, err);
     if (r < 0)
         return r;
     json_t *labels = labels_of(json_object_get(status, "nodes"), s->options);
     relabel(answer, labels);
     json_decref(labels);
-    json_decref(status);
     return 0;
 }
 
@@ -77,7 +76,7 @@ int session_find_node(session *s, const char *host, char **ret_address, err_info
     json_t *status, *node;
     size_t i;
     char *found = NULL, name[NI_MAXHOST];
-    int r = http_ask(&s->at, "GET", API "status", &status, err);
+    int r = session_get(s, API "status", &status, err);
     if (r < 0)
         return r;
     for (int by_name = 0; by_name < 2; by_name++)
@@ -88,7 +87,6 @@ int session_find_node(session *s, const char *host, char **ret_address, err_info
                 (by_name ? look_up(address, name) && !strcmp(name, host) : !strcmp(address, host)))
                 found = xstrdup(address);
         }
-    json_decref(status);
     *ret_address = found;
     return found ? 0 : err_set(err, ERR_INVALID, "The cluster has no node '%s'", host);
 }

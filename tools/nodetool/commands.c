@@ -19,21 +19,26 @@ struct command {
     int (*run)(session *s, err_info *err); /* NULL: ask, format */
 };
 
-int session_ask(session *s, const char *method, buf *query, json_t **ret, err_info *err)
+int session_send(session *s, const char *method, buf *query, json_t **ret, err_info *err)
 {
     buf_u8(query, 0);
     int r = http_ask(&s->at, method, (const char *)query->p, ret, err);
     buf_done(query);
+    if (r == 0)
+        json_array_append_new(s->answers, *ret);
     return r;
+}
+
+int session_get(session *s, const char *path, json_t **ret, err_info *err)
+{
+    buf query = query_new(path);
+    return session_send(s, "GET", &query, ret, err);
 }
 
 int session_post(session *s, buf *query, err_info *err)
 {
     json_t *answer;
-    int r = session_ask(s, "POST", query, &answer, err);
-    if (r == 0)
-        json_decref(answer);
-    return r;
+    return session_send(s, "POST", query, &answer, err);
 }
 
 /* ---- the plain way: ask, format ---- */
@@ -48,19 +53,16 @@ static int ask(session *s, json_t **ret, err_info *err)
         query_add(&query, c->params[k], o->args[i]);
         k += k < 2 && c->params[k + 1];
     }
-    return session_ask(s, c->method, &query, ret, err);
+    return session_send(s, c->method, &query, ret, err);
 }
 
 static int run_plain(session *s, err_info *err)
 {
     json_t *answer;
     int r = ask(s, &answer, err);
-    if (r < 0)
-        return r;
-    if (s->command->format)
+    if (r == 0 && s->command->format)
         s->command->format(&s->out, answer);
-    json_decref(answer);
-    return 0;
+    return r;
 }
 
 /* ---- the others ---- */
@@ -70,29 +72,23 @@ static int run_nodes(session *s, err_info *err)
 {
     json_t *answer;
     int r = ask(s, &answer, err);
-    if (r < 0)
-        return r;
-    r = session_name_nodes(s, answer, err);
+    if (r == 0)
+        r = session_name_nodes(s, answer, err);
     if (r == 0)
         s->command->format(&s->out, answer);
-    json_decref(answer);
     return r;
 }
 
 static int run_describe_cluster(session *s, err_info *err)
 {
     json_t *cluster, *status;
-    int r = http_ask(&s->at, "GET", API "cluster", &cluster, err);
-    if (r < 0)
-        return r;
-    r = session_name_nodes(s, cluster, err);
+    int r = session_get(s, API "cluster", &cluster, err);
     if (r == 0)
-        r = http_ask(&s->at, "GET", API "status", &status, err);
-    if (r == 0) {
+        r = session_name_nodes(s, cluster, err);
+    if (r == 0)
+        r = session_get(s, API "status", &status, err);
+    if (r == 0)
         format_describecluster(&s->out, cluster, status);
-        json_decref(status);
-    }
-    json_decref(cluster);
     return r;
 }
 
@@ -116,7 +112,6 @@ static int run_formatted(session *s, err_info *err)
     } else {
         (pools ? format_tpstats : format_compactionhistory)(&s->out, answer);
     }
-    json_decref(answer);
     return r;
 }
 
@@ -136,7 +131,6 @@ static int run_netstats(session *s, err_info *err)
     r = session_name_nodes(s, answer, err);
     if (r == 0)
         format_netstats(&s->out, answer, s->options->human);
-    json_decref(answer);
     return r;
 }
 
@@ -144,11 +138,9 @@ static int run_info(session *s, err_info *err)
 {
     json_t *answer;
     int r = ask(s, &answer, err);
-    if (r < 0)
-        return r;
-    format_info(&s->out, answer, s->options->tokens);
-    json_decref(answer);
-    return 0;
+    if (r == 0)
+        format_info(&s->out, answer, s->options->tokens);
+    return r;
 }
 
 /* statusbinary and the like: one field of info, named in `params`, which an info does not take. */
@@ -156,11 +148,9 @@ static int run_running(session *s, err_info *err)
 {
     json_t *answer;
     int r = ask(s, &answer, err);
-    if (r < 0)
-        return r;
-    format_running(&s->out, answer, s->command->params[0]);
-    json_decref(answer);
-    return 0;
+    if (r == 0)
+        format_running(&s->out, answer, s->command->params[0]);
+    return r;
 }
 
 /* Scripts expect Cassandra's single line. */
@@ -173,7 +163,6 @@ static int run_version(session *s, err_info *err)
     format_version(&s->out, answer);
     if (s->options->verbose || isatty(STDOUT_FILENO))
         buf_printf(&s->out, "IlionVersion: %s\n", field_str(answer, "ilion_version"));
-    json_decref(answer);
     return 0;
 }
 

@@ -14,10 +14,13 @@ typedef struct session {
     node_address at;
     buf out;         /* for stdout */
     int exit_status; /* of a command that has succeeded */
+    json_t *answers; /* an array of all that session_get and session_send have returned */
 } session;
 
-/* query: a path with parameters; it is freed. The caller owns *ret. */
-int session_ask(session *s, const char *method, buf *query, json_t **ret, err_info *err);
+/* The session owns *ret. A command that polls uses http_ask instead. */
+int session_get(session *s, const char *path, json_t **ret, err_info *err);
+/* The same for any request. Frees the query. */
+int session_send(session *s, const char *method, buf *query, json_t **ret, err_info *err);
 /* Posts the query, and discards the answer. */
 int session_post(session *s, buf *query, err_info *err);
 /* Changes one of the settings that can change at run time. */

@@ -38,7 +38,7 @@ int run_get_auth_cache_config(session *s, err_info *err)
 {
     const auth_cache *cache = find_cache(s->options->cache_name, err);
     json_t *settings;
-    int r = cache ? http_ask(&s->at, "GET", API "settings", &settings, err) : ERR_INVALID;
+    int r = cache ? session_get(s, API "settings", &settings, err) : ERR_INVALID;
     if (r < 0)
         return r;
     long long validity = number_of(settings, cache->validity),
@@ -47,7 +47,6 @@ int run_get_auth_cache_config(session *s, err_info *err)
         &s->out,
         "Validity Period: %lld\nUpdate Interval: %lld\nMax Entries: %lld\nActive Update: false\n",
         validity, interval ? interval : validity, number_of(settings, MAX_ENTRIES));
-    json_decref(settings);
     return 0;
 }
 

@@ -30,20 +30,18 @@ static bool is_repairing(session *s, const char *address)
     err_info why = {0};
     buf query = query_new(API "repairs");
     query_add(&query, "node", address);
-    if (session_ask(s, "GET", &query, &answer, &why) < 0) {
+    if (session_send(s, "GET", &query, &answer, &why) < 0) {
         unicode_fprintf(stderr, "Cannot ask %s: %s\n", address, why.text);
         return false;
     }
-    bool repairing = json_is_object(json_object_get(answer, "automatic"));
-    json_decref(answer);
-    return repairing;
+    return json_is_object(json_object_get(answer, "automatic"));
 }
 
 static int add_repairing_hosts(session *s, buf *ids, err_info *err)
 {
     json_t *status, *node;
     size_t i;
-    int r = http_ask(&s->at, "GET", API "status", &status, err);
+    int r = session_get(s, API "status", &status, err);
     if (r < 0)
         return r;
     json_array_foreach(json_object_get(status, "nodes"), i, node)
@@ -51,7 +49,6 @@ static int add_repairing_hosts(session *s, buf *ids, err_info *err)
         if (!strcmp(field_str(node, "status"), "Up") && is_repairing(s, field_str(node, "address")))
             buf_printf(ids, "%s%s", ids->n ? "," : "", field_str(node, "host_id"));
     }
-    json_decref(status);
     return 0;
 }
 
@@ -62,11 +59,10 @@ int run_auto_repair_status(session *s, err_info *err)
     buf ids = {0};
     int r = parse_type(s->options->repair_type, &full, err);
     if (r == 0)
-        r = http_ask(&s->at, "GET", API "settings", &settings, err);
+        r = session_get(s, API "settings", &settings, err);
     if (r < 0)
         return r;
     bool enabled = strcmp(field_str(settings, "auto_repair.enabled"), "true") == 0;
-    json_decref(settings);
     if (enabled && full)
         r = add_repairing_hosts(s, &ids, err);
     buf_str(&ids, ids.n ? "" : "NONE");
@@ -118,12 +114,10 @@ static void put_config(buf *out, const json_t *settings)
 int run_get_auto_repair_config(session *s, err_info *err)
 {
     json_t *settings;
-    int r = http_ask(&s->at, "GET", API "settings", &settings, err);
-    if (r < 0)
-        return r;
-    put_config(&s->out, settings);
-    json_decref(settings);
-    return 0;
+    int r = session_get(s, API "settings", &settings, err);
+    if (r == 0)
+        put_config(&s->out, settings);
+    return r;
 }
 
 /* ---- setautorepairconfig ---- */

@@ -91,7 +91,7 @@ static int run_job(session *s, const char *kind, buf *query, err_info *err)
     pthread_t thread;
     json_t *job;
     bool follows = pthread_create(&thread, NULL, follow, &f) == 0;
-    int r = session_ask(s, "POST", query, &job, err);
+    int r = session_send(s, "POST", query, &job, err);
     f.ended = true;
     if (follows)
         pthread_join(thread, NULL);
@@ -99,9 +99,8 @@ static int run_job(session *s, const char *kind, buf *query, err_info *err)
         return r;
     print_new_lines(&f, job);
     if (strcmp(field_str(job, "state"), "succeeded") != 0)
-        r = err_set(err, ERR_SERVER, "%s", field_str(job, "error"));
-    json_decref(job);
-    return r;
+        return err_set(err, ERR_SERVER, "%s", field_str(job, "error"));
+    return 0;
 }
 
 /* ---- commands ---- */

@@ -128,7 +128,7 @@ int run_client_stats(session *s, err_info *err)
 {
     json_t *answer;
     arena a;
-    int r = http_ask(&s->at, "GET", API "clients", &answer, err);
+    int r = session_get(s, API "clients", &answer, err);
     if (r < 0)
         return r;
     const json_t *clients = json_object_get(answer, "clients");
@@ -138,6 +138,5 @@ int run_client_stats(session *s, err_info *err)
     else
         put_clients(&s->out, s->options, clients, &a);
     arena_done(&a);
-    json_decref(answer);
     return 0;
 }

@@ -152,12 +152,10 @@ int run_status_auto_compaction(session *s, err_info *err)
     buf query = query_new(API "tables");
     if (o->n_args)
         query_add(&query, "keyspace", o->args[0]);
-    int r = session_ask(s, "GET", &query, &answer, err);
-    if (r < 0)
-        return r;
-    r = pick_tables(o, json_object_get(answer, "keyspaces"), err);
+    int r = session_send(s, "GET", &query, &answer, err);
+    if (r == 0)
+        r = pick_tables(o, json_object_get(answer, "keyspaces"), err);
     if (r == 0)
         format_auto_compaction(&s->out, answer, o->all_sstables || o->each);
-    json_decref(answer);
     return r;
 }

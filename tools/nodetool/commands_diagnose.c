@@ -35,7 +35,7 @@ static void put_reason(buf *out, const json_t *reason)
 int run_diagnose(session *s, err_info *err)
 {
     json_t *answer;
-    int r = http_ask(&s->at, "GET", API "diagnosis", &answer, err);
+    int r = session_get(s, API "diagnosis", &answer, err);
     if (r < 0)
         return r;
     const json_t *reasons = json_object_get(answer, "reasons");
@@ -52,6 +52,5 @@ int run_diagnose(session *s, err_info *err)
         put_addresses(&s->out, missing);
     }
     s->exit_status = n ? EXIT_NEEDS_ATTENTION : 0;
-    json_decref(answer);
     return 0;
 }

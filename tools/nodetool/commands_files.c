@@ -25,7 +25,7 @@ int run_verify(session *s, err_info *err)
     query_add_flag(&query, "check_version", o->check_version);
     query_add_flag(&query, "check_tokens", o->check_tokens);
     query_add_flag(&query, "failure_policy", o->failure_policy);
-    int r = session_ask(s, "POST", &query, &answer, err);
+    int r = session_send(s, "POST", &query, &answer, err);
     if (r < 0)
         return r;
     json_array_foreach(json_object_get(answer, "tables"), i, table)
@@ -37,7 +37,6 @@ int run_verify(session *s, err_info *err)
             faults++;
         }
     }
-    json_decref(answer);
     if (faults == 0)
         return 0;
     if (o->check_version || o->check_tokens) /* a file that fails these is not damaged */
@@ -75,11 +74,10 @@ int run_scrub(session *s, err_info *err)
     buf query = query_of_tables(API "scrub", o);
     query_add_flag(&query, "no_snapshot", o->no_snapshot);
     query_add_flag(&query, "skip_corrupted", o->skip_corrupted);
-    int r = session_ask(s, "POST", &query, &answer, err);
+    int r = session_send(s, "POST", &query, &answer, err);
     if (r < 0)
         return r;
     json_array_foreach(json_object_get(answer, "tables"), i, table) put_scrubbed(&s->out, table);
-    json_decref(answer);
     return 0;
 }
 
@@ -111,13 +109,12 @@ static int load(session *s, buf *query, err_info *err)
     query_add_flag(query, "quick", o->quick || o->no_verify);
     query_add_flag(query, "force", o->force);
     query_add_flag(query, "copy", o->copy_data);
-    int r = session_ask(s, "POST", query, &answer, err);
+    int r = session_send(s, "POST", query, &answer, err);
     if (r < 0)
         return r;
     json_array_foreach(json_object_get(answer, "loaded"), i, one)
         buf_printf(&s->out, "%lld SSTables loaded from %s\n", field_int(one, "files"),
                    field_str(one, "directory"));
-    json_decref(answer);
     return 0;
 }
 
@@ -148,7 +145,7 @@ int run_get_sstables(session *s, err_info *err)
     query_add_tables(&query, o->args, 2);
     query_add(&query, "key", o->args[2]);
     query_add_flag(&query, "hex", o->hex);
-    int r = session_ask(s, "GET", &query, &answer, err);
+    int r = session_send(s, "GET", &query, &answer, err);
     if (r < 0)
         return r;
     const json_t *levels = o->show_levels ? json_object_get(answer, "levels") : NULL;
@@ -158,7 +155,6 @@ int run_get_sstables(session *s, err_info *err)
             buf_printf(&s->out, "%lld: ", json_integer_value(json_array_get(levels, i)));
         buf_printf(&s->out, "%s\n", json_string_value(path));
     }
-    json_decref(answer);
     return 0;
 }
 
@@ -207,7 +203,7 @@ int run_datapaths(session *s, err_info *err)
     buf query = query_new(API "datapaths");
     for (int i = 0; i < o->n_args; i++)
         query_add(&query, strchr(o->args[i], '.') ? "table" : "keyspace", o->args[i]);
-    int r = session_ask(s, "GET", &query, &answer, err);
+    int r = session_send(s, "GET", &query, &answer, err);
     if (r < 0)
         return r;
     json_t *object = o->format ? datapaths_object(answer) : NULL;
@@ -216,7 +212,6 @@ int run_datapaths(session *s, err_info *err)
     else
         format_datapaths(&s->out, answer);
     json_decref(object);
-    json_decref(answer);
     return r;
 }
 

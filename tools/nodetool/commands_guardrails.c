@@ -117,12 +117,8 @@ static int put_table(session *s, const json_t *settings, err_info *err)
 int run_get_guardrails(session *s, err_info *err)
 {
     json_t *settings;
-    int r = http_ask(&s->at, "GET", API "settings", &settings, err);
-    if (r == 0) {
-        r = put_table(s, settings, err);
-        json_decref(settings);
-    }
-    return r;
+    int r = session_get(s, API "settings", &settings, err);
+    return r < 0 ? r : put_table(s, settings, err);
 }
 
 /* ---- setguardrailsconfig ---- */

@@ -19,12 +19,10 @@ int run_decommission(session *s, err_info *err)
 static int removal_status(session *s, err_info *err)
 {
     json_t *answer;
-    int r = http_ask(&s->at, "GET", API "removenode", &answer, err);
-    if (r < 0)
-        return r;
-    buf_printf(&s->out, "%s\n", field_str(answer, "status"));
-    json_decref(answer);
-    return 0;
+    int r = session_get(s, API "removenode", &answer, err);
+    if (r == 0)
+        buf_printf(&s->out, "%s\n", field_str(answer, "status"));
+    return r;
 }
 
 int run_removenode(session *s, err_info *err)
@@ -61,11 +59,10 @@ int run_bootstrap(session *s, err_info *err)
     json_t *answer;
     if (strcmp(s->options->args[0], "resume") != 0)
         return err_set(err, ERR_INVALID, "nodetool bootstrap supports only: resume");
-    int r = http_ask(&s->at, "POST", API "bootstrap/resume", &answer, err);
-    if (r < 0)
-        return r;
-    buf_str(&s->out, field_bool(answer, "resumed") ? "Resuming bootstrap\n"
-                                                   : "Node is already bootstrapped.\n");
-    json_decref(answer);
-    return 0;
+    buf query = query_new(API "bootstrap/resume");
+    int r = session_send(s, "POST", &query, &answer, err);
+    if (r == 0)
+        buf_str(&s->out, field_bool(answer, "resumed") ? "Resuming bootstrap\n"
+                                                       : "Node is already bootstrapped.\n");
+    return r;
 }

@@ -65,21 +65,17 @@ static int begin(session *s, const char *keyspace, long long *ret_number, err_in
     for (int i = 1; i < s->options->n_args; i++)
         query_add(&query, "table", s->options->args[i]);
     put_flags(&query, s->options);
-    int r = session_ask(s, "POST", &query, &answer, err);
-    if (r < 0)
-        return r;
-    *ret_number = field_int(answer, "number");
-    json_decref(answer);
-    return 0;
+    int r = session_send(s, "POST", &query, &answer, err);
+    if (r == 0)
+        *ret_number = field_int(answer, "number");
+    return r;
 }
 
 static void cancel(session *s, const char *id)
 {
-    json_t *answer;
     buf query = query_new(API "repair/cancel");
     query_add(&query, "id", id);
-    if (session_ask(s, "POST", &query, &answer, NULL) == 0)
-        json_decref(answer);
+    session_post(s, &query, NULL);
 }
 
 static int follow(session *s, long long number, err_info *err)
@@ -88,10 +84,9 @@ static int follow(session *s, long long number, err_info *err)
     bool running = true, failed = false, cancelled = false;
     char last[480] = "";
     while (running) {
-        buf query = {0};
         json_t *answer, *line;
-        buf_printf(&query, API "repair?number=%lld&from=%zu", number, seen);
-        int r = session_ask(s, "GET", &query, &answer, err);
+        char *path autofree = xprintf(API "repair?number=%lld&from=%zu", number, seen);
+        int r = http_ask(&s->at, "GET", path, &answer, err);
         if (r < 0)
             return r;
         json_array_foreach(json_object_get(answer, "lines"), i, line)
@@ -139,7 +134,7 @@ static int repair_all(session *s, err_info *err)
 {
     json_t *answer, *name;
     size_t i;
-    int result = http_ask(&s->at, "GET", API "repairs", &answer, err);
+    int result = session_get(s, API "repairs", &answer, err);
     if (result < 0)
         return result;
     json_array_foreach(json_object_get(answer, "keyspaces"), i, name)
@@ -151,7 +146,6 @@ static int repair_all(session *s, err_info *err)
             *err = why;
         }
     }
-    json_decref(answer);
     return result;
 }
 

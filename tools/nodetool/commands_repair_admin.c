@@ -22,7 +22,7 @@ static int list(session *s, err_info *err)
     json_t *answer, *one;
     size_t i, n = COLUMNS;
     buf query = query_of_range(API "repairs", s->options);
-    int r = session_ask(s, "GET", &query, &answer, err);
+    int r = session_send(s, "GET", &query, &answer, err);
     if (r < 0)
         return r;
     json_t *repairs = json_object_get(answer, "repairs");
@@ -49,7 +49,6 @@ static int list(session *s, err_info *err)
     for (i = COLUMNS; i < n; i += COLUMNS)
         free((char *)cells[i + 1]);
     free(cells);
-    json_decref(answer);
     return 0;
 }
 
@@ -71,7 +70,7 @@ static int cancel(session *s, const char *id, err_info *err)
     int r = cancel_on(s, NULL, id, err);
     if (r != ERR_NOT_FOUND || !s->options->cancel_anywhere)
         return r;
-    r = http_ask(&s->at, "GET", API "status", &status, err);
+    r = session_get(s, API "status", &status, err);
     if (r < 0)
         return r;
     r = ERR_NOT_FOUND;
@@ -80,7 +79,6 @@ static int cancel(session *s, const char *id, err_info *err)
         if (r < 0 && !strcmp(field_str(node, "status"), "Up"))
             r = cancel_on(s, field_str(node, "address"), id, err);
     }
-    json_decref(status);
     return r;
 }
 
@@ -134,7 +132,7 @@ static int summarize(session *s, err_info *err)
     json_t *answer;
     buf query = query_of_range(API "repaired", o);
     query_add_tables(&query, o->args + 1, o->n_args - 1);
-    int r = session_ask(s, "GET", &query, &answer, err);
+    int r = session_send(s, "GET", &query, &answer, err);
     if (r < 0)
         return r;
     const json_t *tables = json_object_get(answer, "tables");
@@ -142,7 +140,6 @@ static int summarize(session *s, err_info *err)
         put_summary(&s->out, tables, o->detail ? SUMMARY_COLUMNS : SUMMARY_COLUMNS - 1);
     else
         buf_str(&s->out, "no stats\n");
-    json_decref(answer);
     return 0;
 }
 

@@ -29,7 +29,7 @@ static int list_jobs(session *s, err_info *err)
 {
     json_t *answer, *job;
     size_t i;
-    int r = http_ask(&s->at, "GET", API "samples/jobs", &answer, err);
+    int r = session_get(s, API "samples/jobs", &answer, err);
     if (r < 0)
         return r;
     const json_t *jobs = json_object_get(answer, "jobs");
@@ -37,7 +37,6 @@ static int list_jobs(session *s, err_info *err)
     buf_printf(&s->out, "%*s TABLE\n", width, "KEYSPACE");
     json_array_foreach(jobs, i, job)
         buf_printf(&s->out, "%8s %5s\n", field_str(job, "keyspace"), field_str(job, "table"));
-    json_decref(answer);
     return 0;
 }
 

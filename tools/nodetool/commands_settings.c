@@ -11,13 +11,11 @@ int run_get_timeout(session *s, err_info *err)
     json_t *answer;
     buf query = query_new(API "timeout");
     query_add(&query, "type", s->options->args[0]);
-    int r = session_ask(s, "GET", &query, &answer, err);
-    if (r < 0)
-        return r;
-    buf_printf(&s->out, "Current timeout for type %s: %lld ms\n", field_str(answer, "type"),
-               field_int(answer, "ms"));
-    json_decref(answer);
-    return 0;
+    int r = session_send(s, "GET", &query, &answer, err);
+    if (r == 0)
+        buf_printf(&s->out, "Current timeout for type %s: %lld ms\n", field_str(answer, "type"),
+                   field_int(answer, "ms"));
+    return r;
 }
 
 /* setlogginglevel [class] [level]: there is one logger, whatever class is named. */
@@ -78,12 +76,10 @@ int run_reload_seeds(session *s, err_info *err)
     buf query = query_new(API "seeds/reload");
     int r = session_post(s, &query, err);
     if (r == 0)
-        r = http_ask(&s->at, "GET", API "settings", &settings, err);
-    if (r < 0)
-        return r;
-    put_seeds(&s->out, "Updated seed node IP list", settings);
-    json_decref(settings);
-    return 0;
+        r = session_get(s, API "settings", &settings, err);
+    if (r == 0)
+        put_seeds(&s->out, "Updated seed node IP list", settings);
+    return r;
 }
 
 void format_default_rf(buf *out, const json_t *settings)
@@ -105,8 +101,5 @@ void format_gcstats(buf *out, const json_t *info)
 int run_nothing(session *s, err_info *err)
 {
     json_t *answer;
-    int r = http_ask(&s->at, "GET", API "version", &answer, err);
-    if (r == 0)
-        json_decref(answer);
-    return r;
+    return session_get(s, API "version", &answer, err);
 }

@@ -119,12 +119,10 @@ int run_clear_snapshot(session *s, err_info *err)
     query_add(&query, "older_than", o->older_than);
     query_add(&query, "older_than_timestamp", o->older_than_timestamp);
     add_keyspaces(&query, o);
-    int r = session_ask(s, "POST", &query, &answer, err);
-    if (r < 0)
-        return r;
-    put_cleared(&s->out, o, answer);
-    json_decref(answer);
-    return 0;
+    int r = session_send(s, "POST", &query, &answer, err);
+    if (r == 0)
+        put_cleared(&s->out, o, answer);
+    return r;
 }
 
 /* ---- listsnapshots ---- */
@@ -191,7 +189,7 @@ static void put_snapshots(buf *out, const json_t *list, bool ephemeral)
 int run_list_snapshots(session *s, err_info *err)
 {
     json_t *answer;
-    int r = http_ask(&s->at, "GET", API "snapshots", &answer, err);
+    int r = session_get(s, API "snapshots", &answer, err);
     if (r < 0)
         return r;
     json_t *list = json_object_get(answer, "snapshots");
@@ -199,6 +197,5 @@ int run_list_snapshots(session *s, err_info *err)
         if (field_int(json_array_get(list, i), "expires_ms"))
             json_array_remove(list, i);
     put_snapshots(&s->out, list, s->options->ephemeral);
-    json_decref(answer);
     return 0;
 }

@@ -114,7 +114,7 @@ static void add_location_check(json_t *keyspaces)
 int run_tables(session *s, err_info *err)
 {
     json_t *answer;
-    int r = http_ask(&s->at, "GET", API "tables", &answer, err);
+    int r = session_get(s, API "tables", &answer, err);
     if (r < 0)
         return r;
     json_t *keyspaces = json_object_get(answer, "keyspaces");
@@ -123,10 +123,7 @@ int run_tables(session *s, err_info *err)
     drop_unwanted(s->options, keyspaces);
     if (s->options->location_check)
         add_location_check(keyspaces);
-    if (r == 0)
-        r = put_tables(s, answer, total, err);
-    json_decref(answer);
-    return r;
+    return r < 0 ? r : put_tables(s, answer, total, err);
 }
 
 /* ---- histograms ---- */
@@ -137,14 +134,13 @@ static int put_histograms(session *s, const char *ks, const char *table, err_inf
     buf path = query_new(API "histograms");
     query_add(&path, "keyspace", ks);
     query_add(&path, "table", table);
-    int r = session_ask(s, "GET", &path, &answer, err);
+    int r = session_send(s, "GET", &path, &answer, err);
     if (r < 0)
         return r;
     if (strcasecmp(s->options->command, "cfhistograms") != 0)
         format_tablehistograms(&s->out, answer);
     else
         (s->options->compact ? format_histograms_compact : format_histograms)(&s->out, answer);
-    json_decref(answer);
     return 0;
 }
 
@@ -152,13 +148,12 @@ static int put_all_histograms(session *s, err_info *err)
 {
     json_t *answer, *ks, *t;
     size_t i, k;
-    int r = http_ask(&s->at, "GET", API "tables", &answer, err);
+    int r = session_get(s, API "tables", &answer, err);
     if (r < 0)
         return r;
     json_array_foreach(json_object_get(answer, "keyspaces"), i, ks)
         json_array_foreach(json_object_get(ks, "tables"), k, t) if (r == 0) r =
             put_histograms(s, field_str(ks, "name"), field_str(t, "name"), err);
-    json_decref(answer);
     return r;
 }
 

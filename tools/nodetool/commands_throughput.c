@@ -31,7 +31,7 @@ int run_get_stream_limit(session *s, err_info *err)
     json_t *answer;
     if (flags > 1)
         return err_set(err, ERR_INVALID, "You cannot use more than one flag with this command");
-    int r = http_ask(&s->at, "GET", API "netstats", &answer, err);
+    int r = session_get(s, API "netstats", &answer, err);
     if (r < 0)
         return r;
     if (flags)
@@ -39,7 +39,6 @@ int run_get_stream_limit(session *s, err_info *err)
     else
         (is_inter_dc(o) ? format_inter_dc_stream_throughput : format_stream_throughput)(&s->out,
                                                                                         answer);
-    json_decref(answer);
     return 0;
 }
 
@@ -59,7 +58,7 @@ int run_get_compaction_limit(session *s, err_info *err)
 {
     json_t *answer;
     char number[40];
-    int r = http_ask(&s->at, "GET", API "compactionstats", &answer, err);
+    int r = session_get(s, API "compactionstats", &answer, err);
     if (r < 0)
         return r;
     format_double(field_real(answer, "throughput_bytes_per_s") / MIB_BYTES, number);
@@ -67,6 +66,5 @@ int run_get_compaction_limit(session *s, err_info *err)
         buf_printf(&s->out, "Current compaction throughput: %s MiB/s\n", number);
     else
         format_compaction_throughput(&s->out, answer);
-    json_decref(answer);
     return 0;
 }

@@ -41,11 +41,10 @@ int run_view_build_status(session *s, err_info *err)
     buf query = query_new(API "viewbuilds");
     query_add(&query, "keyspace", keyspace);
     query_add(&query, "view", view);
-    int r = session_ask(s, "GET", &query, &answer, err);
+    int r = session_send(s, "GET", &query, &answer, err);
     if (r < 0)
         return r;
     int unfinished = put_nodes(&s->out, json_object_get(answer, "nodes"));
-    json_decref(answer);
     if (unfinished)
         return err_set(err, ERR_INVALID, "%s.%s has not finished building: %d nodes are not done",
                        keyspace, view, unfinished);

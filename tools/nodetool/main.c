@@ -113,9 +113,11 @@ static int run(const command *c, const nodetool_options *o)
     if (c != command_find("help") && password_get(o, &password, &err) < 0)
         return complain(err.text);
     s.at.password = password;
+    s.answers = json_array();
     int r = command_run(&s, &err);
     print_output(buf_view(&s.out));
     buf_done(&s.out);
+    json_decref(s.answers);
     if (r == ERR_NOT_SUPPORTED)
         fprintf(stderr, "nodetool: %s is not supported yet\n", o->command);
     else if (r < 0)
