@@ -11,6 +11,7 @@
 
 #include "base/arena.h"
 #include "base/clock.h"
+#include "base/must.h"
 #include "base/unicode.h"
 #include "tools/nodetool/commands.h"
 #include "tools/nodetool/format.h"
@@ -164,41 +165,32 @@ static const char *time_text(long long ms, arena *a)
     return clock_utc_text(a, "%Y-%m-%dT%H:%M:%SZ", ms / 1000);
 }
 
-static const char *size_text(const json_t *backup, const char *field, arena *a)
-{
-    char text[32];
-    format_size(field_real(backup, field), text);
-    return arena_strdup(a, text);
-}
-
 void format_backups(buf *out, const json_t *answer)
 {
-    static const char *const heads[] = {"Name",     "Started", "Finished", "Nodes",
-                                        "SSTables", "Size",    "Uploaded", "Cluster"};
-    enum { COLUMNS = sizeof heads / sizeof *heads };
+    static const char *const head[] = {"Name",     "Started", "Finished", "Nodes",
+                                       "SSTables", "Size",    "Uploaded", "Cluster"};
     const json_t *all = json_object_get(answer, "backups"), *b;
-    size_t i, rows = 1;
-    arena a;
-    arena_init(&a, 4096);
-    const char **cells = arena_array(&a, const char *, (json_array_size(all) + 1) * COLUMNS);
-    memcpy(cells, heads, sizeof heads);
+    size_t i;
+    text_table t;
+    arena *a = &t.arena;
+    text_table_begin(&t, head, ARRAY_LEN(head));
     json_array_foreach(all, i, b)
     {
         long long nodes = field_int(b, "nodes");
         long long missing = (long long)json_array_size(json_object_get(b, "missing_nodes"));
-        const char *row[COLUMNS] = {field_str(b, "name"),
-                                    time_text(field_int(b, "started_ms"), &a),
-                                    time_text(field_int(b, "finished_ms"), &a),
-                                    arena_printf(&a, "%lld/%lld", nodes - missing, nodes),
-                                    arena_printf(&a, "%lld", field_int(b, "sstables")),
-                                    size_text(b, "bytes", &a),
-                                    size_text(b, "uploaded_bytes", &a),
-                                    field_str(b, "cluster")};
+        const char *row[] = {field_str(b, "name"),
+                             time_text(field_int(b, "started_ms"), a),
+                             time_text(field_int(b, "finished_ms"), a),
+                             arena_printf(a, "%lld/%lld", nodes - missing, nodes),
+                             arena_printf(a, "%lld", field_int(b, "sstables")),
+                             field_size(b, "bytes", a),
+                             field_size(b, "uploaded_bytes", a),
+                             field_str(b, "cluster")};
         if (!*field_str(b, "error"))
-            memcpy(cells + rows++ * COLUMNS, row, sizeof row);
+            text_table_add(&t, row);
     }
-    if (rows > 1)
-        format_table(out, cells, rows, COLUMNS);
+    if (t.rows > 1)
+        format_table(out, t.cells, t.rows, t.columns);
     json_array_foreach(all, i, b)
     {
         if (*field_str(b, "error"))
@@ -206,5 +198,5 @@ void format_backups(buf *out, const json_t *answer)
     }
     if (!json_array_size(all))
         buf_str(out, "There are no backups\n");
-    arena_done(&a);
+    arena_done(a);
 }

@@ -3,22 +3,9 @@
 
 #include "base/alloc.h"
 #include "base/arena.h"
+#include "base/must.h"
 #include "tools/nodetool/commands.h"
 #include "tools/nodetool/format.h"
-
-enum { COLUMNS = 11, OF_VERSION = 2 };
-
-/* The cells of a table, which owns them. */
-typedef struct cells {
-    const char **p;
-    size_t n;
-} cells;
-
-static void add(arena *a, cells *to, const char *text)
-{
-    to->p = arena_grow(a, to->p, to->n, sizeof *to->p);
-    to->p[to->n++] = arena_strdup(a, text);
-}
 
 static const char *options_text(json_t *options, arena *a)
 {
@@ -33,65 +20,62 @@ static const char *options_text(json_t *options, arena *a)
     return text;
 }
 
-static void put_connections(buf *out, const json_t *clients, bool with_options, arena *a)
+static void put_connections(buf *out, const json_t *clients, bool with_options)
 {
-    static const char *const head[COLUMNS] = {
+    static const char *const head[] = {
         "Address",  "SSL",      "Cipher",      "Protocol",       "Version",       "User",
         "Keyspace", "Requests", "Driver-Name", "Driver-Version", "Client-Options"};
-    size_t columns = with_options ? COLUMNS : COLUMNS - 1;
-    cells all = {0};
+    text_table t;
+    arena *a = &t.arena;
     size_t i;
     json_t *c;
-    for (i = 0; i < columns; i++)
-        add(a, &all, head[i]);
+    text_table_begin(&t, head, ARRAY_LEN(head) - !with_options);
     json_array_foreach(clients, i, c)
     {
-        add(a, &all, arena_printf(a, "/%s:%lld", field_str(c, "address"), field_int(c, "port")));
         const char *tls = json_string_value(json_object_get(c, "tls"));
         const char *cipher = json_string_value(json_object_get(c, "cipher"));
-        add(a, &all, tls ? "true" : "false");
-        add(a, &all, cipher ? cipher : "undefined");
-        add(a, &all, tls ? tls : "undefined");
-        add(a, &all, arena_printf(a, "%lld", field_int(c, "protocol_version")));
-        add(a, &all, field_str(c, "user"));
-        add(a, &all, field_str(c, "keyspace"));
-        add(a, &all, arena_printf(a, "%lld", field_int(c, "requests")));
-        add(a, &all, field_str(c, "driver_name"));
-        add(a, &all, field_str(c, "driver_version"));
-        if (with_options)
-            add(a, &all, options_text(json_object_get(c, "options"), a));
+        const char *row[] = {
+            arena_printf(a, "/%s:%lld", field_str(c, "address"), field_int(c, "port")),
+            tls ? "true" : "false",
+            cipher ? cipher : "undefined",
+            tls ? tls : "undefined",
+            arena_printf(a, "%lld", field_int(c, "protocol_version")),
+            field_str(c, "user"),
+            field_str(c, "keyspace"),
+            arena_printf(a, "%lld", field_int(c, "requests")),
+            field_str(c, "driver_name"),
+            field_str(c, "driver_version"),
+            options_text(json_object_get(c, "options"), a)};
+        text_table_add(&t, row);
     }
-    format_table(out, all.p, all.n / columns, columns);
+    text_table_end(&t, out);
     buf_str(out, "\n");
 }
 
-static bool is_told(const cells *all, const char *version, const char *address)
+static bool is_listed(const text_table *t, const char *version, const char *address)
 {
-    for (size_t i = 0; i < all->n; i += OF_VERSION)
-        if (!strcmp(all->p[i], version) && !strcmp(all->p[i + 1], address))
+    for (size_t i = 0; i < t->rows; i++)
+        if (!strcmp(t->cells[2 * i], version) && !strcmp(t->cells[2 * i + 1], address))
             return true;
     return false;
 }
 
 /* Those connected now: each address once for every version that it speaks. */
-static void put_versions(buf *out, const json_t *clients, arena *a)
+static void put_versions(buf *out, const json_t *clients)
 {
-    cells all = {0};
+    text_table t;
     size_t i;
     json_t *c;
-    add(a, &all, "Protocol-Version");
-    add(a, &all, "IP-Address");
+    text_table_begin(&t, (const char *[]){"Protocol-Version", "IP-Address"}, 2);
     json_array_foreach(clients, i, c)
     {
-        const char *version = arena_printf(a, "%lld/v%lld", field_int(c, "protocol_version"),
-                                           field_int(c, "protocol_version"));
-        if (is_told(&all, version, field_str(c, "address")))
-            continue;
-        add(a, &all, version);
-        add(a, &all, field_str(c, "address"));
+        long long number = field_int(c, "protocol_version");
+        const char *version = arena_printf(&t.arena, "%lld/v%lld", number, number);
+        if (!is_listed(&t, version, field_str(c, "address")))
+            text_table_add(&t, (const char *[]){version, field_str(c, "address")});
     }
     buf_str(out, "Clients by protocol version\n\n");
-    format_table(out, all.p, all.n / OF_VERSION, OF_VERSION);
+    text_table_end(&t, out);
 }
 
 static void put_users(buf *out, const json_t *clients)
@@ -112,14 +96,14 @@ static void put_users(buf *out, const json_t *clients)
     json_decref(counts);
 }
 
-static void put_clients(buf *out, const nodetool_options *o, const json_t *clients, arena *a)
+static void put_clients(buf *out, const nodetool_options *o, const json_t *clients)
 {
     if (o->by_protocol)
-        put_versions(out, clients, a);
+        put_versions(out, clients);
     if (o->all)
-        put_connections(out, clients, false, a);
+        put_connections(out, clients, false);
     if (o->client_options)
-        put_connections(out, clients, true, a);
+        put_connections(out, clients, true);
     if (!o->by_protocol)
         put_users(out, clients);
 }
@@ -127,16 +111,13 @@ static void put_clients(buf *out, const nodetool_options *o, const json_t *clien
 int run_client_stats(session *s, err_info *err)
 {
     json_t *answer;
-    arena a;
     int r = session_get(s, API "clients", &answer, err);
     if (r < 0)
         return r;
     const json_t *clients = json_object_get(answer, "clients");
-    arena_init(&a, 4096);
     if (s->options->clear_history) /* there is none: --by-protocol lists the connected clients */
         buf_str(&s->out, "Clearing connection history\n");
     else
-        put_clients(&s->out, s->options, clients, &a);
-    arena_done(&a);
+        put_clients(&s->out, s->options, clients);
     return 0;
 }

@@ -3,8 +3,8 @@
 #include <string.h>
 #include <strings.h>
 
-#include "base/alloc.h"
 #include "base/arena.h"
+#include "base/must.h"
 #include "tools/nodetool/commands.h"
 #include "tools/nodetool/format.h"
 
@@ -18,37 +18,29 @@ static buf query_of_range(const char *path, const nodetool_options *o)
 
 static int list(session *s, err_info *err)
 {
-    enum { COLUMNS = 4 };
+    static const char *const head[] = {"id", "command", "keyspace", "state"};
     json_t *answer, *one;
-    size_t i, n = COLUMNS;
+    size_t i;
+    text_table t;
     buf query = query_of_range(API "repairs", s->options);
     int r = session_send(s, "GET", &query, &answer, err);
     if (r < 0)
         return r;
-    json_t *repairs = json_object_get(answer, "repairs");
-    const char **cells = xmalloc((json_array_size(repairs) + 1) * COLUMNS * sizeof *cells);
-    cells[0] = "id";
-    cells[1] = "command";
-    cells[2] = "keyspace";
-    cells[3] = "state";
-    json_array_foreach(repairs, i, one)
+    text_table_begin(&t, head, ARRAY_LEN(head));
+    json_array_foreach(json_object_get(answer, "repairs"), i, one)
     {
         if (!s->options->all_sstables && !s->options->each &&
             strcmp(field_str(one, "state"), "running") != 0)
             continue;
-        cells[n++] = field_str(one, "id");
-        cells[n] = xprintf("#%lld", field_int(one, "number"));
-        cells[n + 1] = field_str(one, "keyspace");
-        cells[n + 2] = field_str(one, "state");
-        n += 3;
+        const char *number = arena_printf(&t.arena, "#%lld", field_int(one, "number"));
+        text_table_add(&t, (const char *[]){field_str(one, "id"), number,
+                                            field_str(one, "keyspace"), field_str(one, "state")});
     }
-    if (n == COLUMNS)
+    if (t.rows == 1)
         buf_str(&s->out, "no sessions\n");
     else
-        format_table(&s->out, cells, n / COLUMNS, COLUMNS);
-    for (i = COLUMNS; i < n; i += COLUMNS)
-        free((char *)cells[i + 1]);
-    free(cells);
+        format_table(&s->out, t.cells, t.rows, t.columns);
+    arena_done(&t.arena);
     return 0;
 }
 

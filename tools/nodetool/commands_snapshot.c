@@ -1,7 +1,5 @@
 /* commands_snapshot.c: snapshot, clearsnapshot, listsnapshots. */
-#include <stdio.h>
 #include <string.h>
-#include <time.h>
 
 #include "base/alloc.h"
 #include "base/clock.h"
@@ -127,16 +125,12 @@ int run_clear_snapshot(session *s, err_info *err)
 
 /* ---- listsnapshots ---- */
 
-enum { COLUMNS = 8, CELL = 40 };
+enum { COLUMNS = 8 };
 
-static void time_text(long long ms, char out[CELL])
+static const char *time_text(long long ms, arena *a)
 {
-    time_t s = (time_t)(ms / 1000);
-    struct tm tm;
-    size_t n = strftime(out, CELL, "%Y-%m-%dT%H:%M:%S", gmtime_r(&s, &tm));
-    snprintf(out + n, CELL - n, ".%03lldZ", ms % 1000);
-    if (ms == 0)
-        strcpy(out, "-");
+    const char *second = clock_utc_text(a, "%Y-%m-%dT%H:%M:%S", ms / 1000);
+    return ms ? arena_printf(a, "%s.%03lldZ", second, ms % 1000) : "-";
 }
 
 static bool any_expires(const json_t *snapshots)
@@ -152,38 +146,33 @@ static void put_snapshots(buf *out, const json_t *list, bool ephemeral)
     static const char *const head[COLUMNS] = {
         "Snapshot name", "Keyspace name", "Column family name", "True size",
         "Size on disk",  "Creation time", "Expiration time",    "Ephemeral"};
-    size_t n = json_array_size(list), i;
+    size_t i;
     double total = 0;
     json_t *one;
     buf_str(out, "Snapshot Details: \n");
-    if (n == 0) {
+    if (!json_array_size(list)) {
         buf_str(out, "There are no snapshots\n");
         return;
     }
-    size_t columns = ephemeral ? COLUMNS : any_expires(list) ? COLUMNS - 1 : COLUMNS - 2;
-    const char **cells = xmalloc((n + 1) * columns * sizeof *cells);
-    char(*texts)[4][CELL] = xmalloc(n * sizeof *texts);
-    memcpy(cells, head, columns * sizeof *head);
+    text_table t;
+    text_table_begin(&t, head, ephemeral ? COLUMNS : any_expires(list) ? COLUMNS - 1 : COLUMNS - 2);
     json_array_foreach(list, i, one)
     {
-        const char **row = cells + (i + 1) * columns;
+        const char *row[COLUMNS] = {field_str(one, "tag"),
+                                    field_str(one, "keyspace"),
+                                    field_str(one, "table"),
+                                    field_size(one, "true_bytes", &t.arena),
+                                    field_size(one, "bytes", &t.arena),
+                                    time_text(field_int(one, "created_ms"), &t.arena),
+                                    time_text(field_int(one, "expires_ms"), &t.arena),
+                                    "false"};
+        text_table_add(&t, row);
         total += field_real(one, "true_bytes");
-        format_size(field_real(one, "true_bytes"), texts[i][0]);
-        format_size(field_real(one, "bytes"), texts[i][1]);
-        time_text(field_int(one, "created_ms"), texts[i][2]);
-        time_text(field_int(one, "expires_ms"), texts[i][3]);
-        row[0] = field_str(one, "tag");
-        row[1] = field_str(one, "keyspace");
-        row[2] = field_str(one, "table");
-        for (size_t k = 0; k < columns - 3; k++)
-            row[3 + k] = k < 4 ? texts[i][k] : "false";
     }
-    format_table(out, cells, n + 1, columns);
+    text_table_end(&t, out);
     char sum[32];
     format_size(total, sum);
     buf_printf(out, "\nTotal TrueDiskSpaceUsed: %s\n\n", sum);
-    free(texts);
-    free(cells);
 }
 
 int run_list_snapshots(session *s, err_info *err)

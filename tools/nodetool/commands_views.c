@@ -7,22 +7,18 @@
 
 static int put_nodes(buf *out, const json_t *nodes)
 {
-    enum { COLUMNS = 2 };
-    size_t n = json_array_size(nodes), i;
-    const char **cells = xmalloc((n + 1) * COLUMNS * sizeof *cells);
+    size_t i;
     json_t *node;
     int unfinished = 0;
-    cells[0] = "Host";
-    cells[1] = "Info";
+    text_table t;
+    json_array_foreach(nodes, i, node) unfinished +=
+        strcmp(field_str(node, "status"), "SUCCESS") != 0;
+    if (!unfinished)
+        return 0;
+    text_table_begin(&t, (const char *[]){"Host", "Info"}, 2);
     json_array_foreach(nodes, i, node)
-    {
-        cells[(i + 1) * COLUMNS] = field_str(node, "address");
-        cells[(i + 1) * COLUMNS + 1] = field_str(node, "status");
-        unfinished += strcmp(field_str(node, "status"), "SUCCESS") != 0;
-    }
-    if (unfinished)
-        format_table(out, cells, n + 1, COLUMNS);
-    free(cells);
+        text_table_add(&t, (const char *[]){field_str(node, "address"), field_str(node, "status")});
+    text_table_end(&t, out);
     return unfinished;
 }
 

@@ -25,6 +25,19 @@ bool field_bool(const json_t *o, const char *name)
     return json_is_true(json_object_get(o, name));
 }
 
+const char *field_text(const json_t *o, const char *name, arena *a)
+{
+    return json_is_integer(json_object_get(o, name)) ? arena_printf(a, "%lld", field_int(o, name))
+                                                     : field_str(o, name);
+}
+
+const char *field_size(const json_t *o, const char *name, arena *a)
+{
+    char text[32];
+    format_size(field_real(o, name), text);
+    return arena_strdup(a, text);
+}
+
 /* Drops the zeros after the point, and the point. */
 static void trim_zeros(char *s)
 {
@@ -122,6 +135,26 @@ void format_table(buf *out, const char *const *cells, size_t rows, size_t column
         format_widen(width, cells + i * columns, columns);
     for (size_t i = 0; i < rows; i++)
         format_row(out, width, cells + i * columns, columns, " ");
+}
+
+void text_table_begin(text_table *t, const char *const *head, size_t columns)
+{
+    *t = (text_table){.columns = columns};
+    arena_init(&t->arena, 4096);
+    text_table_add(t, head);
+}
+
+void text_table_add(text_table *t, const char *const *cells)
+{
+    size_t size = t->columns * sizeof *cells;
+    t->cells = arena_grow(&t->arena, t->cells, (uint32_t)t->rows, size);
+    memcpy(t->cells + t->rows++ * t->columns, cells, size);
+}
+
+void text_table_end(text_table *t, buf *out)
+{
+    format_table(out, t->cells, t->rows, t->columns);
+    arena_done(&t->arena);
 }
 
 int format_object(buf *out, json_t *v, const char *format, err_info *err)

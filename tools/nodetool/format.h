@@ -9,6 +9,7 @@
 #pragma once
 #include <jansson.h>
 
+#include "base/arena.h"
 #include "base/buf.h"
 #include "base/errors.h"
 
@@ -17,6 +18,9 @@ const char *field_str(const json_t *o, const char *name);
 long long field_int(const json_t *o, const char *name);
 double field_real(const json_t *o, const char *name); /* integers too */
 bool field_bool(const json_t *o, const char *name);
+/* An integer or a string as text; a number as format_size prints it. */
+const char *field_text(const json_t *o, const char *name, arena *a);
+const char *field_size(const json_t *o, const char *name, arena *a);
 /* "91.15 KiB", "512 bytes"; 1024 to the step, at most two places. */
 void format_size(double size_bytes, char out[32]);
 /* The shortest decimal that reads back as the same number: "0.137", "5.0E-4", "NaN". */
@@ -27,6 +31,18 @@ void format_widen(int *width, const char *const *cells, size_t columns);
 void format_row(buf *out, const int *width, const char *const *cells, size_t columns,
                 const char *between);
 void format_table(buf *out, const char *const *cells, size_t rows, size_t columns);
+
+/* A table that grows by rows. Its cells are borrowed, or allocated in its arena. */
+typedef struct text_table {
+    arena arena;
+    const char **cells;
+    size_t rows, columns;
+} text_table;
+/* Both take the first `columns` cells. */
+void text_table_begin(text_table *t, const char *const *head, size_t columns);
+void text_table_add(text_table *t, const char *const *cells);
+/* Prints the table and frees it. */
+void text_table_end(text_table *t, buf *out);
 
 /* Of a leveled table, "[2, 10, 37]"; a level with too many files shows how many there may be. */
 void format_levels(buf *out, const json_t *table);

@@ -11,24 +11,20 @@
 
 enum { STATS_COLUMNS = 8, TASK_COLUMNS = 11, HISTORY_COLUMNS = 7 };
 
-static const char *amount(arena *a, double bytes, bool human)
+static const char *amount(const json_t *c, const char *field, bool human, arena *a)
 {
-    char text[32];
-    if (!human)
-        return arena_printf(a, "%.0f", bytes);
-    format_size(bytes, text);
-    return arena_strdup(a, text);
+    return human ? field_size(c, field, a) : arena_printf(a, "%.0f", field_real(c, field));
 }
 
-static void put_running(buf *out, const json_t *active, bool human, arena *a)
+static void put_running(buf *out, const json_t *active, bool human)
 {
     static const char *const head[STATS_COLUMNS] = {
         "id", "compaction type", "keyspace", "table", "completed", "total", "unit", "progress"};
-    size_t rows = json_array_size(active) + 1, i;
-    const char **cells = arena_array(a, const char *, rows *STATS_COLUMNS), **at = cells;
+    text_table t;
+    arena *a = &t.arena;
+    size_t i;
     json_t *c;
-    for (i = 0; i < STATS_COLUMNS; i++)
-        *at++ = head[i];
+    text_table_begin(&t, head, STATS_COLUMNS);
     json_array_foreach(active, i, c)
     {
         double done = field_real(c, "done_bytes"), total = field_real(c, "total_bytes");
@@ -37,27 +33,27 @@ static void put_running(buf *out, const json_t *active, bool human, arena *a)
             field_str(c, "text"),
             field_str(c, "keyspace"),
             field_str(c, "table"),
-            amount(a, done, human),
-            amount(a, total, human),
+            amount(c, "done_bytes", human, a),
+            amount(c, "total_bytes", human, a),
             "bytes",
             total > 0 ? arena_printf(a, "%.2f%%", done / total * 100) : "n/a"};
-        for (size_t k = 0; k < STATS_COLUMNS; k++)
-            *at++ = row[k];
+        text_table_add(&t, row);
     }
-    format_table(out, cells, rows, STATS_COLUMNS);
+    text_table_end(&t, out);
 }
 
 /* -V */
-static void put_tasks(buf *out, const json_t *active, bool human, arena *a)
+static void put_tasks(buf *out, const json_t *active, bool human)
 {
     static const char *const head[TASK_COLUMNS] = {
         "keyspace",        "table",    "task id", "completion ratio", "kind",
         "progress",        "sstables", "total",   "total compressed", "unit",
         "target directory"};
-    size_t rows = json_array_size(active) + 1, i;
-    const char **cells = arena_array(a, const char *, rows *TASK_COLUMNS);
+    text_table t;
+    arena *a = &t.arena;
+    size_t i;
     json_t *c;
-    memcpy(cells, head, sizeof head);
+    text_table_begin(&t, head, TASK_COLUMNS);
     json_array_foreach(active, i, c)
     {
         double done = field_real(c, "done_bytes"), total = field_real(c, "total_bytes");
@@ -68,15 +64,15 @@ static void put_tasks(buf *out, const json_t *active, bool human, arena *a)
             field_str(c, "id"),
             total > 0 ? arena_printf(a, "%.2f%%", done / total * 100) : "n/a",
             field_str(c, "text"),
-            amount(a, done, human),
+            amount(c, "done_bytes", human, a),
             arena_printf(a, "%lld", files),
-            amount(a, total, human),
-            files ? amount(a, field_real(c, "disk_bytes"), human) : "n/a",
+            amount(c, "total_bytes", human, a),
+            files ? amount(c, "disk_bytes", human, a) : "n/a",
             "bytes",
             field_str(c, "target_directory")};
-        memcpy(cells + (i + 1) * TASK_COLUMNS, row, sizeof row);
+        text_table_add(&t, row);
     }
-    format_table(out, cells, rows, TASK_COLUMNS);
+    text_table_end(&t, out);
 }
 
 static void put_remaining(buf *out, const json_t *active, double rate)
@@ -100,11 +96,8 @@ static void put_stats(buf *out, const json_t *compactionstats, bool human, bool 
     buf_printf(out, "pending tasks: %lld\n\n", field_int(compactionstats, "pending"));
     if (!json_array_size(active))
         return;
-    arena a;
-    arena_init(&a, 4096);
-    (as_tasks ? put_tasks : put_running)(out, active, human, &a);
+    (as_tasks ? put_tasks : put_running)(out, active, human);
     put_remaining(out, active, field_real(compactionstats, "throughput_bytes_per_s"));
-    arena_done(&a);
 }
 
 void format_compactionstats(buf *out, const json_t *compactionstats, bool human)
@@ -141,8 +134,7 @@ static const char *history_cell(const json_t *c, size_t column, arena *a)
     const char *field = history_columns[column].field;
     if (strcmp(field, "compacted_at_ms") == 0)
         return local_time(field_int(c, field), a);
-    return json_is_integer(json_object_get(c, field)) ? arena_printf(a, "%lld", field_int(c, field))
-                                                      : field_str(c, field);
+    return field_text(c, field, a);
 }
 
 void format_compactionhistory(buf *out, const json_t *compactionhistory)

@@ -1,11 +1,9 @@
 /* format_hints.c: hinted handoff. */
-#include <stdio.h>
-#include <time.h>
 
-#include "base/alloc.h"
+#include "base/clock.h"
 #include "tools/nodetool/format.h"
 
-enum { COLUMNS = 8, TIME = 40, FILES = 16 };
+enum { COLUMNS = 8 };
 
 void format_handoff(buf *out, const json_t *hints)
 {
@@ -22,29 +20,22 @@ void format_hint_window(buf *out, const json_t *hints)
     buf_printf(out, "Current max hint window: %lld ms\n", field_int(hints, "max_window_ms"));
 }
 
-static void hint_time_text(long long ms, char out[TIME])
+static const char *hint_time_text(long long ms, arena *a)
 {
-    time_t s = (time_t)(ms / 1000);
-    struct tm tm;
-    size_t n = strftime(out, TIME, "%Y-%m-%d %H:%M:%S", gmtime_r(&s, &tm));
-    snprintf(out + n, TIME - n, ",%03lld", ms % 1000);
+    const char *second = clock_utc_text(a, "%Y-%m-%d %H:%M:%S", ms / 1000);
+    return arena_printf(a, "%s,%03lld", second, ms % 1000);
 }
 
-typedef struct texts {
-    char files[FILES], newest[TIME], oldest[TIME];
-} texts;
-
-static void put_owed(const json_t *node, texts *t, const char **row)
+static void add_owed(text_table *t, const json_t *node)
 {
     static const char *const fields[] = {"host_id", "address", "rack", "datacenter", "status"};
+    const char *row[COLUMNS];
     for (size_t i = 0; i < sizeof fields / sizeof *fields; i++)
         row[i] = json_object_get(node, fields[i]) ? field_str(node, fields[i]) : "Unknown";
-    snprintf(t->files, sizeof t->files, "%lld", field_int(node, "files"));
-    hint_time_text(field_int(node, "newest_ms"), t->newest);
-    hint_time_text(field_int(node, "oldest_ms"), t->oldest);
-    row[5] = t->files;
-    row[6] = t->newest;
-    row[7] = t->oldest;
+    row[5] = arena_printf(&t->arena, "%lld", field_int(node, "files"));
+    row[6] = hint_time_text(field_int(node, "newest_ms"), &t->arena);
+    row[7] = hint_time_text(field_int(node, "oldest_ms"), &t->arena);
+    text_table_add(t, row);
 }
 
 void format_pending_hints(buf *out, const json_t *hints)
@@ -52,16 +43,13 @@ void format_pending_hints(buf *out, const json_t *hints)
     static const char *const head[COLUMNS] = {"Host ID", "Address",     "Rack",   "DC",
                                               "Status",  "Total files", "Newest", "Oldest"};
     const json_t *nodes = json_object_get(hints, "nodes"), *node;
-    size_t n = json_array_size(nodes), i;
-    if (n == 0) {
+    size_t i;
+    text_table t;
+    if (!json_array_size(nodes)) {
         buf_str(out, "This node does not have any pending hints\n");
         return;
     }
-    const char **cells = xmalloc((n + 1) * sizeof head);
-    texts *all = xmalloc(n * sizeof *all);
-    memcpy(cells, head, sizeof head);
-    json_array_foreach(nodes, i, node) put_owed(node, &all[i], cells + (i + 1) * COLUMNS);
-    format_table(out, cells, n + 1, COLUMNS);
-    free(all);
-    free(cells);
+    text_table_begin(&t, head, COLUMNS);
+    json_array_foreach(nodes, i, node) add_owed(&t, node);
+    text_table_end(&t, out);
 }

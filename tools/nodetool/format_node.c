@@ -112,53 +112,48 @@ static const struct {
     {"All time blocked", "TotalBlockedTasks", "all_time_blocked"},
 };
 
-static void put_pools(buf *out, const json_t *pools, arena *a)
+static void put_pools(buf *out, const json_t *pools)
 {
-    size_t rows = json_array_size(pools) + 1, i;
-    const char **cells = arena_array(a, const char *, rows *POOL_COLUMNS), **at = cells;
+    const char *row[POOL_COLUMNS] = {"Pool Name"};
+    text_table t;
+    size_t i;
     json_t *p;
-    *at++ = "Pool Name";
-    for (i = 0; i < POOL_COLUMNS - 1; i++)
-        *at++ = pool_counts[i].title;
+    for (size_t k = 1; k < POOL_COLUMNS; k++)
+        row[k] = pool_counts[k - 1].title;
+    text_table_begin(&t, row, POOL_COLUMNS);
     json_array_foreach(pools, i, p)
     {
-        *at++ = field_str(p, "name");
-        for (size_t k = 0; k < POOL_COLUMNS - 1; k++)
-            *at++ = arena_printf(a, "%lld", field_int(p, pool_counts[k].field));
+        row[0] = field_str(p, "name");
+        for (size_t k = 1; k < POOL_COLUMNS; k++)
+            row[k] = arena_printf(&t.arena, "%lld", field_int(p, pool_counts[k - 1].field));
+        text_table_add(&t, row);
     }
-    format_table(out, cells, rows, POOL_COLUMNS);
+    text_table_end(&t, out);
 }
 
 /* How long what was dropped had waited nobody measures. */
-static void put_dropped(buf *out, const json_t *dropped, arena *a)
+static void put_dropped(buf *out, const json_t *dropped)
 {
     enum { COLUMNS = 6 };
-    size_t rows = json_object_size(dropped) + 1;
-    const char **cells = arena_array(a, const char *, rows *COLUMNS), **at = cells;
     static const char *const head[COLUMNS] = {"Message type", "Dropped    ", "50%     ",
                                               "95%     ",     "99%     ",    "Max"};
     const char *type;
     json_t *count;
-    for (size_t i = 0; i < COLUMNS; i++)
-        *at++ = head[i];
+    text_table t;
+    text_table_begin(&t, head, COLUMNS);
     json_object_foreach((json_t *)dropped, type, count)
     {
-        *at++ = type;
-        *at++ = arena_printf(a, "%lld", json_integer_value(count));
-        for (size_t i = 2; i < COLUMNS; i++)
-            *at++ = "N/A";
+        const char *number = arena_printf(&t.arena, "%lld", json_integer_value(count));
+        text_table_add(&t, (const char *[]){type, number, "N/A", "N/A", "N/A", "N/A"});
     }
-    format_table(out, cells, rows, COLUMNS);
+    text_table_end(&t, out);
 }
 
 void format_tpstats(buf *out, const json_t *tpstats)
 {
-    arena a;
-    arena_init(&a, 4096);
-    put_pools(out, json_object_get(tpstats, "pools"), &a);
+    put_pools(out, json_object_get(tpstats, "pools"));
     buf_str(out, "\nLatencies waiting in queue (micros) per dropped message types\n");
-    put_dropped(out, json_object_get(tpstats, "dropped"), &a);
-    arena_done(&a);
+    put_dropped(out, json_object_get(tpstats, "dropped"));
 }
 
 json_t *tpstats_object(const json_t *tpstats)

@@ -23,13 +23,6 @@ static const struct {
      {{"Query", "value"}, {"Microseconds", "count"}}},
 };
 
-static const char *cell(arena *a, const json_t *sample, const char *field)
-{
-    return json_is_integer(json_object_get(sample, field))
-               ? arena_printf(a, "%lld", field_int(sample, field))
-               : field_str(sample, field);
-}
-
 /* The first column is empty: it indents. */
 static void put_samples(buf *out, const json_t *samples, const char *const columns[4][2])
 {
@@ -47,7 +40,7 @@ static void put_samples(buf *out, const json_t *samples, const char *const colum
     {
         *at++ = "  ";
         for (size_t k = 0; k + 1 < n; k++)
-            *at++ = cell(&a, sample, columns[k][1]);
+            *at++ = field_text(sample, columns[k][1], &a);
     }
     format_table(out, cells, rows, n);
     arena_done(&a);
