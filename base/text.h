@@ -12,3 +12,6 @@ bytes text_trim(bytes text, const char *blanks);
 const char *text_short_class(const char *name);
 /* Whether all of the text is a decimal number, as strtol reads it, from least to most. */
 bool text_to_int(const char *text, int least, int most, int *ret);
+/* As Java prints a double, or a float if `single`: the fewest digits that read back as the same
+ * number, and ".0" after a whole one. */
+void text_put_real(buf *out, double d, bool single);

@@ -1,8 +1,8 @@
 #include "tools/nodetool/format.h"
 
-#include <math.h>
 #include <stdio.h>
-#include <stdlib.h>
+
+#include "base/text.h"
 
 const char *field_str(const json_t *o, const char *name)
 {
@@ -70,38 +70,12 @@ void format_size(double size_bytes, char out[32])
     snprintf(out, 32, "%s %s", number, units[i].unit);
 }
 
-/* As few digits as tell v from its neighbours; one place at least. */
-static void shortest(double v, char out[40])
-{
-    for (int digits = 1; digits <= 17; digits++) {
-        snprintf(out, 39, "%.*g", digits, v);
-        if (strtod(out, NULL) == v)
-            break;
-    }
-    if (strchr(out, 'e')) { /* in the range of plain numbers: 1e+06 */
-        for (int places = 1; places <= 20; places++) {
-            snprintf(out, 39, "%.*f", places, v);
-            if (strtod(out, NULL) == v)
-                break;
-        }
-    }
-    if (!strchr(out, '.'))
-        strcat(out, ".0");
-}
-
 void format_double(double v, char out[40])
 {
-    double size = fabs(v);
-    if (isnan(v)) {
-        strcpy(out, "NaN");
-    } else if (v == 0 || (size >= 1e-3 && size < 1e7)) {
-        shortest(v, out);
-    } else {
-        int exponent = (int)floor(log10(size));
-        char mantissa[40];
-        shortest(v / pow(10, exponent), mantissa);
-        snprintf(out, 40, "%.30sE%d", mantissa, exponent);
-    }
+    buf text = {0};
+    text_put_real(&text, v, false);
+    snprintf(out, 40, "%.*s", (int)text.n, text.p);
+    buf_done(&text);
 }
 
 /* In characters: of UTF-8, the bytes that begin one. */
