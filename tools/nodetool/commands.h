@@ -45,19 +45,16 @@ void commands_near(nearest *n);
 void commands_missing_near(nearest *n);
 int command_run(session *s, err_info *err);
 /* commands_settings.c */
-int run_get_timeout(session *s, err_info *err);
 int run_set_logging_level(session *s, err_info *err);
 int run_set_default_rf(session *s, err_info *err);
 int run_reload_seeds(session *s, err_info *err);
 int run_disable_binary(session *s, err_info *err);
-int run_nothing(session *s, err_info *err);
 /* commands_throughput.c */
 int run_get_stream_limit(session *s, err_info *err);
 int run_set_stream_limit(session *s, err_info *err);
 int run_get_compaction_limit(session *s, err_info *err);
 /* commands_auto_repair.c */
 int run_auto_repair_status(session *s, err_info *err);
-int run_get_auto_repair_config(session *s, err_info *err);
 int run_set_auto_repair_config(session *s, err_info *err);
 /* commands_auth_caches.c */
 int run_get_auth_cache_config(session *s, err_info *err);

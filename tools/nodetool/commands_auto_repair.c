@@ -91,7 +91,7 @@ static void put_duration(buf *out, const char *name, const char *ms_text)
     buf_printf(out, "\t%s: %lld%s\n", name, ms / units[i].ms, units[i].name);
 }
 
-static void put_config(buf *out, const json_t *settings)
+void format_auto_repair_config(buf *out, const json_t *settings)
 {
     const char *enabled = field_str(settings, "auto_repair.enabled");
     if (strcmp(enabled, "true") != 0)
@@ -109,15 +109,6 @@ static void put_config(buf *out, const json_t *settings)
     buf_printf(out, "\tcore_share: %s\n", field_str(settings, "auto_repair.core_share"));
     buf_str(out, "configuration for repair_type: incremental\n\tenabled: false\n"
                  "configuration for repair_type: preview_repaired\n\tenabled: false\n");
-}
-
-int run_get_auto_repair_config(session *s, err_info *err)
-{
-    json_t *settings;
-    int r = session_get(s, API "settings", &settings, err);
-    if (r == 0)
-        put_config(&s->out, settings);
-    return r;
 }
 
 /* ---- setautorepairconfig ---- */

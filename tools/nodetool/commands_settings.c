@@ -6,16 +6,10 @@
 #include "tools/nodetool/commands.h"
 #include "tools/nodetool/format.h"
 
-int run_get_timeout(session *s, err_info *err)
+void format_timeout(buf *out, const json_t *answer)
 {
-    json_t *answer;
-    buf query = query_new(API "timeout");
-    query_add(&query, "type", s->options->args[0]);
-    int r = session_send(s, "GET", &query, &answer, err);
-    if (r == 0)
-        buf_printf(&s->out, "Current timeout for type %s: %lld ms\n", field_str(answer, "type"),
-                   field_int(answer, "ms"));
-    return r;
+    buf_printf(out, "Current timeout for type %s: %lld ms\n", field_str(answer, "type"),
+               field_int(answer, "ms"));
 }
 
 /* setlogginglevel [class] [level]: there is one logger, whatever class is named. */
@@ -95,11 +89,4 @@ void format_gcstats(buf *out, const json_t *info)
                "Direct Memory Bytes");
     buf_printf(out, "%20lld%20d%20d%20d%20d%20d%25lld\n", 1000 * field_int(info, "uptime_s"), 0, 0,
                0, 0, 0, field_int(info, "memory_bytes"));
-}
-
-/* What the command wants is so already. */
-int run_nothing(session *s, err_info *err)
-{
-    json_t *answer;
-    return session_get(s, API "version", &answer, err);
 }

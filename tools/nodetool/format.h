@@ -102,6 +102,8 @@ void format_proxyhistograms(buf *out, const json_t *latencies);
 void format_tablehistograms(buf *out, const json_t *histograms);
 void format_rangekeysample(buf *out, const json_t *sample);
 void format_audit_log(buf *out, const json_t *status);
+void format_auto_repair_config(buf *out, const json_t *settings);
+void format_timeout(buf *out, const json_t *answer);
 void format_seeds(buf *out, const json_t *settings);
 void format_default_rf(buf *out, const json_t *settings);
 void format_gcstats(buf *out, const json_t *info);
