@@ -1,6 +1,7 @@
 #include "base/unicode.h"
 
 #include "base/arena.h"
+#include "base/hex.h"
 
 void unicode_put(buf *out, uint32_t c)
 {
@@ -15,6 +16,31 @@ void unicode_put(buf *out, uint32_t c)
     buf_u8(out, (uint8_t)(first[more] | c >> (6 * more)));
     while (more-- > 0)
         buf_u8(out, (uint8_t)(0x80 | (c >> (6 * more) & 0x3f)));
+}
+
+/* The value of the \uXXXX with which s begins; -1: there is none. */
+static int32_t escaped_unit(bytes s)
+{
+    int32_t unit = 0;
+    if (s.n < 6 || s.p[0] != '\\' || s.p[1] != 'u')
+        return -1;
+    for (size_t i = 2; i < 6; i++) {
+        if (hex_digit(s.p[i]) < 0)
+            return -1;
+        unit = unit << 4 | hex_digit(s.p[i]);
+    }
+    return unit;
+}
+
+size_t unicode_unescape(bytes s, uint32_t *ret)
+{
+    int32_t high = escaped_unit(s);
+    if (high < 0)
+        return 0;
+    int32_t low = high >= 0xd800 && high < 0xdc00 ? escaped_unit(bytes_from(s, 6)) : -1;
+    bool pair = low >= 0xdc00 && low < 0xe000;
+    *ret = (uint32_t)(pair ? 0x10000 + ((high - 0xd800) << 10) + (low - 0xdc00) : high);
+    return pair ? 12 : 6;
 }
 
 size_t unicode_next(bytes s, uint32_t *ret)

@@ -34,6 +34,11 @@ void unicode_vfprintf(FILE *to, const char *fmt, va_list ap);
 /* Appends a character in UTF-8; what is none (a lone surrogate) as U+FFFD. */
 void unicode_put(buf *out, uint32_t character);
 
+/* Reads the escape \uXXXX with which s begins, or two of them that are a surrogate pair. Returns
+ * the bytes that it has read, or 0 if there is no such escape. A lone surrogate is returned as it
+ * is. */
+size_t unicode_unescape(bytes s, uint32_t *ret);
+
 /* As UTF-8, always valid, without a byte-order mark: UTF-16 where such a mark says so, UTF-8 where
  * it is, else Windows-1252, which is Latin-1 with letters where that has none: *ret_guessed, which
  * may be NULL. No-break spaces, which web pages put into text, become blanks. The same bytes when

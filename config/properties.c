@@ -2,7 +2,6 @@
 
 #include <arpa/inet.h>
 
-#include "base/hex.h"
 #include "base/unicode.h"
 #include "base/vec.h"
 
@@ -36,36 +35,15 @@ static void skip_blanks(cursor *c)
         c->p++;
 }
 
-/* The four digits after \u; false when they are not there. */
-static bool take_digits(cursor *c, uint32_t *ret)
-{
-    uint32_t v = 0;
-    if (c->end - c->p < 4)
-        return false;
-    for (int i = 0; i < 4; i++) {
-        int d = hex_digit(c->p[i]);
-        if (d < 0)
-            return false;
-        v = v * 16 + (uint32_t)d;
-    }
-    c->p += 4;
-    *ret = v;
-    return true;
-}
-
-/* \uXXXX, of which two make one character beyond the first 65536. */
+/* The cursor is behind the \u. False if no four digits follow. */
 static bool put_unicode(cursor *c, buf *out)
 {
-    uint32_t v, low;
-    if (!take_digits(c, &v))
+    const uint8_t *escape = c->p - 2;
+    uint32_t v;
+    size_t n = unicode_unescape(bytes_of(escape, (size_t)(c->end - escape)), &v);
+    if (!n)
         return false;
-    if (v >= 0xd800 && v < 0xdc00 && c->end - c->p >= 6 && c->p[0] == '\\' && c->p[1] == 'u') {
-        cursor next = {c->p + 2, c->end, c->line};
-        if (take_digits(&next, &low) && low >= 0xdc00 && low < 0xe000) {
-            v = 0x10000 + ((v - 0xd800) << 10) + (low - 0xdc00);
-            c->p = next.p;
-        }
-    }
+    c->p = escape + n;
     if (v) /* a NUL would cut the text */
         unicode_put(out, v);
     return true;

@@ -2,7 +2,6 @@
 
 #include <ctype.h>
 
-#include "base/hex.h"
 #include "base/unicode.h"
 
 static bool starts(bytes text, size_t at, const char *with)
@@ -98,40 +97,14 @@ bool word_is(word w, const char *text)
 
 /* ---- what a string means ---- */
 
-/* The four digits behind \u; -1: none. */
-static int32_t code_unit(bytes s, size_t at)
-{
-    int32_t unit = 0;
-    if (s.n < 6 || at > s.n - 6 || s.p[at] != '\\' || s.p[at + 1] != 'u')
-        return -1;
-    for (size_t i = at + 2; i < at + 6; i++) {
-        int digit = hex_digit(s.p[i]);
-        if (digit < 0)
-            return -1;
-        unit = unit << 4 | digit;
-    }
-    return unit;
-}
-
-/* \uXXXX, two of them for what is beyond the first 65536; its length, 0: there is none. */
-static size_t put_unicode(buf *out, bytes s, size_t at)
-{
-    int32_t high = code_unit(s, at), low = high >> 10 == 0x36 ? code_unit(s, at + 6) : -1;
-    if (high < 0)
-        return 0;
-    if (low >> 10 == 0x37) {
-        unicode_put(out, 0x10000 + (((uint32_t)high & 0x3ff) << 10 | ((uint32_t)low & 0x3ff)));
-        return 12;
-    }
-    unicode_put(out, (uint32_t)high);
-    return 6;
-}
-
 /* A backslash before what needs none is dropped. */
 static size_t put_escaped(buf *out, bytes s, size_t at)
 {
     static const char names[] = "btnfr", meanings[] = "\b\t\n\f\r";
-    size_t n = put_unicode(out, s, at);
+    uint32_t c;
+    size_t n = unicode_unescape(bytes_from(s, at), &c);
+    if (n)
+        unicode_put(out, c);
     if (n || at + 1 == s.n)
         return n ? n : 1;
     const char *known = s.p[at + 1] ? strchr(names, s.p[at + 1]) : NULL;
