@@ -3,9 +3,14 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/alloc.h"
 #include "base/version.h"
 #include "tools/sstable/tool.h"
+
+static void append(tool *t, tool_args *to, const char *text)
+{
+    to->p = arena_grow(&t->arena, to->p, to->n, sizeof *to->p);
+    to->p[to->n++] = text;
+}
 
 static int unusable(const tool *t, const char *what, const char *arg)
 {
@@ -35,7 +40,7 @@ int tool_options(tool *t, int argc, char **argv, const tool_option *options, siz
         if (!o)
             o = find_option(&commitlog, 1, argv[i]);
         if (plain)
-            vec_push(ret_files, argv[i]);
+            append(t, ret_files, argv[i]);
         else if (strcmp(argv[i], "--") == 0)
             ended = true;
         else if (strcmp(argv[i], "-h") == 0 || strcmp(argv[i], "--help") == 0)
@@ -47,27 +52,27 @@ int tool_options(tool *t, int argc, char **argv, const tool_option *options, siz
         else if (i + 1 == argc)
             r = unusable(t, "an argument is missing", argv[i]);
         else
-            vec_push(o->values, argv[++i]);
+            append(t, o->values, argv[++i]);
     }
     if (log.n)
         t->commitlog = log.p[log.n - 1];
-    vec_done(&log);
     return r;
 }
 
 /* ---- directories ---- */
 
 typedef struct listing {
+    tool *tool;
     const char *directory;
     bool (*wanted)(const char *name);
-    tool_paths *into;
+    tool_args *into;
 } listing;
 
 static void take_name(void *arg, const char *name)
 {
     listing *l = arg;
     if (l->wanted(name))
-        vec_push(l->into, xprintf("%s/%s", l->directory, name));
+        append(l->tool, l->into, arena_printf(&l->tool->arena, "%s/%s", l->directory, name));
 }
 
 /* They differ in a number alone. */
@@ -78,19 +83,12 @@ static int by_number(const void *p, const void *q)
     return x != y ? (x < y ? -1 : 1) : strcmp(a, b);
 }
 
-void tool_expand(tool *t, const char *path, bool (*wanted)(const char *name), tool_paths *ret)
+void tool_expand(tool *t, const char *path, bool (*wanted)(const char *name), tool_args *ret)
 {
-    listing l = {path, wanted, ret};
+    listing l = {t, path, wanted, ret};
     size_t before = ret->n;
     if (env_list(t->env, path, take_name, &l, NULL) < 0)
-        vec_push(ret, xstrdup(path));
+        append(t, ret, path);
     else if (ret->n > before)
         qsort(ret->p + before, ret->n - before, sizeof *ret->p, by_number);
-}
-
-void tool_paths_done(tool_paths *paths)
-{
-    for (size_t i = 0; i < paths->n; i++)
-        free(paths->p[i]);
-    vec_done(paths);
 }

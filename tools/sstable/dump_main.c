@@ -47,11 +47,8 @@ int main(int argc, char **argv)
     tool t;
     tool_init(&t, "sstabledump");
     int r = tool_options(&t, argc, argv, options, sizeof options / sizeof *options, &files);
-    o.only = only.p, o.n_only = (unsigned)only.n;
-    o.without = without.p, o.n_without = (unsigned)without.n;
+    o.only = only.p, o.n_only = only.n;
+    o.without = without.p, o.n_without = without.n;
     int status = r != 0 || files.n != 1 ? usage(r != 1) : dump(&t, files.p[0], &o);
-    vec_done(&only);
-    vec_done(&without);
-    vec_done(&files);
     return tool_done(&t, status);
 }

@@ -42,7 +42,7 @@ static void find_schema(tool *t, const char *data_dir, const char *segment)
         tool_read_schema(t, data_dir);
 }
 
-static int dump(tool *t, const tool_paths *files, const dump_options *o)
+static int dump(tool *t, const tool_args *files, const dump_options *o)
 {
     int status = 0;
     for (size_t i = 0; i < files->n; i++) {
@@ -59,7 +59,7 @@ static int dump(tool *t, const tool_paths *files, const dump_options *o)
 int main(int argc, char **argv)
 {
     tool_args only = {0}, without = {0}, data = {0}, args = {0};
-    tool_paths files = {0};
+    tool_args files = {0};
     dump_options o = {.lines = true};
     const tool_option options[] = {{"-t", NULL, &o.raw_times, NULL},
                                    {"-k", NULL, NULL, &only},
@@ -68,17 +68,12 @@ int main(int argc, char **argv)
     tool t;
     tool_init(&t, "commitlogdump");
     int r = tool_options(&t, argc, argv, options, sizeof options / sizeof *options, &args);
-    o.only = only.p, o.n_only = (unsigned)only.n;
-    o.without = without.p, o.n_without = (unsigned)without.n;
+    o.only = only.p, o.n_only = only.n;
+    o.without = without.p, o.n_without = without.n;
     for (size_t i = 0; i < args.n && r == 0; i++)
         tool_expand(&t, args.p[i], is_segment, &files);
     if (files.n)
         find_schema(&t, data.n ? data.p[data.n - 1] : NULL, files.p[0]);
     int status = r != 0 || args.n == 0 ? usage(r != 1) : dump(&t, &files, &o);
-    tool_paths_done(&files);
-    vec_done(&only);
-    vec_done(&without);
-    vec_done(&data);
-    vec_done(&args);
     return tool_done(&t, status);
 }

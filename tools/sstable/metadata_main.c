@@ -223,8 +223,5 @@ int main(int argc, char **argv)
         status = usage(r != 1);
     for (size_t i = 0; i < files.n && r == 0 && o.timestamps_per_s; i++)
         status |= show(&t, files.p[i], &o);
-    vec_done(&grace);
-    vec_done(&unit);
-    vec_done(&files);
     return tool_done(&t, status);
 }

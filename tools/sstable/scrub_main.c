@@ -116,11 +116,8 @@ int main(int argc, char **argv)
     tool t;
     tool_init(&t, "sstablescrub");
     int r = tool_options(&t, argc, argv, options, 1, &args);
-    if (r == 0 && tool_name_table(&t, &args) < 0) {
-        vec_done(&args);
+    if (r == 0 && tool_name_table(&t, &args) < 0)
         return tool_done(&t, 1);
-    }
     int status = r != 0 || args.n != 1 ? usage(r != 1) : scrub_table(&t, args.p[0], strict);
-    vec_done(&args);
     return tool_done(&t, status);
 }

@@ -43,7 +43,11 @@ typedef struct target {
     int level;          /* -1: not known */
 } target;
 
-typedef vec(const char *) tool_args;
+/* Arguments or paths. The list is in the tool's arena. */
+typedef struct tool_args {
+    const char **p;
+    unsigned n;
+} tool_args;
 /* flag or values: what giving it sets, or where its value is added to. */
 typedef struct tool_option {
     const char *brief, *full; /* "-e", "--extended"; full may be NULL */
@@ -59,10 +63,8 @@ int tool_options(tool *t, int argc, char **argv, const tool_option *options, siz
 /* Two arguments that are no files are KEYSPACE TABLE: puts the table's directory in their place. An
  * error was told. */
 int tool_name_table(tool *t, tool_args *args);
-typedef vec(char *) tool_paths;
 /* Adds a file or, of a directory, those of its files that are wanted, by their numbers. */
-void tool_expand(tool *t, const char *path, bool (*wanted)(const char *name), tool_paths *ret);
-void tool_paths_done(tool_paths *paths);
+void tool_expand(tool *t, const char *path, bool (*wanted)(const char *name), tool_args *ret);
 int tool_done(tool *t, int status); /* the exit status, 1 when stdout failed */
 /* "name: sentence" on stderr. */
 void tool_complain(const tool *t, const err_info *e);

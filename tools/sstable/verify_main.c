@@ -68,7 +68,7 @@ static int usage(int status)
     return status;
 }
 
-static int verify_all(tool *t, const tool_paths *files, const verify_options *o)
+static int verify_all(tool *t, const tool_args *files, const verify_options *o)
 {
     int status = 0;
     for (size_t i = 0; i < files->n; i++) {
@@ -89,19 +89,14 @@ int main(int argc, char **argv)
     const tool_option options[] = {{"-e", "--extended", &o.extended, NULL},
                                    {"-l", "--leveldb", &o.leveldb, NULL},
                                    {"-v", "--verbose", &o.verbose, NULL}};
-    tool_args args = {0};
-    tool_paths files = {0};
+    tool_args args = {0}, files = {0};
     tool t;
     tool_init(&t, "sstableverify");
     int r = tool_options(&t, argc, argv, options, sizeof options / sizeof *options, &args);
-    if (r == 0 && tool_name_table(&t, &args) < 0) {
-        vec_done(&args);
+    if (r == 0 && tool_name_table(&t, &args) < 0)
         return tool_done(&t, 1);
-    }
     for (size_t i = 0; i < args.n && r == 0; i++)
         tool_expand(&t, args.p[i], is_sstable, &files);
     int status = r != 0 || args.n == 0 ? usage(r != 1) : verify_all(&t, &files, &o);
-    tool_paths_done(&files);
-    vec_done(&args);
     return tool_done(&t, status);
 }
