@@ -44,14 +44,24 @@ int client_query(client *c, bytes text, const client_params *params, client_resu
     return r;
 }
 
+int client_find_column(const native_rows *rows, const char *name)
+{
+    for (unsigned i = 0; i < rows->n_columns; i++)
+        if (!strcmp(rows->columns[i].name, name))
+            return (int)i;
+    return -1;
+}
+
+bytes client_value(const native_rows *rows, size_t row, const char *column)
+{
+    int i = row < rows->n_rows ? client_find_column(rows, column) : -1;
+    return i < 0 ? BYTES_NULL : rows->values[row * rows->n_columns + (size_t)i];
+}
+
 static void copy_column(char *to, size_t size, const client_result *a, const char *column)
 {
-    snprintf(to, size, "?");
-    for (unsigned i = 0; a->rows.n_rows && i < a->rows.n_columns; i++) {
-        bytes v = a->rows.values[i];
-        if (!strcmp(a->rows.columns[i].name, column) && v.p)
-            snprintf(to, size, "%.*s", (int)v.n, (const char *)v.p);
-    }
+    bytes v = client_value(&a->rows, 0, column);
+    snprintf(to, size, "%.*s", v.p ? (int)v.n : 1, v.p ? (const char *)v.p : "?");
 }
 
 /* An error response is ignored: the information is optional. */

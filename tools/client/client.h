@@ -65,6 +65,11 @@ int client_query(client *c, bytes text, const client_params *params, client_resu
 int client_prepare(client *c, bytes text, unsigned n_markers, arena *a, native_prepared *ret,
                    err_info *e);
 
+/* The position of the column that has this name; -1: there is none. */
+int client_find_column(const native_rows *rows, const char *name);
+/* Null if there is no such row or column. */
+bytes client_value(const native_rows *rows, size_t row, const char *column);
+
 /* ---- Thrift calls other than CQL ---- */
 /* Connects without a handshake or a login. The client must be closed. */
 int client_open(client *c, err_info *e);

@@ -11,11 +11,8 @@ enum { SCREEN_WIDTH = 80 };
 
 static bytes value(const client_result *a, size_t row, const char *column)
 {
-    for (unsigned i = 0; i < a->rows.n_columns; i++)
-        if (!strcmp(a->rows.columns[i].name, column) &&
-            a->rows.values[row * a->rows.n_columns + i].p)
-            return a->rows.values[row * a->rows.n_columns + i];
-    return BYTES_EMPTY;
+    bytes v = client_value(&a->rows, row, column);
+    return v.p ? v : BYTES_EMPTY;
 }
 
 static void put_line(buf *out, const char *before, bytes text, const char *after)
@@ -98,11 +95,9 @@ static void show_cluster(shell *s, const client_result *a)
         put_line(&s->out, "\nCluster: ", value(a, row, "cluster"), "\n");
         put_line(&s->out, "Partitioner: ", value(a, row, "partitioner"), "\n");
         put_line(&s->out, "Snitch: ", value(a, row, "snitch"), "\n\n");
-        for (unsigned i = 0; i < a->rows.n_columns; i++)
-            if (!strcmp(a->rows.columns[i].name, "range_ownership") &&
-                a->rows.columns[i].type->kind == TYPE_MAP)
-                put_ranges(&s->out, a->rows.columns[i].type,
-                           a->rows.values[row * a->rows.n_columns + i]);
+        int i = client_find_column(&a->rows, "range_ownership");
+        if (i >= 0 && a->rows.columns[i].type->kind == TYPE_MAP)
+            put_ranges(&s->out, a->rows.columns[i].type, value(a, row, "range_ownership"));
     }
 }
 
@@ -211,10 +206,8 @@ void shell_show_replicas(shell *s, const char *token, const char *keyspace)
         shell_fail(s, "%s", e.text);
     else if (ask_cluster(s, &a)) {
         const native_rows *r = &a.rows;
-        unsigned i = 0;
-        while (i < r->n_columns && strcmp(r->columns[i].name, "range_ownership"))
-            i++;
-        if (r->n_rows && i < r->n_columns && r->columns[i].type->kind == TYPE_MAP)
+        int i = client_find_column(r, "range_ownership");
+        if (r->n_rows && i >= 0 && r->columns[i].type->kind == TYPE_MAP)
             put_replicas(&s->out, r->columns[i].type, r->values[i], value);
         else
             buf_str(&s->out, "[]\n");

@@ -8,14 +8,6 @@
 enum { TRIES_PER_S = 10, COLUMNS = 5 };
 #define PAUSE_NS (1000000000L / TRIES_PER_S)
 
-static bytes column_of(const client_result *a, size_t row, const char *column)
-{
-    for (unsigned i = 0; row < a->rows.n_rows && i < a->rows.n_columns; i++)
-        if (!strcmp(a->rows.columns[i].name, column))
-            return a->rows.values[row * a->rows.n_columns + i];
-    return BYTES_NULL;
-}
-
 static int ask_traces(shell *s, const char *what, const char *table, const uuid *id,
                       client_result *ret)
 {
@@ -51,15 +43,16 @@ static void listing_add(listing *l, bytes activity, int64_t at_us, bytes source,
 
 static void listing_add_event(listing *l, const client_result *events, size_t i)
 {
-    bytes activity = column_of(events, i, "activity"), thread = column_of(events, i, "thread");
-    bytes id = column_of(events, i, "event_id");
+    bytes activity = client_value(&events->rows, i, "activity"),
+          thread = client_value(&events->rows, i, "thread");
+    bytes id = client_value(&events->rows, i, "event_id");
     uuid at = {{0}};
     if (id.n == sizeof at.b)
         memcpy(at.b, id.p, sizeof at.b);
     char *text = arena_printf(l->arena, "%.*s [%.*s]", (int)activity.n, (const char *)activity.p,
                               (int)thread.n, (const char *)thread.p);
-    listing_add(l, bytes_str(text), uuid_unix_us(at), column_of(events, i, "source"),
-                column_of(events, i, "source_elapsed"));
+    listing_add(l, bytes_str(text), uuid_unix_us(at), client_value(&events->rows, i, "source"),
+                client_value(&events->rows, i, "source_elapsed"));
 }
 
 static void show_listing(shell *s, const uuid *id, const listing *l)
@@ -96,11 +89,6 @@ static int find_session(shell *s, const uuid *id, int tries, client_result *ret)
     }
 }
 
-static int64_t number_of(bytes v)
-{
-    return v.n == 8 ? (int64_t)get_be64(v.p) : v.n == 4 ? (int32_t)get_be32(v.p) : 0;
-}
-
 static void show_session(shell *s, const uuid *id, int tries)
 {
     char text[UUID_TEXT];
@@ -113,11 +101,11 @@ static void show_session(shell *s, const uuid *id, int tries)
     }
     static const uint8_t zero[4];
     listing l = {.arena = &s->arena,
-                 .client = arena_copy(&s->arena, column_of(&session, 0, "client"))};
-    bytes request = arena_copy(l.arena, column_of(&session, 0, "request")),
-          source = arena_copy(l.arena, column_of(&session, 0, "coordinator")),
-          duration = arena_copy(l.arena, column_of(&session, 0, "duration"));
-    int64_t began_us = number_of(column_of(&session, 0, "started_at")) * 1000;
+                 .client = arena_copy(&s->arena, client_value(&session.rows, 0, "client"))};
+    bytes request = arena_copy(l.arena, client_value(&session.rows, 0, "request")),
+          source = arena_copy(l.arena, client_value(&session.rows, 0, "coordinator")),
+          duration = arena_copy(l.arena, client_value(&session.rows, 0, "duration"));
+    int64_t began_us = get_signed(client_value(&session.rows, 0, "started_at")) * 1000;
     if (ask_traces(s, "event_id, activity, source, source_elapsed, thread", "events", id, &events) <
         0)
         return;
@@ -125,7 +113,7 @@ static void show_session(shell *s, const uuid *id, int tries)
     listing_add(&l, request, began_us, source, bytes_of(zero, sizeof zero));
     for (size_t i = 0; i < events.rows.n_rows; i++)
         listing_add_event(&l, &events, i);
-    listing_add(&l, BYTES_LIT("Request complete"), began_us + number_of(duration), source,
+    listing_add(&l, BYTES_LIT("Request complete"), began_us + get_signed(duration), source,
                 duration);
     show_listing(s, id, &l);
 }

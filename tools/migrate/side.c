@@ -185,13 +185,10 @@ int cursor_close(cursor *c, err_info *e)
 
 bytes cursor_value(const cursor *c, const char *name, const type **ret_type)
 {
-    for (unsigned i = 0; i < c->rows.n_columns; i++)
-        if (!strcmp(c->rows.columns[i].name, name)) {
-            if (ret_type)
-                *ret_type = c->rows.columns[i].type;
-            return c->row[i];
-        }
-    return BYTES_NULL;
+    int i = client_find_column(&c->rows, name);
+    if (i >= 0 && ret_type)
+        *ret_type = c->rows.columns[i].type;
+    return i < 0 ? BYTES_NULL : c->row[i];
 }
 
 const char *cursor_text(const cursor *c, const char *name, arena *a)
