@@ -169,21 +169,13 @@ int keyspace_settle(const ddl_step *s, keyspace_draft *k, options old)
     return replication_parse(&k->replication, &(replication){0}, s->rq->err);
 }
 
-static bool is_data_centre(const ring *r, const char *name)
-{
-    for (unsigned i = 0; i < r->n_endpoints; i++)
-        if (strcmp(r->endpoints[i].dc, name) == 0)
-            return true;
-    return false;
-}
-
 /* Thrift's clients may name data centres that are yet to come. */
 static int settle_known(const ddl_step *s, keyspace_draft *k, options old)
 {
     int r = keyspace_settle(s, k, old);
     bool simple = options_get(k->replication, FACTOR);
     for (unsigned i = 1; r == 0 && !simple && i < k->replication.n; i++)
-        if (!is_data_centre(s->d->ring, k->replication.p[i].name))
+        if (!ring_has_dc(s->d->ring, k->replication.p[i].name))
             r = err_set(s->rq->err, ERR_CONFIG,
                         "Unrecognized strategy option {%s} passed to NetworkTopologyStrategy "
                         "for keyspace %s",

@@ -103,15 +103,6 @@ static bool wanted_key(const read_command *cmd, const found_row *f)
            (!cmd->to.p || bytes_cmp(f->storage_key, cmd->to) < 0);
 }
 
-static bool wanted_clustering(const read_command *cmd, bytes clustering)
-{
-    for (uint32_t i = 0; i < cmd->n_slices; i++)
-        if (bytes_cmp(clustering, cmd->slices[i].start) >= 0 &&
-            bytes_cmp(clustering, cmd->slices[i].end) < 0)
-            return true;
-    return cmd->n_slices == 0;
-}
-
 /* Not yet returned by an earlier page. */
 static bool after_resume(const read_command *cmd, const found_row *f, bytes resume)
 {
@@ -134,7 +125,7 @@ static unsigned pick_rows(virtual_rows *v, const read_command *cmd, found_row **
     unsigned n = 0;
     for (unsigned i = 0; i < v->ms.n; i++) {
         found_row f = {key_partition_prefix(cmd->partitioner, v->ms.p[i].key, v->a), &v->ms.p[i]};
-        if (wanted_key(cmd, &f) && wanted_clustering(cmd, f.m->rows[0].clustering) &&
+        if (wanted_key(cmd, &f) && read_command_selects(cmd, f.m->rows[0].clustering) &&
             after_resume(cmd, &f, resume))
             all[n++] = f;
     }
