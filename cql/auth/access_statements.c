@@ -352,12 +352,8 @@ static int declare_drop_index(declaration *d)
 {
     const ast_name *name = &d->ast->drop_index->name;
     const keyspace *ks = find_keyspace(d, name);
-    table_list all = ks ? keyspace_tables(d->schema, ks) : (table_list){0};
-    for (unsigned i = 0; i < all.n; i++)
-        for (unsigned k = 0; k < all.p[i]->n_indexes; k++)
-            if (strcmp(text_of(d, name->name), all.p[i]->indexes[k].name) == 0)
-                return need_on_data(d, MAY_ALTER, all.p[i]);
-    return need_login(d);
+    const table *t = keyspace_table_of_index(d->schema, ks, text_of(d, name->name));
+    return t ? need_on_data(d, MAY_ALTER, t) : need_login(d);
 }
 
 /* The base table is in the view's keyspace, whichever keyspace the connection uses. */

@@ -149,13 +149,7 @@ static int read_target(ddl_step *s, const ast_create_index *ast, wanted_index *w
 
 static const table *table_of_index(const ddl_step *s, const char *ks, const char *name)
 {
-    const keyspace *in = schema_keyspace(s->now->schema, ks);
-    table_list all = in ? keyspace_tables(s->now->schema, in) : (table_list){0};
-    for (unsigned i = 0; i < all.n; i++)
-        for (unsigned k = 0; k < all.p[i]->n_indexes; k++)
-            if (!strcmp(all.p[i]->indexes[k].name, name))
-                return all.p[i];
-    return NULL;
+    return keyspace_table_of_index(s->now->schema, schema_keyspace(s->now->schema, ks), name);
 }
 
 /* With a number when the default name is taken. */

@@ -181,14 +181,11 @@ static int describe_view(description *d)
 /* ERR_NOT_FOUND: without a sentence. */
 static int describe_index_of(description *d, const keyspace *ks, const char *name)
 {
-    table_list all = keyspace_tables(d->x->s->schema, ks);
-    for (unsigned i = 0; i < all.n; i++)
-        for (unsigned k = 0; k < all.p[i]->n_indexes; k++)
-            if (!strcmp(all.p[i]->indexes[k].name, name)) {
-                describe_add_index(d, all.p[i], &all.p[i]->indexes[k]);
-                return 0;
-            }
-    return ERR_NOT_FOUND;
+    const table *t = keyspace_table_of_index(d->x->s->schema, ks, name);
+    if (!t)
+        return ERR_NOT_FOUND;
+    describe_add_index(d, t, table_index(t, name));
+    return 0;
 }
 
 static int describe_index(description *d)

@@ -480,16 +480,6 @@ static int guard_altered_table(exec *x, const statement *s, const ast_alter *a)
                                       : guard_use(x, GUARD_ALTER_TABLE);
 }
 
-static bool keyspace_has_index(const schema *s, const keyspace *ks, const char *name)
-{
-    table_list all = keyspace_tables(s, ks);
-    for (unsigned i = 0; i < all.n; i++)
-        for (unsigned k = 0; k < all.p[i]->n_indexes; k++)
-            if (!strcmp(all.p[i]->indexes[k].name, name))
-                return true;
-    return false;
-}
-
 /* "name on table t" */
 static const char *on_table(exec *x, bytes name, const table *t)
 {
@@ -503,7 +493,7 @@ static int guard_new_index(exec *x, const statement *s, const ast_create_index *
     bytes name = i->name.name;
     int r = guard_use(x, GUARD_CREATE_INDEX);
     if (r < 0 || !t ||
-        (name.p && keyspace_has_index(s->schema, t->in, arena_str(x->rq.arena, name))))
+        (name.p && keyspace_table_of_index(s->schema, t->in, arena_str(x->rq.arena, name))))
         return r;
     return guard_amount(x, GUARD_INDEXES, on_table(x, name, t), t->n_indexes + 1);
 }

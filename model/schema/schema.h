@@ -297,6 +297,9 @@ static inline bool column_is_hidden(const table *t, const column *c)
         return c->kind == COLUMN_CLUSTERING || c->kind == COLUMN_REGULAR;
     return table_is_compact(t) && c->kind == COLUMN_REGULAR && c->type->kind == TYPE_EMPTY;
 }
+/* NULL: none, or t is NULL. */
+const index_def *table_index(const table *t, const char *name);
+
 const column *table_column(const table *t, bytes name);          /* by name or name_bytes */
 const column *table_column_of_bytes(const table *t, bytes name); /* by name_bytes alone */
 const column *table_column_by_id(const table *t, column_id id);  /* NULL: unknown or dropped */
@@ -387,6 +390,8 @@ typedef struct table_list {
 table_list keyspace_tables(const schema *s, const keyspace *ks); /* by name */
 /* The same without virtual tables, which system_distributed has beside stored ones. */
 table_list keyspace_stored_tables(const schema *s, const keyspace *ks, arena *a);
+/* The table that has an index of this name. NULL: none, or ks is NULL. */
+const table *keyspace_table_of_index(const schema *s, const keyspace *ks, const char *name);
 /* The materialized views of a table. */
 table_list schema_views(const schema *s, const uuid *table);
 /* NULL: the table has no CDC. */

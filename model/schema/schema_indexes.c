@@ -118,3 +118,20 @@ void resolve_indexes(arena *a, table *t)
     }
     t->indexes = all;
 }
+
+const index_def *table_index(const table *t, const char *name)
+{
+    for (unsigned i = 0; t && i < t->n_indexes; i++)
+        if (strcmp(t->indexes[i].name, name) == 0)
+            return &t->indexes[i];
+    return NULL;
+}
+
+const table *keyspace_table_of_index(const schema *s, const keyspace *ks, const char *name)
+{
+    table_list all = ks ? keyspace_tables(s, ks) : (table_list){0};
+    for (unsigned i = 0; i < all.n; i++)
+        if (table_index(all.p[i], name))
+            return all.p[i];
+    return NULL;
+}

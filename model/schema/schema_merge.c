@@ -324,7 +324,7 @@ static void correct_table(merging *m, merged_table *t, unsigned written)
         delete_name(m, d->keyspace, d->name);
     }
     for (index_def *ix = d->indexes; ix < d->indexes + d->n_indexes; ix++) {
-        const index_def *kept = merge_find_index(old, ix->name);
+        const index_def *kept = table_index(old, ix->name);
         if (!kept || kept->created_us != ix->created_us)
             ix->created_us = 0; /* its former row may be deleted */
     }

@@ -28,7 +28,6 @@ const char *merge_conflict_name(arena *a, const char *name, uint32_t number);
 /* Of two names of one thing: a rename after a conflict stands. */
 bool merge_is_conflict_name(bytes name);
 
-const index_def *merge_find_index(const table *t, const char *name); /* t may be NULL */
 /* Fills in t->draft. */
 void merge_definitions(merging *m, merged_table *t);
 /* A type under which values of both read right: blob where they differ. */

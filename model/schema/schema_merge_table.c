@@ -161,14 +161,6 @@ static void merge_dropped(merging *m, merged_table *t)
 
 /* ---- indexes ---- */
 
-const index_def *merge_find_index(const table *t, const char *name)
-{
-    for (unsigned i = 0; t && i < t->n_indexes; i++)
-        if (strcmp(t->indexes[i].name, name) == 0)
-            return &t->indexes[i];
-    return NULL;
-}
-
 static bool has_its_column(const map *columns, const index_def *ix)
 {
     const column_draft *c = ix->column ? map_get(columns, ix->column->name_bytes) : NULL;
@@ -179,7 +171,7 @@ static bool has_its_column(const map *columns, const index_def *ix)
  * time of creation is a part. */
 static void add_index(merged_table *t, const map *columns, const index_def *a, const index_def *b)
 {
-    const index_def *by_rows = merge_find_index(t->by_rows, a->name);
+    const index_def *by_rows = table_index(t->by_rows, a->name);
     bool a_fits = has_its_column(columns, a), b_fits = b && has_its_column(columns, b);
     if ((!b && !by_rows) || (!a_fits && !b_fits))
         return;
@@ -197,9 +189,9 @@ static void merge_indexes(merging *m, merged_table *t)
     t->draft.indexes = arena_array(m->arena, index_def, newer->n_indexes + older->n_indexes);
     t->draft.n_indexes = 0;
     for (unsigned i = 0; i < newer->n_indexes; i++)
-        add_index(t, &columns, &newer->indexes[i], merge_find_index(older, newer->indexes[i].name));
+        add_index(t, &columns, &newer->indexes[i], table_index(older, newer->indexes[i].name));
     for (unsigned i = 0; i < older->n_indexes; i++)
-        if (!merge_find_index(newer, older->indexes[i].name))
+        if (!table_index(newer, older->indexes[i].name))
             add_index(t, &columns, &older->indexes[i], NULL);
 }
 

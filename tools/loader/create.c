@@ -15,11 +15,7 @@ static bool exists(const schema *s, const cassandra_definition *d)
         return keyspace_type(ks, d->name);
     if (d->object != CASSANDRA_INDEX)
         return d->object != CASSANDRA_OTHER && schema_table(s, d->keyspace, d->name);
-    const table *t = schema_table(s, d->keyspace, d->table);
-    for (unsigned i = 0; t && i < t->n_indexes; i++)
-        if (!strcmp(t->indexes[i].name, d->name))
-            return true;
-    return false;
+    return table_index(schema_table(s, d->keyspace, d->table), d->name);
 }
 
 static int run(cluster *c, const char *statement, client_result *ret, err_info *err)
