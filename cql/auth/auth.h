@@ -73,7 +73,7 @@ typedef struct auth_values {
 #define VALUES(array) ((auth_values){ARRAY_LEN(array), (array)})
 #define VALUE(one) ((auth_values){1, &(one)})
 #define NO_VALUES ((auth_values){0, NULL})
-/* One of the node's own statements about system_auth. */
+/* One of the node's own statements about system_auth. ret may be NULL. */
 int co_fn auth_query(cql *q, const request *rq, const char *text, auth_values values,
                      cql_result *ret);
 /* The elements of a set<text>, which may be null; and that set of string literals. */

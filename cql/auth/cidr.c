@@ -179,15 +179,14 @@ static bytes networks_value(const cidr_group *g, arena *a)
 int co_fn cidr_group_write(cql *q, request *rq, const cidr_group *g)
 {
     const bytes values[] = {networks_value(g, rq->arena), bytes_str(g->name)};
-    cql_result done;
     int r = coordinator_require_0_3(q->c, rq, "CIDR groups");
     if (r < 0)
         return r;
     r = g->n
             ? auth_query(q, rq, "UPDATE system_auth.cidr_groups SET cidrs = ? WHERE cidr_group = ?",
-                         VALUES(values), &done)
+                         VALUES(values), NULL)
             : auth_query(q, rq, "DELETE FROM system_auth.cidr_groups WHERE cidr_group = ?",
-                         VALUE(values[1]), &done);
+                         VALUE(values[1]), NULL);
     q->auth->changes++;
     return r;
 }

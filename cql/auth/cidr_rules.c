@@ -179,16 +179,14 @@ int co_fn cidr_check_options(exec *x, const ast_role *ast)
 int co_fn cidr_write_rule(exec *x, const ast_role *ast)
 {
     const bytes values[] = {auth_set_of(&ast->cidrs, x->rq.arena), ast->name};
-    cql_result done;
     return auth_query(x->q, &x->rq,
                       "UPDATE system_auth.cidr_permissions SET cidr_groups = ? WHERE role = ?",
-                      VALUES(values), &done);
+                      VALUES(values), NULL);
 }
 
 int co_fn cidr_drop_rule(exec *x, const char *role)
 {
     const bytes key = bytes_str(role);
-    cql_result done;
     return auth_query(x->q, &x->rq, "DELETE FROM system_auth.cidr_permissions WHERE role = ?",
-                      VALUE(key), &done);
+                      VALUE(key), NULL);
 }

@@ -56,18 +56,17 @@ int co_fn grant_add(cql *q, const request *rq, const grant *g, unsigned *ret_had
 {
     const bytes values[] = {set_of(g->mask, rq->arena), bytes_str(g->role), bytes_str(g->resource)};
     const bytes index[] = {values[2], values[1]};
-    cql_result done;
     int r = mask_before(q, rq, g, ret_had);
     if (r == 0)
         r = auth_query(q, rq,
                        "INSERT INTO system_auth.resource_role_permissons_index (resource, role) "
                        "VALUES (?, ?)",
-                       VALUES(index), &done);
+                       VALUES(index), NULL);
     if (r == 0)
         r = auth_query(q, rq,
                        "UPDATE system_auth.role_permissions SET permissions = permissions + ? "
                        "WHERE role = ? AND resource = ?",
-                       VALUES(values), &done);
+                       VALUES(values), NULL);
     *ret_had &= g->mask;
     q->auth->changes++;
     return r;
@@ -78,15 +77,14 @@ static int co_fn drop_grant(cql *q, const request *rq, const grant *g)
 {
     const bytes values[] = {bytes_str(g->role), bytes_str(g->resource)};
     const bytes index[] = {values[1], values[0]};
-    cql_result done;
     int r = auth_query(q, rq,
                        "DELETE FROM system_auth.role_permissions WHERE role = ? AND resource = ?",
-                       VALUES(values), &done);
+                       VALUES(values), NULL);
     if (r == 0)
         r = auth_query(q, rq,
                        "DELETE FROM system_auth.resource_role_permissons_index WHERE resource = ? "
                        "AND role = ?",
-                       VALUES(index), &done);
+                       VALUES(index), NULL);
     q->auth->changes++;
     return r;
 }
@@ -94,7 +92,6 @@ static int co_fn drop_grant(cql *q, const request *rq, const grant *g)
 int co_fn grant_take(cql *q, const request *rq, const grant *g, unsigned *ret_had)
 {
     const bytes values[] = {set_of(g->mask, rq->arena), bytes_str(g->role), bytes_str(g->resource)};
-    cql_result done;
     int r = mask_before(q, rq, g, ret_had);
     if (r == 0 && !(*ret_had & ~g->mask))
         r = drop_grant(q, rq, g);
@@ -102,7 +99,7 @@ int co_fn grant_take(cql *q, const request *rq, const grant *g, unsigned *ret_ha
         r = auth_query(q, rq,
                        "UPDATE system_auth.role_permissions SET permissions = permissions - ? "
                        "WHERE role = ? AND resource = ?",
-                       VALUES(values), &done);
+                       VALUES(values), NULL);
     *ret_had &= g->mask;
     q->auth->changes++;
     return r;

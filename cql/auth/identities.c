@@ -20,9 +20,8 @@ int co_fn identity_read_role(cql *q, const request *rq, bytes identity, const ch
 
 static int co_fn delete_identity(exec *x, bytes identity)
 {
-    cql_result done;
     return auth_query(x->q, &x->rq, "DELETE FROM system_auth.identity_to_role WHERE identity = ?",
-                      VALUE(identity), &done);
+                      VALUE(identity), NULL);
 }
 
 int co_fn identities_drop_role(exec *x, const char *name)
@@ -54,10 +53,9 @@ static int co_fn add_identity(exec *x, const ast_identity *ast, const char *boun
                                   : err_set(x->rq.err, ERR_INVALID, "%.*s already exists",
                                             (int)ast->identity.n, ast->identity.p);
     const bytes values[] = {ast->identity, ast->role};
-    cql_result done;
     return auth_query(x->q, &x->rq,
                       "INSERT INTO system_auth.identity_to_role (identity, role) VALUES (?, ?)",
-                      VALUES(values), &done);
+                      VALUES(values), NULL);
 }
 
 /* The resource is known only after the read, so the permission is checked here. */

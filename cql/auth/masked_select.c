@@ -27,13 +27,12 @@ enum {
 static int co_fn create_key(exec *x, paging_key *ret)
 {
     const bytes values[] = {bytes_of(ret->id, ID_BYTES), bytes_of(ret->secret, sizeof ret->secret)};
-    cql_result done;
     env_secret(x->rq.env, ret->id, ID_BYTES);
     env_secret(x->rq.env, ret->secret, sizeof ret->secret);
     ret->exists = true;
     return auth_query(x->q, &x->rq,
                       "INSERT INTO system_auth.ilion_paging_keys (id, secret) VALUES (?, ?)",
-                      VALUES(values), &done);
+                      VALUES(values), NULL);
 }
 
 #define KEYS "SELECT id, secret FROM system_auth.ilion_paging_keys "

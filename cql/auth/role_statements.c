@@ -107,10 +107,9 @@ static int co_fn write_datacenters(exec *x, const ast_role *ast, const char *nam
 {
     const bytes values[] = {auth_set_of(&ast->access, x->rq.arena),
                             role_network_key(name, x->rq.arena)};
-    cql_result done;
     return auth_query(x->q, &x->rq,
                       "UPDATE system_auth.network_permissions SET dcs = ? WHERE role = ?",
-                      VALUES(values), &done);
+                      VALUES(values), NULL);
 }
 
 /* The role's row is written last, so that it cannot log in without its limits. It has to be an
@@ -119,7 +118,6 @@ static int co_fn insert_role(exec *x, const ast_role *ast, const char *name, byt
 {
     const bytes values[] = {ast->name, boolean(ast->superuser), boolean(ast->login || ast->user),
                             hash};
-    cql_result done;
     int r = names_datacenters(ast) || x->q->auth->params.datacenters
                 ? write_datacenters(x, ast, name)
                 : 0;
@@ -129,7 +127,7 @@ static int co_fn insert_role(exec *x, const ast_role *ast, const char *name, byt
         r = auth_query(x->q, &x->rq,
                        "INSERT INTO system_auth.roles (role, is_superuser, can_login, salted_hash) "
                        "VALUES (?, ?, ?, ?)",
-                       VALUES(values), &done);
+                       VALUES(values), NULL);
     if (r < 0)
         return r;
     default_role_follow(x->q, &x->rq, name);
@@ -192,7 +190,6 @@ static int co_fn update_role(exec *x, const ast_role *ast, const char *name, byt
 {
     const bytes values[] = {ast->has_superuser ? boolean(ast->superuser) : BYTES_UNSET,
                             ast->has_login ? boolean(ast->login) : BYTES_UNSET, hash, ast->name};
-    cql_result done;
     int r = names_datacenters(ast) ? write_datacenters(x, ast, name) : 0;
     if (r == 0 && names_cidrs(ast))
         r = cidr_write_rule(x, ast);
@@ -200,7 +197,7 @@ static int co_fn update_role(exec *x, const ast_role *ast, const char *name, byt
         r = auth_query(x->q, &x->rq,
                        "UPDATE system_auth.roles SET is_superuser = ?, can_login = ?, "
                        "salted_hash = ? WHERE role = ?",
-                       VALUES(values), &done);
+                       VALUES(values), NULL);
     x->q->auth->changes++;
     if (r < 0)
         return r;
@@ -239,17 +236,16 @@ static int co_fn link_roles(exec *x, const char *role_name, const char *member, 
 {
     const bytes pair[] = {bytes_str(role_name), bytes_str(member)};
     const bytes set[] = {set_of(x, pair, 1), pair[1]};
-    cql_result done;
     int r =
         auth_query(x->q, &x->rq,
                    holds ? "UPDATE system_auth.roles SET member_of = member_of + ? WHERE role = ?"
                          : "UPDATE system_auth.roles SET member_of = member_of - ? WHERE role = ?",
-                   VALUES(set), &done);
+                   VALUES(set), NULL);
     if (r == 0)
         r = auth_query(x->q, &x->rq,
                        holds ? "INSERT INTO system_auth.role_members (role, member) VALUES (?, ?)"
                              : "DELETE FROM system_auth.role_members WHERE role = ? AND member = ?",
-                       VALUES(pair), &done);
+                       VALUES(pair), NULL);
     x->q->auth->changes++;
     if (r == 0)
         default_role_follow(x->q, &x->rq, member);
@@ -288,7 +284,7 @@ static int co_fn change_membership(exec *x, const ast_grant_role *ast, bool gran
 static int co_fn remove_role(exec *x, const role *old)
 {
     const bytes key = bytes_str(old->name);
-    cql_result members, done;
+    cql_result members;
     int r = grants_drop_role(x->q, &x->rq, old->name);
     if (r == 0)
         r = grants_drop_resource(x->q, &x->rq, &(resource){.root = ON_ROLES, .name = old->name});
@@ -301,7 +297,7 @@ static int co_fn remove_role(exec *x, const role *old)
         r = link_roles(x, old->of[i], old->name, false);
     if (r == 0)
         r = auth_query(x->q, &x->rq, "DELETE FROM system_auth.roles WHERE role = ?", VALUE(key),
-                       &done);
+                       NULL);
     x->q->auth->changes++;
     if (r < 0)
         return r;
@@ -315,12 +311,11 @@ static int co_fn remove_datacenters(exec *x, const char *name)
 {
     const bytes key = role_network_key(name, x->rq.arena);
     datacenters stored;
-    cql_result done;
     int r = role_read_datacenters(x->q, &x->rq, name, &stored);
     if (r < 0 || !stored.at)
         return r;
     return auth_query(x->q, &x->rq, "DELETE FROM system_auth.network_permissions WHERE role = ?",
-                      VALUE(key), &done);
+                      VALUE(key), NULL);
 }
 
 static int co_fn drop_role(exec *x, const ast_drop *ast)

@@ -28,6 +28,7 @@ int co_fn auth_query(cql *q, const request *rq, const char *text, auth_values va
     own.user = NULL;
     own.work = NULL;
     cql_client nobody = {0};
+    cql_result unused;
     const auth_params *p = &q->auth->params;
     const query o = {.text = bytes_str(text),
                      .cl = usable_level(q, rq->env, *text == 'S' ? p->read : p->write),
@@ -35,7 +36,7 @@ int co_fn auth_query(cql *q, const request *rq, const char *text, auth_values va
                      .n_values = values.n,
                      .values = values.at,
                      .timestamp_us = NO_TIMESTAMP};
-    return cql_query(q, &own, &nobody, &o, ret);
+    return cql_query(q, &own, &nobody, &o, ret ? ret : &unused);
 }
 
 /* ---- roles ---- */
