@@ -33,6 +33,14 @@ bytes text_trim(bytes text, const char *blanks)
     return text;
 }
 
+bool text_is_among(const char *text, const char *const *list, size_t n)
+{
+    for (size_t i = 0; i < n; i++)
+        if (strcmp(text, list[i]) == 0)
+            return true;
+    return false;
+}
+
 const char *text_short_class(const char *name)
 {
     const char *dot = strrchr(name, '.');

@@ -8,6 +8,8 @@ void text_put_quoted(buf *out, bytes text, char quote);
 char *text_quote(arena *a, const char *text, char quote);
 /* Without any of the characters `blanks` at either end. */
 bytes text_trim(bytes text, const char *blanks);
+/* Whether the text equals one of n others. */
+bool text_is_among(const char *text, const char *const *list, size_t n);
 /* A Java class name without its package. */
 const char *text_short_class(const char *name);
 /* Whether all of the text is a decimal number, as strtol reads it, from least to most. */

@@ -1,6 +1,7 @@
 /* changes.c: the guardrails and the seeds, which can change while the node runs. */
 #include "base/alloc.h"
 #include "base/must.h"
+#include "base/text.h"
 #include "config/internal.h"
 
 /* ---- guardrails ---- */
@@ -16,10 +17,8 @@ static const char *const guardrail_names[] = {
 
 static const config_key *find_guardrail(const char *name)
 {
-    for (size_t i = 0; i < ARRAY_LEN(guardrail_names); i++)
-        if (strcmp(guardrail_names[i], name) == 0)
-            return config_key_find(name);
-    return NULL;
+    bool known = text_is_among(name, guardrail_names, ARRAY_LEN(guardrail_names));
+    return known ? config_key_find(name) : NULL;
 }
 
 static void *field_of(config *c, const config_key *k)

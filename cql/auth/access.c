@@ -1,6 +1,7 @@
 #include "cql/auth/access.h"
 
 #include "base/hash.h"
+#include "base/text.h"
 #include "cql/auth/auth.h"
 #include "cql/auth/login.h"
 #include "cql/terms/column_masks.h"
@@ -63,9 +64,8 @@ static bool is_readable_by_all(const auth_params *params, const resource *on)
     };
     if (!on->name)
         return false;
-    for (unsigned i = 0; i < ARRAY_LEN(tables) && strcmp(on->keyspace, "system") == 0; i++)
-        if (strcmp(on->name, tables[i]) == 0)
-            return true;
+    if (strcmp(on->keyspace, "system") == 0 && text_is_among(on->name, tables, ARRAY_LEN(tables)))
+        return true;
     if (strcmp(on->keyspace, "system_distributed") ==
         0) /* constants, for the readers of CDC logs */
         return strncmp(on->name, "cdc_", 4) == 0;

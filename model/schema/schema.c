@@ -6,6 +6,7 @@
 #include "base/alloc.h"
 #include "base/hash.h"
 #include "base/must.h"
+#include "base/text.h"
 #include "model/schema/schema_internal.h"
 
 static const option default_caching[] = {{"keys", "ALL"}, {"rows_per_partition", "NONE"}};
@@ -278,10 +279,7 @@ bool keyspace_is_system(const char *name)
     for (unsigned i = 0; i < STATIC_KEYSPACES; i++)
         if (!strcmp(static_keyspaces[i].name, name))
             return true;
-    for (unsigned i = 0; i < ARRAY_LEN(others); i++)
-        if (!strcmp(others[i], name))
-            return true;
-    return false;
+    return text_is_among(name, others, ARRAY_LEN(others));
 }
 
 const column *table_column(const table *t, bytes name)

@@ -3,6 +3,7 @@
 
 #include "base/buf.h"
 #include "base/hex.h"
+#include "base/text.h"
 #include "model/type/foreign.h"
 #include "model/type/type.h"
 #include "model/type/type_internal.h"
@@ -91,10 +92,7 @@ static bool is_foreign(const char *name)
     static const char *const known[] = {"DynamicCompositeType", "LexicalUUIDType",
                                         "ColumnToCollectionType", "PartitionerDefinedOrder",
                                         "LegacyTimeUUIDType"};
-    for (size_t i = 0; i < sizeof known / sizeof *known; i++)
-        if (strcmp(known[i], name) == 0)
-            return true;
-    return false;
+    return text_is_among(name, known, sizeof known / sizeof *known);
 }
 
 static bool takes_types(const char *foreign)

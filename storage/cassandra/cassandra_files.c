@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "base/map.h"
+#include "base/text.h"
 
 enum { DEPTH_MAX = 8, WORDS_MAX = 6, TABLE_ID_DIGITS = 32, LOG_BYTES_MAX = 16 << 20 };
 static const char data_suffix[] = "-Data.db";
@@ -55,10 +56,7 @@ bool cassandra_is_system(const char *keyspace)
         "system_backups", "dse_system",    "dse_system_local",      "dse_security",
         "dse_leases",     "dse_perf",      "dse_insights",          "dse_insights_local",
         "dse_analytics",  "solr_admin"};
-    for (size_t i = 0; keyspace && i < sizeof names / sizeof *names; i++)
-        if (!strcmp(keyspace, names[i]))
-            return true;
-    return false;
+    return keyspace && text_is_among(keyspace, names, sizeof names / sizeof *names);
 }
 
 typedef struct names {

@@ -1,4 +1,5 @@
 /* compact.c: compactions that a person asks for: of a table, of a part of the ring, of files. */
+#include "base/text.h"
 #include "storage/compaction/compaction.h"
 #include "storage/compaction/overlap.h"
 #include "storage/flush/flush.h"
@@ -158,10 +159,7 @@ static bool is_among_paths(const storage *s, sstable *x, const void *arg)
 {
     const path_list *l = arg;
     (void)s;
-    for (unsigned i = 0; i < l->n; i++)
-        if (strcmp(l->paths[i], sstable_path(x)) == 0)
-            return true;
-    return false;
+    return text_is_among(sstable_path(x), l->paths, l->n);
 }
 
 static bool has_any(const storage *s, storage_table *t, const path_list *l)

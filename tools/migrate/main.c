@@ -73,10 +73,8 @@ static bool is_selected(const migration *m, const char *keyspace, const char *na
 {
     static const char *const own[] = {"system", "system_auth", "system_distributed",
                                       "system_schema", "system_traces"};
-    for (size_t i = 0; i < sizeof own / sizeof *own; i++)
-        if (!strcmp(keyspace, own[i]))
-            return false;
-    return options_select(&m->options, keyspace, name);
+    return !text_is_among(keyspace, own, sizeof own / sizeof *own) &&
+           options_select(&m->options, keyspace, name);
 }
 
 static int list_keyspaces(migration *m, bool v2, err_info *e)

@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "base/hex.h"
+#include "base/text.h"
 #include "storage/format/entry.h"
 #include "tools/sstable/dump_internal.h"
 
@@ -25,20 +26,12 @@ static void put_key(dump *d, bytes key)
     json_end(&d->j, ']');
 }
 
-static bool is_among(const char *const *keys, unsigned n, const char *key)
-{
-    for (unsigned i = 0; i < n; i++)
-        if (strcmp(keys[i], key) == 0)
-            return true;
-    return false;
-}
-
 static bool is_wanted(dump *d, bytes key)
 {
     const dump_options *o = d->options;
     const char *text = key_text(d->target, key, &d->partition_room);
-    return (o->n_only == 0 || is_among(o->only, o->n_only, text)) &&
-           !is_among(o->without, o->n_without, text);
+    return (o->n_only == 0 || text_is_among(text, o->only, o->n_only)) &&
+           !text_is_among(text, o->without, o->n_without);
 }
 
 /* ---- range tombstones, between the rows ---- */

@@ -5,6 +5,7 @@
 #include <strings.h>
 
 #include "base/must.h"
+#include "base/text.h"
 #include "model/schema/options/option_values.h"
 #include "model/schema/schema_internal.h"
 
@@ -108,10 +109,7 @@ static bool is_compression_option(const char *name)
         "class",           "sstable_compression", "enabled",
         "chunk_length_kb", "chunk_length_in_kb",  "min_compress_ratio",
         "crc_check_chance"};
-    for (unsigned i = 0; i < ARRAY_LEN(known); i++)
-        if (strcmp(name, known[i]) == 0)
-            return true;
-    return false;
+    return text_is_among(name, known, ARRAY_LEN(known));
 }
 
 static int read_compressor_options(options map, const char *name, compression_params *p,
