@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <strings.h>
 
+#include "base/text.h"
 #include "model/schema/options/option_values.h"
 
 #define MIB 1048576.0
@@ -32,13 +33,10 @@ static int read_last_scaling(const char *list, int64_t *ret, err_info *err)
 {
     int r;
     do {
-        size_t n = strcspn(list, ","), end = n, start = 0;
-        while (end && isspace((unsigned char)list[end - 1]))
-            end--;
-        while (start < end && isspace((unsigned char)list[start]))
-            start++;
+        size_t n = strcspn(list, ",");
+        bytes item = text_trim(bytes_of(list, n), " \t\n\v\f\r");
         char one[64];
-        snprintf(one, sizeof one, "%.*s", (int)(end - start), list + start);
+        snprintf(one, sizeof one, "%.*s", (int)item.n, item.p);
         r = read_scaling(one, ret, err);
         list += n + (list[n] == ',');
     } while (r == 0 && *list);
