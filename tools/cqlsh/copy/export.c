@@ -1,7 +1,7 @@
 /* export.c: COPY TO: the table page by page; while one is written, the next is under way. */
 #include <strings.h>
-#include <time.h>
 
+#include "base/clock.h"
 #include "base/unicode.h"
 #include "base/vec.h"
 #include "tools/client/report.h"
@@ -87,7 +87,7 @@ static int try_again(export *x, const err_info *why, bool lost, err_info *e)
         return err_set(e, why->code, "%s", why->text);
     shell_fail(x->shell, "%s (will try again, attempt %lld of %lld)", why->text,
                (long long)x->attempts + 1, (long long)x->options->attempts_max);
-    nanosleep(&(struct timespec){.tv_nsec = x->attempts * PAUSE_MS * 1000000L}, NULL);
+    clock_sleep_s((double)(x->attempts * PAUSE_MS) / 1e3);
     int r = lost ? copy_reconnect(x->shell, x->options, e) : 0;
     return r < 0 ? r : ask(x, e);
 }
