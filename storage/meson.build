@@ -2,7 +2,7 @@ threads = dependency('threads')
 
 # From bottom to top: scripts/check-includes holds the order.
 storage_lib = static_library('storage',
-  'core/background.c', 'core/directory.c', 'core/failure.c',
+  'core/directory.c', 'core/failure.c',
   'format/entry.c', 'format/hint_segment.c', 'format/manifest_edit.c', 'format/segment.c',
   'sstable/bloom.c', 'sstable/chunk_file.c', 'sstable/number_index.c', 'sstable/sstable.c',
   'sstable/block_run.c', 'sstable/sstable_columns.c', 'sstable/sstable_stats_codec.c',

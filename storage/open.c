@@ -71,7 +71,7 @@ storage *open_new(env *e, const storage_options *o)
     s->o.data_dir = xstrdup(o->data_dir);
     s->o.commitlog_dir = xstrdup(o->commitlog_dir);
     fill_in_defaults(&s->o);
-    background_init(&s->tasks);
+    background_init(&s->tasks, e);
     s->archive = archive_new();
     s->flushing = flushing_new(e, &s->o, &flushes);
     s->tables = tables_new(&tables, pressure_budget(s->flushing));
@@ -99,7 +99,7 @@ storage *open_at_rest(env *e, const char *data_dir, manifest *m)
 void open_free(storage *s)
 {
     must_be(s, STORAGE_MAGIC);
-    must(!s->log && s->tasks.running == 0);
+    must(!s->log && !background_is_running(&s->tasks));
     s->writers = writers_free(s->writers);
     import_forget_strays(s);
     s->restore = restore_free(s->restore);
@@ -282,17 +282,31 @@ static int open_parts(storage *s, err_info *err)
     return r;
 }
 
+static void do_nothing(void *arg)
+{
+    (void)arg;
+}
+
+/* Waits for the background work, including what other workers have already posted. */
+static void co_fn join_tasks(storage *s)
+{
+    for (unsigned i = 0; i < s->env->workers; i++) /* posts arrive in order */
+        env_call(s->env, s->env->peers[i], do_nothing, NULL);
+    env_yield(s->env);
+    background_join(&s->tasks);
+}
+
 /* Ends what runs in the background. */
 static void co_fn end_tasks(storage *s)
 {
-    background_close(s);
+    background_cancel(&s->tasks);
     compactor_pause(s, NULL);
     flusher_wake(s);
     graphs_update(s); /* wakes its task */
     archive_stop(s);
-    background_wait(s);
+    join_tasks(s);
     s->log = commitlog_close(s->log, s->env);
-    background_wait(s); /* what the log's streams asked for */
+    join_tasks(s); /* what the log's streams asked for */
 }
 
 int storage_open(env *e, const storage_options *o, storage **ret_storage, err_info *err)

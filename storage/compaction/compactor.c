@@ -231,8 +231,8 @@ static chosen *choose_of_table(storage *s, storage_table *t)
 bool compactor_allows(storage *s, const storage_table *t)
 {
     const struct table_compaction *c = t->compaction;
-    return !background_is_closing(s) && !s->compactor->off && c->configured && !c->paused &&
-           !t->dropped && compactor_is_enabled(t);
+    return !background_is_stopping(&s->tasks) && !s->compactor->off && c->configured &&
+           !c->paused && !t->dropped && compactor_is_enabled(t);
 }
 
 static void start_some(void *arg);
@@ -286,10 +286,10 @@ static void start_some(void *arg)
     chosen *c;
     all->choosing = false;
     backlog_weigh(s);
-    while (!background_is_closing(s) && !all->off && all->running < all->slots &&
+    while (!background_is_stopping(&s->tasks) && !all->off && all->running < all->slots &&
            (c = choose_of_any(s))) {
         all->running++;
-        background_spawn(s, run_chosen, c);
+        background_spawn(&s->tasks, run_chosen, c);
     }
     all->hooks.changed(s);
 }
@@ -308,18 +308,13 @@ void compactor_kick(storage *s, storage_table *t)
 static void look_around(void *arg)
 {
     storage *s = arg;
-    for (;;) {
-        background_sleep(s, env_mono_us(s->env) + LOOK_AROUND_US);
-        if (background_is_closing(s))
-            return;
-        spare_keep(s);
-        compactor_kick(s, NULL);
-    }
+    spare_keep(s);
+    compactor_kick(s, NULL);
 }
 
 void compactor_start(storage *s)
 {
-    background_spawn(s, look_around, s);
+    background_every(&s->tasks, LOOK_AROUND_US, look_around, s);
 }
 
 /* ---- stopping ---- */

@@ -12,7 +12,7 @@
 #pragma once
 #include "base/alloc.h"
 #include "base/must.h"
-#include "storage/core/background.h"
+#include "runtime/background.h"
 #include "storage/core/options.h"
 
 enum { STORAGE_MAGIC = 0x53544f52 };

@@ -161,7 +161,7 @@ static void co_fn rest(storage *s)
 static void co_fn run_flusher(void *arg)
 {
     storage *s = arg;
-    while (!background_is_closing(s)) {
+    while (!background_is_stopping(&s->tasks)) {
         bool for_memory;
         pressure_measure_stuck(s);
         storage_table *t = next_to_flush(s, &for_memory);
@@ -176,7 +176,7 @@ void flusher_start(storage *s)
 {
     must(s->o.flush_writers > 0);
     for (unsigned i = 0; i < s->o.flush_writers; i++)
-        background_spawn(s, run_flusher, s);
+        background_spawn(&s->tasks, run_flusher, s);
 }
 
 static void wake_flushers(void *arg)

@@ -157,12 +157,12 @@ static void run_archiver(void *arg)
     storage *s = arg;
     struct archive *a = s->archive;
     int64_t pause_s = 0;
-    while (!background_is_closing(s)) {
+    while (!background_is_stopping(&s->tasks)) {
         uint64_t segment = commitlog_unarchived(s->log);
         err_info err = {0};
         if (!segment) {
             co_signal(s->env, &a->idle);
-            co_wait(s->env, &a->wanted, NO_DEADLINE);
+            background_wait_for(&s->tasks, &a->wanted, NO_DEADLINE);
             continue;
         }
         a->failed = archive_one(s, segment, &err) < 0;
@@ -177,7 +177,7 @@ static void run_archiver(void *arg)
                   ".log failed; the segment is kept and will be retried in %" PRId64 " s: %s",
                   segment, pause_s, err.text);
         co_signal(s->env, &a->idle);
-        background_sleep(s, env_mono_us(s->env) + pause_s * 1000000);
+        background_sleep(&s->tasks, env_mono_us(s->env) + pause_s * 1000000);
     }
 }
 
@@ -186,7 +186,7 @@ void archive_start(storage *s, archive_hook *archived)
     must(s->log);
     s->archive->archived = archived;
     if (archiving_is_on(&s->o.archiving))
-        background_spawn(s, run_archiver, s);
+        background_spawn(&s->tasks, run_archiver, s);
 }
 
 static void wake_archiver(void *arg)
@@ -197,9 +197,8 @@ static void wake_archiver(void *arg)
 
 void archive_stop(storage *s)
 {
-    must(background_is_closing(s));
+    must(background_is_stopping(&s->tasks));
     atomic_store(&s->archive->stop, true);
-    wake_archiver(s);
 }
 
 uint64_t archive_count(const storage *s)

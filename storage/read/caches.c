@@ -185,7 +185,7 @@ static unsigned co_fn warm_all(const loading *l)
 {
     storage *s = l->storage;
     unsigned warmed = 0;
-    for (size_t i = l->keys.n; i-- > 0 && !background_is_closing(s);) {
+    for (size_t i = l->keys.n; i-- > 0 && !background_is_stopping(&s->tasks);) {
         warmed += warm(s, l->kind, l->keys.p[i]);
         if (i % KEYS_PER_TURN == 0)
             env_yield(s->env);
@@ -222,11 +222,9 @@ static void co_fn keep_cache(void *arg)
     uint32_t period_s = s->o.caches[k->kind].save_period_s;
     if (lru_cache_is_on(s->caches[k->kind]))
         caches_load(s, k->kind);
-    while (period_s && !background_is_closing(s)) {
-        background_sleep(s, env_mono_us(s->env) + period_s * INT64_C(1000000));
-        if (!background_is_closing(s))
-            save(s, k->kind);
-    }
+    while (period_s &&
+           background_sleep(&s->tasks, env_mono_us(s->env) + period_s * INT64_C(1000000)))
+        save(s, k->kind);
     free(k);
 }
 
@@ -239,7 +237,7 @@ void storage_start_caches(storage *s)
     for (cache_kind kind = 0; kind < CACHES_N; kind++) {
         keeper *k = xmalloc(sizeof *k);
         *k = (keeper){s, kind};
-        background_spawn(s, keep_cache, k);
+        background_spawn(&s->tasks, keep_cache, k);
     }
 }
 
@@ -295,5 +293,5 @@ static void co_fn forget_table(void *arg)
 
 void caches_forget(storage *s, const uuid *table)
 {
-    background_spawn(s, forget_table, &(forgetting){s, *table});
+    background_spawn(&s->tasks, forget_table, &(forgetting){s, *table});
 }

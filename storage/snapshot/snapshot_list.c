@@ -397,10 +397,10 @@ static void co_fn expire(void *arg)
 {
     storage *s = arg;
     struct snapshots *x = s->snapshots;
-    while (x->next_expiry_ms && !background_is_closing(s)) {
+    while (x->next_expiry_ms && !background_is_stopping(&s->tasks)) {
         clear_job j = {.storage = s, .expired_by_ms = env_now_us(s->env) / 1000};
         if (j.expired_by_ms < x->next_expiry_ms) {
-            background_sleep(s, env_mono_us(s->env) + EXPIRY_POLL_US);
+            background_sleep(&s->tasks, env_mono_us(s->env) + EXPIRY_POLL_US);
             continue;
         }
         x->next_expiry_ms = 0;
@@ -419,5 +419,5 @@ void snapshot_start_expiry(storage *s)
     if (s->snapshots->expiring || !s->snapshots->next_expiry_ms)
         return;
     s->snapshots->expiring = true;
-    background_spawn(s, expire, s);
+    background_spawn(&s->tasks, expire, s);
 }

@@ -85,7 +85,7 @@ static void release_last_version(void *arg)
 {
     last_version l = *(last_version *)arg;
     free(arg);
-    background_run(l.storage, release_version, &l);
+    background_run(&l.storage->tasks, release_version, &l);
 }
 
 void table_version_leave(storage *s, table_version *v)

@@ -158,7 +158,7 @@ static void set_file(storage *s, struct table_graphs *g, slot *x, graph_file *f)
     x->file = f;
     pthread_mutex_unlock(&g->lock);
     if (old)
-        background_spawn(s, close_file, &(closing){s, old});
+        background_spawn(&s->tasks, close_file, &(closing){s, old});
 }
 
 static int co_fn run_job(job *j, file_work *work, err_info *err)
@@ -260,7 +260,7 @@ static choice choose(storage *s)
 static void co_fn build_missing(void *arg)
 {
     storage *s = arg;
-    while (!background_is_closing(s)) {
+    while (!background_is_stopping(&s->tasks)) {
         choice c = choose(s);
         if (c.table)
             fill_slot(s, c.table, c.sstable, c.index, &(err_info){0});
@@ -338,7 +338,7 @@ void graphs_update(storage *s)
     co_signal(s->env, &s->graphs->changed);
     if (any && !s->graphs->building) {
         s->graphs->building = true;
-        background_spawn(s, build_missing, s);
+        background_spawn(&s->tasks, build_missing, s);
     }
 }
 

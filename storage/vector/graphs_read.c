@@ -35,14 +35,14 @@ typedef struct flush_request {
 static void co_fn flush_searched(void *arg)
 {
     const flush_request *f = arg;
-    if (!background_is_closing(f->storage))
+    if (!background_is_stopping(&f->storage->tasks))
         flush_table(f->storage, f->table, NULL); /* the flusher retries and reports a failure */
 }
 
 static void co_fn run_flush(void *arg)
 {
     autofree flush_request *f = arg;
-    background_run(f->storage, flush_searched, f);
+    background_run(&f->storage->tasks, flush_searched, f);
 }
 
 static bool is_worth_flushing(storage_table *t, uint64_t scanned)

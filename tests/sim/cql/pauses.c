@@ -7,16 +7,16 @@ enum { NODES = 3, REST_US = 50000, DELAY_US = 20000 };
 static const char *const statements[] = {"TRUNCATE ks.t", "DROP TABLE ks.t", "DROP KEYSPACE ks",
                                          "ALTER TABLE ks.t WITH transactional_mode = 'off'"};
 
-typedef struct background {
+typedef struct long_client {
     story x;
     const char *text;
     const bool *goes_on; /* the statement is repeated while this holds */
     bool running;
-} background;
+} long_client;
 
 static void co_fn run_statement(void *arg)
 {
-    background *b = arg;
+    long_client *b = arg;
     story x = b->x;
     env_sleep_us(sim_env(x.s), (int64_t)sim_choose(x.s, REST_US));
     story_say(&x, 0, CL_ONE, b->text);
@@ -27,7 +27,7 @@ static void co_fn run_statement(void *arg)
 /* These wait for the pause, and must not hold the other table's partition meanwhile. */
 static void co_fn use_both(void *arg)
 {
-    background *b = arg;
+    long_client *b = arg;
     story x = b->x;
     while (*b->goes_on) {
         story_say(&x, 1, CL_QUORUM, b->text);
@@ -49,11 +49,12 @@ static void co_fn run(sim *s, uint64_t seed, sim_report *report)
     sim_cluster_options o = {
         .n = NODES, .memtable_mib = 1, .num_tokens = 4, .ring = true, .sync_ms = 1000};
     story x = {.s = s, .c = sim_cluster_new(s, &o), .report = report};
-    background b[2] = {{x, statements[seed % (sizeof statements / sizeof *statements)], NULL, true},
-                       {x,
-                        "BEGIN TRANSACTION UPDATE other.t SET v = 2 WHERE k = 1; "
-                        "UPDATE ks.t SET v = 2 WHERE k = 1; COMMIT TRANSACTION",
-                        &b[0].running, true}};
+    long_client b[2] = {
+        {x, statements[seed % (sizeof statements / sizeof *statements)], NULL, true},
+        {x,
+         "BEGIN TRANSACTION UPDATE other.t SET v = 2 WHERE k = 1; "
+         "UPDATE ks.t SET v = 2 WHERE k = 1; COMMIT TRANSACTION",
+         &b[0].running, true}};
     story_begin(&x,
                 "CREATE TABLE ks.t (k int PRIMARY KEY, v int) WITH transactional_mode = 'full'");
     story_must(&x, "CREATE KEYSPACE other WITH replication = "

@@ -11,3 +11,5 @@ test('runtime_pool', executable('test_runtime_pool', 'test_pool.c',
   include_directories: inc, dependencies: [runtime_uv, cmocka]), suite: ['unit', 'threads'])
 test('runtime_surprises', executable('test_runtime_surprises', 'test_surprises.c',
   include_directories: inc, dependencies: [runtime_sim, cmocka]), suite: 'unit')
+test('runtime_background', executable('test_runtime_background', 'test_background.c',
+  include_directories: inc, dependencies: [runtime_sim, cmocka]), suite: 'unit')

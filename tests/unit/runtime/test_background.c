@@ -1,0 +1,112 @@
+/* Background coroutines: what ends a sleep, and what a stop waits for. */
+#include "runtime/background.h"
+#include "runtime/sim/sim.h"
+#include "tests/unit/runtime/suite.h"
+
+enum { SECOND = 1000000 };
+
+typedef struct module {
+    env *env;
+    background tasks;
+    co_event wanted;
+    unsigned begun, ended;
+} module;
+
+static void co_fn work_for_a_second(void *arg)
+{
+    module *m = arg;
+    m->begun++;
+    env_sleep_us(m->env, SECOND);
+    m->ended++;
+}
+
+static void co_fn work_when_wanted(void *arg)
+{
+    module *m = arg;
+    while (background_wait_for(&m->tasks, &m->wanted, NO_DEADLINE))
+        m->begun++;
+    m->ended++;
+}
+
+static void co_fn sleep_for_good(void *arg)
+{
+    module *m = arg;
+    check(!background_sleep(&m->tasks, NO_DEADLINE));
+    m->ended++;
+}
+
+static void co_fn a_stop_waits_for_the_current_period(module *m)
+{
+    background_every(&m->tasks, 10 * SECOND, work_for_a_second, m);
+    check(m->begun == 0);
+    env_sleep_us(m->env, 21 * SECOND + SECOND / 2);
+    check(m->begun == 2 && m->ended == 1);
+    int64_t before_us = env_mono_us(m->env);
+    background_stop(&m->tasks);
+    check(m->begun == 2 && m->ended == 2 && env_mono_us(m->env) < before_us + SECOND);
+}
+
+static void co_fn an_event_wakes_only_its_sleeper(module *m)
+{
+    background_spawn(&m->tasks, work_when_wanted, m);
+    background_spawn(&m->tasks, sleep_for_good, m);
+    co_signal(m->env, &m->wanted);
+    env_sleep_us(m->env, SECOND);
+    check(m->begun == 1 && m->ended == 0);
+    background_cancel(&m->tasks);
+    check(background_is_stopping(&m->tasks) && background_is_running(&m->tasks));
+    background_join(&m->tasks);
+    check(m->begun == 1 && m->ended == 2);
+}
+
+static void co_fn nothing_sleeps_after_the_stop(module *m)
+{
+    background_stop(&m->tasks);
+    background_spawn(&m->tasks, sleep_for_good, m);
+    background_every(&m->tasks, SECOND, work_for_a_second, m);
+    check(m->begun == 0 && m->ended == 1 && !background_is_running(&m->tasks));
+}
+
+static void co_fn run_posted(void *arg)
+{
+    module *m = arg;
+    background_run(&m->tasks, work_for_a_second, m);
+}
+
+static void co_fn a_stop_waits_for_a_posted_coroutine(module *m)
+{
+    env_post(m->env, run_posted, m);
+    check(background_sleep(&m->tasks, env_mono_us(m->env) + SECOND / 2));
+    background_stop(&m->tasks);
+    check(m->ended == 1);
+}
+
+/* The cases share one background, so each also starts it again after a stop. */
+static void co_fn run_main(void *arg)
+{
+    void (*cases[])(module * m) = {a_stop_waits_for_the_current_period,
+                                   an_event_wakes_only_its_sleeper, nothing_sleeps_after_the_stop,
+                                   a_stop_waits_for_a_posted_coroutine};
+    module m = {.env = arg};
+    co_event_init(&m.wanted);
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+        m.begun = m.ended = 0;
+        background_init(&m.tasks, m.env);
+        cases[i](&m);
+        check(!background_is_running(&m.tasks));
+    }
+}
+
+static void sleeps_and_stops(void **state)
+{
+    (void)state;
+    sim *s = sim_new(1);
+    check(sim_run_main(s, run_main, sim_env(s)));
+    sim_free(s);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {cmocka_unit_test(sleeps_and_stops)};
+    return cmocka_run_group_tests_name("background", tests, NULL, NULL);
+}
