@@ -161,13 +161,6 @@ uint64_t coordinator_transactions(const coordinator *c, transaction_event event)
 uint64_t coordinator_speculative_retries(coordinator *c, const uuid *table);
 int co_fn coordinate_truncate(coordinator *c, request *rq, const table *t);
 
-/* Feature gates, checked before an index, a materialized view or a function is created.
- * ERR_NOT_SUPPORTED: a live node runs a release without that feature. */
-int co_fn coordinate_check_indexes(coordinator *c, request *rq);
-int co_fn coordinate_check_views(coordinator *c, request *rq);
-int co_fn coordinate_check_functions(coordinator *c, request *rq);
-/* The same for a column family with composite names, which earlier releases would sort as bytes. */
-int co_fn coordinate_check_composites(coordinator *c, request *rq);
 /* The running build of an index or a materialized view. An empty keyspace means that there is none.
  */
 typedef struct index_progress {

@@ -347,7 +347,7 @@ static void co_fn choose_id(cql *q, const request *rq, unprepared_ids *told, sta
 {
     const char *keyspace = s->keyspace;
     if (names_its_keyspaces(s->ast)) {
-        if (coordinator_runs_0_5(q->c, rq->env))
+        if (coordinator_has_feature(q->c, rq->env, FEATURE_STATEMENT_IDS))
             keyspace = "";
         if (told)
             keyspace = expected_keyspace(told, s, keyspace);

@@ -66,13 +66,14 @@ void gossip_set_endpoint(gossip *g, const endpoint *self, gossip_output *out)
     const struct {
         application_state state;
         const char *text;
-    } texts[] = {{STATE_DC, self->dc},
-                 {STATE_RACK, self->rack},
-                 {STATE_RELEASE_VERSION, self->release_version},
-                 {STATE_INTERNAL_IP, self->listen_address},
-                 {STATE_RPC_ADDRESS, self->rpc_address},
-                 {STATE_NET_VERSION, "10"},
-                 {STATE_SEVERITY, "0.0"}};
+    } texts[] = {
+        {STATE_DC, self->dc},
+        {STATE_RACK, self->rack},
+        {STATE_RELEASE_VERSION, self->release_version},
+        {STATE_INTERNAL_IP, self->listen_address},
+        {STATE_RPC_ADDRESS, self->rpc_address},
+        {STATE_NET_VERSION, arena_printf(&out->arena, "%u", release_net_version(RELEASE_CURRENT))},
+        {STATE_SEVERITY, "0.0"}};
     for (size_t i = 0; i < ARRAY_LEN(texts); i++)
         if (texts[i].text)
             gossip_set_text(g, texts[i].state, texts[i].text, out);
@@ -165,9 +166,8 @@ static bool endpoint_of(const gossip *g, member *m, arena *a, endpoint *ret)
         .host_id = member_uuid(m, STATE_HOST_ID),
         .schema_version = member_uuid(m, STATE_SCHEMA),
         .release_version = text_of(m, STATE_RELEASE_VERSION, NULL, a),
-        .merges_schema = strtol(text_of(m, STATE_NET_VERSION, "0", a), NULL, 10) >= 8,
-        .upgraded = strtol(text_of(m, STATE_NET_VERSION, "0", a), NULL, 10) >= 9,
-        .runs_0_5 = strtol(text_of(m, STATE_NET_VERSION, "0", a), NULL, 10) >= 10,
+        .release = release_identify(strtol(text_of(m, STATE_NET_VERSION, "0", a), NULL, 10),
+                                    m->alive ? m->protocol : 0),
         .alive = m->alive,
         .serves = member_serves(m),
         .served = m->served,

@@ -90,6 +90,7 @@ typedef struct member {
     /* The highest version of any state; and of the heartbeat, too. */
     int32_t newest_state, newest;
     bool alive;
+    uint8_t protocol; /* the version on which it answered the ECHO that made it alive */
     /* By its STATUS: it has tokens; has left for good; or is never up again all the same. */
     bool has_tokens, left, dead;
     bool echoing; /* an ECHO is under way */
@@ -184,8 +185,9 @@ typedef struct gossip_message {
 } gossip_message;
 int gossip_receive(gossip *g, const gossip_message *m, int64_t now_us, gossip_output *out,
                    err_info *err);
-/* The outcome of an ECHO that was asked for. */
-void gossip_echoed(gossip *g, const char *peer, bool answered, int64_t now_us, gossip_output *out);
+/* The outcome of an ECHO: the protocol version on which the peer answered, or 0 if it did not. */
+void gossip_echoed(gossip *g, const char *peer, uint8_t protocol, int64_t now_us,
+                   gossip_output *out);
 /* Sends this node's states to all live nodes, without a round trip. */
 void gossip_push(gossip *g, gossip_output *out);
 /* SHUTDOWN to all live nodes. */

@@ -1,4 +1,4 @@
-gossip_lib = static_library('gossip', 'ring.c', 'replicas.c', 'token_ring.c', 'transition.c',
+gossip_lib = static_library('gossip', 'releases.c', 'ring.c', 'replicas.c', 'token_ring.c', 'transition.c',
   'endpoints.c', 'failure_detector.c', 'gossip.c', 'members.c', 'memory.c', 'news.c',
   'gossiper.c', 'incoming.c', 'links.c', 'messaging.c', 'seeds.c',
   include_directories: inc, dependencies: [model, runtime, internode])

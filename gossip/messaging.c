@@ -111,10 +111,20 @@ void messaging_cancel(message_wait *w)
 
 /* ---- through one to others ---- */
 
-bool messaging_speaks(messaging *m, env *e, const char *peer, uint8_t version)
+uint8_t messaging_protocol(messaging *m, env *e, const char *peer)
 {
     const peer_link *p = link_get(lane_of(m, e), peer, PURPOSE_MESSAGES);
-    return p && p->state == LINK_UP && p->version >= version;
+    return p && p->state == LINK_UP ? p->version : 0;
+}
+
+bool messaging_has_feature(messaging *m, env *e, const char *peer, release_feature f)
+{
+    return protocol_has_feature(messaging_protocol(m, e, peer), f);
+}
+
+bool messaging_speaks(messaging *m, env *e, const char *peer, uint8_t version)
+{
+    return messaging_protocol(m, e, peer) >= version;
 }
 
 const char *messaging_rejection(messaging *m, env *e, const char *peer)

@@ -21,6 +21,7 @@
  */
 #pragma once
 #include "base/map.h"
+#include "gossip/releases.h"
 #include "proto/internode/internode.h"
 #include "runtime/request.h"
 #include "runtime/tls.h"
@@ -116,8 +117,10 @@ typedef struct message_copy {
 } message_copy;
 int messaging_request_through(messaging *m, request *rq, const message *q, const message_copy *to,
                               unsigned n);
-/* Is this worker connected to a peer, and do they speak this version of the protocol or a later
- * one? FORWARD came with INTERNODE_VERSION_FORWARD. */
+/* The protocol version of this worker's connection to a peer; 0: it is not connected. */
+uint8_t messaging_protocol(messaging *m, env *e, const char *peer);
+/* Whether this worker is connected to the peer, with a protocol version that has the feature. */
+bool messaging_has_feature(messaging *m, env *e, const char *peer, release_feature f);
 bool messaging_speaks(messaging *m, env *e, const char *peer, uint8_t version);
 /* Why the last handshake of this worker with a peer failed, if the peer is up and the two are
  * configured differently (cluster name, partitioner, TLS); else NULL. Valid until a suspension. */

@@ -198,12 +198,22 @@ const bytes *ring_common_token(const endpoint *a, const endpoint *b)
     return NULL;
 }
 
-bool ring_is_upgraded(const ring *r)
+bool endpoint_has_feature(const endpoint *e, release_feature f)
+{
+    return release_has_feature(e->release, f);
+}
+
+const endpoint *ring_find_without_feature(const ring *r, release_feature f)
 {
     for (unsigned i = 0; i < r->n_endpoints; i++)
-        if (i != r->local && !r->endpoints[i].upgraded)
-            return false;
-    return true;
+        if (i != r->local && !endpoint_has_feature(&r->endpoints[i], f))
+            return &r->endpoints[i];
+    return NULL;
+}
+
+bool ring_has_feature(const ring *r, release_feature f)
+{
+    return !ring_find_without_feature(r, f);
 }
 
 bool ring_has_dc(const ring *r, const char *dc)

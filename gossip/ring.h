@@ -12,6 +12,7 @@
 
 #include "base/arena.h"
 #include "base/uuid.h"
+#include "gossip/releases.h"
 #include "gossip/token_ring.h"
 #include "gossip/transition.h"
 #include "model/schema/options/replication.h"
@@ -35,10 +36,8 @@ typedef struct endpoint {
     uint16_t storage_port, native_port, thrift_port;
     const char *dc, *rack;
     uuid host_id, schema_version;
-    const char *release_version;
-    bool merges_schema; /* speaks internode version 7; known also while it is down */
-    bool upgraded;      /* runs 0.4.0 or later; likewise */
-    bool runs_0_5;      /* or a later release; likewise */
+    const char *release_version; /* Cassandra's, as clients see it */
+    release_number release;      /* known also while the node is down */
     bool alive;
     bool serves; /* says that CQL clients can connect to it */
     bool served; /* has said so at some time since this node knows it */
@@ -114,8 +113,12 @@ uint64_t ring_hash(const ring *r);
 const endpoint *ring_host(const ring *r, const uuid *host); /* NULL: it has none */
 bool ring_has_dc(const ring *r, const char *dc);            /* of any node, also a joining one */
 const bytes *ring_common_token(const endpoint *a, const endpoint *b); /* NULL: there is none */
-/* Whether all other nodes run 0.4.0 or later, also those that are down or joining. */
-bool ring_is_upgraded(const ring *r);
+
+bool endpoint_has_feature(const endpoint *e, release_feature f);
+/* Whether all members have it, also those that are down or joining. */
+bool ring_has_feature(const ring *r, release_feature f);
+const endpoint *ring_find_without_feature(const ring *r, release_feature f); /* NULL: all have it */
+
 /* Index in tokens of the first token >= t (wrapping): its owner is the primary replica. */
 unsigned ring_find(const ring *r, bytes token);
 

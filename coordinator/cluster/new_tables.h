@@ -11,10 +11,8 @@ static inline bool ring_knows_table(const ring *r, const table *t)
 {
     static const char *const added[] = {"cidr_groups", "cidr_permissions", "identity_to_role",
                                         "ilion_paging_keys"};
-    bool is_added = false, upgraded = true;
+    bool is_added = false;
     for (size_t i = 0; i < ARRAY_LEN(added); i++)
         is_added |= !strcmp(t->keyspace, "system_auth") && !strcmp(t->name, added[i]);
-    for (unsigned i = 0; is_added && i < r->n_endpoints; i++)
-        upgraded &= i == r->local || r->endpoints[i].merges_schema;
-    return upgraded;
+    return !is_added || ring_has_feature(r, FEATURE_ADDED_AUTH_TABLES);
 }

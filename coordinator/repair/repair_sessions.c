@@ -64,7 +64,8 @@ static bool find_replicas(const session_search *x, bytes token, repair_session *
     if (!here || !(ret->n_others || x->q->alone))
         return false;
     return !x->q->primary_range ||
-           (ring_is_upgraded(r) ? is_first_on_ring(r, token, ret) : !before);
+           (ring_has_feature(r, FEATURE_PRIMARY_BY_RING) ? is_first_on_ring(r, token, ret)
+                                                         : !before);
 }
 
 static void add_range(session_search *x, const repair_session *session, token_range range)

@@ -201,8 +201,7 @@ void co_fn schema_round_begin(schema_round *r, coordinator *c, request *rq)
     *r = (schema_round){c, *rq, coordinator_ring(c, c->home), .leader = -1, .agreed = 1};
     r->rq.err = &r->ignored;
     r->rq.deadline = NO_DEADLINE;
-    for (unsigned i = 0; i < r->ring->n_endpoints; i++)
-        r->mixed |= i != r->ring->local && !r->ring->endpoints[i].merges_schema;
+    r->mixed = !ring_has_feature(r->ring, FEATURE_SCHEMA_ROUNDS);
     if (r->mixed || r->ring->n_endpoints == 1)
         return;
     if (take_lock(r))
@@ -247,7 +246,8 @@ void co_fn schema_round_push(schema_round *r, const schema_update *u)
         schema_body_encode(&rows, &body);
     bytes for_earlier = gather_keep(g, &body);
     for (unsigned i = 0; i < r->ring->n_endpoints; i++)
-        if (is_live_peer(r, i) && r->ring->endpoints[i].merges_schema)
+        if (is_live_peer(r, i) &&
+            endpoint_has_feature(&r->ring->endpoints[i], FEATURE_SCHEMA_ROUNDS))
             gather_ask(g, (uint16_t)i, VERB_SCHEMA_CHANGE, change);
         else if (is_live_peer(r, i))
             gather_ask(g, (uint16_t)i, VERB_SCHEMA_PUSH, for_earlier);

@@ -153,7 +153,7 @@ static int by_name(const void *a, const void *b)
 int co_fn cidr_groups_read(cql *q, request *rq, cidr_groups *ret)
 {
     cql_result all;
-    int r = coordinator_require_0_3(q->c, rq, "CIDR groups");
+    int r = coordinator_require_feature(q->c, rq, FEATURE_CIDR_GROUPS);
     if (r < 0 || (r = auth_query(q, rq, "SELECT cidr_group, cidrs FROM system_auth.cidr_groups",
                                  NO_VALUES, &all)) < 0)
         return r;
@@ -179,7 +179,7 @@ static bytes networks_value(const cidr_group *g, arena *a)
 int co_fn cidr_group_write(cql *q, request *rq, const cidr_group *g)
 {
     const bytes values[] = {networks_value(g, rq->arena), bytes_str(g->name)};
-    int r = coordinator_require_0_3(q->c, rq, "CIDR groups");
+    int r = coordinator_require_feature(q->c, rq, FEATURE_CIDR_GROUPS);
     if (r < 0)
         return r;
     r = g->n

@@ -77,7 +77,7 @@ int co_fn cidr_read_rule(cql *q, request *rq, const char *role, bool superuser, 
     cql_result found;
     if (superuser && !p->cidr_for_superusers)
         return 0;
-    int r = coordinator_require_0_3(q->c, rq, "CIDR groups");
+    int r = coordinator_require_feature(q->c, rq, FEATURE_CIDR_GROUPS);
     if (r == 0)
         r = auth_query(q, rq, "SELECT cidr_groups FROM system_auth.cidr_permissions WHERE role = ?",
                        VALUE(key), &found);

@@ -81,7 +81,7 @@ int co_fn execute_identity_statement(exec *x)
 {
     const ast_identity *ast = x->s->ast->add_identity;
     const char *bound;
-    int r = coordinator_require_0_3(x->q->c, &x->rq, "Identities");
+    int r = coordinator_require_feature(x->q->c, &x->rq, FEATURE_IDENTITIES);
     if (r < 0 || (r = identity_read_role(x->q, &x->rq, ast->identity, &bound)) < 0)
         return r;
     return ast->role.p ? add_identity(x, ast, bound) : drop_identity(x, ast, bound);

@@ -332,13 +332,11 @@ static int co_fn drop_role(exec *x, const ast_drop *ast)
                        "Only superusers can drop a role with superuser status");
     if (is_own_name(x, name))
         return err_set(x->rq.err, ERR_INVALID, "Cannot DROP primary role for current login");
-    /* Earlier releases have no tables for identities and CIDR rules. */
-    request *quiet = REQUEST(x->rq.env, x->rq.arena, &(err_info){0});
-    const bool upgraded = coordinator_require_0_3(x->q->c, quiet, "") == 0;
-    r = upgraded ? identities_drop_role(x, name) : 0;
+    const bool has_tables = coordinator_has_feature(x->q->c, x->rq.env, FEATURE_ADDED_AUTH_TABLES);
+    r = has_tables ? identities_drop_role(x, name) : 0;
     if (r == 0)
         r = remove_role(x, &held.at[0]);
-    if (r == 0 && upgraded)
+    if (r == 0 && has_tables)
         r = cidr_drop_rule(x, name);
     return r < 0 ? r : remove_datacenters(x, name);
 }

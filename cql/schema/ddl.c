@@ -211,8 +211,9 @@ int ddl_check_type_size(ddl_step *s, const keyspace *ks, const type *udt)
 
 int ddl_check_vectors(const ddl_step *s, const type *t)
 {
-    return type_mentions(t, TYPE_VECTOR) ? coordinator_require_0_3(s->d->q->c, s->rq, "Vectors")
-                                         : 0;
+    return type_mentions(t, TYPE_VECTOR)
+               ? coordinator_require_feature(s->d->q->c, s->rq, FEATURE_VECTORS)
+               : 0;
 }
 
 int ddl_type(ddl_step *s, const char *ks, const ast_type *t, const type **ret)
@@ -291,10 +292,13 @@ int co_fn execute_ddl(exec *x, cql_result *ret)
     if (!changes[ast->kind])
         return err_set(x->rq.err, ERR_NOT_SUPPORTED, "%s is not supported yet",
                        ast_statement_name(ast));
-    int r = ast->kind == AST_CREATE_INDEX      ? coordinate_check_indexes(x->q->c, &x->rq)
-            : ast->kind == AST_CREATE_VIEW     ? coordinate_check_views(x->q->c, &x->rq)
-            : ast->kind == AST_CREATE_FUNCTION ? coordinate_check_functions(x->q->c, &x->rq)
-                                               : 0;
+    int r = ast->kind == AST_CREATE_INDEX
+                ? coordinator_require_feature(x->q->c, &x->rq, FEATURE_INDEXES)
+            : ast->kind == AST_CREATE_VIEW
+                ? coordinator_require_feature(x->q->c, &x->rq, FEATURE_VIEWS)
+            : ast->kind == AST_CREATE_FUNCTION
+                ? coordinator_require_feature(x->q->c, &x->rq, FEATURE_FUNCTIONS)
+                : 0;
     if (r == 0)
         r = ddl_run(x->q, &x->rq, d, changes[ast->kind]);
     if (r == 0)

@@ -159,7 +159,7 @@ int ddl_check_masking(const ddl_step *s, const table_draft *t)
             "enable it with the dynamic_data_masking_enabled property on cassandra.yaml");
     if (t->flags & TABLE_SUPER)
         return err_set(s->rq->err, ERR_INVALID, "Cannot mask columns of a super column family");
-    return coordinator_require_0_3(s->d->q->c, s->rq, "Masked columns");
+    return coordinator_require_feature(s->d->q->c, s->rq, FEATURE_MASKS);
 }
 
 bool ddl_mask_takes(const ddl_step *s, const table *t, const column *c, const type *to)

@@ -116,8 +116,9 @@ static int set_table_switch(ddl_step *s, const char *name, const ast_term *t, op
     if (r < 0 || on == (*to != SWITCH_OFF))
         return r;
     *to = on ? SWITCH_ON : SWITCH_OFF;
-    return coordinator_require_0_3(s->d->q->c, s->rq,
-                                   arena_printf(s->rq->arena, "Changes of %s", name));
+    bool is_backups = !strcmp(name, "incremental_backups");
+    return coordinator_require_feature(
+        s->d->q->c, s->rq, is_backups ? FEATURE_BACKUPS_OPTION : FEATURE_AUTO_SNAPSHOT_OPTION);
 }
 
 static int set_rate_limits(ddl_step *s, const char *name, const ast_term *t, table_options *to)
@@ -126,9 +127,8 @@ static int set_rate_limits(ddl_step *s, const char *name, const ast_term *t, tab
     int r = ddl_map_options(s, name, t, &map);
     if (r == 0)
         r = rate_limits_parse(map, to, s->rq->err);
-    return r < 0 || !map.n
-               ? r
-               : coordinator_require_upgraded(s->d->q->c, s->rq, "Per-partition rate limits");
+    return r < 0 || !map.n ? r
+                           : coordinator_require_feature(s->d->q->c, s->rq, FEATURE_RATE_LIMITS);
 }
 
 static int set_transactional_mode(ddl_step *s, const char *text, transactional_mode *to)
@@ -138,7 +138,7 @@ static int set_transactional_mode(ddl_step *s, const char *text, transactional_m
                        "Invalid value '%s' for option 'transactional_mode': use 'off', "
                        "'mixed_reads' or 'full'",
                        text);
-    return *to ? coordinator_require_upgraded(s->d->q->c, s->rq, "Transactions") : 0;
+    return *to ? coordinator_require_feature(s->d->q->c, s->rq, FEATURE_TRANSACTIONS) : 0;
 }
 
 /* Cassandra's DESCRIBE prints it. */
@@ -176,8 +176,7 @@ static int set_cdc_map(ddl_step *s, const ast_term *t, table_options *to)
         snprintf(s->d->warning, sizeof s->d->warning,
                  "Not all nodes were reached. A node logs the writes that it coordinates only once "
                  "it has this schema");
-    return to->capture.enabled ? coordinator_require_upgraded(s->d->q->c, s->rq, "Tables with CDC")
-                               : 0;
+    return to->capture.enabled ? coordinator_require_feature(s->d->q->c, s->rq, FEATURE_CDC) : 0;
 }
 
 /* Cassandra's form, which is about its commit log. */

@@ -88,7 +88,7 @@ int ddl_restore_column_type(ddl_step *s, const ast_column_def *def, const table 
         return refuse_other_type(&x, c->type, to);
     if (!ddl_mask_takes(s, t, c, to))
         return refuse(&x, "its masking function takes another type. Change the mask first");
-    if (!coordinator_runs_0_5(s->d->q->c, s->rq->env))
+    if (!coordinator_has_feature(s->d->q->c, s->rq->env, FEATURE_STABLE_TYPE_NAMES))
         return refuse(&x, "a node of an earlier release would rename the type again. Upgrade all "
                           "nodes first");
     if (!s->now->reach.all) /* another node may add a field to the renamed type meanwhile */

@@ -221,8 +221,7 @@ static int check_relation(wanted_view *w, const ast_relation *r)
     }
     /* Earlier releases cannot parse the stored clause. */
     if (r->op == AST_BETWEEN || operator_is_exclusion(r->op))
-        return coordinator_require_0_3(w->s->d->q->c, w->s->rq,
-                                       "Materialized views with BETWEEN, NOT IN or !=");
+        return coordinator_require_feature(w->s->d->q->c, w->s->rq, FEATURE_VIEW_OPERATORS);
     return 0;
 }
 

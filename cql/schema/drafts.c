@@ -1,4 +1,5 @@
 /* The same changes for drafts, as Thrift's system_* calls make them. */
+#include "coordinator/cluster/features.h"
 #include "cql/auth/auth.h"
 #include "cql/schema/ddl.h"
 #include "model/schema/dynamic_names.h"
@@ -167,20 +168,20 @@ int co_fn cql_alter_keyspace(cql *q, request *rq, const keyspace_draft *ks)
     return ddl_run(q, rq, &d.base, decide_alter_keyspace);
 }
 
-static int co_fn check_drafts(cql *q, request *rq, const table_draft *tables, unsigned n)
+static int check_drafts(cql *q, request *rq, const table_draft *tables, unsigned n)
 {
     for (unsigned i = 0; i < n; i++)
         if (tables[i].n_indexes)
-            return coordinate_check_indexes(q->c, rq);
+            return coordinator_require_feature(q->c, rq, FEATURE_INDEXES);
     return 0;
 }
 
-static int co_fn check_new_tables(cql *q, request *rq, const table_draft *tables, unsigned n)
+static int check_new_tables(cql *q, request *rq, const table_draft *tables, unsigned n)
 {
     int r = check_drafts(q, rq, tables, n);
     for (unsigned i = 0; i < n && r == 0; i++)
         if (options_get(tables[i].options.extensions, SCHEMA_COMPOSITES))
-            return coordinate_check_composites(q->c, rq);
+            return coordinator_require_feature(q->c, rq, FEATURE_COMPOSITES);
     return r;
 }
 

@@ -178,7 +178,7 @@ int co_fn check_batch(exec *x, bool logged, mutation *const *ms, const table *co
 
 uint32_t cql_max_expiry_s(cql *q, env *e)
 {
-    bool late = q->limits.late_expiry && coordinator_runs_0_3(q->c, e);
+    bool late = q->limits.late_expiry && coordinator_has_feature(q->c, e, FEATURE_LATE_EXPIRY);
     return (late ? NO_DELETION_TIME : LATE_TIME_S) - 1;
 }
 
@@ -196,9 +196,8 @@ int cql_check_late_write(cql *q, request *rq, late_write *w)
                      "2038-01-19T03:14:06+00:00",
                      w->table->keyspace, w->table->name, w->is_default ? "default " : "", w->ttl_s);
     if (q->limits.overflow_policy == OVERFLOW_REJECT) {
-        int r = q->limits.late_expiry
-                    ? coordinator_require_0_3(q->c, rq, "Expiry times after 2038-01-19")
-                    : 0;
+        int r =
+            q->limits.late_expiry ? coordinator_require_feature(q->c, rq, FEATURE_LATE_EXPIRY) : 0;
         return r < 0 ? r
                      : err_set(rq->err, ERR_INVALID,
                                "%s. In order to avoid this use a lower TTL, change the expiration "

@@ -22,12 +22,9 @@
 
 enum {
     INTERNODE_VERSION_MIN = 1,
-    INTERNODE_VERSION_MAX = 8,        /* from 2 on, frames have a context */
-    INTERNODE_VERSION_FORWARD = 3,    /* the first with this verb */
-    INTERNODE_VERSION_COMPOSITES = 4, /* the first whose nodes order such names in tables */
-    INTERNODE_VERSION_VIEWS = 5, /* the first whose nodes have materialized views and functions */
+    INTERNODE_VERSION_MAX = 8,       /* gossip/releases.h has that of each release */
+    INTERNODE_VERSION_FORWARD = 3,   /* the first with this verb */
     INTERNODE_VERSION_READ_HASH = 6, /* the first with this verb */
-    INTERNODE_VERSION_7 = 7,         /* the first with the verbs from 96 on */
     INTERNODE_VERSION_TURNS = 8,     /* the first with PAXOS_TURN */
     INTERNODE_VERSION_COUNTED = 8,   /* the first whose read results count SSTables */
     INTERNODE_HEADER = 28,           /* of a frame */

@@ -109,7 +109,8 @@ static bool is_declared_dead(const ack_round *x, const endpoint *e)
 {
     const transition *t = &x->ring->change;
     bool local = e == &x->ring->endpoints[x->ring->local];
-    return uuid_eq(e->host_id, x->m->dead_host) || (t->n_companions && !local && !e->upgraded) ||
+    return uuid_eq(e->host_id, x->m->dead_host) ||
+           (t->n_companions && !local && !endpoint_has_feature(e, FEATURE_COMPANIONS)) ||
            (transition_removes_dead_node(t) && uuid_eq(e->host_id, t->old_host));
 }
 

@@ -105,10 +105,7 @@ static void tell_clients(void *arg, ring_news news, const endpoint *e)
 /* A ring that is upgraded in part can still be rolled back. */
 static void check_format(node *n)
 {
-    for (unsigned i = 0; i < n->ring->n_endpoints; i++)
-        if (i != n->ring->local && !n->ring->endpoints[i].merges_schema)
-            return;
-    if (n->cluster->new_format_ready)
+    if (n->cluster->new_format_ready && ring_has_feature(n->ring, FEATURE_SSTABLE_FORMAT_2))
         storage_allow_new_format(n->storage);
 }
 

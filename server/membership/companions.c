@@ -120,7 +120,7 @@ static bool may_join_too(const membership *m, const ring *r, const transition *t
 static bool has_room(const ring *r, const transition *t)
 {
     return (t->kind == TRANSITION_JOIN || t->kind == TRANSITION_LEAVE) &&
-           t->n_companions < TRANSITION_COMPANIONS_MAX && ring_is_upgraded(r);
+           t->n_companions < TRANSITION_COMPANIONS_MAX && ring_has_feature(r, FEATURE_COMPANIONS);
 }
 
 static bool is_candidate(const transition *t, const endpoint *e)

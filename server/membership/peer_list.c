@@ -50,7 +50,7 @@ static uint64_t placement_hash(const ring *r)
         buf_vbytes(&b, uuid_bytes(&e->host_id));
         buf_vint(&b, e->status);
         buf_be32(&b, (uint32_t)e->generation); /* reveals an old copy of its data directory */
-        buf_vint(&b, e->merges_schema + e->upgraded + e->runs_0_5);
+        buf_vint(&b, e->release);
         for (unsigned k = 0; k < e->n_tokens; k++)
             buf_vbytes(&b, e->tokens[k]);
     }

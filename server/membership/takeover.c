@@ -49,7 +49,7 @@ static bool needs_plain_record(const membership *m)
 {
     const transition *t = &m->acceptor.known;
     return t->n_companions && !transition_is_active(t) && cluster_is_member(m->node) &&
-           !ring_is_upgraded(m->node->ring);
+           !ring_has_feature(m->node->ring, FEATURE_COMPANIONS);
 }
 
 /* Repeats the last step without its companions, whose statuses place them by now. */

@@ -124,7 +124,7 @@ static int handle_startup(native_call *r)
 static bool can_pass_for_scylla(native_call *r)
 {
     ring *now = coordinator_ring(r->c->worker->node->coordinator, r->rq->env);
-    bool can = ring_is_upgraded(now);
+    bool can = ring_has_feature(now, FEATURE_SCYLLA_QUERIES);
     for (unsigned i = 0; i < now->n_endpoints && can; i++)
         can = now->endpoints[i].native_port == now->endpoints[now->local].native_port;
     ring_unref(now);

@@ -15,3 +15,5 @@ test('seed-names', executable('seed_names_test', 'test_seed_names.c', dependenci
   suite: 'unit')
 test('garbled-states', executable('garbled_states_test', 'test_garbled_states.c', 'net.c',
   dependencies: [gossip, cmocka]), suite: 'unit')
+test('releases', executable('releases_test', 'test_releases.c', 'net.c', dependencies: [gossip, cmocka]),
+  suite: 'unit')

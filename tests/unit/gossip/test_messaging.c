@@ -538,7 +538,7 @@ static void old_peers_get_no_context(env *e0, const char *dir)
     ok(messaging_send(a.m, &rq, &q));
     while (seen < 2)
         env_sleep_us(e0, 1000);
-    check(!messaging_speaks(a.m, e0, "127.0.0.2", INTERNODE_VERSION_FORWARD));
+    check(!messaging_has_feature(a.m, e0, "127.0.0.2", FEATURE_FORWARD));
     ok(messaging_send(a.m, &rq, &q));
     while (seen < 3)
         env_sleep_us(e0, 1000);
@@ -668,9 +668,8 @@ static void peers_are_found_elsewhere(env *e0, const char *dir)
     site_start_with(&a, e0, &here);
     site_start_with(&b, e0, &there);
     check(ask(&a, e0, "127.0.0.9", VERB_ECHO, BYTES_LIT("x"), S(2), &mem, &reply, &err) == 0);
-    check(messaging_speaks(a.m, e0, "127.0.0.9", INTERNODE_VERSION_FORWARD));
-    check(messaging_speaks(a.m, e0, "127.0.0.9", INTERNODE_VERSION_MAX));
-    check(!messaging_speaks(a.m, e0, "127.0.0.9", INTERNODE_VERSION_MAX + 1));
+    check(messaging_has_feature(a.m, e0, "127.0.0.9", FEATURE_FORWARD));
+    check(messaging_protocol(a.m, e0, "127.0.0.9") == INTERNODE_VERSION_MAX);
     site_stop(&a);
     site_stop(&b);
     arena_done(&mem);
