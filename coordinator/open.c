@@ -182,7 +182,7 @@ static void create_modules(coordinator *c, const coordinator_options *o)
     c->build_queue = build_queue_new();
     c->view_locks = key_lock_new(e);
     c->builder = builder_new();
-    c->streams = streams_new();
+    c->streams = streams_new(c->home);
     c->schemas = schema_manager_new(o);
     c->schema_budget = schema_budget_new(o->schema_max);
     c->repairs = repairs_new(c, o->repair);

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "base/must.h"
+#include "runtime/background.h"
 
 enum { GOSSIPER_MAGIC = 0x474f5352, LOAD_EVERY = 60, MINOR_EVERY = 10 /* rounds */ };
 #define ROUND_US 1000000
@@ -23,10 +24,8 @@ struct gossiper {
     bool minor_changed; /* since the last snapshot */
     ring *newest;
     uint64_t rounds;
-    bool in_rounds;
-    co_event ended; /* in_rounds fell */
-    co_event wake;  /* ends the pause between rounds */
-    list echoes;    /* under way */
+    background tasks;
+    list echoes; /* under way */
     co_event answered;
     void (*on_ring)(void *arg, ring *r);
     void (*on_change)(void *arg, const gossip_change *c);
@@ -259,17 +258,12 @@ static void run_round(gossiper *g)
 static void co_fn rounds_main(void *arg)
 {
     gossiper *g = arg;
-    g->in_rounds = true;
     int64_t next = env_mono_us(g->env);
-    while (g->running) {
+    do {
         run_round(g);
         int64_t now = env_mono_us(g->env);
         next = next + ROUND_US > now ? next + ROUND_US : now + ROUND_US;
-        while (g->running && co_wait(g->env, &g->wake, next) == 0)
-            ;
-    }
-    g->in_rounds = false;
-    co_signal(g->env, &g->ended);
+    } while (background_sleep(&g->tasks, next));
 }
 
 void gossiper_adopt(gossiper *g, uuid host)
@@ -299,7 +293,8 @@ void gossiper_start(gossiper *g)
     set_running(g, true);
     log_info(g->env->log, "Starting up server gossip");
     publish(g);
-    env_spawn(g->env, rounds_main, g);
+    background_resume(&g->tasks);
+    background_spawn(&g->tasks, rounds_main, g);
 }
 
 void co_fn gossiper_stop(gossiper *g)
@@ -313,10 +308,8 @@ void co_fn gossiper_stop(gossiper *g)
     gossip_output_init(&out);
     gossip_leave(g->gossip, &out);
     carry_out(g, &out);
-    co_signal(g->env, &g->wake);
     cancel_echoes(g);
-    while (g->in_rounds)
-        co_wait(g->env, &g->ended, NO_DEADLINE);
+    background_stop(&g->tasks);
 }
 
 void gossiper_restart(gossiper *g, int32_t generation)
@@ -603,8 +596,7 @@ int gossiper_new(env *home, const gossiper_options *o, gossiper **ret, err_info 
                     .load_bytes = o->load_bytes,
                     .disk = o->disk,
                     .arg = o->arg};
-    co_event_init(&g->ended);
-    co_event_init(&g->wake);
+    background_init(&g->tasks, home);
     list_init(&g->echoes);
     co_event_init(&g->answered);
     g->seeds = seeds_new(home, o->seeds, o->n_seeds, take_seeds, g);
@@ -623,7 +615,7 @@ gossiper *co_fn gossiper_free(gossiper *g)
 {
     if (!g)
         return NULL;
-    must(!g->running && !g->in_rounds);
+    must(!g->running && !background_is_running(&g->tasks));
     seeds_free(g->seeds);
     cancel_echoes(g);
     gossip_free(g->gossip);

@@ -443,7 +443,8 @@ static int64_t take_frames(incoming *c)
     for (;;) {
         internode_frame f;
         size_t size;
-        if (!has_room(c) || stream_unsent(c->stream) > UNSENT_MAX || c->lane->stopping)
+        if (!has_room(c) || stream_unsent(c->stream) > UNSENT_MAX ||
+            background_is_stopping(&c->lane->tasks))
             return INTERNODE_HEADER;
         int r = internode_read_frame(stream_input(c->stream), &f, &size, &e);
         if (r == ERR_EOF)
@@ -472,7 +473,7 @@ static void co_fn wait_for_room(incoming *c)
 
 static void co_fn serve(incoming *c)
 {
-    while (!c->lane->stopping) {
+    while (!background_is_stopping(&c->lane->tasks)) {
         int64_t need = take_frames(c);
         if (need < 0)
             return;
@@ -487,27 +488,28 @@ static void co_fn serve(incoming *c)
     }
 }
 
+static void co_fn run_connection(void *arg)
+{
+    incoming *c = arg;
+    lane *l = c->lane;
+    l->n_incoming++;
+    co_event_init(&c->settled);
+    list_push(&l->incoming, &c->link);
+    if (greet_bounded(c) == 0)
+        serve(c);
+    c->gone = true;
+    while (c->in_flight + c->increments)
+        co_wait(l->env, &c->settled, NO_DEADLINE);
+    list_remove(&c->link);
+    l->n_incoming--;
+}
+
 void co_fn incoming_main(void *arg, stream *s)
 {
     lane *l = arg;
-    incoming c = {.lane = l, .stream = s};
-    if (l->stopping || l->n_incoming == INCOMING_MAX) {
-        stream_close(s);
-        return;
-    }
-    lane_enter(l);
-    l->n_incoming++;
-    co_event_init(&c.settled);
-    list_push(&l->incoming, &c.link);
-    if (greet_bounded(&c) == 0)
-        serve(&c);
-    c.gone = true;
-    while (c.in_flight + c.increments)
-        co_wait(l->env, &c.settled, NO_DEADLINE);
-    list_remove(&c.link);
-    l->n_incoming--;
+    if (!background_is_stopping(&l->tasks) && l->n_incoming < INCOMING_MAX)
+        background_run(&l->tasks, run_connection, &(incoming){.lane = l, .stream = s});
     stream_close(s);
-    lane_leave(l);
 }
 
 void incoming_shut(lane *l, const char *peer)

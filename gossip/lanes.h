@@ -4,6 +4,7 @@
 #include "base/map.h"
 #include "base/vec.h"
 #include "gossip/messaging.h"
+#include "runtime/background.h"
 
 enum {
     SLOTS_MAX = 1 << 20, /* requests waiting for one peer */
@@ -63,9 +64,8 @@ struct lane {
     list greeting; /* those of them before the end of their handshake, the oldest first */
     unsigned n_greeting;
     listener *listener;
-    unsigned running; /* coroutines that use the lane */
-    co_event ended;
-    bool stopping, sweeping;
+    background tasks; /* the coroutines that use the lane */
+    bool sweeping;
     list idle_tasks;
     unsigned n_idle_tasks;
     messaging_stats stats; /* changed by stat_add only */
@@ -105,17 +105,6 @@ struct messaging {
 static inline lane *lane_of(messaging *m, env *e)
 {
     return &m->lanes[e->worker];
-}
-
-static inline void lane_enter(lane *l)
-{
-    l->running++;
-}
-
-static inline void lane_leave(lane *l)
-{
-    if (--l->running == 0)
-        co_signal(l->env, &l->ended);
 }
 
 static inline message_class class_of(const internode_frame *f)

@@ -195,7 +195,7 @@ static int co_fn open_link(peer_link *p, err_info *err)
         r = secure(p, deadline, err);
     if (r == 0)
         r = handshake(p, deadline, err);
-    if (r == 0 && (p->dropped || l->stopping))
+    if (r == 0 && (p->dropped || background_is_stopping(&l->tasks)))
         r = err_set(err, ERR_CLOSED, "/%s is down", p->address);
     return r;
 }
@@ -310,7 +310,6 @@ static void co_fn link_main(void *arg)
     peer_link *p = arg;
     lane *l = p->lane;
     err_info err = {0};
-    lane_enter(l);
     env_yield(l->env); /* whoever sends must not see it fail before its call returned */
     p->counts.attempts++;
     int r = open_link(p, &err);
@@ -330,7 +329,6 @@ static void co_fn link_main(void *arg)
     link_ended(p, &err);
     if (s)
         stream_close(s);
-    lane_leave(l);
 }
 
 /* ---- sending ---- */
@@ -353,7 +351,7 @@ static int start_connecting(peer_link *p, err_info *err)
     if (env_mono_us(p->lane->env) < p->retry_us)
         return err_set(err, ERR_REFUSED, "%s", p->why.text);
     p->state = LINK_CONNECTING;
-    env_spawn(p->lane->env, link_main, p);
+    background_spawn(&p->lane->tasks, link_main, p);
     return 0;
 }
 
@@ -376,7 +374,7 @@ static int put_frame(peer_link *p, const internode_frame *f, err_info *err)
 
 int link_send(peer_link *p, const internode_frame *f, err_info *err)
 {
-    if (p->lane->stopping)
+    if (background_is_stopping(&p->lane->tasks))
         return err_set(err, ERR_CLOSED, "this node is stopping");
     int r = start_connecting(p, err);
     if (r == 0)

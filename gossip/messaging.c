@@ -76,15 +76,12 @@ static int send_request(messaging *m, request *rq, const message *q, message_wai
 static void co_fn sweep(void *arg)
 {
     lane *l = arg;
-    lane_enter(l);
-    while (l->stats.pending && !l->stopping) {
-        env_sleep_us(l->env, SWEEP_US);
+    while (l->stats.pending && background_sleep_us(&l->tasks, SWEEP_US)) {
         const map_slot *s;
         for (size_t i = 0; (s = map_next(&l->links, &i));)
             link_sweep(s->value, env_mono_us(l->env));
     }
     l->sweeping = false;
-    lane_leave(l);
 }
 
 static void keep_deadlines(messaging *m, const request *rq)
@@ -93,7 +90,7 @@ static void keep_deadlines(messaging *m, const request *rq)
     if (l->sweeping || rq->deadline == NO_DEADLINE)
         return;
     l->sweeping = true;
-    env_spawn(rq->env, sweep, l);
+    background_spawn(&l->tasks, sweep, l);
 }
 
 int messaging_request(messaging *m, request *rq, const message *q, message_wait *w)
@@ -245,7 +242,7 @@ static int co_fn on_all_lanes(messaging *m, void (*fn)(round *r, lane *l), err_i
 static void start_lane(round *r, lane *l)
 {
     messaging *m = r->m;
-    l->stopping = false;
+    background_resume(&l->tasks);
     r->result = env_listen(l->env, m->listen_address, m->storage_port, incoming_main, l,
                            &l->listener, r->err);
 }
@@ -254,13 +251,12 @@ static void co_fn stop_lane(round *r, lane *l)
 {
     const map_slot *s;
     (void)r;
-    l->stopping = true;
+    background_cancel(&l->tasks);
     l->listener = listener_close(l->listener);
     incoming_shut(l, NULL);
     for (size_t i = 0; (s = map_next(&l->links, &i));)
         link_drop(s->value);
-    while (l->running)
-        co_wait(l->env, &l->ended, NO_DEADLINE);
+    background_join(&l->tasks);
 }
 
 static void pass_by(round *r, lane *l)
@@ -375,7 +371,7 @@ messaging *messaging_new(env *home, const messaging_options *o)
         lane *l = &m->lanes[i];
         l->m = m;
         l->env = home->peers[i];
-        co_event_init(&l->ended);
+        background_init(&l->tasks, l->env);
         list_init(&l->incoming);
         list_init(&l->greeting);
         list_init(&l->idle_tasks);

@@ -4,6 +4,7 @@
 
 #include "base/alloc.h"
 #include "gossip/members.h"
+#include "runtime/background.h"
 
 enum {
     /* Addresses change most around a start, when the other nodes start too. */
@@ -22,8 +23,8 @@ struct seeds {
     env *env;
     void (*changed)(void *arg);
     void *arg;
-    bool looked_up, running, stopping;
-    co_event wake, ended;
+    bool looked_up;
+    background tasks;
     size_t n;
     seed all[];
 };
@@ -73,26 +74,22 @@ static void co_fn look_up_periodically(void *arg)
 {
     seeds *s = arg;
     int64_t eager_until = env_mono_us(s->env) + EAGER_US;
-    while (!s->stopping) {
-        for (size_t i = 0; i < s->n && !s->stopping; i++)
+    int64_t period_us;
+    do {
+        for (size_t i = 0; i < s->n && !background_is_stopping(&s->tasks); i++)
             if (!s->all[i].is_literal)
                 look_up(s, &s->all[i]);
         s->looked_up = true;
-        int64_t now = env_mono_us(s->env);
-        if (!s->stopping)
-            co_wait(s->env, &s->wake, now + (now < eager_until ? EAGER_PERIOD_US : PERIOD_US));
-    }
-    s->running = false;
-    co_signal(s->env, &s->ended);
+        period_us = env_mono_us(s->env) < eager_until ? EAGER_PERIOD_US : PERIOD_US;
+    } while (background_sleep_us(&s->tasks, period_us));
 }
 
 seeds *seeds_new(env *home, const char *const *names, size_t n, void (*changed)(void *arg),
                  void *arg)
 {
     seeds *s = xzalloc(sizeof *s + n * sizeof *s->all);
-    *s = (seeds){.env = home, .changed = changed, .arg = arg, .n = n};
-    co_event_init(&s->wake);
-    co_event_init(&s->ended);
+    *s = (seeds){.env = home, .changed = changed, .arg = arg, .looked_up = true, .n = n};
+    background_init(&s->tasks, home);
     for (size_t i = 0; i < n; i++) {
         seed *x = &s->all[i];
         uint8_t order[17];
@@ -100,21 +97,16 @@ seeds *seeds_new(env *home, const char *const *names, size_t n, void (*changed)(
         x->is_literal = address_order(x->name, order);
         if (x->is_literal)
             strncpy(x->addresses.ips[x->addresses.n++], x->name, sizeof *x->addresses.ips - 1);
-        s->running |= !x->is_literal;
+        s->looked_up &= x->is_literal;
     }
-    s->looked_up = !s->running;
-    if (s->running)
-        env_spawn(home, look_up_periodically, s);
+    if (!s->looked_up)
+        background_spawn(&s->tasks, look_up_periodically, s);
     return s;
 }
 
 void co_fn seeds_free(seeds *s)
 {
-    s->stopping = true;
-    if (s->running) {
-        co_signal(s->env, &s->wake);
-        co_wait(s->env, &s->ended, NO_DEADLINE);
-    }
+    background_stop(&s->tasks);
     for (size_t i = 0; i < s->n; i++)
         free(s->all[i].name);
     free(s);

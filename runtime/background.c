@@ -46,7 +46,7 @@ void background_spawn(background *b, void co_fn (*fn)(void *arg), void *arg)
 static void co_fn repeat(void *arg)
 {
     task t = *(task *)arg;
-    while (background_sleep(t.owner, env_mono_us(t.owner->env) + t.period_us))
+    while (background_sleep_us(t.owner, t.period_us))
         t.fn(t.arg);
 }
 
@@ -74,6 +74,11 @@ bool co_fn background_sleep(background *b, int64_t deadline)
     return background_wait_for(b, &stop, deadline);
 }
 
+bool co_fn background_sleep_us(background *b, int64_t us)
+{
+    return background_sleep(b, env_mono_us(b->env) + us);
+}
+
 void background_cancel(background *b)
 {
     b->stopping = true;
@@ -81,14 +86,24 @@ void background_cancel(background *b)
         co_signal(b->env, container_of(l, sleeper, link)->wake);
 }
 
+void co_fn background_join_until(background *b, int64_t deadline)
+{
+    while (b->running > 0 && co_wait(b->env, &b->idle, deadline) == 0)
+        ;
+}
+
 void co_fn background_join(background *b)
 {
-    while (b->running > 0)
-        co_wait(b->env, &b->idle, NO_DEADLINE);
+    background_join_until(b, NO_DEADLINE);
 }
 
 void co_fn background_stop(background *b)
 {
     background_cancel(b);
     background_join(b);
+}
+
+void background_resume(background *b)
+{
+    b->stopping = false;
 }

@@ -20,7 +20,6 @@ typedef struct background {
     co_event idle;
 } background;
 
-/* May be called again after background_stop, for a new start. */
 void background_init(background *b, env *e);
 
 /* Runs fn(arg) on a coroutine of its own, at once until it first suspends. It also does so after
@@ -33,6 +32,7 @@ void background_every(background *b, int64_t period_us, void co_fn (*fn)(void *a
 
 /* Sleeps until the deadline. Returns false, without further delay, once the stop has begun. */
 bool co_fn background_sleep(background *b, int64_t deadline);
+bool co_fn background_sleep_us(background *b, int64_t us);
 /* The same, but `wake` also ends the sleep. The stop signals that event. */
 bool co_fn background_wait_for(background *b, co_event *wake, int64_t deadline);
 
@@ -50,5 +50,9 @@ static inline bool background_is_running(const background *b)
 void background_cancel(background *b);
 /* Waits until no coroutine runs. */
 void co_fn background_join(background *b);
+/* The same, but no longer than until the deadline. */
+void co_fn background_join_until(background *b, int64_t deadline);
 /* background_cancel, then background_join. */
 void co_fn background_stop(background *b);
+/* Ends a stop, for a module that starts again. */
+void background_resume(background *b);

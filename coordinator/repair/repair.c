@@ -302,9 +302,7 @@ static void co_fn job_main(void *arg)
     log_end(j, failed);
     j->status.error = failed ? j->why.text : NULL;
     j->status.state = failed ? REPAIR_FAILED : REPAIR_DONE;
-    all->running--;
     forget_old(all);
-    co_signal(all->c->home, &all->ended);
 }
 
 /* ---- starting a command ---- */
@@ -383,7 +381,7 @@ int repair_begin(coordinator *c, const repair_request *q, unsigned *ret_number, 
 {
     repairs *all = c->repairs;
     *ret_number = 0;
-    if (all->stopping)
+    if (background_is_stopping(&all->tasks))
         return err_set(err, ERR_CANCELLED, "This node is stopping");
     repair_job *j = xzalloc(sizeof *j);
     j->all = all;
@@ -405,8 +403,7 @@ int repair_begin(coordinator *c, const repair_request *q, unsigned *ret_number, 
                                 .parts = j->sessions.n * j->n_tables,
                                 .began_us = now_us};
     steps_init(j);
-    all->running++;
-    env_spawn(c->home, job_main, j);
+    background_spawn(&all->tasks, job_main, j);
     return 0;
 }
 
@@ -460,9 +457,9 @@ repairs *repairs_new(coordinator *c, const auto_repair_options *o)
     all->c = c;
     if (o)
         all->options = *o;
-    all->stopping = true;
+    background_init(&all->tasks, c->home);
+    background_cancel(&all->tasks);
     list_init(&all->jobs);
-    co_event_init(&all->ended);
     co_event_init(&all->wake);
     return all;
 }
@@ -476,19 +473,15 @@ repairs *repairs_free(repairs *all)
 void repairs_start(coordinator *c)
 {
     repairs *all = c->repairs;
-    all->stopping = false;
-    all->running++;
-    env_spawn(c->home, repair_auto_loop, all);
+    background_resume(&all->tasks);
+    background_spawn(&all->tasks, repair_auto_loop, all);
 }
 
 void co_fn repairs_stop(coordinator *c)
 {
     repairs *all = c->repairs;
-    all->stopping = true;
     repair_cancel(c, NULL);
-    co_signal(c->home, &all->wake);
-    while (all->running)
-        co_wait(c->home, &all->ended, NO_DEADLINE);
+    background_stop(&all->tasks);
     while (all->jobs.next != &all->jobs)
         job_free(job_of(all->jobs.next));
 }

@@ -45,7 +45,7 @@ static void log_result(auto_round *x, const repair_session *s, const repair_sums
         log_info(x->env->log, "%s", text);
         free(text);
     }
-    if (result == 0 || x->all->stopping || now < *x->next_warning_us)
+    if (result == 0 || background_is_stopping(&x->all->tasks) || now < *x->next_warning_us)
         return;
     *x->next_warning_us = now + WARN_PERIOD_US;
     log_task(x->env->log, "repair", LOG_WARN,
@@ -61,7 +61,7 @@ static void co_fn repair_session_now(auto_round *x, const repair_session *s)
     repair_part base_part = {.table = x->table,
                              .ring = x->ring,
                              .pause_factor = x->all->options.pause_factor,
-                             .stop = &x->all->stopping};
+                             .stop = &x->all->tasks.stopping};
     x->all->automatic = x->table;
     int r = s->down ? err_set(&why, ERR_UNAVAILABLE, "/%s is down", s->down)
                     : repair_table(c, &base_part, s, &sums, &why);
@@ -86,7 +86,7 @@ static void co_fn check_session(auto_round *x, const repair_session *s, const re
 
 static bool goes_on(const auto_round *x)
 {
-    return !x->all->stopping && x->all->options.enabled;
+    return !background_is_stopping(&x->all->tasks) && x->all->options.enabled;
 }
 
 static void co_fn check_table(auto_round *x)
@@ -135,11 +135,13 @@ void co_fn repair_auto_loop(void *arg)
     const auto_repair_options *o = &all->options;
     env *e = all->c->home;
     int64_t next_warning_us = 0, first = env_mono_us(e) + o->delay_us, until = first;
-    while (!all->stopping) {
+    for (;;) {
         if (all->options_changed)
             until = first > env_mono_us(e) ? first : env_mono_us(e) + 1;
         all->options_changed = false;
-        if (co_wait(e, &all->wake, o->enabled ? until : NO_DEADLINE) == 0)
+        if (!background_wait_for(&all->tasks, &all->wake, o->enabled ? until : NO_DEADLINE))
+            return;
+        if (all->options_changed)
             continue;
         int64_t now = env_now_us(e);
         auto_round x = {.all = all,
@@ -150,8 +152,6 @@ void co_fn repair_auto_loop(void *arg)
         now = env_now_us(e);
         until = env_mono_us(e) + (x.next_us > now + 1000000 ? x.next_us - now : 1000000);
     }
-    all->running--;
-    co_signal(e, &all->ended);
 }
 
 auto_repair_options repair_automatic_options(const coordinator *c)

@@ -23,11 +23,11 @@ typedef struct repair_part {
     unsigned n_others;
     bytes from, to; /* storage keys; to is null: the ring's end */
     repair_order order;
-    bool preview;          /* compare, but do not write */
-    bool pull;             /* write only to this node */
-    bool force;            /* skipping view rows with a down replica is not an error */
-    unsigned pause_factor; /* pause for this multiple of the time spent working; 0: no pauses */
-    const bool *stop;      /* the repair ends soon after this becomes true */
+    bool preview;            /* compare, but do not write */
+    bool pull;               /* write only to this node */
+    bool force;              /* skipping view rows with a down replica is not an error */
+    unsigned pause_factor;   /* pause for this multiple of the time spent working; 0: no pauses */
+    const atomic_bool *stop; /* the repair ends soon after this becomes true */
 } repair_part;
 
 /* The result of comparing a materialized view with its base table. */

@@ -2,19 +2,19 @@
 #pragma once
 #include "coordinator/internal.h"
 #include "coordinator/repair/repair_compare.h"
+#include "runtime/background.h"
 
 typedef struct repairs {
     coordinator *c;
     auto_repair_options options;
-    bool options_changed;                  /* since the last automatic check began */
-    unsigned last_number, n_jobs, running; /* running: coroutines */
-    list jobs;                             /* oldest first */
-    bool stopping;                         /* also before repairs_start */
-    const table *automatic;                /* being repaired without a command, or NULL */
-    uint64_t epoch;                        /* the ring's epoch at the last automatic check */
-    int64_t views_due_us; /* a view last repaired before this start or topology change is due */
-    co_event ended;       /* signalled when a coroutine ends */
-    co_event wake;        /* wakes automatic repair */
+    bool options_changed; /* since the last automatic check began */
+    unsigned last_number, n_jobs;
+    list jobs;              /* oldest first */
+    background tasks;       /* is stopped also before repairs_start */
+    const table *automatic; /* being repaired without a command, or NULL */
+    uint64_t epoch;         /* the ring's epoch at the last automatic check */
+    int64_t views_due_us;   /* a view last repaired before this start or topology change is due */
+    co_event wake;          /* wakes automatic repair */
 } repairs;
 
 /* A repair command. */
@@ -30,7 +30,7 @@ typedef struct repair_job {
     const table **tables;
     unsigned n_tables;
     repair_sums *sums; /* by table */
-    bool stop;
+    atomic_bool stop;
     vec(char *) lines;
     /* The current session. */
     const repair_session *session;
@@ -45,7 +45,7 @@ repairs *repairs_free(repairs *all);                                /* returns N
 void repairs_start(coordinator *c);
 void co_fn repairs_stop(coordinator *c); /* a second call does nothing */
 
-/* repair_auto.c: a coroutine, until `stopping`. */
+/* repair_auto.c: a coroutine, until the stop. */
 void co_fn repair_auto_loop(void *arg);
 
 /* ---- repair_history.c ----

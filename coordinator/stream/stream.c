@@ -338,7 +338,7 @@ void streams_release(coordinator *c)
 
 /* ---- life cycle ---- */
 
-streams *streams_new(void)
+streams *streams_new(env *home)
 {
     streams *s = xzalloc(sizeof *s);
     pthread_mutex_init(&s->lock, NULL);
@@ -346,7 +346,7 @@ streams *streams_new(void)
     co_event_init(&s->resumed);
     list_init(&s->tables);
     list_init(&s->windows);
-    co_event_init(&s->window_closed);
+    background_init(&s->keepers, home);
     for (stream_direction d = 0; d < STREAM_DIRECTIONS; d++)
         co_mutex_init(&s->pacers[d].turn);
     return s;

@@ -64,7 +64,7 @@ int co_fn stream_send_entries(void *arg, request *rq, const struct message *q, b
 int co_fn stream_send_rows(void *arg, request *rq, const struct message *q, buf *reply);
 int co_fn stream_handle_place_check(void *arg, request *rq, const struct message *q, buf *reply);
 
-struct streams *streams_new(void);
+struct streams *streams_new(env *home);
 struct streams *streams_free(struct streams *s);
 
 /* ---- progress ---- any thread */

@@ -9,6 +9,7 @@
 #include "coordinator/stream/stream.h"
 #include "coordinator/stream/stream_plan.h"
 #include "gossip/messaging.h"
+#include "runtime/background.h"
 
 enum { STREAM_LANES = 8 }; /* the jobs that a session runs at once */
 
@@ -39,11 +40,10 @@ typedef struct streams {
     } limits[STREAM_LIMITS];
     vec(stream_progress) progress; /* under `lock` */
     stream_checkpointer checkpointer;
-    int64_t saved_us; /* when `received` was last saved */
-    co_event resumed; /* ends the pause between two rounds */
-    list windows;     /* that peers are reading (stream_windows.c) */
-    co_event window_closed;
-    bool stopped; /* no more are opened */
+    int64_t saved_us;   /* when `received` was last saved */
+    co_event resumed;   /* ends the pause between two rounds */
+    list windows;       /* that peers are reading (stream_windows.c) */
+    background keepers; /* one coroutine for each window; after the stop, none is opened */
     stream_pacer pacers[STREAM_DIRECTIONS];
     int64_t looked_us, yield_until_us; /* stream_yields */
 } streams;

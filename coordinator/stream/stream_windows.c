@@ -46,7 +46,6 @@ static void co_fn keep_window(void *arg)
     w->closing = true;
     export_window_close(w->window);
     list_remove(&w->link);
-    co_signal(e, &w->c->streams->window_closed);
     free(w->peer);
     free(w);
 }
@@ -71,7 +70,7 @@ static open_window *add_window(coordinator *c, const char *peer, const uuid *tab
     co_event_init(&w->changed);
     make_room(c->streams, peer);
     list_push(&c->streams->windows, &w->link);
-    env_spawn(c->home, keep_window, w);
+    background_spawn(&c->streams->keepers, keep_window, w);
     return w;
 }
 
@@ -109,11 +108,8 @@ void stream_close_windows(streams *s, const uuid *table)
 
 void co_fn streams_stop(coordinator *c)
 {
-    streams *s = c->streams;
-    s->stopped = true;
-    stream_close_windows(s, NULL);
-    while (!list_empty(&s->windows))
-        co_wait(c->home, &s->window_closed, NO_DEADLINE);
+    stream_close_windows(c->streams, NULL);
+    background_stop(&c->streams->keepers);
 }
 
 /* ---- requests ---- */
@@ -188,9 +184,10 @@ static void co_fn serve_page(void *arg)
 {
     window_call *x = arg;
     streams *s = x->c->streams;
-    open_window *w = x->q.window  ? take_window(s, x->q.window)
-                     : s->stopped ? NULL
-                                  : add_window(x->c, x->peer, &x->q.order.table);
+    open_window *w = x->q.window ? take_window(s, x->q.window)
+                     : background_is_stopping(&s->keepers)
+                         ? NULL
+                         : add_window(x->c, x->peer, &x->q.order.table);
     if (!w) {
         x->result = err_set(x->err, ERR_CLOSED, "the sender has closed the stream");
         return;

@@ -18,6 +18,7 @@
 #include "cql/auth/password.h"
 #include "cql/auth/resource.h"
 #include "cql/statement/exec.h"
+#include "runtime/background.h"
 
 /* How long a request waits for system_auth when it can fall back on the cache. */
 enum { AUTH_PATIENCE_US = 500000 };
@@ -37,13 +38,10 @@ typedef struct paging_key { /* masked_select.c */
 typedef struct auth {
     auth_params params;
     _Atomic unsigned changes; /* counts this node's statements; cached rights expire with each */
-    atomic_uint background;   /* coroutines that cql_stop_logins waits for */
+    atomic_uint refreshes;    /* that run on any worker; cql_stop_logins waits for them */
     hash_queue hashing;
     _Atomic int64_t throttled_until_us[HASH_BUCKETS]; /* by hash_ticket.name; login.c */
-    struct {                                          /* worker 0 */
-        co_event stop;
-        bool stopping;
-    } default_role;
+    background default_role; /* worker 0; its env is NULL until cql_start_logins */
 
     pthread_mutex_t lock; /* of what follows */
     map users;            /* by name: the newest role of that name that has logged in */

@@ -185,8 +185,9 @@ static void co_fn check_password(keeper *k, request *rq)
                  "ALTER ROLE, or create another superuser and drop this one");
 }
 
-static void co_fn keep_once(keeper *k)
+static void co_fn keep_once(void *arg)
 {
+    keeper *k = arg;
     arena a;
     err_info err = {0};
     arena_init(&a, 1024);
@@ -199,26 +200,24 @@ static void co_fn keep_once(keeper *k)
 static void co_fn keep(void *arg)
 {
     keeper k = *(keeper *)arg;
-    auth *a = k.q->auth;
-    while (!a->default_role.stopping &&
-           co_wait(k.env, &a->default_role.stop, env_mono_us(k.env) + POLL_US) < 0)
+    while (background_sleep_us(&k.q->auth->default_role, POLL_US))
         keep_once(&k);
-    a->background--;
 }
 
 void co_fn cql_start_logins(cql *q, env *e)
 {
     keeper k = {.q = q, .env = e};
-    q->auth->background++;
-    keep_once(&k);
-    env_spawn(e, keep, &k);
+    background *tasks = &q->auth->default_role;
+    background_init(tasks, e);
+    background_run(tasks, keep_once, &k);
+    background_spawn(tasks, keep, &k);
 }
 
 void co_fn cql_stop_logins(cql *q, env *e)
 {
     auth *a = q->auth;
-    a->default_role.stopping = true;
-    co_signal(e, &a->default_role.stop);
-    while (a->background)
+    if (a->default_role.env)
+        background_stop(&a->default_role);
+    while (a->refreshes)
         env_sleep_us(e, STOP_POLL_US);
 }

@@ -142,7 +142,7 @@ static void co_fn run_refresh(void *arg)
     worker_rights *k = &user_ref(x.user)->at[x.env->worker];
     const unsigned changes = a->changes;
     err_info err = {0};
-    a->background++;
+    a->refreshes++;
     k->reading = true;
     k->wait_until_us = env_mono_us(x.env) + AUTH_PATIENCE_US;
     if (update(x.q, x.env, x.user, &err) < 0) {
@@ -157,7 +157,7 @@ static void co_fn run_refresh(void *arg)
     k->reading = false;
     co_signal(x.env, &k->read);
     user_unref(x.user);
-    a->background--;
+    a->refreshes--;
 }
 
 /* A request waits for the refresh only if the rights have expired, and not for long. */

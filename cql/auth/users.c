@@ -251,7 +251,6 @@ auth *auth_new(void)
     list_init(&a->idle_users);
     arena_init_shared(&a->cidr.mem, 256);
     hash_queue_init(&a->hashing);
-    co_event_init(&a->default_role.stop);
     set_params(a, &(auth_params){.read = CL_LOCAL_QUORUM, .write = CL_EACH_QUORUM});
     return a;
 }

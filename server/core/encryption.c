@@ -6,6 +6,7 @@
 #include "base/hash.h"
 #include "base/must.h"
 #include "config/config.h"
+#include "runtime/background.h"
 
 enum { HANDSHAKE_US = 10000000 };
 enum { CLIENTS, ADMIN, INCOMING, OUTGOING, CONTEXTS };
@@ -133,8 +134,7 @@ struct store_watch {
     watched contexts[CONTEXTS];
     unsigned n;
     co_mutex reloading;
-    bool running, stopping;
-    co_event changed; /* either of these two */
+    background tasks;
 };
 
 /* A file that cannot be read counts as empty. */
@@ -197,14 +197,9 @@ static int co_fn reload_stores(struct store_watch *w, bool unchanged_too, err_in
     return job.failure.code ? err_set(err, job.failure.code, "%s", job.failure.text) : 0;
 }
 
-static void co_fn watch_main(void *arg)
+static void co_fn reload_changed_stores(void *arg)
 {
-    struct store_watch *w = arg;
-    while (!w->stopping &&
-           co_wait(w->env, &w->changed, env_mono_us(w->env) + w->interval_us) == ERR_TIMEOUT)
-        reload_stores(w, false, NULL);
-    w->running = false;
-    co_signal(w->env, &w->changed);
+    reload_stores(arg, false, NULL);
 }
 
 static struct store_watch *watch_new(node *n)
@@ -214,7 +209,7 @@ static struct store_watch *watch_new(node *n)
     w->env = n->home;
     w->interval_us = (ms < year_ms ? ms : year_ms) * 1000;
     co_mutex_init(&w->reloading);
-    co_event_init(&w->changed);
+    background_init(&w->tasks, n->home);
     return w;
 }
 
@@ -225,13 +220,8 @@ int co_fn encryption_reload(node *n, err_info *err)
 
 void co_fn encryption_stop(node *n)
 {
-    struct store_watch *w = n->encryption->watch;
-    if (!w)
-        return;
-    w->stopping = true;
-    co_signal(w->env, &w->changed);
-    while (w->running)
-        co_wait(w->env, &w->changed, NO_DEADLINE);
+    if (n->encryption->watch)
+        background_stop(&n->encryption->watch->tasks);
 }
 
 /* ---- what the ports expose ---- */
@@ -338,10 +328,8 @@ int encryption_open(node *n, err_info *err)
     if (r < 0)
         return r;
     warn_of_exposure(n);
-    if (e->watch && e->watch->interval_us) {
-        e->watch->running = true;
-        env_spawn(n->home, watch_main, e->watch);
-    }
+    if (e->watch && e->watch->interval_us)
+        background_every(&e->watch->tasks, e->watch->interval_us, reload_changed_stores, e->watch);
     return 0;
 }
 

@@ -177,7 +177,7 @@ static void run_archiver(void *arg)
                   ".log failed; the segment is kept and will be retried in %" PRId64 " s: %s",
                   segment, pause_s, err.text);
         co_signal(s->env, &a->idle);
-        background_sleep(&s->tasks, env_mono_us(s->env) + pause_s * 1000000);
+        background_sleep_us(&s->tasks, pause_s * 1000000);
     }
 }
 

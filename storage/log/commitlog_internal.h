@@ -5,6 +5,7 @@
 #include <pthread.h>
 
 #include "base/list.h"
+#include "runtime/background.h"
 #include "storage/log/commitlog.h"
 
 /* Room behind a full segment for urgent records. */
@@ -56,12 +57,11 @@ typedef struct log_stream {
     bool full;          /* writes are refused, since: */
     bool torn;          /* `pending` found no space, a part of it may be in the file */
     bool wants_next;    /* there was none for the next segment */
-    bool waits_for_space, stopping;
+    bool waits_for_space;
     int failed;
     err_info why;
-    unsigned coroutines; /* background ones of this stream */
-    co_event stop, idle; /* for those; the last has ended */
-    co_event sync_due;   /* periodic: need not wait for the period */
+    background tasks;
+    co_event sync_due; /* periodic: need not wait for the period */
     co_event turn_ended;
 } log_stream;
 
@@ -111,8 +111,6 @@ bool log_stream_lost(const log_stream *s, uint64_t mark, err_info *err);
 int log_stream_retire_current(log_stream *s, err_info *err);
 /* Makes the next segment, then log_stream_end_segment. */
 int co_fn log_stream_rotate(log_stream *s, err_info *err);
-/* A coroutine counted in `coroutines` ends. */
-void log_stream_left(log_stream *s);
 
 /* ---- commitlog_sync.c ---- (the stream's worker) */
 void co_fn log_stream_wait_begun(log_stream *s, uint64_t mark);

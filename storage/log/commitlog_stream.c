@@ -33,13 +33,6 @@ static void do_prepare(void *arg)
     j->result = log_segment_create(s->log, s->env, s->index, &j->segment, &j->err);
 }
 
-void log_stream_left(log_stream *s)
-{
-    must(s->coroutines > 0);
-    if (--s->coroutines == 0)
-        co_signal(s->env, &s->idle);
-}
-
 static int make_next(log_stream *s)
 {
     segment_job j = {.stream = s};
@@ -57,7 +50,6 @@ static void prepare_next(void *arg)
 {
     log_stream *s = arg;
     make_next(s);
-    log_stream_left(s);
 }
 
 /* ---- failures ---- */
@@ -133,16 +125,12 @@ static int regain_space(log_stream *s)
 static void log_stream_wait_for_space(void *arg)
 {
     log_stream *s = arg;
-    while (s->full && !s->stopping) {
-        co_wait(s->env, &s->stop, env_mono_us(s->env) + RETRY_US);
-        if (!s->stopping)
-            regain_space(s);
-    }
+    while (s->full && background_sleep_us(&s->tasks, RETRY_US))
+        regain_space(s);
     if (!s->full)
         log_info(s->env->log, "Commit log: space is available again; accepting writes");
     s->waits_for_space = false;
     atomic_fetch_sub(&s->log->full, 1);
-    log_stream_left(s);
 }
 
 static void run_out_of_space(log_stream *s, const err_info *why)
@@ -154,8 +142,7 @@ static void run_out_of_space(log_stream *s, const err_info *why)
     REACHED("the commit log runs out of space");
     s->waits_for_space = true;
     atomic_fetch_add(&s->log->full, 1);
-    s->coroutines++;
-    env_spawn(s->env, log_stream_wait_for_space, s);
+    background_spawn(&s->tasks, log_stream_wait_for_space, s);
 }
 
 /* ---- writing ---- */
@@ -281,10 +268,8 @@ static int make_room(log_stream *s, size_t n, bool urgent, err_info *err)
             return 0;
         return r == 0 ? log_segment_reserve_more(s->current, SEGMENT_HEADER + n, err) : r;
     }
-    if (g->size > limit / 2 && !s->next && !s->preparing) {
-        s->coroutines++;
-        env_spawn(s->env, prepare_next, s);
-    }
+    if (g->size > limit / 2 && !s->next && !s->preparing)
+        background_spawn(&s->tasks, prepare_next, s);
     return 0;
 }
 
@@ -339,7 +324,7 @@ static void mark_time(log_stream *s)
 
 int log_stream_append(log_stream *s, logged_write *w, err_info *err)
 {
-    must(w->n > 0 && !s->stopping);
+    must(w->n > 0 && !background_is_stopping(&s->tasks));
     s->scratch.n = 0;
     s->made = w;
     if (s->pending.p)
@@ -395,27 +380,21 @@ log_stream *log_stream_new(commitlog *l, env *e)
     s->index = e->worker;
     list_init(&s->waiters);
     co_mutex_init(&s->end_lock);
-    co_event_init(&s->stop);
+    background_init(&s->tasks, e);
     co_event_init(&s->sync_due);
     co_event_init(&s->turn_ended);
-    co_event_init(&s->idle);
     s->hook = (env_hook){.fn = at_end_of_turn, .arg = s};
     env_hook_turn(e, &s->hook);
-    if (l->o.sync == SYNC_PERIODIC) {
-        s->coroutines++;
-        env_spawn(e, log_stream_sync_periodically, s);
-    }
+    if (l->o.sync == SYNC_PERIODIC)
+        background_spawn(&s->tasks, log_stream_sync_periodically, s);
     return s;
 }
 
 log_stream *log_stream_close(log_stream *s)
 {
     log_stream_end_segment(s, NULL);
-    s->stopping = true;
-    co_signal(s->env, &s->stop);
     co_signal(s->env, &s->sync_due);
-    while (s->coroutines > 0)
-        co_wait(s->env, &s->idle, NO_DEADLINE);
+    background_stop(&s->tasks);
     env_unhook(s->env, &s->hook);
     if (s->next)
         log_segment_remove(s->log, s->env, s->next);

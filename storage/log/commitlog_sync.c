@@ -206,7 +206,6 @@ static void sync_task(void *arg)
         log_stream_wake(s);
     } while (is_due(s));
     s->syncing = false;
-    log_stream_left(s);
 }
 
 void log_stream_serve(log_stream *s)
@@ -218,8 +217,7 @@ void log_stream_serve(log_stream *s)
     if (s->syncing || !is_due(s))
         return;
     s->syncing = true;
-    s->coroutines++;
-    env_spawn(s->env, sync_task, s);
+    background_spawn(&s->tasks, sync_task, s);
 }
 
 int log_stream_end_rotated(log_stream *s, err_info *err)
@@ -249,13 +247,12 @@ void log_stream_sync_periodically(void *arg)
 {
     log_stream *s = arg;
     int64_t period_us = (int64_t)s->log->o.sync_period_ms * 1000;
-    while (!s->stopping) {
+    while (!background_is_stopping(&s->tasks)) {
         int64_t next = env_mono_us(s->env) + (period_us > 0 ? period_us : 1000);
         bool is_time = co_wait(s->env, &s->sync_due, next) == ERR_TIMEOUT;
-        if (s->rotated.n && !s->stopping && !s->failed)
+        if (s->rotated.n && !background_is_stopping(&s->tasks) && !s->failed)
             log_stream_end_rotated(s, NULL);
-        if (is_time && s->synced < s->appended && !s->stopping)
+        if (is_time && s->synced < s->appended && !background_is_stopping(&s->tasks))
             log_stream_sync(s, s->appended, NULL);
     }
-    log_stream_left(s);
 }

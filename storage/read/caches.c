@@ -222,8 +222,7 @@ static void co_fn keep_cache(void *arg)
     uint32_t period_s = s->o.caches[k->kind].save_period_s;
     if (lru_cache_is_on(s->caches[k->kind]))
         caches_load(s, k->kind);
-    while (period_s &&
-           background_sleep(&s->tasks, env_mono_us(s->env) + period_s * INT64_C(1000000)))
+    while (period_s && background_sleep_us(&s->tasks, period_s * INT64_C(1000000)))
         save(s, k->kind);
     free(k);
 }

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "base/alloc.h"
+#include "runtime/background.h"
 #include "server/observe/audit/files.h"
 
 #define PATH_MARK "%path"
@@ -15,8 +16,8 @@ struct audit_archiver {
     char *command;
     int64_t retries;
     char *last; /* files up to this path have been dealt with */
-    bool rolled, ended;
-    atomic_bool stopping;
+    bool rolled;
+    background tasks;
     co_event changed;
 };
 
@@ -58,16 +59,10 @@ static void run_command(void *arg)
 {
     attempt *t = arg;
     const audit_archiver *a = t->archiver;
-    t->result = env_exists(a->env, t->path) ? env_run(a->env, t->argv, &a->stopping, &t->err) : 0;
+    t->result =
+        env_exists(a->env, t->path) ? env_run(a->env, t->argv, &a->tasks.stopping, &t->err) : 0;
     if (t->result == 0)
         t->result = audit_files_mark_archived(a->env, t->path, &t->err);
-}
-
-static void co_fn pause_s(audit_archiver *a, int64_t seconds)
-{
-    int64_t until = env_mono_us(a->env) + seconds * 1000000;
-    while (!a->stopping && co_wait(a->env, &a->changed, until) == 0) {
-    }
 }
 
 static void co_fn archive_file(attempt *t)
@@ -75,9 +70,9 @@ static void co_fn archive_file(attempt *t)
     audit_archiver *a = t->archiver;
     int64_t delay_s = RETRY_FIRST_S;
     t->argv = arguments_of(a->command, t->path, &t->arena);
-    for (int64_t failures = 0; !a->stopping; failures++) {
+    for (int64_t failures = 0; !background_is_stopping(&a->tasks); failures++) {
         env_offload(a->env, POOL_COMMANDS, run_command, t);
-        if (t->result == 0 || a->stopping)
+        if (t->result == 0 || background_is_stopping(&a->tasks))
             return;
         if (failures == a->retries) {
             log_error(a->env->log, "Failed to archive %s, giving up (see max_archive_retries): %s",
@@ -86,7 +81,7 @@ static void co_fn archive_file(attempt *t)
         }
         log_warn(a->env->log, "Failed to archive %s, retrying in %d s: %s", t->path, (int)delay_s,
                  t->err.text);
-        pause_s(a, delay_s);
+        background_sleep_us(&a->tasks, delay_s * 1000000);
         delay_s = 2 * delay_s < RETRY_MAX_S ? 2 * delay_s : RETRY_MAX_S;
     }
 }
@@ -110,13 +105,11 @@ static bool co_fn archive_next(audit_archiver *a)
 static void co_fn archive_all(void *arg)
 {
     audit_archiver *a = arg;
-    while (!a->stopping) {
+    while (!background_is_stopping(&a->tasks)) {
         a->rolled = false;
-        if (!archive_next(a) && !a->rolled && !a->stopping)
-            co_wait(a->env, &a->changed, NO_DEADLINE);
+        if (!archive_next(a) && !a->rolled)
+            background_wait_for(&a->tasks, &a->changed, NO_DEADLINE);
     }
-    a->ended = true;
-    co_signal(a->env, &a->changed);
 }
 
 audit_archiver *audit_archiver_start(env *e, const char *dir, const char *command, int64_t retries)
@@ -130,7 +123,8 @@ audit_archiver *audit_archiver_start(env *e, const char *dir, const char *comman
     a->retries = retries;
     a->last = xstrdup("");
     co_event_init(&a->changed);
-    env_spawn(e, archive_all, a);
+    background_init(&a->tasks, e);
+    background_spawn(&a->tasks, archive_all, a);
     return a;
 }
 
@@ -146,10 +140,7 @@ audit_archiver *co_fn audit_archiver_stop(audit_archiver *a)
 {
     if (!a)
         return NULL;
-    a->stopping = true;
-    co_signal(a->env, &a->changed);
-    while (!a->ended)
-        co_wait(a->env, &a->changed, NO_DEADLINE);
+    background_stop(&a->tasks);
     free(a->command);
     free(a->last);
     free(a);

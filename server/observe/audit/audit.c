@@ -4,6 +4,7 @@
 
 #include "base/alloc.h"
 #include "base/short_mutex.h"
+#include "runtime/background.h"
 #include "server/observe/audit/archiver.h"
 #include "server/observe/audit/files.h"
 #include "server/process/file_modes.h"
@@ -45,8 +46,9 @@ struct audit_log {
     co_mutex writing;   /* `files` and `taken` */
     audit_files files;
     buf taken; /* lines on their way to the disk */
-    bool failing, writer_runs;
-    co_event wake, writer_ended;
+    bool failing;
+    background writer;
+    co_event wake;
     audit_archiver *archiver;
 };
 
@@ -249,16 +251,14 @@ static bool become_idle(audit_log *l)
 static void co_fn run_writer(void *arg)
 {
     audit_log *l = arg;
-    while (l->open) {
+    while (!background_is_stopping(&l->writer)) {
         size_t written = write_queued(l, false);
         report_drops(l, l->home, false);
         if (written < GATHER_BYTES && written < (uint64_t)l->options.max_queue_weight / 2)
             env_sleep_us(l->home, GATHER_US);
-        if (l->open && (l->failing || become_idle(l)))
-            co_wait(l->home, &l->wake, env_mono_us(l->home) + TICK_US);
+        if (l->failing || become_idle(l))
+            background_wait_for(&l->writer, &l->wake, env_mono_us(l->home) + TICK_US);
     }
-    l->writer_runs = false;
-    co_signal(l->home, &l->writer_ended);
 }
 
 /* ---- control ---- */
@@ -329,10 +329,9 @@ static int co_fn switch_on(audit_log *l, const audit_options *o, err_info *err)
     l->archiver = NULL;
     audit_archiver_stop(old);
     l->archiver = audit_archiver_start(l->home, l->dir, o->archive_command, o->max_archive_retries);
-    if (!l->writer_runs) {
-        l->writer_runs = true;
-        env_spawn(l->home, run_writer, l);
-    }
+    background_resume(&l->writer);
+    if (!background_is_running(&l->writer))
+        background_spawn(&l->writer, run_writer, l);
     log_enabled(l);
     return 0;
 }
@@ -354,9 +353,7 @@ static void co_fn switch_off(audit_log *l)
     if (!l->open)
         return;
     set_open(l, false);
-    co_signal(l->home, &l->wake);
-    while (l->writer_runs)
-        co_wait(l->home, &l->writer_ended, NO_DEADLINE);
+    background_stop(&l->writer);
     write_queued(l, true);
     drop_unwritten(l);
     audit_files_close(&l->files);
@@ -467,7 +464,7 @@ audit_log *audit_new(const config *c, env *home)
     co_mutex_init(&l->switching);
     co_mutex_init(&l->writing);
     co_event_init(&l->wake);
-    co_event_init(&l->writer_ended);
+    background_init(&l->writer, home);
     return l;
 }
 

@@ -76,7 +76,9 @@ static void co_fn run_posted(void *arg)
 static void co_fn a_stop_waits_for_a_posted_coroutine(module *m)
 {
     env_post(m->env, run_posted, m);
-    check(background_sleep(&m->tasks, env_mono_us(m->env) + SECOND / 2));
+    check(background_sleep_us(&m->tasks, SECOND / 4));
+    background_join_until(&m->tasks, env_mono_us(m->env) + SECOND / 4);
+    check(m->begun == 1 && m->ended == 0);
     background_stop(&m->tasks);
     check(m->ended == 1);
 }
@@ -89,9 +91,10 @@ static void co_fn run_main(void *arg)
                                    a_stop_waits_for_a_posted_coroutine};
     module m = {.env = arg};
     co_event_init(&m.wanted);
+    background_init(&m.tasks, m.env);
     for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
         m.begun = m.ended = 0;
-        background_init(&m.tasks, m.env);
+        background_resume(&m.tasks);
         cases[i](&m);
         check(!background_is_running(&m.tasks));
     }
