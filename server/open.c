@@ -436,6 +436,7 @@ node *node_new(const config *c, env *home, err_info *err)
     n->home = home;
     n->n_workers = home->workers;
     init_memory_budgets(n);
+    background_init(&n->cluster_tasks, home);
     n->lifecycle = lifecycle_new();
     n->encryption = encryption_new();
     n->tracing = tracing_new(n);

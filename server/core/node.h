@@ -9,6 +9,7 @@
 #include "config/config.h"
 #include "cql/cql.h"
 #include "gossip/gossiper.h"
+#include "runtime/background.h"
 #include "server/core/lifecycle.h"
 #include "server/core/workers.h"
 
@@ -38,6 +39,9 @@ struct node {
     messaging *messaging;
     gossiper *gossiper;
     ring *ring; /* the newest snapshot, at first of this node alone; worker 0 only */
+    /* The work of worker 0 that ends when the node leaves the cluster. cluster_leave begins its
+     * stop, and cluster_stop_messaging waits for it. */
+    background cluster_tasks;
 
     /* The modules of server/. */
     struct lifecycle *lifecycle;

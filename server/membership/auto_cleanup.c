@@ -16,7 +16,6 @@ struct auto_cleanup {
     node *node;
     buf pending;   /* keyspaces and their lost ranges, as they are stored; changes append to it */
     co_mutex lock; /* held while it is stored */
-    co_event wake;
     bool running, announced;
     int64_t not_before_us;
 };
@@ -218,7 +217,7 @@ static void co_fn run(void *arg)
         if (is_settled(n) && env_mono_us(n->home) >= c->not_before_us)
             clean(c);
         else
-            co_wait(n->home, &c->wake, env_mono_us(n->home) + POLL_US);
+            background_sleep_us(&c->node->cluster_tasks, POLL_US);
     }
     c->running = false;
 }
@@ -229,7 +228,7 @@ void auto_cleanup_start(auto_cleanup *c)
     if (c->running || !c->pending.n || !node_is_in_cluster(c->node))
         return;
     c->running = true;
-    env_spawn(c->node->home, run, c);
+    background_spawn(&c->node->cluster_tasks, run, c);
 }
 
 /* ---- topology changes ---- */
@@ -282,7 +281,6 @@ int co_fn auto_cleanup_load(auto_cleanup *c, err_info *err)
 void co_fn auto_cleanup_stop(auto_cleanup *c)
 {
     while (c && c->running) {
-        co_signal(c->node->home, &c->wake);
         if (c->announced)
             storage_stop_compactions(c->node->storage, COMPACTION_CLEANUP);
         env_sleep_us(c->node->home, STOP_POLL_US);
@@ -294,7 +292,6 @@ auto_cleanup *auto_cleanup_new(node *n)
     auto_cleanup *c = xzalloc(sizeof *c);
     c->node = n;
     co_mutex_init(&c->lock);
-    co_event_init(&c->wake);
     return c;
 }
 

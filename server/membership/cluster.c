@@ -17,11 +17,9 @@
 #include "server/membership/safeguards.h"
 #include "server/membership/schema_sync.h"
 #include "server/membership/token_claims.h"
-#include "server/membership/topology_file.h"
 #include "server/native/connection.h"
 #include "server/observe/storage_guards.h"
 #include "server/observe/tracing.h"
-#include "server/thrift/calls/column_moves.h"
 #include "storage/maintenance/maintenance.h"
 
 enum { QUEUE_BYTES_MAX = 32 << 20 }; /* unsent to a peer, of each worker */
@@ -31,7 +29,6 @@ cluster *cluster_new(node *n)
     cluster *c = xzalloc(sizeof *c);
     c->schema_sync = schema_sync_new(n);
     c->peer_list = peer_list_new(n);
-    c->topology_file = topology_file_new(n);
     co_mutex_init(&c->stopping_messaging);
     return c;
 }
@@ -40,7 +37,6 @@ cluster *cluster_free(cluster *c)
 {
     schema_sync_free(c->schema_sync);
     peer_list_free(c->peer_list);
-    topology_file_free(c->topology_file);
     free(c);
     return NULL;
 }
@@ -243,20 +239,12 @@ void co_fn cluster_leave(node *n)
     node_advance(n, NODE_STOP_CLIENTS, NODE_STOPPING);
     must(!node_is_in_cluster(n));
     schema_sync_stop(n->cluster->schema_sync);
-    topology_file_unwatch(n->cluster->topology_file);
+    background_cancel(&n->cluster_tasks);
     if (n->coordinator)
         streams_cancel(n->coordinator);
     safeguards_leave(n->cluster->safeguards);
     if (n->gossiper)
         gossiper_stop(n->gossiper);
-}
-
-static bool is_busy(const node *n)
-{
-    const cluster *c = n->cluster;
-    return c->join_waits || schema_sync_is_busy(c->schema_sync) ||
-           peer_list_is_busy(c->peer_list) || topology_file_is_busy(c->topology_file) ||
-           column_mover_is_busy(n->column_mover);
 }
 
 void co_fn cluster_stop_messaging(node *n)
@@ -267,11 +255,10 @@ void co_fn cluster_stop_messaging(node *n)
         messaging_stop(n->messaging);
     if (n->coordinator)
         coordinator_stop(n->coordinator);
-    while (is_busy(n))
+    while (n->cluster->join_waits || membership_is_busy(n->cluster->membership))
         env_sleep_us(n->home, 10000);
-    membership_stop(n->cluster->membership);
     auto_cleanup_stop(n->cluster->auto_cleanup);
-    safeguards_stop(n->cluster->safeguards);
+    background_join(&n->cluster_tasks);
     if (!node_is_stopping(n))
         management_reopen(n);
     co_unlock(n->home, &n->cluster->stopping_messaging);

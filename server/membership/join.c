@@ -134,7 +134,7 @@ static int announce(node *n, err_info *err)
         return cancelled(err);
     schema_sync_start(n->cluster->schema_sync);
     gossiper_start(n->gossiper);
-    topology_file_watch(n->cluster->topology_file);
+    topology_file_watch(n);
     safeguards_start(n->cluster->safeguards);
     auto_cleanup_start(n->cluster->auto_cleanup);
     return 0;

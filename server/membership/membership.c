@@ -393,11 +393,9 @@ membership *membership_new(node *n)
     return m;
 }
 
-void co_fn membership_stop(membership *m)
+bool membership_is_busy(const membership *m)
 {
-    while (m && (m->leading || m->watching || m->simplifying || m->learning || m->catching_up ||
-                 m->transfer.runs || m->intent != INTENT_NONE))
-        env_sleep_us(m->node->home, 10000);
+    return m && (m->leading || m->intent != INTENT_NONE);
 }
 
 membership *membership_free(membership *m)

@@ -20,8 +20,8 @@ membership *membership_new(node *n);
 membership *membership_free(membership *m); /* NULL is fine; returns NULL */
 /* Loads the acceptor state that the previous run saved. */
 int co_fn membership_load(membership *m, err_info *err);
-/* Waits for background work on changes. Call it after cluster_leave, which stops that work. */
-void co_fn membership_stop(membership *m);
+/* Whether this node leads a change, or waits to. That ends after cluster_leave. NULL is fine. */
+bool membership_is_busy(const membership *m);
 /* Called for each new ring. Learns a newer record, and watches the leader of a running change. */
 void membership_see_ring(membership *m, const ring *r);
 

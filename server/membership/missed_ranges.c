@@ -70,7 +70,7 @@ static void co_fn catch_up(void *arg)
                 n->home->log,
                 "Failed to stream the ranges that this node gained while it was down; retrying: %s",
                 err.text);
-        env_sleep_us(n->home, r < 0 ? REPAIR_RETRY_US : 0);
+        background_sleep_us(&m->node->cluster_tasks, r < 0 ? REPAIR_RETRY_US : 0);
     }
     must(m->catching_up);
     m->catching_up = false;
@@ -86,7 +86,7 @@ int missed_ranges_check(membership *m, const transition *t, err_info *err)
         return 0;
     if (!m->catching_up) {
         m->catching_up = true;
-        env_spawn(m->node->home, catch_up, m);
+        background_spawn(&m->node->cluster_tasks, catch_up, m);
     }
     return err_set(err, ERR_BOOTSTRAPPING,
                    "this node has not yet streamed the ranges that it gained while it was down");

@@ -92,7 +92,7 @@ bool peer_list_save(peer_list *p, const ring *r)
     bool saved = placement_hash(r) == p->saved;
     if (!saved && !p->saving && node_is_in_cluster(p->node)) {
         p->saving = true;
-        env_spawn(p->node->home, save, p);
+        background_spawn(&p->node->cluster_tasks, save, p);
     }
     return saved;
 }

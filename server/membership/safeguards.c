@@ -107,37 +107,43 @@ static void co_fn ask_peers(safeguards *s)
     ring_unref(r);
 }
 
-/* Stopping the node frees s. */
-static void co_fn end_node(safeguards *s)
+/* Runs outside the node's background work, because a stop waits for that, and then frees s. */
+static void co_fn end_node(void *arg)
 {
+    const safeguards *s = arg;
     node *n = s->node;
-    err_info err = {0}, why = s->why;
-    if (refusal_store(s, &err) < 0)
-        log_warn(n->home->log, "Failed to store the refusal: %s", err.text);
-    while (node_get_state(n) == NODE_ANNOUNCED)
-        env_sleep_us(n->home, POLL_US);
-    s->running = false;
+    err_info why = s->why;
     if (n->cluster->refusal.fn)
         n->cluster->refusal.fn(n->cluster->refusal.arg, &why);
     else
         node_retire(n, NULL);
 }
 
+static void co_fn act_on_refusal(safeguards *s)
+{
+    const node *n = s->node;
+    err_info err = {0};
+    if (refusal_store(s, &err) < 0)
+        log_warn(n->home->log, "Failed to store the refusal: %s", err.text);
+    while (node_get_state(n) == NODE_ANNOUNCED)
+        env_sleep_us(n->home, POLL_US);
+    env_spawn(n->home, end_node, s);
+}
+
 static void co_fn watch(void *arg)
 {
     safeguards *s = arg;
-    const node *n = s->node;
-    while (node_is_in_cluster(n) && !s->refusal) {
-        co_wait(n->home, &s->wake, env_mono_us(n->home) + ROUND_US);
-        if (node_is_in_cluster(n) && !s->refusal && n->ring->n_endpoints > 1)
+    node *n = s->node;
+    while (!s->refusal &&
+           background_wait_for(&n->cluster_tasks, &s->wake, env_mono_us(n->home) + ROUND_US)) {
+        if (!s->refusal && n->ring->n_endpoints > 1)
             ask_peers(s);
         if (node_is_in_cluster(n) && checkpoint_is_due(s))
             checkpoint_write(s, false);
     }
     if (s->refusal)
-        end_node(s);
-    else
-        s->running = false;
+        act_on_refusal(s);
+    s->running = false;
 }
 
 /* ---- life cycle ---- */
@@ -150,22 +156,13 @@ void safeguards_start(safeguards *s)
         coordinator_withhold(n->coordinator, true);
     s->checkpoint.tried_us = env_mono_us(n->home);
     s->running = true;
-    env_spawn(n->home, watch, s);
+    background_spawn(&n->cluster_tasks, watch, s);
 }
 
 void co_fn safeguards_leave(safeguards *s)
 {
-    if (!s)
-        return;
-    co_signal(s->node->home, &s->wake);
-    if (s->running)
+    if (s && s->running)
         checkpoint_write(s, true);
-}
-
-void co_fn safeguards_stop(safeguards *s)
-{
-    while (s && s->running)
-        env_sleep_us(s->node->home, POLL_US);
 }
 
 safeguards *safeguards_new(node *n)

@@ -34,5 +34,3 @@ void safeguards_see_ring(safeguards *s, const ring *now, const ring *before);
 void safeguards_see_change(safeguards *s, const gossip_change *c);
 /* Writes and announces the last checkpoint, before gossip stops. NULL is fine. */
 void co_fn safeguards_leave(safeguards *s);
-/* Waits for the background task, after messaging has stopped. NULL is fine. */
-void co_fn safeguards_stop(safeguards *s);

@@ -74,7 +74,7 @@ static void co_fn pull(void *arg)
         s->pull_again = false;
         memcpy(peer, s->pull_from, sizeof peer);
         if (r < 0)
-            env_sleep_us(n->home, PULL_AGAIN_US);
+            background_sleep_us(&n->cluster_tasks, PULL_AGAIN_US);
         r = node_is_in_cluster(n) && !has_same_version(n, peer) ? pull_from(n, peer) : 0;
         s->pull_again |= r < 0 && node_is_in_cluster(n) && is_alive(n, peer);
     } while (s->pull_again && node_is_in_cluster(n));
@@ -89,7 +89,7 @@ bool schema_sync_compare(schema_sync *s, const char *peer)
     s->pull_again = true;
     if (!s->pulling) {
         s->pulling = true;
-        env_spawn(s->node->home, pull, s);
+        background_spawn(&s->node->cluster_tasks, pull, s);
     }
     return false;
 }
@@ -103,11 +103,6 @@ bool schema_sync_agrees(schema_sync *s)
             return false;
     }
     return true;
-}
-
-bool schema_sync_is_busy(const schema_sync *s)
-{
-    return s->pulling;
 }
 
 /* ---- announcing ---- */

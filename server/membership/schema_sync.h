@@ -15,8 +15,6 @@ schema_sync *schema_sync_free(schema_sync *s);
 /* Announces the current version, and each later one until schema_sync_stop. */
 void schema_sync_start(schema_sync *s);
 void schema_sync_stop(schema_sync *s);
-/* Whether a pull is running. It ends once the node has left the cluster. */
-bool schema_sync_is_busy(const schema_sync *s);
 
 /* Starts a pull unless the peer gossips this node's version. Returns whether it does. */
 bool schema_sync_compare(schema_sync *s, const char *peer);

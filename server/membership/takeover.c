@@ -22,9 +22,9 @@ static void co_fn watch_leader(void *arg)
     membership *m = arg;
     env *home = m->node->home;
     int64_t lost_us = env_mono_us(home), grace = grace_us(m);
-    while (!membership_is_stopping(m) && transition_is_active(&m->acceptor.known)) {
+    while (transition_is_active(&m->acceptor.known) &&
+           background_sleep_us(&m->node->cluster_tasks, LOST_LEADER_POLL_US)) {
         err_info err = {0};
-        env_sleep_us(home, LOST_LEADER_POLL_US);
         if (m->leading || !transition_is_active(&m->acceptor.known) ||
             membership_has_live_leader(m)) {
             lost_us = env_mono_us(home);
@@ -57,9 +57,11 @@ static void co_fn propose_plain_record(void *arg)
 {
     membership *m = arg;
     env *home = m->node->home;
-    while (!membership_is_stopping(m) && needs_plain_record(m)) {
+    while (needs_plain_record(m)) {
         err_info err = {0};
-        env_sleep_us(home, RETRY_US + (int64_t)(env_random(home) % REQUEST_TIMEOUT_US));
+        int64_t pause_us = RETRY_US + (int64_t)(env_random(home) % REQUEST_TIMEOUT_US);
+        if (!background_sleep_us(&m->node->cluster_tasks, pause_us))
+            break;
         if (m->leading || !needs_plain_record(m))
             continue;
         transition t = m->acceptor.known;
@@ -94,14 +96,14 @@ void membership_see_ring(membership *m, const ring *r)
         return;
     if (r->change.epoch > m->acceptor.known.epoch && !m->learning) {
         m->learning = true;
-        env_spawn(m->node->home, learn, m);
+        background_spawn(&m->node->cluster_tasks, learn, m);
     }
     if (transition_is_active(&r->change) && !m->watching) {
         m->watching = true;
-        env_spawn(m->node->home, watch_leader, m);
+        background_spawn(&m->node->cluster_tasks, watch_leader, m);
     }
     if (needs_plain_record(m) && !m->simplifying) {
         m->simplifying = true;
-        env_spawn(m->node->home, propose_plain_record, m);
+        background_spawn(&m->node->cluster_tasks, propose_plain_record, m);
     }
 }

@@ -1,34 +1,17 @@
 #include "server/membership/topology_file.h"
 
-#include <stdlib.h>
 #include <strings.h>
 
-#include "base/alloc.h"
 #include "base/hash.h"
 #include "config/properties.h"
 
 enum { PERIOD_US = 5000000, FILE_MAX = 1 << 20 };
 
-struct topology_file {
+typedef struct topology_file {
     node *node;
-    bool running, seen;
+    bool seen;
     uint64_t hash; /* of the file as it was last read */
-    co_event stop;
-};
-
-topology_file *topology_file_new(node *n)
-{
-    topology_file *f = xzalloc(sizeof *f);
-    f->node = n;
-    co_event_init(&f->stop);
-    return f;
-}
-
-topology_file *topology_file_free(topology_file *f)
-{
-    free(f);
-    return NULL;
-}
+} topology_file;
 
 static void compare(node *n, bytes text, const char *path, arena *a)
 {
@@ -67,29 +50,14 @@ static void co_fn check_file(topology_file *f)
 
 static void co_fn watch(void *arg)
 {
-    topology_file *f = arg;
-    node *n = f->node;
-    while (node_is_in_cluster(n)) {
-        check_file(f);
-        co_wait(n->home, &f->stop, env_mono_us(n->home) + PERIOD_US);
-    }
-    f->running = false;
+    topology_file f = {.node = arg};
+    do
+        check_file(&f);
+    while (background_sleep_us(&f.node->cluster_tasks, PERIOD_US));
 }
 
-void topology_file_watch(topology_file *f)
+void topology_file_watch(node *n)
 {
-    f->running = strcasecmp(f->node->config->endpoint_snitch, "PropertyFileSnitch") == 0;
-    if (f->running)
-        env_spawn(f->node->home, watch, f);
-}
-
-void topology_file_unwatch(topology_file *f)
-{
-    if (f->running)
-        co_signal(f->node->home, &f->stop);
-}
-
-bool topology_file_is_busy(const topology_file *f)
-{
-    return f->running;
+    if (strcasecmp(n->config->endpoint_snitch, "PropertyFileSnitch") == 0)
+        background_spawn(&n->cluster_tasks, watch, n);
 }

@@ -8,12 +8,5 @@
 #pragma once
 #include "server/core/node.h"
 
-typedef struct topology_file topology_file;
-
-topology_file *topology_file_new(node *n);
-topology_file *topology_file_free(topology_file *f);
 /* Watches while the node is in the cluster. Does nothing with another snitch. */
-void topology_file_watch(topology_file *f);
-/* Call it when the node has left the cluster. The watch stays busy until its coroutine ends. */
-void topology_file_unwatch(topology_file *f);
-bool topology_file_is_busy(const topology_file *f);
+void topology_file_watch(node *n);

@@ -224,7 +224,7 @@ static void co_fn answer_at_home(void *arg)
     m->transfer.change = q->change;
     m->transfer.why = (err_info){0};
     m->transfer.runs = true;
-    env_spawn(m->node->home, stream_new_ranges, m);
+    background_spawn(&m->node->cluster_tasks, stream_new_ranges, m);
 }
 
 int co_fn transfers_handle(void *arg, request *rq, const message *q, buf *reply)

@@ -25,11 +25,6 @@ column_mover *column_mover_free(column_mover *m)
     return NULL;
 }
 
-bool column_mover_is_busy(const column_mover *m)
-{
-    return m->running;
-}
-
 /* ---- the extension ---- */
 
 static void set_moving(options *all, const char *value, arena *a)
@@ -137,9 +132,9 @@ static void co_fn move_all(void *arg)
     while (r != 0 && node_is_steady(n)) {
         n->column_mover->again = false;
         r = move_next(n);
-        if (r < 0)
-            env_sleep_us(n->home, RETRY_US);
-        else if (r == 0)
+        if (r < 0 && !background_sleep_us(&n->cluster_tasks, RETRY_US))
+            break;
+        if (r == 0)
             r = n->column_mover->again;
     }
     n->column_mover->running = false;
@@ -152,7 +147,7 @@ static void start(void *arg)
     if (n->column_mover->running || !node_is_steady(n))
         return;
     n->column_mover->running = true;
-    env_spawn(n->home, move_all, n);
+    background_spawn(&n->cluster_tasks, move_all, n);
 }
 
 void column_moves_resume(node *n, const table *t)

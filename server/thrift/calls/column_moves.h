@@ -8,7 +8,7 @@
  * 0x6162"). After a restart, the next request for the table resumes the move. Values that are not
  * valid for the new type stay where they are: Thrift shows them, CQL does not.
  *
- * Thread: any worker; the move runs on worker 0.
+ * Thread: any worker. The move runs on worker 0, and stops once the node is no longer steady.
  */
 #pragma once
 #include "server/thrift/calls/calls.h"
@@ -16,8 +16,6 @@
 typedef struct column_mover column_mover;
 column_mover *column_mover_new(void);
 column_mover *column_mover_free(column_mover *m);
-/* Whether it is moving values. It stops once the node is no longer steady. */
-bool column_mover_is_busy(const column_mover *m);
 
 /* Adds the extension if the new definition declares columns that the table does not. */
 void column_moves_mark(thrift_context *x, const table *before, table_draft *after);
