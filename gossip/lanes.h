@@ -93,6 +93,7 @@ struct messaging {
     messaging_tls tls;
     struct tracer *tracer;
     handler handlers[VERBS];
+    handler home_handlers[VERBS]; /* to which messaging_handle_at_home passes the verb on */
     int (*guard)(void *arg, request *rq, const message *q); /* NULL: none */
     void *guard_arg;
     bool started;

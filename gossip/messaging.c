@@ -341,6 +341,35 @@ void messaging_handle(messaging *m, verb v, message_handler fn, void *arg)
     m->handlers[v] = (handler){fn, arg};
 }
 
+typedef struct home_call {
+    const handler *handler;
+    request rq;
+    const message *q;
+    buf *reply;
+    int result;
+} home_call;
+
+static void co_fn run_at_home(void *arg)
+{
+    home_call *c = arg;
+    c->result = c->handler->fn(c->handler->arg, &c->rq, c->q, c->reply);
+}
+
+static int co_fn pass_to_home(void *arg, request *rq, const message *q, buf *reply)
+{
+    messaging *m = arg;
+    home_call c = {&m->home_handlers[q->verb], *rq, q, reply};
+    c.rq.env = m->home;
+    env_call(rq->env, m->home, run_at_home, &c);
+    return c.result;
+}
+
+void messaging_handle_at_home(messaging *m, verb v, message_handler fn, void *arg)
+{
+    messaging_handle(m, v, pass_to_home, m);
+    m->home_handlers[v] = (handler){fn, arg};
+}
+
 void messaging_guard(messaging *m, int (*fn)(void *arg, request *rq, const message *q), void *arg)
 {
     m->guard = fn;

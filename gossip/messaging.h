@@ -75,6 +75,8 @@ typedef struct message {
  * both are ignored. */
 typedef int co_fn (*message_handler)(void *arg, request *rq, const message *q, buf *reply);
 void messaging_handle(messaging *m, verb v, message_handler fn, void *arg);
+/* The same for a handler that needs the state of worker 0: it runs there, with that env. */
+void messaging_handle_at_home(messaging *m, verb v, message_handler fn, void *arg);
 
 /* Asked before each question that arrives is answered or passed on: an error refuses it. */
 void messaging_guard(messaging *m, int (*fn)(void *arg, request *rq, const message *q), void *arg);

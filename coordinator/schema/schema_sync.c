@@ -151,14 +151,6 @@ static int co_fn take_lock(coordinator *c, request *rq, const message *q)
 
 /* ---- on worker 0 ---- */
 
-typedef struct asked {
-    coordinator *c;
-    request rq;
-    const message *q;
-    buf *reply;
-    int result;
-} asked;
-
 static int co_fn answer(coordinator *c, request *rq, const message *q, buf *reply)
 {
     switch (q->verb) {
@@ -175,23 +167,16 @@ static int co_fn answer(coordinator *c, request *rq, const message *q, buf *repl
 
 /* The size of the schema bounds this work. It is not charged to the peer's request, because nodes
  * must agree on a schema of any size. */
-static void co_fn answer_at_home(void *arg)
+static int co_fn schema_answer(void *arg, request *rq, const message *q, buf *reply)
 {
-    asked *x = arg;
     arena a;
     account_enter(NULL);
     arena_init(&a, 16 << 10);
-    x->rq.env = x->c->home;
-    x->rq.arena = &a;
-    x->result = answer(x->c, &x->rq, x->q, x->reply);
+    request own = *rq;
+    own.arena = &a;
+    int r = answer(arg, &own, q, reply);
     arena_done(&a);
-}
-
-static int co_fn schema_answer(void *arg, request *rq, const message *q, buf *reply)
-{
-    asked x = {arg, *rq, q, reply, 0};
-    env_call(rq->env, x.c->home, answer_at_home, &x);
-    return x.result;
+    return r;
 }
 
 /* ---- life cycle ---- */
@@ -201,7 +186,7 @@ void schema_manager_serve(coordinator *c, messaging *m)
     static const verb verbs[] = {VERB_SCHEMA_PUSH,  VERB_SCHEMA_PULL,   VERB_SCHEMA_LOCK,
                                  VERB_SCHEMA_STATE, VERB_SCHEMA_CHANGE, VERB_SCHEMA_FETCH};
     for (size_t i = 0; i < ARRAY_LEN(verbs); i++)
-        messaging_handle(m, verbs[i], schema_answer, c);
+        messaging_handle_at_home(m, verbs[i], schema_answer, c);
 }
 
 schema_manager *schema_manager_new(const coordinator_options *o)

@@ -11,77 +11,44 @@
 
 /* ---- acknowledging ---- */
 
-typedef struct ack_request {
-    membership *m;
-    transition record;
-    uint64_t ring_hash; /* of the sender's ring */
-    err_info *err;
-    int result;
-} ack_request;
-
-static void no_op(void *arg)
+static void no_op(worker *w, void *arg)
 {
-    (void)arg;
+    (void)w, (void)arg;
 }
 
-/* Workers receive rings in order, so a call that returns shows that the worker has the newest. */
-static void co_fn wait_for_workers(const node *n)
+/* Fails unless this node's ring has the record, and agrees with the hash of the sender's. */
+static int check_ring(const membership *m, const transition *record, uint64_t hash, err_info *err)
 {
-    for (unsigned i = 0; i < n->n_workers; i++)
-        env_call(n->home, n->home->peers[i], no_op, NULL);
-}
-
-static int check_ring(membership *m, const ack_request *h)
-{
-    ring *r = gossiper_ring(m->node->gossiper);
-    bool same = r->change.epoch == h->record.epoch && ring_hash(r) == h->ring_hash;
-    bool match = statuses_match(m, &h->record);
-    ring_unref(r);
-    return same && match
+    const ring *r = m->node->ring;
+    bool same = r->change.epoch == record->epoch && ring_hash(r) == hash;
+    return same && statuses_match(m, record)
                ? 0
-               : err_set(h->err, ERR_BOOTSTRAPPING, "it has not yet learned %s",
+               : err_set(err, ERR_BOOTSTRAPPING, "it has not yet learned %s",
                          same ? "which nodes joined or left" : "the current token ownership");
-}
-
-/* If not, the peers are saved in the background. */
-static bool has_saved_peers(const node *n)
-{
-    ring *r = gossiper_ring(n->gossiper);
-    bool saved = peer_list_save(n->cluster->peer_list, r);
-    ring_unref(r);
-    return saved;
-}
-
-static void co_fn acknowledge_at_home(void *arg)
-{
-    ack_request *h = arg;
-    membership *m = h->m;
-    if (membership_is_stopping(m)) {
-        h->result = err_set(h->err, ERR_BOOTSTRAPPING, "not in the ring yet");
-        return;
-    }
-    h->result = agreement_learn(m, &h->record, h->err);
-    if (h->result == 0)
-        h->result = check_ring(m, h);
-    if (h->result == 0 && !has_saved_peers(m->node))
-        h->result = err_set(h->err, ERR_BOOTSTRAPPING, "the peer list is being saved");
-    if (h->result == 0)
-        wait_for_workers(m->node);
 }
 
 int co_fn acks_handle(void *arg, request *rq, const message *q, buf *reply)
 {
     membership *m = arg;
-    ack_request h = {.m = m, .err = rq->err};
+    node *n = m->node;
+    transition record;
     (void)reply;
     if (q->body.n < 8)
         return err_set(rq->err, ERR_PROTOCOL, "received a truncated topology change");
-    h.ring_hash = get_be64(q->body.p);
-    int r = transition_decode(bytes_of(q->body.p + 8, q->body.n - 8), &h.record, rq->err);
+    int r = transition_decode(bytes_of(q->body.p + 8, q->body.n - 8), &record, rq->err);
     if (r < 0)
         return r;
-    env_call(rq->env, m->node->home, acknowledge_at_home, &h);
-    return h.result;
+    if (membership_is_stopping(m))
+        return err_set(rq->err, ERR_BOOTSTRAPPING, "not in the ring yet");
+    r = agreement_learn(m, &record, rq->err);
+    if (r == 0)
+        r = check_ring(m, &record, get_be64(q->body.p), rq->err);
+    if (r < 0)
+        return r;
+    if (!peer_list_save(n->cluster->peer_list, n->ring))
+        return err_set(rq->err, ERR_BOOTSTRAPPING, "the peer list is being saved");
+    workers_visit(n, no_op, NULL); /* they receive rings in order, so each now has the newest */
+    return 0;
 }
 
 /* ---- requesting acknowledgments ---- */

@@ -17,14 +17,11 @@ static int decode(safeguards *s, bytes stored, err_info *err)
     if (written_us > s->last_up_us)
         s->last_up_us = written_us;
     for (uint64_t n = rd_vint(&in); n && !in.bad; n--) {
-        absence x;
-        bytes host = rd_take(&in, sizeof x.host.b);
+        absence x = {.host = rd_uuid(&in)};
         x.generation = (int32_t)rd_be32(&in);
         x.seconds = (uint32_t)rd_vint(&in);
-        if (in.bad)
-            break;
-        memcpy(x.host.b, host.p, host.n);
-        vec_push(&s->absences, x);
+        if (!in.bad)
+            vec_push(&s->absences, x);
     }
     return in.bad ? err_set(err, ERR_CORRUPT, "system.ilion_state: the checkpoint is malformed")
                   : 0;

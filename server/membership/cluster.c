@@ -187,7 +187,7 @@ static void open_messaging(node *n)
         .tracer = tracing_tracer(n->tracing),
     };
     n->messaging = messaging_new(n->home, &mo);
-    messaging_handle(n->messaging, VERB_MANAGEMENT, management_handle, n);
+    messaging_handle_at_home(n->messaging, VERB_MANAGEMENT, management_handle, n->cluster);
 }
 
 static int open_gossip(node *n, const endpoint *self, err_info *err)

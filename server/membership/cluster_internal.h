@@ -52,6 +52,6 @@ static inline bool cluster_has_left(const node *n)
 int co_fn cluster_set_standing(node *n, standing s, err_info *err);
 
 /* management.c */
-int co_fn management_handle(void *node, request *rq, const message *q, buf *reply);
+int management_handle(void *cluster, request *rq, const message *q, buf *reply);
 /* Opens the internode port again for management requests alone, if it was open before. */
 void co_fn management_reopen(node *n);

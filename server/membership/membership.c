@@ -379,17 +379,12 @@ const char *membership_progress(const membership *m)
 
 membership *membership_new(node *n)
 {
-    static const struct {
-        verb verb;
-        message_handler fn;
-    } handlers[] = {{VERB_CHANGE_VOTE, agreement_handle_vote},
-                    {VERB_CHANGE_TELL, acks_handle},
-                    {VERB_CHANGE_TAKE, transfers_handle}};
     membership *m = xzalloc(sizeof *m);
     m->node = n;
     co_mutex_init(&m->acceptor_lock);
-    for (size_t i = 0; i < ARRAY_LEN(handlers); i++)
-        messaging_handle(n->messaging, handlers[i].verb, handlers[i].fn, m);
+    messaging_handle(n->messaging, VERB_CHANGE_VOTE, agreement_handle_vote, m);
+    messaging_handle_at_home(n->messaging, VERB_CHANGE_TELL, acks_handle, m);
+    messaging_handle_at_home(n->messaging, VERB_CHANGE_TAKE, transfers_handle, m);
     return m;
 }
 

@@ -108,7 +108,7 @@ int missed_ranges_check(membership *m, const transition *t, err_info *err);
 /* Waits until all nodes that gain ranges have streamed them. Returns 1 if a newer record has
  * arrived. */
 int co_fn transfers_wait(membership *m, const transition *t, err_info *err);
-int co_fn transfers_handle(void *arg, request *rq, const message *q, buf *reply);
+int transfers_handle(void *arg, request *rq, const message *q, buf *reply);
 /* Whether the change may continue without the missing endpoints. Among the old replicas of a moving
  * range, the missing ones must not form a quorum that could acknowledge writes. During streaming, a
  * majority must be available as sources. */

@@ -9,24 +9,7 @@ enum {
     TABLE_BYTES_MIN = 18
 };
 
-static uuid read_uuid(reader *in)
-{
-    uuid id = {0};
-    bytes b = rd_take(in, sizeof id.b);
-    if (!in->bad)
-        memcpy(id.b, b.p, b.n);
-    return id;
-}
-
 /* ---- answering ---- */
-
-typedef struct report_request {
-    safeguards *s;
-    uuid host;
-    int32_t generation; /* with which the asker started */
-    bool starting;
-    buf *reply;
-} report_request;
 
 static bool share_a_range(const ring *r, const keyspace *ks, const endpoint *peer)
 {
@@ -50,12 +33,12 @@ static bool holds_user_data(const keyspace *ks)
     return !ks->virtual_ && (!keyspace_is_system(ks->name) || !strcmp(ks->name, "system_auth"));
 }
 
-static void put_overdue_tables(const report_request *q, const member *m, int64_t absence_s)
+static void put_overdue_tables(const node *n, const member *m, int64_t absence_s, buf *reply)
 {
-    const node *n = q->s->node;
+    const uuid host = member_host(m);
     int64_t heard_s = (env_now_us(n->home) - (env_mono_us(n->home) - m->updated_us)) / 1000000;
     schema *s = coordinator_schema(n->coordinator, n->home);
-    const endpoint *peer = ring_host(n->ring, &q->host);
+    const endpoint *peer = ring_host(n->ring, &host);
     const keyspace *checked = NULL;
     bool shared = false;
     for (unsigned i = 0; i < s->n_tables && peer; i++) {
@@ -68,9 +51,9 @@ static void put_overdue_tables(const report_request *q, const member *m, int64_t
         if (!shared)
             continue;
         storage_stats(n->storage, &t->id, &stats);
-        buf_bytes(q->reply, uuid_bytes(&t->id));
-        buf_vint(q->reply, (uint64_t)t->options.gc_grace_s);
-        buf_svint(q->reply, m->updated_us && stats.purged_s >= heard_s ? stats.purged_s : 0);
+        buf_bytes(reply, uuid_bytes(&t->id));
+        buf_vint(reply, (uint64_t)t->options.gc_grace_s);
+        buf_svint(reply, m->updated_us && stats.purged_s >= heard_s ? stats.purged_s : 0);
     }
     schema_unref(s);
 }
@@ -82,35 +65,30 @@ static data_position position_before(const member *m, int32_t generation)
     return m->previous.generation < generation ? m->previous : (data_position){0};
 }
 
-static void co_fn answer_at_home(void *arg)
+int peer_report_handle(void *arg, request *rq, const message *q, buf *reply)
 {
-    const report_request *q = arg;
-    const node *n = q->s->node;
-    const gossip *g = gossiper_state(n->gossiper);
-    const member *m = gossip_find_host(g, q->host);
-    bool known = m && m != gossip_self(g);
-    data_position position = !known        ? (data_position){0}
-                             : q->starting ? member_position(m)
-                                           : position_before(m, q->generation);
-    int64_t absence_s = known && q->starting ? checkpoint_absence_s(q->s, m) : 0;
-    buf_bytes(q->reply, uuid_bytes(&n->host_id));
-    buf_svint(q->reply, env_now_us(n->home));
-    buf_be32(q->reply, (uint32_t)position.generation);
-    buf_vint(q->reply, position.checkpoint);
-    buf_vint(q->reply, (uint64_t)absence_s);
-    if (absence_s)
-        put_overdue_tables(q, m, absence_s);
-}
-
-int co_fn peer_report_handle(void *arg, request *rq, const message *m, buf *reply)
-{
-    reader in = reader_of(m->body);
-    report_request q = {.s = arg, .host = read_uuid(&in), .reply = reply};
-    q.generation = (int32_t)rd_be32(&in);
-    q.starting = rd_u8(&in);
+    const safeguards *s = arg;
+    const node *n = s->node;
+    reader in = reader_of(q->body);
+    uuid host = rd_uuid(&in);
+    int32_t generation = (int32_t)rd_be32(&in); /* with which the asker started */
+    bool starting = rd_u8(&in);
     if (in.bad)
         return err_set(rq->err, ERR_CORRUPT, "a malformed body: peer report");
-    env_call(rq->env, q.s->node->home, answer_at_home, &q);
+    const gossip *g = gossiper_state(n->gossiper);
+    const member *m = gossip_find_host(g, host);
+    bool known = m && m != gossip_self(g);
+    data_position position = !known     ? (data_position){0}
+                             : starting ? member_position(m)
+                                        : position_before(m, generation);
+    int64_t absence_s = known && starting ? checkpoint_absence_s(s, m) : 0;
+    buf_bytes(reply, uuid_bytes(&n->host_id));
+    buf_svint(reply, env_now_us(n->home));
+    buf_be32(reply, (uint32_t)position.generation);
+    buf_vint(reply, position.checkpoint);
+    buf_vint(reply, (uint64_t)absence_s);
+    if (absence_s)
+        put_overdue_tables(n, m, absence_s, reply);
     return 0;
 }
 
@@ -133,7 +111,7 @@ typedef struct report_wait {
 static int decode(const report_round *x, bytes body, peer_report *p)
 {
     reader in = reader_of(body);
-    p->host = read_uuid(&in);
+    p->host = rd_uuid(&in);
     int64_t clock_us = rd_svint(&in);
     p->position.generation = (int32_t)rd_be32(&in);
     p->position.checkpoint = rd_vint(&in);
@@ -141,7 +119,7 @@ static int decode(const report_round *x, bytes body, peer_report *p)
     p->tables = arena_array(x->arena, overdue_table, rd_left(&in) / TABLE_BYTES_MIN + 1);
     while (rd_left(&in) && !in.bad) {
         overdue_table *t = &p->tables[p->n_tables++];
-        t->id = read_uuid(&in);
+        t->id = rd_uuid(&in);
         t->gc_grace_s = (int32_t)(rd_vint(&in) & INT32_MAX);
         t->purged_s = rd_svint(&in);
     }

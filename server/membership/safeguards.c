@@ -171,7 +171,7 @@ safeguards *safeguards_new(node *n)
     s->node = n;
     co_mutex_init(&s->checkpoint.lock);
     co_event_init(&s->wake);
-    messaging_handle(n->messaging, VERB_PEER_REPORT, peer_report_handle, s);
+    messaging_handle_at_home(n->messaging, VERB_PEER_REPORT, peer_report_handle, s);
     return s;
 }
 

@@ -82,7 +82,7 @@ typedef struct peer_report {
 
 /* Asks all peers at once. Waits for one second at most, and briefly once one peer has answered. */
 void co_fn peer_reports_ask(safeguards *s, peer_report *reports, unsigned n, arena *a);
-int co_fn peer_report_handle(void *arg, request *rq, const message *q, buf *reply);
+int peer_report_handle(void *arg, request *rq, const message *q, buf *reply);
 
 /* ---- clock_skew.c ---- */
 /* Chooses the live peers to measure next; returns how many. */

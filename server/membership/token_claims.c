@@ -117,9 +117,8 @@ static void remember_grant(const claim *q)
     vec_push(&q->claims->grants, g);
 }
 
-static void co_fn grant_at_home(void *arg)
+static void co_fn grant_claim(claim *q)
 {
-    claim *q = arg;
     token_claims *c = q->claims;
     co_lock(c->node->home, &c->lock);
     ring *r = gossiper_ring(c->node->gossiper);
@@ -151,7 +150,7 @@ static int co_fn handle_claim(void *arg, request *rq, const message *m, buf *rep
         return err_set(rq->err, ERR_PROTOCOL, "received a malformed request for tokens");
     arena a;
     arena_init_shared(q.arena = &a, 4096);
-    env_call(rq->env, c->node->home, grant_at_home, &q);
+    grant_claim(&q);
     for (unsigned i = 0; q.tokens && i < q.n_tokens; i++)
         buf_bytes(reply, q.tokens[i]);
     arena_done(&a);
@@ -239,7 +238,7 @@ const bytes *co_fn token_claims_ask(token_claims *c, unsigned replication_factor
         q.tokens = ask_seed(&q, seeds[i], TIMEOUT_US);
     q.known_owners = 0;
     if (!q.tokens)
-        grant_at_home(&q);
+        grant_claim(&q);
     return q.tokens;
 }
 
@@ -250,7 +249,7 @@ token_claims *token_claims_new(node *n)
     token_claims *c = xzalloc(sizeof *c);
     c->node = n;
     co_mutex_init(&c->lock);
-    messaging_handle(n->messaging, VERB_TOKENS_CLAIM, handle_claim, c);
+    messaging_handle_at_home(n->messaging, VERB_TOKENS_CLAIM, handle_claim, c);
     return c;
 }
 

@@ -164,14 +164,6 @@ static void note_gains(void *arg, const moving_range *x)
 
 /* ---- streaming at the leader's request ---- */
 
-typedef struct transfer_request {
-    membership *m;
-    uint64_t change;
-    bool done;
-    err_info *err;
-    int result;
-} transfer_request;
-
 static void co_fn stream_new_ranges(void *arg)
 {
     membership *m = arg;
@@ -197,45 +189,32 @@ static bool is_ready_to_stream(const membership *m)
 
 /* The leader polls until the transfer is done. A failure is reported once; the next poll restarts
  * the transfer. */
-static void co_fn answer_at_home(void *arg)
+int transfers_handle(void *arg, request *rq, const message *q, buf *reply)
 {
-    transfer_request *q = arg;
-    membership *m = q->m;
+    membership *m = arg;
     const transition *t = &m->acceptor.known;
-    if (membership_is_stopping(m) || t->first_epoch != q->change || t->step != STEP_STREAMING) {
-        q->result = err_set(q->err, ERR_BOOTSTRAPPING, "the topology change is unknown");
-        return;
-    }
-    if (!is_ready_to_stream(m)) {
-        q->result = err_set(q->err, ERR_BOOTSTRAPPING, "this node is not ready to stream");
-        return;
-    }
-    if (m->transfer.runs)
-        return;
-    if (m->transfer.change == q->change && m->transfer.why.code) {
-        *q->err = m->transfer.why;
-        q->result = m->transfer.why.code;
-        m->transfer.change = 0;
-        return;
-    }
-    q->done = m->transfer.change == q->change && m->transfer.done;
-    if (q->done)
-        return;
-    m->transfer.change = q->change;
-    m->transfer.why = (err_info){0};
-    m->transfer.runs = true;
-    background_spawn(&m->node->cluster_tasks, stream_new_ranges, m);
-}
-
-int co_fn transfers_handle(void *arg, request *rq, const message *q, buf *reply)
-{
-    transfer_request a = {.m = arg, .err = rq->err};
     if (q->body.n != 8)
         return err_set(rq->err, ERR_PROTOCOL, "received a truncated topology change");
-    a.change = get_be64(q->body.p);
-    env_call(rq->env, a.m->node->home, answer_at_home, &a);
-    buf_u8(reply, a.done);
-    return a.result;
+    const uint64_t change = get_be64(q->body.p);
+    if (membership_is_stopping(m) || t->first_epoch != change || t->step != STEP_STREAMING)
+        return err_set(rq->err, ERR_BOOTSTRAPPING, "the topology change is unknown");
+    if (!is_ready_to_stream(m))
+        return err_set(rq->err, ERR_BOOTSTRAPPING, "this node is not ready to stream");
+    const bool has_ended = !m->transfer.runs && m->transfer.change == change;
+    if (has_ended && m->transfer.why.code) {
+        m->transfer.change = 0;
+        *rq->err = m->transfer.why;
+        return rq->err->code;
+    }
+    const bool done = has_ended && m->transfer.done;
+    if (!done && !m->transfer.runs) {
+        m->transfer.change = change;
+        m->transfer.why = (err_info){0};
+        m->transfer.runs = true;
+        background_spawn(&m->node->cluster_tasks, stream_new_ranges, m);
+    }
+    buf_u8(reply, done);
+    return 0;
 }
 
 /* ---- polling the receivers ---- */
