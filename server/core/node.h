@@ -38,7 +38,9 @@ struct node {
     cql *cql;
     messaging *messaging;
     gossiper *gossiper;
-    ring *ring; /* the newest snapshot, at first of this node alone; worker 0 only */
+    /* The newest snapshot; of this node alone until it announces itself. Worker 0 may borrow it
+     * until it suspends or changes gossip. */
+    ring *ring;
     /* The work of worker 0 that ends when the node leaves the cluster. cluster_leave begins its
      * stop, and cluster_stop_messaging waits for it. */
     background cluster_tasks;

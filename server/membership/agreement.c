@@ -97,14 +97,13 @@ static void log_record(const node *n, const transition *t)
 {
     static const char *const steps[] = {"is cancelled", "begins", "settles", "is done"};
     char id[UUID_TEXT];
-    ring *r = gossiper_ring(n->gossiper);
+    const ring *r = n->ring;
     for (unsigned i = 0; i <= t->n_companions; i++) {
         const uuid *host = transition_host(t, i);
         const endpoint *e = ring_host(r, host);
         log_info(n->home->log, "Ring change %llu: /%s %s: %s", (unsigned long long)t->epoch,
                  e ? e->address : uuid_format(*host, id), transition_verb(t), steps[t->step]);
     }
-    ring_unref(r);
 }
 
 int co_fn agreement_learn(membership *m, const transition *t, err_info *err)
@@ -151,7 +150,7 @@ static int check_applicable(const node *n, const transition *t, err_info *err)
     static const uuid no_host;
     if (t->step != STEP_STREAMING)
         return 0;
-    ring *r = gossiper_ring(n->gossiper);
+    const ring *r = n->ring;
     const endpoint *come = ring_host(r, &t->new_host), *gone = ring_host(r, &t->old_host);
     bool moves = transition_moves(t, &t->new_host);
     bool applicable = (moves || !come || !come->placed) &&
@@ -160,7 +159,6 @@ static int check_applicable(const node *n, const transition *t, err_info *err)
         const endpoint *e = ring_host(r, &t->companions[i]);
         applicable &= (e && e->placed) == (t->kind == TRANSITION_LEAVE);
     }
-    ring_unref(r);
     return applicable
                ? 0
                : err_set(err, ERR_INVALID, "The ring has already changed; check nodetool status");
@@ -373,11 +371,10 @@ static int lacks_majority(const poll *p, const transition *next, err_info *err)
 {
     arena a;
     arena_init(&a, 512);
-    ring *r = gossiper_ring(p->m->node->gossiper);
+    const ring *r = p->m->node->ring;
     err_set(err, ERR_UNAVAILABLE,
             "The ring cannot change: only %u of its %u nodes respond, and a majority is required%s",
             p->yes, p->voters, agreement_advice(r, removed_by(next), &a));
-    ring_unref(r);
     arena_done(&a);
     return ERR_UNAVAILABLE;
 }

@@ -171,27 +171,21 @@ bool bootstrap_is_needed(node *n)
 
 /* ---- joining ---- */
 
-static bool is_stopping(const node *n)
-{
-    return !node_is_in_cluster(n);
-}
-
 static bool has_live_member(node *n)
 {
-    ring *r = gossiper_ring(n->gossiper);
-    bool found = false;
-    for (unsigned i = 0; i < r->n_endpoints && !found; i++)
-        found =
-            i != r->local && r->endpoints[i].alive && r->endpoints[i].status != ENDPOINT_JOINING;
-    ring_unref(r);
-    return found;
+    const ring *r = n->ring;
+    for (unsigned i = 0; i < r->n_endpoints; i++)
+        if (i != r->local && r->endpoints[i].alive && r->endpoints[i].status != ENDPOINT_JOINING)
+            return true;
+    return false;
 }
 
 /* Agreement counts only with a live member. Otherwise a node without the schema would find nothing
  * to stream, and join without its data. */
 static void co_fn wait_for_schema(node *n)
 {
-    while (!is_stopping(n) && !(schema_sync_agrees(n->cluster->schema_sync) && has_live_member(n)))
+    while (node_is_in_cluster(n) &&
+           !(schema_sync_agrees(n->cluster->schema_sync) && has_live_member(n)))
         env_sleep_us(n->home, RETRY_US);
 }
 
@@ -214,7 +208,7 @@ static bool is_first_seed(const node *n)
 /* Waits for a live member: a seed that was starting itself may not have known any. */
 static void co_fn wait_for_others(node *n)
 {
-    while (!is_stopping(n) && !is_first_seed(n) && !has_live_member(n))
+    while (node_is_in_cluster(n) && !is_first_seed(n) && !has_live_member(n))
         env_sleep_us(n->home, RETRY_US);
 }
 
@@ -230,7 +224,7 @@ static int co_fn retry_topology_change(node *n, err_info *err)
         if (r == 0)
             r = membership_change(n->cluster->membership, &t, err);
         bool waits = r == ERR_EXISTS || r == ERR_UNAVAILABLE || r == ERR_CANCELLED;
-        if (!waits || is_stopping(n))
+        if (!waits || !node_is_in_cluster(n))
             return r;
         if (env_mono_us(n->home) >= next_log_us) {
             log_info(n->home->log, "JOINING: waiting: %s", err->text);
@@ -295,7 +289,7 @@ int co_fn bootstrap_run(node *n, err_info *err)
         r = set_unstreamed(n, BYTES_LIT("true"), err);
         return r < 0 ? r : join_without_streaming(n, err);
     }
-    if (is_stopping(n))
+    if (!node_is_in_cluster(n))
         return err_set(err, ERR_CANCELLED, "This node was stopped before it had joined the ring");
     if (r == 0 && n->cluster->same_address_replace)
         r = join_without_streaming(n, err);

@@ -66,7 +66,7 @@ static int check_replication_factor(const ring *r, const transition *t, const ch
 /* Checks the last host of the change, as if the others had left before it. */
 static int check_leaving(const node *n, const transition *t, bool force, err_info *err)
 {
-    ring *r = gossiper_ring(n->gossiper);
+    const ring *r = n->ring;
     schema *s = coordinator_schema(n->coordinator, n->home);
     const endpoint *last = ring_host(r, transition_host(t, t->n_companions));
     int code = count_remaining(r, t, NULL)
@@ -76,7 +76,6 @@ static int check_leaving(const node *n, const transition *t, bool force, err_inf
     for (unsigned i = 0; i < s->n_keyspaces && code == 0 && !force; i++)
         code = check_replication_factor(r, t, last->dc, s->keyspaces[i], err);
     schema_unref(s);
-    ring_unref(r);
     return code;
 }
 
@@ -131,7 +130,7 @@ static bool is_candidate(const transition *t, const endpoint *e)
 bool companions_add(const membership *m, transition *t)
 {
     const unsigned before = t->n_companions;
-    ring *r = gossiper_ring(m->node->gossiper);
+    const ring *r = m->node->ring;
     bool room = has_room(r, t);
     for (const endpoint *e = r->endpoints; e < r->endpoints + r->n_endpoints && room; e++) {
         if (!is_candidate(t, e) ||
@@ -140,18 +139,16 @@ bool companions_add(const membership *m, transition *t)
         t->companions[t->n_companions++] = e->host_id;
         room = has_room(r, t);
     }
-    ring_unref(r);
     return t->n_companions > before;
 }
 
 bool companions_are_expected(const membership *m, const transition *t)
 {
     bool expected = false;
-    ring *r = gossiper_ring(m->node->gossiper);
+    const ring *r = m->node->ring;
     for (const endpoint *e = r->endpoints; e < r->endpoints + r->n_endpoints; e++)
         expected |= is_new(e) && is_candidate(t, e) && intent_of(m, e) == INTENT_NONE;
     expected &= t->kind == TRANSITION_JOIN && has_room(r, t);
-    ring_unref(r);
     return expected;
 }
 
@@ -165,13 +162,12 @@ int companions_check(membership *m, err_info *err)
     bool all_up = true, lost = false;
     if (t->step != STEP_STREAMING)
         return 0;
-    ring *r = gossiper_ring(m->node->gossiper);
+    const ring *r = m->node->ring;
     for (unsigned i = 0; i < t->n_companions; i++) {
         const endpoint *e = ring_host(r, &t->companions[i]);
         lost |= !e || (t->kind == TRANSITION_LEAVE && intent_of(m, e) == INTENT_NONE);
         all_up &= e && e->alive;
     }
-    ring_unref(r);
     if (all_up)
         m->companions_up_us = now_us;
     if (!lost && now_us - m->companions_up_us <= m->node->config->ring_delay_ms * 1000)

@@ -129,17 +129,13 @@ int co_fn initial_tokens_adopt_host(node *n, err_info *err)
 static int co_fn check_dead(node *n, err_info *err)
 {
     int64_t until = env_mono_us(n->home) + LIVENESS_WAIT_US;
-    bool alive = false;
-    while (!alive && node_is_in_cluster(n) && env_mono_us(n->home) < until) {
+    while (node_is_in_cluster(n) && env_mono_us(n->home) < until) {
         env_sleep_us(n->home, POLL_US);
-        ring *r = gossiper_ring(n->gossiper);
-        const endpoint *e = ring_host(r, &n->cluster->replaces);
-        alive = e && e->alive;
-        if (alive)
-            err_set(err, ERR_INVALID, "Cannot replace a live node: /%s is up", e->address);
-        ring_unref(r);
+        const endpoint *e = ring_host(n->ring, &n->cluster->replaces);
+        if (e && e->alive)
+            return err_set(err, ERR_INVALID, "Cannot replace a live node: /%s is up", e->address);
     }
-    return alive ? ERR_INVALID : 0;
+    return 0;
 }
 
 /* ---- token allocation ---- */

@@ -154,20 +154,17 @@ int co_fn leaving_decommission(node *n, bool force, err_info *err)
 
 static int check_removed(const node *n, uuid host, err_info *err)
 {
-    ring *r = gossiper_ring(n->gossiper);
-    const endpoint *e = ring_host(r, &host);
-    int code = 0;
+    const endpoint *e = ring_host(n->ring, &host);
     if (!e)
-        code = err_set(err, ERR_NOT_FOUND, "Host ID not found.");
-    else if (e == &r->endpoints[r->local])
-        code = err_set(err, ERR_INVALID, "Cannot remove self");
-    else if (e->alive)
-        code = err_set(err, ERR_INVALID,
+        return err_set(err, ERR_NOT_FOUND, "Host ID not found.");
+    if (e == &n->ring->endpoints[n->ring->local])
+        return err_set(err, ERR_INVALID, "Cannot remove self");
+    if (e->alive)
+        return err_set(err, ERR_INVALID,
                        "Node /%s is alive and owns this ID. Use decommission command to remove it "
                        "from the ring",
                        e->address);
-    ring_unref(r);
-    return code;
+    return 0;
 }
 
 int co_fn leaving_remove(node *n, const char *host_id, err_info *err)
@@ -224,25 +221,21 @@ int co_fn leaving_assassinate(node *n, const char *address, err_info *err)
 
 static int check_token(const node *n, transition *t, bytes token, arena *a, err_info *err)
 {
-    ring *r = gossiper_ring(n->gossiper);
+    const ring *r = n->ring;
     const endpoint *self = &r->endpoints[r->local];
-    int code = 0;
     if (self->n_tokens != 1)
-        code = err_set(err, ERR_INVALID,
+        return err_set(err, ERR_INVALID,
                        "This node has more than one token and cannot be moved thusly.");
-    else if (token.n > TRANSITION_TOKEN_MAX || self->tokens[0].n > TRANSITION_TOKEN_MAX)
-        code = err_set(err, ERR_TOO_LARGE, "Cannot move to a token of more than %d bytes",
+    if (token.n > TRANSITION_TOKEN_MAX || self->tokens[0].n > TRANSITION_TOKEN_MAX)
+        return err_set(err, ERR_TOO_LARGE, "Cannot move to a token of more than %d bytes",
                        TRANSITION_TOKEN_MAX);
-    for (unsigned i = 0; i < r->n_tokens && code == 0; i++)
+    for (unsigned i = 0; i < r->n_tokens; i++)
         if (bytes_eq(r->tokens[i].token, token))
-            code = err_set(err, ERR_INVALID, "target token %s is already owned by another node.",
+            return err_set(err, ERR_INVALID, "target token %s is already owned by another node.",
                            token_to_text(r->partitioner, token, a));
-    if (code == 0) {
-        t->from = transition_token_of(self->tokens[0]);
-        t->to = transition_token_of(token);
-    }
-    ring_unref(r);
-    return code;
+    t->from = transition_token_of(self->tokens[0]);
+    t->to = transition_token_of(token);
+    return 0;
 }
 
 int co_fn leaving_move(node *n, const char *text, err_info *err)

@@ -113,34 +113,20 @@ bool membership_has_live_leader(const membership *m)
     const node *n = m->node;
     if (uuid_eq(t->leader, n->host_id))
         return m->leading && t->generation == n->generation;
-    ring *r = gossiper_ring(n->gossiper);
-    const endpoint *e = ring_host(r, &t->leader);
-    bool led = e && e->alive && e->generation == t->generation;
-    ring_unref(r);
-    return led;
-}
-
-static const char *host_address(const node *n, const uuid *host, arena *a)
-{
-    ring *r = gossiper_ring(n->gossiper);
-    const endpoint *e = ring_host(r, host);
-    const char *address = e ? arena_strdup(a, e->address) : "a node that has left";
-    ring_unref(r);
-    return address;
+    const endpoint *e = ring_host(n->ring, &t->leader);
+    return e && e->alive && e->generation == t->generation;
 }
 
 static int refuse(const membership *m, err_info *err)
 {
     REACHED("a ring change is refused because another is in progress");
     const transition *t = &m->acceptor.known;
-    arena a;
-    arena_init(&a, 256);
-    err_set(err, ERR_EXISTS,
-            "A topology change is already in progress: /%s %s. Retry when nodetool status shows no "
-            "joining, leaving or moving node",
-            host_address(m->node, transition_host(t, 0), &a), transition_verb(t));
-    arena_done(&a);
-    return ERR_EXISTS;
+    const endpoint *e = ring_host(m->node->ring, transition_host(t, 0));
+    return err_set(
+        err, ERR_EXISTS,
+        "A topology change is already in progress: /%s %s. Retry when nodetool status shows no "
+        "joining, leaving or moving node",
+        e ? e->address : "a node that has left", transition_verb(t));
 }
 
 /* ---- leading ---- */
@@ -207,10 +193,7 @@ static bool depends_on_dead_host(const membership *m, const transition *change)
 {
     if (!transition_removes_dead_node(change) || transition_removes_dead_node(&m->acceptor.known))
         return false;
-    ring *r = gossiper_ring(m->node->gossiper);
-    bool needs = transfers_depend_on(m, r, &change->old_host);
-    ring_unref(r);
-    return needs;
+    return transfers_depend_on(m, m->node->ring, &change->old_host);
 }
 
 /* Whether this node began the same change and restarted during streaming. It then resumes with the
@@ -338,11 +321,9 @@ static int refuse_force(const membership *m, err_info *err)
 {
     arena a;
     arena_init(&a, 512);
-    ring *r = gossiper_ring(m->node->gossiper);
-    const char *advice = agreement_advice(r, NULL, &a);
+    const char *advice = agreement_advice(m->node->ring, NULL, &a);
     err_set(err, ERR_INVALID, "No nodes to force removal on, call 'removenode' first%s%s",
             *advice ? ". That needs a majority of the other nodes" : "", advice);
-    ring_unref(r);
     arena_done(&a);
     return ERR_INVALID;
 }

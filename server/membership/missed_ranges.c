@@ -55,9 +55,7 @@ static void co_fn catch_up(void *arg)
         env_sleep_us(n->home, POLL_US);
     for (int r = -1; r < 0 && !membership_is_stopping(m);) {
         err_info err = {0};
-        ring *now = gossiper_ring(n->gossiper);
-        uint64_t until = last_switched(&now->change);
-        ring_unref(now);
+        uint64_t until = last_switched(&n->ring->change);
         log_info(n->home->log, "Streaming the ranges that this node gained while it was down");
         REACHED("a node fetches the ranges that it gained while it was down");
         r = repair_all(m, &err);
