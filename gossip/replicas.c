@@ -1,10 +1,16 @@
 /* The replication strategies: which nodes are the replicas of a token, and how much each owns. */
 #include "gossip/ring.h"
 
-static bool contains(const uint16_t *list, unsigned n, uint16_t x)
+const replication *ring_replication(const keyspace *ks)
+{
+    const replication *rep = ks->placed;
+    return !ks->virtual_ && rep && rep->strategy != STRATEGY_LOCAL ? rep : NULL;
+}
+
+bool replicas_contain(const uint16_t *list, unsigned n, unsigned endpoint)
 {
     for (unsigned i = 0; i < n; i++)
-        if (list[i] == x)
+        if (list[i] == endpoint)
             return true;
     return false;
 }
@@ -14,7 +20,7 @@ static unsigned simple_replicas(const ring *r, int factor, unsigned first, uint1
     unsigned n = 0;
     for (unsigned i = 0; i < r->n_tokens && n < (unsigned)factor && n < r->n_endpoints; i++) {
         uint16_t e = r->tokens[(first + i) % r->n_tokens].endpoint;
-        if (!contains(out, n, e))
+        if (!replicas_contain(out, n, e))
             out[n++] = e;
     }
     return n;
@@ -39,7 +45,7 @@ static unsigned old_topology_replicas(const ring *r, int factor, unsigned first,
     }
     for (unsigned i = 0; i < r->n_tokens && n < want; i++) {
         uint16_t at = r->tokens[(first + i) % r->n_tokens].endpoint;
-        if (!contains(out, n, at))
+        if (!replicas_contain(out, n, at))
             out[n++] = at;
     }
     return n;
@@ -111,15 +117,6 @@ const ring *ring_before(const ring *r)
 const ring *ring_after(const ring *r)
 {
     return r->change.step == STEP_STREAMING ? r->other : r;
-}
-
-bool ring_gains(const ring *r, const replication *rep, bytes token, unsigned endpoint)
-{
-    uint16_t old_replicas[RING_NODES_MAX], new_replicas[RING_NODES_MAX];
-    unsigned n_old = ring_replicas(ring_before(r), rep, token, old_replicas);
-    unsigned n_new = ring_replicas(ring_after(r), rep, token, new_replicas);
-    return contains(new_replicas, n_new, (uint16_t)endpoint) &&
-           !contains(old_replicas, n_old, (uint16_t)endpoint);
 }
 
 void ring_shares(const ring *r, const replication *rep, double *out)

@@ -226,10 +226,13 @@ bool ring_has_dc(const ring *r, const char *dc)
 
 bytes ring_bound(const ring *r, unsigned token, arena *a)
 {
+    return token < r->n_tokens ? ring_token_bound(r, r->tokens[token].token, a) : BYTES_NULL;
+}
+
+bytes ring_token_bound(const ring *r, bytes token, arena *a)
+{
     buf b = {0};
-    if (token >= r->n_tokens)
-        return BYTES_NULL;
-    key_encode_token_bound(r->partitioner, r->tokens[token].token, true, &b);
+    key_encode_token_bound(r->partitioner, token, true, &b);
     bytes copy = arena_copy(a, buf_view(&b));
     buf_done(&b);
     return copy;

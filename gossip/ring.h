@@ -138,15 +138,18 @@ void ring_compare(const ring *before, const ring *now,
 /* The end of what the owner of the n-th token has, as a storage key; null: the ring's end, for what
  * lies behind the last token belongs to the first. */
 bytes ring_bound(const ring *r, unsigned token, arena *a);
+bytes ring_token_bound(const ring *r, bytes token, arena *a); /* the same for any token */
 
 /* ---- replicas ---- */
+/* The replication of a keyspace whose rows the ring places. NULL: the keyspace is virtual or local,
+ * or this node does not understand its strategy. */
+const replication *ring_replication(const keyspace *ks);
 /* Natural replicas of a token in ring order into out (room for RING_NODES_MAX); returns how many.
  */
 unsigned ring_replicas(const ring *r, const replication *rep, bytes token, uint16_t *out);
-/* Does this endpoint have the token by the placement after the change that runs, and not by the one
- * before it? */
-bool ring_gains(const ring *r, const replication *rep, bytes token, unsigned endpoint);
-const ring *ring_before(const ring *r); /* that placement; itself if nothing changes */
+bool replicas_contain(const uint16_t *list, unsigned n, unsigned endpoint);
+/* The placements before and after the change that runs; the ring itself if nothing changes. */
+const ring *ring_before(const ring *r);
 const ring *ring_after(const ring *r);
 /* Effective share (0..1 per copy, up to 1 per node) of each endpoint, or of one: "Owns
  * (effective)".

@@ -2,6 +2,7 @@
 #include "coordinator/maintenance/cleanup.h"
 
 #include "base/must.h"
+#include "coordinator/cluster/versions.h"
 #include "coordinator/maintenance/auto_snapshot.h"
 #include "coordinator/stream/local_ranges.h"
 #include "storage/maintenance/maintenance.h"
@@ -19,17 +20,13 @@ static int check_ring(const ring *r, err_info *err)
 
 int cleanup_foreign_ranges(coordinator *c, request *rq, const uuid *table, const key_range **ret)
 {
-    schema *s = coordinator_schema(c, rq->env);
-    ring *r = coordinator_ring(c, rq->env);
-    const struct table *t = schema_table_by_id(s, table);
-    const replication *rep = t ? t->in->placed : NULL;
-    bool shared = rep && rep->strategy != STRATEGY_LOCAL;
-    int code = shared ? check_ring(r, rq->err) : 0;
-    key_ranges own = shared ? ring_local_ranges(r, rep, rq->arena) : (key_ranges){0};
-    ring_unref(r);
-    schema_unref(s);
-    if (!shared || code < 0)
+    const ring *r = current_ring(c, rq->env);
+    const struct table *t = schema_table_by_id(current_schema(c, rq->env), table);
+    const replication *rep = t ? ring_replication(t->in) : NULL;
+    int code = rep ? check_ring(r, rq->err) : 0;
+    if (!rep || code < 0)
         return code;
+    key_ranges own = ring_local_ranges(r, rep, rq->arena);
     key_ranges foreign = key_ranges_subtract((key_ranges){&KEY_RANGE_ALL, 1}, own, rq->arena);
     *ret = foreign.p;
     return (int)foreign.n;
@@ -53,25 +50,19 @@ static int co_fn keep_copy(coordinator *c, uuid table, const char *name, const c
 
 int co_fn cleanup_table(coordinator *c, request *rq, const uuid *table, const char *unstreamed_peer)
 {
-    env *e = rq->env;
-    must(e == c->home);
-    schema *s = coordinator_schema(c, e);
-    ring *r = coordinator_ring(c, e);
-    const struct table *t = schema_table_by_id(s, table);
+    must(rq->env == c->home);
+    const ring *r = current_ring(c, c->home);
+    const struct table *t = schema_table_by_id(current_schema(c, c->home), table);
     const replication *rep;
     int code = t ? keyspace_replication(t->in, &rep, rq->err) : 0;
-    bool shared = t && code == 0 && rep->strategy != STRATEGY_LOCAL;
-    const char *name = t ? arena_strdup(rq->arena, t->name) : "";
-    if (shared)
-        code = check_ring(r, rq->err);
-    key_ranges k = shared ? ring_local_ranges(r, rep, rq->arena) : (key_ranges){0};
-    ring_unref(r);
-    schema_unref(s);
-    if (shared && code == 0)
+    if (!t || code < 0 || rep->strategy == STRATEGY_LOCAL)
+        return code;
+    const char *name = arena_strdup(rq->arena, t->name);
+    key_ranges k = ring_local_ranges(r, rep, rq->arena);
+    code = check_ring(r, rq->err);
+    if (code == 0)
         code = storage_flush(c->storage, table, rq->err);
-    if (shared && code == 0 && unstreamed_peer && !key_ranges_are_all(k))
+    if (code == 0 && unstreamed_peer && !key_ranges_are_all(k))
         code = keep_copy(c, *table, name, unstreamed_peer, rq->err);
-    if (shared && code == 0)
-        code = storage_cleanup(c->storage, table, k.p, k.n, rq->err);
-    return code;
+    return code < 0 ? code : storage_cleanup(c->storage, table, k.p, k.n, rq->err);
 }

@@ -91,15 +91,14 @@ static bool goes_on(const auto_round *x)
 
 static void co_fn check_table(auto_round *x)
 {
-    const replication *rep;
+    const replication *rep = ring_replication(x->table->in);
     repaired_table known;
     repair_sessions sessions;
     err_info why = {0};
     arena a;
     repair_request q = {
         .keyspace = x->table->keyspace, .primary_range = true, .alone = x->table->view};
-    if ((x->table->flags & TABLE_VIRTUAL) || keyspace_replication(x->table->in, &rep, NULL) < 0 ||
-        rep->strategy == STRATEGY_LOCAL)
+    if (!rep || (x->table->flags & TABLE_VIRTUAL))
         return;
     arena_init(&a, 4096);
     request *rq = REQUEST(x->env, &a, &why);

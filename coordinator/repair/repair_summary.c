@@ -132,10 +132,9 @@ static int co_fn compute(coordinator *c, request *rq, const table *t, const ring
 
 int co_fn repair_summarize(coordinator *c, request *rq, const table *t, repair_summary *ret)
 {
-    const replication *rep = t->in->placed;
     uint64_t changes;
     *ret = (repair_summary){0};
-    if ((t->flags & TABLE_VIRTUAL) || !rep || rep->strategy == STRATEGY_LOCAL)
+    if ((t->flags & TABLE_VIRTUAL) || !ring_replication(t->in))
         return 0;
     int result = 0;
     ring *r = coordinator_ring(c, rq->env);
@@ -157,14 +156,14 @@ static bool is_in_span(const token_range *x, const bytes span[2])
 int co_fn repair_list_sections(coordinator *c, request *rq, const table *t, const bytes span[2],
                                repair_section **ret)
 {
-    const replication *rep = t->in->placed;
+    const replication *rep = ring_replication(t->in);
     repaired_table known;
     repair_sessions all = {0};
     repair_section *list = NULL;
     unsigned n = 0;
     ring *r = coordinator_ring(c, rq->env);
     int result = repaired_load(c, rq, &t->id, &known);
-    if (result == 0 && rep && rep->strategy != STRATEGY_LOCAL)
+    if (result == 0 && rep)
         result = repair_find_sessions(rq, &(repair_request){t->keyspace}, r, rep, &all);
     for (unsigned i = 0; i < all.n; i++)
         for (unsigned k = 0; k < all.list[i].n_ranges; k++) {

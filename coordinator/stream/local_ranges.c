@@ -4,9 +4,7 @@ static bool is_replica(const ring *r, const replication *rep, unsigned token)
 {
     uint16_t replicas[RING_NODES_MAX];
     unsigned n = ring_replicas(r, rep, r->tokens[token].token, replicas);
-    while (n && replicas[n - 1] != r->local)
-        n--;
-    return n;
+    return replicas_contain(replicas, n, r->local);
 }
 
 /* The keys after the last token belong to the first. */

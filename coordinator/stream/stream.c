@@ -35,12 +35,6 @@ int stream_check_cancelled(const stream_session *x, err_info *err)
 
 /* ---- planning a round ---- */
 
-static bool is_replicated(const table *t, const replication **ret)
-{
-    return !(t->flags & TABLE_VIRTUAL) && keyspace_replication(t->in, ret, NULL) == 0 &&
-           (*ret)->strategy != STRATEGY_LOCAL;
-}
-
 static void add_table(stream_session *x, const table *t, const uuid *progress_id,
                       const stream_plan *p, range_list *const *lists)
 {
@@ -159,9 +153,9 @@ static unsigned plan_round(stream_session *x)
     round_plan p = {0};
     for (unsigned i = 0; i < x->schema->n_tables; i++) {
         const table *t = x->schema->tables[i];
-        const replication *rep;
+        const replication *rep = ring_replication(t->in);
         const char *only = x->scope ? x->scope->keyspace : NULL;
-        if (!is_replicated(t, &rep) || (only && strcmp(only, t->keyspace) != 0))
+        if (!rep || (t->flags & TABLE_VIRTUAL) || (only && strcmp(only, t->keyspace) != 0))
             continue;
         if (plan_for(x, t, rep, &p))
             plan_paxos_state(x, &p);
@@ -405,20 +399,10 @@ int co_fn stream_paxos_state(coordinator *c, err_info *err)
     return r;
 }
 
-static int check_scope(coordinator *c, const rebuild_scope *scope, err_info *err)
-{
-    ring *r = coordinator_ring(c, c->home);
-    schema *s = coordinator_schema(c, c->home);
-    int result = rebuild_check_scope(scope, r, s, err);
-    schema_unref(s);
-    ring_unref(r);
-    return result;
-}
-
 int co_fn stream_rebuild(coordinator *c, const rebuild_scope *scope, err_info *err)
 {
     received received = {0};
-    int r = check_scope(c, scope, err);
+    int r = rebuild_check_scope(scope, current_ring(c, c->home), current_schema(c, c->home), err);
     if (r < 0)
         return r;
     if (c->streams->rebuilding)

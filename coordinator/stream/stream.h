@@ -16,8 +16,8 @@
 #pragma once
 #include "coordinator/coordinator.h"
 
-/* Streams the ranges that this node gains in the current topology change (transition.h,
- * ring_gains). A second call for the same change resumes.
+/* Streams the ranges that this node gains in the current topology change (transition.h).
+ * A second call for the same change resumes.
  * ERR_CANCELLED: the change has ended, or streams_cancel was called; received data may remain.
  * ERR_IO, ERR_NO_SPACE: this node cannot store the data. A joining node retries instead. */
 int co_fn stream_gained_ranges(coordinator *c, err_info *err);

@@ -11,10 +11,7 @@ typedef struct replicas {
 
 static bool has(const replicas *r, uint16_t x)
 {
-    for (unsigned i = 0; i < r->n; i++)
-        if (r->list[i] == x)
-            return true;
-    return false;
+    return replicas_contain(r->list, r->n, x);
 }
 
 /* ---- dividing the ring into ranges ---- */
@@ -41,21 +38,13 @@ static unsigned all_tokens(const ring *r, const ring *other, arena *a, ring_toke
     return kept;
 }
 
-static bytes bound_of(const ring *r, bytes token, arena *a)
-{
-    buf b = {0};
-    key_encode_token_bound(r->partitioner, token, true, &b);
-    bytes copy = arena_copy(a, buf_view(&b));
-    buf_done(&b);
-    return copy;
-}
-
 /* ---- choosing the senders of a range ---- */
 
 typedef struct planner {
     const stream_plan_input *q;
     arena *arena;
     stream_plan plan;
+    bool missing[RING_NODES_MAX];      /* by endpoint: it is down, or is this node */
     int source_of[2 * RING_NODES_MAX]; /* 1 + the index in plan.sources; 0: none yet */
 } planner;
 
@@ -104,18 +93,16 @@ static void assign_closest(planner *x, const replicas *all, key_range k)
             assign_range(x, sender, true, parts.p[i]);
 }
 
-/* Whether every quorum of the replicas, in one data center or in all (NULL), includes another node
- * that is up. */
-static bool every_quorum_has_live_replica(const ring *r, const replicas *current, const char *dc)
+bool stream_quorums_have_source(const ring *r, const uint16_t *list, unsigned n, const char *dc,
+                                const bool *missing)
 {
-    unsigned n = 0, up = 0;
-    for (unsigned i = 0; i < current->n; i++) {
-        const endpoint *e = &r->endpoints[current->list[i]];
-        bool counts = !dc || !strcmp(e->dc, dc);
-        n += counts;
-        up += counts && e->alive && current->list[i] != r->local;
+    unsigned all = 0, sources = 0;
+    for (unsigned i = 0; i < n; i++) {
+        bool counts = !dc || !strcmp(r->endpoints[list[i]].dc, dc);
+        all += counts;
+        sources += counts && !missing[list[i]];
     }
-    return up >= n - n / 2;
+    return sources >= all - all / 2;
 }
 
 /* Streaming does not wait for a node that is being removed or replaced. */
@@ -135,15 +122,16 @@ static void assign_all_live(planner *x, const replicas *current, key_range k)
     bool gone = x->q->goal == STREAM_LOST || r->change.kind == TRANSITION_REPLACE ||
                 r->change.kind == TRANSITION_REMOVE;
     bool enough = (gone && only_old_host_is_down(r, current)) ||
-                  (every_quorum_has_live_replica(r, current, NULL) &&
-                   every_quorum_has_live_replica(r, current, r->endpoints[r->local].dc));
+                  (stream_quorums_have_source(r, current->list, current->n, NULL, x->missing) &&
+                   stream_quorums_have_source(r, current->list, current->n,
+                                              r->endpoints[r->local].dc, x->missing));
     bool waits = x->q->wait_for_down ? !gone || !enough : !gone && !enough;
     if (x->q->optional ? !enough : waits)
         key_ranges_add(&x->plan.waiting, k, x->arena);
     if (waits && !x->q->optional)
         return;
     for (unsigned i = 0; i < current->n; i++)
-        if (r->endpoints[current->list[i]].alive && current->list[i] != r->local)
+        if (!x->missing[current->list[i]])
             assign_range(x, current->list[i], false, k);
 }
 
@@ -201,11 +189,13 @@ static void plan_range(planner *x, bytes token, key_range k)
 stream_plan stream_plan_make(const stream_plan_input *q, arena *a)
 {
     planner x = {.q = q, .arena = a};
+    for (unsigned i = 0; i < q->ring->n_endpoints; i++)
+        x.missing[i] = !q->ring->endpoints[i].alive || i == q->ring->local;
     ring_token *tokens;
     unsigned n = all_tokens(q->ring, q->goal == STREAM_GAINED ? q->ring->other : NULL, a, &tokens);
     bytes from = BYTES_EMPTY;
     for (unsigned i = 0; i < n; i++) {
-        bytes to = bound_of(q->ring, tokens[i].token, a);
+        bytes to = ring_token_bound(q->ring, tokens[i].token, a);
         plan_range(&x, tokens[i].token, (key_range){from, to});
         from = to;
     }

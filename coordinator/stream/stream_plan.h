@@ -42,3 +42,7 @@ typedef struct stream_plan {
 } stream_plan;
 
 stream_plan stream_plan_make(const stream_plan_input *q, arena *a);
+/* Whether every quorum of a range's replicas, in one data center or in all (NULL), includes a node
+ * that can send the range. missing: by endpoint, those that cannot. */
+bool stream_quorums_have_source(const ring *r, const uint16_t *list, unsigned n, const char *dc,
+                                const bool *missing);

@@ -39,10 +39,7 @@ static void co_fn save(auto_cleanup *c)
 /* Streaming skips the ranges of system keyspaces whose replicas are down. NULL for those. */
 static const replication *replication_of(const keyspace *ks)
 {
-    const replication *rep;
-    bool cleaned = !ks->virtual_ && !keyspace_is_system(ks->name) &&
-                   keyspace_replication(ks, &rep, NULL) == 0 && rep->strategy != STRATEGY_LOCAL;
-    return cleaned ? rep : NULL;
+    return keyspace_is_system(ks->name) ? NULL : ring_replication(ks);
 }
 
 static void add_lost_ranges(auto_cleanup *c, const ring *r, const keyspace *ks)

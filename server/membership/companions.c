@@ -48,9 +48,8 @@ static unsigned count_remaining(const ring *r, const transition *t, const char *
 static int check_replication_factor(const ring *r, const transition *t, const char *dc,
                                     const keyspace *ks, err_info *err)
 {
-    const replication *rep;
-    if (ks->virtual_ || keyspace_is_system(ks->name) || keyspace_replication(ks, &rep, NULL) < 0 ||
-        rep->strategy == STRATEGY_LOCAL)
+    const replication *rep = ring_replication(ks);
+    if (!rep || keyspace_is_system(ks->name))
         return 0;
     bool by_dc = rep->strategy == STRATEGY_NETWORK_TOPOLOGY;
     int factor = by_dc ? replication_in_dc(rep, dc) : replication_total(rep);

@@ -30,13 +30,9 @@ static int co_fn repair_all(membership *m, err_info *err)
     const node *n = m->node;
     schema *s = coordinator_schema(n->coordinator, n->home);
     int r = 0;
-    for (unsigned i = 0; i < s->n_keyspaces && r == 0 && !membership_is_stopping(m); i++) {
-        const replication *rep;
-        const keyspace *ks = s->keyspaces[i];
-        if (!ks->virtual_ && keyspace_replication(ks, &rep, NULL) == 0 &&
-            rep->strategy != STRATEGY_LOCAL)
-            r = repair_keyspace(m, ks->name, err);
-    }
+    for (unsigned i = 0; i < s->n_keyspaces && r == 0 && !membership_is_stopping(m); i++)
+        if (ring_replication(s->keyspaces[i]))
+            r = repair_keyspace(m, s->keyspaces[i]->name, err);
     schema_unref(s);
     return r;
 }

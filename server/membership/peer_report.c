@@ -13,9 +13,9 @@ enum {
 
 static bool share_a_range(const ring *r, const keyspace *ks, const endpoint *peer)
 {
-    const replication *rep;
+    const replication *rep = ring_replication(ks);
     uint16_t replicas[RING_NODES_MAX];
-    if (keyspace_replication(ks, &rep, NULL) < 0 || rep->strategy == STRATEGY_LOCAL)
+    if (!rep)
         return false;
     for (unsigned i = 0; i < r->n_tokens; i++) {
         unsigned n = ring_replicas(r, rep, r->tokens[i].token, replicas), found = 0;

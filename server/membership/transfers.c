@@ -4,6 +4,7 @@
 
 #include "base/must.h"
 #include "coordinator/stream/stream.h"
+#include "coordinator/stream/stream_plan.h"
 #include "server/membership/membership_internal.h"
 
 /* ---- ranges that move ---- */
@@ -16,12 +17,9 @@ typedef struct moving_range {
     unsigned n_old, n_new;
 } moving_range;
 
-static bool contains(const uint16_t *list, unsigned n, uint16_t x)
+static bool is_gained(const moving_range *x, unsigned new_replica)
 {
-    for (unsigned i = 0; i < n; i++)
-        if (list[i] == x)
-            return true;
-    return false;
+    return !replicas_contain(x->old_replicas, x->n_old, x->new_replicas[new_replica]);
 }
 
 /* Finds the old and new replicas of a range. False: no node gains it. */
@@ -30,7 +28,7 @@ static bool find_moving(moving_range *x, bytes token)
     x->n_old = ring_replicas(x->before, x->replication, token, x->old_replicas);
     x->n_new = ring_replicas(x->after, x->replication, token, x->new_replicas);
     for (unsigned i = 0; i < x->n_new; i++)
-        if (!contains(x->old_replicas, x->n_old, x->new_replicas[i]))
+        if (is_gained(x, i))
             return true;
     return false;
 }
@@ -44,20 +42,11 @@ static void visit_ring(moving_range *x, const ring *ends,
             visit(arg, x);
 }
 
-static const replication *replication_of(const schema *s, unsigned i)
-{
-    const replication *rep;
-    const keyspace *ks = s->keyspaces[i];
-    bool shared = !ks->virtual_ && keyspace_replication(ks, &rep, NULL) == 0 &&
-                  rep->strategy != STRATEGY_LOCAL;
-    return shared ? rep : NULL;
-}
-
 /* Whether an earlier keyspace has the same replication, as most do. */
 static bool is_repeated(const schema *s, unsigned i, const replication *rep)
 {
     for (unsigned k = 0; k < i; k++) {
-        const replication *other = replication_of(s, k);
+        const replication *other = ring_replication(s->keyspaces[k]);
         if (other && replication_equal(other, rep) &&
             keyspace_is_system(s->keyspaces[k]->name) == keyspace_is_system(s->keyspaces[i]->name))
             return true;
@@ -71,7 +60,7 @@ static void visit_moving(const node *n, const ring *r,
     schema *s = coordinator_schema(n->coordinator, n->home);
     moving_range x = {.before = ring_before(r), .after = ring_after(r)};
     for (unsigned i = 0; i < s->n_keyspaces; i++) {
-        x.replication = replication_of(s, i);
+        x.replication = ring_replication(s->keyspaces[i]);
         x.system = keyspace_is_system(s->keyspaces[i]->name);
         if (!x.replication || is_repeated(s, i, x.replication))
             continue;
@@ -119,47 +108,33 @@ bool transfers_have_enough_sources(const membership *m, const ring *r, const boo
     return s.enough;
 }
 
-typedef struct dependence {
-    const uuid *host;
-    bool exists;
-} dependence;
-
-/* The number of the range's old replicas in a data center. */
-static unsigned count_old_replicas(const moving_range *x, const char *dc)
+/* A receiver also waits for the sources in its own data center (stream_plan.h). */
+static void check_local_sources(void *arg, const moving_range *x)
 {
-    unsigned n = 0;
-    for (unsigned i = 0; i < x->n_old; i++)
-        n += !strcmp(x->before->endpoints[x->old_replicas[i]].dc, dc);
-    return n;
-}
-
-static void check_local_source(void *arg, const moving_range *x)
-{
-    dependence *d = arg;
-    const endpoint *e = ring_host(x->before, d->host);
-    if (x->system || !e || count_old_replicas(x, e->dc) != 1 ||
-        !contains(x->old_replicas, x->n_old, (uint16_t)(e - x->before->endpoints)))
-        return;
-    for (unsigned i = 0; i < x->n_new; i++)
-        d->exists |= !contains(x->old_replicas, x->n_old, x->new_replicas[i]) &&
-                     !strcmp(x->after->endpoints[x->new_replicas[i]].dc, e->dc);
+    source_check *s = arg;
+    for (unsigned i = 0; i < x->n_new && !x->system; i++) {
+        const char *dc = x->after->endpoints[x->new_replicas[i]].dc;
+        if (is_gained(x, i))
+            s->enough &=
+                stream_quorums_have_source(x->before, x->old_replicas, x->n_old, dc, s->missing);
+    }
 }
 
 bool transfers_depend_on(const membership *m, const ring *r, const uuid *host)
 {
-    dependence d = {host};
     bool missing[RING_NODES_MAX];
     for (unsigned i = 0; i < r->n_endpoints; i++)
         missing[i] = uuid_eq(r->endpoints[i].host_id, *host);
-    visit_moving(m->node, r, check_local_source, &d);
-    return d.exists || !transfers_have_enough_sources(m, r, missing);
+    source_check s = {.missing = missing, .enough = true};
+    visit_moving(m->node, r, check_local_sources, &s);
+    return !s.enough || !transfers_have_enough_sources(m, r, missing);
 }
 
 static void note_gains(void *arg, const moving_range *x)
 {
     bool *gains = arg;
     for (unsigned i = 0; i < x->n_new; i++)
-        gains[x->new_replicas[i]] |= !contains(x->old_replicas, x->n_old, x->new_replicas[i]);
+        gains[x->new_replicas[i]] |= is_gained(x, i);
 }
 
 /* ---- streaming at the leader's request ---- */

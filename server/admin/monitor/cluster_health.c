@@ -266,12 +266,8 @@ static void report_shortfall(cluster_health *v, const shortfall *s, json_t *keys
 /* NULL: clients do not depend on a quorum of the keyspace. */
 static const replication *replication_of(const cluster_health *v, const keyspace *ks)
 {
-    const replication *rep;
     bool logins = strcmp(ks->name, "system_auth") == 0 && node_requires_login(v->q->node);
-    if (ks->virtual_ || (keyspace_is_system(ks->name) && !logins) ||
-        keyspace_replication(ks, &rep, NULL) < 0 || rep->strategy == STRATEGY_LOCAL)
-        return NULL;
-    return rep;
+    return keyspace_is_system(ks->name) && !logins ? NULL : ring_replication(ks);
 }
 
 /* Keyspaces with the same replication share one reason. */

@@ -142,19 +142,17 @@ static void a_change_leads_from_one_placement_to_another(void **state)
     const struct {
         transition change;
         const char *before, *after; /* replicas of token 250 */
-        unsigned gains;
     } changes[] = {
-        {{.kind = TRANSITION_LEAVE, .old_host = third}, "3 0", "0 1", 1},
-        {{.kind = TRANSITION_JOIN, .new_host = fourth}, "3 0", "3 4", 4},
-        {{.kind = TRANSITION_REPLACE, .new_host = fourth, .old_host = third}, "3 0", "4 0", 4},
+        {{.kind = TRANSITION_LEAVE, .old_host = third}, "3 0", "0 1"},
+        {{.kind = TRANSITION_JOIN, .new_host = fourth}, "3 0", "3 4"},
+        {{.kind = TRANSITION_REPLACE, .new_host = fourth, .old_host = third}, "3 0", "4 0"},
         {{.kind = TRANSITION_MOVE,
           .new_host = third,
           .old_host = third,
           .from = transition_token_of(token(300, &a)),
           .to = transition_token_of(token(50, &a))},
          "3 0",
-         "0 3",
-         1},
+         "0 3"},
     };
     replication rep = parse(2, rf2);
     for (size_t i = 0; i < sizeof changes / sizeof *changes; i++)
@@ -165,12 +163,10 @@ static void a_change_leads_from_one_placement_to_another(void **state)
             bool after = step >= STEP_SWITCHED;
             expect(r, &rep, token(250, &a), after ? changes[i].after : changes[i].before);
             assert_true(transition_is_active(&t) == (r->other != NULL));
-            if (r->other)
-                expect(r->other, &rep, token(250, &a),
-                       after ? changes[i].before : changes[i].after);
-            if (r->other && t.kind != TRANSITION_MOVE)
-                assert_true(ring_gains(r, &rep, token(250, &a), changes[i].gains));
-            assert_false(ring_gains(r, &rep, token(250, &a), 0));
+            if (r->other) {
+                expect(ring_before(r), &rep, token(250, &a), changes[i].before);
+                expect(ring_after(r), &rep, token(250, &a), changes[i].after);
+            }
             ring_unref(r);
         }
     arena_done(&a);
