@@ -114,25 +114,28 @@ static bool is_token(partitioner p, bytes t)
     return size ? t.n == size : t.n > 0;
 }
 
-/* NULL: none, or garbled. */
-static token_list *read_tokens(const gossip *g, const member *m, arena *a)
+unsigned gossip_read_tokens(partitioner p, bytes value, arena *a, const bytes **ret)
 {
-    reader r = reader_of(member_value(m, STATE_TOKENS));
+    reader r = reader_of(value);
     bytes *list = arena_array(a, bytes, rd_left(&r) / 5 + 1);
     uint32_t n, size;
     for (n = 0; (size = rd_be32(&r)) && !r.bad; n++) {
         list[n] = rd_take(&r, size);
-        if (!is_token(g->partitioner, list[n]))
-            return NULL;
+        if (!is_token(p, list[n]))
+            return 0;
     }
-    return n > 0 && !r.bad ? token_list_new(list, n) : NULL;
+    *ret = list;
+    return r.bad ? 0 : n;
 }
 
+/* NULL: it has none, or they are garbled. */
 static const token_list *tokens_of(const gossip *g, member *m, arena *a)
 {
-    if (!m->tokens)
-        m->tokens = read_tokens(g, m, a);
-    return m->tokens;
+    const bytes *list;
+    if (m->tokens)
+        return m->tokens;
+    unsigned n = gossip_read_tokens(g->partitioner, member_value(m, STATE_TOKENS), a, &list);
+    return m->tokens = n ? token_list_new(list, n) : NULL;
 }
 
 static endpoint_status status_of(const member *m)
@@ -187,10 +190,8 @@ static bool endpoint_of(const gossip *g, member *m, arena *a, endpoint *ret)
 
 uint64_t gossip_epoch(const gossip *g, uuid host)
 {
-    for (size_t i = 0; i < g->members.n; i++)
-        if (uuid_eq(member_uuid(g->members.p[i], STATE_HOST_ID), host))
-            return epoch_of(g->members.p[i]);
-    return 0;
+    const member *m = gossip_find_host(g, host);
+    return m ? epoch_of(m) : 0;
 }
 
 void gossip_transition(const gossip *g, transition *ret)

@@ -81,11 +81,10 @@ static void check_members(gossip *g, int64_t now_us, gossip_output *out)
             continue;
         if (arrival_window_suspect(&m->arrivals, now_us, g->phi_convict_threshold))
             member_down(m, out);
-        if (!m->updated_us && member_has_left(m)) /* it was loaded from the saved peer list */
-            m->updated_us = now_us;
         int64_t silent = now_us - m->updated_us;
+        uuid host = member_host(m);
         bool fat_client =
-            !member_is_dead(m) && !member_has_tokens(m) && !member_is_coming(m, &change);
+            !member_is_dead(m) && !member_has_tokens(m) && !transition_awaits(&change, &host);
         if ((fat_client && silent > g->ring_delay_us) ||
             (member_is_dead(m) && silent > DEAD_STAYS_US))
             members_forget(g, m, "it has been unreachable for too long", now_us, out);
@@ -125,7 +124,8 @@ static void tell_a_seed(gossip *g, bytes syn, size_t live, size_t dead, gossip_o
         out_send(out, g->seeds[chance(g) % g->n_seeds], VERB_GOSSIP_SYN, syn);
 }
 
-/* After a shadow round nobody it told of has been asked yet. */
+/* The members that the shadow round or the saved peer list named have not been asked yet. Their
+ * silence counts from now. */
 static void leave_shadow(gossip *g, int64_t now_us, gossip_output *out)
 {
     g->shadowing = false;

@@ -168,6 +168,8 @@ void gossip_set_text(gossip *g, application_state state, const char *text, gossi
 void gossip_set_status(gossip *g, uuid host, const char *status, int64_t now_ms,
                        gossip_output *out);
 void gossip_put_tokens(buf *out, const bytes *tokens, unsigned n);
+/* Decodes that value into slices of it, and returns their number; 0 if it is garbled. */
+unsigned gossip_read_tokens(partitioner p, bytes value, arena *a, const bytes **ret);
 /* All states that tell an endpoint; STATUS NORMAL, or BOOT when it is joining. */
 void gossip_set_endpoint(gossip *g, const endpoint *self, gossip_output *out);
 /* A new life of this node in the same process (gossip switched off and on). */

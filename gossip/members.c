@@ -213,12 +213,6 @@ bool member_has_place(const member *m)
     return member_has_tokens(m) || member_is(m, "BOOT");
 }
 
-bool member_is_coming(const member *m, const transition *t)
-{
-    uuid host = member_host(m);
-    return t->step != STEP_CANCELLED && transition_adds(t, &host);
-}
-
 uuid member_uuid(const member *m, application_state s)
 {
     uuid u = {0};

@@ -59,9 +59,7 @@ void member_clear(member *m);
 gossip_node member_since(const member *m, int32_t version, arena *a);
 bool member_is_dead(const member *m); /* left or being removed: never up again */
 bool member_has_tokens(const member *m);
-bool member_has_place(const member *m); /* in the ring, or soon */
-/* By this change: it is in the ring, or on its way, also when it is silent. */
-bool member_is_coming(const member *m, const transition *t);
+bool member_has_place(const member *m);                 /* in the ring, or soon */
 bool member_serves(const member *m);                    /* clients */
 uuid member_uuid(const member *m, application_state s); /* zeros: none */
 

@@ -119,12 +119,18 @@ static void put_values(member *m, const gossip_node *n, gossip_output *out)
     }
 }
 
-bool told_host_id(const gossip_node *n, uuid *ret)
+static bytes told_value(const gossip_node *n, application_state state)
 {
     for (uint32_t i = 0; i < n->n_values; i++)
-        if (n->values[i].state == STATE_HOST_ID)
-            return uuid_parse(n->values[i].value, ret) == 0;
-    return false;
+        if (n->values[i].state == state)
+            return n->values[i].value;
+    return BYTES_NULL;
+}
+
+bool told_host_id(const gossip_node *n, uuid *ret)
+{
+    bytes text = told_value(n, STATE_HOST_ID);
+    return text.n && uuid_parse(text, ret) == 0;
 }
 
 static bool is_other_host(const member *m, const gossip_node *n)
@@ -179,10 +185,7 @@ static member *appeared(gossip *g, const char *address, const gossip_node *n, in
 
 static bool tells(const gossip_node *n, application_state state)
 {
-    for (uint32_t i = 0; i < n->n_values; i++)
-        if (n->values[i].state == state)
-            return true;
-    return false;
+    return told_value(n, state).p;
 }
 
 static void note_saved_generation(gossip *g, int32_t generation)
@@ -223,14 +226,6 @@ static void settle_host(gossip *g, member *m, int64_t now_us, gossip_output *out
         if (old == m)
             return;
     }
-}
-
-static bytes told_value(const gossip_node *n, application_state state)
-{
-    for (uint32_t i = 0; i < n->n_values; i++)
-        if (n->values[i].state == state)
-            return n->values[i].value;
-    return BYTES_NULL;
 }
 
 static void remember_status(gossip *g, bytes status)
@@ -301,7 +296,7 @@ static bool was_forgotten(const gossip *g, const char *address, const gossip_nod
     if (!found || !told_host_id(n, &host))
         return false;
     gossip_transition(g, &t);
-    return t.step == STEP_CANCELLED || !transition_adds(&t, &host);
+    return !transition_awaits(&t, &host);
 }
 
 void gossip_believe(gossip *g, const gossip_node *n, int64_t now_us, gossip_output *out)

@@ -29,6 +29,11 @@ bool transition_adds(const transition *t, const uuid *host)
            (t->kind == TRANSITION_JOIN && transition_has_companion(t, host));
 }
 
+bool transition_awaits(const transition *t, const uuid *host)
+{
+    return t->step != STEP_CANCELLED && transition_adds(t, host);
+}
+
 bool transition_drops(const transition *t, const uuid *host)
 {
     return uuid_eq(t->old_host, *host) ||

@@ -90,6 +90,9 @@ const uuid *transition_host(const transition *t, unsigned i);
 bool transition_has_companion(const transition *t, const uuid *host);
 /* Whether the host is new_host, or joins with it. */
 bool transition_adds(const transition *t, const uuid *host);
+/* The same unless the change is cancelled: gossip must then keep the host, also when it is silent.
+ */
+bool transition_awaits(const transition *t, const uuid *host);
 /* Whether the host is old_host, or leaves with it. */
 bool transition_drops(const transition *t, const uuid *host);
 /* Whether both have the same kind, new_host, old_host and target token. */

@@ -13,10 +13,7 @@ void repaired_body_encode(const repaired_body *b, buf *out)
 int repaired_body_decode(bytes in, arena *a, repaired_body *ret, err_info *e)
 {
     reader r = reader_of(in);
-    repaired_body b = {0};
-    bytes id = rd_take(&r, sizeof b.table.b);
-    if (id.p)
-        memcpy(b.table.b, id.p, id.n);
+    repaired_body b = {.table = rd_uuid(&r)};
     b.at_us = (int64_t)rd_be64(&r);
     uint64_t n = rd_vint(&r);
     r.bad |= n > rd_left(&r) / 2;

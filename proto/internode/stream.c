@@ -35,10 +35,7 @@ static bool take_ranges(reader *r, key_range *list, uint32_t n)
 int stream_order_decode(bytes in, arena *a, stream_order *ret, err_info *e)
 {
     reader r = reader_of(in);
-    stream_order o = {0};
-    bytes id = rd_take(&r, sizeof o.table.b);
-    if (id.p)
-        memcpy(o.table.b, id.p, id.n);
+    stream_order o = {.table = rd_uuid(&r)};
     uint8_t p = rd_u8(&r);
     uint64_t max = rd_vint(&r);
     o.left_bytes = rd_vint(&r);

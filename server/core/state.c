@@ -26,20 +26,15 @@ int co_fn state_get(node *n, const char *key, arena *a, bytes *ret, err_info *er
 static int co_fn state_write(node *n, const char *key, bytes value, write_way way, err_info *err)
 {
     arena a;
-    mutation m;
-    row_builder b;
     const cell *old;
-    bytes k = bytes_str(key);
-    const mutation *list = &m;
     int64_t now_us = env_now_us(n->home);
     arena_init(&a, 1024);
     int r = state_find(n, key, &a, &old, err);
     if (r == 0) {
         if (old && old->timestamp >= now_us)
             now_us = old->timestamp + 1;
-        row_builder_init(&b, local_state_table(n->fixed), &a, &m, &k, now_us);
-        row_builder_row(&b, NULL);
-        row_builder_set(&b, "value", value);
+        const mutation m = local_state_mutation(n->fixed, bytes_str(key), value, now_us, &a);
+        const mutation *list = &m;
         r = storage_apply(n->storage, REQUEST(n->home, NULL, err), &list, 1, way);
     }
     arena_done(&a);

@@ -88,26 +88,14 @@ bool initial_tokens_replaces_own_address(const node *n)
     return !cluster_is_member(n) && address && !strcmp(address, n->config->broadcast_address);
 }
 
-/* Decodes the gossip value TOKENS. */
-static unsigned read_tokens(bytes gossiped, arena *a, const bytes **ret)
-{
-    reader r = reader_of(gossiped);
-    bytes *list = arena_array(a, bytes, gossiped.n / 4 + 1);
-    unsigned n = 0;
-    for (uint32_t size; (size = rd_be32(&r)) && !r.bad;)
-        list[n++] = rd_take(&r, size);
-    *ret = list;
-    return r.bad ? 0 : n;
-}
-
 int co_fn initial_tokens_adopt_host(node *n, err_info *err)
 {
     arena a;
-    const bytes *tokens;
+    const bytes *tokens = NULL;
     bytes gossiped;
     uuid host = gossip_shadow_host(gossiper_state(n->gossiper), &gossiped);
     arena_init(&a, 4096);
-    unsigned count = read_tokens(gossiped, &a, &tokens);
+    unsigned count = gossip_read_tokens(n->info.partitioner, gossiped, &a, &tokens);
     const endpoint dead = {.address = n->config->broadcast_address, .n_tokens = count};
     int r = check_options(n, err);
     if (r == 0)
