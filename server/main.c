@@ -56,10 +56,7 @@ static void co_fn stop(void *arg)
     /* After STOPPING, systemd would wait for the process to end. */
     daemon_notify(d->restarts ? "RELOADING=1\nSTATUS=Restarting" : "STOPPING=1\nSTATUS=Draining");
     wait_for_start(d);
-    node_interrupt(d->node); /* or admin_quiesce would wait for it */
-    admin_quiesce(d->admin);
-    node_stop(d->node);
-    d->admin = admin_free(d->admin);
+    node_shut_down(d->node, &d->admin);
     runtime_stop(d->runtime);
 }
 

@@ -417,6 +417,14 @@ void co_fn node_stop(node *n)
     n->ring = ring_unref(n->ring);
 }
 
+void co_fn node_shut_down(node *n, admin **port)
+{
+    node_interrupt(n); /* or admin_quiesce would wait for that work */
+    admin_quiesce(*port);
+    node_stop(n);
+    *port = admin_free(*port);
+}
+
 /* ---- allocation ---- */
 
 static void init_memory_budgets(node *n)

@@ -7,6 +7,7 @@
  * Thread: worker 0.
  */
 #pragma once
+#include "server/admin/admin.h"
 #include "server/core/node.h"
 
 node *node_new(const config *c, env *home, err_info *err);
@@ -23,3 +24,5 @@ int co_fn node_join(node *n, err_info *err);
 void co_fn node_interrupt(node *n);
 /* Disconnects the clients, leaves the cluster, makes everything durable and closes it. */
 void co_fn node_stop(node *n);
+/* Stops a node and its management port, which may be NULL, and frees the port. */
+void co_fn node_shut_down(node *n, admin **port);
