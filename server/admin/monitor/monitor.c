@@ -82,10 +82,7 @@ static bool co_fn await_next_step(monitor *m)
 {
     env *home = m->admin->home;
     int64_t wait_us = STEP_US + EARLY_US - (env_now_us(home) + EARLY_US) % STEP_US;
-    int64_t until = env_mono_us(home) + wait_us;
-    while (!m->admin->stopping && co_wait(home, &m->changed, until) == 0)
-        ;
-    return !m->admin->stopping;
+    return background_sleep_us(&m->tasks, wait_us);
 }
 
 static void co_fn run_sampler(void *arg)
@@ -100,7 +97,6 @@ static void co_fn run_sampler(void *arg)
         if ((s->time_s + HISTORY_STEP_S) % TREND_STEP_S == 0)
             table_trends_sample(&m->admin->table_trends, m->admin->node, s->time_s);
     }
-    monitor_end_task(m);
 }
 
 void monitor_start_sampling(monitor *m)
@@ -108,7 +104,7 @@ void monitor_start_sampling(monitor *m)
     char *directory autofree =
         xprintf("%s/history", m->admin->node->config->saved_caches_directory);
     m->history = history_new(m->admin->home, directory);
-    monitor_spawn(m, run_sampler, m);
+    background_spawn(&m->tasks, run_sampler, m);
 }
 
 /* ---- what nodes ask each other ---- */
@@ -141,29 +137,19 @@ monitor *monitor_new(admin *a)
 {
     monitor *m = xzalloc(sizeof *m);
     m->admin = a;
-    co_event_init(&m->changed);
+    background_init(&m->tasks, a->home);
+    background_init(&m->collecting, a->home);
+    background_init(&m->survey, a->home);
     co_mutex_init(&m->history_lock);
     co_mutex_init(&m->merging);
     return m;
 }
 
-void monitor_spawn(monitor *m, void co_fn (*fn)(void *arg), void *arg)
-{
-    m->running++;
-    env_post(m->admin->home, fn, arg);
-}
-
-void monitor_end_task(monitor *m)
-{
-    m->running--;
-    co_signal(m->admin->home, &m->changed);
-}
-
 void co_fn monitor_stop(monitor *m)
 {
-    co_signal(m->admin->home, &m->changed);
-    while (m->running)
-        co_wait(m->admin->home, &m->changed, NO_DEADLINE);
+    background_stop(&m->tasks);
+    background_stop(&m->collecting);
+    background_stop(&m->survey);
 }
 
 monitor *monitor_free(monitor *m)

@@ -16,8 +16,8 @@
 
 typedef struct monitor {
     admin *admin;
-    unsigned running; /* coroutines */
-    co_event changed; /* one has ended, or the port is stopping */
+    background tasks;      /* that last, such as the sampler */
+    background collecting; /* questions for the overview */
     /* This node. */
     sample latest;
     disk_figures commitlog_disk;
@@ -27,7 +27,7 @@ typedef struct monitor {
     co_mutex history_lock;
     saturation saturation;
     buf huge_partitions; /* the symptoms that the last survey found */
-    bool surveying;
+    background survey;
     /* The cluster. */
     map sources; /* by address */
     int64_t watched_until_us;
@@ -43,10 +43,6 @@ void monitor_start_sampling(monitor *m);
 /* Returns when its coroutines have ended. The port must be stopping. */
 void co_fn monitor_stop(monitor *m);
 monitor *monitor_free(monitor *m);
-
-/* Runs fn on a coroutine. It must call monitor_end_task last. */
-void monitor_spawn(monitor *m, void co_fn (*fn)(void *arg), void *arg);
-void monitor_end_task(monitor *m);
 
 /* The endpoints that nodes call on each other, without a login. Their answers are binary. */
 #define MONITOR_REPORT "report"

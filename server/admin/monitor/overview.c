@@ -21,7 +21,6 @@ static void co_fn check_password(void *arg)
     cql_default_password_is_valid(q.node->cql, &q.rq, &m->default_password.valid);
     m->default_password.next_us = env_mono_us(q.rq.env) + PASSWORD_EVERY_US;
     request_done(&q);
-    monitor_end_task(m);
 }
 
 static void co_fn refresh(monitor *m)
@@ -33,12 +32,10 @@ static void co_fn refresh(monitor *m)
     reports_collect(m);
     if (node_requires_login(n) && node_is_steady(n) && now >= m->default_password.next_us) {
         m->default_password.next_us = NO_DEADLINE;
-        monitor_spawn(m, check_password, m);
+        background_spawn(&m->collecting, check_password, m);
     }
-    unsigned samplers = m->history != NULL;
-    while (!was_watched && m->running > samplers &&
-           co_wait(n->home, &m->changed, now + FIRST_WAIT_US) == 0)
-        ;
+    if (!was_watched)
+        background_join_until(&m->collecting, now + FIRST_WAIT_US);
 }
 
 static void describe(const monitor *m, const endpoint *e, json_t *into)

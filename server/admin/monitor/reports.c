@@ -167,7 +167,6 @@ static void co_fn ask(void *arg)
     }
     request_done(&q);
     s->asking = false;
-    monitor_end_task(s->monitor);
 }
 
 static source *source_of(monitor *m, const char *address)
@@ -212,7 +211,7 @@ void reports_collect(monitor *m)
         s->asking = true;
         s->asked_us = now;
         s->generation = e->generation;
-        monitor_spawn(m, ask, s);
+        background_spawn(&m->collecting, ask, s);
     }
     sweep(m);
 }

@@ -139,20 +139,14 @@ static void co_fn survey_tables(void *arg)
     request_done(&q);
     buf_done(&m->huge_partitions);
     m->huge_partitions = found;
-    m->surveying = false;
-    monitor_end_task(m);
 }
 
 /* A survey may read for seconds. Then this report has the result of the one before. */
 static void co_fn check_huge(monitor *m, buf *out)
 {
-    env *home = m->admin->home;
-    if (!m->surveying && !m->admin->stopping) {
-        int64_t until = env_mono_us(home) + SURVEY_WAIT_US;
-        m->surveying = true;
-        monitor_spawn(m, survey_tables, m);
-        while (m->surveying && co_wait(home, &m->changed, until) == 0)
-            ;
+    if (!background_is_running(&m->survey) && !m->admin->stopping) {
+        background_spawn(&m->survey, survey_tables, m);
+        background_join_until(&m->survey, env_mono_us(m->admin->home) + SURVEY_WAIT_US);
     }
     buf_bytes(out, buf_view(&m->huge_partitions));
 }

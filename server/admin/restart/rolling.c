@@ -54,7 +54,7 @@ static int co_fn pause_for(const run *r, int64_t us)
     admin *a = r->admin;
     int64_t until = env_mono_us(a->home) + us;
     while (!a->stopping && !a->restart.cancelled && env_mono_us(a->home) < until)
-        co_wait(a->home, &a->monitor->changed, until);
+        background_wait_for(&a->monitor->tasks, &a->changed, until);
     return a->stopping || a->restart.cancelled ? ERR_CANCELLED : 0;
 }
 
@@ -162,6 +162,7 @@ static void co_fn run_main(void *arg)
     run *r = arg;
     admin *a = r->admin;
     err_info err = {0};
+    env_yield(a->home); /* the request that began the run answers first */
     int result = take_turns(r, &err);
     if (result == 0)
         end_run(r, "completed", NULL);
@@ -173,7 +174,6 @@ static void co_fn run_main(void *arg)
     user_unref(r->user);
     free(r->client);
     free(r);
-    monitor_end_task(a->monitor);
 }
 
 static void start_run(run settings)
@@ -182,7 +182,7 @@ static void start_run(run settings)
     *r = settings;
     r->admin->restart.leads = true;
     r->admin->restart.cancelled = false;
-    monitor_spawn(r->admin->monitor, run_main, r);
+    background_spawn(&r->admin->monitor->tasks, run_main, r);
 }
 
 /* The caller's login is not stored, so no other node can be asked after a restart of this one. */
@@ -278,6 +278,6 @@ int co_fn admin_cancel_cluster_restart(admin_request *q)
         return err_set(&q->err, ERR_NOT_FOUND, "Node %s leads no rolling restart",
                        q->node->config->broadcast_address);
     a->restart.cancelled = true;
-    co_signal(a->home, &a->monitor->changed);
+    co_signal(a->home, &a->changed);
     return 0;
 }
