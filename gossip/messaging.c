@@ -119,11 +119,6 @@ bool messaging_has_feature(messaging *m, env *e, const char *peer, release_featu
     return protocol_has_feature(messaging_protocol(m, e, peer), f);
 }
 
-bool messaging_speaks(messaging *m, env *e, const char *peer, uint8_t version)
-{
-    return messaging_protocol(m, e, peer) >= version;
-}
-
 const char *messaging_rejection(messaging *m, env *e, const char *peer)
 {
     const peer_link *p = link_get(lane_of(m, e), peer, verb_purpose(VERB_GOSSIP_SYN));

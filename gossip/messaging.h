@@ -123,7 +123,6 @@ int messaging_request_through(messaging *m, request *rq, const message *q, const
 uint8_t messaging_protocol(messaging *m, env *e, const char *peer);
 /* Whether this worker is connected to the peer, with a protocol version that has the feature. */
 bool messaging_has_feature(messaging *m, env *e, const char *peer, release_feature f);
-bool messaging_speaks(messaging *m, env *e, const char *peer, uint8_t version);
 /* Why the last handshake of this worker with a peer failed, if the peer is up and the two are
  * configured differently (cluster name, partitioner, TLS); else NULL. Valid until a suspension. */
 const char *messaging_rejection(messaging *m, env *e, const char *peer);

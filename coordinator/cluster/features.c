@@ -10,24 +10,14 @@ bool coordinator_has_feature(coordinator *c, env *e, release_feature f)
     return all;
 }
 
-static int require(coordinator *c, request *rq, release_feature f, const char *features)
+int coordinator_require_feature(coordinator *c, request *rq, release_feature f)
 {
     ring *r = coordinator_ring(c, rq->env);
     const endpoint *earlier = ring_find_without_feature(r, f);
     int code = earlier ? err_set(rq->err, ERR_NOT_SUPPORTED,
                                  "%s require all nodes to be upgraded: /%s runs an earlier release",
-                                 features, earlier->address)
+                                 release_feature_text(f), earlier->address)
                        : 0;
     ring_unref(r);
     return code;
-}
-
-int coordinator_require_feature(coordinator *c, request *rq, release_feature f)
-{
-    return require(c, rq, f, release_feature_text(f));
-}
-
-int coordinator_require_0_3(coordinator *c, request *rq, const char *features)
-{
-    return require(c, rq, FEATURE_VECTORS, features);
 }

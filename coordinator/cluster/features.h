@@ -10,5 +10,3 @@
 bool coordinator_has_feature(coordinator *c, env *e, release_feature f);
 /* ERR_NOT_SUPPORTED, which names the feature and a node that lacks it. */
 int coordinator_require_feature(coordinator *c, request *rq, release_feature f);
-
-int coordinator_require_0_3(coordinator *c, request *rq, const char *features);

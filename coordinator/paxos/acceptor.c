@@ -395,7 +395,8 @@ static int co_fn answer_for_table(acceptor *x, verb v, buf *reply)
 int co_fn paxos_handle(void *arg, request *rq, const message *q, buf *reply)
 {
     acceptor x = {.c = arg, .rq = rq};
-    x.proposer_merges_rows = q->peer && q->version < INTERNODE_VERSION_TURNS;
+    x.proposer_merges_rows =
+        q->peer && !protocol_has_feature(q->version, FEATURE_PAXOS_SPARSE_ROWS);
     int r = paxos_body_decode(q->body, &x.body, rq->err);
     if (r < 0)
         return r;

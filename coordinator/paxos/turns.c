@@ -147,7 +147,7 @@ static bool choose_arbiter(const proposer *x, uint16_t *ret)
             (x->serial == CL_LOCAL_SERIAL && strcmp(e->dc, r->endpoints[r->local].dc) != 0))
             continue;
         if (at != r->local &&
-            !messaging_speaks(x->c->messaging, x->rq->env, e->address, INTERNODE_VERSION_TURNS))
+            !messaging_has_feature(x->c->messaging, x->rq->env, e->address, FEATURE_PAXOS_TURNS))
             return false;
         *ret = at;
         found = true;

@@ -323,7 +323,7 @@ int co_fn coordinate_nearest(coordinator *c, request *rq, const nearest_request 
                              read_result **ret)
 {
     int64_t start_us = env_mono_us(rq->env);
-    int r = coordinator_require_0_3(c, rq, "ANN queries");
+    int r = coordinator_require_feature(c, rq, FEATURE_ANN_QUERIES);
     if (r < 0)
         return r;
     request own = *rq;

@@ -59,8 +59,8 @@ static verb digest_verb(const reading *x)
     const ring *r = x->replies->ring;
     for (unsigned i = 1; i < x->next; i++)
         if (x->order[i] != r->local &&
-            !messaging_speaks(x->c->messaging, x->rq->env, r->endpoints[x->order[i]].address,
-                              INTERNODE_VERSION_READ_HASH))
+            !messaging_has_feature(x->c->messaging, x->rq->env, r->endpoints[x->order[i]].address,
+                                   FEATURE_READ_HASH))
             return VERB_READ_DIGEST;
     return VERB_READ_HASH;
 }

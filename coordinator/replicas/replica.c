@@ -318,7 +318,7 @@ int co_fn replica_handle_read(void *arg, request *rq, const message *q, buf *rep
     read_command cmd;
     read_result *result;
     int r = read_asked(arg, rq, q, &cmd, &result);
-    if (r == 0 && q->version >= INTERNODE_VERSION_COUNTED)
+    if (r == 0 && protocol_has_feature(q->version, FEATURE_COUNTED_READS))
         read_result_encode_counted(result, reply);
     else if (r == 0)
         read_result_encode(result, reply);

@@ -57,7 +57,7 @@ static int co_fn decode(exec *x, const table *t, bytes encoded, mutation *ret)
                        t->keyspace, t->name);
     r = mutation_check(t, ret, rq->arena, rq->err);
     if (r > 0)
-        r = coordinator_require_0_3(x->q->c, rq, "Expiry and deletion times after 2038-01-19");
+        r = coordinator_require_feature(x->q->c, rq, FEATURE_LATE_LOADED_TIMES);
     if (r < 0)
         return r;
     mutation_merge_rows(ret, rq->arena);

@@ -22,15 +22,11 @@
 
 enum {
     INTERNODE_VERSION_MIN = 1,
-    INTERNODE_VERSION_MAX = 8,       /* gossip/releases.h has that of each release */
-    INTERNODE_VERSION_FORWARD = 3,   /* the first with this verb */
-    INTERNODE_VERSION_READ_HASH = 6, /* the first with this verb */
-    INTERNODE_VERSION_TURNS = 8,     /* the first with PAXOS_TURN */
-    INTERNODE_VERSION_COUNTED = 8,   /* the first whose read results count SSTables */
-    INTERNODE_HEADER = 28,           /* of a frame */
-    INTERNODE_GREETING = 16,         /* fixed part of hello and answer */
-    INTERNODE_GREETING_MAX = 4096,   /* their body */
-    INTERNODE_BODY_MAX = 256 << 20,  /* with its context */
+    INTERNODE_VERSION_MAX = 8,      /* gossip/releases.h has that of each release */
+    INTERNODE_HEADER = 28,          /* of a frame */
+    INTERNODE_GREETING = 16,        /* fixed part of hello and answer */
+    INTERNODE_GREETING_MAX = 4096,  /* their body */
+    INTERNODE_BODY_MAX = 256 << 20, /* with its context */
     INTERNODE_CONTEXT_MAX = UINT8_MAX,
     INTERNODE_ADDRESS_MAX = 45, /* a textual IP */
 };
