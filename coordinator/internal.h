@@ -10,6 +10,7 @@
 #include "base/vec.h"
 #include "coordinator/coordinator.h"
 #include "coordinator/placement/plan.h"
+#include "runtime/background.h"
 
 enum { COORDINATOR_MAGIC = 0x434f4f52 };
 
@@ -20,6 +21,7 @@ struct coordinator {
     struct messaging *messaging; /* NULL: the node never has peers */
     const node_info *info;
     const struct coordinator_hooks *hooks;
+    background tasks; /* the loops that run from coordinator_start to coordinator_stop */
 
     struct {
         _Atomic int64_t read_us, range_us, write_us, truncate_us, counter_us, cas_us;
@@ -56,7 +58,6 @@ struct coordinator {
     struct sweeper *sweeper;
     struct pauses *pauses;
     struct hints *hints; /* NULL: no hints are stored */
-    struct batchlog_replay *batchlog;
     struct speculation *speculation;
 
     struct build_queue *build_queue; /* derived/ */

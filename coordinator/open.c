@@ -108,7 +108,9 @@ void coordinator_serve(coordinator *c, messaging *m)
 
 void coordinator_start(coordinator *c)
 {
+    background_init(&c->tasks, c->home);
     batchlog_start(c);
+    uncommitted_start(c);
     pruner_start(c);
     sweeper_start(c);
     builder_start(c);
@@ -121,10 +123,9 @@ void co_fn coordinator_stop(coordinator *c)
 {
     repairs_stop(c);
     streams_stop(c);
-    batchlog_stop(c);
-    sweeper_stop(c);
-    pruner_stop(c);
-    builder_stop(c);
+    background_cancel(&c->tasks);
+    sweeper_stop_compaction(c);
+    background_join(&c->tasks);
     if (c->hints)
         hints_stop(c->hints);
     gathers_drain(c);
@@ -142,6 +143,7 @@ static coordinator *coordinator_new(env *e, const coordinator_options *o)
     c->storage = o->storage;
     c->info = o->info;
     c->hooks = &hooks;
+    background_init(&c->tasks, e);
     c->timeouts.read_us = o->read_timeout_us;
     c->timeouts.range_us = o->range_timeout_us;
     c->timeouts.write_us = o->write_timeout_us;
@@ -177,7 +179,6 @@ static void create_modules(coordinator *c, const coordinator_options *o)
     c->pruner = pruner_new();
     c->sweeper = sweeper_new();
     c->pauses = pauses_new();
-    c->batchlog = batchlog_replay_new();
     c->speculation = speculation_new(e);
     c->build_queue = build_queue_new();
     c->view_locks = key_lock_new(e);
@@ -221,7 +222,6 @@ coordinator *coordinator_close(coordinator *c)
     key_lock_free(c->view_locks, e);
     build_queue_free(c->build_queue);
     speculation_free(c->speculation, e);
-    batchlog_replay_free(c->batchlog);
     hints_close(c->hints);
     pauses_free(c->pauses);
     sweeper_free(c->sweeper);

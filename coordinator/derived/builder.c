@@ -24,8 +24,7 @@ enum {
 };
 
 typedef struct builder {
-    bool running, stopping;
-    co_event wake, ended;
+    co_event wake;
     vec(uuid) receiving;  /* a table for each builder_begin_range that has not ended */
     pthread_mutex_t lock; /* guards the progress, which any thread reads */
     index_progress progress;
@@ -205,7 +204,7 @@ static int co_fn build_all(building *b, err_info *err)
     coordinator *c = b->c;
     bool more = true;
     int r = 0;
-    while (r == 0 && more && !c->builder->stopping) {
+    while (r == 0 && more && !background_is_stopping(&c->tasks)) {
         r = build_page(b, &more, err);
         env_yield(c->home);
     }
@@ -310,17 +309,17 @@ static int co_fn build_queued(coordinator *c, const uuid *id, err_info *err)
 static void co_fn build_loop(void *arg)
 {
     coordinator *c = arg;
-    while (!c->builder->stopping) {
+    while (!background_is_stopping(&c->tasks)) {
         err_info err = {0};
         uuid id;
         bool view;
         if (!build_queue_first(c, &id)) {
-            co_wait(c->home, &c->builder->wake, NO_DEADLINE);
+            background_wait_for(&c->tasks, &c->builder->wake, NO_DEADLINE);
             continue;
         }
         /* Until the ring is known, a view's rows would wait in the batch log. */
         if (!is_published(c, &id, &view) || (view && !current_ring_is_known(c, c->home))) {
-            co_wait(c->home, &c->builder->wake, env_mono_us(c->home) + POLL_US);
+            background_wait_for(&c->tasks, &c->builder->wake, env_mono_us(c->home) + POLL_US);
             continue;
         }
         int r = view ? enable_view_writes(c, &id, &err) : 0;
@@ -333,11 +332,9 @@ static void co_fn build_loop(void *arg)
         if (r < 0 && r != ERR_CANCELLED) {
             log_task(c->home->log, "compaction", LOG_ERROR,
                      "Failed to build an index or a materialized view: %s", err.text);
-            co_wait(c->home, &c->builder->wake, env_mono_us(c->home) + RETRY_US);
+            background_wait_for(&c->tasks, &c->builder->wake, env_mono_us(c->home) + RETRY_US);
         }
     }
-    c->builder->running = false;
-    co_signal(c->home, &c->builder->ended);
 }
 
 int coordinator_rebuild_index(coordinator *c, request *rq, const uuid *id, const char *name)
@@ -414,7 +411,6 @@ builder *builder_new(void)
 {
     builder *b = xzalloc(sizeof *b);
     co_event_init(&b->wake);
-    co_event_init(&b->ended);
     pthread_mutex_init(&b->lock, NULL);
     return b;
 }
@@ -434,15 +430,5 @@ void builder_wake(coordinator *c)
 
 void builder_start(coordinator *c)
 {
-    c->builder->stopping = false;
-    c->builder->running = true;
-    env_spawn(c->home, build_loop, c);
-}
-
-void builder_stop(coordinator *c)
-{
-    c->builder->stopping = true;
-    builder_wake(c);
-    while (c->builder->running)
-        co_wait(c->home, &c->builder->ended, NO_DEADLINE);
+    background_spawn(&c->tasks, build_loop, c);
 }

@@ -12,7 +12,6 @@
 struct builder *builder_new(void);
 struct builder *builder_free(struct builder *b); /* returns NULL */
 void builder_start(coordinator *c);
-void co_fn builder_stop(coordinator *c);
 /* After something was added to the queue. */
 void builder_wake(coordinator *c);
 

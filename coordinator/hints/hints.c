@@ -174,8 +174,8 @@ int co_fn hints_open(coordinator *c, const hints_options *o, hints **ret, err_in
     h->settings = o->settings;
     h->flush_at = NO_DEADLINE;
     pthread_mutex_init(&h->lock, NULL);
+    background_init(&h->tasks, h->home);
     co_event_init(&h->wake);
-    co_event_init(&h->ended);
     co_event_init(&h->halt);
     for (size_t i = 0; i < o->n_disabled; i++)
         hints_set_datacenter(h, o->disabled[i], false);
@@ -191,7 +191,7 @@ hints *hints_close(hints *h)
 {
     if (!h)
         return NULL;
-    must(!h->running && !h->delivering);
+    must(!background_is_running(&h->tasks));
     hint_store_close(h->store);
     for (size_t i = 0; i < h->disabled.n; i++)
         free(h->disabled.p[i]);

@@ -213,7 +213,7 @@ static int co_fn deliver_block(delivery *d, err_info *err)
 
 static bool should_stop(const hints *h)
 {
-    return h->stopping || h->settings.paused;
+    return background_is_stopping(&h->tasks) || h->settings.paused;
 }
 
 /* Divides the rate by the number of other nodes, because they may all deliver to the same
@@ -228,8 +228,9 @@ static void co_fn throttle(const delivery *d)
         int64_t until = d->begun_us;
         if (d->bytes > free)
             until += (int64_t)((double)(d->bytes - free) / (double)rate * 1e6);
-        if (until <= env_mono_us(h->home) || co_wait(h->home, &h->halt, until) < 0)
+        if (until <= env_mono_us(h->home))
             return;
+        background_wait_for(&h->tasks, &h->halt, until);
     }
 }
 
@@ -273,7 +274,6 @@ static void co_fn deliver_all(void *arg)
     h->delivering--;
     h->deliveries++;
     co_signal(h->home, &h->wake);
-    co_signal(h->home, &h->ended);
 }
 
 /* ---- scheduling deliveries ---- */
@@ -327,7 +327,7 @@ static int64_t hints_begin_deliveries(hints *h)
         to->busy = true;
         to->progress = (hints_progress){.total_bytes = bytes};
         h->delivering++;
-        env_spawn(h->home, deliver_all, to);
+        background_spawn(&h->tasks, deliver_all, to);
     }
     return again;
 }
@@ -338,7 +338,7 @@ static void co_fn hints_loop(void *arg)
 {
     hints *h = arg;
     bool logged = false;
-    while (!h->stopping) {
+    while (!background_is_stopping(&h->tasks)) {
         if (env_mono_us(h->home) >= h->flush_at || SURPRISE("hints are flushed early")) {
             err_info err;
             int r = hints_flush_here(h, &err);
@@ -348,11 +348,8 @@ static void co_fn hints_loop(void *arg)
             logged = r < 0;
         }
         int64_t next = hints_begin_deliveries(h);
-        if (!h->stopping)
-            co_wait(h->home, &h->wake, next < h->flush_at ? next : h->flush_at);
+        background_wait_for(&h->tasks, &h->wake, next < h->flush_at ? next : h->flush_at);
     }
-    h->running = false;
-    co_signal(h->home, &h->ended);
 }
 
 static void ring_changed(void *arg)
@@ -364,22 +361,17 @@ static void ring_changed(void *arg)
 
 void hints_start(hints *h)
 {
-    h->stopping = false;
-    h->running = true;
+    background_init(&h->tasks, h->home);
     h->watch = (version_watch){.fn = ring_changed, .arg = h, .env = h->home};
     coordinator_watch(h->c, &h->watch);
     hints_update_down_nodes(h);
-    env_spawn(h->home, hints_loop, h);
+    background_spawn(&h->tasks, hints_loop, h);
 }
 
 void co_fn hints_stop(hints *h)
 {
-    if (!h->running)
+    if (!background_is_running(&h->tasks))
         return;
-    h->stopping = true;
     coordinator_unwatch(h->c, &h->watch);
-    co_signal(h->home, &h->wake);
-    co_signal(h->home, &h->halt);
-    while (h->running || h->delivering)
-        co_wait(h->home, &h->ended, NO_DEADLINE);
+    background_stop(&h->tasks);
 }

@@ -38,8 +38,8 @@ struct hints {
     vec(hints_down_node) down_nodes;
     /* Worker 0 only. */
     version_watch watch;
-    bool running, stopping;
-    co_event wake, ended;
+    background tasks; /* apart from the coordinator's, because a hand-over stops them earlier */
+    co_event wake;
     co_event halt; /* wakes throttled deliveries */
     int64_t flush_at;
     vec(hints_recipient *) recipients;

@@ -24,8 +24,6 @@ enum {
 typedef struct pruner {
     pthread_mutex_t lock; /* guards the queue */
     buf queue;
-    bool running, stopping;
-    co_event wake, ended;
     uint64_t activity; /* of system.paxos, at the last checkpoint */
     bool behind;       /* that checkpoint's horizon may precede some writes */
 } pruner;
@@ -34,8 +32,6 @@ pruner *pruner_new(void)
 {
     pruner *p = xzalloc(sizeof *p);
     pthread_mutex_init(&p->lock, NULL);
-    co_event_init(&p->wake);
-    co_event_init(&p->ended);
     return p;
 }
 
@@ -97,7 +93,8 @@ static bool co_fn send_queue(coordinator *c, request *rq)
     buf all = take_queue(c->pruner);
     reader queue = reader_of(buf_view(&all));
     bool any = all.n != 0;
-    while (rd_left(&queue) && !c->pruner->stopping && send_batch(c, rq, &queue) == 0) {
+    while (rd_left(&queue) && !background_is_stopping(&c->tasks) &&
+           send_batch(c, rq, &queue) == 0) {
         arena_reset(rq->arena);
         env_yield(rq->env);
     }
@@ -121,44 +118,25 @@ static void co_fn renew_checkpoint(coordinator *c, request *rq, int64_t horizon_
 static void co_fn prune_loop(void *arg)
 {
     coordinator *c = arg;
-    pruner *p = c->pruner;
     env *e = c->home;
+    arena a;
+    err_info ignored = {0};
+    request *rq = REQUEST(e, &a, &ignored);
     int64_t pause_us = IDLE_US, checkpoint_us = env_mono_us(e) + CHECKPOINT_US;
-    while (!p->stopping) {
-        arena a;
-        err_info ignored = {0};
-        co_wait(e, &p->wake, env_mono_us(e) + pause_us);
-        arena_init(&a, 64 << 10);
-        pause_us = send_queue(c, REQUEST(e, &a, &ignored)) ? BUSY_US : IDLE_US;
+    arena_init(&a, 64 << 10);
+    while (background_sleep(&c->tasks, env_mono_us(e) + pause_us)) {
+        pause_us = send_queue(c, rq) ? BUSY_US : IDLE_US;
         if (env_mono_us(e) >= checkpoint_us) {
-            renew_checkpoint(c, REQUEST(e, &a, &ignored), HORIZON_AGE_US);
+            renew_checkpoint(c, rq, HORIZON_AGE_US);
             checkpoint_us = env_mono_us(e) + CHECKPOINT_US;
         }
         arena_done(&a);
     }
-    p->running = false;
-    co_signal(e, &p->ended);
+    renew_checkpoint(c, rq, 0);
+    arena_done(&a);
 }
 
 void pruner_start(coordinator *c)
 {
-    c->pruner->stopping = false;
-    c->pruner->running = true;
-    env_spawn(c->home, prune_loop, c);
-}
-
-void co_fn pruner_stop(coordinator *c)
-{
-    pruner *p = c->pruner;
-    arena a;
-    err_info ignored = {0};
-    if (!p->running)
-        return;
-    p->stopping = true;
-    co_signal(c->home, &p->wake);
-    while (p->running)
-        co_wait(c->home, &p->ended, NO_DEADLINE);
-    arena_init(&a, 1024);
-    renew_checkpoint(c, REQUEST(c->home, &a, &ignored), 0);
-    arena_done(&a);
+    background_spawn(&c->tasks, prune_loop, c);
 }

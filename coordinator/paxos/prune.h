@@ -8,7 +8,7 @@
  * queue is sent in batches, as ordinary writes. It is in memory and bounded, because each replica
  * also looks for what is left (sweep.h).
  *
- * The same coroutine renews the checkpoint (checkpoint.h).
+ * The same coroutine renews the checkpoint (checkpoint.h), for the last time when the node stops.
  *
  * Owner: one for each node. Thread: worker 0, except pruner_queue.
  */
@@ -18,7 +18,6 @@
 struct pruner *pruner_new(void);
 struct pruner *pruner_free(struct pruner *p); /* returns NULL */
 void pruner_start(coordinator *c);
-void co_fn pruner_stop(coordinator *c);
 
 /* Copies the result of paxos_encode_prunes. Does not suspend. */
 void pruner_queue(coordinator *c, bytes prunes);

@@ -27,8 +27,7 @@ enum {
 
 typedef struct sweeper {
     atomic_bool requested;
-    bool running, stopping;
-    co_event wake;
+    bool compacting;
     uint64_t activity;    /* of system.paxos, before the last sweep */
     bool unfinished;      /* that sweep has left something */
     uint64_t freed_bytes; /* since the last compaction */
@@ -49,9 +48,7 @@ typedef struct sweep {
 
 sweeper *sweeper_new(void)
 {
-    sweeper *s = xzalloc(sizeof *s);
-    co_event_init(&s->wake);
-    return s;
+    return xzalloc(sizeof(sweeper));
 }
 
 sweeper *sweeper_free(sweeper *s)
@@ -152,7 +149,7 @@ static bool co_fn repeat_commit(inquiry *q)
 static bool co_fn reaches_all_replicas(inquiry *q)
 {
     proposer *x = &q->proposer;
-    if (q->sweep->timed_out || x->c->sweeper->stopping || proposer_plan(x) < 0 ||
+    if (q->sweep->timed_out || background_is_stopping(&x->c->tasks) || proposer_plan(x) < 0 ||
         x->plan.alive < x->plan.n || x->plan.ring->other)
         return false;
     commit_status status = ask_for_commits(q);
@@ -239,9 +236,13 @@ static int co_fn compact_if_worthwhile(coordinator *c, err_info *err)
     if (s->freed_bytes <= stats.live_bytes / COMPACT_SHARE ||
         !storage_compaction_enabled(c->storage, id))
         return 0;
-    co_wait(c->home, &s->wake, env_mono_us(c->home) + LOOK_US);
+    if (!background_sleep(&c->tasks, env_mono_us(c->home) + LOOK_US))
+        return 0;
     s->freed_bytes = 0;
-    return s->stopping ? 0 : storage_compact(c->storage, id, err);
+    s->compacting = true;
+    int r = storage_compact(c->storage, id, err);
+    s->compacting = false;
+    return r;
 }
 
 static void co_fn run_sweep(coordinator *c)
@@ -255,7 +256,7 @@ static void co_fn run_sweep(coordinator *c)
     int64_t begun_us = env_mono_us(e);
     int r = 1;
     s->unfinished = false;
-    while (r > 0 && !s->stopping) {
+    while (r > 0 && !background_is_stopping(&c->tasks)) {
         arena_init(&a, 64 << 10);
         r = sweep_page(&x, &scan);
         arena_done(&a);
@@ -274,11 +275,13 @@ static void co_fn run_sweep(coordinator *c)
 
 /* ---- the loop ---- */
 
-static void co_fn sweep_if_due(coordinator *c)
+static void co_fn sweep_if_due(void *arg)
 {
+    coordinator *c = arg;
     sweeper *s = c->sweeper;
     int64_t now_us = env_mono_us(c->home);
-    if (now_us < (s->requested ? s->requested_due_us : s->due_us))
+    if (!current_ring_is_known(c, c->home) ||
+        now_us < (s->requested ? s->requested_due_us : s->due_us))
         return;
     bool requested = atomic_exchange(&s->requested, false);
     uint64_t activity = paxos_activity(c);
@@ -289,24 +292,10 @@ static void co_fn sweep_if_due(coordinator *c)
     run_sweep(c);
 }
 
-static void co_fn sweep_loop(void *arg)
-{
-    coordinator *c = arg;
-    sweeper *s = c->sweeper;
-    s->due_us = s->requested_due_us = env_mono_us(c->home) + PAUSE_US;
-    while (!s->stopping) {
-        co_wait(c->home, &s->wake, env_mono_us(c->home) + LOOK_US);
-        if (!s->stopping && current_ring_is_known(c, c->home))
-            sweep_if_due(c);
-    }
-    s->running = false;
-}
-
 void sweeper_start(coordinator *c)
 {
-    c->sweeper->stopping = false;
-    c->sweeper->running = true;
-    env_spawn(c->home, sweep_loop, c);
+    c->sweeper->due_us = c->sweeper->requested_due_us = env_mono_us(c->home) + PAUSE_US;
+    background_every(&c->tasks, LOOK_US, sweep_if_due, c);
 }
 
 static void stop_compactions(coordinator *c)
@@ -320,12 +309,9 @@ static void stop_compactions(coordinator *c)
     arena_done(&a);
 }
 
-void co_fn sweeper_stop(coordinator *c)
+void co_fn sweeper_stop_compaction(coordinator *c)
 {
-    sweeper *s = c->sweeper;
-    s->stopping = true;
-    co_signal(c->home, &s->wake);
-    while (s->running) {
+    while (c->sweeper->compacting) {
         stop_compactions(c);
         env_sleep_us(c->home, STOP_POLL_US);
     }

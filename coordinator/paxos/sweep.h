@@ -19,7 +19,8 @@
 struct sweeper *sweeper_new(void);
 struct sweeper *sweeper_free(struct sweeper *s); /* returns NULL */
 void sweeper_start(coordinator *c);
-void co_fn sweeper_stop(coordinator *c);
+/* Once c->tasks is stopping: cancels a compaction that the sweep waits for. */
+void co_fn sweeper_stop_compaction(coordinator *c);
 
 /* Asks for an early sweep, because a table may have been truncated or dropped. */
 void sweeper_request(coordinator *c);

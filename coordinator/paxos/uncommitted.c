@@ -15,6 +15,7 @@ enum {
     COMMIT_WAIT_US = 100000, /* how long after the acceptance a commit is expected */
     RETRY_US = 50000,
     ABANDONED_US = 2000000,
+    SEARCH_US = 10000000, /* between two searches for abandoned proposals */
     RECENT_US = 60000000,
     CONCURRENCY = 32
 };
@@ -392,14 +393,6 @@ int co_fn uncommitted_resolve_recent(coordinator *c, request *rq, const uuid *ta
     return resolve_listed(&x);
 }
 
-void co_fn uncommitted_resolve_abandoned(coordinator *c, request *rq)
-{
-    if (!uncommitted_exist(c))
-        return;
-    pending_list x = list_many(c, rq, NULL, ABANDONED_US, INT64_MAX);
-    resolve_listed(&x);
-}
-
 void co_fn uncommitted_await(coordinator *c, request *rq, const uuid *table, bytes key)
 {
     if (!uncommitted_exist(c))
@@ -410,6 +403,22 @@ void co_fn uncommitted_await(coordinator *c, request *rq, const uuid *table, byt
 }
 
 /* ---- life cycle ---- */
+
+static void co_fn resolve_abandoned(void *arg)
+{
+    coordinator *c = arg;
+    arena a;
+    err_info ignored;
+    arena_init(&a, 4096);
+    pending_list x = list_many(c, REQUEST(c->home, &a, &ignored), NULL, ABANDONED_US, INT64_MAX);
+    resolve_listed(&x);
+    arena_done(&a);
+}
+
+void uncommitted_start(coordinator *c)
+{
+    background_every(&c->tasks, SEARCH_US, resolve_abandoned, c);
+}
 
 uncommitted *uncommitted_new(void)
 {

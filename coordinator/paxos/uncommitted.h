@@ -40,5 +40,5 @@ int co_fn uncommitted_resolve(coordinator *c, request *rq, const uuid *table, by
 /* The same before a table is streamed, but without the proposals that have been open for a minute.
  * Their quorum may be lost, and they must not block a change of the ring. */
 int co_fn uncommitted_resolve_recent(coordinator *c, request *rq, const uuid *table);
-/* Completes the abandoned proposals of all tables. */
-void co_fn uncommitted_resolve_abandoned(coordinator *c, request *rq);
+/* Starts to complete abandoned proposals in the background. Worker 0. */
+void uncommitted_start(coordinator *c);

@@ -158,7 +158,7 @@ int co_fn batchlog_hand_over(coordinator *c, err_info *err)
     int64_t deadline = env_mono_us(c->home) + HAND_OVER_TIMEOUT_US;
     int r;
     while ((r = batchlog_scan_run(&(batchlog_scan){c, hand_over_entry}, err)) < 0 &&
-           !batchlog_is_stopping(c) && env_mono_us(c->home) < deadline)
+           !background_is_stopping(&c->tasks) && env_mono_us(c->home) < deadline)
         env_sleep_us(c->home, HAND_OVER_RETRY_US);
     return r;
 }

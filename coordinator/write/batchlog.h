@@ -28,12 +28,8 @@ void co_fn batchlog_store_here(coordinator *c, const request *rq, const write_re
  * replay. */
 void co_fn batchlog_release(coordinator *c, request *rq, stored_batch *b, bool done);
 
-/* Replays the batches of coordinators that failed. Worker 0. */
-struct batchlog_replay *batchlog_replay_new(void);
-struct batchlog_replay *batchlog_replay_free(struct batchlog_replay *b); /* returns NULL */
+/* Starts to replay the batches of coordinators that failed. Worker 0. */
 void batchlog_start(coordinator *c);
-void co_fn batchlog_stop(coordinator *c);
-bool batchlog_is_stopping(const coordinator *c);
 
 /* Moves this node's entries to other nodes, before it leaves the ring. Worker 0. */
 int co_fn batchlog_hand_over(coordinator *c, err_info *err);

@@ -1,10 +1,5 @@
-/* Completes what failed coordinators have left on this node: batches and accepted Paxos proposals.
- */
-#include <stdlib.h>
-
-#include "base/alloc.h"
+/* Replays the logged batches that failed coordinators have left on this node. */
 #include "coordinator/cluster/versions.h"
-#include "coordinator/paxos/uncommitted.h"
 #include "coordinator/write/batchlog.h"
 #include "coordinator/write/batchlog_scan.h"
 #include "coordinator/write/delivery.h"
@@ -18,11 +13,6 @@ enum {
     /* How long an entry waits for the last replicas, or for a table's schema. */
     WAIT_MAX_S = 3 * 3600
 };
-
-typedef struct batchlog_replay {
-    bool running, stopping;
-    co_event wake, ended;
-} batchlog_replay;
 
 typedef struct replay_round {
     bool full;
@@ -96,7 +86,7 @@ static bool co_fn replay(coordinator *c, request *rq, batchlog_entry *e, bool fu
 static int co_fn visit(batchlog_scan *scan, request *rq, batchlog_entry *e)
 {
     replay_round *round = scan->arg;
-    if (scan->c->batchlog->stopping)
+    if (background_is_stopping(&scan->c->tasks))
         return ERR_CANCELLED;
     if (!replay(scan->c, rq, e, round->full))
         round->kept = true;
@@ -116,66 +106,20 @@ static int64_t co_fn replay_all(coordinator *c, bool full)
     return round.kept && pause_us < ROUND_US ? pause_us : ROUND_US;
 }
 
-static void co_fn finish_proposals(coordinator *c)
-{
-    arena a;
-    err_info ignored;
-    arena_init(&a, 4096);
-    uncommitted_resolve_abandoned(c, REQUEST(c->home, &a, &ignored));
-    arena_done(&a);
-}
-
 static void co_fn replay_loop(void *arg)
 {
     coordinator *c = arg;
     env *e = c->home;
-    int64_t pause_us = ROUND_US, full_us = 0, proposals_us = 0;
-    while (!c->batchlog->stopping) {
-        co_wait(e, &c->batchlog->wake, env_mono_us(e) + pause_us);
+    int64_t pause_us = ROUND_US, full_us = 0;
+    while (background_sleep(&c->tasks, env_mono_us(e) + pause_us)) {
         bool full = env_mono_us(e) >= full_us;
-        if (!c->batchlog->stopping)
-            pause_us = replay_all(c, full);
+        pause_us = replay_all(c, full);
         if (full)
             full_us = env_mono_us(e) + FULL_ROUND_US;
-        if (!c->batchlog->stopping && env_mono_us(e) >= proposals_us) {
-            finish_proposals(c);
-            proposals_us = env_mono_us(e) + ROUND_US;
-        }
     }
-    c->batchlog->running = false;
-    co_signal(e, &c->batchlog->ended);
-}
-
-batchlog_replay *batchlog_replay_new(void)
-{
-    batchlog_replay *b = xzalloc(sizeof *b);
-    co_event_init(&b->wake);
-    co_event_init(&b->ended);
-    return b;
-}
-
-batchlog_replay *batchlog_replay_free(batchlog_replay *b)
-{
-    free(b);
-    return NULL;
-}
-
-bool batchlog_is_stopping(const coordinator *c)
-{
-    return c->batchlog->stopping;
 }
 
 void batchlog_start(coordinator *c)
 {
-    c->batchlog->stopping = false;
-    c->batchlog->running = true;
-    env_spawn(c->home, replay_loop, c);
-}
-
-void co_fn batchlog_stop(coordinator *c)
-{
-    c->batchlog->stopping = true;
-    co_signal(c->home, &c->batchlog->wake);
-    while (c->batchlog->running)
-        co_wait(c->home, &c->batchlog->ended, NO_DEADLINE);
+    background_spawn(&c->tasks, replay_loop, c);
 }
