@@ -30,7 +30,7 @@ struct coordinator {
     size_t mutation_max; /* bytes */
     bool auto_snapshot;
     int64_t auto_snapshot_ttl_ms;
-    _Atomic unsigned sampled;  /* of samples.c; it is here because every request tests it */
+    atomic_bool profiling;     /* of traffic.c; it is here because every request tests it */
     atomic_bool limits_writes; /* of rate_limiter.c, likewise: some table has a limit on writes */
     /* Of transaction/, likewise: some table is transactional; the end of a pause (pause.h). */
     atomic_bool has_transactional;
@@ -46,7 +46,6 @@ struct coordinator {
     struct acceptors *acceptors;
     struct paxos_checkpoint *paxos_checkpoint;
     struct commit_watches *commit_watches;
-    struct samples *samples;
     struct traffic *traffic;
 
     struct request_stats *stats; /* request paths */
@@ -88,12 +87,6 @@ static inline int64_t coordinator_client_deadline(const request *rq, int64_t tim
 static inline bool coordinator_is_overdue(const request *rq)
 {
     return __builtin_expect(rq->has_timeout, 0) && env_mono_us(rq->env) >= rq->deadline;
-}
-
-/* Only then do requests call replicas/samples.h. */
-static inline bool coordinator_is_sampled(const coordinator *c)
-{
-    return __builtin_expect(atomic_load_explicit(&c->sampled, memory_order_relaxed), 0);
 }
 
 /* Streaming yields to requests (stream/stream_pace.c). Most calls only read the flag. */

@@ -25,7 +25,6 @@
 #include "coordinator/replicas/gather.h"
 #include "coordinator/replicas/replica.h"
 #include "coordinator/replicas/replica_nearest.h"
-#include "coordinator/replicas/samples.h"
 #include "coordinator/replicas/traffic.h"
 #include "coordinator/replicas/truncations.h"
 #include "coordinator/request/rate_limiter.h"
@@ -169,7 +168,6 @@ static void create_modules(coordinator *c, const coordinator_options *o)
     c->acceptors = acceptors_new(e, current_schema(c, e));
     c->paxos_checkpoint = paxos_checkpoint_new();
     c->commit_watches = commit_watches_new();
-    c->samples = samples_new();
     c->traffic = traffic_new(e);
     c->stats = request_stats_new(e);
     c->rate_limiter = rate_limiter_new();
@@ -231,7 +229,6 @@ coordinator *coordinator_close(coordinator *c)
     rmw_free(c->rmw, e);
     rate_limiter_free(c->rate_limiter);
     request_stats_free(c->stats, e);
-    samples_free(c->samples);
     traffic_free(c->traffic);
     commit_watches_free(c->commit_watches);
     paxos_checkpoint_free(c->paxos_checkpoint);

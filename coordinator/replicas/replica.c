@@ -9,7 +9,6 @@
 #include "coordinator/paxos/uncommitted.h"
 #include "coordinator/replicas/replica_nearest.h"
 #include "coordinator/replicas/row_checks.h"
-#include "coordinator/replicas/samples.h"
 #include "coordinator/replicas/traffic.h"
 #include "coordinator/replicas/truncations.h"
 #include "model/cdc/streams.h"
@@ -128,10 +127,11 @@ int co_fn replica_write(coordinator *c, request *rq, const mutation *const *ms, 
 {
     const replica_worker *w = &c->replica->workers[rq->env->worker];
     unsigned schemas = w->schemas_seen;
-    if (coordinator_is_sampled(c))
-        samples_add_writes(c, ms, n);
-    for (size_t i = 0; i < n; i++)
-        traffic_count(c, rq, TRAFFIC_WRITES, &ms[i]->table, &ms[i]->key);
+    for (size_t i = 0; i < n; i++) {
+        uint64_t weight = traffic_sample(c, rq);
+        if (weight)
+            traffic_add_write(c, rq, weight, ms[i]);
+    }
     const mutation *const *all = ms;
     size_t n_all = n;
     int r = w->has_indexes ? c->hooks->add_index_entries(c, rq, &all, &n_all) : 0;
@@ -218,19 +218,18 @@ static int co_fn read_by_index(coordinator *c, request *rq, const read_command *
 
 int co_fn replica_read(coordinator *c, request *rq, const read_command *cmd, read_result **ret)
 {
-    int64_t begun_ns = coordinator_is_sampled(c) ? env_tick_ns(rq->env) : 0;
+    uint64_t weight = traffic_sample(c, rq);
+    int64_t begun_ns = weight ? env_tick_ns(rq->env) : 0;
     TRACE(rq, "Executing %s on %s", cmd->key.p ? "single-partition query" : "seq scan",
           table_name(c, rq, &cmd->table));
     int r = cmd->index.value.p ? read_by_index(c, rq, cmd, ret)
                                : storage_read(c->storage, rq, cmd, ret);
     if (r < 0)
         log_failure(c, rq, cmd, r);
-    if (cmd->key.p)
-        traffic_count(c, rq, TRAFFIC_READS, &cmd->table, &cmd->key);
     if (r == 0 ? (*ret)->tombstones >= c->tombstones_warn : r == ERR_READ_FAILURE)
         traffic_count_tombstones(c, rq, cmd, r == 0 ? (*ret)->tombstones : c->tombstones_max);
-    if (begun_ns)
-        samples_add_read(c, cmd, (env_tick_ns(rq->env) - begun_ns) / 1000);
+    if (weight)
+        traffic_add_read(c, rq, weight, cmd, (env_tick_ns(rq->env) - begun_ns) / 1000);
     return r;
 }
 

@@ -138,7 +138,7 @@ int co_fn rate_limiter_count(coordinator *c, request *rq, const table *t, bytes 
     if (!t->options.rate_limits[kind].is_set || is_admitted(c, rq, t, key, kind))
         return 0;
     c->rate_limiter->refused[kind]++;
-    traffic_count(c, rq, kind == RATE_WRITES ? TRAFFIC_WRITES : TRAFFIC_READS, &t->id, &key);
+    traffic_count_refused(c, rq, kind == RATE_WRITES ? TRAFFIC_WRITES : TRAFFIC_READS, &t->id, key);
     rq->err->write_type = kind == RATE_WRITES ? "SIMPLE" : NULL;
     return err_set(
         rq->err, ERR_RATE_LIMITED,

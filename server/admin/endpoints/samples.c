@@ -4,7 +4,7 @@
 
 #include "base/alloc.h"
 #include "base/must.h"
-#include "coordinator/replicas/samples.h"
+#include "coordinator/replicas/traffic.h"
 #include "server/admin/endpoints/handlers.h"
 #include "server/core/key_text.h"
 
@@ -16,25 +16,24 @@ enum {
     PAUSE_US = 100000
 };
 
-static const char *const names[SAMPLE_KINDS] = {
-    [SAMPLE_READS] = "READS",
-    [SAMPLE_WRITES] = "WRITES",
-    [SAMPLE_READ_TIME] = "LOCAL_READ_TIME",
-    [SAMPLE_WRITE_SIZE] = "WRITE_SIZE",
-    [SAMPLE_CONTENTIONS] = "CAS_CONTENTIONS",
+static const char *const names[TRAFFIC_KINDS] = {
+    [TRAFFIC_READS] = "READS",
+    [TRAFFIC_WRITES] = "WRITES",
+    [TRAFFIC_READ_TIME] = "LOCAL_READ_TIME",
+    [TRAFFIC_WRITE_SIZE] = "WRITE_SIZE",
+    [TRAFFIC_CONTENTIONS] = "CAS_CONTENTIONS",
 };
 
 typedef struct sample_options {
-    sampling what;
-    uuid table;
+    traffic_profile what;
     const char *keyspace; /* NULL: all */
     long duration_ms, capacity, top;
 } sample_options;
 
 static int parse_kind(admin_request *q, const char *name, unsigned *kinds)
 {
-    for (int i = 0; i < SAMPLE_KINDS; i++)
-        if (strcasecmp(names[i], name) == 0) {
+    for (int i = 0; i < TRAFFIC_KINDS; i++)
+        if (names[i] && strcasecmp(names[i], name) == 0) {
             *kinds |= 1u << i;
             return 0;
         }
@@ -56,10 +55,8 @@ static int parse_table(admin_request *q, sample_options *w)
     schema *s = coordinator_schema(q->node->coordinator, q->node->home);
     const table *t = name ? schema_table(s, ks, name) : NULL;
     int r = !schema_keyspace(s, ks) ? no_keyspace(q, ks) : name && !t ? no_table(q, ks, name) : 0;
-    if (t) {
-        w->table = t->id;
-        w->what.table = &w->table;
-    }
+    if (t)
+        w->what.table = t->id;
     schema_unref(s);
     return r;
 }
@@ -72,7 +69,7 @@ static int parse_options(admin_request *q, sample_options *w)
         if (strcmp(q->params[i].name, "sampler") == 0)
             r = parse_kind(q, q->params[i].value, &w->what.kinds);
     if (!w->what.kinds)
-        w->what.kinds = (1u << SAMPLE_KINDS) - 1;
+        w->what.kinds = ~(1u << TRAFFIC_TOMBSTONE_READS);
     if (r == 0)
         r = request_number(q, "duration_ms", 1, DURATION_MAX_MS, &w->duration_ms);
     if (r == 0)
@@ -90,25 +87,26 @@ static const char *query_text(arena *a, const table *t, bytes key)
 }
 
 /* NULL: it was dropped meanwhile, or is of another keyspace. */
-static const table *table_of(const schema *s, const top_count *c, const sample_options *w)
+static const table *table_of(const schema *s, const top_count *c, const sample_options *w,
+                             bytes *ret_key)
 {
-    uuid id = sample_table(c);
+    uuid id = traffic_profile_partition(c, ret_key);
     const table *t = schema_table_by_id(s, &id);
     return t && (!w->keyspace || strcmp(w->keyspace, t->keyspace) == 0) ? t : NULL;
 }
 
-static json_t *kind_json(admin_request *q, const schema *s, const top_counts *all, sample_kind kind,
-                         const sample_options *w)
+static json_t *kind_json(admin_request *q, const schema *s, const top_counts *all,
+                         traffic_kind kind, const sample_options *w)
 {
     json_t *list = json_array();
     for (size_t i = 0; i < all->n && (long)json_array_size(list) < w->top; i++) {
         const top_count *c = all->heap[i];
-        const table *t = table_of(s, c, w);
-        bytes key = sample_partition(c);
+        bytes key;
+        const table *t = table_of(s, c, w, &key);
         if (!t || !access_may_read(q, t->keyspace, t->name))
             continue;
         const char *what =
-            kind == SAMPLE_READ_TIME ? query_text(&q->arena, t, key) : key_text(&q->arena, t, key);
+            kind == TRAFFIC_READ_TIME ? query_text(&q->arena, t, key) : key_text(&q->arena, t, key);
         json_array_append_new(
             list, json_pack("{s:s, s:s, s:I, s:I}", "table",
                             arena_printf(&q->arena, "%s.%s", t->keyspace, t->name), "value", what,
@@ -122,19 +120,19 @@ int co_fn admin_samples(admin_request *q)
     coordinator *c = q->node->coordinator;
     env *e = q->node->home;
     sample_options w;
-    top_counts all[SAMPLE_KINDS];
+    top_counts all[TRAFFIC_KINDS];
     int r = parse_options(q, &w);
     if (r == 0)
-        r = samples_begin(c, &w.what, &q->err);
+        r = traffic_profile_begin(c, &w.what, &q->err);
     if (r < 0)
         return r;
     int64_t end = env_mono_us(e) + w.duration_ms * 1000;
     for (int64_t now; (now = env_mono_us(e)) < end && request_check_awaited(q) == 0;)
         env_sleep_us(e, end - now < PAUSE_US ? end - now : PAUSE_US);
-    samples_end(c, all);
+    traffic_profile_end(c, all);
     schema *s = coordinator_schema(c, e);
     q->json = json_object();
-    for (int i = 0; i < SAMPLE_KINDS; i++) {
+    for (int i = 0; i < TRAFFIC_KINDS; i++) {
         if (w.what.kinds & 1u << i)
             json_object_set_new(q->json, names[i], kind_json(q, s, &all[i], i, &w));
         top_counts_done(&all[i]);
@@ -163,17 +161,17 @@ static bool co_fn job_sleep_until(const sample_job *j, int64_t end_us)
 }
 
 /* Logs the partitions with the highest counts. */
-static void log_kind(const sample_job *j, const schema *s, const top_counts *all, sample_kind kind)
+static void log_kind(const sample_job *j, const schema *s, const top_counts *all, traffic_kind kind)
 {
     const node *n = j->admin->node;
     long logged = 0;
     arena a;
     arena_init(&a, 1024);
     for (size_t i = 0; i < all->n && logged < j->options.top; i++) {
-        const table *t = table_of(s, all->heap[i], &j->options);
+        bytes key;
+        const table *t = table_of(s, all->heap[i], &j->options, &key);
         if (!t || (!j->options.keyspace && keyspace_is_system(t->keyspace)))
             continue;
-        bytes key = sample_partition(all->heap[i]);
         log_info(n->home->log, "Sampled %s of %s.%s, partition %s: %llu", names[kind], t->keyspace,
                  t->name, key.p ? key_text_logged(n->config, &a, s, t, key) : "(range)",
                  (unsigned long long)all->heap[i]->count);
@@ -186,13 +184,13 @@ static void log_kind(const sample_job *j, const schema *s, const top_counts *all
 static void co_fn sample_once(const sample_job *j)
 {
     const node *n = j->admin->node;
-    top_counts all[SAMPLE_KINDS];
-    if (samples_begin(n->coordinator, &j->options.what, NULL) < 0)
+    top_counts all[TRAFFIC_KINDS];
+    if (traffic_profile_begin(n->coordinator, &j->options.what, NULL) < 0)
         return;
     job_sleep_until(j, env_mono_us(n->home) + j->options.duration_ms * 1000);
-    samples_end(n->coordinator, all);
+    traffic_profile_end(n->coordinator, all);
     schema *s = coordinator_schema(n->coordinator, n->home);
-    for (int i = 0; i < SAMPLE_KINDS; i++) {
+    for (int i = 0; i < TRAFFIC_KINDS; i++) {
         log_kind(j, s, &all[i], i);
         top_counts_done(&all[i]);
     }
@@ -247,7 +245,6 @@ int co_fn admin_schedule_samples(admin_request *q)
     j->keyspace = xstrdup(name_or_all(q, "keyspace"));
     j->table = xstrdup(name_or_all(q, "table"));
     j->options.keyspace = job.options.keyspace ? j->keyspace : NULL;
-    j->options.what.table = job.options.what.table ? &j->options.table : NULL;
     env_spawn(q->admin->home, run_job, j);
     return 0;
 }
