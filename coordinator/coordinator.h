@@ -94,18 +94,13 @@ typedef struct write_request {
     size_t n;
     consistency cl;
     write_kind kind;
-    bool later;   /* return without waiting for the replicas */
-    bool decided; /* by Paxos, so it is too late to refuse it for its size */
-    /* Rows that were stored or decided before, as in a bulk load or a Paxos commit. No rate limit
-     * applies, and they do not become a transaction. */
-    bool copied;
-    /* Of change data capture (cdc/capture.h). */
-    bool captured; /* its log rows are taken care of */
-    bool atomic;   /* it includes them, so all of it or none must be written in the end */
-    /* It commits Paxos proposals, which are pruned once all replicas have it (paxos/prune.h). */
-    bool commits;
+    /* Its rows of CDC logs, or NULL. The coordinator derives them (cdc/capture.h). */
+    const struct write_request *log;
 } write_request;
 int co_fn coordinate_write(coordinator *c, request *rq, const write_request *w);
+/* The same for rows that were stored before, as in a bulk load. Constraints and rate limits do not
+ * apply to them, and they do not become a transaction. */
+int co_fn coordinate_load(coordinator *c, request *rq, const write_request *w);
 bytes counter_increment(arena *a, int64_t n);
 
 typedef struct read_request {

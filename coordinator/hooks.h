@@ -6,32 +6,15 @@
 #pragma once
 #include "coordinator/internal.h"
 
-struct message;
 struct open_proposal;
 
 typedef struct coordinator_hooks {
     /* Runs on each worker once it has a new schema version. Must not suspend. */
     void (*schema_changed)(coordinator *c, env *e);
-    /* This node as a Paxos acceptor (paxos/acceptor.h). */
-    int co_fn (*answer_paxos)(void *c, request *rq, const struct message *q, buf *reply);
-    void co_fn (*note_commits)(coordinator *c, request *rq, const mutation *const *ms, size_t n);
-    bool (*needs_sync)(coordinator *c, const request *rq, const mutation *const *ms, size_t n);
-    void (*count_unsynced)(coordinator *c, const request *rq, const mutation *const *ms, size_t n,
-                           int change);
-    /* Queues mutations that prune commits (paxos/prune.h). */
-    void (*queue_prunes)(coordinator *c, bytes prunes);
-    /* This node as the arbiter of turns (paxos/turns.h). */
-    int co_fn (*answer_turn)(void *c, request *rq, const struct message *q, buf *reply);
     /* Completes a Paxos round that its coordinator abandoned (paxos/paxos.h). */
     int co_fn (*finish_proposal)(coordinator *c, request *rq, const struct open_proposal *p);
-    /* Runs a write as a transaction if it changes a transactional table
-     * (transaction/transaction.h). 1: it changes none. */
-    int co_fn (*write_in_transaction)(coordinator *c, request *rq, const write_request *w);
     /* See transaction/pause.h. */
     bool (*is_paused)(coordinator *c, env *e, const uuid *table);
-
-    /* A write that may be to a table with CDC (cdc/capture.h). */
-    int co_fn (*write_captured)(coordinator *c, request *rq, const write_request *w);
 
     /* Derived tables (derived/index/indexes.h, derived/view/views.h). Not called unless the schema
      * has an index or a materialized view, or the command names an index. */

@@ -30,29 +30,32 @@ struct coordinator {
     size_t mutation_max; /* bytes */
     bool auto_snapshot;
     int64_t auto_snapshot_ttl_ms;
-    atomic_bool profiling;     /* of traffic.c; it is here because every request tests it */
-    atomic_bool limits_writes; /* of rate_limiter.c, likewise: some table has a limit on writes */
-    /* Of transaction/, likewise: some table is transactional; the end of a pause (pause.h). */
+    atomic_bool profiling; /* of traffic.c; it is here because every request tests it */
+    /* Of transactions, likewise: some table is transactional; the end of a pause (pause.h). */
     atomic_bool has_transactional;
     _Atomic int64_t paused_until_us;
     atomic_bool requested; /* since streaming last looked; likewise */
 
     struct versions *versions; /* cluster/ */
 
+    struct paxos_table *paxos_table; /* proposals/ */
+    struct uncommitted *uncommitted;
+    struct commits *commits;
+    _Atomic int64_t paxos_horizon_us; /* no stored checkpoint has a later one (checkpoint.h) */
+
     struct replica *replica; /* replicas/ */
+    struct key_lock *acceptor_locks;
+    struct arbiter *arbiters;
     struct gathers *gathers;
     struct truncations *truncations;
-    struct uncommitted *uncommitted;
-    struct acceptors *acceptors;
-    struct paxos_checkpoint *paxos_checkpoint;
-    struct commit_watches *commit_watches;
     struct traffic *traffic;
 
     struct request_stats *stats; /* request paths */
+    struct write_rules *write_rules;
     struct rate_limiter *rate_limiter;
     struct rmw *rmw;
     struct cas_queues *cas_queues;
-    struct turns *turns;
+    struct contention *contentions;
     struct pruner *pruner;
     struct sweeper *sweeper;
     struct pauses *pauses;
@@ -87,6 +90,18 @@ static inline int64_t coordinator_client_deadline(const request *rq, int64_t tim
 static inline bool coordinator_is_overdue(const request *rq)
 {
     return __builtin_expect(rq->has_timeout, 0) && env_mono_us(rq->env) >= rq->deadline;
+}
+
+/* Reads all rows of a partition, or of the table if the key is null. Callers narrow it. */
+static inline read_command read_command_for(const coordinator *c, const request *rq,
+                                            const uuid *table, bytes key)
+{
+    return (read_command){.table = *table,
+                          .partitioner = c->info->partitioner,
+                          .key = key,
+                          .limit = UINT32_MAX,
+                          .partition_limit = UINT32_MAX,
+                          .now_s = env_now_us(rq->env) / 1000000};
 }
 
 /* Streaming yields to requests (stream/stream_pace.c). Most calls only read the flag. */

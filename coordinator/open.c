@@ -3,7 +3,7 @@
 
 #include "base/alloc.h"
 #include "base/must.h"
-#include "coordinator/cdc/capture.h"
+#include "coordinator/admit/admit.h"
 #include "coordinator/cluster/versions.h"
 #include "coordinator/derived/build_queue.h"
 #include "coordinator/derived/builder.h"
@@ -13,15 +13,16 @@
 #include "coordinator/hooks.h"
 #include "coordinator/maintenance/truncate.h"
 #include "coordinator/paxos/acceptor.h"
-#include "coordinator/paxos/checkpoint.h"
 #include "coordinator/paxos/group.h"
 #include "coordinator/paxos/paxos.h"
+#include "coordinator/paxos/paxos_table.h"
 #include "coordinator/paxos/prune.h"
 #include "coordinator/paxos/sweep.h"
 #include "coordinator/paxos/turns.h"
 #include "coordinator/read/speculation.h"
 #include "coordinator/repair/repair_internal.h"
 #include "coordinator/repair/repaired.h"
+#include "coordinator/replicas/arbiter.h"
 #include "coordinator/replicas/gather.h"
 #include "coordinator/replicas/replica.h"
 #include "coordinator/replicas/replica_nearest.h"
@@ -34,14 +35,14 @@
 #include "coordinator/schema/schema_manager.h"
 #include "coordinator/stream/stream.h"
 #include "coordinator/transaction/pause.h"
-#include "coordinator/transaction/transaction_internal.h"
+#include "coordinator/transaction/transaction.h"
 #include "coordinator/write/batchlog.h"
 #include "coordinator/write/counter.h"
 
 static void schema_changed(coordinator *c, env *e)
 {
     replica_schema_changed(c, e);
-    rate_limiter_schema_changed(c, e);
+    write_rules_schema_changed(c, e);
     request_stats_forget_dropped(c, e);
     speculation_forget_dropped(c, e);
     transactions_schema_changed(c, e);
@@ -51,16 +52,8 @@ static void schema_changed(coordinator *c, env *e)
 
 static const coordinator_hooks hooks = {
     .schema_changed = schema_changed,
-    .answer_paxos = paxos_handle,
-    .answer_turn = turn_handle,
-    .note_commits = paxos_note_commits,
-    .needs_sync = paxos_needs_sync,
-    .count_unsynced = paxos_count_unsynced,
-    .queue_prunes = pruner_queue,
     .finish_proposal = paxos_finish,
-    .write_in_transaction = transaction_write,
     .is_paused = transactions_are_paused,
-    .write_captured = capture_write,
     .add_index_entries = indexes_add_entries,
     .write_with_views = views_write,
     .read_by_index = indexes_read,
@@ -165,15 +158,17 @@ static void create_modules(coordinator *c, const coordinator_options *o)
     c->gathers = gathers_new(e);
     c->truncations = truncations_new();
     c->uncommitted = uncommitted_new();
-    c->acceptors = acceptors_new(e, current_schema(c, e));
-    c->paxos_checkpoint = paxos_checkpoint_new();
-    c->commit_watches = commit_watches_new();
+    c->paxos_table = paxos_table_new(current_schema(c, e));
+    c->commits = commits_new();
+    c->acceptor_locks = key_lock_new(e);
+    c->arbiters = arbiters_new();
     c->traffic = traffic_new(e);
     c->stats = request_stats_new(e);
+    c->write_rules = write_rules_new(e);
     c->rate_limiter = rate_limiter_new();
     c->rmw = rmw_new(e);
     c->cas_queues = cas_queues_new(e);
-    c->turns = turns_new();
+    c->contentions = contentions_new();
     c->pruner = pruner_new();
     c->sweeper = sweeper_new();
     c->pauses = pauses_new();
@@ -222,21 +217,23 @@ coordinator *coordinator_close(coordinator *c)
     speculation_free(c->speculation, e);
     hints_close(c->hints);
     pauses_free(c->pauses);
-    sweeper_free(c->sweeper);
+    free(c->sweeper);
     pruner_free(c->pruner);
-    turns_free(c->turns);
-    cas_queues_free(c->cas_queues);
+    free(c->contentions);
+    free(c->cas_queues);
     rmw_free(c->rmw, e);
-    rate_limiter_free(c->rate_limiter);
+    free(c->rate_limiter);
+    write_rules_free(c->write_rules, e);
     request_stats_free(c->stats, e);
     traffic_free(c->traffic);
-    commit_watches_free(c->commit_watches);
-    paxos_checkpoint_free(c->paxos_checkpoint);
-    acceptors_free(c->acceptors, e);
+    free(c->arbiters);
+    key_lock_free(c->acceptor_locks, e);
+    commits_free(c->commits);
+    paxos_table_free(c->paxos_table);
     uncommitted_free(c->uncommitted);
     truncations_free(c->truncations);
     gathers_free(c->gathers, e);
-    replica_free(c->replica);
+    free(c->replica);
     versions_free(c->versions, e);
     free(c);
     return NULL;

@@ -1,9 +1,9 @@
 /* capture.c: see capture.h. */
 #include "coordinator/cdc/capture.h"
 
-#include "coordinator/cluster/versions.h"
-#include "coordinator/paxos/paxos.h"
-#include "coordinator/write/write.h"
+#include "coordinator/admit/admit.h"
+#include "coordinator/replicate/replicate.h"
+#include "coordinator/request/writes.h"
 #include "model/cdc/changes.h"
 #include "model/cdc/log_row.h"
 #include "model/cdc/streams.h"
@@ -50,12 +50,7 @@ static int co_fn read_before(coordinator *c, request *rq, const write_request *w
                              change_source *from)
 {
     read_result *found;
-    read_command cmd = {.table = from->base->id,
-                        .partitioner = c->info->partitioner,
-                        .key = from->mutations[0]->key,
-                        .limit = UINT32_MAX,
-                        .partition_limit = UINT32_MAX,
-                        .now_s = env_now_us(rq->env) / 1000000};
+    read_command cmd = read_command_for(c, rq, &from->base->id, from->mutations[0]->key);
     if (!select_written(from, rq->arena, &cmd))
         return 0;
     int r =
@@ -89,7 +84,6 @@ static int co_fn derive(coordinator *c, request *rq, const write_request *w, cha
     return r < 0 ? r : request_yield(rq);
 }
 
-/* Appends the log mutations to the arrays of `log`, which have room for w->n more. */
 static int co_fn add_changes(coordinator *c, request *rq, const write_request *w,
                              write_request *log)
 {
@@ -102,32 +96,29 @@ static int co_fn add_changes(coordinator *c, request *rq, const write_request *w
             continue;
         mutation *m = arena_new(rq->arena, mutation);
         r = derive(c, rq, w, &from, m);
-        if (r < 0 || !m->n_rows)
-            continue;
-        ((const mutation **)log->mutations)[log->n] = m;
-        ((const keyspace **)log->keyspaces)[log->n++] = w->keyspaces[i];
+        if (r == 0 && m->n_rows)
+            write_add(log, rq->arena, m, w->keyspaces[i]);
     }
     schema_unref(s);
     return r;
 }
 
-static write_request with_room(const write_request *w, size_t n, arena *a)
+int co_fn capture_changes(coordinator *c, request *rq, write_request *w, consistency cl)
 {
-    write_request empty = *w;
-    empty.mutations = arena_alloc(a, n * sizeof *w->mutations);
-    empty.keyspaces = arena_alloc(a, n * sizeof *w->keyspaces);
-    empty.n = 0;
-    empty.captured = true;
-    return empty;
-}
-
-int co_fn capture_changes(coordinator *c, request *rq, const write_request *w, write_request *ret)
-{
-    *ret = with_room(w, w->n, rq->arena);
-    int r = add_changes(c, rq, w, ret);
-    for (size_t i = 0; i < ret->n && r == 0; i++)
-        r = coordinate_check(c, rq, ret->keyspaces[i], ret->mutations[i]->key, w->cl);
-    return r < 0 ? r : write_check_size(c, rq, ret->mutations, ret->n);
+    if (!capture_may_apply(c, rq, w))
+        return 0;
+    write_request source = *w, *log = arena_new(rq->arena, write_request);
+    source.cl = cl;
+    log->cl = w->cl;
+    log->kind = w->kind == WRITE_BATCH ? WRITE_UNLOGGED_BATCH : w->kind;
+    int r = add_changes(c, rq, &source, log);
+    if (r == 0)
+        r = admit_size(c, rq, log->mutations, log->n);
+    for (size_t i = 0; i < log->n && r == 0; i++)
+        r = coordinate_check(c, rq, log->keyspaces[i], log->mutations[i]->key, cl);
+    if (r == 0 && log->n)
+        w->log = log;
+    return r;
 }
 
 /* ---- lateness ---- */
@@ -148,17 +139,20 @@ static int unconfirmed(request *rq, const write_request *log)
     return coordinator_timeout(rq->err, ERR_WRITE_TIMEOUT, &(answer_count){log->cl, 0, 1, 0});
 }
 
-static int co_fn write_log(coordinator *c, request *rq, write_request log)
+static int co_fn write_log(coordinator *c, request *rq, const write_request *log)
 {
-    log.kind = log.kind == WRITE_BATCH ? WRITE_UNLOGGED_BATCH : log.kind;
-    int r = write_replicate(c, rq, &log, false);
-    return r == ERR_UNAVAILABLE ? unconfirmed(rq, &log) : r;
+    int r = replicate(c, rq, log, &(decided_write){0});
+    return r == ERR_UNAVAILABLE ? unconfirmed(rq, log) : r;
 }
 
-int co_fn capture_confirm(coordinator *c, request *rq, const write_request *log)
+int co_fn capture_confirm(coordinator *c, request *rq, const write_request *w, consistency cl)
 {
+    const write_request *log = w->log;
+    if (!log)
+        return 0;
     write_request last = *log;
-    int r = 0;
+    bool met = log->cl == cl || log->cl == CL_ANY || log->cl == CL_ONE;
+    int r = met ? 0 : write_log(c, rq, log);
     for (unsigned i = 0; r == 0 && is_late(&last, env_now_us(rq->env)); i++) {
         if (i == REWRITES_MAX)
             return unconfirmed(rq, log);
@@ -167,39 +161,7 @@ int co_fn capture_confirm(coordinator *c, request *rq, const write_request *log)
         for (size_t k = 0; k < log->n; k++)
             later[k] = log_postpone(log->mutations[k], env_now_us(rq->env), rq->arena);
         last.mutations = later;
-        r = write_log(c, rq, last);
+        r = write_log(c, rq, &last);
     }
     return r;
-}
-
-int co_fn capture_confirm_decided(coordinator *c, request *rq, const write_request *log,
-                                  consistency serial)
-{
-    bool met = log->cl == paxos_quorum(serial) || log->cl == CL_ANY || log->cl == CL_ONE;
-    int r = met ? 0 : write_log(c, rq, *log);
-    return r < 0 ? r : capture_confirm(c, rq, log);
-}
-
-/* ---- a write without a condition ---- */
-
-int co_fn capture_write(coordinator *c, request *rq, const write_request *w)
-{
-    write_request all = with_room(w, 2 * w->n, rq->arena);
-    memcpy((void *)all.mutations, w->mutations, w->n * sizeof *w->mutations);
-    memcpy((void *)all.keyspaces, w->keyspaces, w->n * sizeof *w->keyspaces);
-    all.n = w->n;
-    int r = plan_check_write(w->cl, rq->err);
-    if (r == 0)
-        r = add_changes(c, rq, w, &all);
-    if (r == 0 && rq->account)
-        r = write_check_size(c, rq, all.mutations, all.n);
-    if (r < 0)
-        return r;
-    write_request log = all;
-    log.mutations += w->n;
-    log.keyspaces += w->n;
-    log.n -= w->n;
-    all.atomic = log.n != 0;
-    r = write_replicate(c, rq, &all, false);
-    return r < 0 ? r : capture_confirm(c, rq, &log);
 }

@@ -13,7 +13,8 @@
 #include "coordinator/replicas/gather.h"
 #include "coordinator/replicas/replica.h"
 #include "coordinator/replicas/truncations.h"
-#include "coordinator/write/write.h"
+#include "coordinator/replicate/replicate.h"
+#include "coordinator/request/writes.h"
 #include "runtime/rare_path.h"
 
 enum {
@@ -36,8 +37,7 @@ typedef struct delivery {
     /* The current block. */
     int64_t routed_us; /* wall clock */
     vec(const mutation *) own;
-    vec(const mutation *) others; /* for the current replicas, because the target is not one */
-    vec(const keyspace *) in;     /* the keyspaces of `others` */
+    write_request others; /* for the current replicas, because the target is not one */
 } delivery;
 
 static int hints_find_endpoint(const ring *r, const uuid *host)
@@ -52,12 +52,8 @@ static int hints_find_endpoint(const ring *r, const uuid *host)
 
 static bool is_replica(const delivery *d, const ring *r, const keyspace *ks, bytes key)
 {
-    const replication *rep;
     uint16_t found[RING_NODES_MAX];
-    uint8_t token[TOKEN_FIXED_MAX];
-    if (d->endpoint < 0 || keyspace_replication(ks, &rep, NULL) < 0)
-        return false;
-    unsigned n = ring_replicas(r, rep, token_of(r->partitioner, key, token), found);
+    unsigned n = plan_list_replicas(r, ks, key, found);
     for (unsigned i = 0; i < n; i++)
         if (found[i] == d->endpoint)
             return true;
@@ -72,7 +68,7 @@ static bool is_obsolete(const delivery *d, const table *t, const hint *h)
            h->begun_us <= hint_store_truncated_us(d->hints->store, &t->id);
 }
 
-static void route_mutation(delivery *d, const hint *h, const mutation *m)
+static void route_mutation(delivery *d, arena *a, const hint *h, const mutation *m)
 {
     const table *t = schema_table_by_id(d->schema, &m->table);
     if (is_obsolete(d, t, h)) {
@@ -86,8 +82,7 @@ static void route_mutation(delivery *d, const hint *h, const mutation *m)
         vec_push(&d->own, m);
     if (!is_current) {
         REACHED("a hint goes to the current replicas instead of its target");
-        vec_push(&d->others, m);
-        vec_push(&d->in, t->in);
+        write_add(&d->others, a, m, t->in);
     }
 }
 
@@ -101,14 +96,15 @@ static void route_block(delivery *d, request *rq, bytes content)
 {
     reader r = reader_of(content);
     d->routed_us = env_now_us(rq->env);
-    d->own.n = d->others.n = d->in.n = 0;
+    d->own.n = 0;
+    d->others = (write_request){.cl = CL_ANY, .kind = WRITE_UNLOGGED_BATCH};
     for (hint h; hint_next(&r, &h); d->n++) {
         const mutation *const *list;
         size_t n = 0;
         if (mutations_decode(h.mutations, rq->arena, &list, &n, rq->err) < 0)
             log_error(rq->env->log, "Dropping a hint that cannot be decoded");
         for (size_t i = 0; i < n; i++)
-            route_mutation(d, &h, list[i]);
+            route_mutation(d, rq->arena, &h, list[i]);
     }
     if (d->own.n)
         qsort(d->own.p, d->own.n, sizeof *d->own.p, by_table);
@@ -166,12 +162,6 @@ static int co_fn send_own(delivery *d, request *rq)
     return r;
 }
 
-static int co_fn send_others(const delivery *d, request *rq)
-{
-    write_request w = {d->others.p, d->in.p, d->others.n, CL_ANY, WRITE_UNLOGGED_BATCH};
-    return w.n ? write_replicate(d->hints->c, rq, &w, false) : 0;
-}
-
 static int co_fn delivery_send_block(delivery *d, request *rq, const hint_batch *b)
 {
     coordinator *c = d->hints->c;
@@ -181,7 +171,7 @@ static int co_fn delivery_send_block(delivery *d, request *rq, const hint_batch 
     route_block(d, rq, b->content);
     int r = send_own(d, rq);
     if (r == 0)
-        r = send_others(d, rq);
+        r = replicate(c, rq, &d->others, NULL);
     ring_unref(d->ring);
     schema_unref(d->schema);
     return r;
@@ -264,8 +254,6 @@ static void co_fn deliver_all(void *arg)
     log_end(&d, r, &err);
     atomic_fetch_add(&h->delivered, d.n);
     vec_done(&d.own);
-    vec_done(&d.others);
-    vec_done(&d.in);
     if (r < 0)
         REACHED("a delivery of hints is interrupted");
     to->failing = r < 0;

@@ -1,18 +1,20 @@
 /* Lightweight transactions: read, check the conditions and write, atomically for one partition. */
 #include "base/must.h"
+#include "coordinator/admit/admit.h"
 #include "coordinator/cdc/capture.h"
 #include "coordinator/cluster/versions.h"
+#include "coordinator/order/plain.h"
+#include "coordinator/order/proposal.h"
 #include "coordinator/paxos/group.h"
 #include "coordinator/paxos/paxos.h"
 #include "coordinator/paxos/round.h"
 #include "coordinator/paxos/targets.h"
 #include "coordinator/paxos/turns.h"
-#include "coordinator/replicas/replica.h"
 #include "coordinator/replicas/traffic.h"
 #include "coordinator/request/rate_limiter.h"
 #include "coordinator/request/rmw.h"
 #include "coordinator/request/stats.h"
-#include "coordinator/write/write.h"
+#include "coordinator/request/writes.h"
 #include "runtime/rare_path.h"
 
 enum {
@@ -36,7 +38,7 @@ static int co_fn decide(coordinator *c, request *rq, const cas_request *q, read_
     int64_t newest = newest_in(present);
     int r = q->decide(q->arg, present, q->after_us, ret);
     if (r == 0 && *ret)
-        r = replica_check_write(c, rq, ret, 1, false);
+        r = admit_conditional(c, rq, *ret);
     if (r == 0 && *ret && !targets_are_read(q->table, q->command, *ret))
         r = targets_read(c, rq, &(targets){q->table, *ret, paxos_quorum(q->serial)}, &newest);
     if (r < 0 || !*ret || newest < q->after_us)
@@ -71,8 +73,12 @@ static int co_fn cas_single_node(coordinator *c, request *rq, const cas_request 
     if (r == 0)
         r = decide(c, rq, q, present, &m);
     *ret_applied = m != NULL;
-    if (r == 0 && m)
-        r = coordinate_write(c, rq, &(write_request){&m, &in, 1, q->commit, WRITE_CAS});
+    if (r < 0 || !m)
+        return r < 0 ? r : PAXOS_DECIDED;
+    write_request w = {&m, &in, 1, q->commit, WRITE_CAS};
+    int64_t start_ns = env_tick_ns(rq->env);
+    r = plain_write(c, rq, &w, &(decided_write){0});
+    latency_add_write(c, rq, &w, start_ns);
     return r < 0 ? r : PAXOS_DECIDED;
 }
 
@@ -101,29 +107,28 @@ static const mutation *co_fn decide_member(coordinator *c, const cas_group *g, c
     memory_account *leader = account_enter(m->rq->account);
     read_result *present = g->command == m->q->command ? rows : group_rows_of(m, rows);
     m->result = decide(c, m->rq, &promised, present, &own);
-    if (m->result == 0 && own)
-        m->result = write_check_size(c, m->rq, &own, 1);
     account_enter(leader);
     m->applied = m->result == 0 && own;
     return m->applied ? own : NULL;
 }
 
-/* Decides the members in order, with ascending timestamps. Returns the number of mutations. */
-static size_t co_fn decide_group(proposer *x, cas_group *g, read_result *rows, const mutation **all)
+/* Decides the members in order, with ascending timestamps. Their mutations become g->write. */
+static void co_fn decide_group(proposer *x, cas_group *g, read_result *rows)
 {
     arena *a = x->rq->arena;
     int64_t after_us = uuid_unix_us(x->ballot);
-    size_t n = 0, size = 0;
+    size_t size = 0;
+    g->write = (write_request){.cl = g->members[0]->q->commit, .kind = WRITE_CAS};
     for (unsigned i = 0; i < g->n; i++) {
         const mutation *m = decide_member(x->c, g, g->members[i], rows, after_us);
         if (!m)
             continue;
         size += mutation_size(m);
-        if (n && size > GROUP_MUTATION_BYTES) {
+        if (g->write.n && size > GROUP_MUTATION_BYTES) {
             group_shorten(g, i);
             break;
         }
-        all[n++] = m;
+        write_add(&g->write, a, m, x->table->in);
         int64_t last_us = mutation_timestamps(m).max;
         if (last_us == INT64_MAX || a->used > GROUP_ARENA_BYTES ||
             SURPRISE("a group of conditional writes is cut short"))
@@ -133,27 +138,20 @@ static size_t co_fn decide_group(proposer *x, cas_group *g, read_result *rows, c
             rows = group_rows_after(g, rows, m);
         }
     }
-    return n;
 }
 
-/* Proposes the members' mutations as one. The CDC log has the change of each. */
-static int co_fn propose_group(proposer *x, cas_group *g, const mutation **all, size_t n)
+/* Proposes the members' mutations as one. */
+static int co_fn propose_group(proposer *x, cas_group *g)
 {
     must(ballot_is_none(x->uncertain_ballot)); /* or both proposals could be applied */
-    if (n > 1)
+    proposal_content content;
+    if (g->write.n > 1)
         REACHED("one proposal carries several conditional writes");
-    const mutation *both[2] = {n == 1 ? all[0] : mutation_merge(all, n, x->rq->arena)};
-    consistency commit = g->members[0]->q->commit;
-    if (schema_may_capture(current_schema(x->c, x->rq->env), &x->table->id)) {
-        write_request w = {all, &x->table->in, n, paxos_quorum(x->serial), WRITE_CAS};
-        int r = capture_changes(x->c, x->rq, &w, &g->log); /* of one partition, so one keyspace */
-        if (r < 0)
-            return r == ERR_UNAVAILABLE && g->proposed ? proposer_timeout(x, 0) : r;
-        both[1] = g->log.n ? g->log.mutations[0] : NULL;
-        g->log.cl = commit;
-    }
+    int r = proposal_build(x, &g->write, ROLE_PLAIN, &content);
+    if (r < 0)
+        return r == ERR_UNAVAILABLE && g->proposed ? proposer_timeout(x, 0) : r;
     g->proposed = true;
-    return proposer_propose(x, both, 1 + g->log.n, commit);
+    return proposer_propose(x, &content, g->write.cl);
 }
 
 /* One attempt. While another proposer may yet complete an earlier proposal of the group, the
@@ -173,10 +171,8 @@ static int co_fn decide_and_write(proposer *x, cas_group *g)
         x->min_ballot_us = newest + 1;
         return PAXOS_RETRY;
     }
-    const mutation **all = arena_array(x->rq->arena, const mutation *, g->n);
-    size_t n = decide_group(x, g, rows, all);
-    g->log.n = 0;
-    return n ? propose_group(x, g, all, n) : PAXOS_DECIDED;
+    decide_group(x, g, rows);
+    return g->write.n ? propose_group(x, g) : PAXOS_DECIDED;
 }
 
 static int co_fn run_group(proposer *x, cas_group *g)
@@ -187,9 +183,7 @@ static int co_fn run_group(proposer *x, cas_group *g)
             x->min_ballot_us = g->members[i]->q->after_us;
     while (r == PAXOS_RETRY)
         r = decide_and_write(x, g);
-    if (r >= 0 && g->log.n)
-        r = capture_confirm_decided(x->c, x->rq, &g->log, x->serial);
-    return r < 0 ? r : 0;
+    return r < 0 ? r : capture_confirm(x->c, x->rq, &g->write, paxos_quorum(x->serial));
 }
 
 /* Runs the leader, and the transactions that have arrived by the time of its turn. */
@@ -219,11 +213,8 @@ static void co_fn cas_in_ring(coordinator *c, cas_member *leader)
 static int check_consistency_levels(coordinator *c, request *rq, const cas_request *q,
                                     unsigned *ret_need)
 {
-    uint8_t room[TOKEN_FIXED_MAX];
     replica_plan p = {.ring = current_ring(c, rq->env), .cl = q->serial};
-    int r = keyspace_replication(q->table->in, &p.replication, rq->err);
-    if (r == 0)
-        r = plan_make(&p, rq, token_of(p.ring->partitioner, q->key, room));
+    int r = plan_for_key(&p, rq, q->table->in, q->key);
     *ret_need = p.need;
     return r < 0 ? r : coordinate_check(c, rq, q->table->in, q->key, q->commit);
 }

@@ -1,30 +1,12 @@
 /* checkpoint.c: see checkpoint.h. */
 #include "coordinator/paxos/checkpoint.h"
 
-#include <stdlib.h>
-
-#include "base/alloc.h"
 #include "coordinator/cluster/local_state.h"
 #include "coordinator/cluster/versions.h"
 #include "coordinator/paxos/uncommitted.h"
 #include "runtime/rare_path.h"
 
 #define KEY BYTES_LIT("paxos_checkpoint")
-
-typedef struct paxos_checkpoint {
-    _Atomic int64_t horizon_us; /* no stored checkpoint has a later one */
-} paxos_checkpoint;
-
-paxos_checkpoint *paxos_checkpoint_new(void)
-{
-    return xzalloc(sizeof(paxos_checkpoint));
-}
-
-paxos_checkpoint *paxos_checkpoint_free(paxos_checkpoint *k)
-{
-    free(k);
-    return NULL;
-}
 
 int co_fn paxos_checkpoint_load(coordinator *c, request *rq, int64_t *ret_us)
 {
@@ -33,7 +15,7 @@ int co_fn paxos_checkpoint_load(coordinator *c, request *rq, int64_t *ret_us)
     int r = local_state_find(&from, rq, KEY, &found);
     if (r < 0)
         return r;
-    c->paxos_checkpoint->horizon_us = found ? found->timestamp : 0;
+    c->paxos_horizon_us = found ? found->timestamp : 0;
     *ret_us = found && found->value.n == sizeof *ret_us ? (int64_t)get_be64(found->value.p) : 0;
     return 0;
 }
@@ -43,11 +25,10 @@ int co_fn paxos_checkpoint_load(coordinator *c, request *rq, int64_t *ret_us)
  * commits that the checkpoint relies on. */
 int co_fn paxos_checkpoint_save(coordinator *c, request *rq, int64_t horizon_us)
 {
-    paxos_checkpoint *k = c->paxos_checkpoint;
     uint8_t value[sizeof horizon_us];
-    if (horizon_us <= k->horizon_us)
-        horizon_us = k->horizon_us + 1;
-    k->horizon_us = horizon_us;
+    if (horizon_us <= c->paxos_horizon_us)
+        horizon_us = c->paxos_horizon_us + 1;
+    c->paxos_horizon_us = horizon_us;
     int64_t oldest_us = uncommitted_oldest_us(c);
     put_be64(value, (uint64_t)(oldest_us < horizon_us ? oldest_us : horizon_us));
     int r = storage_sync(c->storage, rq->err);
@@ -60,7 +41,7 @@ int co_fn paxos_checkpoint_save(coordinator *c, request *rq, int64_t horizon_us)
 
 const mutation *paxos_checkpoint_void(coordinator *c, const request *rq, uuid ballot)
 {
-    int64_t horizon_us = c->paxos_checkpoint->horizon_us;
+    int64_t horizon_us = c->paxos_horizon_us;
     if (uuid_unix_us(ballot) >= horizon_us)
         return NULL;
     REACHED("an old ballot voids the Paxos checkpoint");

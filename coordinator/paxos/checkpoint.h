@@ -8,13 +8,10 @@
  * it has considered the proposals. An acceptor that later accepts a ballot from before the horizon
  * deletes the row in the same write. Until the next checkpoint, a start then reads all SSTables.
  *
- * Owner: one for each node. Thread: worker 0, except paxos_checkpoint_void.
+ * Thread: worker 0, except paxos_checkpoint_void.
  */
 #pragma once
 #include "coordinator/internal.h"
-
-struct paxos_checkpoint *paxos_checkpoint_new(void);
-struct paxos_checkpoint *paxos_checkpoint_free(struct paxos_checkpoint *k); /* returns NULL */
 
 /* At startup. *ret_us is 0 if there is no checkpoint. */
 int co_fn paxos_checkpoint_load(coordinator *c, request *rq, int64_t *ret_us);

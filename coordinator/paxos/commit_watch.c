@@ -6,21 +6,25 @@
 #include "base/alloc.h"
 #include "base/hash.h"
 #include "base/must.h"
+#include "coordinator/cluster/versions.h"
+#include "coordinator/paxos/paxos_table.h"
+#include "coordinator/paxos/uncommitted.h"
 
-enum { STRIPES = 64, POLL_US = 2000, POLLS = 50 };
+enum { STRIPES = 64, POLL_US = 2000, POLLS = 50, UNSYNCED_STRIPES = 4096, SYNC_POLL_US = 500 };
 
 typedef struct watch_stripe {
     pthread_mutex_t lock; /* also guards the fates of its watches */
     list watches;
 } __attribute__((aligned(64))) watch_stripe;
 
-typedef struct commit_watches {
+typedef struct commits {
     watch_stripe stripes[STRIPES];
-} commit_watches;
+    atomic_int unsynced[UNSYNCED_STRIPES]; /* numbers of commits, by their partitions */
+} commits;
 
-commit_watches *commit_watches_new(void)
+commits *commits_new(void)
 {
-    commit_watches *all = xzalloc_apart(sizeof *all);
+    commits *all = xzalloc_apart(sizeof *all);
     for (watch_stripe *s = all->stripes; s < all->stripes + STRIPES; s++) {
         pthread_mutex_init(&s->lock, NULL);
         list_init(&s->watches);
@@ -28,7 +32,7 @@ commit_watches *commit_watches_new(void)
     return all;
 }
 
-commit_watches *commit_watches_free(commit_watches *all)
+commits *commits_free(commits *all)
 {
     for (watch_stripe *s = all->stripes; s < all->stripes + STRIPES; s++)
         pthread_mutex_destroy(&s->lock);
@@ -36,9 +40,11 @@ commit_watches *commit_watches_free(commit_watches *all)
     return NULL;
 }
 
+/* ---- watches ---- */
+
 static watch_stripe *stripe_of(const coordinator *c, bytes key)
 {
-    return &c->commit_watches->stripes[hash_fast(key) % STRIPES];
+    return &c->commits->stripes[hash_fast(key) % STRIPES];
 }
 
 void commit_watch_begin(coordinator *c, commit_watch *w)
@@ -85,7 +91,7 @@ static known_fate fate_by(const commit_watch *w, bytes committed)
                                                        : FATE_UNKNOWN;
 }
 
-void commit_watches_note(coordinator *c, const uuid *table, bytes key, bytes committed)
+static void tell_watches(coordinator *c, const uuid *table, bytes key, bytes committed)
 {
     watch_stripe *s = stripe_of(c, key);
     pthread_mutex_lock(&s->lock);
@@ -95,4 +101,104 @@ void commit_watches_note(coordinator *c, const uuid *table, bytes key, bytes com
             w->fate = fate_by(w, committed);
     }
     pthread_mutex_unlock(&s->lock);
+}
+
+/* ---- the commits among a write ---- */
+
+typedef struct commit_list {
+    unsigned n;
+    struct commit {
+        open_proposal proposal;
+        bytes encoded; /* or null */
+    } * p;
+} commit_list;
+
+static commit_list list_commits(coordinator *c, arena *a, const mutation *const *ms, size_t n)
+{
+    commit_list all = {0};
+    for (size_t i = 0; i < n; i++)
+        for (uint32_t k = 0; uuid_eq(ms[i]->table, *paxos_table_id(c)) && k < ms[i]->n_rows; k++) {
+            const row *r = &ms[i]->rows[k];
+            struct commit one = {.proposal.key = ms[i]->key};
+            one.proposal.ballot = paxos_commit_of(c, r, &one.encoded);
+            if (ballot_is_none(one.proposal.ballot) ||
+                !paxos_table_of(c, a, r, &one.proposal.table))
+                continue;
+            all.p = arena_grow(a, all.p, all.n, sizeof one);
+            all.p[all.n++] = one;
+        }
+    return all;
+}
+
+void commits_note(coordinator *c, request *rq, const mutation *const *ms, size_t n)
+{
+    commit_list all = list_commits(c, rq->arena, ms, n);
+    for (unsigned i = 0; i < all.n; i++) {
+        const open_proposal *p = &all.p[i].proposal;
+        if (all.p[i].encoded.p)
+            tell_watches(c, &p->table, p->key, all.p[i].encoded);
+        uncommitted_end(c, rq, p);
+    }
+}
+
+/* ---- syncing ---- */
+
+/* A table that is not known here yet may be transactional. */
+static bool may_be_transactional(const schema *s, const uuid *id)
+{
+    const table *t = schema_table_by_id(s, id);
+    return !t || table_is_transactional(schema_cdc_base(s, t));
+}
+
+write_origin commits_origin_of(coordinator *c, const request *rq, const mutation *const *ms,
+                               size_t n)
+{
+    const schema *s = current_schema(c, rq->env);
+    write_origin origin = ORIGIN_PLAIN;
+    for (size_t i = 0; i < n; i++) {
+        uuid id = ms[i]->table;
+        if (uuid_eq(id, *paxos_table_id(c))) {
+            origin = ORIGIN_PAXOS;
+            if (!ms[i]->n_rows || !paxos_table_of(c, rq->arena, ms[i]->rows, &id))
+                return ORIGIN_TRANSACTION;
+        }
+        if (!ms[i]->joined && may_be_transactional(s, &id))
+            return ORIGIN_TRANSACTION;
+    }
+    return origin;
+}
+
+static atomic_int *unsynced_of(const coordinator *c, const uuid *table, bytes key)
+{
+    uint64_t hash = hash_fast(key) ^ hash_fast(uuid_bytes(table));
+    return &c->commits->unsynced[hash % UNSYNCED_STRIPES];
+}
+
+static void count_unsynced(const coordinator *c, commit_list all, int change)
+{
+    for (unsigned i = 0; i < all.n; i++)
+        atomic_fetch_add(unsynced_of(c, &all.p[i].proposal.table, all.p[i].proposal.key), change);
+}
+
+/* A write is readable before its sync has ended, so the acceptor must know of it meanwhile. */
+int co_fn commits_apply_synced(coordinator *c, request *rq, const mutation *const *ms, size_t n)
+{
+    commit_list all = list_commits(c, rq->arena, ms, n);
+    count_unsynced(c, all, 1);
+    int r = storage_apply(c->storage, rq, ms, n, WRITE_SYNCED);
+    count_unsynced(c, all, -1);
+    return r;
+}
+
+/* A commit counts only once it is durable: the next proposal replaces the accepted copy of its
+ * mutations, and other replicas prune theirs. */
+int co_fn commits_await_synced(coordinator *c, request *rq, const uuid *table, bytes key)
+{
+    const atomic_int *unsynced = unsynced_of(c, table, key);
+    while (atomic_load(unsynced)) {
+        if (env_mono_us(rq->env) >= rq->deadline)
+            return err_set(rq->err, ERR_TIMEOUT, "the commit log was not synced in time");
+        env_sleep_us(rq->env, SYNC_POLL_US);
+    }
+    return 0;
 }

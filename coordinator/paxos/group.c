@@ -1,8 +1,6 @@
 /* group.c: see group.h. */
 #include "coordinator/paxos/group.h"
 
-#include <stdlib.h>
-
 #include "base/alloc.h"
 #include "base/must.h"
 #include "coordinator/replicas/key_lock.h"
@@ -24,12 +22,6 @@ cas_queues *cas_queues_new(const env *home)
         for (unsigned k = 0; k < QUEUES; k++)
             list_init(&all[i].waiting[k]);
     return all;
-}
-
-cas_queues *cas_queues_free(cas_queues *q)
-{
-    free(q);
-    return NULL;
 }
 
 /* ---- waiting ---- */

@@ -31,11 +31,10 @@ typedef struct cas_group {
     cas_member **members;        /* the leader first */
     const read_command *command; /* selects the rows of all members */
     bool proposed;               /* replicas may have accepted its mutation */
-    write_request log;           /* the CDC log rows of that mutation */
+    write_request write;         /* the members' mutations, as last decided */
 } cas_group;
 
-struct cas_queues *cas_queues_new(const env *home);
-struct cas_queues *cas_queues_free(struct cas_queues *q); /* returns NULL */
+struct cas_queues *cas_queues_new(const env *home); /* release them with free() */
 
 /* Call these around the wait for the partition's lock. The second waits for a leader that has taken
  * the member; afterwards it is done, or has to run by itself. */

@@ -3,14 +3,15 @@
 
 #include "base/must.h"
 #include "coordinator/cluster/versions.h"
-#include "coordinator/paxos/acceptor.h"
-#include "coordinator/paxos/admission.h"
+#include "coordinator/paxos/paxos_table.h"
+#include "coordinator/paxos/prune.h"
 #include "coordinator/paxos/round.h"
 #include "coordinator/paxos/turns.h"
 #include "coordinator/replicas/replica.h"
+#include "coordinator/replicate/replicate.h"
 #include "coordinator/request/rmw.h"
 #include "coordinator/request/stats.h"
-#include "model/cdc/streams.h"
+#include "coordinator/request/writes.h"
 #include "runtime/rare_path.h"
 #include "runtime/trace.h"
 
@@ -43,74 +44,69 @@ static bool is_open(const quorum_state *o)
     return ballot_after(o->accepted.ballot, o->committed.ballot);
 }
 
-/* The proposal's mutations of CDC logs, or its others. The arrays have room for one more. */
-static int build_write(proposer *x, const proposal *p, bool logs, write_request *ret)
+/* Appends the proposal's mutation of its partition to `rows`, and its CDC log rows to `log`. The
+ * format has both in one list, and nothing else. */
+static int decode_own(const proposer *x, const proposal *p, write_request *rows, write_request *log)
 {
     const mutation *const *list;
     size_t n;
     int r = mutations_decode(proposal_content_of(p).own, x->rq->arena, &list, &n, x->rq->err);
-    if (r < 0)
-        return r;
-    const mutation **all = arena_array(x->rq->arena, const mutation *, n + 1);
-    const keyspace **in = arena_array(x->rq->arena, const keyspace *, n + 1);
-    *ret = (write_request){
-        all, in, 0, CL_ANY, WRITE_SIMPLE, .decided = true, .copied = true, .captured = true};
-    for (size_t i = 0; i < n; i++)
-        if ((!uuid_eq(list[i]->table, x->table->id) && cdc_is_stream(list[i]->key)) == logs)
-            all[ret->n++] = list[i];
-    for (size_t i = 0; i <= n; i++)
-        in[i] = x->table->in;
-    return 0;
+    for (size_t i = 0; r == 0 && i < n; i++)
+        write_add(uuid_eq(list[i]->table, x->table->id) ? rows : log, x->rq->arena, list[i],
+                  x->table->in);
+    return r;
 }
 
-/* The proposal's mutations, and the row of system.paxos that records the commit. A committed
- * proposal no longer needs its role. */
-static int build_commit(proposer *x, const proposal *p, write_request *ret)
+/* A committed proposal no longer needs its role. */
+int proposer_add_commit(const proposer *x, const proposal *p, write_request *w)
 {
     proposal plain = *p;
     plain.mutations = proposal_content_of(p).own;
-    int r = build_write(x, p, false, ret);
+    int r = decode_own(x, p, w, &(write_request){0});
     if (r == 0)
-        ((const mutation **)ret->mutations)[ret->n++] =
-            paxos_commit_row(x->c, x->rq, x->table, x->key, &plain);
+        write_add(w, x->rq->arena, paxos_commit_row(x->c, x->rq, x->table, x->key, &plain),
+                  x->table->in);
     return r;
+}
+
+int co_fn paxos_replicate(coordinator *c, request *rq, const write_request *w, bool in_background)
+{
+    int64_t start_ns = env_tick_ns(rq->env);
+    bytes prunes = pruner_encode(c, rq->arena, w);
+    decided_write decided = {.in_background = in_background,
+                             .completed = prunes.n ? pruner_queue : NULL,
+                             .note = prunes};
+    int r = replicate(c, rq, w, &decided);
+    latency_add_write(c, rq, w, start_ns);
+    return r;
+}
+
+/* Replaces the errors that would tell the client that nothing was written. */
+static int co_fn write_decided(const proposer *x, const write_request *w, bool in_background)
+{
+    int r = w->n ? paxos_replicate(x->c, x->rq, w, in_background) : 0;
+    bool misleads = r == ERR_UNAVAILABLE || r == ERR_TOO_LARGE || r == ERR_OVERLOADED;
+    return misleads ? proposer_timeout(x, 0) : r;
 }
 
 /* Writes the CDC log rows of a decided proposal. No commit precedes this, so the proposal stays
  * open until a quorum has them. */
 static int co_fn write_log_rows(proposer *x, const proposal *p)
 {
-    write_request w;
+    write_request log = {.cl = paxos_quorum(x->serial), .kind = WRITE_CAS};
     reader count = reader_of(proposal_content_of(p).own);
     if (rd_vint(&count) < 2) /* there is only the mutation of the table */
         return 0;
-    int r = build_write(x, p, true, &w);
-    w.cl = paxos_quorum(x->serial);
-    w.kind = WRITE_CAS;
-    if (r == 0 && w.n)
-        r = coordinate_write(x->c, x->rq, &w);
-    return r == ERR_UNAVAILABLE ? proposer_timeout(x, 0) : r;
+    int r = decode_own(x, p, &(write_request){0}, &log);
+    return r < 0 ? r : write_decided(x, &log, false);
 }
 
-int proposer_build_commit(proposer *x, write_request *ret)
+static int co_fn commit(proposer *x, const proposal *p, consistency cl, bool in_background)
 {
-    return build_commit(x, &x->decided, ret);
-}
-
-/* later: do not wait for the replicas. */
-static int co_fn commit(proposer *x, const proposal *p, consistency cl, bool later)
-{
-    write_request w;
+    write_request w = {.cl = cl, .kind = WRITE_SIMPLE};
     account_extend(x->rq->account);
-    int r = build_commit(x, p, &w);
-    w.cl = cl;
-    w.later = later;
-    w.commits = true;
-    if (r == 0)
-        r = coordinate_write(x->c, x->rq, &w);
-    /* These would tell the client that nothing was written, but the proposal is decided. */
-    bool misleads = r == ERR_UNAVAILABLE || r == ERR_TOO_LARGE || r == ERR_OVERLOADED;
-    return misleads ? proposer_timeout(x, 0) : r;
+    int r = proposer_add_commit(x, p, &w);
+    return r < 0 ? r : write_decided(x, &w, in_background);
 }
 
 consistency paxos_quorum(consistency serial)
@@ -152,33 +148,35 @@ static int find_table(const proposer *x, const schema *s, const uuid *id, const 
     return *ret || storage_was_dropped(x->c->storage, id) ? 0 : proposer_timeout(x, 0);
 }
 
-int co_fn paxos_write_others(proposer *x, bytes others, consistency cl)
+int co_fn paxos_write_others(proposer *x, bytes others)
 {
     const mutation *const *list;
     size_t n;
-    int r = mutations_decode(others, x->rq->arena, &list, &n, x->rq->err);
+    arena *a = x->rq->arena;
+    int r = mutations_decode(others, a, &list, &n, x->rq->err);
     if (r < 0)
         return r;
     schema *s = coordinator_schema(x->c, x->rq->env);
-    const mutation **kept = arena_array(x->rq->arena, const mutation *, 2 * n + 1);
-    const keyspace **in = arena_array(x->rq->arena, const keyspace *, 2 * n + 1);
-    write_request w = {kept, in, 0, cl, WRITE_CAS, .decided = true, .captured = true};
+    write_request w = {.cl = CL_QUORUM, .kind = WRITE_CAS};
     for (size_t i = 0; i < n && r == 0; i++) {
         const table *t;
         r = find_table(x, s, &list[i]->table, &t);
-        if (!t)
-            continue;
-        kept[w.n] = list[i];
-        in[w.n++] = t->in;
-        if (table_is_transactional(schema_cdc_base(s, t)))
-            continue;
-        kept[w.n] = paxos_sync_marker(x->c, x->rq->arena, list[i]->key);
-        in[w.n++] = t->in;
+        if (t)
+            write_add(&w, a, list[i], t->in);
+        if (t && !table_is_transactional(schema_cdc_base(s, t)))
+            write_add(&w, a, paxos_sync_marker(x->c, a, list[i]->key), t->in);
     }
-    if (r == 0 && w.n)
-        r = coordinate_write(x->c, x->rq, &w);
+    if (r == 0)
+        r = write_decided(x, &w, false);
     schema_unref(s);
-    return r == ERR_UNAVAILABLE ? proposer_timeout(x, 0) : r;
+    return r;
+}
+
+/* An empty proposal supersedes the earlier ones. */
+static int co_fn propose_nothing(proposer *x)
+{
+    proposal_content empty = {ROLE_PLAIN, paxos_encode_mutations(NULL, 0, x->rq->arena)};
+    return proposer_propose(x, &empty, paxos_quorum(x->serial));
 }
 
 /* Afterwards the transaction of a lock is either written to all its partitions, or can never be
@@ -208,7 +206,7 @@ static int co_fn settle_home(const proposer *x, const proposal_content *lock)
         r = proposer_prepare(&home, NULL, NULL);
         if (r == PAXOS_PREPARED && ballot_after(lock->home_ballot, home.last.ballot)) {
             REACHED("recovery aborts an undecided transaction");
-            r = proposer_propose(&home, NULL, 0, CL_QUORUM);
+            r = propose_nothing(&home);
         }
     }
     proposer_done(&home);
@@ -228,7 +226,7 @@ static int co_fn fulfill_role(proposer *x, const proposal_content *content)
     if (content->role == ROLE_DECISION)
         REACHED("recovery completes a decided transaction");
     return content->role == ROLE_LOCK ? settle_home(x, content)
-                                      : paxos_write_others(x, content->others, CL_QUORUM);
+                                      : paxos_write_others(x, content->others);
 }
 
 /* ---- prepare and propose ---- */
@@ -407,13 +405,10 @@ int co_fn proposer_decide(proposer *x, const proposal_content *content, consiste
     return PAXOS_DECIDED;
 }
 
-int co_fn proposer_propose(proposer *x, const mutation *const *ms, size_t n, consistency cl)
+int co_fn proposer_propose(proposer *x, const proposal_content *content, consistency cl)
 {
     bool held_back = false;
-    proposal_content plain = {ROLE_PLAIN, paxos_encode_mutations(ms, n, x->rq->arena)};
-    int r = n ? proposer_admit(x, &plain, ms, n) : 0;
-    if (r == 0)
-        r = proposer_decide(x, &plain, cl, &held_back);
+    int r = proposer_decide(x, content, cl, &held_back);
     if (r != PAXOS_DECIDED)
         return r;
     SURPRISE_DELAY("a proposer is slow to commit", x->rq->env, 200000);
@@ -425,7 +420,7 @@ int co_fn proposer_withdraw(proposer *x)
 {
     must(!ballot_is_none(x->uncertain_ballot));
     REACHED("a proposer withdraws an uncertain proposal");
-    int r = proposer_propose(x, NULL, 0, paxos_quorum(x->serial));
+    int r = propose_nothing(x);
     if (r == PAXOS_DECIDED)
         x->uncertain_ballot = (uuid){0};
     return r < 0 ? r : PAXOS_RETRY;
@@ -436,8 +431,8 @@ int co_fn proposer_withdraw(proposer *x)
 /* Applies the last commit, which this replica has missed. */
 static int co_fn commit_here(proposer *x)
 {
-    write_request w;
-    int r = build_commit(x, &x->last, &w);
+    write_request w = {0};
+    int r = proposer_add_commit(x, &x->last, &w);
     if (r == 0 && x->plan.local)
         r = replica_apply(x->c, x->rq, w.mutations, w.n);
     return r;
@@ -450,7 +445,7 @@ static int co_fn finish_here(proposer *x, const open_proposal *p)
         return r;
     if (ballot_after(p->ballot, x->last.ballot)) { /* not decided: supersede it */
         REACHED("a replica supersedes an abandoned proposal");
-        return proposer_propose(x, NULL, 0, paxos_quorum(x->serial));
+        return propose_nothing(x);
     }
     REACHED("a replica applies a commit that it has missed");
     r = commit_here(x);

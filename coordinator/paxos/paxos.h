@@ -1,5 +1,5 @@
 /* paxos.h: the Paxos proposer, which decides the next write to a partition with a quorum of its
- * replicas. Lightweight transactions (cas.c), serial reads and transaction/ use it.
+ * replicas. Serial reads use it, and so do lightweight and other transactions (order/).
  *
  * In the prepare phase a quorum promises a new ballot and reads the partition. In the propose phase
  * a quorum accepts the mutation (model/paxos.h), which decides it. The commit is an ordinary write
@@ -16,7 +16,7 @@
  *
  * Once all replicas have a commit, its copy in system.paxos is pruned (prune.h).
  *
- * Under contention, a round decides several transactions (group.h), and proposers take turns
+ * Under contention, a round decides several transactions (order/group.h), and proposers take turns
  * (turns.h).
  *
  * While the ring changes, a quorum must be one of both the old and the new replicas. A new replica
@@ -80,17 +80,20 @@ int co_fn proposer_prepare(proposer *x, const read_command *cmd, read_result **r
 /* The same without a ballot, so it stores nothing and preempts no proposer. PAXOS_RETRY: a proposal
  * is in progress. */
 int co_fn proposer_observe(proposer *x, const read_command *cmd, read_result **ret);
-/* PAXOS_DECIDED, after a commit at cl; or PAXOS_RETRY. The mutations are that of the partition
- * and that of its CDC log. None is an empty proposal, which supersedes the earlier ones. */
-int co_fn proposer_propose(proposer *x, const mutation *const *ms, size_t n, consistency cl);
+/* Proposes a plain content. PAXOS_DECIDED, after a commit at cl; or PAXOS_RETRY. */
+int co_fn proposer_propose(proposer *x, const proposal_content *content, consistency cl);
 /* The propose phase alone. After PAXOS_DECIDED, *ret_held_back tells whether the replicas that have
  * accepted already satisfy a commit at cl. */
 int co_fn proposer_decide(proposer *x, const proposal_content *content, consistency cl,
                           bool *ret_held_back);
-/* The write that commits x->decided. Its role's condition must hold before it is sent. */
-int proposer_build_commit(proposer *x, write_request *ret);
-/* Writes the mutations that a decision has for other partitions. */
-int co_fn paxos_write_others(proposer *x, bytes others, consistency cl);
+/* Appends what commits a decided proposal to w (write_add): the mutation of its partition, if it
+ * has one, and a row of system.paxos. Its role's condition must hold before that is sent. */
+int proposer_add_commit(const proposer *x, const proposal *p, write_request *w);
+/* Replicates a write that Paxos has decided. The commits in it are pruned once all replicas have
+ * it. */
+int co_fn paxos_replicate(coordinator *c, request *rq, const write_request *w, bool in_background);
+/* Writes the mutations that a decision has for other partitions to their quorums. */
+int co_fn paxos_write_others(proposer *x, bytes others);
 /* An encoded list of mutations, in the arena. */
 bytes paxos_encode_mutations(const mutation *const *ms, size_t n, arena *a);
 /* After PAXOS_PREPARED with an uncertain ballot: decides an empty proposal, so that no other

@@ -6,9 +6,10 @@
 #include "base/alloc.h"
 #include "base/must.h"
 #include "coordinator/cluster/versions.h"
-#include "coordinator/paxos/acceptor.h"
 #include "coordinator/paxos/checkpoint.h"
-#include "coordinator/write/write.h"
+#include "coordinator/paxos/paxos_table.h"
+#include "coordinator/replicate/replicate.h"
+#include "coordinator/request/writes.h"
 #include "runtime/rare_path.h"
 
 enum {
@@ -45,12 +46,29 @@ pruner *pruner_free(pruner *p)
 
 /* ---- the queue ---- */
 
+bytes pruner_encode(const coordinator *c, arena *a, const write_request *w)
+{
+    buf all = {0}, one = {0};
+    for (size_t i = 0; i < w->n; i++) {
+        const mutation *m = w->mutations[i];
+        bool is_commit = uuid_eq(m->table, *paxos_table_id(c)) && m->n_rows;
+        if (!is_commit || !(m = paxos_prune_row(c, a, m->key, m->rows)))
+            continue;
+        one.n = 0;
+        mutation_encode(m, &one);
+        buf_vbytes(&all, buf_view(&one));
+    }
+    bytes kept = arena_copy(a, buf_view(&all));
+    buf_done(&one);
+    buf_done(&all);
+    return kept;
+}
+
 void pruner_queue(coordinator *c, bytes prunes)
 {
     pruner *p = c->pruner;
     pthread_mutex_lock(&p->lock);
-    if (prunes.n && p->queue.n < QUEUE_BYTES &&
-        !SURPRISE("a commit is left for the sweep to prune"))
+    if (p->queue.n < QUEUE_BYTES && !SURPRISE("a commit is left for the sweep to prune"))
         buf_bytes(&p->queue, prunes);
     pthread_mutex_unlock(&p->lock);
 }
@@ -67,9 +85,7 @@ static buf take_queue(pruner *p)
 /* Each mutation goes to the replicas of the partition whose state it prunes. */
 static int co_fn send_batch(coordinator *c, request *rq, reader *queue)
 {
-    const mutation **list = arena_array(rq->arena, const mutation *, BATCH_MUTATIONS);
-    const keyspace **in = arena_array(rq->arena, const keyspace *, BATCH_MUTATIONS);
-    write_request w = {list, in, 0, CL_ONE, WRITE_SIMPLE};
+    write_request w = {.cl = CL_ONE, .kind = WRITE_SIMPLE};
     schema *s = coordinator_schema(c, rq->env);
     while (rd_left(queue) && w.n < BATCH_MUTATIONS) {
         uuid id;
@@ -77,12 +93,10 @@ static int co_fn send_batch(coordinator *c, request *rq, reader *queue)
         must(mutation_decode(rd_vbytes(queue), rq->arena, m, NULL) == 0);
         must(paxos_table_of(c, rq->arena, m->rows, &id));
         const table *t = schema_table_by_id(s, &id);
-        if (!t)
-            continue;
-        list[w.n] = m;
-        in[w.n++] = t->in;
+        if (t)
+            write_add(&w, rq->arena, m, t->in);
     }
-    int r = write_replicate(c, rq, &w, false);
+    int r = replicate(c, rq, &w, NULL);
     schema_unref(s);
     return r;
 }

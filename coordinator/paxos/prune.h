@@ -10,7 +10,7 @@
  *
  * The same coroutine renews the checkpoint (checkpoint.h), for the last time when the node stops.
  *
- * Owner: one for each node. Thread: worker 0, except pruner_queue.
+ * Owner: one for each node. Thread: worker 0, except pruner_encode and pruner_queue.
  */
 #pragma once
 #include "coordinator/internal.h"
@@ -19,5 +19,7 @@ struct pruner *pruner_new(void);
 struct pruner *pruner_free(struct pruner *p); /* returns NULL */
 void pruner_start(coordinator *c);
 
-/* Copies the result of paxos_encode_prunes. Does not suspend. */
+/* The mutations that prune the commits in a write, encoded in the arena. Empty: there is none. */
+bytes pruner_encode(const coordinator *c, arena *a, const write_request *w);
+/* Copies those to the queue. Does not suspend. */
 void pruner_queue(coordinator *c, bytes prunes);

@@ -33,13 +33,10 @@ int proposer_timeout(const proposer *x, unsigned received)
 
 int proposer_plan(proposer *x)
 {
-    uint8_t room[TOKEN_FIXED_MAX];
     ring_unref(x->plan.ring);
     ring *r = coordinator_ring(x->c, x->rq->env);
     x->plan = (replica_plan){.ring = r, .cl = x->serial, .writes = true};
-    int code = keyspace_replication(x->table->in, &x->plan.replication, x->rq->err);
-    if (code == 0)
-        code = plan_make(&x->plan, x->rq, token_of(r->partitioner, x->key, room));
+    int code = plan_for_key(&x->plan, x->rq, x->table->in, x->key);
     return code == ERR_UNAVAILABLE && !ballot_is_none(x->uncertain_ballot) ? proposer_timeout(x, 0)
                                                                            : code;
 }

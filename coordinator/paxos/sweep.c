@@ -1,11 +1,9 @@
 /* sweep.c: see sweep.h. */
 #include "coordinator/paxos/sweep.h"
 
-#include <stdlib.h>
-
 #include "base/alloc.h"
 #include "coordinator/cluster/versions.h"
-#include "coordinator/paxos/acceptor.h"
+#include "coordinator/paxos/paxos_table.h"
 #include "coordinator/paxos/round.h"
 #include "coordinator/replicas/gather.h"
 #include "coordinator/replicas/replica.h"
@@ -49,12 +47,6 @@ typedef struct sweep {
 sweeper *sweeper_new(void)
 {
     return xzalloc(sizeof(sweeper));
-}
-
-sweeper *sweeper_free(sweeper *s)
-{
-    free(s);
-    return NULL;
 }
 
 void sweeper_request(coordinator *c)
@@ -133,10 +125,11 @@ static commit_status co_fn ask_for_commits(inquiry *q)
 static bool co_fn repeat_commit(inquiry *q)
 {
     proposer *x = &q->proposer;
-    write_request w;
+    write_request w = {0};
     buf body = {0};
     int64_t age_us = env_now_us(x->rq->env) - uuid_unix_us(x->decided.ballot);
-    if (age_us / 1000000 >= x->table->options.gc_grace_s || proposer_build_commit(x, &w) < 0)
+    if (age_us / 1000000 >= x->table->options.gc_grace_s ||
+        proposer_add_commit(x, &x->decided, &w) < 0)
         return false;
     REACHED("a sweep repeats a commit");
     mutations_encode(w.mutations, w.n, &body);

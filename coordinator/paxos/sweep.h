@@ -16,8 +16,7 @@
 #pragma once
 #include "coordinator/internal.h"
 
-struct sweeper *sweeper_new(void);
-struct sweeper *sweeper_free(struct sweeper *s); /* returns NULL */
+struct sweeper *sweeper_new(void); /* release it with free() */
 void sweeper_start(coordinator *c);
 /* Once c->tasks is stopping: cancels a compaction that the sweep waits for. */
 void co_fn sweeper_stop_compaction(coordinator *c);

@@ -24,8 +24,10 @@ bool targets_are_read(const table *t, const read_command *cmd, const mutation *m
     return true;
 }
 
-static void slice_targets(const mutation *m, arena *a, read_command *cmd)
+void targets_select(read_command *cmd, const mutation *m, arena *a)
 {
+    if (!deletion_is_none(m->deletion))
+        return;
     clustering_slice *all = arena_array(a, clustering_slice, m->n_rows + m->n_ranges);
     for (uint32_t i = 0; i < m->n_rows; i++)
         all[i] = slice_of_row(m->rows[i].clustering, a);
@@ -61,17 +63,11 @@ static int co_fn read_page(coordinator *c, request *rq, const targets *q, read_c
 int co_fn targets_read(coordinator *c, request *rq, const targets *q, int64_t *newest)
 {
     const mutation *m = q->mutation;
-    bool whole = !deletion_is_none(m->deletion);
-    read_command cmd = {.table = m->table,
-                        .partitioner = c->info->partitioner,
-                        .key = m->key,
-                        .with_static = whole || m->static_row,
-                        .limit = READ_PAGE_ROWS,
-                        .partition_limit = UINT32_MAX,
-                        .max_bytes = PAGE_BYTES,
-                        .now_s = env_now_us(rq->env) / 1000000};
-    if (!whole)
-        slice_targets(m, rq->arena, &cmd);
+    read_command cmd = read_command_for(c, rq, &m->table, m->key);
+    cmd.with_static = m->static_row || !deletion_is_none(m->deletion);
+    cmd.limit = READ_PAGE_ROWS;
+    cmd.max_bytes = PAGE_BYTES;
+    targets_select(&cmd, m, rq->arena);
     int r = 1;
     while (r > 0)
         r = read_page(c, rq, q, &cmd, newest);

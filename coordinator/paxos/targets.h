@@ -8,6 +8,8 @@
 #pragma once
 #include "coordinator/internal.h"
 
+/* Narrows a read of the whole partition to the rows that the mutation writes or deletes. */
+void targets_select(read_command *cmd, const mutation *m, arena *a);
 /* Whether a read has seen all that the mutation touches. cmd may be NULL. */
 bool targets_are_read(const table *t, const read_command *cmd, const mutation *m);
 

@@ -7,25 +7,16 @@
 #include "base/hash.h"
 #include "coordinator/cluster/versions.h"
 #include "coordinator/paxos/round.h"
+#include "coordinator/replicas/arbiter.h"
 #include "coordinator/replicas/gather.h"
 #include "coordinator/replicas/key_lock.h"
 #include "coordinator/replicas/traffic.h"
 
 enum {
-    SLOTS = 256, /* partitions that share one take turns with each other too */
     CONTENDED_US = 1000000,
     LEASE_MIN_US = 100000,
-    LEASE_MAX_US = 5000000,
     LEASE_PHASES = 8,
 };
-
-/* The arbiter's state. One worker owns it. */
-typedef struct arbiter {
-    co_mutex queue;
-    co_event released;
-    turn_body holder; /* the last one; its ticket is 0 after the release */
-    int64_t until_us;
-} arbiter;
 
 /* A proposer's knowledge of a partition. A race between workers only costs or saves a turn. */
 typedef struct contention {
@@ -34,87 +25,15 @@ typedef struct contention {
     _Atomic uint32_t lease_us;
 } contention;
 
-typedef struct turns {
-    arbiter arbiters[SLOTS];
-    contention contended[SLOTS];
-} turns;
-
-turns *turns_new(void)
+contention *contentions_new(void)
 {
-    turns *t = xzalloc(sizeof *t);
-    for (unsigned i = 0; i < SLOTS; i++) {
-        co_mutex_init(&t->arbiters[i].queue);
-        co_event_init(&t->arbiters[i].released);
-    }
-    return t;
+    return xzalloc(TURN_SLOTS * sizeof(contention));
 }
-
-turns *turns_free(turns *t)
-{
-    free(t);
-    return NULL;
-}
-
-/* ---- the arbiter ---- */
-
-typedef struct turn_call {
-    arbiter *arbiter;
-    turn_body body;
-    bool granted, shared;
-} turn_call;
 
 static int64_t least(int64_t a, int64_t b)
 {
     return a < b ? a : b;
 }
-
-/* A proposer waits at most as long as its own lease would last. */
-static void co_fn grant(void *arg)
-{
-    turn_call *x = arg;
-    arbiter *a = x->arbiter;
-    env *e = env_here();
-    int64_t lease_us = least(x->body.lease_us, LEASE_MAX_US), deadline = env_mono_us(e) + lease_us;
-    if (co_lock_until(e, &a->queue, deadline) < 0)
-        return;
-    if (a->holder.ticket)
-        co_wait(e, &a->released, least(a->until_us, deadline));
-    x->granted = !a->holder.ticket || env_mono_us(e) >= a->until_us;
-    if (x->granted) {
-        x->shared = a->holder.partition == x->body.partition && a->holder.node != x->body.node;
-        a->holder = x->body;
-        a->until_us = env_mono_us(e) + lease_us;
-    }
-    co_unlock(e, &a->queue);
-}
-
-static void release(void *arg)
-{
-    const turn_call *x = arg;
-    if (x->arbiter->holder.ticket != x->body.ticket)
-        return;
-    x->arbiter->holder.ticket = 0;
-    co_signal(env_here(), &x->arbiter->released);
-}
-
-int co_fn turn_handle(void *arg, request *rq, const message *q, buf *reply)
-{
-    const coordinator *c = arg;
-    turn_call x = {0};
-    int r = turn_body_decode(q->body, &x.body, rq->err);
-    if (r < 0)
-        return r;
-    unsigned slot = x.body.partition % SLOTS;
-    x.arbiter = &c->turns->arbiters[slot];
-    env_call(rq->env, rq->env->peers[slot % rq->env->workers], x.body.lease_us ? grant : release,
-             &x);
-    if (x.body.lease_us && !x.granted)
-        return err_set(rq->err, ERR_OVERLOADED, "other coordinators hold the partition's turn");
-    buf_u8(reply, x.shared);
-    return 0;
-}
-
-/* ---- the proposer ---- */
 
 static uint64_t partition_of(const proposer *x)
 {
@@ -126,12 +45,12 @@ static uint64_t partition_of(const proposer *x)
 void turn_note_contention(const proposer *x)
 {
     uint64_t partition = partition_of(x);
-    contention *known = &x->c->turns->contended[partition % SLOTS];
+    contention *known = &x->c->contentions[partition % TURN_SLOTS];
     int64_t now = env_mono_us(x->rq->env);
     known->partition = partition;
     known->until_us = now + CONTENDED_US;
     known->lease_us =
-        (uint32_t)least(LEASE_MIN_US + LEASE_PHASES * (now - x->begun_us), LEASE_MAX_US);
+        (uint32_t)least(LEASE_MIN_US + LEASE_PHASES * (now - x->begun_us), TURN_LEASE_MAX_US);
 }
 
 /* False if a replica runs an earlier release. Its proposers know no turns, and would lose every
@@ -171,7 +90,7 @@ void co_fn turn_await(proposer *x)
 {
     env *e = x->rq->env;
     uint64_t partition = partition_of(x);
-    contention *known = &x->c->turns->contended[partition % SLOTS];
+    contention *known = &x->c->contentions[partition % TURN_SLOTS];
     if (x->turn.ring || known->partition != partition || env_mono_us(e) >= known->until_us ||
         proposer_plan(x) < 0 || !choose_arbiter(x, &x->turn.arbiter))
         return;
@@ -192,7 +111,8 @@ void co_fn turn_await(proposer *x)
 static int by_slot(const void *a, const void *b)
 {
     uint64_t x = partition_of(*(proposer *const *)a), y = partition_of(*(proposer *const *)b);
-    return x % SLOTS != y % SLOTS ? (int)(x % SLOTS) - (int)(y % SLOTS) : (x > y) - (x < y);
+    return x % TURN_SLOTS != y % TURN_SLOTS ? (int)(x % TURN_SLOTS) - (int)(y % TURN_SLOTS)
+                                            : (x > y) - (x < y);
 }
 
 /* It takes one turn in each slot, or it could wait for itself. */
@@ -201,7 +121,7 @@ void co_fn turn_await_all(proposer **all, unsigned n)
     const proposer *last = NULL;
     qsort(all, n, sizeof *all, by_slot);
     for (unsigned i = 0; i < n; i++) {
-        if (last && partition_of(last) % SLOTS == partition_of(all[i]) % SLOTS)
+        if (last && partition_of(last) % TURN_SLOTS == partition_of(all[i]) % TURN_SLOTS)
             continue;
         turn_await(all[i]);
         last = all[i]->turn.ring ? all[i] : last;

@@ -1,20 +1,19 @@
 /* turns.h: the coordinators of a contended partition take turns, instead of preempting each other.
  *
- * The first live replica is the arbiter. It grants the turn in the order of the requests, until the
- * holder releases it or its lease ends. A turn is only advisory: Paxos is just as safe if two
- * proposers hold it, or if one goes on without it.
+ * The first live replica is the arbiter (replicas/arbiter.h). It grants the turn in the order of
+ * the requests, until the holder releases it or its lease ends. A turn is only advisory: Paxos is
+ * just as safe if two proposers hold it, or if one goes on without it.
  *
  * A node asks for turns for a second after a competitor has preempted it, and for as long as the
  * arbiter reports other nodes. So an uncontended transaction sends no further message.
  *
- * Owner:  one `turns` for each node. Thread: any worker. Suspend: functions marked co_fn.
+ * Thread: any worker. Suspend: functions marked co_fn.
  */
 #pragma once
 #include "coordinator/paxos/paxos.h"
-#include "gossip/messaging.h"
 
-struct turns *turns_new(void);
-struct turns *turns_free(struct turns *t); /* returns NULL */
+/* What this node knows of contended partitions. Release it with free(). */
+struct contention *contentions_new(void);
 
 /* Records that a competitor has preempted the proposer. */
 void turn_note_contention(const proposer *x);
@@ -25,6 +24,3 @@ void co_fn turn_await(proposer *x);
 void co_fn turn_await_all(proposer **all, unsigned n);
 /* Does nothing if the proposer has not asked. */
 void turn_release(proposer *x);
-
-/* The arbiter: the handler of PAXOS_TURN. ERR_OVERLOADED: others held the turn for too long. */
-int co_fn turn_handle(void *arg, request *rq, const message *q, buf *reply);

@@ -5,6 +5,7 @@
 #pragma once
 #include "gossip/ring.h"
 #include "model/consistency.h"
+#include "model/schema/schema.h"
 #include "runtime/request.h"
 
 typedef struct replica_plan {
@@ -36,6 +37,11 @@ bool plan_meets_all(const replication *rep, consistency cl, consistency serial, 
 /* Fills in the output. ERR_UNAVAILABLE with consistency, required and alive. EACH_QUORUM counts by
  * data center. ANY needs no replica, because a hint is enough. */
 int plan_make(replica_plan *p, request *rq, bytes token);
+/* The same for a partition of a keyspace. It also fills in the replication. */
+int plan_for_key(replica_plan *p, request *rq, const keyspace *ks, bytes key);
+/* Lists the replicas of a partition, without pending ones. Returns their number, which is 0 if the
+ * keyspace's replication is not valid. */
+unsigned plan_list_replicas(const ring *r, const keyspace *ks, bytes key, uint16_t *out);
 /* ERR_UNAVAILABLE, with its numbers. */
 int plan_unavailable(consistency cl, unsigned need, unsigned alive, err_info *err);
 /* This node is the only replica. */

@@ -4,7 +4,7 @@
 #include "coordinator/replicas/gather.h"
 #include "coordinator/replicas/replica.h"
 #include "coordinator/replicas/truncations.h"
-#include "coordinator/write/delivery.h"
+#include "coordinator/replicate/replicate.h"
 #include "model/schema/table_entry.h"
 #include "model/view/view_rows.h"
 
@@ -150,8 +150,8 @@ static int co_fn write_correction(view_check *x, request *rq, bytes key, row *fi
     int r = check_ring(x, rq->err);
     if (r < 0 || x->part->preview)
         return r;
-    delivery_order order = {x->schema, &list, 1, .since_us = x->since_us};
-    return delivery_write(x->c, rq, &order) == REACHED_ALL
+    delivery_order order = {{&list, &x->view->in, 1, CL_ANY}, .since_us = x->since_us};
+    return replicate_to_all(x->c, rq, &order) == REACHED_ALL
                ? 0
                : err_set(rq->err, ERR_WRITE_FAILURE, "A replica did not write a row of the view");
 }

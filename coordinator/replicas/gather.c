@@ -6,7 +6,10 @@
 #include "base/alloc.h"
 #include "base/must.h"
 #include "coordinator/cluster/versions.h"
+#include "coordinator/paxos/acceptor.h"
+#include "coordinator/replicas/arbiter.h"
 #include "coordinator/replicas/replica.h"
+#include "coordinator/replicas/replica_nearest.h"
 #include "coordinator/replicas/traffic.h"
 #include "coordinator/replicas/truncations.h"
 #include "runtime/rare_path.h"
@@ -254,6 +257,27 @@ int gather_explain(const gather *g, err_info *err)
 
 /* ---- asking ---- */
 
+/* Calls the handler that a peer's request would reach. A read's rows are not encoded. */
+static int co_fn handle_here(gather_reply *r, request *rq, buf *reply)
+{
+    const gather *g = r->of;
+    const message q = {NULL, r->verb, r->question, g->since_us, g->cl};
+    switch (q.verb) {
+    case VERB_MUTATION:
+    case VERB_READ_REPAIR:
+        return replica_handle_mutations(g->c, rq, &q, reply);
+    case VERB_PAXOS_PREPARE:
+    case VERB_PAXOS_PROPOSE:
+        return paxos_handle(g->c, rq, &q, reply);
+    case VERB_PAXOS_TURN:
+        return turn_handle(g->c, rq, &q, reply);
+    case VERB_NEAREST:
+        return replica_handle_nearest(g->c, rq, &q, reply);
+    default:
+        return replica_answer_read(g->c, rq, &q, &r->data);
+    }
+}
+
 static void co_fn answer_here(void *arg)
 {
     gather_reply *r = arg;
@@ -263,8 +287,7 @@ static void co_fn answer_here(void *arg)
     request rq = {
         g->env, &g->here, &err, g->deadline, g->client, g->trace, .account = g->memory.account};
     account_enter(rq.account);
-    int code = replica_answer(g->c, &rq, &(message){NULL, r->verb, r->question, g->since_us, g->cl},
-                              &r->data, &body);
+    int code = handle_here(r, &rq, &body);
     if (body.n)
         keep_body(r, buf_view(&body));
     buf_done(&body);

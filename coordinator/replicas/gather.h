@@ -53,7 +53,7 @@ typedef struct gather {
     int64_t since_us;                  /* of its messages; 0 at first */
     consistency cl;                    /* likewise; ANY at first */
     void (*settled)(struct gather *g); /* NULL at first; must not suspend */
-    bytes note;                        /* for `settled`, in the gather's memory; null at first */
+    void *settled_arg;                 /* in the gather's memory; NULL at first */
     bool repeated;                     /* a replica may have got its request twice */
     bool left;                         /* the caller has left */
     int64_t retry_until_us; /* a long USING TIMEOUT must not delay a drain for a dead node */

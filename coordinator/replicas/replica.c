@@ -1,18 +1,14 @@
 #include "coordinator/replicas/replica.h"
 
-#include <stdlib.h>
-
 #include "base/alloc.h"
 #include "base/must.h"
 #include "coordinator/cluster/versions.h"
 #include "coordinator/hooks.h"
+#include "coordinator/paxos/commit_watch.h"
 #include "coordinator/paxos/uncommitted.h"
-#include "coordinator/replicas/replica_nearest.h"
-#include "coordinator/replicas/row_checks.h"
 #include "coordinator/replicas/traffic.h"
 #include "coordinator/replicas/truncations.h"
 #include "model/cdc/streams.h"
-#include "model/index/vector_options.h"
 #include "runtime/trace.h"
 
 enum { LOOK_US = 1000 };
@@ -21,20 +17,18 @@ typedef struct replica_worker {
     /* Computed from the worker's schema. */
     bool all_logged; /* every write is accepted, and is WRITE_LOGGED */
     bool syncs;      /* the writes of some table are WRITE_SYNCED */
+    bool skips_log;  /* those of some keyspace are WRITE_VOLATILE */
     bool has_indexes, has_views;
-    bool checks_writes; /* some table has an index or a constraint */
     unsigned schemas_seen;
     /* For replica_wait_for_writes. */
     unsigned epoch;     /* of the writes that begin now: 0 or 1 */
     unsigned writes[2]; /* running, by epoch */
-    pattern_cache patterns;
 } __attribute__((aligned(64))) replica_worker;
 
 typedef struct replica {
     const char *fail_writes_keyspace;
     bool sync_transactions;
     atomic_bool withheld; /* coordinator_withhold */
-    unsigned n_workers;
     replica_worker workers[];
 } replica;
 
@@ -46,71 +40,55 @@ static const keyspace *keyspace_of(const schema *s, const mutation *m)
     return t ? t->in : NULL; /* not known here yet: as if it were durable */
 }
 
-static int check_refused(coordinator *c, const schema *s, const mutation *m, err_info *err)
+static bool is_refused(coordinator *c, const schema *s, const mutation *const *ms, size_t n)
 {
-    const keyspace *ks = keyspace_of(s, m);
     const char *failing = c->replica->fail_writes_keyspace;
-    return failing && ks && !strcmp(ks->name, failing)
-               ? err_set(err, ERR_WRITE_FAILURE, "Testing write failures")
-               : 0;
-}
-
-int co_fn replica_check_write(coordinator *c, request *rq, const mutation *const *ms, size_t n,
-                              bool copied)
-{
-    if (!c->replica->workers[rq->env->worker].checks_writes)
-        return 0;
-    schema *s = coordinator_schema(c, rq->env);
-    int r = 0;
-    for (size_t i = 0; i < n && r == 0; i++) {
-        const table *t = schema_table_by_id(s, &ms[i]->table);
-        r = t ? vector_indexes_check_mutation(t, ms[i], rq->arena, rq->err) : 0;
-        if (r == 0 && t && t->n_checked && !copied)
-            r = row_checks_run(rq, &c->replica->workers[rq->env->worker].patterns, t, ms[i]);
+    for (size_t i = 0; failing && i < n; i++) {
+        const keyspace *ks = keyspace_of(s, ms[i]);
+        if (ks && !strcmp(ks->name, failing))
+            return true;
     }
-    schema_unref(s);
-    return r;
+    return false;
 }
 
-/* A write is readable before its sync has ended, so the acceptor must know of it meanwhile. */
-static int co_fn apply_synced(coordinator *c, request *rq, const mutation *const *ms, size_t n)
-{
-    c->hooks->count_unsynced(c, rq, ms, n, 1);
-    int r = storage_apply(c->storage, rq, ms, n, WRITE_SYNCED);
-    c->hooks->count_unsynced(c, rq, ms, n, -1);
-    return r;
-}
-
-/* For a schema in which a keyspace bypasses the commit log or refuses writes, or a table's writes
- * are synced. The logged mutations go first, so that their failure leaves nothing behind. */
+/* For a schema in which a keyspace bypasses the commit log. The logged mutations go first, so that
+ * their failure leaves nothing behind. */
 static int co_fn apply_parted(coordinator *c, request *rq, const mutation *const *ms, size_t n)
 {
     const schema *s = current_schema(c, rq->env);
     const mutation **logged = arena_array(rq->arena, const mutation *, 2 * n);
     const mutation **others = logged + n;
     const keyspace *ks = NULL;
-    bool synced = c->replica->workers[rq->env->worker].syncs && c->hooks->needs_sync(c, rq, ms, n);
     size_t n_logged = 0, n_others = 0;
-    int r = 0;
-    for (size_t i = 0; i < n && r == 0; i++) {
+    for (size_t i = 0; i < n; i++) {
         const keyspace *own = keyspace_of(s, ms[i]);
         if (own || !ms[i]->joined) /* an index's entry goes with the mutation before it */
             ks = own;
-        if (synced || !ks || ks->durable_writes)
+        if (!ks || ks->durable_writes)
             logged[n_logged++] = ms[i];
         else
             others[n_others++] = ms[i];
-        r = check_refused(c, s, ms[i], rq->err);
     }
-    if (r == 0 && n_logged)
-        r = synced ? apply_synced(c, rq, logged, n_logged)
-                   : storage_apply(c->storage, rq, logged, n_logged, WRITE_LOGGED);
+    int r = n_logged ? storage_apply(c->storage, rq, logged, n_logged, WRITE_LOGGED) : 0;
     if (r == 0 && n_others)
         r = storage_apply(c->storage, rq, others, n_others, WRITE_VOLATILE);
     return r;
 }
 
-/* A write does not fail because CDC was disabled while it was under way. */
+/* For a schema in which not all tables are written alike. */
+static int co_fn apply_by_table(coordinator *c, request *rq, const mutation *const *ms, size_t n)
+{
+    const replica_worker *w = &c->replica->workers[rq->env->worker];
+    if (is_refused(c, current_schema(c, rq->env), ms, n))
+        return err_set(rq->err, ERR_WRITE_FAILURE, "Testing write failures");
+    if (w->syncs && commits_origin_of(c, rq, ms, n) == ORIGIN_TRANSACTION)
+        return commits_apply_synced(c, rq, ms, n);
+    return w->skips_log ? apply_parted(c, rq, ms, n)
+                        : storage_apply(c->storage, rq, ms, n, WRITE_LOGGED);
+}
+
+/* A write does not fail because CDC was disabled while it was under way. A message does not mark
+ * its log rows, and a dropped table has no definition, so only their key can identify them. */
 static int co_fn write_without_dropped_logs(coordinator *c, request *rq, const mutation *const *ms,
                                             size_t n)
 {
@@ -138,11 +116,11 @@ int co_fn replica_write(coordinator *c, request *rq, const mutation *const *ms, 
     if (r < 0)
         return r;
     r = w->all_logged ? storage_apply(c->storage, rq, all, n_all, WRITE_LOGGED)
-                      : apply_parted(c, rq, all, n_all);
+                      : apply_by_table(c, rq, all, n_all);
     if (r == ERR_INVALID)
         return write_without_dropped_logs(c, rq, ms, n);
     if (r == 0 && uncommitted_exist(c))
-        c->hooks->note_commits(c, rq, ms, n);
+        commits_note(c, rq, ms, n);
     return r == 0 && w->has_indexes && w->schemas_seen != schemas ? replica_write(c, rq, ms, n) : r;
 }
 
@@ -242,28 +220,18 @@ int co_fn replica_read_decided(coordinator *c, request *rq, const read_command *
 
 /* ---- what coordinators ask ---- */
 
-/* Whether Paxos has decided the write. A commit includes a row of system.paxos. */
-static bool is_decided(const schema *s, const mutation *const *ms, size_t n)
+int co_fn replica_handle_mutations(void *arg, request *rq, const message *q, buf *reply)
 {
-    for (size_t i = 0; i < n; i++) {
-        const table *t = schema_table_by_id(s, &ms[i]->table);
-        if (t && (table_is_transactional(t) ||
-                  (!strcmp(t->name, "paxos") && !strcmp(t->keyspace, "system"))))
-            return true;
-    }
-    return false;
-}
-
-static int co_fn take_mutations(coordinator *c, request *rq, const message *q)
-{
+    coordinator *c = arg;
     const mutation *const *list;
     size_t n;
+    (void)reply;
     int r = mutations_decode(q->body, rq->arena, &list, &n, rq->err);
     if (r < 0 || n == 0)
         return r;
     const replica_worker *w = &c->replica->workers[rq->env->worker];
-    if ((w->has_indexes || w->has_views) && is_decided(current_schema(c, rq->env), list, n))
-        account_extend(rq->account); /* for the entries and updates that it derives */
+    if ((w->has_indexes || w->has_views) && commits_origin_of(c, rq, list, n) != ORIGIN_PLAIN)
+        account_extend(rq->account); /* a decided write must not fail for what it derives */
     for (size_t i = 0; i < n; i++)
         if ((r = truncations_check_rows(c, rq, q, &list[i]->table)) <= 0)
             return r;
@@ -284,32 +252,10 @@ static int co_fn read_asked(coordinator *c, request *rq, const message *q, read_
     return replica_read_decided(c, rq, ret_cmd, q->cl, ret);
 }
 
-int co_fn replica_answer(coordinator *c, request *rq, const message *q, read_result **ret,
-                         buf *reply)
+int co_fn replica_answer_read(coordinator *c, request *rq, const message *q, read_result **ret)
 {
     read_command cmd;
-    switch (q->verb) {
-    case VERB_MUTATION:
-    case VERB_READ_REPAIR:
-        return take_mutations(c, rq, q);
-    case VERB_PAXOS_PREPARE:
-    case VERB_PAXOS_PROPOSE:
-        return c->hooks->answer_paxos(c, rq, q, reply);
-    case VERB_PAXOS_TURN:
-        return c->hooks->answer_turn(c, rq, q, reply);
-    case VERB_NEAREST:
-        return replica_handle_nearest(c, rq, q, reply);
-    default:
-        return read_asked(c, rq, q, &cmd, ret);
-    }
-}
-
-/* ---- verbs ---- */
-
-int co_fn replica_handle_mutations(void *arg, request *rq, const message *q, buf *reply)
-{
-    (void)reply;
-    return take_mutations(arg, rq, q);
+    return read_asked(c, rq, q, &cmd, ret);
 }
 
 int co_fn replica_handle_read(void *arg, request *rq, const message *q, buf *reply)
@@ -377,18 +323,14 @@ void coordinator_withhold(coordinator *c, bool on)
 
 static void inspect_schema(const replica *r, replica_worker *w, const schema *s)
 {
-    w->syncs = false;
-    for (unsigned i = 0; i < s->n_tables && r->sync_transactions && !w->syncs; i++)
-        w->syncs = table_is_transactional(s->tables[i]);
-    w->all_logged = !r->fail_writes_keyspace && !w->syncs;
+    w->syncs = w->skips_log = w->has_indexes = false;
+    for (unsigned i = 0; i < s->n_tables; i++) {
+        w->syncs |= r->sync_transactions && table_is_transactional(s->tables[i]);
+        w->has_indexes |= s->tables[i]->n_indexes != 0;
+    }
     for (unsigned i = 0; i < s->n_keyspaces; i++)
-        w->all_logged &= s->keyspaces[i]->durable_writes;
-    w->has_indexes = false;
-    for (unsigned i = 0; i < s->n_tables && !w->has_indexes; i++)
-        w->has_indexes = s->tables[i]->n_indexes != 0;
-    w->checks_writes = w->has_indexes;
-    for (unsigned i = 0; i < s->n_tables && !w->checks_writes; i++)
-        w->checks_writes = s->tables[i]->n_checked != 0;
+        w->skips_log |= !s->keyspaces[i]->durable_writes;
+    w->all_logged = !r->fail_writes_keyspace && !w->syncs && !w->skips_log;
     w->has_views = s->n_views != 0;
     w->schemas_seen++;
 }
@@ -403,18 +345,7 @@ replica *replica_new(const env *home, const schema *first, const coordinator_opt
     replica *r = xzalloc_apart(sizeof *r + home->workers * sizeof *r->workers);
     r->fail_writes_keyspace = o->fail_writes_keyspace;
     r->sync_transactions = o->sync_transactions;
-    r->n_workers = home->workers;
-    for (unsigned i = 0; i < home->workers; i++) {
-        pattern_cache_init(&r->workers[i].patterns);
+    for (unsigned i = 0; i < home->workers; i++)
         inspect_schema(r, &r->workers[i], first);
-    }
     return r;
-}
-
-replica *replica_free(replica *r)
-{
-    for (unsigned i = 0; r && i < r->n_workers; i++)
-        pattern_cache_done(&r->workers[i].patterns);
-    free(r);
-    return NULL;
 }

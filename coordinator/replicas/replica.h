@@ -9,15 +9,11 @@
 #include "coordinator/internal.h"
 #include "gossip/messaging.h"
 
+/* Release it with free(). */
 struct replica *replica_new(const env *home, const schema *first, const coordinator_options *o);
-struct replica *replica_free(struct replica *r); /* returns NULL */
 /* After a schema change, on each worker. */
 void replica_schema_changed(coordinator *c, const env *e);
 
-/* For a coordinator, before it accepts a write. ERR_INVALID: a vector index cannot hold a value, or
- * a constraint is violated. Constraints do not apply to `copied` rows (write_request). */
-int co_fn replica_check_write(coordinator *c, request *rq, const mutation *const *ms, size_t n,
-                              bool copied);
 /* Writes atomically, with the updates of indexes and materialized views. Keyspaces with
  * durable_writes = false bypass the commit log. The writes of transactions are logged and synced in
  * any case, unless commitlog_sync_transactions is off. */
@@ -33,10 +29,9 @@ int co_fn replica_read(coordinator *c, request *rq, const read_command *cmd, rea
  * (uncommitted.h). ERR_TIMEOUT: one of them is still undecided. */
 int co_fn replica_read_decided(coordinator *c, request *rq, const read_command *cmd, consistency cl,
                                read_result **ret);
-/* Handles an encoded request that this node sends to itself: mutations, a read, a search or a Paxos
- * message. A read's rows go to *ret, also if a digest was requested; other responses to `reply`. */
-int co_fn replica_answer(coordinator *c, request *rq, const message *q, read_result **ret,
-                         buf *reply);
+/* Handles an encoded read that this node sends to itself. It returns the rows, also if a digest was
+ * requested. */
+int co_fn replica_answer_read(coordinator *c, request *rq, const message *q, read_result **ret);
 
 /* See coordinator_withhold. */
 bool replica_is_withheld(const coordinator *c);

@@ -1,7 +1,5 @@
 #include "coordinator/request/rate_limiter.h"
 
-#include <stdlib.h>
-
 #include "base/alloc.h"
 #include "base/hash.h"
 #include "coordinator/cluster/versions.h"
@@ -18,21 +16,6 @@ typedef struct rate_limiter {
 rate_limiter *rate_limiter_new(void)
 {
     return xzalloc(sizeof(rate_limiter));
-}
-
-rate_limiter *rate_limiter_free(rate_limiter *l)
-{
-    free(l);
-    return NULL;
-}
-
-void rate_limiter_schema_changed(coordinator *c, const env *e)
-{
-    const schema *s = current_schema(c, e);
-    bool any = false;
-    for (unsigned i = 0; i < s->n_tables && !any; i++)
-        any = s->tables[i]->options.rate_limits[RATE_WRITES].is_set;
-    c->limits_writes = any;
 }
 
 uint64_t coordinator_rate_limited(const coordinator *c, rate_kind kind)
@@ -83,12 +66,8 @@ int co_fn rate_limiter_handle(void *arg, request *rq, const message *q, buf *rep
 /* The first live replica in this data center, or NULL if that is this node or there is none. */
 static const endpoint *find_collector(const ring *r, const table *t, bytes key)
 {
-    const replication *copies;
-    uint8_t room[TOKEN_FIXED_MAX];
     uint16_t who[RING_NODES_MAX];
-    if (keyspace_replication(t->in, &copies, NULL) < 0)
-        return NULL;
-    unsigned n = ring_replicas(r, copies, token_of(r->partitioner, key, room), who);
+    unsigned n = plan_list_replicas(r, t->in, key, who);
     for (unsigned i = 0; i < n; i++) {
         const endpoint *e = &r->endpoints[who[i]];
         if (e->alive && !strcmp(e->dc, r->endpoints[r->local].dc))
@@ -149,16 +128,4 @@ int co_fn rate_limiter_count(coordinator *c, request *rq, const table *t, bytes 
 int co_fn coordinate_count_read(coordinator *c, request *rq, const table *t, bytes key)
 {
     return rate_limiter_count(c, rq, t, key, RATE_READS);
-}
-
-int co_fn rate_limiter_count_writes(coordinator *c, request *rq, const write_request *w)
-{
-    schema *s = coordinator_schema(c, rq->env);
-    int r = 0;
-    for (size_t i = 0; i < w->n && r == 0; i++) {
-        const table *t = schema_table_by_id(s, &w->mutations[i]->table);
-        r = t ? rate_limiter_count(c, rq, t, w->mutations[i]->key, RATE_WRITES) : 0;
-    }
-    schema_unref(s);
-    return r;
 }

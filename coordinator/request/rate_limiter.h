@@ -15,12 +15,8 @@
 #include "coordinator/internal.h"
 #include "gossip/messaging.h"
 
-struct rate_limiter *rate_limiter_new(void);
-struct rate_limiter *rate_limiter_free(struct rate_limiter *l);
-void rate_limiter_schema_changed(coordinator *c, const env *e);
+struct rate_limiter *rate_limiter_new(void); /* release it with free() */
 
-/* Counts one write of each mutation's partition. Needed only if c->limits_writes. */
-int co_fn rate_limiter_count_writes(coordinator *c, request *rq, const write_request *w);
 /* Counts one request, if the table has a limit of that kind. */
 int co_fn rate_limiter_count(coordinator *c, request *rq, const table *t, bytes key,
                              rate_kind kind);

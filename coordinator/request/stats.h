@@ -11,6 +11,8 @@ struct request_stats *request_stats_free(struct request_stats *s, const env *hom
 void latency_add(coordinator *c, const env *e, request_kind kind, int64_t us);
 void latency_add_of_table(coordinator *c, const env *e, const uuid *table, request_kind kind,
                           int64_t us);
+/* Counts a write that began at start_ns (env_tick_ns): for the node, its tables and the request. */
+void latency_add_write(coordinator *c, const request *rq, const write_request *w, int64_t start_ns);
 void request_stats_count_read_repair(coordinator *c);
 void request_stats_count_transaction(coordinator *c, const env *e, transaction_event event);
 /* After a schema change, on each worker. */

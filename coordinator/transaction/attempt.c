@@ -1,12 +1,12 @@
 /* One attempt of a transaction: prepare, evaluate, lock, decide and commit. Every proposal uses the
  * ballot of the first phase, so any competitor that comes in between ends the attempt. */
 #include "base/must.h"
+#include "coordinator/admit/admit.h"
 #include "coordinator/cdc/capture.h"
-#include "coordinator/cluster/versions.h"
-#include "coordinator/paxos/admission.h"
+#include "coordinator/order/proposal.h"
 #include "coordinator/paxos/round.h"
 #include "coordinator/paxos/targets.h"
-#include "coordinator/replicas/replica.h"
+#include "coordinator/request/writes.h"
 #include "coordinator/transaction/transaction_internal.h"
 #include "runtime/rare_path.h"
 #include "runtime/trace.h"
@@ -62,22 +62,6 @@ static int64_t least_timestamp(const transaction *t)
     return t->newest_us >= us && t->newest_us < INT64_MAX ? t->newest_us + 1 : us;
 }
 
-static int co_fn check_mutations(transaction *t, const mutations *ms)
-{
-    size_t size = 0;
-    for (unsigned i = 0; i < ms->n; i++)
-        size += mutation_size(&ms->p[i]);
-    if (size > t->c->mutation_max)
-        return err_set(
-            t->rq->err, ERR_TOO_LARGE,
-            "The mutations of a transaction have %zu bytes, more than the maximum of %zu "
-            "(max_mutation_size). Split it into smaller ones",
-            size, t->c->mutation_max);
-    int r = request_reserve(t->rq, size); /* to encode them */
-    return r < 0 ? r
-                 : replica_check_write(t->c, t->rq, mutations_list(ms, t->rq->arena), ms->n, false);
-}
-
 /* Gives each participant its mutation, and chooses the home partition among those that have one.
  * A batch may also write other tables, which can be dropped without a pause (pause.h). */
 static int co_fn evaluate_at(transaction *t, int64_t timestamp_us)
@@ -94,7 +78,7 @@ static int co_fn evaluate_at(transaction *t, int64_t timestamp_us)
         if (!t->home || !table_is_transactional(t->home->proposer.table))
             t->home = p;
     }
-    return r < 0 || !ms.n ? r : check_mutations(t, &ms);
+    return r < 0 || !ms.n ? r : admit_transaction(t->c, t->rq, &ms);
 }
 
 static bool has_unread_targets(const participant *p)
@@ -176,28 +160,20 @@ static int co_fn take_locks(transaction *t, const proposal_content *decision)
     return run_phase(t, take_lock, PAXOS_DECIDED);
 }
 
-/* Fails if the decision is too large. The rows of CDC logs count as other partitions, so they reach
- * a quorum before the commit. */
-static int co_fn build_decision(transaction *t, const write_request *log, proposal_content *ret)
+static void add_mutation(write_request *w, const participant *p)
 {
-    arena *a = t->rq->arena;
-    const proposer *home = &t->home->proposer;
-    const mutation **all = arena_array(a, const mutation *, t->n + log->n);
-    size_t n = 0;
-    all[n++] = t->home->mutation;
+    write_add(w, p->rq.arena, p->mutation, p->proposer.table->in);
+}
+
+/* Lists the mutations in w, and encodes them. It runs before the locks are taken, which would hold
+ * back the reads of CDC images. */
+static int co_fn build_decision(transaction *t, write_request *w, proposal_content *ret)
+{
+    add_mutation(w, t->home);
     for (unsigned i = 0; i < t->n; i++)
         if (t->all[i] != t->home && t->all[i]->mutation)
-            all[n++] = t->all[i]->mutation;
-    for (size_t i = 0; i < log->n; i++)
-        all[n++] = log->mutations[i];
-    *ret = (proposal_content){.role = n > 1 ? ROLE_DECISION : ROLE_PLAIN,
-                              .own = paxos_encode_mutations(all, 1, a),
-                              .others =
-                                  n > 1 ? paxos_encode_mutations(all + 1, n - 1, a) : BYTES_EMPTY,
-                              .home_table = home->table->id,
-                              .home_key = home->key,
-                              .home_ballot = home->ballot};
-    int r = proposer_admit(home, ret, all, n);
+            add_mutation(w, t->all[i]);
+    int r = proposal_build(&t->home->proposer, w, ROLE_DECISION, ret);
     return r < 0 ? fail_with(t, t->home, r) : 0;
 }
 
@@ -240,52 +216,28 @@ static int co_fn decide(transaction *t, const proposal_content *decision)
     home->step = r;
     SURPRISE_DELAY("a decided transaction is slow to write", t->rq->env, 200000);
     if (home->locked && decision->role == ROLE_DECISION)
-        r = paxos_write_others(&home->proposer, decision->others, CL_QUORUM);
+        r = paxos_write_others(&home->proposer, decision->others);
     return r < 0 ? fail_with(t, home, r) : t->outcome == APPLIED ? PAXOS_DECIDED : PAXOS_RETRY;
 }
 
 /* ---- committing ---- */
-
-typedef struct commit_list {
-    const mutation **mutations;
-    const keyspace **keyspaces;
-    size_t n;
-} commit_list;
-
-static void add_mutation(commit_list *l, const participant *p, const mutation *m)
-{
-    l->mutations[l->n] = m;
-    l->keyspaces[l->n++] = p->proposer.table->in;
-}
 
 /* Commits the decided proposals, which releases the locks. If `waits`, that write repeats all
  * mutations, because the client's consistency level asks for more than a quorum has. */
 static int co_fn commit_all(transaction *t, request *rq, bool waits)
 {
     must(t->outcome != MAYBE_APPLIED); /* a lock is committed only after its home is settled */
-    commit_list l = {arena_array(rq->arena, const mutation *, 2 * (size_t)t->n),
-                     arena_array(rq->arena, const keyspace *, 2 * (size_t)t->n)};
+    write_request w = {.cl = waits ? t->q->commit : CL_ANY, .kind = WRITE_CAS};
     for (unsigned i = 0; i < t->n; i++) {
-        participant *p = t->all[i];
-        write_request one = {0};
-        int r = p->locked ? proposer_build_commit(&p->proposer, &one) : 0;
+        const participant *p = t->all[i];
+        int r = p->locked ? proposer_add_commit(&p->proposer, &p->proposer.decided, &w) : 0;
         if (r < 0)
             return fail_with(t, p, r);
-        for (size_t k = 0; k < one.n; k++)
-            add_mutation(&l, p, one.mutations[k]);
-        if (waits && p->mutation && one.n < 2)
-            add_mutation(&l, p, p->mutation);
+        bool is_in_commit = p == t->home && p->locked;
+        if (waits && p->mutation && !is_in_commit)
+            add_mutation(&w, p);
     }
-    write_request w = {l.mutations,
-                       l.keyspaces,
-                       l.n,
-                       waits ? t->q->commit : CL_ANY,
-                       WRITE_CAS,
-                       .later = !waits,
-                       .decided = true,
-                       .captured = true,
-                       .commits = true};
-    int r = l.n ? coordinate_write(t->c, rq, &w) : 0;
+    int r = w.n ? paxos_replicate(t->c, rq, &w, !waits) : 0;
     return r == ERR_UNAVAILABLE ? paxos_timeout(rq, &(answer_count){w.cl, 0, 1, 0}, t->retries) : r;
 }
 
@@ -299,29 +251,14 @@ static void co_fn release_locks(transaction *t)
     commit_all(t, &quiet, false);
 }
 
-/* Before the locks are taken, which would hold back the reads of images. */
-static int co_fn capture_mutations(transaction *t, write_request *ret)
-{
-    commit_list l = {arena_array(t->rq->arena, const mutation *, t->n),
-                     arena_array(t->rq->arena, const keyspace *, t->n)};
-    const schema *s = current_schema(t->c, t->rq->env);
-    for (unsigned i = 0; i < t->n; i++)
-        if (t->all[i]->mutation && schema_may_capture(s, &t->all[i]->mutation->table))
-            add_mutation(&l, t->all[i], t->all[i]->mutation);
-    write_request w = {l.mutations, l.keyspaces, l.n, CL_QUORUM, WRITE_CAS};
-    int r = l.n ? capture_changes(t->c, t->rq, &w, ret) : 0;
-    ret->cl = t->q->commit;
-    return r;
-}
-
 static int co_fn apply(transaction *t)
 {
     must(!t->observes && t->home->mutation);
     bool waits = false;
-    write_request log = {0};
+    write_request w = {.cl = t->q->commit, .kind = WRITE_CAS};
     proposal_content decision;
-    int r = capture_mutations(t, &log);
-    if (r < 0 || (r = build_decision(t, &log, &decision)) < 0)
+    int r = build_decision(t, &w, &decision);
+    if (r < 0)
         return r;
     r = take_locks(t, &decision);
     if (r == PAXOS_DECIDED)
@@ -333,8 +270,8 @@ static int co_fn apply(transaction *t)
     for (unsigned i = 0; i < t->n; i++)
         waits |= t->all[i]->mutation && !t->all[i]->held_back;
     r = commit_all(t, t->rq, waits);
-    if (r == 0 && log.n)
-        r = capture_confirm_decided(t->c, t->rq, &log, CL_SERIAL);
+    if (r == 0)
+        r = capture_confirm(t->c, t->rq, &w, CL_QUORUM);
     return r < 0 ? r : PAXOS_DECIDED;
 }
 

@@ -61,13 +61,8 @@ void participant_plan_read(transaction *t, participant *p)
     if (!p->n_named)
         return;
     p->command = arena_new(t->rq->arena, read_command);
-    *p->command = (read_command){.table = in->id,
-                                 .partitioner = t->c->info->partitioner,
-                                 .key = p->proposer.key,
-                                 .with_static = table_has_static(in),
-                                 .limit = UINT32_MAX,
-                                 .partition_limit = UINT32_MAX,
-                                 .now_s = env_now_us(t->rq->env) / 1000000};
+    *p->command = read_command_for(t->c, t->rq, &in->id, p->proposer.key);
+    p->command->with_static = table_has_static(in);
     read_command_set_slices(p->command, p->named, p->n_named, t->rq->arena);
 }
 

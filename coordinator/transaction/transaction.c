@@ -231,20 +231,8 @@ static int co_fn add_given(void *arg, int64_t timestamp_us, mutations *ret)
     return 0;
 }
 
-static bool changes_transactional(const schema *s, const write_request *w)
-{
-    for (size_t i = 0; i < w->n; i++) {
-        const table *t = schema_table_by_id(s, &w->mutations[i]->table);
-        if (t && table_is_transactional(t))
-            return true;
-    }
-    return false;
-}
-
 int co_fn transaction_write(coordinator *c, request *rq, const write_request *w)
 {
-    if (!changes_transactional(current_schema(c, rq->env), w))
-        return 1;
     int r = 0;
     schema *s = coordinator_schema(c, rq->env);
     given_write x = {transaction_new(c, rq), w};

@@ -36,6 +36,10 @@ typedef struct transaction_request {
     int64_t after_us;    /* the least timestamp */
 } transaction_request;
 int co_fn transaction_run(transaction *t, const transaction_request *q);
+/* Runs a write as a transaction. Its mutations keep their timestamps. */
+int co_fn transaction_write(coordinator *c, request *rq, const write_request *w);
+/* After a schema change, on each worker. */
+void transactions_schema_changed(coordinator *c, const env *e);
 
 /* For `evaluate`: reads a partition that was named. The result is in rq's arena or the
  * transaction's, and has no cells of dropped columns. Reads share rows, so do not change them. */

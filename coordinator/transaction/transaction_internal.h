@@ -56,9 +56,3 @@ int co_fn participant_begin(transaction *t, participant *p);
 /* PAXOS_DECIDED; or PAXOS_RETRY, and nothing was applied. The participants whose step is
  * PAXOS_PREEMPTED have met a competitor. */
 int co_fn transaction_attempt(transaction *t);
-
-/* ---- transaction.c ---- */
-/* After a schema change, on each worker. */
-void transactions_schema_changed(coordinator *c, const env *e);
-/* See coordinator_hooks.write_in_transaction. The mutations keep their timestamps. */
-int co_fn transaction_write(coordinator *c, request *rq, const write_request *w);

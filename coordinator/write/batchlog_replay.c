@@ -1,8 +1,9 @@
 /* Replays the logged batches that failed coordinators have left on this node. */
 #include "coordinator/cluster/versions.h"
+#include "coordinator/replicate/replicate.h"
+#include "coordinator/request/writes.h"
 #include "coordinator/write/batchlog.h"
 #include "coordinator/write/batchlog_scan.h"
-#include "coordinator/write/delivery.h"
 #include "runtime/rare_path.h"
 
 enum {
@@ -28,8 +29,7 @@ typedef struct known_parts {
 
 static known_parts find_known(coordinator *c, const schema *s, const batchlog_entry *e, arena *a)
 {
-    const mutation **list = arena_array(a, const mutation *, e->n + 1);
-    known_parts known = {{s, list}, true, WAIT_MAX_S};
+    known_parts known = {{.write.cl = CL_ANY}, true, WAIT_MAX_S};
     for (size_t i = 0; i < e->n; i++) {
         const mutation *m = e->mutations[i];
         const table *t = schema_table_by_id(s, &m->table);
@@ -37,7 +37,7 @@ static known_parts find_known(coordinator *c, const schema *s, const batchlog_en
             known.whole &= storage_was_dropped(c->storage, &m->table);
             continue;
         }
-        list[known.order.n++] = m;
+        write_add(&known.order.write, a, m, t->in);
         t = schema_cdc_base(s, t); /* a log has no tombstones of its own */
         if (t->options.gc_grace_s < known.wait_max_s)
             known.wait_max_s = t->options.gc_grace_s;
@@ -52,7 +52,7 @@ static bool co_fn write_parts(coordinator *c, request *rq, const batchlog_entry 
     schema *s = coordinator_schema(c, rq->env);
     known_parts known = find_known(c, s, e, rq->arena);
     known.order.all_up = all_up;
-    delivery_reach reach = delivery_write(c, rq, &known.order);
+    delivery_reach reach = replicate_to_all(c, rq, &known.order);
     schema_unref(s);
     int64_t age_s = env_now_us(rq->env) / 1000000 - e->timestamp_us / 1000000;
     if (!known.whole && age_s < WAIT_MAX_S)

@@ -8,9 +8,9 @@ enum { PAGE_BATCHES = 100, PAGE_BYTES = 1 << 20 };
 
 /* ---- one entry ---- */
 
-static const table *log_table(const coordinator *c)
+static const table *log_table(const coordinator *c, const request *rq)
 {
-    return batchlog_entry_table(current_schema(c, c->home));
+    return batchlog_entry_table(current_schema(c, rq->env));
 }
 
 bool batchlog_is_claimed(const batchlog_entry *e)
@@ -20,14 +20,14 @@ bool batchlog_is_claimed(const batchlog_entry *e)
 
 int co_fn batchlog_put(coordinator *c, request *rq, const batchlog_entry *e)
 {
-    mutation m = batchlog_entry_new(log_table(c), rq->arena, e);
+    mutation m = batchlog_entry_new(log_table(c, rq), rq->arena, e);
     const mutation *list = &m;
     return replica_write(c, rq, &list, 1);
 }
 
 static int co_fn remove_key(coordinator *c, request *rq, bytes key, int64_t timestamp_us)
 {
-    mutation m = batchlog_entry_removal(log_table(c), key, timestamp_us, env_now_us(rq->env));
+    mutation m = batchlog_entry_removal(log_table(c, rq), key, timestamp_us, env_now_us(rq->env));
     const mutation *list = &m;
     return replica_write(c, rq, &list, 1);
 }
@@ -51,7 +51,7 @@ static int co_fn visit_partition(batchlog_scan *scan, request *rq, const partiti
     const row *r = p->rows[0];
     batchlog_entry e = {.timestamp_us = r->n_cells ? r->cells[0].timestamp : r->live.timestamp};
     bytes content;
-    if (p->key.n != sizeof e.id.b || !batchlog_entry_content(log_table(scan->c), p, &content) ||
+    if (p->key.n != sizeof e.id.b || !batchlog_entry_content(log_table(scan->c, rq), p, &content) ||
         mutations_decode(content, rq->arena, &e.mutations, &e.n, rq->err) < 0) {
         log_error(rq->env->log, "Dropping a batch in system.batches that cannot be decoded");
         return remove_key(scan->c, rq, p->key, e.timestamp_us);
@@ -83,7 +83,7 @@ static int co_fn scan_page(batchlog_scan *scan, request *rq, buf *from)
 {
     coordinator *c = scan->c;
     log_page page = {scan, .err = rq->err};
-    read_command cmd = {.table = log_table(c)->id,
+    read_command cmd = {.table = log_table(c, rq)->id,
                         .partitioner = c->info->partitioner,
                         .limit =
                             SURPRISE("a page of the batch log has one entry") ? 1 : PAGE_BATCHES,

@@ -4,7 +4,7 @@
  * time in its id. A node that is about to write any part of the batch claims it first: it stores
  * the entry again with a later timestamp. From then on only that node removes it.
  *
- * Thread: worker 0. Suspend: functions marked co_fn.
+ * Thread: worker 0, except batchlog_put. Suspend: functions marked co_fn.
  */
 #pragma once
 #include "coordinator/replicas/batchlog_entry.h"

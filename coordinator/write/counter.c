@@ -39,14 +39,9 @@ static int cmp_slices(const void *a, const void *b)
 static int co_fn shard_read_rows(coordinator *c, request *rq, const mutation *m,
                                  const partition **ret)
 {
-    read_command cmd = {.table = m->table,
-                        .partitioner = c->info->partitioner,
-                        .key = m->key,
-                        .with_static = m->static_row != NULL,
-                        .static_only = m->n_rows == 0,
-                        .limit = UINT32_MAX,
-                        .partition_limit = UINT32_MAX,
-                        .now_s = env_now_us(rq->env) / 1000000};
+    read_command cmd = read_command_for(c, rq, &m->table, m->key);
+    cmd.with_static = m->static_row != NULL;
+    cmd.static_only = m->n_rows == 0;
     clustering_slice *slices = arena_array(rq->arena, clustering_slice, m->n_rows + 1);
     for (uint32_t i = 0; i < m->n_rows; i++)
         slices[i] = slice_of_row(m->rows[i].clustering, rq->arena);
@@ -155,15 +150,16 @@ static int not_unavailable(request *rq, const write_request *w, int code, unsign
     return coordinator_timeout(rq->err, ERR_WRITE_TIMEOUT, &n);
 }
 
-/* The others hear of it when it is written here: else they could know more of the shard than this
- * node does after a crash, and what it adds next would undo that. Nobody need wait for them to add
- * more. */
+/* The shard is sent only after it was written here. Otherwise the other replicas could have a newer
+ * one than this node after a crash, and its next increment would undo that. The key's lock is not
+ * needed meanwhile. */
 static int co_fn shard_replicate(coordinator *c, request *rq, const write_request *w,
                                  const mutation *m)
 {
     write_request shard = *w;
     shard.mutations = &m;
-    return in_ring(c, rq) ? not_unavailable(rq, w, write_replicate(c, rq, &shard, true), 1) : 0;
+    int r = in_ring(c, rq) ? replicate(c, rq, &shard, &(decided_write){.applied_here = true}) : 0;
+    return not_unavailable(rq, w, r, 1);
 }
 
 int co_fn counter_add_here(coordinator *c, request *rq, const write_request *w)
@@ -185,7 +181,7 @@ int co_fn counter_add_here(coordinator *c, request *rq, const write_request *w)
 static int co_fn counter_write_one(coordinator *c, request *rq, const write_request *w)
 {
     if (!mutation_counts(w->mutations[0]))
-        return write_replicate(c, rq, w, false);
+        return replicate(c, rq, w, NULL);
     if (coordinator_is_overdue(rq))
         return counter_timeout(c, rq, w);
     return in_ring(c, rq) ? counter_lead(c, rq, w) : counter_add_here(c, rq, w);

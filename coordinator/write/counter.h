@@ -4,7 +4,7 @@
  * Thread: any worker.
  */
 #pragma once
-#include "coordinator/write/write.h"
+#include "coordinator/replicate/replicate.h"
 #include "gossip/messaging.h"
 
 int co_fn counter_write(coordinator *c, request *rq, const write_request *w);

@@ -28,11 +28,8 @@ int counter_timeout(coordinator *c, request *rq, const write_request *w)
 
 static int plan_counter(request *rq, ring *r, const write_request *w, replica_plan *p)
 {
-    uint8_t token[TOKEN_FIXED_MAX];
     *p = (replica_plan){.ring = r, .cl = w->cl};
-    int code = keyspace_replication(w->keyspaces[0], &p->replication, rq->err);
-    return code < 0 ? code
-                    : plan_make(p, rq, token_of(r->partitioner, w->mutations[0]->key, token));
+    return plan_for_key(p, rq, w->keyspaces[0], w->mutations[0]->key);
 }
 
 /* Live replicas, this node first, then those of its data center, from a random one on. */

@@ -340,6 +340,10 @@ static int add_partitions(exec *x, void *arg)
 static int co_fn evaluate(exec *x, void *arg, mutations *ret)
 {
     const bound_batch *b = arg;
+    if (b->is_statement) {
+        exec_bind(x, b->entries);
+        return modify_run(b->entries->plan, x, ret);
+    }
     gatherer g = {.a = x->rq.arena, .by_key.arena = x->rq.arena};
     int r = gather_entries(&g, x, b->entries, b->n);
     if (r == 0 && (r = check_gathered(&g, x, b->type)) == 0)
@@ -347,25 +351,29 @@ static int co_fn evaluate(exec *x, void *arg, mutations *ret)
     return r;
 }
 
-static bool is_transactional(const bound_batch *b)
+static bool needs_paxos(const bound_batch *b)
 {
     for (unsigned i = 0; i < b->n; i++)
-        if (table_is_transactional(b->entries[i].plan->table))
+        if (modify_needs_paxos(b->entries[i].plan))
             return true;
     return false;
 }
 
 /* ---- entry points ---- */
 
+int co_fn batch_run_by_paxos(exec *x, const bound_batch *b, cql_result *ret)
+{
+    return b->conditional ? cas_run(x, b->entries, b->n, !b->is_statement, ret)
+                          : exec_transact(x, &(transact){add_partitions, evaluate, (void *)b});
+}
+
 int co_fn batch_run(exec *x, const bound_batch *b, cql_result *ret)
 {
     must(b->entries || !b->n);
     gatherer g = {.a = x->rq.arena, .by_key.arena = x->rq.arena};
     ret->kind = RESULT_VOID;
-    if (b->conditional)
-        return cas_run(x, b->entries, b->n, true, ret);
-    if (is_transactional(b))
-        return exec_transact(x, &(transact){add_partitions, evaluate, (void *)b});
+    if (needs_paxos(b))
+        return batch_run_by_paxos(x, b, ret);
     int r = gather_entries(&g, x, b->entries, b->n);
     if (r < 0 || (r = check_gathered(&g, x, b->type)) < 0)
         return r;

@@ -29,8 +29,12 @@ typedef struct bound_batch {
     bool conditional;
     unsigned n;
     bound_modify *entries;
+    bool is_statement; /* the only entry is a statement outside any batch */
 } bound_batch;
 int co_fn batch_run(exec *x, const bound_batch *b, cql_result *ret);
+/* For entries of which one needs Paxos: runs them as a lightweight transaction if they have a
+ * condition, and as a transaction otherwise. Either evaluates them again after a conflict. */
+int co_fn batch_run_by_paxos(exec *x, const bound_batch *b, cql_result *ret);
 /* All entries of a conditional batch, which are about one partition, as one mutation; left as it is
  * when they change nothing. */
 int co_fn batch_merge(exec *x, const bound_modify *entries, unsigned n, mutation *m);

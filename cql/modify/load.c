@@ -72,7 +72,7 @@ static int co_fn write_to_live_replicas(cql *q, request *rq, write_request *w)
     for (size_t i = 0; i < ARRAY_LEN(levels) && r == ERR_UNAVAILABLE; i++) {
         *rq->err = (err_info){0};
         w->cl = levels[i];
-        r = coordinate_write(q->c, rq, w);
+        r = coordinate_load(q->c, rq, w);
     }
     return r;
 }
@@ -83,8 +83,7 @@ static int co_fn load_table(exec *x, const table *t, const load_request *load)
     mutation *all = arena_array(a, mutation, load->n + 1);
     const mutation **list = arena_array(a, const mutation *, load->n + 1);
     const keyspace **keyspaces = arena_array(a, const keyspace *, load->n + 1);
-    write_request w = {
-        .mutations = list, .keyspaces = keyspaces, .kind = WRITE_UNLOGGED_BATCH, .copied = true};
+    write_request w = {.mutations = list, .keyspaces = keyspaces, .kind = WRITE_UNLOGGED_BATCH};
     map keys = {.arena = a};
     for (mutation *m = all; m < all + load->n; m++) {
         int r = decode(x, t, load->mutations[m - all], m);
@@ -103,7 +102,7 @@ static int co_fn load_table(exec *x, const table *t, const load_request *load)
     if (!load->cl)
         return write_to_live_replicas(x->q, &x->rq, &w);
     w.cl = *load->cl;
-    return coordinate_write(x->q->c, &x->rq, &w);
+    return coordinate_load(x->q->c, &x->rq, &w);
 }
 
 int co_fn cql_load(cql *q, request *rq, const load_request *load)

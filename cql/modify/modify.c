@@ -1,6 +1,6 @@
 /* INSERT, UPDATE and DELETE, executed: a plan and values become mutations. */
 #include "coordinator/placement/plan.h"
-#include "cql/modify/cas.h"
+#include "cql/modify/batch.h"
 #include "cql/statement/expiry.h"
 #include "cql/statement/guards.h"
 #include "cql/statement/transact.h"
@@ -406,30 +406,17 @@ int modify_check_level(const modify_plan *p, exec *x)
     return plan_check_write(cl, x->rq.err);
 }
 
-static int add_partitions(exec *x, void *arg)
-{
-    bound_modify *entry = arg;
-    return restrictions_add_partitions(&entry->plan->where, x, RATE_WRITES, &entry->keys);
-}
-
-static int co_fn evaluate(exec *x, void *arg, mutations *ret)
-{
-    const bound_modify *entry = arg;
-    exec_bind(x, entry);
-    return modify_run(entry->plan, x, ret);
-}
-
 int co_fn execute_modify(exec *x, const modify_plan *p, cql_result *ret)
 {
     must(p && p->table);
     ret->kind = RESULT_VOID;
-    if (p->condition != IF_NONE) {
+    if (modify_needs_paxos(p)) {
         bound_modify entry = {p, x->s, x->values, x->n_values};
-        return cas_run(x, &entry, 1, false, ret);
-    }
-    if (table_is_transactional(p->table)) {
-        bound_modify entry = {p, x->s, x->values, x->n_values};
-        return exec_transact(x, &(transact){add_partitions, evaluate, &entry});
+        bound_batch alone = {.conditional = p->condition != IF_NONE,
+                             .n = 1,
+                             .entries = &entry,
+                             .is_statement = true};
+        return batch_run_by_paxos(x, &alone, ret);
     }
     int r = modify_check_level(p, x);
     if (r < 0)

@@ -92,6 +92,12 @@ struct modify_plan {
     bool if_row;                  /* it is about a row, not the static row */
 };
 
+/* Whether Paxos must order the statement: it has a condition, or its table is transactional. */
+static inline bool modify_needs_paxos(const modify_plan *p)
+{
+    return p->condition != IF_NONE || table_is_transactional(p->table);
+}
+
 /* ---- operations.c ---- */
 /* The plan has room for it. */
 operation *modify_add_operation(modify_plan *p, op_kind kind, const column *col);

@@ -5,6 +5,7 @@
 #include "coordinator/cluster/versions.h"
 #include "coordinator/derived/build_queue.h"
 #include "coordinator/derived/view/views.h"
+#include "coordinator/paxos/targets.h"
 #include "coordinator/placement/pairs.h"
 #include "coordinator/replicas/batchlog_entry.h"
 #include "coordinator/replicas/gather.h"
@@ -84,42 +85,11 @@ typedef struct changed_partition {
     range_tombstone *old_ranges;
 } changed_partition;
 
-static int by_start(const void *a, const void *b)
-{
-    return bytes_cmp(((const clustering_slice *)a)->start, ((const clustering_slice *)b)->start);
-}
-
-/* Slices for all rows that the mutation touches. No slices mean the whole partition. */
-static unsigned touched(const mutation *m, arena *a, const clustering_slice **ret)
-{
-    clustering_slice *s = arena_array(a, clustering_slice, m->n_rows + (size_t)m->n_ranges + 1);
-    unsigned n = 0, kept = 0;
-    *ret = s;
-    if (!deletion_is_none(m->deletion))
-        return 0;
-    for (uint32_t i = 0; i < m->n_rows; i++)
-        s[n++] = slice_of_row(m->rows[i].clustering, a);
-    for (uint32_t i = 0; i < m->n_ranges; i++)
-        s[n++] = (clustering_slice){m->ranges[i].start, m->ranges[i].end};
-    qsort(s, n, sizeof *s, by_start);
-    for (unsigned i = 0; i < n; i++)
-        if (kept && bytes_cmp(s[i].start, s[kept - 1].end) <= 0)
-            s[kept - 1].end = bytes_cmp(s[i].end, s[kept - 1].end) > 0 ? s[i].end : s[kept - 1].end;
-        else
-            s[kept++] = s[i];
-    return kept;
-}
-
 static int co_fn read_before(view_write *x, const mutation *m, const partition **ret)
 {
     read_result *found;
-    read_command cmd = {.table = m->table,
-                        .partitioner = x->c->info->partitioner,
-                        .key = m->key,
-                        .limit = UINT32_MAX,
-                        .partition_limit = UINT32_MAX,
-                        .now_s = env_now_us(x->rq->env) / 1000000};
-    cmd.n_slices = touched(m, x->rq->arena, &cmd.slices);
+    read_command cmd = read_command_for(x->c, x->rq, &m->table, m->key);
+    targets_select(&cmd, m, x->rq->arena);
     int r = storage_read(x->c->storage, x->rq, &cmd, &found);
     *ret = r == 0 && found->n_partitions ? &found->partitions[0] : NULL;
     return r;

@@ -290,9 +290,9 @@ static int co_fn move_partition(migration_walk *w, const partition *p)
         m.static_row = NULL;
     else
         row_sort(&statics, w->rq.arena);
-    write_request write = {
-        &one, &w->change->before.keyspace, 1, w->change->before.cl, WRITE_SIMPLE, .copied = true};
-    return m.static_row || m.n_rows ? coordinate_write(w->x->node->coordinator, &w->rq, &write) : 0;
+    write_request write = {&one, &w->change->before.keyspace, 1, w->change->before.cl,
+                           WRITE_SIMPLE};
+    return m.static_row || m.n_rows ? coordinate_load(w->x->node->coordinator, &w->rq, &write) : 0;
 }
 
 static int by_clustering(const void *a, const void *b)

@@ -4,19 +4,13 @@
  * Every update adds its own number to a set.
  *
  * - A reader that stays behind by the stated delay sees every acknowledged update.
- * - In the end, replaying the log gives the table, whatever became of the writes that failed.
- *
- * ILION_SIM_WEAKEN shows that these checks can fail. With "separate", the nodes write the log after
- * the table and not atomically. With "late", they acknowledge log rows however late these are. */
+ * - In the end, replaying the log gives the table, whatever became of the writes that failed. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 
 #include "base/alloc.h"
 #include "base/must.h"
-#include "coordinator/cdc/capture.h"
-#include "coordinator/hooks.h"
-#include "coordinator/write/write.h"
 #include "model/cdc/log_row.h"
 #include "model/cdc/streams.h"
 #include "tests/sim/client.h"
@@ -325,52 +319,6 @@ static void co_fn settle(capture *w)
     }
 }
 
-/* ---- weakened nodes ---- */
-
-static int co_fn write_separately(coordinator *c, request *rq, const write_request *w)
-{
-    write_request log;
-    int r = capture_changes(c, rq, w, &log);
-    if (r == 0 && (r = write_replicate(c, rq, w, false)) == 0)
-        r = write_replicate(c, rq, &log, false);
-    return r < 0 ? r : capture_confirm(c, rq, &log);
-}
-
-static int co_fn write_however_late(coordinator *c, request *rq, const write_request *w)
-{
-    write_request log, all = *w;
-    int r = capture_changes(c, rq, w, &log);
-    if (r < 0)
-        return r;
-    all.n += log.n;
-    all.atomic = true;
-    const mutation **ms = arena_array(rq->arena, const mutation *, all.n);
-    const keyspace **in = arena_array(rq->arena, const keyspace *, all.n);
-    for (size_t i = 0; i < all.n; i++) {
-        ms[i] = i < w->n ? w->mutations[i] : log.mutations[i - w->n];
-        in[i] = w->keyspaces[0];
-    }
-    all.mutations = ms;
-    all.keyspaces = in;
-    return write_replicate(c, rq, &all, false);
-}
-
-/* Again and again, because nodes restart. */
-static void co_fn weakener_main(void *arg)
-{
-    static coordinator_hooks weakened;
-    capture *w = arg;
-    bool late = !strcmp(getenv("ILION_SIM_WEAKEN"), "late");
-    for (; now(w) < w->until_us; env_sleep_us(sim_env(w->s), POLL_US / 20))
-        for (sim_member *m = w->c->members; m < w->c->members + w->c->options.n; m++)
-            if (sim_member_serves(m)) {
-                weakened = *m->node->coordinator->hooks;
-                weakened.write_captured = late ? write_however_late : write_separately;
-                m->node->coordinator->hooks = &weakened;
-            }
-    w->running--;
-}
-
 /* ---- the run ---- */
 
 static void co_fn make_table(capture *w)
@@ -401,8 +349,6 @@ static void co_fn go(void *arg, nemesis *n)
     w->c = n->c;
     make_table(w);
     w->until_us = now(w) + RUN_US;
-    if (getenv("ILION_SIM_WEAKEN"))
-        spawn(w, weakener_main);
     for (int i = 0; i < CLIENTS; i++)
         spawn(w, writer_main);
     spawn(w, alterer_main);

@@ -1,0 +1,34 @@
+/* admit.h: the first stage of a write, which decides whether it may run at all.
+ *
+ * It checks sizes, constraints and rate limits before anything is sent. The later stages refuse no
+ * write for those. A conditional write or a transaction has its mutations only after it has read,
+ * so it is checked in parts.
+ *
+ * Owner:   one `write_rules` for each worker. Thread: any worker. Suspend: functions marked co_fn.
+ * Errors:  ERR_TOO_LARGE; ERR_OVERLOADED after a wait for memory; ERR_INVALID if a constraint is
+ *          violated, or a vector index cannot hold a value; ERR_RATE_LIMITED.
+ */
+#pragma once
+#include "coordinator/internal.h"
+
+struct write_rules *write_rules_new(const env *home);
+struct write_rules *write_rules_free(struct write_rules *all, const env *home); /* returns NULL */
+/* After a schema change, on each worker. */
+void write_rules_schema_changed(coordinator *c, const env *e);
+
+/* All checks of a plain write. */
+int co_fn admit_write(coordinator *c, request *rq, const write_request *w);
+/* Those of rows that were stored before (coordinate_load). */
+int co_fn admit_load(coordinator *c, request *rq, const write_request *w);
+/* The size and the values of a conditional write's mutation. */
+int co_fn admit_conditional(coordinator *c, request *rq, const mutation *m);
+/* The same for the mutations of a transaction. */
+int co_fn admit_transaction(coordinator *c, request *rq, const mutations *ms);
+/* The size alone. It reserves the memory to encode the mutations. */
+int co_fn admit_size(const coordinator *c, request *rq, const mutation *const *ms, size_t n);
+/* A Paxos proposal of `size` bytes, which holds the mutations of w.
+ *
+ * Once a replica has accepted a proposal, nothing else can be decided for its partition until it is
+ * committed. So all limits are checked before it is sent, and the later steps have none, or an
+ * extended one (base/memory_budget.h). */
+int co_fn admit_proposal(coordinator *c, request *rq, const write_request *w, size_t size);
