@@ -12,6 +12,7 @@
 #include "coordinator/derived/index/indexes.h"
 #include "coordinator/derived/view/views.h"
 #include "coordinator/replicas/replica.h"
+#include "model/read/page_position.h"
 #include "model/read/repair.h"
 #include "runtime/rare_path.h"
 #include "storage/storage.h"
@@ -52,46 +53,32 @@ static const table *find_derived(const schema *s, const uuid *id, derived *ret)
 typedef struct building {
     coordinator *c;
     uuid id;
-    key_range range;     /* of the ring; zero: all */
-    buf key, clustering; /* of the last row that was indexed; key is empty: none */
-    bool inside;         /* that partition has more rows */
+    key_range range;  /* of the ring; zero: all */
+    page_position at; /* after the last row that was indexed */
     unsigned pages;
     uint64_t done;
 } building;
 
-static void building_done(building *b)
-{
-    buf_done(&b->key);
-    buf_done(&b->clustering);
-}
-
-static void put(buf *b, bytes value)
-{
-    b->n = 0;
-    buf_bytes(b, value);
-}
-
-static bytes position_encode(const building *b, arena *a)
+static bytes position_encode(const page_position *at, arena *a)
 {
     buf out = {0};
-    buf_u8(&out, b->inside);
-    buf_vbytes(&out, buf_view(&b->key));
-    buf_vbytes(&out, buf_view(&b->clustering));
+    buf_u8(&out, at->inside);
+    buf_vbytes(&out, buf_view(&at->key));
+    buf_vbytes(&out, buf_view(&at->clustering));
     bytes p = arena_copy(a, buf_view(&out));
     buf_done(&out);
     return p;
 }
 
-static void position_decode(building *b, bytes saved)
+/* The position must be at the start, and stays there if `saved` is empty or malformed. */
+static void position_decode(page_position *at, bytes saved)
 {
     reader r = reader_of(saved);
-    if (!saved.n)
-        return;
-    b->inside = rd_u8(&r);
-    put(&b->key, rd_vbytes(&r));
-    put(&b->clustering, rd_vbytes(&r));
-    if (r.bad)
-        b->key.n = 0;
+    bool inside = rd_u8(&r);
+    buf_bytes(&at->key, rd_vbytes(&r));
+    buf_bytes(&at->clustering, rd_vbytes(&r));
+    at->begun = !r.bad && at->key.n;
+    at->inside = at->begun && inside;
 }
 
 static void report_progress(building *b, const table *t, const derived *d, uint64_t bytes)
@@ -135,16 +122,6 @@ static int co_fn put_entries(building *b, request *rq, const table *t, const ind
                          WRITE_VOLATILE);
 }
 
-static void advance(building *b, const read_result *page)
-{
-    const partition *last = page->n_partitions ? &page->partitions[page->n_partitions - 1] : NULL;
-    if (!last)
-        return;
-    b->inside = page->more && !page->partition_finished;
-    put(&b->key, last->key);
-    put(&b->clustering, last->n_rows ? last->rows[last->n_rows - 1]->clustering : BYTES_EMPTY);
-}
-
 static int co_fn build_rows(building *b, request *rq, const table *t, const derived *d,
                             bool *ret_more)
 {
@@ -152,19 +129,13 @@ static int co_fn build_rows(building *b, request *rq, const table *t, const deri
     read_result *page;
     mutations rows = {0};
     size_t before = rq->arena->used;
-    read_command cmd = {.table = t->id,
-                        .partitioner = b->c->info->partitioner,
-                        .from = b->range.from.n ? b->range.from : BYTES_NULL,
-                        .to = b->range.to,
-                        .with_static = true,
-                        .limit = UINT32_MAX,
-                        .partition_limit = UINT32_MAX,
-                        .max_bytes = SURPRISE("an index or a view is built from a small page")
-                                         ? SURPRISE_BYTES
-                                         : PAGE_BYTES,
-                        .now_s = env_now_us(rq->env) / 1000000,
-                        .resume_key = b->key.n ? buf_view(&b->key) : BYTES_NULL,
-                        .resume_clustering = b->inside ? buf_view(&b->clustering) : BYTES_NULL};
+    read_command cmd = read_command_for(b->c, rq, &t->id, BYTES_NULL);
+    cmd.from = b->range.from.n ? b->range.from : BYTES_NULL;
+    cmd.to = b->range.to;
+    cmd.with_static = true;
+    cmd.max_bytes =
+        SURPRISE("an index or a view is built from a small page") ? SURPRISE_BYTES : PAGE_BYTES;
+    page_position_resume(&b->at, &cmd);
     int r = storage_read(b->c->storage, rq, &cmd, &page);
     if (r < 0)
         return r;
@@ -172,9 +143,9 @@ static int co_fn build_rows(building *b, request *rq, const table *t, const deri
     read_result_diff(&cmd, page, &nothing, rq->arena, &rows);
     r = d->view ? views_add_rows(b->c, rq, d->view, &rows) : put_entries(b, rq, t, d->index, &rows);
     if (r == 0)
-        advance(b, page);
-    *ret_more = page->more;
-    return r;
+        r = page_position_advance(&b->at, page, rq->err);
+    *ret_more = r > 0;
+    return r < 0 ? r : 0;
 }
 
 static int co_fn build_page(building *b, bool *ret_more, err_info *err)
@@ -192,7 +163,7 @@ static int co_fn build_page(building *b, bool *ret_more, err_info *err)
     if (r == 0 && *ret_more && !b->range.from.p && ++b->pages % CHECKPOINT_PAGES == 0) {
         r = storage_flush(c->storage, &b->id, err);
         if (r == 0)
-            r = build_state_put(c, &b->id, position_encode(b, &a), err);
+            r = build_state_put(c, &b->id, position_encode(&b->at, &a), err);
     }
     schema_unref(s);
     arena_done(&a);
@@ -223,7 +194,7 @@ static int co_fn index_build_range(coordinator *c, const uuid *id, key_range ran
 {
     building b = {.c = c, .id = *id, .range = range};
     int r = build_all(&b, err);
-    building_done(&b);
+    page_position_done(&b.at);
     return r;
 }
 
@@ -246,13 +217,12 @@ static bool is_published(coordinator *c, const uuid *id, bool *ret_view)
 static int co_fn enable_view_writes(coordinator *c, const uuid *view, err_info *err)
 {
     arena a;
-    building none = {0};
     if (build_queue_writes_enabled(c, view))
         return 0;
     arena_init(&a, 64);
     replica_wait_for_writes(c);
     /* So that writes stay enabled after a crash. */
-    int r = build_state_put(c, view, position_encode(&none, &a), err);
+    int r = build_state_put(c, view, position_encode(&(page_position){0}, &a), err);
     if (r == 0) {
         build_queue_enable_writes(c, view);
         replica_wait_for_writes(c);
@@ -294,12 +264,12 @@ static int co_fn build_queued(coordinator *c, const uuid *id, err_info *err)
     build_queue_take_again(c, id);
     int r = build_state_get(c, &a, id, &saved, err);
     if (r == 0) {
-        position_decode(&b, saved);
+        position_decode(&b.at, saved);
         r = build_all(&b, err);
     }
     if (r == 0)
         r = finish_build(c, id, err);
-    building_done(&b);
+    page_position_done(&b.at);
     arena_done(&a);
     return r;
 }

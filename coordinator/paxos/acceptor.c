@@ -265,7 +265,7 @@ static int co_fn recover_proposals(coordinator *c, request *rq)
                 uncommitted_add(c, rq, &p);
         }
     }
-    paxos_scan_done(&scan);
+    page_position_done(&scan.at);
     return r;
 }
 

@@ -234,15 +234,6 @@ const mutation *paxos_delete_row(const coordinator *c, const request *rq, bytes 
 
 /* ---- scanning ---- */
 
-static void advance(paxos_scan *scan, const read_result *page)
-{
-    const partition *last = &page->partitions[page->n_partitions - 1];
-    scan->key.n = scan->clustering.n = 0;
-    buf_bytes(&scan->key, last->key);
-    if (last->n_rows)
-        buf_bytes(&scan->clustering, last->rows[last->n_rows - 1]->clustering);
-}
-
 static void add_stored(const coordinator *c, arena *a, const partition *p, stored_states *page)
 {
     for (uint32_t i = 0; i < p->n_rows; i++) {
@@ -263,8 +254,7 @@ int co_fn paxos_scan_next(coordinator *c, request *rq, paxos_scan *scan, stored_
     read_command cmd = read_command_for(c, rq, paxos_table_id(c), BYTES_NULL);
     cmd.limit = PAGE_ROWS;
     cmd.max_bytes = PAGE_BYTES;
-    cmd.resume_key = scan->key.n ? buf_view(&scan->key) : BYTES_NULL;
-    cmd.resume_clustering = scan->clustering.n ? buf_view(&scan->clustering) : BYTES_NULL;
+    page_position_resume(&scan->at, &cmd);
     cmd.written_since_us = scan->since_us;
     int r = storage_read(c->storage, rq, &cmd, &page);
     if (r < 0)
@@ -272,13 +262,5 @@ int co_fn paxos_scan_next(coordinator *c, request *rq, paxos_scan *scan, stored_
     *ret = (stored_states){0};
     for (uint32_t i = 0; i < page->n_partitions; i++)
         add_stored(c, rq->arena, &page->partitions[i], ret);
-    if (page->more)
-        advance(scan, page);
-    return page->more;
-}
-
-void paxos_scan_done(paxos_scan *scan)
-{
-    buf_done(&scan->key);
-    buf_done(&scan->clustering);
+    return page_position_advance(&scan->at, page, rq->err);
 }

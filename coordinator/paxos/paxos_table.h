@@ -10,6 +10,7 @@
 #pragma once
 #include "coordinator/internal.h"
 #include "model/paxos.h"
+#include "model/read/page_position.h"
 
 /* Takes a reference to the schema, for its definition of system.paxos. */
 struct paxos_table *paxos_table_new(schema *s);
@@ -58,10 +59,9 @@ typedef struct stored_states {
 } stored_states;
 
 typedef struct paxos_scan {
-    int64_t since_us;    /* older cells may be missing; 0: none is */
-    buf key, clustering; /* where the last page ended; zero at first */
+    int64_t since_us; /* older cells may be missing; 0: none is */
+    page_position at; /* the caller releases it */
 } paxos_scan;
 
 /* Reads the next page into the request's arena. Returns 1 if there are more pages. */
 int co_fn paxos_scan_next(coordinator *c, request *rq, paxos_scan *scan, stored_states *ret);
-void paxos_scan_done(paxos_scan *scan);

@@ -254,7 +254,7 @@ static void co_fn run_sweep(coordinator *c)
         r = sweep_page(&x, &scan);
         arena_done(&a);
     }
-    paxos_scan_done(&scan);
+    page_position_done(&scan.at);
     int64_t now_us = env_mono_us(e);
     s->unfinished |= r != 0;
     s->requested_due_us = now_us + DURATION_FACTOR * x.reading_us;

@@ -10,6 +10,7 @@
 #include "coordinator/request/stats.h"
 #include "model/index/entries.h"
 #include "model/index/vector_options.h"
+#include "model/read/page_position.h"
 #include "model/schema/table_entry.h"
 #include "runtime/trace.h"
 
@@ -24,8 +25,8 @@ enum {
 /* An ordinary read, page by page. */
 typedef struct paged_read {
     read_command cmd;
-    buf key, clustering; /* of the resume position */
-    uint64_t rows;       /* read so far */
+    page_position at;
+    uint64_t rows; /* read so far */
     bool finished;
 } paged_read;
 
@@ -100,22 +101,6 @@ static int co_fn read_scratch(search *x, const read_command *cmds, unsigned n, r
 
 /* ---- ordinary reads ---- */
 
-static bytes copy_into(buf *b, bytes value)
-{
-    b->n = 0;
-    buf_bytes(b, value);
-    return b->n ? buf_view(b) : BYTES_EMPTY;
-}
-
-static void resume_after(paged_read *from, const read_result *page)
-{
-    const partition *last = &page->partitions[page->n_partitions - 1];
-    bytes clustering = last->n_rows ? last->rows[last->n_rows - 1]->clustering : BYTES_EMPTY;
-    from->cmd.resume_key = copy_into(&from->key, last->key);
-    from->cmd.resume_clustering =
-        page->partition_finished ? BYTES_NULL : copy_into(&from->clustering, clustering);
-}
-
 /* Returns how many rows qualified. */
 static int co_fn take_page(search *x, paged_read *from, uint64_t rows)
 {
@@ -132,15 +117,9 @@ static int co_fn take_page(search *x, paged_read *from, uint64_t rows)
     from->rows += page->live_rows + 1;
     from->finished =
         !page->more || !page->n_partitions || (from->cmd.key.p && page->partition_finished);
-    if (!from->finished)
-        resume_after(from, page);
+    if (!from->finished && page_position_advance(&from->at, page, x->rq->err) > 0)
+        page_position_resume(&from->at, &from->cmd);
     return n;
-}
-
-static void paged_read_done(paged_read *p)
-{
-    buf_done(&p->key);
-    buf_done(&p->clustering);
 }
 
 /* Judging by its success so far, would the vector index still need more than a page of rows? */
@@ -170,7 +149,7 @@ static int co_fn take_static(search *x, const candidate *found)
         r = take_page(x, &rows, rows.rows + x->best.limit);
         n += r;
     }
-    paged_read_done(&rows);
+    page_position_done(&rows.at);
     return r < 0 ? r : n;
 }
 
@@ -339,7 +318,7 @@ int co_fn coordinate_nearest(coordinator *c, request *rq, const nearest_request 
         TRACE(rq, "Scored all rows that match the restrictions");
     read_result *best = top_rows_finish(&x.best);
     arena_done(&x.scratch);
-    paged_read_done(&x.exact);
+    page_position_done(&x.exact.at);
     int64_t us = env_mono_us(rq->env) - start_us;
     latency_add(c, rq->env, REQUEST_SCAN, us);
     latency_add_of_table(c, rq->env, &q->table->id, REQUEST_SCAN, us);

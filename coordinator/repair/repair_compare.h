@@ -13,6 +13,7 @@
 #pragma once
 #include "coordinator/internal.h"
 #include "coordinator/repair/repair_sessions.h"
+#include "model/read/page_position.h"
 #include "model/row/settled.h"
 #include "model/view/view_diff.h"
 
@@ -63,16 +64,6 @@ char *view_sums_text(const view_sums *sums, const table *view, bool preview);
 uint64_t view_sums_differences(const view_sums *sums);
 
 /* ---- internal to repair ---- */
-/* Where a paged read resumes; zero: at the start. */
-typedef struct page_position {
-    buf key, clustering;
-    bool begun, inside; /* inside: that partition has more rows */
-} page_position;
-void page_position_resume(const page_position *at, read_command *cmd);
-/* Advances to the end of a merged page. Returns 1 if there are more pages. */
-int page_position_advance(page_position *at, const read_result *page, err_info *err);
-void page_position_done(page_position *at);
-
 /* The state of the repair of one part. */
 typedef struct repair_context {
     coordinator *c;
