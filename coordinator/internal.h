@@ -60,7 +60,6 @@ struct coordinator {
     struct sweeper *sweeper;
     struct pauses *pauses;
     struct hints *hints; /* NULL: no hints are stored */
-    struct speculation *speculation;
 
     struct build_queue *build_queue; /* derived/ */
     struct key_lock *view_locks;

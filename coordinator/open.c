@@ -19,7 +19,6 @@
 #include "coordinator/paxos/prune.h"
 #include "coordinator/paxos/sweep.h"
 #include "coordinator/paxos/turns.h"
-#include "coordinator/read/speculation.h"
 #include "coordinator/repair/repair_internal.h"
 #include "coordinator/repair/repaired.h"
 #include "coordinator/replicas/arbiter.h"
@@ -44,7 +43,6 @@ static void schema_changed(coordinator *c, env *e)
     replica_schema_changed(c, e);
     write_rules_schema_changed(c, e);
     request_stats_forget_dropped(c, e);
-    speculation_forget_dropped(c, e);
     transactions_schema_changed(c, e);
     traffic_forget_dropped(c);
     sweeper_request(c);
@@ -172,7 +170,6 @@ static void create_modules(coordinator *c, const coordinator_options *o)
     c->pruner = pruner_new();
     c->sweeper = sweeper_new();
     c->pauses = pauses_new();
-    c->speculation = speculation_new(e);
     c->build_queue = build_queue_new();
     c->view_locks = key_lock_new(e);
     c->builder = builder_new();
@@ -214,7 +211,6 @@ coordinator *coordinator_close(coordinator *c)
     builder_free(c->builder);
     key_lock_free(c->view_locks, e);
     build_queue_free(c->build_queue);
-    speculation_free(c->speculation, e);
     hints_close(c->hints);
     pauses_free(c->pauses);
     free(c->sweeper);

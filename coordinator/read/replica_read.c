@@ -91,7 +91,7 @@ static void speculate(reading *x)
             gather_time(g->replies[i]);
     if (!ask_next(x))
         return;
-    speculation_count(x->c, &x->q->command->table);
+    request_stats_count_speculation(x->c, x->rq->env, &x->q->command->table);
     TRACE(x->rq, "speculating read retry on /%s",
           g->ring->endpoints[x->order[x->next - 1]].address);
 }

@@ -2,7 +2,7 @@
  * follows the table's speculative_retry and its recent latencies, but is at most a twentieth of the
  * timeout.
  *
- * Owner:  the coordinator. Thread: any worker; each has its own latencies.
+ * Thread: any worker; each has its own latencies, in the table's statistics (request/stats.h).
  */
 #pragma once
 #include "coordinator/internal.h"
@@ -11,10 +11,3 @@
 int64_t speculation_wait_us(coordinator *c, env *e, const uuid *table, int64_t lost_us);
 /* Records the latency of the slowest replica that a read needed. */
 void speculation_record(coordinator *c, env *e, const uuid *table, int64_t us);
-/* Counts a speculative retry. */
-void speculation_count(coordinator *c, const uuid *table);
-/* After a schema change, on each worker. */
-void speculation_forget_dropped(coordinator *c, const env *e);
-
-struct speculation *speculation_new(const env *home);
-struct speculation *speculation_free(struct speculation *s, const env *home); /* returns NULL */

@@ -8,17 +8,21 @@
 #include "base/tally.h"
 #include "coordinator/cluster/versions.h"
 
-typedef struct table_latencies {
+typedef struct table_worker {
+    estimated_histogram us[REQUEST_KINDS];
+    struct table_latency *speculation;
+} table_worker;
+
+typedef struct table_statistics {
     uuid table;
-    unsigned refs; /* under the lock, like `us`: one for each map that has it */
+    unsigned refs; /* under the lock, like `by_worker`: one for each map that has it */
     unsigned workers;
-    _Atomic uint64_t slow_queries;
-    /* By worker, then by kind of request; NULL: the worker has not used it. */
-    estimated_histogram *us[];
-} table_latencies;
+    _Atomic uint64_t slow_queries, speculative_retries;
+    table_worker *by_worker[]; /* NULL: the worker has not used it */
+} table_statistics;
 
 typedef struct worker_stats {
-    table_latencies *latest; /* saves the search in `tables` */
+    table_statistics *latest; /* saves the search in `tables` */
     map tables;
     estimated_histogram took_us[REQUEST_KINDS];
     tally took_sum_us[REQUEST_KINDS];
@@ -32,43 +36,46 @@ typedef struct request_stats {
     worker_stats workers[];
 } request_stats;
 
-static table_latencies *record_in(const map *m, const uuid *table)
+static table_statistics *record_in(const map *m, const uuid *table)
 {
     return map_get(m, bytes_of(table->b, sizeof table->b));
 }
 
-static void put_record(map *m, table_latencies *r)
+static void put_record(map *m, table_statistics *r)
 {
     map_put(m, bytes_of(r->table.b, sizeof r->table.b), r);
     r->refs++;
 }
 
-static void record_free(table_latencies *r)
+static void record_free(table_statistics *r)
 {
-    for (unsigned i = 0; i < r->workers; i++)
-        free(r->us[i]);
+    for (unsigned i = 0; i < r->workers; i++) {
+        if (r->by_worker[i])
+            free(r->by_worker[i]->speculation);
+        free(r->by_worker[i]);
+    }
     free(r);
 }
 
-static table_latencies *register_table(coordinator *c, unsigned worker, const uuid *table)
+static table_statistics *register_table(coordinator *c, unsigned worker, const uuid *table)
 {
     worker_stats *w = &c->stats->workers[worker];
     pthread_mutex_lock(&c->stats->lock);
-    table_latencies *r = record_in(&c->stats->tables, table);
+    table_statistics *r = record_in(&c->stats->tables, table);
     if (!r) {
-        r = xzalloc(sizeof *r + c->home->workers * sizeof *r->us);
+        r = xzalloc(sizeof *r + c->home->workers * sizeof *r->by_worker);
         r->table = *table;
         r->workers = c->home->workers;
         put_record(&c->stats->tables, r);
     }
-    if (!r->us[worker])
-        r->us[worker] = xzalloc_apart(REQUEST_KINDS * sizeof *r->us[worker]);
+    if (!r->by_worker[worker])
+        r->by_worker[worker] = xzalloc_apart(sizeof(table_worker));
     put_record(&w->tables, r);
     pthread_mutex_unlock(&c->stats->lock);
     return r;
 }
 
-static table_latencies *record_of(coordinator *c, unsigned worker, const uuid *table)
+static table_statistics *record_of(coordinator *c, unsigned worker, const uuid *table)
 {
     worker_stats *w = &c->stats->workers[worker];
     if (!w->latest || !uuid_eq(w->latest->table, *table)) {
@@ -82,8 +89,8 @@ static table_latencies *record_of(coordinator *c, unsigned worker, const uuid *t
 void latency_add_of_table(coordinator *c, const env *e, const uuid *table, request_kind kind,
                           int64_t us)
 {
-    const table_latencies *r = record_of(c, e->worker, table);
-    estimated_histogram_add(&r->us[e->worker][kind], (uint64_t)us);
+    const table_statistics *r = record_of(c, e->worker, table);
+    estimated_histogram_add(&r->by_worker[e->worker]->us[kind], (uint64_t)us);
 }
 
 void latency_add(coordinator *c, const env *e, request_kind kind, int64_t us)
@@ -122,10 +129,10 @@ void coordinator_get_table_latencies(coordinator *c, const uuid *table, request_
 {
     *ret = (estimated_histogram){0};
     pthread_mutex_lock(&c->stats->lock);
-    const table_latencies *r = record_in(&c->stats->tables, table);
+    const table_statistics *r = record_in(&c->stats->tables, table);
     for (unsigned i = 0; r && i < r->workers; i++)
-        if (r->us[i])
-            estimated_histogram_merge(ret, &r->us[i][kind]);
+        if (r->by_worker[i])
+            estimated_histogram_merge(ret, &r->by_worker[i]->us[kind]);
     pthread_mutex_unlock(&c->stats->lock);
 }
 
@@ -137,10 +144,29 @@ void coordinator_count_slow_query(coordinator *c, const env *e, const uuid *tabl
 uint64_t coordinator_slow_queries(coordinator *c, const uuid *table)
 {
     pthread_mutex_lock(&c->stats->lock);
-    const table_latencies *r = record_in(&c->stats->tables, table);
+    const table_statistics *r = record_in(&c->stats->tables, table);
     uint64_t n = r ? r->slow_queries : 0;
     pthread_mutex_unlock(&c->stats->lock);
     return n;
+}
+
+void request_stats_count_speculation(coordinator *c, const env *e, const uuid *table)
+{
+    record_of(c, e->worker, table)->speculative_retries++;
+}
+
+uint64_t coordinator_speculative_retries(coordinator *c, const uuid *table)
+{
+    pthread_mutex_lock(&c->stats->lock);
+    const table_statistics *r = record_in(&c->stats->tables, table);
+    uint64_t n = r ? r->speculative_retries : 0;
+    pthread_mutex_unlock(&c->stats->lock);
+    return n;
+}
+
+struct table_latency **request_stats_speculation(coordinator *c, const env *e, const uuid *table)
+{
+    return &record_of(c, e->worker, table)->by_worker[e->worker]->speculation;
 }
 
 void request_stats_count_read_repair(coordinator *c)
@@ -173,7 +199,7 @@ static void release_dropped(map *m, const schema *now)
 {
     const map_slot *s;
     for (size_t i = 0; (s = map_next(m, &i));) {
-        table_latencies *r = s->value;
+        table_statistics *r = s->value;
         if (now && schema_table_by_id(now, &r->table))
             continue;
         map_del(m, s->key);
