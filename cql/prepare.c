@@ -122,7 +122,7 @@ static int analyse(compiler *c, statement *s)
         r = compile_modify(c, ast, &s->modify);
         if (r < 0)
             return r;
-        s->table = modify_table(s->modify);
+        s->table = s->modify->table;
         s->info.n_key = modify_key_markers(s->modify, c->rq.arena, &s->info.key_indexes);
         return r;
     case AST_BATCH:

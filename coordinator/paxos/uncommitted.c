@@ -73,10 +73,7 @@ static void wake_all(open_partition *p)
 
 static bytes name_of(const uuid *table, bytes key, arena *a)
 {
-    uint8_t *name = arena_alloc(a, sizeof table->b + key.n);
-    memcpy(name, table->b, sizeof table->b);
-    memcpy(name + sizeof table->b, key.p, key.n);
-    return bytes_of(name, sizeof table->b + key.n);
+    return arena_join(a, uuid_bytes(table), key);
 }
 
 static open_partition *partition_new(uncommitted *u, bytes name)

@@ -43,13 +43,24 @@ static truncated_table *truncation_of(coordinator *c, const uuid *table)
     return NULL;
 }
 
-int64_t truncations_since(coordinator *c, const uuid *table)
+/* The state of a table that was not truncated since this node started. */
+static truncated_table never_truncated(const coordinator *c, const uuid *table)
+{
+    return (truncated_table){*table, .since_us = c->info->started_us};
+}
+
+static truncated_table copy_state(coordinator *c, const uuid *table)
 {
     pthread_mutex_lock(&c->truncations->lock);
     const truncated_table *t = truncation_of(c, table);
-    int64_t since_us = t ? t->since_us : c->info->started_us;
+    truncated_table copy = t ? *t : never_truncated(c, table);
     pthread_mutex_unlock(&c->truncations->lock);
-    return since_us;
+    return copy;
+}
+
+int64_t truncations_since(coordinator *c, const uuid *table)
+{
+    return copy_state(c, table).since_us;
 }
 
 int64_t truncations_now(coordinator *c, env *e)
@@ -60,11 +71,7 @@ int64_t truncations_now(coordinator *c, env *e)
 
 int64_t truncations_next(coordinator *c, env *e, const uuid *table)
 {
-    int64_t now = env_now_us(e);
-    pthread_mutex_lock(&c->truncations->lock);
-    const truncated_table *t = truncation_of(c, table);
-    int64_t last = t ? t->begun_us : 0;
-    pthread_mutex_unlock(&c->truncations->lock);
+    int64_t now = env_now_us(e), last = copy_state(c, table).begun_us;
     return now > last ? now : last + 1;
 }
 
@@ -72,7 +79,7 @@ int64_t truncations_next(coordinator *c, env *e, const uuid *table)
 static truncated_table *find_or_add(coordinator *c, const uuid *table)
 {
     if (!truncation_of(c, table))
-        vec_push(&c->truncations->tables, (truncated_table){*table, 0, c->info->started_us, 0});
+        vec_push(&c->truncations->tables, never_truncated(c, table));
     return truncation_of(c, table);
 }
 
@@ -87,11 +94,7 @@ void truncations_raise_ballot_floor(coordinator *c, const uuid *table, int64_t t
 
 int64_t truncations_ballot_floor(coordinator *c, const uuid *table)
 {
-    pthread_mutex_lock(&c->truncations->lock);
-    const truncated_table *t = truncation_of(c, table);
-    int64_t floor_us = t ? t->ballots_us : 0;
-    pthread_mutex_unlock(&c->truncations->lock);
-    return floor_us;
+    return copy_state(c, table).ballots_us;
 }
 
 void truncations_begin(coordinator *c, env *e, const uuid *table, int64_t time_us)
@@ -118,11 +121,8 @@ void truncations_end(coordinator *c, const uuid *table, int64_t time_us)
 
 int64_t truncations_enforced(coordinator *c, env *e, const uuid *table)
 {
-    pthread_mutex_lock(&c->truncations->lock);
-    const truncated_table *t = truncation_of(c, table);
-    int64_t since_us = t && t->until_us > env_mono_us(e) ? t->begun_us : 0;
-    pthread_mutex_unlock(&c->truncations->lock);
-    return since_us;
+    truncated_table t = copy_state(c, table);
+    return t.until_us > env_mono_us(e) ? t.begun_us : 0;
 }
 
 int truncations_check_read(coordinator *c, request *rq, const message *q, const uuid *table)

@@ -204,8 +204,7 @@ static void need_for_sums(declaration *d, const modify_plan *p)
 /* The result of a conditional write shows stored values. */
 static int need_to_write(declaration *d, const ast_name *name)
 {
-    const table *t =
-        d->s->info.is_batchable ? modify_table(d->s->modify) : table_named(d->x, d->s, name);
+    const table *t = d->s->info.is_batchable ? d->s->modify->table : table_named(d->x, d->s, name);
     need_on_data(d, MAY_MODIFY, t);
     if (d->s->info.is_batchable)
         need_for_sums(d, d->s->modify);

@@ -7,11 +7,11 @@
 int batch_content_add(batch_content *content, const modify_plan *p, err_info *err)
 {
     batch_type type = content->type;
-    if (modify_is_counter(p))
+    if (table_is_counter(p->table))
         content->counters++;
     else
         content->others++;
-    content->conditional += modify_is_conditional(p);
+    content->conditional += p->condition != IF_NONE;
     content->virtuals += (p->table->flags & TABLE_VIRTUAL) != 0;
     if (content->virtuals && content->virtuals != content->others)
         return err_set(err, ERR_INVALID,
@@ -23,7 +23,7 @@ int batch_content_add(batch_content *content, const modify_plan *p, err_info *er
                        "Counter and non-counter mutations cannot exist in the same batch");
     if (type == BATCH_LOGGED && content->counters)
         return err_set(err, ERR_INVALID, "Cannot include a counter statement in a logged batch");
-    if (content->has_timestamp && modify_has_timestamp(p))
+    if (content->has_timestamp && p->timestamp)
         return err_set(err, ERR_INVALID,
                        "Timestamp must be set either on BATCH or individual statements");
     return 0;
@@ -66,7 +66,7 @@ int compile_batch(compiler *c, const ast_batch *ast, const batch_plan **ret)
 unsigned batch_key_markers(const batch_plan *p, arena *a, const uint16_t **ret)
 {
     for (unsigned i = 1; i < p->n; i++)
-        if (modify_table(p->entries[i]) != modify_table(p->entries[0]))
+        if (p->entries[i]->table != p->entries[0]->table)
             return 0;
     return p->n ? modify_key_markers(p->entries[p->n - 1], a, ret) : 0;
 }
@@ -84,7 +84,7 @@ typedef struct gathered {
 typedef struct gatherer {
     arena *a;
     map by_key; /* table id and partition key -> gathered */
-    unsigned n, cap;
+    unsigned n;
     gathered **all;
     bool counters;
 } gatherer;
@@ -94,69 +94,38 @@ static gathered *add_gathered(gatherer *g, const modify_plan *p, const mutation 
     gathered *x = arena_new(g->a, gathered);
     x->plan = p;
     x->m = (mutation){.table = m->table, .key = m->key, .deletion = DELETION_NONE};
-    if (g->n == g->cap) {
-        g->cap = g->cap ? g->cap * 2 : 16;
-        gathered **all = arena_array(g->a, gathered *, g->cap);
-        if (g->n)
-            memcpy(all, g->all, g->n * sizeof *all);
-        g->all = all;
-    }
+    g->all = arena_grow(g->a, g->all, g->n, sizeof *g->all);
     return g->all[g->n++] = x;
 }
 
 static gathered *find_gathered(gatherer *g, const modify_plan *p, const mutation *m)
 {
-    uint8_t *key = arena_alloc(g->a, 16 + m->key.n);
-    memcpy(key, m->table.b, 16);
-    memcpy(key + 16, m->key.p, m->key.n);
-    gathered *x = map_get(&g->by_key, bytes_of(key, 16 + m->key.n));
+    bytes key = arena_join(g->a, uuid_bytes(&m->table), m->key);
+    gathered *x = map_get(&g->by_key, key);
     if (x)
         return x;
     x = add_gathered(g, p, m);
-    map_put(&g->by_key, bytes_of(key, 16 + m->key.n), x);
+    map_put(&g->by_key, key, x);
     return x;
 }
 
-static void *grown(arena *a, const void *from, uint32_t n, uint32_t cap, size_t size)
-{
-    void *p = arena_alloc(a, cap * size);
-    memcpy(p, from, n * size);
-    return p;
-}
+typedef struct items {
+    void *p;
+    uint32_t n;
+} items;
 
-/* The first rows are borrowed; what is outgrown at least doubles, as many may follow. */
-static void gather_rows(gatherer *g, gathered *at, const mutation *m)
+/* Returns the array with both. The first items are borrowed, and *cap stays 0. A full array at
+ * least doubles, because many more may follow. */
+static void *append(arena *a, items to, items more, uint32_t *cap, size_t size)
 {
-    mutation *to = &at->m;
-    uint32_t n = to->n_rows + m->n_rows;
-    if (!to->n_rows || !m->n_rows) {
-        to->rows = to->n_rows ? to->rows : m->rows;
-        to->n_rows = n;
-        return;
+    if (!to.n || !more.n)
+        return to.n ? to.p : more.p;
+    if (to.n + more.n > *cap) {
+        *cap = 2 * (to.n + more.n);
+        to.p = memcpy(arena_alloc(a, *cap * size), to.p, to.n * size);
     }
-    if (n > at->rows_cap) {
-        at->rows_cap = 2 * n;
-        to->rows = grown(g->a, to->rows, to->n_rows, at->rows_cap, sizeof *to->rows);
-    }
-    memcpy(to->rows + to->n_rows, m->rows, m->n_rows * sizeof *to->rows);
-    to->n_rows = n;
-}
-
-static void gather_ranges(gatherer *g, gathered *at, const mutation *m)
-{
-    mutation *to = &at->m;
-    uint32_t n = to->n_ranges + m->n_ranges;
-    if (!to->n_ranges || !m->n_ranges) {
-        to->ranges = to->n_ranges ? to->ranges : m->ranges;
-        to->n_ranges = n;
-        return;
-    }
-    if (n > at->ranges_cap) {
-        at->ranges_cap = 2 * n;
-        to->ranges = grown(g->a, to->ranges, to->n_ranges, at->ranges_cap, sizeof *to->ranges);
-    }
-    memcpy(to->ranges + to->n_ranges, m->ranges, m->n_ranges * sizeof *to->ranges);
-    to->n_ranges = n;
+    memcpy((char *)to.p + to.n * size, more.p, more.n * size);
+    return to.p;
 }
 
 static void gather_mutation(gatherer *g, const modify_plan *p, const mutation *m)
@@ -168,8 +137,12 @@ static void gather_mutation(gatherer *g, const modify_plan *p, const mutation *m
         at->statics = arena_grow(g->a, at->statics, at->n_statics, sizeof *at->statics);
         at->statics[at->n_statics++] = *m->static_row;
     }
-    gather_rows(g, at, m);
-    gather_ranges(g, at, m);
+    to->rows = append(g->a, (items){to->rows, to->n_rows}, (items){m->rows, m->n_rows},
+                      &at->rows_cap, sizeof *to->rows);
+    to->n_rows += m->n_rows;
+    to->ranges = append(g->a, (items){to->ranges, to->n_ranges}, (items){m->ranges, m->n_ranges},
+                        &at->ranges_cap, sizeof *to->ranges);
+    to->n_ranges += m->n_ranges;
 }
 
 static int co_fn gather_entry(gatherer *g, exec *x, const modify_plan *p)
@@ -180,12 +153,12 @@ static int co_fn gather_entry(gatherer *g, exec *x, const modify_plan *p)
         r = modify_run(p, x, &ms);
     for (unsigned i = 0; i < ms.n && r == 0; i++) {
         r = pace_check(&x->pace, &x->rq, (ms.p[i].n_rows + ms.p[i].n_ranges) * sizeof(row));
-        if (modify_is_counter(p)) /* increments of one key add up, they do not merge */
+        if (table_is_counter(p->table)) /* increments of one key add up, they do not merge */
             add_gathered(g, p, &ms.p[i])->m = ms.p[i];
         else
             gather_mutation(g, p, &ms.p[i]);
     }
-    g->counters |= modify_is_counter(p);
+    g->counters |= table_is_counter(p->table);
     return r;
 }
 
@@ -205,7 +178,7 @@ static int co_fn write_gathered(gatherer *g, exec *x, write_kind kind)
         mutation_merge_repeats(&g->all[i]->m, g->a);
         pace_yield(&x->pace, (g->all[i]->m.n_rows + g->all[i]->m.n_ranges) * sizeof(row));
         list[i] = &g->all[i]->m;
-        in[i] = modify_keyspace(g->all[i]->plan);
+        in[i] = g->all[i]->plan->keyspace;
     }
     if (g->n && g->all[0]->plan->table->flags & TABLE_VIRTUAL)
         return written_rows_add(x, &w);
@@ -296,7 +269,7 @@ static int co_fn check_gathered(gatherer *g, exec *x, batch_type type)
     const table **tables = arena_array(x->rq.arena, const table *, g->n + 1);
     for (unsigned i = 0; i < g->n; i++) {
         all[i] = &g->all[i]->m;
-        tables[i] = modify_table(g->all[i]->plan);
+        tables[i] = g->all[i]->plan->table;
     }
     return check_batch(x, type == BATCH_LOGGED, all, tables, g->n);
 }

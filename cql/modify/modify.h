@@ -8,11 +8,6 @@ int compile_modify(compiler *c, const ast_statement *ast, const modify_plan **re
 int co_fn execute_modify(exec *x, const modify_plan *p, cql_result *ret);
 /* The mutations that it means, nothing written. */
 int co_fn modify_run(const modify_plan *p, exec *x, mutations *out);
-const table *modify_table(const modify_plan *p);
-const keyspace *modify_keyspace(const modify_plan *p);
-bool modify_has_timestamp(const modify_plan *p);
-bool modify_is_counter(const modify_plan *p);
-bool modify_is_conditional(const modify_plan *p);
 /* Levels at which the table cannot be written. */
 int modify_check_level(const modify_plan *p, exec *x);
 /* restrictions_key_markers */

@@ -411,31 +411,6 @@ int compile_modify(compiler *c, const ast_statement *ast, const modify_plan **re
     return r < 0 ? r : check_pivot(c, *ret);
 }
 
-const table *modify_table(const modify_plan *p)
-{
-    return p->table;
-}
-
-const keyspace *modify_keyspace(const modify_plan *p)
-{
-    return p->keyspace;
-}
-
-bool modify_has_timestamp(const modify_plan *p)
-{
-    return p->timestamp != NULL;
-}
-
-bool modify_is_conditional(const modify_plan *p)
-{
-    return p->condition != IF_NONE;
-}
-
-bool modify_is_counter(const modify_plan *p)
-{
-    return table_is_counter(p->table);
-}
-
 unsigned modify_key_markers(const modify_plan *p, arena *a, const uint16_t **ret)
 {
     return restrictions_key_markers(&p->where, a, ret);

@@ -17,13 +17,8 @@ static void name_rows(reconciling *x, const partition *p, read_command *own)
 {
     arena *a = x->rq->arena;
     clustering_slice *slices = arena_array(a, clustering_slice, p->n_rows);
-    for (uint32_t i = 0; i < p->n_rows; i++) {
-        bytes at = p->rows[i]->clustering;
-        uint8_t *end = arena_alloc(a, at.n + 1);
-        memcpy(end, at.p, at.n);
-        end[at.n] = 0;
-        slices[i] = (clustering_slice){at, bytes_of(end, at.n + 1)};
-    }
+    for (uint32_t i = 0; i < p->n_rows; i++)
+        slices[i] = slice_of_row(p->rows[i]->clustering, a);
     own->slices = slices;
     own->n_slices = p->n_rows;
     own->limit = own->partition_limit = p->n_rows ? UINT32_MAX : 1; /* no slices mean all rows */
