@@ -94,7 +94,7 @@ typedef struct write_request {
     size_t n;
     consistency cl;
     write_kind kind;
-    /* Its rows of CDC logs, or NULL. The coordinator derives them (cdc/capture.h). */
+    /* Its rows of CDC logs, or NULL. The coordinator derives them (order/capture.h). */
     const struct write_request *log;
 } write_request;
 int co_fn coordinate_write(coordinator *c, request *rq, const write_request *w);

@@ -3,10 +3,10 @@
 #include <stdlib.h>
 
 #include "base/alloc.h"
+#include "coordinator/admit/rate_limiter.h"
+#include "coordinator/admit/row_checks.h"
 #include "coordinator/cluster/versions.h"
 #include "coordinator/hooks.h"
-#include "coordinator/replicas/row_checks.h"
-#include "coordinator/request/rate_limiter.h"
 #include "model/index/vector_options.h"
 
 enum {

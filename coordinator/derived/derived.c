@@ -1,9 +1,9 @@
 #include "coordinator/derived/derived.h"
 
 #include "coordinator/cluster/versions.h"
-#include "coordinator/derived/build_queue.h"
 #include "coordinator/derived/build_state.h"
 #include "coordinator/derived/builder.h"
+#include "coordinator/derived/queue/build_queue.h"
 #include "coordinator/derived/view/views.h"
 
 /* ---- imported SSTables ---- */

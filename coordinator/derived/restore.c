@@ -4,8 +4,8 @@
  * and tombstones that would hide the older rows that come back, so it is emptied first. */
 #include "coordinator/restore.h"
 
-#include "coordinator/derived/build_queue.h"
 #include "coordinator/derived/build_state.h"
+#include "coordinator/derived/queue/build_queue.h"
 #include "storage/restore/restore.h"
 #include "storage/storage.h"
 

@@ -3,14 +3,14 @@
 #include "coordinator/cluster/versions.h"
 #include "coordinator/hints/hints.h"
 #include "coordinator/maintenance/auto_snapshot.h"
-#include "coordinator/paxos/acceptor.h"
 #include "coordinator/paxos/sweep.h"
-#include "coordinator/paxos/uncommitted.h"
+#include "coordinator/proposals/uncommitted.h"
+#include "coordinator/replicas/acceptor.h"
 #include "coordinator/replicas/gather.h"
 #include "coordinator/replicas/truncations.h"
+#include "coordinator/replicate/batchlog.h"
 #include "coordinator/stream/stream.h"
 #include "coordinator/transaction/pause.h"
-#include "coordinator/write/batchlog.h"
 
 typedef struct truncation {
     coordinator *c;

@@ -1,7 +1,7 @@
 #include "coordinator/order/plain.h"
 
 #include "coordinator/admit/admit.h"
-#include "coordinator/cdc/capture.h"
+#include "coordinator/order/capture.h"
 #include "coordinator/request/writes.h"
 
 /* The log rows share the write's messages, so the limit of one request applies to both. */

@@ -1,7 +1,7 @@
 #include "coordinator/order/proposal.h"
 
 #include "coordinator/admit/admit.h"
-#include "coordinator/cdc/capture.h"
+#include "coordinator/order/capture.h"
 #include "coordinator/request/writes.h"
 
 /* A plain proposal lists the CDC log rows after its mutation. A decision counts them among the

@@ -3,10 +3,10 @@
 
 #include "base/must.h"
 #include "coordinator/cluster/versions.h"
-#include "coordinator/paxos/paxos_table.h"
 #include "coordinator/paxos/prune.h"
 #include "coordinator/paxos/round.h"
 #include "coordinator/paxos/turns.h"
+#include "coordinator/proposals/paxos_table.h"
 #include "coordinator/replicas/replica.h"
 #include "coordinator/replicate/replicate.h"
 #include "coordinator/request/rmw.h"

@@ -25,8 +25,8 @@
  * Thread: any worker. Suspend: functions marked co_fn.
  */
 #pragma once
-#include "coordinator/paxos/commit_watch.h"
-#include "coordinator/paxos/uncommitted.h"
+#include "coordinator/proposals/commits.h"
+#include "coordinator/proposals/uncommitted.h"
 #include "coordinator/request/errors.h"
 #include "model/paxos.h"
 

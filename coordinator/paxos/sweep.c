@@ -3,8 +3,8 @@
 
 #include "base/alloc.h"
 #include "coordinator/cluster/versions.h"
-#include "coordinator/paxos/paxos_table.h"
 #include "coordinator/paxos/round.h"
+#include "coordinator/proposals/paxos_table.h"
 #include "coordinator/replicas/gather.h"
 #include "coordinator/replicas/replica.h"
 #include "coordinator/replicas/truncations.h"

@@ -1,5 +1,5 @@
 /* Repairs one table over the ranges of a session, one range at a time. See repair_compare.h. */
-#include "coordinator/derived/build_queue.h"
+#include "coordinator/derived/queue/build_queue.h"
 #include "coordinator/repair/repair_compare.h"
 #include "coordinator/repair/repair_view.h"
 #include "coordinator/repair/repaired.h"

@@ -1,5 +1,5 @@
 /* batchlog_entry.h: rows of system.batches, the batch log. Each holds mutations that must be
- * written even if their coordinator fails. write/batchlog_replay.c replays them.
+ * written even if their coordinator fails. replay/batchlog_replay.c replays them.
  */
 #pragma once
 #include "coordinator/internal.h"

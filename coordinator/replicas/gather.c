@@ -6,7 +6,7 @@
 #include "base/alloc.h"
 #include "base/must.h"
 #include "coordinator/cluster/versions.h"
-#include "coordinator/paxos/acceptor.h"
+#include "coordinator/replicas/acceptor.h"
 #include "coordinator/replicas/arbiter.h"
 #include "coordinator/replicas/replica.h"
 #include "coordinator/replicas/replica_nearest.h"

@@ -1,6 +1,6 @@
 #include "coordinator/replicas/replica_nearest.h"
 
-#include "coordinator/paxos/uncommitted.h"
+#include "coordinator/proposals/uncommitted.h"
 #include "runtime/trace.h"
 #include "storage/format/entry.h"
 #include "storage/vector/vector.h"

@@ -4,8 +4,8 @@
 #include "coordinator/hints/hints.h"
 #include "coordinator/replicas/gather.h"
 #include "coordinator/replicas/replica.h"
+#include "coordinator/replicate/batchlog.h"
 #include "coordinator/request/writes.h"
-#include "coordinator/write/batchlog.h"
 #include "runtime/rare_path.h"
 #include "runtime/trace.h"
 

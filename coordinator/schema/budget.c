@@ -4,7 +4,7 @@
 
 #include "base/alloc.h"
 #include "base/hash.h"
-#include "coordinator/replicas/patterns.h"
+#include "coordinator/admit/patterns.h"
 #include "coordinator/schema/schema_internal.h"
 #include "model/schema/constraints.h"
 #include "model/schema/schema_size.h"

@@ -134,7 +134,7 @@ static bool is_planned(const stream_session *x, const uuid *progress_id)
 }
 
 /* A node that gains a range replaces the previous replica as a Paxos acceptor, so it needs that
- * replica's promises, accepted proposals and commits (paxos/acceptor.h). All keyspaces share
+ * replica's promises, accepted proposals and commits (replicas/acceptor.h). All keyspaces share
  * system.paxos, so it is streamed once for each replication setting, under an id of its own. */
 static void plan_paxos_state(stream_session *x, round_plan *p)
 {

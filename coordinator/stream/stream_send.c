@@ -3,7 +3,7 @@
 #include <stdio.h>
 
 #include "coordinator/cluster/versions.h"
-#include "coordinator/paxos/uncommitted.h"
+#include "coordinator/proposals/uncommitted.h"
 #include "coordinator/replicas/replica.h"
 #include "coordinator/replicas/truncations.h"
 #include "coordinator/stream/stream_internal.h"

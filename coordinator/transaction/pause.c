@@ -4,7 +4,7 @@
 
 #include "base/alloc.h"
 #include "coordinator/cluster/versions.h"
-#include "coordinator/paxos/uncommitted.h"
+#include "coordinator/proposals/uncommitted.h"
 #include "coordinator/replicas/gather.h"
 #include "runtime/rare_path.h"
 

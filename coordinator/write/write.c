@@ -8,10 +8,10 @@
 #include "base/must.h"
 #include "coordinator/admit/admit.h"
 #include "coordinator/cluster/versions.h"
+#include "coordinator/order/counter.h"
 #include "coordinator/order/plain.h"
+#include "coordinator/order/transaction/transaction.h"
 #include "coordinator/request/stats.h"
-#include "coordinator/transaction/transaction.h"
-#include "coordinator/write/counter.h"
 
 static bool changes_transactional(const schema *s, const write_request *w)
 {

@@ -1,11 +1,11 @@
-/* transact.h: runs statements as one transaction (coordinator/transaction/transaction.h).
+/* transact.h: runs statements as one transaction (coordinator/order/transaction/transaction.h).
  *
  * BEGIN TRANSACTION uses it, and so do plain statements on a table with a transactional_mode.
  *
  * Thread: the request's coroutine.
  */
 #pragma once
-#include "coordinator/transaction/transaction.h"
+#include "coordinator/order/transaction/transaction.h"
 #include "cql/statement/exec.h"
 
 /* Both functions run with x->transaction set, and with QUORUM as the consistency level. */

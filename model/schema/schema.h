@@ -114,7 +114,7 @@ typedef struct rate_limit {
     uint32_t per_second;
 } rate_limit;
 
-/* Which requests are transactions (coordinator/transaction/transaction.h). */
+/* Which requests are transactions (coordinator/order/transaction/transaction.h). */
 typedef enum transactional_mode {
     TRANSACTIONAL_OFF,
     TRANSACTIONAL_MIXED_READS, /* all writes, and serial reads */

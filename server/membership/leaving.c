@@ -1,7 +1,7 @@
 #include "server/membership/leaving.h"
 
 #include "coordinator/hints/hints.h"
-#include "coordinator/write/batchlog.h"
+#include "coordinator/replicate/batchlog.h"
 #include "server/core/state.h"
 #include "server/listen/listen.h"
 #include "server/membership/bootstrap.h"

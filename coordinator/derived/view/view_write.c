@@ -3,9 +3,9 @@
 #include <stdlib.h>
 
 #include "coordinator/cluster/versions.h"
-#include "coordinator/derived/build_queue.h"
+#include "coordinator/derived/queue/build_queue.h"
 #include "coordinator/derived/view/views.h"
-#include "coordinator/paxos/targets.h"
+#include "coordinator/order/targets.h"
 #include "coordinator/placement/pairs.h"
 #include "coordinator/replicas/batchlog_entry.h"
 #include "coordinator/replicas/gather.h"

@@ -1,7 +1,7 @@
 /* upload.c: a node's steps of a backup. It first holds the SSTables of all tables, so that the
  * nodes choose theirs at nearly the same time, and then uploads those that the destination lacks.
  */
-#include "coordinator/paxos/uncommitted.h"
+#include "coordinator/proposals/uncommitted.h"
 #include "server/backup/jobs/internal.h"
 #include "server/backup/jobs/placement.h"
 #include "storage/snapshot/snapshot.h"

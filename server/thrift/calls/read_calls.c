@@ -1,6 +1,6 @@
 /* Reads of rows whose keys are given: get, get_slice, get_count, and those of many keys. */
 #include "base/map.h"
-#include "coordinator/transaction/transaction.h"
+#include "coordinator/order/transaction/transaction.h"
 #include "server/thrift/calls/calls.h"
 #include "server/thrift/calls/masking.h"
 #include "server/thrift/columns/checks.h"

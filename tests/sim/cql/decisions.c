@@ -110,7 +110,7 @@ static void co_fn nobody_hears(story *x)
     sim_member_crash(&x->c->members[0], SIM_KILL);
 }
 
-/* The next ballots are older than the checkpoints of the others (paxos/checkpoint.h). */
+/* The next ballots are older than the checkpoints of the others (proposals/checkpoint.h). */
 static void co_fn first_falls_behind(story *x)
 {
     env_sleep_us(sim_env(x->s), CHECKPOINTS_US);

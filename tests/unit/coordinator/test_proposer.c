@@ -1,7 +1,7 @@
 /* A Paxos proposer meets what failed proposers have left, and shares rounds with other clients. */
-#include "coordinator/paxos/acceptor.h"
 #include "coordinator/paxos/paxos.h"
-#include "coordinator/paxos/paxos_table.h"
+#include "coordinator/proposals/paxos_table.h"
+#include "coordinator/replicas/acceptor.h"
 #include "coordinator/replicas/replica.h"
 #include "tests/unit/coordinator/small_ring.h"
 

@@ -2,12 +2,12 @@
  * ballot of the first phase, so any competitor that comes in between ends the attempt. */
 #include "base/must.h"
 #include "coordinator/admit/admit.h"
-#include "coordinator/cdc/capture.h"
+#include "coordinator/order/capture.h"
 #include "coordinator/order/proposal.h"
+#include "coordinator/order/targets.h"
+#include "coordinator/order/transaction/transaction_internal.h"
 #include "coordinator/paxos/round.h"
-#include "coordinator/paxos/targets.h"
 #include "coordinator/request/writes.h"
-#include "coordinator/transaction/transaction_internal.h"
 #include "runtime/rare_path.h"
 #include "runtime/trace.h"
 

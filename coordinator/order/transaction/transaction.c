@@ -1,13 +1,13 @@
 /* Runs a transaction: queues it behind its competitors, and repeats attempts until one succeeds. */
 #include <stdio.h>
 
+#include "coordinator/admit/rate_limiter.h"
 #include "coordinator/cluster/versions.h"
+#include "coordinator/order/transaction/transaction_internal.h"
 #include "coordinator/paxos/turns.h"
-#include "coordinator/request/rate_limiter.h"
 #include "coordinator/request/rmw.h"
 #include "coordinator/request/stats.h"
 #include "coordinator/transaction/pause.h"
-#include "coordinator/transaction/transaction_internal.h"
 #include "runtime/rare_path.h"
 #include "runtime/trace.h"
 

@@ -1,10 +1,10 @@
-#include "coordinator/write/batchlog.h"
+#include "coordinator/replicate/batchlog.h"
 
 #include "coordinator/cluster/versions.h"
 #include "coordinator/replicas/batchlog_entry.h"
 #include "coordinator/replicas/gather.h"
+#include "coordinator/replicate/batchlog_scan.h"
 #include "coordinator/request/errors.h"
-#include "coordinator/write/batchlog_scan.h"
 #include "runtime/rare_path.h"
 
 enum { COPIES = 2, HAND_OVER_TIMEOUT_US = 60000000, HAND_OVER_RETRY_US = 200000 };

@@ -1,4 +1,4 @@
-#include "coordinator/replicas/row_checks.h"
+#include "coordinator/admit/row_checks.h"
 
 #include "model/schema/constraints.h"
 #include "model/type/json_check.h"

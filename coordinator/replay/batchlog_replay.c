@@ -1,9 +1,9 @@
 /* Replays the logged batches that failed coordinators have left on this node. */
 #include "coordinator/cluster/versions.h"
+#include "coordinator/replicate/batchlog.h"
+#include "coordinator/replicate/batchlog_scan.h"
 #include "coordinator/replicate/replicate.h"
 #include "coordinator/request/writes.h"
-#include "coordinator/write/batchlog.h"
-#include "coordinator/write/batchlog_scan.h"
 #include "runtime/rare_path.h"
 
 enum {

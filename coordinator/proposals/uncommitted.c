@@ -1,5 +1,5 @@
 /* uncommitted.c: see uncommitted.h. */
-#include "coordinator/paxos/uncommitted.h"
+#include "coordinator/proposals/uncommitted.h"
 
 #include <stdlib.h>
 

@@ -1,4 +1,4 @@
-#include "coordinator/request/rate_limiter.h"
+#include "coordinator/admit/rate_limiter.h"
 
 #include "base/alloc.h"
 #include "base/hash.h"

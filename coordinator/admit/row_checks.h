@@ -9,7 +9,7 @@
  * Errors: ERR_INVALID, and those of request_checkpoint.
  */
 #pragma once
-#include "coordinator/replicas/patterns.h"
+#include "coordinator/admit/patterns.h"
 #include "model/mutation.h"
 #include "model/schema/schema.h"
 #include "runtime/request.h"

@@ -1,4 +1,4 @@
-#include "coordinator/write/batchlog_scan.h"
+#include "coordinator/replicate/batchlog_scan.h"
 
 #include "coordinator/cluster/versions.h"
 #include "coordinator/replicas/replica.h"

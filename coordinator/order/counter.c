@@ -1,7 +1,7 @@
 /* counter.c: increments of counters: under the key's lock, this node's own shard is read, added to,
  * and written; the other shards of a counter are its other nodes' business, and merging puts them
  * together (model/row/counter.c). Only a replica of the counter may add (counter_lead.c). */
-#include "coordinator/write/counter.h"
+#include "coordinator/order/counter.h"
 #include "base/must.h"
 #include "coordinator/cluster/versions.h"
 #include "coordinator/replicas/replica.h"

@@ -1,4 +1,4 @@
-#include "coordinator/derived/build_queue.h"
+#include "coordinator/derived/queue/build_queue.h"
 
 #include <stdlib.h>
 

@@ -1,5 +1,5 @@
 /* group.c: see group.h. */
-#include "coordinator/paxos/group.h"
+#include "coordinator/order/group.h"
 
 #include "base/alloc.h"
 #include "base/must.h"

@@ -1,7 +1,7 @@
 /* The partitions of a transaction, and its reads of them. */
 #include <stdlib.h>
 
-#include "coordinator/transaction/transaction_internal.h"
+#include "coordinator/order/transaction/transaction_internal.h"
 #include "model/schema/table_entry.h"
 
 /* ---- naming ---- */

@@ -1,9 +1,9 @@
 /* checkpoint.c: see checkpoint.h. */
-#include "coordinator/paxos/checkpoint.h"
+#include "coordinator/proposals/checkpoint.h"
 
 #include "coordinator/cluster/local_state.h"
 #include "coordinator/cluster/versions.h"
-#include "coordinator/paxos/uncommitted.h"
+#include "coordinator/proposals/uncommitted.h"
 #include "runtime/rare_path.h"
 
 #define KEY BYTES_LIT("paxos_checkpoint")

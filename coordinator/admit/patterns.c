@@ -1,4 +1,4 @@
-#include "coordinator/replicas/patterns.h"
+#include "coordinator/admit/patterns.h"
 
 #include "model/type/regexp.h"
 

@@ -1,4 +1,4 @@
-/* commit_watch.h: what this replica does about the Paxos commits among its writes.
+/* commits.h: what this replica does about the Paxos commits among its writes.
  *
  * A commit is an ordinary write with a row of system.paxos. It ends the proposals that hold back
  * reads (uncommitted.h). If a transaction depends on it, it must be synced before it counts.

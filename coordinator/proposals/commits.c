@@ -1,5 +1,4 @@
-/* commit_watch.c: see commit_watch.h. */
-#include "coordinator/paxos/commit_watch.h"
+#include "coordinator/proposals/commits.h"
 
 #include <stdlib.h>
 
@@ -7,8 +6,8 @@
 #include "base/hash.h"
 #include "base/must.h"
 #include "coordinator/cluster/versions.h"
-#include "coordinator/paxos/paxos_table.h"
-#include "coordinator/paxos/uncommitted.h"
+#include "coordinator/proposals/paxos_table.h"
+#include "coordinator/proposals/uncommitted.h"
 
 enum { STRIPES = 64, POLL_US = 2000, POLLS = 50, UNSYNCED_STRIPES = 4096, SYNC_POLL_US = 500 };
 

@@ -1,4 +1,4 @@
-#include "coordinator/paxos/paxos_table.h"
+#include "coordinator/proposals/paxos_table.h"
 
 #include <stdlib.h>
 

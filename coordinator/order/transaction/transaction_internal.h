@@ -4,8 +4,8 @@
  * repeats it under contention.
  */
 #pragma once
+#include "coordinator/order/transaction/transaction.h"
 #include "coordinator/paxos/paxos.h"
-#include "coordinator/transaction/transaction.h"
 
 /* One partition of a transaction. */
 typedef struct participant {

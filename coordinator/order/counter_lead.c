@@ -2,7 +2,7 @@
  * its data center, else a remote one. An increment must not be applied twice, so the next one is
  * tried only if the last has certainly done nothing. */
 #include "coordinator/cluster/versions.h"
-#include "coordinator/write/counter.h"
+#include "coordinator/order/counter.h"
 
 enum { AGAIN_US = 100000 };
 

@@ -1,4 +1,4 @@
-#include "coordinator/paxos/targets.h"
+#include "coordinator/order/targets.h"
 
 #include <stdlib.h>
 

@@ -1,5 +1,5 @@
 /* capture.c: see capture.h. */
-#include "coordinator/cdc/capture.h"
+#include "coordinator/order/capture.h"
 
 #include "coordinator/admit/admit.h"
 #include "coordinator/replicate/replicate.h"
