@@ -58,3 +58,10 @@ def test_an_upward_include_fails(tmp_path):
 def test_a_module_without_a_layer_fails(tmp_path):
     status, out = check(tmp_path, {'coordinator/new/a.c': FUNCTION})
     assert status == 1 and 'is in no layer' in out
+
+
+def test_a_cycle_between_sibling_folders_fails_although_they_are_one_module(tmp_path):
+    files = {f'{HIGH}/one/a.c': FUNCTION, f'{HIGH}/two/b.c': caller('return work(1, 2);')}
+    assert check(tmp_path, files)[0] == 0
+    status, out = check(tmp_path, {f'{HIGH}/one/c.c': f'#include "{HIGH}/two/b.h"\n'})
+    assert status == 1 and f'the folders of {HIGH} form a cycle' in out and 'one uses two' in out
