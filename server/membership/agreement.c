@@ -240,10 +240,12 @@ static int co_fn ask_voter(poll *p, const endpoint *e, arena *a, bytes *ret)
     return r;
 }
 
+/* Ignores a malformed answer. */
 static void count_vote(poll *p, bytes answer)
 {
     transition_acceptor b;
-    if (!answer.n || transition_acceptor_decode(bytes_of(answer.p + 1, answer.n - 1), &b, NULL) < 0)
+    if (!answer.n || answer.p[0] > 1 ||
+        transition_acceptor_decode(bytes_of(answer.p + 1, answer.n - 1), &b, NULL) < 0)
         return;
     p->yes += answer.p[0];
     if (b.known.epoch > p->best.known.epoch)
