@@ -184,16 +184,6 @@ int plan_make(replica_plan *p, request *rq, bytes token)
     return p->both ? check_both(p, rq->err) : check_alive(p, rq->err);
 }
 
-int plan_for_key(replica_plan *p, request *rq, const keyspace *ks, bytes key)
-{
-    uint8_t room[TOKEN_FIXED_MAX];
-    int r = keyspace_replication(ks, &p->replication, rq->err);
-    if (r < 0)
-        return r;
-    bool alone = p->ring->n_endpoints == 1; /* then it has every token */
-    return plan_make(p, rq, alone ? BYTES_EMPTY : token_of(p->ring->partitioner, key, room));
-}
-
 unsigned plan_list_replicas(const ring *r, const keyspace *ks, bytes key, uint16_t *out)
 {
     const replication *rep;

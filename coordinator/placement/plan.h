@@ -38,7 +38,15 @@ bool plan_meets_all(const replication *rep, consistency cl, consistency serial, 
  * data center. ANY needs no replica, because a hint is enough. */
 int plan_make(replica_plan *p, request *rq, bytes token);
 /* The same for a partition of a keyspace. It also fills in the replication. */
-int plan_for_key(replica_plan *p, request *rq, const keyspace *ks, bytes key);
+static inline int plan_for_key(replica_plan *p, request *rq, const keyspace *ks, bytes key)
+{
+    uint8_t room[TOKEN_FIXED_MAX];
+    int r = keyspace_replication(ks, &p->replication, rq->err);
+    if (r < 0)
+        return r;
+    bool alone = p->ring->n_endpoints == 1; /* then it has every token */
+    return plan_make(p, rq, alone ? BYTES_EMPTY : token_of(p->ring->partitioner, key, room));
+}
 /* Lists the replicas of a partition, without pending ones. Returns their number, which is 0 if the
  * keyspace's replication is not valid. */
 unsigned plan_list_replicas(const ring *r, const keyspace *ks, bytes key, uint16_t *out);

@@ -94,12 +94,17 @@ static void add_event(coordinator *c, const request *rq, const partition_events 
     add_profiled(c, x->kind, x->table, x->key, 1);
 }
 
+__attribute__((noinline)) static uint64_t take_sample(event_sampler *s, env *e)
+{
+    return sampler_take(s, env_mono_us(e));
+}
+
 uint64_t traffic_sample(coordinator *c, const request *rq)
 {
     event_sampler *s = &c->traffic->workers[rq->env->worker].requests;
     if (is_profiling(c))
         return 1;
-    return rq->client && sampler_is_due(s) ? sampler_take(s, env_mono_us(rq->env)) : 0;
+    return rq->client && sampler_is_due(s) ? take_sample(s, rq->env) : 0;
 }
 
 __attribute__((noinline)) void traffic_add_write(coordinator *c, const request *rq, uint64_t weight,

@@ -100,15 +100,6 @@ void latency_add(coordinator *c, const env *e, request_kind kind, int64_t us)
     estimated_histogram_add(&w->took_us[kind], (uint64_t)us);
 }
 
-void latency_add_write(coordinator *c, const request *rq, const write_request *w, int64_t start_ns)
-{
-    int64_t ns = env_tick_ns(rq->env) - start_ns, us = ns / 1000;
-    work_add_time(rq, ns);
-    latency_add(c, rq->env, REQUEST_WRITE, us);
-    for (size_t i = 0; i < w->n; i++)
-        latency_add_of_table(c, rq->env, &w->mutations[i]->table, REQUEST_WRITE, us);
-}
-
 uint64_t coordinator_latency_sum_us(coordinator *c, request_kind kind)
 {
     uint64_t sum = 0;

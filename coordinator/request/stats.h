@@ -11,8 +11,6 @@ struct request_stats *request_stats_free(struct request_stats *s, const env *hom
 void latency_add(coordinator *c, const env *e, request_kind kind, int64_t us);
 void latency_add_of_table(coordinator *c, const env *e, const uuid *table, request_kind kind,
                           int64_t us);
-/* Counts a write that began at start_ns (env_tick_ns): for the node, its tables and the request. */
-void latency_add_write(coordinator *c, const request *rq, const write_request *w, int64_t start_ns);
 void request_stats_count_read_repair(coordinator *c);
 void request_stats_count_speculation(coordinator *c, const env *e, const uuid *table);
 void request_stats_count_transaction(coordinator *c, const env *e, transaction_event event);
@@ -37,4 +35,15 @@ static inline void work_add_time(const request *rq, int64_t ns)
 {
     if (rq->work)
         rq->work->ns += ns;
+}
+
+/* Counts a write that began at start_ns (env_tick_ns): for the node, its tables and the request. */
+static inline void latency_add_write(coordinator *c, const request *rq, const write_request *w,
+                                     int64_t start_ns)
+{
+    int64_t ns = env_tick_ns(rq->env) - start_ns, us = ns / 1000;
+    work_add_time(rq, ns);
+    latency_add(c, rq->env, REQUEST_WRITE, us);
+    for (size_t i = 0; i < w->n; i++)
+        latency_add_of_table(c, rq->env, &w->mutations[i]->table, REQUEST_WRITE, us);
 }
