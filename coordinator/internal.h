@@ -37,6 +37,7 @@ struct coordinator {
     atomic_bool requested; /* since streaming last looked; likewise */
 
     struct versions *versions; /* cluster/ */
+    struct leases *leases;
 
     struct paxos_table *paxos_table; /* proposals/ */
     struct uncommitted *uncommitted;
@@ -58,7 +59,6 @@ struct coordinator {
     struct contention *contentions;
     struct pruner *pruner;
     struct sweeper *sweeper;
-    struct pauses *pauses;
     struct hints *hints; /* NULL: no hints are stored */
 
     struct build_queue *build_queue; /* derived/ */

@@ -2,7 +2,7 @@
 coordinator_lib = static_library('coordinator',
   'placement/pairs.c', 'placement/plan.c', 'placement/proximity.c',
   'cluster/features.c', 'cluster/local_state.c', 'cluster/services.c', 'cluster/timeouts.c',
-  'cluster/versions.c',
+  'cluster/leases.c', 'cluster/versions.c',
   'proposals/checkpoint.c', 'proposals/commits.c', 'proposals/paxos_table.c',
   'proposals/uncommitted.c',
   'replicas/acceptor.c', 'replicas/arbiter.c', 'replicas/batchlog_entry.c', 'replicas/gather.c',

@@ -5,6 +5,7 @@
 #include "base/must.h"
 #include "coordinator/admit/admit.h"
 #include "coordinator/admit/rate_limiter.h"
+#include "coordinator/cluster/leases.h"
 #include "coordinator/cluster/versions.h"
 #include "coordinator/derived/builder.h"
 #include "coordinator/derived/index/indexes.h"
@@ -169,7 +170,7 @@ static void create_modules(coordinator *c, const coordinator_options *o)
     c->contentions = contentions_new();
     c->pruner = pruner_new();
     c->sweeper = sweeper_new();
-    c->pauses = pauses_new();
+    c->leases = leases_new();
     c->build_queue = build_queue_new();
     c->view_locks = key_lock_new(e);
     c->builder = builder_new();
@@ -212,7 +213,7 @@ coordinator *coordinator_close(coordinator *c)
     key_lock_free(c->view_locks, e);
     build_queue_free(c->build_queue);
     hints_close(c->hints);
-    pauses_free(c->pauses);
+    leases_free(c->leases);
     free(c->sweeper);
     pruner_free(c->pruner);
     free(c->contentions);

@@ -19,9 +19,6 @@ typedef char peer_address[INTERNODE_ADDRESS_MAX + 1];
 typedef struct schema_lock {
     co_mutex queue; /* orders the waiters */
     co_event released;
-    peer_address holder; /* "": free */
-    uint64_t ticket;
-    int64_t until_us;
 } schema_lock;
 
 /* A node that did not answer in time; rounds wait only briefly for it. */

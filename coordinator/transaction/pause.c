@@ -1,8 +1,8 @@
 #include "coordinator/transaction/pause.h"
 
-#include <stdlib.h>
+#include <stdio.h>
 
-#include "base/alloc.h"
+#include "coordinator/cluster/leases.h"
 #include "coordinator/cluster/versions.h"
 #include "coordinator/proposals/uncommitted.h"
 #include "coordinator/replicas/gather.h"
@@ -17,33 +17,6 @@ enum {
 
 static const uuid ALL_TABLES;
 
-/* A pause has one for each of its tables. */
-typedef struct lease {
-    uint64_t ticket;
-    int64_t until_us;
-    uuid table;
-} lease;
-
-typedef struct pauses {
-    pthread_mutex_t lock;
-    vec(lease) held;
-} pauses;
-
-pauses *pauses_new(void)
-{
-    pauses *all = xzalloc(sizeof *all);
-    pthread_mutex_init(&all->lock, NULL);
-    return all;
-}
-
-pauses *pauses_free(pauses *all)
-{
-    vec_done(&all->held);
-    pthread_mutex_destroy(&all->lock);
-    free(all);
-    return NULL;
-}
-
 bool transactions_are_used(const coordinator *c)
 {
     return c->has_transactional;
@@ -51,52 +24,39 @@ bool transactions_are_used(const coordinator *c)
 
 /* ---- each node ---- */
 
-/* The lock is held. A node that does not know the keyspace's tables yet pauses all tables. */
-static void add_leases(pauses *all, const schema *s, const pause_body *b, int64_t until_us)
+/* A node that does not know the keyspace's tables yet pauses all tables. */
+static void begin_pause(coordinator *c, env *e, const char *leader, const pause_body *b)
 {
-    bool whole_keyspace = b->mode == PAUSE_WHOLE_KEYSPACE;
-    const table *t = schema_table_by_id(s, &b->table);
-    if (!whole_keyspace || !t) {
-        vec_push(&all->held, (lease){b->ticket, until_us, whole_keyspace ? ALL_TABLES : b->table});
-        return;
-    }
-    table_list tables = keyspace_tables(s, t->in);
-    for (unsigned i = 0; i < tables.n; i++)
-        vec_push(&all->held, (lease){b->ticket, until_us, tables.p[i]->id});
+    lease l = lease_make(c, e, OPERATION_PAUSE, b->ticket, leader, PAUSE_LEASE_US);
+    const table *t = schema_table_by_id(current_schema(c, e), &b->table);
+    if (b->mode != PAUSE_WHOLE_KEYSPACE)
+        l.table = b->table;
+    else if (t)
+        snprintf(l.keyspace, sizeof l.keyspace, "%s", t->keyspace);
+    leases_put(c, e, &l);
 }
 
-/* Begins or ends a pause on this node. */
-static void set_lease(coordinator *c, env *e, const pause_body *b)
+typedef struct used_table {
+    const uuid *id;
+    const table *known; /* NULL: it may have been in any keyspace */
+} used_table;
+
+static bool pauses_table(const lease *l, void *arg)
 {
-    pauses *all = c->pauses;
-    int64_t now_us = env_mono_us(e), until_us = 0;
-    pthread_mutex_lock(&all->lock);
-    for (size_t i = all->held.n; i-- > 0;)
-        if (all->held.p[i].ticket == b->ticket || all->held.p[i].until_us <= now_us)
-            all->held.p[i] = all->held.p[--all->held.n];
-    if (b->action == PAUSE_BEGIN)
-        add_leases(all, current_schema(c, e), b, now_us + PAUSE_LEASE_US);
-    for (size_t i = 0; i < all->held.n; i++)
-        until_us = all->held.p[i].until_us > until_us ? all->held.p[i].until_us : until_us;
-    c->paused_until_us = until_us;
-    pthread_mutex_unlock(&all->lock);
+    const used_table *t = arg;
+    if (l->kind != OPERATION_PAUSE)
+        return false;
+    if (*l->keyspace)
+        return !t->known || strcmp(t->known->keyspace, l->keyspace) == 0;
+    return uuid_eq(l->table, ALL_TABLES) || uuid_eq(l->table, *t->id);
 }
 
 bool transactions_are_paused(coordinator *c, env *e, const uuid *table)
 {
-    pauses *all = c->pauses;
-    int64_t now_us = env_mono_us(e);
-    bool paused = false;
-    if (now_us >= c->paused_until_us)
+    if (env_mono_us(e) >= c->paused_until_us)
         return false;
-    pthread_mutex_lock(&all->lock);
-    for (size_t i = 0; i < all->held.n && !paused; i++) {
-        const lease *l = &all->held.p[i];
-        paused =
-            now_us < l->until_us && (uuid_eq(l->table, ALL_TABLES) || uuid_eq(l->table, *table));
-    }
-    pthread_mutex_unlock(&all->lock);
-    return paused;
+    used_table t = {table, schema_table_by_id(current_schema(c, e), table)};
+    return leases_find(c, e, pauses_table, &t, NULL);
 }
 
 /* A decision that writes a paused table may be stored in a partition of any other. */
@@ -126,12 +86,16 @@ static int co_fn await_mode(coordinator *c, request *rq, const pause_body *b)
     return 0;
 }
 
-static int co_fn act_here(coordinator *c, const request *rq, const pause_body *b)
+/* leader NULL: this node. */
+static int co_fn act_here(coordinator *c, const request *rq, const char *leader,
+                          const pause_body *b)
 {
     request own = *rq;
     own.deadline = coordinator_deadline(rq, STEP_US);
-    if (b->action != PAUSE_AWAIT_MODE)
-        set_lease(c, rq->env, b);
+    if (b->action == PAUSE_BEGIN)
+        begin_pause(c, rq->env, leader, b);
+    else if (b->action == PAUSE_END)
+        leases_drop(c, rq->env, b->ticket);
     int r = b->action == PAUSE_BEGIN        ? complete_accepted(c, &own)
             : b->action == PAUSE_AWAIT_MODE ? await_mode(c, &own, b)
                                             : 0;
@@ -144,7 +108,7 @@ int co_fn pause_handle(void *arg, request *rq, const message *q, buf *reply)
     pause_body b;
     (void)reply;
     int r = pause_body_decode(q->body, &b, rq->err);
-    return r < 0 ? r : act_here(arg, rq, &b);
+    return r < 0 ? r : act_here(arg, rq, q->peer, &b);
 }
 
 /* ---- all nodes ---- */
@@ -189,7 +153,7 @@ int co_fn transactions_pause(coordinator *c, request *rq, bool all, transaction_
     p->until_us = env_mono_us(rq->env) + PAUSE_LEASE_US;
     pause_body b = {PAUSE_BEGIN, p->ticket, p->table, p->whole_keyspace ? PAUSE_WHOLE_KEYSPACE : 0};
     gather *g = ask_peers(c, rq, &b);
-    int r = collect(rq, g, act_here(c, rq, &b), all);
+    int r = collect(rq, g, act_here(c, rq, NULL, &b), all);
     if (r < 0) {
         REACHED("a pause of transactions fails");
         transactions_resume(c, rq, p);
@@ -202,7 +166,7 @@ int co_fn transactions_await_mode(coordinator *c, request *rq, const uuid *table
                                   transactional_mode mode)
 {
     pause_body b = {PAUSE_AWAIT_MODE, 0, *table, (uint8_t)mode};
-    int here = act_here(c, rq, &b);
+    int here = act_here(c, rq, NULL, &b);
     return collect(rq, ask_peers(c, rq, &b), here, true);
 }
 
@@ -213,7 +177,7 @@ bool co_fn transactions_resume(coordinator *c, request *rq, transaction_pause *p
     request own = *rq;
     own.deadline = NO_DEADLINE;
     pause_body b = {PAUSE_END, p->ticket};
-    set_lease(c, rq->env, &b);
+    leases_drop(c, rq->env, p->ticket);
     gather_leave(ask_peers(c, &own, &b));
     p->ticket = 0;
     return env_mono_us(rq->env) < p->until_us;

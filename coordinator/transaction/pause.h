@@ -6,7 +6,7 @@
  * transactions that use those tables wait at their coordinators meanwhile; the others go on. A node
  * resumes by itself after PAUSE_LEASE_US.
  *
- * Owner:  one `pauses` for each node; a pause is its caller's.
+ * Owner:  a pause is its caller's, and has a lease on each node (cluster/leases.h).
  * Thread: any worker. Suspend: functions marked co_fn.
  */
 #pragma once
@@ -38,7 +38,5 @@ int co_fn transactions_await_mode(coordinator *c, request *rq, const uuid *table
 bool co_fn transactions_resume(coordinator *c, request *rq, transaction_pause *p);
 
 struct message;
-struct pauses *pauses_new(void);
-struct pauses *pauses_free(struct pauses *all); /* returns NULL */
 /* The handler of TRANSACTION_PAUSE. */
 int co_fn pause_handle(void *arg, request *rq, const struct message *q, buf *reply);
