@@ -332,9 +332,11 @@ int co_fn node_start(node *n, err_info *err)
         r = open_coordinator(n, err);
     if (r == 0)
         r = kept_settings_load(n, err);
-    if (r == 0)
-        backups_start(n->backups);
-    return r;
+    if (r < 0)
+        return r;
+    operations_start(n->operations);
+    backups_start(n->backups);
+    return 0;
 }
 
 int co_fn node_join(node *n, err_info *err)
@@ -365,6 +367,7 @@ int co_fn node_join(node *n, err_info *err)
 
 static void end_maintenance(node *n)
 {
+    operations_interrupt(n->operations);
     backups_interrupt(n->backups);
     if (n->coordinator)
         streams_cancel(n->coordinator);
@@ -397,6 +400,7 @@ void co_fn node_stop(node *n)
     end_maintenance(n);
     bool ended = node_stop_listeners(n, PORTS_ALL);
     backups_stop(n->backups);
+    operations_stop(n->operations);
     tracing_finish(n);
     cluster_leave(n);
     cluster_stop_messaging(n);
@@ -457,6 +461,7 @@ node *node_new(const config *c, env *home, err_info *err)
     n->cluster = cluster_new(n);
     n->settings = settings_new(c);
     n->kept_settings = kept_settings_new();
+    n->operations = operations_new(n);
     n->backups = backups_new(n);
     n->guardrail_sets = guardrails_new(n);
     n->workers = xzalloc_apart(n->n_workers * sizeof *n->workers);
@@ -500,6 +505,7 @@ node *node_free(node *n)
     }
     guardrails_free(n->guardrail_sets);
     backups_free(n->backups);
+    operations_free(n->operations);
     kept_settings_free(n->kept_settings);
     settings_free(n->settings);
     cluster_free(n->cluster);

@@ -73,6 +73,7 @@ int co_fn admin_start(node *n, void (*stop)(void *arg), void *arg, admin **ret, 
     list_init(&a->connections);
     co_event_init(&a->changed);
     co_mutex_init(&a->switching);
+    background_init(&a->restart.tasks, a->home);
     a->relay = relay_new(a, relay_start_job);
     a->monitor = monitor_new(a);
     gethostname(a->host_name, sizeof a->host_name - 1);
@@ -115,6 +116,7 @@ void co_fn admin_quiesce(admin *a)
     a->stopping = true;
     connections_finish_requests(a);
     relay_finish_jobs(a->relay);
+    background_stop(&a->restart.tasks);
     samples_stop_job(a);
     monitor_stop(a->monitor);
 }

@@ -2,6 +2,7 @@
 
 #include "cql/schema/ddl.h"
 #include "server/backup/jobs/internal.h"
+#include "server/backup/restore/plan.h"
 
 enum { TICK_US = 1000000, RUNNING_MAX = 4, FINISHED_KEPT = 8 };
 
@@ -9,9 +10,8 @@ backups *backups_new(node *n)
 {
     backups *b = xzalloc(sizeof *b);
     b->node = n;
-    b->member = member_new(n);
     b->shipper = shipper_new(n);
-    co_event_init(&b->changed);
+    background_init(&b->tasks, n->home);
     co_mutex_init(&b->listing_lock);
     return b;
 }
@@ -21,40 +21,40 @@ backups *backups_free(backups *b)
     for (size_t i = 0; i < b->jobs.n; i++)
         job_unref(b->jobs.p[i]);
     vec_done(&b->jobs);
-    member_free(b->member);
     shipper_free(b->shipper);
     free(b);
     return NULL;
 }
 
-/* ---- coroutines ---- */
+/* ---- each node's steps ---- */
 
-typedef struct spawned {
-    backups *backups;
-    void co_fn (*fn)(void *arg);
-    void *arg;
-} spawned;
-
-static void co_fn run_spawned(void *arg)
+static int check_destination(node *n, err_info *err)
 {
-    spawned s = *(spawned *)arg;
-    account_enter(NULL);
-    s.fn(s.arg);
-    s.backups->running--;
-    co_signal(s.backups->node->home, &s.backups->changed);
+    return n->config->backup
+               ? 0
+               : err_set(err, ERR_CONFIG, "backup_destination is not set in its cassandra.yaml");
 }
 
-void backups_spawn(backups *b, void co_fn (*fn)(void *arg), void *arg)
+static int co_fn run_step(node *n, effort *e, unsigned step, reader *args, buf *answer,
+                          err_info *err)
 {
-    b->running++;
-    env_spawn(b->node->home, run_spawned, &(spawned){b, fn, arg});
+    static step_fn *const steps[STEP_KINDS] = {
+        [STEP_HOLD] = step_hold,         [STEP_UPLOAD] = step_upload,   [STEP_PURGE] = step_purge,
+        [STEP_SHIP_LOG] = step_ship_log, [STEP_INSPECT] = step_inspect, [STEP_FETCH] = step_fetch,
+        [STEP_BEGIN] = step_begin,       [STEP_LOAD] = step_load,       [STEP_BUILD] = step_build,
+        [STEP_CLEAN] = step_clean,
+    };
+    backup_task t;
+    task_init(&t, n, e);
+    args->bad |= step >= STEP_KINDS;
+    int r = args->bad ? step_check_args(&t, args) : steps[step](&t, args, answer);
+    *err = t.err;
+    task_done(&t);
+    return r;
 }
 
-bool backups_may_work(const backups *b)
-{
-    node_state state = node_get_state(b->node);
-    return b->started && !b->stopping && state >= NODE_COORDINATING && state <= NODE_LEAVING;
-}
+static const operation_steps job_steps = {check_destination, run_step, held_files_release,
+                                          outcome_encode, outcome_merge};
 
 /* ---- jobs ---- */
 
@@ -64,7 +64,7 @@ static int check_ready(const backups *b, err_info *err)
         return err_set(err, ERR_INVALID,
                        "backup_destination is not set. Set it in cassandra.yaml on every node, "
                        "such as file:///mnt/backups or s3://bucket/path, and restart them");
-    return backups_may_work(b)
+    return operations_may_work(b->node->operations)
                ? 0
                : err_set(err, ERR_OVERLOADED, "The node is starting, draining or stopping");
 }
@@ -95,10 +95,10 @@ static bool is_same_text(const char *a, const char *b)
 
 static bool is_same_restore(const job_order *a, const job_order *b)
 {
-    return a->kind == JOB_RESTORE && b->kind == JOB_RESTORE && is_same_text(a->name, b->name) &&
-           is_same_text(a->keyspace, b->keyspace) && is_same_text(a->table, b->table) &&
-           is_same_text(a->as_keyspace, b->as_keyspace) && is_same_text(a->as_table, b->as_table) &&
-           a->at_ms == b->at_ms && a->mode == b->mode;
+    return a->kind == OPERATION_RESTORE && b->kind == OPERATION_RESTORE &&
+           is_same_text(a->name, b->name) && is_same_text(a->keyspace, b->keyspace) &&
+           is_same_text(a->table, b->table) && is_same_text(a->as_keyspace, b->as_keyspace) &&
+           is_same_text(a->as_table, b->as_table) && a->at_ms == b->at_ms && a->mode == b->mode;
 }
 
 static size_t count_running(const backups *b)
@@ -122,14 +122,14 @@ static void forget_old_jobs(backups *b)
 
 int backups_run(backups *b, const job_order *order, job **ret, err_info *err)
 {
-    static job_fn *const leaders[] = {[JOB_BACKUP] = lead_backup,
-                                      [JOB_RESTORE] = lead_restore,
-                                      [JOB_VERIFY] = lead_verify,
-                                      [JOB_DELETE] = lead_delete};
+    static job_fn *const leaders[] = {[OPERATION_BACKUP] = lead_backup,
+                                      [OPERATION_RESTORE] = lead_restore,
+                                      [OPERATION_VERIFY] = lead_verify,
+                                      [OPERATION_DELETE] = lead_delete};
     int r = check_ready(b, err);
     if (r == 0 && order->name)
         r = backup_check_name(order->name, err);
-    if (r == 0 && order->kind == JOB_RESTORE)
+    if (r == 0 && order->kind == OPERATION_RESTORE)
         r = check_restore(b, order, err);
     if (r < 0)
         return r;
@@ -182,91 +182,55 @@ int co_fn backups_list(backups *b, request *rq, catalog *ret)
 static void stop_jobs(backups *b)
 {
     for (size_t i = 0; i < b->jobs.n; i++)
-        b->jobs.p[i]->effort.stop = true;
+        b->jobs.p[i]->op.effort.stop = true;
 }
 
 static bool has_pending_backup(const backups *b)
 {
     for (size_t i = 0; i < b->jobs.n; i++)
-        if (b->jobs.p[i]->running && b->jobs.p[i]->order.kind == JOB_BACKUP)
+        if (b->jobs.p[i]->running && b->jobs.p[i]->order.kind == OPERATION_BACKUP)
             return true;
     return false;
 }
 
-static void co_fn tick(backups *b)
+static void co_fn tick(void *arg)
 {
+    backups *b = arg;
     job *j;
-    if (!backups_may_work(b)) {
+    if (!operations_may_work(b->node->operations)) {
         stop_jobs(b);
         return;
     }
-    for (size_t i = 0; i < b->jobs.n; i++)
-        job_renew(b->jobs.p[i]);
     if (!has_pending_backup(b) && schedule_is_my_turn(b) &&
-        backups_run(b, &(job_order){JOB_BACKUP, .scheduled = true}, &j, NULL) == 0)
+        backups_run(b, &(job_order){OPERATION_BACKUP, .scheduled = true}, &j, NULL) == 0)
         job_unref(j);
     outcome_save(b);
-}
-
-static void co_fn keep_ticking(void *arg)
-{
-    backups *b = arg;
-    env *e = b->node->home;
-    while (!b->stopping) {
-        int64_t next_us = env_mono_us(e) + TICK_US;
-        while (!b->stopping && co_wait(e, &b->changed, next_us) == 0)
-            continue;
-        tick(b);
-    }
-}
-
-typedef struct received_call {
-    backups *backups;
-    const message *message;
-    buf *reply;
-    err_info *err;
-    int result;
-} received_call;
-
-static void co_fn answer_at_home(void *arg)
-{
-    received_call *c = arg;
-    c->result =
-        member_answer(c->backups->member, c->message->peer, c->message->body, c->reply, c->err);
-}
-
-static int co_fn handle_call(void *arg, request *rq, const message *q, buf *reply)
-{
-    received_call c = {arg, q, reply, rq->err};
-    env_call(rq->env, c.backups->node->home, answer_at_home, &c);
-    return c.result;
 }
 
 void co_fn backups_start(backups *b)
 {
     node *n = b->node;
-    messaging_handle(n->messaging, VERB_BACKUP, handle_call, b);
+    operations_register(n->operations, OPERATION_BACKUP, &job_steps);
+    operations_register(n->operations, OPERATION_RESTORE, &job_steps);
+    operations_register(n->operations, OPERATION_DELETE, &job_steps);
     shipper_start(n);
     if (!n->config->backup)
         return;
     outcome_load(b);
-    b->started = true;
-    backups_spawn(b, keep_ticking, b);
+    background_every(&b->tasks, TICK_US, tick, b);
 }
 
 void backups_interrupt(backups *b)
 {
-    b->stopping = true;
+    background_cancel(&b->tasks);
     b->listing.stop = true;
     stop_jobs(b);
-    co_signal(b->node->home, &b->changed);
 }
 
 void co_fn backups_stop(backups *b)
 {
     backups_interrupt(b);
-    while (b->running)
-        co_wait(b->node->home, &b->changed, NO_DEADLINE);
+    background_join(&b->tasks);
     outcome_save(b);
 }
 

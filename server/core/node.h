@@ -58,6 +58,7 @@ struct node {
     struct cluster *cluster;
     struct settings *settings;
     struct kept_settings *kept_settings;
+    struct operations *operations;
     struct backups *backups;
     struct guardrail_sets *guardrail_sets;
     const guardrails *_Atomic guardrails; /* the current set */

@@ -4,6 +4,7 @@
 
 #include "base/alloc.h"
 #include "base/must.h"
+#include "coordinator/cluster/leases.h"
 #include "runtime/rare_path.h"
 #include "server/core/state.h"
 #include "server/listen/listen.h"
@@ -164,6 +165,16 @@ static int check_applicable(const node *n, const transition *t, err_info *err)
                : err_set(err, ERR_INVALID, "The ring has already changed; check nodetool status");
 }
 
+/* ERR_EXISTS: a conflicting operation has a lease on this node. Only the first phase of a new
+ * change is refused, so a change that has begun can always end. */
+static int check_operations(const membership *m, const transition_vote *v, err_info *err)
+{
+    const node *n = m->node;
+    if (v->accept || v->value.step != STEP_STREAMING || transition_is_active(&v->known))
+        return 0;
+    return leases_check(n->coordinator, n->home, lease_kind_of_change(&v->value), 0, err);
+}
+
 /* Saves a promise or an acceptance before it is sent. */
 static void co_fn vote_at_home(void *arg)
 {
@@ -174,6 +185,8 @@ static void co_fn vote_at_home(void *arg)
                     : agreement_learn(m, &v->vote->known, v->err);
     if (v->result == 0)
         v->result = check_applicable(m->node, &v->vote->value, v->err);
+    if (v->result == 0)
+        v->result = check_operations(m, v->vote, v->err);
     if (v->result < 0)
         return;
     co_lock(m->node->home, &m->acceptor_lock);
@@ -216,6 +229,7 @@ typedef struct poll {
     transition_acceptor best; /* newest known record; value of the highest accepted ballot */
     const char *old_release;  /* a member whose release does not vote */
     bool rejected;            /* a voter finds the change inapplicable */
+    err_info conflict;        /* with another operation, if a voter reports one */
 } poll;
 
 static int co_fn ask_voter(poll *p, const endpoint *e, arena *a, bytes *ret)
@@ -235,6 +249,8 @@ static int co_fn ask_voter(poll *p, const endpoint *e, arena *a, bytes *ret)
     } else {
         r = messaging_ask(n->messaging, &rq, &q, ret);
     }
+    if (r == ERR_EXISTS)
+        p->conflict = err;
     buf_done(&answer);
     buf_done(&body);
     return r;
@@ -340,6 +356,8 @@ static int co_fn try_once(membership *m, poll *p, const transition *next, err_in
                        "The ring cannot change while /%s runs a release without coordinated "
                        "topology changes; upgrade all nodes first",
                        p->old_release);
+    if (p->conflict.code) /* not ERR_EXISTS, for which a leaving node would wait */
+        return err_set(err, ERR_UNAVAILABLE, "%s", p->conflict.text);
     if (p->rejected && next->n_companions)
         return err_set(err, ERR_EXISTS, "Another node of the change has already joined or left");
     if (p->rejected)

@@ -42,7 +42,7 @@ int membership_check_leaving(const membership *m, bool force, err_info *err);
  *
  * Other errors before the change begins: ERR_INVALID, the change is not possible any more;
  * ERR_NOT_SUPPORTED, a node's release has no coordinated changes; ERR_UNAVAILABLE, too few nodes
- * answer.
+ * answer, or another operation excludes it (coordinator/cluster/operations.def).
  *
  * Later errors, which leave the ring unchanged: ERR_UNAVAILABLE, a node that must stream is down;
  * ERR_CANCELLED, this node is stopping or another node has ended the change; errors of streaming.

@@ -43,19 +43,18 @@ int co_fn admin_backups(admin_request *q)
 
 static json_t *job_json(const job *j)
 {
-    static const char *const kinds[] = {"backup", "restore", "verify", "delete"};
-    job_view v = job_get_view(j);
+    lease l = operation_describe(&j->op);
     json_t *lines = json_array();
-    for (size_t i = 0; i < v.n_lines; i++)
-        json_array_append_new(lines, json_string(v.lines[i]));
+    for (size_t i = 0; i < j->lines.n; i++)
+        json_array_append_new(lines, json_string(j->lines.p[i]));
     return json_pack("{s:I, s:s, s:s?, s:s, s:s?, s:I, s:I, s:I, s:o}", "number",
-                     (json_int_t)v.number, "kind", kinds[v.order->kind], "name", v.name, "state",
-                     v.running ? "running"
-                     : v.error ? "failed"
-                               : "succeeded",
-                     "error", v.error, "started_ms", (json_int_t)v.started_ms, "bytes",
-                     (json_int_t)v.done_bytes, "total_bytes", (json_int_t)v.total_bytes, "lines",
-                     lines);
+                     (json_int_t)j->number, "kind", operation_rules[l.kind].name, "name", j->name,
+                     "state",
+                     j->running ? "running"
+                     : j->error ? "failed"
+                                : "succeeded",
+                     "error", j->error, "started_ms", (json_int_t)l.started_ms, "bytes",
+                     (json_int_t)l.done, "total_bytes", (json_int_t)l.total, "lines", lines);
 }
 
 int co_fn admin_backup_status(admin_request *q)
@@ -87,9 +86,8 @@ static int co_fn run_job(admin_request *q, const job_order *order)
         return r;
     if (!wait || request_flag(q, "wait"))
         job_wait(j);
-    const char *error = job_get_view(j).error;
-    if (error) {
-        err_set(&q->err, ERR_SERVER, "%s", error);
+    if (j->error) {
+        err_set(&q->err, ERR_SERVER, "%s", j->error);
         admin_audit_failure(q, ERR_SERVER);
     }
     q->json = job_json(j);
@@ -99,18 +97,18 @@ static int co_fn run_job(admin_request *q, const job_order *order)
 
 int co_fn admin_create_backup(admin_request *q)
 {
-    return run_job(q, &(job_order){JOB_BACKUP, request_param(q, "name")});
+    return run_job(q, &(job_order){OPERATION_BACKUP, request_param(q, "name")});
 }
 
 int co_fn admin_verify_backup(admin_request *q)
 {
-    return run_job(q, &(job_order){JOB_VERIFY, request_param(q, "name")});
+    return run_job(q, &(job_order){OPERATION_VERIFY, request_param(q, "name")});
 }
 
 int co_fn admin_delete_backup(admin_request *q)
 {
     const char *name = request_param(q, "name");
-    return name ? run_job(q, &(job_order){JOB_DELETE, name})
+    return name ? run_job(q, &(job_order){OPERATION_DELETE, name})
                 : err_set(&q->err, ERR_INVALID, "parameter \"name\" is missing");
 }
 

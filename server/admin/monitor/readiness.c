@@ -30,7 +30,7 @@ int co_fn readiness_handle(admin_request *q)
     q->text_type = "application/octet-stream";
     buf_svint(&q->text, q->node->info.started_us);
     buf_u8(&q->text, q->admin->restart.phase != RESTART_NONE);
-    buf_u8(&q->text, q->admin->restart.leads);
+    buf_u8(&q->text, q->admin->restart.rolling != NULL);
     buf_vbytes(&q->text, bytes_str(obstacle ? obstacle : ""));
     return 0;
 }

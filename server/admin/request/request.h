@@ -7,6 +7,7 @@
 
 #include "coordinator/coordinator.h"
 #include "cql/auth/access.h"
+#include "runtime/background.h"
 #include "server/admin/http/addresses.h"
 #include "server/admin/http/http.h"
 #include "server/admin/request/endpoint.h"
@@ -38,8 +39,9 @@ struct admin {
     struct {
         const config_source *source; /* of the next start; NULL: the process cannot restart */
         restart_phase phase;         /* of this node's own restart */
-        bool leads, cancelled;       /* a rolling restart */
-        json_t *run;                 /* the last that this node has led, or NULL */
+        struct operation *rolling;   /* the rolling restart that this node leads, or NULL */
+        background tasks;
+        json_t *run; /* the last that this node has led, or NULL */
     } restart;
     struct relay *relay;
     struct sample_job *sample_job; /* nodetool profileload -i; NULL: none */

@@ -10,7 +10,7 @@ const char **restart_list_nodes(admin_request *q, unsigned *ret_n)
     const char **addresses = arena_array(&q->arena, const char *, r->n_endpoints);
     unsigned n = 0;
     for (unsigned i = 0; i < r->n_endpoints; i++)
-        if (i != r->local)
+        if (i != r->local && r->endpoints[i].placed)
             addresses[n++] = arena_strdup(&q->arena, r->endpoints[i].address);
     addresses[n++] = arena_strdup(&q->arena, r->endpoints[r->local].address);
     *ret_n = n;
@@ -116,6 +116,20 @@ static bool is_out_of_service(const node *n)
            (node_is_steady(n) && !gossiper_running(n->gossiper));
 }
 
+/* The leases outlast the stop, and end when gossip reports the node's return. It does not report
+ * that of a node without tokens. */
+static int co_fn claim_cluster(admin_request *q)
+{
+    operation op;
+    operation_begin(&op, q->node, OPERATION_RESTART);
+    int r = operation_claim(&op, &q->err);
+    if (r == 0 && op.self->endpoint->placed)
+        operation_abandon(&op);
+    else
+        operation_end(&op);
+    return r;
+}
+
 static int co_fn check_restart(admin_request *q)
 {
     int r = restart_check_process(q);
@@ -127,7 +141,7 @@ static int co_fn check_restart(admin_request *q)
         return err_set(&q->err, r, "%s. A node restarts only while all nodes are up and normal",
                        why);
     }
-    return 0;
+    return claim_cluster(q);
 }
 
 int co_fn admin_restart(admin_request *q)

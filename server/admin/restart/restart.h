@@ -2,7 +2,8 @@
  *
  * A node restarts itself (one_node.c): it stops as on SIGTERM, and main runs the program again in
  * the same process, so no supervisor is needed. It first marks itself as restarting and then asks
- * all others (monitor/readiness.c), so two nodes never both go ahead.
+ * all others (monitor/readiness.c), so two nodes never both go ahead, even of earlier releases.
+ * Both kinds of restart then claim the nodes (server/operations/operation.h).
  *
  * In a rolling restart (rolling.c), the node that got the request asks each other node in turn to
  * restart, with the caller's role, and restarts last. It stores the progress, and so completes the
@@ -13,8 +14,10 @@
  */
 #pragma once
 #include "server/admin/monitor/monitor.h"
+#include "server/operations/operation.h"
 
-/* The addresses of the ring's nodes, in q's arena. This node is the last. */
+/* The addresses of the ring's nodes, in q's arena. This node is the last. A node that waits to
+ * join is left out, because it may be waiting for the restart. */
 const char **restart_list_nodes(admin_request *q, unsigned *ret_n);
 /* Whether this process can restart, and would start with its configuration files as they are now.
  */

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "base/alloc.h"
+#include "base/unicode.h"
 #include "cql/auth/login.h"
 #include "server/admin/request/relay.h"
 #include "server/admin/restart/restart.h"
@@ -15,6 +16,7 @@ static const char STATE_KEY[] = "rolling restart";
 
 typedef struct run {
     admin *admin;
+    operation op; /* its effort counts the nodes */
     json_t *state;
     user *user; /* the caller; NULL: anonymous, or the run continues after this node's restart */
     char *client;
@@ -53,9 +55,16 @@ static int co_fn pause_for(const run *r, int64_t us)
 {
     admin *a = r->admin;
     int64_t until = env_mono_us(a->home) + us;
-    while (!a->stopping && !a->restart.cancelled && env_mono_us(a->home) < until)
-        background_wait_for(&a->monitor->tasks, &a->changed, until);
-    return a->stopping || a->restart.cancelled ? ERR_CANCELLED : 0;
+    while (!a->stopping && !r->op.cancelled && env_mono_us(a->home) < until)
+        background_sleep(&a->restart.tasks, env_mono_us(a->home) + POLL_US);
+    return a->stopping || r->op.cancelled ? ERR_CANCELLED : 0;
+}
+
+/* NULL: the run waits for no node. */
+static void set_waiting(run *r, const char *reason)
+{
+    set_text(r->state, "waiting_for", reason);
+    unicode_fit_string(r->op.lease.status, sizeof r->op.lease.status, reason ? reason : "");
 }
 
 /* ---- one node's turn ---- */
@@ -98,7 +107,7 @@ static int co_fn advance(const run *r, admin_request *q, json_t *entry)
     return passes ? 0 : result;
 }
 
-static int co_fn restart_node(const run *r, json_t *entry, err_info *err)
+static int co_fn restart_node(run *r, json_t *entry, err_info *err)
 {
     admin *a = r->admin;
     int64_t until = env_mono_us(a->home) + PATIENCE_US;
@@ -109,7 +118,7 @@ static int co_fn restart_node(const run *r, json_t *entry, err_info *err)
         result = advance(r, &q, entry);
         *err = q.err;
         request_done(&q);
-        set_text(r->state, "waiting_for", result == 0 ? err->text : NULL);
+        set_waiting(r, result == 0 ? err->text : NULL);
         if (result == 0)
             result = env_mono_us(a->home) < until ? pause_for(r, POLL_US) : ERR_TIMEOUT;
     }
@@ -118,13 +127,16 @@ static int co_fn restart_node(const run *r, json_t *entry, err_info *err)
 
 /* ---- the run ---- */
 
-static int co_fn take_turns(const run *r, err_info *err)
+static int co_fn take_turns(run *r, err_info *err)
 {
     size_t i;
     json_t *entry;
     int64_t pause_us = 0;
-    json_array_foreach(json_object_get(r->state, "nodes"), i, entry)
+    json_t *nodes = json_object_get(r->state, "nodes");
+    r->op.effort.total = json_array_size(nodes);
+    json_array_foreach(nodes, i, entry)
     {
+        r->op.effort.done = i;
         if (text_is(entry, "state", "done"))
             continue;
         int result = pause_for(r, pause_us); /* drivers reconnect to the previous node */
@@ -157,32 +169,45 @@ static void co_fn end_run(const run *r, const char *outcome, const char *error)
     store(r);
 }
 
-static void co_fn run_main(void *arg)
+static run *run_new(admin *a)
 {
-    run *r = arg;
-    admin *a = r->admin;
-    err_info err = {0};
-    env_yield(a->home); /* the request that began the run answers first */
-    int result = take_turns(r, &err);
-    if (result == 0)
-        end_run(r, "completed", NULL);
-    else if (result != ERR_CANCELLED)
-        end_run(r, "failed", err.text);
-    else if (a->restart.cancelled)
-        end_run(r, "cancelled", NULL);
-    a->restart.leads = false; /* or this node is stopping, and its next start decides */
+    run *r = xzalloc(sizeof *r);
+    r->admin = a;
+    operation_begin(&r->op, a->node, OPERATION_ROLLING_RESTART);
+    a->restart.rolling = &r->op;
+    return r;
+}
+
+static void co_fn run_free(run *r)
+{
+    operation_end(&r->op);
+    r->admin->restart.rolling = NULL;
     user_unref(r->user);
     free(r->client);
     free(r);
 }
 
-static void start_run(run settings)
+/* If this node is stopping, its next start decides the outcome. */
+static void co_fn run_main(void *arg)
 {
-    run *r = xmalloc(sizeof *r);
-    *r = settings;
-    r->admin->restart.leads = true;
-    r->admin->restart.cancelled = false;
-    background_spawn(&r->admin->monitor->tasks, run_main, r);
+    run *r = arg;
+    err_info err = {0};
+    account_enter(NULL); /* the run outlives its request */
+    int result = take_turns(r, &err);
+    if (result == 0)
+        end_run(r, "completed", NULL);
+    else if (result != ERR_CANCELLED)
+        end_run(r, "failed", err.text);
+    else if (r->op.cancelled)
+        end_run(r, "cancelled", NULL);
+    run_free(r);
+}
+
+/* Continues a->restart.run. */
+static void start_run(run *r)
+{
+    r->state = r->admin->restart.run;
+    background_spawn(&r->admin->restart.tasks, run_main, r);
 }
 
 /* The caller's login is not stored, so no other node can be asked after a restart of this one. */
@@ -202,7 +227,7 @@ void co_fn rolling_restart_load(admin *a)
     const json_t *last = json_array_get(nodes, json_array_size(nodes) - 1);
     if (text_is(last, "state", "restarting") &&
         text_is(last, "address", a->node->config->broadcast_address))
-        start_run(r);
+        start_run(run_new(a));
     else
         end_run(&r, "failed", "The node that led the restart was stopped before its own turn");
 }
@@ -241,16 +266,18 @@ int co_fn admin_restart_cluster(admin_request *q)
         r = restart_check_process(q);
     if (r < 0)
         return r;
-    if (a->restart.leads)
+    if (a->restart.rolling)
         return err_set(&q->err, ERR_EXISTS, "Node %s already leads a rolling restart",
                        q->node->config->broadcast_address);
     json_t *nodes = json_array();
-    a->restart.leads = true; /* before it asks, so that two nodes never both lead */
+    run *started = run_new(a); /* before it asks, so that two nodes never both lead */
     r = survey(q, nodes);
+    if (r == 0)
+        r = operation_claim(&started->op, &q->err);
     if (r == 0 && a->stopping)
         r = err_set(&q->err, ERR_OVERLOADED, "the node is stopping");
     if (r < 0) {
-        a->restart.leads = false;
+        run_free(started);
         json_decref(nodes);
         return r;
     }
@@ -259,8 +286,10 @@ int co_fn admin_restart_cluster(admin_request *q)
     a->restart.run = json_pack("{s:s, s:I, s:n, s:i, s:n, s:n, s:o}", "state", "running",
                                "began_ms", (json_int_t)(env_now_us(a->home) / 1000), "ended_ms",
                                "pause_s", (int)pause_s, "waiting_for", "error", "nodes", nodes);
-    start_run((run){a, a->restart.run, q->rq.user ? user_ref(q->rq.user) : NULL,
-                    xstrdup(q->rq.client), request_is_local(q)});
+    started->user = q->rq.user ? user_ref(q->rq.user) : NULL;
+    started->client = xstrdup(q->rq.client);
+    started->caller_is_local = request_is_local(q);
+    start_run(started);
     return admin_cluster_restart_status(q);
 }
 
@@ -274,10 +303,9 @@ int co_fn admin_cluster_restart_status(admin_request *q)
 int co_fn admin_cancel_cluster_restart(admin_request *q)
 {
     admin *a = q->admin;
-    if (!text_is(a->restart.run, "state", "running"))
+    if (!a->restart.rolling || !text_is(a->restart.run, "state", "running"))
         return err_set(&q->err, ERR_NOT_FOUND, "Node %s leads no rolling restart",
                        q->node->config->broadcast_address);
-    a->restart.cancelled = true;
-    co_signal(a->home, &a->changed);
+    operation_cancel(a->restart.rolling);
     return 0;
 }

@@ -22,9 +22,14 @@ int task_check_stop(backup_task *t)
     return atomic_load(&t->effort->stop) ? err_set(&t->err, ERR_CANCELLED, "it was stopped") : 0;
 }
 
+int step_check_args(backup_task *t, const reader *args)
+{
+    return args->bad ? err_set(&t->err, ERR_PROTOCOL, "a malformed body: backup step") : 0;
+}
+
 void task_count(backup_task *t, uint64_t bytes)
 {
-    atomic_fetch_add(&t->effort->done_bytes, bytes);
+    atomic_fetch_add(&t->effort->done, bytes);
     env_give_way(t->node->home, false);
 }
 

@@ -5,17 +5,11 @@
  */
 #pragma once
 #include "server/backup/destination/destination.h"
-#include "server/core/node.h"
-
-/* Shared by a task and its lanes. Any thread. */
-typedef struct effort {
-    atomic_bool stop;
-    _Atomic uint64_t done_bytes, total_bytes;
-} effort;
+#include "server/operations/member.h"
 
 typedef struct backup_task {
     node *node;
-    effort *effort;
+    effort *effort;           /* in bytes; shared with its lanes */
     destination *destination; /* open while a task_fn runs */
     arena arena;
     err_info err;
@@ -35,6 +29,8 @@ int co_fn task_each(backup_task *t, size_t n, task_item_fn *fn, void *arg);
 
 /* ERR_CANCELLED if the task is to stop. */
 int task_check_stop(backup_task *t);
+/* ERR_PROTOCOL if the arguments of a step could not be read. */
+int step_check_args(backup_task *t, const reader *args);
 /* Counts transferred bytes, and lets the workers have the core. On a pool thread. */
 void task_count(backup_task *t, uint64_t bytes);
 

@@ -1,5 +1,6 @@
 /* internal.h: what the files of server/backup share. Thread: worker 0. */
 #pragma once
+#include "server/backup/jobs/health.h"
 #include "server/backup/jobs/job.h"
 
 /* What this node knows of the cluster's backups. Leaders pass it on when they release a claim. */
@@ -11,39 +12,30 @@ typedef struct outcome {
 
 struct backups {
     node *node;
-    bool started, stopping;
-    unsigned running; /* coroutines, without the shipper's */
-    co_event changed; /* one has ended, the claim was released, or the node is stopping */
+    background tasks; /* without the shipper's */
     vec(job *) jobs;  /* the oldest first */
     uint64_t last_number;
     effort listing; /* of backups_list */
     co_mutex listing_lock;
-    backup_member *member;
     struct held_files *held; /* from STEP_HOLD until the claim ends */
     struct shipper *shipper;
     outcome outcome;
 };
-
-/* backup.c */
-/* Runs fn on a coroutine that backups_stop waits for, and that no request pays for. */
-void backups_spawn(backups *b, void co_fn (*fn)(void *arg), void *arg);
-/* Whether the node has started and is neither draining nor stopping. */
-bool backups_may_work(const backups *b);
 
 /* schedule.c */
 void co_fn outcome_load(backups *b);
 void co_fn outcome_save(backups *b); /* if it has changed */
 void outcome_note_success(backups *b, int64_t started_ms);
 void outcome_note_failure(backups *b, const char *message);
-void outcome_encode(const backups *b, buf *out);
-void outcome_merge(backups *b, reader *in);
+void outcome_encode(node *n, buf *out);
+void outcome_merge(node *n, reader *in);
 /* Whether the schedule asks for a backup that is newer than the last one. */
 bool schedule_is_due(const backups *b);
 /* Whether this node is to start that backup now. */
 bool schedule_is_my_turn(const backups *b);
 
 /* upload.c */
-void co_fn held_files_release(backups *b);
+void co_fn held_files_release(node *n);
 
 /* purge.c: applies backup_retention, and deletes what no backup needs. The job holds its claims.
  * deleted: the name of a backup whose manifest the job has deleted, or NULL. */

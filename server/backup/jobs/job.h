@@ -1,64 +1,82 @@
-/* job.h: the leader's side of a job: its claims on the nodes, and the steps that it has them run.
+/* job.h: the leader's side of a backup, a restore, a verification or a deletion. A job is a
+ * cluster-wide operation (server/operations/operation.h) with an order and a report.
  *
  * Owner:  reference counted. Thread: worker 0.
  * Errors: in the job's task.
  */
 #pragma once
 #include "base/vec.h"
-#include "server/backup/backup.h"
-#include "server/backup/jobs/member.h"
+#include "server/backup/catalog/catalog.h"
+#include "server/operations/operation.h"
 
-typedef struct participant {
-    const endpoint *endpoint;
-    bool claimed;
-    const char *lost; /* why it is out of reach; NULL: it takes part */
-    uint64_t done_bytes, total_bytes;
-    bytes answer; /* of the last step; in the job's arena */
-} participant;
+typedef enum restore_mode { RESTORE_REFUSE, RESTORE_MERGE, RESTORE_REPLACE } restore_mode;
+
+typedef struct job_order {
+    operation_kind kind;
+    const char *name; /* of the backup; NULL: chosen by the job */
+    bool scheduled;
+    /* Of a restore. NULL: all keyspaces, all tables, the same name. */
+    const char *keyspace, *table, *as_keyspace, *as_table;
+    int64_t at_ms; /* the point in time; 0: none */
+    restore_mode mode;
+} job_order;
+
+/* The numbers are part of the internode protocol. */
+typedef enum step_kind {
+    STEP_HOLD,
+    STEP_UPLOAD,
+    STEP_PURGE,
+    STEP_SHIP_LOG,
+    STEP_INSPECT,
+    STEP_FETCH,
+    STEP_BEGIN,
+    STEP_LOAD,
+    STEP_BUILD,
+    STEP_CLEAN,
+    STEP_KINDS
+} step_kind;
+
+/* A step must check args->bad (step_check_args) before it acts. */
+typedef int co_fn step_fn(backup_task *t, reader *args, buf *answer);
+step_fn step_hold, step_upload, step_purge, step_ship_log;
 
 /* A kind of job. It need not release its claims. */
+typedef struct job job;
 typedef int co_fn job_fn(job *j);
-job_fn lead_backup, lead_restore, lead_verify, lead_delete;
+job_fn lead_backup, lead_verify, lead_delete;
 
 struct job {
     unsigned refs;
     uint64_t number;
     job_order order;
     job_fn *fn;
-    const char *name; /* of the backup */
-    int64_t started_ms;
+    const char *name; /* of the backup; NULL: not chosen yet */
     bool running;
-    char *error;
+    const char *error;     /* NULL: it has not failed */
+    const char *aftermath; /* what a failure leaves; NULL: nothing to say */
     vec(char *) lines;
     arena texts; /* of the order, the name, the lines and the error */
     co_event ended;
-    effort effort;
+    operation op;
     backup_task task;
-    /* While it holds claims. */
-    uint64_t claim, step;
-    ring *ring;
-    unsigned n;
-    participant *nodes; /* those with tokens, by address */
-    participant *self;  /* one of them, or behind them */
 };
 
 /* Starts it. The result is a reference. */
 job *job_start(node *n, uint64_t number, const job_order *order, job_fn *fn);
+void co_fn job_wait(job *j);
+job *job_unref(job *j); /* returns NULL */
+
 void job_set_name(job *j, const char *name);
 /* A line for the operator. */
 void job_list(job *j, const char *line);
-/* The same, which is also logged. */
+/* The same, which is also logged, and is the status of the operation. */
 void job_say(job *j, const char *format, ...) __attribute__((format(printf, 2, 3)));
 /* Records in the audit log what the job does to a backup although no request asked for it. */
 void job_audit(job *j, const char *action, const char *backup);
 
-/* Takes the current ring, and waits until it has claimed every node that it can reach. */
+/* Repeats operation_claim while the job has to wait. */
 int co_fn job_claim(job *j);
-void co_fn job_release(job *j);
-/* Extends the leases. Call it every second. */
-void job_renew(job *j);
-/* Runs a step on all nodes that are not lost, and frees the arguments. It fails if the step fails
- * on a node, but not if a node is lost. */
-int co_fn job_run_step(job *j, step_kind kind, buf *args);
-/* The first node that is lost; NULL: none. */
-const participant *job_find_lost(const job *j);
+static inline int co_fn job_run_step(job *j, step_kind kind, buf *args)
+{
+    return operation_run_step(&j->op, kind, args, &j->task.err);
+}

@@ -2,11 +2,6 @@
 
 enum { RANGES_NAMED = 8, RANGES_LISTED = 1000 };
 
-uint64_t ring_version(const ring *r)
-{
-    return ring_hash(r) + r->change.epoch;
-}
-
 int ring_check_version(backup_task *t, uint64_t version)
 {
     return ring_version(t->node->ring) == version
@@ -36,7 +31,7 @@ typedef struct gaps {
 static bool is_covered(const gaps *g, const replication *rep, bytes token)
 {
     uint16_t replicas[RING_NODES_MAX];
-    unsigned n = ring_replicas(g->job->ring, rep, token, replicas), missing = 0;
+    unsigned n = ring_replicas(g->job->op.ring, rep, token, replicas), missing = 0;
     for (unsigned i = 0; i < n; i++)
         missing += g->lost[replicas[i]];
     return !missing || (missing < n && missing <= replication_tolerance(rep));
@@ -44,7 +39,7 @@ static bool is_covered(const gaps *g, const replication *rep, bytes token)
 
 static void find_gaps(gaps *g, const keyspace *ks)
 {
-    const ring *r = g->job->ring;
+    const ring *r = g->job->op.ring;
     arena *a = &g->job->task.arena;
     for (unsigned i = 0; i < r->n_tokens; i++) {
         if (is_covered(g, ks->placed, r->tokens[i].token) || ++g->n > RANGES_LISTED)
@@ -70,13 +65,13 @@ static bool must_be_covered(const node *n, const schema *s, const keyspace *ks)
 int job_check_coverage(job *j)
 {
     backup_task *t = &j->task;
-    const participant *lost = job_find_lost(j);
+    const participant *lost = operation_find_lost(&j->op);
     if (!lost)
         return 0;
-    gaps g = {j, arena_array(&t->arena, bool, j->ring->n_endpoints), .named = ""};
+    gaps g = {j, arena_array(&t->arena, bool, j->op.ring->n_endpoints), .named = ""};
     const char *nodes = "";
-    for (const participant *p = lost; p < j->nodes + j->n; p++) {
-        g.lost[p->endpoint - j->ring->endpoints] = p->lost;
+    for (const participant *p = lost; p < j->op.nodes + j->op.n; p++) {
+        g.lost[p->endpoint - j->op.ring->endpoints] = p->lost;
         nodes = p->lost ? arena_add_to_message(&t->arena, nodes, p->lost) : nodes;
     }
     schema *s = coordinator_schema(t->node->coordinator, t->node->home);

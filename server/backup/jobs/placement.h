@@ -6,8 +6,6 @@
 #include "coordinator/stream/local_ranges.h"
 #include "server/backup/jobs/job.h"
 
-/* The same on all nodes that place reads in the same way. */
-uint64_t ring_version(const ring *r);
 /* ERR_SCHEMA_DISAGREEMENT: this node's ring has another version. */
 int ring_check_version(backup_task *t, uint64_t version);
 /* How many replicas may be missing, so that the others have every write at QUORUM. */

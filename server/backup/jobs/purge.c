@@ -101,7 +101,7 @@ static int delete_expired(backup_task *t, purging *p)
     for (unsigned i = p->catalog.n; r == 0 && i-- > 0;) {
         const backup_manifest *m = &p->catalog.entries[i].manifest;
         p->has_unreadable |= p->catalog.entries[i].unreadable != NULL;
-        if (!backup_is_own(m, p->job->ring))
+        if (!backup_is_own(m, p->job->op.ring))
             continue;
         if (!has_expired(t, m, newer++)) {
             p->oldest = m;
@@ -127,8 +127,8 @@ static bool is_in_manifest(const record_name *x, const backup_manifest *m)
 /* A node that this job has claimed leads no other. */
 static bool may_be_running(const backup_task *t, const job *j, const backup_id *id)
 {
-    for (unsigned i = 0; i < j->n; i++)
-        if (!j->nodes[i].lost && uuid_eq(j->nodes[i].endpoint->host_id, id->leader))
+    for (unsigned i = 0; i < j->op.n; i++)
+        if (!j->op.nodes[i].lost && uuid_eq(j->op.nodes[i].endpoint->host_id, id->leader))
             return false;
     return !uuid_eq(id->leader, t->node->host_id) && task_now_ms(t) - id->started_ms < ABANDONED_MS;
 }
@@ -171,7 +171,7 @@ static int delete_records(backup_task *t, const purging *p)
     }
     for (unsigned i = 0; r == 0 && i < all->n; i++) {
         record_name *x = map_get(&dead, bytes_str(all->p[i].name));
-        if (!x || x->kind != RECORD_PART || ring_host(p->job->ring, &x->host) ||
+        if (!x || x->kind != RECORD_PART || ring_host(p->job->op.ring, &x->host) ||
             map_put(&departed, uuid_bytes(&x->host), x))
             continue;
         REACHED("a purge deletes the SSTables of a departed node");
@@ -207,9 +207,9 @@ static int purge_as_leader(backup_task *t, void *arg)
 
 int co_fn purge(job *j, const char *deleted)
 {
-    must(j->ring);
-    for (unsigned i = 0; i < j->n; i++)
-        must(j->nodes[i].claimed || j->nodes[i].lost); /* may_be_running relies on it */
+    must(j->op.ring);
+    for (unsigned i = 0; i < j->op.n; i++)
+        must(j->op.nodes[i].claimed || j->op.nodes[i].lost); /* may_be_running relies on it */
     purging p = {j, .deleted.arena = &j->task.arena};
     if (deleted)
         map_put(&p.deleted, bytes_str(deleted), &p);

@@ -40,15 +40,17 @@ void outcome_note_failure(backups *b, const char *message)
     set_failure(&b->outcome, now_ms(b), bytes_str(message));
 }
 
-void outcome_encode(const backups *b, buf *out)
+void outcome_encode(node *n, buf *out)
 {
+    const backups *b = n->backups;
     buf_vint(out, (uint64_t)b->outcome.succeeded_ms);
     buf_vint(out, (uint64_t)b->outcome.failed_ms);
     buf_vbytes(out, bytes_str(b->outcome.failure));
 }
 
-void outcome_merge(backups *b, reader *in)
+void outcome_merge(node *n, reader *in)
 {
+    backups *b = n->backups;
     int64_t succeeded_ms = rd_time_ms(in), failed_ms = rd_time_ms(in);
     bytes failure = rd_vbytes(in);
     if (in->bad)
@@ -65,7 +67,7 @@ void co_fn outcome_load(backups *b)
     arena_init(&a, 2048);
     if (state_get(b->node, OUTCOME_KEY, &a, &saved, &(err_info){0}) == 0 && saved.p) {
         reader in = reader_of(saved);
-        outcome_merge(b, &in);
+        outcome_merge(b->node, &in);
     }
     b->outcome.unsaved = false;
     arena_done(&a);
@@ -77,7 +79,7 @@ void co_fn outcome_save(backups *b)
     if (!b->outcome.unsaved)
         return;
     b->outcome.unsaved = false;
-    outcome_encode(b, &encoded);
+    outcome_encode(b->node, &encoded);
     if (state_put(b->node, OUTCOME_KEY, buf_view(&encoded), &(err_info){0}) < 0)
         b->outcome.unsaved = true;
     buf_done(&encoded);
@@ -116,7 +118,7 @@ bool schedule_is_my_turn(const backups *b)
     const ring *r = b->node->ring;
     int64_t wait_ms = 0;
     if (!schedule_is_due(b) || node_get_state(b->node) != NODE_NORMAL ||
-        member_is_claimed(b->member))
+        leases_check(b->node->coordinator, b->node->home, OPERATION_BACKUP, 0, NULL) != 0)
         return false;
     for (const endpoint *e = r->endpoints; e < r->endpoints + r->n_endpoints; e++)
         if (e->alive && e->placed && strcmp(e->address, r->endpoints[r->local].address) < 0)

@@ -12,9 +12,7 @@ enum { POLL_US = 10000, UPLOAD_WAIT_US = 30000000, LAST_WAIT_US = 10000000, BEHI
 typedef struct shipper {
     node *node;
     bool started, ended;
-    atomic_bool closing;
-    unsigned running; /* coroutines */
-    co_event changed;
+    background tasks;
     co_mutex lock; /* of the task, `host` and `next` */
     effort effort;
     backup_task task;
@@ -33,7 +31,7 @@ shipper *shipper_new(node *n)
         return NULL;
     shipper *s = xzalloc(sizeof *s);
     s->node = n;
-    co_event_init(&s->changed);
+    background_init(&s->tasks, n->home);
     co_mutex_init(&s->lock);
     task_init(&s->task, n, &s->effort);
     return s;
@@ -114,7 +112,7 @@ int co_fn backups_ship_segment(void *arg, const char *path, uint64_t size, err_i
 {
     node *n = arg;
     shipper *s = n->backups->shipper;
-    while (!s->started && !n->backups->stopping)
+    while (!s->started && !background_is_stopping(&n->backups->tasks))
         env_sleep_us(n->home, POLL_US);
     if (!s->started)
         return err_set(err, ERR_CANCELLED, "the node has not started");
@@ -184,22 +182,17 @@ static void co_fn keep_shipping(void *arg)
     shipper *s = arg;
     node *n = s->node;
     int64_t next_us = 0;
-    while (!s->ended && !s->closing) {
+    while (!s->ended && background_sleep(&s->tasks, next_us)) {
         err_info why = {0};
-        co_wait(n->home, &s->changed, next_us);
-        if (s->closing)
-            break;
         node_state state = node_get_state(n);
         next_us = env_mono_us(n->home) + n->config->backup_continuous_interval_ms * 1000;
-        int r = ship_all(s, &s->closing, UPLOAD_WAIT_US, &why);
+        int r = ship_all(s, &s->tasks.stopping, UPLOAD_WAIT_US, &why);
         if (!s->n_members)
             next_us = env_mono_us(n->home) + 10 * POLL_US;
-        if (r < 0 && !s->closing)
+        if (r < 0 && !background_is_stopping(&s->tasks))
             log_warn(n->home->log, "The continuous backup is behind: %s", why.text);
         s->ended = r == 0 && (state == NODE_DRAINED || state == NODE_DECOMMISSIONED);
     }
-    s->running--;
-    co_signal(n->home, &s->changed);
 }
 
 /* A failure is left to the leader, which finds out how far the logs reach. */
@@ -261,16 +254,13 @@ void co_fn shipper_start(node *n)
         return;
     s->since_ms = since_ms;
     s->started = true;
-    s->running++;
-    env_spawn(n->home, keep_shipping, s);
+    background_spawn(&s->tasks, keep_shipping, s);
 }
 
 static void co_fn write_last_status(void *arg)
 {
     shipper *s = arg;
     ship_all(s, &s->effort.stop, 0, &(err_info){0});
-    s->running--;
-    co_signal(s->node->home, &s->changed);
 }
 
 void co_fn shipper_stop(shipper *s)
@@ -279,17 +269,14 @@ void co_fn shipper_stop(shipper *s)
         return;
     env *e = s->node->home;
     int64_t deadline = env_mono_us(e) + LAST_WAIT_US;
-    s->closing = true;
-    co_signal(e, &s->changed);
+    background_cancel(&s->tasks);
     if (!s->failing && !s->ended) {
-        s->running++;
-        env_spawn(e, write_last_status, s);
-        while (s->running && co_wait(e, &s->changed, deadline) == 0)
-            continue;
+        background_spawn(&s->tasks, write_last_status, s);
+        if (background_is_running(&s->tasks))
+            co_wait(e, &s->tasks.idle, deadline);
     }
     s->effort.stop = true;
-    while (s->running)
-        co_wait(e, &s->changed, NO_DEADLINE);
+    background_join(&s->tasks);
 }
 
 void shipper_get_health(const shipper *s, backup_health *into)

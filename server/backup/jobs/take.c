@@ -39,7 +39,7 @@ static int co_fn choose_name(job *j)
     if (r < 0)
         return r;
     for (unsigned i = 0; i < c.n; i++)
-        if (backup_is_own(&c.entries[i].manifest, j->ring))
+        if (backup_is_own(&c.entries[i].manifest, j->op.ring))
             outcome_note_success(t->node->backups, c.entries[i].manifest.id.started_ms);
     if (j->order.scheduled && !schedule_is_due(t->node->backups))
         return SKIPPED;
@@ -66,7 +66,7 @@ static int co_fn align_schemas(backup_task *t)
 static int co_fn run_hold_step(job *j)
 {
     buf args = {0};
-    buf_be64(&args, ring_version(j->ring));
+    buf_be64(&args, ring_version(j->op.ring));
     return job_run_step(j, STEP_HOLD, &args);
 }
 
@@ -136,9 +136,9 @@ static void describe(taking *x)
     job *j = x->job;
     backup_manifest *m = &x->manifest;
     m->cluster_name = j->task.node->config->cluster_name;
-    m->partitioner = j->ring->partitioner;
-    m->hosts = arena_array(&j->task.arena, backup_host, j->n);
-    for (const participant *p = j->nodes; p < j->nodes + j->n; p++) {
+    m->partitioner = j->op.ring->partitioner;
+    m->hosts = arena_array(&j->task.arena, backup_host, j->op.n);
+    for (const participant *p = j->op.nodes; p < j->op.nodes + j->op.n; p++) {
         reader totals = reader_of(p->lost ? BYTES_EMPTY : p->answer);
         m->hosts[m->n_hosts++] =
             (backup_host){p->endpoint->host_id, p->endpoint->address, !p->lost};

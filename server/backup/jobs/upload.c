@@ -17,14 +17,14 @@ typedef struct held_files {
 
 /* ---- holding ---- */
 
-void co_fn held_files_release(backups *b)
+void co_fn held_files_release(node *n)
 {
-    held_files *h = b->held;
+    held_files *h = n->backups->held;
     if (!h)
         return;
-    b->held = NULL;
+    n->backups->held = NULL;
     for (unsigned i = 0; i < h->part.n_tables; i++)
-        table_version_release(b->node->storage, h->versions[i]);
+        table_version_release(n->storage, h->versions[i]);
     arena_done(&h->arena);
     free(h);
 }
@@ -70,7 +70,7 @@ int co_fn step_hold(backup_task *t, reader *args, buf *answer)
     int r = step_check_args(t, args);
     if (r < 0 || (r = ring_check_version(t, version)) < 0)
         return r;
-    held_files_release(n->backups);
+    held_files_release(n);
     held_files *h = n->backups->held = xzalloc(sizeof *h);
     schema *s = coordinator_schema(n->coordinator, n->home);
     arena_init_shared(&h->arena, 16 << 10);
@@ -188,7 +188,7 @@ int co_fn step_upload(backup_task *t, reader *args, buf *answer)
     int r = step_check_args(t, args);
     if (r == 0)
         r = task_run(t, find_missing, &u);
-    t->effort->total_bytes = u.new_bytes;
+    t->effort->total = u.new_bytes;
     if (u.missing.n)
         qsort(u.missing.p, u.missing.n, sizeof *u.missing.p, largest_first);
     if (r == 0)
@@ -197,6 +197,6 @@ int co_fn step_upload(backup_task *t, reader *args, buf *answer)
     buf_vint(answer, u.bytes);
     buf_vint(answer, u.new_bytes);
     vec_done(&u.missing);
-    held_files_release(t->node->backups);
+    held_files_release(t->node);
     return r;
 }

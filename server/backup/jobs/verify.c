@@ -72,7 +72,7 @@ static int add_part(backup_task *t, verifying *v, const uuid *host)
             known ? arena_printf(&t->arena, " (table %s.%s)", known->keyspace, known->name) : "";
         for (const part_file *f = x->files; f < x->files + x->n_files; f++) {
             vec_push(&v->objects, (checked_object){data_object(host, &x->id, f, &t->arena), name});
-            t->effort->total_bytes += f->size;
+            t->effort->total += f->size;
         }
     }
     return r;

@@ -7,7 +7,6 @@
 #include <inttypes.h>
 
 #include "base/vec.h"
-#include "server/backup/jobs/member.h"
 #include "server/backup/restore/order.h"
 #include "storage/maintenance/staging.h"
 
@@ -76,7 +75,7 @@ static void add_downloads(backup_task *t, fetching *f, const backup_part *part,
             continue;
         vec_push(&f->downloads, (download){x, data_object(&part->host, &from->id, file, &t->arena),
                                            ++x->n_files, file->size, wanted});
-        t->effort->total_bytes += file->size;
+        t->effort->total += file->size;
     }
 }
 
@@ -182,7 +181,7 @@ static int fetch_file(backup_task *t, void *arg, size_t i)
     const char *trimmed = file_path_of(t, x, d->number, ".trimmed");
     if (env_exists(e, file_path_of(t, x, d->number, "-Data.ldb")) ||
         env_exists(e, file_path_of(t, x, d->number, ".empty"))) {
-        t->effort->done_bytes += d->size;
+        t->effort->done += d->size;
         return 0;
     }
     staging s = x->staging;

@@ -7,14 +7,6 @@
 #include "server/backup/jobs/roles.h"
 #include "server/backup/restore/plan.h"
 
-static int check_all_present(job *j)
-{
-    const participant *lost = job_find_lost(j);
-    return lost ? err_set(&j->task.err, ERR_UNAVAILABLE, "%s, and a restore needs all nodes",
-                          lost->lost)
-                : 0;
-}
-
 static int co_fn run_step(restore_plan *p, step_kind kind)
 {
     restore_order order = p->order;
@@ -22,8 +14,7 @@ static int co_fn run_step(restore_plan *p, step_kind kind)
     if (kind != STEP_FETCH)
         order.replay = (replay_plan){order.replay.at_ms};
     restore_order_encode(&order, &args);
-    int r = job_run_step(p->job, kind, &args);
-    return r < 0 ? r : check_all_present(p->job);
+    return job_run_step(p->job, kind, &args);
 }
 
 /* ---- before anything is changed ---- */
@@ -54,8 +45,8 @@ static int co_fn check_targets(restore_plan *p, bool *ret_resumes)
     if (r < 0 || (r = run_step(p, STEP_INSPECT)) < 0)
         return r;
     *ret_resumes = false;
-    for (unsigned i = 0; i < j->n; i++) {
-        reader answer = reader_of(j->nodes[i].answer);
+    for (unsigned i = 0; i < j->op.n; i++) {
+        reader answer = reader_of(j->op.nodes[i].answer);
         *ret_resumes |= rd_u8(&answer);
         for (unsigned k = 0; k < p->order.n; k++)
             p->order.targets[k].had_rows |= rd_u8(&answer);
@@ -68,13 +59,13 @@ static int co_fn check_targets(restore_plan *p, bool *ret_resumes)
 static int co_fn prepare(restore_plan *p, bool *ret_resumes)
 {
     job *j = p->job;
-    int r = job_claim(j);
-    if (r < 0 || (r = check_all_present(j)) < 0)
-        return r;
-    if (j->ring->other || !j->n)
+    const ring *now = j->task.node->ring;
+    if (now->other || !now->n_tokens)
         return err_set(&j->task.err, ERR_UNAVAILABLE,
                        "a node is joining, leaving or moving. Wait until that has ended");
-    if ((r = restore_plan_make(p)) < 0 || (r = check_targets(p, ret_resumes)) < 0)
+    j->op.needs_all = true;
+    int r = job_claim(j);
+    if (r < 0 || (r = restore_plan_make(p)) < 0 || (r = check_targets(p, ret_resumes)) < 0)
         return r;
     job_say(j, "%s the restore of backup %s: downloading and checking %u table%s",
             *ret_resumes ? "Resuming" : "Starting", j->name, p->order.n,
@@ -138,9 +129,9 @@ int co_fn lead_restore(job *j)
     if (r == 0)
         r = apply(&p);
     schema_unref(p.source);
+    j->aftermath = changed ? "Run the same command again to resume" : "Nothing was changed";
     if (r < 0)
-        return err_set(&t->err, r, "%.900s. %s", arena_strdup(&t->arena, t->err.text),
-                       changed ? "Run the same command again to resume" : "Nothing was changed");
+        return r;
     job_say(j, "The restore of backup %s is complete", j->name);
     if (t->node->config->backup_continuous)
         job_list(j, "The commit logs lack the restored rows. Take a backup now, so that later "

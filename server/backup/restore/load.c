@@ -4,7 +4,6 @@
 
 #include "coordinator/restore.h"
 #include "cql/auth/login.h"
-#include "server/backup/jobs/member.h"
 #include "server/backup/jobs/placement.h"
 #include "server/backup/restore/order.h"
 #include "storage/maintenance/import.h"

@@ -6,7 +6,7 @@
  * Both outlast a restart, so that the same command resumes. Thread: pure.
  */
 #pragma once
-#include "server/backup/backup.h"
+#include "server/backup/jobs/job.h"
 #include "server/backup/restore/replay.h"
 
 typedef struct restore_target {
@@ -33,6 +33,8 @@ typedef struct restore_order {
 void restore_order_encode(const restore_order *o, buf *out);
 /* Reads a step's arguments, and checks the ring's version. */
 int restore_order_read(backup_task *t, reader *args, restore_order *ret);
+
+step_fn step_inspect, step_fetch, step_begin, step_load, step_build, step_clean;
 
 /* A folder below .restore/. */
 const char *staging_path(backup_task *t, const char *folder);

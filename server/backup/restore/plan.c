@@ -21,7 +21,7 @@ static int choose_backup(backup_task *t, restore_plan *p)
     for (const catalog_entry *e = c.entries; r == 0 && e < c.entries + c.n; e++) {
         if (e->unreadable || e->manifest.frozen_ms > at_ms)
             continue;
-        own = backup_is_own(&e->manifest, p->job->ring) ? &e->manifest : own;
+        own = backup_is_own(&e->manifest, p->job->op.ring) ? &e->manifest : own;
         ambiguous |= other && strcmp(other->cluster_name, e->manifest.cluster_name) != 0;
         other = &e->manifest;
     }
@@ -45,7 +45,7 @@ static int read_backup(backup_task *t, void *arg)
     int r = o->name ? catalog_read_manifest(t, o->name, &p->manifest) : choose_backup(t, p);
     if (r < 0)
         return r;
-    if (m->partitioner != p->job->ring->partitioner)
+    if (m->partitioner != p->job->op.ring->partitioner)
         return err_set(&t->err, ERR_INVALID, "the backup needs a cluster with the partitioner %s",
                        partitioner_class(m->partitioner));
     if (o->at_ms && o->at_ms < m->frozen_ms)
@@ -128,14 +128,14 @@ static option factor_option(const char *name, int factor, unsigned nodes, arena 
 static options adapt_replication(const job *j, const keyspace *ks, arena *a)
 {
     const replication *rep = ks->placed;
-    const ring *r = j->ring;
+    const ring *r = j->op.ring;
     option *p = arena_array(a, option, r->n_dcs + 2);
     unsigned n = 1;
     int highest = 1;
     bool shares_dc = false;
     p[0] = (option){"class", replication_class(rep->strategy)};
     if (rep->strategy != STRATEGY_NETWORK_TOPOLOGY) {
-        p[1] = factor_option("replication_factor", rep->factor, j->n, a);
+        p[1] = factor_option("replication_factor", rep->factor, j->op.n, a);
         return (options){2, p};
     }
     for (unsigned i = 0; i < rep->n_dcs; i++)
@@ -166,8 +166,8 @@ static int choose_replication(job *j, planned_keyspace *k)
     schema *s = coordinator_schema(t->node->coordinator, t->node->home);
     const keyspace *existing = schema_keyspace(s, k->name);
     bool is_placed =
-        !existing || (existing->placed &&
-                      ring_replicas(j->ring, existing->placed, j->ring->tokens[0].token, replicas));
+        !existing || (existing->placed && ring_replicas(j->op.ring, existing->placed,
+                                                        j->op.ring->tokens[0].token, replicas));
     k->replication = existing ? copy_options(existing->replication, &t->arena)
                               : adapt_replication(j, k->source, &t->arena);
     schema_unref(s);
@@ -273,7 +273,7 @@ int co_fn restore_plan_make(restore_plan *p)
         return r;
     job_set_name(j, p->manifest.id.name);
     p->order = (restore_order){
-        identify(p), j->order.mode, ring_version(j->ring), p->manifest.id, {j->order.at_ms}};
+        identify(p), j->order.mode, ring_version(j->op.ring), p->manifest.id, {j->order.at_ms}};
     if (j->order.at_ms) {
         job_say(j, "Reading the commit logs from backup %s up to %s", j->name,
                 task_time_text(t, j->order.at_ms));

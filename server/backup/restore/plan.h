@@ -23,6 +23,9 @@ typedef struct restore_plan {
     restore_order order;
 } restore_plan;
 
+/* lead.c */
+job_fn lead_restore;
+
 /* plan.c: reads the destination, and fills in all but `job`. The job holds its claims. */
 int co_fn restore_plan_make(restore_plan *p);
 

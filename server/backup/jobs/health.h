@@ -1,0 +1,21 @@
+/* health.h: whether backups are taken and commit logs uploaded, and what the storage reports for
+ * that. Thread: worker 0. */
+#pragma once
+#include "server/core/node.h"
+
+typedef struct backups backups;
+
+typedef struct backup_health {
+    int64_t succeeded_ms; /* when the newest backup began; 0: none is known */
+    int64_t next_ms;      /* of the schedule; 0: there is none */
+    const char *failure;  /* of the last backup; NULL: it succeeded. Valid until a suspension */
+    bool overdue;
+    int64_t log_until_ms; /* this node's commit log is uploaded up to here; 0: not yet, or off */
+    bool log_behind;
+} backup_health;
+backup_health backups_get_health(const backups *b);
+
+/* For storage_options.archiving.ship; arg is the node. */
+int co_fn backups_ship_segment(void *arg, const char *path, uint64_t size, err_info *err);
+/* Imported rows are not in the commit log, so a point-in-time restore must know of the import. */
+void co_fn backups_note_import(backups *b, const uuid *table);
