@@ -1,10 +1,11 @@
-// The page Activity: background work, slow queries, clients and warnings, of all nodes or of one.
+// The page Activity: background work, operations, slow queries, clients and warnings, of all nodes or of one.
+import * as api from './api.js';
 import { fill, h, href, useStyle } from './dom.js';
 import { followNodes } from './follow.js';
 import * as format from './format.js';
 import { table } from './table.js';
 import { NODE, TIME, message, newestFirst, rowsOf, tasksView } from './tasks.js';
-import { badge, card, checkbox, heading, nodeSelect, segments } from './widgets.js';
+import { badge, button, card, checkbox, dialog, heading, meter, nodeSelect, segments, toast } from './widgets.js';
 
 useStyle('activity.css');
 
@@ -14,6 +15,29 @@ function distinct(entries, keyOf) {
 }
 
 // A view has the `path` of its endpoint, its `content`, and show() for the nodes' answers.
+
+// Every node lists all operations of the cluster.
+function operationsView(page, refresh) {
+  function cancel({ id, title, leader }) {
+    dialog({
+      title: 'Cancel this operation?', content: h('p', `The ${title}, led by ${leader}.`), label: 'Cancel operation', danger: true,
+      submit: () => api.post('operations/cancel', { id }).then((answer) => toast('info', `${answer.message}.`)).then(refresh),
+    });
+  }
+  const refused = page.session.refused.execute;
+  const operations = table([
+    { title: 'Started', value: (row) => row.started_ms, show: format.time },
+    { title: 'Operation', value: (row) => row.title }, { title: 'Leader', value: (row) => row.leader },
+    { title: 'Progress', show: (row) => row.total > 0 && meter(row.done / row.total) },
+    { title: 'Status', show: (row) => h('div.message', row.status) },
+    { title: '', numeric: true, show: (row) => row.cancellable && button('Cancel', () => cancel(row), { class: 'small', disabled: Boolean(refused), title: refused }) },
+  ], { none: 'No backup, restore, restart or ring change is running.' });
+  return {
+    path: 'operations',
+    content: card('Cluster-wide operations', operations),
+    show: (sources) => operations.setRows(distinct(rowsOf(sources.filter((source) => !source.problem), (answer) => answer.operations), (row) => row.id)),
+  };
+}
 
 function slowView(page, refresh, reopen) {
   const note = h('p.muted');
@@ -78,7 +102,10 @@ function logView() {
   };
 }
 
-const VIEWS = [['tasks', 'Tasks', tasksView], ['slow', 'Slow queries', slowView], ['clients', 'Clients', clientsView], ['log', 'Warnings', logView]];
+const VIEWS = [
+  ['tasks', 'Tasks', tasksView], ['operations', 'Operations', operationsView], ['slow', 'Slow queries', slowView],
+  ['clients', 'Clients', clientsView], ['log', 'Warnings', logView],
+];
 
 export default function activityPage(page) {
   const body = h('div.stack.activity');

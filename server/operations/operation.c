@@ -65,7 +65,8 @@ static void broadcast(node *n, buf *call)
     request *rq = REQUEST(n->home, NULL, &ignored);
     member_answer(n->operations->member, NULL, buf_view(call), NULL, &ignored);
     for (unsigned i = 0; i < r->n_endpoints; i++)
-        if (i != r->local && r->endpoints[i].alive && r->endpoints[i].upgraded)
+        if (i != r->local && r->endpoints[i].alive &&
+            endpoint_has_feature(&r->endpoints[i], FEATURE_BACKUPS))
             messaging_send(n->messaging, rq,
                            &(message){r->endpoints[i].address, VERB_BACKUP, buf_view(call)});
     for (unsigned i = 0; i < r->n_coordinators; i++)
@@ -178,7 +179,7 @@ static void choose_nodes(operation *op)
     const endpoint *self = &r->endpoints[r->local];
     op->nodes = arena_array(&op->arena, participant, r->n_endpoints + 1);
     for (const endpoint *e = r->endpoints; e < r->endpoints + r->n_endpoints; e++)
-        if (e->placed && (steps_of(op) || e->runs_0_5))
+        if (e->placed && (steps_of(op) || endpoint_has_feature(e, FEATURE_OPERATION_KINDS)))
             op->nodes[op->n++].endpoint = e;
     qsort(op->nodes, op->n, sizeof *op->nodes, by_address);
     for (op->self = op->nodes; op->self->endpoint && op->self->endpoint != self;)
@@ -422,31 +423,15 @@ static void renew_all(void *arg)
     report_ring_change(all->node);
 }
 
-typedef struct received_call {
-    operation_member *member;
-    const message *message;
-    buf *reply;
-    err_info *err;
-    int result;
-} received_call;
-
-static void co_fn answer_at_home(void *arg)
-{
-    received_call *c = arg;
-    c->result = member_answer(c->member, c->message->peer, c->message->body, c->reply, c->err);
-}
-
 static int co_fn handle_call(void *arg, request *rq, const message *q, buf *reply)
 {
-    operations *all = arg;
-    received_call c = {all->member, q, reply, rq->err};
-    env_call(rq->env, all->node->home, answer_at_home, &c);
-    return c.result;
+    const operations *all = arg;
+    return member_answer(all->member, q->peer, q->body, reply, rq->err);
 }
 
 void operations_start(operations *all)
 {
-    messaging_handle(all->node->messaging, VERB_BACKUP, handle_call, all);
+    messaging_handle_at_home(all->node->messaging, VERB_BACKUP, handle_call, all);
     background_every(&all->tasks, RENEW_US, renew_all, all);
 }
 

@@ -81,6 +81,8 @@ int run_refresh(session *s, err_info *err);
 int run_import(session *s, err_info *err);
 int run_get_sstables(session *s, err_info *err);
 int run_datapaths(session *s, err_info *err);
+/* commands_operations.c */
+int run_operations(session *s, err_info *err);
 /* commands_repair.c */
 int run_repair(session *s, err_info *err);
 /* commands_repair_admin.c */

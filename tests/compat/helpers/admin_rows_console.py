@@ -1,7 +1,8 @@
-"""The permissions of the endpoints of the CQL console, activity, settings and restarts; see admin_rows.py."""
+"""The permissions of the endpoints of the CQL console, activity, settings, restarts and operations; see admin_rows.py."""
 ROWS = {
     'SELECT': {'POST /api/v1/cql', *(f'GET /api/v1/{name}' for name in (
-        'activity', 'cluster/restart', 'log', 'settings/details', 'settings/kept', 'slowqueries', 'slowqueries/values'))},
+        'activity', 'cluster/restart', 'log', 'operations', 'settings/details', 'settings/kept', 'slowqueries',
+        'slowqueries/values'))},
     'MODIFY': {'POST /api/v1/settings/forget', 'POST /api/v1/settings/set'},
-    'EXECUTE': {f'POST /api/v1/{name}' for name in ('cluster/restart', 'cluster/restart/cancel', 'restart')},
+    'EXECUTE': {f'POST /api/v1/{name}' for name in ('cluster/restart', 'cluster/restart/cancel', 'operations/cancel', 'restart')},
 }

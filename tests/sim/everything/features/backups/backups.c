@@ -4,10 +4,11 @@
 #include "tests/sim/everything/features/backups/backups.h"
 
 #include "base/must.h"
+#include "tests/sim/everything/actions/actions.h"
 #include "tests/sim/everything/nodetool.h"
 
 #define DESTINATION "/mnt/backups"
-enum { RESTORE_ATTEMPTS = 3, LAST_BACKUPS = 2, LAST_MOMENTS = 2 };
+enum { RESTORE_ATTEMPTS = 3, LAST_BACKUPS = 2, LAST_MOMENTS = 2, CANCEL_POLLS = 40 };
 
 static bool is_continuous;
 
@@ -147,6 +148,22 @@ static void co_fn restore(step *s)
     }
     step_say(s, "%s is dropped", c.keyspace);
     copy_drop(s->world, &c);
+}
+
+/* Waits a while for an operation that can be cancelled. The command that has started it fails. */
+static void co_fn cancel_one(step *s)
+{
+    host *h = step_pick_host(s, host_has_port);
+    for (int i = 0; h && i < CANCEL_POLLS && host_has_port(h); i++) {
+        json_auto_t *answer = nodetool_get(h, "operations");
+        const json_t *op = json_array_get(json_object_get(answer, "operations"), 0);
+        if (json_is_true(json_object_get(op, "cancellable"))) {
+            step_say(s, "the %s is cancelled on %s", json_text_of(op, "title"), h->name);
+            nodetool_run(h, "operations/cancel?id=%s", json_text_of(op, "id"));
+            return;
+        }
+        world_sleep(s->world, dice_duration(&s->dice, SECOND / 16, SECOND));
+    }
 }
 
 /* ---- faults of the destination ---- */
@@ -302,6 +319,7 @@ static const action actions[] = {{"backup", 6, take},
                                  {"verify-backup", 1, verify},
                                  {"delete-backup", 1, delete_one},
                                  {"restore", 5, restore},
+                                 {"cancel-operation", 3, cancel_one},
                                  {"full-destination", 1, fill_destination, true},
                                  {"destination-error", 1, fail_destination, true},
                                  {0}};
