@@ -13,7 +13,7 @@ typedef struct coordinator_hooks {
     void (*schema_changed)(coordinator *c, env *e);
     /* Completes a Paxos round that its coordinator abandoned (paxos/paxos.h). */
     int co_fn (*finish_proposal)(coordinator *c, request *rq, const struct open_proposal *p);
-    /* See transaction/pause.h. */
+    /* See replicas/pause.h. */
     bool (*is_paused)(coordinator *c, env *e, const uuid *table);
 
     /* Derived tables (derived/index/indexes.h, derived/view/views.h). Not called unless the schema

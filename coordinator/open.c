@@ -37,7 +37,7 @@
 #include "coordinator/schema/budget.h"
 #include "coordinator/schema/schema_manager.h"
 #include "coordinator/stream/stream.h"
-#include "coordinator/transaction/pause.h"
+#include "coordinator/replicas/pause.h"
 
 static void schema_changed(coordinator *c, env *e)
 {

@@ -10,7 +10,7 @@
 #include "coordinator/replicas/truncations.h"
 #include "coordinator/replicate/batchlog.h"
 #include "coordinator/stream/stream.h"
-#include "coordinator/transaction/pause.h"
+#include "coordinator/replicas/pause.h"
 
 typedef struct truncation {
     coordinator *c;

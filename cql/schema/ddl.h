@@ -2,7 +2,7 @@
  * schema, refuses or gives mutations. It suspends only to yield and to wait for memory. */
 #pragma once
 #include "coordinator/schema/budget.h"
-#include "coordinator/transaction/pause.h"
+#include "coordinator/replicas/pause.h"
 #include "cql/schema/schema.h"
 #include "model/cdc/log_table.h"
 

@@ -365,7 +365,7 @@ typedef struct turn_body {
 void turn_body_encode(const turn_body *b, buf *out);
 int turn_body_decode(bytes in, turn_body *ret, err_info *e);
 
-/* TRANSACTION_PAUSE (coordinator/transaction/pause.h). The reply is empty. */
+/* TRANSACTION_PAUSE (coordinator/replicas/pause.h). The reply is empty. */
 typedef enum pause_action { PAUSE_BEGIN, PAUSE_AWAIT_MODE, PAUSE_END } pause_action;
 typedef struct pause_body {
     pause_action action;

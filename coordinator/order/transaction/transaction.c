@@ -7,7 +7,7 @@
 #include "coordinator/paxos/turns.h"
 #include "coordinator/request/rmw.h"
 #include "coordinator/request/stats.h"
-#include "coordinator/transaction/pause.h"
+#include "coordinator/replicas/pause.h"
 #include "runtime/rare_path.h"
 #include "runtime/trace.h"
 

@@ -2,7 +2,7 @@
 #include <time.h>
 
 #include "coordinator/restore.h"
-#include "coordinator/transaction/pause.h"
+#include "coordinator/replicas/pause.h"
 #include "runtime/rare_path.h"
 #include "server/backup/catalog/saved_schema.h"
 #include "server/backup/jobs/internal.h"

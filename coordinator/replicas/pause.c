@@ -1,4 +1,4 @@
-#include "coordinator/transaction/pause.h"
+#include "coordinator/replicas/pause.h"
 
 #include <stdio.h>
 
