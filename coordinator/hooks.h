@@ -13,8 +13,6 @@ typedef struct coordinator_hooks {
     void (*schema_changed)(coordinator *c, env *e);
     /* Completes a Paxos round that its coordinator abandoned (paxos/paxos.h). */
     int co_fn (*finish_proposal)(coordinator *c, request *rq, const struct open_proposal *p);
-    /* See replicas/pause.h. */
-    bool (*is_paused)(coordinator *c, env *e, const uuid *table);
 
     /* Derived tables (derived/index/indexes.h, derived/view/views.h). Not called unless the schema
      * has an index or a materialized view, or the command names an index. */

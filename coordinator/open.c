@@ -27,6 +27,7 @@
 #include "coordinator/replicas/acceptor.h"
 #include "coordinator/replicas/arbiter.h"
 #include "coordinator/replicas/gather.h"
+#include "coordinator/replicas/pause.h"
 #include "coordinator/replicas/replica.h"
 #include "coordinator/replicas/replica_nearest.h"
 #include "coordinator/replicas/traffic.h"
@@ -37,7 +38,6 @@
 #include "coordinator/schema/budget.h"
 #include "coordinator/schema/schema_manager.h"
 #include "coordinator/stream/stream.h"
-#include "coordinator/replicas/pause.h"
 
 static void schema_changed(coordinator *c, env *e)
 {
@@ -52,7 +52,6 @@ static void schema_changed(coordinator *c, env *e)
 static const coordinator_hooks hooks = {
     .schema_changed = schema_changed,
     .finish_proposal = paxos_finish,
-    .is_paused = transactions_are_paused,
     .add_index_entries = indexes_add_entries,
     .write_with_views = views_write,
     .read_by_index = indexes_read,

@@ -2,12 +2,12 @@
 
 #include "base/must.h"
 #include "coordinator/cluster/versions.h"
-#include "coordinator/hooks.h"
 #include "coordinator/proposals/checkpoint.h"
 #include "coordinator/proposals/commits.h"
 #include "coordinator/proposals/paxos_table.h"
 #include "coordinator/proposals/uncommitted.h"
 #include "coordinator/replicas/key_lock.h"
+#include "coordinator/replicas/pause.h"
 #include "coordinator/replicas/replica.h"
 #include "coordinator/replicas/truncations.h"
 
@@ -99,10 +99,10 @@ static bool writes_paused_table(const acceptor *x, bytes others)
     const mutation *const *list;
     size_t n = 0;
     err_info ignored;
-    bool paused = x->c->hooks->is_paused(x->c, x->rq->env, &x->body.table) ||
+    bool paused = transactions_are_paused(x->c, x->rq->env, &x->body.table) ||
                   mutations_decode(others, x->rq->arena, &list, &n, &ignored) < 0;
     for (size_t i = 0; !paused && i < n; i++)
-        paused = x->c->hooks->is_paused(x->c, x->rq->env, &list[i]->table);
+        paused = transactions_are_paused(x->c, x->rq->env, &list[i]->table);
     return paused;
 }
 

@@ -135,15 +135,6 @@ int co_fn agreement_learn(membership *m, const transition *t, err_info *err)
 
 /* ---- voting ---- */
 
-typedef struct voter {
-    membership *m;
-    const transition_vote *vote;
-    err_info *err;
-    bool yes;
-    transition_acceptor acceptor; /* after the vote */
-    int result;
-} voter;
-
 /* Other nodes may have finished an earlier attempt while its leader was down. A member of the ring
  * cannot join it, and only a member can leave it. */
 static int check_applicable(const node *n, const transition *t, err_info *err)
@@ -176,31 +167,21 @@ static int check_operations(const membership *m, const transition_vote *v, err_i
 }
 
 /* Saves a promise or an acceptance before it is sent. */
-static void co_fn vote_at_home(void *arg)
+static int co_fn cast_vote(membership *m, const transition_vote *v, buf *reply, err_info *err)
 {
-    voter *v = arg;
-    membership *m = v->m;
-    v->result = membership_is_stopping(m)
-                    ? err_set(v->err, ERR_BOOTSTRAPPING, "not in the ring yet")
-                    : agreement_learn(m, &v->vote->known, v->err);
-    if (v->result == 0)
-        v->result = check_applicable(m->node, &v->vote->value, v->err);
-    if (v->result == 0)
-        v->result = check_operations(m, v->vote, v->err);
-    if (v->result < 0)
-        return;
     co_lock(m->node->home, &m->acceptor_lock);
     transition_acceptor next = m->acceptor;
-    v->yes = transition_acceptor_vote(&next, v->vote);
+    bool yes = transition_acceptor_vote(&next, v);
     must(next.known.epoch == m->acceptor.known.epoch); /* only agreement_learn advances it */
     must(transition_ballot_cmp(&next.promised, &m->acceptor.promised) >= 0);
-    must(!v->yes || transition_ballot_cmp(&next.promised, &v->vote->ballot) == 0);
-    if (v->yes)
-        v->result = save_acceptor(m, &next, v->err);
-    if (v->yes && v->result == 0)
+    must(!yes || transition_ballot_cmp(&next.promised, &v->ballot) == 0);
+    int r = yes ? save_acceptor(m, &next, err) : 0;
+    if (yes && r == 0)
         m->acceptor = next;
-    v->acceptor = m->acceptor;
+    buf_u8(reply, yes);
+    transition_acceptor_encode(&m->acceptor, reply);
     co_unlock(m->node->home, &m->acceptor_lock);
+    return r;
 }
 
 int co_fn agreement_handle_vote(void *arg, request *rq, const message *q, buf *reply)
@@ -208,15 +189,15 @@ int co_fn agreement_handle_vote(void *arg, request *rq, const message *q, buf *r
     membership *m = arg;
     transition_vote vote;
     int r = transition_vote_decode(q->body, &vote, rq->err);
-    if (r < 0)
-        return r;
-    voter v = {.m = m, .vote = &vote, .err = rq->err};
-    env_call(rq->env, m->node->home, vote_at_home, &v);
-    if (v.result < 0)
-        return v.result;
-    buf_u8(reply, v.yes);
-    transition_acceptor_encode(&v.acceptor, reply);
-    return 0;
+    if (r == 0 && membership_is_stopping(m))
+        r = err_set(rq->err, ERR_BOOTSTRAPPING, "not in the ring yet");
+    if (r == 0)
+        r = agreement_learn(m, &vote.known, rq->err);
+    if (r == 0)
+        r = check_applicable(m->node, &vote.value, rq->err);
+    if (r == 0)
+        r = check_operations(m, &vote, rq->err);
+    return r < 0 ? r : cast_vote(m, &vote, reply, rq->err);
 }
 
 /* ---- proposing ---- */

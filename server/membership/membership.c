@@ -363,7 +363,7 @@ membership *membership_new(node *n)
     membership *m = xzalloc(sizeof *m);
     m->node = n;
     co_mutex_init(&m->acceptor_lock);
-    messaging_handle(n->messaging, VERB_CHANGE_VOTE, agreement_handle_vote, m);
+    messaging_handle_at_home(n->messaging, VERB_CHANGE_VOTE, agreement_handle_vote, m);
     messaging_handle_at_home(n->messaging, VERB_CHANGE_TELL, acks_handle, m);
     messaging_handle_at_home(n->messaging, VERB_CHANGE_TAKE, transfers_handle, m);
     return m;
