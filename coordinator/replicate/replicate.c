@@ -148,6 +148,17 @@ static bool write_enough(const outgoing *x, const replica_plan *p, unsigned stat
     return plan_enough(p, who, n, &ret->received);
 }
 
+/* Whether the write can never appear: all of its replicas are down, and it has no hint. */
+static bool went_nowhere(const outgoing *x)
+{
+    for (unsigned i = 0; i < x->replies->n; i++) {
+        const gather_reply *r = x->replies->replies[i];
+        if (r->hinted || x->ring->endpoints[r->endpoint].alive)
+            return false;
+    }
+    return true;
+}
+
 static int write_too_few(const outgoing *x, bool hopeless, const answer_count *n)
 {
     const err_info *here = x->replies->why_here;
@@ -156,7 +167,7 @@ static int write_too_few(const outgoing *x, bool hopeless, const answer_count *n
         *err = *here;
         return err->code;
     }
-    if (n->cl == CL_ANY && x->replies->missed == x->replies->n) /* and no hint may be kept */
+    if (n->cl == CL_ANY && went_nowhere(x))
         return plan_unavailable(n->cl, n->need, 0, err);
     err->write_type = write_kind_name(x->w->kind);
     gather_report_failed(x->replies, x->rq);
@@ -286,15 +297,6 @@ static int co_fn send_to_new_ring(outgoing *x)
     return r;
 }
 
-static bool has_live_replica(const outgoing *x)
-{
-    for (size_t i = 0; i < x->w->n; i++)
-        if (x->plans[i].alive)
-            return true;
-    return false;
-}
-
-/* At ANY the answer is Unavailable also if replicas were silent, and these may have written. */
 static int co_fn write_logged(outgoing *x)
 {
     stored_batch kept;
@@ -302,10 +304,9 @@ static int co_fn write_logged(outgoing *x)
     if (r < 0)
         return r;
     r = plan_again(x);
-    bool sent = r == 0 && has_live_replica(x);
     if (r == 0)
         r = send_and_wait(x, false);
-    batchlog_release(x->c, x->rq, &kept, r == 0 || (r == ERR_UNAVAILABLE && !sent));
+    batchlog_release(x->c, x->rq, &kept, r == 0 || r == ERR_UNAVAILABLE);
     return r;
 }
 

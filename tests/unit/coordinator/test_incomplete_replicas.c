@@ -163,6 +163,51 @@ static void co_fn skip_bootstrap_while_seeds_start(small_ring *r)
     check(small_ring_query(r, 3, CL_ONE, "DESCRIBE TABLE ks.t") == 0);
 }
 
+/* Returns the first error of writes at ANY that does not come from the coordinator's own disk. */
+static int co_fn write_at_any(small_ring *r)
+{
+    char insert[64];
+    int result = 0;
+    for (unsigned k = 0; k < 100 && (result == 0 || result == ERR_OVERLOADED); k++) {
+        snprintf(insert, sizeof insert, "INSERT INTO one.t (k) VALUES (%u)", k);
+        result = small_ring_query(r, 0, CL_ANY, insert);
+    }
+    return result;
+}
+
+static void co_fn lose_the_only_replica(small_ring *r)
+{
+    check(small_ring_query(r, 0, CL_ONE,
+                           "CREATE KEYSPACE one WITH replication = "
+                           "{'class': 'SimpleStrategy', 'replication_factor': 1}") == 0);
+    check(small_ring_query(r, 0, CL_ONE, "CREATE TABLE one.t (k int PRIMARY KEY)") == 0);
+    sim_member_crash(&r->members[2], SIM_HANG);
+}
+
+static void co_fn write_at_any_without_hints(small_ring *r)
+{
+    lose_the_only_replica(r);
+    check(write_at_any(r) == ERR_WRITE_TIMEOUT);
+    small_ring_sleep_ms(r, OUTAGE_MS);
+    check(write_at_any(r) == ERR_UNAVAILABLE);
+}
+
+/* The hint stays in memory, and is delivered later. */
+static void co_fn write_at_any_on_a_full_disk(small_ring *r)
+{
+    lose_the_only_replica(r);
+    small_ring_sleep_ms(r, OUTAGE_MS);
+    sim_node_disk_space(r->members[0].host, 0);
+    check(write_at_any(r) == ERR_WRITE_FAILURE);
+}
+
+static void unavailable_means_that_nothing_was_written(void **state)
+{
+    (void)state;
+    small_ring_run("hinted_handoff_enabled: false\n", write_at_any_without_hints);
+    small_ring_run(NULL, write_at_any_on_a_full_disk);
+}
+
 static void a_node_without_bootstrap_waits_for_the_ring_and_the_schema(void **state)
 {
     (void)state;
@@ -206,6 +251,7 @@ int main(void)
         cmocka_unit_test(a_replica_without_its_data_takes_writes_but_no_reads),
         cmocka_unit_test(a_replacement_without_live_peers_waits_for_the_schema),
         cmocka_unit_test(a_node_without_bootstrap_waits_for_the_ring_and_the_schema),
+        cmocka_unit_test(unavailable_means_that_nothing_was_written),
         cmocka_unit_test(an_index_created_during_a_stream_has_the_streamed_rows),
         cmocka_unit_test(cleanup_is_refused_while_ranges_move)};
     return cmocka_run_group_tests(tests, NULL, NULL);
