@@ -168,12 +168,9 @@ static void co_fn run_half_way(step *s, host *h, const char *command)
     await_outcome(s->world, NEVER);
 }
 
-static void co_fn decommission(step *s)
+static void co_fn decommission_host(step *s, host *h)
 {
     world *w = s->world;
-    host *h = step_pick_host(s, may_leave);
-    if (!h)
-        return;
     step_say(s, "decommission on %s", h->name);
     world_note(w, "decommission");
     begin_change(h);
@@ -190,6 +187,21 @@ static void co_fn decommission(step *s)
         retire_host(s, h);
     }
     end_change(h);
+}
+
+/* An operator who has given up often tries again later. */
+static void co_fn decommission(step *s)
+{
+    host *h = step_pick_host(s, may_leave);
+    if (!h)
+        return;
+    decommission_host(s, h);
+    if (h->role != HOST_MEMBER || dice_one_in(&s->dice, 3))
+        return;
+    s->gives_up = false;
+    world_sleep(s->world, dice_duration(&s->dice, 8 * SECOND, 64 * SECOND));
+    if (may_leave(h))
+        decommission_host(s, h);
 }
 
 static void co_fn move(step *s)
