@@ -21,7 +21,8 @@ typedef struct sock {
     unsigned side;
     int error; /* errno of its death, or 0 */
     bool eof, shut, closing, finished;
-    size_t need; /* the reader waits for so many bytes */
+    size_t need;   /* the reader waits for so many bytes */
+    size_t tapped; /* so many bytes of the output are from earlier turns */
     co_event readable, writable;
     buf keep; /* where the input lies */
     sched_timer linger;

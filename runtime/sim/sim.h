@@ -120,6 +120,10 @@ sim_link *sim_link_get(sim_node *from, sim_node *to);
 void sim_cut(sim_node *a, sim_node *b, bool cut);
 /* Kills all connections between the two that are open now; returns how many. */
 unsigned sim_reset(sim_node *a, sim_node *b);
+/* From now on fn gets what a process has written to a connection in one turn, and appends to `out`
+ * what is sent instead. It runs outside any coroutine. NULL: no more. */
+typedef void sim_tap_fn(void *arg, sim_node *from, sim_node *to, bytes written, buf *out);
+void sim_tap(sim *s, sim_tap_fn *fn, void *arg);
 
 typedef struct sim_stats {
     uint64_t turns, segments, bytes, connects, resets;

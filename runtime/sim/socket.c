@@ -113,7 +113,7 @@ void net_sock_failed(sock *s, int err_no)
     if (s->conn)
         net_conn_detach(s->conn, s->side);
     s->error = err_no;
-    s->base.out_at = 0;
+    s->base.out_at = s->tapped = 0;
     buf_done(&s->base.out);
     if (s->closing)
         sock_free(s);
@@ -152,9 +152,30 @@ static void finish(sock *s)
         net_sock_destroy(s);
 }
 
+void sim_tap(sim *s, sim_tap_fn *fn, void *arg)
+{
+    s->tap_fn = fn;
+    s->tap_arg = arg;
+}
+
+static void tap_output(sock *s)
+{
+    sim_node *from = s->worker->node;
+    buf *out = &s->base.out, written = {0};
+    if (from->sim->tap_fn && s->conn && out->n > s->tapped) {
+        buf_put(&written, out->p + s->tapped, out->n - s->tapped);
+        out->n = s->tapped;
+        from->sim->tap_fn(from->sim->tap_arg, from, s->conn->end[!s->side].node, buf_view(&written),
+                          out);
+        buf_done(&written);
+    }
+    s->tapped = out->n;
+}
+
 static void flush(sock *s)
 {
     stream *b = &s->base;
+    tap_output(s);
     size_t unsent = stream_unsent(b), sent = unsent;
     if (s->conn && unsent)
         sent = net_conn_send(s->conn, s->side, b->out.p + b->out_at, unsent);
@@ -164,7 +185,7 @@ static void flush(sock *s)
         co_signal(b->env, &s->writable);
     if (sent < unsent)
         return;
-    b->out_at = 0;
+    b->out_at = s->tapped = 0;
     buf_done(&b->out);
     if (s->closing && s->conn)
         finish(s);

@@ -77,6 +77,8 @@ struct sim {
     void *log_arg;
     int (*run_fn)(void *arg, env *e, const char *const *argv, err_info *err);
     void *run_arg;
+    sim_tap_fn *tap_fn;
+    void *tap_arg;
 };
 
 static inline sim_worker *worker_of(env *e)
