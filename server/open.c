@@ -22,6 +22,7 @@
 #include "server/listen/listen.h"
 #include "server/membership/cluster.h"
 #include "server/membership/join.h"
+#include "server/membership/membership.h"
 #include "server/native/connection.h"
 #include "server/observe/audit/audit.h"
 #include "server/observe/compaction_history.h"
@@ -381,11 +382,21 @@ static void begin_stop(node *n)
         node_enter(n, node_is_in_cluster(n) ? NODE_STOP_CLIENTS : NODE_STOPPING);
 }
 
+/* Whether a management request waits for a ring change, which cannot end while a majority is down
+ * or the commit log has failed. */
+static bool runs_ring_change(const node *n)
+{
+    node_state state = node_get_state(n);
+    return state == NODE_LEAVING || state == NODE_MOVING ||
+           (state == NODE_JOINING && !n->config->join_ring) ||
+           (state == NODE_NORMAL && *membership_progress(cluster_membership(n)));
+}
+
 void co_fn node_interrupt(node *n)
 {
     must_be(n, NODE_MAGIC);
     end_maintenance(n);
-    if (!n->config->join_ring && node_get_state(n) == NODE_JOINING) {
+    if (runs_ring_change(n)) {
         begin_stop(n);
         cluster_leave(n);
     }

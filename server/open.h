@@ -19,8 +19,8 @@ int co_fn node_start(node *n, err_info *err);
 /* Joins the cluster and listens for clients. With join_ring the node enters the ring first, which
  * includes a bootstrap; without, it only coordinates requests. */
 int co_fn node_join(node *n, err_info *err);
-/* Cancels long work that a stop would otherwise wait for: compactions, streams, and the bootstrap
- * of nodetool join. Optional, before node_stop. */
+/* Cancels long work that a stop would otherwise wait for: compactions, streams, and a ring change
+ * that nodetool has started. Optional, before node_stop. */
 void co_fn node_interrupt(node *n);
 /* Disconnects the clients, leaves the cluster, makes everything durable and closes it. */
 void co_fn node_stop(node *n);
