@@ -277,14 +277,14 @@ void co_fn cluster_close(node *n)
 
 /* ---- gossip of a running node ---- */
 
-/* The node's start and its ring changes need gossip to end, so gossip stops after them. */
+/* Gossip also stops during the node's ring change, so that another node ends that. A start must end
+ * first, and so must the decommission of a node that the others have expelled. */
 static void co_fn retire(void *arg)
 {
     node *n = arg;
+    bool waits = node_is_starting(n) || n->cluster->expelled;
     n->cluster->retirement_is_due = !node_is_steady(n);
-    if (node_get_state(n) == NODE_MOVING || node_get_state(n) == NODE_LEAVING)
-        node_stop_listeners(n, PORTS_ALL);
-    if (n->cluster->retirement_is_due)
+    if (!node_is_steady(n) && (waits || !node_is_changing(n)))
         return;
     log_error(n->home->log, "Stopping gossip and client listeners; the management port stays open");
     node_stop_listeners(n, PORTS_ALL);

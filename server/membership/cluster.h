@@ -32,7 +32,8 @@ int co_fn cluster_gossip_on(node *n, err_info *err);
 /* Stops gossip and the client listeners, and keeps the management port. Only the first call acts,
  * and logs disk_failure unless that is NULL. Any thread. */
 void node_retire(node *n, const err_info *disk_failure);
-/* Completes a retirement that had to wait for the end of the node's start or ring change. */
+/* Retires the node again if its disk has failed during its start or ring change, which has ended.
+ */
 void co_fn cluster_retire_if_due(node *n);
 
 /* Allows the new SSTable format as soon as all nodes are upgraded. Called when the start has

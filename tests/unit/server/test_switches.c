@@ -1,4 +1,5 @@
-/* Gossip is switched off, by the operator or by a failed disk, around a node's own ring change. */
+/* Gossip is switched off, by the operator or by a failed disk, around a node's start or
+ * its own ring change. */
 #include "gossip/gossiper.h"
 #include "server/core/lifecycle.h"
 #include "server/listen/listen.h"
@@ -83,26 +84,23 @@ static void co_fn stop_gossip_while_leaving(small_ring *r)
     check(finish(r, &leaving) == 0);
 }
 
-static void set_cut(small_ring *r, bool cut)
+static void co_fn fail_disk_in_state(small_ring *r, unsigned member, node_state state)
 {
-    for (unsigned i = 0; i < LEAVER; i++) {
-        sim_link_get(r->members[i].host, r->members[LEAVER].host)->cut = cut;
-        sim_link_get(r->members[LEAVER].host, r->members[i].host)->cut = cut;
-    }
+    sim_member *m = &r->members[member];
+    check(sim_member_start(m, 0) == ERR_TIMEOUT); /* it goes on starting */
+    while (!m->process || node_get_state(m->process) != state)
+        env_sleep_us(sim_env(r->sim), 10);
+    command c = {m->process, fail_disk};
+    sim_node_run(m->host, command_main, &c);
+    small_ring_sleep_ms(r, 10000);
+    check(!gossiper_running(c.node->gossiper) && !listeners_are_open(c.node, PORTS_ALL));
 }
 
-static void co_fn fail_disk_while_leaving(small_ring *r)
+static void co_fn fail_disks_while_starting(small_ring *r)
 {
-    command leaving, c;
-    start_leaving(r, &leaving);
-    run(r, &c, fail_disk);
-    small_ring_sleep_ms(r, 500);
-    check(node_get_state(c.node) == NODE_LEAVING && !listeners_are_open(c.node, PORTS_ALL));
-    set_cut(r, true); /* so the others cancel the change */
-    small_ring_sleep_ms(r, 60000);
-    set_cut(r, false);
-    check(finish(r, &leaving) < 0);
-    check(!gossiper_running(c.node->gossiper));
+    sim_member_stop(&r->members[2]);
+    fail_disk_in_state(r, 2, NODE_STARTING);
+    fail_disk_in_state(r, 3, NODE_JOINING);
 }
 
 static void a_ring_change_needs_gossip(void **state)
@@ -117,10 +115,10 @@ static void gossip_stays_on_during_a_ring_change(void **state)
     small_ring_run(NULL, stop_gossip_while_leaving);
 }
 
-static void a_disk_failure_during_a_ring_change_stops_the_service(void **state)
+static void a_disk_failure_during_a_start_or_a_join_stops_the_service(void **state)
 {
     (void)state;
-    small_ring_run(NULL, fail_disk_while_leaving);
+    small_ring_run(NULL, fail_disks_while_starting);
 }
 
 int main(void)
@@ -128,7 +126,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_ring_change_needs_gossip),
         cmocka_unit_test(gossip_stays_on_during_a_ring_change),
-        cmocka_unit_test(a_disk_failure_during_a_ring_change_stops_the_service),
+        cmocka_unit_test(a_disk_failure_during_a_start_or_a_join_stops_the_service),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
