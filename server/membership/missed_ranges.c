@@ -47,11 +47,14 @@ static void co_fn catch_up(void *arg)
 {
     membership *m = arg;
     const node *n = m->node;
-    while (node_get_state(n) == NODE_ANNOUNCED)
+    do /* the coordinator gets a new ring a little later than gossip */
         env_sleep_us(n->home, POLL_US);
+    while (node_get_state(n) == NODE_ANNOUNCED);
     for (int r = -1; r < 0 && !membership_is_stopping(m);) {
         err_info err = {0};
-        uint64_t until = last_switched(&n->ring->change);
+        ring *now = coordinator_ring(n->coordinator, n->home); /* the one that the repair uses */
+        uint64_t until = last_switched(&now->change);
+        ring_unref(now);
         log_info(n->home->log, "Streaming the ranges that this node gained while it was down");
         REACHED("a node fetches the ranges that it gained while it was down");
         r = repair_all(m, &err);
