@@ -61,7 +61,7 @@ static int decode_page(exchange *e, gather_reply *r, err_info *err)
 {
     if (r->state != REPLY_ANSWERED)
         return repair_replica_error(e->x, r->endpoint,
-                                    r->state == REPLY_MISSED ? ERR_TIMEOUT : r->code, err);
+                                    r->state == REPLY_FAILED ? r->code : ERR_TIMEOUT, err);
     read_result *page = arena_new(e->rq->arena, read_result);
     e->readers[e->n] = r->endpoint;
     e->results[e->n++] = page;
