@@ -15,6 +15,7 @@ enum {
     OUTAGE_US = 10 * SECOND, /* longer than the timeouts and ring_delay */
     DENSE_MESSAGES = 2,      /* of each verb and direction; see is_chosen */
     DENSE_DISK_OPS = 16,     /* of each node and file name; likewise */
+    TIMEOUT_MAX_MS = 60000,  /* a request that would wait longer is lost with its connection */
     COUNTERS = 4096,
     UNUSED_VERB = VERBS - 1,
 };
@@ -192,6 +193,8 @@ static void pass_frame(testbed *t, sim_member *from, sim_member *to, internode_f
     const message_fault *m = choose_fault(t, &f);
     if (m && m->effect == KILL_SENDER)
         sim_node_run(sim_home(t->sim), kill_member, from);
+    if (m && m->effect == LOSE && f.timeout_ms > TIMEOUT_MAX_MS)
+        sim_reset(from->host, to->host);
     if (m && (m->effect == LOSE || m->effect == KILL_SENDER))
         return;
     if (m && (m->effect == STOP_SENDER || m->effect == STOP_RECEIVER))

@@ -76,10 +76,19 @@ static void co_fn sweep_large_command(testbed *t, const sweep_targets *targets, 
 
 static void co_fn large_repair(testbed *t)
 {
-    sweep_large_command(t, &(sweep_targets){{VERB_READ_REPAIR}}, "repair?keyspace=ks&pull=true");
+    sweep_large_command(t, &(sweep_targets){{VERB_STREAM_READ}}, "repair?keyspace=ks&pull=true");
 }
 
-/* A repair must not claim success for replicas that it cannot compare. */
+/* Neither of these repairs may claim success. */
+static void co_fn repair_with_silent_replicas(testbed *t)
+{
+    data_create(t, 3);
+    data_write_without(t->hosts, "INSERT INTO ks.t (k, c, v) VALUES (0, 2, 0)");
+    sweep_begin(t, &(sweep_targets){.lost_verbs = {VERB_STREAM_READ}});
+    nodetool_expect_error(t->hosts, "repair?keyspace=ks", "does not respond");
+    sweep_end(t);
+}
+
 static void co_fn repair_with_earlier_release(testbed *t)
 {
     data_create(t, 3);
@@ -229,6 +238,7 @@ int main(int argc, char **argv)
         {"repair-by-another-node", repair_by_another_node},
         {"view-repair", view_repair},
         {"large-repair", large_repair, .num_tokens = 1},
+        {"repair-with-silent-replicas", repair_with_silent_replicas},
         {"repair-with-earlier-release", repair_with_earlier_release},
         {"automatic-repair", automatic_repair,
          "auto_repair: {enabled: true, initial_scheduler_delay: 10s, repair_check_interval: 5s, "

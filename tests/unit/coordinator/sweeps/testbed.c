@@ -455,7 +455,8 @@ void testbed_run(const scenario *s, struct sweep *sweep, bool prints_log)
         sim_member *m = &t->cluster->members[i];
         t->hosts[i] = (host){t, m, m->config};
         m->config->ring_delay_ms = RING_DELAY_MS;
-        m->config->file_cache_size_bytes = 0; /* so that each read can fail */
+        m->config->commitlog_segment_size_bytes = 1 << 20; /* holds a page of a repair */
+        m->config->file_cache_size_bytes = 0;              /* so that each read can fail */
     }
     sim_log(t->sim, LOG_INFO, take_line, t);
     EXPECT(t, sim_run_main(t->sim, run_main, &r));
