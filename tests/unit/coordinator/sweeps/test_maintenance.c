@@ -6,6 +6,9 @@
 #define VIEW_QUERY "SELECT count(*), sum(v) FROM ks.by_v"
 #define MISSED_WRITE "UPDATE ks.t SET v = 10 WHERE k IN (0, 1, 2, 3, 4, 5, 6, 7) AND c = 2"
 #define COMPLETE_ANSWER "24 136"
+#define SET_FACTOR(n)                                                                              \
+    "ALTER KEYSPACE ks WITH replication = {'class': 'NetworkTopologyStrategy', 'datacenter1': " #n \
+    "}"
 
 enum { FIRST_DISK = 1, SECOND_DISK = 2 };
 
@@ -140,14 +143,17 @@ static void co_fn cleanup(testbed *t)
 {
     data_create(t, 3);
     query_define(t->hosts, "CREATE INDEX ON ks.t (v)");
-    query_define(t->hosts, "ALTER KEYSPACE ks WITH replication = "
-                           "{'class': 'NetworkTopologyStrategy', 'replication_factor': 1}");
+    query_define(t->hosts, SET_FACTOR(1));
     data_on_all(t, "flush?keyspace=ks");
     sweep_begin(t, &(sweep_targets){.disks = ALL_DISKS, .path = "/ks/"});
     data_on_all(t, "cleanup?keyspace=ks");
     sweep_end(t);
     query_expect(t->hosts, CL_ONE, DATA_QUERY, DATA_ANSWER);
     query_await(t->hosts, CL_ONE, "SELECT count(*) FROM ks.t WHERE v = 3", "2");
+    query_define(t->hosts, SET_FACTOR(3));
+    query_insist(t->hosts, CL_ONE, DATA_QUERY);
+    /* It has only its own rows, unless cleanup has left out a corrupt file. */
+    EXPECT(t, !testbed_answer_is(t, DATA_ANSWER) || testbed_has_logged(t, "wrong checksum"));
 }
 
 /* ---- what a node has missed ---- */

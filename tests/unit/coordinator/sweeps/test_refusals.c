@@ -181,7 +181,58 @@ static void co_fn rejoin(testbed *t)
     host_expect_refusal(h, "was removed from the ring and will not rejoin");
 }
 
+static void co_fn change_topology_file(host *h, const char *text, const char *warning)
+{
+    EXPECT(h->testbed,
+           env_write_file(sim_node_env(h->member->host), "/var/ilion/cassandra-topology.properties",
+                          bytes_str(text), &(err_info){0}) == 0);
+    testbed_sleep(h->testbed, 6 * (int64_t)SECOND);
+    EXPECT(h->testbed, warning ? testbed_has_logged(h->testbed, warning)
+                               : !testbed_has_logged(h->testbed, "was not reloaded"));
+}
+
+/* A running node stays in its place. */
+static void co_fn wrong_topology_file(testbed *t)
+{
+    host *h = &t->hosts[LAST];
+    data_create(t, 2);
+    host_stop(h);
+    h->config->endpoint_snitch = "PropertyFileSnitch";
+    h->config->conf_dir = "/var/ilion";
+    host_start(h);
+    change_topology_file(h, "default=datacenter1:rack1", NULL);
+    change_topology_file(h, "10.0.0.3=datacenter1:rack1", NULL);
+    change_topology_file(h, "10.0.0.1=datacenter1:rack1", "no line for 10.0.0.3");
+    change_topology_file(h, "default=other:rack1", "from datacenter1:rack1 to other:rack1");
+    change_topology_file(h, "default=datacenter1:other", "to datacenter1:other");
+    expect_ring(t, FOUNDERS);
+}
+
 /* ---- commands ---- */
+
+/* The files of a dropped table stay until its automatic snapshot exists. */
+static void co_fn drop_without_snapshot(testbed *t)
+{
+    host *h = t->hosts;
+    data_create(t, 3);
+    query_define(h, "CREATE INDEX ON ks.t (v)");
+    nodetool_insist(h, "flush");
+    sim_node_fault(h->member->host, SIM_ENOSPC, SIM_NAMES, "snapshots", 1, -1);
+    EXPECT(t, !query_try(h, CL_ONE, "TRUNCATE ks.t"));
+    query_expect(h, CL_ONE, DATA_QUERY, DATA_ANSWER);
+    EXPECT(t, !query_try(h, CL_ONE, "DROP TABLE ks.t"));
+    EXPECT(t, strstr(testbed_answer(t), "ks.t has no snapshot, so its files were kept"));
+    host_stop(h);
+    host_start(h);
+    EXPECT(t, testbed_has_logged(t, "ks.t has no snapshot"));
+    sim_node_heal(h->member->host);
+    host_stop(h);
+    host_start(h);
+    json_auto_t *list = nodetool_get(h, "snapshots");
+    const json_t *snapshot = json_array_get(json_object_get(list, "snapshots"), 0);
+    EXPECT(t, strstr(json_text_of(snapshot, "tag"), "dropped"));
+    testbed_await_ring(t, FOUNDERS);
+}
 
 static void co_fn wrong_commands(testbed *t)
 {
@@ -426,6 +477,8 @@ int main(int argc, char **argv)
         {"wrong-replacements-at-same-address", wrong_replacements_at_same_address},
         {"wrong-joins", wrong_joins},
         {"rejoin", rejoin},
+        {"wrong-topology-file", wrong_topology_file},
+        {"drop-without-snapshot", drop_without_snapshot},
         {"wrong-commands", wrong_commands},
         {"commands-while-a-node-is-down", commands_while_a_node_is_down},
         {"commands-during-a-move", commands_during_a_move, .num_tokens = 1},

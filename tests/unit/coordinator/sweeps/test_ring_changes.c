@@ -36,6 +36,17 @@ static void co_fn join(testbed *t)
     expect_ring(t, FOUNDERS + 1);
 }
 
+static void co_fn join_together(testbed *t)
+{
+    data_create(t, 2);
+    for (host *h = t->hosts + NEW; h < t->hosts + MEMBERS; h++)
+        h->config->prefer_local = h->enabled = true;
+    sweep_begin(t, &(sweep_targets){{VERB_CHANGE_TAKE}});
+    host_start(t->hosts + NEW);
+    host_start(t->hosts + NEW + 1);
+    expect_ring(t, MEMBERS);
+}
+
 /* The old nodes lose ranges, and clean them up. */
 static void co_fn join_with_faults_of_a_member(testbed *t)
 {
@@ -196,6 +207,7 @@ int main(int argc, char **argv)
 {
     static const scenario scenarios[] = {
         {"join", join},
+        {"join-together", join_together},
         {"join-with-faults-of-a-member", join_with_faults_of_a_member},
         {"join-by-command", join_by_command},
         {"join-without-streaming", join_without_streaming},

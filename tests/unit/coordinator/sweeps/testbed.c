@@ -432,8 +432,7 @@ void testbed_run(const scenario *s, struct sweep *sweep, bool prints_log)
 {
     char *yaml autofree = xprintf("dynamic_snitch: false\nwrite_request_timeout: 1s\n"
                                   "counter_write_request_timeout: 1s\nread_request_timeout: 1s\n"
-                                  "range_request_timeout: 1s\ntruncate_request_timeout: 5s\n%s%s",
-                                  s->has_two_dcs ? "endpoint_snitch: RackInferringSnitch\n" : "",
+                                  "range_request_timeout: 1s\ntruncate_request_timeout: 5s\n%s",
                                   s->config ? s->config : "");
     sim_cluster_options o = {.n = MEMBERS,
                              .sync = COMMITLOG_BATCH,
@@ -442,7 +441,6 @@ void testbed_run(const scenario *s, struct sweep *sweep, bool prints_log)
                              .num_tokens = s->num_tokens ? s->num_tokens : 2,
                              .config = yaml,
                              .ring = true,
-                             .regions = s->has_two_dcs ? 2 : 0,
                              .workers = 1,
                              .management = true,
                              .no_reserve = true};

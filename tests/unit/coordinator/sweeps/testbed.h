@@ -44,7 +44,6 @@ typedef struct scenario {
     void co_fn (*run)(testbed *t);
     const char *config;  /* more lines of cassandra.yaml; NULL: none */
     unsigned num_tokens; /* 0: two */
-    bool has_two_dcs;    /* "0" has the even members, and "1" the odd ones */
 } scenario;
 
 /* Prints what the scenario was doing and the text, and aborts. */
