@@ -388,7 +388,7 @@ static void co_fn forced_removal_by_another_node(testbed *t)
     testbed_await_ring(t, FOUNDERS + 1);
     EACH_MEMBER (t, h)
         h->config->ring_delay_ms = 100000; /* or another node would cancel the removal */
-    char *removal autofree = begin_endless_removal(t);
+    free(begin_endless_removal(t));
     host_kill(t->hosts);
     while (!nodetool_try(t->hosts + 1, "removenode/force")) {
         EXPECT(t, strstr(testbed_answer(t), "already in progress"));
