@@ -17,14 +17,23 @@ static int64_t grace_us(const membership *m)
                : n->config->ring_delay_ms * 1000 + (int64_t)(env_random(n->home) % 10000000);
 }
 
+/* A leader may die after the last step, and before it has announced that it has left. */
+static bool lacks_statuses(const membership *m)
+{
+    const transition *t = &m->acceptor.known;
+    return t->step == STEP_DONE && t->kind == TRANSITION_LEAVE && !statuses_match(m, t);
+}
+
 static void co_fn watch_leader(void *arg)
 {
     membership *m = arg;
     env *home = m->node->home;
     int64_t lost_us = env_mono_us(home), grace = grace_us(m);
-    while (transition_is_active(&m->acceptor.known) &&
+    while ((transition_is_active(&m->acceptor.known) || lacks_statuses(m)) &&
            background_sleep_us(&m->node->cluster_tasks, LOST_LEADER_POLL_US)) {
         err_info err = {0};
+        if (lacks_statuses(m))
+            statuses_settle(m, &m->acceptor.known);
         if (m->leading || !transition_is_active(&m->acceptor.known) ||
             membership_has_live_leader(m)) {
             lost_us = env_mono_us(home);
@@ -98,7 +107,7 @@ void membership_see_ring(membership *m, const ring *r)
         m->learning = true;
         background_spawn(&m->node->cluster_tasks, learn, m);
     }
-    if (transition_is_active(&r->change) && !m->watching) {
+    if (!m->watching && (transition_is_active(&r->change) || lacks_statuses(m))) {
         m->watching = true;
         background_spawn(&m->node->cluster_tasks, watch_leader, m);
     }
