@@ -139,7 +139,7 @@ static void co_fn retire_host(step *s, host *h)
     step_say(s, "%s has left the ring", h->name);
     h->enabled = false;
     sim_member_stop(h->member);
-    AWAIT(w, !h->attacked && !is_in_ring(h));
+    AWAIT(w, !h->attacked && !(host_is_alive(h) && h->member->stopping) && !is_in_ring(h));
     host_wipe(h);
 }
 
