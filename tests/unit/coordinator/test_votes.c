@@ -23,7 +23,7 @@ static int co_fn abstain(void *arg, request *rq, const message *q, buf *reply)
 
 static void set_voter(small_ring *r, unsigned member, message_handler fn)
 {
-    r->members[member].node->messaging->handlers[VERB_CHANGE_VOTE].fn = fn;
+    r->members[member].node->messaging->home_handlers[VERB_CHANGE_VOTE].fn = fn;
 }
 
 static uint64_t epoch_at(small_ring *r, unsigned member)
