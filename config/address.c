@@ -65,7 +65,7 @@ static bool is_wildcard(const char *ip)
     return strcmp(ip, "0.0.0.0") == 0 || strcmp(ip, "::") == 0;
 }
 
-static bool is_loopback(const char *ip)
+bool address_is_loopback(const char *ip)
 {
     return strncmp(ip, "127.", 4) == 0 || strcmp(ip, "::1") == 0;
 }
@@ -73,7 +73,8 @@ static bool is_loopback(const char *ip)
 /* Debian maps the host's own name to 127.0.1.1. */
 static void warn_of_loopback(config *c, const char *key, const char *given, const char *ip)
 {
-    if (is_loopback(ip) && (!given || (!is_loopback(given) && strcmp(given, "localhost") != 0)))
+    if (address_is_loopback(ip) &&
+        (!given || (!address_is_loopback(given) && strcmp(given, "localhost") != 0)))
         config_warn(
             c,
             "%s: %s resolves to the loopback address %s, which other machines cannot reach. "

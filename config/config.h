@@ -147,3 +147,6 @@ int config_finish(config *c, const config_source *s, err_info *e);
 
 /* A -D property by name, the last one given, or NULL. */
 const char *config_property_get(const config_source *s, const char *name);
+
+/* Whether an IP address, as the configuration holds it, is a loopback address. */
+bool address_is_loopback(const char *ip);

@@ -238,11 +238,6 @@ static const char *storage_port_weakness(const config *c)
     return c->server_require_client_auth ? NULL : "require_client_auth is false";
 }
 
-static bool is_loopback(const char *ip)
-{
-    return !strncmp(ip, "127.", 4) || !strcmp(ip, "::1");
-}
-
 static void warn_of_exposure(const node *n)
 {
     const config *c = n->config;
@@ -257,7 +252,7 @@ static void warn_of_exposure(const node *n)
                  c->listen_address, (int)c->storage_port, weakness);
     if (c->client_encryption && !c->client_encryption_optional)
         return;
-    if (passwords && !is_loopback(c->rpc_address))
+    if (passwords && !address_is_loopback(c->rpc_address))
         log_warn(n->home->log,
                  "Clients can send their passwords to %s unencrypted. Set enabled: true and "
                  "optional: false in client_encryption_options",

@@ -7,12 +7,8 @@
 #include <netinet/in.h>
 #include <string.h>
 
+#include "config/config.h"
 #include "server/admin/http/addresses.h"
-
-bool address_is_loopback(const char *ip)
-{
-    return strncmp(ip, "127.", 4) == 0 || strcmp(ip, "::1") == 0;
-}
 
 /* A link-local address does not count: a machine on another link may have the same one. */
 static bool address_equals(const struct sockaddr *own, const char *ip)

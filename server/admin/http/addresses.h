@@ -2,5 +2,4 @@
 #pragma once
 #include <stdbool.h>
 
-bool address_is_loopback(const char *ip);
 bool address_is_own(const char *ip);
