@@ -58,20 +58,12 @@ static int read_paging(admin_request *q, query *o)
     return r;
 }
 
-static bool keyspace_exists(const node *n, const char *name)
-{
-    schema *s = coordinator_schema(n->coordinator, n->home);
-    bool exists = schema_keyspace(s, name) != NULL;
-    schema_unref(s);
-    return exists;
-}
-
 static int read_query(admin_request *q, query *ret, cql_client *client)
 {
     const char *text = request_param(q, "statement"), *keyspace = request_param(q, "keyspace");
     if (!text)
         return err_set(&q->err, ERR_INVALID, "statement is missing");
-    if (keyspace && *keyspace && !keyspace_exists(q->node, keyspace))
+    if (keyspace && *keyspace && !schema_keyspace(request_schema(q), keyspace))
         return no_keyspace(q, keyspace);
     snprintf(client->keyspace, sizeof client->keyspace, "%s", keyspace ? keyspace : "");
     *ret = (query){.text = bytes_str(text),

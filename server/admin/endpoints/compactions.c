@@ -46,11 +46,10 @@ int co_fn admin_compactionstats(admin_request *q)
     node *n = q->node;
     const compaction_status *running;
     unsigned count = storage_list_compactions(n->storage, &q->arena, &running);
-    schema *s = coordinator_schema(n->coordinator, n->home);
+    const schema *s = request_schema(q);
     json_t *active = json_array();
     for (unsigned i = 0; i < count; i++)
         json_array_append_new(active, status_json(q, s, &running[i]));
-    schema_unref(s);
     put_index_build(n, active);
     q->json = json_pack(
         "{s:i, s:o, s:i, s:I}", "pending", (int)storage_pending_compactions(n->storage, NULL),

@@ -44,13 +44,12 @@ static json_t *co_fn keyspace_summary_json(admin_request *q, const schema *s, co
 
 int co_fn admin_keyspaces(admin_request *q)
 {
-    schema *s = coordinator_schema(q->node->coordinator, q->node->home);
+    const schema *s = request_schema(q);
     json_t *list = json_array();
     for (unsigned i = 0; i < s->n_keyspaces; i++)
         if (!s->keyspaces[i]->virtual_)
             json_array_append_new(list, keyspace_summary_json(q, s, s->keyspaces[i]));
     q->json = json_pack("{s:o}", "keyspaces", list);
-    schema_unref(s);
     return 0;
 }
 

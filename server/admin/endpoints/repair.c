@@ -153,14 +153,13 @@ int co_fn admin_repairs(admin_request *q)
         return r;
     unsigned count = repair_list(n->coordinator, &q->arena, &all);
     json_t *repairs = json_array(), *keyspaces = json_array();
-    schema *s = coordinator_schema(n->coordinator, n->home);
+    const schema *s = request_schema(q);
     for (unsigned i = 0; i < count; i++)
         if (repair_overlaps(all[i], span))
             json_array_append_new(repairs, status_json(all[i], all[i]->n_lines));
     for (unsigned i = 0; i < s->n_keyspaces; i++)
         if (!s->keyspaces[i]->virtual_ && !keyspace_is_local(s->keyspaces[i]->name))
             json_array_append_new(keyspaces, json_string(s->keyspaces[i]->name));
-    schema_unref(s);
     const table *t = repair_automatic_table(n->coordinator);
     q->json =
         json_pack("{s:o, s:o, s:o?}", "repairs", repairs, "keyspaces", keyspaces, "automatic",

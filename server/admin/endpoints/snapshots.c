@@ -88,19 +88,17 @@ static int co_fn check_keyspaces(admin_request *q)
 {
     snapshot_info *all;
     size_t n;
-    int r = 0;
     snapshot_list(q->node->storage, &q->arena, &all, &n);
-    schema *s = coordinator_schema(q->node->coordinator, q->node->home);
-    for (const admin_param *p = q->params; p < q->params + q->n_params && r == 0; p++) {
-        bool found = strcmp(p->name, "keyspace") != 0 || schema_keyspace(s, p->value);
+    for (const admin_param *p = q->params; p < q->params + q->n_params; p++) {
+        bool found =
+            strcmp(p->name, "keyspace") != 0 || schema_keyspace(request_schema(q), p->value);
         for (size_t i = 0; i < n && !found; i++)
             found = !strcmp(all[i].keyspace, p->value);
         if (!found)
-            r = err_set(&q->err, ERR_INVALID, "Keyspace [%s] does not exist and has no snapshots.",
-                        p->value);
+            return err_set(&q->err, ERR_INVALID,
+                           "Keyspace [%s] does not exist and has no snapshots.", p->value);
     }
-    schema_unref(s);
-    return r;
+    return 0;
 }
 
 /* The time before which snapshots are cleared; INT64_MAX without such a parameter. */

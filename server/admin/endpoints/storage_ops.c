@@ -254,15 +254,14 @@ int co_fn admin_sstables(admin_request *q)
     if (!ks || !name || !text)
         return err_set(&q->err, ERR_INVALID,
                        "parameters \"keyspace\", \"table\" and \"key\" are required");
-    schema *s = coordinator_schema(n->coordinator, n->home);
+    const schema *s = request_schema(q);
     const table *t = schema_table(s, ks, name);
-    uuid id = t ? t->id : (uuid){{0}};
     int r = !t                       ? no_table(q, ks, name)
             : request_flag(q, "hex") ? key_of_hex(text, &q->arena, &key, &q->err)
                                      : request_key(t, text, &q->arena, &key, &q->err);
-    schema_unref(s);
     if (r == 0)
-        r = storage_find_files(n->storage, REQUEST(n->home, &q->arena, &q->err), &id, key, &found);
+        r = storage_find_files(n->storage, REQUEST(n->home, &q->arena, &q->err), &t->id, key,
+                               &found);
     if (r < 0)
         return r;
     json_t *list = json_array(), *levels = found.levels ? json_array() : NULL;

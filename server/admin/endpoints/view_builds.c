@@ -2,11 +2,9 @@
  * system_distributed.view_build_status. */
 #include "server/admin/endpoints/handlers.h"
 
-static int co_fn read_status(admin_request *q, const schema *s, const table *view,
-                             read_result **ret)
+static int co_fn read_status(admin_request *q, const table *t, const table *view, read_result **ret)
 {
     coordinator *c = q->node->coordinator;
-    const table *t = schema_table(s, "system_distributed", "view_build_status");
     const bytes key[] = {bytes_str(view->keyspace), bytes_str(view->name)};
     read_command cmd = {.table = t->id,
                         .partitioner = coordinator_info(c)->partitioner,
@@ -33,16 +31,21 @@ static const char *status_of(admin_request *q, const table *t, const read_result
     return "UNKNOWN";
 }
 
-static int co_fn list_builds(admin_request *q, const schema *s, const table *view)
+int co_fn admin_view_builds(admin_request *q)
 {
-    coordinator *c = q->node->coordinator;
+    const char *ks = request_param(q, "keyspace"), *name = request_param(q, "view");
+    if (!ks || !name)
+        return err_set(&q->err, ERR_INVALID, "parameters \"keyspace\" and \"view\" are required");
+    const table *view = schema_table(request_schema(q), ks, name);
+    if (!view || !view->view)
+        return err_set(&q->err, ERR_NOT_FOUND, "There is no materialized view %s.%s", ks, name);
+    const table *t = schema_table(request_schema(q), "system_distributed", "view_build_status");
     read_result *found;
-    int r = read_status(q, s, view, &found);
+    int r = read_status(q, t, view, &found);
     if (r < 0)
         return r;
     json_t *nodes = json_array();
-    ring *ring = coordinator_ring(c, q->node->home);
-    const table *t = schema_table(s, "system_distributed", "view_build_status");
+    ring *ring = coordinator_ring(q->node->coordinator, q->node->home);
     for (unsigned i = 0; i < ring->n_endpoints; i++) {
         const endpoint *e = &ring->endpoints[i];
         json_array_append_new(nodes, json_pack("{s:s, s:s}", "address", e->address, "status",
@@ -52,18 +55,4 @@ static int co_fn list_builds(admin_request *q, const schema *s, const table *vie
     q->json = json_pack("{s:s, s:s, s:o}", "keyspace", view->keyspace, "view", view->name, "nodes",
                         nodes);
     return 0;
-}
-
-int co_fn admin_view_builds(admin_request *q)
-{
-    const char *ks = request_param(q, "keyspace"), *name = request_param(q, "view");
-    if (!ks || !name)
-        return err_set(&q->err, ERR_INVALID, "parameters \"keyspace\" and \"view\" are required");
-    schema *s = coordinator_schema(q->node->coordinator, q->node->home);
-    const table *view = schema_table(s, ks, name);
-    int r = view && view->view
-                ? list_builds(q, s, view)
-                : err_set(&q->err, ERR_NOT_FOUND, "There is no materialized view %s.%s", ks, name);
-    schema_unref(s);
-    return r;
 }

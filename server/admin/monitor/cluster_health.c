@@ -339,12 +339,11 @@ static const char *summary_of(const cluster_health *v, const json_t *reasons)
 json_t *co_fn cluster_health_json(admin_request *q, const ring *r, const json_t *nodes)
 {
     cluster_health v = {q, r, nodes, {json_array(), json_array()}};
-    schema *s = coordinator_schema(q->node->coordinator, q->node->home);
+    const schema *s = request_schema(q);
     check_quorums(&v, s);
     for (size_t i = 0; i < ARRAY_LEN(checks); i++)
         check_nodes(&v, &checks[i]);
     check_load(&v, s);
-    schema_unref(s);
     check_backups(&v);
     if (q->admin->monitor->default_password.valid)
         add_reason(&v, LEVEL_WARNING, "default_password",

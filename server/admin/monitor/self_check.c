@@ -130,12 +130,11 @@ static void co_fn survey_tables(void *arg)
     admin_request q;
     buf found = {0};
     request_init(&q, m->admin);
-    schema *s = coordinator_schema(q.node->coordinator, q.rq.env);
+    const schema *s = request_schema(&q);
     for (unsigned i = 0; i < s->n_tables && found.n < TABLE_SYMPTOMS_BYTES && !m->admin->stopping;
          i++)
         if (!keyspace_is_system(s->tables[i]->keyspace))
             survey_table(&q, s->tables[i], &found);
-    schema_unref(s);
     request_done(&q);
     buf_done(&m->huge_partitions);
     m->huge_partitions = found;
@@ -231,7 +230,7 @@ static void check_peer(admin_request *q, const recent_key *k, const window_sums 
 void co_fn self_check(admin_request *q, buf *out)
 {
     monitor *m = q->admin->monitor;
-    schema *s = coordinator_schema(q->node->coordinator, q->rq.env);
+    const schema *s = request_schema(q);
     recent_ranking peers = traffic_rank_replicas(q->node->coordinator, q->rq.env, &q->arena);
     saturation_encode(&m->saturation, out);
     for (unsigned i = 0; i < peers.n; i++)
@@ -240,5 +239,4 @@ void co_fn self_check(admin_request *q, buf *out)
     check_tables(q, s, out);
     list_statements(q, s, out);
     check_huge(m, out);
-    schema_unref(s);
 }

@@ -20,6 +20,13 @@ void request_init(admin_request *q, admin *a)
     q->rq = *REQUEST(a->home, &q->arena, &q->err);
 }
 
+const schema *request_schema(admin_request *q)
+{
+    if (!q->schema)
+        q->schema = coordinator_schema(q->node->coordinator, q->node->home);
+    return q->schema;
+}
+
 bool request_is_local(const admin_request *q)
 {
     return q->connection ? address_is_own(stream_peer_ip(q->connection->stream))
@@ -37,6 +44,7 @@ int request_check_awaited(admin_request *q)
 
 void request_done(admin_request *q)
 {
+    schema_unref(q->schema);
     json_decref(q->json);
     buf_done(&q->text);
     arena_done(&q->arena);

@@ -77,6 +77,7 @@ struct admin_request {
     int64_t awaited_until_us;       /* if it was relayed: when its caller counts as gone */
     unsigned n_params;
     admin_param params[ADMIN_PARAMS_MAX];
+    schema *schema; /* of request_schema; NULL: not taken yet */
     arena arena;
     err_info err;
     /* The answer. */
@@ -91,6 +92,8 @@ struct admin_request {
 /* request.c */
 void request_init(admin_request *q, admin *a);
 void request_done(admin_request *q);
+/* The schema that was current at the first call. It is valid until the request ends. */
+const schema *request_schema(admin_request *q);
 /* Whether the caller is on this node's machine. */
 bool request_is_local(const admin_request *q);
 /* ERR_CANCELLED if the caller has disconnected, ERR_OVERLOADED if the node is stopping. Long work
