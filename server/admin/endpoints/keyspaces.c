@@ -65,18 +65,17 @@ static const char *statements_of(const table *t, arena *a)
 
 int co_fn admin_definition(admin_request *q)
 {
-    const char *ks_name = request_param(q, "keyspace"), *name = request_param(q, "table");
-    if (!ks_name)
+    const char *name = request_param(q, "keyspace");
+    const table *t;
+    if (!name)
         return err_set(&q->err, ERR_INVALID, "The parameter keyspace is required");
-    schema *s = coordinator_schema(q->node->coordinator, q->node->home);
-    const keyspace *ks = schema_keyspace(s, ks_name);
-    const table *t = name ? schema_table(s, ks_name, name) : NULL;
-    int r = !ks ? no_keyspace(q, ks_name) : name && !t ? no_table(q, ks_name, name) : 0;
-    if (r == 0)
-        q->json = json_pack("{s:s}", "cql",
-                            t ? statements_of(t, &q->arena) : keyspace_definition(ks, &q->arena));
-    schema_unref(s);
-    return r;
+    int r = request_find_table(q, name, request_param(q, "table"), &t);
+    if (r < 0)
+        return r;
+    const keyspace *ks = schema_keyspace(request_schema(q), name);
+    q->json = json_pack("{s:s}", "cql",
+                        t ? statements_of(t, &q->arena) : keyspace_definition(ks, &q->arena));
+    return 0;
 }
 
 static int larger_first(const void *a, const void *b)
@@ -90,9 +89,15 @@ static int check_awaited(void *q)
     return request_check_awaited(q);
 }
 
-static int co_fn list_large_partitions(admin_request *q, const table *t)
+int co_fn admin_large_partitions(admin_request *q)
 {
     enum { LISTED_MAX = 10 };
+    const char *ks = request_param(q, "keyspace"), *name = request_param(q, "table");
+    if (!ks || !name)
+        return err_set(&q->err, ERR_INVALID, "The parameters keyspace and table are required");
+    const table *t = schema_table(request_schema(q), ks, name);
+    if (!t)
+        return no_table(q, ks, name);
     large_partitions found;
     int r = storage_find_large_partitions(q->node->storage, &q->rq, &t->id,
                                           (search_check){check_awaited, q}, &found);
@@ -107,16 +112,4 @@ static int co_fn list_large_partitions(admin_request *q, const table *t)
                                         "bytes", (json_int_t)found.p[i].bytes));
     q->json = json_pack("{s:o}", "partitions", list);
     return 0;
-}
-
-int co_fn admin_large_partitions(admin_request *q)
-{
-    const char *ks = request_param(q, "keyspace"), *name = request_param(q, "table");
-    if (!ks || !name)
-        return err_set(&q->err, ERR_INVALID, "The parameters keyspace and table are required");
-    schema *s = coordinator_schema(q->node->coordinator, q->node->home);
-    const table *t = schema_table(s, ks, name);
-    int r = t ? list_large_partitions(q, t) : no_table(q, ks, name);
-    schema_unref(s);
-    return r;
 }

@@ -52,12 +52,10 @@ static int parse_table(admin_request *q, sample_options *w)
         return err_set(&q->err, ERR_INVALID,
                        "parameters \"keyspace\" and \"table\" must be given together");
     w->keyspace = ks;
-    schema *s = coordinator_schema(q->node->coordinator, q->node->home);
-    const table *t = name ? schema_table(s, ks, name) : NULL;
-    int r = !schema_keyspace(s, ks) ? no_keyspace(q, ks) : name && !t ? no_table(q, ks, name) : 0;
+    const table *t = NULL;
+    int r = request_find_table(q, ks, name, &t);
     if (t)
         w->what.table = t->id;
-    schema_unref(s);
     return r;
 }
 

@@ -46,30 +46,23 @@ int co_fn admin_statements(admin_request *q)
     return 0;
 }
 
-static json_t *co_fn top_json(admin_request *q, const schema *s, const table *t)
-{
-    table_top top;
-    json_t *all = json_pack("{s:i}", "recent_s", WINDOW_S);
-    node_get_table_top(q->node, &q->rq, s, t, &top);
-    for (partition_list l = 0; l < PARTITION_LISTS_N; l++) {
-        json_t *list = json_array();
-        for (unsigned i = 0; i < top.n[l]; i++)
-            json_array_append_new(list, json_pack("{s:s?, s:I}", "key", top.of[l][i].key, "amount",
-                                                  (json_int_t)top.of[l][i].amount));
-        json_object_set_new(all, partition_list_name(l), list);
-    }
-    return all;
-}
-
 int co_fn admin_top_partitions(admin_request *q)
 {
     const char *ks = request_param(q, "keyspace"), *name = request_param(q, "table");
     if (!ks || !name)
         return err_set(&q->err, ERR_INVALID, "The parameters keyspace and table are required");
-    schema *s = coordinator_schema(q->node->coordinator, q->node->home);
-    const table *t = schema_table(s, ks, name);
-    if (t)
-        q->json = top_json(q, s, t);
-    schema_unref(s);
-    return q->json ? 0 : no_table(q, ks, name);
+    const table *t = schema_table(request_schema(q), ks, name);
+    if (!t)
+        return no_table(q, ks, name);
+    table_top top;
+    q->json = json_pack("{s:i}", "recent_s", WINDOW_S);
+    node_get_table_top(q->node, &q->rq, request_schema(q), t, &top);
+    for (partition_list l = 0; l < PARTITION_LISTS_N; l++) {
+        json_t *list = json_array();
+        for (unsigned i = 0; i < top.n[l]; i++)
+            json_array_append_new(list, json_pack("{s:s?, s:I}", "key", top.of[l][i].key, "amount",
+                                                  (json_int_t)top.of[l][i].amount));
+        json_object_set_new(q->json, partition_list_name(l), list);
+    }
+    return 0;
 }

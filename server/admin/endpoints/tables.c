@@ -115,34 +115,23 @@ static json_t *co_fn keyspace_json(admin_request *q, const schema *s, const keys
     return json_pack("{s:s, s:o}", "name", ks->name, "tables", list);
 }
 
-static int check_names(admin_request *q, const schema *s)
-{
-    const char *ks = request_param(q, "keyspace"), *name = request_param(q, "table");
-    if (ks && !schema_keyspace(s, ks))
-        return no_keyspace(q, ks);
-    if (name && !ks)
-        return err_set(&q->err, ERR_INVALID, "parameter \"table\" requires \"keyspace\"");
-    if (name && !schema_table(s, ks, name))
-        return no_table(q, ks, name);
-    return 0;
-}
-
 int co_fn admin_tables(admin_request *q)
 {
-    node *n = q->node;
-    const char *only = request_param(q, "keyspace");
-    schema *s = coordinator_schema(n->coordinator, n->home);
-    int r = check_names(q, s);
-    if (r == 0) {
-        snapshot_measure_space(n->storage);
-        json_t *list = json_array();
-        for (unsigned i = 0; i < s->n_keyspaces; i++)
-            if (!s->keyspaces[i]->virtual_ && (!only || strcmp(only, s->keyspaces[i]->name) == 0))
-                json_array_append_new(list, keyspace_json(q, s, s->keyspaces[i]));
-        q->json = json_pack("{s:o}", "keyspaces", list);
-    }
-    schema_unref(s);
-    return r;
+    const char *only = request_param(q, "keyspace"), *name = request_param(q, "table");
+    const schema *s = request_schema(q);
+    const table *t;
+    if (name && !only)
+        return err_set(&q->err, ERR_INVALID, "parameter \"table\" requires \"keyspace\"");
+    int r = only ? request_find_table(q, only, name, &t) : 0;
+    if (r < 0)
+        return r;
+    snapshot_measure_space(q->node->storage);
+    json_t *list = json_array();
+    for (unsigned i = 0; i < s->n_keyspaces; i++)
+        if (!s->keyspaces[i]->virtual_ && (!only || strcmp(only, s->keyspaces[i]->name) == 0))
+            json_array_append_new(list, keyspace_json(q, s, s->keyspaces[i]));
+    q->json = json_pack("{s:o}", "keyspaces", list);
+    return 0;
 }
 
 /* [greatest value, count] of each bucket from the first to the last that is not empty. */
@@ -175,40 +164,35 @@ int co_fn admin_latencies(admin_request *q)
     return 0;
 }
 
-static int find_one_table(admin_request *q, uuid *ret)
+static int find_one_table(admin_request *q, const table **ret)
 {
     const char *ks = request_param(q, "keyspace"), *name = request_param(q, "table");
     if (!ks || !name)
         return err_set(&q->err, ERR_INVALID, "parameters \"keyspace\" and \"table\" are required");
-    schema *s = coordinator_schema(q->node->coordinator, q->node->home);
-    int r = check_names(q, s);
-    if (r == 0)
-        *ret = schema_table(s, ks, name)->id;
-    schema_unref(s);
-    return r;
+    return request_find_table(q, ks, name, ret);
 }
 
 int co_fn admin_histograms(admin_request *q)
 {
-    uuid id;
+    const table *t;
     storage_histograms h;
-    int r = find_one_table(q, &id);
+    int r = find_one_table(q, &t);
     if (r < 0)
         return r;
-    storage_get_histograms(q->node->storage, &id, &h);
-    q->json = json_pack(
-        "{s:s, s:s, s:o, s:o, s:o, s:o, s:o}", "keyspace", request_param(q, "keyspace"), "table",
-        request_param(q, "table"), "read_sstables", histogram_json(&h.read_files), "write_us",
-        histogram_json(&h.write_us), "read_us", histogram_json(&h.read_us), "partition_bytes",
-        histogram_json(&h.partition_bytes), "partition_cells", histogram_json(&h.partition_cells));
+    storage_get_histograms(q->node->storage, &t->id, &h);
+    q->json = json_pack("{s:s, s:s, s:o, s:o, s:o, s:o, s:o}", "keyspace", t->keyspace, "table",
+                        t->name, "read_sstables", histogram_json(&h.read_files), "write_us",
+                        histogram_json(&h.write_us), "read_us", histogram_json(&h.read_us),
+                        "partition_bytes", histogram_json(&h.partition_bytes), "partition_cells",
+                        histogram_json(&h.partition_cells));
     return 0;
 }
 
 int co_fn admin_table_history(admin_request *q)
 {
-    uuid id;
-    int r = find_one_table(q, &id);
+    const table *t;
+    int r = find_one_table(q, &t);
     if (r == 0)
-        q->json = table_trends_json(&q->admin->table_trends, q->node, &id);
+        q->json = table_trends_json(&q->admin->table_trends, q->node, &t->id);
     return r;
 }

@@ -2,6 +2,15 @@
 #include "base/vec.h"
 #include "server/admin/request/request.h"
 
+int request_find_table(admin_request *q, const char *keyspace, const char *name, const table **ret)
+{
+    const schema *s = request_schema(q);
+    if (!schema_keyspace(s, keyspace))
+        return no_keyspace(q, keyspace);
+    *ret = name ? schema_table(s, keyspace, name) : NULL;
+    return name && !*ret ? no_table(q, keyspace, name) : 0;
+}
+
 typedef struct choice {
     admin_request *q;
     const schema *schema;

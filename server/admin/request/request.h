@@ -134,7 +134,10 @@ int request_number(admin_request *q, const char *name, long least, long most, lo
 int no_keyspace(admin_request *q, const char *name);
 int no_table(admin_request *q, const char *keyspace, const char *name);
 
-/* choice.c: the tables that the parameters select: every `table` (a name, or keyspace.name), else
+/* choice.c. The tables are those of request_schema. */
+/* Checks that the keyspace and the table exist. name NULL: only the keyspace; *ret is NULL. */
+int request_find_table(admin_request *q, const char *keyspace, const char *name, const table **ret);
+/* The tables that the parameters select: every `table` (a name, or keyspace.name), else
  * all tables of every `keyspace`, else all tables. They are copied into the request's arena,
  * because operations on them suspend, and the schema may change meanwhile. */
 typedef struct chosen_table {
