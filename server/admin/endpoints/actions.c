@@ -22,14 +22,13 @@ void co_fn admin_flush_indexes(node *n, const uuid *id)
 int co_fn admin_flush(admin_request *q)
 {
     node *node = q->node;
-    const chosen_table *tables;
-    unsigned n;
+    table_list tables;
     if (q->n_params == 0)
         return storage_flush(node->storage, NULL, &q->err);
-    int r = request_tables(q, &tables, &n);
-    for (unsigned i = 0; i < n && r == 0; i++) {
-        r = storage_flush(node->storage, &tables[i].id, &q->err);
-        admin_flush_indexes(node, &tables[i].id);
+    int r = request_tables(q, &tables);
+    for (unsigned i = 0; i < tables.n && r == 0; i++) {
+        r = storage_flush(node->storage, &tables.p[i]->id, &q->err);
+        admin_flush_indexes(node, &tables.p[i]->id);
     }
     return r;
 }

@@ -109,41 +109,37 @@ static int co_fn compact_between(admin_request *q, const uuid *table, bytes from
 }
 
 /* The partitions that the parameters `key` name. */
-static int co_fn compact_keys(admin_request *q, const chosen_table *chosen, bool ignore_grace)
+static int co_fn compact_keys(admin_request *q, const table *t, bool ignore_grace)
 {
-    node *n = q->node;
-    storage_keys keys = {0, arena_array(&q->arena, bytes, q->n_params)};
-    schema *s = coordinator_schema(n->coordinator, n->home);
-    const table *t = schema_table_by_id(s, &chosen->id);
-    int r = t ? 0 : no_table(q, chosen->keyspace, chosen->name);
-    for (unsigned i = 0; i < q->n_params && r == 0; i++)
-        if (strcmp(q->params[i].name, "key") == 0)
-            r = request_key(t, q->params[i].value, &q->arena, &keys.keys[keys.n++], &q->err);
-    schema_unref(s);
+    const char *const *texts;
+    unsigned n = request_values(q, "key", &texts);
+    storage_keys keys = {n, arena_array(&q->arena, bytes, n)};
+    int r = 0;
+    for (unsigned i = 0; i < n && r == 0; i++)
+        r = request_key(t, texts[i], &q->arena, &keys.keys[i], &q->err);
     return r < 0 ? r
-                 : storage_compact_partitions(n->storage, REQUEST(n->home, &q->arena, &q->err),
-                                              &chosen->id, keys, ignore_grace);
+                 : storage_compact_partitions(q->node->storage,
+                                              REQUEST(q->node->home, &q->arena, &q->err), &t->id,
+                                              keys, ignore_grace);
 }
 
 int co_fn admin_force_compact(admin_request *q)
 {
-    const chosen_table *tables;
-    unsigned n;
-    int r = request_tables(q, &tables, &n);
-    if (r == 0 && (n != 1 || !request_param(q, "table") || !request_param(q, "key")))
+    table_list tables;
+    int r = request_tables(q, &tables);
+    if (r == 0 && (tables.n != 1 || !request_param(q, "table") || !request_param(q, "key")))
         r = err_set(&q->err, ERR_INVALID, "forcecompact requires keyspace, table and keys args");
     if (r == 0)
         log_warn(q->node->home->log, "Purging tombstones of %s.%s regardless of gc_grace_seconds",
-                 tables->keyspace, tables->name);
-    return r < 0 ? r : compact_keys(q, tables, true);
+                 tables.p[0]->keyspace, tables.p[0]->name);
+    return r < 0 ? r : compact_keys(q, tables.p[0], true);
 }
 
 int co_fn admin_compact(admin_request *q)
 {
-    const chosen_table *tables;
-    unsigned n;
+    table_list tables;
     bytes from = BYTES_NULL, to = BYTES_NULL;
-    int r = request_tables(q, &tables, &n);
+    int r = request_tables(q, &tables);
     if (r == 0)
         r = token_bound(q, "start_token", false, &from);
     if (r == 0)
@@ -154,33 +150,25 @@ int co_fn admin_compact(admin_request *q)
         r = err_set(&q->err, ERR_INVALID,
                     "Invalid option combination: give only one of tokens, a partition key and "
                     "split-output");
-    for (unsigned i = 0; i < n && r == 0; i++)
-        r = tokens  ? compact_between(q, &tables[i].id, from.p ? from : BYTES_EMPTY, to)
-            : keys  ? compact_keys(q, &tables[i], false)
-            : split ? storage_compact_split(q->node->storage, &tables[i].id, &q->err)
-                    : storage_compact(q->node->storage, &tables[i].id, &q->err);
+    for (unsigned i = 0; i < tables.n && r == 0; i++)
+        r = tokens  ? compact_between(q, &tables.p[i]->id, from.p ? from : BYTES_EMPTY, to)
+            : keys  ? compact_keys(q, tables.p[i], false)
+            : split ? storage_compact_split(q->node->storage, &tables.p[i]->id, &q->err)
+                    : storage_compact(q->node->storage, &tables.p[i]->id, &q->err);
     return r;
 }
 
 /* Without names: all of the table. */
 int co_fn admin_rebuild_index(admin_request *q)
 {
-    const chosen_table *tables;
     request *rq = REQUEST(q->node->home, &q->arena, &q->err);
-    unsigned n, named = 0;
-    int r = request_tables(q, &tables, &n);
-    if (r == 0 && (n != 1 || !request_param(q, "table")))
-        r = err_set(&q->err, ERR_INVALID,
-                    "parameters \"keyspace\" and \"table\" must name one table");
-    for (unsigned i = 0; i < q->n_params && r == 0; i++)
-        if (strcmp(q->params[i].name, "index") == 0) {
-            r = coordinator_rebuild_index(q->node->coordinator, rq, &tables[0].id,
-                                          q->params[i].value);
-            named++;
-        }
-    return r < 0 || named
-               ? r
-               : coordinator_rebuild_index(q->node->coordinator, rq, &tables[0].id, NULL);
+    const table *t;
+    const char *const *names;
+    unsigned n = request_values(q, "index", &names);
+    int r = request_one_table(q, &t);
+    for (unsigned i = 0; i < n && r == 0; i++)
+        r = coordinator_rebuild_index(q->node->coordinator, rq, &t->id, names[i]);
+    return r < 0 || n ? r : coordinator_rebuild_index(q->node->coordinator, rq, &t->id, NULL);
 }
 
 int co_fn admin_compact_files(admin_request *q)
@@ -195,11 +183,10 @@ int co_fn admin_compact_files(admin_request *q)
 
 static int switch_compaction(admin_request *q, bool on)
 {
-    const chosen_table *tables;
-    unsigned n;
-    int r = request_tables(q, &tables, &n);
-    for (unsigned i = 0; i < n && r == 0; i++)
-        storage_enable_compaction(q->node->storage, &tables[i].id, on);
+    table_list tables;
+    int r = request_tables(q, &tables);
+    for (unsigned i = 0; i < tables.n && r == 0; i++)
+        storage_enable_compaction(q->node->storage, &tables.p[i]->id, on);
     return r;
 }
 
@@ -223,14 +210,14 @@ int co_fn admin_limit_compactions(admin_request *q)
 
 int co_fn admin_compaction_threshold(admin_request *q)
 {
-    const chosen_table *tables;
-    unsigned n, min, max;
-    int r = request_tables(q, &tables, &n);
+    table_list tables;
+    unsigned min, max;
+    int r = request_tables(q, &tables);
     if (r < 0)
         return r;
-    if (n != 1)
+    if (tables.n != 1)
         return err_set(&q->err, ERR_INVALID, "thresholds can be set for only one table at a time");
-    storage_get_thresholds(q->node->storage, &tables[0].id, &min, &max);
+    storage_get_thresholds(q->node->storage, &tables.p[0]->id, &min, &max);
     long least = min, most = max;
     r = request_number(q, "min", 2, INT32_MAX, &least);
     if (r == 0)
@@ -238,7 +225,7 @@ int co_fn admin_compaction_threshold(admin_request *q)
     if (r == 0 && least > most)
         r = err_set(&q->err, ERR_INVALID, "Min threshold cannot be greater than max.");
     if (r == 0)
-        storage_set_thresholds(q->node->storage, &tables[0].id, (unsigned)least, (unsigned)most);
+        storage_set_thresholds(q->node->storage, &tables.p[0]->id, (unsigned)least, (unsigned)most);
     return r;
 }
 

@@ -191,17 +191,14 @@ static int co_fn add_repaired(admin_request *q, const table *t, const bytes span
 
 int co_fn admin_repaired(admin_request *q)
 {
-    const chosen_table *tables;
-    unsigned n = 0;
+    table_list tables = {0};
     bytes span[2];
     int r = span_params(q, span);
     if (r == 0)
-        r = request_tables(q, &tables, &n);
+        r = request_tables(q, &tables);
     json_t *list = json_array();
-    schema *s = coordinator_schema(q->node->coordinator, q->node->home);
-    for (unsigned i = 0; i < n && r == 0 && (r = request_check_awaited(q)) == 0; i++)
-        r = add_repaired(q, schema_table_by_id(s, &tables[i].id), span, list);
-    schema_unref(s);
+    for (unsigned i = 0; i < tables.n && r == 0 && (r = request_check_awaited(q)) == 0; i++)
+        r = add_repaired(q, tables.p[i], span, list);
     if (r == 0)
         q->json = json_pack("{s:O}", "tables", list);
     json_decref(list);

@@ -60,25 +60,25 @@ int co_fn admin_snapshot(admin_request *q)
 {
     storage *s = q->node->storage;
     const char *tag = request_param(q, "tag");
-    const chosen_table *tables;
-    unsigned n = 0;
+    table_list tables = {0};
     int64_t expires_ms = 0;
     if (!tag)
         return err_set(&q->err, ERR_INVALID, "parameter \"tag\" is missing");
     int r = parse_expiry(q, &expires_ms);
     if (r == 0)
-        r = request_tables(q, &tables, &n);
-    for (unsigned i = 0; i < n && r == 0; i++) /* check all first, to avoid a partial snapshot */
-        if (snapshot_exists(s, &tables[i].id, tag))
+        r = request_tables(q, &tables);
+    /* Check all first, to avoid a partial snapshot. */
+    for (unsigned i = 0; i < tables.n && r == 0; i++)
+        if (snapshot_exists(s, &tables.p[i]->id, tag))
             r = err_set(&q->err, ERR_EXISTS, "Snapshot %s already exists.", tag);
     bool flush = !request_flag(q, "skip_flush");
     if (r == 0 && flush)
         flush_definitions(q->node);
-    for (unsigned i = 0; i < n && r == 0; i++) {
-        r = snapshot_take_with(s, &tables[i].id, &(snapshot_options){tag, flush, expires_ms},
+    for (unsigned i = 0; i < tables.n && r == 0; i++) {
+        r = snapshot_take_with(s, &tables.p[i]->id, &(snapshot_options){tag, flush, expires_ms},
                                &q->err);
         if (r == 0 && flush)
-            admin_flush_indexes(q->node, &tables[i].id);
+            admin_flush_indexes(q->node, &tables.p[i]->id);
     }
     return r;
 }

@@ -14,21 +14,20 @@
 #include "storage/storage.h"
 
 /* The chosen tables, one after the other; each adds what it has to tell to the list, or NULL. */
-typedef int co_fn table_op(admin_request *q, const chosen_table *t, json_t **ret);
+typedef int co_fn table_op(admin_request *q, const table *t, json_t **ret);
 
 static int co_fn for_each_table(admin_request *q, table_op *op)
 {
-    const chosen_table *tables;
-    unsigned n;
+    table_list tables;
     json_t *list = json_array();
-    int r = request_tables(q, &tables, &n);
-    for (unsigned i = 0; i < n && r == 0; i++) {
+    int r = request_tables(q, &tables);
+    for (unsigned i = 0; i < tables.n && r == 0; i++) {
         json_t *told = NULL;
-        r = op(q, &tables[i], &told);
+        r = op(q, tables.p[i], &told);
         if (!told)
             continue;
-        json_object_set_new(told, "keyspace", json_string(tables[i].keyspace));
-        json_object_set_new(told, "table", json_string(tables[i].name));
+        json_object_set_new(told, "keyspace", json_string(tables.p[i]->keyspace));
+        json_object_set_new(told, "table", json_string(tables.p[i]->name));
         json_array_append_new(list, told);
     }
     if (r == 0)
@@ -40,7 +39,7 @@ static int co_fn for_each_table(admin_request *q, table_op *op)
 
 /* ---- verify ---- */
 
-static int co_fn verify_one(admin_request *q, const chosen_table *t, json_t **ret)
+static int co_fn verify_one(admin_request *q, const table *t, json_t **ret)
 {
     node *n = q->node;
     schema_check f;
@@ -74,17 +73,7 @@ int co_fn admin_verify(admin_request *q)
 
 /* ---- scrub ---- */
 
-static bool has_counters(admin_request *q, const uuid *id)
-{
-    node *n = q->node;
-    schema *s = coordinator_schema(n->coordinator, n->home);
-    const table *t = schema_table_by_id(s, id);
-    bool counters = t && table_is_counter(t);
-    schema_unref(s);
-    return counters;
-}
-
-static int co_fn snapshot_before_scrub(admin_request *q, const chosen_table *t)
+static int co_fn snapshot_before_scrub(admin_request *q, const table *t)
 {
     storage_table_stats x;
     storage_stats(q->node->storage, &t->id, &x);
@@ -96,10 +85,10 @@ static int co_fn snapshot_before_scrub(admin_request *q, const chosen_table *t)
 }
 
 /* A counter with a part of its shards would count wrong for ever: only when it is asked for. */
-static int co_fn scrub_one(admin_request *q, const chosen_table *t, json_t **ret)
+static int co_fn scrub_one(admin_request *q, const table *t, json_t **ret)
 {
     storage_scrubbed x;
-    bool strict = has_counters(q, &t->id) && !request_flag(q, "skip_corrupted");
+    bool strict = table_is_counter(t) && !request_flag(q, "skip_corrupted");
     int r = snapshot_before_scrub(q, t);
     if (r == 0)
         r = storage_scrub(q->node->storage, &t->id, strict, &x, &q->err);
@@ -119,7 +108,7 @@ int co_fn admin_scrub(admin_request *q)
 
 /* ---- cleanup, garbagecollect, upgradesstables ---- */
 
-static int co_fn cleanup_one(admin_request *q, const chosen_table *t, json_t **ret)
+static int co_fn cleanup_one(admin_request *q, const table *t, json_t **ret)
 {
     (void)ret;
     return cleanup_table(q->node->coordinator, REQUEST(q->node->home, &q->arena, &q->err), &t->id,
@@ -132,7 +121,7 @@ int co_fn admin_cleanup(admin_request *q)
     return r < 0 ? r : for_each_table(q, cleanup_one);
 }
 
-static int co_fn recompress_one(admin_request *q, const chosen_table *t, json_t **ret)
+static int co_fn recompress_one(admin_request *q, const table *t, json_t **ret)
 {
     (void)ret;
     return storage_recompress(q->node->storage, &t->id, &q->err);
@@ -143,7 +132,7 @@ int co_fn admin_recompress(admin_request *q)
     return for_each_table(q, recompress_one);
 }
 
-static int co_fn collect_one(admin_request *q, const chosen_table *t, json_t **ret)
+static int co_fn collect_one(admin_request *q, const table *t, json_t **ret)
 {
     const char *granularity = request_param(q, "granularity");
     bool cells = granularity && strcasecmp(granularity, "CELL") == 0;
@@ -160,7 +149,7 @@ int co_fn admin_collect_garbage(admin_request *q)
 }
 
 /* With the tables that hold the entries of its indexes. */
-static int co_fn upgrade_one(admin_request *q, const chosen_table *t, json_t **ret)
+static int co_fn upgrade_one(admin_request *q, const table *t, json_t **ret)
 {
     (void)ret;
     node *n = q->node;
@@ -186,7 +175,7 @@ int co_fn admin_upgrade(admin_request *q)
 
 /* ---- loading ---- */
 
-static int co_fn load(admin_request *q, const chosen_table *t, const char *directory, json_t *list)
+static int co_fn load(admin_request *q, const table *t, const char *directory, json_t *list)
 {
     schema_check f;
     imported x;
@@ -215,21 +204,15 @@ static int co_fn load(admin_request *q, const chosen_table *t, const char *direc
 /* With directories: from those; else from the table's upload/. */
 int co_fn admin_load(admin_request *q)
 {
-    const chosen_table *tables;
-    unsigned n;
-    bool any = false;
+    const table *t;
+    const char *const *directories;
+    unsigned n = request_values(q, "directory", &directories);
     json_t *list = json_array();
-    int r = request_tables(q, &tables, &n);
-    if (r == 0 && (n != 1 || !request_param(q, "table")))
-        r = err_set(&q->err, ERR_INVALID,
-                    "parameters \"keyspace\" and \"table\" must name one table");
-    for (unsigned i = 0; i < q->n_params && r == 0; i++)
-        if (strcmp(q->params[i].name, "directory") == 0) {
-            r = load(q, tables, q->params[i].value, list);
-            any = true;
-        }
-    if (r == 0 && !any)
-        r = load(q, tables, NULL, list);
+    int r = request_one_table(q, &t);
+    for (unsigned i = 0; i < n && r == 0; i++)
+        r = load(q, t, directories[i], list);
+    if (r == 0 && !n)
+        r = load(q, t, NULL, list);
     if (r == 0)
         q->json = json_pack("{s:O}", "loaded", list);
     json_decref(list);
@@ -276,16 +259,14 @@ int co_fn admin_sstables(admin_request *q)
 
 int co_fn admin_datapaths(admin_request *q)
 {
-    const chosen_table *tables;
-    unsigned n;
+    table_list tables;
     json_t *list = json_array();
-    int r = request_tables(q, &tables, &n);
-    for (unsigned i = 0; i < n && r == 0; i++)
-        json_array_append_new(
-            list,
-            json_pack("{s:s, s:s, s:o}", "keyspace", tables[i].keyspace, "table", tables[i].name,
-                      "path",
-                      json_string(storage_directory(q->node->storage, &tables[i].id, &q->arena))));
+    int r = request_tables(q, &tables);
+    for (unsigned i = 0; i < tables.n && r == 0; i++)
+        json_array_append_new(list, json_pack("{s:s, s:s, s:o}", "keyspace", tables.p[i]->keyspace,
+                                              "table", tables.p[i]->name, "path",
+                                              json_string(storage_directory(
+                                                  q->node->storage, &tables.p[i]->id, &q->arena))));
     if (r == 0)
         q->json = json_pack("{s:O}", "tables", list);
     json_decref(list);
@@ -314,14 +295,14 @@ static int co_fn sample_table(admin_request *q, const uuid *id, bytes **tokens, 
 /* Tokens of keys that are stored here, to see where the load lies. */
 int co_fn admin_rangekeysample(admin_request *q)
 {
-    const chosen_table *tables;
-    unsigned n, n_tokens = 0;
+    table_list tables;
+    unsigned n_tokens = 0;
     bytes *tokens = NULL;
-    int r = request_tables(q, &tables, &n);
-    for (unsigned i = 0; i < n && r == 0 && (r = request_check_awaited(q)) == 0; i++)
-        if (!keyspace_is_local(tables[i].keyspace) &&
-            access_may_read(q, tables[i].keyspace, tables[i].name))
-            r = sample_table(q, &tables[i].id, &tokens, &n_tokens);
+    int r = request_tables(q, &tables);
+    for (unsigned i = 0; i < tables.n && r == 0 && (r = request_check_awaited(q)) == 0; i++)
+        if (!keyspace_is_local(tables.p[i]->keyspace) &&
+            access_may_read(q, tables.p[i]->keyspace, tables.p[i]->name))
+            r = sample_table(q, &tables.p[i]->id, &tokens, &n_tokens);
     if (r < 0)
         return r;
     if (n_tokens)

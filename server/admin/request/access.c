@@ -197,16 +197,15 @@ bool access_may_read(const admin_request *q, const char *keyspace, const char *t
 /* A directory may hold the files of any table, such as the password hashes. */
 static int co_fn check_loading(admin_request *q)
 {
-    const chosen_table *tables;
-    unsigned n;
+    table_list tables;
     if (request_param(q, "directory"))
         return check(q, superuser("Only superusers can load SSTables from a directory other than "
                                   "the table's upload directory"));
-    int r = request_tables(q, &tables, &n);
-    for (unsigned i = 0; i < n && r == 0; i++)
-        r = check(q, keyspace_is_system(tables[i].keyspace)
+    int r = request_tables(q, &tables);
+    for (unsigned i = 0; i < tables.n && r == 0; i++)
+        r = check(q, keyspace_is_system(tables.p[i]->keyspace)
                          ? superuser("Only superusers can load SSTables into a system keyspace")
-                         : on_table(MAY_MODIFY, tables[i].keyspace, tables[i].name));
+                         : on_table(MAY_MODIFY, tables.p[i]->keyspace, tables.p[i]->name));
     return r;
 }
 

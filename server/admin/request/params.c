@@ -136,6 +136,17 @@ bool request_flag(const admin_request *q, const char *name)
     return value && strcmp(value, "true") == 0;
 }
 
+unsigned request_values(admin_request *q, const char *name, const char *const **ret)
+{
+    const char **values = arena_array(&q->arena, const char *, q->n_params);
+    unsigned n = 0;
+    for (unsigned i = 0; i < q->n_params; i++)
+        if (strcmp(q->params[i].name, name) == 0)
+            values[n++] = q->params[i].value;
+    *ret = values;
+    return n;
+}
+
 unsigned request_names(admin_request *q, const char *name, const char *const **ret)
 {
     const char **list = NULL;

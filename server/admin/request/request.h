@@ -124,7 +124,9 @@ int request_add_param(admin_request *q, bytes name, bytes value);
 bool request_is_text(bytes b);                                       /* UTF-8 without NUL */
 const char *request_param(const admin_request *q, const char *name); /* the first; NULL: absent */
 bool request_flag(const admin_request *q, const char *name);         /* is it "true"? */
-/* All values of a parameter, each of which may be a comma-separated list. Returns their number. */
+/* All values of a parameter that may be repeated. Returns their number. */
+unsigned request_values(admin_request *q, const char *name, const char *const **ret);
+/* The same, but each value may be a comma-separated list. */
 unsigned request_names(admin_request *q, const char *name, const char *const **ret);
 
 /* A parameter that is a number in bounds; *ret stays as it is when it is not given. */
@@ -137,14 +139,11 @@ int no_table(admin_request *q, const char *keyspace, const char *name);
 /* choice.c. The tables are those of request_schema. */
 /* Checks that the keyspace and the table exist. name NULL: only the keyspace; *ret is NULL. */
 int request_find_table(admin_request *q, const char *keyspace, const char *name, const table **ret);
-/* The tables that the parameters select: every `table` (a name, or keyspace.name), else
- * all tables of every `keyspace`, else all tables. They are copied into the request's arena,
- * because operations on them suspend, and the schema may change meanwhile. */
-typedef struct chosen_table {
-    uuid id;
-    const char *keyspace, *name;
-} chosen_table;
-int request_tables(admin_request *q, const chosen_table **ret, unsigned *ret_n);
+/* The tables that the parameters select: every `table` (a name, or keyspace.name), else all tables
+ * of every `keyspace`, else all tables. */
+int request_tables(admin_request *q, table_list *ret);
+/* The same, but they must name one table. */
+int request_one_table(admin_request *q, const table **ret);
 
 /* restore_choice.c */
 struct job_order;
