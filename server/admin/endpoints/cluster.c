@@ -51,7 +51,7 @@ int co_fn admin_cluster(admin_request *q)
 {
     node *n = q->node;
     char id[UUID_TEXT];
-    ring *r = coordinator_ring(n->coordinator, n->home);
+    const ring *r = request_ring(q);
     const schema *s = request_schema(q);
     json_t *versions = json_object(), *releases = json_object();
     for (unsigned i = 0; i < r->n_endpoints; i++)
@@ -65,7 +65,6 @@ int co_fn admin_cluster(admin_request *q)
                   n->info.snitch_class, "dynamic_snitch", n->config->dynamic_snitch, "partitioner",
                   partitioner_class(n->info.partitioner), "schema_versions", versions,
                   "database_versions", releases, "keyspaces", keyspaces_json(s, &q->arena));
-    ring_unref(r);
     return 0;
 }
 

@@ -40,10 +40,9 @@ int co_fn admin_hints(admin_request *q)
     const char *const *disabled;
     json_t *nodes = json_array(), *dcs = json_array();
     unsigned n = hints_list(h, &q->arena, &pending);
-    ring *r = coordinator_ring(q->node->coordinator, q->node->home);
+    const ring *r = request_ring(q);
     for (unsigned i = 0; i < n; i++)
         json_array_append_new(nodes, pending_json(h, r, &pending[i]));
-    ring_unref(r);
     n = hints_disabled(h, &q->arena, &disabled);
     for (unsigned i = 0; i < n; i++)
         json_array_append_new(dcs, json_string(disabled[i]));

@@ -28,7 +28,7 @@ typedef struct scraped_table {
 typedef struct scrape {
     exposition x;
     node *node;
-    ring *ring;
+    const ring *ring;
     node_figures figures;
     repair_figures repairs;
     backup_health backups;
@@ -316,8 +316,7 @@ static const struct {
 int co_fn admin_metrics(admin_request *q)
 {
     node *n = q->node;
-    scrape s = {
-        .x = {&q->text, &q->arena}, .node = n, .ring = coordinator_ring(n->coordinator, n->home)};
+    scrape s = {.x = {&q->text, &q->arena}, .node = n, .ring = request_ring(q)};
     collect(&s);
     for (size_t i = 0; i < ARRAY_LEN(metrics); i++) {
         size_t start = q->text.n;
@@ -328,7 +327,6 @@ int co_fn admin_metrics(admin_request *q)
             q->text.n = start;
         env_yield_if_due(n->home);
     }
-    ring_unref(s.ring);
     q->text_type = "text/plain; version=0.0.4; charset=utf-8";
     return 0;
 }

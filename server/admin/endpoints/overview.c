@@ -42,7 +42,7 @@ int co_fn admin_info(admin_request *q)
     node *n = q->node;
     char id[UUID_TEXT];
     uint64_t resident, total;
-    ring *r = coordinator_ring(n->coordinator, n->home);
+    const ring *r = request_ring(q);
     const endpoint *self = &r->endpoints[r->local];
     memory_usage(&resident, &total);
     q->json = json_pack(
@@ -63,7 +63,6 @@ int co_fn admin_info(admin_request *q)
     const endpoint *peer = clock_skew_largest(n, r, &skew);
     if (peer)
         json_object_set_new(q->json, "clock_skew", clock_skew_json(peer, &skew));
-    ring_unref(r);
     return 0;
 }
 

@@ -7,8 +7,8 @@
 #include "server/admin/endpoints/handlers.h"
 
 typedef struct view {
-    ring *ring;
-    schema *schema;
+    const ring *ring;
+    const schema *schema;
     const replication *replication; /* the schema's */
     bool effective;
 } view;
@@ -20,7 +20,6 @@ static void view_common(view *v)
 {
     unsigned found = 0;
     const keyspace *traces = schema_keyspace(v->schema, "system_traces");
-    v->effective = true;
     for (unsigned i = 0; i < v->schema->n_keyspaces && v->effective; i++) {
         const keyspace *ks = v->schema->keyspaces[i];
         const replication *r;
@@ -35,31 +34,16 @@ static void view_common(view *v)
         v->effective = traces && keyspace_replication(traces, &v->replication, NULL) == 0;
 }
 
-static void view_done(view *v)
-{
-    v->ring = ring_unref(v->ring);
-    v->schema = schema_unref(v->schema);
-}
-
-/* On an error nothing is held. */
+/* name: of the keyspace; NULL: the replication that all have in common. */
 static int view_init(view *v, admin_request *q, const char *name)
 {
-    node *n = q->node;
-    *v = (view){coordinator_ring(n->coordinator, n->home),
-                coordinator_schema(n->coordinator, n->home)};
-    const keyspace *ks = name ? schema_keyspace(v->schema, name) : NULL;
-    int r = 0;
-    if (!name)
+    *v = (view){request_ring(q), request_schema(q), .effective = true};
+    if (!name) {
         view_common(v);
-    else if (!ks)
-        r = no_keyspace(q, name);
-    else
-        r = keyspace_replication(ks, &v->replication, &q->err);
-    if (name)
-        v->effective = true;
-    if (r < 0)
-        view_done(v);
-    return r;
+        return 0;
+    }
+    const keyspace *ks = schema_keyspace(v->schema, name);
+    return ks ? keyspace_replication(ks, &v->replication, &q->err) : no_keyspace(q, name);
 }
 
 /* ---- shares ---- */
@@ -130,7 +114,6 @@ int co_fn admin_status(admin_request *q)
     if (r < 0)
         return r;
     q->json = json_pack("{s:b, s:o}", "effective", (int)v.effective, "nodes", nodes_json(q, &v));
-    view_done(&v);
     return 0;
 }
 
@@ -151,7 +134,6 @@ int co_fn admin_ring(admin_request *q)
     q->json =
         json_pack("{s:b, s:i, s:o, s:o}", "effective", (int)v.effective, "num_tokens",
                   (int)q->node->config->num_tokens, "nodes", nodes_json(q, &v), "tokens", tokens);
-    view_done(&v);
     return 0;
 }
 
@@ -186,16 +168,13 @@ int co_fn admin_describering(admin_request *q)
     int r = view_init(&v, q, name);
     if (r < 0)
         return r;
-    if (v.replication->strategy == STRATEGY_LOCAL) {
-        view_done(&v);
+    if (v.replication->strategy == STRATEGY_LOCAL)
         return err_set(&q->err, ERR_INVALID, "There is no ring for the keyspace: %s", name);
-    }
     json_t *list = json_array();
     for (unsigned i = 0; i < v.ring->n_tokens; i++)
         json_array_append_new(list, range_json(q, &v, i));
     q->json = json_pack("{s:s, s:o}", "schema_version", uuid_format(v.schema->version, version),
                         "ranges", list);
-    view_done(&v);
     return 0;
 }
 
@@ -250,6 +229,5 @@ int co_fn admin_endpoints(admin_request *q)
     r = t ? request_key(t, text, &q->arena, &key, &q->err) : no_table(q, ks, name);
     if (r == 0)
         replicas_json(q, &v, key);
-    view_done(&v);
     return r;
 }

@@ -16,17 +16,14 @@ static json_t *messages_json(uint64_t pending, uint64_t completed, uint64_t drop
 }
 
 /* Cassandra's name for the operation that the streams belong to. */
-static const char *stream_operation(coordinator *c, env *e)
+static const char *stream_operation(const ring *r)
 {
     static const char *const names[] = {[TRANSITION_JOIN] = "Bootstrap",
                                         [TRANSITION_LEAVE] = "Unbootstrap",
                                         [TRANSITION_REMOVE] = "Restore replica count",
                                         [TRANSITION_MOVE] = "Moving",
                                         [TRANSITION_REPLACE] = "Bootstrap"};
-    ring *r = coordinator_ring(c, e);
-    const char *operation = transition_is_active(&r->change) ? names[r->change.kind] : "Rebuild";
-    ring_unref(r);
-    return operation;
+    return transition_is_active(&r->change) ? names[r->change.kind] : "Rebuild";
 }
 
 static json_t *streams_json(admin_request *q)
@@ -34,7 +31,7 @@ static json_t *streams_json(admin_request *q)
     const stream_progress *list;
     coordinator *c = q->node->coordinator;
     unsigned n = coordinator_list_streams(c, &q->arena, &list);
-    const char *operation = stream_operation(c, q->node->home);
+    const char *operation = stream_operation(request_ring(q));
     json_t *all = json_array();
     for (unsigned i = 0; i < n; i++) {
         json_int_t bytes = (json_int_t)list[i].bytes, left = (json_int_t)list[i].left_bytes;

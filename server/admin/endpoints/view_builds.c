@@ -45,13 +45,12 @@ int co_fn admin_view_builds(admin_request *q)
     if (r < 0)
         return r;
     json_t *nodes = json_array();
-    ring *ring = coordinator_ring(q->node->coordinator, q->node->home);
+    const ring *ring = request_ring(q);
     for (unsigned i = 0; i < ring->n_endpoints; i++) {
         const endpoint *e = &ring->endpoints[i];
         json_array_append_new(nodes, json_pack("{s:s, s:s}", "address", e->address, "status",
                                                status_of(q, t, found, &e->host_id)));
     }
-    ring_unref(ring);
     q->json = json_pack("{s:s, s:s, s:o}", "keyspace", view->keyspace, "view", view->name, "nodes",
                         nodes);
     return 0;

@@ -50,22 +50,20 @@ int co_fn admin_overview(admin_request *q)
 {
     node *n = q->node;
     refresh(q->admin->monitor);
-    /* admin_status takes the same snapshot before it suspends, and lists its endpoints in order. */
-    ring *r = coordinator_ring(n->coordinator, n->home);
-    int result = admin_status(q);
-    if (result == 0) {
-        json_t *nodes = json_object_get(q->json, "nodes");
-        for (unsigned i = 0; i < r->n_endpoints; i++)
-            describe(q->admin->monitor, &r->endpoints[i], json_array_get(nodes, i));
-        json_t *head = json_pack("{s:s, s:s, s:I, s:o}", "cluster_name", n->info.cluster_name,
-                                 "local", r->endpoints[r->local].address, "now_ms",
-                                 (json_int_t)(env_now_us(n->home) / 1000), "verdict",
-                                 cluster_health_json(q, r, nodes));
-        json_object_update_new(head, q->json);
-        q->json = head;
-    }
-    ring_unref(r);
-    return result;
+    int result = admin_status(q); /* lists the endpoints of the request's ring in order */
+    if (result < 0)
+        return result;
+    const ring *r = request_ring(q);
+    json_t *nodes = json_object_get(q->json, "nodes");
+    for (unsigned i = 0; i < r->n_endpoints; i++)
+        describe(q->admin->monitor, &r->endpoints[i], json_array_get(nodes, i));
+    json_t *head = json_pack("{s:s, s:s, s:I, s:o}", "cluster_name", n->info.cluster_name, "local",
+                             r->endpoints[r->local].address, "now_ms",
+                             (json_int_t)(env_now_us(n->home) / 1000), "verdict",
+                             cluster_health_json(q, r, nodes));
+    json_object_update_new(head, q->json);
+    q->json = head;
+    return 0;
 }
 
 /* A node is asked at most once a second, so this may have to wait before it can ask. */
@@ -85,7 +83,7 @@ int co_fn admin_diagnosis(admin_request *q)
 {
     monitor *m = q->admin->monitor;
     await_new_reports(m);
-    ring *r = coordinator_ring(q->node->coordinator, q->node->home);
+    const ring *r = request_ring(q);
     json_t *nodes = json_array(), *missing = json_array();
     for (const endpoint *e = r->endpoints; e < r->endpoints + r->n_endpoints; e++) {
         json_t *entry = json_object();
@@ -97,6 +95,5 @@ int co_fn admin_diagnosis(admin_request *q)
     q->json = cluster_health_json(q, r, nodes);
     json_object_set_new(q->json, "missing", missing);
     json_decref(nodes);
-    ring_unref(r);
     return 0;
 }

@@ -195,12 +195,8 @@ static int choose_nodes(merge *x, const ring *r)
 int co_fn admin_history(admin_request *q)
 {
     merge x = {.q = q};
-    ring *members = ring_ref(q->node->ring);
     int r = choose_window(&x);
     if (r == 0)
-        r = choose_nodes(&x, members);
-    if (r == 0)
-        r = run_merge(&x);
-    ring_unref(members);
-    return r;
+        r = choose_nodes(&x, request_ring(q));
+    return r < 0 ? r : run_merge(&x);
 }

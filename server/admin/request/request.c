@@ -27,6 +27,13 @@ const schema *request_schema(admin_request *q)
     return q->schema;
 }
 
+const ring *request_ring(admin_request *q)
+{
+    if (!q->ring)
+        q->ring = coordinator_ring(q->node->coordinator, q->node->home);
+    return q->ring;
+}
+
 bool request_is_local(const admin_request *q)
 {
     return q->connection ? address_is_own(stream_peer_ip(q->connection->stream))
@@ -45,6 +52,7 @@ int request_check_awaited(admin_request *q)
 void request_done(admin_request *q)
 {
     schema_unref(q->schema);
+    ring_unref(q->ring);
     json_decref(q->json);
     buf_done(&q->text);
     arena_done(&q->arena);

@@ -78,6 +78,7 @@ struct admin_request {
     unsigned n_params;
     admin_param params[ADMIN_PARAMS_MAX];
     schema *schema; /* of request_schema; NULL: not taken yet */
+    ring *ring;     /* of request_ring, likewise */
     arena arena;
     err_info err;
     /* The answer. */
@@ -92,8 +93,9 @@ struct admin_request {
 /* request.c */
 void request_init(admin_request *q, admin *a);
 void request_done(admin_request *q);
-/* The schema that was current at the first call. It is valid until the request ends. */
+/* The versions that were current at the first call. They are valid until the request ends. */
 const schema *request_schema(admin_request *q);
+const ring *request_ring(admin_request *q);
 /* Whether the caller is on this node's machine. */
 bool request_is_local(const admin_request *q);
 /* ERR_CANCELLED if the caller has disconnected, ERR_OVERLOADED if the node is stopping. Long work
