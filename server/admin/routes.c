@@ -54,9 +54,8 @@ static json_t *endpoint_json(const admin_endpoint *e)
 
 int co_fn admin_reference(admin_request *q)
 {
-    json_t *list = json_array();
+    json_t *list = request_answer_list(q, "endpoints");
     for (size_t i = 0; i < ARRAY_LEN(endpoints); i++)
         json_array_append_new(list, endpoint_json(&endpoints[i]));
-    q->json = json_pack("{s:o}", "endpoints", list);
     return 0;
 }

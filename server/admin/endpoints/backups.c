@@ -32,10 +32,9 @@ int co_fn admin_backups(admin_request *q)
     int r = backups_list(q->node->backups, &q->rq, &all);
     if (r < 0)
         return r;
-    json_t *list = json_array();
+    json_t *list = request_answer_list(q, "backups");
     for (unsigned i = 0; i < all.n; i++)
         json_array_append_new(list, backup_json(&all.entries[i]));
-    q->json = json_pack("{s:o}", "backups", list);
     return 0;
 }
 

@@ -30,10 +30,9 @@ int co_fn admin_clients(admin_request *q)
 {
     native_clients all = {.arena = &q->arena};
     native_list_clients(q->node, q->node->home, &all);
-    json_t *list = json_array();
+    json_t *list = request_answer_list(q, "clients");
     for (unsigned i = 0; i < all.n; i++)
         json_array_append_new(list, client_json(&all.at[i], &q->arena));
-    q->json = json_pack("{s:o}", "clients", list);
     return 0;
 }
 

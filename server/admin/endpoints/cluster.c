@@ -94,7 +94,7 @@ static json_t *states_of(const member *m, json_t *versions)
 int co_fn admin_gossipinfo(admin_request *q)
 {
     const gossip *g = gossiper_state(q->node->gossiper);
-    json_t *list = json_array();
+    json_t *list = request_answer_list(q, "endpoints");
     for (size_t i = 0; i < gossip_size(g); i++) {
         const member *m = gossip_member(g, i);
         json_t *versions = json_pack("{s:i}", "TOKENS", (int)m->states[STATE_TOKENS].version);
@@ -103,7 +103,6 @@ int co_fn admin_gossipinfo(admin_request *q)
                                               (int)m->heartbeat, "states", states_of(m, versions),
                                               "versions", versions));
     }
-    q->json = json_pack("{s:o}", "endpoints", list);
     return 0;
 }
 
@@ -112,13 +111,12 @@ int co_fn admin_failuredetector(admin_request *q)
 {
     const gossip *g = gossiper_state(q->node->gossiper);
     int64_t now = env_mono_us(q->node->home);
-    json_t *list = json_array();
+    json_t *list = request_answer_list(q, "endpoints");
     for (size_t i = 0; i < gossip_size(g); i++) {
         const member *m = gossip_member(g, i);
         if (m != gossip_self(g))
             json_array_append_new(
                 list, json_pack("{s:s, s:f}", "address", m->address, "phi", gossip_phi(g, m, now)));
     }
-    q->json = json_pack("{s:o}", "endpoints", list);
     return 0;
 }

@@ -65,7 +65,7 @@ int co_fn admin_compactionhistory(admin_request *q)
     int r = compaction_history_read(q->node, &q->arena, &all, &count, &q->err);
     if (r < 0)
         return r;
-    json_t *list = json_array();
+    json_t *list = request_answer_list(q, "history");
     for (unsigned i = 0; i < count; i++) {
         const compaction_record *c = &all[i];
         char id[UUID_TEXT];
@@ -75,7 +75,6 @@ int co_fn admin_compactionhistory(admin_request *q)
                             (json_int_t)c->compacted_at_ms, "bytes_in", (json_int_t)c->bytes_in,
                             "bytes_out", (json_int_t)c->bytes_out, "rows_merged", c->rows_merged));
     }
-    q->json = json_pack("{s:o}", "history", list);
     return 0;
 }
 

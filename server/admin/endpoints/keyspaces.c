@@ -45,11 +45,10 @@ static json_t *co_fn keyspace_summary_json(admin_request *q, const schema *s, co
 int co_fn admin_keyspaces(admin_request *q)
 {
     const schema *s = request_schema(q);
-    json_t *list = json_array();
+    json_t *list = request_answer_list(q, "keyspaces");
     for (unsigned i = 0; i < s->n_keyspaces; i++)
         if (!s->keyspaces[i]->virtual_)
             json_array_append_new(list, keyspace_summary_json(q, s, s->keyspaces[i]));
-    q->json = json_pack("{s:o}", "keyspaces", list);
     return 0;
 }
 
@@ -105,11 +104,10 @@ int co_fn admin_large_partitions(admin_request *q)
         return r;
     if (found.n)
         qsort(found.p, found.n, sizeof *found.p, larger_first);
-    json_t *list = json_array();
+    json_t *list = request_answer_list(q, "partitions");
     for (unsigned i = 0; i < found.n && i < LISTED_MAX; i++)
         json_array_append_new(list,
                               json_pack("{s:s, s:I}", "key", key_text(&q->arena, t, found.p[i].key),
                                         "bytes", (json_int_t)found.p[i].bytes));
-    q->json = json_pack("{s:o}", "partitions", list);
     return 0;
 }

@@ -28,9 +28,8 @@ static bool append_json(const lease *l, void *array)
 
 int co_fn admin_operations(admin_request *q)
 {
-    json_t *all = json_array();
+    json_t *all = request_answer_list(q, "operations");
     leases_find(q->node->coordinator, q->rq.env, append_json, all, NULL);
-    q->json = json_pack("{s:o}", "operations", all);
     return 0;
 }
 

@@ -196,12 +196,9 @@ int co_fn admin_repaired(admin_request *q)
     int r = span_params(q, span);
     if (r == 0)
         r = request_tables(q, &tables);
-    json_t *list = json_array();
+    json_t *list = request_answer_list(q, "tables");
     for (unsigned i = 0; i < tables.n && r == 0 && (r = request_check_awaited(q)) == 0; i++)
         r = add_repaired(q, tables.p[i], span, list);
-    if (r == 0)
-        q->json = json_pack("{s:O}", "tables", list);
-    json_decref(list);
     return r;
 }
 

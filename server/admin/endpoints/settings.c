@@ -67,7 +67,7 @@ int co_fn admin_setting_details(admin_request *q)
 {
     config_setting c;
     bool listed[SETTINGS_N + 1] = {0};
-    json_t *list = json_array();
+    json_t *list = request_answer_list(q, "settings");
     for (size_t i = 0; settings_next(q->node, &i, &q->arena, &c);) {
         listed[setting_find(c.name)] = true;
         json_array_append_new(list, details_json(q, &c));
@@ -75,18 +75,16 @@ int co_fn admin_setting_details(admin_request *q)
     for (setting s = 0; s < SETTINGS_N; s++)
         if (!listed[s])
             json_array_append_new(list, details_json(q, &(config_setting){setting_name(s)}));
-    q->json = json_pack("{s:o}", "settings", list);
     return 0;
 }
 
 int co_fn admin_kept_settings(admin_request *q)
 {
     double value;
-    json_t *list = json_array();
+    json_t *list = request_answer_list(q, "settings");
     for (setting s = 0; s < SETTINGS_N; s++)
         if (setting_kept(q->node, s, &value))
             json_array_append_new(list, details_json(q, &(config_setting){setting_name(s)}));
-    q->json = json_pack("{s:o}", "settings", list);
     return 0;
 }
 

@@ -10,7 +10,7 @@ int co_fn admin_snapshots(admin_request *q)
     snapshot_info *all;
     size_t n;
     snapshot_list(q->node->storage, &q->arena, &all, &n);
-    json_t *list = json_array();
+    json_t *list = request_answer_list(q, "snapshots");
     for (size_t i = 0; i < n; i++)
         json_array_append_new(
             list, json_pack("{s:s, s:s, s:s, s:I, s:I, s:I, s:I}", "tag", all[i].tag, "keyspace",
@@ -18,7 +18,6 @@ int co_fn admin_snapshots(admin_request *q)
                             (json_int_t)all[i].true_bytes, "bytes", (json_int_t)all[i].bytes,
                             "created_ms", (json_int_t)all[i].created_ms, "expires_ms",
                             (json_int_t)all[i].expires_ms));
-    q->json = json_pack("{s:o}", "snapshots", list);
     return 0;
 }
 

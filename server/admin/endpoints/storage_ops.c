@@ -19,7 +19,7 @@ typedef int co_fn table_op(admin_request *q, const table *t, json_t **ret);
 static int co_fn for_each_table(admin_request *q, table_op *op)
 {
     table_list tables;
-    json_t *list = json_array();
+    json_t *list = request_answer_list(q, "tables");
     int r = request_tables(q, &tables);
     for (unsigned i = 0; i < tables.n && r == 0; i++) {
         json_t *told = NULL;
@@ -30,10 +30,6 @@ static int co_fn for_each_table(admin_request *q, table_op *op)
         json_object_set_new(told, "table", json_string(tables.p[i]->name));
         json_array_append_new(list, told);
     }
-    if (r == 0)
-        q->json = json_pack("{s:o}", "tables", list);
-    else
-        json_decref(list);
     return r;
 }
 
@@ -207,15 +203,12 @@ int co_fn admin_load(admin_request *q)
     const table *t;
     const char *const *directories;
     unsigned n = request_values(q, "directory", &directories);
-    json_t *list = json_array();
+    json_t *list = request_answer_list(q, "loaded");
     int r = request_one_table(q, &t);
     for (unsigned i = 0; i < n && r == 0; i++)
         r = load(q, t, directories[i], list);
     if (r == 0 && !n)
         r = load(q, t, NULL, list);
-    if (r == 0)
-        q->json = json_pack("{s:O}", "loaded", list);
-    json_decref(list);
     return r;
 }
 
@@ -260,16 +253,14 @@ int co_fn admin_sstables(admin_request *q)
 int co_fn admin_datapaths(admin_request *q)
 {
     table_list tables;
-    json_t *list = json_array();
+    json_t *list = request_answer_list(q, "tables");
     int r = request_tables(q, &tables);
-    for (unsigned i = 0; i < tables.n && r == 0; i++)
-        json_array_append_new(list, json_pack("{s:s, s:s, s:o}", "keyspace", tables.p[i]->keyspace,
-                                              "table", tables.p[i]->name, "path",
-                                              json_string(storage_directory(
-                                                  q->node->storage, &tables.p[i]->id, &q->arena))));
-    if (r == 0)
-        q->json = json_pack("{s:O}", "tables", list);
-    json_decref(list);
+    for (unsigned i = 0; i < tables.n && r == 0; i++) {
+        const table *t = tables.p[i];
+        const char *path = storage_directory(q->node->storage, &t->id, &q->arena);
+        json_array_append_new(list, json_pack("{s:s, s:s, s:o}", "keyspace", t->keyspace, "table",
+                                              t->name, "path", json_string(path)));
+    }
     return r;
 }
 
@@ -307,10 +298,9 @@ int co_fn admin_rangekeysample(admin_request *q)
         return r;
     if (n_tokens)
         qsort(tokens, n_tokens, sizeof *tokens, bytes_order);
-    json_t *list = json_array();
+    json_t *list = request_answer_list(q, "tokens");
     for (unsigned i = 0; i < n_tokens; i++)
         json_array_append_new(
             list, json_string(token_to_text(q->node->info.partitioner, tokens[i], &q->arena)));
-    q->json = json_pack("{s:o}", "tokens", list);
     return 0;
 }

@@ -126,11 +126,10 @@ int co_fn admin_tables(admin_request *q)
     if (r < 0)
         return r;
     snapshot_measure_space(q->node->storage);
-    json_t *list = json_array();
+    json_t *list = request_answer_list(q, "keyspaces");
     for (unsigned i = 0; i < s->n_keyspaces; i++)
         if (!s->keyspaces[i]->virtual_ && (!only || strcmp(only, s->keyspaces[i]->name) == 0))
             json_array_append_new(list, keyspace_json(q, s, s->keyspaces[i]));
-    q->json = json_pack("{s:o}", "keyspaces", list);
     return 0;
 }
 

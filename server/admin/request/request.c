@@ -34,6 +34,12 @@ const ring *request_ring(admin_request *q)
     return q->ring;
 }
 
+json_t *request_answer_list(admin_request *q, const char *name)
+{
+    q->json = json_pack("{s:[]}", name);
+    return json_object_get(q->json, name);
+}
+
 bool request_is_local(const admin_request *q)
 {
     return q->connection ? address_is_own(stream_peer_ip(q->connection->stream))

@@ -96,6 +96,8 @@ void request_done(admin_request *q);
 /* The versions that were current at the first call. They are valid until the request ends. */
 const schema *request_schema(admin_request *q);
 const ring *request_ring(admin_request *q);
+/* Makes the answer an object with one empty array, and returns the array. An error discards it. */
+json_t *request_answer_list(admin_request *q, const char *name);
 /* Whether the caller is on this node's machine. */
 bool request_is_local(const admin_request *q);
 /* ERR_CANCELLED if the caller has disconnected, ERR_OVERLOADED if the node is stopping. Long work
