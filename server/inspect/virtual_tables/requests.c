@@ -44,20 +44,6 @@ void fill_cql_metrics(virtual_rows *v)
 
 /* ---- in flight ---- */
 
-typedef struct running_query {
-    unsigned worker, nth;
-    int64_t us;
-    const char *text;
-} running_query;
-
-typedef struct running_queries {
-    node *node;
-    arena *arena;
-    running_query *at;
-    size_t n;
-    const schema *schema;
-} running_queries;
-
 /* The statement of a message; NULL: it has none. */
 static const char *query_text(const schema *s, const task *t, arena *a)
 {
@@ -75,37 +61,30 @@ static const char *query_text(const schema *s, const task *t, arena *a)
                                   : NULL;
 }
 
-static void list_tasks(worker *w, void *arg)
+/* Runs on each worker in turn. */
+static void put_tasks(worker *w, void *arg)
 {
-    running_queries *to = arg;
+    virtual_rows *v = arg;
     const list *all = &w->tasks;
     unsigned nth = 0;
     for (const list *l = all->next; l != all; l = l->next) {
         const task *t = container_of(l, task, link);
-        const char *text = query_text(to->schema, t, to->arena);
+        const char *text = query_text(v->schema, t, v->a);
         if (!text)
             continue;
-        to->at = arena_grow(to->arena, to->at, to->n, sizeof *to->at);
-        to->at[to->n++] =
-            (running_query){w->env->worker, ++nth, env_mono_us(w->env) - t->began_us, text};
+        virtual_row_text(v, arena_printf(v->a, "worker-%u-%u", w->env->worker, ++nth), NULL, NULL);
+        virtual_int(v, "queued_micros", 0);
+        virtual_int(v, "running_micros", env_mono_us(w->env) - t->began_us);
+        virtual_text(v, "task", text);
     }
 }
 
-static void co_fn list_all(void *arg)
+static void co_fn put_all_tasks(void *v)
 {
-    running_queries *q = arg;
-    workers_visit(q->node, list_tasks, q);
+    workers_visit(node_of(v), put_tasks, v);
 }
 
 void co_fn fill_queries(virtual_rows *v)
 {
-    running_queries q = {.node = node_of(v), .schema = v->schema, .arena = v->a};
-    env_call(v->x->rq.env, q.node->home, list_all, &q);
-    for (size_t i = 0; i < q.n; i++) {
-        const running_query *r = &q.at[i];
-        virtual_row_text(v, arena_printf(v->a, "worker-%u-%u", r->worker, r->nth), NULL, NULL);
-        virtual_int(v, "queued_micros", 0);
-        virtual_int(v, "running_micros", r->us);
-        virtual_text(v, "task", r->text);
-    }
+    env_call(v->x->rq.env, node_of(v)->home, put_all_tasks, v);
 }
