@@ -1,5 +1,5 @@
-/* The sessions and tables of the repair commands that run on this node, or recently did. Other
- * replicas answer a repair's requests without knowing the command, so they list nothing. */
+/* The repair commands that run on this node, or recently did, with their sessions and tables.
+ * Other replicas answer a repair's requests without knowing the command, so they list nothing. */
 #include <stdlib.h>
 
 #include "coordinator/repair/repair.h"
@@ -25,6 +25,30 @@ static void list_at_home(void *arg)
 static void co_fn each_command(virtual_rows *v, command_fn *put)
 {
     env_call(v->x->rq.env, node_of(v)->home, list_at_home, &(listing){v, put});
+}
+
+static void put_repair(virtual_rows *v, const repair_status *r)
+{
+    static const char *const states[] = {
+        [REPAIR_RUNNING] = "repair_start", [REPAIR_DONE] = "success", [REPAIR_FAILED] = "failure"};
+    static const char *const ends[] = {
+        [REPAIR_DONE] = "state_success_timestamp", [REPAIR_FAILED] = "state_failure_timestamp"};
+    bytes key = arena_copy(v->a, uuid_bytes(&r->id));
+    int64_t until_us = r->ended_us ? r->ended_us : env_now_us(node_of(v)->home);
+    const char *last = r->n_lines ? r->lines[r->n_lines - 1] : NULL;
+    virtual_row(v, &key, NULL);
+    virtual_int(v, "command_id", r->number);
+    virtual_flag(v, "completed", r->state != REPAIR_RUNNING);
+    virtual_int(v, "duration_millis", (until_us - r->began_us) / 1000);
+    virtual_text(v, "keyspace_name", r->keyspace);
+    virtual_time(v, "last_updated_at", until_us / 1000);
+    virtual_time(v, "state_start_timestamp", r->began_us / 1000);
+    virtual_text(v, "status", states[r->state]);
+    virtual_text(v, "type", "repair");
+    if (r->state == REPAIR_RUNNING)
+        return;
+    virtual_time(v, ends[r->state], r->ended_us / 1000);
+    virtual_text(v, r->state == REPAIR_DONE ? "success_message" : "failure_cause", last);
 }
 
 static void put_progress(virtual_rows *v, const repair_step *s)
@@ -120,6 +144,11 @@ static void put_participation(virtual_rows *v, const repair_status *r)
     virtual_text(v, "initiator", initiator(v));
     virtual_list(v, "tables", r->tables.p, r->tables.n);
     put_job_ids(v, "validations", r, NULL);
+}
+
+void co_fn fill_repairs(virtual_rows *v)
+{
+    each_command(v, put_repair);
 }
 
 void co_fn fill_repair_sessions(virtual_rows *v)

@@ -26,9 +26,9 @@ virtual_fn fill_coordinator_read_latency, fill_coordinator_scan_latency,
     fill_max_sstable_duration, fill_max_sstable_size, fill_rows_per_read, fill_tombstones_per_read;
 /* requests.c, repairs.c, internode.c and repair_steps.c */
 virtual_fn fill_batch_metrics, fill_cql_metrics, fill_queries;
-virtual_fn fill_repairs, fill_streaming;
+virtual_fn fill_streaming;
 virtual_fn fill_internode_inbound, fill_internode_outbound;
-virtual_fn fill_repair_jobs, fill_repair_participates, fill_repair_sessions,
+virtual_fn fill_repairs, fill_repair_jobs, fill_repair_participates, fill_repair_sessions,
     fill_repair_validations;
 /* indexes.c and logins.c */
 virtual_fn fill_sai_column_indexes, fill_sai_sstable_index_segments, fill_sai_sstable_indexes;
