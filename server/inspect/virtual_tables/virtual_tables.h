@@ -24,7 +24,7 @@ virtual_fn fill_coordinator_read_latency, fill_coordinator_scan_latency,
     fill_coordinator_write_latency, fill_disk_usage, fill_local_read_latency,
     fill_local_scan_latency, fill_local_write_latency, fill_max_partition_size,
     fill_max_sstable_duration, fill_max_sstable_size, fill_rows_per_read, fill_tombstones_per_read;
-/* requests.c, repairs.c, internode.c and repair_steps.c */
+/* requests.c, streams.c, internode.c and repairs.c */
 virtual_fn fill_batch_metrics, fill_cql_metrics, fill_queries;
 virtual_fn fill_streaming;
 virtual_fn fill_internode_inbound, fill_internode_outbound;
