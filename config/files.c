@@ -255,9 +255,8 @@ static bool has_sstables(config *c, const char *directory)
     for (const char *p = directory; *p; p++)
         buf_printf(&pattern, strchr("*?[\\", *p) ? "\\%c" : "%c", *p);
     buf_str(&pattern, "/*/*/*-Data.*db");
-    bool any = glob(arena_str(&c->mem, buf_view(&pattern)), GLOB_NOSORT, NULL, &found) == 0;
+    bool any = glob(buf_finish_str(&pattern, &c->mem), GLOB_NOSORT, NULL, &found) == 0;
     globfree(&found);
-    buf_done(&pattern);
     return any;
 }
 

@@ -103,11 +103,6 @@ static int co_fn generation(node *n, arena *a, err_info *err)
     return r;
 }
 
-static int by_bytes(const void *a, const void *b)
-{
-    return bytes_cmp(*(const bytes *)a, *(const bytes *)b);
-}
-
 /* Parses initial_token into sorted tokens. */
 static int configured_tokens(const config *c, partitioner p, arena *a, bytes **ret, err_info *err)
 {
@@ -118,7 +113,7 @@ static int configured_tokens(const config *c, partitioner p, arena *a, bytes **r
         if (r < 0)
             return r;
     }
-    qsort(tokens, given->n, sizeof *tokens, by_bytes);
+    qsort(tokens, given->n, sizeof *tokens, bytes_order);
     for (size_t i = 1; i < given->n && !c->allow_duplicate_tokens; i++)
         if (bytes_eq(tokens[i - 1], tokens[i]))
             return err_set(err, ERR_CONFIG,
@@ -149,7 +144,7 @@ static int choose_tokens(node *n, arena *a, bytes **ret, unsigned *ret_n, err_in
     bytes *tokens = arena_array(a, bytes, *ret_n);
     for (unsigned i = 0; i < *ret_n; i++)
         tokens[i] = token_random(n->info.partitioner, env_random(n->home), env_random(n->home), a);
-    qsort(tokens, *ret_n, sizeof *tokens, by_bytes);
+    qsort(tokens, *ret_n, sizeof *tokens, bytes_order);
     *ret = tokens;
     return 0;
 }

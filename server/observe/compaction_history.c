@@ -11,13 +11,6 @@
 
 enum { KEPT_S = 7 * 24 * 3600, LISTED_MAX = 100000 };
 
-static bytes big_endian(arena *a, uint64_t v, size_t size)
-{
-    uint8_t *p = arena_alloc(a, 8);
-    put_be64(p, v);
-    return bytes_of(p + 8 - size, size);
-}
-
 static void describe(const table *history, const table *t, const compaction_event *e, arena *a,
                      mutation *m)
 {
@@ -34,7 +27,7 @@ static void describe(const table *history, const table *t, const compaction_even
     row_builder_set_int(&b, "bytes_out", (int64_t)e->bytes_out);
     for (unsigned n = 1; n <= e->files_in; n++)
         if (e->merged[n])
-            row_builder_add(&b, "rows_merged", big_endian(a, n, 4), big_endian(a, e->merged[n], 8));
+            row_builder_add(&b, "rows_merged", arena_be(a, n, 4), arena_be(a, e->merged[n], 8));
 }
 
 void co_fn compaction_history_note(void *arg, const compaction_event *e)
@@ -96,9 +89,7 @@ static const char *merged_of(const table *t, const row *r, arena *a)
                        get_be64(x->value.p));
     }
     buf_u8(&out, '}');
-    const char *text = arena_str(a, buf_view(&out));
-    buf_done(&out);
-    return text;
+    return buf_finish_str(&out, a);
 }
 
 static bool take_record(const table *t, const partition *p, int64_t now_s, arena *a,

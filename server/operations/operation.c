@@ -90,8 +90,7 @@ static int co_fn call_once(operation *op, const participant *p, bytes call, requ
         return messaging_ask(n->messaging, rq, &(message){p->endpoint->address, VERB_BACKUP, call},
                              ret);
     int r = member_answer(n->operations->member, NULL, call, &reply, rq->err);
-    *ret = arena_copy(rq->arena, buf_view(&reply));
-    buf_done(&reply);
+    *ret = buf_finish(&reply, rq->arena);
     return r;
 }
 

@@ -1,6 +1,6 @@
 /* tables.c: counters of tables, as storage keeps them; how far they are repaired. */
-#include <time.h>
 
+#include "base/clock.h"
 #include "server/admin/endpoints/handlers.h"
 #include "server/admin/endpoints/table_trends.h"
 #include "server/inspect/metrics/figures.h"
@@ -80,17 +80,14 @@ static json_t *table_json(admin_request *q, const table *t)
 }
 
 /* Only for tables that have other replicas. */
-static void co_fn put_repaired(node *n, const table *t, json_t *o)
+static void co_fn put_repaired(admin_request *q, const table *t, json_t *o)
 {
     table_repair x;
-    char text[40] = "never";
-    node_get_table_repair(n, t, &x);
+    node_get_table_repair(q->node, t, &x);
     if (!x.replicated)
         return;
-    time_t at = x.repaired_us / 1000000;
-    struct tm tm;
-    if (at)
-        strftime(text, sizeof text, "%Y-%m-%d %H:%M:%S UTC", gmtime_r(&at, &tm));
+    int64_t at = x.repaired_us / 1000000;
+    const char *text = at ? clock_utc_text(&q->arena, "%Y-%m-%d %H:%M:%S UTC", at) : "never";
     json_object_set_new(o, "percent_repaired", json_real(x.share * 100));
     json_object_set_new(o, "repaired_whole", json_string(text));
     json_object_set_new(o, "repaired_ms", at ? json_integer(x.repaired_us / 1000) : json_null());
@@ -108,7 +105,7 @@ static json_t *co_fn keyspace_json(admin_request *q, const schema *s, const keys
         if (only && strcmp(only, t->name) != 0)
             continue;
         json_t *o = table_json(q, t);
-        put_repaired(q->node, t, o);
+        put_repaired(q, t, o);
         json_array_append_new(list, o);
         env_yield_if_due(q->node->home);
     }

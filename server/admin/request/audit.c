@@ -26,9 +26,7 @@ static const char *operation_of(admin_request *q)
     for (const admin_param *p = q->params; p < q->params + q->n_params; p++)
         buf_printf(&text, " %s=%s", p->name,
                    is_secret(p) ? PASSWORD_MASK : without_passwords(p->value, &q->arena));
-    const char *operation = arena_str(&q->arena, buf_view(&text));
-    buf_done(&text);
-    return operation;
+    return buf_finish_str(&text, &q->arena);
 }
 
 static void write_entry(admin_request *q, audit_entry e)

@@ -1,16 +1,14 @@
 /* params.c: the parameters of a request. */
 #include <stdlib.h>
 
+#include "base/unicode.h"
 #include "server/admin/request/request.h"
 
 /* ---- parsing ---- */
 
 bool request_is_text(bytes b)
 {
-    json_t *valid = json_stringn((const char *)b.p, b.n);
-    bool utf8 = valid != NULL;
-    json_decref(valid);
-    return utf8 && !memchr(b.p, 0, b.n);
+    return b.p && unicode_is_valid(b) && !memchr(b.p, 0, b.n);
 }
 
 static int check_name(admin_request *q, bytes name)

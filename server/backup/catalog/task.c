@@ -115,9 +115,7 @@ const char *task_time_text(backup_task *t, int64_t ms)
 {
     buf b = {0};
     timestamp_print_iso(&b, ms, 'T');
-    const char *text = arena_str(&t->arena, buf_view(&b));
-    buf_done(&b);
-    return text;
+    return buf_finish_str(&b, &t->arena);
 }
 
 const char *task_size_text(backup_task *t, uint64_t bytes)

@@ -272,8 +272,7 @@ void co_fn shipper_stop(shipper *s)
     background_cancel(&s->tasks);
     if (!s->failing && !s->ended) {
         background_spawn(&s->tasks, write_last_status, s);
-        if (background_is_running(&s->tasks))
-            co_wait(e, &s->tasks.idle, deadline);
+        background_join_until(&s->tasks, deadline);
     }
     s->effort.stop = true;
     background_join(&s->tasks);

@@ -3,6 +3,7 @@
 #include <strings.h>
 
 #include "base/must.h"
+#include "base/text.h"
 
 enum { MINUTE = 60, HOUR = 60 * MINUTE, DAY = 24 * HOUR };
 
@@ -34,17 +35,10 @@ static bytes take_item(const char **list)
     const char *item = *list + strspn(*list, ", \t");
     size_t n = strcspn(item, ",");
     *list = item + n;
-    while (n && (item[n - 1] == ' ' || item[n - 1] == '\t'))
-        n--;
-    return bytes_of(item, n);
+    return text_trim(bytes_of(item, n), " \t");
 }
 
 typedef bool equal_fn(bytes a, bytes b);
-
-static bool equal_in_any_case(bytes a, bytes b)
-{
-    return a.n == b.n && strncasecmp((const char *)a.p, (const char *)b.p, a.n) == 0;
-}
 
 static bool list_has(const char *list, bytes value, equal_fn *equal)
 {
@@ -102,7 +96,7 @@ bool audit_options_name_logger(const audit_options *o, const char *class_name)
 int64_t audit_options_roll_us(const audit_options *o)
 {
     for (size_t i = 0; i < ARRAY_LEN(cycles); i++)
-        if (list_has(cycles[i].names, bytes_str(o->roll_cycle), equal_in_any_case))
+        if (list_has(cycles[i].names, bytes_str(o->roll_cycle), bytes_eq_nocase))
             return cycles[i].seconds * INT64_C(1000000);
     return 0;
 }
@@ -113,7 +107,7 @@ static int check_categories(const char *option, const char *list, err_info *err)
     static const char all[] = AUDIT_CATEGORIES(X);
 #undef X
     for (bytes item; (item = take_item(&list)).n;)
-        if (!list_has(all, item, equal_in_any_case))
+        if (!list_has(all, item, bytes_eq_nocase))
             return err_set(err, ERR_INVALID, "%s: '%.*s' is not one of: %s", option, (int)item.n,
                            item.p, all + 2);
     return 0;
@@ -162,7 +156,7 @@ bool audit_options_accept(const audit_options *o, const audit_entry *e)
     const char *users = e->type == AUDIT_LOGIN_ERROR ? "" : o->excluded_users;
     const char *keyspaces = e->type == AUDIT_UNAUTHORIZED_ATTEMPT ? "" : o->excluded_keyspaces;
     return passes(bytes_str(audit_category(e->type)), o->included_categories,
-                  o->excluded_categories, equal_in_any_case) &&
+                  o->excluded_categories, bytes_eq_nocase) &&
            passes(e->user, o->included_users, users, bytes_eq) &&
            passes(e->keyspace, o->included_keyspaces, keyspaces, bytes_eq);
 }
