@@ -314,12 +314,7 @@ static int set_choice(config *c, const config_key *k, const char *text, const co
 
 void config_list_add(config *c, config_list *l, const char *s)
 {
-    if ((l->n & (l->n - 1)) == 0) { /* full at each power of two */
-        const char **p = arena_array(&c->mem, const char *, l->n ? l->n * 2 : 1);
-        if (l->n)
-            memcpy(p, l->p, l->n * sizeof *p);
-        l->p = p;
-    }
+    l->p = arena_grow(&c->mem, l->p, l->n, sizeof *l->p);
     l->p[l->n++] = s;
 }
 

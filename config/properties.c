@@ -3,7 +3,6 @@
 #include <arpa/inet.h>
 
 #include "base/unicode.h"
-#include "base/vec.h"
 
 typedef struct cursor {
     const uint8_t *p, *end;
@@ -103,24 +102,23 @@ static property take_property(cursor *c, arena *a)
 
 void properties_parse(bytes text, arena *a, properties *ret)
 {
-    vec(property) all = {0};
+    property *all = NULL;
+    size_t n = 0;
     text = unicode_of_file(text, a, NULL);
     cursor c = {text.p, text.p + text.n, 1};
     while (c.p < c.end) {
         skip_blanks(&c);
-        if (c.p < c.end && (*c.p == '#' || *c.p == '!'))
+        if (c.p < c.end && (*c.p == '#' || *c.p == '!')) {
             while (c.p < c.end && !at_newline(&c))
                 c.p++;
-        else if (c.p < c.end && !at_newline(&c))
-            vec_push(&all, take_property(&c, a));
+        } else if (c.p < c.end && !at_newline(&c)) {
+            all = arena_grow(a, all, n, sizeof *all);
+            all[n++] = take_property(&c, a);
+        }
         if (at_newline(&c))
             skip_newline(&c);
     }
-    property *p = arena_array(a, property, all.n);
-    if (all.n)
-        memcpy(p, all.p, all.n * sizeof *p);
-    *ret = (properties){p, all.n};
-    vec_done(&all);
+    *ret = (properties){all, n};
 }
 
 const char *properties_get(const properties *p, const char *key)

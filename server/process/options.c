@@ -4,8 +4,6 @@
 #include <stdlib.h>
 #include <strings.h>
 
-#include "base/vec.h"
-
 const char options_usage[] =
     "usage: iliond [-f] [-p PIDFILE] [-c CONFDIR] [-Dname=value ...]\n"
     "       iliond --temporary [-Dname=value ...]\n"
@@ -27,7 +25,7 @@ const char options_usage[] =
 
 typedef struct parsing {
     launch_options *o;
-    vec(config_property) properties;
+    config_property *properties; /* those of o->source */
     bool names_conf_dir;
 } parsing;
 
@@ -36,8 +34,10 @@ static void add_property(parsing *p, const char *text)
 {
     size_t n = strcspn(text, "=");
     const char *name = arena_str(&p->o->mem, bytes_of(text, n));
-    vec_push(&p->properties,
-             (config_property){name, arena_strdup(&p->o->mem, text + n + (text[n] == '='))});
+    config_source *s = &p->o->source;
+    p->properties = arena_grow(&p->o->mem, p->properties, s->n_properties, sizeof *p->properties);
+    p->properties[s->n_properties++] =
+        (config_property){name, arena_strdup(&p->o->mem, text + n + (text[n] == '='))};
 }
 
 /* The -D words of $JVM_OPTS and its like; the others are for a JVM. */
@@ -132,12 +132,7 @@ int options_parse(int argc, char **argv, launch_options *ret, err_info *e)
         r = parse_word(&p, letter, e);
     if (r == 0 && optind < argc)
         r = err_set(e, ERR_INVALID, "unexpected argument '%s'", argv[optind]);
-    ret->source.n_properties = p.properties.n;
-    ret->source.properties = arena_array(&ret->mem, config_property, p.properties.n);
-    if (p.properties.n)
-        memcpy((void *)ret->source.properties, p.properties.p,
-               p.properties.n * sizeof *p.properties.p);
-    vec_done(&p.properties);
+    ret->source.properties = p.properties;
     take_properties(ret);
     if (r == 0 && ret->temporary &&
         (p.names_conf_dir || config_property_get(&ret->source, "cassandra.config")))
