@@ -5,6 +5,7 @@
 #include <strings.h>
 
 #include "base/must.h"
+#include "base/text.h"
 #include "config/internal.h"
 
 #define ROW(t, h, f, n, d, ...)                                                                    \
@@ -217,29 +218,20 @@ static int set_quantity(config *c, const config_key *k, const char *bare, const 
     return 0;
 }
 
-static int set_int(config *c, const config_key *k, const char *text, const config_where *w,
-                   err_info *e)
+/* Of T_INT and T_REAL. */
+static int set_number(config *c, const config_key *k, const char *text, const config_where *w,
+                      err_info *e)
 {
     double n;
     const char *rest;
-    if (!split_number(text, &n, &rest) || *rest || n != floor(n))
+    if (!split_number(text, &n, &rest) || *rest || (k->type == T_INT && n != floor(n)))
         return config_fail(e, w, "'%s' is not %s", text, type_text(k->type));
     if (n < k->lo || n > k->hi)
         return out_of_range(k, text, w, e);
-    *(int64_t *)((char *)c + k->offset) = (int64_t)n;
-    return 0;
-}
-
-static int set_real(config *c, const config_key *k, const char *text, const config_where *w,
-                    err_info *e)
-{
-    double n;
-    const char *rest;
-    if (!split_number(text, &n, &rest) || *rest)
-        return config_fail(e, w, "'%s' is not %s", text, type_text(k->type));
-    if (n < k->lo || n > k->hi)
-        return out_of_range(k, text, w, e);
-    *(double *)((char *)c + k->offset) = n;
+    if (k->type == T_INT)
+        *(int64_t *)((char *)c + k->offset) = (int64_t)n;
+    else
+        *(double *)((char *)c + k->offset) = n;
     return 0;
 }
 
@@ -325,11 +317,8 @@ static void set_csv(config *c, const config_key *k, const char *text)
     for (const char *p = text; *p;) {
         p += strspn(p, ", \t");
         size_t n = strcspn(p, ",");
-        size_t used = n;
-        while (used && (p[used - 1] == ' ' || p[used - 1] == '\t'))
-            used--;
-        if (used)
-            config_list_add(c, l, arena_str(&c->mem, bytes_of(p, used)));
+        if (n)
+            config_list_add(c, l, arena_str(&c->mem, text_trim(bytes_of(p, n), " \t")));
         p += n;
     }
 }
@@ -351,9 +340,8 @@ int config_value_set(config *c, const config_key *k, const char *bare, const cha
     case T_BOOL:
         return set_bool(c, k, text, w, e);
     case T_INT:
-        return set_int(c, k, text, w, e);
     case T_REAL:
-        return set_real(c, k, text, w, e);
+        return set_number(c, k, text, w, e);
     case T_MS:
     case T_BYTES:
     case T_RATE:
