@@ -113,25 +113,17 @@ static int place_by_octets(config *c, err_info *e)
     return 0;
 }
 
-/* datacenter1, rack1 */
-static int place_by_default(config *c, err_info *e)
-{
-    (void)c, (void)e;
-    return 0;
-}
-
 static int read_place(config *c, err_info *e)
 {
-    static const struct {
-        const char *snitch;
-        int (*place)(config *, err_info *);
-    } snitches[] = {{"PropertyFileSnitch", place_by_topology},
-                    {"GossipingPropertyFileSnitch", place_by_rackdc},
-                    {"RackInferringSnitch", place_by_octets},
-                    {"SimpleSnitch", place_by_default}};
-    for (size_t i = 0; i < ARRAY_LEN(snitches); i++)
-        if (strcasecmp(c->endpoint_snitch, snitches[i].snitch) == 0)
-            return snitches[i].place(c, e);
+    const char *snitch = c->endpoint_snitch;
+    if (strcasecmp(snitch, "SimpleSnitch") == 0)
+        return 0; /* datacenter1, rack1 */
+    if (strcasecmp(snitch, "PropertyFileSnitch") == 0)
+        return place_by_topology(c, e);
+    if (strcasecmp(snitch, "GossipingPropertyFileSnitch") == 0)
+        return place_by_rackdc(c, e);
+    if (strcasecmp(snitch, "RackInferringSnitch") == 0)
+        return place_by_octets(c, e);
     return place_by_cloud(c, e);
 }
 
