@@ -16,15 +16,6 @@ static void add_worker(const worker_stats *s, node_figures *ret)
         ret->errors[kind] += s->client_errors[kind];
 }
 
-static void count_nodes(node *n, node_figures *ret)
-{
-    ring *r = coordinator_ring(n->coordinator, n->home);
-    for (unsigned i = 0; i < r->n_endpoints; i++)
-        ret->nodes_up += r->endpoints[i].alive;
-    ret->nodes_down = r->n_endpoints - ret->nodes_up;
-    ring_unref(r);
-}
-
 void node_get_figures(node *n, node_figures *ret)
 {
     *ret = (node_figures){
@@ -38,7 +29,9 @@ void node_get_figures(node *n, node_figures *ret)
         coordinator_get_latencies(n->coordinator, kind, &ret->latency_us[kind]);
         ret->latency_sum_us[kind] = coordinator_latency_sum_us(n->coordinator, kind);
     }
-    count_nodes(n, ret);
+    for (unsigned i = 0; i < n->ring->n_endpoints; i++)
+        ret->nodes_up += n->ring->endpoints[i].alive;
+    ret->nodes_down = n->ring->n_endpoints - ret->nodes_up;
     disk_get_figures(n->config->data_file_directories.p[0], &ret->data_disk);
     disk_get_figures(n->config->commitlog_directory, &ret->commitlog_disk);
     machine_get_figures(&ret->machine);
