@@ -15,7 +15,7 @@ static native_client client_of(const native_connection *c, arena *a)
         .version = c->version,
         .ready = c->ready,
         .keyspace = arena_strdup(a, c->client.keyspace),
-        .user = user_name(c->base.user),
+        .user = arena_strdup(a, user_name(c->base.user)),
         .requests = c->requests,
     };
     stream_is_secure(c->stream, &client.tls, &client.cipher);
