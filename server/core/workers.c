@@ -36,5 +36,5 @@ void co_fn workers_visit(node *n, void (*fn)(worker *w, void *arg), void *arg)
 {
     must_be(n, NODE_MAGIC);
     for (unsigned i = 0; i < n->n_workers; i++)
-        env_call(n->home, n->workers[i].env, visit_run, &(visit){&n->workers[i], fn, arg});
+        env_call(env_here(), n->workers[i].env, visit_run, &(visit){&n->workers[i], fn, arg});
 }

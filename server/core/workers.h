@@ -71,5 +71,5 @@ typedef struct worker {
 void worker_add(worker *w, connection *c, stream *s, client_port port);
 void worker_remove(worker *w, connection *c);
 
-/* Calls fn on each worker's own thread, one after the other, and waits. Worker 0 only. */
+/* Calls fn on each worker's own thread, one after the other, and waits. From any worker. */
 void co_fn workers_visit(node *n, void (*fn)(worker *w, void *arg), void *arg);

@@ -39,21 +39,9 @@ static void list_here(worker *w, void *arg)
     }
 }
 
-typedef struct listing {
-    node *node;
-    native_clients *to;
-} listing;
-
-static void co_fn list_all(void *arg)
+void co_fn native_list_clients(node *n, native_clients *to)
 {
-    const listing *l = arg;
-    workers_visit(l->node, list_here, l->to);
-}
-
-void co_fn native_list_clients(node *n, env *from, native_clients *to)
-{
-    listing l = {n, to};
-    env_call(from, n->home, list_all, &l);
+    workers_visit(n, list_here, to);
 }
 
 const char *native_client_option(const native_client *c, const char *name, arena *a)

@@ -24,6 +24,6 @@ typedef struct native_clients {
     native_client *at;
 } native_clients;
 
-void co_fn native_list_clients(node *n, env *from, native_clients *to);
+void co_fn native_list_clients(node *n, native_clients *to);
 /* A startup option, such as DRIVER_NAME; NULL if the client did not send it. */
 const char *native_client_option(const native_client *c, const char *name, arena *a);

@@ -162,7 +162,6 @@ int64_t statement_stats_record(statement_stats *s, const request *rq, int64_t be
 /* ---- listing ---- */
 
 typedef struct listing {
-    node *node;
     arena *arena;
     bool only_recent;
     bool singles; /* this pass takes the statements that a worker has run once */
@@ -235,15 +234,6 @@ static void list_worker(worker *w, void *arg)
             list_slot(arg, &t->sets[i / WAYS][i % WAYS], env_mono_us(w->env));
 }
 
-/* Statements that ran only once come last, so that a flood of them crowds out no others. */
-static void co_fn list_workers(void *arg)
-{
-    listing *l = arg;
-    workers_visit(l->node, list_worker, l);
-    l->singles = true;
-    workers_visit(l->node, list_worker, l);
-}
-
 static int longer_first(const void *a, const void *b)
 {
     const statement_figures *x = *(statement_figures *const *)a,
@@ -255,8 +245,11 @@ statement_list co_fn statement_stats_list(node *n, const request *rq, bool only_
 {
     arena shared; /* other workers fill it, so it cannot be charged to the request yet */
     arena_init_shared(&shared, 16 << 10);
-    listing l = {n, &shared, only_recent};
-    env_call(rq->env, n->home, list_workers, &l);
+    listing l = {&shared, only_recent};
+    workers_visit(n, list_worker, &l);
+    /* Statements that ran only once come last, so that a flood of them crowds out no others. */
+    l.singles = true;
+    workers_visit(n, list_worker, &l);
     map_done(&l.by_id);
     if (l.list.n)
         qsort(l.list.at, l.list.n, sizeof *l.list.at, longer_first);

@@ -29,7 +29,7 @@ static json_t *client_json(const native_client *c, arena *a)
 int co_fn admin_clients(admin_request *q)
 {
     native_clients all = {.arena = &q->arena};
-    native_list_clients(q->node, q->node->home, &all);
+    native_list_clients(q->node, &all);
     json_t *list = request_answer_list(q, "clients");
     for (unsigned i = 0; i < all.n; i++)
         json_array_append_new(list, client_json(&all.at[i], &q->arena));

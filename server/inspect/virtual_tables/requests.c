@@ -79,12 +79,7 @@ static void put_tasks(worker *w, void *arg)
     }
 }
 
-static void co_fn put_all_tasks(void *v)
-{
-    workers_visit(node_of(v), put_tasks, v);
-}
-
 void co_fn fill_queries(virtual_rows *v)
 {
-    env_call(v->x->rq.env, node_of(v)->home, put_all_tasks, v);
+    workers_visit(node_of(v), put_tasks, v);
 }

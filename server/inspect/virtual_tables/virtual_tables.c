@@ -129,7 +129,7 @@ static void put_client(virtual_rows *v, const native_client *c)
 void co_fn fill_clients(virtual_rows *v)
 {
     native_clients all = {.arena = v->a};
-    native_list_clients(node_of(v), v->x->rq.env, &all);
+    native_list_clients(node_of(v), &all);
     for (unsigned i = 0; i < all.n; i++)
         put_client(v, &all.at[i]);
 }
