@@ -31,11 +31,6 @@ static bool mutation_counts(const mutation *m)
 
 /* ---- what is there ---- */
 
-static int cmp_slices(const void *a, const void *b)
-{
-    return bytes_cmp(((const clustering_slice *)a)->start, ((const clustering_slice *)b)->start);
-}
-
 static int co_fn shard_read_rows(coordinator *c, request *rq, const mutation *m,
                                  const partition **ret)
 {
@@ -45,7 +40,7 @@ static int co_fn shard_read_rows(coordinator *c, request *rq, const mutation *m,
     clustering_slice *slices = arena_array(rq->arena, clustering_slice, m->n_rows + 1);
     for (uint32_t i = 0; i < m->n_rows; i++)
         slices[i] = slice_of_row(m->rows[i].clustering, rq->arena);
-    qsort(slices, m->n_rows, sizeof *slices, cmp_slices);
+    qsort(slices, m->n_rows, sizeof *slices, slice_order);
     cmd.slices = slices;
     cmd.n_slices = m->n_rows;
     read_result *res;

@@ -140,11 +140,6 @@ static int check_before(cas *c)
 
 /* ---- what is there ---- */
 
-static int cmp_cas_slices(const void *a, const void *b)
-{
-    return bytes_cmp(((const clustering_slice *)a)->start, ((const clustering_slice *)b)->start);
-}
-
 /* The rows that conditions are about, each once. */
 static void row_slices(const cas *c, read_command *cmd)
 {
@@ -157,7 +152,7 @@ static void row_slices(const cas *c, read_command *cmd)
             continue;
         slices[n++] = slice_of_row(from, a);
     }
-    qsort(slices, n, sizeof *slices, cmp_cas_slices);
+    qsort(slices, n, sizeof *slices, slice_order);
     for (unsigned i = 0; i < n; i++)
         if (!kept || !bytes_eq(slices[i].start, slices[kept - 1].start))
             slices[kept++] = slices[i];

@@ -328,17 +328,12 @@ typedef struct slices {
     clustering_slice *p;
 } slices;
 
-static int cmp_slice_bounds(const void *a, const void *b)
-{
-    return bytes_cmp(((const clustering_slice *)a)->start, ((const clustering_slice *)b)->start);
-}
-
 /* Sorts, drops empty ones, joins those that touch. */
 static void slices_normalize(slices *s)
 {
     unsigned kept = 0;
     if (s->n)
-        qsort(s->p, s->n, sizeof *s->p, cmp_slice_bounds);
+        qsort(s->p, s->n, sizeof *s->p, slice_order);
     for (unsigned i = 0; i < s->n; i++) {
         clustering_slice at = s->p[i];
         if (bytes_cmp(at.start, at.end) >= 0)

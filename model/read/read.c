@@ -26,6 +26,11 @@ clustering_slice slice_of_row(bytes clustering, arena *a)
     return (clustering_slice){bytes_of(end, clustering.n), bytes_of(end, clustering.n + 1)};
 }
 
+int slice_order(const void *a, const void *b)
+{
+    return bytes_cmp(((const clustering_slice *)a)->start, ((const clustering_slice *)b)->start);
+}
+
 void read_command_set_slices(read_command *c, const clustering_slice *ranges, uint32_t n, arena *a)
 {
     range_tombstone *alike = arena_array(a, range_tombstone, n);

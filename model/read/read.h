@@ -22,6 +22,8 @@ typedef struct clustering_slice {
 } clustering_slice;
 
 clustering_slice slice_of_row(bytes clustering, arena *a);
+/* Compares two slices by their starts, for qsort and bsearch. */
+int slice_order(const void *a, const void *b);
 
 /* Which rows of those: the ones that have this value by an index (index/entries.h). */
 typedef enum index_match {

@@ -5,11 +5,6 @@
 
 /* ---- from predicate to slices ---- */
 
-static int cmp_slice_starts(const void *a, const void *b)
-{
-    return bytes_cmp(((const clustering_slice *)a)->start, ((const clustering_slice *)b)->start);
-}
-
 static int cmp_declared(const void *a, const void *b)
 {
     return bytes_cmp(((const declared_name *)a)->at, ((const declared_name *)b)->at);
@@ -19,7 +14,7 @@ static void sort_and_unite(clustering_slice *s, uint32_t *n)
 {
     uint32_t kept = 0;
     if (*n > 1)
-        qsort(s, *n, sizeof *s, cmp_slice_starts);
+        qsort(s, *n, sizeof *s, slice_order);
     for (uint32_t i = 0; i < *n; i++)
         if (!kept || bytes_cmp(s[kept - 1].end, s[i].start) <= 0)
             s[kept++] = s[i];
