@@ -74,20 +74,15 @@ uint64_t take_count(reader *r, size_t least)
 }
 
 /* ---- mutations ---- */
-static int by_clustering(const void *a, const void *b)
-{
-    return bytes_cmp(((const row *)a)->clustering, ((const row *)b)->clustering);
-}
-
 void mutation_merge_rows(mutation *m, arena *a)
 {
     if (m->n_rows < 2)
         return;
     row *rows = memcpy(arena_alloc(a, m->n_rows * sizeof *rows), m->rows, m->n_rows * sizeof *rows);
     uint32_t kept = 0;
-    qsort(rows, m->n_rows, sizeof *rows, by_clustering);
+    qsort(rows, m->n_rows, sizeof *rows, row_clustering_order);
     for (uint32_t i = 0, end = 0; i < m->n_rows; i = end) {
-        while (end < m->n_rows && by_clustering(&rows[i], &rows[end]) == 0)
+        while (end < m->n_rows && row_clustering_order(&rows[i], &rows[end]) == 0)
             end++;
         rows[kept++] = end - i > 1 ? row_merge_all(rows + i, end - i, a) : rows[i];
     }
@@ -100,7 +95,7 @@ void mutation_merge_repeats(mutation *m, arena *a)
     enum { FEW = 16 }; /* storage merges so few faster than they are sorted */
     uint32_t ascending = 1;
     while (m->n_rows > FEW && ascending < m->n_rows &&
-           by_clustering(&m->rows[ascending - 1], &m->rows[ascending]) < 0)
+           row_clustering_order(&m->rows[ascending - 1], &m->rows[ascending]) < 0)
         ascending++;
     if (m->n_rows > FEW && ascending < m->n_rows)
         mutation_merge_rows(m, a);

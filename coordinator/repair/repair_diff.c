@@ -18,31 +18,18 @@ static const row *purged_row(diff_state *x, const row *r)
     return row_settle(copy, DELETION_NONE, x->pair->time) ? copy : NULL;
 }
 
-static bool rows_equal(const row *a, const row *b)
-{
-    buf x = {0}, y = {0};
-    if (!a || !b)
-        return !a && !b;
-    row_encode(a, &x);
-    row_encode(b, &y);
-    bool same = bytes_eq(buf_view(&x), buf_view(&y));
-    buf_done(&x);
-    buf_done(&y);
-    return same;
-}
-
 /* Whether the replica's row, merged with `sent`, equals `wanted`. */
 static bool suffices(diff_state *x, const row *theirs, const row *sent, const row *wanted)
 {
     const row *both = !theirs ? sent : !sent ? theirs : row_merge(theirs, sent, x->arena);
-    return rows_equal(purged_row(x, both), wanted);
+    return row_eq(purged_row(x, both), wanted);
 }
 
 /* The row to send, or NULL. Both rows have the same clustering; either may be NULL if absent. */
 static const row *row_needed(diff_state *x, const row *merged, const row *theirs)
 {
     const row *wanted = purged_row(x, merged);
-    if (rows_equal(wanted, purged_row(x, theirs)))
+    if (row_eq(wanted, purged_row(x, theirs)))
         return NULL;
     if (wanted && suffices(x, theirs, wanted, wanted))
         return wanted;
@@ -77,16 +64,11 @@ static void diff_rows(diff_state *x)
     }
 }
 
-static bool deletions_equal(deletion a, deletion b)
-{
-    return a.timestamp == b.timestamp && a.local_s == b.local_s;
-}
-
 static bool has_range(const range_tombstone *list, uint32_t n, const range_tombstone *t)
 {
     for (uint32_t i = 0; i < n; i++)
         if (bytes_eq(list[i].start, t->start) && bytes_eq(list[i].end, t->end) &&
-            deletions_equal(list[i].deletion, t->deletion))
+            deletion_eq(list[i].deletion, t->deletion))
             return true;
     return false;
 }
@@ -135,7 +117,7 @@ static void diff_deletion(diff_state *x)
     const partition *theirs = x->pair->theirs;
     const purge_time *t = x->pair->time;
     deletion d = x->pair->merged->deletion;
-    bool lacks = !theirs || !deletions_equal(theirs->deletion, d);
+    bool lacks = !theirs || !deletion_eq(theirs->deletion, d);
     bool hides = theirs && deletion_lasts(theirs->deletion, t);
     if (lacks && (x->covers || hides || deletion_lasts(d, t)))
         x->m->deletion = d;

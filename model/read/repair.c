@@ -8,17 +8,6 @@ static const partition *find_partition(const read_result *r, bytes key)
     return NULL;
 }
 
-static bool row_equal(const row *a, const row *b)
-{
-    buf x = {0}, y = {0};
-    row_encode(a, &x);
-    row_encode(b, &y);
-    bool same = bytes_eq(buf_view(&x), buf_view(&y));
-    buf_done(&x);
-    buf_done(&y);
-    return same;
-}
-
 /* Rows of both come in the asked order: theirs is searched onwards from the last one found. */
 static const row *find_row(const partition *p, bytes clustering, uint32_t *at)
 {
@@ -36,7 +25,7 @@ static void diff_rows(const partition *merged, const partition *theirs, arena *a
     m->rows = arena_array(a, row, merged->n_rows);
     for (uint32_t i = 0; i < merged->n_rows; i++) {
         const row *other = find_row(theirs, merged->rows[i]->clustering, &at);
-        if (!row_is_empty(merged->rows[i]) && (!other || !row_equal(merged->rows[i], other)))
+        if (!row_is_empty(merged->rows[i]) && (!other || !row_eq(merged->rows[i], other)))
             m->rows[m->n_rows++] = *merged->rows[i];
     }
 }
@@ -61,7 +50,7 @@ static bool diff_partition(const read_command *c, const partition *merged, const
     if (!theirs || merged->deletion.timestamp > theirs->deletion.timestamp)
         m->deletion = merged->deletion;
     if (merged->static_row && !row_is_empty(merged->static_row) &&
-        (!theirs || !theirs->static_row || !row_equal(merged->static_row, theirs->static_row)))
+        (!theirs || !theirs->static_row || !row_eq(merged->static_row, theirs->static_row)))
         m->static_row = merged->static_row;
     if (merged->n_ranges && !ranges_equal(merged, theirs)) {
         m->ranges = merged->ranges;

@@ -17,11 +17,6 @@ static bool newer(deletion a, deletion b)
     return a.timestamp != b.timestamp ? a.timestamp > b.timestamp : a.local_s > b.local_s;
 }
 
-static bool same(deletion a, deletion b)
-{
-    return a.timestamp == b.timestamp && a.local_s == b.local_s;
-}
-
 static void heap_push(sweep *s, const range_tombstone *r)
 {
     uint32_t i = s->n++;
@@ -55,7 +50,7 @@ static int by_start(const void *a, const void *b)
 static void emit(range_tombstone *out, uint32_t *n, bytes start, bytes end, deletion d)
 {
     range_tombstone *last = *n ? &out[*n - 1] : NULL;
-    if (last && same(last->deletion, d) && bytes_eq(last->end, start))
+    if (last && deletion_eq(last->deletion, d) && bytes_eq(last->end, start))
         last->end = end;
     else
         out[(*n)++] = (range_tombstone){start, end, d};

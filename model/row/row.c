@@ -18,6 +18,11 @@ deletion deletion_max(deletion a, deletion b)
     return a.local_s >= b.local_s ? a : b;
 }
 
+int row_clustering_order(const void *a, const void *b)
+{
+    return bytes_cmp(((const row *)a)->clustering, ((const row *)b)->clustering);
+}
+
 bool cell_is_live(const cell *c, int64_t now_s)
 {
     return !(c->flags & CELL_TOMBSTONE) && (!(c->flags & CELL_EXPIRING) || now_s < c->local_s);

@@ -53,6 +53,10 @@ static inline bool deletion_covers(deletion d, int64_t timestamp)
     return timestamp <= d.timestamp && d.timestamp != NO_TIMESTAMP;
 }
 deletion deletion_max(deletion a, deletion b);
+static inline bool deletion_eq(deletion a, deletion b)
+{
+    return a.timestamp == b.timestamp && a.local_s == b.local_s;
+}
 
 typedef struct liveness {
     int64_t timestamp; /* NO_TIMESTAMP: no marker */
@@ -105,6 +109,10 @@ bool liveness_is_live(liveness l, int64_t now_s);
 /* A row exists for a reader when its marker is live or, unless that rules, any cell of a column. */
 bool row_is_live(const row *r, int64_t now_s);
 bool row_is_empty(const row *r);
+/* Whether both have the same content, whatever their clusterings. NULL equals only NULL. */
+bool row_eq(const row *a, const row *b);
+/* Compares two rows by their clusterings, for qsort. */
+int row_clustering_order(const void *a, const void *b);
 const cell *row_find(const row *r, column_id column); /* the first cell of the column, or NULL */
 
 /* Which of two cells of the same column and path wins. Counters merge into *room. */

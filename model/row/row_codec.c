@@ -209,6 +209,19 @@ void row_encode(const row *r, buf *out)
     out->n += (size_t)(p - start);
 }
 
+bool row_eq(const row *a, const row *b)
+{
+    buf x = {0}, y = {0};
+    if (!a || !b)
+        return !a && !b;
+    row_encode(a, &x);
+    row_encode(b, &y);
+    bool same = bytes_eq(buf_view(&x), buf_view(&y));
+    buf_done(&x);
+    buf_done(&y);
+    return same;
+}
+
 /* ---- decoding ---- */
 static int32_t take_ttl(reader *r)
 {

@@ -43,17 +43,12 @@ static btree_entry *first_behind(const btree *t, bytes at, arena *room, range_to
 
 /* ---- putting ---- */
 
-static bool is_same(deletion a, deletion b)
-{
-    return a.timestamp == b.timestamp && a.local_s == b.local_s;
-}
-
 static void add_piece(range_put *x, bytes start, bytes end, deletion d)
 {
     if (bytes_cmp(start, end) >= 0)
         return;
     range_tombstone *last = x->n_fresh ? &x->fresh[x->n_fresh - 1] : NULL;
-    if (last && bytes_eq(last->end, start) && is_same(last->deletion, d)) {
+    if (last && bytes_eq(last->end, start) && deletion_eq(last->deletion, d)) {
         last->end = end;
         return;
     }
@@ -109,7 +104,7 @@ static bool changes_nothing(const range_put *x)
     if (x->n_gone != 1 || x->n_fresh != 1 || !to_range(x->gone[0], &old))
         return false;
     return bytes_eq(old.start, x->fresh->start) && bytes_eq(old.end, x->fresh->end) &&
-           is_same(old.deletion, x->fresh->deletion);
+           deletion_eq(old.deletion, x->fresh->deletion);
 }
 
 int memtable_put_range(const memtable_place *to, const entry *n, arena *room, err_info *err)

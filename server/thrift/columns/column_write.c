@@ -151,11 +151,6 @@ void column_remove_slice(column_writer *w, bytes super, bytes start, bytes finis
     }
 }
 
-static int by_clustering(const void *a, const void *b)
-{
-    return bytes_cmp(((const row *)a)->clustering, ((const row *)b)->clustering);
-}
-
 static void add_row(column_writer *w, row *to, const row *from)
 {
     to->deletion = deletion_max(to->deletion, from->deletion);
@@ -174,7 +169,7 @@ static void unite_rows(column_writer *w)
     mutation *m = w->mutation;
     uint32_t kept = 0;
     if (m->n_rows > 1)
-        qsort(m->rows, m->n_rows, sizeof *m->rows, by_clustering);
+        qsort(m->rows, m->n_rows, sizeof *m->rows, row_clustering_order);
     for (uint32_t i = 0; i < m->n_rows; i++)
         if (kept && bytes_eq(m->rows[kept - 1].clustering, m->rows[i].clustering))
             add_row(w, &m->rows[kept - 1], &m->rows[i]);
