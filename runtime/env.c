@@ -176,23 +176,19 @@ typedef struct lookup {
     env *env;
     const char *name;
     host_addresses *found;
-    err_info *err;
-    int result;
 } lookup;
 
-static void do_resolve(void *arg)
+static int do_resolve(void *arg, err_info *err)
 {
     lookup *x = arg;
-    x->result = x->env->ops->resolve(x->name, x->found, x->err);
+    return x->env->ops->resolve(x->name, x->found, err);
 }
 
 int env_resolve(env *e, const char *name, host_addresses *ret, err_info *err)
 {
-    lookup x = {e, name, ret, err};
     if (!e->ops->resolve)
         return err_set(err, ERR_NOT_FOUND, "%s: there is no name service", name);
-    env_offload(e, POOL_NAMES, do_resolve, &x);
-    return x.result;
+    return env_offload_job(e, POOL_NAMES, do_resolve, &(lookup){e, name, ret}, err);
 }
 
 int env_run(env *e, const char *const *argv, const atomic_bool *stop, err_info *err)

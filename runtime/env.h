@@ -119,6 +119,11 @@ typedef enum env_pool {
     POOL_COMMANDS
 } env_pool;
 void co_fn env_offload(env *e, env_pool pool, void (*fn)(void *arg), void *arg);
+/* env_offload and env_call for work that can fail: they return its result. The job always gets an
+ * err_info; the caller's may be NULL, and is written only if the result is negative. */
+typedef int env_job(void *arg, err_info *err);
+int co_fn env_offload_job(env *e, env_pool pool, env_job *fn, void *arg, err_info *err);
+int co_fn env_call_job(env *from, env *to, env_job *fn, void *arg, err_info *err);
 /* Any thread: long work says this every hundred microseconds or so. A worker that waits for the
  * core gets it now; else that takes until the system's next tick, milliseconds in which nobody is
  * served. On a busy core the caller then rests, so that about a tenth of it is what long work

@@ -53,6 +53,40 @@ void co_fn env_call(env *from, env *to, void (*fn)(void *arg), void *arg)
         co_wait(from, &c.back, NO_DEADLINE);
 }
 
+typedef struct job {
+    env_job *fn;
+    void *arg;
+    int result;
+    err_info err;
+} job;
+
+static void job_run(void *arg)
+{
+    job *j = arg;
+    j->result = j->fn(j->arg, &j->err);
+}
+
+static int job_result(const job *j, err_info *err)
+{
+    if (j->result < 0 && err)
+        *err = j->err;
+    return j->result;
+}
+
+int co_fn env_offload_job(env *e, env_pool pool, env_job *fn, void *arg, err_info *err)
+{
+    job j = {fn, arg};
+    env_offload(e, pool, job_run, &j);
+    return job_result(&j, err);
+}
+
+int co_fn env_call_job(env *from, env *to, env_job *fn, void *arg, err_info *err)
+{
+    job j = {fn, arg};
+    env_call(from, to, job_run, &j);
+    return job_result(&j, err);
+}
+
 typedef struct crowd {
     void (*fn)(void *arg, unsigned i);
     void *arg;

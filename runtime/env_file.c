@@ -97,43 +97,31 @@ int file_pread_co(file *f, void *p, size_t n, uint64_t offset, err_info *err)
     return j.result;
 }
 
-typedef struct sync_job {
-    file *f;
-    err_info err;
-    int result;
-} sync_job;
-
-static void sync_run(void *arg)
+static int sync_run(void *f, err_info *err)
 {
-    sync_job *j = arg;
-    j->result = file_sync(j->f, &j->err);
+    return file_sync(f, err);
 }
 
 /* The sync that covers all who asked so far. */
 static void sync_shared(env *e, file *f)
 {
-    sync_job j = {.f = f};
+    err_info why;
     uint64_t covers = f->sync_asked;
     f->syncing = true;
-    env_offload(e, POOL_IO, sync_run, &j);
+    int r = env_offload_job(e, POOL_IO, sync_run, f, &why);
     f->syncing = false;
     f->sync_done = covers;
-    if (j.result < 0 && !f->sync_failed) {
-        f->sync_failed = xmalloc(sizeof j.err);
-        *f->sync_failed = j.err;
+    if (r < 0 && !f->sync_failed) {
+        f->sync_failed = xmalloc(sizeof why);
+        *f->sync_failed = why;
     }
     co_signal(e, &f->synced);
 }
 
 int file_sync_co(env *e, file *f, err_info *err)
 {
-    if (e != f->env) {
-        sync_job j = {.f = f};
-        env_offload(e, POOL_IO, sync_run, &j);
-        if (j.result < 0 && err)
-            *err = j.err;
-        return j.result;
-    }
+    if (e != f->env)
+        return env_offload_job(e, POOL_IO, sync_run, f, err);
     uint64_t mine = ++f->sync_asked;
     while (f->sync_done < mine && !f->sync_failed) {
         if (f->syncing)

@@ -136,24 +136,17 @@ int co_fn hints_flush_here(hints *h, err_info *err)
     return r;
 }
 
-typedef struct flush_call {
-    hints *hints;
-    err_info *err;
-    int result;
-} flush_call;
-
-static void co_fn flush_on_worker_0(void *arg)
+static int co_fn flush_on_worker_0(void *arg, err_info *err)
 {
-    flush_call *x = arg;
-    x->result = hints_flush_here(x->hints, x->err);
-    co_signal(x->hints->home, &x->hints->wake); /* their target may be up */
+    hints *h = arg;
+    int r = hints_flush_here(h, err);
+    co_signal(h->home, &h->wake); /* their target may be up */
+    return r;
 }
 
 int co_fn hints_flush(hints *h, env *e, err_info *err)
 {
-    flush_call x = {.hints = h, .err = err};
-    env_call(e, h->home, flush_on_worker_0, &x);
-    return x.result;
+    return env_call_job(e, h->home, flush_on_worker_0, h, err);
 }
 
 /* ---- life cycle ---- */

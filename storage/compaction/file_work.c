@@ -108,35 +108,31 @@ static void keep_to_limit(file_work *w, uint64_t bytes)
 typedef struct step_job {
     file_work_step *step;
     void *arg;
-    int result;
-    err_info err;
 } step_job;
 
-static void do_step(void *arg)
+static int do_step(void *arg, err_info *err)
 {
     step_job *j = arg;
     uint64_t budget_bytes =
         SURPRISE("a compaction takes a small step") ? SURPRISE_BYTES : STEP_BYTES;
-    j->result = j->step(j->arg, budget_bytes, &j->err);
+    return j->step(j->arg, budget_bytes, err);
 }
 
 int file_work_run(file_work *w, file_work_step *step, void *arg, err_info *err)
 {
     uint64_t before = 0;
-    step_job j = {.step = step, .arg = arg, .result = 1};
-    while (j.result == 1 && !w->stop) {
-        env_offload(w->storage->env, POOL_LONG, do_step, &j);
+    int r = 1;
+    while (r == 1 && !w->stop) {
+        r = env_offload_job(w->storage->env, POOL_LONG, do_step, &(step_job){step, arg}, err);
         uint64_t done = atomic_load(w->done_bytes);
-        if (j.result == 1)
+        if (r == 1)
             keep_to_limit(w, done - before);
         before = done;
         bool is_background = w->kind == COMPACTION_NORMAL && !w->table->compaction->lock.held;
         if (is_background && SURPRISE("a background compaction is stopped"))
             w->stop = true;
     }
-    if (j.result < 0 && err)
-        *err = j.err;
-    if (j.result >= 0 && w->stop)
+    if (r >= 0 && w->stop)
         return err_set(err, ERR_CANCELLED, "%s was stopped", compaction_kind_text(w->kind));
-    return j.result;
+    return r;
 }

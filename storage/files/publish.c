@@ -13,27 +13,23 @@
 typedef struct edit_job {
     manifest *manifest;
     bytes edits;
-    int result;
     bool doubtful; /* it failed, but the edits may be there */
-    err_info err;
 } edit_job;
 
-static void do_edit(void *arg)
+static int do_edit(void *arg, err_info *err)
 {
     edit_job *j = arg;
-    j->result = manifest_append(j->manifest, j->edits, &j->doubtful, &j->err);
+    return manifest_append(j->manifest, j->edits, &j->doubtful, err);
 }
 
 static int publish_append(storage *s, const buf *edits, bool *ret_doubtful, err_info *err)
 {
     edit_job j = {.manifest = s->manifest, .edits = buf_view(edits)};
     files_lock(s);
-    env_offload(s->env, POOL_IO, do_edit, &j);
+    int r = env_offload_job(s->env, POOL_IO, do_edit, &j, err);
     files_unlock(s);
     *ret_doubtful = j.doubtful;
-    if (j.result < 0 && err)
-        *err = j.err;
-    return j.result;
+    return r;
 }
 
 int publish_edits(storage *s, const buf *edits, err_info *err)

@@ -160,14 +160,12 @@ int unopened_keep_damaged(storage *s, const char *path, err_info *err)
 typedef struct keep_job {
     storage *storage;
     const char *path;
-    int result;
-    err_info err;
 } keep_job;
 
-static void do_keep(void *arg)
+static int do_keep(void *arg, err_info *err)
 {
     keep_job *j = arg;
-    j->result = unopened_keep_damaged(j->storage, j->path, &j->err);
+    return unopened_keep_damaged(j->storage, j->path, err);
 }
 
 static int put_aside(storage *s, storage_table *t, uint64_t generation, err_info *err)
@@ -175,14 +173,11 @@ static int put_aside(storage *s, storage_table *t, uint64_t generation, err_info
     autofree char *path = sstable_path_of(s->o.data_dir, t->directory, generation);
     keep_job j = {.storage = s, .path = path};
     buf edits = {0};
-    if (env_exists(s->env, path))
-        env_offload(s->env, POOL_IO, do_keep, &j);
-    if (j.result < 0 && err)
-        *err = j.err;
-    if (j.result < 0)
-        return j.result;
+    int r = env_exists(s->env, path) ? env_offload_job(s->env, POOL_IO, do_keep, &j, err) : 0;
+    if (r < 0)
+        return r;
     manifest_edit_remove(&edits, &t->id, generation);
-    int r = publish_edits(s, &edits, err);
+    r = publish_edits(s, &edits, err);
     buf_done(&edits);
     if (r < 0)
         return r;

@@ -154,19 +154,13 @@ void flush_switch(storage *s, storage_table *t)
 
 /* ---- flushing ---- */
 
-typedef struct write_job {
-    flush_write write;
-    int result;
-    err_info err;
-} write_job;
-
-static void do_write(void *arg)
+static int do_write(void *arg, err_info *err)
 {
-    write_job *j = arg;
-    storage *s = j->write.storage;
-    j->result = flush_write_run(&j->write, &j->err);
-    if (j->result == 0 && !j->write.options.skip_backups) /* the manifest does not name it yet */
-        s->flushing->hooks.written(s, j->write.fresh);
+    flush_write *w = arg;
+    int r = flush_write_run(w, err);
+    if (r == 0 && !w->options.skip_backups) /* the manifest does not name it yet */
+        w->storage->flushing->hooks.written(w->storage, w->fresh);
+    return r;
 }
 
 /* It may be named otherwise next time. */
@@ -181,14 +175,12 @@ static int co_fn write_memtable(storage *s, storage_table *t, memtable *m, sstab
                                 err_info *err)
 {
     struct flushing *f = s->flushing;
-    write_job j = {.write = {s, m, t->options, t->directory}};
+    flush_write w = {s, m, t->options, t->directory};
     atomic_fetch_add(&f->active, 1);
-    env_offload(s->env, POOL_FLUSH, do_write, &j);
+    int r = env_offload_job(s->env, POOL_FLUSH, do_write, &w, err);
     atomic_fetch_sub(&f->active, 1);
-    if (j.result < 0 && err)
-        *err = j.err;
-    *ret = j.write.fresh;
-    return j.result;
+    *ret = w.fresh;
+    return r;
 }
 
 static int co_fn retire_memtable(storage *s, storage_table *t, memtable *m, err_info *err)

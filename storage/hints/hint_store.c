@@ -46,32 +46,23 @@ static void note_size(hint_store *s, hint_target *t)
 
 /* ---- life ---- */
 
-typedef struct loading {
-    hint_store *s;
-    err_info *err;
-    int result;
-} loading;
-
-static void hint_store_load(void *arg)
+static int hint_store_load(void *store, err_info *err)
 {
-    loading *x = arg;
-    x->result = hint_files_load(x->s, x->err);
-    if (x->result == 0)
-        x->result = truncations_load(x->s, x->err);
+    int r = hint_files_load(store, err);
+    return r == 0 ? truncations_load(store, err) : r;
 }
 
 int co_fn hint_store_open(env *e, const hint_store_options *o, hint_store **ret, err_info *err)
 {
     hint_store *s = xzalloc(sizeof *s);
-    loading x = {.s = s, .err = err};
     s->env = e;
     s->o = *o;
     co_mutex_init(&s->busy);
     pthread_mutex_init(&s->lock, NULL);
-    env_offload(e, POOL_IO, hint_store_load, &x);
-    if (x.result < 0) {
+    int r = env_offload_job(e, POOL_IO, hint_store_load, s, err);
+    if (r < 0) {
         hint_store_close(s);
-        return x.result;
+        return r;
     }
     for (size_t i = 0; i < s->targets.n; i++)
         note_size(s, s->targets.p[i]);

@@ -67,33 +67,27 @@ int truncations_load(hint_store *s, err_info *err)
     return r == ERR_NOT_FOUND ? 0 : r;
 }
 
-typedef struct saving {
-    hint_store *s;
-    err_info *err;
-    int result;
-} saving;
-
-static void truncations_save(void *arg)
+static int truncations_save(void *arg, err_info *err)
 {
-    saving *x = arg;
+    hint_store *s = arg;
     buf text = {0};
     char id[UUID_TEXT];
-    autofree char *path = truncations_path(x->s);
-    for (size_t i = 0; i < x->s->truncated.n; i++)
-        buf_printf(&text, "%s %lld\n", uuid_format(x->s->truncated.p[i].table, id),
-                   (long long)x->s->truncated.p[i].us);
-    x->result = env_write_file(x->s->env, path, buf_view(&text), x->err);
+    autofree char *path = truncations_path(s);
+    for (size_t i = 0; i < s->truncated.n; i++)
+        buf_printf(&text, "%s %lld\n", uuid_format(s->truncated.p[i].table, id),
+                   (long long)s->truncated.p[i].us);
+    int r = env_write_file(s->env, path, buf_view(&text), err);
     buf_done(&text);
+    return r;
 }
 
 int co_fn hint_store_note_truncated(hint_store *s, const uuid *table, int64_t now_us, err_info *err)
 {
-    saving x = {.s = s, .err = err};
     co_lock(s->env, &s->busy);
     truncation_note(s, table, now_us);
-    env_offload(s->env, POOL_IO, truncations_save, &x);
+    int r = env_offload_job(s->env, POOL_IO, truncations_save, s, err);
     co_unlock(s->env, &s->busy);
-    return x.result;
+    return r;
 }
 
 int64_t hint_store_truncated_us(const hint_store *s, const uuid *table)

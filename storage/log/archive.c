@@ -56,14 +56,12 @@ static char *fill_in(arena *a, const char *word, const substitute *subs, unsigne
 typedef struct command_job {
     storage *storage;
     const char *argv[WORDS_MAX + 1];
-    int result;
-    err_info err;
 } command_job;
 
-static void do_run_command(void *arg)
+static int do_run_command(void *arg, err_info *err)
 {
     command_job *j = arg;
-    j->result = env_run(j->storage->env, j->argv, &j->storage->archive->stop, &j->err);
+    return env_run(j->storage->env, j->argv, &j->storage->archive->stop, err);
 }
 
 /* Words are separated by blanks; what is filled in may contain some. */
@@ -77,11 +75,9 @@ static int run_command(storage *s, const char *command, const substitute *subs, 
     char *rest = arena_strdup(&a, command), *word;
     while (n < WORDS_MAX && (word = strtok_r(rest, " \t", &rest)))
         j.argv[n++] = fill_in(&a, word, subs, n_subs);
-    env_offload(s->env, POOL_COMMANDS, do_run_command, &j);
+    int r = env_offload_job(s->env, POOL_COMMANDS, do_run_command, &j, err);
     arena_done(&a);
-    if (j.result < 0 && err)
-        *err = j.err;
-    return j.result;
+    return r;
 }
 
 /* ---- archiving ---- */
@@ -95,24 +91,18 @@ bool archive_was_done(storage *s, uint64_t segment)
 typedef struct mark_job {
     storage *storage;
     uint64_t segment;
-    int result;
-    err_info err;
 } mark_job;
 
-static void do_mark(void *arg)
+static int do_mark(void *arg, err_info *err)
 {
     mark_job *j = arg;
     autofree char *mark = commitlog_mark_path(j->storage->o.commitlog_dir, j->segment);
-    j->result = env_write_file(j->storage->env, mark, BYTES_EMPTY, &j->err);
+    return env_write_file(j->storage->env, mark, BYTES_EMPTY, err);
 }
 
 static int put_mark(storage *s, uint64_t segment, err_info *err)
 {
-    mark_job j = {.storage = s, .segment = segment};
-    env_offload(s->env, POOL_IO, do_mark, &j);
-    if (j.result < 0 && err)
-        *err = j.err;
-    return j.result;
+    return env_offload_job(s->env, POOL_IO, do_mark, &(mark_job){s, segment}, err);
 }
 
 static void sweep_mark(void *arg, const char *name)
@@ -265,20 +255,19 @@ static int archive_compare_ids(const void *a, const void *b)
 typedef struct sync_job {
     env *env;
     const char *path;
-    int result;
-    err_info err;
 } sync_job;
 
 /* Its end mark says that all of it is durable; of a copy that is not true yet. */
-static void do_sync(void *arg)
+static int do_sync(void *arg, err_info *err)
 {
     sync_job *j = arg;
     file *f;
-    j->result = env_open(j->env, j->path, FILE_READ | FILE_WRITE, &f, &j->err);
-    if (j->result < 0)
-        return;
-    j->result = file_sync(f, &j->err);
+    int r = env_open(j->env, j->path, FILE_READ | FILE_WRITE, &f, err);
+    if (r < 0)
+        return r;
+    r = file_sync(f, err);
     file_close(f);
+    return r;
 }
 
 static int restore_one(storage *s, const char *dir, uint64_t id, err_info *err)
@@ -291,12 +280,8 @@ static int restore_one(storage *s, const char *dir, uint64_t id, err_info *err)
         return 0;
     }
     int r = run_command(s, s->o.archiving.restore_command, subs, 2, &why);
-    sync_job j = {.env = s->env, .path = to};
-    if (r == 0) {
-        env_offload(s->env, POOL_IO, do_sync, &j);
-        r = j.result;
-        why = j.err;
-    }
+    if (r == 0)
+        r = env_offload_job(s->env, POOL_IO, do_sync, &(sync_job){s->env, to}, &why);
     if (r == 0 && archiving_is_on(&s->o.archiving))
         r = put_mark(s, id, &why);
     if (r < 0)

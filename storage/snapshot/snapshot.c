@@ -57,8 +57,6 @@ typedef struct take_job {
     const char *directory; /* of the table, absolute */
     const char *tag, *schema_cql;
     int64_t now_ms, expires_ms;
-    int result;
-    err_info err;
 } take_job;
 
 static int link_files(const table_version *v, const char *into, err_info *err)
@@ -111,26 +109,25 @@ static int snapshot_fill(const take_job *j, const char *into, err_info *err)
     return r == 0 ? env_sync_dir(e, into, err) : r;
 }
 
-static void do_take_snapshot(void *arg)
+static int do_take_snapshot(void *arg, err_info *err)
 {
     take_job *j = arg;
     env *e = j->storage->env;
     autofree char *snapshots = xprintf("%s/%s", j->directory, SNAPSHOT_DIRECTORY);
     autofree char *path = xprintf("%s/%s", snapshots, j->tag);
     autofree char *tmp = xprintf("%s%s", path, SNAPSHOT_UNFINISHED);
-    if (env_exists(e, path)) {
-        j->result = err_set(&j->err, ERR_EXISTS, "Snapshot %s already exists.", j->tag);
-        return;
-    }
-    j->result = env_remove_tree(e, tmp, &j->err);
-    if (j->result == 0)
-        j->result = snapshot_fill(j, tmp, &j->err);
-    if (j->result == 0)
-        j->result = env_rename(e, tmp, path, &j->err);
-    if (j->result == 0)
-        j->result = new_file_sync_upwards(j->storage, snapshots, &j->err);
+    if (env_exists(e, path))
+        return err_set(err, ERR_EXISTS, "Snapshot %s already exists.", j->tag);
+    int r = env_remove_tree(e, tmp, err);
+    if (r == 0)
+        r = snapshot_fill(j, tmp, err);
+    if (r == 0)
+        r = env_rename(e, tmp, path, err);
+    if (r == 0)
+        r = new_file_sync_upwards(j->storage, snapshots, err);
     else
         env_remove_tree(e, tmp, NULL);
+    return r;
 }
 
 static int take_version(storage *s, storage_table *t, const char *tag, int64_t expires_ms,
@@ -151,15 +148,14 @@ static int take_version(storage *s, storage_table *t, const char *tag, int64_t e
     co_lock(s->env, &s->snapshots->lock);
     spare_give(s);
     unsigned tries = 0;
+    int r;
     do
-        env_offload(s->env, POOL_LONG, do_take_snapshot, &j);
-    while (j.result == ERR_NO_SPACE && spare_try_again(s, &tries));
+        r = env_offload_job(s->env, POOL_LONG, do_take_snapshot, &j, err);
+    while (r == ERR_NO_SPACE && spare_try_again(s, &tries));
     co_unlock(s->env, &s->snapshots->lock);
     table_version_unref(j.version);
     arena_done(&a);
-    if (j.result < 0 && err)
-        *err = j.err;
-    return j.result;
+    return r;
 }
 
 int snapshot_take(storage *s, const uuid *table, const char *tag, bool flush, err_info *err)

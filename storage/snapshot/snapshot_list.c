@@ -302,7 +302,7 @@ typedef struct clear_job {
     int64_t expired_by_ms;     /* 0: whether they have expired or not */
     int64_t next_expiry_ms;    /* of those that are kept for this reason */
     int result;
-    err_info err;
+    err_info *err;
 } clear_job;
 
 static int64_t earlier(int64_t a_ms, int64_t b_ms)
@@ -341,25 +341,28 @@ static void clear_one(void *arg, const walk *w, const char *tag)
     const char *snapshots = walk_path(w, &a);
     if (j->created_before_ms ? is_old_enough(j, snapshots, tag)
                              : !j->expired_by_ms || has_expired(j, snapshots, tag)) {
-        j->result = remove_snapshot(w->env, snapshots, tag, &j->err);
+        j->result = remove_snapshot(w->env, snapshots, tag, j->err);
         env_rmdir(w->env, snapshots, NULL);                /* once it is empty */
         env_rmdir(w->env, parent_of(snapshots, &a), NULL); /* one in use has its marker */
     }
     arena_done(&a);
 }
 
-static void do_clear(void *arg)
+static int do_clear(void *arg, err_info *err)
 {
     clear_job *j = arg;
+    j->err = err;
     walk_all(j->storage, clear_one, j);
+    return j->result;
 }
 
-static void co_fn run_clear(storage *s, clear_job *j)
+static int co_fn run_clear(storage *s, clear_job *j, err_info *err)
 {
     co_lock(s->env, &s->snapshots->lock);
-    env_offload(s->env, POOL_LONG, do_clear, j);
+    int r = env_offload_job(s->env, POOL_LONG, do_clear, j, err);
     co_unlock(s->env, &s->snapshots->lock);
     spare_keep(s);
+    return r;
 }
 
 int snapshot_clear(storage *s, const char *keyspace, const char *tag, err_info *err)
@@ -369,21 +372,14 @@ int snapshot_clear(storage *s, const char *keyspace, const char *tag, err_info *
     if (r < 0)
         return r;
     clear_job j = {.storage = s, .keyspace = keyspace, .tag = tag};
-    run_clear(s, &j);
-    if (j.result < 0 && err)
-        *err = j.err;
-    return j.result;
+    return run_clear(s, &j, err);
 }
 
 int snapshot_clear_before(storage *s, const char *keyspace, int64_t created_ms, err_info *err)
 {
     must_be_home(s);
     clear_job j = {.storage = s, .keyspace = keyspace, .created_before_ms = created_ms};
-    if (created_ms > 0)
-        run_clear(s, &j);
-    if (j.result < 0 && err)
-        *err = j.err;
-    return j.result;
+    return created_ms > 0 ? run_clear(s, &j, err) : 0;
 }
 
 /* ---- expiry ---- */
@@ -404,10 +400,11 @@ static void co_fn expire(void *arg)
             continue;
         }
         x->next_expiry_ms = 0;
-        run_clear(s, &j);
+        err_info why;
+        int r = run_clear(s, &j, &why);
         snapshot_note_expiry(x, j.next_expiry_ms);
-        if (j.result < 0) {
-            log_warn(s->env->log, "Failed to remove an expired snapshot: %s", j.err.text);
+        if (r < 0) {
+            log_warn(s->env->log, "Failed to remove an expired snapshot: %s", why.text);
             snapshot_note_expiry(x, j.expired_by_ms + EXPIRY_RETRY_MS);
         }
     }
