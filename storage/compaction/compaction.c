@@ -143,25 +143,8 @@ int compaction_run(storage *s, storage_table *t, const compaction_plan *p, err_i
         must(!file_work_has(s, p->inputs[i])); /* in one compaction at a time */
     int64_t began_us = env_mono_us(s->env), now_us = env_now_us(s->env);
     compaction c = {.plan = p};
-    rewrite_options o = {.inputs = p->inputs,
-                         .n_inputs = p->n_inputs,
-                         .directory = t->directory,
-                         .table = t->options,
-                         .level = p->level,
-                         .max_output_bytes = p->max_output_bytes,
-                         .halve_to_bytes = p->halve_to_bytes,
-                         .without_grace = p->without_grace,
-                         .n_without_grace = p->n_without_grace,
-                         .now_s = now_us / 1000000,
-                         .repaired_s = t->repaired_s,
-                         .keep_only = p->keep_only,
-                         .keep = p->keep,
-                         .n_keep = p->n_keep,
-                         .shadows = p->shadows,
-                         .n_shadows = p->n_shadows,
-                         .shadow_cells = p->shadow_cells};
     err_info why = {0};
-    rewrite_init(&c.rewrite, s, t, &o);
+    rewrite_init(&c.rewrite, s, t, p, now_us / 1000000);
     c.work = (file_work){.table = t,
                          .kind = p->kind,
                          .inputs = p->inputs,

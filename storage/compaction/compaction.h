@@ -12,24 +12,6 @@
 #include "storage/compaction/strategy.h"
 #include "storage/files/publish.h"
 
-typedef struct compaction_plan {
-    compaction_kind kind;
-    sstable *const *inputs; /* borrowed */
-    unsigned n_inputs;
-    unsigned level;
-    uint64_t max_output_bytes, halve_to_bytes; /* see rewrite_options */
-    const bytes *without_grace;
-    unsigned n_without_grace;
-    bool expired; /* nothing in the inputs lives: no output */
-    bool move;    /* the one input goes to that level as it is */
-    bool keep_only;
-    const key_range *keep;
-    unsigned n_keep;
-    sstable *const *shadows; /* as rewrite_options have it; borrowed */
-    unsigned n_shadows;
-    bool shadow_cells;
-} compaction_plan;
-
 typedef struct compaction {
     file_work work;
     const compaction_plan *plan;

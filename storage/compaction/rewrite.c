@@ -7,23 +7,29 @@
 
 /* ---- life ---- */
 
-void rewrite_init(rewrite *w, storage *s, storage_table *t, const rewrite_options *o)
+void rewrite_init(rewrite *w, storage *s, storage_table *t, const compaction_plan *p, int64_t now_s)
 {
-    must(o->n_inputs > 0 && o->directory);
-    *w = (rewrite){.storage = s, .table = t, .o = *o};
+    must(p->n_inputs > 0 && t->directory);
+    *w = (rewrite){.storage = s,
+                   .table = t,
+                   .plan = *p,
+                   .directory = t->directory,
+                   .options = t->options,
+                   .now_s = now_s,
+                   .repaired_s = t->repaired_s};
     arena_init(&w->sources, 4096);
     arena_init(&w->partition_room, 4096);
     arena_init(&w->room, 4096);
     scan_init(&w->scan, s->o.partitioner, &w->sources);
     w->scan.sequential = true;
-    for (unsigned i = 0; i < o->n_inputs; i++) {
-        scan_add_sstable(&w->scan, o->inputs[i]);
-        w->total_bytes += sstable_get_stats(o->inputs[i])->data_bytes;
+    for (unsigned i = 0; i < p->n_inputs; i++) {
+        scan_add_sstable(&w->scan, p->inputs[i]);
+        w->total_bytes += sstable_get_stats(p->inputs[i])->data_bytes;
     }
-    if (o->n_shadows)
-        shadow_init(&w->shadow, s->o.partitioner, o->shadows, o->n_shadows, o->shadow_cells);
-    w->seen_in = xzalloc((o->n_inputs + 1) * sizeof *w->seen_in);
-    w->merged = xzalloc((o->n_inputs + 1) * sizeof *w->merged);
+    if (p->n_shadows)
+        shadow_init(&w->shadow, s->o.partitioner, p->shadows, p->n_shadows, p->shadow_cells);
+    w->seen_in = xzalloc((p->n_inputs + 1) * sizeof *w->seen_in);
+    w->merged = xzalloc((p->n_inputs + 1) * sizeof *w->merged);
 }
 
 void rewrite_done(rewrite *w, bool taken)
@@ -36,7 +42,7 @@ void rewrite_done(rewrite *w, bool taken)
     }
     vec_done(&w->outputs);
     scan_done(&w->scan);
-    if (w->o.n_shadows)
+    if (w->plan.n_shadows)
         shadow_done(&w->shadow);
     arena_done(&w->sources);
     arena_done(&w->partition_room);
@@ -53,19 +59,19 @@ void rewrite_done(rewrite *w, bool taken)
 static int rewrite_finish_output(rewrite *w, err_info *err)
 {
     sstable *fresh;
-    int r = new_file_finish(&w->out, w->o.level, &fresh, err);
+    int r = new_file_finish(&w->out, w->plan.level, &fresh, err);
     if (r == 0)
         vec_push(&w->outputs, fresh);
-    uint64_t half = w->o.max_output_bytes / 2;
-    if (w->o.halve_to_bytes) /* the last file takes the rest */
-        w->o.max_output_bytes = half >= w->o.halve_to_bytes ? half : 0;
+    uint64_t half = w->plan.max_output_bytes / 2;
+    if (w->plan.halve_to_bytes) /* the last file takes the rest */
+        w->plan.max_output_bytes = half >= w->plan.halve_to_bytes ? half : 0;
     return r;
 }
 
 static int rewrite_emit(rewrite *w, bytes key, bytes value, const row *decoded, err_info *err)
 {
     if (!w->out.writer) {
-        int r = new_file_begin(&w->out, w->storage, w->o.directory, &w->o.table, err);
+        int r = new_file_begin(&w->out, w->storage, w->directory, &w->options, err);
         if (r < 0)
             return r;
         sstable_writer_hurry(w->out.writer, w->hurried);
@@ -78,9 +84,9 @@ static int rewrite_emit(rewrite *w, bytes key, bytes value, const row *decoded, 
 
 static int64_t gc_before_s(const rewrite *w)
 {
-    int64_t grace_s = w->without_grace ? w->o.now_s + 1 : w->o.now_s - w->o.table.gc_grace_s;
-    bool unrepaired = w->o.table.compaction.only_repaired_tombstones && w->o.repaired_s < grace_s;
-    return unrepaired ? w->o.repaired_s : grace_s;
+    int64_t grace_s = w->without_grace ? w->now_s + 1 : w->now_s - w->options.gc_grace_s;
+    bool unrepaired = w->options.compaction.only_repaired_tombstones && w->repaired_s < grace_s;
+    return unrepaired ? w->repaired_s : grace_s;
 }
 
 static int64_t purge_before(rewrite *w)
@@ -190,15 +196,15 @@ static int rewrite_take_row(rewrite *w, bytes key, bytes value, err_info *err)
     bool dies = row_can_die(&x), changed = dies || !deletion_is_none(d);
     if (!deletion_is_none(d))
         row_apply_deletion(&x, d);
-    if (w->o.n_shadows)
+    if (w->plan.n_shadows)
         r = shadow_apply(&w->shadow, key, &x, &changed, err);
     if (r < 0)
         return r;
     if (dies) {
-        bool droppable = row_has_droppable(&x, w->o.now_s, gc_before_s(w));
+        bool droppable = row_has_droppable(&x, w->now_s, gc_before_s(w));
         if (droppable)
             note_purges(w, &x);
-        row_purge(&x, w->o.now_s, gc_before_s(w), droppable ? purge_before(w) : INT64_MIN);
+        row_purge(&x, w->now_s, gc_before_s(w), droppable ? purge_before(w) : INT64_MIN);
     }
     if (row_is_empty(&x))
         return 0;
@@ -222,12 +228,12 @@ static void rewrite_end_partition(rewrite *w)
 
 static bool is_kept(const rewrite *w, bytes prefix)
 {
-    for (unsigned i = 0; i < w->o.n_keep; i++) {
-        const key_range *k = &w->o.keep[i];
+    for (unsigned i = 0; i < w->plan.n_keep; i++) {
+        const key_range *k = &w->plan.keep[i];
         if (bytes_cmp(prefix, k->from) >= 0 && (!k->to.p || bytes_cmp(prefix, k->to) < 0))
             return true;
     }
-    return !w->o.keep_only;
+    return !w->plan.keep_only;
 }
 
 static int rewrite_begin_partition(rewrite *w, bytes prefix, err_info *err)
@@ -237,17 +243,17 @@ static int rewrite_begin_partition(rewrite *w, bytes prefix, err_info *err)
     w->open = true;
     w->kept = is_kept(w, prefix);
     w->without_grace = false;
-    for (unsigned i = 0; i < w->o.n_without_grace; i++)
-        w->without_grace |= bytes_eq(prefix, w->o.without_grace[i]);
+    for (unsigned i = 0; i < w->plan.n_without_grace; i++)
+        w->without_grace |= bytes_eq(prefix, w->plan.without_grace[i]);
     w->prelude_written = w->purge_known = false;
     w->deletion = DELETION_NONE;
     w->ranges = NULL;
     w->n_ranges = w->n_merged = 0;
     w->partitions++;
-    bool full = w->o.max_output_bytes && w->out.writer &&
-                sstable_writer_size(w->out.writer) >= w->o.max_output_bytes;
+    bool full = w->plan.max_output_bytes && w->out.writer &&
+                sstable_writer_size(w->out.writer) >= w->plan.max_output_bytes;
     int r = full ? rewrite_finish_output(w, err) : 0;
-    if (r == 0 && w->o.n_shadows && w->kept)
+    if (r == 0 && w->plan.n_shadows && w->kept)
         r = shadow_begin_partition(&w->shadow, buf_view(&w->prefix), err);
     return r;
 }
@@ -331,7 +337,7 @@ int rewrite_step(rewrite *w, uint64_t budget_bytes, err_info *err)
 {
     must(!w->outside && budget_bytes > 0);
     overlap outside;
-    overlap_init(&outside, w->storage->o.partitioner, w->table, w->o.inputs, w->o.n_inputs);
+    overlap_init(&outside, w->storage->o.partitioner, w->table, w->plan.inputs, w->plan.n_inputs);
     w->outside = &outside;
     w->purge_known = false;
     w->hurried = backlog_is_long(w->table);

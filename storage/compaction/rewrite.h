@@ -21,29 +21,35 @@
 #include "storage/files/new_file.h"
 #include "storage/read/scan.h"
 
-typedef struct rewrite_options {
+/* What a compaction does. It borrows all that it points to. */
+typedef struct compaction_plan {
+    compaction_kind kind;
     sstable *const *inputs;
     unsigned n_inputs;
-    const char *directory; /* of the table, relative */
-    storage_table_options table;
-    unsigned level;            /* of the outputs */
-    uint64_t max_output_bytes; /* begin another file from this size; 0: never */
-    uint64_t halve_to_bytes;   /* halve that size after each file, down to this; 0: keep it */
-    int64_t now_s, repaired_s;
+    unsigned level;             /* of the outputs */
+    uint64_t max_output_bytes;  /* begin another file from this size; 0: never */
+    uint64_t halve_to_bytes;    /* halve that size after each file, down to this; 0: keep it */
     const bytes *without_grace; /* prefixes of the partitions to which gc_grace does not apply */
     unsigned n_without_grace;
+    bool expired;          /* nothing in the inputs lives: no output */
+    bool move;             /* the one input goes to that level as it is */
     bool keep_only;        /* cleanup: partitions outside of `keep` are dropped */
     const key_range *keep; /* sorted, disjoint */
     unsigned n_keep;
     sstable *const *shadows; /* garbagecollect: what these have killed is left out, too */
     unsigned n_shadows;
     bool shadow_cells; /* single cells as well */
-} rewrite_options;
+} compaction_plan;
 
 typedef struct rewrite {
     storage *storage;
     storage_table *table;
-    rewrite_options o;
+    compaction_plan plan;
+    /* the table and the time when the rewrite began */
+    const char *directory; /* relative */
+    storage_table_options options;
+    int64_t now_s, repaired_s;
+    /* what is read */
     scan scan;
     shadow shadow;                       /* if there are any */
     arena sources, partition_room, room; /* room: of one entry */
@@ -71,7 +77,8 @@ typedef struct rewrite {
     uint64_t *merged; /* [n]: partitions that n inputs held; n_inputs + 1 of them */
 } rewrite;
 
-void rewrite_init(rewrite *w, storage *s, storage_table *t, const rewrite_options *o);
+void rewrite_init(rewrite *w, storage *s, storage_table *t, const compaction_plan *p,
+                  int64_t now_s);
 /* 1: there is more to do; 0: the outputs are complete; or an error. */
 int rewrite_step(rewrite *w, uint64_t budget_bytes, err_info *err);
 /* taken: the outputs are part of the table now (or may be: they stay on the disk). */
