@@ -158,6 +158,7 @@ static int co_fn run_call(thrift_context *x)
     limit_call(x);
     int64_t began_us = env_mono_us(x->rq.env);
     r = handlers[method](x);
+    x->schema = schema_unref(x->schema);
     thrift_note_shape(x, NULL, THRIFT_READ);
     bool failed = r < 0 && !(r == ERR_NOT_FOUND && method == THRIFT_METHOD_GET);
     statement_stats_record(x->node->statement_stats, &x->rq, began_us, failed);

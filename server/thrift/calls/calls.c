@@ -14,6 +14,13 @@ void thrift_answer(thrift_context *x, const void *reply)
     thrift_send_result(x->session, &x->rq, x->call, reply);
 }
 
+const schema *thrift_schema(thrift_context *x)
+{
+    if (!x->schema)
+        x->schema = coordinator_schema(x->node->coordinator, x->rq.env);
+    return x->schema;
+}
+
 int thrift_consistency(thrift_context *x, int32_t number, consistency *ret)
 {
     if (!consistency_from_thrift(number, ret))
@@ -37,10 +44,10 @@ static int expiry_overflow(void *arg, const table *t, int64_t ttl_s, bool is_def
 
 /* ---- column families ---- */
 
-int thrift_find(thrift_context *x, const schema *s, bytes column_family, thrift_access access,
-                column_layout *ret)
+int thrift_find(thrift_context *x, bytes column_family, thrift_access access, column_layout *ret)
 {
     char name[256] = "";
+    const schema *s = thrift_schema(x);
     const keyspace *ks;
     if (column_family.n == 0)
         return err_set(x->rq.err, ERR_INVALID, "non-empty columnfamily is required");
@@ -79,21 +86,10 @@ int thrift_open(thrift_context *x, bytes column_family, int32_t level, thrift_ac
 {
     *ret = (thrift_target){0};
     int r = thrift_consistency(x, level, &ret->cl);
+    if (r == 0)
+        r = thrift_find(x, column_family, access, &ret->layout);
     if (r < 0)
         return r;
-    ret->schema = coordinator_schema(x->node->coordinator, x->rq.env);
-    r = thrift_find(x, ret->schema, column_family, access, &ret->layout);
-    if (r == 0 && access == THRIFT_READ && ret->layout.table->n_masked)
-        r = thrift_find_masks(x, ret);
-    if (r < 0)
-        schema_unref(ret->schema);
-    else
-        ret->keyspace = ret->layout.table->in;
-    return r;
-}
-
-void thrift_close(thrift_target *t)
-{
-    must(t->schema);
-    schema_unref(t->schema);
+    ret->keyspace = ret->layout.table->in;
+    return access == THRIFT_READ && ret->layout.table->n_masked ? thrift_find_masks(x, ret) : 0;
 }

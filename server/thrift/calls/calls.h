@@ -37,6 +37,7 @@ typedef struct thrift_context {
     const char *keyspace; /* that the call is about: the session's, or one that CQL 2 names */
     bytes query;          /* CQL text, for traces and the audit log */
     statement *prepared;  /* of CQL 3: a reference that lasts until the call has ended */
+    schema *schema;       /* see thrift_schema */
     struct audit_request *audit; /* NULL: neither audited nor traced */
 } thrift_context;
 
@@ -58,6 +59,8 @@ static inline void thrift_end(const thrift_session *s, buf *out, size_t at)
 void thrift_answer(thrift_context *x, const void *reply);
 
 /* ---- what handlers share ---- */
+/* The schema as it was when the call first asked for it. It lasts until the handler returns. */
+const schema *thrift_schema(thrift_context *x);
 int thrift_consistency(thrift_context *x, int32_t number, consistency *ret);
 /* The call's keyspace, or the classic error. */
 int thrift_keyspace(thrift_context *x, const schema *s, const keyspace **ret);
@@ -66,9 +69,8 @@ int thrift_keyspace(thrift_context *x, const schema *s, const keyspace **ret);
  * own, but batches take both. */
 typedef enum thrift_access { THRIFT_READ, THRIFT_WRITE, THRIFT_COUNT, THRIFT_BATCH } thrift_access;
 
-/* A column family of the call's keyspace, held while a call uses it. */
+/* A column family of the call's keyspace. */
 typedef struct thrift_target {
-    schema *schema;
     const keyspace *keyspace;
     consistency cl;
     column_layout layout;
@@ -78,10 +80,8 @@ typedef struct thrift_target {
 /* level: the protocol's number. */
 int thrift_open(thrift_context *x, bytes column_family, int32_t level, thrift_access access,
                 thrift_target *ret);
-void thrift_close(thrift_target *t);
-/* Finds one more column family in an open target's schema. */
-int thrift_find(thrift_context *x, const schema *s, bytes column_family, thrift_access access,
-                column_layout *ret);
+/* Finds a column family in the call's schema. */
+int thrift_find(thrift_context *x, bytes column_family, thrift_access access, column_layout *ret);
 /* Working space of the worker; nobody may suspend while using it. */
 static inline buf *thrift_scratch(thrift_context *x)
 {
@@ -113,7 +113,6 @@ int co_fn thrift_read_indexed(thrift_context *x, const thrift_target *t, const c
 int thrift_build_row(thrift_context *x, column_writer *w, const thrift_list_mutation *list);
 /* Rows to be written together, of any column families; counters go last. */
 typedef struct thrift_rows {
-    const schema *schema;
     consistency cl;
     bool atomic;
     size_t n;

@@ -126,15 +126,11 @@ int thrift_call_cas(thrift_context *x)
                     "LOCAL_SERIAL");
     if (r == 0)
         r = thrift_open(x, args->column_family, args->commit_consistency_level, THRIFT_WRITE, &t);
-    if (r < 0)
-        return r;
-    r = check_cas(x, &t.layout, args);
+    if (r == 0)
+        r = check_cas(x, &t.layout, args);
     if (r == 0)
         r = thrift_find_masks(x, &t);
     for (size_t i = 0; i < args->expected.n && r == 0; i++)
         r = thrift_check_comparison(x, &t, args->expected.v[i].name);
-    if (r == 0)
-        r = compare_and_set(x, &t, args, serial);
-    thrift_close(&t);
-    return r;
+    return r < 0 ? r : compare_and_set(x, &t, args, serial);
 }

@@ -94,11 +94,11 @@ static int co_fn end_table(const thrift_context *x, const table *t, bool some_le
 
 /* Repeats until nothing moves, because other nodes may have written before they had the new
  * schema. */
-static int co_fn move_table(thrift_context *x, const schema *s, const table *t)
+static int co_fn move_table(thrift_context *x, const table *t)
 {
     buf scratch = {0};
     data_migration_count n = {.moved = 1};
-    thrift_target target = {.schema = (schema *)s, .keyspace = t->in, .cl = CL_QUORUM};
+    thrift_target target = {.keyspace = t->in, .cl = CL_QUORUM};
     int r = column_layout_of(t, x->rq.arena, &scratch, &target.layout, x->rq.err);
     while (r == 0 && n.moved && node_is_steady(x->node))
         r = data_migration_move_declared(x, &target, &n);
@@ -119,7 +119,7 @@ static int co_fn move_next(node *n)
     schema *s = coordinator_schema(n->coordinator, n->home);
     for (unsigned i = 0; i < s->n_tables && r == 0; i++)
         if (is_ours(n, s->tables[i]))
-            r = move_table(&x, s, s->tables[i]) < 0 ? -1 : 1;
+            r = move_table(&x, s->tables[i]) < 0 ? -1 : 1;
     schema_unref(s);
     arena_done(&a);
     return r;

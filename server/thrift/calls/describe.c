@@ -57,14 +57,13 @@ static void add_host(arena *a, thrift_map_bytes_list_bytes *m, bytes version, by
 int thrift_call_describe_schema_versions(thrift_context *x)
 {
     thrift_describe_schema_versions_reply reply = {.has_success = true};
-    schema *s = coordinator_schema(x->node->coordinator, x->rq.env);
+    const schema *s = thrift_schema(x);
     ring *r = coordinator_ring(x->node->coordinator, x->rq.env);
     for (unsigned i = 0; i < r->n_endpoints; i++)
         add_host(x->rq.arena, &reply.success, schema_version_of(x, r, i, s),
                  bytes_str(r->endpoints[i].address));
     thrift_answer(x, &reply);
     ring_unref(r);
-    schema_unref(s);
     return 0;
 }
 
@@ -122,7 +121,7 @@ static thrift_token_range range_of(thrift_context *x, const ring *r, const repli
 static int describe_ring(thrift_context *x, bytes keyspace_name, bool here)
 {
     const char *name = arena_str(x->rq.arena, keyspace_name);
-    schema *s = coordinator_schema(x->node->coordinator, x->rq.env);
+    const schema *s = thrift_schema(x);
     ring *r = coordinator_ring(x->node->coordinator, x->rq.env);
     const keyspace *ks = schema_keyspace(s, name);
     const replication *rep = NULL;
@@ -139,7 +138,6 @@ static int describe_ring(thrift_context *x, bytes keyspace_name, bool here)
         thrift_answer(x, &reply);
     }
     ring_unref(r);
-    schema_unref(s);
     return e;
 }
 

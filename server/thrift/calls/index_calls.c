@@ -194,15 +194,13 @@ int thrift_call_get_indexed_slices(thrift_context *x)
     column_query q;
     int r =
         thrift_open(x, args->column_parent.column_family, args->consistency_level, THRIFT_READ, &t);
-    if (r < 0)
-        return r;
-    r = check_clause(x, &t.layout, args);
+    if (r == 0)
+        r = check_clause(x, &t.layout, args);
     if (r == 0) {
         column_query_init(&q, &t.layout, args->column_parent.super_column, &args->column_predicate);
         r = thrift_read_indexed(x, &t, &q, &args->index_clause, &reply.success);
     }
     if (r == 0)
         thrift_answer(x, &reply);
-    thrift_close(&t);
     return r;
 }

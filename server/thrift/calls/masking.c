@@ -21,7 +21,7 @@ int thrift_find_masks(thrift_context *x, thrift_target *t)
                            "User %s has no UNMASK permission on table %s.%s, whose column %s "
                            "cannot be masked over Thrift; use CQL 3",
                            user_name(x->rq.user), of->keyspace, of->name, c->name);
-    return masks_compile(&x->rq, t->schema, of, &t->masks);
+    return masks_compile(&x->rq, thrift_schema(x), of, &t->masks);
 }
 
 static int co_fn mask_row(exec *e, const thrift_target *t, row *r)

@@ -327,16 +327,14 @@ int thrift_call_get_range_slices(thrift_context *x)
     column_query q;
     int r =
         thrift_open(x, args->column_parent.column_family, args->consistency_level, THRIFT_READ, &t);
-    if (r < 0)
-        return r;
-    r = check_range_call(x, &t.layout, args);
+    if (r == 0)
+        r = check_range_call(x, &t.layout, args);
     if (r == 0) {
         column_query_init(&q, &t.layout, args->column_parent.super_column, &args->predicate);
         r = thrift_read_range(x, &t, &q, &args->range, &reply.success);
     }
     if (r == 0)
         thrift_answer(x, &reply);
-    thrift_close(&t);
     return r;
 }
 
@@ -419,13 +417,11 @@ int thrift_call_get_paged_slice(thrift_context *x)
     const thrift_get_paged_slice_args *args = x->call->args;
     range_read g = {.count = UINT32_MAX, .budget = (uint64_t)args->range.count};
     int r = thrift_open(x, args->column_family, args->consistency_level, THRIFT_READ, &g.target);
-    if (r < 0)
-        return r;
-    r = check_paged_call(x, &g.target.layout, args);
+    if (r == 0)
+        r = check_paged_call(x, &g.target.layout, args);
     if (r == 0)
         r = read_paged(x, &g, &args->range, args->start_column);
     if (r == 0)
         thrift_answer(x, &(thrift_get_paged_slice_reply){.has_success = true, .success = g.out});
-    thrift_close(&g.target);
     return r;
 }

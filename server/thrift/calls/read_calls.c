@@ -147,41 +147,31 @@ static int co_fn count_row(thrift_context *x, const thrift_target *t, const colu
 
 /* ---- get ---- */
 
-static int co_fn get_one(thrift_context *x, const thrift_target *t, const thrift_get_args *args)
+int thrift_call_get(thrift_context *x)
 {
+    const thrift_get_args *args = x->call->args;
     const thrift_column_path *path = &args->column_path;
-    const column_layout *v = &t->layout;
+    thrift_target t;
     column_query q;
     column_collector c;
-    int r = thrift_check_key(v, args->key, x->rq.err);
+    int r = thrift_open(x, path->column_family, args->consistency_level, THRIFT_READ, &t);
     if (r == 0)
-        r = thrift_check_path(v, path->super_column, path->column, x->rq.err);
+        r = thrift_check_key(&t.layout, args->key, x->rq.err);
+    if (r == 0)
+        r = thrift_check_path(&t.layout, path->super_column, path->column, x->rq.err);
     if (r < 0)
         return r;
     bytes super = path->column.p ? path->super_column : BYTES_NULL;
     bytes name = path->column.p ? path->column : path->super_column;
     thrift_slice_predicate one = {.column_names = {1, &name}, .has_column_names = true};
-    column_query_init(&q, v, super, &one);
-    r = thrift_read_row(x, t, &q, args->key, &c);
+    column_query_init(&q, &t.layout, super, &one);
+    r = thrift_read_row(x, &t, &q, args->key, &c);
     if (r < 0)
         return r;
     if (!c.out.n)
         return err_set(x->rq.err, ERR_NOT_FOUND, "No such column");
     thrift_answer(x, &(thrift_get_reply){.success = &c.out.v[0]});
     return 0;
-}
-
-int thrift_call_get(thrift_context *x)
-{
-    const thrift_get_args *args = x->call->args;
-    thrift_target t;
-    int r =
-        thrift_open(x, args->column_path.column_family, args->consistency_level, THRIFT_READ, &t);
-    if (r < 0)
-        return r;
-    r = get_one(x, &t, args);
-    thrift_close(&t);
-    return r;
 }
 
 /* ---- slices and counts, of one key or many ---- */
@@ -202,17 +192,13 @@ static int open_slice(thrift_context *x, slice_call *s)
     const column_layout *v = &s->target.layout;
     bytes super = s->parent->super_column;
     int r = thrift_open(x, s->parent->column_family, s->level, THRIFT_READ, &s->target);
-    if (r < 0)
-        return r;
     for (size_t i = 0; i < s->keys.n && r == 0; i++)
         r = thrift_check_key(v, s->keys.v[i], x->rq.err);
     if (r == 0)
         r = thrift_check_parent(v, super, x->rq.err);
     if (r == 0)
         r = thrift_check_predicate(v, super, s->predicate, x->rq.err);
-    if (r < 0)
-        thrift_close(&s->target);
-    else
+    if (r == 0)
         column_query_init(&s->query, v, super, s->predicate);
     return r;
 }
@@ -224,12 +210,10 @@ int thrift_call_get_slice(thrift_context *x)
         {1, &args->key}, &args->column_parent, &args->predicate, args->consistency_level};
     column_collector c;
     int r = open_slice(x, &s);
-    if (r < 0)
-        return r;
-    r = thrift_read_row(x, &s.target, &s.query, args->key, &c);
+    if (r == 0)
+        r = thrift_read_row(x, &s.target, &s.query, args->key, &c);
     if (r == 0)
         thrift_answer(x, &(thrift_get_slice_reply){.has_success = true, .success = c.out});
-    thrift_close(&s.target);
     return r;
 }
 
@@ -244,12 +228,10 @@ int thrift_call_get_count(thrift_context *x)
         {1, &args->key}, &args->column_parent, &args->predicate, args->consistency_level};
     int32_t n = 0;
     int r = open_slice(x, &s);
-    if (r < 0)
-        return r;
-    r = count_row(x, &s.target, &s.query, args->key, &n);
+    if (r == 0)
+        r = count_row(x, &s.target, &s.query, args->key, &n);
     if (r == 0)
         thrift_answer(x, &(thrift_get_count_reply){.has_success = true, .success = n});
-    thrift_close(&s.target);
     return r;
 }
 
@@ -283,7 +265,6 @@ int thrift_call_multiget_slice(thrift_context *x)
     if (r == 0)
         thrift_answer(
             x, &(thrift_multiget_slice_reply){.has_success = true, .success = {keys.n, rows}});
-    thrift_close(&s.target);
     return r;
 }
 
@@ -303,7 +284,6 @@ int thrift_call_multiget_count(thrift_context *x)
     if (r == 0)
         thrift_answer(
             x, &(thrift_multiget_count_reply){.has_success = true, .success = {keys.n, counts}});
-    thrift_close(&s.target);
     return r;
 }
 
@@ -336,15 +316,13 @@ int thrift_call_get_multi_slice(thrift_context *x)
         return err_set(x->rq.err, ERR_INVALID, "non-empty columnfamily is required");
     int r = thrift_open(x, request->column_parent->column_family, request->consistency_level,
                         THRIFT_READ, &t);
-    if (r < 0)
-        return r;
-    r = check_slices(x, &t.layout, request);
+    if (r == 0)
+        r = check_slices(x, &t.layout, request);
     if (r == 0) {
         column_query_slices(&q, &t.layout, request);
         r = thrift_read_row(x, &t, &q, request->key, &c);
     }
     if (r == 0)
         thrift_answer(x, &(thrift_get_multi_slice_reply){.has_success = true, .success = c.out});
-    thrift_close(&t);
     return r;
 }

@@ -18,7 +18,7 @@ static int describe(thrift_context *x, const schema *s, const keyspace *ks, thri
 int thrift_call_describe_keyspace(thrift_context *x)
 {
     const thrift_describe_keyspace_args *args = x->call->args;
-    schema *s = coordinator_schema(x->node->coordinator, x->rq.env);
+    const schema *s = thrift_schema(x);
     const keyspace *ks = schema_keyspace(s, arena_str(x->rq.arena, args->keyspace));
     thrift_ks_def def;
     int r = ks ? describe(x, s, ks, &def)
@@ -26,13 +26,12 @@ int thrift_call_describe_keyspace(thrift_context *x)
                          (int)args->keyspace.n, (const char *)args->keyspace.p);
     if (r == 0)
         thrift_answer(x, &(thrift_describe_keyspace_reply){.success = &def});
-    schema_unref(s);
     return r;
 }
 
 int thrift_call_describe_keyspaces(thrift_context *x)
 {
-    schema *s = coordinator_schema(x->node->coordinator, x->rq.env);
+    const schema *s = thrift_schema(x);
     thrift_describe_keyspaces_reply reply = {.has_success = true};
     reply.success.v = arena_alloc(x->rq.arena, s->n_keyspaces * sizeof *reply.success.v);
     int r = 0;
@@ -41,24 +40,12 @@ int thrift_call_describe_keyspaces(thrift_context *x)
             r = describe(x, s, s->keyspaces[i], &reply.success.v[reply.success.n++]);
     if (r == 0)
         thrift_answer(x, &reply);
-    schema_unref(s);
     return r;
 }
 
 /* ---- changes ---- */
 
-/* What the newest schema says, for checks before a change. The change itself checks again. */
-typedef int schema_check(thrift_context *x, const schema *s, const char *keyspace,
-                         const char *name);
-
-static int with_schema(thrift_context *x, schema_check *check, const char *keyspace,
-                       const char *name)
-{
-    schema *s = coordinator_schema(x->node->coordinator, x->rq.env);
-    int r = check(x, s, keyspace, name);
-    schema_unref(s);
-    return r;
-}
+/* The checks before a change give the classic messages. The change itself checks again. */
 
 static int refuse_system(thrift_context *x, const char *keyspace)
 {
@@ -79,10 +66,9 @@ static bytes new_version(thrift_context *x)
 
 /* ---- keyspaces ---- */
 
-static int check_new_keyspace(thrift_context *x, const schema *s, const char *keyspace,
-                              const char *name)
+static int check_new_keyspace(thrift_context *x, const char *keyspace)
 {
-    (void)name;
+    const schema *s = thrift_schema(x);
     int r = refuse_system(x, keyspace);
     for (unsigned i = 0; i < s->n_keyspaces && r == 0; i++)
         if (!strcasecmp(s->keyspaces[i]->name, keyspace))
@@ -112,7 +98,7 @@ int co_fn thrift_add_keyspace(thrift_context *x, const thrift_ks_def *d)
 {
     keyspace_draft ks;
     table_draft *tables = arena_array(x->rq.arena, table_draft, d->cf_defs.n);
-    int r = with_schema(x, check_new_keyspace, arena_str(x->rq.arena, d->name), NULL);
+    int r = check_new_keyspace(x, arena_str(x->rq.arena, d->name));
     if (r == 0)
         r = ks_def_to_draft(d, x->rq.arena, &ks, x->rq.err);
     if (r == 0)
@@ -131,20 +117,19 @@ int thrift_call_system_add_keyspace(thrift_context *x)
     return 0;
 }
 
-static int check_old_keyspace(thrift_context *x, const schema *s, const char *keyspace,
-                              const char *name)
+static int check_old_keyspace(thrift_context *x, const char *verb, const char *keyspace)
 {
-    (void)name;
     int r = refuse_system(x, keyspace);
-    if (r == 0 && !schema_keyspace(s, keyspace))
-        r = err_set(x->rq.err, ERR_INVALID, "Cannot drop non existing keyspace '%s'.", keyspace);
+    if (r == 0 && !schema_keyspace(thrift_schema(x), keyspace))
+        r = err_set(x->rq.err, ERR_INVALID, "Cannot %s non existing keyspace '%s'.", verb,
+                    keyspace);
     return r;
 }
 
 int co_fn thrift_drop_keyspace(thrift_context *x, bytes keyspace)
 {
     const char *name = arena_str(x->rq.arena, keyspace);
-    int r = with_schema(x, check_old_keyspace, name, NULL);
+    int r = check_old_keyspace(x, "drop", name);
     return r < 0 ? r : cql_drop_keyspace(x->node->cql, &x->rq, name);
 }
 
@@ -158,23 +143,13 @@ int thrift_call_system_drop_keyspace(thrift_context *x)
     return 0;
 }
 
-static int check_changed_keyspace(thrift_context *x, const schema *s, const char *keyspace,
-                                  const char *name)
-{
-    (void)name;
-    int r = refuse_system(x, keyspace);
-    if (r == 0 && !schema_keyspace(s, keyspace))
-        r = err_set(x->rq.err, ERR_INVALID, "Cannot update non existing keyspace '%s'.", keyspace);
-    return r;
-}
-
 int thrift_call_system_update_keyspace(thrift_context *x)
 {
     const thrift_system_update_keyspace_args *args = x->call->args;
     keyspace_draft ks;
     int r = ks_def_to_draft(&args->ks_def, x->rq.arena, &ks, x->rq.err);
     if (r == 0)
-        r = with_schema(x, check_changed_keyspace, ks.name, NULL);
+        r = check_old_keyspace(x, "update", ks.name);
     if (r == 0 && args->ks_def.cf_defs.n)
         r = err_set(x->rq.err, ERR_INVALID,
                     "Keyspace update must not contain any column family definitions.");
@@ -188,9 +163,9 @@ int thrift_call_system_update_keyspace(thrift_context *x)
 
 /* ---- column families ---- */
 
-static int check_new_table(thrift_context *x, const schema *s, const char *keyspace_name,
-                           const char *name)
+static int check_new_table(thrift_context *x, const char *keyspace_name, const char *name)
 {
+    const schema *s = thrift_schema(x);
     const keyspace *of_session;
     int r = thrift_keyspace(x, s, &of_session);
     if (r == 0)
@@ -207,7 +182,7 @@ int co_fn thrift_add_table(thrift_context *x, const thrift_cf_def *d)
     table_draft t;
     int r = cf_def_to_draft(d, NULL, x->rq.arena, &t, x->rq.err);
     if (r == 0)
-        r = with_schema(x, check_new_table, t.keyspace, t.name);
+        r = check_new_table(x, t.keyspace, t.name);
     return r < 0 ? r : cql_create_table(x->node->cql, &x->rq, &t);
 }
 
@@ -221,16 +196,17 @@ int thrift_call_system_add_column_family(thrift_context *x)
     return 0;
 }
 
-static int check_old_table(thrift_context *x, const schema *s, const char *keyspace_name,
-                           const char *name)
+static int find_old_table(thrift_context *x, const schema *s, const char *verb,
+                          const char *keyspace_name, const char *name, const table **ret)
 {
-    const keyspace *ks;
-    int r = thrift_keyspace(x, s, &ks);
+    const keyspace *of_session;
+    int r = thrift_keyspace(x, s, &of_session);
     if (r == 0)
         r = refuse_system(x, keyspace_name);
-    if (r == 0 && !schema_table(s, keyspace_name, name))
+    *ret = schema_table(s, keyspace_name, name);
+    if (r == 0 && !*ret)
         r = err_set(x->rq.err, ERR_INVALID,
-                    "Cannot drop non existing column family '%s' in keyspace '%s'.", name,
+                    "Cannot %s non existing column family '%s' in keyspace '%s'.", verb, name,
                     keyspace_name);
     return r;
 }
@@ -238,7 +214,8 @@ static int check_old_table(thrift_context *x, const schema *s, const char *keysp
 int co_fn thrift_drop_table(thrift_context *x, bytes table_name)
 {
     const char *name = arena_str(x->rq.arena, table_name);
-    int r = with_schema(x, check_old_table, x->keyspace, name);
+    const table *t;
+    int r = find_old_table(x, thrift_schema(x), "drop", x->keyspace, name, &t);
     return r < 0 ? r : cql_drop_table(x->node->cql, &x->rq, x->keyspace, name);
 }
 
@@ -258,15 +235,8 @@ static int changed_table(thrift_context *x, const thrift_cf_def *d, const schema
 {
     const char *keyspace_name = arena_str(x->rq.arena, d->keyspace);
     const char *name = arena_str(x->rq.arena, d->name);
-    const keyspace *of_session;
-    int r = thrift_keyspace(x, s, &of_session);
-    const table *t = schema_table(s, keyspace_name, name);
-    if (r == 0)
-        r = refuse_system(x, keyspace_name);
-    if (r == 0 && !t)
-        r = err_set(x->rq.err, ERR_INVALID,
-                    "Cannot update non existing column family '%s' in keyspace '%s'.", name,
-                    keyspace_name);
+    const table *t;
+    int r = find_old_table(x, s, "update", keyspace_name, name, &t);
     if (r == 0 && !cf_def_of(t, x->rq.arena))
         r = err_set(x->rq.err, ERR_INVALID,
                     "Cannot modify CQL3 table %s as it may break the schema. You should use CQL3 "
@@ -290,8 +260,7 @@ int co_fn thrift_update_table(thrift_context *x, const thrift_cf_def *d)
     int r = changed_table(x, d, s, &after);
     if (r == 0) {
         const table *t = schema_table(s, after.keyspace, after.name);
-        c.before =
-            (thrift_target){.schema = s, .keyspace = t->in, .cl = CL_QUORUM, .is_internal = true};
+        c.before = (thrift_target){.keyspace = t->in, .cl = CL_QUORUM, .is_internal = true};
         r = column_layout_of(t, x->rq.arena, thrift_scratch(x), &c.before.layout, x->rq.err);
         column_moves_mark(x, t, &after);
     }

@@ -50,11 +50,10 @@ int thrift_call_login(thrift_context *x)
 int thrift_use(thrift_context *x, bytes keyspace_name)
 {
     const char *name = arena_str(x->rq.arena, keyspace_name);
-    schema *s = coordinator_schema(x->node->coordinator, x->rq.env);
+    const schema *s = thrift_schema(x);
     const keyspace *ks = schema_keyspace(s, name);
     if (ks)
         snprintf(x->session->client.keyspace, sizeof x->session->client.keyspace, "%s", ks->name);
-    schema_unref(s);
     return ks ? 0 : err_set(x->rq.err, ERR_INVALID, "Keyspace '%s' does not exist", name);
 }
 

@@ -68,13 +68,12 @@ static int splits_of(thrift_context *x, const thrift_describe_splits_ex_args *ar
 {
     const keyspace *ks;
     const char *name = arena_str(x->rq.arena, args->cf_name);
-    schema *s = coordinator_schema(x->node->coordinator, x->rq.env);
+    const schema *s = thrift_schema(x);
     int r = thrift_keyspace(x, s, &ks);
     const table *t = r == 0 ? schema_table(s, ks->name, name) : NULL;
     if (r == 0)
         r = t ? make_splits(x, t, args, ret)
               : err_set(x->rq.err, ERR_INVALID, "unconfigured columnfamily %s", name);
-    schema_unref(s);
     return r;
 }
 

@@ -31,9 +31,9 @@ int thrift_call_insert(thrift_context *x)
     column_writer w;
     int r = thrift_open(x, args->column_parent.column_family, args->consistency_level, THRIFT_WRITE,
                         &t);
-    if (r < 0)
-        return r;
-    r = check_place(x, &t.layout, args->key, args->column_parent.super_column, args->column.name);
+    if (r == 0)
+        r = check_place(x, &t.layout, args->key, args->column_parent.super_column,
+                        args->column.name);
     if (r == 0)
         r = thrift_check_column(&t.layout, &args->column, x->rq.err);
     if (r == 0) {
@@ -41,7 +41,6 @@ int thrift_call_insert(thrift_context *x)
         column_write(&w, args->column_parent.super_column, &args->column);
         r = write_row(x, &t, &m, WRITE_SIMPLE);
     }
-    thrift_close(&t);
     if (r == 0)
         thrift_answer(x, &(thrift_insert_reply){0});
     return r;
@@ -56,15 +55,13 @@ int thrift_call_add(thrift_context *x)
     column_writer w;
     int r = thrift_open(x, args->column_parent.column_family, args->consistency_level, THRIFT_COUNT,
                         &t);
-    if (r < 0)
-        return r;
-    r = check_place(x, &t.layout, args->key, super, args->column.name);
+    if (r == 0)
+        r = check_place(x, &t.layout, args->key, super, args->column.name);
     if (r == 0) {
         column_writer_init(&w, &t.layout, args->key, &m);
         column_count(&w, super, &args->column, env_now_us(x->rq.env));
         r = write_row(x, &t, &m, WRITE_COUNTER);
     }
-    thrift_close(&t);
     if (r == 0)
         thrift_answer(x, &(thrift_add_reply){0});
     return r;
@@ -87,9 +84,8 @@ static int co_fn remove_at(thrift_context *x, const thrift_remove_args *args, th
     mutation m;
     column_writer w;
     int r = thrift_open(x, path->column_family, args->consistency_level, access, &t);
-    if (r < 0)
-        return r;
-    r = thrift_check_key(&t.layout, args->key, x->rq.err);
+    if (r == 0)
+        r = thrift_check_key(&t.layout, args->key, x->rq.err);
     if (r == 0)
         r = thrift_check_path_or_parent(&t.layout, path->super_column, path->column, x->rq.err);
     if (r == 0) {
@@ -97,7 +93,6 @@ static int co_fn remove_at(thrift_context *x, const thrift_remove_args *args, th
         remove_path(&w, path, args->timestamp);
         r = write_row(x, &t, &m, access == THRIFT_COUNT ? WRITE_COUNTER : WRITE_SIMPLE);
     }
-    thrift_close(&t);
     return r;
 }
 
@@ -187,9 +182,8 @@ int thrift_build_row(thrift_context *x, column_writer *w, const thrift_list_muta
 }
 
 /* All is checked before anything is written. */
-static int build_batch(thrift_context *x, const schema *s,
-                       const thrift_map_bytes_map_bytes_list_mutation *rows, const mutation ***ret,
-                       size_t *ret_n)
+static int build_batch(thrift_context *x, const thrift_map_bytes_map_bytes_list_mutation *rows,
+                       const mutation ***ret, size_t *ret_n)
 {
     size_t n = 0, at = 0;
     int r = 0;
@@ -201,7 +195,7 @@ static int build_batch(thrift_context *x, const schema *s,
         for (size_t k = 0; k < rows->v[i].value.n && r == 0; k++) {
             column_layout *v = arena_new(x->rq.arena, column_layout);
             column_writer w;
-            r = thrift_find(x, s, rows->v[i].value.v[k].key, THRIFT_BATCH, v);
+            r = thrift_find(x, rows->v[i].value.v[k].key, THRIFT_BATCH, v);
             if (r < 0)
                 break;
             column_writer_init(&w, v, rows->v[i].key, &ms[at]);
@@ -235,14 +229,14 @@ static int co_fn write_some(thrift_context *x, const thrift_rows *w, size_t from
     size_t n = to - from;
     const keyspace **in = arena_array(x->rq.arena, const keyspace *, n);
     for (size_t i = 0; i < n; i++)
-        in[i] = schema_table_by_id(w->schema, &w->mutations[from + i]->table)->in;
+        in[i] = schema_table_by_id(thrift_schema(x), &w->mutations[from + i]->table)->in;
     write_request request = {w->mutations + from, in, n, w->cl, kind};
     return n ? coordinate_write(x->node->coordinator, &x->rq, &request) : 0;
 }
 
 int co_fn thrift_write_rows(thrift_context *x, const thrift_rows *w)
 {
-    size_t others = counters_last(w->schema, w->mutations, w->n);
+    size_t others = counters_last(thrift_schema(x), w->mutations, w->n);
     if (w->atomic && others < w->n)
         return err_set(x->rq.err, ERR_INVALID,
                        "Counter mutations are not allowed in atomic batches");
@@ -257,17 +251,11 @@ static int co_fn run_batch(thrift_context *x, const thrift_map_bytes_map_bytes_l
     thrift_rows w = {.atomic = atomic};
     const keyspace *ks;
     int r = thrift_consistency(x, level, &w.cl);
-    if (r < 0)
-        return r;
-    schema *s = coordinator_schema(x->node->coordinator, x->rq.env);
-    w.schema = s;
-    r = thrift_keyspace(x, s, &ks);
     if (r == 0)
-        r = build_batch(x, s, rows, &w.mutations, &w.n);
+        r = thrift_keyspace(x, thrift_schema(x), &ks);
     if (r == 0)
-        r = thrift_write_rows(x, &w);
-    schema_unref(s);
-    return r;
+        r = build_batch(x, rows, &w.mutations, &w.n);
+    return r < 0 ? r : thrift_write_rows(x, &w);
 }
 
 int thrift_call_batch_mutate(thrift_context *x)
@@ -294,17 +282,14 @@ int co_fn thrift_truncate(thrift_context *x, bytes table_name)
 {
     const char *name = arena_str(x->rq.arena, table_name);
     const keyspace *ks;
-    schema *s = coordinator_schema(x->node->coordinator, x->rq.env);
+    const schema *s = thrift_schema(x);
     int r = thrift_keyspace(x, s, &ks);
     const table *t = r == 0 ? schema_table(s, ks->name, name) : NULL;
     if (r == 0 && keyspace_is_system(ks->name))
         r = err_set(x->rq.err, ERR_INVALID, "%s keyspace is not user-modifiable.", ks->name);
     else if (r == 0 && (!t || t->view || table_is_cdc_log(t)))
         r = err_set(x->rq.err, ERR_INVALID, "unconfigured columnfamily %s", name);
-    if (r == 0)
-        r = coordinate_truncate(x->node->coordinator, &x->rq, t);
-    schema_unref(s);
-    return r;
+    return r < 0 ? r : coordinate_truncate(x->node->coordinator, &x->rq, t);
 }
 
 int thrift_call_truncate(thrift_context *x)

@@ -250,6 +250,5 @@ int co_fn cql2_select_rows(const cql2_run *q, thrift_cql_result *ret)
         r = read_rows(&g);
     if (r == 0)
         r = cql2_answer_rows(q, &g.target.layout, &g.rows, ret);
-    thrift_close(&g.target);
     return r;
 }

@@ -6,7 +6,6 @@
 typedef struct cql2_writing {
     const cql2_run *q;
     const cql2_batch *batch;
-    const schema *schema;
     int64_t now_us;
     size_t n;
     const mutation **mutations;
@@ -134,7 +133,7 @@ static int build_write(cql2_writing *b, const cql2_write *w)
     thrift_list_mutation changes;
     thrift_list_bytes keys;
     cql2_set_keyspace(b->q, &w->table);
-    int r = thrift_find(x, b->schema, w->table.name, THRIFT_BATCH, v);
+    int r = thrift_find(x, w->table.name, THRIFT_BATCH, v);
     x->keyspace = x->session->client.keyspace;
     if (r == 0)
         r = cql2_check_table(b->q, v);
@@ -160,17 +159,13 @@ int co_fn cql2_write_batch(const cql2_run *q, thrift_cql_result *ret)
     thrift_context *x = q->x;
     cql2_writing b = {.q = q, .batch = &q->statement->batch, .now_us = env_now_us(x->rq.env)};
     const cql2_using *using = b.batch->alone ? &b.batch->at[0].using : &b.batch->using;
-    schema *s = coordinator_schema(x->node->coordinator, x->rq.env);
-    b.schema = s;
     (void)ret;
     int r = check_usings(&b);
     for (uint32_t i = 0; i < b.batch->n && r == 0; i++)
         r = build_write(&b, &b.batch->at[i]);
     if (r == 0)
-        r = thrift_write_rows(x, &(thrift_rows){.schema = s,
-                                                .cl = using->has_level ? using->level : CL_ONE,
+        r = thrift_write_rows(x, &(thrift_rows){.cl = using->has_level ? using->level : CL_ONE,
                                                 .n = b.n,
                                                 .mutations = b.mutations});
-    schema_unref(s);
     return r;
 }
