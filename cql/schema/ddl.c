@@ -88,6 +88,22 @@ int ddl_check_writable(const char *ks, err_info *err)
     return 0;
 }
 
+int ddl_find_keyspace(ddl_step *s, const char *name, bool if_exists, const keyspace **ret)
+{
+    *ret = schema_keyspace(s->now->schema, name);
+    if (!*ret && !if_exists)
+        return err_set(s->rq->err, ERR_INVALID, "Keyspace '%s' doesn't exist", name);
+    return 0;
+}
+
+int ddl_find_table(ddl_step *s, const char *ks, const char *name, bool if_exists, const table **ret)
+{
+    *ret = schema_table(s->now->schema, ks, name);
+    if (!*ret && !if_exists)
+        return err_set(s->rq->err, ERR_INVALID, "Table '%s.%s' doesn't exist", ks, name);
+    return 0;
+}
+
 int ddl_keyspace_of(ddl_step *s, const ast_name *name, const keyspace **ret)
 {
     const char *ks = ast_keyspace_of(name, s->d->keyspace, s->rq->arena);
@@ -96,12 +112,7 @@ int ddl_keyspace_of(ddl_step *s, const ast_name *name, const keyspace **ret)
                        "No keyspace has been specified. USE a keyspace, or explicitly specify "
                        "keyspace.tablename");
     int r = ddl_check_writable(ks, s->rq->err);
-    if (r < 0)
-        return r;
-    *ret = schema_keyspace(s->now->schema, ks);
-    if (!*ret)
-        return err_set(s->rq->err, ERR_INVALID, "Keyspace '%s' doesn't exist", ks);
-    return 0;
+    return r < 0 ? r : ddl_find_keyspace(s, ks, false, ret);
 }
 
 int ddl_keyspace_if(ddl_step *s, const ast_name *name, bool if_exists, const keyspace **ret)

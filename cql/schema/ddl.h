@@ -1,8 +1,8 @@
 /* ddl.h: schema changes. Each is a `decide` for coordinate_schema_change: it looks at the newest
  * schema, refuses or gives mutations. It suspends only to yield and to wait for memory. */
 #pragma once
-#include "coordinator/schema/budget.h"
 #include "coordinator/replicas/pause.h"
+#include "coordinator/schema/budget.h"
 #include "cql/schema/schema.h"
 #include "model/cdc/log_table.h"
 
@@ -48,6 +48,10 @@ ddl_fn ddl_create_view, ddl_alter_view, ddl_drop_view;
 
 void ddl_report(ddl_step *s, const char *change, const char *target, const char *ks,
                 const char *name);
+/* Both refuse a name that the schema lacks, or with if_exists set *ret to NULL. */
+int ddl_find_keyspace(ddl_step *s, const char *name, bool if_exists, const keyspace **ret);
+int ddl_find_table(ddl_step *s, const char *ks, const char *name, bool if_exists,
+                   const table **ret);
 /* The keyspace meant by [ks.]name: it exists and may be changed. */
 int ddl_keyspace_of(ddl_step *s, const ast_name *name, const keyspace **ret);
 /* The same; *ret NULL where there is none, but IF EXISTS was said. */
@@ -85,6 +89,9 @@ int ddl_put_table(ddl_step *s, const table_draft *t, const table *old);
 int ddl_remove_table(ddl_step *s, const table *t);
 /* ERR_EXISTS */
 int ddl_table_exists(ddl_step *s, const char *ks, const char *name);
+int ddl_keyspace_exists(ddl_step *s, const char *name);
+/* What DROP KEYSPACE does, and system_drop_keyspace. */
+int ddl_remove_keyspace(ddl_step *s, const char *name, bool if_exists);
 /* Does a type mention that user type? */
 bool type_uses(const type *t, const char *udt);
 

@@ -1,7 +1,7 @@
 /* CREATE, ALTER and DROP KEYSPACE. */
 #include "cql/schema/ddl.h"
 
-static int keyspace_exists(ddl_step *s, const char *name)
+int ddl_keyspace_exists(ddl_step *s, const char *name)
 {
     int r = err_set(s->rq->err, ERR_EXISTS, "Cannot add existing keyspace \"%s\"", name);
     if (s->rq->err)
@@ -194,7 +194,7 @@ int ddl_create_keyspace(ddl_step *s)
     if (r < 0 || (r = keyspace_properties(s, &ast->properties, &k, &has)) < 0)
         return r;
     if (schema_keyspace(s->now->schema, k.name))
-        return ast->if_not_exists ? 0 : keyspace_exists(s, k.name);
+        return ast->if_not_exists ? 0 : ddl_keyspace_exists(s, k.name);
     if ((r = settle_known(s, &k, (options){0})) < 0)
         return r;
     schema_put_keyspace(s->now->schema, &k, s->now->timestamp_us, s->rq->arena, s->out);
@@ -210,13 +210,9 @@ int ddl_alter_keyspace(ddl_step *s)
                     strcmp(name, "system_distributed")
                 ? ddl_check_writable(name, s->rq->err)
                 : 0;
-    if (r < 0)
+    const keyspace *old;
+    if (r < 0 || (r = ddl_find_keyspace(s, name, ast->if_exists, &old)) < 0 || !old)
         return r;
-    const keyspace *old = schema_keyspace(s->now->schema, name);
-    if (!old)
-        return ast->if_exists
-                   ? 0
-                   : err_set(s->rq->err, ERR_INVALID, "Keyspace '%s' doesn't exist", name);
     keyspace_draft k = {name, old->durable_writes, old->replication};
     bool has;
     if ((r = keyspace_properties(s, &ast->properties, &k, &has)) < 0)
@@ -228,21 +224,22 @@ int ddl_alter_keyspace(ddl_step *s)
     return 0;
 }
 
-int ddl_drop_keyspace(ddl_step *s)
+int ddl_remove_keyspace(ddl_step *s, const char *name, bool if_exists)
 {
-    const ast_drop *ast = s->d->ast->drop_keyspace;
-    const char *name = arena_str(s->rq->arena, ast->name.name);
+    const keyspace *ks;
     int r = ddl_check_writable(name, s->rq->err);
-    if (r < 0)
+    if (r < 0 || (r = ddl_find_keyspace(s, name, if_exists, &ks)) < 0 || !ks)
         return r;
-    if (!schema_keyspace(s->now->schema, name))
-        return ast->if_exists
-                   ? 0
-                   : err_set(s->rq->err, ERR_INVALID, "Keyspace '%s' doesn't exist", name);
     if ((r = ddl_pause_to_drop(s, name, NULL)) < 0)
         return r;
     schema_drop_keyspace(s->now->schema, name, s->now->timestamp_us, s->now->now_s, s->rq->arena,
                          s->out);
     ddl_report(s, "DROPPED", "KEYSPACE", name, "");
     return 0;
+}
+
+int ddl_drop_keyspace(ddl_step *s)
+{
+    const ast_drop *ast = s->d->ast->drop_keyspace;
+    return ddl_remove_keyspace(s, arena_str(s->rq->arena, ast->name.name), ast->if_exists);
 }

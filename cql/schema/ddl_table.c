@@ -627,11 +627,9 @@ int ddl_alter_table(ddl_step *s)
     if (r < 0 || !ks)
         return r;
     const char *name = arena_str(s->rq->arena, ast->name.name);
-    const table *t = schema_table(s->now->schema, ks->name, name);
-    if (!t)
-        return ast->if_exists ? 0
-                              : err_set(s->rq->err, ERR_INVALID, "Table '%s.%s' doesn't exist",
-                                        ks->name, name);
+    const table *t;
+    if ((r = ddl_find_table(s, ks->name, name, ast->if_exists, &t)) < 0 || !t)
+        return r;
     if (t->view)
         return err_set(s->rq->err, ERR_INVALID,
                        "Cannot use ALTER TABLE on a materialized view; use ALTER MATERIALIZED VIEW "
@@ -684,11 +682,9 @@ int ddl_drop_table(ddl_step *s)
     int r = ddl_keyspace_if(s, &ast->name, ast->if_exists, &ks);
     if (r < 0 || !ks)
         return r;
-    const table *t = schema_table(s->now->schema, ks->name, name);
-    if (!t)
-        return ast->if_exists ? 0
-                              : err_set(s->rq->err, ERR_INVALID, "Table '%s.%s' doesn't exist",
-                                        ks->name, name);
+    const table *t;
+    if ((r = ddl_find_table(s, ks->name, name, ast->if_exists, &t)) < 0 || !t)
+        return r;
     if ((r = ddl_remove_table(s, t)) < 0)
         return r;
     ddl_report(s, "DROPPED", "TABLE", t->keyspace, t->name);

@@ -50,11 +50,8 @@ static int decide_keyspace_draft(ddl_step *s)
     draft_ddl *d = (draft_ddl *)s->d;
     keyspace_draft ks = *d->ks;
     int r = ddl_check_writable(ks.name, s->rq->err);
-    if (r == 0 && schema_keyspace(s->now->schema, ks.name)) {
-        r = err_set(s->rq->err, ERR_EXISTS, "Cannot add existing keyspace \"%s\"", ks.name);
-        if (s->rq->err)
-            snprintf(s->rq->err->keyspace, sizeof s->rq->err->keyspace, "%s", ks.name);
-    }
+    if (r == 0 && schema_keyspace(s->now->schema, ks.name))
+        r = ddl_keyspace_exists(s, ks.name);
     if (r == 0)
         r = keyspace_settle(s, &ks, (options){0});
     if (r < 0)
@@ -69,11 +66,10 @@ static int decide_table_draft(ddl_step *s)
 {
     draft_ddl *d = (draft_ddl *)s->d;
     const table_draft *t = d->tables;
+    const keyspace *ks;
     int r = ddl_check_writable(t->keyspace, s->rq->err);
-    if (r < 0)
+    if (r < 0 || (r = ddl_find_keyspace(s, t->keyspace, false, &ks)) < 0)
         return r;
-    if (!schema_keyspace(s->now->schema, t->keyspace))
-        return err_set(s->rq->err, ERR_INVALID, "Keyspace '%s' doesn't exist", t->keyspace);
     if (schema_table(s->now->schema, t->keyspace, t->name))
         return ddl_table_exists(s, t->keyspace, t->name);
     return put_draft(s, t);
@@ -81,39 +77,26 @@ static int decide_table_draft(ddl_step *s)
 
 static int decide_drop_keyspace(ddl_step *s)
 {
-    draft_ddl *d = (draft_ddl *)s->d;
-    int r = ddl_check_writable(d->keyspace, s->rq->err);
-    if (r < 0)
-        return r;
-    if (!schema_keyspace(s->now->schema, d->keyspace))
-        return err_set(s->rq->err, ERR_INVALID, "Keyspace '%s' doesn't exist", d->keyspace);
-    if ((r = ddl_pause_to_drop(s, d->keyspace, NULL)) < 0)
-        return r;
-    schema_drop_keyspace(s->now->schema, d->keyspace, s->now->timestamp_us, s->now->now_s,
-                         s->rq->arena, s->out);
-    return 0;
+    return ddl_remove_keyspace(s, ((draft_ddl *)s->d)->keyspace, false);
 }
 
 static int decide_drop_table(ddl_step *s)
 {
     draft_ddl *d = (draft_ddl *)s->d;
+    const table *t = NULL;
     int r = ddl_check_writable(d->keyspace, s->rq->err);
-    const table *t = schema_table(s->now->schema, d->keyspace, d->name);
-    if (r < 0)
-        return r;
-    if (!t)
-        return err_set(s->rq->err, ERR_INVALID, "Table '%s.%s' doesn't exist", d->keyspace,
-                       d->name);
-    return ddl_remove_table(s, t);
+    if (r == 0)
+        r = ddl_find_table(s, d->keyspace, d->name, false, &t);
+    return r < 0 ? r : ddl_remove_table(s, t);
 }
 
 static int decide_alter_keyspace(ddl_step *s)
 {
     keyspace_draft ks = *((draft_ddl *)s->d)->ks;
+    const keyspace *old = NULL;
     int r = ddl_check_writable(ks.name, s->rq->err);
-    const keyspace *old = schema_keyspace(s->now->schema, ks.name);
-    if (r == 0 && !old)
-        r = err_set(s->rq->err, ERR_INVALID, "Keyspace '%s' doesn't exist", ks.name);
+    if (r == 0)
+        r = ddl_find_keyspace(s, ks.name, false, &old);
     if (r == 0)
         r = keyspace_settle(s, &ks, old->replication);
     if (r == 0)
@@ -132,11 +115,10 @@ static unsigned count_masks(const table_draft *d)
 static int decide_alter_table(ddl_step *s)
 {
     table_draft draft = *((draft_ddl *)s->d)->tables;
+    const table *t = NULL;
     int r = ddl_check_writable(draft.keyspace, s->rq->err);
-    const table *t = schema_table(s->now->schema, draft.keyspace, draft.name);
-    if (r == 0 && !t)
-        r = err_set(s->rq->err, ERR_INVALID, "Table '%s.%s' doesn't exist", draft.keyspace,
-                    draft.name);
+    if (r == 0)
+        r = ddl_find_table(s, draft.keyspace, draft.name, false, &t);
     if (r == 0 && (t->view || ddl_views_of(s, t)))
         r = err_set(
             s->rq->err, ERR_INVALID,
