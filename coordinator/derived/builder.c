@@ -65,9 +65,7 @@ static bytes position_encode(const page_position *at, arena *a)
     buf_u8(&out, at->inside);
     buf_vbytes(&out, buf_view(&at->key));
     buf_vbytes(&out, buf_view(&at->clustering));
-    bytes p = arena_copy(a, buf_view(&out));
-    buf_done(&out);
-    return p;
+    return buf_finish(&out, a);
 }
 
 /* The position must be at the start, and stays there if `saved` is empty or malformed. */

@@ -120,8 +120,7 @@ static int co_fn ask_others(span *s)
     unsigned rounds = p->order == REPAIR_PARALLEL ? 1 : p->n_others;
     int r = 0;
     merkle_tree_encode(&s->tree, &body);
-    bytes question = arena_copy(s->rq->arena, buf_view(&body));
-    buf_done(&body);
+    bytes question = buf_finish(&body, s->rq->arena);
     for (unsigned round = 0; r == 0 && round < rounds; round++)
         r = ask_round(s, round, question);
     return r;

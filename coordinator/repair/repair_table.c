@@ -8,9 +8,7 @@ static bytes bound_after(partitioner p, bytes token, arena *a)
 {
     buf b = {0};
     key_encode_token_bound(p, token, true, &b);
-    bytes copy = arena_copy(a, buf_view(&b));
-    buf_done(&b);
-    return copy;
+    return buf_finish(&b, a);
 }
 
 /* The function that repairs each range. */

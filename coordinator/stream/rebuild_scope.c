@@ -30,8 +30,7 @@ static bool parse_bound(partitioner p, const char **text, const char delimiters[
         return false;
     buf bound = {0};
     key_encode_token_bound(p, token, true, &bound);
-    *ret = arena_copy(a, buf_view(&bound));
-    buf_done(&bound);
+    *ret = buf_finish(&bound, a);
     *text = end;
     return true;
 }

@@ -31,9 +31,7 @@ static bytes position_in(index_scan *x, bytes key, int part, bytes rest)
     key_encode_partition(x->q.cmd->partitioner, key, &b);
     buf_u8(&b, (uint8_t)part);
     buf_bytes(&b, rest);
-    bytes p = arena_copy(x->q.rq->arena, buf_view(&b));
-    buf_done(&b);
-    return p;
+    return buf_finish(&b, x->q.rq->arena);
 }
 
 /* A position after all entries of a row. They begin with the row's position, and the rest of each
