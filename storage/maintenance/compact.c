@@ -40,35 +40,14 @@ static int compact_all(storage *s, storage_table *t, bool split, err_info *err)
     return r;
 }
 
-static int compact_table(storage *s, const uuid *table, bool split, err_info *err)
-{
-    must_be_home(s);
-    storage_table *t = table_find(s, table);
-    int r = t ? flush_table(s, t, err) : 0;
-    if (!t || r < 0)
-        return r;
-    compactor_hold(s, t);
-    r = t->dropped ? 0 : compact_all(s, t, split, err);
-    compactor_release(s, t);
-    return r;
-}
-
-int storage_compact(storage *s, const uuid *table, err_info *err)
-{
-    return compact_table(s, table, false, err);
-}
-
-int storage_compact_split(storage *s, const uuid *table, err_info *err)
-{
-    return compact_table(s, table, true, err);
-}
-
 /* ---- some files ---- */
 
 typedef struct file_choice {
+    /* NULL: all files, merged as the strategy has it. */
     bool co_fn (*wanted)(const storage *s, sstable *x, const void *arg);
     const void *arg;
     compaction_plan plan; /* what the choice adds to the plan */
+    bool split;           /* of all files: see split_output */
 } file_choice;
 
 /* Merges them whatever the strategy thinks. Level 0 takes any files; one alone keeps its place. */
@@ -94,13 +73,6 @@ static int compact_some(storage *s, storage_table *t, const file_choice *choice,
     return r;
 }
 
-static bool touches_range(const storage *s, sstable *x, const void *arg)
-{
-    const key_range *r = arg;
-    partition_span p = partitions_of(s->o.partitioner, x);
-    return bytes_cmp(p.last, r->from) >= 0 && (!r->to.p || bytes_cmp(p.first, r->to) < 0);
-}
-
 static int flush_and_compact(storage *s, const uuid *table, const file_choice *choice,
                              err_info *err)
 {
@@ -110,9 +82,28 @@ static int flush_and_compact(storage *s, const uuid *table, const file_choice *c
     if (!t || r < 0)
         return r;
     compactor_hold(s, t);
-    r = t->dropped ? 0 : compact_some(s, t, choice, err);
+    if (!t->dropped)
+        r = choice->wanted ? compact_some(s, t, choice, err)
+                           : compact_all(s, t, choice->split, err);
     compactor_release(s, t);
     return r;
+}
+
+int storage_compact(storage *s, const uuid *table, err_info *err)
+{
+    return flush_and_compact(s, table, &(file_choice){0}, err);
+}
+
+int storage_compact_split(storage *s, const uuid *table, err_info *err)
+{
+    return flush_and_compact(s, table, &(file_choice){.split = true}, err);
+}
+
+static bool touches_range(const storage *s, sstable *x, const void *arg)
+{
+    const key_range *r = arg;
+    partition_span p = partitions_of(s->o.partitioner, x);
+    return bytes_cmp(p.last, r->from) >= 0 && (!r->to.p || bytes_cmp(p.first, r->to) < 0);
 }
 
 int storage_compact_range(storage *s, const uuid *table, const key_range *range, err_info *err)
