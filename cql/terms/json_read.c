@@ -249,18 +249,12 @@ static int read_native(json *j, const type *t, bytes *ret)
 
 typedef struct items {
     bytes *p;
-    unsigned n, cap;
+    unsigned n;
 } items;
 
 static void add_item(json *j, items *x, bytes v)
 {
-    if (x->n == x->cap) {
-        x->cap = x->cap ? x->cap * 2 : 8;
-        bytes *p = arena_array(j->a, bytes, x->cap);
-        if (x->n)
-            memcpy(p, x->p, x->n * sizeof *p);
-        x->p = p;
-    }
+    x->p = arena_grow(j->a, x->p, x->n, sizeof v);
     x->p[x->n++] = v;
 }
 
