@@ -12,10 +12,6 @@
 
 enum { RANGE_PAGE_ROWS = 4096 };
 
-typedef struct key_interval {
-    bytes from, to; /* storage keys; null: the ring's end */
-} key_interval;
-
 typedef struct range_read {
     thrift_target target;
     column_query query;
@@ -30,11 +26,6 @@ typedef struct range_read {
 
 /* ---- the interval ---- */
 
-static bytes range_take(buf *b, arena *a)
-{
-    return arena_copy(a, buf_view(b));
-}
-
 /* What precedes, or follows, everything of a partition. */
 static bytes key_bound(thrift_context *x, bytes key, bool past)
 {
@@ -43,7 +34,7 @@ static bytes key_bound(thrift_context *x, bytes key, bool past)
     key_encode_partition(x->node->info.partitioner, key, b);
     if (past)
         buf_u8(b, 0xff);
-    return range_take(b, x->rq.arena);
+    return arena_copy(x->rq.arena, buf_view(b));
 }
 
 static int range_token_bound(thrift_context *x, bytes text, bytes *ret_token, bytes *ret)
@@ -55,7 +46,7 @@ static int range_token_bound(thrift_context *x, bytes text, bytes *ret_token, by
         return r;
     b->n = 0;
     key_encode_token_bound(p, *ret_token, true, b);
-    *ret = range_take(b, x->rq.arena);
+    *ret = arena_copy(x->rq.arena, buf_view(b));
     return 0;
 }
 
@@ -65,7 +56,7 @@ static bool is_minimum(thrift_context *x, bytes token)
 }
 
 /* Both ends by tokens: (start, end], round the ring when it must. */
-static int token_intervals(thrift_context *x, const thrift_key_range *r, key_interval ret[2],
+static int token_intervals(thrift_context *x, const thrift_key_range *r, key_range ret[2],
                            unsigned *ret_n)
 {
     bytes start, end, from, to;
@@ -76,16 +67,16 @@ static int token_intervals(thrift_context *x, const thrift_key_range *r, key_int
         return e;
     bool to_the_end = is_minimum(x, end);
     *ret_n = 1;
-    ret[0] = (key_interval){is_minimum(x, start) ? BYTES_NULL : from, to_the_end ? BYTES_NULL : to};
+    ret[0] = (key_range){is_minimum(x, start) ? BYTES_NULL : from, to_the_end ? BYTES_NULL : to};
     if (!to_the_end && bytes_cmp(start, end) >= 0) {
         ret[0].to = BYTES_NULL;
-        ret[1] = (key_interval){BYTES_NULL, to};
+        ret[1] = (key_range){BYTES_NULL, to};
         *ret_n = 2;
     }
     return 0;
 }
 
-static int check_order(thrift_context *x, key_interval i, const char *end)
+static int check_order(thrift_context *x, key_range i, const char *end)
 {
     if (!i.from.p || !i.to.p || bytes_cmp(i.from, i.to) <= 0)
         return 0;
@@ -95,7 +86,7 @@ static int check_order(thrift_context *x, key_interval i, const char *end)
                    end);
 }
 
-static int intervals_of(thrift_context *x, const thrift_key_range *r, key_interval ret[2],
+static int intervals_of(thrift_context *x, const thrift_key_range *r, key_range ret[2],
                         unsigned *ret_n)
 {
     bytes token;
@@ -103,7 +94,7 @@ static int intervals_of(thrift_context *x, const thrift_key_range *r, key_interv
     if (r->start_token.p)
         return token_intervals(x, r, ret, ret_n);
     ret[0] =
-        (key_interval){r->start_key.n ? key_bound(x, r->start_key, false) : BYTES_NULL, BYTES_NULL};
+        (key_range){r->start_key.n ? key_bound(x, r->start_key, false) : BYTES_NULL, BYTES_NULL};
     if (r->end_key.p) {
         ret[0].to = r->end_key.n ? key_bound(x, r->end_key, true) : BYTES_NULL;
         return check_order(x, ret[0], "key's");
@@ -198,7 +189,7 @@ static uint32_t range_page_limit(const range_read *g, const read_command *cmd)
     return wanted < RANGE_PAGE_ROWS ? (uint32_t)wanted : RANGE_PAGE_ROWS;
 }
 
-static int co_fn read_interval(thrift_context *x, range_read *g, key_interval interval)
+static int co_fn read_interval(thrift_context *x, range_read *g, key_range interval)
 {
     read_command cmd = thrift_read_command(x, &g->query, BYTES_NULL);
     read_result *result;
@@ -227,7 +218,7 @@ static int co_fn read_interval(thrift_context *x, range_read *g, key_interval in
 /* ---- rows without any of the columns ---- */
 
 /* The next keys of the interval, at most as many as rows are missing. */
-static int co_fn read_keys(thrift_context *x, const range_read *g, key_interval interval,
+static int co_fn read_keys(thrift_context *x, const range_read *g, key_range interval,
                            read_result **ret)
 {
     size_t missing = g->count - g->out.n;
@@ -262,7 +253,7 @@ static int co_fn join_rows(thrift_context *x, range_read *g, const read_result *
     return r;
 }
 
-static int co_fn read_all_rows(thrift_context *x, range_read *g, key_interval interval)
+static int co_fn read_all_rows(thrift_context *x, range_read *g, key_range interval)
 {
     read_result *keys;
     int r;
@@ -274,7 +265,7 @@ static int co_fn read_all_rows(thrift_context *x, range_read *g, key_interval in
             return r;
         bytes last = key_bound(x, keys->partitions[keys->n_partitions - 1].key, true);
         if (part.query.count && (part.query.n_slices || part.query.n_declared))
-            r = read_interval(x, &part, (key_interval){interval.from, last});
+            r = read_interval(x, &part, (key_range){interval.from, last});
         if (r == 0)
             r = join_rows(x, g, keys, &part.out);
         interval.from = last;
@@ -284,7 +275,7 @@ static int co_fn read_all_rows(thrift_context *x, range_read *g, key_interval in
 
 static int co_fn read_key_range(thrift_context *x, range_read *g, const thrift_key_range *range)
 {
-    key_interval intervals[2];
+    key_range intervals[2];
     unsigned n;
     int r = intervals_of(x, range, intervals, &n);
     for (unsigned i = 0; i < n && r == 0 && g->out.n < g->count; i++)
@@ -380,11 +371,11 @@ static void cut_to_budget(range_read *g)
 static int co_fn read_paged(thrift_context *x, range_read *g, const thrift_key_range *range,
                             bytes start)
 {
-    key_interval intervals[2];
+    key_range intervals[2];
     unsigned n;
     int r = intervals_of(x, range, intervals, &n);
     if (r == 0 && start.n) {
-        key_interval first = {intervals[0].from, key_bound(x, range->start_key, true)};
+        key_range first = {intervals[0].from, key_bound(x, range->start_key, true)};
         query_from(g, start);
         r = read_interval(x, g, first);
         intervals[0].from = first.to;
