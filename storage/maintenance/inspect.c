@@ -84,12 +84,6 @@ static void add_fault(arena *a, storage_verified *to, const char *why)
     to->faults[to->n_faults++] = arena_strdup(a, why);
 }
 
-int storage_verify(storage *s, request *rq, const uuid *table, const entry_check *check,
-                   storage_verified *ret)
-{
-    return storage_verify_with(s, rq, table, &(verify_options){check}, ret);
-}
-
 int storage_verify_with(storage *s, request *rq, const uuid *table, const verify_options *o,
                         storage_verified *ret)
 {

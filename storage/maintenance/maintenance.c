@@ -190,11 +190,6 @@ int storage_upgrade_until(storage *s, const uuid *table, bool all, int64_t creat
     return t ? rewrite_each(s, t, &p, (rewrite_choice){all ? takes_any : old, created_s}, err) : 0;
 }
 
-int storage_upgrade(storage *s, const uuid *table, bool all, err_info *err)
-{
-    return storage_upgrade_until(s, table, all, 0, err);
-}
-
 static bool is_compressed_otherwise(const storage_table *t, const compaction_plan *p,
                                     const sstable *x)
 {

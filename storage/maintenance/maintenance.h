@@ -55,9 +55,8 @@ int co_fn storage_cleanup_step(storage *s, cleanup_cursor *c, err_info *err);
 /* A node that starts with SSTables of format 1 only goes on writing that format, so that it can
  * still be downgraded. This ends that. */
 void storage_allow_new_format(storage *s);
-/* Writes SSTables of an older format (all: every one) anew, file by file. */
-int co_fn storage_upgrade(storage *s, const uuid *table, bool all, err_info *err);
-/* The same, for the SSTables that were created by this second since 1970. */
+/* Writes SSTables of an older format (all: every one) anew, file by file. With created_s, only
+ * those that were created by that second since 1970. */
 int co_fn storage_upgrade_until(storage *s, const uuid *table, bool all, int64_t created_s,
                                 err_info *err);
 
@@ -80,17 +79,15 @@ typedef struct storage_scrubbed {
 int co_fn storage_scrub(storage *s, const uuid *table, bool strict, storage_scrubbed *ret,
                         err_info *err);
 /* Reads every SSTable of a table (that are there now) and checks it (verify.h); what is wrong with
- * one is told, and it is left out of compactions until it is scrubbed or found whole. check: NULL,
- * or of each entry. Texts live in the request's arena. */
+ * one is told, and it is left out of compactions until it is scrubbed or found whole. Texts
+ * live in the request's arena. */
 struct entry_check;
 typedef struct storage_verified {
     unsigned files, n_faults;
     const char **faults; /* sentences */
 } storage_verified;
-int co_fn storage_verify(storage *s, request *rq, const uuid *table,
-                         const struct entry_check *check, storage_verified *ret);
 typedef struct verify_options {
-    const struct entry_check *check;
+    const struct entry_check *check; /* of each entry, or NULL */
     bool quick;               /* only open each file again, without reading its blocks of rows */
     bool newest_format;       /* a file of format 1 is a fault */
     bool failure_policy;      /* disk_failure_policy acts on a corrupt file */

@@ -83,7 +83,7 @@ static void use_copy(env *e, storage *s)
     err_info err;
     storage_verified verified;
     arena_init(&a, 4096);
-    storage_verify(s, REQUEST(e, &a, &err), &COPY, NULL, &verified);
+    storage_verify_with(s, REQUEST(e, &a, &err), &COPY, &(verify_options){0}, &verified);
     storage_compact(s, &COPY, &err);
     arena_done(&a);
 }

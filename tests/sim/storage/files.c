@@ -32,7 +32,7 @@ void tenant_upgrade(tenant *c)
 {
     err_info err = {0};
     tenant_succeeded(c, CONCERNS_TABLES, "upgrade",
-                     storage_upgrade(c->st->s, &c->table, true, &err), &err);
+                     storage_upgrade_until(c->st->s, &c->table, true, 0, &err), &err);
 }
 
 void tenant_recompress(tenant *c)
@@ -68,7 +68,8 @@ void tenant_verify(tenant *c)
     storage_verified told;
     arena a;
     arena_init(&a, 1024);
-    int r = storage_verify(c->st->s, REQUEST(c->st->e, &a, &err), &c->table, NULL, &told);
+    int r = storage_verify_with(c->st->s, REQUEST(c->st->e, &a, &err), &c->table,
+                                &(verify_options){0}, &told);
     if (tenant_succeeded(c, CONCERNS_TABLES, "verify", r, &err) && told.n_faults &&
         !c->st->may_fail)
         store_fail(c->st, "verify: %s", told.faults[0]);

@@ -83,7 +83,7 @@ static void rewrite_beside_rows(void *arg)
     flush(n);
     delete_partition(n, 3);
     flush(n);
-    check(storage_upgrade(n->s, &TABLE, true, &n->err) == 0); /* one by one */
+    check(storage_upgrade_until(n->s, &TABLE, true, 0, &n->err) == 0); /* one by one */
     check(files(n) == 2 && count_row(n, &TABLE, 3) == 0);
     check(storage_compact(n->s, &TABLE, &n->err) == 0);
     check(files(n) == 0 && count_row(n, &TABLE, 3) == 0);
@@ -99,7 +99,7 @@ static void rewrite_beside_rows_as_old(void *arg)
     flush(n);
     delete_partition_at(n, 3, 1);
     flush(n);
-    check(storage_upgrade(n->s, &TABLE, true, &n->err) == 0);
+    check(storage_upgrade_until(n->s, &TABLE, true, 0, &n->err) == 0);
     check(files(n) == 2 && count_row(n, &TABLE, 3) == 0);
     close_main(n);
 }
@@ -154,7 +154,7 @@ static void upgrade_beside(void *arg)
 {
     helper *h = arg;
     err_info err;
-    h->result = storage_upgrade(h->n->s, &TABLE, true, &err);
+    h->result = storage_upgrade_until(h->n->s, &TABLE, true, 0, &err);
     h->done = true;
 }
 

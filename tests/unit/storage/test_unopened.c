@@ -72,7 +72,7 @@ static unsigned faults(node *n)
     storage_verified v;
     arena a;
     arena_init(&a, 1024);
-    ok(storage_verify(n->s, REQUEST(n->e, &a, &e), &TABLE, NULL, &v));
+    ok(storage_verify_with(n->s, REQUEST(n->e, &a, &e), &TABLE, &(verify_options){0}, &v));
     arena_done(&a);
     return v.n_faults;
 }

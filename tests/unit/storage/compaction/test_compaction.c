@@ -243,7 +243,8 @@ static void tombstone_waits_for_memtable(fixture *f)
     storage_compaction_totals(f->s, &before);
     put(f, 1, 10, 0, 10); /* late, and covered */
     put(f, 2, 10, 0, 10);
-    must_do(storage_upgrade(f->s, &TABLE, true, &f->err)); /* rewrites files, flushes nothing */
+    must_do(storage_upgrade_until(f->s, &TABLE, true, 0,
+                                  &f->err)); /* rewrites files, flushes nothing */
     storage_compaction_totals(f->s, &after);
     check(after.completed == before.completed + 2);
     flush(f);
@@ -262,7 +263,7 @@ static void tombstone_waits_for_other_files(fixture *f)
     delete_row(f, 5, 20); /* nobody else has it, but within the other's range of keys */
     flush(f);
     pass(f, GC_GRACE_S + 1);
-    must_do(storage_upgrade(f->s, &TABLE, true, &f->err)); /* one by one */
+    must_do(storage_upgrade_until(f->s, &TABLE, true, 0, &f->err)); /* one by one */
     check(live(f) == 1 && files(f) == 2);
     check(tombstones(f) == 1); /* key 5: the bloom filter knows better */
     compact(f);
@@ -277,7 +278,7 @@ static void partition_tombstone_waits_for_rows(fixture *f)
     delete_partition(f, 1, 20);
     flush(f);
     pass(f, GC_GRACE_S + 1);
-    must_do(storage_upgrade(f->s, &TABLE, true, &f->err)); /* one by one */
+    must_do(storage_upgrade_until(f->s, &TABLE, true, 0, &f->err)); /* one by one */
     check(live(f) == 0 && files(f) == 2);
     f->t.compaction.strategy = STRATEGY_TIME_WINDOW;
     f->t.compaction.enabled = true;

@@ -152,7 +152,8 @@ static void check_copy(copy *x, bytes expected)
     storage_verified v;
     err_info e = {0};
     check(bytes_eq(entries_of(x, &OTHER, &(key_range){BYTES_EMPTY, BYTES_NULL}, 1), expected));
-    ok(storage_verify(x->n.s, REQUEST(x->n.e, &x->arena, &e), &OTHER, NULL, &v));
+    ok(storage_verify_with(x->n.s, REQUEST(x->n.e, &x->arena, &e), &OTHER, &(verify_options){0},
+                           &v));
     check(v.n_faults == 0);
 }
 

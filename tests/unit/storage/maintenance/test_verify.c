@@ -126,10 +126,10 @@ static void table_main(void *arg)
     make_file(n);
     check(write_row(n, &TABLE, FILE_ROWS) == 0);
     ok(storage_flush(n->s, NULL, &e));
-    ok(storage_verify(n->s, REQUEST(n->e, &a, &e), &TABLE, NULL, &v));
+    ok(storage_verify_with(n->s, REQUEST(n->e, &a, &e), &TABLE, &(verify_options){0}, &v));
     check(v.files == 2 && v.n_faults == 0);
     ok(sim_corrupt(n->sim, PATH, 100, 3));
-    ok(storage_verify(n->s, REQUEST(n->e, &a, &e), &TABLE, NULL, &v));
+    ok(storage_verify_with(n->s, REQUEST(n->e, &a, &e), &TABLE, &(verify_options){0}, &v));
     check(v.files == 2 && v.n_faults == 1 && strstr(v.faults[0], PATH));
     ok(storage_compact(n->s, &TABLE, &e)); /* leaves it out */
     check(env_exists(n->e, PATH));
@@ -137,15 +137,15 @@ static void table_main(void *arg)
     ok(sim_corrupt(n->sim, PATH, 100, 3)); /* as it was */
     close_main(n);
     open_main(n);
-    ok(storage_verify(n->s, REQUEST(n->e, &a, &e), &TABLE, &(entry_check){count_entry, &never},
-                      &v));
+    ok(storage_verify_with(n->s, REQUEST(n->e, &a, &e), &TABLE,
+                           &(verify_options){&(entry_check){count_entry, &never}}, &v));
     check(v.n_faults == 0 && never.calls == FILE_ROWS + 1);
-    ok(storage_verify(n->s, REQUEST(n->e, &a, &e), &TABLE, &(entry_check){count_entry, &first},
-                      &v));
+    ok(storage_verify_with(n->s, REQUEST(n->e, &a, &e), &TABLE,
+                           &(verify_options){&(entry_check){count_entry, &first}}, &v));
     check(v.n_faults == 1); /* of values; it can be read */
     ok(storage_compact(n->s, &TABLE, &e));
     check(!env_exists(n->e, PATH) && count_all(n, &TABLE) == FILE_ROWS + 1);
-    ok(storage_verify(n->s, REQUEST(n->e, &a, &e), &OTHER, NULL, &v));
+    ok(storage_verify_with(n->s, REQUEST(n->e, &a, &e), &OTHER, &(verify_options){0}, &v));
     check(v.files == 0);
     close_main(n);
     arena_done(&a);

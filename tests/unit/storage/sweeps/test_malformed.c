@@ -95,7 +95,8 @@ static void add_forged_file(forgery *f, const uuid *table)
 static const char *verify(scene *x, const uuid *table)
 {
     storage_verified found;
-    check(storage_verify(x->n.s, &x->rq, table, NULL, &found) == 0 && found.n_faults <= 1);
+    check(storage_verify_with(x->n.s, &x->rq, table, &(verify_options){0}, &found) == 0 &&
+          found.n_faults <= 1);
     return found.n_faults ? found.faults[0] : NULL;
 }
 
