@@ -3,8 +3,6 @@
 #include "cql/java/script.h"
 #include "model/type/type_internal.h"
 
-enum { ARGS_MAX = 32 };
-
 /* Scripts of an aggregate, compiled with the statement. */
 struct user_aggregate {
     const aggregate_def *def;

@@ -91,7 +91,6 @@ struct runtime {
     list ports; /* of shared_port: what our own listeners are bound to */
     signal_watch *signals;
     void (*start)(void *arg);
-    void *start_arg;
 };
 
 static inline worker *worker_of(env *e)

@@ -24,7 +24,6 @@ typedef struct scrub {
     storage_table_options options;
     bool strict; /* set after scrub_init */
     sstable_iter *it;
-    bool at_end;
     new_file out;
     buf last_key;
     arena room, late_room;
