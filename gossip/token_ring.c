@@ -10,11 +10,6 @@ enum { FIRST_STEP = 64 }; /* tokens */
 
 /* ---- the tokens of one endpoint ---- */
 
-static int by_bytes(const void *a, const void *b)
-{
-    return bytes_cmp(*(const bytes *)a, *(const bytes *)b);
-}
-
 token_list *token_list_new(const bytes *tokens, unsigned n)
 {
     size_t size = sizeof(token_list) + n * sizeof *tokens;
@@ -29,7 +24,7 @@ token_list *token_list_new(const bytes *tokens, unsigned n)
         memcpy(at, tokens[i].p, tokens[i].n);
         at += tokens[i].n;
     }
-    qsort(l->tokens, n, sizeof *l->tokens, by_bytes);
+    qsort(l->tokens, n, sizeof *l->tokens, bytes_order);
     return l;
 }
 

@@ -7,10 +7,10 @@
 #include "coordinator/proposals/uncommitted.h"
 #include "coordinator/replicas/acceptor.h"
 #include "coordinator/replicas/gather.h"
+#include "coordinator/replicas/pause.h"
 #include "coordinator/replicas/truncations.h"
 #include "coordinator/replicate/batchlog.h"
 #include "coordinator/stream/stream.h"
-#include "coordinator/replicas/pause.h"
 
 typedef struct truncation {
     coordinator *c;

@@ -266,11 +266,6 @@ static bytes token_at(model *m, uint64_t at, arena *a)
     return bytes_of(token, size);
 }
 
-static int by_bytes(const void *a, const void *b)
-{
-    return bytes_cmp(*(const bytes *)a, *(const bytes *)b);
-}
-
 const bytes *allocation_choose(const allocation *x, arena *a)
 {
     const ring *r = x->ring;
@@ -290,6 +285,6 @@ const bytes *allocation_choose(const allocation *x, arena *a)
             tokens[k++] = token_at(&m, m.points[i].at, a);
     for (uint64_t first = next_random(&m); k < x->n; k++) /* no other node: space them evenly */
         tokens[k] = token_at(&m, first + k * (m.mask / x->n), a);
-    qsort(tokens, x->n, sizeof *tokens, by_bytes);
+    qsort(tokens, x->n, sizeof *tokens, bytes_order);
     return tokens;
 }

@@ -5,9 +5,9 @@
 #include "coordinator/cluster/versions.h"
 #include "coordinator/order/transaction/transaction_internal.h"
 #include "coordinator/paxos/turns.h"
+#include "coordinator/replicas/pause.h"
 #include "coordinator/request/rmw.h"
 #include "coordinator/request/stats.h"
-#include "coordinator/replicas/pause.h"
 #include "runtime/rare_path.h"
 #include "runtime/trace.h"
 

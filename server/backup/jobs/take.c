@@ -1,8 +1,8 @@
 /* take.c: the leader's side of a backup. */
 #include <time.h>
 
-#include "coordinator/restore.h"
 #include "coordinator/replicas/pause.h"
+#include "coordinator/restore.h"
 #include "runtime/rare_path.h"
 #include "server/backup/catalog/saved_schema.h"
 #include "server/backup/jobs/internal.h"
