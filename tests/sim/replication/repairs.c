@@ -195,8 +195,11 @@ static void co_fn repair_main(void *arg)
     unsigned number;
     x->result = repair_begin(c, &q, &number, &err);
     while (x->result == 0 && (x->result = repair_find(c, number, &s, &err)) == 0 &&
-           s.state == REPAIR_RUNNING)
+           s.state == REPAIR_RUNNING) {
         env_sleep_us(env_here(), POLL_US / 10);
+        if (x->member->stopping) /* the stop frees the coordinator */
+            x->result = ERR_CANCELLED;
+    }
     x->state = s.state;
     if (x->result == 0 && s.n_lines > 1) { /* a session's line ends with why it failed */
         const char *line = s.lines[s.n_lines - 2];
