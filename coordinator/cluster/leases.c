@@ -33,12 +33,11 @@ leases *leases_free(leases *all)
     return NULL;
 }
 
-lease lease_make(coordinator *c, env *e, operation_kind kind, uint64_t id, const char *leader,
-                 int64_t length_us)
+lease lease_make(coordinator *c, env *e, operation_kind kind, uint64_t id, const char *leader)
 {
     const ring *r = current_ring(c, e);
-    lease l = {id, kind, .granted = true, .started_ms = env_now_us(e) / 1000};
-    l.until_us = length_us == NO_DEADLINE ? NO_DEADLINE : env_mono_us(e) + length_us;
+    lease l = {id, kind, .granted = true, .until_us = NO_DEADLINE,
+               .started_ms = env_now_us(e) / 1000};
     snprintf(l.leader, sizeof l.leader, "%s", leader ? leader : r->endpoints[r->local].address);
     snprintf(l.title, sizeof l.title, "%s", operation_rules[kind].noun);
     return l;
@@ -78,8 +77,7 @@ static void add_ring_change(coordinator *c, env *e, const ring *r)
     if (!transition_is_active(t) || lookup(c->leases, id))
         return;
     const endpoint *leader = ring_host(r, &t->leader), *host = ring_host(r, transition_host(t, 0));
-    lease l = lease_make(c, e, lease_kind_of_change(t), id, leader ? leader->address : "unknown",
-                         NO_DEADLINE);
+    lease l = lease_make(c, e, lease_kind_of_change(t), id, leader ? leader->address : "unknown");
     if (host)
         snprintf(l.title, sizeof l.title, "ring change (/%s %s)", host->address,
                  transition_verb(t));

@@ -48,9 +48,8 @@ static inline uint32_t lease_operation(const lease *l)
     return (uint32_t)(l->id >> 32);
 }
 
-/* A granted lease that begins now. leader NULL: this node. */
-lease lease_make(coordinator *c, env *e, operation_kind kind, uint64_t id, const char *leader,
-                 int64_t length_us);
+/* A granted lease that begins now, and has no end yet. leader NULL: this node. */
+lease lease_make(coordinator *c, env *e, operation_kind kind, uint64_t id, const char *leader);
 /* OPERATION_RING_CHANGE or OPERATION_REMOVAL. */
 operation_kind lease_kind_of_change(const transition *t);
 

@@ -27,7 +27,8 @@ bool transactions_are_used(const coordinator *c)
 /* A node that does not know the keyspace's tables yet pauses all tables. */
 static void begin_pause(coordinator *c, env *e, const char *leader, const pause_body *b)
 {
-    lease l = lease_make(c, e, OPERATION_PAUSE, b->ticket, leader, PAUSE_LEASE_US);
+    lease l = lease_make(c, e, OPERATION_PAUSE, b->ticket, leader);
+    l.until_us = env_mono_us(e) + PAUSE_LEASE_US;
     const table *t = schema_table_by_id(current_schema(c, e), &b->table);
     if (b->mode != PAUSE_WHOLE_KEYSPACE)
         l.table = b->table;

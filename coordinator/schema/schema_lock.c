@@ -19,7 +19,8 @@ static bool co_fn acquire(coordinator *c, const char *peer, uint64_t ticket, int
         return false;
     while (!is_free(c) && env_mono_us(c->home) < deadline)
         co_wait(c->home, &l->released, deadline);
-    lease mine = lease_make(c, c->home, OPERATION_SCHEMA_CHANGE, ticket, peer, SCHEMA_LEASE_US);
+    lease mine = lease_make(c, c->home, OPERATION_SCHEMA_CHANGE, ticket, peer);
+    mine.until_us = env_mono_us(c->home) + SCHEMA_LEASE_US;
     bool granted = is_free(c);
     if (granted)
         leases_put(c, c->home, &mine);

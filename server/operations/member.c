@@ -112,7 +112,7 @@ static int answer_renew(operation_member *m, const char *leader, uint64_t id, re
                         err_info *err)
 {
     const node *n = m->node;
-    lease l = lease_make(n->coordinator, n->home, OPERATION_BACKUP, id, leader, LEASE_US);
+    lease l = lease_make(n->coordinator, n->home, OPERATION_BACKUP, id, leader);
     bool is_known = leases_get(n->coordinator, n->home, id, &l);
     bool was_granted = is_known && l.granted, is_described = rd_left(in);
     if (is_described && !read_description(in, &l))
@@ -172,7 +172,7 @@ static int co_fn answer_claim(operation_member *m, const char *leader, uint64_t 
                               buf *reply, err_info *err)
 {
     node *n = m->node;
-    lease l = lease_make(n->coordinator, n->home, OPERATION_BACKUP, id, leader, LEASE_US);
+    lease l = lease_make(n->coordinator, n->home, OPERATION_BACKUP, id, leader);
     if (!read_description(in, &l))
         return malformed(err);
     int64_t deadline = env_mono_us(n->home) + ANSWER_WAIT_US;

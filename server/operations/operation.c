@@ -46,7 +46,8 @@ lease operation_describe(const operation *op)
 void operation_cancel(operation *op)
 {
     must(operation_rules[op->lease.kind].after_cancel);
-    op->cancelled = op->effort.stop = true;
+    op->cancelled = true;
+    op->effort.stop = true;
 }
 
 int operation_check_stop(const operation *op, err_info *err)
@@ -345,7 +346,7 @@ int co_fn operation_run_step(operation *op, unsigned step, buf *args, err_info *
 void operation_begin(operation *op, node *n, operation_kind kind)
 {
     uint64_t id = (env_random(n->home) | 1ull << 31) << 32; /* no ring change has such an epoch */
-    *op = (operation){.node = n, .lease = lease_make(n->coordinator, n->home, kind, id, NULL, 0)};
+    *op = (operation){.node = n, .lease = lease_make(n->coordinator, n->home, kind, id, NULL)};
     op->lease.granted = false;
     arena_init_shared(&op->arena, 1024);
     list_push(&n->operations->led, &op->link);

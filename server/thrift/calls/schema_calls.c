@@ -196,15 +196,14 @@ int thrift_call_system_add_column_family(thrift_context *x)
     return 0;
 }
 
-static int find_old_table(thrift_context *x, const schema *s, const char *verb,
-                          const char *keyspace_name, const char *name, const table **ret)
+static int check_old_table(thrift_context *x, const schema *s, const char *verb,
+                           const char *keyspace_name, const char *name)
 {
     const keyspace *of_session;
     int r = thrift_keyspace(x, s, &of_session);
     if (r == 0)
         r = refuse_system(x, keyspace_name);
-    *ret = schema_table(s, keyspace_name, name);
-    if (r == 0 && !*ret)
+    if (r == 0 && !schema_table(s, keyspace_name, name))
         r = err_set(x->rq.err, ERR_INVALID,
                     "Cannot %s non existing column family '%s' in keyspace '%s'.", verb, name,
                     keyspace_name);
@@ -214,8 +213,7 @@ static int find_old_table(thrift_context *x, const schema *s, const char *verb,
 int co_fn thrift_drop_table(thrift_context *x, bytes table_name)
 {
     const char *name = arena_str(x->rq.arena, table_name);
-    const table *t;
-    int r = find_old_table(x, thrift_schema(x), "drop", x->keyspace, name, &t);
+    int r = check_old_table(x, thrift_schema(x), "drop", x->keyspace, name);
     return r < 0 ? r : cql_drop_table(x->node->cql, &x->rq, x->keyspace, name);
 }
 
@@ -235,8 +233,8 @@ static int changed_table(thrift_context *x, const thrift_cf_def *d, const schema
 {
     const char *keyspace_name = arena_str(x->rq.arena, d->keyspace);
     const char *name = arena_str(x->rq.arena, d->name);
-    const table *t;
-    int r = find_old_table(x, s, "update", keyspace_name, name, &t);
+    const table *t = schema_table(s, keyspace_name, name);
+    int r = check_old_table(x, s, "update", keyspace_name, name);
     if (r == 0 && !cf_def_of(t, x->rq.arena))
         r = err_set(x->rq.err, ERR_INVALID,
                     "Cannot modify CQL3 table %s as it may break the schema. You should use CQL3 "
