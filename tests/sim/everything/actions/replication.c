@@ -12,7 +12,7 @@ static void co_fn alter(step *s, space *k, unsigned dc, unsigned factor)
 {
     world *w = s->world;
     char text[100];
-    QUERY(q, CL_ONE);
+    QUERY(q, CL_ONE, .may_be_invalid = true); /* a node may not know the new data center yet */
     world_note(w, factor < k->factors[dc] ? "lowered" : "raised");
     world_note(w, w->trusts_alter ? "trusted-alter" : "excused-alter");
     k->factors[dc] = factor;
