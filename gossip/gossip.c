@@ -272,6 +272,8 @@ void gossip_restart(gossip *g, int32_t generation)
     must(generation > g->self->generation);
     g->self->generation = generation;
     g->last_tick_us = 0;
+    for (size_t i = 0; i < g->members.n; i++) /* a stop cancels the ECHOs that are in flight */
+        g->members.p[i]->echoing = false;
 }
 
 /* ---- SYN, ACK, ACK2 ---- */

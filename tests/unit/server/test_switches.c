@@ -84,6 +84,29 @@ static void co_fn stop_gossip_while_leaving(small_ring *r)
     check(finish(r, &leaving) == 0);
 }
 
+static bool sees_all_up(const node *n)
+{
+    bool up = true;
+    for (unsigned i = 0; i < n->ring->n_endpoints; i++)
+        up &= n->ring->endpoints[i].alive;
+    return up;
+}
+
+/* The node hears of a restart from a third one, and its ECHO gets no answer. */
+static void co_fn stop_gossip_during_an_echo(small_ring *r)
+{
+    command c;
+    sim_member_stop(&r->members[1]);
+    sim_cut(r->members[1].host, r->members[LEAVER].host, true);
+    small_ring_start(r, 1);
+    small_ring_sleep_ms(r, 500);
+    check(run(r, &c, cluster_gossip_off) == 0 && !sees_all_up(c.node));
+    sim_cut(r->members[1].host, r->members[LEAVER].host, false);
+    check(run(r, &c, cluster_gossip_on) == 0);
+    small_ring_sleep_ms(r, 60000);
+    check(sees_all_up(c.node));
+}
+
 static void co_fn fail_disk_in_state(small_ring *r, unsigned member, node_state state)
 {
     sim_member *m = &r->members[member];
@@ -121,10 +144,17 @@ static void a_disk_failure_during_a_start_or_a_join_stops_the_service(void **sta
     small_ring_run(NULL, fail_disks_while_starting);
 }
 
+static void enablegossip_repeats_an_unanswered_echo(void **state)
+{
+    (void)state;
+    small_ring_run(NULL, stop_gossip_during_an_echo);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_ring_change_needs_gossip),
+        cmocka_unit_test(enablegossip_repeats_an_unanswered_echo),
         cmocka_unit_test(gossip_stays_on_during_a_ring_change),
         cmocka_unit_test(a_disk_failure_during_a_start_or_a_join_stops_the_service),
     };
