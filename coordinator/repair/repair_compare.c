@@ -12,6 +12,7 @@ enum {
     LEVELS = 2,
     FEW_ENTRIES = 64, /* a leaf this small is read without subdividing it */
     PAUSE_MIN_WORK_US = 2000,
+    PAUSE_STEP_US = 100000,
 };
 
 /* The tree's resolution in the first pass, and within a leaf that differs. */
@@ -42,6 +43,12 @@ int repair_check_stopped(const repair_context *x, err_info *err)
         return err->code;
     }
     return *x->part->stop ? err_set(err, ERR_CANCELLED, "The repair was stopped") : 0;
+}
+
+void co_fn repair_pause(const repair_part *p, env *e, int64_t worked_us)
+{
+    for (int64_t us = worked_us * p->pause_factor; us > 0 && !*p->stop; us -= PAUSE_STEP_US)
+        env_sleep_us(e, us < PAUSE_STEP_US ? us : PAUSE_STEP_US);
 }
 
 int repair_replica_error(const repair_context *x, uint16_t endpoint, int code, err_info *err)
@@ -215,9 +222,9 @@ static int co_fn divide_span(span *s, bytes to)
         d = (digest_division){to, 2, 4};
     int64_t began_us = env_mono_us(e);
     int r = storage_divide(s->x->c->storage, s->rq, &d, &s->tree);
-    int64_t now = env_mono_us(e), took_us = now - began_us;
-    if (s->x->part->pause_factor && took_us >= PAUSE_MIN_WORK_US)
-        env_sleep_until(e, now + took_us * s->x->part->pause_factor);
+    int64_t took_us = env_mono_us(e) - began_us;
+    if (took_us >= PAUSE_MIN_WORK_US)
+        repair_pause(s->x->part, e, took_us);
     return r;
 }
 

@@ -77,6 +77,8 @@ typedef struct repair_context {
     purge_time time;
 } repair_context;
 int repair_check_stopped(const repair_context *x, err_info *err); /* ERR_CANCELLED */
+/* Sleeps for the part's multiple of the time worked, or until the part is stopped. */
+void co_fn repair_pause(const repair_part *p, env *e, int64_t worked_us);
 /* Sets the error for a replica whose response has this code. */
 int repair_replica_error(const repair_context *x, uint16_t endpoint, int code, err_info *err);
 /* Reads the range (whole partitions, or rows of one) from this node and from the replicas that

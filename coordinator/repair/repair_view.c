@@ -13,7 +13,6 @@ enum {
     PAGE_BYTES = 256 << 10,
     ROWS_AT_ONCE = 32,
     READ_TIMEOUT_US = 60000000,
-    SLEEP_STEP_US = 100000,
     SKIPPED = 1 /* a replica is down */
 };
 
@@ -271,15 +270,6 @@ static int co_fn check_next_page(view_check *x, request *rq, page_position *at)
     return r;
 }
 
-static void co_fn pause_scan(const view_check *x, int64_t worked_us)
-{
-    env *e = x->c->home;
-    env_yield(e);
-    for (int64_t us = worked_us * x->part->pause_factor; us > 0 && !*x->part->stop;
-         us -= SLEEP_STEP_US)
-        env_sleep_us(e, us < SLEEP_STEP_US ? us : SLEEP_STEP_US);
-}
-
 static int co_fn scan(view_check *x, bool in_view)
 {
     env *e = x->c->home;
@@ -292,7 +282,9 @@ static int co_fn scan(view_check *x, bool in_view)
         int64_t began_us = env_mono_us(e);
         r = check_next_page(x, REQUEST(e, &a, x->err), &at);
         arena_reset(&a);
-        pause_scan(x, env_mono_us(e) - began_us);
+        int64_t worked_us = env_mono_us(e) - began_us;
+        env_yield(e);
+        repair_pause(x->part, e, worked_us);
     }
     arena_done(&a);
     page_position_done(&at);

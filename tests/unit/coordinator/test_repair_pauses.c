@@ -1,0 +1,38 @@
+/* The automatic repair pauses in proportion to its work. A stop does not wait for such a pause. */
+#include "coordinator/repair/repair.h"
+#include "server/core/node.h"
+#include "tests/unit/coordinator/small_ring.h"
+
+enum { SLOW_DISK = 100, STALL_MS = 60000, STOP_US = 30000000 };
+
+/* The stall counts as work, so the pause after it lasts nine minutes. */
+static void co_fn stop_after_a_stall(small_ring *r)
+{
+    sim_member *m = &r->members[0];
+    sim_node_slow(m->host, 1, SLOW_DISK);
+    while (!repair_automatic_table(m->node->coordinator))
+        small_ring_sleep_ms(r, 1);
+    sim_node_pause(m->host, true);
+    small_ring_sleep_ms(r, STALL_MS);
+    sim_node_slow(m->host, 1, 1);
+    sim_node_pause(m->host, false);
+    small_ring_sleep_ms(r, 5000);
+    check(repair_automatic_table(m->node->coordinator));
+
+    int64_t began_us = env_mono_us(sim_env(r->sim));
+    sim_member_stop(m);
+    check(env_mono_us(sim_env(r->sim)) - began_us < STOP_US);
+}
+
+static void a_stop_ends_the_pause(void **state)
+{
+    (void)state;
+    small_ring_run("auto_repair:\n  enabled: true\n  initial_scheduler_delay: 60s\n",
+                   stop_after_a_stall);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {cmocka_unit_test(a_stop_ends_the_pause)};
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
