@@ -135,17 +135,20 @@ static void co_fn check_row(world *w, const sim_query *read, const inspection *i
     if (!is_explained(read, p, c, seen, 0))
         world_fail(w, i && i->to_us ? "wrong-restore" : "invented-value",
                    "row (%u, %u) of rows is %" PRId64 ", which no write explains", p, c, seen);
-    if (bound && !is_explained(read, p, c, seen, bound->version))
-        world_fail(w, symptom_of_missing(i),
-                   "row (%u, %u) of rows is %" PRId64 " at %s through %s from %.3f to %.3f s, but "
-                   "the %s of %" PRId64 " at %s through %s succeeded from %.3f to %.3f s",
-                   p, c, seen, consistency_name(read->cl), read->via->name,
-                   (double)read->begin_us / SECOND, (double)read->end_us / SECOND,
-                   bound->is_read   ? "read"
-                   : bound->deletes ? "deletion"
-                                    : "write",
-                   bound->version, consistency_name(bound->cl), bound->via->name,
-                   (double)bound->begin_us / SECOND, (double)bound->end_us / SECOND);
+    if (!bound || is_explained(read, p, c, seen, bound->version))
+        return;
+    if (bound->is_read && activity_ran_since(&w->ring_changes, bound->begin_us))
+        world_note(w, "read-before-ring-change");
+    world_fail(w, symptom_of_missing(i),
+               "row (%u, %u) of rows is %" PRId64 " at %s through %s from %.3f to %.3f s, but "
+               "the %s of %" PRId64 " at %s through %s succeeded from %.3f to %.3f s",
+               p, c, seen, consistency_name(read->cl), read->via->name,
+               (double)read->begin_us / SECOND, (double)read->end_us / SECOND,
+               bound->is_read   ? "read"
+               : bound->deletes ? "deletion"
+                                : "write",
+               bound->version, consistency_name(bound->cl), bound->via->name,
+               (double)bound->begin_us / SECOND, (double)bound->end_us / SECOND);
 }
 
 static void co_fn check(world *w, const sim_query *read, const inspection *i, uint64_t partitions)
