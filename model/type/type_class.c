@@ -170,7 +170,8 @@ static int parse_foreign(type_parser *p, const char *class_name, const type **re
     buf_str(&b, class_name);
     int r = type_peek(p) == '(' ? copy_parameters(p, &b) : 0;
     if (r == 0)
-        *ret = type_custom(p->a, bytes_str(buf_finish_str(&b, p->a)));
+        *ret = type_custom(p->a, bytes_str(arena_str(p->a, buf_view(&b))));
+    buf_done(&b);
     return r;
 }
 
