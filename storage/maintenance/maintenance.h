@@ -55,8 +55,8 @@ int co_fn storage_cleanup_step(storage *s, cleanup_cursor *c, err_info *err);
 /* A node that starts with SSTables of format 1 only goes on writing that format, so that it can
  * still be downgraded. This ends that. */
 void storage_allow_new_format(storage *s);
-/* Writes SSTables of an older format (all: every one) anew, file by file. With created_s, only
- * those that were created by that second since 1970. */
+/* Rewrites the SSTables of an older format, or with `all` every SSTable, one at a time. A nonzero
+ * created_s limits this to those created by that time, in seconds since 1970. */
 int co_fn storage_upgrade_until(storage *s, const uuid *table, bool all, int64_t created_s,
                                 err_info *err);
 
