@@ -8,7 +8,6 @@
 #include "storage/compaction/compactor_internal.h"
 #include "storage/compaction/overlap.h"
 #include "storage/files/spare.h"
-#include "storage/files/unopened.h"
 
 enum { LOOK_AROUND_US = 60000000, FIT_TRIES = 16 };
 
@@ -101,10 +100,10 @@ strategy_file *compactor_files(storage *s, storage_table *t, const table_version
 }
 
 /* Of what is in no file that the strategy sees. */
-static int64_t oldest_elsewhere(const storage_table *t)
+static int64_t oldest_elsewhere(const storage *s, const storage_table *t)
 {
     const table_version *v = t->version;
-    int64_t least = unopened_any(t) ? INT64_MIN : INT64_MAX;
+    int64_t least = overlap_is_unknown(s, t) ? INT64_MIN : INT64_MAX;
     for (unsigned i = 0; i < v->n_memtables; i++) {
         int64_t ts = memtable_min_timestamp(v->memtables[i]);
         least = ts < least ? ts : least;
@@ -172,7 +171,7 @@ static bool ask_strategy(chosen *c, const strategy_file *files, strategy_choice 
                          .n = c->version->n_sstables,
                          .now_s = now,
                          .gc_before_s = now - t->options.gc_grace_s,
-                         .memtable_min_timestamp = oldest_elsewhere(t)};
+                         .memtable_min_timestamp = oldest_elsewhere(c->storage, t)};
     compaction_params params = params_within_memory(c);
     return strategy_next(&params, &of, &c->arena, ret);
 }

@@ -35,14 +35,19 @@ static bool touches_any(partitioner p, const sstable *x, sstable *const *inputs,
     return false;
 }
 
-void overlap_init(overlap *o, partitioner p, storage_table *t, sstable *const *inputs,
+bool overlap_is_unknown(const storage *s, const storage_table *t)
+{
+    return s->purge_holds || t->purge_holds || unopened_any(t);
+}
+
+void overlap_init(overlap *o, const storage *s, storage_table *t, sstable *const *inputs,
                   unsigned n_inputs)
 {
     must(n_inputs > 0);
-    *o = (overlap){.unknown = unopened_any(t), .version = table_version_ref(t)};
+    *o = (overlap){.unknown = overlap_is_unknown(s, t), .version = table_version_ref(t)};
     for (unsigned i = 0; i < o->version->n_sstables; i++) {
         sstable *x = o->version->sstables[i];
-        if (!is_input(x, inputs, n_inputs) && touches_any(p, x, inputs, n_inputs))
+        if (!is_input(x, inputs, n_inputs) && touches_any(s->o.partitioner, x, inputs, n_inputs))
             vec_push(&o->others, x);
     }
 }

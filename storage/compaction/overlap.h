@@ -11,7 +11,7 @@
 #include "storage/table/table.h"
 
 typedef struct overlap {
-    bool unknown; /* the table has a file that could not be opened: it may hold anything */
+    bool unknown; /* see overlap_is_unknown */
     table_version *version;
     vec(sstable *) others; /* of the version: not inputs, and might hold something older */
 } overlap;
@@ -24,7 +24,10 @@ typedef struct partition_span {
 } partition_span;
 partition_span partitions_of(partitioner p, const sstable *x);
 
-void overlap_init(overlap *o, partitioner p, storage_table *t, sstable *const *inputs,
+/* Whether the table may have or receive rows of any age that no compaction can see: a file could
+ * not be opened, or purges are held. */
+bool overlap_is_unknown(const storage *s, const storage_table *t);
+void overlap_init(overlap *o, const storage *s, storage_table *t, sstable *const *inputs,
                   unsigned n_inputs);
 void overlap_done(overlap *o);
 /* The least timestamp that anything else of the partition can have; INT64_MAX: there is nothing. */

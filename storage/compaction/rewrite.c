@@ -337,7 +337,7 @@ int rewrite_step(rewrite *w, uint64_t budget_bytes, err_info *err)
 {
     must(!w->outside && budget_bytes > 0);
     overlap outside;
-    overlap_init(&outside, w->storage->o.partitioner, w->table, w->plan.inputs, w->plan.n_inputs);
+    overlap_init(&outside, w->storage, w->table, w->plan.inputs, w->plan.n_inputs);
     w->outside = &outside;
     w->purge_known = false;
     w->hurried = backlog_is_long(w->table);

@@ -14,6 +14,17 @@ void storage_set_repaired(storage *s, const uuid *table, int64_t at_s)
     table_get(s, table)->repaired_s = at_s;
 }
 
+void storage_hold_purges(storage *s, const uuid *table)
+{
+    atomic_fetch_add(table ? &table_get(s, table)->purge_holds : &s->purge_holds, 1);
+}
+
+void storage_release_purges(storage *s, const uuid *table)
+{
+    int before = atomic_fetch_sub(table ? &table_get(s, table)->purge_holds : &s->purge_holds, 1);
+    must(before > 0);
+}
+
 /* ---- file by file ---- */
 
 typedef bool file_filter(const storage_table *t, const compaction_plan *p, const sstable *x);
@@ -88,6 +99,39 @@ static int co_fn has_keys_outside(sstable *x, const cleanup_cursor *c, err_info 
     }
     sstable_iter_free(it);
     return r;
+}
+
+int storage_has_keys_outside(storage *s, const uuid *table, const key_range *keep, unsigned n_keep,
+                             err_info *err)
+{
+    must_be_home(s);
+    storage_table *t = table_find(s, table);
+    if (!t)
+        return 0;
+    const cleanup_cursor c = {*table, keep, n_keep};
+    table_version *v = table_files_ref(t);
+    int r = 0;
+    for (unsigned i = 0; i < v->n_sstables && r == 0; i++)
+        r = has_keys_outside(v->sstables[i], &c, err);
+    table_version_release(s, v);
+    return r == ERR_CORRUPT ? 1 : r;
+}
+
+/* A file that cannot be read counts, so that its rewrite reports the error. */
+static bool has_unwanted_keys(const storage_table *t, const compaction_plan *p, const sstable *x)
+{
+    return has_keys_outside((sstable *)x, &(cleanup_cursor){t->id, p->keep, p->n_keep},
+                            &(err_info){0}) != 0;
+}
+
+int storage_drop_outside(storage *s, const uuid *table, const key_range *keep, unsigned n_keep,
+                         err_info *err)
+{
+    must_be_home(s);
+    storage_table *t = table_find(s, table);
+    compaction_plan p = {
+        .kind = COMPACTION_CLEANUP, .keep_only = true, .keep = keep, .n_keep = n_keep};
+    return t ? rewrite_each(s, t, &p, (rewrite_choice){has_unwanted_keys}, err) : 0;
 }
 
 /* A reference to the oldest file after this generation; NULL if there is none. */

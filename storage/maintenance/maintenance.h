@@ -36,11 +36,22 @@ int co_fn storage_compact_files(storage *s, const char *const *paths, unsigned n
  * worker. */
 void storage_set_repaired(storage *s, const uuid *table, int64_t at_s);
 
+/* Until the release, no tombstone of the table (NULL: of any table) is purged, because older rows
+ * may still arrive from other nodes. Holds nest, and end with the process. */
+void storage_hold_purges(storage *s, const uuid *table);
+void storage_release_purges(storage *s, const uuid *table);
+
 /* Drops the partitions outside of the ranges (sorted, disjoint), file by file; files that have none
  * are left alone. */
 int co_fn storage_cleanup(storage *s, const uuid *table, const key_range *keep, unsigned n_keep,
                           err_info *err);
-/* The same in steps, beside other compactions, and only of files that have such partitions. A step
+/* Returns 1 if an SSTable has a partition outside of the ranges, or is corrupt and may have one. */
+int co_fn storage_has_keys_outside(storage *s, const uuid *table, const key_range *keep,
+                                   unsigned n_keep, err_info *err);
+/* A cleanup that rewrites only such SSTables. */
+int co_fn storage_drop_outside(storage *s, const uuid *table, const key_range *keep,
+                               unsigned n_keep, err_info *err);
+/* A cleanup in steps, beside other compactions, and only of files that have such partitions. A step
  * examines the oldest file after `generation` (0 at first), and advances that when the file is
  * done. It chooses the file before it suspends, so it drops nothing that arrives after the call.
  * Returns 1 if there may be more files. ERR_OVERLOADED: the file is being compacted, or the table's

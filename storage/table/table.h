@@ -41,6 +41,7 @@ typedef struct storage_table {
     atomic_bool cached_keys;      /* .keys */
     _Atomic int64_t repaired_s;   /* storage_set_repaired */
     _Atomic int64_t purged_s;     /* see storage_table_stats */
+    atomic_int purge_holds;       /* storage_hold_purges */
     tally switches;               /* of memtables */
     uint64_t reads_seen;          /* by table_was_read; worker 0 */
     bool surveying;               /* storage_survey is running; worker 0 */

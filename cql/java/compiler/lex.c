@@ -45,7 +45,7 @@ void body_open(body_parser *p, const char *source)
         bool escape = source[0] == '\\' && source[1] == 'u';
         const char *hex = escape ? source + 1 + strspn(source + 1, "u") : "";
         char digits[5] = "";
-        memcpy(digits, hex, strnlen(hex, 4));
+        strncpy(digits, hex, 4);
         if (strspn(digits, "0123456789abcdefABCDEF") == 4) {
             out = put_unit(out, (unsigned)strtoul(digits, NULL, 16));
             source = hex + 4;
