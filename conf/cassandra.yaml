@@ -21,9 +21,12 @@ initial_token:
 # Choose them for the replication factor of this keyspace.
 # allocate_tokens_for_keyspace:
 
-# After nodes have joined or moved, remove the data that this node has handed over to them. If
-# false, run nodetool cleanup.
+# After a ring change, remove the data that this node has handed over. If false, run nodetool
+# cleanup.
 # auto_cleanup: true
+# After an ALTER KEYSPACE on this node, stream the data to the new replicas before they answer
+# reads. If false, the new replication applies at once and needs nodetool repair on every node.
+# auto_replication_change: true
 
 # How keys map to tokens: Murmur3Partitioner, RandomPartitioner or ByteOrderedPartitioner. It must
 # be the same on all nodes, and cannot change after the first start.

@@ -75,6 +75,8 @@ void co_fn coordinator_stop(coordinator *c);
 /* For a peer that announced another version: merges its schema if the difference lasts. Worker 0.
  */
 int co_fn coordinator_reconcile_schema(coordinator *c, request *rq, const char *peer);
+/* Fetches the schema of a peer and merges it. Worker 0. */
+int co_fn coordinator_pull_schema(coordinator *c, request *rq, const char *peer);
 
 /* ---- data ---- Each step has its own timeout, or the request's deadline if that is sooner. ----
  */
@@ -219,6 +221,10 @@ typedef struct schema_change {
     void *arg;
 } schema_change;
 int co_fn coordinate_schema_change(coordinator *c, request *rq, const schema_change *ch);
+/* Records in this node's schema that a replication is in force, unless a later one is or the
+ * keyspace is gone. Worker 0. */
+int co_fn coordinator_set_placed(coordinator *c, const altered_keyspace *list, unsigned n,
+                                 err_info *err);
 /* fn runs on `env` after each new version of the schema or the ring. */
 typedef struct version_watch {
     void (*fn)(void *arg);

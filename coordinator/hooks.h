@@ -7,12 +7,15 @@
 #include "coordinator/internal.h"
 
 struct open_proposal;
+struct stream_session;
 
 typedef struct coordinator_hooks {
     /* Runs on each worker once it has a new schema version. Must not suspend. */
     void (*schema_changed)(coordinator *c, env *e);
     /* Completes a Paxos round that its coordinator abandoned (paxos/paxos.h). */
     int co_fn (*finish_proposal)(coordinator *c, request *rq, const struct open_proposal *p);
+    /* Runs the comparisons of a round of streaming (repair/repair_compare.h). */
+    void co_fn (*compare_streamed)(struct stream_session *x);
 
     /* Derived tables (derived/index/indexes.h, derived/view/views.h). Not called unless the schema
      * has an index or a materialized view, or the command names an index. */

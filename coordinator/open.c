@@ -22,6 +22,7 @@
 #include "coordinator/paxos/sweep.h"
 #include "coordinator/paxos/turns.h"
 #include "coordinator/proposals/paxos_table.h"
+#include "coordinator/repair/repair_compare.h"
 #include "coordinator/repair/repair_internal.h"
 #include "coordinator/repair/repaired.h"
 #include "coordinator/replicas/acceptor.h"
@@ -52,6 +53,7 @@ static void schema_changed(coordinator *c, env *e)
 static const coordinator_hooks hooks = {
     .schema_changed = schema_changed,
     .finish_proposal = paxos_finish,
+    .compare_streamed = repair_compare_streamed,
     .add_index_entries = indexes_add_entries,
     .write_with_views = views_write,
     .read_by_index = indexes_read,

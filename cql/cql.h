@@ -31,10 +31,11 @@ typedef enum overflow_policy { OVERFLOW_REJECT, OVERFLOW_CAP, OVERFLOW_CAP_NOWAR
 typedef struct cql_limits {
     int64_t batch_warn_bytes, batch_fail_bytes;
     int64_t unlogged_partitions_warn;
-    int64_t tombstones_warn;     /* beyond the coordinator's threshold the read fails */
-    bool unsafe_expiration;      /* tables may drop expired data that shadows other data */
-    bool functions_disabled;     /* nobody makes any */
-    _Atomic int keyspace_factor; /* replication factor for a keyspace that specifies none */
+    int64_t tombstones_warn;         /* beyond the coordinator's threshold the read fails */
+    bool unsafe_expiration;          /* tables may drop expired data that shadows other data */
+    bool functions_disabled;         /* nobody makes any */
+    _Atomic int keyspace_factor;     /* replication factor for a keyspace that specifies none */
+    atomic_bool changes_replication; /* ALTER KEYSPACE moves rows by a ring change */
     int64_t function_warn_ms, function_fail_ms; /* for one call; 0: no limit */
     const guardrails *_Atomic guards;           /* NULL: none */
     bool late_expiry; /* writes may expire after 2038 once all nodes run this release */
@@ -49,6 +50,8 @@ void cql_set_limits(cql *q, const cql_limits *l);
 void cql_set_guardrails(cql *q, const guardrails *g);
 int cql_keyspace_factor(const cql *q);
 void cql_set_keyspace_factor(cql *q, int factor);
+bool cql_changes_replication(const cql *q);
+void cql_set_changes_replication(cql *q, bool on);
 /* The last time at which a write may expire. */
 uint32_t cql_max_expiry_s(cql *q, env *e);
 /* Drafts of the virtual tables (system.local, peers, ...), to be given to the coordinator. */

@@ -174,6 +174,8 @@ static bool endpoint_of(const gossip *g, member *m, arena *a, endpoint *ret)
         .alive = m->alive,
         .serves = member_serves(m),
         .served = m->served,
+        .unstreamed = bytes_eq_str(member_value(m, STATE_UNSTREAMED), "true"),
+        .is_owed = member_value(m, STATE_OWED).n > 0,
         .status = status_of(m),
         .load_bytes = strtod(text_of(m, STATE_LOAD, "0", a), NULL),
         .disk = disk_of(m),

@@ -53,7 +53,8 @@
     X(STATE_TRANSITION, 36, "TRANSITION") /* 35 was said by joining nodes of an earlier release */ \
     X(STATE_CHECKPOINT, 37, "CHECKPOINT")                                                          \
     X(STATE_UNSTREAMED, 40, "UNSTREAMED")                                                          \
-    X(STATE_INTENT, 41, "INTENT")
+    X(STATE_INTENT, 41, "INTENT")                                                                  \
+    X(STATE_OWED, 42, "OWED")
 
 typedef enum application_state {
 #define X(name, number, text) name = number,

@@ -1,10 +1,21 @@
 /* The replication strategies: which nodes are the replicas of a token, and how much each owns. */
 #include "gossip/ring.h"
 
-const replication *ring_replication(const keyspace *ks)
+/* A keyspace that was created again, or altered without a ring change, has a later timestamp. */
+const replication *ring_find_altered(const ring *r, const keyspace *ks)
 {
-    const replication *rep = ks->placed;
-    return !ks->virtual_ && rep && rep->strategy != STRATEGY_LOCAL ? rep : NULL;
+    for (unsigned i = 0; i < r->n_altered; i++)
+        if (r->altered[i].wanted_us > ks->placed_us && strcmp(r->altered[i].name, ks->name) == 0)
+            return &r->altered[i].replication;
+    return NULL;
+}
+
+const replication *ring_replication(const ring *r, const keyspace *ks)
+{
+    const replication *rep;
+    if (ks->virtual_ || !ks->placed || ks->placed->strategy == STRATEGY_LOCAL)
+        return NULL;
+    return ring_find_replication(r, ks, &rep, NULL) == 0 ? rep : NULL;
 }
 
 bool replicas_contain(const uint16_t *list, unsigned n, unsigned endpoint)

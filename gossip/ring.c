@@ -1,5 +1,6 @@
 #include "gossip/ring.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "base/alloc.h"
@@ -102,6 +103,15 @@ static void place_endpoint(ring *r, endpoint *e, bool after)
     e->n_tokens = 1;
 }
 
+static void place_altered(ring *r)
+{
+    altered_keyspace k;
+    for (size_t at = 0; transition_next_altered(&r->change, &at, &k);) {
+        r->altered = arena_grow(&r->arena, r->altered, r->n_altered, sizeof k);
+        r->altered[r->n_altered++] = k;
+    }
+}
+
 static ring *ring_place(const ring_source *s, bool after)
 {
     must(s->n > 0 && s->n <= RING_NODES_MAX && s->local < s->n);
@@ -119,6 +129,8 @@ static ring *ring_place(const ring_source *s, bool after)
     }
     place_tokens(r, s->last);
     count_dcs(r);
+    if (after)
+        place_altered(r);
     return r;
 }
 
@@ -184,6 +196,33 @@ const endpoint *ring_host(const ring *r, const uuid *host)
         if (uuid_eq(r->endpoints[i].host_id, *host))
             return &r->endpoints[i];
     return NULL;
+}
+
+static void describe_altered(const transition *t, ring_change_text ret)
+{
+    altered_keyspace first = {""}, k;
+    unsigned n = 0;
+    for (size_t at = 0; transition_next_altered(t, &at, &k); n++)
+        first = n ? first : k;
+    if (n > 1)
+        snprintf(ret, sizeof(ring_change_text),
+                 "keyspace %.48s and %u more change their replication", first.name, n - 1);
+    else
+        snprintf(ret, sizeof(ring_change_text), "keyspace %.48s %s", first.name,
+                 transition_verb(t));
+}
+
+const char *ring_describe_change(const ring *r, const transition *t, unsigned i,
+                                 ring_change_text ret)
+{
+    char id[UUID_TEXT];
+    const endpoint *e = ring_host(r, transition_host(t, i));
+    if (t->kind == TRANSITION_REPLICATION)
+        describe_altered(t, ret);
+    else
+        snprintf(ret, sizeof(ring_change_text), "/%s %s",
+                 e ? e->address : uuid_format(*transition_host(t, i), id), transition_verb(t));
+    return ret;
 }
 
 const bytes *ring_common_token(const endpoint *a, const endpoint *b)

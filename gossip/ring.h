@@ -39,8 +39,10 @@ typedef struct endpoint {
     const char *release_version; /* Cassandra's, as clients see it */
     release_number release;      /* known also while the node is down */
     bool alive;
-    bool serves; /* says that CQL clients can connect to it */
-    bool served; /* has said so at some time since this node knows it */
+    bool serves;     /* says that CQL clients can connect to it */
+    bool served;     /* has said so at some time since this node knows it */
+    bool unstreamed; /* it joined without streaming, and was not rebuilt */
+    bool is_owed;    /* it lacks rows of some of its ranges, and is fetching them */
     endpoint_status status;
     bool placed; /* its tokens count in this ring; ring_new decides */
     double load_bytes;
@@ -80,6 +82,9 @@ typedef struct ring {
     ring_site *sites;    /* of each endpoint that is placed */
     uint64_t generation; /* grows with every snapshot */
     transition change;   /* the newest */
+    /* In the placement after a change of replication: its keyspaces. */
+    unsigned n_altered;
+    altered_keyspace *altered;
     /* While it runs: the other placement, for which writes must be good, too: the one after it
      * while it spreads, the one before while it settles. The same endpoints have the same index.
      * Else NULL. */
@@ -111,7 +116,11 @@ ring *ring_unref(ring *r);
 /* The same for all who agree on who holds what, now and after the change that runs. */
 uint64_t ring_hash(const ring *r);
 const endpoint *ring_host(const ring *r, const uuid *host); /* NULL: it has none */
-bool ring_has_dc(const ring *r, const char *dc);            /* of any node, also a joining one */
+/* What a change does to its i-th host, or to its keyspaces, such as "/10.0.0.1 joins". */
+typedef char ring_change_text[140];
+const char *ring_describe_change(const ring *r, const transition *t, unsigned i,
+                                 ring_change_text ret);
+bool ring_has_dc(const ring *r, const char *dc); /* of any node, also a joining one */
 const bytes *ring_common_token(const endpoint *a, const endpoint *b); /* NULL: there is none */
 
 bool endpoint_has_feature(const endpoint *e, release_feature f);
@@ -141,9 +150,19 @@ bytes ring_bound(const ring *r, unsigned token, arena *a);
 bytes ring_token_bound(const ring *r, bytes token, arena *a); /* the same for any token */
 
 /* ---- replicas ---- */
-/* The replication of a keyspace whose rows the ring places. NULL: the keyspace is virtual or local,
- * or this node does not understand its strategy. */
-const replication *ring_replication(const keyspace *ks);
+const replication *ring_find_altered(const ring *r, const keyspace *ks); /* NULL: it is not */
+/* The replication of a keyspace that is in force in this placement. Errors: keyspace_replication.
+ */
+static inline int ring_find_replication(const ring *r, const keyspace *ks, const replication **ret,
+                                        err_info *err)
+{
+    const replication *altered = r->n_altered ? ring_find_altered(r, ks) : NULL;
+    *ret = altered ? altered : ks->placed;
+    return *ret ? 0 : keyspace_replication(ks, ret, err);
+}
+/* The same for a keyspace whose rows the ring places. NULL: the keyspace is virtual or local, or
+ * this node does not understand its strategy. */
+const replication *ring_replication(const ring *r, const keyspace *ks);
 /* Natural replicas of a token in ring order into out (room for RING_NODES_MAX); returns how many.
  */
 unsigned ring_replicas(const ring *r, const replication *rep, bytes token, uint16_t *out);

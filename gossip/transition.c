@@ -42,8 +42,12 @@ bool transition_drops(const transition *t, const uuid *host)
 
 const char *transition_verb(const transition *t)
 {
-    static const char *const verbs[] = {"joins", "leaves", "is removed", "moves",
-                                        "replaces a dead node"};
+    static const char *const verbs[] = {"joins",
+                                        "leaves",
+                                        "is removed",
+                                        "moves",
+                                        "replaces a dead node",
+                                        "changes its replication"};
     return verbs[t->kind];
 }
 
@@ -63,11 +67,38 @@ transition_token transition_token_of(bytes token)
     return t;
 }
 
+bool transition_add_altered(transition *t, const altered_keyspace *k)
+{
+    buf b = {0};
+    replication_put_name(&b, k->name);
+    buf_be64(&b, (uint64_t)k->wanted_us);
+    replication_encode(&k->replication, &b);
+    bool fits = b.n <= sizeof t->altered.b - t->altered.n;
+    if (fits) {
+        memcpy(t->altered.b + t->altered.n, b.p, b.n);
+        t->altered.n += (uint16_t)b.n;
+    }
+    buf_done(&b);
+    return fits;
+}
+
+bool transition_next_altered(const transition *t, size_t *at, altered_keyspace *ret)
+{
+    reader in = reader_of(bytes_of(t->altered.b + *at, t->altered.n - *at));
+    ret->name = replication_read_name(&in);
+    ret->wanted_us = (int64_t)rd_be64(&in);
+    replication_decode(&in, &ret->replication);
+    if (!in.bad)
+        *at = t->altered.n - rd_left(&in);
+    return !in.bad;
+}
+
 bool transition_same_goal(const transition *t, const transition *other)
 {
     return t->kind == other->kind && uuid_eq(t->new_host, other->new_host) &&
            uuid_eq(t->old_host, other->old_host) && t->to.n == other->to.n &&
-           !memcmp(t->to.b, other->to.b, t->to.n);
+           !memcmp(t->to.b, other->to.b, t->to.n) && t->altered.n == other->altered.n &&
+           !memcmp(t->altered.b, other->altered.b, t->altered.n);
 }
 
 bool transition_same_step(const transition *a, const transition *b)
@@ -129,7 +160,7 @@ static void read_token(reader *r, transition_token *ret)
 static void put_transition(buf *out, const transition *t)
 {
     /* Otherwise peers, and this node after a restart, would reject the record. */
-    must(t->step <= STEP_DONE && t->kind <= TRANSITION_REPLACE);
+    must(t->step <= STEP_DONE && t->kind <= TRANSITION_REPLICATION);
     must(t->n_absent <= TRANSITION_ABSENT_MAX && t->n_companions <= TRANSITION_COMPANIONS_MAX);
     must(t->from.n <= TRANSITION_TOKEN_MAX && t->to.n <= TRANSITION_TOKEN_MAX);
     buf_vint(out, t->epoch);
@@ -151,6 +182,23 @@ static void put_transition(buf *out, const transition *t)
         buf_vint(out, t->n_companions);
     for (unsigned i = 0; i < t->n_companions; i++)
         put_uuid(out, &t->companions[i]);
+    if (t->kind == TRANSITION_REPLICATION)
+        buf_vbytes(out, bytes_of(t->altered.b, t->altered.n));
+}
+
+static void read_altered(reader *r, transition *t)
+{
+    altered_keyspace k;
+    size_t at = 0;
+    bytes all = rd_vbytes(r);
+    r->bad |= !all.n || all.n > sizeof t->altered.b || !uuid_eq(*transition_host(t, 0), (uuid){0});
+    if (r->bad)
+        return;
+    t->altered.n = (uint16_t)all.n;
+    memcpy(t->altered.b, all.p, all.n);
+    while (transition_next_altered(t, &at, &k))
+        continue;
+    r->bad = at != all.n;
 }
 
 static void read_companions(reader *r, transition *t)
@@ -175,7 +223,7 @@ static transition read_transition(reader *r)
     t.leader = rd_uuid(r);
     t.generation = (int32_t)rd_be32(r);
     uint64_t n = rd_vint(r);
-    r->bad |= step > STEP_DONE || t.kind > TRANSITION_REPLACE || n > TRANSITION_ABSENT_MAX;
+    r->bad |= step > STEP_DONE || t.kind > TRANSITION_REPLICATION || n > TRANSITION_ABSENT_MAX;
     for (; t.n_absent < n && !r->bad; t.n_absent++) {
         t.absent[t.n_absent].host = rd_uuid(r);
         uint8_t flags = rd_u8(r);
@@ -184,6 +232,8 @@ static transition read_transition(reader *r)
     }
     if (kind & HAS_COMPANIONS)
         read_companions(r, &t);
+    if (t.kind == TRANSITION_REPLICATION)
+        read_altered(r, &t);
     return t;
 }
 

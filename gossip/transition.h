@@ -6,6 +6,10 @@
  * learns of a step before the next one is taken. So a read sees every acknowledged write, whichever
  * steps the coordinators of the read and of the write knew.
  *
+ * A change of replication moves no token. Its new placement differs in the replication of some
+ * keyspaces. A record decides that only until the next one replaces it, so each node copies it to
+ * its schema when it learns DONE (keyspace.placed).
+ *
  *   STREAMING  Reads use the old placement. Writes must meet their consistency level in both.
  *              Every node streams the ranges that it gains. Before it does, a change with more
  *              companions may supersede this one.
@@ -24,6 +28,8 @@
 #pragma once
 #include "base/errors.h"
 #include "base/uuid.h"
+#include "gossip/releases.h"
+#include "model/schema/options/replication.h"
 #include "model/token.h"
 
 typedef enum transition_step {
@@ -38,10 +44,22 @@ typedef enum transition_kind {
     TRANSITION_LEAVE,
     TRANSITION_REMOVE, /* another node removes a dead node */
     TRANSITION_MOVE,
-    TRANSITION_REPLACE /* a new node takes the tokens of a dead one */
+    TRANSITION_REPLACE,    /* a new node takes the tokens of a dead one */
+    TRANSITION_REPLICATION /* after ALTER KEYSPACE; it is about no host */
 } transition_kind;
 
-enum { TRANSITION_TOKEN_MAX = 128, TRANSITION_ABSENT_MAX = 64, TRANSITION_COMPANIONS_MAX = 31 };
+enum {
+    TRANSITION_TOKEN_MAX = 128,
+    TRANSITION_ABSENT_MAX = 64,
+    TRANSITION_COMPANIONS_MAX = 31,
+    TRANSITION_ALTERED_BYTES = 2048,
+};
+
+typedef struct altered_keyspace {
+    const char *name;
+    int64_t wanted_us; /* the timestamp of its statement */
+    replication replication;
+} altered_keyspace;
 
 typedef struct transition_token {
     uint8_t n, b[TRANSITION_TOKEN_MAX];
@@ -62,6 +80,10 @@ typedef struct transition {
     unsigned n_companions;   /* only of a join or a leave; earlier releases cannot decode any */
     uuid companions[TRANSITION_COMPANIONS_MAX];
     transition_token from, to; /* the old and the new token of a move */
+    struct {
+        uint16_t n;
+        uint8_t b[TRANSITION_ALTERED_BYTES];
+    } altered; /* the keyspaces of a change of replication, encoded */
     uuid leader;
     int32_t generation; /* of the leader; a restart ends its leadership */
     /* The hosts that had not acknowledged the previous step when this one was taken. Until they
@@ -95,7 +117,21 @@ bool transition_adds(const transition *t, const uuid *host);
 bool transition_awaits(const transition *t, const uuid *host);
 /* Whether the host is old_host, or leaves with it. */
 bool transition_drops(const transition *t, const uuid *host);
-/* Whether both have the same kind, new_host, old_host and target token. */
+/* Adds a keyspace to a change of replication. False: it does not fit. */
+bool transition_add_altered(transition *t, const altered_keyspace *k);
+/* Iterates over those keyspaces; *at is 0 at first. Their strings point into *t. */
+bool transition_next_altered(const transition *t, size_t *at, altered_keyspace *ret);
+/* Whether an earlier release cannot decode the record. */
+static inline bool transition_is_extended(const transition *t)
+{
+    return t->n_companions || t->kind == TRANSITION_REPLICATION;
+}
+/* What a node needs to decode such a record. */
+static inline release_feature transition_feature(const transition *t)
+{
+    return t->kind == TRANSITION_REPLICATION ? FEATURE_REPLICATION_CHANGES : FEATURE_COMPANIONS;
+}
+/* Whether both have the same kind, new_host, old_host, target token and altered keyspaces. */
 bool transition_same_goal(const transition *t, const transition *other);
 /* Whether both are the same step of the same change, with the same leader. */
 bool transition_same_step(const transition *a, const transition *b);

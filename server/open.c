@@ -198,6 +198,7 @@ static void open_cql(node *n)
         .unsafe_expiration = c->allow_unsafe_expiration,
         .tombstones_warn = c->tombstone_warn_threshold,
         .keyspace_factor = (int)c->default_keyspace_rf,
+        .changes_replication = c->auto_replication_change,
         .functions_disabled = !c->functions,
         .function_warn_ms = c->functions_warn_timeout_ms,
         .function_fail_ms = c->functions_fail_timeout_ms,

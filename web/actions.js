@@ -77,7 +77,7 @@ const MAINTENANCE = {
   repair: { label: 'Repair', text: 'Compares the replicas and writes what each of them lacks. All replicas must be up.', run: repair },
   snapshot: { label: 'Snapshot', text: 'Flushes, then keeps hard links to the SSTables. They take disk space until the snapshot is cleared.',
     fields: () => field('Snapshot name', h('input', { name: 'tag', required: true, value: snapshotTag() })) },
-  cleanup: { label: 'Cleanup', text: 'Drops the data of which a node is no longer a replica. Run it after lowering a replication factor.' },
+  cleanup: { label: 'Cleanup', text: 'Drops the data of which a node is no longer a replica. Nodes do this by themselves after a ring change.' },
 };
 
 function keyspaceField() {

@@ -45,7 +45,14 @@ lease lease_make(coordinator *c, env *e, operation_kind kind, uint64_t id, const
 
 operation_kind lease_kind_of_change(const transition *t)
 {
+    if (t->kind == TRANSITION_REPLICATION)
+        return OPERATION_REPLICATION;
     return transition_removes_dead_node(t) ? OPERATION_REMOVAL : OPERATION_RING_CHANGE;
+}
+
+uint64_t lease_id_of_change(const transition *t)
+{
+    return t->first_epoch << 32;
 }
 
 /* ---- the table, under its lock ---- */
@@ -61,8 +68,9 @@ static lease *lookup(leases *all, uint64_t id)
 /* A restart lasts until its node is back. Every other operation ends when its leader goes down. */
 static bool is_ended_by_ring(const lease *l, const ring *r)
 {
-    if ((l->kind == OPERATION_RING_CHANGE || l->kind == OPERATION_REMOVAL) &&
-        !(transition_is_active(&r->change) && l->id == r->change.first_epoch << 32))
+    const bool is_change = l->kind == OPERATION_RING_CHANGE || l->kind == OPERATION_REMOVAL ||
+                           (l->kind == OPERATION_REPLICATION && l->granted);
+    if (is_change && !(transition_is_active(&r->change) && l->id == lease_id_of_change(&r->change)))
         return true;
     for (const endpoint *e = r->endpoints; l->generation && e < r->endpoints + r->n_endpoints; e++)
         if (strcmp(e->address, l->leader) == 0)
@@ -73,14 +81,14 @@ static bool is_ended_by_ring(const lease *l, const ring *r)
 static void add_ring_change(coordinator *c, env *e, const ring *r)
 {
     const transition *t = &r->change;
-    const uint64_t id = t->first_epoch << 32;
+    const uint64_t id = lease_id_of_change(t);
+    ring_change_text what;
     if (!transition_is_active(t) || lookup(c->leases, id))
         return;
     const endpoint *leader = ring_host(r, &t->leader), *host = ring_host(r, transition_host(t, 0));
     lease l = lease_make(c, e, lease_kind_of_change(t), id, leader ? leader->address : "unknown");
-    if (host)
-        snprintf(l.title, sizeof l.title, "ring change (/%s %s)", host->address,
-                 transition_verb(t));
+    if (host || t->kind == TRANSITION_REPLICATION)
+        snprintf(l.title, sizeof l.title, "ring change (%s)", ring_describe_change(r, t, 0, what));
     vec_push(&c->leases->held, l);
 }
 

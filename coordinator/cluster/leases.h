@@ -50,8 +50,9 @@ static inline uint32_t lease_operation(const lease *l)
 
 /* A granted lease that begins now, and has no end yet. leader NULL: this node. */
 lease lease_make(coordinator *c, env *e, operation_kind kind, uint64_t id, const char *leader);
-/* OPERATION_RING_CHANGE or OPERATION_REMOVAL. */
+/* OPERATION_RING_CHANGE, OPERATION_REMOVAL or OPERATION_REPLICATION. */
 operation_kind lease_kind_of_change(const transition *t);
+uint64_t lease_id_of_change(const transition *t);
 
 /* Adds the lease, or replaces the one with its id. */
 void leases_put(coordinator *c, env *e, const lease *l);

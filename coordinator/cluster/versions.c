@@ -29,6 +29,22 @@ schema *coordinator_newest_schema(coordinator *c)
     return s;
 }
 
+const keyspace *versions_update_keyspace(const schema *now, const keyspace *ks, arena *a)
+{
+    const keyspace *newer = schema_keyspace(now, ks->name);
+    if (!newer || !newer->placed || newer->placed_us <= ks->placed_us)
+        return ks;
+    replication *placed = arena_new(a, replication);
+    *placed = *newer->placed;
+    for (unsigned i = 0; i < placed->n_dcs; i++)
+        placed->dcs[i].dc = arena_strdup(a, placed->dcs[i].dc);
+    keyspace *copy = arena_new(a, keyspace);
+    *copy = *ks;
+    copy->placed = placed;
+    copy->placed_us = newer->placed_us;
+    return copy;
+}
+
 /* ---- publishing: each worker gets its reference on its own thread ---- */
 
 typedef struct delivery {

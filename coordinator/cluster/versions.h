@@ -41,6 +41,18 @@ static inline ring *current_ring(const coordinator *c, const env *e)
     return c->versions->workers[e->worker].ring;
 }
 
+/* Part of current_keyspace. */
+const keyspace *versions_update_keyspace(const schema *now, const keyspace *ks, arena *a);
+/* A keyspace to use with the current ring. A request can outlast a change of replication, and later
+ * rings no longer name that. The result may be a copy in the request's arena. */
+static inline const keyspace *current_keyspace(const coordinator *c, request *rq,
+                                               const keyspace *ks)
+{
+    const schema *s = current_schema(c, rq->env);
+    bool is_current = ks->ordinal < s->n_keyspaces && s->keyspaces[ks->ordinal] == ks;
+    return is_current ? ks : versions_update_keyspace(s, ks, rq->arena);
+}
+
 /* Whether a ring change has taken a step since `epoch`. Replies to a request that was planned
  * before the step prove nothing: replicas refuse a node that has missed a step only until it
  * announces the new epoch, and its old requests may arrive after that. So check this after the

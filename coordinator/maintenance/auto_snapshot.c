@@ -15,7 +15,7 @@ static bool has_rows(coordinator *c, const uuid *table)
 
 int co_fn coordinator_auto_snapshot(coordinator *c, auto_snapshot s, err_info *err)
 {
-    if (!c->auto_snapshot || !has_rows(c, &s.table))
+    if (!(c->auto_snapshot || s.always) || !has_rows(c, &s.table))
         return 0;
     int64_t ms = env_now_us(c->home) / 1000;
     char *tag = xprintf("%s-%lld-%s", s.why, (long long)ms, s.name);

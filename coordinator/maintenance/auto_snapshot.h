@@ -7,6 +7,7 @@ typedef struct auto_snapshot {
     uuid table;
     const char *name; /* of the table */
     int64_t ttl_ms;   /* 0: it does not expire */
+    bool always;      /* also if auto_snapshot is off, because the rows are not meant to go */
 } auto_snapshot;
 
 /* Does nothing if auto_snapshot is off or the table is empty. */

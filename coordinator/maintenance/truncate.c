@@ -103,7 +103,8 @@ static int check_none_joined(coordinator *c, request *rq, const ring *asked)
 static void put_arrivals(coordinator *c, env *e, buf *out)
 {
     const transition *t = &current_ring(c, e)->change;
-    for (unsigned i = 0; transition_is_active(t) && i <= t->n_companions; i++)
+    bool has_hosts = transition_is_active(t) && t->kind != TRANSITION_REPLICATION;
+    for (unsigned i = 0; has_hosts && i <= t->n_companions; i++)
         if (transition_adds(t, transition_host(t, i)))
             buf_bytes(out, uuid_bytes(transition_host(t, i)));
 }

@@ -20,16 +20,17 @@ int counter_timeout(coordinator *c, request *rq, const write_request *w)
     const replication *rep;
     const ring *r = current_ring(c, rq->env);
     unsigned need = 1;
-    if (keyspace_replication(w->keyspaces[0], &rep, NULL) == 0)
+    if (ring_find_replication(r, w->keyspaces[0], &rep, NULL) == 0)
         need = plan_need(rep, w->cl, r->endpoints[r->local].dc);
     rq->err->write_type = write_kind_name(w->kind);
     return coordinator_timeout(rq->err, ERR_WRITE_TIMEOUT, &(answer_count){w->cl, 0, need, 0});
 }
 
-static int plan_counter(request *rq, ring *r, const write_request *w, replica_plan *p)
+static int plan_counter(coordinator *c, request *rq, ring *r, const write_request *w,
+                        replica_plan *p)
 {
     *p = (replica_plan){.ring = r, .cl = w->cl};
-    return plan_for_key(p, rq, w->keyspaces[0], w->mutations[0]->key);
+    return plan_for_key(p, rq, current_keyspace(c, rq, w->keyspaces[0]), w->mutations[0]->key);
 }
 
 /* Live replicas, this node first, then those of its data center, from a random one on. */
@@ -102,7 +103,7 @@ int co_fn counter_lead(coordinator *c, request *rq, const write_request *w)
     counter_body b = {w->cl, *w->mutations[0]};
     buf body = {0};
     ring *r = coordinator_ring(c, rq->env);
-    int code = plan_counter(rq, r, w, &x.plan);
+    int code = plan_counter(c, rq, r, w, &x.plan);
     if (code == 0 && x.plan.local) {
         code = counter_add_here(c, rq, w);
     } else if (code == 0) {
@@ -122,7 +123,7 @@ int co_fn counter_lead(coordinator *c, request *rq, const write_request *w)
 static int check_replica(coordinator *c, request *rq, const write_request *w)
 {
     replica_plan plan;
-    int code = plan_counter(rq, current_ring(c, rq->env), w, &plan);
+    int code = plan_counter(c, rq, current_ring(c, rq->env), w, &plan);
     if (code == 0 && !plan.local)
         code = err_set(rq->err, ERR_REFUSED, "this node is not a replica of the counter");
     return code;

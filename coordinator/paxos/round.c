@@ -36,7 +36,7 @@ int proposer_plan(proposer *x)
     ring_unref(x->plan.ring);
     ring *r = coordinator_ring(x->c, x->rq->env);
     x->plan = (replica_plan){.ring = r, .cl = x->serial, .writes = true};
-    int code = plan_for_key(&x->plan, x->rq, x->table->in, x->key);
+    int code = plan_for_key(&x->plan, x->rq, current_keyspace(x->c, x->rq, x->table->in), x->key);
     return code == ERR_UNAVAILABLE && !ballot_is_none(x->uncertain_ballot) ? proposer_timeout(x, 0)
                                                                            : code;
 }

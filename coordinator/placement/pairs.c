@@ -26,25 +26,27 @@ static unsigned next_unpaired(const ring *r, const replication *rep, const repli
 }
 
 /* During a topology change, lists the replicas of both placements. */
-static void find_all(const ring *r, const replication *rep, bytes token, replicas *ret)
+static void find_all(const ring *r, const keyspace *ks, bytes token, replicas *ret)
 {
     uint16_t later[RING_NODES_MAX];
-    unsigned n = r->other ? ring_replicas(r->other, rep, token, later) : 0;
-    ret->n = ring_replicas(r, rep, token, ret->list);
+    unsigned n =
+        r->other ? ring_replicas(r->other, ring_replication(r->other, ks), token, later) : 0;
+    ret->n = ring_replicas(r, ring_replication(r, ks), token, ret->list);
     for (unsigned i = 0; i < n && ret->n < RING_NODES_MAX; i++)
         if (!has(ret, later[i]))
             ret->list[ret->n++] = later[i];
 }
 
-unsigned pairs_find_view_replicas(const ring *r, const replication *rep, bytes row_token,
+unsigned pairs_find_view_replicas(const ring *r, const keyspace *ks, bytes row_token,
                                   bytes view_token, uint16_t *out)
 {
     replicas rows, views;
+    const replication *rep = ring_replication(r, ks);
     uint16_t self = (uint16_t)r->local;
-    find_all(r, rep, row_token, &rows);
+    find_all(r, ks, row_token, &rows);
     if (!has(&rows, self))
         return 0;
-    find_all(r, rep, view_token, &views);
+    find_all(r, ks, view_token, &views);
     *out = self;
     if (!r->other && has(&views, self))
         return 1;

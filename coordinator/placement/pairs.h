@@ -10,6 +10,6 @@
 
 /* The endpoints that this node must write to (out has room for RING_NODES_MAX). While ranges move,
  * these are all replicas of the view. There are none if this node is no longer a replica of the
- * row. */
-unsigned pairs_find_view_replicas(const ring *r, const replication *rep, bytes row_token,
+ * row. The ring must place the keyspace (ring_replication). */
+unsigned pairs_find_view_replicas(const ring *r, const keyspace *ks, bytes row_token,
                                   bytes view_token, uint16_t *out);

@@ -1,7 +1,5 @@
 #include "coordinator/placement/plan.h"
 
-#include <limits.h>
-
 #include "base/must.h"
 
 static unsigned quorum(int factor)
@@ -102,40 +100,103 @@ static unsigned alive_in(const replica_plan *p, const char *dc)
     return n;
 }
 
-static struct owners find_owners(const ring *r, const replication *rep, bytes token, arena *a)
+static const char *local_dc(const replica_plan *p)
 {
-    uint16_t found[RING_NODES_MAX];
-    struct owners o = {.n = ring_replicas(r, rep, token, found)};
-    o.list = arena_alloc(a, o.n * sizeof *o.list);
-    memcpy(o.list, found, o.n * sizeof *o.list);
-    return o;
+    return p->ring->endpoints[p->ring->local].dc;
 }
 
-/* Those who have it now come first. */
-static void add_other_owners(replica_plan *p, const struct owners *now, arena *a, bytes token)
+/* ---- changes of replication ---- */
+
+static consistency widen(consistency cl)
 {
-    struct owners *both = arena_array(a, struct owners, 2);
-    both[0] = *now;
-    both[1] = find_owners(p->ring->other, p->replication, token, a);
-    uint16_t *all = arena_array(a, uint16_t, now->n + both[1].n);
-    memcpy(all, now->list, now->n * sizeof *all);
+    return cl == CL_LOCAL_ONE      ? CL_ONE
+           : cl == CL_LOCAL_QUORUM ? CL_QUORUM
+           : cl == CL_LOCAL_SERIAL ? CL_SERIAL
+                                   : cl;
+}
+
+static consistency narrow(consistency cl)
+{
+    return cl == CL_ONE ? CL_LOCAL_ONE : cl == CL_QUORUM ? CL_LOCAL_QUORUM : CL_LOCAL_SERIAL;
+}
+
+static bool has_local_replicas(const replica_plan *p, const replication *rep)
+{
+    return rep && replication_in_dc(rep, local_dc(p)) > 0;
+}
+
+void plan_set_altered(replica_plan *p, const keyspace *ks)
+{
+    const replication *other = p->ring->other ? ring_replication(p->ring->other, ks) : NULL;
+    p->other = other == p->replication ? NULL : other;
+    p->is_widened = is_local_level(p->cl) && !has_local_replicas(p, p->replication) &&
+                    (has_local_replicas(p, p->other) ||
+                     (keyspace_awaits_replication(ks) && has_local_replicas(p, ks->wanted)));
+    if (p->is_widened)
+        p->cl = widen(p->cl);
+}
+
+/* The consistency level that applies in the other placement. A LOCAL_ one is widened in the
+ * placement that has no replica in this data center. */
+static consistency other_level(const replica_plan *p)
+{
+    if (!p->other)
+        return p->cl;
+    if (has_local_replicas(p, p->other))
+        return p->is_widened ? narrow(p->cl) : p->cl;
+    return has_local_replicas(p, p->replication) ? widen(p->cl) : p->cl;
+}
+
+/* ---- finding the replicas ---- */
+
+static uint16_t *find_list(const ring *r, const replication *rep, bytes token, arena *a,
+                           unsigned *ret_n)
+{
+    uint16_t found[RING_NODES_MAX];
+    *ret_n = ring_replicas(r, rep, token, found);
+    uint16_t *list = arena_alloc(a, *ret_n * sizeof *list);
+    memcpy(list, found, *ret_n * sizeof *list);
+    return list;
+}
+
+replica_set plan_other_replicas(const replica_plan *p, bytes token, arena *a)
+{
+    replica_set s = {p->other ? p->other : p->replication, other_level(p)};
+    s.need = plan_need(s.replication, s.cl, local_dc(p));
+    s.list = find_list(p->ring->other, s.replication, token, a, &s.n);
+    return s;
+}
+
+/* The replicas of this placement come first. */
+static void add_other_replicas(replica_plan *p, arena *a, bytes token)
+{
+    replica_set *both = arena_array(a, replica_set, 2);
+    both[0] = (replica_set){p->replication, p->cl, p->need, p->n, p->replicas};
+    both[1] = plan_other_replicas(p, token, a);
+    uint16_t *all = arena_array(a, uint16_t, both[0].n + both[1].n);
+    memcpy(all, both[0].list, both[0].n * sizeof *all);
     for (unsigned i = 0; i < both[1].n; i++)
-        if (!contains(now->list, now->n, both[1].list[i]))
+        if (!contains(both[0].list, both[0].n, both[1].list[i]))
             all[p->n++] = both[1].list[i];
     p->replicas = all;
-    p->both = p->n > now->n ? both : NULL;
+    p->both = p->n > both[0].n || p->other ? both : NULL;
 }
 
 static void find_replicas(replica_plan *p, arena *a, bytes token)
 {
-    struct owners now = find_owners(p->ring, p->replication, token, a);
-    p->n = now.n;
-    p->replicas = now.list;
+    p->replicas = find_list(p->ring, p->replication, token, a, &p->n);
     p->both = NULL;
     if (p->writes && p->ring->other)
-        add_other_owners(p, &now, a, token);
+        add_other_replicas(p, a, token);
     p->local = contains(p->replicas, p->n, (uint16_t)p->ring->local);
     p->alive = alive_in(p, NULL);
+}
+
+/* The plan for one placement alone. */
+static replica_plan plan_of_set(const replica_plan *p, const replica_set *s)
+{
+    return (replica_plan){p->ring,   s->replication,  s->cl,
+                          .n = s->n, .need = s->need, .replicas = s->list};
 }
 
 static int check_each_dc(const replica_plan *p, err_info *err)
@@ -165,9 +226,7 @@ static int check_both(const replica_plan *p, err_info *err)
 {
     int r = 0;
     for (int i = 0; i < 2 && r == 0; i++) {
-        replica_plan one = *p;
-        one.n = p->both[i].n;
-        one.replicas = p->both[i].list;
+        replica_plan one = plan_of_set(p, &p->both[i]);
         one.alive = alive_in(&one, NULL);
         r = check_alive(&one, err);
     }
@@ -177,8 +236,8 @@ static int check_both(const replica_plan *p, err_info *err)
 int plan_make(replica_plan *p, request *rq, bytes token)
 {
     must(p->ring && p->replication && p->ring->local < p->ring->n_endpoints);
+    p->need = plan_need(p->replication, p->cl, local_dc(p));
     find_replicas(p, rq->arena, token);
-    p->need = plan_need(p->replication, p->cl, p->ring->endpoints[p->ring->local].dc);
     if (p->cl == CL_ANY)
         return 0;
     return p->both ? check_both(p, rq->err) : check_alive(p, rq->err);
@@ -188,7 +247,7 @@ unsigned plan_list_replicas(const ring *r, const keyspace *ks, bytes key, uint16
 {
     const replication *rep;
     uint8_t room[TOKEN_FIXED_MAX];
-    if (keyspace_replication(ks, &rep, NULL) < 0)
+    if (ring_find_replication(r, ks, &rep, NULL) < 0)
         return 0;
     return ring_replicas(r, rep, token_of(r->partitioner, key, room), out);
 }
@@ -225,22 +284,30 @@ static bool enough_of(const replica_plan *p, const uint16_t *answered, unsigned 
     return *ret_counted >= p->need;
 }
 
+bool plan_set_enough(const replica_plan *p, const replica_set *s, const uint16_t *answered,
+                     unsigned n, unsigned *ret_counted)
+{
+    uint16_t members[RING_NODES_MAX];
+    unsigned k = 0;
+    for (unsigned i = 0; i < n; i++)
+        if (contains(s->list, s->n, answered[i]))
+            members[k++] = answered[i];
+    replica_plan one = plan_of_set(p, s);
+    return enough_of(&one, members, k, ret_counted);
+}
+
 bool plan_enough(const replica_plan *p, const uint16_t *answered, unsigned n, unsigned *ret_counted)
 {
+    unsigned other;
     if (!p->both)
         return enough_of(p, answered, n, ret_counted);
-    bool enough = true;
-    *ret_counted = UINT_MAX;
-    for (int i = 0; i < 2; i++) {
-        uint16_t owners[RING_NODES_MAX];
-        unsigned k = 0, counted;
-        for (unsigned j = 0; j < n; j++)
-            if (contains(p->both[i].list, p->both[i].n, answered[j]))
-                owners[k++] = answered[j];
-        enough &= enough_of(p, owners, k, &counted);
-        *ret_counted = counted < *ret_counted ? counted : *ret_counted;
-    }
-    return enough;
+    bool enough = plan_set_enough(p, &p->both[0], answered, n, ret_counted);
+    if (plan_set_enough(p, &p->both[1], answered, n, &other))
+        return enough;
+    /* Errors give the count beside p->need, so it shows how many responses are missing. */
+    unsigned missing = p->both[1].need - other, shown = p->need > missing ? p->need - missing : 0;
+    *ret_counted = shown < *ret_counted ? shown : *ret_counted;
+    return false;
 }
 
 /* 0: this node; 1: its data center; 2: elsewhere. */
@@ -254,7 +321,8 @@ static int distance(const ring *r, uint16_t endpoint)
 unsigned plan_read_order(const replica_plan *p, uint16_t *out)
 {
     unsigned n = 0;
-    for (int d = 0; d <= (is_local_level(p->cl) ? 1 : 2); d++)
+    bool is_local = is_local_level(p->cl) && (!p->both || is_local_level(p->both[1].cl));
+    for (int d = 0; d <= (is_local ? 1 : 2); d++)
         for (unsigned i = 0; i < p->n; i++)
             if (p->ring->endpoints[p->replicas[i]].alive && distance(p->ring, p->replicas[i]) == d)
                 out[n++] = p->replicas[i];

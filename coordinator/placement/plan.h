@@ -8,23 +8,31 @@
 #include "model/schema/schema.h"
 #include "runtime/request.h"
 
+/* The replicas of a token in one placement, and what a request needs of them. */
+typedef struct replica_set {
+    const replication *replication;
+    consistency cl;
+    unsigned need, n;
+    const uint16_t *list;
+} replica_set;
+
 typedef struct replica_plan {
     /* Input. */
     ring *ring;
     const replication *replication;
     consistency cl;
     bool writes; /* include the pending replicas of ranges that move (ring_new) */
+    /* Set by plan_set_keyspace during a change of replication. */
+    const replication *other; /* that of ring->other; NULL: the same */
+    bool is_widened;          /* cl is the global form of the LOCAL_ level that was asked for */
     /* Output. */
     unsigned n, alive; /* replicas, and how many of them are up */
     unsigned need;     /* answers to wait for */
     bool local;        /* this node is one of them */
     const uint16_t *replicas;
-    /* For a write to a range that moves: its replicas before and after the change. The responses
-     * must satisfy both sets. Otherwise NULL. */
-    const struct owners {
-        unsigned n;
-        uint16_t *list;
-    } * both;
+    /* For a write to a range that moves: its replicas in this placement and in the other one. The
+     * responses must satisfy both sets. Otherwise NULL. */
+    const replica_set *both;
 } replica_plan;
 
 /* How many responses a consistency level needs, for a coordinator in local_dc. */
@@ -37,11 +45,24 @@ bool plan_meets_all(const replication *rep, consistency cl, consistency serial, 
 /* Fills in the output. ERR_UNAVAILABLE with consistency, required and alive. EACH_QUORUM counts by
  * data center. ANY needs no replica, because a hint is enough. */
 int plan_make(replica_plan *p, request *rq, bytes token);
-/* The same for a partition of a keyspace. It also fills in the replication. */
+/* Part of plan_set_keyspace, for a keyspace whose replication has been altered. */
+void plan_set_altered(replica_plan *p, const keyspace *ks);
+/* Fills in the replications from p->ring. While the local data center waits for its first replicas,
+ * a LOCAL_ consistency level becomes the global one. Errors: keyspace_replication. */
+static inline int plan_set_keyspace(replica_plan *p, const keyspace *ks, err_info *err)
+{
+    int r = ring_find_replication(p->ring, ks, &p->replication, err);
+    p->other = NULL;
+    p->is_widened = false;
+    if (r == 0 && (ks->placed != ks->wanted || p->ring->other))
+        plan_set_altered(p, ks);
+    return r;
+}
+/* plan_set_keyspace and plan_make, for a partition. */
 static inline int plan_for_key(replica_plan *p, request *rq, const keyspace *ks, bytes key)
 {
     uint8_t room[TOKEN_FIXED_MAX];
-    int r = keyspace_replication(ks, &p->replication, rq->err);
+    int r = plan_set_keyspace(p, ks, rq->err);
     if (r < 0)
         return r;
     bool alone = p->ring->n_endpoints == 1; /* then it has every token */
@@ -65,6 +86,11 @@ int plan_check_write(consistency cl, err_info *err);
  * these are the ones in this node's data center, whatever the strategy. */
 bool plan_enough(const replica_plan *p, const uint16_t *answered, unsigned n,
                  unsigned *ret_counted);
+/* During a ring change: the token's replicas in p->ring->other, and whether these responses satisfy
+ * such a set. */
+replica_set plan_other_replicas(const replica_plan *p, bytes token, arena *a);
+bool plan_set_enough(const replica_plan *p, const replica_set *s, const uint16_t *answered,
+                     unsigned n, unsigned *ret_counted);
 /* The live replicas for a read, best first: this node, its data center, the others (not for
  * LOCAL_*). Returns their number. */
 unsigned plan_read_order(const replica_plan *p, uint16_t *out);

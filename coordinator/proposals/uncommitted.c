@@ -365,8 +365,8 @@ static void mark_optional(pending_list *x, consistency cl)
         const open_proposal *p = &x->p[i].proposal;
         const table *t = schema_table_by_id(current_schema(x->c, x->rq->env), &p->table);
         consistency serial = ballot_is_local(p->ballot) ? CL_LOCAL_SERIAL : CL_SERIAL;
-        x->p[i].optional =
-            t && keyspace_replication(t->in, &rep, NULL) == 0 && !plan_meets(rep, cl, serial, dc);
+        x->p[i].optional = t && ring_find_replication(r, t->in, &rep, NULL) == 0 &&
+                           !plan_meets(rep, cl, serial, dc);
     }
 }
 

@@ -79,7 +79,7 @@ static int time_out(const search *x)
 {
     const ring *r = current_ring(x->c, x->rq->env);
     const replication *rep;
-    int code = keyspace_replication(x->q->table->in, &rep, x->rq->err);
+    int code = ring_find_replication(r, x->q->table->in, &rep, x->rq->err);
     if (code < 0)
         return code;
     answer_count n = {x->q->cl, 0, plan_need(rep, x->q->cl, r->endpoints[r->local].dc)};
@@ -261,7 +261,8 @@ static int co_fn search_all(search *x)
     do {
         ring_cover cover = {coordinator_ring(x->c, x->rq->env), x->q->cl};
         epoch = cover.ring->change.epoch;
-        r = ring_cover_plan(&cover, x->rq, x->q->table->in, &x->cmd.rows);
+        r = ring_cover_plan(&cover, x->rq, current_keyspace(x->c, x->rq, x->q->table->in),
+                            &x->cmd.rows);
         if (r == 0)
             r = ring_cover_is_local(&cover) ? search_here(x) : search_ring(x, &cover);
         ring_unref(cover.ring);

@@ -11,11 +11,11 @@ enum { SLOW_DIVISOR = 20 }; /* a replica is slow after this fraction of the time
 
 /* ---- planning ---- */
 
-static int add_plan(ring_cover *cover, request *rq, const replication *rep, bytes token)
+static int add_plan(ring_cover *cover, request *rq, const replica_plan *common, bytes token)
 {
     cover->plans = arena_grow(rq->arena, cover->plans, cover->n, sizeof *cover->plans);
     replica_plan *p = &cover->plans[cover->n++];
-    *p = (replica_plan){.ring = cover->ring, .replication = rep, .cl = cover->cl};
+    *p = *common;
     return plan_make(p, rq, token);
 }
 
@@ -31,20 +31,20 @@ static bool touches(const ring *r, unsigned n, const read_command *cmd, arena *a
 int ring_cover_plan(ring_cover *cover, request *rq, const keyspace *ks, const read_command *cmd)
 {
     const ring *r = cover->ring;
-    const replication *rep;
+    replica_plan common = {.ring = cover->ring, .cl = cover->cl};
     uint8_t room[TOKEN_FIXED_MAX];
-    int code = keyspace_replication(ks, &rep, rq->err);
+    int code = plan_set_keyspace(&common, ks, rq->err);
     if (code < 0)
         return code;
     cover->suspect = arena_array(rq->arena, bool, r->n_endpoints);
     if (cmd->key.p || !r->n_tokens)
-        return add_plan(cover, rq, rep,
+        return add_plan(cover, rq, &common,
                         cmd->key.p ? token_of(r->partitioner, cmd->key, room) : BYTES_EMPTY);
     for (unsigned i = 0; i <= r->n_tokens && code == 0; i++) {
         if (cover->n && cover->plans->n == r->n_endpoints) /* every node has every row */
             break;
         if (touches(r, i, cmd, rq->arena))
-            code = add_plan(cover, rq, rep, r->tokens[i % r->n_tokens].token);
+            code = add_plan(cover, rq, &common, r->tokens[i % r->n_tokens].token);
     }
     return code;
 }

@@ -2,6 +2,7 @@
  * neighbours are read as one as long as enough live replicas hold them all. Pieces that are likely
  * to be needed are read side by side. */
 #include "base/must.h"
+#include "coordinator/cluster/versions.h"
 #include "coordinator/read/read.h"
 #include "runtime/rare_path.h"
 #include "runtime/trace.h"
@@ -17,7 +18,7 @@ typedef struct range_read {
     coordinator *c;
     request *rq;
     const read_request *q;
-    const replication *replication;
+    replica_plan common; /* the input of each piece's plan */
     ring *ring;
     unsigned next; /* the token that the next piece begins with; beyond n_tokens: none is left */
     bytes at;      /* where it begins */
@@ -61,7 +62,7 @@ static void range_begin(range_read *x)
 static int plan_token(range_read *x, request *rq, unsigned token, replica_plan *ret)
 {
     const ring *r = x->ring;
-    *ret = (replica_plan){.ring = x->ring, .replication = x->replication, .cl = x->q->cl};
+    *ret = x->common;
     return plan_make(ret, rq, r->n_tokens ? r->tokens[token % r->n_tokens].token : BYTES_EMPTY);
 }
 
@@ -278,7 +279,8 @@ int co_fn read_ring_range(coordinator *c, request *rq, const read_request *q, re
     x.pieces = arena_array(rq->arena, piece, READS_AT_ONCE);
     x.out = *ret = arena_new(rq->arena, read_result);
     TRACE(rq, "Determining replicas to query");
-    int r = keyspace_replication(q->keyspace, &x.replication, rq->err);
+    x.common = (replica_plan){.ring = x.ring, .cl = q->cl};
+    int r = plan_set_keyspace(&x.common, current_keyspace(c, rq, q->keyspace), rq->err);
     if (r == 0)
         r = range_read_all(&x);
     ring_unref(x.ring);

@@ -4,6 +4,7 @@
 #include "coordinator/cluster/versions.h"
 #include "coordinator/hooks.h"
 #include "coordinator/paxos/paxos.h"
+#include "coordinator/read/pending.h"
 #include "coordinator/replicas/replica.h"
 #include "coordinator/request/stats.h"
 #include "runtime/rare_path.h"
@@ -65,7 +66,7 @@ __attribute__((always_inline)) static inline int co_fn read_replicas(coordinator
     const read_command *cmd = q->command;
     ring *r = current_ring(c, rq->env);
     replicated_read x = {q, cmd, {.ring = r, .cl = q->cl}};
-    int code = keyspace_replication(q->keyspace, &x.plan.replication, rq->err);
+    int code = plan_set_keyspace(&x.plan, current_keyspace(c, rq, q->keyspace), rq->err);
     if (code < 0)
         return code;
     bool everything_here = r->n_endpoints == 1 || x.plan.replication->strategy == STRATEGY_LOCAL;
@@ -75,8 +76,9 @@ __attribute__((always_inline)) static inline int co_fn read_replicas(coordinator
                      everything_here ? BYTES_EMPTY : token_of(r->partitioner, cmd->key, room));
     if (code < 0)
         return code;
-    return plan_only_here(&x.plan) ? read_only_here(c, rq, q, ret)
-                                   : read_of_others(c, rq, q, &x, ret);
+    return plan_only_here(&x.plan) && (everything_here || !read_has_pending(&x.plan))
+               ? read_only_here(c, rq, q, ret)
+               : read_of_others(c, rq, q, &x, ret);
 }
 
 /* Repeats a read that ended with r, NO_MEMORY or RING_CHANGED, until it succeeds or fails. */

@@ -11,6 +11,7 @@
  * died), the read starts again without it. */
 #include "base/must.h"
 #include "coordinator/cluster/versions.h"
+#include "coordinator/read/pending.h"
 #include "coordinator/read/read.h"
 #include "coordinator/read/speculation.h"
 #include "coordinator/replicas/gather.h"
@@ -40,6 +41,7 @@ typedef struct reading {
     int64_t slowest_us;     /* of these */
     unsigned failures;      /* replicas that said that they cannot, or answered with garbage */
     bool *unable;           /* by endpoint: it has failed after a mismatch. NULL: none has */
+    bool *unrepaired;       /* by endpoint: its read repair is not done. NULL: none was needed */
     bool again;             /* this attempt has failed for that reason */
     bool last;              /* this attempt asks those that are unable */
     bool tombstones_failed; /* a replica has met tombstone_failure_threshold */
@@ -334,6 +336,9 @@ static int co_fn reading_repair(reading *x, const read_result *merged)
     for (unsigned i = 0; i < x->n_answers; i++)
         repair_one(x, g, &x->answers[i], merged);
     await_repairs(x, g);
+    x->unrepaired = arena_array(x->rq->arena, bool, g->ring->n_endpoints);
+    for (unsigned i = 0; i < g->n; i++)
+        x->unrepaired[g->replies[i]->endpoint] = g->replies[i]->state != REPLY_ANSWERED;
     int r = repaired_enough(x, g) ? 0 : repair_failed(x, g);
     gather_leave(g);
     return r;
@@ -393,17 +398,34 @@ static int co_fn read_from_replicas(reading *x)
     return r;
 }
 
+/* See pending.h. */
+static int co_fn store_on_pending(reading *x, const read_result *result)
+{
+    if (!read_has_pending(&x->q->plan) || !repairs(x))
+        return 0;
+    uint16_t *who = arena_array(x->rq->arena, uint16_t, x->n_answers);
+    unsigned n = 0;
+    for (unsigned i = 0; i < x->n_answers; i++)
+        if (!x->unrepaired || !x->unrepaired[x->answers[i].endpoint])
+            who[n++] = x->answers[i].endpoint;
+    return pending_store_result(x->c, x->rq,
+                                &(answered_read){x->q, result, who, n, x->replies->deadline});
+}
+
 static int co_fn read_and_compare(reading *x, read_result **ret)
 {
     int r = read_from_replicas(x);
     if (r < 0)
         return r;
-    if (x->n_answers > 1 && (!all_agree(x) || SURPRISE("equal responses are reconciled")))
-        return reading_reconcile(x, ret);
+    if (x->n_answers > 1 && (!all_agree(x) || SURPRISE("equal responses are reconciled"))) {
+        r = reading_reconcile(x, ret);
+        return r < 0 ? r : store_on_pending(x, *ret);
+    }
     *ret = first_data(x);
+    r = store_on_pending(x, *ret);
     if (x->n_answers > 1)
         read_result_agreed(x->q->command, *ret);
-    return 0;
+    return r;
 }
 
 /* Leaves the order with the replicas that are unable, or with the others, if those are enough. */
@@ -447,6 +469,8 @@ int co_fn read_replicated(coordinator *c, request *rq, const replicated_read *q,
     do {
         proximity_sort(current_proximity(c, rq->env), q->plan.ring, env_mono_us(rq->env), x->order,
                        x->n_order);
+        if (read_has_pending(&q->plan))
+            pending_prefer_staying(rq, q, x->order, x->n_order);
         x->replies = open_gather(x, deadline);
         gather_leave(before); /* only now: it may hold the last reference to the plan's ring */
         before = x->replies;

@@ -370,7 +370,7 @@ static int prepare(repair_job *j, err_info *err)
     if (r == 0)
         r = repair_check_names(&j->q, j->ring, err);
     if (r == 0)
-        r = keyspace_replication(ks, &rep, err);
+        r = ring_find_replication(j->ring, ks, &rep, err);
     if (r < 0 || rep->strategy == STRATEGY_LOCAL)
         return r;
     return repair_find_sessions(REQUEST(j->all->c->home, &j->arena, err), &j->q, j->ring, rep,

@@ -91,7 +91,7 @@ static bool goes_on(const auto_round *x)
 
 static void co_fn check_table(auto_round *x)
 {
-    const replication *rep = ring_replication(x->table->in);
+    const replication *rep = ring_replication(x->ring, x->table->in);
     repaired_table known;
     repair_sessions sessions;
     err_info why = {0};

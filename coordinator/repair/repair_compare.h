@@ -55,6 +55,10 @@ int co_fn repair_compare(coordinator *c, const repair_part *p, repair_sums *sums
 int co_fn repair_table(coordinator *c, const repair_part *base_part, const repair_session *s,
                        repair_sums *sums, err_info *err);
 
+/* Runs the comparisons of a round of streaming, several at a time (repair_streamed.c). */
+struct stream_session;
+void co_fn repair_compare_streamed(struct stream_session *x);
+
 /* The handler of REPAIR_DIGEST. Any worker. */
 struct message;
 int co_fn repair_digest(void *arg, request *rq, const struct message *q, buf *reply);

@@ -9,6 +9,7 @@
 #include "base/alloc.h"
 #include "base/hash.h"
 #include "base/must.h"
+#include "coordinator/cluster/versions.h"
 #include "coordinator/repair/repair.h"
 #include "coordinator/repair/repair_internal.h"
 #include "coordinator/repair/repaired.h"
@@ -28,7 +29,7 @@ typedef struct repair_summaries {
 
 static uint64_t replication_hash(const keyspace *ks)
 {
-    uint64_t h = 0;
+    uint64_t h = (uint64_t)ks->placed_us;
     for (unsigned i = 0; i < ks->replication.n; i++) {
         h = hash_seeded(bytes_str(ks->replication.p[i].name), h);
         h = hash_seeded(bytes_str(ks->replication.p[i].value), h);
@@ -113,7 +114,7 @@ static int co_fn compute(coordinator *c, request *rq, const table *t, const ring
     repair_sessions all;
     repair_request q = {.keyspace = t->keyspace};
     unsigned repaired = 0;
-    int result = repair_find_sessions(rq, &q, r, t->in->placed, &all);
+    int result = repair_find_sessions(rq, &q, r, ring_replication(r, t->in), &all);
     if (result < 0 || !all.n_ranges)
         return result;
     result = repaired_load(c, rq, &t->id, &known);
@@ -134,7 +135,7 @@ int co_fn repair_summarize(coordinator *c, request *rq, const table *t, repair_s
 {
     uint64_t changes;
     *ret = (repair_summary){0};
-    if ((t->flags & TABLE_VIRTUAL) || !ring_replication(t->in))
+    if ((t->flags & TABLE_VIRTUAL) || !ring_replication(current_ring(c, rq->env), t->in))
         return 0;
     int result = 0;
     ring *r = coordinator_ring(c, rq->env);
@@ -156,12 +157,12 @@ static bool is_in_span(const token_range *x, const bytes span[2])
 int co_fn repair_list_sections(coordinator *c, request *rq, const table *t, const bytes span[2],
                                repair_section **ret)
 {
-    const replication *rep = ring_replication(t->in);
     repaired_table known;
     repair_sessions all = {0};
     repair_section *list = NULL;
     unsigned n = 0;
     ring *r = coordinator_ring(c, rq->env);
+    const replication *rep = ring_replication(r, t->in);
     int result = repaired_load(c, rq, &t->id, &known);
     if (result == 0 && rep)
         result = repair_find_sessions(rq, &(repair_request){t->keyspace}, r, rep, &all);

@@ -294,7 +294,7 @@ static int co_fn scan(view_check *x, bool in_view)
 int co_fn repair_view(coordinator *c, const repair_part *p, repair_sums *sums, err_info *err)
 {
     view_check x = {c, p, &sums->view, .err = err};
-    int r = keyspace_replication(p->table->in, &x.replication, err);
+    int r = ring_find_replication(p->ring, p->table->in, &x.replication, err);
     if (r == 0)
         r = scan(&x, true);
     return r < 0 ? r : scan(&x, false);

@@ -35,7 +35,8 @@ static int plan_all(outgoing *x, bool *ret_only_here)
         p->ring = current_ring(x->c, x->rq->env);
         p->cl = w->cl;
         p->writes = true;
-        r = plan_for_key(p, x->rq, w->keyspaces[i], w->mutations[i]->key);
+        r = plan_for_key(p, x->rq, current_keyspace(x->c, x->rq, w->keyspaces[i]),
+                         w->mutations[i]->key);
         *ret_only_here &= plan_only_here(p);
     }
     return r;
@@ -387,7 +388,8 @@ static bool has_quorums(const outgoing *x)
     for (size_t i = 0; i < x->w->n; i++) {
         answer_count ignored;
         replica_plan p = {x->ring, .cl = CL_QUORUM, .writes = true};
-        if (plan_for_key(&p, x->rq, x->w->keyspaces[i], x->w->mutations[i]->key) < 0 ||
+        const keyspace *ks = current_keyspace(x->c, x->rq, x->w->keyspaces[i]);
+        if (plan_for_key(&p, x->rq, ks, x->w->mutations[i]->key) < 0 ||
             !write_enough(x, &p, 1u << REPLY_ANSWERED, &ignored))
             return false;
     }

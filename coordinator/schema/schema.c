@@ -280,6 +280,27 @@ int co_fn schema_catch_up(coordinator *c, request *rq)
     return schema_commit(c, rq, &(mutations){0}, &(table_history){0});
 }
 
+int co_fn coordinator_set_placed(coordinator *c, const altered_keyspace *list, unsigned n,
+                                 err_info *err)
+{
+    arena a;
+    mutations rows = {0};
+    arena_init_shared(&a, 4096);
+    co_lock(c->home, &c->schemas->changing);
+    const schema *s = current_schema(c, c->home);
+    for (unsigned i = 0; i < n; i++) {
+        const keyspace *ks = schema_keyspace(s, list[i].name);
+        if (ks && !ks->virtual_ && !keyspace_is_local(ks->name) &&
+            ks->placed_us < list[i].wanted_us)
+            schema_put_placed(&(schema_edit){s, &a, &rows, list[i].wanted_us}, ks->name,
+                              &list[i].replication);
+    }
+    int r = schema_commit(c, REQUEST(c->home, &a, err), &rows, &(table_history){0});
+    co_unlock(c->home, &c->schemas->changing);
+    arena_done(&a);
+    return r;
+}
+
 /* ---- on worker 0 ---- */
 
 typedef struct change_call {

@@ -69,10 +69,6 @@ int co_fn schema_receive_change(coordinator *c, request *rq, const schema_update
  * release and may be incomplete. */
 int co_fn schema_receive_merge(coordinator *c, request *rq, const schema_update *u, bool earlier);
 
-/* ---- schema_sync.c ---- */
-/* Fetches the schema of a peer and merges it. */
-int co_fn coordinator_pull_schema(coordinator *c, request *rq, const char *peer);
-
 /* ---- schema_round.c ---- */
 typedef struct schema_round {
     coordinator *c;

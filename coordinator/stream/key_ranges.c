@@ -57,6 +57,21 @@ key_ranges key_ranges_subtract(key_ranges r, key_ranges removed, arena *a)
     return out;
 }
 
+key_ranges key_ranges_complement(key_ranges r, arena *a)
+{
+    return key_ranges_subtract((key_ranges){&KEY_RANGE_ALL, 1}, r, a);
+}
+
+key_ranges key_ranges_union(key_ranges x, key_ranges y, arena *a)
+{
+    return key_ranges_complement(key_ranges_subtract(key_ranges_complement(x, a), y, a), a);
+}
+
+key_ranges key_ranges_common(key_ranges x, key_ranges y, arena *a)
+{
+    return key_ranges_subtract(x, key_ranges_complement(y, a), a);
+}
+
 bool key_ranges_are_all(key_ranges r)
 {
     return r.n == 1 && r.p[0].from.n == 0 && !r.p[0].to.p;

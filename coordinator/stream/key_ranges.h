@@ -18,6 +18,9 @@ typedef struct key_ranges {
 void key_ranges_add(key_ranges *r, key_range k, arena *a);
 key_ranges key_ranges_intersect(key_ranges r, key_range k, arena *a);
 key_ranges key_ranges_subtract(key_ranges r, key_ranges removed, arena *a);
+key_ranges key_ranges_complement(key_ranges r, arena *a);
+key_ranges key_ranges_union(key_ranges x, key_ranges y, arena *a);
+key_ranges key_ranges_common(key_ranges x, key_ranges y, arena *a);
 bool key_ranges_are_all(key_ranges r); /* the whole ring */
 void key_ranges_encode(key_ranges r, buf *out);
 /* Copies the keys. Sets in->bad unless the ranges ascend. */

@@ -97,7 +97,7 @@ static key_ranges without_planned(key_ranges ranges, const stream_plan_input *q,
 static int check_keyspace(const rebuild_scope *s, const ring *r, const keyspace *ks, err_info *err)
 {
     const key_ranges all = {&KEY_RANGE_ALL, 1};
-    stream_plan_input q = {r, ks->placed, STREAM_REBUILD};
+    stream_plan_input q = {r, ring_replication(r, ks), STREAM_REBUILD};
     arena a;
     arena_init(&a, 4096);
     key_ranges unshared = without_planned(all, &q, &a);
@@ -118,17 +118,12 @@ static int check_keyspace(const rebuild_scope *s, const ring *r, const keyspace 
     return result;
 }
 
-static bool is_distributed(const keyspace *ks)
-{
-    return !ks->virtual_ && ks->placed && ks->placed->strategy != STRATEGY_LOCAL;
-}
-
 int rebuild_check_scope(const rebuild_scope *s, const ring *r, const schema *tables, err_info *err)
 {
     const keyspace *named = s->keyspace ? schema_keyspace(tables, s->keyspace) : NULL;
     if (s->keyspace && !named)
         return err_set(err, ERR_NOT_FOUND, "Keyspace [%s] does not exist.", s->keyspace);
-    if (named && !is_distributed(named))
+    if (named && !ring_replication(r, named))
         return err_set(err, ERR_INVALID, "Keyspace %s has no replicas on other nodes", named->name);
     if (s->ranges.n && !named)
         return err_set(err, ERR_INVALID, "Cannot specify tokens without keyspace.");
@@ -138,7 +133,8 @@ int rebuild_check_scope(const rebuild_scope *s, const ring *r, const schema *tab
     /* A rebuild that names only a data center skips the keyspaces that have no replicas there. */
     bool strict = s->n_sources || s->exclude_local_dc;
     for (unsigned i = 0; i < tables->n_keyspaces && strict && result == 0; i++)
-        if (is_distributed(tables->keyspaces[i]) && !keyspace_is_system(tables->keyspaces[i]->name))
+        if (ring_replication(r, tables->keyspaces[i]) &&
+            !keyspace_is_system(tables->keyspaces[i]->name))
             result = check_keyspace(s, r, tables->keyspaces[i], err);
     return result;
 }

@@ -3,7 +3,9 @@
 
 #include "base/must.h"
 #include "coordinator/cluster/versions.h"
+#include "coordinator/hooks.h"
 #include "runtime/rare_path.h"
+#include "storage/maintenance/maintenance.h"
 
 enum {
     PAUSE_US = 500000,               /* before a sender is retried */
@@ -46,7 +48,7 @@ static void add_table(stream_session *x, const table *t, const uuid *progress_id
         const stream_source *s = &p->sources[i];
         const char *sender = x->ring->endpoints[s->sender].address;
         key_ranges left = received_missing(x->received, progress_id, sender, s->ranges, &x->arena);
-        bool all = left.n == s->ranges.n;
+        bool all = lists && left.n == s->ranges.n;
         if (left.n)
             stream_add_job(x, m, s, all ? range_list_ref(lists[i]) : range_list_new(left));
     }
@@ -55,8 +57,7 @@ static void add_table(stream_session *x, const table *t, const uuid *progress_id
 }
 
 typedef struct round_plan {
-    const replication *of; /* NULL: none yet */
-    bool optional;
+    stream_plan_input of; /* its replication is NULL at first */
     stream_plan plan;
     range_list **lists;
     unsigned waiting; /* tables with missing ranges whose senders are down */
@@ -69,26 +70,37 @@ static void release_lists(round_plan *p)
     p->plan.n = 0;
 }
 
-/* System keyspaces such as system_traces have few replicas, and must not block a topology
- * change. */
-static bool is_optional(const table *t)
+/* System keyspaces such as system_traces have few replicas, and must not block a topology change,
+ * unless it is the change of their own replication. */
+static stream_plan_input input_for(const stream_session *x, const keyspace *ks)
 {
-    return keyspace_is_system(t->keyspace);
+    stream_plan_input q = {x->ring, ring_replication(x->ring, ks), x->goal, x->scope,
+                           x->wait_for_down};
+    const replication *after = ring_replication(ring_after(x->ring), ks);
+    q.altered = x->goal == STREAM_GAINED && after != q.replication ? after : NULL;
+    q.optional = keyspace_is_system(ks->name) && !q.altered;
+    return q;
+}
+
+static bool is_same_input(const stream_plan_input *a, const stream_plan_input *b)
+{
+    return a->replication && a->optional == b->optional && !a->altered == !b->altered &&
+           replication_equal(a->replication, b->replication) &&
+           (!a->altered || replication_equal(a->altered, b->altered));
 }
 
 /* Keyspaces with the same replication share a plan. Returns false if p already was that plan. */
-static bool plan_for(stream_session *x, const table *t, const replication *rep, round_plan *p)
+static bool plan_for(stream_session *x, const stream_plan_input *q, round_plan *p)
 {
-    if (p->of && p->optional == is_optional(t) && replication_equal(p->of, rep))
+    if (is_same_input(&p->of, q))
         return false;
-    stream_plan_input q = {x->ring, rep, x->goal, x->scope, x->wait_for_down, is_optional(t)};
     release_lists(p);
-    p->of = rep;
-    p->optional = q.optional;
-    p->plan = stream_plan_make(&q, &x->arena);
+    p->of = *q;
+    p->plan = stream_plan_make(q, &x->arena);
     p->lists = arena_array(&x->arena, range_list *, p->plan.n);
     for (unsigned i = 0; i < p->plan.n; i++)
         p->lists[i] = range_list_new(p->plan.sources[i].ranges);
+    x->is_partial |= p->plan.is_partial;
     return true;
 }
 
@@ -116,10 +128,34 @@ static void plan_table(stream_session *x, const table *t, const uuid *progress_i
 {
     add_table(x, t, progress_id, &p->plan, p->lists);
     bool misses = p->plan.waiting.n && !is_received(x, progress_id, p->plan.waiting);
-    if (misses && p->optional)
+    if (misses && p->of.optional)
         skip_ranges(x, t, progress_id, p->plan.waiting);
     else
-        p->waiting += misses;
+        p->waiting += misses || p->plan.lacks_quorum;
+}
+
+/* The progress of comparisons is recorded apart from that of the table's stream. */
+static uuid id_for_comparing(uuid id)
+{
+    id.b[15] ^= 0xFF;
+    return id;
+}
+
+/* A node must have the newest values of its own counter shards, or its increments would overwrite
+ * them. It may have been a replica before, and any one sender may lack those values. */
+static void plan_comparisons(stream_session *x, const table *t, const stream_plan *p)
+{
+    const uuid id = id_for_comparing(t->id);
+    if (!p->must_compare && !table_is_counter(t) && !(x->gained && x->gained->starts_over))
+        return;
+    for (unsigned i = 0; i < p->n_compared; i++) {
+        const stream_source *s = &p->compared[i];
+        const char *replica = x->ring->endpoints[s->sender].address;
+        key_ranges left = received_missing(x->received, &id, replica, s->ranges, &x->arena);
+        if (left.n)
+            vec_push(&x->comparisons,
+                     ((stream_comparison){t, id, s->sender, range_list_new(left)}));
+    }
 }
 
 static bool is_planned(const stream_session *x, const uuid *progress_id)
@@ -138,14 +174,23 @@ static bool is_planned(const stream_session *x, const uuid *progress_id)
  * system.paxos, so it is streamed once for each replication setting, under an id of its own. */
 static void plan_paxos_state(stream_session *x, round_plan *p)
 {
+    const table *paxos = schema_table(x->schema, "system", "paxos");
+    const replication *rep = p->of.replication;
     buf name = {0};
-    buf_printf(&name, "decisions: %d %d %d", p->optional, (int)p->of->strategy, p->of->factor);
-    for (unsigned i = 0; i < p->of->n_dcs; i++)
-        buf_printf(&name, " %s %d", p->of->dcs[i].dc, p->of->dcs[i].factor);
-    uuid progress_id = uuid_name(buf_view(&name));
+    buf_printf(&name, "decisions: %d %d %d", p->of.optional, (int)rep->strategy, rep->factor);
+    for (unsigned i = 0; i < rep->n_dcs; i++)
+        buf_printf(&name, " %s %d", rep->dcs[i].dc, rep->dcs[i].factor);
+    if (p->of.altered)
+        replication_encode(p->of.altered, &name);
+    const uuid id = uuid_name(buf_view(&name)), from_all = id_for_comparing(id);
     buf_done(&name);
-    if (!is_planned(x, &progress_id))
-        plan_table(x, schema_table(x->schema, "system", "paxos"), &progress_id, p);
+    if (!is_planned(x, &id))
+        plan_table(x, paxos, &id, p);
+    if (!p->plan.must_compare || is_planned(x, &from_all))
+        return;
+    /* It cannot be compared, because its rows belong to all keyspaces. */
+    const stream_plan all = {p->plan.compared, p->plan.n_compared};
+    add_table(x, paxos, &from_all, &all, NULL);
 }
 
 static unsigned plan_round(stream_session *x)
@@ -153,14 +198,17 @@ static unsigned plan_round(stream_session *x)
     round_plan p = {0};
     for (unsigned i = 0; i < x->schema->n_tables; i++) {
         const table *t = x->schema->tables[i];
-        const replication *rep = ring_replication(t->in);
+        const stream_plan_input q = input_for(x, t->in);
         const char *only = x->scope ? x->scope->keyspace : NULL;
-        if (!rep || (t->flags & TABLE_VIRTUAL) || (only && strcmp(only, t->keyspace) != 0))
+        if (!q.replication || (t->flags & TABLE_VIRTUAL) ||
+            (only && strcmp(only, t->keyspace) != 0))
             continue;
-        if (plan_for(x, t, rep, &p))
+        if (plan_for(x, &q, &p))
             plan_paxos_state(x, &p);
-        if (!x->paxos_only)
-            plan_table(x, t, &t->id, &p);
+        if (x->paxos_only)
+            continue;
+        plan_table(x, t, &t->id, &p);
+        plan_comparisons(x, t, &p.plan);
     }
     release_lists(&p);
     return p.waiting;
@@ -225,6 +273,8 @@ static void end_round(stream_session *x)
         must(!t->jobs); /* jobs point into the round's arena */
         list_remove(l);
     }
+    while (x->comparisons.n)
+        range_list_unref(x->comparisons.p[--x->comparisons.n].list);
     ring_unref(x->ring);
     schema_unref(x->schema);
     arena_done(&x->arena);
@@ -265,6 +315,19 @@ static void record_senders_down(stream_session *x)
     x->wait_for_down = now - x->all_down_since_us < DOWN_WAIT_US;
     err_set(&x->why, ERR_UNAVAILABLE,
             "replicas that may hold the only copy of some writes are down");
+    if (x->goal == STREAM_REBUILD)
+        x->result = ERR_UNAVAILABLE;
+}
+
+/* A change of replication does not wait for replicas that are down, and others do for a while. */
+static void note_skipped(const stream_session *x, gained_stream *g)
+{
+    const ring *r = x->ring;
+    if (x->wait_for_down && r->change.kind != TRANSITION_REPLICATION)
+        return;
+    for (unsigned i = 0; i < r->n_endpoints && g->n_skipped < ARRAY_LEN(g->skipped); i++)
+        if (!r->endpoints[i].alive)
+            g->skipped[g->n_skipped++] = r->endpoints[i].host_id;
 }
 
 /* Returns 1 if more may be missing, 0 if nothing is, or an error. */
@@ -273,12 +336,14 @@ static int co_fn run_round(stream_session *x, err_info *err)
     begin_round(x);
     int r = stream_check_cancelled(x, err);
     unsigned waiting = r == 0 ? plan_round(x) : 0;
-    bool has_jobs = x->jobs.n;
+    bool has_jobs = x->jobs.n || (x->comparisons.n && !waiting);
     if (has_jobs) {
         x->all_down_since_us = 0;
-        stream_run_jobs(x);
+        (x->jobs.n ? stream_run_jobs : x->c->hooks->compare_streamed)(x);
     } else if (waiting) {
         record_senders_down(x);
+    } else if (x->gained) {
+        note_skipped(x, x->gained);
     }
     if (r == 0)
         r = stream_check_cancelled(x, err);
@@ -300,9 +365,12 @@ static int co_fn run_session(stream_session *x, err_info *err)
     x->logged_us = start;
     x->began_s = env_now_us(x->env) / 1000000;
     co_event_init(&x->changed);
+    storage_hold_purges(x->c->storage, NULL);
     while (r > 0)
         r = run_round(x, err);
+    storage_release_purges(x->c->storage, NULL);
     vec_done(&x->jobs);
+    vec_done(&x->comparisons);
     stream_save_progress(x, true); /* the node may stop after streaming and before it has joined */
     double s = (double)(env_mono_us(x->env) - start) / 1e6;
     if (r == 0)
@@ -368,25 +436,45 @@ void streams_resume(coordinator *c)
     co_signal(c->home, &c->streams->resumed);
 }
 
-static int co_fn stream_resumable(coordinator *c, stream_goal goal, uint64_t change, err_info *err)
+static int co_fn run_resumable(stream_session *x, err_info *err)
 {
-    stream_session x = {
-        .c = c, .env = c->home, .goal = goal, .change = change, .wait_for_down = true};
-    x.received = &c->streams->received;
-    if (c->streams->received_for != change)
-        received_done(x.received);
-    c->streams->received_for = change;
-    return run_session(&x, err);
+    streams *s = x->c->streams;
+    x->wait_for_down = true;
+    x->received = &s->received;
+    if (s->received_for != x->change)
+        received_done(x->received);
+    s->received_for = x->change;
+    return run_session(x, err);
 }
 
-int co_fn stream_gained_ranges(coordinator *c, err_info *err)
+int co_fn stream_gained_ranges(coordinator *c, gained_stream *g, err_info *err)
 {
-    return stream_resumable(c, STREAM_GAINED, current_ring(c, c->home)->change.first_epoch, err);
+    stream_session x = {.c = c, .env = c->home, .goal = STREAM_GAINED, .gained = g};
+    x.change = g->change;
+    if (g->starts_over)
+        received_done(&c->streams->received);
+    c->streams->gaining = &x;
+    int r = run_resumable(&x, err);
+    c->streams->gaining = NULL;
+    g->received = x.bytes + x.compared_rows;
+    return r;
+}
+
+void stream_gained_progress(const coordinator *c, uint64_t *ret_done, uint64_t *ret_total)
+{
+    const stream_session *x = c->streams->gaining;
+    const list *all = &c->streams->tables;
+    *ret_done = x ? x->bytes + x->compared_rows : 0;
+    *ret_total = x ? *ret_done + 1 : 0;
+    for (list *l = all->next; l != all; l = l->next) {
+        const stream_table *t = container_of(l, stream_table, link);
+        *ret_total += t->of == x && t->sized ? stream_expected_bytes(t) - t->bytes : 0;
+    }
 }
 
 int co_fn stream_lost_ranges(coordinator *c, err_info *err)
 {
-    return stream_resumable(c, STREAM_LOST, 0, err);
+    return run_resumable(&(stream_session){.c = c, .env = c->home, .goal = STREAM_LOST}, err);
 }
 
 int co_fn stream_paxos_state(coordinator *c, err_info *err)
@@ -413,7 +501,7 @@ int co_fn stream_rebuild(coordinator *c, const rebuild_scope *scope, err_info *e
     r = run_session(&x, err);
     received_done(&received);
     c->streams->rebuilding = false;
-    return r;
+    return r < 0 ? r : x.is_partial;
 }
 
 bool stream_is_rebuilding(const coordinator *c)

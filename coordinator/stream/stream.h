@@ -4,7 +4,8 @@
  * and writes them as SSTables. Pages have compressed sections of the sender's SSTables
  * (STREAM_SECTIONS), or merged entries (STREAM_ENTRIES) if there are none to copy or one of the
  * nodes cannot. A sender that fails is retried from what was last published, and eventually
- * replaced by others (stream_plan.h).
+ * replaced by others (stream_plan.h). Where one sender may not suffice, the node then compares with
+ * the other replicas (repair/repair_streamed.c).
  *
  *   stream.c          plans the missing ranges in rounds, until none are left
  *   stream_receive.c  fetches them
@@ -16,11 +17,22 @@
 #pragma once
 #include "coordinator/coordinator.h"
 
-/* Streams the ranges that this node gains in the current topology change (transition.h).
+typedef struct gained_stream {
+    uint64_t change;  /* its first_epoch */
+    bool starts_over; /* rows were deleted: forget the progress, and compare with all replicas */
+    /* Output. */
+    uint64_t received;  /* as stream_gained_progress counts */
+    unsigned n_skipped; /* the nodes that were down, if it has not waited for them */
+    uuid skipped[TRANSITION_ABSENT_MAX];
+} gained_stream;
+
+/* Streams the ranges that this node gains in a topology change (transition.h).
  * A second call for the same change resumes.
  * ERR_CANCELLED: the change has ended, or streams_cancel was called; received data may remain.
  * ERR_IO, ERR_NO_SPACE: this node cannot store the data. A joining node retries instead. */
-int co_fn stream_gained_ranges(coordinator *c, err_info *err);
+int co_fn stream_gained_ranges(coordinator *c, gained_stream *g, err_info *err);
+/* Its progress, in bytes and compared rows. Both are 0 if it is not running. */
+void stream_gained_progress(const coordinator *c, uint64_t *ret_done, uint64_t *ret_total);
 
 /* Streams all ranges of a node that has lost its data; it then has every write that a quorum
  * acknowledged. The other nodes must consider it down meanwhile. Errors: as above. */
@@ -39,7 +51,9 @@ int streams_load_checkpoint(coordinator *c, bytes checkpoint, err_info *err); /*
 void streams_resume(coordinator *c);
 
 /* nodetool rebuild: streams all of this node's ranges again, or those of the scope, from the
- * closest allowed replica. The node keeps serving. ERR_INVALID: see rebuild_scope.h, or one is
+ * closest allowed replica, and compares them with the other allowed ones. The node keeps serving.
+ * One that joined without streaming also asks the former owners, and gets 1 if the scope has left
+ * out too many senders to make up for that. ERR_INVALID: see rebuild_scope.h, or one is
  * running; ERR_UNAVAILABLE: the other replicas of a range are down; ERR_CANCELLED. */
 struct rebuild_scope;
 int co_fn stream_rebuild(coordinator *c, const struct rebuild_scope *scope, err_info *err);

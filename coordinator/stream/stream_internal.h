@@ -33,6 +33,7 @@ typedef struct streams {
     list tables;               /* the tables being received */
     received received;         /* the progress of stream_gained_ranges and stream_lost_ranges */
     uint64_t received_for;     /* the change that `received` belongs to (transition.first_epoch) */
+    const struct stream_session *gaining; /* that of stream_gained_ranges, while it runs */
     pthread_mutex_t lock;
     struct {
         _Atomic uint64_t bytes_per_s; /* outbound; 0: no limit */
@@ -64,6 +65,14 @@ typedef struct stream_table {
 
 typedef struct stream_job stream_job;
 
+/* Some ranges of a table, to be compared with one replica. */
+typedef struct stream_comparison {
+    const table *table;
+    uuid received_as;
+    uint16_t replica;
+    range_list *list; /* a reference */
+} stream_comparison;
+
 typedef struct stream_session {
     coordinator *c;
     env *env;
@@ -73,6 +82,9 @@ typedef struct stream_session {
     received *received;
     bool wait_for_down; /* see stream_plan_input */
     bool paxos_only;
+    gained_stream *gained;     /* STREAM_GAINED */
+    bool is_partial;           /* see stream_plan */
+    uint64_t compared_rows;    /* of this node */
     int64_t all_down_since_us; /* 0: a sender is up */
     unsigned failures;
     uint64_t bytes;
@@ -83,8 +95,9 @@ typedef struct stream_session {
     arena arena;
     ring *ring;
     schema *schema;
-    vec(stream_job *) jobs; /* not started yet */
-    unsigned busy;          /* lanes that are running a job */
+    vec(stream_job *) jobs;             /* not started yet */
+    vec(stream_comparison) comparisons; /* they run once no job is left */
+    unsigned busy;                      /* lanes that are running a job */
     co_event changed;
     int result; /* an error that ends the round */
     err_info why;

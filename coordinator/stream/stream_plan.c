@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "base/must.h"
+#include "coordinator/stream/local_ranges.h"
 
 typedef struct replicas {
     uint16_t list[RING_NODES_MAX];
@@ -44,6 +45,7 @@ typedef struct planner {
     const stream_plan_input *q;
     arena *arena;
     stream_plan plan;
+    ring *former; /* for the rebuild of a node that has not streamed: without such nodes */
     bool missing[RING_NODES_MAX];      /* by endpoint: it is down, or is this node */
     int source_of[2 * RING_NODES_MAX]; /* 1 + the index in plan.sources; 0: none yet */
 } planner;
@@ -60,10 +62,31 @@ static void assign_range(planner *x, uint16_t sender, bool whole, key_range k)
     key_ranges_add(&x->plan.sources[*at - 1].ranges, k, x->arena);
 }
 
+static void compare_with(planner *x, uint16_t replica, key_range k)
+{
+    stream_plan *p = &x->plan;
+    unsigned at = 0;
+    while (at < p->n_compared && p->compared[at].sender != replica)
+        at++;
+    if (at == p->n_compared) {
+        p->compared = arena_grow(x->arena, p->compared, p->n_compared, sizeof *p->compared);
+        p->compared[p->n_compared++] = (stream_source){.sender = replica};
+    }
+    key_ranges_add(&p->compared[at].ranges, k, x->arena);
+}
+
+static void compare_with_live(planner *x, const replicas *all, key_range k)
+{
+    for (unsigned i = 0; i < all->n; i++)
+        if (!x->missing[all->list[i]])
+            compare_with(x, all->list[i], k);
+}
+
+/* A replica that may lack rows is the last choice of the live ones. */
 static unsigned distance(const ring *r, uint16_t i)
 {
     const endpoint *e = &r->endpoints[i], *self = &r->endpoints[r->local];
-    return 2 * !e->alive + (strcmp(e->dc, self->dc) != 0);
+    return 4 * !e->alive + 2 * (e->unstreamed || e->is_owed) + (strcmp(e->dc, self->dc) != 0);
 }
 
 static uint16_t closest(const ring *r, const replicas *list)
@@ -75,7 +98,38 @@ static uint16_t closest(const ring *r, const replicas *list)
     return best;
 }
 
-static void assign_closest(planner *x, const replicas *all, key_range k)
+/* ---- rebuilding ---- */
+
+/* Whether every quorum of so many replicas includes one of these sources. */
+static bool meets_every_quorum(unsigned sources, unsigned all)
+{
+    return sources >= all - all / 2;
+}
+
+static bool is_orphaned(const ring *r, const replicas *all)
+{
+    unsigned streamed = 0;
+    for (unsigned i = 0; i < all->n; i++)
+        streamed += !r->endpoints[all->list[i]].unstreamed;
+    return !meets_every_quorum(streamed, all->n);
+}
+
+/* A node that has not streamed needs enough senders that have. */
+static void check_senders(planner *x, const replicas *allowed, unsigned n_replicas)
+{
+    unsigned streamed = 0, live = 0;
+    for (unsigned i = 0; i < allowed->n; i++) {
+        const endpoint *e = &x->q->ring->endpoints[allowed->list[i]];
+        streamed += !e->unstreamed;
+        live += !e->unstreamed && e->alive;
+    }
+    if (!meets_every_quorum(streamed, n_replicas))
+        x->plan.is_partial = true;
+    else if (!meets_every_quorum(live, n_replicas))
+        x->plan.lacks_quorum = true;
+}
+
+static void assign_rebuilt(planner *x, const replicas *all, key_range k)
 {
     const ring *r = x->q->ring;
     const rebuild_scope *scope = x->q->scope ? x->q->scope : &(rebuild_scope){0};
@@ -86,12 +140,29 @@ static void assign_closest(planner *x, const replicas *all, key_range k)
     uint16_t sender = others.n ? closest(r, &others) : 0;
     key_ranges asked = scope->ranges;
     key_ranges parts = asked.n ? key_ranges_intersect(asked, k, x->arena) : (key_ranges){&k, 1};
-    for (unsigned i = 0; i < parts.n && others.n; i++)
+    if (x->former && parts.n && !x->q->optional)
+        check_senders(x, &others, all->n);
+    for (unsigned i = 0; i < parts.n && others.n; i++) {
         if (x->q->optional && !r->endpoints[sender].alive)
             key_ranges_add(&x->plan.waiting, parts.p[i], x->arena);
         else
             assign_range(x, sender, true, parts.p[i]);
+        if (others.n > 1)
+            compare_with_live(x, &others, parts.p[i]);
+    }
 }
+
+static ring *place_without_unstreamed(const ring *r, arena *a)
+{
+    endpoint *all = arena_array(a, endpoint, r->n_endpoints);
+    for (unsigned i = 0; i < r->n_endpoints; i++) {
+        all[i] = r->endpoints[i];
+        all[i].status = all[i].placed && !all[i].unstreamed ? ENDPOINT_NORMAL : ENDPOINT_JOINING;
+    }
+    return ring_new(r->partitioner, all, r->n_endpoints, r->local, NULL);
+}
+
+/* ---- ring changes ---- */
 
 bool stream_quorums_have_source(const ring *r, const uint16_t *list, unsigned n, const char *dc,
                                 const bool *missing)
@@ -102,7 +173,7 @@ bool stream_quorums_have_source(const ring *r, const uint16_t *list, unsigned n,
         all += counts;
         sources += counts && !missing[list[i]];
     }
-    return sources >= all - all / 2;
+    return meets_every_quorum(sources, all);
 }
 
 /* Streaming does not wait for a node that is being removed or replaced. */
@@ -163,34 +234,75 @@ static void assign_predecessor(planner *x, const replicas *current, const replic
     if (position == gaining.n || !current->n)
         return;
     uint16_t sender = position < losing.n ? losing.list[position] : closest(r, current);
-    if (r->endpoints[sender].alive && losing.n <= gaining.n)
-        assign_range(x, sender, true, k);
-    else
+    if (!r->endpoints[sender].alive || losing.n > gaining.n) {
         assign_all_live(x, current, k);
+        return;
+    }
+    assign_range(x, sender, true, k);
+    if (current->n > 1)
+        compare_with_live(x, current, k);
+    x->plan.must_compare |= r->endpoints[sender].unstreamed;
 }
+
+bool stream_has_altered_sources(const ring *r, const uint16_t *old, unsigned n, uint16_t receiver,
+                                const bool *missing)
+{
+    return stream_quorums_have_source(r, old, n, NULL, missing) &&
+           stream_quorums_have_source(r, old, n, r->endpoints[receiver].dc, missing);
+}
+
+static void assign_altered(planner *x, const replicas *current, const replicas *future, key_range k)
+{
+    const ring *r = x->q->ring;
+    const uint16_t self = (uint16_t)r->local;
+    bool gains = !has(current, self), has_loser = false;
+    for (unsigned i = 0; i < current->n; i++)
+        has_loser |= !has(future, current->list[i]);
+    if (!has(future, self) || !current->n || !(gains || has_loser))
+        return;
+    x->missing[self] = false;
+    bool enough = stream_has_altered_sources(r, current->list, current->n, self, x->missing);
+    x->missing[self] = true;
+    x->plan.lacks_quorum |= !enough;
+    if (enough && gains)
+        assign_range(x, closest(r, current), true, k);
+    if (enough && current->n > 1)
+        compare_with_live(x, current, k);
+}
+
+/* ---- all ranges ---- */
 
 static void plan_range(planner *x, bytes token, key_range k)
 {
     const stream_plan_input *q = x->q;
     replicas current, future;
     current.n = ring_replicas(q->ring, q->replication, token, current.list);
-    if (q->goal != STREAM_GAINED) {
-        if (has(&current, (uint16_t)q->ring->local) && q->goal == STREAM_REBUILD)
-            assign_closest(x, &current, k);
-        else if (has(&current, (uint16_t)q->ring->local) && current.n > 1)
-            assign_all_live(x, &current, k);
+    if (q->goal != STREAM_GAINED && !has(&current, (uint16_t)q->ring->local))
         return;
+    if (q->goal == STREAM_REBUILD) {
+        if (x->former && is_orphaned(q->ring, &current))
+            current.n = x->former->n_tokens
+                            ? ring_replicas(x->former, q->replication, token, current.list)
+                            : 0;
+        assign_rebuilt(x, &current, k);
+    } else if (q->goal == STREAM_LOST) {
+        if (current.n > 1)
+            assign_all_live(x, &current, k);
+    } else if (q->ring->n_tokens) {
+        const replication *after = q->altered ? q->altered : q->replication;
+        future.n = ring_replicas(q->ring->other, after, token, future.list);
+        (q->altered ? assign_altered : assign_predecessor)(x, &current, &future, k);
     }
-    future.n = ring_replicas(q->ring->other, q->replication, token, future.list);
-    if (q->ring->n_tokens)
-        assign_predecessor(x, &current, &future, k);
 }
 
 stream_plan stream_plan_make(const stream_plan_input *q, arena *a)
 {
     planner x = {.q = q, .arena = a};
+    x.plan.must_compare = q->altered || q->goal == STREAM_REBUILD;
     for (unsigned i = 0; i < q->ring->n_endpoints; i++)
         x.missing[i] = !q->ring->endpoints[i].alive || i == q->ring->local;
+    if (q->goal == STREAM_REBUILD && q->ring->endpoints[q->ring->local].unstreamed)
+        x.former = place_without_unstreamed(q->ring, a);
     ring_token *tokens;
     unsigned n = all_tokens(q->ring, q->goal == STREAM_GAINED ? q->ring->other : NULL, a, &tokens);
     bytes from = BYTES_EMPTY;
@@ -201,5 +313,21 @@ stream_plan stream_plan_make(const stream_plan_input *q, arena *a)
     }
     if (n) /* keys after the last token belong to the first */
         plan_range(&x, tokens[0].token, (key_range){from, BYTES_NULL});
+    ring_unref(x.former);
     return x.plan;
+}
+
+key_ranges stream_orphaned_ranges(const ring *r, const replication *rep, arena *a)
+{
+    key_ranges found = {0};
+    replicas all;
+    bool any = false;
+    for (unsigned i = 0; i < r->n_endpoints; i++)
+        any |= r->endpoints[i].unstreamed;
+    for (unsigned i = 0; any && r->n_tokens && i <= r->n_tokens; i++) {
+        all.n = ring_replicas(r, rep, r->tokens[i % r->n_tokens].token, all.list);
+        if (is_orphaned(r, &all))
+            key_ranges_add(&found, ring_range(r, i, a), a);
+    }
+    return found;
 }

@@ -6,6 +6,10 @@
  * quorum acknowledged, provided that enough of them are up; otherwise the node waits for them. A
  * node that is replaced or removed does not return, so the remaining replicas must suffice.
  *
+ * In a change of replication, no replica takes the place of another. A new replica streams from one
+ * of the old ones, and then compares with all of them. If a range loses a replica, those that stay
+ * compare too. A rebuild does the same.
+ *
  * Owner: the arena.
  */
 #pragma once
@@ -26,6 +30,7 @@ typedef struct stream_plan_input {
     const rebuild_scope *scope; /* STREAM_REBUILD; NULL: no restriction */
     bool wait_for_down;         /* wait for a down sender, unless it is being removed or replaced */
     bool optional;              /* never wait: skip the ranges whose replicas are all down */
+    const replication *altered; /* STREAM_GAINED: that of ring->other, if it differs */
 } stream_plan_input;
 
 /* A sender and its ranges. */
@@ -39,10 +44,25 @@ typedef struct stream_plan {
     stream_source *sources;
     unsigned n;
     key_ranges waiting; /* their senders are down; skipped if `optional` */
+    /* The live replicas of the ranges that come from one sender or from none. Unless
+     * `must_compare`, that sender has all that this node needs. */
+    stream_source *compared;
+    unsigned n_compared;
+    bool must_compare;
+    bool lacks_quorum; /* too many replicas are down for a comparison to find every write */
+    bool is_partial;   /* the scope of a rebuild excludes too many */
 } stream_plan;
 
 stream_plan stream_plan_make(const stream_plan_input *q, arena *a);
+/* The ranges of which so many replicas have joined without streaming that acknowledged writes may
+ * be on former owners alone. */
+key_ranges stream_orphaned_ranges(const ring *r, const replication *rep, arena *a);
 /* Whether every quorum of a range's replicas, in one data center or in all (NULL), includes a node
  * that can send the range. missing: by endpoint, those that cannot. */
 bool stream_quorums_have_source(const ring *r, const uint16_t *list, unsigned n, const char *dc,
+                                const bool *missing);
+/* In a change of replication: whether the old replicas of a range that are not missing have every
+ * write that was acknowledged by a quorum, of all of them or of those in the receiver's data
+ * center. */
+bool stream_has_altered_sources(const ring *r, const uint16_t *old, unsigned n, uint16_t receiver,
                                 const bool *missing);

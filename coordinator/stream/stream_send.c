@@ -139,7 +139,9 @@ int co_fn stream_send_rows(void *arg, request *rq, const message *q, buf *reply)
     if (r == 0)
         r = truncations_check_read(c, rq, q, &cmd.table);
     if (r == 0)
-        r = replica_read_decided(c, rq, &cmd, CL_ALL, &page);
+        r = uncommitted_resolve_recent(c, rq, &cmd.table);
+    if (r == 0)
+        r = replica_read(c, rq, &cmd, &page);
     if (r < 0)
         return r;
     read_result_encode(page, reply);

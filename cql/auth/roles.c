@@ -12,7 +12,7 @@ static consistency usable_level(cql *q, env *e, consistency cl)
         return cl;
     schema *s = coordinator_schema(q->c, e);
     ring *r = coordinator_ring(q->c, e);
-    const replication *rep = schema_keyspace(s, "system_auth")->placed;
+    const replication *rep = ring_replication(r, schema_keyspace(s, "system_auth"));
     const bool local = rep && rep->strategy == STRATEGY_NETWORK_TOPOLOGY &&
                        replication_in_dc(rep, r->endpoints[r->local].dc) > 0;
     ring_unref(r);
@@ -199,7 +199,8 @@ static const keyspace *everywhere_keyspace(cql *q, const request *rq, const keys
     all->factor = (int)ring_replicas(r, all, BYTES_EMPTY, nodes);
     ring_unref(r);
     *ks = *real;
-    ks->placed = all;
+    ks->wanted = ks->placed = all;
+    ks->placed_us = INT64_MAX; /* no ring change overrides it */
     return ks;
 }
 

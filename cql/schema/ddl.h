@@ -101,6 +101,9 @@ int keyspace_properties(ddl_step *s, const ast_properties *props, keyspace_draft
 /* Checks name and replication, and completes it: copies that it leaves open are those of `old`,
  * what the keyspace had, else default_keyspace_rf. */
 int keyspace_settle(const ddl_step *s, keyspace_draft *k, options old);
+/* Stores a keyspace with a new replication. Its old one stays in force until a ring change has
+ * moved the rows (server/membership/replication_changes.c). */
+int keyspace_put_altered(ddl_step *s, const keyspace *old, const keyspace_draft *k);
 /* Table options into an options struct that already has its defaults or old values. */
 int table_properties(ddl_step *s, const ast_properties *props, table_options *o, uuid *ret_id);
 int table_options_check(const ddl_step *s, const table_options *o);

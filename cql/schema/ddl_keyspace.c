@@ -183,6 +183,40 @@ static int settle_known(const ddl_step *s, keyspace_draft *k, options old)
     return r;
 }
 
+/* Whether a ring change brings an altered replication into force. Otherwise it applies at once,
+ * which is also right if no other node or no table can have rows. */
+static bool needs_ring_change(const ddl_step *s, const keyspace *ks)
+{
+    const ring *r = s->d->ring;
+    bool is_empty = s->now->reach.all && !keyspace_tables(s->now->schema, ks).n;
+    return cql_changes_replication(s->d->q) && r->n_endpoints > 1 && !is_empty &&
+           ring_has_feature(r, FEATURE_REPLICATION_CHANGES);
+}
+
+int keyspace_put_altered(ddl_step *s, const keyspace *old, const keyspace_draft *k)
+{
+    altered_keyspace wanted = {k->name};
+    schema_edit e = {s->now->schema, s->rq->arena, s->out, s->now->timestamp_us};
+    int r = replication_parse(&k->replication, &wanted.replication, s->rq->err);
+    if (r < 0)
+        return r;
+    schema_put_keyspace(e.schema, k, e.timestamp, e.arena, e.out);
+    if (!old->placed || !needs_ring_change(s, old)) {
+        if (old->placed != old->wanted) /* a stored one would stay in force */
+            schema_put_placed(&e, k->name, &wanted.replication);
+        return 0;
+    }
+    if (!transition_add_altered(arena_new(e.arena, transition), &wanted))
+        return err_set(s->rq->err, ERR_INVALID,
+                       "The names of the data centers are too long: the replication of a keyspace "
+                       "is limited to %d bytes",
+                       TRANSITION_ALTERED_BYTES);
+    e.timestamp = old->placed_us;
+    if (!replication_equal(old->placed, &wanted.replication))
+        schema_put_placed(&e, k->name, old->placed);
+    return 0;
+}
+
 /* ---- statements ---- */
 
 int ddl_create_keyspace(ddl_step *s)
@@ -217,9 +251,11 @@ int ddl_alter_keyspace(ddl_step *s)
     bool has;
     if ((r = keyspace_properties(s, &ast->properties, &k, &has)) < 0)
         return r;
-    if (has && (r = settle_known(s, &k, old->replication)) < 0)
+    if (!has)
+        schema_put_keyspace(s->now->schema, &k, s->now->timestamp_us, s->rq->arena, s->out);
+    else if ((r = settle_known(s, &k, old->replication)) < 0 ||
+             (r = keyspace_put_altered(s, old, &k)) < 0)
         return r;
-    schema_put_keyspace(s->now->schema, &k, s->now->timestamp_us, s->rq->arena, s->out);
     ddl_report(s, "UPDATED", "KEYSPACE", name, "");
     return 0;
 }

@@ -99,9 +99,7 @@ static int decide_alter_keyspace(ddl_step *s)
         r = ddl_find_keyspace(s, ks.name, false, &old);
     if (r == 0)
         r = keyspace_settle(s, &ks, old->replication);
-    if (r == 0)
-        schema_put_keyspace(s->now->schema, &ks, s->now->timestamp_us, s->rq->arena, s->out);
-    return r;
+    return r < 0 ? r : keyspace_put_altered(s, old, &ks);
 }
 
 static unsigned count_masks(const table_draft *d)

@@ -11,7 +11,8 @@ const cql_limits cql_limits_default = {.batch_warn_bytes = 5 << 10,
                                        .batch_fail_bytes = 50 << 10,
                                        .unlogged_partitions_warn = 10,
                                        .tombstones_warn = 1000,
-                                       .keyspace_factor = 1};
+                                       .keyspace_factor = 1,
+                                       .changes_replication = true};
 
 void cql_set_limits(cql *q, const cql_limits *l)
 {
@@ -31,6 +32,16 @@ int cql_keyspace_factor(const cql *q)
 void cql_set_keyspace_factor(cql *q, int factor)
 {
     q->limits.keyspace_factor = factor;
+}
+
+bool cql_changes_replication(const cql *q)
+{
+    return q->limits.changes_replication;
+}
+
+void cql_set_changes_replication(cql *q, bool on)
+{
+    q->limits.changes_replication = on;
 }
 
 void exec_warn(exec *x, const char *text)

@@ -340,7 +340,11 @@ typedef struct keyspace {
     const char *name;
     bool durable_writes, virtual_;
     options replication;              /* "class" is the full class name, the rest by name */
-    const struct replication *placed; /* these, understood (replication.h); NULL: they are not */
+    const struct replication *wanted; /* these, understood (replication.h); NULL: they are not */
+    /* The last replication that is known to be in force; the same pointer unless schema_put_placed
+     * has stored one. A running ring change may have a newer one (gossip/ring.h). */
+    const struct replication *placed;
+    int64_t wanted_us, placed_us; /* the timestamps of the statements that set them */
     unsigned n_types;
     const type *const *types; /* UDTs by name */
     unsigned n_functions, n_aggregates;
@@ -519,6 +523,9 @@ typedef struct schema_edit {
     int64_t timestamp;
     int32_t now_s;
 } schema_edit;
+/* Stores the replication that is in force, in a cell of the keyspace's row that clients do not see.
+ * e->timestamp is that of the statement that asked for it, so every node writes the same cell. */
+void schema_put_placed(const schema_edit *e, const char *keyspace, const struct replication *r);
 void schema_put_function(const schema_edit *e, const char *keyspace, const function_def *f);
 void schema_put_aggregate(const schema_edit *e, const char *keyspace, const aggregate_def *g);
 void schema_drop_signature(const schema_edit *e, const char *keyspace, const signature *s,

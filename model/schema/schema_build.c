@@ -34,13 +34,35 @@ static keyspace_build *add_keyspace(build *b, const char *name)
     return k;
 }
 
-/* What users made. Of the system keyspaces that is a changed replication only. */
-static bool counts_for_version(const char *name, options replication)
+/* What users made. Of the system keyspaces that is a changed replication only, wanted or placed. */
+static bool counts_for_version(const keyspace *ks)
 {
-    for (unsigned i = 0; i < STATIC_KEYSPACES; i++)
-        if (!strcmp(static_keyspaces[i].name, name))
-            return !options_equal(replication, static_keyspaces[i].replication);
+    replication first;
+    for (unsigned i = 0; i < STATIC_KEYSPACES; i++) {
+        const options *o = &static_keyspaces[i].replication;
+        if (!strcmp(static_keyspaces[i].name, ks->name))
+            return !options_equal(ks->replication, *o) ||
+                   (ks->placed && replication_parse(o, &first, NULL) == 0 &&
+                    !replication_equal(ks->placed, &first));
+    }
     return true;
+}
+
+/* A malformed cell is ignored, so that the keyspace stays usable with its wanted replication. */
+static void read_placed(schema_row *r, keyspace *ks)
+{
+    const column *c = table_column(r->table, BYTES_LIT("replication"));
+    const cell *wanted = row_find(r->row, c->id), *placed = row_find(r->row, PLACED_COLUMN);
+    ks->wanted_us = ks->placed_us = wanted ? wanted->timestamp : 0;
+    if (!placed || !cell_is_live(placed, 0))
+        return;
+    replication *rep = arena_new(r->arena, replication);
+    reader in = reader_of(arena_copy(r->arena, placed->value));
+    replication_decode(&in, rep);
+    if (in.bad)
+        return;
+    ks->placed = rep;
+    ks->placed_us = placed->timestamp;
 }
 
 static int read_keyspace(void *arg, schema_row *r, err_info *e)
@@ -54,7 +76,8 @@ static int read_keyspace(void *arg, schema_row *r, err_info *e)
     k->ks->durable_writes = row_get_int(r, "durable_writes", 1);
     k->ks->replication = row_get_options(r, "replication", k->ks->replication);
     k->ks->virtual_ = false;
-    if (counts_for_version(k->ks->name, k->ks->replication))
+    read_placed(r, k->ks);
+    if (counts_for_version(k->ks))
         rows_sum_add(&b->d->rows, r);
     if (r->bad)
         return row_corrupt_value(r, e);
@@ -414,7 +437,7 @@ static int by_keyspace_name(const void *a, const void *b)
     return strcmp((*(const keyspace *const *)a)->name, (*(const keyspace *const *)b)->name);
 }
 
-static const replication *place(build *b, const keyspace *ks)
+static const replication *parse_wanted(build *b, const keyspace *ks)
 {
     replication *r = arena_new(b->arena, replication);
     return replication_parse(&ks->replication, r, NULL) == 0 ? r : NULL;
@@ -435,7 +458,8 @@ static void finish_keyspaces(build *b)
         const aggregate_def **aggregates;
         MOVE(aggregates, k->ks->n_aggregates, k->aggregates);
         k->ks->aggregates = aggregates;
-        k->ks->placed = place(b, k->ks);
+        k->ks->wanted = parse_wanted(b, k->ks);
+        k->ks->placed = k->ks->placed ? k->ks->placed : k->ks->wanted;
         all[i] = k->ks;
         map_put(&b->d->by_name, bytes_str(k->ks->name), k->ks);
     }

@@ -87,6 +87,9 @@ int schema_rows_each(const schema_rows *rows, const char *table, arena *a, const
 /* Values only: the same definitions give the same sum, whenever they were made. */
 void rows_sum_add(rows_sum *sum, const schema_row *r);
 
+/* The cell of system_schema.keyspaces that schema_put_placed writes. No column has this id. */
+#define PLACED_COLUMN column_id_of(BYTES_LIT("placed_replication"))
+
 /* A mutation of the partition of a keyspace in one of the tables (schema_rows.c). */
 row_builder schema_edit_begin(const schema_edit *e, const char *table, const char *keyspace);
 

@@ -8,6 +8,7 @@
 #include "model/cdc/cdc_options.h"
 #include "model/schema/dynamic_names.h"
 #include "model/schema/options/rate_limits.h"
+#include "model/schema/options/replication.h"
 #include "model/schema/options/transactional_mode.h"
 #include "model/schema/schema_internal.h"
 
@@ -175,6 +176,16 @@ void schema_put_keyspace(const schema *s, const keyspace_draft *ks, int64_t ts, 
                          mutations *ret)
 {
     put_keyspace(&(change){s, a, ret, ts, 0}, ks);
+}
+
+void schema_put_placed(const schema_edit *e, const char *keyspace, const replication *r)
+{
+    buf value = {0};
+    row_builder b = schema_edit_begin(e, "keyspaces", keyspace);
+    row_builder_row(&b, NULL);
+    b.row->live = LIVENESS_NONE;
+    replication_encode(r, &value);
+    row_builder_set_column(&b, &(column){.id = PLACED_COLUMN}, buf_finish(&value, e->arena));
 }
 
 void schema_drop_keyspace(const schema *s, const char *name, int64_t ts, int32_t now_s, arena *a,

@@ -6,6 +6,7 @@
 
 #include "base/must.h"
 #include "runtime/rare_path.h"
+#include "server/membership/holdings.h"
 #include "server/membership/membership_internal.h"
 #include "server/membership/peer_list.h"
 
@@ -47,6 +48,7 @@ int co_fn acks_handle(void *arg, request *rq, const message *q, buf *reply)
         return r;
     if (!peer_list_save(n->cluster->peer_list, n->ring))
         return err_set(rq->err, ERR_BOOTSTRAPPING, "the peer list is being saved");
+    holdings_update(n->cluster->holdings);
     workers_visit(n, no_op, NULL); /* they receive rings in order, so each now has the newest */
     return 0;
 }
@@ -71,13 +73,14 @@ static void note_missing(ack_round *x, unsigned i)
 
 /* A host that is permanently dead is not asked. If it returns, it has no effect until it has
  * learned the record. The same holds for a node of an earlier release that has appeared after a
- * change of several nodes began, because it cannot decode the record. */
+ * change of several nodes or of replication began, because it cannot decode the record. */
 static bool is_declared_dead(const ack_round *x, const endpoint *e)
 {
     const transition *t = &x->ring->change;
     bool local = e == &x->ring->endpoints[x->ring->local];
     return uuid_eq(e->host_id, x->m->dead_host) ||
-           (t->n_companions && !local && !endpoint_has_feature(e, FEATURE_COMPANIONS)) ||
+           (!local && !endpoint_has_feature(e, transition_feature(t)) &&
+            transition_is_extended(t)) ||
            (transition_removes_dead_node(t) && uuid_eq(e->host_id, t->old_host));
 }
 
@@ -144,7 +147,7 @@ static void note_progress(membership *m, const ack_round *x)
              x->lagging ? x->why.text : "it is down");
 }
 
-static transition_absent *find_absent(membership *m, const uuid *host)
+static const transition_absent *find_absent(const membership *m, const uuid *host)
 {
     for (unsigned i = 0; i < m->n_absent; i++)
         if (uuid_eq(m->absent[i].host, *host))
@@ -185,10 +188,17 @@ bool acks_use_accepted(membership *m)
 
 static transition_absent *add_absent(membership *m, const uuid *host)
 {
-    transition_absent *a = find_absent(m, host);
-    if (!a && m->n_absent < TRANSITION_ABSENT_MAX)
-        *(a = &m->absent[m->n_absent++]) = (transition_absent){.host = *host};
-    return a;
+    const transition_absent *known = find_absent(m, host);
+    if (!known && m->n_absent == TRANSITION_ABSENT_MAX)
+        return NULL;
+    if (!known)
+        m->absent[m->n_absent++] = (transition_absent){.host = *host};
+    return &m->absent[known ? known - m->absent : m->n_absent - 1];
+}
+
+void acks_mark_skipped(membership *m, const uuid *host)
+{
+    add_absent(m, host);
 }
 
 void acks_mark_missed_ranges(membership *m, const uuid *host)
@@ -213,7 +223,7 @@ void acks_mark_dead(membership *m, const uuid *host)
     add_absent(m, host);
 }
 
-bool acks_has_missed_ranges(membership *m, const uuid *host)
+bool acks_has_missed_ranges(const membership *m, const uuid *host)
 {
     const transition_absent *a = find_absent(m, host);
     return a && a->must_stream;

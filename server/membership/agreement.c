@@ -8,7 +8,6 @@
 #include "runtime/rare_path.h"
 #include "server/core/state.h"
 #include "server/listen/listen.h"
-#include "server/membership/auto_cleanup.h"
 #include "server/membership/membership_internal.h"
 
 enum { TRIES = 40, PAUSE_US = 50000, PAUSE_JITTER_US = 400000 };
@@ -97,14 +96,10 @@ static int co_fn apply_record(node *n, const transition *t, err_info *err)
 static void log_record(const node *n, const transition *t)
 {
     static const char *const steps[] = {"is cancelled", "begins", "settles", "is done"};
-    char id[UUID_TEXT];
-    const ring *r = n->ring;
-    for (unsigned i = 0; i <= t->n_companions; i++) {
-        const uuid *host = transition_host(t, i);
-        const endpoint *e = ring_host(r, host);
-        log_info(n->home->log, "Ring change %llu: /%s %s: %s", (unsigned long long)t->epoch,
-                 e ? e->address : uuid_format(*host, id), transition_verb(t), steps[t->step]);
-    }
+    ring_change_text what;
+    for (unsigned i = 0; i <= t->n_companions; i++)
+        log_info(n->home->log, "Ring change %llu: %s: %s", (unsigned long long)t->epoch,
+                 ring_describe_change(n->ring, t, i, what), steps[t->step]);
 }
 
 int co_fn agreement_learn(membership *m, const transition *t, err_info *err)
@@ -112,15 +107,18 @@ int co_fn agreement_learn(membership *m, const transition *t, err_info *err)
     int r = 0;
     transition_acceptor next = {.known = *t};
     must(env_here() == m->node->home);
+    if (t->epoch > m->acceptor.known.epoch && (r = replication_catch_up(m, t, err)) < 0)
+        return r;
     co_lock(m->node->home, &m->acceptor_lock);
     if (t->epoch > m->acceptor.known.epoch) {
-        r = missed_ranges_check(m, t, err);
+        if (t->kind == TRANSITION_REPLICATION && t->step == STEP_DONE)
+            r = replication_settle(m->node, t, err);
+        if (r == 0)
+            r = missed_ranges_check(m, t, err);
         if (r == 0)
             r = apply_record(m->node, t, err);
-        if (r == 0) {
-            auto_cleanup_see_record(m->node->cluster->auto_cleanup, &m->acceptor.known, t);
+        if (r == 0)
             r = save_acceptor(m, &next, err);
-        }
         if (r == 0) {
             must(next.known.epoch > m->acceptor.known.epoch); /* guaranteed by the lock */
             m->acceptor = next;
@@ -267,6 +265,14 @@ static const uuid *removed_by(const transition *t)
     return transition_removes_dead_node(t) ? &t->old_host : NULL;
 }
 
+bool agreement_has_majority(const ring *r)
+{
+    int lead = 0;
+    for (const endpoint *e = r->endpoints; e < r->endpoints + r->n_endpoints; e++)
+        lead += !has_vote(e, NULL) ? 0 : e->alive ? 1 : -1;
+    return lead > 0;
+}
+
 const char *agreement_advice(const ring *r, const uuid *removed, arena *a)
 {
     unsigned up = 0, down = 0;
@@ -324,7 +330,7 @@ static int co_fn try_once(membership *m, poll *p, const transition *next, err_in
                       ? agreement_learn(m, &p->ring->change, err)
                       : 0;
     if (learned < 0)
-        return learned;
+        return learned == ERR_BOOTSTRAPPING ? 1 : learned;
     if (next->epoch != m->acceptor.known.epoch + 1)
         return err_set(err, ERR_EXISTS, "Another topology change started first");
     p->vote.known = m->acceptor.known;
@@ -345,7 +351,9 @@ static int co_fn try_once(membership *m, poll *p, const transition *next, err_in
         return err_set(err, ERR_INVALID, "The ring has already changed; check nodetool status");
     if (p->best.known.epoch > p->vote.known.epoch) {
         int r = agreement_learn(m, &p->best.known, err);
-        return r < 0 ? r : err_set(err, ERR_EXISTS, "Another topology change started first");
+        return r < 0 && r != ERR_BOOTSTRAPPING
+                   ? r
+                   : err_set(err, ERR_EXISTS, "Another topology change started first");
     }
     if (!promised)
         return 1;

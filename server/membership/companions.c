@@ -46,11 +46,8 @@ static unsigned count_remaining(const ring *r, const transition *t, const char *
 }
 
 static int check_replication_factor(const ring *r, const transition *t, const char *dc,
-                                    const keyspace *ks, err_info *err)
+                                    const keyspace *ks, const replication *rep, err_info *err)
 {
-    const replication *rep = ring_replication(ks);
-    if (!rep || keyspace_is_system(ks->name))
-        return 0;
     bool by_dc = rep->strategy == STRATEGY_NETWORK_TOPOLOGY;
     int factor = by_dc ? replication_in_dc(rep, dc) : replication_total(rep);
     unsigned remaining = count_remaining(r, t, by_dc ? dc : NULL);
@@ -72,8 +69,14 @@ static int check_leaving(const node *n, const transition *t, bool force, err_inf
                    ? 0
                    : err_set(err, ERR_INVALID,
                              "no other normal nodes in the ring; decommission would be pointless");
-    for (unsigned i = 0; i < s->n_keyspaces && code == 0 && !force; i++)
-        code = check_replication_factor(r, t, last->dc, s->keyspaces[i], err);
+    for (unsigned i = 0; i < s->n_keyspaces && code == 0 && !force; i++) {
+        const keyspace *ks = s->keyspaces[i];
+        const replication *rep = keyspace_is_system(ks->name) ? NULL : ring_replication(r, ks);
+        if (rep)
+            code = check_replication_factor(r, t, last->dc, ks, rep, err);
+        if (rep && code == 0 && keyspace_awaits_replication(ks))
+            code = check_replication_factor(r, t, last->dc, ks, ks->wanted, err);
+    }
     schema_unref(s);
     return code;
 }

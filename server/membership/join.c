@@ -2,11 +2,12 @@
 
 #include "base/must.h"
 #include "server/core/state.h"
-#include "server/membership/auto_cleanup.h"
 #include "server/membership/bootstrap.h"
 #include "server/membership/cluster_internal.h"
+#include "server/membership/holdings.h"
 #include "server/membership/initial_tokens.h"
 #include "server/membership/leaving.h"
+#include "server/membership/ledger.h"
 #include "server/membership/membership.h"
 #include "server/membership/peer_list.h"
 #include "server/membership/safeguards.h"
@@ -136,7 +137,8 @@ static int announce(node *n, err_info *err)
     gossiper_start(n->gossiper);
     topology_file_watch(n);
     safeguards_start(n->cluster->safeguards);
-    auto_cleanup_start(n->cluster->auto_cleanup);
+    holdings_start(n->cluster->holdings);
+    membership_start(n->cluster->membership);
     return 0;
 }
 
@@ -203,7 +205,7 @@ int co_fn cluster_join(node *n, err_info *err)
     if (r == 0)
         r = bootstrap_load(n, err);
     if (r == 0)
-        r = auto_cleanup_load(n->cluster->auto_cleanup, err);
+        r = ledger_load(n->cluster->ledger, err);
     if (r == 0)
         r = safeguards_load(n->cluster->safeguards, err);
     if (r == 0)

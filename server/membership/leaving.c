@@ -98,7 +98,8 @@ static int co_fn leave(node *n, bool force, err_info *err)
     membership *m = n->cluster->membership;
     const transition t = {.kind = TRANSITION_LEAVE, .old_host = n->host_id};
     const transition *running = membership_newest(m);
-    const bool may_wait = !transition_is_active(running) || running->kind == TRANSITION_LEAVE;
+    const bool may_wait = !transition_is_active(running) || running->kind == TRANSITION_LEAVE ||
+                          running->kind == TRANSITION_REPLICATION;
     int64_t next_log_us = env_mono_us(n->home) + FIRST_LOG_US;
     int r;
     node_enter(n, NODE_LEAVING);
@@ -137,6 +138,9 @@ static void co_fn finish_decommission(node *n)
 
 int co_fn leaving_decommission(node *n, bool force, err_info *err)
 {
+    if (node_get_state(n) == NODE_NORMAL) /* its replication factors decide whether it may leave */
+        membership_yield_to_replication(n->cluster->membership,
+                                        &(transition){.kind = TRANSITION_LEAVE});
     int r = check_leaving(n, force, err);
     /* Also before the change, because a node that crashes after leaving does not start again. */
     if (r == 0 && !cluster_has_left(n))

@@ -122,6 +122,10 @@ static int refuse(const membership *m, err_info *err)
     REACHED("a ring change is refused because another is in progress");
     const transition *t = &m->acceptor.known;
     const endpoint *e = ring_host(m->node->ring, transition_host(t, 0));
+    if (t->kind == TRANSITION_REPLICATION)
+        return err_set(err, ERR_EXISTS,
+                       "A change of replication is in progress. Retry when nodetool operations no "
+                       "longer lists it");
     return err_set(
         err, ERR_EXISTS,
         "A topology change is already in progress: /%s %s. Retry when nodetool status shows no "
@@ -132,18 +136,18 @@ static int refuse(const membership *m, err_info *err)
 /* ---- leading ---- */
 
 /* Waits until writes that began before all nodes knew the change have ended. Nothing is streamed
- * yet, so waiting for companions costs no time. Returns true if it has added some to *t. */
+ * yet, so waiting for companions or keyspaces costs no time. Returns true if it has added some to
+ * *t. */
 static bool co_fn wait_for_old_writes(membership *m, transition *t, bool gathers)
 {
-    const config *c = m->node->config;
     env *home = m->node->home;
-    int64_t us = 1000 * (c->write_request_timeout_ms > c->counter_write_request_timeout_ms
-                             ? c->write_request_timeout_ms
-                             : c->counter_write_request_timeout_ms);
+    const int64_t us = membership_write_timeout_us(m);
     int64_t until = env_mono_us(home) + (gathers && us < GATHER_MIN_US ? GATHER_MIN_US : us);
     snprintf(m->progress, sizeof m->progress, "waiting for writes in progress");
     while (!membership_is_stopping(m)) {
         if (gathers && companions_add(m, t))
+            return true;
+        if (gathers && t->kind == TRANSITION_REPLICATION && replication_add_keyspaces(m, t))
             return true;
         bool expects = gathers && companions_are_expected(m, t);
         if (env_mono_us(home) >= until + (expects ? GATHER_MORE_US : 0))
@@ -197,12 +201,12 @@ static bool depends_on_dead_host(const membership *m, const transition *change)
 }
 
 /* Whether this node began the same change and restarted during streaming. It then resumes with the
- * data that it has received. */
+ * data that it has received. Any node may resume a change of replication. */
 static bool is_resumed(const membership *m, const transition *change)
 {
     const transition *t = &m->acceptor.known;
     return t->step == STEP_STREAMING && transition_same_goal(t, change) &&
-           uuid_eq(t->leader, m->node->host_id);
+           (uuid_eq(t->leader, m->node->host_id) || t->kind == TRANSITION_REPLICATION);
 }
 
 /* Whether the change has completed under another leader, or in an earlier run of this node. */
@@ -229,7 +233,8 @@ static int co_fn begin(membership *m, const transition *change, transition *ret,
         r = membership_end_change(m, err);
     if (r < 0)
         return r;
-    if (is_done(m->node, change))
+    if (is_done(m->node, change) ||
+        (change->kind == TRANSITION_REPLICATION && !resumed && !replication_is_wanted(m, change)))
         return 1;
     if (!resumed && transition_is_active(&m->acceptor.known)) /* it began in the meantime */
         return refuse(m, err);
@@ -254,8 +259,9 @@ static int co_fn lead(membership *m, const transition *change, err_info *err)
         return r < 0 ? r : 0;
     statuses_begin(m, t.kind, &t.old_host);
     /* More companions would cost a resumed change the data that it has streamed. */
-    r = stream_change(m, &t, m->intent != INTENT_NONE && t.first_epoch == t.epoch, err);
-    if (r < 0 && !membership_is_stopping(m))
+    const bool gathers = m->intent != INTENT_NONE || t.kind == TRANSITION_REPLICATION;
+    r = stream_change(m, &t, gathers && t.first_epoch == t.epoch, err);
+    if (r < 0 && !membership_is_stopping(m) && uuid_eq(m->acceptor.known.leader, m->node->host_id))
         advance_to_step(m, t.first_epoch, STEP_CANCELLED, &(err_info){0});
     if (r == 0)
         r = advance_to_step(m, t.first_epoch, STEP_SWITCHED, err);
@@ -294,7 +300,8 @@ static void co_fn follow(membership *m, const transition *change)
 static void end_leading(membership *m)
 {
     must(m->leading);
-    m->leading = m->forced = false;
+    m->leading = m->forced = m->replication.is_leading = false;
+    m->streamed = (stream_share){0};
     m->dead_host = (uuid){0};
     m->progress[0] = 0;
 }
@@ -302,6 +309,8 @@ static void end_leading(membership *m)
 int co_fn membership_change(membership *m, const transition *change, err_info *err)
 {
     must(env_here() == m->node->home);
+    if (change->kind != TRANSITION_REPLICATION)
+        membership_yield_to_replication(m, change);
     follow(m, change);
     if (membership_is_stopping(m))
         return err_set(err, ERR_CANCELLED, "This node is stopping");
@@ -310,6 +319,7 @@ int co_fn membership_change(membership *m, const transition *change, err_info *e
     if (m->leading)
         return refuse(m, err);
     m->leading = true;
+    m->replication.is_leading = change->kind == TRANSITION_REPLICATION;
     int r = lead(m, change, err);
     end_leading(m);
     /* The others have completed its leave while this node was unreachable. */
@@ -354,6 +364,11 @@ int co_fn membership_force(membership *m, err_info *err)
 const char *membership_progress(const membership *m)
 {
     return m->progress;
+}
+
+stream_share membership_streamed(const membership *m)
+{
+    return m->streamed;
 }
 
 /* ---- life cycle ---- */

@@ -6,6 +6,8 @@
  * the leader dies, another node ends the change: it cancels one that was still streaming, and
  * completes one that had switched reads.
  *
+ * No command requests a change of replication. It follows from the schema (replication_changes.c).
+ *
  * Owner: the node's cluster, from cluster_open to cluster_close.
  * Thread: worker 0. Suspend: functions marked co_fn.
  */
@@ -20,6 +22,9 @@ membership *membership_new(node *n);
 membership *membership_free(membership *m); /* NULL is fine; returns NULL */
 /* Loads the acceptor state that the previous run saved. */
 int co_fn membership_load(membership *m, err_info *err);
+/* Starts to watch the schema for changes of replication. Call it when the node has announced
+ * itself. */
+void membership_start(membership *m);
 /* Whether this node leads a change, or waits to. That ends after cluster_leave. NULL is fine. */
 bool membership_is_busy(const membership *m);
 /* Called for each new ring. Learns a newer record, and watches the leader of a running change. */
@@ -48,6 +53,12 @@ int membership_check_leaving(const membership *m, bool force, err_info *err);
  * ERR_CANCELLED, this node is stopping or another node has ended the change; errors of streaming.
  */
 int co_fn membership_change(membership *m, const transition *change, err_info *err);
+/* Waits for the changes of replication that come before such a change, as membership_change does.
+ */
+void co_fn membership_yield_to_replication(membership *m, const transition *change);
+/* Waits until the replication that a keyspace (NULL: every one) has in the schema is in force.
+ * ERR_UNAVAILABLE: that needs nodes that are down, or its change has failed. ERR_CANCELLED. */
+int co_fn membership_await_replication(membership *m, const char *keyspace, err_info *err);
 /* Completes a running removal without waiting for streaming. This node must be its leader, or the
  * leader must be dead. */
 int co_fn membership_force(membership *m, err_info *err);
@@ -55,3 +66,8 @@ int co_fn membership_force(membership *m, err_info *err);
 const transition *membership_newest(const membership *m);
 /* A message that says what the change led by this node is waiting for; "" if there is none. */
 const char *membership_progress(const membership *m);
+/* How much its receivers have streamed, and have to. Both are 0 while that is not known. */
+typedef struct stream_share {
+    uint64_t done, total;
+} stream_share;
+stream_share membership_streamed(const membership *m);

@@ -31,13 +31,37 @@ struct membership {
     struct {
         uint64_t change; /* first_epoch of the current or last transfer */
         bool runs, done;
-        err_info why; /* set if it failed */
+        unsigned n_skipped; /* see gained_stream */
+        uuid skipped[TRANSITION_ABSENT_MAX];
+        err_info why;       /* set if it failed */
+        stream_share share; /* once it is done */
     } transfer;
+    stream_share streamed; /* by all receivers of the change that this node leads */
+    struct {
+        version_watch watch;
+        co_event changed;
+        bool has_changed;
+        bool is_leading;    /* such a change */
+        int64_t lead_at_us; /* when this node acts on what it has found; 0: it has found nothing */
+        uint64_t ended_epoch;              /* of the last such change */
+        int64_t backoff_us, not_before_us; /* after it was cancelled */
+        err_info failure;                  /* of this node's last attempt */
+        int64_t next_log_us;
+    } replication;
 };
 
 static inline bool membership_is_stopping(const membership *m)
 {
     return !node_is_in_cluster(m->node);
+}
+
+/* After this time, every write that has begun has ended. */
+static inline int64_t membership_write_timeout_us(const membership *m)
+{
+    const config *c = m->node->config;
+    return 1000 * (c->write_request_timeout_ms > c->counter_write_request_timeout_ms
+                       ? c->write_request_timeout_ms
+                       : c->counter_write_request_timeout_ms);
 }
 
 /* Logs m->progress if *next_log_us has passed, and advances that time. */
@@ -60,6 +84,7 @@ int co_fn agreement_handle_vote(void *arg, request *rq, const message *q, buf *r
 
 /* Stores and announces that this node has left, and disconnects its clients. */
 int co_fn agreement_leave_ring(node *n, err_info *err);
+bool agreement_has_majority(const ring *r);
 /* What to do if most nodes are lost for good, in the arena; "" if a majority is up. The `removed`
  * host does not vote; it may be NULL. */
 const char *agreement_advice(const ring *r, const uuid *removed, arena *a);
@@ -71,6 +96,19 @@ bool companions_add(const membership *m, transition *t);
 bool companions_are_expected(const membership *m, const transition *t);
 /* For the leader. ERR_EXISTS: the change, which has not switched yet, has lost a companion. */
 int companions_check(membership *m, err_info *err);
+
+/* ---- replication_changes.c ---- */
+/* Replaces the keyspaces of the change if more are ready. Returns whether it has. */
+bool replication_add_keyspaces(const membership *m, transition *t);
+/* Whether the schema still asks for the replication of one of its keyspaces. */
+bool replication_is_wanted(const membership *m, const transition *t);
+/* ERR_UNAVAILABLE: too many replicas are down for the newest change to switch. */
+int replication_check_replicas(const membership *m, err_info *err);
+/* Copies the replications of a change that is done to this node's schema. */
+int co_fn replication_settle(node *n, const transition *t, err_info *err);
+/* Before this node learns a record: gets the schema if it may have missed the end of such a change.
+ * ERR_BOOTSTRAPPING: no node could send it. */
+int co_fn replication_catch_up(membership *m, const transition *next, err_info *err);
 
 /* ---- statuses.c: the gossiped statuses of the hosts of a change ---- */
 /* Sets the status that nodetool shows for a host during streaming. */
@@ -90,9 +128,11 @@ bool acks_use_accepted(membership *m);
 bool acks_have_new_absent(const membership *m);
 /* Marks a host as permanently dead, so that no step waits for it. */
 void acks_mark_dead(membership *m, const uuid *host);
+/* Marks a host that may have rows which the receivers have not got. */
+void acks_mark_skipped(membership *m, const uuid *host);
 /* Marks a host that gains ranges but cannot stream them now. */
 void acks_mark_missed_ranges(membership *m, const uuid *host);
-bool acks_has_missed_ranges(membership *m, const uuid *host);
+bool acks_has_missed_ranges(const membership *m, const uuid *host);
 /* Sends the record of this epoch to all nodes, and returns when they use it. Waits up to ring_delay
  * for a node that is down, then marks it absent and does not wait for it again. Returns 1 if a
  * newer record has arrived. ERR_UNAVAILABLE: too many nodes are down. ERR_CANCELLED: this node is
@@ -113,6 +153,11 @@ int transfers_handle(void *arg, request *rq, const message *q, buf *reply);
  * range, the missing ones must not form a quorum that could acknowledge writes. During streaming, a
  * majority must be available as sources. */
 bool transfers_have_enough_sources(const membership *m, const ring *r, const bool *missing);
+/* ERR_UNAVAILABLE unless a keyspace can change its replication with the nodes that are up. For each
+ * range that needs streaming, they must include one of every quorum of its old replicas, and a
+ * majority of its new ones. */
+int transfers_check_altered(const membership *m, const char *keyspace, const replication *old,
+                            const replication *new, err_info *err);
 /* Whether the change cannot end without this host. A receiver also waits for the only replica in
  * its data center, which alone may have a write at LOCAL_QUORUM. */
 bool transfers_depend_on(const membership *m, const ring *r, const uuid *host);

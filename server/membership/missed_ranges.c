@@ -31,7 +31,7 @@ static int co_fn repair_all(membership *m, err_info *err)
     schema *s = coordinator_schema(n->coordinator, n->home);
     int r = 0;
     for (unsigned i = 0; i < s->n_keyspaces && r == 0 && !membership_is_stopping(m); i++)
-        if (ring_replication(s->keyspaces[i]))
+        if (ring_replication(n->ring, s->keyspaces[i]))
             r = repair_keyspace(m, s->keyspaces[i]->name, err);
     schema_unref(s);
     return r;

@@ -13,7 +13,7 @@ enum {
 
 static bool share_a_range(const ring *r, const keyspace *ks, const endpoint *peer)
 {
-    const replication *rep = ring_replication(ks);
+    const replication *rep = ring_replication(r, ks);
     uint16_t replicas[RING_NODES_MAX];
     if (!rep)
         return false;

@@ -24,6 +24,12 @@ static bool lacks_statuses(const membership *m)
     return t->step == STEP_DONE && t->kind == TRANSITION_LEAVE && !statuses_match(m, t);
 }
 
+/* See replication_changes.c. */
+static bool is_resumed_by_others(const transition *t)
+{
+    return t->kind == TRANSITION_REPLICATION && t->step == STEP_STREAMING;
+}
+
 static void co_fn watch_leader(void *arg)
 {
     membership *m = arg;
@@ -35,7 +41,7 @@ static void co_fn watch_leader(void *arg)
         if (lacks_statuses(m))
             statuses_settle(m, &m->acceptor.known);
         if (m->leading || !transition_is_active(&m->acceptor.known) ||
-            membership_has_live_leader(m)) {
+            is_resumed_by_others(&m->acceptor.known) || membership_has_live_leader(m)) {
             lost_us = env_mono_us(home);
             grace = grace_us(m);
         } else if (env_mono_us(home) - lost_us >= grace) {
@@ -57,11 +63,12 @@ static void co_fn watch_leader(void *arg)
 static bool needs_plain_record(const membership *m)
 {
     const transition *t = &m->acceptor.known;
-    return t->n_companions && !transition_is_active(t) && cluster_is_member(m->node) &&
-           !ring_has_feature(m->node->ring, FEATURE_COMPANIONS);
+    return transition_is_extended(t) && !transition_is_active(t) && cluster_is_member(m->node) &&
+           !ring_has_feature(m->node->ring, transition_feature(t));
 }
 
-/* Repeats the last step without its companions, whose statuses place them by now. */
+/* Repeats the last step without its companions, whose statuses place them by now. A change of
+ * replication is in the schema by now, and is followed by one that is about nothing. */
 static void co_fn propose_plain_record(void *arg)
 {
     membership *m = arg;
@@ -74,10 +81,13 @@ static void co_fn propose_plain_record(void *arg)
         if (m->leading || !needs_plain_record(m))
             continue;
         transition t = m->acceptor.known;
+        const uint64_t epoch = t.epoch;
         t.n_companions = 0;
+        if (t.kind == TRANSITION_REPLICATION)
+            t = (transition){.step = STEP_CANCELLED};
         m->leading = true;
         acks_inherit_absent(m);
-        if (acks_wait(m, t.epoch, &err) == 0 && m->acceptor.known.epoch == t.epoch)
+        if (acks_wait(m, epoch, &err) == 0 && m->acceptor.known.epoch == epoch)
             agreement_propose(m, &t, &err);
         m->leading = false;
     }
@@ -86,15 +96,20 @@ static void co_fn propose_plain_record(void *arg)
 
 /* ---- records from gossip ---- */
 
+/* Repeats while the node lacks what it needs first, such as the schema. */
 static void co_fn learn(void *arg)
 {
     membership *m = arg;
     err_info err = {0};
-    ring *r = gossiper_ring(m->node->gossiper);
-    int code = agreement_learn(m, &r->change, &err);
+    int code;
+    do {
+        ring *r = gossiper_ring(m->node->gossiper);
+        code = agreement_learn(m, &r->change, &err);
+        ring_unref(r);
+    } while (code == ERR_BOOTSTRAPPING &&
+             background_sleep_us(&m->node->cluster_tasks, LOST_LEADER_POLL_US));
     if (code < 0 && code != ERR_BOOTSTRAPPING)
         log_warn(m->node->home->log, "Failed to save the topology change: %s", err.text);
-    ring_unref(r);
     must(m->learning);
     m->learning = false;
 }

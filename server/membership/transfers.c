@@ -5,37 +5,49 @@
 #include "base/must.h"
 #include "coordinator/stream/stream.h"
 #include "coordinator/stream/stream_plan.h"
+#include "runtime/rare_path.h"
+#include "server/membership/holdings.h"
 #include "server/membership/membership_internal.h"
+#include "server/membership/old_data.h"
+#include "server/membership/schema_sync.h"
+
+enum { PREPARE_AGAIN_US = 2000000 };
 
 /* ---- ranges that move ---- */
 
 typedef struct moving_range {
     const ring *before, *after;
-    const replication *replication;
+    const replication *old, *new;
     bool system; /* a system keyspace: a change does not wait for its sources */
     uint16_t old_replicas[RING_NODES_MAX], new_replicas[RING_NODES_MAX];
     unsigned n_old, n_new;
+    bool all_receive; /* a change of replication drops a replica, which alone may have a write */
 } moving_range;
 
-static bool is_gained(const moving_range *x, unsigned new_replica)
+typedef void range_visitor(void *arg, const moving_range *x);
+
+static bool is_receiver(const moving_range *x, unsigned new_replica)
 {
-    return !replicas_contain(x->old_replicas, x->n_old, x->new_replicas[new_replica]);
+    return x->all_receive ||
+           !replicas_contain(x->old_replicas, x->n_old, x->new_replicas[new_replica]);
 }
 
-/* Finds the old and new replicas of a range. False: no node gains it. */
+/* Finds the old and new replicas of a range. False: nothing of it is streamed. */
 static bool find_moving(moving_range *x, bytes token)
 {
-    x->n_old = ring_replicas(x->before, x->replication, token, x->old_replicas);
-    x->n_new = ring_replicas(x->after, x->replication, token, x->new_replicas);
+    x->n_old = ring_replicas(x->before, x->old, token, x->old_replicas);
+    x->n_new = ring_replicas(x->after, x->new, token, x->new_replicas);
+    x->all_receive = false;
+    for (unsigned i = 0; i < x->n_old && x->old != x->new; i++)
+        x->all_receive |= !replicas_contain(x->new_replicas, x->n_new, x->old_replicas[i]);
     for (unsigned i = 0; i < x->n_new; i++)
-        if (is_gained(x, i))
+        if (is_receiver(x, i))
             return true;
-    return false;
+    return x->all_receive;
 }
 
 /* Every range of the two placements ends at a token of one of them. */
-static void visit_ring(moving_range *x, const ring *ends,
-                       void (*visit)(void *arg, const moving_range *x), void *arg)
+static void visit_ring(moving_range *x, const ring *ends, range_visitor *visit, void *arg)
 {
     for (unsigned i = 0; i < ends->n_tokens; i++)
         if (find_moving(x, ends->tokens[i].token))
@@ -43,29 +55,30 @@ static void visit_ring(moving_range *x, const ring *ends,
 }
 
 /* Whether an earlier keyspace has the same replication, as most do. */
-static bool is_repeated(const schema *s, unsigned i, const replication *rep)
+static bool is_repeated(const schema *s, unsigned i, const moving_range *x)
 {
-    for (unsigned k = 0; k < i; k++) {
-        const replication *other = ring_replication(s->keyspaces[k]);
-        if (other && replication_equal(other, rep) &&
-            keyspace_is_system(s->keyspaces[k]->name) == keyspace_is_system(s->keyspaces[i]->name))
+    for (unsigned k = 0; k < i && x->old == x->new; k++) {
+        const replication *other = ring_replication(x->before, s->keyspaces[k]);
+        if (other && replication_equal(other, x->old) &&
+            keyspace_is_system(s->keyspaces[k]->name) == x->system)
             return true;
     }
     return false;
 }
 
-static void visit_moving(const node *n, const ring *r,
-                         void (*visit)(void *arg, const moving_range *x), void *arg)
+static void visit_moving(const node *n, const ring *r, range_visitor *visit, void *arg)
 {
     schema *s = coordinator_schema(n->coordinator, n->home);
     moving_range x = {.before = ring_before(r), .after = ring_after(r)};
     for (unsigned i = 0; i < s->n_keyspaces; i++) {
-        x.replication = ring_replication(s->keyspaces[i]);
-        x.system = keyspace_is_system(s->keyspaces[i]->name);
-        if (!x.replication || is_repeated(s, i, x.replication))
+        x.old = ring_replication(x.before, s->keyspaces[i]);
+        x.new = ring_replication(x.after, s->keyspaces[i]);
+        x.system = keyspace_is_system(s->keyspaces[i]->name) && x.old == x.new;
+        if (!x.old || is_repeated(s, i, &x))
             continue;
         visit_ring(&x, x.before, visit, arg);
-        visit_ring(&x, x.after, visit, arg);
+        if (x.old == x.new)
+            visit_ring(&x, x.after, visit, arg);
     }
     schema_unref(s);
 }
@@ -97,7 +110,8 @@ static void check_sources(void *arg, const moving_range *x)
         others += !is_dead && s->missing[x->old_replicas[i]];
         missing += is_dead || s->missing[x->old_replicas[i]];
     }
-    unsigned most = s->change->step == STEP_STREAMING ? (x->n_old - 1) / 2 : x->n_old / 2;
+    unsigned most =
+        s->change->step == STEP_STREAMING && x->old == x->new ? (x->n_old - 1) / 2 : x->n_old / 2;
     s->enough &= !others || missing <= most;
 }
 
@@ -114,7 +128,7 @@ static void check_local_sources(void *arg, const moving_range *x)
     source_check *s = arg;
     for (unsigned i = 0; i < x->n_new && !x->system; i++) {
         const char *dc = x->after->endpoints[x->new_replicas[i]].dc;
-        if (is_gained(x, i))
+        if (is_receiver(x, i))
             s->enough &=
                 stream_quorums_have_source(x->before, x->old_replicas, x->n_old, dc, s->missing);
     }
@@ -130,27 +144,119 @@ bool transfers_depend_on(const membership *m, const ring *r, const uuid *host)
     return !s.enough || !transfers_have_enough_sources(m, r, missing);
 }
 
+typedef struct altered_check {
+    bool cannot_send[RING_NODES_MAX], cannot_receive[RING_NODES_MAX];
+    const char *lacking; /* which replicas are too few; NULL: none */
+} altered_check;
+
+static void check_altered_range(void *arg, const moving_range *x)
+{
+    altered_check *c = arg;
+    unsigned receivers = 0;
+    for (unsigned i = 0; i < x->n_new; i++) {
+        const uint16_t e = x->new_replicas[i];
+        receivers += !c->cannot_receive[e];
+        if (!c->cannot_receive[e] && is_receiver(x, i) &&
+            !stream_has_altered_sources(x->before, x->old_replicas, x->n_old, e, c->cannot_send))
+            c->lacking = "too many of its old replicas are down";
+    }
+    if (!x->n_new)
+        c->lacking = "its new replication puts no replica on any node";
+    else if (receivers <= x->n_new / 2)
+        c->lacking = "too many of its new replicas are down";
+}
+
+int transfers_check_altered(const membership *m, const char *keyspace, const replication *old,
+                            const replication *new, err_info *err)
+{
+    const ring *r = m->node->ring;
+    altered_check c = {0};
+    for (unsigned i = 0; i < r->n_endpoints; i++) {
+        const endpoint *e = &r->endpoints[i];
+        c.cannot_send[i] = !e->alive || e->is_owed;
+        c.cannot_receive[i] = !e->alive || (m->leading && acks_has_missed_ranges(m, &e->host_id));
+    }
+    visit_ring(&(moving_range){r, r, old, new}, r, check_altered_range, &c);
+    return c.lacking ? err_set(err, ERR_UNAVAILABLE, "keyspace %s cannot move, because %s",
+                               keyspace, c.lacking)
+                     : 0;
+}
+
 static void note_gains(void *arg, const moving_range *x)
 {
     bool *gains = arg;
     for (unsigned i = 0; i < x->n_new; i++)
-        gains[x->new_replicas[i]] |= is_gained(x, i);
+        gains[x->new_replicas[i]] |= is_receiver(x, i);
 }
 
 /* ---- streaming at the leader's request ---- */
+
+static bool is_transfer_wanted(const membership *m)
+{
+    const transition *t = &m->node->ring->change;
+    return !membership_is_stopping(m) && t->step == STEP_STREAMING &&
+           t->first_epoch == m->transfer.change;
+}
+
+/* Returns 1 if there was old data. A joining node retries, as its streams do. */
+static int co_fn delete_old_data(membership *m, err_info *err)
+{
+    node *n = m->node;
+    while (is_transfer_wanted(m)) {
+        if (holdings_update(n->cluster->holdings)) {
+            int r = old_data_prepare_change(n->cluster->old_data, err);
+            if (r >= 0 || cluster_is_member(n))
+                return r;
+            if (r != ERR_CANCELLED)
+                log_error(n->home->log, "Streaming failed and will be retried: %s", err->text);
+        }
+        background_sleep_us(&n->cluster_tasks, PREPARE_AGAIN_US);
+    }
+    return err_set(err, ERR_CANCELLED,
+                   "The topology change that these ranges were streamed for has ended");
+}
+
+/* Recent writes were deleted with the old data. Their other replicas have them after a write
+ * timeout, and a comparison finds those that the sender has missed. */
+static int co_fn receive_ranges(membership *m, err_info *err)
+{
+    node *n = m->node;
+    int r = delete_old_data(m, err);
+    gained_stream g = {m->transfer.change, .starts_over = r > 0};
+    if (r > 0)
+        background_sleep_us(&n->cluster_tasks, membership_write_timeout_us(m));
+    if (r >= 0)
+        r = stream_gained_ranges(n->coordinator, &g, err);
+    m->transfer.n_skipped = g.n_skipped;
+    memcpy(m->transfer.skipped, g.skipped, sizeof g.skipped);
+    m->transfer.share = (stream_share){g.received, g.received};
+    return r;
+}
 
 static void co_fn stream_new_ranges(void *arg)
 {
     membership *m = arg;
     err_info why = {0};
-    uint64_t change = m->transfer.change;
-    int r = stream_gained_ranges(m->node->coordinator, &why);
+    int r = receive_ranges(m, &why);
     if (r < 0)
         log_warn(m->node->home->log, "Streaming for the topology change has ended: %s", why.text);
     must(m->transfer.runs);
-    m->transfer.done = r == 0 && change == m->transfer.change;
-    m->transfer.why = why;
+    m->transfer.done = r == 0;
+    m->transfer.why = r < 0 ? why : (err_info){0};
     m->transfer.runs = false;
+}
+
+/* The receiver's answer. Earlier releases send and read only its first byte. */
+static void put_answer(const membership *m, bool done, buf *reply)
+{
+    stream_share share = m->transfer.share;
+    if (!done)
+        stream_gained_progress(m->node->coordinator, &share.done, &share.total);
+    buf_u8(reply, done);
+    buf_vint(reply, share.done);
+    buf_vint(reply, share.total);
+    for (size_t i = 0; done && i < m->transfer.n_skipped; i++)
+        buf_bytes(reply, uuid_bytes(&m->transfer.skipped[i]));
 }
 
 /* A companion that has restarted first loads its progress. After a wipe it is another host. */
@@ -183,12 +289,14 @@ int transfers_handle(void *arg, request *rq, const message *q, buf *reply)
     }
     const bool done = has_ended && m->transfer.done;
     if (!done && !m->transfer.runs) {
+        if (t->kind == TRANSITION_REPLICATION && !schema_sync_agrees(m->node->cluster->schema_sync))
+            return err_set(rq->err, ERR_BOOTSTRAPPING, "this node may lack some of the tables");
         m->transfer.change = change;
         m->transfer.why = (err_info){0};
         m->transfer.runs = true;
         background_spawn(&m->node->cluster_tasks, stream_new_ranges, m);
     }
-    buf_u8(reply, done);
+    put_answer(m, done, reply);
     return 0;
 }
 
@@ -202,7 +310,23 @@ typedef struct receivers {
     uint64_t change;
     const endpoint *busy, *down, *failed;
     err_info why; /* the error of `failed` */
+    stream_share streamed;
 } receivers;
+
+/* A replica that a receiver has skipped counts as absent, so it keeps a snapshot of what it loses.
+ */
+static void take_answer(receivers *x, const endpoint *e, bytes answer)
+{
+    reader in = reader_of(answer);
+    if (!rd_u8(&in))
+        x->busy = e;
+    x->streamed.done += rd_vint(&in);
+    x->streamed.total += rd_vint(&in);
+    while (!in.bad && rd_left(&in) >= sizeof(uuid)) {
+        const uuid skipped = rd_uuid(&in);
+        acks_mark_skipped(x->m, &skipped);
+    }
+}
 
 static void co_fn poll_receiver(void *arg, unsigned i)
 {
@@ -230,9 +354,10 @@ static void co_fn poll_receiver(void *arg, unsigned i)
     }
     if (r == ERR_REFUSED || r == ERR_TIMEOUT || r == ERR_CLOSED) {
         x->down = e;
-    } else if (r == 0 || r == ERR_BOOTSTRAPPING) {
-        if (r < 0 || !answer.n || !answer.p[0])
-            x->busy = e;
+    } else if (r == 0) {
+        take_answer(x, e, answer);
+    } else if (r == ERR_BOOTSTRAPPING) {
+        x->busy = e;
     } else {
         x->failed = e;
         x->why = err;
@@ -261,7 +386,9 @@ static int co_fn poll_receivers(receivers *x, err_info *err)
     membership *m = x->m;
     find_receivers(x);
     x->busy = x->down = x->failed = NULL;
+    x->streamed = (stream_share){0};
     env_each(m->node->home, x->ring->n_endpoints, PARALLEL_REQUESTS, poll_receiver, x);
+    m->streamed = x->streamed;
     if (x->failed)
         return err_set(err, x->why.code, "/%s cannot stream its new ranges: %s", x->failed->address,
                        x->why.text);
@@ -272,14 +399,43 @@ static int co_fn poll_receivers(receivers *x, err_info *err)
     return x->down ? RECEIVERS_DOWN : x->busy ? RECEIVERS_BUSY : RECEIVERS_DONE;
 }
 
-/* A dead node can be removed even if a node that gains its ranges is down too, because that one may
- * never return. If it does, it streams those ranges before it serves again. */
+/* The removal of a dead node and a change of replication go on if a receiver is down, because that
+ * one may never return. If it does, it fetches those ranges before it answers reads. */
 static bool skip_down_receiver(const receivers *x)
 {
-    bool dead = transition_removes_dead_node(&x->ring->change);
-    if (dead)
-        acks_mark_missed_ranges(x->m, &x->down->host_id);
-    return dead;
+    const transition *t = &x->ring->change;
+    if (!transition_removes_dead_node(t) && t->kind != TRANSITION_REPLICATION)
+        return false;
+    acks_mark_missed_ranges(x->m, &x->down->host_id);
+    return acks_has_missed_ranges(x->m, &x->down->host_id);
+}
+
+/* A change of replication does not wait twice for a node that has missed its first step. */
+static bool has_waited_for(const receivers *x, int64_t all_up_us)
+{
+    const node *n = x->m->node;
+    const transition *t = &x->ring->change;
+    return env_mono_us(n->home) - all_up_us > n->config->ring_delay_ms * 1000 ||
+           (t->kind == TRANSITION_REPLICATION && !x->down->alive &&
+            transition_find_absent(t, &x->down->host_id));
+}
+
+/* A change of replication switches only with enough replicas. Returns 1 while it waits for them. */
+static int check_altered(membership *m, int64_t *enough_us, err_info *err)
+{
+    const node *n = m->node;
+    if (m->acceptor.known.kind != TRANSITION_REPLICATION)
+        return 0;
+    if (!replication_is_wanted(m, &m->acceptor.known)) {
+        REACHED("a change of replication is cancelled by a later statement");
+        return err_set(err, ERR_CANCELLED, "A later statement has replaced this replication");
+    }
+    if (replication_check_replicas(m, err) == 0) {
+        *enough_us = env_mono_us(n->home);
+        return 0;
+    }
+    snprintf(m->progress, sizeof m->progress, "waiting: %s", err->text);
+    return env_mono_us(n->home) - *enough_us > n->config->ring_delay_ms * 1000 ? err->code : 1;
 }
 
 /* Fails if a receiver stays down for longer than ring_delay. */
@@ -288,21 +444,24 @@ static int co_fn wait_for_receivers(receivers *x, uint64_t epoch, err_info *err)
     membership *m = x->m;
     const node *n = m->node;
     int64_t all_up_us = env_mono_us(n->home), next_log_us = all_up_us + LOG_EVERY_US;
+    int64_t enough_us = all_up_us;
     while (!m->forced) {
         if (membership_is_stopping(m))
             return err_set(err, ERR_CANCELLED, "This node is stopping");
         if (m->acceptor.known.epoch != epoch)
             return 1;
         int r = poll_receivers(x, err);
+        if (m->acceptor.known.epoch != epoch)
+            return 1;
         if (companions_check(m, err) < 0)
             return err->code;
-        if (r <= 0)
-            return r;
+        const int waits = r < 0 ? r : check_altered(m, &enough_us, err);
+        if (waits < 0 || (!waits && r == RECEIVERS_DONE))
+            return waits;
         membership_log_progress(m, &next_log_us);
-        if (r == RECEIVERS_BUSY)
+        if (r != RECEIVERS_DOWN)
             all_up_us = env_mono_us(n->home);
-        if (env_mono_us(n->home) - all_up_us > n->config->ring_delay_ms * 1000 &&
-            !skip_down_receiver(x))
+        if (r == RECEIVERS_DOWN && !waits && has_waited_for(x, all_up_us) && !skip_down_receiver(x))
             return err_set(err, ERR_UNAVAILABLE, "/%s, which must stream new ranges, is down",
                            x->down->address);
         env_sleep_us(n->home, RETRY_US);

@@ -408,8 +408,13 @@ static void report_ring_change(node *n)
 {
     const char *progress = membership_progress(cluster_membership(n));
     lease l;
-    if (!*progress || !leases_get(n->coordinator, n->home, n->ring->change.first_epoch << 32, &l))
+    if (!*progress ||
+        !leases_get(n->coordinator, n->home, lease_id_of_change(&n->ring->change), &l))
         return;
+    const stream_share streamed = membership_streamed(cluster_membership(n));
+    l.done = streamed.done;
+    l.total = streamed.total;
+    snprintf(l.leader, sizeof l.leader, "%s", n->ring->endpoints[n->ring->local].address);
     unicode_fit_string(l.status, sizeof l.status, progress);
     buf call = member_begin_call(CALL_RENEW, &l);
     broadcast(n, &call);

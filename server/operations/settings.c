@@ -140,6 +140,8 @@ double setting_get(node *n, setting s)
         return 1.0 / (repair_automatic_options(n->coordinator).pause_factor + 1);
     case SETTING_DEFAULT_RF:
         return cql_keyspace_factor(n->cql);
+    case SETTING_REPLICATION_CHANGE:
+        return cql_changes_replication(n->cql);
     case SETTING_KEY_CACHE_SIZE:
     case SETTING_ROW_CACHE_SIZE:
         storage_cache_figures(n->storage, cache_of(s), &cache);
@@ -227,6 +229,9 @@ static void apply(node *n, setting s, double value)
         break;
     case SETTING_DEFAULT_RF:
         cql_set_keyspace_factor(n->cql, (int)v);
+        break;
+    case SETTING_REPLICATION_CHANGE:
+        cql_set_changes_replication(n->cql, v != 0);
         break;
     case SETTING_KEY_CACHE_SIZE:
     case SETTING_ROW_CACHE_SIZE:

@@ -36,6 +36,7 @@ struct node;
     X(AUTO_REPAIR_INTERVAL, "auto_repair.max_repair_interval", 3650 * SETTING_DAY_MS)              \
     X(AUTO_REPAIR_SHARE, "auto_repair.core_share", 1)                                              \
     X(DEFAULT_RF, "default_keyspace_rf", 1024)                                                     \
+    X(REPLICATION_CHANGE, "auto_replication_change", 1)                                            \
     X(PERMISSIONS_VALIDITY, "permissions_validity", SETTING_DAY_MS)                                \
     X(PERMISSIONS_UPDATE_INTERVAL, "permissions_update_interval", SETTING_DAY_MS)                  \
     X(ROLES_VALIDITY, "roles_validity", SETTING_DAY_MS)                                            \

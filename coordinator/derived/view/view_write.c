@@ -42,12 +42,12 @@ static void end(view_write *x)
 
 static void route_changes(view_write *x, const table *t, bytes key, const mutations *changes)
 {
-    const replication *rep;
     uint8_t room[2][TOKEN_FIXED_MAX];
     uint16_t targets[RING_NODES_MAX];
     const ring *r = x->ring;
     arena *a = x->rq->arena;
-    if (keyspace_replication(t->in, &rep, NULL) < 0)
+    const keyspace *ks = current_keyspace(x->c, x->rq, t->in);
+    if (!ring_replication(r, ks))
         return;
     for (unsigned i = 0; i < changes->n && !x->ring_known; i++)
         *mutations_add(&x->all_others, a) = changes->p[i];
@@ -58,7 +58,7 @@ static void route_changes(view_write *x, const table *t, bytes key, const mutati
         unsigned n =
             r->n_endpoints == 1
                 ? 0
-                : pairs_find_view_replicas(r, rep, token_of(r->partitioner, key, room[0]),
+                : pairs_find_view_replicas(r, ks, token_of(r->partitioner, key, room[0]),
                                            token_of(r->partitioner, m->key, room[1]), targets);
         bool here = r->n_endpoints == 1, away = false;
         for (unsigned k = 0; k < n; k++) {

@@ -2,9 +2,12 @@
 
 #include <string.h>
 
+#include "base/must.h"
 #include "base/text.h"
 
 #define PACKAGE "org.apache.cassandra.locator."
+
+enum { FACTOR_MAX = 100000 };
 
 static const char *const classes[] = {
     [STRATEGY_SIMPLE] = PACKAGE "SimpleStrategy",
@@ -32,7 +35,7 @@ bool strategy_from_name(const char *name, strategy *ret)
 static int parse_factor(const char *text, int *ret, err_info *e)
 {
     int v;
-    if (!text_to_int(text, -100000, 100000, &v))
+    if (!text_to_int(text, -FACTOR_MAX, FACTOR_MAX, &v))
         return err_set(e, ERR_CONFIG, "Replication factor must be numeric; found %s", text);
     if (v < 0)
         return err_set(e, ERR_CONFIG, "Replication factor must be non-negative; found %s", text);
@@ -130,9 +133,61 @@ bool replication_equal(const replication *a, const replication *b)
     return true;
 }
 
+void replication_put_name(buf *out, const char *name)
+{
+    buf_vbytes(out, bytes_of(name, strlen(name) + 1));
+}
+
+const char *replication_read_name(reader *in)
+{
+    bytes name = rd_vbytes(in);
+    in->bad |= !name.n || memchr(name.p, 0, name.n) != name.p + name.n - 1;
+    return in->bad ? "" : (const char *)name.p;
+}
+
+void replication_encode(const replication *r, buf *out)
+{
+    buf_u8(out, (uint8_t)r->strategy);
+    buf_vint(out, (uint64_t)r->factor);
+    buf_vint(out, r->n_dcs);
+    for (unsigned i = 0; i < r->n_dcs; i++) {
+        replication_put_name(out, r->dcs[i].dc);
+        buf_vint(out, (uint64_t)r->dcs[i].factor);
+    }
+}
+
+static int read_factor(reader *in)
+{
+    uint64_t factor = rd_vint(in);
+    in->bad |= factor > FACTOR_MAX;
+    return in->bad ? 0 : (int)factor;
+}
+
+void replication_decode(reader *in, replication *ret)
+{
+    uint8_t class = rd_u8(in);
+    *ret = (replication){.strategy = (strategy) class, .factor = read_factor(in)};
+    uint64_t n = rd_vint(in);
+    in->bad |= class >= ARRAY_LEN(classes) || class == STRATEGY_LOCAL || n > ARRAY_LEN(ret->dcs) ||
+               (n && class != STRATEGY_NETWORK_TOPOLOGY);
+    for (; ret->n_dcs < n && !in->bad; ret->n_dcs++) {
+        const char *dc = replication_read_name(in);
+        for (unsigned i = 0; i < ret->n_dcs; i++) /* the list of replicas would overflow */
+            in->bad |= strcmp(ret->dcs[i].dc, dc) == 0;
+        ret->dcs[ret->n_dcs].dc = dc;
+        ret->dcs[ret->n_dcs].factor = read_factor(in);
+    }
+}
+
 int keyspace_replication(const keyspace *ks, const replication **ret, err_info *e)
 {
     replication unknown;
-    *ret = ks->placed;
-    return ks->placed ? 0 : replication_parse(&ks->replication, &unknown, e); /* says what it is */
+    *ret = ks->wanted;
+    return ks->wanted ? 0 : replication_parse(&ks->replication, &unknown, e); /* says what it is */
+}
+
+bool keyspace_awaits_replication(const keyspace *ks)
+{
+    return ks->wanted_us > ks->placed_us && ks->wanted && ks->placed &&
+           !replication_equal(ks->wanted, ks->placed);
 }

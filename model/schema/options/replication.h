@@ -30,7 +30,16 @@ int replication_total(const replication *r);              /* RF over all data ce
 int replication_in_dc(const replication *r, const char *dc);
 /* As many copies in the same places. */
 bool replication_equal(const replication *a, const replication *b);
-/* As its schema snapshot has it. What this node does not understand gives replication_parse's
- * error.
- */
+/* Format: docs/internals/formats.md, "schema". The names point into the input; in->bad is set if it
+ * is malformed. */
+void replication_put_name(buf *out, const char *name);
+const char *replication_read_name(reader *in);
+void replication_encode(const replication *r, buf *out);
+void replication_decode(reader *in, replication *ret);
+
+/* What the keyspace's definition says, as clients see it. To place rows, use the replication that
+ * is in force (gossip/ring.h). One that this node does not understand gives replication_parse's
+ * error. */
 int keyspace_replication(const keyspace *ks, const replication **ret, err_info *e);
+/* Whether a statement has asked for a replication that no ring change has brought into force. */
+bool keyspace_awaits_replication(const keyspace *ks);

@@ -4,7 +4,9 @@
 #include <strings.h>
 
 #include "server/admin/endpoints/handlers.h"
+#include "server/membership/cluster.h"
 #include "server/membership/leaving.h"
+#include "server/membership/membership.h"
 
 enum { PROGRESS_WAIT_US = 1000000, POLL_US = 20000 }; /* of a request for progress */
 
@@ -89,6 +91,13 @@ static int parse_request(admin_request *q, repair_request *ret)
     return r;
 }
 
+/* A repair that may skip replicas also runs by the old replication, if the new one has to wait. */
+static int co_fn await_replicas(admin_request *q, const repair_request *wanted)
+{
+    int r = membership_await_replication(cluster_membership(q->node), wanted->keyspace, &q->err);
+    return r == ERR_UNAVAILABLE && (wanted->force || wanted->dcs.n || wanted->hosts.n) ? 0 : r;
+}
+
 int co_fn admin_repair(admin_request *q)
 {
     repair_request wanted;
@@ -96,6 +105,8 @@ int co_fn admin_repair(admin_request *q)
     int r = parse_request(q, &wanted);
     if (r == 0)
         r = leaving_check_in_ring(q->node, &q->err);
+    if (r == 0)
+        r = await_replicas(q, &wanted);
     if (r == 0)
         r = repair_begin(q->node->coordinator, &wanted, &number, &q->err);
     if (r == 0)

@@ -7,7 +7,10 @@
 #include "coordinator/maintenance/cleanup.h"
 #include "server/admin/endpoints/handlers.h"
 #include "server/membership/bootstrap.h"
+#include "server/membership/cluster.h"
 #include "server/membership/leaving.h"
+#include "server/membership/ledger.h"
+#include "server/membership/membership.h"
 #include "server/operations/restore.h"
 #include "storage/maintenance/import.h"
 #include "storage/snapshot/snapshot.h"
@@ -31,6 +34,14 @@ static int co_fn for_each_table(admin_request *q, table_op *op)
         json_array_append_new(list, told);
     }
     return r;
+}
+
+/* Waits for changes of replication, which decide what is foreign. One that cannot proceed leaves
+ * the old replication in force. */
+static int co_fn await_ranges(admin_request *q)
+{
+    int r = membership_await_replication(cluster_membership(q->node), NULL, &q->err);
+    return r == ERR_UNAVAILABLE ? 0 : r;
 }
 
 /* ---- verify ---- */
@@ -64,7 +75,8 @@ int co_fn admin_verify(admin_request *q)
 {
     if (request_flag(q, "quick") && request_flag(q, "extended"))
         return err_set(&q->err, ERR_INVALID, "A verification cannot be both quick and extended");
-    return for_each_table(q, verify_one);
+    int r = request_flag(q, "check_tokens") ? await_ranges(q) : 0;
+    return r < 0 ? r : for_each_table(q, verify_one);
 }
 
 /* ---- scrub ---- */
@@ -107,13 +119,21 @@ int co_fn admin_scrub(admin_request *q)
 static int co_fn cleanup_one(admin_request *q, const table *t, json_t **ret)
 {
     (void)ret;
-    return cleanup_table(q->node->coordinator, REQUEST(q->node->home, &q->arena, &q->err), &t->id,
-                         bootstrap_unstreamed_peer(q->node, &q->arena));
+    node *n = q->node;
+    arena a;
+    arena_init_shared(&a, 4096);
+    const cleanup_doubt doubt = {bootstrap_unstreamed_peer(n, &a),
+                                 ledger_copied_ranges(cluster_ledger(n), t->keyspace, &a)};
+    int r = cleanup_table(n->coordinator, REQUEST(n->home, &a, &q->err), &t->id, &doubt);
+    arena_done(&a);
+    return r;
 }
 
 int co_fn admin_cleanup(admin_request *q)
 {
     int r = leaving_check_in_ring(q->node, &q->err);
+    if (r == 0)
+        r = await_ranges(q);
     return r < 0 ? r : for_each_table(q, cleanup_one);
 }
 

@@ -4,8 +4,10 @@
 #include "server/admin/endpoints/handlers.h"
 #include "server/admin/endpoints/settings.h"
 #include "server/membership/bootstrap.h"
+#include "server/membership/cluster.h"
 #include "server/membership/join.h"
 #include "server/membership/leaving.h"
+#include "server/membership/membership.h"
 
 enum { MBIT_PER_S_MAX = 1000000, MBIT_BYTES = 125000 };
 
@@ -22,7 +24,8 @@ static const char *stream_operation(const ring *r)
                                         [TRANSITION_LEAVE] = "Unbootstrap",
                                         [TRANSITION_REMOVE] = "Restore replica count",
                                         [TRANSITION_MOVE] = "Moving",
-                                        [TRANSITION_REPLACE] = "Bootstrap"};
+                                        [TRANSITION_REPLACE] = "Bootstrap",
+                                        [TRANSITION_REPLICATION] = "Rebuild"};
     return transition_is_active(&r->change) ? names[r->change.kind] : "Rebuild";
 }
 
@@ -93,8 +96,14 @@ int co_fn admin_rebuild(admin_request *q)
     if (r == 0 && tokens)
         r = rebuild_parse_ranges(n->info.partitioner, tokens, &q->arena, &scope.ranges, &q->err);
     if (r == 0)
+        r = membership_await_replication(cluster_membership(n), scope.keyspace, &q->err);
+    if (r == 0)
         r = stream_rebuild(n->coordinator, &scope, &q->err);
-    return r < 0 || scope.keyspace ? r : bootstrap_rebuilt(n, &q->err);
+    if (r > 0 && !scope.keyspace)
+        log_warn(n->home->log,
+                 "This node stays marked UNSTREAMED, because nodes that the rebuild has "
+                 "left out may have its rows. Run nodetool rebuild without options");
+    return r < 0 ? r : r > 0 || scope.keyspace ? 0 : bootstrap_rebuilt(n, &q->err);
 }
 
 /* ---- joining ---- */

@@ -267,7 +267,7 @@ static void report_shortfall(cluster_health *v, const shortfall *s, json_t *keys
 static const replication *replication_of(const cluster_health *v, const keyspace *ks)
 {
     bool logins = strcmp(ks->name, "system_auth") == 0 && node_requires_login(v->q->node);
-    return keyspace_is_system(ks->name) && !logins ? NULL : ring_replication(ks);
+    return keyspace_is_system(ks->name) && !logins ? NULL : ring_replication(v->q->node->ring, ks);
 }
 
 /* Keyspaces with the same replication share one reason. */

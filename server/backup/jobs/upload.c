@@ -54,7 +54,7 @@ static int co_fn hold_keyspace(backup_task *t, held_files *h, const schema *s, c
 {
     const replication *rep;
     table_list tables = keyspace_tables(s, ks);
-    int r = keyspace_replication(ks, &rep, &t->err);
+    int r = ring_find_replication(t->node->ring, ks, &rep, &t->err);
     if (r == 0)
         h->part.lists[h->part.n_lists++] = ring_local_ranges(t->node->ring, rep, &h->arena);
     for (unsigned i = 0; i < tables.n && r == 0; i++)

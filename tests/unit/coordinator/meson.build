@@ -17,5 +17,9 @@ foreach name : ['counter_shards', 'failed_joins', 'incomplete_replicas', 'index_
   test(name.replace('_', '-'), executable(name + '_test', 'test_' + name + '.c', small_ring,
     dependencies: [admin, server, native, runtime_sim, cmocka]), suite: 'unit', timeout: 60)
 endforeach
+foreach name : ['old_data', 'replication_changes']
+  test(name.replace('_', '-'), executable(name + '_test', 'test_' + name + '.c', 'moving_rows.c', small_ring,
+    dependencies: [admin, server, native, runtime_sim, cmocka]), suite: 'unit', timeout: 60)
+endforeach
 
 subdir('sweeps')

@@ -104,7 +104,7 @@ static int ranges_move(coordinator *c, request *rq, const table *t, const void *
 static int co_fn clean_up(coordinator *c, request *rq, const table *t, const void *arg)
 {
     (void)arg;
-    return cleanup_table(c, rq, &t->id, NULL);
+    return cleanup_table(c, rq, &t->id, &(cleanup_doubt){0});
 }
 
 static void co_fn await_moving(small_ring *r, bool moving)

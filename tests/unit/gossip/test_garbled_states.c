@@ -159,7 +159,7 @@ static void damaged_transitions(void **state)
     for (size_t i = 0; i < b.n * 8; i++) {
         b.p[i / 8] ^= 1 << i % 8;
         if (transition_decode(buf_view(&b), &t, NULL) == 0) {
-            check(t.step <= STEP_DONE && t.kind <= TRANSITION_REPLACE);
+            check(t.step <= STEP_DONE && t.kind <= TRANSITION_REPLICATION);
             check(t.n_absent <= TRANSITION_ABSENT_MAX &&
                   t.n_companions <= TRANSITION_COMPANIONS_MAX);
             again.n = 0;

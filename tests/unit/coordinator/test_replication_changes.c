@@ -1,0 +1,240 @@
+/* ALTER KEYSPACE as a ring change. No test repairs anything. */
+#include "coordinator/cluster/leases.h"
+#include "server/membership/cluster.h"
+#include "server/membership/leaving.h"
+#include "server/membership/membership.h"
+#include "tests/unit/coordinator/moving_rows.h"
+
+static int co_fn await_in_force(node *n, err_info *err)
+{
+    return membership_await_replication(cluster_membership(n), "m", err);
+}
+
+static int factor_in_force(node *n, err_info *err)
+{
+    (void)err;
+    schema *s = coordinator_schema(n->coordinator, n->home);
+    const int factor = ring_replication(n->ring, schema_keyspace(s, "m"))->factor;
+    schema_unref(s);
+    return factor;
+}
+
+static bool is_replication_change(const lease *l, void *arg)
+{
+    (void)arg;
+    return l->kind == OPERATION_REPLICATION;
+}
+
+static int is_listed(node *n, err_info *err)
+{
+    (void)err;
+    return leases_find(n->coordinator, n->home, is_replication_change, NULL, NULL);
+}
+
+static void co_fn check_in_force(small_ring *r, unsigned member, int factor)
+{
+    check(moving_call(r, member, await_in_force) == 0);
+    check(moving_call(r, member, factor_in_force) == factor);
+}
+
+static void co_fn check_sum(small_ring *r, unsigned rows)
+{
+    check(moving_stored(r, 0) + moving_stored(r, 1) + moving_stored(r, 2) == rows);
+}
+
+/* ---- raising and lowering ---- */
+
+static void co_fn raise_the_factor(small_ring *r)
+{
+    moving_create(r, 1);
+    moving_insert(r, CL_ONE);
+    moving_limit_streams(r, 256);
+    moving_alter(r, 0, 3);
+    for (unsigned i = 0; moving_call(r, 0, factor_in_force) == 1; i++) {
+        check(moving_count(r, i % 3, CL_ONE) == ROWS);
+        small_ring_sleep_ms(r, 300);
+        check(moving_call(r, 2, is_listed) || moving_call(r, 2, factor_in_force) == 3);
+        if (i % 16 == 0)
+            moving_each(r, CL_QUORUM, "INSERT INTO m.t (k, v) VALUES (%u, 0x00) IF NOT EXISTS",
+                        i % 7, 7);
+    }
+    check_in_force(r, 0, 3);
+    check(small_ring_select(r, 0, CL_ALL, "SELECT k FROM m.t WHERE v = 0x00 ALLOW FILTERING") == 0);
+    check_sum(r, 3 * ROWS);
+    for (unsigned i = 0; i < 3; i++)
+        sim_member_crash(&r->members[i], SIM_KILL);
+    small_ring_start(r, 1);
+    check(moving_count(r, 1, CL_ONE) == ROWS && !moving_call(r, 1, is_listed));
+}
+
+static void co_fn miss_the_writes(small_ring *r, unsigned member)
+{
+    sim_member_crash(&r->members[member], SIM_KILL);
+    moving_insert(r, CL_QUORUM);
+    small_ring_start(r, member);
+    small_ring_sleep_ms(r, 5000);
+    check(moving_stored(r, member) == 0);
+}
+
+static void co_fn lower_the_factor(small_ring *r)
+{
+    moving_create(r, 3);
+    miss_the_writes(r, 2);
+    moving_alter(r, 1, 1);
+    check_in_force(r, 1, 1);
+    check(moving_count(r, 1, CL_ONE) == ROWS);
+    small_ring_sleep_ms(r, CLEANUP_MS);
+    check_sum(r, ROWS);
+    check(moving_snapshots(r, 0) + moving_snapshots(r, 1) + moving_snapshots(r, 2) == 0);
+}
+
+static void co_fn alter_again_and_again(small_ring *r)
+{
+    static const unsigned factors[] = {3, 1, 2, 3, 2};
+    moving_create(r, 1);
+    moving_insert(r, CL_ONE);
+    moving_limit_streams(r, 512);
+    for (unsigned i = 0; i < ARRAY_LEN(factors); i++) {
+        moving_alter(r, i % 3, factors[i]);
+        small_ring_sleep_ms(r, 3000 * i);
+        check(moving_count(r, i % 3, CL_ONE) == ROWS);
+    }
+    check_in_force(r, 0, 2);
+    small_ring_sleep_ms(r, CLEANUP_MS);
+    check_sum(r, 2 * ROWS);
+}
+
+/* The row of a failed write must not disappear at the switch, once a read has returned it. */
+static void co_fn read_before_the_stream(small_ring *r)
+{
+    moving_create(r, 1);
+    moving_insert(r, CL_ONE);
+    moving_alter(r, 0, 3);
+    moving_await_step(r, 0, STEP_STREAMING);
+    check_sum(r, ROWS);
+    check(small_ring_select(r, 0, CL_QUORUM, "SELECT k FROM m.t WHERE k = 1") == 1);
+    small_ring_sleep_ms(r, 100);
+    check_sum(r, ROWS + 2);
+}
+
+/* ---- with nodes down ---- */
+
+static void co_fn raise_without_a_node(small_ring *r)
+{
+    moving_create(r, 2);
+    moving_insert(r, CL_ALL);
+    sim_member_crash(&r->members[2], SIM_KILL);
+    small_ring_sleep_ms(r, OUTAGE_MS);
+    moving_alter(r, 0, 3);
+    check_in_force(r, 0, 3);
+    check(moving_count(r, 0, CL_QUORUM) == ROWS);
+    moving_alter(r, 0, 4); /* its record no longer names the first change */
+    check_in_force(r, 0, 4);
+    small_ring_start(r, 2);
+    small_ring_sleep_ms(r, OUTAGE_MS);
+    check(moving_call(r, 2, factor_in_force) == 4 && moving_stored(r, 2) == ROWS);
+}
+
+static void co_fn wait_for_the_only_replica(small_ring *r)
+{
+    moving_create(r, 1);
+    moving_insert(r, CL_ONE);
+    sim_member_crash(&r->members[2], SIM_KILL);
+    moving_alter(r, 0, 3);
+    small_ring_sleep_ms(r, 2 * OUTAGE_MS);
+    check(moving_call(r, 1, await_in_force) == ERR_UNAVAILABLE);
+    check(moving_call(r, 1, factor_in_force) == 1 && moving_call(r, 1, is_listed));
+    small_ring_start(r, 2);
+    small_ring_sleep_ms(r, 5000);
+    check_in_force(r, 1, 3);
+    check_sum(r, 3 * ROWS);
+}
+
+static void co_fn lose_the_leader(small_ring *r)
+{
+    moving_create(r, 2);
+    moving_insert(r, CL_ALL);
+    moving_limit_streams(r, 64);
+    moving_alter(r, 1, 3);
+    moving_await_step(r, 1, STEP_STREAMING);
+    const uint64_t change = r->members[1].node->ring->change.first_epoch;
+    check(uuid_eq(r->members[1].node->ring->change.leader, r->members[0].node->host_id));
+    small_ring_sleep_ms(r, 6000);
+    sim_member_crash(&r->members[0], SIM_KILL);
+    check_in_force(r, 1, 3);
+    check(r->members[1].node->ring->change.first_epoch == change);
+    check(moving_stored(r, 1) == ROWS && moving_stored(r, 2) == ROWS);
+}
+
+/* ---- other statements and commands ---- */
+
+static int co_fn decommission(node *n, err_info *err)
+{
+    return leaving_decommission(n, false, err);
+}
+
+static void co_fn decommission_at_once(small_ring *r)
+{
+    moving_create(r, 3);
+    moving_insert(r, CL_ALL);
+    check(small_ring_query(r, 0, CL_ONE, "DROP KEYSPACE ks") == 0);
+    moving_alter(r, 0, 2);
+    check(moving_call(r, 0, decommission) == 0);
+    check(moving_stored(r, 1) == ROWS && moving_stored(r, 2) == ROWS);
+}
+
+static void co_fn create_it_again(small_ring *r)
+{
+    moving_create(r, 1);
+    moving_alter(r, 0, 3);
+    moving_await_step(r, 0, STEP_STREAMING);
+    check(small_ring_query(r, 0, CL_ONE, "TRUNCATE m.t") == 0);
+    check_in_force(r, 0, 3);
+    check(small_ring_query(r, 0, CL_ONE, "DROP KEYSPACE m") == 0);
+    moving_create(r, 2);
+    moving_insert(r, CL_ALL);
+    check_sum(r, 2 * ROWS);
+}
+
+static void co_fn alter_at_once(small_ring *r)
+{
+    moving_create(r, 1);
+    moving_insert(r, CL_ONE);
+    const uint64_t epoch = r->members[0].node->ring->change.epoch;
+    moving_alter(r, 0, 3);
+    check(moving_call(r, 2, factor_in_force) == 3);
+    small_ring_sleep_ms(r, CLEANUP_MS);
+    moving_alter(r, 0, 1);
+    small_ring_sleep_ms(r, CLEANUP_MS);
+    check_sum(r, ROWS);
+    check(r->members[0].node->ring->change.epoch == epoch);
+}
+
+RING_TEST(new_replicas_answer_only_when_they_have_the_rows, NO_HINTS, raise_the_factor)
+RING_TEST(the_last_replica_gets_the_writes_that_it_missed, NO_HINTS, lower_the_factor)
+RING_TEST(the_last_statement_wins, NO_HINTS, alter_again_and_again)
+RING_TEST(a_quorum_read_stores_its_result_on_pending_replicas, NO_HINTS, read_before_the_stream)
+RING_TEST(a_replica_that_was_down_catches_up, NO_HINTS, raise_without_a_node)
+RING_TEST(a_change_waits_for_the_only_replica, NO_HINTS, wait_for_the_only_replica)
+RING_TEST(another_node_resumes_the_change, NO_HINTS, lose_the_leader)
+RING_TEST(a_decommission_waits_for_the_change, NO_HINTS, decommission_at_once)
+RING_TEST(a_new_keyspace_of_the_same_name_has_its_own_replication, NO_HINTS, create_it_again)
+RING_TEST(the_setting_restores_the_old_behavior, NO_HINTS "auto_replication_change: false\n",
+          alter_at_once)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(new_replicas_answer_only_when_they_have_the_rows),
+        cmocka_unit_test(the_last_replica_gets_the_writes_that_it_missed),
+        cmocka_unit_test(the_last_statement_wins),
+        cmocka_unit_test(a_quorum_read_stores_its_result_on_pending_replicas),
+        cmocka_unit_test(a_replica_that_was_down_catches_up),
+        cmocka_unit_test(a_change_waits_for_the_only_replica),
+        cmocka_unit_test(another_node_resumes_the_change),
+        cmocka_unit_test(a_decommission_waits_for_the_change),
+        cmocka_unit_test(a_new_keyspace_of_the_same_name_has_its_own_replication),
+        cmocka_unit_test(the_setting_restores_the_old_behavior),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
