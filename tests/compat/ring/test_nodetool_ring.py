@@ -19,6 +19,7 @@ KEYS = set(range(40))
 CONFIG = '''endpoint_snitch: GossipingPropertyFileSnitch
 hinted_handoff_enabled: false
 auto_repair: {enabled: false, initial_scheduler_delay: 0s}
+auto_replication_change: false
 '''
 
 

@@ -66,6 +66,9 @@ static void co_fn watch_ring(void *arg)
             const ring *r = host_serves(h) ? host_ring(h) : NULL;
             if (r && r->change.epoch && r->change.step == STEP_CANCELLED)
                 world_note(w, "cancelled-change");
+            if (r && r->change.kind == TRANSITION_REPLICATION && r->change.n_absent &&
+                r->change.step == STEP_SWITCHED) /* it has dropped replicas that were down */
+                w->lost_us = world_now(w);
             for (unsigned i = 0; r && i < r->change.n_absent; i++)
                 world_note(w, r->change.absent[i].must_stream ? "missed-ranges" : "missed-change");
         }

@@ -84,7 +84,8 @@ static void draw_spaces(world *w, const theme *t, random_state *dice)
 static void draw_config(world *w, random_state *dice, buf *yaml)
 {
     w->auto_repairs = dice_one_in(dice, 6);
-    w->trusts_alter = dice_one_in(dice, 4);
+    w->moves_replicas = !dice_one_in(dice, 8);
+    buf_printf(yaml, "auto_replication_change: %s\n", w->moves_replicas ? "true" : "false");
     buf_str(yaml, "endpoint_snitch: RackInferringSnitch\n");
     buf_printf(yaml,
                "auto_repair: {enabled: %s, initial_scheduler_delay: 5s, repair_check_interval: 5s, "

@@ -132,7 +132,7 @@ unsigned world_count_members(world *w, unsigned dc)
 bool world_tolerates_loss(world *w)
 {
     EACH_SPACE (w, k)
-        if (k->owes_repair || space_replicas(k) < 2)
+        if (k->owes_repair || k->was_single || space_replicas(k) < 2)
             return false;
     /* A running change needs a majority to end. */
     return !w->losing_data && !w->inspects_copy &&
@@ -151,6 +151,22 @@ bool world_ring_is_calm(world *w)
             return false;
     }
     return first != NULL;
+}
+
+bool world_replication_is_in_force(world *w)
+{
+    bool waits = false;
+    EACH_HOST (w, h) {
+        if (!host_serves(h))
+            continue;
+        const transition *t = &host_ring(h)->change;
+        schema *s = coordinator_newest_schema(h->member->process->coordinator);
+        for (unsigned i = 0; i < s->n_keyspaces; i++)
+            waits |= keyspace_awaits_replication(s->keyspaces[i]);
+        waits |= t->kind == TRANSITION_REPLICATION && transition_is_active(t);
+        schema_unref(s);
+    }
+    return !waits;
 }
 
 bool world_schema_agrees(world *w)

@@ -56,6 +56,8 @@ typedef struct space {
     const char *name;
     bool by_dc; /* NetworkTopologyStrategy; otherwise only factors[0] counts */
     unsigned factors[DCS];
+    bool is_being_altered; /* an earlier replication may still be in force */
+    bool was_single;       /* and that may have one replica */
     /* A replica lacks data until the operator repairs the keyspace. */
     bool owes_repair;
     unsigned disturbances; /* operations that cause this, and have not ended */
@@ -156,9 +158,9 @@ struct world {
     step steps[STEPS_MAX];
     unsigned n_features, n_steps, n_dcs;
 
-    bool syncs_writes; /* a power failure or a disk error loses no acknowledged write */
-    bool auto_repairs; /* so a repair can run at any time */
-    bool trusts_alter; /* the operator expects a change of replication to keep all guarantees */
+    bool syncs_writes;   /* a power failure or a disk error loses no acknowledged write */
+    bool auto_repairs;   /* so a repair can run at any time */
+    bool moves_replicas; /* auto_replication_change */
     bool clients_run;
     bool inspects_copy; /* of a restore; no node may leave or lose its data meanwhile */
     host *in_focus;     /* of the last step */
@@ -208,6 +210,8 @@ unsigned world_count_members(world *w, unsigned dc);
 bool world_tolerates_loss(world *w);
 /* Whether all nodes that serve know the same ring, in which no change is going on. */
 bool world_ring_is_calm(world *w);
+/* Whether no node that serves waits for a change of replication. */
+bool world_replication_is_in_force(world *w);
 /* Whether all members serve, and have the same schema. */
 bool world_schema_agrees(world *w);
 /* Whether each member serves, and has exactly the members in its ring, all up and normal. */

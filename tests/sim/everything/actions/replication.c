@@ -1,4 +1,5 @@
 /* replication.c: the procedures of docs/operate/data-centers.md. */
+#include "base/must.h"
 #include "tests/sim/everything/actions/actions.h"
 #include "tests/sim/everything/driver.h"
 
@@ -7,23 +8,90 @@ static space *pick_space(step *s)
     return &s->world->spaces[dice_one_in(&s->dice, 6)];
 }
 
-/* It waits for the nodes that are down, as a careful operator does. */
-static void co_fn alter(step *s, space *k, unsigned dc, unsigned factor)
+/* Statements of two operators could arrive in either order. */
+static bool may_alter(const world *w, const space *k)
+{
+    return !k->is_being_altered && !k->disturbances &&
+           (w->moves_replicas || (!w->losing_data && !k->owes_repair));
+}
+
+/* Repeats the statement until a node takes it. That node may be cut off, so a later statement waits
+ * until all nodes have this one, unless it goes through the same node. */
+static host *co_fn alter(step *s, space *k, unsigned dc, unsigned factor, host *via)
 {
     world *w = s->world;
     char text[100];
-    QUERY(q, CL_ONE, .may_be_invalid = true); /* a node may not know the new data center yet */
+    QUERY(q, CL_ONE, via, .may_be_invalid = true); /* a node may not know the new data center yet */
     world_note(w, factor < k->factors[dc] ? "lowered" : "raised");
-    world_note(w, w->trusts_alter ? "trusted-alter" : "excused-alter");
+    k->is_being_altered = true;
+    k->was_single |= space_replicas(k) < 2;
     k->factors[dc] = factor;
-    space_begin_disturbance(w, k, !w->trusts_alter);
+    k->was_single |= space_replicas(k) < 2;
     step_say(s, "ALTER KEYSPACE %s WITH replication = %s", k->name,
              space_replication(k, text, sizeof text));
     while (!query_run(w, &q, "ALTER KEYSPACE %s WITH replication = %s", k->name, text)) {
         q.via = NULL;
         world_sleep(w, SECOND);
+        AWAIT(w, !via || world_schema_agrees(w));
     }
-    AWAIT(w, world_schema_agrees(w));
+    return q.via;
+}
+
+static void co_fn await_in_force(step *s, space *k)
+{
+    step_say(s, "the operator waits for the replication of %s", k->name);
+    AWAIT(s->world, world_schema_agrees(s->world) && world_replication_is_in_force(s->world));
+    step_say(s, "the replication of %s is in force", k->name);
+    k->is_being_altered = k->was_single = false;
+}
+
+/* With auto_replication_change off, the new replicas are empty until a repair. */
+static void co_fn raise_by_hand(step *s, space *k, unsigned dc, unsigned factor)
+{
+    world *w = s->world;
+    space_begin_disturbance(w, k, true);
+    const bool adds_dc = !k->factors[dc];
+    alter(s, k, dc, factor, NULL);
+    await_in_force(s, k);
+    EACH_HOST (w, h)
+        if (adds_dc && h->dc == dc && h->role == HOST_MEMBER)
+            maintenance_rebuild(s, h, "datacenter=0");
+    space_end_disturbance(w, k);
+    if (s->gives_up)
+        return;
+    step_say(s, "repair of %s on all nodes", k->name);
+    space_repair(w, k);
+}
+
+/* Scripts that were written for Cassandra go on with these commands at once. */
+static void co_fn run_habit(step *s)
+{
+    static const char *const habits[] = {"cleanup", "rebuild"};
+    const uint64_t choice = dice_below(&s->dice, 4 * ARRAY_LEN(habits));
+    if (choice >= ARRAY_LEN(habits) || s->world->losing_data)
+        return;
+    s->world->rebuilds.running++;
+    maintenance_run_everywhere(s, habits[choice]);
+    activity_end(s->world, &s->world->rebuilds);
+}
+
+static void co_fn change_replication(step *s, space *k, unsigned dc, unsigned factor)
+{
+    world *w = s->world;
+    const unsigned before = k->factors[dc];
+    if (!w->moves_replicas) {
+        if (factor > before)
+            raise_by_hand(s, k, dc, factor);
+        return;
+    }
+    host *via = alter(s, k, dc, factor, NULL);
+    if (dice_one_in(&s->dice, 3)) { /* the operator regrets it */
+        step_await_moment(s);
+        if (before <= world_count_members(w, k->by_dc ? dc : DCS))
+            alter(s, k, dc, before, via);
+    }
+    run_habit(s);
+    await_in_force(s, k);
 }
 
 static void co_fn change_factor(step *s)
@@ -31,23 +99,10 @@ static void co_fn change_factor(step *s)
     world *w = s->world;
     space *k = pick_space(s);
     unsigned dc = k->by_dc ? (unsigned)dice_below(&s->dice, w->n_dcs) : 0;
-    unsigned factor = 1 + (unsigned)dice_below(&s->dice, 3), before = k->factors[dc];
-    if (k->disturbances || w->losing_data || !before || factor == before ||
-        factor > world_count_members(w, k->by_dc ? dc : DCS))
-        return;
-    alter(s, k, dc, factor);
-    if (factor > before && dice_one_in(&s->dice, 2)) { /* the operator regrets the load */
-        world_await_stream(w, 40 * SECOND);
-        space_end_disturbance(w, k);
-        alter(s, k, dc, before);
-    }
-    space_end_disturbance(w, k);
-    if (s->gives_up)
-        return;
-    if (factor < before && dice_one_in(&s->dice, 4))
-        maintenance_run_everywhere(s, "cleanup");
-    step_say(s, "repair of %s on all nodes", k->name);
-    space_repair(w, k);
+    unsigned factor = 1 + (unsigned)dice_below(&s->dice, 3);
+    if (may_alter(w, k) && k->factors[dc] && factor != k->factors[dc] &&
+        factor <= world_count_members(w, k->by_dc ? dc : DCS))
+        change_replication(s, k, dc, factor);
 }
 
 static bool is_spare_in_second_dc(const host *h)
@@ -55,12 +110,10 @@ static bool is_spare_in_second_dc(const host *h)
     return host_is_spare(h) && h->dc == 1;
 }
 
-/* ilion-cluster add prints the steps without the repair. */
 static void co_fn add_dc(step *s)
 {
     world *w = s->world;
     space *k = pick_space(s);
-    bool repairs = dice_one_in(&s->dice, 3);
     s->gives_up = false;
     for (uint64_t n = 1 + dice_below(&s->dice, 2); k->by_dc && world_count_members(w, 1) < n;) {
         host *h = step_pick_host(s, is_spare_in_second_dc);
@@ -69,33 +122,15 @@ static void co_fn add_dc(step *s)
         topology_join(s, h);
     }
     unsigned nodes = world_count_members(w, 1);
-    if (!k->by_dc || !nodes || k->factors[1] || k->owes_repair || w->losing_data)
-        return;
-    alter(s, k, 1, nodes < 3 ? nodes : 3);
-    EACH_HOST (w, h)
-        if (h->dc == 1 && h->role == HOST_MEMBER)
-            maintenance_rebuild(s, h, "datacenter=0");
-    space_end_disturbance(w, k);
-    if (repairs) {
-        step_say(s, "repair of %s on all nodes", k->name);
-        space_repair(w, k);
-    } else if (k->promised_us == NEVER && !k->disturbances) {
-        step_say(s, "clients use the new data center without a repair");
-        world_note(w, "rebuilt-only");
-        k->promised_us = world_now(w);
-    }
+    if (k->by_dc && nodes && !k->factors[1] && may_alter(w, k))
+        change_replication(s, k, 1, nodes < 3 ? nodes : 3);
 }
 
 static void co_fn drop_dc(step *s)
 {
-    world *w = s->world;
     space *k = pick_space(s);
-    if (!k->factors[0] || !k->factors[1] || k->owes_repair || w->losing_data)
-        return;
-    alter(s, k, 1, 0);
-    space_end_disturbance(w, k);
-    step_say(s, "repair of %s on all nodes", k->name);
-    space_repair(w, k);
+    if (k->factors[0] && k->factors[1] && may_alter(s->world, k))
+        change_replication(s, k, 1, 0);
 }
 
 const action factor_actions[] = {{"change-factor", 10, change_factor}, {0}};

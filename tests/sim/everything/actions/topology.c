@@ -94,11 +94,8 @@ static void co_fn join_without_streaming(step *s)
     host_wipe(h);
     w->losing_data = h->reserved = true;
     world_note(w, "unstreamed");
-    EACH_SPACE (w, k) {
-        if (space_replicas(k) == 1 || k->owes_repair)
-            world_note(w, "unstreamed-only-replica");
+    EACH_SPACE (w, k)
         space_begin_disturbance(w, k, true);
-    }
     step_say(s, "%s is configured not to bootstrap", h->name);
     h->member->config->auto_bootstrap = s->gives_up = false;
     topology_join(s, h);

@@ -81,7 +81,8 @@ static unsigned readers_of(const space *k, const sim_query *write)
     case CL_EACH_QUORUM:
         return any_quorum;
     case CL_QUORUM:
-        return in_one_dc && !k->disturbances ? any_quorum : BY_ALL | BY_QUORUM;
+        return in_one_dc && !k->disturbances && !k->is_being_altered ? any_quorum
+                                                                     : BY_ALL | BY_QUORUM;
     case CL_LOCAL_QUORUM:
         return BY_ALL | BY_LOCAL_QUORUM << write->via->dc;
     case CL_ONE:
