@@ -4,10 +4,21 @@
 
 enum { NAME_BYTES_MAX = 65535 }; /* of a partition key */
 
-/* A local consistency level cannot be met where the data center has no replica, and SimpleStrategy
- * promises none. */
+static bool has_one_member(cql *q, env *e)
+{
+    ring *r = coordinator_ring(q->c, e);
+    bool one = r->n_dcs == 1 && r->dcs[0].nodes == 1;
+    ring_unref(r);
+    return one;
+}
+
+/* Replaces a consistency level that would lock all roles out. A ring of one node cannot reach the
+ * quorum of a higher replication factor. A local level cannot be met where the data center has no
+ * replica, and SimpleStrategy promises none. */
 static consistency usable_level(cql *q, env *e, consistency cl)
 {
+    if (has_one_member(q, e))
+        return CL_ONE;
     if (cl != CL_LOCAL_QUORUM && cl != CL_LOCAL_ONE)
         return cl;
     schema *s = coordinator_schema(q->c, e);
