@@ -16,8 +16,10 @@
 static int check_entry(void *arg, uint8_t part, bytes partition_key, bytes rest, bytes value,
                        arena *scratch, err_info *err)
 {
-    const schema_check *c = arg;
-    return table_check_entry(c->table, c->values, part, partition_key, rest, value, scratch, err);
+    schema_check *c = arg;
+    int r = table_check_entry(c->table, c->values, part, partition_key, rest, value, scratch, err);
+    c->n_unfit += r < 0;
+    return r;
 }
 
 /* Files are imported whole, so the table itself must hide what their table had dropped. */
@@ -38,7 +40,7 @@ static int check_drops(const table *t, bytes schema_cql, arena *scratch, err_inf
  * since. So the names in schema.cql count, and the file's only if it comes from another table. */
 static int check_columns(void *arg, bytes columns, bytes schema_cql, arena *scratch, err_info *err)
 {
-    const schema_check *c = arg;
+    schema_check *c = arg;
     err_info why;
     bool is_super = c->table->flags & TABLE_SUPER; /* CQL text does not show their layout */
     bytes declared = is_super ? BYTES_NULL : snapshot_schema_columns(schema_cql, scratch);
@@ -50,6 +52,7 @@ static int check_columns(void *arg, bytes columns, bytes schema_cql, arena *scra
         r = column_types_check(c->table, names, MATCH_NAMES, scratch, &why);
     if (r == 0 && declared.p && c->match == MATCH_SAME)
         r = check_drops(c->table, schema_cql, scratch, &why);
+    c->n_unfit += r < 0;
     return r < 0 ? err_set(err, ERR_CORRUPT, "%s%s", why.text, c->advice) : 1;
 }
 

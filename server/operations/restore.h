@@ -14,6 +14,7 @@ typedef struct schema_check {
     type_match match;
     bool values;        /* of cells as well as of keys; true at first */
     const char *advice; /* is appended to the message about a mismatch of types */
+    unsigned n_unfit;   /* how many checks have failed; a file's first failure ends its check */
 } schema_check;
 
 entry_check schema_check_begin(schema_check *c, node *n, const uuid *table, type_match match);

@@ -129,10 +129,16 @@ static uint64_t manifest_find_record(bytes file, uint64_t at)
     return 0;
 }
 
+/* Backups have no manifest, and an older one names other SSTables. */
+#define ADVICE                                                                                     \
+    "In a cluster, replace the node (docs/operate/troubleshooting.md). Otherwise move the data "   \
+    "directory aside, and copy only its SSTables (*/*/*-Data.ldb) to the same paths in an empty "  \
+    "one; after a crash, recently truncated rows can then return"
+
 static int corrupt(const manifest *m, uint64_t at, const char *what, err_info *err)
 {
-    return err_set(err, ERR_CORRUPT, "%s: %s at offset %llu; restore the file from a backup",
-                   m->path, what, (unsigned long long)at);
+    return err_set(err, ERR_CORRUPT, "%s: %s at offset %llu. " ADVICE, m->path, what,
+                   (unsigned long long)at);
 }
 
 static int manifest_parse(manifest *m, bytes file, err_info *err)
@@ -291,9 +297,7 @@ static int begin_fresh(manifest *m, const manifest_identity *own, err_info *err)
     search s = {m->env, m->dir};
     env_list(m->env, m->dir, look_for_tables, &s, NULL);
     if (s.found && s.used)
-        return err_set(err, ERR_CORRUPT,
-                       "data directory %s holds tables but no MANIFEST; restore it from a backup, "
-                       "or move the tables away",
+        return err_set(err, ERR_CORRUPT, "data directory %s holds tables but no MANIFEST. " ADVICE,
                        m->dir);
     if (s.foreign)
         return err_set(

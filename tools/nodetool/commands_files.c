@@ -18,7 +18,7 @@ int run_verify(session *s, err_info *err)
 {
     const nodetool_options *o = s->options;
     json_t *answer, *table, *fault;
-    size_t i, k, files = 0, faults = 0;
+    size_t i, k, files = 0, faults = 0, unfit = 0;
     buf query = query_of_tables(API "verify", o);
     query_add_flag(&query, "extended", o->extended);
     query_add_flag(&query, "quick", o->quick_check);
@@ -31,6 +31,7 @@ int run_verify(session *s, err_info *err)
     json_array_foreach(json_object_get(answer, "tables"), i, table)
     {
         files += (size_t)field_int(table, "files");
+        unfit += (size_t)field_int(table, "unfit");
         json_array_foreach(json_object_get(table, "faults"), k, fault)
         {
             buf_printf(&s->out, "%s\n", json_string_value(fault));
@@ -42,10 +43,15 @@ int run_verify(session *s, err_info *err)
     if (o->check_version || o->check_tokens) /* a file that fails these is not damaged */
         return err_set(err, ERR_SERVER, "%zu of %zu SSTables failed the verification", faults,
                        files);
-    return err_set(
-        err, ERR_SERVER,
-        "%zu of %zu SSTables are damaged; run nodetool scrub to keep their readable data", faults,
-        files);
+    if (faults == unfit)
+        return err_set(err, ERR_SERVER,
+                       "%zu of %zu SSTables do not fit the types of their table. A scrub cannot "
+                       "correct that; overwrite or delete the rows, and run nodetool compact",
+                       faults, files);
+    return err_set(err, ERR_SERVER,
+                   "%zu of %zu SSTables are damaged; run nodetool scrub to keep their readable "
+                   "data, and then nodetool repair",
+                   faults, files);
 }
 
 /* ---- scrub ---- */

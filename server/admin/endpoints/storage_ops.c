@@ -68,6 +68,8 @@ static int co_fn verify_one(admin_request *q, const table *t, json_t **ret)
     for (unsigned i = 0; i < v.n_faults; i++)
         json_array_append_new(faults, json_string(v.faults[i]));
     *ret = json_pack("{s:i, s:o}", "files", (int)v.files, "faults", faults);
+    if (f.n_unfit)
+        json_object_set_new(*ret, "unfit", json_integer(f.n_unfit));
     return r;
 }
 

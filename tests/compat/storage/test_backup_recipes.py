@@ -52,6 +52,11 @@ class Site:
         assert (done.returncode == 0) == ok, (script, done.stdout, done.stderr, self.node.log())
         return done.stdout + done.stderr
 
+    def paste(self, script, **variables):
+        """Runs a script as an interactive shell does, which goes on after an error, in the data directory."""
+        return subprocess.run(['bash', '-c', script], env=self.env | variables, cwd=self.data, capture_output=True,
+                              timeout=120).returncode
+
     def recipe(self, heading, block=0):
         return self.sh(BLOCKS[heading][block])
 
@@ -156,6 +161,40 @@ def test_import_refresh_and_dropped_table(make_site):
     site.check(MONDAY)
 
 
+def test_import_into_a_cluster_and_into_a_table_that_was_created_again(make_site):
+    ring = Ring(2)
+    sites = [make_site(node) for node in ring.nodes]
+    ring.start()
+    sites[0].cql(SCHEMA)
+    rows = {k: k % 4 for k in range(30)}
+    sites[0].write(rows)
+    for site in sites:
+        site.recipe('Take a snapshot')
+    sites[0].write({40: 1})
+    sites[0].recipe('Import a snapshot')
+    sites[1].sh(re.sub(r'.*# on the first node only', '', BLOCKS['Import a snapshot'][0]))
+    assert sites[0].select('orders') == sorted(rows.items())
+
+    sites[0].cql('DROP TABLE shop.orders; CREATE TABLE shop.orders (k int PRIMARY KEY, v int);')
+    for site in sites:  # the old directory stays, with its automatic snapshot
+        site.recipe('Import a snapshot', 1)
+    assert sites[0].select('orders') == sorted(rows.items())
+
+
+def test_pasted_blocks_delete_nothing_without_a_backup(make_site, tmp_path):
+    site = with_backup(make_site())
+    site.write({7: 2})
+    assert site.paste(BLOCKS['Take a snapshot'][0]) != 0  # BACKUP has an earlier one
+    site.write({8: 2})
+    site.node.kill()
+    (tmp_path / 'empty').mkdir()
+    for backup in '', tmp_path / 'missing', tmp_path / 'empty':
+        for block in BLOCKS['Restore table directories'][0], BLOCKS['Point-in-time restore of one table'][1]:
+            assert site.paste(block, BACKUP=str(backup), POINT_IN_TIME='2200:01:01 00:00:00') != 0
+    site.node.start()
+    site.check({**MONDAY, 7: 2, 8: 2})
+
+
 MISMATCHES = {
     'k int PRIMARY KEY, name int': 'column name is text in the file, but int',
     'k int PRIMARY KEY, name blob': 'column name is text in the file, but blob',
@@ -182,7 +221,11 @@ def test_import_compares_types(make_site):
     for i, message in enumerate(MISMATCHES.values()):
         assert message in site.sh(f'nodetool import {"-q" * (i % 2)} shop t{i} "$PWD/bare"', ok=False)
     site.sh('nodetool import shop fits "$PWD/bare"; nodetool verify -e shop; nodetool import --force shop t0 "$PWD/bare"')
-    assert 'column name is text in the file' in site.sh('nodetool verify -e shop t0', ok=False)
+    unfit = site.sh('nodetool verify -e shop t0', ok=False)
+    assert 'column name is text in the file' in unfit and 'nodetool scrub' not in unfit
+    command = re.search('overwrite or delete the rows, and run (.*)', unfit)[1]
+    site.cql('UPDATE shop.t0 SET name = 4 WHERE k = 1;')
+    site.sh(f'{command}; nodetool verify -e shop t0')
     site.node.stop()
     site.sh('cd data/shop; id=$(echo t0-*); cp ../../bare/* "$id/999-Data.ldb"')
     site.node.start()
@@ -261,6 +304,22 @@ def test_one_table_directory_and_what_is_no_restore(make_site):
     site.node.stop()
     next(orders.glob('*-Data.ldb')).unlink()  # the evidence of the restore is used up
     assert 'is missing' in site.refusal()
+
+
+@pytest.mark.parametrize('fault, crash', [('rm data/MANIFEST', False), ('echo damaged >data/MANIFEST', True)])
+def test_the_advice_for_a_lost_manifest(make_site, fault, crash):
+    site = with_backup(make_site())
+    spoil(site)
+    rows, host_id = dict(site.select('orders')), site.sh('nodetool info | grep ^ID')
+    (site.node.kill if crash else site.node.stop)()
+    site.sh(fault)
+    files = re.search(r'copy only its SSTables \((\S+)\)', site.refusal())[1]
+    site.sh(f'mv data aside; mkdir data; cd aside; cp --parents {files} ../data')
+    site.node.start()
+    if crash:
+        site.write({9: None})  # the truncated row, which may return from the commit log
+    site.check(rows)
+    assert site.sh('nodetool info | grep ^ID') == host_id
 
 
 def test_a_keyspace_alone_after_a_crash(make_site):
@@ -426,4 +485,4 @@ def test_files_that_do_not_record_their_types(make_site, tmp_path):
     (snapshot / 'schema.cql').unlink()
     assert 'column v: ' in site.sh(f'nodetool import -q shop uuids {snapshot}', ok=False)
     site.sh(f'nodetool import -f shop uuids {snapshot}')
-    assert 'column v: ' in site.sh('nodetool verify -e shop uuids', ok=False)
+    assert re.search('(?s)column v: .*do not fit', site.sh('nodetool verify -e shop uuids', ok=False))
