@@ -66,7 +66,7 @@ void co_fn build_state_invalidate(coordinator *c, const uuid *id, const char *na
         log_error(c->home->log, "%s may lack the loaded rows: %s", name, err.text);
 }
 
-bool co_fn build_state_reset_outdated(coordinator *c, const index_def *ix)
+bool co_fn build_state_reset_outdated(coordinator *c, const table *t, const index_def *ix)
 {
     arena a;
     err_info err = {0};
@@ -80,7 +80,7 @@ bool co_fn build_state_reset_outdated(coordinator *c, const index_def *ix)
         return false;
     log_info(c->home->log, "Rebuilding index %s, which an earlier release built", ix->name);
     if (build_state_put(c, &ix->id, BYTES_NULL, &err) < 0)
-        log_error(c->home->log, "Failed to reset index %s; run nodetool rebuild_index: %s",
-                  ix->name, err.text);
+        log_error(c->home->log, "Failed to reset index %s; run nodetool rebuild_index %s %s %s: %s",
+                  ix->name, t->keyspace, t->name, ix->name, err.text);
     return true;
 }

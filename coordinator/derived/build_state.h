@@ -13,4 +13,4 @@ int co_fn build_state_get(coordinator *c, arena *a, const uuid *id, bytes *ret, 
 /* Before rows arrive as files: the next start rebuilds it. Logs a failure. */
 void co_fn build_state_invalidate(coordinator *c, const uuid *id, const char *name);
 /* Resets the state of an index whose entries have an earlier format; returns whether it did. */
-bool co_fn build_state_reset_outdated(coordinator *c, const index_def *ix);
+bool co_fn build_state_reset_outdated(coordinator *c, const table *t, const index_def *ix);

@@ -54,9 +54,9 @@ static void co_fn queue_build(coordinator *c, const uuid *id)
     arena_done(&a);
 }
 
-static void co_fn queue_index_build(coordinator *c, const index_def *ix)
+static void co_fn queue_index_build(coordinator *c, const table *t, const index_def *ix)
 {
-    if (build_state_reset_outdated(c, ix))
+    if (build_state_reset_outdated(c, t, ix))
         build_queue_add(c, &ix->id, false);
     else
         queue_build(c, &ix->id);
@@ -69,7 +69,7 @@ void co_fn derived_before_publish(coordinator *c, const schema *old, const schem
         for (unsigned k = 0; k < t->n_indexes; k++)
             if (t->indexes[k].column &&
                 !(old && coordinator_find_index(old, &t->indexes[k].id, &known)))
-                queue_index_build(c, &t->indexes[k]);
+                queue_index_build(c, t, &t->indexes[k]);
         if (t->view && !(old && schema_table_by_id(old, &t->id)))
             queue_build(c, &t->id);
     }

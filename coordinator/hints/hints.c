@@ -68,7 +68,7 @@ static void log_full(hints *h, const endpoint *e)
     if (!atomic_exchange(&h->full, true))
         log_task(h->home->log, "hints", LOG_WARN,
                  "Dropping hints for /%s: too many are waiting to be written. Run a repair to "
-                 "restore the missed writes",
+                 "restore the missed writes, on that node when it is up",
                  e->address);
 }
 
@@ -202,7 +202,7 @@ void co_fn hints_save(hints *h)
 {
     err_info err;
     if (hint_store_flush(h->store, &err) < 0)
-        log_error(h->home->log, "Hints were lost; run a repair: %s", err.text);
+        log_error(h->home->log, "Hints were lost; run a repair on every node: %s", err.text);
 }
 
 void co_fn hints_note_truncated(hints *h, const uuid *table)

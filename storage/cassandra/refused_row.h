@@ -28,7 +28,7 @@ extern const refusal_handler refusals_ignored;
 /* A cause; its argument is the name of the column. */
 #define CAUSE_HIDDEN                                                                               \
     "the target table dropped column %s after the value was written, and would hide it; create "   \
-    "the table again"
+    "the table again, which deletes its rows"
 
 /* "k = 1 AND c = 'a'". Invalid values are in hexadecimal. */
 const char *refused_row_key(const refused_row *r, arena *a);

@@ -42,7 +42,7 @@ static int in_file(const char *path, int r, const err_info *why, err_info *err)
 {
     return err_set(err, r,
                    "commit log segment %s: %s; restore the file, or move it away and restart to "
-                   "discard its writes",
+                   "discard its writes, and then run nodetool repair",
                    path, why->text);
 }
 

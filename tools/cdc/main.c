@@ -110,10 +110,10 @@ static int report_lost(follower *f, const char *what, err_info *e)
     timestamp_print_iso(&time, f->at.position_ms, 'T');
     f->has_lost = true;
     err_set(e, ERR_INVALID,
-            "the log of %s.%s %s %s%.*s, so changes may be lost. %s again with --snapshot",
+            "the log of %s.%s %s %s%.*s, so changes may be lost. Empty your copy%s and begin again "
+            "with --snapshot",
             f->o.keyspace, f->o.table, what, f->o.checkpoint ? "the checkpoint at " : "",
-            (int)time.n, time.p,
-            f->o.checkpoint ? "Delete the checkpoint file and begin" : "Begin");
+            (int)time.n, time.p, f->o.checkpoint ? ", delete the checkpoint file," : "");
     buf_done(&time);
     return ERR_INVALID;
 }

@@ -42,8 +42,8 @@ int checkpoint_load(const char *path, checkpoint *ret, err_info *e)
     line[n] = 0;
     if (r == 0 && !parse_checkpoint(line, ret))
         r = err_set(e, ERR_CORRUPT,
-                    "%s is not a checkpoint of ilion-cdc. Name another file, or delete it to begin "
-                    "again",
+                    "%s is not a checkpoint of ilion-cdc. Name another file. If it was one, empty "
+                    "your copy, delete the file, and begin again with --snapshot",
                     path);
     return r;
 }

@@ -54,7 +54,7 @@ static const char *times_cause(const layout *l, const layout_column *c, const by
     if (s.oldest_timestamp <= c->dropped_us)
         return arena_printf(a,
                             "the target table dropped column %s after the value was written, and "
-                            "would hide it; create the table again",
+                            "would hide it; create the table again, which deletes its rows",
                             c->name);
     return ttl_cause(l, s.longest_ttl_s);
 }

@@ -51,6 +51,8 @@ static int check_normal(node *n, err_info *err)
     if (node_is_changing(n))
         return err_set(err, ERR_INVALID, "Node in %s state; wait for status to become normal",
                        node_mode_name(n));
+    if (node_get_state(n) == NODE_LEFT || node_get_state(n) == NODE_DECOMMISSIONED)
+        return err_set(err, ERR_INVALID, "The node has left the ring; stop it");
     return err_set(err, ERR_INVALID, "The node is drained or stopping; restart it");
 }
 

@@ -52,11 +52,15 @@ uint64_t seal_fingerprint(const seal_keys *k, bytes content)
     return short_mac(k->n ? k->keys[0] : NO_KEY, BYTES_LIT("name"), content);
 }
 
+/* A new key in place of a damaged one would make the existing backups unreadable. */
+#define KEY_ADVICE                                                                                 \
+    "If the cluster has a key, copy its file from another node. Otherwise make one with: openssl " \
+    "rand -hex 32"
+
 static int add_key(seal_keys *k, bytes secret, err_info *err)
 {
     if (secret.n < SECRET_MIN_BYTES)
-        return err_set(err, ERR_CONFIG,
-                       "has a key of fewer than %d characters. Make one with: openssl rand -hex 32",
+        return err_set(err, ERR_CONFIG, "has a key of fewer than %d characters. " KEY_ADVICE,
                        SECRET_MIN_BYTES);
     if (k->n == SEAL_KEYS_MAX)
         return err_set(err, ERR_CONFIG, "has more than %d keys", SEAL_KEYS_MAX);
@@ -82,7 +86,7 @@ static int add_line(seal_keys *k, bytes line, err_info *err)
         if (!is_key_character(line.p[i]))
             return err_set(err, ERR_CONFIG,
                            "must be text with one key on each line, in ASCII without spaces or "
-                           "quotes. Make a key with: openssl rand -hex 32");
+                           "quotes. " KEY_ADVICE);
     return add_key(k, line, err);
 }
 
@@ -98,7 +102,7 @@ int seal_keys_parse(bytes file, arena *a, seal_keys *ret, err_info *err)
         r = add_line(&k, bytes_of(text.p + at, end - at), err);
     }
     if (r == 0 && !k.n)
-        r = err_set(err, ERR_CONFIG, "has no key. Make one with: openssl rand -hex 32");
+        r = err_set(err, ERR_CONFIG, "has no key. " KEY_ADVICE);
     if (r == 0)
         *ret = k;
     return r;

@@ -34,7 +34,7 @@ static int refuse_rows(restore_plan *p)
         &t->err, ERR_EXISTS,
         "existing data would be changed, because %s%s already %s rows. Use --merge to "
         "add the backup's rows, --replace to drop the existing ones, or --as for another "
-        "name",
+        "name. With --merge, rows return that were deleted more than gc_grace_seconds ago",
         names, n > 5 ? " and other tables" : "", n == 1 ? "has" : "have");
 }
 

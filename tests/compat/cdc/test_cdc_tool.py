@@ -121,6 +121,7 @@ def test_checkpoints(node, session, tmp_path):  # noqa: F811
     time.sleep(1)
     expired = run_once(node, *arguments)
     assert expired.returncode == 3 and 'has expired past the checkpoint' in expired.stderr
+    assert 'Empty your copy' in expired.stderr  # a snapshot does not report the rows that were deleted meanwhile
     session.execute('ALTER TABLE resumed WITH cdc = false')
     session.execute(f'ALTER TABLE resumed {ON}')
     assert run_once(node, *arguments).returncode == 3

@@ -121,5 +121,6 @@ def test_decommission_through_another_node(nodes, session):
     answer = relayed(first, second, 'POST decommission?force=true')
     assert answer.status == 200, answer.text
     assert get(second, 'netstats')['mode'] == 'DECOMMISSIONED'
+    assert 'has left the ring; stop it' in ask(second, 'POST /api/v1/binary/enable').text  # it would refuse a restart
     eventually(lambda: len(get(first, 'overview')['nodes']) == 2)
     assert first.stop() == second.stop() == 0

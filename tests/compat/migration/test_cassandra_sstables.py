@@ -12,8 +12,10 @@ import pytest
 import driver
 import thrift_client
 import cassandra_answers
+import loading
+from admin_client import nodetool
 from cassandra_answers import KEYSPACE
-from conftest import Node, require_program
+from conftest import TOOLS, Node, require_program
 from cassandra import RequestExecutionException
 from cassandra.query import tuple_factory
 
@@ -118,6 +120,18 @@ def test_masked_columns_load_where_masking_is_disabled(make_node, unpack):
     assert done.returncode == 0 and 'column name is not masked: ' in done.stdout, done
     with driver.connected(other, KEYSPACE, row_factory=tuple_factory, schema_metadata_enabled=False) as s:
         assert cassandra_answers.rows(s, 'SELECT JSON * FROM masked')[0] == answers['rows']['SELECT JSON * FROM masked']
+
+
+def test_the_command_that_nodetool_import_prints(node, session, unpack, tmp_path):
+    data, answers = unpack('5.0-da')
+    snapshot, = data.glob(f'{KEYSPACE}/masked-*/snapshots/moving')
+    must_load(node, '--create-schema', snapshot)
+    session.execute(f'TRUNCATE {KEYSPACE}.masked')
+    folder = shutil.copytree(snapshot, tmp_path / "it's $HOME *")
+    command = nodetool(node, 'import', KEYSPACE, 'masked', folder).stderr.partition('cluster with: ')[2]
+    subprocess.run(['sh', '-c', f'{TOOLS}/{command}'], check=True, timeout=300, env=loading.environment(node))
+    session.set_keyspace(KEYSPACE)
+    assert len(list(session.execute('SELECT * FROM masked'))) == len(answers['rows']['SELECT JSON * FROM masked'])
 
 
 @pytest.mark.parametrize('release', ['2.0-jb', '4.1-nb'])
