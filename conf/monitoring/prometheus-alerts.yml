@@ -105,7 +105,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: 'Snapshots take {{ $value | humanizePercentage }} of the data disk of {{ $labels.instance }}.'
-          description: nodetool listsnapshots lists them, and nodetool clearsnapshot removes them.
+          description: nodetool listsnapshots lists them, and nodetool clearsnapshot -t TAG removes one.
 
   - name: ilion-consistency
     rules:

@@ -9,6 +9,9 @@ from cassandra.query import SimpleStatement
 
 import driver
 import table_files
+import wire
+from backup_clusters import started
+from conftest import ROOT
 from table_files import damage, data_files, directory, fill, numbers, snapshots, tool
 from test_nodetool import TOOL, nodetool, ok, refused
 from test_ring import Ring
@@ -103,6 +106,28 @@ def test_cleanup_in_a_ring():
         cluster.shutdown()
     finally:
         ring.remove()
+
+
+@pytest.mark.rings
+def test_the_steps_for_forcecompact_revive_no_row():
+    """One replica has missed the deletion, and one node is no replica."""
+    steps = (ROOT / 'docs/operate/compaction.md').read_text().replace('KEYSPACE TABLE', 'ks t').replace(' KEY`', ' 1`')
+    find, = re.findall(r'on each replica, which `nodetool ([^`]+)` lists', steps)
+    repair, = re.findall(r'`nodetool ([^`]+)` on one of the replicas', steps)
+    purge, = re.findall(r'`nodetool ([^`]+)` on each replica', steps)
+    with started(3, None, 'hinted_handoff_enabled: false\n') as cluster:
+        cluster.execute("CREATE KEYSPACE ks WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 2};"
+                        'CREATE TABLE ks.t (k int, c int, PRIMARY KEY (k, c)); INSERT INTO ks.t (k, c) VALUES (1, 1)')
+        addresses = cluster.tool(*find.split()).split()
+        absent, present = (i for i, node in enumerate(cluster.nodes) if node.host in addresses)
+        cluster.nodes[absent].stop()
+        with wire.Connection(cluster.nodes[present]) as c:
+            c.ask('DELETE FROM ks.t WHERE k = 1 AND c = 1')
+        cluster.restart(absent)
+        cluster.tool(*repair.split(), node=present)
+        for i in absent, present:
+            cluster.tool(*purge.split(), node=i)
+        assert cluster.rows('SELECT * FROM ks.t') == []
 
 
 def test_paths_samples_compression(node, session, keyspace):
