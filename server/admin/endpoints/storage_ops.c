@@ -150,6 +150,7 @@ int co_fn admin_recompress(admin_request *q)
     return for_each_table(q, recompress_one);
 }
 
+/* Flushes first, because only the deletions in SSTables count. */
 static int co_fn collect_one(admin_request *q, const table *t, json_t **ret)
 {
     const char *granularity = request_param(q, "granularity");
@@ -158,7 +159,8 @@ static int co_fn collect_one(admin_request *q, const table *t, json_t **ret)
     if (granularity && !cells && strcasecmp(granularity, "ROW") != 0)
         return err_set(&q->err, ERR_INVALID, "granularity must be ROW or CELL, not '%s'",
                        granularity);
-    return storage_collect_garbage(q->node->storage, &t->id, cells, &q->err);
+    int r = storage_flush(q->node->storage, &t->id, &q->err);
+    return r < 0 ? r : storage_collect_garbage(q->node->storage, &t->id, cells, &q->err);
 }
 
 int co_fn admin_collect_garbage(admin_request *q)
