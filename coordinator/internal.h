@@ -60,6 +60,10 @@ struct coordinator {
     struct pruner *pruner;
     struct sweeper *sweeper;
     struct hints *hints; /* NULL: no hints are stored */
+    struct {
+        unsigned n;
+        int64_t oldest_us;
+    } unreplayed; /* what the last replay left in the batch log; worker 0 */
 
     struct build_queue *build_queue; /* derived/ */
     struct key_lock *view_locks;

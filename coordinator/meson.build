@@ -39,7 +39,8 @@ coordinator_lib = static_library('coordinator',
   'repair/repair_exchange.c', 'repair/repair_history.c', 'repair/repair_sessions.c',
   'repair/repair_streamed.c',
   'repair/repair_summary.c', 'repair/repair_table.c', 'repair/repair_view.c', 'repair/repaired.c',
-  'open.c',
+  'repair/spot_check.c',
+  'backlog.c', 'open.c',
   include_directories: inc, dependencies: [storage, gossip])
 coordinator = declare_dependency(link_with: coordinator_lib, dependencies: [storage, gossip],
   include_directories: inc)

@@ -16,8 +16,8 @@ nodetool_lib = static_library('nodetool', 'nodetool/commands.c', 'nodetool/comma
   'nodetool/addresses.c', 'nodetool/commands_auth_caches.c', 'nodetool/commands_auto_repair.c',
   'nodetool/commands_operations.c', 'nodetool/commands_repair_admin.c', 'nodetool/commands_throughput.c',
   'nodetool/client.c', 'nodetool/missing.c', 'nodetool/options.c', 'nodetool/password.c', 'nodetool/port.c',
-  include_directories: inc, dependencies: [base, curl, jansson], c_args: light_optimization)
-nodetool = declare_dependency(link_with: nodetool_lib, dependencies: [base, curl, jansson, dependency('threads')],
+  include_directories: inc, dependencies: [model, curl, jansson], c_args: light_optimization)
+nodetool = declare_dependency(link_with: nodetool_lib, dependencies: [model, curl, jansson, dependency('threads')],
   include_directories: inc)
 nodetool_exe = executable('nodetool', 'nodetool/main.c', include_directories: inc, dependencies: [nodetool],
   install: true, install_dir: program_dir)

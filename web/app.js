@@ -8,7 +8,7 @@ import { loginForm } from './login.js';
 import { badge, button, empty, errorText, notice } from './widgets.js';
 
 const PAGES = [
-  ['overview', 'Overview'], ['nodes', 'Nodes'], ['keyspaces', 'Keyspaces'], ['queries', 'Statements'],
+  ['overview', 'Overview'], ['history', 'History'], ['nodes', 'Nodes'], ['keyspaces', 'Keyspaces'], ['queries', 'Statements'],
   ['activity', 'Activity'], ['backups', 'Backups'], ['console', 'CQL console'], ['settings', 'Settings'],
 ];
 const VERDICTS = { ok: 'Healthy', warning: 'Needs attention', critical: 'Critical' };

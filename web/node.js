@@ -10,7 +10,7 @@ function advice(node, clusterName) {
   const age = node.report ? ` Its figures are from ${format.ago(node.age_ms)}.` : '';
   if (cluster.condition(node).label === 'Down') {
     return notice('critical', h('div.stack.tight',
-      h('p', h('strong', 'This node is down.'), age, ' Start it on its machine, or remove it if it is lost for good.'),
+      h('p', h('strong', 'This node is down.'), age, ' Start it on its machine, or replace it if its data is lost for good.'),
       codeBlock('sudo systemctl start ilion'),
       h('small', 'If ilion-cluster manages the cluster: ', h('code', `ilion-cluster start ${format.shellWord(clusterName)} ${node.address}`))));
   }
@@ -22,6 +22,11 @@ function advice(node, clusterName) {
   }
   return node.report?.not_serving && notice('warning', h('div.stack.tight', h('strong', node.report.not_serving),
     node.report.mode === 'DRAINED' && codeBlock('sudo systemctl restart ilion')));
+}
+
+function hintWindow({ window_left_s: left }) {
+  if (!left) return 'Over: repair the node when it is back';
+  return left < 7200 ? `${format.duration(left)} left` : `${Math.floor(left / 3600)} h ${Math.floor(left / 60) % 60} min left`;
 }
 
 function nodeFacts(node) {
@@ -39,6 +44,8 @@ function nodeFacts(node) {
     ['Version', cluster.version(node)],
     ['Pending compactions', format.count(report?.pending_compactions)],
     node.clock_skew && ['Clock offset', format.micros(1e6 * node.clock_skew.offset_s)],
+    node.hints && ['Hint backlog', format.bytes(node.hints.bytes)],
+    node.hints && ['Hint window', hintWindow(node.hints)],
     ['Host ID', h('code', node.host_id), 'wide'],
     streams && ['Streaming', streams, 'wide'],
   ]);

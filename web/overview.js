@@ -3,17 +3,18 @@ import { condition, groupBy, loadBytes, nodeLink, sum } from './cluster.js';
 import { fill, h, href } from './dom.js';
 import * as format from './format.js';
 import { graphs } from './graphs.js';
-import { badge, options, select } from './widgets.js';
+import { levelBadge, reasonDetails } from './reason.js';
+import { options, select } from './widgets.js';
 
 const LINKS_MAX = 6;
 
-function reasonItem({ level, text, evidence, advice, nodes, keyspaces, table, statement, statement_id: id }, summary) {
+function reasonItem(reason, summary) {
+  const { level, text, evidence, advice, nodes, keyspaces, table } = reason;
   const tables = keyspaces.map((name) => (table ? [name, table] : [name]))
     .map((path) => h('a', { href: href(['keyspaces', ...path]) }, path.join('.')));
   const links = table ? [...tables, ...nodes.map(nodeLink)] : [...nodes.map(nodeLink), ...tables];
-  const details = evidence ? [h('p', evidence), statement && h('p', h('a', { href: href(['queries', id]) }, h('code', statement))),
-    h('p.muted', h('strong', 'What to do: '), advice)] : text === summary ? advice : h('p.muted', advice);
-  return h('li', badge(level, level === 'critical' ? 'Critical' : 'Warning'),
+  const details = !evidence && text === summary ? advice : reasonDetails(reason);
+  return h('li', levelBadge(level),
     h('div', text !== summary && h('strong', text), details), h('div.tools', links.slice(0, LINKS_MAX)));
 }
 

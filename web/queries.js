@@ -114,6 +114,7 @@ function examplesCard(page, id) {
 function statementPage(page, id) {
   const summary = h('div.stack', empty('Loading…'));
   const nodes = table([{ title: 'Coordinator', value: (row) => row.address, show: nodeLink }, ...FIGURES,
+    { title: 'Recent client', value: (row) => row.client || format.MISSING, minor: true },
     { title: 'Latest trace', show: (row) => traceLink(row.trace_id) || format.MISSING }], { sort: 'Total time' });
   const following = followNodes(page, 'statements', (sources) => {
     const entries = entriesOf(sources).filter((entry) => entry.id === id);

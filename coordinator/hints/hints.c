@@ -62,6 +62,12 @@ static bool is_hint_wanted(hints *h, const endpoint *e, int64_t now)
     return wanted;
 }
 
+int64_t hints_window_left_ms(hints *h, const endpoint *e)
+{
+    int64_t now = env_mono_us(h->home), down_ms = (now - down_since(h, &e->host_id, now)) / 1000;
+    return is_hint_wanted(h, e, now) ? h->settings.window_ms - down_ms : 0;
+}
+
 static void log_full(hints *h, const endpoint *e)
 {
     atomic_fetch_add(&h->refused, 1);

@@ -53,6 +53,8 @@ static inline bool hints_is_permanent_error(int code)
            code == ERR_PROTOCOL || code == ERR_WRITE_FAILURE;
 }
 
-/* Both on worker 0. */
+/* All on worker 0. */
+/* For how long hints are still stored for a node that is down; 0: none are. */
+int64_t hints_window_left_ms(hints *h, const endpoint *e);
 void hints_update_down_nodes(hints *h);
 int co_fn hints_flush_here(hints *h, err_info *err);

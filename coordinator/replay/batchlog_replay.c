@@ -17,7 +17,9 @@ enum {
 
 typedef struct replay_round {
     bool full;
-    bool kept; /* an entry stays in the log */
+    bool kept;         /* an entry stays in the log */
+    unsigned failed;   /* of those, the entries whose replay was tried */
+    int64_t oldest_us; /* of the failed ones */
 } replay_round;
 
 /* The parts of a batch that can be written. */
@@ -88,8 +90,11 @@ static int co_fn visit(batchlog_scan *scan, request *rq, batchlog_entry *e)
     replay_round *round = scan->arg;
     if (background_is_stopping(&scan->c->tasks))
         return ERR_CANCELLED;
-    if (!replay(scan->c, rq, e, round->full))
-        round->kept = true;
+    if (replay(scan->c, rq, e, round->full))
+        return 0;
+    round->kept = true;
+    if (batchlog_is_claimed(e) && (!round->failed++ || e->timestamp_us < round->oldest_us))
+        round->oldest_us = e->timestamp_us;
     return 0;
 }
 
@@ -102,6 +107,8 @@ static int64_t co_fn replay_all(coordinator *c, bool full)
     if (!current_ring_is_known(c, c->home))
         return ROUND_US;
     batchlog_scan_run(&scan, &ignored);
+    c->unreplayed.n = round.failed;
+    c->unreplayed.oldest_us = round.oldest_us;
     int64_t pause_us = BUSY_ROUND_US + PAUSE_FACTOR * scan.reading_us;
     return round.kept && pause_us < ROUND_US ? pause_us : ROUND_US;
 }

@@ -4,6 +4,7 @@
 #include "base/must.h"
 #include "cql/auth/login.h"
 #include "server/admin/http/guard.h"
+#include "server/admin/monitor/monitor.h"
 #include "server/admin/port.h"
 #include "server/admin/request/audit.h"
 
@@ -129,6 +130,8 @@ static int co_fn run_handler(admin_request *q)
     admin_audit_action(q);
     const char *target;
     int r = relay_take_target(q, &target);
+    if (r == 0 && !target)
+        recorder_note_request(q);
     return r < 0 ? r : target ? relay_call(q, target) : q->endpoint->handler(q);
 }
 

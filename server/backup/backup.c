@@ -204,6 +204,7 @@ static void co_fn tick(void *arg)
     if (!has_pending_backup(b) && schedule_is_my_turn(b) &&
         backups_run(b, &(job_order){OPERATION_BACKUP, .scheduled = true}, &j, NULL) == 0)
         job_unref(j);
+    presence_tick(b);
     outcome_save(b);
 }
 

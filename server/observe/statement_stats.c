@@ -10,7 +10,7 @@
 #include "runtime/trace.h"
 
 enum { WAYS = 8, SETS = STATEMENTS_MAX / WAYS, LISTED_MAX = 4 * STATEMENTS_MAX };
-enum { NAME_BYTES = 256, BRIEF_ROWS = 16 };
+enum { NAME_BYTES = 256, CLIENT_BYTES = 128, BRIEF_ROWS = 16 };
 #define IDLE_US INT64_C(3600000000)
 
 typedef struct entry {
@@ -23,6 +23,7 @@ typedef struct entry {
     uuid trace;
     shape_kind kind;
     char keyspace[NAME_BYTES], table[NAME_BYTES], text[STATEMENT_TEXT_MAX];
+    char client[CLIENT_BYTES]; /* of the first call in that period */
 } entry;
 
 typedef struct slot {
@@ -98,27 +99,38 @@ static entry *entry_of(worker_table *w, const statement_shape *shape, int64_t no
     return admit(set, shape, now_us);
 }
 
-__attribute__((cold)) static void begin_period(entry *e, int64_t now_us)
+/* A client is an address and a role, so all connections of a pool count as one. Empty: the request
+ * has no client. */
+static bytes client_name(const request *rq)
 {
+    const char *port = rq->client ? strrchr(rq->client, ':') : NULL;
+    bytes name = port ? bytes_of(rq->client, (size_t)(port - rq->client)) : BYTES_EMPTY;
+    if (!port || !rq->user)
+        return name;
+    return arena_join(rq->arena, arena_join(rq->arena, name, BYTES_LIT(" as ")),
+                      bytes_str(user_name(rq->user)));
+}
+
+/* Noting the client only once in a period costs the other calls nothing. */
+__attribute__((cold)) static void begin_period(entry *e, const request *rq, int64_t now_us)
+{
+    e->client[unicode_fit(e->client, sizeof e->client - 1, client_name(rq))] = 0;
     int64_t now = now_us / PERIOD_US, first = e->period_end_us / PERIOD_US;
     for (int64_t period = now; period >= first && period > now - WINDOW_PERIODS; period--)
         e->marks[period % WINDOW_PERIODS] = e->total;
     e->period_end_us = (now + 1) * PERIOD_US;
 }
 
-/* A client is an address and a role, so all connections of a pool count as one. */
 __attribute__((noinline)) static void sample_client(statement_stats *s, const request *rq,
                                                     int64_t now_us)
 {
     const statement_shape *shape = rq->work->shape;
     uint64_t n = sampler_take(&s->workers[rq->env->worker].clients, now_us);
-    const char *port = rq->client ? strrchr(rq->client, ':') : NULL;
-    if (!port || !*shape->table || (*shape->keyspace == 's' && keyspace_is_system(shape->keyspace)))
+    if (!*shape->table || (*shape->keyspace == 's' && keyspace_is_system(shape->keyspace)))
         return;
-    bytes name = bytes_of(rq->client, (size_t)(port - rq->client));
-    if (rq->user)
-        name = arena_join(rq->arena, arena_join(rq->arena, name, BYTES_LIT(" as ")),
-                          bytes_str(user_name(rq->user)));
+    bytes name = client_name(rq);
+    if (!name.n)
+        return;
     pthread_mutex_lock(&s->lock);
     recent_counts_add(&s->clients, now_us, name, (event_sum){n, n});
     pthread_mutex_unlock(&s->lock);
@@ -142,7 +154,7 @@ int64_t statement_stats_record(statement_stats *s, const request *rq, int64_t be
     uint64_t ns = elapsed_ns(rq, began_us, now_us);
     entry *e = entry_of(w, work->shape, now_us);
     if (now_us >= e->period_end_us)
-        begin_period(e, now_us);
+        begin_period(e, rq, now_us);
     e->table_id = work->shape->table_id;
     e->total.calls++;
     e->total.errors += failed;
@@ -217,6 +229,7 @@ static void list_slot(listing *l, const slot *s, int64_t now_us)
     if (e->period_end_us >= f->period_end_us) {
         f->period_end_us = e->period_end_us;
         f->shape.table_id = e->table_id;
+        f->client = arena_strdup(l->arena, e->client);
     }
     add_difference(&f->total, &e->total, &(statement_counts){0});
     add_difference(&f->recent, &e->total, mark);

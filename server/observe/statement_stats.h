@@ -32,6 +32,7 @@ typedef struct statement_figures {
     statement_counts recent; /* in the last WINDOW_S seconds */
     estimated_histogram latency_us;
     uuid trace;            /* of its latest traced execution; zeros: none */
+    const char *client;    /* a recent caller, named as in the ranking below; may be empty */
     int64_t period_end_us; /* of the period of its latest call */
 } statement_figures;
 

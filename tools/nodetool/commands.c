@@ -266,7 +266,7 @@ static const command commands[] = {
      {"keyspace"},
      format_describering,
      run_nodes},
-    {"diagnose", NULL, "",
+    {"diagnose", NULL, "[--history | --at time | [--since time] [--until time]]",
      "Print the problems of the cluster, such as why it is slow; exit with 3 if there are any", 0,
      0, .run = run_diagnose},
     {"disableauditlog", NULL, "", "Disable the audit log", 0, 0, POST("audit/disable")},

@@ -61,6 +61,12 @@
     X(only_table, "table", "table", true, "restore", "only this table: ks.table")                  \
     X(as, "as", "as", true, "restore", "another name for the keyspace or the table")               \
     X(at, "at", "at", true, "restore", "the point in time: 2026-03-31T11:55:00Z")                  \
+    X(past, "history", "history", false, "diagnose", "the findings and events of the last week")   \
+    X(around, "at", "at", true, "diagnose",                                                        \
+      "those of the hour around a time: 03:00, 2026-03-31T03:00+02:00; UTC without a zone")        \
+    X(since, "since", "since", true, "diagnose",                                                   \
+      "those since a time, or of the last 90m, 12h, 2d")                                           \
+    X(until, "until", "until", true, "diagnose", "those up to a time, or up to so long ago")       \
     X(merge, "merge", "merge", false, "restore", "add the rows to tables that have some")          \
     X(replace, "replace", "replace", false, "restore", "drop the existing tables first")           \
     X(table_list, "kt", "kt-list", true, "snapshot", "only these tables: ks.table,ks.table")       \

@@ -26,10 +26,10 @@ static json_t *buckets_json(arena *a, const estimated_histogram *h)
 static json_t *statement_json(arena *a, const statement_figures *f)
 {
     char id[STATEMENT_ID_TEXT], trace[UUID_TEXT];
-    return json_pack("{s:s, s:s, s:s, s:s, s:o, s:o, s:o, s:s?}", "id",
+    return json_pack("{s:s, s:s, s:s, s:s, s:s, s:o, s:o, s:o, s:s?}", "id",
                      statement_id_text(f->shape.id, id), "statement", f->shape.text, "keyspace",
-                     f->shape.keyspace, "table", f->shape.table, "total", counts_json(&f->total),
-                     "recent", counts_json(&f->recent), "latency_us",
+                     f->shape.keyspace, "table", f->shape.table, "client", f->client, "total",
+                     counts_json(&f->total), "recent", counts_json(&f->recent), "latency_us",
                      buckets_json(a, &f->latency_us), "trace_id",
                      uuid_eq(f->trace, (uuid){0}) ? NULL : uuid_format(f->trace, trace));
 }

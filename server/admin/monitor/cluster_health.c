@@ -7,26 +7,71 @@
 #include "server/backup/backup.h"
 
 enum { DISK_WARNING_PERCENT = 80, DISK_CRITICAL_PERCENT = 95 };
+enum { EVIDENCE_NODES = 3 };
 enum { DISAGREEMENTS_MIN = 2 }; /* samples; a schema change takes a moment to spread */
-
-typedef enum level { LEVEL_WARNING, LEVEL_CRITICAL, LEVELS } level;
-static const char *const level_names[] = {"warning", "critical"};
 
 typedef struct cluster_health {
     admin_request *q;
     const ring *ring;
-    const json_t *nodes;
-    json_t *reasons[LEVELS];
+    findings findings;
+    bool only_own;     /* the reports of other nodes do not count */
+    symptoms symptoms; /* of the reports that count */
 } cluster_health;
 
+/* text: a sentence without its period. */
 static json_t *add_reason(cluster_health *v, level l, const char *kind, const char *text,
                           const char *advice)
 {
-    json_t *reason =
-        json_pack("{s:s, s:s, s:s+, s:s, s:[], s:[]}", "kind", kind, "level", level_names[l],
-                  "text", text, ".", "advice", advice, "nodes", "keyspaces");
-    json_array_append_new(v->reasons[l], reason);
-    return reason;
+    return findings_put(
+        &v->findings,
+        &(reason_words){kind, l, arena_printf(&v->q->arena, "%s.", text), NULL, advice});
+}
+
+static symptoms collect_symptoms(admin_request *q, bool only_own)
+{
+    const ring *r = request_ring(q);
+    symptoms all = {0};
+    for (unsigned i = 0; i < r->n_endpoints; i++)
+        if (!only_own || i == r->local)
+            reports_get_symptoms(q->admin->monitor, &r->endpoints[i], &q->arena, &all);
+    return all;
+}
+
+/* ---- hints ---- */
+
+/* What all nodes hold for one. Its window ends when the first of them stops storing hints. */
+typedef struct hint_sum {
+    bool is_known;
+    uint64_t bytes, window_left_s;
+} hint_sum;
+
+static hint_sum sum_hints(const symptoms *all, const endpoint *target)
+{
+    hint_sum sum = {0};
+    for (unsigned i = 0; i < all->n; i++) {
+        const symptom *s = &all->at[i];
+        if (s->kind != SYMPTOM_HINTS || strcmp(s->text, target->address) != 0)
+            continue;
+        if (!sum.is_known || s->hints.window_left_s < sum.window_left_s)
+            sum.window_left_s = s->hints.window_left_s;
+        sum.bytes += s->hints.bytes;
+        sum.is_known = true;
+    }
+    return sum;
+}
+
+void cluster_health_describe_hints(admin_request *q, json_t *nodes)
+{
+    const ring *r = request_ring(q);
+    symptoms all = collect_symptoms(q, false);
+    for (unsigned i = 0; i < r->n_endpoints; i++) {
+        hint_sum sum = r->endpoints[i].alive ? (hint_sum){0} : sum_hints(&all, &r->endpoints[i]);
+        if (sum.is_known)
+            json_object_set_new(json_array_get(nodes, i), "hints",
+                                json_pack("{s:I, s:I}", "bytes",
+                                          (json_int_t)(sum.bytes & INT64_MAX), "window_left_s",
+                                          (json_int_t)(sum.window_left_s & INT64_MAX)));
+    }
 }
 
 /* ---- nodes ---- */
@@ -118,21 +163,50 @@ static bool has_other_clock(const subject *s)
     return clock_skew_of(s->monitor->admin->node, s->endpoint, &skew) && skew.excessive;
 }
 
+static const char *hint_evidence(const cluster_health *v, const endpoint *e)
+{
+    arena *a = &v->q->arena;
+    hint_sum sum = sum_hints(&v->symptoms, e);
+    if (!sum.is_known)
+        return NULL;
+    return arena_printf(
+        a, "%s %s of hints for node %s. %s",
+        v->only_own ? "One node alone holds" : "The other nodes hold", size_text(a, sum.bytes),
+        e->address,
+        sum.window_left_s
+            ? arena_printf(a, "Its hint window ends in %s.", duration_text(a, sum.window_left_s))
+            : "No more are stored, so it needs a repair when it is back.");
+}
+
+static const char *clock_evidence(const cluster_health *v, const endpoint *e)
+{
+    clock_skew skew = {0};
+    clock_skew_of(v->q->node, e, &skew);
+    return arena_printf(&v->q->arena, "The clock of node %s is %.3f s %s that of node %s.",
+                        e->address, fabs((double)skew.offset_us) / 1e6,
+                        skew.offset_us > 0 ? "ahead of" : "behind",
+                        v->ring->endpoints[v->ring->local].address);
+}
+
+/* A snapshot that a node took by itself can have the only copy of some rows. */
 #define DISK_ADVICE                                                                                \
-    "Clear old snapshots, run cleanup after adding nodes, or add disk space or nodes. Compaction " \
-    "needs free space."
+    "Add disk space or nodes, or clear by name the snapshots that you have taken and no longer "   \
+    "need (nodetool listsnapshots). Compaction needs free space."
 
 static const struct check {
     const char *kind;
     level level;
     bool (*applies)(const subject *s);
     const char *of_one, *of_many, *advice;
+    /* Optional: sentences about one of the nodes, or NULL. */
+    const char *(*evidence)(const cluster_health *v, const endpoint *e);
 } checks[] = {
     {"disk_filling", LEVEL_CRITICAL, has_full_disk, "has an almost full disk",
      "have almost full disks", DISK_ADVICE},
     {"nodes_down", LEVEL_WARNING, is_down, "is down", "are down",
-     "Start the node on its machine, and read its log if it fails. Remove or replace a node that "
-     "is lost."},
+     "Start the node on its machine, and read its log if it fails. Replace a node only if its data "
+     "is lost for good: rows that have no other replica then need a backup.",
+     hint_evidence},
     {"nodes_silent", LEVEL_WARNING, is_silent, "does not answer", "do not answer",
      "Check that the node's process is running and not overloaded, and that the network passes "
      "the internode port in both directions."},
@@ -146,7 +220,7 @@ static const struct check {
      "Make no schema changes now. If the disagreement stays, read the node's log and restart it."},
     {"clock_skew", LEVEL_WARNING, has_other_clock, "has a clock that differs from this node's",
      "have clocks that differ from this node's",
-     "Synchronize the clocks with NTP. Timestamps decide which write wins."},
+     "Synchronize the clocks with NTP. Timestamps decide which write wins.", clock_evidence},
     {"repair_overdue", LEVEL_WARNING, needs_repair, "is overdue for repair",
      "are overdue for repair",
      "Run a repair on the node. A table that is not repaired within its gc_grace_seconds can get "
@@ -159,28 +233,37 @@ static const struct check {
 
 static subject subject_of(const cluster_health *v, unsigned i)
 {
-    subject s = {v->q->admin->monitor, &v->ring->endpoints[i]};
+    subject s = {v->q->admin->monitor, &v->ring->endpoints[i], CONTACT_PENDING};
+    if (v->only_own && i != v->ring->local)
+        return s;
     s.contact = reports_contact(s.monitor, s.endpoint);
-    if (s.contact == CONTACT_OK)
-        s.report = json_object_get(json_array_get(v->nodes, i), "report");
+    s.report = reports_get(s.monitor, s.endpoint);
     return s;
 }
 
 static void check_nodes(cluster_health *v, const struct check *c)
 {
     json_t *found = json_array();
+    arena *a = &v->q->arena;
+    const char *evidence = "";
     for (unsigned i = 0; i < v->ring->n_endpoints; i++) {
         subject s = subject_of(v, i);
-        if (c->applies(&s))
-            json_array_append_new(found, json_string(s.endpoint->address));
+        if (!c->applies(&s))
+            continue;
+        const char *more = c->evidence && json_array_size(found) < EVIDENCE_NODES
+                               ? c->evidence(v, s.endpoint)
+                               : NULL;
+        if (more)
+            evidence = arena_printf(a, "%s%s%s", evidence, *evidence ? " " : "", more);
+        json_array_append_new(found, json_string(s.endpoint->address));
     }
     size_t n = json_array_size(found);
     const char *first = json_string_value(json_array_get(found, 0));
-    arena *a = &v->q->arena;
     if (n) {
-        const char *text = n == 1 ? arena_printf(a, "Node %s %s", first, c->of_one)
-                                  : arena_printf(a, "%zu nodes %s", n, c->of_many);
-        json_object_set(add_reason(v, c->level, c->kind, text, c->advice), "nodes", found);
+        const char *text = n == 1 ? arena_printf(a, "Node %s %s.", first, c->of_one)
+                                  : arena_printf(a, "%zu nodes %s.", n, c->of_many);
+        reason_words words = {c->kind, c->level, text, *evidence ? evidence : NULL, c->advice};
+        json_object_set(findings_put(&v->findings, &words), "nodes", found);
     }
     json_decref(found);
 }
@@ -300,22 +383,30 @@ static void check_backups(cluster_health *v)
     backup_health h = backups_get_health(v->q->node->backups);
     if (h.failure)
         add_reason(v, LEVEL_WARNING, "backup_failed", "The last backup failed", h.failure);
+    if (h.missing)
+        findings_put(
+            &v->findings,
+            &(reason_words){"backup_missing", LEVEL_WARNING,
+                            "The newest backup is missing from backup_destination, or incomplete.",
+                            arena_printf(&v->q->arena, "%s.", h.missing),
+                            "Check that the destination is mounted or reachable, and what deletes "
+                            "from it. Then run nodetool backup."});
     if (h.overdue)
         add_reason(
             v, LEVEL_WARNING, "backup_overdue", "A backup is overdue",
             "Run nodetool backup. It shows the progress, what it waits for, or why it fails.");
 }
 
-/* ---- slowness ---- */
+/* ---- outcomes ---- */
 
-static void co_fn check_load(cluster_health *v, const schema *s)
+static void check_outcomes(cluster_health *v)
 {
-    findings f = {v->q, v->ring, s, v->reasons[LEVEL_WARNING]};
-    symptoms all = {0};
+    bool streams = false;
     for (unsigned i = 0; i < v->ring->n_endpoints; i++)
-        reports_get_symptoms(v->q->admin->monitor, &v->ring->endpoints[i], &v->q->arena, &all);
-    causes_find(&f, &all);
-    ownership_check(&f);
+        streams |= json_is_object(json_object_get(subject_of(v, i).report, "streams"));
+    outcomes_find(&v->findings, &v->symptoms);
+    if (!v->only_own)
+        outcomes_find_stalls(&v->findings, &v->symptoms, streams);
 }
 
 /* ---- the summary ---- */
@@ -336,23 +427,38 @@ static const char *summary_of(const cluster_health *v, const json_t *reasons)
                         n == 2 ? "problem needs" : "problems need");
 }
 
-json_t *co_fn cluster_health_json(admin_request *q, const ring *r, const json_t *nodes)
+/* Within a level, the outcomes come first, and then what may cause them. */
+static json_t *co_fn judge(admin_request *q, bool only_own, bool is_stored)
 {
-    cluster_health v = {q, r, nodes, {json_array(), json_array()}};
+    const ring *r = request_ring(q);
     const schema *s = request_schema(q);
+    cluster_health v = {q, r, {q, r, s, {json_array(), json_array()}, is_stored}, only_own};
+    v.symptoms = collect_symptoms(q, only_own);
+    check_outcomes(&v);
     check_quorums(&v, s);
     for (size_t i = 0; i < ARRAY_LEN(checks); i++)
         check_nodes(&v, &checks[i]);
-    check_load(&v, s);
+    causes_find(&v.findings, &v.symptoms);
+    ownership_check(&v.findings);
     check_backups(&v);
-    if (q->admin->monitor->default_password.valid)
+    if (q->admin->monitor->default_password.valid && !is_stored) /* known only while watched */
         add_reason(&v, LEVEL_WARNING, "default_password",
                    "The superuser cassandra has the default password",
                    "Change it with ALTER ROLE, or create another superuser and drop this one.");
-    json_t *reasons = v.reasons[LEVEL_CRITICAL];
-    json_array_extend(reasons, v.reasons[LEVEL_WARNING]);
-    json_decref(v.reasons[LEVEL_WARNING]);
+    json_t *reasons = v.findings.reasons[LEVEL_CRITICAL];
+    json_array_extend(reasons, v.findings.reasons[LEVEL_WARNING]);
+    json_decref(v.findings.reasons[LEVEL_WARNING]);
     const json_t *worst = json_object_get(json_array_get(reasons, 0), "level");
     return json_pack("{s:s, s:s?, s:o}", "level", worst ? json_string_value(worst) : "ok",
                      "summary", summary_of(&v, reasons), "reasons", reasons);
+}
+
+json_t *co_fn cluster_health_json(admin_request *q)
+{
+    return judge(q, false, false);
+}
+
+json_t *co_fn cluster_health_for_journal(admin_request *q, bool of_all)
+{
+    return judge(q, !of_all, true);
 }

@@ -1,5 +1,6 @@
 #include "server/admin/monitor/findings.h"
 
+#include "base/unicode.h"
 #include "server/inspect/top_partitions.h"
 #include "server/observe/statement_stats.h"
 
@@ -15,7 +16,7 @@ typedef struct wording {
 
 /* ---- figures ---- */
 
-static const char *count_text(arena *a, uint64_t n)
+const char *count_text(arena *a, uint64_t n)
 {
     const char *text = "";
     for (; n >= 1000; n /= 1000)
@@ -23,11 +24,34 @@ static const char *count_text(arena *a, uint64_t n)
     return arena_printf(a, "%u%s", (unsigned)n, text);
 }
 
-static const char *size_text(arena *a, uint64_t n)
+const char *size_text(arena *a, uint64_t n)
 {
     return n >> 30   ? arena_printf(a, "%.1f GiB", (double)n / (1 << 30))
            : n >> 20 ? arena_printf(a, "%.1f MiB", (double)n / (1 << 20))
-                     : arena_printf(a, "%.0f KiB", (double)n / (1 << 10));
+                     : arena_printf(a, "%.0f KiB", (double)(n && n < 1024 ? 1024 : n) / (1 << 10));
+}
+
+const char *duration_text(arena *a, uint64_t seconds)
+{
+    unsigned long long s = seconds;
+    return s < 120    ? arena_printf(a, "%llu s", s)
+           : s < 7200 ? arena_printf(a, "%llu min", s / 60)
+                      : arena_printf(a, "%llu h %llu min", s / 3600, s / 60 % 60);
+}
+
+const char *nodes_text(arena *a, const json_t *addresses)
+{
+    size_t n = json_array_size(addresses);
+    return n == 1 ? arena_printf(a, "node %s", json_string_value(json_array_get(addresses, 0)))
+                  : arena_printf(a, "%zu nodes", n);
+}
+
+const char *owed_text(const node *n, const endpoint *e, arena *a)
+{
+    const member *m = gossip_find(gossiper_state(n->gossiper), e->address);
+    bytes why = m ? member_value(m, STATE_OWED) : BYTES_NULL;
+    return why.n ? unicode_valid_copy(a, bytes_of(why.p, why.n < 300 ? why.n : 300))
+                 : "it has not said why";
 }
 
 static const char *time_text(arena *a, uint64_t us)
@@ -53,7 +77,8 @@ static void word_hot(wording *w)
     w->advice = s->hot.are_writes
                     ? "Spread the writes by adding a bucket to the partition key, or have the "
                       "application write less often. More nodes do not help one partition."
-                    : "Cache the result in the application, or enable the table's row cache. To "
+                    : "Cache the result in the application, or set row_cache_size and the table's "
+                      "option caching. To "
                       "spread the reads, add a bucket to the partition key.";
 }
 
@@ -63,8 +88,9 @@ static void word_huge(wording *w)
     w->evidence = arena_printf(w->a, "On node %s, %s has %s. partition_size_warn_threshold is %s.",
                                w->s->node, w->partition, size_text(w->a, w->s->huge.bytes),
                                size_text(w->a, w->s->huge.threshold));
-    w->advice = "Split it by adding a bucket, such as the day, to the partition key, or delete the "
-                "rows that are no longer needed and run nodetool garbagecollect on the table.";
+    w->advice = "Split it by adding a bucket, such as the day, to the partition key. Or delete the "
+                "rows that are no longer needed, and then run nodetool flush and nodetool "
+                "garbagecollect on the table, on each of these nodes.";
 }
 
 static void word_tombstones(wording *w)
@@ -78,7 +104,8 @@ static void word_tombstones(wording *w)
         count_text(w->a, ratio(s->tombstones.met, s->tombstones.reads)), where);
     w->advice = "Begin the read behind the deleted rows, with a restriction on the clustering "
                 "column. Delete ranges instead of single rows, and write no nulls. After "
-                "gc_grace_seconds, nodetool garbagecollect purges the tombstones.";
+                "gc_grace_seconds, nodetool flush and nodetool compact on each of these nodes "
+                "purge the tombstones.";
 }
 
 static void word_contention(wording *w)
@@ -157,7 +184,8 @@ static void word_slow_peer(wording *w)
                      s->node, time_text(w->a, s->peer.mean_us), time_text(w->a, s->peer.others_us));
     w->advice =
         "Compare the node's graphs with the others', and check its machine and its network. "
-        "Until it is fixed, stopping the node can be better than keeping it.";
+        "Until it is fixed, stopping the node can be better than keeping it, but only if all "
+        "others are up and every keyspace has three replicas in its data center.";
 }
 
 static void word_client(wording *w)
@@ -189,14 +217,33 @@ static const struct {
 
 /* ---- reasons ---- */
 
+json_t *findings_put(const findings *f, const reason_words *words)
+{
+    json_t *reason =
+        json_pack("{s:s, s:s, s:s, s:s*, s:s, s:[], s:[]}", "kind", words->kind, "level",
+                  words->level == LEVEL_CRITICAL ? "critical" : "warning", "text", words->text,
+                  "evidence", words->evidence, "advice", words->advice, "nodes", "keyspaces");
+    json_array_append_new(f->reasons[words->level], reason);
+    return reason;
+}
+
+void findings_set_statement(const findings *f, json_t *reason, const symptom *s, uint64_t id)
+{
+    char id_text[STATEMENT_ID_TEXT];
+    json_object_update_new(reason,
+                           json_pack("{s:s, s:s, s:s*}", "statement", s->text, "statement_id",
+                                     statement_id_text(id, id_text), "client",
+                                     s->key.n ? unicode_valid_copy(&f->q->arena, s->key) : NULL));
+}
+
 /* Takes the two lists. */
 static json_t *add_reason(const findings *f, const char *kind, const wording *w, json_t *nodes,
                           json_t *keyspaces)
 {
-    json_t *reason = json_pack("{s:s, s:s, s:s, s:s, s:s, s:o, s:o}", "kind", kind, "level",
-                               "warning", "text", w->text, "evidence", w->evidence, "advice",
-                               w->advice, "nodes", nodes, "keyspaces", keyspaces);
-    json_array_append_new(f->reasons, reason);
+    json_t *reason =
+        findings_put(f, &(reason_words){kind, LEVEL_WARNING, w->text, w->evidence, w->advice});
+    json_object_set_new(reason, "nodes", nodes);
+    json_object_set_new(reason, "keyspaces", keyspaces);
     return reason;
 }
 
@@ -204,21 +251,19 @@ void findings_add(const findings *f, const finding *x)
 {
     const symptom *s = x->worst;
     const table *t = schema_table_by_id(f->schema, &s->table);
-    bool has_key = t && s->kind <= SYMPTOM_CONTENTION && (s->key.n || !s->key.p);
+    bool has_key = t && !f->hides_keys && s->kind <= SYMPTOM_CONTENTION && (s->key.n || !s->key.p);
     const char *key = has_key ? shown_key_text(f->q->node, &f->q->rq, f->schema, t, s->key) : NULL;
-    size_t n = json_array_size(x->nodes);
-    char id[STATEMENT_ID_TEXT];
     wording w = {&f->q->arena, s};
     w.table = t ? arena_printf(w.a, "%s.%s", t->keyspace, t->name) : "";
     w.partition = key ? arena_printf(w.a, "partition %s", key) : "one partition";
-    w.nodes = n == 1 ? arena_printf(w.a, "node %s", s->node) : arena_printf(w.a, "%zu nodes", n);
+    w.nodes = nodes_text(w.a, x->nodes);
     kinds[s->kind].word(&w);
     json_t *reason = add_reason(f, kinds[s->kind].name, &w, x->nodes,
                                 t ? json_pack("[s]", t->keyspace) : json_array());
     json_object_update_new(
-        reason, json_pack("{s:s*, s:s*, s:s*, s:s*}", "table", t ? t->name : NULL, "partition", key,
-                          "statement", x->statement ? x->statement->text : NULL, "statement_id",
-                          x->statement ? statement_id_text(x->statement->statement.id, id) : NULL));
+        reason, json_pack("{s:s*, s:s*}", "table", t ? t->name : NULL, "partition", key));
+    if (x->statement)
+        findings_set_statement(f, reason, x->statement, x->statement->statement.id);
 }
 
 void findings_add_imbalance(const findings *f, const imbalance *x)
@@ -229,8 +274,8 @@ void findings_add_imbalance(const findings *f, const imbalance *x)
         w.a, "Node %s owns %.0f %% of keyspace %s, and node %s %.0f %%. An even share is %.0f %%.",
         x->most->address, 100 * x->most_share, json_string_value(json_array_get(x->keyspaces, 0)),
         x->least->address, 100 * x->least_share, 100 * x->mean_share);
-    w.advice = "Give all nodes the same num_tokens and all racks the same number of nodes. Move a "
-               "single token with nodetool move. Otherwise add nodes with token allocation, or "
-               "decommission a node and add it again.";
+    w.advice = "Give new nodes the same num_tokens as the others, and all racks the same number of "
+               "nodes. Move a single token with nodetool move. Otherwise add nodes with token "
+               "allocation. The num_tokens of an existing node cannot change.";
     add_reason(f, "uneven_ownership", &w, json_pack("[s]", x->most->address), x->keyspaces);
 }

@@ -1,4 +1,4 @@
-/* findings.h: the causes of slowness as reasons of the verdict: what, the evidence, and what to do.
+/* findings.h: the reasons of the verdict: what is wrong, the evidence, and what to do.
  *
  * A partition key appears only in `partition` and `evidence`, and only for a caller who may see it.
  *
@@ -8,12 +8,33 @@
 #include "server/admin/monitor/symptom.h"
 #include "server/admin/request/request.h"
 
+typedef enum level { LEVEL_WARNING, LEVEL_CRITICAL, LEVELS } level;
+
 typedef struct findings {
     admin_request *q;
     const ring *ring;
     const schema *schema;
-    json_t *reasons; /* to append to */
+    json_t *reasons[LEVELS]; /* to append to */
+    bool hides_keys;         /* from any caller, because the reasons will be stored */
 } findings;
+
+typedef struct reason_words {
+    const char *kind;
+    level level;
+    const char *text, *evidence, *advice; /* sentences; the evidence may be NULL */
+} reason_words;
+/* Appends a reason and returns it. The caller may fill its lists `nodes` and `keyspaces`. */
+json_t *findings_put(const findings *f, const reason_words *words);
+/* Adds the statement and its client, which are a symptom's text and key. */
+void findings_set_statement(const findings *f, json_t *reason, const symptom *s, uint64_t id);
+
+/* Parts of sentences, in the arena. */
+const char *count_text(arena *a, uint64_t n);
+const char *size_text(arena *a, uint64_t n);
+const char *duration_text(arena *a, uint64_t seconds);
+const char *nodes_text(arena *a, const json_t *addresses); /* "node ADDRESS" or "3 nodes" */
+/* Why a node is fetching rows (endpoint.is_owed), in its own words. */
+const char *owed_text(const node *n, const endpoint *e, arena *a);
 
 typedef struct finding {
     const symptom *worst;     /* a STATEMENT is a wasteful one; its counts are the cluster's */

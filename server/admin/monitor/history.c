@@ -8,6 +8,7 @@
 
 enum {
     KEY_BYTES = 3,
+    PAGE_TIER = 128, /* the first byte of a page's key */
     WRITE_BUFFER_BYTES = 64 << 10,
     /* LevelDB's LOG and MANIFEST grow until the database is opened again. */
     REOPEN_AFTER_ADDS = 86400 / HISTORY_STEP_S,
@@ -215,6 +216,40 @@ int history_read(history *h, const history_window *w, buf *out, err_info *err)
     }
     leveldb_iter_get_error(at, &why);
     leveldb_iter_destroy(at);
+    return outcome(h, why, err);
+}
+
+/* ---- pages ---- */
+
+int history_put_page(history *h, int64_t hour, bytes page, err_info *err)
+{
+    char key[KEY_BYTES], *why = NULL;
+    buf record = {0};
+    int r = ensure_open(h, err);
+    if (r < 0)
+        return r;
+    put_key(key, PAGE_TIER, hour % HISTORY_PAGES);
+    buf_svint(&record, hour);
+    buf_bytes(&record, page);
+    leveldb_put(h->db, h->writing, key, sizeof key, (char *)record.p, record.n, &why);
+    buf_done(&record);
+    return outcome(h, why, err);
+}
+
+int history_get_page(history *h, int64_t hour, buf *out, err_info *err)
+{
+    char key[KEY_BYTES], *why = NULL;
+    size_t size = 0;
+    int r = ensure_open(h, err);
+    if (r < 0)
+        return r;
+    h->release_at = h->adds + REOPEN_AFTER_READ_ADDS;
+    put_key(key, PAGE_TIER, hour % HISTORY_PAGES);
+    char *record = leveldb_get(h->db, h->reading, key, sizeof key, &size, &why);
+    reader in = reader_of(record ? bytes_of(record, size) : BYTES_EMPTY);
+    if (rd_svint(&in) == hour && !in.bad)
+        buf_bytes(out, rd_take(&in, rd_left(&in)));
+    leveldb_free(record);
     return outcome(h, why, err);
 }
 

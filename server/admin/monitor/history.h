@@ -1,7 +1,8 @@
-/* history.h: a node's samples of the last two weeks, in a LevelDB database.
+/* history.h: a node's samples of the last two weeks, and its journal, in a LevelDB database.
  *
  * Each sample is added to three tiers of different resolution. A tier is a ring of records that new
- * ones overwrite, so the size is bounded whatever the clock does. The database is opened at its
+ * ones overwrite, so the size is bounded whatever the clock does. The journal's pages
+ * (journal.h) are another such ring. The database is opened at its
  * first use. A damaged one is repaired, or else replaced.
  *
  * LevelDB does its own I/O, so a simulated node has no history.
@@ -14,6 +15,8 @@
 #include "server/admin/monitor/sample.h"
 
 enum { HISTORY_STEP_S = 5, HISTORY_SPAN_MAX_S = 7 * 86400, HISTORY_POINTS_MAX = 1000 };
+
+enum { HISTORY_PAGES = 8 * 24 };
 
 typedef struct history history;
 
@@ -32,3 +35,8 @@ history *history_free(history *h);
 int history_add(history *h, int64_t time_s, const sample *s, err_info *err);
 /* Appends the index and the sample of each period that has one. */
 int history_read(history *h, const history_window *w, buf *out, err_info *err);
+
+/* hour: since 1970. The page replaces that of the same hour, or of HISTORY_PAGES hours earlier. */
+int history_put_page(history *h, int64_t hour, bytes page, err_info *err);
+/* Appends the page, or nothing if that hour has none. */
+int history_get_page(history *h, int64_t hour, buf *out, err_info *err);

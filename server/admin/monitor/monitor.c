@@ -105,6 +105,7 @@ void monitor_start_sampling(monitor *m)
         xprintf("%s/history", m->admin->node->config->saved_caches_directory);
     m->history = history_new(m->admin->home, directory);
     background_spawn(&m->tasks, run_sampler, m);
+    recorder_start(m);
 }
 
 /* ---- what nodes ask each other ---- */
@@ -116,6 +117,7 @@ const admin_endpoint *monitor_endpoint(const char *path)
         {"GET", MONITOR_READINESS, readiness_handle},
         {"GET", MONITOR_SAMPLES, series_handle_samples,
          .params = {{"start_s"}, {"step_s"}, {"points"}}},
+        {"GET", MONITOR_JOURNAL, recorder_handle_journal, .params = {{"from_ms"}, {"to_ms"}}},
     };
     for (size_t i = 0; i < ARRAY_LEN(all); i++)
         if (strcmp(all[i].path, path) == 0)
@@ -140,6 +142,10 @@ monitor *monitor_new(admin *a)
     background_init(&m->tasks, a->home);
     background_init(&m->collecting, a->home);
     background_init(&m->survey, a->home);
+    background_init(&m->replicas.task, a->home);
+    m->replicas.sound = json_object();
+    journal_init(&m->journal);
+    co_mutex_init(&m->inquiring);
     co_mutex_init(&m->history_lock);
     co_mutex_init(&m->merging);
     return m;
@@ -150,6 +156,7 @@ void co_fn monitor_stop(monitor *m)
     background_stop(&m->tasks);
     background_stop(&m->collecting);
     background_stop(&m->survey);
+    background_stop(&m->replicas.task);
 }
 
 monitor *monitor_free(monitor *m)
@@ -158,6 +165,11 @@ monitor *monitor_free(monitor *m)
     table_trends_done(&m->admin->table_trends);
     history_free(m->history);
     buf_done(&m->huge_partitions);
+    vec_done(&m->outcomes.operations);
+    json_decref(m->replicas.sound);
+    buf_done(&m->replicas.symptoms);
+    journal_done(&m->journal);
+    events_done(&m->events);
     free(m);
     return NULL;
 }

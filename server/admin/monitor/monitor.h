@@ -4,14 +4,17 @@
  * node collects a report from every node (reports.c). The overview (overview.c) and its health
  * summary (cluster_health.c) use only what has been collected; the graphs (series.c) merge the
  * nodes' histories. A report includes the node's symptoms (symptom.h), from which the summary gets
- * the causes of slowness (findings.h).
+ * the outcomes (outcomes.h) and the causes of slowness (findings.h). Each node also keeps a journal
+ * of its findings and events (recorder.c).
  *
  * Owner:  one per management port. Thread: worker 0.
  */
 #pragma once
 #include "base/map.h"
 #include "server/admin/endpoints/handlers.h"
+#include "server/admin/monitor/events.h"
 #include "server/admin/monitor/history.h"
+#include "server/admin/monitor/outcomes.h"
 #include "server/admin/monitor/saturation.h"
 
 typedef struct monitor {
@@ -28,6 +31,18 @@ typedef struct monitor {
     saturation saturation;
     buf huge_partitions; /* the symptoms that the last survey found */
     background survey;
+    int64_t surveyed_us;
+    outcome_watch outcomes;
+    struct {
+        background task;
+        json_t *sound;       /* by keyspace: the time of the ALTER whose check found nothing */
+        uuid schema_version; /* of the last check */
+        bool is_settled;     /* it found all keyspaces sound */
+        int64_t checked_us;
+        buf symptoms;
+    } replicas; /* replica_check.c */
+    journal journal;
+    event_watch events;
     /* The cluster. */
     map sources; /* by address */
     int64_t watched_until_us;
@@ -35,7 +50,8 @@ typedef struct monitor {
         bool valid;
         int64_t next_us; /* of the next check */
     } default_password;
-    co_mutex merging; /* of histories, which takes up to 2.5 MiB */
+    co_mutex merging;   /* of histories, which takes up to 2.5 MiB */
+    co_mutex inquiring; /* the same for journals */
 } monitor;
 
 monitor *monitor_new(admin *a);
@@ -44,10 +60,12 @@ void monitor_start_sampling(monitor *m);
 void co_fn monitor_stop(monitor *m);
 monitor *monitor_free(monitor *m);
 
-/* The endpoints that nodes call on each other, without a login. Their answers are binary. */
+/* The endpoints that nodes call on each other, without a login. Their answers are binary, but
+ * that of the journal is JSON. */
 #define MONITOR_REPORT "report"
 #define MONITOR_READINESS "readiness"
 #define MONITOR_SAMPLES "samples"
+#define MONITOR_JOURNAL "journal"
 const admin_endpoint *monitor_endpoint(const char *path); /* NULL: there is none */
 /* Calls one on any node, this one included. The answer is in q->text. */
 int co_fn monitor_ask(admin_request *q, const char *address, const char *path);
@@ -64,11 +82,15 @@ enum { SILENT_AFTER_US = 2000000 };
 int co_fn reports_handle(admin_request *q);
 /* Asks the nodes for new reports, without waiting. */
 void reports_collect(monitor *m);
+/* Renews only this node's report, and may reuse the results of checks that read data. */
+void co_fn reports_refresh_own(monitor *m);
 /* Counts the node as silent until its next report. */
 void reports_note_timeout(monitor *m, const char *address);
 contact reports_contact(const monitor *m, const endpoint *e);
 /* Sets `contact`, `age_ms` and `report` in a node's object. */
 void reports_describe(const monitor *m, const endpoint *e, json_t *into);
+/* A node's current report, or NULL; valid until the caller suspends. */
+const json_t *reports_get(const monitor *m, const endpoint *e);
 /* Appends the symptoms of a node's current report. False: there is none, or it has none because the
  * node runs an earlier release. */
 bool reports_get_symptoms(const monitor *m, const endpoint *e, arena *a, symptoms *to);
@@ -87,8 +109,16 @@ int co_fn readiness_handle(admin_request *q);
  * release. ERR_EXISTS: it does not answer. */
 int co_fn readiness_ask(admin_request *q, const char *address, readiness *ret);
 
-/* self_check.c: appends this node's encoded symptoms. */
-void co_fn self_check(admin_request *q, buf *out);
+/* self_check.c: appends this node's encoded symptoms. unattended: no caller waits for them. */
+void co_fn self_check(admin_request *q, bool unattended, buf *out);
+/* replica_check.c: the same for other replicas that lack rows. Reuses a result up to that age. */
+void co_fn replica_check(admin_request *q, int64_t max_age_us, buf *out);
+
+/* recorder.c */
+void recorder_start(monitor *m);
+/* Records a management request that is about to run here, unless it only reads. */
+void recorder_note_request(admin_request *q);
+int co_fn recorder_handle_journal(admin_request *q);
 
 /* series.c */
 int co_fn series_handle_samples(admin_request *q);
@@ -96,5 +126,10 @@ int co_fn series_handle_samples(admin_request *q);
 /* cluster_health.c */
 /* Whether a live node has another schema than this one. */
 bool cluster_health_schema_differs(node *n, const endpoint *e);
-/* nodes: the overview's, in the order of the ring's endpoints. */
-json_t *co_fn cluster_health_json(admin_request *q, const ring *r, const json_t *nodes);
+/* The verdict on the request's ring, from the reports that have been collected. */
+json_t *co_fn cluster_health_json(admin_request *q);
+/* The same without partition keys. Unless of_all is set, it uses only this node's report. */
+json_t *co_fn cluster_health_for_journal(admin_request *q, bool of_all);
+/* Sets `hints` in the objects of the nodes that are down. nodes: in the
+ * order of the endpoints of the request's ring. */
+void cluster_health_describe_hints(admin_request *q, json_t *nodes);

@@ -1,6 +1,7 @@
 /* overview.c: the dashboard's first screen, from what has been collected. */
 #include "cql/auth/login.h"
 #include "server/admin/monitor/monitor.h"
+#include "server/backup/backup.h"
 
 enum {
     WATCHED_US = 10000000,  /* after a poll, a page counts as open */
@@ -8,6 +9,7 @@ enum {
     PASSWORD_EVERY_US = 4000000,
     PASSWORD_READ_US = 2000000,
     DIAGNOSIS_WAIT_US = 3000000,
+    BACKUPS_EVERY_US = 30000000,
     LOOK_AGAIN_US = 50000,
 };
 
@@ -30,6 +32,7 @@ static void co_fn refresh(monitor *m)
     bool was_watched = now < m->watched_until_us;
     m->watched_until_us = now + WATCHED_US;
     reports_collect(m);
+    backups_check_presence(n->backups, BACKUPS_EVERY_US);
     if (node_requires_login(n) && node_is_steady(n) && now >= m->default_password.next_us) {
         m->default_password.next_us = NO_DEADLINE;
         background_spawn(&m->collecting, check_password, m);
@@ -57,10 +60,11 @@ int co_fn admin_overview(admin_request *q)
     json_t *nodes = json_object_get(q->json, "nodes");
     for (unsigned i = 0; i < r->n_endpoints; i++)
         describe(q->admin->monitor, &r->endpoints[i], json_array_get(nodes, i));
-    json_t *head = json_pack("{s:s, s:s, s:I, s:o}", "cluster_name", n->info.cluster_name, "local",
-                             r->endpoints[r->local].address, "now_ms",
-                             (json_int_t)(env_now_us(n->home) / 1000), "verdict",
-                             cluster_health_json(q, r, nodes));
+    cluster_health_describe_hints(q, nodes);
+    json_t *head =
+        json_pack("{s:s, s:s, s:I, s:o}", "cluster_name", n->info.cluster_name, "local",
+                  r->endpoints[r->local].address, "now_ms",
+                  (json_int_t)(env_now_us(n->home) / 1000), "verdict", cluster_health_json(q));
     json_object_update_new(head, q->json);
     q->json = head;
     return 0;
@@ -71,9 +75,12 @@ static void co_fn await_new_reports(monitor *m)
 {
     env *home = m->admin->home;
     int64_t since_us = env_mono_us(home), until = since_us + DIAGNOSIS_WAIT_US;
+    backups *b = m->admin->node->backups;
+    backups_check_presence(b, 0);
     refresh(m);
     while (!m->admin->stopping && env_mono_us(home) < until &&
-           (reports_are_awaited(m, since_us) || m->default_password.next_us == NO_DEADLINE)) {
+           (reports_are_awaited(m, since_us) || backups_get_health(b).is_checking ||
+            m->default_password.next_us == NO_DEADLINE)) {
         reports_collect(m);
         env_sleep_us(home, LOOK_AGAIN_US);
     }
@@ -84,16 +91,11 @@ int co_fn admin_diagnosis(admin_request *q)
     monitor *m = q->admin->monitor;
     await_new_reports(m);
     const ring *r = request_ring(q);
-    json_t *nodes = json_array(), *missing = json_array();
-    for (const endpoint *e = r->endpoints; e < r->endpoints + r->n_endpoints; e++) {
-        json_t *entry = json_object();
-        reports_describe(m, e, entry);
-        json_array_append_new(nodes, entry);
+    json_t *missing = json_array();
+    for (const endpoint *e = r->endpoints; e < r->endpoints + r->n_endpoints; e++)
         if (!reports_get_symptoms(m, e, &q->arena, &(symptoms){0}))
             json_array_append_new(missing, json_string(e->address));
-    }
-    q->json = cluster_health_json(q, r, nodes);
+    q->json = cluster_health_json(q);
     json_object_set_new(q->json, "missing", missing);
-    json_decref(nodes);
     return 0;
 }

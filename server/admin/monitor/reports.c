@@ -36,15 +36,15 @@ static void co_fn put_repair(admin_request *q)
     buf_vbytes(&q->text, bytes_str(repair.table));
 }
 
-static void co_fn put_symptoms(admin_request *q)
+static void co_fn put_symptoms(admin_request *q, bool unattended)
 {
     buf all = {0};
-    self_check(q, &all);
+    self_check(q, unattended, &all);
     buf_vbytes(&q->text, buf_view(&all));
     buf_done(&all);
 }
 
-int co_fn reports_handle(admin_request *q)
+static void co_fn put_report(admin_request *q, bool unattended)
 {
     node *n = q->node;
     const monitor *m = q->admin->monitor;
@@ -62,7 +62,12 @@ int co_fn reports_handle(admin_request *q)
     put_repair(q);
     sample_encode(&m->latest, out);
     buf_u8(out, backups_get_health(n->backups).log_behind);
-    put_symptoms(q);
+    put_symptoms(q, unattended);
+}
+
+int co_fn reports_handle(admin_request *q)
+{
+    put_report(q, false);
     return 0;
 }
 
@@ -147,24 +152,29 @@ typedef struct source {
     bool has_symptoms;
 } source;
 
+/* ERR_PROTOCOL: it is malformed, and the last report stays. */
+static int take_report(source *s, bytes body)
+{
+    bytes noticed;
+    json_t *report = read_report(body, &noticed);
+    if (!report)
+        return ERR_PROTOCOL;
+    json_decref(s->report);
+    s->report = report;
+    s->has_symptoms = noticed.p != NULL;
+    s->symptoms.n = 0;
+    buf_bytes(&s->symptoms, noticed);
+    s->received_us = env_mono_us(s->monitor->admin->home);
+    return 0;
+}
+
 static void co_fn ask(void *arg)
 {
     source *s = arg;
     admin_request q;
     request_init(&q, s->monitor->admin);
-    s->result = monitor_ask(&q, s->address, MONITOR_REPORT);
-    bytes noticed;
-    json_t *report = s->result == 0 ? read_report(buf_view(&q.text), &noticed) : NULL;
-    if (report) {
-        json_decref(s->report);
-        s->report = report;
-        s->has_symptoms = noticed.p != NULL;
-        s->symptoms.n = 0;
-        buf_bytes(&s->symptoms, noticed);
-        s->received_us = env_mono_us(q.rq.env);
-    } else if (s->result == 0) {
-        s->result = ERR_PROTOCOL;
-    }
+    int r = monitor_ask(&q, s->address, MONITOR_REPORT);
+    s->result = r < 0 ? r : take_report(s, buf_view(&q.text));
     request_done(&q);
     s->asking = false;
 }
@@ -216,6 +226,17 @@ void reports_collect(monitor *m)
     sweep(m);
 }
 
+void co_fn reports_refresh_own(monitor *m)
+{
+    admin_request q;
+    request_init(&q, m->admin);
+    put_report(&q, true);
+    const ring *r = q.node->ring;
+    source *s = source_of(m, r->endpoints[r->local].address);
+    s->result = take_report(s, buf_view(&q.text));
+    request_done(&q);
+}
+
 void reports_note_timeout(monitor *m, const char *address)
 {
     source_of(m, address)->result = ERR_TIMEOUT;
@@ -242,6 +263,12 @@ contact reports_contact(const monitor *m, const endpoint *e)
     if (!failed)
         return CONTACT_PENDING;
     return s->result == ERR_NOT_SUPPORTED ? CONTACT_UNSUPPORTED : CONTACT_SILENT;
+}
+
+const json_t *reports_get(const monitor *m, const endpoint *e)
+{
+    const source *s = map_get(&m->sources, bytes_str(e->address));
+    return reports_contact(m, e) == CONTACT_OK ? s->report : NULL;
 }
 
 bool reports_get_symptoms(const monitor *m, const endpoint *e, arena *a, symptoms *to)

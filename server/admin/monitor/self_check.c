@@ -15,6 +15,7 @@ enum {
     CLIENTS_SENT = 4,
     TABLE_SYMPTOMS_BYTES = 8 << 10, /* no further table is checked beyond this */
     SURVEY_WAIT_US = 150000,
+    UNATTENDED_AGE_US = 60000000, /* of the checks that read data, while no caller waits */
 };
 enum { HOT_MIN = 50 * WINDOW_S, HOT_TABLE_PERCENT = 10, HOT_NODE_PERCENT = 2, HOT_FACTOR = 4 };
 enum { CONTENTIONS_MIN = 30, CONTENTION_TABLE_PERCENT = 5 };
@@ -141,11 +142,14 @@ static void co_fn survey_tables(void *arg)
 }
 
 /* A survey may read for seconds. Then this report has the result of the one before. */
-static void co_fn check_huge(monitor *m, buf *out)
+static void co_fn check_huge(monitor *m, int64_t max_age_us, buf *out)
 {
-    if (!background_is_running(&m->survey) && !m->admin->stopping) {
+    int64_t now_us = env_mono_us(m->admin->home);
+    if (!background_is_running(&m->survey) && !m->admin->stopping &&
+        now_us - m->surveyed_us >= max_age_us) {
+        m->surveyed_us = now_us;
         background_spawn(&m->survey, survey_tables, m);
-        background_join_until(&m->survey, env_mono_us(m->admin->home) + SURVEY_WAIT_US);
+        background_join_until(&m->survey, now_us + SURVEY_WAIT_US);
     }
     buf_bytes(out, buf_view(&m->huge_partitions));
 }
@@ -159,9 +163,8 @@ static int recently_longer_first(const void *a, const void *b)
     return (x->recent.ns < y->recent.ns) - (x->recent.ns > y->recent.ns);
 }
 
-static void co_fn list_statements(admin_request *q, const schema *s, buf *out)
+static void list_statements(statement_list all, const schema *s, buf *out)
 {
-    statement_list all = statement_stats_list(q->node, &q->rq, true);
     if (all.n)
         qsort(all.at, all.n, sizeof *all.at, recently_longer_first);
     for (unsigned i = 0, sent = 0; i < all.n && sent < STATEMENTS_SENT; i++) {
@@ -172,7 +175,8 @@ static void co_fn list_statements(admin_request *q, const schema *s, buf *out)
         if (!t || keyspace_is_system(t->keyspace))
             continue;
         unicode_fit_string(text, sizeof text, shape->text);
-        symptom_encode(&(symptom){SYMPTOM_STATEMENT, .table = t->id, .text = text,
+        symptom_encode(&(symptom){SYMPTOM_STATEMENT, .table = t->id,
+                                  .key = bytes_str(all.at[i]->client), .text = text,
                                   .statement = {c->calls, c->rows_returned, c->rows_scanned,
                                                 c->tombstones, shape->kind, shape->id}},
                        out);
@@ -227,16 +231,23 @@ static void check_peer(admin_request *q, const recent_key *k, const window_sums 
                        out);
 }
 
-void co_fn self_check(admin_request *q, buf *out)
+/* An idle node that nobody asks does not wake its other workers for their statements. */
+void co_fn self_check(admin_request *q, bool unattended, buf *out)
 {
     monitor *m = q->admin->monitor;
     const schema *s = request_schema(q);
     recent_ranking peers = traffic_rank_replicas(q->node->coordinator, q->rq.env, &q->arena);
+    int64_t max_age_us = unattended ? UNATTENDED_AGE_US : 0;
+    statement_list statements = {0};
+    if (!unattended || outcomes_mark_requests(&m->outcomes, q->node))
+        statements = statement_stats_list(q->node, &q->rq, true);
+    outcomes_check(&m->outcomes, q, &statements, out);
+    replica_check(q, max_age_us, out);
     saturation_encode(&m->saturation, out);
     for (unsigned i = 0; i < peers.n; i++)
         check_peer(q, &peers.at[i], &peers.all, out);
     list_clients(q, out);
     check_tables(q, s, out);
-    list_statements(q, s, out);
-    check_huge(m, out);
+    list_statements(statements, s, out);
+    check_huge(m, max_age_us, out);
 }

@@ -2,7 +2,7 @@
 
 #include "base/unicode.h"
 
-enum { DECODED_MAX = 256 };
+enum { DECODED_MAX = 512 };
 
 void symptom_encode(const symptom *s, buf *out)
 {

@@ -1,7 +1,8 @@
-/* symptom.h: what a node has noticed about its own load, as part of its report.
+/* symptom.h: what a node has noticed about its own load and outcomes, as part of its report.
  *
  * A node sends symptoms (self_check.c). The node that serves the verdict compares those of all
- * nodes and names the causes (causes.c). Counts cover the last WINDOW_S seconds.
+ * nodes and names the outcomes (outcomes.h) and the causes (causes.c). Counts cover the last
+ * WINDOW_S seconds.
  *
  * Pure. Format: docs/internals/formats.md, "relayed requests".
  */
@@ -16,11 +17,18 @@ typedef enum symptom_kind {
     SYMPTOM_TOMBSTONES,
     SYMPTOM_CONTENTION,
     SYMPTOM_COMPACTION,
-    SYMPTOM_STATEMENT, /* one of those that took the most time; no problem by itself */
+    SYMPTOM_STATEMENT, /* one of those that took the most time; key: its client */
     SYMPTOM_CPU,
     SYMPTOM_DISK,
     SYMPTOM_SLOW_PEER,
-    SYMPTOM_CLIENT, /* one of the busiest; no problem by itself */
+    SYMPTOM_CLIENT,   /* one of the busiest; no problem by itself */
+    SYMPTOM_FAILURES, /* text and key: the statement that failed most, and its client */
+    SYMPTOM_CORRUPT,
+    SYMPTOM_OPERATION, /* any that runs; text: its title; key: what it waits for */
+    SYMPTOM_HINTS,     /* for a node that is down or has some; text: its address */
+    SYMPTOM_BATCHES,
+    SYMPTOM_BUILD,   /* text: the index; empty: the table is a materialized view */
+    SYMPTOM_LACKING, /* text: the address of another replica; key: the keyspace */
     SYMPTOM_KINDS
 } symptom_kind;
 
@@ -63,6 +71,27 @@ typedef struct symptom {
         struct {
             uint64_t requests, of_node, is_active, leads;
         } client;
+        struct {
+            uint64_t failed, requests, timeouts, unavailable, overloaded, statement_id;
+        } failures;
+        struct {
+            uint64_t blocks, unreadable;
+        } corrupt;
+        struct {
+            uint64_t idle_s, id, is_ring_change, leads;
+        } operation;
+        struct {
+            uint64_t bytes, window_left_s, idle_s, are_paused;
+        } hints;
+        struct {
+            uint64_t age_s, n;
+        } batches;
+        struct {
+            uint64_t idle_s;
+        } build;
+        struct {
+            uint64_t rows, of_sample;
+        } lacking;
     };
 } symptom;
 

@@ -10,10 +10,14 @@ typedef struct backup_health {
     int64_t next_ms;      /* of the schedule; 0: there is none */
     const char *failure;  /* of the last backup; NULL: it succeeded. Valid until a suspension */
     bool overdue;
+    const char *missing; /* why the last check found no whole backup, or NULL; valid as `failure` */
+    bool is_checking;    /* such a check is running */
     int64_t log_until_ms; /* this node's commit log is uploaded up to here; 0: not yet, or off */
     bool log_behind;
 } backup_health;
 backup_health backups_get_health(const backups *b);
+/* Starts a check of the destination, unless the last one is recent enough or no backup is known. */
+void backups_check_presence(backups *b, int64_t max_age_us);
 
 /* For storage_options.archiving.ship; arg is the node. */
 int co_fn backups_ship_segment(void *arg, const char *path, uint64_t size, err_info *err);

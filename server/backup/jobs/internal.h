@@ -10,6 +10,14 @@ typedef struct outcome {
     bool unsaved;
 } outcome;
 
+/* The last check of the destination. */
+typedef struct presence {
+    bool is_running;
+    int64_t checked_us;   /* env_mono_us */
+    int64_t succeeded_ms; /* of the outcome then; a newer backup outdates the check */
+    char problem[sizeof((err_info *)0)->text]; /* empty: none */
+} presence;
+
 struct backups {
     node *node;
     background tasks; /* without the shipper's */
@@ -20,6 +28,7 @@ struct backups {
     struct held_files *held; /* from STEP_HOLD until the claim ends */
     struct shipper *shipper;
     outcome outcome;
+    presence presence;
 };
 
 /* schedule.c */
@@ -33,6 +42,9 @@ void outcome_merge(node *n, reader *in);
 bool schedule_is_due(const backups *b);
 /* Whether this node is to start that backup now. */
 bool schedule_is_my_turn(const backups *b);
+
+/* presence.c: starts the check of the destination if it is due. */
+void presence_tick(backups *b);
 
 /* upload.c */
 void co_fn held_files_release(node *n);

@@ -142,11 +142,14 @@ static bool is_overdue(const backups *b)
 backup_health backups_get_health(const backups *b)
 {
     const outcome *o = &b->outcome;
+    const presence *p = &b->presence;
     backup_health h = {
         .succeeded_ms = o->succeeded_ms,
         .next_ms = schedule_of(b) ? next_attempt_ms(b) : 0,
         .failure = o->failed_ms > o->succeeded_ms ? o->failure : NULL,
         .overdue = is_overdue(b),
+        .missing = *p->problem && p->succeeded_ms == o->succeeded_ms ? p->problem : NULL,
+        .is_checking = p->is_running,
     };
     shipper_get_health(b->shipper, &h);
     return h;

@@ -26,6 +26,8 @@ test('server-audit-log',
 test('server-history',
   executable('server_history', 'test_history.c', dependencies: [admin, runtime_uv, cmocka]), suite: ['unit', 'threads'],
   timeout: 300)
+test('server-journal',
+  executable('server_journal', 'test_journal.c', dependencies: [admin, cmocka]), suite: 'unit')
 test('server-switches',
   executable('server_switches', 'test_switches.c', small_ring,
     dependencies: [admin, server, native, runtime_sim, cmocka]), suite: 'unit', timeout: 60)

@@ -124,6 +124,23 @@ static void old_samples_are_overwritten(void **state)
     assert_int_equal(count_reads(end_s + 13LL * DAY_S, DAY_S, 24), 0);
 }
 
+static void pages_of_the_journal_last_for_eight_days(void **state)
+{
+    (void)state;
+    const int64_t first = START_S / 3600;
+    buf page = {0};
+    add(START_S, START_S + 900, 5, reads_of(1, 1));
+    for (int64_t hour = first; hour <= first + HISTORY_PAGES; hour++)
+        assert_int_equal(history_put_page(world.history, hour, BYTES_LIT("[]"), NULL), 0);
+    reopen();
+    assert_int_equal(history_get_page(world.history, first, &page, NULL), 0);
+    assert_int_equal(page.n, 0);
+    assert_int_equal(history_get_page(world.history, first + 1, &page, NULL), 0);
+    assert_true(bytes_eq_str(buf_view(&page), "[]"));
+    assert_int_equal(count_reads(START_S + 3600, HISTORY_SPAN_MAX_S, 300), 180);
+    buf_done(&page);
+}
+
 static void damage(const char *pattern, int how)
 {
     glob_t found = files(pattern);
@@ -206,6 +223,7 @@ int main(void)
         cmocka_unit_test(percentiles_are_those_of_all_requests),
         ON_DISK(every_resolution_has_all_samples_after_a_restart),
         ON_DISK(old_samples_are_overwritten),
+        ON_DISK(pages_of_the_journal_last_for_eight_days),
         ON_DISK(damage_costs_only_samples),
         ON_DISK(an_unusable_directory_is_an_error_until_it_is_fixed),
     };

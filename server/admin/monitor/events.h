@@ -1,0 +1,27 @@
+/* events.h: derives events from the node's state, by comparing it with the state at the last look.
+ *
+ * No other module has to report them, so a new kind of ring change or operation needs nothing here.
+ *
+ * Owner: embedded; zeros are a new one. Thread: worker 0. Nothing here suspends.
+ */
+#pragma once
+#include "server/admin/monitor/journal.h"
+#include "server/admin/request/request.h"
+#include "server/operations/settings.h"
+
+typedef struct event_watch {
+    ring *ring; /* NULL: this is the first look */
+    schema *schema;
+    const char *mode;
+    bool has_started;
+    double settings[SETTINGS_N];
+    json_t *operations; /* by ID: the titles of those that this node leads */
+    json_t *recorded;   /* the beginnings and ends of repairs and backup jobs */
+    char change[160];   /* the title of the newest ring change */
+} event_watch;
+
+void events_look(event_watch *w, node *n, journal *to);
+/* Records a request that changes the node, before it runs. */
+void events_add_request(admin_request *q, journal *to);
+void events_add_stop(const node *n, journal *to);
+void events_done(event_watch *w);

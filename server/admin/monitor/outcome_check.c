@@ -1,0 +1,285 @@
+/* outcome_check.c: this node's failed requests, corrupt files, and work that does not advance. */
+#include <stdio.h>
+
+#include "base/unicode.h"
+#include "coordinator/backlog.h"
+#include "coordinator/cluster/leases.h"
+#include "coordinator/hints/hints.h"
+#include "coordinator/stream/stream.h"
+#include "server/admin/monitor/outcomes.h"
+#include "server/membership/cluster.h"
+#include "server/membership/membership.h"
+
+enum { FAILURES_MIN = 5, FAILURES_PERCENT = 1 };
+enum { BATCH_AGE_S = 120, BUILD_IDLE_S = 60 };
+enum { CORRUPT_TABLES_SENT = 8, HINT_TARGETS_SENT = 32, STATEMENT_BYTES = 400 };
+
+/* Notes the state of some work, and returns for how many seconds it has been the same. */
+static uint64_t idle_s(progress_mark *m, const node *n, uint64_t id, uint64_t state)
+{
+    int64_t now_us = env_mono_us(n->home);
+    if (!m->since_us || m->id != id || m->state != state)
+        *m = (progress_mark){id, state, now_us};
+    return (uint64_t)(now_us - m->since_us) / 1000000;
+}
+
+static uint64_t fold(uint64_t hash, bytes b)
+{
+    for (size_t i = 0; i < b.n; i++)
+        hash = hash * 1099511628211u + b.p[i];
+    return hash;
+}
+
+/* ---- requests ---- */
+
+static request_mark count_requests(const node *n)
+{
+    request_mark now = {env_mono_us(n->home)};
+    for (const worker *w = n->workers; w < n->workers + n->n_workers; w++) {
+        now.requests += w->stats.native_requests + w->stats.thrift_requests;
+        for (client_error kind = 0; kind < CLIENT_ERROR_INVALID; kind++)
+            now.errors[kind] += w->stats.client_errors[kind];
+    }
+    for (rate_kind kind = 0; kind < RATE_KINDS; kind++)
+        now.rate_limited += coordinator_rate_limited(n->coordinator, kind);
+    return now;
+}
+
+/* What has been counted since the oldest mark within the window. */
+static request_mark count_window(outcome_watch *w, const node *n)
+{
+    request_mark now = count_requests(n), *first = w->marks;
+    if (!first->at_us || now.at_us - first->at_us >= PERIOD_US) {
+        memmove(w->marks + 1, w->marks, sizeof w->marks - sizeof *w->marks);
+        *first = now;
+    }
+    while (first < w->marks + WINDOW_PERIODS && first[1].at_us &&
+           now.at_us - first[1].at_us <= WINDOW_S * 1000000LL)
+        first++;
+    now.requests -= first->requests;
+    now.rate_limited -= first->rate_limited;
+    for (client_error kind = 0; kind < CLIENT_ERROR_INVALID; kind++)
+        now.errors[kind] -= first->errors[kind];
+    return now;
+}
+
+uint64_t outcomes_mark_requests(outcome_watch *w, const node *n)
+{
+    return count_window(w, n).requests;
+}
+
+static const statement_figures *most_failed(const statement_list *recent)
+{
+    const statement_figures *most = NULL;
+    for (unsigned i = 0; i < recent->n; i++)
+        if (recent->at[i]->recent.errors > (most ? most->recent.errors : 0))
+            most = recent->at[i];
+    return most;
+}
+
+/* A refusal by per_partition_rate_limit is what the table's owner has asked for, not a failure. */
+static void check_requests(outcome_watch *w, const node *n, const statement_list *recent, buf *out)
+{
+    request_mark c = count_window(w, n);
+    uint64_t refused = c.errors[CLIENT_ERROR_OVERLOADED];
+    symptom s = {SYMPTOM_FAILURES};
+    s.failures.overloaded = refused > c.rate_limited ? refused - c.rate_limited : 0;
+    s.failures.timeouts =
+        c.errors[CLIENT_ERROR_READ_TIMEOUT] + c.errors[CLIENT_ERROR_WRITE_TIMEOUT];
+    s.failures.unavailable = c.errors[CLIENT_ERROR_UNAVAILABLE];
+    uint64_t failed = s.failures.overloaded + s.failures.timeouts + s.failures.unavailable +
+                      c.errors[CLIENT_ERROR_READ_FAILURE] + c.errors[CLIENT_ERROR_WRITE_FAILURE] +
+                      c.errors[CLIENT_ERROR_SERVER];
+    if (failed < FAILURES_MIN || 100 * failed < FAILURES_PERCENT * c.requests)
+        return;
+    s.failures.failed = failed;
+    s.failures.requests = c.requests > failed ? c.requests : failed;
+    const statement_figures *f = most_failed(recent);
+    char text[STATEMENT_BYTES];
+    if (f) {
+        unicode_fit_string(text, sizeof text, f->shape.text);
+        s.text = text;
+        s.key = bytes_str(f->client);
+        s.failures.statement_id = f->shape.id;
+    }
+    symptom_encode(&s, out);
+}
+
+/* ---- files ---- */
+
+static void add_damage(storage *st, const uuid *id, symptom *s)
+{
+    storage_table_stats x;
+    storage_stats(st, id, &x);
+    s->corrupt.blocks += x.corrupt_blocks;
+    s->corrupt.unreadable += x.unreadable_sstables;
+}
+
+/* The files of an index count for its table. */
+static void co_fn check_files(admin_request *q, buf *out)
+{
+    const schema *all = request_schema(q);
+    for (unsigned i = 0, sent = 0; i < all->n_tables && sent < CORRUPT_TABLES_SENT; i++) {
+        const table *t = all->tables[i];
+        symptom s = {SYMPTOM_CORRUPT, .table = t->id};
+        add_damage(q->node->storage, &t->id, &s);
+        for (unsigned k = 0; k < t->n_indexes; k++)
+            add_damage(q->node->storage, &t->indexes[k].id, &s);
+        if (s.corrupt.blocks || s.corrupt.unreadable) {
+            symptom_encode(&s, out);
+            sent++;
+        }
+        env_yield_if_due(q->rq.env);
+    }
+}
+
+/* ---- operations ---- */
+
+typedef vec(lease) lease_list;
+
+static bool collect_lease(const lease *l, void *list)
+{
+    vec_push((lease_list *)list, *l);
+    return false;
+}
+
+/* A node that has announced a change which has not begun has no lease yet. */
+static void add_announced_change(const node *n, lease_list *to)
+{
+    const ring *r = n->ring;
+    for (const endpoint *e = r->endpoints; e < r->endpoints + r->n_endpoints; e++) {
+        bool joins = e == &r->endpoints[r->local] && node_get_state(n) == NODE_JOINING;
+        if (!joins && (e->status == ENDPOINT_NORMAL || e->status == ENDPOINT_COORDINATOR))
+            continue;
+        lease l = lease_make(n->coordinator, n->home, OPERATION_RING_CHANGE, 0, e->address);
+        snprintf(l.title, sizeof l.title, "ring change of /%s", e->address);
+        snprintf(l.status, sizeof l.status, "waiting to begin%s",
+                 e->alive ? "" : "; the node is down");
+        vec_push(to, l);
+        return;
+    }
+}
+
+static bool is_ring_change(const lease *l)
+{
+    return l->kind == OPERATION_RING_CHANGE || l->kind == OPERATION_REMOVAL;
+}
+
+/* Changes whenever the operation advances on this node. An operation that waits for another one
+ * counts as advancing, because the other one is judged. */
+static uint64_t state_of(admin_request *q, const lease *l)
+{
+    node *n = q->node;
+    const stream_progress *streams;
+    index_progress build;
+    if (is_ring_change(l) ? coordinator_list_streams(n->coordinator, &q->arena, &streams) > 0
+                          : !l->granted && leases_check(n->coordinator, n->home, l->kind,
+                                                        lease_operation(l), &q->err) == LEASE_WAITS)
+        return (uint64_t)env_mono_us(n->home);
+    coordinator_get_index_progress(n->coordinator, &build);
+    const uint64_t counts[] = {l->done, l->total, build.done, n->ring->change.epoch};
+    return fold(fold(0, bytes_of(counts, sizeof counts)), bytes_str(l->status));
+}
+
+static const char *what_it_awaits(const node *n, const lease *l)
+{
+    const membership *m = cluster_membership(n);
+    return is_ring_change(l) && m && *membership_progress(m) ? membership_progress(m) : l->status;
+}
+
+static progress_mark find_mark(const outcome_watch *w, uint64_t id)
+{
+    for (size_t i = 0; i < w->operations.n; i++)
+        if (w->operations.p[i].id == id)
+            return w->operations.p[i];
+    return (progress_mark){0};
+}
+
+static void check_operations(outcome_watch *w, admin_request *q, buf *out)
+{
+    node *n = q->node;
+    lease_list all = {0};
+    leases_find(n->coordinator, n->home, collect_lease, &all, NULL);
+    if (!transition_is_active(&n->ring->change))
+        add_announced_change(n, &all);
+    progress_mark *marks = arena_array(&q->arena, progress_mark, all.n + 1);
+    for (size_t i = 0; i < all.n; i++) {
+        const lease *l = &all.p[i];
+        bool leads = strcmp(l->leader, n->ring->endpoints[n->ring->local].address) == 0;
+        marks[i] = find_mark(w, l->id);
+        symptom_encode(&(symptom){SYMPTOM_OPERATION, .key = bytes_str(what_it_awaits(n, l)),
+                                  .text = l->title,
+                                  .operation = {idle_s(&marks[i], n, l->id, state_of(q, l)), l->id,
+                                                is_ring_change(l), leads}},
+                       out);
+    }
+    w->operations.n = 0;
+    for (size_t i = 0; i < all.n; i++)
+        vec_push(&w->operations, marks[i]);
+    vec_done(&all);
+}
+
+/* ---- hints, batches and builds ---- */
+
+/* Hints for a node that is up are idle while none at all are delivered. */
+static void check_hints(outcome_watch *w, admin_request *q, buf *out)
+{
+    node *n = q->node;
+    hints *h = coordinator_hints(n->coordinator);
+    const hint_backlog *all;
+    unsigned count = backlog_list_hints(n->coordinator, n->ring, &q->arena, &all);
+    bool are_due = false;
+    for (unsigned i = 0; i < count; i++)
+        are_due |= all[i].target->alive;
+    if (!are_due)
+        w->hints = (progress_mark){0};
+    uint64_t idle = are_due ? idle_s(&w->hints, n, 0, hints_get_stats(h).delivered) : 0;
+    for (const hint_backlog *x = all; count && x < all + count && x < all + HINT_TARGETS_SENT; x++)
+        symptom_encode(&(symptom){SYMPTOM_HINTS, .text = x->target->address,
+                                  .hints = {x->bytes, (uint64_t)x->window_left_ms / 1000,
+                                            x->target->alive ? idle : 0, hints_get(h).paused}},
+                       out);
+}
+
+static void check_batches(const node *n, buf *out)
+{
+    batch_backlog b = backlog_get_batches(n->coordinator);
+    int64_t age_s = b.n ? env_now_us(n->home) / 1000000 - b.oldest_us / 1000000 : 0;
+    if (age_s >= BATCH_AGE_S)
+        symptom_encode(&(symptom){SYMPTOM_BATCHES, .batches = {(uint64_t)age_s, b.n}}, out);
+}
+
+/* A build that fails begins again, so only a new maximum of its bytes is progress. */
+static void check_build(outcome_watch *w, admin_request *q, buf *out)
+{
+    node *n = q->node;
+    index_progress p;
+    uuid id;
+    if (!backlog_find_build(n->coordinator, &id)) {
+        w->build = (progress_mark){0};
+        return;
+    }
+    coordinator_get_index_progress(n->coordinator, &p);
+    uint64_t name = fold(0, uuid_bytes(&id)), most = w->build.id == name ? w->build.state : 0;
+    uint64_t idle = idle_s(&w->build, n, name, p.done > most ? p.done : most);
+    const table *t = NULL;
+    const index_def *ix = coordinator_find_index(request_schema(q), &id, &t);
+    if (idle >= BUILD_IDLE_S)
+        symptom_encode(&(symptom){SYMPTOM_BUILD, .table = ix ? t->id : id,
+                                  .text = ix ? ix->name : NULL, .build = {idle}},
+                       out);
+}
+
+/* A node that has left the cluster owes nothing, and its view of the ring is outdated. */
+void co_fn outcomes_check(outcome_watch *w, admin_request *q, const statement_list *recent,
+                          buf *out)
+{
+    check_requests(w, q->node, recent, out);
+    check_files(q, out);
+    if (!node_is_in_cluster(q->node))
+        return;
+    check_operations(w, q, out);
+    check_hints(w, q, out);
+    check_batches(q->node, out);
+    check_build(w, q, out);
+}

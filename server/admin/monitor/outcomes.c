@@ -1,0 +1,321 @@
+/* outcomes.c: from the outcomes that the nodes report to the first reasons of the verdict. */
+#include "server/admin/monitor/outcomes.h"
+
+#include "base/unicode.h"
+
+enum { FAILURES_CRITICAL_PERCENT = 10 };
+enum { RING_CHANGE_IDLE_S = 30, OPERATION_IDLE_S = 60, HINTS_IDLE_S = 60 };
+enum { FINDINGS_MAX = 5 }; /* of one kind */
+
+/* The symptoms that make one finding. */
+typedef struct group {
+    const findings *f;
+    arena *a;
+    const symptom *worst;
+    symptom sum;
+    const table *table; /* of the symptoms, or NULL */
+    json_t *nodes;      /* the addresses that it concerns */
+    const char *where;  /* "node ADDRESS" or "3 nodes" */
+} group;
+
+static const char *key_text_of(arena *a, const symptom *s)
+{
+    return s->key.n ? unicode_valid_copy(a, s->key) : "";
+}
+
+static json_t *put(const group *g, const reason_words *words)
+{
+    json_t *reason = findings_put(g->f, words);
+    json_object_set(reason, "nodes", g->nodes);
+    if (g->table)
+        json_object_update_new(reason, json_pack("{s:[s], s:s}", "keyspaces", g->table->keyspace,
+                                                 "table", g->table->name));
+    return reason;
+}
+
+/* ---- one function for each kind ---- */
+
+static void put_failures(const group *g)
+{
+    arena *a = g->a;
+    const symptom *s = g->worst;
+    uint64_t failed = s->failures.failed;
+    uint64_t others =
+        failed - s->failures.timeouts - s->failures.unavailable - s->failures.overloaded;
+    const struct {
+        uint64_t n;
+        const char *what;
+    } parts[] = {{s->failures.timeouts, "timed out"},
+                 {s->failures.unavailable, "found too few replicas"},
+                 {s->failures.overloaded, "were refused for overload or a full disk"},
+                 {others, "failed on a replica or in the node"}};
+    double share = 100 * (double)failed / (double)(s->failures.requests + !s->failures.requests);
+    const char *evidence =
+        arena_printf(a, "On node %s, %.0f %% of %s requests failed in the last %d s", s->node,
+                     share, count_text(a, s->failures.requests), WINDOW_S);
+    for (size_t i = 0, listed = 0; i < sizeof parts / sizeof *parts; i++)
+        if (parts[i].n)
+            evidence = arena_printf(a, "%s%s %s %s", evidence, listed++ ? "," : ":",
+                                    count_text(a, parts[i].n), parts[i].what);
+    json_t *reason = put(
+        g,
+        &(reason_words){
+            "requests_failing", share >= FAILURES_CRITICAL_PERCENT ? LEVEL_CRITICAL : LEVEL_WARNING,
+            arena_printf(a, "Client requests are failing on %s.", g->where),
+            arena_printf(a, "%s.", evidence),
+            "Fix the other problems first, because they are the likely cause. If there are none, "
+            "read the warnings in the logs of the node and of the statement's replicas."});
+    if (*s->text)
+        findings_set_statement(g->f, reason, s, s->failures.statement_id);
+}
+
+static void put_corrupt(const group *g)
+{
+    put(g,
+        &(reason_words){
+            "corrupt_sstables", LEVEL_CRITICAL,
+            arena_printf(g->a, "Table %s.%s has corrupt SSTables on %s.", g->table->keyspace,
+                         g->table->name, g->where),
+            arena_printf(g->a,
+                         "Corrupt blocks: %s. Unreadable SSTables: %s. Reads that need them fail "
+                         "on that replica. The node's log names the files.",
+                         count_text(g->a, g->sum.corrupt.blocks),
+                         count_text(g->a, g->sum.corrupt.unreadable)),
+            "Check the disk. With auto_heal, the node sets such a file aside and fetches its "
+            "rows from the other replicas, so start those that are down. If the table has no "
+            "sound replica, restore it from a backup. Do not delete the files: the rows that "
+            "they have deleted would return."});
+}
+
+static void put_lacking(const group *g)
+{
+    const symptom *s = g->worst;
+    const char *name = key_text_of(g->a, s);
+    if (!schema_keyspace(g->f->schema, name))
+        return;
+    json_t *reason = put(
+        g,
+        &(reason_words){
+            "replicas_lack_data", LEVEL_CRITICAL,
+            arena_printf(g->a, "The data of keyspace %s is missing on %s.", name, g->where),
+            arena_printf(
+                g->a,
+                "Node %s lacks %u of %u sampled rows that node %s has from before the last "
+                "ALTER KEYSPACE. Reads can miss such rows.",
+                s->text, (unsigned)s->lacking.rows, (unsigned)s->lacking.of_sample, s->node),
+            arena_printf(g->a,
+                         "Run nodetool repair %s on each of these nodes. Until then, do not lower "
+                         "the replication, remove a node or run nodetool cleanup.",
+                         name)});
+    json_object_set_new(reason, "keyspaces", json_pack("[s]", name));
+}
+
+static void put_hints(const group *g)
+{
+    const symptom *s = g->worst;
+    put(g, &(reason_words){
+               "hints_undelivered", LEVEL_WARNING,
+               arena_printf(g->a, "Hints for live nodes are not delivered by %s.", g->where),
+               arena_printf(g->a,
+                            "Node %s has %s of hints for node %s, and has delivered none for %s.",
+                            s->node, size_text(g->a, s->hints.bytes), s->text,
+                            duration_text(g->a, s->hints.idle_s)),
+               g->sum.hints.are_paused
+                   ? "Their delivery is paused. Run nodetool resumehandoff on these nodes."
+                   : "Read in the node's log why the delivery fails, and check the target's disk. "
+                     "Keep the hints: only a repair can replace them."});
+}
+
+static void put_batches(const group *g)
+{
+    const symptom *s = g->worst;
+    put(g, &(reason_words){
+               "batches_unreplayed", LEVEL_WARNING,
+               arena_printf(g->a, "Logged batches or view updates are incomplete on %s.", g->where),
+               arena_printf(g->a, "Node %s has %s in its batch log, the oldest for %s.", s->node,
+                            count_text(g->a, s->batches.n), duration_text(g->a, s->batches.age_s)),
+               "Start the nodes that are down, and free the disks that are full. The replay then "
+               "completes by itself."});
+}
+
+static void put_build(const group *g)
+{
+    const symptom *s = g->worst;
+    put(g, &(reason_words){
+               "build_stalled", LEVEL_WARNING,
+               arena_printf(g->a, "The build of %s %s.%s is stalled on %s.",
+                            *s->text ? "index" : "materialized view", g->table->keyspace,
+                            *s->text ? s->text : g->table->name, g->where),
+               arena_printf(g->a, "On node %s, it has made no progress for %s.", s->node,
+                            duration_text(g->a, s->build.idle_s)),
+               "Read in the node's log why it fails. The node retries by itself, and later builds "
+               "wait for this one."});
+}
+
+/* ---- grouping ---- */
+
+static bool is_reported(const findings *f, const symptom *s)
+{
+    switch (s->kind) {
+    case SYMPTOM_CORRUPT:
+    case SYMPTOM_BUILD:
+        return schema_table_by_id(f->schema, &s->table) != NULL;
+    case SYMPTOM_HINTS:
+        return s->hints.idle_s >= HINTS_IDLE_S;
+    default:
+        return true;
+    }
+}
+
+static bool have_one_subject(const symptom *a, const symptom *b)
+{
+    return uuid_eq(a->table, b->table) && (a->kind != SYMPTOM_LACKING || bytes_eq(a->key, b->key));
+}
+
+static double severity(const symptom *s)
+{
+    return (double)s->numbers[0] / (s->kind == SYMPTOM_FAILURES ? (double)s->failures.requests : 1);
+}
+
+/* Gathers the symptoms from `first` on that have its subject, and marks them as used. */
+static group gather_group(const findings *f, const symptoms *all, unsigned first, bool *used)
+{
+    const symptom *like = &all->at[first];
+    group g = {f, &f->q->arena, like, .table = schema_table_by_id(f->schema, &like->table)};
+    map found = {.arena = g.a};
+    for (unsigned i = first; i < all->n; i++) {
+        const symptom *s = &all->at[i];
+        if (s->kind != like->kind || !is_reported(f, s) || !have_one_subject(s, like))
+            continue;
+        used[i] = true;
+        g.worst = severity(s) > severity(g.worst) ? s : g.worst;
+        for (unsigned k = 0; k < SYMPTOM_NUMBERS; k++)
+            g.sum.numbers[k] += s->numbers[k];
+        map_put(&found, bytes_str(s->kind == SYMPTOM_LACKING ? s->text : s->node), used);
+    }
+    g.nodes = json_array();
+    for (unsigned i = 0; i < f->ring->n_endpoints; i++)
+        if (map_get(&found, bytes_str(f->ring->endpoints[i].address)))
+            json_array_append_new(g.nodes, json_string(f->ring->endpoints[i].address));
+    g.where = nodes_text(g.a, g.nodes);
+    return g;
+}
+
+static void find_kind(const findings *f, const symptoms *all, symptom_kind kind,
+                      void (*put_group)(const group *g))
+{
+    bool *used = arena_array(&f->q->arena, bool, all->n + 1);
+    for (unsigned i = 0, n = 0; i < all->n && n < FINDINGS_MAX; i++) {
+        if (all->at[i].kind != kind || used[i] || !is_reported(f, &all->at[i]))
+            continue;
+        group g = gather_group(f, all, i, used);
+        if (json_array_size(g.nodes))
+            put_group(&g);
+        json_decref(g.nodes);
+        n++;
+    }
+}
+
+/* ---- what gossip knows ---- */
+
+static void find_unstreamed(const findings *f)
+{
+    group g = {f, &f->q->arena, .nodes = json_array()};
+    for (const endpoint *e = f->ring->endpoints; e < f->ring->endpoints + f->ring->n_endpoints; e++)
+        if (e->unstreamed)
+            json_array_append_new(g.nodes, json_string(e->address));
+    if (json_array_size(g.nodes))
+        put(&g, &(reason_words){
+                    "node_unstreamed", LEVEL_WARNING,
+                    arena_printf(g.a, "No data was streamed to %s.", nodes_text(g.a, g.nodes)),
+                    "A node that joins without streaming (UNSTREAMED) answers reads without the "
+                    "rows that were written before.",
+                    "Run nodetool rebuild on each of these nodes, while all others are up. Run "
+                    "nodetool cleanup nowhere until that has succeeded."});
+    json_decref(g.nodes);
+}
+
+static void find_owed(const findings *f)
+{
+    group g = {f, &f->q->arena, .nodes = json_array()};
+    const endpoint *first = NULL;
+    for (const endpoint *e = f->ring->endpoints; e < f->ring->endpoints + f->ring->n_endpoints; e++)
+        if (e->is_owed) {
+            json_array_append_new(g.nodes, json_string(e->address));
+            first = first ? first : e;
+        }
+    if (first)
+        put(&g, &(reason_words){
+                    "data_owed", LEVEL_WARNING,
+                    arena_printf(g.a, "Missing rows are being fetched by %s.",
+                                 nodes_text(g.a, g.nodes)),
+                    arena_printf(g.a, "Node %s: %s.", first->address,
+                                 owed_text(f->q->node, first, g.a)),
+                    "This ends by itself. Start the replicas that are down, and stop no other node "
+                    "meanwhile."});
+    json_decref(g.nodes);
+}
+
+void outcomes_find(const findings *f, const symptoms *all)
+{
+    find_kind(f, all, SYMPTOM_FAILURES, put_failures);
+    find_kind(f, all, SYMPTOM_CORRUPT, put_corrupt);
+    find_kind(f, all, SYMPTOM_LACKING, put_lacking);
+    find_unstreamed(f);
+    find_owed(f);
+    find_kind(f, all, SYMPTOM_HINTS, put_hints);
+    find_kind(f, all, SYMPTOM_BATCHES, put_batches);
+    find_kind(f, all, SYMPTOM_BUILD, put_build);
+}
+
+/* ---- operations ---- */
+
+bool outcomes_is_idle(const symptom *s)
+{
+    return s->operation.idle_s >=
+           (s->operation.is_ring_change ? RING_CHANGE_IDLE_S : OPERATION_IDLE_S);
+}
+
+/* leader: the symptom of the node that leads the operation; NULL: it has sent none. */
+static void put_stalled(const findings *f, const symptom *s, const symptom *leader)
+{
+    arena *a = &f->q->arena;
+    const char *status = key_text_of(a, leader ? leader : s);
+    if (!*status)
+        status = leader ? "waiting for its current step" : "waiting for its leader to report";
+    json_t *reason = findings_put(
+        f, &(reason_words){
+               "operation_stalled", LEVEL_WARNING, arena_printf(a, "The %s is stalled.", s->text),
+               arena_printf(a, "It has made no progress for %s. Status: %s.",
+                            duration_text(a, s->operation.idle_s), status),
+               s->operation.is_ring_change
+                   ? "Start the node that it waits for, or read that node's log: it may lack disk "
+                     "space or a source for its data. The change then continues by itself."
+                   : "Check what it waits for, such as a node or backup_destination. nodetool "
+                     "operations lists it, and can cancel a backup, a restore or a rolling "
+                     "restart."});
+    if (leader)
+        json_object_set_new(reason, "nodes", json_pack("[s]", leader->node));
+}
+
+void outcomes_find_stalls(const findings *f, const symptoms *all, bool streams)
+{
+    bool *used = arena_array(&f->q->arena, bool, all->n + 1);
+    for (unsigned i = 0, n = 0; i < all->n && n < FINDINGS_MAX; i++) {
+        const symptom *least = &all->at[i], *leader = NULL;
+        if (least->kind != SYMPTOM_OPERATION || used[i])
+            continue;
+        for (unsigned k = i; k < all->n; k++) {
+            const symptom *s = &all->at[k];
+            if (s->kind != SYMPTOM_OPERATION || s->operation.id != least->operation.id)
+                continue;
+            used[k] = true;
+            least = s->operation.idle_s < least->operation.idle_s ? s : least;
+            leader = s->operation.leads ? s : leader;
+        }
+        if (outcomes_is_idle(least) && !(streams && least->operation.is_ring_change)) {
+            put_stalled(f, least, leader);
+            n++;
+        }
+    }
+}

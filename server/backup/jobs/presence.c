@@ -1,0 +1,85 @@
+/* presence.c: checks that the destination still has a backup of this cluster.
+ *
+ * Each node looks for the newest backup's records, and for the SSTables of its own part. The nodes
+ * check less often the more there are, so that the destination sees about one check a minute.
+ */
+#include "base/unicode.h"
+#include "server/backup/jobs/internal.h"
+
+enum { CHECK_US = 60000000, CHECK_MISSING_US = 20000000 };
+
+static int check_backup(backup_task *t, const catalog *c, const backup_manifest *m)
+{
+    backup_part part;
+    int r = 0;
+    for (const backup_host *h = m->hosts; h < m->hosts + m->n_hosts && r == 0; h++) {
+        const char *name = part_object(&m->id, &h->id, &t->arena);
+        if (h->present && !object_find(&c->objects, name))
+            return err_set(&t->err, ERR_NOT_FOUND, "Object %s is missing from the destination",
+                           name);
+        if (h->present && uuid_eq(h->id, t->node->host_id) &&
+            (r = catalog_read_part(t, &m->id, &h->id, &part)) == 0)
+            r = catalog_check_part(t, &part);
+    }
+    return r;
+}
+
+/* A task_fn; arg is the ring. */
+static int check_newest(backup_task *t, void *arg)
+{
+    catalog c;
+    int r = catalog_read(t, &c);
+    if (r < 0)
+        return r;
+    for (unsigned i = c.n; i-- > 0;)
+        if (backup_is_own(&c.entries[i].manifest, arg))
+            return check_backup(t, &c, &c.entries[i].manifest);
+    return err_set(&t->err, ERR_NOT_FOUND,
+                   "The destination has no readable backup of this cluster");
+}
+
+/* A backup or a deletion may remove objects while they are checked. */
+static bool is_changing(const backups *b)
+{
+    return leases_check(b->node->coordinator, b->node->home, OPERATION_DELETE, 0, NULL) != 0;
+}
+
+static void co_fn check(void *arg)
+{
+    backups *b = arg;
+    presence *p = &b->presence;
+    int64_t succeeded_ms = b->outcome.succeeded_ms;
+    ring *r = ring_ref(b->node->ring);
+    backup_task t;
+    task_init(&t, b->node, &b->listing);
+    co_lock(b->node->home, &b->listing_lock);
+    int result = task_run(&t, check_newest, r);
+    co_unlock(b->node->home, &b->listing_lock);
+    if (result != ERR_CANCELLED && !is_changing(b)) {
+        p->succeeded_ms = succeeded_ms;
+        unicode_fit_string(p->problem, sizeof p->problem, result < 0 ? t.err.text : "");
+    }
+    task_done(&t);
+    ring_unref(r);
+    p->checked_us = env_mono_us(b->node->home);
+    p->is_running = false;
+}
+
+void backups_check_presence(backups *b, int64_t max_age_us)
+{
+    presence *p = &b->presence;
+    if (!b->outcome.succeeded_ms || p->is_running || !operations_may_work(b->node->operations) ||
+        env_mono_us(b->node->home) - p->checked_us < max_age_us || is_changing(b))
+        return;
+    p->is_running = true;
+    background_spawn(&b->tasks, check, b);
+}
+
+void presence_tick(backups *b)
+{
+    presence *p = &b->presence;
+    if (!b->outcome.succeeded_ms || !p->checked_us)
+        p->checked_us = env_mono_us(b->node->home);
+    backups_check_presence(b, *p->problem ? CHECK_MISSING_US
+                                          : (int64_t)CHECK_US * b->node->ring->n_endpoints);
+}
