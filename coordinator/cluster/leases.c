@@ -68,9 +68,8 @@ static lease *lookup(leases *all, uint64_t id)
 /* A restart lasts until its node is back. Every other operation ends when its leader goes down. */
 static bool is_ended_by_ring(const lease *l, const ring *r)
 {
-    const bool is_change = l->kind == OPERATION_RING_CHANGE || l->kind == OPERATION_REMOVAL ||
-                           (l->kind == OPERATION_REPLICATION && l->granted);
-    if (is_change && !(transition_is_active(&r->change) && l->id == lease_id_of_change(&r->change)))
+    if (lease_is_ring_change(l) &&
+        !(transition_is_active(&r->change) && l->id == lease_id_of_change(&r->change)))
         return true;
     for (const endpoint *e = r->endpoints; l->generation && e < r->endpoints + r->n_endpoints; e++)
         if (strcmp(e->address, l->leader) == 0)

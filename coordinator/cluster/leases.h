@@ -48,6 +48,13 @@ static inline uint32_t lease_operation(const lease *l)
     return (uint32_t)(l->id >> 32);
 }
 
+/* Whether it is that of a ring change which has begun. */
+static inline bool lease_is_ring_change(const lease *l)
+{
+    return l->kind == OPERATION_RING_CHANGE || l->kind == OPERATION_REMOVAL ||
+           (l->kind == OPERATION_REPLICATION && l->granted);
+}
+
 /* A granted lease that begins now, and has no end yet. leader NULL: this node. */
 lease lease_make(coordinator *c, env *e, operation_kind kind, uint64_t id, const char *leader);
 /* OPERATION_RING_CHANGE, OPERATION_REMOVAL or OPERATION_REPLICATION. */

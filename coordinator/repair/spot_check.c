@@ -14,15 +14,6 @@ typedef struct checking {
     bool complete;
 } checking;
 
-int64_t co_fn spot_check_altered_us(coordinator *c, request *rq, const schema *s,
-                                    const keyspace *ks)
-{
-    const table *t = schema_table(s, "system_schema", "keyspaces");
-    read_command cmd = read_command_for(c, rq, &t->id, bytes_str(ks->name));
-    read_result *found;
-    return storage_read(c->storage, rq, &cmd, &found) < 0 ? 0 : read_result_newest(found);
-}
-
 /* 1: the replica has something of the partition, if only a tombstone. 0: nothing. Or an error. */
 static int co_fn replica_has(coordinator *c, request *rq, const endpoint *e, const table *t,
                              bytes key)
@@ -49,7 +40,7 @@ static void co_fn check_partition(checking *k, request *rq, const table *t, byte
     const ring *r = k->x->ring;
     uint8_t room[TOKEN_FIXED_MAX];
     uint16_t replicas[RING_NODES_MAX];
-    unsigned n = ring_replicas(r, ring_replication(k->x->keyspace),
+    unsigned n = ring_replicas(r, ring_replication(r, k->x->keyspace),
                                token_of(r->partitioner, key, room), replicas);
     if (!replicas_contain(replicas, n, r->local))
         return;
@@ -93,7 +84,7 @@ static bool co_fn check_place(checking *k, const table *t, unsigned place)
     unsigned n = is_read ? page->n_partitions : 0;
     k->complete &= is_read;
     for (unsigned i = 0; i < n; i++)
-        if (has_old_row(&page->partitions[i], cmd.now_s, k->x->altered_us))
+        if (has_old_row(&page->partitions[i], cmd.now_s, k->x->keyspace->wanted_us))
             check_partition(k, &rq, t, page->partitions[i].key);
     arena_done(&a);
     return n > 0;
@@ -107,7 +98,7 @@ bool co_fn spot_check_run(coordinator *c, request *rq, spot_check *x)
     for (unsigned i = 0, checked = 0; i < all.n && checked < TABLES_MAX && !*x->stop; i++) {
         const table *t = all.p[i];
         bool has_rows = false;
-        if (t->view || coordinator_table_created_us(c, t) >= x->altered_us)
+        if (t->view || coordinator_table_created_us(c, t) >= x->keyspace->wanted_us)
             continue;
         for (unsigned place = 0; place < PLACES; place++)
             has_rows |= check_place(&k, t, place);

@@ -3,7 +3,7 @@
  * A change of replication that moved no data leaves replicas without those rows. The check takes a
  * sample of this node's old rows and asks each other replica for them. It writes nothing, needs no
  * record of the change, and works with replicas of any release. A keyspace that was not altered
- * since its tables were created costs one local read.
+ * since its tables were created costs nothing.
  *
  * Thread: worker 0.
  */
@@ -18,13 +18,9 @@ typedef struct spot_check {
     const ring *ring;
     const schema *schema;
     const keyspace *keyspace;
-    int64_t altered_us;
     const atomic_bool *stop;
     spot_count *counts; /* result: for each endpoint of the ring, in the request's arena */
 } spot_check;
 
-/* The timestamp of the keyspace's last CREATE or ALTER; 0: it cannot be read. */
-int64_t co_fn spot_check_altered_us(coordinator *c, request *rq, const schema *s,
-                                    const keyspace *ks);
 /* False: the counts are incomplete, because a replica is down or a read has failed. */
 bool co_fn spot_check_run(coordinator *c, request *rq, spot_check *x);

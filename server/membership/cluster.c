@@ -60,6 +60,11 @@ const ledger_store *cluster_ledger(const node *n)
     return n->cluster->ledger;
 }
 
+bool cluster_deletes_old_data(const node *n)
+{
+    return old_data_is_busy(n->cluster->old_data);
+}
+
 /* ---- the standing ---- */
 
 int co_fn cluster_set_standing(node *n, standing s, err_info *err)

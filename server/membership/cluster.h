@@ -51,3 +51,5 @@ void cluster_on_management(node *n, management_fn *fn, void *arg);
 
 struct membership *cluster_membership(const node *n);     /* membership.h */
 const struct ledger_store *cluster_ledger(const node *n); /* ledger.h */
+/* Whether the node is deleting old rows of ranges that it gains (old_data.h). */
+bool cluster_deletes_old_data(const node *n);

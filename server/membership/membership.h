@@ -56,6 +56,9 @@ int co_fn membership_change(membership *m, const transition *change, err_info *e
 /* Waits for the changes of replication that come before such a change, as membership_change does.
  */
 void co_fn membership_yield_to_replication(membership *m, const transition *change);
+/* ERR_UNAVAILABLE: the keyspace waits for a change of replication that cannot begin, or has failed.
+ */
+int membership_check_replication(const membership *m, const keyspace *ks, err_info *err);
 /* Waits until the replication that a keyspace (NULL: every one) has in the schema is in force.
  * ERR_UNAVAILABLE: that needs nodes that are down, or its change has failed. ERR_CANCELLED. */
 int co_fn membership_await_replication(membership *m, const char *keyspace, err_info *err);

@@ -276,9 +276,14 @@ int co_fn old_data_prepare_change(old_data *d, err_info *err)
     return r;
 }
 
+bool old_data_is_busy(const old_data *d)
+{
+    return d && d->lock.held;
+}
+
 void co_fn old_data_stop(old_data *d)
 {
-    while (d && d->lock.held) {
+    while (old_data_is_busy(d)) {
         storage_stop_compactions(d->node->storage, COMPACTION_CLEANUP);
         env_sleep_us(d->node->home, STOP_POLL_US);
     }

@@ -326,6 +326,15 @@ void membership_start(membership *m)
 
 /* ---- commands that wait ---- */
 
+int membership_check_replication(const membership *m, const keyspace *ks, err_info *err)
+{
+    if (!keyspace_awaits_replication(ks))
+        return 0;
+    if (is_backing_off(m) && check_can_begin(m, ks, NULL) == 0)
+        return err_set(err, ERR_UNAVAILABLE, "its last attempt has failed");
+    return check_can_begin(m, ks, err);
+}
+
 /* Returns 1 if the keyspace (NULL: any) waits for a change that can proceed. */
 static int find_awaited(const membership *m, const char *name, err_info *err)
 {

@@ -139,7 +139,8 @@ typedef vec(lease) lease_list;
 
 static bool collect_lease(const lease *l, void *list)
 {
-    vec_push((lease_list *)list, *l);
+    if (l->granted || l->kind != OPERATION_REPLICATION) /* one that waits has its own finding */
+        vec_push((lease_list *)list, *l);
     return false;
 }
 
@@ -160,11 +161,6 @@ static void add_announced_change(const node *n, lease_list *to)
     }
 }
 
-static bool is_ring_change(const lease *l)
-{
-    return l->kind == OPERATION_RING_CHANGE || l->kind == OPERATION_REMOVAL;
-}
-
 /* Changes whenever the operation advances on this node. An operation that waits for another one
  * counts as advancing, because the other one is judged. */
 static uint64_t state_of(admin_request *q, const lease *l)
@@ -172,9 +168,11 @@ static uint64_t state_of(admin_request *q, const lease *l)
     node *n = q->node;
     const stream_progress *streams;
     index_progress build;
-    if (is_ring_change(l) ? coordinator_list_streams(n->coordinator, &q->arena, &streams) > 0
-                          : !l->granted && leases_check(n->coordinator, n->home, l->kind,
-                                                        lease_operation(l), &q->err) == LEASE_WAITS)
+    if (lease_is_ring_change(l)
+            ? coordinator_list_streams(n->coordinator, &q->arena, &streams) > 0 ||
+                  cluster_deletes_old_data(n)
+            : !l->granted && leases_check(n->coordinator, n->home, l->kind, lease_operation(l),
+                                          &q->err) == LEASE_WAITS)
         return (uint64_t)env_mono_us(n->home);
     coordinator_get_index_progress(n->coordinator, &build);
     const uint64_t counts[] = {l->done, l->total, build.done, n->ring->change.epoch};
@@ -184,7 +182,8 @@ static uint64_t state_of(admin_request *q, const lease *l)
 static const char *what_it_awaits(const node *n, const lease *l)
 {
     const membership *m = cluster_membership(n);
-    return is_ring_change(l) && m && *membership_progress(m) ? membership_progress(m) : l->status;
+    return lease_is_ring_change(l) && m && *membership_progress(m) ? membership_progress(m)
+                                                                   : l->status;
 }
 
 static progress_mark find_mark(const outcome_watch *w, uint64_t id)
@@ -210,7 +209,7 @@ static void check_operations(outcome_watch *w, admin_request *q, buf *out)
         symptom_encode(&(symptom){SYMPTOM_OPERATION, .key = bytes_str(what_it_awaits(n, l)),
                                   .text = l->title,
                                   .operation = {idle_s(&marks[i], n, l->id, state_of(q, l)), l->id,
-                                                is_ring_change(l), leads}},
+                                                lease_is_ring_change(l), leads}},
                        out);
     }
     w->operations.n = 0;

@@ -2,6 +2,8 @@
 #include "server/admin/monitor/outcomes.h"
 
 #include "base/unicode.h"
+#include "server/membership/cluster.h"
+#include "server/membership/membership.h"
 
 enum { FAILURES_CRITICAL_PERCENT = 10 };
 enum { RING_CHANGE_IDLE_S = 30, OPERATION_IDLE_S = 60, HINTS_IDLE_S = 60 };
@@ -256,6 +258,27 @@ static void find_owed(const findings *f)
     json_decref(g.nodes);
 }
 
+static void find_waiting_replication(const findings *f)
+{
+    const membership *m = cluster_membership(f->q->node);
+    arena *a = &f->q->arena;
+    for (unsigned i = 0, n = 0; m && i < f->schema->n_keyspaces && n < FINDINGS_MAX; i++) {
+        const keyspace *ks = f->schema->keyspaces[i];
+        err_info why = {0};
+        if (membership_check_replication(m, ks, &why) == 0)
+            continue;
+        json_t *reason = findings_put(
+            f, &(reason_words){
+                   "replication_waiting", LEVEL_WARNING,
+                   arena_printf(a, "The new replication of keyspace %s is not in force.", ks->name),
+                   arena_printf(a, "The old one still applies. The change waits: %s.", why.text),
+                   "Start the nodes that are down, and read the warnings in the logs. The change "
+                   "then continues by itself."});
+        json_object_set_new(reason, "keyspaces", json_pack("[s]", ks->name));
+        n++;
+    }
+}
+
 void outcomes_find(const findings *f, const symptoms *all)
 {
     find_kind(f, all, SYMPTOM_FAILURES, put_failures);
@@ -263,6 +286,7 @@ void outcomes_find(const findings *f, const symptoms *all)
     find_kind(f, all, SYMPTOM_LACKING, put_lacking);
     find_unstreamed(f);
     find_owed(f);
+    find_waiting_replication(f);
     find_kind(f, all, SYMPTOM_HINTS, put_hints);
     find_kind(f, all, SYMPTOM_BATCHES, put_batches);
     find_kind(f, all, SYMPTOM_BUILD, put_build);

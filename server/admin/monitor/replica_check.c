@@ -15,8 +15,9 @@ static bool co_fn check_keyspace(admin_request *q, const keyspace *ks, buf *out)
     monitor *m = q->admin->monitor;
     coordinator *c = q->node->coordinator;
     spot_check x = {request_ring(q), request_schema(q), ks, .stop = &m->replicas.task.stopping};
-    x.altered_us = spot_check_altered_us(c, &q->rq, x.schema, ks);
-    if (x.altered_us == json_integer_value(json_object_get(m->replicas.sound, ks->name)))
+    if (keyspace_awaits_replication(ks)) /* the schema changes again when that is in force */
+        return true;
+    if (ks->wanted_us == json_integer_value(json_object_get(m->replicas.sound, ks->name)))
         return true;
     bool is_sound = spot_check_run(c, &q->rq, &x);
     for (unsigned i = 0; i < x.ring->n_endpoints; i++) {
@@ -31,7 +32,7 @@ static bool co_fn check_keyspace(admin_request *q, const keyspace *ks, buf *out)
                            out);
     }
     if (is_sound)
-        json_object_set_new(m->replicas.sound, ks->name, json_integer(x.altered_us));
+        json_object_set_new(m->replicas.sound, ks->name, json_integer(ks->wanted_us));
     return is_sound;
 }
 
@@ -57,7 +58,8 @@ static void co_fn check_keyspaces(void *arg)
     const schema *s = request_schema(&q);
     forget_dropped(m->replicas.sound, s);
     for (unsigned i = 0; i < s->n_keyspaces && !m->admin->stopping; i++)
-        if (!keyspace_is_system(s->keyspaces[i]->name) && ring_replication(s->keyspaces[i]))
+        if (!keyspace_is_system(s->keyspaces[i]->name) &&
+            ring_replication(request_ring(&q), s->keyspaces[i]))
             is_settled &= check_keyspace(&q, s->keyspaces[i], &found);
     m->replicas.schema_version = s->version;
     m->replicas.is_settled = is_settled;

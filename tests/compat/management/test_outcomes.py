@@ -135,7 +135,7 @@ def test_backups_that_are_gone(make_node, tmp_path, lost):
 @pytest.fixture
 def pair():
     """Only the first node is started."""
-    ring = Ring(2, config='hints_flush_period: 100ms\n')
+    ring = Ring(2, config='hints_flush_period: 100ms\nauto_replication_change: false\n')
     try:
         for node in ring.nodes:
             node.properties.append('-Dcassandra.ring_delay_ms=1000')

@@ -147,14 +147,25 @@ static bool co_fn verdict_becomes(world *w, bool healthy, char ret_summary[200])
     return false;
 }
 
+/* With auto_replication_change off, new replicas can be empty. Reads do not repair this table. */
+static bool co_fn misses_most_rows(world *w, const space *k)
+{
+    QUERY(all, CL_ALL, .may_be_invalid = true);
+    QUERY(one, CL_ONE, .may_be_invalid = true);
+    return query_run(w, &all, "SELECT k FROM %s.purges", k->name) && all.rows.n_rows >= 20 &&
+           query_run(w, &one, "SELECT k FROM %s.purges", k->name) &&
+           2 * one.rows.n_rows < all.rows.n_rows;
+}
+
 static void co_fn check_owed_verdict(world *w)
 {
     char summary[200];
     EACH_SPACE (w, k)
-        if (k->promised_us == NEVER && !verdict_becomes(w, false, summary))
-            world_fail_last(w, "blind-verdict",
-                            "the verdict is \"%s\" while replicas of %s wait for their data",
-                            summary, k->name);
+        if (k->promised_us == NEVER && misses_most_rows(w, k) &&
+            !verdict_becomes(w, false, summary))
+            world_fail(w, "blind-verdict",
+                       "the verdict is \"%s\" while replicas of %s wait for their data", summary,
+                       k->name);
 }
 
 static void co_fn check_verdict(world *w, bool healthy)
