@@ -28,6 +28,10 @@ initial_token:
 # reads. If false, the new replication applies at once and needs nodetool repair on every node.
 # auto_replication_change: true
 
+# Set a corrupt SSTable aside and repair its ranges, if the other replicas are sound. If false, run
+# nodetool scrub.
+# auto_heal: true
+
 # How keys map to tokens: Murmur3Partitioner, RandomPartitioner or ByteOrderedPartitioner. It must
 # be the same on all nodes, and cannot change after the first start.
 partitioner: org.apache.cassandra.dht.Murmur3Partitioner

@@ -30,6 +30,7 @@ typedef struct coordinator_options {
     int64_t counter_timeout_us, cas_timeout_us;
     proximity_options proximity;
     bool auto_snapshot;                /* before TRUNCATE and DROP */
+    bool auto_heal;                    /* repair/heal.h */
     bool sync_transactions;            /* commitlog_sync_transactions */
     int64_t auto_snapshot_ttl_ms;      /* 0: those snapshots do not expire */
     const char *fail_writes_keyspace;  /* its writes fail on this node; NULL: none. Outlives us */

@@ -35,6 +35,7 @@ struct coordinator {
     atomic_bool has_transactional;
     _Atomic int64_t paused_until_us;
     atomic_bool requested; /* since streaming last looked; likewise */
+    atomic_bool owes;      /* some ranges (replicas/owed.h); likewise */
 
     struct versions *versions; /* cluster/ */
     struct leases *leases;
@@ -50,6 +51,7 @@ struct coordinator {
     struct gathers *gathers;
     struct truncations *truncations;
     struct traffic *traffic;
+    struct owed *owed;
 
     struct request_stats *stats; /* request paths */
     struct write_rules *write_rules;
@@ -70,10 +72,12 @@ struct coordinator {
     struct builder *builder;
 
     struct streams *streams; /* upkeep */
+    struct debts *debts;
     struct schema_manager *schemas;
     struct schema_budget *schema_budget;
     struct repairs *repairs;
     struct repair_summaries *repair_summaries;
+    struct healer *healer;
 };
 
 /* The deadline of a step with this timeout, or the request's deadline if that is earlier. */

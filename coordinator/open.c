@@ -22,12 +22,14 @@
 #include "coordinator/paxos/sweep.h"
 #include "coordinator/paxos/turns.h"
 #include "coordinator/proposals/paxos_table.h"
+#include "coordinator/repair/heal.h"
 #include "coordinator/repair/repair_compare.h"
 #include "coordinator/repair/repair_internal.h"
 #include "coordinator/repair/repaired.h"
 #include "coordinator/replicas/acceptor.h"
 #include "coordinator/replicas/arbiter.h"
 #include "coordinator/replicas/gather.h"
+#include "coordinator/replicas/owed.h"
 #include "coordinator/replicas/pause.h"
 #include "coordinator/replicas/replica.h"
 #include "coordinator/replicas/replica_nearest.h"
@@ -38,6 +40,7 @@
 #include "coordinator/request/stats.h"
 #include "coordinator/schema/budget.h"
 #include "coordinator/schema/schema_manager.h"
+#include "coordinator/stream/debts.h"
 #include "coordinator/stream/stream.h"
 
 static void schema_changed(coordinator *c, env *e)
@@ -109,6 +112,8 @@ void coordinator_start(coordinator *c)
     if (c->hints)
         hints_start(c->hints);
     repairs_start(c);
+    background_spawn(&c->tasks, repair_owed_loop, c);
+    heal_start(c);
 }
 
 void co_fn coordinator_stop(coordinator *c)
@@ -163,6 +168,7 @@ static void create_modules(coordinator *c, const coordinator_options *o)
     c->acceptor_locks = key_lock_new(e);
     c->arbiters = arbiters_new();
     c->traffic = traffic_new(e);
+    c->owed = owed_new();
     c->stats = request_stats_new(e);
     c->write_rules = write_rules_new(e);
     c->rate_limiter = rate_limiter_new();
@@ -176,10 +182,12 @@ static void create_modules(coordinator *c, const coordinator_options *o)
     c->view_locks = key_lock_new(e);
     c->builder = builder_new();
     c->streams = streams_new(c->home);
+    c->debts = debts_new();
     c->schemas = schema_manager_new(o);
     c->schema_budget = schema_budget_new(o->schema_max);
     c->repairs = repairs_new(c, o->repair);
     c->repair_summaries = repair_summaries_new();
+    c->healer = healer_new(o->auto_heal);
 }
 
 int co_fn coordinator_open(env *e, const coordinator_options *o, coordinator **ret, err_info *err)
@@ -187,7 +195,9 @@ int co_fn coordinator_open(env *e, const coordinator_options *o, coordinator **r
     must(e->worker == 0);
     coordinator *c = coordinator_new(e, o);
     create_modules(c, o);
-    int r = schema_manager_load(c, err);
+    int r = debts_load(c, err); /* first, because debts hold purges */
+    if (r == 0)
+        r = schema_manager_load(c, err);
     if (r == 0)
         r = paxos_recover(c, e, err);
     if (r == 0 && o->hints)
@@ -205,10 +215,12 @@ coordinator *coordinator_close(coordinator *c)
     if (!c)
         return NULL;
     env *e = c->home;
+    healer_free(c->healer);
     repair_summaries_free(c->repair_summaries);
     repairs_free(c->repairs);
     schema_manager_free(c->schemas);
     schema_budget_free(c->schema_budget);
+    free(c->debts);
     streams_free(c->streams);
     builder_free(c->builder);
     key_lock_free(c->view_locks, e);
@@ -223,6 +235,7 @@ coordinator *coordinator_close(coordinator *c)
     free(c->rate_limiter);
     write_rules_free(c->write_rules, e);
     request_stats_free(c->stats, e);
+    owed_free(c->owed);
     traffic_free(c->traffic);
     free(c->arbiters);
     key_lock_free(c->acceptor_locks, e);

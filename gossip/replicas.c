@@ -13,9 +13,7 @@ const replication *ring_find_altered(const ring *r, const keyspace *ks)
 const replication *ring_replication(const ring *r, const keyspace *ks)
 {
     const replication *rep;
-    if (ks->virtual_ || !ks->placed || ks->placed->strategy == STRATEGY_LOCAL)
-        return NULL;
-    return ring_find_replication(r, ks, &rep, NULL) == 0 ? rep : NULL;
+    return keyspace_is_replicated(ks) && ring_find_replication(r, ks, &rep, NULL) == 0 ? rep : NULL;
 }
 
 bool replicas_contain(const uint16_t *list, unsigned n, unsigned endpoint)

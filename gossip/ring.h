@@ -160,8 +160,7 @@ static inline int ring_find_replication(const ring *r, const keyspace *ks, const
     *ret = altered ? altered : ks->placed;
     return *ret ? 0 : keyspace_replication(ks, ret, err);
 }
-/* The same for a keyspace whose rows the ring places. NULL: the keyspace is virtual or local, or
- * this node does not understand its strategy. */
+/* The same, or NULL unless keyspace_is_replicated. */
 const replication *ring_replication(const ring *r, const keyspace *ks);
 /* Natural replicas of a token in ring order into out (room for RING_NODES_MAX); returns how many.
  */

@@ -98,6 +98,13 @@ static cache_options cache_of(int64_t bytes, int64_t save_period_ms, int64_t key
                            .keys_to_save = (uint64_t)keys_to_save};
 }
 
+/* The policies die and stop_paranoid take corruption for a failure of the whole disk. */
+static bool heals_corruption(const config *c)
+{
+    failure_policy p = (failure_policy)c->disk_failure_policy;
+    return c->auto_heal && p != POLICY_DIE && p != POLICY_STOP_PARANOID;
+}
+
 static int co_fn open_storage(node *n, err_info *err)
 {
     const config *c = n->config;
@@ -130,6 +137,7 @@ static int co_fn open_storage(node *n, err_info *err)
         .saved_caches_dir = c->saved_caches_directory,
         .generations_from_clock = true,
         .disk_failure = (failure_policy)c->disk_failure_policy,
+        .opens_without_corrupt = heals_corruption(c),
         .commit_failure = (failure_policy)c->commit_failure_policy,
         .archiving = {.archive_command = c->archive_command,
                       .restore_command = c->restore_command,
@@ -275,6 +283,7 @@ static int co_fn open_coordinator(node *n, err_info *err)
         .mutation_max = (size_t)c->max_mutation_size_bytes,
         .schema_max = (size_t)c->max_schema_memory_bytes,
         .auto_snapshot = c->auto_snapshot,
+        .auto_heal = heals_corruption(c),
         .sync_transactions = c->commitlog_sync_transactions,
         .auto_snapshot_ttl_ms = c->auto_snapshot_ttl_ms,
         .fail_writes_keyspace = c->fail_writes_keyspace,

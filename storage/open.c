@@ -127,8 +127,9 @@ static int open_sstable(storage *s, const manifest_table *mt, manifest_file f, s
     int r = files_open(s, path, f.generation, ret, err);
     return r != ERR_NOT_FOUND ? r
                               : err_set(err, r,
-                                        "%s is missing; restore it from a snapshot, or remove it "
-                                        "from the table with sstablescrub and repair the table",
+                                        "%s is missing; restore it from a snapshot, or start with "
+                                        "disk_failure_policy: ignore and run nodetool scrub "
+                                        "(sstablescrub may bring deleted rows back)",
                                         path);
 }
 

@@ -104,7 +104,7 @@ int co_fn cleanup_table(coordinator *c, request *rq, const uuid *table, const cl
     const struct table *t = schema_table_by_id(s, table);
     const replication *rep;
     int code = t ? keyspace_replication(t->in, &rep, rq->err) : 0;
-    if (t && code == 0 && ring_replication(current_ring(c, c->home), t->in))
+    if (t && code == 0 && keyspace_is_replicated(t->in))
         code = clean_placed(c, rq, t, d);
     schema_unref(s);
     return code;

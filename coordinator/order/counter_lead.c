@@ -89,7 +89,9 @@ static int co_fn ask_leaders(lead *x, bytes body)
         for (unsigned i = 0; i < x->n_order && nothing_done(code); i++) {
             const char *leader = x->plan.ring->endpoints[x->order[i]].address;
             message q = {leader, VERB_COUNTER_MUTATION, body};
-            code = messaging_ask(x->c->messaging, x->rq, &q, &reply);
+            code = x->order[i] == x->plan.ring->local
+                       ? counter_add_here(x->c, x->rq, x->w)
+                       : messaging_ask(x->c->messaging, x->rq, &q, &reply);
         }
         if (nothing_done(code))
             env_sleep_us(x->rq->env, AGAIN_US);
@@ -104,9 +106,9 @@ int co_fn counter_lead(coordinator *c, request *rq, const write_request *w)
     buf body = {0};
     ring *r = coordinator_ring(c, rq->env);
     int code = plan_counter(c, rq, r, w, &x.plan);
-    if (code == 0 && x.plan.local) {
-        code = counter_add_here(c, rq, w);
-    } else if (code == 0) {
+    if (code == 0)
+        code = x.plan.local ? counter_add_here(c, rq, w) : ERR_REFUSED;
+    if (code == ERR_REFUSED) { /* this node is no replica, or owes the counter */
         order_leaders(&x);
         counter_body_encode(&b, &body);
         code = ask_leaders(&x, buf_view(&body));

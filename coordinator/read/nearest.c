@@ -6,6 +6,7 @@
 #include "coordinator/read/nearest_ring.h"
 #include "coordinator/read/read.h"
 #include "coordinator/read/top_rows.h"
+#include "coordinator/replicas/owed.h"
 #include "coordinator/replicas/replica_nearest.h"
 #include "coordinator/request/stats.h"
 #include "model/index/entries.h"
@@ -264,7 +265,8 @@ static int co_fn search_all(search *x)
         r = ring_cover_plan(&cover, x->rq, current_keyspace(x->c, x->rq, x->q->table->in),
                             &x->cmd.rows);
         if (r == 0)
-            r = ring_cover_is_local(&cover) ? search_here(x) : search_ring(x, &cover);
+            r = ring_cover_is_local(&cover) && !owed_any(x->c) ? search_here(x)
+                                                               : search_ring(x, &cover);
         ring_unref(cover.ring);
     } while (r == 0 && ring_changed_since(x->c, x->rq->env, epoch));
     return r;

@@ -66,14 +66,16 @@ static int plan_token(range_read *x, request *rq, unsigned token, replica_plan *
     return plan_make(ret, rq, r->n_tokens ? r->tokens[token % r->n_tokens].token : BYTES_EMPTY);
 }
 
-/* Leaves p with the live replicas that hold both, if they are enough. */
+/* Leaves p with the live replicas that hold both, if they are enough. One that owes ranges does not
+ * count, because it may refuse the read. */
 static bool hold_both(replica_plan *p, const replica_plan *other, arena *a)
 {
     uint16_t both[RING_NODES_MAX];
     unsigned n = 0, counted;
     for (unsigned i = 0; i < p->n; i++)
         for (unsigned k = 0; k < other->n; k++)
-            if (p->replicas[i] == other->replicas[k] && p->ring->endpoints[p->replicas[i]].alive)
+            if (p->replicas[i] == other->replicas[k] && p->ring->endpoints[p->replicas[i]].alive &&
+                !p->ring->endpoints[p->replicas[i]].is_owed)
                 both[n++] = p->replicas[i];
     if (!plan_enough(p, both, n, &counted))
         return false;

@@ -29,6 +29,9 @@ typedef struct repair_part {
     bool force;              /* skipping view rows with a down replica is not an error */
     unsigned pause_factor;   /* pause for this multiple of the time spent working; 0: no pauses */
     const atomic_bool *stop; /* the repair ends soon after this becomes true */
+    /* Sees each mutation before it is written, and may remove rows from it. NULL: none. */
+    int co_fn (*filter)(void *arg, request *rq, mutation *m);
+    void *filter_arg;
 } repair_part;
 
 /* The result of comparing a materialized view with its base table. */

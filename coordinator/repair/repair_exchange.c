@@ -149,14 +149,17 @@ static void co_fn send_page(exchange *e, gather *g, uint16_t endpoint, bytes bod
 
 /* Writes to the replica of the i-th result. If that is this node, also writes to the replicas that
  * match it. */
-static void co_fn send_diff(exchange *e, gather *g, unsigned i)
+static int co_fn send_diff(exchange *e, gather *g, unsigned i)
 {
     const repair_part *p = e->x->part;
     mutations ms = {0};
     buf body = {0};
     diff_page(e, i, &ms);
-    if (!ms.n)
-        return;
+    int r = 0;
+    for (unsigned k = 0; p->filter && k < ms.n && r == 0; k++)
+        r = p->filter(p->filter_arg, e->rq, &ms.p[k]);
+    if (r < 0 || !ms.n)
+        return r;
     for (unsigned k = 0; k < ms.n; k++)
         e->x->sums->rows += ms.p[k].n_rows;
     mutations_encode(mutations_list(&ms, e->rq->arena), ms.n, &body);
@@ -165,6 +168,7 @@ static void co_fn send_diff(exchange *e, gather *g, unsigned i)
     for (unsigned k = 0; i == 0 && k < p->n_others; k++)
         if (!e->x->differs[k] && !e->x->unsupported[k])
             send_page(e, g, p->others[k], question);
+    return 0;
 }
 
 static int co_fn send_diffs(exchange *e)
@@ -174,9 +178,9 @@ static int co_fn send_diffs(exchange *e)
     int r = 0;
     g->retry = true;
     g->since_us = e->since_us;
-    for (unsigned i = 0; i < e->n; i++)
-        send_diff(e, g, i);
-    if (gather_wait_all(g) == ERR_TIMEOUT)
+    for (unsigned i = 0; i < (e->x->part->pull ? 1 : e->n) && r == 0; i++)
+        r = send_diff(e, g, i);
+    if (gather_wait_all(g) == ERR_TIMEOUT && r == 0)
         r = ERR_TIMEOUT;
     for (unsigned i = 0; i < g->n && (r == 0 || r == ERR_TIMEOUT); i++)
         if (g->replies[i]->state != REPLY_ANSWERED)

@@ -9,7 +9,6 @@
 #include "base/alloc.h"
 #include "base/hash.h"
 #include "base/must.h"
-#include "coordinator/cluster/versions.h"
 #include "coordinator/repair/repair.h"
 #include "coordinator/repair/repair_internal.h"
 #include "coordinator/repair/repaired.h"
@@ -135,7 +134,7 @@ int co_fn repair_summarize(coordinator *c, request *rq, const table *t, repair_s
 {
     uint64_t changes;
     *ret = (repair_summary){0};
-    if ((t->flags & TABLE_VIRTUAL) || !ring_replication(current_ring(c, rq->env), t->in))
+    if ((t->flags & TABLE_VIRTUAL) || !keyspace_is_replicated(t->in))
         return 0;
     int result = 0;
     ring *r = coordinator_ring(c, rq->env);

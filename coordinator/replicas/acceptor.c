@@ -7,6 +7,7 @@
 #include "coordinator/proposals/paxos_table.h"
 #include "coordinator/proposals/uncommitted.h"
 #include "coordinator/replicas/key_lock.h"
+#include "coordinator/replicas/owed.h"
 #include "coordinator/replicas/pause.h"
 #include "coordinator/replicas/replica.h"
 #include "coordinator/replicas/truncations.h"
@@ -140,21 +141,29 @@ static int co_fn vote_locked(acceptor *x, verb v)
     if (key_lock_take(x->c->acceptor_locks, x->rq->env, hash, x->rq->deadline, &held) < 0)
         return err_set(x->rq->err, ERR_TIMEOUT,
                        "other lightweight transactions hold the lock of this partition");
-    int r = v == VERB_PAXOS_PROPOSE ? accept(x) : promise(x);
+    int r = owed_check_vote(x->c, x->rq, x->table->in, x->body.key);
+    if (r == 0)
+        r = v == VERB_PAXOS_PROPOSE ? accept(x) : promise(x);
     key_lock_give(x->rq->env, held);
     return r;
 }
 
-/* Runs after the promise, so the returned state covers every older proposal that can be decided. */
+/* Runs after the promise, so the returned state covers every older proposal that can be decided.
+ * Owed rows are answered as an unfinished page, which makes the proposer read them elsewhere. */
 static int co_fn read_requested(acceptor *x, buf *out)
 {
     read_command cmd;
-    read_result *found;
+    read_result *found = &(read_result){.more = true};
     if (!x->body.read.n)
         return 0;
     int r = read_command_decode(x->body.read, x->rq->arena, &cmd, x->rq->err);
+    if (r < 0)
+        return r;
+    r = owed_check_read(x->c, x->rq, &cmd);
     if (r == 0)
         r = replica_read(x->c, x->rq, &cmd, &found);
+    else if (!x->proposer_merges_rows)
+        r = 0;
     if (r == 0)
         read_result_encode(found, out);
     return r;

@@ -6,6 +6,7 @@
 #include "coordinator/hooks.h"
 #include "coordinator/proposals/commits.h"
 #include "coordinator/proposals/uncommitted.h"
+#include "coordinator/replicas/owed.h"
 #include "coordinator/replicas/traffic.h"
 #include "coordinator/replicas/truncations.h"
 #include "model/cdc/streams.h"
@@ -189,6 +190,8 @@ static int co_fn read_by_index(coordinator *c, request *rq, const read_command *
 {
     int64_t start_ns = env_tick_ns(rq->env);
     int r = c->hooks->read_by_index(c, rq, cmd, ret);
+    if (r == 0) /* it reads in several steps, between which rows may have been discarded */
+        r = owed_check_read(c, rq, cmd);
     if (r == 0)
         (*ret)->took_ns = env_tick_ns(rq->env) - start_ns;
     return r;
@@ -215,6 +218,8 @@ int co_fn replica_read_decided(coordinator *c, request *rq, const read_command *
                                read_result **ret)
 {
     int r = uncommitted_resolve(c, rq, &cmd->table, cmd->key, cl);
+    if (r == 0)
+        r = owed_check_read(c, rq, cmd);
     return r < 0 ? r : replica_read(c, rq, cmd, ret);
 }
 

@@ -123,7 +123,7 @@ int rebuild_check_scope(const rebuild_scope *s, const ring *r, const schema *tab
     const keyspace *named = s->keyspace ? schema_keyspace(tables, s->keyspace) : NULL;
     if (s->keyspace && !named)
         return err_set(err, ERR_NOT_FOUND, "Keyspace [%s] does not exist.", s->keyspace);
-    if (named && !ring_replication(r, named))
+    if (named && !keyspace_is_replicated(named))
         return err_set(err, ERR_INVALID, "Keyspace %s has no replicas on other nodes", named->name);
     if (s->ranges.n && !named)
         return err_set(err, ERR_INVALID, "Cannot specify tokens without keyspace.");
@@ -133,7 +133,7 @@ int rebuild_check_scope(const rebuild_scope *s, const ring *r, const schema *tab
     /* A rebuild that names only a data center skips the keyspaces that have no replicas there. */
     bool strict = s->n_sources || s->exclude_local_dc;
     for (unsigned i = 0; i < tables->n_keyspaces && strict && result == 0; i++)
-        if (ring_replication(r, tables->keyspaces[i]) &&
+        if (keyspace_is_replicated(tables->keyspaces[i]) &&
             !keyspace_is_system(tables->keyspaces[i]->name))
             result = check_keyspace(s, r, tables->keyspaces[i], err);
     return result;

@@ -4,6 +4,7 @@
 #include "base/must.h"
 #include "coordinator/cluster/versions.h"
 #include "coordinator/hooks.h"
+#include "coordinator/stream/debts.h"
 #include "runtime/rare_path.h"
 #include "storage/maintenance/maintenance.h"
 
@@ -205,8 +206,6 @@ static unsigned plan_round(stream_session *x)
             continue;
         if (plan_for(x, &q, &p))
             plan_paxos_state(x, &p);
-        if (x->paxos_only)
-            continue;
         plan_table(x, t, &t->id, &p);
         plan_comparisons(x, t, &p.plan);
     }
@@ -368,6 +367,8 @@ static int co_fn run_session(stream_session *x, err_info *err)
     storage_hold_purges(x->c->storage, NULL);
     while (r > 0)
         r = run_round(x, err);
+    if (r == 0 && x->goal != STREAM_REBUILD)
+        r = debts_owe_unsourced(x->c, x->goal == STREAM_LOST, err);
     storage_release_purges(x->c->storage, NULL);
     vec_done(&x->jobs);
     vec_done(&x->comparisons);
@@ -475,16 +476,6 @@ void stream_gained_progress(const coordinator *c, uint64_t *ret_done, uint64_t *
 int co_fn stream_lost_ranges(coordinator *c, err_info *err)
 {
     return run_resumable(&(stream_session){.c = c, .env = c->home, .goal = STREAM_LOST}, err);
-}
-
-int co_fn stream_paxos_state(coordinator *c, err_info *err)
-{
-    received received = {0};
-    stream_session x = {
-        .c = c, .env = c->home, .goal = STREAM_LOST, .paxos_only = true, .received = &received};
-    int r = run_session(&x, err);
-    received_done(&received);
-    return r;
 }
 
 int co_fn stream_rebuild(coordinator *c, const rebuild_scope *scope, err_info *err)

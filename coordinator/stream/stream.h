@@ -37,8 +37,6 @@ void stream_gained_progress(const coordinator *c, uint64_t *ret_done, uint64_t *
 /* Streams all ranges of a node that has lost its data; it then has every write that a quorum
  * acknowledged. The other nodes must consider it down meanwhile. Errors: as above. */
 int co_fn stream_lost_ranges(coordinator *c, err_info *err);
-/* Streams only the Paxos state (paxos/paxos.h), from the replicas that are up. */
-int co_fn stream_paxos_state(coordinator *c, err_info *err);
 /* Progress is saved periodically through this callback, and loaded before streaming begins, so a
  * restart during the same change resumes. */
 typedef struct stream_checkpointer {

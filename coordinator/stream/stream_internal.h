@@ -80,8 +80,7 @@ typedef struct stream_session {
     const rebuild_scope *scope; /* STREAM_REBUILD */
     uint64_t change;            /* STREAM_GAINED: the transition's first_epoch */
     received *received;
-    bool wait_for_down; /* see stream_plan_input */
-    bool paxos_only;
+    bool wait_for_down;        /* see stream_plan_input */
     gained_stream *gained;     /* STREAM_GAINED */
     bool is_partial;           /* see stream_plan */
     uint64_t compared_rows;    /* of this node */

@@ -6,6 +6,7 @@
 #include "coordinator/proposals/uncommitted.h"
 #include "coordinator/replicas/replica.h"
 #include "coordinator/replicas/truncations.h"
+#include "coordinator/stream/debts.h"
 #include "coordinator/stream/stream_internal.h"
 #include "storage/maintenance/export.h"
 
@@ -85,6 +86,9 @@ int co_fn stream_accept_order(coordinator *c, request *rq, const message *q, con
     if (o->partitioner != c->info->partitioner)
         return err_set(rq->err, ERR_PROTOCOL, "the stream request uses a different partitioner");
     int r = truncations_check_read(c, rq, q, &o->table);
+    if (r == 0)
+        r = debts_check_sending(c, rq, q->peer, &o->table,
+                                (key_ranges){(key_range *)o->ranges, o->n_ranges});
     return r < 0 ? r : uncommitted_resolve_recent(c, rq, &o->table);
 }
 

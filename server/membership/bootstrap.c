@@ -1,5 +1,7 @@
 #include "server/membership/bootstrap.h"
 
+#include "coordinator/repair/heal.h"
+#include "coordinator/stream/debts.h"
 #include "coordinator/stream/stream.h"
 #include "server/core/state.h"
 #include "server/membership/cluster_internal.h"
@@ -78,6 +80,12 @@ int co_fn bootstrap_skip(node *n, err_info *err)
     return r < 0 ? r : cluster_set_standing(n, STANDING_MEMBER, err);
 }
 
+static void gossip_owed(void *arg, const char *why)
+{
+    const node *n = arg;
+    gossiper_set(n->gossiper, STATE_OWED, bytes_str(why));
+}
+
 int co_fn bootstrap_load(node *n, err_info *err)
 {
     arena a;
@@ -87,7 +95,9 @@ int co_fn bootstrap_load(node *n, err_info *err)
     if (r == 0 && saved.n)
         gossiper_set(n->gossiper, STATE_UNSTREAMED, saved);
     arena_done(&a);
-    return r;
+    debts_announce_with(n->coordinator, gossip_owed, n);
+    bool has_peers = gossip_size(gossiper_state(n->gossiper)) > 1;
+    return r < 0 ? r : heal_check_start(n->coordinator, has_peers, err);
 }
 
 static bool is_unstreamed(const member *m)

@@ -127,6 +127,7 @@ void cluster_allow_new_format(node *n)
 static void take_ring(void *arg, ring *r)
 {
     node *n = arg;
+    missed_ranges_see_ring(n->cluster->membership, r);
     coordinator_publish_ring(n->coordinator, r);
     ring_compare(n->ring, r, tell_clients, n);
     if (node_is_in_cluster(n) && !peer_list_is_busy(n->cluster->peer_list))

@@ -242,7 +242,7 @@ static ledger update_ledger(holdings *h, const schema *s, arena *a)
         u.rebuilt[i] = was_rebuilt(n, &u.ring->endpoints[i]);
     for (unsigned i = 0; i < s->n_keyspaces; i++) {
         const keyspace *ks = s->keyspaces[i];
-        if (!ring_replication(u.ring, ks))
+        if (!keyspace_is_replicated(ks))
             continue;
         const placement p = find_placement(&u, ks);
         next.entries[next.n++] = update_entry(&u, ks, &p);

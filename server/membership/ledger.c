@@ -116,6 +116,18 @@ key_ranges ledger_copied_ranges(const ledger_store *s, const char *keyspace, are
              : (key_ranges){0};
 }
 
+bool ledger_has_pending(const ledger_store *s)
+{
+    arena a;
+    arena_init_shared(&a, 4096);
+    const ledger l = ledger_read(s, &a);
+    bool any = false;
+    for (unsigned i = 0; i < l.n; i++)
+        any |= l.entries[i].ranges[RANGES_PENDING].n > 0;
+    arena_done(&a);
+    return any;
+}
+
 /* ---- the store ---- */
 
 /* A ledger that is missing or malformed is empty, so every foreign row is in doubt. */

@@ -56,3 +56,4 @@ ledger_entry *ledger_find(const ledger *l, const char *keyspace); /* NULL: it ha
 void ledger_classify(ledger_entry *e, key_ranges r, range_class to, arena *a);
 /* The ranges of a keyspace in which this node has no row that their owners lack. */
 key_ranges ledger_copied_ranges(const ledger_store *s, const char *keyspace, arena *a);
+bool ledger_has_pending(const ledger_store *s);

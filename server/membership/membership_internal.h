@@ -27,7 +27,7 @@ struct membership {
     unsigned n_absent;
     transition_absent absent[TRANSITION_ABSENT_MAX];
     bool catching_up;
-    uint64_t caught_up; /* first_epoch of the last change whose ranges it has repaired */
+    uint64_t caught_up; /* first_epoch of the last change whose missed ranges it has owed */
     struct {
         uint64_t change; /* first_epoch of the current or last transfer */
         bool runs, done;
@@ -141,8 +141,9 @@ int co_fn acks_wait(membership *m, uint64_t epoch, err_info *err);
 int co_fn acks_handle(void *arg, request *rq, const message *q, buf *reply);
 
 /* ---- missed_ranges.c: ranges that this node gained while it was down ---- */
-/* Returns 0 if there are none. ERR_BOOTSTRAPPING: they are being repaired in the background. */
-int missed_ranges_check(membership *m, const transition *t, err_info *err);
+/* Before a record is learned. Returns 0 if there are none, or they are durably owed.
+ * ERR_BOOTSTRAPPING: they are being recorded in the background. */
+int co_fn missed_ranges_check(membership *m, const transition *t, err_info *err);
 
 /* ---- transfers.c: streaming the ranges that move ---- */
 /* Waits until all nodes that gain ranges have streamed them. Returns 1 if a newer record has
@@ -158,6 +159,6 @@ bool transfers_have_enough_sources(const membership *m, const ring *r, const boo
  * majority of its new ones. */
 int transfers_check_altered(const membership *m, const char *keyspace, const replication *old,
                             const replication *new, err_info *err);
-/* Whether the change cannot end without this host. A receiver also waits for the only replica in
+/* Whether the change may not end without this host. A receiver also waits for the only replica in
  * its data center, which alone may have a write at LOCAL_QUORUM. */
 bool transfers_depend_on(const membership *m, const ring *r, const uuid *host);

@@ -179,7 +179,9 @@ static int co_fn prepare_return(pass *p, const keyspace *ks, const ledger_entry 
 {
     arena *a = p->rq->arena;
     key_ranges old = ring_local_ranges(p->ring, ring_replication(p->ring, ks), a);
-    old = key_ranges_subtract(old, e->ranges[RANGES_HELD], a);
+    const key_ranges pending = e->ranges[RANGES_PENDING];
+    old = key_ranges_subtract(key_ranges_union(old, pending, a), e->ranges[RANGES_HELD], a);
+    old = key_ranges_subtract(old, key_ranges_common(pending, e->ranges[RANGES_CLEAN], a), a);
     old = key_ranges_subtract(old, e->ranges[RANGES_ORPHANED], a);
     if (keyspace_is_system(ks->name) && replication_total(ring_replication(p->ring, ks)) == 1)
         return 0;
@@ -205,7 +207,7 @@ static int co_fn run_pass(old_data *d, keyspace_step *step, err_info *err)
     int r = 0;
     for (unsigned i = 0; i < p.ledger.n && r == 0; i++) {
         const keyspace *ks = schema_keyspace(p.schema, p.ledger.entries[i].keyspace);
-        if (ks && ring_replication(p.ring, ks))
+        if (ks && keyspace_is_replicated(ks))
             r = step(&p, ks, &p.ledger.entries[i]);
         arena_reset(&room);
     }

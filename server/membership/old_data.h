@@ -23,8 +23,8 @@ int co_fn old_data_inspect(old_data *d, err_info *err);
  * Returns 1 if there were any. Writes that the change has already sent here may then be gone too.
  */
 int co_fn old_data_prepare_change(old_data *d, err_info *err);
-/* The same for the ranges that the node has gained while it was away. Call it before the ledger is
- * updated, and before peers send writes again. */
+/* The same for the ranges that the node has gained without streaming, as while it was away. Call it
+ * before the ledger is updated, and then fetch those ranges. */
 int co_fn old_data_prepare_return(old_data *d, err_info *err);
 bool old_data_is_busy(const old_data *d); /* NULL is fine */
 /* Interrupts a deletion and waits. Call it after cluster_leave. NULL is fine. */

@@ -137,8 +137,11 @@ static void check_local_sources(void *arg, const moving_range *x)
 bool transfers_depend_on(const membership *m, const ring *r, const uuid *host)
 {
     bool missing[RING_NODES_MAX];
-    for (unsigned i = 0; i < r->n_endpoints; i++)
+    for (unsigned i = 0; i < r->n_endpoints; i++) {
+        if (r->endpoints[i].is_owed && r->endpoints[i].alive) /* it sends nothing while it waits */
+            return true;
         missing[i] = uuid_eq(r->endpoints[i].host_id, *host);
+    }
     source_check s = {.missing = missing, .enough = true};
     visit_moving(m->node, r, check_local_sources, &s);
     return !s.enough || !transfers_have_enough_sources(m, r, missing);

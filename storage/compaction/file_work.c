@@ -59,6 +59,16 @@ int file_work_reserve(file_work *w, uint64_t bytes, err_info *err)
     return 0;
 }
 
+bool file_work_runs(const storage *s, const storage_table *t, compaction_kind kind)
+{
+    for (const list *l = s->compactor->works.next; l != &s->compactor->works; l = l->next) {
+        const file_work *w = container_of(l, file_work, link);
+        if (w->table == t && w->kind == kind)
+            return true;
+    }
+    return false;
+}
+
 bool file_work_has(const storage *s, const sstable *x)
 {
     for (const list *l = s->compactor->works.next; l != &s->compactor->works; l = l->next) {

@@ -43,5 +43,6 @@ int co_fn file_work_run(file_work *w, file_work_step *step, void *arg, err_info 
 /* Stops those of a table (NULL: of all) and a kind (COMPACTION_KINDS_N: of any), without waiting;
  * returns how many. */
 unsigned file_work_stop(storage *s, const storage_table *t, compaction_kind kind);
+bool file_work_runs(const storage *s, const storage_table *t, compaction_kind kind);
 /* Is somebody rewriting the file? */
 bool file_work_has(const storage *s, const sstable *x);

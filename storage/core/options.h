@@ -90,6 +90,8 @@ typedef struct storage_options {
     const char *saved_caches_dir; /* outlives the storage; NULL: they are not saved */
     unsigned key_cache_min_files; /* tables with fewer do without the key cache; 0: default */
     failure_policy disk_failure, commit_failure;
+    /* Whatever the policy, a corrupt SSTable does not fail storage_open (files/unopened.h). */
+    bool opens_without_corrupt;
     archiving archiving; /* its texts outlive the storage */
     /* Table directories carry names (copied into the arena); called with a table id, from any
      * thread. False, or NULL: unnamed. */

@@ -53,16 +53,23 @@ static void unopened_remember(storage_table *t, unopened_file x)
     atomic_store(&u->n, (unsigned)u->files.n);
 }
 
+bool unopened_are_tolerated(const storage *s)
+{
+    return s->o.disk_failure == POLICY_BEST_EFFORT || s->o.disk_failure == POLICY_IGNORE;
+}
+
 int unopened_add(storage *s, storage_table *t, manifest_file f, const err_info *why, err_info *err)
 {
     must(!s->log && why->code < 0); /* nobody else sees the table yet */
-    if (s->o.disk_failure != POLICY_BEST_EFFORT && s->o.disk_failure != POLICY_IGNORE) {
+    if (!unopened_are_tolerated(s) && !(s->o.opens_without_corrupt && why->code == ERR_CORRUPT)) {
         if (err)
             *err = *why;
         return why->code;
     }
-    log_error(s->env->log,
-              "Starting without an SSTable; reads of its table will fail on this node: %s",
+    log_error(s->env->log, "%s: %s",
+              unopened_are_tolerated(s)
+                  ? "Starting without an SSTable; reads of its table will fail on this node"
+                  : "An SSTable cannot be opened",
               why->text);
     unopened_remember(t, (unopened_file){.file = f, .code = why->code, .why = xstrdup(why->text)});
     return 0;
@@ -76,6 +83,14 @@ unsigned unopened_count(const storage_table *t)
 bool unopened_any(const storage_table *t)
 {
     return unopened_count(t) > 0;
+}
+
+bool unopened_are_corrupt(const storage_table *t)
+{
+    for (size_t i = 0; i < unopened_count(t); i++)
+        if (t->unopened->files.p[i].code != ERR_CORRUPT)
+            return false;
+    return unopened_any(t);
 }
 
 int unopened_check(const storage *s, storage_table *t, err_info *err)

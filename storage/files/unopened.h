@@ -1,7 +1,8 @@
 /* unopened.h: SSTables that could not be opened at the start, and that the node started without.
  *
- * disk_failure_policy best_effort and ignore want it so; the others refuse the start. Nobody knows
- * what is in such a file, so as long as the manifest names it
+ * disk_failure_policy best_effort and ignore want it so; the others refuse the start, unless a
+ * corrupt file may be healed (opens_without_corrupt). Nobody knows what is in such a file, so as
+ * long as the manifest names it
  *
  *   - reads of its table fail here and find other replicas, as they do for a corrupt block: rows or
  *     the deletion of rows may be missing. Only best_effort goes on without one that the disk
@@ -20,6 +21,9 @@
 
 /* At the start: 0 when the node does without it, else the reason why it must not start. */
 int unopened_add(storage *s, storage_table *t, manifest_file f, const err_info *why, err_info *err);
+bool unopened_are_tolerated(const storage *s); /* by disk_failure_policy */
+/* Whether there are some, and none of them is only missing or unreadable. */
+bool unopened_are_corrupt(const storage_table *t);
 bool unopened_any(const storage_table *t);
 unsigned unopened_count(const storage_table *t); /* any thread */
 void unopened_free(storage_table *t);            /* its list of them; none is fine */

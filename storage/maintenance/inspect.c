@@ -65,6 +65,8 @@ static int co_fn check_file(storage *s, storage_table *t, sstable *x, const veri
                             err_info *err)
 {
     int r = o->quick ? reopen_file(s, x, err) : inspect_file(s, t, x, o->check, err);
+    if (o->quick && r == ERR_CORRUPT)
+        sstable_set_suspect(x, true);
     if (r < 0 && o->failure_policy && (o->quick || sstable_is_suspect(x)))
         failure_note(s, r, err);
     if (r == 0 && o->check)

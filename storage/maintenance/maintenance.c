@@ -312,10 +312,9 @@ static int step_of_scrub(void *arg, uint64_t budget_bytes, err_info *err)
     return scrub_step(arg, budget_bytes, err);
 }
 
-static void add_scrubbed(storage_scrubbed *sum, const storage_scrubbed *one)
+void storage_add_losses(storage_scrubbed *sum, const storage_scrubbed *one)
 {
-    sum->files += one->files;
-    sum->kept += one->kept;
+    sum->put_aside += one->put_aside;
     sum->holes += one->holes;
     sum->malformed += one->malformed;
     sum->late += one->late;
@@ -376,7 +375,9 @@ static int co_fn scrub_file(storage *s, storage_table *t, scrub *x, storage_scru
     file_work_end(&w);
     if (r == 0) {
         tell_scrubbed(s, x->file, &x->told);
-        add_scrubbed(sum, &x->told);
+        sum->files++;
+        sum->kept += x->told.kept;
+        storage_add_losses(sum, &x->told);
     }
     scrub_end(s, x, tried);
     return r;

@@ -87,6 +87,8 @@ typedef struct storage_scrubbed {
     uint64_t late;      /* entries that were not in order */
     uint64_t lost_rows, lost_partitions;
 } storage_scrubbed;
+/* Adds all counts but `files` and `kept`. */
+void storage_add_losses(storage_scrubbed *sum, const storage_scrubbed *one);
 int co_fn storage_scrub(storage *s, const uuid *table, bool strict, storage_scrubbed *ret,
                         err_info *err);
 /* Reads every SSTable of a table (that are there now) and checks it (verify.h); what is wrong with

@@ -25,6 +25,8 @@ void scrub_done(scrub *x, bool taken)
     }
     vec_done(&x->outputs);
     vec_done(&x->late);
+    vec_done(&x->gaps);
+    buf_done(&x->filtered);
     sstable_iter_free(x->it);
     buf_done(&x->last_key);
     arena_done(&x->room);
@@ -44,8 +46,48 @@ static int scrub_finish_output(scrub *x, unsigned level, err_info *err)
     return r;
 }
 
+const key_range *scrub_find_range(const key_range *ranges, unsigned n, bytes key)
+{
+    for (unsigned low = 0, high = n; low < high;) {
+        const key_range *k = &ranges[(low + high) / 2];
+        if (bytes_cmp(key, k->from) < 0)
+            high = (low + high) / 2;
+        else if (k->to.p && bytes_cmp(key, k->to) >= 0)
+            low = (low + high) / 2 + 1;
+        else
+            return k;
+    }
+    return NULL;
+}
+
+/* A row without the live data that is discarded; null if nothing remains. */
+static bytes filter_row(scrub *x, bytes value)
+{
+    row r;
+    uint32_t kept = 0;
+    int decoded = row_decode(value, &x->room, &r, NULL);
+    must(decoded == 0); /* makes_sense has checked it */
+    if (r.live.timestamp <= x->discard.until_us && !liveness_hides(r.live))
+        r.live = LIVENESS_NONE;
+    for (uint32_t i = 0; i < r.n_cells; i++)
+        if (r.cells[i].timestamp > x->discard.until_us || (r.cells[i].flags & CELL_TOMBSTONE))
+            r.cells[kept++] = r.cells[i];
+    r.n_cells = kept;
+    if (row_is_empty(&r))
+        return BYTES_NULL;
+    x->filtered.n = 0;
+    row_encode(&r, &x->filtered);
+    return buf_view(&x->filtered);
+}
+
 static int scrub_emit(scrub *x, bytes key, size_t partition_size, bytes value, err_info *err)
 {
+    uint8_t part = key.p[partition_size];
+    if ((part == PART_ROW || part == PART_STATIC) &&
+        scrub_find_range(x->discard.ranges, x->discard.n_ranges, key))
+        value = filter_row(x, value);
+    if (x->dry || !value.p)
+        return 0;
     if (!x->out.writer) {
         int r = new_file_begin(&x->out, x->storage, x->directory, &x->options, err);
         if (r < 0)
@@ -93,6 +135,23 @@ static bool makes_sense(scrub *x, uint8_t part, bytes rest, bytes value)
     }
 }
 
+/* A gap reaches to the end of the file, until an entry follows it. */
+static void begin_gap(scrub *x)
+{
+    const sstable_stats *st = sstable_get_stats(x->file);
+    bytes first = x->last_key.n ? arena_copy(&x->late_room, buf_view(&x->last_key)) : st->min_key;
+    if (!x->in_gap)
+        vec_push(&x->gaps, (scrub_gap){first, st->max_key});
+    x->in_gap = true;
+}
+
+static void end_gap(scrub *x, bytes key)
+{
+    if (x->in_gap)
+        x->gaps.p[x->gaps.n - 1].last = arena_copy(&x->late_room, key);
+    x->in_gap = false;
+}
+
 static int scrub_take_entry(scrub *x, bytes key, bytes value, err_info *err)
 {
     bytes prefix, rest;
@@ -100,6 +159,7 @@ static int scrub_take_entry(scrub *x, bytes key, bytes value, err_info *err)
     uint8_t part = entry_part(x->storage->o.partitioner, key, &prefix, &rest);
     if (!part || !is_whole_partition(x, prefix) || !makes_sense(x, part, rest, value)) {
         x->told.malformed++;
+        begin_gap(x);
         err_set(&why, ERR_CORRUPT, "%s: an entry is malformed", sstable_path(x->file));
         return leave_out(x, &why, err);
     }
@@ -110,6 +170,7 @@ static int scrub_take_entry(scrub *x, bytes key, bytes value, err_info *err)
                  (late_entry){arena_copy(&x->late_room, key), arena_copy(&x->late_room, value)});
         return 0;
     }
+    end_gap(x, key);
     x->last_key.n = 0;
     buf_bytes(&x->last_key, key);
     return scrub_emit(x, key, prefix.n, value, err);
@@ -124,6 +185,7 @@ static int scrub_pass_over(scrub *x, int failed, const err_info *why, err_info *
         return failed;
     }
     x->told.holes++;
+    begin_gap(x);
     int r = leave_out(x, why, err);
     return r < 0 ? r : sstable_iter_skip(x->it, err);
 }

@@ -17,12 +17,30 @@ typedef struct late_entry {
     bytes key, value;
 } late_entry;
 
+/* Entries may be lost from the first of these storage keys to the last. */
+typedef struct scrub_gap {
+    bytes first, last;
+} scrub_gap;
+
+/* In these sorted, disjoint ranges, live data up to a timestamp is left out. */
+typedef struct scrub_discard {
+    const key_range *ranges;
+    unsigned n_ranges;
+    int64_t until_us;
+} scrub_discard;
+
 typedef struct scrub {
     storage *storage;
     sstable *file;
     const char *directory; /* of the table, relative */
     storage_table_options options;
-    bool strict; /* set after scrub_init */
+    /* These three are set after scrub_init. */
+    bool strict;
+    bool dry; /* write nothing */
+    scrub_discard discard;
+    vec(scrub_gap) gaps;
+    bool in_gap; /* the last of them ends with the next entry */
+    buf filtered;
     sstable_iter *it;
     new_file out;
     buf last_key;
@@ -38,3 +56,5 @@ void scrub_init(scrub *x, storage *s, sstable *file, const char *directory,
 /* 1: there is more to do; 0: the outputs are complete; or an error. */
 int scrub_step(scrub *x, uint64_t budget_bytes, err_info *err);
 void scrub_done(scrub *x, bool taken);
+/* The one of sorted, disjoint ranges that has a key; NULL: none has. */
+const key_range *scrub_find_range(const key_range *ranges, unsigned n, bytes key);

@@ -293,6 +293,8 @@ void format_netstats(buf *out, const json_t *netstats, bool human)
     const json_t *repair = json_object_get(netstats, "read_repair");
     buf_printf(out, "Mode: %s\n", field_str(netstats, "mode"));
     put_streams(out, json_object_get(netstats, "streams"), human);
+    if (json_is_string(json_object_get(netstats, "owed")))
+        buf_printf(out, "%s\n", field_str(netstats, "owed"));
     buf_printf(out,
                "Read Repair Statistics:\nAttempted: %lld\nMismatch (Blocking): %lld\n"
                "Mismatch (Background): %lld\n",

@@ -47,7 +47,7 @@ static void route_changes(view_write *x, const table *t, bytes key, const mutati
     const ring *r = x->ring;
     arena *a = x->rq->arena;
     const keyspace *ks = current_keyspace(x->c, x->rq, t->in);
-    if (!ring_replication(r, ks))
+    if (!keyspace_is_replicated(ks))
         return;
     for (unsigned i = 0; i < changes->n && !x->ring_known; i++)
         *mutations_add(&x->all_others, a) = changes->p[i];

@@ -186,6 +186,11 @@ int keyspace_replication(const keyspace *ks, const replication **ret, err_info *
     return ks->wanted ? 0 : replication_parse(&ks->replication, &unknown, e); /* says what it is */
 }
 
+bool keyspace_is_replicated(const keyspace *ks)
+{
+    return !ks->virtual_ && ks->placed && ks->placed->strategy != STRATEGY_LOCAL;
+}
+
 bool keyspace_awaits_replication(const keyspace *ks)
 {
     return ks->wanted_us > ks->placed_us && ks->wanted && ks->placed &&

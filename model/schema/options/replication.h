@@ -41,5 +41,7 @@ void replication_decode(reader *in, replication *ret);
  * is in force (gossip/ring.h). One that this node does not understand gives replication_parse's
  * error. */
 int keyspace_replication(const keyspace *ks, const replication **ret, err_info *e);
+/* Whether the ring places its rows. Not if it is virtual or local, or its strategy is unknown. */
+bool keyspace_is_replicated(const keyspace *ks);
 /* Whether a statement has asked for a replication that no ring change has brought into force. */
 bool keyspace_awaits_replication(const keyspace *ks);

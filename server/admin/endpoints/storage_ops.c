@@ -5,6 +5,7 @@
 #include <strings.h>
 
 #include "coordinator/maintenance/cleanup.h"
+#include "coordinator/repair/heal.h"
 #include "server/admin/endpoints/handlers.h"
 #include "server/membership/bootstrap.h"
 #include "server/membership/cluster.h"
@@ -94,14 +95,34 @@ static int co_fn snapshot_before_scrub(admin_request *q, const table *t)
     return snapshot_take(q->node->storage, &t->id, tag, false, &q->err);
 }
 
+/* Where a table has other replicas, a plain scrub may bring deleted rows back. */
+static int co_fn heal_before_scrub(admin_request *q, const table *t, storage_scrubbed *ret)
+{
+    err_info why = {0};
+    int r = heal_table(q->node->coordinator, REQUEST(q->node->home, &q->arena, &why), &t->id, ret);
+    if (r != ERR_UNAVAILABLE)
+        return r < 0 ? err_set(&q->err, r, "%s", why.text) : 0;
+    return request_flag(q, "skip_corrupted")
+               ? 0
+               : err_set(&q->err, r,
+                         "The corrupt rows of %s.%s cannot be restored, because %s. Retry later, "
+                         "or give them up with --skip-corrupted and repair the table; deleted rows "
+                         "may then return",
+                         t->keyspace, t->name, why.text);
+}
+
 /* A counter with a part of its shards would count wrong for ever: only when it is asked for. */
 static int co_fn scrub_one(admin_request *q, const table *t, json_t **ret)
 {
-    storage_scrubbed x;
+    storage_scrubbed x, healed;
     bool strict = table_is_counter(t) && !request_flag(q, "skip_corrupted");
     int r = snapshot_before_scrub(q, t);
     if (r == 0)
+        r = heal_before_scrub(q, t, &healed);
+    if (r == 0)
         r = storage_scrub(q->node->storage, &t->id, strict, &x, &q->err);
+    if (r == 0)
+        storage_add_losses(&x, &healed);
     if (r == 0)
         *ret = json_pack("{s:i, s:i, s:I, s:I, s:I, s:I, s:I, s:I}", "files", (int)x.files,
                          "put_aside", (int)x.put_aside, "kept", (json_int_t)x.kept, "holes",

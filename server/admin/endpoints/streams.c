@@ -1,4 +1,5 @@
 /* The endpoints for streams, internode messages and joining. */
+#include "coordinator/stream/debts.h"
 #include "coordinator/stream/rebuild_scope.h"
 #include "coordinator/stream/stream.h"
 #include "server/admin/endpoints/handlers.h"
@@ -67,6 +68,8 @@ int co_fn admin_netstats(admin_request *q)
         0, "commands", messages_json(m.pending, m.sent, m.dropped), "responses",
         messages_json(m.replying, m.replies_sent, m.replies_dropped));
     json_object_set_new(q->json, "rebuilding", json_boolean(stream_is_rebuilding(c)));
+    const char *owed = debts_describe(c, &q->arena);
+    json_object_set_new(q->json, "owed", owed ? json_string(owed) : json_null());
     json_object_set_new(q->json, "large_messages", class_json(&m, MESSAGE_LARGE));
     json_object_set_new(q->json, "small_messages", class_json(&m, MESSAGE_SMALL));
     json_object_set_new(q->json, "gossip_messages", class_json(&m, MESSAGE_GOSSIP));

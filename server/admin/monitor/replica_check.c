@@ -58,8 +58,7 @@ static void co_fn check_keyspaces(void *arg)
     const schema *s = request_schema(&q);
     forget_dropped(m->replicas.sound, s);
     for (unsigned i = 0; i < s->n_keyspaces && !m->admin->stopping; i++)
-        if (!keyspace_is_system(s->keyspaces[i]->name) &&
-            ring_replication(request_ring(&q), s->keyspaces[i]))
+        if (!keyspace_is_system(s->keyspaces[i]->name) && keyspace_is_replicated(s->keyspaces[i]))
             is_settled &= check_keyspace(&q, s->keyspaces[i], &found);
     m->replicas.schema_version = s->version;
     m->replicas.is_settled = is_settled;

@@ -134,6 +134,10 @@ bool world_tolerates_loss(world *w)
     EACH_SPACE (w, k)
         if (k->owes_repair || k->was_single || space_replicas(k) < 2)
             return false;
+    EACH_HOST (w, h) /* a replica that owes ranges is the one loss */
+        for (unsigned i = 0; host_serves(h) && i < host_ring(h)->n_endpoints; i++)
+            if (host_ring(h)->endpoints[i].is_owed)
+                return false;
     /* A running change needs a majority to end. */
     return !w->losing_data && !w->inspects_copy &&
            (world_count_members(w, DCS) > 2 || !w->ring_changes.running);

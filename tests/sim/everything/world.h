@@ -165,10 +165,9 @@ struct world {
     bool inspects_copy; /* of a restore; no node may leave or lose its data meanwhile */
     host *in_focus;     /* of the last step */
     unsigned cuts[HOSTS][HOSTS];
-    bool losing_data;    /* one replica's data is gone, and not replaced yet */
-    int64_t lost_us;     /* the last such loss; earlier writes below QUORUM may be gone */
-    int64_t power_us;    /* the last loss of unsynced data */
-    int64_t scrubbed_us; /* the last scrub of a corrupt file, which may have had tombstones */
+    bool losing_data; /* one replica's data is gone, and not replaced yet */
+    int64_t lost_us;  /* the last such loss; earlier writes below QUORUM may be gone */
+    int64_t power_us; /* the last loss of unsynced data */
     /* How many run now, and when the last one ended. */
     struct activity {
         unsigned running;

@@ -4,6 +4,7 @@
 
 #include "base/alloc.h"
 #include "base/must.h"
+#include "coordinator/replicas/owed.h"
 #include "tests/sim/everything/actions/actions.h"
 #include "tests/sim/everything/nodetool.h"
 
@@ -157,7 +158,6 @@ typedef struct finder {
     vec(char *) files;
 } finder;
 
-/* Scrub cannot restore a counter, nor an index, whose folder has a dot. */
 static void find_sstables(void *arg, const char *name)
 {
     finder *f = arg;
@@ -165,14 +165,15 @@ static void find_sstables(void *arg, const char *name)
     char *path autofree = xprintf("%s/%s", folder, name);
     if (strstr(name, "-Data.ldb")) {
         vec_push(&f->files, xstrdup(path));
-    } else if (strchr(name, '-') && !strchr(name, '.') && !strstr(name, "counters")) {
+    } else if (strchr(name, '-')) {
         f->folder = path;
         env_list(f->env, path, find_sstables, f, NULL);
         f->folder = folder;
     }
 }
 
-static bool flip_bit(step *s, host *h, const space *k)
+/* Returns the path of the file, which the caller frees; NULL: there is none. */
+static char *flip_bit(step *s, host *h, const space *k)
 {
     char *folder autofree = xprintf("/var/ilion/data/%s", k->name);
     finder found = {sim_node_env(h->member->host), folder};
@@ -185,37 +186,50 @@ static bool flip_bit(step *s, host *h, const space *k)
         file_close(f);
     }
     if (!size)
-        return false;
+        return NULL;
     uint64_t offset = dice_below(&s->dice, size);
     step_say(s, "a bit flips on %s, at %u of %u bytes of %s", h->name, (unsigned)offset,
              (unsigned)size, path);
-    return sim_node_corrupt(h->member->host, path, offset, offset % 8) == 0;
+    return sim_node_corrupt(h->member->host, path, offset, offset % 8) == 0 ? xstrdup(path) : NULL;
 }
 
-/* Other replicas answer meanwhile. Later, the operator scrubs and repairs. */
+/* Verifies until the node has set the file aside. False: that has not happened for minutes. */
+static bool co_fn await_healing(world *w, host *h, const space *k, const char *path)
+{
+    env *disk = sim_node_env(h->member->host);
+    for (unsigned i = 0; i < 16 && env_exists(disk, path); i++) {
+        AWAIT(w, host_serves(h));
+        nodetool_run(h, "verify?keyspace=%s%s", k->name, i % 2 ? "&quick=true" : "");
+        world_sleep(w, 10 * SECOND);
+    }
+    return !env_exists(disk, path);
+}
+
+/* Other replicas answer meanwhile. The node heals by itself, unless the operator scrubs first. */
 static void co_fn corrupt(step *s)
 {
     world *w = s->world;
     space *k = &w->spaces[dice_one_in(&s->dice, 4)];
     host *h = step_pick_host(s, host_is_free_member);
     if (!h || !nodetool_run(h, "flush") || !host_is_free_member(h) || h->attacked ||
-        !world_tolerates_loss(w) || !flip_bit(s, h, k))
+        !world_tolerates_loss(w))
+        return;
+    char *path autofree = flip_bit(s, h, k);
+    if (!path)
         return;
     w->report->faults++;
     world_note(w, "corruption");
     w->losing_data = h->reserved = true;
+    w->lost_us = NEVER;
     world_sleep(w, dice_duration(&s->dice, 8 * SECOND, 64 * SECOND));
-    space_begin_disturbance(w, k, true);
-    step_say(s, "scrub of %s on %s, and a repair", k->name, h->name);
-    while (!nodetool_run(h, "scrub?keyspace=%s", k->name)) {
-        if (host_serves(h)) /* a file that no longer opens is given up after a restart */
-            sim_member_stop(h->member);
-        world_sleep(w, 3 * SECOND);
-        AWAIT(w, host_serves(h));
+    if (dice_one_in(&s->dice, 4) || !await_healing(w, h, k, path)) {
+        step_say(s, "scrub of %s on %s", k->name, h->name);
+        while (!host_serves(h) || !nodetool_run(h, "scrub?keyspace=%s", k->name))
+            world_sleep(w, 3 * SECOND);
     }
-    w->lost_us = w->scrubbed_us = world_now(w);
-    space_end_disturbance(w, k);
-    space_repair(w, k);
+    step_say(s, "%s repairs what it owes", h->name);
+    AWAIT(w, host_serves(h) && !owed_any(h->member->node->coordinator));
+    w->lost_us = world_now(w);
     w->losing_data = h->reserved = false;
 }
 

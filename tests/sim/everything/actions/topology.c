@@ -284,10 +284,6 @@ static void co_fn replace_dead(step *s)
     host_wipe(h);
     h->member->config->replace_address_first_boot = dead->member->address;
     host_install(h);
-    int64_t impatient_us = world_now(w) + 30 * SECOND; /* then it streams from the live replicas */
-    AWAIT(w, host_serves(h) || world_now(w) > impatient_us);
-    if (!host_serves(h) && h == dead && activity_ran_since(&w->faults, impatient_us - 30 * SECOND))
-        world_note(w, "delayed-replacement");
     AWAIT(w, host_serves(h));
     step_say(s, "%s has replaced %s", h->name, dead->name);
     h->role = HOST_MEMBER;

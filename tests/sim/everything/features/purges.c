@@ -74,12 +74,11 @@ static bool co_fn is_on_any_node(world *w, const space *k, size_t key)
     return false;
 }
 
-/* A scrub may drop a tombstone and keep the row, so the deletions before it promise nothing. */
 static void co_fn check_row(world *w, const space *k, const sim_query *read, const inspection *i,
                             size_t key, bool is_there)
 {
     const life l = lives.p[key];
-    if (is_there && l.deleted_us < read->begin_us && l.deleting_us > w->scrubbed_us) {
+    if (is_there && l.deleted_us < read->begin_us) {
         world_note(w, l.was_streaming ? "deleted-while-streaming" : "deleted-in-calm");
         world_fail(w, "deleted-row-returns",
                    "row %zu of purges is back at %s through %s at %.3f s; it was deleted at %.3f s",

@@ -1,0 +1,339 @@
+#include "coordinator/repair/heal.h"
+
+#include "base/log_history.h"
+#include "coordinator/cluster/versions.h"
+#include "coordinator/proposals/paxos_table.h"
+#include "coordinator/replicas/gather.h"
+#include "coordinator/stream/debts.h"
+#include "coordinator/stream/sources.h"
+#include "model/read/merkle.h"
+#include "runtime/rare_path.h"
+#include "storage/maintenance/excise.h"
+
+enum {
+    POLL_US = 2000000,
+    RETRY_MAX_US = 300000000,
+    PROBE_TIMEOUT_US = 600000000, /* a replica that dies is detected sooner */
+    HEALINGS_MAX = 5,             /* of one table in a day; more mean that the disk is failing */
+    DAY_S = 86400,
+};
+#define DAY_US (DAY_S * 1000000LL)
+
+/* The automatic attempts for one table. */
+typedef struct heal_history {
+    uuid table;
+    int64_t next_us, pause_us; /* after a failure */
+    unsigned sound_nodes;      /* at that failure; one more ends the pause */
+    unsigned healings;
+    int64_t since_us; /* when the first of these ended */
+} heal_history;
+
+typedef struct healer {
+    bool automatic;
+    co_mutex lock;    /* one healing at a time */
+    const debt *held; /* its debt, until the rows are discarded */
+    vec(heal_history) histories;
+} healer;
+
+typedef struct healing {
+    coordinator *c;
+    request *rq;
+    schema *schema;
+    uuid id;            /* of the table in storage */
+    const table *table; /* for an index, its base table */
+    debt_kind owes;
+    table_damage damage;
+} healing;
+
+/* ---- what can be healed ---- */
+
+/* Sets h->table and h->owes. False: neither other nodes nor a base table have its rows. */
+static bool find_subject(healing *h, bool has_peers)
+{
+    bool is_index = coordinator_find_index(h->schema, &h->id, &h->table);
+    if (!is_index)
+        h->table = schema_table_by_id(h->schema, &h->id);
+    bool is_paxos = uuid_eq(h->id, *paxos_table_id(h->c));
+    h->owes = is_index ? DEBT_INDEXES : is_paxos ? DEBT_EVERYTHING : DEBT_ROWS;
+    const replication *rep =
+        h->table ? ring_replication(current_ring(h->c, h->c->home), h->table->in) : NULL;
+    return has_peers && (is_paxos || (rep && (is_index || replication_total(rep) > 1)));
+}
+
+int heal_check_start(coordinator *c, bool has_peers, err_info *err)
+{
+    arena a;
+    uuid *ids;
+    int r = 0;
+    arena_init(&a, 256);
+    unsigned n = storage_list_damaged(c->storage, &a, &ids);
+    for (unsigned i = 0; i < n && r == 0; i++) {
+        healing h = {.c = c, .schema = current_schema(c, c->home), .id = ids[i]};
+        if (!find_subject(&h, has_peers))
+            r = storage_check_opened(c->storage, &ids[i], err);
+    }
+    arena_done(&a);
+    return r;
+}
+
+/* ---- whether the other replicas are sound ---- */
+
+/* Has the other replicas read a piece, by asking for its digest. Those that fail become missing.
+ * The leaf claims many entries, because a replica stops reading once it has found more. */
+static void co_fn probe_piece(const healing *h, ring *r, const ring_piece *p, source_state *states)
+{
+    uint16_t others[RING_NODES_MAX];
+    buf body = {0};
+    merkle_tree tree = {.table = h->id,
+                        .partitioner = r->partitioner,
+                        .from = p->range.from,
+                        .n = 1,
+                        .leaves = &(merkle_leaf){.end = p->range.to, .entries = INT64_MAX}};
+    gather *g = gather_new(h->c, h->rq, r, env_mono_us(h->rq->env) + PROBE_TIMEOUT_US);
+    merkle_tree_encode(&tree, &body);
+    bytes question = gather_keep(g, &body);
+    for (unsigned i = 0, n = sources_list(r, p, states, others); i < n; i++)
+        gather_ask(g, others[i], VERB_REPAIR_DIGEST, question);
+    gather_wait_all(g);
+    for (unsigned i = 0; i < g->n; i++)
+        if (g->replies[i]->state != REPLY_ANSWERED)
+            states[g->replies[i]->endpoint] = SOURCE_MISSING;
+    gather_leave(g);
+}
+
+/* ERR_UNAVAILABLE: they do not suffice. ERR_NOT_FOUND: there is no other replica. */
+static int check_sources(const healing *h, const ring *r, const ring_piece *p,
+                         const source_state *states)
+{
+    uint16_t others[RING_NODES_MAX];
+    const endpoint *e = sources_find_missing(r, p, states);
+    if (!e && sources_list(r, p, states, others))
+        return 0;
+    if (!e)
+        return err_set(h->rq->err, ERR_NOT_FOUND, "the damaged rows have no other replica");
+    return err_set(h->rq->err, ERR_UNAVAILABLE, "the replica /%s %s", e->address,
+                   !e->alive                     ? "is down"
+                   : e->is_owed || e->unstreamed ? "lacks data itself"
+                                                 : "cannot read the damaged range either");
+}
+
+/* Rows are about to be discarded, so a source that may lack writes does not count at all. */
+static int co_fn check_keyspace(const healing *h, ring *r, const keyspace *ks)
+{
+    arena *a = h->rq->arena;
+    ring_pieces all = sources_cut(r, ks, (key_ranges){h->damage.ranges, h->damage.n_ranges}, a);
+    int code = 0;
+    for (const ring_piece *p = all.p; p < all.p + all.n && code == 0; p++) {
+        if (!p->is_replica[r->local] && !p->is_pending)
+            continue;
+        source_state *states = sources_of(r, a);
+        for (unsigned i = 0; i < r->n_endpoints; i++)
+            states[i] = states[i] == SOURCE_SOUND ? SOURCE_SOUND : SOURCE_MISSING;
+        code = check_sources(h, r, p, states);
+        if (code == 0) {
+            probe_piece(h, r, p, states);
+            code = check_sources(h, r, p, states);
+        }
+    }
+    return code;
+}
+
+/* system.paxos has the state of all keyspaces. */
+static int co_fn check_replicas(const healing *h)
+{
+    coordinator *c = h->c;
+    ring *r = coordinator_ring(c, c->home);
+    int code = h->owes == DEBT_ROWS ? check_keyspace(h, r, h->table->in) : 0;
+    for (unsigned i = 0; h->owes == DEBT_EVERYTHING && i < h->schema->n_keyspaces && !code; i++) {
+        const keyspace *ks = h->schema->keyspaces[i];
+        if (keyspace_is_replicated(ks) && !keyspace_is_system(ks->name))
+            code = check_keyspace(h, r, ks);
+    }
+    if (code == 0 && sources_have_changed(r, current_ring(c, c->home)))
+        code = err_set(h->rq->err, ERR_UNAVAILABLE, "the replicas have just changed");
+    ring_unref(r);
+    return code;
+}
+
+/* ---- healing ---- */
+
+/* The newest timestamp of the rows that must be discarded in the damaged ranges.
+ *
+ * Nothing is known of a file that cannot be opened. But the other replicas still have the
+ * tombstones of rows that are much younger than gc_grace_seconds. A view's row can be hidden by a
+ * marker that is older than its cells. A stale index entry does no harm. */
+static int64_t choose_discarded_us(const healing *h)
+{
+    const table_damage *d = &h->damage;
+    int64_t now_us = env_now_us(h->c->home), grace_s = h->table->options.gc_grace_s;
+    if (h->owes == DEBT_INDEXES)
+        return NO_TIMESTAMP;
+    if (h->table->view || (d->n_unopened && d->newest_us > now_us + DAY_US / 24))
+        return INT64_MAX;
+    int64_t young_us = grace_s < DAY_S ? now_us : now_us - grace_s * 500000;
+    return d->n_unopened && young_us > d->discarded_us ? young_us : d->discarded_us;
+}
+
+bool heal_holds_debt(const coordinator *c, const debt *d)
+{
+    const debt *held = c->healer->held;
+    return held && (held->kind == DEBT_EVERYTHING || uuid_eq(held->id, d->id));
+}
+
+static int co_fn owe_and_excise(healing *h, storage_scrubbed *ret)
+{
+    coordinator *c = h->c;
+    debt d = {h->owes, .causes = CAUSE_CORRUPTION, h->damage.ranges, h->damage.n_ranges};
+    if (h->owes != DEBT_EVERYTHING)
+        d.id = h->table->id;
+    h->damage.discarded_us = choose_discarded_us(h);
+    c->healer->held = &d;
+    debts_add(c, &d);
+    int r = debts_save(c, h->rq->err);
+    if (r == 0)
+        r = storage_excise(c->storage, &h->id, &h->damage, ret, h->rq->err);
+    /* A write that was discarded here may still be on its way to the other replicas. */
+    if (h->damage.discarded_us != NO_TIMESTAMP)
+        background_sleep_us(&c->tasks, c->timeouts.write_us);
+    c->healer->held = NULL;
+    return r;
+}
+
+static bool is_damaged(const table_damage *d)
+{
+    return d->n_files || d->n_unopened;
+}
+
+/* Returns 1 if it has set files aside. */
+static int co_fn heal(healing *h, bool all_files, storage_scrubbed *ret)
+{
+    coordinator *c = h->c;
+    h->damage = (table_damage){.stop = &c->tasks.stopping};
+    co_lock(c->home, &c->healer->lock);
+    int r = storage_find_damage(c->storage, h->rq, &h->id, all_files, &h->damage);
+    if (r == 0 && h->damage.n_ranges)
+        r = check_replicas(h);
+    if (r == 0 && is_damaged(&h->damage))
+        r = owe_and_excise(h, ret);
+    co_unlock(c->home, &c->healer->lock);
+    return r < 0 ? r : is_damaged(&h->damage);
+}
+
+static bool has_peers(const coordinator *c)
+{
+    return current_ring(c, c->home)->n_endpoints > 1;
+}
+
+int co_fn heal_table(coordinator *c, request *rq, const uuid *table, storage_scrubbed *ret)
+{
+    healing h = {c, rq, coordinator_schema(c, c->home), *table};
+    *ret = (storage_scrubbed){0};
+    int r = find_subject(&h, has_peers(c)) ? heal(&h, true, ret) : 0;
+    schema_unref(h.schema);
+    return r < 0 && r != ERR_NOT_FOUND ? r : 0;
+}
+
+/* ---- automatic healing ---- */
+
+static heal_history *history_of(healer *all, const uuid *table)
+{
+    for (size_t i = 0; i < all->histories.n; i++)
+        if (uuid_eq(all->histories.p[i].table, *table))
+            return &all->histories.p[i];
+    vec_push(&all->histories, (heal_history){.table = *table});
+    return &all->histories.p[all->histories.n - 1];
+}
+
+static unsigned count_sound_nodes(const coordinator *c)
+{
+    const ring *r = current_ring(c, c->home);
+    unsigned n = 0;
+    for (unsigned i = 0; i < r->n_endpoints; i++)
+        n += i != r->local && r->endpoints[i].alive && !r->endpoints[i].is_owed;
+    return n;
+}
+
+static bool is_due(const coordinator *c, heal_history *x)
+{
+    int64_t now_us = env_mono_us(c->home);
+    unsigned before = x->sound_nodes;
+    x->sound_nodes = count_sound_nodes(c);
+    if (now_us - x->since_us > DAY_US)
+        x->healings = 0;
+    return x->healings < HEALINGS_MAX && (now_us >= x->next_us || x->sound_nodes > before);
+}
+
+static void record_healing(const healing *h, heal_history *x)
+{
+    env *e = h->c->home;
+    REACHED("a corrupt SSTable is set aside");
+    x->since_us = x->healings++ ? x->since_us : env_mono_us(e);
+    x->pause_us = 0;
+    if (x->healings == HEALINGS_MAX)
+        log_error(e->log,
+                  "SSTables of %s.%s were corrupt %d times within a day, so further ones are not "
+                  "healed for now. Check the disk, and replace this node if it is failing",
+                  h->table->keyspace, h->table->name, HEALINGS_MAX);
+}
+
+static void record_failure(const healing *h, heal_history *x)
+{
+    env *e = h->c->home;
+    x->pause_us = x->pause_us < RETRY_MAX_US / 2 ? 2 * x->pause_us + POLL_US : RETRY_MAX_US;
+    x->next_us = env_mono_us(e) + x->pause_us;
+    if (!background_is_stopping(&h->c->tasks))
+        log_task(e->log, "repair", LOG_WARN,
+                 "A corrupt SSTable of %s.%s cannot be healed yet, and stays in use: %s",
+                 h->table->keyspace, h->table->name, h->rq->err->text);
+}
+
+static void co_fn heal_if_due(coordinator *c, const uuid *table)
+{
+    arena a;
+    err_info why = {0};
+    arena_init(&a, 4096);
+    healing h = {c, REQUEST(c->home, &a, &why), coordinator_schema(c, c->home), *table};
+    heal_history *x = history_of(c->healer, table);
+    int r = find_subject(&h, true) && is_due(c, x) ? heal(&h, false, &(storage_scrubbed){0}) : 0;
+    if (r > 0)
+        record_healing(&h, x);
+    if (r < 0)
+        record_failure(&h, x);
+    schema_unref(h.schema);
+    arena_done(&a);
+}
+
+static void co_fn heal_damaged_tables(void *arg)
+{
+    coordinator *c = arg;
+    arena a;
+    uuid *ids;
+    arena_init(&a, 256);
+    unsigned n = has_peers(c) ? storage_list_damaged(c->storage, &a, &ids) : 0;
+    for (unsigned i = 0; i < n && !background_is_stopping(&c->tasks); i++)
+        heal_if_due(c, &ids[i]);
+    arena_done(&a);
+}
+
+/* ---- life cycle ---- */
+
+void heal_start(coordinator *c)
+{
+    if (c->healer->automatic)
+        background_every(&c->tasks, POLL_US, heal_damaged_tables, c);
+}
+
+healer *healer_new(bool automatic)
+{
+    healer *h = xzalloc(sizeof *h);
+    h->automatic = automatic;
+    co_mutex_init(&h->lock);
+    return h;
+}
+
+healer *healer_free(healer *h)
+{
+    vec_done(&h->histories);
+    free(h);
+    return NULL;
+}

@@ -1,0 +1,32 @@
+/* heal.h: replaces what a corrupt SSTable has lost by the rows of the other replicas.
+ *
+ *   1. It reads the file, to find the damaged ranges (storage/maintenance/excise.h).
+ *   2. It checks that the other replicas can read these ranges, and have every acknowledged write.
+ *      Otherwise it changes nothing, and tries again later.
+ *   3. It durably owes the ranges (replicas/owed.h), which makes repair pull them.
+ *   4. In one step, it sets the file aside and discards the rows that a lost tombstone may have
+ *      deleted. Until then, every read that would see those rows fails on the corrupt block. That
+ *      also keeps the debt from being paid after a crash, so the healing then starts again.
+ *
+ * A corrupt SSTable of an index is set aside, and the index is built again from the table's rows.
+ *
+ * Thread: worker 0. Suspend: functions marked co_fn.
+ */
+#pragma once
+#include "coordinator/replicas/owed.h"
+#include "storage/maintenance/maintenance.h"
+
+/* automatic: heal_start looks for corrupt files. */
+struct healer *healer_new(bool automatic);
+struct healer *healer_free(struct healer *h); /* returns NULL */
+void heal_start(coordinator *c);
+
+/* For nodetool scrub: reads all SSTables of a table, and heals the corrupt ones, also those that
+ * cannot be opened for another reason. Does nothing if the table has no other replicas.
+ * ERR_UNAVAILABLE: they are not sound, and nothing was changed. */
+int co_fn heal_table(coordinator *c, request *rq, const uuid *table, storage_scrubbed *ret);
+/* At startup: fails with the error of an SSTable that could not be opened, unless other nodes may
+ * have its rows, or disk_failure_policy allows a start without it. */
+int heal_check_start(coordinator *c, bool has_peers, err_info *err);
+/* Whether a debt must not be paid yet, because its rows are still to be discarded. */
+bool heal_holds_debt(const coordinator *c, const debt *d);

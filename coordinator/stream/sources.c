@@ -1,0 +1,126 @@
+#include "coordinator/stream/sources.h"
+
+#include "coordinator/stream/stream_plan.h"
+
+/* ---- pieces ---- */
+
+static ring_piece piece_at(const ring *r, const keyspace *ks, bytes token, arena *a)
+{
+    uint16_t list[RING_NODES_MAX];
+    ring_piece p = {.is_replica = arena_array(a, bool, r->n_endpoints)};
+    for (unsigned i = ring_replicas(r, ring_replication(r, ks), token, list); i-- > 0;)
+        p.is_replica[list[i]] = true;
+    unsigned n =
+        r->other ? ring_replicas(r->other, ring_replication(r->other, ks), token, list) : 0;
+    p.is_pending = !p.is_replica[r->local] && replicas_contain(list, n, r->local);
+    return p;
+}
+
+static void add_piece(const ring *r, ring_pieces *all, ring_piece p, arena *a)
+{
+    ring_piece *last = all->n ? &all->p[all->n - 1] : NULL;
+    if (last && bytes_eq(last->range.to, p.range.from) && last->is_pending == p.is_pending &&
+        !memcmp(last->is_replica, p.is_replica, r->n_endpoints * sizeof *p.is_replica)) {
+        last->range.to = p.range.to;
+        return;
+    }
+    all->p = arena_grow(a, all->p, all->n, sizeof p);
+    all->p[all->n++] = p;
+}
+
+/* Advances *at to the first token whose range ends after the key, and returns it; null: none. */
+static bytes next_token(const ring *r, unsigned *at, bytes key, arena *a)
+{
+    while (r && *at < r->n_tokens && bytes_cmp(ring_bound(r, *at, a), key) <= 0)
+        ++*at;
+    return r && *at < r->n_tokens ? r->tokens[*at].token : BYTES_NULL;
+}
+
+static bytes least_token(bytes a, bytes b)
+{
+    return !a.p || (b.p && bytes_cmp(b, a) < 0) ? b : a;
+}
+
+ring_pieces sources_cut(const ring *r, const keyspace *ks, key_ranges ranges, arena *a)
+{
+    ring_pieces all = {0};
+    unsigned at = 0, other_at = 0;
+    const bytes first = least_token(next_token(r, &at, BYTES_EMPTY, a),
+                                    next_token(r->other, &other_at, BYTES_EMPTY, a));
+    for (const key_range *k = ranges.p; k < ranges.p + ranges.n; k++) {
+        bool more = true;
+        for (bytes from = k->from; more;) {
+            bytes token =
+                least_token(next_token(r, &at, from, a), next_token(r->other, &other_at, from, a));
+            bytes end = token.p ? ring_token_bound(r, token, a) : BYTES_NULL;
+            ring_piece p = piece_at(r, ks, token.p ? token : first, a); /* the ring wraps around */
+            more = end.p && (!k->to.p || bytes_cmp(end, k->to) < 0);
+            p.range = (key_range){from, more ? end : k->to};
+            add_piece(r, &all, p, a);
+            from = end;
+        }
+    }
+    return all;
+}
+
+/* ---- sources ---- */
+
+source_state *sources_of(const ring *r, arena *a)
+{
+    source_state *states = arena_array(a, source_state, r->n_endpoints);
+    bool removes = transition_is_active(&r->change) && transition_removes_dead_node(&r->change);
+    for (unsigned i = 0; i < r->n_endpoints; i++) {
+        const endpoint *e = &r->endpoints[i];
+        bool is_gone = removes && uuid_eq(e->host_id, r->change.old_host);
+        states[i] = !e->alive && !is_gone                    ? SOURCE_MISSING
+                    : is_gone || e->is_owed || e->unstreamed ? SOURCE_PARTIAL
+                                                             : SOURCE_SOUND;
+    }
+    return states;
+}
+
+/* The same as sources_find_missing, for one data center or for all (NULL). */
+static const endpoint *find_missing_in(const ring *r, const ring_piece *p,
+                                       const source_state *states, const char *dc)
+{
+    uint16_t list[RING_NODES_MAX];
+    bool unsound[RING_NODES_MAX];
+    unsigned n = 0;
+    const endpoint *missing = NULL;
+    for (unsigned i = 0; i < r->n_endpoints; i++) {
+        unsound[i] = i == r->local || states[i] != SOURCE_SOUND;
+        if (!p->is_replica[i] || (dc && strcmp(r->endpoints[i].dc, dc) != 0))
+            continue;
+        list[n++] = (uint16_t)i;
+        if (i != r->local && states[i] == SOURCE_MISSING)
+            missing = &r->endpoints[i];
+    }
+    return missing && !stream_quorums_have_source(r, list, n, dc, unsound) ? missing : NULL;
+}
+
+const endpoint *sources_find_missing(const ring *r, const ring_piece *p, const source_state *states)
+{
+    const endpoint *missing = find_missing_in(r, p, states, r->endpoints[r->local].dc);
+    return missing ? missing : find_missing_in(r, p, states, NULL);
+}
+
+unsigned sources_list(const ring *r, const ring_piece *p, const source_state *states, uint16_t *out)
+{
+    unsigned n = 0;
+    for (unsigned i = 0; i < r->n_endpoints; i++)
+        if (p->is_replica[i] && i != r->local && r->endpoints[i].alive &&
+            states[i] != SOURCE_MISSING)
+            out[n++] = (uint16_t)i;
+    return n;
+}
+
+bool sources_have_changed(const ring *before, const ring *now)
+{
+    for (unsigned i = 0; i < now->n_endpoints; i++) {
+        const endpoint *e = &now->endpoints[i];
+        const endpoint *was = e->is_owed && i != now->local ? ring_host(before, &e->host_id) : NULL;
+        if (was && !was->is_owed)
+            return true;
+    }
+    return before->change.epoch != now->change.epoch;
+}
