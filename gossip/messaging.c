@@ -242,7 +242,7 @@ static void start_lane(round *r, lane *l)
                            &l->listener, r->err);
 }
 
-static void co_fn stop_lane(round *r, lane *l)
+static void stop_lane(round *r, lane *l)
 {
     const map_slot *s;
     (void)r;
@@ -251,6 +251,11 @@ static void co_fn stop_lane(round *r, lane *l)
     incoming_shut(l, NULL);
     for (size_t i = 0; (s = map_next(&l->links, &i));)
         link_drop(s->value);
+}
+
+static void co_fn join_lane(round *r, lane *l)
+{
+    (void)r;
     background_join(&l->tasks);
 }
 
@@ -276,8 +281,14 @@ void co_fn messaging_stop(messaging *m)
     if (!m->started)
         return;
     m->started = false;
-    on_all_lanes(m, stop_lane, NULL);
+    on_all_lanes(m, stop_lane, NULL); /* all first: a handler may wait for another worker */
+    on_all_lanes(m, join_lane, NULL);
     on_all_lanes(m, pass_by, NULL); /* what they posted to each other has run now */
+}
+
+bool messaging_is_stopped(messaging *m, env *e)
+{
+    return m && background_is_stopping(&lane_of(m, e)->tasks);
 }
 
 /* ---- peers up and down ---- */

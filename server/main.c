@@ -5,7 +5,6 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
-#include "base/alloc.h"
 #include "base/allocator.h"
 #include "base/must.h"
 #include "config/config.h"
@@ -23,6 +22,8 @@
 enum { POLL_US = 10000, PARENT_POLL_US = 100000 };
 
 typedef struct daemon_process {
+    char **argv;
+    char *program; /* read at the start, because an upgrade may replace the file */
     launch_options options;
     config *config;
     log_file *log;
@@ -46,6 +47,52 @@ static void co_fn wait_for_start(daemon_process *d)
     }
 }
 
+static int complain(const char *sentence)
+{
+    fprintf(stderr, "iliond: %s\n", sentence);
+    return 1;
+}
+
+static bool is_restarting(const daemon_process *d)
+{
+    return d->restarts && !d->signalled;
+}
+
+static void remove_files(daemon_process *d)
+{
+    if (d->options.pid_file && !d->failed && !is_restarting(d))
+        unlink(d->options.pid_file);
+    temporary_close(&d->temporary);
+}
+
+/* Runs the program again if the node restarts. Otherwise returns the exit status. */
+static int restart_or_status(const daemon_process *d)
+{
+    err_info err = {0};
+    if (is_restarting(d) && daemon_restart(d->program ? d->program : d->argv[0], d->argv, &err) < 0)
+        return complain(err.text);
+    return d->failed;
+}
+
+/* Ends a process whose stop is stuck, and whose threads still run. */
+static void exit_at_once(void *arg, bool durable)
+{
+    daemon_process *d = arg;
+    d->failed |= !durable;
+    d->restarts &= durable;
+    remove_files(d);
+    _exit(restart_or_status(d));
+}
+
+static void co_fn shut_down(daemon_process *d)
+{
+    watchdog *dog = watchdog_start(d->node, exit_at_once, d);
+    wait_for_start(d);
+    node_shut_down(d->node, &d->admin, dog);
+    watchdog_stop(dog);
+    runtime_stop(d->runtime);
+}
+
 static void co_fn stop(void *arg)
 {
     daemon_process *d = arg;
@@ -55,9 +102,7 @@ static void co_fn stop(void *arg)
     d->restarts = admin_wants_restart(d->admin) && !d->failed && !d->signalled;
     /* After STOPPING, systemd would wait for the process to end. */
     daemon_notify(d->restarts ? "RELOADING=1\nSTATUS=Restarting" : "STOPPING=1\nSTATUS=Draining");
-    wait_for_start(d);
-    node_shut_down(d->node, &d->admin);
-    runtime_stop(d->runtime);
+    shut_down(d);
 }
 
 /* The node has learned after its start that it must not be in the ring. */
@@ -108,9 +153,7 @@ static void co_fn start(void *arg)
         log_error(home->log, "%s", err.text);
         daemon_failed(&d->link, err.text);
         d->failed = d->stopping = true;
-        d->admin = admin_free(d->admin);
-        node_stop(d->node);
-        runtime_stop(d->runtime);
+        shut_down(d);
         return;
     }
     d->started = true;
@@ -203,17 +246,9 @@ static void done(daemon_process *d)
     if (d->runtime)
         d->runtime = runtime_free(d->runtime);
     d->log = log_file_close(d->log);
-    if (d->options.pid_file && !d->failed && !d->restarts)
-        unlink(d->options.pid_file);
+    remove_files(d);
     d->config = config_free(d->config);
-    temporary_close(&d->temporary);
     options_done(&d->options);
-}
-
-static int complain(const char *sentence)
-{
-    fprintf(stderr, "iliond: %s\n", sentence);
-    return 1;
 }
 
 static int read_config(daemon_process *d, err_info *err)
@@ -278,8 +313,8 @@ int main(int argc, char **argv)
     }
     if (d.options.check_config)
         return check_config(&d);
-    /* Read now, because an upgrade may replace the file while the node runs. */
-    char *program autofree = realpath("/proc/self/exe", NULL);
+    d.argv = argv;
+    d.program = realpath("/proc/self/exe", NULL);
     int r = prepare(&d, &err);
     if (r < 0) {
         temporary_close(&d.temporary);
@@ -290,9 +325,6 @@ int main(int argc, char **argv)
         daemon_failed(&d.link, err.text);
         d.failed = true;
     }
-    d.restarts &= !d.signalled;
     done(&d);
-    if (d.restarts && daemon_restart(program ? program : argv[0], argv, &err) < 0)
-        return complain(err.text);
-    return d.failed;
+    return restart_or_status(&d);
 }

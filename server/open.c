@@ -39,6 +39,7 @@
 #include "storage/storage.h"
 
 enum { KEY_CACHE_BYTES = 8 << 20 }; /* unless said */
+enum { OPERATOR_WORK_WAIT_US = 2000000 };
 
 /* ---- storage ---- */
 
@@ -337,6 +338,8 @@ int co_fn node_start(node *n, err_info *err)
         r = audit_start(n->audit, err);
     if (r == 0)
         r = open_storage(n, err);
+    if (r == 0 && node_is_stopping(n)) /* a stop does not wait for the commit log replay */
+        r = err_set(err, ERR_CANCELLED, "This node is stopping");
     if (r == 0)
         r = open_cluster(n, err);
     if (r == 0)
@@ -392,49 +395,55 @@ static void begin_stop(node *n)
         node_enter(n, node_is_in_cluster(n) ? NODE_STOP_CLIENTS : NODE_STOPPING);
 }
 
-/* Whether a management request waits for a ring change, which cannot end while a majority is down
- * or the commit log has failed. */
-static bool runs_ring_change(const node *n)
-{
-    node_state state = node_get_state(n);
-    return state == NODE_LEAVING || state == NODE_MOVING ||
-           (state == NODE_JOINING && !n->config->join_ring) ||
-           (state == NODE_NORMAL && *membership_progress(cluster_membership(n)));
-}
-
 void co_fn node_interrupt(node *n)
 {
     must_be(n, NODE_MAGIC);
     end_maintenance(n);
-    if (runs_ring_change(n)) {
+    if (node_is_changing(n)) {
         begin_stop(n);
         cluster_leave(n);
     }
 }
 
-void co_fn node_stop(node *n)
+typedef struct operator_work {
+    node *node;
+    admin *port;
+} operator_work;
+
+static void co_fn await_operator_work(void *arg)
 {
-    must_be(n, NODE_MAGIC);
-    err_info err = {0};
+    const operator_work *w = arg;
+    admin_quiesce(w->port);
+    backups_stop(w->node->backups);
+    operations_stop(w->node->operations);
+}
+
+/* Lets management requests and cluster-wide operations end, and disconnects the clients and the
+ * other nodes. Work that waits for another node may end only by that, so it is awaited last. Returns
+ * whether all client connections have closed. */
+static bool co_fn end_requests(node *n, admin *port, watchdog *dog)
+{
+    operator_work work = {n, port};
+    background waiting;
+    background_init(&waiting, n->home);
+    background_spawn(&waiting, await_operator_work, &work);
+    background_join_until(&waiting, env_mono_us(n->home) + OPERATOR_WORK_WAIT_US);
     begin_stop(n);
-    encryption_stop(n);
-    end_maintenance(n);
     bool ended = node_stop_listeners(n, PORTS_ALL);
-    backups_stop(n->backups);
-    operations_stop(n->operations);
+    watchdog_enter(dog, STOP_CLUSTER);
     tracing_finish(n);
     cluster_leave(n);
     cluster_stop_messaging(n);
+    watchdog_enter(dog, STOP_MANAGEMENT);
+    background_join(&waiting);
+    encryption_stop(n);
     if (n->cql)
         cql_stop_logins(n->cql, n->home);
-    if (n->storage && storage_drain(n->storage, &err) < 0)
-        log_error(n->home->log, "%s", err.text);
-    backups_close(n->backups);
-    audit_disable(n->audit); /* last: requests that wait for its queue must not write unlogged */
-    if (!ended) {            /* their coroutines still use the parts; the process ends with them */
-        log_warn(n->home->log, "Some connections did not close in time; abandoning their requests");
-        return;
-    }
+    return ended;
+}
+
+static void co_fn close_services(node *n)
+{
     n->cql = cql_free(n->cql);
     cluster_close(n);
     n->coordinator = coordinator_close(n->coordinator);
@@ -442,12 +451,29 @@ void co_fn node_stop(node *n)
     n->ring = ring_unref(n->ring);
 }
 
-void co_fn node_shut_down(node *n, admin **port)
+void co_fn node_shut_down(node *n, admin **port, watchdog *dog)
 {
-    node_interrupt(n); /* or admin_quiesce would wait for that work */
-    admin_quiesce(*port);
-    node_stop(n);
+    err_info err = {0};
+    watchdog_enter(dog, STOP_CLIENTS);
+    node_interrupt(n);
+    bool ended = end_requests(n, *port, dog);
+    watchdog_enter(dog, STOP_DRAIN);
+    if (n->storage && storage_drain(n->storage, &err) < 0)
+        log_error(n->home->log, "%s", err.text);
+    watchdog_enter(dog, STOP_LOGS);
+    backups_close(n->backups);
+    audit_disable(n->audit); /* last: requests that wait for its queue must not write unlogged */
+    watchdog_enter(dog, STOP_CLOSE);
+    if (ended)
+        close_services(n);
+    else /* their coroutines still use the services; the process ends with them */
+        log_warn(n->home->log, "Some connections did not close in time; abandoning their requests");
     *port = admin_free(*port);
+}
+
+void co_fn node_stop(node *n)
+{
+    node_shut_down(n, &(admin *){NULL}, NULL);
 }
 
 /* ---- allocation ---- */

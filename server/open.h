@@ -9,6 +9,7 @@
 #pragma once
 #include "server/admin/admin.h"
 #include "server/core/node.h"
+#include "server/operations/watchdog.h"
 
 node *node_new(const config *c, env *home, err_info *err);
 node *node_free(node *n); /* NULL is fine */
@@ -19,10 +20,10 @@ int co_fn node_start(node *n, err_info *err);
 /* Joins the cluster and listens for clients. With join_ring the node enters the ring first, which
  * includes a bootstrap; without, it only coordinates requests. */
 int co_fn node_join(node *n, err_info *err);
-/* Cancels long work that a stop would otherwise wait for: compactions, streams, and a ring change
- * that nodetool has started. Optional, before node_stop. */
+/* The first step of a stop. Cancels compactions, streams and cluster-wide operations. A node that
+ * is starting or changing its tokens also leaves the cluster, which cancels that. */
 void co_fn node_interrupt(node *n);
 /* Disconnects the clients, leaves the cluster, makes everything durable and closes it. */
 void co_fn node_stop(node *n);
-/* Stops a node and its management port, which may be NULL, and frees the port. */
-void co_fn node_shut_down(node *n, admin **port);
+/* The same with a management port, which it frees, and a watchdog. Both may be NULL. */
+void co_fn node_shut_down(node *n, admin **port, watchdog *dog);

@@ -328,7 +328,7 @@ static void co_fn resolve_one(void *arg, unsigned i)
     if (SURPRISE("a replica completes a proposal without waiting for its commit"))
         next = p->since_us;
     while (await_end(x->c->uncommitted, e, p, next < x->deadline ? next : x->deadline) < 0) {
-        if (env_mono_us(e) >= x->deadline) {
+        if (env_mono_us(e) >= x->deadline || messaging_is_stopped(x->c->messaging, e)) {
             REACHED("an open proposal cannot be completed in time");
             x->timed_out++;
             return;

@@ -157,6 +157,8 @@ static reply_state state_after(const gather *g, int code)
         return REPLY_ANSWERED;
     if (code != ERR_REFUSED && code != ERR_CLOSED && code != ERR_TIMEOUT)
         return REPLY_FAILED;
+    if (messaging_is_stopped(g->c->messaging, g->env))
+        return REPLY_MISSED;
     return g->retry && !g->left && env_mono_us(g->env) < g->retry_until_us ? REPLY_LOST
                                                                            : REPLY_MISSED;
 }

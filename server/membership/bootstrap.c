@@ -281,6 +281,8 @@ int co_fn bootstrap_run(node *n, err_info *err)
 {
     log_info(n->home->log, "JOINING: waiting for ring information");
     wait_for_others(n);
+    if (!node_is_in_cluster(n))
+        return err_set(err, ERR_CANCELLED, "This node was stopped before it had joined the ring");
     if (is_first_seed(n) || (ring_is_empty(n) && !replaces(n) && !n->cluster->same_address_replace))
         return join_without_streaming(n, err);
     wait_for_schema(n);

@@ -348,6 +348,8 @@ int co_fn cluster_gossip_on(node *n, err_info *err)
     int r = state_set_generation(n, now > n->generation ? now : n->generation + 1, err);
     if (r < 0)
         return r;
+    if (!node_is_in_cluster(n))
+        return err_set(err, ERR_CANCELLED, "This node is stopping");
     log_warn(n->home->log, "Starting gossip by operator request");
     gossiper_restart(n->gossiper, n->generation);
     return 0;

@@ -179,7 +179,7 @@ static int co_fn start_as_member(node *n, err_info *err)
     n->cluster->join_waits = true;
     r = bootstrap_run(n, err);
     n->cluster->join_waits = false;
-    return r;
+    return r < 0 || node_is_in_cluster(n) ? r : cancelled(err);
 }
 
 /* Keeps the other nodes from using this one as a replica. A member keeps its tokens and appears

@@ -131,7 +131,7 @@ static void co_fn stop_main(void *arg)
         join_stop_asking_seeds(n);
         env_sleep_us(n->home, 10000);
     }
-    node_shut_down(n, &m->admin);
+    node_shut_down(n, &m->admin, NULL);
     if (m->node && !n->storage) /* else a request that hangs still uses it */
         m->node = m->process = node_free(n);
     m->stopped = true;

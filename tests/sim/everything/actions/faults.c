@@ -3,7 +3,11 @@
 #include "tests/sim/faults.h"
 
 #include "base/must.h"
+#include "server/membership/cluster.h"
+#include "server/membership/membership.h"
 #include "tests/sim/everything/actions/actions.h"
+
+#define STOP_US (20 * SECOND)
 
 typedef void co_fn attack_fn(step *s, host *h, int64_t us);
 
@@ -137,6 +141,68 @@ static void co_fn cut_links(step *s, host *h, int64_t us)
     buf_done(&far_names);
 }
 
+/* ---- SIGTERM ---- */
+
+typedef struct termination {
+    host *host;
+    unsigned life;
+} termination;
+
+static bool is_running(const termination *t)
+{
+    return sim_node_lives(t->host->member->host) == t->life;
+}
+
+static void co_fn send_sigterm(void *arg)
+{
+    sim_member_stop(arg);
+}
+
+static bool has_port_and_no_fault(const host *h)
+{
+    return is_open_to_attack(h) && host_has_port(h);
+}
+
+static bool is_changing_ring(const host *h)
+{
+    const node *n = h->member->process;
+    return has_port_and_no_fault(h) && !h->member->stopping &&
+           (node_is_changing(n) || membership_is_busy(cluster_membership(n)));
+}
+
+/* Prefers a node that takes part in a ring change. Often the node has just lost some peers, which
+ * it still takes for up. */
+static void co_fn terminate(step *s)
+{
+    world *w = s->world;
+    host *h = dice_one_in(&s->dice, 3) ? NULL : step_pick_host(s, is_changing_ring);
+    if (!h && !(h = step_pick_host(s, has_port_and_no_fault)))
+        return;
+    const termination t = {h, h->member->life};
+    unsigned self = 1u << h->member->index;
+    unsigned lost = dice_one_in(&s->dice, 2) ? (unsigned)dice_below(&s->dice, 1u << HOSTS) : 0;
+    buf names = {0};
+    step_say(s, "%s gets SIGTERM%s%s", h->name, lost ? ", and cannot reach" : "",
+             name_hosts(w, lost & ~self, &names));
+    buf_done(&names);
+    h->attacked = true;
+    w->report->faults++;
+    if (lost)
+        world_note(w, "cut");
+    change_cuts(w, self, lost, 1);
+    change_cuts(w, lost, self, 1);
+    world_sleep(w, lost ? dice_duration(&s->dice, SECOND / 16, 4 * SECOND) : 0);
+    int64_t until_us = world_now(w) + STOP_US;
+    if (is_running(&t))
+        env_spawn(w->env, send_sigterm, h->member);
+    AWAIT(w, !is_running(&t) || world_now(w) > until_us);
+    if (is_running(&t))
+        world_fail(w, "slow-stop", "%s still runs %.0f s after SIGTERM", h->name, seconds(STOP_US));
+    change_cuts(w, self, lost, -1);
+    change_cuts(w, lost, self, -1);
+    h->attacked = false;
+}
+
 /* ---- those of the other workloads ---- */
 
 static void co_fn degrade(step *s, host *h, int64_t us)
@@ -220,4 +286,5 @@ const action fault_actions[] = {
     {"pause", 6, run_pause_host, true},     {"stutter", 4, run_stutter, true},
     {"cut", 4, run_cut_links, true},        {"degrade", 2, run_degrade, true},
     {"skew", 1, run_skew_clock, true},      {"full-disk", 2, run_fill_disk, true},
-    {"disk-error", 3, run_fail_disk, true}, {0}};
+    {"disk-error", 3, run_fail_disk, true}, {"sigterm", 5, terminate, true},
+    {0}};
