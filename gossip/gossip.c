@@ -137,6 +137,14 @@ static void leave_shadow(gossip *g, int64_t now_us, gossip_output *out)
     }
 }
 
+/* Peers do not ask for the states of a node that has left. But they refuse its last batches until
+ * they see that it knows the newest ring change. */
+static void push_if_left(gossip *g, gossip_output *out)
+{
+    if (member_has_left(g->self))
+        gossip_push(g, out);
+}
+
 void gossip_tick(gossip *g, int64_t now_us, gossip_output *out)
 {
     size_t n_live, n_dead;
@@ -152,11 +160,13 @@ void gossip_tick(gossip *g, int64_t now_us, gossip_output *out)
         out_send(out, dead->address, VERB_GOSSIP_SYN, syn);
     if (!live || !is_seed(g, live->address) || n_live < g->n_seeds)
         tell_a_seed(g, syn, n_live, n_dead, out);
+    push_if_left(g, out);
     check_members(g, now_us, out);
 }
 
 void gossip_spread(gossip *g, gossip_output *out)
 {
+    push_if_left(g, out);
     bytes syn = digests_of_all(g, out);
     size_t first = chance(g) % g->members.n;
     for (size_t i = 0, told = 0; i < g->members.n && told < SPREAD_MAX; i++) {
