@@ -51,6 +51,13 @@ static bytes no_digests(gossip_output *out)
     return encoded(out, &(gossip_body){0});
 }
 
+void gossip_ask_about_self(const gossip *g, const char *peer, gossip_output *out)
+{
+    gossip_digest self = {bytes_str(g->self->address), g->self->generation, 0};
+    out_send(out, peer, VERB_GOSSIP_ACK,
+             encoded(out, &(gossip_body){.n_digests = 1, .digests = &self}));
+}
+
 /* No peer has confirmed that this node may use its address. */
 static bool is_unconfirmed(const gossip *g)
 {
@@ -333,9 +340,7 @@ static void receive_syn(gossip *g, const char *from, const gossip_body *syn, gos
         const char *address = arena_str(a, d->address);
         member *m = members_find(g, address);
         known += m != NULL;
-        if (m == g->self && d->generation > m->generation)
-            member_collides(m, out, "another node with a newer generation uses this address");
-        else if (m || !members_quarantined(g, address))
+        if (m || !members_quarantined(g, address))
             compare(d, m, &answer, a);
     }
     if (!g->shadowing && known < g->members.n)

@@ -16,6 +16,10 @@
  * A node that knows no peer may be a wiped member. So it asks a peer what that peer knows of its
  * address before it announces itself.
  *
+ * Generations count seconds of a clock that may go back, and a wiped node has forgotten its last
+ * one. So a node also asks each peer that comes up what it knows of the node's address, and reports
+ * CHANGE_OUTDATED if that is from an earlier run whose generation is not lower.
+ *
  * Every function that takes an `out` appends to it what is to be sent and what has changed; the
  * driver (gossiper.h) does the rest.
  *
@@ -119,6 +123,7 @@ typedef enum gossip_change_kind {
     CHANGE_EXPELLED, /* this node is no member any more, for the others */
     CHANGE_ADDRESS_TAKEN, /* the peer at `address` knows another host at this node's address */
     CHANGE_SUPERSEDED,    /* a node with this node's host id has started later, at `address` */
+    CHANGE_OUTDATED,      /* a peer has `generation` from an earlier run at this node's address */
     CHANGE_COLLISION      /* another node claims an address in use (text says which); said once */
 } gossip_change_kind;
 
@@ -127,6 +132,7 @@ typedef struct gossip_change {
     const char *address;
     application_state state; /* CHANGE_STATE */
     const char *text;
+    int32_t generation; /* CHANGE_OUTDATED: this node needs a higher one */
 } gossip_change;
 
 typedef struct gossip_output {
@@ -219,7 +225,7 @@ bool gossip_displaces_member(const gossip *g);
 uuid gossip_shadow_host(const gossip *g, bytes *ret_tokens);
 /* What the others say in the shadow round of this host's STATUS; empty: nothing. */
 const char *gossip_shadow_status(const gossip *g);
-/* The latest stored generation of this host that the shadow round showed; 0: none. */
+/* The latest stored generation of an earlier run of this host that peers have shown; 0: none. */
 int32_t gossip_shadow_generation(const gossip *g);
 /* Another address at which peers know this node's host id, or NULL. */
 const char *gossip_other_address(const gossip *g);

@@ -138,7 +138,8 @@ static void note_change(gossiper *g, const gossip_change *c)
         break;
     case CHANGE_ADDRESS_TAKEN:
     case CHANGE_SUPERSEDED:
-        break; /* the node logs its refusal */
+    case CHANGE_OUTDATED:
+        break; /* the node logs what it does */
     }
 }
 
@@ -276,8 +277,9 @@ void gossiper_adopt(gossiper *g, uuid host)
 
 void gossiper_set_generation(gossiper *g, int32_t generation)
 {
-    must(!g->running);
     gossip_restart(g->gossip, generation);
+    if (g->running)
+        publish(g);
 }
 
 void gossiper_hide(gossiper *g, bool hidden)

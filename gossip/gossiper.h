@@ -54,7 +54,7 @@ int co_fn gossiper_shadow(gossiper *g, int64_t deadline, err_info *err);
 void gossiper_need_member(gossiper *g, bool needs);
 /* Before gossiper_start: this node is who had its address before, a host that is dead. */
 void gossiper_adopt(gossiper *g, uuid host);
-/* Before gossiper_start: the node starts with this newer generation. */
+/* Continues with this higher generation. Peers take that for a restart. */
 void gossiper_set_generation(gossiper *g, int32_t generation);
 /* The others take this node for down, though it hears of all. */
 void gossiper_hide(gossiper *g, bool hidden);

@@ -66,6 +66,9 @@ uuid member_uuid(const member *m, application_state s); /* zeros: none */
 void out_change(gossip_output *out, gossip_change_kind kind, const member *m);
 void out_send(gossip_output *out, const char *to, verb v, bytes body);
 
+/* Asks a peer for all that it knows of this node's address. */
+void gossip_ask_about_self(const gossip *g, const char *peer, gossip_output *out);
+
 /* news.c */
 void member_try(member *m, gossip_output *out); /* it shows life: up, once it answers */
 void member_down(member *m, gossip_output *out);

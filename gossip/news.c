@@ -1,6 +1,8 @@
 /* What to believe of what others tell; who is up, down, forgotten. */
 #include "gossip/members.h"
 
+enum { GENERATION_MAX = INT32_MAX - (1 << 20) }; /* leaves room for later starts */
+
 /* ---- up and down ---- */
 
 /* It shows life; it counts as up once it answers us. */
@@ -27,6 +29,7 @@ void gossip_echoed(gossip *g, const char *peer, uint8_t protocol, int64_t now_us
     m->protocol = protocol;
     m->updated_us = now_us;
     out_change(out, CHANGE_UP, m);
+    gossip_ask_about_self(g, m->address, out);
 }
 
 void member_down(member *m, gossip_output *out)
@@ -236,11 +239,15 @@ static void remember_status(gossip *g, bytes status)
     g->shadow_status[n] = 0;
 }
 
-bool told_has_left(const gossip_node *n)
+static bool told_status_is(const gossip_node *n, const char *word)
 {
     bytes status = told_value(n, STATE_STATUS);
-    return (status.n >= 7 && !memcmp(status.p, "removed", 7)) ||
-           (status.n >= 4 && !memcmp(status.p, "LEFT", 4));
+    return status.n >= strlen(word) && !memcmp(status.p, word, strlen(word));
+}
+
+bool told_has_left(const gossip_node *n)
+{
+    return told_status_is(n, "removed") || told_status_is(n, "LEFT");
 }
 
 static bool is_expelled(const gossip *g, const gossip_node *n)
@@ -248,11 +255,20 @@ static bool is_expelled(const gossip *g, const gossip_node *n)
     return told_has_left(n) && !member_is_dead(g->self);
 }
 
+static bool is_own_host(const gossip *g, const gossip_node *n)
+{
+    return tells(n, STATE_HOST_ID) && !is_other_host(g->self, n);
+}
+
+static void note_earlier_run(gossip *g, const gossip_node *n)
+{
+    if (is_own_host(g, n) && !bytes_eq_str(told_value(n, STATE_CHECKPOINT), CHECKPOINT_UNSAVED))
+        note_saved_generation(g, n->generation);
+}
+
 void gossip_remember_self(gossip *g, const gossip_node *n)
 {
-    if (tells(n, STATE_HOST_ID) && !is_other_host(g->self, n) &&
-        !bytes_eq_str(told_value(n, STATE_CHECKPOINT), CHECKPOINT_UNSAVED))
-        note_saved_generation(g, n->generation);
+    note_earlier_run(g, n);
     if (n->generation >= g->shadow_generation)
         remember_status(g, told_value(n, STATE_STATUS));
     if (n->generation > g->shadow_generation)
@@ -261,14 +277,43 @@ void gossip_remember_self(gossip *g, const gossip_node *n)
         buf_bytes(&g->shadow_tokens, told_value(n, STATE_TOKENS));
 }
 
-/* Of this node's own address: in a shadow round what is remembered of an earlier life. */
+/* Whether it has something that this process has never announced, although the generation is the
+ * same. Other nodes may set the status of this one, and its remover. */
+static bool is_from_other_run(const member *self, const gossip_node *n)
+{
+    bool differs = n->heartbeat > self->heartbeat || is_other_host(self, n);
+    for (const gossip_value *v = n->values; v < n->values + n->n_values; v++) {
+        if (v->state >= GOSSIP_STATES_MAX || v->state == STATE_STATUS ||
+            v->state == STATE_REMOVAL_COORDINATOR)
+            continue;
+        const state_value *own = &self->states[v->state];
+        differs |= v->version > own->version ||
+                   (v->version == own->version && !bytes_eq(v->value, own->value));
+    }
+    return differs;
+}
+
+/* Whether this node may supersede a higher generation. It must not displace another token owner. */
+static bool may_supersede(const gossip *g, const gossip_node *n)
+{
+    return is_own_host(g, n) || g->reuse_address || told_has_left(n) || told_status_is(n, "BOOT") ||
+           told_status_is(n, STATUS_COORDINATOR);
+}
+
+/* Handles what a peer knows of this node's own address. */
 static void told_of_self(gossip *g, const gossip_node *n, gossip_output *out)
 {
+    const bool is_same = n->generation == g->self->generation;
+    const bool is_higher = n->generation > g->self->generation;
     if (g->shadowing) {
         gossip_remember_self(g, n);
-    } else if (n->generation > g->self->generation) {
+    } else if (is_higher && (n->generation > GENERATION_MAX || !may_supersede(g, n))) {
         member_collides(g->self, out, "another node with a newer generation uses this address");
-    } else if (n->generation == g->self->generation && is_expelled(g, n)) {
+    } else if (is_higher || (is_same && is_from_other_run(g->self, n))) {
+        note_earlier_run(g, n);
+        out_change(out, CHANGE_OUTDATED, g->self);
+        out->changes.p[out->changes.n - 1].generation = n->generation;
+    } else if (is_same && is_expelled(g, n)) {
         out_change(out, CHANGE_EXPELLED, g->self);
     }
 }

@@ -1,6 +1,7 @@
 /* The safeguards of a running node. */
 #include "server/membership/safeguards.h"
 
+#include "server/core/state.h"
 #include "server/membership/safeguards_internal.h"
 
 enum { ROUND_US = 1000000, POLL_US = 10000, PARALLEL_REQUESTS = 32 };
@@ -16,6 +17,21 @@ static void refuse(safeguards *s, refusal_kind kind)
 
 /* ---- what gossip reveals ---- */
 
+static bool refuses_stale_data(const safeguards *s)
+{
+    return s->is_member && !s->refusal && !refusal_is_overridden(s, REFUSAL_STALE);
+}
+
+/* A member whose data directory lacks that generation is an older copy. */
+static void see_rival_generation(safeguards *s, int32_t generation)
+{
+    if (refuses_stale_data(s) && start_check_generation(s, "a peer", &s->why) < 0)
+        refuse(s, REFUSAL_STALE);
+    if (generation > s->rival_generation)
+        s->rival_generation = generation;
+    co_signal(s->node->home, &s->wake);
+}
+
 void safeguards_see_change(safeguards *s, const gossip_change *c)
 {
     char id[UUID_TEXT];
@@ -30,6 +46,8 @@ void safeguards_see_change(safeguards *s, const gossip_change *c)
                     "node's data directory",
                     uuid_format(s->node->host_id, id), c->address);
         refuse(s, REFUSAL_HOST_ID);
+    } else if (c->kind == CHANGE_OUTDATED) {
+        see_rival_generation(s, c->generation);
     }
 }
 
@@ -83,9 +101,31 @@ void safeguards_see_ring(safeguards *s, const ring *now, const ring *before)
 /* A peer that was unreachable at the start may know that the data directory is an older copy. */
 static void watch_position(safeguards *s, const peer_report *report)
 {
-    if (s->is_member && !s->refusal && !refusal_is_overridden(s, REFUSAL_STALE) &&
-        start_check_position(s, report, &s->why) < 0)
+    if (refuses_stale_data(s) && start_check_position(s, report, &s->why) < 0)
         refuse(s, REFUSAL_STALE);
+}
+
+static bool is_outdated(const safeguards *s)
+{
+    gossiper *g = s->node->gossiper;
+    return !s->refusal && gossiper_running(g) &&
+           s->rival_generation >= gossip_self(gossiper_state(g))->generation;
+}
+
+/* Peers would ignore this run, or mix its states with those of the earlier one. */
+static void co_fn raise_generation(safeguards *s)
+{
+    node *n = s->node;
+    err_info err = {0};
+    int32_t next = 1 + (s->rival_generation > n->generation ? s->rival_generation : n->generation);
+    log_info(n->home->log,
+             "Peers know generation %d from an earlier run at this address; continuing with "
+             "generation %d",
+             s->rival_generation, next);
+    if (state_set_generation(n, next, &err) < 0)
+        log_warn(n->home->log, "Failed to store the generation: %s", err.text);
+    else if (is_outdated(s) && next > gossip_self(gossiper_state(n->gossiper))->generation)
+        gossiper_set_generation(n->gossiper, next);
 }
 
 static void co_fn ask_peers(safeguards *s)
@@ -136,6 +176,8 @@ static void co_fn watch(void *arg)
     node *n = s->node;
     while (!s->refusal &&
            background_wait_for(&n->cluster_tasks, &s->wake, env_mono_us(n->home) + ROUND_US)) {
+        if (is_outdated(s))
+            raise_generation(s);
         if (!s->refusal && n->ring->n_endpoints > 1)
             ask_peers(s);
         if (node_is_in_cluster(n) && checkpoint_is_due(s))

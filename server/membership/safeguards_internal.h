@@ -50,6 +50,7 @@ struct safeguards {
     bool running;
     co_event wake;
     bool warned_of_tokens;
+    int32_t rival_generation; /* of an earlier run, which this one must exceed; 0: none */
     refusal_kind refusal; /* found after the start */
     err_info why;
 };
@@ -92,6 +93,8 @@ void clock_skew_record(safeguards *s, const endpoint *peer, const peer_report *r
 /* ---- start_checks.c ---- */
 /* Checks a report for signs that this node's data directory is an older copy. */
 int start_check_position(const safeguards *s, const peer_report *report, err_info *err);
+/* The same for the generations that gossip has shown. `source` names their origin. */
+int start_check_generation(const safeguards *s, const char *source, err_info *err);
 /* A token owner that has one of this node's tokens, or NULL. */
 const endpoint *token_conflict(const ring *r, arena *a, const char **ret_token);
 

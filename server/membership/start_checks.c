@@ -111,6 +111,12 @@ int start_check_position(const safeguards *s, const peer_report *report, err_inf
     return report->result < 0 ? 0 : check_position(s, report->position, report->address, err);
 }
 
+int start_check_generation(const safeguards *s, const char *source, err_info *err)
+{
+    data_position known = {gossip_shadow_generation(gossiper_state(s->node->gossiper))};
+    return check_position(s, known, source, err);
+}
+
 static bool has_rows(const node *n, const table *t)
 {
     storage_table_stats stats;
@@ -186,7 +192,7 @@ static int co_fn check_data(safeguards *s, arena *a, err_info *err)
     for (unsigned i = 0; i < n && r == 0; i++)
         r = start_check_position(s, &reports[i], err);
     if (r == 0)
-        r = check_position(s, (data_position){gossip_shadow_generation(g)}, "a seed", err);
+        r = start_check_generation(s, "a seed", err);
     for (unsigned i = 0; i < n && r == 0; i++)
         r = check_absence(s, &reports[i], &warning, err);
     if (r == 0 && warning.code)

@@ -232,11 +232,10 @@ static void co_fn await_switch(reshape *w, const sim_member *m)
         env_sleep_us(home_of(w), STEP_POLL_US);
 }
 
-/* It starts again as another host. Gossip tells the two apart by their generations, which count
- * seconds, so the first lives at least that long. */
+/* It starts again as another host, often within the same second. */
 static void co_fn wipe(reshape *w, sim_member *m)
 {
-    env_sleep_us(home_of(w), 1000000 + (int64_t)sim_choose(w->s, WIPE_US));
+    env_sleep_us(home_of(w), (int64_t)sim_choose(w->s, sim_choose(w->s, 2) ? WIPE_US : 500000));
     if (sim_node_lives(m->host) != m->life || m->serving)
         return;
     sim_say(w->s, "%s is wiped while it joins", sim_node_name(m->host));

@@ -126,6 +126,9 @@ void net_apply(net *w, unsigned i, gossip_output *out)
         w->removed[who] += kind == CHANGE_REMOVED;
         w->collisions += kind == CHANGE_COLLISION;
         w->expelled[who] |= kind == CHANGE_EXPELLED;
+        int32_t rival = out->changes.p[k].generation;
+        if (kind == CHANGE_OUTDATED && rival >= gossip_self(w->nodes[i])->generation)
+            gossip_restart(w->nodes[i], rival + 1); /* as the node does */
     }
 }
 

@@ -370,6 +370,26 @@ static void receive(net *w, unsigned i, verb v, const gossip_body *b)
     buf_done(&text);
 }
 
+/* No shadow round warns it. The second host has the same generation, or a lower one. */
+static void a_wiped_joiner_supersedes_its_earlier_run(void **state)
+{
+    (void)state;
+    for (uint64_t seed = 1; seed <= 20; seed++) {
+        net w;
+        start_all(&w, 3, seed);
+        net_run(&w, S(5));
+        net_start(&w, w.n++, 1000, ENDPOINT_JOINING);
+        net_run(&w, S(seed % 4 < 2 ? 1.1 : 4));
+        net_kill(&w, 3);
+        w.hosts[3] = 9;
+        net_start(&w, 3, seed % 2 ? 1000 : 900, ENDPOINT_JOINING);
+        net_run(&w, S(8));
+        assert_true(net_converged(&w));
+        assert_int_equal(w.collisions, 0);
+        net_done(&w);
+    }
+}
+
 static void other_hosts_do_not_take_addresses(void **state)
 {
     (void)state;
@@ -774,6 +794,7 @@ int main(void)
         cmocka_unit_test(one_way_is_not_up),
         cmocka_unit_test(a_silent_fat_client_is_forgotten),
         cmocka_unit_test(a_silent_one_that_joins_is_forgotten_only_when_that_is_cancelled),
+        cmocka_unit_test(a_wiped_joiner_supersedes_its_earlier_run),
         cmocka_unit_test(other_hosts_do_not_take_addresses),
         cmocka_unit_test(a_shadow_round_learns_and_tells_nothing),
         cmocka_unit_test(a_shadow_round_finds_an_earlier_life),
