@@ -139,6 +139,8 @@ static void leave_shadow(gossip *g, int64_t now_us, gossip_output *out)
     for (size_t i = 0; i < g->members.n; i++) {
         member *m = g->members.p[i];
         m->updated_us = now_us;
+        if (m->departed)
+            m->departed->updated_us = now_us;
         if (m != g->self)
             member_try(m, out);
     }

@@ -104,6 +104,8 @@ typedef struct member {
     int64_t updated_us; /* the last news of it */
     arrival_window arrivals;
     data_position previous; /* where this host's previous generation ended */
+    /* The host that left the ring from this address before this one came; NULL: none. */
+    struct member *departed;
 } member;
 
 /* ---- output ---- */

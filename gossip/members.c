@@ -57,28 +57,48 @@ member *members_find(const gossip *g, const char *address)
     return there ? g->members.p[at] : NULL;
 }
 
+static void insert(gossip *g, member *m)
+{
+    size_t at = position(g, m->order);
+    vec_push(&g->members, m);
+    memmove(g->members.p + at + 1, g->members.p + at, (g->members.n - 1 - at) * sizeof m);
+    g->members.p[at] = m;
+    map_put(&g->by_text, bytes_str(m->address), m);
+}
+
+static member *member_new(const char *address, const uint8_t order[17])
+{
+    member *m = xzalloc(sizeof *m);
+    strcpy(m->address, address);
+    memcpy(m->order, order, sizeof m->order);
+    return m;
+}
+
 member *members_add(gossip *g, const char *address)
 {
     uint8_t order[17];
     if (g->members.n == GOSSIP_NODES_MAX || strlen(address) > INTERNODE_ADDRESS_MAX ||
         !address_order(address, order))
         return NULL;
-    member *m = xzalloc(sizeof *m);
-    strcpy(m->address, address);
-    memcpy(m->order, order, sizeof m->order);
-    size_t at = position(g, order);
-    vec_push(&g->members, m);
-    memmove(g->members.p + at + 1, g->members.p + at, (g->members.n - 1 - at) * sizeof m);
-    g->members.p[at] = m;
-    map_put(&g->by_text, bytes_str(m->address), m);
+    member *m = member_new(address, order);
+    insert(g, m);
     return m;
 }
 
 static void member_free(member *m)
 {
-    member_clear(m);
-    arrival_window_done(&m->arrivals);
-    free(m);
+    for (member *next; m; m = next) {
+        next = m->departed;
+        member_clear(m);
+        arrival_window_done(&m->arrivals);
+        free(m);
+    }
+}
+
+member *member_new_departed(member *m)
+{
+    member_free(m->departed);
+    return m->departed = member_new(m->address, m->order);
 }
 
 void members_remove(gossip *g, member *m)
@@ -87,6 +107,12 @@ void members_remove(gossip *g, member *m)
     must(g->members.p[at] == m && m != g->self);
     memmove(g->members.p + at, g->members.p + at + 1, (--g->members.n - at) * sizeof m);
     map_del(&g->by_text, bytes_str(m->address));
+    /* The departed host may have joined again at another address. */
+    if (m->departed && !m->has_tokens && !m->left &&
+        !gossip_find_host(g, member_host(m->departed))) {
+        insert(g, m->departed);
+        m->departed = NULL;
+    }
     member_free(m);
 }
 

@@ -49,7 +49,11 @@ bool address_order(const char *address, uint8_t ret[17]);
 /* NULL: not an IP, or the table is full. */
 member *members_add(gossip *g, const char *address);
 member *members_find(const gossip *g, const char *address);
+/* If it never owned tokens, the host that left from its address before it takes its place again.
+ * Otherwise a peer that has missed that departure would bring the host back. */
 void members_remove(gossip *g, member *m);
+/* Returns an empty m->departed, in place of any earlier one. */
+member *member_new_departed(member *m);
 bool told_host_id(const gossip_node *n, uuid *ret);
 bool told_has_left(const gossip_node *n);
 void member_beat(member *m, int32_t heartbeat);

@@ -3,16 +3,20 @@
 #include "gossip/members.h"
 
 /* Members that have left are saved too. Otherwise a node that has missed a departure would bring
- * the departed node back after a restart of all others. */
+ * the departed node back after a restart of all others. If a node without tokens has taken such an
+ * address, the departed member follows it in the list. */
 void gossip_save(const gossip *g, buf *out)
 {
     arena a;
     arena_init(&a, 16 << 10);
-    gossip_body b = {.nodes = arena_array(&a, gossip_node, g->members.n)};
+    gossip_body b = {.nodes = arena_array(&a, gossip_node, 2 * g->members.n)};
     for (size_t i = 0; i < g->members.n; i++) {
         const member *m = g->members.p[i];
         if (m != g->self && (member_has_place(m) || member_has_left(m)))
             b.nodes[b.n_nodes++] = member_since(m, -1, &a);
+        if (m->departed && !m->has_tokens && !m->left &&
+            b.n_nodes + g->members.n - i <= GOSSIP_NODES_MAX)
+            b.nodes[b.n_nodes++] = member_since(m->departed, -1, &a);
     }
     gossip_body_encode(&b, out);
     arena_done(&a);
@@ -22,7 +26,10 @@ static void recall(gossip *g, const gossip_node *n, const char *address)
 {
     if (members_find(g, address) == g->self && !told_has_left(n))
         told_host_id(n, &g->displaced);
-    member *m = members_find(g, address) ? NULL : members_add(g, address);
+    member *known = members_find(g, address);
+    member *m = !known                                 ? members_add(g, address)
+                : known != g->self && told_has_left(n) ? member_new_departed(known)
+                                                       : NULL;
     if (!m)
         return;
     m->generation = n->generation;

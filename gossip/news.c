@@ -155,6 +155,17 @@ bool gossip_contradicts(const gossip *g, const gossip_node *n, arena *a)
     return m && m != g->self && member_has_tokens(m) && is_other_host(m, n);
 }
 
+static void keep_departure(member *m)
+{
+    member *departed = member_new_departed(m);
+    departed->generation = m->generation;
+    departed->updated_us = m->updated_us;
+    member_beat(departed, m->heartbeat);
+    for (unsigned i = 0; i < GOSSIP_STATES_MAX; i++)
+        if (m->states[i].value.p)
+            member_set(departed, i, m->states[i].version, m->states[i].value);
+}
+
 static void restarted(gossip *g, member *m, const gossip_node *n, int64_t now_us,
                       gossip_output *out)
 {
@@ -163,6 +174,8 @@ static void restarted(gossip *g, member *m, const gossip_node *n, int64_t now_us
         return;
     }
     m->previous = is_other_host(m, n) ? (data_position){0} : member_position(m);
+    if (member_has_left(m) && is_other_host(m, n))
+        keep_departure(m);
     member_clear(m);
     if (!m->alive)
         arrival_window_clear(&m->arrivals);
@@ -352,10 +365,11 @@ void gossip_believe(gossip *g, const gossip_node *n, int64_t now_us, gossip_outp
         told_of_self(g, n, out);
         return;
     }
-    if (members_quarantined(g, address) || (!m && was_forgotten(g, address, n)))
+    bool is_new = !m || n->generation > m->generation;
+    if (members_quarantined(g, address) || (is_new && was_forgotten(g, address, n)))
         return;
     /* A first word must be whole: what is left out here would never be asked for again. */
-    if ((!m || n->generation > m->generation) && !told_host_id(n, &(uuid){0}))
+    if (is_new && !told_host_id(n, &(uuid){0}))
         return;
     if (!m) {
         m = appeared(g, address, n, now_us, out);

@@ -588,6 +588,44 @@ static void a_removal_survives_a_restart_of_all_nodes(void **state)
     net_done(&w);
 }
 
+/* Node 2 is down while node 3 is removed, and while another host fails to join at that address. */
+static void a_failed_join_does_not_erase_a_removal(void **state)
+{
+    (void)state;
+    for (unsigned restarts = 0; restarts < 2; restarts++) {
+        net w;
+        gossip_output out;
+        buf kept[3] = {{0}};
+        start_all(&w, 4, 67);
+        net_run(&w, S(5));
+        net_kill(&w, 3);
+        gossip_save(w.nodes[2], &kept[2]);
+        net_kill(&w, 2);
+        gossip_output_init(&out);
+        gossip_set_status(w.nodes[0], uuid_random(3, 1), "removed", 0, &out);
+        gossip_output_done(&out);
+        net_run(&w, S(5));
+        w.hosts[3] = 9;
+        net_start(&w, 3, 1500, ENDPOINT_JOINING);
+        net_run(&w, S(5));
+        net_kill(&w, 3);
+        for (unsigned i = 0; i < 2 * restarts; i++) {
+            gossip_save(w.nodes[i], &kept[i]);
+            net_kill(&w, i);
+        }
+        for (unsigned i = restarts ? 0 : 2; i < 3; i++) {
+            net_run(&w, S(i == 2 ? 200 : 0));
+            net_start(&w, i, 2000, ENDPOINT_NORMAL);
+            assert_int_equal(gossip_recall(w.nodes[i], buf_view(&kept[i]), NULL), 0);
+            buf_done(&kept[i]);
+        }
+        net_run(&w, S(10));
+        for (unsigned i = 0; i < 3; i++)
+            assert_placed(w.nodes[i], 3, 3);
+        net_done(&w);
+    }
+}
+
 static unsigned holders(const net *w, unsigned viewer, unsigned host)
 {
     ring *r = gossip_ring(w->nodes[viewer]);
@@ -803,6 +841,7 @@ int main(void)
         cmocka_unit_test(a_failed_joiner_is_not_passed_around_for_ever),
         cmocka_unit_test(a_new_life_knows_who_holds_what),
         cmocka_unit_test(a_removal_survives_a_restart_of_all_nodes),
+        cmocka_unit_test(a_failed_join_does_not_erase_a_removal),
         cmocka_unit_test(a_host_that_moves_leaves_its_old_address),
         cmocka_unit_test(a_recalled_one_that_falls_silent_is_down),
         cmocka_unit_test(clients_hear_of_a_node_when_it_serves),
