@@ -58,7 +58,8 @@
     X(STATE_CHECKPOINT, 37, "CHECKPOINT")                                                          \
     X(STATE_UNSTREAMED, 40, "UNSTREAMED")                                                          \
     X(STATE_INTENT, 41, "INTENT")                                                                  \
-    X(STATE_OWED, 42, "OWED")
+    X(STATE_OWED, 42, "OWED")                                                                      \
+    X(STATE_KEPT_SETTINGS, 48, "KEPT_SETTINGS")
 
 typedef enum application_state {
 #define X(name, number, text) name = number,

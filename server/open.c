@@ -356,7 +356,11 @@ int co_fn node_start(node *n, err_info *err)
 int co_fn node_join(node *n, err_info *err)
 {
     logger *log = n->home->log;
-    int r = cluster_join(n, err);
+    int r = join_prepare(n, err);
+    if (r == 0) {
+        kept_settings_inherit(n);
+        r = cluster_join(n, err);
+    }
     if (r == 0)
         r = restore_await_builds(n, err);
     if (r == 0)

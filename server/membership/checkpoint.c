@@ -42,6 +42,11 @@ int co_fn safeguards_load(safeguards *s, err_info *err)
     return r;
 }
 
+int64_t safeguards_last_up_us(const safeguards *s)
+{
+    return s->is_member ? s->last_up_us : 0;
+}
+
 int64_t checkpoint_absence_s(const safeguards *s, const member *m)
 {
     uuid host = member_host(m);

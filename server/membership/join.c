@@ -192,7 +192,7 @@ static void stay_out_of_ring(node *n)
         gossiper_set(n->gossiper, STATE_STATUS, BYTES_LIT(STATUS_COORDINATOR));
 }
 
-int co_fn cluster_join(node *n, err_info *err)
+int co_fn join_prepare(node *n, err_info *err)
 {
     must_be(n, NODE_MAGIC);
     coordinator_serve(n->coordinator, n->messaging);
@@ -219,10 +219,22 @@ int co_fn cluster_join(node *n, err_info *err)
         r = initial_tokens_choose(n, err);
     if (r == 0 && !n->config->join_ring)
         stay_out_of_ring(n);
-    if (r == 0)
-        r = safeguards_admit(n->cluster->safeguards, err);
-    if (r == 0)
-        r = state_set_generation(n, n->generation, err);
+    return r < 0 ? r : safeguards_admit(n->cluster->safeguards, err);
+}
+
+int64_t join_last_up_us(const node *n)
+{
+    return safeguards_last_up_us(n->cluster->safeguards);
+}
+
+bool join_replaces(const node *n, uuid host)
+{
+    return uuid_eq(n->cluster->replaces, host);
+}
+
+int co_fn cluster_join(node *n, err_info *err)
+{
+    int r = state_set_generation(n, n->generation, err);
     if (r == 0)
         r = n->config->join_ring ? start_as_member(n, err) : announce_and_catch_up(n, err);
     if (r < 0)

@@ -5,12 +5,18 @@
 #pragma once
 #include "server/core/node.h"
 
-/* Listens on the storage port, asks the seeds for the ring, and announces this node. A node whose
- * only seed is itself does not wait. A new node in a ring with data bootstraps first (bootstrap.h).
- * Without join_ring the node only learns the ring and the schema.
+/* Listens on the storage port, asks the seeds for the ring, and checks that this node may enter it.
+ * A node whose only seed is itself does not wait.
  *
  * ERR_ADDRESS_IN_USE, ERR_EXISTS; ERR_TIMEOUT: no seed answered a new node; ERR_CANCELLED: the node
  * was drained or stopped. */
+int co_fn join_prepare(node *n, err_info *err);
+/* After that: when this node is last known to have run as a member, or 0 for a new node and a
+ * replacement; and whether it replaces this host at another address. */
+int64_t join_last_up_us(const node *n);
+bool join_replaces(const node *n, uuid host);
+/* Announces this node. A new node in a ring with data bootstraps first (bootstrap.h). Without
+ * join_ring the node only learns the ring and the schema. ERR_CANCELLED, as above. */
 int co_fn cluster_join(node *n, err_info *err);
 /* Ends the start with the state NORMAL, or COORDINATING without join_ring. ERR_CANCELLED. */
 int join_finish(node *n, err_info *err);
@@ -25,5 +31,5 @@ int co_fn join_wait_for(node *n, bool (*holds)(node *n), int64_t poll_us, int64_
 /* Whether a join is in a bootstrap or in join_wait_for. cluster_leave cancels those, and
  * cluster_stop_messaging waits for them. */
 bool join_is_waiting(const node *n);
-/* Makes a cluster_join that waits for the seeds return ERR_CANCELLED. */
+/* Makes a join_prepare that waits for the seeds return ERR_CANCELLED. */
 void co_fn join_stop_asking_seeds(node *n);

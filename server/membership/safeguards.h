@@ -23,6 +23,8 @@ safeguards *safeguards_free(safeguards *s); /* NULL is fine; returns NULL */
 int co_fn safeguards_load(safeguards *s, err_info *err);
 /* Runs all checks, after the shadow round and before the node announces itself. */
 int co_fn safeguards_admit(safeguards *s, err_info *err);
+/* After that: when the node is last known to have run, or 0 if it was no member with data. */
+int64_t safeguards_last_up_us(const safeguards *s);
 /* Checks a joining node's tokens against the current ring. */
 int co_fn safeguards_check_tokens(safeguards *s, err_info *err);
 /* Writes the refusal of a node whose address belongs to another host. Returns ERR_EXISTS. */

@@ -1,7 +1,8 @@
 /* kept_settings.h: changed settings that outlast a restart.
  *
  * A kept value overrides cassandra.yaml until it is forgotten. The node never writes that file,
- * which its service may not be allowed to do.
+ * which its service may not be allowed to do. Each node gossips what it keeps or has forgotten, and
+ * since when. What most members agree on counts as a setting of the cluster.
  *
  * Thread: worker 0, after node_start has opened the coordinator.
  * Format: docs/internals/formats.md, "kept settings and restarts".
@@ -16,6 +17,9 @@ kept_settings *kept_settings_free(kept_settings *k);
 
 /* Applies the stored values, and logs each that differs from the configuration. */
 int co_fn kept_settings_load(node *n, err_info *err);
+/* After join_prepare: takes over the cluster's settings that changed before this node joined, or
+ * while it was down. A failure to store one is logged. */
+void co_fn kept_settings_inherit(node *n);
 /* False: the setting is not kept. */
 bool setting_kept(const node *n, setting s, double *ret);
 /* Stores a value, written as in cassandra.yaml, and applies it. After an error nothing has changed.
