@@ -69,14 +69,14 @@ static void broadcast(node *n, buf *call)
         if (i != r->local && r->endpoints[i].alive &&
             endpoint_has_feature(&r->endpoints[i], FEATURE_BACKUPS))
             messaging_send(n->messaging, rq,
-                           &(message){r->endpoints[i].address, VERB_BACKUP, buf_view(call)});
+                           &(message){r->endpoints[i].address, VERB_OPERATION, buf_view(call)});
     for (unsigned i = 0; i < r->n_coordinators; i++)
         messaging_send(n->messaging, rq,
-                       &(message){r->coordinators[i], VERB_BACKUP, buf_view(call)});
+                       &(message){r->coordinators[i], VERB_OPERATION, buf_view(call)});
     buf_done(call);
 }
 
-static void renew(const operation *op)
+void operation_announce(const operation *op)
 {
     lease l = operation_describe(op);
     buf call = member_begin_call(CALL_RENEW, &l);
@@ -88,8 +88,8 @@ static int co_fn call_once(operation *op, const participant *p, bytes call, requ
     node *n = op->node;
     buf reply = {0};
     if (p != op->self)
-        return messaging_ask(n->messaging, rq, &(message){p->endpoint->address, VERB_BACKUP, call},
-                             ret);
+        return messaging_ask(n->messaging, rq,
+                             &(message){p->endpoint->address, VERB_OPERATION, call}, ret);
     int r = member_answer(n->operations->member, NULL, call, &reply, rq->err);
     *ret = buf_finish(&reply, rq->arena);
     return r;
@@ -97,7 +97,7 @@ static int co_fn call_once(operation *op, const participant *p, bytes call, requ
 
 static void lose(operation *op, participant *p, const char *why)
 {
-    REACHED("a backup job loses a node");
+    REACHED("an operation loses a node");
     p->lost = arena_printf(&op->arena, "node %s is unavailable (%s)", p->endpoint->address, why);
     p->done = p->total = 0;
 }
@@ -132,7 +132,7 @@ static int co_fn call(operation *op, participant *p, bytes body, arena *a, bytes
         request rq = *REQUEST(e, a, err);
         rq.deadline = began_us + CALL_TIMEOUT_US;
         int r = call_once(op, p, body, &rq, ret);
-        if (r == 0 && SURPRISE("a call of a backup job is sent twice"))
+        if (r == 0 && SURPRISE("a call of an operation is sent twice"))
             continue;
         bool passing = r == ERR_REFUSED || r == ERR_CLOSED || r == ERR_OVERLOADED;
         if (r == ERR_CANCELLED && p == op->self)
@@ -237,7 +237,7 @@ static void co_fn begin_again(operation *op)
 {
     release(op);
     op->lease.id++;
-    renew(op);
+    operation_announce(op);
 }
 
 static int co_fn claim_node(operation *op, participant *p, err_info *err)
@@ -254,7 +254,7 @@ static int co_fn claim_node(operation *op, participant *p, err_info *err)
     p->claimed = !p->lost && !obstacle.n;
     if (p->lost || p->claimed)
         return 0;
-    REACHED("a backup job waits for another");
+    REACHED("an operation waits for another");
     err_set(err, ERR_OVERLOADED, "%.*s", (int)obstacle.n, (const char *)obstacle.p);
     return LEASE_WAITS;
 }
@@ -301,7 +301,7 @@ static int co_fn poll_step(step_run *s, participant *p, arena *a, err_info *why)
     int64_t result = rd_svint(&in);
     bytes answer = rd_vbytes(&in);
     if (in.bad || result > 0 || result < INT16_MIN)
-        return err_set(why, ERR_PROTOCOL, "a malformed body: backup step");
+        return err_set(why, ERR_PROTOCOL, "a malformed body: step of an operation");
     if (running)
         return 1;
     p->answer = arena_copy(&s->op->arena, answer);
@@ -330,7 +330,7 @@ int co_fn operation_run_step(operation *op, unsigned step, buf *args, err_info *
 {
     env *e = op->node->home;
     must(op->lease.granted && steps_of(op));
-    SURPRISE_DELAY("a backup or a restore is slow to take its next step", e, 2000000);
+    SURPRISE_DELAY("an operation is slow to take its next step", e, 2000000);
     step_run s = {op, member_begin_call(CALL_RUN, &op->lease), .err = err};
     buf_vint(&s.call, ++op->step);
     buf_u8(&s.call, (uint8_t)step);
@@ -350,7 +350,7 @@ void operation_begin(operation *op, node *n, operation_kind kind)
     op->lease.granted = false;
     arena_init_shared(&op->arena, 1024);
     list_push(&n->operations->led, &op->link);
-    renew(op);
+    operation_announce(op);
 }
 
 void operation_abandon(operation *op)
@@ -424,7 +424,7 @@ static void renew_all(void *arg)
 {
     operations *all = arg;
     for (list *i = all->led.next; i != &all->led; i = i->next)
-        renew(container_of(i, operation, link));
+        operation_announce(container_of(i, operation, link));
     report_ring_change(all->node);
 }
 
@@ -436,7 +436,7 @@ static int co_fn handle_call(void *arg, request *rq, const message *q, buf *repl
 
 void operations_start(operations *all)
 {
-    messaging_handle_at_home(all->node->messaging, VERB_BACKUP, handle_call, all);
+    messaging_handle_at_home(all->node->messaging, VERB_OPERATION, handle_call, all);
     background_every(&all->tasks, RENEW_US, renew_all, all);
 }
 

@@ -39,6 +39,8 @@ typedef struct operation {
 } operation;
 
 void operation_begin(operation *op, node *n, operation_kind kind);
+/* Tells all nodes of a new title or status now, and not with the next renewal of the lease. */
+void operation_announce(const operation *op);
 /* Takes the current ring, and claims every node that it can reach, or none. ERR_EXISTS, or after a
  * short wait LEASE_WAITS: as leases_check. */
 int co_fn operation_claim(operation *op, err_info *err);

@@ -40,9 +40,11 @@ void job_set_name(job *j, const char *name)
 {
     lease *l = &j->op.lease;
     j->name = name ? arena_strdup(&j->texts, name) : NULL;
-    if (name)
-        snprintf(l->title, sizeof l->title, "%s %s%s", operation_rules[l->kind].noun,
-                 l->kind == OPERATION_BACKUP ? "" : "of backup ", name);
+    if (!name)
+        return;
+    snprintf(l->title, sizeof l->title, "%s %s%s", operation_rules[l->kind].noun,
+             l->kind == OPERATION_BACKUP ? "" : "of backup ", name);
+    operation_announce(&j->op);
 }
 
 int co_fn job_claim(job *j)
@@ -50,8 +52,10 @@ int co_fn job_claim(job *j)
     char *status = j->op.lease.status;
     int r;
     while ((r = operation_claim(&j->op, &j->task.err)) == LEASE_WAITS)
-        if (!strstr(status, j->task.err.text))
+        if (!strstr(status, j->task.err.text)) {
             job_say(j, "Waiting for %.240s", j->task.err.text);
+            operation_announce(&j->op);
+        }
     *status = 0;
     return r;
 }

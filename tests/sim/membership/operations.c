@@ -173,7 +173,7 @@ static void co_fn claim_as_before(void *arg)
     request rq = *REQUEST(n->home, &a, &(err_info){0});
     rq.deadline = env_mono_us(n->home) + SECOND_US;
     messaging_ask(n->messaging, &rq,
-                  &(message){"10.0.0.2", VERB_BACKUP, bytes_of(call, sizeof call - 1)}, &reply);
+                  &(message){"10.0.0.2", VERB_OPERATION, bytes_of(call, sizeof call - 1)}, &reply);
     arena_done(&a);
 }
 
