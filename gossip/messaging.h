@@ -86,7 +86,8 @@ int co_fn messaging_start(messaging *m, err_info *err);
 /* Refuses new requests, ends what waits with ERR_CLOSED, closes every connection, waits for the
  * handlers. Before messaging_start, or a second time: does nothing. */
 void co_fn messaging_stop(messaging *m);
-/* Whether that stop has reached this worker, so that waiting for a peer is in vain. NULL is fine. */
+/* Whether that stop has reached this worker, so that waiting for a peer is in vain. NULL is fine.
+ */
 bool messaging_is_stopped(messaging *m, env *e);
 
 /* ---- asking others ---- */

@@ -423,8 +423,8 @@ static void co_fn await_operator_work(void *arg)
 }
 
 /* Lets management requests and cluster-wide operations end, and disconnects the clients and the
- * other nodes. Work that waits for another node may end only by that, so it is awaited last. Returns
- * whether all client connections have closed. */
+ * other nodes. Work that waits for another node may end only by that, so it is awaited last.
+ * Returns whether all client connections have closed. */
 static bool co_fn end_requests(node *n, admin *port, watchdog *dog)
 {
     operator_work work = {n, port};

@@ -51,7 +51,7 @@ struct safeguards {
     co_event wake;
     bool warned_of_tokens;
     int32_t rival_generation; /* of an earlier run, which this one must exceed; 0: none */
-    refusal_kind refusal; /* found after the start */
+    refusal_kind refusal;     /* found after the start */
     err_info why;
 };
 

@@ -11,7 +11,7 @@ static const char STATE_KEY[] = "kept settings", TIMES_KEY[] = "kept settings ti
 enum { UNKNOWN_TIME_MS = 1 }; /* of a value that release 0.4.0 has kept */
 
 struct kept_settings {
-    char *texts[SETTINGS_N]; /* NULL: not kept */
+    char *texts[SETTINGS_N];        /* NULL: not kept */
     int64_t changed_ms[SETTINGS_N]; /* when it was last kept or forgotten; 0: never */
     co_mutex changing;
 };

@@ -281,10 +281,14 @@ ATTACK(skew_clock)
 ATTACK(fill_disk)
 ATTACK(fail_disk)
 
-const action fault_actions[] = {
-    {"crash", 6, run_kill_host, true},      {"blackout", 2, crash_all, true},
-    {"pause", 6, run_pause_host, true},     {"stutter", 4, run_stutter, true},
-    {"cut", 4, run_cut_links, true},        {"degrade", 2, run_degrade, true},
-    {"skew", 1, run_skew_clock, true},      {"full-disk", 2, run_fill_disk, true},
-    {"disk-error", 3, run_fail_disk, true}, {"sigterm", 5, terminate, true},
-    {0}};
+const action fault_actions[] = {{"crash", 6, run_kill_host, true},
+                                {"blackout", 2, crash_all, true},
+                                {"pause", 6, run_pause_host, true},
+                                {"stutter", 4, run_stutter, true},
+                                {"cut", 4, run_cut_links, true},
+                                {"degrade", 2, run_degrade, true},
+                                {"skew", 1, run_skew_clock, true},
+                                {"full-disk", 2, run_fill_disk, true},
+                                {"disk-error", 3, run_fail_disk, true},
+                                {"sigterm", 5, terminate, true},
+                                {0}};
