@@ -15,7 +15,7 @@ from typing import Any
 import cluster_backup
 import cluster_config
 import cluster_http
-from cluster_env import Failure
+from cluster_env import PROGRAM, Failure
 from cluster_layout import Host, Layout, Node
 from cluster_process import in_parallel, pause, retry, took
 from cluster_security import SUPERUSER, Login, Security
@@ -206,6 +206,12 @@ class Cluster(abc.ABC):
             return self.runs(node)
         return False
 
+    def mode(self, node: Node) -> str:
+        """As nodetool netstats prints it; empty if the node does not answer."""
+        with contextlib.suppress(Failure):
+            return str(self.ask(node, 'GET netstats')['mode'])
+        return ''
+
     def start_node(self, node: Node) -> str:
         if self.runs(node):
             return f'{node.name} runs already'
@@ -237,16 +243,22 @@ class Cluster(abc.ABC):
                 if not any(map(self.is_running, seeds)):
                     break
         if errors:
+            errors += filter(None, [self.advice_for_departed()])
             raise Failure('\n'.join(errors))
 
     def first_running(self, nodes: list[Node]) -> Node:
-        errors = [f"no node of '{self.name}' runs"]
+        """Prefers one that answers and is not decommissioned, which would report an outdated ring."""
+        errors, running = [f"no node of '{self.name}' runs"], []
         for node in nodes:
             try:
                 if self.runs(node):
-                    return node
+                    if self.mode(node) not in ('', 'DECOMMISSIONED'):
+                        return node
+                    running.append(node)
             except Failure as e:
                 errors.append(str(e))
+        if running:
+            return running[0]
         raise Failure('\n'.join(errors))
 
     def status(self) -> str:
@@ -262,6 +274,27 @@ class Cluster(abc.ABC):
     def members(self, nodes: list[Node]) -> dict[str, Member]:
         """As the first of these nodes that runs sees them."""
         return self.members_seen_by(self.first_running(nodes or self.layout.nodes))
+
+    def advice_for_departed(self) -> str:
+        """What to do about nodes that have left the ring without this tool. Empty if there are none, or no member can tell."""
+        with contextlib.suppress(Failure):
+            nodes = [node for node in self.settled() if node.name not in self.layout.replacing]
+            if self.layout.creating or self.mode(witness := self.first_running(nodes)) != 'NORMAL':
+                return ''
+            members = self.members_seen_by(witness)
+            if names := ' '.join(node.name for node in nodes if node.address not in members):
+                return (f'the ring of {witness.name} does not have {names}. To finish a decommission or removenode, and delete '
+                        f'the data that was left behind, run {PROGRAM} remove {self.name} {names}')
+        return ''
+
+    def refuse_departed(self) -> None:
+        if advice := self.advice_for_departed():
+            raise Failure(advice)
+
+    def may_recover(self, error: Failure) -> bool:
+        """For retry: waiting is in vain once a node has left the ring."""
+        self.refuse_departed()
+        return True
 
     def await_normal(self, nodes: list[Node]) -> dict[str, Member]:
         """Returns the members, once a node that was there before sees these up and normal."""
@@ -279,7 +312,7 @@ class Cluster(abc.ABC):
             if missing := not_normal(nodes, members):
                 raise Failure('\n'.join([f'{node.name} does not see {missing} up and normal',
                                          *(f'{member.state}  {address}' for address, member in members.items())]))
-        retry(lambda: in_parallel(nodes, check))
+        retry(lambda: in_parallel(nodes, check), self.may_recover)
 
     def bring_up(self) -> None:
         if self.layout.secure:

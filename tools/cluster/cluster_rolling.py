@@ -37,7 +37,7 @@ def restarts_itself(cluster: Cluster, node: Node) -> bool:
 
 def request_restart(cluster: Cluster, node: Node, request: str) -> None:
     """Waits for obstacles that may pass, such as another operation."""
-    retry(lambda: cluster.ask(node, request), lambda error: is_refusal(error, HTTPStatus.CONFLICT))
+    retry(lambda: cluster.ask(node, request), lambda error: is_refusal(error, HTTPStatus.CONFLICT) and cluster.may_recover(error))
 
 
 # ---- Led by the tool ----
@@ -168,6 +168,7 @@ def follow(cluster: Cluster, leader: Node, steps: Steps) -> str:
 
 def restart(cluster: Cluster, nodes: list[Node], pause_s: int) -> None:
     """The last node leads a restart of all nodes, if it can. The tool leads any other, and the rest of one that ended early."""
+    cluster.refuse_departed()
     own, leader = Restart(cluster), cluster.layout.nodes[-1]
     steps, led = cluster.resume(own.task(nodes)), cluster.resume(f'{own.task(nodes)} led by {leader.name}')
     if nodes == cluster.layout.nodes and not (steps.has_begun() or led.has_begun()) and retry(lambda: can_lead(cluster, leader)):

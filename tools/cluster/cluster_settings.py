@@ -152,6 +152,7 @@ def forget_kept(cluster: Cluster, node: Node, settings: Settings) -> None:
 def change(cluster: Cluster, settings: Settings, pause_s: int) -> None:
     """Continues an interrupted change to the same settings, and undoes one to others."""
     layout = cluster.layout
+    cluster.refuse_departed()
     check(cluster, settings)
     print('all nodes accept the settings', flush=True)
     if layout.changing != settings:

@@ -146,6 +146,7 @@ def add(cluster: Cluster, nodes: list[Node], pause_s: int) -> None:
     layout = cluster.layout
     cluster_file.check_layout(dataclasses.replace(layout, nodes=[*cluster.others(*nodes), *nodes]))
     first = cluster.first_running(cluster.settled())
+    cluster.refuse_departed()
     nodes = name_places(cluster, nodes, pause_s)
     if nodes[0].place[0] not in layout.populated_datacenters:
         cluster_keyspaces.warn_of_simple_strategy(cluster, first)
@@ -189,6 +190,12 @@ def replace(cluster: Cluster, dead: Node, node: Node) -> None:
 
 # ---- Leaving ----
 
+def await_decommission(cluster: Cluster, node: Node) -> None:
+    """Waits for one that an interrupted run has begun. The other nodes see neither its first step nor its last."""
+    while cluster.is_running(node) and cluster.mode(node) == 'LEAVING':
+        pause(1)
+
+
 def decommission(cluster: Cluster, nodes: list[Node], staying: list[Node], force: bool) -> None:
     """Nodes of an earlier release leave one at a time and refuse meanwhile, so this repeats while any node has left."""
     def state_of(node: Node) -> str:
@@ -197,10 +204,16 @@ def decommission(cluster: Cluster, nodes: list[Node], staying: list[Node], force
 
     def leave(node: Node) -> str:
         started = time.monotonic()
-        while (state := state_of(node)) == 'UL':  # for an interrupted run
+        await_decommission(cluster, node)
+        while (state := state_of(node)) == 'UL':  # it has restarted, and the others have yet to cancel its change
             pause(1)
-        if state:
-            cluster.nodetool(node, 'decommission', *(['--force'] if force else []))
+        if state and cluster.mode(node) != 'DECOMMISSIONED':
+            try:
+                cluster.nodetool(node, 'decommission', *(['--force'] if force else []))
+            except Failure:
+                if cluster.mode(node) not in ('LEAVING', 'DECOMMISSIONED'):
+                    raise
+                return leave(node)  # the request of the interrupted run came first
         left.append(node)
         return f'{node.name} has left the ring ({took(started)})'
 
@@ -240,6 +253,7 @@ def leave_ring(cluster: Cluster, nodes: list[Node], force: bool) -> None:
                 cluster_keyspaces.adapt_system(cluster, staying, cluster_keyspaces.count(cluster.members(staying).values()),
                                                affected)
             raise
+    in_parallel([node for node in nodes if node not in leaving], functools.partial(await_decommission, cluster))
     cluster_keyspaces.adapt_system(cluster, staying, after, affected)
 
 

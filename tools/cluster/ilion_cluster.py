@@ -77,7 +77,7 @@ import cluster_report
 import cluster_rolling
 import cluster_settings
 import cluster_topology
-from cluster_env import INSTALLED, PROGRAM, ROOT, VERSION_FILE, Failure, clusters_directory
+from cluster_env import INSTALLED, PROGRAM, ROOT, VERSION_FILE, Failure, clusters_directory, warn
 from cluster_layout import Layout, Node, on_loopback
 from cluster_lock import locked
 from cluster_nodes import LocalCluster
@@ -236,6 +236,8 @@ def status(cluster: Cluster, names: list[str], options: Options) -> None:
     members = {}
     try:
         print(cluster.status(), end='', flush=True)
+        if advice := cluster.advice_for_departed():
+            warn(advice)
         if cluster.layout.secure:
             members = cluster.members(cluster.layout.nodes)
     finally:  # an expired certificate may be why it failed
@@ -314,6 +316,7 @@ def upgrade(cluster: Cluster, names: list[str], options: Options) -> None:
     else:
         refuse_here(options, '--package')
         need_programs()
+    cluster.refuse_departed()
     cluster_rolling.Upgrade(cluster).run(nodes, pause)
 
 

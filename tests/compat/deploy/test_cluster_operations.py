@@ -102,6 +102,38 @@ def test_restart_stops_no_node_that_would_not_start(tool, settings):
     assert 'node1 is restarted and healthy' in tool('restart', '1') and tool.starts() == [3, 2]
 
 
+def test_a_node_that_has_left_without_the_tool_is_named_at_once(tool):
+    tool.describe(2, {'write_request_timeout': '500ms', 'counter_write_request_timeout': '500ms'})
+    tool('create')
+    request(tool, '127.1.0.1', 'POST decommission?force=true')
+    remedy = 'run ilion-cluster remove demo node1'
+    for command in ['restart'], ['restart', '2'], ['upgrade'], ['set', 'read_request_timeout=7s'], ['add']:
+        assert remedy in tool(*command, status=1)
+    assert remedy in tool('status')
+    tool('stop', '1')
+    assert remedy in tool('restart', status=1) and remedy in tool('start', status=1)
+    assert 'node1 is gone' in tool('remove', 'node1')
+    assert 'node2 is restarted' in tool('restart')
+
+
+def test_remove_waits_for_a_decommission_that_the_others_do_not_see_yet(tool):
+    tool.describe(3, {'write_request_timeout': '500ms', 'counter_write_request_timeout': '500ms'})
+    tool('create')
+    tool('pause', '2')  # the vote waits for it
+    with concurrent.futures.ThreadPoolExecutor(1) as pool:
+        try:
+            first = pool.submit(request, tool, '127.1.0.3', 'POST decommission?force=true')
+            eventually(lambda: request(tool, '127.1.0.3', 'GET netstats')['mode'] == 'LEAVING')
+            with tool.launch('remove', '3') as second:
+                assert 'decommissioning node3' in second.stdout.readline()
+                assert 'node3: leaving' in second.stdout.readline()
+                tool('resume', '2')
+                assert 'node3 is gone' in second.stdout.read()
+        finally:
+            tool('resume', '2')
+        first.result()
+
+
 def test_keyspaces_are_checked_without_a_login_to_cql(tool):
     tool.describe(1)
     tool('create')
