@@ -43,6 +43,14 @@ def can_alter(cluster: Cluster, node: Node) -> bool:
     return settings['authenticator'].endswith('AllowAllAuthenticator') and not needs_tls
 
 
+def moves_data(cluster: Cluster) -> bool:
+    """Whether ALTER KEYSPACE moves the data by itself. That needs release 0.5.0 and auto_replication_change on all nodes."""
+    try:
+        return all(cluster.ask(node, 'GET settings').get('auto_replication_change') == 'true' for node in cluster.layout.nodes)
+    except Failure:  # the steps for earlier releases work with all
+        return False
+
+
 def is_by_datacenter(replication: Replication) -> bool:
     return replication['class'].endswith('NetworkTopologyStrategy')
 
@@ -59,7 +67,7 @@ def of_user(keyspaces: Keyspaces) -> Keyspaces:
 # ---- The system keyspaces ----
 
 def repair_altered(cluster: Cluster, nodes: list[Node]) -> None:
-    """The nodes of one data center replicate all ranges."""
+    """The nodes of one data center replicate all ranges. If the ALTER moves the data, the repair waits for that."""
     layout = cluster.layout
     while layout.unrepaired:
         for node in nodes:
@@ -88,6 +96,8 @@ def adapt_system(cluster: Cluster, nodes: list[Node], counts: Counts, datacenter
         while current != wanted:
             # One more replica at a time, or a login could read a quorum of empty ones.
             step = {dc: min(factor, current.get(dc, factor) + 1) for dc, factor in wanted.items()}
+            if step != wanted and moves_data(cluster):
+                step = wanted
             if name != 'system_traces' and any(factor > current.get(dc, 0) for dc, factor in step.items()):
                 cluster.layout.unrepaired.append(name)
                 cluster.save()
@@ -106,22 +116,33 @@ def warn_of_simple_strategy(cluster: Cluster, node: Node) -> None:
              'LOCAL consistency levels can fail. Use QUORUM or ONE for them')
 
 
-def advice_for_new(cluster: Cluster, keyspaces: Keyspaces, counts: Counts, datacenter: str, rebuild: str) -> str:
-    """The statements that give a new data center replicas. rebuild: the command that fills them."""
+def await_replication(cluster: Cluster) -> str:
+    return (f'The nodes then move the data by themselves. Wait until {PROGRAM} nodetool {cluster.name} operations no longer '
+            'lists the replication change.')
+
+
+def advice_for_new(cluster: Cluster, keyspaces: Keyspaces, counts: Counts, datacenter: str, fill: list[str]) -> str:
+    """The statements that give a new data center replicas. fill: the commands that fill them, if the statements do not."""
     statements, conversions = [], []
     for name, replication in of_user(keyspaces).items():
         current = factors(replication)
         factor = max(current.values(), default=0)
-        if not is_by_datacenter(replication):
+        if is_by_datacenter(replication):
+            if factor and not current.get(datacenter):
+                statements.append(alter_statement(name, current | {datacenter: min(factor, counts[datacenter])}))
+        elif fill:
             conversions += [alter_statement(name, {dc: min(factor, nodes) for dc, nodes in counts.items()}),
                             f'{PROGRAM} nodetool {cluster.name} repair -pr {name}']
-        elif factor and not current.get(datacenter):
-            statements.append(alter_statement(name, current | {datacenter: min(factor, counts[datacenter])}))
+        else:
+            statements.append(alter_statement(name, {dc: min(factor, nodes) for dc, nodes in counts.items()}))
     lines = []
     if statements:
-        lines += [f'To give your keyspaces replicas in {datacenter}, run in cqlsh:', *(f'    {text}' for text in statements),
-                  f'Then stream their data. Until that ends, clients should use the LOCAL consistency levels outside {datacenter}.',
-                  f'    {rebuild}']
+        lines += [f'To give your keyspaces replicas in {datacenter}, run in cqlsh:', *(f'    {text}' for text in statements)]
+    if statements and fill:
+        lines += [f'Then stream their data. Until that ends, clients should use the LOCAL consistency levels outside {datacenter}.',
+                  *(f'    {command}' for command in fill)]
+    elif statements:
+        lines += [await_replication(cluster), f'Then send clients to {datacenter}.']
     if conversions:
         lines += ['A keyspace that leaves SimpleStrategy gets other replicas everywhere. Alter it in cqlsh, and repair it at once;',
                   'until the repair ends, reads below ALL can miss rows:', *(f'    {text}' for text in conversions)]
@@ -142,9 +163,16 @@ def check_remaining(cluster: Cluster, keyspaces: Keyspaces, before: Counts, afte
             short = [(factor, after.total()) for factor in current.values() if after.total() < factor]
         problems += [f'Not enough live nodes to maintain replication factor in keyspace {name} (RF = {factor}, N = {nodes}).'
                      for factor, nodes in short]
-    if statements:
-        problems += ['Move the clients to another data center, and copy their last writes there:',
-                     f'    {PROGRAM} nodetool {cluster.name} repair -pr', 'Then run in cqlsh:',
-                     *(f'    {text}' for text in statements)]
-    if problems:
-        raise Failure('\n'.join([*problems, 'No node was removed. Lower the replication first, or use --force.']))
+    if not problems:
+        return
+    repair = f'    {PROGRAM} nodetool {cluster.name} repair -pr'
+    alters = [f'    {text}' for text in statements]
+    if moves_data(cluster):
+        steps = ['Move the clients to another data center, and then run in cqlsh:', *alters, await_replication(cluster)]
+        problems += steps if statements else []
+    elif statements:
+        problems += ['Move the clients to another data center, and copy their last writes there:', repair, 'Then run in cqlsh:',
+                     *alters]
+    else:
+        problems += ['Before you lower a replication factor, give the replicas that stay all writes:', repair]
+    raise Failure('\n'.join([*problems, 'No node was removed. Lower the replication first, or use --force.']))

@@ -55,7 +55,7 @@ class Layout:
     joining: list[str] = dataclasses.field(default_factory=list)  # names
     replacing: dict[str, str] = dataclasses.field(default_factory=dict)  # the dead node's address, by name
     upgraded: dict[str, str] = dataclasses.field(default_factory=dict)  # the digest of its package, by name
-    new_datacenter: str = ''  # that of the joining nodes, until it is rebuilt
+    new_datacenter: str = ''  # that of the joining nodes, until it is complete
     unrepaired: list[str] = dataclasses.field(default_factory=list)  # system keyspaces that got more replicas
     changing: dict[str, Any] = dataclasses.field(default_factory=dict)  # the settings of an unfinished set
     earlier_yaml: dict[str, str] = dataclasses.field(default_factory=dict)  # the files that it has replaced, by name

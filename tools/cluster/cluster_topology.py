@@ -130,15 +130,20 @@ def complete_datacenter(cluster: Cluster, nodes: list[Node], members: dict[str, 
     """Returns what is left for the user to do."""
     layout, first = cluster.layout, cluster.settled()[0]
     source = members[first.address].datacenter
-    rebuild(cluster, nodes, source)
+    fill = []
+    if not cluster_keyspaces.moves_data(cluster):
+        rebuild(cluster, nodes, source)
+        # A rebuild of an earlier release copies one replica, which may lack writes.
+        fill = [f'{PROGRAM} ' + shlex.join(['nodetool', cluster.name, '--on', layout.new_datacenter, *command])
+                for command in (['rebuild', source], ['repair'])]
     layout.seeds += [node.address for node in nodes[:SEEDS_PER_DATACENTER] if node.address not in layout.seeds]
-    command = f'{PROGRAM} ' + shlex.join(['nodetool', cluster.name, '--on', layout.new_datacenter, 'rebuild', source])
     if not cluster_keyspaces.can_alter(cluster, first):
+        rest = '\n    '.join([', and then run:', *fill]) if fill else f'.\n{cluster_keyspaces.await_replication(cluster)}'
         return ('The tool cannot log in to CQL, so it has altered no keyspace. '
                 f'Give {", ".join(cluster_keyspaces.SYSTEM_REPLICAS)} and your own keyspaces replicas in {layout.new_datacenter} '
-                f'with ALTER KEYSPACE, and then run:\n    {command}')
+                f'with ALTER KEYSPACE{rest}')
     return cluster_keyspaces.advice_for_new(cluster, cluster_keyspaces.read(cluster, first),
-                                            cluster_keyspaces.count(members.values()), layout.new_datacenter, command)
+                                            cluster_keyspaces.count(members.values()), layout.new_datacenter, fill)
 
 
 def add(cluster: Cluster, nodes: list[Node], pause_s: int) -> None:

@@ -6,6 +6,7 @@ import signal
 import socket
 import ssl
 import sys
+import time
 import types
 
 import pytest
@@ -35,6 +36,14 @@ def request(tool, address, text):
     answer = ask(types.SimpleNamespace(host=address, admin_port=tool.ports['admin_port']), text.replace(' ', ' /api/v1/'))
     assert answer.status == 200, answer
     return answer.json
+
+
+def await_replication_change(tool):
+    """As the tool advises."""
+    deadline = time.monotonic() + 120
+    while 'replication' in tool('nodetool', 'operations'):
+        assert time.monotonic() < deadline
+        time.sleep(0.5)
 
 
 def test_restart_set_and_nodetool(tool):
@@ -146,11 +155,15 @@ def test_keyspaces_are_checked_without_a_login_to_cql(tool):
 
 
 def test_add_waits_for_the_rebuild_of_an_interrupted_run(tool):
-    tool.describe(1)
+    tool.describe(1, {'auto_replication_change': False})
     tool('create')
-    tool('add', 'us', '--count', '1')
-    tool.cql('127.1.0.1', "CREATE KEYSPACE shop WITH replication = {'class': 'NetworkTopologyStrategy', 'eu': 1, 'us': 1};"
-                          'CREATE TABLE shop.t (k int PRIMARY KEY)')
+    tool.cql('127.1.0.1', "CREATE KEYSPACE shop WITH replication = {'class': 'NetworkTopologyStrategy', 'eu': 1};"
+                          'CREATE TABLE shop.t (k int PRIMARY KEY); INSERT INTO shop.t (k) VALUES (1)')
+    advice = tool('add', 'us', '--count', '1')
+    tool.cql('127.1.0.1', re.search('ALTER KEYSPACE shop .*', advice)[0])
+    for command in re.findall('ilion-cluster nodetool demo (.*)', advice):
+        tool('nodetool', *shlex.split(command))
+    assert '(1 rows)' in tool.cql('127.1.0.2', 'CONSISTENCY LOCAL_ONE; SELECT * FROM shop.t')
     cluster = LocalCluster(tool.home, Layout.load(tool.home / 'cluster.json'))
     new = cluster.layout.nodes[1]
     assert not cluster_topology.is_rebuilding(cluster, new)
@@ -187,13 +200,14 @@ def test_a_plain_cluster_gains_nodes_and_a_data_center(tool):
     for keyspace, factor in ('system_auth', 2), ('system_distributed', 2), ('system_traces', 2):
         assert f"'datacenter1': '1', 'it''s \\ east': '{factor}'" in tool.replication('127.0.0.1', keyspace)
     tool.cql('127.0.0.1', re.search('ALTER KEYSPACE shop .*', advice)[0])
-    verb, _, *arguments = shlex.split(re.search('ilion-cluster (nodetool .*)', advice)[1])
-    tool(verb, *arguments)
+    assert 'rebuild' not in advice and 'repair' not in advice
+    await_replication_change(tool)
     assert '(50 rows)' in tool.cql('127.0.0.3', 'CONSISTENCY LOCAL_ONE; SELECT * FROM shop.t')
 
     refusal = tool('remove', 'datacenter1', status=1)
     assert 'keyspace shop (RF = 1, N = 0)' in refusal
     tool.cql('127.0.0.2', re.search('ALTER KEYSPACE shop .*', refusal)[0])
+    await_replication_change(tool)
     with tool.interrupted('decommissioning', signal.SIGKILL, 'remove', 'datacenter1'):
         eventually(lambda: 'LEAVING' in tool.files('logs/system.log')[0])
     assert 'node1 is gone' in tool('remove', 'datacenter1')
@@ -209,7 +223,7 @@ def test_a_new_cluster_with_racks_is_balanced(tool):
     assert len(shares) == 9 and all(30 <= share <= 36.7 for share in shares), shares
     tool.cql('127.1.0.1', "CREATE KEYSPACE old WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 3}")
     output = tool('add', 'east', '--count', '1')
-    assert 'replicas of old move to the new one' in output and re.search(r'ALTER KEYSPACE old .*\n.* repair -pr old', output)
+    assert 'replicas of old move to the new one' in output and 'ALTER KEYSPACE old' in output and 'repair' not in output
 
 
 def test_a_secured_cluster_grows_renews_and_shrinks(tool):

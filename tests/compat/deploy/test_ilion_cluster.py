@@ -219,7 +219,7 @@ def test_new_nodes_go_to_the_smallest_racks(tmp_path):
 def test_advice_quotes_names():
     by_datacenter = {'class': 'org.apache.cassandra.locator.NetworkTopologyStrategy', 'A': '3'}
     keyspaces = {'Shop': by_datacenter, 'table': by_datacenter, 'system_auth': by_datacenter}
-    advice = cluster_keyspaces.advice_for_new(None, keyspaces, cluster_keyspaces.Counts({'A': 3, "it's": 2}), "it's", 'rebuild')
+    advice = cluster_keyspaces.advice_for_new(None, keyspaces, cluster_keyspaces.Counts({'A': 3, "it's": 2}), "it's", ['rebuild'])
     assert [line.strip() for line in advice.splitlines() if 'ALTER' in line] == [
         f"""ALTER KEYSPACE "{name}" WITH replication = {{'class': 'NetworkTopologyStrategy', 'A': 3, 'it''s': 2}};"""
         for name in ('Shop', 'table')]
@@ -275,6 +275,19 @@ def test_a_failure_is_not_taken_for_no_keyspaces(host, answer, message):
     answers.update(keyspaces=answer, cluster=(200, '{"name": "as in 0.1.0"}'))
     with pytest.raises(cluster_file.Failure, match=message):
         cluster_keyspaces.read(cluster, node)
+
+
+@pytest.mark.parametrize('setting, is_manual', [('true', False), ('false', True), (None, True)])
+def test_advice_has_a_repair_only_if_the_alter_moves_no_data(host, setting, is_manual):
+    cluster, _, answers = host
+    answers['settings'] = 200, json.dumps({'auto_replication_change': setting} if setting else {})
+    keyspaces = {'shop': {'class': 'NetworkTopologyStrategy', 'A': '1', 'B': '1'}}
+    with pytest.raises(cluster_file.Failure, match="ALTER KEYSPACE shop .*'B': 1") as refusal:
+        cluster_keyspaces.check_remaining(cluster, keyspaces, cluster_keyspaces.Counts('AB'), cluster_keyspaces.Counts('B'))
+    assert ('repair -pr' in str(refusal.value)) == is_manual != ('operations' in str(refusal.value))
+    keyspaces['old'] = {'class': 'SimpleStrategy', 'replication_factor': '1'}
+    advice = cluster_keyspaces.advice_for_new(cluster, keyspaces, cluster_keyspaces.Counts('ABC'), 'C', ['rebuild'] * is_manual)
+    assert advice.count('ALTER KEYSPACE') == 2 and ('repair -pr old' in advice) == ('rebuild' in advice) == is_manual
 
 
 def test_a_closed_management_port_is_reported(host):
