@@ -7,6 +7,7 @@
 #include "base/must.h"
 #include "coordinator/cluster/versions.h"
 #include "coordinator/hooks.h"
+#include "gossip/messaging.h"
 #include "model/paxos.h"
 #include "runtime/rare_path.h"
 #include "runtime/trace.h"
