@@ -41,7 +41,7 @@ static int check_options(const node *n, err_info *err)
     return 0;
 }
 
-static int check_replaced(const node *n, const endpoint *e, err_info *err)
+static int co_fn check_replaced(node *n, const endpoint *e, err_info *err)
 {
     if (!e)
         return err_set(err, ERR_INVALID,
@@ -49,11 +49,14 @@ static int check_replaced(const node *n, const endpoint *e, err_info *err)
                        replaced_address(n->config));
     if (!e->n_tokens || e->status == ENDPOINT_JOINING)
         return err_set(err, ERR_INVALID, "Could not find tokens for /%s to replace", e->address);
-    if (e->n_tokens != n->config->num_tokens)
-        return err_set(err, ERR_CONFIG,
-                       "This node takes over the tokens of /%s; set num_tokens to %u", e->address,
-                       e->n_tokens);
-    return 0;
+    if (e->n_tokens == n->config->num_tokens)
+        return 0;
+    /* The next start would refuse another num_tokens for the tokens that this one has stored. */
+    int r = state_put(n, "tokens", BYTES_EMPTY, err);
+    return r < 0 ? r
+                 : err_set(err, ERR_CONFIG,
+                           "This node takes over the tokens of /%s; set num_tokens to %u",
+                           e->address, e->n_tokens);
 }
 
 static int co_fn set_tokens(node *n, const bytes *tokens, unsigned count, err_info *err)

@@ -21,7 +21,8 @@ static const char *how_to_replace(const safeguards *s, arena *a)
     return arena_printf(a,
                         "move this node's data and commit log directories aside, list only other "
                         "nodes as its seeds, and start it with "
-                        "-Dcassandra.replace_address_first_boot=%s",
+                        "-Dcassandra.replace_address_first_boot=%s (that cannot bring back "
+                        "keyspaces with replication factor 1)",
                         known_at ? known_at : c->broadcast_address);
 }
 
@@ -35,6 +36,10 @@ static const char *advice(const safeguards *s, refusal_kind kind, arena *a)
                             "-Dcassandra.allow_address_reuse=true",
                             how_to_replace(s, a));
     case REFUSAL_HOST_ID:
+        if (s->running) /* the original, which may have writes that the copy lacks */
+            return "Keep this node's directories. If the copy was started by mistake, stop it, "
+                   "start this node once with -Dcassandra.allow_stale_data=true, and run nodetool "
+                   "repair";
         return "To add a node, start it with empty data and commit log directories. To change a "
                "node's address, stop it first and move its directories. To take the host id from "
                "the other node, which then exits, start with "

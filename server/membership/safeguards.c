@@ -71,7 +71,7 @@ static void watch_tokens(safeguards *s, const ring *r)
         refusal_set(s, REFUSAL_TOKENS, &s->why,
                     "Token %s also belongs to /%s. If nodetool status on that node lists this "
                     "one, run nodetool removenode %s there. Then change or remove initial_token, "
-                    "and start this node with empty data and commit log directories",
+                    "move this node's data and commit log directories aside, and start it again",
                     token, owner->address, uuid_format(self->host_id, id));
         refuse(s, REFUSAL_TOKENS);
     } else if (owner && !s->warned_of_tokens) {

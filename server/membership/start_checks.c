@@ -153,7 +153,13 @@ static int check_absence(const safeguards *s, const peer_report *p, err_info *wa
                             "it for %lld s, and %s.%s keeps tombstones for %d s. Deleted rows "
                             "would return",
                             p->address, (long long)absence_s, t->keyspace, t->name, x->gc_grace_s);
-        else if (x->gc_grace_s || purged)
+        else if (purged)
+            err_set(warning, ERR_INVALID,
+                    "This node was down for %lld s, and %s.%s has a gc_grace_seconds of 0. Rows "
+                    "that were deleted meanwhile can return, and a repair would spread them, "
+                    "because their tombstones are purged. Delete them again",
+                    (long long)absence_s, t->keyspace, t->name);
+        else if (x->gc_grace_s)
             err_set(warning, ERR_INVALID,
                     "This node was down for %lld s, and %s.%s has a gc_grace_seconds of %d. Rows "
                     "that were deleted meanwhile can return. Run nodetool repair %s now",

@@ -87,9 +87,7 @@ def test_the_only_seed_is_wiped(ring):
     start_with(seed, message, 'replace_address')
     assert own_rows(ring, seed, 'ks.t') == ROWS
 
-    generation = get(seed, 'info')['generation']
     seed.stop()
-    time.sleep(max(0, generation + 1 - time.time()))  # a wiped node takes its generation from the clock
     lose_disk(seed)
     change_config(seed, f'seeds: "{other.host}"', 'seeds: "127.0.0.1"')
     start_with(seed, refusal(seed, 'already exists, cancelling join'), 'allow_address_reuse')
@@ -113,6 +111,24 @@ def test_a_copy_starts_at_another_address(ring):
     copy_directories(copy.dir, original.dir)
     original.start()
     assert own_rows(ring, original, 'ks.t') == ROWS
+
+
+def test_the_original_returns_after_a_copy_has_displaced_it(ring):
+    seed, original, copy = ring.nodes
+    original.stop()
+    copy_directories(original.dir, copy.dir)
+    original.start()
+    execute(ring, original, "CREATE KEYSPACE one WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 1}",
+            'CREATE TABLE one.t (k int PRIMARY KEY, v int)', *(f'INSERT INTO one.t (k) VALUES ({k})' for k in ROWS))
+    copy.properties += ['-Dcassandra.allow_stale_data=true', '-Dcassandra.allow_duplicate_host_id=true']
+    copy.start()
+    message = exit_message(original, 'which started later from a copy')
+    assert 'empty' not in message
+    copy.stop()
+    start_with(original, message, 'allow_stale_data')
+    ring.wait_states({'UN': 2}, [seed, original])
+    ring.nodetool(original, 'repair')
+    assert own_rows(ring, seed, 'one.t') == ROWS
 
 
 def test_an_older_copy_returns(ring, tmp_path):

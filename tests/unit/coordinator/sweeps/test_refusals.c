@@ -110,7 +110,6 @@ static void co_fn wrong_replacements(testbed *t)
     host_stop(dead);
     c->num_tokens++;
     host_expect_refusal(h, "set num_tokens to 2");
-    host_wipe(h);
     c->num_tokens--;
     host_start(h);
     host_stop(h);
@@ -134,7 +133,6 @@ static void co_fn wrong_replacements_at_same_address(testbed *t)
     host_wipe(h);
     c->num_tokens++;
     host_expect_refusal(h, "set num_tokens to 2");
-    host_wipe(h);
     c->num_tokens--;
     host_start(h);
     expect_ring(t, FOUNDERS);
