@@ -390,6 +390,37 @@ static void a_wiped_joiner_supersedes_its_earlier_run(void **state)
     }
 }
 
+static void cut_pair(net *w, unsigned a, unsigned b, bool is_cut)
+{
+    w->cut[a][b] = w->cut[b][a] = is_cut;
+}
+
+/* Only the second seed knows the first run, whose versions the second run has passed by the time
+ * that it reaches that seed. So no digest shows the difference. */
+static void an_earlier_run_with_lower_versions_is_found(void **state)
+{
+    (void)state;
+    net w;
+    start_all(&w, 2, 7);
+    net_run(&w, S(5));
+    cut_pair(&w, 0, 1, true);
+    cut_pair(&w, 0, 2, true);
+    net_start(&w, w.n++, 1000, ENDPOINT_JOINING);
+    while (!is_known(&w, 1, 2))
+        net_run(&w, S(1));
+    net_kill(&w, 2);
+    cut_pair(&w, 0, 2, false);
+    cut_pair(&w, 1, 2, true);
+    w.hosts[2] = 9;
+    net_start(&w, 2, 1000, ENDPOINT_JOINING);
+    net_run(&w, S(10));
+    cut_pair(&w, 0, 1, false);
+    cut_pair(&w, 1, 2, false);
+    net_run(&w, S(10));
+    assert_true(net_converged(&w));
+    net_done(&w);
+}
+
 static void other_hosts_do_not_take_addresses(void **state)
 {
     (void)state;
@@ -833,6 +864,7 @@ int main(void)
         cmocka_unit_test(a_silent_fat_client_is_forgotten),
         cmocka_unit_test(a_silent_one_that_joins_is_forgotten_only_when_that_is_cancelled),
         cmocka_unit_test(a_wiped_joiner_supersedes_its_earlier_run),
+        cmocka_unit_test(an_earlier_run_with_lower_versions_is_found),
         cmocka_unit_test(other_hosts_do_not_take_addresses),
         cmocka_unit_test(a_shadow_round_learns_and_tells_nothing),
         cmocka_unit_test(a_shadow_round_finds_an_earlier_life),

@@ -4,10 +4,13 @@
 #include "coordinator/cluster/versions.h"
 #include "coordinator/replicate/batchlog_scan.h"
 #include "coordinator/stream/stream.h"
+#include "server/membership/cluster.h"
+#include "server/membership/membership.h"
 #include "server/open.h"
 #include "tests/unit/coordinator/small_ring.h"
 
 enum { PROMPT_MS = 15000, ADMIN_PORT = 7199 };
+enum { SUBJECT = 2 }; /* no seed, so the others do not gossip to it once it has left */
 
 static int64_t now_ms(small_ring *r)
 {
@@ -24,7 +27,7 @@ static void co_fn stop_promptly(small_ring *r, unsigned member)
 static void freeze_others(small_ring *r)
 {
     sim_node_pause(r->members[1].host, true);
-    sim_node_pause(r->members[2].host, true);
+    sim_node_pause(r->members[0].host, true);
 }
 
 /* ---- management requests ---- */
@@ -35,11 +38,11 @@ static void co_fn open_port(void *arg)
     check(admin_start(m->node, NULL, NULL, &m->admin, &(err_info){0}) == 0);
 }
 
-/* Sends a request to the first member, and does not wait for the answer. */
+/* Sends a request to the subject, and does not wait for the answer. */
 static stream *co_fn post(small_ring *r, const char *path)
 {
     env *e = sim_env(r->sim);
-    sim_member *m = &r->members[0];
+    sim_member *m = &r->members[SUBJECT];
     stream *s;
     sim_node_run(m->host, open_port, m);
     small_ring_sleep_ms(r, 10);
@@ -54,19 +57,20 @@ static int co_fn log_batch(coordinator *c, request *rq, const table *t, const vo
     (void)t, (void)arg;
     int64_t now_us = env_now_us(rq->env);
     const table *log = batchlog_entry_table(current_schema(c, rq->env));
-    const mutation m = batchlog_entry_removal(log, uuid_bytes(&(uuid){{1}}), now_us, now_us);
+    mutation m = batchlog_entry_removal(log, uuid_bytes(&(uuid){{1}}), now_us, now_us);
+    m.table = (uuid){{2}}; /* a replay keeps it, and waits for the schema */
     const mutation *list = &m;
     return batchlog_put(c, rq, &(batchlog_entry){uuid_time(now_us, 0, 1), now_us, &list, 1});
 }
 
-/* Returns when the first member has left the ring, with a batch that it has yet to hand over. */
+/* Returns during the last steps, with a batch that the subject has yet to hand over. */
 static stream *co_fn leave_with_a_batch(small_ring *r)
 {
-    const node *n = r->members[0].node;
+    const node *n = r->members[SUBJECT].node;
     stream *s = post(r, "decommission?force=true");
     while (n->ring->change.step != STEP_SWITCHED)
         env_sleep_us(sim_env(r->sim), 100);
-    check(small_ring_call(r, 0, log_batch, NULL) == 0);
+    check(small_ring_call(r, SUBJECT, log_batch, NULL) == 0);
     return s;
 }
 
@@ -76,21 +80,20 @@ static void co_fn decommission_with_a_batch(small_ring *r)
         sim_node_slow(r->members[i].host, 10, 20);
     stream *s = leave_with_a_batch(r);
     check(stream_wait(s, 1, env_mono_us(sim_env(r->sim)) + PROMPT_MS * 1000) == 0);
-    check(node_get_state(r->members[0].node) == NODE_DECOMMISSIONED);
+    check(node_get_state(r->members[SUBJECT].node) == NODE_DECOMMISSIONED);
     stream_close(s);
 }
 
 static void co_fn stop_during_the_hand_over(small_ring *r)
 {
-    r->members[0].config->ring_delay_ms = 1000; /* the last step does not wait for long */
     stream *s = leave_with_a_batch(r);
-    const node *n = r->members[0].node;
-    while (n->ring->change.step != STEP_DONE)
+    const node *n = r->members[SUBJECT].node;
+    while (membership_is_busy(cluster_membership(n)))
         env_sleep_us(sim_env(r->sim), 10);
     freeze_others(r);
-    small_ring_sleep_ms(r, 5000);
+    small_ring_sleep_ms(r, 100);
     check(node_get_state(n) == NODE_LEAVING);
-    stop_promptly(r, 0);
+    stop_promptly(r, SUBJECT);
     stream_close(s);
 }
 
@@ -99,14 +102,14 @@ static void co_fn stop_during_a_vote(small_ring *r)
 {
     char path[80], id[UUID_TEXT];
     snprintf(path, sizeof path, "removenode?host_id=%s",
-             uuid_format(r->members[2].node->host_id, id));
-    sim_member_stop(&r->members[2]);
+             uuid_format(r->members[0].node->host_id, id));
+    sim_member_stop(&r->members[0]);
     small_ring_sleep_ms(r, 1000);
     sim_node_pause(r->members[1].host, true);
     stream *s = post(r, path);
     small_ring_sleep_ms(r, 1000);
     check(!stream_input(s).n);
-    stop_promptly(r, 0);
+    stop_promptly(r, SUBJECT);
     stream_close(s);
 }
 
@@ -116,12 +119,12 @@ static void co_fn stop_during_a_patient_write(small_ring *r)
 {
     client c;
     const native_params p = client_params(CL_ALL);
-    check(client_open(&c, sim_env(r->sim), r->members[0].address, 9042, 1000000, &(err_info){0}) ==
-          0);
+    check(client_open(&c, sim_env(r->sim), r->members[SUBJECT].address, 9042, 1000000,
+                      &(err_info){0}) == 0);
     freeze_others(r);
     client_ask(&c, "INSERT INTO ks.t (k, c) VALUES (1, 1)", &p);
     small_ring_sleep_ms(r, 100);
-    stop_promptly(r, 0);
+    stop_promptly(r, SUBJECT);
     client_close(&c);
 }
 
@@ -130,16 +133,16 @@ static void co_fn stop_a_throttled_sender(small_ring *r)
     char text[80];
     for (int k = 0; k < 100; k++) {
         snprintf(text, sizeof text, "INSERT INTO ks.t (k, c, v) VALUES (%d, 1, 1)", k);
-        check(small_ring_query(r, 0, CL_ALL, text) == 0);
+        check(small_ring_query(r, SUBJECT, CL_ALL, text) == 0);
     }
-    for (unsigned i = 1; i < 3; i++)
+    for (unsigned i = 0; i < SUBJECT; i++)
         coordinator_limit_streams(r->members[i].node->coordinator, STREAM_LIMIT_ALL, 1);
     stream *s = post(r, "rebuild");
     small_ring_sleep_ms(r, 3000);
-    check(stream_is_rebuilding(r->members[0].node->coordinator));
+    check(stream_is_rebuilding(r->members[SUBJECT].node->coordinator));
     stop_promptly(r, 1);
-    stop_promptly(r, 0); /* it waits for the other sender */
-    stop_promptly(r, 2);
+    stop_promptly(r, SUBJECT); /* it waits for the other sender */
+    stop_promptly(r, 0);
     stream_close(s);
 }
 
@@ -171,16 +174,16 @@ static void co_fn stop_in_vain(void *arg)
 
 static void co_fn give_up_a_stuck_stop(small_ring *r)
 {
-    stuck_stop x = {r->members[0].node};
-    check(small_ring_query(r, 0, CL_ALL, "INSERT INTO ks.t (k, c) VALUES (1, 1)") == 0);
-    sim_node_run(r->members[0].host, stop_in_vain, &x);
+    stuck_stop x = {r->members[SUBJECT].node};
+    check(small_ring_query(r, SUBJECT, CL_ALL, "INSERT INTO ks.t (k, c) VALUES (1, 1)") == 0);
+    sim_node_run(r->members[SUBJECT].host, stop_in_vain, &x);
     small_ring_sleep_ms(r, WATCHDOG_PATIENCE_US / 1000 - 1000);
     check(!x.has_given_up);
     small_ring_sleep_ms(r, 5000);
     check(x.has_given_up && x.durable);
-    sim_member_crash(&r->members[0], SIM_LOSE_UNSYNCED);
-    small_ring_start(r, 0);
-    check(small_ring_select(r, 0, CL_ALL, "SELECT * FROM ks.t") == 1);
+    sim_member_crash(&r->members[SUBJECT], SIM_LOSE_UNSYNCED);
+    small_ring_start(r, SUBJECT);
+    check(small_ring_select(r, SUBJECT, CL_ALL, "SELECT * FROM ks.t") == 1);
 }
 
 #define TEST(scene, config)                                                                        \
