@@ -74,7 +74,7 @@ static int restart_or_status(const daemon_process *d)
     return d->failed;
 }
 
-/* Ends a process whose stop is stuck, and whose threads still run. */
+/* Ends the process without waiting for its threads. */
 static void exit_at_once(void *arg, bool durable)
 {
     daemon_process *d = arg;
@@ -89,6 +89,8 @@ static void co_fn shut_down(daemon_process *d)
     watchdog *dog = watchdog_start(d->node, exit_at_once, d);
     wait_for_start(d);
     node_shut_down(d->node, &d->admin, dog);
+    if (d->starting) /* it still opens the storage, and may wait for restore_command */
+        exit_at_once(d, true);
     watchdog_stop(dog);
     runtime_stop(d->runtime);
 }

@@ -4,6 +4,7 @@ import shutil
 import time
 
 import wire
+from monitor_client import eventually
 
 SMALL = """\
 commitlog_segment_size: 1MiB
@@ -96,6 +97,22 @@ def test_copies_bring_a_node_back(make_node):
     node.kill()
     node.start()  # what was written after the restore is not left out
     assert keys(node) == 210
+
+
+def test_a_stop_does_not_wait_for_restore_command(make_node, tmp_path):
+    node = make_node(config=SMALL)
+    set_archiving(node, f'archive_command=/bin/cp -f %path {tmp_path}/%name\n')
+    make_table(node)
+    assert node.stop() == 0
+    script = pathlib.Path(node.dir, 'restore.sh')
+    script.write_text('#!/bin/sh\ntouch "$0.runs"\nwhile kill -0 $PPID; do sleep 0.1; done\n')
+    script.chmod(0o755)
+    pathlib.Path(node.dir, 'conf/commitlog_archiving.properties').write_text(
+        f'restore_command={script} %from %to\nrestore_directories={tmp_path}\n')
+    node.launch()
+    eventually(script.with_suffix('.sh.runs').exists)
+    node.process.terminate()
+    assert node.process.wait(60) == 0
 
 
 def test_a_failing_command_keeps_the_segments(make_node):
