@@ -141,11 +141,21 @@ void leases_drop(coordinator *c, env *e, uint64_t id)
     unlock_changed(c, all);
 }
 
+/* The lease of a waiting change of replication stays while an attempt runs, so that the change is
+ * listed without a gap if that attempt fails. */
+static bool is_hidden(const leases *all, const lease *l)
+{
+    for (size_t i = 0; l->kind == OPERATION_REPLICATION && !l->granted && i < all->held.n; i++)
+        if (all->held.p[i].kind == OPERATION_REPLICATION && all->held.p[i].granted)
+            return true;
+    return false;
+}
+
 bool leases_find(coordinator *c, env *e, lease_test *test, void *arg, lease *ret)
 {
     leases *all = lock_current(c, e);
     size_t i = 0;
-    while (i < all->held.n && !test(&all->held.p[i], arg))
+    while (i < all->held.n && (is_hidden(all, &all->held.p[i]) || !test(&all->held.p[i], arg)))
         i++;
     bool found = i < all->held.n;
     if (found && ret)

@@ -210,8 +210,7 @@ static bool is_backing_off(const membership *m)
     return env_mono_us(m->node->home) < m->replication.not_before_us;
 }
 
-/* The operation of a change that has not begun. A running one has the lease of every ring change.
- */
+/* Lists the change as an operation while it does not run. */
 static void show_waiting(membership *m, const char *why)
 {
     node *n = m->node;
@@ -254,7 +253,6 @@ static void co_fn lead_if_due(membership *m, const transition *change, bool resu
         return;
     if (resumes)
         REACHED("a node resumes a change of replication that has lost its leader");
-    leases_drop(n->coordinator, n->home, WAITING_LEASE_ID);
     lead(m, change);
     m->replication.lead_at_us =
         m->replication.failure.code ? env_mono_us(n->home) + REQUEST_TIMEOUT_US : 0;
@@ -274,7 +272,7 @@ static bool co_fn look(membership *m)
     const bool is_running = is_replication_change(known);
     if (why.code) /* the failures had this cause, and it may end at any moment */
         m->replication.backoff_us = 0;
-    if (!waiting || is_running)
+    if (!waiting)
         leases_drop(n->coordinator, n->home, WAITING_LEASE_ID);
     else
         show_waiting(m, why.code                      ? why.text
@@ -300,10 +298,10 @@ static void co_fn run(void *arg)
     node *n = m->node;
     for (bool goes_on = true; goes_on;) {
         m->replication.has_changed = false;
-        if (look(m) || m->replication.has_changed)
-            goes_on = background_sleep_us(&n->cluster_tasks, RETRY_US);
-        else
-            goes_on = background_wait_for(&n->cluster_tasks, &m->replication.changed, NO_DEADLINE);
+        const bool polls = look(m);
+        const int64_t deadline = polls ? env_mono_us(n->home) + RETRY_US : NO_DEADLINE;
+        goes_on = background_wait_for(&n->cluster_tasks, &m->replication.changed,
+                                      m->replication.has_changed ? env_mono_us(n->home) : deadline);
     }
     leases_drop(n->coordinator, n->home, WAITING_LEASE_ID);
     coordinator_unwatch(n->coordinator, &m->replication.watch);

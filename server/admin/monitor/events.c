@@ -85,7 +85,7 @@ static void name_change(const look *x, const ring *before, const ring *now)
     char *title = x->before->change;
     lease l;
     host = host ? host : ring_host(before, transition_host(t, 0));
-    if (leases_get(x->node->coordinator, x->node->home, t->first_epoch << 32, &l))
+    if (leases_get(x->node->coordinator, x->node->home, lease_id_of_change(t), &l))
         snprintf(title, sizeof x->before->change, "%s", l.title);
     else
         snprintf(title, sizeof x->before->change, "ring change (/%s %s)",
