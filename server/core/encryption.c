@@ -248,7 +248,8 @@ static void warn_of_exposure(const node *n)
                  "The storage port %s:%d does not authenticate nodes (%s): any process that "
                  "reaches it can join the cluster and read all data, including password hashes. "
                  "Set internode_encryption: all, require_client_auth: true and optional: false in "
-                 "server_encryption_options, or restrict the port with a firewall",
+                 "server_encryption_options, or restrict the port with a firewall. A running "
+                 "cluster needs the steps of \"Enable TLS without downtime\" in the manual",
                  c->listen_address, (int)c->storage_port, weakness);
     if (c->client_encryption && !c->client_encryption_optional)
         return;
