@@ -237,3 +237,29 @@ void sim_member_excuse(sim_member *m, int64_t us)
     if (until > m->excused_us)
         m->excused_us = until;
 }
+
+bool sim_member_awaits_replication(const sim_member *m)
+{
+    if (!sim_member_serves(m))
+        return false;
+    const transition *t = &m->process->ring->change;
+    bool waits = t->kind == TRANSITION_REPLICATION && transition_is_active(t);
+    schema *s = coordinator_newest_schema(m->process->coordinator);
+    for (unsigned i = 0; i < s->n_keyspaces; i++)
+        waits |= keyspace_awaits_replication(s->keyspaces[i]);
+    schema_unref(s);
+    return waits;
+}
+
+bool co_fn sim_cluster_await_replication(sim_cluster *c, int64_t timeout_us)
+{
+    env *e = sim_env(c->sim);
+    const int64_t deadline = env_mono_us(e) + timeout_us;
+    for (unsigned i = 0; i < c->options.n; i++)
+        while (sim_member_awaits_replication(&c->members[i])) {
+            if (env_mono_us(e) > deadline)
+                return false;
+            env_sleep_us(e, 100000);
+        }
+    return true;
+}

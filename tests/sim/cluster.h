@@ -66,5 +66,9 @@ void co_fn sim_member_stop(sim_member *m);
 /* Its next life is at another address. It must not run. */
 void sim_member_move(sim_member *m, const char *address);
 bool sim_member_serves(const sim_member *m);
+/* Whether a serving member knows of a new replication that is not yet in force everywhere. */
+bool sim_member_awaits_replication(const sim_member *m);
+/* Waits until no member does. Returns false at the timeout. */
+bool co_fn sim_cluster_await_replication(sim_cluster *c, int64_t timeout_us);
 /* Until us from now, and as long again for what the network has to catch up. */
 void sim_member_excuse(sim_member *m, int64_t us);

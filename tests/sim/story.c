@@ -47,6 +47,13 @@ void co_fn story_must(story *x, const char *text)
         report_failure(x->report, "%s: %s", text, err_name(r));
 }
 
+void co_fn story_alter(story *x, const char *text)
+{
+    story_must(x, text);
+    if (!sim_cluster_await_replication(x->c, STORY_PATIENCE_US))
+        report_failure(x->report, "%s: it has not come into force", text);
+}
+
 void co_fn story_await(story *x, unsigned member, consistency cl, const char *text, int outcome)
 {
     int64_t deadline = env_mono_us(sim_env(x->s)) + STORY_PATIENCE_US;

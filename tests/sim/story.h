@@ -26,6 +26,8 @@ int co_fn story_say(story *x, unsigned member, consistency cl, const char *text)
 int co_fn story_say_key(story *x, unsigned member, consistency cl, const char *format, int key);
 /* To the first member, which must not fail. */
 void co_fn story_must(story *x, const char *text);
+/* Runs ALTER KEYSPACE like that, and waits until the new replication is in force. */
+void co_fn story_alter(story *x, const char *text);
 /* Until the question has that outcome, as all learn of a node's death or return. */
 void co_fn story_await(story *x, unsigned member, consistency cl, const char *text, int outcome);
 void story_end(story *x);

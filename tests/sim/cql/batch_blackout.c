@@ -29,8 +29,8 @@ static void co_fn run(sim *s, uint64_t seed, sim_report *report)
     story x = {.s = s, .c = sim_cluster_new(s, &o), .report = report};
     (void)seed;
     story_begin(&x, "CREATE TABLE ks.plain (k text PRIMARY KEY)");
-    story_must(&x, "ALTER KEYSPACE ks WITH replication = "
-                   "{'class': 'SimpleStrategy', 'replication_factor': 1}");
+    story_alter(&x, "ALTER KEYSPACE ks WITH replication = "
+                    "{'class': 'SimpleStrategy', 'replication_factor': 1}");
     story_must(&x, "CREATE TABLE ks.t (k int PRIMARY KEY) "
                    "WITH transactional_mode = 'full' AND cdc = {'enabled': true}");
     for (unsigned k = 0; k < KEYS && !report->failure[0]; k++) {

@@ -24,7 +24,7 @@ enum {
     DISTANCE_US = 20000,
     JOIN_US = 600000000,
     CHUNK_US = 500000,
-    ALL_KNOW_US = 3000000,
+    IN_FORCE_US = 60000000,
     REST_US = 200000 /* of a client between two statements, at most */
 };
 
@@ -310,7 +310,8 @@ static void co_fn make_table(registers *w)
         client_close(&c);
     if (code < 0)
         report_failure(w->report, "making the table failed: %s", err_name(code));
-    env_sleep_us(sim_env(w->s), w->copies ? ALL_KNOW_US : 0);
+    if (!sim_cluster_await_replication(w->c, IN_FORCE_US))
+        report_failure(w->report, "the new replication has not come into force");
 }
 
 static void co_fn go(void *arg, nemesis *n)

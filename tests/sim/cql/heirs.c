@@ -38,9 +38,9 @@ static void co_fn begin(heirs *w, unsigned n)
     story_must(&w->x, "CREATE KEYSPACE ks WITH replication = "
                       "{'class': 'SimpleStrategy', 'replication_factor': 3}");
     story_must(&w->x, "CREATE TABLE ks.t (k int PRIMARY KEY, v int)");
-    story_must(&w->x,
-               "ALTER KEYSPACE system_traces WITH replication = " /* else it moves more ranges */
-               "{'class': 'SimpleStrategy', 'replication_factor': 1}");
+    story_alter(&w->x,
+                "ALTER KEYSPACE system_traces WITH replication = " /* else it moves more ranges */
+                "{'class': 'SimpleStrategy', 'replication_factor': 1}");
     story_await(&w->x, n - 1, CL_ALL, "SELECT v FROM ks.t", 0);
 }
 

@@ -37,8 +37,8 @@ static void co_fn run(sim *s, uint64_t seed, sim_report *report)
     const sim_member *all = x->c->members;
     (void)seed;
     story_begin(x, "CREATE TABLE ks.t (k int PRIMARY KEY, n int) WITH transactional_mode = 'full'");
-    story_must(x, "ALTER KEYSPACE ks WITH replication = "
-                  "{'class': 'SimpleStrategy', 'replication_factor': 1}");
+    story_alter(x, "ALTER KEYSPACE ks WITH replication = "
+                   "{'class': 'SimpleStrategy', 'replication_factor': 1}");
     story_await(x, 0, CL_ONE, "INSERT INTO ks.t (k, n) VALUES (0, 0)", 0);
     for (unsigned i = 0; i < NODES * NODES; i++)
         if (i / NODES != i % NODES)

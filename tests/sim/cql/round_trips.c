@@ -29,8 +29,8 @@ static void co_fn run(sim *s, uint64_t seed, sim_report *report)
     sim_shuffle(s, seed % 2);
     story_begin(&x,
                 "CREATE TABLE ks.t (k int PRIMARY KEY, v int) WITH transactional_mode = 'full'");
-    story_must(&x, "ALTER KEYSPACE ks WITH replication = "
-                   "{'class': 'NetworkTopologyStrategy', '0': 3, '1': 3}");
+    story_alter(&x, "ALTER KEYSPACE ks WITH replication = "
+                    "{'class': 'NetworkTopologyStrategy', '0': 3, '1': 3}");
     story_await(&x, 0, CL_ALL, "UPDATE ks.t SET v = 100 WHERE k IN (1, 2, 3)", 0);
     for (unsigned i = 0; i < NODES; i++)
         for (unsigned k = 0; k < NODES; k++)

@@ -159,18 +159,10 @@ bool world_ring_is_calm(world *w)
 
 bool world_replication_is_in_force(world *w)
 {
-    bool waits = false;
-    EACH_HOST (w, h) {
-        if (!host_serves(h))
-            continue;
-        const transition *t = &host_ring(h)->change;
-        schema *s = coordinator_newest_schema(h->member->process->coordinator);
-        for (unsigned i = 0; i < s->n_keyspaces; i++)
-            waits |= keyspace_awaits_replication(s->keyspaces[i]);
-        waits |= t->kind == TRANSITION_REPLICATION && transition_is_active(t);
-        schema_unref(s);
-    }
-    return !waits;
+    EACH_HOST (w, h)
+        if (host_serves(h) && sim_member_awaits_replication(h->member))
+            return false;
+    return true;
 }
 
 bool world_schema_agrees(world *w)

@@ -64,8 +64,8 @@ static void co_fn orphan_locks(orphans *w, sim_cluster_options o)
     o.n = 3;
     x->c = sim_cluster_new(x->s, &o);
     story_begin(x, "CREATE TABLE ks.t (k int PRIMARY KEY) WITH transactional_mode = 'full'");
-    story_must(x, "ALTER KEYSPACE ks WITH replication = "
-                  "{'class': 'SimpleStrategy', 'replication_factor': 2}");
+    story_alter(x, "ALTER KEYSPACE ks WITH replication = "
+                   "{'class': 'SimpleStrategy', 'replication_factor': 2}");
     for (unsigned i = 0; i < CLIENTS; i++)
         env_spawn(sim_env(x->s), client_main, w);
     env_sleep_us(sim_env(x->s), RUN_US);
@@ -83,8 +83,8 @@ static void co_fn orphan_join(orphans *w, sim_cluster_options o)
     x->c = sim_cluster_new(x->s, &o);
     x->c->options.n = 4;
     story_begin(x, "CREATE TABLE ks.t (k int PRIMARY KEY)");
-    story_must(x, "ALTER KEYSPACE ks WITH replication = "
-                  "{'class': 'NetworkTopologyStrategy', '0': 3, '1': 1}");
+    story_alter(x, "ALTER KEYSPACE ks WITH replication = "
+                   "{'class': 'NetworkTopologyStrategy', '0': 3, '1': 1}");
     kill_member(w, &x->c->members[3]);
     sim_member_start(&x->c->members[4], START_US);
 }

@@ -252,7 +252,7 @@ int main(int argc, char **argv)
         {"rebuild", rebuild},
         {"large-rebuild", large_rebuild, .num_tokens = 1},
         {"rebuild-from-earlier-release", rebuild_from_earlier_release, .num_tokens = 1},
-        {"cleanup", cleanup},
+        {"cleanup", cleanup, "auto_replication_change: false\n"},
         {"hint-delivery", hint_delivery},
         {"missed-schema", missed_schema},
         {"schema-of-earlier-release", schema_of_earlier_release},
