@@ -81,12 +81,11 @@ static json_t *states_of(const member *m, json_t *versions)
     json_t *states = json_object();
     for (size_t i = 0; i < ARRAY_LEN(shown); i++) {
         bytes v = member_value(m, shown[i]);
-        if (v.p)
-            json_object_set_new(versions, application_state_name(shown[i]),
-                                json_integer(m->states[shown[i]].version));
-        if (v.p)
-            json_object_set_new(states, application_state_name(shown[i]),
-                                json_stringn((const char *)v.p, v.n));
+        if (!v.p || (shown[i] == STATE_OWED && !v.n))
+            continue;
+        const char *name = application_state_name(shown[i]);
+        json_object_set_new(versions, name, json_integer(m->states[shown[i]].version));
+        json_object_set_new(states, name, json_stringn((const char *)v.p, v.n));
     }
     return states;
 }

@@ -19,7 +19,7 @@ static const char *find_obstacle(const admin *a, arena *mem)
         if (!n->ring->endpoints[i].alive)
             return arena_printf(mem, "Node %s sees %s as down", self,
                                 n->ring->endpoints[i].address);
-    if (transition_is_active(&n->ring->change))
+    if (transition_is_active(&n->ring->change) && n->ring->change.kind != TRANSITION_REPLICATION)
         return "A node is joining, leaving or moving";
     return NULL;
 }

@@ -60,7 +60,8 @@ static int co_fn prepare(restore_plan *p, bool *ret_resumes)
 {
     job *j = p->job;
     const ring *now = j->task.node->ring;
-    if (now->other || !now->n_tokens)
+    /* The claim waits for a change of replication. */
+    if ((now->other && now->change.kind != TRANSITION_REPLICATION) || !now->n_tokens)
         return err_set(&j->task.err, ERR_UNAVAILABLE,
                        "a node is joining, leaving or moving. Wait until that has ended");
     j->op.needs_all = true;

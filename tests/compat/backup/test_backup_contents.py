@@ -27,9 +27,18 @@ def test_a_purge_keeps_the_sstables_of_a_part_that_it_cannot_read(tmp_path):
         assert 'no SSTables are deleted while backup kept cannot be read' in output
 
 
+def test_a_restore_waits_for_a_change_of_replication(tmp_path):
+    with started(2, tmp_path.as_uri()) as cluster:
+        cluster.execute(TABLE % 1 + ''.join(f'; INSERT INTO ks.t (k) VALUES ({k})' for k in range(10)))
+        cluster.tool('backup', '--name', 'first')
+        cluster.execute("ALTER KEYSPACE ks WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 2}")
+        cluster.tool('restore', 'first', '--keyspace', 'ks', '--as', 'restored')
+        assert cluster.rows('SELECT count(*) FROM restored.t') == [(10,)]
+
+
 def test_rows_outside_the_ranges_of_a_node_are_not_restored(tmp_path):
     """After the replication factor is lowered, each node has rows whose deletion it does not get."""
-    with started(2, tmp_path.as_uri(), 'auto_cleanup: false\n') as cluster:
+    with started(2, tmp_path.as_uri(), 'auto_cleanup: false\nauto_replication_change: false\n') as cluster:
         cluster.execute(TABLE % 2 + ''.join(f'; INSERT INTO ks.t (k) VALUES ({k})' for k in range(10)))
         cluster.execute("""ALTER KEYSPACE ks WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 1};
             DELETE FROM ks.t WHERE k IN (1, 2, 3, 4, 5, 6, 7, 8, 9)""")
