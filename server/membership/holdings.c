@@ -21,6 +21,7 @@ struct holdings {
     co_event changed;
     bool has_changed;
     uint64_t noted, inspected; /* by hash_inputs */
+    bool holds_all;            /* purges, from the start until the first update */
     vec(uuid) held_tables;     /* whose purges it holds */
 };
 
@@ -250,6 +251,9 @@ static ledger update_ledger(holdings *h, const schema *s, arena *a)
             hold_purges(h, keyspace_stored_tables(s, ks, a));
     }
     release_purges(h, old_holds);
+    if (h->holds_all)
+        storage_release_purges(n->storage, NULL);
+    h->holds_all = false;
     vec_done(&u.placements);
     return next;
 }
@@ -322,6 +326,8 @@ holdings *holdings_new(node *n)
 {
     holdings *h = xzalloc(sizeof *h);
     h->node = n;
+    h->holds_all = true;
+    storage_hold_purges(n->storage, NULL);
     co_event_init(&h->changed);
     return h;
 }
