@@ -7,6 +7,7 @@
 #include "server/membership/bootstrap.h"
 #include "server/membership/cluster_internal.h"
 #include "server/membership/membership.h"
+#include "server/membership/old_data.h"
 
 enum { RETRY_US = 200000, FIRST_LOG_US = 2000000, LOG_EVERY_US = 30000000 };
 
@@ -142,6 +143,8 @@ int co_fn leaving_decommission(node *n, bool force, err_info *err)
         membership_yield_to_replication(n->cluster->membership,
                                         &(transition){.kind = TRANSITION_LEAVE});
     int r = check_leaving(n, force, err);
+    if (r == 0 && !force && !cluster_has_left(n))
+        r = old_data_check_leaving(n->cluster->old_data, err);
     /* Also before the change, because a node that crashes after leaving does not start again. */
     if (r == 0 && !cluster_has_left(n))
         r = batchlog_hand_over(n->coordinator, err);

@@ -6,6 +6,7 @@
 #include "coordinator/maintenance/cleanup.h"
 #include "coordinator/stream/local_ranges.h"
 #include "runtime/rare_path.h"
+#include "server/membership/bootstrap.h"
 #include "server/membership/cluster_internal.h"
 #include "server/membership/ledger.h"
 #include "storage/maintenance/maintenance.h"
@@ -189,6 +190,27 @@ static int co_fn prepare_return(pass *p, const keyspace *ks, const ledger_entry 
     return r < 0 ? r : change_entry(p, ks, (entry_change){RANGES_HELD, old});
 }
 
+/* Fails if this node has rows whose replicas have all joined without streaming. */
+static int co_fn check_leaving(pass *p, const keyspace *ks, const ledger_entry *e)
+{
+    arena *a = p->rq->arena;
+    const ring *r = p->ring;
+    bool has_streamed[RING_NODES_MAX];
+    const char *unstreamed = bootstrap_unstreamed_peer(p->node, a);
+    if (!unstreamed || keyspace_is_system(ks->name))
+        return 0;
+    for (unsigned i = 0; i < r->n_endpoints; i++)
+        has_streamed[i] = !r->endpoints[i].unstreamed;
+    const key_ranges safe = ring_ranges_of(r, ring_replication(r, ks), has_streamed, a);
+    int found = find_rows(p, ks, key_ranges_subtract(e->ranges[RANGES_ORPHANED], safe, a), true);
+    return found <= 0 ? found
+                      : err_set(p->rq->err, ERR_INVALID,
+                                "This node has the only copies of some rows of keyspace %s, "
+                                "because /%s has joined without streaming. Run nodetool rebuild "
+                                "there first",
+                                ks->name, unstreamed);
+}
+
 /* ---- passes; the lock is held ---- */
 
 /* Returns 1 if it has deleted rows. */
@@ -265,6 +287,12 @@ int co_fn old_data_inspect(old_data *d, err_info *err)
 int co_fn old_data_prepare_return(old_data *d, err_info *err)
 {
     return run_locked(d, prepare_return, err);
+}
+
+int co_fn old_data_check_leaving(old_data *d, err_info *err)
+{
+    int r = run_locked(d, check_leaving, err);
+    return r == ERR_CANCELLED ? 0 : r; /* all keyspaces have passed, and the ring has moved on */
 }
 
 int co_fn old_data_prepare_change(old_data *d, err_info *err)

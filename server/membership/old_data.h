@@ -26,6 +26,8 @@ int co_fn old_data_prepare_change(old_data *d, err_info *err);
 /* The same for the ranges that the node has gained without streaming, as while it was away. Call it
  * before the ledger is updated, and then fetch those ranges. */
 int co_fn old_data_prepare_return(old_data *d, err_info *err);
+/* ERR_INVALID: this node has the last replicas of ORPHANED rows, so it must not leave. */
+int co_fn old_data_check_leaving(old_data *d, err_info *err);
 bool old_data_is_busy(const old_data *d); /* NULL is fine */
 /* Interrupts a deletion and waits. Call it after cluster_leave. NULL is fine. */
 void co_fn old_data_stop(old_data *d);

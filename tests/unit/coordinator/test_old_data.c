@@ -4,9 +4,10 @@
 #include "coordinator/stream/stream.h"
 #include "server/core/state.h"
 #include "server/membership/bootstrap.h"
-#include "server/membership/cluster.h"
+#include "server/membership/cluster_internal.h"
 #include "server/membership/leaving.h"
 #include "server/membership/ledger.h"
+#include "server/membership/old_data.h"
 #include "tests/unit/coordinator/moving_rows.h"
 
 #define NO_CLEANUP NO_HINTS "auto_cleanup: false\n"
@@ -173,10 +174,38 @@ static void co_fn rebuild_the_only_replica(small_ring *r)
     join_without_streaming(r);
     check(moving_count(r, 0, CL_ONE) < ROWS);
     delete_half(r);
+    sim_member_crash(&r->members[3], SIM_KILL);
+    small_ring_start(r, 3); /* it compacts before it knows the ring */
+    small_ring_sleep_ms(r, 5000);
     check(moving_call(r, 3, rebuild) == 0);
     for (unsigned i = 0; i < 3; i++)
         check(moving_call(r, i, clean_up) == 0);
     check(moving_count(r, 0, CL_ONE) == ROWS / 2 && sum(r, 4, moving_stored) == ROWS / 2);
+}
+
+static int co_fn check_leaving(node *n, err_info *err)
+{
+    return old_data_check_leaving(n->cluster->old_data, err);
+}
+
+static int co_fn decommission_if_safe(node *n, err_info *err)
+{
+    return leaving_decommission(n, false, err);
+}
+
+static void co_fn leave_before_a_rebuild(small_ring *r)
+{
+    moving_create(r, 1);
+    moving_insert(r, CL_ONE);
+    join_without_streaming(r);
+    unsigned owner = 0;
+    while (owner < 3 && moving_call(r, owner, check_leaving) == 0)
+        owner++;
+    check(owner < 3 && moving_call(r, owner, decommission_if_safe) == ERR_INVALID);
+    check(moving_call(r, 3, rebuild) == 0);
+    small_ring_sleep_ms(r, 5000);
+    check(moving_call(r, owner, decommission_if_safe) == 0);
+    check(moving_count(r, 3, CL_ONE) == ROWS);
 }
 
 static void co_fn rebuild_beside_a_stale_replica(small_ring *r)
@@ -202,6 +231,7 @@ RING_TEST(a_node_that_was_away_cleans_up_after_a_snapshot, NO_HINTS, clean_up_af
 RING_TEST(a_node_that_was_away_revives_no_row, NO_CLEANUP, regain_after_an_absence)
 RING_TEST(rows_of_unknown_origin_go_to_a_snapshot, NO_CLEANUP, regain_without_a_ledger)
 RING_TEST(a_rebuild_asks_the_former_owners, NO_HINTS, rebuild_the_only_replica)
+RING_TEST(the_only_copy_does_not_leave, NO_HINTS, leave_before_a_rebuild)
 RING_TEST(a_rebuild_needs_every_quorum, NO_HINTS, rebuild_beside_a_stale_replica)
 
 int main(void)
@@ -214,6 +244,7 @@ int main(void)
         cmocka_unit_test(a_node_that_was_away_revives_no_row),
         cmocka_unit_test(rows_of_unknown_origin_go_to_a_snapshot),
         cmocka_unit_test(a_rebuild_asks_the_former_owners),
+        cmocka_unit_test(the_only_copy_does_not_leave),
         cmocka_unit_test(a_rebuild_needs_every_quorum),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
