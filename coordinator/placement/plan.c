@@ -125,11 +125,17 @@ static bool has_local_replicas(const replica_plan *p, const replication *rep)
     return rep && replication_in_dc(rep, local_dc(p)) > 0;
 }
 
+/* SimpleStrategy may put all replicas of a token into other data centers. */
+static bool places_locally(const replica_plan *p, const replication *rep)
+{
+    return rep->strategy == STRATEGY_NETWORK_TOPOLOGY && has_local_replicas(p, rep);
+}
+
 void plan_set_altered(replica_plan *p, const keyspace *ks)
 {
     const replication *other = p->ring->other ? ring_replication(p->ring->other, ks) : NULL;
     p->other = other == p->replication ? NULL : other;
-    p->is_widened = is_local_level(p->cl) && !has_local_replicas(p, p->replication) &&
+    p->is_widened = is_local_level(p->cl) && !places_locally(p, p->replication) &&
                     (has_local_replicas(p, p->other) ||
                      (keyspace_awaits_replication(ks) && has_local_replicas(p, ks->wanted)));
     if (p->is_widened)
@@ -137,12 +143,12 @@ void plan_set_altered(replica_plan *p, const keyspace *ks)
 }
 
 /* The consistency level that applies in the other placement. A LOCAL_ one is widened in the
- * placement that has no replica in this data center. */
+ * placement that may have no replica in this data center. */
 static consistency other_level(const replica_plan *p)
 {
     if (!p->other)
         return p->cl;
-    if (has_local_replicas(p, p->other))
+    if (places_locally(p, p->other))
         return p->is_widened ? narrow(p->cl) : p->cl;
     return has_local_replicas(p, p->replication) ? widen(p->cl) : p->cl;
 }

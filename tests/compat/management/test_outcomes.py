@@ -10,6 +10,8 @@ from admin_client import ask, nodetool
 from console_client import change, create_keyspace, get, run
 from load import Client
 from monitor_client import entry, eventually
+from test_groups import a_ring
+from test_joins import lose_disk
 from test_ring import Ring, change_config
 
 pytest_plugins = ['browser']
@@ -207,3 +209,23 @@ def test_the_advice_for_hints_that_are_not_delivered_works(pair):
     assert 'resumehandoff' in eventually(lambda: finding(second, 'hints_undelivered'))['advice']
     ok(first, 'resumehandoff')
     eventually(lambda: not finding(second, 'hints_undelivered'))
+
+
+@pytest.mark.rings
+def test_a_change_of_replication_that_waits_and_a_replacement_that_owes_ranges():
+    with a_ring(3, 3, 2) as ring:
+        first, away, dead = ring.nodes
+        away.kill()
+        dead.kill()
+        ring.wait_states({'UN': 1, 'DN': 2}, [first])
+        run(first, "ALTER KEYSPACE ks WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 3}")
+        assert eventually(lambda: finding(first, 'replication_waiting'))['keyspaces'] == ['ks']
+        run(first, "ALTER KEYSPACE ks WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 2}")
+        eventually(lambda: not finding(first, 'replication_waiting'))
+
+        lose_disk(dead)
+        dead.properties.append(f'-Dcassandra.replace_address_first_boot={dead.host}')
+        dead.start()
+        assert eventually(lambda: finding(first, 'data_owed'))['nodes'] == [dead.host]
+        away.start()
+        eventually(lambda: not finding(first, 'data_owed'))

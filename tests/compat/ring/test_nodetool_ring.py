@@ -72,9 +72,9 @@ def test_rebuild_of_a_keyspace_and_of_ranges(ring, cql):
 
 def test_rebuild_from_some_nodes(ring, cql):
     one, two, west = ring.nodes
-    for name, option in ('c', ['--exclude-local-dc']), ('d', ['-s', west.host]):
+    for name, option in ('c', ['--exclude-local-dc']), ('d', ['-s', west.host]), ('from_all', []):
         make(cql, name, "'west': 1")
-        ok(one, 'rebuild', '-ks', name)  # from the closest replica, which has nothing
+        ok(one, 'rebuild', '-ks', name, '-s', two.host)  # which has nothing
         assert not stored(one, name)
         ok(one, 'rebuild', '-ks', name, *option)
         assert stored(one, name) == KEYS and not stored(two, name)
