@@ -279,7 +279,9 @@ void events_look(event_watch *w, node *n, journal *to)
         add(&x, "node_mode", x.self, "Node %s is in mode %s.", x.self, mode);
     if (!was_starting && w->ring != n->ring && gossiper_running(n->gossiper))
         compare_rings(&x, w->ring, n->ring);
-    if (w->schema && w->schema != s && (!was_starting || n->ring->n_endpoints == 1))
+    /* What a starting or joining node receives is no change of the cluster's schema. */
+    const bool catches_up = was_starting || node_get_state(n) == NODE_JOINING;
+    if (w->schema && w->schema != s && (!catches_up || n->ring->n_endpoints == 1))
         compare_schemas(&x, w->schema, s);
     compare_settings(&x, !w->ring);
     compare_restarts(&x);
