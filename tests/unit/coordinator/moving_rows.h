@@ -17,7 +17,7 @@ void co_fn moving_insert(small_ring *r, consistency cl);
 void co_fn moving_alter(small_ring *r, unsigned member, unsigned factor);
 size_t co_fn moving_count(small_ring *r, unsigned member, consistency cl);
 
-/* The live rows that a member stores, whoever owns them. */
+/* The live rows that a member stores, in any range. */
 unsigned co_fn moving_stored(small_ring *r, unsigned member);
 unsigned co_fn moving_snapshots(small_ring *r, unsigned member);
 /* Flushes and compacts the table on the members that run. */
