@@ -222,8 +222,9 @@ static bool is_done(const node *n, const transition *change)
 static int co_fn begin(membership *m, const transition *change, transition *ret, err_info *err)
 {
     int r = 0;
+    /* A change of this node itself has no leader: it was chosen after its attempt had failed. */
     if (transition_is_active(&m->acceptor.known) && membership_has_live_leader(m) &&
-        !depends_on_dead_host(m, change))
+        !uuid_eq(m->acceptor.known.leader, m->node->host_id) && !depends_on_dead_host(m, change))
         return is_done(m->node, change) ? 1 : refuse(m, err);
     acks_inherit_absent(m);
     if (transition_removes_dead_node(change))

@@ -2,7 +2,7 @@
 #include "coordinator/cluster/leases.h"
 #include "server/membership/cluster.h"
 #include "server/membership/leaving.h"
-#include "server/membership/membership.h"
+#include "server/membership/membership_internal.h"
 #include "tests/unit/coordinator/moving_rows.h"
 
 static int co_fn await_in_force(node *n, err_info *err)
@@ -166,6 +166,54 @@ static void co_fn lose_the_leader(small_ring *r)
     check(moving_stored(r, 1) == ROWS && moving_stored(r, 2) == ROWS);
 }
 
+static const uint64_t RESTORE_ID = UINT64_C(77) << 32;
+
+static int begin_restore(node *n, err_info *err)
+{
+    (void)err;
+    lease l = lease_make(n->coordinator, n->home, OPERATION_RESTORE, RESTORE_ID, NULL);
+    leases_put(n->coordinator, n->home, &l);
+    return 0;
+}
+
+static int end_restore(node *n, err_info *err)
+{
+    (void)err;
+    leases_drop(n->coordinator, n->home, RESTORE_ID);
+    return 0;
+}
+
+static int co_fn learn_from_gossip(node *n, err_info *err)
+{
+    const transition t = n->ring->change;
+    return agreement_learn(cluster_membership(n), &t, err);
+}
+
+/* The others choose the leader's change, which it cannot store. It learns of that between two
+ * attempts. */
+static void co_fn fill_the_disk_of_the_leader(small_ring *r)
+{
+    r->members[0].cluster->options.no_reserve = true;
+    sim_member_crash(&r->members[0], SIM_KILL);
+    sim_member_heal(&r->members[0]);
+    small_ring_start(r, 0);
+    moving_create(r, 2);
+    moving_insert(r, CL_ALL);
+    moving_call(r, 2, begin_restore); /* delays the change until the disk is full */
+    moving_alter(r, 1, 3);
+    small_ring_sleep_ms(r, 500);
+    sim_node_disk_space(r->members[0].host, 0);
+    moving_call(r, 2, end_restore);
+    moving_await_step(r, 1, STEP_STREAMING);
+    check(uuid_eq(r->members[1].node->ring->change.leader, r->members[0].node->host_id));
+    small_ring_sleep_ms(r, 10000);
+    check(membership_newest(cluster_membership(r->members[0].node))->epoch == 0);
+    sim_node_disk_space(r->members[0].host, UINT64_MAX);
+    while (moving_call(r, 0, learn_from_gossip) < 0)
+        small_ring_sleep_ms(r, 1);
+    check_in_force(r, 1, 3);
+}
+
 /* ---- other statements and commands ---- */
 
 static int co_fn decommission(node *n, err_info *err)
@@ -217,6 +265,7 @@ RING_TEST(a_quorum_read_stores_its_result_on_pending_replicas, NO_HINTS, read_be
 RING_TEST(a_replica_that_was_down_catches_up, NO_HINTS, raise_without_a_node)
 RING_TEST(a_change_waits_for_the_only_replica, NO_HINTS, wait_for_the_only_replica)
 RING_TEST(another_node_resumes_the_change, NO_HINTS, lose_the_leader)
+RING_TEST(a_leader_resumes_a_change_that_it_could_not_store, NO_HINTS, fill_the_disk_of_the_leader)
 RING_TEST(a_decommission_waits_for_the_change, NO_HINTS, decommission_at_once)
 RING_TEST(a_new_keyspace_of_the_same_name_has_its_own_replication, NO_HINTS, create_it_again)
 RING_TEST(the_setting_restores_the_old_behavior, NO_HINTS "auto_replication_change: false\n",
@@ -232,6 +281,7 @@ int main(void)
         cmocka_unit_test(a_replica_that_was_down_catches_up),
         cmocka_unit_test(a_change_waits_for_the_only_replica),
         cmocka_unit_test(another_node_resumes_the_change),
+        cmocka_unit_test(a_leader_resumes_a_change_that_it_could_not_store),
         cmocka_unit_test(a_decommission_waits_for_the_change),
         cmocka_unit_test(a_new_keyspace_of_the_same_name_has_its_own_replication),
         cmocka_unit_test(the_setting_restores_the_old_behavior),
