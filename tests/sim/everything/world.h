@@ -64,6 +64,9 @@ typedef struct space {
     int64_t disturbed_us;  /* when the last one ended */
     /* Reads that began before this may miss writes, as the manual says. NEVER: until the repair. */
     int64_t promised_us;
+    /* When it was last altered without a ring change or a cleanup, after the ring had changed. The
+     * new replicas may have old rows that were deleted before. */
+    int64_t uncleaned_us;
     unsigned transactions; /* in flight, lightweight ones included */
 } space;
 

@@ -53,6 +53,8 @@ static void co_fn raise_by_hand(step *s, space *k, unsigned dc, unsigned factor)
     const bool adds_dc = !k->factors[dc];
     alter(s, k, dc, factor, NULL);
     await_in_force(s, k);
+    if (activity_ran_since(&w->ring_changes, 1))
+        k->uncleaned_us = world_now(w);
     EACH_HOST (w, h)
         if (adds_dc && h->dc == dc && h->role == HOST_MEMBER)
             maintenance_rebuild(s, h, "datacenter=0");

@@ -78,7 +78,7 @@ static void co_fn check_row(world *w, const space *k, const sim_query *read, con
                             size_t key, bool is_there)
 {
     const life l = lives.p[key];
-    if (is_there && l.deleted_us < read->begin_us) {
+    if (is_there && l.deleted_us < read->begin_us && l.deleting_us > k->uncleaned_us) {
         world_note(w, l.was_streaming ? "deleted-while-streaming" : "deleted-in-calm");
         world_fail(w, "deleted-row-returns",
                    "row %zu of purges is back at %s through %s at %.3f s; it was deleted at %.3f s",
