@@ -70,10 +70,14 @@ int job_check_coverage(job *j)
         return 0;
     gaps g = {j, arena_array(&t->arena, bool, j->op.ring->n_endpoints), .named = ""};
     const char *nodes = "";
+    unsigned n_lost = 0;
     for (const participant *p = lost; p < j->op.nodes + j->op.n; p++) {
         g.lost[p->endpoint - j->op.ring->endpoints] = p->lost;
         nodes = p->lost ? arena_add_to_message(&t->arena, nodes, p->lost) : nodes;
+        n_lost += p->lost != NULL;
     }
+    if (n_lost == j->op.n) /* a node that is no member may not even have the schema */
+        return err_set(&t->err, ERR_UNAVAILABLE, "%.300s, so no member of the ring is left", nodes);
     schema *s = coordinator_schema(t->node->coordinator, t->node->home);
     for (unsigned i = 0; i < s->n_keyspaces; i++)
         if (s->keyspaces[i]->placed && must_be_covered(t->node, s, s->keyspaces[i]))

@@ -1,7 +1,7 @@
 """What a purge must keep, and what a restore must leave out."""
 import time
 
-from backup_clusters import flipped, objects, started
+from backup_clusters import BackupCluster, flipped, objects, started
 
 TABLE = '''CREATE KEYSPACE ks WITH replication = {'class': 'SimpleStrategy', 'replication_factor': %d};
     CREATE TABLE ks.t (k int PRIMARY KEY) WITH gc_grace_seconds = 0'''
@@ -25,6 +25,21 @@ def test_a_purge_keeps_the_sstables_of_a_part_that_it_cannot_read(tmp_path):
         cluster.tool('restore', 'kept', '--keyspace', 'ks', '--as', 'restored')
         assert cluster.rows('SELECT * FROM restored.t') == [(1,)]
         assert 'no SSTables are deleted while backup kept cannot be read' in output
+
+
+def test_a_node_outside_the_ring_takes_no_backup_without_a_member(tmp_path):
+    """It cannot know which keyspaces the backup would lack."""
+    cluster = BackupCluster(2, tmp_path.as_uri())
+    try:
+        member, outsider = cluster.nodes
+        outsider.properties.append('-Dcassandra.join_ring=false')
+        member.start()
+        outsider.start()
+        member.kill()
+        cluster.wait_states({'DN': 1}, [outsider])
+        assert 'no member of the ring' in cluster.refusal('backup', node=1)
+    finally:
+        cluster.remove()
 
 
 def test_a_restore_waits_for_a_change_of_replication(tmp_path):
