@@ -194,6 +194,7 @@ static bool co_fn run_text(world *w, sim_query *q, const char *text)
     *q =
         (sim_query){q->cl,         q->via ? q->via : any_host(w), q->page_size,   q->may_be_invalid,
                     q->timeout_us, .begin_us = world_now(w),      .has_run = true};
+    q->ring_epoch = host_ring(q->via) ? host_ring(q->via)->change.epoch : 0;
     arena_init(&q->arena, 4096);
     int r;
     do

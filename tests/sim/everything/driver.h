@@ -20,6 +20,7 @@ typedef struct sim_query {
     err_info error;
     native_rows rows;
     int64_t begin_us, end_us;
+    uint64_t ring_epoch; /* that `via` knew at the beginning */
     arena arena;
     bool has_run;
 } sim_query;

@@ -31,6 +31,7 @@ typedef struct event {
     const host *via;
     unsigned seen_by;
     int64_t begin_us, end_us;
+    uint64_t ring_epoch; /* of a write's coordinator */
 } event;
 
 static vec(event) events;
@@ -100,13 +101,20 @@ static unsigned kind_of_read(const sim_query *read)
                                          : BY_QUORUM;
 }
 
+/* A coordinator that is cut off misses steps of a ring change. Only a read that reaches one of the
+ * other nodes shows it that, and a read below QUORUM need not. */
+static bool may_use_former_replicas(const event *e, const sim_query *read)
+{
+    return !(kind_of_read(read) & (BY_ALL | BY_QUORUM)) && read->ring_epoch + 1 < e->ring_epoch;
+}
+
 /* A write below QUORUM may have been only on a replica that lost its data. A read may have seen
  * what a power failure then took. */
 static bool binds(const world *w, const event *e, const sim_query *read)
 {
     bool is_fragile = e->is_read || !(e->seen_by & BY_QUORUM);
     return e->seen_by & kind_of_read(read) && e->end_us < read->begin_us &&
-           !(is_fragile && e->begin_us <= w->lost_us) &&
+           !may_use_former_replicas(e, read) && !(is_fragile && e->begin_us <= w->lost_us) &&
            !(e->is_read && e->begin_us <= w->power_us);
 }
 
@@ -256,6 +264,7 @@ static void co_fn write_rows(world *w, const space *k)
     e.seen_by = q.outcome == QUERY_DONE ? readers_of(k, &q) : 0;
     e.cl = q.cl;
     e.via = q.via;
+    e.ring_epoch = q.ring_epoch;
     e.end_us = q.end_us;
     events.p[at] = e;
 }

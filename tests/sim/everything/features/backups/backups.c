@@ -230,6 +230,8 @@ static void co_fn judge_failure(step *s, const command *c, const backup *b, cons
         world_note(s->world, "corruption-in-backup");
     if (!has_remaining_node(s->world, used) && strstr(c->error, "commit log segment, is missing"))
         world_note(s->world, "log-of-exchanged-nodes");
+    if (!has_remaining_node(s->world, used) && strstr(c->error, "no commit logs continue"))
+        world_note(s->world, "logs-of-replacements");
     world_fail(s->world, symptom, "without any fault: %s", c->error);
 }
 
