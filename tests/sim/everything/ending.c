@@ -1,6 +1,7 @@
 /* ending.c: what must hold once the faults have stopped. */
 #include <stdio.h>
 
+#include "coordinator/stream/stream.h"
 #include "runtime/sim/surprises.h"
 #include "tests/sim/everything/driver.h"
 #include "tests/sim/everything/nodetool.h"
@@ -74,6 +75,11 @@ static void co_fn settle(ending *e)
     AWAIT(w, steps_have_ended(w) || world_now(w) > until_us);
     w->clients_run = false;
     surprises_stop();
+    /* At the lowest rate, several rebuilds in a row take longer than the patience. */
+    AWAIT(w, steps_have_ended(w) || world_now(w) > e->deadline_us - PATIENCE_US / 3);
+    EACH_HOST (w, h)
+        if (!steps_have_ended(w) && host_serves(h))
+            coordinator_limit_streams(h->member->node->coordinator, STREAM_LIMIT_ALL, 0);
     AWAIT(w, steps_have_ended(w));
     for (const used_feature *u = w->features; u < w->features + w->n_features; u++)
         AWAIT(w, !u->requests);

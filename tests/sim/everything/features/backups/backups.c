@@ -239,6 +239,9 @@ static void co_fn restore_or_fail(step *s, const source *from, const backup *nee
 {
     command c;
     copy restored = copy_new(s->world);
+    for (size_t i = 0; i < inventory_count(); i++) /* a point in time may use any */
+        if (backup_has_corruption(s->world, inventory_at(i)))
+            world_note(s->world, "restoring-corruption");
     while (!copy_restore(s, &c, &restored, from, "") && may_still_be_cut(s->world))
         ;
     if (!restored.is_complete)
