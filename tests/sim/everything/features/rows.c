@@ -37,6 +37,7 @@ typedef struct event {
 static vec(event) events;
 static vec(size_t) events_of[PARTITIONS]; /* their indexes */
 static bool repairs_reads;
+static const space *home_space;
 
 static size_t add_event(const event *e)
 {
@@ -52,6 +53,7 @@ static void co_fn create(world *w, space *k, random_state *dice)
     char options[TABLE_OPTIONS_TEXT];
     QUERY(q, CL_ONE);
     repairs_reads = dice_one_in(dice, 2);
+    home_space = k;
     query_insist(
         w, &q,
         "CREATE TABLE IF NOT EXISTS %s.rows (k int, c int, v bigint, PRIMARY KEY (k, c)) %s "
@@ -160,6 +162,18 @@ static void co_fn check_row(world *w, const sim_query *read, const inspection *i
                (double)bound->begin_us / SECOND, (double)bound->end_us / SECOND);
 }
 
+/* At factor 1, a read does not wait for a pending replica that is down. */
+static bool is_monotonic(world *w, const sim_query *read)
+{
+    const ring *r = host_ring(read->via);
+    bool skips_pending = false;
+    for (unsigned i = 0; r && i < r->n_endpoints; i++)
+        skips_pending |= !r->endpoints[i].alive;
+    skips_pending &=
+        activity_ran_since(&w->ring_changes, read->begin_us) && space_replicas(home_space) == 1;
+    return repairs_reads && read->cl == CL_QUORUM && !skips_pending;
+}
+
 static void co_fn check(world *w, const sim_query *read, const inspection *i, uint64_t partitions)
 {
     int64_t seen[PARTITIONS][ROWS] = {0};
@@ -173,7 +187,7 @@ static void co_fn check(world *w, const sim_query *read, const inspection *i, ui
     for (unsigned p = 0; p < PARTITIONS; p++)
         for (unsigned c = 0; partitions >> p & 1 && c < ROWS; c++) {
             check_row(w, read, i, p, c, seen[p][c]);
-            if (!i && repairs_reads && seen[p][c] && read->cl == CL_QUORUM && partitions == BIT(p))
+            if (!i && seen[p][c] && partitions == BIT(p) && is_monotonic(w, read))
                 add_event(&(event){seen[p][c], false, true, false, BIT(p), 1u << c, read->cl,
                                    read->via, BY_QUORUM, read->begin_us, read->end_us});
         }
