@@ -76,6 +76,9 @@ def test_trace_shows_one_message_to_a_remote_data_center():
             session.execute('CREATE TABLE ks.t (k int PRIMARY KEY)')
             # The driver reads a trace at LOCAL_ONE, so each needs a replica in the east.
             session.execute("ALTER KEYSPACE system_traces WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 3}")
+            assert not list(session.execute('SELECT * FROM system_traces.sessions'))  # LOCAL_ONE works at once
+            # This waits for the ring change, whose steps make a coordinator send a write again.
+            ring.nodetool(ring.nodes[0], 'repair', 'system_traces')
 
             def forwarded():
                 trace = session.execute(quorum('INSERT INTO ks.t (k) VALUES (1)'), trace=True).get_query_trace(60)
