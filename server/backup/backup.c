@@ -98,7 +98,8 @@ static bool is_same_restore(const job_order *a, const job_order *b)
     return a->kind == OPERATION_RESTORE && b->kind == OPERATION_RESTORE &&
            is_same_text(a->name, b->name) && is_same_text(a->keyspace, b->keyspace) &&
            is_same_text(a->table, b->table) && is_same_text(a->as_keyspace, b->as_keyspace) &&
-           is_same_text(a->as_table, b->as_table) && a->at_ms == b->at_ms && a->mode == b->mode;
+           is_same_text(a->as_table, b->as_table) && a->at_ms == b->at_ms && a->mode == b->mode &&
+           a->is_dry_run == b->is_dry_run && a->allows_missing == b->allows_missing;
 }
 
 static size_t count_running(const backups *b)

@@ -8,6 +8,6 @@ backup_sources = files(
   'catalog/catalog.c', 'catalog/records.c', 'catalog/saved_schema.c', 'catalog/shipped_log.c', 'catalog/task.c',
   'jobs/job.c', 'jobs/placement.c', 'jobs/presence.c', 'jobs/purge.c', 'jobs/roles.c', 'jobs/schedule.c',
   'jobs/shipper.c', 'jobs/take.c', 'jobs/upload.c', 'jobs/verify.c',
-  'restore/definitions.c', 'restore/fetch.c', 'restore/lead.c', 'restore/load.c', 'restore/order.c',
+  'restore/definitions.c', 'restore/download.c', 'restore/fetch.c', 'restore/lead.c', 'restore/load.c', 'restore/order.c',
   'restore/plan.c', 'restore/replay.c',
   'backup.c')

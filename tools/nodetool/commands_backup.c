@@ -126,7 +126,12 @@ static int run_named(session *s, const char *path, const char *kind, err_info *e
 
 int run_backup(session *s, err_info *err)
 {
-    return run_named(s, "create", "backup", err);
+    buf query = {0};
+    int r = begin_query(s, "create", &query, err);
+    if (r < 0)
+        return r;
+    query_add(&query, "take_over", s->options->take_over ? "true" : NULL);
+    return run_job(s, "backup", &query, err);
 }
 
 int run_verify_backup(session *s, err_info *err)
@@ -155,6 +160,8 @@ int run_restore(session *s, err_info *err)
     query_add(&query, "as", o->as);
     query_add(&query, "at", o->at);
     query_add(&query, "mode", o->merge ? "merge" : o->replace ? "replace" : NULL);
+    query_add(&query, "allow_missing", o->allow_missing ? "true" : NULL);
+    query_add(&query, "dry_run", o->dry_run ? "true" : NULL);
     return run_job(s, "restore", &query, err);
 }
 

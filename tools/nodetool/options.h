@@ -69,6 +69,11 @@
     X(until, "until", "until", true, "diagnose", "those up to a time, or up to so long ago")       \
     X(merge, "merge", "merge", false, "restore", "add the rows to tables that have some")          \
     X(replace, "replace", "replace", false, "restore", "drop the existing tables first")           \
+    X(dry_run, "dry-run", "dry-run", false, "restore", "print the plan, and change nothing")       \
+    X(allow_missing, "allow-missing", "allow-missing", false, "restore",                           \
+      "restore what is left of a damaged or incomplete backup")                                    \
+    X(take_over, "take-over", "take-over", false, "backup",                                        \
+      "make this cluster the writer of backup_destination")                                        \
     X(table_list, "kt", "kt-list", true, "snapshot", "only these tables: ks.table,ks.table")       \
     X(table_list_old, "kc", "kc.list", true, "snapshot", "alias of the option above")              \
     X(ttl, "ttl", "ttl", true, "snapshot", "remove it after this time: 90m, 12h, 7d")              \

@@ -76,14 +76,12 @@ int co_fn admin_backup_status(admin_request *q)
 
 static int co_fn run_job(admin_request *q, const job_order *order)
 {
-    const char *wait = request_param(q, "wait");
+    bool waits = true;
     job *j;
-    if (wait && strcmp(wait, "true") != 0 && strcmp(wait, "false") != 0)
-        return err_set(&q->err, ERR_INVALID, "wait must be true or false");
-    int r = backups_run(q->node->backups, order, &j, &q->err);
-    if (r < 0)
+    int r = request_boolean(q, "wait", &waits);
+    if (r < 0 || (r = backups_run(q->node->backups, order, &j, &q->err)) < 0)
         return r;
-    if (!wait || request_flag(q, "wait"))
+    if (waits)
         job_wait(j);
     if (j->error) {
         err_set(&q->err, ERR_SERVER, "%s", j->error);
@@ -96,7 +94,9 @@ static int co_fn run_job(admin_request *q, const job_order *order)
 
 int co_fn admin_create_backup(admin_request *q)
 {
-    return run_job(q, &(job_order){OPERATION_BACKUP, request_param(q, "name")});
+    job_order order = {OPERATION_BACKUP, request_param(q, "name")};
+    int r = request_boolean(q, "take_over", &order.takes_over);
+    return r < 0 ? r : run_job(q, &order);
 }
 
 int co_fn admin_verify_backup(admin_request *q)

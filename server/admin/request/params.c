@@ -134,6 +134,15 @@ bool request_flag(const admin_request *q, const char *name)
     return value && strcmp(value, "true") == 0;
 }
 
+int request_boolean(admin_request *q, const char *name, bool *value)
+{
+    const char *text = request_param(q, name);
+    if (text && strcmp(text, "true") != 0 && strcmp(text, "false") != 0)
+        return err_set(&q->err, ERR_INVALID, "%s must be true or false", name);
+    *value = text ? request_flag(q, name) : *value;
+    return 0;
+}
+
 unsigned request_values(admin_request *q, const char *name, const char *const **ret)
 {
     const char **values = arena_array(&q->arena, const char *, q->n_params);

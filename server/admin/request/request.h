@@ -127,7 +127,9 @@ int request_parse_json(admin_request *q, bytes body);
 int request_add_param(admin_request *q, bytes name, bytes value);
 bool request_is_text(bytes b);                                       /* UTF-8 without NUL */
 const char *request_param(const admin_request *q, const char *name); /* the first; NULL: absent */
-bool request_flag(const admin_request *q, const char *name);         /* is it "true"? */
+/* Reads "true" or "false", and leaves *value if the parameter is absent. ERR_INVALID. */
+int request_boolean(admin_request *q, const char *name, bool *value);
+bool request_flag(const admin_request *q, const char *name); /* is it "true"? */
 /* All values of a parameter that may be repeated. Returns their number. */
 unsigned request_values(admin_request *q, const char *name, const char *const **ret);
 /* The same, but each value may be a comma-separated list. */

@@ -54,5 +54,9 @@ int request_restore_order(admin_request *q, job_order *ret)
         return err_set(&q->err, ERR_INVALID, "mode must be merge or replace");
     ret->mode = !mode ? RESTORE_REFUSE : *mode == 'm' ? RESTORE_MERGE : RESTORE_REPLACE;
     int r = read_names(q, ret);
+    if (r == 0)
+        r = request_boolean(q, "dry_run", &ret->is_dry_run);
+    if (r == 0)
+        r = request_boolean(q, "allow_missing", &ret->allows_missing);
     return r == 0 && at ? read_time(q, at, &ret->at_ms) : r;
 }

@@ -15,10 +15,13 @@ typedef struct job_order {
     operation_kind kind;
     const char *name; /* of the backup; NULL: chosen by the job */
     bool scheduled;
+    bool takes_over; /* a backup makes this cluster the destination's writer */
     /* Of a restore. NULL: all keyspaces, all tables, the same name. */
     const char *keyspace, *table, *as_keyspace, *as_table;
     int64_t at_ms; /* the point in time; 0: none */
     restore_mode mode;
+    bool is_dry_run;     /* it reports its plan, and changes nothing */
+    bool allows_missing; /* it restores what it can get of a damaged or incomplete backup */
 } job_order;
 
 /* The numbers are part of the internode protocol. */

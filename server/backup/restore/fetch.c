@@ -17,9 +17,7 @@ typedef struct fetched_table {
     const restore_target *target;
     staging staging;
     uint64_t n_files, n_log_files;
-    staged_rows *rows;   /* from the logs, not written yet */
-    const uuid *cut_for; /* the host */
-    log_cut cut;
+    staged_rows *rows; /* from the logs, not written yet */
 } fetched_table;
 
 typedef struct download {
@@ -35,7 +33,6 @@ typedef struct fetching {
     map by_source;
     vec(download) downloads;
     /* While a segment is read. */
-    const uuid *host;
     size_t row_bytes;
     arena scratch;
 } fetching;
@@ -223,30 +220,18 @@ static int write_rows(backup_task *t, fetching *f)
     return r;
 }
 
-/* Keeps a mutation that this node restores, if it precedes the point in time. */
-static int stage_mutation(backup_task *t, void *arg, const logged_mutation *logged)
+/* Keeps a mutation if this node restores its partition. */
+static int stage_mutation(backup_task *t, void *arg, const mutation *m)
 {
     fetching *f = arg;
-    fetched_table *x = map_get(&f->by_source, uuid_bytes(&logged->table));
-    const int64_t at_ms = f->order.replay.at_ms;
-    mutation m;
-    if (!x || (!x->target->is_transactional && logged->time_ms > at_ms))
-        return 0;
-    if (x->cut_for != f->host)
-        x->cut = replay_find_cut(&f->order.replay, &logged->table, f->host);
-    x->cut_for = f->host;
-    if (log_cut_removes(&x->cut, logged))
-        return 0;
+    fetched_table *x = map_get(&f->by_source, uuid_bytes(&m->table));
     arena_reset(&f->scratch);
-    int r = mutation_decode(logged->encoded, &f->scratch, &m, &t->err);
-    if (r < 0 || !staging_wants(&x->staging,
-                                key_partition_prefix(x->staging.partitioner, m.key, &f->scratch)))
-        return r;
-    if (x->target->is_transactional && replay_transaction_ms(&m, logged->time_ms) > at_ms)
+    if (!staging_wants(&x->staging,
+                       key_partition_prefix(x->staging.partitioner, m->key, &f->scratch)))
         return 0;
     size_t before = x->rows ? staged_rows_bytes(x->rows) : 0;
     x->rows = x->rows ? x->rows : staged_rows_new();
-    r = staged_rows_add(x->rows, &x->staging, &m, &t->err);
+    int r = staged_rows_add(x->rows, &x->staging, m, &t->err);
     f->row_bytes += staged_rows_bytes(x->rows) - before;
     return r == 0 && f->row_bytes > ROWS_IN_MEMORY ? write_rows(t, f) : r;
 }
@@ -257,11 +242,8 @@ static int fetch_logs(backup_task *t, void *arg)
     const replay_plan *p = &f->order.replay;
     int r = 0;
     arena_init_shared(&f->scratch, 16 << 10);
-    for (const replay_segment *s = p->segments; s < p->segments + p->n_segments && r == 0; s++) {
-        f->host = &s->host;
-        r = log_object_read(t, log_object_name(&s->host, &s->object, &t->arena),
-                            p->at_ms + TRANSACTION_LAG_MS, stage_mutation, f);
-    }
+    for (const replay_segment *s = p->segments; s < p->segments + p->n_segments && r == 0; s++)
+        r = replay_segment_read(t, &f->order, s, stage_mutation, f);
     if (r == 0)
         r = write_rows(t, f);
     for (unsigned i = 0; i < f->order.n; i++)

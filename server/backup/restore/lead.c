@@ -5,14 +5,14 @@
  */
 #include "runtime/rare_path.h"
 #include "server/backup/jobs/roles.h"
+#include "server/backup/restore/download.h"
 #include "server/backup/restore/plan.h"
 
 static int co_fn run_step(restore_plan *p, step_kind kind)
 {
     restore_order order = p->order;
     buf args = {0};
-    if (kind != STEP_FETCH)
-        order.replay = (replay_plan){order.replay.at_ms};
+    order.replay = (replay_plan){order.replay.at_ms};
     restore_order_encode(&order, &args);
     return job_run_step(p->job, kind, &args);
 }
@@ -71,7 +71,7 @@ static int co_fn prepare(restore_plan *p, bool *ret_resumes)
     job_say(j, "%s the restore of backup %s: downloading and checking %u table%s",
             *ret_resumes ? "Resuming" : "Starting", j->name, p->order.n,
             p->order.n == 1 ? "" : "s");
-    r = run_step(p, STEP_FETCH);
+    r = restore_download(p);
     return r < 0 ? r : check_targets(p, ret_resumes); /* the download may have taken hours */
 }
 

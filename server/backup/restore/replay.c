@@ -2,6 +2,7 @@
 
 #include "coordinator/cluster/local_state.h"
 #include "server/backup/jobs/internal.h"
+#include "server/backup/restore/order.h"
 #include "storage/log/commitlog.h"
 #include "storage/restore/restore.h"
 
@@ -168,6 +169,44 @@ bool log_cut_removes(const log_cut *c, const logged_mutation *m)
 }
 
 /* ---- for the nodes ---- */
+
+typedef struct replaying {
+    const restore_order *order;
+    const uuid *host;
+    replayed_fn *fn;
+    void *arg;
+    arena scratch;
+} replaying;
+
+static int replay_mutation(backup_task *t, void *arg, const logged_mutation *logged)
+{
+    replaying *x = arg;
+    const restore_order *o = x->order;
+    const restore_target *target = o->targets;
+    mutation m;
+    while (target < o->targets + o->n && !uuid_eq(target->source, logged->table))
+        target++;
+    log_cut cut = replay_find_cut(&o->replay, &logged->table, x->host);
+    if (target == o->targets + o->n || log_cut_removes(&cut, logged))
+        return 0;
+    arena_reset(&x->scratch);
+    int r = mutation_decode(logged->encoded, &x->scratch, &m, &t->err);
+    if (r < 0 || (target->is_transactional ? replay_transaction_ms(&m, logged->time_ms)
+                                           : logged->time_ms) > o->replay.at_ms)
+        return r;
+    return x->fn(t, x->arg, &m);
+}
+
+int replay_segment_read(backup_task *t, const restore_order *o, const replay_segment *s,
+                        replayed_fn *fn, void *arg)
+{
+    replaying x = {o, &s->host, fn, arg};
+    arena_init_shared(&x.scratch, 16 << 10);
+    int r = log_object_read(t, log_object_name(&s->host, &s->object, &t->arena),
+                            o->replay.at_ms + TRANSACTION_LAG_MS, replay_mutation, &x);
+    arena_done(&x.scratch);
+    return r;
+}
 
 void replay_plan_encode(const replay_plan *p, buf *out)
 {

@@ -41,6 +41,13 @@ int replay_select_segments(backup_task *t, const backup_manifest *m, const clust
 enum { TRANSACTION_LAG_MS = 30000 };
 int64_t replay_transaction_ms(const mutation *m, int64_t logged_ms);
 
+/* Downloads a segment, and calls fn for each mutation that the restore applies to one of its
+ * tables. m->table is the table's id in the backup, and m is valid during the call. */
+struct restore_order;
+typedef int replayed_fn(backup_task *t, void *arg, const mutation *m);
+int replay_segment_read(backup_task *t, const struct restore_order *o, const replay_segment *s,
+                        replayed_fn *fn, void *arg);
+
 /* The time of the table's last truncation on any node; 0: none. */
 int64_t replay_truncated_us(const replay_plan *p, const uuid *table);
 /* The time of an import that the plan lacks, because it came after the backup; 0: none. */
