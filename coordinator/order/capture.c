@@ -4,37 +4,18 @@
 #include "coordinator/admit/admit.h"
 #include "coordinator/replicate/replicate.h"
 #include "coordinator/request/writes.h"
-#include "model/cdc/changes.h"
+#include "model/cdc/before.h"
 #include "model/cdc/log_row.h"
 #include "model/cdc/streams.h"
 #include "runtime/rare_path.h"
 
-enum { REWRITES_MAX = 3, MEMORY_PER_MUTATION_BYTE = 16 };
+enum { REWRITES_MAX = 3, MEMORY_PER_MUTATION_BYTE = 16, REASON_TOMBSTONES = 1 };
 
 /* ---- the rows before the write ---- */
 
 static consistency image_level(consistency cl)
 {
     return cl == CL_ANY ? CL_ONE : cl == CL_ALL ? CL_QUORUM : cl;
-}
-
-/* False: the mutations write no row. */
-static bool select_written(const change_source *from, arena *a, read_command *cmd)
-{
-    clustering_slice *slices = NULL;
-    uint32_t n = 0;
-    for (size_t i = 0; i < from->n; i++) {
-        const mutation *m = from->mutations[i];
-        cmd->with_static |= m->static_row != NULL;
-        for (uint32_t k = 0; k < m->n_rows; k++) {
-            slices = arena_grow(a, slices, n, sizeof *slices);
-            slices[n++] = slice_of_row(m->rows[k].clustering, a);
-        }
-    }
-    if (n)
-        read_command_set_slices(cmd, slices, n, a);
-    cmd->static_only = n == 0;
-    return n || cmd->with_static;
 }
 
 /* Clients and their retry policies expect the errors of a write. */
@@ -51,7 +32,7 @@ static int co_fn read_before(coordinator *c, request *rq, const write_request *w
 {
     read_result *found;
     read_command cmd = read_command_for(c, rq, &from->base->id, from->mutations[0]->key);
-    if (!select_written(from, rq->arena, &cmd))
+    if (!before_select(from, rq->arena, &cmd))
         return 0;
     int r =
         coordinate_read(c, rq, &(read_request){from->base->in, &cmd, image_level(w->cl)}, &found);
@@ -71,17 +52,59 @@ static size_t count_same_partition(const mutation *const *ms, size_t n)
     return same;
 }
 
-static int co_fn derive(coordinator *c, request *rq, const write_request *w, change_source *from,
-                        mutation *ret)
+static int co_fn derive_rows(coordinator *c, request *rq, change_source *from, mutation *ret)
 {
-    int r = cdc_has_images(&from->base->options.capture) ? read_before(c, rq, w, from) : 0;
-    if (r < 0)
-        return r;
     from->now_us = env_now_us(rq->env);
     from->random = env_random(rq->env);
     from->max_bytes = rq->arena->used + MEMORY_PER_MUTATION_BYTE * c->mutation_max;
-    r = changes_to_log(from, rq->arena, ret, rq->err);
+    int r = changes_to_log(from, rq->arena, ret, rq->err);
     return r < 0 ? r : request_yield(rq);
+}
+
+/* Only the log rows stay in the request's memory; the stored rows are freed. ret_is_new is always
+ * set: the read has found nothing. */
+static int co_fn derive_with_images(coordinator *c, request *rq, const write_request *w,
+                                    change_source from, mutation *ret, bool *ret_is_new)
+{
+    arena scratch;
+    request own = *rq;
+    mutation m;
+    buf encoded = {0};
+    arena_init(&scratch, 8 << 10);
+    own.arena = &scratch;
+    int r = read_before(c, &own, w, &from);
+    *ret_is_new = r == 0 && !from.before;
+    if (r == 0 && (r = request_yield(&own)) == 0 && (r = derive_rows(c, &own, &from, &m)) == 0 &&
+        (r = admit_size(c, &own, &(const mutation *){&m}, 1)) == 0)
+        mutation_encode(&m, &encoded);
+    arena_done(&scratch);
+    return r < 0 ? r : mutation_decode(buf_finish(&encoded, rq->arena), rq->arena, ret, rq->err);
+}
+
+/* The limits on memory, size or tombstones would refuse the write again at every retry. */
+static bool exceeds_limits(int code, const err_info *err)
+{
+    return code == ERR_TOO_LARGE || (code == ERR_WRITE_FAILURE && err->n_failed &&
+                                     err->failed[0].reason == REASON_TOMBSTONES);
+}
+
+/* A stored row must remain writable, so its images are omitted if they exceed the limits. A write
+ * of several rows is refused instead, because the client can split it. */
+static int co_fn derive(coordinator *c, request *rq, const write_request *w, change_source *from,
+                        mutation *ret)
+{
+    const table *t = from->base;
+    bool is_new;
+    if (!cdc_has_images(&t->options.capture))
+        return derive_rows(c, rq, from, ret);
+    int r = derive_with_images(c, rq, w, *from, ret, &is_new);
+    if (!exceeds_limits(r, rq->err) || is_new || from->n < w->n || !before_is_one_row(from))
+        return r;
+    log_warn(rq->env->log, "Omitting the CDC images of a write to %s.%s: %s", t->keyspace, t->name,
+             rq->err->text);
+    *rq->err = (err_info){0};
+    from->omits_images = true;
+    return derive_rows(c, rq, from, ret);
 }
 
 static int co_fn add_changes(coordinator *c, request *rq, const write_request *w,

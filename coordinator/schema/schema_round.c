@@ -218,6 +218,7 @@ schema_reach schema_round_reach(const schema_round *r)
                                                     (n - is_coordinator_only(r)) / 2,
                           .mixed = r->mixed,
                           .alone = n == 1,
+                          .dates_logs = ring_has_feature(r->ring, FEATURE_DATED_LOGS),
                           .history = &r->c->schemas->history};
 }
 

@@ -24,7 +24,7 @@ static schema_edit edit_of(const ddl_step *s)
 int ddl_put_table(ddl_step *s, const table_draft *t, const table *old)
 {
     const schema_edit edit = edit_of(s);
-    return cdc_put_table(&edit, s->now->reach.history, t, old, s->rq->err);
+    return cdc_put_table(&edit, &s->now->reach, t, old, s->rq->err);
 }
 
 /* ---- what must hold of any table (CREATE and Thrift) ---- */

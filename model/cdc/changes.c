@@ -3,6 +3,7 @@
 #include "model/cdc/changes.h"
 
 #include "base/must.h"
+#include "model/cdc/before.h"
 #include "model/cdc/deltas.h"
 #include "model/cdc/log_row.h"
 #include "model/cdc/streams.h"
@@ -30,7 +31,7 @@ typedef struct logger {
 
 static bool is_too_large(const logger *x)
 {
-    return x->w.arena->used > x->from->max_bytes;
+    return x->w.arena->used > x->from->max_bytes || arena_is_over_limit(x->w.arena);
 }
 
 /* ---- keys ---- */
@@ -126,18 +127,28 @@ static const row *find_row(const logger *x, const delta *d)
     return d->kind == DELTA_STATIC ? p->static_row : partition_find_row(p, d->part.clustering);
 }
 
-/* The delta's row before or after its change. NULL: there is no such row. */
+/* The newest partition or range deletion that applies to the delta's row before or after its
+ * change. */
+static deletion covering(const logger *x, const delta *d, bool after)
+{
+    const deletion own[] = {x->own.partition, deletion_of_range(&x->own, d)};
+    deletion newest = deletion_max(x->stored.partition, deletion_of_range(&x->stored, d));
+    for (size_t i = 0; i < ARRAY_LEN(own); i++)
+        if (own[i].timestamp < d->timestamp || (after && own[i].timestamp == d->timestamp))
+            newest = deletion_max(newest, own[i]);
+    return newest;
+}
+
+/* The delta's row before or after its change. NULL: there is no such row. It is copied only if
+ * cells may have to go, because it can be far larger than the change. */
 static const row *image_of(const logger *x, const delta *d, bool after)
 {
     const row *found = find_row(x, d);
-    if (!found)
-        return NULL;
+    deletion deleted = covering(x, d, after);
+    if (!found || (deletion_is_none(deleted) && !x->w.base->n_dropped))
+        return found;
     row *r = row_copy(found, x->w.arena);
-    const deletion own[] = {x->own.partition, deletion_of_range(&x->own, d)};
-    for (size_t i = 0; i < ARRAY_LEN(own); i++)
-        if (own[i].timestamp < d->timestamp || (after && own[i].timestamp == d->timestamp))
-            row_apply_deletion(r, own[i]);
-    row_apply_deletion(r, deletion_max(x->stored.partition, deletion_of_range(&x->stored, d)));
+    row_apply_deletion(r, deleted);
     row_forget_dropped(x->w.base, r);
     return r;
 }
@@ -166,24 +177,40 @@ static bool changes_column(deltas of_row, column_id id)
     return false;
 }
 
-static void log_preimage(logger *x, deltas of_row)
+/* Without the stored row, a pre-image has only the key. */
+static void log_former_row(logger *x, deltas of_row, bool whole)
 {
     const table *t = x->w.base;
+    if (x->from->omits_images) {
+        begin_row(x, CDC_PREIMAGE, of_row.p->of);
+        return;
+    }
     const row *r = image_of(x, of_row.p, false);
     if (!r || !row_is_live(r, x->w.now_s))
         return;
     begin_row(x, CDC_PREIMAGE, of_row.p->of);
     for (const column *c = t->columns; c < t->columns + t->n_columns; c++)
-        if (is_of_row(c, of_row.p) &&
-            (x->options->full_preimage || changes_column(of_row, c->id)) &&
+        if (is_of_row(c, of_row.p) && (whole || changes_column(of_row, c->id)) &&
             !log_put_image(&x->w, r, c))
             log_put_deleted(&x->w, c);
+}
+
+static void log_preimage(logger *x, deltas of_row)
+{
+    log_former_row(x, of_row, x->options->full_preimage);
+}
+
+/* Whether the change deletes the row as a whole, if only with its range or partition. */
+static bool deletes_row(const logger *x, const delta *d)
+{
+    return d->kind == DELTA_ROW_DELETION || x->own.partition.timestamp == d->timestamp ||
+           deletion_of_range(&x->own, d).timestamp == d->timestamp;
 }
 
 static void log_postimage(logger *x, deltas of_row)
 {
     const table *t = x->w.base;
-    if (of_row.p->kind == DELTA_ROW_DELETION)
+    if (x->from->omits_images || deletes_row(x, of_row.p))
         return;
     const row *r = image_of(x, of_row.p, true);
     begin_row(x, CDC_POSTIMAGE, of_row.p->of);
@@ -202,6 +229,19 @@ static void each_row(logger *x, deltas change, void (*fn)(logger *, deltas))
     }
 }
 
+/* In a table without clustering columns, the deletion of a partition is that of its one row. */
+static void log_preimages(logger *x, deltas change)
+{
+    const table *t = x->w.base;
+    if (change.p[change.n - 1].kind != DELTA_PARTITION_DELETION || !table_is_unclustered(t)) {
+        each_row(x, change, log_preimage);
+        return;
+    }
+    delta only = {change.p->timestamp, table_is_static_compact(t) ? DELTA_STATIC : DELTA_ROW,
+                  .part.clustering = CLUSTERING_EMPTY};
+    log_former_row(x, (deltas){1, &only}, true);
+}
+
 /* ---- changes ---- */
 
 /* The cdc$time of a change. A timestamp from a skewed clock is clamped, which keeps that client's
@@ -216,15 +256,17 @@ static int64_t time_of(const logger *x, int64_t timestamp)
     return time_us > x->w.time_us ? time_us : x->w.time_us + 1;
 }
 
-static void log_change(logger *x, deltas change)
+/* is_last: no later change of the write needs the rows that this one leaves. */
+static void log_change(logger *x, deltas change, bool is_last)
 {
     int64_t timestamp = change.p->timestamp;
+    bool needs_result = x->options->postimage || (x->options->preimage && !is_last);
     log_begin_change(&x->w, time_of(x, timestamp), x->from->random, timestamp);
     if (x->options->preimage)
-        each_row(x, change, log_preimage);
+        log_preimages(x, change);
     for (const delta *d = change.p; d < change.p + change.n && !is_too_large(x); d++) {
         log_delta(x, d);
-        if (cdc_has_images(x->options) && d->of)
+        if (needs_result && d->of)
             apply_delta(x, d);
     }
     if (x->options->postimage)
@@ -233,13 +275,13 @@ static void log_change(logger *x, deltas change)
         log_end_change(&x->w);
 }
 
-static void log_mutation(logger *x, const mutation *m)
+static void log_mutation(logger *x, const mutation *m, bool is_last)
 {
     deltas all = deltas_of(m, x->w.now_s, x->w.arena);
     for (uint32_t i = 0, end = 0; i < all.n && !is_too_large(x); i = end) {
         while (end < all.n && all.p[end].timestamp == all.p[i].timestamp)
             end++;
-        log_change(x, (deltas){end - i, all.p + i});
+        log_change(x, (deltas){end - i, all.p + i}, is_last && end == all.n);
     }
 }
 
@@ -255,7 +297,7 @@ int changes_to_log(const change_source *from, arena *a, mutation *ret, err_info 
     if (cdc_has_images(x.options))
         prepare_images(&x);
     for (size_t i = 0; i < from->n && !x.malformed; i++)
-        log_mutation(&x, from->mutations[i]);
+        log_mutation(&x, from->mutations[i], i + 1 == from->n);
     if (x.malformed)
         return err_set(err, ERR_INVALID, "Cannot log the write to %s.%s: a key is malformed",
                        t->keyspace, t->name);

@@ -14,6 +14,9 @@ typedef struct change_source {
     int64_t now_us;
     uint64_t random;
     size_t max_bytes; /* of the arena; the result is incomplete beyond that */
+    /* The stored row is too large for images: a pre-image has only its key, and there is no
+     * post-image. */
+    bool omits_images;
 } change_source;
 
 /* The cdc$time of a change is its timestamp, limited to within CDC_CLOSE_US of now_us. The result

@@ -136,26 +136,49 @@ static bytes key_of(const type *t, const cell *element, const cell *end, arena *
                                   : element_key(t, element, end, a);
 }
 
-/* The elements that are live at now_s, as a value of the log's column. Null: there are none. */
+static bytes value_of(const cell *c)
+{
+    return c->value.p ? c->value : BYTES_EMPTY;
+}
+
+/* The fields that are live at now_s. Null: there are none, unless or_nulls. */
+static bytes live_fields(const type *t, cell_span cells, int64_t now_s, bool or_nulls, arena *a)
+{
+    bytes *fields = arena_array(a, bytes, t->n_args);
+    bool any = or_nulls;
+    for (const cell *c = cells.first; c < cells.end; c++)
+        if (cell_is_live(c, now_s) && c->path.n == 2 && get_be16(c->path.p) < t->n_args) {
+            fields[get_be16(c->path.p)] = value_of(c);
+            any = true;
+        }
+    return any ? elements_build(a, t, fields, t->n_args) : BYTES_NULL;
+}
+
+static void put_item(buf *out, bytes item)
+{
+    buf_be32(out, (uint32_t)item.n);
+    buf_bytes(out, item);
+}
+
+/* The elements that are live at now_s, as a value of the log's column. Null: there are none. They
+ * are written as they come, because a list of them would be larger than the value. */
 static bytes live_elements(const type *t, cell_span cells, int64_t now_s, arena *a)
 {
-    bool fields = t->kind == TYPE_UDT;
-    bytes *items = arena_array(a, bytes, fields ? t->n_args : 2 * (cells.end - cells.first));
-    size_t n = 0;
+    buf out = {0};
+    uint32_t n = 0;
     for (const cell *c = cells.first; c < cells.end; c = next_element(c, cells.end)) {
         if (!cell_is_live(c, now_s))
             continue;
-        bytes key = key_of(t, c, cells.end, a), value = c->value.p ? c->value : BYTES_EMPTY;
-        if (!fields) {
-            items[n++] = key;
-            if (t->kind != TYPE_SET)
-                items[n++] = value;
-        } else if (key.n == 2 && get_be16(key.p) < t->n_args) {
-            items[get_be16(key.p)] = value;
-            n = t->n_args;
-        }
+        if (!n++)
+            buf_be32(&out, 0);
+        put_item(&out, key_of(t, c, cells.end, a));
+        if (t->kind != TYPE_SET)
+            put_item(&out, value_of(c));
     }
-    return n ? elements_build(a, cdc_value_type(t, a), items, n) : BYTES_NULL;
+    if (!n)
+        return BYTES_NULL;
+    put_be32(out.p, n);
+    return buf_finish(&out, a);
 }
 
 static bytes deleted_elements(const type *t, cell_span cells, arena *a)
@@ -177,15 +200,18 @@ static const column *logged_column(const log_writer *w, column_id id)
     return c && c->kind > COLUMN_CLUSTERING && c->type->kind != TYPE_EMPTY ? c : NULL;
 }
 
+/* Expired elements count too. As in ScyllaDB, a user type that the delta touches is never null. */
 static void put_written(log_writer *w, const column *c, cell_span cells)
 {
     if (type_is_multicell(c->type)) {
-        put_cell(w, c->id, live_elements(c->type, cells, 0, w->arena)); /* also expired ones */
+        put_cell(w, c->id,
+                 c->type->kind == TYPE_UDT ? live_fields(c->type, cells, 0, true, w->arena)
+                                           : live_elements(c->type, cells, 0, w->arena));
         put_cell(w, cdc_deleted_elements_id(c->id), deleted_elements(c->type, cells, w->arena));
     } else if (cells.first->flags & CELL_TOMBSTONE) {
         log_put_deleted(w, c);
     } else {
-        put_cell(w, c->id, cells.first->value.p ? cells.first->value : BYTES_EMPTY);
+        put_cell(w, c->id, value_of(cells.first));
     }
 }
 
@@ -202,6 +228,8 @@ void log_put_delta(log_writer *w, const row *part)
         const column *c = logged_column(w, part->column_deletions[i].column);
         if (c)
             log_put_deleted(w, c);
+        if (c && c->type->kind == TYPE_UDT && !row_find(part, c->id))
+            put_cell(w, c->id, live_fields(c->type, (cell_span){0}, 0, true, w->arena));
     }
 }
 
@@ -210,9 +238,11 @@ bool log_put_image(log_writer *w, const row *r, const column *c)
     const cell *first = r ? row_find(r, c->id) : NULL;
     bytes value = BYTES_NULL;
     if (first && type_is_multicell(c->type))
-        value = live_elements(c->type, span_from(r, first), w->now_s, w->arena);
+        value = c->type->kind == TYPE_UDT
+                    ? live_fields(c->type, span_from(r, first), w->now_s, false, w->arena)
+                    : live_elements(c->type, span_from(r, first), w->now_s, w->arena);
     else if (first && cell_is_live(first, w->now_s))
-        value = first->value.p ? first->value : BYTES_EMPTY;
+        value = value_of(first);
     put_cell(w, c->id, value);
     return value.p;
 }

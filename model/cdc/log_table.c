@@ -2,6 +2,7 @@
 #include "model/cdc/log_table.h"
 
 #include "base/must.h"
+#include "model/cdc/generation.h"
 #include "model/schema/options/option_values.h"
 #include "model/schema/options/table_params.h"
 #include "model/schema/schema_internal.h"
@@ -139,6 +140,16 @@ static int check_columns(const table_draft *log, const table_draft *base, arena 
     return schema_check_table(log, err);
 }
 
+void cdc_order_selection(const table *t, const column **order, unsigned n)
+{
+    for (unsigned i = 0; i + 1 < n && cdc_log_is_dated(t); i++)
+        if (order[i]->id == CDC_TIMESTAMP) {
+            const column *timestamp = order[i];
+            order[i] = order[i + 1];
+            order[i + 1] = timestamp;
+        }
+}
+
 /* ---- options ---- */
 
 /* Rows arrive in the order of time and all live equally long, so whole SSTables expire. */
@@ -196,14 +207,14 @@ static uuid new_log_id(const schema_edit *e, const table_history *h, const table
     return table_history_next_id(h, e->schema, &stem, e->arena);
 }
 
-int cdc_put_table(const schema_edit *e, const table_history *h, const table_draft *d,
+int cdc_put_table(const schema_edit *e, const schema_reach *reach, const table_draft *d,
                   const table *old, err_info *err)
 {
     const table *old_log = old ? schema_cdc_log(e->schema, old) : NULL;
     table_draft base = *d, log;
     if (base.options.capture.enabled) {
         table_draft_complete(&base, e->arena);
-        base.options.capture.log_id = old_log ? old_log->id : new_log_id(e, h, &base);
+        base.options.capture.log_id = old_log ? old_log->id : new_log_id(e, reach->history, &base);
         int r = cdc_log_draft(&base, e->arena, &log, err);
         if (r < 0)
             return r;
@@ -212,7 +223,12 @@ int cdc_put_table(const schema_edit *e, const table_history *h, const table_draf
                            "Cannot enable CDC on %s.%s: a table with the name of its log, %s, "
                            "already exists",
                            base.keyspace, base.name, log.name);
-        log.name = old_log ? old_log->name : log.name; /* a schema merge may have renamed it */
+        if (old_log) {
+            log.name = old_log->name; /* a schema merge may have renamed it */
+            cdc_log_keep_date(&log, old_log, old_log, e->arena);
+        } else if (reach->dates_logs) {
+            cdc_log_date_new(&log, e);
+        }
         schema_put_table(e->schema, &log, old_log, e->timestamp, e->now_s, e->arena, e->out);
     } else if (old_log) {
         schema_drop_table(e->schema, old_log, e->timestamp, e->now_s, e->arena, e->out);

@@ -33,13 +33,18 @@ static inline column_id cdc_deleted_elements_id(column_id x)
 /* The type of X in the log. */
 const type *cdc_value_type(const type *base, arena *a);
 
+/* Moves cdc$timestamp to the end of SELECT *, so that the other columns have ScyllaDB's positions.
+ * Other tables keep their order. So does an undated log (generation.h): drivers cache the order of
+ * a prepared statement, and nodes of release 0.4.0 may answer the same statement. */
+void cdc_order_selection(const table *t, const column **order, unsigned n);
+
 /* The log that a complete draft with CDC needs, with the id that its options name. ERR_INVALID: the
  * table cannot have one. */
 int cdc_log_draft(const table_draft *base, arena *a, table_draft *ret, err_info *err);
 
 /* schema_put_table, and creates, alters or drops the table's log to match. old may be NULL.
  * ERR_INVALID. */
-int cdc_put_table(const schema_edit *e, const table_history *h, const table_draft *d,
+int cdc_put_table(const schema_edit *e, const schema_reach *reach, const table_draft *d,
                   const table *old, err_info *err);
 /* schema_drop_table of the table and its log. */
 void cdc_drop_table(const schema_edit *e, const table *t);

@@ -1,7 +1,7 @@
 /* streams.h: the partitions of a change log.
  *
  * The Murmur3 token space is cut into equal slices, each with one stream. They are the same for all
- * tables and all clusters and do not depend on the ring, so there is one generation for ever. The
+ * tables and all clusters and do not depend on the ring, so one generation is enough. The
  * id of a stream is chosen so that its own token lies in its slice. It therefore has the replicas
  * of its base rows, unless a node's token cuts the slice between them.
  *
@@ -21,7 +21,6 @@ enum {
      * allowance for the nodes' clocks. */
     CDC_READER_DELAY_US = 3000000,
 };
-#define CDC_GENERATION_MS INT64_C(1767225600000) /* 2026-01-01 */
 
 bytes cdc_stream_id(unsigned index);
 /* The stream of a base partition. */

@@ -152,7 +152,7 @@ typedef struct column_filter {
     uint32_t n;
     const column_id *ids;
 } column_filter;
-/* As row_decode, but it leaves out the live simple cells of other columns, except one, which keeps
+/* As row_decode, but it leaves out the live cells of other columns, except one, which keeps
  * the row alive. Such a row must not be merged, compared or stored. */
 int row_decode_columns(bytes encoded, const column_filter *f, int64_t now_s, arena *a, row *ret,
                        err_info *e);

@@ -15,6 +15,7 @@
  */
 #include "base/must.h"
 #include "model/row/row_format.h"
+#include "model/row/spelling.h"
 
 /* ---- deletions ---- */
 void deletion_encode(deletion d, buf *out)
@@ -396,15 +397,17 @@ int row_decode_columns(bytes encoded, const column_filter *f, int64_t now_s, are
     bool alive = false;
     uint64_t n = h.flags & ROW_CELLS ? rd_vint(&r) : 0;
     const column_id *next = f->ids, *end = f->ids + f->n;
-    cell c = {0}, before = {0};
+    cell c = {0}, before = {0}, left_out = {0};
     for (uint64_t i = 0; i < n && !r.bad; i++, before = c) {
         take_cell(&r, &h, i ? &before : NULL, &c);
         if (r.bad)
             break;
         while (next < end && *next < c.column)
             next++;
-        bool plain = !c.path.p && c.column != COLUMN_RAW_CLUSTERING && cell_is_live(&c, now_s);
-        if (!plain || !alive || (next < end && *next == c.column)) {
+        bool plain = c.column != COLUMN_RAW_CLUSTERING && cell_is_live(&c, now_s);
+        if (plain && alive && (next == end || *next != c.column)) {
+            left_out = c;
+        } else if (!cell_spells(&c, &left_out)) {
             ret->cells = arena_grow(a, ret->cells, ret->n_cells, sizeof c);
             ret->cells[ret->n_cells++] = c;
         }

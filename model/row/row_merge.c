@@ -262,6 +262,19 @@ static bool overwrites(bytes newer_bytes, bytes older_bytes)
     return newer.done && older.done && rd_left(&newer.r) == 0 && rd_left(&older.r) == 0;
 }
 
+static int merge_decoded(bytes a, bytes b, arena *room, buf *out, err_info *e)
+{
+    row ra, rb;
+    int r = row_decode(a, room, &ra, e);
+    if (r == 0)
+        r = row_decode(b, room, &rb, e);
+    if (r == 0)
+        row_encode(row_merge(&ra, &rb, room), out);
+    return r;
+}
+
+/* Decoded cells take several times their encoded size. Those of large rows are freed at once, or a
+ * read would hold them once for each source of the row. */
 int row_merge_encoded(bytes a, bytes b, arena *room, buf *out, err_info *e)
 {
     bool b_wins = overwrites(b, a);
@@ -269,11 +282,11 @@ int row_merge_encoded(bytes a, bytes b, arena *room, buf *out, err_info *e)
         buf_bytes(out, b_wins ? b : a);
         return 0;
     }
-    row ra, rb;
-    int r = row_decode(a, room, &ra, e);
-    if (r == 0)
-        r = row_decode(b, room, &rb, e);
-    if (r == 0)
-        row_encode(row_merge(&ra, &rb, room), out);
+    if (a.n + b.n <= ACCOUNT_ALLOWANCE)
+        return merge_decoded(a, b, room, out, e);
+    arena scratch;
+    arena_init(&scratch, 512);
+    int r = merge_decoded(a, b, &scratch, out, e);
+    arena_done(&scratch);
     return r;
 }

@@ -3,6 +3,7 @@
 
 #include "base/alloc.h"
 #include "base/must.h"
+#include "model/cdc/log_table.h"
 #include "model/schema/constraints.h"
 #include "model/schema/schema_internal.h"
 #include "model/type/type_internal.h"
@@ -208,6 +209,7 @@ static void index_columns(arena *a, table *t)
     for (unsigned i = 0; i < n; i++)
         if (!bytes_eq_str(order[i]->name_bytes, order[i]->name))
             map_put(&t->by_name, bytes_str(order[i]->name), (void *)order[i]);
+    cdc_order_selection(t, order, n);
     t->select_order = order;
     t->n_select = n;
 }

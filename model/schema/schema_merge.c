@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "model/cdc/generation.h"
 #include "model/cdc/log_table.h"
 #include "model/schema/schema_merge_internal.h"
 #include "model/type/type_match.h"
@@ -221,6 +222,7 @@ static void fit_log(merging *m, const merged_tables *all, merged_table *t)
         record_drop(m, t);
     t->draft.name = name;
     t->draft.options.comment = t->newer->options.comment;
+    cdc_log_keep_date(&t->draft, t->newer, t->older ? t->older : t->newer, m->arena);
 }
 
 static void check_has_log(merging *m, const merged_tables *all, table_draft *d)

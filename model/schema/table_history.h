@@ -52,9 +52,10 @@ uuid table_history_next_id(const table_history *h, const schema *s, const table_
 
 /* Which nodes a schema change was agreed with. */
 typedef struct schema_reach {
-    bool all;      /* no other change is under way, and all nodes have this schema */
-    bool majority; /* the same, of more than half of the nodes */
-    bool mixed;    /* the cluster has nodes of a release without table histories */
-    bool alone;    /* the cluster is this node */
+    bool all;        /* no other change is under way, and all nodes have this schema */
+    bool majority;   /* the same, of more than half of the nodes */
+    bool mixed;      /* the cluster has nodes of a release without table histories */
+    bool alone;      /* the cluster is this node */
+    bool dates_logs; /* all members know dated CDC logs (cdc/generation.h) */
     const table_history *history;
 } schema_reach;

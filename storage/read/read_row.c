@@ -9,7 +9,7 @@
 #include "base/cache/fifo_cache.h"
 #include "storage/read/read_internal.h"
 
-enum { SMALL_ROW_BYTES = 512 };
+enum { SMALL_ROW_BYTES = 512, KNOWN_CELLS_MAX = 4096 };
 
 bool read_is_single_row(const read_command *c)
 {
@@ -178,14 +178,16 @@ static int take_covering_range(single *x, sstable_iter *it, uint8_t parts)
     return result;
 }
 
-/* What is known of the row, as it was merged so far. */
+/* What is known of the row, as it was merged so far. A row of very many cells is not worth the
+ * memory, and counts as unknown. So does a corrupt one, which fails the read later. */
 static const row *known_row(single *x)
 {
     if (x->value.p == x->decoded.p)
         return &x->known;
     x->decoded = x->value;
-    if (row_decode(x->value, x->reading->arena, &x->known, NULL) < 0)
-        x->known = (row){.live = LIVENESS_NONE, .deletion = DELETION_NONE}; /* will be found out */
+    if ((x->value.n > KNOWN_CELLS_MAX && row_count_items(x->value) > KNOWN_CELLS_MAX) ||
+        row_decode(x->value, x->reading->arena, &x->known, NULL) < 0)
+        x->known = (row){.live = LIVENESS_NONE, .deletion = DELETION_NONE};
     return &x->known;
 }
 

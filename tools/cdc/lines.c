@@ -251,7 +251,7 @@ static void hold_row(lines *x, const row_printer *p, cdc_operation operation)
     } else if (!is_bound) {
         bool of_row = operation == CDC_ROW_DELETE;
         begin_line(p, of_row ? "delete" : "delete_partition", key);
-        vec_push(&x->held, ((held_line){take(p), of_row ? key : BYTES_NULL}));
+        vec_push(&x->held, ((held_line){take(p), key}));
     } else if (operation <= CDC_START_EXCLUSIVE) {
         begin_line(p, "delete_range", key);
         put_bound(p, "start", operation == CDC_START_INCLUSIVE);
@@ -263,8 +263,29 @@ static void hold_row(lines *x, const row_printer *p, cdc_operation operation)
     }
 }
 
-void lines_add_log_row(lines *x, const layout *l, const bytes *row)
+/* A user type that is not frozen is logged with null fields if a write sets none. Returns the row
+ * with null for such values. */
+static const bytes *without_empty_user_types(const layout *l, const bytes *row, arena *a)
 {
+    bytes *copy = NULL;
+    for (const layout_column *c = l->columns + l->n_key; c < l->columns + l->n; c++) {
+        if (c->deleted_elements < 0 || c->type->kind != TYPE_UDT)
+            continue;
+        size_t n = 0; /* a null field is a length of -1 */
+        while (n < row[c->value].n && row[c->value].p[n] == 0xff)
+            n++;
+        if (!n || n < row[c->value].n)
+            continue;
+        if (!copy)
+            copy = memcpy(arena_array(a, bytes, l->n_all), row, l->n_all * sizeof *copy);
+        copy[c->value] = BYTES_NULL;
+    }
+    return copy ? copy : row;
+}
+
+void lines_add_log_row(lines *x, const layout *l, const bytes *logged)
+{
+    const bytes *row = without_empty_user_types(l, logged, &x->arena);
     if (row[l->operation].n)
         hold_row(x, &(row_printer){&x->line, &x->arena, l, row}, row[l->operation].p[0]);
     if (row[l->end_of_batch].p)

@@ -302,7 +302,7 @@ static int define_table(void *arg, request *rq, const schema_moment *now, mutati
     t.id = table_history_next_id(now->reach.history, now->schema, &t, rq->arena);
     int r =
         cdc_put_table(&(schema_edit){now->schema, rq->arena, ret, now->timestamp_us, now->now_s},
-                      now->reach.history, &t, NULL, rq->err);
+                      &now->reach, &t, NULL, rq->err);
     if (r < 0)
         return r;
     x->id = t.id;

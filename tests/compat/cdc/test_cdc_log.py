@@ -154,6 +154,85 @@ def test_collections_and_user_types(session):
     assert list(update('v = [1, 2]')[0]) == ['v']
 
 
+def test_a_user_type_that_is_touched_is_never_null(session):
+    t, nulls = Table(session, 'k int PRIMARY KEY, u pair, f frozen<pair>'), (None, None)
+
+    def logged(text):
+        return [(row.pop('k'), row)[1] for _, row in t.logged(f'{text} WHERE k = 1')]
+    assert logged('UPDATE @ SET u.a = null') == [{'u': nulls, 'deleted_elements_u': {0}}]
+    assert logged('UPDATE @ SET u = {a: 1}') == [{'u': (1, None), 'deleted_u': True}]
+    assert logged('UPDATE @ SET u = null') == logged('DELETE u FROM @') == [{'u': nulls, 'deleted_u': True}]
+    assert logged("UPDATE @ USING TTL 99 SET u.a = null, u.b = ''") == [
+        {'u': nulls, 'deleted_elements_u': {0}}, {'u': (None, ''), 'ttl': 99}]
+    assert logged('UPDATE @ SET f = null') == [{'deleted_f': True}]
+
+
+def test_batches(session):
+    t, key = Table(session, 'k int, c int, z int static, v int, m map<int, int>, PRIMARY KEY (k, c)'), {'k': 1, 'c': 1}
+    row = 'WHERE k = 1 AND c = 1'
+
+    def changes(*statements):
+        """The timestamp and the row numbers of each change."""
+        t.run(f"BEGIN UNLOGGED BATCH {'; '.join(statements)} APPLY BATCH")
+        groups = [list(rows) for _, rows in itertools.groupby(t.new_rows(), lambda r: r['cdc$time'])]
+        return [(rows[0]['cdc$timestamp'], [r['cdc$batch_seq_no'] for r in rows]) for rows in groups]
+
+    def update(timestamp, c):
+        return f'UPDATE @ USING TIMESTAMP {timestamp} SET v = 0 WHERE k = 1 AND c = {c}'
+    assert changes(update(5, 1), update(5, 2)) == [(5, [0, 1])]
+    assert changes(update(6, 1), update(5, 2)) == [(5, [0]), (6, [0])]
+    add = f'UPDATE @ USING TIMESTAMP 7 SET m = m + {{1: 1}} {row}'
+    assert changes(f'DELETE m FROM @ USING TIMESTAMP 6 {row}', add) == [(7, [0])]
+    assert changes(f'DELETE m FROM @ USING TIMESTAMP 8 {row}') == [(9, [0])]
+    assert t.logged(f'BEGIN BATCH UPDATE @ SET m = m + {{1: 1}} {row}; UPDATE @ SET m = {{}} {row} APPLY BATCH') == [
+        (UPDATE, {**key, 'm': {1: 1}, 'deleted_m': True})]
+    assert t.logged(f'BEGIN BATCH UPDATE @ SET v = 1 {row}; INSERT INTO @ (k, c) VALUES (1, 1) APPLY BATCH') == [
+        (INSERT, {**key, 'v': 1})]
+    assert t.logged('INSERT INTO @ (k, z) VALUES (1, 1)') == [(UPDATE, {'k': 1, 'z': 1})]
+    assert t.logged(f'UPDATE @ USING TTL 5 SET v = null {row}') == [(UPDATE, {**key, 'deleted_v': True})]
+
+
+@pytest.mark.parametrize('more', ['', 'COMPACT STORAGE AND', "transactional_mode = 'full' AND"])
+def test_the_only_row_of_a_partition_has_a_preimage(session, more):
+    t, key = Table(session, 'k int PRIMARY KEY, v int, w int', ", 'preimage': true, 'postimage': true", more), {'k': 1}
+    delete, before = 'DELETE FROM @ WHERE k = 1', (PRE, {**key, 'v': 1, 'deleted_w': True})
+    for statement in delete, f'{delete} IF EXISTS':
+        t.logged('UPDATE @ SET v = 1 WHERE k = 1')
+        assert t.logged(statement) == [before, (DELETE_PARTITION, key)]
+    assert t.logged(delete) == [(DELETE_PARTITION, key)]
+    t.logged('UPDATE @ SET v = 1 WHERE k = 1')
+    rows = t.logged(f'BEGIN BATCH UPDATE @ SET w = 2 WHERE k = 1; {delete} APPLY BATCH')
+    assert [row for row in rows if row[0] != UPDATE] == [before, (DELETE_PARTITION, key)]
+
+
+def test_images_of_deletions(session):
+    t = Table(session, 'k int, c int, v int, w int, PRIMARY KEY (k, c)', ", 'preimage': true, 'postimage': true")
+    t.logged('UPDATE @ SET v = 1 WHERE k = 1 AND c IN (1, 2, 3, 4)')
+
+    def operations(text):
+        return [operation for operation, _ in t.logged(text)]
+    assert operations('DELETE FROM @ WHERE k = 1 AND c = 1') == [PRE, DELETE]
+    assert operations('DELETE v FROM @ WHERE k = 1 AND c = 2') == [PRE, UPDATE, POST]
+    assert operations('UPDATE @ SET w = null WHERE k = 1 AND c = 2') == [UPDATE, POST]
+    assert operations('DELETE FROM @ WHERE k = 1 AND c >= 3 AND c < 4') == [FROM, BEFORE]
+    assert t.logged('BEGIN BATCH UPDATE @ SET v = 2 WHERE k = 1 AND c IN (3, 5); DELETE FROM @ WHERE k = 1 AND c > 4 '
+                    'APPLY BATCH')[-2:] == [(UP_TO, {'k': 1}), (POST, {'k': 1, 'c': 3, 'v': 2})]
+    assert operations('DELETE FROM @ WHERE k = 1') == [DELETE_PARTITION]
+
+
+def test_images_of_collections(session):
+    t = Table(session, 'k int PRIMARY KEY, v int, l list<int>, m map<decimal, int>, u pair',
+              ", 'preimage': true, 'postimage': true")
+    t.run('UPDATE @ SET l = [1, 2], m = {1.50: 1, 2: 2}, u.a = 1 WHERE k = 1')
+    _, (_, first) = t.logged()
+    assert list(first['l'].values()) == [1, 2] and [str(key) for key in first['m']] == ['1.50', '2']
+    (_, before), _, (_, after) = t.logged('UPDATE @ SET m = m + {3: 3}, m = m - {2}, u.a = null WHERE k = 1')
+    assert before == {'k': 1, 'm': first['m'], 'u': (1, None)}
+    assert after == {'k': 1, 'l': first['l'], 'm': {Decimal('1.50'): 1, 3: 3}}
+    t.run("ALTER TABLE @ WITH cdc = {'enabled': true, 'preimage': true}")
+    assert t.logged('UPDATE @ SET v = 1 WHERE k = 1')[0] == (PRE, {'k': 1, 'deleted_v': True})  # alive by its collections
+
+
 def test_images(session):
     columns = 'k int, c int, z int static, v int, w int, s set<int>, PRIMARY KEY (k, c)'
     t, key = Table(session, columns, ", 'preimage': true, 'postimage': true"), {'k': 1, 'c': 1}

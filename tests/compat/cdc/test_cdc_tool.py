@@ -88,6 +88,16 @@ def test_collections_that_are_replaced(node, session):  # noqa: F811
         ({'l': None}, None), ({'l': [1, 2]}, None), ({'s': [3], 'elements_s': None}, None)]
 
 
+def test_deleted_user_types_and_rows_without_clustering(node, session):  # noqa: F811
+    session.execute('CREATE TYPE span (a int, b int)')
+    session.execute("CREATE TABLE spans (k int PRIMARY KEY, u span) WITH cdc = {'enabled': true, 'preimage': true}")
+    for text in 'UPDATE spans SET u = null', 'UPDATE spans USING TTL 900 SET u = {a: 1}', 'DELETE FROM spans':
+        session.execute(f'{text} WHERE k = 1')
+    value = {'u': {'a': 1, 'b': None}}
+    assert [(line.get('columns'), line.get('before')) for line in changes(node, 'more.spans')] == [
+        ({'u': None}, None), ({'u': None}, None), (value, None), (None, value)]
+
+
 def test_a_snapshot_has_one_line_for_static_columns(node, session):  # noqa: F811
     session.execute('CREATE TABLE statics (k int, c int, s int STATIC, v int, PRIMARY KEY (k, c))')
     for names, values in ('c, s', '1, 1, 5'), ('c', '1, 2'), ('s', '2, 6'), ('c, v', '3, 1, 7'):

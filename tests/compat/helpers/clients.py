@@ -106,6 +106,7 @@ def python2_program(name, package):
 GOCQL = ('debian', 'github.com/gocql/gocql@v1.7.0',
          'github.com/apache/cassandra-gocql-driver/v2@v2.1.2')
 SCYLLA_GOCQL = 'github.com/scylladb/gocql@v1.18.3'  # replaces the module of the old name
+SCYLLA_CDC_GO = 'github.com/scylladb/scylla-cdc-go@v1.2.1'
 DEBIAN_GO = pathlib.Path('/usr/share/gocode')
 
 
@@ -124,7 +125,7 @@ def _recent_go():
 
 
 @functools.lru_cache(maxsize=None)
-def _go_build(name, driver):
+def _go_build(name, driver, *others):
     home = CACHE / 'go' / f"{name}-{driver.replace('/', '_')}"  # several are built at once, each from a main.go
     source = PROGRAMS / f'{name}.go'
     binary = home / name
@@ -143,19 +144,20 @@ def _go_build(name, driver):
         package = module = 'github.com/gocql/gocql'
         (home / 'go.mod').write_text(f"module customers\n\ngo 1.25.0\n\nreplace {package} => {driver.replace('@', ' ')}\n")
     (home / 'main.go').write_text(_go_source(source.read_text(), package))
-    reason = driver != 'debian' and _fetch([go, 'get', module], driver, cwd=home, env=env)
+    reason = driver != 'debian' and _fetch([go, 'get', *(others or [module])], ' or '.join((driver, *others)), cwd=home, env=env)
     if not reason:
         subprocess.run([go, 'build', '-o', str(binary), 'main.go'], check=True, cwd=home,
                        env=env)
     return binary, reason
 
 
-def go_program(name, driver):
+def go_program(name, driver, *others):
+    """others: modules, with their versions, that require the driver."""
     if not shutil.which('go'):
         pytest.skip('go is not installed')
     if driver == 'debian' and not (DEBIAN_GO / 'src/github.com/gocql/gocql').is_dir():
         pytest.skip('golang-github-gocql-gocql-dev is not installed')
-    binary, reason = _go_build(name, driver)
+    binary, reason = _go_build(name, driver, *others)
     if reason:
         pytest.skip(reason)
     return binary
@@ -191,8 +193,8 @@ DEPENDENCY = '<dependency><groupId>{}</groupId><artifactId>{}</artifactId><versi
 
 
 @functools.lru_cache(maxsize=None)
-def _java_build(name, artifact, *others):
-    home = CACHE / 'java' / artifact.split(':')[1]
+def _java_build(name, artifact, *others, bare=()):
+    home = CACHE / 'java' / (*bare, artifact)[0].split(':')[1]
     source = PROGRAMS / f'{name}.java'
     jars = home / 'jars'
     home.mkdir(parents=True, exist_ok=True)
@@ -201,6 +203,9 @@ def _java_build(name, artifact, *others):
         (home / 'pom.xml').write_text(POM.format(''.join(DEPENDENCY.format(*a.split(':')) for a in (artifact, *others))))
         reason = _fetch(['mvn', '-q', '-B', 'dependency:copy-dependencies',
                          f'-DoutputDirectory={jars}'], artifact, cwd=home)
+        for one in bare:
+            reason = reason or _fetch(['mvn', '-q', '-B', 'dependency:copy', f'-Dartifact={one}',
+                                       f'-DoutputDirectory={jars}'], one, cwd=home)
         if reason:
             shutil.rmtree(jars, ignore_errors=True)
     for other in jars.glob('slf4j-log4j*.jar'):  # one logger is enough
@@ -212,16 +217,22 @@ def _java_build(name, artifact, *others):
     return home, reason
 
 
-def java_program(name, artifact=JAVA_DRIVER, *others):
-    """artifact: the driver, as Maven calls it; others: further artifacts."""
+def java_program(name, artifact=JAVA_DRIVER, *others, bare=()):
+    """artifact: the driver, as Maven calls it; others: further artifacts; bare: jars without their dependencies."""
     for tool in ('javac', 'mvn'):
         if not shutil.which(tool):
             pytest.skip(f'{tool} is not installed')
-    home, reason = _java_build(name, artifact, *others)
+    home, reason = _java_build(name, artifact, *others, bare=bare)
     if reason:
         pytest.skip(reason)
     return ['java', '-XX:+UseSerialGC', '-XX:TieredStopAtLevel=1',
             '-Dorg.slf4j.simpleLogger.defaultLogLevel=warn', '-cp', f'{home}:{home}/jars/*', name]
+
+
+def scylla_cdc_java(name):
+    """The library's parent POM cannot always be resolved, so this names its jars and their dependencies."""
+    return java_program(name, 'com.google.guava:guava:33.5.0-jre', 'com.google.flogger:flogger-system-backend:0.9',
+                        bare=('com.scylladb:scylla-cdc-lib:1.3.9', 'com.scylladb:scylla-cdc-driver3:1.3.9'))
 
 
 @functools.lru_cache(maxsize=None)

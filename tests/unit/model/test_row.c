@@ -7,6 +7,7 @@
 
 #include "gen.h"
 #include "model/row/plain.h"
+#include "model/row/spelling.h"
 
 static arena A;
 
@@ -256,13 +257,17 @@ static row *gen_insert(gen *g)
     return r;
 }
 
-/* The cells that a reader of these columns can tell apart: all but live simple ones of others. */
+/* The cells that a reader of these columns can tell apart: all but the live ones of others,
+ * with their spellings. */
 static row *telling_cells(const row *r, unsigned wanted, int64_t now_s)
 {
     row *x = row_copy(r, &A);
     x->n_cells = 0;
+    cell live = {0};
     for (const cell *c = r->cells; c < r->cells + r->n_cells; c++)
-        if (wanted >> c->column & 1 || c->path.p || !cell_is_live(c, now_s))
+        if (!(wanted >> c->column & 1) && cell_is_live(c, now_s))
+            live = *c;
+        else if (!cell_spells(c, &live))
             x->cells[x->n_cells++] = *c;
     return x;
 }
