@@ -2,7 +2,7 @@ subdir('parse')
 subdir('java')
 
 cql_lib = static_library('cql',
-  'execute.c', 'prepare.c', 'result.c', 'transaction.c',
+  'execute.c', 'planned.c', 'prepare.c', 'result.c', 'transaction.c',
   'modify/transaction_plan.c', 'statement/transact.c', 'terms/references.c', 'where/partitions.c',
   'auth/access.c', 'auth/access_statements.c',
   'auth/authorize.c', 'auth/grant_statements.c', 'auth/grants.c', 'auth/login.c', 'auth/password.c',
@@ -12,7 +12,7 @@ cql_lib = static_library('cql',
   'modify/batch.c', 'modify/cas.c', 'modify/conditions.c', 'modify/list_state.c', 'modify/load.c',
   'modify/modify.c', 'modify/modify_compile.c', 'modify/operations.c', 'modify/write_row.c',
   'schema/ddl.c', 'schema/ddl_constraints.c', 'schema/ddl_function.c', 'schema/ddl_index.c', 'schema/ddl_keyspace.c', 'schema/ddl_mask.c', 'schema/ddl_options.c', 'schema/ddl_table.c',
-  'schema/ddl_renamed_types.c',
+  'schema/ddl_renamed_types.c', 'schema/ddl_restored.c',
   'schema/ddl_table_like.c', 'schema/ddl_transactional.c', 'schema/ddl_type.c', 'schema/ddl_view.c', 'schema/describe.c', 'schema/drafts.c', 'schema/owners.c', 'schema/schema_text.c',
   java_sources,
   'select/ann.c', 'select/cursor.c', 'select/select.c', 'select/select_compile.c',

@@ -2,8 +2,8 @@
  *
  * It counts the definitions (model/schema/schema_size.h) and the compiled size of each pattern of a
  * constraint. Only a client's change is checked, by its coordinator, before it is built or stored.
- * So a schema from storage, from a peer or from a backup always opens, and a change that does not
- * enlarge the schema always passes.
+ * So a schema from storage or from a peer always opens, and a change that does not enlarge the
+ * schema always passes.
  *
  * Owner:  the coordinator.
  * Thread: worker 0, during a schema change.

@@ -642,15 +642,20 @@ static int declare(exec *x, const statement *s, const schema *in, needs *ret)
     return r;
 }
 
+int co_fn access_declare_statement(exec *x, const statement *s, needs *ret)
+{
+    *ret = (needs){0};
+    /* The login comes first, because declarations depend on the user's roles. */
+    int r = access_check(x->q, &x->rq, &(need){.kind = NEED_LOGIN}, 1);
+    return r < 0 || !access_is_restricted(x->q, &x->rq) ? r : declare(x, s, s->schema, ret);
+}
+
 int co_fn access_check_statement(exec *x, const statement *s)
 {
     needs all;
-    /* The login comes first, because declarations depend on the user's roles. */
-    int r = access_check(x->q, &x->rq, &(need){.kind = NEED_LOGIN}, 1);
-    if (r < 0 || !access_is_restricted(x->q, &x->rq))
-        return r;
-    r = declare(x, s, s->schema, &all);
-    return r < 0 ? r : access_check(x->q, &x->rq, all.at, all.n);
+    int r = access_declare_statement(x, s, &all);
+    return r < 0 || !access_is_restricted(x->q, &x->rq) ? r
+                                                        : access_check(x->q, &x->rq, all.at, all.n);
 }
 
 static bool is_among(const needs *all, const need *one)

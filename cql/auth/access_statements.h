@@ -8,6 +8,8 @@
 
 /* Declares the statement's needs and passes them to access_check. x has the bound values. */
 int co_fn access_check_statement(exec *x, const statement *s);
+/* Its first half: checks the login, and lists the needs. None if permissions do not limit x. */
+int co_fn access_declare_statement(exec *x, const statement *s, needs *ret);
 
 /* A schema change runs against the newest schema, in which its names can mean other objects than
  * when it was checked. ERR_INVALID: it now needs a permission that was not checked. Any worker. */

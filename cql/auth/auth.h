@@ -79,6 +79,14 @@ const char **auth_texts_of(bytes set, arena *a, unsigned *ret_n);
 bytes auth_set_of(const ast_terms *strings, arena *a);
 
 /* ---- statements ---- */
+/* Whether the node runs the statement to restore a backup's roles (cql/planned.h). It acts as a
+ * superuser that is none of the roles, and stores what the backup has, whatever this cluster's
+ * authorizer, data centers and cost of bcrypt are. An empty hash removes the password. Granting and
+ * revoking can be repeated. A client's execution always has a cql_client. */
+static inline bool auth_is_restoring(const exec *x)
+{
+    return !x->client && !x->rq.client && !x->rq.user;
+}
 /* Those about roles and permissions. */
 int co_fn execute_auth(exec *x, cql_result *ret);
 int co_fn execute_role_statement(exec *x, cql_result *ret);

@@ -25,7 +25,7 @@ void auth_answer(exec *x, unsigned n, const column_spec *columns, cql_result *re
 
 int co_fn execute_auth(exec *x, cql_result *ret)
 {
-    if (!x->rq.user)
+    if (!x->rq.user && !auth_is_restoring(x))
         return err_set(x->rq.err, ERR_UNAUTHORIZED,
                        "You have to be logged in and not anonymous to perform this request");
     switch (x->s->ast->kind) {

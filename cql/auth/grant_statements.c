@@ -91,7 +91,7 @@ static unsigned mask_of(const ast_grant *g)
 
 static int check_supported(exec *x)
 {
-    if (x->q->auth->params.permissions)
+    if (x->q->auth->params.permissions || auth_is_restoring(x))
         return 0;
     return err_set(x->rq.err, ERR_INVALID,
                    "%s operation is not supported by AllowAllAuthorizer: set authorizer to "
@@ -162,7 +162,7 @@ static int co_fn change_grant(exec *x, const ast_grant *ast, bool grants_it)
         r = check_grantable(x, &on, g.mask);
     if (r == 0)
         r = check_role(x, g.role);
-    if (r == 0)
+    if (r == 0 && (grants_it || !auth_is_restoring(x)))
         r = check_exists(x, &on, "Resource ");
     if (r == 0)
         r = (grants_it ? grant_add : grant_take)(x->q, &x->rq, &g, &had);

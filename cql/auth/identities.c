@@ -35,6 +35,12 @@ int co_fn identities_drop_role(exec *x, const char *name)
     return r;
 }
 
+/* Only a superuser may change the identities of a superuser. */
+static bool is_protected(const exec *x, const roles *held)
+{
+    return roles_have_superuser(held) && !user_is_superuser(&x->rq) && !auth_is_restoring(x);
+}
+
 static int co_fn add_identity(exec *x, const ast_identity *ast, const char *bound)
 {
     const char *name = arena_str(x->rq.arena, ast->role);
@@ -42,7 +48,7 @@ static int co_fn add_identity(exec *x, const ast_identity *ast, const char *boun
     int r = role_check_name(&x->rq, ast->role);
     if (r < 0 || (r = roles_read_of(x->q, &x->rq, name, true, &held)) < 0)
         return r;
-    if (roles_have_superuser(&held) && !user_is_superuser(&x->rq))
+    if (is_protected(x, &held))
         return err_set(x->rq.err, ERR_UNAUTHORIZED,
                        "Only superusers can bind identities to a role with superuser status");
     if (!held.n)
@@ -70,7 +76,7 @@ static int co_fn drop_identity(exec *x, const ast_identity *ast, const char *bou
         return err_set(x->rq.err, ERR_INVALID, "identity '%.*s' doesn't exist",
                        (int)ast->identity.n, ast->identity.p);
     r = roles_read_of(x->q, &x->rq, bound, true, &held);
-    if (r == 0 && roles_have_superuser(&held) && !user_is_superuser(&x->rq))
+    if (r == 0 && is_protected(x, &held))
         return err_set(x->rq.err, ERR_UNAUTHORIZED,
                        "Only superusers can remove identity bindings from a role with superuser "
                        "status");

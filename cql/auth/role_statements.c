@@ -75,6 +75,8 @@ static int check_hash(exec *x, bytes hash)
 
 static int co_fn check_options(exec *x, const ast_role *ast)
 {
+    if (auth_is_restoring(x))
+        return 0;
     if (ast->options)
         return err_set(x->rq.err, ERR_INVALID,
                        "org.apache.cassandra.auth.CassandraRoleManager doesn't support OPTIONS");
@@ -92,6 +94,8 @@ static int co_fn prepare_write(exec *x, const ast_role *ast, bool expected, byte
 {
     password_hash made;
     *ret_hash = ast->password.p ? ast->password : BYTES_UNSET;
+    if (ast->hashed && !ast->password.n)
+        *ret_hash = BYTES_NULL;
     int r = credentials_read(x->q, &x->rq, ast->name, ret_old);
     if (r < 0 || ret_old->exists != expected || !ast->password.p || ast->hashed)
         return r;
@@ -157,13 +161,15 @@ static int co_fn create_role(exec *x, const ast_role *ast)
 
 static bool is_own_name(const exec *x, const char *name)
 {
-    return strcmp(user_name(x->rq.user), name) == 0;
+    return x->rq.user && strcmp(user_name(x->rq.user), name) == 0;
 }
 
 /* Every role may set its own password. */
 static int check_alteration(exec *x, const ast_role *ast, const char *name)
 {
     const request *rq = &x->rq;
+    if (auth_is_restoring(x))
+        return 0;
     if (ast->has_superuser && user_has_role(rq, name))
         return err_set(rq->err, ERR_UNAUTHORIZED,
                        "You aren't allowed to alter your own superuser status or that of a role "
@@ -262,6 +268,8 @@ static int co_fn change_membership(exec *x, const ast_grant_role *ast, bool gran
     const char *name = arena_str(x->rq.arena, ast->role);
     const char *to = arena_str(x->rq.arena, ast->grantee);
     roles of_role, of_grantee;
+    if (auth_is_restoring(x) && !grants_it)
+        return link_roles(x, name, to, false);
     int r = roles_read_of(x->q, &x->rq, name, true, &of_role);
     if (r == 0)
         r = roles_read_of(x->q, &x->rq, to, grants_it, &of_grantee);
@@ -269,6 +277,8 @@ static int co_fn change_membership(exec *x, const ast_grant_role *ast, bool gran
         return r;
     if (!of_role.n || !of_grantee.n)
         return missing(x, of_role.n ? to : name);
+    if (auth_is_restoring(x))
+        return link_roles(x, name, to, true);
     if (grants_it && roles_have(&of_grantee, name))
         return is_member(x, to, name, "");
     if (grants_it && roles_have(&of_role, to))

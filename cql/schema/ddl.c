@@ -293,29 +293,29 @@ static int co_fn follow_change(cql *q, request *rq, const ddl *d)
     return auth_follow(q, rq, strcmp(d->change, "CREATED") == 0, &on);
 }
 
-int co_fn execute_ddl(exec *x, cql_result *ret)
+/* Refuses a kind of statement that this cluster cannot run. */
+static int begin_statement(exec *x, const ddl_additions *additions, ddl **ret)
 {
     const ast_statement *ast = x->s->ast;
-    ddl *d = arena_new(x->rq.arena, ddl);
+    ddl *d = *ret = arena_new(x->rq.arena, ddl);
     d->ast = ast;
     d->keyspace = x->s->keyspace;
     d->checked = access_is_restricted(x->q, &x->rq) ? x->s : NULL;
+    d->additions = *additions;
     if (!changes[ast->kind])
         return err_set(x->rq.err, ERR_NOT_SUPPORTED, "%s is not supported yet",
                        ast_statement_name(ast));
-    int r = ast->kind == AST_CREATE_INDEX
-                ? coordinator_require_feature(x->q->c, &x->rq, FEATURE_INDEXES)
-            : ast->kind == AST_CREATE_VIEW
-                ? coordinator_require_feature(x->q->c, &x->rq, FEATURE_VIEWS)
-            : ast->kind == AST_CREATE_FUNCTION
-                ? coordinator_require_feature(x->q->c, &x->rq, FEATURE_FUNCTIONS)
-                : 0;
-    if (r == 0)
-        r = ddl_run(x->q, &x->rq, d, changes[ast->kind]);
-    if (r == 0)
-        r = follow_change(x->q, &x->rq, d);
-    if (r < 0)
-        return r;
+    return ast->kind == AST_CREATE_INDEX
+               ? coordinator_require_feature(x->q->c, &x->rq, FEATURE_INDEXES)
+           : ast->kind == AST_CREATE_VIEW
+               ? coordinator_require_feature(x->q->c, &x->rq, FEATURE_VIEWS)
+           : ast->kind == AST_CREATE_FUNCTION
+               ? coordinator_require_feature(x->q->c, &x->rq, FEATURE_FUNCTIONS)
+               : 0;
+}
+
+static int answer(exec *x, const ddl *d, cql_result *ret)
+{
     if (*d->warning)
         exec_warn(x, d->warning);
     ret->kind = d->change ? RESULT_SCHEMA_CHANGE : RESULT_VOID;
@@ -324,4 +324,40 @@ int co_fn execute_ddl(exec *x, cql_result *ret)
     ret->change_keyspace = d->change_keyspace;
     ret->change_name = d->change_name;
     return 0;
+}
+
+int co_fn ddl_execute(exec *x, const ddl_additions *additions, cql_result *ret)
+{
+    ddl *d;
+    int r = begin_statement(x, additions, &d);
+    if (r == 0)
+        r = ddl_run(x->q, &x->rq, d, changes[d->ast->kind]);
+    if (r == 0 && !additions->keeps_grants)
+        r = follow_change(x->q, &x->rq, d);
+    return r < 0 ? r : answer(x, d, ret);
+}
+
+int co_fn execute_ddl(exec *x, cql_result *ret)
+{
+    return ddl_execute(x, &(ddl_additions){0}, ret);
+}
+
+int co_fn ddl_rehearse(exec *x, const ddl_additions *additions, const schema_moment *now,
+                       mutations *rows, cql_result *ret)
+{
+    ddl *d;
+    int r = begin_statement(x, additions, &d);
+    if (r < 0)
+        return r;
+    d->q = x->q;
+    d->pause.ticket = 1; /* as if the transactions were paused */
+    d->ring = coordinator_ring(x->q->c, x->rq.env);
+    r = changes[d->ast->kind](&(ddl_step){d, &x->rq, now, rows});
+    if (r == 0 && rows->n)
+        r = schema_budget_check(x->q->c, &x->rq, now->schema, rows);
+    if (r == 0 && rows->n)
+        r = schema_check_change(now->schema, mutations_list(rows, x->rq.arena), rows->n, x->rq.err);
+    account_resize(x->rq.account, &d->reserved_bytes, 0);
+    ring_unref(d->ring);
+    return r < 0 ? r : answer(x, d, ret);
 }

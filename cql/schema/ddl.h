@@ -8,6 +8,16 @@
 
 enum { TABLE_NAME_MAX = 222, SIGNATURE_MAX = 1000, TYPE_BYTES_MAX = 4 << 20 };
 
+/* What a restore adds to a statement, because CQL cannot say it. */
+typedef struct ddl_additions {
+    /* The backup's table, under the statement's name. CREATE TABLE takes from it how the SSTables
+     * are laid out: the columns with their ids, the dropped ones, and the indexes that it has.
+     * ALTER TABLE ... DROP drops nothing, and records the dropped columns that the table lacks. */
+    const table *original;
+    uint8_t id_mark[5]; /* the last bytes of the new table's id */
+    bool keeps_grants;  /* of what DROP removes, because it is created again */
+} ddl_additions;
+
 typedef struct ddl {
     cql *q;
     uint64_t random; /* for table ids */
@@ -16,6 +26,7 @@ typedef struct ddl {
     const char *keyspace; /* of the session; "" none */
     /* Its permissions are checked again against the newest schema; NULL: none restrict it. */
     const statement *checked;
+    ddl_additions additions;
     size_t reserved_bytes; /* by ddl_reserve_constant and ddl_reserve_class_name */
     /* A change that must not meet a transaction in progress (ddl_transactional.c). */
     transaction_pause pause;
@@ -39,6 +50,11 @@ typedef struct ddl_step {
 
 typedef int ddl_fn(ddl_step *s);
 int co_fn ddl_run(cql *q, request *rq, ddl *d, ddl_fn *fn);
+/* execute_ddl with additions. */
+int co_fn ddl_execute(exec *x, const ddl_additions *additions, cql_result *ret);
+/* The same checks against the given schema. It changes nothing, and appends the change to *rows. */
+int co_fn ddl_rehearse(exec *x, const ddl_additions *additions, const schema_moment *now,
+                       mutations *rows, cql_result *ret);
 ddl_fn ddl_create_keyspace, ddl_alter_keyspace, ddl_drop_keyspace;
 ddl_fn ddl_create_table, ddl_create_table_like, ddl_alter_table, ddl_drop_table;
 ddl_fn ddl_create_index, ddl_drop_index;
@@ -114,6 +130,11 @@ int table_check(const ddl_step *s, const table_draft *t);
 /* Replaces the constraints of a column, whose kind and type are set. */
 int ddl_set_constraints(ddl_step *s, const table_draft *t, const ast_constraints *ast,
                         column_draft *col);
+
+/* ---- ddl_restored.c ---- */
+/* Complete the draft of a CREATE TABLE and of an ALTER TABLE with additions.original. */
+int ddl_draft_restored(ddl_step *s, const ast_create_table *ast, table_draft *t);
+void ddl_adopt_drops(ddl_step *s, const table *t, table_draft *d);
 
 /* ---- ddl_renamed_types.c ---- */
 /* ALTER c TYPE, which is supported only where a schema merge has renamed a user type. d is the

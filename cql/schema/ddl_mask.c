@@ -191,11 +191,12 @@ int ddl_check_copied_masks(const ddl_step *s, const table_draft *t)
         if (!c->mask.call)
             continue;
         const mask m = mask_decode(ks, c->type, c->mask.call, a);
-        r = m.native || m.user ? ddl_check_masking(s, t)
-                               : err_set(s->rq->err, ERR_INVALID,
-                                         "Column %.*s is masked by function %s, which keyspace %s "
-                                         "does not have; create the function first",
-                                         (int)c->name.n, c->name.p, m.as.name, ks->name);
+        bool fits = m.native || (m.user && type_has_same_structure(m.user->returns, c->type));
+        r = fits ? ddl_check_masking(s, t)
+                 : err_set(s->rq->err, ERR_INVALID,
+                           "Column %.*s is masked by function %s, which keyspace %s "
+                           "does not have; create the function first",
+                           (int)c->name.n, c->name.p, m.as.name, ks->name);
     }
     return r;
 }

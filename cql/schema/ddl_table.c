@@ -359,8 +359,8 @@ int ddl_create_table(ddl_step *s)
     table_draft t = {.keyspace = ks->name, .name = arena_str(s->rq->arena, ast->name.name)};
     if (schema_table(s->now->schema, t.keyspace, t.name))
         return ast->if_not_exists ? 0 : ddl_table_exists(s, t.keyspace, t.name);
-    if ((r = build_draft(s, ast, &t)) < 0 || (r = ddl_settle_table_id(s, &t)) < 0 ||
-        (r = ddl_put_table(s, &t, NULL)) < 0)
+    r = s->d->additions.original ? ddl_draft_restored(s, ast, &t) : build_draft(s, ast, &t);
+    if (r < 0 || (r = ddl_settle_table_id(s, &t)) < 0 || (r = ddl_put_table(s, &t, NULL)) < 0)
         return r;
     ddl_report(s, "CREATED", "TABLE", t.keyspace, t.name);
     return 0;
@@ -604,7 +604,10 @@ static int alter_draft(ddl_step *s, const ast_alter *ast, const table *t, table_
     case AST_ALTER_ADD:
         return alter_add(s, ast, t, d);
     case AST_ALTER_DROP:
-        return alter_drop(s, ast, t, d);
+        if (!s->d->additions.original)
+            return alter_drop(s, ast, t, d);
+        ddl_adopt_drops(s, t, d);
+        return 0;
     case AST_ALTER_RENAME:
         return alter_rename(s, ast, t, d);
     case AST_ALTER_MASK:
@@ -643,7 +646,7 @@ int ddl_alter_table(ddl_step *s)
     if ((r = ddl_change_mode(s, t, d.options.transactional_mode)) < 0)
         return r;
     bool columns = ast->what == AST_ALTER_ADD || ast->what == AST_ALTER_DROP;
-    if (columns && d.n_columns == n_before)
+    if (columns && d.n_columns == n_before && d.n_dropped == t->n_dropped)
         return 0; /* IF [NOT] EXISTS left nothing to do */
     if ((r = ddl_put_table(s, &d, t)) < 0)
         return r;

@@ -10,6 +10,7 @@
 #include "model/cdc/cdc_options.h"
 #include "model/schema/dynamic_names.h"
 #include "model/schema/names.h"
+#include "model/schema/options/table_params.h"
 #include "model/schema/options/transactional_mode.h"
 
 static const char *text_quoted(arena *a, const char *s)
@@ -78,48 +79,71 @@ static options storage_extensions(options extensions, arena *a)
     return (options){n, ids};
 }
 
-static void put_options(buf *b, arena *a, const table *t)
+static const char *map_text(arena *a, options o)
 {
-    const table_options *o = &t->options;
-    const char *and = "\n    AND ";
-    buf_printf(b, "additional_write_policy = %s", text_quoted(a, o->additional_write_policy));
-    buf_printf(b, "%sallow_auto_snapshot = %s", and,
-               o->allow_auto_snapshot == SWITCH_OFF ? "false" : "true");
-    buf_printf(b, "%sbloom_filter_fp_chance = %s", and, double_text(a, o->bloom_filter_fp_chance));
-    buf_printf(b, "%scaching = ", and);
-    text_map(b, a, o->caching);
-    buf_printf(b, "%scdc = ", and);
-    if (o->capture.enabled)
-        text_map(b, a, cdc_options_map(&o->capture, a));
-    else
-        buf_str(b, o->cdc ? "true" : "false");
-    buf_printf(b, "%scomment = %s", and, text_quoted(a, o->comment ? o->comment : ""));
-    buf_printf(b, "%scompaction = ", and);
-    text_map(b, a, o->compaction);
-    buf_printf(b, "%scompression = ", and);
-    text_map(b, a, o->compression);
-    buf_printf(b, "%smemtable = %s", and, text_quoted(a, o->memtable ? o->memtable : "default"));
-    buf_printf(b, "%scrc_check_chance = %s", and, double_text(a, o->crc_check_chance));
-    if (!t->view)
-        buf_printf(b, "%sdefault_time_to_live = %d", and, o->default_time_to_live_s);
-    buf_printf(b, "%sextensions = ", and);
-    text_map(b, a, t->view ? (options){0} : storage_extensions(o->extensions, a));
-    buf_printf(b, "%sgc_grace_seconds = %d", and, o->gc_grace_s);
-    buf_printf(b, "%sincremental_backups = %s", and,
-               o->incremental_backups == SWITCH_OFF ? "false" : "true");
-    buf_printf(b, "%smax_index_interval = %d", and, o->max_index_interval);
-    buf_printf(b, "%smemtable_flush_period_in_ms = %d", and, o->memtable_flush_period_ms);
-    buf_printf(b, "%smin_index_interval = %d", and, o->min_index_interval);
+    buf b = {0};
+    text_map(&b, a, o);
+    return buf_finish_str(&b, a);
+}
+
+static const char *switch_text(option_switch value)
+{
+    return value == SWITCH_OFF ? "false" : "true";
+}
+
+/* Each option with its value as CQL. A null value: the option is not shown. */
+static options option_texts(const table_options *o, bool of_view, arena *a)
+{
     options limits = rate_limits_map(o, a);
-    if (limits.n) {
-        buf_printf(b, "%sper_partition_rate_limit = ", and);
-        text_map(b, a, limits);
+    const char *mode = text_quoted(a, transactional_mode_name(o->transactional_mode));
+    const option all[] = {
+        {"additional_write_policy", text_quoted(a, o->additional_write_policy)},
+        {"allow_auto_snapshot", switch_text(o->allow_auto_snapshot)},
+        {"bloom_filter_fp_chance", double_text(a, o->bloom_filter_fp_chance)},
+        {"caching", map_text(a, o->caching)},
+        {"cdc", o->capture.enabled ? map_text(a, cdc_options_map(&o->capture, a))
+                : o->cdc           ? "true"
+                                   : "false"},
+        {"comment", text_quoted(a, o->comment ? o->comment : "")},
+        {"compaction", map_text(a, o->compaction)},
+        {"compression", map_text(a, o->compression)},
+        {"memtable", text_quoted(a, o->memtable ? o->memtable : "default")},
+        {"crc_check_chance", double_text(a, o->crc_check_chance)},
+        {"default_time_to_live", of_view ? NULL : arena_printf(a, "%d", o->default_time_to_live_s)},
+        {"extensions", map_text(a, of_view ? (options){0} : storage_extensions(o->extensions, a))},
+        {"gc_grace_seconds", arena_printf(a, "%d", o->gc_grace_s)},
+        {"incremental_backups", switch_text(o->incremental_backups)},
+        {"max_index_interval", arena_printf(a, "%d", o->max_index_interval)},
+        {"memtable_flush_period_in_ms", arena_printf(a, "%d", o->memtable_flush_period_ms)},
+        {"min_index_interval", arena_printf(a, "%d", o->min_index_interval)},
+        {"per_partition_rate_limit", limits.n ? map_text(a, limits) : NULL},
+        {"read_repair", text_quoted(a, o->read_repair)},
+        {"transactional_mode", o->transactional_mode ? mode : NULL},
+        {"transactional_migration_from", o->transactional_mode ? "'none'" : NULL},
+        {"speculative_retry", text_quoted(a, o->speculative_retry)},
+    };
+    return (options){ARRAY_LEN(all), memcpy(arena_alloc(a, sizeof all), all, sizeof all)};
+}
+
+/* Begins the next property of a WITH clause, which starts at byte `start`. */
+static void put_and(buf *b, size_t start)
+{
+    buf_str(b, b->n == start ? " WITH " : "\n    AND ");
+}
+
+static void put_options(buf *b, size_t start, const table *t, unsigned how, arena *a)
+{
+    table_options usual = table_options_default;
+    usual.bloom_filter_fp_chance = compaction_default_fp_chance(t->options.compaction);
+    options all = option_texts(&t->options, t->view, a);
+    options omitted = how & DEFINITION_BRIEF ? option_texts(&usual, t->view, a) : (options){0};
+    for (unsigned i = 0; i < all.n; i++) {
+        const char *value = all.p[i].value, *known = omitted.n ? omitted.p[i].value : NULL;
+        if (!value || (known && strcmp(value, known) == 0))
+            continue;
+        put_and(b, start);
+        buf_printf(b, "%s = %s", all.p[i].name, value);
     }
-    buf_printf(b, "%sread_repair = %s", and, text_quoted(a, o->read_repair));
-    if (table_is_transactional(t))
-        buf_printf(b, "%stransactional_mode = '%s'%stransactional_migration_from = 'none'", and,
-                   transactional_mode_name(o->transactional_mode), and);
-    buf_printf(b, "%sspeculative_retry = %s;", and, text_quoted(a, o->speculative_retry));
 }
 
 static void text_names(buf *b, arena *a, const column *cols, unsigned n)
@@ -220,7 +244,28 @@ static void put_order(buf *b, arena *a, const table *t)
     for (unsigned i = 0; i < t->n_clustering; i++)
         buf_printf(b, "%s%s %s", i ? ", " : "", column_ident(a, &t->clustering_columns[i]),
                    t->clustering_columns[i].desc ? "DESC" : "ASC");
-    buf_str(b, ")\n    AND ");
+    buf_str(b, ")");
+}
+
+/* The WITH clause of a table or a view, and the end of the statement. */
+static void put_properties(buf *b, const table *t, unsigned how, arena *a)
+{
+    char id[UUID_TEXT];
+    size_t start = b->n;
+    if (how & DEFINITION_ID) {
+        put_and(b, start);
+        buf_printf(b, "ID = %s", uuid_format(t->id, id));
+    }
+    if (table_is_compact(t)) {
+        put_and(b, start);
+        buf_str(b, "COMPACT STORAGE");
+    }
+    if (shown_clustering(t)) {
+        put_and(b, start);
+        put_order(b, a, t);
+    }
+    put_options(b, start, t, how, a);
+    buf_str(b, ";");
 }
 
 /* What cannot be made stands in a comment, as in Cassandra. */
@@ -248,12 +293,6 @@ static void put_drops(buf *b, arena *a, const table *t)
         text_column(b, a, again->name, again->type, again->kind == COLUMN_STATIC);
         buf_printf(b, "%s;", masked_with(a, t, again));
     }
-}
-
-static void text_id(buf *b, const table *t)
-{
-    char id[UUID_TEXT];
-    buf_printf(b, "ID = %s\n    AND ", uuid_format(t->id, id));
 }
 
 /* ---- stored CQL ----
@@ -334,12 +373,7 @@ char *view_definition(const table *t, unsigned how, arena *a)
     buf_printf(&b, "\n    FROM %s.%s\n    WHERE %s\n", schema_text_ident(a, t->keyspace),
                schema_text_ident(a, t->view->base_name), view_where_text(t, a));
     text_key(&b, a, t);
-    buf_str(&b, " WITH ");
-    if (how & DEFINITION_ID)
-        text_id(&b, t);
-    if (t->n_clustering)
-        put_order(&b, a, t);
-    put_options(&b, a, t);
+    put_properties(&b, t, how, a);
     return buf_finish_str(&b, a);
 }
 
@@ -355,14 +389,8 @@ char *table_definition(const table *t, unsigned how, arena *a)
         buf_str(&b, ");");
         return virtual_comment("Table", table_text(t, a), buf_finish_str(&b, a), a);
     }
-    buf_str(&b, ") WITH ");
-    if (how & DEFINITION_ID)
-        text_id(&b, t);
-    if (table_is_compact(t))
-        buf_str(&b, "COMPACT STORAGE\n    AND ");
-    if (shown_clustering(t))
-        put_order(&b, a, t);
-    put_options(&b, a, t);
+    buf_str(&b, ")");
+    put_properties(&b, t, how, a);
     if (how & DEFINITION_DROPPED)
         put_drops(&b, a, t);
     return buf_finish_str(&b, a);
@@ -451,6 +479,13 @@ static void put_signature(buf *b, arena *a, const char *keyspace, const signatur
         buf_str(b, argument_type(a, as->args[i]));
     }
     buf_str(b, ")");
+}
+
+char *signature_definition(const char *keyspace, const signature *as, arena *a)
+{
+    buf b = {0};
+    put_signature(&b, a, keyspace, as, NULL);
+    return buf_finish_str(&b, a);
 }
 
 /* Between $$ where nothing in it can end that early. */

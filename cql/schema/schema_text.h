@@ -7,8 +7,14 @@
 #include "model/schema/schema.h"
 
 /* With dropped columns the table is made with them, and they are dropped again: what they held
- * before must stay hidden, also from a new one of the name. */
-enum { DEFINITION_ID = 1, DEFINITION_IF_NOT_EXISTS = 2, DEFINITION_DROPPED = 4 };
+ * before must stay hidden, also from a new one of the name. A brief definition omits the
+ * options that have their default values. */
+enum {
+    DEFINITION_ID = 1,
+    DEFINITION_IF_NOT_EXISTS = 2,
+    DEFINITION_DROPPED = 4,
+    DEFINITION_BRIEF = 8
+};
 
 char *keyspace_definition(const keyspace *ks, arena *a); /* without what is in it */
 char *table_definition(const table *t, unsigned how, arena *a);
@@ -17,6 +23,8 @@ char *index_definition(const table *t, const index_def *ix, unsigned how, arena 
 char *type_definition(const type *t, unsigned how, arena *a);
 char *function_definition(const char *keyspace, const function_def *f, arena *a);
 char *aggregate_definition(const char *keyspace, const aggregate_def *g, arena *a);
+/* "ks.f(int, text)", as DROP and GRANT name a function. */
+char *signature_definition(const char *keyspace, const signature *as, arena *a);
 /* "a = 1 AND b IS NOT NULL" */
 const char *relations_text(const ast_relations *all, arena *a);
 const char *view_where_text(const table *view, arena *a);

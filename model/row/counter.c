@@ -6,6 +6,7 @@
  * can bring about, so that merging stays a function).
  */
 #include "base/must.h"
+#include "model/row/counter_clock.h"
 #include "model/row/row_format.h"
 
 #define SHARD 32
@@ -53,6 +54,14 @@ bytes counter_build(arena *a, const counter_shard *shards, size_t n)
         all = counter_merge(all, bytes_of(s, SHARD), a);
     }
     return all;
+}
+
+int64_t counter_last_clock(bytes shards)
+{
+    int64_t last = INT64_MIN;
+    for (size_t i = 0; i + SHARD <= shards.n; i += SHARD)
+        last = shard_clock(shards.p + i) > last ? shard_clock(shards.p + i) : last;
+    return last;
 }
 
 int64_t counter_total(bytes shards)

@@ -10,4 +10,5 @@ backup_sources = files(
   'jobs/shipper.c', 'jobs/take.c', 'jobs/upload.c', 'jobs/verify.c',
   'restore/definitions.c', 'restore/download.c', 'restore/fetch.c', 'restore/lead.c', 'restore/load.c', 'restore/order.c',
   'restore/plan.c', 'restore/replay.c',
+  'restore/counters.c', 'restore/grants.c', 'restore/keyspaces.c', 'restore/script.c', 'restore/tables.c',
   'backup.c')

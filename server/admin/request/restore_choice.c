@@ -46,7 +46,8 @@ static int read_time(admin_request *q, const char *text, int64_t *ret_ms)
 int request_restore_order(admin_request *q, job_order *ret)
 {
     const char *mode = request_param(q, "mode"), *at = request_param(q, "at");
-    *ret = (job_order){OPERATION_RESTORE, request_param(q, "name")};
+    *ret = (job_order){OPERATION_RESTORE, request_param(q, "name"), .user = q->rq.user,
+                       .client = q->rq.client};
     for (unsigned i = 0; i < q->n_params; i++)
         if (request_param(q, q->params[i].name) != q->params[i].value)
             return err_set(&q->err, ERR_INVALID, "parameter \"%s\" is repeated", q->params[i].name);

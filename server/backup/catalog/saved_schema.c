@@ -54,12 +54,12 @@ static partition settle(const history *h, arena *a)
     return p;
 }
 
-/* What a read of the table would give after the mutations. */
-static read_result *merge_table(const table *t, const mutations *rows, arena *a)
+read_result *saved_schema_merge(const table *t, const mutations *rows, arena *a)
 {
     map by_key = {.arena = a};
     for (const mutation *m = rows->p; m < rows->p + rows->n; m++) {
-        if (!uuid_eq(m->table, t->id) || keyspace_is_system(arena_str(a, m->key)))
+        bool is_auth = bytes_eq_str(m->key, "system_auth") && !strcmp(t->name, "keyspaces");
+        if (!uuid_eq(m->table, t->id) || (keyspace_is_system(arena_str(a, m->key)) && !is_auth))
             continue;
         history *h = map_get(&by_key, m->key);
         if (!h)
@@ -84,7 +84,7 @@ int saved_schema_build(const schema *fixed, const mutations *rows, arena *a, sch
     err_info why = {0};
     for (unsigned i = 0; i < SCHEMA_SOURCES; i++) {
         all.tables[i].table = schema_table(fixed, "system_schema", schema_sources[i]);
-        all.tables[i].result = merge_table(all.tables[i].table, rows, a);
+        all.tables[i].result = saved_schema_merge(all.tables[i].table, rows, a);
     }
     return schema_build(PARTITIONER_MURMUR3, &all, NULL, 0, ret, &why) < 0
                ? err_set(err, ERR_CORRUPT, "The backup's schema cannot be read: %s", why.text)

@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "base/unicode.h"
+#include "cql/auth/login.h"
 #include "server/backup/jobs/internal.h"
 #include "server/observe/audit/audit.h"
 
@@ -82,6 +83,7 @@ static void co_fn run_job(void *arg)
         note_failure(j, r);
     operation_end(&j->op);
     task_done(&j->task);
+    j->order.user = user_unref(j->order.user);
     j->running = false;
     co_signal(home_of(j), &j->ended);
     job_unref(j);
@@ -91,11 +93,13 @@ job *job_start(node *n, uint64_t number, const job_order *order, job_fn *fn)
 {
     job *j = xzalloc(sizeof *j);
     *j = (job){.refs = 2, .number = number, .order = *order, .fn = fn, .running = true};
-    const char **texts[] = {&j->order.name, &j->order.keyspace, &j->order.table,
-                            &j->order.as_keyspace, &j->order.as_table};
+    const char **texts[] = {&j->order.name,        &j->order.keyspace, &j->order.table,
+                            &j->order.as_keyspace, &j->order.as_table, &j->order.client};
     arena_init_shared(&j->texts, 1024);
     for (size_t i = 0; i < sizeof texts / sizeof *texts; i++)
         *texts[i] = *texts[i] ? arena_strdup(&j->texts, *texts[i]) : NULL;
+    if (order->user)
+        user_ref(order->user);
     co_event_init(&j->ended);
     operation_begin(&j->op, n, order->kind);
     job_set_name(j, order->name);

@@ -22,6 +22,9 @@ typedef struct job_order {
     restore_mode mode;
     bool is_dry_run;     /* it reports its plan, and changes nothing */
     bool allows_missing; /* it restores what it can get of a damaged or incomplete backup */
+    /* Who asked for a restore. A running job has a reference to the user; NULL: no login. */
+    struct user *user;
+    const char *client;
 } job_order;
 
 /* The numbers are part of the internode protocol. */

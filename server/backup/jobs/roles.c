@@ -1,66 +1,57 @@
 #include "server/backup/jobs/roles.h"
 
-#include "base/must.h"
 #include "cql/auth/auth.h"
 #include "server/backup/catalog/records.h"
 
-/* `roles` is last, so that a restore that is interrupted writes a role's other rows again. */
-static const struct auth_table {
-    const char *name;
-    const char *owner; /* the column with the role that a row describes; NULL: it stands alone */
-} auth_tables[] = {
-    {"cidr_groups", NULL},
-    {"role_permissions", NULL},
-    {"resource_role_permissons_index", NULL},
-    {"role_members", "member"},
-    {"network_permissions", "role"},
-    {"cidr_permissions", "role"},
-    {"identity_to_role", "role"},
-    {"roles", "role"},
+/* Their order is part of the format. */
+enum { CIDR_GROUPS, GRANTS, RESOURCES, MEMBERS, DATACENTERS, NETWORKS, IDENTITIES, ROLES };
+static const char *const auth_tables[] = {
+    [CIDR_GROUPS] = "cidr_groups",
+    [GRANTS] = "role_permissions",
+    [RESOURCES] = "resource_role_permissons_index",
+    [MEMBERS] = "role_members",
+    [DATACENTERS] = "network_permissions",
+    [NETWORKS] = "cidr_permissions",
+    [IDENTITIES] = "identity_to_role",
+    [ROLES] = "roles",
 };
-#define DEFAULT_ROLE "cassandra"
 
-static const table *table_of(const backup_task *t, const struct auth_table *x)
+static const table *table_of(const backup_task *t, size_t i)
 {
-    return schema_table(t->node->fixed, "system_auth", x->name);
+    return schema_table(t->node->fixed, "system_auth", auth_tables[i]);
 }
 
 /* A backup has checked that the live replicas have every write at QUORUM. With an even replication
  * factor, they can be one fewer than a quorum. */
-static int co_fn run(backup_task *t, const char *text, const bytes *values, unsigned n,
-                     cql_result *ret)
+static int co_fn run(backup_task *t, const char *text, cql_result *ret)
 {
     static const consistency levels[] = {CL_QUORUM, CL_THREE, CL_TWO, CL_ONE};
     int r = ERR_UNAVAILABLE;
     for (size_t i = 0; i < ARRAY_LEN(levels) && r == ERR_UNAVAILABLE; i++) {
-        query q = {bytes_str(text), NULL, levels[i], CL_SERIAL, n, values};
-        q.timestamp_us = NO_TIMESTAMP;
+        query q = {bytes_str(text), NULL, levels[i], CL_SERIAL, .timestamp_us = NO_TIMESTAMP};
         t->err = (err_info){0};
         r = cql_query(t->node->cql, TASK_REQUEST(t), &(cql_client){0}, &q, ret);
     }
     return r < 0 ? err_set(&t->err, r, "system_auth: %s", arena_strdup(&t->arena, t->err.text)) : 0;
 }
 
-/* The columns [from, to), each followed by `after`. */
-static const char *list_columns(const table *x, unsigned from, unsigned to, const char *after,
-                                const char *between, arena *a)
+static const char *list_columns(const table *x, arena *a)
 {
-    const char *list = "";
-    for (unsigned i = from; i < to; i++)
-        list =
-            arena_printf(a, "%s%s%s%s", list, i > from ? between : "", x->columns[i].name, after);
+    const char *list = x->columns[0].name;
+    for (unsigned i = 1; i < x->n_columns; i++)
+        list = arena_printf(a, "%s, %s", list, x->columns[i].name);
     return list;
 }
 
 int co_fn roles_save(backup_task *t, buf *out)
 {
     for (size_t i = 0; i < ARRAY_LEN(auth_tables); i++) {
-        const table *x = table_of(t, &auth_tables[i]);
+        const table *x = table_of(t, i);
         cql_result all;
         int r = run(t,
                     arena_printf(&t->arena, "SELECT %s FROM system_auth.%s",
-                                 list_columns(x, 0, x->n_columns, "", ", ", &t->arena), x->name),
-                    NULL, 0, &all);
+                                 list_columns(x, &t->arena), x->name),
+                    &all);
         if (r < 0)
             return r;
         buf_vint(out, x->n_columns);
@@ -71,7 +62,7 @@ int co_fn roles_save(backup_task *t, buf *out)
     return 0;
 }
 
-/* ---- restoring ---- */
+/* ---- reading ---- */
 
 typedef struct saved_rows {
     unsigned n;
@@ -95,106 +86,146 @@ int roles_check(backup_task *t, bytes saved)
 {
     reader in = reader_of(saved);
     for (size_t i = 0; i < ARRAY_LEN(auth_tables) && saved.n; i++)
-        read_rows(&in, table_of(t, &auth_tables[i]), &t->arena);
+        read_rows(&in, table_of(t, i), &t->arena);
     return in.bad ? err_set(&t->err, ERR_CORRUPT, "The backup's roles are malformed") : 0;
 }
 
-typedef struct restoring {
-    backup_task *task;
-    bool replace;
-    map existing; /* names of roles */
-    map kept;     /* those of them that stay as they are */
-    unsigned written;
-} restoring;
-
-/* A node creates the default role with the timestamp 0 or 1. Until it is altered, it gives way. */
-static int co_fn find_existing(restoring *x)
+static bytes key_of(const role_fact *f, arena *a)
 {
-    cql_result all;
-    int r =
-        run(x->task, "SELECT role, writetime(salted_hash) FROM system_auth.roles", NULL, 0, &all);
-    for (size_t i = 0; r == 0 && i < all.n_rows; i++) {
-        bytes name = all.values[2 * i], written = all.values[2 * i + 1];
-        bool is_new =
-            bytes_eq_str(name, DEFAULT_ROLE) && written.n == 8 && get_be64(written.p) <= 1;
-        map_put(&x->existing, name, x);
-        if (!x->replace && !is_new)
-            map_put(&x->kept, name, x);
+    buf key = {0};
+    buf_u8(&key, (uint8_t)f->kind);
+    buf_vbytes(&key, bytes_str(f->role));
+    buf_str(&key, f->object);
+    return buf_finish(&key, a);
+}
+
+const role_fact *role_set_find(const role_set *all, const role_fact *like)
+{
+    return map_get(&all->facts_by_key, key_of(like, all->facts_by_key.arena));
+}
+
+/* Facts that differ only in their masks become one. */
+static void add_fact(role_set *all, role_fact fact, arena *a)
+{
+    bytes key = key_of(&fact, a);
+    role_fact *known = map_get(&all->facts_by_key, key);
+    if (known) {
+        known->mask |= fact.mask;
+        return;
     }
-    return r;
+    *(known = arena_new(a, role_fact)) = fact;
+    map_put(&all->facts_by_key, key, known);
+    all->facts = arena_grow(a, all->facts, all->n_facts, sizeof *all->facts);
+    all->facts[all->n_facts++] = known;
 }
 
-static int co_fn insert_row(backup_task *t, const table *x, const bytes *row)
+/* "": it is null, or no statement can hold it. */
+static const char *text_of(bytes value, arena *a)
 {
-    cql_result done;
-    const char *markers = "?";
-    for (unsigned i = 1; i < x->n_columns; i++)
-        markers = arena_printf(&t->arena, "%s, ?", markers);
-    return run(t,
-               arena_printf(&t->arena, "INSERT INTO system_auth.%s (%s) VALUES (%s)", x->name,
-                            list_columns(x, 0, x->n_columns, "", ", ", &t->arena), markers),
-               row, x->n_columns, &done);
+    return value.p && !memchr(value.p, 0, value.n) ? arena_str(a, value) : "";
 }
 
-/* An INSERT would make it another role, whose open connections lose their rights. */
-static int co_fn update_role(backup_task *t, const table *x, const bytes *row)
+/* The set in a row's second column as CQL. "": it is null or empty. */
+static const char *set_text(const table *x, const bytes *row, arena *a)
 {
-    cql_result done;
-    bytes *values = arena_array(&t->arena, bytes, x->n_columns);
-    for (unsigned i = 0; i < x->n_columns; i++)
-        values[i] = row[(i + 1) % x->n_columns];
-    return run(t,
-               arena_printf(&t->arena, "UPDATE system_auth.roles SET %s WHERE role = ?",
-                            list_columns(x, 1, x->n_columns, " = ?", ", ", &t->arena)),
-               values, x->n_columns, &done);
+    const char *text = row[1].n ? type_to_text(a, x->columns[1].type, row[1], true) : "{}";
+    return strcmp(text, "{}") ? text : "";
 }
 
-static int co_fn insert_if_missing(backup_task *t, const table *x, const bytes *row)
+static void add_role(role_set *all, const bytes *row, arena *a)
 {
-    cql_result found;
-    unsigned n_key = x->n_partition + x->n_clustering;
-    int r = run(t,
-                arena_printf(&t->arena, "SELECT * FROM system_auth.%s WHERE %s", x->name,
-                             list_columns(x, 0, n_key, " = ?", " AND ", &t->arena)),
-                row, n_key, &found);
-    return r < 0 || found.n_rows ? r : insert_row(t, x, row);
+    saved_role *r = arena_new(a, saved_role);
+    unsigned n;
+    const char **held = auth_texts_of(row[3], a, &n);
+    *r = (saved_role){text_of(row[0], a),    text_of(row[4], a),   "", "",
+                      row[1].n && *row[1].p, row[2].n && *row[2].p};
+    if (!*r->name || role_set_role(all, r->name))
+        return;
+    map_put(&all->roles_by_name, bytes_str(r->name), r);
+    all->roles = arena_grow(a, all->roles, all->n_roles, sizeof *all->roles);
+    all->roles[all->n_roles++] = r;
+    for (unsigned i = 0; i < n; i++)
+        add_fact(all, (role_fact){FACT_MEMBERSHIP, r->name, held[i], IN_ROLES}, a);
 }
 
-static int co_fn restore_row(restoring *s, backup_task *t, const struct auth_table *kind,
-                             const bytes *row)
+static unsigned permissions_of(bytes set, arena *a)
 {
-    const table *x = table_of(t, kind);
-    if (!kind->owner)
-        return s->replace ? insert_row(t, x, row) : insert_if_missing(t, x, row);
-    bytes owner = row[table_column(x, bytes_str(kind->owner))->ordinal];
-    if (!owner.p || map_get(&s->kept, owner))
-        return 0;
-    if (strcmp(kind->name, "roles") != 0)
-        return insert_row(t, x, row);
-    s->written++;
-    return map_get(&s->existing, owner) ? update_role(t, x, row) : insert_row(t, x, row);
+    unsigned n, mask = 0;
+    const char **names = auth_texts_of(set, a, &n);
+    for (unsigned i = 0; i < n; i++)
+        mask |= permission_named(bytes_str(names[i]));
+    return mask;
 }
 
-int co_fn roles_restore(backup_task *t, bytes saved, bool replace, unsigned *ret_written)
+/* The columns are the key, and then the others by name. */
+static void add_row(role_set *all, size_t kind, const table *x, const bytes *row, arena *a)
 {
-    restoring s = {t, replace, {.arena = &t->arena}, {.arena = &t->arena}};
+    const char *key = text_of(row[0], a), *second = text_of(row[1], a);
+    resource on = {.name = key};
+    if (kind == DATACENTERS && (!resource_parse(key, a, &on) || !on.name))
+        return;
+    saved_role *limited = map_get(&all->roles_by_name, bytes_str(on.name));
+    if (kind == ROLES)
+        add_role(all, row, a);
+    else if (kind == GRANTS)
+        add_fact(all, (role_fact){FACT_PERMISSIONS, key, second, permissions_of(row[2], a)}, a);
+    else if (kind == MEMBERS)
+        add_fact(all, (role_fact){FACT_MEMBERSHIP, second, key, IN_ROLE_MEMBERS}, a);
+    else if (kind == IDENTITIES)
+        add_fact(all, (role_fact){FACT_IDENTITY, second, key, 1}, a);
+    else if (kind == CIDR_GROUPS)
+        add_fact(all, (role_fact){FACT_CIDR_GROUP, "", key, 1, set_text(x, row, a)}, a);
+    else if (kind != RESOURCES && limited)
+        *(kind == NETWORKS ? &limited->networks : &limited->datacenters) = set_text(x, row, a);
+}
+
+role_set roles_decode(backup_task *t, bytes saved)
+{
+    arena *a = &t->arena;
+    role_set all = {.roles_by_name.arena = a, .facts_by_key.arena = a};
+    saved_rows rows[ARRAY_LEN(auth_tables)] = {0};
     reader in = reader_of(saved);
-    backup_task each;
-    task_init(&each, t->node, t->effort);
-    int r = find_existing(&s);
-    for (size_t i = 0; i < ARRAY_LEN(auth_tables) && r == 0; i++) {
-        const table *x = table_of(t, &auth_tables[i]);
-        saved_rows rows = read_rows(&in, x, &t->arena);
-        for (size_t k = 0; k < rows.n && !in.bad && r == 0; k++) {
-            arena_reset(&each.arena);
-            if ((r = restore_row(&s, &each, &auth_tables[i], rows.values + k * x->n_columns)) < 0)
-                t->err = each.err;
-        }
+    for (size_t i = 0; i < ARRAY_LEN(auth_tables) && saved.n; i++)
+        rows[i] = read_rows(&in, table_of(t, i), a);
+    for (size_t i = ARRAY_LEN(auth_tables); i-- > 0 && !in.bad;) { /* the roles first */
+        const table *x = table_of(t, i);
+        for (size_t k = 0; k < rows[i].n; k++)
+            add_row(&all, i, x, rows[i].values + k * x->n_columns, a);
     }
-    task_done(&each);
-    if (r < 0)
+    return all;
+}
+
+static int64_t time_of(bytes writetime)
+{
+    return writetime.n == 8 ? (int64_t)get_be64(writetime.p) : INT64_MAX;
+}
+
+/* A node creates the default role with the timestamp 0 or 1. */
+static void note_times(role_set *all, const bytes *row)
+{
+    saved_role *r = map_get(&all->roles_by_name, row[0]);
+    if (!r)
+        return;
+    r->created_us = time_of(row[1]);
+    r->is_default = !strcmp(r->name, "cassandra") && time_of(row[1]) <= 1 && time_of(row[2]) <= 1 &&
+                    time_of(row[3]) <= 1;
+}
+
+int co_fn roles_read_current(backup_task *t, role_set *ret)
+{
+    buf saved = {0};
+    cql_result times;
+    int r = roles_save(t, &saved);
+    bytes rows = buf_finish(&saved, &t->arena);
+    if (r < 0 || (r = run(t,
+                          "SELECT role, writetime(is_superuser), writetime(can_login), "
+                          "writetime(salted_hash) FROM system_auth.roles",
+                          &times)) < 0)
         return r;
-    default_role_follow(t->node->cql, TASK_REQUEST(t), DEFAULT_ROLE);
-    *ret_written = s.written;
+    if (roles_check(t, rows) < 0)
+        return err_set(&t->err, ERR_CORRUPT, "system_auth has malformed rows");
+    *ret = roles_decode(t, rows);
+    for (size_t i = 0; i < times.n_rows; i++)
+        note_times(ret, times.values + i * times.n_columns);
     return 0;
 }

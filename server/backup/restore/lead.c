@@ -1,12 +1,12 @@
 /* lead.c: the leader's side of a restore.
  *
- * Every node first downloads and checks its files. Only then is the restore marked as begun, and
- * the cluster changed. The mark lets the same command continue over the tables that it has filled.
+ * The leader plans and checks its statements, and every node downloads and checks its files. Only
+ * then is the restore marked as begun, and the cluster changed. The mark lets the same command
+ * continue over the tables that it has filled.
  */
 #include "runtime/rare_path.h"
-#include "server/backup/jobs/roles.h"
+#include "server/backup/restore/definitions.h"
 #include "server/backup/restore/download.h"
-#include "server/backup/restore/plan.h"
 
 static int co_fn run_step(restore_plan *p, step_kind kind)
 {
@@ -38,25 +38,33 @@ static int refuse_rows(restore_plan *p)
         names, n > 5 ? " and other tables" : "", n == 1 ? "has" : "have");
 }
 
-static int co_fn check_targets(restore_plan *p, bool *ret_resumes)
+/* Finds the tables that exist, which of them have rows, and whether the restore has begun. */
+static int co_fn inspect_targets(restore_plan *p)
 {
     job *j = p->job;
     int r = definitions_find(p);
     if (r < 0 || (r = run_step(p, STEP_INSPECT)) < 0)
         return r;
-    *ret_resumes = false;
+    p->resumes = false;
     for (unsigned i = 0; i < j->op.n; i++) {
         reader answer = reader_of(j->op.nodes[i].answer);
-        *ret_resumes |= rd_u8(&answer);
+        p->resumes |= rd_u8(&answer);
         for (unsigned k = 0; k < p->order.n; k++)
             p->order.targets[k].had_rows |= rd_u8(&answer);
     }
-    if (p->order.mode == RESTORE_REFUSE && !*ret_resumes && (r = refuse_rows(p)) < 0)
-        return r;
-    return definitions_check(p);
+    return p->order.mode == RESTORE_REFUSE && !p->resumes ? refuse_rows(p) : 0;
 }
 
-static int co_fn prepare(restore_plan *p, bool *ret_resumes)
+/* Plans the statements for the cluster as it is now, and checks them. */
+static int co_fn check_targets(restore_plan *p, restore_scripts *ret)
+{
+    int r = inspect_targets(p);
+    if (r < 0 || (r = definitions_plan(p, ret)) < 0)
+        return r;
+    return counters_check(p);
+}
+
+static int co_fn prepare(restore_plan *p, restore_scripts *ret)
 {
     job *j = p->job;
     const ring *now = j->task.node->ring;
@@ -66,13 +74,30 @@ static int co_fn prepare(restore_plan *p, bool *ret_resumes)
                        "a node is joining, leaving or moving. Wait until that has ended");
     j->op.needs_all = true;
     int r = job_claim(j);
-    if (r < 0 || (r = restore_plan_make(p)) < 0 || (r = check_targets(p, ret_resumes)) < 0)
+    if (r < 0 || (r = restore_plan_make(p)) < 0 || (r = check_targets(p, ret)) < 0)
         return r;
+    if (j->order.is_dry_run)
+        return restore_download(p);
     job_say(j, "%s the restore of backup %s: downloading and checking %u table%s",
-            *ret_resumes ? "Resuming" : "Starting", j->name, p->order.n,
-            p->order.n == 1 ? "" : "s");
+            p->resumes ? "Resuming" : "Starting", j->name, p->order.n, p->order.n == 1 ? "" : "s");
     r = restore_download(p);
-    return r < 0 ? r : check_targets(p, ret_resumes); /* the download may have taken hours */
+    return r < 0 ? r : check_targets(p, ret); /* the download may have taken hours */
+}
+
+static void print_plan(restore_plan *p, const restore_scripts *all)
+{
+    job *j = p->job;
+    arena *a = &j->task.arena;
+    job_list(j, arena_printf(a, "The plan to %s backup %s:",
+                             p->resumes ? "resume the restore of" : "restore", j->name));
+    script_print(&all->schema);
+    for (const restore_target *x = p->order.targets; x < p->order.targets + p->order.n; x++) {
+        const table *source = schema_table_by_id(p->source, &x->source);
+        job_list(j, arena_printf(a, "Load the rows of %s.%s into %s.%s", source->keyspace,
+                                 source->name, x->keyspace, x->name));
+    }
+    script_print(&all->roles);
+    job_say(j, "This was a dry run. Nothing was changed");
 }
 
 /* ---- the changes ---- */
@@ -92,28 +117,16 @@ static int co_fn empty_merged_views(restore_plan *p)
     return r;
 }
 
-static int co_fn restore_roles(restore_plan *p)
-{
-    job *j = p->job;
-    unsigned written;
-    if (j->order.keyspace || !p->saved.roles.n)
-        return 0;
-    int r = roles_restore(&j->task, p->saved.roles, j->order.mode == RESTORE_REPLACE, &written);
-    if (r == 0 && written)
-        job_say(j, "Restored %u role%s", written, written == 1 ? "" : "s");
-    return r;
-}
-
-static int co_fn apply(restore_plan *p)
+static int co_fn apply(restore_plan *p, const restore_scripts *all)
 {
     job *j = p->job;
     job_say(j, "Creating the tables and loading their SSTables");
     int r = run_step(p, STEP_BEGIN);
-    if (r < 0 || (r = definitions_apply(p)) < 0 || (r = run_step(p, STEP_LOAD)) < 0 ||
+    if (r < 0 || (r = definitions_apply(p, &all->schema)) < 0 || (r = run_step(p, STEP_LOAD)) < 0 ||
         (r = empty_merged_views(p)) < 0)
         return r;
     job_say(j, "Building indexes and materialized views");
-    if ((r = run_step(p, STEP_BUILD)) < 0 || (r = restore_roles(p)) < 0)
+    if ((r = run_step(p, STEP_BUILD)) < 0 || (r = grants_restore_roles(p)) < 0)
         return r;
     return run_step(p, STEP_CLEAN);
 }
@@ -122,16 +135,19 @@ int co_fn lead_restore(job *j)
 {
     backup_task *t = &j->task;
     restore_plan p = {j};
-    bool resumes = false;
-    int r = prepare(&p, &resumes);
-    if (resumes)
+    restore_scripts scripts = {0};
+    bool is_dry = j->order.is_dry_run;
+    int r = prepare(&p, &scripts);
+    if (p.resumes)
         REACHED("an interrupted restore is resumed");
-    bool changed = resumes || r == 0;
-    if (r == 0)
-        r = apply(&p);
+    bool changed = !is_dry && (p.resumes || r == 0);
+    if (r == 0 && is_dry)
+        print_plan(&p, &scripts);
+    else if (r == 0)
+        r = apply(&p, &scripts);
     schema_unref(p.source);
     j->aftermath = changed ? "Run the same command again to resume" : "Nothing was changed";
-    if (r < 0)
+    if (r < 0 || is_dry)
         return r;
     job_say(j, "The restore of backup %s is complete", j->name);
     if (t->node->config->backup_continuous)

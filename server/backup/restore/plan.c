@@ -125,7 +125,7 @@ static option factor_option(const char *name, int factor, unsigned nodes, arena 
 
 /* Data centers of the same name keep their factor. If there are none, each gets the highest. No
  * factor exceeds the number of nodes. */
-static options adapt_replication(const job *j, const keyspace *ks, arena *a)
+options restore_adapt_replication(const job *j, const keyspace *ks, arena *a)
 {
     const replication *rep = ks->placed;
     const ring *r = j->op.ring;
@@ -169,7 +169,7 @@ static int choose_replication(job *j, planned_keyspace *k)
         !existing || (existing->placed && ring_replicas(j->op.ring, existing->placed,
                                                         j->op.ring->tokens[0].token, replicas));
     k->replication = existing ? copy_options(existing->replication, &t->arena)
-                              : adapt_replication(j, k->source, &t->arena);
+                              : restore_adapt_replication(j, k->source, &t->arena);
     schema_unref(s);
     return is_placed ? 0
                      : err_set(&t->err, ERR_INVALID,

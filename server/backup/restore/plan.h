@@ -1,4 +1,4 @@
-/* plan.h: what a restore takes from which backup, and the definitions that it creates.
+/* plan.h: what a restore takes from which backup.
  *
  * Owner: the leader's job, in whose arena it lives. Thread: worker 0.
  */
@@ -21,6 +21,7 @@ typedef struct restore_plan {
     unsigned n_keyspaces;
     planned_keyspace *keyspaces;
     restore_order order;
+    bool resumes; /* the same command was interrupted after it had begun to change the cluster */
 } restore_plan;
 
 /* lead.c */
@@ -28,11 +29,5 @@ job_fn lead_restore;
 
 /* plan.c: reads the destination, and fills in all but `job`. The job holds its claims. */
 int co_fn restore_plan_make(restore_plan *p);
-
-/* definitions.c */
-/* Sets the ids of the targets that exist. ERR_INVALID: a name belongs to a view. */
-int definitions_find(restore_plan *p);
-/* ERR_INVALID: an existing type or table cannot hold the backup's rows. */
-int definitions_check(restore_plan *p);
-/* Creates what is missing, after dropping what is replaced, and sets the ids of all targets. */
-int co_fn definitions_apply(restore_plan *p);
+/* The replication of a keyspace of the backup, reduced to fit this cluster. */
+options restore_adapt_replication(const job *j, const keyspace *ks, arena *a);

@@ -1,0 +1,360 @@
+/* grants.c: the statements for roles and permissions.
+ *
+ * A role and its grants are one unit: it stays as it is, or becomes exactly the backup's. A new
+ * role is created without a login and with UNFINISHED as its hash, and altered once it has its
+ * grants. Until then, any restore of the whole backup treats it as missing.
+ */
+#include "cql/auth/access.h"
+#include "cql/auth/login.h"
+#include "cql/schema/schema_text.h"
+#include "server/backup/restore/definitions.h"
+
+#define UNFINISHED "unfinished restore"
+
+static bool is_whole(const planner *p)
+{
+    return !p->plan->job->order.keyspace;
+}
+
+static bool has_authorizer(const node *n)
+{
+    return node_requires_login(n) && strcmp(n->config->authorizer, "AllowAllAuthorizer") != 0;
+}
+
+int co_fn grants_begin(planner *p)
+{
+    backup_task *t = &p->plan->job->task;
+    request rq = script_request(p->plan->job, p->arena, &t->err);
+    const need superuser = {NEED_SUPERUSER, .refusal = "only superusers can restore the roles"};
+    int r = is_whole(p) ? access_check(t->node->cql, &rq, &superuser, 1) : 0;
+    if (r < 0 || !p->plan->saved.roles.n || !(is_whole(p) || has_authorizer(t->node)))
+        return r;
+    p->saved = roles_decode(t, p->plan->saved.roles);
+    return roles_read_current(t, &p->current);
+}
+
+/* Whether the role of this name becomes the backup's. */
+static bool is_restored(const planner *p, const char *name)
+{
+    const saved_role *saved = role_set_role(&p->saved, name);
+    const saved_role *here = role_set_role(&p->current, name);
+    return is_whole(p) && saved &&
+           (!here || p->plan->order.mode == RESTORE_REPLACE || !strcmp(here->hash, UNFINISHED) ||
+            (here->is_default && strcmp(here->hash, saved->hash) != 0));
+}
+
+static bool will_exist(const planner *p, const char *role)
+{
+    return role_set_role(&p->current, role) || is_restored(p, role);
+}
+
+/* ---- resources ---- */
+
+static const signature *find_signature(const keyspace *ks, const char *text, arena *a)
+{
+    for (unsigned i = 0; ks && i < ks->n_functions + ks->n_aggregates; i++) {
+        const signature *as =
+            i < ks->n_functions ? &ks->functions[i]->as : &ks->aggregates[i - ks->n_functions]->as;
+        if (!strcmp(signature_text(as, a), text))
+            return as;
+    }
+    return NULL;
+}
+
+static const char *data_text(const planner *p, const resource *on)
+{
+    if (!on->keyspace)
+        return "ALL KEYSPACES";
+    const char *ks = script_name(p->script, on->keyspace);
+    if (!on->name || !strcmp(on->name, ALL_TABLES))
+        return arena_printf(p->arena, "%sKEYSPACE %s", on->name ? "ALL TABLES IN " : "", ks);
+    return arena_printf(p->arena, "TABLE %s.%s", ks, script_name(p->script, on->name));
+}
+
+/* NULL: the schema lacks the function. */
+static const char *functions_text(const planner *p, const schema *s, const resource *on)
+{
+    if (!on->keyspace)
+        return "ALL FUNCTIONS";
+    if (!on->name)
+        return arena_printf(p->arena, "ALL FUNCTIONS IN KEYSPACE %s",
+                            script_name(p->script, on->keyspace));
+    const signature *as = find_signature(schema_keyspace(s, on->keyspace), on->name, p->arena);
+    return as ? arena_printf(p->arena, "FUNCTION %s",
+                             signature_definition(on->keyspace, as, p->arena))
+              : NULL;
+}
+
+/* As GRANT names it, or NULL. */
+static const char *resource_cql(const planner *p, const schema *s, const resource *on)
+{
+    if (on->root == ON_DATA)
+        return data_text(p, on);
+    if (on->root == ON_FUNCTIONS)
+        return functions_text(p, s, on);
+    const char *noun = on->root == ON_ROLES ? "ROLE" : "MBEAN";
+    return on->name ? arena_printf(p->arena, "%s %s", noun, script_string(p->script, on->name))
+                    : arena_printf(p->arena, "ALL %sS", noun);
+}
+
+static void change_permissions(planner *p, const schema *s, const role_fact *f, unsigned mask,
+                               bool grants)
+{
+    resource on;
+    const char *text = resource_parse(f->object, p->arena, &on) ? resource_cql(p, s, &on) : NULL;
+    if (text && (mask &= resource_permissions(&on)))
+        script_add(p->script, SCRIPT_GRANT, "%s %s ON %s %s %s;", grants ? "GRANT" : "REVOKE",
+                   permission_names(mask, p->arena), text, grants ? "TO" : "FROM",
+                   script_string(p->script, f->role));
+}
+
+/* The part of a fact's mask that another set lacks. */
+static unsigned lacking(const role_set *other, const role_fact *f)
+{
+    const role_fact *known = role_set_find(other, f);
+    return f->mask & ~(known ? known->mask : 0);
+}
+
+static void leave_out(planner *p, const role_fact *f, const resource *on, const char *why)
+{
+    script_add(p->script, SCRIPT_NOTE, "Left out: %s on %s for role %s, because %s",
+               permission_names(f->mask, p->arena), resource_text(on, p->arena), f->role, why);
+}
+
+/* ---- the grants on what was dropped ---- */
+
+bool grants_exist(const planner *p, resource on)
+{
+    const char *name = resource_name(&on, p->arena);
+    for (unsigned i = 0; i < p->current.n_facts; i++)
+        if (p->current.facts[i]->kind == FACT_PERMISSIONS &&
+            !strcmp(p->current.facts[i]->object, name))
+            return true;
+    return false;
+}
+
+/* A role that is younger than the backup, with another password, only has the same name. */
+static bool is_namesake(const planner *p, const saved_role *here)
+{
+    const saved_role *saved = role_set_role(&p->saved, here->name);
+    return !saved || (here->created_us / 1000 > p->plan->manifest.frozen_ms &&
+                      strcmp(here->hash, saved->hash));
+}
+
+void grants_plan(planner *p, resource on)
+{
+    const char *name = resource_name(&on, p->arena);
+    for (unsigned i = 0; i < p->saved.n_facts && has_authorizer(p->plan->job->task.node); i++) {
+        const role_fact *f = p->saved.facts[i];
+        if (f->kind != FACT_PERMISSIONS || strcmp(f->object, name) != 0 || is_restored(p, f->role))
+            continue;
+        const saved_role *here = role_set_role(&p->current, f->role);
+        if (!here)
+            leave_out(p, f, &on, "the role does not exist");
+        else if (is_whole(p) && is_namesake(p, here))
+            leave_out(p, f, &on, "this cluster has another role of that name");
+        else
+            change_permissions(p, planner_schema(p), f, lacking(&p->current, f), true);
+    }
+}
+
+/* ---- what the restored roles have ---- */
+
+/* The rehearsed schema lacks the virtual tables, whose keyspaces the backup lacks too. */
+static bool resource_exists(const planner *p, const schema *after, const resource *on)
+{
+    if (!on->keyspace)
+        return on->root != ON_ROLES || !on->name || will_exist(p, on->name);
+    const keyspace *ks = schema_keyspace(after, on->keyspace);
+    if (ddl_check_writable(on->keyspace, NULL) < 0 || (ks && !on->name))
+        return true;
+    if (!ks || on->root == ON_FUNCTIONS)
+        return ks && find_signature(ks, on->name, p->arena);
+    return !strcmp(on->name, ALL_TABLES) || schema_table(after, on->keyspace, on->name);
+}
+
+static void add_permissions(planner *p, const schema *after, const role_fact *f)
+{
+    resource on;
+    if (!resource_parse(f->object, p->arena, &on))
+        return;
+    if (resource_exists(p, after, &on))
+        change_permissions(p, after, f, lacking(&p->current, f), true);
+    else
+        leave_out(p, f, &on, "the resource does not exist");
+}
+
+/* The role's own row decides; role_members is only an index. */
+static bool holds(const planner *p, const role_fact *f)
+{
+    const role_fact *saved = role_set_find(&p->saved, f);
+    return saved && (saved->mask & IN_ROLES) && will_exist(p, f->object);
+}
+
+static void add_cidr_group(planner *p, const role_fact *f)
+{
+    const role_fact *here = role_set_find(&p->current, f);
+    if (*f->value && *f->object &&
+        (!here || (p->plan->order.mode == RESTORE_REPLACE && strcmp(here->value, f->value) != 0)))
+        script_add(p->script, SCRIPT_ROLE_CHANGE,
+                   "UPDATE system_auth.cidr_groups SET cidrs = %s WHERE cidr_group = %s;", f->value,
+                   script_string(p->script, f->object));
+}
+
+static void add_fact(planner *p, const schema *after, const role_fact *f)
+{
+    const role_fact *here = role_set_find(&p->current, f);
+    const char *role = script_string(p->script, f->role);
+    if (f->kind == FACT_PERMISSIONS)
+        add_permissions(p, after, f);
+    else if (f->kind == FACT_IDENTITY && !here)
+        script_add(p->script, SCRIPT_GRANT, "ADD IDENTITY %s TO ROLE %s;",
+                   script_string(p->script, f->object), role);
+    else if (f->kind == FACT_MEMBERSHIP && holds(p, f) &&
+             !(here && here->mask == (IN_ROLES | IN_ROLE_MEMBERS)))
+        script_add(p->script, SCRIPT_GRANT, "GRANT %s TO %s;", script_string(p->script, f->object),
+                   role);
+}
+
+static void remove_fact(planner *p, const schema *after, const role_fact *f)
+{
+    const char *object = script_string(p->script, f->object);
+    if (f->kind == FACT_PERMISSIONS)
+        change_permissions(p, after, f, lacking(&p->saved, f), false);
+    else if (f->kind == FACT_IDENTITY && !role_set_find(&p->saved, f))
+        script_add(p->script, SCRIPT_GRANT, "DROP IDENTITY IF EXISTS %s;", object);
+    else if (f->kind == FACT_MEMBERSHIP && !holds(p, f))
+        script_add(p->script, SCRIPT_GRANT, "REVOKE %s FROM %s;", object,
+                   script_string(p->script, f->role));
+}
+
+/* The requester may be a superuser through a membership, so those of existing roles go last. */
+static void remove_facts(planner *p, const schema *after, bool last)
+{
+    for (unsigned i = 0; i < p->current.n_facts; i++) {
+        const role_fact *f = p->current.facts[i];
+        const saved_role *here = role_set_role(&p->current, f->role);
+        bool waits = f->kind == FACT_MEMBERSHIP && here && strcmp(here->hash, UNFINISHED) != 0;
+        if (waits == last && is_restored(p, f->role))
+            remove_fact(p, after, f);
+    }
+}
+
+static void add_facts(planner *p, const schema *after)
+{
+    for (unsigned i = 0; i < p->saved.n_facts; i++) {
+        const role_fact *f = p->saved.facts[i];
+        if (f->kind == FACT_CIDR_GROUP)
+            add_cidr_group(p, f);
+        else if (is_restored(p, f->role))
+            add_fact(p, after, f);
+    }
+}
+
+/* ---- the roles themselves ---- */
+
+/* " AND ACCESS TO ALL DATACENTERS", if the limit changes. */
+static const char *access_clause(const planner *p, const char *word, const char *noun,
+                                 const char *wanted, const char *present)
+{
+    if (!strcmp(wanted, present))
+        return "";
+    return *wanted ? arena_printf(p->arena, " AND ACCESS %s %s %s", word, noun, wanted)
+                   : arena_printf(p->arena, " AND ACCESS %s ALL %s", word, noun);
+}
+
+static void alter_role(planner *p, const saved_role *r)
+{
+    static const saved_role created = {"", UNFINISHED, "", ""};
+    const saved_role *here = role_set_role(&p->current, r->name);
+    here = here ? here : &created;
+    const char *dcs = access_clause(p, "TO", "DATACENTERS", r->datacenters, here->datacenters);
+    const char *cidrs = access_clause(p, "FROM", "CIDRS", r->networks, here->networks);
+    if (*dcs || *cidrs || strcmp(r->hash, here->hash) != 0 || r->login != here->login ||
+        r->superuser != here->superuser)
+        script_add(p->script, SCRIPT_ROLE_CHANGE,
+                   "ALTER ROLE %s WITH HASHED PASSWORD = %s AND LOGIN = %s AND SUPERUSER = %s%s%s;",
+                   script_string(p->script, r->name), script_string(p->script, r->hash),
+                   r->login ? "true" : "false", r->superuser ? "true" : "false", dcs, cidrs);
+}
+
+/* At any moment, either the requester or the backup's superusers can run the restore again. */
+enum { TURN_OTHERS, TURN_REQUESTER, TURN_DEMOTED, TURNS };
+static unsigned turn_of(const planner *p, const saved_role *r)
+{
+    const saved_role *here = role_set_role(&p->current, r->name);
+    const user *requester = p->plan->job->order.user;
+    if (requester && !strcmp(user_name(requester), r->name))
+        return TURN_REQUESTER;
+    return here && here->superuser && !r->superuser ? TURN_DEMOTED : TURN_OTHERS;
+}
+
+static unsigned create_roles(planner *p)
+{
+    unsigned restored = 0;
+    for (unsigned i = 0; i < p->saved.n_roles; i++) {
+        const char *name = p->saved.roles[i]->name;
+        restored += is_restored(p, name);
+        if (!role_set_role(&p->current, name))
+            script_add(p->script, SCRIPT_ROLE_CHANGE,
+                       "CREATE ROLE %s WITH HASHED PASSWORD = '" UNFINISHED "';",
+                       script_string(p->script, name));
+    }
+    return restored;
+}
+
+/* Without a ring change, the new replicas would lack the roles, and logins would fail. */
+static void plan_replication(planner *p, const schema *after)
+{
+    job *j = p->plan->job;
+    keyspace wanted = *schema_keyspace(p->plan->source, "system_auth");
+    const replication *usual = schema_keyspace(j->task.node->fixed, wanted.name)->wanted;
+    const replication *here = schema_keyspace(after, wanted.name)->wanted;
+    if (!wanted.placed || wanted.placed->strategy == STRATEGY_LOCAL || !here ||
+        !replication_equal(here, usual))
+        return;
+    replication adapted;
+    wanted.replication = restore_adapt_replication(j, &wanted, p->arena);
+    if (replication_parse(&wanted.replication, &adapted, NULL) < 0 ||
+        replication_equal(&adapted, usual))
+        return;
+    const char *text = keyspace_definition(&wanted, p->arena) + strlen("CREATE");
+    if (j->op.ring->n_endpoints == 1 || (cql_changes_replication(j->task.node->cql) &&
+                                         ring_has_feature(j->op.ring, FEATURE_REPLICATION_CHANGES)))
+        script_add(p->script, SCRIPT_SCHEMA_CHANGE, "ALTER%s", text);
+    else
+        script_add(p->script, SCRIPT_NOTE,
+                   "Left out, because it needs a repair without auto_replication_change: ALTER%s",
+                   text);
+}
+
+unsigned grants_plan_roles(planner *p, const schema *after)
+{
+    plan_replication(p, after);
+    unsigned restored = create_roles(p);
+    remove_facts(p, after, false);
+    add_facts(p, after);
+    for (unsigned turn = 0; turn < TURNS; turn++)
+        for (unsigned i = 0; i < p->saved.n_roles; i++)
+            if (is_restored(p, p->saved.roles[i]->name) && turn_of(p, p->saved.roles[i]) == turn)
+                alter_role(p, p->saved.roles[i]);
+    remove_facts(p, after, true);
+    return restored;
+}
+
+/* The node runs the statements for a superuser, whose own role may be among those that change. */
+int co_fn grants_restore_roles(restore_plan *plan)
+{
+    job *j = plan->job;
+    restore_script script = {j, .as_node = true};
+    planner p = {plan, &script, &j->task.arena};
+    int r = is_whole(&p) ? grants_begin(&p) : 0;
+    if (r < 0 || !is_whole(&p))
+        return r;
+    schema *now = coordinator_schema(j->task.node->coordinator, j->task.node->home);
+    unsigned restored = grants_plan_roles(&p, now);
+    schema_unref(now);
+    if ((r = script_execute(&script)) == 0 && restored)
+        job_say(j, "Restored %u role%s", restored, restored == 1 ? "" : "s");
+    return r;
+}

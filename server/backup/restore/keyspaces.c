@@ -1,0 +1,191 @@
+/* keyspaces.c: the statements for a keyspace, its user types and its functions.
+ *
+ * Other tables may use the types and functions that exist. A type can only gain fields, and a
+ * function is replaced only with its whole keyspace.
+ */
+#include "cql/schema/schema_text.h"
+#include "cql/terms/column_masks.h"
+#include "model/type/type_match.h"
+#include "server/backup/restore/definitions.h"
+
+static void co_fn change(planner *p, const char *text)
+{
+    script_change_schema(p->script, (planned_statement){text});
+}
+
+static const keyspace *planned(const planner *p, const planned_keyspace *k)
+{
+    return schema_keyspace(planner_schema(p), k->name);
+}
+
+/* ---- what one table needs ---- */
+
+static bool wants_function(const planner *p, const function_def *f)
+{
+    return !p->only || masks_use_function(p->only, &f->as, p->arena);
+}
+
+static bool wants_type(const planner *p, const keyspace *source, const type *udt)
+{
+    bool wanted = !p->only;
+    for (unsigned i = 0; !wanted && i < p->only->n_columns; i++)
+        wanted = type_uses(p->only->columns[i].type, udt->name);
+    for (unsigned i = 0; !wanted && i < source->n_functions; i++) {
+        const function_def *f = source->functions[i];
+        for (unsigned k = 0; k < f->as.n_args; k++)
+            wanted |= type_uses(f->as.args[k], udt->name) && wants_function(p, f);
+    }
+    return wanted;
+}
+
+/* ---- types ---- */
+
+/* As sstableloader matches types, but the existing one may still lack the last fields. */
+static int check_type(planner *p, const type *udt, const type *here)
+{
+    type shared = *udt;
+    shared.n_args = udt->n_args < here->n_args ? udt->n_args : here->n_args;
+    if (type_holds_values(&shared, here, p->arena) && !type_moves_fields(udt, here))
+        return 0;
+    type_contrast both = type_contrast_of(udt, here, p->arena);
+    return err_set(&p->plan->job->task.err, ERR_INVALID,
+                   "type %s.%s has other fields than in the backup: %.200s here, %.200s there. "
+                   "Drop it, or restore into another keyspace with --as",
+                   here->keyspace, udt->name, both.to, both.from);
+}
+
+static void co_fn plan_type(planner *p, const planned_keyspace *k, const type *udt)
+{
+    const type *here = keyspace_type(planned(p, k), udt->name);
+    type moved = *udt;
+    moved.keyspace = k->name;
+    if (!here) {
+        change(p, type_definition(&moved, 0, p->arena));
+        return;
+    }
+    p->script->result = check_type(p, udt, here);
+    const char *name = type_cql_name(p->arena, &(type){.kind = TYPE_UDT, .name = udt->name});
+    for (unsigned i = here->n_args; i < udt->n_args; i++)
+        change(p, arena_printf(p->arena, "ALTER TYPE %s.%s ADD %s %s;",
+                               script_name(p->script, k->name), name,
+                               script_name(p->script, udt->fields[i]),
+                               type_cql_name(p->arena, udt->args[i])));
+}
+
+/* ---- functions and aggregates ---- */
+
+typedef struct routine {
+    const char *signature, *definition, *returns; /* as text; NULL: there is none */
+    const signature *as;
+} routine;
+
+/* The functions of a keyspace and then its aggregates, as if the keyspace had this name. */
+static routine routine_at(const keyspace *ks, unsigned i, const char *name, arena *a)
+{
+    if (i < ks->n_functions) {
+        const function_def *f = ks->functions[i];
+        return (routine){signature_text(&f->as, a), function_definition(name, f, a),
+                         function_type_name(a, f->returns), &f->as};
+    }
+    const aggregate_def *g = ks->aggregates[i - ks->n_functions];
+    return (routine){signature_text(&g->as, a), aggregate_definition(name, g, a),
+                     function_type_name(a, g->returns), &g->as};
+}
+
+/* By the text of the signature, as their rows are named. A user type may be in another keyspace
+ * than in the backup, or have other fields. */
+static map routines_of(const keyspace *ks, arena *a)
+{
+    map all = {.arena = a};
+    for (unsigned i = 0; ks && i < ks->n_functions + ks->n_aggregates; i++) {
+        routine *r = arena_new(a, routine);
+        *r = routine_at(ks, i, ks->name, a);
+        map_put(&all, bytes_str(r->signature), r);
+    }
+    return all;
+}
+
+/* CREATE OR REPLACE cannot change the return type of a function. */
+static void co_fn replace_routine(planner *p, const planned_keyspace *k, const routine *wanted,
+                                  const routine *here)
+{
+    static const char function[] = "CREATE FUNCTION";
+    if (!strncmp(here->definition, function, strlen(function)) &&
+        strcmp(here->returns, wanted->returns) != 0) {
+        const char *name = signature_definition(k->name, here->as, p->arena);
+        script_change_schema(p->script,
+                             (planned_statement){arena_printf(p->arena, "DROP FUNCTION %s;", name),
+                                                 {.keeps_grants = true}});
+    }
+    change(p, arena_printf(p->arena, "CREATE OR REPLACE%s", wanted->definition + strlen("CREATE")));
+}
+
+static void co_fn plan_routines(planner *p, const planned_keyspace *k)
+{
+    const keyspace *source = k->source;
+    map existing = routines_of(schema_keyspace(p->before, k->name), p->arena);
+    for (unsigned i = 0; i < source->n_functions + (p->only ? 0 : source->n_aggregates); i++) {
+        const routine wanted = routine_at(source, i, k->name, p->arena);
+        const routine *here = map_get(&existing, bytes_str(wanted.signature));
+        if ((i < source->n_functions && !wants_function(p, source->functions[i])) ||
+            (here && !strcmp(here->definition, wanted.definition)))
+            continue;
+        if (!here) {
+            script_change_schema(
+                p->script,
+                (planned_statement){wanted.definition, .is_derived = i >= source->n_functions});
+            if (!strcmp(k->name, source->name))
+                grants_plan(p, (resource){ON_FUNCTIONS, k->name, wanted.signature});
+        } else if (p->plan->order.mode == RESTORE_REPLACE && !p->only) {
+            replace_routine(p, k, &wanted, here);
+        } else {
+            script_add(p->script, SCRIPT_NOTE,
+                       "Function %s.%s differs from the backup's, and stays", k->name,
+                       wanted.signature);
+        }
+    }
+}
+
+/* ---- the keyspace ---- */
+
+static void note_replication(planner *p, const planned_keyspace *k)
+{
+    replication chosen;
+    const char *factors = "";
+    if (replication_parse(&k->replication, &chosen, NULL) < 0 ||
+        replication_equal(&chosen, k->source->placed))
+        return;
+    for (const option *o = k->replication.p + 1; o < k->replication.p + k->replication.n; o++)
+        factors = arena_add_to_message(p->arena, factors,
+                                       arena_printf(p->arena, "%s: %s", o->name, o->value));
+    script_add(p->script, SCRIPT_NOTE, "Keyspace %s gets the replication {%s} to fit this cluster",
+               k->name, factors);
+}
+
+/* The grants precede the tables, so a keyspace with tables has got them in an interrupted run. */
+static void co_fn plan_keyspace(planner *p, const planned_keyspace *k)
+{
+    const keyspace *existing = schema_keyspace(p->before, k->name);
+    if (!existing) {
+        const keyspace wanted = {k->name, k->source->durable_writes, .replication = k->replication};
+        note_replication(p, k);
+        change(p, keyspace_definition(&wanted, p->arena));
+    }
+    bool is_unfinished = existing && p->plan->resumes && !keyspace_tables(p->before, existing).n;
+    if ((existing && !is_unfinished) || strcmp(k->name, k->source->name) != 0)
+        return;
+    grants_plan(p, (resource){ON_DATA, k->name});
+    grants_plan(p, (resource){ON_DATA, k->name, ALL_TABLES});
+    grants_plan(p, (resource){ON_FUNCTIONS, k->name});
+}
+
+void co_fn keyspaces_plan(planner *p, const planned_keyspace *k)
+{
+    const type **types;
+    unsigned n = types_in_order(k->source, p->arena, &types);
+    plan_keyspace(p, k);
+    for (unsigned i = 0; i < n && p->script->result == 0; i++)
+        if (wants_type(p, k->source, types[i]))
+            plan_type(p, k, types[i]);
+    plan_routines(p, k);
+}

@@ -1,0 +1,251 @@
+/* tables.c: the statements for a table, its indexes and its materialized views.
+ *
+ * A new table gets a new id, so hints and writes for the one that it replaces cannot reach it. The
+ * id ends with a mark, by which any node knows the tables that an interrupted run has created:
+ *
+ *   u8    1 + the restore_mode; 0: it replaced a table, whose grants it has kept
+ *   be32  a checksum of the backup, the point in time and the backup's table
+ */
+#include "base/hash.h"
+#include "cql/schema/schema_text.h"
+#include "model/schema/column_types.h"
+#include "server/backup/restore/definitions.h"
+
+enum { MARK_AT = sizeof(uuid) - sizeof((ddl_additions *)0)->id_mark };
+
+static const table *source_of(const planner *p, const restore_target *x)
+{
+    return schema_table_by_id(p->plan->source, &x->source);
+}
+
+static const char *full_name(const planner *p, const char *keyspace, const char *name)
+{
+    return arena_printf(p->arena, "%s.%s", script_name(p->script, keyspace),
+                        script_name(p->script, name));
+}
+
+static void co_fn change_part(planner *p, const char *text, ddl_additions additions)
+{
+    script_change_schema(p->script, (planned_statement){text, additions, true});
+}
+
+/* A table or a view of the backup under another name. */
+static table *renamed(const planner *p, const table *t, const char *keyspace_name, const char *name)
+{
+    keyspace *in = arena_new(p->arena, keyspace);
+    table *copy = arena_new(p->arena, table);
+    *in = *t->in;
+    *copy = *t;
+    in->name = copy->keyspace = keyspace_name;
+    copy->name = name;
+    copy->in = in;
+    return copy;
+}
+
+/* ---- the mark ---- */
+
+static uint32_t origin_of(const restore_plan *p, const restore_target *x)
+{
+    buf key = {0};
+    backup_id_encode(&p->manifest.id, &key);
+    buf_vint(&key, (uint64_t)p->job->order.at_ms);
+    buf_bytes(&key, uuid_bytes(&x->source));
+    uint32_t origin = hash_crc32(0, buf_view(&key));
+    buf_done(&key);
+    return origin;
+}
+
+bool table_is_restored_from(const restore_plan *p, const restore_target *x, const uuid *id)
+{
+    return get_be32(id->b + MARK_AT + 1) == origin_of(p, x);
+}
+
+/* Whether the interrupted run has created it where no table was. It may lack its later parts. */
+static bool is_unfinished(const planner *p, const restore_target *x, const table *t)
+{
+    return p->plan->resumes && table_is_restored_from(p->plan, x, &t->id) &&
+           t->id.b[MARK_AT] == 1 + p->plan->order.mode;
+}
+
+/* ---- indexes and views ---- */
+
+static void co_fn create_derived(planner *p, const char *text)
+{
+    script_change_schema(p->script,
+                         (planned_statement){text, .is_part_of_table = true, .is_derived = true});
+}
+
+/* An index's name is unique in its keyspace. */
+static const char *free_index_name(const planner *p, const table *t, const index_def *ix)
+{
+    const schema *s = planner_schema(p);
+    const char *stem = index_default_name(t->name, ix->column ? ix->column->name : "", p->arena);
+    const char *name = ix->name;
+    for (unsigned n = 0;; n++) {
+        const table *owner = keyspace_table_of_index(s, schema_keyspace(s, t->keyspace), name);
+        bool is_sibling = n && table_index(t, name);
+        if (!is_sibling && (!owner || !strcmp(owner->name, t->name)))
+            return name;
+        name = n ? arena_printf(p->arena, "%s_%u", stem, n) : stem;
+    }
+}
+
+static void name_indexes(const planner *p, table *t)
+{
+    index_def *all = arena_array(p->arena, index_def, t->n_indexes + 1);
+    for (unsigned i = 0; i < t->n_indexes; i++)
+        all[i] = t->indexes[i];
+    t->indexes = all;
+    for (unsigned i = 0; i < t->n_indexes; i++) {
+        all[i].name = free_index_name(p, t, &all[i]);
+        all[i].created_us = 0;
+    }
+}
+
+/* CREATE INDEX cannot make Thrift's indexes, so they come with the table. Their statements then
+ * only pass the guardrails. */
+static const table *with_thrift_indexes(const planner *p, const table *t)
+{
+    table *copy = renamed(p, t, t->keyspace, t->name);
+    index_def *kept = arena_array(p->arena, index_def, t->n_indexes + 1);
+    copy->indexes = kept;
+    copy->n_indexes = 0;
+    for (unsigned i = 0; i < t->n_indexes; i++)
+        if (!t->indexes[i].column || !strcmp(t->indexes[i].kind, "KEYS"))
+            kept[copy->n_indexes++] = t->indexes[i];
+    return copy;
+}
+
+static void co_fn plan_indexes(planner *p, const table *t)
+{
+    for (const index_def *ix = t->indexes; ix < t->indexes + t->n_indexes; ix++)
+        if (ix->column)
+            create_derived(p, index_definition(t, ix, DEFINITION_IF_NOT_EXISTS, p->arena));
+}
+
+/* SELECT * is refused once the table has got a static column. */
+static void co_fn plan_view(planner *p, const table *base, const table *source)
+{
+    const table *taken = schema_table(planner_schema(p), base->keyspace, source->name);
+    table *view = renamed(p, source, base->keyspace, source->name);
+    view_def def = *source->view;
+    def.all_columns &= !table_has_static(base);
+    view->view = &def;
+    if (!taken && !strcmp(def.base_name, base->name))
+        create_derived(p, view_definition(view, DEFINITION_BRIEF, p->arena));
+    else if (!taken || !taken->view || strcmp(taken->view->base_name, base->name) != 0)
+        script_add(p->script, SCRIPT_NOTE, "Materialized view %s is not created for %s.%s",
+                   view->name, base->keyspace, base->name);
+}
+
+/* ---- a table that stays ---- */
+
+/* As sstableloader matches a file and a table. */
+static int check_columns(const table *source, const table *existing, arena *a, err_info *why)
+{
+    bytes columns = column_types_of(source, a);
+    int r = column_types_check(existing, columns, MATCH_SAME, a, why);
+    if (r < 0 || (r = column_types_check(existing, columns, MATCH_NAMES, a, why)) < 0)
+        return r;
+    if (source->flags != existing->flags)
+        return err_set(why, ERR_INVALID, "only one of them has counters or COMPACT STORAGE");
+    for (const column *c = source->columns; c < source->columns + source->n_columns; c++)
+        if (c->kind >= COLUMN_STATIC && !table_column_by_id(existing, c->id) &&
+            !table_dropped_by_id(existing, c->id))
+            return err_set(why, ERR_INVALID, "it lacks column %s", c->name);
+    for (const dropped_column *d = source->dropped; d < source->dropped + source->n_dropped; d++) {
+        const dropped_column *here = table_dropped_by_id(existing, d->id);
+        if (table_column_by_id(existing, d->id) && (!here || here->dropped_us < d->dropped_us))
+            return err_set(why, ERR_INVALID, "it would show the values of the dropped column %s",
+                           d->name);
+    }
+    return 0;
+}
+
+static int check_fit(planner *p, const restore_target *x)
+{
+    const table *t = schema_table(planner_schema(p), x->keyspace, x->name);
+    err_info why = {0};
+    if (check_columns(source_of(p, x), t, p->arena, &why) == 0)
+        return 0;
+    return err_set(&p->plan->job->task.err, ERR_INVALID,
+                   "table %s.%s does not fit the backup's: %.600s. Use --replace, or another "
+                   "name with --as",
+                   x->keyspace, x->name, why.text);
+}
+
+/* The table must also hide the cells of the columns that only the backup's table has dropped. */
+static void co_fn plan_drops(planner *p, const table *source, const table *existing)
+{
+    buf names = {0};
+    for (const dropped_column *d = source->dropped; d < source->dropped + source->n_dropped; d++)
+        if (!table_column_by_id(existing, d->id) && !table_dropped_by_id(existing, d->id))
+            buf_printf(&names, "%s%s", names.n ? ", " : "", script_name(p->script, d->name));
+    const char *list = buf_finish_str(&names, p->arena);
+    if (*list)
+        change_part(p,
+                    arena_printf(p->arena, "ALTER TABLE %s DROP IF EXISTS (%s);",
+                                 full_name(p, existing->keyspace, existing->name), list),
+                    (ddl_additions){source});
+}
+
+static void co_fn plan_merge(planner *p, const restore_target *x, const table *existing)
+{
+    plan_drops(p, source_of(p, x), existing);
+    if (x->had_rows && p->plan->order.mode == RESTORE_MERGE && !table_is_counter(existing))
+        script_add(p->script, SCRIPT_NOTE,
+                   "Merging into %s.%s can revive deleted rows: those that were truncated, or "
+                   "deleted more than gc_grace_seconds (%d) ago",
+                   x->keyspace, x->name, existing->options.gc_grace_s);
+}
+
+/* ---- a table that is created ---- */
+
+void co_fn tables_plan_drop(planner *p, const restore_target *x)
+{
+    const ddl_additions additions = {.keeps_grants = true};
+    const table *t = schema_table(p->before, x->keyspace, x->name);
+    if (!t)
+        return;
+    table_list views = schema_views(p->before, &t->id);
+    for (unsigned i = 0; i < views.n; i++)
+        change_part(p,
+                    arena_printf(p->arena, "DROP MATERIALIZED VIEW %s;",
+                                 full_name(p, x->keyspace, views.p[i]->name)),
+                    additions);
+    const char *text = arena_printf(p->arena, "DROP TABLE %s;", full_name(p, x->keyspace, x->name));
+    script_change_schema(p->script, (planned_statement){text, additions});
+}
+
+static void co_fn plan_creation(planner *p, const restore_target *x, const table *t, bool is_new)
+{
+    ddl_additions additions = {with_thrift_indexes(p, t), {is_new ? 1 + p->plan->order.mode : 0}};
+    put_be32(additions.id_mark + 1, origin_of(p->plan, x));
+    const char *text = table_definition(t, DEFINITION_BRIEF, p->arena);
+    script_change_schema(p->script, (planned_statement){text, additions});
+}
+
+/* Grants on a missing table show that an interrupted run has dropped it to replace it. */
+void co_fn tables_plan(planner *p, const restore_target *x)
+{
+    const table *source = source_of(p, x), *old = schema_table(p->before, x->keyspace, x->name);
+    const resource on = {ON_DATA, x->keyspace, x->name};
+    bool creates = !old || p->plan->order.mode == RESTORE_REPLACE;
+    bool is_new = old ? is_unfinished(p, x, old) : !(p->plan->resumes && grants_exist(p, on));
+    table *t = renamed(p, source, x->keyspace, x->name);
+    name_indexes(p, t);
+    if (creates)
+        plan_creation(p, x, t, is_new);
+    if (p->script->result < 0 || (p->script->result = check_fit(p, x)) < 0)
+        return;
+    if (!creates)
+        plan_merge(p, x, old);
+    if (!creates && !is_new)
+        return;
+    table_list views = schema_views(p->plan->source, &x->source);
+    plan_indexes(p, t);
+    for (unsigned i = 0; i < views.n; i++)
+        plan_view(p, t, views.p[i]);
+    if (is_new && !strcmp(x->keyspace, source->keyspace) && !strcmp(x->name, source->name))
+        grants_plan(p, on);
+}
