@@ -205,6 +205,10 @@ rpc_port: 9160
 # How many backups are kept (7), or for how long (30d). By default all are kept.
 # backup_retention:
 
+# How often one node reads and checks all backups of the cluster, such as 7d, or never. The default
+# is seven intervals of backup_schedule, at most a week; without a schedule it is never.
+# backup_verify_interval:
+
 # Upload the commit log too, for nodetool restore --at. A node finishes and uploads its segments at
 # this interval, which is at most 1m.
 # backup_continuous: false

@@ -47,17 +47,22 @@ static const char *parse_parameters(char *query, backup_location *ret)
         char *value = strchr(name, '=');
         if (value)
             *value++ = 0;
-        const char **field = strcmp(name, "endpoint") == 0  ? &ret->endpoint
-                             : strcmp(name, "region") == 0  ? &ret->region
-                             : strcmp(name, "ca_file") == 0 ? &ret->ca_file
-                                                            : NULL;
+        const char **field = strcmp(name, "endpoint") == 0     ? &ret->endpoint
+                             : strcmp(name, "region") == 0     ? &ret->region
+                             : strcmp(name, "ca_file") == 0    ? &ret->ca_file
+                             : strcmp(name, "addressing") == 0 ? &ret->addressing
+                                                               : NULL;
         if (!field || !value || !*value)
-            return "the parameters are endpoint=, region= and ca_file=. Credentials belong in "
+            return "the parameters are endpoint=, region=, addressing= and ca_file=. Credentials "
+                   "belong in "
                    "backup_credentials_file";
         *field = percent_decode(value);
     }
     if (ret->region && !consists_of(ret->region, ALPHANUMERIC "-_"))
         return "the region must be a name such as us-east-1";
+    if (ret->addressing && strcmp(ret->addressing, "path") != 0 &&
+        strcmp(ret->addressing, "virtual") != 0)
+        return "addressing= must be path or virtual";
     return ret->endpoint ? backup_endpoint_check(ret->endpoint) : NULL;
 }
 
@@ -214,6 +219,12 @@ static const char *parse_retention(const char *text, backup_settings *ret)
                : "it must be a number of backups such as 7, or an age such as 30d";
 }
 
+static const char *parse_verify_interval(const char *text, backup_settings *ret)
+{
+    ret->verify_ms = strcasecmp(text, "never") == 0 ? INT64_MAX : duration_ms(text);
+    return ret->verify_ms ? NULL : "it must be an interval such as 7d, or never";
+}
+
 static int refuse(config *c, const void *field, const char *why, err_info *e)
 {
     config_where at = config_origin(c, field);
@@ -224,6 +235,7 @@ static int check_unused(config *c, err_info *e)
 {
     const void *set = c->backup_schedule           ? (const void *)&c->backup_schedule
                       : c->backup_retention        ? (const void *)&c->backup_retention
+                      : c->backup_verify_interval  ? (const void *)&c->backup_verify_interval
                       : c->backup_continuous       ? (const void *)&c->backup_continuous
                       : c->backup_key_file         ? (const void *)&c->backup_key_file
                       : c->backup_credentials_file ? (const void *)&c->backup_credentials_file
@@ -245,6 +257,9 @@ int config_check_backup(config *c, err_info *e)
     }
     if (r == 0 && c->backup_retention)
         r = refuse(c, &c->backup_retention, parse_retention(c->backup_retention, s), e);
+    if (r == 0 && c->backup_verify_interval)
+        r = refuse(c, &c->backup_verify_interval,
+                   parse_verify_interval(c->backup_verify_interval, s), e);
     if (r == 0 && s->location.directory && c->backup_credentials_file)
         config_warn(c, "backup_credentials_file has no effect with a file:// destination");
     c->backup = s;

@@ -11,6 +11,7 @@ typedef struct backup_location {
     const char *bucket;
     const char *prefix;                      /* "", or with a final '/' */
     const char *endpoint, *region, *ca_file; /* NULL: not given */
+    const char *addressing;                  /* "path", "virtual" or NULL */
 } backup_location;
 
 /* A fixed interval, or the fields of a crontab line as bit sets, in UTC. */
@@ -24,6 +25,7 @@ typedef struct backup_settings {
     backup_location location;
     const backup_schedule *schedule; /* NULL: none */
     int64_t keep_count, keep_ms;     /* 0: no such limit */
+    int64_t verify_ms;               /* 0: it follows from the schedule; INT64_MAX: never */
 } backup_settings;
 
 /* These return NULL, or what is wrong. They never quote the text, which may hold a secret. */

@@ -146,6 +146,13 @@ groups:
         annotations:
           summary: 'The last backup of {{ $labels.job }} failed.'
           description: The dashboard shows the reason. Fix it, and run nodetool backup.
+      - alert: IlionBackupDamaged
+        expr: max by (job) (ilion_backup_damaged) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: 'A backup of {{ $labels.job }} is damaged.'
+          description: The dashboard names the object. Run nodetool backup, and delete the damaged backup if the alert stays.
       - alert: IlionBackupOverdue
         expr: max by (job) (ilion_backup_overdue) > 0
         for: 10m

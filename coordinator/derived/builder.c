@@ -29,6 +29,8 @@ typedef struct builder {
     vec(uuid) receiving;  /* a table for each builder_begin_range that has not ended */
     pthread_mutex_t lock; /* guards the progress, which any thread reads */
     index_progress progress;
+    uint64_t failures; /* in a row */
+    err_info failure;  /* the last of them */
 } builder;
 
 /* ---- one build ---- */
@@ -282,6 +284,7 @@ static void co_fn build_loop(void *arg)
         uuid id;
         bool view;
         if (!build_queue_first(c, &id)) {
+            c->builder->failures = 0;
             background_wait_for(&c->tasks, &c->builder->wake, NO_DEADLINE);
             continue;
         }
@@ -297,12 +300,20 @@ static void co_fn build_loop(void *arg)
             r = build_queued(c, &id, &err);
         if (r == 0 && view)
             report_status(c, &id, "SUCCESS");
+        c->builder->failure = err;
+        c->builder->failures = r < 0 ? c->builder->failures + 1 : 0;
         if (r < 0 && r != ERR_CANCELLED) {
             log_task(c->home->log, "compaction", LOG_ERROR,
                      "Failed to build an index or a materialized view: %s", err.text);
             background_wait_for(&c->tasks, &c->builder->wake, env_mono_us(c->home) + RETRY_US);
         }
     }
+}
+
+const err_info *builder_failure(const coordinator *c, uint64_t *ret_failures)
+{
+    *ret_failures = c->builder->failures;
+    return &c->builder->failure;
 }
 
 int coordinator_rebuild_index(coordinator *c, request *rq, const uuid *id, const char *name)

@@ -14,6 +14,9 @@ struct builder *builder_free(struct builder *b); /* returns NULL */
 void builder_start(coordinator *c);
 /* After something was added to the queue. */
 void builder_wake(coordinator *c);
+/* How often in a row a build has failed, and the last error. It is repeated every second, and the
+ * other builds wait for it. */
+const err_info *builder_failure(const coordinator *c, uint64_t *ret_failures);
 
 /* These two enclose the publication of streamed SSTables; the second indexes their range, also for
  * an index that is newer than the stream. A node that crashes in between rebuilds the table's

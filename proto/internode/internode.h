@@ -89,7 +89,8 @@ typedef enum verb_sender { FROM_CURRENT_RING, FROM_ANY_RING } verb_sender;
     X(VERB_NEAREST, 104, "VECTOR_SEARCH", WORK_READ, FROM_CURRENT_RING)                            \
     X(VERB_PEER_REPORT, 112, "PEER_REPORT", WORK_CONTROL, FROM_ANY_RING)                           \
     X(VERB_MANAGEMENT, 113, "MANAGEMENT", WORK_CONTROL, FROM_ANY_RING)                             \
-    X(VERB_OPERATION, 120, "BACKUP", WORK_CONTROL, FROM_CURRENT_RING)
+    X(VERB_OPERATION, 120, "BACKUP", WORK_CONTROL, FROM_CURRENT_RING)                              \
+    X(VERB_RESTORE_PIECE, 121, "RESTORE_PIECE", WORK_STREAM, FROM_CURRENT_RING)
 
 typedef enum verb {
 #define X(name, number, ...) name = number,

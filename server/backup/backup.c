@@ -2,6 +2,7 @@
 
 #include "cql/schema/ddl.h"
 #include "server/backup/jobs/internal.h"
+#include "server/backup/restore/pieces.h"
 #include "server/backup/restore/plan.h"
 
 enum { TICK_US = 1000000, RUNNING_MAX = 4, FINISHED_KEPT = 8 };
@@ -205,6 +206,9 @@ static void co_fn tick(void *arg)
     if (!has_pending_backup(b) && schedule_is_my_turn(b) &&
         backups_run(b, &(job_order){OPERATION_BACKUP, .scheduled = true}, &j, NULL) == 0)
         job_unref(j);
+    if (verification_is_due(b) &&
+        backups_run(b, &(job_order){OPERATION_VERIFY, .scheduled = true}, &j, NULL) == 0)
+        job_unref(j);
     presence_tick(b);
     outcome_save(b);
 }
@@ -215,6 +219,7 @@ void co_fn backups_start(backups *b)
     operations_register(n->operations, OPERATION_BACKUP, &job_steps);
     operations_register(n->operations, OPERATION_RESTORE, &job_steps);
     operations_register(n->operations, OPERATION_DELETE, &job_steps);
+    pieces_serve(n);
     shipper_start(n);
     if (!n->config->backup)
         return;

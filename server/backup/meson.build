@@ -4,11 +4,12 @@ http_module = shared_module('ilion-http', 'destination/http_engine.c', name_pref
 
 backup_sources = files(
   'destination/credentials.c', 'destination/destination.c', 'destination/directory.c', 'destination/s3.c',
-  'destination/s3_client.c', 'destination/seal.c',
+  'destination/s3_address.c', 'destination/s3_client.c', 'destination/seal.c',
   'catalog/catalog.c', 'catalog/records.c', 'catalog/saved_schema.c', 'catalog/shipped_log.c', 'catalog/task.c',
   'jobs/job.c', 'jobs/placement.c', 'jobs/presence.c', 'jobs/purge.c', 'jobs/roles.c', 'jobs/schedule.c',
   'jobs/shipper.c', 'jobs/take.c', 'jobs/upload.c', 'jobs/verify.c',
   'restore/definitions.c', 'restore/download.c', 'restore/fetch.c', 'restore/lead.c', 'restore/load.c', 'restore/order.c',
   'restore/plan.c', 'restore/replay.c',
   'restore/counters.c', 'restore/grants.c', 'restore/keyspaces.c', 'restore/script.c', 'restore/tables.c',
+  'jobs/coverage.c', 'jobs/damage.c', 'restore/pieces.c',
   'backup.c')

@@ -283,15 +283,16 @@ int co_fn operation_claim(operation *op, err_info *err)
 typedef struct step_run {
     operation *op;
     buf call;
+    buf poll; /* the same without the arguments, for a node that has begun the step */
     int result;
     err_info *err;
 } step_run;
 
 /* 1: the step is still running. */
-static int co_fn poll_step(step_run *s, participant *p, arena *a, err_info *why)
+static int co_fn poll_step(step_run *s, participant *p, const buf *body, arena *a, err_info *why)
 {
     bytes reply = BYTES_EMPTY;
-    int r = call(s->op, p, buf_view(&s->call), a, &reply, why);
+    int r = call(s->op, p, buf_view(body), a, &reply, why);
     if (r < 0 || p->lost)
         return r;
     reader in = reader_of(reply);
@@ -317,8 +318,10 @@ static void co_fn run_step_at(void *arg, unsigned i)
     arena a;
     arena_init_shared(&a, 1024);
     p->done = p->total = 0;
+    const buf *body = &s->call;
     for (int r = 1; r > 0 && s->result == 0; arena_reset(&a)) {
-        r = poll_step(s, p, &a, &why);
+        r = poll_step(s, p, body, &a, &why);
+        body = &s->poll;
         if (s->result == 0)
             s->result =
                 r < 0 ? fail_at(s->op, p, r, why.text, s->err) : check_needed(s->op, s->err);
@@ -334,10 +337,13 @@ int co_fn operation_run_step(operation *op, unsigned step, buf *args, err_info *
     step_run s = {op, member_begin_call(CALL_RUN, &op->lease), .err = err};
     buf_vint(&s.call, ++op->step);
     buf_u8(&s.call, (uint8_t)step);
+    buf_bytes(&s.poll, buf_view(&s.call));
+    buf_vbytes(&s.poll, BYTES_EMPTY);
     buf_vbytes(&s.call, buf_view(args));
     buf_done(args);
     env_each(e, op->n, op->n, run_step_at, &s);
     buf_done(&s.call);
+    buf_done(&s.poll);
     return s.result;
 }
 

@@ -108,9 +108,7 @@ int staging_trim(const staging *s, const char *from, const char *to, err_info *e
     if (r == 0 && !whole)
         r = copy_wanted(s, t, to, err);
     sstable_unref(t);
-    if (r < 0)
-        return r;
-    return whole ? env_rename(s->env, from, to, err) : env_unlink(s->env, from, err);
+    return r < 0 ? r : whole;
 }
 
 /* ---- mutations ---- */

@@ -19,8 +19,8 @@ typedef struct staging {
 } staging;
 
 bool staging_wants(const staging *s, bytes storage_key);
-/* Moves the wanted entries of an SSTable to the new file `to`, which is empty if there are none.
- * A file that has only wanted entries is renamed. */
+/* Copies the wanted entries of an SSTable to the new file `to`, which is empty if there are none.
+ * Returns 1, and writes nothing, if all entries are wanted. */
 int staging_trim(const staging *s, const char *from, const char *to, err_info *err);
 
 /* Sorts and merges mutations of one table in memory. */

@@ -182,8 +182,6 @@ int snapshot_hold(storage *s, const uuid *table, table_version **ret, err_info *
     must_be_home(s);
     storage_table *t = table_find(s, table);
     int r = t ? flush_table(s, t, err) : 0;
-    if (r == 0 && t)
-        r = unopened_check(s, t, err);
     if (r == 0)
         *ret = t ? table_files_ref(t) : NULL;
     return r;

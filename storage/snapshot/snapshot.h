@@ -30,7 +30,7 @@ int co_fn snapshot_take_with(storage *s, const uuid *table, const snapshot_optio
 bool snapshot_exists(storage *s, const uuid *table, const char *tag);
 
 /* A snapshot without links, which ends with the process: flushes the table and holds its SSTables
- * until table_version_release. *ret NULL: it has none. ERR_CORRUPT: one could not be opened. */
+ * until table_version_release. *ret NULL: it has none. It lacks those that could not be opened. */
 struct table_version;
 int co_fn snapshot_hold(storage *s, const uuid *table, struct table_version **ret, err_info *err);
 

@@ -391,6 +391,13 @@ static void check_backups(cluster_health *v)
                             arena_printf(&v->q->arena, "%s.", h.missing),
                             "Check that the destination is mounted or reachable, and what deletes "
                             "from it. Then run nodetool backup."});
+    if (h.damaged)
+        findings_put(&v->findings,
+                     &(reason_words){"backup_damaged", LEVEL_WARNING, "A backup is damaged.",
+                                     arena_printf(&v->q->arena, "%s.", h.damaged),
+                                     "Run nodetool backup, which uploads the SSTables again that "
+                                     "the nodes still have. If the damage remains, delete the "
+                                     "damaged backup."});
     if (h.overdue)
         add_reason(
             v, LEVEL_WARNING, "backup_overdue", "A backup is overdue",

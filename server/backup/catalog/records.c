@@ -195,6 +195,10 @@ void backup_part_encode(const backup_part *p, buf *out)
     buf_vint(out, p->n_tables);
     for (unsigned i = 0; i < p->n_tables; i++)
         put_table(&p->tables[i], out);
+    for (unsigned i = 0; i < p->n_tables; i++) {
+        key_ranges_encode(p->tables[i].damaged, out);
+        key_ranges_encode(p->tables[i].behind, out);
+    }
 }
 
 static void read_table(reader *in, unsigned n_lists, arena *a, part_table *t)
@@ -229,5 +233,9 @@ bool backup_part_decode(bytes encoded, arena *a, backup_part *p)
     p->tables = arena_array(a, part_table, p->n_tables + 1);
     for (unsigned i = 0; i < p->n_tables; i++)
         read_table(&in, p->n_lists, a, &p->tables[i]);
+    for (unsigned i = 0, n = rd_left(&in) ? p->n_tables : 0; i < n; i++) {
+        p->tables[i].damaged = key_ranges_decode(&in, a);
+        p->tables[i].behind = key_ranges_decode(&in, a);
+    }
     return !in.bad;
 }

@@ -50,6 +50,9 @@ typedef struct part_table {
     int64_t frozen_us; /* when the files were chosen, by the node's clock */
     unsigned n_files;
     part_file *files;
+    /* Where this replica is incomplete. Parts of release 0.4.0 do not say. */
+    key_ranges damaged; /* it has lost entries, which may have been tombstones */
+    key_ranges behind;  /* it has yet to get rows from other nodes */
 } part_table;
 
 typedef struct backup_part {

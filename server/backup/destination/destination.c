@@ -7,7 +7,7 @@
 #include "server/backup/destination/driver.h"
 #include "server/backup/destination/seal.h"
 
-enum { KEY_FILE_MAX = 64 << 10 };
+enum { KEY_FILE_MAX = 64 << 10, READ_ATTEMPTS = 4 };
 
 struct destination {
     driver *driver;
@@ -123,13 +123,44 @@ static int write_stored(void *arg, bytes piece, err_info *err)
     return unsealer_write(arg, piece, err);
 }
 
+typedef struct watched_sink {
+    const object_sink *to;
+    bool has_failed;
+} watched_sink;
+
+static int write_watched(void *arg, bytes piece, err_info *err)
+{
+    watched_sink *s = arg;
+    int r = s->to->write(s->to->arg, piece, err);
+    s->has_failed = r < 0;
+    return r;
+}
+
+/* A chunk that fails its check may have been changed on its way, so it is read again. */
+static int read_sealed(driver *d, const char *name, unsealer *u, const watched_sink *sink,
+                       err_info *err)
+{
+    uint64_t offset = 0;
+    for (unsigned attempts = 1;; attempts++) {
+        int r = d->ops->get(d, name, offset, &(object_sink){write_stored, u}, err);
+        if (r == 0)
+            r = unsealer_finish(u, err);
+        if ((r != ERR_CORRUPT && r != ERR_CONFIG) || sink->has_failed)
+            return r;
+        uint64_t failed_at = unsealer_rewind(u);
+        attempts = failed_at > offset ? 1 : attempts;
+        if (attempts == READ_ATTEMPTS)
+            return r;
+        offset = failed_at;
+    }
+}
+
 int object_get(destination *d, const char *name, const object_sink *to, err_info *err)
 {
     err_info why = {0};
-    unsealer *u = unsealer_new(&d->keys, name, to);
-    int r = d->driver->ops->get(d->driver, name, &(object_sink){write_stored, u}, &why);
-    if (r == 0)
-        r = unsealer_finish(u, &why);
+    watched_sink sink = {to};
+    unsealer *u = unsealer_new(&d->keys, name, &(object_sink){write_watched, &sink});
+    int r = read_sealed(d->driver, name, u, &sink, &why);
     unsealer_free(u);
     if (r == ERR_NOT_FOUND)
         return err_set(err, r, "Object %s is missing from the destination", name);

@@ -37,7 +37,7 @@ typedef struct object_sink {
 
 int object_put(destination *d, const char *name, const object_source *from, err_info *err);
 int object_put_bytes(destination *d, const char *name, bytes content, err_info *err);
-/* The sink gets only pieces that have passed their check. */
+/* The sink gets only pieces that have passed their check. One that fails it is read again. */
 int object_get(destination *d, const char *name, const object_sink *to, err_info *err);
 /* Appends the content to `out`. More than max_bytes is ERR_CORRUPT. */
 int object_get_all(destination *d, const char *name, size_t max_bytes, buf *out, err_info *err);

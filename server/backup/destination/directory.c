@@ -1,4 +1,6 @@
-/* directory.c: a destination that is a directory. An object is a file two levels below it. */
+/* directory.c: a destination that is a directory. An object is a file two levels below it.
+ *
+ * The directory itself is never created: if it is missing, its file system may not be mounted. */
 #include <inttypes.h>
 #include <stdlib.h>
 
@@ -19,11 +21,22 @@ static char *to_parent(char *path)
     return path;
 }
 
-static int copy(const driver *d, const object_source *from, const object_sink *to, err_info *err)
+/* An object is missing only if the directory is not. */
+static int explain_absence(const driver *d, int result, err_info *err)
+{
+    if (result != ERR_NOT_FOUND || env_exists(d->env, d->location->directory))
+        return result;
+    return err_set(err, ERR_IO,
+                   "the directory %s does not exist. Mount its file system, or create it",
+                   d->location->directory);
+}
+
+static int copy(const driver *d, const object_source *from, uint64_t offset, const object_sink *to,
+                err_info *err)
 {
     autofree uint8_t *buffer = xmalloc(BUFFER_BYTES);
     int r = 0;
-    for (uint64_t at = 0; at < from->size && r == 0; at += BUFFER_BYTES) {
+    for (uint64_t at = offset; at < from->size && r == 0; at += BUFFER_BYTES) {
         size_t n = from->size - at < BUFFER_BYTES ? from->size - at : BUFFER_BYTES;
         r = driver_check_stop(d, err);
         if (r == 0)
@@ -47,7 +60,7 @@ static int write_file(const driver *d, const char *path, const object_source *fr
     int r = env_open(d->env, path, FILE_WRITE | FILE_CREATE | FILE_EXCLUSIVE, &f, err);
     if (r < 0)
         return r;
-    r = copy(d, from, &(object_sink){append, f}, err);
+    r = copy(d, from, 0, &(object_sink){append, f}, err);
     if (r == 0)
         r = file_sync(f, err);
     file_close(f);
@@ -59,6 +72,8 @@ static int make_folder(const driver *d, const char *folder, err_info *err)
     autofree char *above = xstrdup(folder);
     if (env_exists(d->env, folder))
         return 0;
+    if (!env_exists(d->env, d->location->directory))
+        return explain_absence(d, ERR_NOT_FOUND, err);
     int r = env_mkdirs(d->env, folder, err);
     for (int i = 0; i < OBJECT_DEPTH && r == 0; i++)
         r = env_sync_dir(d->env, to_parent(above), err);
@@ -90,7 +105,7 @@ static int directory_remove(driver *d, const char *name, err_info *err)
         r = env_sync_dir(d->env, to_parent(path), err);
     if (r == 0)
         env_rmdir(d->env, path, NULL); /* if it is empty */
-    return r;
+    return explain_absence(d, r, err);
 }
 
 /* ---- reading ---- */
@@ -114,13 +129,14 @@ static int open_file(const driver *d, const char *name, object_source *ret, err_
     return r;
 }
 
-static int directory_get(driver *d, const char *name, const object_sink *to, err_info *err)
+static int directory_get(driver *d, const char *name, uint64_t offset, const object_sink *to,
+                         err_info *err)
 {
     object_source from;
     int r = open_file(d, name, &from, err);
     if (r < 0)
-        return r;
-    r = copy(d, &from, to, err);
+        return explain_absence(d, r, err);
+    r = copy(d, &from, offset, to, err);
     file_close(from.arg);
     return r;
 }
@@ -166,7 +182,7 @@ static int directory_list(driver *d, const char *prefix, arena *a, object_listin
 {
     autofree char *path = path_of(d, prefix);
     walk w = {d, prefix, a, to, err};
-    int r = env_list(d->env, path, visit, &w, err);
+    int r = explain_absence(d, env_list(d->env, path, visit, &w, err), err);
     return r == 0 ? w.result : r == ERR_NOT_FOUND ? 0 : r;
 }
 

@@ -7,7 +7,8 @@ typedef struct driver driver;
 
 typedef struct driver_ops {
     int (*put)(driver *d, const char *name, const object_source *from, err_info *err);
-    int (*get)(driver *d, const char *name, const object_sink *to, err_info *err);
+    /* From an offset to the end. */
+    int (*get)(driver *d, const char *name, uint64_t offset, const object_sink *to, err_info *err);
     int (*remove)(driver *d, const char *name, err_info *err);
     /* Adds the objects with listing_add, in any order. */
     int (*list)(driver *d, const char *prefix, arena *a, object_listing *to, err_info *err);

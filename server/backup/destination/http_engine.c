@@ -36,8 +36,15 @@ static size_t on_header(char *p, size_t size, size_t count, void *arg)
     http_exchange *x = arg;
     char line[sizeof x->etag];
     snprintf(line, sizeof line, "%.*s", (int)(size * count), p);
-    if (strncasecmp(line, "ETag:", 5) == 0)
-        sscanf(line + 5, " %120[^\r\n]", x->etag);
+    char *value = line + strcspn(line, ":");
+    if (*value)
+        *value++ = 0;
+    char *field = strcasecmp(line, "ETag") == 0                  ? x->etag
+                  : strcasecmp(line, "x-amz-bucket-region") == 0 ? x->region
+                  : strcasecmp(line, "Location") == 0            ? x->location
+                                                                 : NULL;
+    if (field)
+        sscanf(value, " %120[^\r\n]", field);
     return size * count;
 }
 

@@ -25,8 +25,8 @@ struct http_exchange {
     bool (*read)(http_exchange *x, uint64_t offset, void *p, size_t n);
     bool (*write)(http_exchange *x, bytes piece);
     /* The response. */
-    long status; /* 0: none yet */
-    char etag[128];
+    long status;                                /* 0: none yet */
+    char etag[128], region[128], location[128]; /* of its headers; "": none */
     char error[256]; /* why the exchange did not reach its end; "": it did */
     bool permanent;  /* a retry would fail too */
 };

@@ -17,9 +17,10 @@ static int ask(driver *d, const s3_request *q, s3_response *ret, err_info *err)
     return s3_send(((s3_driver *)d)->client, q, ret ? ret : &ignored, err);
 }
 
-static int s3_get(driver *d, const char *name, const object_sink *to, err_info *err)
+static int s3_get(driver *d, const char *name, uint64_t offset, const object_sink *to,
+                  err_info *err)
 {
-    return ask(d, &(s3_request){"GET", name, .to = to}, NULL, err);
+    return ask(d, &(s3_request){"GET", name, .to = to, .offset = offset}, NULL, err);
 }
 
 static int s3_remove(driver *d, const char *name, err_info *err)

@@ -3,6 +3,8 @@
 #include <ctype.h>
 #include <dlfcn.h>
 #include <inttypes.h>
+#include <nettle/base64.h>
+#include <nettle/md5.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
@@ -12,10 +14,12 @@
 #include "base/must.h"
 #include "server/backup/destination/credentials.h"
 #include "server/backup/destination/http_engine.h"
+#include "server/backup/destination/s3_address.h"
 
 enum {
     ATTEMPTS = 9, /* their pauses add up to 25 s */
     FIRST_PAUSE_US = 100000,
+    DIGEST_PIECE_BYTES = 64 << 10,
     XML_MAX = 16 << 20,
     RELOAD_MS = 15 * 60000, /* of credentials */
     EXPIRY_MARGIN_MS = 5 * 60000,
@@ -25,7 +29,8 @@ struct s3_client {
     const driver *driver;
     const http_engine *engine;
     void *session;
-    char *bucket_url, *signature;
+    const char *endpoint; /* NULL: Amazon's */
+    char *region, *bucket_url;
     const char *ca_file, *credentials_file;
     arena secrets;
     s3_credentials credentials;
@@ -113,23 +118,52 @@ static bool write_response(http_exchange *x, bytes piece)
     return t->local_error == 0;
 }
 
+/* Reads the body once before it is sent, because a header precedes it. */
+static const char *digest_header(attempt *t, arena *a)
+{
+    uint64_t size = t->request->body_bytes;
+    uint8_t digest[MD5_DIGEST_SIZE], *piece = arena_alloc(a, DIGEST_PIECE_BYTES);
+    char text[BASE64_ENCODE_RAW_LENGTH(MD5_DIGEST_SIZE) + 1] = "";
+    struct md5_ctx md5;
+    md5_init(&md5);
+    for (uint64_t at = 0; at < size; at += DIGEST_PIECE_BYTES) {
+        size_t n = size - at < DIGEST_PIECE_BYTES ? size - at : DIGEST_PIECE_BYTES;
+        if (atomic_load(t->client->driver->stop) || !read_body(&t->http, at, piece, n))
+            return NULL;
+        md5_update(&md5, n, piece);
+    }
+    md5_digest(&md5, sizeof digest, digest);
+    base64_encode_raw(text, sizeof digest, digest);
+    return arena_printf(a, "Content-MD5: %s", text);
+}
+
+static const char *url_of(const s3_client *c, const s3_request *q, arena *a)
+{
+    bool has_path = strchr(strstr(c->bucket_url, "://") + strlen("://"), '/');
+    const char *key = q->name    ? arena_printf(a, "/%s%s", c->driver->location->prefix, q->name)
+                      : has_path ? ""
+                                 : "/";
+    return arena_printf(a, "%s%s%s%s", c->bucket_url, s3_escape(key, true, a), q->query ? "?" : "",
+                        q->query ? q->query : "");
+}
+
 static void perform(attempt *t, arena *a)
 {
     s3_client *c = t->client;
     const s3_request *q = t->request;
-    const char *headers[4] = {"x-amz-content-sha256: UNSIGNED-PAYLOAD"};
-    const char *key = q->name ? arena_printf(a, "/%s%s", c->driver->location->prefix, q->name) : "";
+    const char *headers[5] = {"x-amz-content-sha256: UNSIGNED-PAYLOAD"};
     size_t n = 1;
+    if (q->body_bytes && !(headers[n++] = digest_header(t, a)))
+        return;
     if (c->credentials.token)
         headers[n++] = arena_printf(a, "x-amz-security-token: %s", c->credentials.token);
     if (*t->delivered)
         headers[n] = arena_printf(a, "Range: bytes=%" PRIu64 "-", *t->delivered);
     t->http = (http_exchange){
         .method = q->method,
-        .url = arena_printf(a, "%s%s%s%s", c->bucket_url, s3_escape(key, true, a),
-                            q->query ? "?" : "", q->query ? q->query : ""),
+        .url = url_of(c, q, a),
         .headers = headers,
-        .signature = c->signature,
+        .signature = arena_printf(a, "aws:amz:%s:s3", c->region),
         .key_id = c->credentials.key_id,
         .secret = c->credentials.secret,
         .ca_file = c->ca_file,
@@ -143,6 +177,67 @@ static void perform(attempt *t, arena *a)
     t->http.headers = NULL;
 }
 
+/* ---- its response ---- */
+
+static void set_region(s3_client *c, const char *region)
+{
+    free(c->region);
+    free(c->bucket_url);
+    c->region = xstrdup(region);
+    c->bucket_url = s3_bucket_url(c->driver->location, c->endpoint, region);
+}
+
+/* The bucket's region according to a redirect or a refused signature; NULL: none is named. */
+static const char *named_region(const attempt *t, arena *a)
+{
+    bytes xml = buf_view(&t->client->xml);
+    const char *named[] = {t->http.region, s3_xml_text(xml, "Region", a),
+                           s3_region_of_host(s3_xml_text(xml, "Endpoint", a), a),
+                           s3_region_of_host(t->http.location, a)};
+    for (size_t i = 0; i < ARRAY_LEN(named); i++)
+        if (s3_region_is_valid(named[i]) && (t->http.status / 100 == 3 || t->http.status == 400))
+            return named[i];
+    return NULL;
+}
+
+static bool follow_region(s3_client *c, const char *region)
+{
+    if (!region || strcmp(region, c->region) == 0 || !s3_regions_share_domain(region, c->region))
+        return false;
+    set_region(c, region);
+    return true;
+}
+
+static const char *redirect_advice(const attempt *t, arena *a)
+{
+    const s3_client *c = t->client;
+    const char *region = named_region(t, a);
+    const char *host = s3_xml_text(buf_view(&c->xml), "Endpoint", a);
+    if (t->http.status / 100 != 3 && (!region || strcmp(region, c->region) == 0))
+        return "";
+    if (region)
+        return arena_printf(
+            a, " The bucket is in the region %s. Set region=%s%s in backup_destination", region,
+            region, c->endpoint ? " and that region's endpoint=" : "");
+    return arena_printf(a,
+                        " The node follows no redirect to another host (%.120s). Check endpoint= "
+                        "and region= in backup_destination",
+                        *host ? host : t->http.location);
+}
+
+/* Amazon redirects for a while after a bucket was created. */
+static bool is_passing(const s3_client *c, long status, const char *code)
+{
+    static const char *const codes[] = {"RequestTimeout",   "IncompleteBody",
+                                        "BadDigest",        "InvalidDigest",
+                                        "OperationAborted", "ConditionalRequestConflict"};
+    for (size_t i = 0; i < ARRAY_LEN(codes); i++)
+        if (strcmp(code, codes[i]) == 0)
+            return true;
+    return (status >= 500 && status != 501) || status == 200 || status == 408 || status == 429 ||
+           (status == 307 && !c->endpoint);
+}
+
 /* The completion of a multipart upload can report an error with the status 200. */
 static int judge(attempt *t, arena *a, bool *ret_retry)
 {
@@ -151,20 +246,20 @@ static int judge(attempt *t, arena *a, bool *ret_retry)
     bytes xml = buf_view(&c->xml), rest = xml;
     bool failed = x->status >= 300 || (*x->method == 'P' && s3_xml_next(&rest, "Error").p);
     *ret_retry = !x->permanent;
+    if (x->status == 416 && *t->delivered) /* the object ends where the range begins */
+        return 0;
     if (!failed)
         return *x->error ? err_set(t->err, ERR_IO, "%s: %s", c->bucket_url, x->error) : 0;
     const char *code = s3_xml_text(xml, "Code", a);
     bool is_full = x->status == 507 || strstr(code, "Quota") || strstr(code, "StorageFull");
     bool is_missing = x->status == 404 && strcmp(code, "NoSuchBucket") != 0;
-    *ret_retry = !is_full && x->status != 501 &&
-                 (x->status >= 500 || x->status == 200 || x->status == 408 || x->status == 429 ||
-                  strcmp(code, "RequestTimeout") == 0 || strcmp(code, "IncompleteBody") == 0);
+    *ret_retry = !is_full && is_passing(c, x->status, code);
     return err_set(t->err,
                    is_full      ? ERR_NO_SPACE
                    : is_missing ? ERR_NOT_FOUND
                                 : ERR_IO,
-                   "%s answered %ld %.60s: %.300s", c->bucket_url, x->status, code,
-                   s3_xml_text(xml, "Message", a));
+                   "%s answered %ld %.60s: %.300s%s", c->bucket_url, x->status, code,
+                   s3_xml_text(xml, "Message", a), redirect_advice(t, a));
 }
 
 /* ---- retries ---- */
@@ -192,8 +287,8 @@ static void pause_after(const s3_client *c, unsigned attempts)
 static int send_with_retries(s3_client *c, const s3_request *q, arena *a, s3_response *ret,
                              err_info *err)
 {
-    uint64_t delivered = 0;
-    bool reloaded = false;
+    uint64_t delivered = q->offset;
+    bool reloaded = false, redirected = false;
     for (unsigned attempts = 1;; attempts++) {
         attempt t = {.client = c, .request = q, .delivered = &delivered, .err = err};
         uint64_t before = delivered;
@@ -211,6 +306,8 @@ static int send_with_retries(s3_client *c, const s3_request *q, arena *a, s3_res
             memcpy(ret->etag, t.http.etag, sizeof ret->etag);
             return 0;
         }
+        if (!redirected && follow_region(c, named_region(&t, a)))
+            redirected = retry = true;
         if (!retry && !reloaded && (t.http.status == 400 || t.http.status == 403)) {
             reloaded = retry = true; /* the credentials may have been rotated */
             c->reload_ms = 0;
@@ -247,6 +344,8 @@ int s3_client_open(const driver *d, const char *credentials_file, s3_client **re
     const char *region = first_of(l->region, "AWS_REGION", "AWS_DEFAULT_REGION");
     if (endpoint && backup_endpoint_check(endpoint))
         return err_set(err, ERR_CONFIG, "AWS_ENDPOINT_URL: %s", backup_endpoint_check(endpoint));
+    if (region && !s3_region_is_valid(region))
+        return err_set(err, ERR_CONFIG, "The bucket's region must be a name such as us-east-1");
     void *module = dlopen(HTTP_ENGINE_MODULE, RTLD_NOW);
     const http_engine *engine = module ? dlsym(module, HTTP_ENGINE) : NULL;
     void *session = engine ? engine->open() : NULL;
@@ -254,13 +353,8 @@ int s3_client_open(const driver *d, const char *credentials_file, s3_client **re
         return err_set(err, ERR_CONFIG, "The S3 client cannot be loaded: %s",
                        engine ? "libcurl failed to start" : dlerror());
     s3_client *c = xzalloc(sizeof *c);
-    *c = (s3_client){d, engine, session, .credentials_file = credentials_file};
-    region = region ? region : "us-east-1";
-    c->bucket_url = !endpoint
-                        ? xprintf("https://s3.%s.amazonaws.com/%s", region, l->bucket)
-                        : xprintf("%s%s%s", endpoint,
-                                  endpoint[strlen(endpoint) - 1] == '/' ? "" : "/", l->bucket);
-    c->signature = xprintf("aws:amz:%s:s3", region);
+    *c = (s3_client){d, engine, session, endpoint, .credentials_file = credentials_file};
+    set_region(c, region ? region : "us-east-1");
     c->ca_file = first_of(l->ca_file, "AWS_CA_BUNDLE", "SSL_CERT_FILE");
     arena_init_shared(&c->secrets, 1024);
     *ret = c;
@@ -273,7 +367,7 @@ s3_client *s3_client_close(s3_client *c)
     arena_done(&c->secrets);
     buf_done(&c->xml);
     free(c->bucket_url);
-    free(c->signature);
+    free(c->region);
     free(c);
     return NULL;
 }

@@ -3,6 +3,9 @@
  * libcurl 7 signs the URL as it is written, so the caller gives the query in canonical form: sorted
  * by name, with '=' after every name, and with values from s3_escape.
  *
+ * A body carries its Content-MD5, and is sent again if the server finds another. The client adopts
+ * the region that a redirect names, but never its host (s3_address.h).
+ *
  * Thread: a plain stack of any thread, one at a time; s3_send blocks.
  * Errors: ERR_NOT_FOUND: no such object or upload; ERR_NO_SPACE; ERR_CANCELLED; ERR_IO; those of a
  *         source or a sink.
@@ -21,6 +24,7 @@ typedef struct s3_request {
     const object_source *body; /* or NULL */
     uint64_t body_offset, body_bytes;
     const object_sink *to; /* gets each byte of an object once, also across retries; or NULL */
+    uint64_t offset;       /* of the first byte for the sink */
 } s3_request;
 
 typedef struct s3_response {

@@ -300,6 +300,14 @@ int unsealer_finish(unsealer *u, err_info *err)
                : err_set(err, ERR_CORRUPT, "is damaged: it ends before its last checksum");
 }
 
+/* Only the first chunk's tag proves the header. */
+uint64_t unsealer_rewind(unsealer *u)
+{
+    u->n = 0;
+    u->has_header = u->number > 0;
+    return u->has_header ? HEADER_BYTES + u->number * STORED_CHUNK_BYTES : 0;
+}
+
 unsealer *unsealer_free(unsealer *u)
 {
     explicit_bzero(&u->cipher, sizeof u->cipher);

@@ -11,6 +11,7 @@ typedef struct backup_health {
     const char *failure;  /* of the last backup; NULL: it succeeded. Valid until a suspension */
     bool overdue;
     const char *missing; /* why the last check found no whole backup, or NULL; valid as `failure` */
+    const char *damaged; /* an object that was found damaged and still is, or NULL; likewise */
     bool is_checking;    /* such a check is running */
     int64_t log_until_ms; /* this node's commit log is uploaded up to here; 0: not yet, or off */
     bool log_behind;

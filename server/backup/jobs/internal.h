@@ -16,7 +16,16 @@ typedef struct presence {
     int64_t checked_us;   /* env_mono_us */
     int64_t succeeded_ms; /* of the outcome then; a newer backup outdates the check */
     char problem[sizeof((err_info *)0)->text]; /* empty: none */
+    char damage[sizeof((err_info *)0)->text];  /* of any backup of the cluster; empty: none */
+    bool is_damage_stale;                      /* the marks may have changed since */
 } presence;
+
+/* The scheduled verifications of this node. */
+typedef struct verifications {
+    bool is_loaded, is_running;
+    int64_t ended_ms, took_ms; /* of the last that read all backups; saved */
+    int64_t tried_ms;
+} verifications;
 
 struct backups {
     node *node;
@@ -29,6 +38,7 @@ struct backups {
     struct shipper *shipper;
     outcome outcome;
     presence presence;
+    verifications verifications;
 };
 
 /* schedule.c */
@@ -45,6 +55,11 @@ bool schedule_is_my_turn(const backups *b);
 
 /* presence.c: starts the check of the destination if it is due. */
 void presence_tick(backups *b);
+/* Has it look at the marks of damaged objects now, because they may have changed. */
+void presence_note_marks(backups *b);
+
+/* verify.c: whether this node is to start a scheduled verification now. */
+bool co_fn verification_is_due(backups *b);
 
 /* upload.c */
 void co_fn held_files_release(node *n);

@@ -2,8 +2,10 @@
  *
  * Each node looks for the newest backup's records, and for the SSTables of its own part. The nodes
  * check less often the more there are, so that the destination sees about one check a minute.
+ * The same listing shows the marks of damaged objects (damage.h).
  */
 #include "base/unicode.h"
+#include "server/backup/jobs/damage.h"
 #include "server/backup/jobs/internal.h"
 
 enum { CHECK_US = 60000000, CHECK_MISSING_US = 20000000 };
@@ -24,15 +26,36 @@ static int check_backup(backup_task *t, const catalog *c, const backup_manifest 
     return r;
 }
 
-/* A task_fn; arg is the ring. */
+typedef struct checking {
+    ring *ring;
+    const char *damage; /* NULL: the destination could not be listed; "": there is none */
+} checking;
+
+/* The names of the parts say whose backup an unreadable manifest is of. */
+static const char *find_damage(const catalog *c, const ring *r, arena *a)
+{
+    for (const object_info *x = c->objects.p; x < c->objects.p + c->objects.n; x++) {
+        record_name name = record_name_parse(x->name, a);
+        const char *backup, *marked = damage_marked_object(x->name, &backup, a);
+        const catalog_entry *e = name.id.name ? catalog_find(c, name.id.name) : NULL;
+        if (e && e->unreadable && name.kind == RECORD_PART && ring_host(r, &name.host))
+            return arena_printf(a, "Backup %s cannot be read: %s", name.id.name, e->unreadable);
+        if (e && marked && backup_is_own(&e->manifest, r))
+            return arena_printf(a, "Object %s of backup %s is damaged or missing", marked, backup);
+    }
+    return "";
+}
+
 static int check_newest(backup_task *t, void *arg)
 {
+    checking *x = arg;
     catalog c;
     int r = catalog_read(t, &c);
     if (r < 0)
         return r;
+    x->damage = find_damage(&c, x->ring, &t->arena);
     for (unsigned i = c.n; i-- > 0;)
-        if (backup_is_own(&c.entries[i].manifest, arg))
+        if (backup_is_own(&c.entries[i].manifest, x->ring))
             return check_backup(t, &c, &c.entries[i].manifest);
     return err_set(&t->err, ERR_NOT_FOUND,
                    "The destination has no readable backup of this cluster");
@@ -49,30 +72,45 @@ static void co_fn check(void *arg)
     backups *b = arg;
     presence *p = &b->presence;
     int64_t succeeded_ms = b->outcome.succeeded_ms;
-    ring *r = ring_ref(b->node->ring);
+    bool was_changing = is_changing(b);
+    checking x = {ring_ref(b->node->ring)};
     backup_task t;
     task_init(&t, b->node, &b->listing);
     co_lock(b->node->home, &b->listing_lock);
-    int result = task_run(&t, check_newest, r);
+    int result = task_run(&t, check_newest, &x);
     co_unlock(b->node->home, &b->listing_lock);
-    if (result != ERR_CANCELLED && !is_changing(b)) {
+    if (result != ERR_CANCELLED && !was_changing && !is_changing(b)) {
         p->succeeded_ms = succeeded_ms;
         unicode_fit_string(p->problem, sizeof p->problem, result < 0 ? t.err.text : "");
     }
+    if (x.damage)
+        unicode_fit_string(p->damage, sizeof p->damage, x.damage);
     task_done(&t);
-    ring_unref(r);
+    ring_unref(x.ring);
     p->checked_us = env_mono_us(b->node->home);
     p->is_running = false;
 }
 
-void backups_check_presence(backups *b, int64_t max_age_us)
+static void start_check(backups *b)
 {
     presence *p = &b->presence;
-    if (!b->outcome.succeeded_ms || p->is_running || !operations_may_work(b->node->operations) ||
-        env_mono_us(b->node->home) - p->checked_us < max_age_us || is_changing(b))
+    if (!b->outcome.succeeded_ms || p->is_running || !operations_may_work(b->node->operations))
         return;
     p->is_running = true;
+    p->is_damage_stale = false;
     background_spawn(&b->tasks, check, b);
+}
+
+void backups_check_presence(backups *b, int64_t max_age_us)
+{
+    if (env_mono_us(b->node->home) - b->presence.checked_us >= max_age_us && !is_changing(b))
+        start_check(b);
+}
+
+void presence_note_marks(backups *b)
+{
+    b->presence.is_damage_stale = true;
+    start_check(b);
 }
 
 void presence_tick(backups *b)
@@ -80,6 +118,9 @@ void presence_tick(backups *b)
     presence *p = &b->presence;
     if (!b->outcome.succeeded_ms || !p->checked_us)
         p->checked_us = env_mono_us(b->node->home);
-    backups_check_presence(b, *p->problem ? CHECK_MISSING_US
-                                          : (int64_t)CHECK_US * b->node->ring->n_endpoints);
+    if (p->is_damage_stale)
+        start_check(b);
+    backups_check_presence(b, *p->problem || *p->damage
+                                  ? CHECK_MISSING_US
+                                  : (int64_t)CHECK_US * b->node->ring->n_endpoints);
 }

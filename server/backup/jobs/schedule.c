@@ -56,6 +56,7 @@ void outcome_merge(node *n, reader *in)
     if (in->bad)
         return;
     outcome_note_success(b, succeeded_ms);
+    b->presence.is_damage_stale |= *b->presence.damage; /* the job may have cured it */
     if (failed_ms > b->outcome.failed_ms)
         set_failure(&b->outcome, failed_ms, failure);
 }
@@ -149,6 +150,7 @@ backup_health backups_get_health(const backups *b)
         .failure = o->failed_ms > o->succeeded_ms ? o->failure : NULL,
         .overdue = is_overdue(b),
         .missing = *p->problem && p->succeeded_ms == o->succeeded_ms ? p->problem : NULL,
+        .damaged = *p->damage ? p->damage : NULL,
         .is_checking = p->is_running,
     };
     shipper_get_health(b->shipper, &h);

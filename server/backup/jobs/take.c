@@ -5,6 +5,7 @@
 #include "coordinator/restore.h"
 #include "runtime/rare_path.h"
 #include "server/backup/catalog/saved_schema.h"
+#include "server/backup/jobs/coverage.h"
 #include "server/backup/jobs/internal.h"
 #include "server/backup/jobs/placement.h"
 #include "server/backup/jobs/roles.h"
@@ -168,6 +169,20 @@ static int check_host(backup_task *lane, void *arg, size_t i)
                    h->address, arena_strdup(&lane->arena, lane->err.text));
 }
 
+static int co_fn check_completeness(taking *x)
+{
+    backup_task *t = &x->job->task;
+    backup_contents contents = {&x->manifest};
+    int r = task_run(t, contents_read, &contents);
+    if (r == 0)
+        r = task_run(t, contents_assess, &contents);
+    if (r < 0)
+        return r;
+    const char *lost = coverage_summary(&contents, false, &t->arena);
+    coverage_report(x->job, &contents);
+    return lost ? err_set(&t->err, ERR_CORRUPT, "%s", lost) : 0;
+}
+
 static int write_manifest(backup_task *t, void *arg)
 {
     backup_manifest *m = arg;
@@ -193,6 +208,8 @@ static int co_fn upload_files(taking *x)
         return r;
     describe(x);
     r = task_each(t, x->manifest.n_hosts, check_host, &x->manifest);
+    if (r == 0)
+        r = check_completeness(x);
     return r < 0 ? r : task_run(t, write_manifest, &x->manifest);
 }
 

@@ -1,18 +1,26 @@
 /* upload.c: a node's steps of a backup. It first holds the SSTables of all tables, so that the
- * nodes choose theirs at nearly the same time, and then uploads those that the destination lacks.
+ * nodes choose theirs at nearly the same time, and then uploads those that the destination lacks or
+ * has damaged. A corrupt SSTable is left out, and the part says where the replica is incomplete.
  */
 #include "coordinator/proposals/uncommitted.h"
+#include "coordinator/stream/debts.h"
+#include "runtime/rare_path.h"
+#include "server/backup/jobs/coverage.h"
 #include "server/backup/jobs/internal.h"
 #include "server/backup/jobs/placement.h"
+#include "storage/core/failure.h"
+#include "storage/files/unopened.h"
 #include "storage/snapshot/snapshot.h"
-#include "storage/table/table.h"
+#include "storage/sstable/checked_file.h"
 
 enum { TAIL_BYTES = 4096 };
+/* So much of what a backup reuses is read back, to find damage between verifications. */
+enum { PROBED_BYTES = 32 << 20, PROBED_FILES = 128 };
 
 typedef struct held_files {
     arena arena;
     backup_part part;
-    table_version **versions; /* of the part's tables */
+    table_version **versions; /* of the part's tables; NULL: it has never had rows */
 } held_files;
 
 /* ---- holding ---- */
@@ -24,29 +32,58 @@ void co_fn held_files_release(node *n)
         return;
     n->backups->held = NULL;
     for (unsigned i = 0; i < h->part.n_tables; i++)
-        table_version_release(n->storage, h->versions[i]);
+        if (h->versions[i])
+            table_version_release(n->storage, h->versions[i]);
     arena_done(&h->arena);
     free(h);
 }
 
+static void add_debt(const node *n, debt_kind kind, const uuid *id, part_table *x, arena *a)
+{
+    const debt *found = owed_find(n->coordinator, kind, id);
+    if (!found)
+        return;
+    debt d = owed_copy(found, a);
+    key_ranges *to = d.causes & CAUSE_CORRUPTION && kind == DEBT_ROWS ? &x->damaged : &x->behind;
+    *to = key_ranges_union(*to, debt_ranges(&d), a);
+}
+
+/* Adds the ranges in which this node knows that it lacks rows. */
+static void add_known_gaps(const node *n, part_table *x, arena *a)
+{
+    const key_ranges all = key_ranges_complement((key_ranges){0}, a);
+    const storage_table *stored = table_find(n->storage, &x->id);
+    add_debt(n, DEBT_ROWS, &x->id, x, a);
+    add_debt(n, DEBT_EVERYTHING, &(uuid){0}, x, a);
+    if (n->ring->endpoints[n->ring->local].unstreamed)
+        x->behind = all;
+    if (stored && unopened_any(stored))
+        x->damaged = all;
+}
+
+/* A debt may be paid during the flush, with rows that the flush lacks, so it counts from before. */
 static int co_fn hold_table(backup_task *t, held_files *h, const table *source)
 {
     node *n = t->node;
     table_version *v = NULL;
+    part_table x = {source->id, h->part.n_lists - 1};
     int r = task_check_stop(t);
     if (r == 0)
         r = uncommitted_resolve_recent(n->coordinator, TASK_REQUEST(t), &source->id);
+    add_known_gaps(n, &x, &h->arena);
     if (r == 0)
         r = snapshot_hold(n->storage, &source->id, &v, &t->err);
-    if (r < 0 && !storage_was_dropped(n->storage, &source->id))
+    if (r < 0 && storage_was_dropped(n->storage, &source->id))
+        return 0;
+    if (r < 0)
         return err_set(&t->err, r, "%s.%s: %s", source->keyspace, source->name,
                        arena_strdup(&t->arena, t->err.text));
-    if (!v)
-        return 0;
+    add_known_gaps(n, &x, &h->arena);
+    x.frozen_us = env_now_us(n->home);
+    x.n_files = v ? v->n_sstables : 0;
+    x.files = arena_array(&h->arena, part_file, x.n_files + 1);
     h->versions[h->part.n_tables] = v;
-    h->part.tables[h->part.n_tables++] =
-        (part_table){source->id, h->part.n_lists - 1, env_now_us(n->home), v->n_sstables,
-                     arena_array(&h->arena, part_file, v->n_sstables + 1)};
+    h->part.tables[h->part.n_tables++] = x;
     return 0;
 }
 
@@ -84,119 +121,263 @@ int co_fn step_hold(backup_task *t, reader *args, buf *answer)
     return r < 0 ? r : ring_check_version(t, version);
 }
 
-/* ---- uploading ---- */
+/* ---- which files ---- */
 
-typedef struct new_file {
-    const char *name;
+typedef enum file_action { FILE_REUSE, FILE_PROBE, FILE_UPLOAD, FILE_LEAVE_OUT } file_action;
+
+typedef struct held_file {
     sstable *file;
-} new_file;
+    part_table *table;
+    part_file described;
+    const char *name;
+    file_action action;
+} held_file;
 
 typedef struct upload {
     held_files *held;
     backup_id id;
-    vec(new_file) missing;
-    uint64_t files, bytes, new_bytes;
+    vec(held_file) files; /* the largest first */
+    object_listing records;
+    uint64_t random;
 } upload;
 
 /* Generations can repeat after a node was restored from directories. The end of a file has a
- * checksum of its statistics, which tells such files apart. */
-static int describe_file(backup_task *t, sstable *x, part_file *ret)
+ * checksum of its statistics, which tells such files apart. If it cannot be read, the name matches
+ * no object, and the upload finds the damage. */
+static part_file describe_file(backup_task *t, sstable *x)
 {
     uint8_t tail[TAIL_BYTES + sizeof(uint64_t)];
     uint64_t size = sstable_size(x);
     size_t n = size < TAIL_BYTES ? size : TAIL_BYTES;
     const sstable_stats *st = sstable_get_stats(x);
-    int r = sstable_read_bytes(x, size - n, tail, n, &t->err);
-    if (r < 0)
-        return r;
+    if (sstable_read_bytes(x, size - n, tail, n, &t->err) < 0)
+        n = 0;
     put_be64(tail + n, size);
-    *ret = (part_file){sstable_generation(x), size,
+    return (part_file){sstable_generation(x), size,
                        destination_fingerprint(t->destination, bytes_of(tail, n + sizeof size)),
                        key_head(st->min_key, 0), key_head(st->max_key, 0)};
-    return 0;
 }
 
-static int write_part(backup_task *t, upload *u)
+static int largest_first(const void *a, const void *b)
+{
+    const part_file *x = &((const held_file *)a)->described,
+                    *y = &((const held_file *)b)->described;
+    return x->size != y->size ? (x->size < y->size) - (x->size > y->size)
+                              : (x->generation > y->generation) - (x->generation < y->generation);
+}
+
+static void describe_files(backup_task *t, upload *u)
 {
     backup_part *part = &u->held->part;
-    buf encoded = {0};
-    int r = 0;
     for (unsigned i = 0; i < part->n_tables; i++)
-        for (unsigned k = 0; k < part->tables[i].n_files && r == 0; k++)
-            r = describe_file(t, u->held->versions[i]->sstables[k], &part->tables[i].files[k]);
-    if (r < 0)
-        return r;
+        for (unsigned k = 0; k < part->tables[i].n_files; k++) {
+            held_file f = {u->held->versions[i]->sstables[k], &part->tables[i]};
+            f.described = describe_file(t, f.file);
+            f.name = data_object(&part->host, &f.table->id, &f.described, &t->arena);
+            vec_push(&u->files, f);
+        }
+    if (u->files.n)
+        qsort(u->files.p, u->files.n, sizeof *u->files.p, largest_first);
+}
+
+static int write_part(backup_task *t, void *arg)
+{
+    upload *u = arg;
+    backup_part *part = &u->held->part;
+    arena *a = &u->held->arena;
+    buf encoded = {0};
+    for (unsigned i = 0; i < part->n_tables; i++)
+        part->tables[i].n_files = 0;
+    for (const held_file *f = u->files.p; f < u->files.p + u->files.n; f++)
+        if (f->action != FILE_LEAVE_OUT)
+            f->table->files[f->table->n_files++] = f->described;
+        else
+            f->table->damaged = key_ranges_union(
+                f->table->damaged, part_file_span(&f->described, t->node->info.partitioner, a), a);
     backup_part_encode(part, &encoded);
     return catalog_put(t, part_object(&u->id, &part->host, &t->arena), &encoded);
 }
 
+static map find_marked(const upload *u, arena *a)
+{
+    map marked = {.arena = a};
+    const char *object, *backup;
+    for (unsigned i = 0; i < u->records.n; i++)
+        if ((object = damage_marked_object(u->records.p[i].name, &backup, a)))
+            map_put(&marked, bytes_str(object), a);
+    return marked;
+}
+
+static void choose_probes(upload *u)
+{
+    uint64_t bytes = 0;
+    for (size_t i = 0, chosen = 0; i < u->files.n && chosen < PROBED_FILES; i++) {
+        held_file *f = &u->files.p[(u->random % u->files.n + i) % u->files.n];
+        if (f->action != FILE_REUSE || f->described.size > PROBED_BYTES - bytes)
+            continue;
+        f->action = FILE_PROBE;
+        bytes += f->described.size;
+        chosen++;
+    }
+}
+
 /* The part is written first, so a purge keeps the objects that are found here. */
-static int find_missing(backup_task *t, void *arg)
+static int choose_actions(backup_task *t, void *arg)
 {
     upload *u = arg;
-    const backup_part *part = &u->held->part;
+    arena *a = &t->arena;
     object_listing stored;
+    describe_files(t, u);
     int r = write_part(t, u);
-    if (r == 0)
-        r = object_list(t->destination, data_prefix(&part->host, &t->arena), &t->arena, &stored,
-                        &t->err);
-    for (unsigned i = 0; i < part->n_tables && r == 0; i++)
-        for (unsigned k = 0; k < part->tables[i].n_files; k++) {
-            const part_file *f = &part->tables[i].files[k];
-            const char *name = data_object(&part->host, &part->tables[i].id, f, &t->arena);
-            const object_info *found = object_find(&stored, name);
-            u->files++;
-            u->bytes += f->size;
-            if (found && found->stored_bytes == object_stored_bytes(f->size))
-                continue;
-            u->new_bytes += f->size;
-            vec_push(&u->missing, (new_file){name, u->held->versions[i]->sstables[k]});
-        }
-    return r;
+    if (r < 0 ||
+        (r = object_list(t->destination, data_prefix(&u->held->part.host, a), a, &stored,
+                         &t->err)) < 0 ||
+        (r = object_list(t->destination, "backups/", a, &u->records, &t->err)) < 0)
+        return r;
+    map marked = find_marked(u, a);
+    for (held_file *f = u->files.p; f < u->files.p + u->files.n; f++) {
+        const object_info *found = object_find(&stored, f->name);
+        if (!found || found->stored_bytes != object_stored_bytes(f->described.size) ||
+            map_get(&marked, bytes_str(f->name)))
+            f->action = FILE_UPLOAD;
+    }
+    choose_probes(u);
+    return 0;
 }
+
+/* ---- one file ---- */
 
 typedef struct file_source {
     backup_task *lane;
-    sstable *file;
+    checked_file *file;
+    uint64_t counted; /* bytes; some are read more than once */
+    int error;        /* of the file, not of the destination */
 } file_source;
 
 static int read_file(void *arg, uint64_t offset, void *p, size_t n, err_info *err)
 {
     file_source *s = arg;
-    task_count(s->lane, n);
-    return sstable_read_bytes(s->file, offset, p, n, err);
+    if (offset + n > s->counted) {
+        task_count(s->lane, offset + n - s->counted);
+        s->counted = offset + n;
+    }
+    return s->error = checked_file_read(s->file, offset, p, n, err);
 }
 
-static int upload_file(backup_task *lane, void *arg, size_t i)
+/* *ret_is_local: the error is of the SSTable. */
+static int put_checked(backup_task *lane, const held_file *f, bool *ret_is_local)
 {
-    const new_file *f = &((upload *)arg)->missing.p[i];
-    object_source from = {sstable_size(f->file), read_file, &(file_source){lane, f->file}};
-    return object_put(lane->destination, f->name, &from, &lane->err);
+    file_source s = {lane};
+    int r = s.error = checked_file_open(f->file, &lane->effort->stop, &s.file, &lane->err);
+    if (r == 0)
+        r = object_put(lane->destination, f->name,
+                       &(object_source){f->described.size, read_file, &s}, &lane->err);
+    checked_file_free(s.file);
+    *ret_is_local = s.error == ERR_CORRUPT || s.error == ERR_IO;
+    return r;
 }
 
-static int largest_first(const void *a, const void *b)
+/* A read can fail once although the file is sound, so only a second failure leaves it out. */
+static int upload_file(backup_task *lane, held_file *f)
 {
-    uint64_t x = sstable_size(((const new_file *)a)->file);
-    uint64_t y = sstable_size(((const new_file *)b)->file);
-    return (x < y) - (x > y);
+    bool is_local;
+    int r = put_checked(lane, f, &is_local);
+    if (is_local)
+        r = put_checked(lane, f, &is_local);
+    if (!is_local)
+        return r;
+    REACHED("a backup leaves out a corrupt SSTable");
+    f->action = FILE_LEAVE_OUT;
+    err_set(&lane->err, r, "%s: %s", sstable_path(f->file),
+            arena_strdup(&lane->arena, lane->err.text));
+    log_error(lane->node->home->log, "The backup lacks an SSTable that cannot be read: %s",
+              lane->err.text);
+    if (r == ERR_CORRUPT && sstable_confirm_damage(f->file, &lane->effort->stop))
+        failure_note(lane->node->storage, r, &lane->err);
+    return 0;
+}
+
+static int store_file(backup_task *lane, void *arg, size_t i)
+{
+    held_file *f = &((upload *)arg)->files.p[i];
+    if (f->action == FILE_PROBE &&
+        is_object_fault(sstable_object_check(lane, f->name, f->described.size))) {
+        log_warn(lane->node->home->log, "Uploading an SSTable again: %s", lane->err.text);
+        f->action = FILE_UPLOAD;
+    }
+    return f->action == FILE_UPLOAD ? upload_file(lane, f) : 0;
+}
+
+/* ---- the step ---- */
+
+/* A mark that stays only causes another upload. */
+static int remove_marks(backup_task *t, void *arg)
+{
+    const upload *u = arg;
+    map uploaded = {.arena = &t->arena};
+    const char *object, *backup;
+    for (held_file *f = u->files.p; f < u->files.p + u->files.n; f++)
+        if (f->action == FILE_UPLOAD)
+            map_put(&uploaded, bytes_str(f->name), f);
+    for (const object_info *x = u->records.p; x < u->records.p + u->records.n; x++)
+        if ((object = damage_marked_object(x->name, &backup, &t->arena)) &&
+            map_get(&uploaded, bytes_str(object)))
+            object_remove(t->destination, x->name, &t->err);
+    return 0;
+}
+
+typedef struct totals {
+    uint64_t files[FILE_LEAVE_OUT + 1], bytes[FILE_LEAVE_OUT + 1]; /* by action */
+} totals;
+
+static totals sum_up(const upload *u)
+{
+    totals sum = {0};
+    for (const held_file *f = u->files.p; f < u->files.p + u->files.n; f++) {
+        sum.files[f->action]++;
+        sum.bytes[f->action] += f->described.size;
+    }
+    return sum;
+}
+
+/* A leader of release 0.4.0 would take a damaged replica for a complete one. */
+static int check_leader_understands(backup_task *t, const backup_part *part)
+{
+    for (const part_table *x = part->tables; x < part->tables + part->n_tables; x++)
+        if (x->damaged.n && !ring_has_feature(t->node->ring, FEATURE_SHARED_DOWNLOADS))
+            return err_set(&t->err, ERR_CORRUPT,
+                           "it has a corrupt SSTable, which its log names. Wait until the table is "
+                           "healed, scrub it, or upgrade all nodes");
+    return 0;
+}
+
+static int co_fn store_files(backup_task *t, upload *u)
+{
+    int r = task_run(t, choose_actions, u);
+    totals planned = sum_up(u);
+    t->effort->total = planned.bytes[FILE_PROBE] + planned.bytes[FILE_UPLOAD];
+    if (r == 0)
+        r = task_each(t, u->files.n, store_file, u);
+    if (r == 0 && sum_up(u).files[FILE_LEAVE_OUT])
+        r = task_run(t, write_part, u);
+    if (r == 0)
+        r = task_run(t, remove_marks, u);
+    return r < 0 ? r : check_leader_understands(t, &u->held->part);
 }
 
 int co_fn step_upload(backup_task *t, reader *args, buf *answer)
 {
-    upload u = {t->node->backups->held, backup_id_decode(args, &t->arena)};
+    upload u = {t->node->backups->held, backup_id_decode(args, &t->arena),
+                .random = env_random(t->node->home)};
     args->bad |= !u.held;
     int r = step_check_args(t, args);
     if (r == 0)
-        r = task_run(t, find_missing, &u);
-    t->effort->total = u.new_bytes;
-    if (u.missing.n)
-        qsort(u.missing.p, u.missing.n, sizeof *u.missing.p, largest_first);
-    if (r == 0)
-        r = task_each(t, u.missing.n, upload_file, &u);
-    buf_vint(answer, u.files);
-    buf_vint(answer, u.bytes);
-    buf_vint(answer, u.new_bytes);
-    vec_done(&u.missing);
+        r = store_files(t, &u);
+    totals sum = sum_up(&u);
+    buf_vint(answer, u.files.n - sum.files[FILE_LEAVE_OUT]);
+    buf_vint(answer, sum.bytes[FILE_REUSE] + sum.bytes[FILE_PROBE] + sum.bytes[FILE_UPLOAD]);
+    buf_vint(answer, sum.bytes[FILE_UPLOAD]);
+    vec_done(&u.files);
     held_files_release(t->node);
     return r;
 }

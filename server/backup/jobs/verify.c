@@ -1,37 +1,42 @@
-/* verify.c: reads every object of a backup, and names those that are damaged or missing. It claims
- * no node, and needs nothing but the destination. */
+/* verify.c: reads every object of a backup and every block of its SSTables, and names what is
+ * damaged or missing. It claims no node, and needs nothing but the destination. A scheduled
+ * verification reads all backups of the cluster, and each object once. */
+#include "config/backup.h"
 #include "server/backup/catalog/saved_schema.h"
 #include "server/backup/catalog/shipped_log.h"
+#include "server/backup/jobs/coverage.h"
 #include "server/backup/jobs/internal.h"
+#include "server/core/state.h"
 
-enum { FAULTS_LISTED = 1000 };
+enum { BACKUPS_BETWEEN = 7, WEEK_MS = 7 * 86400000, RETRY_MS = 300000, REST_FACTOR = 10 };
+#define VERIFIED_KEY "backup verified"
 
 typedef struct checked_object {
-    const char *name;  /* NULL: it was read while the objects were listed */
-    const char *table; /* of an SSTable */
-    char *fault;       /* malloc */
+    const char *name;
+    part_table *table; /* of an SSTable; else NULL */
+    const part_file *file;
+    int result;
+    char *fault; /* malloc */
 } checked_object;
 
 typedef struct verifying {
     const char *name;
+    map *intact; /* the names of objects that need not be read again */
     backup_manifest manifest;
+    backup_contents contents;
     int64_t next_backup_ms; /* its commit logs are needed up to here */
     schema *schema;
     vec(checked_object) objects;
-    unsigned n_segments;
+    unsigned n_segments, n_too_large;
+    bool is_own;
 } verifying;
 
-static bool is_fault(int code)
-{
-    return code == ERR_CORRUPT || code == ERR_NOT_FOUND || code == ERR_CONFIG;
-}
-
 /* Returns the errors that end the verification. */
-static int note(backup_task *t, verifying *v, int result)
+static int note(backup_task *t, verifying *v, const char *object, int result)
 {
-    if (is_fault(result))
-        vec_push(&v->objects, (checked_object){.fault = xstrdup(t->err.text)});
-    return is_fault(result) ? 0 : result;
+    if (is_object_fault(result))
+        lost_objects_add(&v->contents.lost, (lost_object){object, t->err.text}, &t->arena);
+    return is_object_fault(result) ? 0 : result;
 }
 
 /* ---- which objects ---- */
@@ -61,21 +66,14 @@ static int read_schema(backup_task *t, verifying *v)
                  : saved_schema_build(t->node->fixed, &saved.rows, &t->arena, &v->schema, &t->err);
 }
 
-static int add_part(backup_task *t, verifying *v, const uuid *host)
+static void add_part(backup_task *t, verifying *v, const backup_part *p)
 {
-    backup_part part;
-    int r = catalog_read_part(t, &v->manifest.id, host, &part);
-    for (unsigned i = 0; r == 0 && i < part.n_tables; i++) {
-        const part_table *x = &part.tables[i];
-        const table *known = v->schema ? schema_table_by_id(v->schema, &x->id) : NULL;
-        const char *name =
-            known ? arena_printf(&t->arena, " (table %s.%s)", known->keyspace, known->name) : "";
+    for (part_table *x = p->tables; x < p->tables + p->n_tables; x++)
         for (const part_file *f = x->files; f < x->files + x->n_files; f++) {
-            vec_push(&v->objects, (checked_object){data_object(host, &x->id, f, &t->arena), name});
-            t->effort->total += f->size;
+            const char *name = data_object(&p->host, &x->id, f, &t->arena);
+            vec_push(&v->objects, (checked_object){name, x, f});
+            t->effort->total += map_get(v->intact, bytes_str(name)) ? 0 : f->size;
         }
-    }
-    return r;
 }
 
 /* A log that was restarted after the backup does not belong to it. */
@@ -88,7 +86,7 @@ static int add_log(backup_task *t, verifying *v, const host_log *l)
     v->n_segments += end - first;
     for (unsigned i = first; i < end; i++)
         vec_push(&v->objects,
-                 (checked_object){log_object_name(&l->host, &l->objects[i], &t->arena), ""});
+                 (checked_object){log_object_name(&l->host, &l->objects[i], &t->arena)});
     return r;
 }
 
@@ -97,71 +95,219 @@ static int list_objects(backup_task *t, void *arg)
     verifying *v = arg;
     cluster_log log = {0};
     int r = read_manifest(t, v);
+    v->contents.manifest = &v->manifest;
     if (r == 0)
-        r = note(t, v, read_schema(t, v));
-    for (unsigned i = 0; r == 0 && i < v->manifest.n_hosts; i++)
-        if (v->manifest.hosts[i].present)
-            r = note(t, v, add_part(t, v, &v->manifest.hosts[i].id));
+        r = note(t, v, schema_object(&v->manifest.id, &t->arena), read_schema(t, v));
+    if (r == 0)
+        r = contents_read(t, &v->contents);
+    for (unsigned i = 0; r == 0 && i < v->contents.n_parts; i++)
+        add_part(t, v, &v->contents.parts[i]);
     if (r == 0)
         r = cluster_log_read(t, &v->manifest, &log);
-    for (unsigned i = 0; r == 0 && i < log.n; i++)
-        r = note(t, v, add_log(t, v, &log.hosts[i]));
+    for (const host_log *l = log.hosts; r == 0 && l < log.hosts + log.n; l++)
+        r = note(t, v, arena_printf(&t->arena, "log/%s/", uuid_text(l->host, &t->arena)),
+                 add_log(t, v, l));
     return r;
 }
 
 /* ---- reading them ---- */
 
-static int discard(void *arg, bytes piece, err_info *err)
-{
-    (void)err;
-    task_count(arg, piece.n);
-    return 0;
-}
-
 static int check_object(backup_task *lane, void *arg, size_t i)
 {
-    checked_object *o = &((verifying *)arg)->objects.p[i];
-    int r = o->name
-                ? object_get(lane->destination, o->name, &(object_sink){discard, lane}, &lane->err)
-                : 0;
-    if (is_fault(r))
-        o->fault = xprintf("%s%s", lane->err.text, o->table);
-    return is_fault(r) ? 0 : r;
+    verifying *v = arg;
+    checked_object *o = &v->objects.p[i];
+    if (map_get(v->intact, bytes_str(o->name)))
+        return 0;
+    o->result =
+        o->file ? sstable_object_check(lane, o->name, o->file->size) : object_check(lane, o->name);
+    if (is_object_fault(o->result))
+        o->fault = xstrdup(lane->err.text);
+    return o->fault || o->result == ERR_NO_SPACE ? 0 : o->result;
 }
 
-static int report(job *j, const verifying *v)
+static void note_result(verifying *v, const checked_object *o, arena *a)
 {
-    const char *first = NULL;
-    size_t faults = 0;
-    for (const checked_object *o = v->objects.p; o < v->objects.p + v->objects.n; o++) {
-        first = first ? first : o->fault;
-        if (o->fault && ++faults <= FAULTS_LISTED)
-            job_list(j, o->fault);
-    }
-    if (faults == 1)
-        return err_set(&j->task.err, ERR_CORRUPT, "%s", first);
-    if (faults)
-        return err_set(&j->task.err, ERR_CORRUPT, "%zu objects cannot be used. The first: %s",
-                       faults, first);
-    job_say(j, "Backup %s is intact: %llu SSTable%s with %s, and %u commit log segment%s", j->name,
+    const table *known =
+        o->table && v->schema ? schema_table_by_id(v->schema, &o->table->id) : NULL;
+    lost_object lost = {o->name, o->fault};
+    v->n_too_large += o->result == ERR_NO_SPACE;
+    if (o->fault && known)
+        lost.why = arena_printf(a, "%s (table %s.%s)", o->fault, known->keyspace, known->name);
+    if (o->fault && o->table)
+        contents_lose_file(&v->contents, o->table, o->file, lost, a);
+    else if (o->fault)
+        lost_objects_add(&v->contents.lost, lost, a);
+    else if (!map_get(v->intact, bytes_str(o->name)))
+        map_put(v->intact, bytes_str(arena_strdup(v->intact->arena, o->name)), v->intact);
+}
+
+/* ERR_NOT_FOUND: the objects are missing because the backup was deleted meanwhile. */
+static int conclude(backup_task *t, void *arg)
+{
+    verifying *v = arg;
+    backup_manifest again;
+    for (size_t i = 0; i < v->objects.n; i++)
+        note_result(v, &v->objects.p[i], &t->arena);
+    int r = v->contents.lost.n ? catalog_read_manifest(t, v->name, &again) : 0;
+    if (r == 0 && v->is_own && damage_mark(t, v->name, &v->contents.lost, true) < 0)
+        log_warn(t->node->home->log, "Cannot record the damage of a backup: %s", t->err.text);
+    return r == 0 && v->schema ? contents_assess(t, &v->contents) : r;
+}
+
+static int report(job *j, backup_task *t, const verifying *v)
+{
+    const lost_objects *lost = &v->contents.lost;
+    coverage_report(j, &v->contents);
+    if (lost->n == 1)
+        return err_set(&t->err, ERR_CORRUPT, "%s", lost->p->why);
+    if (lost->n)
+        return err_set(&t->err, ERR_CORRUPT, "%u objects cannot be used. The first: %s", lost->n,
+                       lost->p->why);
+    if (v->n_too_large)
+        job_say(j, "The data directory lacks the space to check the blocks of %u of the SSTables",
+                v->n_too_large);
+    job_say(j, "Backup %s is %s: %llu SSTable%s with %s, and %u commit log segment%s", v->name,
+            coverage_summary(&v->contents, false, &t->arena) ? "incomplete, but undamaged"
+                                                             : "intact",
             (unsigned long long)v->manifest.files, v->manifest.files == 1 ? "" : "s",
-            task_size_text(&j->task, v->manifest.bytes), v->n_segments,
-            v->n_segments == 1 ? "" : "s");
+            task_size_text(t, v->manifest.bytes), v->n_segments, v->n_segments == 1 ? "" : "s");
     return 0;
 }
 
-int co_fn lead_verify(job *j)
+/* Has a task of its own, so that the memory of one backup is freed before the next. */
+static int co_fn verify_backup(job *j, const char *name, map *intact)
 {
-    verifying v = {j->name};
-    int r = task_run(&j->task, list_objects, &v);
+    backup_task t;
+    verifying v = {name, intact};
+    task_init(&t, j->task.node, j->task.effort);
+    int r = task_run(&t, list_objects, &v);
     job_set_name(j, v.name);
     if (r == 0)
-        r = task_each(&j->task, v.objects.n, check_object, &v);
-    if (r == 0)
-        r = report(j, &v);
+        r = task_each(&t, v.objects.n, check_object, &v);
+    v.is_own = backup_is_own(&v.manifest, t.node->ring);
+    if (r == 0 && (r = task_run(&t, conclude, &v)) == 0)
+        r = report(j, &t, &v);
+    if (r < 0)
+        j->task.err = t.err;
     for (size_t i = 0; i < v.objects.n; i++)
         free(v.objects.p[i].fault);
     vec_done(&v.objects);
     schema_unref(v.schema);
+    task_done(&t);
+    return r;
+}
+
+/* ---- the schedule ---- */
+
+/* Goes on after a damaged backup, and returns the error of the oldest. */
+static int co_fn verify_all(job *j, map *intact)
+{
+    catalog c = {0};
+    const char *damaged = NULL;
+    err_info damage = {0};
+    int r = task_run(&j->task, catalog_read, &c);
+    for (unsigned i = c.n; r == 0 && i-- > 0;) {
+        const backup_manifest *m = &c.entries[i].manifest;
+        r = backup_is_own(m, j->task.node->ring) ? verify_backup(j, m->id.name, intact) : 0;
+        if (r == ERR_CORRUPT) {
+            damaged = m->id.name;
+            damage = j->task.err;
+        }
+        r = is_object_fault(r) ? 0 : r;
+    }
+    if (r < 0 || !damaged)
+        return r;
+    job_set_name(j, damaged);
+    return err_set(&j->task.err, ERR_CORRUPT, "%s", damage.text);
+}
+
+static void co_fn save_times(node *n, const verifications *v)
+{
+    buf encoded = {0};
+    buf_vint(&encoded, (uint64_t)v->ended_ms);
+    buf_vint(&encoded, (uint64_t)v->took_ms);
+    state_put(n, VERIFIED_KEY, buf_view(&encoded), &(err_info){0}); /* at worst it runs again */
+    buf_done(&encoded);
+}
+
+static void co_fn load_times(node *n, verifications *v)
+{
+    arena a;
+    bytes saved;
+    arena_init(&a, 256);
+    v->ended_ms = n->first_start_us / 1000;
+    if (state_get(n, VERIFIED_KEY, &a, &saved, &(err_info){0}) == 0 && saved.p) {
+        reader in = reader_of(saved);
+        v->ended_ms = rd_time_ms(&in);
+        v->took_ms = rd_time_ms(&in);
+    }
+    v->is_loaded = true;
+    arena_done(&a);
+}
+
+/* One that the operator has cancelled counts as done. */
+static int co_fn verify_on_schedule(job *j, map *intact)
+{
+    verifications *v = &j->task.node->backups->verifications;
+    int64_t began_ms = task_now_ms(&j->task);
+    v->is_running = true;
+    int r = verify_all(j, intact);
+    v->tried_ms = task_now_ms(&j->task);
+    if (r == 0 || r == ERR_CORRUPT || j->op.cancelled) {
+        v->ended_ms = v->tried_ms;
+        v->took_ms = v->ended_ms > began_ms ? v->ended_ms - began_ms : 0;
+        save_times(j->task.node, v);
+    }
+    v->is_running = false;
+    return r;
+}
+
+/* By default, verifications also take at most about a tenth of the time. */
+static int64_t interval_ms(const backup_settings *s, const verifications *v)
+{
+    if (s->verify_ms || !s->schedule)
+        return s->verify_ms ? s->verify_ms : INT64_MAX;
+    int64_t next_ms = backup_schedule_next(s->schedule, v->ended_ms);
+    int64_t period_ms = backup_schedule_next(s->schedule, next_ms) - next_ms;
+    int64_t ms = period_ms < WEEK_MS / BACKUPS_BETWEEN ? period_ms * BACKUPS_BETWEEN : WEEK_MS;
+    return ms > v->took_ms * REST_FACTOR ? ms : v->took_ms * REST_FACTOR;
+}
+
+/* The live node with the highest address verifies, since that with the lowest leads the backups. */
+static bool is_verifier(const ring *r)
+{
+    const endpoint *self = &r->endpoints[r->local];
+    for (const endpoint *e = r->endpoints; e < r->endpoints + r->n_endpoints; e++)
+        if (e->alive && e->placed && strcmp(e->address, self->address) > 0 &&
+            endpoint_has_feature(e, FEATURE_SHARED_DOWNLOADS))
+            return false;
+    return self->placed;
+}
+
+bool co_fn verification_is_due(backups *b)
+{
+    node *n = b->node;
+    verifications *v = &b->verifications;
+    if (!v->is_loaded)
+        load_times(n, v);
+    int64_t now_ms = env_now_us(n->home) / 1000;
+    if (v->is_running || !b->outcome.succeeded_ms || node_get_state(n) != NODE_NORMAL ||
+        !is_verifier(n->ring))
+        return false;
+    int64_t every_ms = interval_ms(n->config->backup, v);
+    return now_ms - v->ended_ms >= every_ms &&
+           now_ms - v->tried_ms >= (every_ms < RETRY_MS ? every_ms : RETRY_MS);
+}
+
+int co_fn lead_verify(job *j)
+{
+    arena names;
+    map intact = {.arena = &names};
+    arena_init_shared(&names, 16 << 10);
+    int r =
+        j->order.scheduled ? verify_on_schedule(j, &intact) : verify_backup(j, j->name, &intact);
+    arena_done(&names);
+    if (r == ERR_CORRUPT || *j->task.node->backups->presence.damage)
+        presence_note_marks(j->task.node->backups);
     return r;
 }

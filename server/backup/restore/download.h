@@ -1,4 +1,8 @@
-/* download.h: the leader's side of a restore's download.
+/* download.h: plans and runs a restore's download.
+ *
+ * The leader reads the parts, and gives each SSTable and each log segment to one node (fetch.h).
+ * When an object turns out to be lost, it plans again without it. While a node of release 0.4.0 is
+ * in the ring, each node does all this for itself, as if it were the only one.
  *
  * Thread: worker 0. Errors: in the job's task.
  */
@@ -6,5 +10,6 @@
 #include "server/backup/restore/plan.h"
 
 /* Has every node stage and check the files that it will load. For a dry run it downloads no
- * SSTable, and reports what it would download and what the backup lacks. */
+ * SSTable, and reports what it would download and what the backup lacks.
+ * ERR_CORRUPT: a range has no intact replica, and the order does not allow that. */
 int co_fn restore_download(restore_plan *p);

@@ -1,57 +1,117 @@
-/* fetch.c: a node downloads and checks all that it will load, before the restore changes anything.
+/* fetch.c: a node downloads its share of a backup, checks it, and gives each node its ranges.
  *
- * It takes the SSTables of every replica that overlap its ranges. Of each it keeps the keys that
- * both nodes replicate: what a node holds beyond its ranges may have been deleted since. The rows
- * from the commit logs become SSTables too, so that each table is loaded in one step.
+ * Of an SSTable, a node gets the keys that it and the file's node both replicate: what a node holds
+ * beyond its ranges may have been deleted since. The rows from the commit logs become SSTables too,
+ * so that each table is loaded in one step. A lane has at most one download and one piece on disk.
  */
-#include <inttypes.h>
+#include "server/backup/restore/fetch.h"
 
-#include "base/vec.h"
-#include "server/backup/restore/order.h"
+#include "server/backup/jobs/damage.h"
+#include "server/backup/jobs/placement.h"
+#include "server/backup/restore/pieces.h"
 #include "storage/maintenance/staging.h"
 
-enum { FREE_SPACE_KEPT = 64 << 20, ROWS_IN_MEMORY = 16 << 20 };
-#define FIRST_LOG_FILE (1ULL << 32)
+enum { LANES = 4, ROWS_IN_MEMORY = 16 << 20, FILE_MIN_BYTES = 40 };
 
 typedef struct fetched_table {
     const restore_target *target;
-    staging staging;
-    uint64_t n_files, n_log_files;
-    staged_rows *rows; /* from the logs, not written yet */
+    key_ranges *ranges; /* of each node */
+    staging staging;    /* wants the keys of all nodes */
+    staged_rows *rows;  /* from the logs, not written yet */
 } fetched_table;
 
-typedef struct download {
-    const fetched_table *table;
-    const char *object;
-    uint64_t number, size;
-    key_ranges wanted;
-} download;
-
 typedef struct fetching {
-    restore_order order;
+    backup_task *task;
+    const restore_order *order;
+    const fetch_work *work;
+    buf *answer;
+    unsigned self;
+    const char **peers; /* the address of each node; NULL: this one */
     fetched_table *tables;
-    map by_source;
-    vec(download) downloads;
-    /* While a segment is read. */
-    size_t row_bytes;
-    arena scratch;
+    unsigned next; /* the file that a lane takes next */
+    int result;
 } fetching;
 
-static const char *file_path_of(backup_task *t, const fetched_table *x, uint64_t number,
-                                const char *ending)
+/* ---- the work ---- */
+
+/* Many files have the same ranges, so each list is written once and then referred to. */
+static void put_ranges(const key_ranges *r, map *numbers, buf *out)
 {
-    return arena_printf(&t->arena, "%s/%" PRIu64 "%s", x->target->directory, number, ending);
+    bytes key = bytes_of(&r->p, sizeof r->p);
+    size_t *number = map_get(numbers, key);
+    buf_vint(out, number ? *number : 0);
+    if (number)
+        return;
+    map_put(numbers, key, number = arena_new(numbers->arena, size_t));
+    *number = numbers->n;
+    key_ranges_encode(*r, out);
 }
 
-/* ---- which files ---- */
-
-static key_ranges intersect(key_ranges a, key_ranges b, arena *room)
+void fetch_work_encode(const fetch_work *w, buf *out)
 {
-    key_range all = KEY_RANGE_ALL;
-    return key_ranges_subtract(a, key_ranges_subtract((key_ranges){&all, 1}, b, room), room);
+    arena a;
+    map numbers = {.arena = &a};
+    arena_init_shared(&a, 4096);
+    buf_u8(out, w->phase);
+    buf_vint(out, w->n_nodes);
+    buf_put(out, w->nodes, w->n_nodes * sizeof *w->nodes);
+    buf_vint(out, w->n_files);
+    for (const fetch_file *x = w->files; x < w->files + w->n_files; x++) {
+        buf_bytes(out, uuid_bytes(&x->host));
+        buf_vint(out, x->target);
+        buf_vint(out, x->downloader);
+        buf_vint(out, x->file.generation);
+        buf_vint(out, x->file.size);
+        buf_be64(out, x->file.fingerprint);
+        buf_be64(out, x->file.first);
+        buf_be64(out, x->file.last);
+        put_ranges(&x->wanted, &numbers, out);
+    }
+    arena_done(&a);
 }
 
-static bool may_overlap(key_ranges r, const part_file *f)
+static unsigned rd_index(reader *in, unsigned n)
+{
+    uint64_t i = rd_vint(in);
+    in->bad |= i >= n;
+    return in->bad ? 0 : (unsigned)i;
+}
+
+static void read_files(reader *in, unsigned n_targets, fetch_work *w, arena *a)
+{
+    key_ranges *lists = arena_array(a, key_ranges, w->n_files + 1);
+    unsigned n_lists = 0;
+    for (fetch_file *x = w->files; x < w->files + w->n_files; x++) {
+        x->host = rd_uuid(in);
+        x->target = rd_index(in, n_targets);
+        x->downloader = rd_index(in, w->n_nodes);
+        x->file.generation = rd_vint(in);
+        x->file.size = rd_vint(in);
+        x->file.fingerprint = rd_be64(in);
+        x->file.first = rd_be64(in);
+        x->file.last = rd_be64(in);
+        unsigned number = rd_index(in, n_lists + 1);
+        if (!number)
+            lists[n_lists++] = key_ranges_decode(in, a);
+        x->wanted = lists[(number ? number : n_lists) - 1];
+    }
+}
+
+int fetch_work_decode(backup_task *t, const restore_order *o, fetch_work *w)
+{
+    reader in = reader_of(o->fetch);
+    w->phase = rd_index(&in, FETCH_PHASES);
+    w->n_nodes = rd_count(&in, sizeof(uuid));
+    w->nodes = arena_array(&t->arena, uuid, w->n_nodes + 1);
+    for (unsigned i = 0; i < w->n_nodes; i++)
+        w->nodes[i] = rd_uuid(&in);
+    w->n_files = rd_count(&in, FILE_MIN_BYTES);
+    w->files = arena_array(&t->arena, fetch_file, w->n_files + 1);
+    read_files(&in, o->n, w, &t->arena);
+    return step_check_args(t, &in);
+}
+
+bool part_file_may_overlap(const part_file *f, key_ranges r)
 {
     for (unsigned i = 0; i < r.n; i++)
         if (key_head(r.p[i].from, 0) <= f->last &&
@@ -60,241 +120,387 @@ static bool may_overlap(key_ranges r, const part_file *f)
     return false;
 }
 
-static void add_downloads(backup_task *t, fetching *f, const backup_part *part,
-                          const part_table *from)
-{
-    fetched_table *x = map_get(&f->by_source, uuid_bytes(&from->id));
-    if (!x || from->frozen_us < replay_truncated_us(&f->order.replay, &from->id))
-        return;
-    key_ranges wanted = intersect(x->target->ranges, part->lists[from->ranges], &t->arena);
-    for (const part_file *file = from->files; file < from->files + from->n_files; file++) {
-        if (!may_overlap(wanted, file))
-            continue;
-        vec_push(&f->downloads, (download){x, data_object(&part->host, &from->id, file, &t->arena),
-                                           ++x->n_files, file->size, wanted});
-        t->effort->total += file->size;
-    }
-}
+/* ---- from one SSTable to the nodes ---- */
 
-typedef struct folder_sweep {
-    backup_task *task;
+typedef struct share {
+    bool is_needed;
+    piece piece;
+} share;
+
+typedef struct sharing {
     const fetching *fetching;
-} folder_sweep;
+    const fetched_table *table;
+    key_ranges wanted;
+    share *shares;           /* by node */
+    const char *whole, *cut; /* the files */
+    unsigned node;           /* whose piece is cut */
+} sharing;
 
-static void remove_if_unused(void *arg, const char *name)
+static sharing sharing_of(backup_task *t, const fetching *f, const fetched_table *x,
+                          uint64_t number)
 {
-    folder_sweep *s = arg;
-    const restore_order *o = &s->fetching->order;
-    const char *path = arena_printf(&s->task->arena, "%s/%s", staging_path(s->task, "files"), name);
-    for (unsigned i = 0; i < o->n; i++)
-        if (strcmp(o->targets[i].directory, path) == 0)
-            return;
-    env_remove_tree(s->task->node->home, path, NULL);
+    piece p = {x->target, number};
+    return (sharing){f, x, .shares = arena_array(&t->arena, share, f->work->n_nodes),
+                     piece_path(t, p, ".whole"), piece_path(t, p, ".cut")};
 }
 
-static int find_downloads(backup_task *t, void *arg)
+/* 1: the piece is the whole file. */
+static int cut_piece(backup_task *t, void *arg)
+{
+    const sharing *s = arg;
+    arena a;
+    arena_init_shared(&a, 4096);
+    key_ranges kept = key_ranges_common(s->table->ranges[s->node], s->wanted, &a);
+    staging staged = s->table->staging;
+    staged.ranges = kept.p;
+    staged.n_ranges = kept.n;
+    env_unlink(t->node->home, s->cut, NULL);
+    int r = staging_trim(&staged, s->whole, s->cut, &t->err);
+    arena_done(&a);
+    return r;
+}
+
+/* It also runs after a stop, so it is no task_fn. */
+static void remove_temporary(void *arg)
+{
+    const sharing *s = arg;
+    env_unlink(s->fetching->task->node->home, s->whole, NULL);
+    env_unlink(s->fetching->task->node->home, s->cut, NULL);
+}
+
+/* This node is the last, because it may take the whole file. */
+static int co_fn distribute(backup_task *t, sharing *s)
+{
+    const fetching *f = s->fetching;
+    int r = 0;
+    for (unsigned i = 1; r == 0 && i <= f->work->n_nodes; i++) {
+        s->node = (f->self + i) % f->work->n_nodes;
+        const share *x = &s->shares[s->node];
+        if (x->is_needed && (r = task_run(t, cut_piece, s)) >= 0)
+            r = piece_deliver(t, f->peers[s->node], x->piece, r ? s->whole : s->cut);
+    }
+    return r;
+}
+
+/* ---- SSTables ---- */
+
+typedef struct download {
+    sharing sharing;
+    const fetch_file *file;
+    const char *object;
+    const char *fault; /* of the object; NULL: none */
+} download;
+
+static int name_pieces(backup_task *t, void *arg)
+{
+    download *d = arg;
+    sharing *s = &d->sharing;
+    (void)t;
+    for (unsigned i = 0; i < s->fetching->work->n_nodes; i++) {
+        key_ranges held = s->table->ranges[i];
+        s->shares[i] = (share){part_file_may_overlap(&d->file->file, held),
+                               {s->table->target, piece_number(d->object, s->wanted, held)}};
+    }
+    return 0;
+}
+
+/* Returns how many nodes lack their piece. */
+static int co_fn find_needs(backup_task *t, download *d)
+{
+    const fetching *f = d->sharing.fetching;
+    int needs = 0, r = task_run(t, name_pieces, d);
+    for (unsigned i = 0; r == 0 && i < f->work->n_nodes; i++) {
+        share *x = &d->sharing.shares[i];
+        bool found = false;
+        r = x->is_needed ? piece_reuse(t, f->peers[i], x->piece, &found) : 0;
+        needs += x->is_needed &= !found;
+    }
+    return r < 0 ? r : needs;
+}
+
+/* A node that cannot read the manifest either has another key or destination. */
+static int download_file(backup_task *t, void *arg)
+{
+    download *d = arg;
+    backup_manifest m;
+    file *f;
+    int r = task_check_space(t, d->file->file.size);
+    if (r < 0 ||
+        (r = env_open(t->node->home, d->sharing.whole,
+                      FILE_READ | FILE_WRITE | FILE_CREATE | FILE_TRUNCATE, &f, &t->err)) < 0)
+        return r;
+    r = sstable_object_download(t, d->object, d->file->file.size, f);
+    file_close(f);
+    if (!is_object_fault(r))
+        return r;
+    d->fault = arena_strdup(&t->arena, t->err.text);
+    return catalog_read_manifest(t, d->sharing.fetching->order->backup.name, &m);
+}
+
+static int co_fn fetch_one(backup_task *t, const fetching *f, unsigned index)
+{
+    const fetch_file *file = &f->work->files[index];
+    const restore_target *x = &f->order->targets[file->target];
+    download d = {sharing_of(t, f, &f->tables[file->target], index), file,
+                  data_object(&file->host, &x->source, &file->file, &t->arena)};
+    d.sharing.wanted = file->wanted;
+    int r = find_needs(t, &d);
+    if (r == 0)
+        t->effort->done += file->file.size;
+    if (r > 0 && (r = task_run(t, download_file, &d)) == 0 && !d.fault)
+        r = distribute(t, &d.sharing);
+    env_offload(t->node->home, POOL_STREAM, remove_temporary, &d.sharing);
+    if (r < 0)
+        return err_set(&t->err, r, "%s (table %s.%s)", arena_strdup(&t->arena, t->err.text),
+                       x->keyspace, x->name);
+    if (d.fault) {
+        buf_vint(f->answer, index);
+        buf_vbytes(f->answer, bytes_str(d.fault));
+    }
+    return 0;
+}
+
+static void co_fn run_lane(void *arg, unsigned number)
 {
     fetching *f = arg;
-    const restore_order *o = &f->order;
-    backup_manifest m;
-    env_list(t->node->home, staging_path(t, "files"), remove_if_unused, &(folder_sweep){t, f},
-             NULL);
-    int r = catalog_read_manifest(t, o->backup.name, &m);
-    for (unsigned i = 0; r == 0 && i < o->n; i++)
-        r = env_mkdirs(t->node->home, o->targets[i].directory, &t->err);
-    for (unsigned i = 0; r == 0 && i < m.n_hosts; i++) {
-        backup_part part = {0};
-        r = m.hosts[i].present ? catalog_read_part(t, &o->backup, &m.hosts[i].id, &part) : 0;
-        for (unsigned k = 0; r == 0 && k < part.n_tables; k++)
-            add_downloads(t, f, &part, &part.tables[k]);
+    backup_task lane;
+    (void)number;
+    task_init(&lane, f->task->node, f->task->effort);
+    while (f->result == 0 && f->next < f->work->n_files) {
+        unsigned i = f->next++;
+        int r = f->work->files[i].downloader == f->self ? fetch_one(&lane, f, i) : 0;
+        if (r < 0 && f->result == 0) {
+            f->result = r;
+            f->task->err = lane.err;
+        }
+        arena_reset(&lane.arena);
     }
-    return r;
+    task_done(&lane);
 }
 
-/* ---- one file ---- */
-
-typedef struct file_sink {
-    backup_task *lane;
-    file *file;
-    uint64_t size;
-} file_sink;
-
-static int append_piece(void *arg, bytes piece, err_info *err)
+static int co_fn fetch_files(fetching *f)
 {
-    file_sink *s = arg;
-    s->size += piece.n;
-    task_count(s->lane, piece.n);
-    return file_append(s->file, piece.p, piece.n, err);
-}
-
-/* The node's own writes must not find the disk full. */
-static int check_space(backup_task *t, const char *directory, uint64_t bytes)
-{
-    uint64_t free_bytes;
-    int r = env_free_space(t->node->home, directory, &free_bytes, &t->err);
-    if (r == 0 && (free_bytes < FREE_SPACE_KEPT || (free_bytes - FREE_SPACE_KEPT) / 2 < bytes))
-        return err_set(&t->err, ERR_NO_SPACE, "the data directory has only %s free",
-                       task_size_text(t, free_bytes));
-    return r;
-}
-
-static int download_to(backup_task *t, const download *d, const char *path)
-{
-    file_sink sink = {t};
-    int r = env_open(t->node->home, path, FILE_WRITE | FILE_CREATE | FILE_TRUNCATE, &sink.file,
-                     &t->err);
-    if (r < 0)
-        return r;
-    r = object_get(t->destination, d->object, &(object_sink){append_piece, &sink}, &t->err);
-    file_close(sink.file);
-    if (r == 0 && sink.size != d->size)
-        r = err_set(&t->err, ERR_CORRUPT, "Object %s has the wrong size", d->object);
-    return r;
-}
-
-/* Gives a finished file the name that storage_import takes, or marks that it had nothing. */
-static int publish(backup_task *t, const fetched_table *x, uint64_t number, const char *finished)
-{
-    uint64_t size = 0;
-    file *f;
-    int r = env_open(t->node->home, finished, FILE_READ, &f, &t->err);
-    if (r < 0)
-        return r;
-    r = file_size(f, &size, &t->err);
-    if (r == 0)
-        r = file_sync(f, &t->err);
-    file_close(f);
-    return r < 0 ? r
-                 : env_rename(t->node->home, finished,
-                              file_path_of(t, x, number, size ? "-Data.ldb" : ".empty"), &t->err);
-}
-
-static int fetch_file(backup_task *t, void *arg, size_t i)
-{
-    const download *d = &((fetching *)arg)->downloads.p[i];
-    const fetched_table *x = d->table;
-    env *e = t->node->home;
-    const char *whole = file_path_of(t, x, d->number, ".download");
-    const char *trimmed = file_path_of(t, x, d->number, ".trimmed");
-    if (env_exists(e, file_path_of(t, x, d->number, "-Data.ldb")) ||
-        env_exists(e, file_path_of(t, x, d->number, ".empty"))) {
-        t->effort->done += d->size;
-        return 0;
-    }
-    staging s = x->staging;
-    s.ranges = d->wanted.p;
-    s.n_ranges = d->wanted.n;
-    env_unlink(e, trimmed, NULL);
-    int r = check_space(t, x->target->directory, d->size);
-    if (r == 0)
-        r = download_to(t, d, whole);
-    if (r == 0 && (r = staging_trim(&s, whole, trimmed, &t->err)) == ERR_CORRUPT)
-        err_set(&t->err, r, "Object %s holds a damaged SSTable: %s", d->object,
-                arena_strdup(&t->arena, t->err.text));
-    if (r == 0)
-        return publish(t, x, d->number, trimmed);
-    env_unlink(e, whole, NULL);
-    return err_set(&t->err, r, "%s (table %s.%s)", arena_strdup(&t->arena, t->err.text),
-                   x->target->keyspace, x->target->name);
+    for (const fetch_file *x = f->work->files; x < f->work->files + f->work->n_files; x++)
+        f->task->effort->total += x->downloader == f->self ? x->file.size : 0;
+    env_each(f->task->node->home, LANES, LANES, run_lane, f);
+    return f->result;
 }
 
 /* ---- the commit logs ---- */
 
-static int write_rows(backup_task *t, fetching *f)
+typedef struct log_reading {
+    const fetching *fetching;
+    const replay_segment *segment;
+    map by_source;
+    size_t row_bytes;
+    vec(sharing) written; /* SSTables that are still to be distributed */
+    arena scratch;
+} log_reading;
+
+static int write_rows(backup_task *t, void *arg)
 {
+    log_reading *l = arg;
+    const fetching *f = l->fetching;
     int r = 0;
-    for (fetched_table *x = f->tables; x < f->tables + f->order.n && r == 0; x++) {
+    for (fetched_table *x = f->tables; x < f->tables + f->order->n && r == 0; x++) {
         if (!x->rows)
             continue;
-        uint64_t number = FIRST_LOG_FILE + x->n_log_files++;
-        const char *path = file_path_of(t, x, number, ".trimmed");
-        env_unlink(t->node->home, path, NULL);
-        r = check_space(t, x->target->directory, ROWS_IN_MEMORY);
+        sharing s = sharing_of(t, f, x, l->written.n);
+        vec_push(&l->written, s);
+        r = task_check_space(t, ROWS_IN_MEMORY);
         if (r == 0)
-            r = staged_rows_write(x->rows, &x->staging, path, &t->err);
-        if (r == 0)
-            r = publish(t, x, number, path);
+            r = staged_rows_write(x->rows, &x->staging, s.whole, &t->err);
         x->rows = staged_rows_free(x->rows);
     }
-    f->row_bytes = 0;
+    l->row_bytes = 0;
     return r;
 }
 
-/* Keeps a mutation if this node restores its partition. */
 static int stage_mutation(backup_task *t, void *arg, const mutation *m)
 {
-    fetching *f = arg;
-    fetched_table *x = map_get(&f->by_source, uuid_bytes(&m->table));
-    arena_reset(&f->scratch);
+    log_reading *l = arg;
+    fetched_table *x = map_get(&l->by_source, uuid_bytes(&m->table));
+    arena_reset(&l->scratch);
     if (!staging_wants(&x->staging,
-                       key_partition_prefix(x->staging.partitioner, m->key, &f->scratch)))
+                       key_partition_prefix(x->staging.partitioner, m->key, &l->scratch)))
         return 0;
     size_t before = x->rows ? staged_rows_bytes(x->rows) : 0;
     x->rows = x->rows ? x->rows : staged_rows_new();
     int r = staged_rows_add(x->rows, &x->staging, m, &t->err);
-    f->row_bytes += staged_rows_bytes(x->rows) - before;
-    return r == 0 && f->row_bytes > ROWS_IN_MEMORY ? write_rows(t, f) : r;
+    l->row_bytes += staged_rows_bytes(x->rows) - before;
+    return r == 0 && l->row_bytes > ROWS_IN_MEMORY ? write_rows(t, l) : r;
 }
 
-static int fetch_logs(backup_task *t, void *arg)
+static int read_segment(backup_task *t, void *arg)
 {
-    fetching *f = arg;
-    const replay_plan *p = &f->order.replay;
+    log_reading *l = arg;
+    return replay_segment_read(t, l->fetching->order, l->segment, stage_mutation, l);
+}
+
+static int co_fn distribute_written(backup_task *t, log_reading *l)
+{
     int r = 0;
-    arena_init_shared(&f->scratch, 16 << 10);
-    for (const replay_segment *s = p->segments; s < p->segments + p->n_segments && r == 0; s++)
-        r = replay_segment_read(t, &f->order, s, stage_mutation, f);
-    if (r == 0)
-        r = write_rows(t, f);
-    for (unsigned i = 0; i < f->order.n; i++)
-        f->tables[i].rows = staged_rows_free(f->tables[i].rows);
-    arena_done(&f->scratch);
+    for (size_t k = 0; k < l->written.n && r == 0; k++) {
+        sharing *s = &l->written.p[k];
+        s->wanted = (key_ranges){&KEY_RANGE_ALL, 1};
+        for (unsigned i = 0; i < l->fetching->work->n_nodes; i++)
+            s->shares[i] = (share){true, {s->table->target, piece_log_number(t->node->home)}};
+        r = distribute(t, s);
+        env_offload(t->node->home, POOL_STREAM, remove_temporary, s);
+    }
+    l->written.n = 0;
     return r;
 }
 
-/* ---- the step ---- */
-
-static void prepare_tables(backup_task *t, fetching *f)
+static int co_fn read_segments(backup_task *t, log_reading *l)
 {
-    f->tables = arena_array(&t->arena, fetched_table, f->order.n + 1);
-    for (unsigned i = 0; i < f->order.n; i++) {
-        const restore_target *target = &f->order.targets[i];
-        storage_table_options o = storage_table_defaults();
-        compression_params_parse(target->compression, &o.compression, NULL);
-        f->tables[i] =
-            (fetched_table){target,
-                            {t->node->home,
-                             t->node->info.partitioner,
-                             {o.bloom_fp_chance, o.compression, .name = target->directory},
-                             target->ranges.p,
-                             target->ranges.n,
-                             &t->effort->stop}};
-        map_put(&f->by_source, uuid_bytes(&target->source), &f->tables[i]);
+    const fetching *f = l->fetching;
+    const replay_plan *p = &f->order->replay;
+    int r = 0;
+    for (unsigned i = f->self; i < p->n_segments && r == 0; i += f->work->n_nodes) {
+        l->segment = &p->segments[i];
+        if ((r = task_run(t, read_segment, l)) == 0)
+            r = distribute_written(t, l);
     }
+    if (r == 0)
+        r = task_run(t, write_rows, l);
+    return r < 0 ? r : distribute_written(t, l);
 }
 
-static int remove_files(backup_task *t, void *arg)
+static int co_fn fetch_logs(fetching *f)
 {
-    (void)arg;
-    env_remove_tree(t->node->home, staging_path(t, "files"), NULL);
-    return 0;
+    log_reading l = {f, .by_source.arena = &f->task->arena};
+    arena_init_shared(&l.scratch, 16 << 10);
+    for (fetched_table *x = f->tables; x < f->tables + f->order->n; x++)
+        map_put(&l.by_source, uuid_bytes(&x->target->source), x);
+    int r = read_segments(f->task, &l);
+    for (unsigned i = 0; i < f->order->n; i++)
+        f->tables[i].rows = staged_rows_free(f->tables[i].rows);
+    vec_done(&l.written);
+    arena_done(&l.scratch);
+    return r;
 }
 
-int co_fn step_fetch(backup_task *t, reader *args, buf *answer)
+/* ---- before and after ---- */
+
+static void remove_if_unused(void *arg, const char *name)
 {
-    fetching f = {.by_source.arena = &t->arena};
-    (void)answer;
-    int r = restore_order_read(t, args, &f.order);
-    if (r < 0)
-        return r;
-    prepare_tables(t, &f);
-    r = task_run(t, find_downloads, &f);
+    const fetching *f = arg;
+    backup_task *t = f->task;
+    const char *path = arena_printf(&t->arena, "%s/%s", staging_path(t, "files"), name);
+    for (unsigned i = 0; i < f->order->n; i++)
+        if (strcmp(f->order->targets[i].directory, path) == 0)
+            return;
+    env_remove_tree(t->node->home, path, NULL);
+}
+
+static int prepare_directories(backup_task *t, void *arg)
+{
+    const fetching *f = arg;
+    int r = 0;
+    env_list(t->node->home, staging_path(t, "files"), remove_if_unused, arg, NULL);
+    for (unsigned i = 0; r == 0 && i < f->order->n; i++)
+        r = pieces_set_aside(t, &f->order->targets[i]);
+    return r;
+}
+
+static int check_directories(backup_task *t, void *arg)
+{
+    const fetching *f = arg;
+    int r = 0;
+    for (unsigned i = 0; r >= 0 && i < f->order->n; i++)
+        if ((r = pieces_check(t, &f->order->targets[i])) > 0 && !f->answer->n)
+            buf_str(f->answer, t->err.text);
+    return r < 0 ? r : 0;
+}
+
+/* ---- the nodes and their ranges ---- */
+
+typedef struct placing {
+    fetching *fetching;
+    ring *ring;
+    unsigned *nodes; /* for each endpoint, its index in the work's nodes plus 1; 0: it has none */
+} placing;
+
+static int place_keyspace(backup_task *t, const placing *p, fetched_table *x)
+{
+    const ring *r = p->ring;
+    uint16_t replicas[RING_NODES_MAX];
+    key_ranges all = {0};
+    replication rep;
+    int result = replication_parse(&x->target->replication, &rep, &t->err);
+    x->ranges = arena_array(&t->arena, key_ranges, p->fetching->work->n_nodes);
+    for (unsigned i = 0; result == 0 && r->n_tokens && i <= r->n_tokens; i++) {
+        key_range k = ring_range(r, i, &t->arena);
+        unsigned n = ring_replicas(r, &rep, r->tokens[i % r->n_tokens].token, replicas), takers = 0;
+        for (uint16_t *e = replicas; e < replicas + n; e++)
+            if (p->nodes[*e] && ++takers)
+                key_ranges_add(&x->ranges[p->nodes[*e] - 1], k, &t->arena);
+        if (takers)
+            key_ranges_add(&all, k, &t->arena);
+    }
+    x->staging = (staging){t->node->home, r->partitioner, .ranges = all.p, all.n, &t->effort->stop};
+    return result;
+}
+
+static int place_tables(backup_task *t, void *arg)
+{
+    const placing *p = arg;
+    fetching *f = p->fetching;
+    int r = 0;
+    f->tables = arena_array(&t->arena, fetched_table, f->order->n + 1);
+    for (unsigned i = 0; r == 0 && i < f->order->n; i++) {
+        fetched_table *x = &f->tables[i];
+        const restore_target *target = &f->order->targets[i];
+        bool same_keyspace = i && strcmp(target[-1].keyspace, target->keyspace) == 0;
+        storage_table_options o = storage_table_defaults();
+        *x = same_keyspace ? x[-1] : *x;
+        x->target = target;
+        r = same_keyspace ? 0 : place_keyspace(t, p, x);
+        compression_params_parse(target->compression, &o.compression, NULL);
+        x->staging.options =
+            (sstable_write_options){o.bloom_fp_chance, o.compression, .name = target->directory};
+    }
+    return r;
+}
+
+static int find_nodes(backup_task *t, placing *p)
+{
+    fetching *f = p->fetching;
+    const ring *r = p->ring;
+    f->peers = arena_array(&t->arena, const char *, f->work->n_nodes + 1);
+    p->nodes = arena_array(&t->arena, unsigned, r->n_endpoints);
+    for (unsigned i = 0; i < f->work->n_nodes; i++) {
+        const endpoint *e = ring_host(r, &f->work->nodes[i]);
+        if (!e)
+            return err_set(&t->err, ERR_SCHEMA_DISAGREEMENT, "the ring has changed");
+        p->nodes[e - r->endpoints] = i + 1;
+        f->peers[i] = e == &r->endpoints[r->local] ? NULL : arena_strdup(&t->arena, e->address);
+    }
+    f->self = p->nodes[r->local] - 1;
+    return step_check_args(t, &(reader){.bad = !p->nodes[r->local]});
+}
+
+static int co_fn place(fetching *f)
+{
+    backup_task *t = f->task;
+    placing p = {f, ring_ref(t->node->ring)};
+    int r = ring_check_version(t, f->order->ring_version);
+    if (r == 0 && (r = find_nodes(t, &p)) == 0)
+        r = task_run(t, place_tables, &p);
+    ring_unref(p.ring);
+    return r;
+}
+
+int co_fn fetch_run(backup_task *t, const restore_order *o, const fetch_work *w, buf *answer)
+{
+    fetching f = {t, o, w, answer};
+    if (w->phase == FETCH_PREPARE || w->phase == FETCH_CHECK)
+        return task_run(t, w->phase == FETCH_PREPARE ? prepare_directories : check_directories, &f);
+    int r = place(&f);
     if (r == 0)
-        r = task_each(t, f.downloads.n, fetch_file, &f);
-    if (r == 0)
-        r = task_run(t, fetch_logs, &f);
+        r = w->phase == FETCH_FILES ? fetch_files(&f) : fetch_logs(&f);
     if (r == ERR_NO_SPACE)
-        task_run(t, remove_files, NULL);
-    vec_done(&f.downloads);
+        task_run(t, staging_remove_files, NULL);
     return r;
 }

@@ -2,13 +2,14 @@
  * changes nothing, also for counters, whose shards merge by their clocks. */
 #include <inttypes.h>
 
+#include "coordinator/derived/builder.h"
 #include "coordinator/restore.h"
 #include "cql/auth/login.h"
 #include "server/backup/jobs/placement.h"
-#include "server/backup/restore/order.h"
+#include "server/backup/restore/pieces.h"
 #include "storage/maintenance/import.h"
 
-enum { POLL_US = 20000, SCHEMA_WAIT_US = 60000000 };
+enum { POLL_US = 20000, SCHEMA_WAIT_US = 60000000, BUILD_FAILURES_MAX = 20 };
 
 /* ---- the mark of a restore that has begun ---- */
 
@@ -120,15 +121,22 @@ static int co_fn await_definition(backup_task *t, const restore_target *x)
     return r;
 }
 
+/* The download has checked the files, but the schema changes since then can take long. */
+static int check_staged(backup_task *t, void *arg)
+{
+    int r = pieces_check(t, arg);
+    return r > 0 ? ERR_CORRUPT : r;
+}
+
 int co_fn step_load(backup_task *t, reader *args, buf *answer)
 {
     restore_order o;
     (void)answer;
     int r = restore_order_read(t, args, &o);
     for (unsigned i = 0; r == 0 && i < o.n; i++) {
-        const restore_target *x = &o.targets[i];
+        restore_target *x = &o.targets[i];
         imported done;
-        if ((r = task_check_stop(t)) == 0 && (r = await_definition(t, x)) == 0)
+        if ((r = await_definition(t, x)) == 0 && (r = task_run(t, check_staged, x)) == 0)
             r = storage_import(t->node->storage, TASK_REQUEST(t), &x->id,
                                &(import_options){x->directory, .quick = true}, &done);
     }
@@ -154,6 +162,25 @@ static bool is_building(backup_task *t, const uuid *id)
     return building;
 }
 
+/* The builder repeats a failed build for ever, so the wait ends after some failures in a row. */
+static int co_fn await_builds(backup_task *t, const restore_target *x)
+{
+    uint64_t before, failures;
+    int r = 0;
+    builder_failure(t->node->coordinator, &before);
+    while (is_building(t, &x->id) && (r = task_check_stop(t)) == 0) {
+        const err_info *why = builder_failure(t->node->coordinator, &failures);
+        before = failures < before ? 0 : before;
+        if (failures - before >= BUILD_FAILURES_MAX)
+            return err_set(&t->err, ERR_IO,
+                           "the rows are restored, but the indexes and materialized views of %s.%s "
+                           "are not, because a build keeps failing: %s",
+                           x->keyspace, x->name, why->text);
+        env_sleep_us(t->node->home, POLL_US);
+    }
+    return r;
+}
+
 /* The import has queued the builds, but the leader has since emptied the views of merged tables. */
 int co_fn step_build(backup_task *t, reader *args, buf *answer)
 {
@@ -166,7 +193,6 @@ int co_fn step_build(backup_task *t, reader *args, buf *answer)
             coordinator_index_import(t->node->coordinator, &o.targets[i].id, true);
         }
     for (unsigned i = 0; r == 0 && i < o.n; i++)
-        while (is_building(t, &o.targets[i].id) && (r = task_check_stop(t)) == 0)
-            env_sleep_us(t->node->home, POLL_US);
+        r = await_builds(t, &o.targets[i]);
     return r;
 }

@@ -1,7 +1,5 @@
 #include "server/backup/restore/order.h"
 
-#include <inttypes.h>
-
 #include "base/hash.h"
 #include "server/backup/jobs/placement.h"
 
@@ -43,39 +41,18 @@ void restore_order_encode(const restore_order *o, buf *out)
         buf_u8(out, x->had_rows);
         buf_u8(out, x->is_transactional);
     }
+    buf_vbytes(out, o->fetch);
 }
 
-/* The directory's name covers all that decides its content. */
-static const char *directory_of(backup_task *t, const restore_order *o, const restore_target *x)
+static void choose_directory(backup_task *t, const restore_order *o, restore_target *x)
 {
-    uint8_t hash[16];
     buf key = {0};
     backup_id_encode(&o->backup, &key);
     buf_vint(&key, (uint64_t)o->replay.at_ms);
     buf_bytes(&key, uuid_bytes(&x->source));
-    for (unsigned i = 0; i < x->ranges.n; i++) {
-        buf_vbytes(&key, x->ranges.p[i].from);
-        buf_nullable(&key, x->ranges.p[i].to);
-    }
-    hash_xxh128(buf_view(&key), hash);
+    hash_xxh128(buf_view(&key), x->folder.b);
     buf_done(&key);
-    return arena_printf(&t->arena, "%s/%016" PRIx64 "%016" PRIx64, staging_path(t, "files"),
-                        get_be64(hash), get_be64(hash + 8));
-}
-
-static int place_targets(backup_task *t, restore_order *o)
-{
-    for (restore_target *x = o->targets; x < o->targets + o->n; x++) {
-        replication rep;
-        int r = replication_parse(&x->replication, &rep, &t->err);
-        if (r < 0)
-            return r;
-        bool same_keyspace = x > o->targets && strcmp(x[-1].keyspace, x->keyspace) == 0;
-        x->ranges =
-            same_keyspace ? x[-1].ranges : ring_local_ranges(t->node->ring, &rep, &t->arena);
-        x->directory = directory_of(t, o, x);
-    }
-    return 0;
+    x->directory = staging_directory(t, &x->folder);
 }
 
 int restore_order_read(backup_task *t, reader *in, restore_order *o)
@@ -97,15 +74,28 @@ int restore_order_read(backup_task *t, reader *in, restore_order *o)
         x->compression = read_options(in, a);
         x->had_rows = rd_u8(in);
         x->is_transactional = rd_u8(in);
+        choose_directory(t, o, x);
     }
+    o->fetch = rd_left(in) ? rd_vbytes(in) : BYTES_EMPTY; /* release 0.4.0 ends before it */
     int r = step_check_args(t, in);
-    if (r == 0)
-        r = ring_check_version(t, o->ring_version);
-    return r < 0 ? r : place_targets(t, o);
+    return r < 0 ? r : ring_check_version(t, o->ring_version);
 }
 
 const char *staging_path(backup_task *t, const char *folder)
 {
     return arena_printf(&t->arena, "%s/.restore/%s", t->node->config->data_file_directories.p[0],
                         folder);
+}
+
+const char *staging_directory(backup_task *t, const uuid *folder)
+{
+    return arena_printf(&t->arena, "%s/%s", staging_path(t, "files"),
+                        uuid_text(*folder, &t->arena));
+}
+
+int staging_remove_files(backup_task *t, void *arg)
+{
+    (void)arg;
+    env_remove_tree(t->node->home, staging_path(t, "files"), NULL);
+    return 0;
 }

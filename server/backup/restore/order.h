@@ -1,6 +1,6 @@
 /* order.h: what the leader of a restore gives to every step, and where a node keeps its files.
  *
- *   <data>/.restore/files/<hash>/   the SSTables of one table, checked and cut to the node's ranges
+ *   <data>/.restore/files/<hash>/   the SSTables of one table, cut to the node's ranges (pieces.h)
  *   <data>/.restore/begun/<id>      this restore has begun to change the cluster; holds its mode
  *
  * Both outlast a restart, so that the same command resumes. Thread: pure.
@@ -16,7 +16,7 @@ typedef struct restore_target {
     options replication, compression;
     bool had_rows, is_transactional;
     /* On a node, from restore_order_read. */
-    key_ranges ranges;     /* of which it is a replica */
+    uuid folder;           /* a hash of the backup, the point in time and the source */
     const char *directory; /* of the staged SSTables */
 } restore_target;
 
@@ -28,6 +28,7 @@ typedef struct restore_order {
     replay_plan replay;
     unsigned n;
     restore_target *targets;
+    bytes fetch; /* of STEP_FETCH: a fetch_work. Empty: each node downloads for itself */
 } restore_order;
 
 void restore_order_encode(const restore_order *o, buf *out);
@@ -38,3 +39,6 @@ step_fn step_inspect, step_fetch, step_begin, step_load, step_build, step_clean;
 
 /* A folder below .restore/. */
 const char *staging_path(backup_task *t, const char *folder);
+const char *staging_directory(backup_task *t, const uuid *folder);
+/* A task_fn, without an argument: deletes the staged files of all tables. */
+int staging_remove_files(backup_task *t, void *arg);

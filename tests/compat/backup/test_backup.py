@@ -144,7 +144,7 @@ def test_an_interrupted_restore_resumes(source, target):
     assert 'already have rows' in target.refusal(*command)
 
 
-@pytest.mark.parametrize('pattern', ['data/*/*', 'backups/first/*.schema', 'backups/first/*-*.*-*', 'backups/first/manifest'])
+@pytest.mark.parametrize('pattern', ['backups/first/*.schema', 'backups/first/manifest'])
 def test_a_damaged_or_missing_object_is_named_before_any_change(source, target, pattern):
     path = objects(source.directory, pattern)[0]
     name = str(path.relative_to(source.directory))

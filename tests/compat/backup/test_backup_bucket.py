@@ -101,6 +101,23 @@ def test_a_multipart_file_through_503s_and_cut_connections(bucket):
         assert 'is intact' in cluster.tool('verifybackup', 'large')
 
 
+def test_minio_refuses_a_flipped_bit_in_an_object_and_in_a_part(bucket):
+    seen = set()
+
+    def flip_once(request):
+        is_new = request not in seen and not seen.add(request)
+        if is_new and re.match(r'PUT |GET [^?]*$', request):
+            return 'flip request' if request.startswith('PUT') else 'flip response'
+    with on(bucket.url) as cluster:
+        rows = add_blobs(cluster, 17)
+        cluster.tool('compact', 'ks')
+        bucket.fault = flip_once
+        cluster.tool('backup', '--name', 'b')
+        assert sum('partNumber=2' in request for request in bucket.requests) == 2
+        cluster.tool('restore', 'b', '--table', 'ks.t', '--as', 'copy')
+        assert blobs(cluster, 'ks.copy') == rows
+
+
 def test_a_full_bucket(bucket):
     with on(bucket.url) as cluster:
         cluster.tool('backup', '--name', 'small')

@@ -23,6 +23,11 @@ KEY_ID, SECRET = 'test-key-id', 'test/secret+4f1c9a'
 VARIABLES = {'AWS_ACCESS_KEY_ID': KEY_ID, 'AWS_SECRET_ACCESS_KEY': SECRET}
 
 
+def flip(content, at=None):
+    at = len(content) * 2 // 3 if at is None else at
+    return content[:at] + bytes([content[at] ^ 1]) + content[at + 1:]
+
+
 class Minio:
     def __init__(self, port):
         self.port = port
@@ -79,10 +84,12 @@ class Handler(http.server.BaseHTTPRequestHandler):
             return self.answer(503, [], b'<Error><Code>SlowDown</Code></Error>', None)
         if fault == 'cut request' or len(body) < size:
             return
+        body = flip(body) if fault == 'flip request' else body
         with contextlib.closing(http.client.HTTPConnection('127.0.0.1', self.server.minio.port, timeout=60)) as minio:
             minio.request(self.command, self.path, body if 'Content-Length' in self.headers else None, dict(self.headers))
             response = minio.getresponse()
             content = response.read()
+        content = flip(content) if fault == 'flip response' else content
         if fault != 'lose response':
             headers = [(name, value) for name, value in response.getheaders() if name.lower() == 'etag']
             self.answer(response.status, headers, content, len(content) // 2 if fault == 'cut response' else None)
@@ -91,7 +98,8 @@ class Handler(http.server.BaseHTTPRequestHandler):
 
 
 class Bucket(http.server.ThreadingHTTPServer):
-    """A new bucket behind the proxy. fault(request) may return '503', 'cut request', 'cut response' or 'lose response'."""
+    """A new bucket behind the proxy.
+    fault(request) may return '503', 'lose response', or 'cut' or 'flip' followed by ' request' or ' response'."""
     tls = None  # an SSLContext
 
     def __init__(self, minio):

@@ -19,6 +19,8 @@ test('server-allocation',
   executable('server_allocation', 'test_allocation.c', dependencies: [server, cmocka]), suite: 'unit')
 test('server-lifecycle',
   executable('server_lifecycle', 'test_lifecycle.c', dependencies: [server, runtime_sim, cmocka]), suite: 'unit')
+test('server-backup-coverage',
+  executable('server_backup_coverage', 'test_backup_coverage.c', dependencies: [server, runtime_sim, cmocka]), suite: 'unit')
 test('server-backup',
   executable('server_backup', 'test_backup.c', dependencies: [server, runtime_sim, cmocka]), suite: 'unit')
 test('server-audit-log',

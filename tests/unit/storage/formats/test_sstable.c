@@ -1,6 +1,7 @@
 /* SSTable files by themselves: statistics, sequential reads, files of the format before. */
 #include "runtime/sim/sim.h"
 #include "storage/format/entry.h"
+#include "storage/sstable/checked_file.h"
 #include "storage/sstable/sstable_internal.h"
 #include "tests/unit/runtime/suite.h"
 #include "tests/unit/storage/formats/sstable_v1.h"
@@ -296,6 +297,17 @@ static int read_all(env *e_, buf *out, err_info *err)
     return r;
 }
 
+static const atomic_bool never;
+
+static int check_all(env *e_, err_info *err)
+{
+    file *f;
+    check(env_open(e_, "/f-Data.ldb", FILE_READ, &f, err) == 0);
+    int r = sstable_check_file(e_, f, &never, err);
+    file_close(f);
+    return r;
+}
+
 static void flip_all(env *e_, const compression_params *p)
 {
     err_info e = {0};
@@ -322,6 +334,7 @@ static void flip_all(env *e_, const compression_params *p)
         int r = read_all(e_, &seen, &e);
         check(r == 0 || (r == ERR_CORRUPT && strstr(e.text, "/f-Data.ldb")));
         check(r < 0 || bytes_eq(buf_view(&good), buf_view(&seen)));
+        check(check_all(e_, &e) == r);
         r < 0 ? found++ : harmless++;
     }
     /* Of format 1, a part of the table's footer and its list of filters are not read. */
@@ -368,6 +381,34 @@ static void flips_main(void *arg)
 {
     for (size_t i = 0; i < ARRAY_LEN(compressions); i++)
         flip_all(arg, &compressions[i]);
+}
+
+static void checked_main(void *arg)
+{
+    err_info e = {0};
+    checked_file *c;
+    file *f;
+    sstable *t = write_table(arg, &compressions[1], NULL);
+    size_t n = sstable_size(t);
+    autofree uint8_t *stored = xmalloc(n), *seen = xmalloc(n);
+    ok(sstable_read_bytes(t, 0, stored, n, &e));
+    ok(checked_file_open(t, &never, &c, &e));
+    ok(checked_file_read(c, 0, seen, n, &e));
+    check(memcmp(stored, seen, n) == 0 && !sstable_confirm_damage(t, &never));
+    stored[100] ^= 1;
+    ok(env_open(arg, "/t-Data.ldb", FILE_WRITE | FILE_TRUNCATE, &f, &e));
+    ok(file_append(f, stored, n, &e));
+    file_close(f);
+    check(checked_file_read(c, 0, seen, n, &e) == ERR_CORRUPT);
+    check(sstable_confirm_damage(t, &never) && sstable_is_suspect(t));
+    checked_file_free(c);
+    sstable_unref(t);
+}
+
+static void a_flip_after_the_check_is_found(void **state)
+{
+    (void)state;
+    on_sim(checked_main);
 }
 
 static void every_flip_is_found_or_harmless(void **state)
@@ -521,6 +562,7 @@ int main(void)
         cmocka_unit_test(sequential_reads_see_the_same),
         cmocka_unit_test(dense_compressors_get_whole_chunks),
         cmocka_unit_test(every_flip_is_found_or_harmless),
+        cmocka_unit_test(a_flip_after_the_check_is_found),
         cmocka_unit_test(a_footer_that_lies_is_found),
         cmocka_unit_test(a_bad_page_fails_the_reads_of_its_section),
         cmocka_unit_test(format_1_is_read),

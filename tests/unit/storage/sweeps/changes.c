@@ -136,9 +136,7 @@ static int stage_and_import(scene *x)
     if (r == 0)
         r = env_mkdirs(x->n.e, "/n/staged", &x->n.err);
     if (r == 0)
-        r = env_link(x->n.e, SECOND_FILE, "/n/staged/whole", &x->n.err);
-    if (r == 0)
-        r = staging_trim(&s, "/n/staged/whole", "/n/staged/1-Data.ldb", &x->n.err);
+        r = staging_trim(&s, SECOND_FILE, "/n/staged/1-Data.ldb", &x->n.err);
     if (r == 0)
         r = stage_mutations(x, &s, "/n/staged/2-Data.ldb");
     return r < 0 ? r : import_from(x, "/n/staged", false);

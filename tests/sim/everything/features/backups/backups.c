@@ -226,8 +226,6 @@ static void co_fn judge_failure(step *s, const command *c, const backup *b, cons
         return;
     const backup *used = inventory_find(c->backup);
     used = used ? used : b;
-    if (backup_has_corruption(s->world, used))
-        world_note(s->world, "corruption-in-backup");
     if (!has_remaining_node(s->world, used) && strstr(c->error, "commit log segment, is missing"))
         world_note(s->world, "log-of-exchanged-nodes");
     if (!has_remaining_node(s->world, used) && strstr(c->error, "no commit logs continue"))
@@ -239,9 +237,6 @@ static void co_fn restore_or_fail(step *s, const source *from, const backup *nee
 {
     command c;
     copy restored = copy_new(s->world);
-    for (size_t i = 0; i < inventory_count(); i++) /* a point in time may use any */
-        if (backup_has_corruption(s->world, inventory_at(i)))
-            world_note(s->world, "restoring-corruption");
     while (!copy_restore(s, &c, &restored, from, "") && may_still_be_cut(s->world))
         ;
     if (!restored.is_complete)

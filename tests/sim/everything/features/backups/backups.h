@@ -9,10 +9,9 @@
 /* ---- what has happened (past.c) ---- */
 
 typedef enum condition {
-    PAST_TROUBLE,    /* a fault is going on, or a member does not serve */
-    PAST_SHRINKING,  /* a node leaves, or a replica's data is lost */
-    PAST_CORRUPTION, /* a node has a corrupt SSTable */
-    PAST_EXCUSE,     /* the first keyspace promises nothing; the others follow */
+    PAST_TROUBLE,   /* a fault is going on, or a member does not serve */
+    PAST_SHRINKING, /* a node leaves, or a replica's data is lost */
+    PAST_EXCUSE,    /* the first keyspace promises nothing; the others follow */
     PAST_ABSENCE = PAST_EXCUSE + SPACES, /* the first host is no member; the others follow */
     PAST_CONDITIONS = PAST_ABSENCE + HOSTS
 } condition;
@@ -79,7 +78,7 @@ typedef struct source {
 /* Describes all that was restored into a copy. */
 typedef struct content {
     int64_t from_us, to_us;
-    bool is_excused, has_corruption, is_at_time, is_recent, is_in_outage, spans_departure;
+    bool is_excused, is_at_time, is_recent, is_in_outage, spans_departure;
 } content;
 
 typedef struct copy {
@@ -94,5 +93,3 @@ copy copy_new(const world *w);
 /* mode: "", "merge" or "replace". A copy that is complete is inspected. */
 bool co_fn copy_restore(step *s, command *ret, copy *c, const source *from, const char *mode);
 void co_fn copy_drop(world *w, const copy *c);
-/* Whether the backup may have a file that was corrupt on its node. */
-bool backup_has_corruption(world *w, const backup *b);

@@ -22,11 +22,6 @@ void co_fn copy_drop(world *w, const copy *c)
         world_sleep(w, SECOND);
 }
 
-bool backup_has_corruption(world *w, const backup *b)
-{
-    return past_had(w, PAST_CORRUPTION, b->from_us, b->to_us);
-}
-
 /* ---- what a copy must have ---- */
 
 /* A merge keeps the rows whose tombstones were purged between its two sources. So the models accept
@@ -42,7 +37,6 @@ static void add_source(world *w, content *c, const source *from, const backup *b
     c->to_us = c->to_us > to_us ? c->to_us : to_us;
     c->is_excused |= from_us < ready_us || past_had(w, excuse, from_us, to_us) ||
                      past_had(w, excuse, base->from_us, base->to_us);
-    c->has_corruption |= backup_has_corruption(w, base);
     c->is_at_time |= from->at_us != 0;
     c->is_recent |= from->at_us && begin_us < to_us + LAG_US;
     c->is_in_outage |= from->at_us && past_trouble_us(from_us, to_us) > LAG_US / 2;
@@ -52,8 +46,6 @@ static void add_source(world *w, content *c, const source *from, const backup *b
 /* These circumstances must not explain the failure of another copy. */
 static void describe(world *w, const content *c, void (*note_or_forget)(world *w, const char *word))
 {
-    if (c->has_corruption)
-        note_or_forget(w, "corruption-in-backup");
     if (c->is_at_time)
         note_or_forget(w, "point-in-time");
     if (c->is_recent)

@@ -28,8 +28,6 @@ static bool has_held_since(world *w, condition c, int64_t us)
                any_host_is(w, HOST_LEAVING, true);
     case PAST_SHRINKING:
         return w->losing_data || any_host_is(w, HOST_LEAVING, false);
-    case PAST_CORRUPTION:
-        return w->losing_data && report_has_circumstance(w->report, "corruption");
     default:
         return c >= PAST_ABSENCE ? w->hosts[c - PAST_ABSENCE].role != HOST_MEMBER
                                  : !space_promises(&w->spaces[c - PAST_EXCUSE], us);

@@ -1,0 +1,37 @@
+/* fetch.h: a node's phases of a restore's download. download.h runs them.
+ *
+ * Thread: worker 0. Format: docs/internals/formats.md, "backup".
+ */
+#pragma once
+#include "server/backup/restore/order.h"
+
+/* The numbers are part of the internode protocol. */
+typedef enum fetch_phase {
+    FETCH_PREPARE, /* sets aside what earlier attempts have staged */
+    FETCH_FILES,   /* answers with the index and the fault of each file that is lost */
+    FETCH_LOGS,
+    FETCH_CHECK, /* answers with a message if it has deleted a corrupt staged file */
+    FETCH_PHASES
+} fetch_phase;
+
+typedef struct fetch_file {
+    uuid host; /* whose SSTable it was */
+    unsigned target;
+    part_file file;
+    key_ranges wanted;   /* the keys that are restored from it */
+    unsigned downloader; /* index in the nodes */
+} fetch_file;
+
+typedef struct fetch_work {
+    fetch_phase phase;
+    unsigned n_nodes, n_files;
+    uuid *nodes; /* they share the downloads, and get their ranges of each */
+    fetch_file *files;
+} fetch_work;
+
+void fetch_work_encode(const fetch_work *w, buf *out);
+int fetch_work_decode(backup_task *t, const restore_order *o, fetch_work *ret);
+int co_fn fetch_run(backup_task *t, const restore_order *o, const fetch_work *w, buf *answer);
+
+/* Whether an SSTable may have keys of the ranges. */
+bool part_file_may_overlap(const part_file *f, key_ranges r);
