@@ -202,8 +202,11 @@ rpc_port: 9160
 # crontab line such as '30 2 * * *'. By default it does not.
 # backup_schedule:
 
-# How many backups are kept (7), or for how long (30d). By default all are kept.
+# How many scheduled backups are kept (7), or for how long (30d). By default all are kept.
 # backup_retention:
+
+# Whether backup_retention also counts and deletes the backups that nodetool backup has taken.
+# backup_retention_includes_manual: false
 
 # How often one node reads and checks all backups of the cluster, such as 7d, or never. The default
 # is seven intervals of backup_schedule, at most a week; without a schedule it is never.
@@ -213,6 +216,10 @@ rpc_port: 9160
 # this interval, which is at most 1m.
 # backup_continuous: false
 # backup_continuous_interval: 30s
+
+# How much commit log a node keeps while it cannot upload. Beyond this, or beyond the disk's free
+# space, it discards the oldest segments, and later points in time need a new backup.
+# backup_continuous_max_backlog: 16GiB
 
 # The bucket's access key or credential_process, in the format of ~/.aws/credentials. By default
 # they come from the AWS_* variables of the node's environment, or from ~/.aws.

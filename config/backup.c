@@ -260,6 +260,10 @@ int config_check_backup(config *c, err_info *e)
     if (r == 0 && c->backup_verify_interval)
         r = refuse(c, &c->backup_verify_interval,
                    parse_verify_interval(c->backup_verify_interval, s), e);
+    if (r == 0 && c->backup_retention && !c->backup_schedule &&
+        !c->backup_retention_includes_manual)
+        config_warn(c, "backup_retention has no effect without backup_schedule or "
+                       "backup_retention_includes_manual");
     if (r == 0 && s->location.directory && c->backup_credentials_file)
         config_warn(c, "backup_credentials_file has no effect with a file:// destination");
     c->backup = s;

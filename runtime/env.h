@@ -254,6 +254,11 @@ bool env_exists(env *e, const char *path);
 int env_list(env *e, const char *path, void (*fn)(void *arg, const char *name), void *arg,
              err_info *err);
 int env_free_space(env *e, const char *path, uint64_t *ret_bytes, err_info *err);
+/* A copy of a file has another inode, and a mount point another device than its parent. */
+typedef struct file_id {
+    uint64_t device, inode;
+} file_id;
+int env_file_id(env *e, const char *path, file_id *ret, err_info *err);
 /* A whole small file into memory of the arena (at most max bytes, else ERR_TOO_LARGE). */
 int env_read_file(env *e, const char *path, size_t max, arena *a, bytes *ret, err_info *err);
 /* Makes a file, synced, but not its directory: for a place where nobody looks yet. */

@@ -230,6 +230,11 @@ int env_free_space(env *e, const char *path, uint64_t *ret_bytes, err_info *err)
     return e->ops->free_space(e, path, ret_bytes, err);
 }
 
+int env_file_id(env *e, const char *path, file_id *ret, err_info *err)
+{
+    return e->ops->file_id(e, path, ret, err);
+}
+
 int env_lock_file(env *e, const char *path, file **ret_file, err_info *err)
 {
     return e->ops->lock_file(e, path, ret_file, err);

@@ -147,6 +147,7 @@ static int co_fn open_storage(node *n, err_info *err)
                       .restore_until = c->restore_until,
                       .restore_until_us = c->restore_until_us,
                       .ship = c->backup_continuous ? backups_ship_segment : NULL,
+                      .gives_up = c->backup_continuous ? backups_give_up_segment : NULL,
                       .ship_arg = n},
         .name_of = name_of,
         .schema_of = schema_of,

@@ -45,8 +45,9 @@ function jobsTable() {
   ], { none: 'This node has led no backup or restore since it started.' });
 }
 
-function nodeCount({ error, nodes, missing_nodes: missing }) {
+function nodeCount({ error, nodes, missing_nodes: missing, incomplete_keyspaces: incomplete }) {
   if (error) return h('span', { title: error }, badge('critical', 'Unreadable'));
+  if (incomplete.length) return h('span', { title: `It lacks ranges of ${incomplete.join(', ')}` }, badge('warning', 'Incomplete'));
   return missing.length ? h('span', { title: `Without ${missing.join(', ')}` }, `${nodes - missing.length} of ${nodes}`) : nodes;
 }
 
@@ -58,6 +59,7 @@ function backupsTable() {
     { title: 'Nodes', show: nodeCount, numeric: true },
     { title: 'Size', value: (backup) => backup.bytes, show: format.bytes, numeric: true },
     { title: 'Uploaded', value: (backup) => backup.uploaded_bytes, show: format.bytes, numeric: true, minor: true },
+    { title: 'Points in time until', value: (backup) => backup.log_until_ms, show: format.time, minor: true },
     { title: 'Cluster', value: (backup) => backup.cluster, minor: true },
   ], { none: 'There are no backups.' });
 }

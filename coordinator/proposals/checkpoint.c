@@ -6,7 +6,7 @@
 #include "coordinator/proposals/uncommitted.h"
 #include "runtime/rare_path.h"
 
-#define KEY BYTES_LIT("paxos_checkpoint")
+#define KEY BYTES_LIT(PAXOS_CHECKPOINT_KEY)
 
 int co_fn paxos_checkpoint_load(coordinator *c, request *rq, int64_t *ret_us)
 {

@@ -13,6 +13,9 @@
 #pragma once
 #include "coordinator/internal.h"
 
+/* In system.ilion_state. The value is the time as a be64. */
+#define PAXOS_CHECKPOINT_KEY "paxos_checkpoint"
+
 /* At startup. *ret_us is 0 if there is no checkpoint. */
 int co_fn paxos_checkpoint_load(coordinator *c, request *rq, int64_t *ret_us);
 /* One caller at a time. After an error the previous checkpoint still holds. */

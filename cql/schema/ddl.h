@@ -15,7 +15,7 @@ typedef struct ddl_additions {
      * ALTER TABLE ... DROP drops nothing, and records the dropped columns that the table lacks. */
     const table *original;
     uint8_t id_mark[5]; /* the last bytes of the new table's id */
-    bool keeps_grants;  /* of what DROP removes, because it is created again */
+    bool keeps_grants;  /* DROP revokes nothing, and CREATE grants its creator nothing */
 } ddl_additions;
 
 typedef struct ddl {

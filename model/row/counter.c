@@ -6,7 +6,6 @@
  * can bring about, so that merging stays a function).
  */
 #include "base/must.h"
-#include "model/row/counter_clock.h"
 #include "model/row/row_format.h"
 
 #define SHARD 32

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "base/alloc.h"
+#include "base/hash.h"
 #include "runtime/sim/disk_tree.h"
 
 typedef struct sim_file {
@@ -463,6 +464,15 @@ int disk_free_space(env *e, const char *path, uint64_t *ret_bytes, err_info *err
     if (!tree_find(d, path))
         return failed(err, ENOENT, "stat", path);
     *ret_bytes = d->free_bytes;
+    return 0;
+}
+
+/* A simulated disk is copied only as an image, which keeps all identities. */
+int disk_file_id(env *e, const char *path, file_id *ret, err_info *err)
+{
+    if (!tree_find(holder_of(e, path), path))
+        return failed(err, ENOENT, "stat", path);
+    *ret = (file_id){1, hash_fast(bytes_str(path))};
     return 0;
 }
 

@@ -148,6 +148,7 @@ const struct env_ops sim_ops = {
     .exists = disk_exists,
     .list = disk_list,
     .free_space = disk_free_space,
+    .file_id = disk_file_id,
 };
 
 /* ---- turns ---- */

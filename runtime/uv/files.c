@@ -351,6 +351,16 @@ int posix_list(env *e, const char *path, void (*fn)(void *arg, const char *name)
     return saved ? failed(err, saved, "list", path) : 0;
 }
 
+int posix_file_id(env *e, const char *path, file_id *ret, err_info *err)
+{
+    (void)e;
+    struct stat s;
+    if (stat(path, &s) < 0)
+        return failed(err, errno, "stat", path);
+    *ret = (file_id){s.st_dev, s.st_ino};
+    return 0;
+}
+
 int posix_free_space(env *e, const char *path, uint64_t *ret_bytes, err_info *err)
 {
     (void)e;

@@ -361,6 +361,7 @@ const struct env_ops uv_ops = {
     .exists = posix_exists,
     .list = posix_list,
     .free_space = posix_free_space,
+    .file_id = posix_file_id,
 };
 
 static void init_handles(worker *w)

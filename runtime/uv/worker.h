@@ -185,3 +185,4 @@ bool posix_exists(env *e, const char *path);
 int posix_list(env *e, const char *path, void (*fn)(void *arg, const char *name), void *arg,
                err_info *err);
 int posix_free_space(env *e, const char *path, uint64_t *ret_bytes, err_info *err);
+int posix_file_id(env *e, const char *path, file_id *ret, err_info *err);

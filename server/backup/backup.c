@@ -1,6 +1,7 @@
 #include "server/backup/backup.h"
 
 #include "cql/schema/ddl.h"
+#include "server/backup/catalog/log_coverage.h"
 #include "server/backup/jobs/internal.h"
 #include "server/backup/restore/pieces.h"
 #include "server/backup/restore/plan.h"
@@ -11,6 +12,7 @@ backups *backups_new(node *n)
 {
     backups *b = xzalloc(sizeof *b);
     b->node = n;
+    b->writer = writer_new(n);
     b->shipper = shipper_new(n);
     background_init(&b->tasks, n->home);
     co_mutex_init(&b->listing_lock);
@@ -23,6 +25,7 @@ backups *backups_free(backups *b)
         job_unref(b->jobs.p[i]);
     vec_done(&b->jobs);
     shipper_free(b->shipper);
+    writer_free(b->writer);
     free(b);
     return NULL;
 }
@@ -40,7 +43,7 @@ static int co_fn run_step(node *n, effort *e, unsigned step, reader *args, buf *
                           err_info *err)
 {
     static step_fn *const steps[STEP_KINDS] = {
-        [STEP_HOLD] = step_hold,         [STEP_UPLOAD] = step_upload,   [STEP_PURGE] = step_purge,
+        [STEP_HOLD] = step_begin_backup, [STEP_UPLOAD] = step_upload,   [STEP_PURGE] = step_purge,
         [STEP_SHIP_LOG] = step_ship_log, [STEP_INSPECT] = step_inspect, [STEP_FETCH] = step_fetch,
         [STEP_BEGIN] = step_begin,       [STEP_LOAD] = step_load,       [STEP_BUILD] = step_build,
         [STEP_CLEAN] = step_clean,
@@ -168,12 +171,14 @@ int co_fn backups_list(backups *b, request *rq, catalog *ret)
     task_init(&t, b->node, &b->listing);
     co_lock(rq->env, &b->listing_lock);
     r = task_run(&t, catalog_read, ret);
+    if (r == 0)
+        r = task_run(&t, catalog_find_windows, ret);
     co_unlock(rq->env, &b->listing_lock);
     if (r < 0)
         *rq->err = t.err;
-    for (unsigned i = 0; r == 0 && i < ret->n; i++)
-        if (backup_is_own(&ret->entries[i].manifest, b->node->ring))
-            outcome_note_success(b, ret->entries[i].manifest.id.started_ms);
+    const catalog_entry *newest = r == 0 ? catalog_newest_own(ret) : NULL;
+    if (newest)
+        outcome_note_success(b, newest->manifest.id.started_ms);
     arena_adopt(rq->arena, &t.arena);
     task_done(&t);
     return r;
@@ -220,10 +225,12 @@ void co_fn backups_start(backups *b)
     operations_register(n->operations, OPERATION_RESTORE, &job_steps);
     operations_register(n->operations, OPERATION_DELETE, &job_steps);
     pieces_serve(n);
+    writer_load(b->writer);
     shipper_start(n);
     if (!n->config->backup)
         return;
     outcome_load(b);
+    writer_start(b->writer, &b->tasks);
     background_every(&b->tasks, TICK_US, tick, b);
 }
 

@@ -28,7 +28,8 @@ struct node {
     /* Identity. */
     node_info info;
     uuid host_id;
-    int64_t first_start_us; /* when the node chose that ID, by the wall clock */
+    uuid cluster_id;        /* that its backups bear; zeros: it has none yet */
+    int64_t first_start_us; /* when the node chose its host ID, by the wall clock */
     int32_t generation;
 
     /* The services of the folders below server/. */

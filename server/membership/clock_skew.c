@@ -15,11 +15,24 @@ static clock_sample *find_sample(const safeguards *s, const endpoint *peer)
     return NULL;
 }
 
+int64_t clock_epoch_us(const node *n)
+{
+    return env_now_us(n->home) - env_tick_ns(n->home) / 1000;
+}
+
+/* Corrects the measurement for the steps that this node's clock has made since. */
+static clock_skew skew_of_sample(const node *n, const clock_sample *x)
+{
+    int64_t offset_us = x->offset_us - (clock_epoch_us(n) - x->epoch_us);
+    int64_t threshold_us = n->config->clock_skew_warn_threshold_ms * 1000;
+    return (clock_skew){offset_us, llabs(offset_us) - x->round_trip_us / 2 > threshold_us};
+}
+
 bool clock_skew_of(const node *n, const endpoint *peer, clock_skew *ret)
 {
     const clock_sample *x = peer->alive ? find_sample(n->cluster->safeguards, peer) : NULL;
     if (x && x->measured)
-        *ret = x->skew;
+        *ret = skew_of_sample(n, x);
     return x && x->measured;
 }
 
@@ -81,27 +94,28 @@ unsigned clock_skew_choose(safeguards *s, const ring *r, const endpoint **ret, u
 static void log_skew(const safeguards *s, const endpoint *peer, clock_sample *x)
 {
     env *home = s->node->home;
-    if (!x->skew.excessive || (x->warned_us && env_mono_us(home) - x->warned_us < WARN_EVERY_US))
+    clock_skew skew = skew_of_sample(s->node, x);
+    if (!skew.excessive || (x->warned_us && env_mono_us(home) - x->warned_us < WARN_EVERY_US))
         return;
     x->warned_us = env_mono_us(home);
     log_warn(home->log,
              "Clock skew: the clock of /%s is %.3f s %s this node's. Later writes can lose to "
              "earlier ones, and TTLs expire at the wrong time. Synchronize the clocks of all nodes "
              "(check with chronyc tracking or timedatectl)",
-             peer->address, (double)llabs(x->skew.offset_us) / 1e6,
-             x->skew.offset_us > 0 ? "ahead of" : "behind");
+             peer->address, (double)llabs(skew.offset_us) / 1e6,
+             skew.offset_us > 0 ? "ahead of" : "behind");
 }
 
 void clock_skew_record(safeguards *s, const endpoint *peer, const peer_report *report)
 {
     clock_sample *x = find_sample(s, peer);
-    int64_t threshold_us = s->node->config->clock_skew_warn_threshold_ms * 1000;
     x->asked_us = env_mono_us(s->node->home);
     x->unsupported = report->result == ERR_NOT_SUPPORTED;
     if (report->result < 0)
         return;
     x->measured = true;
-    x->skew.offset_us = report->clock_offset_us;
-    x->skew.excessive = llabs(report->clock_offset_us) - report->round_trip_us / 2 > threshold_us;
+    x->offset_us = report->clock_offset_us;
+    x->round_trip_us = report->round_trip_us;
+    x->epoch_us = clock_epoch_us(s->node);
     log_skew(s, peer, x);
 }

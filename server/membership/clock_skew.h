@@ -13,6 +13,8 @@ typedef struct clock_skew {
     bool excessive;    /* above clock_skew_warn_threshold, whatever the error of the measurement */
 } clock_skew;
 
+/* The wall clock less the monotonic one. It changes when the wall clock is set. */
+int64_t clock_epoch_us(const node *n);
 /* False if the peer is down, runs an earlier release or has not been measured yet. */
 bool clock_skew_of(const node *n, const endpoint *peer, clock_skew *ret);
 /* The peer whose clock differs most, or NULL if none has been measured. */

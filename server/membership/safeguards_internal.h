@@ -25,7 +25,8 @@ typedef struct clock_sample {
     uuid host;
     int32_t generation;
     bool measured, unsupported;
-    clock_skew skew;
+    int64_t offset_us, round_trip_us;
+    int64_t epoch_us;            /* clock_epoch_us when it was measured */
     int64_t asked_us, warned_us; /* env_mono_us; 0: never */
 } clock_sample;
 

@@ -30,6 +30,9 @@ typedef struct archiving {
     /* Continuous backup, or NULL. Copies the first `size` bytes of a finished segment, after the
      * command has succeeded. Called on worker 0; suspends, and storage_close waits for it. */
     int (*ship)(void *arg, const char *path, uint64_t size, err_info *err);
+    /* With `ship`: whether the oldest of so many waiting bytes are not to be shipped. Called on
+     * worker 0, also while `ship` is suspended; suspends. */
+    bool (*gives_up)(void *arg, uint64_t waiting_bytes);
     void *ship_arg;
 } archiving;
 

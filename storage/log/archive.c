@@ -10,13 +10,15 @@
 #include "storage/log/commitlog.h"
 
 enum { RETRY_MAX_S = 60, PATIENCE_US = 10000000, WORDS_MAX = 64, BOUND_MAX = 64 };
+enum { LIMIT_EVERY_US = 5000000 };
 
 struct archive {
     archive_hook *archived;
-    co_event wanted, idle;
-    bool failed;      /* the last try */
-    atomic_bool stop; /* a command that still runs is killed */
-    uint64_t n;       /* segments archived by this run */
+    co_event wanted, idle, grown;
+    uint64_t shipping, skipping; /* the segments that the archiver and the limiter work on, or 0 */
+    bool failed;                 /* the last try */
+    atomic_bool stop;            /* a command that still runs is killed */
+    uint64_t n;                  /* segments archived by this run */
 };
 
 struct archive *archive_new(void)
@@ -24,6 +26,7 @@ struct archive *archive_new(void)
     struct archive *a = xzalloc(sizeof *a);
     co_event_init(&a->wanted);
     co_event_init(&a->idle);
+    co_event_init(&a->grown);
     return a;
 }
 
@@ -124,13 +127,14 @@ void archive_sweep(storage *s)
     env_list(s->env, s->o.commitlog_dir, sweep_mark, s, NULL);
 }
 
-static int archive_one(storage *s, uint64_t segment, err_info *err)
+/* Runs the command, ships the segment if asked to, and then lets the log discard it. */
+static int archive_one(storage *s, uint64_t segment, bool ships, err_info *err)
 {
     autofree char *path = commitlog_path(s->o.commitlog_dir, segment);
     const substitute subs[] = {{"%path", path}, {"%name", strrchr(path, '/') + 1}};
     const archiving *o = &s->o.archiving;
     int r = o->archive_command ? run_command(s, o->archive_command, subs, 2, err) : 0;
-    if (r == 0 && o->ship)
+    if (r == 0 && ships)
         r = o->ship(o->ship_arg, path, commitlog_segment_bytes(s->log, segment), err);
     if (r == 0)
         r = put_mark(s, segment, err);
@@ -148,14 +152,17 @@ static void run_archiver(void *arg)
     struct archive *a = s->archive;
     int64_t pause_s = 0;
     while (!background_is_stopping(&s->tasks)) {
-        uint64_t segment = commitlog_unarchived(s->log);
+        uint64_t segment;
         err_info err = {0};
+        commitlog_unarchived_bytes(s->log, a->skipping, &segment);
         if (!segment) {
             co_signal(s->env, &a->idle);
             background_wait_for(&s->tasks, &a->wanted, NO_DEADLINE);
             continue;
         }
-        a->failed = archive_one(s, segment, &err) < 0;
+        a->shipping = segment;
+        a->failed = archive_one(s, segment, s->o.archiving.ship != NULL, &err) < 0;
+        a->shipping = 0;
         if (!a->failed) {
             pause_s = 0;
             co_signal(s->env, &a->idle);
@@ -171,18 +178,45 @@ static void run_archiver(void *arg)
     }
 }
 
+/* Archives the oldest waiting segment without shipping it, if the shipper gives it up. */
+static bool co_fn skip_oldest(storage *s)
+{
+    struct archive *a = s->archive;
+    const archiving *o = &s->o.archiving;
+    uint64_t bytes = commitlog_unarchived_bytes(s->log, a->shipping, &a->skipping);
+    bool skipped = a->skipping && o->gives_up(o->ship_arg, bytes) &&
+                   archive_one(s, a->skipping, false, &(err_info){0}) == 0;
+    a->skipping = 0;
+    return skipped;
+}
+
+/* Runs beside the archiver, which may wait long for one upload. */
+static void co_fn run_limiter(void *arg)
+{
+    storage *s = arg;
+    struct archive *a = s->archive;
+    while (background_wait_for(&s->tasks, &a->grown, env_mono_us(s->env) + LIMIT_EVERY_US)) {
+        while (skip_oldest(s) && !background_is_stopping(&s->tasks))
+            ;
+        co_signal(s->env, &a->wanted);
+    }
+}
+
 void archive_start(storage *s, archive_hook *archived)
 {
     must(s->log);
     s->archive->archived = archived;
     if (archiving_is_on(&s->o.archiving))
         background_spawn(&s->tasks, run_archiver, s);
+    if (s->o.archiving.gives_up)
+        background_spawn(&s->tasks, run_limiter, s);
 }
 
 static void wake_archiver(void *arg)
 {
     storage *s = arg;
     co_signal(s->env, &s->archive->wanted);
+    co_signal(s->env, &s->archive->grown);
 }
 
 void archive_stop(storage *s)

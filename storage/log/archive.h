@@ -4,7 +4,8 @@
  * Archiving: a coroutine on worker 0 runs the command for one finished segment after the other, the
  * oldest first. A segment is deleted only when that succeeded; if it fails, the segment is kept and
  * tried again, with growing pauses. An empty file <segment>.archived says that it was done, as long
- * as the segment stands: what a crash interrupts is done again, what was done is not.
+ * as the segment stands: what a crash interrupts is done again, what was done is not. Continuous
+ * backup may give up segments that have piled up; the command still gets them.
  *
  * Restoring: at start, before the replay, the command is run for every segment in the directories
  * that the log does not have. With a point in time the replay leaves out what is later than it; a

@@ -345,6 +345,22 @@ uint64_t commitlog_unarchived_count(commitlog *l)
     return n;
 }
 
+uint64_t commitlog_unarchived_bytes(commitlog *l, uint64_t except, uint64_t *ret_oldest)
+{
+    uint64_t bytes = 0, oldest = 0;
+    pthread_mutex_lock(&l->lock);
+    for (size_t i = 0; i < l->closed.n; i++) {
+        const closed_segment *c = &l->closed.p[i];
+        if (c->archived || c->id == except)
+            continue;
+        bytes += c->size;
+        oldest = !oldest || c->id < oldest ? c->id : oldest;
+    }
+    pthread_mutex_unlock(&l->lock);
+    *ret_oldest = oldest;
+    return bytes;
+}
+
 /* Archiving ends segments that are nearly empty. Each counts as a part of a full one, which bounds
  * their number. */
 bool commitlog_is_over(commitlog *l)

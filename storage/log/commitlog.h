@@ -121,6 +121,8 @@ bool commitlog_is_over(commitlog *l);
 /* Least id of a finished segment that is not archived, 0 when there is none. */
 uint64_t commitlog_unarchived(commitlog *l);
 uint64_t commitlog_unarchived_count(commitlog *l);
+/* The bytes of those segments, but for one, and in *ret_oldest the least id of them or 0. */
+uint64_t commitlog_unarchived_bytes(commitlog *l, uint64_t except, uint64_t *ret_oldest);
 void commitlog_set_archived(commitlog *l, uint64_t id);
 bool commitlog_refuses(const commitlog *l);
 

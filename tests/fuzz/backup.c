@@ -54,7 +54,7 @@ static void log_records(bytes in, arena *a)
     log_status_decode(in, a, &status);
     replay_plan plan = replay_plan_decode(&r, a);
     for (unsigned i = 0; i < plan.n_events && !r.bad; i++)
-        replay_find_cut(&plan, &plan.events[i].table, &plan.events[i].host);
+        replay_truncates_part(&plan, &plan.events[i].host, &(part_table){plan.events[i].table});
 }
 
 static int discard(void *arg, bytes piece, err_info *err)

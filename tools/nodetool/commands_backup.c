@@ -172,6 +172,50 @@ static const char *time_text(long long ms, arena *a)
     return clock_utc_text(a, "%Y-%m-%dT%H:%M:%SZ", ms / 1000);
 }
 
+/* The start is rounded up, so that both ends can be given to --at. */
+static void put_window(buf *out, const json_t *first, long long until_ms, arena *a)
+{
+    long long from_ms = field_int(first, "log_from_ms") + 999;
+    if (from_ms / 1000 <= until_ms / 1000)
+        buf_printf(out, "Points in time from %s to %s can be restored%s\n", time_text(from_ms, a),
+                   time_text(until_ms, a),
+                   json_is_true(json_object_get(first, "own")) ? "" : " (another cluster's)");
+}
+
+/* Joins the periods of one cluster that overlap. */
+static void put_windows(buf *out, const json_t *all, arena *a)
+{
+    const json_t *first = NULL, *b;
+    long long until_ms = 0;
+    size_t i;
+    json_array_foreach(all, i, b)
+    {
+        if (!field_int(b, "log_until_ms"))
+            continue;
+        if (first && (field_int(b, "log_from_ms") > until_ms ||
+                      !json_equal(json_object_get(b, "own"), json_object_get(first, "own")))) {
+            put_window(out, first, until_ms, a);
+            first = NULL;
+        }
+        until_ms = first && until_ms > field_int(b, "log_until_ms") ? until_ms
+                                                                    : field_int(b, "log_until_ms");
+        first = first ? first : b;
+    }
+    if (first)
+        put_window(out, first, until_ms, a);
+}
+
+static void put_incomplete(buf *out, const json_t *backup)
+{
+    const json_t *keyspaces = json_object_get(backup, "incomplete_keyspaces"), *name;
+    size_t i;
+    json_array_foreach(keyspaces, i, name)
+    {
+        buf_printf(out, "%s lacks ranges of keyspace %s\n", field_str(backup, "name"),
+                   json_is_string(name) ? json_string_value(name) : "");
+    }
+}
+
 void format_backups(buf *out, const json_t *answer)
 {
     static const char *const head[] = {"Name",     "Started", "Finished", "Nodes",
@@ -202,7 +246,9 @@ void format_backups(buf *out, const json_t *answer)
     {
         if (*field_str(b, "error"))
             buf_printf(out, "%s cannot be read: %s\n", field_str(b, "name"), field_str(b, "error"));
+        put_incomplete(out, b);
     }
+    put_windows(out, all, a);
     if (!json_array_size(all))
         buf_str(out, "There are no backups\n");
     arena_done(a);

@@ -8,6 +8,12 @@ static json_t *time_json(int64_t ms)
     return ms && ms != INT64_MAX ? json_integer(ms) : json_null();
 }
 
+static json_t *id_json(uuid id)
+{
+    char text[UUID_TEXT];
+    return uuid_eq(id, (uuid){0}) ? json_null() : json_string(uuid_format(id, text));
+}
+
 /* ---- the destination ---- */
 
 static json_t *backup_json(const catalog_entry *e)
@@ -19,11 +25,17 @@ static json_t *backup_json(const catalog_entry *e)
     for (unsigned i = 0; i < m->n_hosts; i++)
         if (!m->hosts[i].present)
             json_array_append_new(missing, json_string(m->hosts[i].address));
-    return json_pack("{s:s, s:s, s:I, s:I, s:i, s:o, s:I, s:I, s:I}", "name", m->id.name, "cluster",
-                     m->cluster_name, "started_ms", (json_int_t)m->id.started_ms, "finished_ms",
-                     (json_int_t)m->finished_ms, "nodes", (int)m->n_hosts, "missing_nodes", missing,
-                     "sstables", (json_int_t)m->files, "bytes", (json_int_t)m->bytes,
-                     "uploaded_bytes", (json_int_t)m->uploaded_bytes);
+    json_t *incomplete = json_array();
+    for (unsigned i = 0; i < m->n_incomplete; i++)
+        json_array_append_new(incomplete, json_string(m->incomplete[i]));
+    return json_pack(
+        "{s:s, s:s, s:I, s:I, s:i, s:o, s:I, s:I, s:I, s:o, s:b, s:b, s:o, s:o, s:o}", "name",
+        m->id.name, "cluster", m->cluster_name, "started_ms", (json_int_t)m->id.started_ms,
+        "finished_ms", (json_int_t)m->finished_ms, "nodes", (int)m->n_hosts, "missing_nodes",
+        missing, "sstables", (json_int_t)m->files, "bytes", (json_int_t)m->bytes, "uploaded_bytes",
+        (json_int_t)m->uploaded_bytes, "cluster_id", id_json(m->cluster), "own", e->is_own,
+        "scheduled", m->is_scheduled, "incomplete_keyspaces", incomplete, "log_from_ms",
+        time_json(e->log_end_ms ? m->frozen_ms : 0), "log_until_ms", time_json(e->log_end_ms));
 }
 
 int co_fn admin_backups(admin_request *q)
@@ -64,13 +76,13 @@ int co_fn admin_backup_status(admin_request *q)
     const job *j;
     for (size_t i = 0; (j = backups_job_at(q->node->backups, i)); i++)
         json_array_append_new(jobs, job_json(j));
-    q->json =
-        json_pack("{s:s?, s:s?, s:s?, s:b, s:b, s:o, s:o, s:s?, s:b, s:o, s:b, s:o}", "destination",
-                  c->backup_destination, "schedule", c->backup_schedule, "retention",
-                  c->backup_retention, "continuous", c->backup_continuous, "encrypted",
-                  c->backup_key_file != NULL, "succeeded_ms", time_json(h.succeeded_ms), "next_ms",
-                  time_json(h.next_ms), "failure", h.failure, "overdue", h.overdue, "log_until_ms",
-                  time_json(h.log_until_ms), "log_behind", h.log_behind, "jobs", jobs);
+    q->json = json_pack(
+        "{s:s?, s:s?, s:s?, s:b, s:b, s:o, s:o, s:s?, s:b, s:o, s:b, s:o, s:o}", "destination",
+        c->backup_destination, "schedule", c->backup_schedule, "retention", c->backup_retention,
+        "continuous", c->backup_continuous, "encrypted", c->backup_key_file != NULL, "succeeded_ms",
+        time_json(h.succeeded_ms), "next_ms", time_json(h.next_ms), "failure", h.failure, "overdue",
+        h.overdue, "log_until_ms", time_json(h.log_until_ms), "log_behind", h.log_behind, "jobs",
+        jobs, "cluster_id", id_json(q->node->cluster_id));
     return 0;
 }
 

@@ -228,7 +228,7 @@ static const struct check {
     {"backup_log_behind", LEVEL_WARNING, has_backup_log_behind,
      "is behind with its continuous backup", "are behind with their continuous backup",
      "Read the node's log, and check backup_destination. The commit log grows until it is "
-     "uploaded."},
+     "uploaded, up to backup_continuous_max_backlog."},
 };
 
 static subject subject_of(const cluster_health *v, unsigned i)

@@ -2,6 +2,8 @@
 
 #include <stdlib.h>
 
+#include "base/map.h"
+
 int catalog_get(backup_task *t, const char *object, bytes *ret)
 {
     buf content = {0};
@@ -89,6 +91,60 @@ static int add_entry(backup_task *t, catalog *c, const char *name)
     return 0;
 }
 
+static unsigned first_of_cluster(catalog *c, unsigned i)
+{
+    while (c->entries[i].cluster != i)
+        i = c->entries[i].cluster = c->entries[c->entries[i].cluster].cluster;
+    return i;
+}
+
+/* Joins the entry's cluster with that of the last entry that had this id. */
+static void link_by_id(catalog *c, map *last, const uuid *id, catalog_entry *e)
+{
+    const catalog_entry *other = uuid_eq(*id, (uuid){0}) ? NULL : map_put(last, uuid_bytes(id), e);
+    if (other)
+        c->entries[first_of_cluster(c, e->cluster)].cluster = first_of_cluster(c, other->cluster);
+}
+
+static void mark_own(catalog *c, const map *last, const uuid *id)
+{
+    const catalog_entry *e = map_get(last, uuid_bytes(id));
+    if (e)
+        c->entries[first_of_cluster(c, e->cluster)].is_own = true;
+}
+
+/* A backup of release 0.4.0 has no cluster id, so its nodes link it to the later ones. */
+static void find_clusters(backup_task *t, catalog *c)
+{
+    map last = {.arena = &t->arena};
+    for (catalog_entry *e = c->entries; e < c->entries + c->n; e++) {
+        e->cluster = (unsigned)(e - c->entries);
+        link_by_id(c, &last, &e->manifest.cluster, e);
+        for (unsigned i = 0; i < e->manifest.n_hosts; i++)
+            link_by_id(c, &last, &e->manifest.hosts[i].id, e);
+    }
+    mark_own(c, &last, &t->cluster);
+    for (unsigned i = 0; i < t->ring->n_endpoints; i++)
+        mark_own(c, &last, &t->ring->endpoints[i].host_id);
+    for (unsigned i = 0; i < c->n; i++) {
+        c->entries[i].cluster = first_of_cluster(c, i);
+        c->entries[i].is_own = c->entries[c->entries[i].cluster].is_own;
+    }
+}
+
+static void find_marks(backup_task *t, catalog *c)
+{
+    for (catalog_entry *e = c->entries; e < c->entries + c->n; e++)
+        e->has_expired_logs = object_find(&c->objects, expiry_object(&e->manifest.id, &t->arena));
+    for (unsigned i = 0; i < c->objects.n; i++) {
+        record_name x = record_name_parse(c->objects.p[i].name, &t->arena);
+        catalog_entry *e =
+            x.kind == RECORD_PIN ? (catalog_entry *)catalog_find(c, x.id.name) : NULL;
+        if (e && x.pinned_until_ms > e->pinned_until_ms)
+            e->pinned_until_ms = x.pinned_until_ms;
+    }
+}
+
 int catalog_read(backup_task *t, void *arg)
 {
     catalog *c = arg;
@@ -101,6 +157,8 @@ int catalog_read(backup_task *t, void *arg)
     }
     if (c->n)
         qsort(c->entries, c->n, sizeof *c->entries, by_age);
+    find_clusters(t, c);
+    find_marks(t, c);
     return r;
 }
 
@@ -112,10 +170,10 @@ const catalog_entry *catalog_find(const catalog *c, const char *name)
     return NULL;
 }
 
-bool backup_is_own(const backup_manifest *m, const ring *r)
+const catalog_entry *catalog_newest_own(const catalog *c)
 {
-    for (unsigned i = 0; i < m->n_hosts; i++)
-        if (ring_host(r, &m->hosts[i].id))
-            return true;
-    return false;
+    for (unsigned i = c->n; i-- > 0;)
+        if (c->entries[i].is_own)
+            return &c->entries[i];
+    return NULL;
 }

@@ -10,6 +10,12 @@
 typedef struct catalog_entry {
     backup_manifest manifest; /* with `unreadable`, only id.name */
     const char *unreadable;   /* why; NULL: it was read */
+    /* Backups of one cluster have the same number. They share the cluster's id, or nodes. */
+    unsigned cluster;
+    bool is_own;             /* this cluster has taken it */
+    bool has_expired_logs;   /* no point in time starts from it any more */
+    int64_t pinned_until_ms; /* for another cluster's restore */
+    int64_t log_end_ms; /* of the points in time that start from it; see catalog_find_windows */
 } catalog_entry;
 
 typedef struct catalog {
@@ -21,8 +27,7 @@ typedef struct catalog {
 /* A task_fn; arg is the catalog. A damaged manifest is no error. */
 int catalog_read(backup_task *t, void *arg);
 const catalog_entry *catalog_find(const catalog *c, const char *name); /* NULL: absent */
-/* Whether this cluster made the backup: one of its hosts is in the ring. */
-bool backup_is_own(const backup_manifest *m, const ring *r);
+const catalog_entry *catalog_newest_own(const catalog *c);             /* NULL: none */
 
 int catalog_get(backup_task *t, const char *object, bytes *ret);
 int catalog_put(backup_task *t, const char *object, buf *content); /* frees the content */

@@ -7,6 +7,7 @@
 
 enum { FORMAT = 1, NAME_MAX_BYTES = 100, UUID_CHARACTERS = UUID_TEXT - 1 };
 #define FOLDER "backups/"
+#define PIN "pin-"
 
 /* ---- names ---- */
 
@@ -44,6 +45,18 @@ const char *part_object(const backup_id *id, const uuid *host, arena *a)
     return object_of(id, uuid_format(*host, text), a);
 }
 
+const char *expiry_object(const backup_id *id, arena *a)
+{
+    return object_of(id, "expired", a);
+}
+
+const char *pin_object(const char *name, int64_t until_ms, const uuid *host, arena *a)
+{
+    char text[UUID_TEXT];
+    return arena_printf(a, FOLDER "%s/" PIN "%" PRId64 "-%s", name, until_ms,
+                        uuid_format(*host, text));
+}
+
 const char *data_prefix(const uuid *host, arena *a)
 {
     char text[UUID_TEXT];
@@ -62,6 +75,10 @@ static record_kind parse_file_name(const char *file, record_name *x)
     char *rest;
     if (strcmp(file, "manifest") == 0)
         return RECORD_MANIFEST;
+    if (strncmp(file, PIN, strlen(PIN)) == 0) {
+        x->pinned_until_ms = strtoll(file + strlen(PIN), NULL, 10);
+        return RECORD_PIN;
+    }
     int64_t started_ms = strtoll(file, &rest, 10);
     if (started_ms <= 0 || started_ms > TIME_MAX_MS || *rest++ != '-' ||
         strlen(rest) <= UUID_CHARACTERS || rest[UUID_CHARACTERS] != '.' ||
@@ -71,6 +88,8 @@ static record_kind parse_file_name(const char *file, record_name *x)
     rest += UUID_CHARACTERS + 1;
     if (strcmp(rest, "schema") == 0)
         return RECORD_SCHEMA;
+    if (strcmp(rest, "expired") == 0)
+        return RECORD_EXPIRY;
     return uuid_parse(bytes_str(rest), &x->host) == 0 ? RECORD_PART : RECORD_OTHER;
 }
 
@@ -128,6 +147,60 @@ backup_id backup_id_decode(reader *in, arena *a)
 
 /* ---- manifests ---- */
 
+const backup_host *manifest_host(const backup_manifest *m, const uuid *host)
+{
+    for (unsigned i = 0; i < m->n_hosts; i++)
+        if (uuid_eq(m->hosts[i].id, *host))
+            return &m->hosts[i];
+    return NULL;
+}
+
+bool manifest_lacks_keyspace(const backup_manifest *m, const char *keyspace)
+{
+    for (unsigned i = 0; i < m->n_incomplete; i++)
+        if (!keyspace || strcmp(m->incomplete[i], keyspace) == 0)
+            return true;
+    return false;
+}
+
+/* The fields that release 0.4.0 neither writes nor reads. */
+static void put_later_fields(const backup_manifest *m, buf *out)
+{
+    buf_bytes(out, uuid_bytes(&m->cluster));
+    buf_u8(out, m->is_scheduled);
+    buf_vint(out, m->tolerance);
+    for (const backup_host *h = m->hosts; h < m->hosts + m->n_hosts; h++) {
+        buf_vint(out, (uint64_t)h->log_ms);
+        buf_vint(out, h->log_number);
+    }
+    buf_vint(out, m->n_incomplete);
+    for (unsigned i = 0; i < m->n_incomplete; i++)
+        buf_vbytes(out, bytes_str(m->incomplete[i]));
+}
+
+static void read_later_fields(reader *in, arena *a, backup_manifest *m)
+{
+    m->cluster = rd_uuid(in);
+    m->is_scheduled = rd_u8(in);
+    m->tolerance = (unsigned)rd_vint(in);
+    for (backup_host *h = m->hosts; h < m->hosts + m->n_hosts; h++) {
+        h->log_ms = rd_time_ms(in);
+        h->log_number = rd_vint(in);
+    }
+    m->n_incomplete = rd_count(in, 1);
+    m->incomplete = arena_array(a, const char *, m->n_incomplete + 1);
+    for (unsigned i = 0; i < m->n_incomplete; i++)
+        m->incomplete[i] = rd_text(in, a);
+}
+
+/* The only sign of a schedule in a backup of release 0.4.0. */
+static bool is_named_by_time(const char *name)
+{
+    const char *digits = "0123456789";
+    return strspn(name, digits) == 8 && name[8] == '-' && strspn(name + 9, digits) == 6 &&
+           !name[strspn(name, "0123456789-")];
+}
+
 void backup_manifest_encode(const backup_manifest *m, buf *out)
 {
     buf_u8(out, FORMAT);
@@ -145,13 +218,15 @@ void backup_manifest_encode(const backup_manifest *m, buf *out)
         buf_vbytes(out, bytes_str(h->address));
         buf_u8(out, h->present);
     }
+    put_later_fields(m, out);
 }
 
 bool backup_manifest_decode(bytes encoded, arena *a, backup_manifest *m)
 {
     reader in = reader_of(encoded);
     in.bad |= rd_u8(&in) != FORMAT;
-    m->id = backup_id_decode(&in, a);
+    *m = (backup_manifest){backup_id_decode(&in, a)};
+    m->is_scheduled = is_named_by_time(m->id.name);
     m->cluster_name = rd_text(&in, a);
     m->partitioner = rd_u8(&in);
     m->frozen_ms = rd_time_ms(&in);
@@ -162,10 +237,12 @@ bool backup_manifest_decode(bytes encoded, arena *a, backup_manifest *m)
     m->n_hosts = rd_count(&in, sizeof(uuid));
     m->hosts = arena_array(a, backup_host, m->n_hosts + 1);
     for (backup_host *h = m->hosts; h < m->hosts + m->n_hosts; h++) {
-        h->id = rd_uuid(&in);
+        *h = (backup_host){rd_uuid(&in)};
         h->address = rd_text(&in, a);
         h->present = rd_u8(&in);
     }
+    if (!in.bad && rd_left(&in))
+        read_later_fields(&in, a, m);
     return !in.bad && m->n_hosts && m->partitioner <= PARTITIONER_BYTE_ORDERED;
 }
 

@@ -3,6 +3,8 @@
  *   backups/<name>/manifest          written last: the backup exists once this does
  *   backups/<name>/<id>.schema       the schema and the roles
  *   backups/<name>/<id>.<host id>    a part: the SSTables of one node; written before them
+ *   backups/<name>/<id>.expired      backup_retention has released its commit logs
+ *   backups/<name>/pin-<until>-<host id>   another cluster is restoring it
  *   data/<host id>/<file>            an SSTable, shared by all backups that have it
  *
  * Thread: pure; results are in the arena. Decoding returns false for malformed input.
@@ -26,6 +28,10 @@ typedef struct backup_host {
     uuid id;
     const char *address;
     bool present; /* the backup has its part */
+    /* The backup has what the node logged before this time of its clock, which includes the
+     * uploaded segments below this number. 0: unknown. */
+    int64_t log_ms;
+    uint64_t log_number;
 } backup_host;
 
 typedef struct backup_manifest {
@@ -37,7 +43,15 @@ typedef struct backup_manifest {
     uint64_t files, bytes, uploaded_bytes;
     unsigned n_hosts;
     backup_host *hosts;
+    uuid cluster; /* zeros: release 0.4.0 wrote it */
+    bool is_scheduled;
+    unsigned tolerance; /* the least replication_tolerance of its keyspaces */
+    unsigned n_incomplete;
+    const char **incomplete; /* the keyspaces of which too few replicas took part */
 } backup_manifest;
+/* Whether that keyspace is incomplete; NULL: whether any is. */
+bool manifest_lacks_keyspace(const backup_manifest *m, const char *keyspace);
+const backup_host *manifest_host(const backup_manifest *m, const uuid *host); /* NULL: none */
 
 typedef struct part_file {
     uint64_t generation, size, fingerprint;
@@ -66,13 +80,23 @@ int backup_check_name(const char *name, err_info *err); /* ERR_INVALID */
 const char *manifest_object(const char *name, arena *a);
 const char *schema_object(const backup_id *id, arena *a);
 const char *part_object(const backup_id *id, const uuid *host, arena *a);
+const char *expiry_object(const backup_id *id, arena *a);
+const char *pin_object(const char *name, int64_t until_ms, const uuid *host, arena *a);
 const char *data_prefix(const uuid *host, arena *a);
 const char *data_object(const uuid *host, const uuid *table, const part_file *f, arena *a);
 
-typedef enum record_kind { RECORD_OTHER, RECORD_MANIFEST, RECORD_SCHEMA, RECORD_PART } record_kind;
+typedef enum record_kind {
+    RECORD_OTHER,
+    RECORD_MANIFEST,
+    RECORD_SCHEMA,
+    RECORD_PART,
+    RECORD_EXPIRY,
+    RECORD_PIN
+} record_kind;
 typedef struct record_name {
     record_kind kind;
-    backup_id id; /* of a manifest, only the name */
+    backup_id id; /* of a manifest or a pin, only the name */
+    int64_t pinned_until_ms;
     uuid host;
 } record_name;
 /* Of an object below backups/. RECORD_OTHER has only id.name, which is NULL if it is invalid. */

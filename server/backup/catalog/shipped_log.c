@@ -2,20 +2,25 @@
 
 #include <inttypes.h>
 #include <stdio.h>
-#include <stdlib.h>
+#include <sys/param.h>
 
-enum { FORMAT = 1, SEGMENT_ID_AT = 8, CLOCK_SKEW_MS = 60000 };
+enum { SEGMENT_ID_AT = 8 };
 #define FOLDER "log/"
 
 /* ---- one node ---- */
 
-const char *log_object_name(const uuid *host, const log_object *o, arena *a)
+const char *log_number_prefix(const uuid *host, uint64_t number, arena *a)
 {
-    return arena_printf(a, FOLDER "%s/%012" PRIu64 "-%" PRId64 "-%" PRId64, uuid_text(*host, a),
-                        o->number, o->complete_ms, o->uploaded_ms);
+    return arena_printf(a, FOLDER "%s/%012" PRIu64 "-", uuid_text(*host, a), number);
 }
 
-static const char *status_name(const uuid *host, arena *a)
+const char *log_object_name(const uuid *host, const log_object *o, arena *a)
+{
+    return arena_printf(a, "%s%" PRId64 "-%" PRId64, log_number_prefix(host, o->number, a),
+                        o->complete_ms, o->uploaded_ms);
+}
+
+const char *log_status_name(const uuid *host, arena *a)
 {
     return arena_printf(a, FOLDER "%s/status", uuid_text(*host, a));
 }
@@ -23,36 +28,22 @@ static const char *status_name(const uuid *host, arena *a)
 int log_status_write(backup_task *t, const uuid *host, const log_status *s)
 {
     buf out = {0};
-    buf_u8(&out, FORMAT);
-    buf_vint(&out, (uint64_t)s->since_ms);
-    buf_vint(&out, (uint64_t)s->until_ms);
-    buf_vint(&out, s->next);
-    buf_vint(&out, s->n_members);
-    buf_put(&out, s->members, s->n_members * sizeof *s->members);
-    return catalog_put(t, status_name(host, &t->arena), &out);
-}
-
-bool log_status_decode(bytes encoded, arena *a, log_status *s)
-{
-    reader in = reader_of(encoded);
-    in.bad |= rd_u8(&in) != FORMAT;
-    s->since_ms = rd_time_ms(&in);
-    s->until_ms = rd_time_ms(&in);
-    s->next = rd_vint(&in);
-    s->n_members = rd_count(&in, sizeof(uuid));
-    s->members = arena_array(a, uuid, s->n_members + 1);
-    for (unsigned i = 0; i < s->n_members; i++)
-        s->members[i] = rd_uuid(&in);
-    return !in.bad && s->n_members <= RING_NODES_MAX;
+    log_status_encode(s, &out);
+    return catalog_put(t, log_status_name(host, &t->arena), &out);
 }
 
 /* A status that is damaged, or has another key, proves nothing. The node's next one replaces it. */
 static int read_status(backup_task *t, host_log *l)
 {
     bytes content;
-    int r = catalog_get(t, status_name(&l->host, &t->arena), &content);
-    if (r < 0 || !log_status_decode(content, &t->arena, &l->status))
+    const char *name = log_status_name(&l->host, &t->arena);
+    int r = catalog_get(t, name, &content);
+    if (r == 0 && !log_status_decode(content, &t->arena, &l->status))
+        r = catalog_malformed(t, name);
+    if (r < 0)
         l->status = (log_status){0};
+    if (r == ERR_CORRUPT || r == ERR_CONFIG)
+        l->unreadable = arena_strdup(&t->arena, t->err.text);
     return r == ERR_NOT_FOUND || r == ERR_CORRUPT || r == ERR_CONFIG ? 0 : r;
 }
 
@@ -85,45 +76,9 @@ int host_log_read(backup_task *t, const uuid *host, host_log *ret)
     return r < 0 ? r : list_objects(t, ret);
 }
 
-/* The first object that may hold a write which the backup lacks. */
-static unsigned first_needed(const host_log *l, const backup_id *id)
-{
-    unsigned i = 0;
-    while (i < l->n && l->objects[i].uploaded_ms < id->started_ms - CLOCK_SKEW_MS)
-        i++;
-    return i;
-}
-
-int host_log_select(backup_task *t, const host_log *l, const backup_id *id, int64_t at_ms,
-                    unsigned *ret_first, unsigned *ret_end)
-{
-    unsigned first = first_needed(l, id), end = first;
-    uint64_t next = first ? l->objects[first - 1].number + 1 : 1;
-    while (end < l->n && l->objects[end].number <= next && l->objects[end].complete_ms < at_ms)
-        next = l->objects[end++].number + 1;
-    if (end < l->n ? l->objects[end].number > next && next < l->status.next : next < l->status.next)
-        return err_set(&t->err, ERR_CORRUPT,
-                       "Object " FOLDER "%s/%012" PRIu64 "-*, a commit log segment, is missing "
-                       "from the destination",
-                       uuid_text(l->host, &t->arena), next);
-    *ret_first = first;
-    *ret_end = end;
-    return 0;
-}
-
-/* The last segment before the needed ones stays, and shows that no needed one is missing. */
-int host_log_purge(backup_task *t, const host_log *l, const backup_id *oldest)
-{
-    int r = 0;
-    for (unsigned i = 0, first = first_needed(l, oldest); i + 1 < first && r == 0; i++)
-        r = object_remove(t->destination, log_object_name(&l->host, &l->objects[i], &t->arena),
-                          &t->err);
-    return r;
-}
-
 /* ---- the cluster ---- */
 
-static host_log *find_host(const cluster_log *l, const uuid *host)
+host_log *cluster_log_find(const cluster_log *l, const uuid *host)
 {
     for (unsigned i = 0; i < l->n; i++)
         if (uuid_eq(l->hosts[i].host, *host))
@@ -131,96 +86,102 @@ static host_log *find_host(const cluster_log *l, const uuid *host)
     return NULL;
 }
 
-static host_log *add_host(cluster_log *l, const uuid *host, arena *a)
+static void add_host(cluster_log *l, const uuid *host, arena *a)
 {
-    if (!find_host(l, host)) {
-        l->hosts = arena_grow(a, l->hosts, l->n, sizeof *l->hosts);
-        l->hosts[l->n++] = (host_log){*host};
-    }
-    return find_host(l, host);
+    if (cluster_log_find(l, host))
+        return;
+    l->hosts = arena_grow(a, l->hosts, l->n, sizeof *l->hosts);
+    l->hosts[l->n++] = (host_log){*host};
 }
 
-static int read_all_statuses(backup_task *t, cluster_log *all)
+static void add_members(cluster_log *l, log_status s, arena *a)
+{
+    for (unsigned i = 0; i < s.n_members; i++)
+        add_host(l, &s.members[i].host, a);
+}
+
+int cluster_log_read_all(backup_task *t, cluster_log *ret)
 {
     object_listing objects;
-    int r = object_list(t->destination, FOLDER, &t->arena, &objects, &t->err);
+    arena scratch;
+    arena_init_shared(&scratch, 64 << 10);
+    *ret = (cluster_log){0};
+    int r = object_list(t->destination, FOLDER, &scratch, &objects, &t->err);
     for (unsigned i = 0; r == 0 && i < objects.n; i++) {
         const char *name = objects.p[i].name + strlen(FOLDER), *slash = strchrnul(name, '/');
         uuid host;
-        if (strcmp(slash, "/status") == 0 &&
-            uuid_parse(bytes_of(name, (size_t)(slash - name)), &host) == 0)
-            r = read_status(t, add_host(all, &host, &t->arena));
+        if (uuid_parse(bytes_of(name, (size_t)(slash - name)), &host) == 0 &&
+            !(ret->n && uuid_eq(ret->hosts[ret->n - 1].host, host)))
+            add_host(ret, &host, &t->arena);
+    }
+    arena_done(&scratch);
+    for (unsigned i = 0; r == 0 && i < ret->n; i++)
+        if ((r = read_status(t, &ret->hosts[i])) == 0)
+            r = list_objects(t, &ret->hosts[i]);
+    return r;
+}
+
+int cluster_log_read_statuses(backup_task *t, const backup_manifest *m, cluster_log *all)
+{
+    unsigned i = all->n;
+    int r = 0;
+    for (unsigned k = 0; k < m->n_hosts; k++)
+        add_host(all, &m->hosts[k].id, &t->arena);
+    for (; i < all->n && r == 0; i++) {
+        r = read_status(t, &all->hosts[i]);
+        add_members(all, all->hosts[i].status, &t->arena);
     }
     return r;
 }
 
 static bool is_related(const cluster_log *l, const host_log *h)
 {
-    bool related = find_host(l, &h->host);
+    bool related = cluster_log_find(l, &h->host);
     for (unsigned i = 0; i < h->status.n_members && !related; i++)
-        related = find_host(l, &h->status.members[i]);
+        related = cluster_log_find(l, &h->status.members[i].host);
     return related;
 }
 
-int cluster_log_read(backup_task *t, const backup_manifest *m, cluster_log *ret)
+/* Each node notes a change of the ring when it learns of it, so the earliest note is the closest.
+ * If none has noted the departure, as in release 0.4.0, the node has left where its log ends. */
+static void find_membership(const cluster_log *l, const backup_manifest *m, host_log *h)
 {
-    cluster_log all = {0}, own = {0};
-    int r = read_all_statuses(t, &all);
+    const log_status *newest = &h->status;
+    int64_t joined_ms = TIME_MAX_MS, left_ms = TIME_MAX_MS;
+    for (const host_log *other = l->hosts; other < l->hosts + l->n; other++) {
+        const log_member *seen = log_status_member(&other->status, &h->host);
+        newest = other->status.until_ms > newest->until_ms ? &other->status : newest;
+        joined_ms = seen ? MIN(joined_ms, seen->joined_ms) : joined_ms;
+        left_ms = seen && seen->left_ms ? MIN(left_ms, seen->left_ms) : left_ms;
+    }
+    const log_member *now = log_status_member(newest, &h->host);
+    h->joined_ms = manifest_host(m, &h->host) ? 0 : joined_ms;
+    if (now && !now->left_ms && !h->status.has_left)
+        h->left_ms = TIME_MAX_MS;
+    else if (left_ms < TIME_MAX_MS || !h->status.next)
+        h->left_ms = MAX(left_ms, h->status.has_left ? h->status.until_ms : 0);
+    else
+        h->left_ms = h->status.until_ms;
+}
+
+cluster_log cluster_log_of(const cluster_log *all, const backup_manifest *m, arena *a)
+{
+    cluster_log own = {0};
     for (unsigned i = 0; i < m->n_hosts; i++)
-        add_host(&own, &m->hosts[i].id, &t->arena);
+        add_host(&own, &m->hosts[i].id, a);
     for (unsigned known = 0; known < own.n;) {
         known = own.n;
-        for (const host_log *h = all.hosts; h < all.hosts + all.n; h++) {
+        for (const host_log *h = all->hosts; h < all->hosts + all->n; h++) {
             if (!is_related(&own, h))
                 continue;
-            add_host(&own, &h->host, &t->arena)->status = h->status;
-            for (unsigned i = 0; i < h->status.n_members; i++)
-                add_host(&own, &h->status.members[i], &t->arena);
+            add_host(&own, &h->host, a);
+            *cluster_log_find(&own, &h->host) = *h;
+            add_members(&own, h->status, a);
         }
     }
-    for (unsigned i = 0; i < own.n && r == 0; i++)
-        r = list_objects(t, &own.hosts[i]);
-    *ret = own;
-    return r;
-}
-
-static bool has_member(const log_status *s, const uuid *host)
-{
-    for (unsigned i = 0; i < s->n_members; i++)
-        if (uuid_eq(s->members[i], *host))
-            return true;
-    return false;
-}
-
-static bool took_part(const backup_manifest *m, const uuid *host)
-{
-    for (unsigned i = 0; i < m->n_hosts; i++)
-        if (uuid_eq(m->hosts[i].id, *host))
-            return true;
-    return false;
-}
-
-static int by_time(const void *a, const void *b)
-{
-    return (*(const int64_t *)a > *(const int64_t *)b) -
-           (*(const int64_t *)a < *(const int64_t *)b);
-}
-
-/* A node that has left the ring holds nothing back, unless its log does not reach the backup. */
-int64_t cluster_log_end(const cluster_log *l, const backup_manifest *m, unsigned tolerated)
-{
-    const log_status *newest = &l->hosts[0].status;
-    autofree int64_t *ends = xmalloc(l->n * sizeof *ends);
-    unsigned n = 0;
-    for (const host_log *h = l->hosts; h < l->hosts + l->n; h++)
-        newest = h->status.until_ms > newest->until_ms ? &h->status : newest;
-    for (const host_log *h = l->hosts; h < l->hosts + l->n; h++) {
-        bool continues = h->status.next && h->status.since_ms <= m->id.started_ms;
-        if (has_member(newest, &h->host) || (!continues && took_part(m, &h->host)))
-            ends[n++] = continues ? h->status.until_ms : 0;
-    }
-    qsort(ends, n, sizeof *ends, by_time);
-    return n ? ends[tolerated < n ? tolerated : n - 1] : 0;
+    for (unsigned i = 0; i < own.n; i++)
+        find_membership(&own, m, &own.hosts[i]);
+    return own;
 }
 
 /* ---- a segment ---- */
@@ -235,7 +196,7 @@ static int visit_record(backup_task *t, logged_mutation *m, logged_fn *fn, void 
     return r;
 }
 
-static int visit_segment(backup_task *t, bytes file, int64_t at_ms, logged_fn *fn, void *arg)
+static int visit_segment(backup_task *t, bytes file, logged_fn *fn, void *arg)
 {
     segment_reader segment;
     record x;
@@ -243,16 +204,16 @@ static int visit_segment(backup_task *t, bytes file, int64_t at_ms, logged_fn *f
     uint64_t id = file.n >= SEGMENT_HEADER ? get_be64(file.p + SEGMENT_ID_AT) : 1;
     int r = segment_open(&segment, file, id, &t->err);
     while (r >= 0 && (r = segment_next(&segment, &x, &t->err)) > 0)
-        if (!record_time_mark(&x, &m.time_ms) && m.time_ms <= at_ms)
+        if (!record_time_mark(&x, &m.time_ms))
             r = visit_record(t, &m, fn, arg);
     return r;
 }
 
-int log_object_read(backup_task *t, const char *name, int64_t at_ms, logged_fn *fn, void *arg)
+int log_object_read(backup_task *t, const char *name, logged_fn *fn, void *arg)
 {
     buf file = {0};
     int r = object_get_all(t->destination, name, SEGMENT_FILE_MAX, &file, &t->err);
-    if (r == 0 && (r = visit_segment(t, buf_view(&file), at_ms, fn, arg)) == ERR_CORRUPT)
+    if (r == 0 && (r = visit_segment(t, buf_view(&file), fn, arg)) == ERR_CORRUPT)
         err_set(&t->err, r, "Object %s is damaged: %s", name, arena_strdup(&t->arena, t->err.text));
     env_give_way(t->node->home, false);
     buf_done(&file);

@@ -8,14 +8,8 @@
  */
 #pragma once
 #include "server/backup/catalog/catalog.h"
+#include "server/backup/catalog/log_status.h"
 #include "storage/format/segment.h"
-
-typedef struct log_status {
-    int64_t since_ms, until_ms; /* every record of this period is uploaded, */
-    uint64_t next;              /* in segments below this number */
-    unsigned n_members;
-    uuid *members; /* of the ring at that time */
-} log_status;
 
 typedef struct log_object {
     uint64_t number;
@@ -24,32 +18,32 @@ typedef struct log_object {
 } log_object;
 
 const char *log_object_name(const uuid *host, const log_object *o, arena *a);
+const char *log_number_prefix(const uuid *host, uint64_t number, arena *a);
+const char *log_status_name(const uuid *host, arena *a);
 int log_status_write(backup_task *t, const uuid *host, const log_status *s);
-bool log_status_decode(bytes encoded, arena *a, log_status *ret);
 
 typedef struct host_log {
     uuid host;
     log_status status; /* next is 0: there is none */
     unsigned n;
-    log_object *objects; /* by number */
+    log_object *objects;        /* by number */
+    const char *unreadable;     /* why its status cannot be used, if it has one */
+    int64_t joined_ms, left_ms; /* in a cluster_log_of: when it was in the ring */
 } host_log;
 int host_log_read(backup_task *t, const uuid *host, host_log *ret);
 
-/* The logs of a backup's nodes, and of all that have shared a ring with them. */
 typedef struct cluster_log {
     unsigned n;
     host_log *hosts;
 } cluster_log;
-int cluster_log_read(backup_task *t, const backup_manifest *m, cluster_log *ret);
-
-/* The time up to which the logs continue the backup, if so many nodes may be missing. */
-int64_t cluster_log_end(const cluster_log *l, const backup_manifest *m, unsigned tolerated);
-/* The objects [*ret_first, *ret_end) hold the node's records from the backup up to at_ms.
- * ERR_CORRUPT: one is missing. */
-int host_log_select(backup_task *t, const host_log *l, const backup_id *id, int64_t at_ms,
-                    unsigned *ret_first, unsigned *ret_end);
-/* Deletes the segments that neither this backup nor a later one needs. */
-int host_log_purge(backup_task *t, const host_log *l, const backup_id *oldest);
+/* All logs in the destination. */
+int cluster_log_read_all(backup_task *t, cluster_log *ret);
+/* The statuses of the backup's nodes, and of the members that they name. It lists no segments, and
+ * adds to what *all has. */
+int cluster_log_read_statuses(backup_task *t, const backup_manifest *m, cluster_log *all);
+/* Of those, the logs of the backup's nodes, and of all that have shared a ring with them. */
+cluster_log cluster_log_of(const cluster_log *all, const backup_manifest *m, arena *a);
+host_log *cluster_log_find(const cluster_log *l, const uuid *host); /* NULL: none */
 
 typedef struct logged_mutation {
     const record *record;
@@ -58,5 +52,5 @@ typedef struct logged_mutation {
     bytes encoded; /* valid during the call */
 } logged_mutation;
 typedef int logged_fn(backup_task *t, void *arg, const logged_mutation *m);
-/* Calls fn for each mutation of a segment that was logged up to at_ms. */
-int log_object_read(backup_task *t, const char *name, int64_t at_ms, logged_fn *fn, void *arg);
+/* Calls fn for each mutation of a segment. */
+int log_object_read(backup_task *t, const char *name, logged_fn *fn, void *arg);

@@ -57,7 +57,10 @@ static void run_offloaded(void *arg)
 int co_fn task_run(backup_task *t, task_fn *fn, void *arg)
 {
     offloaded o = {t, fn, arg};
+    t->ring = ring_ref(t->node->ring);
+    t->cluster = t->node->cluster_id;
     env_offload(t->node->home, POOL_BACKUP, run_offloaded, &o);
+    t->ring = ring_unref(t->ring);
     return o.result;
 }
 
@@ -111,11 +114,16 @@ int co_fn task_each(backup_task *t, size_t n, task_item_fn *fn, void *arg)
 
 /* ---- text ---- */
 
-const char *task_time_text(backup_task *t, int64_t ms)
+const char *time_text(int64_t ms, arena *a)
 {
     buf b = {0};
     timestamp_print_iso(&b, ms, 'T');
-    return buf_finish_str(&b, &t->arena);
+    return buf_finish_str(&b, a);
+}
+
+const char *task_time_text(backup_task *t, int64_t ms)
+{
+    return time_text(ms, &t->arena);
 }
 
 const char *task_size_text(backup_task *t, uint64_t bytes)

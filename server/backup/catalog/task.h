@@ -11,6 +11,8 @@ typedef struct backup_task {
     node *node;
     effort *effort;           /* in bytes; shared with its lanes */
     destination *destination; /* open while a task_fn runs */
+    ring *ring;               /* the node's ring and cluster id, while a task_fn runs */
+    uuid cluster;
     arena arena;
     err_info err;
 } backup_task;
@@ -42,4 +44,5 @@ static inline int64_t task_now_ms(const backup_task *t)
 /* For messages, in the task's arena: "2026-03-31T11:55:00.000Z", "1.5 GiB", a host id. */
 const char *task_time_text(backup_task *t, int64_t ms);
 const char *task_size_text(backup_task *t, uint64_t bytes);
+const char *time_text(int64_t ms, arena *a);
 const char *uuid_text(uuid id, arena *a);

@@ -45,11 +45,6 @@ static int append_piece(void *arg, bytes piece, err_info *err)
     return s->file ? file_append(s->file, piece.p, piece.n, err) : 0;
 }
 
-int object_check(backup_task *t, const char *name)
-{
-    return object_get(t->destination, name, &(object_sink){append_piece, &(file_sink){t}}, &t->err);
-}
-
 static int download(backup_task *t, const char *name, uint64_t size, file *to)
 {
     file_sink sink = {t, to};

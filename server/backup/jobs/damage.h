@@ -2,7 +2,7 @@
  *
  *   backups/<name>/damaged.<object, with '=' for '/'>   an empty mark
  *
- * A verification or a restore marks what it finds, but only in a backup of its own cluster. The
+ * A verification or a restore marks what it finds, but only on a node that may write there. The
  * next backup uploads a marked SSTable again if the node still has it, and removes its marks. Other
  * marks stay until a verification finds the object intact, or the backup is deleted.
  *
@@ -33,8 +33,6 @@ int task_check_space(backup_task *t, uint64_t bytes);
 int sstable_object_download(backup_task *t, const char *name, uint64_t size, file *to);
 /* The same to a temporary file. ERR_NO_SPACE: it has checked only the object's own checksums. */
 int sstable_object_check(backup_task *t, const char *name, uint64_t size);
-/* Reads any object, for its checksums. */
-int object_check(backup_task *t, const char *name);
 
 /* Adds the marks of a backup. With is_all, it also removes those of other objects. */
 int damage_mark(backup_task *t, const char *backup, const lost_objects *lost, bool is_all);

@@ -22,5 +22,7 @@ void backups_check_presence(backups *b, int64_t max_age_us);
 
 /* For storage_options.archiving.ship; arg is the node. */
 int co_fn backups_ship_segment(void *arg, const char *path, uint64_t size, err_info *err);
+/* For storage_options.archiving.gives_up. */
+bool co_fn backups_give_up_segment(void *arg, uint64_t waiting_bytes);
 /* Imported rows are not in the commit log, so a point-in-time restore must know of the import. */
 void co_fn backups_note_import(backups *b, const uuid *table);

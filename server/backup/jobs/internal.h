@@ -2,6 +2,7 @@
 #pragma once
 #include "server/backup/jobs/health.h"
 #include "server/backup/jobs/job.h"
+#include "server/backup/jobs/writer.h"
 
 /* What this node knows of the cluster's backups. Leaders pass it on when they release a claim. */
 typedef struct outcome {
@@ -35,6 +36,7 @@ struct backups {
     effort listing; /* of backups_list */
     co_mutex listing_lock;
     struct held_files *held; /* from STEP_HOLD until the claim ends */
+    writer *writer;
     struct shipper *shipper;
     outcome outcome;
     presence presence;
@@ -61,6 +63,11 @@ void presence_note_marks(backups *b);
 /* verify.c: whether this node is to start a scheduled verification now. */
 bool co_fn verification_is_due(backups *b);
 
+/* take.c: STEP_HOLD, which adds to step_hold what the manifest needs of each node. */
+step_fn step_begin_backup;
+/* Checks that the leader may write, and waits while that is not known. */
+int co_fn job_check_writer(job *j);
+
 /* upload.c */
 void co_fn held_files_release(node *n);
 
@@ -76,3 +83,9 @@ struct shipper *shipper_free(struct shipper *s); /* returns NULL */
 void co_fn shipper_start(node *n);
 void co_fn shipper_stop(struct shipper *s);
 void shipper_get_health(const struct shipper *s, backup_health *into);
+/* Of the next segment in the destination; 0: unknown. */
+uint64_t shipper_next_number(const struct shipper *s);
+/* Another data directory has written this host id's log, and may not have uploaded its end. */
+int co_fn shipper_note_replacement(struct shipper *s, err_info *err);
+/* Only a backup that begins after this time is continued by this node's log; 0: any is. */
+int64_t shipper_discarded_ms(const struct shipper *s);

@@ -1,5 +1,8 @@
 #include "server/backup/jobs/placement.h"
 
+#include <limits.h>
+#include <sys/param.h>
+
 enum { RANGES_NAMED = 8, RANGES_LISTED = 1000 };
 
 int ring_check_version(backup_task *t, uint64_t version)
@@ -19,12 +22,23 @@ bool table_is_backed_up(const table *t)
     return keyspace_is_backed_up(t->in) && !t->view && !table_is_cdc_log(t);
 }
 
+unsigned schema_tolerance(const schema *s)
+{
+    unsigned least = UINT_MAX;
+    for (unsigned i = 0; i < s->n_keyspaces; i++) {
+        const keyspace *ks = s->keyspaces[i];
+        if (ks->placed && keyspace_is_backed_up(ks) && keyspace_tables(s, ks).n)
+            least = MIN(least, replication_tolerance(ks->placed));
+    }
+    return least;
+}
+
 /* ---- coverage ---- */
 
 typedef struct gaps {
     job *job;
     bool *lost; /* by endpoint */
-    unsigned n;
+    unsigned n, n_listed;
     const char *named; /* the first ones */
 } gaps;
 
@@ -50,7 +64,8 @@ static void find_gaps(gaps *g, const keyspace *ks)
                          token_to_text(r->partitioner, r->tokens[i].token, a));
         if (g->n <= RANGES_NAMED)
             g->named = arena_add_to_message(a, g->named, range);
-        job_list(g->job, arena_printf(a, "Too few replicas are available for %s", range));
+        if (g->n > g->n_listed)
+            job_list(g->job, arena_printf(a, "Too few replicas are available for %s", range));
     }
 }
 
@@ -62,13 +77,36 @@ static bool must_be_covered(const node *n, const schema *s, const keyspace *ks)
     return keyspace_is_backed_up(ks) && keyspace_tables(s, ks).n;
 }
 
-int job_check_coverage(job *j)
+/* Returns whether a keyspace with tables is complete. */
+static bool check_keyspaces(gaps *g, shortfall *ret)
+{
+    backup_task *t = &g->job->task;
+    schema *s = coordinator_schema(t->node->coordinator, t->node->home);
+    bool has_complete = false;
+    ret->keyspaces = arena_array(&t->arena, const char *, s->n_keyspaces);
+    for (unsigned i = 0; i < s->n_keyspaces; i++) {
+        const keyspace *ks = s->keyspaces[i];
+        unsigned before = g->n;
+        if (!ks->placed || !must_be_covered(t->node, s, ks))
+            continue;
+        find_gaps(g, ks);
+        if (g->n > before)
+            ret->keyspaces[ret->n++] = arena_strdup(&t->arena, ks->name);
+        has_complete |= g->n == before && keyspace_is_backed_up(ks);
+    }
+    schema_unref(s);
+    return has_complete;
+}
+
+int job_find_shortfall(job *j, shortfall *ret)
 {
     backup_task *t = &j->task;
     const participant *lost = operation_find_lost(&j->op);
+    unsigned n_listed = ret->n_ranges;
+    *ret = (shortfall){0};
     if (!lost)
         return 0;
-    gaps g = {j, arena_array(&t->arena, bool, j->op.ring->n_endpoints), .named = ""};
+    gaps g = {j, arena_array(&t->arena, bool, j->op.ring->n_endpoints), 0, n_listed, ""};
     const char *nodes = "";
     unsigned n_lost = 0;
     for (const participant *p = lost; p < j->op.nodes + j->op.n; p++) {
@@ -78,14 +116,10 @@ int job_check_coverage(job *j)
     }
     if (n_lost == j->op.n) /* a node that is no member may not even have the schema */
         return err_set(&t->err, ERR_UNAVAILABLE, "%.300s, so no member of the ring is left", nodes);
-    schema *s = coordinator_schema(t->node->coordinator, t->node->home);
-    for (unsigned i = 0; i < s->n_keyspaces; i++)
-        if (s->keyspaces[i]->placed && must_be_covered(t->node, s, s->keyspaces[i]))
-            find_gaps(&g, s->keyspaces[i]);
-    schema_unref(s);
-    if (!g.n)
-        return 0;
-    return err_set(&t->err, ERR_UNAVAILABLE,
-                   "%.300s, so %u ranges may lack writes that were acknowledged at QUORUM: %s%s",
-                   nodes, g.n, g.named, g.n > RANGES_NAMED ? ", ..." : "");
+    bool has_complete = check_keyspaces(&g, ret);
+    ret->n_ranges = g.n;
+    ret->text = arena_printf(
+        &t->arena, "%.300s, so %u ranges may lack writes that were acknowledged at QUORUM: %s%s",
+        nodes, g.n, g.named, g.n > RANGES_NAMED ? ", ..." : "");
+    return g.n && !has_complete ? err_set(&t->err, ERR_UNAVAILABLE, "%s", ret->text) : 0;
 }

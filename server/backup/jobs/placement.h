@@ -16,5 +16,16 @@ static inline unsigned replication_tolerance(const replication *rep)
 /* Whether a backup copies the SSTables of this keyspace, and of this table. */
 bool keyspace_is_backed_up(const keyspace *ks);
 bool table_is_backed_up(const table *t);
-/* ERR_UNAVAILABLE names the ranges whose writes at QUORUM may be only on lost nodes. */
-int job_check_coverage(job *j);
+/* The least replication_tolerance of the keyspaces that a backup copies; UINT_MAX: there is none.
+ */
+unsigned schema_tolerance(const schema *s);
+
+/* The keyspaces whose writes at QUORUM may be only on nodes that the job has lost. */
+typedef struct shortfall {
+    unsigned n, n_ranges;
+    const char **keyspaces;
+    const char *text; /* names the nodes and the ranges */
+} shortfall;
+/* ERR_UNAVAILABLE, with that text, if no keyspace with tables is complete. *ret has the
+ * result of the job's last call or zeros, so that a range is listed once. */
+int job_find_shortfall(job *j, shortfall *ret);

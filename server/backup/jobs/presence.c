@@ -26,11 +26,6 @@ static int check_backup(backup_task *t, const catalog *c, const backup_manifest 
     return r;
 }
 
-typedef struct checking {
-    ring *ring;
-    const char *damage; /* NULL: the destination could not be listed; "": there is none */
-} checking;
-
 /* The names of the parts say whose backup an unreadable manifest is of. */
 static const char *find_damage(const catalog *c, const ring *r, arena *a)
 {
@@ -40,23 +35,23 @@ static const char *find_damage(const catalog *c, const ring *r, arena *a)
         const catalog_entry *e = name.id.name ? catalog_find(c, name.id.name) : NULL;
         if (e && e->unreadable && name.kind == RECORD_PART && ring_host(r, &name.host))
             return arena_printf(a, "Backup %s cannot be read: %s", name.id.name, e->unreadable);
-        if (e && marked && backup_is_own(&e->manifest, r))
+        if (e && marked && e->is_own)
             return arena_printf(a, "Object %s of backup %s is damaged or missing", marked, backup);
     }
     return "";
 }
 
+/* A task_fn. arg gets the damage, or "" if there is none, once the destination was listed. */
 static int check_newest(backup_task *t, void *arg)
 {
-    checking *x = arg;
     catalog c;
     int r = catalog_read(t, &c);
     if (r < 0)
         return r;
-    x->damage = find_damage(&c, x->ring, &t->arena);
-    for (unsigned i = c.n; i-- > 0;)
-        if (backup_is_own(&c.entries[i].manifest, x->ring))
-            return check_backup(t, &c, &c.entries[i].manifest);
+    const catalog_entry *newest = catalog_newest_own(&c);
+    *(const char **)arg = find_damage(&c, t->ring, &t->arena);
+    if (newest)
+        return check_backup(t, &c, &newest->manifest);
     return err_set(&t->err, ERR_NOT_FOUND,
                    "The destination has no readable backup of this cluster");
 }
@@ -73,20 +68,19 @@ static void co_fn check(void *arg)
     presence *p = &b->presence;
     int64_t succeeded_ms = b->outcome.succeeded_ms;
     bool was_changing = is_changing(b);
-    checking x = {ring_ref(b->node->ring)};
+    const char *damage = NULL;
     backup_task t;
     task_init(&t, b->node, &b->listing);
     co_lock(b->node->home, &b->listing_lock);
-    int result = task_run(&t, check_newest, &x);
+    int result = task_run(&t, check_newest, &damage);
     co_unlock(b->node->home, &b->listing_lock);
     if (result != ERR_CANCELLED && !was_changing && !is_changing(b)) {
         p->succeeded_ms = succeeded_ms;
         unicode_fit_string(p->problem, sizeof p->problem, result < 0 ? t.err.text : "");
     }
-    if (x.damage)
-        unicode_fit_string(p->damage, sizeof p->damage, x.damage);
+    if (damage)
+        unicode_fit_string(p->damage, sizeof p->damage, damage);
     task_done(&t);
-    ring_unref(x.ring);
     p->checked_us = env_mono_us(b->node->home);
     p->is_running = false;
 }

@@ -5,10 +5,13 @@
  * for nodes that have left the ring. A part without a manifest stays while its backup may be
  * running, and a manifest that cannot be read keeps all that has its name.
  */
+#include <limits.h>
+#include <sys/param.h>
+
 #include "base/must.h"
 #include "config/backup.h"
 #include "runtime/rare_path.h"
-#include "server/backup/catalog/shipped_log.h"
+#include "server/backup/catalog/log_coverage.h"
 #include "server/backup/jobs/internal.h"
 
 /* An unfinished backup counts as abandoned at this age, even if its leader cannot be asked. */
@@ -81,10 +84,10 @@ int co_fn step_purge(backup_task *t, reader *args, buf *answer)
 typedef struct purging {
     const job *job;
     catalog catalog;
-    map deleted;                   /* names of backups */
-    const backup_manifest *oldest; /* of this cluster's that are kept */
-    bool has_unreadable;
+    map deleted; /* names of backups */
 } purging;
+
+/* ---- retention ---- */
 
 /* The newest backup is always kept. */
 static bool has_expired(const backup_task *t, const backup_manifest *m, int64_t newer)
@@ -94,31 +97,47 @@ static bool has_expired(const backup_task *t, const backup_manifest *m, int64_t 
                      (s->keep_ms && task_now_ms(t) - m->id.started_ms > s->keep_ms));
 }
 
-static int delete_expired(backup_task *t, purging *p)
+/* A backup that was taken by hand stays, but does not hold back the commit logs for ever. */
+static int expire(backup_task *t, purging *p, catalog_entry *e, bool counts)
+{
+    const backup_id *id = &e->manifest.id;
+    if (!counts && (e->has_expired_logs || !t->node->config->backup_continuous))
+        return 0;
+    REACHED("a backup expires");
+    int r = counts ? object_remove(t->destination, manifest_object(id->name, &t->arena), &t->err)
+                   : object_put_bytes(t->destination, expiry_object(id, &t->arena), BYTES_EMPTY,
+                                      &t->err);
+    e->has_expired_logs = r == 0;
+    if (r == 0 && counts)
+        map_put(&p->deleted, bytes_str(id->name), p);
+    return r;
+}
+
+/* An incomplete backup takes the place only of other incomplete ones. */
+static int apply_retention(backup_task *t, purging *p)
 {
     int r = 0;
-    int64_t newer = 0;
+    int64_t newer = 0, newer_complete = 0;
     for (unsigned i = p->catalog.n; r == 0 && i-- > 0;) {
-        const backup_manifest *m = &p->catalog.entries[i].manifest;
-        p->has_unreadable |= p->catalog.entries[i].unreadable != NULL;
-        if (!backup_is_own(m, p->job->op.ring))
+        catalog_entry *e = &p->catalog.entries[i];
+        const backup_manifest *m = &e->manifest;
+        bool counts = m->is_scheduled || t->node->config->backup_retention_includes_manual;
+        if (!e->is_own)
             continue;
-        if (!has_expired(t, m, newer++)) {
-            p->oldest = m;
-            continue;
-        }
-        must(p->oldest); /* a newer backup is kept */
-        REACHED("a backup expires");
-        r = object_remove(t->destination, manifest_object(m->id.name, &t->arena), &t->err);
-        if (r == 0)
-            map_put(&p->deleted, bytes_str(m->id.name), p);
+        if (has_expired(t, m, m->n_incomplete ? newer : newer_complete) &&
+            e->pinned_until_ms < task_now_ms(t) && strcmp(m->id.name, p->job->name) != 0)
+            r = expire(t, p, e, counts);
+        newer += counts;
+        newer_complete += counts && !m->n_incomplete;
     }
     return r;
 }
 
+/* ---- records ---- */
+
 static bool is_in_manifest(const record_name *x, const backup_manifest *m)
 {
-    bool found = x->kind == RECORD_SCHEMA;
+    bool found = x->kind != RECORD_PART;
     for (unsigned i = 0; i < m->n_hosts; i++)
         found |= m->hosts[i].present && uuid_eq(m->hosts[i].id, x->host);
     return found && m->id.started_ms == x->id.started_ms && uuid_eq(m->id.leader, x->id.leader);
@@ -139,6 +158,8 @@ static bool is_dead(const backup_task *t, const purging *p, const record_name *x
         return false;
     if (map_get(&p->deleted, bytes_str(x->id.name)))
         return true;
+    if (x->kind == RECORD_PIN)
+        return x->pinned_until_ms < task_now_ms(t);
     const catalog_entry *e = catalog_find(&p->catalog, x->id.name);
     if (!x->id.started_ms || (e && (e->unreadable || is_in_manifest(x, &e->manifest))))
         return false;
@@ -164,7 +185,7 @@ static int delete_records(backup_task *t, const purging *p)
         *x = record_name_parse(all->p[i].name, &t->arena);
         if (!is_dead(t, p, x))
             continue;
-        must(x->kind != RECORD_MANIFEST && !is_listed(p, x));
+        must(x->kind != RECORD_MANIFEST && (x->kind == RECORD_PIN || !is_listed(p, x)));
         if (!map_get(&p->deleted, bytes_str(x->id.name)))
             REACHED("a purge deletes a record of an unfinished backup");
         map_put(&dead, bytes_str(all->p[i].name), x);
@@ -183,23 +204,73 @@ static int delete_records(backup_task *t, const purging *p)
     return r;
 }
 
+/* ---- commit logs ---- */
+
+/* For each log, the first object that a backup needs; NEEDED_BY_NONE if no backup is related. */
+#define NEEDED_BY_NONE UINT_MAX
+static unsigned *find_needed(backup_task *t, const purging *p, const cluster_log *all)
+{
+    unsigned *first = arena_array(&t->arena, unsigned, all->n + 1);
+    for (unsigned i = 0; i < all->n; i++)
+        first[i] = NEEDED_BY_NONE;
+    for (const catalog_entry *e = p->catalog.entries; e < p->catalog.entries + p->catalog.n; e++) {
+        arena scratch;
+        arena_init_shared(&scratch, 4096);
+        cluster_log logs =
+            e->has_expired_logs ? (cluster_log){0} : cluster_log_of(all, &e->manifest, &scratch);
+        for (const host_log *l = logs.hosts; l < logs.hosts + logs.n; l++) {
+            const host_log *stored = cluster_log_find(all, &l->host);
+            if (stored)
+                first[stored - all->hosts] =
+                    MIN(first[stored - all->hosts], host_log_start(l, &e->manifest).first);
+        }
+        arena_done(&scratch);
+    }
+    return first;
+}
+
+/* A node that has just begun to join may be missing from the task's ring, and has no status yet. */
+static bool may_be_member(const backup_task *t, const host_log *l)
+{
+    bool is_recent = l->n && task_now_ms(t) - l->objects[l->n - 1].uploaded_ms < ABANDONED_MS;
+    return ring_host(t->ring, &l->host) || (!l->status.next && !l->unreadable && is_recent);
+}
+
+/* The last segment before the needed ones stays, and shows that no needed one is missing. */
+static int delete_log(backup_task *t, const host_log *l, unsigned first)
+{
+    bool is_kept = first != NEEDED_BY_NONE || may_be_member(t, l);
+    unsigned end = !is_kept ? l->n : MAX(MIN(first, l->n), 1) - 1;
+    int r = 0;
+    for (unsigned i = 0; i < end && r == 0; i++)
+        r = object_remove(t->destination, log_object_name(&l->host, &l->objects[i], &t->arena),
+                          &t->err);
+    return r < 0 || is_kept
+               ? r
+               : object_remove(t->destination, log_status_name(&l->host, &t->arena), &t->err);
+}
+
 static int delete_logs(backup_task *t, const purging *p)
 {
-    cluster_log log;
-    if (!p->oldest || p->has_unreadable)
-        return 0;
-    int r = cluster_log_read(t, p->oldest, &log);
-    for (unsigned i = 0; r == 0 && i < log.n; i++)
-        r = host_log_purge(t, &log.hosts[i], &p->oldest->id);
+    cluster_log all;
+    for (unsigned i = 0; i < p->catalog.n; i++)
+        if (p->catalog.entries[i].unreadable)
+            return 0;
+    int r = cluster_log_read_all(t, &all);
+    const unsigned *first = r == 0 ? find_needed(t, p, &all) : NULL;
+    for (unsigned i = 0; r == 0 && i < all.n; i++)
+        r = delete_log(t, &all.hosts[i], first[i]);
     return r;
 }
+
+/* ---- the job ---- */
 
 static int purge_as_leader(backup_task *t, void *arg)
 {
     purging *p = arg;
     int r = catalog_read(t, &p->catalog);
     if (r == 0)
-        r = delete_expired(t, p);
+        r = apply_retention(t, p);
     if (r == 0)
         r = delete_records(t, p);
     return r < 0 ? r : delete_logs(t, p);
@@ -236,7 +307,8 @@ static int delete_manifest(backup_task *t, void *arg)
 int co_fn lead_delete(job *j)
 {
     int r = job_claim(j);
-    if (r < 0 || (r = task_run(&j->task, delete_manifest, (void *)j->name)) < 0)
+    if (r < 0 || (r = job_check_writer(j)) < 0 ||
+        (r = task_run(&j->task, delete_manifest, (void *)j->name)) < 0)
         return r;
     job_say(j, "Deleted backup %s", j->name);
     if (purge(j, j->name) < 0)

@@ -1,17 +1,18 @@
 /* schedule.c: when the next backup is due, which node starts it, and whether backups are healthy.
  *
  * Every node follows the schedule. The live node with the lowest address goes first, and the others
- * wait for their turn. A job checks the destination under its claims, so a backup that is due runs
- * once even if two nodes start it.
+ * wait for their turn. One that the destination refuses goes last. A job checks the destination
+ * under its claims, so a backup that is due runs once even if two nodes start it.
  */
 #include <stdio.h>
+#include <sys/param.h>
 
 #include "base/unicode.h"
 #include "config/backup.h"
 #include "server/backup/jobs/internal.h"
 #include "server/core/state.h"
 
-enum { TURN_MS = 10000, RETRY_MS = 300000, GRACE_MIN_MS = 30000 };
+enum { TURN_MS = 10000, RETRY_MS = 300000, GRACE_MIN_MS = 30000, AFTER_GAP_MS = 60000 };
 #define OUTCOME_KEY "backup"
 
 static int64_t now_ms(const backups *b)
@@ -94,10 +95,19 @@ static const backup_schedule *schedule_of(const backups *b)
     return s ? s->schedule : NULL;
 }
 
+/* Whether the newest backup is older than a gap in this node's log. */
+static bool log_needs_backup(const backups *b)
+{
+    return shipper_discarded_ms(b->shipper) > b->outcome.succeeded_ms;
+}
+
 static int64_t due_ms(const backups *b)
 {
     int64_t last_ms = b->outcome.succeeded_ms;
-    return backup_schedule_next(schedule_of(b), last_ms ? last_ms : b->node->first_start_us / 1000);
+    int64_t next_ms =
+        backup_schedule_next(schedule_of(b), last_ms ? last_ms : b->node->first_start_us / 1000);
+    return log_needs_backup(b) ? MIN(next_ms, shipper_discarded_ms(b->shipper) + AFTER_GAP_MS)
+                               : next_ms;
 }
 
 bool schedule_is_due(const backups *b)
@@ -117,7 +127,7 @@ static int64_t next_attempt_ms(const backups *b)
 bool schedule_is_my_turn(const backups *b)
 {
     const ring *r = b->node->ring;
-    int64_t wait_ms = 0;
+    int64_t wait_ms = writer_is_refused(b->writer) ? (r->n_endpoints - 1) * (int64_t)TURN_MS : 0;
     if (!schedule_is_due(b) || node_get_state(b->node) != NODE_NORMAL ||
         leases_check(b->node->coordinator, b->node->home, OPERATION_BACKUP, 0, NULL) != 0)
         return false;
@@ -132,6 +142,8 @@ bool schedule_is_my_turn(const backups *b)
 /* A backup has half the time until the one after it. */
 static bool is_overdue(const backups *b)
 {
+    if (log_needs_backup(b))
+        return true;
     if (!schedule_of(b)) /* the commit logs are of no use without a backup */
         return b->node->config->backup_continuous && !b->outcome.succeeded_ms;
     int64_t due = due_ms(b);

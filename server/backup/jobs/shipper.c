@@ -1,18 +1,25 @@
 /* shipper.c: continuous backup. The commit log's archiver uploads each finished segment. At every
  * backup_continuous_interval, the node finishes its segments, waits for their upload, and then
  * writes a status that says how far its log is complete. */
+#include <sys/param.h>
+
+#include "coordinator/cluster/features.h"
+#include "runtime/rare_path.h"
 #include "server/backup/catalog/shipped_log.h"
 #include "server/backup/jobs/internal.h"
+#include "server/backup/jobs/log_history.h"
 #include "server/core/state.h"
 #include "storage/log/archive.h"
 
 enum { POLL_US = 10000, UPLOAD_WAIT_US = 30000000, LAST_WAIT_US = 10000000, BEHIND_MS = 120000 };
+enum { OBSERVE_US = 1000000 };
 #define SINCE_KEY "backup log"
 
 typedef struct shipper {
     node *node;
     bool started, ended;
     background tasks;
+    co_event wake;
     co_mutex lock; /* of the task, `host` and `next` */
     effort effort;
     backup_task task;
@@ -20,8 +27,9 @@ typedef struct shipper {
     uint64_t next; /* the number of the next segment; 0 until the destination was listed */
     int64_t since_ms;
     _Atomic int64_t until_ms; /* of the last status */
-    unsigned n_members;
-    uuid members[RING_NODES_MAX];
+    log_history history;
+    bool is_member;  /* it has been in the ring during this run */
+    int64_t left_ms; /* when it was decommissioned; 0: it was not */
     bool failing;
 } shipper;
 
@@ -33,6 +41,7 @@ shipper *shipper_new(node *n)
     s->node = n;
     background_init(&s->tasks, n->home);
     co_mutex_init(&s->lock);
+    co_event_init(&s->wake);
     task_init(&s->task, n, &s->effort);
     return s;
 }
@@ -47,28 +56,46 @@ shipper *shipper_free(shipper *s)
 
 /* ---- uploads ---- */
 
-/* A replacement at the same address adopts the host id of the dead node while it runs. */
-static int find_next_number(backup_task *t, shipper *s)
+static int read_own_log(backup_task *t, void *arg)
 {
-    host_log log;
-    if (s->next && uuid_eq(s->host, s->node->host_id))
+    host_log *log = arg;
+    uuid host = log->host;
+    return host_log_read(t, &host, log);
+}
+
+/* A replacement at the same address adopts the host id of the dead node while it runs. */
+static bool knows_next_number(const shipper *s)
+{
+    return s->next && uuid_eq(s->host, s->node->host_id) && !s->history.replaced_ms;
+}
+
+static int co_fn find_next_number(shipper *s)
+{
+    host_log log = {s->node->host_id};
+    if (knows_next_number(s))
         return 0;
-    s->host = s->node->host_id;
     s->next = 0;
-    int r = host_log_read(t, &s->host, &log);
+    int r = task_run(&s->task, read_own_log, &log);
     if (r < 0)
         return r;
-    uint64_t next = log.n ? log.objects[log.n - 1].number + 1 : 1;
-    s->next = next > log.status.next ? next : log.status.next;
+    log_history_continue(&s->history, &log.status);
+    if (log.status.until_ms <= env_now_us(s->node->home) / 1000)
+        s->until_ms = MAX(s->until_ms, log.status.until_ms);
+    s->host = log.host;
+    s->next = MAX(log.n ? log.objects[log.n - 1].number + 1 : 1, log.status.next);
     return 0;
 }
 
-/* The destination stays open until an upload fails. */
-static int co_fn run_locked(shipper *s, task_fn *fn, void *arg, err_info *err)
+/* Runs fn once the node may write, and knows where its log continues. The destination stays open
+ * until an upload fails. */
+static int co_fn run_locked(shipper *s, int co_fn (*fn)(shipper *s, void *arg), void *arg,
+                            err_info *err)
 {
     co_lock(s->node->home, &s->lock);
     arena_reset(&s->task.arena);
-    int r = task_run(&s->task, fn, arg);
+    int r = writer_check(&s->task);
+    if (r == 0 && (r = find_next_number(s)) == 0)
+        r = fn(s, arg);
     if (r < 0) {
         *err = s->task.err;
         s->task.destination = destination_close(s->task.destination);
@@ -79,9 +106,9 @@ static int co_fn run_locked(shipper *s, task_fn *fn, void *arg, err_info *err)
 }
 
 typedef struct segment_upload {
-    shipper *shipper;
     const char *path;
     uint64_t size;
+    const char *name;
 } segment_upload;
 
 static int read_segment(void *arg, uint64_t offset, void *p, size_t n, err_info *err)
@@ -89,83 +116,144 @@ static int read_segment(void *arg, uint64_t offset, void *p, size_t n, err_info 
     return file_pread(arg, p, n, offset, err);
 }
 
-static int upload_segment(backup_task *t, void *arg)
+static int put_segment(backup_task *t, void *arg)
 {
     const segment_upload *u = arg;
-    shipper *s = u->shipper;
     uint64_t size;
     file *f;
-    int r = find_next_number(t, s);
-    if (r < 0 || (r = env_open(t->node->home, u->path, FILE_READ, &f, &t->err)) < 0)
+    int r = env_open(t->node->home, u->path, FILE_READ, &f, &t->err);
+    if (r < 0)
         return r;
-    log_object o = {s->next, s->until_ms, task_now_ms(t)};
     r = file_size(f, &size, &t->err); /* it is shorter after a failed write */
     if (r == 0)
-        r = object_put(t->destination, log_object_name(&s->host, &o, &t->arena),
-                       &(object_source){size < u->size ? size : u->size, read_segment, f}, &t->err);
+        r = object_put(t->destination, u->name,
+                       &(object_source){MIN(size, u->size), read_segment, f}, &t->err);
     file_close(f);
+    return r;
+}
+
+static int co_fn upload_segment(shipper *s, void *arg)
+{
+    segment_upload *u = arg;
+    log_object o = {s->next, s->until_ms, task_now_ms(&s->task)};
+    u->name = log_object_name(&s->host, &o, &s->task.arena);
+    int r = task_run(&s->task, put_segment, u);
     s->next += r == 0;
     return r;
+}
+
+/* A node that is starting may not know yet which cluster it belongs to. */
+static bool is_finding_ring(node *n)
+{
+    return !n->backups->shipper->started || node_get_state(n) == NODE_STARTING ||
+           (node_get_state(n) == NODE_ANNOUNCED && n->ring->n_endpoints == 1);
 }
 
 int co_fn backups_ship_segment(void *arg, const char *path, uint64_t size, err_info *err)
 {
     node *n = arg;
     shipper *s = n->backups->shipper;
-    while (!s->started && !background_is_stopping(&n->backups->tasks))
+    while (is_finding_ring(n) && !background_is_stopping(&n->backups->tasks))
         env_sleep_us(n->home, POLL_US);
     if (!s->started)
         return err_set(err, ERR_CANCELLED, "the node has not started");
     if (n->ring->endpoints[n->ring->local].status == ENDPOINT_COORDINATOR)
         return 0; /* it has no rows */
-    return run_locked(s, upload_segment, &(segment_upload){s, path, size}, err);
+    return run_locked(s, upload_segment, &(segment_upload){path, size}, err);
+}
+
+/* ---- the backlog ---- */
+
+/* While uploads fail or stall, the segments may take half of the space that the disk has for them.
+ */
+static uint64_t backlog_limit(const shipper *s)
+{
+    const config *c = s->node->config;
+    uint64_t limit = (uint64_t)c->backup_continuous_max_backlog_bytes, free_bytes = limit;
+    if (s->failing || s->lock.held)
+        env_free_space(s->node->home, c->commitlog_directory, &free_bytes, NULL);
+    return MIN(limit, free_bytes);
+}
+
+/* The gap is stored first, so that no later status claims the discarded records. */
+bool co_fn backups_give_up_segment(void *arg, uint64_t waiting_bytes)
+{
+    node *n = arg;
+    shipper *s = n->backups->shipper;
+    if (!s->started || waiting_bytes <= backlog_limit(s))
+        return false;
+    REACHED("the continuous backup discards a segment");
+    if (log_history_discarded_ms(&s->history) <= s->until_ms)
+        log_error(n->home->log,
+                  "Discarding commit log segments that could not be uploaded, because they exceed "
+                  "backup_continuous_max_backlog or the disk's free space. Fix backup_destination, "
+                  "and then take a backup, so that later points in time can be restored");
+    log_history_add_gap(&s->history,
+                        (log_gap){GAP_DISCARDED, s->until_ms, env_now_us(n->home) / 1000 + 1});
+    return log_history_save(&s->history, &(err_info){0}) == 0;
 }
 
 /* ---- the status ---- */
 
 typedef struct status_upload {
-    shipper *shipper;
+    uuid host;
     log_status status;
 } status_upload;
 
-static int upload_status(backup_task *t, void *arg)
+static int put_status(backup_task *t, void *arg)
 {
-    status_upload *u = arg;
-    shipper *s = u->shipper;
-    int r = find_next_number(t, s);
-    if (r < 0 || u->status.until_ms <= s->until_ms)
-        return r;
-    u->status.next = s->next;
-    r = log_status_write(t, &s->host, &u->status);
+    const status_upload *u = arg;
+    return log_status_write(t, &u->host, &u->status);
+}
+
+/* arg: the time up to which the segments are uploaded. An earlier round may end after a later one,
+ * but the time also goes back with the clock. */
+static int co_fn upload_status(shipper *s, void *arg)
+{
+    int64_t until_ms = *(int64_t *)arg;
+    arena *a = &s->task.arena;
+    if (until_ms <= s->until_ms && s->until_ms <= task_now_ms(&s->task))
+        return 0;
+    log_history_observe(&s->history);
+    log_status x = s->history.status;
+    x.since_ms = s->since_ms;
+    x.until_ms = until_ms;
+    x.next = s->next;
+    x.members = (void *)arena_copy(a, bytes_of(x.members, x.n_members * sizeof *x.members)).p;
+    x.gaps = (void *)arena_copy(a, bytes_of(x.gaps, x.n_gaps * sizeof *x.gaps)).p;
+    x.has_left = s->left_ms && s->left_ms <= until_ms + 1;
+    int r = task_run(&s->task, put_status, &(status_upload){s->host, x});
     if (r == 0)
-        s->until_ms = u->status.until_ms;
+        s->until_ms = until_ms;
     return r;
 }
 
-/* Before the node has joined, its ring lacks the other members. */
-static void note_members(shipper *s)
+static void observe(shipper *s)
 {
-    const ring *r = s->node->ring;
     node_state state = node_get_state(s->node);
-    if (state != NODE_NORMAL && state != NODE_MOVING && state != NODE_LEAVING)
-        return;
-    s->n_members = 0;
-    for (unsigned i = 0; i < r->n_endpoints && i < RING_NODES_MAX; i++)
-        if (r->endpoints[i].placed)
-            s->members[s->n_members++] = r->endpoints[i].host_id;
+    s->is_member |= state == NODE_NORMAL || state == NODE_MOVING || state == NODE_LEAVING;
+    if (!s->left_ms && (state == NODE_LEFT || state == NODE_DECOMMISSIONED))
+        s->left_ms = env_now_us(s->node->home) / 1000;
+    log_history_observe(&s->history);
+}
+
+static void co_fn observe_and_save(void *arg)
+{
+    shipper *s = arg;
+    observe(s);
+    if (s->left_ms && !s->failing)
+        co_signal(s->node->home, &s->wake);
+    log_history_save(&s->history, &(err_info){0}); /* or else the next call does */
 }
 
 static int co_fn ship_all(shipper *s, const atomic_bool *stop, int64_t wait_us, err_info *err)
 {
     node *n = s->node;
-    int64_t deadline = env_mono_us(n->home) + wait_us;
     uint64_t last;
-    note_members(s);
-    if (!s->n_members)
+    observe(s);
+    int64_t deadline = env_mono_us(n->home) + wait_us, until_ms = env_now_us(n->home) / 1000 - 1;
+    if (!s->is_member)
         return 0;
-    size_t members_bytes = s->n_members * sizeof(uuid);
-    autofree uuid *members = memcpy(xmalloc(members_bytes), s->members, members_bytes);
-    status_upload u = {s, {s->since_ms, env_now_us(n->home) / 1000 - 1, 0, s->n_members, members}};
     int r = archive_rotate(n->storage, &last, err);
     while (r == 0 && !archive_has_reached(n->storage, last)) {
         if (*stop || env_mono_us(n->home) > deadline)
@@ -173,7 +261,7 @@ static int co_fn ship_all(shipper *s, const atomic_bool *stop, int64_t wait_us, 
                            "commit log segments are still waiting for their upload");
         env_sleep_us(n->home, POLL_US);
     }
-    return r < 0 ? r : run_locked(s, upload_status, &u, err);
+    return r < 0 ? r : run_locked(s, upload_status, &until_ms, err);
 }
 
 /* A node that is drained or has left writes one more status. */
@@ -182,12 +270,12 @@ static void co_fn keep_shipping(void *arg)
     shipper *s = arg;
     node *n = s->node;
     int64_t next_us = 0;
-    while (!s->ended && background_sleep(&s->tasks, next_us)) {
+    while (!s->ended && background_wait_for(&s->tasks, &s->wake, next_us)) {
         err_info why = {0};
         node_state state = node_get_state(n);
         next_us = env_mono_us(n->home) + n->config->backup_continuous_interval_ms * 1000;
         int r = ship_all(s, &s->tasks.stopping, UPLOAD_WAIT_US, &why);
-        if (!s->n_members)
+        if (!s->is_member)
             next_us = env_mono_us(n->home) + 10 * POLL_US;
         if (r < 0 && !background_is_stopping(&s->tasks))
             log_warn(n->home->log, "The continuous backup is behind: %s", why.text);
@@ -195,15 +283,39 @@ static void co_fn keep_shipping(void *arg)
     }
 }
 
-/* A failure is left to the leader, which finds out how far the logs reach. */
+/* A failure is left to the leader, which finds out how far the logs reach. A leader of an earlier
+ * release would not say how to replay them. */
 int co_fn step_ship_log(backup_task *t, reader *args, buf *answer)
 {
     shipper *s = t->node->backups->shipper;
     (void)args, (void)answer;
-    env_sleep_us(t->node->home, 2000); /* the current millisecond is never complete */
-    if (s)
-        ship_all(s, &t->effort->stop, UPLOAD_WAIT_US, &t->err);
+    int r =
+        coordinator_require_feature(t->node->coordinator, TASK_REQUEST(t), FEATURE_EXACT_REPLAY);
+    if (r < 0 || !s)
+        return r;
+    /* The current millisecond is never complete, and the leader's clock may be ahead. */
+    env_sleep_us(t->node->home, 2000 + 4000 * s->history.status.clock_error_ms);
+    ship_all(s, &t->effort->stop, UPLOAD_WAIT_US, &t->err);
     return 0;
+}
+
+uint64_t shipper_next_number(const shipper *s)
+{
+    return s && knows_next_number(s) ? s->next : 0;
+}
+
+int co_fn shipper_note_replacement(shipper *s, err_info *err)
+{
+    if (!s)
+        return 0;
+    s->history.replaced_ms = env_now_us(s->node->home) / 1000;
+    s->history.is_saved = false;
+    return log_history_save(&s->history, err);
+}
+
+int64_t shipper_discarded_ms(const shipper *s)
+{
+    return s ? log_history_discarded_ms(&s->history) : 0;
 }
 
 void co_fn backups_note_import(backups *b, const uuid *table)
@@ -253,7 +365,9 @@ void co_fn shipper_start(node *n)
     if (!s)
         return;
     s->since_ms = since_ms;
+    log_history_load(&s->history, n);
     s->started = true;
+    background_every(&s->tasks, OBSERVE_US, observe_and_save, s);
     background_spawn(&s->tasks, keep_shipping, s);
 }
 
@@ -286,5 +400,5 @@ void shipper_get_health(const shipper *s, backup_health *into)
     int64_t lag_ms = env_now_us(s->node->home) / 1000 - (until_ms ? until_ms : started_ms);
     into->log_until_ms = until_ms;
     into->log_behind =
-        s->failing || (node_is_steady(s->node) && s->n_members && lag_ms > BEHIND_MS);
+        s->failing || (node_is_steady(s->node) && s->is_member && lag_ms > BEHIND_MS);
 }

@@ -1,4 +1,5 @@
-/* take.c: the leader's side of a backup. */
+/* take.c: the leader's side of a backup, and the step with which each node begins it. */
+#include <sys/param.h>
 #include <time.h>
 
 #include "coordinator/replicas/pause.h"
@@ -10,13 +11,35 @@
 #include "server/backup/jobs/placement.h"
 #include "server/backup/jobs/roles.h"
 
-enum { RING_ATTEMPTS = 30, RING_PAUSE_US = 500000, SKIPPED = 1 };
+enum { RING_ATTEMPTS = 30, RING_PAUSE_US = 500000, SKIPPED = 1, WRITER_PAUSE_US = 1000000 };
 
 typedef struct taking {
     job *job;
     backup_manifest manifest;
+    shortfall shortfall;
     buf schema; /* its object */
 } taking;
+
+/* ---- on each node ---- */
+
+/* The arguments of step_hold are followed by the cluster's id, which is zeros when the step is
+ * repeated. A leader of release 0.4.0 sends none. */
+int co_fn step_begin_backup(backup_task *t, reader *args, buf *answer)
+{
+    reader rest = *args;
+    rd_be64(&rest);
+    uuid cluster = rd_uuid(&rest);
+    int r = rest.bad                      ? writer_check(t)
+            : uuid_eq(cluster, (uuid){0}) ? 0
+                                          : writer_follow(t, &cluster);
+    if (r < 0)
+        return r;
+    buf_vint(answer, (uint64_t)task_now_ms(t));
+    buf_vint(answer, shipper_next_number(t->node->backups->shipper));
+    r = step_hold(t, args, &(buf){0});
+    buf_vint(answer, (uint64_t)task_now_ms(t));
+    return r;
+}
 
 /* ---- before the upload ---- */
 
@@ -31,7 +54,19 @@ static const char *default_name(backup_task *t, const catalog *c)
     return name;
 }
 
-/* SKIPPED: another node has taken the scheduled backup. */
+int co_fn job_check_writer(job *j)
+{
+    backup_task *t = &j->task;
+    int r = j->order.takes_over ? writer_take_over(t) : writer_check(t);
+    if (r == ERR_TIMEOUT)
+        job_say(j, "Waiting, because %s", t->err.text);
+    for (; r == ERR_TIMEOUT; r = writer_check(t))
+        env_sleep_us(t->node->home, WRITER_PAUSE_US);
+    return r;
+}
+
+/* SKIPPED: another node has taken the scheduled backup. An incomplete backup yields its name, so
+ * that the command can be repeated. */
 static int co_fn choose_name(job *j)
 {
     backup_task *t = &j->task;
@@ -39,16 +74,25 @@ static int co_fn choose_name(job *j)
     int r = task_run(t, catalog_read, &c);
     if (r < 0)
         return r;
-    for (unsigned i = 0; i < c.n; i++)
-        if (backup_is_own(&c.entries[i].manifest, j->op.ring))
-            outcome_note_success(t->node->backups, c.entries[i].manifest.id.started_ms);
+    const catalog_entry *newest = catalog_newest_own(&c);
+    const catalog_entry *namesake = j->order.name ? catalog_find(&c, j->order.name) : NULL;
+    if (newest)
+        outcome_note_success(t->node->backups, newest->manifest.id.started_ms);
     if (j->order.scheduled && !schedule_is_due(t->node->backups))
         return SKIPPED;
-    if (j->order.name && catalog_find(&c, j->order.name))
+    if (namesake && !(namesake->is_own && namesake->manifest.n_incomplete))
         return err_set(&t->err, ERR_EXISTS,
                        "a backup of this name already exists. Choose another name");
     job_set_name(j, j->order.name ? j->order.name : default_name(t, &c));
     return 0;
+}
+
+static int find_shortfall(taking *x)
+{
+    int r = job_find_shortfall(x->job, &x->shortfall);
+    x->manifest.n_incomplete = x->shortfall.n;
+    x->manifest.incomplete = x->shortfall.keyspaces;
+    return r;
 }
 
 static int change_nothing(void *arg, request *rq, const schema_moment *now, mutations *ret)
@@ -64,24 +108,40 @@ static int co_fn align_schemas(backup_task *t)
                                     &(schema_change){change_nothing});
 }
 
-static int co_fn run_hold_step(job *j)
+/* The manifest gets a host for each of the job's nodes. A node of release 0.4.0 answers nothing. */
+static int co_fn run_hold_step(taking *x, uuid cluster)
 {
+    job *j = x->job;
+    backup_manifest *m = &x->manifest;
     buf args = {0};
     buf_be64(&args, ring_version(j->op.ring));
-    return job_run_step(j, STEP_HOLD, &args);
+    buf_bytes(&args, uuid_bytes(&cluster));
+    int r = job_run_step(j, STEP_HOLD, &args);
+    m->hosts = arena_array(&j->task.arena, backup_host, j->op.n + 1);
+    m->n_hosts = 0;
+    for (const participant *p = j->op.nodes; r == 0 && p < j->op.nodes + j->op.n; p++) {
+        backup_host *h = &m->hosts[m->n_hosts++];
+        reader answer = reader_of(p->lost ? BYTES_EMPTY : p->answer);
+        *h = (backup_host){p->endpoint->host_id, p->endpoint->address};
+        h->log_ms = rd_time_ms(&answer);
+        h->log_number = rd_vint(&answer);
+        int64_t frozen_ms = rd_time_ms(&answer);
+        m->frozen_ms = MAX(m->frozen_ms, frozen_ms);
+    }
+    return r;
 }
 
 /* Chooses the files again, so that they have each transaction whole or not at all. The first choice
  * has flushed the memtables, which keeps the pause short. */
-static int co_fn hold_between_transactions(job *j)
+static int co_fn hold_between_transactions(taking *x)
 {
-    backup_task *t = &j->task;
+    backup_task *t = &x->job->task;
     REACHED("a backup pauses transactions");
     transaction_pause pause = {0};
     int r = transactions_pause(t->node->coordinator, TASK_REQUEST(t), false, &pause);
     if (r < 0)
         return r;
-    r = run_hold_step(j);
+    r = run_hold_step(x, (uuid){0});
     if (transactions_resume(t->node->coordinator, TASK_REQUEST(t), &pause) || r < 0)
         return r;
     return err_set(&t->err, ERR_TIMEOUT,
@@ -95,13 +155,14 @@ static int co_fn hold_files(taking *x)
     job *j = x->job;
     backup_task *t = &j->task;
     int r = job_claim(j);
-    if (r != 0 || (r = choose_name(j)) != 0)
+    if (r != 0 || (r = job_check_writer(j)) < 0 || (r = choose_name(j)) != 0)
         return r;
     x->manifest.id = (backup_id){j->name, task_now_ms(t), t->node->host_id};
-    if ((r = align_schemas(t)) < 0 || (r = job_check_coverage(j)) < 0)
+    x->manifest.cluster = t->node->cluster_id;
+    if ((r = align_schemas(t)) < 0 || (r = find_shortfall(x)) < 0)
         return r;
-    r = run_hold_step(j);
-    return r == 0 && transactions_are_used(t->node->coordinator) ? hold_between_transactions(j) : r;
+    r = run_hold_step(x, x->manifest.cluster);
+    return r == 0 && transactions_are_used(t->node->coordinator) ? hold_between_transactions(x) : r;
 }
 
 /* The schema is read after the files were chosen, so it describes all that they hold. */
@@ -112,13 +173,15 @@ static int co_fn read_definitions(taking *x)
     int r = align_schemas(t);
     if (r == 0)
         r = coordinator_dump_schema(t->node->coordinator, TASK_REQUEST(t), &dump);
-    if (r == 0 && (r = roles_save(t, &roles)) < 0 && !node_requires_login(t->node)) {
+    if (r == 0 && manifest_lacks_keyspace(&x->manifest, "system_auth")) {
+        job_say(x->job, "The backup has no roles: too few replicas of system_auth are available");
+    } else if (r == 0 && (r = roles_save(t, &roles)) < 0 && !node_requires_login(t->node)) {
         job_say(x->job, "The backup has no roles: %s", t->err.text);
         roles.n = 0;
         r = 0;
     }
     saved_schema_encode(buf_view(&dump), buf_view(&roles), &x->schema);
-    x->manifest.frozen_ms = task_now_ms(t);
+    x->manifest.frozen_ms = MAX(x->manifest.frozen_ms, task_now_ms(t));
     buf_done(&dump);
     buf_done(&roles);
     return r;
@@ -138,15 +201,19 @@ static void describe(taking *x)
     backup_manifest *m = &x->manifest;
     m->cluster_name = j->task.node->config->cluster_name;
     m->partitioner = j->op.ring->partitioner;
-    m->hosts = arena_array(&j->task.arena, backup_host, j->op.n);
+    m->is_scheduled = j->order.scheduled;
+    schema *s = coordinator_schema(j->task.node->coordinator, j->task.node->home);
+    m->tolerance = schema_tolerance(s);
+    schema_unref(s);
     for (const participant *p = j->op.nodes; p < j->op.nodes + j->op.n; p++) {
         reader totals = reader_of(p->lost ? BYTES_EMPTY : p->answer);
-        m->hosts[m->n_hosts++] =
-            (backup_host){p->endpoint->host_id, p->endpoint->address, !p->lost};
+        backup_host *h = &m->hosts[p - j->op.nodes];
+        *h = p->lost ? (backup_host){h->id, h->address} : *h;
+        h->present = !p->lost;
         m->files += rd_vint(&totals);
         m->bytes += rd_vint(&totals);
         m->uploaded_bytes += rd_vint(&totals);
-        if (p->lost)
+        if (p->lost && !m->n_incomplete)
             job_say(j, "Other replicas cover the ranges of a missing node: %s", p->lost);
     }
 }
@@ -169,18 +236,36 @@ static int check_host(backup_task *lane, void *arg, size_t i)
                    h->address, arena_strdup(&lane->arena, lane->err.text));
 }
 
+static void add_incomplete(taking *x, const char *table_name)
+{
+    backup_manifest *m = &x->manifest;
+    arena *a = &x->job->task.arena;
+    const char *name = arena_str(a, bytes_of(table_name, strcspn(table_name, ".")));
+    if (manifest_lacks_keyspace(m, name))
+        return;
+    const char **all = arena_array(a, const char *, m->n_incomplete + 1);
+    for (unsigned i = 0; i < m->n_incomplete; i++)
+        all[i] = m->incomplete[i];
+    all[m->n_incomplete++] = name;
+    m->incomplete = all;
+}
+
+/* The parts say where the nodes that took part had corrupt SSTables, or lacked rows. */
 static int co_fn check_completeness(taking *x)
 {
     backup_task *t = &x->job->task;
     backup_contents contents = {&x->manifest};
     int r = task_run(t, contents_read, &contents);
-    if (r == 0)
-        r = task_run(t, contents_assess, &contents);
-    if (r < 0)
+    if (r < 0 || (r = task_run(t, contents_assess, &contents)) < 0)
         return r;
-    const char *lost = coverage_summary(&contents, false, &t->arena);
+    for (unsigned i = 0; i < contents.n_gaps; i++)
+        if (contents.gaps[i].lost.n)
+            add_incomplete(x, contents.gaps[i].name);
+    if (x->shortfall.n)
+        return 0;
+    x->shortfall.text = coverage_summary(&contents, false, &t->arena);
     coverage_report(x->job, &contents);
-    return lost ? err_set(&t->err, ERR_CORRUPT, "%s", lost) : 0;
+    return 0;
 }
 
 static int write_manifest(backup_task *t, void *arg)
@@ -204,13 +289,23 @@ static int co_fn upload_files(taking *x)
     if (r < 0 || (r = task_run(t, write_definitions, x)) < 0)
         return r;
     backup_id_encode(&x->manifest.id, &args);
-    if ((r = job_run_step(j, STEP_UPLOAD, &args)) < 0 || (r = job_check_coverage(j)) < 0)
+    if ((r = job_run_step(j, STEP_UPLOAD, &args)) < 0 || (r = find_shortfall(x)) < 0)
         return r;
     describe(x);
     r = task_each(t, x->manifest.n_hosts, check_host, &x->manifest);
     if (r == 0)
         r = check_completeness(x);
+    if (r == 0) /* the upload may have taken hours */
+        r = writer_check(t);
     return r < 0 ? r : task_run(t, write_manifest, &x->manifest);
+}
+
+/* The job fails, although the other keyspaces can be restored. */
+static int report_shortfall(taking *x)
+{
+    backup_task *t = &x->job->task;
+    x->job->aftermath = "The rest is backed up under this name, and can be restored";
+    return err_set(&t->err, ERR_UNAVAILABLE, "%s", x->shortfall.text);
 }
 
 int co_fn lead_backup(job *j)
@@ -229,12 +324,13 @@ int co_fn lead_backup(job *j)
     if (r != 0)
         return r == SKIPPED ? 0 : r;
     outcome_note_success(t->node->backups, x.manifest.id.started_ms);
-    job_say(j, "Backup %s is complete: %llu SSTable%s with %s, of which %s were new", j->name,
+    job_say(j, "Backup %s is %s: %llu SSTable%s with %s, of which %s were new", j->name,
+            x.manifest.n_incomplete ? "incomplete" : "complete",
             (unsigned long long)x.manifest.files, x.manifest.files == 1 ? "" : "s",
             task_size_text(t, x.manifest.bytes), task_size_text(t, x.manifest.uploaded_bytes));
     if (purge(j, NULL) < 0) {
         log_warn(t->node->home->log, "The purge after backup %s failed: %s", j->name, t->err.text);
         job_list(j, arena_printf(&t->arena, "The purge of older backups failed: %s", t->err.text));
     }
-    return 0;
+    return x.manifest.n_incomplete ? report_shortfall(&x) : 0;
 }

@@ -2,8 +2,8 @@
  * damaged or missing. It claims no node, and needs nothing but the destination. A scheduled
  * verification reads all backups of the cluster, and each object once. */
 #include "config/backup.h"
+#include "server/backup/catalog/log_coverage.h"
 #include "server/backup/catalog/saved_schema.h"
-#include "server/backup/catalog/shipped_log.h"
 #include "server/backup/jobs/coverage.h"
 #include "server/backup/jobs/internal.h"
 #include "server/core/state.h"
@@ -28,7 +28,7 @@ typedef struct verifying {
     schema *schema;
     vec(checked_object) objects;
     unsigned n_segments, n_too_large;
-    bool is_own;
+    bool has_logs, may_mark;
 } verifying;
 
 /* Returns the errors that end the verification. */
@@ -51,9 +51,11 @@ static int read_manifest(backup_task *t, verifying *v)
         return r;
     v->name = v->name ? v->name : c.entries[c.n - 1].manifest.id.name;
     r = catalog_read_manifest(t, v->name, &v->manifest);
+    const catalog_entry *listed = catalog_find(&c, v->name);
+    v->has_logs = listed && !listed->has_expired_logs;
     v->next_backup_ms = INT64_MAX;
     for (unsigned i = c.n; r == 0 && i-- > 0;)
-        if (c.entries[i].manifest.id.started_ms > v->manifest.id.started_ms)
+        if (listed && c.entries[i].cluster == listed->cluster && &c.entries[i] > listed)
             v->next_backup_ms = c.entries[i].manifest.frozen_ms;
     return r;
 }
@@ -77,23 +79,37 @@ static void add_part(backup_task *t, verifying *v, const backup_part *p)
 }
 
 /* A log that was restarted after the backup does not belong to it. */
-static int add_log(backup_task *t, verifying *v, const host_log *l)
+static void add_log(backup_task *t, verifying *v, log_holes *holes, const host_log *l)
 {
-    unsigned first = 0, end = 0;
-    if (!l->status.next || l->status.since_ms > v->manifest.id.started_ms)
-        return 0;
-    int r = host_log_select(t, l, &v->manifest.id, v->next_backup_ms, &first, &end);
-    v->n_segments += end - first;
-    for (unsigned i = first; i < end; i++)
+    log_start start = host_log_start(l, &v->manifest);
+    if (!l->status.next || l->status.since_ms > start.at_ms)
+        return;
+    unsigned end = log_holes_select(holes, l, v->next_backup_ms);
+    v->n_segments += end - start.first;
+    for (unsigned i = start.first; i < end; i++)
         vec_push(&v->objects,
                  (checked_object){log_object_name(&l->host, &l->objects[i], &t->arena)});
-    return r;
+}
+
+static int add_logs(backup_task *t, verifying *v)
+{
+    cluster_log all;
+    int r = cluster_log_read_all(t, &all);
+    if (r < 0)
+        return r;
+    cluster_log logs = cluster_log_of(&all, &v->manifest, &t->arena);
+    log_holes holes = log_holes_find(&logs, &v->manifest, 0, &t->arena);
+    for (unsigned i = 0; i < logs.n; i++)
+        add_log(t, v, &holes, &logs.hosts[i]);
+    for (const log_hole *h = holes.p; h < holes.p + holes.n; h++)
+        if (h->object)
+            lost_objects_add(&v->contents.lost, (lost_object){h->object, h->why}, &t->arena);
+    return 0;
 }
 
 static int list_objects(backup_task *t, void *arg)
 {
     verifying *v = arg;
-    cluster_log log = {0};
     int r = read_manifest(t, v);
     v->contents.manifest = &v->manifest;
     if (r == 0)
@@ -102,15 +118,16 @@ static int list_objects(backup_task *t, void *arg)
         r = contents_read(t, &v->contents);
     for (unsigned i = 0; r == 0 && i < v->contents.n_parts; i++)
         add_part(t, v, &v->contents.parts[i]);
-    if (r == 0)
-        r = cluster_log_read(t, &v->manifest, &log);
-    for (const host_log *l = log.hosts; r == 0 && l < log.hosts + log.n; l++)
-        r = note(t, v, arena_printf(&t->arena, "log/%s/", uuid_text(l->host, &t->arena)),
-                 add_log(t, v, l));
-    return r;
+    return r == 0 && v->has_logs ? add_logs(t, v) : r;
 }
 
 /* ---- reading them ---- */
+
+static int skip_mutation(backup_task *t, void *arg, const logged_mutation *m)
+{
+    (void)t, (void)arg, (void)m;
+    return 0;
+}
 
 static int check_object(backup_task *lane, void *arg, size_t i)
 {
@@ -118,8 +135,8 @@ static int check_object(backup_task *lane, void *arg, size_t i)
     checked_object *o = &v->objects.p[i];
     if (map_get(v->intact, bytes_str(o->name)))
         return 0;
-    o->result =
-        o->file ? sstable_object_check(lane, o->name, o->file->size) : object_check(lane, o->name);
+    o->result = o->file ? sstable_object_check(lane, o->name, o->file->size)
+                        : log_object_read(lane, o->name, skip_mutation, NULL);
     if (is_object_fault(o->result))
         o->fault = xstrdup(lane->err.text);
     return o->fault || o->result == ERR_NO_SPACE ? 0 : o->result;
@@ -149,7 +166,7 @@ static int conclude(backup_task *t, void *arg)
     for (size_t i = 0; i < v->objects.n; i++)
         note_result(v, &v->objects.p[i], &t->arena);
     int r = v->contents.lost.n ? catalog_read_manifest(t, v->name, &again) : 0;
-    if (r == 0 && v->is_own && damage_mark(t, v->name, &v->contents.lost, true) < 0)
+    if (r == 0 && v->may_mark && damage_mark(t, v->name, &v->contents.lost, true) < 0)
         log_warn(t->node->home->log, "Cannot record the damage of a backup: %s", t->err.text);
     return r == 0 && v->schema ? contents_assess(t, &v->contents) : r;
 }
@@ -184,7 +201,7 @@ static int co_fn verify_backup(job *j, const char *name, map *intact)
     job_set_name(j, v.name);
     if (r == 0)
         r = task_each(&t, v.objects.n, check_object, &v);
-    v.is_own = backup_is_own(&v.manifest, t.node->ring);
+    v.may_mark = writer_is_accepted(t.node->backups->writer);
     if (r == 0 && (r = task_run(&t, conclude, &v)) == 0)
         r = report(j, &t, &v);
     if (r < 0)
@@ -208,7 +225,7 @@ static int co_fn verify_all(job *j, map *intact)
     int r = task_run(&j->task, catalog_read, &c);
     for (unsigned i = c.n; r == 0 && i-- > 0;) {
         const backup_manifest *m = &c.entries[i].manifest;
-        r = backup_is_own(m, j->task.node->ring) ? verify_backup(j, m->id.name, intact) : 0;
+        r = c.entries[i].is_own ? verify_backup(j, m->id.name, intact) : 0;
         if (r == ERR_CORRUPT) {
             damaged = m->id.name;
             damage = j->task.err;

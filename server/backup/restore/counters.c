@@ -6,7 +6,6 @@
  */
 #include "coordinator/replicas/truncations.h"
 #include "model/read/page_position.h"
-#include "model/row/counter_clock.h"
 #include "server/backup/restore/definitions.h"
 
 enum { PAGE_ROWS = 5000, PAGE_BYTES = 1 << 20 };

@@ -31,7 +31,7 @@ typedef struct download {
 
 static void add_sources(download *d, const backup_part *p, part_table *x, const restore_target *to)
 {
-    if (!to || x->frozen_us < replay_truncated_us(&d->order->replay, &x->id))
+    if (!to || replay_truncates_part(&d->order->replay, &p->host, x))
         return;
     for (const part_file *f = x->files; f < x->files + x->n_files; f++) {
         d->sources = arena_grow(&d->task->arena, d->sources, d->n_sources, sizeof(source));
@@ -55,7 +55,7 @@ static int find_sources(backup_task *t, void *arg)
     c->only = &d->judged;
     for (restore_target *x = o->targets; x < o->targets + o->n; x++) {
         map_put(&targets, uuid_bytes(&x->source), x);
-        if (replay_truncated_us(&o->replay, &x->source) <= c->manifest->frozen_ms * 1000)
+        if (replay_last_event_us(&o->replay, &x->source, true) <= c->manifest->frozen_ms * 1000)
             map_put(&d->judged, uuid_bytes(&x->source), x);
     }
     int r = contents_read(t, c);
@@ -153,7 +153,7 @@ static void co_fn remember_losses(download *d)
     err_info outcome = t->err;
     for (unsigned i = 0; i < c->lost.n; i++)
         log_warn(t->node->home->log, "Backup %s: %s", c->manifest->id.name, c->lost.p[i].why);
-    if (c->lost.n && backup_is_own(c->manifest, t->node->ring) &&
+    if (c->lost.n && writer_is_accepted(t->node->backups->writer) &&
         task_run(t, write_marks, &d->contents) < 0)
         log_warn(t->node->home->log, "Cannot record the damage of a backup: %s", t->err.text);
     if (c->lost.n)

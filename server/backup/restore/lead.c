@@ -5,6 +5,7 @@
  * continue over the tables that it has filled.
  */
 #include "runtime/rare_path.h"
+#include "server/backup/restore/choice.h"
 #include "server/backup/restore/definitions.h"
 #include "server/backup/restore/download.h"
 
@@ -138,6 +139,7 @@ int co_fn lead_restore(job *j)
     restore_scripts scripts = {0};
     bool is_dry = j->order.is_dry_run;
     int r = prepare(&p, &scripts);
+    restore_unpin(&p);
     if (p.resumes)
         REACHED("an interrupted restore is resumed");
     bool changed = !is_dry && (p.resumes || r == 0);

@@ -18,9 +18,14 @@ typedef struct mark {
     bool found;
 } mark;
 
-static const char *mark_path(backup_task *t, const restore_order *o)
+static const char *mark_path(backup_task *t, uint64_t id)
 {
-    return arena_printf(&t->arena, "%s/%016" PRIx64, staging_path(t, "begun"), o->id);
+    return arena_printf(&t->arena, "%s/%016" PRIx64, staging_path(t, "begun"), id);
+}
+
+bool restore_has_begun(backup_task *t, uint64_t id)
+{
+    return env_exists(t->node->home, mark_path(t, id));
 }
 
 static int read_mark(backup_task *t, void *arg)
@@ -28,7 +33,7 @@ static int read_mark(backup_task *t, void *arg)
     mark *m = arg;
     bytes mode;
     m->found =
-        env_read_file(t->node->home, mark_path(t, m->order), 1, &t->arena, &mode, NULL) == 0 &&
+        env_read_file(t->node->home, mark_path(t, m->order->id), 1, &t->arena, &mode, NULL) == 0 &&
         mode.n && mode.p[0] == m->order->mode;
     return 0;
 }
@@ -42,15 +47,16 @@ static int write_mark(backup_task *t, void *arg)
         r = env_sync_dir(e, staging_path(t, ""), &t->err);
     if (r == 0)
         r = env_sync_dir(e, staging_path(t, ".."), &t->err);
-    return r < 0 ? r
-                 : env_write_file(e, mark_path(t, o), bytes_of(&(uint8_t){o->mode}, 1), &t->err);
+    return r < 0
+               ? r
+               : env_write_file(e, mark_path(t, o->id), bytes_of(&(uint8_t){o->mode}, 1), &t->err);
 }
 
 static int remove_all(backup_task *t, void *arg)
 {
     env *e = t->node->home;
     int r = env_remove_tree(e, staging_path(t, "files"), &t->err);
-    if (r == 0 && env_unlink(e, mark_path(t, arg), NULL) == 0)
+    if (r == 0 && env_unlink(e, mark_path(t, ((const restore_order *)arg)->id), NULL) == 0)
         r = env_sync_dir(e, staging_path(t, "begun"), &t->err);
     env_rmdir(e, staging_path(t, "begun"), NULL);
     env_rmdir(e, staging_path(t, ""), NULL);

@@ -37,6 +37,9 @@ int restore_order_read(backup_task *t, reader *args, restore_order *ret);
 
 step_fn step_inspect, step_fetch, step_begin, step_load, step_build, step_clean;
 
+/* Whether this node has the mark of that restore. It blocks. */
+bool restore_has_begun(backup_task *t, uint64_t id);
+
 /* A folder below .restore/. */
 const char *staging_path(backup_task *t, const char *folder);
 const char *staging_directory(backup_task *t, const uuid *folder);

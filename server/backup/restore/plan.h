@@ -21,7 +21,8 @@ typedef struct restore_plan {
     unsigned n_keyspaces;
     planned_keyspace *keyspaces;
     restore_order order;
-    bool resumes; /* the same command was interrupted after it had begun to change the cluster */
+    const char *pin; /* see choice.h */
+    bool resumes;    /* the same command was interrupted after it had begun to change the cluster */
 } restore_plan;
 
 /* lead.c */

@@ -1,129 +1,30 @@
 #include "server/backup/restore/replay.h"
 
-#include "coordinator/cluster/local_state.h"
-#include "server/backup/jobs/internal.h"
+#include "base/map.h"
+#include "coordinator/proposals/paxos_table.h"
+#include "proto/internode/internode.h"
 #include "server/backup/restore/order.h"
 #include "storage/log/commitlog.h"
-#include "storage/restore/restore.h"
 
 /* Records of one TRUNCATE on different nodes lie this close together. */
 enum { SAME_TRUNCATION_US = 10000000 };
 
-/* ---- the survey ---- */
+/* ---- truncations ---- */
 
-typedef struct survey {
-    replay_plan *plan;
-    mutations *schema_rows;
-    const uuid *host;
-    uuid state_table;
-    arena scratch;
-} survey;
+/* Which records of one table in one node's log precede the last truncation. */
+typedef struct log_cut {
+    int64_t time_us; /* 0: there was none */
+    bool is_exact;
+    manifest_edit edit; /* if it is */
+} log_cut;
 
-static bool read_edit(bytes encoded, manifest_edit *ret)
+bool truncation_edit_read(bytes encoded, manifest_edit *ret)
 {
     reader in = reader_of(encoded);
     return manifest_edit_read(&in, ret) && ret->tag == EDIT_FLUSHED;
 }
 
-static void add_event(replay_plan *p, table_event x, arena *a)
-{
-    table_event *e = p->events;
-    while (e < p->events + p->n_events &&
-           !(uuid_eq(e->table, x.table) && uuid_eq(e->host, x.host) && !e->edit.p == !x.edit.p))
-        e++;
-    if (e == p->events + p->n_events) {
-        p->events = arena_grow(a, p->events, p->n_events, sizeof x);
-        e = &p->events[p->n_events++];
-    } else if (e->time_us > x.time_us) {
-        return;
-    }
-    *e = x;
-    e->edit = arena_copy(a, x.edit);
-}
-
-static int note_truncation(backup_task *t, survey *s, const mutation *m)
-{
-    manifest_edit edit;
-    if (!read_edit(m->key, &edit))
-        return err_set(&t->err, ERR_CORRUPT, "a truncation record is malformed");
-    add_event(s->plan, (table_event){edit.table, *s->host, m->deletion.timestamp, m->key},
-              &t->arena);
-    return 0;
-}
-
-static void note_import(backup_task *t, survey *s, const mutation *m, int64_t time_ms)
-{
-    size_t n = strlen(IMPORT_KEY);
-    table_event x = {.host = *s->host, .time_us = time_ms * 1000};
-    if (m->key.n > n && memcmp(m->key.p, IMPORT_KEY, n) == 0 &&
-        uuid_parse(bytes_from(m->key, n), &x.table) == 0)
-        add_event(s->plan, x, &t->arena);
-}
-
-static int survey_mutation(backup_task *t, void *arg, const logged_mutation *x)
-{
-    survey *s = arg;
-    const table *fixed = schema_table_by_id(t->node->fixed, &x->table);
-    bool is_truncation = uuid_eq(x->table, restore_truncations);
-    mutation m;
-    if (fixed && strcmp(fixed->keyspace, "system_schema") == 0)
-        return mutation_decode(arena_copy(&t->arena, x->encoded), &t->arena,
-                               mutations_add(s->schema_rows, &t->arena), &t->err);
-    if (!is_truncation && !uuid_eq(x->table, s->state_table))
-        return 0;
-    arena_reset(&s->scratch);
-    int r = mutation_decode(x->encoded, &s->scratch, &m, &t->err);
-    if (r < 0 || is_truncation)
-        return r < 0 ? r : note_truncation(t, s, &m);
-    note_import(t, s, &m, x->time_ms);
-    return 0;
-}
-
-int replay_select_segments(backup_task *t, const backup_manifest *m, const cluster_log *log,
-                           replay_plan *p, int64_t until_ms)
-{
-    int r = 0;
-    p->segments = NULL;
-    p->n_segments = 0;
-    for (const host_log *l = log->hosts; l < log->hosts + log->n && r == 0; l++) {
-        unsigned first = 0, end = 0;
-        r = host_log_select(t, l, &m->id, until_ms, &first, &end);
-        for (unsigned i = first; i < end; i++) {
-            p->segments = arena_grow(&t->arena, p->segments, p->n_segments, sizeof *p->segments);
-            p->segments[p->n_segments++] = (replay_segment){l->host, l->objects[i]};
-        }
-    }
-    return r;
-}
-
-int replay_survey(backup_task *t, const backup_manifest *m, const cluster_log *log,
-                  replay_plan *plan, mutations *schema_rows)
-{
-    survey s = {plan, schema_rows, .state_table = local_state_table(t->node->fixed)->id};
-    int r = replay_select_segments(t, m, log, plan, plan->at_ms);
-    arena_init_shared(&s.scratch, 4096);
-    for (unsigned i = 0; i < plan->n_segments && r == 0; i++) {
-        s.host = &plan->segments[i].host;
-        r = log_object_read(t, log_object_name(s.host, &plan->segments[i].object, &t->arena),
-                            plan->at_ms, survey_mutation, &s);
-    }
-    arena_done(&s.scratch);
-    return r;
-}
-
-/* ---- transactions ---- */
-
-/* A timestamp that is far from the node's clock was chosen by a client, and says nothing. */
-int64_t replay_transaction_ms(const mutation *m, int64_t logged_ms)
-{
-    int64_t ms = mutation_timestamps(m).max / 1000;
-    bool is_near = ms >= logged_ms - TRANSACTION_LAG_MS && ms <= logged_ms + TRANSACTION_LAG_MS;
-    return is_near ? ms : logged_ms;
-}
-
-/* ---- truncations and imports ---- */
-
-static int64_t last_event_us(const replay_plan *p, const uuid *table, bool truncation)
+int64_t replay_last_event_us(const replay_plan *p, const uuid *table, bool truncation)
 {
     int64_t last_us = 0;
     for (const table_event *e = p->events; e < p->events + p->n_events; e++)
@@ -132,34 +33,29 @@ static int64_t last_event_us(const replay_plan *p, const uuid *table, bool trunc
     return last_us;
 }
 
-int64_t replay_truncated_us(const replay_plan *p, const uuid *table)
-{
-    return last_event_us(p, table, true);
-}
-
-int64_t replay_imported_us(const replay_plan *p, const uuid *table, const backup_id *id)
-{
-    int64_t imported_us = last_event_us(p, table, false);
-    return imported_us > id->started_ms * 1000 && imported_us > replay_truncated_us(p, table)
-               ? imported_us
-               : 0;
-}
-
 /* A node has no record of its own if it had left the ring, or if its log ends before. */
-log_cut replay_find_cut(const replay_plan *p, const uuid *table, const uuid *host)
+static log_cut find_cut(const replay_plan *p, const uuid *table, const uuid *host)
 {
-    log_cut c = {.time_us = replay_truncated_us(p, table)};
+    log_cut c = {replay_last_event_us(p, table, true)};
     for (const table_event *e = p->events; e < p->events + p->n_events; e++)
         if (uuid_eq(e->table, *table) && uuid_eq(e->host, *host) && e->edit.p &&
-            e->time_us > c.time_us - SAME_TRUNCATION_US)
-            c.is_exact = read_edit(e->edit, &c.edit);
+            e->time_us > c.time_us - SAME_TRUNCATION_US && truncation_edit_read(e->edit, &c.edit))
+            return (log_cut){e->time_us, true, c.edit};
     return c;
 }
 
-bool log_cut_removes(const log_cut *c, const logged_mutation *m)
+bool replay_truncates_part(const replay_plan *p, const uuid *host, const part_table *files)
+{
+    log_cut c = find_cut(p, &files->id, host);
+    return c.time_us && (!c.is_exact || files->frozen_us < c.time_us);
+}
+
+/* Positions compare only within one data directory, and a replacement continues the log of its
+ * host id. So a record that is much later than the truncation always stays. */
+static bool cut_removes(const log_cut *c, const logged_mutation *m)
 {
     const record *x = m->record;
-    if (!c->is_exact)
+    if (!c->is_exact || m->time_ms * 1000 > c->time_us + SAME_TRUNCATION_US)
         return c->time_us && m->time_ms * 1000 <= c->time_us;
     if (x->segment < c->edit.value)
         return true;
@@ -168,56 +64,141 @@ bool log_cut_removes(const log_cut *c, const logged_mutation *m)
                get_be64(c->edit.content.p + x->stream * sizeof(log_position));
 }
 
-/* ---- for the nodes ---- */
+/* ---- Paxos ---- */
+
+int logged_state_read(backup_task *t, const logged_mutation *m, arena *a, logged_state *ret)
+{
+    const coordinator *c = t->node->coordinator;
+    mutation decoded;
+    if (!uuid_eq(m->table, *paxos_table_id(c)))
+        return 0;
+    int r = mutation_decode(m->encoded, a, &decoded, &t->err);
+    if (r < 0 || decoded.n_rows != 1 || !paxos_table_of(c, a, decoded.rows, &ret->table))
+        return r;
+    ret->key = decoded.key;
+    ret->state = paxos_state_of(c, decoded.rows);
+    return 1;
+}
+
+int proposal_each_mutation(backup_task *t, const proposal *p, arena *a, replayed_fn *fn, void *arg)
+{
+    proposal_content content = proposal_content_of(p);
+    const bytes lists[] = {content.own, content.others};
+    int r = 0;
+    for (size_t i = 0; i < sizeof lists / sizeof *lists && r == 0; i++) {
+        const mutation *const *ms;
+        size_t n = 0;
+        r = lists[i].n ? mutations_decode(lists[i], a, &ms, &n, &t->err) : 0;
+        for (size_t k = 0; r == 0 && k < n; k++)
+            r = fn(t, arg, ms[k]);
+    }
+    return r;
+}
+
+/* ---- one segment ---- */
 
 typedef struct replaying {
-    const restore_order *order;
-    const uuid *host;
+    const replay_segment *segment;
+    map cuts; /* of the restored tables, by their ids */
+    unsigned next_decided;
+    const logged_mutation *logged;
     replayed_fn *fn;
     void *arg;
     arena scratch;
 } replaying;
 
+static bool is_wanted(const replaying *x, const uuid *table)
+{
+    const log_cut *cut = map_get(&x->cuts, uuid_bytes(table));
+    return cut && !cut_removes(cut, x->logged);
+}
+
+static int replay_proposed(backup_task *t, void *arg, const mutation *m)
+{
+    replaying *x = arg;
+    return is_wanted(x, &m->table) ? x->fn(t, x->arg, m) : 0;
+}
+
+static bool is_decided(replaying *x, uint64_t offset)
+{
+    const replay_segment *s = x->segment;
+    while (x->next_decided < s->n_decided && s->decided[x->next_decided] < offset)
+        x->next_decided++;
+    return x->next_decided < s->n_decided && s->decided[x->next_decided] == offset;
+}
+
 static int replay_mutation(backup_task *t, void *arg, const logged_mutation *logged)
 {
     replaying *x = arg;
-    const restore_order *o = x->order;
-    const restore_target *target = o->targets;
+    logged_state paxos;
     mutation m;
-    while (target < o->targets + o->n && !uuid_eq(target->source, logged->table))
-        target++;
-    log_cut cut = replay_find_cut(&o->replay, &logged->table, x->host);
-    if (target == o->targets + o->n || log_cut_removes(&cut, logged))
-        return 0;
+    x->logged = logged;
     arena_reset(&x->scratch);
-    int r = mutation_decode(logged->encoded, &x->scratch, &m, &t->err);
-    if (r < 0 || (target->is_transactional ? replay_transaction_ms(&m, logged->time_ms)
-                                           : logged->time_ms) > o->replay.at_ms)
+    int r = is_decided(x, logged->record->offset)
+                ? logged_state_read(t, logged, &x->scratch, &paxos)
+                : 0;
+    if (r > 0)
+        return proposal_each_mutation(t, &paxos.state.accepted, &x->scratch, replay_proposed, x);
+    if (r < 0 || logged->time_ms < x->segment->from_ms || logged->time_ms > x->segment->until_ms ||
+        !is_wanted(x, &logged->table))
         return r;
-    return x->fn(t, x->arg, &m);
+    r = mutation_decode(logged->encoded, &x->scratch, &m, &t->err);
+    return r < 0 ? r : x->fn(t, x->arg, &m);
 }
 
 int replay_segment_read(backup_task *t, const restore_order *o, const replay_segment *s,
                         replayed_fn *fn, void *arg)
 {
-    replaying x = {o, &s->host, fn, arg};
+    arena tables;
+    replaying x = {s, {.arena = &tables}, .fn = fn, .arg = arg};
+    arena_init_shared(&tables, 4096);
     arena_init_shared(&x.scratch, 16 << 10);
-    int r = log_object_read(t, log_object_name(&s->host, &s->object, &t->arena),
-                            o->replay.at_ms + TRANSACTION_LAG_MS, replay_mutation, &x);
+    for (const restore_target *target = o->targets; target < o->targets + o->n; target++) {
+        log_cut *cut = arena_new(&tables, log_cut);
+        *cut = find_cut(&o->replay, &target->source, &s->host);
+        map_put(&x.cuts, uuid_bytes(&target->source), cut);
+    }
+    int r = log_object_read(t, log_object_name(&s->host, &s->object, &tables), replay_mutation, &x);
     arena_done(&x.scratch);
+    arena_done(&tables);
     return r;
+}
+
+/* ---- the plan on the wire ---- */
+
+static void put_segment(const replay_segment *s, buf *out)
+{
+    buf_bytes(out, uuid_bytes(&s->host));
+    buf_vint(out, s->object.number);
+    buf_svint(out, s->object.complete_ms);
+    buf_svint(out, s->object.uploaded_ms);
+    buf_svint(out, s->from_ms);
+    buf_svint(out, s->until_ms);
+    buf_vint(out, s->n_decided);
+    for (unsigned i = 0; i < s->n_decided; i++)
+        buf_vint(out, s->decided[i] - (i ? s->decided[i - 1] : 0));
+}
+
+static void read_segment(reader *in, arena *a, replay_segment *s)
+{
+    s->host = rd_uuid(in);
+    s->object.number = rd_vint(in);
+    s->object.complete_ms = rd_svint(in);
+    s->object.uploaded_ms = rd_svint(in);
+    s->from_ms = rd_svint(in);
+    s->until_ms = rd_svint(in);
+    s->n_decided = rd_count(in, 1);
+    s->decided = arena_array(a, uint64_t, s->n_decided + 1);
+    for (unsigned i = 0; i < s->n_decided; i++)
+        s->decided[i] = rd_vint(in) + (i ? s->decided[i - 1] : 0);
 }
 
 void replay_plan_encode(const replay_plan *p, buf *out)
 {
     buf_vint(out, (uint64_t)p->at_ms);
     buf_vint(out, p->n_segments);
-    for (const replay_segment *s = p->segments; s < p->segments + p->n_segments; s++) {
-        buf_bytes(out, uuid_bytes(&s->host));
-        buf_vint(out, s->object.number);
-        buf_svint(out, s->object.complete_ms);
-        buf_svint(out, s->object.uploaded_ms);
-    }
+    for (unsigned i = 0; i < p->n_segments; i++)
+        put_segment(&p->segments[i], out);
     buf_vint(out, p->n_events);
     for (const table_event *e = p->events; e < p->events + p->n_events; e++) {
         buf_bytes(out, uuid_bytes(&e->table));
@@ -232,18 +213,15 @@ replay_plan replay_plan_decode(reader *in, arena *a)
     replay_plan p = {rd_time_ms(in)};
     p.n_segments = rd_count(in, sizeof(uuid));
     p.segments = arena_array(a, replay_segment, p.n_segments + 1);
-    for (replay_segment *s = p.segments; s < p.segments + p.n_segments; s++) {
-        s->host = rd_uuid(in);
-        s->object.number = rd_vint(in);
-        s->object.complete_ms = rd_svint(in);
-        s->object.uploaded_ms = rd_svint(in);
-    }
+    for (unsigned i = 0; i < p.n_segments; i++)
+        read_segment(in, a, &p.segments[i]);
     p.n_events = rd_count(in, 2 * sizeof(uuid));
     p.events = arena_array(a, table_event, p.n_events + 1);
     for (table_event *e = p.events; e < p.events + p.n_events; e++) {
         e->table = rd_uuid(in);
         e->host = rd_uuid(in);
         e->time_us = rd_svint(in);
+        in->bad |= e->time_us < 0 || e->time_us > TIME_MAX_MS * 1000;
         e->edit = rd_nullable(in);
     }
     return p;

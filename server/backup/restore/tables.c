@@ -18,6 +18,12 @@ static const table *source_of(const planner *p, const restore_target *x)
     return schema_table_by_id(p->plan->source, &x->source);
 }
 
+static bool keeps_name(const planner *p, const restore_target *x)
+{
+    const table *source = source_of(p, x);
+    return !strcmp(x->keyspace, source->keyspace) && !strcmp(x->name, source->name);
+}
+
 static const char *full_name(const planner *p, const char *keyspace, const char *name)
 {
     return arena_printf(p->arena, "%s.%s", script_name(p->script, keyspace),
@@ -217,9 +223,11 @@ void co_fn tables_plan_drop(planner *p, const restore_target *x)
     script_change_schema(p->script, (planned_statement){text, additions});
 }
 
+/* A copy under another name gives its creator no permissions that the backup did not. */
 static void co_fn plan_creation(planner *p, const restore_target *x, const table *t, bool is_new)
 {
     ddl_additions additions = {with_thrift_indexes(p, t), {is_new ? 1 + p->plan->order.mode : 0}};
+    additions.keeps_grants = !keeps_name(p, x);
     put_be32(additions.id_mark + 1, origin_of(p->plan, x));
     const char *text = table_definition(t, DEFINITION_BRIEF, p->arena);
     script_change_schema(p->script, (planned_statement){text, additions});
@@ -246,6 +254,6 @@ void co_fn tables_plan(planner *p, const restore_target *x)
     plan_indexes(p, t);
     for (unsigned i = 0; i < views.n; i++)
         plan_view(p, t, views.p[i]);
-    if (is_new && !strcmp(x->keyspace, source->keyspace) && !strcmp(x->name, source->name))
+    if (is_new && keeps_name(p, x))
         grants_plan(p, on);
 }

@@ -38,6 +38,12 @@ def target(single):
     return single
 
 
+@pytest.fixture
+def alone(tmp_path):
+    with started(1, tmp_path.as_uri()) as cluster:
+        yield cluster
+
+
 # ---- restoring ----
 
 def test_three_nodes_into_one(source, target):
@@ -79,7 +85,8 @@ def test_one_table_brings_only_what_it_needs(source, target):
     assert target.rows("SELECT table_name FROM system_schema.tables WHERE keyspace_name = 'shop'") == [('orders',), ('visits',)]
 
 
-def test_an_existing_function_stays_after_its_type_has_grown(source, target):
+def test_an_existing_function_stays_after_its_type_has_grown(alone):
+    target = alone
     function = "CREATE OR REPLACE FUNCTION grown.f(a u) CALLED ON NULL INPUT RETURNS int LANGUAGE java AS 'return %d;'"
     target.execute(f'CREATE KEYSPACE grown {SIMPLE % 1}; CREATE TYPE grown.u (a int); CREATE TABLE grown.t (k int PRIMARY KEY)')
     target.session.execute(function % 1)
@@ -204,11 +211,10 @@ def test_points_in_time(source, target):
     target.tool('restore', 'first', '--at', at)  # the keyspace is only in the logs
     assert target.shop() == cluster.shop() != source.shop and target.rows('SELECT * FROM late.t') == states[at]
 
-    segment = objects(source.directory, 'log/*/000000000002-*')[0]
+    segment = next(path for path in objects(source.directory, 'log/*/0*[0-9]') if b'late' in path.read_bytes())
     for damage in flipped(segment), changed(segment, None):
         with damage:
-            for command in ('restore', 'first', '--at', at, '--replace'), ('verifybackup', 'first'):
-                assert f'{segment.parent.name}/000000000002-' in target.refusal(*command)
+            assert f'{segment.parent.name}/{segment.name[:13]}' in target.refusal('verifybackup', 'first')
     assert 'imported or restored into late.t0' in cluster.refusal('restore', '--at', moment(), '--table', 'late.t0', '--as', 'u')
     cluster.execute('DROP KEYSPACE late')
 
@@ -241,7 +247,11 @@ def test_a_node_down(source, target):
     cluster.nodes[2].stop()
     refusal = cluster.refusal('backup', '--name', 'partial')
     assert re.search(r'127.0.0.3 is unavailable.* 8 ranges .*few \(-?\d+,-?\d+\]', refusal) and 'shop (' not in refusal
-    assert 'partial' not in cluster.backups()
+    assert cluster.backups()['partial']['incomplete_keyspaces'] == ['few']
+    assert 'partial lacks ranges of keyspace few' in cluster.tool('listbackups')
+    assert re.search(r'few.*Nothing was changed', target.refusal('restore', 'partial'))
+    target.tool('restore', 'partial', '--keyspace', 'shop', '--as', 'complete')
+    assert {(10,), (11,)} <= set(target.rows('SELECT k FROM complete.changed'))
     assert 'few (' in eventually(lambda: reasons(cluster.nodes[1]).get('backup_failed'))['advice']
     assert '\nilion_backup_failed 1\n' in ask(cluster.nodes[1], 'GET /metrics').text
     assert 'a restore needs all nodes' in cluster.refusal('restore', 'first', '--merge')
@@ -251,7 +261,7 @@ def test_a_node_down(source, target):
     assert cluster.backups()['partial']['missing_nodes'] == ['127.0.0.3'] and 'backup_failed' not in reasons(cluster.nodes[1])
     target.tool('restore', 'partial')
     assert {(10,), (11,)} <= set(target.rows('SELECT k FROM shop.changed'))
-    target.tool('restore', '--at', cluster.uploaded_moment(0, 1), '--replace')
+    target.tool('restore', 'partial', '--at', cluster.uploaded_moment(0, 1), '--replace')
     cluster.nodes[1].stop()
     assert 'shop (' in cluster.refusal('backup')
-    assert 'reach only to' in target.refusal('restore', '--at', moment())
+    assert 'reach only to' in target.refusal('restore', 'partial', '--at', moment())

@@ -8,7 +8,7 @@ TABLE = '''CREATE KEYSPACE ks WITH replication = {'class': 'SimpleStrategy', 're
 
 
 def test_retention_keeps_its_count(tmp_path):
-    with started(1, tmp_path.as_uri(), 'backup_retention: 2\n') as cluster:
+    with started(1, tmp_path.as_uri(), 'backup_retention: 2\nbackup_retention_includes_manual: true\n') as cluster:
         for name in 'a', 'b', 'c':
             cluster.tool('backup', '--name', name)
         assert list(cluster.backups()) == ['b', 'c']

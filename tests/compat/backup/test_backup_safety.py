@@ -78,7 +78,7 @@ def test_each_operation_has_its_permission(secured):
         secured.execute(f'REVOKE {grant} FROM operator')
         assert status(copy) == 403, grant
         secured.execute(f'GRANT {grant} TO operator')
-    assert [status(f'{copy}&mode=replace'), status(copy), status('restore?name=b&mode=merge')] == [403, 200, 403]
+    assert [status(copy), status(f'{copy}&mode=replace'), status('restore?name=b&mode=merge')] == [200, 403, 403]
     assert status(f'{copy}&table=Ks.other') == status(f'{copy}&destination=file:///tmp') == 400
     assert secured.execute('SELECT k FROM "Ks".copy') == [(1,)] and status(copy) == 200
 

@@ -44,22 +44,37 @@ def test_the_cluster_follows_its_schedule(tmp_path):
             assert cluster.execute('SELECT * FROM ks.t') == [(2,)]
 
 
-def test_retention_by_age_spares_the_newest_and_other_clusters(tmp_path):
-    with started(1, tmp_path.as_uri()) as other, started(1, tmp_path.as_uri(), 'backup_retention: 1s\n') as cluster:
-        other.execute(TABLE.replace('2', '1') + '; INSERT INTO ks.t (k) VALUES (1)')
-        other.tool('backup', '--name', 'other')
-        cluster.tool('backup', '--name', 'old')
-        time.sleep(1.1)
-        cluster.tool('backup', '--name', 'dropped')
-        assert list(cluster.backups()) == ['other', 'dropped']
+def test_retention_by_age_spares_the_newest_and_a_backup_that_is_being_restored(tmp_path):
+    with started(1, tmp_path.as_uri(), 'backup_retention: 1s\nbackup_retention_includes_manual: true\n') as cluster:
+        cluster.execute(TABLE.replace('2', '1') + '; INSERT INTO ks.t (k) VALUES (1)')
+        for name in 'pinned', 'old':
+            cluster.tool('backup', '--name', name)
+        with started(2, tmp_path.as_uri()) as other, concurrent.futures.ThreadPoolExecutor() as pool:
+            sstable, = objects(tmp_path, 'data/*/*')
+            with stalled(sstable):
+                restore = pool.submit(other.tool, 'restore', 'pinned')
+                eventually(lambda: objects(tmp_path, 'backups/pinned/pin-*'))
+                cluster.tool('backup', '--name', 'new')
+            restore.result()
+
+
+def test_retention_spares_backups_taken_by_hand(tmp_path):
+    with started(1, tmp_path.as_uri(), CONTINUOUS + 'backup_schedule: 1s\nbackup_retention: 1\n') as cluster:
+        cluster.execute(TABLE.replace('2', '1') + '; INSERT INTO ks.t (k) VALUES (1)')
+        cluster.tool('backup', '--name', 'kept')
+        at = cluster.uploaded_moment(0)
+        segments = objects(tmp_path, 'log/*/0*[0-9]')
         (tmp_path / 'backups/README').touch()
-        time.sleep(1.1)
-        cluster.tool('verifybackup', 'other')
-        cluster.tool('deletebackup', 'other')
-        assert list(cluster.backups()) == ['dropped'] and not objects(tmp_path, 'data/*/*')
+        eventually(lambda: objects(tmp_path, 'backups/kept/*.expired') and not segments[0].exists())
+        assert 'has deleted the commit logs' in cluster.refusal('restore', 'kept', '--at', at, '--replace')
+        assert 'is intact' in cluster.tool('verifybackup', 'kept') and not cluster.backups()['kept']['scheduled']
+        cluster.tool('restore', 'kept', '--replace')
+        assert cluster.rows('SELECT * FROM ks.t') == [(1,)]
 
 
 def test_a_directory_that_is_not_shared(tmp_path):
+    for name in 'one', 'two':
+        (tmp_path / name).mkdir()
     with started(2, f'{tmp_path.as_uri()}/one') as cluster:
         change_config(cluster.nodes[1], '/one', '/two')
         cluster.restart(1)
@@ -88,7 +103,7 @@ def test_a_pause_of_continuous_backup(tmp_path):
 
 
 def test_a_replacement_at_the_same_address_continues_the_commit_log(tmp_path):
-    """It uploads the segments of an interrupted start before it adopts the host id of the dead node."""
+    """It keeps the segments of an interrupted start until it has adopted the host id of the dead node."""
     with started(2, tmp_path.as_uri(), CONTINUOUS) as cluster:
         seed, lost = cluster.nodes
         cluster.execute(TABLE)
@@ -104,13 +119,13 @@ def test_a_replacement_at_the_same_address_continues_the_commit_log(tmp_path):
         eventually(lambda: lost.answers(lost.admin_port))
         lost.kill()
         lost.launch()
-        eventually(lambda: len({path.parent for path in objects(tmp_path, 'log/*/0*[0-9]')}) == 3)
+        eventually(lambda: lost.answers(lost.admin_port))
         seed.start()
         eventually(lambda: lost.answers(lost.native_port))
         cluster.wait_states({'UN': 2})
         at = cluster.uploaded_moment(0, 1)
         numbers = [(path.parent, path.name.split('-')[0]) for path in objects(tmp_path, 'log/*/0*[0-9]')]
-        assert len(numbers) == len(set(numbers))
+        assert len(numbers) == len(set(numbers)) and len(dict(numbers)) == 2
         cluster.tool('restore', '--at', at, '--table', 'ks.t', '--as', 'ks.copy')
         assert cluster.rows('SELECT k FROM ks.copy') == [(key,) for key in range(10)]
 

@@ -233,6 +233,28 @@ def test_a_point_in_time_cuts_no_transaction(tmp_path):
         assert restored == expected
 
 
+def test_a_point_in_time_during_an_outage_cuts_no_transaction(tmp_path):
+    """The transactions that the outage has interrupted are completed only after the point in time."""
+    with started(3, tmp_path.as_uri(), CONTINUOUS) as cluster:
+        create(cluster.connect())
+        cluster.tool('backup')
+        moments = []
+        for _ in range(3):
+            with running(cluster.connect(), [transfer] * 8) as progress:
+                progress()
+                for node in cluster.nodes:
+                    node.signal(signal.SIGSTOP)
+                for node in cluster.nodes:
+                    node.kill()
+                moments.append(moment())
+                for node in cluster.nodes:
+                    node.start()
+            cluster.restart()
+        for i, at in enumerate(moments):
+            cluster.tool('restore', '--at', at, '--table', 'bank.accounts', '--as', f'bank.at{i}')
+            assert sum(n for n, in cluster.rows(f'SELECT n FROM bank.at{i}')) == BALANCE * len(KEYS), at
+
+
 def test_mode_changes_truncate_and_drop_under_load():
     values = itertools.count()
 

@@ -268,14 +268,6 @@ void query_date_copy(sim_query *q, const inspection *i)
     q->end_us = i->to_us;
 }
 
-/* A commit takes longer if its coordinator, or the replica that forwards it, is silent. */
-void note_missing_decision(world *w, const inspection *i, int64_t acknowledged_us)
-{
-    int64_t commit_us = w->report->faults ? 5 * SECOND : SECOND / 4;
-    if (i && i->to_us && i->from_us - acknowledged_us < commit_us)
-        world_note(w, "just-decided");
-}
-
 const char *symptom_of_missing(const inspection *i)
 {
     return i && i->to_us ? "wrong-restore" : i && i->is_repaired ? "lost-write" : "stale-read";

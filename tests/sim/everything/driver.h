@@ -44,5 +44,3 @@ int64_t query_number(const sim_query *q, size_t row, unsigned column);
 void query_date_copy(sim_query *q, const inspection *i);
 /* The symptom of a write that is missing from what the inspection (NULL: a client) has read. */
 const char *symptom_of_missing(const inspection *i);
-/* Notes whether a conditional write that a copy lacks was acknowledged just before its moment. */
-void note_missing_decision(world *w, const inspection *i, int64_t acknowledged_us);

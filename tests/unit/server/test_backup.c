@@ -8,7 +8,7 @@
 
 #include "base/must.h"
 #include "config/backup.h"
-#include "server/backup/catalog/shipped_log.h"
+#include "server/backup/catalog/log_coverage.h"
 #include "server/backup/destination/seal.h"
 
 #define KEY_A "0123456789abcdef0123456789abcdef"
@@ -163,52 +163,144 @@ static void the_first_key_encrypts_and_all_decrypt(void **state)
 
 /* ---- commit logs ---- */
 
-enum { MINUTE = 60000, START = 100 * MINUTE };
+enum { MINUTE = 60000, START = 100 * MINUTE, NODES = 3 };
+
+/* Three nodes with a backup at START, whose logs are complete for an hour. */
+typedef struct fixture {
+    arena arena;
+    backup_host hosts[NODES];
+    backup_manifest backup;
+    log_member members[NODES][NODES];
+    log_gap gaps[NODES][LOG_GAPS_MAX];
+    host_log logs[NODES];
+    cluster_log related;
+} fixture;
+
+static int set_up(void **state)
+{
+    fixture *x = *state = calloc(1, sizeof *x);
+    for (int i = 0; i < NODES; i++) {
+        x->hosts[i] = (backup_host){{{i + 1}}, "address", true, START};
+        for (int k = 0; k < NODES; k++)
+            x->members[k][i].host = x->hosts[i].id;
+        x->logs[i] =
+            (host_log){x->hosts[i].id,
+                       {START - 1, START + 60 * MINUTE, 1, NODES, 0, x->members[i], x->gaps[i]}};
+    }
+    x->backup = (backup_manifest){{"b", START}, .n_hosts = NODES, .hosts = x->hosts};
+    return 0;
+}
+
+static int tear_down(void **state)
+{
+    arena_done(&((fixture *)*state)->arena);
+    free(*state);
+    return 0;
+}
+
+static log_holes holes_at(fixture *x, int64_t at_ms)
+{
+    x->related = cluster_log_of(&(cluster_log){NODES, x->logs}, &x->backup, &x->arena);
+    return log_holes_find(&x->related, &x->backup, at_ms, &x->arena);
+}
+
+/* In minutes after the backup. */
+static int64_t end_of(fixture *x, int at_minute, unsigned tolerated)
+{
+    log_holes holes = holes_at(x, START + at_minute * MINUTE);
+    return (log_holes_end(&holes, tolerated) + 1 - START) / MINUTE;
+}
+
+static void add_gap(fixture *x, int node, gap_kind kind, int from_minute, int to_minute)
+{
+    log_status_add_gap(&x->logs[node].status,
+                       (log_gap){kind, START + from_minute * MINUTE, START + to_minute * MINUTE});
+}
 
 static void a_replay_takes_the_segments_between_the_backup_and_the_time(void **state)
 {
+    fixture *x = *state;
     log_object objects[6];
     for (int64_t i = 0; i < 6; i++)
         objects[i] = (log_object){(uint64_t)i + 1, START + (i - 3) * 10 * MINUTE,
                                   START + (i - 2) * 10 * MINUTE};
-    host_log log = {.status.next = 7, .n = 6, .objects = objects};
-    backup_id id = {"b", START};
-    backup_task t = {0};
-    unsigned first, end;
-    (void)state;
-    assert_int_equal(host_log_select(&t, &log, &id, START + 5 * MINUTE, &first, &end), 0);
-    assert_true(first == 2 && end == 4);
+    x->logs[0].objects = objects;
+    x->logs[0].status.next = (x->logs[0].n = 6) + 1;
+    log_holes holes = holes_at(x, 0);
+    unsigned stated = holes.n;
+    assert_int_equal(host_log_start(x->logs, &x->backup).first, 2);
+    assert_int_equal(log_holes_select(&holes, x->related.hosts, START + 5 * MINUTE), 4);
+    assert_int_equal(holes.n, stated);
+    x->hosts[0].log_number = 2; /* the clock was behind when that one was uploaded */
+    assert_int_equal(host_log_start(x->logs, &x->backup).first, 1);
+
     objects[4] = objects[5];
-    log.n = 5;
-    assert_int_equal(host_log_select(&t, &log, &id, START + 25 * MINUTE, &first, &end),
-                     ERR_CORRUPT);
-    assert_non_null(strstr(t.err.text, "/000000000005-*"));
-    log.n = 4;
-    assert_int_equal(host_log_select(&t, &log, &id, START + 25 * MINUTE, &first, &end),
-                     ERR_CORRUPT);
-    arena_done(&t.arena);
+    for (x->logs[0].n = 5; x->logs[0].n >= 4; x->logs[0].n--) {
+        holes = holes_at(x, 0);
+        log_holes_select(&holes, x->related.hosts, START + 25 * MINUTE);
+        assert_non_null(strstr(holes.p[holes.n - 1].why, "/000000000005-*"));
+        assert_int_equal(log_holes_end(&holes, 0), START);
+        assert_int_equal(log_holes_end(&holes, 1), START + 60 * MINUTE);
+    }
 }
 
 static void the_log_ends_where_too_many_nodes_are_missing(void **state)
 {
-    uuid ids[3] = {{{1}}, {{2}}, {{3}}};
-    backup_host hosts[3];
-    host_log logs[3];
-    for (int i = 0; i < 3; i++) {
-        hosts[i] = (backup_host){ids[i]};
-        logs[i] = (host_log){ids[i], {START - 1, START + 10 * (i + 1), 1, 3, ids}};
-    }
-    backup_manifest m = {{"b", START}, .n_hosts = 3, .hosts = hosts};
-    cluster_log log = {3, logs};
-    (void)state;
-    assert_int_equal(cluster_log_end(&log, &m, 0), START + 10);
-    assert_int_equal(cluster_log_end(&log, &m, 1), START + 20);
-    logs[2].status.members = ids + 1; /* the first node has left the ring */
-    logs[2].status.n_members = 2;
-    assert_int_equal(cluster_log_end(&log, &m, 0), START + 20);
-    logs[1].status.since_ms = START + 1; /* the second began after the backup */
-    assert_int_equal(cluster_log_end(&log, &m, 0), 0);
+    fixture *x = *state;
+    for (int i = 0; i < NODES; i++)
+        x->logs[i].status.until_ms = START + 10 * (i + 1) * MINUTE;
+    assert_int_equal(end_of(x, 0, 0), 10);
+    assert_int_equal(end_of(x, 0, 1), 20);
+    assert_int_equal(end_of(x, 0, 9), 30);
+    x->members[2][0].left_ms = START + 15 * MINUTE; /* the first node was removed */
+    assert_int_equal(end_of(x, 0, 0), 10);
+    assert_int_equal(end_of(x, 0, 1), 30);
+    x->logs[0].status.has_left = true; /* it was decommissioned */
+    assert_int_equal(end_of(x, 0, 0), 20);
+    x->logs[1].status.since_ms = START + 1; /* the second began after the backup */
+    assert_int_equal(end_of(x, 0, 0), 0);
 }
+
+static void lost_records_count_while_they_overlap(void **state)
+{
+    fixture *x = *state;
+    add_gap(x, 0, GAP_DISCARDED, -9, -1);
+    assert_int_equal(end_of(x, 0, 0), 60);
+    add_gap(x, 0, GAP_DISCARDED, 10, 20);
+    add_gap(x, 1, GAP_REPLACED, 30, 40);
+    assert_int_equal(end_of(x, 0, 0), 10);
+    assert_int_equal(end_of(x, 0, 1), 60);
+    add_gap(x, 2, GAP_DISCARDED, 35, 50);
+    assert_int_equal(end_of(x, 0, 1), 35);
+}
+
+static void a_wrong_clock_counts_only_for_the_times_that_it_concerns(void **state)
+{
+    fixture *x = *state;
+    add_gap(x, 0, GAP_CLOCK, 10, 20);
+    assert_int_equal(end_of(x, 15, 0), 10);
+    assert_int_equal(end_of(x, 15, 1), 60);
+    assert_int_equal(end_of(x, 25, 0), 60);
+    add_gap(x, 0, GAP_CLOCK, -5, 1); /* it was set back after the backup */
+    assert_true(host_log_start(x->logs, &x->backup).replay_ms <= START - 5 * MINUTE);
+}
+
+static void a_status_forgets_no_gap(void **state)
+{
+    fixture *x = *state;
+    log_status read;
+    buf encoded = {0};
+    for (int i = 0; i < 2 * LOG_GAPS_MAX; i++)
+        add_gap(x, 0, i == 1 ? GAP_DISCARDED : GAP_CLOCK, 2 * i, 2 * i + 1);
+    log_status_encode(&x->logs[0].status, &encoded);
+    assert_true(log_status_decode(buf_view(&encoded), &x->arena, &read));
+    assert_int_equal(read.n_gaps, LOG_GAPS_MAX);
+    assert_true(read.gaps->kind == GAP_DISCARDED && read.gaps->from_ms == START);
+    assert_int_equal(read.gaps[0].to_ms + MINUTE, read.gaps[1].from_ms);
+    buf_done(&encoded);
+}
+
+#define WITH_LOGS(test) cmocka_unit_test_setup_teardown(test, set_up, tear_down)
 
 int main(void)
 {
@@ -217,8 +309,11 @@ int main(void)
         cmocka_unit_test(locations_have_no_credentials_and_no_way_up),
         cmocka_unit_test(sealed_objects_open_only_unchanged),
         cmocka_unit_test(the_first_key_encrypts_and_all_decrypt),
-        cmocka_unit_test(a_replay_takes_the_segments_between_the_backup_and_the_time),
-        cmocka_unit_test(the_log_ends_where_too_many_nodes_are_missing),
+        WITH_LOGS(a_replay_takes_the_segments_between_the_backup_and_the_time),
+        WITH_LOGS(the_log_ends_where_too_many_nodes_are_missing),
+        WITH_LOGS(lost_records_count_while_they_overlap),
+        WITH_LOGS(a_wrong_clock_counts_only_for_the_times_that_it_concerns),
+        WITH_LOGS(a_status_forgets_no_gap),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -47,8 +47,6 @@ static void co_fn observe(world *w, const sim_query *q, const inspection *i, uns
         world_fail(w, i && i->to_us ? "wrong-restore" : "invented-value",
                    "register %u is %zu, which no client has proposed", key, n);
     if (n < least)
-        note_missing_decision(w, i, registers[key].p[n + 1].seen_us);
-    if (n < least)
         world_fail(w, symptom_of_missing(i),
                    "register %u is %zu through %s from %.3f to %.3f s, but it was %zu at %.3f s",
                    key, n, q->via->name, (double)q->begin_us / SECOND, (double)q->end_us / SECOND,

@@ -25,6 +25,8 @@ static void configure(world *w, random_state *dice, buf *yaml)
                    dice_one_in(dice, 4) ? 5 : 30);
     if (schedule)
         buf_printf(yaml, "backup_schedule: '%s'\n", schedule);
+    if (retention < 4)
+        buf_str(yaml, "backup_retention_includes_manual: true\n");
     if (retention == 0) {
         buf_str(yaml, "backup_retention: 2m\n");
         inventory_set_retention(0, 120 * SECOND);
@@ -210,12 +212,19 @@ static void co_fn list_or_fail(step *s)
         world_fail(s->world, "wrong-backup-list", "without any fault, the listing fails");
 }
 
-static bool has_remaining_node(world *w, const backup *b)
+/* The manual refuses a point in time if the logs of too many nodes have lost their ends, or if too
+ * many clocks were wrong then. The error must name a cause that the run had. */
+static bool may_refuse_time(world *w, const command *c, const backup *base)
 {
-    for (unsigned i = 0; i < HOSTS; i++)
-        if (!past_had(w, PAST_ABSENCE + i, b->from_us, world_now(w)))
-            return true;
-    return false;
+    bool has_lost_node = past_had(w, PAST_SHRINKING, base->from_us, world_now(w));
+    if (strstr(c->error, "its clock was set back") ||
+        strstr(c->error, "the clock of a node was wrong"))
+        return report_has_circumstance(w->report, "skew");
+    if (strstr(c->error, "it discarded segments"))
+        return report_has_circumstance(w->report, "full-disk");
+    return has_lost_node &&
+           (strstr(c->error, "its log ends at") || strstr(c->error, "it has uploaded no log") ||
+            strstr(c->error, "its data directory was replaced"));
 }
 
 /* A scheduled backup may have made the retention delete the backup meanwhile. */
@@ -226,10 +235,8 @@ static void co_fn judge_failure(step *s, const command *c, const backup *b, cons
         return;
     const backup *used = inventory_find(c->backup);
     used = used ? used : b;
-    if (!has_remaining_node(s->world, used) && strstr(c->error, "commit log segment, is missing"))
-        world_note(s->world, "log-of-exchanged-nodes");
-    if (!has_remaining_node(s->world, used) && strstr(c->error, "no commit logs continue"))
-        world_note(s->world, "logs-of-replacements");
+    if (may_refuse_time(s->world, c, used))
+        return;
     world_fail(s->world, symptom, "without any fault: %s", c->error);
 }
 

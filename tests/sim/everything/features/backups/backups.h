@@ -19,14 +19,14 @@ typedef enum condition {
 void past_start(world *w);
 /* Whether the condition has held at some time of this period. */
 bool past_had(world *w, condition c, int64_t from_us, int64_t to_us);
-/* How long the trouble has lasted that was going on at that time; 0: there was none. */
-int64_t past_trouble_us(int64_t from_us, int64_t to_us);
 /* A moment in this period, often during trouble. */
 int64_t past_draw_moment(random_state *dice, int64_t from_us, int64_t to_us);
 /* When all tables had been created and filled; NEVER: not yet. */
 int64_t past_ready_us(void);
 /* How far a time that a node has written down may be from the true one. */
 int64_t past_clock_error_us(const world *w);
+/* How far a restored point in time may be from the one that was asked for. */
+int64_t past_moment_error_us(const world *w);
 
 /* ---- commands (commands.c) ---- */
 
@@ -78,7 +78,7 @@ typedef struct source {
 /* Describes all that was restored into a copy. */
 typedef struct content {
     int64_t from_us, to_us;
-    bool is_excused, is_at_time, is_recent, is_in_outage, spans_departure;
+    bool is_excused;
 } content;
 
 typedef struct copy {

@@ -4,9 +4,6 @@
 
 #include "tests/sim/everything/features/backups/backups.h"
 
-/* The logs of this period after a point in time may have the rest of its transactions. */
-#define LAG_US (30 * SECOND)
-
 copy copy_new(const world *w)
 {
     static unsigned last_number;
@@ -26,10 +23,9 @@ void co_fn copy_drop(world *w, const copy *c)
 
 /* A merge keeps the rows whose tombstones were purged between its two sources. So the models accept
  * anything between the older and the newer source. */
-static void add_source(world *w, content *c, const source *from, const backup *base,
-                       int64_t begin_us)
+static void add_source(world *w, content *c, const source *from, const backup *base)
 {
-    int64_t error_us = past_clock_error_us(w), ready_us = past_ready_us();
+    int64_t error_us = past_moment_error_us(w), ready_us = past_ready_us();
     int64_t from_us = from->at_us ? from->at_us - error_us : base->from_us;
     int64_t to_us = from->at_us ? from->at_us + error_us : base->to_us;
     condition excuse = PAST_EXCUSE + (from->space - w->spaces);
@@ -37,23 +33,6 @@ static void add_source(world *w, content *c, const source *from, const backup *b
     c->to_us = c->to_us > to_us ? c->to_us : to_us;
     c->is_excused |= from_us < ready_us || past_had(w, excuse, from_us, to_us) ||
                      past_had(w, excuse, base->from_us, base->to_us);
-    c->is_at_time |= from->at_us != 0;
-    c->is_recent |= from->at_us && begin_us < to_us + LAG_US;
-    c->is_in_outage |= from->at_us && past_trouble_us(from_us, to_us) > LAG_US / 2;
-    c->spans_departure |= from->at_us && past_had(w, PAST_SHRINKING, base->from_us, begin_us);
-}
-
-/* These circumstances must not explain the failure of another copy. */
-static void describe(world *w, const content *c, void (*note_or_forget)(world *w, const char *word))
-{
-    if (c->is_at_time)
-        note_or_forget(w, "point-in-time");
-    if (c->is_recent)
-        note_or_forget(w, "at-recent-time");
-    if (c->is_in_outage)
-        note_or_forget(w, "at-time-of-outage");
-    if (c->spans_departure)
-        note_or_forget(w, "departure-since-backup");
 }
 
 static bool can_inspect(const used_feature *u, const copy *c, const source *from)
@@ -73,13 +52,11 @@ static void co_fn inspect(step *s, const copy *c, const source *from)
     step_say(s, "%s is compared with %s between %.3f and %.3f s", c->keyspace, from->space->name,
              (double)c->content.from_us / SECOND, (double)c->content.to_us / SECOND);
     w->inspects_copy = true;
-    describe(w, &c->content, world_note);
     inspection i = {c->keyspace, dice_one_in(&s->dice, 2) ? CL_ONE : CL_QUORUM,
                     .from_us = c->content.from_us, .to_us = c->content.to_us};
     for (const used_feature *u = w->features; u < w->features + w->n_features; u++)
         if (can_inspect(u, c, from))
             u->feature->inspect(w, u->space, &i);
-    describe(w, &c->content, world_forget_note);
     w->inspects_copy = false;
 }
 
@@ -114,7 +91,6 @@ static bool co_fn run_restore(step *s, command *ret, const copy *c, const source
 
 bool co_fn copy_restore(step *s, command *ret, copy *c, const source *from, const char *mode)
 {
-    int64_t begin_us = world_now(s->world);
     c->is_complete = run_restore(s, ret, c, from, mode);
     if (!c->is_complete)
         return false;
@@ -122,7 +98,7 @@ bool co_fn copy_restore(step *s, command *ret, copy *c, const source *from, cons
         c->content = (content){0};
     const backup *base = inventory_find(ret->backup);
     if (base && base->is_dated)
-        add_source(s->world, &c->content, from, base, begin_us);
+        add_source(s->world, &c->content, from, base);
     else /* the node has chosen a backup that the last listing did not have */
         c->content.is_excused = true;
     inspect(s, c, from);

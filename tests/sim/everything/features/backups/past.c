@@ -68,16 +68,6 @@ bool past_had(world *w, condition c, int64_t from_us, int64_t to_us)
     return false;
 }
 
-int64_t past_trouble_us(int64_t from_us, int64_t to_us)
-{
-    int64_t us = 0;
-    for (size_t i = 0; i < periods[PAST_TROUBLE].n; i++) {
-        period p = periods[PAST_TROUBLE].p[i];
-        us += p.from_us <= to_us && p.to_us >= from_us ? p.to_us - p.from_us : 0;
-    }
-    return us;
-}
-
 /* An operator often wants the state at the time of an incident, above all of a long one. */
 int64_t past_draw_moment(random_state *dice, int64_t from_us, int64_t to_us)
 {
@@ -105,4 +95,10 @@ int64_t past_ready_us(void)
 int64_t past_clock_error_us(const world *w)
 {
     return 1000 + (report_has_circumstance(w->report, "skew") ? SKEW_US : 0);
+}
+
+/* A clock that differs by more than clock_skew_warn_threshold is not used. */
+int64_t past_moment_error_us(const world *w)
+{
+    return 1000 + (report_has_circumstance(w->report, "skew") ? 2 * SECOND : 0);
 }

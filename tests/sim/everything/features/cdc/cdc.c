@@ -129,8 +129,6 @@ static void co_fn check_column(const sim_query *read, const inspection *i, const
             int value = seen->rows[p][c].values[column];
             if (cells[p][c].is_explained || (!bound && !value))
                 continue;
-            if (bound && cdc_uses_paxos(&model, p))
-                note_missing_decision(model.world, i, bound->end_us);
             world_fail(model.world, bound || i->to_us ? symptom_of_missing(i) : "invented-value",
                        "column %c of row (%d, %u) of cdc is %d at %s, but its last acknowledged "
                        "write is %d, at %.3f s",

@@ -1,0 +1,50 @@
+/* log_status.h: what a node states about the commit log that it has uploaded.
+ *
+ * All times are those of that node's clock.
+ *
+ * Thread: pure. Format: docs/internals/formats.md, "backup".
+ */
+#pragma once
+#include "gossip/ring.h"
+#include "server/backup/catalog/records.h"
+
+enum { LOG_GAPS_MAX = 64, LOG_MEMBERS_MAX = 2 * RING_NODES_MAX };
+
+/* The numbers are stored. */
+typedef enum gap_kind {
+    GAP_DISCARDED, /* the node has discarded segments that it could not upload */
+    GAP_REPLACED,  /* another data directory has continued the log */
+    GAP_CLOCK,     /* the records are there, but their times cannot be trusted */
+    GAP_KINDS
+} gap_kind;
+
+typedef struct log_gap {
+    gap_kind kind;
+    int64_t from_ms, to_ms;
+} log_gap;
+
+typedef struct log_member {
+    uuid host;
+    int64_t joined_ms; /* when the node first saw it in the ring; 0: unknown */
+    int64_t left_ms;   /* 0: it is still there */
+} log_member;
+
+typedef struct log_status {
+    int64_t since_ms, until_ms; /* but for the gaps, every record of this period is uploaded, */
+    uint64_t next;              /* in segments below this number */
+    unsigned n_members, n_gaps;
+    log_member *members;
+    log_gap *gaps;          /* the oldest first */
+    int64_t clock_error_ms; /* the largest difference from the clock of a peer that it trusts */
+    bool has_left;          /* it was decommissioned, so nothing follows */
+} log_status;
+
+void log_status_encode(const log_status *s, buf *out);
+bool log_status_decode(bytes encoded, arena *a, log_status *ret);
+
+log_member *log_status_member(const log_status *s, const uuid *host); /* NULL: none */
+/* The GAP_CLOCK that contains this time, or NULL. */
+const log_gap *log_status_clock_gap(const log_status *s, int64_t ms);
+/* Joins it with a gap of its kind that it touches. s->gaps has space for LOG_GAPS_MAX; beyond
+ * that, the two oldest become one. Returns whether the status has changed. */
+bool log_status_add_gap(log_status *s, log_gap gap);

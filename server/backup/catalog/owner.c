@@ -1,0 +1,121 @@
+#include "server/backup/catalog/owner.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "base/unicode.h"
+
+enum { FORMAT = 1 };
+#define CLAIMS "cluster/owner/"
+
+/* ---- claims ---- */
+
+static const char *claim_name(const owner *o, arena *a)
+{
+    return arena_printf(a, CLAIMS "%06" PRIu32 "-%015" PRId64 "-%s", o->term, o->since_ms,
+                        uuid_text(o->cluster, a));
+}
+
+static bool parse_claim(const char *name, arena *a, owner *o)
+{
+    int at = 0;
+    return sscanf(name, CLAIMS "%6" SCNu32 "-%15" SCNd64 "-%n", &o->term, &o->since_ms, &at) == 2 &&
+           at && uuid_parse(bytes_str(name + at), &o->cluster) == 0 &&
+           strcmp(claim_name(o, a), name) == 0;
+}
+
+int owner_read(backup_task *t, owner *ret)
+{
+    object_listing all;
+    owner claim;
+    int r = object_list(t->destination, CLAIMS, &t->arena, &all, &t->err);
+    *ret = (owner){0};
+    for (unsigned i = 0; r == 0 && i < all.n; i++)
+        if (parse_claim(all.p[i].name, &t->arena, &claim) && claim.term > ret->term)
+            *ret = claim;
+    return r;
+}
+
+int owner_write(backup_task *t, const owner *o)
+{
+    object_listing all = {0};
+    owner claim;
+    int r = object_put_bytes(t->destination, claim_name(o, &t->arena),
+                             bytes_str(t->node->config->cluster_name), &t->err);
+    if (r == 0)
+        r = object_list(t->destination, CLAIMS, &t->arena, &all, &t->err);
+    for (unsigned i = 0; r == 0 && i < all.n; i++)
+        if (parse_claim(all.p[i].name, &t->arena, &claim) && claim.term < o->term)
+            r = object_remove(t->destination, all.p[i].name, &t->err);
+    return r;
+}
+
+const char *owner_text(backup_task *t, const owner *o)
+{
+    bytes name;
+    const char *id = uuid_text(o->cluster, &t->arena);
+    return catalog_get(t, claim_name(o, &t->arena), &name) < 0
+               ? arena_printf(&t->arena, "id %s", id)
+               : arena_printf(&t->arena, "'%.100s', id %s", unicode_valid_copy(&t->arena, name),
+                              id);
+}
+
+/* ---- nodes ---- */
+
+static const char *record_prefix(const uuid *cluster, arena *a)
+{
+    return arena_printf(a, "cluster/%s/", uuid_text(*cluster, a));
+}
+
+static const char *record_object(const uuid *cluster, const uuid *host, arena *a)
+{
+    return arena_printf(a, "%s%s", record_prefix(cluster, a), uuid_text(*host, a));
+}
+
+int writer_record_read(backup_task *t, const uuid *cluster, const uuid *host, writer_record *ret)
+{
+    bytes content;
+    const char *object = record_object(cluster, host, &t->arena);
+    int r = catalog_get(t, object, &content);
+    if (r < 0)
+        return r == ERR_CONFIG ? ERR_CORRUPT : r;
+    reader in = reader_of(content);
+    in.bad |= rd_u8(&in) != FORMAT;
+    ret->token = rd_be64(&in);
+    ret->site = rd_be64(&in);
+    ret->seen_ms = rd_time_ms(&in);
+    ret->address = rd_text(&in, &t->arena);
+    return in.bad ? catalog_malformed(t, object) : 0;
+}
+
+int writer_record_write(backup_task *t, const uuid *cluster, const uuid *host,
+                        const writer_record *w)
+{
+    buf out = {0};
+    buf_u8(&out, FORMAT);
+    buf_be64(&out, w->token);
+    buf_be64(&out, w->site);
+    buf_vint(&out, (uint64_t)w->seen_ms);
+    buf_vbytes(&out, bytes_str(w->address));
+    return catalog_put(t, record_object(cluster, host, &t->arena), &out);
+}
+
+/* A copy of a node has its host id, and usually another address. */
+int owner_has_peer(backup_task *t, const uuid *cluster)
+{
+    object_listing all;
+    writer_record w;
+    int r =
+        object_list(t->destination, record_prefix(cluster, &t->arena), &t->arena, &all, &t->err);
+    for (unsigned i = 0; r == 0 && i < t->ring->n_endpoints; i++) {
+        const endpoint *e = &t->ring->endpoints[i];
+        if (i == t->ring->local ||
+            !object_find(&all, record_object(cluster, &e->host_id, &t->arena)))
+            continue;
+        r = writer_record_read(t, cluster, &e->host_id, &w);
+        r = r == 0                                   ? strcmp(w.address, e->address) == 0
+            : r == ERR_CORRUPT || r == ERR_NOT_FOUND ? 0
+                                                     : r;
+    }
+    return r;
+}

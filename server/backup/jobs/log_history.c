@@ -1,0 +1,188 @@
+#include "server/backup/jobs/log_history.h"
+
+#include <stdlib.h>
+#include <sys/param.h>
+
+#include "server/core/state.h"
+#include "server/membership/clock_skew.h"
+
+enum { DOUBT_GRAIN_MS = 5000 }; /* a lasting doubt is stored this often */
+#define STATE_KEY "backup log history"
+
+static int64_t now_ms(const log_history *h)
+{
+    return env_now_us(h->node->home) / 1000;
+}
+
+void log_history_add_gap(log_history *h, log_gap gap)
+{
+    h->is_saved &= !log_status_add_gap(&h->status, gap);
+}
+
+int64_t log_history_discarded_ms(const log_history *h)
+{
+    int64_t ms = 0;
+    for (unsigned i = 0; i < h->status.n_gaps; i++)
+        ms = h->gaps[i].kind == GAP_DISCARDED ? MAX(ms, h->gaps[i].to_ms) : ms;
+    return ms;
+}
+
+/* ---- members ---- */
+
+/* When the list is full, the first node that has left makes way. */
+static void add_member(log_history *h, log_member m)
+{
+    unsigned i = h->status.n_members;
+    if (i == LOG_MEMBERS_MAX)
+        for (i = 0; i + 1 < LOG_MEMBERS_MAX && !h->members[i].left_ms;)
+            i++;
+    else
+        h->status.n_members++;
+    h->members[i] = m;
+    h->is_saved = false;
+}
+
+/* Before the node has joined, its ring lacks the other members. */
+static void observe_members(log_history *h)
+{
+    const ring *r = h->node->ring;
+    node_state state = node_get_state(h->node);
+    if (state != NODE_NORMAL && state != NODE_MOVING && state != NODE_LEAVING)
+        return;
+    for (log_member *m = h->members; m < h->members + h->status.n_members; m++) {
+        const endpoint *e = ring_host(r, &m->host);
+        if ((e && e->placed) == !m->left_ms)
+            continue;
+        m->left_ms = m->left_ms ? 0 : now_ms(h);
+        h->is_saved = false;
+    }
+    for (const endpoint *e = r->endpoints; e < r->endpoints + r->n_endpoints; e++)
+        if (e->placed && !log_status_member(&h->status, &e->host_id))
+            add_member(h, (log_member){e->host_id, now_ms(h)});
+}
+
+/* ---- the clock ---- */
+
+static void doubt_clock(log_history *h, int64_t from_ms, int64_t to_ms)
+{
+    log_history_add_gap(h, (log_gap){GAP_CLOCK, from_ms, to_ms});
+}
+
+/* A step back repeats times. A step that undoes earlier ones shows that the times between them were
+ * wrong. */
+static void observe_steps(log_history *h)
+{
+    int64_t limit_ms = h->node->config->clock_skew_warn_threshold_ms;
+    int64_t epoch_ms = clock_epoch_us(h->node) / 1000, step_ms = epoch_ms - h->clock.epoch_ms;
+    int64_t earliest_ms = h->clock.seen_ms + MIN(step_ms, 0),
+            latest_ms = now_ms(h) - MIN(step_ms, 0);
+    h->clock.seen_ms = now_ms(h);
+    h->clock.epoch_ms = epoch_ms;
+    if (llabs(step_ms) <= limit_ms) {
+        h->clock.first_epoch_ms += step_ms;
+        return;
+    }
+    h->clock.stepped_ms = h->clock.stepped_ms ? MIN(h->clock.stepped_ms, earliest_ms) : earliest_ms;
+    bool undoes = llabs(epoch_ms - h->clock.first_epoch_ms) <= limit_ms;
+    if (undoes || step_ms < 0)
+        doubt_clock(h, undoes ? h->clock.stepped_ms : earliest_ms, latest_ms);
+    if (undoes)
+        h->clock.stepped_ms = 0;
+}
+
+/* The gap covers the period by this clock and by the others. Without a peer nothing is learnt. */
+static void observe_peers(log_history *h)
+{
+    const ring *r = h->node->ring;
+    unsigned agreeing = 1, differing = 0;
+    int64_t least_ms = 0, most_ms = 0;
+    clock_skew skew;
+    h->status.clock_error_ms = 0;
+    for (const endpoint *e = r->endpoints; e < r->endpoints + r->n_endpoints; e++) {
+        if (!e->placed || !clock_skew_of(h->node, e, &skew))
+            continue;
+        ++*(skew.excessive ? &differing : &agreeing);
+        least_ms = MIN(least_ms, skew.offset_us / 1000);
+        most_ms = MAX(most_ms, skew.offset_us / 1000);
+        if (!skew.excessive)
+            h->status.clock_error_ms = MAX(h->status.clock_error_ms, llabs(skew.offset_us) / 1000);
+    }
+    if (agreeing + differing == 1 && (r->n_endpoints > 1 || !node_is_steady(h->node)))
+        return;
+    int64_t now = now_ms(h), from_ms = MIN(h->clock.compared_ms, now + least_ms - DOUBT_GRAIN_MS);
+    if (h->clock.is_doubtful || differing >= agreeing)
+        doubt_clock(h, from_ms, roundup(now + most_ms, DOUBT_GRAIN_MS));
+    h->clock.is_doubtful = differing >= agreeing;
+    h->clock.compared_ms = now;
+}
+
+void log_history_observe(log_history *h)
+{
+    observe_members(h);
+    observe_steps(h);
+    observe_peers(h);
+}
+
+/* ---- across restarts ---- */
+
+static void adopt(log_history *h, const log_status *s)
+{
+    for (unsigned i = 0; i < s->n_gaps; i++)
+        log_history_add_gap(h, s->gaps[i]);
+    for (unsigned i = 0; i < s->n_members; i++)
+        if (!log_status_member(&h->status, &s->members[i].host))
+            add_member(h, s->members[i]);
+}
+
+/* A status from the future shows that the clock was set back while the node was down. */
+void log_history_continue(log_history *h, const log_status *found)
+{
+    const config *c = h->node->config;
+    if (found->until_ms > now_ms(h) + c->clock_skew_warn_threshold_ms)
+        doubt_clock(h, h->node->info.started_us / 1000,
+                    found->until_ms + c->backup_continuous_interval_ms);
+    if (!h->replaced_ms)
+        return;
+    adopt(h, found);
+    if (found->since_ms)
+        log_history_add_gap(h, (log_gap){GAP_REPLACED, 0, found->since_ms});
+    log_history_add_gap(
+        h, (log_gap){GAP_REPLACED, MIN(found->until_ms, h->replaced_ms - 1), h->replaced_ms});
+    h->replaced_ms = 0;
+    h->is_saved = false;
+}
+
+void co_fn log_history_load(log_history *h, node *n)
+{
+    bytes saved = BYTES_NULL;
+    log_status s;
+    arena a;
+    arena_init(&a, 4096);
+    h->node = n;
+    h->status = (log_status){.members = h->members, .gaps = h->gaps};
+    h->clock.seen_ms = h->clock.compared_ms = n->info.started_us / 1000;
+    h->clock.epoch_ms = h->clock.first_epoch_ms = clock_epoch_us(n) / 1000;
+    state_get(n, STATE_KEY, &a, &saved, &(err_info){0});
+    reader in = reader_of(saved.p ? saved : BYTES_EMPTY);
+    h->replaced_ms = rd_time_ms(&in);
+    if (log_status_decode(rd_vbytes(&in), &a, &s))
+        adopt(h, &s);
+    h->is_saved = true;
+    arena_done(&a);
+}
+
+int co_fn log_history_save(log_history *h, err_info *err)
+{
+    buf status = {0}, out = {0};
+    if (h->is_saved)
+        return 0;
+    h->is_saved = true;
+    log_status_encode(&h->status, &status);
+    buf_vint(&out, (uint64_t)h->replaced_ms);
+    buf_vbytes(&out, buf_view(&status));
+    int r = state_put(h->node, STATE_KEY, buf_view(&out), err);
+    h->is_saved &= r == 0;
+    buf_done(&status);
+    buf_done(&out);
+    return r;
+}

@@ -1,0 +1,37 @@
+/* log_history.h: the gaps of this node's uploaded commit log, and the nodes that it has shared a
+ * ring with. The node stores them, because it may not reach the destination, and repeats them in
+ * every status (catalog/log_status.h).
+ *
+ * Owner:  embeds in the shipper. Thread: worker 0.
+ */
+#pragma once
+#include "server/backup/catalog/log_status.h"
+#include "server/core/node.h"
+
+typedef struct log_history {
+    node *node;
+    log_status status; /* only members, gaps and clock_error_ms */
+    log_member members[LOG_MEMBERS_MAX];
+    log_gap gaps[LOG_GAPS_MAX];
+    int64_t
+        replaced_ms; /* when it took the place of a data directory whose status it has not read */
+    bool is_saved;
+    struct {
+        bool is_doubtful;                 /* it differs from those of most peers */
+        int64_t compared_ms;              /* when that was last known */
+        int64_t seen_ms;                  /* at the last look */
+        int64_t epoch_ms, first_epoch_ms; /* clock_epoch_us then, and before all steps */
+        int64_t stepped_ms;               /* since when those two differ; 0: they do not */
+    } clock;
+} log_history;
+
+void co_fn log_history_load(log_history *h, node *n);
+int co_fn log_history_save(log_history *h, err_info *err); /* if it has changed */
+
+/* Looks at the ring and at the clocks. Call it every second, and before a status is written. */
+void log_history_observe(log_history *h);
+void log_history_add_gap(log_history *h, log_gap gap);
+/* Takes account of the status that the destination has for this host id. */
+void log_history_continue(log_history *h, const log_status *found);
+/* The end of the last GAP_DISCARDED; 0: there is none. */
+int64_t log_history_discarded_ms(const log_history *h);

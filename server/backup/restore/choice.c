@@ -1,0 +1,156 @@
+#include "server/backup/restore/choice.h"
+
+#include "base/hash.h"
+#include "server/backup/jobs/health.h"
+#include "server/backup/jobs/placement.h"
+
+enum { PIN_MS = 24 * 3600 * 1000 };
+
+typedef struct choice {
+    restore_plan *plan;
+    bool is_new_cluster; /* it has no tables, and has never tried to take a backup */
+    bool is_own;
+} choice;
+
+/* The same whenever the command is repeated. */
+static uint64_t identify(const job_order *o, const backup_id *id)
+{
+    const char *names[] = {o->keyspace, o->table, o->as_keyspace, o->as_table};
+    uint8_t hash[16];
+    buf key = {0};
+    backup_id_encode(id, &key);
+    buf_vint(&key, (uint64_t)o->at_ms);
+    for (size_t i = 0; i < sizeof names / sizeof *names; i++)
+        buf_nullable(&key, names[i] ? bytes_str(names[i]) : BYTES_NULL);
+    hash_xxh128(buf_view(&key), hash);
+    buf_done(&key);
+    return get_be64(hash);
+}
+
+/* ---- by the point in time ---- */
+
+/* The newest one before the time, and a complete one if there is any. */
+static const catalog_entry *find_before(const catalog *c, const job_order *o, bool only_own)
+{
+    const catalog_entry *found = NULL;
+    for (const catalog_entry *e = c->entries; e < c->entries + c->n; e++)
+        if (!e->unreadable && !e->has_expired_logs && e->manifest.frozen_ms <= o->at_ms &&
+            (e->is_own || !only_own) &&
+            (!found || !manifest_lacks_keyspace(&e->manifest, o->keyspace) ||
+             manifest_lacks_keyspace(&found->manifest, o->keyspace)))
+            found = e;
+    return found;
+}
+
+/* A new cluster that finds the backups of one other can mean only those. */
+static int check_on_purpose(backup_task *t, const choice *x, const catalog *c,
+                            const catalog_entry *e)
+{
+    const backup_manifest *m = &e->manifest;
+    for (unsigned i = 0; i < c->n; i++)
+        if (!c->entries[i].unreadable && c->entries[i].cluster != e->cluster)
+            return err_set(
+                &t->err, ERR_INVALID,
+                "the destination has backups of several clusters. Name the one to start from");
+    if (x->is_new_cluster || restore_has_begun(t, identify(&x->plan->job->order, &m->id)))
+        return 0;
+    return err_set(&t->err, ERR_INVALID,
+                   "the destination has only the backups of another cluster, '%.100s'. To restore "
+                   "that cluster's data into this one, name the backup to start from: %s",
+                   m->cluster_name, m->id.name);
+}
+
+static int find_by_time(backup_task *t, const choice *x, const catalog *c,
+                        const catalog_entry **ret)
+{
+    const job_order *o = &x->plan->job->order;
+    bool has_own = catalog_newest_own(c), has_unreadable = c->n && c->entries->unreadable;
+    *ret = find_before(c, o, has_own);
+    if (*ret)
+        return has_own ? 0 : check_on_purpose(t, x, c, *ret);
+    return err_set(&t->err, ERR_NOT_FOUND, "the destination has no backup from before %s%s%s%s",
+                   task_time_text(t, o->at_ms),
+                   has_own ? " of this cluster and with its commit logs" : "",
+                   has_unreadable ? ". " : "", has_unreadable ? c->entries->unreadable : "");
+}
+
+/* ---- the choice ---- */
+
+static int choose(backup_task *t, void *arg)
+{
+    choice *x = arg;
+    const job_order *o = &x->plan->job->order;
+    backup_manifest *m = &x->plan->manifest;
+    const catalog_entry *e = NULL;
+    catalog c;
+    int r = catalog_read(t, &c);
+    if (r == 0 && !o->name)
+        r = find_by_time(t, x, &c, &e);
+    if (r < 0 || (r = catalog_read_manifest(t, e ? e->manifest.id.name : o->name, m)) < 0)
+        return r;
+    e = catalog_find(&c, m->id.name);
+    x->is_own = e && e->is_own;
+    if (o->at_ms && o->at_ms < m->frozen_ms)
+        return err_set(&t->err, ERR_INVALID,
+                       "the backup has writes up to %s, which is after the point in time. Name an "
+                       "earlier backup, or none",
+                       task_time_text(t, m->frozen_ms));
+    if (o->at_ms && e && e->has_expired_logs)
+        return err_set(&t->err, ERR_INVALID,
+                       "backup_retention has deleted the commit logs that continued this backup. "
+                       "Name a later backup, or none");
+    return 0;
+}
+
+static bool is_new_cluster(node *n)
+{
+    schema *s = coordinator_schema(n->coordinator, n->home);
+    bool has_tables = false;
+    for (unsigned i = 0; i < s->n_tables; i++)
+        has_tables |= table_is_backed_up(s->tables[i]);
+    schema_unref(s);
+    return !has_tables && !backups_get_health(n->backups).failure;
+}
+
+static int put_pin(backup_task *t, void *arg)
+{
+    return object_put_bytes(t->destination, arg, BYTES_EMPTY, &t->err);
+}
+
+static int remove_pin(backup_task *t, void *arg)
+{
+    return object_remove(t->destination, arg, &t->err);
+}
+
+int co_fn restore_choose_backup(restore_plan *p)
+{
+    job *j = p->job;
+    backup_task *t = &j->task;
+    choice x = {p, is_new_cluster(t->node)};
+    int r = task_run(t, choose, &x);
+    if (r < 0)
+        return r;
+    job_set_name(j, p->manifest.id.name);
+    p->order.id = identify(&j->order, &p->manifest.id);
+    if (!x.is_own)
+        job_say(j, "Backup %s is of another cluster, '%.100s'", j->name, p->manifest.cluster_name);
+    if (x.is_own || j->order.is_dry_run)
+        return 0;
+    const char *pin = pin_object(j->name, task_now_ms(t) + PIN_MS, &t->node->host_id, &t->arena);
+    if (task_run(t, put_pin, (void *)pin) == 0)
+        p->pin = pin;
+    else
+        job_say(j, "That cluster's backup_retention may delete it during the download: %s",
+                t->err.text);
+    return 0;
+}
+
+void co_fn restore_unpin(restore_plan *p)
+{
+    backup_task *t = &p->job->task;
+    err_info failure = t->err;
+    if (p->pin)
+        task_run(t, remove_pin, (void *)p->pin);
+    p->pin = NULL;
+    t->err = failure;
+}

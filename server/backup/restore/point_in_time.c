@@ -1,0 +1,171 @@
+#include "server/backup/restore/point_in_time.h"
+
+#include <limits.h>
+#include <sys/param.h>
+
+#include "coordinator/cluster/features.h"
+#include "server/backup/jobs/placement.h"
+#include "server/backup/restore/decisions.h"
+
+enum { HOLES_NAMED = 3, HOLES_LISTED = 100 };
+
+int co_fn point_in_time_read(restore_plan *p, log_survey *ret)
+{
+    job *j = p->job;
+    backup_task *t = &j->task;
+    *ret = (log_survey){&p->manifest, &p->order.replay, &p->saved.rows};
+    int r =
+        coordinator_require_feature(t->node->coordinator, TASK_REQUEST(t), FEATURE_EXACT_REPLAY);
+    if (r < 0)
+        return r;
+    job_say(j, "Reading the commit logs from backup %s up to %s", j->name,
+            task_time_text(t, j->order.at_ms));
+    r = job_run_step(j, STEP_SHIP_LOG, &(buf){0});
+    return r < 0 ? r : task_run(t, survey_logs, ret);
+}
+
+/* With --allow-missing, a refusal becomes a warning. */
+static int waive(job *j, int result)
+{
+    if (result == 0 || !j->order.allows_missing)
+        return result;
+    job_say(j, "The point in time is not exact, and may have parts of transactions: %s",
+            j->task.err.text);
+    return 0;
+}
+
+/* ---- the logs ---- */
+
+/* The replication may have changed since the backup. */
+static unsigned find_tolerance(const restore_plan *p, const schema *at_backup)
+{
+    unsigned least = UINT_MAX;
+    for (const restore_target *x = p->order.targets; x < p->order.targets + p->order.n; x++) {
+        const keyspace *ks = schema_table_by_id(p->source, &x->source)->in;
+        const keyspace *before = schema_keyspace(at_backup, ks->name);
+        least = MIN(least, replication_tolerance(ks->placed));
+        if (before && before->placed)
+            least = MIN(least, replication_tolerance(before->placed));
+    }
+    return least;
+}
+
+/* The logs must also have the proposals of the mutations that a node with a slower clock has logged
+ * by the point in time. */
+static int64_t find_end_ms(const restore_plan *p, const log_survey *s, unsigned tolerated)
+{
+    int64_t error_ms = 0;
+    bool has_transactions = false;
+    for (unsigned i = 0; i < p->order.n; i++)
+        has_transactions |= p->order.targets[i].is_transactional;
+    for (unsigned i = 0; i < s->logs.n && has_transactions; i++)
+        if (s->logs.hosts[i].status.until_ms >= s->plan->at_ms)
+            error_ms = MAX(error_ms, s->logs.hosts[i].status.clock_error_ms);
+    return log_holes_end(&s->holes, tolerated) - error_ms;
+}
+
+static const char *name_holes(const log_holes *all, int64_t after_ms)
+{
+    const char *text = "";
+    for (unsigned i = 0, n = 0; i < all->n && n < HOLES_NAMED; i++)
+        if (log_hole_follows(&all->p[i], after_ms) && ++n)
+            text = arena_printf(all->arena, "%s. %s", text, log_hole_text(all, &all->p[i]));
+    return text;
+}
+
+static int check_logs(restore_plan *p, const log_survey *s, unsigned tolerated)
+{
+    backup_task *t = &p->job->task;
+    int64_t end_ms = find_end_ms(p, s, tolerated);
+    const char *holes =
+        name_holes(&s->holes, MAX(log_holes_end(&s->holes, tolerated), p->manifest.id.started_ms));
+    if (end_ms < s->plan->at_ms && end_ms < p->manifest.frozen_ms)
+        return err_set(&t->err, ERR_INVALID,
+                       "no commit logs continue this backup. A point in time needs "
+                       "backup_continuous on every node, without a pause since the backup began%s",
+                       holes);
+    if (end_ms < s->plan->at_ms)
+        return err_set(
+            &t->err, ERR_INVALID,
+            "the commit logs in the destination reach only to %s. Choose that time or an "
+            "earlier one%s",
+            task_time_text(t, end_ms), holes);
+    for (unsigned i = 0, n = 0; i < s->holes.n && n < HOLES_LISTED; i++)
+        if (s->holes.p[i].from_ms < s->plan->at_ms && ++n)
+            job_say(p->job, "%s. Other replicas have its writes at QUORUM",
+                    log_hole_text(&s->holes, &s->holes.p[i]));
+    return 0;
+}
+
+/* ---- what the logs do not have ---- */
+
+/* A keyspace that was never durable is restored as the backup has it. */
+static int check_durability(restore_plan *p, const log_survey *s, const keyspace *ks,
+                            const schema *at_backup)
+{
+    const keyspace *before = schema_keyspace(at_backup, ks->name);
+    const unsigned *changes = map_get(&s->durability_changes, bytes_str(ks->name));
+    unsigned settings = changes ? *changes : 0;
+    if (before)
+        settings |= before->durable_writes ? SET_DURABLE : SET_NOT_DURABLE;
+    if (settings == (SET_DURABLE | SET_NOT_DURABLE))
+        return err_set(&p->job->task.err, ERR_INVALID,
+                       "keyspace %s had durable_writes = false for a part of the time since the "
+                       "backup, and the commit logs lack those writes. Choose an earlier time, a "
+                       "later backup or other keyspaces",
+                       ks->name);
+    if (!ks->durable_writes)
+        job_say(p->job,
+                "Keyspace %s has durable_writes = false, so it lacks the writes after the backup",
+                ks->name);
+    return 0;
+}
+
+static bool has_doubtful_time(const log_survey *s, const table_event *e)
+{
+    return log_status_clock_gap(&cluster_log_find(&s->logs, &e->host)->status, e->time_us / 1000);
+}
+
+static int check_table(backup_task *t, const log_survey *s, const table *source)
+{
+    const replay_plan *p = s->plan;
+    int64_t imported_us = replay_last_event_us(p, &source->id, false);
+    if (imported_us > replay_last_event_us(p, &source->id, true))
+        return err_set(
+            &t->err, ERR_INVALID,
+            "SSTables were imported or restored into %s.%s at %s, and the commit logs lack "
+            "their rows. Choose an earlier time, or a later backup",
+            source->keyspace, source->name, task_time_text(t, imported_us / 1000));
+    for (const table_event *e = p->events; e < p->events + p->n_events; e++)
+        if (uuid_eq(e->table, source->id) && has_doubtful_time(s, e))
+            return err_set(&t->err, ERR_INVALID,
+                           "%s.%s was truncated at about %s, while the clock of a node was wrong. "
+                           "Choose an earlier time, or a later backup",
+                           source->keyspace, source->name, task_time_text(t, e->time_us / 1000));
+    return 0;
+}
+
+/* ---- the plan ---- */
+
+static void drop_later_segments(replay_plan *p)
+{
+    unsigned kept = 0;
+    for (const replay_segment *s = p->segments; s < p->segments + p->n_segments; s++)
+        if (s->object.complete_ms < p->at_ms || s->n_decided)
+            p->segments[kept++] = *s;
+    p->n_segments = kept;
+}
+
+int co_fn point_in_time_plan(restore_plan *p, log_survey *s, const schema *at_backup)
+{
+    job *j = p->job;
+    int r = waive(j, check_logs(p, s, find_tolerance(p, at_backup)));
+    for (unsigned i = 0; i < p->n_keyspaces && r == 0; i++)
+        r = waive(j, check_durability(p, s, p->keyspaces[i].source, at_backup));
+    for (unsigned i = 0; i < p->order.n && r == 0; i++)
+        r = waive(j, check_table(&j->task, s,
+                                 schema_table_by_id(p->source, &p->order.targets[i].source)));
+    if (r == 0 && (r = task_run(&j->task, decisions_find, s)) == 0)
+        drop_later_segments(s->plan);
+    return r;
+}

@@ -1,0 +1,42 @@
+/* survey.h: the leader's first reading of the commit logs for a point in time. It finds the schema
+ * changes, the truncations, the imports, the damaged segments, and where Paxos was at work.
+ *
+ * Thread: survey_logs blocks. Results are in the task's arena.
+ */
+#pragma once
+#include "base/map.h"
+#include "server/backup/catalog/log_coverage.h"
+#include "server/backup/restore/replay.h"
+
+/* What a segment has of Paxos. The times of ballots are in microseconds. */
+typedef struct segment_summary {
+    int64_t last_ms;            /* when its last record was logged */
+    int64_t oldest_accepted_us; /* INT64_MAX: it has no accepted proposal */
+    int64_t newest_accepted_us, newest_ballot_us;
+} segment_summary;
+
+/* A run of the plan's segments. */
+typedef struct surveyed_host {
+    const host_log *log;
+    unsigned first, end;
+    /* Its last Paxos checkpoint well before the point in time: no older ballot was open then. */
+    int64_t checkpoint_ms, checkpoint_ballot_us;
+} surveyed_host;
+
+typedef struct log_survey {
+    const backup_manifest *backup;
+    replay_plan *plan;      /* has at_ms; gets the events, and all segments that were read */
+    mutations *schema_rows; /* gets the logged changes */
+    /* Results. */
+    cluster_log logs;
+    log_holes holes;
+    int64_t skew_ms;            /* the times of two trusted nodes differ by less */
+    surveyed_host *hosts;       /* one for each log */
+    segment_summary *summaries; /* one for each segment */
+    map durability_changes; /* names of keyspaces whose durable_writes was set after the backup */
+} log_survey;
+
+enum { SET_DURABLE = 1, SET_NOT_DURABLE = 2 }; /* the bits of an unsigned in durability_changes */
+
+/* A task_fn; arg is the survey. */
+int survey_logs(backup_task *t, void *arg);

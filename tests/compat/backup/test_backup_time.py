@@ -1,0 +1,112 @@
+"""A point in time is right or refused."""
+import datetime
+import pathlib
+import re
+import time
+
+import pytest
+
+from backup_clusters import CONTINUOUS, changed, flipped, moment, objects, started
+from monitor_client import eventually, reasons
+from test_ring import quorum
+
+pytestmark = pytest.mark.backups
+KEYSPACE = "CREATE KEYSPACE ks WITH replication = {'class': 'SimpleStrategy', 'replication_factor': %d}"
+TABLE = KEYSPACE + '; CREATE TABLE ks.t (k int PRIMARY KEY, v blob) WITH gc_grace_seconds = 0'
+
+
+def restored(cluster, at, *options, table='t'):
+    cluster.tool('restore', '--at', at, '--table', f'ks.{table}', '--as', 'again', '--replace', *options)
+    return [k for k, in cluster.rows('SELECT k FROM ks.again')]
+
+
+def test_writes_that_were_not_durable(tmp_path):
+    with started(1, tmp_path.as_uri(), CONTINUOUS) as cluster:
+        cluster.execute(TABLE % 1)
+        cluster.tool('backup')
+        cluster.execute('INSERT INTO ks.t (k) VALUES (1)')
+        before = moment()
+        cluster.execute('ALTER KEYSPACE ks WITH durable_writes = false; INSERT INTO ks.t (k) VALUES (2)')
+        during = moment()
+        cluster.execute('ALTER KEYSPACE ks WITH durable_writes = true; INSERT INTO ks.t (k) VALUES (3)')
+        for at in during, moment():
+            assert 'had durable_writes = false' in cluster.refusal('restore', '--at', at, '--replace')
+        assert restored(cluster, before) == [1] and restored(cluster, moment(), '--allow-missing') == [1, 3]
+        cluster.tool('backup')
+        assert restored(cluster, moment()) == [1, 2, 3]
+
+
+def test_timestamps_do_not_decide_in_a_transactional_table(tmp_path):
+    with started(1, tmp_path.as_uri(), CONTINUOUS) as cluster:
+        cluster.execute(KEYSPACE % 1 + "; CREATE TABLE ks.t (k int PRIMARY KEY) WITH transactional_mode = 'full'")
+        cluster.tool('backup')
+        now_us = int(time.time() * 1e6)
+        cluster.execute(f'INSERT INTO ks.t (k) VALUES (1) USING TIMESTAMP {now_us + 20000000}')
+        at = moment()
+        cluster.execute(f'INSERT INTO ks.t (k) VALUES (2) USING TIMESTAMP {now_us - 20000000}')
+        assert restored(cluster, at) == [1]
+
+
+def test_other_replicas_stand_in_for_a_segment(tmp_path):
+    with started(3, tmp_path.as_uri(), CONTINUOUS) as cluster:
+        cluster.execute(TABLE % 3)
+        cluster.tool('backup', '--name', 'b')
+        cluster.uploaded_moment(0, 1, 2)
+        cluster.execute("INSERT INTO ks.t (k, v) VALUES (1, textAsBlob('a needle'))")
+        at = cluster.uploaded_moment(0, 1, 2)
+        first, second, _ = [path for path in objects(tmp_path, 'log/*/0*[0-9]') if b'a needle' in path.read_bytes()]
+        name = f'{first.parent.name}/{first.name[:13]}'
+        for damage in flipped(first), changed(first, None):
+            with damage:
+                assert name in cluster.tool('restore', '--at', at, '--table', 'ks.t', '--as', 'again', '--replace')
+                assert cluster.rows('SELECT k FROM ks.again') == [(1,)]
+                with flipped(second):
+                    assert name in cluster.refusal('restore', '--at', at, '--replace')
+
+
+def test_the_lost_end_of_a_removed_nodes_log(tmp_path):
+    with started(2, tmp_path.as_uri(), 'backup_continuous: true\n') as cluster:
+        cluster.execute(TABLE % 1)
+        cluster.tool('backup')
+        cluster.execute(';'.join(f'INSERT INTO ks.t (k) VALUES ({k})' for k in range(20)))
+        at = moment()
+        cluster.nodes[1].kill()
+        cluster.wait_states({'UN': 1, 'DN': 1}, cluster.nodes[:1])
+        cluster.tool('assassinate', cluster.nodes[1].host)
+        assert '127.0.0.2: its log ends at' in cluster.refusal('restore', '--at', at, '--replace')
+
+
+def test_the_backlog_is_limited(tmp_path):
+    directory, away = tmp_path / 'backups', tmp_path / 'away'
+    directory.mkdir()
+    limits = 'backup_continuous_max_backlog: 2MiB\ncommitlog_segment_size: 1MiB\ncommitlog_total_space: 4MiB\n'
+    with started(1, directory.as_uri(), CONTINUOUS + limits) as cluster:
+        cluster.execute(TABLE % 1 + '; INSERT INTO ks.t (k) VALUES (-1)')
+        cluster.tool('backup')
+        before = cluster.uploaded_moment(0)
+        directory.rename(away)
+        for k in range(200):
+            cluster.session.execute(quorum('INSERT INTO ks.t (k, v) VALUES (%s, %s)'), (k, bytes(100000)))
+        log = pathlib.Path(cluster.nodes[0].dir, 'commitlog')
+        eventually(lambda: len(list(log.glob('*.log'))) < 12)
+        assert cluster.nodes[0].log_lines('Discarding commit log segments')
+        cluster.nodes[0].kill()
+        away.rename(directory)
+        cluster.restart(0)
+        at = cluster.uploaded_moment(0)
+        assert 'backup_overdue' in reasons(cluster.nodes[0])
+        assert 'it discarded segments' in cluster.refusal('restore', '--at', at, '--replace')
+        assert restored(cluster, before) == [-1]
+        cluster.tool('backup')
+        assert 'backup_overdue' not in reasons(cluster.nodes[0]) and len(restored(cluster, moment())) == 201
+
+
+def test_the_listed_window_can_be_restored(tmp_path):
+    with started(1, tmp_path.as_uri(), CONTINUOUS) as cluster:
+        cluster.execute(TABLE % 1 + '; INSERT INTO ks.t (k) VALUES (1)')
+        cluster.tool('backup')
+        cluster.tool('backup')
+        window, = eventually(lambda: re.findall(r'(?m)^Points in time from (\S+) to (\S+) can', cluster.tool('listbackups')))
+        assert [restored(cluster, at) for at in window] == [[1], [1]]
+        earlier = datetime.datetime.fromisoformat(window[0]) - datetime.timedelta(seconds=1)
+        assert 'no backup from before' in cluster.refusal('restore', '--at', earlier.isoformat(), '--replace')
