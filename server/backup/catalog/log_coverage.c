@@ -20,7 +20,8 @@ static int64_t earliest_start_ms(const backup_manifest *m)
     return ms;
 }
 
-/* A clock that is set back gives earlier times to the records after the backup. */
+/* A clock that is set back gives earlier times to the records after the backup. What an earlier
+ * data directory has logged before the backup may never have reached this one. */
 log_start host_log_start(const host_log *l, const backup_manifest *m)
 {
     const backup_host *h = manifest_host(m, &l->host);
@@ -28,6 +29,9 @@ log_start host_log_start(const host_log *l, const backup_manifest *m)
     const log_gap *doubt = log_status_clock_gap(&l->status, s.at_ms);
     bool is_guess = h && h->present && !h->log_ms;
     s.replay_ms = (doubt ? doubt->from_ms : s.at_ms) - (is_guess ? UNKNOWN_SKEW_MS : CLOCK_STEP_MS);
+    for (const log_gap *g = l->status.gaps; g < l->status.gaps + l->status.n_gaps; g++)
+        if (g->kind == GAP_REPLACED && g->to_ms <= s.at_ms)
+            s.replay_ms = MAX(s.replay_ms, g->to_ms);
     while (s.first < l->n && (h && h->log_number ? l->objects[s.first].number < h->log_number
                                                  : l->objects[s.first].uploaded_ms < s.replay_ms))
         s.first++;

@@ -137,7 +137,7 @@ static int check_table(backup_task *t, const log_survey *s, const table *source)
             "their rows. Choose an earlier time, or a later backup",
             source->keyspace, source->name, task_time_text(t, imported_us / 1000));
     for (const table_event *e = p->events; e < p->events + p->n_events; e++)
-        if (uuid_eq(e->table, source->id) && has_doubtful_time(s, e))
+        if (uuid_eq(e->table, source->id) && !e->precedes_backup && has_doubtful_time(s, e))
             return err_set(&t->err, ERR_INVALID,
                            "%s.%s was truncated at about %s, while the clock of a node was wrong. "
                            "Choose an earlier time, or a later backup",

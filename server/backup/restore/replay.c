@@ -28,7 +28,7 @@ int64_t replay_last_event_us(const replay_plan *p, const uuid *table, bool trunc
 {
     int64_t last_us = 0;
     for (const table_event *e = p->events; e < p->events + p->n_events; e++)
-        if (uuid_eq(e->table, *table) && (e->edit.p != NULL) == truncation && e->time_us > last_us)
+        if (uuid_eq(e->table, *table) && (e->edit.p != NULL) == truncation && !e->precedes_backup && e->time_us > last_us)
             last_us = e->time_us;
     return last_us;
 }
@@ -39,7 +39,7 @@ static log_cut find_cut(const replay_plan *p, const uuid *table, const uuid *hos
     log_cut c = {replay_last_event_us(p, table, true)};
     for (const table_event *e = p->events; e < p->events + p->n_events; e++)
         if (uuid_eq(e->table, *table) && uuid_eq(e->host, *host) && e->edit.p &&
-            e->time_us > c.time_us - SAME_TRUNCATION_US && truncation_edit_read(e->edit, &c.edit))
+            (e->precedes_backup ? !c.time_us : e->time_us > c.time_us - SAME_TRUNCATION_US) && truncation_edit_read(e->edit, &c.edit))
             return (log_cut){e->time_us, true, c.edit};
     return c;
 }
@@ -205,6 +205,7 @@ void replay_plan_encode(const replay_plan *p, buf *out)
         buf_bytes(out, uuid_bytes(&e->host));
         buf_svint(out, e->time_us);
         buf_nullable(out, e->edit);
+        buf_u8(out, e->precedes_backup);
     }
 }
 
@@ -223,6 +224,7 @@ replay_plan replay_plan_decode(reader *in, arena *a)
         e->time_us = rd_svint(in);
         in->bad |= e->time_us < 0 || e->time_us > TIME_MAX_MS * 1000;
         e->edit = rd_nullable(in);
+        e->precedes_backup = rd_u8(in);
     }
     return p;
 }

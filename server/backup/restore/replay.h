@@ -23,13 +23,14 @@ typedef struct table_event {
     uuid table, host;
     int64_t time_us;
     bytes edit; /* of a truncation: the log positions that it discarded. Null: an import */
+    bool precedes_backup; /* it concerns only the replayed records from just before the backup */
 } table_event;
 
 typedef struct replay_plan {
     int64_t at_ms; /* 0: nothing is replayed */
     unsigned n_segments, n_events;
     replay_segment *segments;
-    table_event *events; /* after the backup: the last of each kind, table and host */
+    table_event *events; /* the last of each kind, table and host */
 } replay_plan;
 
 /* Downloads a segment, and calls fn for each mutation that the restore applies to one of its
@@ -39,7 +40,7 @@ typedef int replayed_fn(backup_task *t, void *arg, const mutation *m);
 int replay_segment_read(backup_task *t, const struct restore_order *o, const replay_segment *s,
                         replayed_fn *fn, void *arg);
 
-/* The time of the table's last truncation or import on any node; 0: none. */
+/* The time of the table's last truncation or import after the backup, on any node; 0: none. */
 int64_t replay_last_event_us(const replay_plan *p, const uuid *table, bool truncation);
 /* Whether the table was truncated after this node had chosen its files for the backup. */
 bool replay_truncates_part(const replay_plan *p, const uuid *host, const part_table *files);

@@ -22,8 +22,10 @@ typedef struct reading {
 
 /* ---- one mutation ---- */
 
-static void add_event(replay_plan *p, table_event x, arena *a)
+static void add_event(const reading *from, table_event x, arena *a)
 {
+    replay_plan *p = from->survey->plan;
+    x.precedes_backup = x.time_us / 1000 < from->start_ms;
     table_event *e = p->events;
     while (e < p->events + p->n_events &&
            !(uuid_eq(e->table, x.table) && uuid_eq(e->host, x.host) && !e->edit.p == !x.edit.p))
@@ -44,7 +46,7 @@ static int note_truncation(backup_task *t, reading *x, const mutation *m)
     int64_t time_us = m->deletion.timestamp;
     if (!truncation_edit_read(m->key, &edit) || time_us < 0 || time_us > TIME_MAX_MS * 1000)
         return err_set(&t->err, ERR_CORRUPT, "a truncation record is malformed");
-    add_event(x->survey->plan, (table_event){edit.table, x->segment.host, time_us, m->key},
+    add_event(x, (table_event){edit.table, x->segment.host, time_us, m->key},
               &t->arena);
     return 0;
 }
@@ -57,7 +59,7 @@ static void note_state(backup_task *t, reading *x, const mutation *m, int64_t ti
     const cell *value = m->n_rows ? local_state_value(t->node->fixed, m->rows) : NULL;
     if (m->key.n > n && memcmp(m->key.p, IMPORT_KEY, n) == 0 &&
         uuid_parse(bytes_from(m->key, n), &import.table) == 0)
-        add_event(x->survey->plan, import, &t->arena);
+        add_event(x, import, &t->arena);
     if (bytes_eq_str(m->key, PAXOS_CHECKPOINT_KEY) && value && value->value.n == sizeof(int64_t) &&
         time_ms > x->host->checkpoint_ms && time_ms <= x->segment.until_ms - x->survey->skew_ms) {
         x->host->checkpoint_ms = time_ms;
@@ -117,7 +119,7 @@ static int survey_mutation(backup_task *t, void *arg, const logged_mutation *log
         return MIN(r, 0);
     if (fixed && strcmp(fixed->keyspace, "system_schema") == 0)
         return note_schema_change(t, x, logged);
-    if ((!is_truncation && fixed != x->state_table) || logged->time_ms < x->start_ms)
+    if (!is_truncation && fixed != x->state_table)
         return 0;
     if ((r = mutation_decode(logged->encoded, &x->scratch, &m, &t->err)) < 0 || is_truncation)
         return r < 0 ? r : note_truncation(t, x, &m);

@@ -1,7 +1,9 @@
 """Schedules and retention, what watches them, and the manual's commands. scripts/test-backup runs these tests."""
 import re
 import shlex
+import threading
 import time
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
@@ -9,6 +11,7 @@ from admin_client import ask
 from audit_files import entries_of
 from backup_clusters import CONTINUOUS, moment, objects, started
 from conftest import ROOT
+from mock_bucket import mock_bucket
 from monitor_client import eventually, reasons
 from test_audit import ENABLED
 from test_joins import lose_disk
@@ -44,18 +47,27 @@ def test_the_cluster_follows_its_schedule(tmp_path):
             assert cluster.execute('SELECT * FROM ks.t') == [(2,)]
 
 
-def test_retention_by_age_spares_the_newest_and_a_backup_that_is_being_restored(tmp_path):
-    with started(1, tmp_path.as_uri(), 'backup_retention: 1s\nbackup_retention_includes_manual: true\n') as cluster:
+def test_retention_by_age_spares_the_newest_and_a_backup_that_is_being_restored():
+    settings = 'backup_retention: 1s\nbackup_retention_includes_manual: true\n'
+    keys, resume = {'AWS_ACCESS_KEY_ID': 'id', 'AWS_SECRET_ACCESS_KEY': 'secret'}, threading.Event()
+    with (mock_bucket() as bucket, started(1, bucket.url, settings, environment=keys) as cluster,
+          started(1, bucket.url, environment=keys) as other, ThreadPoolExecutor() as pool):
         cluster.execute(TABLE.replace('2', '1') + '; INSERT INTO ks.t (k) VALUES (1)')
-        for name in 'pinned', 'old':
+        cluster.tool('backup', '--name', 'pinned')
+        schema, = [key for key in bucket.objects if key.endswith('.schema')]
+        bucket.fault = lambda request: request.key == schema and request.method == 'GET' and not resume.wait(60)
+        restore = pool.submit(other.tool, 'restore', 'pinned')
+        eventually(lambda: any('/pin-' in key for key in list(bucket.objects)))
+        cluster.execute('TRUNCATE ks.t')
+        for name in 'old', 'new':
+            time.sleep(1.1)
             cluster.tool('backup', '--name', name)
-        with started(2, tmp_path.as_uri()) as other, concurrent.futures.ThreadPoolExecutor() as pool:
-            sstable, = objects(tmp_path, 'data/*/*')
-            with stalled(sstable):
-                restore = pool.submit(other.tool, 'restore', 'pinned')
-                eventually(lambda: objects(tmp_path, 'backups/pinned/pin-*'))
-                cluster.tool('backup', '--name', 'new')
-            restore.result()
+        assert list(cluster.backups()) == ['pinned', 'new']
+        resume.set()
+        restore.result()
+        assert other.rows('SELECT * FROM ks.t') == [(1,)]
+        cluster.tool('backup', '--name', 'last')
+        assert 'pinned' not in cluster.backups() and not any(key.startswith('data/') for key in bucket.objects)
 
 
 def test_retention_spares_backups_taken_by_hand(tmp_path):

@@ -36,6 +36,13 @@ def test_writes_that_were_not_durable(tmp_path):
         assert restored(cluster, moment()) == [1, 2, 3]
 
 
+def test_a_truncation_just_before_the_backup(tmp_path):
+    with started(1, tmp_path.as_uri(), 'backup_continuous: true\n') as cluster:
+        cluster.execute(TABLE % 1 + '; INSERT INTO ks.t (k) VALUES (1); TRUNCATE ks.t; INSERT INTO ks.t (k) VALUES (2)')
+        cluster.tool('backup')
+        assert restored(cluster, moment()) == [2]
+
+
 def test_timestamps_do_not_decide_in_a_transactional_table(tmp_path):
     with started(1, tmp_path.as_uri(), CONTINUOUS) as cluster:
         cluster.execute(KEYSPACE % 1 + "; CREATE TABLE ks.t (k int PRIMARY KEY) WITH transactional_mode = 'full'")
