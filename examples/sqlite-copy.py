@@ -3,11 +3,11 @@
 
     ilion-cdc --snapshot --checkpoint orders.checkpoint shop.orders | sqlite-copy.py orders.db orders
 
-With cdc = {'enabled': true, 'postimage': true} it stores each row as the change has left it. Without
-post-images it cannot follow changes of single elements, and applies writes in the order of the log,
-whatever their timestamps. It always applies deletions in that order. Collections become JSON text.
-Static columns get a row of their own, whose clustering columns are null. The copy does not expire
-rows. It deletes ranges correctly if the clustering columns are numbers, texts, times or UUIDs.
+It applies the lines as they come: ilion-cdc follows a stale one with a correction. With
+cdc = {'enabled': true, 'postimage': true} it stores each row as the change has left it. Without
+post-images it cannot follow changes of single elements. Collections become JSON text. Static columns
+get a row of their own, whose clustering columns are null. The copy does not expire rows. It deletes
+ranges correctly if the clustering columns are numbers, texts, times or UUIDs.
 """
 import argparse
 import json
@@ -55,7 +55,7 @@ class Copy:
         """The row has a column "$key", because a static row has a shorter key than the others.
 
         As in the table, a row without values exists only if it was inserted."""
-        key, is_update = change['key'], change['operation'] == 'update'
+        key, is_update = change['key'], change['operation'] == 'update' or change.get('inserted') is False
         row: Columns = {'$key': json.dumps(key), **key, **columns}
         if not is_update:
             row['$inserted'] = 1
@@ -67,7 +67,7 @@ class Copy:
         names = [quoted(name) for name in row]
         self.db.execute(f'INSERT INTO {self.table} ({", ".join(names)}) VALUES ({", ".join("?" * len(row))}) '
                         f'ON CONFLICT ("$key") DO UPDATE SET {", ".join(f"{n} = excluded.{n}" for n in names)}', stored(row))
-        if is_update and all(value is None for value in columns.values()):
+        if is_update and columns and all(value is None for value in columns.values()):
             empty = ''.join(f' AND {quoted(name)} IS NULL' for name in self.columns - {'$key', *key})
             self.db.execute(f'DELETE FROM {self.table} WHERE "$key" = ?{empty}', [row['$key']])
 
@@ -88,7 +88,13 @@ class Copy:
         self.db.execute(f'DELETE FROM {self.table} WHERE {" AND ".join(conditions)}', values)
 
     def apply(self, change: Columns) -> None:
-        if change['operation'].startswith('delete'):
+        if change.get('unverified'):
+            print(f'sqlite-copy.py: the copy of {change["key"]} may be wrong, because ilion-cdc cannot read that row. '
+                  'Upgrade all nodes, use a role with UNMASK, and begin again with --snapshot', file=sys.stderr)
+        if change['operation'] == 'truncate':
+            if self.columns:
+                self.db.execute(f'DELETE FROM {self.table}')
+        elif change['operation'].startswith('delete'):
             self.delete(change)
         elif 'after' in change:
             self.write(change, change['after'])

@@ -3,6 +3,7 @@
 #include "coordinator/cluster/versions.h"
 #include "coordinator/hints/hints.h"
 #include "coordinator/maintenance/auto_snapshot.h"
+#include "coordinator/order/resets.h"
 #include "coordinator/paxos/sweep.h"
 #include "coordinator/proposals/uncommitted.h"
 #include "coordinator/replicas/acceptor.h"
@@ -144,6 +145,19 @@ static int co_fn truncate_everywhere(coordinator *c, request *rq, ring *r, const
     return code < 0 ? code : check_none_joined(c, rq, r);
 }
 
+/* Truncates on all nodes, and tells the readers of the table's CDC log. */
+static int co_fn truncate_and_record(coordinator *c, request *rq, ring *r, const table *t)
+{
+    table_reset reset = {t->id, CDC_TRUNCATED};
+    if (reset_begin(c, rq, &reset) < 0)
+        return err_set(rq->err, ERR_TRUNCATE,
+                       "Truncate failed: too few nodes have stored its record for the CDC log");
+    truncate_body b = {t->id, truncations_next(c, rq->env, &t->id)};
+    int code = r->n_endpoints == 1 ? truncate_here(c, rq, &b) : truncate_everywhere(c, rq, r, &b);
+    reset_end(c, rq, &reset);
+    return code;
+}
+
 static int co_fn truncate_table(coordinator *c, request *rq, const table *t)
 {
     ring *r = coordinator_ring(c, rq->env);
@@ -151,9 +165,8 @@ static int co_fn truncate_table(coordinator *c, request *rq, const table *t)
     int code = all_alive(r, rq->err);
     if (code == 0 && table_is_transactional(t))
         code = transactions_pause(c, rq, true, &pause);
-    truncate_body b = {t->id, truncations_next(c, rq->env, &t->id)};
     if (code == 0)
-        code = r->n_endpoints == 1 ? truncate_here(c, rq, &b) : truncate_everywhere(c, rq, r, &b);
+        code = truncate_and_record(c, rq, r, t);
     transactions_resume(c, rq, &pause);
     ring_unref(r);
     return code;

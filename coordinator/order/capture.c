@@ -2,14 +2,14 @@
 #include "coordinator/order/capture.h"
 
 #include "coordinator/admit/admit.h"
+#include "coordinator/replicate/batchlog.h"
+#include "coordinator/replicate/relog.h"
 #include "coordinator/replicate/replicate.h"
 #include "coordinator/request/writes.h"
 #include "model/cdc/before.h"
-#include "model/cdc/log_row.h"
-#include "model/cdc/streams.h"
 #include "runtime/rare_path.h"
 
-enum { REWRITES_MAX = 3, MEMORY_PER_MUTATION_BYTE = 16, REASON_TOMBSTONES = 1 };
+enum { MEMORY_PER_MUTATION_BYTE = 16, REASON_TOMBSTONES = 1 };
 
 /* ---- the rows before the write ---- */
 
@@ -146,45 +146,19 @@ int co_fn capture_changes(coordinator *c, request *rq, write_request *w, consist
 
 /* ---- lateness ---- */
 
-static bool is_late(const write_request *log, int64_t now_us)
-{
-    for (size_t i = 0; i < log->n; i++)
-        if (now_us - log_time_us(log->mutations[i]) > CDC_LATE_US)
-            return true;
-    return false;
-}
-
-/* Unavailable would tell the client that nothing was written. */
-static int unconfirmed(request *rq, const write_request *log)
-{
-    REACHED("a change cannot be confirmed in the CDC log");
-    rq->err->write_type = write_kind_name(log->kind);
-    return coordinator_timeout(rq->err, ERR_WRITE_TIMEOUT, &(answer_count){log->cl, 0, 1, 0});
-}
-
-static int co_fn write_log(coordinator *c, request *rq, const write_request *log)
-{
-    int r = replicate(c, rq, log, &(decided_write){0});
-    return r == ERR_UNAVAILABLE ? unconfirmed(rq, log) : r;
-}
-
 int co_fn capture_confirm(coordinator *c, request *rq, const write_request *w, consistency cl)
 {
     const write_request *log = w->log;
     if (!log)
         return 0;
-    write_request last = *log;
     bool met = log->cl == cl || log->cl == CL_ANY || log->cl == CL_ONE;
-    int r = met ? 0 : write_log(c, rq, log);
-    for (unsigned i = 0; r == 0 && is_late(&last, env_now_us(rq->env)); i++) {
-        if (i == REWRITES_MAX)
-            return unconfirmed(rq, log);
-        REACHED("a late change is written to the CDC log again");
-        const mutation **later = arena_array(rq->arena, const mutation *, log->n);
-        for (size_t k = 0; k < log->n; k++)
-            later[k] = log_postpone(log->mutations[k], env_now_us(rq->env), rq->arena);
-        last.mutations = later;
-        r = write_log(c, rq, &last);
-    }
-    return r;
+    int r = met ? 0 : replicate(c, rq, log, &(decided_write){0});
+    if (r == 0 && (r = relog_if_late(c, rq, log)) == 0)
+        return 0;
+    REACHED("a change cannot be confirmed in the CDC log");
+    batchlog_store_here(c, rq, log);
+    if (r != ERR_UNAVAILABLE) /* which would tell the client that nothing was written */
+        return r;
+    rq->err->write_type = write_kind_name(log->kind);
+    return coordinator_timeout(rq->err, ERR_WRITE_TIMEOUT, &(answer_count){log->cl, 0, 1, 0});
 }

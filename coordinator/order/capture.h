@@ -10,7 +10,8 @@
  *
  * Lateness. The client gets its acknowledgement only if the log rows met the consistency level
  * within CDC_LATE_US of their cdc$time. If they took longer, a reader may have passed that time, so
- * they are written again under a later one.
+ * they are written again under a later one (relog.h). A proposer does the same before any commit,
+ * and the batch log for the writes that have timed out.
  *
  * Owner: results live in the request's arena. Thread: any worker.
  */
@@ -37,5 +38,5 @@ static inline bool capture_may_apply(const coordinator *c, const request *rq,
 int co_fn capture_changes(coordinator *c, request *rq, write_request *w, consistency cl);
 /* Call it after the log rows were written at cl, and before the write is acknowledged. It makes
  * sure that they have met the write's consistency level in time. After an error the write has taken
- * effect, but must be reported as timed out. */
+ * effect, but must be reported as timed out; the batch log then confirms it. */
 int co_fn capture_confirm(coordinator *c, request *rq, const write_request *w, consistency cl);

@@ -8,6 +8,7 @@
 #include "coordinator/paxos/turns.h"
 #include "coordinator/proposals/paxos_table.h"
 #include "coordinator/replicas/replica.h"
+#include "coordinator/replicate/relog.h"
 #include "coordinator/replicate/replicate.h"
 #include "coordinator/request/rmw.h"
 #include "coordinator/request/stats.h"
@@ -82,15 +83,28 @@ int co_fn paxos_replicate(coordinator *c, request *rq, const write_request *w, b
 }
 
 /* Replaces the errors that would tell the client that nothing was written. */
-static int co_fn write_decided(const proposer *x, const write_request *w, bool in_background)
+static int as_decided(const proposer *x, int r)
 {
-    int r = w->n ? paxos_replicate(x->c, x->rq, w, in_background) : 0;
     bool misleads = r == ERR_UNAVAILABLE || r == ERR_TOO_LARGE || r == ERR_OVERLOADED;
     return misleads ? proposer_timeout(x, 0) : r;
 }
 
-/* Writes the CDC log rows of a decided proposal. No commit precedes this, so the proposal stays
- * open until a quorum has them. */
+static int co_fn write_decided(const proposer *x, const write_request *w, bool in_background)
+{
+    return w->n ? as_decided(x, paxos_replicate(x->c, x->rq, w, in_background)) : 0;
+}
+
+/* Writes w, of whose mutations `log` lists those of CDC logs, and brings these in front of their
+ * readers. No commit precedes this, so no request sees a change that the readers may have missed.
+ */
+static int co_fn write_before_commit(const proposer *x, const write_request *w,
+                                     const write_request *log)
+{
+    int r = write_decided(x, w, false);
+    return r < 0 || !log->n ? r : as_decided(x, relog_if_late(x->c, x->rq, log));
+}
+
+/* Writes the CDC log rows of a decided plain proposal. */
 static int co_fn write_log_rows(proposer *x, const proposal *p)
 {
     write_request log = {.cl = paxos_quorum(x->serial), .kind = WRITE_CAS};
@@ -98,7 +112,7 @@ static int co_fn write_log_rows(proposer *x, const proposal *p)
     if (rd_vint(&count) < 2) /* there is only the mutation of the table */
         return 0;
     int r = decode_own(x, p, &(write_request){0}, &log);
-    return r < 0 ? r : write_decided(x, &log, false);
+    return r < 0 ? r : write_before_commit(x, &log, &log);
 }
 
 static int co_fn commit(proposer *x, const proposal *p, consistency cl, bool in_background)
@@ -157,17 +171,19 @@ int co_fn paxos_write_others(proposer *x, bytes others)
     if (r < 0)
         return r;
     schema *s = coordinator_schema(x->c, x->rq->env);
-    write_request w = {.cl = CL_QUORUM, .kind = WRITE_CAS};
+    write_request w = {.cl = CL_QUORUM, .kind = WRITE_CAS}, log = w;
     for (size_t i = 0; i < n && r == 0; i++) {
         const table *t;
         r = find_table(x, s, &list[i]->table, &t);
         if (t)
             write_add(&w, a, list[i], t->in);
+        if (t && table_is_cdc_log(t))
+            write_add(&log, a, list[i], t->in);
         if (t && !table_is_transactional(schema_cdc_base(s, t)))
             write_add(&w, a, paxos_sync_marker(x->c, a, list[i]->key), t->in);
     }
     if (r == 0)
-        r = write_decided(x, &w, false);
+        r = write_before_commit(x, &w, &log);
     schema_unref(s);
     return r;
 }

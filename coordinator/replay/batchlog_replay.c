@@ -2,6 +2,7 @@
 #include "coordinator/cluster/versions.h"
 #include "coordinator/replicate/batchlog.h"
 #include "coordinator/replicate/batchlog_scan.h"
+#include "coordinator/replicate/relog.h"
 #include "coordinator/replicate/replicate.h"
 #include "coordinator/request/writes.h"
 #include "runtime/rare_path.h"
@@ -27,11 +28,12 @@ typedef struct known_parts {
     delivery_order order;
     bool whole;         /* the tables of all other parts were dropped */
     int64_t wait_max_s; /* after this, a tombstone could be purged and a replay would undo it */
+    write_request log;  /* those of CDC logs */
 } known_parts;
 
 static known_parts find_known(coordinator *c, const schema *s, const batchlog_entry *e, arena *a)
 {
-    known_parts known = {{.write.cl = CL_ANY}, true, WAIT_MAX_S};
+    known_parts known = {{.write.cl = CL_ANY}, true, WAIT_MAX_S, {.cl = CL_QUORUM}};
     for (size_t i = 0; i < e->n; i++) {
         const mutation *m = e->mutations[i];
         const table *t = schema_table_by_id(s, &m->table);
@@ -40,6 +42,8 @@ static known_parts find_known(coordinator *c, const schema *s, const batchlog_en
             continue;
         }
         write_add(&known.order.write, a, m, t->in);
+        if (table_is_cdc_log(t))
+            write_add(&known.log, a, m, t->in);
         t = schema_cdc_base(s, t); /* a log has no tombstones of its own */
         if (t->options.gc_grace_s < known.wait_max_s)
             known.wait_max_s = t->options.gc_grace_s;
@@ -55,6 +59,8 @@ static bool co_fn write_parts(coordinator *c, request *rq, const batchlog_entry 
     known_parts known = find_known(c, s, e, rq->arena);
     known.order.all_up = all_up;
     delivery_reach reach = replicate_to_all(c, rq, &known.order);
+    if (reach != REACHED_FEW && relog_if_late(c, rq, &known.log) < 0)
+        reach = REACHED_FEW;
     schema_unref(s);
     int64_t age_s = env_now_us(rq->env) / 1000000 - e->timestamp_us / 1000000;
     if (!known.whole && age_s < WAIT_MAX_S)

@@ -347,11 +347,11 @@ static int refuse_select(compiler *c, const ast_select *ast)
     return 0;
 }
 
-static void plan_statics(select_plan *p)
+static void plan_statics(const compiler *c, select_plan *p)
 {
     const table *t = p->table;
     p->wants_clustering |= p->group_columns != 0;
-    p->one_per_partition = p->distinct || table_is_static_compact(t);
+    p->one_per_partition = p->distinct || (table_is_static_compact(t) && !c->names_hidden);
     for (unsigned i = 0; i < p->n_columns; i++)
         note_columns(p->columns[i], p);
     for (unsigned i = 0; i < p->where.n_filters; i++) {
@@ -421,6 +421,7 @@ static int compile_selection(compiler *c, const ast_select *ast, statement *s)
     if (r < 0 || (r = refuse_select(c, ast)) < 0)
         return r;
     compile_pivot(c);
+    c->selects_captured = c->table->options.capture.enabled && !c->references;
     select_plan *p = arena_new(c->rq.arena, select_plan);
     p->table = c->table;
     p->keyspace = c->table->in;
@@ -438,7 +439,7 @@ static int compile_selection(compiler *c, const ast_select *ast, statement *s)
                        "PER PARTITION LIMIT is not allowed with aggregate queries.");
     p->sort_rows &= !p->aggregate; /* one row has no order */
     build_projector(c, p);
-    plan_statics(p);
+    plan_statics(c, p);
     /* Drivers must always be able to read the schema, however many tombstones it has. */
     p->has_thresholds = !p->ann_index && !keyspace_is_local(p->table->keyspace);
     p->queried = ast->all || p->table->pivot_of ? NULL : queried_columns(p, c->rq.arena);

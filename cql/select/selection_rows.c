@@ -1,5 +1,6 @@
 /* What a SELECT makes of the rows that it reads: filtered, projected, grouped or aggregated. */
 #include "cql/select/selection.h"
+#include "model/cdc/log_row.h"
 #include "model/row/raw_clustering.h"
 
 /* ---- one row ---- */
@@ -390,6 +391,8 @@ int selection_take(selection *s, const partition *part, bool unfinished, arena *
     if (!continued || !s->first || s->scratch || !selection_any_live_row(s->first, s->x->now_s))
         s->first = part;
     s->has_rows |= s->at.partition_rows > 0;
+    if (table_is_cdc_log(t) && !s->at.keys && bytes_eq(part->key, CDC_RESETS_KEY))
+        return 0; /* a scan shows only the streams */
     int r = split_key(s, part->key, parts);
     if (r < 0)
         return r;

@@ -20,6 +20,8 @@ typedef struct compiler {
     unsigned n_functions;  /* of the users': called in the statement */
     function_use *functions;
     bool as_stored;                /* it names columns that only the table under a pivot has */
+    bool selects_captured;         /* it may name what terms/cdc_columns.h lists */
+    bool names_hidden;             /* and has named a hidden column */
     struct references *references; /* in a transaction (terms/references.h); else NULL */
     pace pace;
     map calls, scripts; /* what user_functions.c has resolved and compiled */

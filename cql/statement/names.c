@@ -56,6 +56,15 @@ void compile_pivot(compiler *c)
         c->table = c->table->pivot;
 }
 
+/* A column of the cells that a Thrift column family does not declare, or NULL. */
+static const column *find_undeclared(const table *t, bytes name)
+{
+    for (unsigned i = 0; i < t->n_columns && table_is_static_compact(t); i++)
+        if (column_is_hidden(t, &t->columns[i]) && bytes_eq_str(name, t->columns[i].name))
+            return &t->columns[i];
+    return NULL;
+}
+
 int compile_column(compiler *c, const ast_ident *name, const column **ret)
 {
     must(c->table);
@@ -65,7 +74,9 @@ int compile_column(compiler *c, const ast_ident *name, const column **ret)
     const column *col = table_column(c->table, name->name);
     if (!col && c->table->pivot_of)
         c->as_stored |= table_column(c->table->pivot_of, name->name) != NULL;
-    if (!col || column_is_hidden(c->table, col))
+    if (!col && c->selects_captured && (col = find_undeclared(c->table, name->name)))
+        c->names_hidden = true;
+    else if (!col || column_is_hidden(c->table, col))
         return err_set(c->rq.err, ERR_INVALID, "Undefined column name %s in table %s",
                        ast_ident_text(name->name, c->rq.arena), table_text(c->table, c->rq.arena));
     *ret = col;

@@ -1,5 +1,6 @@
 /* What only a SELECT clause may say: columns, parts of them, when they were written, and functions
  * over all rows; and the types that terms have by themselves. */
+#include "cql/terms/cdc_columns.h"
 #include "cql/terms/numbers.h"
 #include "cql/terms/term.h"
 #include "cql/terms/types.h"
@@ -257,6 +258,8 @@ int compile_selected_part(compiler *c, const ast_term *t, const term **ret)
     int r;
     switch (t->kind) {
     case AST_COLUMN:
+        if ((*ret = cdc_selector(c, t->value)))
+            return 0;
         r = compile_column(c, &(ast_ident){t->value, t->raw}, &col);
         if (r == 0)
             *ret = term_of_column(c, col);
@@ -331,8 +334,11 @@ static const type *find_type(compiler *c, const ast_term *t)
 {
     const column *col;
     const type *type;
+    const term *of_cdc;
     switch (t->kind) {
     case AST_COLUMN:
+        if ((of_cdc = cdc_selector(c, t->value)))
+            return of_cdc->type;
         return compile_column(c, &(ast_ident){t->value, t->raw}, &col) < 0 ? NULL : col->type;
     case AST_TYPE_HINT:
     case AST_CAST:

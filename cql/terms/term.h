@@ -24,6 +24,9 @@ typedef enum term_kind {
     TERM_WRITETIME, /* of items[0], a column or a part of one; so are the next two */
     TERM_MAXWRITETIME,
     TERM_TTL,
+    TERM_ELEMENT_IDS, /* of the list items[0]; this and the next two: cdc_columns.h */
+    TERM_ROW_WRITETIME,
+    TERM_ROW_TTL,
     TERM_FIELD,     /* items[0].field */
     TERM_ELEMENT,   /* items[0][items[1]] */
     TERM_SLICE,     /* items[0][items[1]..items[2]]; NULL: open */
@@ -122,7 +125,7 @@ int resolve_name(compiler *c, const ast_term *t);
 int term_eval(const term *t, exec *x, bytes *ret);
 /* Of x->row: columns and what is made of them. Values may lie in the row. */
 int selected_eval(const term *t, exec *x, bytes *ret);
-/* TERM_WRITETIME, TERM_MAXWRITETIME and TERM_TTL. */
+/* The kinds from TERM_WRITETIME to TERM_ROW_TTL. */
 int write_times_eval(const term *t, exec *x, bytes *ret);
 /* The value; may be null or unset. Bound values are checked against the type. */
 static inline int term_value(const term *t, exec *x, bytes *ret)

@@ -82,6 +82,9 @@ int selected_eval(const term *t, exec *x, bytes *ret)
     case TERM_WRITETIME:
     case TERM_MAXWRITETIME:
     case TERM_TTL:
+    case TERM_ELEMENT_IDS:
+    case TERM_ROW_WRITETIME:
+    case TERM_ROW_TTL:
         return write_times_eval(t, x, ret);
     case TERM_AGGREGATE:
         if (t->aggregate == AGG_USER)

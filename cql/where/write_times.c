@@ -86,7 +86,10 @@ static int co_fn cover(const term *t, exec *x, covered *ret)
 
 static bytes time_of(const term *t, const row_values *v, const cell *c)
 {
-    if (t->kind != TERM_TTL)
+    reader path = reader_of(c->path);
+    if (t->kind == TERM_ELEMENT_IDS)
+        return type_key_decode(type_native(TYPE_TIMEUUID), &path, false, v->a);
+    if (t->kind != TERM_TTL && t->kind != TERM_ROW_TTL)
         return number_of_integer(v->a, c->timestamp, TYPE_BIGINT);
     if (!(c->flags & CELL_EXPIRING))
         return BYTES_NULL;
@@ -118,8 +121,20 @@ static const cell *newest(const covered *c)
     return found;
 }
 
+static bytes time_of_marker(const term *t, const row_values *v)
+{
+    liveness l = v->row ? v->row->live : LIVENESS_NONE;
+    cell as_cell = {
+        .flags = l.ttl_s ? CELL_EXPIRING : 0, .local_s = l.expiry_s, .timestamp = l.timestamp};
+    return liveness_is_live(l, v->now_s) ? time_of(t, v, &as_cell) : BYTES_NULL;
+}
+
 int write_times_eval(const term *t, exec *x, bytes *ret)
 {
+    if (t->kind == TERM_ROW_WRITETIME || t->kind == TERM_ROW_TTL) {
+        *ret = time_of_marker(t, x->row);
+        return 0;
+    }
     covered c;
     int r = cover(t->items[0], x, &c);
     *ret = BYTES_NULL;

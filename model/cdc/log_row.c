@@ -1,7 +1,6 @@
 /* log_row.c: see log_row.h. */
 #include "model/cdc/log_row.h"
 
-#include "base/must.h"
 #include "model/cdc/log_table.h"
 #include "model/row/spelling.h"
 
@@ -78,9 +77,8 @@ static liveness marker_of(const log_writer *w)
     return (liveness){w->time_us, ttl_s, ttl_s ? (uint32_t)(from_s + ttl_s) : NO_DELETION_TIME};
 }
 
-void log_begin_row(log_writer *w, cdc_operation operation)
+static void begin_row_with(log_writer *w, bytes operation)
 {
-    static const uint8_t operations[] = {0, 1, 2, 3, 4, 5, 6, 7, 8, 9};
     mutation *m = w->out;
     uint8_t number[4];
     put_be32(number, w->n_rows++);
@@ -88,10 +86,16 @@ void log_begin_row(log_writer *w, cdc_operation operation)
     m->rows[m->n_rows++] = (row){
         encode_clustering((bytes[]){uuid_bytes(&w->time), bytes_of(number, 4)}, w->arena),
         marker_of(w), DELETION_NONE, .cells = arena_alloc(w->arena, FIRST_CELLS * sizeof(cell))};
-    put_cell(w, CDC_OPERATION, bytes_of(&operations[operation], 1));
+    put_cell(w, CDC_OPERATION, operation);
     put_cell(w, CDC_TIMESTAMP, w->timestamp);
     for (unsigned i = 0; i < w->base->n_partition + w->base->n_clustering; i++)
         put_cell(w, CDC_FIRST_KEY + i, w->key[i]);
+}
+
+void log_begin_row(log_writer *w, cdc_operation operation)
+{
+    static const uint8_t operations[] = {0, 1, 2, 3, 4, 5, 6, 7, 8, 9};
+    begin_row_with(w, bytes_of(&operations[operation], 1));
 }
 
 void log_put_ttl(log_writer *w, int32_t ttl_s)
@@ -247,15 +251,32 @@ bool log_put_image(log_writer *w, const row *r, const column *c)
     return value.p;
 }
 
+/* ---- resets ---- */
+
+mutation *log_reset(const table *base, cdc_reset_cause cause, int64_t time_us, uint64_t random,
+                    arena *a)
+{
+    mutation *m = arena_new(a, mutation);
+    bytes *no_key = arena_array(a, bytes, base->n_partition + base->n_clustering);
+    log_writer w = {base, a, time_us / 1000000, no_key, m};
+    *m = (mutation){base->options.capture.log_id, CDC_RESETS_KEY, DELETION_NONE};
+    log_begin_change(&w, time_us, random, time_us);
+    begin_row_with(&w, arena_be(a, cause, 1));
+    log_end_change(&w);
+    return m;
+}
+
 /* ---- a later time ---- */
 
-static void postpone_row(row *r, int64_t by_us, arena *a)
+static bool postpone_row(row *r, int64_t by_us, arena *a)
 {
     const type *types[2];
     bytes values[2];
     const clustering_type *clustering = log_clustering(types, &(clustering_type){0});
-    must(clustering_decode(clustering, r->clustering, a, values) == 2);
-    r->live.timestamp += by_us;
+    if (clustering_decode(clustering, r->clustering, a, values) != 2 ||
+        values[0].n != sizeof(uuid) ||
+        __builtin_add_overflow(r->live.timestamp, by_us, &r->live.timestamp))
+        return false;
     if (r->live.ttl_s)
         r->live.expiry_s += (uint32_t)(by_us / 1000000 + 1);
     uuid time = uuid_time(r->live.timestamp, 0, get_be64(values[0].p + 8));
@@ -265,6 +286,7 @@ static void postpone_row(row *r, int64_t by_us, arena *a)
         c->timestamp = r->live.timestamp;
         c->local_s = r->live.expiry_s;
     }
+    return true;
 }
 
 mutation *log_postpone(const mutation *m, int64_t time_us, arena *a)
@@ -274,7 +296,8 @@ mutation *log_postpone(const mutation *m, int64_t time_us, arena *a)
     copy->rows = arena_array(a, row, m->n_rows);
     for (uint32_t i = 0; i < m->n_rows; i++) {
         copy->rows[i] = *row_copy(&m->rows[i], a);
-        postpone_row(&copy->rows[i], time_us - log_time_us(m), a);
+        if (log_time_us(m) < 0 || !postpone_row(&copy->rows[i], time_us - log_time_us(m), a))
+            return NULL;
     }
     return copy;
 }

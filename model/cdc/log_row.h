@@ -19,6 +19,13 @@ typedef enum cdc_operation {
     CDC_POSTIMAGE
 } cdc_operation;
 
+/* The key of the log's partition that records changes of the whole table. It is not a stream, so
+ * ScyllaDB's libraries do not read it, and a scan of the log omits it. */
+#define CDC_RESETS_KEY BYTES_LIT("resets")
+
+/* The values of cdc$operation in that partition. */
+typedef enum cdc_reset_cause { CDC_TRUNCATED = 64, CDC_IMPORTED, CDC_RESTORED } cdc_reset_cause;
+
 typedef struct log_writer {
     const table *base;
     arena *arena;
@@ -49,5 +56,8 @@ static inline int64_t log_time_us(const mutation *m)
 {
     return m->rows[0].live.timestamp;
 }
-/* A copy that begins at a later cdc$time. */
+/* A row of the partition CDC_RESETS_KEY. */
+mutation *log_reset(const table *base, cdc_reset_cause cause, int64_t time_us, uint64_t random,
+                    arena *a);
+/* A copy that begins at a later cdc$time. NULL: m, which may be a peer's, is malformed. */
 mutation *log_postpone(const mutation *m, int64_t time_us, arena *a);

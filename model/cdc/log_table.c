@@ -3,6 +3,7 @@
 
 #include "base/must.h"
 #include "model/cdc/generation.h"
+#include "model/cdc/short_ttl.h"
 #include "model/schema/options/option_values.h"
 #include "model/schema/options/table_params.h"
 #include "model/schema/schema_internal.h"
@@ -225,6 +226,9 @@ int cdc_put_table(const schema_edit *e, const schema_reach *reach, const table_d
                            base.keyspace, base.name, log.name);
         if (old_log) {
             log.name = old_log->name; /* a schema merge may have renamed it */
+            log.options.extensions =
+                short_ttl_extensions(old_log, old->options.capture.ttl_s,
+                                     base.options.capture.ttl_s, e->timestamp / 1000, e->arena);
             cdc_log_keep_date(&log, old_log, old_log, e->arena);
         } else if (reach->dates_logs) {
             cdc_log_date_new(&log, e);

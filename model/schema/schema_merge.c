@@ -222,6 +222,7 @@ static void fit_log(merging *m, const merged_tables *all, merged_table *t)
         record_drop(m, t);
     t->draft.name = name;
     t->draft.options.comment = t->newer->options.comment;
+    t->draft.options.extensions = t->newer->options.extensions;
     cdc_log_keep_date(&t->draft, t->newer, t->older ? t->older : t->newer, m->arena);
 }
 

@@ -141,7 +141,7 @@ void json_writer_put(json_writer *w, const type *t, bytes value)
         return;
     }
     char *text = type_to_text(w->arena, t, value, false);
-    if (!is_number(t->kind) || !*text) {
+    if (!is_number(t->kind) || !*text || (w->names_non_finite && !is_finite(text))) {
         put_string(w, bytes_str(text));
         return;
     }

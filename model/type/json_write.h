@@ -16,6 +16,7 @@ typedef struct json_writer {
     int (*check)(struct json_writer *w); /* may be NULL */
     size_t written, checked;             /* about: so far, and at the last check */
     int result;
+    bool names_non_finite; /* NaN and infinities are strings instead of null */
 } json_writer;
 void json_writer_put(json_writer *w, const type *t, bytes value);
 

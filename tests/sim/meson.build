@@ -30,7 +30,7 @@ sim_run = executable('sim_run',
   'replication/quorum.c', 'replication/regions.c', 'replication/repairs.c', 'replication/shapes.c',
   'replication/shapes_cql.c', 'replication/shapes_thrift.c', 'replication/single.c',
   'replication/truncations.c',
-  everything_sim, storage_sim, include_directories: inc, dependencies: [admin, server, native, runtime_sim])
+  everything_sim, storage_sim, include_directories: inc, dependencies: [admin, cdc_follower, server, native, runtime_sim])
 sim_seeds = files('seeds.txt')
 sim_known = files('known-failures.txt')
 # How many seeds scripts/test draws of each; those in seeds.txt come first.

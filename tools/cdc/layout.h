@@ -1,24 +1,76 @@
-/* layout.h: where the parts of a change are among the columns of a page.
+/* layout.h: the columns that ilion-cdc selects from the log and from the table.
  *
- * Owner: the arena. It refers to the page, whose columns may differ from those of the next one.
+ * Both queries begin with the table's columns as the log has them, so those have one index in both.
+ *
+ * Owner: the arena.
  */
 #pragma once
-#include "tools/cdc/source.h"
+#include "tools/cdc/status.h"
 
-/* A column of the base table. The indexes are -1 where the page has no such column. */
 typedef struct layout_column {
+    const char *name;
     bytes label; /* its name in JSON, and a colon */
-    const type *type;
-    base_column base;
-    int value, deleted, deleted_elements;
+    bool in_partition_key, is_key, is_static, is_descending;
+    bool is_list, has_elements; /* it is not frozen */
+    bool is_undeclared;         /* column1 or value, see log_status.has_undeclared */
+    int position;               /* in its part of the key */
+    /* The indexes of its other values. Key columns have none. */
+    unsigned deleted, deleted_elements; /* in the log */
+    unsigned times, ttls, ids;          /* in the table */
 } layout_column;
+
+/* What follows the table's columns: in the log, and in the table. */
+enum { LOG_STREAM, LOG_TIME, LOG_OPERATION, LOG_TIMESTAMP, LOG_TTL, LOG_END_OF_BATCH, LOG_OWN };
+enum { MARKER_TIME, MARKER_TTL, TABLE_OWN };
+
+/* A SELECT up to its WHERE clause. */
+typedef struct selection_text {
+    const char *text;
+    unsigned n_columns;
+} selection_text;
 
 typedef struct layout {
     layout_column *columns; /* the partition key, the clustering columns, then the others */
     unsigned n, n_partition, n_key;
-    unsigned n_all;                                    /* the columns of the page */
-    int time, operation, timestamp, ttl, end_of_batch; /* of a log */
+    uint64_t hash; /* it changes with the columns */
+    selection_text log, table;
+    /* Release 0.4.0 cannot show row markers, element ids and undeclared columns. Here they are
+     * null. */
+    selection_text table_of_0_4;
 } layout;
 
-/* For a page of SELECT * from the table or its log. ERR_PROTOCOL: it is not of a log. */
-int layout_of(const native_rows *page, const map *base_columns, bool of_log, arena *a, layout *ret);
+/* ERR_NOT_FOUND: the node does not know the log. */
+int layout_read(source *s, const log_status *status, arena *a, layout *ret, err_info *e);
+
+/* A row of a page of either query. */
+typedef struct page_row {
+    const layout *layout;
+    const column_spec *specs;
+    const bytes *values;
+} page_row;
+
+static inline page_row page_row_at(const layout *l, const native_rows *page, size_t i)
+{
+    return (page_row){l, page->columns, page->values + i * page->n_columns};
+}
+/* One of the values that follow the table's columns. */
+static inline bytes page_row_own(const page_row *r, unsigned which)
+{
+    return r->values[r->layout->n + which];
+}
+/* The cdc$time of a row of the log. */
+int64_t page_row_time_us(const page_row *r);
+/* The index of the stream with this id. */
+static inline uint8_t stream_index(bytes id)
+{
+    return id.n ? id.p[0] ^ 0x80 : 0;
+}
+/* Whether the table has clustering columns, and they are null in this row. */
+static inline bool page_row_is_static(const page_row *r)
+{
+    return r->layout->n_key > r->layout->n_partition && !r->values[r->layout->n_partition].p;
+}
+/* Appends the first n key values, up to a null, in a form that identifies them. */
+void page_row_put_id(const page_row *r, unsigned n, buf *out);
+/* Appends the same as the conditions of a WHERE clause. */
+void page_row_put_where(const page_row *r, unsigned n, buf *out);

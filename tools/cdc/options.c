@@ -84,15 +84,15 @@ static void set_start(given *g, const char *from)
     if (g->has_start)
         refuse("give only one of --from and --snapshot");
     g->has_start = true;
-    g->o->start = !from                     ? START_SNAPSHOT
-                  : !strcmp(from, "oldest") ? START_OLDEST
-                  : !strcmp(from, "now")    ? START_NOW
-                                            : START_TIME;
-    if (g->o->start != START_TIME)
+    g->o->plan.start = !from                     ? START_SNAPSHOT
+                       : !strcmp(from, "oldest") ? START_OLDEST
+                       : !strcmp(from, "now")    ? START_NOW
+                                                 : START_TIME;
+    if (g->o->plan.start != START_TIME)
         return;
     type_from_text(g->arena, type_native(TYPE_TIMESTAMP), bytes_str(from), &ms, NULL);
-    g->o->start_ms = ms.n == 8 ? (int64_t)get_be64(ms.p) : -1;
-    if (g->o->start_ms < 0)
+    g->o->plan.start_ms = ms.n == 8 ? (int64_t)get_be64(ms.p) : -1;
+    if (g->o->plan.start_ms < 0)
         refuse("--from must be oldest, now or a time after 1970, not '%s'", from);
 }
 
@@ -129,16 +129,17 @@ static void set_option(given *g, int letter)
         refuse("invalid command line");
     case 'f':
         o->checkpoint = optarg;
+        o->plan.has_checkpoint_file = true;
         break;
     case 's':
     case 'b':
         set_start(g, letter == 'b' ? optarg : NULL);
         break;
     case 'o':
-        o->once = true;
+        o->plan.once = true;
         break;
     case 'd':
-        o->delay_ms = (int64_t)(1000 * number("--delay", 0, DELAY_MAX_S));
+        o->plan.delay_ms = (int64_t)(1000 * number("--delay", 0, DELAY_MAX_S));
         break;
     case 'l':
         if (!consistency_from_name(optarg, &o->cl) || consistency_is_serial(o->cl) ||
@@ -182,7 +183,7 @@ void follow_options_parse(follow_options *o, int argc, char **argv, arena *a)
     given g = {o, a, CLIENT_OPTIONS_DEFAULT};
     g.client.port = 9042;
     g.client.connect_timeout_s = g.client.request_timeout_s = 30;
-    *o = (follow_options){.cl = CL_QUORUM, .delay_ms = CDC_READER_DELAY_US / 1000};
+    *o = (follow_options){.cl = CL_QUORUM, .plan.delay_ms = CDC_READER_DELAY_US / 1000};
     for (int letter; (letter = getopt_long(argc, argv, "hu:p:", long_options, NULL)) != -1;)
         set_option(&g, letter);
     const char *name = optind + 1 == argc ? argv[optind] : "", *dot = strchr(name, '.');

@@ -2,9 +2,8 @@
 #pragma once
 #include "base/arena.h"
 #include "model/consistency.h"
+#include "tools/cdc/plan.h"
 #include "tools/client/options.h"
-
-typedef enum start_kind { START_OLDEST, START_NOW, START_TIME, START_SNAPSHOT } start_kind;
 
 typedef struct follow_options {
     const char *keyspace, *table;
@@ -12,10 +11,7 @@ typedef struct follow_options {
     unsigned n_nodes;
     consistency cl;
     const char *checkpoint; /* NULL: none */
-    start_kind start;       /* unless there is a checkpoint */
-    int64_t start_ms;       /* START_TIME */
-    int64_t delay_ms;
-    bool once;
+    follow_plan plan;
 } follow_options;
 
 /* Exits after --help and after an error. Reads or asks for the password. */

@@ -1,48 +1,60 @@
 /* source.h: the queries of ilion-cdc, which survive the loss of a node.
  *
- * Owner:  embeds; source_done().
- * Errors: once a query has succeeded, timeouts and lost connections are retried without end, on
- *         each node in turn. ERR_CANCELLED: a signal has arrived.
+ * A driver fetches single pages: connection.h for the program, and the simulator's for its tests.
+ *
+ * Errors: transient ones are retried without end. ERR_CANCELLED: the driver wants to stop.
  */
 #pragma once
-#include "model/schema/schema.h"
-#include "tools/cdc/options.h"
-#include "tools/client/client.h"
+#include "model/consistency.h"
+#include "proto/native/native.h"
 
-typedef struct source {
-    const follow_options *o;
-    const volatile sig_atomic_t *interrupted;
-    client client;
-    unsigned node;
-    bool has_worked;
-} source;
+typedef struct source source;
 
-void source_init(source *s, const follow_options *o, const volatile sig_atomic_t *interrupted);
-void source_done(source *s);
-/* Returns early after a signal. */
-void source_pause_ms(const source *s, int64_t ms);
+typedef struct page_request {
+    const char *text;
+    consistency cl;
+    int size;
+    bytes state;      /* null: the first page */
+    bool is_optional; /* a failure is not worth a message */
+} page_request;
 
-/* Calls fn for each page, which is valid until the next query. */
+enum { SOURCE_TRANSIENT = 1 };
+
+typedef struct source_driver {
+    /* 0, an error, or SOURCE_TRANSIENT. The page is valid until the next call. */
+    int (*fetch)(source *s, const page_request *p, native_rows *ret, err_info *e);
+    /* It may return early to stop. */
+    void (*pause_ms)(source *s, int64_t ms);
+    int64_t (*mono_ms)(source *s);
+} source_driver;
+
+struct source {
+    const source_driver *driver;
+    const char *keyspace, *table;
+    consistency cl;
+    bool asks_all; /* for FROM_MOST. The first failure at ALL clears it. */
+};
+
+typedef enum read_scope {
+    FROM_NODE, /* its own schema */
+    FROM_MOST, /* all replicas if asks_all, and else as many as cl needs */
+    FROM_ALL   /* ERR_UNAVAILABLE instead of a retry */
+} read_scope;
+
+/* It may run other queries once it has finished with the page. */
 typedef int page_fn(void *arg, const native_rows *page, err_info *e);
 typedef struct paged_query {
     const char *text;
-    consistency cl;
+    unsigned n_columns;
+    read_scope scope;
     page_fn *fn;
     void *arg;
 } paged_query;
+/* Calls fn for each page that has rows. ERR_PROTOCOL: a page has another number of columns. */
 int source_read(source *s, const paged_query *q, err_info *e);
 
-typedef struct log_status {
-    cdc_options options;
-    int64_t now_ms; /* by the node's clock */
-} log_status;
-/* ERR_NOT_FOUND: the table does not exist or has no CDC. */
-int source_status(source *s, log_status *ret, err_info *e);
-
-/* The properties of a base table's column that the log's own columns do not show. */
-typedef struct base_column {
-    bool is_key, in_partition_key, is_list, is_static;
-    int position;
-} base_column;
-/* Fills a map in the arena: name -> base_column. */
-int source_columns(source *s, arena *a, map *ret, err_info *e);
+/* A value of type int or bigint. 0 if it is null. */
+static inline int64_t number_of(bytes v)
+{
+    return v.n == 8 ? (int64_t)get_be64(v.p) : v.n == 4 ? (int32_t)get_be32(v.p) : 0;
+}

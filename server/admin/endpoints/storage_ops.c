@@ -5,6 +5,7 @@
 #include <strings.h>
 
 #include "coordinator/maintenance/cleanup.h"
+#include "coordinator/order/resets.h"
 #include "coordinator/repair/heal.h"
 #include "server/admin/endpoints/handlers.h"
 #include "server/membership/bootstrap.h"
@@ -234,6 +235,9 @@ static int co_fn load(admin_request *q, const table *t, const char *directory, j
     int r = storage_import(q->node->storage, REQUEST(q->node->home, &q->arena, &q->err), &t->id, &o,
                            &x);
     schema_check_end(&f);
+    if (r == 0 && x.files)
+        reset_end(q->node->coordinator, REQUEST(q->node->home, &q->arena, &q->err),
+                  &(table_reset){t->id, CDC_IMPORTED});
     if (r == ERR_CORRUPT || r == ERR_CANCELLED) /* of the caller's files, and not a fault here */
         q->status = r == ERR_CORRUPT ? HTTP_STATUS_UNPROCESSABLE_ENTITY : HTTP_STATUS_CONFLICT;
     if (r == 0)

@@ -3,6 +3,7 @@
 #include <inttypes.h>
 
 #include "coordinator/derived/builder.h"
+#include "coordinator/order/resets.h"
 #include "coordinator/restore.h"
 #include "cql/auth/login.h"
 #include "server/backup/jobs/placement.h"
@@ -145,6 +146,8 @@ int co_fn step_load(backup_task *t, reader *args, buf *answer)
         if ((r = await_definition(t, x)) == 0 && (r = task_run(t, check_staged, x)) == 0)
             r = storage_import(t->node->storage, TASK_REQUEST(t), &x->id,
                                &(import_options){x->directory, .quick = true}, &done);
+        if (r == 0)
+            reset_end(t->node->coordinator, TASK_REQUEST(t), &(table_reset){x->id, CDC_RESTORED});
     }
     return r < 0 ? r : ring_check_version(t, o.ring_version);
 }

@@ -3,7 +3,9 @@ import contextlib
 import json
 import pathlib
 import queue
+import select
 import signal
+import socket
 import sqlite3
 import subprocess
 import sys
@@ -38,7 +40,7 @@ def run_once(node, *arguments):
 def changes(node, *arguments):
     done = run_once(node, *arguments)
     assert done.returncode == 0, done.stderr
-    return [{name: value for name, value in json.loads(line).items() if name not in ('time', 'timestamp')}
+    return [{name: value for name, value in json.loads(line).items() if name not in ('time', 'timestamp', 'element_ids')}
             for line in done.stdout.splitlines()]
 
 
@@ -140,6 +142,66 @@ def test_checkpoints(node, session, tmp_path):  # noqa: F811
         assert 'is not a checkpoint' in run_once(node, *arguments).stderr and (tmp_path / 'at').read_text() == text
     for wrong in [], ['table'], ['--from', 'soon', 'a.b'], ['--delay', 'nan', 'a.b'], ['--snapshot', '--from', 'now', 'a.b']:
         assert run_once(node, *wrong).returncode == 2
+
+
+def test_numbers_that_json_lacks(node, session):  # noqa: F811
+    session.execute(f'CREATE TABLE endless (k int PRIMARY KEY, d double, m map<float, frozen<list<double>>>) {ON}')
+    session.execute('INSERT INTO endless (k, d, m) VALUES (1, NaN, {Infinity: [-Infinity, 1.5]})')
+    for start in [], ['--snapshot']:
+        assert changes(node, *start, 'more.endless')[0]['columns'] == {'d': 'NaN', 'm': {'Infinity': ['-Infinity', 1.5]}}
+
+
+def test_changes_that_a_checkpoint_may_have_lost(node, session, tmp_path):  # noqa: F811
+    session.execute(f'CREATE TABLE shortened (k int PRIMARY KEY) {ON}')
+    path = tmp_path / 'at'
+    arguments = '--checkpoint', path, 'more.shortened'
+    assert changes(node, '--from', '2099-01-01T00:00:00Z', *arguments) == [] and not path.exists()
+    assert changes(node, *arguments) == []
+    saved = path.read_text()
+    for position in int(saved.split()[3]) + 3600000, 2**63 - 1:
+        path.write_text(saved.replace(saved.split()[3], str(position)))
+        early = run_once(node, *arguments)
+        assert early.returncode == 3 and 'not yet reached the checkpoint' in early.stderr
+    path.write_text(saved)
+    for ttl in 1, 1000, 86400:
+        session.execute(f"ALTER TABLE shortened WITH cdc = {{'enabled': true, 'ttl': {ttl}}}")
+    session.execute('ALTER TABLE shortened ADD v int')
+    time.sleep(1)
+    assert run_once(node, *arguments).returncode == 3
+    path.unlink()
+    assert changes(node, '--snapshot', *arguments) == []
+    time.sleep(1)
+    assert changes(node, *arguments) == []
+
+
+def test_a_socket_as_the_output(node, session, tmp_path):  # noqa: F811
+    session.execute(f'CREATE TABLE sockets (k int PRIMARY KEY) {ON}')
+    for k in range(50):
+        session.execute(f'INSERT INTO sockets (k) VALUES ({k})')
+    arguments = '--checkpoint', tmp_path / 'at', 'more.sockets'
+    for reads in False, True:
+        ours, theirs = socket.socketpair()
+        with subprocess.Popen(command(node, '--once', '--delay', 0, *arguments), stdout=theirs) as tool, ours:
+            theirs.close()
+            if reads:
+                assert len(ours.makefile().readlines()) == 50
+            else:
+                select.select([ours], [], [], PATIENCE_S)
+                time.sleep(1)
+        assert tool.returncode == (0 if reads else 1)
+    assert changes(node, *arguments) == []
+
+
+def test_a_signal_within_a_long_line(node, session):  # noqa: F811
+    session.execute(f'CREATE TABLE long (k int PRIMARY KEY, v text) {ON}')
+    session.execute('INSERT INTO long (k, v) VALUES (1, %s)', ['x' * 10**6])
+    for reads in True, False:
+        with subprocess.Popen(command(node, '--delay', 0, 'more.long'), stdout=subprocess.PIPE) as tool:
+            select.select([tool.stdout], [], [], PATIENCE_S)
+            tool.terminate()
+            if reads:
+                assert len(json.loads(tool.stdout.read())['columns']['v']) == 10**6
+            assert tool.wait(PATIENCE_S) == (0 if reads else 1)
 
 
 def test_it_survives_its_own_crash_and_that_of_the_node(make_node, tmp_path):
@@ -253,6 +315,8 @@ def test_the_log_has_the_permissions_and_masks_of_its_table(make_node, tmp_path)
         (tmp_path / 'password').write_text('a\n')
         lines = changes(node, '-u', 'outsider', '--password-file', tmp_path / 'password', 'ks.t')
         assert len(lines) == 2 and 'secret' not in str(lines)
+        admin.execute("UPDATE t USING TIMESTAMP 1 SET v = 'old' WHERE k = 'secret'")
+        assert changes(node, '-u', 'outsider', '-p', 'a', 'ks.t')[-1]['unverified']
         admin.execute('ALTER TABLE t ADD w int MASKED WITH DEFAULT')
         assert rows(roles.reader, 'SELECT w FROM t_scylla_cdc_log LIMIT 1') == [(None,)]
         assert run_once(node, '-u', 'outsider', '-p', 'wrong', 'ks.t').returncode == 1

@@ -3,6 +3,7 @@ everything_sim = files(
   'actions/actions.c', 'actions/faults.c', 'actions/maintenance.c', 'actions/replication.c',
   'actions/topology.c',
   'features/cdc/cdc.c', 'features/cdc/clients.c', 'features/cdc/consumer.c', 'features/cdc/delivery.c',
+  'features/cdc/log.c',
   'features/backups/backups.c', 'features/backups/inventory.c', 'features/backups/commands.c',
   'features/backups/copies.c', 'features/backups/past.c',
   'features/conditions.c',

@@ -25,16 +25,6 @@ void world_note(world *w, const char *word)
     report_circumstance(w->report, word);
 }
 
-void world_forget_note(world *w, const char *word)
-{
-    char all[sizeof w->report->circumstances], *rest;
-    memcpy(all, w->report->circumstances, sizeof all);
-    w->report->circumstances[0] = 0;
-    for (char *kept = strtok_r(all, " ", &rest); kept; kept = strtok_r(NULL, " ", &rest))
-        if (strcmp(kept, word) != 0)
-            world_note(w, kept);
-}
-
 _Noreturn void co_fn world_fail(world *w, const char *symptom, const char *fmt, ...)
 {
     va_list ap;
@@ -48,17 +38,6 @@ _Noreturn void co_fn world_fail(world *w, const char *symptom, const char *fmt, 
     sim_stop(w->sim);
     for (;;)
         world_sleep(w, SECOND);
-}
-
-void world_fail_last(world *w, const char *symptom, const char *fmt, ...)
-{
-    va_list ap;
-    if (w->last_symptom)
-        return;
-    w->last_symptom = symptom;
-    va_start(ap, fmt);
-    vsnprintf(w->last_failure, sizeof w->last_failure, fmt, ap);
-    va_end(ap);
 }
 
 void activity_end(const world *w, struct activity *a)

@@ -176,8 +176,6 @@ struct world {
         unsigned running;
         int64_t ended_us;
     } ring_changes, repairs, rebuilds, faults;
-    const char *last_symptom; /* of world_fail_last; NULL: none */
-    char last_failure[400];
 };
 
 #define EACH_HOST(w, h) for (host *h = (w)->hosts; h < (w)->hosts + HOSTS; h++)
@@ -192,14 +190,8 @@ void co_fn world_sleep(const world *w, int64_t us);
 unsigned world_choose(const world *w, unsigned n);
 /* Notes a circumstance that known-failures.txt may name. */
 void world_note(world *w, const char *word);
-/* Withdraws one that was about a single check. */
-void world_forget_note(world *w, const char *word);
 /* Ends the run. The symptom is one word. */
 _Noreturn void co_fn world_fail(world *w, const char *symptom, const char *fmt, ...)
-    __attribute__((format(printf, 3, 4)));
-/* The run goes on, and fails at its end unless another failure comes first. This is for common
- * known failures, which would hide others. Only the first one is kept. */
-void world_fail_last(world *w, const char *symptom, const char *fmt, ...)
     __attribute__((format(printf, 3, 4)));
 
 void activity_end(const world *w, struct activity *a);

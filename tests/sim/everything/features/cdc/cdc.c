@@ -37,6 +37,7 @@ static void co_fn create(world *w, space *k, random_state *dice)
     *m = (cdc_model){w, k, (int)dice_below(dice, 1000) * 100, strcmp(mode, "off") != 0};
     m->has_post_images = dice_one_in(dice, 2);
     m->has_client_timestamps = !m->is_transactional && dice_one_in(dice, 2);
+    m->takes_snapshot = dice_one_in(dice, 5);
     m->clock_error_us = has_step(w, "skew") ? 2 * SKEW_US : 0;
     m->epoch_us = env_now_us(w->env) - world_now(w);
     m->position_us = m->wanted_us = -m->clock_error_us;
@@ -220,15 +221,16 @@ static void co_fn finish(world *w, space *k)
     static changes log;
     QUERY(q, CL_ALL);
     complete_proposals(w, k);
-    model.wanted_us = world_now(w) + model.clock_error_us + CDC_CLOSE_US;
-    AWAIT(w, model.position_us >= model.wanted_us);
     for (int64_t until_us = world_now(w) + SETTLE_US;; world_sleep(w, 10 * SECOND)) {
+        model.wanted_us = world_now(w) + model.clock_error_us + CDC_CLOSE_US;
+        AWAIT(w, model.position_us >= model.wanted_us);
         read_table(&q, k->name, &t);
         cdc_read_log(&model, &log);
-        if (log_gives_table(&log, &t, world_now(w) > until_us))
+        bool is_last = world_now(w) > until_us;
+        if (log_gives_table(&log, &t, is_last) && cdc_copy_equals(&model, &t, is_last))
             break;
     }
-    cdc_check_delivery(&model, &log, &t);
+    cdc_check_delivery(&model, &log);
 }
 
 const feature feature_cdc = {"cdc",

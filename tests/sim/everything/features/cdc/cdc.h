@@ -8,7 +8,7 @@
 #include "tests/sim/everything/features/features.h"
 
 /* In the first partitions, a row has one writer at a time, which retries until it is answered. The
- * others have concurrent and abandoned writes, so the manual promises nothing about their copy. */
+ * others have concurrent and abandoned writes. */
 enum { ORDERLY_PARTITIONS = 7, PARTITIONS = 10, ROWS = 64, COLUMNS = 2 };
 
 /* What a statement does to a partition. Every kind of deletion is a CDC_ROW_DELETE. */
@@ -30,18 +30,14 @@ typedef struct client_write {
     int64_t timestamp; /* 0: the coordinator chooses it */
     int64_t begin_us, end_us;
     bool is_acknowledged;
-    bool is_acknowledged_by_retry; /* whose condition found an earlier attempt applied */
-    bool has_failed;               /* an attempt may take effect at any time */
-    bool is_abandoned;             /* no attempt was answered */
+    bool has_failed;   /* an attempt may take effect at any time */
+    bool is_abandoned; /* no attempt was answered */
 } client_write;
 
 /* An edit as the log has it. */
 typedef struct change {
     edit edit;
-    uuid id; /* cdc$time */
     int64_t time_us, timestamp;
-    bool has_post_image;
-    int post_image[COLUMNS];
 } change;
 typedef vec(change) changes;
 
@@ -58,7 +54,7 @@ typedef struct cdc_model {
     world *world;
     space *space;
     int first_key; /* of partition 0 */
-    bool is_transactional, has_post_images, has_client_timestamps;
+    bool is_transactional, has_post_images, has_client_timestamps, takes_snapshot;
     int64_t clock_error_us; /* between two nodes, at most */
     int64_t epoch_us;       /* the true clock minus world_now() */
 
@@ -66,7 +62,9 @@ typedef struct cdc_model {
 
     changes delivered;
     table_state copy;
-    int64_t position_us; /* the consumer has read the log before this */
+    int64_t followed_us; /* the writes that began later must be delivered; the snapshot has the
+                            others */
+    int64_t position_us; /* the consumer has read the log of all replicas before this */
     int64_t wanted_us;   /* it rests beyond this, once the clients have stopped */
 } cdc_model;
 
@@ -82,8 +80,10 @@ void co_fn cdc_run_consumer(void *model);
 /* Reads the whole log at ALL. */
 void co_fn cdc_read_log(const cdc_model *m, changes *ret);
 
-/* Checks that the consumer got every acknowledged write, and that its copy equals the table. */
-void co_fn cdc_check_delivery(const cdc_model *m, const changes *log, const table_state *t);
+/* Checks that the consumer got every acknowledged write. */
+void co_fn cdc_check_delivery(const cdc_model *m, const changes *log);
+/* Whether the consumer's copy equals the table. */
+bool co_fn cdc_copy_equals(const cdc_model *m, const table_state *t, bool must_hold);
 
 static inline bool edit_touches(const edit *e, unsigned partition, unsigned row)
 {

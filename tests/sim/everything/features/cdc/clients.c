@@ -204,8 +204,7 @@ static void take_answer(const sim_query *q, client_write *x)
         int found = found_value(q);
         bool is_lightweight = strcmp(q->rows.columns[0].name, "[applied]") == 0;
         bool applied = is_lightweight ? query_number(q, 0, 0) != 0 : found == x->expected;
-        x->is_acknowledged_by_retry = !applied && found == x->id;
-        x->is_acknowledged = applied || x->is_acknowledged_by_retry;
+        x->is_acknowledged = applied || found == x->id; /* by an earlier attempt */
         last_seen[x->edits[0].partition][first_row(x->edits)] = found;
     }
     for (const edit *e = x->edits; x->is_acknowledged && e < x->edits + x->n_edits; e++)

@@ -1,0 +1,25 @@
+/* resets.h: tells the readers of a CDC log that rows of its table have changed without being
+ * logged.
+ *
+ * The record is a row of the log's partition CDC_RESETS_KEY (model/cdc/log_row.h). It enters the
+ * batch log before the operation, so it is written even if this node fails meanwhile. These
+ * functions do nothing for a table without CDC.
+ *
+ * Thread: any worker.
+ */
+#pragma once
+#include "coordinator/replicate/batchlog.h"
+#include "model/cdc/log_row.h"
+
+typedef struct table_reset {
+    uuid table;
+    cdc_reset_cause cause;
+    bool is_stored;
+    stored_batch batch;
+} table_reset;
+
+/* Before a short operation. Errors: those of batchlog_store. After success, call reset_end. */
+int co_fn reset_begin(coordinator *c, request *rq, table_reset *x);
+/* After the operation, even if it has failed. It needs no reset_begin. If the record cannot be
+ * written now, the batch log writes it later. The request's error stays. */
+void co_fn reset_end(coordinator *c, const request *rq, table_reset *x);

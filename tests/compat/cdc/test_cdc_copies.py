@@ -1,0 +1,335 @@
+"""A consumer that applies the lines of ilion-cdc as they come ends with the table."""
+import contextlib
+import json
+import pathlib
+import random
+import signal
+import sqlite3
+import struct
+import subprocess
+import sys
+import time
+
+import pytest
+from cassandra import OperationTimedOut, ReadTimeout, Unavailable, WriteTimeout
+from cassandra.cluster import NoHostAvailable
+from cassandra.query import SimpleStatement
+
+from admin_client import nodetool
+from backup_clusters import started
+from conftest import ROOT
+from cql_session import session  # noqa: F401
+from releases import with_release
+from test_cdc_tool import ON, command, run_once
+from test_ring import CL, PATIENCE_S, Ring, a_ring
+from thrift_client import connected, generated
+
+thrift = generated()[1]
+IMAGES = "WITH cdc = {'enabled': true, 'postimage': true}"
+KEYSPACE = "CREATE KEYSPACE ks WITH replication = {{'class': 'SimpleStrategy', 'replication_factor': {}}}"
+HOUR_US = 3600 * 10**6
+
+
+class Pipeline:
+    """The manual's pipeline, with a checkpoint. Each call of `compare` resumes it."""
+
+    def __init__(self, node, execute, table, folder):
+        self.node, self.execute, self.table, self.folder = node, execute, table, folder
+
+    def lines(self):
+        done = run_once(self.node, '--checkpoint', self.folder / 'at', '--snapshot', self.table)
+        assert done.returncode == 0, done.stderr
+        self.apply(done.stdout)
+        return [json.loads(line) for line in done.stdout.splitlines()]
+
+    def apply(self, text):
+        subprocess.run([sys.executable, ROOT / 'examples/sqlite-copy.py', self.folder / 'db', 't'], input=text, text=True,
+                       check=True)
+
+    def copy(self, columns):
+        with contextlib.closing(sqlite3.connect(self.folder / 'db')) as db:
+            return sorted(db.execute(f'SELECT {columns} FROM t'), key=str)
+
+    def original(self, columns):
+        return sorted(map(tuple, self.execute(f'SELECT {columns} FROM {self.table}')), key=str)
+
+    def compare(self, columns):
+        lines = self.lines()
+        assert self.copy(columns) == self.original(columns)
+        return lines
+
+
+def now_us():
+    return int(time.time() * 10**6)
+
+
+# ---- timestamps ----
+
+@pytest.mark.rings
+@pytest.mark.parametrize('option', [ON, IMAGES], ids=['deltas', 'images'])
+def test_timestamps_in_any_order(node, session, tmp_path, option):  # noqa: F811
+    table, dice = f'shuffled{len(option)}', random.Random(1)
+    session.execute(f'CREATE TABLE {table} (k int, c int, a int, b int, PRIMARY KEY (k, c)) {option}')
+    session.execute(f'INSERT INTO {table} (k, c, a, b) VALUES (99, 1, 1, 1) USING TIMESTAMP {now_us() + HOUR_US}')
+    pipeline = Pipeline(node, session.execute, f'more.{table}', tmp_path)
+    for _ in range(3):
+        pipeline.compare('k, c, a, b')
+        time.sleep(0.5)  # the tool has run without a delay, and a cdc$time can be so far behind the clock
+        session.execute(f'UPDATE {table} SET a = 2 WHERE k = 99 AND c = 1')
+        for n in range(400):
+            k, c, value = dice.randrange(25), dice.randrange(4), dice.choice([n, n, 'null'])
+            using = f'USING TIMESTAMP {now_us() + dice.choice([0, 0, 0, -300000, -HOUR_US, HOUR_US * (k % 2)])}'
+            session.execute(dice.choice(
+                3 * [f'INSERT INTO {table} (k, c, a) VALUES ({k}, {c}, {value}) {using}'] +
+                3 * [f'UPDATE {table} {using} SET {name} = {value} WHERE k = {k} AND c = {c}' for name in 'ab'] +
+                [f'DELETE FROM {table} {using} WHERE k = {k} {rows}' for rows in ('', f'AND c = {c}', f'AND c > {c}')]))
+    pipeline.compare('k, c, a, b')
+
+
+@pytest.mark.rings
+def test_a_stale_line_is_marked_and_corrected(node, session, tmp_path):  # noqa: F811
+    session.execute('CREATE TYPE odd ("A b" text, n int)')
+    session.execute('CREATE TABLE marked (k frozen<odd>, t timestamp, d double, m frozen<map<text, tuple<inet, blob>>>, '
+                    f's int STATIC, "v""" text, PRIMARY KEY ((k, t), d, m)) {ON}')
+    partition = "k = {\"A b\": 'it''s'} AND t = -99999999999999"
+    row = f"{partition} AND d = NaN AND m = {{'': ('::1', 0x)}}"
+    for text in (f'UPDATE marked USING TIMESTAMP 20 SET "v""" = \'new\' WHERE {row}',
+                 f'UPDATE marked USING TIMESTAMP 10 SET "v""" = \'old\' WHERE {row}',
+                 f'DELETE s FROM marked USING TIMESTAMP 30 WHERE {partition}',
+                 f'UPDATE marked USING TIMESTAMP 25 SET s = 1 WHERE {partition}'):
+        session.execute(text)
+    lines = [json.loads(line) for line in run_once(node, 'more.marked').stdout.splitlines()]
+    assert [(line['timestamp'], line['columns'], line.get('stale'), line.get('correction')) for line in lines] == [
+        (20, {'v"': 'new'}, None, None), (10, {'v"': 'old'}, True, None), (30, {'s': None}, None, None),
+        (25, {'s': 1}, True, None), (20, {'v"': 'new'}, None, True), (25, {'s': None}, None, True)]
+
+
+@pytest.mark.rings
+def test_post_images_of_concurrent_writes(node, session, tmp_path):  # noqa: F811
+    session.execute(f'CREATE TABLE raced (k int PRIMARY KEY, a int, b int, s set<int>) {IMAGES}')
+    pipeline = Pipeline(node, session.execute, 'more.raced', tmp_path)
+    pipeline.lines()
+    for write in [session.execute_async(f'UPDATE raced SET {change} WHERE k = {k}')
+                  for k in range(300) for change in ('a = 1', 'b = 2', 's = s + {1}', 's = s + {2}')]:
+        write.result()
+    pipeline.lines()
+    assert pipeline.copy('k, a, b, s') == sorted([(k, 1, 2, '[1, 2]') for k in range(300)], key=str)
+
+
+# ---- what an exact copy needs ----
+
+@pytest.mark.rings
+def test_a_snapshot_has_timestamps_ttls_and_element_ids(node, session, tmp_path):  # noqa: F811
+    session.execute(f'CREATE TABLE exact (k int PRIMARY KEY, v int, w int, l list<text>) {ON}')
+    for text in ("INSERT INTO exact (k, v, l) VALUES (1, 1, ['a', 'b']) USING TIMESTAMP 10 AND TTL 5000",
+                 "UPDATE exact USING TIMESTAMP 20 SET w = 2, l = l + ['c'] WHERE k = 1",
+                 'UPDATE exact USING TIMESTAMP 30 AND TTL 7000 SET v = 3 WHERE k = 2'):
+        session.execute(text)
+    logged = [json.loads(line) for line in run_once(node, 'more.exact').stdout.splitlines()]
+    [ids] = [line['element_ids']['l'] for line in logged if 'element_ids' in line]
+    [added] = [line['added']['l'] for line in logged if 'added' in line]
+    pipeline = Pipeline(node, session.execute, 'more.exact', tmp_path)
+    first, second = sorted(pipeline.lines(), key=lambda line: line['timestamp'])
+    ttl = first['ttl']
+    assert 4000 < ttl <= 5000 and 6000 < second.pop('ttl') <= 7000 and first.pop('time') and second.pop('time')
+    assert first == {'operation': 'snapshot', 'timestamp': 20, 'key': {'k': 1}, 'columns': {'l': ['a', 'b', 'c'], 'v': 1, 'w': 2},
+                     'element_ids': {'l': [*ids, *added]}, 'timestamps': {'cdc$row': 10, 'l': [10, 10, 20], 'v': 10},
+                     'ttl': ttl, 'ttls': {'l': [ttl, ttl, None], 'w': None}}
+    assert second == {'operation': 'snapshot', 'timestamp': 30, 'key': {'k': 2}, 'columns': {'l': None, 'v': 3, 'w': None},
+                      'inserted': False}
+    session.execute('UPDATE exact SET v = null WHERE k = 2')
+    pipeline.compare('k, v, w')
+    session.execute('DELETE l[1] FROM exact WHERE k = 1')
+    assert json.loads(run_once(node, '--checkpoint', tmp_path / 'at', 'more.exact').stdout)['removed'] == {'l': ids[1:]}
+
+
+@pytest.mark.rings
+def test_a_row_is_deleted_after_an_interrupted_snapshot(node, session, tmp_path):  # noqa: F811
+    session.execute(f'CREATE TABLE halted (k int PRIMARY KEY, v text) {ON}')
+    for k in range(3):
+        session.execute('INSERT INTO halted (k, v) VALUES (%s, %s)', [k, 'x' * 200000])
+    pipeline = Pipeline(node, session.execute, 'more.halted', tmp_path)
+    words = command(node, '--delay', 0, '--snapshot', '--checkpoint', tmp_path / 'at', 'more.halted')
+    with subprocess.Popen(words, stdout=subprocess.PIPE, text=True) as tool:
+        line = tool.stdout.readline()
+        tool.kill()
+    pipeline.apply(line)
+    session.execute('DELETE FROM halted WHERE k = %(k)s', json.loads(line)['key'])
+    pipeline.compare('k')
+
+
+@pytest.mark.rings
+def test_thrift_columns(node, session, tmp_path):  # noqa: F811
+    session.execute(f"CREATE TABLE family (key text PRIMARY KEY, v text) WITH COMPACT STORAGE AND {ON[5:]}")
+    one, parent = thrift.ConsistencyLevel.ONE, thrift.ColumnParent('family')
+    with connected(node, 'more') as c:
+        for key, name in (b'a', b'v'), (b'a', b'x'), (b'a', b'y'), (b'b', b'x'), (b'c', b'v'):
+            c.insert(key, parent, thrift.Column(name, b'1', 5), one)
+        pipeline = Pipeline(node, session.execute, 'more.family', tmp_path)
+        pipeline.lines()
+        c.insert(b'a', parent, thrift.Column(b'y', b'0', 4), one)
+        c.remove(b'b', thrift.ColumnPath('family'), 4, one)
+        c.remove(b'a', thrift.ColumnPath('family', column=b'x'), 6, one)
+        pipeline.lines()
+        assert pipeline.copy('key, column1, value, v') == [
+            ('a', 'y', '0x31', None), ('a', None, None, '1'), ('b', 'x', '0x31', None), ('c', None, None, '1')]
+        c.system_add_column_family(thrift.CfDef('more', 'supers', 'Super', 'UTF8Type', 'LongType'))
+        session.execute(f'ALTER TABLE supers {ON}')
+        c.insert(b'a', thrift.ColumnParent('supers', b's'), thrift.Column(struct.pack('>q', 7), b'x', 1), one)
+    logged, present = (json.loads(run_once(node, *start, 'more.supers').stdout) for start in ([], ['--snapshot']))
+    assert (present['key'], present['columns']) == (logged['key'], logged['columns'])
+    assert len(list(session.execute('SELECT key, v FROM family'))) == 3
+
+
+# ---- changes that are not logged ----
+
+@pytest.mark.rings
+def test_truncate_import_and_restore(tmp_path):
+    (tmp_path / 'backups').mkdir()
+    with started(1, (tmp_path / 'backups').as_uri()) as cluster:
+        node = cluster.nodes[0]
+        cluster.execute("CREATE KEYSPACE ks WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 1};"
+                        f'CREATE TABLE ks.t (k int PRIMARY KEY, v int) {ON}; INSERT INTO ks.t (k, v) VALUES (1, 1)')
+        cluster.tool('backup', '--name', 'first')
+        cluster.tool('snapshot', '-t', 'tag', 'ks')
+        pipeline = Pipeline(node, cluster.execute, 'ks.t', tmp_path)
+
+        def causes():
+            return [line['cause'] for line in pipeline.compare('k, v') if line['operation'] == 'truncate']
+        assert causes() == []
+        cluster.execute('INSERT INTO ks.t (k, v) VALUES (2, 2); TRUNCATE ks.t; INSERT INTO ks.t (k, v) VALUES (3, 3)')
+        assert causes() == ['truncate']
+        [saved] = pathlib.Path(node.dir).glob('data/**/ks/t-*/snapshots/tag')
+        assert nodetool(node, 'import', '--copy-data', 'ks', 't', saved).returncode == 0
+        assert causes() == ['import'] and pipeline.copy('k') == [(1,), (3,)]
+        cluster.execute('TRUNCATE ks.t')
+        cluster.tool('restore', 'first')
+        assert causes() == ['truncate', 'restore'] and pipeline.copy('k') == [(1,)]
+        for limit in 1, 2, 3:  # a scan of the log omits their records
+            assert len(cluster.execute(f'SELECT k FROM ks.t_scylla_cdc_log LIMIT {limit}')) == limit
+        assert cluster.execute('SELECT count(*) FROM ks.t_scylla_cdc_log') == [(3,)]
+        cluster.execute(f'DROP TABLE ks.t; CREATE TABLE ks.t (k int PRIMARY KEY, v int) {ON}')
+        assert run_once(node, '--checkpoint', tmp_path / 'at', 'ks.t').returncode == 3
+
+
+@with_release('0.4.0')
+def test_a_node_of_the_previous_release(earlier, tmp_path):
+    ring = Ring(n=1)
+    [node] = ring.nodes
+    node.path = earlier
+    try:
+        ring.start()
+        with ring.cluster() as cluster:
+            s = cluster.connect()
+            s.execute(KEYSPACE.format(1))
+            s.execute(f'CREATE TABLE ks.t (k int PRIMARY KEY, v int, l list<int>) {ON}')
+            s.execute('INSERT INTO ks.t (k, v, l) VALUES (1, 1, [1])')
+            pipeline = Pipeline(node, s.execute, 'ks.t', tmp_path)
+            pipeline.compare('k, v')
+            s.execute('UPDATE ks.t USING TIMESTAMP 1 SET v = 0 WHERE k = 1')
+            assert pipeline.compare('k, v')[0]['stale']
+    finally:
+        ring.remove()
+
+
+# ---- faults ----
+
+@pytest.fixture(scope='module')
+def ring():
+    with a_ring() as r, r.cluster(r.nodes[1]) as cluster:
+        r.session = cluster.connect()
+        r.session.execute(KEYSPACE.format(3))
+        yield r
+
+
+def insist(session, text, level=CL.QUORUM):  # noqa: F811
+    until = time.monotonic() + PATIENCE_S
+    while True:
+        try:
+            return session.execute(SimpleStatement(text, consistency_level=level))
+        except (NoHostAvailable, OperationTimedOut, ReadTimeout, Unavailable, WriteTimeout):
+            assert time.monotonic() < until
+            time.sleep(0.1)
+
+
+def follow_through(ring, tmp_path, tables, fault, *arguments):
+    """The tool runs during the fault, and resumes after it."""
+    pipelines = {}
+    with contextlib.ExitStack() as stack:
+        for name, options in tables.items():
+            ring.session.execute(f'CREATE TABLE ks.{name} (k int PRIMARY KEY, v text) {options}')
+            (tmp_path / name).mkdir()
+            words = command(ring.nodes[1], '--checkpoint', tmp_path / name / 'at', *arguments, f'ks.{name}')
+            output = stack.enter_context(open(tmp_path / name / 'lines', 'w'))
+            tool = stack.enter_context(subprocess.Popen(words, stdout=output))
+            stack.callback(tool.terminate)
+            pipelines[name] = Pipeline(ring.nodes[1], lambda text: insist(ring.session, text, CL.ALL), f'ks.{name}',
+                                       tmp_path / name)
+        fault()
+    for name, pipeline in pipelines.items():
+        pipeline.apply((tmp_path / name / 'lines').read_text())
+        pipeline.compare('k, v')
+
+
+def send_all(session, texts):  # noqa: F811
+    return [session.execute_async(SimpleStatement(text, consistency_level=CL.QUORUM), timeout=PATIENCE_S) for text in texts]
+
+
+@pytest.mark.rings
+def test_a_paused_coordinator(ring, tmp_path):
+    tables = {'paused': ON, 'paused_images': IMAGES, 'paused_transactional': f"{IMAGES} AND transactional_mode = 'full'"}
+
+    def updates(value):
+        return [f"UPDATE ks.{name} SET v = '{value}' WHERE k = {k}" for k in range(150) for name in tables]
+
+    def fault():
+        with ring.cluster(ring.nodes[0]) as cluster:
+            writes = send_all(cluster.connect(), updates('old'))
+            ring.nodes[0].signal(signal.SIGSTOP)
+            until = time.monotonic() + 3
+            for text in updates('new'):
+                insist(ring.session, text)
+            time.sleep(max(0, until - time.monotonic()))
+            ring.nodes[0].signal(signal.SIGCONT)
+            for write in writes:
+                with contextlib.suppress(WriteTimeout):
+                    write.result()
+    follow_through(ring, tmp_path, tables, fault)
+
+
+@pytest.mark.rings
+def test_conditional_writes_that_are_retried_after_a_crash(ring, tmp_path):
+    tables = {'retried': ON, 'retried_transactional': f"{ON} AND transactional_mode = 'full'"}
+    inserts = [f"INSERT INTO ks.{name} (k, v) VALUES ({k}, 'a') IF NOT EXISTS" for k in range(300) for name in tables]
+
+    def fault():
+        with ring.cluster(ring.nodes[0]) as cluster:
+            send_all(cluster.connect(), inserts)[len(inserts) // 2].result()
+            ring.nodes[0].kill()
+        time.sleep(5)
+        for text in inserts:
+            insist(ring.session, text)
+        ring.nodes[0].start()
+    follow_through(ring, tmp_path, tables, fault, '--consistency', 'LOCAL_QUORUM')  # so it reads no stream again
+
+
+@pytest.mark.rings
+def test_a_write_that_only_an_absent_replica_has(ring, tmp_path):
+    ring.session.execute(f'CREATE TABLE ks.absent (k int PRIMARY KEY, v text) {ON}')
+    first, *others = ring.nodes
+    pipeline = Pipeline(others[0], lambda text: insist(ring.session, text, CL.ALL), 'ks.absent', tmp_path)
+    pipeline.lines()
+    ring.nodetool(first, 'disablehandoff')
+    with ring.cluster(first) as cluster:
+        s = cluster.connect()
+        for node in others:
+            node.stop()
+        insist(s, "INSERT INTO ks.absent (k, v) VALUES (1, 'a')", CL.ONE)
+    first.stop()
+    for node in others:
+        node.start()
+    assert pipeline.lines() == []
+    first.start()
+    ring.wait_states({'UN': 3})
+    assert [line['columns'] for line in pipeline.compare('k, v')] == [{'v': 'a'}]
+    assert len((tmp_path / 'at').read_text().splitlines()) == 1

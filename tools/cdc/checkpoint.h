@@ -1,0 +1,30 @@
+/* checkpoint.h: how much of the log ilion-cdc has delivered.
+ *
+ * Errors: ERR_IO and others of errno; ERR_CORRUPT.
+ * Format: the line "ilion-cdc 1 LOG_ID POSITION_MS TTL_S". The lines "snapshot", "unsettled MS",
+ *         "ahead GROUP TIMESTAMP" and "rows STREAM COUNT" follow for those fields that are not
+ * zero.
+ */
+#pragma once
+#include "base/errors.h"
+#include "base/uuid.h"
+#include "model/cdc/streams.h"
+
+enum { KEY_GROUPS = 256 };
+
+typedef struct checkpoint {
+    uuid log_id;
+    int64_t position_ms; /* the changes before it are delivered */
+    int32_t ttl_s;       /* of the log at that time */
+    bool owes_snapshot;  /* the table's rows are not all delivered yet */
+    /* The greatest delivered timestamp of each group of partitions, unless it is before the
+     * position. */
+    int64_t ahead[KEY_GROUPS];
+    /* From here to the position, not all replicas were read, and each stream had so many rows. */
+    int64_t unsettled_ms;
+    int64_t rows[CDC_STREAMS];
+} checkpoint;
+
+/* ERR_NOT_FOUND: there is no such file. */
+int checkpoint_load(const char *path, checkpoint *ret, err_info *e);
+int checkpoint_save(const char *path, const checkpoint *at, err_info *e);

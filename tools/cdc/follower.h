@@ -1,0 +1,31 @@
+/* follower.h: reads all streams of a log, one window of time after the other.
+ *
+ * A key has one stream, and a stream is read in the order of time. A window ends at least the delay
+ * before the node's clock, so no acknowledged write can still appear in it (model/cdc/streams.h).
+ * A failed write that takes effect is logged again by the node that completes it. If its
+ * coordinator has died, only a minority of replicas may have it. So a follower at QUORUM reads from
+ * all replicas while it can, and after an outage it reads the streams again in which they have more
+ * rows.
+ *
+ * Owner: embeds; follower_done().
+ */
+#pragma once
+#include "tools/cdc/plan.h"
+#include "tools/cdc/reader.h"
+
+typedef struct follower {
+    follow_plan plan;
+    log_reader reader;
+    buf streams;
+    checkpoint at;
+    bool is_continuous;  /* no change from `at` on may be missed */
+    bool awaits_start;   /* START_TIME is in the future */
+    bool has_lost;       /* the error says that changes may be lost */
+    int64_t last_ms;     /* it ends at this position */
+    int64_t settling_ms; /* the monotonic time of the next attempt to read from all replicas */
+} follower;
+
+void follower_init(follower *f, const follow_plan *plan, source *from, sink *to);
+void follower_done(follower *f);
+/* Returns 0 only for plan.once. `resumed` may be NULL. */
+int follower_run(follower *f, const checkpoint *resumed, err_info *e);

@@ -1,0 +1,23 @@
+/* reader.h: what the parts of ilion-cdc share while they turn the log and the table into lines. */
+#pragma once
+#include "tools/cdc/lines.h"
+
+/* Where the lines go: output.h for the program, and the simulator's consumer for its tests. */
+typedef struct sink {
+    buf lines; /* the reader appends whole lines */
+    int (*flush)(struct sink *s, err_info *e);
+    /* All lines before this checkpoint have been appended. */
+    int (*mark)(struct sink *s, const checkpoint *at, err_info *e);
+} sink;
+
+typedef struct log_reader {
+    source *source;
+    sink *sink;
+    log_status status;
+    tracker tracker;
+    lines lines;
+    arena arena; /* of the current window */
+    layout layout;
+    bool is_current; /* a refused query was not due to a change of the layout */
+    bool is_of_0_4;  /* the node has refused layout.table */
+} log_reader;

@@ -1,0 +1,244 @@
+/* table.c: see table.h. */
+#include "tools/cdc/table.h"
+
+#include <inttypes.h>
+
+#include "tools/cdc/rows.h"
+
+typedef struct table_read {
+    log_reader *x;
+    buf *out;
+    row_style style;
+    arena arena;
+    buf id, partition; /* of the last row */
+    tracked_row *row;  /* that is compared */
+    bool is_found;
+} table_read;
+
+static void begin_read(table_read *t, log_reader *x, buf *out, bool is_correction)
+{
+    *t = (table_read){x, out, {0, is_correction, is_correction && x->status.options.postimage}};
+    arena_init(&t->arena, 1024);
+}
+
+static void end_read(table_read *t)
+{
+    arena_done(&t->arena);
+    buf_done(&t->id);
+    buf_done(&t->partition);
+}
+
+static int select_rows(table_read *t, bytes where, const char *limit, page_fn *fn, err_info *e)
+{
+    log_reader *x = t->x;
+    const selection_text *select = x->is_of_0_4 ? &x->layout.table_of_0_4 : &x->layout.table;
+    buf text = {0};
+    buf_str(&text, select->text);
+    buf_bytes(&text, where);
+    buf_put(&text, limit, strlen(limit) + 1);
+    t->style.lacks_markers = x->is_of_0_4;
+    t->partition.n = 0;
+    int r = source_read(
+        x->source, &(paged_query){(const char *)text.p, select->n_columns, FROM_MOST, fn, t}, e);
+    buf_done(&text);
+    return r;
+}
+
+/* A node of release 0.4.0 refuses the first form of the query. */
+static int read_rows(table_read *t, bytes where, const char *limit, page_fn *fn, err_info *e)
+{
+    int r = select_rows(t, where, limit, fn, e);
+    if (r != ERR_INVALID || t->x->is_of_0_4)
+        return r;
+    t->x->is_of_0_4 = true;
+    r = select_rows(t, where, limit, fn, e);
+    t->x->is_of_0_4 = r == 0;
+    return r;
+}
+
+static void begin_page(table_read *t)
+{
+    arena_reset(&t->arena);
+    t->style.now_ms = status_now_ms(&t->x->status, t->x->source);
+}
+
+/* ---- all rows of the table or of a partition ---- */
+
+/* A timestamp from the future will supersede changes that are yet to come. */
+static void print_if_present(table_read *t, const page_row *r, bool of_statics)
+{
+    time_span times = row_times(r, of_statics);
+    if (of_statics ? times.least > times.most : page_row_is_static(r))
+        return;
+    if (times.most > t->style.now_ms * 1000)
+        tracker_note(&t->x->tracker, r, times.most);
+    print_row(&(row_printer){t->out, &t->arena, *r}, of_statics, &t->style);
+}
+
+static int print_page(void *arg, const native_rows *page, err_info *e)
+{
+    table_read *t = arg;
+    begin_page(t);
+    for (size_t i = 0; i < page->n_rows; i++) {
+        page_row r = page_row_at(&t->x->layout, page, i);
+        t->id.n = 0;
+        page_row_put_id(&r, r.layout->n_partition, &t->id);
+        if (!bytes_eq(buf_view(&t->id), buf_view(&t->partition)))
+            print_if_present(t, &r, true);
+        t->partition.n = 0;
+        buf_bytes(&t->partition, buf_view(&t->id));
+        print_if_present(t, &r, false);
+    }
+    return t->x->sink->flush(t->x->sink, e);
+}
+
+static int print_rows(log_reader *x, bytes where, err_info *e)
+{
+    table_read t;
+    begin_read(&t, x, &x->sink->lines, where.n);
+    int r = read_rows(&t, where, "", print_page, e);
+    end_read(&t);
+    return r;
+}
+
+int table_print_snapshot(log_reader *x, err_info *e)
+{
+    return print_rows(x, BYTES_EMPTY, e);
+}
+
+/* ---- one row in doubt ---- */
+
+/* r is NULL if the table lacks the row. */
+static bool cell_agrees(const tracked_cell *cell, const page_row *r, unsigned i)
+{
+    if (cell->state != CELL_KNOWN)
+        return cell->state == CELL_UNTOUCHED;
+    if (!r || !r->values[r->layout->columns[i].times].p)
+        return !cell->hash;
+    return cell->hash == hash_column(r, i) &&
+           (!cell->timestamp || cell->timestamp == column_times(r, i).most);
+}
+
+/* Whether the table has all that the recent changes have left in the copy. */
+static bool row_agrees(const table_read *t, const page_row *r)
+{
+    const layout *l = &t->x->layout;
+    const tracked_row *row = t->row;
+    bool is_inserted = r && (t->style.lacks_markers || row_is_inserted(r));
+    bool agrees = !row->is_uncertain && row->layout == l->hash &&
+                  (row->is_partition || row->marker == MARKER_UNTOUCHED ||
+                   (row->marker == MARKER_SET) == is_inserted);
+    for (unsigned i = l->n_key; i < l->n && agrees; i++)
+        agrees = l->columns[i].is_static != row->is_partition || cell_agrees(&row->cells[i], r, i);
+    return agrees;
+}
+
+static void begin_correction(const table_read *t, const char *operation, int64_t timestamp)
+{
+    print_start(t->out, operation, t->style.now_ms);
+    buf_printf(t->out, ", \"timestamp\": %" PRId64 ", \"key\": ", timestamp);
+    buf_bytes(t->out, buf_view(&t->row->key));
+}
+
+static void print_deletion(const table_read *t, int64_t timestamp)
+{
+    begin_correction(t, "delete", timestamp);
+    buf_str(t->out, ", \"correction\": true}\n");
+}
+
+/* A deletion with their key would mean the whole partition. */
+static void print_null_statics(table_read *t)
+{
+    const layout *l = &t->x->layout;
+    row_printer nulls = {
+        t->out,
+        &t->arena,
+        {l, arena_array(&t->arena, column_spec, l->n), arena_array(&t->arena, bytes, l->n)}};
+    begin_correction(t, "update", t->row->timestamp);
+    for (int is_after = 0; is_after <= t->style.has_after; is_after++) {
+        buf_str(t->out, is_after ? ", \"after\": " : ", \"columns\": ");
+        print_object(&nulls, l->n_key, l->n, PART_STATICS);
+    }
+    buf_str(t->out, ", \"correction\": true}\n");
+}
+
+/* Only a deletion removes the marker that an insert may have left in the copy. */
+static void correct_row(table_read *t, const page_row *r)
+{
+    tracked_row *row = t->row;
+    time_span times = r ? row_times(r, row->is_partition) : NO_TIMES;
+    if (row_agrees(t, r))
+        return;
+    row->verdict = ROW_DIFFERS;
+    if (row->is_partition && times.least > times.most)
+        print_null_statics(t);
+    else if (!r)
+        print_deletion(t, row->timestamp);
+    else if (!row->is_partition && !t->style.lacks_markers && !row_is_inserted(r) &&
+             (row->marker == MARKER_SET || row->is_uncertain))
+        print_deletion(t, times.least - (times.least > INT64_MIN));
+    if (r && (!row->is_partition || times.least <= times.most))
+        print_row(&(row_printer){t->out, &t->arena, *r}, row->is_partition, &t->style);
+}
+
+/* In a compact table, a key can be a prefix of others, whose rows follow its own. */
+static int compare_page(void *arg, const native_rows *page, err_info *e)
+{
+    table_read *t = arg;
+    page_row r = page_row_at(&t->x->layout, page, 0);
+    (void)e;
+    begin_page(t);
+    t->id.n = 0;
+    page_row_put_id(&r, r.layout->n_key, &t->id);
+    t->is_found = t->row->is_partition || t->id.n == t->row->id.n;
+    if (t->is_found)
+        correct_row(t, &r);
+    return 0;
+}
+
+/* A role may not select by a masked key, and release 0.4.0 not by an undeclared column. */
+static int compare_row(table_read *t, tracked_row *row, err_info *e)
+{
+    t->row = row;
+    t->is_found = false;
+    row->verdict = ROW_AGREES;
+    int r = read_rows(t, buf_view(&row->where), " LIMIT 1", compare_page, e);
+    if (r == ERR_UNAUTHORIZED || r == ERR_SYNTAX || (r == ERR_INVALID && t->x->is_current)) {
+        row->verdict = ROW_UNREADABLE;
+        row->may_lack_rows = false;
+        return 0;
+    }
+    begin_page(t);
+    if (r == 0 && !t->is_found)
+        correct_row(t, NULL);
+    row->may_lack_rows &= t->is_found || row->is_doubted;
+    if (row->may_lack_rows)
+        row->verdict = ROW_DIFFERS;
+    return r;
+}
+
+static int compare_rows(log_reader *x, buf *corrections, err_info *e)
+{
+    table_read t;
+    int r = 0;
+    begin_read(&t, x, corrections, true);
+    for (size_t i = 0; i < x->tracker.listed.n && r == 0; i++)
+        r = compare_row(&t, x->tracker.listed.p[i], e);
+    end_read(&t);
+    return r;
+}
+
+int table_release_with_corrections(log_reader *x, err_info *e)
+{
+    buf corrections = {0};
+    int r = compare_rows(x, &corrections, e);
+    if (r == 0) {
+        lines_release(&x->lines, &x->sink->lines);
+        buf_bytes(&x->sink->lines, buf_view(&corrections));
+    }
+    buf_done(&corrections);
+    for (size_t i = 0; i < x->tracker.listed.n && r == 0; i++)
+        if (x->tracker.listed.p[i]->may_lack_rows)
+            r = print_rows(x, buf_view(&x->tracker.listed.p[i]->where), e);
+    return r < 0 ? r : x->sink->flush(x->sink, e);
+}

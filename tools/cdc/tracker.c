@@ -1,0 +1,364 @@
+/* tracker.c: see tracker.h. */
+#include "tools/cdc/tracker.h"
+
+#include "base/hash.h"
+#include "base/must.h"
+#include "model/cdc/log_row.h"
+#include "tools/cdc/printer.h"
+
+enum { GROUP_SLOTS = 256, SLOTS = KEY_GROUPS * GROUP_SLOTS, SWEEP_ROWS = 10000 };
+
+static void raise_to(int64_t *n, int64_t least)
+{
+    *n = *n < least ? least : *n;
+}
+
+/* ---- timestamps ---- */
+
+/* Leaves the partition's id in t->id. Checkpoints depend on the hash function. */
+static unsigned slot_of(tracker *t, const page_row *r)
+{
+    t->id.n = 0;
+    page_row_put_id(r, r->layout->n_partition, &t->id);
+    return hash_crc32c(0, buf_view(&t->id)) % SLOTS;
+}
+
+void tracker_note(tracker *t, const page_row *r, int64_t timestamp)
+{
+    unsigned slot = slot_of(t, r);
+    raise_to(&t->newest[slot], timestamp);
+    raise_to(&t->ahead[slot / GROUP_SLOTS], timestamp);
+}
+
+void tracker_resume(tracker *t, const checkpoint *at)
+{
+    for (unsigned i = 0; i < SLOTS; i++) {
+        raise_to(&t->newest[i], at->position_ms * 1000 - 1);
+        raise_to(&t->newest[i], at->ahead[i / GROUP_SLOTS]);
+        raise_to(&t->ahead[i / GROUP_SLOTS], at->ahead[i / GROUP_SLOTS]);
+    }
+}
+
+void tracker_advance(tracker *t, checkpoint *at)
+{
+    t->position_us = at->position_ms * 1000;
+    if (t->images_from_us == INT64_MAX) /* the first post-image was in the last window */
+        t->images_from_us = t->position_us + t->span_us;
+    for (unsigned i = 0; i < KEY_GROUPS; i++)
+        at->ahead[i] = t->ahead[i] < t->position_us ? 0 : t->ahead[i];
+}
+
+/* ---- values ---- */
+
+static uint64_t hash_after(uint64_t seed, bytes value)
+{
+    uint64_t hash[2];
+    hash_murmur3(value, hash);
+    return (hash[0] + 1) * (2 * seed + 1) + seed;
+}
+
+/* That of a collection is the sum for its elements, so added elements add their hash. */
+uint64_t hash_column(const page_row *r, unsigned i)
+{
+    const layout_column *c = &r->layout->columns[i];
+    const type *t = r->specs[i].type;
+    uint64_t sum = 0;
+    elements it;
+    bytes item;
+    if (!r->values[i].p || !c->has_elements || !type_has_elements(t))
+        return r->values[i].p ? hash_after(0, r->values[i]) : 0;
+    elements_open(t, r->values[i], &it, NULL);
+    for (unsigned k = 0; elements_next(&it, &item); k++) {
+        uint64_t seed = t->kind == TYPE_UDT                  ? k
+                        : t->kind == TYPE_MAP && !c->is_list ? hash_after(0, item)
+                                                             : 0;
+        if (t->kind != TYPE_MAP || elements_next(&it, &item))
+            sum += item.p ? hash_after(seed, item) : 0;
+    }
+    return sum;
+}
+
+static void delete_cells(tracked_row *x, const layout *l)
+{
+    for (unsigned i = l->n_key; i < l->n; i++)
+        x->cells[i] = (tracked_cell){CELL_KNOWN};
+    x->marker = MARKER_DELETED;
+}
+
+static void write_cell(tracked_cell *cell, const page_row *r, unsigned i)
+{
+    const layout_column *c = &r->layout->columns[i];
+    bool removes = c->has_elements && r->values[c->deleted_elements].p;
+    bool replaces = r->values[c->deleted].p || !c->has_elements;
+    if (!r->values[i].p && !r->values[c->deleted].p && !removes)
+        return;
+    cell->timestamp = number_of(page_row_own(r, LOG_TIMESTAMP));
+    cell->hash = (replaces ? 0 : cell->hash) + hash_column(r, i);
+    if (replaces)
+        cell->state = CELL_KNOWN;
+    else if (cell->state == CELL_UNTOUCHED)
+        cell->state = CELL_EDITED;
+    else if (cell->state == CELL_KNOWN && removes)
+        cell->state = CELL_EDITED_AGAIN;
+}
+
+/* False: it does not follow from the recent changes. */
+static bool take_post_image(tracked_row *x, const page_row *r)
+{
+    bool follows = true;
+    for (unsigned i = r->layout->n_key; i < r->layout->n; i++) {
+        tracked_cell *cell = &x->cells[i];
+        uint64_t hash = hash_column(r, i);
+        bool is_same = cell->state == CELL_KNOWN && cell->hash == hash;
+        follows &= is_same || cell->state == CELL_UNTOUCHED || cell->state == CELL_EDITED;
+        *cell = (tracked_cell){CELL_KNOWN, hash, is_same ? cell->timestamp : 0};
+    }
+    return follows;
+}
+
+/* ---- rows ---- */
+
+static void row_free(tracked_row *x)
+{
+    buf *all[] = {&x->id, &x->key, &x->where, &x->deletion.bounds[0], &x->deletion.bounds[1]};
+    for (size_t i = 0; i < ARRAY_LEN(all); i++)
+        buf_done(all[i]);
+    free(x->cells);
+    free(x);
+}
+
+static bool is_in_doubt(const tracked_row *x)
+{
+    return x->is_doubted || x->is_listed;
+}
+
+/* Whether the partition's last deletion may have removed the row since its last change. */
+static bool may_be_deleted(const tracker *t, const tracked_row *partition, const tracked_row *x,
+                           const page_row *r)
+{
+    unsigned i = r->layout->n_partition;
+    if (!partition || partition == x || partition->deletion.change <= x->change ||
+        (!x->change && partition->deletion.time_us < page_row_time_us(r) - t->span_us))
+        return false;
+    for (unsigned is_end = 0; is_end < 2; is_end++) {
+        bytes bound = buf_view(&partition->deletion.bounds[is_end]);
+        int order = bound.n ? type_compare(r->specs[i].type, r->values[i], bound) : 0;
+        if (is_end != r->layout->columns[i].is_descending ? order > 0 : order < 0)
+            return false;
+    }
+    return true;
+}
+
+/* Forgets the cells of other columns, and those whose values it does not know. */
+static void begin_change(const tracker *t, tracked_row *x, const layout *l)
+{
+    if (x->layout != l->hash) {
+        x->is_uncertain |= is_in_doubt(x);
+        raise_to(&x->doubt_until_us, x->time_us + t->span_us);
+        free(x->cells);
+        x->cells = xzalloc(l->n * sizeof *x->cells);
+    }
+    for (unsigned i = 0; i < l->n && !is_in_doubt(x); i++)
+        if (x->cells[i].state != CELL_KNOWN)
+            x->cells[i].state = CELL_UNTOUCHED;
+}
+
+/* Finds or adds the row with the first n values of r's key. t->id has that of the partition. */
+static tracked_row *enter_row(tracker *t, const page_row *r, unsigned n, bool adds)
+{
+    size_t partition_n = t->id.n;
+    if (!adds && !t->rows.n)
+        return NULL;
+    const tracked_row *partition = map_get(&t->rows, buf_view(&t->id));
+    t->id.n = 0;
+    page_row_put_id(r, n, &t->id);
+    tracked_row *x = map_get(&t->rows, buf_view(&t->id));
+    if (!x && adds) {
+        x = xzalloc(sizeof *x);
+        buf_bytes(&x->id, buf_view(&t->id));
+        x->is_partition = x->id.n == partition_n && r->layout->n_key > r->layout->n_partition;
+        x->stream = t->stream;
+        x->timestamp = INT64_MIN;
+        map_put(&t->rows, buf_view(&x->id), x);
+    }
+    if (!x || x->change == t->change)
+        return x;
+    begin_change(t, x, r->layout);
+    if (may_be_deleted(t, partition, x, r)) {
+        x->is_uncertain |= is_in_doubt(x);
+        delete_cells(x, r->layout);
+    }
+    x->layout = r->layout->hash;
+    x->change = t->change;
+    x->time_us = page_row_time_us(r);
+    raise_to(&x->timestamp, number_of(page_row_own(r, LOG_TIMESTAMP)));
+    return x;
+}
+
+/* The change may have been missed by the next post-images, unless only its own is in doubt. */
+static void doubt(tracker *t, tracked_row *x, const page_row *r, bool affects_next)
+{
+    unsigned n = x->is_partition ? r->layout->n_partition : r->layout->n_key;
+    if (affects_next)
+        raise_to(&x->doubt_until_us,
+                 (x->time_us > t->position_us ? x->time_us : t->position_us) + t->span_us);
+    if (x->is_doubted)
+        return;
+    arena a;
+    arena_init(&a, 256);
+    x->key.n = x->where.n = 0;
+    print_object(&(row_printer){&x->key, &a, *r}, 0, n, PART_KEY);
+    page_row_put_where(r, n, &x->where);
+    arena_done(&a);
+    x->is_doubted = true;
+    vec_push(&t->doubted, x);
+}
+
+/* ---- changes ---- */
+
+/* Of a partition or a range. Two recent ones count as one of all rows. */
+static void take_wide_deletion(const tracker *t, tracked_row *x, const page_row *r,
+                               cdc_operation operation)
+{
+    buf *bounds = x->deletion.bounds;
+    bool is_end = operation >= CDC_END_INCLUSIVE;
+    if (!is_end) {
+        bool is_first = !x->deletion.change || x->deletion.time_us < x->time_us - t->span_us;
+        x->deletion.has_bounds = is_first && operation != CDC_PARTITION_DELETE;
+        bounds[0].n = bounds[1].n = 0;
+        x->deletion.change = t->change;
+        raise_to(&x->deletion.time_us, x->time_us);
+    }
+    if (x->deletion.has_bounds)
+        buf_bytes(&bounds[is_end], r->values[r->layout->n_partition]);
+    if (operation == CDC_PARTITION_DELETE)
+        delete_cells(x, r->layout);
+}
+
+static void take_delta(const tracker *t, tracked_row *x, const page_row *r, cdc_operation operation)
+{
+    if (operation >= CDC_PARTITION_DELETE && x->is_partition) {
+        take_wide_deletion(t, x, r, operation);
+    } else if (operation >= CDC_ROW_DELETE) {
+        delete_cells(x, r->layout);
+    } else {
+        x->marker = operation == CDC_INSERT ? MARKER_SET : x->marker;
+        for (unsigned i = r->layout->n_key; i < r->layout->n; i++)
+            write_cell(&x->cells[i], r, i);
+    }
+}
+
+/* A post-image whose time is far from its timestamp may have been read long before that time. */
+static void check_post_image(tracker *t, tracked_row *x, const page_row *r)
+{
+    int64_t timestamp = number_of(page_row_own(r, LOG_TIMESTAMP));
+    bool is_displaced =
+        timestamp < x->time_us - CDC_LATE_US || timestamp > x->time_us + CDC_LATE_US;
+    if (!take_post_image(x, r))
+        doubt(t, x, r, true);
+    else if (is_displaced || x->time_us < x->doubt_until_us || x->time_us < t->images_from_us)
+        doubt(t, x, r, false);
+}
+
+static bool is_out_of_order(tracker *t, const page_row *r)
+{
+    int64_t timestamp = number_of(page_row_own(r, LOG_TIMESTAMP));
+    return timestamp <= t->newest[slot_of(t, r)] ||
+           (t->reset_until_us &&
+            (timestamp <= t->reset_until_us || page_row_time_us(r) <= t->reset_until_us));
+}
+
+tracked_row *tracker_add(tracker *t, const page_row *r)
+{
+    cdc_operation operation = page_row_own(r, LOG_OPERATION).p[0];
+    bool is_wide = operation >= CDC_PARTITION_DELETE && operation != CDC_POSTIMAGE;
+    if (operation == CDC_PREIMAGE)
+        return NULL;
+    if (operation == CDC_POSTIMAGE && !t->follows_images) {
+        t->follows_images = true;
+        t->images_from_us = INT64_MAX;
+    }
+    bool is_doubtful = is_out_of_order(t, r);
+    t->stream = stream_index(page_row_own(r, LOG_STREAM));
+    tracked_row *x = enter_row(t, r, is_wide ? r->layout->n_partition : r->layout->n_key,
+                               is_doubtful || t->follows_images);
+    if (!x)
+        return NULL;
+    if (operation == CDC_POSTIMAGE)
+        check_post_image(t, x, r);
+    else
+        take_delta(t, x, r, operation);
+    if (is_doubtful) {
+        doubt(t, x, r, true);
+        x->may_lack_rows |= is_wide && x->is_partition;
+    }
+    return x;
+}
+
+void tracker_end_change(tracker *t, const page_row *last)
+{
+    if (last)
+        tracker_note(t, last, number_of(page_row_own(last, LOG_TIMESTAMP)));
+    for (size_t i = 0; i < t->doubted.n; i++) {
+        tracked_row *x = t->doubted.p[i];
+        if (!x->is_listed)
+            vec_push(&t->listed, x);
+        x->is_listed = true;
+        x->is_doubted = false;
+    }
+    t->doubted.n = 0;
+    t->change++;
+}
+
+/* ---- forgetting ---- */
+
+/* Until this runs, older changes are checked too, which a post-image below QUORUM can miss.
+ * The streams of a window are read one after the other, so only the last one may be unfinished. */
+static void sweep(tracker *t, int64_t end_us)
+{
+    const map_slot *s;
+    for (size_t i = 0; (s = map_next(&t->rows, &i));) {
+        tracked_row *x = s->value;
+        bool is_finished = x->stream != t->stream && x->time_us >= t->position_us;
+        int64_t next_us = is_finished ? end_us : t->position_us;
+        if (x->change != t->change && x->time_us < next_us - t->span_us &&
+            x->doubt_until_us < next_us)
+            row_free(map_del(&t->rows, s->key));
+    }
+    t->sweep_at = 2 * t->rows.n + SWEEP_ROWS;
+}
+
+void tracker_clear(tracker *t, int64_t end_us)
+{
+    for (size_t i = 0; i < t->listed.n; i++) {
+        tracked_row *x = t->listed.p[i];
+        x->is_listed = false;
+        if (!x->is_doubted)
+            x->is_uncertain = x->may_lack_rows = false;
+    }
+    t->listed.n = 0;
+    if (t->rows.n > t->sweep_at)
+        sweep(t, end_us);
+}
+
+/* ---- life cycle ---- */
+
+void tracker_init(tracker *t, int64_t span_us)
+{
+    *t = (tracker){span_us, .newest = xmalloc(SLOTS * sizeof *t->newest), .sweep_at = SWEEP_ROWS,
+                   .change = 1};
+    for (unsigned i = 0; i < SLOTS; i++)
+        t->newest[i] = INT64_MIN;
+}
+
+void tracker_done(tracker *t)
+{
+    const map_slot *s;
+    for (size_t i = 0; (s = map_next(&t->rows, &i));)
+        row_free(s->value);
+    map_done(&t->rows);
+    vec_done(&t->doubted);
+    vec_done(&t->listed);
+    buf_done(&t->id);
+    free(t->newest);
+}
