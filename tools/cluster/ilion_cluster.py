@@ -34,7 +34,7 @@ Options:
   --secure                        create: set up passwords, and TLS with a certificate authority of the cluster's own
   --backup-destination URL        create: where backups go, a directory or s3://BUCKET/PATH?endpoint=URL&region=NAME
   --backup-schedule WHEN          create: hourly, daily, weekly, an interval such as 6h, or a crontab line
-  --backup-retention N|AGE        create: keep so many backups, or those up to an age such as 30d (default: all)
+  --backup-retention N|AGE        create: keep so many scheduled backups, or those up to an age such as 30d (default: all)
   --backup-continuous             create: upload the commit logs too, for nodetool restore --at
   --backup-credentials FILE       create: the bucket's credentials, for all nodes (default: from the AWS_* variables)
   --backup-key FILE               create: the key that encrypts the backups, for all nodes

@@ -29,7 +29,7 @@ typedef struct shipper {
     _Atomic int64_t until_ms; /* of the last status */
     log_history history;
     bool is_member;  /* it has been in the ring during this run */
-    int64_t left_ms; /* when it was decommissioned; 0: it was not */
+    int64_t left_ms; /* when it left the ring; 0: it has not */
     bool failing;
 } shipper;
 
@@ -232,7 +232,9 @@ static void observe(shipper *s)
 {
     node_state state = node_get_state(s->node);
     s->is_member |= state == NODE_NORMAL || state == NODE_MOVING || state == NODE_LEAVING;
-    if (!s->left_ms && (state == NODE_LEFT || state == NODE_DECOMMISSIONED))
+    if (!s->is_member || s->node->ring->endpoints[s->node->ring->local].placed)
+        s->left_ms = 0;
+    else if (!s->left_ms)
         s->left_ms = env_now_us(s->node->home) / 1000;
     log_history_observe(&s->history);
 }
@@ -241,7 +243,7 @@ static void co_fn observe_and_save(void *arg)
 {
     shipper *s = arg;
     observe(s);
-    if (s->left_ms && !s->failing)
+    if (s->left_ms > s->until_ms + 1 && !s->failing)
         co_signal(s->node->home, &s->wake);
     log_history_save(&s->history, &(err_info){0}); /* or else the next call does */
 }
@@ -291,7 +293,7 @@ int co_fn step_ship_log(backup_task *t, reader *args, buf *answer)
     (void)args, (void)answer;
     int r =
         coordinator_require_feature(t->node->coordinator, TASK_REQUEST(t), FEATURE_EXACT_REPLAY);
-    if (r < 0 || !s)
+    if (r < 0 || !s || writer_is_refused(t->node->backups->writer))
         return r;
     /* The current millisecond is never complete, and the leader's clock may be ahead. */
     env_sleep_us(t->node->home, 2000 + 4000 * s->history.status.clock_error_ms);

@@ -150,12 +150,25 @@ static int co_fn hold_between_transactions(taking *x)
                    PAUSE_LEASE_US / 1000000);
 }
 
+/* A name that is taken is the caller's mistake, and no failure of the cluster's backups. */
+static int co_fn check_destination(job *j)
+{
+    backup_task *t = &j->task;
+    int r = job_check_writer(j);
+    if (r != ERR_UNAUTHORIZED)
+        return r < 0 ? r : choose_name(j);
+    err_info why = t->err;
+    if (!j->order.name || choose_name(j) != ERR_EXISTS)
+        return err_set(&t->err, r, "%s", why.text);
+    return err_set(&t->err, ERR_EXISTS, "a backup of this name already exists, and %s", why.text);
+}
+
 static int co_fn hold_files(taking *x)
 {
     job *j = x->job;
     backup_task *t = &j->task;
     int r = job_claim(j);
-    if (r != 0 || (r = job_check_writer(j)) < 0 || (r = choose_name(j)) != 0)
+    if (r != 0 || (r = check_destination(j)) != 0)
         return r;
     x->manifest.id = (backup_id){j->name, task_now_ms(t), t->node->host_id};
     x->manifest.cluster = t->node->cluster_id;

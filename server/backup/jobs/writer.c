@@ -169,7 +169,7 @@ static int find_directory(backup_task *t, const char *path, bool was_used, file_
         return r;
     if (was_used || may_be_unmounted(e, parent, &t->arena))
         return err_set(&t->err, ERR_IO,
-                       "the directory %s of backup_destination does not exist. Mount or create it; "
+                       "backup_destination %s does not exist. Mount or create it; "
                        "a directory must be shared by all nodes",
                        path);
     if ((r = env_mkdirs(e, path, &t->err)) < 0 || (r = env_sync_dir(e, parent, &t->err)) < 0)

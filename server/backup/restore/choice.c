@@ -3,12 +3,15 @@
 #include "base/hash.h"
 #include "server/backup/jobs/health.h"
 #include "server/backup/jobs/placement.h"
+#include "server/core/state.h"
 
 enum { PIN_MS = 24 * 3600 * 1000 };
 
 typedef struct choice {
     restore_plan *plan;
-    bool is_new_cluster; /* it has no tables, and has never tried to take a backup */
+    /* Of this cluster. */
+    bool has_tables, has_failed_backup;
+    bytes restored_leader; /* see RESTORED_KEY */
     bool is_own;
 } choice;
 
@@ -42,7 +45,16 @@ static const catalog_entry *find_before(const catalog *c, const job_order *o, bo
     return found;
 }
 
-/* A new cluster that finds the backups of one other can mean only those. */
+static bool was_restored_before(const choice *x, const catalog *c)
+{
+    for (unsigned i = 0; i < c->n; i++)
+        if (bytes_eq(uuid_bytes(&c->entries[i].manifest.id.leader), x->restored_leader))
+            return true;
+    return false;
+}
+
+/* A cluster that is new, or is a restore of the only other one, can mean only that one's backups.
+ * If it has tried to take backups, the operator may expect those. */
 static int check_on_purpose(backup_task *t, const choice *x, const catalog *c,
                             const catalog_entry *e)
 {
@@ -52,7 +64,7 @@ static int check_on_purpose(backup_task *t, const choice *x, const catalog *c,
             return err_set(
                 &t->err, ERR_INVALID,
                 "the destination has backups of several clusters. Name the one to start from");
-    if (x->is_new_cluster || restore_has_begun(t, identify(&x->plan->job->order, &m->id)))
+    if (!x->has_failed_backup && (!x->has_tables || was_restored_before(x, c)))
         return 0;
     return err_set(&t->err, ERR_INVALID,
                    "the destination has only the backups of another cluster, '%.100s'. To restore "
@@ -102,14 +114,15 @@ static int choose(backup_task *t, void *arg)
     return 0;
 }
 
-static bool is_new_cluster(node *n)
+static int co_fn describe_cluster(backup_task *t, choice *x)
 {
+    node *n = t->node;
     schema *s = coordinator_schema(n->coordinator, n->home);
-    bool has_tables = false;
     for (unsigned i = 0; i < s->n_tables; i++)
-        has_tables |= table_is_backed_up(s->tables[i]);
+        x->has_tables |= table_is_backed_up(s->tables[i]);
     schema_unref(s);
-    return !has_tables && !backups_get_health(n->backups).failure;
+    x->has_failed_backup = backups_get_health(n->backups).failure;
+    return state_get(n, RESTORED_KEY, &t->arena, &x->restored_leader, &t->err);
 }
 
 static int put_pin(backup_task *t, void *arg)
@@ -126,9 +139,9 @@ int co_fn restore_choose_backup(restore_plan *p)
 {
     job *j = p->job;
     backup_task *t = &j->task;
-    choice x = {p, is_new_cluster(t->node)};
-    int r = task_run(t, choose, &x);
-    if (r < 0)
+    choice x = {p};
+    int r = describe_cluster(t, &x);
+    if (r < 0 || (r = task_run(t, choose, &x)) < 0)
         return r;
     job_set_name(j, p->manifest.id.name);
     p->order.id = identify(&j->order, &p->manifest.id);

@@ -125,12 +125,13 @@ static void lose(download *d, source *s, const char *why)
     contents_lose_file(&d->contents, s->table, s->file, (lost_object){object_of(s, a), why}, a);
 }
 
-/* A node that downloads for itself cannot warn the operator, so it accepts no doubt. */
+/* A node that downloads for itself cannot warn the operator, so it accepts no doubt. Nor does
+ * a point in time. */
 static int check_coverage(download *d)
 {
     backup_task *t = d->task;
     const lost_objects *lost = &d->contents.lost;
-    const char *gaps = coverage_summary(&d->contents, !d->job, &t->arena);
+    const char *gaps = coverage_summary(&d->contents, !d->job || d->order->replay.at_ms, &t->arena);
     if (!gaps || (d->job && d->job->order.allows_missing))
         return 0;
     return err_set(&t->err, ERR_CORRUPT, "%.350s%s%s. %s", lost->n ? lost->p->why : "",

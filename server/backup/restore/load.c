@@ -8,6 +8,7 @@
 #include "cql/auth/login.h"
 #include "server/backup/jobs/placement.h"
 #include "server/backup/restore/pieces.h"
+#include "server/core/state.h"
 #include "storage/maintenance/import.h"
 
 enum { POLL_US = 20000, SCHEMA_WAIT_US = 60000000, BUILD_FAILURES_MAX = 20 };
@@ -22,11 +23,6 @@ typedef struct mark {
 static const char *mark_path(backup_task *t, uint64_t id)
 {
     return arena_printf(&t->arena, "%s/%016" PRIx64, staging_path(t, "begun"), id);
-}
-
-bool restore_has_begun(backup_task *t, uint64_t id)
-{
-    return env_exists(t->node->home, mark_path(t, id));
 }
 
 static int read_mark(backup_task *t, void *arg)
@@ -86,6 +82,8 @@ int co_fn step_begin(backup_task *t, reader *args, buf *answer)
     restore_order o;
     (void)answer;
     int r = restore_order_read(t, args, &o);
+    if (r == 0)
+        r = state_put(t->node, RESTORED_KEY, uuid_bytes(&o.backup.leader), &t->err);
     return r < 0 ? r : task_run(t, write_mark, &o);
 }
 

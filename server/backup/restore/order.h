@@ -37,8 +37,8 @@ int restore_order_read(backup_task *t, reader *args, restore_order *ret);
 
 step_fn step_inspect, step_fetch, step_begin, step_load, step_build, step_clean;
 
-/* Whether this node has the mark of that restore. It blocks. */
-bool restore_has_begun(backup_task *t, uint64_t id);
+/* In system.ilion_state: the host id of the leader of the backup that was last restored here. */
+#define RESTORED_KEY "backup restored"
 
 /* A folder below .restore/. */
 const char *staging_path(backup_task *t, const char *folder);

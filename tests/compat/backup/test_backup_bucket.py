@@ -80,7 +80,7 @@ def test_more_objects_than_one_listing_holds(bucket):
         cluster.tool('deletebackup', 'many')
         cluster.tool('verifybackup', 'same')
         cluster.tool('deletebackup', 'same')
-        assert bucket.keys() == []
+        assert {key.split('/')[0] for key in bucket.keys()} == {'cluster'}
 
 
 def test_a_multipart_file_through_503s_and_cut_connections(bucket):
@@ -253,7 +253,7 @@ def run_with_kill(cluster, proxy, step, victim, *command):
 
 @pytest.mark.parametrize('victim', [0, 2], ids=['leader', 'other'])
 def test_a_kill_at_each_step_of_a_backup(bucket, victim):
-    with on(bucket.url, 3, 'backup_retention: 2\n') as cluster:
+    with on(bucket.url, 3, 'backup_retention: 2\nbackup_retention_includes_manual: true\n') as cluster:
         cluster.fill_shop()
         expected = {}
         for i, step in enumerate(['GET .*backups%2F', r'PUT .*\.schema', r'PUT .*/backups/.*\.[0-9a-f-]{36}', 'PUT .*/data/',
@@ -273,7 +273,7 @@ def test_a_kill_at_each_step_of_a_backup(bucket, victim):
                 assert cluster.rows('SELECT * FROM shop.copy') == expected[name]
         for name in cluster.backups():
             cluster.tool('deletebackup', name)
-        assert bucket.keys() == []
+        assert {key.split('/')[0] for key in bucket.keys()} == {'cluster'}
 
 
 @pytest.mark.parametrize('victim', [0, 2], ids=['leader', 'other'])

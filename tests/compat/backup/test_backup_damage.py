@@ -241,7 +241,7 @@ def test_the_only_replica_is_corrupt(tmp_path):
         corrupt(path, -20)
         cluster.restart(0)  # it cannot open the file
         assert 'no intact replica of ks.t (-9223372036854775808,9223372036854775807]' in cluster.refusal('backup')
-        assert list(cluster.backups()) == ['sound']
+        assert [b['incomplete_keyspaces'] for b in cluster.backups().values()] == [[], ['ks'], ['ks']]
 
 
 def test_a_node_that_joined_without_its_rows_is_incomplete(tmp_path):

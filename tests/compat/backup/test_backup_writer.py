@@ -43,6 +43,7 @@ def test_a_second_cluster_only_reads(tmp_path):
         assert 'is of another cluster' in second.tool('restore', 'b', '--at', at, '--replace')
         assert second.rows('SELECT * FROM ks.t') == [(1,)]
         assert 'belongs to another cluster' in second.refusal('backup')  # although it is a clone now
+        assert 'name the backup' in second.refusal('restore', '--at', at, '--replace')
         assert eventually(lambda: second.status()['log_behind']) and not second.backups()['b']['own']
     assert contents(tmp_path) == before
 

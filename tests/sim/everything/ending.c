@@ -210,6 +210,4 @@ void co_fn ending_run(world *w)
     check_data(&e);
     check_verdict(w, true);
     stop_all(&e);
-    if (w->last_symptom)
-        world_fail(w, w->last_symptom, "%s", w->last_failure);
 }

@@ -111,6 +111,12 @@ static void co_fn note_missing(world *w, backup *b, int64_t begin_us)
     b->gone_us = world_now(w);
 }
 
+/* Its job has failed, and the operator does not rely on it. */
+static bool is_incomplete(const json_t *entry)
+{
+    return json_array_size(json_object_get(entry, "incomplete_keyspaces"));
+}
+
 bool co_fn inventory_list(step *s)
 {
     world *w = s->world;
@@ -122,7 +128,8 @@ bool co_fn inventory_list(step *s)
         return false;
     listed.n = 0;
     for (size_t i = 0; i < json_array_size(entries); i++)
-        note_listed(w, json_array_get(entries, i), begin_us);
+        if (!is_incomplete(json_array_get(entries, i)))
+            note_listed(w, json_array_get(entries, i), begin_us);
     for (size_t i = 0; i < known.n; i++)
         if (!is_listed(known.p[i]))
             note_missing(w, known.p[i], begin_us);
