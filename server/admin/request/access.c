@@ -233,6 +233,8 @@ int co_fn access_check_params(admin_request *q)
     admin_permission p = q->endpoint->permission;
     if (request_param(q, "archive_command")) /* it runs with access to all of the node's files */
         return check(q, superuser("Only superusers can set an archive command"));
+    if (p == ADMIN_BACKUP && request_flag(q, "take_over")) /* it ends another cluster's backups */
+        return check(q, to_act_on(q, MAY_MODIFY, "backup"));
     if (p == ADMIN_RESTORE)
         return check_restoring(q);
     return p == ADMIN_READ_DATA ? check_reading(q) : p == ADMIN_LOAD_DATA ? check_loading(q) : 0;

@@ -68,7 +68,7 @@ def test_each_operation_has_its_permission(secured):
 
     copy = 'restore?name=b&table=Ks.T&as=copy'
     for grant, request in [("EXECUTE ON MBEAN 'backup'", 'create?name=own'), ("MODIFY ON MBEAN 'backup'", 'delete?name=own')]:
-        assert status(request) == 403
+        assert status(request) == status('create?take_over=true') == 403
         secured.execute(f'GRANT {grant} TO operator')
         assert status(request) == 200 and ask(secured.nodes[0], 'POST /api/v1/flush', ('operator', 'a')).status == 403
     grants = ["EXECUTE ON MBEAN 'restore'", 'SELECT ON "Ks"."T"', 'UNMASK ON "Ks"."T"', 'CREATE ON KEYSPACE "Ks"',

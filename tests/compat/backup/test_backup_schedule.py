@@ -173,3 +173,27 @@ def test_the_commands_of_the_manual(tmp_path):
         cluster.tool(*shlex.split(point_in_time.replace('$TIME', at)))
         assert cluster.rows('SELECT k FROM shop.orders_monday') == [(1,)]
         assert cluster.rows('SELECT k FROM shop.orders') == [(1,), (2,)]
+
+
+def test_the_runbook_for_a_lost_cluster(tmp_path):
+    settings = CONTINUOUS + 'backup_schedule: daily\nbackup_retention: 1\n'
+    with started(3, tmp_path.as_uri(), settings) as lost:
+        lost.fill_shop()
+        lost.tool('backup')
+        lost.execute('INSERT INTO shop.changed (k) VALUES (2)')
+        expected = lost.shop()
+        time.sleep(2)  # the periods are listed in whole seconds
+        lost.uploaded_moment(0, 1, 2)
+        for node in lost.nodes:
+            node.kill()
+    listing, *commands = re.findall(r'(?m)^ +nodetool (.*)', (ROOT / 'docs/operate/lost-cluster.md').read_text())
+    with started(2, tmp_path.as_uri(), settings) as cluster:
+        listed = cluster.tool(listing)
+        name, at = re.findall(r'(?m)^(\S+) +\S+Z', listed)[-1], re.findall(r'to (\S+) can be restored', listed)[-1]
+        for command in commands:
+            cluster.tool(*shlex.split(command.replace('$NAME', name).replace('$TIME', at)))
+        assert cluster.shop() == expected
+        cluster.execute('INSERT INTO shop.changed (k) VALUES (3)')
+        eventually(lambda: not any(cluster.status(i)['log_behind'] for i in (0, 1)))
+        cluster.tool('restore', '--at', moment(), '--table', 'shop.changed', '--as', 'again')
+        assert cluster.rows('SELECT k FROM shop.again') == [(1,), (2,), (3,)] and name in cluster.backups()

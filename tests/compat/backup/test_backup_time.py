@@ -1,4 +1,5 @@
 """A point in time is right or refused."""
+import contextlib
 import datetime
 import pathlib
 import re
@@ -6,9 +7,15 @@ import time
 
 import pytest
 
+import clients
+from admin_client import ask
 from backup_clusters import CONTINUOUS, changed, flipped, moment, objects, started
+from conftest import require_program
 from monitor_client import eventually, reasons
+from test_full_disk import CrampedNode
 from test_ring import quorum
+
+from cassandra.cluster import Cluster  # noqa: E402
 
 pytestmark = pytest.mark.backups
 KEYSPACE = "CREATE KEYSPACE ks WITH replication = {'class': 'SimpleStrategy', 'replication_factor': %d}"
@@ -117,3 +124,24 @@ def test_the_listed_window_can_be_restored(tmp_path):
         assert [restored(cluster, at) for at in window] == [[1], [1]]
         earlier = datetime.datetime.fromisoformat(window[0]) - datetime.timedelta(seconds=1)
         assert 'no backup from before' in cluster.refusal('restore', '--at', earlier.isoformat(), '--replace')
+
+
+def test_the_backlog_does_not_fill_a_small_disk(tmp_path):
+    """Twice as much is written as the disk holds."""
+    directory = tmp_path / 'backups'
+    directory.mkdir()
+    with contextlib.ExitStack() as stack:
+        node = CrampedNode(require_program(), config=f'backup_destination: {directory.as_uri()}\nbackup_continuous: true\n'
+                           'commitlog_segment_size: 1MiB\ncommitlog_total_space: 8MiB\n')
+        stack.callback(node.remove)
+        node.mount(stack)
+        node.start()
+        session = stack.enter_context(Cluster([node.host], port=node.native_port, **clients.PATIENT)).connect()
+        for statement in (TABLE % 1).split(';'):
+            session.execute(statement)
+        assert ask(node, 'POST /api/v1/backups/create').json['state'] == 'succeeded'
+        directory.rename(tmp_path / 'away')
+        insert = session.prepare('INSERT INTO ks.t (k, v) VALUES (0, ?)')
+        for _ in range(1000):
+            session.execute(insert, [bytes(100000)])
+        assert 'backup_overdue' in reasons(node)

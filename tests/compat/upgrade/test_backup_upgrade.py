@@ -48,7 +48,7 @@ def test_a_cluster_keeps_its_backups_and_its_log(earlier, tmp_path):
         write(0)
         with started(1, tmp_path.as_uri()) as other:
             assert 'belongs to another cluster (see its backup old)' in other.refusal('backup')
-            other.tool('restore', '--at', moments[0])
+            other.tool('restore', 'old', '--at', moments[0])
             assert other.rows('SELECT * FROM ks.t') == [(0,)]
         cluster.nodes[1].path = current
         cluster.restart(1)
