@@ -293,8 +293,10 @@ int co_fn step_ship_log(backup_task *t, reader *args, buf *answer)
     (void)args, (void)answer;
     int r =
         coordinator_require_feature(t->node->coordinator, TASK_REQUEST(t), FEATURE_EXACT_REPLAY);
-    if (r < 0 || !s || writer_is_refused(t->node->backups->writer))
-        return r;
+    if (r < 0) /* for ERR_NOT_SUPPORTED, the leader would blame this node's release */
+        return t->err.code = ERR_INVALID;
+    if (!s || writer_is_refused(t->node->backups->writer))
+        return 0;
     /* The current millisecond is never complete, and the leader's clock may be ahead. */
     env_sleep_us(t->node->home, 2000 + 4000 * s->history.status.clock_error_ms);
     ship_all(s, &t->effort->stop, UPLOAD_WAIT_US, &t->err);
