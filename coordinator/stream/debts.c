@@ -92,12 +92,9 @@ void debts_add(coordinator *c, const debt *d)
     debt sum = *d;
     const debt *old = owed_find(c, d->kind, &d->id);
     arena_init(&a, 1024);
-    key_ranges rest = key_ranges_subtract(WHOLE_RING, debt_ranges(d), &a);
-    if (old) {
-        rest = key_ranges_subtract(rest, debt_ranges(old), &a);
-        sum.causes |= old->causes;
-    }
-    put_ranges(c, sum, key_ranges_subtract(WHOLE_RING, rest, &a));
+    sum.causes |= old ? old->causes : 0;
+    put_ranges(c, sum,
+               key_ranges_union(debt_ranges(d), old ? debt_ranges(old) : (key_ranges){0}, &a));
     arena_done(&a);
     c->debts->additions++;
     co_signal(c->home, &c->debts->added);

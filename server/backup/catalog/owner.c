@@ -85,6 +85,7 @@ int writer_record_read(backup_task *t, const uuid *cluster, const uuid *host, wr
     ret->site = rd_be64(&in);
     ret->seen_ms = rd_time_ms(&in);
     ret->address = rd_text(&in, &t->arena);
+    ret->generation = (int32_t)rd_be32(&in);
     return in.bad ? catalog_malformed(t, object) : 0;
 }
 
@@ -97,10 +98,11 @@ int writer_record_write(backup_task *t, const uuid *cluster, const uuid *host,
     buf_be64(&out, w->site);
     buf_vint(&out, (uint64_t)w->seen_ms);
     buf_vbytes(&out, bytes_str(w->address));
+    buf_be32(&out, (uint32_t)w->generation);
     return catalog_put(t, record_object(cluster, host, &t->arena), &out);
 }
 
-/* A copy of a node has its host id, and usually another address. */
+/* A copy of a node has its host id, but another generation. */
 int owner_has_peer(backup_task *t, const uuid *cluster)
 {
     object_listing all;
@@ -113,7 +115,7 @@ int owner_has_peer(backup_task *t, const uuid *cluster)
             !object_find(&all, record_object(cluster, &e->host_id, &t->arena)))
             continue;
         r = writer_record_read(t, cluster, &e->host_id, &w);
-        r = r == 0                                   ? strcmp(w.address, e->address) == 0
+        r = r == 0 ? w.generation == e->generation && strcmp(w.address, e->address) == 0
             : r == ERR_CORRUPT || r == ERR_NOT_FOUND ? 0
                                                      : r;
     }

@@ -28,11 +28,12 @@ typedef struct writer_record {
     uint64_t site;  /* a hash of the machine, its boot, the address and the data directory */
     int64_t seen_ms;
     const char *address;
+    int32_t generation; /* in gossip */
 } writer_record;
 
 /* ERR_NOT_FOUND; ERR_CORRUPT: it exists, but cannot be read. */
 int writer_record_read(backup_task *t, const uuid *cluster, const uuid *host, writer_record *ret);
 int writer_record_write(backup_task *t, const uuid *cluster, const uuid *host,
                         const writer_record *w);
-/* 1 if another node of the task's ring has a record in this cluster, at its present address. */
+/* 1 if another node of the task's ring has written a record in this cluster, in its present run. */
 int owner_has_peer(backup_task *t, const uuid *cluster);

@@ -239,7 +239,8 @@ static int judge_record(backup_task *t, check *x, const writer_record *found)
 {
     bool has_token = found->token == x->state.token || found->token == x->state.confirmed;
     int64_t age_ms = task_now_ms(t) - found->seen_ms;
-    x->renews = found->token != x->state.token || age_ms >= RENEW_MS || age_ms < 0;
+    x->renews = found->token != x->state.token || found->generation != x->record.generation ||
+                age_ms >= RENEW_MS || age_ms < 0;
     x->displaces = !has_token;
     if (x->intent >= INTENT_TAKE_OVER || x->is_replacement)
         return 0;
@@ -324,7 +325,7 @@ static int co_fn check_once(writer *w, backup_task *t, intent i, const uuid *clu
     check x = {i,
                w->state,
                !uuid_eq(w->state.host, n->host_id),
-               {w->state.token, w->site, 0, n->config->broadcast_address}};
+               {w->state.token, w->site, 0, n->config->broadcast_address, n->generation}};
     x.state.host = n->host_id;
     x.state.cluster = cluster ? *cluster : x.state.cluster;
     int r = w->is_saved ? 0 : save_state(w, &w->state, &t->err);
@@ -378,11 +379,14 @@ static void co_fn keep_renewing(void *arg)
     node *n = w->node;
     int64_t next_us = 0;
     unsigned n_endpoints = 0;
+    int32_t generation = 0;
     do {
-        if (env_mono_us(n->home) < next_us && n->ring->n_endpoints == n_endpoints)
+        if (env_mono_us(n->home) < next_us && n->ring->n_endpoints == n_endpoints &&
+            n->generation == generation)
             continue;
         backup_task t;
         n_endpoints = n->ring->n_endpoints;
+        generation = n->generation;
         task_init(&t, n, &n->backups->listing);
         int r = run_check(&t, INTENT_RENEW, NULL);
         task_done(&t);

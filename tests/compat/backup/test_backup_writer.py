@@ -94,6 +94,17 @@ def test_a_copied_disk_writes_nothing(tmp_path, copy_starts_first):
         assert list(copy.backups()) == ['moved'] and 'data directory is a copy' in original.refusal('backup')
 
 
+def test_a_new_node_beside_a_copied_disk_writes_nothing(tmp_path):
+    with started(1, tmp_path.as_uri()) as original, contextlib.ExitStack() as stack:
+        original.tool('backup', '--name', 'b')
+        original.nodes[0].stop()
+        copy = BackupCluster(2, tmp_path.as_uri())
+        stack.callback(copy.remove)
+        copy_disk(original.nodes[0].dir, copy.nodes[0].dir)
+        copy.start()
+        assert 'belongs to another cluster' in copy.refusal('backup', node=1)
+
+
 def test_a_disk_that_was_rolled_back(tmp_path):
     """Its log has writes that the node no longer has."""
     with started(1, tmp_path.as_uri(), CONTINUOUS) as cluster:
