@@ -61,10 +61,15 @@ static int co_fn derive_rows(coordinator *c, request *rq, change_source *from, m
     return r < 0 ? r : request_yield(rq);
 }
 
-/* Only the log rows stay in the request's memory; the stored rows are freed. ret_is_new is always
- * set: the read has found nothing. */
+typedef struct imaged {
+    mutation *log;
+    bool is_new; /* the read has found nothing */
+} imaged;
+
+/* Only the log rows stay in the request's memory; the stored rows are freed. It sets ret->is_new
+ * also after an error. */
 static int co_fn derive_with_images(coordinator *c, request *rq, const write_request *w,
-                                    change_source from, mutation *ret, bool *ret_is_new)
+                                    change_source from, imaged *ret)
 {
     arena scratch;
     request own = *rq;
@@ -73,12 +78,13 @@ static int co_fn derive_with_images(coordinator *c, request *rq, const write_req
     arena_init(&scratch, 8 << 10);
     own.arena = &scratch;
     int r = read_before(c, &own, w, &from);
-    *ret_is_new = r == 0 && !from.before;
+    ret->is_new = r == 0 && !from.before;
     if (r == 0 && (r = request_yield(&own)) == 0 && (r = derive_rows(c, &own, &from, &m)) == 0 &&
         (r = admit_size(c, &own, &(const mutation *){&m}, 1)) == 0)
         mutation_encode(&m, &encoded);
     arena_done(&scratch);
-    return r < 0 ? r : mutation_decode(buf_finish(&encoded, rq->arena), rq->arena, ret, rq->err);
+    return r < 0 ? r
+                 : mutation_decode(buf_finish(&encoded, rq->arena), rq->arena, ret->log, rq->err);
 }
 
 /* The limits on memory, size or tombstones would refuse the write again at every retry. */
@@ -94,11 +100,11 @@ static int co_fn derive(coordinator *c, request *rq, const write_request *w, cha
                         mutation *ret)
 {
     const table *t = from->base;
-    bool is_new;
+    imaged result = {ret};
     if (!cdc_has_images(&t->options.capture))
         return derive_rows(c, rq, from, ret);
-    int r = derive_with_images(c, rq, w, *from, ret, &is_new);
-    if (!exceeds_limits(r, rq->err) || is_new || from->n < w->n || !before_is_one_row(from))
+    int r = derive_with_images(c, rq, w, *from, &result);
+    if (!exceeds_limits(r, rq->err) || result.is_new || from->n < w->n || !before_is_one_row(from))
         return r;
     log_warn(rq->env->log, "Omitting the CDC images of a write to %s.%s: %s", t->keyspace, t->name,
              rq->err->text);

@@ -206,6 +206,28 @@ static int delete_records(backup_task *t, const purging *p)
 
 /* ---- commit logs ---- */
 
+/* A node that has just begun to join may be missing from the task's ring, and has no status yet. */
+static bool may_be_member(const backup_task *t, const host_log *l)
+{
+    bool is_recent = l->n && task_now_ms(t) - l->objects[l->n - 1].uploaded_ms < ABANDONED_MS;
+    return ring_host(t->ring, &l->host) || (!l->status.next && !l->unreadable && is_recent);
+}
+
+/* No status names a node while it joins, but its log will belong to this cluster's backups. */
+static void add_needs(const backup_task *t, const catalog_entry *e, const cluster_log *all,
+                      unsigned *first)
+{
+    arena scratch;
+    arena_init_shared(&scratch, 4096);
+    cluster_log related = cluster_log_of(all, &e->manifest, &scratch);
+    for (unsigned i = 0; i < all->n; i++) {
+        const host_log *l = &all->hosts[i];
+        if (cluster_log_find(&related, &l->host) || (e->is_own && may_be_member(t, l)))
+            first[i] = MIN(first[i], host_log_start(l, &e->manifest).first);
+    }
+    arena_done(&scratch);
+}
+
 /* For each log, the first object that a backup needs; NEEDED_BY_NONE if no backup is related. */
 #define NEEDED_BY_NONE UINT_MAX
 static unsigned *find_needed(backup_task *t, const purging *p, const cluster_log *all)
@@ -213,27 +235,10 @@ static unsigned *find_needed(backup_task *t, const purging *p, const cluster_log
     unsigned *first = arena_array(&t->arena, unsigned, all->n + 1);
     for (unsigned i = 0; i < all->n; i++)
         first[i] = NEEDED_BY_NONE;
-    for (const catalog_entry *e = p->catalog.entries; e < p->catalog.entries + p->catalog.n; e++) {
-        arena scratch;
-        arena_init_shared(&scratch, 4096);
-        cluster_log logs =
-            e->has_expired_logs ? (cluster_log){0} : cluster_log_of(all, &e->manifest, &scratch);
-        for (const host_log *l = logs.hosts; l < logs.hosts + logs.n; l++) {
-            const host_log *stored = cluster_log_find(all, &l->host);
-            if (stored)
-                first[stored - all->hosts] =
-                    MIN(first[stored - all->hosts], host_log_start(l, &e->manifest).first);
-        }
-        arena_done(&scratch);
-    }
+    for (const catalog_entry *e = p->catalog.entries; e < p->catalog.entries + p->catalog.n; e++)
+        if (!e->has_expired_logs)
+            add_needs(t, e, all, first);
     return first;
-}
-
-/* A node that has just begun to join may be missing from the task's ring, and has no status yet. */
-static bool may_be_member(const backup_task *t, const host_log *l)
-{
-    bool is_recent = l->n && task_now_ms(t) - l->objects[l->n - 1].uploaded_ms < ABANDONED_MS;
-    return ring_host(t->ring, &l->host) || (!l->status.next && !l->unreadable && is_recent);
 }
 
 /* The last segment before the needed ones stays, and shows that no needed one is missing. */

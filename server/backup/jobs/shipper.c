@@ -12,7 +12,7 @@
 #include "storage/log/archive.h"
 
 enum { POLL_US = 10000, UPLOAD_WAIT_US = 30000000, LAST_WAIT_US = 10000000, BEHIND_MS = 120000 };
-enum { OBSERVE_US = 1000000 };
+enum { OBSERVE_US = 1000000, MEETING_US = 30000000 };
 #define SINCE_KEY "backup log"
 
 typedef struct shipper {
@@ -149,6 +149,12 @@ static bool is_finding_ring(node *n)
            (node_get_state(n) == NODE_ANNOUNCED && n->ring->n_endpoints == 1);
 }
 
+/* The seeds of a new cluster each begin alone, and one claims the destination before they meet. */
+static bool is_new(const node *n)
+{
+    return env_now_us(n->home) - n->first_start_us < MEETING_US;
+}
+
 int co_fn backups_ship_segment(void *arg, const char *path, uint64_t size, err_info *err)
 {
     node *n = arg;
@@ -159,7 +165,12 @@ int co_fn backups_ship_segment(void *arg, const char *path, uint64_t size, err_i
         return err_set(err, ERR_CANCELLED, "the node has not started");
     if (n->ring->endpoints[n->ring->local].status == ENDPOINT_COORDINATOR)
         return 0; /* it has no rows */
-    return run_locked(s, upload_segment, &(segment_upload){path, size}, err);
+    int r;
+    do
+        r = run_locked(s, upload_segment, &(segment_upload){path, size}, err);
+    while (r == ERR_UNAUTHORIZED && is_new(n) &&
+           background_sleep_us(&n->backups->tasks, OBSERVE_US));
+    return r;
 }
 
 /* ---- the backlog ---- */

@@ -28,7 +28,8 @@ int64_t replay_last_event_us(const replay_plan *p, const uuid *table, bool trunc
 {
     int64_t last_us = 0;
     for (const table_event *e = p->events; e < p->events + p->n_events; e++)
-        if (uuid_eq(e->table, *table) && (e->edit.p != NULL) == truncation && !e->precedes_backup && e->time_us > last_us)
+        if (uuid_eq(e->table, *table) && (e->edit.p != NULL) == truncation && !e->precedes_backup &&
+            e->time_us > last_us)
             last_us = e->time_us;
     return last_us;
 }
@@ -39,7 +40,8 @@ static log_cut find_cut(const replay_plan *p, const uuid *table, const uuid *hos
     log_cut c = {replay_last_event_us(p, table, true)};
     for (const table_event *e = p->events; e < p->events + p->n_events; e++)
         if (uuid_eq(e->table, *table) && uuid_eq(e->host, *host) && e->edit.p &&
-            (e->precedes_backup ? !c.time_us : e->time_us > c.time_us - SAME_TRUNCATION_US) && truncation_edit_read(e->edit, &c.edit))
+            (e->precedes_backup ? !c.time_us : e->time_us > c.time_us - SAME_TRUNCATION_US) &&
+            truncation_edit_read(e->edit, &c.edit))
             return (log_cut){e->time_us, true, c.edit};
     return c;
 }

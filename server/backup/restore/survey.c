@@ -46,8 +46,7 @@ static int note_truncation(backup_task *t, reading *x, const mutation *m)
     int64_t time_us = m->deletion.timestamp;
     if (!truncation_edit_read(m->key, &edit) || time_us < 0 || time_us > TIME_MAX_MS * 1000)
         return err_set(&t->err, ERR_CORRUPT, "a truncation record is malformed");
-    add_event(x, (table_event){edit.table, x->segment.host, time_us, m->key},
-              &t->arena);
+    add_event(x, (table_event){edit.table, x->segment.host, time_us, m->key}, &t->arena);
     return 0;
 }
 

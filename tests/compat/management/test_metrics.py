@@ -284,8 +284,8 @@ ALERTS = {
     'IlionHintsRefused': [('ilion_hints_refused_total', '3+0', '0+1')],
     'IlionSchemaDisagreement': [('ilion_schema_disagreeing_nodes', '0+0', '1+0')],
     'IlionClockSkew': [('ilion_clock_skew_seconds', '0.02+0', '3+0')],
-    'IlionBackupDamaged': [('ilion_backup_damaged', '0+0', '1+0')],
     'IlionBackupFailed': [('ilion_backup_failed', '0+0', '1+0')],
+    'IlionBackupDamaged': [('ilion_backup_damaged', '0+0', '1+0')],
     'IlionBackupOverdue': [('ilion_backup_overdue', '0+0', '1+0')],
     'IlionContinuousBackupBehind': [('ilion_backup_commitlog_behind', '0+0', '1+0')],
 }
