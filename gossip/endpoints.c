@@ -7,15 +7,20 @@
 
 /* ---- telling ---- */
 
+/* A node that sets the status of another uses the versions after the newest one it has seen, and
+ * then never asks for those versions. A change of the ring skips them, so that it is not hidden. */
+enum { VERSIONS_FOR_OTHERS = 64 };
+
 void gossip_set(gossip *g, application_state state, bytes value, gossip_output *out)
 {
     must(value.n <= GOSSIP_VALUE_MAX);
-    bool same = bytes_eq(g->self->states[state].value, value);
-    member_set(g->self, state, ++g->version, value);
-    if (state == STATE_LOAD || state == STATE_SEVERITY)
+    if (state == STATE_LOAD || state == STATE_SEVERITY) {
         out->minor_changed = true;
-    else if (!same && state != STATE_CHECKPOINT)
+    } else if (state != STATE_CHECKPOINT && !bytes_eq(g->self->states[state].value, value)) {
         out->ring_changed = true;
+        g->version += VERSIONS_FOR_OTHERS;
+    }
+    member_set(g->self, state, ++g->version, value);
 }
 
 void gossip_set_text(gossip *g, application_state state, const char *text, gossip_output *out)

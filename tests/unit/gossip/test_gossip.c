@@ -313,6 +313,34 @@ static void a_silent_fat_client_is_forgotten(void **state)
     net_done(&w);
 }
 
+/* A node changes a state at the moment it is cut off, and another sets its status meanwhile. */
+static void a_status_set_by_another_node_hides_no_state(void **state)
+{
+    (void)state;
+    net w;
+    gossip_output out;
+    start_all(&w, 3, 37);
+    net_run(&w, S(5));
+    while (gossip_find(w.nodes[0], net_address(2))->newest !=
+           gossip_find(w.nodes[2], net_address(2))->newest)
+        net_run(&w, 1000);
+    for (unsigned i = 0; i < 2; i++)
+        w.cut[i][2] = w.cut[2][i] = true;
+    gossip_output_init(&out);
+    gossip_set_text(w.nodes[2], STATE_RACK, "another", &out);
+    gossip_set_status(w.nodes[0], uuid_random(2, 1), "removing", 0, &out);
+    gossip_set_status(w.nodes[0], uuid_random(2, 1), "NORMAL", 0, &out);
+    gossip_output_done(&out);
+    net_run(&w, S(5));
+    for (unsigned i = 0; i < 2; i++)
+        w.cut[i][2] = w.cut[2][i] = false;
+    net_run(&w, S(10));
+    for (unsigned i = 0; i < 2; i++)
+        assert_true(bytes_eq_str(member_value(gossip_find(w.nodes[i], net_address(2)), STATE_RACK),
+                                 "another"));
+    net_done(&w);
+}
+
 /* Another says it for it; one that was only away hears of it. */
 static void a_removed_node_is_out_for_all(void **state)
 {
@@ -877,6 +905,7 @@ int main(void)
         cmocka_unit_test(a_host_that_moves_leaves_its_old_address),
         cmocka_unit_test(a_recalled_one_that_falls_silent_is_down),
         cmocka_unit_test(clients_hear_of_a_node_when_it_serves),
+        cmocka_unit_test(a_status_set_by_another_node_hides_no_state),
         cmocka_unit_test(a_removed_node_is_out_for_all),
         cmocka_unit_test(garbage_is_refused),
         cmocka_unit_test(phi_grows_with_silence),
