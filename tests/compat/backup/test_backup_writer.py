@@ -3,6 +3,7 @@ import contextlib
 import pathlib
 import re
 import shutil
+import uuid
 
 import pytest
 
@@ -155,6 +156,23 @@ def test_an_unmounted_directory(tmp_path):
         away.rename(mount / 'shop')
         cluster.tool('backup', '--name', 'second')
         assert list(cluster.backups()) == ['first', 'second']
+
+
+def test_a_purge_keeps_the_log_of_a_joining_node(tmp_path):
+    """The leader does not have it in its ring yet, and it has uploaded segments but no status."""
+    with started(1, tmp_path.as_uri(), CONTINUOUS) as cluster:
+        cluster.execute(TABLE % 0)
+        cluster.tool('backup', '--name', 'first')
+        for k in range(3):
+            cluster.execute(f'INSERT INTO ks.t (k) VALUES ({k})')
+            cluster.uploaded_moment(0)
+        segments = objects(tmp_path, 'log/*/[0-9]*')[-3:]
+        joining = tmp_path / 'log' / str(uuid.uuid4())
+        joining.mkdir()
+        for path in segments:
+            shutil.copy(path, joining)
+        cluster.tool('backup', '--name', 'second')
+        assert len(objects(joining, '*')) == 3
 
 
 def test_the_cluster_outlives_its_nodes(tmp_path):
