@@ -5,10 +5,7 @@
 #include "base/must.h"
 #include "gossip/members.h"
 
-enum {
-    SPREAD_MAX = 8,
-    PAUSE_US = 5000000, /* standing still for longer says nothing of others */
-};
+enum { SPREAD_MAX = 8 };
 
 static uint64_t chance(gossip *g)
 {

@@ -6,6 +6,7 @@
 enum { GOSSIP_MAGIC = 0x474f5353, STATUS_MAX = 256 };
 
 #define DEAD_STAYS_US (259200LL * 1000000) /* three days, as in Cassandra */
+#define PAUSE_US 5000000 /* after a longer pause, this node does not know who is up */
 
 /* A forgotten address. All news of it is ignored until until_us, and old news for DEAD_STAYS_US. */
 typedef struct quarantined {

@@ -142,11 +142,20 @@ static bool is_other_host(const member *m, const gossip_node *n)
     return told_host_id(n, &told) && !uuid_eq(member_uuid(m, STATE_HOST_ID), told);
 }
 
+/* After a pause of this node, a member counts as up although it may have left long ago, and the
+ * first heartbeats may have waited in the sockets. */
+static bool is_surely_alive(const gossip *g, const member *m, int64_t now_us)
+{
+    bool has_just_resumed = g->last_tick_us && now_us - g->last_tick_us > PAUSE_US;
+    return m->alive && !has_just_resumed &&
+           (!g->paused_us || m->updated_us >= g->paused_us + PAUSE_US);
+}
+
 /* A newer generation of a live token owner with another host id is another machine that was given
  * the same address by mistake, not a restart. A node without tokens may have been wiped. */
-static bool is_impostor(const member *m, const gossip_node *n)
+static bool is_impostor(const gossip *g, const member *m, const gossip_node *n, int64_t now_us)
 {
-    return m->alive && member_has_tokens(m) && is_other_host(m, n);
+    return is_surely_alive(g, m, now_us) && member_has_tokens(m) && is_other_host(m, n);
 }
 
 bool gossip_contradicts(const gossip *g, const gossip_node *n, arena *a)
@@ -169,7 +178,7 @@ static void keep_departure(member *m)
 static void restarted(gossip *g, member *m, const gossip_node *n, int64_t now_us,
                       gossip_output *out)
 {
-    if (is_impostor(m, n)) {
+    if (is_impostor(g, m, n, now_us)) {
         member_collides(m, out, "a node with a different host id uses the address of a live node");
         return;
     }

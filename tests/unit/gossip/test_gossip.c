@@ -449,6 +449,30 @@ static void an_earlier_run_with_lower_versions_is_found(void **state)
     net_done(&w);
 }
 
+/* The token owner at an address is replaced while a node is paused and still regards it as up. */
+static void a_paused_node_accepts_a_new_host_at_an_address(void **state)
+{
+    (void)state;
+    net w;
+    start_all(&w, 3, 41);
+    net_run(&w, S(5));
+    w.frozen[1] = true;
+    net_kill(&w, 2);
+    net_run(&w, S(40));
+    gossip_output out;
+    gossip_output_init(&out);
+    gossip_set_status(w.nodes[0], uuid_random(2, 1), "removed", 0, &out);
+    gossip_output_done(&out);
+    w.hosts[2] = 9;
+    net_start(&w, 2, 2000, ENDPOINT_JOINING);
+    net_run(&w, S(10));
+    w.frozen[1] = false;
+    net_run(&w, S(3));
+    assert_int_equal(gossip_find(w.nodes[1], net_address(2))->generation, 2000);
+    assert_int_equal(w.collisions, 0);
+    net_done(&w);
+}
+
 static void other_hosts_do_not_take_addresses(void **state)
 {
     (void)state;
@@ -893,6 +917,7 @@ int main(void)
         cmocka_unit_test(a_silent_one_that_joins_is_forgotten_only_when_that_is_cancelled),
         cmocka_unit_test(a_wiped_joiner_supersedes_its_earlier_run),
         cmocka_unit_test(an_earlier_run_with_lower_versions_is_found),
+        cmocka_unit_test(a_paused_node_accepts_a_new_host_at_an_address),
         cmocka_unit_test(other_hosts_do_not_take_addresses),
         cmocka_unit_test(a_shadow_round_learns_and_tells_nothing),
         cmocka_unit_test(a_shadow_round_finds_an_earlier_life),
