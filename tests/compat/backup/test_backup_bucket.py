@@ -273,7 +273,7 @@ def test_a_kill_at_each_step_of_a_backup(bucket, victim):
                 assert cluster.rows('SELECT * FROM shop.copy') == expected[name]
         for name in cluster.backups():
             cluster.tool('deletebackup', name)
-        assert {key.split('/')[0] for key in bucket.keys()} == {'cluster'}
+        assert {key.removeprefix('some/path/').split('/')[0] for key in bucket.keys()} == {'cluster'}
 
 
 @pytest.mark.parametrize('victim', [0, 2], ids=['leader', 'other'])
