@@ -146,7 +146,8 @@ void env_unhook(env *e, env_hook *h);
  * Each connection gets a coroutine of its own running on_accept(arg, s), which owns s and must
  * stream_close it; without on_accept the port is only taken, and whoever connects is refused.
  * ERR_ADDRESS_IN_USE, ERR_INVALID (not an IP), ERR_IO. Listeners of several workers share a port:
- * listen on one first, then with its listener_port on the others. */
+ * listen on one first, then with its listener_port on the others. A connection goes to the worker
+ * with the fewest on_accept calls under way for that port; the simulator picks any. */
 int env_listen(env *e, const char *address, uint16_t port, void (*on_accept)(void *arg, stream *s),
                void *arg, listener **ret_listener, err_info *err);
 uint16_t listener_port(listener *l);

@@ -1,6 +1,7 @@
-/* Listeners. Every worker has a socket of its own on the same port (SO_REUSEPORT) and the kernel
- * spreads the connections. The first socket of a port is bound without that option, so that a
- * port which another process uses is refused; the option is set once it is ours. */
+/* Listeners. Every worker has a socket of its own on the same port (SO_REUSEPORT). The kernel picks
+ * one by a hash, which balances badly, so that worker passes the connection to the one that has the
+ * fewest of this port. The first socket of a port is bound without SO_REUSEPORT, so that a port
+ * which another process uses is refused; the option is set once it is ours. */
 #include <errno.h>
 #include <netinet/in.h>
 #include <stdlib.h>
@@ -8,11 +9,30 @@
 #include <unistd.h>
 
 #include "base/alloc.h"
+#include "base/vec.h"
 #include "runtime/uv/worker.h"
 
 enum { BACKLOG = 1024, ACCEPTS_PER_TURN = 64, PAUSE_US = 100000 };
 
-typedef struct lsock {
+typedef struct lsock lsock;
+
+/* One worker's part of a port. Under runtime.ports_lock. */
+typedef struct port_share {
+    lsock *listener;      /* NULL: the worker does not accept on this port */
+    unsigned connections; /* open, or in `handed` */
+    vec(int) handed;      /* accepted by other workers */
+} port_share;
+
+/* Stays until the runtime is freed, because connections outlive their listeners. */
+typedef struct shared_port {
+    list link; /* runtime.ports */
+    char address[48];
+    uint16_t port;
+    unsigned users;      /* bound sockets */
+    port_share shares[]; /* by worker */
+} shared_port;
+
+struct lsock {
     listener base; /* first */
     list link;     /* worker.listeners */
     uv_poll_t poll;
@@ -23,18 +43,68 @@ typedef struct lsock {
     bool starved; /* accept failed; said so once */
     bool closed;
     shared_port *port;
-} lsock;
+};
+
+/* ---- choosing a worker ---- */
 
 typedef struct accepted {
     lsock *l;
-    stream *s;
+    int fd;
 } accepted;
 
+/* The connection's coroutine. The listener may be freed before it ends. */
 static void accept_main(void *arg)
 {
     accepted a = *(accepted *)arg;
-    a.l->on_accept(a.l->arg, a.s);
+    worker *w = worker_of(a.l->base.env);
+    port_share *share = &a.l->port->shares[w->env.worker];
+    stream *s = socket_new(w, a.fd);
+    if (s)
+        a.l->on_accept(a.l->arg, s);
+    pthread_mutex_lock(&w->runtime->ports_lock);
+    share->connections--;
+    pthread_mutex_unlock(&w->runtime->ports_lock);
 }
+
+/* Serves the oldest connection that was handed to this worker, unless a close has ended it. */
+static void accept_handed(void *arg)
+{
+    port_share *share = arg;
+    runtime *r = worker_of(env_here())->runtime;
+    accepted a = {0};
+    pthread_mutex_lock(&r->ports_lock);
+    if (share->handed.n) {
+        a = (accepted){share->listener, share->handed.p[0]};
+        memmove(share->handed.p, share->handed.p + 1, --share->handed.n * sizeof(int));
+    }
+    pthread_mutex_unlock(&r->ports_lock);
+    if (a.l)
+        accept_main(&a);
+}
+
+/* On a tie the connection stays, which wakes no other thread. */
+static void assign(lsock *l, int fd)
+{
+    worker *w = worker_of(l->base.env);
+    runtime *r = w->runtime;
+    port_share *shares = l->port->shares, *own = &shares[w->env.worker], *least = own;
+    pthread_mutex_lock(&r->ports_lock);
+    for (unsigned i = 1; i < r->options.workers; i++) {
+        port_share *other = &shares[(w->env.worker + i) % r->options.workers];
+        if (other->listener && other->connections < least->connections)
+            least = other;
+    }
+    least->connections++;
+    if (least != own)
+        vec_push(&least->handed, fd);
+    pthread_mutex_unlock(&r->ports_lock);
+    if (least == own)
+        env_spawn(&w->env, accept_main, &(accepted){l, fd});
+    else
+        env_post(r->envs[least - shares], accept_handed, least);
+}
+
+/* ---- accepting ---- */
 
 static void on_readable(uv_poll_t *h, int status, int events);
 
@@ -89,9 +159,7 @@ static void on_readable(uv_poll_t *h, int status, int events)
             return;
         }
         l->starved = false;
-        accepted a = {l, socket_new(w, fd)};
-        if (a.s)
-            env_spawn(&w->env, accept_main, &a);
+        assign(l, fd);
     }
 }
 
@@ -145,15 +213,16 @@ static int port_open(runtime *r, const char *address, uint16_t port, shared_port
     if (fd < 0)
         return err_set_errno(err, errno, "cannot create a socket for %s", address);
     shared_port *p = port_find(r, address, port);
-    if (bind_port(fd, &a, n, p != NULL) < 0) {
+    if (bind_port(fd, &a, n, p && p->users) < 0) {
         int saved = errno;
         close(fd);
         return bind_failed(address, port, saved, err);
     }
-    if (!p) {
-        p = xzalloc(sizeof *p);
+    port = address_bound_port(fd);
+    if (!(p = port_find(r, address, port))) {
+        p = xzalloc(sizeof *p + r->options.workers * sizeof *p->shares);
         strncpy(p->address, address, sizeof p->address - 1);
-        p->port = address_bound_port(fd);
+        p->port = port;
         list_push(&r->ports, &p->link);
     }
     p->users++;
@@ -165,11 +234,30 @@ static int port_open(runtime *r, const char *address, uint16_t port, shared_port
 static void port_release(runtime *r, shared_port *p)
 {
     pthread_mutex_lock(&r->ports_lock);
-    if (--p->users == 0) {
-        list_remove(&p->link);
-        free(p);
-    }
+    p->users--;
     pthread_mutex_unlock(&r->ports_lock);
+}
+
+static void start_accepting(worker *w, lsock *l)
+{
+    pthread_mutex_lock(&w->runtime->ports_lock);
+    l->port->shares[w->env.worker].listener = l;
+    pthread_mutex_unlock(&w->runtime->ports_lock);
+    uv_poll_start(&l->poll, UV_READABLE, on_readable);
+}
+
+/* The connections that were handed over but not yet served end, as those in the backlog do. */
+static void stop_accepting(worker *w, const lsock *l)
+{
+    port_share *share = &l->port->shares[w->env.worker];
+    pthread_mutex_lock(&w->runtime->ports_lock);
+    if (share->listener == l) {
+        share->listener = NULL;
+        for (; share->handed.n; share->connections--)
+            close(share->handed.p[--share->handed.n]);
+        vec_done(&share->handed);
+    }
+    pthread_mutex_unlock(&w->runtime->ports_lock);
 }
 
 int uv_env_listen(env *e, const char *address, uint16_t port,
@@ -200,7 +288,7 @@ int uv_env_listen(env *e, const char *address, uint16_t port,
     l->poll.data = l;
     must(uv_poll_init(&w->loop, &l->poll, fd) == 0);
     if (on_accept)
-        uv_poll_start(&l->poll, UV_READABLE, on_readable);
+        start_accepting(w, l);
     list_push(&w->listeners, &l->link);
     *ret_listener = &l->base;
     return 0;
@@ -221,6 +309,7 @@ void uv_env_listener_close(listener *base)
     sched_timer_stop(&w->sched, &l->resume);
     uv_close((uv_handle_t *)&l->poll, on_closed);
     close(l->fd);
+    stop_accepting(w, l);
     port_release(w->runtime, l->port);
 }
 
@@ -228,4 +317,10 @@ void listeners_done(worker *w)
 {
     while (!list_empty(&w->listeners))
         uv_env_listener_close(&container_of(w->listeners.next, lsock, link)->base);
+}
+
+void ports_done(runtime *r)
+{
+    for (list *i; (i = list_pop(&r->ports));)
+        free(container_of(i, shared_port, link));
 }

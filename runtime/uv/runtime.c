@@ -145,6 +145,7 @@ runtime *runtime_free(runtime *r)
         uv_close((uv_handle_t *)&s->handle, on_signal_closed);
     for (unsigned i = 0; i < r->options.workers; i++)
         worker_free(r->workers[i]);
+    ports_done(r);
     pthread_mutex_destroy(&r->ports_lock);
     free(r->workers);
     free(r->envs);

@@ -65,13 +65,6 @@ typedef struct worker {
     pthread_t thread;
 } worker;
 
-typedef struct shared_port {
-    list link;
-    char address[48];
-    uint16_t port;
-    unsigned users;
-} shared_port;
-
 typedef struct signal_watch {
     uv_signal_t handle;
     struct runtime *runtime;
@@ -88,7 +81,7 @@ struct runtime {
     _Atomic bool stopping;
     int fds_for_streams; /* connections get no descriptor from here on: files need some */
     pthread_mutex_t ports_lock;
-    list ports; /* of shared_port: what our own listeners are bound to */
+    list ports; /* that our listeners are or were bound to; see listen.c */
     signal_watch *signals;
     void (*start)(void *arg);
 };
@@ -149,6 +142,7 @@ int uv_env_listen(env *e, const char *address, uint16_t port,
                   err_info *err);
 void uv_env_listener_close(listener *l);
 void listeners_done(worker *w);
+void ports_done(runtime *r); /* after the listeners of all workers */
 
 /* address.c */
 struct sockaddr_storage;

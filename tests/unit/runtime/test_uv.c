@@ -390,12 +390,18 @@ static void workers_share_port(env *e0, const char *dir)
         fds[i] = raw_connect(h[1].port);
     while (atomic_load(&h[0].served) + atomic_load(&h[1].served) < 64)
         env_sleep_us(e0, 1000);
-    check(atomic_load(&h[0].served) > 0 && atomic_load(&h[1].served) > 0);
-    for (int i = 0; i < 64; i++)
-        close(fds[i]);
+    check(atomic_load(&h[0].served) == 32);
     env_post(h[1].e, close_there, &h[1]);
     while (atomic_load(&h[1].ready))
         env_sleep_us(e0, 1000);
+    for (int i = 0; i < 64; i++) { /* the other worker becomes idle, but no longer listens */
+        close(fds[i]);
+        fds[i] = raw_connect(h[1].port);
+    }
+    while (atomic_load(&h[0].served) < 96)
+        env_sleep_us(e0, 1000);
+    for (int i = 0; i < 64; i++)
+        close(fds[i]);
     env_sleep_us(e0, 20000);
     listener_close(h[0].l);
 }
