@@ -139,3 +139,20 @@ bool account_try_large(memory_account *a, size_t n)
     a->refusals++;
     return false;
 }
+
+account_mark account_mark_now(const memory_account *a)
+{
+    return a ? (account_mark){account_own(a), a->extensions} : (account_mark){0};
+}
+
+void account_excuse_since(memory_account *a, account_mark m)
+{
+    if (a && a->extensions > m.extensions && account_own(a) > m.held)
+        a->for_others += account_own(a) - m.held;
+}
+
+size_t account_own(const memory_account *a)
+{
+    size_t held = a->held;
+    return held > a->for_others ? held - a->for_others : 0;
+}

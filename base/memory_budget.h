@@ -54,6 +54,7 @@ typedef struct memory_account {
     _Atomic unsigned waiting;  /* of a connection: its requests that wait for memory */
     _Atomic size_t cleared;    /* what it could hold when the ceiling was last checked */
     _Atomic size_t wanted;     /* what it would have held, had account_try not refused last */
+    size_t for_others;         /* the part of `held` that earlier proposals took, also its own */
     _Atomic unsigned refusals;
     _Atomic unsigned extensions;
     _Atomic unsigned refs;
@@ -105,6 +106,16 @@ static inline void account_retract(memory_account *a)
     if (a)
         a->extensions--;
 }
+/* The state of an account before a request prepares its own proposal. */
+typedef struct account_mark {
+    size_t held;
+    unsigned extensions;
+} account_mark;
+/* NULL is fine for both. If the limit was extended since the mark, the request has completed an
+ * earlier proposal or made one in vain. What it has gained then no longer counts in account_own. */
+account_mark account_mark_now(const memory_account *a);
+void account_excuse_since(memory_account *a, account_mark m);
+size_t account_own(const memory_account *a);
 bool account_try_large(memory_account *a, size_t n);
 /* Whether n more bytes may be allocated now. Takes the reserve if that is necessary and it is free.
  * Without an account everything may. */

@@ -153,8 +153,8 @@ static bool has_indexes(const schema *s, const mutation *const *ms, size_t n)
     return false;
 }
 
-/* Checks what the request holds, with the index entries that replicas will derive from the commit,
- * against the usual limit. An earlier attempt may have extended it. */
+/* Checks what the request holds for itself, with the index entries that replicas will derive from
+ * the commit, against the usual limit. An earlier attempt may have extended it. */
 static int check_memory(coordinator *c, const request *rq, const mutation *const *ms, size_t n)
 {
     arena entries;
@@ -165,7 +165,7 @@ static int check_memory(coordinator *c, const request *rq, const mutation *const
                 ? c->hooks->add_index_entries(c, &own, &ms, &n)
                 : 0;
     if (r == 0)
-        r = request_check_size(&own, rq->account->held);
+        r = request_check_size(&own, account_own(rq->account));
     arena_done(&entries);
     return r;
 }

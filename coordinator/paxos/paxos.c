@@ -355,6 +355,7 @@ int co_fn proposer_prepare(proposer *x, const read_command *cmd, read_result **r
 {
     round responses;
     paxos_body b = {.table = x->table->id, .key = x->key, .read = encode_command(cmd, x->rq)};
+    account_mark before = account_mark_now(x->rq->account);
     int r = PAXOS_RETRY;
     while (r == PAXOS_RETRY && (r = proposer_plan(x)) == 0) {
         TRACE(x->rq, "Preparing");
@@ -368,6 +369,7 @@ int co_fn proposer_prepare(proposer *x, const read_command *cmd, read_result **r
     }
     if (!x->keeps_last)
         proposer_forget_promises(x);
+    account_excuse_since(x->rq->account, before);
     return r == PAXOS_PREPARED && cmd ? take_rows(x, cmd, &responses, ret) : r;
 }
 

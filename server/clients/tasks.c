@@ -24,6 +24,7 @@ task *task_new(connection *c, const char *client)
     t->connection = c;
     t->arena.account->connection = c->account;
     atomic_store_explicit(&t->arena.account->extensions, 0, memory_order_relaxed);
+    t->arena.account->for_others = 0;
     t->rq = (request){w->env, &t->arena, &t->err, NO_DEADLINE, client, .account = t->arena.account};
     t->message = BYTES_NULL;
     memset(t->header, 0, sizeof t->header);

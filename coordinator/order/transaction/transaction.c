@@ -97,9 +97,12 @@ static int co_fn run_attempts(transaction *t)
     take_turns(t);
     while (r == PAXOS_RETRY && !is_paused(t) && now_us(t) < t->until_us) {
         int64_t begun_us = now_us(t);
+        account_mark before = account_mark_now(t->rq->account);
         r = transaction_attempt(t);
-        if (r == PAXOS_RETRY)
-            back_off(t, now_us(t) - begun_us);
+        if (r != PAXOS_RETRY)
+            break;
+        account_excuse_since(t->rq->account, before);
+        back_off(t, now_us(t) - begun_us);
     }
     return r;
 }

@@ -233,3 +233,21 @@ def test_a_reader_completes_the_largest_transaction(small, partitions):
     with Client(small.nodes[-1]) as c:
         for keys in range(partitions // 2, partitions), range(partitions):  # first only those that have locks
             assert c.number(f'SELECT sum(n) FROM k.{table} WHERE p IN ({", ".join(map(str, keys))}) AND c = 0') == 2 * len(keys)
+
+
+@pytest.mark.parametrize('partitions', [1, 100])
+def test_the_largest_transaction_completes_its_predecessor(small, partitions):
+    """What it holds for that does not count against its own limit."""
+    table = f'followed_{partitions}'
+    usual = small.nodes[0].properties
+    with Client(small.nodes[0]) as c:
+        create(c, table)
+    restart(small, usual + ['-Dcassandra.test.fail_writes_ks=k'])
+    with Client(small.nodes[0]) as c:
+        text, *values = large_write(table, partitions, 1, 1)
+        c.send(query(text, values, consistency=QUORUM))
+        c.answer()
+    restart(small, usual)
+    with Client(small.nodes[0]) as c:
+        c.run(*large_write(table, partitions, 1, 2))
+        assert c.number(f'SELECT sum(n) FROM k.{table}') == 2 * partitions
