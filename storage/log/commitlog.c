@@ -1,8 +1,20 @@
 /* commitlog.c: the log as a whole: its streams, its finished segments. See commitlog.h. */
+#include <sys/param.h>
+
 #include "base/must.h"
 #include "storage/log/commitlog_internal.h"
 
 enum { MAGIC = 0x434c4f47, LEAST_PART = 128 };
+
+/* Every stream reserves the space of its current and its next segment. With many streams, segments
+ * are smaller than configured, so that these take at most half of the log. */
+static uint64_t full_bytes(const commitlog_options *o, unsigned n_streams)
+{
+    uint64_t share = o->total_bytes / 4 / n_streams;
+    if (share >= o->segment_bytes)
+        return o->segment_bytes;
+    return MIN(o->segment_bytes, MAX(share, 2ULL * SEGMENT_SPARE) - SEGMENT_SPARE);
+}
 
 commitlog *commitlog_new(env *e, const commitlog_options *o)
 {
@@ -10,6 +22,7 @@ commitlog *commitlog_new(env *e, const commitlog_options *o)
     l->magic = MAGIC;
     l->o = *o;
     l->n_streams = e->workers;
+    l->full_bytes = full_bytes(o, l->n_streams);
     l->streams = xzalloc(l->n_streams * sizeof *l->streams);
     l->next_id = o->first_segment;
     pthread_mutex_init(&l->lock, NULL);
@@ -361,24 +374,36 @@ uint64_t commitlog_unarchived_bytes(commitlog *l, uint64_t except, uint64_t *ret
     return bytes;
 }
 
-/* Archiving ends segments that are nearly empty. Each counts as a part of a full one, which bounds
- * their number. */
-bool commitlog_is_over(commitlog *l)
+/* The most that the streams reserve ahead of their records: each makes its next segment when the
+ * current one is half full. */
+static uint64_t reserved_ahead(const commitlog *l)
 {
-    uint64_t bytes = atomic_load(&l->bytes), allowed = l->o.total_bytes;
+    return MIN(l->n_streams * (l->full_bytes * 3 / 2 + SEGMENT_SPARE * 2ULL), l->o.total_bytes / 2);
+}
+
+/* A closed segment counts with the space that it still reserves. One that has ended nearly empty
+ * counts as a part of a full one, which bounds their number. */
+bool commitlog_lacks_room(commitlog *l, uint64_t more)
+{
+    uint64_t bytes = atomic_load(&l->bytes) + more, allowed = l->o.total_bytes - reserved_ahead(l);
     uint64_t least = l->o.segment_bytes / LEAST_PART;
-    if (!l->o.archive)
-        return bytes > allowed;
     pthread_mutex_lock(&l->lock);
     for (size_t i = 0; i < l->closed.n; i++) {
         const closed_segment *c = &l->closed.p[i];
         if (!c->archived)
             allowed += c->size;
-        else if (c->size < least)
+        else if (l->o.archive && c->size + c->unused < least)
             bytes += least - c->size;
+        else
+            bytes += MIN(c->unused, l->full_bytes);
     }
     pthread_mutex_unlock(&l->lock);
     return bytes > allowed;
+}
+
+bool commitlog_is_over(commitlog *l)
+{
+    return commitlog_lacks_room(l, 0);
 }
 
 uint64_t commitlog_bytes(const commitlog *l)

@@ -116,7 +116,8 @@ uint64_t commitlog_segment_bytes(commitlog *l, uint64_t id);
 /* Least id of a finished segment that only flushes are missing for, 0 when there is none. */
 uint64_t commitlog_oldest(commitlog *l);
 uint64_t commitlog_bytes(const commitlog *l);
-/* total_bytes is exceeded, without counting what only archiving is missing for. */
+/* The records and the space reserved for further ones exceed total_bytes. Segments that wait only
+ * for archiving do not count. */
 bool commitlog_is_over(commitlog *l);
 /* Least id of a finished segment that is not archived, 0 when there is none. */
 uint64_t commitlog_unarchived(commitlog *l);

@@ -14,6 +14,7 @@ enum { SEGMENT_SPARE = 64 << 10 };
 /* A segment that nobody writes any more. */
 typedef struct closed_segment {
     uint64_t id, size;
+    uint64_t unused; /* reserved behind its records */
     unsigned stream;
     bool archived; /* or need not be */
     bool reusable; /* its file can be that of another segment */
@@ -68,7 +69,8 @@ typedef struct log_stream {
 struct commitlog {
     unsigned magic;
     commitlog_options o;
-    unsigned n_streams; /* the workers'; one more for old segments */
+    uint64_t full_bytes; /* a segment ends at this size, unless its first record is larger */
+    unsigned n_streams;  /* the workers'; one more for old segments */
     log_stream **streams;
     _Atomic uint64_t next_id, bytes;
     atomic_int refusing;  /* an error code that all streams answer */
@@ -79,6 +81,8 @@ struct commitlog {
 };
 
 void commitlog_note_closed(commitlog *l, closed_segment c);
+/* Whether commitlog_is_over would hold with `more` bytes. */
+bool commitlog_lacks_room(commitlog *l, uint64_t more);
 
 /* ---- commitlog_segment.c ---- (any thread) */
 /* A new file with its header, durable, and space for all of it. */

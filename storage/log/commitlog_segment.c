@@ -13,6 +13,8 @@
  */
 #include "storage/log/commitlog_internal.h"
 
+#include <sys/param.h>
+
 #include "base/must.h"
 
 log_segment *log_segment_free(log_segment *g)
@@ -28,7 +30,7 @@ log_segment *log_segment_free(log_segment *g)
 /* What a segment's file is made with. */
 static uint64_t usual_bytes(const commitlog *l)
 {
-    return l->o.segment_bytes + SEGMENT_SPARE;
+    return l->full_bytes + SEGMENT_SPARE;
 }
 
 static int reserve(log_segment *g, uint64_t bytes, err_info *err)
@@ -67,9 +69,9 @@ bool log_segment_is_reusable(const commitlog *l, const log_segment *g)
 bool log_segment_keep_file(commitlog *l, env *e, uint64_t id)
 {
     pthread_mutex_lock(&l->lock);
-    bool enough = l->idle.n >= l->n_streams;
+    uint64_t n = l->idle.n + 1;
     pthread_mutex_unlock(&l->lock);
-    if (enough)
+    if (n > l->n_streams || commitlog_lacks_room(l, n * MIN(usual_bytes(l), 2 * l->full_bytes)))
         return false;
     autofree char *path = commitlog_path(l->o.dir, id);
     autofree char *idle = idle_path(l, id);

@@ -259,7 +259,7 @@ static bool fits_spare(const log_stream *s, size_t n)
 static int make_room(log_stream *s, size_t n, bool urgent, err_info *err)
 {
     log_segment *g = s->current;
-    uint64_t limit = s->log->o.segment_bytes;
+    uint64_t limit = s->log->full_bytes;
     bool fits = g && (g->size == SEGMENT_HEADER || g->size + n + RECORD_HEADER <= limit);
     if (!fits || (g->size > limit / 256 && g->size > SEGMENT_HEADER &&
                   SURPRISE("a commit log segment ends early"))) {

@@ -7,6 +7,8 @@
  * meanwhile, and those who wait can tell that it has begun. The ended segments before the current
  * one are synced first.
  */
+#include <sys/param.h>
+
 #include "base/must.h"
 #include "storage/log/commitlog_internal.h"
 
@@ -115,6 +117,7 @@ void log_stream_close_segment(log_stream *s, log_segment *g)
     const commitlog_options *o = &s->log->o;
     commitlog_note_closed(s->log, (closed_segment){.id = g->id,
                                                    .size = g->size,
+                                                   .unused = MAX(g->reserved, g->size) - g->size,
                                                    .stream = s->index,
                                                    .reusable = log_segment_is_reusable(s->log, g)});
     if (o->archive)
@@ -128,11 +131,12 @@ void log_stream_close_segment(log_stream *s, log_segment *g)
 static void release_unused_space(void *arg)
 {
     log_segment *g = arg;
-    file_truncate(g->file, g->size, NULL);
+    if (file_truncate(g->file, g->size, NULL) == 0)
+        g->reserved = g->size;
 }
 
-/* Syncs and closes the segments before the current one. Archiving ends them long before they are
- * full, and the log's size counts only their records, so they give up the rest of their space. */
+/* Syncs and closes the segments before the current one. Archiving and flushes end them long before
+ * they are full. They give up the rest of their space, unless their files will be used again. */
 static int end_rotated(log_stream *s, err_info *err)
 {
     int r;
@@ -148,7 +152,7 @@ static int end_rotated(log_stream *s, err_info *err)
             break;
         memmove(s->rotated.p, s->rotated.p + 1, --s->rotated.n * sizeof *s->rotated.p);
         put_end_mark(s, g);
-        if (s->log->o.archive && g->reserved > g->size + SEGMENT_SPARE * 2)
+        if (!log_segment_is_reusable(s->log, g) && g->reserved > g->size + SEGMENT_SPARE * 2)
             env_offload(s->env, POOL_IO, release_unused_space, g);
         log_stream_close_segment(s, g);
     }

@@ -1,0 +1,55 @@
+"""A node with far more workers than this machine has cores."""
+import contextlib
+import pathlib
+import struct
+
+import pytest
+
+import wire
+from memory_load import MIB, BulkConnection, noise, query
+from monitor_client import eventually
+
+WORKERS, LOG_MIB = 128, 64
+
+
+def execute(connection, text, *values):
+    connection.send(query(text, values))
+    opcode, *_, body = connection.answer()
+    assert opcode == wire.RESULT, body
+    return body
+
+
+def segment_sizes(node):
+    """The space that each file takes, with what it has reserved."""
+    sizes = []
+    for path in pathlib.Path(node.dir, 'commitlog').iterdir():
+        with contextlib.suppress(FileNotFoundError):
+            sizes.append(path.stat().st_blocks * 512)
+    return sizes
+
+
+@pytest.mark.parametrize('sync', ['periodic', 'batch'])
+def test_the_commit_log_stays_within_its_space(make_node, sync):
+    node = make_node(config=f'worker_threads: {WORKERS}\ncommitlog_total_space: {LOG_MIB}MiB\ncommitlog_sync: {sync}\n')
+    keys = iter(range(10_000))
+
+    def insert(connection, value):
+        execute(connection, 'INSERT INTO ks.t (k, v) VALUES (?, ?)', struct.pack('>i', next(keys)), value)
+
+    with contextlib.ExitStack() as stack:
+        connections = [stack.enter_context(BulkConnection(node)) for _ in range(WORKERS)]
+        execute(connections[0], "CREATE KEYSPACE ks WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 1}")
+        execute(connections[0], 'CREATE TABLE ks.t (k int PRIMARY KEY, v blob)')
+        for connection in connections:
+            insert(connection, b'small')
+        assert len(segment_sizes(node)) >= WORKERS - 1, 'each connection has its own worker, and so its own segment'
+        assert sum(segment_sizes(node)) <= LOG_MIB * MIB / 2
+
+        value = noise(100_000)
+        for connection in connections * 8:
+            insert(connection, value)
+        assert eventually(lambda: sum(segment_sizes(node)) <= LOG_MIB * MIB)
+        insert(connections[1], noise(8 * MIB))  # far larger than a segment
+    node.kill()
+    with BulkConnection(node.start()) as connection:
+        assert execute(connection, 'SELECT count(*) FROM ks.t').endswith(struct.pack('>q', next(keys)))
