@@ -262,11 +262,13 @@ commitlog_sync: periodic
 # settings, and a power failure can leave a transaction half applied.
 # commitlog_sync_transactions: true
 
-# The size of a commit log segment. A write may be at most half as large.
+# The largest size of a commit log segment. A write may be at most half as large. Each worker has
+# its own segments, and one takes at most a quarter of the worker's share of commitlog_total_space.
 # commitlog_segment_size: 32MiB
 
-# When the commit log reaches this size, memtables are flushed to free segments. A small log replays
-# quickly at startup.
+# When the commit log reaches this size, with the space that it reserves ahead, memtables are flushed
+# to free segments. A small log replays quickly at startup. Default: 256MiB times the node's scale
+# (see worker_threads).
 # commitlog_total_space: 256MiB
 
 # ---- Repair --------------------------------------------------------------------------------
@@ -309,23 +311,24 @@ commitlog_sync: periodic
 # ---- Memory --------------------------------------------------------------------------------
 
 # The memory for all memtables, including those being flushed. Default: an eighth of the node's
-# memory (the machine's, or its cgroup's limit), at most 128MiB.
+# memory (the machine's, or its cgroup's limit), at most 128MiB times the node's scale.
 # memtable_heap_space:
 # The largest memtable is flushed when all memtables reach this fraction of their space. Default:
 # 0.8 / (memtable_flush_writers + 1).
 # memtable_cleanup_threshold:
-# The number of concurrent flushes.
+# The number of concurrent flushes. Default, and with 0: the node's scale, at most 16.
 # memtable_flush_writers: 1
 
 # The cache of SSTable blocks, bloom filters and indexes, in addition to the operating system's page
-# cache. Default: 1/32 of the node's memory, at most 192MiB; on small nodes up to 1/16, to reach
-# 32MiB. A quarter holds rows that were read by their primary key. Filters and indexes take up to
-# three quarters of the rest, and 4MiB even if that is less. Vector graphs borrow up to half of it.
+# cache. Default: 1/32 of the node's memory, at most 192MiB times the node's scale; on small nodes up
+# to 1/16, to reach 32MiB. A quarter holds rows that were read by their primary key. Filters and
+# indexes take up to three quarters of the rest, and 4MiB even if that is less. Vector graphs borrow
+# up to half of it.
 # file_cache_size:
 
 # The key cache remembers which SSTables hold a partition. It serves tables with 12 or more
 # SSTables, unless they have caching = {'keys': 'NONE'}. Default: 1/64 of the node's memory, at most
-# 8MiB. 0MiB disables it.
+# 8MiB times the node's scale. 0MiB disables it.
 # key_cache_size:
 # How often its keys are saved for the next start (0s: never), and how many (0: all).
 # key_cache_save_period: 4h
@@ -349,16 +352,20 @@ commitlog_sync: periodic
 
 # ---- Threads -------------------------------------------------------------------------------
 
-# Threads that serve requests. Default: one per core that the CPU affinity and quota allow.
+# Threads that serve requests. Default: one per core that the CPU affinity and quota allow. Several
+# defaults grow with the node's scale: a quarter of its workers, rounded up, but at most 1 for each
+# 2GiB of its memory, and at least 1.
 # worker_threads:
 
-# The number of concurrent disk reads.
+# The most disk reads and syncs at a time. A node uses no more than 8 times its scale, which is also
+# the default from a scale of 4 on.
 # concurrent_reads: 32
 
-# The number of concurrent compactions. Unless this is set, a node with less than 1GiB of memory
-# runs one.
+# The number of concurrent compactions. Default: the node's scale plus 1; with less than 1GiB of
+# memory, 1.
 # concurrent_compactors: 2
 # The rate limit for all compactions together (docs/operate/compaction.md). 0MiB/s means no limit.
+# Default: 64MiB/s times the node's scale.
 # compaction_throughput: 64MiB/s
 
 # ---- Timeouts ------------------------------------------------------------------------------

@@ -202,8 +202,6 @@ int config_finish(config *c, const config_source *s, err_info *e)
     derive_directories(c);
     derive_hints(c);
     derive_stores(c);
-    if (c->memtable_flush_writers == 0) /* Cassandra's word for "choose" */
-        c->memtable_flush_writers = 1;
     config_note_later(c);
     config_warn_no_effect(c, c->file ? c->file : "defaults", &c->state->idle);
     int r = config_check(c, e);

@@ -6,6 +6,7 @@
 #include "config/internal.h"
 
 enum { CORES_MAX = 256, CONNECTIONS_MAX = 30000, CONNECTION_BYTES = 64 << 10 };
+enum { SMALL_NODE_WORKERS = 4, FLUSH_WRITERS_MAX = 16 };
 
 static int64_t clamp(int64_t low, int64_t n, int64_t high)
 {
@@ -30,13 +31,39 @@ static void set_if_auto(int64_t *setting, int64_t value)
         *setting = value;
 }
 
-static void derive_caches(config *c, int64_t memory)
+static void set_unless_given(config *c, int64_t *setting, int64_t value)
 {
-    set_if_auto(&c->memtable_heap_space_bytes, clamp(4 * MIB, memory / 8, 128 * MIB));
+    if (!config_is_set(c, setting))
+        *setting = value;
+}
+
+/* How many times a small node's memtables, caches and background threads this node gets: once for
+ * every four workers, if it has 2 GiB of memory for each. */
+static int64_t scale_of(const config *c, int64_t memory)
+{
+    return clamp(1, memory / (2048 * MIB), (c->worker_threads + 3) / SMALL_NODE_WORKERS);
+}
+
+static void derive_background_work(config *c, int64_t memory, int64_t scale)
+{
+    if (c->memtable_flush_writers == 0 || !config_is_set(c, &c->memtable_flush_writers))
+        c->memtable_flush_writers = at_most(scale, FLUSH_WRITERS_MAX); /* 0 is Cassandra's auto */
+    set_unless_given(c, &c->concurrent_compactors, memory < 1024 * MIB ? 1 : scale + 1);
+    set_unless_given(c, &c->compaction_throughput_bytes_per_s,
+                     scale * c->compaction_throughput_bytes_per_s);
+    set_unless_given(c, &c->concurrent_reads, clamp(c->concurrent_reads, 8 * scale, INT64_MAX));
+    set_unless_given(c, &c->commitlog_total_space_bytes,
+                     clamp(c->commitlog_total_space_bytes, scale * 256 * MIB, INT64_MAX));
+    c->io_threads = at_most(8 * scale, c->concurrent_reads);
+}
+
+static void derive_caches(config *c, int64_t memory, int64_t scale)
+{
+    set_if_auto(&c->memtable_heap_space_bytes, clamp(4 * MIB, memory / 8, scale * 128 * MIB));
     set_if_auto(&c->file_cache_size_bytes,
-                clamp(at_most(32 * MIB, memory / 16), memory / 32, 192 * MIB));
-    if (memory < 512 * MIB) /* else the node's default */
-        set_if_auto(&c->key_cache_size_bytes, memory / 64);
+                clamp(at_most(32 * MIB, memory / 16), memory / 32, scale * 192 * MIB));
+    if (memory < 512 * MIB || scale > 1) /* else the node's default */
+        set_if_auto(&c->key_cache_size_bytes, at_most(memory / 64, scale * 8 * MIB));
     set_if_auto(&c->prepared_statements_cache_size_bytes, clamp(MIB, memory / 64, 10 * MIB));
 }
 
@@ -77,9 +104,8 @@ void config_derive_from_machine(config *c, const config_host *h)
         c->worker_threads = clamp(1, cores, CORES_MAX);
     if (memory < 1024 * MIB && !h->memory)
         c->memory_ceiling_bytes = memory - at_most(memory / 4, 128 * MIB);
-    if (memory < 1024 * MIB && !config_is_set(c, &c->concurrent_compactors))
-        c->concurrent_compactors = 1;
-    derive_caches(c, memory);
+    derive_background_work(c, memory, scale_of(c, memory));
+    derive_caches(c, memory, scale_of(c, memory));
     derive_request_limits(c, memory);
     set_if_auto(&c->max_schema_memory_bytes, clamp(16 * MIB, memory / 16, 256 * MIB));
     c->hints_memory_bytes = clamp(16 * MIB, memory / 16, 32 * MIB);

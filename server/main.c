@@ -224,7 +224,7 @@ static int run(daemon_process *d, err_info *err)
     allocator_start();
     runtime_options o = {
         .workers = (unsigned)c->worker_threads,
-        .io_threads = (unsigned)c->concurrent_reads < 8 ? (unsigned)c->concurrent_reads : 8,
+        .io_threads = (unsigned)c->io_threads,
         .flush_threads = (unsigned)c->memtable_flush_writers,
         .long_threads = (unsigned)c->concurrent_compactors,
         .skip_syncs = d->options.temporary,

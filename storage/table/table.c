@@ -1,9 +1,11 @@
 /* table.c: see table.h. */
 #include "storage/table/table.h"
 
+#include <sys/param.h>
+
 #include "base/hash.h"
 
-enum { TABLE_BUCKETS = 1024, STRIPES_MAX = 16 };
+enum { TABLE_BUCKETS = 1024, STRIPES_SMALL = 16, STRIPES_MAX = 256, BUDGET_PER_STRIPE = 8 << 20 };
 
 struct tables {
     storage_table *_Atomic buckets[TABLE_BUCKETS];
@@ -73,13 +75,13 @@ storage_table_options storage_table_defaults(void)
     };
 }
 
-/* Four for each worker: then they seldom want the same one at a time. Each takes 320 bytes, which
- * thousands of small tables feel. */
+/* Four stripes for each worker, so that they seldom want the same one. Each takes 320 bytes in
+ * every table, so a small budget limits them. */
 static memtable *new_memtable(storage *s)
 {
-    unsigned workers = s->env->workers, stripes = workers > 1 ? 4 * workers : 1;
-    return memtable_new(stripes < STRIPES_MAX ? stripes : STRIPES_MAX, workers + 1,
-                        s->tables->budget);
+    uint64_t workers = s->env->workers, wanted = workers > 1 ? 4 * workers : 1;
+    uint64_t most = MIN(MAX(s->o.memtable_bytes / BUDGET_PER_STRIPE, STRIPES_SMALL), STRIPES_MAX);
+    return memtable_new((unsigned)MIN(wanted, most), s->env->workers + 1, s->tables->budget);
 }
 
 static storage_table *table_new(storage *s, const uuid *id)

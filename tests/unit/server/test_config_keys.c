@@ -317,17 +317,57 @@ static void empty_text_gives_the_defaults(void **state)
     config_free(c);
 }
 
-static int64_t file_cache_of(int64_t memory, const char *yaml)
+static config *config_on(int64_t cores, int64_t memory, const char *yaml)
 {
     config_host host = test_host;
     const config_source source = {.host = &host};
+    host.cores = cores;
     host.memory = memory;
     config *c = config_new();
     assert_int_equal(config_parse_yaml(c, "c.yaml", bytes_str(yaml), NULL), 0);
     assert_int_equal(config_finish(c, &source, NULL), 0);
+    return c;
+}
+
+static int64_t file_cache_of(int64_t memory, const char *yaml)
+{
+    config *c = config_on(3, memory, yaml);
     int64_t size = c->file_cache_size_bytes;
     config_free(c);
     return size;
+}
+
+static void defaults_follow_workers_and_memory(void **state)
+{
+    static const struct {
+        int64_t cores, gib;
+        const char *yaml;
+        int64_t memtables_mib, cache_mib, log_mib, flushers, compactors, rate_mib, io_threads;
+    } cases[] = {
+        {4, 128, "# nothing", 128, 192, 256, 1, 2, 64, 8},
+        {64, 2, "# nothing", 128, 64, 256, 1, 2, 64, 8},
+        {64, 128, "worker_threads: 2", 128, 192, 256, 1, 2, 64, 8},
+        {16, 128, "memtable_flush_writers: 0", 512, 768, 1024, 4, 5, 256, 32},
+        {64, 8, "# nothing", 512, 256, 1024, 4, 5, 256, 32},
+        {64, 128, "# nothing", 2048, 3072, 4096, 16, 17, 1024, 128},
+        {64, 128,
+         "memtable_heap_space: 64MiB\nfile_cache_size: 8MiB\ncommitlog_total_space_in_mb: 256\n"
+         "memtable_flush_writers: 1\nconcurrent_compactors: 2\ncompaction_throughput: 64MiB/s\n"
+         "concurrent_reads: 32",
+         64, 8, 256, 1, 2, 64, 32},
+    };
+    (void)state;
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        config *c = config_on(cases[i].cores, cases[i].gib << 30, cases[i].yaml);
+        assert_int_equal(c->memtable_heap_space_bytes >> 20, cases[i].memtables_mib);
+        assert_int_equal(c->file_cache_size_bytes >> 20, cases[i].cache_mib);
+        assert_int_equal(c->commitlog_total_space_bytes >> 20, cases[i].log_mib);
+        assert_int_equal(c->memtable_flush_writers, cases[i].flushers);
+        assert_int_equal(c->concurrent_compactors, cases[i].compactors);
+        assert_int_equal(c->compaction_throughput_bytes_per_s >> 20, cases[i].rate_mib);
+        assert_int_equal(c->io_threads, cases[i].io_threads);
+        config_free(c);
+    }
 }
 
 static void memory_decides_the_file_cache(void **state)
@@ -355,6 +395,7 @@ int main(void)
         cmocka_unit_test(encodings),
         cmocka_unit_test(empty_text_gives_the_defaults),
         cmocka_unit_test(memory_decides_the_file_cache),
+        cmocka_unit_test(defaults_follow_workers_and_memory),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
