@@ -152,7 +152,7 @@ static int end_rotated(log_stream *s, err_info *err)
             break;
         memmove(s->rotated.p, s->rotated.p + 1, --s->rotated.n * sizeof *s->rotated.p);
         put_end_mark(s, g);
-        if (!log_segment_is_reusable(s->log, g) && g->reserved > g->size + SEGMENT_SPARE * 2)
+        if (!log_segment_is_reusable(s->log, g) && g->reserved > g->size + SEGMENT_SPARE * 3 / 2)
             env_offload(s->env, POOL_IO, release_unused_space, g);
         log_stream_close_segment(s, g);
     }
