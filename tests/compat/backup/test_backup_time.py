@@ -1,7 +1,6 @@
 """A point in time is right or refused."""
 import contextlib
 import datetime
-import pathlib
 import re
 import time
 
@@ -11,6 +10,7 @@ import clients
 from admin_client import ask
 from backup_clusters import CONTINUOUS, changed, flipped, moment, objects, started
 from conftest import require_program
+from memory_load import segment_sizes
 from monitor_client import eventually, reasons
 from test_full_disk import CrampedNode
 from test_ring import quorum
@@ -101,8 +101,7 @@ def test_the_backlog_is_limited(tmp_path):
         directory.rename(away)
         for k in range(200):
             cluster.session.execute(quorum('INSERT INTO ks.t (k, v) VALUES (%s, %s)'), (k, bytes(100000)))
-        log = pathlib.Path(cluster.nodes[0].dir, 'commitlog')
-        eventually(lambda: len(list(log.glob('*.log'))) < 12)
+        eventually(lambda: sum(segment_sizes(cluster.nodes[0])) < 8 << 20)
         assert cluster.nodes[0].log_lines('Discarding commit log segments')
         cluster.nodes[0].kill()
         away.rename(directory)

@@ -1,5 +1,6 @@
 """What the tests of memory limits share: large requests, and a second client that must be served."""
 import contextlib
+import pathlib
 import random
 import struct
 import threading
@@ -67,6 +68,15 @@ def fill_wide(node, partitions, rows, size=100_000, consistency=1):
 
 def peak_mib(node):
     return clients.rss_kib(node.process.pid)[1] // 1024
+
+
+def segment_sizes(node):
+    """The space that each file of the commit log takes, with what it has reserved."""
+    sizes = []
+    for path in pathlib.Path(node.dir, 'commitlog').iterdir():
+        with contextlib.suppress(FileNotFoundError):
+            sizes.append(path.stat().st_blocks * 512)
+    return sizes
 
 
 def reset_peak(node):

@@ -1,12 +1,11 @@
 """A node with far more workers than this machine has cores."""
 import contextlib
-import pathlib
 import struct
 
 import pytest
 
 import wire
-from memory_load import MIB, BulkConnection, noise, query
+from memory_load import MIB, BulkConnection, noise, query, segment_sizes
 from monitor_client import eventually
 
 WORKERS, LOG_MIB = 128, 64
@@ -17,15 +16,6 @@ def execute(connection, text, *values):
     opcode, *_, body = connection.answer()
     assert opcode == wire.RESULT, body
     return body
-
-
-def segment_sizes(node):
-    """The space that each file takes, with what it has reserved."""
-    sizes = []
-    for path in pathlib.Path(node.dir, 'commitlog').iterdir():
-        with contextlib.suppress(FileNotFoundError):
-            sizes.append(path.stat().st_blocks * 512)
-    return sizes
 
 
 @pytest.mark.parametrize('sync', ['periodic', 'batch'])
