@@ -3,7 +3,7 @@
  * A consumer applies changes in the order of the log, and the table in that of their timestamps. So
  * a change is in doubt if its timestamp is not above all that were delivered for its partition.
  * Post-images are read without a lock, so a change is also in doubt if its post-image does not
- * follow from the recent changes of its row. corrections.h then compares the row with the table.
+ * follow from the recent changes of its row. table.h then compares the row with the table.
  *
  * Owner: embeds; tracker_done().
  */
