@@ -134,7 +134,8 @@ static unsigned pick_rows(virtual_rows *v, const read_command *cmd, found_row **
     return n;
 }
 
-/* Rows [from, to) make one partition; returns how many were taken. */
+/* Appends one partition, as far as the limits allow. Its key may be the command's, which lives
+ * only as long as the statement, so it is copied. */
 static void virtual_add_partition(const read_command *cmd, read_result *r, const found_row *rows,
                                   unsigned n, arena *a)
 {
@@ -143,7 +144,7 @@ static void virtual_add_partition(const read_command *cmd, read_result *r, const
         cmd->resume_key.p && cmd->resume_clustering.p && bytes_eq(cmd->resume_key, rows[0].m->key)
             ? cmd->resume_partition_rows
             : 0;
-    *p = (partition){.key = rows[0].m->key, .deletion = DELETION_NONE};
+    *p = (partition){.key = arena_copy(a, rows[0].m->key), .deletion = DELETION_NONE};
     p->rows = arena_array(a, row *, n);
     for (unsigned i = 0; i < n; i++) {
         if (before + p->n_rows >= cmd->partition_limit)
