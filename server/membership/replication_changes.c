@@ -333,7 +333,8 @@ int membership_check_replication(const membership *m, const keyspace *ks, err_in
     return check_can_begin(m, ks, err);
 }
 
-/* Returns 1 if the keyspace (NULL: any) waits for a change that can proceed. */
+/* Returns 1 if the keyspace (NULL: any) waits for a change that can proceed. A change is in the
+ * schema before its last step, which still alters the ring and so would stop a cleanup. */
 static int find_awaited(const membership *m, const char *name, err_info *err)
 {
     const ring *r = m->node->ring;
@@ -352,7 +353,7 @@ static int find_awaited(const membership *m, const char *name, err_info *err)
             result = 1;
     }
     schema_unref(s);
-    return result;
+    return result ? result : !name && is_replication_change(&r->change);
 }
 
 int co_fn membership_await_replication(membership *m, const char *keyspace, err_info *err)
